@@ -90,7 +90,7 @@ func TestSnapshot_newCluster(t *testing.T) {
 			c.Await("ids of the lost cluster are valid", 2*time.Second, func() bool { return m.Get("/v1/ring/locate/" + old).OK() })
 			ok(t, "an id of the new cluster", m.Read(newer))
 		}
-		first, err := os.ReadFile("../command/testdata/ring.snapshot")
+		first, err := os.ReadFile("../../command/testdata/ring.snapshot")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ import (
 // operator on the same machine needs neither a certificate nor a token.
 func TestAPI_certificatesAndSocket(t *testing.T) {
 	t.Parallel()
-	const pem = "config/testdata/api.pem"
+	const pem = "../config/testdata/api.pem"
 	loaded, err := config.Load(config.Options{Host: config.Host{Name: "here"}, Flags: []config.Setting{
 		{Option: "dev", Value: "true"}, {Option: "api.tls.cert_file", Value: pem}, {Option: "api.tls.key_file", Value: pem}, {Option: "api.tls.ca_file", Value: pem},
 	}})

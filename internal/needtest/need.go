@@ -1,0 +1,45 @@
+package needtest
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// Program returns the path of a program, or calls [Missing]. The packages are those of Debian
+// that install it, separated by spaces.
+func Program(tb testing.TB, name, packages string) string {
+	tb.Helper()
+	path, err := Find(name)
+	if err != nil {
+		Missing(tb, name, "sudo apt-get install "+packages)
+	}
+	return path
+}
+
+// Missing skips the test for lack of something that the command provides. With CI=true it
+// fails the test.
+func Missing(tb testing.TB, what, command string) {
+	tb.Helper()
+	stop := tb.Skipf
+	if os.Getenv("CI") == "true" {
+		stop = tb.Fatalf
+	}
+	stop("needs %s; to get it: %s", what, command)
+}
+
+// Find looks for a program in PATH, and then where Debian keeps those of servers.
+func Find(name string) (string, error) {
+	path, err := exec.LookPath(name)
+	if err == nil {
+		return path, nil
+	}
+	dirs, _ := filepath.Glob("/usr/lib/postgresql/*/bin") // the pattern is valid
+	for _, dir := range append(dirs, "/usr/sbin") {
+		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
+			return path, nil
+		}
+	}
+	return "", err
+}

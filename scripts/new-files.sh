@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Usage: scripts/new-files.sh [PATHSPEC...]
+# Prints the files that were created after release d9758204, committed or not. Linters check
+# only these. A moved file is not new. All paths are relative to the repository's root.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+release=d9758204
+
+if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
+	echo "commit $release is needed to tell new files from old ones; in a shallow clone: git fetch --unshallow" >&2
+	exit 1
+fi
+git() { command git -c core.quotePath=false "$@"; }
+
+# The diff has no pathspec, which would hide where a file was moved from.
+added="$(git diff --name-only --find-renames -l0 --diff-filter=A "$release" -- && git ls-files --others --exclude-standard)"
+wanted="$(git ls-files --cached --others --exclude-standard -- "$@")"
+comm -12 <(sort -u <<<"$added") <(sort -u <<<"$wanted") | sed '/^$/d'

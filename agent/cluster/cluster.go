@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -50,7 +51,8 @@ type Options struct {
 	Dir       *datadir.Dir
 	Keyring   *Keyring
 	Transport *wire.Transport
-	Gossip    gossip.Network // nil: the network
+	Gossip    gossip.Network  // nil: the network
+	Protocol  member.Protocol // the newest that this agent offers; zero: member.NewestProtocol
 	HTTPPort  uint16
 	ProxyPort uint16
 	RedisPort uint16
@@ -91,6 +93,7 @@ func New(o Options) (_ *Cluster, err error) {
 		Meta: member.Meta{
 			Cluster: known, ID: o.Dir.ID, Boot: o.Dir.Boot, RPCPort: netip.MustParseAddrPort(o.Transport.Addr().String()).Port(), HTTPPort: o.HTTPPort, ProxyPort: o.ProxyPort, RedisPort: o.RedisPort,
 			Expect: uint16(cfg.Join.BootstrapExpect), Witness: cfg.Node.Witness, Version: version.Get().Version,
+			Protocols: member.Protocols{Min: member.OldestProtocol, Max: cmp.Or(o.Protocol, member.NewestProtocol)},
 		},
 		Bind: cfg.Network.Gossip, Advertise: cfg.Network.Advertise, Network: o.Gossip,
 		Keyring: o.Keyring.Keyring, DataDir: cfg.Node.DataDir, Log: o.Log, OnEvent: c.onMember, OnRecord: c.setRecord,

@@ -123,6 +123,7 @@ func (r *Roster) Watch() ([]leader.GossipMember, <-chan struct{}) {
 		seen = append(seen, leader.GossipMember{
 			Candidacy: ring.Candidacy{ID: m.ID, Name: m.Name, Addr: m.RPC().String(), Boot: m.Boot, Witness: m.Witness},
 			Status:    m.Status,
+			Protocols: m.Protocols,
 		})
 	}
 	for id, boot := range list.pruned {

@@ -30,7 +30,8 @@ type CommandReceived struct {
 // GossipMember is a member as gossip shows it.
 type GossipMember struct {
 	ring.Candidacy
-	Status member.Status
+	Status    member.Status
+	Protocols member.Protocols
 }
 
 // ViewChanged is the whole member list, whenever it changed and once at the

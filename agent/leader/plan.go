@@ -46,6 +46,7 @@ func (c *Core) plan(now time.Duration) {
 	d.PlanMoves(&c.observed)
 	d.Shrink(&c.observed)
 	d.Retire(c.mayLeave)
+	c.raiseProtocol(d)
 	c.proposed = c.requests
 	c.proposed.answers = answers
 	c.requests = requests{}
@@ -98,6 +99,7 @@ func (c *Core) planFirst() {
 	}
 	d := ring.NewDraft(c.table)
 	d.First(c.cluster.ID, c.cluster.Settings, c.cluster.Keys, list)
+	d.RaiseProtocol(c.gossip.commonProtocol())
 	if len(c.cluster.Entries) > 0 {
 		_ = d.PutEntries(c.cluster.Entries) // the agent's start has checked that they fit
 	}

@@ -119,7 +119,7 @@ func (s *fakeSender) Send(_ Peer, m ring.Message) {
 func leaderOver(f *fakeRaft, n int) (*Leader, *fakeSender) {
 	var g fakeGossip
 	for i := 1; i <= n; i++ {
-		g = append(g, GossipMember{ring.Candidacy{ID: id(i), Name: fmt.Sprint("m", i), Addr: fmt.Sprint("h", i), Boot: member.Boot{byte(i)}}, member.Alive})
+		g = append(g, GossipMember{Candidacy: ring.Candidacy{ID: id(i), Name: fmt.Sprint("m", i), Addr: fmt.Sprint("h", i), Boot: member.Boot{byte(i)}}, Status: member.Alive})
 	}
 	s := &fakeSender{}
 	return NewLeader(Config{

@@ -14,7 +14,7 @@ var ErrInvalidMeta = errors.New("not the metadata of a member")
 // small, and does not grow with the number of instances.
 const (
 	MetaSize      = 93 // bytes that MarshalBinary returns
-	MaxVersionLen = 24 // maximum length of the software version
+	MaxVersionLen = 22 // maximum length of the software version
 
 	metaFormat = 1
 )
@@ -42,6 +42,8 @@ type Meta struct {
 	Departed  bool   // it has left: its end is not a failure
 	Epoch     uint64 // ring epoch that the member has applied
 	Version   string // of the software, at most MaxVersionLen bytes
+	// Protocols takes the last two bytes, which agents of Protocol2 leave zero and ignore.
+	Protocols Protocols
 }
 
 // MarshalBinary returns MetaSize bytes. It returns an error for an invalid id.
@@ -74,7 +76,8 @@ func (m Meta) MarshalBinary() ([]byte, error) {
 	}
 	b = append(b, byte(len(version)))
 	b = append(b, version...)
-	return append(b, make([]byte, MetaSize-len(b))...), nil
+	b = append(b, make([]byte, MaxVersionLen-len(version))...)
+	return append(b, byte(m.Protocols.Min), byte(m.Protocols.Max)), nil
 }
 
 // UnmarshalBinary is the inverse of MarshalBinary. It ignores flags of newer versions, and
@@ -109,6 +112,7 @@ func (m *Meta) UnmarshalBinary(b []byte) error {
 		return fmt.Errorf("version of %d bytes: %w", n, ErrInvalidMeta)
 	}
 	v.Version = string(b[20 : 20+n])
+	v.Protocols = Protocols{Min: Protocol(b[20+MaxVersionLen]), Max: Protocol(b[21+MaxVersionLen])}
 	*m = v
 	return nil
 }

@@ -30,6 +30,7 @@ type Change struct {
 	Settings *Settings
 	Tokens   *[]Token
 	Entries  *[]Entry
+	Protocol member.Protocol // 0: as it was
 }
 
 // SlotChange replaces the state of one slot.
@@ -40,7 +41,7 @@ type SlotChange struct {
 
 // Empty reports whether the change changes nothing.
 func (c *Change) Empty() bool {
-	return c.Cluster == nil && c.NextNum == 0 && len(c.Members) == 0 && len(c.Removed) == 0 &&
+	return c.Cluster == nil && c.NextNum == 0 && c.Protocol == 0 && len(c.Members) == 0 && len(c.Removed) == 0 &&
 		len(c.Order) == 0 && len(c.Slots) == 0 && len(c.Keys) == 0 && c.Settings == nil && c.Tokens == nil && c.Entries == nil
 }
 
@@ -51,7 +52,7 @@ func (t *Table) Apply(c *Change, at Epoch) (*Table, error) {
 		return nil, fmt.Errorf("base %d, table %d: %w", c.Base, t.Epoch, ErrStale)
 	}
 	n := *t
-	n.Epoch = at
+	n.Epoch, n.protocol = at, max(t.protocol, c.Protocol)
 	if c.Cluster != nil || c.NextNum != 0 || len(c.Keys) > 0 || c.Settings != nil {
 		n.metaChanged = at
 	}
@@ -156,6 +157,7 @@ type Delta struct {
 	Slots       []SlotChange
 	Tokens      *Tokens
 	Entries     *Entries
+	Protocol    member.Protocol
 }
 
 // DeltaMeta holds the parts of a table that hardly ever change.
@@ -169,7 +171,7 @@ type DeltaMeta struct {
 
 // Since returns what changed after epoch e; with e = 0 the whole table.
 func (t *Table) Since(e Epoch) *Delta {
-	d := &Delta{Base: e, Epoch: t.Epoch}
+	d := &Delta{Base: e, Epoch: t.Epoch, Protocol: t.protocol}
 	if t.metaChanged > e {
 		d.Meta = &DeltaMeta{t.Cluster, t.NextNum, t.Keys, t.Settings, t.metaChanged}
 	}
@@ -207,7 +209,7 @@ func (t *Table) Merge(d *Delta) (*Table, error) {
 		return nil, fmt.Errorf("delta from %d, table %d: %w", d.Base, t.Epoch, ErrGap)
 	}
 	n := *t
-	n.Epoch = d.Epoch
+	n.Epoch, n.protocol = d.Epoch, max(t.protocol, d.Protocol)
 	if m := d.Meta; m != nil {
 		n.Cluster, n.NextNum, n.Keys, n.Settings, n.metaChanged = m.Cluster, m.NextNum, m.Keys, m.Settings, m.Changed
 	}

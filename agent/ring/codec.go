@@ -10,7 +10,7 @@ import (
 
 // AppendTable appends t, whole, as snapshots keep it.
 func AppendTable(b []byte, t *Table) []byte {
-	b = append(b, codecVersion)
+	b = append(b, versionByte(t.protocol))
 	b = binary.AppendUvarint(b, uint64(t.Epoch))
 	b = binary.AppendUvarint(b, uint64(t.membersChanged))
 	b = appendMeta(b, &DeltaMeta{t.Cluster, t.NextNum, t.Keys, t.Settings, t.metaChanged})
@@ -32,7 +32,7 @@ func AppendTable(b []byte, t *Table) []byte {
 // DecodeTable is the inverse of AppendTable.
 func DecodeTable(b []byte) (*Table, error) {
 	r := newReader(b)
-	t := &Table{Epoch: r.epoch(), membersChanged: r.epoch()}
+	t := &Table{protocol: r.protocol(), Epoch: r.epoch(), membersChanged: r.epoch()}
 	m := r.meta()
 	t.Cluster, t.NextNum, t.Keys, t.Settings, t.metaChanged = m.Cluster, m.NextNum, m.Keys, m.Settings, m.Changed
 	t.Members, t.Order = r.members()
@@ -60,7 +60,7 @@ func DecodeTable(b []byte) (*Table, error) {
 
 // AppendChange appends c, as the Raft log keeps it.
 func AppendChange(b []byte, c *Change) []byte {
-	b = append(b, codecVersion, codec.Flags(c.Cluster != nil, c.Settings != nil, c.Tokens != nil, c.Entries != nil))
+	b = append(b, versionByte(c.Protocol), codec.Flags(c.Cluster != nil, c.Settings != nil, c.Tokens != nil, c.Entries != nil))
 	b = binary.AppendUvarint(b, uint64(c.Base))
 	if c.Cluster != nil {
 		b = append(b, c.Cluster[:]...)
@@ -85,8 +85,8 @@ func AppendChange(b []byte, c *Change) []byte {
 // DecodeChange is the inverse of AppendChange.
 func DecodeChange(b []byte) (*Change, error) {
 	r := newReader(b)
-	f := r.Flags(4)
-	c := &Change{Base: r.epoch()}
+	p, f := r.protocol(), r.Flags(4)
+	c := &Change{Protocol: p, Base: r.epoch()}
 	if f&1 != 0 {
 		cl := r.Array16()
 		c.Cluster = &cl
@@ -116,7 +116,7 @@ func DecodeChange(b []byte) (*Change, error) {
 
 // AppendDelta appends d.
 func AppendDelta(b []byte, d *Delta) []byte {
-	b = append(b, codecVersion, codec.Flags(d.Meta != nil, d.Members != nil, d.Tokens != nil, d.Entries != nil))
+	b = append(b, versionByte(d.Protocol), codec.Flags(d.Meta != nil, d.Members != nil, d.Tokens != nil, d.Entries != nil))
 	b = binary.AppendUvarint(b, uint64(d.Base))
 	b = binary.AppendUvarint(b, uint64(d.Epoch))
 	if d.Meta != nil {
@@ -146,8 +146,8 @@ func DecodeDelta(b []byte) (*Delta, error) {
 }
 
 func (r reader) delta() *Delta {
-	f := r.Flags(4)
-	d := &Delta{Base: r.epoch(), Epoch: r.epoch()}
+	p, f := r.protocol(), r.Flags(4)
+	d := &Delta{Protocol: p, Base: r.epoch(), Epoch: r.epoch()}
 	if f&1 != 0 {
 		m := r.meta()
 		d.Meta = &m

@@ -9,8 +9,8 @@ import (
 	"github.com/rondel-project/rondel/agent/member"
 )
 
-// codecVersion is the first byte of every encoded value. A reader refuses other versions, so all
-// agents of the cluster must be able to read a new version before one writes it.
+// codecVersion is the first byte of a control message, and of a table, change or delta that
+// names no protocol. From member.Protocol3 on, the protocol takes its place in those three.
 const codecVersion = 1
 
 // ErrMalformed means that bytes are not what this package writes.
@@ -69,13 +69,7 @@ func appendID(b []byte, id member.ID) []byte {
 // reader reads an encoded value.
 type reader struct{ *codec.Reader }
 
-func newReader(b []byte) reader {
-	r := reader{codec.NewReader(b)}
-	if v := r.Byte(); r.Err() == nil && v != codecVersion {
-		r.Failf("version %d, this agent reads %d", v, codecVersion)
-	}
-	return r
-}
+func newReader(b []byte) reader { return reader{codec.NewReader(b)} }
 
 func (r reader) text() string { return r.String(math.MaxInt) }
 

@@ -63,6 +63,9 @@ func AppendMessage(b []byte, m Message) []byte {
 // DecodeMessage is the inverse of AppendMessage.
 func DecodeMessage(b []byte) (Message, error) {
 	r := newReader(b)
+	if v := r.Byte(); v != codecVersion {
+		r.Failf("version %d, this agent reads %d", v, codecVersion)
+	}
 	kind := Kind(r.Byte())
 	decode, ok := decoders[kind]
 	if !ok {
@@ -185,10 +188,6 @@ func appendOptionalDelta(b []byte, d *Delta) []byte {
 
 func (r reader) optionalDelta() *Delta {
 	if r.Flags(1) == 0 {
-		return nil
-	}
-	if v := r.Byte(); v != codecVersion {
-		r.Failf("delta version %d, this agent reads %d", v, codecVersion)
 		return nil
 	}
 	return r.delta()

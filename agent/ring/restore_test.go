@@ -14,7 +14,7 @@ import (
 func TestRestore_decidesAboutEachPart(t *testing.T) {
 	t.Parallel()
 	restored := []string{"Keys", "Settings", "Tokens", "Entries"}
-	present := []string{"Epoch", "Cluster", "NextNum", "Members", "Order", "Slots", "membersChanged", "metaChanged"}
+	present := []string{"Epoch", "Cluster", "NextNum", "Members", "Order", "Slots", "protocol", "membersChanged", "metaChanged"}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Table]()) {
 		if !slices.Contains(append(restored, present...), f.Name) {
 			t.Errorf("Table.%s: restore it from snapshots in Draft.Restore, or keep the present value, and say so here", f.Name)

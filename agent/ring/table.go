@@ -183,6 +183,8 @@ type Table struct {
 	Tokens   Tokens
 	Entries  Entries
 
+	protocol member.Protocol // zero until it is raised above member.Protocol2
+
 	membersChanged Epoch // Members or Order
 	metaChanged    Epoch // Cluster, NextNum, Keys, Settings
 }
@@ -229,7 +231,7 @@ func (t *Table) Same(o *Table) bool {
 			return false
 		}
 	}
-	return t.Cluster == o.Cluster && t.Settings == o.Settings && slices.Equal(t.Members, o.Members) &&
+	return t.Cluster == o.Cluster && t.protocol == o.protocol && t.Settings == o.Settings && slices.Equal(t.Members, o.Members) &&
 		slices.Equal(t.Order, o.Order) && slices.Equal(t.Keys, o.Keys) && slices.Equal(t.Tokens.List, o.Tokens.List) && slices.Equal(t.Entries.List, o.Entries.List)
 }
 

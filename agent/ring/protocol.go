@@ -1,0 +1,46 @@
+package ring
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/rondel-project/rondel/agent/member"
+)
+
+// ErrNewer means that a value is encoded in a protocol which this binary does not speak yet.
+var ErrNewer = errors.New("a newer version of rondel wrote it")
+
+// Protocol returns the protocol that the cluster uses. It never falls.
+func (t *Table) Protocol() member.Protocol { return max(t.protocol, member.Protocol2) }
+
+// Speaks reports whether all members understand what protocol p has added.
+func (t *Table) Speaks(p member.Protocol) bool { return t.Protocol() >= p }
+
+// RaiseProtocol makes the cluster use protocol p, if that is newer. Agents that do not speak it
+// can neither join nor read the table afterwards.
+func (d *Draft) RaiseProtocol(p member.Protocol) {
+	if !d.t.Speaks(p) {
+		d.t.protocol, d.meta.Protocol = p, p
+	}
+}
+
+// versionByte returns the first byte of an encoded value that names protocol p.
+func versionByte(p member.Protocol) byte {
+	if p <= member.Protocol2 {
+		return codecVersion
+	}
+	return byte(p)
+}
+
+// protocol reads the first byte of a value. It returns zero if the value names no protocol.
+func (r reader) protocol() member.Protocol {
+	switch p := member.Protocol(r.Byte()); {
+	case p > member.NewestProtocol:
+		r.Fail(fmt.Errorf("%w: protocol %d, and this agent speaks up to %d: %w", ErrNewer, p, member.NewestProtocol, ErrMalformed))
+	case p > member.Protocol2:
+		return p
+	case p != codecVersion:
+		r.Failf("version %d", p)
+	}
+	return 0
+}

@@ -195,6 +195,8 @@ func (c *Conn) add(f func(out []byte) []byte) {
 	from := len(c.out)
 	if c.out = f(c.out); c.version == 2 {
 		c.out = resp.ForVersion2(c.out, from)
+	} else {
+		resp.ForVersion3(c.out[from:])
 	}
 }
 

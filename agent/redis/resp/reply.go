@@ -75,7 +75,10 @@ func ForVersion2(out []byte, from int) []byte {
 			out = AppendInt(out, int64(bytes.Count(text, []byte("t"))))
 		case ',', '(':
 			out = AppendBulk(out, text)
-		case '%':
+		case NullArray:
+			out = AppendArray(out, -1)
+		case Pair:
+		case '%', Pairs:
 			out = AppendArray(out, 2*n)
 		case '~', '>':
 			out = AppendArray(out, n)

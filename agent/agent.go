@@ -24,6 +24,7 @@ import (
 	"github.com/rondel-project/rondel/agent/httpapi"
 	"github.com/rondel-project/rondel/agent/httpapi/listener"
 	"github.com/rondel-project/rondel/agent/internal/activation"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/lifecycle"
@@ -103,6 +104,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		}
 	}()
 	a := &Agent{log: log.Named("agent"), Metrics: telemetry.New(), fatal: make(chan error, 1)}
+	contain.LogTo(a.log)
 	a.config.Set(&cfg)
 	pki, err := loadPKI(cfg.PKI)
 	if err != nil {

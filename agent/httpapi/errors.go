@@ -81,6 +81,9 @@ func engineError(r *session.Response) *api.Error {
 	if r.Code != "" {
 		e.Code = api.Code(r.Code)
 	}
+	if e.Code == api.CodeInternal {
+		e.StatusCode = http.StatusInternalServerError
+	}
 	if r.Error != "" {
 		e.Message = r.Error
 	}

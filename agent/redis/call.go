@@ -45,6 +45,8 @@ func (x *call) resume() {
 	}
 }
 
+func (x *call) abort() { x.conn.abort() }
+
 func (x *call) isDone() bool { return x.left.Load() == 0 }
 
 // reply appends the reply.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 )
@@ -50,6 +51,7 @@ type Conn struct {
 	hup      atomic.Bool  // the client has ended its half: read until its end
 	answered atomic.Bool  // calls have ended, and wake was not called for them yet
 	late     atomic.Bool  // restTime has passed
+	aborted  atomic.Bool  // a command has panicked
 
 	loop    *netloop.Loop
 	fd      int
@@ -129,6 +131,11 @@ func (c *Conn) run() {
 
 // work does what can be done without waiting. It reports whether it has stopped before the end.
 func (c *Conn) work() (more bool) {
+	defer contain.Panic(contain.Redis, c.abort)
+	if c.aborted.Load() {
+		c.calls, c.unstarted = nil, 0 // they may never end
+		c.close()
+	}
 	if c.s.life.Err() != nil || c.late.Load() {
 		c.close()
 	}
@@ -370,6 +377,13 @@ func (c *Conn) stopRest() {
 	if c.rest != nil {
 		c.rest.Stop()
 		c.rest = nil
+	}
+}
+
+// abort closes the connection after a panic. Any goroutine may call it.
+func (c *Conn) abort() {
+	if !c.aborted.Swap(true) {
+		c.wake()
 	}
 }
 

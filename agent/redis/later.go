@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/glob"
 	"github.com/rondel-project/rondel/agent/redis/resp"
@@ -24,6 +25,7 @@ func (c *Conn) later(f func(ctx context.Context) (reply func(out []byte) []byte)
 	x.left.Store(1)
 	c.calls = append(c.calls, x)
 	go func() {
+		defer contain.Panic(contain.Redis, c.abort)
 		ctx, cancel := context.WithTimeout(c.s.life, laterTime)
 		defer cancel()
 		reply = f(ctx)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/merge"
 	"github.com/rondel-project/rondel/agent/session"
@@ -51,7 +52,7 @@ func (p *part) begin() bool {
 	if known[0].Version == known[len(known)-1].Version {
 		write()
 	} else {
-		p.s.compare(write)
+		m.compare(write)
 	}
 	return true
 }
@@ -102,10 +103,11 @@ func (c *Conn) knows(id session.ID, v version, isWrite bool) {
 
 // compare runs f, which compares values and then starts an operation. That may take long, and here
 // other connections wait.
-func (s *Server) compare(f func()) {
+func (m *mergedSet) compare(f func()) {
 	go func() {
+		defer contain.Panic(contain.Redis, m.abort)
 		f()
-		s.o.Sessions.Flush()
+		m.part.s.o.Sessions.Flush()
 	}()
 }
 
@@ -144,7 +146,7 @@ func (m *mergedSet) ended() {
 	r, s := m.resp, m.part.s
 	switch {
 	case m.req.Kind == session.Get && r.Status == session.OK:
-		s.compare(func() { m.merge(r) })
+		m.compare(func() { m.merge(r) })
 		return
 	case m.req.Kind == session.Get && r.Status == session.NotFound:
 		m.set(m.part.args, session.Version{}) // it was deleted since; Redis sets it, too
@@ -179,6 +181,8 @@ func (m *mergedSet) merge(r *session.Response) {
 
 // resume has the connection reply if that was the last step.
 func (m *mergedSet) resume() { m.part.to.(*call).resume() }
+
+func (m *mergedSet) abort() { m.part.abort() }
 
 // countOverwritten counts a write that has replaced a newer version than the client has read.
 func (p *part) countOverwritten() {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -54,12 +55,21 @@ func (o *operation) Resume() {
 	}
 }
 
+// abort closes the connection that waits for the operation.
+func (o *operation) abort() {
+	if x, ok := o.to.(interface{ abort() }); ok {
+		x.abort()
+	}
+}
+
 // Collect implements session.Collector.
 func (o *operation) Collect(r *session.Response) {
+	defer contain.Panic(contain.Redis, o.abort)
 	if (r.Status == session.Unavailable || r.Status == session.UnknownOutcome) && o.s.life.Err() == nil {
 		if time.Now().Before(o.until) {
 			o.s.repeated.Add(1)
 			time.AfterFunc(retryPause, func() {
+				defer contain.Panic(contain.Redis, o.abort)
 				o.s.o.Sessions.Start(&o.req, o)
 				o.s.o.Sessions.Flush()
 			})

@@ -3,6 +3,7 @@ package redis
 import (
 	"sync"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -38,6 +39,12 @@ func (r *round) start() {
 	r.all = nil
 	r.mu.Unlock()
 	if len(all) > 0 {
+		waiting := append(make([]session.Operation, 0, maxTogether), all...) // StartAll overwrites its argument
+		defer contain.Panic(contain.Redis, func() {
+			for _, o := range waiting { // it is not known which of them have started
+				o.To.(*operation).abort()
+			}
+		})
 		r.sessions.StartAll(all)
 	}
 }

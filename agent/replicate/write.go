@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
@@ -185,7 +186,7 @@ func (ws *writes) start(o *op) {
 	if e != nil {
 		env.Read, env.Answered, env.Left = e.Read, e.Answered, ws.TimeLeft(e)
 	}
-	c, resp := session.Apply(rec, o.req, env)
+	c, resp := apply(rec, o.req, env)
 	if c != nil && c.Next == nil {
 		ws.extend(o, e, c.Left, resp)
 		return
@@ -208,6 +209,15 @@ func (ws *writes) start(o *op) {
 	}
 	o.left = c.Left
 	ws.launch(h, o, e, c, resp)
+}
+
+// apply runs a client's write. session.Apply computes the change without touching the record, so a
+// panic in it leaves the replicated state whole, and fails only this request.
+func apply(rec *session.Record, req *session.Request, env session.Env) (c *session.Change, resp *session.Response) {
+	defer contain.Panic(contain.Sessions, func() {
+		resp = session.Fail(session.Invalid, "internal", "internal error, nothing was changed; the log of the session's owner says more")
+	})
+	return session.Apply(rec, req, env)
 }
 
 // checkCopies refuses a write if too few copies are in sync (W1, ?acks=).

@@ -4,6 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 // Metrics are all figures of one agent. It is a prometheus.Gatherer.
@@ -21,6 +23,12 @@ func New() *Metrics {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
+	for part := range contain.Counts() {
+		r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "rondel_panics_total", Help: "Panics that failed one request or closed one connection.",
+			ConstLabels: prometheus.Labels{"part": string(part)},
+		}, func() float64 { return float64(contain.Counts()[part]) }))
+	}
 	return &Metrics{Sessions: newSessions(r), Proxy: newProxy(r), registry: r}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
@@ -131,3 +132,41 @@ func TestExit(t *testing.T) {
 		}
 	}
 }
+
+// panickingWaiter panics when it gets its answer.
+type panickingWaiter struct{}
+
+func (panickingWaiter) Answered(*session.Response) { panic("injected") }
+
+// A command that panics at the key's owner fails its transaction, and nothing else.
+func TestEngine_panicInACommandFailsTheRequest(t *testing.T) {
+	t.Parallel()
+	c, before := newCluster(t, true), contain.Counts()[contain.Sessions]
+	id := session.KeyID(0, []byte("n"))
+	h, _ := id.Slot()
+	owner := c.table.Slots[h].Owner
+	incr := bytes.Fields([]byte("incr n"))
+	for n := 1; n <= 2; n++ {
+		bad := &session.Request{Kind: session.Run, ID: id, Commands: [][][]byte{incr, {}}} // no parser returns a command without a name
+		if r := c.do(owner, bad); r.Code != "internal" {
+			t.Fatalf("status %d, code %q, want an internal error", r.Status, r.Code)
+		}
+		r := c.do(owner, &session.Request{Kind: session.Run, ID: id, Commands: [][][]byte{incr}})
+		if want := fmt.Sprintf(":%d\r\n", n); string(r.Value) != want {
+			t.Fatalf("the next command returns %q %s, want %q", r.Value, r.Error, want)
+		}
+	}
+	get, other := &session.Request{Kind: session.Get, ID: id}, make(answers, 1)
+	c.engines[owner].StartAll([]session.Operation{{Req: get, To: panickingWaiter{}}, {Req: get, To: other}})
+	if c.run(0); len(other) != 1 {
+		t.Error("the waiter behind one that panicked has no answer")
+	}
+	if n := contain.Counts()[contain.Sessions] - before; n != 3 {
+		t.Errorf("%d panics counted, want 3", n)
+	}
+}
+
+// answers is a waiter that gets its answer after the lock is released, unlike a mailbox.
+type answers chan *session.Response
+
+func (a answers) Answered(r *session.Response) { a <- r }

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
@@ -16,6 +17,16 @@ import (
 type completion struct {
 	to   session.Waiter
 	resp *session.Response
+}
+
+// deliver passes the answer on. A waiter that panics must not cost the others their answers.
+func (c completion) deliver() {
+	defer contain.Panic(contain.Sessions, nil)
+	if w, ok := c.to.(session.Collector); ok {
+		w.Collect(c.resp)
+	} else {
+		c.to.Answered(c.resp)
+	}
 }
 
 // mailbox is the waiter of Do. It has room for one answer, so the answer can be delivered
@@ -163,15 +174,11 @@ func (e *Engine) unlockAndAnswer() {
 	e.done, e.spare = e.spare[:0], nil
 	e.mu.Unlock()
 	for _, c := range done {
-		if w, ok := c.to.(session.Collector); ok {
-			w.Collect(c.resp)
-		} else {
-			c.to.Answered(c.resp)
-		}
+		c.deliver()
 	}
 	for _, c := range done {
 		if w, ok := c.to.(session.Collector); ok {
-			w.Resume()
+			contain.Run(contain.Sessions, w.Resume)
 		}
 	}
 	clear(done)

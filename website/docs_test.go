@@ -120,21 +120,21 @@ func TestDocs_everyOptionHasItsPlace(t *testing.T) {
 
 func TestDocs_everyMetricHasItsPlace(t *testing.T) {
 	t.Parallel()
-	page := read(t, docs+"/api/agent.md")
+	page := read(t, docs+"/metrics.md")
 	for _, m := range find(t, `"(rondel_[a-z_]*[a-z])"`, sources(t, "../agent/telemetry")) {
 		if !strings.Contains(page, "`"+m[1]) {
-			t.Errorf("api/agent.md does not name the metric %s", m[1])
+			t.Errorf("metrics.md does not name the metric %s", m[1])
 		}
 	}
 }
 
 func TestMonitoring_asksForMetricsThatExist(t *testing.T) {
 	t.Parallel()
-	page := read(t, docs+"/api/agent.md")
+	page := read(t, docs+"/metrics.md")
 	for _, file := range []string{"dashboard.json", "alerts.yml"} {
 		for _, m := range find(t, `rondel_[a-z_]*[a-z]`, read(t, "../examples/monitoring/"+file)) {
 			if name := strings.TrimSuffix(m[0], "_bucket"); !strings.Contains(page, "`"+name) {
-				t.Errorf("%s asks for %s, which api/agent.md does not name", file, name)
+				t.Errorf("%s asks for %s, which metrics.md does not name", file, name)
 			}
 		}
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/rondel-project/rondel/agent/lifecycle"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/redis"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/services"
@@ -137,7 +138,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 
 	a.Sessions, err = sessions.New(sessions.Options{
 		Dir: a.dir, Config: cfg, Transport: a.transport, Backend: env.Store, Clock: env.Clock, NoTable: func() string { return a.Cluster.Unformed() },
-		Metrics: &a.Metrics.Sessions, Log: log,
+		Commands: command.Execute, Metrics: &a.Metrics.Sessions, Log: log,
 	})
 	if err != nil {
 		return nil, err

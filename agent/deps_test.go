@@ -96,7 +96,7 @@ agent/replicate: agent/backend agent/member agent/ring agent/session agent/repli
 agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
 agent/replicate/message: agent/ring agent/session
 agent/replicate/copies: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/transfer
-agent/replicate/replica: agent/backend agent/member agent/ring agent/session agent/replicate/message
+agent/replicate/replica: agent/session/keyvalue agent/backend agent/member agent/ring agent/session agent/replicate/message
 agent/replicate/takeover: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/transfer: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/touch: agent/backend agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
@@ -105,13 +105,14 @@ agent/rpc: agent/wire
 agent/secret:
 agent/services: api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
 agent/redis: agent/member agent/ring agent/redis/command agent/redis/glob agent/redis/merge agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/secret agent/session agent/telemetry agent/token
-agent/redis/command: agent/redis/resp
+agent/redis/command: agent/session/keyvalue agent/redis/resp
 agent/redis/resp:
 agent/redis/glob:
 agent/redis/merge:
 agent/redis/pubsub: agent/redis/glob agent/rpc agent/session agent/wire
-agent/session: agent/member agent/redis/command agent/ring
-agent/sessions: api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
+agent/session: agent/member agent/ring agent/session/keyvalue
+agent/session/keyvalue:
+agent/sessions: agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
 agent/snapshot: api
 agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions
 agent/store:

@@ -129,6 +129,9 @@ func (s *Server) sessionImport(p *parameters) (*session.Request, error) {
 	now := time.Now()
 	req.Saved.Created, req.Saved.Age = created.UnixMilli(), max(0, now.Sub(created))
 	req.Saved.Left = min(expires.Sub(now), req.MaxAge-req.Saved.Age)
+	if session.MarksNoExpiry(req.ID, req.TTL) {
+		req.Saved.Left = session.Forever
+	}
 	if req.Saved.Left <= 0 {
 		return nil, failure(http.StatusConflict, api.CodeSessionEnded, "the session's time was over at %s", expires.Format(time.RFC3339))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/secret"
@@ -69,7 +70,7 @@ func (o *owner) do(req *session.Request) *session.Response {
 		}
 		return &session.Response{Status: session.OK, Record: rec, Left: rec.TTL}
 	}
-	env := session.Env{MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true}
+	env := session.Env{MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
 	if rec != nil {
 		env.Left = rec.TTL
 	}

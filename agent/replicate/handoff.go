@@ -133,7 +133,7 @@ func (f *handoffs) onAck(m *message.HandoffAck) bool {
 // of it. Equal contents with a higher version are merged, too: the version of the result
 // is above both, so that all copies store it.
 func (ws *writes) merge(h ring.Slot, rec *session.Record, u *session.Update) *session.Change {
-	if expired := u.Left <= 1 && u.Full.TTL > 0 || u.Full.MaxAge > 0 && u.Age >= u.Full.MaxAge; rec == nil && expired && !u.Full.Dead {
+	if expired := u.Left <= 1 && u.Full.TTL > 0 || u.Full.MaxAge > 0 && u.Age >= u.Full.MaxAge; rec == nil && expired && !u.Full.Dead && !u.Full.NoExpiry {
 		return nil
 	}
 	m, conflicts := session.Merge(rec, u.Full)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/messagetest"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
@@ -60,7 +61,7 @@ func newTrio(t *testing.T, refuse bool) *trio {
 		cut: map[[2]member.Number]bool{}, done: map[uint64]*session.Response{}, lead: map[member.Number]bool{1: true, 2: true, 3: true}}
 	tab := messagetest.Table(refuse)
 	for _, m := range tab.Members {
-		c.nodes[m.Num] = NewNode(replica.Config{ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(30 * time.Minute), Seed: uint64(m.Num),
+		c.nodes[m.Num] = NewNode(replica.Config{ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(30 * time.Minute), Seed: uint64(m.Num), Run: command.Execute,
 			Defaults: replica.Defaults{TTL: 30 * time.Minute, MaxAge: 24 * time.Hour, MaxSize: 1 << 20}})
 	}
 	c.publish(tab)

@@ -247,7 +247,7 @@ func (ws *writes) env(h ring.Slot, rec *session.Record, req *session.Request) se
 	d := ws.Defaults
 	env := session.Env{
 		Gen: ws.Gen(h, rec), Stamp: ws.Stamp(), Now: ws.Now.Mono, Wall: ws.Now.Wall,
-		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge,
+		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run,
 		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone,
 	}
 	if rec == nil {
@@ -372,6 +372,8 @@ func (ws *writes) setTimes(e *session.Entry, r *session.Response) {
 	r.Idle = ws.Now.Since(e.Used)
 	if at, ok := e.Ends(); ok {
 		r.Left = max(time.Duration(at-ws.Now.Mono), 0)
+	} else if e.Rec.NoExpiry {
+		r.Left = session.Forever
 	}
 }
 

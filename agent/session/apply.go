@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // Env is what Apply needs besides the record and the request.
@@ -23,6 +25,8 @@ type Env struct {
 	Answered       bool          // the operation of the present record is not sent again
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
+	// Run runs the commands of requests of the kind Run.
+	Run keyvalue.Runner
 }
 
 // Change is the effect of a write.
@@ -111,7 +115,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 			c.Twin = rotate(base, req.NewID, env)
 			next.Rotated, resp.NewID = req.NewID, req.NewID
 		}
-		next.Dead, next.Attrs, next.Group, next.Principal = true, nil, "", ""
+		next.Dead, next.Attrs, next.Type, next.Group, next.Principal = true, nil, "", "", ""
 		next.countAll()
 		c.Full = true
 	}
@@ -133,13 +137,14 @@ func (r *Record) create(past *Record, req *Request, env Env) {
 	if age == 0 {
 		age = env.MaxAge
 	}
-	*r = Record{ID: req.ID, Created: env.Wall, TTL: ttl, MaxAge: age, Group: req.Group, Principal: req.Principal}
+	*r = Record{ID: req.ID, Created: env.Wall, MaxAge: age, Principal: req.Principal}
+	r.setStored(req.Group, ttl)
 	if past != nil {
 		r.Ver, r.Ops = past.Ver, past.Ops
 	}
 	switch req.Kind {
 	case Run:
-		r.TTL, r.MaxAge = endless(env.MaxAge), NamedMaxAge
+		r.TTL, r.NoExpiry, r.MaxAge = Forever, true, NamedMaxAge
 	case Import:
 		r.Created, r.Ver = req.Saved.Created, req.Saved.Version-1
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // Bounds for decoders, far above the limits in a configuration. They keep damaged messages
@@ -112,7 +112,7 @@ func readPlainAttr(r *codec.Reader) (a Attr) {
 	name, contentType := r.Bytes(maxName), r.Bytes(maxName)
 	a.Dead, a.Stamp = r.Bool(), Stamp{HLC: r.Uvarint(), Num: readNumber(r)}
 	value := r.Bytes(maxValue)
-	ofString := string(name) == command.StringField // as in most keys: it needs no memory
+	ofString := string(name) == keyvalue.StringField // as in most keys: it needs no memory
 	if ofString {
 		name = nil
 	}
@@ -126,7 +126,7 @@ func readPlainAttr(r *codec.Reader) (a Attr) {
 	text, n := b.String(), len(value)
 	a.Value = unsafe.Slice(unsafe.StringData(text), n)
 	if a.Name, a.Type = text[n:n+len(name)], text[n+len(name):]; ofString {
-		a.Name = command.StringField
+		a.Name = keyvalue.StringField
 	}
 	return a
 }
@@ -195,9 +195,9 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 	b = codec.AppendBytes(b, rec.ID)
 	b = AppendVersion(b, rec.Version())
 	b = binary.AppendVarint(b, rec.Created)
-	b = binary.AppendUvarint(b, uint64(rec.TTL))
+	b = binary.AppendUvarint(b, uint64(rec.StoredTTL()))
 	b = binary.AppendUvarint(b, uint64(rec.MaxAge))
-	b = codec.AppendBytes(b, rec.Group)
+	b = codec.AppendBytes(b, rec.Label())
 	b = codec.AppendBytes(b, rec.Principal)
 	b = codec.AppendBool(b, rec.Dead)
 	b = codec.AppendBytes(b, rec.Rotated)
@@ -215,8 +215,10 @@ func readRecord(r *codec.Reader, now int64) *Record {
 	v := ReadVersion(r)
 	rec.Gen, rec.Ver = v.Gen, v.Ver
 	rec.Created = r.Varint()
-	rec.TTL, rec.MaxAge = r.Duration(), r.Duration()
-	rec.Group, rec.Principal = r.String(maxName), r.String(maxName)
+	ttl := r.Duration()
+	rec.MaxAge = r.Duration()
+	rec.setStored(r.String(maxName), ttl)
+	rec.Principal = r.String(maxName)
 	rec.Dead = r.Bool()
 	rec.Rotated = ID(r.String(maxID))
 	rec.Attrs = readAttrs(r, new(attrRoom))

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -103,7 +104,7 @@ func jsonAttr(name, text string) Attr { return Attr{Name: name, Value: []byte(te
 func testEnv() Env {
 	return Env{
 		Gen: Gen{Epoch: 1}, Stamp: Stamp{HLC: 7, Num: 1}, Now: testNow, Wall: 1_700_000_000_000,
-		MaxSize: 1 << 20, TTL: 30 * time.Minute, MaxAge: 24 * time.Hour, MayCreate: true,
+		MaxSize: 1 << 20, TTL: 30 * time.Minute, MaxAge: 24 * time.Hour, MayCreate: true, Run: command.Execute,
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // keyPrefix begins the ids of sessions that applications keep under keys of their own, as
@@ -97,23 +97,20 @@ func (id ID) keySlot() (ring.Slot, bool) {
 
 // AsKey returns a record as the value of a key, for the commands that read and write it. left is
 // the time until it expires; rec may be nil.
-func AsKey(rec *Record, left time.Duration) command.Key {
+func AsKey(rec *Record, left time.Duration) keyvalue.Key {
 	if rec == nil || rec.Dead {
-		return command.Key{Type: command.None, Fields: &noFields}
+		return keyvalue.Key{Type: keyvalue.None, Fields: &noFields}
 	}
-	if isEndless(rec.TTL) {
-		left = command.NoEnd
+	if rec.NoExpiry {
+		left = keyvalue.NoEnd
 	}
-	return command.Key{Type: command.Type(rec.Group), Fields: (*fields)(&rec.Attrs), Left: left}
+	return keyvalue.Key{Type: rec.Type, Fields: (*fields)(&rec.Attrs), Left: left}
 }
 
-// A key whose client has set no end lives for session.max_age after its last write, and one
-// nanosecond, by which it is recognized: clients set whole milliseconds.
-func endless(maxAge time.Duration) time.Duration { return maxAge + 1 }
+// Forever stands for the TTL and the time left of a key that does not expire, where a duration is needed.
+const Forever = NamedMaxAge
 
-func isEndless(ttl time.Duration) bool { return ttl%time.Millisecond != 0 }
-
-// fields are the attributes of a key. Pointers to them cost no allocation in a command.Key.
+// fields are the attributes of a key. Pointers to them cost no allocation in a keyvalue.Key.
 type fields []*Attr
 
 var noFields fields
@@ -160,28 +157,24 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 	now := time.UnixMilli(env.Wall)
 	exists, extends := rec != nil, false
 	for _, args := range req.Commands {
-		cmd := command.Lookup(args[0])
-		if cmd == nil || !cmd.Accepts(len(args)) {
-			resp.Value = append(resp.Value, "-ERR the members of this cluster have different versions, and the key's owner does not know this command\r\n"...)
-			continue
-		}
 		key := AsKey(nil, 0)
 		if exists {
 			key = AsKey(next, left)
 		}
-		var ch command.Change
-		if resp.Value, ch = cmd.Run(key, args, now, resp.Value); len(resp.Value) > maxReplies {
+		var ch keyvalue.Change
+		if resp.Value, ch = env.Run(key, args, now, resp.Value); len(resp.Value) > maxReplies {
 			break
 		}
+		resp.Wrote = resp.Wrote || ch.Rewrites || ch.Expire
 		if ch.Delete {
 			exists, changed, c.Full = false, true, true
-			next.Attrs, next.TTL = nil, endless(env.MaxAge)
+			next.Attrs = nil
 			next.countAll()
 			continue
 		}
 		if ch.Put || len(ch.Set)+len(ch.Remove) > 0 {
 			if !exists {
-				exists, left, next.TTL = true, endless(env.MaxAge), endless(env.MaxAge)
+				left, next.TTL, next.NoExpiry = Forever, Forever, true
 			}
 			changed = true
 			c.edit(ch, env)
@@ -190,19 +183,21 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 		if !ch.Expire || !exists {
 			continue
 		}
-		to := ch.Left
-		if to == command.NoEnd {
-			to = endless(env.MaxAge)
+		to, noExpiry := ch.Left, ch.Left == keyvalue.NoEnd
+		if noExpiry {
+			to = Forever
 		}
-		if to == next.TTL || to >= left && to < next.TTL && !isEndless(next.TTL) {
+		switch {
+		case noExpiry && next.NoExpiry:
+		case noExpiry == next.NoExpiry && (to == next.TTL || to >= left && to < next.TTL):
 			extends = true // as a use of a session does
-		} else {
-			next.TTL, c.Full, changed = to, true, true
+		default:
+			next.TTL, next.NoExpiry, c.Full, changed = to, noExpiry, true, true
 		}
 		left = to
 	}
 	c.Full = c.Full || len(req.Commands) > 1 // Set has what the last one changed
-	c.ends = !exists
+	c.ends, resp.Wrote = !exists, resp.Wrote || changed
 	if rec == nil && !exists {
 		return false // a transaction has deleted the key that it created
 	}
@@ -213,16 +208,16 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 }
 
 // edit applies the change of one command to the fields.
-func (c *Change) edit(ch command.Change, env Env) {
+func (c *Change) edit(ch keyvalue.Change, env Env) {
 	next := c.Next
 	var set []*Attr
 	if ch.Put {
-		ch.Type = command.String
-		a := Attr{Name: command.StringField, Value: bytes.Clone(ch.Value), Stamp: env.Stamp}
+		ch.Type = keyvalue.String
+		a := Attr{Name: keyvalue.StringField, Value: bytes.Clone(ch.Value), Stamp: env.Stamp}
 		a.sum = a.checksum()
 		set = c.small.listOf(a)
 		for _, a := range next.Attrs {
-			if !a.Dead && a.Name != command.StringField {
+			if !a.Dead && a.Name != keyvalue.StringField {
 				ch.Remove = append(ch.Remove, a.Name)
 			}
 		}
@@ -230,8 +225,8 @@ func (c *Change) edit(ch command.Change, env Env) {
 	for _, f := range ch.Set {
 		set = append(set, NewAttr(f.Name, bytes.Clone(f.Value), "", false, env.Stamp))
 	}
-	if next.Group != string(ch.Type) && len(set) > 0 {
-		next.Group, c.Full = string(ch.Type), true
+	if next.Type != ch.Type && len(set) > 0 {
+		next.Type, c.Full = ch.Type, true
 	}
 	for _, name := range ch.Remove {
 		set = append(set, NewAttr(name, nil, "", true, env.Stamp))

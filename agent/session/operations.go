@@ -46,5 +46,5 @@ type Page struct {
 
 // Summary returns the record's line in a list.
 func (r *Record) Summary() Summary {
-	return Summary{ID: r.ID, Size: r.Size(), Version: r.Ver, Group: r.Group, Principal: r.Principal}
+	return Summary{ID: r.ID, Size: r.Size(), Version: r.Ver, Group: r.Label(), Principal: r.Principal}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // Gen is the generation in which a record was committed: the slot epoch. A detached member
@@ -183,15 +184,17 @@ const (
 // them copies only pointers to the others, and does not keep replaced values in memory.
 type Record struct {
 	// The first fields are those that a touch needs: they are in one cache line.
-	ID      ID
-	TTL     time.Duration
-	MaxAge  time.Duration
-	Dead    bool  // tombstone: deleted, expired or rotated away
-	removed int32 // number of removed attributes
-	Gen     Gen
-	Ver     uint64
+	ID       ID
+	TTL      time.Duration
+	MaxAge   time.Duration
+	Dead     bool  // tombstone: deleted, expired or rotated away
+	NoExpiry bool  // a key that lives until it is deleted or evicted, whatever TTL and MaxAge are
+	removed  int32 // number of removed attributes
+	Gen      Gen
+	Ver      uint64
 
-	Created   int64 // wall clock of the first owner in Unix milliseconds; only for people
+	Created   int64         // wall clock of the first owner in Unix milliseconds; only for people
+	Type      keyvalue.Type // of a key's value; empty for other sessions
 	Group     string
 	Principal string
 	Attrs     []*Attr // sorted by name
@@ -272,7 +275,7 @@ func (r *Record) sumWith(texts uint64) uint64 {
 	binary.LittleEndian.PutUint32(b[16:], r.Gen.Detach)
 	binary.LittleEndian.PutUint32(b[20:], uint32(r.Gen.Num))
 	binary.LittleEndian.PutUint64(b[24:], r.Ver)
-	binary.LittleEndian.PutUint64(b[32:], uint64(r.TTL))
+	binary.LittleEndian.PutUint64(b[32:], uint64(r.StoredTTL()))
 	binary.LittleEndian.PutUint64(b[40:], uint64(r.MaxAge))
 	if r.Dead {
 		b[48] = 1
@@ -284,12 +287,12 @@ func (r *Record) sumWith(texts uint64) uint64 {
 // hasTextsOf reports whether both records have the same textSum. Versions of a session mostly share the
 // texts, which are not read then.
 func (r *Record) hasTextsOf(o *Record) bool {
-	return r.ID == o.ID && r.Group == o.Group && r.Principal == o.Principal && r.Rotated == o.Rotated
+	return r.ID == o.ID && r.Label() == o.Label() && r.Principal == o.Principal && r.Rotated == o.Rotated
 }
 
 // textSum returns a checksum of the texts that few changes replace.
 func (r *Record) textSum() (h uint64) {
-	for _, s := range [...]string{string(r.ID), r.Group, r.Principal, string(r.Rotated)} {
+	for _, s := range [...]string{string(r.ID), r.Label(), r.Principal, string(r.Rotated)} {
 		h = bits.RotateLeft64(h, 17)
 		if s == "" {
 			h ^= noText
@@ -323,7 +326,7 @@ func (r *Record) count(a *Attr, by int) {
 // Memory of a session beside its contents, measured by BenchmarkTable_memory: for the record
 // with its entry and places in lists, for each attribute, and for each remembered operation.
 const (
-	recordMemory = 432
+	recordMemory = 448
 	attrMemory   = 128
 	opMemory     = 64
 )

@@ -124,6 +124,7 @@ type Response struct {
 	NewID  ID     // Rotate
 	Stale  bool
 	Replay bool // the operation was done before
+	Wrote  bool // Run: a command has written, if only what the key had. It is not sent to other members
 
 	Owner        member.Number
 	Replicas     []member.Number

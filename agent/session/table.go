@@ -57,6 +57,9 @@ func (e *Entry) Removed() bool { return e.removed }
 
 // Ends returns when the session expires if it is not used, and false if it never does.
 func (e *Entry) Ends() (int64, bool) {
+	if e.Rec.NoExpiry && !e.Rec.Dead {
+		return 0, false
+	}
 	at, ok := e.Deadline, e.Deadline != 0
 	if e.Rec.MaxAge > 0 && !e.Rec.Dead {
 		if m := e.Born + int64(e.Rec.MaxAge); !ok || m < at {
@@ -160,7 +163,7 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 		e.Born = min(e.Born, now-int64(age))
 		switch at := now + int64(left); {
 		case left <= 0:
-		case rec.Dead || e.Rec.Dead, rec.TTL != e.Rec.TTL: // the client has given it another end
+		case rec.Dead || e.Rec.Dead, rec.TTL != e.Rec.TTL, rec.NoExpiry != e.Rec.NoExpiry: // the client has given it another end
 			e.Deadline = at
 		default:
 			// A use that the sender does not know may have extended it.
@@ -181,6 +184,8 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 	case rec.Dead && left <= 0:
 		e.Deadline = now + int64(t.tombstoneTTL)
 	case rec.Dead:
+	case rec.NoExpiry:
+		e.Deadline = now + int64(Forever)
 	case rec.TTL == 0 && left <= 0:
 		e.Deadline = 0
 	case e.Deadline == 0:

@@ -18,6 +18,7 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 	"github.com/rondel-project/rondel/agent/store"
 	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/agent/wire"
@@ -31,6 +32,7 @@ type Options struct {
 	Backend   backend.Store       // has all sessions; nil: the members keep them
 	Clock     func() replica.Time // nil: this machine's
 	NoTable   func() string       // says why this agent has no table
+	Commands  keyvalue.Runner     // runs the commands of Redis clients
 	Metrics   *telemetry.Sessions
 	Log       hclog.Logger
 }
@@ -59,7 +61,7 @@ func New(o Options) (*Sessions, error) {
 	engineOptions := engine.Options{
 		Config: replica.Config{
 			ID: o.Dir.ID, Boot: o.Dir.Boot, Params: replica.DefaultParams(o.Config.Session.TTL), Defaults: defaults(o.Config),
-			Seed: uint64(time.Now().UnixNano()),
+			Seed: uint64(time.Now().UnixNano()), Run: o.Commands,
 		},
 		Backend: s.Backend, Link: &link{transport: o.Transport, requests: s.requests}, Clock: o.Clock,
 	}

@@ -24,7 +24,7 @@ func benchmark(b *testing.B, rec *session.Record, words ...string) {
 
 func record(group, name string) *session.Record {
 	value := bytes.Repeat([]byte("x"), 1000)
-	return &session.Record{Group: group, TTL: time.Minute, Attrs: []*session.Attr{session.NewAttr(name, value, "", false, session.Stamp{})}}
+	return &session.Record{Type: command.Type(group), TTL: time.Minute, Attrs: []*session.Attr{session.NewAttr(name, value, "", false, session.Stamp{})}}
 }
 
 func BenchmarkRun_get(b *testing.B) { benchmark(b, record("string", "value"), "GET", "session") }

@@ -6,61 +6,36 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // Type is the type of a key's value.
-type Type string
+type Type = keyvalue.Type
 
 // The types, as TYPE names them.
 const (
-	None   Type = "none"
-	String Type = "string"
+	None   Type = keyvalue.None
+	String Type = keyvalue.String
 	Hash   Type = "hash"
 	Set    Type = "set"
 
 	SortedSet Type = "zset"
 )
 
-// Fields are the fields of a value, sorted by name: those of a hash, the members of a set,
-// whose values are empty, or the one field of a string.
-type Fields interface {
-	Get(name string) ([]byte, bool)
-	Len() int
-	All() iter.Seq2[string, []byte]
-}
+// What commands read and change is described in package keyvalue.
+type (
+	Fields = keyvalue.Fields
+	Key    = keyvalue.Key
+	Field  = keyvalue.Field
+	Change = keyvalue.Change
+)
 
-// StringField is the name of a string's field. The HTTP API shows it.
-const StringField = "value"
+// StringField is the name of a string's field.
+const StringField = keyvalue.StringField
 
-// Key is a key before a command.
-type Key struct {
-	Type   Type // None: there is no such key
-	Fields Fields
-	Left   time.Duration // until it ends; NoEnd: the client has set no end
-}
-
-// NoEnd is the time left of a key whose client has set no end.
-const NoEnd time.Duration = -1
-
-// Field is a field that a command sets.
-type Field struct {
-	Name  string
-	Value []byte // a part of the arguments, or new
-}
-
-// Change is what a command changes of its key. A key that has no fields left is deleted.
-type Change struct {
-	Delete bool     // the key; nothing else counts then
-	Type   Type     // of the value from now on, if fields are set
-	Set    []Field  // each name once
-	Remove []string // fields that exist
-	// Put says that the key's value is a string from now on, which is Value.
-	Put   bool
-	Value []byte // a part of the arguments, or new
-	// Expire says that Left is the time until the key ends, from now on: NoEnd or positive.
-	Expire bool
-	Left   time.Duration
-}
+// NoEnd is the time left of a key that does not expire.
+const NoEnd = keyvalue.NoEnd
 
 // call is one run of a command.
 type call struct {
@@ -160,6 +135,15 @@ func (c *Command) Run(key Key, args [][]byte, now time.Time, out []byte) (reply 
 	*x = call{}
 	calls.Put(x)
 	return reply, change
+}
+
+// Execute is the keyvalue.Runner of these commands.
+func Execute(key Key, args [][]byte, now time.Time, out []byte) (reply []byte, change Change) {
+	cmd := Lookup(args[0])
+	if cmd == nil || !cmd.Accepts(len(args)) {
+		return append(out, "-ERR the members of this cluster have different versions, and the key's owner does not know this command\r\n"...), Change{}
+	}
+	return cmd.Run(key, args, now, out)
 }
 
 // calls saves an allocation for each run.

@@ -40,7 +40,7 @@ func (k *keys) do(t *rapid.T, key string, commands ...[]string) string {
 	}
 	c, r := session.Apply(rec, req, session.Env{
 		Gen: session.Gen{Epoch: 1}, Stamp: session.Stamp{HLC: uint64(now.UnixMilli()) << 16}, Now: now.UnixNano(), Wall: now.UnixMilli(),
-		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true,
+		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Run: command.Execute,
 	})
 	if r.Status != session.OK {
 		t.Fatalf("%q: %+v", commands, r)

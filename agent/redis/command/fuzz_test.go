@@ -25,8 +25,8 @@ func FuzzRun(f *testing.F) {
 		return session.NewAttr(name, []byte(value), "", false, session.Stamp{})
 	}
 	records := []*session.Record{
-		nil, {Group: "string", TTL: time.Minute, Attrs: []*session.Attr{attr("value", "5")}},
-		{Group: "hash", Attrs: []*session.Attr{attr("a", "5"), attr("b", "x\r\n")}}, {Group: "set", Attrs: []*session.Attr{attr("a", "")}},
+		nil, {Type: "string", TTL: time.Minute, Attrs: []*session.Attr{attr("value", "5")}},
+		{Type: "hash", Attrs: []*session.Attr{attr("a", "5"), attr("b", "x\r\n")}}, {Type: "set", Attrs: []*session.Attr{attr("a", "")}},
 	}
 	f.Fuzz(func(t *testing.T, text []byte, which uint8) {
 		args := command.Resolve(bytes.Split(text, []byte(" ")))

@@ -48,8 +48,9 @@ func (c *call) setFields() (added int, ok bool) {
 	}
 	set := make([]Field, 0, len(c.args)/2-1)
 	for i := 2; i < len(c.args); i += 2 {
-		set = append(set, Field{string(c.args[i]), c.args[i+1]})
+		set = append(set, Field{Name: string(c.args[i]), Value: c.args[i+1]})
 	}
+	c.change.Rewrites = true
 	return c.add(Hash, set)
 }
 
@@ -100,7 +101,7 @@ func hincrby(c *call) {
 	}
 	name := string(c.args[2])
 	if v, ok := c.sum(name, n, "ERR hash value is not an integer"); ok {
-		c.add(Hash, []Field{{name, v}})
+		c.add(Hash, []Field{{Name: name, Value: v}})
 	}
 }
 

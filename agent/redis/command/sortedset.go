@@ -71,7 +71,7 @@ func zadd(c *call) {
 	}
 	set := make([]Field, 0, len(scores))
 	for name, score := range scores {
-		set = append(set, Field{name, strconv.AppendFloat(nil, score, 'g', -1, 64)})
+		set = append(set, Field{Name: name, Value: strconv.AppendFloat(nil, score, 'g', -1, 64)})
 	}
 	if _, ok := c.add(SortedSet, set); !ok {
 		return

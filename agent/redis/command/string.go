@@ -195,6 +195,7 @@ func (c *call) sum(field string, n int64, notNumber string) ([]byte, bool) {
 
 // put makes the key a string of this value. If it is that already, nothing changes.
 func (c *call) put(value []byte) {
+	c.change.Rewrites = true
 	if c.key.Type != String || !bytes.Equal(c.value(), value) {
 		c.change.Put, c.change.Value = true, value
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/replicate/messagetest"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -68,7 +69,7 @@ func (c *cluster) options(num member.Number) Options {
 	return Options{
 		Link: clusterLink{c, num}, Clock: func() replica.Time { return c.now },
 		Config: replica.Config{
-			ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(ttl), Seed: uint64(num),
+			ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(ttl), Seed: uint64(num), Run: command.Execute,
 			Defaults: replica.Defaults{TTL: ttl, MaxAge: 24 * time.Hour, MaxSize: 1 << 20},
 		},
 	}

@@ -14,7 +14,7 @@ import (
 
 func matches(f session.Filter, r *session.Record) bool {
 	return strings.HasPrefix(string(r.ID), f.Prefix) && (f.After == "" || string(r.ID) > f.After) &&
-		(f.Group == "" || r.Group == f.Group) && (f.Principal == "" || r.Principal == f.Principal)
+		(f.Group == "" || r.Label() == f.Group) && (f.Principal == "" || r.Principal == f.Principal)
 }
 
 // Owned lists the living sessions that this member serves, sorted by id. Records with

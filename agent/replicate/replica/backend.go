@@ -25,15 +25,15 @@ func (s *State) ToBackend(generation uint64, u *session.Update) *backend.Session
 	switch {
 	case rec.Dead:
 		left = 0
-	case rec.TTL == 0:
+	case rec.TTL == 0, rec.NoExpiry:
 		left = forever
 	}
-	if rec.MaxAge > 0 && !rec.Dead {
+	if rec.MaxAge > 0 && !rec.Dead && !rec.NoExpiry {
 		left = min(left, rec.MaxAge-u.Age)
 	}
 	now := s.WallTime()
 	return &backend.Session{
-		ID: rec.ID, Version: BackendVersion(generation, rec), Dead: rec.Dead, Group: rec.Group, Principal: rec.Principal, Size: rec.Size(),
+		ID: rec.ID, Version: BackendVersion(generation, rec), Dead: rec.Dead, Group: rec.Label(), Principal: rec.Principal, Size: rec.Size(),
 		Saved: now, Deadline: now.Add(left), Data: session.AppendUpdate(make([]byte, 0, rec.Size()+256), u, s.Now.Mono),
 	}
 }
@@ -55,6 +55,8 @@ func (s *State) FromBackend(h ring.Slot, found *backend.Session) error {
 	left := found.Deadline.Sub(now) + 2*maxClockError*time.Millisecond // so that no session ends early
 	if u.Full.Dead {
 		left += s.Params.Tombstone
+	} else if u.Full.NoExpiry {
+		left = session.Forever
 	}
 	if e := s.Records.Get(h, found.ID); e != nil {
 		if e.Generation == found.Version.Gen.Epoch && e.Rec.Ver == u.Full.Ver {

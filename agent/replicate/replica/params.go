@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // Config configures one member's part of the protocol.
@@ -12,7 +13,8 @@ type Config struct {
 	Boot     member.Boot
 	Params   Params
 	Defaults Defaults
-	Seed     uint64 // of jitter and of operation ids
+	Seed     uint64          // of jitter and of operation ids
+	Run      keyvalue.Runner // runs commands on keys
 }
 
 // Params are the times and bounds of the protocol. DefaultParams returns the

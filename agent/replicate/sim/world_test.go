@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/replicate"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -260,7 +261,7 @@ func (h *host) start() {
 	h.calls, h.lead, h.leader, h.tableSeen, h.divergence = map[call]func(*replica.Answer){}, nil, -1, 0, 0
 	h.gossip.init(h)
 	h.node = replicate.NewNode(replica.Config{
-		ID: h.id, Boot: h.boot, Params: w.params(), Seed: w.rng.Uint64(),
+		ID: h.id, Boot: h.boot, Params: w.params(), Seed: w.rng.Uint64(), Run: command.Execute,
 		Defaults: replica.Defaults{TTL: sessionTTL, MaxAge: 12 * time.Hour, MaxSize: 1 << 20},
 	})
 	if h.disk != nil {

@@ -1,0 +1,61 @@
+package keyvalue
+
+import (
+	"iter"
+	"time"
+)
+
+// Runner runs one command on a key, and appends the reply to out.
+type Runner func(key Key, args [][]byte, now time.Time, out []byte) (reply []byte, change Change)
+
+// Type is the type of a key's value, as the command TYPE names it.
+type Type string
+
+// The types that records have to know. Commands define others.
+const (
+	None   Type = "none"
+	String Type = "string"
+)
+
+// Fields are the fields of a value, sorted by name: those of a hash, the members of a set,
+// whose values are empty, or the one field of a string.
+type Fields interface {
+	Get(name string) ([]byte, bool)
+	Len() int
+	All() iter.Seq2[string, []byte]
+}
+
+// StringField is the name of a string's field. The HTTP API shows it.
+const StringField = "value"
+
+// Key is a key before a command.
+type Key struct {
+	Type   Type // None: there is no such key
+	Fields Fields
+	Left   time.Duration // until it ends; NoEnd: the client has set no end
+}
+
+// NoEnd is the time left of a key whose client has set no end.
+const NoEnd time.Duration = -1
+
+// Field is a field that a command sets.
+type Field struct {
+	Name  string
+	Value []byte // a part of the arguments, or new
+}
+
+// Change is what a command changes of its key. A key that has no fields left is deleted.
+type Change struct {
+	Delete bool     // the key; nothing else counts then
+	Type   Type     // of the value from now on, if fields are set
+	Set    []Field  // each name once
+	Remove []string // fields that exist
+	// Put says that the key's value is a string from now on, which is Value.
+	Put   bool
+	Value []byte // a part of the arguments, or new
+	// Expire says that Left is the time until the key ends, from now on: NoEnd or positive.
+	Expire bool
+	Left   time.Duration
+	// Rewrites says that the command counts as a write for WATCH, even if it changes nothing.
+	Rewrites bool
+}

@@ -16,10 +16,11 @@ DATE    := $(shell git log -1 --format=%cI 2>/dev/null)
 STAMP   := -X $(MODULE)/agent/version.commit=$(COMMIT) -X $(MODULE)/agent/version.date=$(DATE)
 GOBUILD := CGO_ENABLED=0 $(GO) build -buildvcs=false -trimpath -ldflags '-s -w $(STAMP)'
 
-STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+LAST_RELEASE := d9758204
+STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck vulncheck lint deps tidy docs docs-check man website website-serve cover changelog dist clean setup
+.PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps tidy docs docs-check man website website-serve cover changelog dist clean setup
 
 help: ## list targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -100,7 +101,7 @@ bench-idle: ## measure the processor time of 3 and 12 idle agents for SECS (4) s
 	$(GO) build -trimpath -o bin/rondel-bench .
 	@for n in 3 12; do scripts/bench-idle.sh bin/rondel-bench $$n $(SECS) || exit 1; done
 
-check: modules fmt vet staticcheck vulncheck lint deps docs-check tidy ## analyse the code without running it
+check: modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps docs-check tidy ## analyse the code without running it
 
 modules:
 	@scripts/retry.sh $(GO) mod download
@@ -115,6 +116,16 @@ vet:
 staticcheck:
 	@scripts/retry.sh $(GO) run $(STATICCHECK) -version
 	$(GO) run $(STATICCHECK) ./...
+
+golangci-lint:
+	@GO="$(GO)" scripts/golangci-lint.sh
+
+apidiff:
+	GO="$(GO)" scripts/apidiff.sh $(LAST_RELEASE)
+
+.PHONY: record-release
+record-release: ## record the commands, options, routes and metrics that later versions must keep
+	RECORD_RELEASE=true $(GO) test -count=1 -run TestLastRelease ./command ./agent/config ./agent/httpapi ./agent/telemetry
 
 vulncheck:
 	@GO="$(GO)" scripts/vulncheck.sh

@@ -26,3 +26,13 @@ func TestLastRelease_commandsAndFlags(t *testing.T) {
 	}
 	releasetest.Compare(t, facts)
 }
+
+func TestEncryptFlag(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]int{"MDEyMzQ1Njc4OWFiY2RlZg==": 0, strings.TrimSpace(run(t, "", "keygen").stdout): 0, "hunter2": 1} {
+		got := run(t, "", "validate", "-dev", "-encrypt="+value)
+		if got.code != want || strings.Contains(got.stdout+got.stderr, value) {
+			t.Errorf("-encrypt=%s: %+v, want exit code %d and the value hidden", value, got, want)
+		}
+	}
+}

@@ -28,6 +28,7 @@ type decoder struct {
 // is JSON if its first character is a brace, else HCL.
 func (l *loader) decode(name string, text []byte) {
 	l.source = Origins{}
+	text = quotedKeygen.ReplaceAll(text, []byte("$1"))
 	d := &decoder{loader: l, name: name, text: text}
 	parser := hclparse.NewParser()
 	parse := parser.ParseHCL
@@ -57,8 +58,8 @@ func isJSON(name string, text []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(text), []byte("{"))
 }
 
-// jsonProblem finds the first place where a text is not JSON, which is behind the
-// last part that could be read: HCL's parser names a later one.
+// jsonProblem finds the first place where a text is not JSON: HCL's parser names a later one.
+// What is missing belongs behind the last part that could be read; a wrong character has its own line.
 func jsonProblem(text []byte) *Problem {
 	var syntax *json.SyntaxError
 	var value json.RawMessage
@@ -70,12 +71,21 @@ func jsonProblem(text []byte) *Problem {
 	if !strings.HasPrefix(rule, "unexpected end") {
 		read, next = read[:len(read)-1], read[len(read)-1]
 	}
+	untilNext := read
 	read = bytes.TrimRight(read, " \t\r\n")
+	afterValue := strings.Contains(rule, " after object key:value pair") || strings.Contains(rule, " after array element")
 	switch {
-	case strings.Contains(rule, " after object key:value pair"), strings.Contains(rule, " after array element"):
+	case strings.HasPrefix(rule, "unexpected end"):
+	case next == '/' || next == '#':
+		read, rule = untilNext, rule+"; JSON has no comments"
+	case strings.Contains(rule, " after top-level value"):
+		read, rule = untilNext, "there is text after the document's closing brace"
+	case afterValue && next != '}' && next != ']':
 		rule = "a comma is missing after the last value in this line"
 	case bytes.HasSuffix(read, []byte(",")) && (next == '}' || next == ']'):
 		rule = "remove the last comma in this line: no value follows it"
+	default:
+		read = untilNext
 	}
 	return &Problem{Origin: Origin{Line: 1 + bytes.Count(read, []byte("\n"))}, Rule: "is not JSON: " + rule}
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"net/netip"
 	"os"
+	"regexp"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/secret"
@@ -10,6 +11,10 @@ import (
 
 // secretOptions names the options whose values are never shown.
 var secretOptions = []string{"secret", "encrypt"}
+
+// quotedKeygen matches what a shell makes of encrypt = "$(rondel keygen)". Scripts for release
+// 9cec3f5, whose keygen prints the secret alone, write their configuration that way.
+var quotedKeygen = regexp.MustCompile(`"secret = ("[A-Za-z0-9+/]{43}=")"`)
 
 // warnOfReadableSecrets warns of a configuration file with a secret that other users
 // can read.

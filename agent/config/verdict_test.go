@@ -149,10 +149,18 @@ replicas = 3`)
 func TestLoad_jsonFault(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"{\n \"dev\": true\n\n \"data_dir\": \"/x\"\n}":             ":2: is not JSON: a comma is missing after the last value in this line",
-		"{\n \"join\": [\"a\"\n \"b\"],\n \"dev\": true\n":          ":2: is not JSON: a comma is missing after the last value in this line",
-		"{\n \"dev\": true,\n\n}":                                   ":2: is not JSON: remove the last comma",
-		"{\n \"dev\": true\n":                                       ":2: is not JSON: unexpected end of JSON input",
+		"{\n \"dev\": true\n\n \"data_dir\": \"/x\"\n}":    ":2: is not JSON: a comma is missing after the last value in this line",
+		"{\n \"join\": [\"a\"\n \"b\"],\n \"dev\": true\n": ":2: is not JSON: a comma is missing after the last value in this line",
+		"{\n \"dev\": true\n}\n\nmore\n":                   ":5: is not JSON: there is text after the document's closing brace",
+		"{\n \"dev\": true\n}\n}":                          ":4: is not JSON: there is text after",
+		"{}\r\n{}\r\n":                                     ":2: is not JSON: there is text after",
+		"{}\n\x00":                                         ":2: is not JSON: there is text after",
+		"{}\n;":                                            ":2: is not JSON: there is text after",
+		"{\n // why\n \"dev\": true\n}":                    ":2: is not JSON: invalid character '/' looking for beginning of object key string; JSON has no comments",
+		"{\n\n dev: true\n}":                               ":3: is not JSON: invalid character 'd'",
+		"{\n \"join\": [\"a\"\n}":                          ":3: is not JSON: invalid character '}'",
+		"{\n \"dev\": true,\n\n}":                          ":2: is not JSON: remove the last comma",
+		"{\n \"dev\": true\n":                              ":2: is not JSON: unexpected end of JSON input",
 		"{\n \"encrypt\": \"secret\"\n \"service\": {\"a\": {}}\n}": ":2: is not JSON: a comma",
 	} {
 		problems := mustFail(t, Options{Paths: []string{write(t, t.TempDir(), "a.json", text)}, Flags: []Setting{devFlag()}})

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
+	"regexp"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/watch"
@@ -31,8 +32,12 @@ func New() Secret {
 	return Secret{string(b)}
 }
 
-// Parse reads a secret as Text writes it. Padding may be left out.
+// written is the pattern of the lines that Line returns.
+var written = regexp.MustCompile(`^\s*secret\s*=\s*"([^"]*)"\s*$`)
+
+// Parse reads a secret as Text or Line writes it. Padding may be left out.
 func Parse(text string) (Secret, error) {
+	text = written.ReplaceAllString(text, "$1")
 	b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.TrimSpace(text), "="))
 	if err != nil || len(b) < minSize || len(b) > maxSize {
 		return Secret{}, ErrFormat

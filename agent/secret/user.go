@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
@@ -35,9 +34,6 @@ func ReadFile(path string) ([]Secret, error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		if m := written.FindStringSubmatch(line); m != nil {
-			line = m[1]
-		}
 		s, err := Parse(line)
 		if err != nil {
 			return nil, fmt.Errorf("a secret in %s %w", path, err)
@@ -49,9 +45,6 @@ func ReadFile(path string) ([]Secret, error) {
 	}
 	return all, nil
 }
-
-// written is the pattern of the lines that Line returns.
-var written = regexp.MustCompile(`^secret\s*=\s*"([^"]*)"$`)
 
 // OfUser returns the secret in dir, and creates it if there is none. Agents that start at
 // the same moment get the same one.

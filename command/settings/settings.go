@@ -35,6 +35,7 @@ func table() []setting {
 		{"service", "service", "NAME:PORT", "an application on this machine that gets requests", true},
 		{"profile", "profile", "lan|wan|local", "gossip timings (default lan)", false},
 		{"secret-file", "secret_file", "FILE", "file with the cluster's secret, from `rondel keygen`", false},
+		{"encrypt", "encrypt", "SECRET", "the cluster's secret; ps shows flags to all users, so prefer -secret-file", false},
 		{"log-level", "log_level", "LEVEL", "trace, debug, info, warn or error (default info)", false},
 		{"pid-file", "pid_file", "FILE", "file for the process id", false},
 	}

@@ -81,7 +81,7 @@ type Snapshot struct {
 type ServiceRegistration struct {
 	ID      string `json:"ID,omitempty" opt:"-"` // default: NAME:PORT
 	Name    string `json:"Name" opt:"name"`
-	Address string `json:"Address,omitempty" opt:"address"` // default: the agent's own
+	Address string `json:"Address,omitempty" opt:"address"` // default: loopback, or the agent's address if it listens only there
 	Port    int    `json:"Port" opt:"port" rule:"1..65535"`
 	Weight  *int   `json:"Weight,omitempty" opt:"weight" default:"100" rule:"0..65535"` // 0: no new clients
 	Backup  bool   `json:"Backup,omitempty" opt:"backup"`
@@ -98,6 +98,9 @@ type ServiceRegistration struct {
 // ServiceCheck is one health check of an instance: exactly one of HTTP, TCP
 // and TTL is set.
 type ServiceCheck struct {
+	// ID is accepted and has no effect: the agent names checks itself. See [CheckStatus.ID].
+	ID string `json:"ID,omitempty"`
+
 	HTTP     string   `json:"HTTP,omitempty" opt:"http"` // a path of the instance, or a URL
 	TCP      string   `json:"TCP,omitempty" opt:"tcp"`   // HOST:PORT, or :PORT of the instance
 	TTL      Duration `json:"TTL,omitempty" opt:"ttl" rule:"10ms..24h|0s"`
@@ -141,7 +144,9 @@ type Service struct {
 
 // CheckStatus is a check and its last result.
 type CheckStatus struct {
-	ID string `json:"ID"` // for heart-beats: service:INSTANCE, from the second check on service:INSTANCE:N
+	// ID names the check in heartbeats: service:INSTANCE, and from the second check on
+	// service:INSTANCE:N. It is service:INSTANCE~N if another instance is called INSTANCE:N.
+	ID string `json:"ID"`
 	ServiceCheck
 	Status string    `json:"Status"` // passing, warning or critical
 	Output string    `json:"Output"`

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -58,6 +59,7 @@ type Local struct {
 type localInstance struct {
 	reg           api.ServiceRegistration
 	given         api.ServiceRegistration // as it was registered by API, without defaults
+	found         string                  // where it listens, if reg has no address; empty: not known
 	configured    bool
 	inMaintenance bool
 	reason        string
@@ -185,6 +187,9 @@ func renew(o *localInstance, r api.ServiceRegistration) *localInstance {
 	n := &localInstance{}
 	if o != nil {
 		*n = *o
+	}
+	if !o.listensAs(r) {
+		n.found = ""
 	}
 	unchecked := Critical
 	if o != nil && len(o.checks) > 0 && o.reg.Address == r.Address && o.reg.Port == r.Port &&
@@ -386,7 +391,7 @@ func (l *Local) publishLocked(o *localInstance) {
 // instance returns the instance as it is published.
 func (o *localInstance) instance() Instance {
 	i := Instance{
-		ID: o.reg.ID, Name: o.reg.Name, Address: o.reg.Address, Port: o.reg.Port,
+		ID: o.reg.ID, Name: o.reg.Name, Address: cmp.Or(o.reg.Address, o.found), Port: o.reg.Port,
 		Weight: o.weight(), Backup: o.reg.Backup, Tags: o.reg.Tags,
 		Protocol: o.reg.Protocol, SendProxy: o.reg.SendProxy,
 		MaxConnections: o.reg.MaxConnections, SlowStart: time.Duration(o.reg.SlowStart),
@@ -402,8 +407,8 @@ func (o *localInstance) instance() Instance {
 	return i
 }
 
-// Instances returns this agent's instances, sorted by id. Member, MemberName and a
-// default address are empty.
+// Instances returns this agent's instances, sorted by id. Member, MemberName and an
+// address that is neither set nor found are empty.
 func (l *Local) Instances() []Instance {
 	l.mu.Lock()
 	defer l.mu.Unlock()

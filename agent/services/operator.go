@@ -2,31 +2,18 @@ package services
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/httpapi"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/wire"
 	"github.com/rondel-project/rondel/api"
 )
-
-const checkPrefix = "service:"
-
-// checkID names a check: service:INSTANCE, from the second on with its number.
-func checkID(instance string, index int) string {
-	if index == 0 {
-		return checkPrefix + instance
-	}
-	return fmt.Sprintf("%s%s:%d", checkPrefix, instance, index+1)
-}
 
 // Services implements httpapi.Services.
 func (s *Services) Services() (out []api.Service) {
@@ -36,7 +23,7 @@ func (s *Services) Services() (out []api.Service) {
 			continue // deregistered meanwhile
 		}
 		v := api.Service{
-			ID: i.ID, Name: i.Name, Address: i.Address, Port: i.Port, Weight: i.Weight, Backup: i.Backup, Tags: append([]string{}, i.Tags...),
+			ID: i.ID, Name: i.Name, Address: s.place(reg).Address, Port: i.Port, Weight: i.Weight, Backup: i.Backup, Tags: append([]string{}, i.Tags...),
 			Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: api.Duration(i.SlowStart),
 			Health: string(i.Health), Maintenance: i.Maintenance, Drain: i.Draining, Load: i.Load, Checks: []api.CheckStatus{},
 		}
@@ -44,11 +31,8 @@ func (s *Services) Services() (out []api.Service) {
 		if i.Maintenance {
 			v.Reason = i.Reason
 		}
-		if v.Address == "" {
-			v.Address = s.Address
-		}
 		for k, c := range i.Checks {
-			cs := api.CheckStatus{ID: checkID(i.ID, k), Status: string(c.Health), Output: c.Reason, Since: c.Since}
+			cs := api.CheckStatus{ID: s.checkID(i.ID, k), Status: string(c.Health), Output: c.Reason, Since: c.Since}
 			if k < len(reg.Checks) {
 				cs.ServiceCheck = reg.Checks[k]
 			}
@@ -64,18 +48,19 @@ func (s *Services) Register(r api.ServiceRegistration) (out api.RegisterResult, 
 	if err := s.needsRoute(r.Name); err != nil {
 		return out, fault.New(fault.ErrConflict, err)
 	}
-	if err := s.Local.Register(r); err != nil {
-		return out, err
-	}
 	if r.ID == "" {
 		r.ID = fmt.Sprintf("%s:%d", r.Name, r.Port)
+	}
+	warnings := s.dropCheckIDs(&r)
+	if err := s.Local.Register(r); err != nil {
+		return out, err
 	}
 	cfg := s.Config.Get()
 	if cfg.Proxy.Listens() && len(cfg.Routes) > 0 && !cfg.HasRouteTo(r.Name) {
 		s.log.Warn("registered an instance that gets no requests here: no route leads to its service", "instance", r.ID, "service", r.Name)
-		out.Warning = fmt.Sprintf("%s gets no requests from this agent, because no route leads to service %s: add one to the configuration and reload it, as in route %[2]q { host = \"%[2]s.example.com\" }", r.ID, r.Name)
+		warnings = append(warnings, fmt.Sprintf("%s gets no requests from this agent, because no route leads to service %s: add one to the configuration and reload it, as in route %[2]q { host = \"%[2]s.example.com\" }", r.ID, r.Name))
 	}
-	return out, nil
+	return api.RegisterResult{Warning: strings.Join(warnings, "; ")}, nil
 }
 
 // needsRoute refuses a second service where no route is configured: after a restart,
@@ -170,21 +155,4 @@ func (s *Services) weigh(_ context.Context, _ wire.Hello, w weight) (string, err
 		return err.Error(), nil
 	}
 	return "", nil
-}
-
-// Report implements httpapi.Checks. The id is that of a check, or that of an instance,
-// which means its first check with a TTL.
-func (s *Services) Report(id string, b httpapi.HeartBeat) error {
-	instance := strings.TrimPrefix(id, checkPrefix)
-	err := s.checks.Beat(instance, 0, check.Status(b.Status), b.Note)
-	if i := strings.LastIndexByte(instance, ':'); errors.Is(err, check.ErrUnknownCheck) && i > 0 {
-		number, nerr := strconv.Atoi(instance[i+1:])
-		if nerr == nil && number > 0 && s.checks.Beat(instance[:i], number, check.Status(b.Status), b.Note) == nil {
-			instance, err = instance[:i], nil
-		}
-	}
-	if err != nil || b.Load == nil {
-		return err
-	}
-	return s.SetLoad(instance, *b.Load)
 }

@@ -30,7 +30,7 @@ import (
 // Options are what Services are built from.
 type Options struct {
 	Self    member.ID
-	Address string // where instances are reached that name no address
+	Address string // the one that this agent advertises
 	Config  *watch.Value[*config.Runtime]
 	Catalog *catalog.Catalog  // gets the records of the instances here
 	Others  catalog.Publisher // gets them too, for the other members
@@ -45,6 +45,9 @@ type Services struct {
 	log    hclog.Logger
 	checks *check.Runner
 
+	fallback   string        // where an instance without an address may listen instead of loopback; empty: nowhere
+	registered chan struct{} // wakes locateAll
+
 	transport *wire.Transport
 
 	mu        sync.Mutex // guards the rest
@@ -55,14 +58,17 @@ type Services struct {
 // New reads the registrations that an earlier run has kept. It publishes nothing before
 // Start.
 func New(o Options) (s *Services, err error) {
-	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}}
+	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}, registered: make(chan struct{}, 1)}
+	if o.Address != catalog.DefaultAddress(o.Address) {
+		s.fallback = o.Address
+	}
 	s.checks = check.NewRunner(func(c check.State) {
 		s.SetCheck(c.Instance, c.Index, c.Status, c.Reason)
 		level := hclog.Warn
 		if c.Status == check.Passing {
 			level = hclog.Info
 		}
-		s.log.Log(level, "health check of an instance", "check", checkID(c.Instance, c.Index), "status", string(c.Status), "reason", c.Reason)
+		s.log.Log(level, "health check of an instance", "check", s.checkID(c.Instance, c.Index), "status", string(c.Status), "reason", c.Reason)
 	})
 	s.Local, err = catalog.OpenLocal(catalog.LocalOptions{Dir: o.Config.Get().Node.DataDir, Publisher: s, OnInstance: s.setChecks})
 	return s, err
@@ -90,6 +96,7 @@ func (s *Services) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.checks.Run(ctx) })
 	group.Go(func() error { return s.expireDrains(ctx) })
+	group.Go(func() error { return s.locateAll(ctx) })
 	return group.Wait()
 }
 
@@ -158,6 +165,9 @@ func (s *Services) Restore() {
 // place returns where an instance beside this agent listens.
 func (s *Services) place(r api.ServiceRegistration) catalog.Instance {
 	i := catalog.Instance{Address: r.Address, Port: r.Port}
+	if i.Address == "" && s.fallback != "" {
+		i.Address = s.Found(r)
+	}
 	if i.Address == "" {
 		i.Address = catalog.DefaultAddress(s.Address)
 	}
@@ -182,6 +192,7 @@ func (s *Services) setChecks(r api.ServiceRegistration, removed bool) {
 		s.checks.Remove(r.ID)
 		return
 	}
+	watch.Notify(s.registered)
 	s.checks.Set(r.ID, s.target(r), r.Checks)
 	for _, c := range s.checks.States(r.ID) {
 		s.SetCheck(r.ID, c.Index, c.Status, c.Reason)

@@ -24,11 +24,10 @@ type call struct {
 // part is what a call does to one key.
 type part struct {
 	operation
-	cmd    *command.Command // the last one of a transaction
-	args   [][]byte
-	list   [1][][]byte // args, for the request
-	read   uint64      // the version that the connection has read or written last; 0: none, or it does not matter
-	merged bool        // the key's value also has changes of other clients
+	cmd     *command.Command // the last one of a transaction
+	args    [][]byte
+	list    [1][][]byte // args, for the request
+	verdict verdict     // of a write that was compared with what clients have read
 }
 
 // ended is called when a part has ended.
@@ -68,13 +67,12 @@ func refusal(r *session.Response) string {
 
 func (p *part) reply(out []byte) []byte {
 	r := p.resp
-	p.countOverwritten()
 	p.remember()
 	switch {
 	case r.Status != session.OK && r.Status != session.NotFound:
 		return resp.AppendError(out, refusal(r))
 	case p.req.Kind == session.Get:
-		return p.to.(*call).conn.read(p.cmd, p.args, r.Record, r.Left, out)
+		return p.to.(*call).conn.read(p.req.ID, p.cmd, p.args, r.Record, r.Left, out)
 	case len(r.Value) == 0:
 		return resp.AppendError(out, "ERR the command was done, but its reply was lost with the member that has done it")
 	}

@@ -35,7 +35,6 @@ type client struct {
 	watched       map[session.ID]session.Version // that must not change before EXEC
 	caching       bool                           // the client wants to keep what the next command reads
 	messages      *subscriber
-	gets          int // values that it has read
 }
 
 func (c *Conn) isAuthenticated() bool { return c.authenticated || !c.s.o.NeedsPassword }

@@ -16,6 +16,7 @@
 // Files: server.go accepts connections, conn.go has their steps, goroutine.go those over TLS.
 // execute.go finds out what a command is. For keys: lookup.go reads what is at this member, call.go,
 // round.go and operation.go ask owners, several.go and transaction.go combine commands, merging.go and reads.go
-// merge changes that clients make at the same time. For the connection: client.go, subscribe.go,
+// merge changes that clients make at the same time, losses.go counts those that are lost, effect.go
+// tells both what commands do. For the connection: client.go, subscribe.go,
 // cluster.go, describe.go, info.go. later.go and rename.go have commands that take long.
 package redis

@@ -54,7 +54,7 @@ func (c *Conn) lookUp() bool {
 	done := 0
 	for ; done < n && l.found[done].Known && len(c.out) < maxReplies; done++ {
 		x, f := &l.commands[done], &l.found[done]
-		c.add(func(out []byte) []byte { return c.read(x.cmd, x.args, f.Record, f.Left, out) })
+		c.add(func(out []byte) []byte { return c.read(f.ID, x.cmd, x.args, f.Record, f.Left, out) })
 	}
 	if done < n { // the others are parsed again
 		c.r, c.next, c.parser = l.commands[done].from, request{}, resp.Parser{}
@@ -67,17 +67,9 @@ func (c *Conn) lookUp() bool {
 }
 
 // read appends the reply to a command that only reads.
-func (c *Conn) read(cmd *command.Command, args [][]byte, rec *session.Record, left time.Duration, out []byte) []byte {
-	if rec != nil && cmd.Name == "get" {
-		c.gets++
-		v := version{Version: rec.Version()}
-		if c.s.o.Merge {
-			if a := rec.Attr(command.StringField); a != nil {
-				v.value = a.Value
-			}
-		}
-		c.knows(rec.ID, v, false)
-	}
-	out, _ = cmd.Run(session.AsKey(rec, left), args, time.Now(), out)
+func (c *Conn) read(id session.ID, cmd *command.Command, args [][]byte, rec *session.Record, left time.Duration, out []byte) []byte {
+	key, now := session.AsKey(rec, left), time.Now()
+	c.rememberRead(id, cmd, rec, key, now)
+	out, _ = cmd.Run(key, args, now, out)
 	return out
 }

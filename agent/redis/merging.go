@@ -3,7 +3,6 @@ package redis
 import (
 	"bytes"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
@@ -15,90 +14,58 @@ import (
 // setters are the commands that replace a value, with the place of the new one.
 var setters = map[string]int{"set": 2, "mset": 2, "setex": 3, "psetex": 3}
 
+// maxMerges is how often a value is merged when others change the key all the time.
+const maxMerges = 64
+
+// expiryMargin allows for the time between an owner's read and its arrival here.
+const expiryMargin = time.Second
+
+// verdict is what has become of the changes that others have made before a write.
+type verdict struct {
+	certain bool // The base of the write was known, so lost is exact.
+	merged  bool // The key has changes of others that the written value lacks.
+	lost    bool // A change was lost.
+}
+
 // mergedSet is a command that writes a value of which the client has read an earlier version. If
 // others have changed the key since, their changes are merged into the value.
 type mergedSet struct {
 	*operation // of the present step
 	part       *part
 	value      int // its place in the arguments
-	base       version
+	base       origin
 	tries      int
-	merges     bool // changes of others
 }
 
 // begin starts the part of a call if its value may have to be merged. It reports false for the others,
 // which startCalls starts.
 func (p *part) begin() bool {
-	x := p.to.(*call)
-	at := p.newValue()
-	if at == 0 {
+	if !p.s.o.Merge || p.newValue() == 0 || p.isPipelined() {
 		return false
 	}
-	p.read = p.s.lastReads.find(x.conn.id, p.req.ID)
-	if !p.s.o.Merge {
-		return false
-	}
-	known := p.s.reads.find(p.req.ID)
-	if len(known) == 0 {
-		return false
-	}
-	m := &mergedSet{part: p, value: at}
-	isFirst := x.conn.gets == 1 // as in PHP, which connects for each request
-	write := func() {
-		m.base = baseOf(known, p.read, isFirst, p.args[at])
-		p.s.reads.end(p.req.ID, m.base.Version)
-		m.set(p.args, m.base.Version)
-	}
-	if known[0].Version == known[len(known)-1].Version {
-		write()
+	m := &mergedSet{part: p, value: p.newValue(), base: p.s.reads.find(p.to.(*call).conn.id, p.req.ID, time.Now())}
+	if len(m.base.older) > 0 {
+		m.compare(m.write)
 	} else {
-		m.compare(write)
+		m.write()
 	}
 	return true
 }
 
-// baseOf returns the version that a value was made from. That is the one that the connection has read,
-// if it has read nothing else. Others may have the requests of many users, or be any of a pool: then it
-// is the latest one, unless the value shows that it was made from an earlier one.
-func baseOf(known []version, last uint64, isFirst bool, value []byte) version {
-	latest := known[len(known)-1]
-	for _, v := range slices.Backward(known) {
-		if isFirst && v.Ver&^hashBits == last || v.Version != latest.Version && merge.IsMadeFrom(v.value, latest.value, value) && !bytes.Equal(v.value, value) {
-			return v
+// isPipelined reports whether an earlier command of the connection about the key has not replied yet.
+// The reads do not reflect such a command.
+func (p *part) isPipelined() bool {
+	for _, x := range p.to.(*call).conn.calls {
+		if x == p.to {
+			break
 		}
-	}
-	return latest
-}
-
-// remember notes what the client knows of the key after a write.
-func (p *part) remember() {
-	v := version{Version: p.resp.Version}
-	switch at := 0; {
-	case p.resp.Status != session.OK, p.req.Kind == session.Get:
-		return
-	case p.s.o.Merge:
-		if at = p.newValue(); at == 0 {
-			if strings.Contains(p.cmd.Name, "expire") && len(p.req.Commands) == 1 {
-				p.s.reads.end(p.req.ID, session.Version{}) // the application has changed nothing
+		for i := range x.parts {
+			if x.parts[i].req.ID == p.req.ID {
+				return true
 			}
-			return
 		}
-		if v.value = bytes.Clone(p.args[at]); p.merged {
-			v.Ver-- // no write may replace the others' changes
-		}
-	case p.read == 0:
-		return
 	}
-	p.to.(*call).conn.knows(p.req.ID, v, true)
-}
-
-// knows notes which version of a key the client has read or written last.
-func (c *Conn) knows(id session.ID, v version, isWrite bool) {
-	c.s.lastReads.add(c.id, id, v.Ver)
-	if c.s.o.Merge {
-		v.at = time.Now()
-		c.s.reads.add(id, v, isWrite)
-	}
+	return false
 }
 
 // compare runs f, which compares values and then starts an operation. That may take long, and here
@@ -111,26 +78,39 @@ func (m *mergedSet) compare(f func()) {
 	}()
 }
 
-// newValue returns the place of the value that replaces the key's in any case, or 0.
+// newValue returns the place of the value that replaces the key's in any case, or 0. An MSET of several
+// keys has none: it may name one key twice.
 func (p *part) newValue() int {
-	if len(p.req.Commands) != 1 || len(p.req.IfMatch) > 0 {
+	if len(p.req.Commands) != 1 || len(p.req.IfMatch) > 0 || len(p.to.(*call).parts) > 1 ||
+		hasOption(p.cmd, p.args, "NX") || hasOption(p.cmd, p.args, "XX") || hasOption(p.cmd, p.args, "GET") {
 		return 0
-	}
-	for _, option := range p.args[min(3, len(p.args)):] {
-		if command.IsWord(option, "NX") || command.IsWord(option, "XX") || command.IsWord(option, "GET") {
-			return 0
-		}
 	}
 	return setters[p.cmd.Name]
 }
 
-// set writes the value if the key has a version, or in any case if that is zero.
-func (m *mergedSet) set(args [][]byte, v session.Version) {
-	req := session.Request{Kind: session.Run, ID: m.part.req.ID, Commands: [][][]byte{args}}
-	if v != (session.Version{}) {
-		req.IfMatch = []session.Version{v}
+// write is the first step. As a rule the key is as the client has read it, and this is the only one.
+func (m *mergedSet) write() {
+	value := m.part.args[m.value]
+	lost := m.base.check(value)
+	m.part.verdict = verdict{certain: !m.base.noBase, lost: lost}
+	if m.base.noBase && !m.base.missing {
+		m.set(value)
+	} else {
+		m.set(value, m.base.version)
 	}
-	m.do(req)
+}
+
+// set writes a value, if the key has the version that is given.
+func (m *mergedSet) set(value []byte, ifMatch ...session.Version) {
+	args := slices.Clone(m.part.args)
+	args[m.value] = value
+	m.do(session.Request{Kind: session.Run, ID: m.part.req.ID, Commands: [][][]byte{args}, IfMatch: ifMatch})
+}
+
+// overwrite gives up on merging: the later write wins.
+func (m *mergedSet) overwrite() {
+	m.part.verdict = verdict{lost: true}
+	m.set(m.part.args[m.value])
 }
 
 func (m *mergedSet) do(req session.Request) {
@@ -138,55 +118,50 @@ func (m *mergedSet) do(req session.Request) {
 	m.start()
 }
 
-// maxMerges is how often a value is merged when others change the key all the time.
-const maxMerges = 20
-
 // ended takes the answer to a step.
 func (m *mergedSet) ended() {
-	r, s := m.resp, m.part.s
-	switch {
-	case m.req.Kind == session.Get && r.Status == session.OK:
+	switch r := m.resp; {
+	case m.req.Kind == session.Get && (r.Status == session.OK || r.Status == session.NotFound):
 		m.compare(func() { m.merge(r) })
-		return
-	case m.req.Kind == session.Get && r.Status == session.NotFound:
-		m.set(m.part.args, session.Version{}) // it was deleted since; Redis sets it, too
-		return
-	case r.Status == session.VersionMismatch:
+	case r.Status == session.VersionMismatch && !m.base.noBase && m.tries < maxMerges:
+		m.tries++
 		m.do(session.Request{Kind: session.Get, ID: m.part.req.ID})
-		return
+	case r.Status == session.VersionMismatch, r.Status == session.TooLarge && m.part.verdict.merged:
+		m.overwrite()
+	default:
+		m.part.resp = r
+		m.part.to.ended()
 	}
-	if m.merges {
-		s.merged.Add(1)
-	}
-	m.part.resp, m.part.merged = r, m.merges
-	m.part.to.ended()
 }
 
 // merge writes the value again, with what others have changed.
 func (m *mergedSet) merge(r *session.Response) {
-	current, value := r.Record.Attr(command.StringField), m.part.args[m.value]
-	if current != nil {
-		if merged, ok := merge.Values(m.base.value, current.Value, value); ok && m.tries < maxMerges {
-			m.tries++
-			m.merges = m.merges || !bytes.Equal(merged, value)
-			args := slices.Clone(m.part.args)
-			args[m.value] = merged
-			m.set(args, r.Version)
+	p, key := m.part, session.AsKey(r.Record, r.Left)
+	value := p.args[m.value]
+	merged, lost, version := value, false, session.Version{}
+	switch {
+	case key.Type == command.String:
+		current, _ := key.Fields.Get(command.StringField)
+		merged, lost = merge.Values(m.base.value, current, value)
+		version = r.Record.Version()
+	case key.Type != command.None:
+		m.overwrite()
+		return
+	case m.base.expires.IsZero() || time.Until(m.base.expires) > expiryMargin: // else it may just have expired
+		if merged, lost = merge.Deleted(m.base.value, value); merged == nil {
+			p.verdict = verdict{certain: true, merged: true, lost: lost}
+			reply, _ := p.cmd.Run(key, p.args, time.Now(), nil)
+			p.Answered(&session.Response{Status: session.OK, Value: reply})
 			return
 		}
+	default:
+		lost = time.Now().Before(m.base.expires)
 	}
-	m.part.s.overwritten.Add(1)
-	m.set(m.part.args, session.Version{})
+	p.verdict = verdict{certain: true, merged: !bytes.Equal(merged, value), lost: lost}
+	m.set(merged, version)
 }
 
 // resume has the connection reply if that was the last step.
 func (m *mergedSet) resume() { m.part.to.(*call).resume() }
 
 func (m *mergedSet) abort() { m.part.abort() }
-
-// countOverwritten counts a write that has replaced a newer version than the client has read.
-func (p *part) countOverwritten() {
-	if p.read != 0 && !p.s.o.Merge && p.resp.Status == session.OK && p.resp.Version.Ver > p.read+1 {
-		p.s.overwritten.Add(1)
-	}
-}

@@ -2,83 +2,115 @@ package redis
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/session"
 )
 
-// Requests that a user makes at the same time each add something to the cart. All of it is there
-// afterwards, whether the application has one connection or many.
-func TestMerge_parallelAdditions(t *testing.T) {
+// Each step names a connection and a command about one key. A, B and C are at one agent, X is at another.
+func TestMerge_scenarios(t *testing.T) {
 	t.Parallel()
-	for _, conns := range []int{1, 8} {
-		s, addr := serve(t, &owner{}, func(o *Options) { o.Merge = true })
-		var apps []*peer
-		for range conns {
-			apps = append(apps, dial(t, addr))
+	const django, php = ":1:django.contrib.sessions.cacheabc", "PHPREDIS_SESSION:abc"
+	const reread = `C SET {"a":1}; B GET; A GET; A GET; A SET {"a":2}; B GET; B SET {"a":1,"b":1}`
+	const between = `C SET {}; A GET; B GET; A SET {"a":1}; C GET; B SET {"b":1}`
+	for name, c := range map[string]struct {
+		key, steps, want string
+		lost, lostIfOff  uint64
+	}{
+		"a removal after a read without a write": {"k", `A SET {"n":1}; A GET; A GET; A SET {"n":1,"user":"ann"}; A GET; A SET {"n":2}`, `{"n":2}`, 0, 0},
+		"a counter is reset":                     {"k", `A SET 0; A INCR; A SET 0`, `0`, 0, 0},
+		"a flag at two agents":                   {"k", `A SET true; X SET false; A SET true`, `true`, 0, 0},
+		"writes without reads":                   {"k", `A SET {}; X SET {"a":1}; A SET {}`, `{}`, 0, 0},
+		"deleted and written again":              {"k", `A SET {"a":1}; A GET; A DEL; A SET {"a":1}`, `{"a":1}`, 0, 0},
+		"renamed and written again":              {"k", `A SET {"a":1}; A GET; A RENAME other; A GET; A SET {"a":1}`, `{"a":1}`, 0, 0},
+		"a pool in turn":                         {"k", `A SET [1]; B GET; C SET [2]; A GET; B SET [3]; C GET; A SET [4]`, `[4]`, 0, 0},
+		"three requests":                         {"k", `C SET []; A GET; B GET; X GET; A SET [1]; X SET [2]; B SETEX 99 [3]`, `[1,2,3]`, 0, 2},
+		"a whole request in between":             {"k", `C SET []; A GET; B GET; B SET [1]; C GET; C SET [1,2]; A SET [3]`, `[1,2,3]`, 0, 1},
+		"written back unchanged":                 {"k", `C SET {}; A GET; B GET; A SET {"a":1}; B SET {}`, `{"a":1}`, 0, 1},
+		"a conflict":                             {"k", `C SET {}; A GET; B GET; A SET {"a":1,"b":1}; B SET {"a":2}`, `{"a":2,"b":1}`, 1, 1},
+		"another format":                         {"k", `C SET x; A GET; X GET; X SET y; A SET z`, `z`, 1, 1},
+		"a logout":                               {"k", `C SET {"user":1}; A GET; B GET; A DEL; B SET {"user":1,"seen":1}`, `{"seen":1}`, 0, 1},
+		"a logout and no change":                 {"k", `C SET {"user":1}; B GET; X DEL; B SET {"user":1}`, ``, 0, 1},
+		"two fill a cache":                       {"k", `A GET; B GET; A SET [1]; B SET [2]`, `[2]`, 1, 1},
+		"a shared connection":                    {"k", `C SET []; A GET; A GET; A SET [1]; A SET [2]`, `[2]`, 1, 1},
+		"a shared connection and a reader":       {"k", `C SETEX 99 []; A GET; A GET; A SETEX 99 [1]; A GET; A SETEX 99 [2]; A EXPIRE 99`, `[2]`, 1, 1},
+		"a pool at the same time":                {"k", `A SET []; A GET; B GET; C SET [1]; A SET [2]`, `[2]`, 1, 1},
+		"a read in between":                      {"k", between, `{"b":1}`, 1, 1},
+		"a read in between in PHP":               {php, between, `{"a":1,"b":1}`, 0, 1},
+		"a second read":                          {"k", reread, `{"a":1,"b":1}`, 1, 0},
+		"a second read in Django":                {django, reread, `{"a":1,"b":1}`, 1, 1},
+		"Django in turn":                         {django, `A SET x; A GET; A GET; A GET; A SET y; B GET; B GET; B SET x; A GET; A GET; A SET y`, `y`, 0, 0},
+		"a second write after a merge":           {"k", `C SET []; A GET; B GET; A SET [1]; B SET [2]; B SET [2,3]`, `[2,3]`, 1, 1},
+		"a forgotten read":                       {"k", `C SET []; A GET; B GET; A SET [1]; B waits; B SET [2]`, `[2]`, 1, 1},
+		"GETEX and XX":                           {"k", `C SET []; A GETEX; X GETEX; X SET [1] XX; A SET [2] XX`, `[2]`, 1, 1},
+	} {
+		for merging, lost := range map[bool]uint64{true: c.lost, false: c.lostIfOff} {
+			t.Run(fmt.Sprint(name, "/", merging), func(t *testing.T) {
+				all := serveAgents(t, merging)
+				conns := map[string]*peer{"A": all.dial(t, 0), "B": all.dial(t, 0), "C": all.dial(t, 0), "X": all.dial(t, 1)}
+				for step := range strings.SplitSeq(c.steps, "; ") {
+					words := strings.Fields(step)
+					if words[1] == "waits" {
+						all[0].reads.find(allConns, session.KeyID(0, []byte(c.key)), time.Now().Add(2*readTime))
+					} else if reply := conns[words[0]].exchange(append([]string{words[1], c.key}, words[2:]...)...); strings.HasPrefix(reply, "-") {
+						t.Fatalf("%s: %s", step, reply)
+					}
+				}
+				if got := conns["X"].value(c.key); merging && got != c.want {
+					t.Errorf("the value is %s, want %s", got, c.want)
+				}
+				if got := all.overwritten(); got != lost {
+					t.Errorf("%d losses were counted, want %d", got, lost)
+				}
+			})
 		}
-		apps[0].send(encode("SET", "sess:1", `{"cart":[]}`, "EX", "1000"))
-		apps[0].want("+OK\r\n")
-		const empty = "$11\r\n{\"cart\":[]}\r\n"
-		for i := range 8 {
-			apps[i%conns].send(encode("GET", "sess:1"))
-			apps[i%conns].want(empty)
-		}
-		for i := range 8 {
-			app := apps[i%conns]
-			app.send(encode("SET", "sess:1", fmt.Sprintf(`{"cart":[%d]}`, i), "EX", "1000"))
-			app.want("+OK\r\n")
-			if i == 3 { // another request reads in between
-				app.send(encode("GET", "sess:1"))
-				app.want("$18\r\n{\"cart\":[0,1,2,3]}\r\n")
-			}
-		}
-		app := apps[0]
-		app.send(encode("GET", "sess:1"))
-		app.want("$26\r\n{\"cart\":[0,1,2,3,4,5,6,7]}\r\n")
-		if n := s.merged.Load(); n != 7 {
-			t.Errorf("%d writes were merged, want 7", n)
-		}
-		apps[conns-1].send(encode("DEL", "sess:1"))
-		apps[conns-1].want(":1\r\n")
-		app.send(encode("SET", "sess:1", "{}") + encode("GET", "sess:1"))
-		app.want("+OK\r\n$2\r\n{}\r\n")
 	}
 }
 
-// Applications with a pool take any of its connections for each command. So others may have read what a
-// value was made from.
-func TestMerge_pool(t *testing.T) {
+// A key that expires while a request runs is not one that another request has deleted.
+func TestMerge_expired(t *testing.T) {
 	t.Parallel()
-	_, addr := serve(t, &owner{}, func(o *Options) { o.Merge = true })
-	var pool []*peer
-	for range 4 {
-		pool = append(pool, dial(t, addr))
+	o := &owner{}
+	_, addr := serve(t, o, func(o *Options) { o.Merge = true })
+	c := dial(t, addr)
+	c.exchange("SET", "k", `{"user":1}`, "PX", "1")
+	c.exchange("GET", "k")
+	o.mu.Lock()
+	clear(o.records)
+	o.mu.Unlock()
+	c.exchange("SET", "k", `{"user":1,"n":1}`)
+	if got := c.value("k"); got != `{"user":1,"n":1}` {
+		t.Errorf("the value is %s", got)
 	}
-	get := func(i int, want string) {
-		t.Helper()
-		pool[i].send(encode("GET", "sess:1"))
-		pool[i].want(fmt.Sprintf("$%d\r\n%s\r\n", len(want), want))
+}
+
+// Requests that a user makes at the same time each add something to the cart. All of it is there afterwards.
+func TestMerge_parallelAdditions(t *testing.T) {
+	t.Parallel()
+	all := serveAgents(t, true)
+	all.dial(t, 0).exchange("SET", "k", `{"cart":[]}`)
+	var apps []*peer
+	for i := range 30 {
+		apps = append(apps, all.dial(t, i%2))
+		apps[i].value("k")
 	}
-	set := func(i int, value string) {
-		t.Helper()
-		pool[i].send(encode("SET", "sess:1", value))
-		pool[i].want("+OK\r\n")
+	for i, app := range apps {
+		app.send(encode("SET", "k", fmt.Sprintf(`{"cart":["%d"]}`, i)))
 	}
-	set(0, `{"cart":[]}`)
-	get(0, `{"cart":[]}`)
-	get(1, `{"cart":[]}`)
-	set(2, `{"cart":[1]}`)
-	set(0, `{"cart":[2]}`)
-	get(1, `{"cart":[1,2]}`)
-	get(2, `{"cart":[1,2]}`)
-	set(3, `{"cart":[1,2,3]}`)
-	get(1, `{"cart":[1,2,3]}`) // in between
-	set(0, `{"cart":[1,2,4]}`)
-	get(2, `{"cart":[1,2,3,4]}`)
-	// One that writes back what it has read changes nothing.
-	get(3, `{"cart":[1,2,3,4]}`)
-	set(1, `{"cart":[1,2,3,4],"user":"ann"}`)
-	set(3, `{"cart":[1,2,3,4]}`)
-	get(3, `{"cart":[1,2,3,4],"user":"ann"}`)
+	for _, app := range apps {
+		app.want("+OK\r\n")
+	}
+	cart := apps[0].value("k")
+	for i := range apps {
+		if strings.Count(cart, fmt.Sprintf(`"%d"`, i)) != 1 {
+			t.Errorf("%d is not once in %s", i, cart)
+		}
+	}
+	if n := all[0].merged.Load() + all[1].merged.Load(); n != 29 || all.overwritten() != 0 {
+		t.Errorf("%d writes were merged and %d counted as losses, want 29 and 0", n, all.overwritten())
+	}
 }
 
 // What one user does step by step has the same result as without merging, over one connection or a pool.

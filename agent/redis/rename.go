@@ -48,6 +48,9 @@ func replyOK(out []byte) []byte { return resp.AppendStatus(out, "OK") }
 
 // do performs a request, and waits for its response.
 func (s *Server) do(req session.Request) *session.Response {
+	if s.o.Merge {
+		s.reads.end(allConns, req.ID, edits)
+	}
 	end := make(outcome)
 	o := operation{s: s, req: req, to: end}
 	o.start()

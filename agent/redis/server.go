@@ -81,7 +81,7 @@ type Server struct {
 	maxSession  atomic.Int64
 	large       atomic.Int64 // bytes of buffers for large commands
 	reads       reads        // if values are merged
-	lastReads   lastReads
+	losses      losses
 	round       round // of the event loops
 	commands    atomic.Uint64
 	repeated    atomic.Uint64   // attempts that followed one without a known outcome
@@ -103,7 +103,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{o: o, log: o.Log.Named("redis"), started: time.Now(), linger: lingerTime, conns: map[*Conn]struct{}{}, scripts: map[string]bool{}}
 	s.limit.Store(int64(descriptors.Redis()))
-	s.lastReads.seed = maphash.MakeSeed()
+	s.losses.seed = maphash.MakeSeed()
 	s.round.sessions = o.Sessions
 	s.life, s.abort = context.WithCancel(context.Background())
 	s.Reload(o.MaxSession)

@@ -5,7 +5,7 @@ import (
 	encoding "encoding/json"
 )
 
-// json is a JSON text. The texts of numbers and strings stay as they are.
+// json is a JSON text. The texts of keys, numbers and strings stay as they are.
 type json struct{}
 
 func (json) isValid(value []byte) bool { return encoding.Valid(value) }
@@ -22,13 +22,11 @@ func (json) split(value []byte) (e entries, ok bool) {
 	for d.More() {
 		var x entry
 		if !e.isList {
-			name, err := d.Token()
-			if err != nil {
+			from := d.InputOffset()
+			if _, err := d.Token(); err != nil {
 				return e, false
 			}
-			if x.key, err = encoding.Marshal(name); err != nil {
-				return e, false
-			}
+			x.key = string(bytes.TrimLeft(value[from:d.InputOffset()], ", \t\r\n"))
 		}
 		var text encoding.RawMessage
 		if d.Decode(&text) != nil {

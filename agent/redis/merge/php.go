@@ -2,6 +2,7 @@ package merge
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strconv"
 )
@@ -23,13 +24,14 @@ func (phpSession) split(value []byte) (e entries, ok bool) {
 		if !found || n == 0 {
 			return e, false
 		}
-		e.all = append(e.all, entry{name, rest[:n]})
+		e.all = append(e.all, entry{key: string(name), value: rest[:n]})
 		value = rest[n:]
 	}
 	return e, true
 }
 
-func (phpSession) join(e entries) (out []byte) {
+func (phpSession) join(e entries) []byte {
+	out := []byte{}
 	for _, x := range e.all {
 		out = append(append(append(out, x.key...), '|'), x.value...)
 	}
@@ -44,23 +46,28 @@ func (phpValue) isValid(value []byte) bool { return len(value) > 0 && skipPHP(va
 func (phpValue) inner() format { return phpValue{} }
 
 func (phpValue) split(value []byte) (e entries, ok bool) {
-	n, at := readPHPCount(value)
-	if value[0] != 'a' || at == 0 {
+	switch value[0] {
+	case 'a':
+		e.isList = true
+	case 'O':
+		n, at := readPHPLength(value, `:"`)
+		e.class, value = string(value[:at+n+1]), value[at+n:]
+	default:
 		return e, false
 	}
-	e.isList = true
+	n, at := readPHPCount(value)
 	for i := range n {
 		key := skipPHP(value[at:], 0)
 		size := skipPHP(value[at+key:], 0)
-		e.all = append(e.all, entry{value[at:][:key], value[at+key:][:size]})
-		e.isList = e.isList && string(e.all[i].key) == fmt.Sprintf("i:%d;", i)
+		e.all = append(e.all, entry{key: string(value[at:][:key]), value: value[at+key:][:size], isIndex: value[at] == 'i'})
+		e.isList = e.isList && e.all[i].key == fmt.Sprintf("i:%d;", i)
 		at += key + size
 	}
 	return e, true
 }
 
 func (phpValue) join(e entries) []byte {
-	out := fmt.Appendf(nil, "a:%d:{", len(e.all))
+	out := fmt.Appendf(nil, "%s:%d:{", cmp.Or(e.class, "a"), len(e.all))
 	for i, x := range e.all {
 		if e.isList {
 			out = fmt.Appendf(out, "i:%d;", i)
@@ -70,6 +77,26 @@ func (phpValue) join(e entries) []byte {
 		out = append(out, x.value...)
 	}
 	return append(out, '}')
+}
+
+// phpString is a value of another format inside a serialized string. Laravel serializes a session, and
+// its cache serializes the result.
+type phpString struct{ format }
+
+func (f phpString) isValid(value []byte) bool {
+	return phpValue{}.isValid(value) && value[0] == 's' && f.format.isValid(f.content(value))
+}
+
+func (f phpString) split(value []byte) (entries, bool) { return f.format.split(f.content(value)) }
+
+func (f phpString) join(e entries) []byte {
+	content := f.format.join(e)
+	return fmt.Appendf(nil, `s:%d:"%s";`, len(content), content)
+}
+
+func (phpString) content(value []byte) []byte {
+	n, at := readPHPLength(value, `:"`)
+	return value[at:][:n]
 }
 
 // maxDepth bounds the depth of values.

@@ -116,9 +116,6 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		return nil, err
 	}
 	opened = append(opened, a.dir)
-	if err = a.dir.SetDefaultService(cfg.DefaultService()); err != nil {
-		return nil, err
-	}
 	if env.Store == nil {
 		t, _ := a.dir.CachedTable() // Cluster.AdoptCached logs the error
 		if env.Store, err = sessions.OpenBackend(ctx, cfg.Session, t != nil && t.Settings.HasBackend(), log.Named("sessions")); err != nil {
@@ -181,7 +178,22 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	}
 	a.Status = &status.Status{Cluster: a.Cluster, Sessions: a.Sessions, Frontend: a.Frontend, Entries: a.Entries, Lifecycle: a.Lifecycle, Redis: a.redis, Log: a.log, ReadConfig: reload}
 	a.addAPI(cfg, roster, log)
-	return a, a.Metrics.Watch(a.metricSources())
+	if err = a.Metrics.Watch(a.metricSources()); err != nil {
+		return nil, err
+	}
+	return a, a.commitDir(cfg)
+}
+
+// commitDir makes the changes to the data directory that a failed start must not leave behind.
+func (a *Agent) commitDir(cfg config.Runtime) error {
+	if err := a.dir.SetDefaultService(cfg.DefaultService()); err != nil {
+		return err
+	}
+	migrated, err := a.dir.Commit()
+	if migrated {
+		a.log.Info("migrated the data directory", "from_format", member.Protocol1, "to_format", member.Protocol2)
+	}
+	return err
 }
 
 // addRedis builds the server of the Redis protocol.

@@ -83,7 +83,8 @@ func (k *Keyring) ofUser() secret.Secret {
 	return secret.New()
 }
 
-// header returns the first line of the keyring file.
+// header returns the first line of the keyring file. Its wording is part of the data
+// directory's format: a file with another line is ignored.
 func (k *Keyring) header() string {
 	return fmt.Sprintf("# Written by `rondel keyring`, in place of the configuration's %s.\n", strings.Join(secretIDs(k.configured), ", "))
 }

@@ -19,6 +19,7 @@ import (
 
 // The files and folders of a data directory.
 const (
+	Format   = "format"
 	Lock     = "lock"
 	NodeID   = "node-id"
 	Cluster  = "cluster-id"
@@ -38,6 +39,9 @@ type Dir struct {
 
 	path string // "": everything is in memory
 	lock *os.File
+
+	format    member.Protocol // in the format file; zero: there is none
+	migrating bool            // converted from format 1, and not committed
 }
 
 // lockTimeout is how long an agent waits for the one before it, which responds to
@@ -47,7 +51,8 @@ const lockTimeout = 5 * time.Second
 // Open creates the data directory if there is none, locks it against a second
 // agent and reads the node id, which a new directory gets. If another agent has it
 // locked, Open waits for a few seconds, or until ctx ends. Without a path, nothing
-// is kept.
+// is kept. A directory of an older format is migrated, see Commit; for a newer one Open
+// returns ErrNewer and changes nothing.
 func Open(ctx context.Context, path string) (_ *Dir, err error) {
 	d := &Dir{Boot: member.NewBoot(), path: path}
 	if path == "" {
@@ -56,6 +61,9 @@ func Open(ctx context.Context, path string) (_ *Dir, err error) {
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("create the data directory: %w", err)
+	}
+	if _, err := d.readFormat(); err != nil { // before even the lock file is created
+		return nil, err
 	}
 	if d.lock, err = os.OpenFile(d.Path(Lock), os.O_CREATE|os.O_RDWR, 0o600); err != nil {
 		return nil, fmt.Errorf("open the data directory: %w", err)
@@ -71,7 +79,13 @@ func Open(ctx context.Context, path string) (_ *Dir, err error) {
 		}
 		return nil, fmt.Errorf("lock the data directory %s: %w", path, err)
 	}
+	if d.format, err = d.readFormat(); err != nil { // the agent that had the lock may have raised it
+		return nil, err
+	}
 	if d.ID, err = d.nodeID(); err != nil {
+		return nil, err
+	}
+	if err := d.migrate(); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -188,7 +202,7 @@ func (d *Dir) Forget() error {
 		return nil
 	}
 	var errs []error
-	for _, name := range []string{NodeID, Cluster, Table, Raft, Sessions} {
+	for _, name := range []string{NodeID, Cluster, Table, Raft, Sessions, Format} {
 		errs = append(errs, os.RemoveAll(d.Path(name)))
 	}
 	return errors.Join(errs...)
@@ -200,5 +214,5 @@ func (d *Dir) Close() error {
 	if d.lock == nil {
 		return nil
 	}
-	return errors.Join(unix.Flock(int(d.lock.Fd()), unix.LOCK_UN), d.lock.Close())
+	return errors.Join(d.undoMigration(), unix.Flock(int(d.lock.Fd()), unix.LOCK_UN), d.lock.Close())
 }

@@ -1,4 +1,4 @@
-// Package datadir is an agent's data directory: its lock against a second agent,
+// Package datadir is an agent's data directory: its format, its lock against a second agent,
 // the names of all files in it, and what says who this agent is: its node id, the
 // cluster that it belongs to, and the last table that it saw.
 //

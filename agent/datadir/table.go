@@ -32,10 +32,13 @@ func (d *Dir) CachedTable() (*ring.Table, error) {
 	return t, nil
 }
 
-// CacheTable keeps a table for the next run.
+// CacheTable keeps a table for the next run, and raises the directory's format to its protocol.
 func (d *Dir) CacheTable(t *ring.Table) error {
 	if d.path == "" {
 		return nil
+	}
+	if err := d.RaiseFormat(t.Protocol()); err != nil {
+		return err
 	}
 	return wholefile.Write(d.Path(Table), ring.AppendTable(nil, t))
 }

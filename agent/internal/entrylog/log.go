@@ -119,10 +119,15 @@ func (l *Log) StoreLogs(entries []*raft.Log) (err error) {
 	return l.end.write(entries[len(entries)-1].Index)
 }
 
-// GetLog implements raft.LogStore.
-func (l *Log) GetLog(index uint64, e *raft.Log) (err error) {
+// GetUnchecked reads an entry as it is stored, without verifying its checksum.
+func (l *Log) GetUnchecked(index uint64, e *raft.Log) (err error) {
 	defer recoverDamage(&err)
-	if err := l.WAL.GetLog(index, e); err != nil {
+	return l.WAL.GetLog(index, e)
+}
+
+// GetLog implements raft.LogStore.
+func (l *Log) GetLog(index uint64, e *raft.Log) error {
+	if err := l.GetUnchecked(index, e); err != nil {
 		return err
 	}
 	if e.Index != index || !bytes.Equal(e.Extensions, checksum(e)) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/datadir"
+	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store"
@@ -82,6 +83,9 @@ func (k keeper) Dump(slot int) uint64 { return k.Engine.Dump(ring.Slot(slot)) }
 func (s *Sessions) followDurability(ctx context.Context) error {
 	for s.store != nil {
 		v := s.View()
+		if v.Table.Speaks(member.Protocol3) {
+			s.store.MarkNewer()
+		}
 		if v.Self.Num != 0 { // else the table may be an old one
 			s.store.Use(v.Table.Settings.Disk)
 		}

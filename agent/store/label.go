@@ -21,6 +21,11 @@ const (
 	damagedName = "damaged"
 )
 
+// newerMark follows the member in the current file. Release d9758204 ignores the format of the
+// data directory, and would discard newer records as corrupt. It takes this text for part of
+// another member's id, prints it, and exits with nothing changed.
+const newerMark = " (a newer version of rondel wrote them: start that version)"
+
 // label is the id of a complete log on disk, with the conditions under which it is valid.
 type label struct {
 	Store  string // hexadecimal
@@ -85,7 +90,7 @@ func (s *Store) empty() error {
 		return err
 	}
 	err := errors.Join(s.tidy(""), os.RemoveAll(s.path(damagedName)))
-	s.filled = err != nil
+	s.filled, s.damaged = err != nil, ""
 	return err
 }
 
@@ -111,7 +116,19 @@ func parseCurrent(b []byte) (name, owner string, ok bool) {
 	if _, err := strconv.ParseUint(number, 10, 64); err != nil || !ok {
 		return "", "", false
 	}
-	return name, owner, true
+	return name, strings.TrimSuffix(owner, newerMark), true
+}
+
+// writeCurrent makes the open log the current one.
+func (s *Store) writeCurrent() error {
+	owner := s.o.Member
+	if s.isMarked = s.mark.Load(); s.isMarked {
+		owner += newerMark
+	}
+	if err := wholefile.Write(s.path(currentFile), []byte(filepath.Base(s.wal.dir)+"\n"+owner+"\n")); err != nil {
+		return fmt.Errorf("name the log of sessions: %w", err)
+	}
+	return nil
 }
 
 // checkOwner refuses the sessions of another member: a copy of its directory would restore

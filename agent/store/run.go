@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
-
-	"github.com/rondel-project/rondel/agent/internal/wholefile"
 )
 
 // Report is the result of Load.
@@ -17,17 +15,20 @@ type Report struct {
 	ID      ID // zero: records may be missing
 	Entries int
 	Damage  *Damage // where the log is damaged; nothing after that was loaded
-	Kept    string  // where the damaged log was moved to; "": it was not moved
+	Kept    string  // where the damaged log goes once a new one is complete; "": it stays
 	Why     string  // why records may be missing although nothing is damaged; "" also for a new store
 }
 
 // Load passes all records to f in the order in which they were logged, with the time since
 // then. f returns an error for records that it cannot read. The report contains damage; the
-// records before it are valid.
+// records before it are valid. Load moves and deletes nothing, since the start may still fail.
 func (s *Store) Load(f func(records []byte, elapsed time.Duration) error) (Report, error) {
 	var r Report
 	s.loaded = true
 	name, _, err := s.current()
+	if errors.Is(err, os.ErrPermission) {
+		return r, err
+	}
 	if name != "" || err != nil {
 		s.filled = true
 		s.Use(true)
@@ -35,9 +36,6 @@ func (s *Store) Load(f func(records []byte, elapsed time.Duration) error) (Repor
 	if err != nil {
 		r.Damage = &Damage{s.path(currentFile), 0, err}
 		return r, nil
-	}
-	if err := s.tidy(name); err != nil {
-		return r, fmt.Errorf("remove unfinished logs: %w", err)
 	}
 	if name == "" {
 		return r, nil
@@ -56,14 +54,14 @@ func (s *Store) Load(f func(records []byte, elapsed time.Duration) error) (Repor
 			}
 		}
 	}
+	if errors.Is(err, os.ErrPermission) { // the log is intact
+		return r, err
+	}
 	if err != nil {
 		if !errors.As(err, &r.Damage) {
 			r.Damage = &Damage{s.path(name), 0, err}
 		}
-		if err := s.setAside(name); err != nil {
-			return r, err
-		}
-		r.Kept = s.path(damagedName)
+		s.damaged, r.Kept = name, s.path(damagedName)
 		return r, nil
 	}
 	s.wal = j
@@ -83,17 +81,19 @@ func (s *Store) Load(f func(records []byte, elapsed time.Duration) error) (Repor
 }
 
 // setAside keeps a damaged log for the operator. It keeps only the last one.
-func (s *Store) setAside(name string) error {
-	if err := s.dropLabel(); err != nil {
-		return err
+func (s *Store) setAside() error {
+	name := s.damaged
+	if name == "" {
+		return nil
 	}
+	s.damaged = ""
 	if err := os.RemoveAll(s.path(damagedName)); err != nil {
 		return fmt.Errorf("remove an earlier damaged log: %w", err)
 	}
 	if err := os.Rename(s.path(name), s.path(damagedName)); err != nil {
 		return fmt.Errorf("set a damaged log aside: %w", err)
 	}
-	return s.o.Remove(s.path(currentFile))
+	return nil
 }
 
 // Run writes appended records while the store is in use, until ctx ends, and then the rest.
@@ -102,6 +102,7 @@ func (s *Store) Run(ctx context.Context, k Keeper) error {
 	if !s.loaded {
 		return errors.New("a store runs after it was loaded")
 	}
+	s.removeUnfinished()
 	for {
 		if s.inUse() || s.filled {
 			if err := s.keep(ctx, k); err != nil || ctx.Err() != nil {
@@ -141,6 +142,8 @@ func (s *Store) write(ctx context.Context, k Keeper) error {
 		if err != nil {
 			s.fail(k, err)
 		}
+	} else if err := s.dropLabel(); err != nil { // the log on disk misses what this run acknowledges
+		s.fail(k, err)
 	} else {
 		s.rebuild(k)
 	}
@@ -215,6 +218,9 @@ func (s *Store) everySecond(k Keeper) {
 // meanwhile are written together by the next commit.
 func (s *Store) commit(k Keeper) {
 	chunks, upto, err := s.take()
+	if err == nil && s.id != (ID{}) && s.isMarked != s.mark.Load() {
+		err = s.call(s.writeCurrent)
+	}
 	if s.wal == nil || err == nil && len(chunks) == 0 {
 		return
 	}
@@ -323,8 +329,11 @@ func (s *Store) begin() error {
 	if err := s.dropLabel(); err != nil {
 		return err
 	}
-	if err := wholefile.Write(s.path(currentFile), []byte(name+"\n"+s.o.Member+"\n")); err != nil {
-		return fmt.Errorf("name the log of sessions: %w", err)
+	if err := s.writeCurrent(); err != nil {
+		return err
+	}
+	if err := s.setAside(); err != nil {
+		s.log.Warn("cannot keep a corrupt log of sessions", "error", err)
 	}
 	s.id = newID()
 	if err := s.writeLabel(s.id, false); err != nil {
@@ -350,11 +359,7 @@ func (s *Store) fail(k Keeper, cause error) {
 		}
 		s.wal = nil
 	}
-	if name, _, err := s.current(); err == nil {
-		if err := s.tidy(name); err != nil { // an unfinished log takes space
-			s.log.Warn("cannot remove an unfinished log of sessions", "error", err)
-		}
-	}
+	s.removeUnfinished()
 	s.id = ID{}
 	doubt := s.dropLabel()
 	if doubt != nil {
@@ -366,6 +371,15 @@ func (s *Store) fail(k Keeper, cause error) {
 	s.reporting.Lock()
 	defer s.reporting.Unlock()
 	k.SetStore(ID{}, doubt != nil)
+}
+
+// removeUnfinished frees the space of logs that never became the current one.
+func (s *Store) removeUnfinished() {
+	if name, _, err := s.current(); err == nil {
+		if err := s.tidy(name); err != nil {
+			s.log.Warn("cannot remove an unfinished log of sessions", "error", err)
+		}
+	}
 }
 
 // end writes the remaining records, so that the next run finds all of them.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -102,6 +103,8 @@ type Store struct {
 	busy    bool   // changes wait for a call to the disk
 	turns   uint64 // number of such calls that have returned
 
+	mark atomic.Bool // see MarkNewer
+
 	wake      chan struct{} // there is something to write, or the log was abandoned
 	abandoned chan struct{}
 
@@ -115,6 +118,9 @@ type Store struct {
 	loaded bool
 	filled bool // the disk may have sessions
 	dump   dump
+
+	damaged  string // the name of the current log if it is corrupt
+	isMarked bool   // this run has written newerMark
 }
 
 // dump is the state while everything is logged again.
@@ -172,6 +178,13 @@ func (s *Store) Use(yes bool) {
 		s.state.Reason = "starting"
 	}
 	watch.Notify(s.wake)
+}
+
+// MarkNewer says that the log may get records which release d9758204 cannot read.
+func (s *Store) MarkNewer() {
+	if !s.mark.Swap(true) {
+		watch.Notify(s.wake)
+	}
 }
 
 func (s *Store) inUse() bool {

@@ -211,6 +211,9 @@ func (c *Cluster) join(ctx context.Context) error {
 
 // Unformed says why this agent has no table.
 func (c *Cluster) Unformed() string {
+	if err := c.Gossip.Mismatch(); err != nil {
+		return err.Error()
+	}
 	here, expect := len(c.Roster.Others())+1, c.config.Get().Join.BootstrapExpect
 	switch known := c.Raft.HasState() || c.Roster.Cluster() != [16]byte{}; {
 	case !known && expect == 0:
@@ -232,6 +235,9 @@ func (c *Cluster) Unready() (why []string) {
 		why = append(why, "there is no leader")
 	}
 	if me := v.Table.ByID(c.Self); v.Self.Num == 0 || me == nil || me.State != ring.Up {
+		if err := c.Gossip.Mismatch(); err != nil {
+			why = append(why, err.Error())
+		}
 		return append(why, "the table does not name this run of the agent as up yet")
 	}
 	for _, m := range c.Roster.Members() {

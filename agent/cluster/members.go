@@ -54,6 +54,8 @@ func (c *Cluster) describe(m gossip.Member, servers []consensus.Server) api.Memb
 			"proxy_port": strconv.Itoa(int(m.ProxyPort)), "boot": m.Boot.String(),
 		},
 	}
+	// Gossip does not know the range of a member that failed before this agent started.
+	out.Tags["protocol"] = strconv.Itoa(int(max(m.Protocols.Newest(), c.Sessions.View().Table.Protocol())))
 	if !m.IsPresent() {
 		return out
 	}
@@ -110,6 +112,7 @@ func (c *Cluster) leaderName() string {
 // the cluster.
 func (c *Cluster) Describe(stats map[string]map[string]string) api.Member {
 	stats["ring"] = map[string]string{"epoch": strconv.FormatUint(uint64(c.Sessions.View().Table.Epoch), 10), "leader": c.leaderName()}
+	stats["ring"]["protocol"] = strconv.Itoa(int(c.Sessions.View().Table.Protocol()))
 	stats["raft"] = c.Raft.Stats()
 	stats["gossip"] = map[string]string{"members": strconv.Itoa(len(c.Roster.Members())), "health_score": strconv.Itoa(c.Gossip.HealthScore())}
 	return c.describe(c.Gossip.Self(), c.servers())

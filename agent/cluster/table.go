@@ -43,7 +43,10 @@ func (c *Cluster) followTable(ctx context.Context) error {
 		cfg, reloaded := c.config.Watch()
 		v := c.Sessions.View()
 		if t := v.Table; t.Epoch > 0 {
-			c.Gossip.UpdateMeta(func(m *member.Meta) { m.Cluster, m.Epoch = t.Cluster, uint64(t.Epoch) })
+			c.Gossip.UpdateMeta(func(m *member.Meta) {
+				m.Cluster, m.Epoch = t.Cluster, uint64(t.Epoch)
+				m.Protocols.Min = t.Protocol() // agents that cannot read the table are rejected
+			})
 			if v.Self.Num != 0 && compared != cfg { // else the table may be an old one
 				compared = cfg
 				for _, d := range c.Differences() {

@@ -29,6 +29,9 @@ func (g *Gossip) admit(h hello) (byte, reply) {
 	if g.isForeignLocked(h.name, h.meta.Cluster) {
 		return replyCluster, reply{detail: fmt.Sprintf("%s is in cluster %x, %s in cluster %x", g.opts.Name, ours[:4], h.name, h.meta.Cluster[:4])}
 	}
+	if detail := g.protocolConflictLocked(h.name, h.meta.Protocols); detail != "" {
+		return replyVersion, reply{detail: detail}
+	}
 	if code, detail := g.checkNameLocked(h, now); code != replyOK {
 		return code, reply{detail: detail}
 	}
@@ -113,7 +116,7 @@ func (g *Gossip) logRefusal(addr string, h hello, err error) {
 // refusal returns the reason in err that does not go away when the agent tries again,
 // nil if there is none.
 func refusal(err error) error {
-	for _, r := range []error{ErrNameTaken, ErrOtherCluster, ErrKeysDiffer, ErrUnknownProtocol} {
+	for _, r := range []error{ErrNameTaken, ErrOtherCluster, ErrKeysDiffer, ErrUnknownProtocol, ErrVersion} {
 		if errors.Is(err, r) {
 			return r
 		}

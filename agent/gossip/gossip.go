@@ -25,6 +25,8 @@ import (
 // Gossip is one agent's part in gossip. Its methods may be called from any
 // goroutine, but those that take a context not from within OnEvent or OnRecord.
 type Gossip struct {
+	mismatch atomic.Pointer[mismatch]
+
 	opts    Options
 	self    netip.AddrPort
 	times   timings

@@ -64,12 +64,15 @@ const (
 	replyOldRun
 	replySelf
 	replyNoEntry
+	replyVersion
 )
 
 func replyError(code byte) error {
 	switch code {
 	case replyOK:
 		return nil
+	case replyVersion:
+		return ErrVersion
 	case replyKeys:
 		return ErrKeysDiffer
 	case replyCluster:

@@ -100,6 +100,7 @@ func (g *Gossip) dialOnce(ctx context.Context, to netip.AddrPort) error {
 		return errSelf
 	}
 	if _, err := g.trans.ask(ctx, to, g.hello(helloAsk)); err != nil {
+		g.noteMismatch(to, err)
 		return err
 	}
 	if _, err := g.ml.Join([]string{to.String()}); err != nil {

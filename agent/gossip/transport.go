@@ -203,7 +203,9 @@ func (t *transport) accept(conn net.Conn) {
 	if err == nil {
 		var p reply
 		code, p = t.gossip.admit(h)
-		err = replyError(code)
+		if err = replyError(code); code == replyVersion {
+			err = fmt.Errorf("%w: %s", err, p.detail)
+		}
 		if werr := t.sealer.writeFrame(conn, code, true, p.encode()); werr != nil {
 			conn.Close()
 			return
@@ -238,12 +240,13 @@ func (t *transport) readHello(conn net.Conn) (code byte, h hello, err error) {
 		return replyProtocol, h, ErrUnknownProtocol
 	case err != nil:
 		return replyOK, h, fmt.Errorf("read handshake: %w", err)
-	case !f.sealed:
-		return replyKeys, h, ErrKeysDiffer
 	}
 	body, err := t.sealer.open(f)
-	if err != nil {
-		return replyKeys, h, err
+	if err != nil || !f.sealed {
+		if t.isProtocol1Hello(f) {
+			return replyProtocol, h, errProtocol1
+		}
+		return replyKeys, h, ErrKeysDiffer
 	}
 	if h, err = decodeHello(f.kind, body); err != nil {
 		return replyProtocol, h, ErrUnknownProtocol
@@ -305,6 +308,9 @@ func (t *transport) handshake(conn net.Conn, h hello, deadline time.Time, limit 
 	f, err := readFrame(conn, limit)
 	if err != nil {
 		return reply{}, fmt.Errorf("read the response: %w", err)
+	}
+	if isProtocol1Reply(f) {
+		return reply{}, errProtocol1
 	}
 	plain, err := t.sealer.open(f)
 	if err != nil {

@@ -54,6 +54,9 @@ func (s *Secret) UnmarshalText(text []byte) (err error) {
 // Text returns the secret as users write it into a file. It must not be logged.
 func (s Secret) Text() string { return base64.StdEncoding.EncodeToString([]byte(s.raw)) }
 
+// Bytes returns the secret itself. It must not be logged; keys come from Key.
+func (s Secret) Bytes() []byte { return []byte(s.raw) }
+
 // Line returns the line of a configuration that sets this secret.
 func (s Secret) Line() string { return `secret = "` + s.Text() + `"` }
 

@@ -73,6 +73,9 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 			result = "Healthy: the agent is back in its cluster, and its sessions have all their copies."
 		}
 	}
+	if names := notUpgraded(members); len(names) > 0 {
+		fmt.Fprintf(c.Err, "Note: an upgrade is under way. New features wait until these members are upgraded or have left: %s.\n", term.Clean(strings.Join(names, ", ")))
+	}
 	_, err = fmt.Fprintln(c.Out, result)
 	return err
 }

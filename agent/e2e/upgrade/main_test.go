@@ -1,0 +1,66 @@
+// Package upgrade tests this build against the releases: it opens data that they wrote, and runs
+// in one cluster with the last one.
+//
+// The archives in testdata were written by the releases' own binaries. To add one, add a row to
+// fixtures and run the tests with -record. Their sessions and tokens last ten years, the longest
+// time that a release accepts.
+package upgrade
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/rondel-project/rondel/internal/needtest"
+	"github.com/rondel-project/rondel/internal/programtest"
+)
+
+const (
+	firstRelease = "9cec3f5"
+	lastRelease  = "d9758204"
+)
+
+// program is the path of this build's binary.
+var program string
+
+func TestMain(m *testing.M) { programtest.Main(m, &program) }
+
+var building sync.Mutex
+
+// release returns the binary of a release. It is built from the repository's history, and kept
+// in the user's cache.
+func release(t *testing.T, commit string) string {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+	cache, err := os.UserCacheDir()
+	must(t, err)
+	binary := filepath.Join(cache, "rondel", "releases", commit)
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+	source := t.TempDir()
+	archive := filepath.Join(source, "source.zip")
+	if exec.Command(needtest.Program(t, "git", "git"), "-C", "../../..", "archive", "-o", archive, commit).Run() != nil {
+		needtest.Missing(t, "commit "+commit, "git fetch --unshallow")
+	}
+	unpack(t, archive, source)
+	unfinished := binary + "." + strconv.Itoa(os.Getpid())
+	build := exec.Command("go", "build", "-buildvcs=false", "-o", unfinished, ".")
+	build.Dir = source
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
+	}
+	must(t, os.Rename(unfinished, binary))
+	return binary
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

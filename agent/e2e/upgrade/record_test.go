@@ -1,0 +1,156 @@
+package upgrade
+
+import (
+	"archive/zip"
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/api"
+)
+
+var record = flag.Bool("record", false, "have the releases write the archives that are missing in testdata")
+
+// fixture is a site that a release has filled before it was killed.
+type fixture struct {
+	release, store, config string
+	members                int
+}
+
+var fixtures = []fixture{
+	{firstRelease, "disk", onDisk, 3},
+	{lastRelease, "disk", onDisk, 1},
+	{lastRelease, "file", inFiles, 1},
+}
+
+func (f fixture) name() string    { return f.release + "-" + f.store }
+func (f fixture) archive() string { return filepath.Join("testdata", f.name()+".zip") }
+
+// contents is what the release has answered. It is in the archive, as contents.json.
+type contents struct {
+	Sessions []*api.Session
+	Deleted  string
+	Pages    map[string]string // by cookie
+	Token    string            // signed with a secret that only the keyring has
+}
+
+// keys are written by the releases that have a Redis port.
+var keys = []struct{ write, read, want string }{
+	{"SET text \xff\x00 EX 315360000", "GET text", "\xff\x00"},
+	{"HSET hash field value", "HGETALL hash", "[field value]"},
+	{"EXPIRE hash 315360000", "TYPE hash", "hash"},
+	{"SADD set member", "SMEMBERS set", "[member]"},
+	{"EXPIRE set 315360000", "TYPE set", "set"},
+	{"ZADD sorted 1.5 member", "ZRANGEBYSCORE sorted 1.5 1.5", "[member]"},
+	{"EXPIRE sorted 315360000", "TYPE sorted", "zset"},
+}
+
+// open returns the fixture's site, with no agent running.
+func (f fixture) open(t *testing.T) (s *site, c contents) {
+	s = newSite(t, f.members, f.config)
+	unpack(t, f.archive(), s.dir)
+	text, err := os.ReadFile(s.path("contents.json"))
+	must(t, errors.Join(err, json.Unmarshal(text, &c)))
+	return s, c
+}
+
+func (f fixture) record(t *testing.T) {
+	s := newSite(t, f.members, f.config)
+	s.start(release(t, f.release), s.Cluster...)
+	c := s.writeSessions()
+	first := s.Cluster[0]
+	for _, r := range []api.ServiceRegistration{
+		{Name: "unchecked", Port: 1, Checks: []api.ServiceCheck{}},
+		{Name: "checked", Port: 1, Checks: []api.ServiceCheck{{HTTP: "/", Healthy: "200,401"}}},
+	} {
+		_, _ = first.API.Agent().Register(t.Context(), r) // the first release sends no result; Maintenance fails without the instance
+		must(t, first.API.Agent().Maintenance(t.Context(), r.Name+":1", true, "repairs"))
+	}
+	if f.release != firstRelease {
+		for _, k := range keys {
+			_, err := command(first, k.write)
+			must(t, err)
+		}
+		installed := secret.New()
+		must(t, os.WriteFile(s.path("secret.hcl"), []byte(installed.Line()), 0o600))
+		must(t, os.WriteFile(s.path("entry.hcl"), []byte(`session { ttl = "47m" }`), 0o600))
+		s.run("keyring", "install", "secret.hcl")
+		s.run("keyring", "use", installed.ID())
+		c.Token = s.run("token", "create", "-role=read", "-name=monitoring", "-ttl=87600h")
+		s.run("config", "write", "entry.hcl")
+		s.run("snapshot", "save", "snapshot")
+		s.run("session", "export", "export")
+	}
+	s.kill()
+	for _, a := range s.Cluster {
+		must(t, os.RemoveAll(s.path(a.Name+"/api.sock")))
+	}
+	text, err := json.Marshal(c)
+	must(t, errors.Join(err, os.WriteFile(s.path("contents.json"), text, 0o600)))
+	var archive bytes.Buffer
+	w := zip.NewWriter(&archive)
+	must(t, errors.Join(w.AddFS(os.DirFS(s.dir)), w.Close()))
+	must(t, os.WriteFile(f.archive(), archive.Bytes(), 0o644))
+}
+
+func (s *site) writeSessions() contents {
+	t, c := s.t, contents{Pages: map[string]string{}}
+	for i := range 13 {
+		a := s.Cluster[i%len(s.Cluster)]
+		sessions := a.API.Sessions()
+		created, err := sessions.Create(t.Context(), api.SessionCreate{
+			TTL: tenYears, MaxAge: tenYears, Group: "shop", Principal: fmt.Sprint("user", i), Attributes: map[string]any{"items": i, "coupon": "grüße"},
+		})
+		must(t, err)
+		_, err = sessions.PutAttribute(t.Context(), created.ID, "bytes", []byte{0xac, 0xed, 0, byte(i)}, "application/octet-stream")
+		must(t, err)
+		_, err = sessions.DeleteAttribute(t.Context(), created.ID, "coupon")
+		must(t, err)
+		if i == 0 {
+			c.Deleted = created.ID
+			_, err = sessions.Delete(t.Context(), created.ID)
+			must(t, err)
+			continue
+		}
+		cookie := "RONDEL=" + created.ID // the proxy adds the instance
+		page, err := visit(a, http.MethodPost, &cookie)
+		must(t, err)
+		stored, err := sessions.Get(t.Context(), created.ID)
+		must(t, err)
+		c.Sessions, c.Pages[cookie] = append(c.Sessions, stored), page
+	}
+	return c
+}
+
+// unpack extracts an archive, for its user alone.
+func unpack(t *testing.T, archive, dir string) {
+	r, err := zip.OpenReader(archive)
+	must(t, err)
+	must(t, errors.Join(os.CopyFS(dir, r), r.Close()))
+	must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, os.Chmod(path, 0o700))
+	}))
+}
+
+// digest returns the checksums of all files below dir.
+func digest(t *testing.T, dir string) map[string][sha256.Size]byte {
+	sums := map[string][sha256.Size]byte{}
+	must(t, filepath.WalkDir(dir, func(path string, file fs.DirEntry, err error) error {
+		if err != nil || !file.Type().IsRegular() {
+			return err
+		}
+		b, err := os.ReadFile(path)
+		sums[path] = sha256.Sum256(b)
+		return err
+	}))
+	return sums
+}

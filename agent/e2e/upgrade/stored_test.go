@@ -1,0 +1,175 @@
+package upgrade
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/datadir/format1"
+	"github.com/rondel-project/rondel/api"
+)
+
+func (s *site) checkSessions(c contents) {
+	t, sessions := s.t, s.Cluster[0].API.Sessions()
+	t.Helper()
+	if len(c.Sessions) == 0 || len(c.Pages) == 0 {
+		t.Fatal("the fixture has no sessions")
+	}
+	for _, want := range c.Sessions {
+		got, err := sessions.Get(t.Context(), want.ID)
+		must(t, err)
+		if !reflect.DeepEqual(got.Attributes, want.Attributes) || !got.Created.Equal(want.Created) ||
+			got.Group != want.Group || got.Principal != want.Principal || got.TTL != want.TTL || got.MaxAge != want.MaxAge {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+	if _, err := sessions.Get(t.Context(), c.Deleted); !api.IsNotFound(err) {
+		t.Errorf("the deleted session: %v", err)
+	}
+	for cookie, want := range c.Pages {
+		if got, err := visit(s.Cluster[0], http.MethodGet, &cookie); err != nil || got != want {
+			t.Errorf("a cookie gets %q (%v), want %q", got, err, want)
+		}
+	}
+}
+
+func (s *site) checkKeysAndSettings() {
+	s.t.Helper()
+	for _, k := range keys {
+		if got, err := command(s.Cluster[0], k.read); err != nil || got != k.want {
+			s.t.Errorf("%s: %q (%v), want %q", k.read, got, err, k.want)
+		}
+	}
+	if list := s.run("token", "list"); !strings.Contains(list, "monitoring") {
+		s.t.Errorf("the token is not listed:\n%s", list)
+	}
+	if entry := s.run("config", "read", "session", "global"); !strings.Contains(entry, "47m") {
+		s.t.Errorf("the entry is %q", entry)
+	}
+}
+
+func (s *site) checkServices() {
+	s.t.Helper()
+	list, err := s.Cluster[0].API.Agent().Services(s.t.Context())
+	must(s.t, err)
+	got := ""
+	for _, i := range list {
+		if i.Maintenance {
+			got += fmt.Sprintln(i.ID, len(i.Checks), i.Reason)
+		}
+	}
+	if want := "checked:1 1 repairs\nunchecked:1 0 repairs\n"; got != want {
+		s.t.Errorf("instances in maintenance: %q, want %q", got, want)
+	}
+}
+
+func TestStored_opensWhole(t *testing.T) {
+	for _, f := range fixtures {
+		t.Run(f.name(), func(t *testing.T) {
+			t.Parallel()
+			if _, err := os.Stat(f.archive()); err != nil && *record {
+				f.record(t)
+			}
+			s, c := f.open(t)
+			for range 2 { // the second start reads what the first has made of it
+				s.start(program, s.Cluster...)
+				s.checkSessions(c)
+				s.checkServices()
+				if f.release != firstRelease {
+					s.checkKeysAndSettings()
+					s.run("info", "-token="+c.Token)
+				}
+				s.kill()
+			}
+			for path := range digest(t, s.dir) {
+				if strings.Contains(path, "damaged") || strings.Contains(path, "format-1") {
+					t.Errorf("%s is left behind", path)
+				}
+			}
+		})
+	}
+}
+
+func TestStored_snapshotAndExportFillANewCluster(t *testing.T) {
+	t.Parallel()
+	old, c := fixtures[1].open(t)
+	s := newSite(t, 1, "")
+	s.start(program, s.Cluster...)
+	s.run("keyring", "install", old.path("secret.hcl")) // it has signed the token
+	s.run("snapshot", "restore", "-force", old.path("snapshot"))
+	s.run("session", "import", old.path("export"))
+	s.checkSessions(c)
+	s.checkKeysAndSettings()
+}
+
+func TestStored_newerFormatIsRejectedUnchanged(t *testing.T) {
+	t.Parallel()
+	s, _ := fixtures[1].open(t)
+	must(t, errors.Join(os.WriteFile(s.path("m1/format"), []byte("300\n"), 0o600), os.Remove(s.path("m1/lock"))))
+	before := digest(t, s.dir)
+	s.failToStart(program, s.Cluster[0], "a newer version of rondel has written it, in format 300")
+	if !maps.Equal(before, digest(t, s.dir)) {
+		t.Error("the data directory was changed")
+	}
+}
+
+func TestStored_failedStartMovesNothing(t *testing.T) {
+	t.Parallel()
+	for _, f := range fixtures[:2] {
+		t.Run(f.name(), func(t *testing.T) {
+			s, _ := f.open(t)
+			must(t, os.WriteFile(s.path("m1/sessions/log-00000001/end"), []byte("corrupt"), 0o600))
+			taken, err := net.Listen("tcp", s.Cluster[0].Place.Gossip()) // bound after the sessions are loaded
+			must(t, err)
+			before := digest(t, s.path("m1"))
+			s.failToStart(program, s.Cluster[0], "address already in use")
+			must(t, taken.Close())
+			after := digest(t, s.path("m1"))
+			for path, sum := range before {
+				if after[path] != sum {
+					t.Errorf("%s was changed", path)
+				}
+			}
+			if format := s.format(s.Cluster[0]); format != "" {
+				t.Errorf("the failed start has written format %s", format)
+			}
+		})
+	}
+}
+
+func TestStored_migrationSurvivesACrash(t *testing.T) {
+	t.Parallel()
+	s, c := fixtures[0].open(t)
+	for _, a := range s.Cluster {
+		_, err := format1.Convert(s.path(a.Name), "")
+		must(t, err)
+	}
+	// m1 crashed before it recorded the format, m2 in the session log, m3 before its new Raft log.
+	segments, err := filepath.Glob(s.path("m2/sessions/log-*/*.wal"))
+	must(t, errors.Join(err, os.Truncate(segments[0], 100), os.RemoveAll(s.path("m3/raft/log"))))
+	s.start(program, s.Cluster...)
+	s.checkSessions(c)
+	s.checkServices()
+	for _, a := range s.Cluster {
+		if !strings.Contains(a.Tail(100), "sessions loaded from disk") {
+			t.Errorf("%s has not loaded its own log", a.Name)
+		}
+	}
+}
+
+func TestStored_afterTheLastReleaseFailedOnFormat1(t *testing.T) {
+	t.Parallel()
+	s, c := fixtures[0].open(t)
+	for _, a := range s.Cluster {
+		s.failToStart(release(t, lastRelease), a, "damaged")
+	}
+	s.start(program, s.Cluster...)
+	s.checkSessions(c)
+}

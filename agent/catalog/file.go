@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,34 +35,6 @@ type document struct {
 	Draining    []string                  `json:",omitempty"`
 	Drains      map[string]Drain          `json:",omitempty"` // reason and deadline of Draining
 	Weights     map[string]weightOverride `json:",omitempty"`
-}
-
-// storedDocument is a document as any release writes it.
-type storedDocument struct {
-	document
-	Services []struct {
-		api.ServiceRegistration
-		Checks []struct {
-			api.ServiceCheck
-			Status string // Healthy in release 9cec3f5
-		}
-	}
-}
-
-func (d storedDocument) current() document {
-	doc := d.document
-	for _, s := range d.Services {
-		r := s.ServiceRegistration
-		if s.Checks != nil {
-			r.Checks = []api.ServiceCheck{} // an empty list is not the default
-		}
-		for _, c := range s.Checks {
-			c.Healthy = cmp.Or(c.Healthy, c.Status)
-			r.Checks = append(r.Checks, c.ServiceCheck)
-		}
-		doc.Services = append(doc.Services, r)
-	}
-	return doc
 }
 
 // docOf returns the document of these instances, with n in place of id.
@@ -154,11 +125,10 @@ func readFile(dir string) (document, error) {
 func parse(b []byte) (document, error) {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
-	var stored storedDocument
-	if err := dec.Decode(&stored); err != nil {
+	var doc document
+	if err := dec.Decode(&doc); err != nil {
 		return document{}, err
 	}
-	doc := stored.current()
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return document{}, errors.New("there is more after the JSON document")
 	}

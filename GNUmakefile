@@ -9,12 +9,15 @@ COUNT    ?= 1
 ROUNDS   ?= 5
 SECS     ?= 4
 
-# Only the race detector needs CGO; the program itself is static.
+# Only the race detector needs CGO; the binary is static. All other checks and tests compile with
+# the same flags, because each further set (CGO, -trimpath) compiles every dependency again.
+export CGO_ENABLED ?= 0
+
 MODULE  := github.com/rondel-project/rondel
 COMMIT  := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
 DATE    := $(shell git log -1 --format=%cI 2>/dev/null)
 STAMP   := -X $(MODULE)/agent/version.commit=$(COMMIT) -X $(MODULE)/agent/version.date=$(DATE)
-GOBUILD := CGO_ENABLED=0 $(GO) build -buildvcs=false -trimpath -ldflags '-s -w $(STAMP)'
+GOBUILD := CGO_ENABLED=0 $(GO) build -buildvcs=false -ldflags '-s -w $(STAMP)'
 
 LAST_RELEASE := d9758204
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -23,7 +26,7 @@ STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 .PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps tidy docs docs-check man website website-serve cover changelog dist clean setup
 
 help: ## list targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 dev: build ## build bin/rondel
 build:
@@ -32,11 +35,11 @@ build:
 demo: build ## build, then run three agents and a shop on this machine
 	bin/rondel demo
 
-setup: ## install everything that building and testing need
+setup: ## download the modules; as root on Debian, install the programs that tests use
 	@scripts/setup.sh
 
-test: setup ## run all tests, and 60 simulated clusters
-	CGO_ENABLED=0 $(GO) test -vet=off -timeout 10m ./...
+test: setup ## run the tests of PKG (default: all), among them 60 simulated clusters
+	@GO="$(GO)" scripts/test.sh -vet=off -timeout 10m $(or $(PKG),./...)
 
 # The race detector needs minutes for these tests and cannot find anything in them:
 # they have one goroutine, or differ from others only in what fails. In Start_atAnotherAddress
@@ -55,11 +58,12 @@ h2spec: build ## check HTTP/2 of the proxy with h2spec
 test-page: ## try the web page in headless Chromium
 	@GO="$(GO)" agent/ui/test/test.sh
 
-# The protocol's package has no goroutines at all; the test of the alerts only runs other programs.
-RACED = $(filter-out $(MODULE)/agent/replicate $(MODULE)/examples/monitoring,$(shell $(GO) list ./...))
+# The protocol's package has no goroutines at all; the tests of alerts and upgrades only run other programs.
+RACED = $(filter-out $(MODULE)/agent/replicate $(MODULE)/examples/monitoring $(MODULE)/agent/e2e/upgrade,$(shell $(GO) list ./...))
 
+# -exec lets the tests that build rondel reuse what `make test` has compiled.
 race: setup ## run the tests of PKG (default: all) COUNT (1) times with the race detector, except those in UNRACED
-	CGO_ENABLED=1 $(GO) test -race -vet=off -count=$(COUNT) -timeout 60m -skip '^Test($(subst $() ,|,$(strip $(UNRACED))))' $(or $(PKG),$(RACED))
+	@CGO_ENABLED=1 GO="$(GO)" scripts/test.sh -race -exec 'env CGO_ENABLED=0' -vet=off -count=$(COUNT) -timeout 60m -skip '^Test($(subst $() ,|,$(strip $(UNRACED))))' $(or $(PKG),$(RACED))
 
 fuzz: ## run every fuzz test for FUZZTIME (default 10s)
 	@GO="$(GO)" scripts/fuzz.sh $(FUZZTIME)
@@ -166,7 +170,7 @@ dist: ## build the program for every supported system into dist/
 	@set -euo pipefail; for target in linux/amd64 linux/arm64 darwin/arm64; do \
 		export GOOS="$${target%/*}" GOARCH="$${target#*/}"; \
 		echo "dist/rondel_$${GOOS}_$${GOARCH}"; \
-		$(GOBUILD) -o "dist/rondel_$${GOOS}_$${GOARCH}" .; \
+		$(GOBUILD) -trimpath -o "dist/rondel_$${GOOS}_$${GOARCH}" .; \
 	done
 
 clean: ## remove build results

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Installs what building and testing need, or prints what is missing: Go, a C
-# compiler for the race detector, the languages of examples/, the databases that
-# tests start, Redis for comparisons, Prometheus for its alerts, the modules of go.sum.
+# Downloads the Go modules. As root on Debian it also installs what some tests need: a C compiler
+# for the race detector, the languages of examples/, databases, Redis, Prometheus. Only the lack
+# of Go or of a module is an error: the tests themselves report the rest (internal/needtest).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+echo "Checking Go, its modules, and the programs that tests use."
 wanted="$(awk '$1 == "go" { print $2 }' go.mod)"
 if ! command -v go >/dev/null; then
 	echo "Go $wanted or newer is needed: https://go.dev/dl/" >&2
@@ -36,18 +37,19 @@ installed() {
 }
 packages="$(missing | xargs)"
 if [ -n "$packages" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+	echo "Installing $packages"
 	if [ ! -e /usr/sbin/policy-rc.d ]; then # it keeps new services from being started
 		trap 'rm -f /usr/sbin/policy-rc.d' EXIT
 		printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
 		chmod +x /usr/sbin/policy-rc.d
 	fi
 	# shellcheck disable=SC2086 # several words
-	DEBIAN_FRONTEND=noninteractive scripts/retry.sh sh -c 'apt-get update -q && apt-get install -qy --no-install-recommends "$@"' - $packages
+	DEBIAN_FRONTEND=noninteractive scripts/retry.sh sh -c 'apt-get update -q && apt-get install -qy --no-install-recommends "$@"' - $packages || true
 	packages="$(missing | xargs)"
 fi
 if [ -n "$packages" ]; then
-	echo "the race detector and some tests need more; on Debian: sudo apt-get install $packages" >&2
-	exit 1
+	echo "Some tests need more; on Debian: sudo apt-get install $packages"
 fi
 
-scripts/retry.sh go mod download
+# Unlike `go mod download`, this names each module that it fetches.
+scripts/retry.sh go list -buildvcs=false -deps -test ./... >/dev/null

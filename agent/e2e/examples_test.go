@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // examples are the shops of examples/ by their folder, with the command that runs each at
@@ -63,11 +64,16 @@ func TestExamples(t *testing.T) {
 	})
 	agent.start(t)
 	for _, s := range shops {
-		t.Cleanup(s.Close)
-		s.start(t) // `make setup` installs what is missing
+		if _, err := exec.LookPath(s.Path); err == nil { // else its subtest says what is missing
+			t.Cleanup(s.Close)
+			s.start(t)
+		}
 	}
 	for _, s := range shops {
-		t.Run(s.Name, s.test)
+		t.Run(s.Name, func(t *testing.T) {
+			needtest.Language(t, s.Name)
+			s.test(t)
+		})
 	}
 }
 

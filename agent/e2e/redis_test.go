@@ -17,6 +17,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // redisUser writes and reads one key, and expects the value that it has written. It stops
@@ -134,6 +135,7 @@ func TestRedis_restartRefusesNobody(t *testing.T) {
 // expected responses, here from an agent that owns only some of the keys.
 func TestRedis_recordedLibraries(t *testing.T) {
 	t.Parallel()
+	needtest.Language(t, "python")
 	c := newCluster(t)
 	const dir = "../../scripts/clients/redis/"
 	var recorded []string

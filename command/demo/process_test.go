@@ -20,6 +20,7 @@ import (
 	"github.com/rondel-project/rondel/command/demo/machines"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/logtest"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // bound is the maximum duration of one demo.
@@ -106,6 +107,7 @@ func childProcesses(dir string) []string {
 
 func TestDemo_printsItsStepsWithoutATerminal(t *testing.T) {
 	t.Parallel()
+	needtest.Language(t, "php")
 	p := startDemo(t, "-app=php")
 	if code := p.end(t); code != 0 {
 		t.Fatalf("exit code %d", code)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/needtest"
 	"github.com/rondel-project/rondel/internal/programtest"
 )
 
@@ -101,6 +102,7 @@ func await(t *testing.T, what string, ok func() (bool, string)) {
 // A killed agent causes the alert about it, and no other.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
+	needtest.Program(t, "prometheus", "prometheus")
 	cluster, err := agents.New(program, t.TempDir(), 3)
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,24 @@ func Program(tb testing.TB, name, packages string) string {
 	return path
 }
 
+// Language calls [Missing] unless source files in a language of examples/ can be run.
+func Language(tb testing.TB, language string) {
+	tb.Helper()
+	switch language {
+	case "go":
+	case "java": // a runtime without the compiler cannot run a source file
+		Program(tb, "javac", "default-jdk-headless")
+	case "node":
+		Program(tb, "node", "nodejs")
+	case "php":
+		Program(tb, "php", "php-cli")
+	case "python":
+		Program(tb, "python3", "python3")
+	default:
+		tb.Fatalf("unknown language %q", language)
+	}
+}
+
 // Missing skips the test for lack of something that the command provides. With CI=true it
 // fails the test.
 func Missing(tb testing.TB, what, command string) {

@@ -20,7 +20,7 @@ func run(m *testing.M, program *string) int {
 	}
 	defer os.RemoveAll(dir)
 	*program = filepath.Join(dir, "rondel")
-	if out, err := exec.Command("go", "build", "-o", *program, "github.com/rondel-project/rondel").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", *program, "github.com/rondel-project/rondel").CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build rondel: %v\n%s", err, out)
 		return 1
 	}

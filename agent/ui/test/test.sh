@@ -9,6 +9,6 @@ if ! command -v chromium >/dev/null; then
 	fi
 	DEBIAN_FRONTEND=noninteractive ../../../scripts/retry.sh sh -c 'apt-get update -q && apt-get install -qy --no-install-recommends chromium'
 fi
-(cd ../../.. && "${GO:-go}" build -trimpath -o bin/test-cluster ./scripts/clients/cluster)
+(cd ../../.. && "${GO:-go}" build -o bin/test-cluster ./scripts/clients/cluster)
 [ -e node_modules/axe-core ] || ../../../scripts/retry.sh npm install --silent --no-audit --no-fund --no-package-lock
 exec node --test page.test.js

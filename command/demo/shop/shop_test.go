@@ -14,6 +14,7 @@ import (
 
 	programs "github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/leaktest"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
@@ -52,9 +53,10 @@ func start(t *testing.T, language string, urls ...string) instance {
 			}
 		})
 	} else {
+		needtest.Language(t, language)
 		dir := t.TempDir()
 		if err := Install(language, dir); err != nil {
-			t.Fatal(err) // `make setup` installs what is missing
+			t.Fatal(err)
 		}
 		command := Command(language, "", dir, append([]string{listen, "shop-1", "agent-1"}, urls...)...)
 		p, err := programs.Program{Name: language, Path: command[0], Args: command[1:], Log: filepath.Join(dir, "log")}.Start()

@@ -23,7 +23,7 @@ LAST_RELEASE := d9758204
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps tidy docs docs-check man website website-serve cover changelog dist clean setup
+.PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps tidy docs docs-check man website website-serve cover dist clean setup
 
 help: ## list targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -78,32 +78,42 @@ mutations: ## break the protocol's rules one by one; SEEDS simulated clusters mu
 bench: ## run the benchmarks that match BENCH (default: all)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...
 
-chaos: build ## cause faults among five agents in network namespaces while clients write (as root); ROUNDS (5, each of 12 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
+# With REPORT=website/content/docs/performance.md a benchmark writes its tables into that page, with this command.
+BENCH_COMMAND = BENCH_COMMAND="$(strip make $@ $(foreach v,ROUNDS SECS ONLY PEERS FAULT MODE,$(if $(filter command environment,$(origin $v)),$v='$($v)')))"
+BENCH_FLAGS   = -bin bin/rondel-bench -report='$(REPORT)'
+BENCH_STORE   = $(BENCH_COMMAND) ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' \
+	REPORT='$(abspath $(REPORT))' $(GO) test ./scripts/bench/sessions -vet=off -run '^$$' -benchtime 1x -timeout 1h -bench
+
+.PHONY: bench-build bench-memory
+bench-build:
+	$(GO) build -buildvcs=false -o bin/rondel-bench .
+
+chaos: bench-build ## cause faults among five agents in network namespaces while clients write (as root); ROUNDS (5, each of 12 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
 	@scripts/setup-chaos.sh
-	$(GO) run ./scripts/chaos -rounds=$(ROUNDS) -fault='$(or $(FAULT),.)' -mode='$(or $(MODE),.)' -report='$(REPORT)' -keep='$(KEEP)' -results='$(RESULTS)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/chaos $(BENCH_FLAGS) -rounds=$(ROUNDS) -fault='$(or $(FAULT),.)' -mode='$(or $(MODE),.)' -keep='$(KEEP)' -results='$(RESULTS)'
 
-bench-sessions: setup ## compare three agents with Redis and two replicas, ROUNDS (default 5) of SECS (default 4) per case; ONLY, PROFILE, AGAINST
-	ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' $(GO) test -run '^$$' -bench '^Benchmark($(if $(ONLY),Peers,Peers|Growth))$$' -benchtime 1x -timeout 1h ./scripts/bench/sessions
+bench-sessions: setup ## compare the session API with Redis and two replicas; ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
+	$(BENCH_STORE) '^Benchmark($(if $(ONLY),Peers,Peers|Growth))$$'
 
-bench-redis: setup ## compare agents with Redis and two replicas, for Redis clients; ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST
-	ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' $(GO) test -run '^$$' -bench '^BenchmarkRedis$$' -benchtime 1x -timeout 1h ./scripts/bench/sessions
+bench-redis: setup ## compare the Redis port with Redis and two replicas; the same variables
+	$(BENCH_STORE) '^BenchmarkRedis$$'
 
-bench-stores: ## compare the places of sessions: members, a directory, PostgreSQL, MariaDB; ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST
-	ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' $(GO) test -run '^$$' -bench '^BenchmarkStores$$' -benchtime 1x -timeout 1h ./scripts/bench/sessions
+bench-stores: setup ## compare the stores: memory, disk, a directory, PostgreSQL, MariaDB; the same variables
+	$(BENCH_STORE) '^BenchmarkStores$$'
 
-bench-proxy: ## compare Rondel with HAProxy, nginx and Caddy, ROUNDS (5) of SECS (4) per case; ONLY, PEERS, PROFILE, AGAINST, REPORT
+bench-memory: ## measure the memory of an idle session; REPORT
+	$(BENCH_STORE) '^BenchmarkMemory$$'
+
+bench-proxy: bench-build ## compare Rondel with HAProxy, nginx and Caddy, ROUNDS (5) of SECS (4) per case; ONLY, PEERS, PROFILE, AGAINST, REPORT
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
-	$(GO) build -trimpath -o bin/rondel-bench . && $(GO) build -o bin/bench-proxy ./scripts/bench/proxy
-	bin/bench-proxy -bin bin/rondel-bench -rounds=$(ROUNDS) -secs=$(SECS) -only='$(or $(ONLY),.)' -peers='$(or $(PEERS),.)' -profile='$(PROFILE)' -against='$(AGAINST)' -report='$(REPORT)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/proxy $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(or $(ONLY),.)' -peers='$(or $(PEERS),.)' -profile='$(PROFILE)' -against='$(AGAINST)'
 
-bench-failover: ## show what clients see when an instance is killed, ROUNDS (5) times for each proxy; PEERS, REPORT
+bench-failover: bench-build ## show what clients see when an instance is killed, ROUNDS (5) times for each proxy; PEERS, REPORT
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
-	$(GO) build -trimpath -o bin/rondel-bench . && $(GO) build -o bin/bench-failover ./scripts/bench/failover
-	bin/bench-failover -bin bin/rondel-bench -rounds=$(ROUNDS) -peers='$(or $(PEERS),.)' -report='$(REPORT)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/failover $(BENCH_FLAGS) -rounds=$(ROUNDS) -peers='$(or $(PEERS),.)'
 
-bench-idle: ## measure the processor time of 3 and 12 idle agents for SECS (4) seconds
-	$(GO) build -trimpath -o bin/rondel-bench .
-	@for n in 3 12; do scripts/bench-idle.sh bin/rondel-bench $$n $(SECS) || exit 1; done
+bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; REPORT
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/idle $(BENCH_FLAGS) -secs=$(SECS)
 
 check: modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps docs-check tidy ## analyse the code without running it
 
@@ -162,9 +172,6 @@ website-serve: ## show the website at ADDR (127.0.0.1:8088) while you write its 
 cover: ## print test coverage as a table, and write cover.out
 	$(GO) test -coverprofile=cover.out ./...
 	$(GO) tool cover -func=cover.out | tail -n 1
-
-changelog: ## print the entries of .changelog as a section of CHANGELOG.md
-	@scripts/changelog.sh
 
 dist: ## build the program for every supported system into dist/
 	@set -euo pipefail; for target in linux/amd64 linux/arm64 darwin/arm64; do \

@@ -26,8 +26,8 @@ api: internal/unit
 api/sessions: api
 api/sessions/gorilla: api/sessions
 examples/go: api/sessions
-scripts/bench/*: internal/agents scripts/bench/load scripts/bench/peers
-scripts/chaos: api internal/agents
+scripts/bench/*: internal/agents scripts/bench/load scripts/bench/peers scripts/bench/report
+scripts/chaos: api internal/agents scripts/bench/report
 scripts/man: command
 scripts/clients/cluster: command command/term internal/agents
 command: command/* agent/version agent/config agent

@@ -3,20 +3,19 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
+
+	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // settings are the options of the command line.
@@ -34,7 +33,7 @@ func main() {
 	var s settings
 	fault, which := flag.String("fault", ".", "run the faults whose name matches"), flag.String("mode", ".", "in the modes that match: serve, refuse, disk")
 	flag.StringVar(&s.bin, "bin", "bin/rondel", "the program to run")
-	flag.StringVar(&s.report, "report", "", "write the report to this file too")
+	flag.StringVar(&s.report, "report", "", "write the table into this page")
 	flag.StringVar(&s.results, "results", "", "keep results in this file, and continue with those in it: a repeated fault replaces its earlier result")
 	flag.StringVar(&s.keep, "keep", "", "keep the agents' logs and data in this directory")
 	flag.IntVar(&s.rounds, "rounds", 1, "how often to cause each fault")
@@ -75,15 +74,11 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 		}
 		defer os.RemoveAll(dir)
 	}
-	version, err := exec.CommandContext(ctx, bin, "version").Output()
-	if err != nil {
-		return false, fmt.Errorf("ask %s for its version: %w", s.bin, err)
-	}
-	name, _, _ := strings.Cut(string(version), "\n")
 	all, err := loadResults(s.results)
 	if err != nil {
 		return false, err
 	}
+	continued := len(all) > 0
 	for _, m := range modes() {
 		list := s.faultsOf(m)
 		for i := 0; len(list) > 0; i++ {
@@ -91,7 +86,7 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 			// that the next fault does not expect.
 			done, err := runMode(ctx, s, m, bin, filepath.Join(dir, fmt.Sprint(m.name, i)), list, func(o *outcome) error {
 				all = replaceOutcome(all, o)
-				return errors.Join(saveResults(s.results, all), savePage(s, newPage(s, name, all)))
+				return saveResults(s.results, all)
 			})
 			if err != nil {
 				return false, fmt.Errorf("%s: %w", m.name, err)
@@ -99,11 +94,17 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 			list = list[done:]
 		}
 	}
-	var b bytes.Buffer
-	if err := writeReport(&b, newPage(s, name, all)); err != nil {
+	if len(all) == 0 {
+		return false, errors.New("no fault or no mode has that name")
+	}
+	text := summary(all)
+	if continued {
+		text += "These results combine several runs.\n"
+	}
+	fmt.Print("\n", text)
+	if err := report.Write(s.report, "faults", text); err != nil {
 		return false, err
 	}
-	fmt.Print("\n", b.String())
 	return !slices.ContainsFunc(all, func(o *outcome) bool { return !o.isKept() }), nil
 }
 
@@ -150,7 +151,7 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 		if ctx.Err() != nil {
 			return i, ctx.Err()
 		}
-		fmt.Println("| "+m.name, o.row())
+		fmt.Println(o)
 		if err := found(o); err != nil {
 			return i, err
 		}
@@ -165,7 +166,6 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 func strike(ctx context.Context, c *cluster, w *writers, f fault, o *outcome) error {
 	sleep(ctx, time.Second)
 	r := &run{c: c, w: w, watched: w.sessions}
-	began := time.Now()
 	w.begin()
 	if err := f.strike(ctx, r); err != nil {
 		return errors.Join(err, ctx.Err())
@@ -181,7 +181,6 @@ func strike(ctx context.Context, c *cluster, w *writers, f fault, o *outcome) er
 		return err
 	}
 	o.healed = max(o.healed, time.Since(healing))
-	o.took += time.Since(began)
 	t, err := w.count(ctx)
 	o.total.faultCount = o.total.add(t.faultCount)
 	o.total.Acked += t.Acked

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,11 +14,11 @@ import (
 
 // result is the form of an outcome in a file.
 type result struct {
-	Mode, Fault  string
-	Total        tally
-	Gaps         []time.Duration
-	Healed, Took time.Duration
-	Err          string `json:",omitempty"`
+	Mode, Fault string
+	Total       tally
+	Gaps        []time.Duration
+	Healed      time.Duration
+	Err         string `json:",omitempty"`
 }
 
 // loadResults reads the results of earlier runs; none if the file does not exist.
@@ -39,7 +38,7 @@ func loadResults(file string) (all []*outcome, err error) {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	for _, r := range list {
-		o := &outcome{total: r.Total, gaps: r.Gaps, healed: r.Healed, took: r.Took}
+		o := &outcome{total: r.Total, gaps: r.Gaps, healed: r.Healed}
 		for _, m := range modes() {
 			if m.name == r.Mode {
 				o.mode = m
@@ -65,7 +64,7 @@ func saveResults(file string, all []*outcome) error {
 	}
 	var list []result
 	for _, o := range all {
-		r := result{Mode: o.mode.name, Fault: o.fault.name, Total: o.total, Gaps: o.gaps, Healed: o.healed, Took: o.took}
+		r := result{Mode: o.mode.name, Fault: o.fault.name, Total: o.total, Gaps: o.gaps, Healed: o.healed}
 		if o.err != nil {
 			r.Err = o.err.Error()
 		}
@@ -88,15 +87,4 @@ func replaceOutcome(all []*outcome, o *outcome) []*outcome {
 	}
 	slices.SortStableFunc(all, func(x, y *outcome) int { return place(x) - place(y) })
 	return all
-}
-
-func savePage(s settings, p page) error {
-	if s.report == "" {
-		return nil
-	}
-	var b bytes.Buffer
-	if err := writeReport(&b, p); err != nil {
-		return err
-	}
-	return os.WriteFile(s.report, b.Bytes(), 0o644)
 }

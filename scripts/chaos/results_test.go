@@ -3,10 +3,8 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -27,19 +25,13 @@ func TestResults_newRunOfAFaultReplacesTheOld(t *testing.T) {
 		t.Fatalf("%+v, %v", all, err)
 	}
 	all = replaceOutcome(all, &outcome{fault: second, mode: m, gaps: []time.Duration{time.Second}})
-	s := settings{rounds: 2, agents: 5, fault: regexp.MustCompile("."), mode: regexp.MustCompile(".")}
-	var b bytes.Buffer
-	if err := writeReport(&b, newPage(s, "rondel v0", all)); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"| " + first.name + " | 1 | 7 |", "2.00 s instead of 1.00 s", "Of 2 rows 1 broke a promise", "make chaos ROUNDS=2 REPORT=",
-	} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("%q is not on the page:\n%s", want, b.String())
+	got := summary(all)
+	for _, want := range []string{"| " + first.name + " | 2.00 s |", "| " + second.name + " | 1.00 s |", "Of 7 acknowledged writes, 0 were lost"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is not on the page:\n%s", want, got)
 		}
 	}
-	if strings.Contains(b.String(), "not healthy") {
-		t.Error("the page has the replaced result")
+	if all[0].isKept() || !strings.Contains(all[0].String(), "2.00 s instead of 1.00 s") || !all[1].isKept() {
+		t.Errorf("only the first gap is too long: %v", all)
 	}
 }

@@ -142,7 +142,7 @@ func (c *count) String() string {
 // table formats the totals of all runs of each peer.
 func table(peers []string, runs map[string][]count) string {
 	var b strings.Builder
-	b.WriteString("| proxy | GETs failed | POSTs failed that had been sent | other POSTs failed | POSTs run twice | slowest good response, ms | clients of the living moved | last failure, s | session contents lost |\n")
+	b.WriteString("| proxy | GETs failed | sent POSTs failed | other POSTs failed | POSTs run twice | slowest good response, ms | clients moved needlessly | last failure, s | session contents lost |\n")
 	b.WriteString("| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |\n")
 	for _, p := range peers {
 		cs := runs[p]

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // contender is a proxy in one configuration.
@@ -67,7 +68,7 @@ func run(args []string) error {
 	flags := flag.NewFlagSet("bench-failover", flag.ContinueOnError)
 	bin, only := flags.String("bin", "bin/rondel", "the program of Rondel"), flags.String("peers", ".", "the proxies whose name matches")
 	rounds, secs := flags.Int("rounds", 5, "how often each is tried"), flags.Int("secs", 14, "how long one try lasts, in seconds")
-	report := flags.String("report", "", "write the page to this file too")
+	page := flags.String("report", "", "write the table into this page")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -85,11 +86,11 @@ func run(args []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	p := plan{rate: 500, clients: 60, each: time.Duration(*secs) * time.Second, kill: 3 * time.Second, work: 10 * time.Millisecond}
-	return bench(ctx, p, path, which, *rounds, *report)
+	return bench(ctx, p, path, which, *rounds, *page)
 }
 
-func bench(ctx context.Context, p plan, bin string, which *regexp.Regexp, rounds int, report string) error {
-	began, runs := time.Now(), map[string][]count{}
+func bench(ctx context.Context, p plan, bin string, which *regexp.Regexp, rounds int, page string) error {
+	runs := map[string][]count{}
 	var names, broken []string
 	for round := range rounds {
 		for _, proxy := range contenders(bin) {
@@ -122,10 +123,8 @@ func bench(ctx context.Context, p plan, bin string, which *regexp.Regexp, rounds
 	}
 	text := table(names, runs)
 	fmt.Print("\n", text)
-	if report != "" {
-		if err := page(report, p, rounds, time.Since(began), text); err != nil {
-			return err
-		}
+	if err := report.Write(page, "failover", text, peers.Versions()...); err != nil {
+		return err
 	}
 	if len(broken) > 0 {
 		return fmt.Errorf("promises of Rondel that were not kept: %v", broken)

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"text/template"
+
+	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // Main runs a benchmark with the arguments of the command line, and prints its error.
@@ -20,19 +21,12 @@ func Main(name string, run func(args []string) error) {
 	}
 }
 
-// WritePage writes a page of the website from its template.
-func WritePage(file, text string, values map[string]any) error {
-	page, err := template.New("page").Parse(text)
-	if err != nil {
-		return err
+// Versions returns the names and versions of the other proxies that are installed.
+func Versions() (out []string) {
+	for _, p := range []struct{ name, binary, arg string }{{"HAProxy", "haproxy", "-v"}, {"nginx", "nginx", "-v"}, {"Caddy", "caddy", "version"}} {
+		if path, err := Find(p.binary); err == nil {
+			out = append(out, report.Version(p.name, path, p.arg))
+		}
 	}
-	out, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	defer out.Close()
-	if err := page.Execute(out, values); err != nil {
-		return err
-	}
-	return out.Close()
+	return out
 }

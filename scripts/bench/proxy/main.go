@@ -59,7 +59,7 @@ func parse(args []string) (s settings, err error) {
 	flags.StringVar(&s.bin, "bin", "bin/rondel", "the program of Rondel")
 	flags.StringVar(&s.against, "against", "", "another program of Rondel, to measure beside it")
 	flags.StringVar(&s.profile, "profile", "", "keep a profile of each peer and case of the last round in this directory (needs perf)")
-	flags.StringVar(&s.report, "report", "", "write the page to this file too")
+	flags.StringVar(&s.report, "report", "", "write the tables into this page")
 	flags.IntVar(&s.rounds, "rounds", 5, "how often each peer is measured in each case")
 	flags.IntVar(&s.sessions, "sessions", 1_000_000, "how many sessions the case of many has")
 	if err := flags.Parse(args); err != nil {

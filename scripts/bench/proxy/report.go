@@ -3,23 +3,19 @@
 package main
 
 import (
-	"debug/buildinfo"
-	_ "embed"
 	"fmt"
 	"os"
-	"os/exec"
-	"runtime"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // results are the results of a run.
 type results struct {
 	settings
 	tables
-	began    time.Time
 	idle     map[string][]idleRow // by kind and peer
 	order    []string             // of idle
 	absent   []string
@@ -110,36 +106,52 @@ func (r *results) idleTable() string {
 	return b.String()
 }
 
-//go:embed page.md.tmpl
-var pageText string
-
-// page writes the page of the website.
+// page writes the sections of the performance page for which the run has results.
 func (r *results) page(file string) error {
-	return peers.WritePage(file, pageText, map[string]any{
-		"Rounds": r.rounds, "Secs": r.each.Seconds(), "Conns": conns, "Sessions": r.settings.sessions, "CPUs": runtime.NumCPU(),
-		"Versions": strings.Join(versions(r.bin), ", "), "Took": time.Since(r.began).Round(time.Second), "Tables": r.text(),
-	})
+	if len(r.idle) > 0 {
+		if err := report.Write(file, "connections", r.idleSummary(), peers.Versions()...); err != nil {
+			return err
+		}
+	}
+	if len(r.cases) == 0 {
+		return nil
+	}
+	var compared, parts []string
+	for _, name := range r.cases {
+		switch name {
+		case sessionsCase:
+			parts = append(parts, r.summary([]string{name}, busySessions, fewSessions))
+		case instancesCase:
+			parts = append(parts, r.summary([]string{name}, manyInstances, fewInstances))
+		default:
+			compared = append(compared, name)
+		}
+	}
+	if len(compared) > 0 {
+		parts = slices.Insert(parts, 0, r.summary(compared, "Rondel", base))
+	}
+	var all []row
+	for _, rows := range r.rows {
+		all = append(all, rows...)
+	}
+	rounds := report.Rounds(r.rounds, r.each.Seconds(), median(all, func(r row) float64 { return r.others }))
+	return report.Write(file, "proxy", strings.Join(parts, "\n")+rounds, peers.Versions()...)
 }
 
-// versions returns the versions that the installed programs print.
-func versions(bin string) (out []string) {
-	for _, c := range [][]string{{bin, "version"}, {"haproxy", "-v"}, {"nginx", "-v"}, {"uname", "-s"}} {
-		path, err := peers.Find(c[0])
-		if err != nil {
-			continue
+// idleSummary formats the memory of idle connections, with a column for each peer.
+func (r *results) idleSummary() string {
+	var header, body string
+	for _, kind := range idleKinds {
+		var names, cells []string
+		for _, name := range r.order {
+			if peer, ok := strings.CutPrefix(name, kind.name+", "); ok {
+				names = append(names, peer)
+				cells = append(cells, report.Decimal(median(r.idle[name], func(s idleRow) float64 { return s.each })))
+			}
 		}
-		text, err := exec.Command(path, c[1:]...).CombinedOutput()
-		if err != nil {
-			continue
-		}
-		line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
-		line, _, _ = strings.Cut(line, " - ")
-		out = append(out, strings.TrimPrefix(line, "nginx version: "))
-	}
-	if path, err := peers.Find("caddy"); err == nil {
-		if info, err := buildinfo.ReadFile(path); err == nil {
-			out = append(out, "Caddy "+info.Main.Version)
+		if len(names) > 0 {
+			header, body = report.Header("RSS per idle connection, KiB", names...), body+report.Row(kind.name, cells...)
 		}
 	}
-	return append(out, runtime.Version())
+	return header + body
 }

@@ -37,7 +37,7 @@ func bench(ctx context.Context, s settings) error {
 			return err
 		}
 	}
-	res := &results{began: time.Now(), settings: s}
+	res := &results{settings: s}
 	for _, how := range []setup{{}, {grpc: true}, {rsa: true}, {free: true}} {
 		if err := s.compare(ctx, how, res); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
@@ -22,6 +23,7 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/session"
 	"github.com/rondel-project/rondel/command/agent"
+	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // agentEnv has the number of the agent if the test program runs as one of BenchmarkPeers.
@@ -40,7 +42,7 @@ type order struct {
 	Clients int
 	Time    time.Duration
 	Path    string
-	Backend string // session.backend
+	Backend string // session.backend, or "disk" for the ring with that durability
 	Store   string // its directory or address
 }
 
@@ -73,7 +75,10 @@ func BenchmarkPeersAgent(b *testing.B) {
 		if first.Path != "" {
 			cfg.Join.Retry = []string{first.Path}
 		}
-		if first.Backend != "" {
+		if first.Backend == string(config.Disk) {
+			cfg.Node.DataDir = filepath.Join(first.Store, cfg.Node.Name)
+			cfg.Cluster.Durability, cfg.Cluster.StallTimeout = config.Disk, 0
+		} else if first.Backend != "" {
 			cfg.Session.Backend, cfg.Session.Dir, cfg.Session.DSN = first.Backend, first.Store, config.DSN(first.Store)
 			cfg.Cluster.OnPartition = config.Refuse // as with each store
 		}
@@ -374,18 +379,17 @@ func (s *rondelPeers) profile(b *testing.B, name string) {
 }
 
 // idleMemory fills the first agent with idle sessions. It measures when the operations that
-// created them are forgotten, and subtracts the memory of earlier sessions.
-func (s *rondelPeers) idleMemory(b *testing.B, out io.Writer) {
+// created them are forgotten.
+func (s *rondelPeers) idleMemory(b *testing.B) string {
 	const count, forgotten = 30_000, time.Minute
 	p := s.procs[0]
-	<-time.After(forgotten)
 	before := p.ask(b, order{Do: "memory"})
 	p.ask(b, order{Do: "create", Set: "idle", Count: count, KiB: 1})
 	<-time.After(forgotten)
 	after := p.ask(b, order{Do: "memory"})
 	per := func(a, b uint64) float64 { return float64(int64(a)-int64(b)) / count / 1024 }
-	fmt.Fprintf(out, "\nidle session of 1 KiB on its owner: %.2f KiB of live heap, %.2f KiB resident (%d sessions)\n",
-		per(after.Heap, before.Heap), per(after.RSS, before.RSS), count)
+	return report.Header("KiB per session, at its owner", "live heap", "RSS") +
+		report.Row(report.Count(count)+" idle sessions of 1 KiB", report.Decimal(per(after.Heap, before.Heap)), report.Decimal(per(after.RSS, before.RSS)))
 }
 
 // touches has one agent touch another's sessions repeatedly.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // BenchmarkPeers measures three agents against Redis with two replicas, all of
@@ -45,15 +46,32 @@ func BenchmarkPeers(b *testing.B) {
 	} else {
 		cases = append(cases, now...)
 	}
-	compare(b, cases)
+	publish(b, "sessions", compare(b, cases), redisVersion())
 	if os.Getenv("ONLY") == "" {
-		rondel.idleMemory(b, os.Stdout)
 		rondel.touches(b, os.Stdout)
 	}
 }
 
-// compare measures cases in interleaved rounds, and prints a table of them.
-func compare(b *testing.B, cases []peerCase) {
+// BenchmarkMemory measures the memory of idle sessions. It is `make bench-memory`.
+func BenchmarkMemory(b *testing.B) {
+	if os.Getenv("ROUNDS") == "" {
+		b.Skip("make bench-memory runs this")
+	}
+	publish(b, "memory", startAgents(b, os.Args[0], "", "").idleMemory(b))
+}
+
+// publish prints a table, and writes it into the page that REPORT names.
+func publish(b *testing.B, section, table string, versions ...string) {
+	fmt.Print("\n", table, "\n")
+	if err := report.Write(os.Getenv("REPORT"), section, table, versions...); err != nil {
+		b.Fatal(err)
+	}
+}
+
+func redisVersion() string { return report.Version("Redis", "redis-server", "--version") }
+
+// compare measures cases in interleaved rounds, and returns a table of them.
+func compare(b *testing.B, cases []peerCase) string {
 	rounds, seconds := knob(b, "ROUNDS"), knob(b, "SECS")
 	if only := os.Getenv("ONLY"); only != "" {
 		want, err := regexp.Compile(only)
@@ -61,6 +79,9 @@ func compare(b *testing.B, cases []peerCase) {
 			b.Fatal(err)
 		}
 		cases = slices.DeleteFunc(cases, func(c peerCase) bool { return !want.MatchString(c.name) })
+	}
+	if len(cases) == 0 {
+		b.Fatal("ONLY matches no case")
 	}
 	results := map[string][]peerResult{}
 	for round := range rounds + 1 {
@@ -78,33 +99,26 @@ func compare(b *testing.B, cases []peerCase) {
 			}
 		}
 	}
-	var out strings.Builder
-	fmt.Fprintf(&out, "\n%d rounds of %d s, 64 clients, 1 KiB, medians; CPU is in ms for 1000 operations\n\n", rounds, seconds)
-	fmt.Fprintln(&out, "| case | CPU | ratio | (rounds) | ops/s | ratio | p50 ms | p99 ms | others' cores |")
-	fmt.Fprintln(&out, "|---|---:|---:|---|---:|---:|---:|---:|---:|")
-	for _, c := range cases {
-		rs := results[c.name]
-		cpu := median(rs, func(r peerResult) float64 { return r.cpu })
-		fmt.Fprintf(&out, "| %s | %.1f | ", c.name, cpu)
-		rates := ""
-		if base := results[c.to]; base != nil {
-			lo, hi := 1e9, 0.0
-			for i := range rs {
-				lo, hi = min(lo, rs[i].cpu/base[i].cpu), max(hi, rs[i].cpu/base[i].cpu)
-			}
-			i := -1
-			ratio := median(rs, func(r peerResult) float64 { i++; return r.cpu / base[i].cpu })
-			i = -1
-			rates = fmt.Sprintf("%.2f", median(rs, func(r peerResult) float64 { i++; return r.rate / base[i].rate }))
-			fmt.Fprintf(&out, "%.2f | %.2f–%.2f", ratio, lo, hi)
-		} else {
-			fmt.Fprint(&out, " | ")
-		}
-		fmt.Fprintf(&out, " | %.0f | %s | %.2f | %.2f | %.2f |\n", median(rs, func(r peerResult) float64 { return r.rate }), rates,
-			median(rs, func(r peerResult) float64 { return r.p50 }), median(rs, func(r peerResult) float64 { return r.p99 }),
-			median(rs, func(r peerResult) float64 { return r.others }))
+	cpu := func(name string) string {
+		return report.Decimal(median(results[name], func(r peerResult) float64 { return r.cpu }))
 	}
-	fmt.Println(out.String())
+	table := report.Header("case", "CPU time, µs", "range", "CPU ratio", "operations/s", "latency p50/p99, ms")
+	var all []peerResult
+	for _, c := range cases {
+		rs, ratio := results[c.name], ""
+		if results[c.to] != nil && c.to != c.name {
+			ratio = report.Ratio(cpu(c.name), cpu(c.to))
+		}
+		low, high := rs[0].cpu, rs[0].cpu
+		for _, r := range rs {
+			low, high = min(low, r.cpu), max(high, r.cpu)
+		}
+		table += report.Row(c.name, cpu(c.name), report.Decimal(low)+"–"+report.Decimal(high), ratio,
+			report.Count(median(rs, func(r peerResult) float64 { return r.rate })),
+			report.Decimal(median(rs, func(r peerResult) float64 { return r.p50 }))+"/"+report.Decimal(median(rs, func(r peerResult) float64 { return r.p99 })))
+		all = append(all, rs...)
+	}
+	return table + report.Rounds(rounds, float64(seconds), median(all, func(r peerResult) float64 { return r.others }))
 }
 
 // cases are the loads on agents, compared with Redis or with each other.

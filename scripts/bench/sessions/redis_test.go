@@ -65,7 +65,7 @@ func BenchmarkRedis(b *testing.B) {
 			return p.ask(b, order{Do: "memory"}).RSS
 		})
 	}
-	compare(b, cases)
+	publish(b, "redis", compare(b, cases), redisVersion())
 }
 
 // redisCases are the loads of Redis clients on agents. Some clients know the owner of each key, as

@@ -32,10 +32,13 @@ func BenchmarkStores(b *testing.B) {
 		b.Skip("make bench-stores sets ROUNDS and SECS")
 	}
 	var reads, writes []peerCase
-	for _, place := range []string{"ring", "file", "postgres", "mysql"} {
+	var versions []string
+	for _, place := range []string{"ring", "ring on disk", "file", "postgres", "mysql"} {
 		backend, store := "", ""
 		var db *database
 		switch place {
+		case "ring on disk":
+			backend, store = string(config.Disk), b.TempDir()
 		case "file":
 			backend, store = config.File, b.TempDir()
 			if err := os.Chmod(store, 0o700); err != nil {
@@ -44,6 +47,7 @@ func BenchmarkStores(b *testing.B) {
 		case "postgres", "mysql":
 			db = startDatabase(b, place)
 			backend, store = config.SQL, db.address
+			versions = append(versions, db.version(b))
 		}
 		start := func(program, store string) *rondelPeers {
 			agents := startAgents(b, program, backend, store)
@@ -81,7 +85,7 @@ func BenchmarkStores(b *testing.B) {
 		}
 		reads, writes = append(reads, read), append(writes, write)
 	}
-	compare(b, append(reads, writes...))
+	publish(b, "stores", compare(b, append(reads, writes...)), versions...)
 }
 
 type database struct {
@@ -123,6 +127,24 @@ func (d *database) open() (*sql.DB, error) {
 		return nil, err
 	}
 	return sql.Open("mysql", fmt.Sprintf("root@unix(%s)%s", u.Query().Get("socket"), u.Path))
+}
+
+// version returns the server's name and version.
+func (d *database) version(b *testing.B) string {
+	db, err := d.open()
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer db.Close()
+	var text string
+	if err := db.QueryRow("SELECT version()").Scan(&text); err != nil {
+		b.Fatal(err)
+	}
+	if number, _, ok := strings.Cut(text, "-MariaDB"); ok {
+		return "MariaDB " + number
+	}
+	text, _, _ = strings.Cut(text, " (")
+	return text
 }
 
 // prepare prepares a statement with the database's own placeholders.

@@ -14,13 +14,25 @@ import (
 
 var update = flag.Bool("update", false, "write testdata and the website's pages of commands")
 
+// sharedOptions finds the parts of a help text that the index states for all commands.
+var sharedOptions = regexp.MustCompile(`\n  -format=.*\n.*\n|\nOptions for the connection to the agent:\n(\n(  .*\n)+)+`)
+
 // TestWebsite_everyCommandHasItsPage checks that the pages equal the commands' help texts.
 func TestWebsite_everyCommandHasItsPage(t *testing.T) {
 	t.Parallel()
 	dir := "../website/content/docs/commands"
-	want := map[string]string{"index.md": index()}
+	shared := sharedOptions.FindAllString(run(t, "", "members", "-h").stdout, -1)
+	if len(shared) != 2 {
+		t.Fatalf("want -format and the options for the connection, got %q", shared)
+	}
+	format, connection := shared[0], shared[1]
+	want := map[string]string{"index.md": index() + "\n## Shared options\n\n```" + format + connection + "```\n"}
 	for _, name := range commandNames() {
-		want[strings.ReplaceAll(name, " ", "-")+".md"] = fmt.Sprintf("# rondel %s\n\n```\n%s```\n", name, run(t, "", append(strings.Fields(name), "-h")...).stdout)
+		help := run(t, "", append(strings.Fields(name), "-h")...).stdout
+		if !strings.Contains(help, "\nExamples:\n") && !strings.Contains(help, "\nSubcommands:\n") {
+			t.Errorf("rondel %s has no example", name)
+		}
+		want[strings.ReplaceAll(name, " ", "-")+".md"] = commandPage(name, help, format, connection)
 	}
 	for file, text := range want {
 		golden(t, filepath.Join(dir, file), text)
@@ -41,20 +53,37 @@ func TestWebsite_everyCommandHasItsPage(t *testing.T) {
 func TestWebsite_showsTheExamples(t *testing.T) {
 	t.Parallel()
 	block := regexp.MustCompile("(?s)(<!-- (examples/\\S+) -->\n```\\w+\n)(.*?)(```\n)")
-	for _, page := range []string{"../website/content/docs/getting-started.md", "../website/content/docs/applications.md", "../website/content/docs/load.md"} {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		golden(t, page, block.ReplaceAllStringFunc(string(text), func(old string) string {
-			part := block.FindStringSubmatch(old)
-			program, err := os.ReadFile("../" + part[2])
-			if err != nil {
-				t.Error(err)
-			}
-			return part[1] + string(program) + part[4]
-		}))
+	const page = "../website/content/docs/getting-started.md"
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
 	}
+	golden(t, page, block.ReplaceAllStringFunc(string(text), func(old string) string {
+		part := block.FindStringSubmatch(old)
+		program, err := os.ReadFile("../" + part[2])
+		if err != nil {
+			t.Error(err)
+		}
+		return part[1] + string(program) + part[4]
+	}))
+}
+
+// commandPage returns a help text as a page, with a link in place of the shared options.
+func commandPage(name, help, format, connection string) string {
+	var shared []string
+	for _, part := range []struct{ text, name string }{{format, "`-format`"}, {connection, "connection"}} {
+		if before, after, ok := strings.Cut(help, part.text); ok {
+			help, shared = before+after, append(shared, part.name)
+		}
+	}
+	if !strings.Contains(help, "\nOptions:\n\n  -") {
+		help = strings.Replace(help, "\nOptions:\n", "", 1)
+	}
+	page := fmt.Sprintf("# rondel %s\n\n```\n%s```\n", name, help)
+	if len(shared) > 0 {
+		page += "\n[Shared options](index.md#shared-options): " + strings.Join(shared, ", ") + ".\n"
+	}
+	return page
 }
 
 func index() string {

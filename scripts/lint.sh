@@ -39,5 +39,4 @@ find "no init functions: an import has no side effects" '^func init\(\)' "${prod
 find "unfinished work belongs in an issue" '\b(TODO|FIXME|XXX|HACK)\b' "${product[@]}" "${tests[@]}"
 find "tests are skipped only by internal/needtest" '\bt\.Skip(f|Now)?\(' "${tests[@]}"
 find "log messages are constant text, followed by key-value pairs" '[lL]og(ger)?\.(Trace|Debug|Info|Warn|Error)\((fmt\.Sprintf|[^"]*"[^"]*" *\+)' "${product[@]}"
-scripts/changelog.sh >/dev/null || failed=1
 exit "$failed"

@@ -1,5 +1,5 @@
 // Package website holds the documentation. It has nothing but tests, which
-// hold the pages to what the program has: every command, endpoint and option has
+// hold the pages to what the program has: every endpoint, error code and option has
 // its place, and every link leads somewhere.
 package website
 
@@ -58,20 +58,22 @@ func pages(t *testing.T) map[string]string {
 	return out
 }
 
-func TestDocs_everyCommandIsShown(t *testing.T) {
+func TestDocs_everyErrorCodeHasItsPlace(t *testing.T) {
 	t.Parallel()
-	shown := read(t, docs+"/command-line.md")
-	for _, m := range find(t, `(?m)^\t\t"([a-z -]+)":\s`, read(t, "../command/registry.go")) {
-		name := m[1]
-		page := "commands/" + strings.ReplaceAll(name, " ", "-") + ".md"
-		if _, err := os.Stat(filepath.Join(docs, page)); err != nil {
-			t.Errorf("rondel %s has no page: `make docs` writes it", name)
+	page := read(t, docs+"/api/index.md")
+	for _, m := range find(t, `Code = "([a-z_]+)"`, read(t, "../api/error.go")) {
+		if !strings.Contains(page, "`"+m[1]+"`") {
+			t.Errorf("api/index.md does not name the error code %s", m[1])
 		}
-		switch top, _, isSub := strings.Cut(name, " "); {
-		case !strings.Contains(shown, "\n## rondel "+top+"\n"):
-			t.Errorf("command-line.md has no example of rondel %s", top)
-		case isSub && name != "operator raft" && !strings.Contains(shown, "("+page+")"):
-			t.Errorf("command-line.md does not show rondel %s, or does not link to %s", name, page)
+	}
+}
+
+func TestDocs_readmeListsTheMenu(t *testing.T) {
+	t.Parallel()
+	readme := read(t, "../README.md")
+	for _, m := range find(t, link.String(), read(t, docs+"/index.md")) {
+		if !strings.Contains(readme, "(website/content/docs/"+m[1]+")") {
+			t.Errorf("README.md does not list %s", m[1])
 		}
 	}
 }
@@ -243,7 +245,7 @@ func TestDocs_namedTestsExist(t *testing.T) {
 // and its functions, methods with their type: | 1 | `agent/http1` | `Request.Parse` |.
 func TestDocs_namedFunctionsExist(t *testing.T) {
 	t.Parallel()
-	for _, m := range find(t, "(?m)^\\| [^|`]+ \\| `(agent[a-z0-9/]*)` \\| ([^|]+) \\|", read(t, docs+"/internals/architecture.md")+read(t, "../.github/CONTRIBUTING.md")) {
+	for _, m := range find(t, "(?m)^\\| [^|`]+ \\| `(agent[a-z0-9/]*)` \\| ([^|]+) \\|", read(t, docs+"/internals/architecture.md")+read(t, "../.github/CONTRIBUTING.md")+read(t, "../agent/proxy/server/DESIGN.md")) {
 		files, err := filepath.Glob("../" + m[1] + "/*.go")
 		if err != nil || len(files) == 0 {
 			t.Errorf("a page names package %s, which does not exist", m[1])

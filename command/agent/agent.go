@@ -70,7 +70,7 @@ func New(streams term.Streams, build Factory) *Command {
 		Name: "agent", Synopsis: "Run an agent",
 		Text: "Runs an agent: one process on each machine. The agents form a cluster, replicate sessions, and forward requests to the applications on their machines. An agent logs to stderr and runs until it is stopped.\n\n" +
 			"Flags override RONDEL_… environment variables, which override files; later files override earlier ones. `rondel validate` checks the configuration.\n\n" +
-			"SIGTERM and SIGINT: finish requests, hand sessions over and stop; the agent remains a member. A second signal: stop immediately. SIGHUP: read the configuration again. `rondel leave`: leave the cluster for good.",
+			"SIGTERM and SIGINT: finish requests, hand sessions over and stop; the agent remains a member. A second signal: stop immediately. SIGHUP: read the configuration again. `rondel leave`: leave the cluster permanently.",
 		Option: "config-file",
 		Examples: []string{
 			"rondel agent -dev -service=shop:8080",

@@ -78,7 +78,7 @@ func (b *Base) WithAgent(action Action) {
 	}
 	text(&b.agent.Address, "http-addr", "ADDRESS", "the agent's HTTP API: host:port, http://…, https://… or unix://… (environment: "+api.EnvAddress+", default unix://"+serviceSocket+" if you can open it, else "+api.DefaultAddress+")")
 	text(&b.agent.Token, "token", "TOKEN", "API token (environment: "+api.EnvToken+", which ps does not show)")
-	text(&b.agent.CAFile, "ca-file", "FILE", "PEM certificates of the authorities that sign the agent's certificate (environment: "+api.EnvCACert+")")
+	text(&b.agent.CAFile, "ca-file", "FILE", "PEM certificates of the CAs that sign the agent's certificate (environment: "+api.EnvCACert+")")
 	text(&b.agent.ClientCert, "client-cert", "FILE", "PEM certificate of this client (environment: "+api.EnvClientCert+")")
 	text(&b.agent.ClientKey, "client-key", "FILE", "PEM key of that certificate (environment: "+api.EnvClientKey+")")
 }

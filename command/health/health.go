@@ -21,7 +21,7 @@ type Command struct {
 func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
 		Name: "health", Synopsis: "Show whether the next agent may be restarted, or wait until then",
-		Text: "Shows whether the next agent may be restarted: the agent that you ask is back in its cluster, and its sessions have all their copies. Otherwise the command shows the reason and fails.\n\n" +
+		Text: "Shows whether the next agent may be restarted: the agent that you ask is back in its cluster, and its sessions have all their replicas. Otherwise the command shows the reason and fails.\n\n" +
 			"With -wait the command waits until then, also for an agent that has not started yet. This restarts all agents, one after the other:\n\n" +
 			"  for m in web1 web2 web3; do\n    ssh $m 'systemctl restart rondel && rondel health -wait' || break\n  done",
 		Examples: []string{"rondel health", "rondel health -wait", "rondel health -serving"},
@@ -70,7 +70,7 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 	for _, m := range members {
 		if m.Status == "failed" { // the others are healthy without it
 			fmt.Fprintf(c.Err, "Warning: %s does not respond. Start it first: without a majority the cluster has no leader.\n", term.Clean(m.Name))
-			result = "Healthy: the agent is back in its cluster, and its sessions have all their copies."
+			result = "Healthy: the agent is back in its cluster, and its sessions have all their replicas."
 		}
 	}
 	if names := notUpgraded(members); len(names) > 0 {

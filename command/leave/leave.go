@@ -25,8 +25,8 @@ type Command struct {
 // New returns the command.
 func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
-		Name: "leave", Synopsis: "Leave the cluster for good, after handing over sessions",
-		Text: "Makes the agent leave the cluster for good and stop: it hands its sessions over, finishes its requests, and gives up its place on the ring and its vote. " +
+		Name: "leave", Synopsis: "Leave the cluster permanently, after handing over sessions",
+		Text: "Makes the agent leave the cluster permanently and stop: it hands its sessions over, finishes its requests, and gives up its place on the ring and its vote. " +
 			"The command shows progress and returns when the agent has left. If the agent can hand nothing over for a minute, it stays and the command fails.\n\n" +
 			"The command fails if the cluster would lose its quorum, and for the last member. To stop an agent only for a while, send SIGTERM to its process.",
 		Examples: []string{"rondel leave", "rondel leave -http-addr=10.0.0.11:8700"},

@@ -27,7 +27,7 @@ func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
 		Name: "members", Synopsis: "List the members of the cluster",
 		Text: "Lists the members of the cluster, as the agent that you ask knows them, including those that have failed or left.\n\n" +
-			"The load is the share of a machine's processors that is in use.",
+			"The load is the share of a machine's cores that is in use.",
 		Examples: []string{"rondel members", "rondel members -status='alive|suspect'", "rondel members -format=json"},
 	})}
 	c.String(&c.status, "status", "REGEX", "only members whose whole status matches: alive, suspect, failed, leaving, left")

@@ -18,7 +18,7 @@ type Locate struct{ flags.Base }
 func NewLocate(streams term.Streams) *Locate {
 	return newLocate(streams, flags.Usage{
 		Name: "ring locate", Synopsis: "Show which members hold a session", Operands: "KEY", Min: 1, Max: 1, Args: "the id of a session",
-		Text:     "Shows the slot of a session, the member that is its home, the owner that serves it now, and the members that hold copies. It works only for ids that this cluster issued.",
+		Text:     "Shows the slot of a session, the member that is its home, the owner that serves it now, and the members that hold replicas. It works only for ids that this cluster issued.",
 		Examples: []string{"rondel ring locate 5bYx…"},
 	})
 }
@@ -27,7 +27,7 @@ func NewLocate(streams term.Streams) *Locate {
 func NewSessionLocate(streams term.Streams) *Locate {
 	return newLocate(streams, flags.Usage{
 		Name: "session locate", Synopsis: "Show which members hold a session", Operands: "ID", Min: 1, Max: 1, Args: "the id of a session",
-		Text:     "Shows which member serves a session and which members hold copies. It does not check that the session exists.",
+		Text:     "Shows which member serves a session and which members hold replicas. It does not check that the session exists.",
 		Examples: []string{"rondel session locate 5bYx…"},
 	})
 }

@@ -20,9 +20,9 @@ func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
 		Name: "ring", Synopsis: "Show the ring: members, their slots, the leader",
 		Text: "Shows the members in the order of the ring, the leader, and for each member how many of the 1,024 slots belong to it, how many it serves now, and how many sessions it serves. " +
-			"It also shows how many slots are moving, and how many lack a copy. If a member does not hold all the copies that it should, because it is down, slow or still gets them, " +
+			"It also shows how many slots are moving, and how many lack a replica. If a member does not hold all the replicas that it should, because it is down, slow or still gets them, " +
 			"a line names it, the number of sessions, and since when.\n\n" +
-			"The next two live members after a session's owner hold the copies.",
+			"The next two live members after a session's owner hold the replicas.",
 		Below:    []string{"locate", "move", "rebalance"},
 		Examples: []string{"rondel ring", "rondel ring locate 5bYx…", "rondel ring rebalance -wait"},
 	})}

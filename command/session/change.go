@@ -37,7 +37,7 @@ func NewPut(streams term.Streams) *Put {
 		Name: "session put", Synopsis: "Change a session's attributes",
 		Operands: "ID NAME=VALUE...", Min: 1, Max: -1, Args: "the id of a session",
 		Text: "Sets attributes of a session and leaves the others as they are; null removes one. " + valueHelp + "\n\n" +
-			"The command returns when the owner and the copies have the change, and shows these members.",
+			"The command returns when the owner and the replicas have the change, and shows these members.",
 		Examples: []string{"rondel session put 5bYx… user=ada visits=3", "rondel session put 5bYx… cart=null", "rondel session put -replace 5bYx… user=ada"},
 	})}
 	c.Bool(&c.replace, "replace", "remove all attributes that are not given")

@@ -18,7 +18,7 @@ type Explain struct{ flags.Base }
 func NewExplain(streams term.Streams) *Explain {
 	c := &Explain{Base: flags.NewBase(streams, flags.Usage{
 		Name: "session explain", Synopsis: "Show where a session is, and why its last request went where it went", Operands: "ID", Min: 1, Max: 1, Args: "the id of a session, or its cookie",
-		Text: "Shows which member serves a session, which members have copies and of which version, when the session has moved, and where its last request went. " +
+		Text: "Shows which member serves a session, which members have replicas and of which version, when the session has moved, and where its last request went. " +
 			"Agents remember the last requests of about 4,000 sessions.",
 		Examples: []string{"rondel session explain 5bYx…"},
 	})}

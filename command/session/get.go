@@ -27,7 +27,7 @@ func NewGet(streams term.Streams) *Get {
 		Text:     "Shows a session with its attributes, as its owner has it. ID may be the whole value of the browser's cookie. Reading does not extend its idle time.",
 		Examples: []string{"rondel session get 5bYx…", "rondel session get -stale -format=json 5bYx…"},
 	})}
-	c.Bool(&c.stale, "stale", "read from any member with a copy; the result may be out of date")
+	c.Bool(&c.stale, "stale", "read from any member with a replica; the result may be out of date")
 	c.WithFormat()
 	c.WithAgent(c.run)
 	return c

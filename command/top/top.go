@@ -46,8 +46,8 @@ var columns = []column{
 func New(streams term.Streams) *Command {
 	c := &Command{by: "name", Base: flags.NewBase(streams, flags.Usage{
 		Name: "top", Synopsis: "Show the whole cluster live in the terminal",
-		Text: "Shows what the web page shows: how the cluster is, its members with their load, services that need attention, and what has happened. The view changes in place.\n\n" +
-			"Keys: n, r, e, t, s and c sort the members by name, requests, errors, response time, sessions and processor; q quits.",
+		Text: "Shows what the web UI shows: how the cluster is, its members with their load, services that need attention, and what has happened. The view changes in place.\n\n" +
+			"Keys: n, r, e, t, s and c sort the members by name, requests, errors, latency, sessions and CPU; q quits.",
 		Examples: []string{"rondel top", "rondel top -sort=requests", "rondel top -once"},
 	})}
 	c.Bool(&c.once, "once", "print the view once, for scripts; also if the output is no terminal")

@@ -16,8 +16,8 @@ type Command struct{ flags.Base }
 // New returns the command.
 func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
-		Name: "version", Synopsis: "Show the version of this program",
-		Text:     "Shows the version of this program and the commit it was built from. `rondel members` shows the versions of running agents.",
+		Name: "version", Synopsis: "Show the version of this binary",
+		Text:     "Shows the version of this binary and the commit it was built from. `rondel members` shows the versions of running agents.",
 		Examples: []string{"rondel version", "rondel version -format=json"},
 	})}
 	c.WithFormat()

@@ -60,13 +60,13 @@ type run struct {
 	incarnation ring.Incarnation
 	heard       time.Duration // when its last message came
 	idle        bool          // it asks less often for its lease
-	reached     time.Duration // a probe reached it
 	renew       *ring.Renew   // arrived since the last quorum round started
 	granted     time.Duration // last grant sent
 	epoch       ring.Epoch    // of its table, by its last message
 	sent        ring.Epoch    // of the newest table sent to it
 	sentAt      time.Duration
 	evidence
+	proof    proof
 	isolated time.Duration // since when L2b holds; never: does not
 	downAt   time.Duration
 	rejoin   time.Duration // not before this
@@ -158,10 +158,6 @@ func (c *Core) Step(now time.Duration, ev Event) []Action {
 	case Tick:
 		c.urgent = c.urgent || c.dirty || !c.settled && now >= c.planned+c.p.Replan || len(c.failures(now)) > 0
 	}
-	switch ev.(type) {
-	case Renewed, AddRequested, Reported, Probed:
-		c.urgent = c.urgent || c.hasDeadCopy
-	}
 	if _, ok := ev.(Renewed); ok && !c.urgent { // there are many, and the next tick does the rest
 		c.verify(now)
 		return c.out
@@ -186,7 +182,7 @@ func (c *Core) run(num member.Number) *run {
 	r := c.runs[num]
 	if r == nil || r.incarnation != m.Incarnation() {
 		r = &run{
-			incarnation: m.Incarnation(), heard: never, reached: never, granted: never, isolated: never,
+			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, granted: never, isolated: never,
 			downAt: never, rejoin: never, evidence: noEvidence(), report: report{at: never},
 		}
 		c.runs[num] = r

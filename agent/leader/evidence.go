@@ -92,23 +92,36 @@ func (c *Core) isAlone(now time.Duration, r *run) bool {
 }
 
 // probeSuspects probes the members that may be dead, directly and through another member.
-// While a dead member is in a set it probes all: one that answers has outlived it.
 func (c *Core) probeSuspects(now time.Duration) {
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
 		r := c.run(m.Num)
-		if m.State == ring.Down || c.isSelf(m.Num) || !c.hasDeadCopy && !c.isSuspect(now, m) {
+		if m.State == ring.Down || c.isSelf(m.Num) || !c.isSuspect(now, m) {
 			continue
 		}
-		if r.probing && now-r.probeSent > c.p.Evidence {
-			r.probing = false // its result was lost
-		}
-		if !r.probing && now-r.probeSent >= c.p.ProbeGap {
-			r.probing, r.probeSent = true, now
-			c.do(Probe{c.peer(m.Num)})
-		}
+		c.probe(now, r)
 		c.probeVia(now, r)
 	}
+}
+
+// probe sends a probe to a member, one at a time. Probes keep Params.ProbeGap between them,
+// unless a plan waits for a member that responded to the last one.
+func (c *Core) probe(now time.Duration, r *run) {
+	gap := c.p.ProbeGap
+	switch {
+	case r.probing:
+		gap = c.p.Evidence // after that its result is lost
+	case r.proof.needed && r.failed == never:
+		gap = 0
+	}
+	if now-r.probeSent < gap {
+		return
+	}
+	if !r.probing {
+		r.proof.asked = now
+	}
+	r.probing, r.probeSent = true, now
+	c.do(Probe{c.peer(r.incarnation.Num)})
 }
 
 // isSuspect reports whether a member may have failed.
@@ -154,11 +167,11 @@ func (c *Core) onProbed(now time.Duration, ev Probed) {
 		}
 		return
 	}
-	r.probing = false
+	r.probing, r.proof.alive = false, never
 	switch ev.Result {
 	case Reached:
 		r.clear()
-		r.reached = now
+		r.proof.alive = r.proof.asked
 	case ConnRefused:
 		r.refused, r.failed = now, now
 	default:
@@ -183,24 +196,6 @@ func (c *Core) onProbedVia(now time.Duration, ev ProbedVia) {
 	case NoAnswer: // the next member is asked at once
 	}
 	c.urgent = true
-}
-
-// outlived reports whether one member was in contact after the other was marked down, or is
-// right now, so that what both held is not lost with them. A member must not leave a set to
-// another that has failed too, and may return without what it held.
-func (c *Core) outlived(now time.Duration, living, dead member.Number) bool {
-	l, d := c.run(living), c.run(dead)
-	if l == nil || d == nil {
-		return false
-	}
-	if self, _ := c.gossip.byID(c.self); c.isSelf(living) && self.Boot == l.incarnation.Boot {
-		return true
-	}
-	since := now
-	if d.downAt != never {
-		since = d.downAt
-	}
-	return max(l.heard, l.reached) >= since
 }
 
 // mayMarkDown reports whether the rate limit allows marking one more member down: if many

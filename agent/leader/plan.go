@@ -18,7 +18,7 @@ func (c *Core) plan(now time.Duration) {
 	}
 	c.observe(now)
 	d := ring.NewDraft(c.table)
-	d.Outlived = func(living, dead member.Number) bool { return c.outlived(now, living, dead) }
+	d.Outlived = func(stays, leaves member.Number) bool { return c.outlived(now, d, stays, leaves) }
 	c.addCopies(now, d)
 	c.addMembers(now, d)
 	c.recordStores(d)
@@ -51,6 +51,7 @@ func (c *Core) plan(now time.Duration) {
 	c.proposed.answers = answers
 	c.requests = requests{}
 	c.propose(d.Change(), downs)
+	c.renewProofs(now)
 }
 
 func (c *Core) propose(ch *ring.Change, downs map[member.Number]bool) {

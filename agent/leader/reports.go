@@ -200,7 +200,10 @@ func (c *Core) areInSync(owner, num member.Number) bool {
 func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 	for _, pair := range c.weighReports(now).slow {
 		owner, slow := c.run(pair[0]), c.run(pair[1])
-		if !c.areInSync(pair[0], pair[1]) {
+		if m := d.Table().Member(pair[0]); m == nil || m.State == ring.Down {
+			continue
+		}
+		if !c.areInSync(pair[0], pair[1]) || !c.outlived(now, d, pair[0], pair[1]) {
 			continue
 		}
 		d.DropSlow(pair[0], pair[1])

@@ -160,6 +160,9 @@ func (s *stage) act(a Action) []Event {
 		s.receive(a)
 	case Probe:
 		s.probes = append(s.probes, a)
+		if s.byID(a.Who.ID).answers == NoAnswer {
+			return nil // the test delivers the result
+		}
 		return []Event{Probed{a.Who.Incarnation, s.byID(a.Who.ID).answers}}
 	case ProbeVia:
 		s.asks = append(s.asks, a)

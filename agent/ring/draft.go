@@ -14,9 +14,9 @@ import (
 //
 // A Draft is for one goroutine and one plan.
 type Draft struct {
-	// Outlived, if set, reports whether one member was heard from after the other
-	// was dead.
-	Outlived func(living, dead member.Number) bool
+	// Outlived, if set, reports whether a member that stays in a set is proven to be alive,
+	// so that another may leave it (the survivor rule, L13).
+	Outlived func(stays, leaves member.Number) bool
 
 	base      *Table
 	t         Table // own copy of Members and Order; slots' sets are replaced, never written to
@@ -186,7 +186,7 @@ func (d *Draft) UpdateSets() {
 		}
 		switch {
 		case running > 0 && running < len(s.InSync):
-			d.keep(h, func(in Incarnation) bool { return d.isRunning(in) || d.mayReturn(in) && !d.outlived(h, in) })
+			d.keep(h, func(in Incarnation) bool { return d.isRunning(in) || d.mayReturn(in) && !d.outlived(s.InSync, in) })
 		case running == 0 && (possible == 0 || d.t.Settings.HasBackend()):
 			d.reset(h)
 		case running == 0 && possible < len(s.InSync):
@@ -211,12 +211,11 @@ func (d *Draft) mayReturn(x Incarnation) bool {
 	return m != nil && m.Boot == x.Boot
 }
 
-// outlived reports whether a run that holds h beside a dead one is known to have
-// lived when that was dead. Others may have died with it, and lost what it
-// still has.
-func (d *Draft) outlived(h Slot, dead Incarnation) bool {
-	return d.Outlived == nil || slices.ContainsFunc(d.t.Slots[h].InSync, func(x Incarnation) bool {
-		return d.isRunning(x) && d.Outlived(x.Num, dead.Num)
+// outlived reports whether one of the runs that stay in a set is proven to be alive. They may
+// all have died, and lost what the run that leaves still has.
+func (d *Draft) outlived(stay []Incarnation, leaves Incarnation) bool {
+	return d.Outlived == nil || slices.ContainsFunc(stay, func(x Incarnation) bool {
+		return d.isRunning(x) && d.Outlived(x.Num, leaves.Num)
 	})
 }
 

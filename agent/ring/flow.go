@@ -136,8 +136,8 @@ func (d *Draft) PlanMoves(seen *Observed) {
 }
 
 // Shrink removes copies that are not wanted any more from the in-sync sets (rule L8), once all
-// wanted ones are in them and the owner serves. A stopping member stays: its successor asks it
-// for exact deadlines.
+// wanted ones are in them, one of those is proven to be alive, and the owner serves. A stopping
+// member stays: its successor asks it for exact deadlines.
 func (d *Draft) Shrink(seen *Observed) {
 	for h := range Slot(Slots) {
 		s := &d.t.Slots[h]
@@ -157,7 +157,8 @@ func (d *Draft) Shrink(seen *Observed) {
 			all = all && s.InSyncHas(d.member(num).Incarnation())
 		}
 		if all {
-			d.setInSync(h, slices.DeleteFunc(slices.Clone(s.InSync), unwanted))
+			stay := slices.DeleteFunc(slices.Clone(s.InSync), unwanted)
+			d.keep(h, func(in Incarnation) bool { return !unwanted(in) || !d.outlived(stay, in) })
 		}
 	}
 }

@@ -14,6 +14,7 @@ func TestStores_database(t *testing.T) {
 	for _, kind := range []string{"postgres", "mysql"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
+			sqltest.Need(t, kind)
 			server, err := sqltest.Start(kind)
 			if err != nil {
 				t.Fatal(err)

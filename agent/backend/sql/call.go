@@ -6,10 +6,10 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"net"
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/backend"
 )
@@ -19,26 +19,28 @@ import (
 func (s *Store) run(ctx context.Context, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+	defer func(start time.Time) {
+		// If the host has gone silent, each idle connection would cost another request.
+		if ctx.Err() != nil && time.Since(start) >= silence {
+			s.pool.closeIdle()
+		}
+	}(time.Now())
 	for tries := 0; ; tries++ {
-		conn, err := s.db.Conn(ctx)
+		conn, err := s.pool.conn(ctx)
 		if err != nil {
-			var dial *net.OpError // PostgreSQL's driver reports one for each way to connect, on a line of its own
-			if errors.As(err, &dial) {
-				err = dial
-			} else {
-				err = oneLine{err}
-			}
 			return unavailable(err)
 		}
 		err = f(ctx, conn)
 		problem := s.problem(err)
 		if problem == readOnly { // there may be a new primary, which only new connections find
 			_ = conn.Raw(func(any) error { return driver.ErrBadConn })
-			s.db.SetMaxIdleConns(-1) // closes the others: loads from them could return old sessions
-			s.db.SetMaxIdleConns(connections)
+			s.pool.closeIdle() // loads from them could return old sessions
 		}
 		conn.Close()
-		if problem != contention && !errors.Is(err, driver.ErrBadConn) || tries > connections || ctx.Err() != nil {
+		if problem == pooled {
+			return fmt.Errorf("%w; behind a pooler without prepared statements, add default_query_exec_mode=exec to the address", err)
+		}
+		if problem != contention && !errors.Is(err, driver.ErrBadConn) || tries > max(connections, s.pool.connections) || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -57,10 +59,6 @@ func unavailable(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: %w", backend.ErrUnavailable, err)
-}
-
-func (s *Store) problem(err error) problem {
-	return s.problems[s.reported(err).code]
 }
 
 var placeholder = regexp.MustCompile(`\?`)

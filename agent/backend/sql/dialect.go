@@ -20,8 +20,8 @@ import (
 
 // dialect is what differs between the databases.
 type dialect struct {
-	name      string
-	connector func(address *url.URL) (driver.Connector, error)
+	name       string
+	connectors func(address *url.URL) ([]driver.Connector, error) // one for each host
 
 	// versions has the statements that bring the tables from one version to the next. The first
 	// ones create them.
@@ -50,20 +50,6 @@ type report struct {
 	undone bool   // whether the server has certainly undone the statement
 }
 
-// problem is what a reported error means for sessions.
-type problem int
-
-const (
-	_          problem = iota
-	duplicate          // the row or table is there already
-	contention         // the server undid a statement in favour of another one; it can be repeated
-	readOnly           // the server accepts no changes
-	noTable
-	noDatabase
-	noLogin
-	noRight // to use a table
-)
-
 //go:embed schema.postgres.sql
 var postgresSchema string
 
@@ -83,10 +69,10 @@ func dialectOf(kind string) *dialect {
 
 func postgresDialect() *dialect {
 	return &dialect{
-		name:      "postgres",
-		connector: postgresConnector,
-		versions:  []string{postgresSchema},
-		sweep:     "DELETE FROM rondel_sessions WHERE id IN (SELECT id FROM rondel_sessions WHERE deadline < ? ORDER BY deadline LIMIT ? FOR UPDATE SKIP LOCKED)",
+		name:       "postgres",
+		connectors: postgresHosts,
+		versions:   []string{postgresSchema},
+		sweep:      "DELETE FROM rondel_sessions WHERE id IN (SELECT id FROM rondel_sessions WHERE deadline < ? ORDER BY deadline LIMIT ? FOR UPDATE SKIP LOCKED)",
 		extend: func(deadlines []backend.Deadline) (string, []any) {
 			ids, times := make([][]byte, len(deadlines)), make([]int64, len(deadlines))
 			for i, d := range deadlines {
@@ -105,16 +91,18 @@ func postgresDialect() *dialect {
 		problems: map[string]problem{
 			"23505": duplicate, "42P07": duplicate, "42710": duplicate, "40001": contention, "40P01": contention, "42P01": noTable,
 			"3D000": noDatabase, "28P01": noLogin, "28000": noLogin, "42501": noRight, "25006": readOnly,
+			"53300": full, "42P05": pooled, "26000": pooled,
+			"42704": badOption, "22023": badOption, "55P02": badOption, "42601": badOption, "42602": badOption,
 		},
 	}
 }
 
 func mysqlDialect() *dialect {
 	return &dialect{
-		name:      "mysql",
-		connector: mysqlConnector,
-		versions:  []string{mysqlSchema},
-		sweep:     "DELETE FROM rondel_sessions WHERE deadline < ? ORDER BY deadline LIMIT ?",
+		name:       "mysql",
+		connectors: mysqlHosts,
+		versions:   []string{mysqlSchema},
+		sweep:      "DELETE FROM rondel_sessions WHERE deadline < ? ORDER BY deadline LIMIT ?",
 		extend: func(deadlines []backend.Deadline) (string, []any) {
 			var args []any
 			for _, d := range deadlines {
@@ -134,6 +122,9 @@ func mysqlDialect() *dialect {
 		problems: map[string]problem{
 			"1062": duplicate, "1213": contention, "1146": noTable,
 			"1049": noDatabase, "1045": noLogin, "1044": noLogin, "1142": noRight, "1290": readOnly, "1792": readOnly, "1836": readOnly,
+			"1040": full, "1203": full, "1226": full, "1698": noLogin, "3159": noLogin,
+			"1054": badOption, "1064": badOption, "1115": badOption, "1193": badOption, "1227": badOption, "1229": badOption, "1231": badOption,
+			"1232": badOption, "1238": badOption, "1272": badOption, "1273": badOption, "1298": badOption, "1621": badOption,
 		},
 	}
 }

@@ -2,7 +2,7 @@
 //
 // It owns two tables, creates them and brings them up to date: rondel_sessions has a row for
 // each session, rondel_store one row with the version of the tables and the id of the store.
-// All that differs between the databases is in dialect.go and in the files schema.*.sql.
+// All that differs between the databases is in dialect.go and in the files that are named after them.
 //
 // Changes of different sessions that arrive at the same time are committed together: see group.go.
 //

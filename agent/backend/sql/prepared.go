@@ -5,6 +5,8 @@ import (
 	"database/sql/driver"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
@@ -13,11 +15,20 @@ import (
 // preparing is a connector for MySQL whose connections prepare the most frequent statements
 // once, as those to PostgreSQL do by themselves. The server executes them in three quarters of
 // the time.
-type preparing struct{ driver.Connector }
+type preparing struct {
+	driver.Connector
+	cfg *mysql.Config
+}
 
 // Connect implements driver.Connector.
 func (c preparing) Connect(ctx context.Context) (driver.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(c.cfg.Timeout, connectTimeout)) // the driver's timeout does not cover the login
+	defer cancel()
 	conn, err := c.Connector.Connect(ctx)
+	if syntax, ok := errors.AsType[*mysql.MySQLError](err); ok && (syntax.Number == 1064 || syntax.Number == 1054) {
+		// The server quotes values, which may be secret, and not the name.
+		syntax.Message = "one of these is no variable with a value in SQL syntax: " + strings.Join(slices.Sorted(maps.Keys(c.cfg.Params)), ", ")
+	}
 	if err != nil {
 		return nil, err
 	}

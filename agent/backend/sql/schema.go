@@ -119,10 +119,23 @@ func (s *Store) explain(err error) error {
 		advice = "this user may not use the tables for sessions; grant it SELECT, INSERT, UPDATE and DELETE on rondel_store and rondel_sessions; `rondel session schema " + s.name + "` prints the statements that create them"
 	case readOnly:
 		advice = "the database accepts no changes; use the address of the primary, not of a replica"
+	case badOption:
+		advice = "the database rejects an option of the address; correct or remove it"
+	case noTLS:
+		advice = "the address requires TLS, but the database does not offer it"
+	case badCertificate:
+		advice = "the certificate of the database is rejected; check the host name and the CA in the address"
+	case pooled:
+		return err
 	default:
 		return unavailable(err)
 	}
-	return fmt.Errorf("%s (%w)", advice, s.reported(err).error)
+	// err itself may be ErrUnavailable, for which the agent would wait.
+	cause := s.reported(err).error
+	if cause == nil {
+		cause = errors.New(strings.TrimPrefix(err.Error(), backend.ErrUnavailable.Error()+": "))
+	}
+	return fmt.Errorf("%s (%w)", advice, cause)
 }
 
 var _ backend.Store = (*Store)(nil)

@@ -19,14 +19,6 @@ const (
 	// server.
 	callTimeout = 10 * time.Second
 
-	// connections is the largest number of connections of one agent. PostgreSQL accepts 100 by
-	// default, from all agents and applications together.
-	connections = 16
-
-	// A server that takes over from another one, behind the same name, is found when the
-	// connections are renewed.
-	connectionAge = 5 * time.Minute
-
 	// batch is how many rows Extend and Sweep change at once. Others wait for these rows.
 	batch = 500
 )
@@ -34,10 +26,11 @@ const (
 // Store keeps sessions in a database.
 type Store struct {
 	*dialect
-	db *sql.DB
-	id [16]byte
+	pool *pool
+	db   *sql.DB // of the pool
+	id   [16]byte
 
-	ctx    context.Context // of groups; Close ends it
+	ctx    context.Context // of groups and the pool; Close ends it
 	cancel context.CancelFunc
 	groups groups
 
@@ -61,11 +54,10 @@ func Open(ctx context.Context, address string, maxSize int64) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("session.sql.dsn: %w", err)
 	}
-	s := &Store{dialect: d, db: sql.OpenDB(connector)}
+	s := &Store{dialect: d}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.db.SetMaxOpenConns(connections)
-	s.db.SetMaxIdleConns(connections)
-	s.db.SetConnMaxLifetime(connectionAge)
+	s.pool = newPool(s.ctx, connector)
+	s.db = s.pool.db
 	s.load, s.insert = s.statement(loadStatement), s.statement(insertStatement)
 	s.update, s.raise = s.statement(updateStatement), s.statement(raiseStatement)
 	if err := s.prepare(ctx, maxSize); err != nil {

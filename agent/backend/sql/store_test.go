@@ -29,6 +29,7 @@ func each(t *testing.T, test func(t *testing.T, kind string)) {
 	for _, kind := range []string{"postgres", "mysql"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
+			sqltest.Need(t, kind)
 			test(t, kind)
 		})
 	}

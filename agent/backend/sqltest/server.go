@@ -6,19 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/user"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	_ "github.com/go-sql-driver/mysql" // registers the driver
 	_ "github.com/jackc/pgx/v5/stdlib" // registers the driver
 
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // startTimeout is how long a server has to start, on a busy machine.
@@ -114,7 +115,7 @@ func nobody() (*syscall.Credential, error) {
 
 // start starts a program as the user that owns the server's directory.
 func (s *Server) start(words []string, options ...string) (*agents.Process, error) {
-	path, err := find(words[0])
+	path, err := needtest.Find(words[0])
 	if err != nil {
 		return nil, fmt.Errorf("%w; on Debian: sudo apt-get install %s", err, kinds[s.kind].packages)
 	}
@@ -127,18 +128,11 @@ func (s *Server) start(words []string, options ...string) (*agents.Process, erro
 	return p.Start()
 }
 
-// find finds a program also where Debian keeps those of servers.
-func find(name string) (string, error) {
-	path, err := exec.LookPath(name)
-	if err == nil {
-		return path, nil
-	}
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
-	found = append(found, "/usr/sbin/"+name)
-	if i := slices.IndexFunc(found, func(path string) bool { _, err := os.Stat(path); return err == nil }); i >= 0 {
-		return found[i], nil
-	}
-	return "", err
+// Need skips a test if the server of a kind is not installed. In CI the test fails instead.
+func Need(t testing.TB, kind string) {
+	t.Helper()
+	needtest.Program(t, kinds[kind].create[0], kinds[kind].packages)
+	needtest.Program(t, kinds[kind].start[0], kinds[kind].packages)
 }
 
 // Run starts the server again after Kill, and waits until it responds.

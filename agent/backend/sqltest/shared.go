@@ -18,6 +18,7 @@ type Shared struct {
 // Server returns the server of a kind.
 func (s *Shared) Server(t testing.TB, kind string) *Server {
 	t.Helper()
+	Need(t, kind)
 	s.mu.Lock()
 	start := s.servers[kind]
 	if start == nil {

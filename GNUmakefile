@@ -52,10 +52,10 @@ UNRACED := Start_atAnotherAddress Sim Linearizable Partition_ Rebalance_ Reap_ F
 test-clients: ## run the tests of the clients in api/, with the tools of their languages; CLIENTS, as in "java php"
 	@GO="$(GO)" scripts/clients/test.sh $(CLIENTS)
 
-h2spec: build ## check HTTP/2 of the proxy with h2spec
+h2spec: setup build ## check HTTP/2 of the proxy with h2spec
 	@GO="$(GO)" scripts/h2spec.sh bin/rondel
 
-test-page: ## try the web page in headless Chromium
+test-page: setup ## try the web page in headless Chromium
 	@GO="$(GO)" agent/ui/test/test.sh
 
 # The protocol's package has no goroutines at all; the tests of alerts and upgrades only run other programs.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Downloads the Go modules. As root on Debian it also installs what some tests need: a C compiler
-# for the race detector, the languages of examples/, databases, Redis, Prometheus. Only the lack
-# of Go or of a module is an error: the tests themselves report the rest (internal/needtest).
+# for the race detector, the languages of examples/, databases, Redis, Prometheus, Chromium, curl.
+# Only the lack of Go or of a module is an error: tests report the rest (internal/needtest).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -26,6 +26,8 @@ missing() {
 	command -v node >/dev/null || echo nodejs
 	command -v php >/dev/null || echo php-cli
 	command -v javac >/dev/null || echo default-jdk-headless
+	command -v chromium >/dev/null || echo chromium
+	command -v curl >/dev/null || echo curl
 	command -v prometheus >/dev/null || echo prometheus
 	command -v redis-server >/dev/null || echo redis-server
 	installed postgres /usr/lib/postgresql/*/bin/postgres || echo postgresql

@@ -3,11 +3,8 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 if ! command -v chromium >/dev/null; then
-	if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-		echo "chromium is needed; on Debian: sudo apt-get install chromium" >&2
-		exit 1
-	fi
-	DEBIAN_FRONTEND=noninteractive ../../../scripts/retry.sh sh -c 'apt-get update -q && apt-get install -qy --no-install-recommends chromium'
+	echo "chromium is needed; on Debian: sudo apt-get install chromium" >&2
+	exit 1
 fi
 (cd ../../.. && "${GO:-go}" build -o bin/test-cluster ./scripts/clients/cluster)
 [ -e node_modules/axe-core ] || ../../../scripts/retry.sh npm install --silent --no-audit --no-fund --no-package-lock

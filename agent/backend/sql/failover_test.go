@@ -22,7 +22,8 @@ import (
 // relay is a TCP port in front of the shared server.
 type relay struct {
 	addr     string
-	silent   atomic.Bool // it holds back all bytes
+	silent   bool       // it holds back all bytes
+	changed  *sync.Cond // guards silent
 	accepted atomic.Int32
 }
 
@@ -30,10 +31,10 @@ func newRelay(t *testing.T, kind string) *relay {
 	socket := servers.Server(t, kind).Socket()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	r := &relay{addr: listener.Addr().String()}
+	r := &relay{addr: listener.Addr().String(), changed: sync.NewCond(&sync.Mutex{})}
 	var wait sync.WaitGroup
 	t.Cleanup(func() {
-		r.silent.Store(false)
+		r.setSilent(false)
 		_ = listener.Close()
 		wait.Wait()
 	})
@@ -61,9 +62,19 @@ func (r *relay) copy(to, from net.Conn) {
 	_ = to.Close()
 }
 
+func (r *relay) setSilent(silent bool) {
+	r.changed.L.Lock()
+	defer r.changed.L.Unlock()
+	r.silent = silent
+	r.changed.Broadcast()
+}
+
+// Write blocks while the relay is silent.
 func (r *relay) Write(b []byte) (int, error) {
-	for r.silent.Load() {
-		time.Sleep(10 * time.Millisecond)
+	r.changed.L.Lock()
+	defer r.changed.L.Unlock()
+	for r.silent {
+		r.changed.Wait()
 	}
 	return len(b), nil
 }
@@ -105,11 +116,11 @@ func fill(t *testing.T, s *Store, n int) {
 func TestFailover_hostGoesSilent(t *testing.T) {
 	t.Parallel()
 	a, b := newRelay(t, "postgres"), newRelay(t, "postgres")
-	b.silent.Store(true)
+	b.setSilent(true)
 	s := open(t, "postgres://root@"+a.addr+","+b.addr+databasePath(t, "postgres")+"?connect_timeout=600")
 	fill(t, s, 8)
-	a.silent.Store(true)
-	b.silent.Store(false)
+	a.setSilent(true)
+	b.setSilent(false)
 	for failed := 1; loadWithin(t, s, 1750*time.Millisecond) != nil; failed++ {
 		if failed == 8 {
 			t.Fatal("each idle connection to the silent host has cost a request")
@@ -126,7 +137,7 @@ func TestFailover_hostGoesSilent(t *testing.T) {
 func TestFailover_firstHostIsSilentAtTheStart(t *testing.T) {
 	t.Parallel()
 	a, b := newRelay(t, "postgres"), newRelay(t, "postgres")
-	a.silent.Store(true)
+	a.setSilent(true)
 	must(t, saveNew(t.Context(), open(t, "postgres://root@"+a.addr+","+b.addr+databasePath(t, "postgres")+"?connect_timeout=600")))
 }
 

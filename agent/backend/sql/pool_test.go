@@ -1,12 +1,17 @@
 package sql
 
 import (
+	"context"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/rondel-project/rondel/agent/backend"
 )
@@ -43,13 +48,31 @@ func TestPool_followsTheServersLimit(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, kind string) {
 		address := servers.Database(t, kind)
-		s := open(t, as(limitedUser(t, kind, address, 2), address))
-		crowd(t, s)
-		for deadline := time.Now().Add(time.Minute); s.db.Stats().MaxOpenConnections <= 2; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("the pool does not grow again")
-			}
+		crowd(t, open(t, as(limitedUser(t, kind, address, 2), address)))
+	})
+}
+
+// fullServer has no room for any connection.
+type fullServer struct{ driver.Connector }
+
+func (fullServer) Connect(context.Context) (driver.Conn, error) {
+	return nil, &pgconn.PgError{Code: "53300"}
+}
+
+func TestPool_shrinksAndGrowsAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newPool(t.Context(), &database{dialect: postgresDialect(), hosts: []driver.Connector{fullServer{}}, connections: 4})
+		ctx, cancel := context.WithTimeout(t.Context(), growEvery/2)
+		defer cancel()
+		if _, err := p.conn(ctx); p.problem(err) != full || p.db.Stats().MaxOpenConnections != 1 {
+			t.Errorf("%v with %+v; want the server's error and a size of 1", err, p.db.Stats())
 		}
+		time.Sleep(10 * growEvery)
+		if size := p.db.Stats().MaxOpenConnections; size != 4 {
+			t.Errorf("size %d, want 4", size)
+		}
+		must(t, p.db.Close())
 	})
 }
 
@@ -70,14 +93,14 @@ func TestPool_connectingOutlastsRequests(t *testing.T) {
 		r := newRelay(t, kind)
 		s := open(t, kind+"://root@"+r.addr+databasePath(t, kind)+map[string]string{"postgres": "?sslmode=disable&connect_timeout=60", "mysql": "?timeout=60s"}[kind])
 		s.pool.closeIdle()
-		r.silent.Store(true)
+		r.setSilent(true)
 		r.accepted.Store(0)
 		for range 5 {
 			if err := loadWithin(t, s, 20*time.Millisecond); !errors.Is(err, backend.ErrUnavailable) {
 				t.Errorf("%v, want ErrUnavailable", err)
 			}
 		}
-		r.silent.Store(false)
+		r.setSilent(false)
 		must(t, loadWithin(t, s, time.Minute))
 		if n := r.accepted.Load(); n != 1 {
 			t.Errorf("%d attempts to connect, want 1", n)

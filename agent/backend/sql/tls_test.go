@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 func must(t *testing.T, err error) {
@@ -152,7 +154,7 @@ func TestOpen_TLS(t *testing.T) {
 					wantEncrypted(t, address, want == encrypted)
 				case trusted: // a process reads the system's CAs only once
 					if runtime.GOOS == "darwin" {
-						t.Skip("macOS ignores SSL_CERT_FILE")
+						needtest.Missing(t, "a system that reads SSL_CERT_FILE", "run the tests on Linux")
 					}
 					child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestOpen_TLS$")
 					child.Env = append(os.Environ(), "SSL_CERT_FILE="+caFile, "RONDEL_TEST_TRUSTED="+address)

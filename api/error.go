@@ -42,6 +42,7 @@ const (
 	CodeNoLeader         Code = "no_leader"              // 503: needs a leader, and there is none now
 	CodeDraining         Code = "draining"               // 503: this member creates no new sessions
 	CodeOverloaded       Code = "overloaded"             // 503: too many requests wait
+	CodeOutOfMemory      Code = "out_of_memory"          // 503: a limit is reached, and session.eviction is "noeviction"
 	CodeTooFewCopies     Code = "too_few_copies"         // 503: fewer members are in sync than the request wants
 	CodeLeaving          Code = "leaving"                // 503: the agent is leaving the cluster; use another one
 	CodeNoOwner          Code = "no_owner"               // 503: the session's owner cannot be reached or is being replaced

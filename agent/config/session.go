@@ -20,6 +20,7 @@ type Session struct {
 	MaxCount  int           `opt:"session.max_count,reload" default:"1000000" rule:"1..2147483647"`
 	MaxSize   int64         `opt:"session.max_size,reload" default:"1MiB" rule:"1KiB..7MiB"` // two fit into the 16 MiB queue between two agents
 	MaxMemory string        `opt:"session.max_memory,reload" default:"25%"`                  // see Memory
+	Eviction  string        `opt:"session.eviction,reload" default:"lru" rule:"lru|noeviction"`
 	Dir       string        `opt:"session.file.dir"`
 	DSN       DSN           `opt:"session.sql.dsn"`
 }

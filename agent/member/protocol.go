@@ -14,6 +14,7 @@ type Protocol uint8
 const (
 	Protocol1 Protocol = 1 // release 9cec3f5
 	Protocol2 Protocol = 2 // release d9758204
+	// Protocol3 adds session.Request.Watch and rpc.Subscriptions.
 	Protocol3 Protocol = 3
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

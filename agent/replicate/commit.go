@@ -102,18 +102,24 @@ func (ws *writes) commit(w *write) {
 	}
 	e.Answered = w.op.isFinal() && !ws.Journal.IsOn() // a disk may fail after this; a store outside of the members has the write already
 	ws.answer(w, e, twin)
-	if w.next.Dead && w.next.ID.IsKey() && !w.op.renames() {
-		ws.Out.Ended = append(ws.Out.Ended, replica.Ended{ID: w.next.ID, Expired: w.op == nil})
-	}
+	ws.announceEnd(w.next, w.op)
 	if w.op != nil && w.op.handoff != nil {
 		ws.ackHandoff(w.op)
 	}
 	ws.startAll(w.queue, w.reads)
 }
 
+// announceEnd reports a key that an op has deleted, or that has expired if there is no op.
+func (ws *writes) announceEnd(rec *session.Record, o *op) {
+	if rec.Dead && rec.ID.IsKey() && !o.renames() {
+		ws.Out.Ended = append(ws.Out.Ended, replica.Ended{ID: rec.ID, Version: rec.Ver, Expired: o == nil})
+	}
+}
+
 // end must be called when a write is committed or given up.
 func (ws *writes) end(w *write) {
 	w.done = true
+	ws.watches.void(w.slot, w.next.ID)
 	delete(ws.byNumber, w.number)
 	for _, id := range w.ids() {
 		delete(ws.slots[w.slot], id)
@@ -259,9 +265,13 @@ func (ws *writes) degrade(w *write) {
 // close ends the writes of a slot that this member does not serve any more: those that
 // were sent may or may not happen, those in the queue do not (N1).
 func (ws *writes) close(h ring.Slot) {
+	ws.watches[h] = nil
 	for _, w := range ws.inOrder(h) {
 		ws.end(w)
 		ws.undoLog(w)
+		if w.op == nil {
+			ws.announceEnd(w.next, nil) // a next owner that has the tombstone announces nothing
+		}
 		ws.finish(w.op, message.OwnerLost())
 		for _, o := range slices.Concat(w.queue, w.reads) {
 			ws.finish(o, message.Retry())

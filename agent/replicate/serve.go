@@ -112,6 +112,9 @@ func (s *server) perform(o *op) {
 	s.Stats.Reads++
 	o.dependOn(e)
 	r := s.read(h, e, o.req)
+	if o.req.Watch {
+		r.Value = s.writes.watches.ticket(h, id, s.Rand)
+	}
 	if r.Status == session.OK && (o.req.Kind == session.Touch || o.req.Touch) {
 		s.finishUse(e, o, r)
 		return
@@ -159,7 +162,7 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 		}
 		return r
 	}
-	e.Read = true
+	e.Read, e.Referenced = true, e.Rec.ID.IsKey()
 	r := &session.Response{Status: session.OK, ID: e.Rec.ID, Version: e.Rec.Version(), Owner: s.Self.Num, Stale: s.Isolated}
 	if req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, r.Version) {
 		f := session.Fail(session.VersionMismatch, "version_mismatch", "the session has changed since the version in If-Match; read it again")
@@ -199,7 +202,7 @@ func (s *server) lookUp(x *session.Lookup) {
 		if s.isEnding(x.Slot, e) {
 			return
 		}
-		e.Read, x.Record = true, e.Rec
+		e.Read, e.Referenced, x.Record = true, true, e.Rec
 		if at, ok := e.Ends(); ok {
 			x.Left = max(time.Duration(at-s.Now.Mono), 0)
 		}

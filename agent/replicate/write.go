@@ -28,6 +28,7 @@ type writes struct {
 	// extend moves the deadline of a session, and answers the op.
 	extend   func(*op, *session.Entry, time.Duration, *session.Response)
 	slots    [ring.Slots]map[session.ID]*write
+	watches  watches
 	byNumber map[uint64]*write
 	pending  []*write // in the order in which they began; some may be done
 }
@@ -186,7 +187,19 @@ func (ws *writes) start(o *op) {
 	if e != nil {
 		env.Read, env.Answered, env.Left = e.Read, e.Answered, ws.TimeLeft(e)
 	}
+	env.Written = o.req.Watch && !ws.watches.isValid(h, o.req.ID, o.req.Value)
 	c, resp := apply(rec, o.req, env)
+	if c != nil && c.Next != nil && ws.lacksRoom(rec, c.Next) {
+		ws.Stats.OutOfMemory++
+		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`))
+		return
+	}
+	if resp.Wrote {
+		ws.watches.void(h, o.req.ID)
+	}
+	if e != nil && o.req.Kind == session.Run {
+		e.Referenced = true
+	}
 	if c != nil && c.Next == nil {
 		ws.extend(o, e, c.Left, resp)
 		return
@@ -195,6 +208,11 @@ func (ws *writes) start(o *op) {
 		if resp.Status == session.OK && resp.Replay {
 			resp.Replicas = ws.replicas(h, o.req.ID)
 			ws.setTimes(e, resp)
+			if rec.Ver == resp.Version.Ver {
+				ws.announceEnd(rec, o) // the owner that did it may have lost the slot first
+			}
+		} else if resp.Status == session.OK {
+			resp.Replicas = ws.replicas(h, o.req.ID)
 		}
 		o.dependOn(e)
 		ws.finish(o, resp)

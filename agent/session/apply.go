@@ -25,6 +25,8 @@ type Env struct {
 	Answered       bool          // the operation of the present record is not sent again
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
+	// Written says that the ticket of a request with Watch is void.
+	Written bool
 	// Run runs the commands of requests of the kind Run.
 	Run keyvalue.Runner
 }
@@ -191,7 +193,7 @@ func check(rec *Record, req *Request, env Env) *Response {
 	if rec != nil {
 		now = rec.Version()
 	}
-	if len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, now) {
+	if env.Written || len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, now) {
 		r := Fail(VersionMismatch, "version_mismatch", "the session has changed since the version in If-Match; read it again")
 		if rec != nil {
 			r.ID, r.Version = rec.ID, now

@@ -12,19 +12,19 @@ import (
 	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
-// keyPrefix begins the ids of sessions that applications keep under keys of their own, as
+// KeyPrefix begins the ids of sessions that applications keep under keys of their own, as
 // Redis does. Then follow the number of the key space, a colon, and the key's bytes.
-const keyPrefix = "key:"
+const KeyPrefix = "key:"
 
 // MaxKeyLen is the maximum length of a key.
-const MaxKeyLen = maxID - len(keyPrefix+"15:")
+const MaxKeyLen = maxID - len(KeyPrefix+"15:")
 
 // KeyID returns the id of the session under a key. It is like a named id (see Keyring.Name),
 // but the key can be read from it.
 func KeyID(space int, key []byte) ID {
 	var b strings.Builder
-	b.Grow(len(keyPrefix) + 3 + len(key))
-	b.WriteString(keyPrefix)
+	b.Grow(len(KeyPrefix) + 3 + len(key))
+	b.WriteString(KeyPrefix)
 	b.WriteString(strconv.Itoa(space))
 	b.WriteByte(':')
 	b.Write(key)
@@ -33,7 +33,7 @@ func KeyID(space int, key []byte) ID {
 
 // Key returns the key space and the key of an id that KeyID has returned.
 func (id ID) Key() (space int, key string, ok bool) {
-	rest, ok := strings.CutPrefix(string(id), keyPrefix)
+	rest, ok := strings.CutPrefix(string(id), KeyPrefix)
 	if !ok {
 		return 0, "", false
 	}
@@ -54,7 +54,7 @@ func (id *ID) UnmarshalJSON(text []byte) error {
 }
 
 // IsKey reports whether the id has the format of those that KeyID returns.
-func (id ID) IsKey() bool { return strings.HasPrefix(string(id), keyPrefix) }
+func (id ID) IsKey() bool { return strings.HasPrefix(string(id), KeyPrefix) }
 
 // KeySlots is the number of slots of a Redis Cluster.
 const KeySlots = 16384

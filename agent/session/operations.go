@@ -36,6 +36,7 @@ type Summary struct {
 	Version   uint64
 	Group     string
 	Principal string
+	NoExpiry  bool `json:",omitempty"`
 }
 
 // Page is a part of the list of sessions: those that one member serves.
@@ -46,5 +47,5 @@ type Page struct {
 
 // Summary returns the record's line in a list.
 func (r *Record) Summary() Summary {
-	return Summary{ID: r.ID, Size: r.Size(), Version: r.Ver, Group: r.Label(), Principal: r.Principal}
+	return Summary{ID: r.ID, Size: r.Size(), Version: r.Ver, Group: r.Label(), Principal: r.Principal, NoExpiry: r.NoExpiry}
 }

@@ -36,7 +36,7 @@ func (k Kind) Mutates() bool { return k >= Create }
 type Request struct {
 	Kind  Kind
 	ID    ID
-	NewID ID     // Rotate: a new id in the same slot. Run: that of the key's new name, when RENAME deletes the old one
+	NewID ID     // Rotate: a new id in the same slot. Run: that of the key's new name, when RENAME deletes the old one; no event reports such a deletion
 	Name  string // of the attribute: GetAttr, SetAttr, DelAttr, Incr, Append
 
 	// Attrs are the attributes that Create, Import, Patch, Put and SetAttr set. In a Patch, Dead
@@ -63,6 +63,9 @@ type Request struct {
 	Acks  int8 // 1 or 2 copies must acknowledge the change; 0: all in sync; AcksNone: none
 	Stale bool // Get, GetAttr: any copy may respond
 	Touch bool // Get, GetAttr: the read counts as a use
+	// Watch has Head return a ticket in Value, which any write of the key voids. A Run with Watch does
+	// nothing unless its Value is a valid ticket. It needs member.Protocol3.
+	Watch bool
 }
 
 // Lookup is a session that is to be read together with others.
@@ -136,3 +139,6 @@ type Response struct {
 
 // Fail returns the response to a request that failed.
 func Fail(s Status, code, msg string) *Response { return &Response{Status: s, Code: code, Error: msg} }
+
+// CodeOutOfMemory is the code of a write that is rejected because there is no room, and nothing may be evicted.
+const CodeOutOfMemory = "out_of_memory"

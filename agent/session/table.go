@@ -27,18 +27,20 @@ type Entry struct {
 	CopyDeadline int64
 	TouchRound   uint32
 
-	Read     bool // this member has answered a read or a touch of the session
-	Answered bool // the operation that led to Rec is not sent again: its client has the response
-	Hinted   bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
-	removed  bool // from the table
-	withOps  bool // in slotTable.withOps
-	slot     ring.Slot
-	bucket   uint8  // Bucket of the id
-	memory   uint32 // as counted in the table
-	textSum  uint64 // of Rec
-	older    *Entry // in the slot's list by last use
-	newer    *Entry
-	checkAt  int64 // when the expiry heap looks at it, at the latest; 0: it is not in the heap
+	Read       bool // this member has answered a read or a touch of the session
+	Referenced bool // a client has read the key since it took its place in the list by last use
+	Answered   bool // the operation that led to Rec is not sent again: its client has the response
+	Hinted     bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
+	removed    bool // from the table
+	withOps    bool // in slotTable.withOps
+	slot       ring.Slot
+	pool       Pool
+	bucket     uint8  // Bucket of the id
+	memory     uint32 // as counted in the table
+	textSum    uint64 // of Rec
+	older      *Entry // in the slot's list by last use
+	newer      *Entry
+	checkAt    int64 // when the expiry heap looks at it, at the latest; 0: it is not in the heap
 
 	// Logged is the number of the log record with this state, if this member keeps a log.
 	Logged uint64
@@ -74,8 +76,8 @@ type slotTable struct {
 	byID       index
 	buckets    [Buckets]uint64 // the sums of their records' checksums
 	live       int
-	memory     int64 // of living sessions
-	living     useList
+	others     poolTable   // of OtherSessions
+	databases  []poolTable // up to the last one in use
 	tombstones useList
 	withOps    []*Entry // sessions that remember operations, or did at the last PruneOps
 }
@@ -93,6 +95,7 @@ type Table struct {
 	total    int
 	bytes    int64
 	memory   int64 // of living sessions
+	usage    [Pools]Usage
 	hinted   int
 	stale    int // items in expiries whose entries were removed
 	seed     maphash.Seed
@@ -151,7 +154,7 @@ func (t *Table) Put(h ring.Slot, rec *Record, now int64, age, left time.Duration
 func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left time.Duration) *Entry {
 	s := &t.slots[h]
 	if e == nil {
-		e = &Entry{slot: h, bucket: uint8(Bucket(rec.ID)), Born: now - int64(age), Used: now}
+		e = &Entry{slot: h, pool: rec.ID.Pool(), bucket: uint8(Bucket(rec.ID)), Born: now - int64(age), Used: now}
 		s.byID.add(t.hash(rec.ID), e)
 		t.total++
 		if left > 0 || rec.Dead {
@@ -271,9 +274,6 @@ func (t *Table) Total() (live, records int, bytes int64) { return t.live, t.tota
 // Memory returns approximately how many bytes all living sessions take.
 func (t *Table) Memory() int64 { return t.memory }
 
-// MemoryOf is Memory for one slot.
-func (t *Table) MemoryOf(h ring.Slot) int64 { return t.slots[h].memory }
-
 // Sum returns the checksum of the slot's records. Deadlines do not count.
 func (t *Table) Sum(h ring.Slot) uint64 {
 	var b [Buckets * 8]byte
@@ -292,15 +292,21 @@ func (t *Table) BucketSums(h ring.Slot) [Buckets]uint64 { return t.slots[h].buck
 func Bucket(id ID) int { return int(xxhash.Sum64String(string(id)) % Buckets) }
 
 // Each calls f for the records of a slot until f returns false: tombstones first, then
-// living sessions, the least recently used first. f may remove its entry.
+// living sessions pool by pool, the least recently used first. f may remove its entry.
 func (t *Table) Each(h ring.Slot, f func(*Entry) bool) {
 	if t.slots[h].tombstones.each(f) {
-		t.slots[h].living.each(f)
+		t.EachLiving(h, f)
 	}
 }
 
 // EachLiving is Each without tombstones.
-func (t *Table) EachLiving(h ring.Slot, f func(*Entry) bool) { t.slots[h].living.each(f) }
+func (t *Table) EachLiving(h ring.Slot, f func(*Entry) bool) {
+	for _, p := range t.slots[h].pools {
+		if !p.each(f) {
+			return
+		}
+	}
+}
 
 // each reports whether f has returned true for all.
 func (l *useList) each(f func(*Entry) bool) bool {
@@ -315,7 +321,14 @@ func (l *useList) each(f func(*Entry) bool) bool {
 }
 
 // Newest returns the most recently used living session of a slot, or nil.
-func (t *Table) Newest(h ring.Slot) *Entry { return t.slots[h].living.newest }
+func (t *Table) Newest(h ring.Slot) (newest *Entry) {
+	for _, p := range t.slots[h].pools {
+		if e := p.newest; e != nil && (newest == nil || e.Used > newest.Used) {
+			newest = e
+		}
+	}
+	return newest
+}
 
 // count adds the entry to all sums, or removes it with -1.
 func (s *slotTable) count(t *Table, e *Entry, by int) {
@@ -326,7 +339,8 @@ func (s *slotTable) count(t *Table, e *Entry, by int) {
 		}
 		s.live += by
 		t.live += by
-		s.memory += int64(by) * int64(e.memory)
+		s.pool(e.pool).count(e, by)
+		t.usage[e.pool].count(e, by)
 		t.memory += int64(by) * int64(e.memory)
 	}
 	t.bytes += int64(by * e.Rec.size)
@@ -336,12 +350,12 @@ func (s *slotTable) listOf(e *Entry) *useList {
 	if e.Rec.Dead {
 		return &s.tombstones
 	}
-	return &s.living
+	return &s.pool(e.pool).useList
 }
 
 func (s *slotTable) link(e *Entry) {
 	l := s.listOf(e)
-	e.older, e.newer = l.newest, nil
+	e.older, e.newer, e.Referenced = l.newest, nil, false
 	if l.newest != nil {
 		l.newest.newer = e
 	} else {

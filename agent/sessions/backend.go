@@ -139,6 +139,7 @@ func (s *Sessions) listBackend(ctx context.Context, f session.Filter) ([]session
 	all := make([]session.Summary, len(found))
 	for i, x := range found {
 		all[i] = session.Summary{ID: x.ID, Size: x.Size, Version: x.Version.Ver, Group: x.Group, Principal: x.Principal}
+		all[i].NoExpiry = time.Until(x.Deadline) > session.Forever
 	}
 	return all, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/session"
 	"github.com/rondel-project/rondel/agent/telemetry"
 )
 
@@ -34,6 +35,20 @@ func (s *Sessions) AddStats(stats map[string]map[string]string) {
 		"writes": strconv.FormatUint(f.Writes, 10), "reads": strconv.FormatUint(f.Reads, 10),
 	}
 	stats["store"] = s.diskStats()
+}
+
+// AddWarnings adds how often a lack of memory has cost data, by a description of the loss.
+func (s *Sessions) AddWarnings(counts map[string]uint64) {
+	const advice = ": session.max_memory or session.max_count was reached. Raise the limit, or store less"
+	f := s.Figures()
+	for pool, n := range f.EvictedFrom {
+		if n > 0 {
+			counts["Evicted "+session.Pool(pool).String()+advice] = n
+		}
+	}
+	if f.OutOfMemory > 0 {
+		counts["Rejected writes"+advice] = f.OutOfMemory
+	}
 }
 
 // AddMetrics adds what the engine, its store and its transport count themselves.

@@ -83,7 +83,10 @@ func New(o Options) (*Sessions, error) {
 
 func defaults(cfg config.Runtime) replica.Defaults {
 	s := cfg.Session
-	return replica.Defaults{TTL: s.TTL, MaxAge: s.MaxAge, MaxSize: int(s.MaxSize), MaxCount: s.MaxCount, MaxMemory: s.Memory(load.Memory())}
+	return replica.Defaults{
+		TTL: s.TTL, MaxAge: s.MaxAge, MaxSize: int(s.MaxSize), MaxCount: s.MaxCount, MaxMemory: s.Memory(load.Memory()),
+		NoEviction: s.Eviction == "noeviction",
+	}
 }
 
 // Reload takes over the defaults of another configuration.

@@ -50,7 +50,6 @@ func (c *call) setFields() (added int, ok bool) {
 	for i := 2; i < len(c.args); i += 2 {
 		set = append(set, Field{Name: string(c.args[i]), Value: c.args[i+1]})
 	}
-	c.change.Rewrites = true
 	return c.add(Hash, set)
 }
 
@@ -58,6 +57,9 @@ func (c *call) setFields() (added int, ok bool) {
 func (c *call) add(t Type, set []Field) (added int, ok bool) {
 	slices.SortStableFunc(set, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
 	changed := set[:0]
+	if t == Hash { // unlike members, fields count as written in any case
+		c.change.Rewrites = true
+	}
 	for i, f := range set {
 		if len(f.Name) > maxName {
 			c.fail("ERR a field or member is longer than 64 KiB, the limit of this server")

@@ -105,13 +105,13 @@ func TestHub_endedKeys(t *testing.T) {
 	there.Subscribe(far, "__keyevent@2__:expired", false)
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for end := time.Now().Add(time.Minute); len(far) == 0; <-tick.C { // here does not know at once
+	for end := time.Now().Add(time.Minute); len(far) == 0; <-tick.C {
 		if time.Now().After(end) {
 			t.Fatal("no event has arrived")
 		}
-		here.KeyEnded(session.KeyID(2, []byte("cart")), false)
-		here.KeyEnded(session.KeyID(1, []byte("cart")), true)
-		here.KeyEnded(session.KeyID(2, []byte("cart")), true)
+		here.KeyEnded(session.KeyID(2, []byte("cart")), 2, false)
+		here.KeyEnded(session.KeyID(1, []byte("cart")), 2, true)
+		here.KeyEnded(session.KeyID(2, []byte("cart")), 2, true)
 	}
 	if got, want := <-far, " __keyevent@2__:expired cart"; got != want {
 		t.Errorf("received %q, want %q", got, want)

@@ -70,7 +70,7 @@ type Engine struct {
 	lookups lookups
 	names   names // of the last response's replicas
 
-	onEnded    atomic.Pointer[func(id session.ID, expired bool)]
+	onEnded    atomic.Pointer[func(id session.ID, version uint64, expired bool)]
 	view       atomic.Pointer[View]
 	filter     touchFilter
 	touches    touchBuffer
@@ -221,7 +221,7 @@ func (e *Engine) deliver(now replica.Time) {
 	}
 	if f := e.onEnded.Load(); f != nil {
 		for _, x := range e.out.Ended {
-			(*f)(x.ID, x.Expired)
+			(*f)(x.ID, x.Version, x.Expired)
 		}
 	}
 	if e.out.Table != nil {
@@ -236,7 +236,7 @@ func (e *Engine) Flush() { e.read(func(*replicate.Node) { e.link.Flush() }) }
 
 // OnEnded has f called for each key that was deleted here, or whose time is over. f must not block,
 // nor call the engine.
-func (e *Engine) OnEnded(f func(id session.ID, expired bool)) { e.onEnded.Store(&f) }
+func (e *Engine) OnEnded(f func(id session.ID, version uint64, expired bool)) { e.onEnded.Store(&f) }
 
 // SetDefaults changes the properties of sessions whose requests do not give them.
 func (e *Engine) SetDefaults(d replica.Defaults) {

@@ -85,6 +85,9 @@ type Figures struct {
 	Held     int // living sessions with copies of others'
 	Records  int // the same with tombstones
 	Bytes    int64
+	Memory   int64                        // that counts for session.max_memory
+	Pools    [session.Pools]session.Usage // of the sessions that are held
+	Limits   replica.Defaults
 	Open     int // slots that this member serves
 	Closed   int // slots that it owns and has not opened yet
 	Filling  int // slots whose learners are catching up
@@ -138,6 +141,7 @@ func (e *Engine) Figures() (f Figures) {
 		f = Figures{Stats: n.Stats, Detached: n.Detached.On, Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
 		f.Leader, _ = n.Leader()
 		f.Held, f.Records, f.Bytes = n.Records.Total()
+		f.Memory, f.Pools, f.Limits = n.Records.Memory(), n.Records.Usage(), n.Defaults
 		f.Filling, f.FillLeft = n.CatchingUp()
 		f.Pending, f.Calls = n.Unfinished()
 		for h := range ring.Slot(ring.Slots) {

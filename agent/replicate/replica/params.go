@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/session"
 	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
@@ -61,6 +62,8 @@ type Defaults struct {
 	// MaxMemory bounds the bytes that all sessions in this member take, copies
 	// included; 0: no bound.
 	MaxMemory int64
+	// NoEviction rejects writes at these bounds, instead of evicting sessions.
+	NoEviction bool
 }
 
 // TouchInterval returns how often an agent reports the use of one session, if
@@ -75,6 +78,8 @@ type Stats struct {
 	MergeConflicts   uint64 // attributes that both sides of a partition changed
 	Expired, Evicted uint64
 	EvictedBy        string // the option whose limit evicted the last session
+	EvictedFrom      [session.Pools]uint64
+	OutOfMemory      uint64 // writes rejected because of Defaults.NoEviction
 	Degraded         uint64 // writes answered with fewer copies
 	Repaired         uint64 // records sent again to a copy in sync
 	Filled           uint64 // records that learners have acknowledged

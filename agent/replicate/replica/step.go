@@ -33,6 +33,7 @@ type Out struct {
 // Ended is a key that was deleted, or whose time is over.
 type Ended struct {
 	ID      session.ID
+	Version uint64 // of the tombstone; two owners may report the same one
 	Expired bool
 }
 

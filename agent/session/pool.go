@@ -1,0 +1,111 @@
+package session
+
+import (
+	"strconv"
+
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// Databases is the number of key spaces that Redis clients can select.
+const Databases = 16
+
+// Pool is a group of sessions that compete with each other for memory: the keys of the database with
+// this number, or OtherSessions.
+type Pool uint8
+
+// OtherSessions is the pool of all sessions that are no keys, and the last of all Pools.
+const (
+	OtherSessions Pool = Databases
+	Pools              = OtherSessions + 1
+)
+
+// String names the pool for people.
+func (p Pool) String() string {
+	if p == OtherSessions {
+		return "sessions of the HTTP API and the proxy"
+	}
+	return "keys of Redis database " + strconv.Itoa(int(p))
+}
+
+// Pool returns the pool of a session.
+func (id ID) Pool() Pool {
+	if db, _, ok := id.Key(); ok && db < Databases {
+		return Pool(db)
+	}
+	return OtherSessions
+}
+
+// Usage counts living sessions.
+type Usage struct {
+	Count    int
+	NoExpiry int // how many of them do not expire
+	Memory   int64
+}
+
+func (u *Usage) count(e *Entry, by int) {
+	u.Count += by
+	u.Memory += int64(by) * int64(e.memory)
+	if e.Rec.NoExpiry {
+		u.NoExpiry += by
+	}
+}
+
+// poolTable has the living sessions of one pool in one slot.
+type poolTable struct {
+	useList
+	Usage
+}
+
+func (s *slotTable) pool(p Pool) *poolTable {
+	if p == OtherSessions {
+		return &s.others
+	}
+	for int(p) >= len(s.databases) {
+		s.databases = append(s.databases, poolTable{})
+	}
+	return &s.databases[p]
+}
+
+// pools yields the pools that the slot has.
+func (s *slotTable) pools(yield func(Pool, *poolTable) bool) {
+	for i := range s.databases {
+		if !yield(Pool(i), &s.databases[i]) {
+			return
+		}
+	}
+	yield(OtherSessions, &s.others)
+}
+
+// Usage returns what each pool uses in all slots together.
+func (t *Table) Usage() [Pools]Usage { return t.usage }
+
+// EachUsage calls f with what the pools use in one slot.
+func (t *Table) EachUsage(h ring.Slot, f func(Pool, Usage)) {
+	for p, x := range t.slots[h].pools {
+		f(p, x.Usage)
+	}
+}
+
+// Oldest returns the least recently used session of a pool in a slot that is not busy, or nil.
+//
+// A read of a key only sets Entry.Referenced, which costs nothing. It counts as a use when the key would
+// be the oldest, as in the clock algorithm.
+func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(ID) bool) *Entry {
+	s := &t.slots[h]
+	for e := s.pool(p).oldest; e != nil; {
+		next := e.newer
+		switch {
+		case busy(e.Rec.ID):
+			e = next
+		case !e.Referenced:
+			return e
+		default:
+			s.unlink(e)
+			s.link(e)
+			if e.Used = now; next != nil {
+				e = next
+			}
+		}
+	}
+	return nil
+}

@@ -81,10 +81,11 @@ type Agent struct {
 	server    *httpapi.Server
 	redis     *redis.Server // nil: no port for Redis clients
 	redisPort net.Listener
-	metricsAt net.Listener  // nil: no port for monitoring
-	hub       *pubsub.Hub   // as redis
-	trace     *trace.Tracer // nil: requests are not traced
-	fatal     chan error    // the first error that ends the agent
+	redisAt   []net.Listener // redisPort and the unix socket, if there are any
+	metricsAt net.Listener   // nil: no port for monitoring
+	hub       *pubsub.Hub    // also without Redis clients: those of other agents want events of the keys here
+	trace     *trace.Tracer  // nil: requests are not traced
+	fatal     chan error     // the first error that ends the agent
 }
 
 // New builds an agent: it opens the data directory, waits for the store of sessions until
@@ -173,7 +174,9 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		Catalog: all, Members: roster, Transport: a.transport, Log: log,
 	})
 	a.Lifecycle = lifecycle.New(lifecycle.Parts{Cluster: a.Cluster, Instances: a.Services, Sessions: a.Sessions}, log)
-	if a.redisPort != nil {
+	a.hub = pubsub.New(a.transport, roster.Targets, log)
+	a.Sessions.OnEnded(a.hub.KeyEnded)
+	if len(a.redisAt) > 0 {
 		a.addRedis(cfg, roster, log)
 	}
 	a.Status = &status.Status{Cluster: a.Cluster, Sessions: a.Sessions, Frontend: a.Frontend, Entries: a.Entries, Lifecycle: a.Lifecycle, Redis: a.redis, Log: a.log, ReadConfig: reload}
@@ -198,12 +201,15 @@ func (a *Agent) commitDir(cfg config.Runtime) error {
 
 // addRedis builds the server of the Redis protocol.
 func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.Logger) {
-	a.hub = pubsub.New(a.transport, roster.Targets, log)
-	a.Sessions.OnEnded(a.hub.KeyEnded)
+	address := cfg.Redis.Socket
+	if a.redisPort != nil {
+		address = a.redisPort.Addr().String()
+	}
 	a.redis = redis.New(redis.Options{
 		Hub: a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
+		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket,
 		Sessions: a.Sessions, Keyring: a.keyring.Keyring, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
-		MaxSession: int(cfg.Session.MaxSize), Boot: a.dir.Boot, Address: a.redisPort.Addr().String(), Loops: a.loops, Log: log,
+		MaxSession: int(cfg.Session.MaxSize), Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
 	})
 }
 
@@ -264,6 +270,14 @@ func (a *Agent) openPorts(env Env, cfg config.Runtime, roster *cluster.Roster, l
 			a.redisPort = a.API.Encrypt(a.redisPort)
 		}
 		keep(a.redisPort)
+		a.redisAt = append(a.redisAt, a.redisPort)
+	}
+	if cfg.Redis.Socket != "" {
+		if port, err = listener.ListenUnix(cfg.Redis.Socket, cfg.Redis.SocketMode); err != nil {
+			return nil, fmt.Errorf("open redis.socket: %w", err)
+		}
+		keep(port)
+		a.redisAt = append(a.redisAt, port)
 	}
 	if at := cfg.Telemetry.Address; at.IsValid() {
 		if a.metricsAt, err = env.listen("monitoring", "telemetry.address", at); err != nil {

@@ -57,9 +57,9 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	work.run("instances", a.Frontend.Follow)
 	front.run("proxy", a.Frontend.Run)
 	api.run("API certificate", a.API.Run)
+	api.run("messages of Redis clients", a.hub.Run)
 	if a.redis != nil {
-		api.run("messages of Redis clients", a.hub.Run)
-		api.run("Redis clients", func(ctx context.Context) error { return a.redis.Run(ctx, a.redisPort) })
+		api.run("Redis clients", func(ctx context.Context) error { return a.redis.Run(ctx, a.redisAt...) })
 	}
 	if a.metricsAt != nil {
 		api.run("monitoring", func(ctx context.Context) error {

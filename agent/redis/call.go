@@ -59,6 +59,9 @@ func (x *call) reply(out []byte) []byte {
 // refusal returns the error for a request that has failed. Clients repeat a command that the server
 // was loading data for.
 func refusal(r *session.Response) string {
+	if r.Code == session.CodeOutOfMemory {
+		return "OOM command not allowed when used memory > 'maxmemory'."
+	}
 	if r.Status == session.Unavailable || r.Status == session.UnknownOutcome {
 		return "LOADING " + r.Error
 	}
@@ -68,6 +71,10 @@ func refusal(r *session.Response) string {
 func (p *part) reply(out []byte) []byte {
 	r := p.resp
 	p.remember()
+	p.reportRejections()
+	if r.Missing > 0 && p.req.Kind == session.Run {
+		p.to.(*call).conn.lagging.add(p.s.o.Sessions.View().Table, p.req.ID, len(r.Replicas))
+	}
 	switch {
 	case r.Status != session.OK && r.Status != session.NotFound:
 		return resp.AppendError(out, refusal(r))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/session"
 	"github.com/rondel-project/rondel/agent/token"
@@ -21,9 +22,6 @@ const (
 // maxName is the length of the longest name of a client, and of its library.
 const maxName = 256
 
-// spaces is the number of key spaces that SELECT knows.
-const spaces = 16
-
 // client is what a connection has told about its client.
 type client struct {
 	version       int // of the protocol
@@ -32,12 +30,13 @@ type client struct {
 	name          string
 	library       string // its name and version
 	transaction   *transaction
-	watched       map[session.ID]session.Version // that must not change before EXEC
-	caching       bool                           // the client wants to keep what the next command reads
+	watched       map[session.ID]watch // that must not change before EXEC
+	caching       bool                 // the client wants to keep what the next command reads
 	messages      *subscriber
+	lagging       lagging
 }
 
-func (c *Conn) isAuthenticated() bool { return c.authenticated || !c.s.o.NeedsPassword }
+func (c *Conn) isAuthenticated() bool { return c.authenticated || !c.needsPassword }
 
 // limits returns the limits for the next command.
 func (c *Conn) limits() (args, size int) {
@@ -109,7 +108,7 @@ func runAuth(c *Conn, args [][]byte) {
 // login checks a password. The name of the user does not matter.
 func (c *Conn) login(password []byte) bool {
 	hint := ""
-	if !c.s.o.NeedsPassword {
+	if !c.needsPassword {
 		hint = "; on this address none is needed"
 	}
 	t, err := token.Verify(string(password), c.s.o.Keyring.Get(), time.Now())
@@ -148,7 +147,7 @@ func runSelect(c *Conn, args [][]byte) {
 	switch {
 	case err != nil:
 		c.refuse("ERR value is not an integer or out of range")
-	case n < 0 || n >= spaces:
+	case n < 0 || n >= session.Databases:
 		c.refuse("ERR DB index is out of range")
 	default:
 		c.db = n
@@ -194,7 +193,7 @@ func runMulti(c *Conn, _ [][]byte) {
 		c.refuse("ERR MULTI calls can not be nested")
 		return
 	}
-	c.transaction = &transaction{}
+	c.transaction = &transaction{db: c.db, open: map[session.ID]*batch{}}
 	c.ok()
 }
 
@@ -236,16 +235,16 @@ func runClient(c *Conn, args [][]byte) {
 	case name == "tracking" && len(rest) > 0 && (command.IsWord(rest[0], "OFF") || len(rest) == 2 && command.IsWord(rest[1], "OPTIN")):
 		c.ok()
 	case name == "tracking":
-		c.refuse("ERR only CLIENT TRACKING ON OPTIN is supported")
+		c.reject(args, rejected.Unsupported, "ERR only CLIENT TRACKING ON OPTIN is supported")
 	case name == "caching" && len(rest) == 1:
 		c.caching = command.IsWord(rest[0], "YES")
 		c.ok()
 	case name == "no-evict", name == "no-touch":
 		c.ok()
 	case name == "kill", name == "pause", name == "reply":
-		c.refuse("ERR CLIENT " + strings.ToUpper(name) + " is not supported")
+		c.reject(args, rejected.Unsupported, "ERR CLIENT "+strings.ToUpper(name)+" is not supported")
 	default:
-		c.refuse(unknownSub(args))
+		c.refuse(unknownSub(args)) // clients try out the newest ones when they connect
 	}
 }
 

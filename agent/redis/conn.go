@@ -53,6 +53,9 @@ type Conn struct {
 	late     atomic.Bool  // restTime has passed
 	aborted  atomic.Bool  // a command has panicked
 
+	from          string // the client's address
+	needsPassword bool
+
 	loop    *netloop.Loop
 	fd      int
 	place   int32         // in the loop
@@ -69,6 +72,7 @@ type Conn struct {
 	large     int64       // what of held and in counts for the limit of all connections
 	rest      *time.Timer // sets late; nil: none
 	next      request     // has to wait for the calls
+	executing *execution  // nil: no transaction is running
 	calls     []*call     // in the order of their replies
 	unstarted int         // the last ones of calls, which startCalls starts
 	bytes     int         // of the calls' arguments, and about as many as their replies will have
@@ -133,7 +137,7 @@ func (c *Conn) run() {
 func (c *Conn) work() (more bool) {
 	defer contain.Panic(contain.Redis, c.abort)
 	if c.aborted.Load() {
-		c.calls, c.unstarted = nil, 0 // they may never end
+		c.calls, c.unstarted, c.executing = nil, 0, nil // they may never end
 		c.close()
 	}
 	if c.s.life.Err() != nil || c.late.Load() {
@@ -143,9 +147,14 @@ func (c *Conn) work() (more bool) {
 		c.reply()
 		c.deliver()
 		switch {
+		case c.executing != nil && c.s.life.Err() == nil && (c.closed || len(c.out) < maxReplies) && c.executing.proceed(c):
+			if c.closed { // the transaction is completed without its client
+				c.out = c.out[:0]
+			}
 		case c.closed:
 			if len(c.calls) == 0 && !c.removed {
 				c.removed = true
+				c.forget() // a transaction may have subscribed since
 				c.s.remove(c)
 			}
 			return false
@@ -153,7 +162,7 @@ func (c *Conn) work() (more bool) {
 			if !c.send() {
 				return false
 			}
-		case c.lookUp(), c.begin():
+		case c.executing == nil && (c.lookUp() || c.begin()):
 		case c.receive():
 		default:
 			if c.send() {
@@ -212,6 +221,9 @@ func (c *Conn) add(f func(out []byte) []byte) {
 func (c *Conn) begin() bool {
 	n := 0
 	for n < maxTogether && (!c.next.isNone() || c.parse()) && c.execute(c.next) {
+		if c.s.monitors.Any() && c.isAuthenticated() {
+			c.s.monitors.Show(c.db, c.from, c.next.args)
+		}
 		c.next = request{}
 		if n++; c.unstarted == 0 {
 			break
@@ -269,7 +281,7 @@ func (c *Conn) isInUse() bool {
 
 // isCollecting reports whether a command that arrives, or a transaction, refers to them.
 func (c *Conn) isCollecting() bool {
-	return c.parser.Holds() || c.transaction != nil && len(c.transaction.commands) > 0
+	return c.parser.Holds() || c.executing != nil || c.transaction != nil && len(c.transaction.steps) > 0
 }
 
 var errNoMemory = errors.New("too many large commands are arriving at the same time; try again")

@@ -1,12 +1,15 @@
 package redis
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/topology"
+	"github.com/rondel-project/rondel/agent/session"
 )
 
 // description tells clients where a command has its keys: some of those that know clusters send
@@ -66,7 +69,7 @@ func runCommand(c *Conn, args [][]byte) {
 		c.add(func(out []byte) []byte { return resp.AppendMap(out, 0) })
 		return
 	default:
-		c.refuse(unknownSub(args))
+		rejectSub(c, args)
 		return
 	}
 	c.add(func(out []byte) []byte {
@@ -93,4 +96,50 @@ func (d *description) append(out []byte, name string) []byte {
 		out = resp.AppendInt(out, int64(n))
 	}
 	return resp.AppendSet(out, 0) // its categories for access control, which there are not here
+}
+
+// runCluster is CLUSTER with its subcommands.
+func runCluster(c *Conn, args [][]byte) {
+	name := lower(args[1])
+	if name == "keyslot" && len(args) == 3 {
+		c.number(int64(session.KeySlot(string(args[2]))))
+		return
+	}
+	if !c.s.o.Cluster {
+		c.refuse(noCluster)
+		return
+	}
+	t := topology.New(c.s.o.Sessions.View().Table, c.s.o.Nodes())
+	switch name {
+	case "slots":
+		c.add(t.AppendSlots)
+	case "shards":
+		c.add(t.AppendShards)
+	case "nodes":
+		c.add(func(out []byte) []byte { return resp.AppendVerbatim(out, t.Nodes(c.s.o.Boot)) })
+	case "myid":
+		if id := t.ID(c.s.o.Boot); id != "" {
+			c.bulk([]byte(id))
+			return
+		}
+		c.refuse("LOADING this agent has not joined the cluster yet")
+	case "info":
+		text := fmt.Sprintf("cluster_enabled:1\r\ncluster_state:ok\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%[1]d\r\ncluster_known_nodes:%d\r\ncluster_size:%[2]d\r\n",
+			session.KeySlots, t.Size())
+		c.add(func(out []byte) []byte { return resp.AppendVerbatim(out, text) })
+	default:
+		rejectSub(c, args)
+	}
+}
+
+const noCluster = "ERR This instance has cluster support disabled"
+
+// runRole is READONLY, READWRITE and ASKING, with which clients of clusters choose between the owner
+// of a key and its copies. Here every member serves every key.
+func runRole(c *Conn, _ [][]byte) {
+	if c.s.o.Cluster {
+		c.ok()
+	} else {
+		c.refuse(noCluster)
+	}
 }

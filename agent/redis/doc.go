@@ -14,9 +14,9 @@
 // Commands of one connection about one key take effect in order, others at the same time.
 //
 // Files: server.go accepts connections, conn.go has their steps, goroutine.go those over TLS.
-// execute.go finds out what a command is. For keys: lookup.go reads what is at this member, call.go,
-// round.go and operation.go ask owners, several.go and transaction.go combine commands, merging.go and reads.go
-// merge changes that clients make at the same time, losses.go counts those that are lost, effect.go
-// tells both what commands do. For the connection: client.go, subscribe.go,
-// cluster.go, describe.go, info.go. later.go and rename.go have commands that take long.
+// execute.go finds out what a command is, reject.go reports what is unsupported. For keys: lookup.go reads
+// what is at this member, call.go, round.go and operation.go ask owners, several.go splits commands,
+// transaction.go, exec.go and watch.go combine them, merging.go and effect.go merge changes that clients
+// make at the same time. For the connection: client.go, subscribe.go, describe.go, info.go. later.go,
+// rename.go and wait.go have commands that take long.
 package redis

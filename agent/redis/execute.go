@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -41,8 +42,8 @@ func makeLocalCommands() {
 		"config":       {-2, false, runConfig},
 		"discard":      {1, false, runDiscard},
 		"dbsize":       {1, false, runDBSize},
-		"flushdb":      {-1, false, refuseWith(noFlush)},
-		"flushall":     {-1, false, refuseWith(noFlush)},
+		"flushdb":      {-1, false, runFlush},
+		"flushall":     {-1, false, runFlush},
 		"keys":         {2, false, runKeys},
 		"scan":         {-2, false, runScan},
 		"publish":      {3, false, runPublish},
@@ -52,12 +53,12 @@ func makeLocalCommands() {
 		"punsubscribe": {-1, false, runPunsubscribe},
 		"eval":         {-3, false, runEval},
 		"evalsha":      {-3, false, runEvalsha},
-		"memory":       {-2, false, func(c *Conn, args [][]byte) { c.refuse(unknownSub(args)) }},
-		"object":       {-2, false, func(c *Conn, args [][]byte) { c.refuse(unknownSub(args)) }},
+		"memory":       {-2, false, rejectSub},
+		"object":       {-2, false, rejectSub},
 		"rename":       {3, false, runRename},
 		"script":       {-2, false, runScript},
 		"echo":         {2, false, func(c *Conn, args [][]byte) { c.bulk(args[1]) }},
-		"exec":         {1, false, func(c *Conn, _ [][]byte) { c.exec() }},
+		"exec":         {1, false, runExec},
 		"hello":        {-1, true, runHello},
 		"info":         {-1, false, runInfo},
 		"latency":      {-2, false, runLog},
@@ -72,14 +73,15 @@ func makeLocalCommands() {
 		"slowlog":      {-2, false, runLog},
 		"time":         {1, false, runTime},
 		"unwatch":      {1, false, runUnwatch},
+		"monitor":      {1, false, runMonitor},
+		"pubsub":       {-2, false, runPubsub},
+		"wait":         {3, false, runWait},
 		"watch":        {-2, false, runWatch},
 	}
 	localCommands.descriptions = describe(localCommands.all)
 }
 
 const noAuth = "NOAUTH Authentication required."
-
-const noFlush = "ERR deleting all keys is not supported: it would log all users out; delete those that SCAN finds"
 
 // execute begins a command, or refuses it. It reports false if the command has to wait for those
 // before it.
@@ -114,10 +116,7 @@ func (c *Conn) execute(r request) bool {
 	case errors.Is(r.err, resp.ErrTooLarge) && !c.isAuthenticated():
 		c.refuse(noAuth)
 	case errors.Is(r.err, resp.ErrTooLarge):
-		if c.transaction != nil {
-			c.transaction.refuse()
-		}
-		c.refuse(c.s.tooLarge())
+		c.reject(c.parser.Skipped, rejected.TooLarge, c.s.tooLarge())
 	case r.err != nil:
 		c.fail("ERR " + r.err.Error())
 	case name == "post", name == "host:": // a web page makes a browser send this
@@ -125,20 +124,15 @@ func (c *Conn) execute(r request) bool {
 	case !c.isAuthenticated() && !o.before:
 		c.refuse(noAuth)
 	case known && !o.arity.Accepts(len(r.args)):
-		c.refuse(command.WrongNumber(name))
+		c.refuseAll(command.WrongNumber(name))
 	case c.isSubscribed() && !strings.HasSuffix(name, "subscribe") && name != "ping" && name != "quit" && name != "reset":
 		c.refuse("ERR Can't execute '" + name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+	case !known && c.check(r.args) != "":
+		c.refuseInvalid(r.args)
 	case c.transaction != nil && name != "exec" && name != "discard" && name != "multi" && name != "watch" && name != "quit" && name != "reset":
-		if known {
-			c.transaction.refuse()
-			c.refuse("ERR '" + name + "' cannot be a part of a transaction here")
-		} else {
-			c.queue(r.args)
-		}
-	case known:
-		o.run(c, r.args)
+		c.queue(r.args, known)
 	default:
-		c.refuse(c.check(r.args))
+		o.run(c, r.args)
 	}
 	return true
 }

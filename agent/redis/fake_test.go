@@ -64,11 +64,11 @@ func (o *owner) do(req *session.Request) *session.Response {
 		}
 	}
 	rec := o.records[req.ID]
-	if req.Kind == session.Get {
+	if !req.Kind.Mutates() {
 		if rec == nil || rec.Dead {
 			return session.Fail(session.NotFound, "", "")
 		}
-		return &session.Response{Status: session.OK, Record: rec, Left: rec.TTL}
+		return &session.Response{Status: session.OK, Version: rec.Version(), Record: rec, Left: rec.TTL}
 	}
 	env := session.Env{MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
 	if rec != nil {

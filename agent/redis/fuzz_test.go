@@ -20,7 +20,7 @@ import (
 // half at once.
 func FuzzConn(f *testing.F) {
 	all := ""
-	for _, word := range strings.Fields("DEL MGET MSET GET SET HGETALL RENAME SCAN KEYS DBSIZE EVAL SCRIPT CLIENT CLUSTER CONFIG HELLO INFO OBJECT PUBLISH SUBSCRIBE SELECT PING") {
+	for _, word := range strings.Fields("DEL MGET MSET GET SET HGETALL RENAME SCAN KEYS DBSIZE EVAL SCRIPT CLIENT CLUSTER CONFIG HELLO INFO OBJECT PUBLISH SUBSCRIBE SELECT PING FLUSHDB PUBSUB WAIT WATCH MONITOR XREAD") {
 		for _, args := range []string{"", " a", " a b", " a b c", " a 1 b 2"} {
 			all += word + args + "\n"
 			f.Add([]byte("MULTI\n" + word + args + "\nEXEC\n"))
@@ -28,7 +28,7 @@ func FuzzConn(f *testing.F) {
 	}
 	f.Add([]byte(all))
 	f.Add([]byte("HELLO 3\n" + all))
-	f.Add([]byte("CLIENT SETINFO LIB-NAME x\nCLIENT LIST\nCLUSTER SLOTS\nCLUSTER NODES\nCLUSTER SHARDS\nCLUSTER INFO\nCLUSTER MYID\nCONFIG GET *\n"))
+	f.Add([]byte("CLIENT SETINFO LIB-NAME x\nCLIENT LIST\nCLUSTER SLOTS\nCLUSTER NODES\nCLUSTER SHARDS\nCLUSTER INFO\nCLUSTER MYID\nCONFIG GET *\nCONFIG SET timeout 0 a b\n"))
 	hub := pubsub.New(wire.New(wire.Options{}, hclog.NewNullLogger()), func() []rpc.Target { return nil }, hclog.NewNullLogger())
 	_, addr := serve(f, &owner{}, func(o *Options) {
 		o.Hub, o.Merge, o.Cluster = hub, true, true

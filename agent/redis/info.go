@@ -1,14 +1,18 @@
 package redis
 
 import (
+	"context"
 	"fmt"
-	"path"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/replicate/engine"
+	"github.com/rondel-project/rondel/agent/session"
 )
 
 // mode is what clients look for before they ask for the members.
@@ -19,36 +23,100 @@ func (s *Server) mode() string {
 	return "standalone"
 }
 
+// counters are the numbers of INFO that CONFIG RESETSTAT resets.
+type counters struct{ commands, expired, evicted, rejected, overwritten, merged uint64 }
+
+func (s *Server) counters(f *engine.Figures) counters {
+	n := counters{commands: s.commands.Load(), expired: f.Expired, evicted: f.Evicted, overwritten: s.overwritten.Load(), merged: s.merged.Load()}
+	for _, count := range s.rejected.Counts() {
+		n.rejected += count
+	}
+	return n
+}
+
+func policy(f *engine.Figures) string {
+	if f.Limits.NoEviction {
+		return "noeviction"
+	}
+	return "allkeys-lru"
+}
+
 // runInfo replies with what clients and tools look for. They wait while loading is not 0.
 func runInfo(c *Conn, args [][]byte) {
-	s, f := c.s, c.s.o.Sessions.Figures()
-	var text strings.Builder
-	section := func(name, format string, values ...any) {
-		if len(args) > 1 && !slices.ContainsFunc(args[1:], func(a []byte) bool {
-			return command.IsWord(a, name) || command.IsWord(a, "all") || command.IsWord(a, "everything") || command.IsWord(a, "default")
-		}) {
-			return
-		}
-		if text.Len() > 0 {
-			text.WriteString("\r\n")
-		}
-		fmt.Fprintf(&text, "# "+name+"\r\n"+strings.ReplaceAll(format, " ", "\r\n")+"\r\n", values...)
+	s, reset := c.s, c.s.reset.Load()
+	f := s.o.Sessions.Figures()
+	n := s.counters(&f)
+	named := func(name string) bool {
+		return slices.ContainsFunc(args[1:], func(a []byte) bool { return command.IsWord(a, name) })
 	}
-	section("Server", "redis_version:%s redis_mode:%s run_id:%x uptime_in_seconds:%d",
+	all := len(args) == 1 || named("all") || named("everything") || named("default")
+	var sections []string
+	section := func(name, format string, values ...any) {
+		if all || named(name) {
+			sections = append(sections, fmt.Sprintf("# "+name+"\r\n"+strings.ReplaceAll(format, " ", "\r\n")+"\r\n", values...))
+		}
+	}
+	section("Server", "redis_version:%s redis_mode:%s server_name:rondel run_id:%x uptime_in_seconds:%d",
 		serverVersion, s.mode(), s.o.Boot[:], int(time.Since(s.started).Seconds()))
-	section("Clients", "connected_clients:%d", s.Connections())
-	section("Memory", "used_memory:%d maxmemory_policy:allkeys-lru", f.Bytes)
+	section("Clients", "connected_clients:%d maxclients:%d blocked_clients:0", s.Connections(), s.limit.Load())
+	section("Memory", "used_memory:%d used_memory_human:%.2fM maxmemory:%d maxmemory_policy:%s", f.Memory, float64(f.Memory)/(1<<20), f.Limits.MaxMemory, policy(&f))
 	section("Persistence", "loading:0")
-	section("Stats", "total_commands_processed:%d rondel_overwritten_writes:%d rondel_merged_writes:%d",
-		s.commands.Load(), s.overwritten.Load(), s.merged.Load())
-	section("Replication", "role:master connected_slaves:0")
+	section("Stats", "total_commands_processed:%d expired_keys:%d evicted_keys:%d rondel_rejected_commands:%d rondel_overwritten_writes:%d rondel_merged_writes:%d",
+		n.commands-reset.commands, n.expired-reset.expired, n.evicted-reset.evicted, n.rejected-reset.rejected, n.overwritten-reset.overwritten, n.merged-reset.merged)
+	// Clients would try to connect to slaves, and to read from them.
+	section("Replication", "role:master connected_slaves:0 rondel_replicas:%d", s.replicas(nil))
 	enabled := 0
 	if s.o.Cluster {
 		enabled = 1
 	}
 	section("Cluster", "cluster_enabled:%d", enabled)
-	section("Keyspace", "db0:keys=%d,expires=%[1]d,avg_ttl=0", f.Held)
-	c.add(func(out []byte) []byte { return resp.AppendVerbatim(out, text.String()) })
+	reply := func(out []byte) []byte { return resp.AppendVerbatim(out, strings.Join(sections, "\r\n")) }
+	switch {
+	case (all || named("keyspace")) && s.holdsAll():
+		sections = append(sections, keyspace(&f.Pools))
+	case named("keyspace"): // many clients send a plain INFO when they connect, which must not list all keys
+		c.later(func(ctx context.Context) func([]byte) []byte {
+			pools, err := s.countKeys(ctx)
+			if err != nil {
+				return replyError("LOADING " + err.Error())
+			}
+			sections = append(sections, keyspace(&pools))
+			return reply
+		})
+		return
+	}
+	c.add(reply)
+}
+
+// holdsAll reports whether this member has a copy of every key.
+func (s *Server) holdsAll() bool {
+	v := s.o.Sessions.View()
+	for h := range v.Table.Slots {
+		if !v.Table.Slots[h].InSyncHas(v.Self) {
+			return false
+		}
+	}
+	return !v.Table.Settings.HasBackend()
+}
+
+func (s *Server) countKeys(ctx context.Context) (pools [session.Pools]session.Usage, err error) {
+	err = eachKey(ctx, s.o.Sessions, session.KeyPrefix, func(x session.Summary) {
+		u := &pools[x.ID.Pool()]
+		if u.Count++; x.NoExpiry {
+			u.NoExpiry++
+		}
+	})
+	return pools, err
+}
+
+func keyspace(pools *[session.Pools]session.Usage) string {
+	text := "# Keyspace\r\n"
+	for db, u := range pools[:session.Databases] {
+		if u.Count > 0 {
+			text += fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db, u.Count, u.Count-u.NoExpiry)
+		}
+	}
+	return text
 }
 
 // runLog replies to commands that list events, of which there are none.
@@ -56,34 +124,46 @@ func runLog(c *Conn, _ [][]byte) {
 	c.add(func(out []byte) []byte { return resp.AppendArray(out, 0) })
 }
 
-// settings are what clients ask for with CONFIG GET.
-var settings = [][2]string{
-	{"appendonly", "no"}, {"databases", fmt.Sprint(spaces)}, {"maxmemory", "0"}, {"maxmemory-policy", "allkeys-lru"},
-	{"notify-keyspace-events", "AE"}, {"replica-read-only", "yes"}, {"save", ""}, {"slave-read-only", "yes"}, {"timeout", "0"},
+// fixedSettings returns the settings of Redis that follow from the agent's configuration.
+func (s *Server) fixedSettings() map[string]string {
+	f, appendOnly := s.o.Sessions.Figures(), "no"
+	if s.o.Sessions.View().Table.Settings.Disk {
+		appendOnly = "yes"
+	}
+	return map[string]string{
+		"appendonly": appendOnly, "databases": fmt.Sprint(session.Databases), "maxclients": fmt.Sprint(s.limit.Load()),
+		"maxmemory": fmt.Sprint(f.Limits.MaxMemory), "maxmemory-policy": policy(&f),
+		"replica-read-only": "yes", "save": "", "slave-read-only": "yes", "timeout": "0",
+	}
 }
 
 func runConfig(c *Conn, args [][]byte) {
 	switch name := lower(args[1]); {
 	case name == "get" && len(args) > 2:
-		var found [][2]string
-		for _, s := range settings {
-			for _, pattern := range args[2:] {
-				if ok, err := path.Match(strings.ToLower(string(pattern)), s[0]); ok && err == nil {
-					found = append(found, s)
-					break
-				}
-			}
-		}
+		found := c.s.settings.Get(args[2:])
 		c.add(func(out []byte) []byte {
 			out = resp.AppendMap(out, len(found))
-			for _, s := range found {
-				out = resp.AppendBulk(resp.AppendBulk(out, s[0]), s[1])
+			for _, name := range slices.Sorted(maps.Keys(found)) {
+				out = resp.AppendBulk(resp.AppendBulk(out, name), found[name])
 			}
 			return out
 		})
-	case name == "set" && len(args) > 3, name == "resetstat", name == "rewrite":
+	case name == "set" && len(args) > 2 && len(args)%2 == 0:
+		if err := c.s.settings.Set(args[2:]); err != nil {
+			c.reject(args, rejected.Setting, "ERR "+err.Error())
+		} else {
+			c.ok()
+		}
+	case name == "get", name == "set":
+		c.refuse(command.WrongNumber("config|" + name))
+	case name == "resetstat":
+		f := c.s.o.Sessions.Figures()
+		n := c.s.counters(&f)
+		c.s.reset.Store(&n)
 		c.ok()
+	case name == "rewrite":
+		c.reject(args, rejected.Setting, "ERR The server is running without a config file")
 	default:
-		c.refuse(unknownSub(args))
+		rejectSub(c, args)
 	}
 }

@@ -1,10 +1,14 @@
 package redis
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/redis/command"
@@ -56,9 +60,50 @@ func (c *Conn) newListing(pattern string) *listing {
 	return l
 }
 
+// pause waits before another attempt. It reports false if ctx ends first.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(retryPause):
+		return true
+	}
+}
+
+// scanTime is how long owners have to list some slots. One that has gone silent is replaced by then.
+const scanTime = 3 * time.Second
+
+// scan is Sessions.Scan, repeated while an owner is being replaced.
+func scan(ctx context.Context, s Sessions, f session.Filter) (found []session.Summary, next ring.Slot, err error) {
+	limit := scanTime
+	if s.View().Table.Settings.HasBackend() {
+		limit = laterTime // a store lists all at once
+	}
+	for until := time.Now().Add(retryTimeout); ; {
+		attempt, cancel := context.WithTimeout(ctx, limit)
+		found, next, err = s.Scan(attempt, f)
+		if cancel(); err == nil || time.Now().After(until) || !pause(ctx) {
+			return found, next, err
+		}
+	}
+}
+
+// eachKey calls f for all keys whose ids have a prefix.
+func eachKey(ctx context.Context, s Sessions, prefix string, f func(session.Summary)) error {
+	for filter := (session.Filter{Prefix: prefix, Limit: maxScan}); ; {
+		found, next, err := scan(ctx, s, filter)
+		for _, x := range found {
+			f(x)
+		}
+		if filter.From = next; err != nil || next == 0 {
+			return err
+		}
+	}
+}
+
 // page returns the next keys. l.From is 0 after the last ones.
 func (l *listing) page(ctx context.Context, s Sessions) (keys []string, err error) {
-	found, next, err := s.Scan(ctx, l.Filter)
+	found, next, err := scan(ctx, s, l.Filter)
 	l.From = next
 	for _, x := range found {
 		if _, key, _ := x.ID.Key(); glob.Match(l.pattern, key) {
@@ -126,15 +171,15 @@ func appendList(out []byte, list []string) []byte {
 // all collects the keys that match a pattern, and passes them to reply.
 func (c *Conn) all(pattern string, reply func(out []byte, keys []string) []byte) {
 	l := c.newListing(pattern)
-	l.Limit = maxScan
 	c.later(func(ctx context.Context) func([]byte) []byte {
 		var keys []string
-		for first := true; first || l.From != 0; first = false {
-			page, err := l.page(ctx, c.s.o.Sessions)
-			if err != nil {
-				return replyError("LOADING " + err.Error())
+		err := eachKey(ctx, c.s.o.Sessions, l.Prefix, func(x session.Summary) {
+			if _, key, _ := x.ID.Key(); glob.Match(pattern, key) {
+				keys = append(keys, key)
 			}
-			keys = append(keys, page...)
+		})
+		if err != nil {
+			return replyError("LOADING " + err.Error())
 		}
 		return func(out []byte) []byte { return reply(out, keys) }
 	})
@@ -144,4 +189,42 @@ func runKeys(c *Conn, args [][]byte) { c.all(string(args[1]), appendList) }
 
 func runDBSize(c *Conn, _ [][]byte) {
 	c.all("*", func(out []byte, keys []string) []byte { return resp.AppendInt(out, int64(len(keys))) })
+}
+
+// runFlush is FLUSHDB and FLUSHALL. It deletes the keys one by one, however long that takes.
+func runFlush(c *Conn, args [][]byte) {
+	if len(args) > 2 || len(args) == 2 && !command.IsWord(args[1], "SYNC") && !command.IsWord(args[1], "ASYNC") {
+		c.refuse("ERR syntax error")
+		return
+	}
+	prefix := string(session.KeyID(c.db, nil))
+	if command.IsWord(args[0], "FLUSHALL") {
+		prefix = session.KeyPrefix
+	}
+	c.later(func(context.Context) func([]byte) []byte {
+		deleting, ctx := errgroup.WithContext(c.s.life)
+		deleting.SetLimit(maxCalls)
+		err := eachKey(ctx, c.s.o.Sessions, prefix, func(x session.Summary) {
+			deleting.Go(func() error {
+				defer contain.Panic(contain.Redis, c.abort)
+				return c.s.flush(ctx, x.ID)
+			})
+		})
+		if err := cmp.Or(deleting.Wait(), err); err != nil {
+			return replyError("LOADING some keys may be left: " + err.Error())
+		}
+		return replyOK
+	})
+}
+
+// flush deletes a key without an event, as Redis does.
+func (s *Server) flush(ctx context.Context, id session.ID) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	_, key, _ := id.Key()
+	if r := s.do(session.Request{Kind: session.Run, ID: id, NewID: id, Commands: [][][]byte{{[]byte("DEL"), []byte(key)}}}); r.Status != session.OK {
+		return errors.New(r.Error)
+	}
+	return nil
 }

@@ -166,7 +166,7 @@ func TestConn_largeCommandInTransaction(t *testing.T) {
 	_, addr := serve(t, o)
 	c := dial(t, addr)
 	c.send(encode("MULTI") + encode("SET", "a", strings.Repeat("x", 2<<20)) + encode("SET", "a", "1") + encode("EXEC"))
-	c.want("+OK\r\n-ERR the command is larger than 1114112 bytes: a session may have 1048576 (session.max_size)\r\n+QUEUED\r\n-EXECABORT ")
+	c.want("+OK\r\n-EXECABORT the command is larger than 1114112 bytes: a session may have 1048576 (session.max_size)\r\n+QUEUED\r\n-EXECABORT ")
 	if keys := o.keys(); keys != "" {
 		t.Errorf("the transactions have changed %s", keys)
 	}

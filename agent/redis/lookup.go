@@ -26,7 +26,7 @@ var freeLookups = sync.Pool{New: func() any { return new(lookups) }}
 // lookUp replies to the next commands as long as they only read, and this member has their keys. Most
 // reads of clients that know the owners are done here. It reports false if there is no such command.
 func (c *Conn) lookUp() bool {
-	if len(c.calls) > 0 || !c.next.isNone() || c.caching || c.parser.Partial() {
+	if len(c.calls) > 0 || !c.next.isNone() || c.caching || c.parser.Partial() || c.s.monitors.Any() {
 		return false
 	}
 	var l *lookups

@@ -24,6 +24,23 @@ func (s *Server) AddMetrics(to *telemetry.Sources) {
 		return
 	}
 	to.RedisConnections = s.Connections
+	to.RedisRejected = func() map[[2]string]uint64 {
+		out := map[[2]string]uint64{}
+		for k, n := range s.rejected.Counts() {
+			out[[2]string{k.Command, k.Prefix}] += n
+		}
+		return out
+	}
 	to.RedisCommands, to.RedisRepeated = s.commands.Load, s.repeated.Load
 	to.RedisMerged, to.RedisOverwritten = s.merged.Load, s.overwritten.Load
+}
+
+// AddWarnings adds how often commands were rejected, by a description of their kind.
+func (s *Server) AddWarnings(counts map[string]uint64) {
+	if s == nil {
+		return
+	}
+	for k, n := range s.rejected.Counts() {
+		counts[k.String()] = n
+	}
 }

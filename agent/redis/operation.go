@@ -65,7 +65,7 @@ func (o *operation) abort() {
 // Collect implements session.Collector.
 func (o *operation) Collect(r *session.Response) {
 	defer contain.Panic(contain.Redis, o.abort)
-	if (r.Status == session.Unavailable || r.Status == session.UnknownOutcome) && o.s.life.Err() == nil {
+	if (r.Status == session.Unavailable || r.Status == session.UnknownOutcome) && r.Code != session.CodeOutOfMemory && o.s.life.Err() == nil {
 		if time.Now().Before(o.until) {
 			o.s.repeated.Add(1)
 			time.AfterFunc(retryPause, func() {

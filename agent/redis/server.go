@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -12,13 +13,17 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/monitor"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/settings"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/secret"
@@ -67,6 +72,8 @@ type Options struct {
 	Boot          member.Boot // identifies this run of the agent
 	Hub           *pubsub.Hub
 	Merge         bool                                // merge parallel changes of one value
+	SingleKey     bool                                // reject transactions over several keys
+	Socket        string                              // the path of the unix socket, whose clients need no password
 	Cluster       bool                                // the commands of Redis Cluster describe the members
 	Nodes         func() map[member.ID]netip.AddrPort // where members accept Redis clients
 }
@@ -83,6 +90,10 @@ type Server struct {
 	reads       reads        // if values are merged
 	losses      losses
 	round       round // of the event loops
+	rejected    *rejected.Counter
+	settings    *settings.Settings
+	monitors    monitor.Monitors
+	reset       atomic.Pointer[counters] // at the last CONFIG RESETSTAT
 	commands    atomic.Uint64
 	repeated    atomic.Uint64   // attempts that followed one without a known outcome
 	merged      atomic.Uint64   // writes that were merged with others'
@@ -104,6 +115,8 @@ func New(o Options) *Server {
 	s := &Server{o: o, log: o.Log.Named("redis"), started: time.Now(), linger: lingerTime, conns: map[*Conn]struct{}{}, scripts: map[string]bool{}}
 	s.limit.Store(int64(descriptors.Redis()))
 	s.losses.seed = maphash.MakeSeed()
+	s.rejected, s.settings = rejected.New(s.log), settings.New(o.Hub, s.fixedSettings)
+	s.reset.Store(&counters{})
 	s.round.sessions = o.Sessions
 	s.life, s.abort = context.WithCancel(context.Background())
 	s.Reload(o.MaxSession)
@@ -126,10 +139,18 @@ func (s *Server) tooLarge() string {
 	return fmt.Sprintf("ERR the command is larger than %d bytes: a session may have %d (session.max_size)", s.maxCommand(), s.maxSession.Load())
 }
 
-// Run serves a listener until ctx ends, and then gives commands that have begun a few seconds to
-// end. It closes the listener.
-func (s *Server) Run(ctx context.Context, l net.Listener) error {
+// Run serves listeners until ctx ends, and then gives commands that have begun a few seconds to
+// end. It closes the listeners.
+func (s *Server) Run(ctx context.Context, listeners ...net.Listener) error {
 	defer s.stop()
+	group, ctx := errgroup.WithContext(ctx)
+	for _, l := range listeners {
+		group.Go(func() error { return s.accept(ctx, l) })
+	}
+	return group.Wait()
+}
+
+func (s *Server) accept(ctx context.Context, l net.Listener) error {
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	var pause time.Duration
 	var full throttle.Log
@@ -142,7 +163,7 @@ func (s *Server) Run(ctx context.Context, l net.Listener) error {
 		case err == nil:
 			pause = 0
 			if limit := int(s.limit.Load()); limit > 0 && s.Connections() >= limit {
-				if _, plain := nc.(*net.TCPConn); plain { // TLS would wait for the handshake
+				if _, secure := nc.(*tls.Conn); !secure { // TLS would wait for the handshake
 					nc.Write(resp.AppendError(nil, "ERR max number of clients reached")) // the client may be gone
 				}
 				nc.Close()
@@ -169,6 +190,11 @@ func (s *Server) Run(ctx context.Context, l net.Listener) error {
 // serve serves a connection in an event loop if it can, else in a goroutine.
 func (s *Server) serve(nc net.Conn) {
 	c := &Conn{s: s, client: client{version: 2}, lastReply: firstReply}
+	if _, ok := nc.(*net.UnixConn); ok {
+		c.from = "unix:" + s.o.Socket
+	} else {
+		c.from, c.needsPassword = nc.RemoteAddr().String(), s.o.NeedsPassword
+	}
 	c.ready.Store(true)
 	s.mu.Lock()
 	s.last++

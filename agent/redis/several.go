@@ -11,11 +11,14 @@ import (
 // joiner makes one reply of those of a call's parts.
 type joiner func(parts []part, out []byte) []byte
 
+// combiner makes one reply of n, which reply appends.
+type combiner func(n int, reply func(i int, out []byte) []byte, out []byte) []byte
+
 // multiKey is a command about several keys that is treated as one command for each.
 type multiKey struct {
 	each string // the command for one key
 	step int    // arguments for each
-	join joiner
+	join combiner
 }
 
 var multiKeys = map[string]multiKey{
@@ -28,32 +31,42 @@ var multiKeys = map[string]multiKey{
 }
 
 // parts makes the parts of a call.
-func (s *multiKey) parts(x *call, args [][]byte) {
+func (s multiKey) parts(x *call, args [][]byte) {
 	cmd := command.Lookup([]byte(s.each))
-	x.join, x.parts = s.join, make([]part, (len(args)-1)/s.step)
+	x.parts = make([]part, s.keys(args))
+	x.join = func(parts []part, out []byte) []byte {
+		return s.join(len(parts), func(i int, out []byte) []byte { return parts[i].reply(out) }, out)
+	}
 	for i := range x.parts {
-		x.parts[i].prepare(x, cmd, append([][]byte{[]byte(s.each)}, args[1+i*s.step:][:s.step]...))
+		x.parts[i].prepare(x, cmd, s.single(args, i))
 	}
 }
 
+func (s multiKey) keys(args [][]byte) int { return (len(args) - 1) / s.step }
+
+// single returns the command for one of the keys.
+func (s multiKey) single(args [][]byte, i int) [][]byte {
+	return append([][]byte{[]byte(s.each)}, args[1+i*s.step:][:s.step]...)
+}
+
 // sum adds the numbers.
-func sum(parts []part, out []byte) []byte {
+func sum(n int, replyOf func(int, []byte) []byte, out []byte) []byte {
 	total := 0
-	for i := range parts {
-		reply := parts[i].reply(nil)
+	for i := range n {
+		reply := replyOf(i, nil)
 		if reply[0] == '-' {
 			return append(out, reply...)
 		}
-		n, _ := strconv.Atoi(string(reply[1 : len(reply)-2]))
-		total += n
+		count, _ := strconv.Atoi(string(reply[1 : len(reply)-2]))
+		total += count
 	}
 	return resp.AppendInt(out, int64(total))
 }
 
 // all replies with the first error, or OK.
-func all(parts []part, out []byte) []byte {
-	for i := range parts {
-		if reply := parts[i].reply(nil); reply[0] == '-' {
+func all(n int, replyOf func(int, []byte) []byte, out []byte) []byte {
+	for i := range n {
+		if reply := replyOf(i, nil); reply[0] == '-' {
 			return append(out, reply...)
 		}
 	}
@@ -64,12 +77,12 @@ func all(parts []part, out []byte) []byte {
 const maxReply = 64 << 20
 
 // list lists the replies. A key that is no string has no value.
-func list(parts []part, out []byte) []byte {
+func list(n int, replyOf func(int, []byte) []byte, out []byte) []byte {
 	from := len(out)
-	out = resp.AppendArray(out, len(parts))
-	for i := range parts {
+	out = resp.AppendArray(out, n)
+	for i := range n {
 		at := len(out)
-		out = parts[i].reply(out)
+		out = replyOf(i, out)
 		if bytes.HasPrefix(out[at:], []byte("-WRONGTYPE")) {
 			out = resp.AppendNull(out[:at])
 		} else if out[at] == '-' {

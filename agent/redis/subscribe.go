@@ -3,8 +3,12 @@ package redis
 import (
 	"bytes"
 	"context"
+	"maps"
+	"slices"
 	"sync"
 
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 )
@@ -69,12 +73,15 @@ func (c *Conn) isSubscribed() bool {
 
 // deliver appends the messages that have come.
 func (c *Conn) deliver() {
-	if c.messages == nil || c.closed || c.full {
+	if c.messages == nil || c.closed || c.full || c.executing != nil {
 		return
 	}
 	all, lost := c.messages.take()
 	for _, m := range all {
 		c.add(func(out []byte) []byte {
+			if m.Channel == nil { // for a monitor
+				return resp.AppendStatus(out, string(m.Data))
+			}
 			if m.pattern == "" {
 				out = resp.AppendBulk(resp.AppendPush(out, 3), "message")
 			} else {
@@ -93,13 +100,17 @@ func runPsubscribe(c *Conn, args [][]byte)   { c.subscribeTo(args, true) }
 func runUnsubscribe(c *Conn, args [][]byte)  { c.unsubscribeFrom(args, false) }
 func runPunsubscribe(c *Conn, args [][]byte) { c.unsubscribeFrom(args, true) }
 
-func (c *Conn) subscribeTo(args [][]byte, isPattern bool) {
+func (c *Conn) subscriber() *subscriber {
 	if c.messages == nil {
 		c.messages = &subscriber{conn: c, names: map[subscription]bool{}}
 	}
+	return c.messages
+}
+
+func (c *Conn) subscribeTo(args [][]byte, isPattern bool) {
 	for _, name := range args[1:] {
 		x := subscription{string(name), isPattern}
-		if !c.messages.names[x] {
+		if !c.subscriber().names[x] {
 			if c.messages.size += x.size(); c.messages.size > maxWaiting {
 				c.fail("ERR too many subscriptions")
 				return
@@ -161,13 +172,63 @@ func (c *Conn) forget() {
 	for x := range c.messages.names {
 		c.s.o.Hub.Unsubscribe(c.messages, x.name, x.isPattern)
 	}
+	c.s.monitors.Remove(c.messages)
 	c.messages = nil
 }
 
 func runPublish(c *Conn, args [][]byte) {
-	m := pubsub.Message{Channel: bytes.Clone(args[1]), Data: bytes.Clone(args[2])} // subscribers may read them later
+	m := pubsub.Message{Channel: append([]byte{}, args[1]...), Data: bytes.Clone(args[2])} // subscribers may read them later
 	c.later(func(ctx context.Context) func([]byte) []byte {
 		n := c.s.o.Hub.Publish(ctx, m)
 		return func(out []byte) []byte { return resp.AppendInt(out, int64(n)) }
 	})
+}
+
+// runPubsub is PUBSUB, for the subscribers of all agents.
+func runPubsub(c *Conn, args [][]byte) {
+	name, rest, q := lower(args[1]), args[2:], pubsub.Query{Match: []byte("*")}
+	switch {
+	case name == "channels" && len(rest) == 0:
+	case name == "channels" && len(rest) == 1:
+		q.Match = rest[0]
+	case name == "numsub":
+		q.Names = rest
+	case name == "numpat" && len(rest) == 0:
+		q.Patterns = true
+	case name == "channels", name == "numpat":
+		c.refuse(command.WrongNumber("pubsub|" + name))
+		return
+	default:
+		rejectSub(c, args)
+		return
+	}
+	if !c.s.o.Sessions.View().Table.Speaks(member.Protocol3) {
+		c.refuse("ERR PUBSUB needs all agents to be upgraded")
+		return
+	}
+	c.later(func(ctx context.Context) func([]byte) []byte {
+		counts := c.s.o.Hub.Subscribers(ctx, q)
+		return func(out []byte) []byte {
+			switch name {
+			case "channels":
+				return appendList(out, slices.Sorted(maps.Keys(counts)))
+			case "numpat":
+				return resp.AppendInt(out, int64(len(counts)))
+			}
+			out = resp.AppendArray(out, 2*len(rest))
+			for _, channel := range rest {
+				out = resp.AppendInt(resp.AppendBulk(out, channel), int64(counts[string(channel)]))
+			}
+			return out
+		}
+	})
+}
+
+func runMonitor(c *Conn, _ [][]byte) {
+	if c.executing != nil {
+		c.refuse("ERR MONITOR isn't allowed for DENY BLOCKING client")
+		return
+	}
+	c.s.monitors.Add(c.subscriber())
+	c.ok()
 }

@@ -1,183 +1,142 @@
 package redis
 
 import (
-	"context"
 	"fmt"
-	"maps"
-	"slices"
+	"strconv"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
-// maxQueued bounds the time for which the owner of a key is busy with a transaction.
-const maxQueued = 1000
+// Limits of a transaction.
+const (
+	maxQueued      = 1000    // commands for one key, which keep its owner busy
+	maxQueuedAll   = 100_000 // commands; one with several keys counts for each
+	maxQueuedBytes = 64 << 20
+)
 
-// transaction has the commands between MULTI and EXEC. The owner of their key runs all or none.
+const (
+	severalKeys   = "CROSSSLOT a transaction can concern one key only (redis.transactions), and hash tags do not change that"
+	watchesOthers = "CROSSSLOT a transaction can watch only the key that it concerns"
+)
+
+// transaction has the commands between MULTI and EXEC.
+//
+// The commands for one key form a batch, which its owner runs as a whole. Commands without a key run here
+// afterwards, so that a PUBLISH follows the writes. One that may concern any key, such as FLUSHDB, is a
+// barrier: the commands behind it form new batches.
 type transaction struct {
+	steps   []step
+	db      int                   // as the queued commands leave it
+	open    map[session.ID]*batch // since the last barrier
+	first   int                   // the first step since the last barrier
+	count   int
+	bytes   int
+	refused bool // a command was refused, so EXEC refuses all
+}
+
+// step is a queued command.
+type step struct {
+	args    [][]byte
+	needs   []*batch // to run before this step replies
+	batches []*batch // one for each of its keys
+	join    combiner // nil: the command cannot have several keys
+}
+
+// batch is a transaction's part for one key.
+type batch struct {
+	id       session.ID
 	commands [][][]byte
 	bytes    int
-	refused  bool // a command was refused, so EXEC refuses all
+	replies  []byte // that no step has taken yet
+	failed   bool   // replies is one error, which all commands get
 }
 
-func (t *transaction) refuse() { t.refused, t.commands = true, nil }
+func (t *transaction) refuse() { *t = transaction{refused: true} }
 
-const severalKeys = "CROSSSLOT a transaction can concern one key only, since keys have different owners"
+// isBarrier reports whether the order of a local command and of those about keys may matter.
+func isBarrier(name string) bool {
+	switch name {
+	case "dbsize", "flushall", "flushdb", "keys", "rename", "scan", "script":
+		return true
+	}
+	return false
+}
 
-// queue adds a command to the transaction.
-func (c *Conn) queue(args [][]byte) {
-	t := c.transaction
-	refusal := c.check(args)
-	if refusal == "" && !command.Lookup(args[0]).Accepts(len(args)) {
-		refusal = severalKeys
-	}
-	for _, a := range args {
-		t.bytes += len(a)
-	}
-	if refusal == "" && t.bytes > c.s.maxCommand() {
-		refusal = c.s.tooLarge()
-	}
-	if refusal == "" && len(t.commands) == maxQueued {
-		refusal = fmt.Sprintf("ERR a transaction can have %d commands", maxQueued)
-	}
-	if refusal != "" {
-		t.refuse()
-		c.refuse(refusal)
+// queue adds a valid command to the transaction.
+func (c *Conn) queue(args [][]byte, isLocal bool) {
+	t, name := c.transaction, lower(args[0])
+	if t.refused {
+		c.status("QUEUED")
 		return
 	}
-	if !t.refused {
-		t.commands = append(t.commands, args)
+	t.steps = append(t.steps, step{args: args})
+	t.bytes += size(args)
+	fits := true
+	if m, several := multiKeys[name]; several {
+		t.steps[len(t.steps)-1].join = m.join
+		for i := range m.keys(args) {
+			fits = fits && t.add(m.single(args, i), c.s.maxCommand())
+		}
+	} else if !isLocal {
+		fits = t.add(args, c.s.maxCommand())
+	} else {
+		t.addLocal(name, args)
 	}
-	c.add(func(out []byte) []byte { return resp.AppendStatus(out, "QUEUED") })
+	switch several := len(t.open) > 1 || t.first > 0; {
+	case !fits || t.count > maxQueuedAll || t.bytes > maxQueuedBytes:
+		c.reject(args, rejected.TooLarge, fmt.Sprintf("ERR a transaction can have %d commands and %d MiB, and for one key %d commands and %d bytes",
+			maxQueuedAll, maxQueuedBytes>>20, maxQueued, c.s.maxCommand()))
+	case several && c.s.o.SingleKey:
+		c.reject(args, rejected.SeveralKeys, severalKeys)
+	case len(c.watched) > 0 && (several || len(t.open) == 1 && !t.concernsAll(c.watched)):
+		c.reject(args, rejected.SeveralKeys, watchesOthers) // no owner could check and write at once
+	default:
+		c.status("QUEUED")
+	}
 }
 
-// exec starts the queued commands.
-func (c *Conn) exec() {
-	t, watched := c.transaction, c.watched
-	c.transaction, c.watched = nil, nil
-	switch {
-	case t == nil:
-		c.refuse("ERR EXEC without MULTI")
-		return
-	case t.refused:
-		c.refuse("EXECABORT Transaction discarded because of previous errors.")
-		return
-	case len(t.commands) == 0:
-		c.execNothing(watched)
-		return
+// add adds a command of the last step to its key's batch, and reports whether it fits.
+func (t *transaction) add(args [][]byte, maxBytes int) bool {
+	id := session.KeyID(t.db, args[1])
+	b := t.open[id]
+	if b == nil {
+		b = &batch{id: id}
+		t.open[id] = b
+		t.steps[t.first].needs = append(t.steps[t.first].needs, b)
 	}
-	x := &call{conn: c, bytes: t.bytes}
-	x.parts = x.one[:]
-	p := &x.one[0]
-	for i, args := range t.commands {
-		p.prepare(x, command.Lookup(args[0]), args)
-		if i > 0 && string(args[1]) != string(t.commands[0][1]) {
-			c.refuse(severalKeys)
-			return
-		}
-	}
-	p.req.Kind, p.req.Commands = session.Run, t.commands
-	for id, v := range watched {
-		if id != p.req.ID {
-			c.refuse("CROSSSLOT a transaction can watch only the key that it concerns")
-			return
-		}
-		p.req.IfMatch = []session.Version{v}
-	}
-	x.join = func(parts []part, out []byte) []byte {
-		from := len(out)
-		if parts[0].resp.Status == session.VersionMismatch {
-			return c.appendChanged(out)
-		}
-		out = resp.AppendArray(out, len(t.commands))
-		at := len(out)
-		if out = parts[0].reply(out); parts[0].resp.Status != session.OK || len(parts[0].resp.Value) == 0 {
-			return append(out[:from], out[at:]...)
-		}
-		return out
-	}
-	c.start(x) // no other call is under way
+	last := &t.steps[len(t.steps)-1]
+	last.batches, b.commands = append(last.batches, b), append(b.commands, args)
+	b.bytes += size(args)
+	t.count++
+	return len(b.commands) <= maxQueued && b.bytes <= maxBytes
 }
 
-// execNothing is EXEC without commands. Clients use it to find out whether a key has changed.
-func (c *Conn) execNothing(watched map[session.ID]session.Version) {
-	if len(watched) == 0 {
-		c.add(func(out []byte) []byte { return resp.AppendArray(out, 0) })
-		return
+func (t *transaction) addLocal(name string, args [][]byte) {
+	t.count++
+	if isBarrier(name) {
+		t.open, t.first = map[session.ID]*batch{}, len(t.steps)
 	}
-	c.later(func(context.Context) func([]byte) []byte {
-		found, failed := c.s.versions(slices.Collect(maps.Keys(watched)))
-		switch {
-		case failed != nil:
-			return replyError(refusal(failed))
-		case !maps.Equal(found, watched):
-			return c.appendChanged
+	if name == "select" {
+		if db, err := strconv.Atoi(string(args[1])); err == nil && db >= 0 && db < session.Databases {
+			t.db = db
 		}
-		return func(out []byte) []byte { return resp.AppendArray(out, 0) }
-	})
+	}
 }
 
-// appendChanged appends EXEC's reply if a key has changed since WATCH.
-func (c *Conn) appendChanged(out []byte) []byte {
-	if c.version == 2 {
-		return resp.AppendArray(out, -1)
+func (t *transaction) concernsAll(watched map[session.ID]watch) bool {
+	for id := range watched {
+		if t.open[id] == nil {
+			return false
+		}
 	}
-	return resp.AppendNull(out)
+	return true
 }
 
-// versions asks the owners for the versions of keys: the zero one if there is no key. It returns the
-// first response that is an error.
-func (s *Server) versions(ids []session.ID) (found map[session.ID]session.Version, failed *session.Response) {
-	found = map[session.ID]session.Version{}
-	for _, id := range ids {
-		r := s.do(session.Request{Kind: session.Get, ID: id})
-		switch r.Status {
-		case session.OK:
-			found[id] = r.Record.Version()
-		case session.NotFound:
-			found[id] = session.Version{}
-		default:
-			return nil, r
-		}
-	}
-	return found, nil
-}
-
-// runWatch is WATCH: EXEC does nothing if the key has changed since.
-func runWatch(c *Conn, args [][]byte) {
-	if c.transaction != nil {
-		c.refuse("ERR WATCH inside MULTI is not allowed")
-		return
-	}
-	ids := make([]session.ID, 0, len(args)-1)
-	for _, key := range args[1:] {
-		if len(key) > session.MaxKeyLen {
-			c.refuse(longKey)
-			return
-		}
-		ids = append(ids, session.KeyID(c.db, key))
-	}
-	c.later(func(context.Context) func([]byte) []byte {
-		found, failed := c.s.versions(ids)
-		if failed != nil {
-			return replyError(refusal(failed))
-		}
-		return func(out []byte) []byte {
-			if c.watched == nil {
-				c.watched = map[session.ID]session.Version{}
-			}
-			for id, v := range found {
-				if _, is := c.watched[id]; !is {
-					c.watched[id] = v
-				}
-			}
-			return replyOK(out)
-		}
-	})
-}
-
-func runUnwatch(c *Conn, _ [][]byte) {
-	c.watched = nil
-	c.ok()
+// prepare makes the batch a part of a call.
+func (b *batch) prepare(x *call, p *part) {
+	last := b.commands[len(b.commands)-1]
+	p.prepare(x, command.Lookup(last[0]), last)
+	p.req.Kind, p.req.ID, p.req.Commands = session.Run, b.id, b.commands
 }

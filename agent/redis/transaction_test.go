@@ -1,14 +1,17 @@
 package redis
 
 import (
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/rondel-project/rondel/agent/session"
 )
 
-// A transaction concerns one key, also with commands that can name several.
+// With SingleKey a transaction concerns one key, also with commands that can name several.
 func TestTransaction_severalKeys(t *testing.T) {
 	t.Parallel()
-	_, addr := serve(t, &owner{})
+	_, addr := serve(t, &owner{}, func(o *Options) { o.SingleKey = true })
 	c := dial(t, addr)
 	c.send(encode("MULTI") + encode("MSET", "a", "1") + encode("MGET", "a") + encode("DEL", "a") + encode("EXEC"))
 	c.want("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 3) + "*3\r\n+OK\r\n*1\r\n$1\r\n1\r\n:1\r\n")
@@ -48,11 +51,51 @@ func tryWatch(t *testing.T, merge bool) {
 	other.send(encode("SET", "k", "new"))
 	other.want("+OK\r\n")
 	c.send(nothing + nothing + encode("WATCH", "new", "k") + set)
-	c.want("+OK\r\n*-1\r\n+OK\r\n*0\r\n+OK\r\n+OK\r\n+QUEUED\r\n-CROSSSLOT a transaction can watch only the key that it concerns\r\n")
+	c.want("+OK\r\n*-1\r\n+OK\r\n*0\r\n+OK\r\n+OK\r\n-" + watchesOthers + "\r\n-EXECABORT Transaction discarded because of previous errors.\r\n")
 	c.send(encode("WATCH", "k") + encode("UNWATCH"))
 	c.want("+OK\r\n+OK\r\n")
 	other.send(encode("DEL", "k"))
 	other.want(":1\r\n")
 	c.send(set + encode("MULTI") + encode("PING") + encode("EXEC"))
-	c.want("+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n+OK\r\n-ERR 'ping' cannot be a part of a transaction here\r\n-EXECABORT")
+	c.want("+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n+PONG\r\n")
+}
+
+// Each command of a key whose owner fails gets the error, and the other keys are written.
+func TestTransaction_oneKeyFails(t *testing.T) {
+	t.Parallel()
+	_, addr := serve(t, &owner{answer: func(req *session.Request) *session.Response {
+		if req.ID == "key:0:bad" {
+			return session.Fail(session.Invalid, "", "no")
+		}
+		return nil
+	}})
+	c := dial(t, addr)
+	c.send("MULTI\nINCR bad\nINCR a\nMSET a 5 bad 1\nGET a\nEXEC\n")
+	c.want("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 4) + "*4\r\n-ERR no\r\n:1\r\n-ERR no\r\n$1\r\n5\r\n")
+}
+
+// A transaction of many buffers and calls is completed although its client has gone.
+func TestTransaction_outlivesItsClient(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		const n = 3 * maxCalls
+		o, value := &owner{hold: true}, strings.Repeat("x", 1000)
+		s, addr := serve(t, o, carrier)
+		c := dial(t, addr)
+		c.send("MULTI\n")
+		for i := range n {
+			c.send(encode("SET", strconv.Itoa(i), value) + "DBSIZE\n")
+		}
+		c.send("EXEC\n")
+		o.release(t)
+		c.Close()
+		for range n - 1 {
+			o.release(t)
+		}
+		await(t, func() bool { return s.Connections() == 0 })
+		for i := range n {
+			if r := o.records[session.KeyID(0, []byte(strconv.Itoa(i)))]; r == nil || string(r.Attrs[0].Value) != value {
+				t.Fatalf("key %d is %+v", i, r)
+			}
+		}
+	})
 }

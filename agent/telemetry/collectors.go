@@ -123,3 +123,16 @@ func (c *histograms) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstHistogram(c.desc, h.Count, h.Sum.Seconds(), h.Below, label)
 	}
 }
+
+// totals adds a counter with two labels.
+func (l *collectorList) totals(name, help string, labels [2]string, f func() map[[2]string]uint64) {
+	if f == nil {
+		return
+	}
+	desc := prometheus.NewDesc(name, help, labels[:], nil)
+	*l = append(*l, prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) {
+		for values, n := range f() {
+			ch <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(n), values[:]...)
+		}
+	}))
+}

@@ -63,6 +63,7 @@ type Sources struct {
 	RedisRepeated    func() uint64
 	RedisMerged      func() uint64
 	RedisOverwritten func() uint64
+	RedisRejected    func() map[[2]string]uint64 // by command and key prefix
 
 	// Of the proxy: all or none.
 	ProxyConnections func() Connections
@@ -151,6 +152,7 @@ func (l *collectorList) addProxy(s *Sources) {
 	gauge(l, "rondel_redis_connections", "Open connections of Redis clients.", s.RedisConnections)
 	l.total("rondel_redis_commands_total", "Commands of Redis clients.", s.RedisCommands)
 	l.total("rondel_redis_repeated_total", "Attempts of commands that were repeated: no owner could be reached, or the outcome was not known.", s.RedisRepeated)
+	l.totals("rondel_redis_rejected_total", "Commands that were rejected as unsupported or too large. A job queue needs a Redis of its own.", [2]string{"command", "key_prefix"}, s.RedisRejected)
 	l.total("rondel_redis_merged_total", "Writes of Redis clients that were merged with changes of others.", s.RedisMerged)
 	l.total("rondel_redis_overwritten_total", "Writes of Redis clients that replaced a newer value than they had read.", s.RedisOverwritten)
 }

@@ -117,6 +117,18 @@ func openSocket(c config.API, path string) (_ net.Listener, _ string, err error)
 	return &socket{l, created}, named, nil
 }
 
+// ListenUnix opens another unix socket in the way of the API's. It replaces no other kind of file.
+func ListenUnix(path string, mode config.FileMode) (net.Listener, error) {
+	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != os.ModeSocket {
+		return nil, fmt.Errorf("%s exists and is not a socket", path)
+	}
+	l, err := listenSocket(path, os.FileMode(mode))
+	if err != nil {
+		return nil, err
+	}
+	return &socket{l, path}, nil
+}
+
 // socket is a unix socket that is removed when it is closed.
 type socket struct {
 	net.Listener

@@ -29,6 +29,8 @@ const (
 type Parser struct {
 	MaxSize int // bytes of all arguments of one command
 	MaxArgs int
+	// Skipped has the beginnings of the first arguments after ErrTooLarge, as far as they were read.
+	Skipped [][]byte
 
 	args     [][]byte
 	missing  int // arguments of the present command that have not arrived
@@ -103,6 +105,7 @@ func (p *Parser) step(b []byte) (used int, err error) {
 		err = p.beginCommand(line)
 	default:
 		p.args, err = splitLine(line)
+		p.Skipped = nil
 		p.tooLarge = len(line) > p.MaxSize || len(p.args) > p.MaxArgs
 	}
 	return end + 1, err
@@ -114,7 +117,7 @@ func (p *Parser) beginCommand(line []byte) error {
 	if err != nil || n > maxCount {
 		return ProtocolError("invalid multibulk length")
 	}
-	p.missing = max(n, 0)
+	p.missing, p.Skipped = max(n, 0), nil
 	if p.tooLarge = n > p.MaxArgs; !p.tooLarge && n > 0 {
 		p.args = make([][]byte, 0, min(n, 8)) // not more than the client may send at once
 	}
@@ -144,6 +147,9 @@ func (p *Parser) beginArgument(line []byte) error {
 	}
 	p.bulk = n + 2
 	if p.size += n; p.size > p.MaxSize {
+		for _, a := range p.args[:min(len(p.args), 4)] {
+			p.Skipped = append(p.Skipped, bytes.Clone(a[:min(len(a), 64)]))
+		}
 		p.tooLarge, p.args = true, nil
 	}
 	return nil

@@ -1,4 +1,4 @@
-package redis
+package topology
 
 import (
 	"fmt"
@@ -30,11 +30,16 @@ type slots struct {
 
 const keySlotsOf = session.KeySlots / ring.Slots // of one slot of the ring
 
-// topology returns the members with a port for Redis clients that are up, and what they own. Every member
-// serves every key, so a client that has an old topology still gets right replies.
-func (c *Conn) topology() (nodes []*node, ranges []slots) {
-	t := c.s.o.Sessions.View().Table
-	ports := c.s.o.Nodes()
+// Topology has the members with a port for Redis clients that are up, and what they own.
+type Topology struct {
+	nodes  []*node
+	ranges []slots
+}
+
+// New returns the topology of a table.
+func New(t *ring.Table, ports map[member.ID]netip.AddrPort) Topology {
+	var nodes []*node
+	var ranges []slots
 	byNum := map[member.Number]*node{}
 	for i := range t.Members {
 		m := &t.Members[i]
@@ -62,7 +67,20 @@ func (c *Conn) topology() (nodes []*node, ranges []slots) {
 		}
 		ranges = append(ranges, slots{from, from + keySlotsOf - 1, at})
 	}
-	return nodes, ranges
+	return Topology{nodes, ranges}
+}
+
+// Size returns the number of nodes.
+func (t Topology) Size() int { return len(t.nodes) }
+
+// ID returns the node id of an agent, or "" if it is no node.
+func (t Topology) ID(boot member.Boot) string {
+	for _, n := range t.nodes {
+		if n.Boot == boot {
+			return n.id()
+		}
+	}
+	return ""
 }
 
 // ownedBy returns what a member owns.
@@ -80,57 +98,10 @@ func ownedBy(n *node, ranges []slots) (own []slots) {
 	return own
 }
 
-// runCluster is CLUSTER with its subcommands.
-func runCluster(c *Conn, args [][]byte) {
-	name := lower(args[1])
-	if name == "keyslot" && len(args) == 3 {
-		c.number(int64(session.KeySlot(string(args[2]))))
-		return
-	}
-	if !c.s.o.Cluster {
-		c.refuse(noCluster)
-		return
-	}
-	nodes, ranges := c.topology()
-	switch name {
-	case "slots":
-		c.add(func(out []byte) []byte { return appendSlots(out, ranges) })
-	case "shards":
-		c.add(func(out []byte) []byte { return appendShards(out, nodes, ranges) })
-	case "nodes":
-		c.add(func(out []byte) []byte { return resp.AppendVerbatim(out, c.describeNodes(nodes, ranges)) })
-	case "myid":
-		for _, n := range nodes {
-			if n.Boot == c.s.o.Boot {
-				c.bulk([]byte(n.id()))
-				return
-			}
-		}
-		c.refuse("LOADING this agent has not joined the cluster yet")
-	case "info":
-		text := fmt.Sprintf("cluster_enabled:1\r\ncluster_state:ok\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%[1]d\r\ncluster_known_nodes:%d\r\ncluster_size:%[2]d\r\n",
-			session.KeySlots, len(nodes))
-		c.add(func(out []byte) []byte { return resp.AppendVerbatim(out, text) })
-	default:
-		c.refuse(unknownSub(args))
-	}
-}
-
-const noCluster = "ERR This instance has cluster support disabled"
-
-// runRole is READONLY, READWRITE and ASKING, with which clients of clusters choose between the owner
-// of a key and its copies. Here every member serves every key.
-func runRole(c *Conn, _ [][]byte) {
-	if c.s.o.Cluster {
-		c.ok()
-	} else {
-		c.refuse(noCluster)
-	}
-}
-
-func appendSlots(out []byte, ranges []slots) []byte {
-	out = resp.AppendArray(out, len(ranges))
-	for _, r := range ranges {
+// AppendSlots appends the reply to CLUSTER SLOTS.
+func (t Topology) AppendSlots(out []byte) []byte {
+	out = resp.AppendArray(out, len(t.ranges))
+	for _, r := range t.ranges {
 		out = resp.AppendArray(out, 2+len(r.nodes))
 		out = resp.AppendInt(resp.AppendInt(out, int64(r.from)), int64(r.to))
 		for _, n := range r.nodes {
@@ -142,12 +113,12 @@ func appendSlots(out []byte, ranges []slots) []byte {
 	return out
 }
 
-// appendShards lists each member as a shard without replicas: its copies are at others in each
+// AppendShards lists each member as a shard without replicas: its copies are at others in each
 // slot.
-func appendShards(out []byte, nodes []*node, ranges []slots) []byte {
-	out = resp.AppendArray(out, len(nodes))
-	for _, n := range nodes {
-		own := ownedBy(n, ranges)
+func (t Topology) AppendShards(out []byte) []byte {
+	out = resp.AppendArray(out, len(t.nodes))
+	for _, n := range t.nodes {
+		own := ownedBy(n, t.ranges)
 		out = resp.AppendBulk(resp.AppendMap(out, 2), "slots")
 		out = resp.AppendArray(out, 2*len(own))
 		for _, r := range own {
@@ -165,15 +136,16 @@ func appendShards(out []byte, nodes []*node, ranges []slots) []byte {
 	return out
 }
 
-func (c *Conn) describeNodes(nodes []*node, ranges []slots) string {
+// Nodes returns the text of CLUSTER NODES at an agent.
+func (t Topology) Nodes(self member.Boot) string {
 	var b strings.Builder
-	for _, n := range nodes {
+	for _, n := range t.nodes {
 		flags := "master"
-		if n.Boot == c.s.o.Boot {
+		if n.Boot == self {
 			flags = "myself,master"
 		}
 		fmt.Fprintf(&b, "%s %s@%d %s - 0 0 0 connected", n.id(), n.addr, n.addr.Port(), flags)
-		for _, r := range ownedBy(n, ranges) {
+		for _, r := range ownedBy(n, t.ranges) {
 			b.WriteString(" " + strconv.Itoa(r.from) + "-" + strconv.Itoa(r.to))
 		}
 		b.WriteByte('\n')

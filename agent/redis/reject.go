@@ -1,0 +1,74 @@
+package redis
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
+	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// reject refuses a command that Redis would run, and reports that to the operators.
+func (c *Conn) reject(args [][]byte, why rejected.Reason, text string) {
+	c.s.rejected.Add(asSent(args), why)
+	// phpredis ignores ERR while it queues, and after EXEC's error it waits for more replies until its
+	// timeout. Other codes raise an exception at once.
+	if rest, ok := strings.CutPrefix(text, "ERR "); ok && c.transaction != nil {
+		text = "EXECABORT " + rest
+	}
+	c.refuseAll(text)
+}
+
+func rejectSub(c *Conn, args [][]byte) { c.reject(args, rejected.Unsupported, unknownSub(args)) }
+
+// refuseAll refuses a command, and the transaction that it belongs to.
+func (c *Conn) refuseAll(text string) {
+	if c.transaction != nil {
+		c.transaction.refuse()
+	}
+	c.refuse(text)
+}
+
+// refuseInvalid refuses a command that has not passed check.
+func (c *Conn) refuseInvalid(args [][]byte) {
+	switch text := c.check(args); {
+	case text == longKey:
+		c.reject(args, rejected.TooLarge, text)
+	case command.Lookup(args[0]) != nil: // the number of arguments is wrong
+		c.refuseAll(text)
+	case rejected.RedisKnows(lower(args[0])):
+		c.reject(args, rejected.Unsupported, text)
+	default: // of a module or a newer version; the reply is that of Redis 7
+		c.s.rejected.Add(args, rejected.Unsupported)
+		c.refuseAll(text)
+	}
+}
+
+// reportRejections reports the commands of a part that were rejected when they ran.
+func (p *part) reportRejections() {
+	if p.resp.Status == session.TooLarge || p.resp.Code == "key_too_long" {
+		p.s.rejected.Add(asSent(p.args), rejected.TooLarge)
+	}
+	replies := p.resp.Value
+	for i, args := range p.req.Commands {
+		reply := replies
+		if i < len(p.req.Commands)-1 {
+			reply, replies = resp.Cut(replies)
+		}
+		if len(reply) > 0 && reply[0] == '-' && bytes.Contains(reply, []byte("not supported")) {
+			p.s.rejected.Add(asSent(args), rejected.Unsupported)
+		}
+	}
+}
+
+// asSent undoes command.Resolve for the name and the key of a script.
+func asSent(args [][]byte) [][]byte {
+	if len(args) > 1 {
+		if name, ok := bytes.CutPrefix(args[0], []byte("script|")); ok {
+			return [][]byte{name, nil, nil, args[1]}
+		}
+	}
+	return args
+}

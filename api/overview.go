@@ -24,6 +24,9 @@ type Summary struct {
 	Detail   string    `json:"Detail"`
 
 	Members map[string]string `json:"Members"` // why a member's figures are not as usual, by its name
+
+	// Warnings names the evictions and the rejected Redis commands of the last hour, at all members.
+	Warnings []string `json:"Warnings,omitempty"`
 }
 
 // TimelineEvent is something that has happened in the cluster, in words.

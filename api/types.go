@@ -431,6 +431,9 @@ type ConfigOption struct {
 type AgentHealth struct {
 	Healthy bool     `json:"Healthy"`
 	Reasons []string `json:"Reasons"` // why it is not healthy
+
+	// Warnings names the evictions and the rejected Redis commands of the last hour, at all members.
+	Warnings []string `json:"Warnings,omitempty"`
 }
 
 // Event is one event of /v1/event/stream.

@@ -238,3 +238,8 @@ func (c *Client) Servers() (r api.RaftConfiguration) {
 	}
 	return r
 }
+
+// Dial connects to a port of a member as a user does.
+func (c *Cluster) Dial(name string, port uint16) (net.Conn, error) {
+	return c.users.dial(c.t.Context(), netip.AddrPortFrom(c.addrOf(name), port).String())
+}

@@ -123,7 +123,20 @@ type MemberRecord struct {
 	Sessions int
 	Role     string // leader, voter, nonvoter or witness, as it knows
 	Missing  []MissingCopies
+	Warnings []MemberWarning
 }
+
+// MemberWarning is something that has cost clients data lately, and how often.
+type MemberWarning struct {
+	Text  string
+	Count uint64
+}
+
+// Bounds of the warnings in a record.
+const (
+	maxWarnings   = 32
+	maxWarningLen = 512
+)
 
 // MissingCopies are sessions of the reporting member that lack the copy of another one.
 type MissingCopies struct {
@@ -137,7 +150,7 @@ const maxMissing = 50
 
 // Equal reports whether both records say the same.
 func (m MemberRecord) Equal(o MemberRecord) bool {
-	return m.Load == o.Load && m.Sessions == o.Sessions && m.Role == o.Role && slices.Equal(m.Missing, o.Missing)
+	return m.Load == o.Load && m.Sessions == o.Sessions && m.Role == o.Role && slices.Equal(m.Missing, o.Missing) && slices.Equal(m.Warnings, o.Warnings)
 }
 
 // Encode returns the record, for the key MemberKey.
@@ -153,6 +166,12 @@ func (m MemberRecord) Encode() []byte {
 		b = binary.AppendUvarint(b, uint64(c.Member))
 		b = binary.AppendUvarint(b, uint64(max(c.Sessions, 0)))
 		b = binary.AppendUvarint(b, uint64(max(c.Since, 0)))
+	}
+	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings) > 0 { // readers of Protocol2 stop before them
+		b = binary.AppendUvarint(b, uint64(len(warnings)))
+		for _, w := range warnings {
+			b = binary.AppendUvarint(codec.AppendBytes(b, w.Text[:min(len(w.Text), maxWarningLen)]), w.Count)
+		}
 	}
 	return b
 }
@@ -173,6 +192,11 @@ func DecodeMember(b []byte) (MemberRecord, error) {
 		m.Missing = append(m.Missing, MissingCopies{
 			Member: member.Number(d.UpTo(math.MaxUint32)), Sessions: int(d.Uvarint() & math.MaxInt64), Since: int64(min(d.Uvarint(), maxUnix)),
 		})
+	}
+	if d.Len() > 0 {
+		for range d.UpTo(maxWarnings) {
+			m.Warnings = append(m.Warnings, MemberWarning{Text: d.String(maxWarningLen), Count: d.Uvarint()})
+		}
 	}
 	if d.Err() != nil {
 		return MemberRecord{}, ErrMalformed

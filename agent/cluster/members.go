@@ -3,7 +3,10 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/gossip"
@@ -139,4 +142,23 @@ func (c *Cluster) AddMetrics(to *telemetry.Sources) {
 	to.RaftTerm, to.RaftIndex = c.Raft.Term, c.Raft.LastIndex
 	to.GossipHealth = c.Gossip.HealthScore
 	to.Leader = c.Leading
+}
+
+// Warnings adds up the warnings that the members report.
+func (m Members) Warnings() (out []string) {
+	counts, reporters, records := map[string]uint64{}, map[string][]string{}, m.catalog.Snapshot()
+	for _, reporter := range m.Roster.Members() {
+		if record, _ := records.Member(reporter.ID); reporter.IsPresent() {
+			for _, w := range record.Warnings {
+				counts[w.Text] += w.Count
+				reporters[w.Text] = append(reporters[w.Text], reporter.Name)
+			}
+		}
+	}
+	for text, names := range reporters {
+		slices.SortFunc(names, member.CompareNames)
+		out = append(out, fmt.Sprintf("%s (%d at %s).", text, counts[text], strings.Join(names, ", ")))
+	}
+	slices.Sort(out)
+	return out
 }

@@ -77,5 +77,5 @@ func (s *Server) healthAgent(r *request) (any, error) {
 	if found := reasons(); len(found) > 0 {
 		return nil, failure(http.StatusServiceUnavailable, api.CodeUnhealthy, "%s", strings.Join(found, "; "))
 	}
-	return api.AgentHealth{Healthy: true, Reasons: []string{}}, nil
+	return api.AgentHealth{Healthy: true, Reasons: []string{}, Warnings: s.o.Process.Warnings()}, nil
 }

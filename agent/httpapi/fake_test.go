@@ -588,3 +588,5 @@ func waitFor(t *testing.T, what string, holds func() bool) {
 		<-time.After(time.Millisecond)
 	}
 }
+
+func (f fakeProcess) Warnings() []string { return nil }

@@ -192,6 +192,8 @@ type Process interface {
 	// this one does not serve; empty: there is no reason.
 	Unready() []string
 	Unserving() []string
+	// Warnings says what has cost clients data lately, at any member.
+	Warnings() []string
 	// Leave hands over all sessions and leaves the cluster. The process ends some
 	// time after it has returned, so that the response can be sent.
 	Leave(ctx context.Context, force bool) error

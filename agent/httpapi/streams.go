@@ -139,7 +139,9 @@ func (s *Server) observe() {
 func (s *Server) recordState() {
 	s.recording.Lock() // states are recorded in the order in which they were read
 	defer s.recording.Unlock()
-	s.overview.Observe(time.Now(), overview.State{Members: s.members(), Ring: s.ringInfo(), Services: s.services(), Entries: s.o.Config.Entries("")})
+	s.overview.Observe(time.Now(), overview.State{
+		Members: s.members(), Ring: s.ringInfo(), Services: s.services(), Entries: s.o.Config.Entries(""), Warnings: s.o.Process.Warnings(),
+	})
 }
 
 // currentOverview includes the present state: the last one that was recorded may be a second old, and from before

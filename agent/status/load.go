@@ -14,7 +14,7 @@ import (
 const publishEvery = time.Second
 
 // Run measures the load of this machine, and publishes it to all members with the number
-// of sessions and the role of this agent, and the copies that its sessions lack.
+// of sessions and the role of this agent, the copies that its sessions lack, and its warnings.
 func (s *Status) Run(ctx context.Context) error {
 	sampler := load.NewSampler(s.Frontend.Load, load.SystemTimes, func(err error) {
 		s.Log.Warn("processor load cannot be read", "error", err)
@@ -25,11 +25,15 @@ func (s *Status) Run(ctx context.Context) error {
 		t := time.NewTimer(0)
 		defer t.Stop()
 		var published catalog.MemberRecord
-		missing := missingCopies{log: s.Log}
+		missing, warned := missingCopies{log: s.Log}, warnings{}
 		for {
 			t.Reset(beat.Next(publishEvery))
 			r := catalog.MemberRecord{Load: sampler.Load(), Sessions: s.Sessions.Figures().Owned, Role: s.Cluster.Role()}
 			r.Missing = missing.update(s.Sessions.MissingCopies(), s.Sessions.View().Table, time.Now())
+			counts := map[string]uint64{}
+			s.Sessions.AddWarnings(counts)
+			s.Redis.AddWarnings(counts)
+			r.Warnings = warned.update(counts, time.Now())
 			if isNews(published, r) {
 				published = r
 				s.Cluster.Publish(r)

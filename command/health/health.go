@@ -45,6 +45,9 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 		case err != nil:
 			return "", fmt.Errorf("read the agent's health: %w", err)
 		case h.Healthy:
+			for _, w := range h.Warnings {
+				fmt.Fprintf(c.Err, "Warning: %s\n", term.Clean(w))
+			}
 			return "", nil
 		}
 		return "Not yet: " + strings.Join(h.Reasons, "; "), nil

@@ -23,6 +23,7 @@ type State struct {
 	Ring     api.RingInfo
 	Services []api.CatalogService
 	Entries  []api.ConfigEntry
+	Warnings []string
 }
 
 // recorded is an event, and the number of the change that made it what it is.

@@ -188,7 +188,7 @@ func entryEvents(old, now []api.ConfigEntry) (out []event) {
 // summarize says what matters most now. Since stays while the headline does.
 func summarize(s *State, left time.Duration, old api.Summary, now time.Time) api.Summary {
 	out := headline(s, left)
-	out.Members = remarks(s)
+	out.Members, out.Warnings = remarks(s), s.Warnings
 	if out.Level != passing {
 		if out.Since = now; out.Headline == old.Headline {
 			out.Since = old.Since
@@ -212,7 +212,7 @@ func headline(s *State, left time.Duration) api.Summary {
 	}
 	copies := "All is well; there are no sessions yet"
 	switch {
-	case sessions == 0 && len(failed) > 0:
+	case sessions == 0 && len(failed)+len(s.Warnings) > 0:
 		copies = "There are no sessions"
 	case sessions == 1:
 		copies = "The only session has all its copies"

@@ -21,12 +21,18 @@ function Summary() {
   return html`<h1 class="summary" role="status">${Headline}${Since && html` <${Ago} since=${Since} text=${t => `(for ${t})`}/>`}. <span class="quiet">${Detail}</span></h1>`;
 }
 
+function Warnings() {
+  const all = cluster.summary.Warnings;
+  return all && html`<ul class="warnings" aria-label="Warnings of the last hour">${all.map(text => html`<li>${text}</li>`)}</ul>`;
+}
+
 function Overview() {
   const members = cluster.ring.Members.filter(m => m.State === 'up');
   const slots = members.map(m => m.Slots);
   const uneven = members.length > 1 && Math.max(...slots) > 1.2 * Math.min(...slots) + 2;
   return html`
     <${Summary}/>
+    <${Warnings}/>
     <div class="columns">
       <section><h2>Ring</h2><${Ring}/>
         ${uneven && html`<p class="buttons"><${Action} name="Rebalance" path="/v1/ring/rebalance" progress=${moving} done="every member has its share."

@@ -1,0 +1,234 @@
+package agent_test
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/backend/backendtest"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/member"
+)
+
+// portClient is a Redis client whose commands and replies are text.
+type portClient struct {
+	t *testing.T
+	redis.Conn
+}
+
+func replyText(reply any, err error) string {
+	switch r := reply.(type) {
+	case []byte:
+		return string(r)
+	case []any:
+		var all []string
+		for _, x := range r {
+			all = append(all, replyText(x, nil))
+		}
+		return fmt.Sprint(all)
+	}
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprint(reply)
+}
+
+// do sends commands that are separated by semicolons as a pipeline, and returns the replies in that form.
+func (p portClient) do(format string, args ...any) string {
+	p.t.Helper()
+	lines := strings.Split(fmt.Sprintf(format, args...), ";")
+	for _, line := range lines {
+		words := strings.Fields(line)
+		if err := p.Send(words[0], redis.Args{}.AddFlat(words[1:])...); err != nil {
+			p.t.Fatal(err)
+		}
+	}
+	if err := p.Flush(); err != nil {
+		p.t.Fatal(err)
+	}
+	for i := range lines {
+		lines[i] = replyText(p.Receive())
+	}
+	return strings.Join(lines, "; ")
+}
+
+func (p portClient) want(commands, replies string) {
+	p.t.Helper()
+	if got := p.do("%s", commands); got != replies {
+		p.t.Fatalf("%.200s: %.300q, want %.300q", commands, got, replies)
+	}
+}
+
+func withRedisPort(change func(*config.Session)) agenttest.Option {
+	return agenttest.Configure(func(_ string, cfg *config.Runtime) {
+		cfg.Redis.Address = netip.AddrPortFrom(cfg.Network.Client, 8703)
+		if change != nil {
+			change(&cfg.Session)
+		}
+	})
+}
+
+func dialPort(t *testing.T, c *agenttest.Cluster, name string) portClient {
+	t.Helper()
+	nc, err := c.Dial(name, 8703)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = nc.Close() })
+	return portClient{t, redis.NewConn(nc, time.Minute, time.Minute)}
+}
+
+func awaitWarning(c *agenttest.Cluster, text string) {
+	for _, path := range []string{"/v1/health/agent", "/v1/status/overview"} {
+		c.Await(path+" says: "+text, 10*time.Second, func() bool { return strings.Contains(string(c.Member("m2").Get(path).Raw), text) })
+	}
+}
+
+func TestRedis_transactionsApplyOnceAcrossAFailover(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, withRedisPort(nil), agenttest.Refuse())
+		p := dialPort(t, c, "m1")
+		const keys = 100
+		commands := "MULTI"
+		for k := range keys {
+			commands += fmt.Sprintf("; INCR k%d", k)
+		}
+		for round := 1; round <= 4; round++ {
+			switch round {
+			case 2:
+				p.want("WAIT 2 0", "2")
+				c.CutOneWay("m3", "m1") // it applies writes, and its answers are lost
+				time.AfterFunc(100*time.Millisecond, func() { c.Unplug("m3") })
+			case 4:
+				p.want("WAIT 2 300", "1")
+			}
+			p.want(commands+"; EXEC", "OK"+strings.Repeat("; QUEUED", keys)+"; ["+strings.TrimSpace(strings.Repeat(fmt.Sprint(round, " "), keys))+"]")
+		}
+		c.Heal()
+		c.Restart("m3", true)
+		p.want("WAIT 2 0", "2")
+	})
+}
+
+func TestRedis_flushAndKeysWithoutExpiry(t *testing.T) {
+	for name, option := range map[string]func() agenttest.Option{
+		"ring":       agenttest.Refuse,
+		"store":      func() agenttest.Option { return agenttest.InStore(backendtest.NewMemory()) },
+		"protocol 2": func() agenttest.Option { return agenttest.Protocol(member.Protocol2) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 3, option(), withRedisPort(func(s *config.Session) { s.TTL, s.MaxAge = 2*time.Second, 2*time.Second }))
+				p := dialPort(t, c, "m1")
+				p.want("SELECT 10; SET a 1 EX 99; SELECT 1; MSET a 1 b 2; INCR c; SET d 1 EX 1; PERSIST d; SET e 1; EXPIRE e 1", "OK; OK; OK; OK; 1; OK; 1; OK; 1")
+				time.Sleep(5 * time.Second)
+				const id = "app:0123456789abcdef"
+				ok(t, "create", c.Member("m1").Do("PUT", "/v1/sessions/"+id, map[string]any{"TTL": "1h", "MaxAge": "1h", "Attributes": attrs{"a": 1}}))
+				p.want("INFO keyspace", "# Keyspace\r\ndb1:keys=4,expires=0,avg_ttl=0\r\ndb10:keys=1,expires=1,avg_ttl=0\r\n")
+				p.want("WATCH c; MULTI; INCR c; EXEC; WATCH c; INCR c; MULTI; INCR c; EXEC", "OK; OK; QUEUED; [2]; OK; 3; OK; QUEUED; <nil>")
+				c.Unplug("m3")
+				p.want("DBSIZE; MGET a b c d e; TTL d", "4; [1 2 3 1 <nil>]; -1")
+				p.want("FLUSHDB; EXISTS a b c d; SELECT 10; DBSIZE; FLUSHALL; DBSIZE", "OK; 0; OK; 1; OK; 0")
+				ok(t, "read", c.Member("m1").Read(id))
+			})
+		})
+	}
+}
+
+func TestRedis_loginsOutliveCaches(t *testing.T) {
+	for name, x := range map[string]struct {
+		limit   func(*config.Session)
+		size    int
+		warning string
+	}{
+		"memory":           {func(s *config.Session) { s.MaxMemory = "32MiB" }, 100_000, "Evicted keys of Redis database 2"},
+		"count":            {func(s *config.Session) { s.MaxCount = 200 }, 10, "Evicted keys of Redis database 2"},
+		"noeviction":       {func(s *config.Session) { s.MaxMemory, s.Eviction = "16MiB", "noeviction" }, 30_000, "Rejected writes"},
+		"noeviction count": {func(s *config.Session) { s.MaxCount, s.Eviction = 200, "noeviction" }, 10, "Rejected writes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 3, withRedisPort(x.limit))
+				p, evicts := dialPort(t, c, "m1"), !strings.HasPrefix(name, "noeviction")
+				const id = "app:0123456789abcdef"
+				ok(t, "create", c.Member("m1").Put(id, attrs{"a": 1}))
+				for i := range 200 {
+					p.do("SELECT 1; SET login%d ann EX 1800", i)
+				}
+				p.want("SELECT 2; SET hot 1", "OK; OK")
+				var err error
+				for i := range 800 {
+					_, err = p.Do("SET", fmt.Sprint("page", i), make([]byte, x.size))
+					p.want("GET hot", "1")
+					time.Sleep(2 * time.Millisecond)
+				}
+				if evicts != (err == nil) || err != nil && !strings.HasPrefix(err.Error(), "OOM ") {
+					t.Errorf("the last write: %v", err)
+				}
+				awaitWarning(c, x.warning)
+				if info := p.do("INFO"); evicts == strings.Contains(info, "evicted_keys:0") || evicts == strings.Contains(info, "policy:noeviction") {
+					t.Error(info)
+				}
+				p.want("SELECT 1; DBSIZE; SET login0 bob EX 1800; SELECT 2; FLUSHDB; SET a 1", "OK; 200; OK; OK; OK; OK")
+				ok(t, "read", c.Member("m1").Read(id))
+			})
+		})
+	}
+}
+
+func TestRedis_rejectionsAreLoud(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, withRedisPort(nil))
+		p, m := dialPort(t, c, "m1"), c.Member("m1")
+		p.do("BRPOP queues:s3cr3t 0; BRPOP queues:other 0; CLIENT MAINT_NOTIFICATIONS on; GET; SET big:1 %s", strings.Repeat("x", 2<<20))
+		for _, setting := range []string{"maxmemory bla", "maxmemory-policy noeviction", "notify-keyspace-events KEA", "nosuch 1", "notify-keyspace-events K appendonly yes"} {
+			if got := p.do("CONFIG SET %s", setting); !strings.HasPrefix(got, "ERR CONFIG SET failed") {
+				t.Errorf("%s: %s", setting, got)
+			}
+		}
+		p.want("CONFIG SET maxmemory-policy allkeys-lru; CONFIG GET notify*", "OK; [notify-keyspace-events gxE]")
+		awaitWarning(c, `BRPOP on \"queues:*\": it is not supported. If a job queue sends it, give the queue a Redis of its own (2 at m1).`)
+		awaitWarning(c, `SET on \"big:*\": it is too large`)
+		if log := m.Log(); strings.Count(log, "rejected a command") != 3 || strings.Contains(log, "s3cr3t") {
+			t.Error(log)
+		}
+		if text := string(m.Get("/v1/agent/metrics?format=prometheus").Raw); !strings.Contains(text, `rondel_redis_rejected_total{command="BRPOP",key_prefix="queues:*"} 2`) {
+			t.Error(text)
+		}
+	})
+}
+
+func TestRedis_expiryEventsAcrossAReturn(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, withRedisPort(nil))
+		p, sub := dialPort(t, c, "m2"), dialPort(t, c, "m1")
+		sub.do("SUBSCRIBE __keyevent@0__:expired")
+		c.Crash("m3")
+		time.Sleep(20 * time.Second)
+		const keys = 3000
+		for i := range keys {
+			p.do("SET k%d 1 PX %d", i, 1+i*5)
+		}
+		c.Slow("m2", 40*time.Millisecond) // so that tombstones are under way when slots move
+		c.Restart("m3", true)
+		time.Sleep(20 * time.Second)
+		if n := c.Member("m3").Agent.Sessions.Figures().Expired; n == 0 {
+			t.Fatal("no key has expired at the member that has returned")
+		}
+		p.want("DBSIZE; PUBLISH __keyevent@0__:expired end", "0; 1")
+		seen := map[string]bool{}
+		for text := ""; !strings.HasSuffix(text, " end]"); seen[text] = true {
+			if text = replyText(sub.Receive()); seen[text] {
+				t.Fatalf("twice: %s", text)
+			}
+		}
+		if len(seen)-1 != keys {
+			t.Errorf("%d events for %d keys", len(seen)-1, keys)
+		}
+	})
+}

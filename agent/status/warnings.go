@@ -1,0 +1,40 @@
+package status
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/cluster"
+)
+
+// warnFor is how long a warning stays after its cause.
+const warnFor = time.Hour
+
+// Warnings implements httpapi.Process.
+func (s *Status) Warnings() []string { return cluster.Members{Cluster: s.Cluster}.Warnings() }
+
+// warnings records when the count of each warning has risen last, by its text.
+type warnings map[string]struct {
+	count uint64
+	at    time.Time
+}
+
+// update takes the counts since the agent's start, and returns the recent warnings, the latest first.
+func (all warnings) update(counts map[string]uint64, now time.Time) (out []catalog.MemberWarning) {
+	for text, count := range counts {
+		w := all[text]
+		if w.count != count {
+			w.count, w.at = count, now
+			all[text] = w
+		}
+		if now.Sub(w.at) < warnFor {
+			out = append(out, catalog.MemberWarning{Text: text, Count: count})
+		}
+	}
+	slices.SortFunc(out, func(a, b catalog.MemberWarning) int {
+		return cmp.Or(all[b.Text].at.Compare(all[a.Text].at), cmp.Compare(a.Text, b.Text))
+	})
+	return out
+}

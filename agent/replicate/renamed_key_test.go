@@ -28,7 +28,7 @@ func TestEndedKeys_withoutRenamed(t *testing.T) {
 	run(renamed, deleted, "DEL", "a")
 	run(deleted, "", "DEL", "b")
 	c.run(4 * time.Second)
-	if want := []replica.Ended{{ID: deleted}, {ID: expired, Expired: true}}; !slices.Equal(c.ended, want) {
+	if want := []replica.Ended{{ID: deleted, Version: 2}, {ID: expired, Version: 2, Expired: true}}; !slices.Equal(c.ended, want) {
 		t.Errorf("ended: %v, want %v", c.ended, want)
 	}
 }

@@ -39,6 +39,7 @@ session {
   fsync        = "everysec"
   ttl          = "45m"
   max_age      = "12h"
+  eviction     = "lru"
   max_count    = 5000
   max_size     = "2MiB"
   max_memory   = "10%"
@@ -233,6 +234,10 @@ telemetry {
 }
 
 redis {
+  socket       = "/run/rondel/redis.sock"
+  socket_mode  = "0660"
+  transactions = "multi-key"
+
   address = "127.0.0.1:8703"
   cluster = false
   merge   = "off"

@@ -10,9 +10,11 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/session"
 )
 
 // portClient is a Redis client whose commands and replies are text.
@@ -229,6 +231,33 @@ func TestRedis_expiryEventsAcrossAReturn(t *testing.T) {
 		}
 		if len(seen)-1 != keys {
 			t.Errorf("%d events for %d keys", len(seen)-1, keys)
+		}
+	})
+}
+
+// Release d9758204 has stored keys without expiry with a deadline.
+func TestRedis_storedKeysOfFormat2DoNotExpire(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		memory := backendtest.NewMemory()
+		store := memory.Open()
+		keys := map[session.ID]bool{"key:0:kept": true, "key:0:timed": false}
+		for id, noExpiry := range keys {
+			rec := &session.Record{ID: id, Ver: 1, Type: "string", TTL: time.Hour, MaxAge: session.NamedMaxAge, NoExpiry: noExpiry}
+			if err := store.Save(t.Context(), backend.Change{Next: &backend.Session{
+				ID: id, Version: rec.Version(), Saved: time.Now(), Deadline: time.Now().Add(time.Hour), Data: session.AppendUpdate(nil, &session.Update{Full: rec}, 0),
+			}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		agenttest.NewCluster(t, 1, agenttest.Expect(1), agenttest.InStore(memory))
+		time.Sleep(70 * time.Second)
+		if _, err := store.Sweep(t.Context(), time.Now().AddDate(1, 0, 0)); err != nil {
+			t.Fatal(err)
+		}
+		for id, noExpiry := range keys {
+			if found, err := store.Load(t.Context(), id); err != nil || (found != nil) != noExpiry {
+				t.Errorf("%s after a year: %v, %v", id, found, err)
+			}
 		}
 	})
 }

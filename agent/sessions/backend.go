@@ -14,6 +14,7 @@ import (
 	"github.com/rondel-project/rondel/agent/backend/sql"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -109,6 +110,7 @@ func (s *Sessions) sweep(ctx context.Context) error {
 	}
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
+	kept := false
 	for {
 		select {
 		case <-ctx.Done():
@@ -117,6 +119,9 @@ func (s *Sessions) sweep(ctx context.Context) error {
 		}
 		if !s.View().Owns(0) {
 			continue
+		}
+		if !kept && s.View().Table.Speaks(member.Protocol3) {
+			kept = s.keepKeys(ctx) == nil // else again in a minute; a store that fails is logged below
 		}
 		if n, err := s.Backend.Sweep(ctx, s.endedBefore()); err != nil && ctx.Err() == nil {
 			s.log.Warn("cannot delete old sessions from the store; the next attempt is in a minute", "error", err)
@@ -139,7 +144,7 @@ func (s *Sessions) listBackend(ctx context.Context, f session.Filter) ([]session
 	all := make([]session.Summary, len(found))
 	for i, x := range found {
 		all[i] = session.Summary{ID: x.ID, Size: x.Size, Version: x.Version.Ver, Group: x.Group, Principal: x.Principal}
-		all[i].NoExpiry = time.Until(x.Deadline) > session.Forever
+		all[i].NoExpiry = isKept(&x)
 	}
 	return all, nil
 }

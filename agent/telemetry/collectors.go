@@ -126,13 +126,22 @@ func (c *histograms) Collect(ch chan<- prometheus.Metric) {
 
 // totals adds a counter with two labels.
 func (l *collectorList) totals(name, help string, labels [2]string, f func() map[[2]string]uint64) {
-	if f == nil {
-		return
+	if f != nil {
+		*l = append(*l, &totals{prometheus.NewDesc(name, help, labels[:], nil), f})
 	}
-	desc := prometheus.NewDesc(name, help, labels[:], nil)
-	*l = append(*l, prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) {
-		for values, n := range f() {
-			ch <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(n), values[:]...)
-		}
-	}))
+}
+
+type totals struct {
+	desc *prometheus.Desc
+	read func() map[[2]string]uint64
+}
+
+// Describe implements prometheus.Collector.
+func (c *totals) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc }
+
+// Collect implements prometheus.Collector.
+func (c *totals) Collect(ch chan<- prometheus.Metric) {
+	for values, n := range c.read() {
+		ch <- prometheus.MustNewConstMetric(c.desc, prometheus.CounterValue, float64(n), values[:]...)
+	}
 }

@@ -19,11 +19,12 @@ const (
 	EndInvalid                    // the instance's response was not valid
 	EndIdle                       // nothing passed through a tunnel for too long
 	EndStopped                    // the agent stopped, and the time for requests to end was over
+	EndPanic                      // a bug in the agent failed it
 )
 
 var endNames = [...]string{
 	"done", "client", "client_timeout", "refused", "no_route", "no_instance", "queue_full", "queue_timeout",
-	"unreachable", "instance", "instance_timeout", "invalid_response", "idle", "stopped",
+	"unreachable", "instance", "instance_timeout", "invalid_response", "idle", "stopped", "panic",
 }
 
 // String returns the name in the access log.

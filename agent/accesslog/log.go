@@ -178,20 +178,18 @@ func (l *Log) Close() error {
 func (l *Log) Write(e *Entry) {
 	s := &l.shards[rand.Uint32()&uint32(len(l.shards)-1)]
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.to == nil {
-		s.mu.Unlock()
 		return
 	}
 	most := capacity / len(l.shards)
 	if len(s.lines) >= most {
-		s.mu.Unlock()
 		l.dropped.Add(1)
 		return
 	}
 	before := len(s.lines)
 	s.lines = e.append(s.lines, s.to.Format, s.to.Query)
 	after := len(s.lines)
-	s.mu.Unlock()
 	if before == 0 || before < most/2 && after >= most/2 {
 		watch.Notify(l.wake)
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/rondel-project/rondel/agent/http1/translate"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 const (
@@ -157,7 +158,7 @@ func (c *Client) connectLocked(home EventLoop) error {
 	one := &call{done: make(chan struct{})}
 	c.call = one
 	c.mu.Unlock()
-	m, err := c.connect()
+	m, err := contain.Call(contain.HTTP2, c.connect)
 	var nc net.Conn
 	var in LoopConn
 	if err == nil && home != nil {
@@ -203,7 +204,8 @@ func (c *Client) connect() (*mux, error) {
 	return m, nil
 }
 
-func (c *Client) greet(m *mux) error {
+func (c *Client) greet(m *mux) (err error) {
+	defer contain.Panic(contain.HTTP2, func() { err = contain.ErrPanic })
 	m.setTimeout(m.limit.settings)
 	c.mu.Lock()
 	m.out = append(m.out, http2.ClientPreface...)
@@ -214,7 +216,7 @@ func (c *Client) greet(m *mux) error {
 	)
 	m.windowLocked(0, maxWindow-firstWindow)
 	m.flushLocked()
-	err := m.err
+	err = m.err
 	c.mu.Unlock()
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -48,11 +49,10 @@ type loopState struct {
 }
 
 // runInLoop is run in an event loop.
-func (m *mux) runInLoop() error {
-	m.mu.Lock()
-	m.beginTurnLocked()
-	m.mu.Unlock()
-	err := m.run()
+func (m *mux) runInLoop() (err error) {
+	defer contain.Panic(contain.HTTP2, func() { err = contain.ErrPanic; m.abandon() })
+	m.locked(m.beginTurnLocked)
+	err = m.run()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.endTurnLocked()
@@ -66,9 +66,7 @@ func (m *mux) beginTurnLocked() {
 	if m.restTimer == nil {
 		return
 	}
-	m.mu.Unlock()
-	n, err := m.nc.Write(m.rest)
-	m.mu.Lock()
+	n, err := m.writeLocked(m.rest, m.limit.write)
 	m.rest = m.rest[n:]
 	if errors.Is(err, netloop.ErrAgain) {
 		return
@@ -99,9 +97,7 @@ func (m *mux) endTurnLocked() {
 		for _, p := range list {
 			p.changed = false
 			if ready, gone := p.ready, p.s != nil && p.s.err != nil; ready != nil {
-				m.mu.Unlock()
-				ready(gone)
-				m.mu.Lock()
+				m.unlocked(func() { ready(gone) })
 			}
 		}
 		clear(list)
@@ -137,6 +133,7 @@ func (m *mux) wakeLoopLocked() {
 func (s *Server) Flush() { s.m.flush() }
 
 func (m *mux) flush() {
+	defer contain.Panic(contain.HTTP2, m.abandon)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.busy = true

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/rondel-project/rondel/agent/internal/buffers"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -146,9 +147,7 @@ func (m *mux) run() error {
 	if paused(err) {
 		return err
 	}
-	m.mu.Lock()
-	m.failLocked(err)
-	m.mu.Unlock()
+	m.locked(func() { m.failLocked(err) })
 	m.nc.Close()
 	m.wg.Wait()
 	return err
@@ -157,7 +156,8 @@ func (m *mux) run() error {
 // paused reports whether the connection goes on after Run has returned err.
 func paused(err error) bool { return errors.Is(err, ErrIdle) || errors.Is(err, netloop.ErrAgain) }
 
-func (m *mux) read() error {
+func (m *mux) read() (err error) {
+	defer contain.Panic(contain.HTTP2, func() { err = contain.ErrPanic })
 	for {
 		if err := m.await(); err != nil {
 			if m.broken != nil && !paused(err) {
@@ -165,24 +165,32 @@ func (m *mux) read() error {
 			}
 			return err
 		}
-		f, err := m.next()
-		m.mu.Lock()
-		m.lastFrame = m.in.last
-		if m.probing {
-			m.probing = false
-			m.setTimeout(m.limit.idle)
-		}
-		if err == nil {
-			err = m.handleLocked(f)
-		}
-		err = m.resetStreamLocked(err)
-		refused := m.refuseLocked(err)
-		m.flushLaterLocked()
-		m.mu.Unlock()
-		if err != nil && !refused {
+		if err := m.readFrame(); err != nil {
 			return err
 		}
 	}
+}
+
+// readFrame handles the frame that has arrived. An error closes the connection.
+func (m *mux) readFrame() error {
+	f, err := m.next()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lastFrame = m.in.last
+	if m.probing {
+		m.probing = false
+		m.setTimeout(m.limit.idle)
+	}
+	if err == nil {
+		err = m.handleLocked(f)
+	}
+	err = m.resetStreamLocked(err)
+	refused := m.refuseLocked(err)
+	m.flushLaterLocked()
+	if refused {
+		return nil
+	}
+	return err
 }
 
 // setTimeout sets how long to wait for the next bytes.
@@ -225,10 +233,10 @@ func (m *mux) await() error {
 		if !errors.Is(err, os.ErrDeadlineExceeded) || m.partial {
 			return err
 		}
-		m.mu.Lock()
-		err = m.role.onSilence(m)
-		m.flushLaterLocked()
-		m.mu.Unlock()
+		m.locked(func() {
+			err = m.role.onSilence(m)
+			m.flushLaterLocked()
+		})
 		if err != nil {
 			return err
 		}
@@ -340,9 +348,7 @@ func (m *mux) closeWriteLocked() {
 	m.state = closed
 	if hc, ok := m.nc.(interface{ CloseWrite() error }); ok && m.err == nil {
 		m.setTimeout(m.limit.linger)
-		m.mu.Unlock()
-		hc.CloseWrite() // the reader notices a connection that has failed
-		m.mu.Lock()
+		m.unlocked(func() { hc.CloseWrite() }) // the reader notices a connection that has failed
 		return
 	}
 	m.nc.Close()

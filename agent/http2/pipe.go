@@ -11,6 +11,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/rondel-project/rondel/agent/http1/translate"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -194,13 +195,15 @@ func (p *pipe) awaitChangeLocked(m *mux) error {
 func (p *pipe) SendHead(head, rest []byte) (used int, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	defer contain.Panic(contain.HTTP2, func() { err = p.m.abandonLocked() })
 	return p.host.sendHead(p, head, rest)
 }
 
 // SendTrailers implements translate.Stream.
-func (p *pipe) SendTrailers(section []byte) error {
+func (p *pipe) SendTrailers(section []byte) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	defer contain.Panic(contain.HTTP2, func() { err = p.m.abandonLocked() })
 	s := p.s
 	if err := p.awaitRoomLocked(s); err != nil && !errors.Is(err, netloop.ErrAgain) { // they are small
 		return err
@@ -226,6 +229,7 @@ func (p *pipe) SendData(b []byte, end bool) error {
 
 // sendLocked sends a piece of a body, and returns what is left of it after an error.
 func (p *pipe) sendLocked(b []byte, end bool) (rest []byte, err error) {
+	defer contain.Panic(contain.HTTP2, func() { err = p.m.abandonLocked() })
 	s := p.s
 	for {
 		if err := p.awaitRoomLocked(s); err != nil {

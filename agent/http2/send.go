@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -116,6 +117,7 @@ func (m *mux) flushLocked() {
 	if m.writing {
 		return
 	}
+	defer contain.Panic(contain.HTTP2, func() { m.failLocked(contain.ErrPanic) })
 	m.writing = true
 	for len(m.out) > 0 && m.err == nil {
 		buf, within := m.out, m.limit.write
@@ -124,10 +126,7 @@ func (m *mux) flushLocked() {
 		}
 		m.out = m.spare[:0]
 		m.spare = nil
-		m.mu.Unlock()
-		m.nc.SetWriteDeadline(time.Now().Add(within))
-		n, err := m.nc.Write(buf)
-		m.mu.Lock()
+		n, err := m.writeLocked(buf, within)
 		if errors.Is(err, netloop.ErrAgain) {
 			m.keepRestLocked(buf[n:], within)
 			return // still writing
@@ -144,6 +143,14 @@ func (m *mux) flushLocked() {
 	if m.state >= drained {
 		m.closeWriteLocked()
 	}
+}
+
+// writeLocked writes to the connection. It releases the lock meanwhile.
+func (m *mux) writeLocked(b []byte, within time.Duration) (int, error) {
+	m.mu.Unlock()
+	defer m.mu.Lock()
+	m.nc.SetWriteDeadline(time.Now().Add(within))
+	return m.nc.Write(b)
 }
 
 // flushLaterLocked writes the queue in a new goroutine: a reader must not wait for a peer

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/rondel-project/rondel/agent/http1/translate"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 // How many bytes a client may send on one stream, and on all streams, before they are read.
@@ -96,33 +97,24 @@ var ErrIdle = errors.New("no request for a while")
 
 // Run serves until the connection has ended, or returns ErrIdle. Requests that have not ended
 // at the end find their connections broken.
-func (s *Server) Run() error {
+func (s *Server) Run() (err error) {
+	defer contain.Panic(contain.HTTP2, func() { err = contain.ErrPanic; s.m.abandon() })
 	if s.m.loop != nil {
-		s.mu.Lock()
-		s.m.beginTurnLocked()
-		s.mu.Unlock()
-		defer func() {
-			s.mu.Lock()
-			s.m.endTurnLocked()
-			s.mu.Unlock()
-		}()
+		s.m.locked(s.m.beginTurnLocked)
+		defer s.m.locked(s.m.endTurnLocked)
 	}
 	if s.greeted {
-		s.mu.Lock()
-		s.onStreamEnd(s.m) // what comes may be no request
-		s.mu.Unlock()
+		s.m.locked(func() { s.onStreamEnd(s.m) }) // what comes may be no request
 	} else if err := s.greet(); paused(err) {
 		return err
 	} else if err != nil {
 		s.m.nc.Close()
-		s.mu.Lock()
-		s.m.failLocked(err)
-		s.mu.Unlock()
+		s.m.locked(func() { s.m.failLocked(err) })
 		s.m.wg.Wait()
 		return err
 	}
 	s.greeted = true
-	err := s.m.run()
+	err = s.m.run()
 	if paused(err) {
 		return err
 	}
@@ -230,9 +222,7 @@ func (s *Server) onHeaders(m *mux, b *block) error {
 	s.pipes++
 	p := newPipe(&s.mu, s, m)
 	s.begin(p, st, b)
-	s.mu.Unlock()
-	s.opt.Serve(p)
-	s.mu.Lock()
+	m.unlocked(func() { s.opt.Serve(p) })
 	p.wakeLocked(&p.rd)
 	return nil
 }
@@ -268,9 +258,7 @@ func (s *Server) tooLarge(m *mux, b *block) error {
 		m.rstLocked(b.id, http2.ErrCodeNo)
 	}
 	if size := b.Size; s.opt.TooLarge != nil {
-		s.mu.Unlock()
-		s.opt.TooLarge(size)
-		s.mu.Lock()
+		m.unlocked(func() { s.opt.TooLarge(size) })
 	}
 	return m.budget.spend(resetCost)
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/quicvarint"
 	"golang.org/x/time/rate"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 const (
@@ -117,19 +119,29 @@ func (c *Conn) Serve(opt ServerOptions) error {
 
 // accept starts a request, or rejects it. Clients repeat requests that are rejected.
 func (c *Conn) accept(q *quic.Stream) {
-	c.mu.Lock()
-	if c.draining || c.streams > 0 && !c.opt.Admit() {
-		c.mu.Unlock()
+	defer contain.Panic(contain.HTTP3, c.abandon)
+	if !c.admit(q.StreamID()) {
 		q.CancelRead(codeRejected)
 		q.CancelWrite(codeRejected)
 		q.ReleaseStreamCredit()
 		return
 	}
-	c.next = q.StreamID() + 4
+	s := newStream(c, q)
+	defer contain.Panic(contain.HTTP3, func() { s.Close() })
+	c.opt.Serve(s)
+}
+
+// admit reports whether the connection may have one more request, and counts it.
+func (c *Conn) admit(id quic.StreamID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.draining || c.streams > 0 && !c.opt.Admit() {
+		return false
+	}
+	c.next = id + 4
 	c.streams++
 	c.served = true
-	c.mu.Unlock()
-	c.opt.Serve(newStream(c, q))
+	return true
 }
 
 // countHead sets the size of a request's header sections. It returns false if those of all
@@ -225,6 +237,7 @@ func (c *Conn) Retire() bool {
 
 // acceptControl accepts the streams that carry no requests.
 func (c *Conn) acceptControl(all *sync.WaitGroup) {
+	defer contain.Panic(contain.HTTP3, c.abandon)
 	var seen [streamDecoder + 1]bool
 	for {
 		q, err := c.q.AcceptUniStream(context.Background())
@@ -250,6 +263,7 @@ func (c *Conn) acceptControl(all *sync.WaitGroup) {
 		}
 		seen[kind] = true
 		all.Go(func() {
+			defer contain.Panic(contain.HTTP3, c.abandon)
 			var code connectionError
 			if err := c.readControl(q, kind); errors.As(err, &code) {
 				c.abort(quic.ApplicationErrorCode(code), code.Error())
@@ -296,6 +310,9 @@ func (c *Conn) readControl(q *quic.ReceiveStream, kind uint64) error {
 
 // abort ends the connection and all its requests at once.
 func (c *Conn) abort(code quic.ApplicationErrorCode, why string) { c.closeWith(code, why) }
+
+// abandon closes the connection after a panic.
+func (c *Conn) abandon() { c.abort(codeInternal, "internal error") }
 
 // Close implements net.Conn. It ends all requests at once.
 func (c *Conn) Close() error {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 // Protocol is the name of HTTP/3 in TLS handshakes and in Alt-Svc.
@@ -85,11 +87,32 @@ func Listen(udp net.PacketConn, opt Options) (*Listener, error) {
 		}, nil
 	}}
 	var err error
-	if l.quic, err = l.transport.Listen(opt.TLS, config); err != nil {
+	if l.quic, err = l.transport.Listen(contained(opt.TLS), config); err != nil {
 		udp.Close()
 		return nil, fmt.Errorf("listen for HTTP/3: %w", err)
 	}
 	return l, nil
+}
+
+// contained returns a copy of cfg in which a callback that panics fails only its handshake. With QUIC
+// the callbacks run in a goroutine of crypto/tls.
+func contained(cfg *tls.Config) *tls.Config {
+	if cfg == nil {
+		return nil
+	}
+	cfg = cfg.Clone()
+	if get := cfg.GetCertificate; get != nil {
+		cfg.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return contain.Call(contain.HTTP3, func() (*tls.Certificate, error) { return get(hello) })
+		}
+	}
+	if get := cfg.GetConfigForClient; get != nil {
+		cfg.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			next, err := contain.Call(contain.HTTP3, func() (*tls.Config, error) { return get(hello) })
+			return contained(next), err
+		}
+	}
+	return cfg
 }
 
 // handshake is the key under which the context of a connection has the function that ends its

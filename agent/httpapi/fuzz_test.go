@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -20,6 +21,7 @@ func FuzzServer(f *testing.F) {
 	f.Add("POST", "/v1/sessions/ID/attributes/l/append", `{"Value":[[1]]}`, "*")
 	f.Add("PUT", "/v1/agent/service/register", `{"Name":"a","Port":1,"Checks":[{"TTL":"1s"}]}`, "")
 	f.Add("GET", "/v1/ring/locate/%2e%2e?pretty", "", `W/"x", "y"`)
+	panics := contain.Counts()[contain.API]
 	f.Fuzz(func(t *testing.T, method, target, body, header string) {
 		h := newHarness(t)
 		at := h.newSession(`{"Attributes":{"l":[0],"n":1}}`)
@@ -41,7 +43,7 @@ func FuzzServer(f *testing.F) {
 		if w.Header().Get("Content-Type") == "application/json" && method != "HEAD" && w.Code != 304 && !json.Valid(w.Body.Bytes()) {
 			t.Fatalf("%s %s: no JSON: %q", method, target, w.Body)
 		}
-		if strings.Contains(h.logText.String(), "panic") {
+		if strings.Contains(h.logText.String(), "panic") || contain.Counts()[contain.API] > panics {
 			t.Fatalf("%s", h.logText)
 		}
 	})

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"runtime/debug"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -54,7 +54,6 @@ func (s *Server) Start(c *dispatch.Conn, head *http1.Request, body []byte) (star
 		s.exchanges.Put(x)
 		return false
 	}
-	defer s.recoverOperation(c)
 	x.conn, x.body = c, body
 	if s.logsRequests() {
 		x.began = time.Now()
@@ -66,14 +65,6 @@ func (s *Server) Start(c *dispatch.Conn, head *http1.Request, body []byte) (star
 		s.start(x.req, x)
 	}
 	return true
-}
-
-// recoverOperation limits a panic to the connection that it happened on.
-func (s *Server) recoverOperation(c *dispatch.Conn) {
-	if p := recover(); p != nil {
-		s.log.Error("panic in a request", "panic", p, "stack", string(debug.Stack()))
-		c.Abort()
-	}
 }
 
 // read reads the parameters. It reports false for a request that is not an operation or
@@ -117,7 +108,7 @@ func methodName(b []byte) string {
 
 // Answered implements session.Waiter.
 func (x *exchange) Answered(resp *session.Response) {
-	defer x.s.recoverOperation(x.conn)
+	defer contain.Panic(contain.API, x.conn.Abort)
 	x.reply(x.response.fill(&x.parameters, x.req, resp))
 }
 

@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
 	"github.com/rondel-project/rondel/agent/httpapi/overview"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/secret"
@@ -163,7 +163,7 @@ func (s *Server) serve(r *request) (err error) {
 		case http.ErrAbortHandler:
 			panic(p)
 		default:
-			s.log.Error("panic in a request", "route", r.endpoint.route(), "panic", p, "stack", string(debug.Stack()))
+			contain.Report(s.log, contain.API, p)
 			err = failure(http.StatusInternalServerError, api.CodeInternal, "internal error; the agent's log says more")
 		}
 	}()

@@ -194,6 +194,7 @@ type setup struct {
 	bindings affinity.Bindings
 	tunnel   upstream.Tunnel
 	access   *accesslog.Log
+	options  func(*Options) // changes what the other fields have set
 }
 
 func instanceOf(a *app, m member.ID) balance.Info {
@@ -244,7 +245,11 @@ func newProxy(t testing.TB, s *setup) *Proxy {
 	if s.sess == nil {
 		s.sess = newSessions()
 	}
-	p, err := New(Options{Config: longerTimeouts(s.cfg), Sessions: s.sess, Bindings: s.bindings, Tunnel: s.tunnel, Access: s.access, TagKey: []byte("secret"), Position: s.position, Loops: s.loops})
+	o := Options{Config: longerTimeouts(s.cfg), Sessions: s.sess, Bindings: s.bindings, Tunnel: s.tunnel, Access: s.access, TagKey: []byte("secret"), Position: s.position, Loops: s.loops}
+	if s.options != nil {
+		s.options(&o)
+	}
+	p, err := New(o)
 	if err != nil {
 		t.Fatal(err)
 	}

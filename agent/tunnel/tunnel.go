@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 )
 
@@ -72,8 +73,9 @@ func open(conn net.Conn, instance string) error {
 
 // Serve answers one request for a tunnel and carries it until both sides have
 // ended or ctx ends. address returns where an instance of this agent listens.
-func Serve(ctx context.Context, conn net.Conn, address func(instance string) (string, bool)) error {
+func Serve(ctx context.Context, conn net.Conn, address func(instance string) (string, bool)) (err error) {
 	defer conn.Close()
+	defer contain.Panic(contain.Proxy, func() { err = contain.ErrPanic })
 	if err := conn.SetDeadline(time.Now().Add(2 * dialTimeout)); err != nil {
 		return err
 	}
@@ -137,6 +139,7 @@ var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
 // pass copies bytes until src ends, and then closes dst's half. After an error it aborts
 // both connections.
 func pass(dst, src net.Conn) {
+	defer contain.Panic(contain.Proxy, func() { abort(dst); abort(src) })
 	var little [littleBuffer]byte
 	for {
 		n, err := copyOnce(dst, src, little[:])

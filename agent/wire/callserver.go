@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 // callServer serves the calls of one connection.
@@ -97,7 +99,7 @@ func (s *callServer) start(ctx context.Context, r request) error {
 	}
 	body := bytes.Clone(r.body)
 	s.wg.Go(func() {
-		got, err := h(ctx, s.from, body)
+		got, err := contain.Call(contain.Cluster, func() ([]byte, error) { return h(ctx, s.from, body) })
 		s.mu.Lock()
 		delete(s.running, r.id)
 		s.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -103,6 +104,7 @@ func (l *loopedLane) end(err error) {
 func (l *loopedLane) Ready(hup bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	defer contain.Panic(contain.Cluster, func() { l.end(contain.ErrPanic) })
 	l.reads, l.short, l.hup, l.dry = 0, false, hup, false
 	for l.fd >= 0 && !l.dry {
 		if err := l.step(); err != nil {

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/rondel-project/rondel/agent/internal/contain/containtest" // a contained bug fails the tests
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -124,4 +126,17 @@ func TestLoopedLane_newConnectionEndsTheOneBefore(t *testing.T) {
 	}
 	b.stop()
 	wantEnd(t, before, "a stopped node's")
+}
+
+func TestCall_panicFailsOneCall(t *testing.T) {
+	t.Parallel()
+	a, b := looped(t, hello("a")).start(t), looped(t, hello("b"))
+	b.HandleCall(methodEcho, func(context.Context, Hello, []byte) ([]byte, error) { panic("injected") })
+	b.start(t)
+	for range 2 {
+		_, err := a.Call(t.Context(), b.peer.Addr, methodEcho, nil)
+		if coded, ok := errors.AsType[*CodedError](err); !ok || coded.Code != CodeInternal {
+			t.Fatalf("%v, want an internal error", err)
+		}
+	}
 }

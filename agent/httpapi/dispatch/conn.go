@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -97,6 +98,7 @@ func (c *Conn) run(limited bool) {
 	for steps := 0; ; steps++ {
 		if limited && (steps > maxSteps || c.w-c.r > maxBacklog) {
 			go func() {
+				defer contain.Panic(contain.API, nil)
 				c.run(false)
 				c.d.o.Operations.Flush()
 			}()
@@ -126,7 +128,8 @@ func (c *Conn) resume() {
 	c.d.o.Operations.Flush()
 }
 
-func (c *Conn) step() outcome {
+func (c *Conn) step() (next outcome) {
+	defer contain.Panic(contain.API, func() { next = closeConn })
 	if len(c.remainder) > 0 {
 		return c.send(c.remainder)
 	}

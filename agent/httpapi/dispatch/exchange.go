@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 // maxLoopHead limits a request's head in a loop. Larger ones are for net/http.
@@ -51,7 +52,7 @@ func (c *Conn) handle() outcome {
 	c.headOnly = string(head.Method) == http.MethodHead
 	c.done.Store(0)
 	c.responded.Store(false)
-	if !c.d.o.Operations.Start(c, head, received[end:size]) {
+	if !c.start(head, received[end:size]) {
 		c.responded.Store(true)
 		c.r -= size
 		return handToHTTP
@@ -63,6 +64,16 @@ func (c *Conn) handle() outcome {
 		return awaitResponse
 	}
 	return nextStep
+}
+
+// start starts an operation. One that panics counts as started: it may have changed a session, so
+// net/http must not run it again.
+func (c *Conn) start(head *http1.Request, body []byte) (started bool) {
+	defer contain.Panic(contain.API, func() {
+		started = true
+		c.Abort()
+	})
+	return c.d.o.Operations.Start(c, head, body)
 }
 
 // headEnd returns where the first head ends, or 0 if it has not arrived completely. It
@@ -127,6 +138,8 @@ func (c *Conn) Reply(status int, fields, body []byte) {
 	if !c.responded.CompareAndSwap(false, true) {
 		return // the connection was aborted
 	}
+	defer c.join()
+	defer contain.Panic(contain.API, func() { c.closeNext = true })
 	c.closeNext = c.d.stopping.Load()
 	buf := buffers.Get().(*[]byte)
 	b := append((*buf)[:0], "HTTP/1.1 "...)
@@ -154,7 +167,6 @@ func (c *Conn) Reply(status int, fields, body []byte) {
 		*buf = b
 		buffers.Put(buf)
 	}
-	c.join()
 }
 
 // Abort ends the connection if its present request was not answered.

@@ -1,6 +1,7 @@
 package contain
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -16,6 +17,7 @@ type Part string
 // The parts that contain panics.
 const (
 	API      Part = "api"
+	Cluster  Part = "cluster"
 	HTTP2    Part = "http2"
 	HTTP3    Part = "http3"
 	Loop     Part = "loop"
@@ -25,7 +27,7 @@ const (
 )
 
 var (
-	counts = map[Part]*atomic.Uint64{API: {}, HTTP2: {}, HTTP3: {}, Loop: {}, Proxy: {}, Redis: {}, Sessions: {}}
+	counts = map[Part]*atomic.Uint64{API: {}, Cluster: {}, HTTP2: {}, HTTP3: {}, Loop: {}, Proxy: {}, Redis: {}, Sessions: {}}
 	logger atomic.Pointer[hclog.Logger]
 	logged sync.Map // has a key of type entry for each stack in a log
 )
@@ -66,6 +68,15 @@ func Panic(part Part, cleanup func()) {
 	if cleanup != nil {
 		Run(part, cleanup)
 	}
+}
+
+// ErrPanic is what a function returns after it has contained a panic.
+var ErrPanic = errors.New("internal error; the agent's log says more")
+
+// Call returns the results of f, or ErrPanic.
+func Call[T any](part Part, f func() (T, error)) (result T, err error) {
+	defer Panic(part, func() { err = ErrPanic })
+	return f()
 }
 
 // Run calls f, and contains a panic in it.

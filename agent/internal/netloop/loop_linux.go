@@ -11,6 +11,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 // maxEvents is the maximum number of connections that one round handles.
@@ -45,6 +47,7 @@ type place struct {
 	generation int32
 	fd         int
 	woken      bool // it is in Loop.woken
+	panicked   bool // its handler has, and its socket is shut down
 }
 
 // New returns a loop that does nothing before Run. Call Close if Run is never called.
@@ -102,7 +105,7 @@ func (l *Loop) Add(fd int, h Handler) (at int32, err error) {
 		l.places = append(l.places, place{})
 	}
 	p := &l.places[at]
-	p.handler, p.fd = h, fd
+	p.handler, p.fd, p.panicked = h, fd, false
 	p.generation++
 	event := l.event(at)
 	if err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, fd, &event); err != nil {
@@ -192,11 +195,11 @@ func (l wakeHandler) Ready(bool) {
 	for _, at := range list {
 		l.mu.Lock()
 		p := &l.places[at]
-		h := p.handler
+		h, generation := p.handler, p.generation
 		p.woken = false
 		l.mu.Unlock()
 		if h != nil {
-			h.Ready(false)
+			l.handle(h, at, generation, false)
 		}
 	}
 }
@@ -250,7 +253,7 @@ func (l *Loop) round(n int) {
 		l.later = nil
 		l.mu.Unlock()
 		for _, f := range list {
-			f()
+			contain.Run(contain.Loop, f)
 		}
 		l.mu.Lock()
 		if l.later == nil {
@@ -260,7 +263,7 @@ func (l *Loop) round(n int) {
 		l.mu.Unlock()
 	}
 	if l.o.Round != nil {
-		l.o.Round()
+		contain.Run(contain.Loop, l.o.Round)
 	}
 }
 
@@ -306,10 +309,25 @@ func (l *Loop) call(n int) {
 	l.mu.Unlock()
 	for i, h := range l.ready[:n] {
 		if h != nil {
-			h.Ready(l.events[i].Events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0)
+			e := &l.events[i]
+			l.handle(h, e.Fd, e.Pad, e.Events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0)
 		}
 	}
 	clear(l.ready[:n])
+}
+
+// handle calls a handler. After a panic it shuts the socket down: the peer sees the connection
+// close, and the handler, which owns the descriptor, gets a hangup.
+func (l *Loop) handle(h Handler, at, generation int32, hup bool) {
+	defer contain.Panic(contain.Loop, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if p := &l.places[at]; p.generation == generation && p.handler != nil && !p.panicked {
+			p.panicked = true // each shutdown is another event
+			Shutdown(p.fd)
+		}
+	})
+	h.Ready(hup)
 }
 
 // interrupt ends the present wait.

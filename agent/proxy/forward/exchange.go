@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
@@ -37,7 +38,7 @@ type Exchange struct {
 	Observer  Observer
 	Cookies   []string // names of the proxy's own, which instances do not get
 	SessionID string   // for the instance; "": none
-	Chosen    Instance // for the first try, if it was chosen before
+	Chosen    Instance // for the next try, until there is a connection to it
 	Queued    time.Duration
 	End       accesslog.End    // what ended the exchange
 	Target    *upstream.Target // of the instance that the access log names
@@ -146,10 +147,10 @@ func (x *Exchange) connect() bool {
 		if dialed > 0 && !x.Route.Retry.Has(route.RetryConnect) || retried && time.Since(x.since) > x.Route.Retry.Within {
 			return false
 		}
-		i := x.Chosen
-		if x.Chosen = nil; i == nil {
-			i = x.policy.Choose(again, !x.holding)
+		if x.Chosen == nil {
+			x.Chosen = x.policy.Choose(again, !x.holding)
 		}
+		i := x.Chosen
 		if i == nil {
 			return false
 		}
@@ -157,6 +158,7 @@ func (x *Exchange) connect() bool {
 			x.Observer.Retried()
 		}
 		err := x.dial(i.Target(), again != nil)
+		x.Chosen = nil
 		if err == nil {
 			x.connected(i)
 			return true
@@ -280,6 +282,22 @@ func (x *Exchange) release(reuse bool) {
 	}
 	x.up = nil
 	x.instance.Leave()
+}
+
+// Abandon releases what the exchange holds after a panic, and logs its request. The caller closes
+// the client connection, and does not use the exchange again.
+func (x *Exchange) Abandon() {
+	defer contain.Panic(contain.Proxy, nil) // the same bug may show again
+	if x.Chosen != nil {
+		x.Chosen.Leave()
+	}
+	if x.up != nil {
+		x.release(false)
+	}
+	if x.Observer != nil && !x.counted {
+		x.End = accesslog.EndPanic
+		x.Finish()
+	}
 }
 
 // send sends the request to the connected instance and waits for the head of

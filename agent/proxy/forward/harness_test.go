@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/http2"
+	_ "github.com/rondel-project/rondel/agent/internal/contain/containtest" // a contained bug fails the tests
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"

@@ -77,6 +77,12 @@ func (x *Exchange) retryOnStatus() bool {
 	x.c.Log.Debug("response discarded for a retry", "instance", t.ID, "addr", t.Addr, "attempt", x.Tries, "status", x.Response.Status)
 	old, notes, end, target := x.try, x.notes, x.End, x.Target
 	x.stale, x.holding = false, true
+	defer func() {
+		if x.holding { // connect has panicked, and Abandon knows only the new try
+			old.up.Close()
+			old.instance.Leave()
+		}
+	}()
 	found := x.connect()
 	x.holding = false
 	if !found {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
@@ -55,6 +56,7 @@ func (u *upload) start() {
 	u.stopped, u.done = make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(u.done)
+		defer contain.Panic(contain.Proxy, func() { u.conclude(clientGone) })
 		if u.send(); u.finished.Load() != 0 {
 			u.watch()
 		}
@@ -286,6 +288,7 @@ func (x *Exchange) Watch() (left <-chan struct{}, stop func()) {
 	in := x.c.In
 	go func() {
 		defer close(done)
+		defer contain.Panic(contain.Proxy, func() { close(gone) })
 		if fillUntil(in, stopped) != nil {
 			close(gone)
 		}

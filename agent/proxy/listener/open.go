@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxyproto"
@@ -82,8 +83,9 @@ func (s *Set) logRefusal(p *Peer, err error) {
 
 // handshake does the TLS handshake. A client that uses plain HTTP gets a response that
 // says so.
-func handshake(t *tls.Conn) error {
-	err := t.Handshake()
+func handshake(t *tls.Conn) (err error) {
+	defer contain.Panic(contain.Proxy, func() { err = contain.ErrPanic })
+	err = t.Handshake()
 	var plain tls.RecordHeaderError
 	if errors.As(err, &plain) && plain.Conn != nil && text(plain.RecordHeader[:]) {
 		const why = "this port speaks HTTPS\n"

@@ -14,6 +14,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/http3"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
@@ -338,6 +339,18 @@ func (c *conn) abort() {
 	if c.up != nil {
 		c.up.Abort()
 	}
+}
+
+// abandon closes the connection after a panic in its goroutine. An event loop or a tunnel that has
+// taken the connection over contains its own panics.
+func (c *conn) abandon() {
+	if c.mux != nil {
+		c.mux.end(contain.ErrPanic)
+		return
+	}
+	defer c.s.remove(c)
+	c.x.Abandon()
+	c.abort()
 }
 
 // Aborted implements forward.Carrier.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
@@ -64,6 +65,7 @@ type loopClient struct {
 
 // join adds the client to the loop.
 func (c *loopClient) join() {
+	defer contain.Panic(contain.Proxy, c.abandon)
 	l := c.loop
 	c.state, c.since, c.index = reading, time.Now(), len(l.clients)
 	c.head = time.Time{}
@@ -84,6 +86,7 @@ func (c *loopClient) join() {
 func (c *loopClient) Ready(hup bool) {
 	c.loop.mu.Lock()
 	defer c.loop.mu.Unlock()
+	defer contain.Panic(contain.Proxy, c.abandon)
 	c.Notice(hup)
 	c.reads = 0
 	switch {
@@ -175,6 +178,7 @@ func (c *loopClient) fill() bool {
 
 // leaveEarly moves the client to a goroutine before the body of its request has arrived.
 func (c *loopClient) leaveEarly() {
+	defer contain.Panic(contain.Proxy, c.abandon)
 	r := c.conn
 	if _, err := r.ReadRequest(http1.Limits{Head: int(c.loop.s.config().Limits.RequestHead), Since: c.head}); err != nil { // it was valid before
 		c.leave(handoff{refused: err})
@@ -232,6 +236,7 @@ func (c *loopClient) connect(t *upstream.Target, most time.Duration, sure bool) 
 
 // sweep ends a client that is too slow, or has been idle for too long.
 func (c *loopClient) sweep(now time.Time, t *route.Timeouts) {
+	defer contain.Panic(contain.Proxy, c.abandon)
 	waits := now.Sub(c.since)
 	switch {
 	case c.state == reading && c.conn != nil:
@@ -274,11 +279,24 @@ func (c *loopClient) end() {
 
 // abort ends it in any state.
 func (c *loopClient) abort() {
+	defer contain.Panic(contain.Proxy, c.abandon)
 	if c.state > gathering {
 		c.conn.aborted = true
 		c.conn.x.OnClientError(nil)
 		c.conn.x.Finish()
 		c.conn.aborted = false
+	}
+	c.end()
+}
+
+// abandon closes the connection or the stream after a panic. The caller has the loop's lock.
+func (c *loopClient) abandon() {
+	if c.state == outside {
+		return
+	}
+	if c.conn != nil {
+		c.conn.x.Abandon()
+		c.conn = nil // its state is unknown, so no other client gets it
 	}
 	c.end()
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
@@ -107,6 +108,7 @@ func (u *loopInstance) Ready(hup bool) {
 	}
 	u.Notice(hup)
 	if c := u.client; c != nil {
+		defer contain.Panic(contain.Proxy, c.abandon)
 		if u.hc.Unsent() == nil || c.sendBody() {
 			c.respond()
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 )
 
@@ -104,6 +105,7 @@ func (c *loopClient) flush() {
 
 // onSilence is called when the instance has been silent for a while.
 func (c *loopClient) onSilence() {
+	defer contain.Panic(contain.Proxy, c.abandon)
 	switch {
 	case c.state == gathering:
 		c.leaveEarly()
@@ -125,6 +127,7 @@ func (c *loopClient) failClient(err error) {
 // failInstance ends the exchange with an instance whose member has failed. A response
 // that has arrived as a whole still goes to the client.
 func (c *loopClient) failInstance() {
+	defer contain.Panic(contain.Proxy, c.abandon)
 	switch {
 	case c.state == awaiting:
 		c.leave(handoff{resume: c.conn.x.Await}) // Server.Fail ends the connection next

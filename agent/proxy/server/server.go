@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
@@ -105,7 +106,7 @@ func (s *Server) CloseLoops(targets []*upstream.Target) {
 func (s *Server) Loops() int { return s.loops.n }
 
 // Go runs f in a goroutine, for which Run waits. It may be called during a request only.
-func (s *Server) Go(f func()) { s.wg.Go(f) }
+func (s *Server) Go(f func()) { s.wg.Go(func() { contain.Run(contain.Proxy, f) }) }
 
 // Serve implements listener.Handler. The connection gets a goroutine, at least until it is open.
 func (s *Server) Serve(nc net.Conn, p *listener.Peer, secure *tls.Config) {
@@ -128,6 +129,7 @@ func (s *Server) start(c *conn) {
 
 // carry is the goroutine of a connection.
 func (s *Server) carry(c *conn, h handoff) {
+	defer contain.Panic(contain.Proxy, c.abandon)
 	if c.serve(h) {
 		s.remove(c)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
 const (
@@ -57,6 +58,7 @@ func (t *Tunnel) carry() {
 func (e *end) run() {
 	e.t.set.mu.Lock()
 	defer e.t.set.mu.Unlock()
+	defer contain.Panic(contain.Proxy, e.t.abandon)
 	c := e.conn.(waiting)
 	e.other.write(c.Peek())
 	c.TakeBuffer()

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 )
@@ -67,6 +68,7 @@ func (s *socket) Close() error {
 func (e *end) Ready(hup bool) {
 	e.t.set.mu.Lock()
 	defer e.t.set.mu.Unlock()
+	defer contain.Panic(contain.Proxy, e.t.abandon)
 	if e.t.over {
 		return
 	}

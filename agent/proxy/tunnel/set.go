@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
@@ -60,6 +61,7 @@ func (s *Set) Add(t *Tunnel, client, instance *http1.Conn) {
 		go t.carry()
 		return
 	}
+	defer contain.Panic(contain.Proxy, t.abandon)
 	for i, c := range conns {
 		if !t.over {
 			t.ends[1-i].write(c.Peek())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
@@ -116,6 +117,7 @@ func (e *end) finish(err error) {
 
 // sweep ends the tunnel if nothing has passed for long, or if one end receives nothing.
 func (t *Tunnel) sweep(now time.Time) {
+	defer contain.Panic(contain.Proxy, t.abandon)
 	for i := range t.ends {
 		switch e := &t.ends[i]; {
 		case e.unsent == nil:
@@ -163,8 +165,13 @@ func (t *Tunnel) end(cause accesslog.End) {
 	}
 }
 
+// abandon ends the tunnel after a panic.
+func (t *Tunnel) abandon() { t.end(accesslog.EndPanic) }
+
 // close closes both connections, and reports the end of the tunnel.
 func (t *Tunnel) close() {
+	defer t.Done()
+	defer contain.Panic(contain.Proxy, nil)
 	t.ends[1].Close()
 	t.ends[0].Close()
 	t.Instance.Leave()
@@ -176,5 +183,4 @@ func (t *Tunnel) close() {
 		e.End = t.cause.String()
 		t.Access.Write(e)
 	}
-	t.Done()
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate"
@@ -221,7 +222,7 @@ func (e *Engine) deliver(now replica.Time) {
 	}
 	if f := e.onEnded.Load(); f != nil {
 		for _, x := range e.out.Ended {
-			(*f)(x.ID, x.Version, x.Expired)
+			contain.Run(contain.Redis, func() { (*f)(x.ID, x.Version, x.Expired) })
 		}
 	}
 	if e.out.Table != nil {

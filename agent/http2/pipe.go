@@ -74,11 +74,7 @@ func (p *pipe) Read(b []byte) (int, error) {
 		case s.err != nil && !p.answered():
 			return 0, s.err
 		case p.r < len(p.in):
-			n := copy(b, p.in[p.r:])
-			if p.r += n; p.r == len(p.in) {
-				p.in, p.r = p.in[:0], 0
-			}
-			s.onReadLocked(n)
+			n := s.readLocked(b)
 			s.m.flushLaterLocked()
 			return n, nil
 		case s.received && s.in.IsTunnel():

@@ -27,6 +27,8 @@ type stream struct {
 	consumed      int64 // bytes that were read and not returned to the peer's window
 	hasHead       bool  // the head has arrived
 	interim       int   // number of interim responses
+
+	small []byte // small frames of the body that follow p.in, see minChunk
 }
 
 // failLocked ends a stream early.
@@ -53,8 +55,7 @@ func (s *stream) dataLocked(data []byte, size int64, end bool) error {
 	}
 	p := s.p
 	s.unread += size
-	var err error
-	if p.in, err = s.in.Data(p.in, data, end); err != nil {
+	if err := s.bufferLocked(data, end); err != nil {
 		return malformed(s.id, err)
 	}
 	if size > int64(len(data)) || len(data) == 0 { // padding and empty frames are not read
@@ -72,6 +73,7 @@ func (s *stream) trailersLocked(b *block, pass bool) error {
 	if s.received {
 		return http2.StreamError{StreamID: s.id, Code: http2.ErrCodeStreamClosed}
 	}
+	s.joinSmallLocked()
 	var err error
 	if s.p.in, err = s.in.Trailers(s.p.in, &b.Section, pass); err != nil {
 		return malformed(s.id, err)
@@ -120,10 +122,6 @@ func (s *stream) endSendLocked() {
 		s.m.removeLocked(s)
 	}
 }
-
-// onReadLocked returns the window of n bytes that were read. They can be more than those
-// of the body, because of chunks.
-func (s *stream) onReadLocked(n int) { s.consumeLocked(min(int64(n), s.unread)) }
 
 func (s *stream) consumeLocked(n int64) {
 	s.unread -= n

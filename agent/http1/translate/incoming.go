@@ -22,6 +22,9 @@ const (
 // IsTunnel reports whether the request asks for a tunnel that was not refused.
 func (m *Incoming) IsTunnel() bool { return m.framing == tunnel }
 
+// IsChunked reports whether each piece of the body becomes a chunk.
+func (m *Incoming) IsChunked() bool { return m.framing == chunked }
+
 // IsComplete reports whether a body of known length has arrived.
 func (m *Incoming) IsComplete() bool { return m.framing == sized && m.remaining == 0 }
 

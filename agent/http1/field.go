@@ -119,6 +119,9 @@ type Fields struct {
 	Framing Framing
 	Length  int64 // with Framing Sized; otherwise -1, or the Content-Length of a response without a body
 
+	// ConnectionAuth says that a field names a scheme that authenticates the connection, such as NTLM.
+	ConnectionAuth bool
+
 	Close       bool // the connection ends after this message
 	UpgradeAsk  bool // Connection names Upgrade
 	hasLength   bool
@@ -172,6 +175,8 @@ func (h *Fields) parse(rest []byte) error {
 			}
 		case TransferEncoding:
 			h.coding(f.Value)
+		case Other:
+			h.ConnectionAuth = h.ConnectionAuth || namesConnectionAuth(&f)
 		}
 		h.Fields = append(h.Fields, f)
 	}

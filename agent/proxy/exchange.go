@@ -101,6 +101,9 @@ func (x *exchange) findSession(wait bool) bool {
 	}
 	x.SessionID = x.client.ID
 	x.choose.Now, x.choose.Position = x.Began, x.p.position.Load()
+	if t := x.Pinned(); t != nil {
+		x.choose.Pinned = x.rt.ByTarget(t)
+	}
 	if x.rt.Balance == route.Hash {
 		x.choose.HashKey = affinity.HashKey(x.Request, x.Route, x.Origin.Client)
 	}
@@ -171,6 +174,7 @@ func (x *exchange) Refresh() {
 	rt := snap.Match(x.Request.Host, x.Request.Path)
 	if rt != nil && rt.SameQueue(x.rt.Candidates) && rt.Sticky == x.rt.Sticky {
 		x.enter(snap, rt)
+		x.choose.Pinned = rt.ByTarget(x.Pinned())
 	}
 }
 

@@ -19,6 +19,7 @@ type Chooser struct {
 	Client   *Client
 	HashKey  []byte
 	Home     []*balance.Instance // preferred for new clients: those of the member whose own address the client used
+	Pinned   *balance.Instance   // has authenticated the client connection; it stands in for a cookie
 	Reason   Reason              // the last instance was chosen for
 	WaitFor  *balance.Instance   // the client's own, which is full; with Full set
 	WaitMore bool                // with Full set: spare instances would do as well
@@ -161,6 +162,9 @@ func (c *Chooser) forSession() *balance.Instance {
 // sets WaitFor if that is full.
 func (c *Chooser) ownInstance() *balance.Instance {
 	i := c.ByTag[c.Client.Tag]
+	if i == nil && c.Client.hash == 0 {
+		i = c.Pinned
+	}
 	if i == nil {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 
 // Candidates are the instances of a service for one route. They never change.
@@ -180,4 +181,19 @@ func (c *Candidates) Unavailable() string {
 		return "no instance is available"
 	}
 	return c.reason
+}
+
+// ByTarget returns the instance with these connections if its clients may still use it, or nil.
+func (c *Candidates) ByTarget(t *upstream.Target) *Instance {
+	for _, i := range c.Active { // they have no tags until the cluster has a key
+		if i.Target() == t {
+			return i
+		}
+	}
+	for _, i := range c.ByTag {
+		if i.Target() == t {
+			return i
+		}
+	}
+	return nil
 }

@@ -60,6 +60,7 @@ func (x *Exchange) head() outcome {
 		if err := x.Response.Parse(head, x.Request.Method); err != nil {
 			return x.reject(err)
 		}
+		x.keepChallenged()
 		return answered
 	case notReady(err):
 		return pending

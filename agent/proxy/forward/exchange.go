@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -71,6 +72,7 @@ type try struct {
 	instance  Instance
 	pool      *upstream.Pool // that up came from
 	up        *http1.Conn
+	private   bool    // up belongs to the client connection, see private.go
 	reused    bool    // up carried a request before
 	stale     bool    // up was closed while it was idle: the same instance gets another try
 	expects   bool    // the body waits for a 100
@@ -165,7 +167,9 @@ func (x *Exchange) connect() bool {
 		}
 		x.End, x.Target = accesslog.EndUnreachable, i.Target()
 		i.Leave()
-		x.policy.Unreachable(i, err)
+		if !errors.Is(err, http2.ErrClosed) { // a private pool closes with its client: the instance is not at fault
+			x.policy.Unreachable(i, err)
+		}
 		x.refreshAfter(i)
 		again = nil
 	}
@@ -174,11 +178,12 @@ func (x *Exchange) connect() bool {
 // dial gets a connection to the instance: an idle one, unless it has to be fresh.
 func (x *Exchange) dial(t *upstream.Target, fresh bool) error {
 	now := time.Now()
-	pools := t.Pools(&x.c.Peer.Client)
-	if x.pool = pools.Requests; pools.Upgrades != nil && x.UpgradePasses() {
-		x.pool = pools.Upgrades
-	}
-	if !fresh && !x.c.opensStream(t) {
+	x.choosePool(t, x.needsPrivate(t))
+	switch {
+	case fresh:
+	case x.private:
+		x.up = x.pool.GetFor(x.login())
+	case !x.c.opensStream(t):
 		x.up = x.pool.Get(now, x.mostIdle())
 	}
 	if x.reused = x.up != nil || t.Multiplexed() && !fresh; x.up != nil {
@@ -273,12 +278,12 @@ func (x *Exchange) release(reuse bool) {
 	x.c.Carrier.Use(nil, nil)
 	looped, inLoop := x.up.Conn.(interface{ Rest(now time.Time) })
 	switch {
-	case !reuse || !x.body.Done() || !inLoop && x.c.opensStream(x.instance.Target()):
+	case !reuse || !x.body.Done() || !inLoop && !x.private && x.c.opensStream(x.instance.Target()):
 		x.up.Close()
 	case inLoop:
 		looped.Rest(time.Now())
 	default:
-		x.pool.Put(x.up, time.Now())
+		x.pool.PutFor(x.unfinishedLogin(), x.up, time.Now())
 	}
 	x.up = nil
 	x.instance.Leave()

@@ -21,7 +21,7 @@ type Continuation func() (keep bool)
 func (x *Exchange) Start(idle func(t *upstream.Target, most time.Duration, sure bool) *http1.Conn) Continuation {
 	i := x.policy.Choose(nil, false)
 	x.Chosen = i
-	if i == nil || !i.Target().Plain() || !x.c.HasWholeRequest() && !i.Target().Multiplexed() {
+	if i == nil || !i.Target().Plain() || x.needsPrivate(i.Target()) || !x.c.HasWholeRequest() && !i.Target().Multiplexed() {
 		return x.Forward // there is none without waiting, or a loop cannot use it
 	}
 	up := idle(i.Target(), x.mostIdle(), !x.Route.Retry.IsHarmless(x.Request))
@@ -72,7 +72,7 @@ func (x *Exchange) Receive() (Progress, Continuation) {
 	switch o := x.head(); {
 	case o == pending:
 		return Starved, nil
-	case o != answered, x.Response.Status == http.StatusSwitchingProtocols, x.HasRetryStatus(), x.policy.Binds(),
+	case o != answered, x.Response.Status == http.StatusSwitchingProtocols, x.HasRetryStatus(), x.policy.Binds(), x.private,
 		len(x.Config.Compress) > 0 && compress.Applies(x.Request, &x.Response, x.Config.Compress): // which computes for long
 		return Starved, func() bool {
 			if o == answered {

@@ -157,7 +157,7 @@ func (c *conn) converse(h handoff) (linger, back bool) {
 			}
 			return !c.x.HasReadRequest() || c.In.Buffered() > 0, false
 		}
-		unusual := h.unusual || c.x.Instance() != nil && !c.x.Instance().Target().Plain()
+		unusual := h.unusual || c.x.Instance() != nil && (!c.x.Instance().Target().Plain() || c.x.Pinned() != nil)
 		if !c.rest() {
 			return false, false
 		}

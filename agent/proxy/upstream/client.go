@@ -2,18 +2,23 @@ package upstream
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // Client is a client connection. An instance that gets PROXY protocol headers has separate
-// connections for each client connection, since a header has its address and port. They end
-// with the client connection.
+// connections for each client connection, since a header has its address and port. So has one
+// that authenticates connections, see Pin. They end with the client connection.
 type Client struct {
 	Addr  netip.AddrPort
 	Local netip.AddrPort // the address that the client has connected to
 
+	hasPins atomic.Bool // spares all other clients the lock
+
 	mu     sync.Mutex // guards the rest
 	pools  map[*Target]*Pools
+	pins   []*Target // the last used one is the last
 	closed bool
 }
 
@@ -25,6 +30,43 @@ func (t *Target) Pools(c *Client) *Pools {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return t.privateLocked(c)
+}
+
+// Pin returns pools that only this client uses, for connections that are authenticated as its user.
+func (t *Target) Pin(c *Client) *Pools {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pins = append(slices.DeleteFunc(c.pins, func(old *Target) bool { return old == t || old.Closed() }), t)
+	c.hasPins.Store(true)
+	return t.privateLocked(c)
+}
+
+// IsPinned reports whether Pin was called for the instance.
+func (c *Client) IsPinned(t *Target) bool {
+	return c.hasPins.Load() && c.lastPin(func(pin *Target) bool { return pin == t }) != nil
+}
+
+// Pinned returns the instance of a service for which Pin was called last, or nil.
+func (c *Client) Pinned(service string) *Target {
+	if !c.hasPins.Load() {
+		return nil
+	}
+	return c.lastPin(func(pin *Target) bool { return pin.Service == service })
+}
+
+func (c *Client) lastPin(matches func(*Target) bool) *Target {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, t := range slices.Backward(c.pins) {
+		if matches(t) {
+			return t
+		}
+	}
+	return nil
+}
+
+func (t *Target) privateLocked(c *Client) *Pools {
 	if p := c.pools[t]; p != nil {
 		return p
 	}

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,6 +58,23 @@ func (p *Pool) Get(now time.Time, most time.Duration) *http1.Conn {
 	}
 }
 
+// GetFor is Get for a pool of Pin. It returns the connection that is reserved for a login, or else one
+// that is not reserved. The idle time does not count, since a new connection would not be authenticated.
+func (p *Pool) GetFor(login uint64) *http1.Conn {
+	for {
+		p.mu.Lock()
+		c := p.shared.getFor(login)
+		if c == nil {
+			c = p.shared.getFor(0)
+		}
+		p.mu.Unlock()
+		if c == nil || c.Quiet() {
+			return c
+		}
+		c.Close()
+	}
+}
+
 // Dial creates a connection. For HTTP/2 it is a stream of one in the event loop home; nil: in any. That one exists
 // already, as a rule. With fresh set it is younger than the last end of another one.
 func (p *Pool) Dial(home http2.EventLoop, fresh bool) (*http1.Conn, error) {
@@ -68,9 +86,15 @@ func (p *Pool) Dial(home http2.EventLoop, fresh bool) (*http1.Conn, error) {
 }
 
 // Put returns a connection whose last response is complete, or closes it.
-func (p *Pool) Put(c *http1.Conn, now time.Time) {
+func (p *Pool) Put(c *http1.Conn, now time.Time) { p.PutFor(0, c, now) }
+
+// PutFor is Put for a connection that is reserved for the next step of a login, unless that is 0.
+func (p *Pool) PutFor(login uint64, c *http1.Conn, now time.Time) {
 	p.mu.Lock()
 	kept := p.shared.Put(c, now)
+	if kept {
+		p.shared.list[len(p.shared.list)-1].login = login
+	}
 	p.mu.Unlock()
 	if !kept {
 		c.Close()
@@ -118,6 +142,7 @@ type Stack struct {
 type idleConn struct {
 	*http1.Conn
 	since time.Time
+	login uint64 // see PutFor
 }
 
 // Get removes and returns the last used connection, unless it was idle for longer than most.
@@ -131,6 +156,16 @@ func (s *Stack) Get(now time.Time, most time.Duration) *http1.Conn {
 	return c
 }
 
+func (s *Stack) getFor(login uint64) *http1.Conn {
+	for i, c := range slices.Backward(s.list) {
+		if c.login == login {
+			s.cut(i, i+1)
+			return c.Conn
+		}
+	}
+	return nil
+}
+
 // Put adds a connection. It returns false if the connection has to be closed, also
 // because it has unexpected bytes.
 func (s *Stack) Put(c *http1.Conn, now time.Time) bool {
@@ -142,7 +177,7 @@ func (s *Stack) Put(c *http1.Conn, now time.Time) bool {
 		p.count.Add(-1)
 		return false
 	}
-	s.list = append(s.list, idleConn{c, now})
+	s.list = append(s.list, idleConn{Conn: c, since: now})
 	return true
 }
 

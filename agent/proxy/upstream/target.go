@@ -69,7 +69,7 @@ type Target struct {
 	opt      Options
 	settings atomic.Pointer[Settings]
 	shared   Pools   // for all clients, unless the instance gets PROXY protocol headers
-	clients  clients // if it does
+	clients  clients // if it does, and for clients that are pinned to it
 
 	alive context.Context // ends when the instance's member fails
 	fail  context.CancelFunc
@@ -155,7 +155,13 @@ type Pools struct {
 
 // newPools creates no connection.
 func (t *Target) newPools(c *Client) Pools {
-	pool := func(dial dialer) *Pool { return newPool(dial, t.maxIdle, t.opt.Loops) }
+	maxIdle := func() int {
+		if c != nil && c.hasPins.Load() {
+			return max(1, t.maxIdle()) // a login takes several requests on one connection
+		}
+		return t.maxIdle()
+	}
+	pool := func(dial dialer) *Pool { return newPool(dial, maxIdle, t.opt.Loops) }
 	http1 := pool(func(http2.EventLoop, bool) (net.Conn, error) { return t.dial(c, "http/1.1") })
 	if t.Protocol != H2 && t.Protocol != H2C {
 		return Pools{Requests: http1}

@@ -44,7 +44,7 @@ test: setup ## run the tests of PKG (default: all), among them 60 simulated clus
 # The race detector needs minutes for these tests and cannot find anything in them:
 # they have one goroutine, or differ from others only in what fails. In Start_atAnotherAddress
 # hashicorp/raft itself reads a server's id while it changes its address. Prefixes of names.
-UNRACED := Start_atAnotherAddress Sim Linearizable Partition_ Rebalance_ Reap_ ForceLeave Move_survives Start_keepsItsPlace \
+UNRACED := Start_atAnotherAddress SameSite_inChromium Sim Linearizable Partition_ Rebalance_ Reap_ ForceLeave Move_survives Start_keepsItsPlace \
 	Stop_a Stop_two Leave_isGone Leave_takenBack Leave_underWriters Drain_endedHalfWay Drain_leavesOne Drain_survives Drain_two \
 	Failover_copies Failover_deleted Failover_owner Failover_returning ConcurrentWrites SessionExpiry AcknowledgedCopies \
 	CatchUp_ Detached_ Handoff_ LongAbsence_ Repair_ Takeover_ Recover_ Voters_ Cluster_followersOutsideRaft Stores_sessionExpires Core_reapsAcrossTerms

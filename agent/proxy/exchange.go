@@ -101,9 +101,6 @@ func (x *exchange) findSession(wait bool) bool {
 	}
 	x.SessionID = x.client.ID
 	x.choose.Now, x.choose.Position = x.Began, x.p.position.Load()
-	if t := x.Pinned(); t != nil {
-		x.choose.Pinned = x.rt.ByTarget(t)
-	}
 	if x.rt.Balance == route.Hash {
 		x.choose.HashKey = affinity.HashKey(x.Request, x.Route, x.Origin.Client)
 	}
@@ -114,6 +111,9 @@ func (x *exchange) findSession(wait bool) bool {
 func (x *exchange) Choose(again forward.Instance, wait bool) forward.Instance {
 	if wait || x.Tries > 0 {
 		x.choose.Now = time.Now()
+	}
+	if t := x.Pinned(); t != nil {
+		x.choose.Pinned = x.rt.ByTarget(t)
 	}
 	i, _ := again.(*balance.Instance)
 	switch {
@@ -226,12 +226,13 @@ func (x *exchange) appendBinding(dst, session []byte, i *balance.Instance) []byt
 		if len(affinity.CookieValue(x.Request, s.Cookie)) == 0 {
 			return dst
 		}
-		return affinity.AppendExpiredCookie(dst, s, x.Origin.HTTPS)
+		dst = affinity.AppendExpiredCookie(dst, s, x.Origin.HTTPS)
+		return affinity.AppendExpiredMarker(dst, x.Request, s, x.Origin.HTTPS)
 	}
-	id := x.SessionID
+	id, asked := x.SessionID, false
 	if len(session) > 0 {
 		if _, _, err := x.p.sessions.Parse(string(session)); err == nil {
-			id = string(session)
+			id, asked = string(session), true
 		} else {
 			x.p.log.Warn("application returned an invalid session id", "instance", i.ID, "error", err)
 		}
@@ -239,14 +240,24 @@ func (x *exchange) appendBinding(dst, session []byte, i *balance.Instance) []byt
 	if id == "" || i.Tag == "" {
 		return dst
 	}
-	if c.State == affinity.MissingID && id == x.SessionID {
-		i.NewSessions.Add(1)
-	}
 	c.Bind(&x.Response, id, i.Tag)
 	if id == c.ID && !c.FromApplication && (c.Tag == i.Tag || x.sharesCookie()) {
 		return dst
 	}
-	return affinity.AppendCookie(dst, s, id, i.Tag, x.Origin.HTTPS)
+	// An application that issues its own id has replaced the user's session, so the cookie has to follow.
+	if !asked && c.MayHoldBack() && !c.IssuesID(&x.Response) {
+		return dst
+	}
+	if c.State == affinity.MissingID && id == x.SessionID {
+		i.NewSessions.Add(1)
+	}
+	return x.appendCookie(dst, id, i.Tag)
+}
+
+// appendCookie adds the Set-Cookie lines that bind the client.
+func (x *exchange) appendCookie(dst []byte, id, tag string) []byte {
+	dst = affinity.AppendCookie(dst, &x.rt.Sticky, id, tag, x.Origin.HTTPS)
+	return affinity.AppendMarker(dst, x.Request, &x.rt.Sticky, x.Origin.HTTPS)
 }
 
 // sharesCookie reports whether the cookie names a living instance of another service:

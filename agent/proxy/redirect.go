@@ -108,9 +108,9 @@ func (x *exchange) remoteInstance() *balance.Instance {
 
 // cannotFollow reports whether a redirect would fail: clients do not follow one with an
 // upgrade, OPTIONS * has no address, and an id that cannot be verified cannot be in a
-// token.
+// token. Nor can an id that the browser holds back: a token for a new one would replace it.
 func (x *exchange) cannotFollow() bool {
-	return x.UpgradePasses() || x.Request.Target[0] == '*' || x.client.State == affinity.UnverifiedID
+	return x.UpgradePasses() || x.Request.Target[0] == '*' || x.client.State == affinity.UnverifiedID || x.client.MayHoldBack()
 }
 
 // fingerprint returns that of the client. The address of a trusted proxy is not the
@@ -142,7 +142,7 @@ func (x *exchange) redeem(base string, token []byte) []byte {
 	case err != nil:
 		x.p.log.Debug("redirect token refused", "route", x.rt.Name, "error", err)
 	case replaces:
-		return affinity.AppendCookie(nil, &x.rt.Sticky, claims.ID, claims.Tag, x.Origin.HTTPS)
+		return x.appendCookie(nil, claims.ID, claims.Tag)
 	}
 	return nil
 }

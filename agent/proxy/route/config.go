@@ -254,6 +254,14 @@ const (
 	SecureOff  Secure = "off"
 )
 
+// Marker returns the name of the cookie which shows that a browser has the Strict one, or "".
+func (s *Sticky) Marker() string {
+	if s.Cookie == "" || s.SameSite != "Strict" {
+		return ""
+	}
+	return s.Cookie + "-set"
+}
+
 // SameSite is the attribute of that name: "Lax", "Strict" or "None".
 type SameSite string
 
@@ -375,8 +383,10 @@ func (r *Route) Cookies(routes []Route) []string {
 	for i := range routes {
 		o := &routes[i]
 		otherHost := single(r.Host) && single(o.Host) && !strings.EqualFold(r.Host, o.Host) && o.Sticky.Domain == ""
-		if name := o.Sticky.Cookie; name != "" && !otherHost && !slices.Contains(names, name) {
-			names = append(names, name)
+		for _, name := range []string{o.Sticky.Cookie, o.Sticky.Marker()} {
+			if name != "" && !otherHost && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
 		}
 	}
 	return names

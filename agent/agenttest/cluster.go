@@ -19,7 +19,6 @@ import (
 	"github.com/rondel-project/rondel/agent/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/gossip/gossiptest"
-	_ "github.com/rondel-project/rondel/agent/internal/contain/containtest" // a contained bug fails the tests
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/secret"

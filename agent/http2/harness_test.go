@@ -14,10 +14,14 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/rondel-project/rondel/agent/internal/apptest"
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { leaktest.Main(m) }
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	leaktest.Main(m)
+}
 
 // peer is the client's end of a connection. It reads and writes single frames.
 type peer struct {

@@ -18,10 +18,14 @@ import (
 	"github.com/quic-go/quic-go/quicvarint"
 
 	"github.com/rondel-project/rondel/agent/internal/apptest"
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { leaktest.Main(m) }
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	leaktest.Main(m)
+}
 
 // certificate is that of the standard library's test server.
 var certificate = sync.OnceValue(func() []tls.Certificate {

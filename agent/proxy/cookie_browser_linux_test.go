@@ -117,7 +117,7 @@ func browse(t *testing.T, chromium, url string) {
 		"--disable-background-networking", "--ignore-certificate-errors", "--password-store=basic", "--user-data-dir="+profile,
 		"--disable-site-isolation-trials", "--disable-features=BackForwardCache,RenderDocument", // one process is faster
 		"--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND", url)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
@@ -27,7 +28,10 @@ import (
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { leaktest.Main(m) }
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	leaktest.Main(m)
+}
 
 // app is an instance: a listener with a handler per connection.
 type app struct {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/replicate/message"
@@ -15,7 +16,10 @@ import (
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { leaktest.Main(m) }
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	leaktest.Main(m)
+}
 
 // trio is three Nodes on a reliable network, with tables from the test. It shows one rule
 // at a time; the simulation tests all of them together.

@@ -10,11 +10,15 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/agent/tunnel"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { leaktest.Main(m) }
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	leaktest.Main(m)
+}
 
 func listen(t *testing.T) *net.TCPListener {
 	t.Helper()

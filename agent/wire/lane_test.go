@@ -11,10 +11,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { leaktest.Main(m) }
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	leaktest.Main(m)
+}
 
 func TestSend_arrivesInOrder(t *testing.T) {
 	t.Parallel()

@@ -3,8 +3,11 @@ package server
 import (
 	"testing"
 
-	_ "github.com/rondel-project/rondel/agent/internal/contain/containtest" // a contained bug fails the tests
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { leaktest.Main(m) }
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	leaktest.Main(m)
+}

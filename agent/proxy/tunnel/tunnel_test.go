@@ -11,7 +11,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/http1"
-	_ "github.com/rondel-project/rondel/agent/internal/contain/containtest" // a contained bug fails the tests
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )

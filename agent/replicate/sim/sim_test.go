@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/rondel-project/rondel/agent/internal/contain/containtest" // a contained bug fails the tests
 	"github.com/rondel-project/rondel/agent/ring"
 )
 

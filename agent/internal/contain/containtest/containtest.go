@@ -9,7 +9,8 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/contain"
 )
 
-func init() {
+// FailOnBugs makes a contained runtime error stop the process. TestMain calls it.
+func FailOnBugs() {
 	contain.Observe = func(p any) {
 		if _, ok := p.(runtime.Error); ok {
 			go panic(fmt.Sprintf("%v\n\n%s", p, debug.Stack())) // where nothing recovers it

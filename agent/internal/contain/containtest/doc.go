@@ -1,3 +1,3 @@
-// Package containtest keeps containment from hiding bugs. In a test binary that imports it, a
+// Package containtest keeps containment from hiding bugs. After FailOnBugs, a
 // runtime error such as a nil dereference stops the process. Panics that a test injects are contained.
 package containtest

@@ -1,0 +1,12 @@
+package agent_test
+
+import (
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
+)
+
+func TestMain(m *testing.M) {
+	containtest.FailOnBugs()
+	m.Run()
+}

@@ -176,7 +176,9 @@ func (h *Fields) parse(rest []byte) error {
 		case TransferEncoding:
 			h.coding(f.Value)
 		case Other:
-			h.ConnectionAuth = h.ConnectionAuth || namesConnectionAuth(&f)
+			if len(f.Name) >= len("authorization") && namesConnectionAuth(&f) {
+				h.ConnectionAuth = true
+			}
 		}
 		h.Fields = append(h.Fields, f)
 	}

@@ -112,7 +112,7 @@ func (x *exchange) Choose(again forward.Instance, wait bool) forward.Instance {
 	if wait || x.Tries > 0 {
 		x.choose.Now = time.Now()
 	}
-	if t := x.Pinned(); t != nil {
+	if t := x.Peer.Pinned(x.rt.Service); t != nil {
 		x.choose.Pinned = x.rt.ByTarget(t)
 	}
 	i, _ := again.(*balance.Instance)
@@ -174,7 +174,7 @@ func (x *exchange) Refresh() {
 	rt := snap.Match(x.Request.Host, x.Request.Path)
 	if rt != nil && rt.SameQueue(x.rt.Candidates) && rt.Sticky == x.rt.Sticky {
 		x.enter(snap, rt)
-		x.choose.Pinned = rt.ByTarget(x.Pinned())
+		x.choose.Pinned = rt.ByTarget(x.Peer.Pinned(x.rt.Service))
 	}
 }
 

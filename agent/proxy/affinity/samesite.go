@@ -38,7 +38,7 @@ func isCrossSite(q *http1.Request, s *route.Sticky) bool {
 	if site := q.Value("sec-fetch-site"); site != nil {
 		return string(site) == "cross-site"
 	}
-	from := q.Value("origin") // "null" if the browser hides it, as it does from HTTPS to HTTP
+	from := q.Value("origin")                         // "null" if the browser hides it, as it does from HTTPS to HTTP
 	if len(from) == 0 && string(q.Method) != "POST" { // a POST without Origin is a script's, which needs its cookie
 		from = q.Value("referer")
 	}

@@ -60,7 +60,9 @@ func (x *Exchange) head() outcome {
 		if err := x.Response.Parse(head, x.Request.Method); err != nil {
 			return x.reject(err)
 		}
-		x.keepChallenged()
+		if x.Response.ConnectionAuth && x.Response.Status >= 200 {
+			x.keepChallenged(x.c)
+		}
 		return answered
 	case notReady(err):
 		return pending

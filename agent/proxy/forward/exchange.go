@@ -14,6 +14,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 	"github.com/rondel-project/rondel/agent/trace"
@@ -29,6 +30,7 @@ type Exchange struct {
 	Request   *http1.Request
 	Response  http1.Response // of the instance that answered last
 	RequestID [32]byte
+	Peer      *listener.Peer
 	Origin    header.Origin
 	Began     time.Time
 	Memory    *any // for the policy: it lasts as long as the client connection
@@ -109,7 +111,7 @@ func (x *Exchange) Begin(c *Client) Policy {
 		policy = c.Policy(x)
 	}
 	*x = Exchange{} // a literal with values would be built in another place and copied
-	x.c, x.policy, x.Request, x.Memory = c, policy, &c.Request, c.Memory
+	x.c, x.policy, x.Request, x.Peer, x.Memory = c, policy, &c.Request, c.Peer, c.Memory
 	x.replay, x.Response.Fields = replay, fields
 	x.Began = time.Now()
 	x.since = x.Began
@@ -178,11 +180,11 @@ func (x *Exchange) connect() bool {
 // dial gets a connection to the instance: an idle one, unless it has to be fresh.
 func (x *Exchange) dial(t *upstream.Target, fresh bool) error {
 	now := time.Now()
-	x.choosePool(t, x.needsPrivate(t))
+	x.choosePool(x.c, t, x.UpgradePasses())
 	switch {
 	case fresh:
 	case x.private:
-		x.up = x.pool.GetFor(x.login())
+		x.up = x.pool.GetFor(x.c.login())
 	case !x.c.opensStream(t):
 		x.up = x.pool.Get(now, x.mostIdle())
 	}
@@ -283,7 +285,7 @@ func (x *Exchange) release(reuse bool) {
 	case inLoop:
 		looped.Rest(time.Now())
 	default:
-		x.pool.PutFor(x.unfinishedLogin(), x.up, time.Now())
+		x.pool.PutFor(x.c.unfinishedLogin(x.Response.Status), x.up, time.Now())
 	}
 	x.up = nil
 	x.instance.Leave()

@@ -132,7 +132,9 @@ func (x *Exchange) Step(space []byte) Progress {
 	case f.failure != nil:
 		return x.OnInstanceError(f.failure)
 	case f.body.Done():
-		x.complete()
+		x.recordResponse()
+		x.release(f.reusable)
+		f.keep = f.keep && x.body.Done()
 		return Ended
 	}
 	piece, done, err := f.body.Next(x.up, space)
@@ -151,17 +153,10 @@ func (x *Exchange) Step(space []byte) Progress {
 	return x.toClient(piece)
 }
 
-// complete ends a try whose response was read to its end.
-func (x *Exchange) complete() {
-	x.recordResponse()
-	x.release(x.flow.reusable)
-	x.flow.keep = x.flow.keep && x.body.Done()
-}
-
 // toClient writes to the client.
 func (x *Exchange) toClient(out []byte) Progress {
 	if x.private && x.c.Parent != nil && x.flow.failure == nil && x.flow.body.Done() {
-		return x.releaseAndSend(out)
+		return releaseAndSend(x, out)
 	}
 	_, err := x.c.In.Write(out)
 	blocked := errors.Is(err, netloop.ErrAgain)

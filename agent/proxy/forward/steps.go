@@ -21,7 +21,7 @@ type Continuation func() (keep bool)
 func (x *Exchange) Start(idle func(t *upstream.Target, most time.Duration, sure bool) *http1.Conn) Continuation {
 	i := x.policy.Choose(nil, false)
 	x.Chosen = i
-	if i == nil || !i.Target().Plain() || x.needsPrivate(i.Target()) || !x.c.HasWholeRequest() && !i.Target().Multiplexed() {
+	if i == nil || !i.Target().Plain() || x.c.needsPrivate(i.Target()) || !x.c.HasWholeRequest() && !i.Target().Multiplexed() {
 		return x.Forward // there is none without waiting, or a loop cannot use it
 	}
 	up := idle(i.Target(), x.mostIdle(), !x.Route.Retry.IsHarmless(x.Request))

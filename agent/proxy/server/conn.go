@@ -157,7 +157,8 @@ func (c *conn) converse(h handoff) (linger, back bool) {
 			}
 			return !c.x.HasReadRequest() || c.In.Buffered() > 0, false
 		}
-		unusual := h.unusual || c.x.Instance() != nil && (!c.x.Instance().Target().Plain() || c.x.Pinned() != nil)
+		i := c.x.Instance()
+		unusual := h.unusual || i != nil && (!i.Target().Plain() || c.Peer.IsPinned(i.Target()))
 		if !c.rest() {
 			return false, false
 		}

@@ -1,9 +1,10 @@
 package api
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -145,8 +146,11 @@ func (s Sessions) Rotate(ctx context.Context, id string, opts ...Option) (*Mutat
 
 // Export returns a session as JSON text for Import, with each value as it was sent.
 func (s Sessions) Export(ctx context.Context, id string) ([]byte, error) {
-	var out json.RawMessage
-	_, err := s.c.read(ctx, call{method: http.MethodGet, path: path("/v1/sessions", id)}, &out)
+	// A session may nest deeper than encoding/json reads.
+	out, _, err := s.c.readBody(ctx, call{method: http.MethodGet, path: path("/v1/sessions", id)})
+	if out = bytes.TrimSpace(out); err == nil && !bytes.HasPrefix(out, []byte("{")) {
+		return nil, fmt.Errorf("%s: %s", s.c.at.shown, notAPI)
+	}
 	return out, err
 }
 

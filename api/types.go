@@ -456,11 +456,20 @@ type Session struct {
 	Group      string                     `json:"Group"`
 	Principal  string                     `json:"Principal"`
 	Attributes map[string]json.RawMessage `json:"Attributes"` // JSON text as sent; see [Binary]
+	Encoded    []EncodedAttribute         `json:"Encoded,omitempty"`
 	Owner      string                     `json:"Owner"`
 	Replicas   []string                   `json:"Replicas"`
 	Missing    int                        `json:"Missing,omitempty"` // replicas that the session should have beside these
 	Stale      bool                       `json:"Stale,omitempty"`   // read from a copy that may be out of date
 	ETag       string                     `json:"-"`                 // from the header, for [WithIfMatch] and [WithIfNoneMatch]
+}
+
+// EncodedAttribute has the bytes of an attribute that [Session.Attributes] cannot show exactly. It is
+// either a Redis client's field whose name is not text, and is missing there, or a JSON value that
+// has the form of [Binary].
+type EncodedAttribute struct {
+	Name  []byte `json:"Name"`
+	Value []byte `json:"Value"`
 }
 
 // SessionCreate describes a new session. All fields are optional.

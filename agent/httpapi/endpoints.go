@@ -107,7 +107,7 @@ func (s *Server) endpoints() []endpoint {
 
 		{"POST", "/v1/sessions", operation(s.sessionCreate), changes, token.Anyone},
 		{"GET", "/v1/sessions", handler(s.sessionList), "prefix group principal limit after", token.Operator},
-		{"POST", "/v1/sessions/import", s.forOperators(s.sessionImport), changes, token.Operator},
+		{"POST", "/v1/sessions/import", handler(s.serveImport), changes, token.Operator},
 		{"GET", "/v1/sessions/:id", operation(sessionGet), reads, token.Anyone},
 		{"GET", "/v1/sessions/:id/explain", handler(s.sessionExplain), "", token.Anyone},
 		{"PATCH", "/v1/sessions/:id", operation(sessionPatch), changes, token.Anyone},

@@ -92,12 +92,12 @@ func engineError(r *session.Response) *api.Error {
 }
 
 // bodyTooLarge is the error for the body of an operation. It names the largest attribute.
-func (s *Server) bodyTooLarge(p *parameters) *api.Error {
+func (s *Server) bodyTooLarge(p *parameters, limit int) *api.Error {
 	largest := p.names[1]
 	if largest == "" {
 		largest = jsontext.LargestMember(p.body, "Attributes")
 	}
-	e := failure(http.StatusRequestEntityTooLarge, api.CodeTooLarge, "the body is larger than %d bytes, a session may hold %d (session.max_size)", s.MaxBody(), s.rules.Load().maxSession)
+	e := failure(http.StatusRequestEntityTooLarge, api.CodeTooLarge, "the body is larger than %d bytes, a session may hold %d (session.max_size)", limit, s.rules.Load().maxSession)
 	if largest != "" {
 		e.Message += fmt.Sprintf("; its largest attribute is %q", largest)
 	}

@@ -22,7 +22,7 @@ import (
 // as it is.
 func pastedID(text string) string {
 	if session.ID(text).IsKey() {
-		return text
+		return string(session.IDFromText(text))
 	}
 	if plain, err := url.PathUnescape(text); err == nil {
 		text = plain
@@ -44,7 +44,7 @@ func (s *Server) sessionExplain(r *request) (any, error) {
 		return nil, failure(http.StatusServiceUnavailable, api.CodeOverloaded,
 			"too many explanations without a token, each of which asks all members; try again later, or send a token")
 	}
-	out := api.SessionExplanation{ID: id, Slot: int(slot), Last: s.o.Catalog.LastRequest(r.Context(), id), Moves: s.moves.of(slot)}
+	out := api.SessionExplanation{ID: session.ID(id).Text(), Slot: int(slot), Last: s.o.Catalog.LastRequest(r.Context(), id), Moves: s.moves.of(slot)}
 	out.Owner, out.Copies = s.o.Sessions.Copies(r.Context(), session.ID(id))
 	out.Copies = list(out.Copies)
 	overview.Explain(&out)

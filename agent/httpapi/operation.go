@@ -131,10 +131,12 @@ func (x *exchange) reply(err error) {
 func (s *Server) Flush() { s.o.Sessions.Flush() }
 
 // serve implements action: it runs the operation for a request that net/http carries.
-func (o operation) serve(s *Server, r *request) error {
+func (o operation) serve(s *Server, r *request) error { return o.serveUpTo(s, r, s.MaxBody()) }
+
+func (o operation) serveUpTo(s *Server, r *request, maxBody int) error {
 	var err error
-	if r.parameters.body, err = r.readBody(s.MaxBody()); errors.Is(err, errBodyTooLarge) {
-		return s.bodyTooLarge(&r.parameters)
+	if r.parameters.body, err = r.readBody(maxBody); errors.Is(err, errBodyTooLarge) {
+		return s.bodyTooLarge(&r.parameters, maxBody)
 	} else if err != nil {
 		return err
 	}
@@ -151,12 +153,6 @@ func (o operation) serve(s *Server, r *request) error {
 	}
 	out.write(r.w, r.method)
 	return nil
-}
-
-// forOperators returns an endpoint with an operation that net/http always carries: event loops
-// check no tokens.
-func (s *Server) forOperators(o operation) handler {
-	return func(r *request) (any, error) { return nil, o.serve(s, r) }
 }
 
 // responses is a session.Waiter for a goroutine that waits.

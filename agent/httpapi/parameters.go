@@ -106,7 +106,7 @@ func (p *parameters) json() ([]byte, error) {
 // request returns a request to the session engine with all that header and query say.
 // An Idempotency-Key is bound to body.
 func (p *parameters) request(kind session.Kind, body ...[]byte) (*session.Request, error) {
-	req := &session.Request{Kind: kind, ID: session.ID(p.names[0])}
+	req := &session.Request{Kind: kind, ID: session.IDFromText(p.names[0])}
 	if err := p.readQuery(req); err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/session"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -94,7 +95,7 @@ func (s *Server) ringLocate(r *request) (any, error) {
 	if t.Epoch == 0 {
 		return nil, failure(http.StatusServiceUnavailable, api.CodeNoLeader, "this agent has no table yet: the cluster has no leader, or the agent has not reached it")
 	}
-	slot, err := s.o.Ring.Locate(r.names[0])
+	slot, err := s.o.Ring.Locate(string(session.IDFromText(r.names[0])))
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/base64"
 	"slices"
 	"strconv"
@@ -83,7 +84,7 @@ func (v *view) appendJSON(b []byte) []byte {
 		size += len(a.Name) + len(a.Value)*4/3 + 64
 	}
 	b = slices.Grow(b, size)
-	b = jsontext.AppendString(append(b, `{"ID":`...), string(v.id))
+	b = jsontext.AppendString(append(b, `{"ID":`...), v.id.Text())
 	b = strconv.AppendUint(append(b, `,"Version":`...), v.version.Ver, 10)
 	b = appendTime(append(b, `,"Created":`...), v.created)
 	b = appendTime(append(b, `,"Accessed":`...), v.accessed)
@@ -94,8 +95,13 @@ func (v *view) appendJSON(b []byte) []byte {
 	b = jsontext.AppendString(append(b, `,"Principal":`...), v.principal)
 	b = append(b, `,"Attributes":{`...)
 	first := true
+	var encoded []*session.Attr
 	for _, a := range v.attrs {
 		if a.Dead {
+			continue
+		}
+		if v.id.IsKey() && !session.IsText(a.Name) {
+			encoded = append(encoded, a)
 			continue
 		}
 		if !first {
@@ -107,15 +113,46 @@ func (v *view) appendJSON(b []byte) []byte {
 			b = appendKeyValue(b, a.Value)
 		} else {
 			b = appendValue(b, a)
+			if looksBinary(a) {
+				encoded = append(encoded, a)
+			}
 		}
 	}
-	b = jsontext.AppendString(append(b, `},"Owner":`...), v.owner)
+	b = appendEncoded(append(b, '}'), encoded)
+	b = jsontext.AppendString(append(b, `,"Owner":`...), v.owner)
 	b = appendNames(append(b, `,"Replicas":`...), v.replicas)
 	b = appendMissing(b, v.missing)
 	if v.stale {
 		b = append(b, `,"Stale":true`...)
 	}
 	return append(b, '}')
+}
+
+// looksBinary reports whether a JSON attribute has the form in which binary ones are shown.
+func looksBinary(a *session.Attr) bool {
+	if a.Type != "" || len(a.Value) == 0 || a.Value[0] != '{' {
+		return false
+	}
+	// The first letter of the first key spares most objects the search.
+	if _, key, _ := bytes.Cut(a.Value, []byte(`"`)); len(key) == 0 || key[0] != 'B' && key[0] != 'C' && key[0] != '\\' {
+		return false
+	}
+	_, _, ok := readBinary(a.Value)
+	return ok
+}
+
+// appendEncoded appends the field Encoded of api.Session, if there are such attributes.
+func appendEncoded(b []byte, attrs []*session.Attr) []byte {
+	if len(attrs) == 0 {
+		return b
+	}
+	b = append(b, `,"Encoded":[`...)
+	for _, a := range attrs {
+		b = base64.StdEncoding.AppendEncode(append(b, `{"Name":"`...), []byte(a.Name))
+		b = base64.StdEncoding.AppendEncode(append(b, `","Value":"`...), a.Value)
+		b = append(b, `"},`...)
+	}
+	return append(b[:len(b)-1], ']')
 }
 
 func appendValue(b []byte, a *session.Attr) []byte {
@@ -191,7 +228,7 @@ func appendMutation(b []byte, kind session.Kind, resp *session.Response) []byte 
 	if kind == session.Rotate {
 		id = resp.NewID
 	}
-	b = jsontext.AppendString(append(b, `{"ID":`...), string(id))
+	b = jsontext.AppendString(append(b, `{"ID":`...), id.Text())
 	b = strconv.AppendUint(append(b, `,"Version":`...), resp.Version.Ver, 10)
 	b = jsontext.AppendString(append(b, `,"Owner":`...), resp.OwnerName)
 	b = appendNames(append(b, `,"Replicas":`...), resp.ReplicaNames)

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"encoding/base64"
-	"errors"
 	"net/http"
 	"strconv"
 	"time"
@@ -44,15 +43,10 @@ func (s *Server) sessionCreate(p *parameters) (*session.Request, error) {
 }
 
 func readCreate(text []byte, req *session.Request) error {
-	return jsontext.ReadObject(text, "session", createFields(req)...)
-}
-
-// createFields returns the fields that new and imported sessions have.
-func createFields(req *session.Request) []jsontext.Field {
-	return append(propertyFields(req), jsontext.Field{Name: "Attributes", Into: func(b []byte) (err error) {
+	return jsontext.ReadObject(text, "session", append(propertyFields(req), jsontext.Field{Name: "Attributes", Into: func(b []byte) (err error) {
 		req.Attrs, err = readAttributes(b, false)
 		return err
-	}})
+	}})...)
 }
 
 // propertyFields returns the fields beside the attributes. All but TTL count only when the session is
@@ -74,68 +68,6 @@ func label(into *string) func([]byte) error {
 		}
 		return checkName("name", *into)
 	}
-}
-
-// maxVersion is the highest version of an imported session: JSON numbers are exact up to there.
-const maxVersion = 1 << 53
-
-// sessionImport reads a session as GET has returned it.
-func (s *Server) sessionImport(p *parameters) (*session.Request, error) {
-	text, err := p.json()
-	if err != nil {
-		return nil, err
-	}
-	if text == nil {
-		return nil, badRequest("the body is empty; want a session as GET /v1/sessions/:id returns it")
-	}
-	req, err := p.request(session.Import, text)
-	if err != nil {
-		return nil, err
-	}
-	var id string
-	var created, expires time.Time
-	req.Saved = &session.Saved{}
-	ignore := func([]byte) error { return nil }
-	err = jsontext.ReadObject(text, "session", append(createFields(req),
-		jsontext.Field{Name: "ID", Into: &id},
-		jsontext.Field{Name: "Version", Into: &req.Saved.Version},
-		jsontext.Field{Name: "Created", Into: &created},
-		jsontext.Field{Name: "Expires", Into: &expires},
-		jsontext.Field{Name: "Accessed", Into: ignore},
-		jsontext.Field{Name: "Owner", Into: ignore},
-		jsontext.Field{Name: "Replicas", Into: ignore},
-		jsontext.Field{Name: "Missing", Into: ignore},
-		jsontext.Field{Name: "Stale", Into: ignore},
-	)...)
-	switch {
-	case err != nil:
-		return nil, err
-	case id == "" || created.IsZero() || expires.IsZero() || req.TTL == 0 || req.MaxAge == 0:
-		return nil, badRequest("session: one of ID, Created, Expires, TTL and MaxAge is missing; want a session as GET /v1/sessions/:id returns it")
-	case req.Saved.Version < 1 || req.Saved.Version > maxVersion:
-		return nil, badRequest("session: Version: want a number from 1 to %d", maxVersion)
-	}
-	req.ID = session.ID(id)
-	switch {
-	case req.ID.IsKey():
-		readKeyValues(req.Attrs)
-	case !req.ID.IsOwn():
-		if _, err = s.o.Sessions.MintBeside(req.ID); errors.Is(err, session.ErrForeignID) || errors.Is(err, session.ErrUnknownKey) {
-			return nil, failure(http.StatusConflict, api.CodeForeignID, "another cluster has issued the session's id: `rondel snapshot save` there and `rondel snapshot restore -force` here make its ids valid")
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	now := time.Now()
-	req.Saved.Created, req.Saved.Age = created.UnixMilli(), max(0, now.Sub(created))
-	req.Saved.Left = min(expires.Sub(now), req.MaxAge-req.Saved.Age)
-	if session.MarksNoExpiry(req.ID, req.TTL) {
-		req.Saved.Left = session.Forever
-	}
-	if req.Saved.Left <= 0 {
-		return nil, failure(http.StatusConflict, api.CodeSessionEnded, "the session's time was over at %s", expires.Format(time.RFC3339))
-	}
-	return req, nil
 }
 
 // lifetime returns a function that reads a duration above zero.
@@ -222,6 +154,10 @@ func readAttributes(text []byte, patch bool) ([]session.Attr, error) {
 	if err != nil {
 		return nil, err
 	}
+	return attributesOf(members, patch)
+}
+
+func attributesOf(members []jsontext.Member, patch bool) ([]session.Attr, error) {
 	out := make([]session.Attr, 0, len(members))
 	for _, m := range members {
 		if err := checkName("attribute name", m.Name); err != nil {
@@ -267,25 +203,13 @@ func readBinary(text []byte) (value []byte, contentType string, ok bool) {
 	return value, contentType, true
 }
 
-// readKeyValues turns the values of a key's fields into the bytes that appendKeyValue has shown.
-func readKeyValues(attrs []session.Attr) {
-	for i := range attrs {
-		a := &attrs[i]
-		var text string
-		if a.Type == "" && jsontext.ReadString(a.Value, &text) == nil {
-			a.Value = []byte(text)
-		}
-		a.Type = ""
-	}
-}
-
 // sessionList is not an operation: all owners take part.
 func (s *Server) sessionList(r *request) (any, error) {
 	o := session.Filter{
-		Prefix:    r.query.Get("prefix"),
+		Prefix:    string(session.IDFromText(r.query.Get("prefix"))),
 		Group:     r.query.Get("group"),
 		Principal: r.query.Get("principal"),
-		After:     r.query.Get("after"),
+		After:     string(session.IDFromText(r.query.Get("after"))),
 		Limit:     defaultPage,
 	}
 	if text := r.query.Get("limit"); text != "" {
@@ -298,7 +222,7 @@ func (s *Server) sessionList(r *request) (any, error) {
 	found, err := s.o.Sessions.List(r.Context(), o)
 	entries := make([]api.SessionListEntry, len(found))
 	for i, x := range found {
-		entries[i] = api.SessionListEntry{ID: string(x.ID), Size: x.Size, Version: x.Version, Group: x.Group, Principal: x.Principal}
+		entries[i] = api.SessionListEntry{ID: x.ID.Text(), Size: x.Size, Version: x.Version, Group: x.Group, Principal: x.Principal}
 	}
 	return entries, err
 }

@@ -15,6 +15,7 @@ const (
 	Protocol1 Protocol = 1 // release 9cec3f5
 	Protocol2 Protocol = 2 // release d9758204
 	// Protocol3 adds session.Request.Watch and rpc.Subscriptions.
+	// Its rpc.ListSessions also carries prefixes and cursors that are not UTF-8.
 	Protocol3 Protocol = 3
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

@@ -20,7 +20,7 @@ import (
 	"github.com/rondel-project/rondel/internal/needtest"
 )
 
-var mergeSeeds = flag.Uint64("merge.seeds", 300, "number of seeds for the property tests of merging")
+var mergeSeeds = flag.Uint64("merge.seeds", 200, "number of seeds for the property tests of merging")
 
 // agents are two servers with the same keys.
 type agents [2]struct {

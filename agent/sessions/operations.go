@@ -239,6 +239,10 @@ func merge(all []session.Summary, limit int) []session.Summary {
 // listOwned asks each owner for a page of its sessions.
 func (s *Sessions) listOwned(ctx context.Context, f session.Filter) ([]session.Page, error) {
 	t := s.View().Table
+	question, err := newListQuestion(f, t)
+	if err != nil {
+		return nil, err
+	}
 	owners := map[member.Number]bool{}
 	for h := range t.Slots {
 		owners[t.Slots[h].Owner] = true
@@ -253,7 +257,7 @@ func (s *Sessions) listOwned(ctx context.Context, f session.Filter) ([]session.P
 			pages[i] = s.Owned(f)
 		default:
 			group.Go(func() (err error) {
-				if pages[i], err = rpc.Ask[session.Page](ctx, s.Transport, m.Addr, rpc.ListSessions, f); err != nil {
+				if pages[i], err = rpc.Ask[session.Page](ctx, s.Transport, m.Addr, rpc.ListSessions, question); err != nil {
 					return fault.New(fault.ErrUnavailable, fmt.Errorf("sessions of %s: %w", m.Name, err))
 				}
 				return nil

@@ -74,8 +74,8 @@ func New(o Options) (*Sessions, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	o.Transport.Handle(rpc.KindReplication, s.receive)
-	rpc.Handle(o.Transport, rpc.ListSessions, func(_ context.Context, _ wire.Hello, f session.Filter) (session.Page, error) {
-		return s.Owned(f), nil
+	rpc.Handle(o.Transport, rpc.ListSessions, func(_ context.Context, _ wire.Hello, q listQuestion) (session.Page, error) {
+		return s.Owned(q.filter()), nil
 	})
 	rpc.Handle(o.Transport, rpc.Holding, func(_ context.Context, _ wire.Hello, id session.ID) (holding, error) { return s.holding(id), nil })
 	return s, nil

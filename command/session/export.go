@@ -1,14 +1,18 @@
 package session
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/sync/errgroup"
 
@@ -31,7 +35,7 @@ func NewExport(streams term.Streams) *Export {
 		Text: "Writes all sessions with their ids, contents and times to a file, which `rondel session import` reads: as a backup, or to move them to another cluster. The cluster keeps running. " +
 			"Each session is written as it is when the command reads it; one that ends before that is left out. Members may fail meanwhile: the command waits up to a minute for an agent that does not respond.\n\n" +
 			"The file contains the data of your users, and ids that give access to their sessions. Only its owner can read it; store copies encrypted. " +
-			"An older file of that name is replaced when the new one is complete. Each line is a JSON object. The command needs the role operator.",
+			"An older file of that name is replaced when the new one is complete. Each line is JSON. The command needs the role operator.",
 		Examples: []string{"rondel session export /var/backups/sessions", "rondel session export - | gzip > sessions.gz"},
 	})}
 	c.WithAgent(c.run)
@@ -85,6 +89,9 @@ func (c *Export) export(ctx context.Context, client *api.Client, to io.Writer) (
 					text, err = client.Sessions().Export(reading, s.ID)
 					return err
 				})
+				if hasReplacedBytes(s.ID, text) {
+					return errReplacedBytes
+				}
 				if api.IsNotFound(err) {
 					return nil // it has ended
 				}
@@ -113,6 +120,25 @@ func (c *Export) export(ctx context.Context, client *api.Client, to io.Writer) (
 	return w.sessions, w.end()
 }
 
+var errReplacedBytes = errors.New("a Redis key or field has a name that is not UTF-8, which this agent's version cannot export: upgrade this agent, or export from an upgraded one")
+
+// hasReplacedBytes reports whether an agent of an earlier version has put U+FFFD into the name of a key
+// or a field. Other agents encode every name that has this character.
+func hasReplacedBytes(id string, session []byte) bool {
+	if !strings.HasPrefix(id, "key:") {
+		return false
+	}
+	var s api.Session
+	if bytes.ContainsRune(session, utf8.RuneError) && json.Unmarshal(session, &s) == nil {
+		for name := range s.Attributes {
+			if strings.ContainsRune(name, utf8.RuneError) {
+				return true
+			}
+		}
+	}
+	return strings.ContainsRune(id, utf8.RuneError)
+}
+
 func count(n int) string {
 	if n == 1 {
 		return "1 session"
@@ -121,7 +147,10 @@ func count(n int) string {
 }
 
 // retrier repeats calls while members are down.
-type retrier struct{ connected atomic.Bool }
+type retrier struct {
+	connected atomic.Bool
+	waited    atomic.Bool // for the keys of a restored snapshot
+}
 
 const (
 	retryTime  = time.Minute
@@ -135,17 +164,19 @@ func (r *retrier) do(ctx context.Context, f func() error) error {
 	for began := time.Now(); ; {
 		err := f()
 		var refused *api.Error
-		limit := retryTime
 		switch {
 		case err == nil:
 			r.connected.Store(true)
 			return nil
-		case api.HasCode(err, api.CodeForeignID):
-			limit = keysTime
-		case errors.As(err, &refused) && refused.StatusCode < 500, api.IsUnreachable(err) && !r.connected.Load():
+		case api.HasCode(err, api.CodeForeignID) && !r.waited.Load():
+			r.waited.CompareAndSwap(false, time.Since(began) > keysTime)
+		case errors.As(err, &refused) && refused.StatusCode < 500:
+			r.connected.Store(true)
+			return err
+		case api.IsUnreachable(err) && !r.connected.Load():
 			return err
 		}
-		if time.Since(began) > limit {
+		if time.Since(began) > retryTime {
 			return err
 		}
 		select {

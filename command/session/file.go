@@ -3,6 +3,7 @@ package session
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,9 @@ import (
 // A file of sessions has one JSON object in each line: first a header, then the sessions as the
 // API returns them, last their number. Without the last line, a file that was cut off would
 // look complete.
+//
+// Version 2 adds percent-encoded ids, the field Encoded, and sessions whose JSON has line ends: the
+// line of such a session is a JSON string with its text.
 type header struct {
 	Format  string `json:"Format"`
 	Version int    `json:"Version"`
@@ -23,8 +27,8 @@ type trailer struct {
 
 const (
 	format        = "rondel sessions"
-	formatVersion = 1
-	maxLine       = 16 << 20 // above the largest session.max_size in base64
+	formatVersion = 2
+	maxLine       = 64 << 20 // the largest response of the API
 )
 
 // writer writes a file of sessions.
@@ -38,10 +42,13 @@ func newWriter(to io.Writer) (*writer, error) {
 	return w, json.NewEncoder(w).Encode(header{format, formatVersion})
 }
 
-// add writes a session. JSON has line ends only between its parts, where a space does as well.
+// add writes a session.
 func (w *writer) add(session []byte) error {
 	w.sessions++
-	w.Write(bytes.ReplaceAll(session, []byte("\n"), []byte(" ")))
+	if bytes.ContainsRune(session, '\n') {
+		return json.NewEncoder(w).Encode(string(session))
+	}
+	w.Write(session)
 	return w.WriteByte('\n') // returns the error of an earlier write, too
 }
 
@@ -54,7 +61,7 @@ func (w *writer) end() error {
 
 // reader reads a file of sessions.
 type reader struct {
-	lines    *bufio.Scanner
+	from     *bufio.Reader
 	line     int // number of the last one
 	sessions int
 }
@@ -62,63 +69,94 @@ type reader struct {
 var errNoSessions = errors.New("this is not a file of sessions: `rondel session export` writes one")
 
 func newReader(from io.Reader) (*reader, error) {
-	r := &reader{lines: bufio.NewScanner(from)}
-	r.lines.Buffer(make([]byte, 0, 64<<10), maxLine)
+	r := &reader{from: bufio.NewReader(from)}
+	if r.beginsWith("\x1f\x8b") {
+		plain, err := gzip.NewReader(r.from)
+		if err != nil {
+			return nil, fmt.Errorf("decompress the file: %w", err)
+		}
+		r.from = bufio.NewReader(plain)
+	}
+	if r.beginsWith("\xff\xfe") || r.beginsWith("\xfe\xff") || r.beginsWith("{\x00") || r.beginsWith("\x00{") {
+		// The shell that has converted it may have changed characters, too.
+		return nil, errors.New("the file is in UTF-16, as PowerShell's > writes it: export again with the file's name as the argument, or convert it to UTF-8")
+	}
 	text, err := r.read()
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	var h header
 	switch {
 	case errors.Is(err, io.EOF):
 		return nil, errors.New("the file is empty")
-	case errors.Is(err, errLine), err == nil && (json.Unmarshal(text, &h) != nil || h.Format != format):
+	case errors.Is(err, errLine), err == nil && (json.Unmarshal(text, &h) != nil || h.Format != format || h.Version < 1):
 		return nil, errNoSessions
 	case err != nil:
 		return nil, err
-	case h.Version != formatVersion:
+	case h.Version > formatVersion:
 		return nil, fmt.Errorf("a newer version of rondel has written this file (format %d): use that version", h.Version)
 	}
 	return r, nil
 }
 
-// errLine means that a line is not what it should be.
-var errLine = errors.New("the file is damaged")
-
-// read returns the next line, which is valid until the next call.
-func (r *reader) read() ([]byte, error) {
-	r.line++
-	if r.lines.Scan() {
-		return r.lines.Bytes(), nil
-	}
-	switch err := r.lines.Err(); {
-	case errors.Is(err, bufio.ErrTooLong):
-		return nil, fmt.Errorf("%w: line %d is longer than any session", errLine, r.line)
-	case err != nil:
-		return nil, err
-	}
-	return nil, io.EOF
+func (r *reader) beginsWith(text string) bool {
+	start, _ := r.from.Peek(len(text)) // read reports errors
+	return string(start) == text
 }
 
-// next returns the next session, or io.EOF after the last one if the file is complete.
+// errLine means that one line is not what it should be. The following ones can still be read.
+var errLine = errors.New("corrupt")
+
+// read returns the next line that is not blank.
+func (r *reader) read() (text []byte, err error) {
+	for len(text) == 0 {
+		size := 0
+		for err = bufio.ErrBufferFull; errors.Is(err, bufio.ErrBufferFull); {
+			var part []byte
+			part, err = r.from.ReadSlice('\n')
+			if size += len(part); size <= maxLine {
+				text = append(text, part...)
+			}
+		}
+		if err != nil && (size == 0 || !errors.Is(err, io.EOF)) {
+			return nil, err
+		}
+		if r.line++; size > maxLine {
+			return nil, fmt.Errorf("line %d is longer than any session, so it is %w", r.line, errLine)
+		}
+		text = bytes.TrimSpace(text)
+	}
+	return text, nil
+}
+
+// next returns the next session, or io.EOF after the last one if the file is complete. It leaves the
+// syntax of a session to the agent, which accepts deeper nesting than encoding/json.
 func (r *reader) next() ([]byte, error) {
 	text, err := r.read()
-	if errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%w: it is cut off after line %d", errLine, r.line-1)
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, fmt.Errorf("the file is cut off after line %d", r.line)
 	}
-	if err != nil {
-		return nil, err
+	var quoted string
+	if bytes.HasPrefix(text, []byte(`"`)) && json.Unmarshal(text, &quoted) == nil {
+		text = []byte(quoted)
 	}
 	var last struct{ Sessions *int }
-	if err := json.Unmarshal(text, &last); err != nil {
-		return nil, fmt.Errorf("%w or cut off in line %d: %w", errLine, r.line, err)
+	if json.Unmarshal(text, &last) == nil && last.Sessions != nil {
+		return nil, r.end(*last.Sessions)
 	}
-	if last.Sessions == nil {
-		r.sessions++
-		return bytes.Clone(bytes.TrimSpace(text)), nil
+	r.sessions++
+	if err == nil && (!bytes.HasPrefix(text, []byte("{")) || !bytes.HasSuffix(text, []byte("}"))) {
+		return nil, fmt.Errorf("the file is %w or cut off in line %d", errLine, r.line)
 	}
-	if *last.Sessions != r.sessions {
-		return nil, fmt.Errorf("%w: line %d says that there are %d sessions, and there are %d", errLine, r.line, *last.Sessions, r.sessions)
+	return text, err
+}
+
+// end returns io.EOF if the file ends here, and has had this number of sessions.
+func (r *reader) end(sessions int) error {
+	if sessions != r.sessions {
+		return fmt.Errorf("the file is corrupt: line %d says that there are %d sessions, and there are %d", r.line, sessions, r.sessions)
 	}
-	if _, err := r.read(); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%w: line %d stands behind the end", errLine, r.line)
+	_, err := r.read()
+	if err == nil || errors.Is(err, errLine) {
+		return fmt.Errorf("the file is corrupt: line %d stands behind the end", r.line)
 	}
-	return nil, io.EOF
+	return err
 }

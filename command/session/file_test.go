@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"io"
 	"strings"
@@ -37,24 +38,56 @@ func readAll(from io.Reader) (sessions []string, err error) {
 func TestFile_errorsNameTheLine(t *testing.T) {
 	t.Parallel()
 	whole := file(t, `{"ID":"a"}`, "{\"ID\":\n\"b\"}")
-	if got, err := readAll(strings.NewReader(whole)); !errors.Is(err, io.EOF) || strings.Join(got, " ") != `{"ID":"a"} {"ID": "b"}` {
+	if got, err := readAll(strings.NewReader(whole)); !errors.Is(err, io.EOF) || strings.Join(got, " ") != "{\"ID\":\"a\"} {\"ID\":\n\"b\"}" {
 		t.Fatalf("%q, %v", got, err)
 	}
 	lines := strings.SplitAfter(whole, "\n")
 	for text, want := range map[string]string{
-		"":                                      "the file is empty",
-		"PK\x03\x04":                            "`rondel session export` writes one",
-		strings.Repeat("x", maxLine+1):          "`rondel session export` writes one",
-		strings.Replace(whole, ":1}", ":2}", 1): "a newer version",
-		strings.Join(lines[:3], ""):             "cut off after line 3",
-		whole[:len(lines[0])+5]:                 "cut off in line 2",
-		strings.Replace(whole, `"a"`, `a"`, 1):  "damaged or cut off in line 2",
-		lines[0] + lines[1] + lines[3]:          "line 3 says that there are 2 sessions, and there are 1",
-		whole + lines[1]:                        "line 5 stands behind the end",
+		"":                                       "the file is empty",
+		"PK\x03\x04":                             "`rondel session export` writes one",
+		strings.Repeat("x", maxLine+1):           "`rondel session export` writes one",
+		strings.Replace(whole, ":2}", ":3}", 1):  "a newer version",
+		strings.Join(lines[:3], ""):              "cut off after line 3",
+		whole[:len(lines[0])+5]:                  "cut off in line 2",
+		strings.Replace(whole, `{"ID`, `"ID`, 1): "corrupt or cut off in line 2",
+		"\xff\xfe{\x00":                          "UTF-16",
+		"\x1f\x8b":                               "decompress",
+		lines[0] + lines[1] + lines[3]:           "line 3 says that there are 2 sessions, and there are 1",
+		whole + lines[1]:                         "line 5 stands behind the end",
 		lines[0] + `"` + strings.Repeat("x", maxLine) + `"`: "line 2 is longer than any session",
 	} {
 		if _, err := readAll(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60q: %v, want %q", text, err, want)
+		}
+	}
+}
+
+// Editors and backup tools change a file in ways that lose nothing.
+func TestFile_otherForms(t *testing.T) {
+	t.Parallel()
+	whole := file(t, `{"ID":"a"}`)
+	var zipped strings.Builder
+	w := gzip.NewWriter(&zipped)
+	if _, err := io.WriteString(w, whole); errors.Join(err, w.Close()) != nil {
+		t.Fatal("cannot compress the file")
+	}
+	for _, text := range []string{"\ufeff" + whole, whole + "\n \n", strings.ReplaceAll(whole, "\n", "\r\n\r\n"), strings.TrimSpace(whole), zipped.String()} {
+		if got, err := readAll(strings.NewReader(text)); !errors.Is(err, io.EOF) || len(got) != 1 || got[0] != `{"ID":"a"}` {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestHasReplacedBytes(t *testing.T) {
+	t.Parallel()
+	for session, want := range map[[2]string]bool{
+		{"key:0:k\ufffd", ""}:                              true,
+		{"key:0:k", "{\"Attributes\":{\"\ufffd\":\"\"}}"}:  true,
+		{"key:0:k", "{\"Attributes\":{\"a\":\"\ufffd\"}}"}: false,
+		{"app:k", "{\"Attributes\":{\"\ufffd\":1}}"}:       false,
+	} {
+		if hasReplacedBytes(session[0], []byte(session[1])) != want {
+			t.Errorf("%q: want %v", session, want)
 		}
 	}
 }

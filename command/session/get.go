@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/rondel-project/rondel/api"
@@ -47,7 +48,7 @@ func (c *Get) run(ctx context.Context, client *api.Client, args []string) error 
 
 func write(w io.Writer, s *api.Session) error {
 	t := term.NewTable()
-	t.Row("ID", s.ID)
+	t.Row("ID", shownID(s.ID))
 	t.Row("Version", s.Version)
 	t.Row("Created", s.Created.Format(time.RFC3339))
 	t.Row("Accessed", s.Accessed.Format(time.RFC3339))
@@ -58,7 +59,7 @@ func write(w io.Writer, s *api.Session) error {
 	t.Row("Principal", s.Principal)
 	t.Row("Owner", s.Owner)
 	t.Row("Replicas", replicas(s.Replicas, s.Missing))
-	if err := t.Write(w); err != nil || len(s.Attributes) == 0 {
+	if err := t.Write(w); err != nil || len(s.Attributes)+len(s.Encoded) == 0 {
 		return err
 	}
 	if _, err := fmt.Fprintln(w); err != nil {
@@ -66,7 +67,16 @@ func write(w io.Writer, s *api.Session) error {
 	}
 	t = term.NewTable("Attribute", "Value")
 	for _, name := range slices.Sorted(maps.Keys(s.Attributes)) {
-		t.Row(name, string(s.Attributes[name]))
+		shown := name
+		if name == "" || term.Clean(name) != name {
+			shown = strconv.Quote(name)
+		}
+		t.Row(shown, string(s.Attributes[name]))
+	}
+	for _, a := range s.Encoded {
+		if _, isShown := s.Attributes[string(a.Name)]; !isShown {
+			t.Row(strconv.Quote(string(a.Name)), strconv.Quote(string(a.Value)))
+		}
 	}
 	return t.Write(w)
 }

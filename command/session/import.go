@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -26,16 +28,39 @@ func NewImport(streams term.Streams) *Import {
 		Name: "session import", Synopsis: "Create the sessions of a file again",
 		Operands: "FILE", Min: 1, Max: 1, Args: "a file that `rondel session export` has written, or - for stdin,",
 		Text: "Creates the sessions of a file again, with their ids, contents and times. Their time has gone on since the export: those whose time is over are left out. " +
-			"A session that exists stays as it is, since it may be newer, and one that was deleted since stays deleted, as long as the cluster remembers that: for an hour and twice session.ttl. So you can repeat an import that was interrupted.\n\n" +
+			"A session that exists stays as it is, since it may be newer, and one that was deleted since stays deleted, as long as the cluster remembers that: for an hour and twice session.ttl. So you can repeat an import that was interrupted. A line that cannot be imported is reported and skipped, and the exit code is 1. The file may be compressed with gzip.\n\n" +
 			"The ids are valid in the cluster that has issued them. For another cluster, save its keys with `rondel snapshot save`, and restore them in the new cluster with `rondel snapshot restore -force`. The command needs the role operator.",
-		Examples: []string{"rondel session import /var/backups/sessions", "gunzip -c sessions.gz | rondel session import -"},
+		Examples: []string{"rondel session import /var/backups/sessions", "rondel session import sessions.gz"},
 	})}
 	c.WithAgent(c.run)
 	return c
 }
 
 // imported counts what has become of the sessions in a file.
-type imported struct{ created, existing, ended atomic.Int64 }
+type imported struct {
+	created, existing, ended atomic.Int64
+
+	mu       sync.Mutex // guards the following
+	rejected int
+	reasons  []error // of the first rejected lines
+}
+
+// maxReasons is how many rejected lines are named.
+const maxReasons = 20
+
+func (n *imported) reject(reason error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.rejected++; n.rejected <= maxReasons {
+		n.reasons = append(n.reasons, reason)
+	}
+}
+
+// concernsOneLine reports whether the agent has rejected a session for a reason that others need not share.
+func concernsOneLine(err error) bool {
+	return api.HasStatus(err, http.StatusBadRequest) || api.HasStatus(err, http.StatusConflict) ||
+		api.HasStatus(err, http.StatusRequestEntityTooLarge) || api.HasCode(err, api.CodeUnknownSession)
+}
 
 func (c *Import) run(ctx context.Context, client *api.Client, args []string) error {
 	from, name, err := c.Open(args[0])
@@ -49,15 +74,22 @@ func (c *Import) run(ctx context.Context, client *api.Client, args []string) err
 	}
 	var n imported
 	err = c.load(ctx, client, r, &n)
+	for _, reason := range n.reasons {
+		fmt.Fprintf(c.Err, "Skipped: %s\n", term.Clean(reason.Error()))
+	}
 	created := count(int(n.created.Load()))
 	if err != nil {
 		return fmt.Errorf("%s: %w; %s imported until then, and you can repeat the import", name, err, created)
+	}
+	if n.rejected > 0 {
+		return fmt.Errorf("%s: %d of %s skipped; %s imported; already there: %d; ended since the export: %d",
+			name, n.rejected, count(r.sessions), created, n.existing.Load(), n.ended.Load())
 	}
 	_, err = fmt.Fprintf(c.Out, "Imported %s; already there: %d; ended since the export: %d.\n", created, n.existing.Load(), n.ended.Load())
 	return err
 }
 
-// load imports the sessions of a file until the first error. What it has begun it finishes.
+// load imports the sessions of a file until an error that concerns all. What it has begun it finishes.
 func (c *Import) load(ctx context.Context, client *api.Client, r *reader, n *imported) error {
 	defer term.ShowProgress(c.Err, func() string {
 		return fmt.Sprintf("%s imported, already there: %d", count(int(n.created.Load())), n.existing.Load())
@@ -71,6 +103,10 @@ func (c *Import) load(ctx context.Context, client *api.Client, r *reader, n *imp
 		session, err := r.next()
 		if errors.Is(err, io.EOF) {
 			break
+		}
+		if errors.Is(err, errLine) {
+			n.reject(err)
+			continue
 		}
 		if err != nil {
 			return cmp.Or(group.Wait(), err)
@@ -88,6 +124,8 @@ func (c *Import) load(ctx context.Context, client *api.Client, r *reader, n *imp
 				n.existing.Add(1)
 			case api.HasCode(err, api.CodeSessionEnded):
 				n.ended.Add(1)
+			case concernsOneLine(err):
+				n.reject(fmt.Errorf("line %d: %w", line, err))
 			default:
 				failed.Store(true)
 				return fmt.Errorf("line %d: %w", line, err)

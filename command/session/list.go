@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/url"
+	"strings"
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/flags"
@@ -61,13 +63,23 @@ func (c *List) run(ctx context.Context, client *api.Client, _ []string) error {
 	}
 	if c.limit > 0 && len(list) > c.limit {
 		list = list[:c.limit]
-		fmt.Fprintf(c.Err, "There are more than these %d; -after=%s continues, -limit=0 shows all.\n", c.limit, term.Clean(list[c.limit-1].ID))
+		fmt.Fprintf(c.Err, "There are more than these %d; -after=%s continues, -limit=0 shows all.\n", c.limit, shownID(list[c.limit-1].ID))
 	}
 	return c.Show(list, func(w io.Writer) error {
 		t := term.NewTable("ID", "Size", "Version", "Group", "Principal")
 		for _, s := range list {
-			t.Row(s.ID, s.Size, s.Version, s.Group, s.Principal)
+			t.Row(shownID(s.ID), s.Size, s.Version, s.Group, s.Principal)
 		}
 		return t.Write(w)
 	})
+}
+
+// shownID returns an id in a form that a terminal shows and commands accept. A key with control
+// characters is percent-encoded, as the API does it for keys that are not UTF-8.
+func shownID(id string) string {
+	rest, isKey := strings.CutPrefix(id, "key:")
+	if space, key, _ := strings.Cut(rest, ":"); isKey && term.Clean(key) != key {
+		id = "key:" + space + "%:" + url.PathEscape(key)
+	}
+	return term.Clean(id)
 }

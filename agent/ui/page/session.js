@@ -14,7 +14,7 @@ export function Session({ id }) {
     get(`/v1/sessions/${encodeURIComponent(id)}/explain`).then(session => setState({ session }), error => setState({ error }));
   }, [id, token]);
   const [contents, setContents] = useState(null);
-  const show = () => get(`/v1/sessions/${encodeURIComponent(session.ID)}`).then(s => setContents(s.Attributes), failure => setContents({ Error: failure.message }));
+  const show = () => get(`/v1/sessions/${encodeURIComponent(session.ID)}`).then(s => setContents(s.Encoded ? { Attributes: s.Attributes, Encoded: s.Encoded } : s.Attributes), failure => setContents({ Error: failure.message }));
   const takeToken = event => {
     event.preventDefault();
     const text = event.target.elements.token.value.trim();

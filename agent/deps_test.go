@@ -105,7 +105,7 @@ agent/ring: agent/member
 agent/rpc: agent/wire
 agent/secret:
 agent/services: api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
-agent/redis: agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/glob agent/redis/merge agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/secret agent/session agent/telemetry agent/token
+agent/redis: agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/secret agent/session agent/telemetry agent/token
 agent/redis/command: agent/session/keyvalue agent/redis/resp
 agent/redis/monitor: agent/redis/command agent/redis/pubsub
 agent/redis/topology: agent/member agent/redis/resp agent/ring agent/session
@@ -114,6 +114,7 @@ agent/redis/resp:
 agent/redis/settings: agent/redis/glob agent/redis/pubsub
 agent/redis/glob:
 agent/redis/merge:
+agent/redis/merge/history: agent/redis/merge agent/session
 agent/redis/pubsub: agent/redis/glob agent/rpc agent/session agent/wire
 agent/session: agent/member agent/ring agent/session/keyvalue
 agent/session/keyvalue:

@@ -8,6 +8,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/merge"
+	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -33,7 +34,7 @@ type mergedSet struct {
 	*operation // of the present step
 	part       *part
 	value      int // its place in the arguments
-	base       origin
+	base       history.Origin
 	tries      int
 }
 
@@ -43,8 +44,8 @@ func (p *part) begin() bool {
 	if !p.s.o.Merge || p.newValue() == 0 || p.isPipelined() {
 		return false
 	}
-	m := &mergedSet{part: p, value: p.newValue(), base: p.s.reads.find(p.to.(*call).conn.id, p.req.ID, time.Now())}
-	if len(m.base.older) > 0 {
+	m := &mergedSet{part: p, value: p.newValue(), base: p.s.reads.Find(p.to.(*call).conn.id, p.req.ID, time.Now())}
+	if len(m.base.Older) > 0 {
 		m.compare(m.write)
 	} else {
 		m.write()
@@ -91,12 +92,12 @@ func (p *part) newValue() int {
 // write is the first step. As a rule the key is as the client has read it, and this is the only one.
 func (m *mergedSet) write() {
 	value := m.part.args[m.value]
-	lost := m.base.check(value)
-	m.part.verdict = verdict{certain: !m.base.noBase, lost: lost}
-	if m.base.noBase && !m.base.missing {
+	lost := m.base.Check(value)
+	m.part.verdict = verdict{certain: !m.base.NoBase, lost: lost}
+	if m.base.NoBase && !m.base.Missing {
 		m.set(value)
 	} else {
-		m.set(value, m.base.version)
+		m.set(value, m.base.Version)
 	}
 }
 
@@ -123,7 +124,7 @@ func (m *mergedSet) ended() {
 	switch r := m.resp; {
 	case m.req.Kind == session.Get && (r.Status == session.OK || r.Status == session.NotFound):
 		m.compare(func() { m.merge(r) })
-	case r.Status == session.VersionMismatch && !m.base.noBase && m.tries < maxMerges:
+	case r.Status == session.VersionMismatch && !m.base.NoBase && m.tries < maxMerges:
 		m.tries++
 		m.do(session.Request{Kind: session.Get, ID: m.part.req.ID})
 	case r.Status == session.VersionMismatch, r.Status == session.TooLarge && m.part.verdict.merged:
@@ -142,20 +143,20 @@ func (m *mergedSet) merge(r *session.Response) {
 	switch {
 	case key.Type == command.String:
 		current, _ := key.Fields.Get(command.StringField)
-		merged, lost = merge.Values(m.base.value, current, value)
+		merged, lost = merge.Values(m.base.Value, current, value)
 		version = r.Record.Version()
 	case key.Type != command.None:
 		m.overwrite()
 		return
-	case m.base.expires.IsZero() || time.Until(m.base.expires) > expiryMargin: // else it may just have expired
-		if merged, lost = merge.Deleted(m.base.value, value); merged == nil {
+	case m.base.Expires.IsZero() || time.Until(m.base.Expires) > expiryMargin: // else it may just have expired
+		if merged, lost = merge.Deleted(m.base.Value, value); merged == nil {
 			p.verdict = verdict{certain: true, merged: true, lost: lost}
 			reply, _ := p.cmd.Run(key, p.args, time.Now(), nil)
 			p.Answered(&session.Response{Status: session.OK, Value: reply})
 			return
 		}
 	default:
-		lost = time.Now().Before(m.base.expires)
+		lost = time.Now().Before(m.base.Expires)
 	}
 	p.verdict = verdict{certain: true, merged: !bytes.Equal(merged, value), lost: lost}
 	m.set(merged, version)

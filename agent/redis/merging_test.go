@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -53,7 +54,7 @@ func TestMerge_scenarios(t *testing.T) {
 				for step := range strings.SplitSeq(c.steps, "; ") {
 					words := strings.Fields(step)
 					if words[1] == "waits" {
-						all[0].reads.find(allConns, session.KeyID(0, []byte(c.key)), time.Now().Add(2*readTime))
+						all[0].reads.Find(history.AllConns, session.KeyID(0, []byte(c.key)), time.Now().Add(time.Minute))
 					} else if reply := conns[words[0]].exchange(append([]string{words[1], c.key}, words[2:]...)...); strings.HasPrefix(reply, "-") {
 						t.Fatalf("%s: %s", step, reply)
 					}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -49,7 +50,7 @@ func replyOK(out []byte) []byte { return resp.AppendStatus(out, "OK") }
 // do performs a request, and waits for its response.
 func (s *Server) do(req session.Request) *session.Response {
 	if s.o.Merge {
-		s.reads.end(allConns, req.ID, edits)
+		s.reads.End(history.AllConns, req.ID, history.Edits)
 	}
 	end := make(outcome)
 	o := operation{s: s, req: req, to: end}

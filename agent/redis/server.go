@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"net"
 	"net/netip"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/redis/monitor"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
@@ -86,9 +86,9 @@ type Server struct {
 	linger      time.Duration // for a client to receive the last replies
 	limit       atomic.Int64  // of connections; 0: none
 	maxSession  atomic.Int64
-	large       atomic.Int64 // bytes of buffers for large commands
-	reads       reads        // if values are merged
-	losses      losses
+	large       atomic.Int64  // bytes of buffers for large commands
+	reads       history.Reads // if values are merged
+	losses      history.Losses
 	round       round // of the event loops
 	rejected    *rejected.Counter
 	settings    *settings.Settings
@@ -114,7 +114,6 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{o: o, log: o.Log.Named("redis"), started: time.Now(), linger: lingerTime, conns: map[*Conn]struct{}{}, scripts: map[string]bool{}}
 	s.limit.Store(int64(descriptors.Redis()))
-	s.losses.seed = maphash.MakeSeed()
 	s.rejected, s.settings = rejected.New(s.log), settings.New(o.Hub, s.fixedSettings)
 	s.reset.Store(&counters{})
 	s.round.sessions = o.Sessions

@@ -1,4 +1,4 @@
-package redis
+package history
 
 import (
 	"hash/maphash"
@@ -7,18 +7,19 @@ import (
 	"github.com/rondel-project/rondel/agent/session"
 )
 
-// losses finds the writes that replace a version which their request has not read. It runs for every
+// Losses finds the writes that replace a version which their request has not read. It runs for every
 // GET, with or without merging, so it keeps only numbers, in a table of fixed size.
-type losses struct {
-	seed    maphash.Seed
+type Losses struct {
 	buckets [1 << 13]struct {
 		sync.Mutex
 		tallies [7]tally // the last used first
 	}
 }
 
-// allConns stands for the tally of all connections together, which may be a pool.
-const allConns = 0
+var seed = maphash.MakeSeed()
+
+// AllConns stands for the tally of all connections together, which may be a pool.
+const AllConns = 0
 
 // tally counts the reads of a key that no write has followed yet.
 type tally struct {
@@ -65,8 +66,8 @@ func (t *tally) write(version uint32, n uint16) (found tally, behind bool) {
 }
 
 // update calls f with the tally of a connection and a key, if there is one or create is set.
-func (l *losses) update(conn int64, id session.ID, create bool, f func(*tally)) {
-	sum := maphash.String(l.seed, string(id)) + uint64(conn)*0x9e3779b97f4a7c15
+func (l *Losses) update(conn int64, id session.ID, create bool, f func(*tally)) {
+	sum := maphash.String(seed, string(id)) + uint64(conn)*0x9e3779b97f4a7c15
 	b, hash := &l.buckets[sum%uint64(len(l.buckets))], uint32(sum>>32)|1
 	b.Lock()
 	defer b.Unlock()
@@ -86,9 +87,9 @@ func (l *losses) update(conn int64, id session.ID, create bool, f func(*tally)) 
 	f(&b.tallies[0])
 }
 
-// read notes that a connection has read a version of a key.
-func (l *losses) read(conn int64, id session.ID, version uint32) {
-	for _, who := range [...]int64{conn, allConns} {
+// Read notes that a connection has read a version of a key.
+func (l *Losses) Read(conn int64, id session.ID, version uint32) {
+	for _, who := range [...]int64{conn, AllConns} {
 		l.update(who, id, true, func(t *tally) {
 			t.advance(version)
 			t.fresh = min(t.fresh+1, maxTally)
@@ -96,20 +97,20 @@ func (l *losses) read(conn int64, id session.ID, version uint32) {
 	}
 }
 
-// touch notes that a request has ended without a write. It reports whether the connection's previous
+// Touch notes that a request has ended without a write. It reports whether the connection's previous
 // write may have lost a change: only this command shows that another request was sharing the connection.
-func (l *losses) touch(conn int64, id session.ID) (earlier bool) {
+func (l *Losses) Touch(conn int64, id session.ID) (earlier bool) {
 	l.update(conn, id, false, func(t *tally) {
 		earlier, t.unsure = t.unsure && t.fresh == 0, false
 		t.take(1)
 	})
-	l.update(allConns, id, false, func(t *tally) { t.take(1) })
+	l.update(AllConns, id, false, func(t *tally) { t.take(1) })
 	return earlier
 }
 
-// write notes a write that has left a key at a version. lost reports that its request may not have read
-// the version before. earlier is as for touch.
-func (l *losses) write(conn int64, id session.ID, version uint32, v verdict) (lost, earlier bool) {
+// Write notes a write that has left a key at a version. lost reports that its request may not have read
+// the version before. earlier is as for Touch. merged and counted say what merging has made of the write.
+func (l *Losses) Write(conn int64, id session.ID, version uint32, merged, counted bool) (lost, earlier bool) {
 	need := uint16(1)
 	if isDjangoSession(id) {
 		need = 2
@@ -122,12 +123,12 @@ func (l *losses) write(conn int64, id session.ID, version uint32, v verdict) (lo
 			own = tally{} // only the tally of all connections shows whether the key was created since
 		}
 		earlier = own.unsure && own.fresh == 0
-		t.unsure = own.fresh >= need && own.stale > 0 && !v.lost
-		if v.merged {
+		t.unsure = own.fresh >= need && own.stale > 0 && !counted
+		if merged {
 			t.version-- // the client has not seen the merged value
 		}
 	})
-	l.update(allConns, id, false, func(t *tally) {
+	l.update(AllConns, id, false, func(t *tally) {
 		changed := t.version != version
 		all, _ := t.write(version, need)
 		switch {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
@@ -43,7 +44,9 @@ func (s *Server) sessionImport(p *parameters) (*session.Request, error) {
 	attributes := []byte("{}")
 	req.Saved = &session.Saved{}
 	ignore := func([]byte) error { return nil }
-	err = jsontext.ReadObject(text, "session", append(propertyFields(req),
+	fields := slices.DeleteFunc(propertyFields(req), func(f jsontext.Field) bool { return f.Name == "TTL" })
+	err = jsontext.ReadObject(text, "session", append(fields,
+		jsontext.Field{Name: "TTL", Into: exportedTTL(&req.TTL)},
 		jsontext.Field{Name: "Attributes", Into: func(b []byte) error { attributes = b; return nil }},
 		jsontext.Field{Name: "Encoded", Into: &encoded},
 		jsontext.Field{Name: "ID", Into: &id},
@@ -94,6 +97,17 @@ func (s *Server) sessionImport(p *parameters) (*session.Request, error) {
 		return nil, failure(http.StatusConflict, api.CodeSessionEnded, "the session's time was over at %s", expires.Format(time.RFC3339))
 	}
 	return req, nil
+}
+
+// exportedTTL is lifetime without its upper limit, which keys in files of version 1 may exceed.
+func exportedTTL(into *time.Duration) func([]byte) error {
+	return func(b []byte) error {
+		if ttl, err := time.ParseDuration(strings.Trim(string(b), `"`)); err == nil && ttl > session.NamedMaxAge {
+			*into = shownTTL(ttl)
+			return nil
+		}
+		return lifetime(into)(b)
+	}
 }
 
 // checkImportedKey rejects a key that no Redis client of this cluster could have written.

@@ -37,7 +37,7 @@ func viewOf(resp *session.Response, now time.Time) view {
 		created:   time.UnixMilli(rec.Created),
 		accessed:  now.Add(-resp.Idle),
 		expires:   now.Add(resp.Left),
-		ttl:       rec.StoredTTL(),
+		ttl:       shownTTL(rec.StoredTTL()),
 		maxAge:    rec.MaxAge,
 		group:     rec.Label(),
 		principal: rec.Principal,
@@ -47,6 +47,15 @@ func viewOf(resp *session.Response, now time.Time) view {
 		missing:   resp.Missing,
 		stale:     resp.Stale,
 	}
+}
+
+// shownTTL keeps a key's TTL within the ten years that clients read. The part below a millisecond stays,
+// since it marks a key that does not expire.
+func shownTTL(ttl time.Duration) time.Duration {
+	if ttl <= session.NamedMaxAge {
+		return ttl
+	}
+	return session.NamedMaxAge - time.Hour + ttl%time.Millisecond
 }
 
 // viewOfCreated returns the session that a request has created. The response may be to

@@ -37,7 +37,7 @@ missing() {
 installed() {
 	command -v "$1" >/dev/null || [ -x "${!#}" ]
 }
-packages="$(missing | xargs)"
+packages="$(missing | paste -sd ' ' -)"
 if [ -n "$packages" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
 	echo "Installing $packages"
 	if [ ! -e /usr/sbin/policy-rc.d ]; then # it keeps new services from being started
@@ -47,7 +47,7 @@ if [ -n "$packages" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; th
 	fi
 	# shellcheck disable=SC2086 # several words
 	DEBIAN_FRONTEND=noninteractive scripts/retry.sh sh -c 'apt-get update -q && apt-get install -qy --no-install-recommends "$@"' - $packages || true
-	packages="$(missing | xargs)"
+	packages="$(missing | paste -sd ' ' -)"
 fi
 if [ -n "$packages" ]; then
 	echo "Some tests need more; on Debian: sudo apt-get install $packages"

@@ -104,8 +104,9 @@ func (p *parameters) write(kind session.Kind) (*session.Request, error) {
 		return nil, err
 	}
 	var attributes []byte
-	fields := []jsontext.Field{{Name: "TTL", Into: lifetime(&req.TTL)}}
-	if req.ID.IsOwn() { // this may create the session
+	// The write may create the session. That of a proxy's id always has session.max_age.
+	fields := []jsontext.Field{{Name: "TTL", Into: lifetime(&req.TTL)}, {Name: "Group", Into: label(&req.Group)}}
+	if req.ID.IsOwn() {
 		fields = propertyFields(req)
 	}
 	if text != nil {

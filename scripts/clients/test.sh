@@ -3,9 +3,7 @@
 # "python" or "redis", or all. Prints one line for each, and the output of those that fail.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-"${GO:-go}" build -trimpath -o bin/rondel .
-"${GO:-go}" build -trimpath -o bin/test-cluster ./scripts/clients/cluster
-export TEST_CLUSTER="$PWD/bin/test-cluster"
+. scripts/clients/prepare.sh
 log="$(mktemp)"
 trap 'rm -f "$log"' EXIT
 
@@ -18,6 +16,7 @@ for language; do
 		echo "there is no api/$language/test.sh" >&2
 		exit 2
 	fi
+	[[ "$test" == api/* ]] || "${GO:-go}" build -o bin/rondel .
 	start=$SECONDS result=ok
 	"$test" >"$log" 2>&1 </dev/null || result=FAILED
 	printf '%-8s %-6s %3d s\n' "$language" "$result" "$((SECONDS - start))"

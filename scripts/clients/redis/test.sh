@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 if [ -z "${TEST_CLUSTER:-}" ]; then
-	"${GO:-go}" build -trimpath -o bin/test-cluster ./scripts/clients/cluster
+	"${GO:-go}" build -o bin/test-cluster ./scripts/clients/cluster
 	export TEST_CLUSTER="$PWD/bin/test-cluster"
 fi
 exec python3 scripts/clients/redis/test.py "$@"

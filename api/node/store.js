@@ -1,11 +1,32 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { Client, RondelError } from './client.js';
+import { lifetime, toAttributes, toSession } from './entries.js';
 
-/** The store remembers what the application has read for the last so many requests. */
-const MAX_READS = 10000;
-
-/** The entry of a session with the number of the read. It is never sent. */
+/** The entry of a session that has its Read. It is never sent. */
 const READ = '$read';
+
+/** Both frameworks know no maximum age, only the time since the last use. */
+const MAX_AGE = '87600h';
+
+/** The attributes that the agents had when a request read or last saved its session. */
+class Read {
+  #id;
+  #attributes;
+
+  constructor(id, attributes) {
+    this.#id = id;
+    this.#attributes = attributes;
+  }
+
+  /** Returns nothing for a Read that the application has copied from another session, as at a login. */
+  static of(id, session) {
+    const read = session?.[READ];
+    return read instanceof Read && read.#id === id ? read.#attributes : undefined;
+  }
+
+  /** Keeps it out of the session's JSON. */
+  toJSON() {}
+}
 
 /**
  * Adds the methods of a session store to a class. Each top-level entry of a session is an attribute
@@ -14,8 +35,6 @@ const READ = '$read';
  */
 export const store = (Base) => class extends Base {
   #client;
-  #reads = new Map(); // the fingerprints of the entries as they were read, by number
-  #last = 0;
   #changes = new WeakMap(); // how many increments and the like a request has sent
 
   /**
@@ -31,7 +50,10 @@ export const store = (Base) => class extends Base {
   get(id, done) {
     callBack(done, async () => {
       const found = await this.#client.request('GET', path(id));
-      return found && { ...found.Attributes, [READ]: this.#remember(serialize(found.Attributes)) };
+      const session = found && toSession(found.Attributes, Date.parse(found.Expires));
+      if (!session) return null;
+      const attributes = new Map(Object.entries(found.Attributes).map(([name, value]) => [name, JSON.stringify(value)]));
+      return { ...session, [READ]: new Read(id, attributes) }; // the frameworks copy only enumerable entries
     });
   }
 
@@ -41,8 +63,17 @@ export const store = (Base) => class extends Base {
     });
   }
 
-  touch(id, _session, done) {
-    callBack(done, () => this.#client.request('POST', `${path(id)}/touch`));
+  /** Restarts the idle time, and saves the cookie: express-session does not call set for a change of it. */
+  touch(id, session, done) {
+    callBack(done, async () => {
+      const read = Read.of(id, session);
+      const cookie = toAttributes({ cookie: session?.cookie }).get('cookie');
+      const exists = await this.#client.request('POST', `${path(id)}/touch`);
+      if (exists && cookie && cookie !== read?.get('cookie')) {
+        await this.#write('PATCH', id, session, [['cookie', cookie]]);
+        read?.set('cookie', cookie);
+      }
+    });
   }
 
   destroy(id, done) {
@@ -52,13 +83,13 @@ export const store = (Base) => class extends Base {
   /** Adds to a number of the request's session, once however often the proxy repeats the request. */
   async increment(request, name, by = 1) {
     const { Value } = await this.#change(request, name, 'incr', { By: by });
-    return this.#keep(request.session, name, Value);
+    return this.#keep(request, name, Value);
   }
 
   /** Appends to a list of the request's session, once however often the proxy repeats the request. */
   async append(request, name, value) {
     await this.#change(request, name, 'append', { Value: value });
-    return this.#keep(request.session, name, [...(request.session[name] ?? []), value]);
+    return this.#keep(request, name, [...(request.session[name] ?? []), value]);
   }
 
   /** Closes the connections to the agents. */
@@ -68,21 +99,23 @@ export const store = (Base) => class extends Base {
 
   /** Sends the entries that have changed, and returns whether there were any. */
   async #save(id, session) {
-    const entries = serialize(session);
-    const read = this.#reads.get(session[READ]);
-    const changes = difference(read ?? {}, entries);
-    if (read && Object.keys(changes).length === 0) return false;
-    const seconds = Math.ceil((session.cookie?.originalMaxAge ?? 0) / 1000);
-    const body = { Attributes: changes, ...(seconds > 0 && { TTL: `${seconds}s` }) };
+    const attributes = toAttributes(session);
+    const read = Read.of(id, session);
+    const changes = difference(read ?? new Map(), attributes);
+    if (read && changes.length === 0) return false;
     // A session that has ended since it was read, as by a log-out, stays so.
-    await this.#client.request(read ? 'PATCH' : 'PUT', path(id), body, randomUUID());
-    if (read) this.#reads.set(session[READ], fingerprints(entries));
-    else session[READ] = this.#remember(entries);
+    await this.#write(read ? 'PATCH' : 'PUT', id, session, changes);
+    Object.defineProperty(session, READ, { value: new Read(id, attributes), enumerable: false, writable: true, configurable: true });
     return true;
   }
 
+  #write(method, id, session, changes) {
+    const Attributes = Object.fromEntries(changes.map(([name, text]) => [name, JSON.parse(text)]));
+    return this.#client.request(method, path(id), { Attributes, TTL: lifetime(session.cookie), MaxAge: MAX_AGE }, randomUUID());
+  }
+
   async #change(request, name, operation, body) {
-    const id = request.sessionID ?? request.session.sessionId;
+    const id = idOf(request);
     await this.#save(id, request.session); // what this request has changed comes first
     const n = (this.#changes.get(request) ?? 0) + 1;
     this.#changes.set(request, n);
@@ -93,22 +126,20 @@ export const store = (Base) => class extends Base {
   }
 
   // The agent has the value, so set need not send it.
-  #keep(session, name, value) {
-    session[name] = value;
-    const read = this.#reads.get(session[READ]);
-    if (read) read[name] = fingerprint(JSON.stringify(value));
+  #keep(request, name, value) {
+    request.session[name] = value;
+    Read.of(idOf(request), request.session)?.set(name, JSON.stringify(value));
     return value;
-  }
-
-  #remember(entries) {
-    this.#reads.set(++this.#last, fingerprints(entries));
-    this.#reads.delete(this.#last - MAX_READS);
-    return this.#last;
   }
 };
 
-/** Both frameworks choose the id before they ask the store. */
-const path = (id) => `/app:${encodeURIComponent(id)}`;
+/** Hides the store's own entry from Object.keys and the like. */
+export const hideRead = (session) => (READ in session ? Object.defineProperty(session, READ, { enumerable: false }) : session);
+
+const idOf = (request) => request.sessionID ?? request.session.sessionId;
+
+/** Both frameworks choose the id before they ask the store. A hash stands for one that the API would reject. */
+const path = (id) => `/app:${/^[\w-]{16,128}$/.test(id) ? id : createHash('sha256').update(String(id)).digest('hex')}`;
 
 async function callBack(done = () => {}, action) {
   let result;
@@ -120,33 +151,8 @@ async function callBack(done = () => {}, action) {
   done(null, result);
 }
 
-/** Returns the entries of a session as JSON. */
-function serialize(session) {
-  const entries = {};
-  for (const [name, value] of Object.entries(session)) {
-    const text = JSON.stringify(name === 'cookie' ? withoutExpiry(value) : value);
-    if (name !== READ && text !== undefined) entries[name] = text;
-  }
-  return entries;
-}
-
-/** Returns a cookie without the time of its end, which every response sets anew. */
-function withoutExpiry(cookie) {
-  const { expires, ...rest } = cookie.toJSON?.() ?? cookie;
-  return rest.originalMaxAge == null ? { expires, ...rest } : rest;
-}
-
-/** Returns a short text that stands for a long one, so that large sessions need little memory. */
-const fingerprint = (text) => (text.length > 64 ? createHash('sha256').update(text).digest('base64') : text);
-
-function fingerprints(entries) {
-  return Object.fromEntries(Object.entries(entries).map(([name, text]) => [name, fingerprint(text)]));
-}
-
-/** Returns the entries that differ from what was read; null removes one. */
-function difference(read, entries) {
-  const changes = {};
-  for (const name in read) if (!(name in entries)) changes[name] = null;
-  for (const name in entries) if (fingerprint(entries[name]) !== read[name]) changes[name] = JSON.parse(entries[name]);
-  return changes;
+/** Returns the attributes that differ from what was read; null removes one. */
+function difference(read, attributes) {
+  const removed = [...read.keys()].filter((name) => !attributes.has(name)).map((name) => [name, 'null']);
+  return [...removed, ...[...attributes].filter(([name, text]) => text !== read.get(name))];
 }

@@ -3,10 +3,7 @@
 # starts these.
 set -euo pipefail
 cd "$(dirname "$0")"
-if [ -z "${TEST_CLUSTER:-}" ]; then
-	export TEST_CLUSTER="$PWD/../../bin/test-cluster"
-	(cd ../.. && go build -o bin/test-cluster ./scripts/clients/cluster)
-fi
-[ -e node_modules/typescript ] || npm install --silent --no-audit --no-fund --no-package-lock
+. ../../scripts/clients/prepare.sh
+[ -e node_modules/typescript ] || ../../scripts/retry.sh npm install --silent --no-audit --no-fund --no-package-lock
 npx tsc --noEmit --strict --module nodenext test/types.ts
 exec node --test test/*.test.js

@@ -11,9 +11,5 @@ if ! command -v phpunit >/dev/null || ! php -m | grep -qx curl; then
 	apt-get update -q >/dev/null
 	DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends php-cli php-curl phpunit >/dev/null
 fi
-if [ -z "${TEST_CLUSTER:-}" ]; then
-	TEST_CLUSTER="$(cd ../.. && pwd)/bin/test-cluster"
-	(cd ../.. && go build -o bin/test-cluster ./scripts/clients/cluster)
-fi
-export TEST_CLUSTER
+. ../../scripts/clients/prepare.sh
 phpunit --do-not-cache-result "$@" tests

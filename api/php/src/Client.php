@@ -29,7 +29,7 @@ final class Client
     }
 
     /**
-     * Returns the agent's response and the session's ETag. Returns null if there is no such session, or if it has
+     * Returns the agent's response, its Text and its ETag. Returns null if there is no such session, or if it has
      * changed since the version in If-Match. Traces in logs do not show sensitive parameters.
      *
      * @param list<string> $headers
@@ -51,7 +51,7 @@ final class Client
             $response = json_decode($text, true);
             if (is_array($response) && $status !== 502 && $status !== 503 && $status !== 504) {
                 if ($status < 300) {
-                    return $response + ['ETag' => $etag];
+                    return $response + ['ETag' => $etag, 'Text' => $text];
                 }
                 $reason = $response['Code'] ?? '';
                 if ($reason === 'unknown_session' || $reason === 'version_mismatch') {

@@ -12,21 +12,21 @@ namespace Rondel\Sessions;
  */
 final class Handler implements \SessionHandlerInterface, \SessionIdInterface, \SessionUpdateTimestampHandlerInterface
 {
-    private const SERIALIZED = 'application/x-php'; // what JSON cannot hold
-    private const LOCK = 'php-lock'; // the attribute that names the request that has the session
-
     private Client $client;
-    private string $proxied; // the id that Rondel's proxy has sent
+    private Records $records;
+    private Lock $lock;
+    private bool $strict; // the application itself has set session.use_strict_mode
     private string $request; // names this request in the keys of its changes
     private int $changes = 0;
-    private string $id = '';
-    private string $new = ''; // an id that nobody else knows yet
-    private ?array $checked = null; // what validateId() has read
-    private ?SessionException $failure = null; // why it has not
-    private bool $exists = false;
-    /** @var array<string> the serialized entries that the agent has */
-    private array $entries = [];
-    private ?float $locked = null; // since when this request has the session
+    private int $rotations = 0;
+    private string $id = ''; // PHP's id of the session that was read last
+    private ?Record $record = null; // that session; null if it has ended
+    private array $attributes = []; // its entries, as the agents have them
+    private ?Record $next = null; // what validateId() or create_sid() has found for read()
+    private ?SessionException $failure = null; // why they have found nothing
+    private bool $searched = false; // the browser's cookies were looked up since open()
+    private bool $quiet = false; // the client keeps only the proxy's cookie, so PHP's is not sent again
+    private bool $rotates = false; // session_regenerate_id() is to end the old id
 
     /**
      * Call this before session_start().
@@ -36,107 +36,112 @@ final class Handler implements \SessionHandlerInterface, \SessionIdInterface, \S
      * @param int $lock if not 0, requests of one user wait for each other, as with PHP's files, but for at most this
      *                  many seconds for each one
      */
-    public function __construct(string|array|null $addresses = null, float $timeout = 10, private int $lock = 0)
+    public function __construct(string|array|null $addresses = null, float $timeout = 10, int $lock = 0)
     {
         $this->client = new Client($addresses, $timeout);
-        $this->proxied = self::isId($_SERVER['HTTP_RONDEL_SESSION'] ?? '') ? $_SERVER['HTTP_RONDEL_SESSION'] : '';
+        $proxied = Records::isIssued($_SERVER['HTTP_RONDEL_SESSION'] ?? '') ? $_SERVER['HTTP_RONDEL_SESSION'] : '';
+        $this->records = new Records($this->client, $proxied);
         $this->request = bin2hex(random_bytes(16));
         ini_set('session.serialize_handler', 'php_serialize');
-        ini_set('session.use_strict_mode', '1'); // accept no ids that the agents do not know
-        if ($this->proxied !== '') {
+        // Accept no ids from browsers that the agents do not know.
+        $this->strict = filter_var(ini_set('session.use_strict_mode', '1'), FILTER_VALIDATE_BOOL);
+        if ($proxied !== '') {
             $this->request = $_SERVER['HTTP_RONDEL_REQUEST_ID'] ?? $this->request;
-            ini_set('session.use_cookies', '0'); // the proxy sets the cookie
-            session_id($this->proxied);
+            // PHP's cookie has the same id as the proxy's, so it needs the same protection.
+            ini_set('session.cookie_httponly', '1');
+            ini_set('session.cookie_samesite', ini_get('session.cookie_samesite') ?: 'Lax');
+            if (($_SERVER['HTTP_X_FORWARDED_PROTO'] ?? '') === 'https') {
+                ini_set('session.cookie_secure', '1');
+            }
         }
+        $this->lock = new Lock($this->client, $this->request, $lock);
     }
 
     /** Adds to a number in $_SESSION, exactly once, and returns the result. */
     public function increment(string $name, int|float $by = 1): int|float
     {
-        $_SESSION[$name] = $this->apply($name, 'incr', ['By' => $by])['Value'];
-        $this->entries[$name] = serialize($_SESSION[$name]);
-        return $_SESSION[$name];
+        return $_SESSION[$name] = $this->attributes[$name] = $this->apply($name, 'incr', ['By' => $by])['Value'];
     }
 
     /** Appends to a list in $_SESSION, exactly once. Values that other requests append are kept. */
     public function append(string $name, mixed $value): void
     {
-        if (!self::isJson($value)) {
+        if (!Entries::isJson($value)) {
             throw new \InvalidArgumentException('append() needs a value that JSON can hold, such as a string or an array');
         }
         $this->apply($name, 'append', ['Value' => $value]);
-        $_SESSION[$name] = [...$_SESSION[$name] ?? [], $value];
-        $this->entries[$name] = serialize($_SESSION[$name]);
+        $_SESSION[$name] = $this->attributes[$name] = [...$_SESSION[$name] ?? [], $value];
     }
 
     public function open(string $path, string $name): bool
     {
+        $this->searched = $this->quiet = false;
         return true;
     }
 
-    /** Tells session_start() whether to accept an id. The proxy issues ids before their sessions exist. */
+    /** Tells PHP whether to accept an id. If not, PHP calls create_sid(). */
     public function validateId(#[\SensitiveParameter] string $id): bool
     {
-        if (!self::within('session_start')) {
+        if (self::within('session_regenerate_id') || self::within('session_create_id')) {
             return false; // PHP asks whether a new id is in use
         }
         try {
-            return $id === $this->proxied || ($this->checked = $this->get($id)) !== null;
+            if ($id === $this->id && $this->record !== null) {
+                return ($this->next = $this->records->find($id)) !== null;
+            }
+            if (!self::isFromBrowser($id)) {
+                return ($this->next = $this->switchTo($id, !$this->strict)) !== null;
+            }
+            $this->search($id);
+            // The session of the proxy's cookie goes first. create_sid() returns its id.
+            return $this->next !== null && ($this->next->id === $id || $this->next->id !== $this->records->proxied);
         } catch (SessionException $error) {
             $this->failure = $error; // thrown here, it would not keep PHP from replacing the cookie
             return true;
         }
     }
 
-    /** Returns the id of a new session. For session_regenerate_id(), the session gets a new id. */
+    /** Returns an id: the proxy's, that of a new session, or for session_create_id() one without a session. */
     public function create_sid(): string
     {
-        $response = self::within('session_regenerate_id') ? $this->change('POST', '/rotate') : null;
-        if ($response === null) {
-            // PHP knows no maximum age, only the time since the last use.
-            $life = ['TTL' => max(1, (int) ini_get('session.gc_maxlifetime')) . 's', 'MaxAge' => '87600h'];
-            $response = $this->client->request('POST', '', $this->proxied !== '' ? '{}' : json_encode($life));
-            $this->entries = [];
-            $this->locked = null;
+        if (self::within('session_create_id')) {
+            return bin2hex(random_bytes(16));
         }
-        return $this->new = $response['ID'];
+        if (self::within('session_regenerate_id')) {
+            $this->next = $this->regenerate();
+        } elseif ($this->id !== '' && $this->record === null) { // after session_destroy()
+            $this->next = $this->records->create();
+        } else {
+            return $this->start();
+        }
+        $this->records->announce($this->next->id);
+        return $this->next->id;
     }
 
     public function read(#[\SensitiveParameter] string $id): string
     {
-        $this->id = $id;
-        [$failure, $this->failure] = [$this->failure, null];
+        [$record, $failure, $this->next, $this->failure] = [$this->next, $this->failure, null, null];
+        if ($failure || $this->quiet) {
+            self::withdrawCookie();
+        }
         if ($failure) {
             throw $failure;
         }
-        if ($id === $this->new) {
-            $this->new = '';
-            $this->exists = true;
-            $this->announce($id);
-            return serialize([]); // session_regenerate_id() ignores it and keeps $_SESSION
+        if ($record === null) { // the application has turned strict mode off, so PHP has not called validateId()
+            $record = $id !== $this->id && self::isFromBrowser($id)
+                ? $this->records->ofBrowser($id) ?? $this->records->choose($id)
+                : $this->switchTo($id, true);
         }
-        $response = $this->checked ?? $this->get($id);
-        $this->checked = null;
-        if ($this->lock > 0) {
-            $response = $this->acquire($response);
+        if ($record === null) {
+            throw new SessionException('its id has ended; leave session.use_strict_mode on, so that PHP replaces it');
         }
-        $this->exists = $response !== null;
-        $this->entries = [];
-        foreach ($response['Attributes'] ?? [] as $name => $value) {
-            if (!self::isBinary($value)) {
-                $this->entries[$name] = serialize($value);
-            } elseif ($value['ContentType'] === self::SERIALIZED) { // others belong to other applications of this host
-                $this->entries[$name] = base64_decode($value['Base64']);
-            }
+        $this->id = $id;
+        $this->record = $this->lock->acquire($record);
+        if (self::within('session_regenerate_id')) {
+            return serialize([]); // it ignores this and keeps $_SESSION
         }
-        $text = '';
-        foreach ($this->entries as $name => $entry) {
-            $text .= serialize($name) . $entry;
-        }
-        if (preg_match('/[rR]:\d+;/', $text)) { // references count values from the beginning of the text
-            return serialize(array_map(unserialize(...), $this->entries));
-        }
-        return 'a:' . count($this->entries) . ":{{$text}}";
+        $this->attributes = Entries::own($this->record->attributes ?? []);
+        return Entries::serialize($this->attributes);
     }
 
     public function write(#[\SensitiveParameter] string $id, #[\SensitiveParameter] string $data): bool
@@ -158,22 +163,19 @@ final class Handler implements \SessionHandlerInterface, \SessionIdInterface, \S
 
     public function close(): bool
     {
-        if ($this->locked !== null && !self::within('session_regenerate_id')) {
-            if (microtime(true) - $this->locked < $this->lock) { // otherwise another request may have it
-                $key = 'Idempotency-Key: ' . bin2hex(random_bytes(16));
-                $this->client->request('PATCH', "/$this->id", self::attributes([self::LOCK => null]), [$key]);
-            }
-            $this->locked = null;
+        if (!$this->rotates) { // otherwise the lock moves to the new id
+            $this->lock->release($this->record);
         }
         return true;
     }
 
     public function destroy(#[\SensitiveParameter] string $id): bool
     {
-        if (!self::within('session_regenerate_id')) { // which goes on with create_sid()
-            $this->change('DELETE', '');
-            $this->announce('drop');
-            $this->locked = null;
+        $this->rotates = self::within('session_regenerate_id'); // which goes on with create_sid()
+        if (!$this->rotates) {
+            $this->remove();
+            $this->records->announce('');
+            $this->record = null;
         }
         return true;
     }
@@ -184,122 +186,137 @@ final class Handler implements \SessionHandlerInterface, \SessionIdInterface, \S
         return 0;
     }
 
+    private function search(#[\SensitiveParameter] string $cookie): void
+    {
+        $this->next = $this->records->ofBrowser($cookie);
+        $this->searched = true;
+        if ($this->next !== null && $this->id !== '') { // the application returns from another session
+            $this->records->announce($this->next->id);
+        }
+    }
+
+    /** Returns the id for a browser whose cookie of PHP does not name its session. */
+    private function start(): string
+    {
+        try {
+            if (!$this->searched) {
+                $this->search('');
+                $this->quiet = $this->next?->group === Records::group();
+            }
+            return ($this->next ??= $this->records->begin())->id;
+        } catch (SessionException $error) {
+            $this->failure = $error; // thrown here, PHP would wrap it in an Error
+            return bin2hex(random_bytes(16));
+        }
+    }
+
+    /** Returns the session of an id that the application has given to session_id(). */
+    private function switchTo(#[\SensitiveParameter] string $id, bool $create): ?Record
+    {
+        $record = $this->records->find($id) ?? ($create ? $this->records->choose($id) : null);
+        if ($record !== null && $record->id !== $this->record?->id) {
+            $this->records->ofBrowser(''); // finds out whether the proxy's cookie is this application's
+            $this->records->announce($record->id);
+        }
+        return $record;
+    }
+
+    /** Returns the session under a new id. The old id keeps its data, unless the application has asked to end it. */
+    private function regenerate(): Record
+    {
+        [$rotates, $this->rotates] = [$this->rotates, false];
+        $old = $this->record?->id;
+        if ($rotates && $old !== null && Records::isIssued($old)) {
+            $key = ["Idempotency-Key: $this->request-rotate-" . ++$this->rotations];
+            // If an earlier try of this request has ended the proxy's id, the same key returns the same new one.
+            foreach ($this->records->hasEnded() ? [$this->records->proxied, $old] : [$old] as $id) {
+                $response = $this->client->request('POST', "/$id/rotate", '', $key);
+                if ($response !== null && $record = $this->records->get($response['ID'])) {
+                    return $record;
+                }
+            }
+        }
+        $original = $old === null ? null : $this->records->get($old);
+        $record = $this->records->create($original);
+        if ($original === null) {
+            $this->attributes = [];
+        } elseif ($rotates) {
+            $this->remove();
+        }
+        return $record;
+    }
+
+    /** Deletes the session. If the application has chosen its id, it may use that again, so the session is emptied. */
+    private function remove(): void
+    {
+        if (Records::isIssued($this->record->id ?? '')) {
+            $this->change('DELETE', '');
+        } else {
+            $this->change('PUT', '', '{"Attributes":{}}');
+        }
+    }
+
     /** Sends the entries of $_SESSION that differ from what was read. */
     private function save(): void
     {
         if (!isset($_SESSION)) {
             return; // the application has called unset($_SESSION)
         }
-        $entries = array_map(serialize(...), $_SESSION);
-        $changes = array_map(fn() => null, array_diff_key($this->entries, $entries));
-        foreach ($entries as $name => $text) {
-            if ($text !== ($this->entries[$name] ?? null)) {
-                $plain = $_SESSION[$name] !== null && !self::isBinary($_SESSION[$name]) && self::isJson($_SESSION[$name]);
-                $changes[$name] = $plain ? $_SESSION[$name] : ['Base64' => base64_encode($text), 'ContentType' => self::SERIALIZED];
+        // Another language's null is the same as PHP's, which has to be sent in another form.
+        $nulls = array_intersect_key(array_filter($this->attributes, is_null(...)), array_filter($_SESSION, is_null(...)));
+        $attributes = $nulls + Entries::toAttributes($_SESSION);
+        $changes = array_map(fn() => null, array_diff_key($this->attributes, $attributes));
+        foreach ($attributes as $name => $value) {
+            if ($value !== ($this->attributes[$name] ?? null)) {
+                $changes[$name] = $value;
             }
         }
         if (!$changes) {
             return;
         }
         try {
-            $response = $this->change('PATCH', '', self::attributes($changes));
+            // Without a response, the user has logged out in another request.
+            $this->change('PATCH', '', Entries::json(['Attributes' => (object) $changes]));
         } catch (SessionException $error) {
             if ($error->reason !== 'idempotency_key_reused') { // an earlier try of this request has changed the session
                 throw $error;
             }
         }
-        if (!isset($response) && !$this->exists) {
-            throw new SessionException('it was not stored, because its id was issued too long ago');
-        } // otherwise the user has logged out in another request
-        $this->exists = true;
-        $this->entries = $entries;
+        $this->attributes = $attributes;
     }
 
     private function apply(string $name, string $operation, array $body): array
     {
         $this->save(); // what this request has changed comes first
-        return $this->change('POST', '/attributes/' . rawurlencode($name) . "/$operation", self::json($body))
+        return $this->change('POST', '/attributes/' . rawurlencode($name) . "/$operation", Entries::json($body))
             ?? throw new SessionException('it has ended during the request; the user may have logged out in another one');
-    }
-
-    /** Waits until no other request has the session. Returns it as it is then. */
-    private function acquire(?array $response): ?array
-    {
-        $own = ['Base64' => base64_encode($this->request), 'ContentType' => 'text/plain'];
-        $holder = null;
-        $since = 0.0;
-        if ($response === null && $this->client->request('PATCH', "/$this->id", self::attributes([]))) {
-            $response = $this->get($this->id); // there was no session yet
-        }
-        while ($response !== null) {
-            $now = microtime(true);
-            $other = $response['Attributes'][self::LOCK] ?? null;
-            if ($other !== $holder) {
-                [$holder, $since] = [$other, $now];
-            }
-            if ($holder === null || $holder === $own || $now - $since > $this->lock) {
-                $etag = 'If-Match: ' . $response['ETag'];
-                if ($this->client->request('PATCH', "/$this->id", self::attributes([self::LOCK => $own]), [$etag])) {
-                    $this->locked = $now;
-                    break;
-                }
-            } else {
-                usleep(10_000);
-            }
-            $response = $this->get($this->id);
-        }
-        return $response;
-    }
-
-    private function get(#[\SensitiveParameter] string $id): ?array
-    {
-        // The proxy restarts the idle time itself.
-        return self::isId($id) ? $this->client->request('GET', $id === $this->proxied ? "/$id" : "/$id?touch") : null;
     }
 
     /** Sends a change of the session. Repetitions of the request send it with the same key, so that it happens once. */
     private function change(string $method, string $path, #[\SensitiveParameter] string $json = ''): ?array
     {
         $key = "Idempotency-Key: $this->request-" . ++$this->changes;
-        return $this->id === '' ? null : $this->client->request($method, "/$this->id$path", $json, [$key]);
+        return $this->record === null ? null : $this->client->request($method, "/{$this->record->id}$path", $json, [$key]);
     }
 
-    private function announce(string $id): void
+    /** Removes the cookie that PHP has added to the response before read(). */
+    private static function withdrawCookie(): void
     {
-        if ($this->proxied !== '' && !headers_sent()) {
-            header("Rondel-Session: $id");
+        if (headers_sent()) {
+            return;
+        }
+        $cookies = preg_grep('/^Set-Cookie:/i', headers_list());
+        header_remove('Set-Cookie');
+        foreach ($cookies as $line) {
+            if (!str_starts_with($line, 'Set-Cookie: ' . session_name() . '=')) {
+                header($line, false);
+            }
         }
     }
 
-    private static function attributes(array $attributes): string
+    private static function isFromBrowser(#[\SensitiveParameter] string $id): bool
     {
-        return self::json(['Attributes' => (object) $attributes]);
-    }
-
-    private static function json(mixed $value): string
-    {
-        return json_encode($value, JSON_PRESERVE_ZERO_FRACTION | JSON_THROW_ON_ERROR);
-    }
-
-    /** Reports whether a value is the same after a way through JSON. */
-    private static function isJson(mixed $value): bool
-    {
-        try {
-            return json_decode(self::json($value), true) === $value;
-        } catch (\JsonException) {
-            return false;
-        }
-    }
-
-    /** Reports whether this is how the API shows bytes. */
-    private static function isBinary(mixed $value): bool
-    {
-        return is_array($value) && count($value) === 2 && isset($value['Base64'], $value['ContentType']);
-    }
-
-    private static function isId(string $id): bool
-    {
-        return preg_match('/^[\w-]+$/D', $id) === 1;
+        return in_array($id, array_column([$_COOKIE, $_GET, $_POST], session_name()), true);
     }
 
     /** Reports whether PHP calls the handler because of this function. */

@@ -84,6 +84,7 @@ class SessionMiddleware:
         self._client = Client(addresses, timeout)
         self._serializer = serializer
         self._cookie = session_cookie
+        self._group = f"asgi:{session_cookie}{path}"
         self._max_age = max_age
         self._attributes = f"; path={path}; httponly; samesite={same_site}"
         self._attributes += "; secure" * https_only + (f"; domain={domain}" if domain else "") + "; partitioned" * partitioned
@@ -93,7 +94,7 @@ class SessionMiddleware:
         if scope["type"] not in ("http", "websocket"):
             return await self.app(scope, receive, send)
         headers = {name.decode("latin-1").title(): value.decode("latin-1") for name, value in scope["headers"]}
-        stored = Session(self._client, headers, self._cookie_of(scope), self._serializer, self._max_age)
+        stored = Session(self._client, headers, self._cookie_of(scope), self._serializer, self._max_age, self._group)
         scope["session"] = session = RondelSession(stored, self._threads)
         if stored.id:
             await session.load()

@@ -48,7 +48,7 @@ class Client:
             start = time.monotonic()
             for agent in sorted(self._agents, key=lambda agent: agent.avoid > start):
                 try:
-                    status, text = agent.send(method, "/v1/sessions" + path, body, headers)
+                    status, text = agent.send(method, "/v1/sessions" + path, body and body.encode(), headers)
                     if status not in (502, 503, 504):
                         return _read(agent, status, text)
                     problem = _error(text).get("Error", f"status {status}")

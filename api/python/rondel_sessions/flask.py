@@ -2,12 +2,13 @@
 
 from collections import UserDict
 from collections.abc import Iterable
+from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
 from flask.sessions import SessionInterface, SessionMixin, session_json_serializer
 
-from .client import Client
+from .client import Client, Error
 from .session import Ended, Session
 
 
@@ -52,10 +53,15 @@ class RondelSessionInterface(SessionInterface):
     def open_session(self, app, request):
         cookie = request.cookies.get(self.get_cookie_name(app))
         lifetime = app.permanent_session_lifetime.total_seconds()
-        return RondelSession(Session(self._client, request.headers, cookie, self.serializer, lifetime))
+        group = f"flask:{self.get_cookie_name(app)}{self.get_cookie_path(app)}"
+        return RondelSession(Session(self._client, request.headers, cookie, self.serializer, lifetime, group))
 
     def save_session(self, app, session, response):
         stored = session.stored
+        stored.lifetime = app.permanent_session_lifetime.total_seconds()  # applications set it during a request
+        if stored.has_cookie and app.config["SESSION_REFRESH_EACH_REQUEST"]:
+            with suppress(Error):  # a page that does not use the session works without an agent
+                len(session)  # it prolongs a permanent session too
         used = "data" in vars(session)
         if used:
             response.vary.add("Cookie")

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 )
 
 // ErrNotModified is the result of a read with [WithIfNoneMatch] if the session has not
@@ -136,6 +137,11 @@ func (s Sessions) Append(ctx context.Context, id, name string, value any, opts .
 // Touch restarts the session's idle time.
 func (s Sessions) Touch(ctx context.Context, id string, opts ...Option) (*Mutation, error) {
 	return s.mutate(ctx, http.MethodPost, path("/v1/sessions", id)+"/touch", nil, opts)
+}
+
+// SetTTL gives the session another idle time, which starts now. Its maximum age stays.
+func (s Sessions) SetTTL(ctx context.Context, id string, ttl time.Duration, opts ...Option) (*Mutation, error) {
+	return s.mutate(ctx, http.MethodPatch, path("/v1/sessions", id), struct{ TTL Duration }{Duration(ttl)}, opts)
 }
 
 // Rotate gives the session a new id, which is in the result; the old one becomes

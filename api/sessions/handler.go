@@ -73,7 +73,7 @@ func (s *Session) announce(h http.Header, secure bool) {
 		h.Add("Vary", "Cookie")
 	}
 	switch {
-	case s.id == s.sent:
+	case s.id == s.sent && (s.proxied || s.id == "" || s.life.least == 0):
 	case s.proxied:
 		h.Set(headerSession, cmp.Or(s.id, "drop"))
 	default:
@@ -81,6 +81,8 @@ func (s *Session) announce(h http.Header, secure bool) {
 		cookie.Value, cookie.Secure = s.id, cookie.Secure || secure
 		if s.id == "" {
 			cookie.MaxAge = -1
+		} else if s.life.least > 0 {
+			cookie.MaxAge = max(cookie.MaxAge, int(s.life.ttl.Seconds()))
 		}
 		h.Add("Set-Cookie", cookie.String())
 		h.Add("Cache-Control", "private") // a shared cache would give the cookie to other users

@@ -93,8 +93,10 @@ func (s *SCS) CommitCtx(ctx context.Context, token string, b []byte, expiry time
 		session.replace()
 		h = header{Token: token}
 	}
-	// With an idle time, each request has a new expiry: a write for every tenth of it is enough.
-	if left := time.Until(expiry); !h.Deadline.Equal(now.Deadline) || time.Until(h.Expires) < left*9/10 || h.Expires.After(expiry) {
+	left := time.Until(expiry)
+	session.Keep(left)
+	// With an idle time, each request has a new expiry. Requests that follow each other closely share a write.
+	if !h.Deadline.Equal(now.Deadline) || expiry.Sub(h.Expires) > min(left/100, time.Second) || h.Expires.After(expiry) {
 		if err := session.Set(s.name, header{h.Token, now.Deadline, expiry}); err != nil {
 			return err
 		}

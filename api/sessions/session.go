@@ -39,6 +39,8 @@ type Session struct {
 	saved  map[string]json.RawMessage // as the agents have them
 	values map[string]json.RawMessage // as the application has them
 
+	life lifetime
+
 	ends    bool // End was called
 	rotates bool // Rotate was called
 	begun   bool // the response has begun
@@ -78,6 +80,7 @@ func (s *Session) load() error {
 	switch {
 	case err == nil:
 		s.exists, s.saved = true, got.Attributes
+		s.life.ttl = got.TTL.Std()
 		maps.Copy(s.values, got.Attributes)
 	case !isUnknown(err):
 		return err
@@ -229,6 +232,9 @@ func (s *Session) Save() error {
 
 func (s *Session) save() error {
 	err := s.send()
+	if err == nil {
+		err = s.prolong()
+	}
 	s.failed = err != nil
 	return err
 }
@@ -290,6 +296,7 @@ func (s *Session) send() error {
 // forget leaves the session that has ended. The next one gets a new id.
 func (s *Session) forget() {
 	s.id, s.exists, s.saved, s.ends, s.rotates = "", false, nil, false, false
+	s.life.ttl = 0
 }
 
 type request func(ctx context.Context, agent api.Sessions, once api.Option) (*api.Mutation, error)
@@ -311,9 +318,9 @@ func (s *Session) change(r request) (*api.Mutation, error) {
 	}
 	// A key could give the session to others who know it. If there is one too many, it expires unused.
 	if err := s.m.ask(context.WithoutCancel(s.ctx), func(ctx context.Context, agent api.Sessions) error {
-		created, err := agent.Create(ctx, api.SessionCreate{})
+		created, err := agent.Create(ctx, api.SessionCreate{MaxAge: s.maxAge()})
 		if err == nil {
-			s.id, s.exists = created.ID, true
+			s.id, s.exists, s.life.ttl = created.ID, true, created.TTL.Std()
 		}
 		return err
 	}); err != nil {

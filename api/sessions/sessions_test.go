@@ -41,6 +41,7 @@ func startAgents(t *testing.T) agents.Cluster {
 	for name := range shops {
 		config += fmt.Sprintf("route %q {\n  host = \"%[1]s.example\"\n  service = %[1]q\n}\n", name)
 	}
+	config += "route \"steps\" {\n  host = \"steps.example\"\n  service = \"steps\"\n}\n"
 	file := filepath.Join(dir, "rondel.hcl")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
@@ -167,6 +168,7 @@ func TestSessions(t *testing.T) {
 		t.Run("repeated requests", func(t *testing.T) { t.Parallel(); repeats(t, newManager(t, addresses...), c[2].API.Sessions()) })
 		t.Run("log-in keeps the rest", func(t *testing.T) { t.Parallel(); keepsTheRest(t, newManager(t, addresses...), c[2].API.Sessions()) })
 		t.Run("types", func(t *testing.T) { t.Parallel(); keepsTypes(t, newManager(t, addresses...), c[2].API.Sessions()) })
+		t.Run("like the own stores", func(t *testing.T) { t.Parallel(); matchesPlatforms(t, c[1]) })
 		t.Run("failed save", func(t *testing.T) { t.Parallel(); failsToSave(t, newManager(t, addresses...)) })
 		t.Run("planted cookie", func(t *testing.T) {
 			t.Parallel()

@@ -1,8 +1,8 @@
 package gorilla
 
 import (
-	"fmt"
 	"net/http"
+	"time"
 
 	gorilla "github.com/gorilla/sessions"
 
@@ -12,10 +12,12 @@ import (
 // Store implements the interface Store of gorilla/sessions. Use [sessions.Manager.Handler] as
 // middleware.
 //
-// The values of a session need keys of type string. Of its options only a negative MaxAge has an
-// effect: it ends the session. If a session is saved with an empty ID, the id in the browser
-// changes: do this when a user logs in.
+// Of a session's options only MaxAge has an effect. If a session is saved with an empty ID, the id
+// in the browser changes: do this when a user logs in.
 type Store struct{}
+
+// expiresSuffix follows a session's name in that of the attribute with the end of its MaxAge.
+const expiresSuffix = ":expires"
 
 // Get returns the request's session of that name.
 func (s Store) Get(r *http.Request, name string) (*gorilla.Session, error) {
@@ -30,12 +32,16 @@ func (s Store) New(r *http.Request, name string) (*gorilla.Session, error) {
 	if err != nil {
 		return out, err
 	}
+	var expires time.Time
+	if err := session.Get(name+expiresSuffix, &expires); err != nil || !expires.IsZero() && time.Now().After(expires) {
+		return out, err
+	}
 	values, err := session.Values(name)
 	if err != nil {
 		return out, err
 	}
-	for key, value := range values {
-		out.Values[key] = value
+	if err := unpack(values, out.Values); err != nil {
+		return out, err
 	}
 	out.ID, out.IsNew = session.ID(), len(values) == 0
 	return out, nil
@@ -47,19 +53,27 @@ func (s Store) Save(r *http.Request, _ http.ResponseWriter, in *gorilla.Session)
 	if err != nil {
 		return err
 	}
-	values := map[string]any{}
-	for key, value := range in.Values {
-		name, ok := key.(string)
-		if !ok {
-			return fmt.Errorf("session %q: the key %v is not a string", in.Name(), key)
-		}
-		values[name] = value
+	values, err := pack(in.Values)
+	if err != nil {
+		return err
 	}
-	if in.Options != nil && in.Options.MaxAge < 0 {
+	var age time.Duration
+	if in.Options != nil {
+		age = time.Duration(in.Options.MaxAge) * time.Second
+	}
+	if age < 0 {
 		values = nil
 	} else if in.ID == "" {
 		session.Rotate()
 	}
+	var expires any
+	if age > 0 && len(values) > 0 {
+		expires = time.Now().Add(age)
+	}
+	if err := session.Set(in.Name()+expiresSuffix, expires); err != nil {
+		return err
+	}
+	session.Keep(age)
 	if err := session.SetValues(in.Name(), values); err != nil {
 		return err
 	}

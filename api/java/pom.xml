@@ -30,6 +30,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <skipTests>true</skipTests> <!-- they need agents: test.sh starts them -->
+    <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine> <!-- the tests start faster -->
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 

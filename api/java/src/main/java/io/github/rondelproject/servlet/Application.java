@@ -9,6 +9,8 @@ final class Application implements AutoCloseable {
     private final Values values;
     private final Listeners listeners;
     private final Expiry expiry;
+    private final SessionCookie cookie;
+    private final Accesses accesses = new Accesses();
 
     Application(ServletContext context) {
         this.context = context;
@@ -16,10 +18,19 @@ final class Application implements AutoCloseable {
         values = new Values(context);
         listeners = new Listeners(context);
         expiry = new Expiry(this);
+        cookie = new SessionCookie(context);
     }
 
     ServletContext context() {
         return context;
+    }
+
+    SessionCookie cookie() {
+        return cookie;
+    }
+
+    Accesses accesses() {
+        return accesses;
     }
 
     Agents agents() {

@@ -1,52 +1,54 @@
 package io.github.rondelproject.servlet;
 
-import jakarta.servlet.SessionCookieConfig;
-import jakarta.servlet.http.Cookie;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
-import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * Finds the session of one request, saves it, and says in the response if its id has changed. A request can pass the
  * filter several times, for example again for an error page; all passes have the same exchange.
+ *
+ * <p>Rondel's proxy has one id for all applications of a host. Its session belongs to the web application that creates
+ * it. The others have theirs in the container's cookie alone.
  */
 final class Exchange {
     private static final String HEADER = "Rondel-Session";
     private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{40,100}"); // other cookies can have the same name
 
     private final Application application;
-    private final boolean proxied; // the request came through Rondel's proxy, which keeps the cookie and restarts the idle time
-    private final String requested; // the id in the request, or null
+    private final String proxied; // the id from Rondel's proxy, which restarts its idle time; or null
+    private final List<String> cookies;
+    private final Long accessed; // when the proxy's id came here before, or null
     private final boolean secure;
     private final Supplier<String> keys; // of the changes; the same if the proxy repeats the request
     private HttpServletResponse response;
     private RondelSession session;
     private boolean searched;
+    private String found; // the id of the session that the request came with, or null
+    private boolean taken; // the proxy's cookie holds the session of another application
     private RuntimeException failure;
 
     Exchange(Application application, HttpServletRequest request) {
         this.application = application;
-        secure = request.isSecure();
-        String requestId = request.getHeader("Rondel-Request-Id");
-        proxied = requestId != null;
-        String key = proxied ? requestId : UUID.randomUUID().toString();
+        String id = request.getHeader(HEADER);
+        proxied = id != null && ID.matcher(id).matches() ? id : null;
+        accessed = proxied == null ? null : application.accesses().record(proxied);
+        cookies = application.cookie().values(request);
+        secure = request.isSecure() || proxied != null && "https".equals(request.getHeader("X-Forwarded-Proto"));
+        String key = Objects.requireNonNullElseGet(request.getHeader("Rondel-Request-Id"), () -> UUID.randomUUID().toString());
         AtomicInteger changes = new AtomicInteger();
         keys = () -> key + "-" + changes.incrementAndGet();
-        Stream<String> ids = proxied
-            ? Stream.ofNullable(request.getHeader(HEADER))
-            : Arrays.stream(Objects.requireNonNullElse(request.getCookies(), new Cookie[0]))
-                .filter(cookie -> cookie.getName().equals(cookieName())).map(Cookie::getValue);
-        requested = ids.filter(id -> ID.matcher(id).matches()).findFirst().orElse(null);
     }
 
-    String requestedId() {
-        return requested;
+    /** Returns the id that the browser has sent. One of the proxy counts only with a session: it may be a new one. */
+    synchronized String requestedId() {
+        session(false);
+        return found != null || cookies.isEmpty() ? found : cookies.get(0);
     }
 
     /** Begins a pass through the filter. */
@@ -70,8 +72,8 @@ final class Exchange {
         if (failure != null && session == null) {
             throw failure; // without waiting for the agents again
         }
-        if (!searched && requested != null) {
-            attempt(() -> session = RondelSession.find(application, keys, requested, !proxied));
+        if (!searched) {
+            attempt(this::search);
             searched = true;
         }
         if (session != null && session.isValid()) {
@@ -80,13 +82,39 @@ final class Exchange {
         if (!create) {
             return null;
         }
-        String id = proxied && session == null ? requested : null; // the proxy issues ids before their sessions exist
-        if (id == null) {
-            checkNotCommitted();
+        // The proxy issues ids before their sessions exist.
+        if (proxied != null && !taken && session == null) {
+            attempt(this::claim);
         }
-        session = new RondelSession(application, keys, id);
+        if (session == null || !session.isValid()) {
+            checkNotCommitted();
+            attempt(() -> session = RondelSession.create(application, keys, proxied != null));
+        }
+        announce();
         application.listeners().created(session);
         return session;
+    }
+
+    private void search() {
+        RondelSession ofProxy = proxied == null ? null : RondelSession.find(application, keys, proxied);
+        if (ofProxy != null && accessed != null) {
+            ofProxy.wasAccessed(accessed);
+        }
+        RondelSession chosen = ofProxy == null || ofProxy.isForeign() ? null : ofProxy;
+        if (chosen == null || !chosen.isOwn() && !cookies.contains(proxied)) {
+            chosen = cookies.stream().filter(id -> ID.matcher(id).matches() && !id.equals(proxied))
+                .map(id -> RondelSession.find(application, keys, id))
+                .filter(own -> own != null && !own.isForeign() && own.touch()).findFirst().orElse(chosen);
+        }
+        session = chosen;
+        found = chosen == null ? null : chosen.getId();
+        taken = ofProxy != null && chosen != ofProxy;
+    }
+
+    private void claim() {
+        RondelSession claimed = RondelSession.claim(application, keys, proxied);
+        taken = claimed != null && claimed.isForeign();
+        session = taken ? null : claimed;
     }
 
     synchronized String changeId() {
@@ -95,6 +123,7 @@ final class Exchange {
         }
         checkNotCommitted();
         attempt(session::changeId);
+        announce();
         return session.getId();
     }
 
@@ -111,15 +140,28 @@ final class Exchange {
             return;
         }
         attempt(session::save);
-        String id = session.isValid() ? session.getId() : null;
-        // A session that has ended elsewhere may have got a new id there, which the browser has to keep.
-        if (id == null && !session.isInvalidated() || Objects.equals(id, requested) || response.isCommitted()) {
+        announce();
+    }
+
+    /** Puts a new id into the response. That cannot wait: a container may begin the response at any write. */
+    synchronized void announce() {
+        if (session == null || response.isCommitted()) {
             return;
         }
-        if (proxied) {
+        String id = session.isValid() ? session.getId() : null;
+        // A session that has ended elsewhere may have got a new id there, which the browser has to keep.
+        if (id == null && !session.isInvalidated()) {
+            return;
+        }
+        if (proxied != null && !taken && (id == null || !id.equals(proxied) && !id.equals(found))) {
             response.setHeader(HEADER, id == null ? "drop" : id);
-        } else if (response.getHeaders("Set-Cookie").stream().noneMatch(cookie -> cookie.startsWith(cookieName() + "=" + id))) {
-            response.addCookie(cookie(id));
+            if (id != null) {
+                application.accesses().record(id);
+            }
+        }
+        // A client that has kept only the proxy's cookie does not get this one with every response.
+        if (id == null || !cookies.contains(id) && !(cookies.isEmpty() && id.equals(found) && session.isOwn())) {
+            application.cookie().set(response, id, secure, proxied != null);
         }
     }
 
@@ -130,22 +172,5 @@ final class Exchange {
             failure = e;
             throw e;
         }
-    }
-
-    private String cookieName() {
-        return Objects.requireNonNullElse(application.context().getSessionCookieConfig().getName(), "JSESSIONID");
-    }
-
-    /** Returns the cookie as the application has configured it for the container. Without an id it is deleted. */
-    private Cookie cookie(String id) {
-        SessionCookieConfig config = application.context().getSessionCookieConfig();
-        Cookie cookie = new Cookie(cookieName(), Objects.requireNonNullElse(id, ""));
-        cookie.setPath(Objects.requireNonNullElse(config.getPath(), application.context().getContextPath() + "/"));
-        cookie.setAttribute("Domain", config.getDomain());
-        cookie.setAttribute("SameSite", config.getAttribute("SameSite"));
-        cookie.setMaxAge(id == null ? 0 : config.getMaxAge());
-        cookie.setSecure(secure || config.isSecure());
-        cookie.setHttpOnly(true);
-        return cookie;
     }
 }

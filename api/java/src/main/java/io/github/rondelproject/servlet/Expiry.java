@@ -47,7 +47,7 @@ final class Expiry implements AutoCloseable {
 
     private void check(String id) {
         try {
-            RondelSession session = RondelSession.find(application, () -> UUID.randomUUID().toString(), id, false);
+            RondelSession session = RondelSession.find(application, () -> UUID.randomUUID().toString(), id);
             watched.remove(id);
             if (session != null && session.end() > System.currentTimeMillis()) {
                 watch(session);

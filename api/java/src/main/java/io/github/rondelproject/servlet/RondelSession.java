@@ -30,22 +30,24 @@ import java.util.function.Supplier;
 public final class RondelSession implements HttpSession {
     private static final long MARGIN = 10_000;
     private static final int UNLIMITED = 10 * 365 * 24 * 3600;
+    private static final String GROUP = "java:";
 
     private final Application application;
     private final Supplier<String> keys;
     private final Map<String, Attribute> attributes = new TreeMap<>();
-    private String id; // null until the agent has issued one
-    private boolean stored; // the agent has this session
+    private String id;
+    private String group; // names the application that has created the session
     private volatile boolean valid = true;
     private volatile boolean open = true; // the request is not over
-    private boolean fresh = true; // this request has created the session
+    private boolean fresh; // this request has created the session
     private volatile boolean invalidated; // by this request, and not elsewhere
     private volatile boolean hasBindings; // a value wants to know when it leaves the session
-    private long created = System.currentTimeMillis();
-    private long accessed = created;
-    private long expires; // when the agent ends the session, if it is known
+    private long created;
+    private long accessed;
+    private long expires; // when the agent ends the session
+    private long maxAge; // seconds
     private long ttl; // how many seconds without use the session lives
-    private boolean ttlChanged = true;
+    private boolean ttlChanged;
 
     private static final class Attribute {
         private String json; // as the agent has it; null: it has none
@@ -53,18 +55,69 @@ public final class RondelSession implements HttpSession {
         private boolean decoded;
     }
 
-    /** Starts a new session. The keys are for its changes. The id is one that the proxy has issued, or null. */
-    RondelSession(Application application, Supplier<String> keys, String id) {
+    /** The keys are for the session's changes. */
+    private RondelSession(Application application, Supplier<String> keys, String id) {
         this.application = application;
         this.keys = keys;
         this.id = id;
-        ttl = lifetime(application.context().getSessionTimeout() * 60);
     }
 
-    /** Returns the session with this id, or null if there is none. A touch restarts its idle time. */
-    static RondelSession find(Application application, Supplier<String> keys, String id, boolean touch) {
+    /** Returns the session with this id, or null if there is none. */
+    static RondelSession find(Application application, Supplier<String> keys, String id) {
         RondelSession session = new RondelSession(application, keys, id);
-        return session.fetch(touch) ? session : null;
+        return session.fetch(false) ? session : null;
+    }
+
+    /** Creates a session with a new id. Containers know no maximum age, so it has one only behind the proxy. */
+    static RondelSession create(Application application, Supplier<String> keys, boolean proxied) {
+        Map<String, String> body = properties(application);
+        if (!proxied) {
+            body.put("MaxAge", Json.write(UNLIMITED + "s"));
+        }
+        // A key that a visitor could know would give them this session.
+        Agents.Response response = application.agents().send("POST", "", Json.object(body), UUID.randomUUID().toString());
+        RondelSession session = new RondelSession(application, keys, response.text("ID"));
+        session.read(response);
+        session.fresh = true;
+        return session;
+    }
+
+    /**
+     * Creates the session of an id that the proxy has issued, or returns null if the agent does not. The result is
+     * foreign if another application was faster.
+     */
+    static RondelSession claim(Application application, Supplier<String> keys, String id) {
+        Agents.Response response = application.agents().send("PATCH", "/" + id, Json.object(properties(application)), null);
+        RondelSession session = response.status() < 300 ? find(application, keys, id) : null;
+        if (session != null) {
+            session.fresh = true;
+        }
+        return session;
+    }
+
+    private static Map<String, String> properties(Application application) {
+        return new TreeMap<>(Map.of("Group", Json.write(GROUP + application.cookie().scope()),
+            "TTL", Json.write(lifetime(application.context().getSessionTimeout() * 60) + "s")));
+    }
+
+    /** Reports whether this web application has created the session. */
+    boolean isOwn() {
+        return group.equals(GROUP + application.cookie().scope());
+    }
+
+    /** Reports whether another web application has created the session. Those of other languages are shared. */
+    boolean isForeign() {
+        return group.startsWith(GROUP) && !isOwn();
+    }
+
+    void wasAccessed(long time) {
+        accessed = Math.max(time, created);
+    }
+
+    /** Restarts the idle time, and reports whether the session exists. The time of the last access stays as it was read. */
+    boolean touch() {
+        expires = Math.min(System.currentTimeMillis() + ttl * 1000, created + maxAge * 1000);
+        return !application.agents().send("POST", "/" + id + "/touch", null, null).isMissing();
     }
 
     /** Returns how long the agent keeps a session that may be unused for so many seconds; zero or less: for any time. */
@@ -75,7 +128,7 @@ public final class RondelSession implements HttpSession {
     /** Returns when the listeners are called for the end of the session: shortly before the agent deletes its contents. */
     long end() {
         long margin = Math.min(MARGIN, ttl * 100);
-        return expires > 0 ? expires - margin : created + MARGIN;
+        return expires - margin;
     }
 
     private boolean fetch(boolean touch) {
@@ -83,13 +136,18 @@ public final class RondelSession implements HttpSession {
         if (response.isMissing()) {
             return false;
         }
-        stored = true;
+        read(response);
+        return true;
+    }
+
+    private void read(Agents.Response response) {
         fresh = false;
+        group = response.text("Group");
         created = Instant.parse(response.text("Created")).toEpochMilli();
         accessed = Instant.parse(response.text("Accessed")).toEpochMilli();
         expires = Instant.parse(response.text("Expires")).toEpochMilli();
-        String duration = response.text("TTL");
-        ttl = duration.endsWith("ms") ? 1 : Duration.parse("PT" + duration.toUpperCase(Locale.ROOT)).toSeconds();
+        ttl = seconds(response.text("TTL"));
+        maxAge = seconds(response.text("MaxAge"));
         ttlChanged = false;
         attributes.clear();
         Json.fields(response.fields().get("Attributes")).forEach((name, json) -> {
@@ -98,7 +156,10 @@ public final class RondelSession implements HttpSession {
                 attributes.get(name).json = json;
             }
         });
-        return true;
+    }
+
+    private static long seconds(String duration) {
+        return duration.endsWith("ms") ? 1 : Duration.parse("PT" + duration.toUpperCase(Locale.ROOT)).toSeconds();
     }
 
     private Agents.Response send(String method, String path, Map<String, String> body) {
@@ -122,7 +183,7 @@ public final class RondelSession implements HttpSession {
             return;
         }
         Map<String, String> changes = changes();
-        if (stored && changes.isEmpty() && !ttlChanged) {
+        if (changes.isEmpty() && !ttlChanged) {
             return;
         }
         Map<String, String> body = new LinkedHashMap<>();
@@ -131,14 +192,10 @@ public final class RondelSession implements HttpSession {
         }
         body.put("Attributes", Json.object(changes));
         long sent = System.currentTimeMillis(); // the agent's time begins later
-        if (id == null || send("PATCH", "", body).isMissing()) {
-            if (stored) {
-                valid = false; // another request has ended it
-                return;
-            }
-            create(body);
+        if (send("PATCH", "", body).isMissing()) {
+            valid = false; // another request has ended it
+            return;
         }
-        stored = true;
         if (ttlChanged) {
             expires = sent + ttl * 1000;
             ttlChanged = false;
@@ -151,16 +208,6 @@ public final class RondelSession implements HttpSession {
                 attribute.json = json;
             }
         });
-    }
-
-    /** Creates the session under a new id. */
-    private void create(Map<String, String> body) {
-        String old = id;
-        // A key that a visitor could know would give them this session.
-        id = application.agents().send("POST", "", Json.object(body), UUID.randomUUID().toString()).text("ID");
-        if (old != null) {
-            application.listeners().idChanged(this, old);
-        }
     }
 
     /** Returns the attributes that differ from what the agent has, as JSON; "null" removes one. */
@@ -223,12 +270,7 @@ public final class RondelSession implements HttpSession {
         String old = getId();
         synchronized (this) {
             check();
-            if (stored) {
-                id = request("/rotate", Map.of()).text("ID");
-            } else {
-                id = null; // it was issued, but never used
-                save();
-            }
+            id = request("/rotate", Map.of()).text("ID");
         }
         application.listeners().idChanged(this, old);
         return id;
@@ -358,7 +400,7 @@ public final class RondelSession implements HttpSession {
         if (invalidated) { // by a listener that gets the event
             return;
         }
-        if (stored && send("DELETE", "", null).isMissing()) {
+        if (send("DELETE", "", null).isMissing()) {
             valid = false; // it has ended elsewhere, and the listeners were called there
             return;
         }
@@ -371,12 +413,8 @@ public final class RondelSession implements HttpSession {
         valid = false;
     }
 
-    /** Returns the id. A session that needs a new one is created for it. */
     @Override
     public synchronized String getId() {
-        if (id == null) {
-            save();
-        }
         return id;
     }
 

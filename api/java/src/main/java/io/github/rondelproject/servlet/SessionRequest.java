@@ -6,9 +6,6 @@ import jakarta.servlet.ServletResponse;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletRequestWrapper;
 import jakarta.servlet.http.HttpSession;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
-import java.util.Set;
 
 /** A request whose session is in Rondel. */
 final class SessionRequest extends HttpServletRequestWrapper {
@@ -64,26 +61,11 @@ final class SessionRequest extends HttpServletRequestWrapper {
 
     @Override
     public AsyncContext startAsync(ServletRequest request, ServletResponse response) {
-        return saving(super.startAsync(request, response));
+        return AsyncSaver.start(exchange, super.startAsync(request, response));
     }
 
     @Override
     public AsyncContext getAsyncContext() {
-        return saving(super.getAsyncContext());
-    }
-
-    /** Returns an AsyncContext that saves the session before the response ends. */
-    private AsyncContext saving(AsyncContext context) {
-        return (AsyncContext) Proxy.newProxyInstance(AsyncContext.class.getClassLoader(), new Class<?>[] {AsyncContext.class},
-            (proxy, method, arguments) -> {
-                if (Set.of("complete", "dispatch").contains(method.getName())) {
-                    exchange.end();
-                }
-                try {
-                    return method.invoke(context, arguments);
-                } catch (InvocationTargetException e) {
-                    throw e.getCause();
-                }
-            });
+        return AsyncSaver.wrap(exchange, super.getAsyncContext());
     }
 }

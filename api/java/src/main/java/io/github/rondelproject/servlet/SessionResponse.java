@@ -11,8 +11,8 @@ import java.io.PrintWriter;
 /** A response that has the session saved before its first bytes leave, so that the next request finds the changes. */
 final class SessionResponse extends HttpServletResponseWrapper {
     private final Exchange exchange;
-    private ServletOutputStream output;
-    private PrintWriter writer;
+    private Output output;
+    private Writer writer;
     private long length = Long.MAX_VALUE; // of the whole body
     private long written;
 
@@ -21,28 +21,53 @@ final class SessionResponse extends HttpServletResponseWrapper {
         this.exchange = exchange;
     }
 
-    /** Saves the session if the next bytes could fill the buffer or complete the body. */
+    /**
+     * Saves the session if the next bytes could begin the response or complete the body. Jetty does not buffer a write
+     * of more than a quarter of its buffer.
+     */
     private void beforeWrite(int bytes) {
         written += bytes;
-        if (written >= length || written >= getBufferSize() && !isCommitted()) {
+        if (written >= length || !isCommitted() && (written >= getBufferSize() || bytes >= getBufferSize() / 4)) {
             exchange.commit();
         }
     }
 
+    /** Saves the session if the body has this length already, which completes the response. */
+    private void beforeLength(long length) {
+        this.length = length < 0 ? Long.MAX_VALUE : length;
+        beforeWrite(0);
+    }
+
     @Override
     public ServletOutputStream getOutputStream() throws IOException {
-        if (output == null) {
-            output = new Output(super.getOutputStream());
+        ServletOutputStream container = super.getOutputStream();
+        if (output == null || output.out != container) {
+            output = new Output(container);
         }
         return output;
     }
 
     @Override
     public PrintWriter getWriter() throws IOException {
-        if (writer == null) {
-            writer = new Writer(super.getWriter());
+        PrintWriter container = super.getWriter(); // after a reset it may be another one, with another charset
+        if (writer == null || writer.container != container) {
+            writer = new Writer(container);
         }
         return writer;
+    }
+
+    @Override
+    public void reset() {
+        super.reset();
+        length = Long.MAX_VALUE;
+        written = 0;
+        exchange.announce();
+    }
+
+    @Override
+    public void resetBuffer() {
+        super.resetBuffer();
+        written = 0;
     }
 
     @Override
@@ -77,13 +102,13 @@ final class SessionResponse extends HttpServletResponseWrapper {
 
     @Override
     public void setContentLength(int length) {
-        this.length = length;
+        beforeLength(length);
         super.setContentLength(length);
     }
 
     @Override
     public void setContentLengthLong(long length) {
-        this.length = length;
+        beforeLength(length);
         super.setContentLengthLong(length);
     }
 
@@ -99,9 +124,21 @@ final class SessionResponse extends HttpServletResponseWrapper {
         super.addHeader(name, value);
     }
 
+    @Override
+    public void setIntHeader(String name, int value) {
+        recordLength(name, Integer.toString(value));
+        super.setIntHeader(name, value);
+    }
+
+    @Override
+    public void addIntHeader(String name, int value) {
+        recordLength(name, Integer.toString(value));
+        super.addIntHeader(name, value);
+    }
+
     private void recordLength(String name, String value) {
-        if (name.equalsIgnoreCase("Content-Length") && value != null) {
-            length = Long.parseLong(value.trim());
+        if ("Content-Length".equalsIgnoreCase(name)) {
+            beforeLength(value != null && value.trim().matches("\\d{1,18}") ? Long.parseLong(value.trim()) : -1);
         }
     }
 
@@ -122,6 +159,12 @@ final class SessionResponse extends HttpServletResponseWrapper {
         public void write(byte[] bytes, int offset, int length) throws IOException {
             beforeWrite(length);
             out.write(bytes, offset, length);
+        }
+
+        @Override
+        public void print(String text) throws IOException { // Jetty's has the response's charset
+            beforeWrite(String.valueOf(text).getBytes(getCharacterEncoding()).length);
+            out.print(text);
         }
 
         @Override

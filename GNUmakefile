@@ -115,7 +115,7 @@ bench-failover: bench-build ## show what clients see when an instance is killed,
 bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/idle $(BENCH_FLAGS) -secs=$(SECS)
 
-check: modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps docs-check tidy ## analyse the code without running it
+check: modules fmt vet staticcheck golangci-lint linters apidiff vulncheck lint deps docs-check tidy ## analyse the code without running it
 
 modules:
 	@scripts/retry.sh $(GO) mod download
@@ -143,6 +143,10 @@ record-release: ## record the commands, options, routes and metrics that later v
 
 vulncheck:
 	@GO="$(GO)" scripts/vulncheck.sh
+
+.PHONY: linters
+linters:
+	@scripts/linters/run.sh
 
 lint:
 	@scripts/lint.sh

@@ -31,6 +31,7 @@ import (
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/redis"
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/services"
@@ -207,7 +208,7 @@ func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.L
 	}
 	a.redis = redis.New(redis.Options{
 		Hub: a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
-		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket,
+		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: eval.SharedLibrary(a.transport, roster.Targets),
 		Sessions: a.Sessions, Keyring: a.keyring.Keyring, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
 		MaxSession: int(cfg.Session.MaxSize), Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
 	})

@@ -105,8 +105,10 @@ agent/ring: agent/member
 agent/rpc: agent/wire
 agent/secret:
 agent/services: api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
-agent/redis: agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/secret agent/session agent/telemetry agent/token
-agent/redis/command: agent/session/keyvalue agent/redis/resp
+agent/redis: agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/eval agent/redis/script agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/secret agent/session agent/telemetry agent/token
+agent/redis/command: agent/session/keyvalue agent/redis/glob agent/redis/rejected agent/redis/resp agent/redis/script
+agent/redis/eval: agent/redis/command agent/redis/resp agent/redis/script agent/rpc agent/session agent/wire
+agent/redis/script: agent/redis/resp
 agent/redis/monitor: agent/redis/command agent/redis/pubsub
 agent/redis/topology: agent/member agent/redis/resp agent/ring agent/session
 agent/redis/rejected:
@@ -150,7 +152,7 @@ var chosen = []string{
 	"github.com/andybalholm/brotli", "github.com/cespare/xxhash/v2", "github.com/go-sql-driver/mysql", "github.com/gorilla/sessions", "github.com/hashicorp/go-hclog", "github.com/hashicorp/hcl/v2", "github.com/hashicorp/memberlist",
 	"github.com/hashicorp/raft", "github.com/hashicorp/raft-wal", "github.com/jackc/pgx/v5", "github.com/klauspost/compress", "github.com/mitchellh/cli", "github.com/prometheus/client_golang", "github.com/prometheus/client_model", "github.com/prometheus/common", "github.com/quic-go/qpack", "github.com/quic-go/quic-go",
 	"github.com/shirou/gopsutil/v4", "github.com/zclconf/go-cty", "golang.org/x/crypto", "golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/time",
-	"github.com/hashicorp/go-metrics", "github.com/hashicorp/go-msgpack/v2",
+	"github.com/yuin/gopher-lua", "github.com/hashicorp/go-metrics", "github.com/hashicorp/go-msgpack/v2",
 	"go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf",
 	"github.com/alecthomas/chroma/v2", "github.com/yuin/goldmark", "github.com/yuin/goldmark-highlighting/v2", // the website
 }

@@ -16,6 +16,7 @@ const (
 	Protocol2 Protocol = 2 // release d9758204
 	// Protocol3 adds session.Request.Watch and rpc.Subscriptions.
 	// Its rpc.ListSessions also carries prefixes and cursors that are not UTF-8.
+	// Its owners run Lua scripts, lists, and the Redis commands outside command.InProtocol2.
 	Protocol3 Protocol = 3
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

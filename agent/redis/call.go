@@ -119,7 +119,7 @@ func (c *Conn) startCalls() {
 	all := make([]session.Operation, 0, len(calls))
 	for _, x := range calls {
 		for i := range x.parts {
-			if p := &x.parts[i]; !p.begin() {
+			if p := &x.parts[i]; !p.beginEval(x) && !p.begin() {
 				p.identify()
 				all = append(all, session.Operation{Req: &p.req, To: &p.operation})
 			}

@@ -1,77 +1,108 @@
 package redis
 
 import (
+	"cmp"
+	"context"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/eval"
+	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/script"
 )
 
-// Known scripts do not get here: command.Resolve has replaced them by commands on their key.
+func (s *Server) newRunner() *eval.Runner {
+	return eval.New(eval.Options{
+		Do:       s.do,
+		Library:  cmp.Or(s.o.Scripts, new(script.Library)),
+		Upgraded: func() bool { return s.o.Sessions.View().Table.Speaks(member.Protocol3) },
+		Publish: func(ctx context.Context, channel, message []byte) {
+			s.o.Hub.Publish(ctx, pubsub.Message{Channel: channel, Data: message})
+		},
+	})
+}
 
-// runEval refuses other scripts. The log names each once.
+// beginEval starts a part that its owner may not be able to run. It reports false for the others.
+func (p *part) beginEval(x *call) bool {
+	plain := len(p.req.Commands) == 0 || len(p.req.Commands) == 1 && !p.cmd.Script && p.s.scripts.Upgraded()
+	if plain || !p.s.scripts.Needed(p.req.Commands) {
+		return false
+	}
+	binding := eval.Declared
+	if x.conn.executing != nil {
+		binding = eval.Fixed
+	} else {
+		p.s.scripts.Remember(p.args)
+	}
+	go func() {
+		defer contain.Panic(contain.Redis, x.abort)
+		p.resp = p.s.scripts.Perform(p.s.life, p.req, binding)
+		x.ended()
+		x.resume()
+	}()
+	return true
+}
+
+// runEval runs a script that declares no key, or several. command.Resolve has made the others
+// commands about their key.
 func runEval(c *Conn, args [][]byte) {
-	if command.ScriptOf(args[1]) != nil {
-		c.refuse(oneKey)
-		return
+	var key []byte
+	if len(args) > 3 && string(args[2]) != "0" {
+		key = args[3][:min(len(args[3]), maxName)] // for the report of a rejection
 	}
-	c.refuse(c.s.unknownScript(args[1]))
+	e, p := command.OnKey(args, key), new(part)
+	p.prepare(&call{conn: c}, command.Lookup(e[0]), e)
+	c.s.scripts.Remember(e)
+	c.later(func(ctx context.Context) func([]byte) []byte {
+		p.resp = c.s.scripts.Perform(ctx, p.req, eval.Unknown)
+		return p.reply
+	})
 }
 
-func runEvalsha(c *Conn, args [][]byte) {
-	if command.Script(args[1]) != nil {
-		c.refuse(oneKey)
-		return
-	}
-	c.refuse("NOSCRIPT No matching script. Please use EVAL.")
-}
-
-const oneKey = "ERR this script must have one key and its arguments"
-
-func (s *Server) unknownScript(text []byte) string {
-	sum := command.ScriptSum(text)
-	s.mu.Lock()
-	isNew := !s.scripts[sum] && len(s.scripts) < maxScripts
-	if isNew {
-		s.scripts[sum] = true
-	}
-	s.mu.Unlock()
-	if isNew {
-		s.log.Warn("a client needs a script that is not supported", "sha1", sum)
-	}
-	return "ERR only the scripts of known session libraries are supported, and not this one with the SHA-1 " + sum
-}
-
-// maxScripts is how many unknown scripts the log names.
-const maxScripts = 100
-
-// runScript is SCRIPT LOAD, EXISTS and FLUSH.
+// runScript is SCRIPT with its subcommands.
 func runScript(c *Conn, args [][]byte) {
-	switch {
-	case command.IsWord(args[1], "LOAD") && len(args) == 3:
-		known := command.ScriptOf(args[2])
-		if known == nil {
-			c.refuse(c.s.unknownScript(args[2]))
-			return
-		}
-		sum := command.ScriptSum(args[2])
-		if command.Script([]byte(sum)) == nil {
-			sum = known.Name // which every agent knows
-		}
-		c.bulk([]byte(sum))
-	case command.IsWord(args[1], "EXISTS") && len(args) > 2:
-		c.add(func(out []byte) []byte {
-			out = resp.AppendArray(out, len(args)-2)
-			for _, sum := range args[2:] {
-				n := int64(0)
-				if command.Script(sum) != nil {
-					n = 1
-				}
-				out = resp.AppendInt(out, n)
+	library, rest := c.s.scripts.Library, args[2:]
+	switch sub := lower(args[1]); {
+	case sub == "load" && len(rest) == 1:
+		c.later(func(ctx context.Context) func([]byte) []byte {
+			p, err := script.Compile(rest[0])
+			if err != nil {
+				return replyError(err.Error())
 			}
-			return out
+			library.Load(ctx, rest[0])
+			return func(out []byte) []byte { return resp.AppendBulk(out, p.Sum) }
 		})
-	case command.IsWord(args[1], "FLUSH"):
-		c.ok()
+	case sub == "exists" && len(rest) > 0:
+		c.later(func(ctx context.Context) func([]byte) []byte {
+			library.Fetch(ctx, rest...)
+			reply := resp.AppendArray(nil, len(rest))
+			for _, sum := range rest {
+				if library.Has(sum) {
+					reply = resp.AppendInt(reply, 1)
+				} else {
+					reply = resp.AppendInt(reply, 0)
+				}
+			}
+			return func(out []byte) []byte { return append(out, reply...) }
+		})
+	case sub == "flush" && (len(rest) == 0 || len(rest) == 1 && (lower(rest[0]) == "sync" || lower(rest[0]) == "async")):
+		c.later(func(ctx context.Context) func([]byte) []byte {
+			library.Flush(ctx)
+			return replyOK
+		})
+	case sub == "flush":
+		c.refuse("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
+	case sub == "kill" && len(rest) == 0:
+		if c.s.scripts.Kill() {
+			c.ok()
+		} else {
+			c.refuse("NOTBUSY No scripts in execution right now.")
+		}
+	case sub == "load", sub == "exists", sub == "kill":
+		c.refuse(command.WrongNumber("script|" + sub))
 	default:
-		c.refuse(unknownSub(args))
+		rejectSub(c, args)
 	}
 }

@@ -1,30 +1,68 @@
 package redis
 
-import "testing"
+import (
+	"strings"
+	"testing"
 
-// Locks of PHP and the like are released by a script, which clients send by its SHA-1 first.
+	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/script"
+)
+
+// All commands go out in one pipeline, so each must wait for those that it depends on.
 func TestScript(t *testing.T) {
 	t.Parallel()
 	_, addr := serve(t, &owner{})
-	c := dial(t, addr)
-	const text = `if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end`
-	const sum = "b70c2384248f88e6b75b9f89241a180f856ad852"
-	for _, x := range []struct{ command, reply string }{
-		{encode("SET", "lock", "me"), "+OK\r\n"},
-		{encode("EVALSHA", sum, "1", "lock", "you"), ":0\r\n"},
-		{encode("EVALSHA", sum, "1", "lock", "me"), ":1\r\n"},
-		{encode("EVAL", text+" -- now", "1", "lock", "me"), ":0\r\n"},
-		{encode("SCRIPT", "LOAD", text), "$40\r\n" + sum + "\r\n"},
-		{encode("SCRIPT", "LOAD", text+" -- now"), "$40\r\n" + sum + "\r\n"},
+	const (
+		count    = `return redis.call("incr", KEYS[1] or "a")`
+		noScript = "-NOSCRIPT No matching script. Please use EVAL.\r\n"
+	)
+	sum, several := script.Sum([]byte(count)), "-"+command.ErrSeveralKeys.Error()+"\r\n"
+	steps := []struct{ command, reply string }{
+		{encode("EVAL", count, "1", "a"), ":1\r\n"},
+		{encode("EVALSHA", strings.ToUpper(sum), "1", "b"), ":1\r\n"},
+		{encode("EVALSHA", sum, "0"), ":2\r\n"},
+		{encode("EVALSHA", sum, "2", "a", "b"), ":3\r\n"},
+		{encode("EVAL", `redis.call("del", "a") pcall(redis.call, "del", "b")`, "1", "a"), several},
+		{encode("EVAL", `redis.call("del", "a", "b")`, "0"), several},
+		{encode("EVAL", `redis.call("del", "a") string.rep("x", 1e9)`, "1", "a"), "-" + script.ErrLimit.Error() + ": it exceeds the memory limit of 128 MiB\r\n"},
+		{encode("EVAL_RO", `return redis.pcall("del", "a")`, "1", "a"), "-ERR Write commands are not allowed from read-only scripts.\r\n"},
+		{encode("EVAL", `for i = 1, 1e5 do end `+count, "1", "a"), ":4\r\n"},
+		{encode("EVAL", `return redis.call("incr", KEYS[1] .. ":x")`, "1", "a"), ":1\r\n"},
+		{"MULTI\r\nINCR a\r\n" + encode("EVALSHA", sum, "1", "a") + encode("EVALSHA", sum, "0") + "INCR a\r\nEXEC\r\n",
+			"+OK\r\n" + strings.Repeat("+QUEUED\r\n", 4) + "*4\r\n:5\r\n:6\r\n:7\r\n:8\r\n"},
+		{encode("SCRIPT", "FLUSH"), "+OK\r\n"},
+		{encode("EVALSHA", sum, "1", "a"), noScript},
+		{encode("SCRIPT", "LOAD", count), "$40\r\n" + sum + "\r\n"},
 		{encode("SCRIPT", "EXISTS", sum, "x"), "*2\r\n:1\r\n:0\r\n"},
-		{encode("EVALSHA", "del", "1", "lock"), "-NOSCRIPT No matching script. Please use EVAL.\r\n"},
-		{encode("EVALSHA", sum, "2", "lock", "lock", "me"), "-" + oneKey + "\r\n"},
-		{encode("EVAL", "return 1", "0"), "-ERR only the scripts of known session libraries are supported, and not this one with the SHA-1 e0e1f9fabfc9d4800c877a703b823ac0578ff8db\r\n"},
+		{encode("SCRIPT", "KILL"), "-NOTBUSY No scripts in execution right now.\r\n"},
+		{encode("EVALSHA", "del", "1", "a"), noScript},
+		{encode("EVAL", count, "1"), "-ERR Number of keys can't be greater than number of args\r\n"},
 		{encode("OBJECT", "ENCODING", "lock"), "$-1\r\n"},
 		{encode("OBJECT", "FREQ", "lock"), "-ERR unknown subcommand 'FREQ'. Try OBJECT HELP.\r\n"},
 		{encode("MEMORY", "USAGE"), "-ERR wrong number of arguments for 'memory|usage' command\r\n"},
-	} {
-		c.send(x.command)
+	}
+	c := dial(t, addr)
+	var all strings.Builder
+	for _, x := range steps {
+		all.WriteString(x.command)
+	}
+	c.send(all.String())
+	for _, x := range steps {
 		c.want(x.reply)
 	}
+}
+
+func TestScript_thatLoopsStallsNoOtherKey(t *testing.T) {
+	t.Parallel()
+	s, addr := serve(t, &owner{})
+	looping, other := dial(t, addr), dial(t, addr)
+	looping.send(encode("EVAL", `redis.call("set", KEYS[1], 1) while true do pcall(error) end`, "1", "a"))
+	await(t, func() bool {
+		other.send(encode("EVAL", `return redis.call("set", KEYS[1], 1)`, "1", "b") + "EXISTS a\r\n")
+		other.want("+OK\r\n:0\r\n")
+		return s.scripts.Kill()
+	})
+	looping.want("-ERR Script killed by user with SCRIPT KILL\r\n")
+	other.send("EXISTS a\r\n")
+	other.want(":0\r\n")
 }

@@ -18,11 +18,13 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/redis/monitor"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/redis/settings"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -71,6 +73,7 @@ type Options struct {
 	MaxSession    int         // session.max_size
 	Boot          member.Boot // identifies this run of the agent
 	Hub           *pubsub.Hub
+	Scripts       *script.Library                     // nil: scripts are not shared with other members
 	Merge         bool                                // merge parallel changes of one value
 	SingleKey     bool                                // reject transactions over several keys
 	Socket        string                              // the path of the unix socket, whose clients need no password
@@ -94,6 +97,7 @@ type Server struct {
 	settings    *settings.Settings
 	monitors    monitor.Monitors
 	reset       atomic.Pointer[counters] // at the last CONFIG RESETSTAT
+	scripts     *eval.Runner
 	commands    atomic.Uint64
 	repeated    atomic.Uint64   // attempts that followed one without a known outcome
 	merged      atomic.Uint64   // writes that were merged with others'
@@ -106,16 +110,15 @@ type Server struct {
 	last  int64      // the id of the newest connection
 	conns map[*Conn]struct{}
 	ended sync.WaitGroup // for conns
-
-	scripts map[string]bool // SHA-1 of unknown ones
 }
 
 // New returns a server that accepts nothing until Run.
 func New(o Options) *Server {
-	s := &Server{o: o, log: o.Log.Named("redis"), started: time.Now(), linger: lingerTime, conns: map[*Conn]struct{}{}, scripts: map[string]bool{}}
+	s := &Server{o: o, log: o.Log.Named("redis"), started: time.Now(), linger: lingerTime, conns: map[*Conn]struct{}{}}
 	s.limit.Store(int64(descriptors.Redis()))
 	s.rejected, s.settings = rejected.New(s.log), settings.New(o.Hub, s.fixedSettings)
 	s.reset.Store(&counters{})
+	s.scripts = s.newRunner()
 	s.round.sessions = o.Sessions
 	s.life, s.abort = context.WithCancel(context.Background())
 	s.Reload(o.MaxSession)

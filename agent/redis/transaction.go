@@ -58,7 +58,7 @@ func (t *transaction) refuse() { *t = transaction{refused: true} }
 // isBarrier reports whether the order of a local command and of those about keys may matter.
 func isBarrier(name string) bool {
 	switch name {
-	case "dbsize", "flushall", "flushdb", "keys", "rename", "scan", "script":
+	case "dbsize", "eval", "eval_ro", "evalsha", "evalsha_ro", "flushall", "flushdb", "keys", "rename", "scan", "script":
 		return true
 	}
 	return false
@@ -80,6 +80,7 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 			fits = fits && t.add(m.single(args, i), c.s.maxCommand())
 		}
 	} else if !isLocal {
+		c.s.scripts.Remember(args)
 		fits = t.add(args, c.s.maxCommand())
 	} else {
 		t.addLocal(name, args)

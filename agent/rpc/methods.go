@@ -32,4 +32,5 @@ const (
 	LastRequest   // of a session, by way of the callee's proxy
 	SetWeight     // of an instance at the callee
 	Subscriptions // of the callee's Redis clients
+	Scripts       // that Redis clients have loaded
 )

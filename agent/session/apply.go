@@ -38,6 +38,8 @@ type Change struct {
 	Op   *Op     // to be remembered; nil: none
 	Full bool    // copies need the full record, not only Set
 	ends bool    // the commands of a Run have deleted the key
+	// yields says that a command of a Run cannot finish here.
+	yields bool
 	// Twin is the second record of a rotation: the session with its new id.
 	Twin *Record
 	// Left is the time until a key expires. Zero: the write counts as a use of the session.
@@ -76,6 +78,9 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	}
 	if req.Kind == Run {
 		changed := c.run(base, req, env, resp)
+		if c.yields {
+			return nil, Fail(Conflict, CodeYield, "the command cannot finish at the owner")
+		}
 		if len(resp.Value) > maxReplies {
 			return nil, Fail(TooLarge, "reply_too_large", fmt.Sprintf("the replies would be larger than %d MiB; read less at once", maxReplies>>20))
 		}

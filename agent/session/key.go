@@ -165,6 +165,9 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 		if resp.Value, ch = env.Run(key, args, now, resp.Value); len(resp.Value) > maxReplies {
 			break
 		}
+		if c.yields = ch.Yield; c.yields {
+			return false
+		}
 		resp.Wrote = resp.Wrote || ch.Rewrites || ch.Expire
 		if ch.Delete {
 			exists, changed, c.Full = false, true, true

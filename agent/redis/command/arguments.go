@@ -30,6 +30,61 @@ func (c *call) integer(i int) (int64, bool) {
 	return n, ok
 }
 
+// integers is integer for an argument and the next one.
+func (c *call) integers(i int) (a, b int64, ok bool) {
+	if a, ok = c.integer(i); ok {
+		b, ok = c.integer(i + 1)
+	}
+	return a, b, ok
+}
+
+// natural returns an argument that must be a number and not negative, or replies with this error.
+func (c *call) natural(i int, invalid string) (int, bool) {
+	n, ok := parseInt(c.args[i])
+	if !ok || n < 0 {
+		c.fail(invalid)
+		return 0, false
+	}
+	return int(min(n, math.MaxInt32)), true
+}
+
+// signed returns an argument whose sign selects a mode, and which therefore must have a negation.
+func (c *call) signed(i int) (int64, bool) {
+	n, ok := c.integer(i)
+	if ok && n == math.MinInt64 {
+		c.fail("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
+		return 0, false
+	}
+	return n, ok
+}
+
+// popCount returns how many elements a command like SPOP removes.
+func (c *call) popCount() (int, bool) {
+	switch len(c.args) {
+	case 2:
+		return 1, true
+	case 3:
+		return c.natural(2, errPositive)
+	}
+	c.fail(errSyntax)
+	return 0, false
+}
+
+// span returns the slice bounds for a first and a last index into n elements. Negative indexes
+// count from the end.
+func span(start, end int64, n int) (from, to int) {
+	if start < 0 {
+		start = max(start+int64(n), 0)
+	}
+	if end < 0 {
+		end += int64(n)
+	}
+	if end = min(end, int64(n)-1); start > end {
+		return 0, 0
+	}
+	return int(start), int(end) + 1
+}
+
 // clock is how an option or command gives the time when a key ends.
 type clock struct {
 	unit time.Duration

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ const (
 	String Type = keyvalue.String
 	Hash   Type = "hash"
 	Set    Type = "set"
+	List   Type = "list"
 
 	SortedSet Type = "zset"
 )
@@ -53,6 +55,7 @@ type Command struct {
 	Name string // in lower case
 	Arity
 	Writes bool
+	Script bool // a form of EVAL
 	run    func(*call)
 }
 
@@ -63,30 +66,21 @@ type Arity int
 func (a Arity) Accepts(n int) bool { return n == int(a) || a < 0 && n >= -int(a) }
 
 // Resolve returns the arguments of a command with its name and its key in front, as those of most
-// commands are. Known scripts are commands, too: EVALSHA SUM 1 KEY becomes SUM KEY.
+// commands are. Scripts are commands, too: see Eval.
 func Resolve(args [][]byte) [][]byte {
-	if len(args) < 2 {
-		return args
+	if len(args[0]) >= len("EVAL") && IsWord(args[0][:len("EVAL")], "EVAL") {
+		return resolveEval(args)
 	}
-	if IsWord(args[0], "OBJECT") || IsWord(args[0], "MEMORY") {
-		if c := Lookup(bytes.Join(args[:2], []byte("|"))); c != nil {
+	return resolveSubcommand(args)
+}
+
+func resolveSubcommand(args [][]byte) [][]byte {
+	if len(args) > 1 && (IsWord(args[0], "OBJECT") || IsWord(args[0], "MEMORY")) {
+		if c := callable[strings.ToLower(string(bytes.Join(args[:2], []byte("|"))))]; c != nil {
 			return append([][]byte{[]byte(c.Name)}, args[2:]...)
 		}
-		return args
 	}
-	if len(args) < 4 || string(args[2]) != "1" {
-		return args
-	}
-	var script *Command
-	if IsWord(args[0], "EVALSHA") {
-		script = Script(args[1])
-	} else if IsWord(args[0], "EVAL") {
-		script = ScriptOf(args[1])
-	}
-	if script == nil {
-		return args
-	}
-	return append([][]byte{[]byte(script.Name)}, args[3:]...)
+	return args
 }
 
 // Lookup returns the command with a name in any case, or nil.
@@ -100,7 +94,7 @@ func Lookup(name []byte) *Command {
 // All has all commands but scripts.
 func All() iter.Seq[*Command] {
 	return func(yield func(*Command) bool) {
-		for _, list := range [][]Command{genericCommands, stringCommands, hashCommands, setCommands, sortedSetCommands} {
+		for _, list := range [][]Command{genericCommands, stringCommands, bitCommands, hashCommands, setCommands, sortedSetCommands, rangeCommands, listCommands} {
 			for i := range list {
 				if !yield(&list[i]) {
 					return
@@ -110,21 +104,19 @@ func All() iter.Seq[*Command] {
 	}
 }
 
-// commands has all commands by name, and the scripts by the SHA-1 of their texts.
-var commands = func() map[string]*Command {
+// commands has all commands by name. Those that scripts may call are also in callable.
+var (
+	callable = byName(slices.Collect(All()))
+	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, protocol2Scripts))
+)
+
+func byName(list []*Command) map[string]*Command {
 	all := map[string]*Command{}
-	for c := range All() {
+	for _, c := range list {
 		all[c.Name], all[strings.ToUpper(c.Name)] = c, c
 	}
-	for i := range scripts {
-		s := &scripts[i]
-		all[s.command.Name] = &s.command
-		if s.other != "" {
-			all[s.other] = &s.command
-		}
-	}
 	return all
-}()
+}
 
 // Run runs a command whose number of arguments is right. It appends the reply to out.
 func (c *Command) Run(key Key, args [][]byte, now time.Time, out []byte) (reply []byte, change Change) {

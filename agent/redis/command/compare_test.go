@@ -2,7 +2,7 @@ package command_test
 
 import (
 	"bufio"
-	"fmt"
+	"context"
 	"maps"
 	"slices"
 	"strconv"
@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -22,29 +23,53 @@ import (
 type keys struct {
 	version int // of the protocol
 	removed bool
+	yields  bool // the owner runs no script
+	old     bool // the owner speaks protocol 2
 	records map[string]*session.Record
 	ends    map[string]time.Time
 }
 
 // do runs commands on one key as the owner does, and returns the replies.
-func (k *keys) do(t *rapid.T, key string, commands ...[]string) string {
-	now := time.Now()
-	rec := k.records[key]
-	req := &session.Request{Kind: session.Run, ID: session.KeyID(0, []byte(key))}
+func (k *keys) do(t fataler, key string, commands ...[]string) string {
+	req := session.Request{Kind: session.Run, ID: session.KeyID(0, []byte(key))}
 	for _, words := range commands {
 		var args [][]byte
 		for _, w := range words {
 			args = append(args, []byte(w))
 		}
-		req.Commands = append(req.Commands, args)
+		req.Commands = append(req.Commands, command.Resolve(args))
+	}
+	r := eval.New(eval.Options{
+		Do:       func(req session.Request) *session.Response { return k.apply(t, key, &req) },
+		Upgraded: func() bool { return !k.old },
+	}).Perform(context.Background(), req, eval.Fixed)
+	if r.Status != session.OK {
+		t.Fatalf("%q: %+v", commands, r)
+	}
+	return k.translate(r.Value)
+}
+
+// apply performs a request as the owner does.
+func (k *keys) apply(t fataler, key string, req *session.Request) *session.Response {
+	now, rec, commands := time.Now(), k.records[key], req.Commands
+	if req.Kind != session.Run {
+		if rec == nil || rec.Dead {
+			return session.Fail(session.NotFound, "", "")
+		}
+		return &session.Response{Status: session.OK, Record: rec, Left: k.ends[key].Sub(now)}
+	}
+	for _, args := range commands {
+		if k.old && !command.InProtocol2(args) {
+			t.Fatalf("an owner of protocol 2 gets %q", args)
+		}
+		if k.yields && command.Lookup(args[0]).Script {
+			return session.Fail(session.Conflict, session.CodeYield, "")
+		}
 	}
 	c, r := session.Apply(rec, req, session.Env{
 		Gen: session.Gen{Epoch: 1}, Stamp: session.Stamp{HLC: uint64(now.UnixMilli()) << 16}, Now: now.UnixNano(), Wall: now.UnixMilli(),
 		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Run: command.Execute,
 	})
-	if r.Status != session.OK {
-		t.Fatalf("%q: %+v", commands, r)
-	}
 	if c != nil {
 		left := c.Left
 		if c.Next != nil {
@@ -58,10 +83,7 @@ func (k *keys) do(t *rapid.T, key string, commands ...[]string) string {
 		}
 		k.ends[key] = now.Add(left)
 	}
-	if k.version == 2 {
-		return forVersion2(r.Value)
-	}
-	return string(r.Value)
+	return r
 }
 
 func (k *keys) rename(t *rapid.T, from, to string) {
@@ -77,17 +99,23 @@ func (k *keys) rename(t *rapid.T, from, to string) {
 	k.do(t, from, []string{"DEL", from})
 }
 
-// forVersion2 translates replies as a connection does, where they are alone or in an array.
-func forVersion2(list []byte) string {
+// translate translates replies as a connection does, where they are alone or in an array.
+func (k *keys) translate(list []byte) string {
 	var out strings.Builder
 	for _, r := range replies(string(list)) {
-		out.Write(resp.ForVersion2([]byte(r), 0))
+		reply := []byte(r)
+		if k.version == 2 {
+			reply = resp.ForVersion2(reply, 0)
+		} else {
+			resp.ForVersion3(reply)
+		}
+		out.Write(reply)
 	}
 	return out.String()
 }
 
 // checkCopy checks that a copy which receives only what the change names has the same record.
-func (k *keys) checkCopy(t *rapid.T, rec *session.Record, c *session.Change) {
+func (k *keys) checkCopy(t fataler, rec *session.Record, c *session.Change) {
 	if c.Full {
 		return
 	}
@@ -178,10 +206,30 @@ func some(samples ...sample) sample {
 var expireOptions = options("NX", "XX", "GT", "LT", "FOO")
 
 var (
-	scores = []string{"1", "2", "3.5", "-2", "1e3", "inf", "-inf", "0", "-0", "nan", "x", ""}
+	scores = []string{"1", "2", "3.5", "-2", "1e3", "inf", "-inf", "0", "-0", "0.1", "1e17", "1_0", "nan", "x", ""}
 	score  = oneOf(scores...)
 	bound  = oneOf(append([]string{"(1", "(2", "(inf", "+inf"}, scores[:9]...)...)
 	limit  = oneOf(nothing, nothing, "LIMIT"+separator+"0"+separator+"2", "limit"+separator+"1"+separator+"-1", "LIMIT"+separator+"-1"+separator+"1", "LIMIT"+separator+"1")
+)
+
+// phrase draws one of some sequences of words.
+func phrase(texts ...string) sample {
+	return func(t *rapid.T) string {
+		return strings.Join(append(strings.Fields(oneOf(texts...)(t)), nothing), separator)
+	}
+}
+
+var (
+	index      = oneOf("0", "-1", "1", "2", "-2", "5", "-5", "13", "1000", "-1000", "9223372036854775807", "-9223372036854775808", "x")
+	count      = phrase("", "1", "2", "0", "100", "-1", "x", "1 1")
+	decimal    = oneOf("0.1", "0.2", "-0.3", "1", "1e20", "5.0e-3", "1e-20", "-0", ".5", "inf", "nan", "1e5000", " 1", "x", "")
+	offset     = oneOf("0", "1", "7", "9", "30", "-1", "x")
+	bit        = oneOf("0", "1", "2")
+	bitType    = oneOf("u8", "i8", "u1", "i1", "i5", "u63", "i64", "u64", "x")
+	bitRange   = phrase("", "0", "1", "0 -1", "1 2", "-3 -9", "-90 -80", "2 11 BIT", "-5 -2 bit", "0 0 BYTE", "0 0 x", "x 1", "0 0 BIT x")
+	lex        = oneOf("-", "+", "[f", "(f", "[h", "(h", "[", "(", "f", "")
+	withScores = phrase("", "WITHSCORES")
+	scanning   = phrase("0 COUNT 1000", "0 COUNT 1000 MATCH [f-g]", "0 COUNT 0", "0 COUNT x", "0 MATCH", "x")
 )
 
 // families have what follows the key of each command. The first one is about keys of every type.
@@ -195,6 +243,10 @@ var families = []map[string][]sample{{
 	"setex": {clocks["EX"], value}, "psetex": {clocks["PX"], value}, "setnx": {value},
 	"getex": {options("PERSIST", "EX", "PX", "EXAT", "PXAT", "NX", "GET", "KEEPTTL")}, "getdel": {}, "getset": {value},
 	"append": {value}, "strlen": {}, "incr": {}, "decr": {}, "incrby": {number}, "decrby": {number},
+	"incrbyfloat": {decimal}, "getrange": {index, index}, "substr": {index, index}, "setrange": {offset, value},
+	"getbit": {offset}, "setbit": {offset, bit}, "bitcount": {bitRange}, "bitpos": {bit, bitRange},
+	"bitfield":    {some(phrase("", "OVERFLOW SAT", "overflow fail", "OVERFLOW WRAP"), oneOf("SET", "INCRBY"), bitType, oneOf("0", "3", "#1"), oneOf("1", "-1", "100", "-200", "4611686018427387904"))},
+	"bitfield_ro": {some(oneOf("GET"), bitType, offset), phrase("", "SET u8 0 1", "OVERFLOW x")},
 	"b70c2384248f88e6b75b9f89241a180f856ad852": {value},               // delete if it is the value
 	"c3f8721cbb97f72bc19e972846bd7aaf91901658": {value},               // the same
 	"d5f94f1848f0c54fff99d99dbc4d54184a157c02": {value, clocks["EX"]}, // expire if it is the value
@@ -204,13 +256,27 @@ var families = []map[string][]sample{{
 	"hset": {some(field, value)}, "hmset": {some(field, value)}, "hsetnx": {field, value}, "hincrby": {field, number},
 	"hdel": {some(field)}, "hget": {field}, "hmget": {some(field)}, "hgetall": {}, "hkeys": {}, "hvals": {}, "hlen": {},
 	"hexists": {field}, "hstrlen": {field},
+	"hincrbyfloat": {field, decimal}, "hscan": {scanning}, "hrandfield": {count, phrase("", "WITHVALUES")},
 	"3915ee22fda531a1d5661f2523d0443fd35ff0a4": {value, value, oneOf("-1", "3600000", "0"), value}, // set fields of a cache
 	"2cf3a5ca51adf9b3b3500002e73e176dc3c54e26": {value, value, oneOf("-1", "3600000", "0"), value}, // the same
 }, {
 	"sadd": {some(field)}, "srem": {some(field)}, "smembers": {}, "scard": {}, "sismember": {field}, "smismember": {some(field)},
+	"sscan": {scanning}, "srandmember": {count}, "spop": {phrase("0", "100", "-1", "x", "100 1")}, // others: TestRandom
 }, {
-	"zadd": {options("NX", "XX", "GT", "LT", "CH"), some(score, field)}, "zrem": {some(field)}, "zcard": {},
-	"zrangebyscore": {bound, bound, limit}, "zrevrangebyscore": {bound, bound, limit},
+	"zadd": {options("NX", "XX", "GT", "LT", "CH", "INCR"), some(score, field)}, "zrem": {some(field)}, "zcard": {},
+	"zrangebyscore": {bound, bound, limit, withScores}, "zrevrangebyscore": {bound, bound, withScores, limit},
+	"zrange": {index, index, options("REV", "BYSCORE", "WITHSCORES"), limit}, "zrevrange": {index, index, options("WITHSCORES", "REV")},
+	"zincrby": {score, field}, "zscore": {field}, "zmscore": {some(field)}, "zrank": {field}, "zrevrank": {field},
+	"zpopmin": {count}, "zpopmax": {count}, "zrandmember": {count, withScores}, "zscan": {scanning},
+	"zcount": {bound, bound}, "zremrangebyscore": {bound, bound}, "zremrangebyrank": {index, index},
+}, {
+	"lpush": {some(field)}, "rpush": {some(field)}, "lpushx": {some(field)}, "rpushx": {some(field)}, "lpop": {count}, "rpop": {count},
+	"llen": {}, "lindex": {index}, "lrange": {index, index}, "lset": {index, field}, "ltrim": {index, index}, "lrem": {index, field},
+	"linsert": {oneOf("BEFORE", "after", "x"), field, field},
+	"lpos":    {field, some(phrase("", "RANK 2", "RANK -1", "COUNT 0", "COUNT 2", "MAXLEN 3", "MAXLEN 0", "RANK 0", "COUNT -1", "MAXLEN x", "x"))},
+}, { // Ranges by name are defined only if all scores are equal, so this family is not mixed with others.
+	"zadd": {some(oneOf("0"), field)}, "zrangebylex": {lex, lex, limit}, "zrevrangebylex": {lex, lex, limit},
+	"zlexcount": {lex, lex}, "zremrangebylex": {lex, lex}, "zrange": {lex, lex, oneOf("BYLEX"), options("REV", "WITHSCORES"), limit},
 }}
 
 // drawFamilies draws the commands of one test: all, or those that fit one type, so that values grow.
@@ -218,17 +284,23 @@ func drawFamilies(t *rapid.T) (names []string, arguments map[string][]sample) {
 	arguments = maps.Clone(families[0])
 	only := rapid.IntRange(0, len(families)-1).Draw(t, "family")
 	for i, f := range families {
-		if i == only || only == 0 {
+		if i == only || only == 0 && i < len(families)-1 {
 			maps.Copy(arguments, f)
 		}
 	}
-	return slices.Sorted(maps.Keys(arguments)), arguments
+	names = slices.Sorted(maps.Keys(arguments))
+	for _, name := range []string{"set", "hset", "sadd", "zadd", "rpush"} {
+		if arguments[name] != nil { // rapid prefers the first ones
+			names = slices.Insert(names, 0, name, name)
+		}
+	}
+	return names, arguments
 }
 
 // drawCommand draws a command on a key. A few miss an argument.
 func drawCommand(t *rapid.T, name, key string, arguments []sample) []string {
 	words := []string{name, key}
-	isScript := command.Script([]byte(name)) != nil
+	isScript := protocol2Scripts[name] != ""
 	if !isScript {
 		words[0] = anyCase(t, name)
 	}
@@ -236,7 +308,7 @@ func drawCommand(t *rapid.T, name, key string, arguments []sample) []string {
 		words = append(words, strings.Split(s(t), separator)...)
 	}
 	words = slices.DeleteFunc(words, func(w string) bool { return w == nothing })
-	if !isScript && rapid.IntRange(0, 30).Draw(t, "complete") == 0 {
+	if !isScript && name != "spop" && rapid.IntRange(0, 30).Draw(t, "complete") == 0 {
 		return words[:len(words)-1]
 	}
 	return words
@@ -253,6 +325,7 @@ func TestCommands_likeRedis(t *testing.T) {
 		real.do(t, "FLUSHDB")
 		ours := &keys{version: version, removed: rapid.Bool().Draw(t, "keep removed"), records: map[string]*session.Record{}, ends: map[string]time.Time{}}
 		names, arguments := drawFamilies(t)
+		ours.yields, ours.old = rapid.Bool().Draw(t, "yields"), arguments["rpush"] == nil && rapid.Bool().Draw(t, "old")
 		draw := func(t *rapid.T, key string) []string {
 			name := rapid.SampledFrom(names).Draw(t, "name")
 			return drawCommand(t, name, key, arguments[name])
@@ -269,6 +342,10 @@ func TestCommands_likeRedis(t *testing.T) {
 					return
 				}
 				compare(t, words, ours.do(t, key, words), want)
+			},
+			"script": func(t *rapid.T) {
+				words := drawScript(t, draw)
+				compare(t, words, ours.do(t, "k", words), real.do(t, words...))
 			},
 			"rename": func(t *rapid.T) {
 				if real.do(t, "RENAME", "k", "l") == "+OK\r\n" {
@@ -305,7 +382,7 @@ func TestCommands_likeRedis(t *testing.T) {
 
 // forRedis returns the words that the real Redis needs for a command.
 func forRedis(words []string) []string {
-	if text, is := command.ScriptTexts()[words[0]]; is {
+	if text, is := protocol2Scripts[words[0]]; is {
 		return append([]string{"EVAL", text, "1"}, words[1:]...)
 	}
 	return append(strings.Split(words[0], "|"), words[1:]...)
@@ -326,7 +403,7 @@ func replies(text string) (list []string) {
 // compare compares the replies to a command.
 func compare(t *rapid.T, words []string, got, want string) {
 	t.Helper()
-	if command.Script([]byte(words[0])) != nil && got[0] == '-' && want[0] == '-' {
+	if protocol2Scripts[words[0]] != "" && got[0] == '-' && want[0] == '-' {
 		return // Redis adds where in the script it was
 	}
 	switch name := strings.ToLower(words[0]); name {
@@ -341,8 +418,19 @@ func compare(t *rapid.T, words []string, got, want string) {
 		}
 	case "object|encoding", "memory|usage":
 		got, want = got[:1], want[:1] // it is an estimate
-	case "hkeys", "hvals", "smembers":
+	case "hkeys", "hvals", "smembers", "spop":
 		got, want = sorted(got, 1), sorted(want, 1)
+	case "hscan", "sscan", "zscan":
+		const cursor = "*2\r\n$1\r\n0\r\n"
+		if strings.HasPrefix(got, cursor) && strings.HasPrefix(want, cursor) {
+			got, want = sorted(got[len(cursor):], 1), sorted(want[len(cursor):], 1)
+		}
+	case "hrandfield", "srandmember", "zrandmember":
+		if len(words) > 2 && words[2] == "100" { // all of them
+			got, want = sorted(got, 1), sorted(want, 1)
+		} else {
+			got, want = shapeOf(got), shapeOf(want)
+		}
 	case "hgetall":
 		got, want = sorted(got, 2), sorted(want, 2)
 	}
@@ -360,18 +448,21 @@ func parseNumber(reply string) int {
 func sorted(reply string, group int) string {
 	head, rest, _ := strings.Cut(reply, "\r\n")
 	var items []string
-	for rest != "" {
-		item := ""
-		for range group {
-			var n int
-			if _, err := fmt.Sscanf(rest, "$%d\r\n", &n); err != nil {
-				return reply // an error
-			}
-			end := strings.Index(rest, "\n") + 1 + n + 2
-			item, rest = item+rest[:end], rest[end:]
-		}
-		items = append(items, item)
+	for item := range slices.Chunk(replies(rest), group) {
+		items = append(items, strings.Join(item, ""))
 	}
 	slices.Sort(items)
 	return head + "\r\n" + strings.Join(items, "")
+}
+
+// shapeOf returns a reply without the values of its strings and scores.
+func shapeOf(reply string) (shape string) {
+	for rest := []byte(reply); len(rest) > 0; {
+		var item resp.Item
+		if item, rest = resp.Next(rest); item.Kind == '$' && item.Elements == 0 || item.Kind == ',' {
+			item.Text = nil
+		}
+		shape += string(item.Kind) + string(item.Text)
+	}
+	return shape
 }

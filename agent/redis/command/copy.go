@@ -8,32 +8,52 @@ import (
 // Copy returns the commands that give another key the type, the fields and the time left of this
 // one, as one transaction. RENAME and COPY consist of them.
 func Copy(from Key, to []byte) [][][]byte {
-	args := func(words ...string) (list [][]byte) {
-		for _, w := range words {
-			list = append(list, []byte(w))
-		}
-		return append(list, to)
-	}
-	write := args(writers[from.Type])
-	for name, value := range from.Fields.All() {
-		switch from.Type {
-		case String:
-			write = append(write, value)
-		case Hash:
-			write = append(write, []byte(name), value)
-		case Set:
-			write = append(write, []byte(name))
-		case SortedSet:
-			write = append(write, value, []byte(name))
-		}
-	}
-	list := [][][]byte{args("DEL"), write}
+	list := [][][]byte{newCommand("DEL", to), writeFields(from.Type, to, collect(from.Fields))}
 	if from.Left != NoEnd {
-		ms := max((from.Left+time.Millisecond-1)/time.Millisecond, 1)
-		list = append(list, append(args("PEXPIRE"), strconv.AppendInt(nil, int64(ms), 10)))
+		list = append(list, writeExpiry(to, from.Left))
 	}
 	return list
 }
 
-// writers are the commands that set all fields of a value.
-var writers = map[Type]string{String: "SET", Hash: "HSET", Set: "SADD", SortedSet: "ZADD"}
+func newCommand(name string, key []byte, words ...string) [][]byte {
+	args := [][]byte{[]byte(name), key}
+	for _, w := range words {
+		args = append(args, []byte(w))
+	}
+	return args
+}
+
+// writeFields returns the command that adds fields to a key, and leaves its expiry.
+func writeFields(t Type, key []byte, fields []Field) [][]byte {
+	args := newCommand(writers[t], key)
+	for _, f := range fields {
+		switch t {
+		case String:
+			args = append(args, f.Value, []byte("KEEPTTL"))
+		case List:
+			args = append(args, f.Value)
+		case Hash:
+			args = append(args, []byte(f.Name), f.Value)
+		case Set:
+			args = append(args, []byte(f.Name))
+		case SortedSet:
+			args = append(args, f.Value, []byte(f.Name))
+		}
+	}
+	return args
+}
+
+// writeExpiry returns the command that sets the time that a key has left.
+func writeExpiry(key []byte, left time.Duration) [][]byte {
+	if left == NoEnd {
+		return newCommand("PERSIST", key)
+	}
+	ms := max((left+time.Millisecond-1)/time.Millisecond, 1)
+	return newCommand("PEXPIRE", key, strconv.FormatInt(int64(ms), 10))
+}
+
+// The commands that set and remove the fields of a value.
+var (
+	writers  = map[Type]string{String: "SET", Hash: "HSET", Set: "SADD", SortedSet: "ZADD", List: "RPUSH"}
+	removers = map[Type]string{Hash: "HDEL", Set: "SREM", SortedSet: "ZREM"}
+)

@@ -8,5 +8,7 @@
 //
 // Its tests send random commands to a real Redis, and expect the same replies here.
 //
-// Replies are encoded for version 3 of the protocol.
+// A script is a command, too: eval.go runs it on a Draft of its key.
+//
+// Replies are encoded for version 3 of the protocol, with the additions in package resp.
 package command

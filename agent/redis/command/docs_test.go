@@ -12,7 +12,7 @@ import (
 // The page about Redis clients names every command, and another test compares it with a real Redis.
 func TestCommands_areDocumented(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../website/content/docs/redis.md")
+	page, err := os.ReadFile("../../../website/content/docs/redis-commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ func FuzzRun(f *testing.F) {
 	for _, text := range []string{
 		"SET k v EX 10 NX", "GETEX k PERSIST", "EXPIRE k 10 GT", "INCRBY k 5", "HSET h a 1 b 2", "HGETALL h", "HINCRBY h a 1", "SADD s a b", "SMEMBERS s",
 		"EVALSHA b70c2384248f88e6b75b9f89241a180f856ad852 1 k v", "OBJECT ENCODING k", "MEMORY USAGE", "SCRIPT LOAD --[[",
+		"EVAL return{redis.pcall('incr','k')} 1 k", "LPOP k 2", "ZRANGE k 0 -1 WITHSCORES", "BITFIELD k INCRBY i5 #1 9", "HRANDFIELD k -3 WITHVALUES", "INCRBYFLOAT k 1e9",
 	} {
 		f.Add([]byte(text), uint8(0))
 		f.Add([]byte(text), uint8(1))
@@ -46,22 +47,6 @@ func FuzzRun(f *testing.F) {
 		}
 		if change.Expire && change.Left <= 0 && change.Left != command.NoEnd {
 			t.Fatalf("%q: the key ends in %v", args, change.Left)
-		}
-	})
-}
-
-// Comments and spaces around a script change nothing.
-func FuzzScriptOf(f *testing.F) {
-	for _, text := range command.ScriptTexts() {
-		f.Add([]byte(text))
-	}
-	f.Add([]byte("--[[ x ]] 'a\\'"))
-	f.Fuzz(func(t *testing.T, text []byte) {
-		if len(text) > 1000 {
-			return
-		}
-		if command.ScriptOf(text) != command.ScriptOf(append([]byte(" --[[ a\n]] -- b\n;\t"), text...)) {
-			t.Fatalf("%q is another script after a comment", text)
 		}
 	})
 }

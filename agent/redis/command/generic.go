@@ -139,6 +139,8 @@ func (c *call) encoding() string {
 			return "raw"
 		}
 		return "embstr"
+	case List:
+		return "quicklist"
 	case Set:
 		whole := c.key.Fields.Len() <= 512
 		for name := range c.key.Fields.All() {
@@ -156,6 +158,9 @@ func (c *call) encoding() string {
 		}
 		if small {
 			return "listpack"
+		}
+		if c.key.Type == SortedSet {
+			return "skiplist"
 		}
 		return "hashtable"
 	}

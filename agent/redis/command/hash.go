@@ -22,6 +22,9 @@ var hashCommands = []Command{
 	{Name: "hlen", Arity: 2, run: func(c *call) { c.count(Hash) }},
 	{Name: "hexists", Arity: 3, run: func(c *call) { c.has(Hash) }},
 	{Name: "hstrlen", Arity: 3, run: hstrlen},
+	{Name: "hincrbyfloat", Arity: 4, Writes: true, run: hincrbyfloat},
+	{Name: "hrandfield", Arity: -2, run: func(c *call) { c.random(Hash, "WITHVALUES") }},
+	{Name: "hscan", Arity: -3, run: func(c *call) { c.scan(Hash) }},
 }
 
 func hset(c *call) {

@@ -13,6 +13,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // redis is a connection to a real Redis.
@@ -50,9 +53,7 @@ var databases struct {
 // connect returns a connection to an empty database of its own, in a version of the protocol.
 func connect(t *testing.T, version int) *redis {
 	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Fatalf("%v; on Debian: sudo apt-get install redis-server", err)
-	}
+	needtest.Program(t, "redis-server", "redis-server")
 	socket, err := server()
 	if err != nil {
 		t.Fatal(err)
@@ -119,7 +120,7 @@ func (r *redis) copyReply(to *strings.Builder) error {
 		return err
 	case '%':
 		n *= 2
-	case '*', '~', '>':
+	case '*', '~', '>', resp.Pairs, resp.Pair:
 	default:
 		return nil
 	}

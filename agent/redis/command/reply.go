@@ -29,6 +29,8 @@ func (c *call) bulk(b []byte) { c.reply = resp.AppendBulk(c.reply, b) }
 
 func (c *call) text(s string) { c.reply = resp.AppendBulk(c.reply, s) }
 
+func (c *call) double(f float64) { c.reply = resp.AppendDouble(c.reply, f) }
+
 // array begins an array of n replies.
 func (c *call) array(n int) { c.reply = resp.AppendArray(c.reply, n) }
 
@@ -36,6 +38,8 @@ func (c *call) array(n int) { c.reply = resp.AppendArray(c.reply, n) }
 const (
 	errSyntax    = "ERR syntax error"
 	errInteger   = "ERR value is not an integer or out of range"
+	errFloat     = "ERR value is not a valid float"
+	errPositive  = "ERR value is out of range, must be positive"
 	errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
 )
 

@@ -9,6 +9,9 @@ var setCommands = []Command{
 	{Name: "scard", Arity: 2, run: func(c *call) { c.count(Set) }},
 	{Name: "sismember", Arity: 3, run: func(c *call) { c.has(Set) }},
 	{Name: "smismember", Arity: -3, run: smismember},
+	{Name: "spop", Arity: -2, Writes: true, run: spop},
+	{Name: "srandmember", Arity: -2, run: func(c *call) { c.random(Set, "") }},
+	{Name: "sscan", Arity: -3, run: func(c *call) { c.scan(Set) }},
 }
 
 func sadd(c *call) {

@@ -5,27 +5,34 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"github.com/rondel-project/rondel/agent/redis/resp"
 )
 
-// Of sorted sets there is what Spring Session can keep the ends of its sessions with. The value of
-// a member is its score.
+// The members of a sorted set are fields, whose values are their scores.
 var sortedSetCommands = []Command{
-	{Name: "zadd", Arity: -4, Writes: true, run: zadd},
+	{Name: "zadd", Arity: -4, Writes: true, run: func(c *call) { c.addScores(false) }},
 	{Name: "zrem", Arity: -3, Writes: true, run: func(c *call) { c.remove(SortedSet) }},
 	{Name: "zcard", Arity: 2, run: func(c *call) { c.count(SortedSet) }},
-	{Name: "zrangebyscore", Arity: -4, run: func(c *call) { c.rangeByScore(2, 3, +1) }},
-	{Name: "zrevrangebyscore", Arity: -4, run: func(c *call) { c.rangeByScore(3, 2, -1) }},
+	{Name: "zincrby", Arity: 4, Writes: true, run: func(c *call) { c.addScores(true) }},
+	{Name: "zscore", Arity: 3, run: zscore},
+	{Name: "zmscore", Arity: -3, run: zmscore},
+	{Name: "zrank", Arity: 3, run: func(c *call) { c.rank(forward) }},
+	{Name: "zrevrank", Arity: 3, run: func(c *call) { c.rank(backward) }},
+	{Name: "zpopmin", Arity: -2, Writes: true, run: func(c *call) { c.popMembers(forward) }},
+	{Name: "zpopmax", Arity: -2, Writes: true, run: func(c *call) { c.popMembers(backward) }},
+	{Name: "zrandmember", Arity: -2, run: func(c *call) { c.random(SortedSet, "WITHSCORES") }},
+	{Name: "zscan", Arity: -3, run: func(c *call) { c.scan(SortedSet) }},
 }
 
-func zadd(c *call) {
+// addScores is ZADD, and with incr ZINCRBY.
+func (c *call) addScores(incr bool) {
 	var o conditions
 	ch, i := false, 2
 	for ; i < len(c.args); i++ {
 		if IsWord(c.args[i], "INCR") {
-			c.fail("ERR this server does not support INCR in ZADD")
-			return
-		}
-		if IsWord(c.args[i], "CH") {
+			incr = true
+		} else if IsWord(c.args[i], "CH") {
 			ch = true
 		} else if !o.add(c.args[i]) {
 			break
@@ -42,13 +49,19 @@ func zadd(c *call) {
 	case o.gt && (o.nx || o.lt) || o.lt && o.nx:
 		c.fail("ERR GT, LT, and/or NX options at the same time are not compatible")
 		return
+	case incr && len(pairs) > 2:
+		c.fail("ERR INCR option supports a single increment-element pair")
+		return
+	case incr:
+		c.increaseScore(o, pairs[0], string(pairs[1]))
+		return
 	}
 	var added, updated int
 	scores := make(map[string]float64, len(pairs)/2)
 	for i := 0; i < len(pairs); i += 2 {
 		score, ok := parseScore(pairs[i])
 		if !ok {
-			c.fail("ERR value is not a valid float")
+			c.fail(errFloat)
 			return
 		}
 		name := string(pairs[i+1])
@@ -57,7 +70,7 @@ func zadd(c *call) {
 			old, exists = c.score(name)
 		}
 		switch {
-		case exists && (o.nx || o.gt && score <= old || o.lt && score >= old || score == old), !exists && o.xx:
+		case o.rejects(exists, old, score), exists && score == old:
 			continue
 		case exists:
 			updated++
@@ -71,7 +84,7 @@ func zadd(c *call) {
 	}
 	set := make([]Field, 0, len(scores))
 	for name, score := range scores {
-		set = append(set, Field{Name: name, Value: strconv.AppendFloat(nil, score, 'g', -1, 64)})
+		set = append(set, scoreField(name, score))
 	}
 	if _, ok := c.add(SortedSet, set); !ok {
 		return
@@ -82,9 +95,43 @@ func zadd(c *call) {
 	c.number(int64(added))
 }
 
+// rejects reports whether the options of ZADD keep a member from getting a score.
+func (o *conditions) rejects(exists bool, old, score float64) bool {
+	return exists && (o.nx || o.gt && score <= old || o.lt && score >= old) || !exists && o.xx
+}
+
+func (c *call) increaseScore(o conditions, by []byte, name string) {
+	score, ok := parseScore(by)
+	if !ok {
+		c.fail(errFloat)
+		return
+	}
+	old, exists := c.score(name)
+	if exists {
+		score += old
+	}
+	switch {
+	case !c.is(SortedSet):
+	case o.rejects(exists, old, score):
+		c.null()
+	case math.IsNaN(score):
+		c.fail("ERR resulting score is not a number (NaN)")
+	default:
+		c.double(score)
+		c.add(SortedSet, []Field{scoreField(name, score)})
+	}
+}
+
+func scoreField(name string, score float64) Field {
+	if score == 0 {
+		score = 0 // Redis drops the sign of -0
+	}
+	return Field{Name: name, Value: strconv.AppendFloat(nil, score, 'g', -1, 64)}
+}
+
 func parseScore(b []byte) (float64, bool) {
 	f, err := strconv.ParseFloat(string(b), 64)
-	return f, err == nil && !math.IsNaN(f)
+	return f, err == nil && !math.IsNaN(f) && !slices.Contains(b, '_')
 }
 
 func (c *call) score(name string) (score float64, exists bool) {
@@ -93,67 +140,102 @@ func (c *call) score(name string) (score float64, exists bool) {
 	return score, exists
 }
 
-// rangeByScore replies with the members between two scores, which are arguments. With order -1 the
-// highest one comes first.
-func (c *call) rangeByScore(from, to, order int) {
-	low, lowOpen, ok1 := parseBound(c.args[from])
-	high, highOpen, ok2 := parseBound(c.args[to])
-	if !ok1 || !ok2 {
-		c.fail("ERR min or max is not a float")
-		return
-	}
-	skip, limit := int64(0), int64(-1)
-	for rest := c.args[4:]; len(rest) > 0; rest = rest[3:] {
-		if IsWord(rest[0], "WITHSCORES") {
-			c.fail("ERR this server does not support WITHSCORES")
-			return
-		}
-		if len(rest) < 3 || !IsWord(rest[0], "LIMIT") {
-			c.fail(errSyntax)
-			return
-		}
-		if skip, ok1 = parseInt(rest[1]); ok1 {
-			limit, ok1 = parseInt(rest[2])
-		}
-		if !ok1 {
-			c.fail(errInteger)
-			return
-		}
-	}
-	if !c.is(SortedSet) {
-		return
-	}
-	type member struct {
-		name  string
-		score float64
-	}
-	var found []member
-	for name, v := range c.key.Fields.All() {
-		score, _ := parseScore(v)
-		if score >= low && score <= high && (score != low || !lowOpen) && (score != high || !highOpen) {
-			found = append(found, member{name, score})
-		}
-	}
-	slices.SortFunc(found, func(a, b member) int {
-		return order * cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.name, b.name))
-	})
-	if skip < 0 || skip > int64(len(found)) {
-		skip = int64(len(found))
-	}
-	if found = found[skip:]; limit >= 0 && limit < int64(len(found)) {
-		found = found[:limit]
-	}
-	c.array(len(found))
-	for _, m := range found {
-		c.text(m.name)
+func zscore(c *call) {
+	if c.is(SortedSet) {
+		c.scores()
 	}
 }
 
-// parseBound parses the end of a range. With a bracket, it is not a part of the range.
-func parseBound(b []byte) (score float64, open, ok bool) {
-	if len(b) > 0 && b[0] == '(' {
-		b, open = b[1:], true
+func zmscore(c *call) {
+	c.array(len(c.args) - 2)
+	zscore(c)
+}
+
+// scores replies with the score of each member that the arguments name, or null.
+func (c *call) scores() {
+	for _, name := range c.args[2:] {
+		if score, exists := c.score(string(name)); exists {
+			c.double(score)
+		} else {
+			c.null()
+		}
 	}
-	score, ok = parseScore(b)
-	return score, open, ok
+}
+
+// direction is the end from which a command counts the elements of a sorted set or a list.
+type direction int
+
+const (
+	forward  direction = +1
+	backward direction = -1
+)
+
+type member struct {
+	name  string
+	score float64
+}
+
+// members returns the members of a sorted set, ordered by name.
+func (c *call) members() []member {
+	all := make([]member, 0, c.key.Fields.Len())
+	for name, v := range c.key.Fields.All() {
+		score, _ := parseScore(v)
+		all = append(all, member{name, score})
+	}
+	return all
+}
+
+// sort orders members by score, then by name.
+func (d direction) sort(all []member) []member {
+	slices.SortFunc(all, func(a, b member) int {
+		if a.score != b.score {
+			return int(d) * cmp.Compare(a.score, b.score)
+		}
+		return int(d) * cmp.Compare(a.name, b.name)
+	})
+	return all
+}
+
+func (c *call) rank(d direction) {
+	if !c.is(SortedSet) {
+		return
+	}
+	if i := slices.IndexFunc(d.sort(c.members()), func(m member) bool { return m.name == string(c.args[2]) }); i >= 0 {
+		c.number(int64(i))
+	} else {
+		c.null()
+	}
+}
+
+func (c *call) popMembers(d direction) {
+	n, ok := c.popCount()
+	if !ok || !c.is(SortedSet) {
+		return
+	}
+	found := d.sort(c.members())
+	found = found[:min(n, len(found))]
+	c.removeMembers(found)
+	if len(c.args) == 2 && len(found) == 1 {
+		c.array(2)
+		c.text(found[0].name)
+		c.double(found[0].score)
+	} else {
+		c.withScores(found)
+	}
+}
+
+func (c *call) removeMembers(list []member) {
+	for _, m := range list {
+		c.change.Remove = append(c.change.Remove, m.name)
+	}
+}
+
+// withScores replies with members and their scores.
+func (c *call) withScores(list []member) {
+	c.reply = resp.AppendPairs(c.reply, len(list))
+	for _, m := range list {
+		c.reply = resp.AppendPair(c.reply)
+		c.text(m.name)
+		c.double(m.score)
+	}
 }

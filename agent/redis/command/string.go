@@ -23,6 +23,10 @@ var stringCommands = []Command{
 	{Name: "decr", Arity: 2, Writes: true, run: func(c *call) { c.addNumber(-1) }},
 	{Name: "incrby", Arity: 3, Writes: true, run: incrby},
 	{Name: "decrby", Arity: 3, Writes: true, run: decrby},
+	{Name: "incrbyfloat", Arity: 3, Writes: true, run: incrbyfloat},
+	{Name: "getrange", Arity: 4, run: getrange},
+	{Name: "substr", Arity: 4, run: getrange},
+	{Name: "setrange", Arity: 4, Writes: true, run: setrange},
 }
 
 // value returns the value of a string; nil if there is no key.
@@ -147,6 +151,53 @@ func strlen(c *call) {
 	if c.is(String) {
 		c.number(int64(len(c.value())))
 	}
+}
+
+func getrange(c *call) {
+	start, end, ok := c.integers(2)
+	if !ok || !c.is(String) {
+		return
+	}
+	v := c.value()
+	from, to := stringSpan(start, end, len(v))
+	if end < start && start < 0 {
+		to = from
+	}
+	c.bulk(v[from:to])
+}
+
+// stringSpan is span for strings, where an end before the beginning means the first byte.
+func stringSpan(start, end int64, n int) (from, to int) { return span(start, max(end, int64(-n)), n) }
+
+func setrange(c *call) {
+	offset, ok := c.integer(2)
+	switch part := c.args[3]; {
+	case !ok:
+	case offset < 0:
+		c.fail("ERR offset is out of range")
+	case len(part) == 0:
+		strlen(c)
+	case c.is(String):
+		if v, ok := c.padded(uint64(offset) + uint64(len(part))); ok {
+			copy(v[offset:], part)
+			c.put(v)
+			c.number(int64(len(v)))
+		}
+	}
+}
+
+// maxPadded bounds the memory that an offset costs before the owner checks session.max_size.
+const maxPadded = 8 << 20
+
+// padded returns a copy of the string, filled with zeros to at least this size.
+func (c *call) padded(size uint64) ([]byte, bool) {
+	if size > maxPadded {
+		c.fail("ERR string exceeds maximum allowed size (session.max_size)")
+		return nil, false
+	}
+	v := make([]byte, max(int(size), len(c.value())))
+	copy(v, c.value())
+	return v, true
 }
 
 func incrby(c *call) {

@@ -26,6 +26,9 @@ func AppendNullArray(out []byte) []byte { return append(out, NullArray, '\r', '\
 // AppendDouble appends a floating-point number.
 func AppendDouble(out []byte, f float64) []byte { return appendLine(out, ',', FormatFloat(f, 17)) }
 
+// AppendBigNumber appends an integer of any length.
+func AppendBigNumber(out []byte, digits string) []byte { return appendLine(out, '(', digits) }
+
 // FormatFloat formats a number as C's %g does with this many digits.
 func FormatFloat(f float64, digits int) string {
 	switch {

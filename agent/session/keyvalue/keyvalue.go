@@ -58,4 +58,7 @@ type Change struct {
 	Left   time.Duration
 	// Rewrites says that the command counts as a write for WATCH, even if it changes nothing.
 	Rewrites bool
+	// Yield says that the command cannot finish at the owner, where other keys wait for it. The owner
+	// rejects the whole request.
+	Yield bool
 }

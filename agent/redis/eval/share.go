@@ -1,0 +1,24 @@
+package eval
+
+import (
+	"context"
+
+	"github.com/rondel-project/rondel/agent/redis/script"
+	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/wire"
+)
+
+// SharedLibrary returns a library that exchanges scripts with the other members. It need not wait
+// for protocol 3: nothing is stored, and an older member answers that it lacks the method.
+func SharedLibrary(t *wire.Transport, members func() []rpc.Target) *script.Library {
+	l := &script.Library{Ask: func(ctx context.Context, m script.Message) (answers []script.Message) {
+		for _, r := range rpc.AskAll[script.Message](ctx, t, members(), rpc.Scripts, m) {
+			answers = append(answers, r.Value) // a member that misses a script fetches it when it needs it
+		}
+		return answers
+	}}
+	rpc.Handle(t, rpc.Scripts, func(_ context.Context, _ wire.Hello, m script.Message) (script.Message, error) {
+		return l.Answer(m), nil
+	})
+	return l
+}

@@ -1,0 +1,170 @@
+package eval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/script"
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// maxBytes bounds the replies to a request, and its effect, which has to fit into a message.
+const maxBytes = 8 << 20
+
+var (
+	errMoved = errors.New("the script touches another key")
+	errLists = errors.New("ERR lists are not supported yet: that needs all agents to be upgraded")
+)
+
+// outcome is what one command has done on a snapshot.
+type outcome struct {
+	reply    []byte
+	change   command.Change
+	messages [][2][]byte // channel and text
+}
+
+// onSnapshot runs the request here. It returns nil if nothing was written and the request has to be repeated.
+func (j *job) onSnapshot(ctx context.Context) *session.Response {
+	key, commit := session.AsKey(nil, 0), j.req
+	var commitTime time.Duration
+	if j.binding != Unknown {
+		release := j.turns.take(ctx, j.req.ID)
+		if release == nil {
+			return nil
+		}
+		defer func() { release(commitTime) }()
+		var failed *session.Response
+		if key, failed = j.read(&commit); failed != nil {
+			return failed
+		}
+	}
+	d := command.NewDraft(key)
+	var all outcome
+	for _, args := range j.req.Commands {
+		o, err := j.run(ctx, d.Key, args)
+		if err == nil && o.change.Type == command.List && !j.Upgraded() {
+			err = errLists
+		}
+		if errors.Is(err, errMoved) {
+			return nil
+		} else if err != nil {
+			o = outcome{reply: resp.AppendError(nil, err.Error())}
+		}
+		d.Apply(o.change)
+		all.reply, all.messages = append(all.reply, o.reply...), append(all.messages, o.messages...)
+		if len(all.reply) > maxBytes || size(d.Fields) > maxBytes {
+			return session.Fail(session.TooLarge, "session_too_large", "the key or the replies would be larger than 8 MiB; see session.max_size")
+		}
+	}
+	response, name := session.Response{Status: session.OK}, j.req.Commands[0][1]
+	if commit.Commands = d.Commands(name); len(commit.Commands) == 0 && j.req.Watch {
+		commit.Commands = [][][]byte{{[]byte("EXISTS"), name}} // the owner checks the client's WATCH
+	}
+	if len(commit.Commands) > 0 {
+		start := time.Now()
+		if response = *j.Do(commit); response.Status == session.VersionMismatch && len(j.req.IfMatch) == 0 {
+			return nil
+		} else if response.Status != session.OK {
+			return &response
+		}
+		commitTime = time.Since(start)
+	}
+	for _, m := range all.messages {
+		j.Publish(context.WithoutCancel(ctx), m[0], m[1])
+	}
+	response.Value = all.reply
+	return &response
+}
+
+func size(f command.Fields) (n int) {
+	for name, v := range f.All() {
+		n += len(name) + len(v)
+	}
+	return n
+}
+
+// read returns a snapshot of the key, and makes the commit depend on it.
+func (j *job) read(commit *session.Request) (key command.Key, failed *session.Response) {
+	if j.Upgraded() && !commit.Watch { // a write that only extends the expiry leaves the version
+		r := j.Do(session.Request{Kind: session.Head, ID: commit.ID, Watch: true})
+		if r.Status != session.OK && r.Status != session.NotFound {
+			return key, r
+		}
+		commit.Watch, commit.Value = len(r.Value) > 0, r.Value
+	}
+	var version session.Version
+	r := j.Do(session.Request{Kind: session.Get, ID: commit.ID})
+	if r.Status == session.OK {
+		version = r.Record.Version()
+	} else if r.Status != session.NotFound {
+		return key, r
+	}
+	if len(commit.IfMatch) > 0 && !slices.Contains(commit.IfMatch, version) {
+		return key, session.Fail(session.VersionMismatch, "version_mismatch", "the key was written since WATCH")
+	}
+	commit.IfMatch = []session.Version{version}
+	return session.AsKey(r.Record, r.Left), nil
+}
+
+// run runs one command. Only scripts that prove to be long wait for each other.
+func (j *job) run(ctx context.Context, key command.Key, args [][]byte) (o outcome, err error) {
+	if !isScript(args) {
+		o.reply, o.change = command.Execute(key, args, time.Now(), nil)
+		return o, nil
+	}
+	if o, err = j.runScript(ctx, script.Brief, key, args); !errors.Is(err, script.ErrLimit) {
+		return o, err
+	}
+	select {
+	case j.long <- struct{}{}:
+		defer func() { <-j.long }()
+	case <-ctx.Done():
+		return o, fmt.Errorf("%w: too many long scripts run at this agent", script.ErrLimit)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	j.running.Store(ctx, cancel)
+	defer j.running.Delete(ctx)
+	return j.runScript(ctx, script.Full, key, args)
+}
+
+func (j *job) runScript(ctx context.Context, limits *script.Limits, key command.Key, e command.Eval) (o outcome, err error) {
+	d, touched := command.NewDraft(key), false
+	o.reply, err = e.Run(ctx, limits, command.Scope{
+		Now: time.Now(),
+		Publish: func(channel, message []byte) error {
+			o.messages = append(o.messages, [2][]byte{channel, message})
+			return nil
+		},
+		Open: func(name []byte) (*command.Draft, error) {
+			switch {
+			case j.binding != Unknown && string(name) == string(e[1]):
+				touched = true
+				return d, nil
+			case touched, j.binding == Fixed, j.moves == maxMoves:
+				return nil, command.ErrSeveralKeys
+			case len(name) > session.MaxKeyLen:
+				return nil, fmt.Errorf("ERR keys longer than %d bytes are not supported", session.MaxKeyLen)
+			}
+			j.moveTo(name)
+			return nil, errMoved
+		},
+	})
+	o.change = d.Change()
+	return o, err
+}
+
+// moveTo makes the request one about the key that its script touches.
+func (j *job) moveTo(key []byte) {
+	db, _, _ := j.req.ID.Key()
+	args := slices.Clone(j.req.Commands[0])
+	args[1] = key
+	j.req.ID, j.req.Commands = session.KeyID(db, key), [][][]byte{args}
+	j.binding = Declared
+	j.moves++
+}

@@ -1,0 +1,107 @@
+package script
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Limits bound one run of a script.
+type Limits struct {
+	Time   time.Duration
+	Steps  int // instructions, and steps of library functions
+	Memory int // bytes allocated during the run, garbage included
+	Calls  int // depth of the call stack
+
+	machines sync.Pool
+}
+
+var (
+	// Quick is for places where others wait. The steps take about a millisecond.
+	Quick = &Limits{Time: 10 * time.Millisecond, Steps: 20_000, Memory: 8 << 20, Calls: 100}
+	// Brief is for places where any number of scripts run at the same time.
+	Brief = &Limits{Time: 200 * time.Millisecond, Steps: 1_000_000, Memory: 8 << 20, Calls: 200}
+	// Full is what a script may use at most.
+	Full = &Limits{Time: 3 * time.Second, Steps: math.MaxInt, Memory: 128 << 20, Calls: 5000}
+)
+
+// ErrLimit is part of the error of a script that has exceeded its limits.
+var ErrLimit = errors.New("ERR the script was stopped and has written nothing")
+
+// About how many bytes gopher-lua needs.
+const (
+	tableSize   = 512
+	literalSize = 1024 // a table from a constructor, which grows in larger steps
+	entrySize   = 128
+	slotSize    = 32       // an unused place in an array
+	codeSize    = 16 << 10 // a compiled function
+)
+
+// maxValues bounds the values on the stack, and so the arguments of one call.
+const maxValues = 1 << 17
+
+// budget is what a run has left. It is the interpreter's context, whose Done is called before each
+// instruction. Once it has ended, every instruction fails, so pcall cannot go on.
+type budget struct {
+	context.Context
+	steps, memory int
+	late          atomic.Bool // Context has ended
+	err           error
+	limits        *Limits
+}
+
+var closed = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// Done implements context.Context.
+func (b *budget) Done() <-chan struct{} {
+	if b.steps--; b.err == nil && (b.steps < 0 || b.late.Load()) {
+		b.err = fmt.Errorf("%w: it exceeds the time limit of %v", ErrLimit, b.limits.Time)
+		if errors.Is(b.Context.Err(), context.Canceled) {
+			b.err = context.Cause(b.Context)
+		}
+	}
+	if b.err != nil {
+		return closed
+	}
+	return nil
+}
+
+// Err implements context.Context.
+func (b *budget) Err() error { return b.err }
+
+// stop ends the run with an error that the script cannot catch.
+func (m *machine) stop(err error) {
+	m.budget.err = err
+	m.fail("stopped")
+}
+
+// step counts one step of a library function.
+func (m *machine) step() {
+	if m.budget.Done() != nil {
+		m.stop(m.budget.err)
+	}
+}
+
+// charge counts bytes that are about to be allocated, and a step.
+func (m *machine) charge(bytes int) {
+	if m.budget.memory -= bytes; m.budget.memory < 0 {
+		m.stop(fmt.Errorf("%w: it exceeds the memory limit of %d MiB", ErrLimit, m.budget.limits.Memory>>20))
+	}
+	m.step()
+}
+
+// write charges for a text, and appends it.
+func (m *machine) write(b *strings.Builder, text string) {
+	m.charge(len(text))
+	b.Grow(len(text)) // doubles, and so leaves less garbage than append
+	b.WriteString(text)
+}

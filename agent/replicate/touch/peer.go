@@ -14,12 +14,13 @@ import (
 
 // peer is what another member has to get.
 type peer struct {
-	batch  *message.Touch // sent and not acknowledged
-	first  uint64         // the first round of which it has sessions
-	sentAt int64          // last time
-	since  int64          // first time
-	queue  []item         // to be sent after batch
-	unique int            // length of the queue after the last removal of duplicates
+	batch  *message.Touch   // sent and not acknowledged
+	first  uint64           // the first round of which it has sessions
+	sentTo ring.Incarnation // the process that got it last
+	sentAt int64            // last time
+	since  int64            // first time
+	queue  []item           // to be sent after batch
+	unique int              // length of the queue after the last removal of duplicates
 }
 
 // store is the peer's number of a store outside of the members.
@@ -132,14 +133,14 @@ func (r *Replicator) Tick() {
 			}
 			continue
 		}
-		if m := r.Table.Member(num); m == nil || m.State == ring.Down && !r.isCopyHere(m.Incarnation()) {
+		if m := r.Table.Member(num); m == nil || m.State == ring.Down && !r.needsDeadlines(m.Incarnation(), p) {
 			*p = peer{}
 			continue
 		}
 		if len(p.queue) >= 2*max(p.unique, MaxBatch) {
 			p.removeDuplicates()
 		}
-		if r.Now.Since(p.sentAt) >= r.Params.Resend {
+		if r.Now.Since(p.sentAt) >= r.Params.Resend || p.sentTo != r.Incarnation(num) { // a restarted member may take over at once
 			r.resend(num, p)
 		}
 		if r.Now.Since(p.since) > r.Params.Degrade {
@@ -164,6 +165,7 @@ const storeRetry = 5 * time.Second
 
 func (r *Replicator) post(num member.Number, m *message.Touch) {
 	if num != store {
+		r.peers[num].sentTo = r.Incarnation(num)
 		r.SendBulk(r.Incarnation(num), m)
 		return
 	}
@@ -190,13 +192,10 @@ func (p *peer) removeDuplicates() {
 	p.unique = len(p.queue)
 }
 
-// isCopyHere reports whether a member is in sync for a slot that this one owns: even
-// if it is dead now, it may come back with its records.
-func (r *Replicator) isCopyHere(x ring.Incarnation) bool {
-	for h := range ring.Slot(ring.Slots) {
-		if r.Owns(h) && r.Table.Slots[h].InSyncHas(x) {
-			return true
-		}
-	}
-	return false
+// needsDeadlines reports whether a member is in sync for a session whose deadline it lacks: even
+// if it is dead now, it may come back with its records. This member need not own the session,
+// since it may have served it without a leader.
+func (r *Replicator) needsDeadlines(x ring.Incarnation, p *peer) bool {
+	return slices.ContainsFunc(p.batch.Items, func(i message.TouchItem) bool { return r.Table.Slots[i.Slot].InSyncHas(x) }) ||
+		slices.ContainsFunc(p.queue, func(i item) bool { return r.Table.Slots[i.slot].InSyncHas(x) })
 }

@@ -50,3 +50,10 @@ func (s *stream) readLocked(b []byte) int {
 	s.consumeLocked(max(0, s.unread-int64(left)))
 	return n
 }
+
+// isUploading reports whether more of a request's body is to come. Its buffer stays also when it is
+// empty: growing a new one for each window would leave more garbage than the body has bytes.
+func (p *pipe) isUploading() bool {
+	_, server := p.host.(*Server)
+	return server && p.s != nil && !p.s.received && !p.s.in.IsTunnel()
+}

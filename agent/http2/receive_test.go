@@ -100,3 +100,14 @@ func TestUpload_stalledStreamsKeepLittleMemory(t *testing.T) {
 		t.Errorf("buffers of %d bytes for a window of %d", total, serverAll)
 	}
 }
+
+func TestUpload_keepsItsBufferBetweenWindows(t *testing.T) {
+	t.Parallel()
+	u := newUploads(t)
+	s := u.open(1, "")
+	s.p.Poll(func(bool) {})
+	u.send(s, make([]byte, 2*serverStream), func() int { return maxFrame })
+	if _, err := io.Copy(io.Discard, s.p); !paused(err) || cap(s.p.in) < serverStream {
+		t.Errorf("a buffer of %d bytes after %v", cap(s.p.in), err)
+	}
+}

@@ -54,6 +54,20 @@ lint_javascript() {
 lint_php() {
 	debian php-codesniffer phpcs --version
 	phpcs -n --standard=PSR12 "${files[@]}"
+	[ ${#sources[@]} -gt 0 ] || return 0
+
+	local version=1.29.0
+	local mago="${MAGO:-$cache/mago-$version/bin/mago}"
+	if ! command -v "$mago" >/dev/null; then
+		if ! command -v cargo >/dev/null; then
+			echo "Mago checks PHP's types: install Rust 1.95 or newer to have it compiled, or name its binary in MAGO" >&2
+			exit 1
+		fi
+		# Without optimization it compiles in a few minutes, and is fast enough.
+		CARGO_PROFILE_DEV_DEBUG=0 CARGO_INCREMENTAL=0 scripts/retry.sh cargo install --debug --locked \
+			--root "$cache/mago-$version" "mago@$version"
+	fi
+	MAGO_LOG=warn "$mago" --config $here/mago.toml analyze --minimum-report-level error "${sources[@]}"
 }
 
 lint_java() {

@@ -83,8 +83,9 @@ func awkwardKeys() (writes, reads [][]any) {
 		{"SADD", "set", "\xac\xed\x00\x05t\x00\x02ab", "\xfe", "\xff", "\ufffd", ""},
 		{"HSET", "hash", "", "v", "\xfe", "1", strings.Repeat("n", 64<<10), "\xed\xa0\x80"},
 		{"ZADD", "zset", "2.5", "\xac\xed", "-inf", "\xff"}, tiny,
+		{"LPUSH", "list", "\xff", "", "a", "\xff"},
 	}
-	readers := map[any][]any{"SET": {"GET"}, "SADD": {"SMEMBERS"}, "HSET": {"HGETALL"}, "ZADD": {"ZRANGEBYSCORE", "-inf", "+inf"}}
+	readers := map[any][]any{"SET": {"GET"}, "SADD": {"SMEMBERS"}, "HSET": {"HGETALL"}, "LPUSH": {"LRANGE", 0, -1}, "ZADD": {"ZRANGEBYSCORE", "-inf", "+inf"}}
 	for _, w := range writes {
 		r := readers[w[0]]
 		reads = append(reads, append([]any{r[0], w[1]}, r[1:]...), []any{"TYPE", w[1]}, []any{"TTL", w[1]})

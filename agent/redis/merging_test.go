@@ -171,3 +171,30 @@ func TestMerge_off(t *testing.T) {
 		t.Errorf("%d writes were counted, want 1", n)
 	}
 }
+
+// What a connection itself does to a key between its read and its write is no change of another request,
+// whichever way the command takes.
+func TestMerge_ownChanges(t *testing.T) {
+	t.Parallel()
+	const script = `return redis.call("SET", "k", "[1,2]")`
+	for _, between := range [][][]string{
+		{{"RENAME", "k", "other"}},
+		{{"MSET", "other", "1", "k", "[1,2]"}},
+		{{"MULTI"}, {"SET", "other", "1"}, {"SET", "k", "[1,2]"}, {"EXEC"}},
+		{{"EVAL", script, "1", "k"}},
+		{{"EVAL", script, "2", "other", "k"}},
+	} {
+		c := serveAgents(t, true).dial(t, 0)
+		c.exchange("SET", "k", "[1]")
+		c.value("k")
+		for _, args := range between {
+			if reply := c.exchange(args...); reply[0] == '-' {
+				t.Fatalf("%q: %s", args, reply)
+			}
+		}
+		c.exchange("SET", "k", "[1,3]")
+		if got := c.value("k"); got != "[1,3]" {
+			t.Errorf("after %q the value is %s", between, got)
+		}
+	}
+}

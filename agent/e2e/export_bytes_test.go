@@ -90,7 +90,7 @@ func awkwardKeys() (writes, reads [][]any) {
 		r := readers[w[0]]
 		reads = append(reads, append([]any{r[0], w[1]}, r[1:]...), []any{"TYPE", w[1]}, []any{"TTL", w[1]})
 	}
-	writes = append(writes, []any{"SELECT", 15}, []any{"SET", "\xff", "15", "EX", 20*365*86400})
+	writes = append(writes, []any{"SELECT", 15}, []any{"SET", "\xff", "15", "EX", 20 * 365 * 86400})
 	return writes, append(reads, []any{"KEYS", "k\xff*"}, []any{"SELECT", 15}, []any{"GET", "\xff"}, []any{"EXPIRE", "\xff", 7200, "NX"})
 }
 

@@ -108,7 +108,8 @@ func AsKey(rec *Record, left time.Duration) keyvalue.Key {
 }
 
 // Forever stands for the TTL and the time left of a key that does not expire, where a duration is needed.
-const Forever = NamedMaxAge
+// Its encoding has to stay within the ten years that clients of the HTTP API read.
+const Forever = NamedMaxAge - time.Hour
 
 // fields are the attributes of a key. Pointers to them cost no allocation in a keyvalue.Key.
 type fields []*Attr

@@ -47,13 +47,13 @@ func TestRedis_asRedis(t *testing.T) {
 		ours[client].want(commands, theirs[client].do("%s", commands))
 	}
 
-	for _, before := range []string{"PING", "SET k 1", "SET k 1 EX 100", "HSET k f 1", "SADD k 1", "ZADD k 1 a"} {
+	for _, before := range []string{"PING", "SET k 1", "SET k 1 EX 100", "HSET k f 1", "SADD k 1", "ZADD k 1 a", "RPUSH k 1"} {
 		for _, write := range []string{
 			"GET k", "SET other 1", "SET k 1", "SET k 1 EX 100", "SET k 1 KEEPTTL", "SET k 2 NX", "INCRBY k 0", "EXPIRE k 100", "PERSIST k", "DEL k",
 			"SET k 1; DEL k", "MULTI; SET k 1; DEL k; EXEC", "HSET k f 1", "HINCRBY k f 0", "HDEL k g", "SADD k 1", "ZADD k 1 a", "GETEX k", "FLUSHDB",
-			"SET j 1; RENAME j k",
+			"SET j 1; RENAME j k", "LSET k 0 1", "LTRIM k 0 -1", "SETRANGE k 0 1", "EVAL redis.call('set',KEYS[1],1) 1 k",
 		} {
-			for _, last := range []string{"SET k mine", "PING"} {
+			for _, last := range []string{"SET k mine", "PING", "EVAL redis.call('set',KEYS[1],2)redis.call('publish','c','m') 1 k"} {
 				both(0, "DEL k; "+before+"; WATCH k")
 				both(1, write)
 				both(0, fmt.Sprintf("ECHO %s; MULTI; %s; EXEC", strings.NewReplacer(" ", "_", ";", "").Replace(before+","+write), last))
@@ -65,6 +65,7 @@ func TestRedis_asRedis(t *testing.T) {
 	forms := []string{
 		"SET @ 1", "SETEX @ 100 x", "INCR @", "GET @", "HSET @ f 1", "HGETALL @", "EXPIRE @ 100", "MSET @ 1 @ 2", "MGET @ @ @", "DEL @ @", "EXISTS @ @",
 		"PING", "ECHO a", "SELECT 0", "SELECT 1", "SELECT 99", "PUBLISH c m", "UNWATCH", "DBSIZE", "FLUSHDB", "RENAME @ @",
+		"RPUSH @ a b", "LPOP @ 2", "EVAL return(redis.call('del',KEYS[1])) 1 @", "EVAL return(1) 0",
 	}
 	for range 300 {
 		commands := "MULTI"

@@ -99,29 +99,31 @@ func (c *Core) probeSuspects(now time.Duration) {
 		if m.State == ring.Down || c.isSelf(m.Num) || !c.isSuspect(now, m) {
 			continue
 		}
-		c.probe(now, r)
+		if r.beginProbe(now, &c.p) {
+			c.do(Probe{c.peer(m.Num)})
+		}
 		c.probeVia(now, r)
 	}
 }
 
-// probe sends a probe to a member, one at a time. Probes keep Params.ProbeGap between them,
-// unless a plan waits for a member that responded to the last one.
-func (c *Core) probe(now time.Duration, r *run) {
-	gap := c.p.ProbeGap
+// beginProbe reports whether a probe is due, and records it as sent. Probes run one at a time and
+// Params.ProbeGap apart, unless a plan waits for a member that responded to the last one.
+func (r *run) beginProbe(now time.Duration, p *Params) bool {
+	gap := p.ProbeGap
 	switch {
 	case r.probing:
-		gap = c.p.Evidence // after that its result is lost
+		gap = p.Evidence // after that its result is lost
 	case r.proof.needed && r.failed == never:
 		gap = 0
 	}
 	if now-r.probeSent < gap {
-		return
+		return false
 	}
 	if !r.probing {
 		r.proof.asked = now
 	}
 	r.probing, r.probeSent = true, now
-	c.do(Probe{c.peer(r.incarnation.Num)})
+	return true
 }
 
 // isSuspect reports whether a member may have failed.

@@ -184,15 +184,15 @@ func (c *Core) updateIsolated(now time.Duration) {
 	}
 	for _, pair := range a.slow {
 		r := c.run(pair[0])
-		if _, dropped := find(r.report.dropped, c.run(pair[1]).incarnation); !dropped && c.areInSync(pair[0], pair[1]) {
+		if _, dropped := find(r.report.dropped, c.run(pair[1]).incarnation); !dropped && c.shares.areInSync(c.table, pair[0], pair[1]) {
 			c.urgent = true
 		}
 	}
 }
 
 // areInSync reports whether a member is in the set of one of the owner's slots.
-func (c *Core) areInSync(owner, num member.Number) bool {
-	_, partners := c.shares.of(c.table)
+func (s *shares) areInSync(t *ring.Table, owner, num member.Number) bool {
+	_, partners := s.of(t)
 	return partners[owner][num]
 }
 
@@ -203,7 +203,7 @@ func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 		if m := d.Table().Member(pair[0]); m == nil || m.State == ring.Down {
 			continue
 		}
-		if !c.areInSync(pair[0], pair[1]) || !c.outlived(now, d, pair[0], pair[1]) {
+		if !c.shares.areInSync(c.table, pair[0], pair[1]) || !c.outlived(now, d, pair[0], pair[1]) {
 			continue
 		}
 		d.DropSlow(pair[0], pair[1])

@@ -47,7 +47,9 @@ func (c *Core) renewProofs(now time.Duration) {
 		r := c.run(c.table.Members[i].Num)
 		r.proof.alive = never
 		if r.proof.needed {
-			c.probe(now, r)
+			if r.beginProbe(now, &c.p) {
+				c.do(Probe{c.peer(r.incarnation.Num)})
+			}
 			c.dirty = true // a probe that is not due yet is sent after a later plan
 		}
 		r.proof.needed = false

@@ -42,3 +42,7 @@ func BenchmarkRun_hgetall(b *testing.B) { benchmark(b, record("hash", "data"), "
 func BenchmarkRun_hset(b *testing.B) {
 	benchmark(b, record("hash", "data"), "HSET", "session", "user", "ann")
 }
+
+func BenchmarkRun_eval(b *testing.B) {
+	benchmark(b, record("string", "value"), "EVAL", `return redis.call("get", KEYS[1]) ~= ARGV[1] and redis.call("expire", KEYS[1], 9)`, "1", "lock", "me")
+}

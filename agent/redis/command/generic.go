@@ -104,7 +104,7 @@ func (c *call) timeLeft(k clock) {
 	}
 	n := c.key.Left.Round(time.Millisecond).Milliseconds()
 	if k.at {
-		n += c.now.UnixMilli()
+		n = c.now.Add(c.key.Left).UnixMilli() // rounding both would add their errors
 	}
 	if k.unit == time.Second {
 		n = (n + 500) / 1000

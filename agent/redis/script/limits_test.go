@@ -113,6 +113,14 @@ func TestRun_leavesNothingBehind(t *testing.T) {
 	}
 }
 
+func TestRun_stopsAtAnUnsupportedLibrary(t *testing.T) {
+	t.Parallel()
+	_, err := runText(t, Full, `pcall(function() cmsgpack.pack(1) end)`)
+	if err == nil || !strings.Contains(err.Error(), "'cmsgpack' is not supported") {
+		t.Error(err)
+	}
+}
+
 func TestLibrary_keepsLoadedScripts(t *testing.T) {
 	t.Parallel()
 	var l Library

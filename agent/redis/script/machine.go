@@ -3,6 +3,7 @@ package script
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
@@ -104,6 +105,9 @@ func (m *machine) lineOf(level int) int {
 // borrowed are the global functions of gopher-lua that scripts get unchanged.
 var borrowed = []string{"_VERSION", "getmetatable", "ipairs", "next", "pairs", "rawequal", "rawget", "select", "type"}
 
+// unsupported are the globals that only Redis has.
+var unsupported = []string{"cmsgpack", "struct", "coroutine", "loadstring", "load", "getfenv", "setfenv", "gcinfo", "newproxy"}
+
 func newMachine(limits *Limits) *machine {
 	m := &machine{shared: map[*lua.LTable]bool{}, LState: lua.NewState(lua.Options{
 		SkipOpenLibs: true, CallStackSize: limits.Calls, RegistrySize: 512, RegistryGrowStep: 8192, RegistryMaxSize: maxValues,
@@ -125,6 +129,9 @@ func newMachine(limits *Limits) *machine {
 	}
 	m.globals.RawSetString("_G", m.globals)
 	m.globals.Metatable = m.library(functions{"__index": func(m *machine) int {
+		if slices.Contains(unsupported, m.text(2)) {
+			m.stop(fmt.Errorf("ERR '%s' is not supported in scripts; nothing was written", m.text(2)))
+		}
 		return m.fail("Script attempted to access nonexistent global variable '%s'", m.text(2))
 	}}, nil)
 	m.SetMetatable(lua.LString(""), m.library(stringArithmetic, map[string]lua.LValue{"__index": m.globals.RawGetString("string")}))

@@ -9,6 +9,9 @@ const WRAPPED = '$entry:';
 /** The API's limit for the name of an attribute, in bytes. */
 const MAX_NAME = 1024;
 
+/** The API's longest duration, ten years, in seconds. */
+export const LONGEST = 10 * 365 * 24 * 3600;
+
 /** A cookie that expires within so many milliseconds of its maxAge from now has no date of its own. */
 const TOLERANCE = 60000;
 
@@ -59,7 +62,7 @@ export function toSession(attributes, expires) {
  */
 export function lifetime(cookie) {
   const times = [cookie?.originalMaxAge, cookie && timeLeft(cookie)].filter(Number.isFinite).map(Number);
-  return times.length > 0 ? `${Math.max(1, Math.ceil(Math.max(...times) / 1000))}s` : undefined;
+  return times.length > 0 ? `${Math.min(LONGEST, Math.ceil(Math.max(1, ...times) / 1000))}s` : undefined;
 }
 
 /**

@@ -1,12 +1,12 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { Client, RondelError } from './client.js';
-import { lifetime, toAttributes, toSession } from './entries.js';
+import { LONGEST, lifetime, toAttributes, toSession } from './entries.js';
 
 /** The entry of a session that has its Read. It is never sent. */
 const READ = '$read';
 
 /** Both frameworks know no maximum age, only the time since the last use. */
-const MAX_AGE = '87600h';
+const MAX_AGE = `${LONGEST}s`;
 
 /** The attributes that the agents had when a request read or last saved its session. */
 class Read {

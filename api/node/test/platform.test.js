@@ -33,6 +33,7 @@ const scenarios = {
   'only maxAge changes': { steps: [login, setCookie({ maxAge: 720 * HOUR }), hours, show], ttl: '720h' },
   'maxAge in the first request': { steps: [(req) => [login(req), setCookie({ maxAge: 720 * HOUR })(req)], hours], ttl: '720h' },
   'a cookie with a date': { cookie: {}, steps: [login, (req) => setCookie({ expires: new Date(Date.now() + 48 * HOUR) })(req), hours] },
+  'a cookie for a century': { cookie: { maxAge: 876000 * HOUR }, steps: [login, show, show], ttl: '87600h' },
   'a cookie until the browser closes': { cookie: {}, steps: [login, hours, show], ttl: '30m' },
   'do not remember me': { steps: [login, setCookie({ expires: false }), hours, show] },
   'logout by maxAge': { steps: [login, setCookie({ maxAge: 0 }), show] },

@@ -14,6 +14,9 @@ namespace Rondel\Sessions;
  */
 final class Records
 {
+    /** The API's longest duration, in seconds. */
+    private const LONGEST = 10 * 365 * 24 * 3600;
+
     /** The proxy's cookie holds the session of another application, so this one must not change it. */
     private bool $taken = false;
 
@@ -120,8 +123,9 @@ final class Records
     /** @return array<string, string> */
     private function properties(): array
     {
+        $idle = min(self::LONGEST, max(1, (int) ini_get('session.gc_maxlifetime')));
         // PHP knows no maximum age, only the time since the last use.
-        $life = ['TTL' => max(1, (int) ini_get('session.gc_maxlifetime')) . 's', 'MaxAge' => '87600h'];
+        $life = ['TTL' => $idle . 's', 'MaxAge' => self::LONGEST . 's'];
         return ['Group' => self::group()] + ($this->proxied === '' ? $life : []);
     }
 

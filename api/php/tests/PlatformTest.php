@@ -21,6 +21,7 @@ final class PlatformTest extends TestCase
     private const SCENARIOS = [
         'start if there is no id' => ['if (!session_id()) session_start(); $_SESSION["n"] = 1;', 'return session_id();', self::SHOW],
         'a cookie that outlives the browser' => ['session_set_cookie_params(3600);' . self::LOGIN, 'restart', self::SHOW],
+        'the longest lifetime' => ['ini_set("session.gc_maxlifetime", "2147483647");' . self::LOGIN, self::SHOW],
         'the cookie is visible' => [self::LOGIN, 'session_start(); return $_COOKIE[session_name()] === session_id();'],
         'reset' => [self::LOGIN, 'session_start(); $_SESSION["user"] = "bob"; session_reset(); $_SESSION["n"] = 1;', self::SHOW],
         'reset a new session' => [self::LOGIN . '$id = session_id(); session_reset(); return $id === session_id();', self::SHOW],

@@ -12,6 +12,7 @@ from .client import Error
 SERIALIZED = "application/x-python"  # what the serializer returns, if the API would not take it as JSON
 KEYED = "application/x-python-entry"  # the same after a line with the key as JSON, if the API would not take that as a name
 MAX_NAME = 1024  # bytes
+LONGEST = 10 * 365 * 24 * 3600  # the API's longest duration, in seconds
 
 
 class Session:
@@ -197,11 +198,11 @@ class Session:
 
     def _ttl(self, lifetime):
         seconds = lifetime or not self.proxied and self.lifetime
-        return seconds and f"{max(1, int(seconds))}s"
+        return seconds and f"{max(1, int(min(seconds, LONGEST)))}s"
 
     def _create(self, body, lifetime):
         # Frameworks know no maximum age, only the time since the last use.
-        body = _extend(body, TTL=self._ttl(lifetime), MaxAge=not self.proxied and "87600h", Group=self._group)
+        body = _extend(body, TTL=self._ttl(lifetime), MaxAge=not self.proxied and f"{LONGEST}s", Group=self._group)
         response = self._client.request("POST", "", body)  # needs no key: one too many expires unused
         self.id = self.reply = response["ID"]
 

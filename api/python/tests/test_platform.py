@@ -171,6 +171,7 @@ class TestPlatform(unittest.TestCase):
         scenarios = {
             "seconds": ([login, expiry(300), show, put({"a": 1}), lambda s: s.get_expiry_age()], ("5m", "5m")),
             "a date": ([login, expiry(timedelta(hours=1)), show, expiry(-timedelta(seconds=1)), show], None),
+            "a century": ([login, expiry(36500 * DAY), show], ("87600h", "87600h")),
             "in the first request": ([together(login, remember), show], month),
             "before a new key": ([together(remember, lambda s: s.cycle_key(), login), show], month),
             "after a flush": ([remember, together(show, logout, remember, login), show], month),

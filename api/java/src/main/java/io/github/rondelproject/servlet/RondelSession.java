@@ -97,7 +97,7 @@ public final class RondelSession implements HttpSession {
 
     private static Map<String, String> properties(Application application) {
         return new TreeMap<>(Map.of("Group", Json.write(GROUP + application.cookie().scope()),
-            "TTL", Json.write(lifetime(application.context().getSessionTimeout() * 60) + "s")));
+            "TTL", Json.write(lifetime(application.context().getSessionTimeout() * 60L) + "s")));
     }
 
     /** Reports whether this web application has created the session. */
@@ -121,8 +121,8 @@ public final class RondelSession implements HttpSession {
     }
 
     /** Returns how long the agent keeps a session that may be unused for so many seconds; zero or less: for any time. */
-    private static int lifetime(int seconds) {
-        return seconds > 0 ? seconds : UNLIMITED;
+    private static long lifetime(long seconds) {
+        return seconds > 0 ? Math.min(seconds, UNLIMITED) : UNLIMITED;
     }
 
     /** Returns when the listeners are called for the end of the session: shortly before the agent deletes its contents. */

@@ -105,6 +105,8 @@ final class PlatformTest {
         Map<String, List<Step>> all = new LinkedHashMap<>();
         new TreeMap<>(responses()).forEach((name, end) -> all.put("a new id, then " + name, List.of(LOGIN.then(end), SHOW, ROTATE.then(end), SHOW)));
         all.put("a new session after a logout", List.of(LOGIN, LOGOUT.then(ROTATE).then(write(10_000)), SHOW));
+        all.put("the longest idle time", List.of(
+            LOGIN.then((request, response) -> request.getSession().setMaxInactiveInterval(Integer.MAX_VALUE)), SHOW));
         all.put("the requested id", List.of(REQUESTED, REQUESTED, LOGIN.then(REQUESTED), REQUESTED, ROTATE, REQUESTED));
         all.put("the id of a session that has ended", List.of(LOGIN, (request, response) -> kept = request.getSession(),
             new Admin((request, response) -> kept.invalidate()), REQUESTED, LOGIN, SHOW));

@@ -10,7 +10,7 @@ const headWait = 10 * time.Millisecond
 type heads struct {
 	recent []*stream
 	older  []*stream   // than headWait
-	timer  *time.Timer // calls releaseHeads; set while there are any
+	timer  *time.Timer // calls releaseHeadsLocked; set while there are any
 }
 
 // holdHeadLocked lets the head of a response wait: its reader is not woken.
@@ -20,16 +20,14 @@ func (m *mux) holdHeadLocked(s *stream) {
 	switch {
 	case len(h.recent)+len(h.older) > 1:
 	case h.timer == nil:
-		h.timer = time.AfterFunc(headWait, m.releaseHeads)
+		h.timer = m.afterFunc(headWait, m.releaseHeadsLocked)
 	default:
 		h.timer.Reset(headWait)
 	}
 }
 
-// releaseHeads wakes the readers of heads that have waited for long enough.
-func (m *mux) releaseHeads() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// releaseHeadsLocked wakes the readers of heads that have waited for long enough.
+func (m *mux) releaseHeadsLocked() {
 	h := &m.heads
 	for _, s := range h.older {
 		if !s.received && s.err == nil && s.unread+s.consumed == 0 {

@@ -113,9 +113,7 @@ func (m *mux) endTurnLocked() {
 // keepRestLocked records a write that was not finished. The loop continues with it.
 func (m *mux) keepRestLocked(rest []byte, within time.Duration) {
 	m.rest = append([]byte(nil), rest...)
-	m.restTimer = time.AfterFunc(within, func() {
-		m.mu.Lock()
-		defer m.mu.Unlock()
+	m.restTimer = m.afterFunc(within, func() {
 		if m.restTimer != nil {
 			m.failLocked(errStuck)
 		}

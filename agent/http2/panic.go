@@ -1,6 +1,10 @@
 package http2
 
-import "github.com/rondel-project/rondel/agent/internal/contain"
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
+)
 
 // A panic in this package closes the whole connection: its streams share the queue of frames and the
 // state of header compression, so half a header section would become a part of another request.
@@ -18,6 +22,16 @@ func (m *mux) unlocked(f func()) {
 	m.mu.Unlock()
 	defer m.mu.Lock()
 	f()
+}
+
+// afterFunc returns a timer that runs f with the lock held. A panic in f closes the connection.
+func (m *mux) afterFunc(d time.Duration, f func()) *time.Timer {
+	return time.AfterFunc(d, func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		defer contain.Panic(contain.HTTP2, func() { m.failLocked(contain.ErrPanic) })
+		f()
+	})
 }
 
 // abandonLocked closes the connection after a panic, and returns the error of its streams.

@@ -69,6 +69,21 @@ func TestServer_panicClosesTheConnection(t *testing.T) {
 	}
 }
 
+func TestServer_panicInATimerClosesTheConnection(t *testing.T) {
+	t.Parallel()
+	containtest.Expect(t, contain.HTTP2)
+	in, client := net.Pipe()
+	s := NewServer(in, ServerOptions{Head: 1 << 10, Streams: 10})
+	if err := client.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	s.m.afterFunc(0, func() { panic("injected") })
+	if _, err := client.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("the client reads %v, want the end", err)
+	}
+	s.Shutdown() // needs the lock
+}
+
 // Later requests must not wait for the connection that was being opened.
 func TestClient_panicFailsOneDial(t *testing.T) {
 	t.Parallel()

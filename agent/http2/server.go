@@ -76,7 +76,7 @@ type Server struct {
 	idle      []*pipe
 	pipes     int
 	headSize  int         // sum of the header sections of current requests
-	timer     *time.Timer // calls shrinkIfIdle
+	timer     *time.Timer // calls shrinkIfIdleLocked
 	timerRuns bool        // the timer is set
 }
 
@@ -270,7 +270,7 @@ func (s *Server) onStreamEnd(m *mux) {
 		s.endIdle()
 	case len(m.streams) > 0 || s.timerRuns:
 	case s.timer == nil:
-		s.timer, s.timerRuns = time.AfterFunc(shrinkAfter, s.shrinkIfIdle), true
+		s.timer, s.timerRuns = m.afterFunc(shrinkAfter, s.shrinkIfIdleLocked), true
 	default:
 		s.timer.Reset(shrinkAfter)
 		s.timerRuns = true
@@ -287,10 +287,8 @@ func (s *Server) endIdle() {
 	s.idle = nil
 }
 
-// shrinkIfIdle wakes the reader if there was no request for shrinkAfter and none is arriving.
-func (s *Server) shrinkIfIdle() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// shrinkIfIdleLocked wakes the reader if there was no request for shrinkAfter and none is arriving.
+func (s *Server) shrinkIfIdleLocked() {
 	s.timerRuns = false
 	left := shrinkAfter - time.Since(s.m.lastUse)
 	if s.m.partial || s.m.block.open {

@@ -23,7 +23,7 @@ func (s *Server) serveImport(r *request) (any, error) {
 }
 
 // maxVersion is the highest version of an imported session: JSON numbers are exact up to there.
-const maxVersion = 1 << 53
+const maxVersion uint64 = 1 << 53
 
 // sessionImport reads a session as GET has returned it.
 func (s *Server) sessionImport(p *parameters) (*session.Request, error) {

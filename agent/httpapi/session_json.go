@@ -55,7 +55,7 @@ func shownTTL(ttl time.Duration) time.Duration {
 	if ttl <= session.NamedMaxAge {
 		return ttl
 	}
-	return session.NamedMaxAge - time.Hour + ttl%time.Millisecond
+	return session.Forever + ttl%time.Millisecond
 }
 
 // viewOfCreated returns the session that a request has created. The response may be to

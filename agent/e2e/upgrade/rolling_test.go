@@ -63,6 +63,22 @@ func (s *site) stepAll(users []user) {
 	}
 }
 
+// checkKeysWithoutExpiry writes enough keys for each member to own some, and reads them at an agent of the release.
+func (s *site) checkKeysWithoutExpiry(upgraded, old *agents.Agent) {
+	s.t.Helper()
+	for n := range 12 {
+		key := fmt.Sprint("kept", n)
+		_, err := command(upgraded, "SET "+key+" v")
+		must(s.t, err)
+		if ttl, err := command(old, "TTL "+key); err != nil || ttl != "-1" {
+			s.t.Errorf("TTL %s: %q, %v; want -1", key, ttl, err)
+		}
+		if _, err := old.API.Sessions().Get(s.t.Context(), "key:0:"+key); err != nil {
+			s.t.Errorf("the API of %s: %v", old.Name, err)
+		}
+	}
+}
+
 func inDatabase(t *testing.T, kind string) string {
 	if kind == "postgres" {
 		needtest.Program(t, "postgres", "postgresql")
@@ -102,6 +118,7 @@ func TestRollingUpgrade(t *testing.T) {
 			if out, err := exec.Command(program, "health", "-wait", "-http-addr="+s.Cluster[0].Place.HTTP()).CombinedOutput(); !strings.Contains(string(out), "upgraded or have left: m3.") {
 				t.Errorf("health does not name the last agent: %v\n%s", err, out)
 			}
+			s.checkKeysWithoutExpiry(s.Cluster[0], s.Cluster[2])
 			s.replace(0, old, users) // rolled back
 			if log := s.Cluster[0].Tail(1000); strings.Contains(log, "damaged") {
 				t.Errorf("the release cannot read what this build wrote:\n%s", log)

@@ -265,7 +265,7 @@ func (ws *writes) degrade(w *write) {
 // close ends the writes of a slot that this member does not serve any more: those that
 // were sent may or may not happen, those in the queue do not (N1).
 func (ws *writes) close(h ring.Slot) {
-	ws.watches[h] = nil
+	ws.watches[h], ws.inherited[h] = nil, nil
 	for _, w := range ws.inOrder(h) {
 		ws.end(w)
 		ws.undoLog(w)

@@ -26,11 +26,12 @@ type writes struct {
 	stored    *stored
 	perform   func(*op) // does a read that waited for a write
 	// extend moves the deadline of a session, and answers the op.
-	extend   func(*op, *session.Entry, time.Duration, *session.Response)
-	slots    [ring.Slots]map[session.ID]*write
-	watches  watches
-	byNumber map[uint64]*write
-	pending  []*write // in the order in which they began; some may be done
+	extend    func(*op, *session.Entry, time.Duration, *session.Response)
+	slots     [ring.Slots]map[session.ID]*write
+	watches   watches
+	inherited inherited
+	byNumber  map[uint64]*write
+	pending   []*write // in the order in which they began; some may be done
 }
 
 // write is one change of a session.
@@ -186,6 +187,9 @@ func (ws *writes) start(o *op) {
 	env := ws.env(h, rec, o.req)
 	if e != nil {
 		env.Read, env.Answered, env.Left = e.Read, e.Answered, ws.TimeLeft(e)
+	}
+	if rec != nil && o.req.Kind == session.Run && ws.IsOpen(h) {
+		env.Inherited = ws.inherited.ops(h, rec, env.Gen)
 	}
 	env.Written = o.req.Watch && !ws.watches.isValid(h, o.req.ID, o.req.Value)
 	c, resp := apply(rec, o.req, env)

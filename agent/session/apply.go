@@ -25,6 +25,8 @@ type Env struct {
 	Answered       bool          // the operation of the present record is not sent again
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
+	// Inherited are operations that led to the record, and that it may have dropped.
+	Inherited []Op
 	// Written says that the ticket of a request with Watch is void.
 	Written bool
 	// Run runs the commands of requests of the kind Run.
@@ -54,6 +56,9 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	if rec != nil && req.Op != (OpID{}) {
 		if op := rec.findOp(req.Op); op != nil {
 			return nil, replay(rec, op, req, env)
+		}
+		if i := slices.IndexFunc(env.Inherited, func(op Op) bool { return op.ID == req.Op }); i >= 0 {
+			return nil, replay(rec, &env.Inherited[i], req, env)
 		}
 	}
 	if r := check(rec, req, env); r != nil {

@@ -389,6 +389,9 @@ func remember(ops []Op, op Op, now int64) []Op {
 	return append(append(make([]Op, 0, 2*len(kept)+2), kept...), op)
 }
 
+// IsAbandoned reports whether an operation is too old for an agent to send it again.
+func (o *Op) IsAbandoned(now int64) bool { return time.Duration(now-o.At) > maxAutoOpAge }
+
 // isOver reports whether the next operation says that this one may be forgotten.
 func (o *Op) isOver(next *Op) bool { return next.Forget && next.Ver == o.Ver+1 }
 

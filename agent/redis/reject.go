@@ -7,6 +7,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -57,8 +58,16 @@ func (p *part) reportRejections() {
 		if i < len(p.req.Commands)-1 {
 			reply, replies = resp.Cut(replies)
 		}
-		if len(reply) > 0 && reply[0] == '-' && bytes.Contains(reply, []byte("not supported")) {
+		if len(reply) == 0 || reply[0] != '-' {
+			continue
+		}
+		switch text := string(reply[1:]); {
+		case strings.Contains(text, "not supported"):
 			p.s.rejected.Add(asSent(args), rejected.Unsupported)
+		case strings.HasPrefix(text, script.ErrLimit.Error()), strings.HasPrefix(text, "TRYAGAIN"):
+			p.s.rejected.Add(asSent(args), rejected.TooCostly)
+		case command.IsTooLarge(text):
+			p.s.rejected.Add(asSent(args), rejected.TooLarge)
 		}
 	}
 }

@@ -66,3 +66,24 @@ func TestScript_thatLoopsStallsNoOtherKey(t *testing.T) {
 	other.send("EXISTS a\r\n")
 	other.want(":0\r\n")
 }
+
+// Redis would run each of these, and a client may swallow the error.
+func TestReject_reportsWhatFailsWhileItRuns(t *testing.T) {
+	t.Parallel()
+	for _, args := range [][]string{
+		{"EVAL", `redis.call("set", KEYS[1], 1) return cmsgpack.unpack(ARGV[1])`, "2", "jobs:1", "jobs:2"},
+		{"EVAL", `redis.call("set", KEYS[1], 1) return struct.pack("b", 1)`, "1", "jobs:1"},
+		{"EVAL", `return #string.rep("x", 2e8)`, "1", "jobs:1"},
+		{"SETRANGE", "jobs:1", "100000000", "x"},
+		{"SADD", "jobs:1", strings.Repeat("x", 70_000)},
+	} {
+		s, addr := serve(t, &owner{})
+		c := dial(t, addr)
+		c.send(encode(args...) + "EXISTS jobs:1\r\n")
+		reply, _ := c.in.ReadString('\n')
+		c.want(":0\r\n")
+		if counts := s.rejected.Counts(); len(counts) != 1 {
+			t.Errorf("%.80q: %q, reported as %v", args, reply, counts)
+		}
+	}
+}

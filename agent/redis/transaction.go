@@ -14,6 +14,7 @@ const (
 	maxQueued      = 1000    // commands for one key, which keep its owner busy
 	maxQueuedAll   = 100_000 // commands; one with several keys counts for each
 	maxQueuedBytes = 64 << 20
+	argumentMemory = 24 // bytes that an argument takes beside its text
 )
 
 const (
@@ -72,7 +73,7 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 		return
 	}
 	t.steps = append(t.steps, step{args: args})
-	t.bytes += size(args)
+	t.bytes += size(args) + argumentMemory*len(args)
 	fits := true
 	if m, several := multiKeys[name]; several {
 		t.steps[len(t.steps)-1].join = m.join

@@ -99,3 +99,18 @@ func TestTransaction_outlivesItsClient(t *testing.T) {
 		}
 	})
 }
+
+// Empty arguments take memory too.
+func TestTransaction_countsItsArguments(t *testing.T) {
+	t.Parallel()
+	s, _ := serve(t, &owner{})
+	c := &Conn{s: s}
+	c.transaction = &transaction{open: map[session.ID]*batch{}}
+	args := append([][]byte{[]byte("HDEL"), []byte("k")}, make([][]byte, 10_000)...)
+	for range 500 {
+		c.queue(args, false)
+	}
+	if !c.transaction.refused {
+		t.Error("five million arguments are queued")
+	}
+}

@@ -150,14 +150,21 @@ const maxReply = maxID
 // transaction may read a large value many times.
 const maxReplies = 8 << 20
 
+// maxWork bounds a request with MayYield. Each command counts the memory of the key, which it may copy or sort.
+const maxWork = 16 << 20
+
 // run runs the request's commands on the record. c.Next is their result, c.Left the time that the
 // key has left. It reports whether the record changes. If it does not, c.Left is positive if the
 // deadline moves to it.
 func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (changed bool) {
 	next, left := c.Next, env.Left
 	now := time.UnixMilli(env.Wall)
-	exists, extends := rec != nil, false
+	exists, extends, work := rec != nil, false, 0
 	for _, args := range req.Commands {
+		if c.yields = req.MayYield && work > maxWork; c.yields {
+			return false
+		}
+		work += next.size + attrMemory*len(next.Attrs)
 		key := AsKey(nil, 0)
 		if exists {
 			key = AsKey(next, left)

@@ -66,6 +66,8 @@ type Request struct {
 	// Watch has Head return a ticket in Value, which any write of the key voids. A Run with Watch does
 	// nothing unless its Value is a valid ticket. It needs member.Protocol3.
 	Watch bool
+	// MayYield lets the owner reply to a costly Run with CodeYield. It needs member.Protocol3.
+	MayYield bool
 }
 
 // Lookup is a session that is to be read together with others.
@@ -143,5 +145,5 @@ func Fail(s Status, code, msg string) *Response { return &Response{Status: s, Co
 // CodeOutOfMemory is the code of a write that is rejected because there is no room, and nothing may be evicted.
 const CodeOutOfMemory = "out_of_memory"
 
-// CodeYield is the code of a Run that has changed nothing because of keyvalue.Change.Yield.
+// CodeYield is the code of a Run that has changed nothing because of keyvalue.Change.Yield or Request.MayYield.
 const CodeYield = "yield"

@@ -11,7 +11,7 @@ import (
 
 // AppendRequest appends the encoding of a request for the owner.
 func AppendRequest(b []byte, q *Request) []byte {
-	b = append(b, byte(q.Kind), byte(q.Acks), codec.Flags(q.IfMatchAny, q.AutoOp, q.Stale, q.Touch, q.Op != OpID{}, q.Saved != nil, q.Watch))
+	b = append(b, byte(q.Kind), byte(q.Acks), codec.Flags(q.IfMatchAny, q.AutoOp, q.Stale, q.Touch, q.Op != OpID{}, q.Saved != nil, q.Watch, q.MayYield))
 	b = codec.AppendBytes(b, q.ID)
 	b = codec.AppendBytes(b, q.NewID)
 	b = codec.AppendBytes(b, q.Name)
@@ -49,8 +49,8 @@ func AppendRequest(b []byte, q *Request) []byte {
 // ReadRequest reads what AppendRequest has written.
 func ReadRequest(r *codec.Reader) *Request {
 	q := &Request{Kind: Kind(r.Byte()), Acks: int8(r.Byte())}
-	flags := r.Flags(7)
-	q.Watch = flags&64 != 0
+	flags := r.Flags(8)
+	q.Watch, q.MayYield = flags&64 != 0, flags&128 != 0
 	q.IfMatchAny, q.AutoOp, q.Stale, q.Touch = flags&1 != 0, flags&2 != 0, flags&4 != 0, flags&8 != 0
 	q.ID, q.NewID = ID(r.String(maxID)), ID(r.String(maxID))
 	q.Name = r.String(maxName)

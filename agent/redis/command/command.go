@@ -107,7 +107,7 @@ func All() iter.Seq[*Command] {
 // commands has all commands by name. Those that scripts may call are also in callable.
 var (
 	callable = byName(slices.Collect(All()))
-	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, protocol2Scripts))
+	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite}, protocol2Scripts))
 )
 
 func byName(list []*Command) map[string]*Command {

@@ -65,7 +65,7 @@ func (c *call) add(t Type, set []Field) (added int, ok bool) {
 	}
 	for i, f := range set {
 		if len(f.Name) > maxName {
-			c.fail("ERR a field or member is longer than 64 KiB, the limit of this server")
+			c.fail(errLongName)
 			return 0, false
 		}
 		if i+1 < len(set) && set[i+1].Name == f.Name {

@@ -43,6 +43,17 @@ const (
 	errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
 )
 
+// The errors for values that Redis would store.
+const (
+	errLongName   = "ERR a field or member is longer than 64 KiB, the limit of this server"
+	errLongString = "ERR string exceeds maximum allowed size (session.max_size)"
+)
+
+// IsTooLarge reports whether an error's text says that a value exceeds a limit of this server.
+func IsTooLarge(text string) bool {
+	return strings.HasPrefix(text, errLongName) || strings.HasPrefix(text, errLongString)
+}
+
 // WrongNumber is the error for a number of arguments that a command does not accept.
 func WrongNumber(name string) string {
 	return "ERR wrong number of arguments for '" + strings.ToLower(name) + "' command"

@@ -192,7 +192,7 @@ const maxPadded = 8 << 20
 // padded returns a copy of the string, filled with zeros to at least this size.
 func (c *call) padded(size uint64) ([]byte, bool) {
 	if size > maxPadded {
-		c.fail("ERR string exceeds maximum allowed size (session.max_size)")
+		c.fail(errLongString)
 		return nil, false
 	}
 	v := make([]byte, max(int(size), len(c.value())))

@@ -16,7 +16,7 @@ import (
 const (
 	maxTime    = 10 * time.Second // for all attempts of one request
 	maxLong    = 2                // scripts that run within script.Full at the same time
-	maxAtOwner = 8                // scripts in a transaction that its owner runs
+	maxAtOwner = 8                // scripts in a transaction that its owner runs, and other commands at any cost
 	maxMoves   = 3                // how often a script may turn out to touch another key
 
 	maxOwnerText = 8 << 10 // bytes of a script that an owner compiles
@@ -46,9 +46,9 @@ func isScript(args [][]byte) bool {
 	return cmd != nil && cmd.Script
 }
 
-// Needed reports whether commands have to go through Perform.
+// Needed reports whether commands have to go through Perform. The commands of protocol 2 are cheap.
 func (r *Runner) Needed(commands [][][]byte) bool {
-	if r.Upgraded() {
+	if r.Upgraded() && len(commands) <= maxAtOwner {
 		return slices.ContainsFunc(commands, isScript)
 	}
 	return slices.ContainsFunc(commands, func(args [][]byte) bool { return !command.InProtocol2(args) })
@@ -90,6 +90,7 @@ type job struct {
 	req     session.Request
 	binding Binding
 	moves   int
+	outbox  outbox // of the commands that have run in this attempt
 }
 
 // Perform performs a request of the kind session.Run.
@@ -100,7 +101,9 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 	small := j.findTexts(ctx)
 	for ctx.Err() == nil {
 		if small && j.binding != Unknown && r.Upgraded() {
-			if response := r.Do(j.req); response.Code != session.CodeYield {
+			attempt := j.req
+			attempt.MayYield = true
+			if response := r.Do(attempt); response.Code != session.CodeYield {
 				return response
 			}
 		}
@@ -110,7 +113,7 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 	}
 	response := &session.Response{Status: session.OK}
 	for range req.Commands {
-		response.Value = resp.AppendError(response.Value, "TRYAGAIN other clients kept the key busy; nothing was written")
+		response.Value = resp.AppendError(response.Value, "TRYAGAIN other clients kept the key busy, or the commands took too long; nothing was written")
 	}
 	return response
 }

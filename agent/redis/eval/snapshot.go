@@ -23,9 +23,28 @@ var (
 
 // outcome is what one command has done on a snapshot.
 type outcome struct {
-	reply    []byte
-	change   command.Change
+	reply  []byte
+	change command.Change
+}
+
+// Limits of an outbox. Each message costs a round trip to all members, when the script's time is over.
+const (
+	maxMessages     = 1000
+	maxMessageBytes = 2 << 20
+)
+
+// outbox has what the scripts of a request publish, until their effect is written.
+type outbox struct {
 	messages [][2][]byte // channel and text
+	bytes    int
+}
+
+func (o *outbox) add(channel, text []byte) error {
+	if o.bytes += len(channel) + len(text); o.bytes > maxMessageBytes || len(o.messages) == maxMessages {
+		return fmt.Errorf("%w: it can publish %d messages and %d MiB", script.ErrLimit, maxMessages, maxMessageBytes>>20)
+	}
+	o.messages = append(o.messages, [2][]byte{channel, text})
+	return nil
 }
 
 // onSnapshot runs the request here. It returns nil if nothing was written and the request has to be repeated.
@@ -44,8 +63,13 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		}
 	}
 	d := command.NewDraft(key)
-	var all outcome
+	var replies []byte
+	j.outbox = outbox{}
 	for _, args := range j.req.Commands {
+		if ctx.Err() != nil {
+			return nil
+		}
+		before := j.outbox
 		o, err := j.run(ctx, d.Key, args)
 		if err == nil && o.change.Type == command.List && !j.Upgraded() {
 			err = errLists
@@ -53,16 +77,18 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		if errors.Is(err, errMoved) {
 			return nil
 		} else if err != nil {
-			o = outcome{reply: resp.AppendError(nil, err.Error())}
+			o, j.outbox = outcome{reply: resp.AppendError(nil, err.Error())}, before
 		}
 		d.Apply(o.change)
-		all.reply, all.messages = append(all.reply, o.reply...), append(all.messages, o.messages...)
-		if len(all.reply) > maxBytes || size(d.Fields) > maxBytes {
+		replies = append(replies, o.reply...)
+		if len(replies) > maxBytes || size(d.Fields) > maxBytes {
 			return session.Fail(session.TooLarge, "session_too_large", "the key or the replies would be larger than 8 MiB; see session.max_size")
 		}
 	}
 	response, name := session.Response{Status: session.OK}, j.req.Commands[0][1]
-	if commit.Commands = d.Commands(name); len(commit.Commands) == 0 && j.req.Watch {
+	if commit.Commands = d.Commands(name); len(commit.Commands) == 0 && d.Change().Rewrites && j.Upgraded() {
+		commit.Commands = [][][]byte{command.Rewrite(name)}
+	} else if len(commit.Commands) == 0 && j.req.Watch {
 		commit.Commands = [][][]byte{{[]byte("EXISTS"), name}} // the owner checks the client's WATCH
 	}
 	if len(commit.Commands) > 0 {
@@ -74,10 +100,10 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		}
 		commitTime = time.Since(start)
 	}
-	for _, m := range all.messages {
+	for _, m := range j.outbox.messages {
 		j.Publish(context.WithoutCancel(ctx), m[0], m[1])
 	}
-	response.Value = all.reply
+	response.Value = replies
 	return &response
 }
 
@@ -134,13 +160,10 @@ func (j *job) run(ctx context.Context, key command.Key, args [][]byte) (o outcom
 }
 
 func (j *job) runScript(ctx context.Context, limits *script.Limits, key command.Key, e command.Eval) (o outcome, err error) {
-	d, touched := command.NewDraft(key), false
+	d, touched, out := command.NewDraft(key), false, j.outbox
 	o.reply, err = e.Run(ctx, limits, command.Scope{
-		Now: time.Now(),
-		Publish: func(channel, message []byte) error {
-			o.messages = append(o.messages, [2][]byte{channel, message})
-			return nil
-		},
+		Now:     time.Now(),
+		Publish: out.add,
 		Open: func(name []byte) (*command.Draft, error) {
 			switch {
 			case j.binding != Unknown && string(name) == string(e[1]):
@@ -155,7 +178,9 @@ func (j *job) runScript(ctx context.Context, limits *script.Limits, key command.
 			return nil, errMoved
 		},
 	})
-	o.change = d.Change()
+	if err == nil {
+		o.change, j.outbox = d.Change(), out
+	}
 	return o, err
 }
 

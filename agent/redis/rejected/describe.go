@@ -43,7 +43,10 @@ func describe(args [][]byte) (name, prefix string) {
 	if key == 0 || key >= len(args) || len(args[key]) == 0 {
 		return name, ""
 	}
-	return name, prefixOf(args[key])
+	if prefix = prefixOf(args[key]); !RedisKnows(name) && !strings.HasSuffix(prefix, ":*") {
+		return name, "" // it may be no key, but the password of a mistyped AUTH
+	}
+	return name, prefix
 }
 
 // prefixOf returns the words that begin a key, up to the first colon after a name. A star stands for the rest.

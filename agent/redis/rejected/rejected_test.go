@@ -22,6 +22,8 @@ func TestDescribe(t *testing.T) {
 		"DUMP :1:django.contrib.sessions.cachexkcdqwertzuiopas": "DUMP :1:django.contrib.sessions.*",
 		"DUMP _oauth2_proxy-9f86d081884c7d65":                   "DUMP _oauth2_proxy-*",
 		"DUMP 9f86d081884c7d65:lock":                            "DUMP *",
+		"auht correct-horse":                                    "AUHT ",
+		"JSON.GET user:1":                                       "JSON.GET user:*",
 		"config set requirepass secret":                         "CONFIG SET ",
 		"9f86d081884c7d65 a":                                    "(other) ",
 	} {

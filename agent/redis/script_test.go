@@ -37,6 +37,11 @@ func TestScript(t *testing.T) {
 		{encode("SCRIPT", "KILL"), "-NOTBUSY No scripts in execution right now.\r\n"},
 		{encode("EVALSHA", "del", "1", "a"), noScript},
 		{encode("EVAL", count, "1"), "-ERR Number of keys can't be greater than number of args\r\n"},
+		// Release d9758204 runs these without their texts.
+		{encode("EVALSHA", "a08c9c69b7c07ae2485190873b90d128a23e502d", "1", "lock", "mine", "60"), "+OK\r\n"},
+		{encode("EVALSHA", "b70c2384248f88e6b75b9f89241a180f856ad852", "1", "lock", "other"), ":0\r\n"},
+		{encode("EVALSHA", "b70c2384248f88e6b75b9f89241a180f856ad852", "1", "lock"), noScript},
+		{encode("evalsha", "647C65A442733A1AA440F99908D249D13B4D6C4A", "1", "lock", "mine"), ":1\r\n"},
 		{encode("OBJECT", "ENCODING", "lock"), "$-1\r\n"},
 		{encode("OBJECT", "FREQ", "lock"), "-ERR unknown subcommand 'FREQ'. Try OBJECT HELP.\r\n"},
 		{encode("MEMORY", "USAGE"), "-ERR wrong number of arguments for 'memory|usage' command\r\n"},

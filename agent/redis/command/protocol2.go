@@ -2,11 +2,13 @@ package command
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/sha1"
 	"slices"
 	"strings"
 )
 
-// This file serves clusters that still have members of protocol 2, and goes with that protocol.
+// This file serves clusters that still have members of protocol 2, and the clients of such members.
 
 // InProtocol2 reports whether an owner that speaks protocol 2 can run a command.
 func InProtocol2(args [][]byte) bool {
@@ -14,7 +16,7 @@ func InProtocol2(args [][]byte) bool {
 	if name == "zadd" {
 		return !slices.ContainsFunc(args[2:], func(arg []byte) bool { return IsWord(arg, "INCR") })
 	}
-	return slices.Contains(protocol2Commands, name)
+	return slices.Contains(protocol2Commands, name) || protocol2Script(args[0]) != nil
 }
 
 var protocol2Commands = strings.Fields(`
@@ -24,7 +26,8 @@ var protocol2Commands = strings.Fields(`
 	sadd srem smembers scard sismember smismember zrem zcard`)
 
 // protocol2Scripts are what members of protocol 2, which have no Lua, send to an owner in place of
-// their clients' scripts. EVALSHA does not find them.
+// their clients' scripts. A client that has loaded its script at such a member may never send the text
+// again, so EVALSHA finds them too.
 var protocol2Scripts = []*Command{
 	{Name: "b70c2384248f88e6b75b9f89241a180f856ad852", Arity: -3, Writes: true, run: release},
 	{Name: "c3f8721cbb97f72bc19e972846bd7aaf91901658", Arity: -3, Writes: true, run: release},
@@ -33,6 +36,22 @@ var protocol2Scripts = []*Command{
 	{Name: "3915ee22fda531a1d5661f2523d0443fd35ff0a4", Arity: -6, Writes: true, run: cache},
 	{Name: "2cf3a5ca51adf9b3b3500002e73e176dc3c54e26", Arity: -6, Writes: true, run: cache},
 	{Name: "3fd750e0b43af99dbd223e5523718f18cded3664", Arity: -4, Writes: true, run: expireOne},
+}
+
+// sameScripts has the SHA-1 sums of other texts that do what one of protocol2Scripts does.
+var sameScripts = map[string]string{
+	"647c65a442733a1aa440f99908d249d13b4d6c4a": "b70c2384248f88e6b75b9f89241a180f856ad852",
+	"241ff9be272d2cc7ea3ff7a9c556b75e143d4c26": "3915ee22fda531a1d5661f2523d0443fd35ff0a4",
+	"19d6145c6bb04ad20392ffe92c1a0d333ed7564e": "2cf3a5ca51adf9b3b3500002e73e176dc3c54e26",
+}
+
+// protocol2Script returns the one of protocol2Scripts that a SHA-1 stands for, or nil.
+func protocol2Script(sum []byte) *Command {
+	if len(sum) != 2*sha1.Size {
+		return nil
+	}
+	name := strings.ToLower(string(sum))
+	return commands[cmp.Or(sameScripts[name], name)]
 }
 
 // holds reports whether the key has the script's first argument as its value. If not, it replies

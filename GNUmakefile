@@ -55,7 +55,7 @@ test-clients: ## run the tests of the clients in api/, with the tools of their l
 h2spec: setup build ## check HTTP/2 of the proxy with h2spec
 	@GO="$(GO)" scripts/h2spec.sh bin/rondel
 
-test-page: setup ## try the web page in headless Chromium
+test-page: setup ## test the web UI in headless Chromium
 	@GO="$(GO)" agent/ui/test/test.sh
 
 # The protocol's package has no goroutines at all; the tests of alerts and upgrades only run other programs.
@@ -177,7 +177,7 @@ cover: ## print test coverage as a table, and write cover.out
 	$(GO) test -coverprofile=cover.out ./...
 	$(GO) tool cover -func=cover.out | tail -n 1
 
-dist: ## build the program for every supported system into dist/
+dist: ## build the binary for every supported system into dist/
 	@set -euo pipefail; for target in linux/amd64 linux/arm64 darwin/arm64; do \
 		export GOOS="$${target%/*}" GOARCH="$${target#*/}"; \
 		echo "dist/rondel_$${GOOS}_$${GOARCH}"; \

@@ -92,7 +92,7 @@ func index() string {
 		"Each command explains itself with `-h`; these pages are that text, written by `make docs`.\n\n" +
 		"Results are on stdout, all else on stderr. Commands that read print a table for people and, with `-format=json`, one JSON\n" +
 		"document for scripts: lists are sorted and `[]` when empty, times are RFC 3339, errors are one line of text on stderr.\n" +
-		"Options take one dash or two, before or behind the arguments; `--` ends them. Exit codes: 0 done, 1 failed, 2 used wrongly.\n\n" +
+		"Options take one dash or two, before or after the arguments; `--` ends them. Exit codes: 0 success, 1 failure, 2 wrong usage.\n\n" +
 		"| command | does |\n| --- | --- |\n")
 	for _, name := range commandNames() {
 		if command, err := registry(term.Streams{})[name](); err == nil {

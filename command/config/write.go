@@ -105,7 +105,7 @@ func NewWrite(streams term.Streams) *Write {
 		Name: "config write", Synopsis: "Write entries of the configuration that all agents share",
 		Operands: "FILE", Min: 1, Max: 1, Args: "the file with the entries",
 		Text: "Writes the entries in a file to the cluster's configuration, all of them or none. Each agent applies them within a second. " +
-			"All members check them first: what is not valid, or would leave no instance for requests that are answered now, is refused, and nothing changes. A host or a path that no route has any more is a warning, which -dry-run shows before.\n\n" +
+			"All members check them first: what is not valid, or would leave no instance for requests that are answered now, is rejected, and nothing changes. A host or a path that no route has any more is a warning, which -dry-run shows before.\n\n" +
 			"The file contains route, service and session blocks as in an agent's configuration, in HCL or JSON. A dash means stdin. " +
 			"An entry replaces the one with its name. Options in an agent's own files, environment and flags override those of entries on its machine.\n\n" +
 			"   service \"shop\" {\n    check { http = \"/health\" }\n  }\n  route \"shop\" {\n    host = \"shop.example.com\"\n  }",

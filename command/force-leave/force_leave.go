@@ -22,7 +22,7 @@ func New(streams term.Streams) *Command {
 		Operands: "NODE", Min: 1, Max: 1, Args: "the name of a failed member",
 		Text: "Marks a failed member as left. It immediately loses its place on the ring and its vote, and other members take over its slots. " +
 			"If slots wait for this member because only it has all acknowledged writes, they continue without these writes.\n\n" +
-			"The command refuses a member that is alive: use `rondel leave` for it.",
+			"The command fails for a member that is alive: use `rondel leave` for it.",
 		Examples: []string{"rondel force-leave web3", "rondel force-leave -prune web3"},
 	})}
 	c.Bool(&c.prune, "prune", "also remove it from the list of members")

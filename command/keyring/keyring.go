@@ -70,9 +70,9 @@ func NewUse(streams term.Streams) *Command {
 func NewRemove(streams term.Streams) *Command {
 	return newCommand(streams, flags.Usage{
 		Name: "remove", Operands: "ID", Min: 1, Max: 1, Args: idArgument,
-		Text:     "Makes all members refuse a secret that none of them uses. API tokens that were signed with it become invalid.",
+		Text:     "Makes all members reject a secret that none of them uses. API tokens that were signed with it become invalid.",
 		Examples: []string{"rondel keyring remove 00ff61c2"},
-	}, "Make all members refuse a secret", func(ctx context.Context, o api.Operator, args []string) (*api.Keyring, error) {
+	}, "Make all members reject a secret", func(ctx context.Context, o api.Operator, args []string) (*api.Keyring, error) {
 		return o.RemoveSecret(ctx, args[0])
 	})
 }

@@ -19,8 +19,8 @@ func NewRecover(streams term.Streams) *Recover {
 		Name: "operator raft recover", Synopsis: "Continue without voters that are lost permanently",
 		Operands: "[NODE...]", Max: -1,
 		Text: "If a majority of the voters is lost permanently, the cluster cannot elect a leader. This command makes the members that respond a cluster of their own, with the same settings and tokens. Their agents keep running, and no session that they hold is lost. Run it on one of them, once.\n\n" +
-			"Name every member that does not respond; without names, the command lists them and changes nothing. It refuses while there is a leader or enough voters to elect one, and if a member that you name responds.\n\n" +
-			"It cannot know whether the others are lost or only cut off. Make sure that they are switched off. If they still run, they continue as the old cluster, and both serve users. The two never merge: to bring a machine over, stop its agent, move its data directory away, and start the agent again.",
+			"Name every member that does not respond; without names, the command lists them and changes nothing. It fails while there is a leader or enough voters to elect one, and if a member that you name responds.\n\n" +
+			"It cannot know whether the others are lost or only partitioned. Make sure that they are switched off. If they still run, they continue as the old cluster, and both serve users. The two never merge: to bring a machine over, stop its agent, move its data directory away, and start the agent again.",
 		Examples: []string{"rondel operator raft recover", "rondel operator raft recover web2 web3"},
 	})}
 	c.WithAgent(c.run)

@@ -50,7 +50,7 @@ type toggle struct {
 func (t *toggle) declare(run flags.Action) {
 	t.Bool(&t.wait, "wait", "return when no member has a request at the instance, so that you can stop it; with -disable, when its checks have passed. Fails after a minute, with -disable after five")
 	t.Bool(&t.enable, "enable", "begin")
-	t.Bool(&t.disable, "disable", "end")
+	t.Bool(&t.disable, "disable", "stop")
 	t.String(&t.id, "id", "ID", "the instance, as `rondel services list` shows it")
 	t.WithAgent(run)
 }
@@ -150,7 +150,7 @@ type Maint struct{ toggle }
 // NewMaint returns the command.
 func NewMaint(streams term.Streams) *Maint {
 	c := &Maint{toggle{Base: flags.NewBase(streams, flags.Usage{
-		Name: "services maint", Synopsis: "Start or end maintenance of an instance",
+		Name: "services maint", Synopsis: "Start or stop maintenance of an instance",
 		Text: "Stops all new traffic to an instance of this agent, whatever the result of its checks, or starts it again. Its users continue on other instances, and its running requests finish. " +
 			"After maintenance it gets requests when it has passed its checks again.\n\n" +
 			"With -wait you can restart an application without losing a request:\n\n" +
@@ -193,7 +193,7 @@ type Drain struct {
 func NewDrain(streams term.Streams) *Drain {
 	c := &Drain{toggle: toggle{Base: flags.NewBase(streams, flags.Usage{
 		Name: "services drain", Synopsis: "Drain an instance: it gets no new users",
-		Text: "Drains an instance of this agent: it keeps its users and gets no new ones. -disable ends the drain. " +
+		Text: "Drains an instance of this agent: it keeps its users and gets no new ones. -disable stops the drain. " +
 			"With -wait and -deadline the command returns when users and requests are gone.",
 		Option:   "id",
 		Examples: []string{"rondel services drain -enable -wait -id=shop -deadline=10m -reason='new version'", "rondel services drain -disable -id=shop"},

@@ -75,9 +75,9 @@ type Delete struct{ flags.Base }
 // NewDelete returns the command.
 func NewDelete(streams term.Streams) *Delete {
 	c := &Delete{Base: flags.NewBase(streams, flags.Usage{
-		Name: "session delete", Synopsis: "End a session",
+		Name: "session delete", Synopsis: "Delete a session",
 		Operands: "ID", Min: 1, Max: 1, Args: "the id of a session",
-		Text:     "Ends a session on all members. Its id is never valid again.",
+		Text:     "Deletes a session on all members. Its id is never valid again.",
 		Examples: []string{"rondel session delete 5bYx…"},
 	})}
 	c.WithFormat()

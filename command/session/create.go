@@ -26,8 +26,8 @@ func NewCreate(streams term.Streams) *Create {
 		Text:     "Creates a session, with the given attributes, and prints its id. " + valueHelp,
 		Examples: []string{"rondel session create", `rondel session create -ttl=1h user=ada 'cart=["tea"]'`},
 	})}
-	c.Duration((*time.Duration)(&c.in.TTL), "ttl", "idle time after which it ends (default: session.ttl of the agent)")
-	c.Duration((*time.Duration)(&c.in.MaxAge), "max-age", "time after which it ends in any case (default: session.max_age of the agent)")
+	c.Duration((*time.Duration)(&c.in.TTL), "ttl", "idle time after which it expires (default: session.ttl of the agent)")
+	c.Duration((*time.Duration)(&c.in.MaxAge), "max-age", "time after which it expires in any case (default: session.max_age of the agent)")
 	c.String(&c.in.Group, "group", "NAME", "a group that it belongs to")
 	c.String(&c.in.Principal, "principal", "NAME", "the user that it belongs to")
 	c.Bool(&c.text, "text", "store every VALUE as text")

@@ -85,7 +85,7 @@ func NewRevoke(streams term.Streams) *Revoke {
 	c := &Revoke{flags.NewBase(streams, flags.Usage{
 		Name: "token revoke", Synopsis: "Revoke a token",
 		Operands: "ID", Min: 1, Max: 1, Args: "the id of a token, as `rondel token list` shows it,",
-		Text:     "Makes all agents refuse a token.",
+		Text:     "Makes all agents reject a token.",
 		Examples: []string{"rondel token revoke 3f9a61c2d40e57b8"},
 	})}
 	c.WithAgent(c.run)

@@ -208,6 +208,25 @@ func TestDocs_everyLinkLeadsSomewhere(t *testing.T) {
 	}
 }
 
+func TestDocs_tablesAreWellFormed(t *testing.T) {
+	t.Parallel()
+	table := regexp.MustCompile(`(?m)(^\|.*\n)+`)
+	bars := func(row string) int { return strings.Count(row, "|") - strings.Count(row, `\|`) }
+	for path, text := range pages(t) {
+		for _, found := range table.FindAllString(fenced.ReplaceAllString(text, ""), -1) {
+			rows := strings.Split(strings.TrimSpace(found), "\n")
+			if len(rows) < 2 || strings.Trim(rows[1], "|-: ") != "" {
+				t.Errorf("%s: a table has no header: %s", path, rows[0])
+			}
+			for _, row := range rows {
+				if bars(row) != bars(rows[0]) {
+					t.Errorf("%s: a row has other columns than its header: %s", path, row)
+				}
+			}
+		}
+	}
+}
+
 func TestDocs_everyPageIsReached(t *testing.T) {
 	t.Parallel()
 	all := pages(t)

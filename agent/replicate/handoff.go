@@ -148,6 +148,21 @@ func (ws *writes) merge(h ring.Slot, rec *session.Record, u *session.Update) *se
 	return &session.Change{Next: m.Restamp(v), Full: true}
 }
 
+// hintReplay marks the records of a repeated operation for hand-off, if a detached member
+// acknowledges it. The owner may have failed before it committed the operation, so that no other
+// member has the result. rotated is the session's new id, if it got one.
+func (ws *writes) hintReplay(h ring.Slot, e *session.Entry, rotated session.ID) {
+	if ws.IsOpen(h) {
+		return
+	}
+	if rotated != "" {
+		if twin := ws.Records.Get(h, rotated); twin != nil {
+			ws.AddHint(twin, ws.Now.Mono)
+		}
+	}
+	ws.AddHint(e, ws.Now.Mono) // last, because the response waits for this log record
+}
+
 // ackHandoff acknowledges that this owner has the record. While some copies lack it, the slot
 // epoch in the message is 0: the sender goes on with the hand-off, since this owner may die.
 func (ws *writes) ackHandoff(o *op) {

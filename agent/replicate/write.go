@@ -210,6 +210,7 @@ func (ws *writes) start(o *op) {
 	}
 	if c == nil {
 		if resp.Status == session.OK && resp.Replay {
+			ws.hintReplay(h, e, resp.NewID)
 			resp.Replicas = ws.replicas(h, o.req.ID)
 			ws.setTimes(e, resp)
 			if rec.Ver == resp.Version.Ver {

@@ -3,6 +3,7 @@ version: "2"
 run:
   allow-serial-runners: true
   relative-path-mode: wd
+  build-tags: [apps]
 linters:
   default: standard
 issues:

@@ -52,6 +52,10 @@ UNRACED := Start_atAnotherAddress SameSite_inChromium Sim Linearizable Partition
 test-clients: ## run the tests of the clients in api/, with the tools of their languages; CLIENTS, as in "java php"
 	@GO="$(GO)" scripts/clients/test.sh $(CLIENTS)
 
+.PHONY: test-apps
+test-apps: setup build ## run whole applications on three agents and kill a machine; APPS, as in "gitea wagtail"; CONTROL=true uses Redis; FREEZE=true
+	@GO="$(GO)" scripts/apps/test.sh $(APPS)
+
 h2spec: setup build ## check HTTP/2 of the proxy with h2spec
 	@GO="$(GO)" scripts/h2spec.sh bin/rondel
 

@@ -26,6 +26,7 @@ api: internal/unit
 api/sessions: api
 api/sessions/gorilla: api/sessions
 examples/go: api/sessions
+scripts/apps:
 scripts/bench/*: internal/agents scripts/bench/load scripts/bench/peers scripts/bench/report
 scripts/chaos: api internal/agents scripts/bench/report
 scripts/man: command

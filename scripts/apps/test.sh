@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# Usage: scripts/apps/test.sh [APPLICATION...]
+# Installs the applications (default: all) from prebuilt packages, and tests them with bin/rondel.
+# CONTROL=true tests them with a real Redis; FREEZE=true stops the agent instead of killing it.
+# It needs Debian 12, and micromamba for conda-forge.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+retry="$PWD/scripts/retry.sh"
+cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
+all=(express flask gitea laravel mediawiki oauth2-proxy socket.io wagtail)
+
+fail() {
+	echo "$*" >&2
+	exit 1
+}
+
+# system PACKAGE... installs Debian packages for the whole machine.
+system() {
+	dpkg -s "$@" >/dev/null 2>&1 && return
+	[ "$(id -u)" = 0 ] || fail "packages are missing; on Debian: sudo apt-get install $*"
+	"$retry" apt-get update -qq
+	DEBIAN_FRONTEND=noninteractive "$retry" apt-get install -qqy --no-install-recommends "$@" >/dev/null
+}
+
+# cached NAME SOURCE PACKAGE... fills a directory of the cache, unless it has these packages.
+cached() {
+	local dir="${cache:?}/$1" source="$2"
+	shift 2
+	grep -qsxF "$*" "$dir/installed" && return
+	echo "Installing $*"
+	rm -rf "$dir"
+	mkdir -p "$cache"
+	case "$source" in
+	pypi)
+		python3 -m pip --version >/dev/null 2>&1 || system python3-pip
+		"$retry" python3 -m pip install -q --disable-pip-version-check --no-compile --no-warn-conflicts --only-binary :all: --target "$dir" "$@"
+		;;
+	npm)
+		command -v npm >/dev/null || system npm
+		"$retry" npm install --prefix "$dir" --ignore-scripts --no-audit --no-fund --no-update-notifier "$@"
+		;;
+	conda)
+		command -v micromamba >/dev/null || fail "$1 comes from conda-forge: install micromamba"
+		"$retry" micromamba create -qy -p "$dir" --override-channels -c conda-forge --no-deps "$@"
+		;;
+	debian) # only unpacked, because installing would start a web server
+		mkdir "$dir"
+		(cd "$dir" && "$retry" apt-get download -qq "$@")
+		for archive in "$dir"/*.deb; do dpkg -x "$archive" "$dir"; done
+		;;
+	esac
+	echo "$*" >"$dir/installed"
+}
+
+[ $# -gt 0 ] || set -- "${all[@]}"
+for application; do
+	case "$application" in
+	express | socket.io)
+		cached node npm express@5.3.0 express-session@1.19.0 connect-redis@9.0.0 redis@6.4.0 \
+			express-rate-limit@8.7.6 rate-limit-redis@6.0.1 socket.io@4.8.4 @socket.io/redis-adapter@8.3.0
+		;;
+	flask) cached flask pypi Flask==3.1.3 Flask-Session==0.8.0 Flask-Limiter==4.1.1 limits==5.8.0 redis==8.2.1 ;;
+	gitea) cached gitea conda gitea=1.25.5 ;;
+	laravel) system php-cli php-redis php-illuminate-{cache,container,redis,session} ;;
+	mediawiki)
+		system php-{cli,intl,mbstring,redis,sqlite3,xml}
+		cached mediawiki debian 'mediawiki=1:1.39.*' 'mediawiki-classes=1:1.39.*' # Debian drops superseded patches
+		;;
+	oauth2-proxy) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
+	wagtail) cached wagtail pypi wagtail==8.1.1 Django==5.2.20 redis==8.2.1 ;;
+	*) fail "unknown application $application; choose from: ${all[*]}" ;;
+	esac
+done
+
+unset PYTHONDONTWRITEBYTECODE # or each instance compiles its framework anew
+tests="$(IFS='|' && echo "${*//[.-]/}")"
+exec "${GO:-go}" test ./scripts/apps -tags apps -vet=off -v -count=1 -timeout 30m -run "(?i)^Test($tests)\$" \
+	-bin "$PWD/bin/rondel" -installed "$cache" -control="${CONTROL:-false}" -freeze="${FREEZE:-false}"

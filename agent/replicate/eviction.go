@@ -130,3 +130,14 @@ func (ws *writes) lacksRoom(rec, next *session.Record) bool {
 	}
 	return owned >= d.MaxCount
 }
+
+// churns reports whether a new key must be rejected because tombstones fill the memory. Eviction would add
+// to them, and to drop them early would let deleted keys return (E1). Databases that have few are spared.
+func (ws *writes) churns(id session.ID) bool {
+	d := &ws.Defaults
+	if d.TombstoneRoom == 0 || d.MaxMemory == 0 || !id.IsKey() || ws.HasBackend() {
+		return false
+	}
+	taken, unused := amounts(ws.Records.TombstoneMemory()), max(0, d.MaxMemory-ws.Records.Memory())
+	return taken.sum()-unused > d.TombstoneRoom && taken[id.Pool()] > d.TombstoneRoom/8
+}

@@ -234,6 +234,7 @@ func (s *stored) tick(oldest func() *session.Entry) {
 		s.Records.Remove(e)
 		return 0
 	})
+	s.dropTombstones()
 	maxCount, maxMemory := s.Defaults.MaxCount, s.Defaults.MaxMemory
 	for range maxEvicted {
 		_, total, _ := s.Records.Total()
@@ -245,5 +246,23 @@ func (s *stored) tick(oldest func() *session.Entry) {
 			return
 		}
 		s.Records.Remove(e)
+	}
+}
+
+// dropTombstones removes the oldest tombstones of each slot from memory if they exceed their room.
+func (s *stored) dropTombstones() {
+	taken := amounts(s.Records.TombstoneMemory())
+	if room := s.Defaults.TombstoneRoom; room == 0 || taken.sum() <= room {
+		return
+	}
+	for h := range ring.Slot(ring.Slots) {
+		left := maxExpired / ring.Slots
+		s.Records.Each(h, func(e *session.Entry) bool {
+			if id := e.Rec.ID; e.Rec.Dead && s.writes.slots[h][id] == nil && s.loads[h][id] == nil {
+				s.Records.Remove(e)
+				left--
+			}
+			return e.Rec.Dead && left > 0
+		})
 	}
 }

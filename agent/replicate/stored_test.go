@@ -180,3 +180,23 @@ func TestStored_remembersWritesWithoutResponse(t *testing.T) {
 		t.Errorf("the same write again: %+v", a)
 	}
 }
+
+func TestStored_leavesTombstonesToTheStore(t *testing.T) {
+	t.Parallel()
+	s := newStoreStage(t, false)
+	s.create()
+	s.request(session.Delete)
+	tombstone := s.saved()
+	s.answer(nil, nil)
+	for _, room := range []int64{1 << 20, 1} {
+		s.n.Defaults.TombstoneRoom = room
+		s.c.run(time.Second)
+		if held := s.n.Records.Get(0, s.id) != nil; held != (room > 1) {
+			t.Fatalf("with room for %d bytes the tombstone is in memory: %v", room, held)
+		}
+	}
+	s.request(session.Patch)
+	if a := s.answer(tombstone, nil); len(a) != 1 || a[0].Resp.Status != session.NotFound {
+		t.Errorf("a write of the deleted session: %+v", a)
+	}
+}

@@ -198,6 +198,11 @@ func (ws *writes) start(o *op) {
 		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`))
 		return
 	}
+	if c != nil && rec == nil && ws.churns(o.req.ID) {
+		ws.Stats.Churned++
+		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory"))
+		return
+	}
 	if resp.Wrote {
 		ws.watches.void(h, o.req.ID)
 	}

@@ -79,6 +79,9 @@ func (s *slotTable) pools(yield func(Pool, *poolTable) bool) {
 // Usage returns what each pool uses in all slots together.
 func (t *Table) Usage() [Pools]Usage { return t.usage }
 
+// TombstoneMemory returns approximately how many bytes the tombstones of each pool take.
+func (t *Table) TombstoneMemory() [Pools]int64 { return t.buried }
+
 // EachUsage calls f with what the pools use in one slot.
 func (t *Table) EachUsage(h ring.Slot, f func(Pool, Usage)) {
 	for p, x := range t.slots[h].pools {

@@ -96,6 +96,7 @@ type Table struct {
 	bytes    int64
 	memory   int64 // of living sessions
 	usage    [Pools]Usage
+	buried   [Pools]int64 // memory of tombstones
 	hinted   int
 	stale    int // items in expiries whose entries were removed
 	seed     maphash.Seed
@@ -333,7 +334,9 @@ func (t *Table) Newest(h ring.Slot) (newest *Entry) {
 // count adds the entry to all sums, or removes it with -1.
 func (s *slotTable) count(t *Table, e *Entry, by int) {
 	s.buckets[e.bucket] += uint64(by) * e.Rec.sumWith(e.textSum)
-	if !e.Rec.Dead {
+	if e.Rec.Dead {
+		t.buried[e.pool] += int64(by * (recordMemory + len(e.Rec.ID)))
+	} else {
 		if by > 0 {
 			e.memory = uint32(e.Rec.memory())
 		}

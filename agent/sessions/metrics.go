@@ -46,6 +46,9 @@ func (s *Sessions) AddWarnings(counts map[string]uint64) {
 			counts["Evicted "+session.Pool(pool).String()+advice] = n
 		}
 	}
+	if f.Churned > 0 {
+		counts["Rejected new Redis keys: tombstones fill the memory. Create fewer keys, shorten session.ttl, or add memory"] = f.Churned
+	}
 	if f.OutOfMemory > 0 {
 		counts["Rejected writes"+advice] = f.OutOfMemory
 	}

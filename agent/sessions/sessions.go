@@ -85,7 +85,8 @@ func defaults(cfg config.Runtime) replica.Defaults {
 	s := cfg.Session
 	return replica.Defaults{
 		TTL: s.TTL, MaxAge: s.MaxAge, MaxSize: int(s.MaxSize), MaxCount: s.MaxCount, MaxMemory: s.Memory(load.Memory()),
-		NoEviction: s.Eviction == "noeviction",
+		TombstoneRoom: load.Memory() / 8,
+		NoEviction:    s.Eviction == "noeviction",
 	}
 }
 

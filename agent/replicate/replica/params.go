@@ -62,6 +62,8 @@ type Defaults struct {
 	// MaxMemory bounds the bytes that all sessions in this member take, copies
 	// included; 0: no bound.
 	MaxMemory int64
+	// TombstoneRoom is the bytes that tombstones may take beyond what sessions leave of MaxMemory; 0: any.
+	TombstoneRoom int64
 	// NoEviction rejects writes at these bounds, instead of evicting sessions.
 	NoEviction bool
 }
@@ -80,6 +82,7 @@ type Stats struct {
 	EvictedBy        string // the option whose limit evicted the last session
 	EvictedFrom      [session.Pools]uint64
 	OutOfMemory      uint64 // writes rejected because of Defaults.NoEviction
+	Churned          uint64 // new keys rejected because of Defaults.TombstoneRoom
 	Degraded         uint64 // writes answered with fewer copies
 	Repaired         uint64 // records sent again to a copy in sync
 	Filled           uint64 // records that learners have acknowledged

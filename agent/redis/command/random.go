@@ -51,8 +51,22 @@ func (c *call) random(t Type, option string) {
 	}
 }
 
-// maxRepeated bounds a negative count, which lets a short command ask for a reply of any length.
-const maxRepeated = 100_000
+// Limits of a negative count, which lets a short command ask for a reply of any length.
+const (
+	maxRepeated      = 100_000
+	maxRepeatedBytes = 4 << 20
+)
+
+// meanSize returns the bytes that a field adds to a reply on average.
+func meanSize(f Fields, withValues bool) int64 {
+	size := 0
+	for name, v := range f.All() {
+		if size += len(name); withValues {
+			size += len(v)
+		}
+	}
+	return int64(size / max(f.Len(), 1))
+}
 
 func (c *call) randomList(t Type, option string) {
 	n, ok := c.signed(2)
@@ -68,6 +82,8 @@ func (c *call) randomList(t Type, option string) {
 		c.listFields(c.sample(max(n, 0)), withValues)
 	case n < -maxRepeated:
 		c.fail("ERR value is out of range, this server repeats at most 100000 elements")
+	case -n*meanSize(c.key.Fields, withValues) > maxRepeatedBytes:
+		c.fail("ERR value is out of range, this server repeats at most 4 MiB")
 	default:
 		all, found := collect(c.key.Fields), make([]Field, -n)
 		for i := range found {

@@ -36,9 +36,13 @@ func (c *call) scan(t Type) {
 		}
 	}
 	var found []string
+	var budget glob.Budget
 	for name, v := range c.key.Fields.All() {
-		switch {
-		case !glob.Match(pattern, name):
+		switch matches := budget.Match(pattern, name); {
+		case budget.Spent():
+			c.fail("ERR a pattern that takes this long to match is not supported")
+			return
+		case !matches:
 		case t == Set:
 			found = append(found, name)
 		case t == Hash:

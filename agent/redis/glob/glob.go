@@ -6,11 +6,28 @@ import "strings"
 const maxSteps = 1 << 16
 
 // Match reports whether the whole name matches. A pattern that is made to take long matches nothing.
-func Match(pattern, name string) bool {
+func Match(pattern, name string) bool { return new(Budget).match(pattern, name) }
+
+// stepsPerByte is what each byte of a name adds to a Budget.
+const stepsPerByte = 32
+
+// Budget keeps the work of many comparisons in proportion to their names, whatever the pattern.
+type Budget struct{ steps int }
+
+// Match reports whether the whole name matches. The result is void if the budget is spent afterwards.
+func (b *Budget) Match(pattern, name string) bool {
+	b.steps -= stepsPerByte * len(name)
+	return b.match(pattern, name)
+}
+
+// Spent reports whether the last comparison took too long.
+func (b *Budget) Spent() bool { return b.steps > maxSteps }
+
+func (b *Budget) match(pattern, name string) bool {
 	p, n := 0, 0
 	star, next := -1, 0 // of the last *: where it stands, and the end of what it stands for
-	for steps := 0; n < len(name) || p < len(pattern); steps++ {
-		if steps > maxSteps {
+	for ; n < len(name) || p < len(pattern); b.steps++ {
+		if b.Spent() {
 			return false
 		}
 		if p < len(pattern) {
@@ -21,7 +38,7 @@ func Match(pattern, name string) bool {
 			}
 			if n < len(name) {
 				ok, size := matchOne(pattern[p:], name[n])
-				steps += size
+				b.steps += size
 				if ok {
 					p, n = p+size, n+1
 					continue

@@ -7,6 +7,8 @@ import (
 	"github.com/rondel-project/rondel/agent/session"
 )
 
+const notRun = "LOADING the command was not run, because an earlier part of the transaction timed out"
+
 // execution is a transaction after EXEC. The connection does nothing else until it has ended.
 type execution struct {
 	steps    []step
@@ -15,6 +17,7 @@ type execution struct {
 	call     *call // of the first batches that the next step needs
 	received int   // bytes of replies
 	aborted  bool  // a watched key was written
+	gaveUp   bool  // a batch has timed out, and each further call could take as long
 	caching  bool  // the client wants to keep what it reads
 }
 
@@ -56,7 +59,7 @@ func (e *execution) proceed(c *Conn) bool {
 			c.add(func(out []byte) []byte { return resp.AppendArray(out, len(e.steps)) })
 		}
 		if e.next < len(e.steps) {
-			e.steps[e.next].reply(c)
+			e.steps[e.next].reply(c, e.gaveUp)
 			e.next++
 		} else {
 			e.finish(c)
@@ -69,6 +72,14 @@ func (e *execution) proceed(c *Conn) bool {
 func (e *execution) start(c *Conn) {
 	x := &call{conn: c, join: func(_ []part, out []byte) []byte { return out }}
 	needs, n := e.steps[e.next].needs, 0
+	if e.gaveUp {
+		reply := resp.AppendError(nil, notRun)
+		for _, b := range needs {
+			b.replies, b.failed = reply, true
+		}
+		e.steps[e.next].needs = nil
+		return
+	}
 	for ; n < min(len(needs), maxCalls) && x.bytes < maxBytes; n++ {
 		x.bytes += needs[n].bytes
 	}
@@ -94,12 +105,17 @@ func (e *execution) collect() {
 		if e.received += len(b.replies); e.received > maxReply && !b.failed {
 			b.replies, b.failed = resp.AppendError(nil, "ERR the command was done, but the replies are larger than 64 MiB"), true
 		}
+		e.gaveUp = e.gaveUp || isTransient(p.resp)
 		e.aborted = len(e.watched) > 0 && p.resp.Status == session.VersionMismatch
 	}
 	s.needs, e.call = s.needs[len(e.call.parts):], nil
 }
 
-func (s *step) reply(c *Conn) {
+func (s *step) reply(c *Conn, gaveUp bool) {
+	if gaveUp && isBarrier(lower(s.args[0])) {
+		c.refuse(notRun)
+		return
+	}
 	if len(s.batches) == 0 {
 		o, _ := lookupLocal(lower(s.args[0]))
 		o.run(c, s.args)

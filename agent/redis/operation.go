@@ -62,10 +62,15 @@ func (o *operation) abort() {
 	}
 }
 
+// isTransient reports whether a request has failed in a way that is worth another attempt.
+func isTransient(r *session.Response) bool {
+	return (r.Status == session.Unavailable || r.Status == session.UnknownOutcome) && r.Code != session.CodeOutOfMemory
+}
+
 // Collect implements session.Collector.
 func (o *operation) Collect(r *session.Response) {
 	defer contain.Panic(contain.Redis, o.abort)
-	if (r.Status == session.Unavailable || r.Status == session.UnknownOutcome) && r.Code != session.CodeOutOfMemory && o.s.life.Err() == nil {
+	if isTransient(r) && o.s.life.Err() == nil {
 		if time.Now().Before(o.until) {
 			o.s.repeated.Add(1)
 			time.AfterFunc(retryPause, func() {

@@ -114,3 +114,23 @@ func TestTransaction_countsItsArguments(t *testing.T) {
 		t.Error("five million arguments are queued")
 	}
 }
+
+// EXEC waits once for owners that cannot be reached, however many keys it has.
+func TestTransaction_timesOutOnce(t *testing.T) {
+	t.Parallel()
+	_, addr := serve(t, &owner{answer: func(req *session.Request) *session.Response {
+		if req.ID == "key:0:0" {
+			return session.Fail(session.Unavailable, "", "no")
+		}
+		return nil
+	}})
+	c := dial(t, addr)
+	c.send("MULTI\n")
+	for i := range maxCalls {
+		c.send(encode("INCR", strconv.Itoa(i)))
+	}
+	c.send("INCR a\nDBSIZE\nINCR 0\nPING\nEXEC\nINCR a\n")
+	c.want("+OK\r\n" + strings.Repeat("+QUEUED\r\n", maxCalls+4) + "*" + strconv.Itoa(maxCalls+4) + "\r\n")
+	c.want("-LOADING no\r\n" + strings.Repeat(":1\r\n", maxCalls-1))
+	c.want(strings.Repeat("-"+notRun+"\r\n", 3) + "+PONG\r\n:1\r\n")
+}

@@ -12,7 +12,7 @@ type bitOperation struct {
 	width, offset, value int64
 }
 
-func (c *call) bitfield(mayWrite bool) {
+func bitfield(c *call, mayWrite bool) {
 	list, ok := c.bitOperations()
 	size := int64(0)
 	for _, o := range list {

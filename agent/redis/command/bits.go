@@ -10,8 +10,8 @@ var bitCommands = []Command{
 	{Name: "setbit", Arity: 4, Writes: true, run: setbit},
 	{Name: "bitcount", Arity: -2, run: bitcount},
 	{Name: "bitpos", Arity: -3, run: bitpos},
-	{Name: "bitfield", Arity: -2, Writes: true, run: func(c *call) { c.bitfield(true) }},
-	{Name: "bitfield_ro", Arity: -2, run: func(c *call) { c.bitfield(false) }},
+	{Name: "bitfield", Arity: -2, Writes: true, run: func(c *call) { bitfield(c, true) }},
+	{Name: "bitfield_ro", Arity: -2, run: func(c *call) { bitfield(c, false) }},
 }
 
 func bitAt(v []byte, i int64) int64 {

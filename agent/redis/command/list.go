@@ -15,12 +15,12 @@ import (
 // Positions begin in the middle and may have gaps, so a push or a removal replicates only the
 // elements that it concerns.
 var listCommands = []Command{
-	{Name: "lpush", Arity: -3, Writes: true, run: func(c *call) { c.push(forward) }},
-	{Name: "rpush", Arity: -3, Writes: true, run: func(c *call) { c.push(backward) }},
-	{Name: "lpushx", Arity: -3, Writes: true, run: func(c *call) { c.pushIfExists(forward) }},
-	{Name: "rpushx", Arity: -3, Writes: true, run: func(c *call) { c.pushIfExists(backward) }},
-	{Name: "lpop", Arity: -2, Writes: true, run: func(c *call) { c.pop(forward) }},
-	{Name: "rpop", Arity: -2, Writes: true, run: func(c *call) { c.pop(backward) }},
+	{Name: "lpush", Arity: -3, Writes: true, run: func(c *call) { push(c, forward) }},
+	{Name: "rpush", Arity: -3, Writes: true, run: func(c *call) { push(c, backward) }},
+	{Name: "lpushx", Arity: -3, Writes: true, run: func(c *call) { pushIfExists(c, forward) }},
+	{Name: "rpushx", Arity: -3, Writes: true, run: func(c *call) { pushIfExists(c, backward) }},
+	{Name: "lpop", Arity: -2, Writes: true, run: func(c *call) { pop(c, forward) }},
+	{Name: "rpop", Arity: -2, Writes: true, run: func(c *call) { pop(c, backward) }},
 	{Name: "llen", Arity: 2, run: func(c *call) { c.count(List) }},
 	{Name: "lindex", Arity: 3, run: lindex},
 	{Name: "lrange", Arity: 4, run: lrange},
@@ -57,7 +57,7 @@ func (c *call) elements(d direction) iter.Seq2[int, Field] {
 	return slices.All(collect(c.key.Fields))
 }
 
-func (c *call) push(d direction) {
+func push(c *call, d direction) {
 	if !c.is(List) {
 		return
 	}
@@ -83,15 +83,15 @@ func (c *call) push(d direction) {
 	c.renumber(slices.Insert(old, at, added...))
 }
 
-func (c *call) pushIfExists(d direction) {
+func pushIfExists(c *call, d direction) {
 	if c.key.Type == None {
 		c.number(0)
 	} else {
-		c.push(d)
+		push(c, d)
 	}
 }
 
-func (c *call) pop(d direction) {
+func pop(c *call, d direction) {
 	if len(c.args) > 3 {
 		c.fail(WrongNumber(string(c.args[0])))
 		return

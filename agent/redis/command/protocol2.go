@@ -56,7 +56,7 @@ func protocol2Script(sum []byte) *Command {
 
 // holds reports whether the key has the script's first argument as its value. If not, it replies
 // with 0, or an error.
-func (c *call) holds() bool {
+func holds(c *call) bool {
 	if !c.is(String) {
 		return false
 	}
@@ -69,14 +69,14 @@ func (c *call) holds() bool {
 
 // release deletes a lock if it is the client's.
 func release(c *call) {
-	if c.holds() {
+	if holds(c) {
 		del(c)
 	}
 }
 
 // refresh gives a lock more seconds if it is the client's; for ever, if they are 0.
 func refresh(c *call) {
-	if !c.holds() {
+	if !holds(c) {
 		return
 	}
 	if n, ok := c.integer(3); ok && n > 0 {

@@ -17,10 +17,10 @@ var sortedSetCommands = []Command{
 	{Name: "zincrby", Arity: 4, Writes: true, run: func(c *call) { c.addScores(true) }},
 	{Name: "zscore", Arity: 3, run: zscore},
 	{Name: "zmscore", Arity: -3, run: zmscore},
-	{Name: "zrank", Arity: 3, run: func(c *call) { c.rank(forward) }},
-	{Name: "zrevrank", Arity: 3, run: func(c *call) { c.rank(backward) }},
-	{Name: "zpopmin", Arity: -2, Writes: true, run: func(c *call) { c.popMembers(forward) }},
-	{Name: "zpopmax", Arity: -2, Writes: true, run: func(c *call) { c.popMembers(backward) }},
+	{Name: "zrank", Arity: 3, run: func(c *call) { rank(c, forward) }},
+	{Name: "zrevrank", Arity: 3, run: func(c *call) { rank(c, backward) }},
+	{Name: "zpopmin", Arity: -2, Writes: true, run: func(c *call) { popMembers(c, forward) }},
+	{Name: "zpopmax", Arity: -2, Writes: true, run: func(c *call) { popMembers(c, backward) }},
 	{Name: "zrandmember", Arity: -2, run: func(c *call) { c.random(SortedSet, "WITHSCORES") }},
 	{Name: "zscan", Arity: -3, run: func(c *call) { c.scan(SortedSet) }},
 }
@@ -196,7 +196,7 @@ func (d direction) sort(all []member) []member {
 	return all
 }
 
-func (c *call) rank(d direction) {
+func rank(c *call, d direction) {
 	if !c.is(SortedSet) {
 		return
 	}
@@ -207,7 +207,7 @@ func (c *call) rank(d direction) {
 	}
 }
 
-func (c *call) popMembers(d direction) {
+func popMembers(c *call, d direction) {
 	n, ok := c.popCount()
 	if !ok || !c.is(SortedSet) {
 		return

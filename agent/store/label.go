@@ -18,12 +18,14 @@ const (
 	labelFile   = "store"   // the id of a complete log
 	currentFile = "current" // the name of the log, and its member
 	logPrefix   = "log-"
+	noLog       = "log-0" // in a current file that only carries newerMark
 	damagedName = "damaged"
 )
 
 // newerMark follows the member in the current file. Release d9758204 ignores the format of the
-// data directory, and would discard newer records as corrupt. It takes this text for part of
-// another member's id, prints it, and exits with nothing changed.
+// data directory, and would discard newer records as corrupt, or serve users without their
+// sessions. It takes this text for part of another member's id, prints it, and exits with nothing
+// changed.
 const newerMark = " (a newer version of rondel wrote them: start that version)"
 
 // label is the id of a complete log on disk, with the conditions under which it is valid.
@@ -90,7 +92,7 @@ func (s *Store) empty() error {
 		return err
 	}
 	err := errors.Join(s.tidy(""), os.RemoveAll(s.path(damagedName)))
-	s.filled, s.damaged = err != nil, ""
+	s.filled, s.damaged, s.isMarked = err != nil, "", false
 	return err
 }
 
@@ -107,6 +109,9 @@ func (s *Store) current() (name, owner string, err error) {
 	if !ok {
 		return "", "", fmt.Errorf("%s names no log", s.path(currentFile))
 	}
+	if name == noLog {
+		return "", "", nil
+	}
 	return name, owner, nil
 }
 
@@ -119,13 +124,16 @@ func parseCurrent(b []byte) (name, owner string, ok bool) {
 	return name, strings.TrimSuffix(owner, newerMark), true
 }
 
-// writeCurrent makes the open log the current one.
+// writeCurrent makes the open log, if any, the current one.
 func (s *Store) writeCurrent() error {
-	owner := s.o.Member
+	name, owner := noLog, s.o.Member
+	if s.wal != nil {
+		name = filepath.Base(s.wal.dir)
+	}
 	if s.isMarked = s.mark.Load(); s.isMarked {
 		owner += newerMark
 	}
-	if err := wholefile.Write(s.path(currentFile), []byte(filepath.Base(s.wal.dir)+"\n"+owner+"\n")); err != nil {
+	if err := wholefile.Write(s.path(currentFile), []byte(name+"\n"+owner+"\n")); err != nil {
 		return fmt.Errorf("name the log of sessions: %w", err)
 	}
 	return nil

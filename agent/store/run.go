@@ -110,6 +110,11 @@ func (s *Store) Run(ctx context.Context, k Keeper) error {
 			}
 			continue
 		}
+		if s.isMarked != s.mark.Load() {
+			if err := s.writeCurrent(); err != nil {
+				s.log.Warn("cannot mark the data directory against older versions", "error", err)
+			}
+		}
 		select {
 		case <-ctx.Done():
 			return nil

@@ -129,19 +129,18 @@ func TestRollingUpgrade(t *testing.T) {
 				s.await("the newest format at "+a.Name, func() bool { return s.format(a) == fmt.Sprint(member.NewestProtocol) })
 			}
 			s.stepAll(users)
-			if config == "" {
-				return
-			}
 
-			s.kill()
-			if name == "disk" { // too late for a rollback, which must cost nothing
-				before := digest(t, s.path("m1/sessions"))
-				s.failToStart(old, s.Cluster[0], "a newer version of rondel")
-				if !maps.Equal(before, digest(t, s.path("m1/sessions"))) {
-					t.Error("the release has changed the session log")
-				}
+			s.stop(s.Cluster[0]) // too late for a rollback, which must cost nothing
+			before := digest(t, s.path("m1"))
+			s.failToStart(old, s.Cluster[0], "a newer version of rondel")
+			if !maps.Equal(before, digest(t, s.path("m1"))) {
+				t.Error("the release has changed the data directory")
 			}
-			s.start(program, s.Cluster...)
+			s.start(program, s.Cluster[0])
+			if config != "" {
+				s.kill()
+				s.start(program, s.Cluster...)
+			}
 			s.stepAll(users)
 		})
 	}

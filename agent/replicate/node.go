@@ -162,7 +162,7 @@ func (n *Node) tickSlots() {
 	// One slot in each tick, so that idle sessions cost nothing for old operations.
 	n.pruneAt = (n.pruneAt + 1) % ring.Slots
 	n.Records.PruneOps(n.pruneAt, n.Now.Mono)
-	n.writes.inherited.prune(n.pruneAt, n.Now.Mono)
+	n.writes.inherited.Prune(n.pruneAt, n.Now.Mono)
 	n.catchUps.countSingle()
 	for h := range ring.Slot(ring.Slots) {
 		n.Busy = n.Busy || n.takeovers.IsActive(h) || n.catchUps.slots[h] != nil || n.transfers.AreMissed(h)

@@ -113,7 +113,7 @@ func (s *server) perform(o *op) {
 	o.dependOn(e)
 	r := s.read(h, e, o.req)
 	if o.req.Watch {
-		r.Value = s.writes.watches.ticket(h, id, s.Rand)
+		r.Value = s.writes.watches.Ticket(h, id, s.Rand)
 	}
 	if r.Status == session.OK && (o.req.Kind == session.Touch || o.req.Touch) {
 		s.finishUse(e, o, r)

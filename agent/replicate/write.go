@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -28,8 +29,8 @@ type writes struct {
 	// extend moves the deadline of a session, and answers the op.
 	extend    func(*op, *session.Entry, time.Duration, *session.Response)
 	slots     [ring.Slots]map[session.ID]*write
-	watches   watches
-	inherited inherited
+	watches   keystate.Watches
+	inherited keystate.Inherited
 	byNumber  map[uint64]*write
 	pending   []*write // in the order in which they began; some may be done
 }
@@ -189,9 +190,9 @@ func (ws *writes) start(o *op) {
 		env.Read, env.Answered, env.Left = e.Read, e.Answered, ws.TimeLeft(e)
 	}
 	if rec != nil && o.req.Kind == session.Run && ws.IsOpen(h) {
-		env.Inherited = ws.inherited.ops(h, rec, env.Gen)
+		env.Inherited = ws.inherited.Ops(h, rec, env.Gen)
 	}
-	env.Written = o.req.Watch && !ws.watches.isValid(h, o.req.ID, o.req.Value)
+	env.Written = o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value)
 	c, resp := apply(rec, o.req, env)
 	if c != nil && c.Next != nil && ws.lacksRoom(rec, c.Next) {
 		ws.Stats.OutOfMemory++
@@ -204,7 +205,7 @@ func (ws *writes) start(o *op) {
 		return
 	}
 	if resp.Wrote {
-		ws.watches.void(h, o.req.ID)
+		ws.watches.Void(h, o.req.ID)
 	}
 	if e != nil && o.req.Kind == session.Run {
 		e.Referenced = true

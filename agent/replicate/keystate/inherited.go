@@ -1,4 +1,4 @@
-package replicate
+package keystate
 
 import (
 	"maps"
@@ -8,19 +8,19 @@ import (
 	"github.com/rondel-project/rondel/agent/session"
 )
 
-// inherited has the operations that keys remembered when their slot's epoch changed. The replies to these
+// Inherited has the operations that keys remembered when their slot's epoch changed. The replies to these
 // may be lost, and a busy key's record drops them sooner than their agents send them again.
 //
 // Only the owner has them, while its slot stays open.
-type inherited [ring.Slots]map[session.ID]inheritance
+type Inherited [ring.Slots]map[session.ID]inheritance
 
 type inheritance struct {
 	from session.Gen // the last generation that ops has
 	ops  []session.Op
 }
 
-// ops returns a key's operations from the generations before gen, in which it is about to be written.
-func (in *inherited) ops(h ring.Slot, rec *session.Record, gen session.Gen) []session.Op {
+// Ops returns a key's operations from the generations before gen, in which it is about to be written.
+func (in *Inherited) Ops(h ring.Slot, rec *session.Record, gen session.Gen) []session.Op {
 	x := in[h][rec.ID]
 	if rec.Gen != gen && rec.Gen != x.from && len(rec.Ops) > 0 {
 		if in[h] == nil {
@@ -32,8 +32,8 @@ func (in *inherited) ops(h ring.Slot, rec *session.Record, gen session.Gen) []se
 	return x.ops
 }
 
-// prune drops the keys of a slot whose operations no agent sends any more.
-func (in *inherited) prune(h ring.Slot, now int64) {
+// Prune drops the keys of a slot whose operations no agent sends any more.
+func (in *Inherited) Prune(h ring.Slot, now int64) {
 	maps.DeleteFunc(in[h], func(_ session.ID, x inheritance) bool { return x.ops[len(x.ops)-1].IsAbandoned(now) })
 	if len(in[h]) == 0 {
 		in[h] = nil

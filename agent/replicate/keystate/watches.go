@@ -1,4 +1,4 @@
-package replicate
+package keystate
 
 import (
 	"bytes"
@@ -14,14 +14,14 @@ import (
 // maxWatches bounds the watched keys of one slot.
 const maxWatches = 512
 
-// watches has a ticket for each key that a client watches, by the hash of its id. Versions do not show
+// Watches has a ticket for each key that a client watches, by the hash of its id. Versions do not show
 // every write: one that changes nothing makes none, and a deleted key has none.
 //
 // Only the owner has the tickets. To lose one is safe, since the client repeats its transaction.
-type watches [ring.Slots]map[uint64][8]byte
+type Watches [ring.Slots]map[uint64][8]byte
 
-// ticket returns the key's ticket, which all its watchers share.
-func (w *watches) ticket(h ring.Slot, id session.ID, random *rand.Rand) []byte {
+// Ticket returns the key's ticket, which all its watchers share.
+func (w *Watches) Ticket(h ring.Slot, id session.ID, random *rand.Rand) []byte {
 	sum := xxhash.Sum64String(string(id))
 	t, ok := w[h][sum]
 	if !ok {
@@ -34,14 +34,14 @@ func (w *watches) ticket(h ring.Slot, id session.ID, random *rand.Rand) []byte {
 	return t[:]
 }
 
-// isValid reports whether the key has not been written since the ticket was issued.
-func (w *watches) isValid(h ring.Slot, id session.ID, ticket []byte) bool {
+// IsValid reports whether the key has not been written since the ticket was issued.
+func (w *Watches) IsValid(h ring.Slot, id session.ID, ticket []byte) bool {
 	t, ok := w[h][xxhash.Sum64String(string(id))]
 	return ok && bytes.Equal(t[:], ticket)
 }
 
-// void notes a write of the key.
-func (w *watches) void(h ring.Slot, id session.ID) {
+// Void notes a write of the key.
+func (w *Watches) Void(h ring.Slot, id session.ID) {
 	if len(w[h]) > 0 {
 		delete(w[h], xxhash.Sum64String(string(id)))
 	}

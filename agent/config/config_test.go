@@ -280,6 +280,18 @@ func TestLoad_openBlockIsNotAboutQuotes(t *testing.T) {
 	}
 }
 
+func TestLoad_badServiceNamesTheCause(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"shop:80800": "between 1 and 65535", "shop:0": "between 1 and 65535", "shop": "NAME:PORT", "shop:http": "NAME:PORT", ":8080": "NAME:PORT",
+	} {
+		_, err := Load(Options{Flags: []Setting{devFlag(), {"service", text, "-service"}}, Host: testHost()})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
+}
+
 func TestLoad_addressAsServiceIsWarned(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{

@@ -121,8 +121,12 @@ func (l *loader) addService(text string, at Origin) {
 	}
 	name, digits, _ := strings.Cut(text, ":")
 	port, err := strconv.ParseUint(digits, 10, 16)
-	if err != nil || port == 0 || !option.IsName(name) {
+	if errors.Is(err, strconv.ErrSyntax) || !option.IsName(name) {
 		refuse(`must be NAME:PORT, as in "shop:8080"`)
+		return
+	}
+	if err != nil || port == 0 {
+		refuse("must have a port between 1 and 65535")
 		return
 	}
 	if _, err := netip.ParseAddr(name); err == nil || name == "localhost" {

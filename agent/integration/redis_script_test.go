@@ -88,13 +88,18 @@ func TestRedis_scriptsAreKnownEverywhere(t *testing.T) {
 // Only lists need all agents to be upgraded: an agent that is rolled back could not read them.
 func TestRedis_commandsDuringAnUpgrade(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		p := dialPort(t, agenttest.NewCluster(t, 3, withRedisPort(nil), agenttest.Protocol(member.Protocol2)), "m1")
+		c := agenttest.NewCluster(t, 3, withRedisPort(nil), agenttest.Protocol(member.Protocol2))
+		p := dialPort(t, c, "m1")
 		p.want("ZINCRBY z 1.5 a; WATCH z; MULTI; ZPOPMIN z; EXEC", "1.5; OK; OK; QUEUED; [[a 1.5]]")
 		p.want("WATCH z; SET z 1; MULTI; INCRBYFLOAT z 1; EXEC", "OK; OK; OK; QUEUED; <nil>")
 		for _, push := range []string{"RPUSH l a", "EVAL redis.call('rpush','l','a') 1 l"} {
 			if got := p.do("%s; EXISTS l", push); !strings.HasSuffix(got, "needs all agents to be upgraded; 0") {
 				t.Errorf("%s: %s", push, got)
 			}
+		}
+		awaitWarning(c, "works once all agents are upgraded")
+		if log := c.Member("m1").Log(); strings.Contains(log, "Redis of its own") {
+			t.Error(log)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
@@ -62,6 +63,8 @@ func (p *part) reportRejections() {
 			continue
 		}
 		switch text := string(reply[1:]); {
+		case strings.HasPrefix(text, eval.ErrLists.Error()):
+			p.s.rejected.Add(asSent(args), rejected.Upgrading)
 		case strings.Contains(text, "not supported"):
 			p.s.rejected.Add(asSent(args), rejected.Unsupported)
 		case strings.HasPrefix(text, script.ErrLimit.Error()), strings.HasPrefix(text, "TRYAGAIN"):

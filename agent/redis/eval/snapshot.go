@@ -18,7 +18,8 @@ const maxBytes = 8 << 20
 
 var (
 	errMoved = errors.New("the script touches another key")
-	errLists = errors.New("ERR lists are not supported yet: that needs all agents to be upgraded")
+	// ErrLists rejects a list while an agent may be rolled back to a version that cannot read it.
+	ErrLists = errors.New("ERR lists are not supported yet: that needs all agents to be upgraded")
 )
 
 // outcome is what one command has done on a snapshot.
@@ -72,7 +73,7 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		before := j.outbox
 		o, err := j.run(ctx, d.Key, args)
 		if err == nil && o.change.Type == command.List && !j.Upgraded() {
-			err = errLists
+			err = ErrLists
 		}
 		if errors.Is(err, errMoved) {
 			return nil

@@ -18,6 +18,7 @@ const (
 	TooLarge    Reason = "it is too large. Store less at once, or raise session.max_size"
 	TooCostly   Reason = "it exceeds the limits of a script or transaction. Do less at once"
 	Setting     Reason = "clients cannot change this setting. Use the agent's configuration"
+	Upgrading   Reason = "it came during an upgrade, and works once all agents are upgraded"
 )
 
 // Kind is what similar rejections have in common.

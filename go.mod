@@ -2,6 +2,8 @@ module github.com/rondel-project/rondel
 
 go 1.26.0
 
+ignore node_modules // some npm packages contain Go files
+
 require (
 	github.com/alecthomas/chroma/v2 v2.27.0
 	github.com/alexedwards/scs/v2 v2.9.0

@@ -31,6 +31,7 @@ type writes struct {
 	slots     [ring.Slots]map[session.ID]*write
 	watches   keystate.Watches
 	inherited keystate.Inherited
+	unchanged keystate.Unchanged
 	byNumber  map[uint64]*write
 	pending   []*write // in the order in which they began; some may be done
 }
@@ -194,6 +195,9 @@ func (ws *writes) start(o *op) {
 	}
 	env.Written = o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value)
 	c, resp := apply(rec, o.req, env)
+	if reply, ok := ws.unchanged.Reply(o.req); ok && c != nil {
+		c, resp = nil, &session.Response{Status: session.OK, ID: o.req.ID, Value: reply}
+	}
 	if c != nil && c.Next != nil && ws.lacksRoom(rec, c.Next) {
 		ws.Stats.OutOfMemory++
 		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`))
@@ -223,6 +227,7 @@ func (ws *writes) start(o *op) {
 				ws.announceEnd(rec, o) // the owner that did it may have lost the slot first
 			}
 		} else if resp.Status == session.OK {
+			ws.unchanged.Add(o.req, resp.Value)
 			resp.Replicas = ws.replicas(h, o.req.ID)
 		}
 		o.dependOn(e)

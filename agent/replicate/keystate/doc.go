@@ -1,5 +1,5 @@
 // Package keystate has what an owner knows about Redis keys beside their records: the tickets of
-// WATCH, and the operations that it took over with a slot.
+// WATCH, the operations that it took over with a slot, and those that changed nothing.
 //
-// Neither is replicated or stored. The owner drops both when it closes the slot.
+// None of it is replicated or stored.
 package keystate

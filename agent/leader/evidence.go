@@ -138,7 +138,11 @@ func (c *Core) probeVia(now time.Duration, r *run) {
 	if !c.gossip.isDead(c.table.Member(r.incarnation.Num)) && !c.p.isRecent(now, r.failed) && !c.p.isRecent(now, r.refused) {
 		return
 	}
-	if c.p.isRecent(now, r.unreachableVia) || c.p.isRecent(now, r.refusedVia) || now-r.reachedVia < c.p.IndirectWait {
+	gap := c.p.IndirectWait
+	if r.proof.needed { // writes may be waiting for the plan
+		gap = 0
+	}
+	if c.p.isRecent(now, r.unreachableVia) || c.p.isRecent(now, r.refusedVia) || now-r.reachedVia < gap {
 		return
 	}
 	if r.viaPending && now-r.viaSent < c.p.IndirectWait {
@@ -150,6 +154,9 @@ func (c *Core) probeVia(now time.Duration, r *run) {
 	}
 	via := others[r.viaCount%len(others)].incarnation.Num
 	r.viaCount++
+	if !r.viaPending {
+		r.proof.askedVia = now
+	}
 	r.viaPending, r.viaSent, r.via = true, now, via
 	c.do(ProbeVia{Via: c.peer(via), Who: c.peer(r.incarnation.Num)})
 }
@@ -191,6 +198,7 @@ func (c *Core) onProbedVia(now time.Duration, ev ProbedVia) {
 	switch ev.Result {
 	case Reached:
 		r.reachedVia, r.unreachableVia, r.refusedVia = now, never, never
+		r.proof.alive = r.proof.askedVia
 	case Unreachable:
 		r.unreachableVia = now
 	case ConnRefused:

@@ -14,9 +14,10 @@ import (
 // Only the response to a probe counts. The member's own messages prove nothing, because the
 // network can deliver them long after their sender has died.
 type proof struct {
-	needed bool          // The last plan kept a copy for lack of this proof.
-	asked  time.Duration // The oldest probe that the next response may belong to was sent then.
-	alive  time.Duration // The member was alive at this time or later. It counts for one plan.
+	needed   bool          // The last plan kept a copy for lack of this proof.
+	asked    time.Duration // The oldest probe that the next response may belong to was sent then.
+	askedVia time.Duration // It is like asked, for probes through another member.
+	alive    time.Duration // The member was alive at this time or later. It counts for one plan.
 }
 
 // outlived reports whether one member is proven to be alive, so that the copies of another may
@@ -50,7 +51,8 @@ func (c *Core) renewProofs(now time.Duration) {
 			if r.beginProbe(now, &c.p) {
 				c.do(Probe{c.peer(r.incarnation.Num)})
 			}
-			c.dirty = true // a probe that is not due yet is sent after a later plan
+			c.probeVia(now, r) // the link to the leader may be the one that has failed
+			c.dirty = true     // a probe that is not due yet is sent after a later plan
 		}
 		r.proof.needed = false
 	}

@@ -132,6 +132,14 @@ func TestCore_slowCopyStaysWithoutASurvivor(t *testing.T) {
 	s.wantInSync(h, 3, false)
 }
 
+func TestCore_survivorIsProvenThroughAnotherMember(t *testing.T) {
+	t.Parallel()
+	s, h := pairStage(t)
+	s.peer(2).slow, s.peer(2).answers, s.peer(2).others = []int{3}, Unreachable, Reached
+	s.run(3 * time.Second)
+	s.wantInSync(h, 3, false)
+}
+
 func TestCore_surplusCopyStaysWithoutASurvivor(t *testing.T) {
 	t.Parallel()
 	s, h := pairStage(t)

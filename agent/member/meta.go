@@ -14,7 +14,7 @@ var ErrInvalidMeta = errors.New("not the metadata of a member")
 // small, and does not grow with the number of instances.
 const (
 	MetaSize      = 93 // bytes that MarshalBinary returns
-	MaxVersionLen = 22 // maximum length of the software version
+	MaxVersionLen = 24 // maximum length of the software version
 
 	metaFormat = 1
 )
@@ -42,7 +42,8 @@ type Meta struct {
 	Departed  bool   // it has left: its end is not a failure
 	Epoch     uint64 // ring epoch that the member has applied
 	Version   string // of the software, at most MaxVersionLen bytes
-	// Protocols takes the last two bytes, which agents of Protocol2 leave zero and ignore.
+	// Protocols takes the last two bytes of the room for Version. Agents of Protocol2 leave
+	// them zero, and ignore them.
 	Protocols Protocols
 }
 
@@ -70,14 +71,16 @@ func (m Meta) MarshalBinary() ([]byte, error) {
 	}
 	b = append(b, flags)
 	b = binary.BigEndian.AppendUint64(b, m.Epoch)
-	version := m.Version
-	if len(version) > MaxVersionLen {
-		version = version[:MaxVersionLen]
+	var protocols []byte
+	if m.Protocols != (Protocols{}) {
+		protocols = []byte{byte(m.Protocols.Min), byte(m.Protocols.Max)}
 	}
+	room := MaxVersionLen - len(protocols)
+	version := m.Version[:min(len(m.Version), room)]
 	b = append(b, byte(len(version)))
 	b = append(b, version...)
-	b = append(b, make([]byte, MaxVersionLen-len(version))...)
-	return append(b, byte(m.Protocols.Min), byte(m.Protocols.Max)), nil
+	b = append(b, make([]byte, room-len(version))...)
+	return append(b, protocols...), nil
 }
 
 // UnmarshalBinary is the inverse of MarshalBinary. It ignores flags of newer versions, and
@@ -112,7 +115,9 @@ func (m *Meta) UnmarshalBinary(b []byte) error {
 		return fmt.Errorf("version of %d bytes: %w", n, ErrInvalidMeta)
 	}
 	v.Version = string(b[20 : 20+n])
-	v.Protocols = Protocols{Min: Protocol(b[20+MaxVersionLen]), Max: Protocol(b[21+MaxVersionLen])}
+	if rest := b[20+n:]; len(rest) >= 2 {
+		v.Protocols = Protocols{Min: Protocol(rest[len(rest)-2]), Max: Protocol(rest[len(rest)-1])}
+	}
 	*m = v
 	return nil
 }

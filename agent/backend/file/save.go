@@ -180,7 +180,7 @@ func (s *Store) commit(c *change) error {
 	// After a long pause, the file can be another writer's.
 	b, err := s.disk.read(c.to, int64(c.head))
 	if absent(err) {
-		return nil // it was changed or swept since
+		return errUnknown // it was changed or swept since, or set aside as another writer's
 	}
 	if err == nil {
 		_, err = decode(c.next, b, false)

@@ -23,6 +23,7 @@ type op struct {
 	handle     uint64
 	deadline   int64
 	handoff    *session.Update // instead of req: a record from another member, to be merged (S6)
+	merged     func()          // if set, it is called when this member holds the handoff
 	duplicates []*op           // the same operation, sent again before this one was done
 	left       time.Duration   // that a key has after this write
 

@@ -89,27 +89,34 @@ func (f *handoffs) comesFirst(c *call, owner member.Number) bool {
 }
 
 // accept merges a record from another member, as a write of this owner.
-func (f *handoffs) accept(h ring.Slot, from ring.Incarnation, u *session.Update) {
+func (f *handoffs) accept(h ring.Slot, from ring.Incarnation, u *session.Update, merged func()) {
 	if !f.IsOpen(h) || u == nil || u.Full == nil {
 		return
 	}
 	f.Clock.See(u.Full.Attrs)
-	f.writes.accept(&op{slot: h, handoff: u, from: from, deadline: f.Now.Mono + int64(f.Params.OpBudget)})
+	f.writes.accept(&op{slot: h, handoff: u, merged: merged, from: from, deadline: f.Now.Mono + int64(f.Params.OpBudget)})
 }
 
 // onReplicate accepts the records that a detached member has written while this one owns
-// the slot.
+// the slot. It acknowledges the write when all are merged, since the sender then names this
+// member as a replica.
 func (f *handoffs) onReplicate(from ring.Incarnation, m *message.Replicate) {
-	needFull := false
+	kept := &message.Replicate{SlotEpoch: m.SlotEpoch, Write: m.Write} // m ends with this step
 	for _, u := range m.Updates {
 		if u.Full == nil {
-			needFull = true
-			break
+			f.Acknowledge(from, m, true)
+			return
 		}
-		kept := *u // the message ends with this step
-		f.accept(m.Slot, from, &kept)
+		kept.Updates = append(kept.Updates, new(*u))
 	}
-	f.Acknowledge(from, m, needFull)
+	left := len(kept.Updates)
+	for _, u := range kept.Updates {
+		f.accept(m.Slot, from, u, func() {
+			if left--; left == 0 {
+				f.Acknowledge(from, kept, false)
+			}
+		})
+	}
 }
 
 // onAck ends a hand-off when the owner and all copies have the record. It reports true if
@@ -166,6 +173,9 @@ func (ws *writes) hintReplay(h ring.Slot, e *session.Entry, rotated session.ID) 
 // ackHandoff acknowledges that this owner has the record. While some copies lack it, the slot
 // epoch in the message is 0: the sender goes on with the hand-off, since this owner may die.
 func (ws *writes) ackHandoff(o *op) {
+	if o.merged != nil {
+		o.merged()
+	}
 	if o.from.Num == 0 {
 		return
 	}

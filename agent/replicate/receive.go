@@ -128,7 +128,7 @@ func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
 		n.retirement.OnDropPermit(from, m)
 
 	case *message.Handoff:
-		n.handoffs.accept(m.Slot, from, m.Update)
+		n.handoffs.accept(m.Slot, from, m.Update, nil)
 	case *message.HandoffAck:
 		n.router.onHandoffAck(from, m)
 
@@ -198,7 +198,7 @@ func (n *Node) onRecords(from ring.Incarnation, m *message.Records) {
 		n.takeovers.OnRecords(from, m)
 	case m.Tag == handoffTag:
 		for _, u := range m.Updates {
-			n.handoffs.accept(m.Slot, ring.Incarnation{}, u)
+			n.handoffs.accept(m.Slot, ring.Incarnation{}, u, nil)
 		}
 		n.rejoins.onRecords(from, m)
 	default:

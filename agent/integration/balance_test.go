@@ -31,8 +31,8 @@ func saysBecause(b api.ServiceBalance, text string) bool {
 // if all are to move.
 func TestBalance_explainsAndEvensOut(t *testing.T) {
 	t.Parallel()
-	began := time.Now()
 	s := newSite(t, 3, 3)
+	began := time.Now()
 	s.await(t, "the first instances are there for more than a second", func() bool { return time.Since(began) > 3*time.Second })
 	back := s.shops[0]
 	back.feels(t, "critical")

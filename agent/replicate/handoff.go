@@ -97,6 +97,16 @@ func (f *handoffs) accept(h ring.Slot, from ring.Incarnation, u *session.Update,
 	f.writes.accept(&op{slot: h, handoff: u, merged: merged, from: from, deadline: f.Now.Mono + int64(f.Params.OpBudget)})
 }
 
+// acceptFetched merges a record that this owner has asked a copy for. If it has expired and the
+// owner has none, no tombstone would ever remove it there, so the copy discards it.
+func (f *handoffs) acceptFetched(h ring.Slot, from ring.Incarnation, u *session.Update) {
+	f.accept(h, ring.Incarnation{}, u, func() {
+		if u.IsExpired() && f.Records.Get(h, u.ID) == nil {
+			f.SendBulk(from, &message.Discard{SlotEpoch: f.At(h), Items: []message.Item{{ID: u.ID, Version: u.Version()}}})
+		}
+	})
+}
+
 // onReplicate accepts the records that a detached member has written while this one owns
 // the slot. It acknowledges the write when all are merged, since the sender then names this
 // member as a replica.
@@ -140,7 +150,7 @@ func (f *handoffs) onAck(m *message.HandoffAck) bool {
 // of it. Equal contents with a higher version are merged, too: the version of the result
 // is above both, so that all copies store it.
 func (ws *writes) merge(h ring.Slot, rec *session.Record, u *session.Update) *session.Change {
-	if expired := u.Left <= 1 && u.Full.TTL > 0 || u.Full.MaxAge > 0 && u.Age >= u.Full.MaxAge; rec == nil && expired && !u.Full.Dead && !u.Full.NoExpiry {
+	if rec == nil && u.IsExpired() {
 		return nil
 	}
 	m, conflicts := session.Merge(rec, u.Full)

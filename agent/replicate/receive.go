@@ -198,7 +198,7 @@ func (n *Node) onRecords(from ring.Incarnation, m *message.Records) {
 		n.takeovers.OnRecords(from, m)
 	case m.Tag == handoffTag:
 		for _, u := range m.Updates {
-			n.handoffs.accept(m.Slot, ring.Incarnation{}, u, nil)
+			n.handoffs.acceptFetched(m.Slot, from, u)
 		}
 		n.rejoins.onRecords(from, m)
 	default:

@@ -164,3 +164,19 @@ func TestRepair_givesUpAfterTooManyChanges(t *testing.T) {
 		t.Error("the comparison goes on")
 	}
 }
+
+func TestRepair_discardsAnExpiredRecordThatTheOwnerLacks(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	id := c.create(0, attr("a", "1"))
+	rec := c.record(2, 0, id)
+	for num := range member.Number(3) {
+		c.clearSlot(num+1, 0)
+	}
+	c.nodes[2].Records.Put(0, rec, c.now.Mono, 0, time.Millisecond)
+	c.nodes[1].repairs.next[0] = 0
+	c.run(time.Second)
+	if c.nodes[2].Records.Get(0, id) != nil || c.nodes[1].Records.Get(0, id) != nil {
+		t.Error("the expired record is still there")
+	}
+}

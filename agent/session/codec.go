@@ -46,6 +46,12 @@ func (u *Update) Version() Version {
 	return u.Next
 }
 
+// IsExpired reports whether the update's full record is a session whose time is over.
+func (u *Update) IsExpired() bool {
+	r := u.Full
+	return !r.Dead && !r.NoExpiry && (u.Left <= 1 && r.TTL > 0 || r.MaxAge > 0 && u.Age >= r.MaxAge)
+}
+
 // ApplyTo returns the updated record. It returns ErrBase if rec has another version than
 // Base. now is this member's own clock. The record shares no memory with an
 // UpdateRoom.

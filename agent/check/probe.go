@@ -120,11 +120,16 @@ func (p probe) probeTCP(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	conn.Close()
+	defer conn.Close()
+	if p.preface != "" {
+		if _, err := conn.Write(nil); err != nil {
+			return "", err
+		}
+	}
 	return "connected", nil
 }
 
-// dial opens a connection and sends the preface.
+// dial opens a connection that begins with the preface.
 func (p probe) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, network, addr)
@@ -135,11 +140,21 @@ func (p probe) dial(ctx context.Context, network, addr string) (net.Conn, error)
 		return conn, err
 	}
 	conn.SetWriteDeadline(time.Now().Add(p.Timeout.Std())) // an error here is repeated by the write
-	if _, err := io.WriteString(conn, p.preface); err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return conn, nil
+	return &prefaced{conn, p.preface}, nil
+}
+
+// prefaced sends a preface with the first write. If it went ahead alone, an instance could reject
+// it before the request is sent, and net/http would drop that response.
+type prefaced struct {
+	net.Conn
+	preface string
+}
+
+func (c *prefaced) Write(b []byte) (int, error) {
+	preface := c.preface
+	c.preface = ""
+	n, err := c.Conn.Write(append([]byte(preface), b...))
+	return max(n-len(preface), 0), err
 }
 
 func (p probe) probeHTTP(ctx context.Context) (string, error) {

@@ -160,6 +160,9 @@ func TestServer_largeHeaderSections(t *testing.T) {
 	}
 	// The sections of all requests together.
 	c.mu.Lock()
+	for c.streams > 0 { // a request gives its share back after its response
+		c.done.Wait()
+	}
 	c.heads = allHeads
 	c.mu.Unlock()
 	if got := p.response(p.open(true, section(get("/")...))); got != "reset 0x10b" {

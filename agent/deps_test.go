@@ -134,6 +134,7 @@ agent/ui:
 agent/version:
 agent/wire: agent/member agent/secret
 internal/agents: api
+internal/lan: internal/agents
 internal/leaktest:
 internal/unit:
 website/build:

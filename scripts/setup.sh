@@ -27,6 +27,7 @@ missing() {
 	command -v php >/dev/null || echo php-cli
 	command -v javac >/dev/null || echo default-jdk-headless
 	command -v chromium >/dev/null || echo chromium
+	command -v ip >/dev/null || echo iproute2
 	command -v curl >/dev/null || echo curl
 	command -v prometheus >/dev/null || echo prometheus
 	command -v redis-server >/dev/null || echo redis-server

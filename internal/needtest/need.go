@@ -61,3 +61,12 @@ func Find(name string) (string, error) {
 	}
 	return "", err
 }
+
+// Namespaces calls [Missing] unless the test can create network namespaces.
+func Namespaces(tb testing.TB) {
+	tb.Helper()
+	Program(tb, "ip", "iproute2")
+	if exec.Command("unshare", "--net", "true").Run() != nil {
+		Missing(tb, "root, for network namespaces", "sudo make test")
+	}
+}

@@ -94,8 +94,9 @@ agent/proxy/server: agent/proxy/forward agent/proxy/header agent/proxy/listener 
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
 agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
 agent/proxyproto:
-agent/replicate: agent/backend agent/member agent/ring agent/session agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate
+agent/replicate: agent/backend agent/member agent/ring agent/session agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry
 agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
+agent/replicate/expiry: agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/keystate: agent/ring agent/session
 agent/replicate/message: agent/ring agent/session
 agent/replicate/copies: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/transfer

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -37,7 +38,7 @@ func TestEviction_boundsTombstones(t *testing.T) {
 		c.wantOK(do(1, "DEL missing"))
 		c.run(40 * time.Second)
 		for i, n := range c.nodes {
-			if left := amounts(n.Records.TombstoneMemory()); left.sum() != 0 {
+			if left := expiry.Amounts(n.Records.TombstoneMemory()); left.Sum() != 0 {
 				t.Errorf("member %d counts %v after the tombstones have gone", i, left)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/copies"
+	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/replicate/takeover"
 	"github.com/rondel-project/rondel/agent/replicate/touch"
@@ -29,7 +30,7 @@ type Node struct {
 	catchUps   *catchUps
 	transfers  *transfer.Transfers
 	repairs    *repairs
-	expiry     *expiry
+	expiry     *expiry.Expiry
 	retirement *copies.Retirement
 	lease      *replica.Lease
 	stored     *stored
@@ -69,7 +70,7 @@ func NewNode(cfg replica.Config) *Node {
 
 	n.fetches = &fetches{answers: answers, serve: serve}
 	n.rejoins = &rejoins{fetches: n.fetches, writes: n.writes}
-	n.expiry = &expiry{State: s, changes: changes, writes: n.writes, rejoins: n.rejoins}
+	n.expiry = expiry.New(s, n.writes, changes.add, n.rejoins.haveAnswered)
 	n.guard = &staleGuard{answers: answers, serve: serve, lease: n.lease, rejoins: n.rejoins}
 	n.detached = &detached{fetches: n.fetches, copies: n.copies, lease: n.lease}
 	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, guard: n.guard, rejoins: n.rejoins, detached: n.detached}
@@ -141,9 +142,9 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 	n.touchAcks.endRound()
 	n.TickReport()
 	if n.HasBackend() {
-		n.stored.tick(n.expiry.oldest)
+		n.stored.tick(n.expiry.Oldest)
 	} else {
-		n.expiry.tick()
+		n.expiry.Tick()
 	}
 	n.retirement.Tick()
 	n.end()

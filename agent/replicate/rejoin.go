@@ -113,6 +113,12 @@ func (r *rejoins) fetchFirst(o *op) bool {
 	return true
 }
 
+// haveAnswered asks the members that have rejoined for a session, and reports whether that is done.
+func (r *rejoins) haveAnswered(e *session.Entry) bool {
+	x := r.ask(e.Slot(), e.Rec.ID)
+	return x == nil || x.done
+}
+
 // ask asks the members that have rejoined for a session, once. It returns nil if there are none.
 func (r *rejoins) ask(h ring.Slot, id session.ID) *fetch {
 	if len(r.down[h]) == 0 {

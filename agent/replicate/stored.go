@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/backend"
+	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -227,7 +228,7 @@ func (s *stored) close(h ring.Slot) {
 // tick removes sessions from memory that have expired, and the least recently used ones if
 // there are too many. The store keeps them.
 func (s *stored) tick(oldest func() *session.Entry) {
-	s.Records.EachExpired(s.Now.Mono, maxExpired, func(e *session.Entry) (again int64) {
+	s.Records.EachExpired(s.Now.Mono, expiry.MaxExpired, func(e *session.Entry) (again int64) {
 		if s.writes.slots[e.Slot()][e.Rec.ID] != nil {
 			return s.Now.Mono + int64(time.Second)
 		}
@@ -236,7 +237,7 @@ func (s *stored) tick(oldest func() *session.Entry) {
 	})
 	s.dropTombstones()
 	maxCount, maxMemory := s.Defaults.MaxCount, s.Defaults.MaxMemory
-	for range maxEvicted {
+	for range expiry.MaxEvicted {
 		_, total, _ := s.Records.Total()
 		if (maxCount == 0 || total <= maxCount) && (maxMemory == 0 || s.Records.Memory() <= maxMemory) {
 			return
@@ -251,12 +252,12 @@ func (s *stored) tick(oldest func() *session.Entry) {
 
 // dropTombstones removes the oldest tombstones of each slot from memory if they exceed their room.
 func (s *stored) dropTombstones() {
-	taken := amounts(s.Records.TombstoneMemory())
-	if room := s.Defaults.TombstoneRoom; room == 0 || taken.sum() <= room {
+	taken := expiry.Amounts(s.Records.TombstoneMemory())
+	if room := s.Defaults.TombstoneRoom; room == 0 || taken.Sum() <= room {
 		return
 	}
 	for h := range ring.Slot(ring.Slots) {
-		left := maxExpired / ring.Slots
+		left := expiry.MaxExpired / ring.Slots
 		s.Records.Each(h, func(e *session.Entry) bool {
 			if id := e.Rec.ID; e.Rec.Dead && s.writes.slots[h][id] == nil && s.loads[h][id] == nil {
 				s.Records.Remove(e)

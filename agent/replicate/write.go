@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
@@ -198,12 +199,12 @@ func (ws *writes) start(o *op) {
 	if reply, ok := ws.unchanged.Reply(o.req); ok && c != nil {
 		c, resp = nil, &session.Response{Status: session.OK, ID: o.req.ID, Value: reply}
 	}
-	if c != nil && c.Next != nil && ws.lacksRoom(rec, c.Next) {
+	if c != nil && c.Next != nil && expiry.LacksRoom(ws.State, rec, c.Next) {
 		ws.Stats.OutOfMemory++
 		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`))
 		return
 	}
-	if c != nil && rec == nil && ws.churns(o.req.ID) {
+	if c != nil && rec == nil && expiry.Churns(ws.State, o.req.ID) {
 		ws.Stats.Churned++
 		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory"))
 		return
@@ -371,6 +372,21 @@ func (ws *writes) expire(h ring.Slot, e *session.Entry) *write {
 		return nil
 	}
 	return ws.launch(h, nil, e, c, nil)
+}
+
+// Expire implements expiry.Writes.
+func (ws *writes) Expire(e *session.Entry) bool { return ws.expire(e.Slot(), e) != nil }
+
+// IsWriting implements expiry.Writes.
+func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool { return ws.slots[h][id] != nil }
+
+// EachEnding implements expiry.Writes.
+func (ws *writes) EachEnding(h ring.Slot, f func(session.ID)) {
+	for id, w := range ws.slots[h] {
+		if w.op == nil {
+			f(id)
+		}
+	}
 }
 
 // isEnding reports whether the session is about to expire or to be evicted. A use

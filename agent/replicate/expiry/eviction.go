@@ -1,23 +1,26 @@
-package replicate
+package expiry
 
 import (
+	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
-const maxEvicted = 256 // per tick
+// MaxEvicted bounds the sessions that are evicted in one tick.
+const MaxEvicted = 256
 
-// amounts has a number of sessions, or of bytes, for each pool.
-type amounts [session.Pools]int64
+// Amounts has a number of sessions, or of bytes, for each pool.
+type Amounts [session.Pools]int64
 
-func (a *amounts) sum() (sum int64) {
+// Sum adds up all pools.
+func (a *Amounts) Sum() (sum int64) {
 	for _, n := range a {
 		sum += n
 	}
 	return sum
 }
 
-func (a *amounts) largest() (largest session.Pool) {
+func (a *Amounts) largest() (largest session.Pool) {
 	for p := range session.Pools {
 		if a[p] > a[largest] {
 			largest = p
@@ -30,7 +33,7 @@ func (a *amounts) largest() (largest session.Pool) {
 // session.max_memory. It takes the least recently used ones of the pool that uses most, so that a busy
 // cache does not displace idle logins. It counts its own sessions with all their copies, and stops when
 // these fit into its memory: the other owners end the rest.
-func (x *expiry) evict() {
+func (x *Expiry) evict() {
 	d := &x.Defaults
 	live, _, _ := x.Records.Total()
 	tooMany, tooLarge := d.MaxCount > 0 && live > d.MaxCount, d.MaxMemory > 0 && x.Records.Memory() > d.MaxMemory
@@ -38,11 +41,11 @@ func (x *expiry) evict() {
 		return
 	}
 	count, memory := x.owned()
-	for range maxEvicted {
+	for range MaxEvicted {
 		by, pool := "session.max_memory", memory.largest()
-		if tooMany && count.sum() > int64(d.MaxCount) {
+		if tooMany && count.Sum() > int64(d.MaxCount) {
 			by, pool = "session.max_count", count.largest()
-		} else if !tooLarge || memory.sum() <= d.MaxMemory {
+		} else if !tooLarge || memory.Sum() <= d.MaxMemory {
 			return
 		}
 		oldest := x.oldestOf(pool)
@@ -51,7 +54,7 @@ func (x *expiry) evict() {
 		}
 		count[pool]--
 		memory[pool] -= oldest.Memory() * x.copiesOf(oldest.Slot())
-		if x.writes.expire(oldest.Slot(), oldest) == nil {
+		if !x.writes.Expire(oldest) {
 			return
 		}
 		x.Stats.Evicted++
@@ -63,7 +66,7 @@ func (x *expiry) evict() {
 
 // owned counts the sessions that this member serves, and their memory at all copies. It leaves out those
 // whose tombstones are being written.
-func (x *expiry) owned() (count, memory amounts) {
+func (x *Expiry) owned() (count, memory Amounts) {
 	for h := range ring.Slot(ring.Slots) {
 		if !x.IsOpen(h) {
 			continue
@@ -72,22 +75,22 @@ func (x *expiry) owned() (count, memory amounts) {
 			count[p] += int64(u.Count)
 			memory[p] += u.Memory * x.copiesOf(h)
 		})
-		for id, w := range x.writes.slots[h] {
-			if e := x.Records.Get(h, id); w.op == nil && e != nil && !e.Rec.Dead {
+		x.writes.EachEnding(h, func(id session.ID) {
+			if e := x.Records.Get(h, id); e != nil && !e.Rec.Dead {
 				count[id.Pool()]--
 				memory[id.Pool()] -= e.Memory() * x.copiesOf(h)
 			}
-		}
+		})
 	}
 	return count, memory
 }
 
 // copiesOf returns how many members hold the slot's sessions.
-func (x *expiry) copiesOf(h ring.Slot) int64 { return int64(len(x.Table.Slots[h].InSync)) }
+func (x *Expiry) copiesOf(h ring.Slot) int64 { return int64(len(x.Table.Slots[h].InSync)) }
 
-// oldest returns the session to drop from the cache of a store outside of the members.
-func (x *expiry) oldest() *session.Entry {
-	var memory amounts
+// Oldest returns the session to drop from the cache of a store outside of the members.
+func (x *Expiry) Oldest() *session.Entry {
+	var memory Amounts
 	for p, u := range x.Records.Usage() {
 		memory[p] = u.Memory
 	}
@@ -95,12 +98,12 @@ func (x *expiry) oldest() *session.Entry {
 }
 
 // oldestOf returns the least recently used session of a pool that is not being written.
-func (x *expiry) oldestOf(p session.Pool) (oldest *session.Entry) {
+func (x *Expiry) oldestOf(p session.Pool) (oldest *session.Entry) {
 	for h := range ring.Slot(ring.Slots) {
 		if !x.IsOpen(h) {
 			continue
 		}
-		e := x.Records.Oldest(h, p, x.Now.Mono, func(id session.ID) bool { return x.writes.slots[h][id] != nil })
+		e := x.Records.Oldest(h, p, x.Now.Mono, func(id session.ID) bool { return x.writes.IsWriting(h, id) })
 		if e != nil && (oldest == nil || e.Used < oldest.Used) {
 			oldest = e
 		}
@@ -108,36 +111,36 @@ func (x *expiry) oldestOf(p session.Pool) (oldest *session.Entry) {
 	return oldest
 }
 
-// lacksRoom reports whether a write must be rejected because nothing may be evicted for it. Writes that
+// LacksRoom reports whether a write must be rejected because nothing may be evicted for it. Writes that
 // add nothing always pass, so that users stay logged in and clients can make room.
-func (ws *writes) lacksRoom(rec, next *session.Record) bool {
-	d := &ws.Defaults
-	if !d.NoEviction || next.Dead || ws.HasBackend() {
+func LacksRoom(s *replica.State, rec, next *session.Record) bool {
+	d := &s.Defaults
+	if !d.NoEviction || next.Dead || s.HasBackend() {
 		return false
 	}
 	isNew := rec == nil || rec.Dead
-	if d.MaxMemory > 0 && ws.Records.Memory() >= d.MaxMemory {
+	if d.MaxMemory > 0 && s.Records.Memory() >= d.MaxMemory {
 		return isNew || next.Size() > rec.Size()
 	}
-	if held, _, _ := ws.Records.Total(); !isNew || d.MaxCount == 0 || held < d.MaxCount {
+	if held, _, _ := s.Records.Total(); !isNew || d.MaxCount == 0 || held < d.MaxCount {
 		return false
 	}
 	owned := 0
 	for h := range ring.Slot(ring.Slots) {
-		if ws.IsOpen(h) {
-			owned += ws.Records.Live(h)
+		if s.IsOpen(h) {
+			owned += s.Records.Live(h)
 		}
 	}
 	return owned >= d.MaxCount
 }
 
-// churns reports whether a new key must be rejected because tombstones fill the memory. Eviction would add
+// Churns reports whether a new key must be rejected because tombstones fill the memory. Eviction would add
 // to them, and to drop them early would let deleted keys return (E1). Databases that have few are spared.
-func (ws *writes) churns(id session.ID) bool {
-	d := &ws.Defaults
-	if d.TombstoneRoom == 0 || d.MaxMemory == 0 || !id.IsKey() || ws.HasBackend() {
+func Churns(s *replica.State, id session.ID) bool {
+	d := &s.Defaults
+	if d.TombstoneRoom == 0 || d.MaxMemory == 0 || !id.IsKey() || s.HasBackend() {
 		return false
 	}
-	taken, unused := amounts(ws.Records.TombstoneMemory()), max(0, d.MaxMemory-ws.Records.Memory())
-	return taken.sum()-unused > d.TombstoneRoom && taken[id.Pool()] > d.TombstoneRoom/8
+	taken, unused := Amounts(s.Records.TombstoneMemory()), max(0, d.MaxMemory-s.Records.Memory())
+	return taken.Sum()-unused > d.TombstoneRoom && taken[id.Pool()] > d.TombstoneRoom/8
 }

@@ -1,0 +1,5 @@
+// Package expiry decides which sessions end because their time is over or memory is short, and which
+// writes are rejected for lack of room (E1).
+//
+// It writes no tombstones itself: package replicate does, as it does any other write.
+package expiry

@@ -22,7 +22,10 @@ const module = "github.com/rondel-project/rondel"
 // import is a mistake, or a decision that belongs here.
 const mayImport = `
 .: command command/term
-api: internal/unit
+api:
+api/pemfile:
+api/textfile:
+api/unit:
 api/sessions: api
 api/sessions/gorilla: api/sessions
 examples/go: api/sessions
@@ -62,7 +65,7 @@ agent/backend/*: agent/session agent/backend
 agent/catalog: agent/member agent/load agent/check api
 agent/certs:
 agent/check: api
-agent/config: agent/accesslog agent/backend/sql agent/catalog agent/datadir agent/proxy/route agent/secret api internal/unit
+agent/config: agent/accesslog agent/backend/sql agent/catalog agent/datadir agent/proxy/route agent/secret api
 agent/cluster: api agent/catalog agent/config agent/consensus agent/datadir agent/gossip agent/leader agent/member agent/replicate/engine agent/ring agent/rpc agent/secret agent/snapshot agent/telemetry agent/version agent/wire
 agent/consensus: agent/member agent/ring
 agent/datadir: agent/datadir/format1 agent/member agent/ring
@@ -77,7 +80,7 @@ agent/http3: agent/http1/translate
 agent/httpapi: agent/httpapi/* api agent/member agent/ring agent/session agent/http1 agent/secret agent/snapshot agent/token agent/version
 agent/httpapi/*: api agent/http1 agent/httpapi/jsontext
 agent/httpapi/listener: agent/certs agent/config
-agent/internal/*: internal/unit
+agent/internal/*:
 agent/leader: agent/member agent/ring
 agent/lifecycle:
 agent/load:
@@ -89,7 +92,7 @@ agent/proxy/compress: agent/http1 agent/proxy/route
 agent/proxy/forward: agent/trace agent/proxy/compress agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/accesslog
 agent/proxy/header: agent/proxy/listener agent/http1
 agent/proxy/listener: agent/http3 agent/proxy/route agent/proxy/upstream agent/proxyproto
-agent/proxy/route: agent/member agent/http1 agent/proxy/upstream internal/unit
+agent/proxy/route: agent/member agent/http1 agent/proxy/upstream
 agent/proxy/server: agent/proxy/forward agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/http3
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
 agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
@@ -137,9 +140,11 @@ agent/wire: agent/member agent/secret
 internal/agents: api
 internal/lan: internal/agents
 internal/leaktest:
-internal/unit:
 website/build:
 `
+
+// readers read what people write. Every package may import them, so that none has its own parser.
+var readers = []string{"api/pemfile", "api/textfile", "api/unit"}
 
 // allowedImports parses mayImport.
 func allowedImports() map[string][]string {
@@ -228,6 +233,7 @@ func TestImports_followTheTable(t *testing.T) {
 					t.Errorf("%s imports %s, which is not among the chosen libraries", from, imported)
 				}
 			case !ours, strings.HasPrefix(from, "agent") && strings.HasPrefix(to, "agent/internal/"), strings.HasPrefix(to, from+"/internal/"):
+			case slices.Contains(readers, to):
 			case forTests(to):
 				t.Errorf("%s imports %s, which is for tests only", from, to)
 			case !slices.ContainsFunc(allowed, func(pattern string) bool { return matches(pattern, to) }):

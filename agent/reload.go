@@ -1,12 +1,12 @@
 package agent
 
 import (
-	"crypto/tls"
 	"fmt"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/wire"
+	"github.com/rondel-project/rondel/api/pemfile"
 )
 
 // Reload takes over what this agent's files, environment and flags say, of which only options
@@ -60,7 +60,7 @@ func loadPKI(c config.PKI) (*wire.PKI, error) {
 	if c.CertFile == "" {
 		return nil, nil
 	}
-	own, err := tls.LoadX509KeyPair(c.CertFile, c.KeyFile)
+	own, err := pemfile.KeyPair(c.CertFile, c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the certificate between agents: %w", err)
 	}

@@ -2,7 +2,6 @@ package api
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rondel-project/rondel/api/pemfile"
 )
 
 // DefaultAddress is where an agent's HTTP API listens by default.
@@ -42,7 +43,7 @@ type Config struct {
 	Token string
 
 	CAFile     string // PEM; empty: the system's
-	ClientCert string // PEM, together with ClientKey
+	ClientCert string // PEM; without ClientKey it contains the key, too
 	ClientKey  string
 
 	// Timeout bounds the time until an agent begins to respond. It does not apply to
@@ -53,19 +54,22 @@ type Config struct {
 // DefaultConfig returns the configuration from the environment. Clients of sessions accept several
 // addresses there, separated by commas; the first is used here.
 func DefaultConfig() Config {
-	address, _, _ := strings.Cut(os.Getenv(EnvAddress), ",")
+	address, _, _ := strings.Cut(getenv(EnvAddress), ",")
 	cfg := Config{
 		Address:    strings.TrimSpace(address),
-		Token:      os.Getenv(EnvToken),
-		CAFile:     os.Getenv(EnvCACert),
-		ClientCert: os.Getenv(EnvClientCert),
-		ClientKey:  os.Getenv(EnvClientKey),
+		Token:      getenv(EnvToken),
+		CAFile:     getenv(EnvCACert),
+		ClientCert: getenv(EnvClientCert),
+		ClientKey:  getenv(EnvClientKey),
 	}
 	if cfg.Address == "" {
 		cfg.Address = DefaultAddress
 	}
 	return cfg
 }
+
+// getenv returns a variable without what $(cat FILE) keeps of a file from Windows.
+func getenv(name string) string { return strings.Trim(os.Getenv(name), "\ufeff \t\r\n") }
 
 // endpoint is a parsed address.
 type endpoint struct {
@@ -138,20 +142,16 @@ func splitHostPort(s string) (host, port string, err error) {
 func (c Config) tlsConfig() (*tls.Config, error) {
 	t := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CAFile != "" {
-		pem, err := os.ReadFile(c.CAFile)
-		if err != nil {
+		var err error
+		if t.RootCAs, _, err = pemfile.Authorities(c.CAFile); err != nil {
 			return nil, fmt.Errorf("read the CA certificate: %w", err)
 		}
-		t.RootCAs = x509.NewCertPool()
-		if !t.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("CA certificate %s: it contains no PEM certificate", c.CAFile)
-		}
 	}
-	if (c.ClientCert == "") != (c.ClientKey == "") {
-		return nil, errors.New("client certificate and client key are needed together: set both or none")
+	if c.ClientCert == "" && c.ClientKey != "" {
+		return nil, errors.New("client certificate and client key are needed together: the certificate is missing")
 	}
 	if c.ClientCert != "" {
-		cert, err := tls.LoadX509KeyPair(c.ClientCert, c.ClientKey)
+		cert, err := pemfile.KeyPair(c.ClientCert, c.ClientKey)
 		if err != nil {
 			return nil, fmt.Errorf("load the client certificate: %w", err)
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rondel-project/rondel/internal/unit"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // ErrDuration means that a text is not a valid duration.

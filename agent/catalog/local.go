@@ -111,6 +111,7 @@ func (l *Local) notify(r api.ServiceRegistration, removed bool) {
 func (l *Local) Register(given api.ServiceRegistration) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
+	option.Respell(reflect.ValueOf(&given).Elem())
 	r, err := Complete(inherit(given, l.defaults))
 	if err != nil {
 		return err

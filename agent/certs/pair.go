@@ -1,18 +1,21 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rondel-project/rondel/api/pemfile"
 )
 
 // Pair names the PEM files of a certificate with its chain, and of its key.
 type Pair struct {
 	Cert string
-	Key  string
+	Key  string // empty: the key is in Cert
 }
 
 // entry is a certificate with its names.
@@ -54,7 +57,7 @@ func (s stamp) same(t stamp) bool {
 // the error. Without force it reads only changed files.
 func (l *loadedPair) read(force bool) (changed bool) {
 	var now [2]stamp
-	for i, name := range []string{l.Cert, l.Key} {
+	for i, name := range []string{l.Cert, cmp.Or(l.Key, l.Cert)} {
 		info, err := os.Stat(name)
 		if err != nil {
 			l.stamp, l.problem = [2]stamp{}, fmt.Errorf("read the certificate's files: %w", err)
@@ -68,9 +71,9 @@ func (l *loadedPair) read(force bool) (changed bool) {
 	// The stamps were taken before the files are read, so a later change is noticed. A pair
 	// that is not valid is read only once.
 	l.stamp = now
-	pair, err := tls.LoadX509KeyPair(l.Cert, l.Key)
+	pair, err := pemfile.KeyPair(l.Cert, l.Key)
 	if err != nil {
-		l.problem = fmt.Errorf("the certificate %s with the key %s is invalid: %w", l.Cert, l.Key, err)
+		l.problem = fmt.Errorf("the certificate %s with the key %s is invalid: %w", l.Cert, cmp.Or(l.Key, l.Cert), err)
 		return false
 	}
 	same := l.entry != nil && slices.EqualFunc(l.cert.Certificate, pair.Certificate, slices.Equal)

@@ -12,6 +12,7 @@ import (
 // Host is what configuration depends on of the machine.
 type Host struct {
 	Name      string
+	Home      string // the user's home directory; empty: unknown
 	Addresses []HostAddress
 }
 
@@ -28,6 +29,7 @@ func ThisHost() (Host, error) {
 		return Host{}, fmt.Errorf("read the host name: %w", err)
 	}
 	h := Host{Name: name}
+	h.Home, _ = os.UserHomeDir() // a service may have none
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		return Host{}, fmt.Errorf("list network interfaces: %w", err)
@@ -78,9 +80,13 @@ func listAddresses(addresses []HostAddress) string {
 	return strings.Join(parts, ", ")
 }
 
-// parseAddress reads an IP address, in brackets or not, or the name of an
+// parseAddress reads an IP address, in brackets or not, localhost, or the name of an
 // interface that has exactly one usable address.
 func (h Host) parseAddress(text string) (addr netip.Addr, err error) {
+	text = strings.TrimSpace(text)
+	if strings.EqualFold(text, "localhost") {
+		text = "127.0.0.1"
+	}
 	bare := text
 	if inner, ok := strings.CutPrefix(text, "["); ok {
 		bare, ok = strings.CutSuffix(inner, "]")

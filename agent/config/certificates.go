@@ -1,15 +1,13 @@
 package config
 
 import (
-	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/api/pemfile"
 )
 
 // Certificate names the files of one certificate, with its chain, and its key.
@@ -46,10 +44,7 @@ func (a *Authorities) UnmarshalText(text []byte) error {
 
 // ReadAuthorities reads the certificates in a file.
 func ReadAuthorities(file string) (Authorities, error) {
-	pem, err := os.ReadFile(file)
-	if err == nil && !x509.NewCertPool().AppendCertsFromPEM(pem) {
-		err = errors.New("must name a file with certificates in PEM form")
-	}
+	_, pem, err := pemfile.Authorities(file)
 	return Authorities{File: file, pem: string(pem)}, err
 }
 
@@ -79,10 +74,10 @@ func (l *loader) checkPair(path, cert, key string, used bool) {
 	switch {
 	case cert == "":
 		l.fail(path+".cert_file", "", "must name a PEM certificate with its chain, for key_file")
-	case key == "":
-		l.fail(path+".key_file", "", "must name the PEM key of cert_file")
 	case used:
-		if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
+		if _, err := pemfile.KeyPair(cert, key); err != nil && key == "" {
+			l.fail(path+".cert_file", cert, "cannot be used without key_file: "+err.Error())
+		} else if err != nil {
 			l.fail(path+".cert_file", cert, "cannot be used with key_file: "+err.Error())
 		}
 	}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,12 +10,15 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclparse"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 // decoder reads one file into the options of a loader.
@@ -36,15 +40,27 @@ func (l *loader) decode(name string, text []byte) {
 		parse = parser.ParseJSON
 	}
 	parsed, diags := parse(text, name)
+	// HCL's parser skips such bytes in comments; that for JSON would replace them silently.
+	if line := textfile.FirstInvalid(text); line > 0 && (diags.HasErrors() || isJSON(name, text)) {
+		l.problems = append(l.problems, Problem{Origin: Origin{name, line}, Rule: "is not UTF-8, but perhaps Windows-1252 or Latin-1: save the file as UTF-8"})
+		return
+	}
 	if p := jsonProblem(text); diags.HasErrors() && isJSON(name, text) && p != nil {
 		p.Origin.Source = name
 		l.problems = append(l.problems, *p)
 		return
 	}
+	for _, diag := range diags {
+		if at := diag.Subject; at != nil && pasted(at.SliceBytes(text)) != "" { // the other errors follow from it
+			l.problems = append(l.problems, Problem{Origin: d.origin(*at), Rule: pasted(at.SliceBytes(text))})
+			return
+		}
+	}
 	d.report("", diags)
 	if parsed != nil && parsed.Body != nil && !diags.HasErrors() {
 		root := reflect.ValueOf(&l.file).Elem()
 		d.body(parsed.Body, root, option.Fields(root.Type()), "", "")
+		option.Respell(root)
 	}
 }
 
@@ -76,6 +92,8 @@ func jsonProblem(text []byte) *Problem {
 	afterValue := strings.Contains(rule, " after object key:value pair") || strings.Contains(rule, " after array element")
 	switch {
 	case strings.HasPrefix(rule, "unexpected end"):
+	case pasted(text[len(untilNext):]) != "":
+		read, rule = untilNext, pasted(text[len(untilNext):])
 	case next == '/' || next == '#':
 		read, rule = untilNext, rule+"; JSON has no comments"
 	case strings.Contains(rule, " after top-level value"):
@@ -88,6 +106,19 @@ func jsonProblem(text []byte) *Problem {
 		read = untilNext
 	}
 	return &Problem{Origin: Origin{Line: 1 + bytes.Count(read, []byte("\n"))}, Rule: "is not JSON: " + rule}
+}
+
+// pasted names the character that text begins with, if it is one that web pages and word processors
+// put in place of a plain one.
+func pasted(text []byte) string {
+	switch r, _ := utf8.DecodeRune(text); {
+	case r < utf8.RuneSelf:
+	case unicode.In(r, unicode.Zs, unicode.Cf):
+		return fmt.Sprintf("has a no-break or invisible space (%U): replace it with a plain one", r)
+	case unicode.Is(unicode.Quotation_Mark, r):
+		return fmt.Sprintf(`has a typographic quote (%c): replace it with "`, r)
+	}
+	return ""
 }
 
 // schemaOf returns the options of a section by name, and the schema with which HCL's parser reads them.
@@ -242,13 +273,19 @@ func (d *decoder) report(path string, diags hcl.Diagnostics) {
 			p.Origin.Line = diag.Subject.Start.Line
 			if name := strings.Trim(string(diag.Subject.SliceBytes(d.text)), `"`); option.IsName(name) {
 				p.Option = option.Join(path, name)
-				if near := d.inSection(name); path == "" && near != "" {
+				if near := cmp.Or(consulNames[name], d.inSection(name)); path == "" && near != "" {
+					p.Rule, _, _ = strings.Cut(p.Rule, " Did you mean")
 					p.Rule += " Did you mean " + near + "?"
 				}
 			}
 		}
 		d.problems = append(d.problems, p)
 	}
+}
+
+// consulNames maps options of Consul to those with the same purpose.
+var consulNames = map[string]string{
+	"bind_addr": "bind", "advertise_addr": "advertise", "client_addr": "client", "start_join": "join", "bootstrap": "bootstrap_expect",
 }
 
 // inSection returns the option of this name if exactly one section has it, else "".

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 func (n *Node) check(l *loader, dev bool, at Network) {
@@ -76,7 +77,7 @@ func (j *Join) readEntries(l *loader) {
 			l.fail("bootstrap_config", path, reason(err))
 		}
 		for _, name := range files {
-			text, err := readFile(name)
+			text, err := textfile.ReadFile(name)
 			if err != nil {
 				l.fail("bootstrap_config", name, reason(err))
 				continue

@@ -10,6 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 // Options is everything that a configuration is read from.
@@ -61,7 +62,7 @@ func Load(o Options) (Loaded, error) {
 			l.warnings = append(l.warnings, Problem{Origin: Origin{Source: path}, Rule: "contains no configuration: only files named *.hcl and *.json are read"})
 		}
 		for _, name := range files {
-			text, err := readFile(name)
+			text, err := textfile.ReadFile(name)
 			if err != nil {
 				l.problems = append(l.problems, Problem{Origin: Origin{Source: name}, Rule: reason(err)})
 				continue
@@ -272,8 +273,11 @@ func (l *loader) store(field reflect.Value, name string, texts ...string) error 
 	}
 	complete := make([]string, len(texts))
 	for i, text := range texts {
-		var err error
-		if complete[i], err = l.completeAddress(kind, name, text); err != nil {
+		path, err := l.completePath(name, text)
+		if err == nil {
+			complete[i], err = l.completeAddress(kind, name, path)
+		}
+		if err != nil {
 			return &option.ItemError{Item: text, Err: err}
 		}
 	}

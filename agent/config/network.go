@@ -33,7 +33,7 @@ func (l *loader) completeAddress(kind reflect.Type, name, text string) (string, 
 		addr, err := l.host.parseAddress(text)
 		return addr.String(), err
 	case reflect.TypeFor[netip.Prefix]():
-		prefix, err := parsePrefix(text)
+		prefix, err := parsePrefix(strings.TrimSpace(text))
 		return prefix.String(), err
 	case reflect.TypeFor[netip.AddrPort]():
 		if strings.HasPrefix(name, "ports.") {
@@ -48,15 +48,19 @@ func (l *loader) completeAddress(kind reflect.Type, name, text string) (string, 
 	return text, nil
 }
 
-// parseListener reads "HOST:PORT", or ":PORT" for the default address. An empty text
-// means no listener.
+// parseListener reads "HOST:PORT", or ":PORT" or "PORT" for the default address. An empty
+// text means no listener.
 func parseListener(text string) (string, error) {
 	if text == "" {
 		return "", nil
 	}
+	text = strings.TrimSpace(text)
+	if port, err := listenerPort(text); err == nil && port != ":0" { // a bare 0 may be meant as "off"
+		text = port
+	}
 	host, port, ok := splitHostPort(text)
 	addr, err := netip.ParseAddr(host)
-	switch host {
+	switch strings.ToLower(host) {
 	case "":
 		addr, err = defaultAddress, nil
 	case "localhost":

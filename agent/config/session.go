@@ -2,13 +2,14 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/backend/sql"
-	"github.com/rondel-project/rondel/internal/unit"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // Session holds the options of one agent's session engine.
@@ -19,7 +20,7 @@ type Session struct {
 	MaxAge    time.Duration `opt:"session.max_age,reload" default:"24h" rule:"1s..87600h"`
 	MaxCount  int           `opt:"session.max_count,reload" default:"1000000" rule:"1..2147483647"`
 	MaxSize   int64         `opt:"session.max_size,reload" default:"1MiB" rule:"1KiB..7MiB"` // two fit into the 16 MiB queue between two agents
-	MaxMemory string        `opt:"session.max_memory,reload" default:"25%"`                  // see Memory
+	MaxMemory MemoryLimit   `opt:"session.max_memory,reload" default:"25%"`                  // see Memory
 	Eviction  string        `opt:"session.eviction,reload" default:"lru" rule:"lru|noeviction"`
 	Dir       string        `opt:"session.file.dir"`
 	DSN       DSN           `opt:"session.sql.dsn"`
@@ -76,7 +77,7 @@ func (s Session) warnUnless(l *loader, hasEffect bool, option string) {
 }
 
 func (s Session) check(l *loader) {
-	if _, err := memory(s.MaxMemory, 0); err != nil {
+	if _, err := memory(string(s.MaxMemory), 0); err != nil {
 		l.fail("session.max_memory", s.MaxMemory, err.Error())
 	}
 	switch {
@@ -90,8 +91,25 @@ func (s Session) check(l *loader) {
 
 // Memory returns session.max_memory in bytes, on a machine with that much memory.
 func (s Session) Memory(machine int64) int64 {
-	n, _ := memory(s.MaxMemory, machine) // it was checked
+	n, _ := memory(string(s.MaxMemory), machine) // it was checked
 	return n
+}
+
+// MemoryLimit is a share of the machine's memory, as in "25%", or a size.
+type MemoryLimit string
+
+// UnmarshalText keeps the value in the form that all releases read in the cluster's entries.
+func (m *MemoryLimit) UnmarshalText(text []byte) error {
+	if share, ok := strings.CutSuffix(strings.TrimSpace(string(text)), "%"); ok {
+		*m = MemoryLimit(strings.TrimSpace(share) + "%")
+		return nil
+	}
+	n, err := unit.ParseSize(string(text))
+	if err != nil {
+		return fmt.Errorf("%w; %w", errMemory, err)
+	}
+	*m = MemoryLimit(unit.FormatSize(n))
+	return nil
 }
 
 var errMemory = errors.New(`must be 1% to 75% of the machine's memory, or a size of 16MiB or more, as in "25%" or "4GiB"`)

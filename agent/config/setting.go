@@ -49,6 +49,7 @@ func (l *loader) readEnvironment(environ []string) {
 		if !strings.HasPrefix(variable, envPrefix) || isClientVariable(variable) {
 			continue
 		}
+		value = strings.TrimSpace(value) // files of variables leave CR and spaces
 		at := Origin{Source: "environment " + variable}
 		switch name := names[variable]; name {
 		case "":
@@ -99,6 +100,7 @@ func (l *loader) set(name, text string, at Origin) {
 		before = reflect.AppendSlice(reflect.Zero(field.Type()), field)
 	}
 	l.assign(field, name, show(name, text), at, text)
+	option.Respell(reflect.ValueOf(&l.file).Elem())
 	if before.IsValid() && !l.isUnread(name) {
 		field.Set(reflect.AppendSlice(before, field))
 	}
@@ -106,7 +108,7 @@ func (l *loader) set(name, text string, at Origin) {
 
 // listenerPort turns a port into the text of a listener on the default address.
 func listenerPort(text string) (string, error) {
-	port, err := strconv.ParseUint(text, 10, 16)
+	port, err := strconv.ParseUint(strings.TrimSpace(text), 10, 16)
 	if err != nil {
 		return "", errors.New("must be a port between 0 and 65535")
 	}

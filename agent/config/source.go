@@ -3,18 +3,12 @@ package config
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
-
-	"github.com/rondel-project/rondel/internal/unit"
 )
-
-// maxFile bounds the size of a configuration file, in case a path names a device or a log
-// by mistake.
-const maxFile = 4 << 20
 
 // expand lists the files that path stands for: itself, or the *.hcl and *.json
 // of a directory in byte order of their names. Skipped are the entries of a
@@ -52,17 +46,24 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+// pathOption matches the options that name files and directories.
+var pathOption = regexp.MustCompile(`([._](file|dir|socket)|^bootstrap_config|access_log\.path)$`)
+
+// completePath expands a leading ~ in the value of an option that is a path, and rejects what else
+// only a shell understands.
+func (l *loader) completePath(name, path string) (string, error) {
+	if !strings.HasPrefix(path, "~") && !strings.HasPrefix(path, "$") || !pathOption.MatchString(name) {
+		return path, nil
 	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err == nil && len(text) > maxFile {
-		err = fmt.Errorf("is larger than %s, too large for a configuration file", unit.FormatSize(maxFile))
+	first, rest, _ := strings.Cut(path, "/")
+	if _, err := os.Stat(path); err == nil { // release d9758204 creates such directories, and keeps its data there
+		l.warn(name, path, fmt.Sprintf("is below a directory named %q in the working directory, because that exists: move it, and write the whole path", first))
+		return path, nil
 	}
-	return text, err
+	if first != "~" || l.host.Home == "" {
+		return "", fmt.Errorf("%s is not expanded here: write the whole path", first)
+	}
+	return filepath.Join(l.host.Home, rest), nil
 }
 
 // reason drops the path from a file error, since a Problem names it already.

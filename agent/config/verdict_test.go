@@ -14,7 +14,7 @@ import (
 // values, written in HCL, in JSON, as a flag and in the environment.
 func TestLoad_sameVerdictEverywhere(t *testing.T) {
 	t.Parallel()
-	const unit, duration, size = "add a unit", "write numbers with the units h, m, s or ms", "write a whole number with the unit"
+	const unit, duration, size = "add a unit", "write numbers with the units w, d, h, m, s or ms", "write a number with the unit"
 	// bare marks values that files can contain without quotes; a flag has the same text.
 	type verdict struct {
 		bare bool
@@ -23,11 +23,11 @@ func TestLoad_sameVerdictEverywhere(t *testing.T) {
 	}
 	durations := []verdict{
 		{false, "30s", ""}, {false, "1m30s", ""}, {true, "30", unit}, {false, "30", unit}, {true, "1e9", unit}, {false, "1e9", unit},
-		{false, "30 s", duration}, {false, "1d", duration}, {false, "", "write a number"}, {false, "NaN", duration},
+		{false, "30 s", ""}, {false, "1y", duration}, {false, "", "write a number"}, {false, "NaN", duration},
 		{false, "-1s", "negative"}, {false, "999999h", "at most"}, {true, "true", duration},
 	}
 	sizes := []verdict{
-		{false, "1MiB", ""}, {true, "1048576", unit}, {false, "1048576", unit}, {false, "1 MiB", size}, {false, "", "write a number"},
+		{false, "1MiB", ""}, {true, "1048576", unit}, {false, "1048576", unit}, {false, "1 MiB", ""}, {false, "", "write a number"},
 		{false, "-1B", "negative"}, {false, "9999TiB", "at most"}, {true, "true", size},
 	}
 	memory := []verdict{
@@ -96,7 +96,7 @@ session {
 }
 bootstrap_expect = "many"
 route "shop" {
-  balance = "roundrobin"
+  balance = "robin"
   sticky {
     cookie = "a b"
   }
@@ -105,7 +105,7 @@ proxy { trusted_proxies = ["10.0.0.0/33"] }
 secret = ["c2hvcnQ="]
 replicas = 3`)
 	json := write(t, dir, "b.json", `{
-  "redis": {"address": "8703"},
+  "redis": {"address": "port 8703"},
   "service": {"shop": {"port": 99999}}
 }`)
 	broken := write(t, dir, "c.hcl", "node_name = \n")
@@ -120,13 +120,13 @@ replicas = 3`)
 		hcl + `:4: session.ttl = 30: add a unit`,
 		hcl + ":5: session.tttl: Unsupported argument",
 		hcl + `:17: replicas: Unsupported argument: An argument named "replicas" is not expected here. Did you mean session.replicas?`,
-		hcl + `:6: session.max_size = "1PB": write a whole number with the unit`,
+		hcl + `:6: session.max_size = "1PB": write a number with the unit`,
 		hcl + `:8: bootstrap_expect = "many": must be a whole number`,
-		hcl + `:10: route.shop.balance = "roundrobin": must be "round_robin"`,
+		hcl + `:10: route.shop.balance = "robin": must be "round_robin"`,
 		hcl + `:12: route.shop.sticky.cookie = "a b": must be a cookie name`,
 		hcl + `:15: proxy.trusted_proxies = "10.0.0.0/33": must be an address`,
 		hcl + `:16: secret = (hidden): must be 16 to 64 random bytes`,
-		json + `:2: redis.address = "8703": must be ":PORT"`,
+		json + `:2: redis.address = "port 8703": must be ":PORT"`,
 		json + `:3: service.shop.port = 99999: must be between`,
 		broken + ":1: ",
 		dir + "/none.hcl: cannot be read: no such file",
@@ -267,7 +267,7 @@ func TestRoute_rules(t *testing.T) {
 		"mode = \"redirect\"\nredirect_to = \"https://{member}.a.com\"\nsticky { domain = \"b.com\" }": "in the cookie's domain",
 		"mode = \"redirect\"\nredirect_to = \"https://{member}.a.com\"\nsticky { domain = \"a.com\" }": "",
 		`sticky { strict = true }`:               "",
-		`sticky { strict = "yes" }`:              "strict",
+		`sticky { strict = "maybe" }`:            "strict",
 		`sticky { same_site = "none" }`:          `needs secure = "on"`,
 		`sticky { same_site = "strict" }`:        "",
 		`sticky { same_site = "maybe" }`:         `must be "Lax"`,

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // metrics is the JSON form of all metrics.
@@ -52,7 +54,7 @@ func (n number) MarshalJSON() ([]byte, error) {
 }
 
 func (s *Server) agentMetrics(r *request) (any, error) {
-	switch format := r.query.Get("format"); format {
+	switch format, _ := unit.Choose(r.query.Get("format"), "json", "prometheus"); format {
 	case "prometheus":
 		promhttp.HandlerFor(s.o.Metrics, promhttp.HandlerOpts{
 			ErrorLog:      s.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Error}),

@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
 	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // maxKeyLen limits an Idempotency-Key.
@@ -88,7 +88,7 @@ func (p *parameters) flag(name string) (bool, error) {
 	if values[0] == "" {
 		return true, nil
 	}
-	b, err := strconv.ParseBool(values[0])
+	b, err := unit.ParseBool(values[0])
 	if err != nil {
 		return false, badRequest("?%s=%q: want true or false", name, values[0])
 	}
@@ -147,7 +147,7 @@ func (p *parameters) readQuery(req *session.Request) error {
 			return badRequest("?acks=%q: want 0, 1 or 2, or leave it out to wait for all copies in sync", acks[0])
 		}
 	}
-	switch c := p.query.Get("consistency"); c {
+	switch c, _ := unit.Choose(p.query.Get("consistency"), "", "default", "stale"); c {
 	case "", "default":
 	case "stale":
 		req.Stale = true

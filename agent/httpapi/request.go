@@ -15,6 +15,7 @@ import (
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 // Time limits of a client that sends a body or reads a large response.
@@ -108,6 +109,9 @@ func (r *request) readJSON() ([]byte, error) {
 	}
 	if err != nil || jsontext.IsEmpty(b) {
 		return nil, err
+	}
+	if b, err = textfile.Decode(b); err != nil { // curl sends files as they are
+		return nil, badRequest("%s", err)
 	}
 	return jsontext.CheckBody(b)
 }

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
 	"github.com/rondel-project/rondel/agent/httpapi/eventstream"
 	"github.com/rondel-project/rondel/agent/httpapi/overview"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 const (
@@ -24,7 +26,7 @@ const (
 // agentMonitor streams the agent's log.
 func (s *Server) agentMonitor(r *request) (any, error) {
 	level := hclog.Info
-	if name := r.query.Get("loglevel"); name != "" {
+	if name, _ := unit.Choose(r.query.Get("loglevel"), "trace", "debug", "info", "warn", "error"); name != "" {
 		if level = hclog.LevelFromString(name); level == hclog.NoLevel {
 			return nil, badRequest("?loglevel=%q: want trace, debug, info, warn or error", name)
 		}

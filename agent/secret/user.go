@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 // UserDir returns the directory in which the agents and commands of this user
@@ -24,7 +25,7 @@ func UserDir() (string, error) {
 // ReadFile reads a file with one secret per line, in the form of Text or of Line. It
 // ignores empty lines and those that begin with #.
 func ReadFile(path string) ([]Secret, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the secret: %w", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 var (
@@ -46,7 +47,7 @@ func (r Role) String() string {
 // ParseRole returns the role of that name, if a token can have it.
 func ParseRole(name string) (Role, error) {
 	for r := Read; r <= Operator; r++ {
-		if r.String() == name {
+		if _, ok := unit.Choose(name, r.String()); ok {
 			return r, nil
 		}
 	}

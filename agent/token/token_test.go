@@ -50,7 +50,7 @@ func TestParseRole(t *testing.T) {
 			t.Errorf("%s: %s, %v", r, got, err)
 		}
 	}
-	for _, name := range []string{"", "anyone", "status", "Operator", "unknown"} {
+	for _, name := range []string{"", "anyone", "status", "operators", "unknown"} {
 		if _, err := token.ParseRole(name); err == nil {
 			t.Errorf("%q was accepted", name)
 		}

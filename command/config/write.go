@@ -118,7 +118,7 @@ func NewWrite(streams term.Streams) *Write {
 }
 
 func (c *Write) run(ctx context.Context, client *api.Client, args []string) error {
-	text, name, err := c.ReadFile(args[0], flags.MaxFile)
+	text, name, err := c.ReadText(args[0])
 	if err != nil {
 		return err
 	}

@@ -42,11 +42,8 @@ func NewBase(streams term.Streams, u Usage) Base {
 func (b *Base) WithFormat() {
 	b.format = "table"
 	b.Func("format", "table|json", "table for people, json for scripts (default table)", false, func(text string) error {
-		if text != "table" && text != "json" {
-			return Misuse("option -format is table or json, not %q", text)
-		}
 		b.format = text
-		return nil
+		return Choose(&b.format, "format", "table", "json")
 	})
 }
 

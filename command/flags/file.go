@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 // Open opens an operand that names a file; a dash means stdin. It also returns the name for errors.
@@ -28,10 +30,20 @@ func (b *Base) Open(path string) (in io.ReadCloser, name string, err error) {
 	return f, path, err
 }
 
-// MaxFile is the largest size of a configuration file, in bytes.
-const MaxFile = 4 << 20
+// ReadText reads an operand that names a text file; a dash means stdin.
+func (b *Base) ReadText(path string) (text []byte, name string, err error) {
+	in, name, err := b.Open(path)
+	if err != nil {
+		return nil, name, err
+	}
+	defer in.Close()
+	if text, err = textfile.Read(in); err != nil {
+		return nil, name, fmt.Errorf("read %s: %w", name, err)
+	}
+	return text, name, nil
+}
 
-// ReadFile reads an operand that names a file of at most limit bytes; a dash means stdin.
+// ReadFile reads an operand that names a binary file of at most limit bytes; a dash means stdin.
 func (b *Base) ReadFile(path string, limit int) (text []byte, name string, err error) {
 	in, name, err := b.Open(path)
 	if err != nil {

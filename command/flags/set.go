@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // ErrHelp means that the command line asks for help.
@@ -126,6 +127,9 @@ func (s *Set) Parse(args []string) ([]string, error) {
 				return nil, Misuse("option -%s needs a value: -%s=%s", name, name, s.placeholder[name])
 			}
 		}
+		if on, err := unit.ParseBool(value); err == nil && isBool(f) {
+			value = strconv.FormatBool(on)
+		}
 		if err := s.fs.Set(name, value); err != nil {
 			return nil, s.badValue(f, value, err)
 		}
@@ -197,6 +201,16 @@ func UnknownSubcommand(name string, below []string) error {
 func isBool(f *flag.Flag) bool {
 	b, ok := f.Value.(interface{ IsBoolFlag() bool })
 	return ok && b.IsBoolFlag()
+}
+
+// Choose replaces the value of an option by the choice that it means, or returns a UsageError.
+func Choose(value *string, option string, choices ...string) error {
+	var ok bool
+	if *value, ok = unit.Choose(*value, choices...); !ok {
+		last := len(choices) - 1
+		return Misuse("option -%s is %s or %s, not %q", option, strings.Join(choices[:last], ", "), choices[last], *value)
+	}
+	return nil
 }
 
 // Nearest returns the candidate that is most similar to a mistyped word, or "".

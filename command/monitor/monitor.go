@@ -30,10 +30,8 @@ func New(streams term.Streams) *Command {
 }
 
 func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error {
-	switch c.level {
-	case "trace", "debug", "info", "warn", "error":
-	default:
-		return flags.Misuse("option -log-level is trace, debug, info, warn or error, not %q", c.level)
+	if err := flags.Choose(&c.level, "log-level", "trace", "debug", "info", "warn", "error"); err != nil {
+		return err
 	}
 	log, err := client.Agent().Monitor(ctx, c.level)
 	if err != nil {

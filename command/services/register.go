@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"unicode/utf8"
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/api"
@@ -30,7 +31,7 @@ func NewRegister(streams term.Streams) *Register {
 }
 
 func (c *Register) run(ctx context.Context, client *api.Client, args []string) error {
-	text, name, err := c.ReadFile(args[0], flags.MaxFile)
+	text, name, err := c.ReadText(args[0])
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (c *Register) run(ctx context.Context, client *api.Client, args []string) e
 // parse reads the form of the API, which has a key "Name", or that of the configuration.
 func parse(name string, text []byte) ([]api.ServiceRegistration, error) {
 	var probe map[string]json.RawMessage
-	if json.Unmarshal(text, &probe) == nil && probe["Name"] != nil {
+	if json.Unmarshal(text, &probe) == nil && (probe["Name"] != nil || probe["name"] != nil) && utf8.Valid(text) {
 		dec := json.NewDecoder(bytes.NewReader(text))
 		dec.DisallowUnknownFields()
 		var one api.ServiceRegistration

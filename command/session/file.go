@@ -3,11 +3,12 @@ package session
 import (
 	"bufio"
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 // A file of sessions has one JSON object in each line: first a header, then the sessions as the
@@ -69,20 +70,16 @@ type reader struct {
 var errNoSessions = errors.New("this is not a file of sessions: `rondel session export` writes one")
 
 func newReader(from io.Reader) (*reader, error) {
-	r := &reader{from: bufio.NewReader(from)}
-	if r.beginsWith("\x1f\x8b") {
-		plain, err := gzip.NewReader(r.from)
-		if err != nil {
-			return nil, fmt.Errorf("decompress the file: %w", err)
-		}
-		r.from = bufio.NewReader(plain)
-	}
-	if r.beginsWith("\xff\xfe") || r.beginsWith("\xfe\xff") || r.beginsWith("{\x00") || r.beginsWith("\x00{") {
+	plain, err := textfile.Stream(from)
+	if errors.Is(err, textfile.ErrUTF16) {
 		// The shell that has converted it may have changed characters, too.
-		return nil, errors.New("the file is in UTF-16, as PowerShell's > writes it: export again with the file's name as the argument, or convert it to UTF-8")
+		err = fmt.Errorf("%w, as PowerShell's > writes it: export again with the file's name as the argument, or convert it to UTF-8", err)
 	}
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{from: plain}
 	text, err := r.read()
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	var h header
 	switch {
 	case errors.Is(err, io.EOF):
@@ -95,11 +92,6 @@ func newReader(from io.Reader) (*reader, error) {
 		return nil, fmt.Errorf("a newer version of rondel has written this file (format %d): use that version", h.Version)
 	}
 	return r, nil
-}
-
-func (r *reader) beginsWith(text string) bool {
-	start, _ := r.from.Peek(len(text)) // read reports errors
-	return string(start) == text
 }
 
 // errLine means that one line is not what it should be. The following ones can still be read.

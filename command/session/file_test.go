@@ -44,7 +44,7 @@ func TestFile_errorsNameTheLine(t *testing.T) {
 	lines := strings.SplitAfter(whole, "\n")
 	for text, want := range map[string]string{
 		"":                                       "the file is empty",
-		"PK\x03\x04":                             "`rondel session export` writes one",
+		"PK\x03\x04":                             "compressed with zip",
 		strings.Repeat("x", maxLine+1):           "`rondel session export` writes one",
 		strings.Replace(whole, ":2}", ":3}", 1):  "a newer version",
 		strings.Join(lines[:3], ""):              "cut off after line 3",

@@ -75,8 +75,8 @@ type view struct {
 }
 
 func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error {
-	if c.column() == nil {
-		return flags.Misuse("-sort=%s: want name, requests, errors, time, sessions or cpu", c.by)
+	if err := flags.Choose(&c.by, "sort", "name", "requests", "errors", "time", "sessions", "cpu"); err != nil {
+		return err
 	}
 	out, isTerminal := c.Out.(*os.File)
 	if c.once || c.JSON() || !isTerminal || !xterm.IsTerminal(int(out.Fd())) {

@@ -5,9 +5,10 @@ import (
 	"crypto/x509"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/rondel-project/rondel/api/pemfile"
 )
 
 // tlsMode is what an address demands of a connection to MySQL. Each demands more than the one
@@ -99,17 +100,13 @@ func verifyChain(roots *x509.CertPool) func(tls.ConnectionState) error {
 func certificates(ca, cert, key string) (*tls.Config, error) {
 	cfg := &tls.Config{}
 	if ca != "" {
-		text, err := os.ReadFile(ca)
-		if err != nil {
+		var err error
+		if cfg.RootCAs, _, err = pemfile.Authorities(ca); err != nil {
 			return nil, fmt.Errorf("ssl-ca: %w", err)
-		}
-		cfg.RootCAs = x509.NewCertPool()
-		if !cfg.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("ssl-ca: %s has no certificate in PEM form", ca)
 		}
 	}
 	if cert != "" {
-		pair, err := tls.LoadX509KeyPair(cert, key)
+		pair, err := pemfile.KeyPair(cert, key)
 		if err != nil {
 			return nil, fmt.Errorf("ssl-cert and ssl-key: %w", err)
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // Report receives an option that breaks a rule, its value, and the rule, which
@@ -22,6 +24,23 @@ func Check(v reflect.Value, path string, report Report) {
 		}
 		if alternatives := strings.Split(f.rule, "|"); !slices.ContainsFunc(alternatives, func(a string) bool { return matches(value, a) }) {
 			report(Join(path, f.Name), value.Interface(), "must be "+describe(alternatives, value.Kind() == reflect.String))
+		}
+	}
+}
+
+// Respell gives each option with a choice of words the spelling of its rule, in the struct v and
+// in its blocks. A value that means none of the words stays, for Check to report.
+func Respell(v reflect.Value) {
+	for _, f := range Fields(v.Type()) {
+		switch value := f.In(v); {
+		case f.Kind != Attribute:
+			for i := range value.Len() {
+				Respell(value.Index(i))
+			}
+		case f.rule != "" && value.Kind() == reflect.String:
+			if word, _ := unit.Choose(value.String(), strings.Split(f.rule, "|")...); word != value.String() {
+				value.SetString(word)
+			}
 		}
 	}
 }

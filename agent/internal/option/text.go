@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/rondel-project/rondel/internal/unit"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // Set stores text in the field of an option. Values from all sources pass
@@ -63,12 +63,11 @@ func parse(out reflect.Value, text string) error {
 	case reflect.String:
 		out.SetString(text)
 	case reflect.Bool:
-		if text != "true" && text != "false" {
-			return errors.New("must be true or false")
-		}
-		out.SetBool(text == "true")
+		on, err := unit.ParseBool(text)
+		out.SetBool(on)
+		return err
 	case reflect.Int:
-		n, err := strconv.ParseInt(text, 10, 32)
+		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 32)
 		if err != nil {
 			return errors.New("must be a whole number")
 		}

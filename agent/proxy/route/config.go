@@ -11,6 +11,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // Config is everything about the proxy that a reload can change. It is never changed
@@ -49,8 +50,8 @@ const (
 
 // UnmarshalText reads an element of Options.Compress.
 func (c *Coding) UnmarshalText(text []byte) error {
-	switch *c = Coding(text); *c {
-	case Zstd, Brotli, Gzip:
+	var known bool
+	if *c, known = unit.Choose(string(text), Zstd, Brotli, Gzip); known {
 		return nil
 	}
 	return errors.New(`must be a list of "zstd", "br" and "gzip"`)
@@ -173,7 +174,8 @@ func (k HashKey) String() string {
 func (k *HashKey) UnmarshalText(text []byte) error {
 	from, name, named := strings.Cut(string(text), ":")
 	valid := false
-	switch HashSource(from) {
+	source, _ := unit.Choose(from, HashPath, HashClientIP, HashHeader, HashCookie, HashQuery)
+	switch source {
 	case HashPath, HashClientIP, HashNothing:
 		valid = !named
 	case HashHeader, HashCookie:
@@ -184,7 +186,7 @@ func (k *HashKey) UnmarshalText(text []byte) error {
 	if !valid {
 		return errors.New(hashForms)
 	}
-	*k = HashKey{From: HashSource(from), Name: name}
+	*k = HashKey{From: source, Name: name}
 	return nil
 }
 
@@ -264,17 +266,6 @@ func (s *Sticky) Marker() string {
 
 // SameSite is the attribute of that name: "Lax", "Strict" or "None".
 type SameSite string
-
-// UnmarshalText reads the attribute in any case.
-func (s *SameSite) UnmarshalText(text []byte) error {
-	*s = SameSite(text)
-	for _, known := range []SameSite{"Lax", "Strict", "None"} {
-		if strings.EqualFold(string(text), string(known)) {
-			*s = known
-		}
-	}
-	return nil
-}
 
 // Retry says when a request is sent again, and bounds the attempts.
 type Retry struct {

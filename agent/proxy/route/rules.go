@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
-	"github.com/rondel-project/rondel/internal/unit"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // Validate returns every rule that the configuration breaks.

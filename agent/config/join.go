@@ -109,7 +109,7 @@ func (l *loader) peers(option string, texts []string, port int) []string {
 	for _, text := range texts {
 		peer, ok := peerAddress(text, port)
 		if !ok {
-			l.fail(option, text, `must be a host name or an address, with a port or without, as in "10.0.0.11", "web1:8701" or "[2001:db8::1]:8701"`)
+			l.fail(option, text, `must be a host name or an address, with a port or without, as in "10.0.0.11", "web1:8701" or "[2001:db8::1]:8701", or an SRV name without a port, as in "_gossip._tcp.example.com"`)
 			continue
 		}
 		out = append(out, peer)
@@ -118,6 +118,9 @@ func (l *loader) peers(option string, texts []string, port int) []string {
 }
 
 func peerAddress(text string, port int) (string, bool) {
+	if option.IsSRV(text) { // its records have the ports
+		return text, true
+	}
 	withPort := func(host string) string {
 		if strings.Contains(host, ":") {
 			host = "[" + host + "]"

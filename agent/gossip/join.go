@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/member"
 )
 
@@ -33,7 +34,7 @@ var ErrAddress = fault.New(fault.ErrInvalid, errors.New("not an address"))
 
 var errNotSeen = errors.New("it responds but does not list this agent")
 
-// Join joins the agents at the given addresses: host, host:port, [v6]:port, v6, or
+// Join joins the agents at the given addresses: host, host:port, [v6]:port, v6, an SRV name, or
 // several of these separated by commas. Each address of each name is dialled, three at a
 // time; one that does not respond delays the others by two seconds at most. It returns how
 // many list this agent now, and an error for each other one. With ErrNameTaken among them
@@ -201,6 +202,9 @@ func resolve(ctx context.Context, by Resolver, addrs []string, self netip.AddrPo
 }
 
 func resolveOne(ctx context.Context, by Resolver, text string) ([]netip.AddrPort, error) {
+	if option.IsSRV(text) {
+		return resolveSRV(ctx, by, text)
+	}
 	host, port, err := splitAddr(text, defaultPort)
 	if err != nil {
 		return nil, err
@@ -211,6 +215,10 @@ func resolveOne(ctx context.Context, by Resolver, text string) ([]netip.AddrPort
 		}
 		return []netip.AddrPort{netip.AddrPortFrom(a.Unmap(), port)}, nil
 	}
+	return resolveHost(ctx, by, host, port)
+}
+
+func resolveHost(ctx context.Context, by Resolver, host string, port uint16) ([]netip.AddrPort, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	ips, err := by.LookupNetIP(ctx, "ip", host)

@@ -1,6 +1,9 @@
 package version
 
-import "runtime"
+import (
+	"runtime"
+	"runtime/debug"
+)
 
 // Release is the version of the source tree. The part behind the dash is empty in a
 // release.
@@ -21,7 +24,13 @@ type Info struct {
 }
 
 // Get returns the version of this binary.
-func Get() Info { return Info{Version: Release, Commit: commit, Date: date, Go: runtime.Version()} }
+func Get() Info {
+	info := Info{Version: Release, Commit: commit, Date: date, Go: runtime.Version()}
+	if build, ok := debug.ReadBuildInfo(); ok && commit == "" {
+		info.Commit, info.Date = source(build)
+	}
+	return info
+}
 
 // String returns one line for people: "rondel v0.1.0-dev (abc1234)".
 func (i Info) String() string {

@@ -148,6 +148,8 @@ func supervise(a Agent, r *reloader, log hclog.Logger, signals <-chan os.Signal)
 	defer stopNow()
 	ended := make(chan error, 1)
 	go func() { ended <- a.Run(ctx) }()
+	// The ports are open. Waiting for the cluster would block the start of its first machine.
+	notify(log, "READY=1")
 
 	var stopping time.Time // since when; zero: not yet
 	stopped := make(chan error, 1)
@@ -168,6 +170,7 @@ func supervise(a Agent, r *reloader, log hclog.Logger, signals <-chan os.Signal)
 				return errors.New("stopped before all sessions were handed over")
 			default:
 				stopping = time.Now()
+				notify(log, "STOPPING=1")
 				log.Info("signal received, stopping; a second one stops immediately", "signal", s.String())
 				go func() {
 					ctx, cancel := context.WithTimeout(ctx, r.drain()+stopTimeout)

@@ -88,13 +88,18 @@ BENCH_FLAGS   = -bin bin/rondel-bench -report='$(REPORT)'
 BENCH_STORE   = $(BENCH_COMMAND) ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' \
 	REPORT='$(abspath $(REPORT))' $(GO) test ./scripts/bench/sessions -vet=off -run '^$$' -benchtime 1x -timeout 1h -bench
 
-.PHONY: bench-build bench-memory
+.PHONY: bench-build bench-memory bench-page
 bench-build:
 	$(GO) build -buildvcs=false -o bin/rondel-bench .
 
 chaos: bench-build ## cause faults among five agents in network namespaces while clients write (as root); ROUNDS (5, each of 12 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
 	@scripts/setup-chaos.sh
 	$(BENCH_COMMAND) $(GO) run ./scripts/chaos $(BENCH_FLAGS) -rounds=$(ROUNDS) -fault='$(or $(FAULT),.)' -mode='$(or $(MODE),.)' -keep='$(KEEP)' -results='$(RESULTS)'
+
+bench-page: setup bench-build ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
+	@scripts/setup-chaos.sh
+	@GO="$(GO)" scripts/setup-bench-proxy.sh
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(or $(ONLY),.)' -profile='$(PROFILE)' -against='$(AGAINST)'
 
 bench-sessions: setup ## compare the session API with Redis and two replicas; ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
 	$(BENCH_STORE) '^Benchmark($(if $(ONLY),Peers,Peers|Growth))$$'

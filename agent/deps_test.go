@@ -30,7 +30,7 @@ api/sessions: api
 api/sessions/gorilla: api/sessions
 examples/go: api/sessions
 scripts/apps:
-scripts/bench/*: internal/agents scripts/bench/load scripts/bench/peers scripts/bench/report
+scripts/bench/*: internal/agents internal/lan scripts/bench/load scripts/bench/peers scripts/bench/report
 scripts/chaos: api internal/agents scripts/bench/report
 scripts/man: command
 scripts/clients/cluster: command command/term internal/agents

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"golang.org/x/sync/errgroup"
+)
+
+// probes is the number of keys that are read, and of those that are written. With so many, the
+// frozen agent owns some of both.
+const probes = 48
+
+// measureFrozen freezes another agent in each round.
+func (b *bench) measureFrozen(ctx context.Context, name string, s *site) error {
+	var reads, writes []float64
+	for round := range b.rounds {
+		if err := s.awaitHealthy(ctx); err != nil {
+			return err
+		}
+		waits, err := s.freeze(round % len(s.hosts))
+		if err != nil {
+			return err
+		}
+		reads, writes = append(reads, slices.Max(waits[:probes])), append(writes, slices.Max(waits[probes:]))
+	}
+	b.results.addFrozen(name+": "+s.name, reads, writes)
+	return nil
+}
+
+// freeze stops the agent of a host. At the other hosts it then reads and writes keys for two seconds, and
+// returns the longest wait for each key in seconds: first the reads, then the writes.
+func (s *site) freeze(victim int) ([]float64, error) {
+	others := slices.Delete(slices.Clone(s.hosts), victim, victim+1)
+	conns := make([]redis.Conn, 2*probes)
+	for i := range conns {
+		conn, err := redis.Dial("tcp", redisPort, redis.DialContextFunc(others[i%len(others)].Dial), redis.DialReadTimeout(time.Minute))
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = conn.Close() }()
+		conns[i] = conn
+		if err := probe(conn, i, true); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.servers[victim].Signal(syscall.SIGSTOP); err != nil {
+		return nil, err
+	}
+	var group errgroup.Group
+	waits, end := make([]float64, len(conns)), time.Now().Add(2*time.Second)
+	for i, conn := range conns {
+		group.Go(func() (err error) {
+			for ; err == nil && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+				began := time.Now()
+				err = probe(conn, i, i >= probes)
+				waits[i] = max(waits[i], time.Since(began).Seconds())
+			}
+			return err
+		})
+	}
+	return waits, errors.Join(group.Wait(), s.servers[victim].Signal(syscall.SIGCONT))
+}
+
+func probe(conn redis.Conn, i int, write bool) (err error) {
+	key := fmt.Sprint("probe:", i)
+	if write {
+		_, err = conn.Do("SET", key, time.Now().UnixNano(), "EX", sessionTTL)
+	} else {
+		_, err = redis.Int64(conn.Do("GET", key)) // a missing key is an error
+	}
+	return err
+}

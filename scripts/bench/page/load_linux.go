@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/rondel-project/rondel/scripts/bench/peers"
+)
+
+// load is a number of users, each of whom asks for the next page as soon as they have one.
+type load struct {
+	name  string
+	users int
+}
+
+// measure lets the sites take turns under a load, after a warm-up.
+func (b *bench) measure(ctx context.Context, l load, sites []*site) error {
+	samples := make([]samples, len(sites))
+	for round := range 1 + b.rounds {
+		for i, s := range sites {
+			var err error
+			if round == 0 {
+				_, err = s.browse(ctx, l.users, time.Second)
+			} else {
+				err = b.round(ctx, l, s, &samples[i])
+			}
+			if err == nil && round == b.rounds && b.profile != "" {
+				err = b.record(ctx, l, s)
+			}
+			if err != nil {
+				return fmt.Errorf("%s, %d users: %w", s.name, l.users, err)
+			}
+		}
+	}
+	for i, s := range sites {
+		b.results.addPage(l.name+": "+s.name, &samples[i], &samples[0])
+	}
+	return nil
+}
+
+func (b *bench) round(ctx context.Context, l load, s *site, into *samples) error {
+	servers, others, err := s.cpuTime()
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	latencies, err := s.browse(ctx, l.users, b.length)
+	if err != nil {
+		return err
+	}
+	seconds, pages := time.Since(began).Seconds(), float64(len(latencies))
+	serversAfter, othersAfter, err := s.cpuTime()
+	into.cpu = append(into.cpu, float64((serversAfter-servers).Microseconds())/pages)
+	into.latency = append(into.latency, median(latencies))
+	into.rate = append(into.rate, pages/seconds)
+	b.results.others = append(b.results.others, (othersAfter-others).Seconds()/seconds)
+	return err
+}
+
+// cpuTime returns the CPU time of the site's servers, and of all processes that belong to neither
+// the site nor its users.
+func (s *site) cpuTime() (servers, others time.Duration, err error) {
+	var measured []int
+	for _, p := range s.servers {
+		measured = append(measured, p.Pid)
+	}
+	all := []int{os.Getpid()}
+	for _, h := range s.hosts {
+		for _, p := range h.processes {
+			all = append(all, p.Pid)
+		}
+	}
+	servers, errServers := peers.CPU(measured)
+	own, errOwn := peers.CPU(all)
+	busy, err := peers.Busy()
+	return servers, busy - own, errors.Join(errServers, errOwn, err)
+}
+
+// browse returns the latency of each page in milliseconds.
+func (s *site) browse(ctx context.Context, users int, d time.Duration) ([]float64, error) {
+	group, ctx := errgroup.WithContext(ctx)
+	latencies, end := make([][]float64, users), time.Now().Add(d)
+	for i := range users {
+		group.Go(func() (err error) {
+			for more := true; more && err == nil; more = time.Now().Before(end) {
+				b, began := <-s.browsers, time.Now()
+				err = errors.Join(b.view(), ctx.Err())
+				latencies[i] = append(latencies[i], time.Since(began).Seconds()*1000)
+				s.browsers <- b
+			}
+			return err
+		})
+	}
+	err := group.Wait()
+	return slices.Concat(latencies...), err
+}
+
+// record profiles the site's servers in a round of its own, since perf costs CPU time.
+func (b *bench) record(ctx context.Context, l load, s *site) error {
+	if err := os.MkdirAll(b.profile, 0o755); err != nil {
+		return err
+	}
+	var pids []string
+	for _, p := range s.servers {
+		pids = append(pids, strconv.Itoa(p.Pid))
+	}
+	file := filepath.Join(b.profile, strings.NewReplacer(" + ", "-", " ", "-", ",", "").Replace(l.name+" "+s.name)+".perf")
+	perf := exec.CommandContext(ctx, "perf", "record", "-q", "-F", "1999", "-g", "-o", file, "-p", strings.Join(pids, ","), "--", "sleep", fmt.Sprint(b.length.Seconds()))
+	perf.Stderr = os.Stderr
+	if err := perf.Start(); err != nil {
+		return err
+	}
+	_, err := s.browse(ctx, l.users, b.length)
+	return errors.Join(err, perf.Wait())
+}

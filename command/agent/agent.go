@@ -129,7 +129,6 @@ func (c *Command) run(signals <-chan os.Signal) (err error) {
 	}
 	r.attach(a)
 	PaceCollector()
-	paceScheduler()
 
 	remove, err := writePidFile(cfg.Node.PidFile)
 	if err != nil {

@@ -27,7 +27,7 @@ type Pool struct {
 
 // NewPool returns a pool whose loops have these options.
 func NewPool(o Options) *Pool {
-	if o.Loops <= 0 { // not in start: an idle agent uses only one processor
+	if o.Loops <= 0 {
 		o.Loops = max(1, min(maxLoops, runtime.GOMAXPROCS(0)/2))
 	}
 	return &Pool{o: o}

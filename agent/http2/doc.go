@@ -16,8 +16,6 @@
 //     write waits for room. Reads and writes have deadlines, as on a socket.
 //   - Trailers of responses are forwarded, announced or not. Those of requests are checked
 //     and dropped, as with HTTP/1.1.
-//   - The head of a response waits for the beginning of its body, but not for long: see
-//     headWait.
 //   - After the peer has reset a stream, the next read or write returns an error. Closing
 //     an in-memory connection before the end of a message resets its stream.
 //   - [ErrUnprocessed] marks a request that the instance has certainly not processed.

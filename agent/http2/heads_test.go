@@ -13,10 +13,10 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// The head of a response waits for the beginning of its body, but not for long.
-func TestClient_headAndBodyInOnePiece(t *testing.T) {
+// The headers of a response are passed on at once, whenever its body follows.
+func TestClient_headersDoNotWaitForTheBody(t *testing.T) {
 	t.Parallel()
-	for body, want := range map[time.Duration]string{headWait / 2: "hello", time.Hour: ""} {
+	for _, body := range []time.Duration{time.Millisecond, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			var all sync.WaitGroup
@@ -46,7 +46,7 @@ func TestClient_headAndBodyInOnePiece(t *testing.T) {
 			io.WriteString(nc, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")
 			began, buf := time.Now(), make([]byte, 1<<10)
 			n, err := nc.Read(buf)
-			if took := time.Since(began); err != nil || !strings.HasPrefix(string(buf[:n]), "HTTP/1.1 200") || !strings.Contains(string(buf[:n]), want) || took > 2*headWait {
+			if took := time.Since(began); err != nil || !strings.HasPrefix(string(buf[:n]), "HTTP/1.1 200") || took > 0 {
 				t.Errorf("with the body %v after the head: %q after %v, %v", body, buf[:n], took, err)
 			}
 			nc.Close()

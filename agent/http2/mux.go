@@ -74,7 +74,6 @@ type mux struct {
 	writing    bool
 	urgent     bool // writes get a short deadline
 	loopState
-	heads         heads
 	enc           encoder
 	sendWindow    int64 // for sent bodies
 	frameSize     int   // of the largest frame that the peer accepts

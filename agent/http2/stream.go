@@ -98,12 +98,8 @@ func (s *stream) respond(b *block) error {
 		return nil
 	}
 	s.p.in, s.hasHead = in, !interim
-	switch {
-	case b.End:
+	if b.End {
 		s.endReceiveLocked()
-	case !interim:
-		s.m.holdHeadLocked(s)
-		return nil
 	}
 	s.p.wakeLocked(&s.p.rd)
 	return nil

@@ -67,11 +67,13 @@ func TestServer_idleInALoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &loopConn{in: http2.ClientPreface + "\x00\x00\x00\x04\x00\x00\x00\x00\x00", wake: make(chan struct{}, 1)}
 		shrunk := 0
-		s := NewServer(c, ServerOptions{Head: 1 << 10, Streams: 1, Header: time.Hour, Idle: time.Hour, Write: time.Hour, Loop: c, OnIdle: func() { shrunk++ }})
+		s := NewServer(c, ServerOptions{Head: 1 << 10, Streams: 1, Header: time.Hour, Idle: time.Hour, Write: time.Hour, Loop: c})
 		end := time.After(time.Minute)
 		for {
 			if err := s.Run(); !paused(err) {
 				t.Fatal(err)
+			} else if err == ErrIdle {
+				shrunk++
 			}
 			select {
 			case <-c.wake:

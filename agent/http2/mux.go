@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/rondel-project/rondel/agent/internal/buffers"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
@@ -130,7 +129,6 @@ func (m *mux) shrinkLocked() {
 	m.newFramer()
 	m.in.shrink()
 	m.block.Free()
-	buffers.Free(m.block.dec, "buf", "saveBuf")
 	m.enc.section, m.enc.entry = nil, nil
 	m.streams, m.blocked = map[uint32]*stream{}, map[*pipe]struct{}{} // there are none
 	m.spare = nil

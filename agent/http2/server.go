@@ -50,8 +50,6 @@ type ServerOptions struct {
 	Serve func(net.Conn)
 	// TooLarge is called with the size of a header section over the limit.
 	TooLarge func(size int)
-	// OnIdle is called by the connection's reader when there was no request for a while.
-	OnIdle func()
 }
 
 // Server is one HTTP/2 connection from a client. Its methods may be called
@@ -311,9 +309,6 @@ func (s *Server) shrinkLocked(m *mux) {
 	if s.timerRuns { // Run has set it, and nothing has arrived
 		s.timer.Stop()
 		s.timerRuns = false
-	}
-	if s.opt.OnIdle != nil {
-		s.opt.OnIdle()
 	}
 }
 

@@ -48,7 +48,8 @@ func steadyMemory(t *testing.T, span time.Duration) (used int) {
 	return used
 }
 
-// The memory of an idle connection does not depend on its earlier requests.
+// The memory of an idle connection does not depend on its earlier requests, except for the buffers
+// that crypto/tls and HPACK keep.
 func TestMemory_idleConnections(t *testing.T) {
 	const n = 150
 	lender := httptest.NewTLSServer(nil)
@@ -59,7 +60,7 @@ func TestMemory_idleConnections(t *testing.T) {
 		most int
 		r    *rig
 		idle []int
-	}{{name: "plain", most: 1 << 10}, {name: "TLS", alpn: "http/1.1", most: 15 << 10}, {name: "HTTP/2 over TLS", alpn: "h2", most: 15 << 10}}
+	}{{name: "plain", most: 1 << 10}, {name: "TLS", alpn: "http/1.1", most: 48 << 10}, {name: "HTTP/2 over TLS", alpn: "h2", most: 64 << 10}}
 	a := startApp(t, "a1", echo("a1"))
 	for _, k := range kinds {
 		ln := listen(t)

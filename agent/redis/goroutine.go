@@ -1,12 +1,9 @@
 package redis
 
 import (
-	"crypto/tls"
 	"errors"
 	"os"
 	"time"
-
-	"github.com/rondel-project/rondel/agent/internal/buffers"
 )
 
 // firstRead is the size of the buffer in which a connection with a goroutine waits.
@@ -35,9 +32,6 @@ func (c *Conn) serve() {
 func (c *Conn) await() {
 	if c.in == nil {
 		c.in = make([]byte, firstRead)
-		if t, ok := c.nc.(*tls.Conn); ok {
-			buffers.Free(t, "input", "rawInput", "hand")
-		}
 	}
 	if !c.makeSpace() {
 		return

@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync"
 
-	"github.com/rondel-project/rondel/agent/internal/buffers"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -21,7 +20,6 @@ var errUnread = errors.New("the other side does not read the answers of TLS")
 type Conn struct {
 	*tls.Conn
 	records *records
-	shrunk  bool // since the last read
 }
 
 // Server returns the side of the server.
@@ -34,12 +32,6 @@ func Server(nc net.Conn, config *tls.Config) *Conn {
 func Client(nc net.Conn, config *tls.Config) *Conn {
 	r := &records{Conn: nc}
 	return &Conn{Conn: tls.Client(r, config), records: r}
-}
-
-// Read implements net.Conn.
-func (c *Conn) Read(b []byte) (int, error) {
-	c.shrunk = false
-	return c.Conn.Read(b)
 }
 
 // Write implements net.Conn. If the connection below does not wait, it can return ErrAgain
@@ -78,15 +70,6 @@ func (c *Conn) Unsent() int {
 	c.records.mu.Lock()
 	defer c.records.mu.Unlock()
 	return len(c.records.rest)
-}
-
-// Shrink frees what TLS keeps of the handshake and of the largest record received, about
-// 20 KiB. Only the reader may call it.
-func (c *Conn) Shrink() {
-	if !c.shrunk {
-		c.shrunk = true
-		buffers.Free(c.Conn, "input", "rawInput", "hand")
-	}
 }
 
 // pool has buffers for collected records, as *[]byte.

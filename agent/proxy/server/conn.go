@@ -15,7 +15,6 @@ import (
 	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/http3"
 	"github.com/rondel-project/rondel/agent/internal/contain"
-	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
@@ -209,13 +208,6 @@ func (c *conn) answer(resume func() (keep bool)) (keep bool) {
 // begin answers a request that was only read so far.
 func (c *conn) begin() (keep bool) {
 	return c.x.Begin(&c.Client).Serve()
-}
-
-// shrink frees memory of TLS. Only the goroutine that reads may call it.
-func (c *conn) shrink() {
-	if t, ok := c.In.Conn.(*tlsconn.Conn); ok {
-		t.Shrink()
-	}
 }
 
 // refuse answers a request that could not be read, unless the client has just left or

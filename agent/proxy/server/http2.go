@@ -56,7 +56,6 @@ func (c *conn) startHTTP2(begun string) {
 		Admit: c.admitStream, Release: c.Peer.RemoveStream,
 		Header: cfg.Timeouts.Header, Idle: cfg.Timeouts.Idle, Write: cfg.Timeouts.Body,
 		Serve:    func(stream net.Conn) { s.start(c.newStream(stream, c.Peer)) },
-		OnIdle:   c.shrink,
 		TooLarge: func(size int) { c.logTooLarge(cfg, size) },
 	}
 	if c.mux != nil {

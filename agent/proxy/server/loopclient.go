@@ -9,7 +9,6 @@ import (
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
-	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
@@ -32,9 +31,6 @@ const (
 // maxReads is how often a connection reads through TLS before others get their turn. Each read can
 // return a single byte, after several changes of keys.
 const maxReads = 32
-
-// restAfter is how long a client has had no request when the memory that TLS needs for one is freed.
-const restAfter = time.Second
 
 // loopClient is a client in an event loop: an HTTP/1 connection, or a stream of an HTTP/2 connection
 // (see loopMux). The loop's lock guards it. As a net.Conn, for the http1.Conn above it, it does not wait.
@@ -246,8 +242,6 @@ func (c *loopClient) sweep(now time.Time, t *route.Timeouts) {
 	case c.state == reading:
 		if waits > t.Idle || !c.served && waits > t.Header {
 			c.end()
-		} else if secure, ok := c.via.(*tlsconn.Conn); ok && waits > restAfter {
-			secure.Shrink()
 		}
 	case c.state == blocked:
 		if waits > t.Body {

@@ -9,7 +9,6 @@ import (
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
-	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 
@@ -132,12 +131,6 @@ func (t *Tunnel) sweep(now time.Time) {
 		t.since = now
 	case now.Sub(t.since) > t.Idle:
 		t.end(accesslog.EndIdle)
-	default:
-		for i := range t.ends {
-			if secure, ok := t.ends[i].conn.(*tlsconn.Conn); ok {
-				secure.Shrink()
-			}
-		}
 	}
 }
 

@@ -154,6 +154,11 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	a.Services, err = services.New(services.Options{
 		Self: a.dir.ID, Address: a.Cluster.Gossip.Self().Addr.String(), Config: &a.config, Catalog: all, Others: a.Cluster.Gossip,
 		Members: roster.Targets, Log: log,
+		OwnSockets: func() []string { return []string{a.API.Socket, cfg.Redis.Socket} },
+		IsMixed: func() bool {
+			t := a.Sessions.View().Table
+			return t.Epoch > 0 && !t.Speaks(member.Protocol3)
+		},
 	})
 	if err != nil {
 		return nil, err

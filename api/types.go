@@ -2,7 +2,10 @@ package api
 
 import (
 	"encoding/json"
+	"strconv"
+	"strings"
 	"time"
+	"unicode"
 )
 
 // Member is a member of the cluster, as the agent knows it.
@@ -79,7 +82,7 @@ type Snapshot struct {
 // with the agent beside it: by this API, or by a service block of the agent's
 // configuration, whose options the opt tags name.
 type ServiceRegistration struct {
-	ID      string `json:"ID,omitempty" opt:"-"` // default: NAME:PORT
+	ID      string `json:"ID,omitempty" opt:"-"` // default: see DefaultID
 	Name    string `json:"Name" opt:"name"`
 	Address string `json:"Address,omitempty" opt:"address"` // default: loopback, or the agent's address if it listens only there
 	Port    int    `json:"Port" opt:"port" rule:"1..65535"`
@@ -93,6 +96,23 @@ type ServiceRegistration struct {
 
 	Tags   []string       `json:"Tags,omitempty" opt:"tags"`
 	Checks []ServiceCheck `json:"Checks,omitzero" opt:"check"` // default: a TCP connection to Port; empty: none
+
+	// Socket is the path of a unix socket, instead of Address and Port.
+	Socket string `json:"Socket,omitempty" opt:"socket"`
+}
+
+// DefaultID returns the id of an instance that is registered without one: NAME:PORT, or
+// NAME:run-shop.sock for the socket /run/shop.sock.
+func (r ServiceRegistration) DefaultID() string {
+	if r.Socket == "" {
+		return r.Name + ":" + strconv.Itoa(r.Port)
+	}
+	return r.Name + ":" + strings.Map(func(c rune) rune {
+		if c <= unicode.MaxASCII && (unicode.IsLetter(c) || unicode.IsDigit(c)) || c == '.' || c == '_' {
+			return c
+		}
+		return '-'
+	}, strings.TrimPrefix(r.Socket, "/"))
 }
 
 // ServiceCheck is one health check of an instance: exactly one of HTTP, TCP
@@ -124,6 +144,7 @@ type Service struct {
 	Name    string `json:"Name"`
 	Address string `json:"Address"`
 	Port    int    `json:"Port"`
+	Socket  string `json:"Socket,omitempty"` // a unix socket; Port is 0 then
 	Weight  int    `json:"Weight"`
 	Backup  bool   `json:"Backup"`
 
@@ -180,6 +201,7 @@ type CatalogInstance struct {
 	Member  string `json:"Member"`
 	Address string `json:"Address"`
 	Port    int    `json:"Port"`
+	Socket  string `json:"Socket,omitempty"` // a unix socket; Port is 0 then
 	Weight  int    `json:"Weight"`
 	Backup  bool   `json:"Backup"`
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/load"
 	"github.com/rondel-project/rondel/agent/member"
 )
@@ -24,6 +25,9 @@ var ErrMalformed = errors.New("malformed record")
 
 const (
 	instanceFormat = 1
+	// ownAgentFormat adds the socket, for instances that need their own agent. An agent of
+	// Protocol2 rejects it, and so never sends them HTTP over TCP.
+	ownAgentFormat = 2
 	memberFormat   = 1
 
 	maxWordLen = 16
@@ -58,8 +62,16 @@ func encodeInstance(i Instance) []byte {
 	if !i.Drain.Until.IsZero() {
 		until = uint64(max(i.Drain.Until.Unix(), 1))
 	}
-	return binary.AppendUvarint(b, until)
+	b = binary.AppendUvarint(b, until)
+	if i.NeedsOwnAgent() {
+		b[0] = ownAgentFormat
+		b = codec.AppendBytes(b, i.Socket)
+	}
+	return b
 }
+
+// NeedsProtocol3 reports whether agents of Protocol2 cannot read the record of an instance.
+func NeedsProtocol3(record []byte) bool { return len(record) > 0 && record[0] == ownAgentFormat }
 
 // decoder reads records.
 type decoder struct{ *codec.Reader }
@@ -80,7 +92,8 @@ func (d decoder) float32() float32 {
 
 func decodeInstance(b []byte) (Instance, error) {
 	d := decoder{codec.NewReader(b)}
-	if d.Byte() != instanceFormat {
+	format := d.Byte()
+	if format != instanceFormat && format != ownAgentFormat {
 		return Instance{}, ErrMalformed
 	}
 	i := Instance{ID: d.String(maxIDLen), Name: d.String(maxNameLen), Address: d.String(253)}
@@ -107,7 +120,11 @@ func decodeInstance(b []byte) (Instance, error) {
 	if until := d.Uvarint(); until > 0 {
 		i.Drain.Until = time.Unix(int64(min(until, maxUnix)), 0)
 	}
-	if d.Err() != nil || i.ID == "" || i.Name == "" || i.Port == 0 || i.Address != "" && !isHost(i.Address) {
+	if format == ownAgentFormat {
+		i.Socket = d.String(endpoint.MaxPath)
+	}
+	listens := i.Socket == "" && i.Port != 0 || isSocket(i.Socket)
+	if d.Err() != nil || i.ID == "" || i.Name == "" || !listens || i.Address != "" && !isHost(i.Address) {
 		return Instance{}, ErrMalformed
 	}
 	i.updateHealth()

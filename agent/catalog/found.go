@@ -29,7 +29,7 @@ func (l *Local) Found(r api.ServiceRegistration) string {
 	return ""
 }
 
-// listensAs reports whether the instance exists, and is registered with the address and port of r.
+// listensAs reports whether the instance exists, and is registered with the address, port and socket of r.
 func (o *localInstance) listensAs(r api.ServiceRegistration) bool {
-	return o != nil && o.reg.Address == r.Address && o.reg.Port == r.Port
+	return o != nil && o.reg.Address == r.Address && o.reg.Port == r.Port && o.reg.Socket == r.Socket
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"net"
 	"strconv"
 	"time"
@@ -25,6 +26,8 @@ const (
 	HTTPS = "https" // HTTP/1.1 over TLS
 	H2    = "h2"    // HTTP/2 over TLS
 	H2C   = "h2c"   // HTTP/2 without TLS, with prior knowledge
+
+	FastCGI = "fastcgi"
 )
 
 func worse(a, b Health) bool { return rank(a) > rank(b) }
@@ -64,6 +67,7 @@ type Instance struct {
 	Name       string // of the service
 	Address    string // never empty in a Snapshot
 	Port       int
+	Socket     string // a unix socket, instead of Address and Port
 	Weight     int
 	Backup     bool
 
@@ -86,8 +90,14 @@ type Instance struct {
 	Reason string // why Health is not passing
 }
 
-// Addr is where the instance listens.
-func (i Instance) Addr() string { return net.JoinHostPort(i.Address, strconv.Itoa(i.Port)) }
+// Addr is where the instance listens: HOST:PORT, or the path of its socket.
+func (i Instance) Addr() string {
+	return cmp.Or(i.Socket, net.JoinHostPort(i.Address, strconv.Itoa(i.Port)))
+}
+
+// NeedsOwnAgent reports whether only the instance's agent can connect to it, wherever the others
+// run: sockets and scripts are in that agent's file system.
+func (i Instance) NeedsOwnAgent() bool { return i.Socket != "" || i.Protocol == FastCGI }
 
 // OnLoopback reports whether only its own machine can connect to the instance.
 func (i Instance) OnLoopback() bool { return loopback(i.Address) }

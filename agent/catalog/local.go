@@ -193,13 +193,13 @@ func renew(o *localInstance, r api.ServiceRegistration) *localInstance {
 		n.found = ""
 	}
 	unchecked := Critical
-	if o != nil && len(o.checks) > 0 && o.reg.Address == r.Address && o.reg.Port == r.Port &&
+	if o.listensAs(r) && len(o.checks) > 0 &&
 		!slices.ContainsFunc(o.checks, func(c CheckState) bool { return c.Health == Critical }) {
 		unchecked = Passing // a healthy instance stays in service while its new checks begin
 	}
 	n.checks = make([]CheckState, len(r.Checks))
 	for i := range r.Checks {
-		if o != nil && i < len(o.checks) && i < len(o.reg.Checks) && o.reg.Checks[i] == r.Checks[i] && o.reg.Address == r.Address && o.reg.Port == r.Port {
+		if o.listensAs(r) && i < len(o.checks) && i < len(o.reg.Checks) && o.reg.Checks[i] == r.Checks[i] {
 			n.checks[i] = o.checks[i]
 			continue
 		}
@@ -274,7 +274,7 @@ func (l *Local) change(id string, f func(*localInstance) (*localInstance, error)
 		return nil
 	}
 	// Checks and load may have changed during the write.
-	if cur := l.own[id]; cur != nil && o != nil && slices.Equal(cur.reg.Checks, n.reg.Checks) && cur.reg.Port == n.reg.Port && cur.reg.Address == n.reg.Address {
+	if cur := l.own[id]; cur != nil && o != nil && slices.Equal(cur.reg.Checks, n.reg.Checks) && cur.listensAs(n.reg) {
 		n.checks, n.load = cur.checks, cur.load
 	}
 	l.own[id] = n
@@ -392,7 +392,7 @@ func (l *Local) publishLocked(o *localInstance) {
 // instance returns the instance as it is published.
 func (o *localInstance) instance() Instance {
 	i := Instance{
-		ID: o.reg.ID, Name: o.reg.Name, Address: cmp.Or(o.reg.Address, o.found), Port: o.reg.Port,
+		ID: o.reg.ID, Name: o.reg.Name, Address: cmp.Or(o.reg.Address, o.found), Port: o.reg.Port, Socket: o.reg.Socket,
 		Weight: o.weight(), Backup: o.reg.Backup, Tags: o.reg.Tags,
 		Protocol: o.reg.Protocol, SendProxy: o.reg.SendProxy,
 		MaxConnections: o.reg.MaxConnections, SlowStart: time.Duration(o.reg.SlowStart),

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -9,8 +10,10 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/api"
@@ -59,14 +62,16 @@ func Complete(r api.ServiceRegistration) (api.ServiceRegistration, error) {
 func Normalize(r api.ServiceRegistration, path string, report option.Report) api.ServiceRegistration {
 	at := func(name string) string { return option.Join(path, name) }
 	if r.ID == "" {
-		r.ID = fmt.Sprintf("%s:%d", r.Name, r.Port)
+		r.ID = r.DefaultID()
 	}
-	if r.Checks == nil && r.Port > 0 && r.Port <= math.MaxUint16 {
+	if r.Checks == nil && (isSocket(r.Socket) || r.Socket == "" && r.Port > 0 && r.Port <= math.MaxUint16) {
 		r.Checks = []api.ServiceCheck{option.New[api.ServiceCheck]()}
-		r.Checks[0].TCP = fmt.Sprintf(":%d", r.Port)
+		r.Checks[0].TCP = cmp.Or(r.Socket, fmt.Sprintf(":%d", r.Port))
 	}
 	option.Check(reflect.ValueOf(r), path, func(name string, value any, rule string) {
 		switch {
+		case name == at("port") && r.Socket != "":
+			return
 		case name == at("port") && r.Port == 0:
 			value, rule = nil, "is missing"
 		case name == at("protocol") && r.Protocol == "grpc":
@@ -81,6 +86,10 @@ func Normalize(r api.ServiceRegistration, path string, report option.Report) api
 		report(at("name"), r.Name, fmt.Sprintf("must be 1 to %d letters, digits, dots, hyphens or underscores", maxNameLen))
 	}
 	switch {
+	case r.Socket != "" && (r.Address != "" || r.Port != 0):
+		report(at("socket"), r.Socket, "replaces address and port: set one or the other")
+	case r.Socket != "" && !isSocket(r.Socket):
+		report(at("socket"), r.Socket, fmt.Sprintf(`must be an absolute path of at most %d bytes, as in "/run/shop.sock"`, endpoint.MaxPath))
 	case r.Address == "" || isHost(r.Address):
 	case option.IsAddress(r.Address):
 		report(at("address"), r.Address, "must be one address, not a wildcard")
@@ -105,6 +114,11 @@ func Normalize(r api.ServiceRegistration, path string, report option.Report) api
 		r.Checks[i] = check.Normalize(c, fmt.Sprintf("%s[%d]", at("check"), i+1), report)
 	}
 	return r
+}
+
+// isSocket reports whether s can be the path of a unix socket.
+func isSocket(s string) bool {
+	return endpoint.IsSocket(s) && len(s) <= endpoint.MaxPath && !strings.ContainsFunc(s, unicode.IsControl)
 }
 
 // isHost reports whether s is a host name or an address other than a wildcard.

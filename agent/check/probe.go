@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -44,7 +45,7 @@ const (
 
 // Target is the instance that is checked.
 type Target struct {
-	Addr     string
+	Addr     string // HOST:PORT, or the path of a unix socket
 	Protocol string // http1, https, h2 or h2c
 	Preface  string // first bytes of each connection, before TLS
 }
@@ -54,21 +55,28 @@ type Target struct {
 type probe struct {
 	api.ServiceCheck
 	protocol, preface string
+	socket            string // to connect to, instead of the URL's host
 }
 
 func newProbe(c api.ServiceCheck, at Target) probe {
 	p := probe{ServiceCheck: c}
-	addr := ""
-	if u, err := requestURL(c.HTTP, at.Addr); c.HTTP != "" && err == nil {
+	addr, base := c.TCP, at.Addr
+	if endpoint.IsSocket(at.Addr) {
+		base = "localhost"
+	}
+	if u, err := requestURL(c.HTTP, base); c.HTTP != "" && err == nil {
 		if strings.HasPrefix(c.HTTP, "/") && (c.Scheme == "https" || c.Scheme == "" && (at.Protocol == "https" || at.Protocol == "h2")) {
 			u.Scheme = "https"
 		}
 		p.HTTP = u.String()
 		addr = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]))
+		if strings.HasPrefix(c.HTTP, "/") && endpoint.IsSocket(at.Addr) {
+			addr, p.socket = at.Addr, at.Addr
+		}
 	}
 	if host, port, err := splitPort(c.TCP); c.TCP != "" && err == nil {
 		if host == "" {
-			host, _, _ = net.SplitHostPort(at.Addr) // it has a port
+			host = serverName(base)
 		}
 		addr = net.JoinHostPort(host, port)
 		p.TCP = addr
@@ -130,9 +138,9 @@ func (p probe) probeTCP(ctx context.Context) (string, error) {
 }
 
 // dial opens a connection that begins with the preface.
-func (p probe) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, network, addr)
+func (p probe) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	addr = cmp.Or(p.socket, addr)
+	conn, err := endpoint.DialWith(ctx, &net.Dialer{}, addr)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		err = errors.New("connection refused: no application listens on " + addr)
 	}

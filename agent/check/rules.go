@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/api"
 )
@@ -41,7 +42,7 @@ func Normalize(c api.ServiceCheck, path string, report option.Report) api.Servic
 	if _, err := requestURL(c.HTTP, "instance"); c.HTTP != "" && err != nil {
 		report(path+".http", c.HTTP, err.Error())
 	}
-	if _, _, err := splitPort(c.TCP); c.TCP != "" && err != nil {
+	if _, _, err := splitPort(c.TCP); c.TCP != "" && !endpoint.IsSocket(c.TCP) && err != nil {
 		report(path+".tcp", c.TCP, err.Error())
 	}
 	if c.Method == "" || strings.ContainsFunc(c.Method, func(r rune) bool { return (r < 'A' || r > 'Z') && r != '-' }) {

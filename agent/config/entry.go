@@ -82,7 +82,7 @@ func ParseEntries(name string, text []byte) (out []Entry, err error) {
 	l.file.Session.check(l)
 	for i := range l.file.Services {
 		s := l.file.Services[i]
-		s.Name, s.Port = s.ID, 1
+		s.Name, s.Port, s.Socket = s.ID, 1, ""
 		s.registration(l)
 	}
 	routes := slices.Clone(l.file.Routes)
@@ -139,7 +139,7 @@ func (l *loader) refuseLocal() {
 		}
 	}
 	for _, s := range l.file.Services {
-		for _, name := range []string{"name", "address", "port", "backup"} {
+		for _, name := range []string{"name", "address", "port", "socket", "backup"} {
 			if at := "service." + s.ID + "." + name; l.isSet(at) {
 				l.fail(at, nil, "belongs to one instance: set it in the file of its agent, or when you register it")
 			}

@@ -115,19 +115,23 @@ func listenerPort(text string) (string, error) {
 	return ":" + strconv.FormatUint(port, 10), nil
 }
 
-// addService reads "shop:8080". The id of a second instance of a service includes the
-// port.
+// addService reads "shop:8080" or "shop:/run/shop.sock". The id of a second instance of a service
+// includes the port or the socket.
 func (l *loader) addService(text string, at Origin) {
 	refuse := func(rule string) {
 		l.problems = append(l.problems, Problem{Origin: at, Option: "service", Value: show("service", text), Rule: rule})
 	}
 	name, digits, _ := strings.Cut(text, ":")
 	port, err := strconv.ParseUint(digits, 10, 16)
+	socket := ""
+	if strings.HasPrefix(digits, "/") {
+		socket, err = digits, nil
+	}
 	if errors.Is(err, strconv.ErrSyntax) || !option.IsName(name) {
 		refuse(`must be NAME:PORT, as in "shop:8080"`)
 		return
 	}
-	if err != nil || port == 0 {
+	if socket == "" && (err != nil || port == 0) {
 		refuse("must have a port between 1 and 65535")
 		return
 	}
@@ -138,14 +142,17 @@ func (l *loader) addService(text string, at Origin) {
 	id := name
 	if _, taken := l.source["service."+id]; taken {
 		id = fmt.Sprintf("%s-%d", name, port)
+		if socket != "" {
+			id = api.ServiceRegistration{Name: name, Socket: socket}.DefaultID()
+		}
 	}
 	if _, taken := l.source["service."+id]; taken {
 		refuse("is given twice")
 		return
 	}
 	block := l.block("service", id).Addr().Interface().(*service)
-	block.Name, block.Port = name, int(port)
-	for _, path := range []string{"service." + id, "service." + id + ".port"} {
+	block.Name, block.Port, block.Socket = name, int(port), socket
+	for _, path := range []string{"service." + id, "service." + id + ".port", "service." + id + ".socket"} {
 		l.origins[path], l.source[path] = at, at
 	}
 }

@@ -138,7 +138,7 @@ func (f *Frontend) Instances() []api.CatalogInstance {
 		for _, i := range s.Instances(svc.Name) {
 			n := counts[key{i.Member, i.ID}]
 			out = append(out, api.CatalogInstance{
-				ID: i.ID, Name: i.Name, Member: i.MemberName, Address: i.Address, Port: i.Port, Weight: i.Weight,
+				ID: i.ID, Name: i.Name, Member: i.MemberName, Address: i.Address, Port: i.Port, Socket: i.Socket, Weight: i.Weight,
 				Protocol: i.Protocol, MaxConnections: i.MaxConnections,
 				Backup: i.Backup, Tags: append([]string{}, i.Tags...), Health: string(i.Health), Maintenance: i.Maintenance,
 				Drain: i.Draining, Load: i.Load, InFlight: int(n.InFlight), NewSessions: n.NewSessions,

@@ -14,6 +14,9 @@ import (
 // loopback. Where that machine's agent is on a loopback address itself, it is this
 // machine.
 func (f *Frontend) needsTunnel(i catalog.Instance) bool {
+	if i.NeedsOwnAgent() {
+		return i.Member != f.self
+	}
 	if i.Member == f.self || !i.OnLoopback() {
 		return false
 	}

@@ -73,7 +73,7 @@ func readRegistration(text []byte) (reg api.ServiceRegistration, err error) {
 			return reg, err
 		}
 	}
-	if reg.Port < 1 || reg.Port > 65535 {
+	if reg.Socket == "" && (reg.Port < 1 || reg.Port > 65535) {
 		return reg, badRequest("service: Port: %d is not between 1 and 65535", reg.Port)
 	}
 	if reg.Weight != nil && (*reg.Weight < 0 || *reg.Weight > 65535) {

@@ -15,6 +15,7 @@ const (
 	Protocol1 Protocol = 1 // release 9cec3f5
 	Protocol2 Protocol = 2 // release d9758204
 	// Protocol3 adds session.Request.Watch and MayYield, and rpc.Subscriptions.
+	// Its instances can have a unix socket, and speak FastCGI.
 	// Its rpc.ListSessions also carries prefixes and cursors that are not UTF-8.
 	// Its owners run Lua scripts, lists, and the Redis commands outside command.InProtocol2.
 	Protocol3 Protocol = 3

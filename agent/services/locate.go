@@ -21,7 +21,7 @@ func (s *Services) locateAll(ctx context.Context) error {
 	}
 	for {
 		for _, i := range s.Instances() {
-			if r, _, err := s.Registration(i.ID); err == nil && r.Address == "" {
+			if r, _, err := s.Registration(i.ID); err == nil && r.Address == "" && r.Socket == "" {
 				s.locate(ctx, r)
 			}
 		}

@@ -23,7 +23,7 @@ func (s *Services) Services() (out []api.Service) {
 			continue // deregistered meanwhile
 		}
 		v := api.Service{
-			ID: i.ID, Name: i.Name, Address: s.place(reg).Address, Port: i.Port, Weight: i.Weight, Backup: i.Backup, Tags: append([]string{}, i.Tags...),
+			ID: i.ID, Name: i.Name, Address: s.place(reg).Address, Port: i.Port, Socket: i.Socket, Weight: i.Weight, Backup: i.Backup, Tags: append([]string{}, i.Tags...),
 			Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: api.Duration(i.SlowStart),
 			Health: string(i.Health), Maintenance: i.Maintenance, Drain: i.Draining, Load: i.Load, Checks: []api.CheckStatus{},
 		}
@@ -48,8 +48,11 @@ func (s *Services) Register(r api.ServiceRegistration) (out api.RegisterResult, 
 	if err := s.needsRoute(r.Name); err != nil {
 		return out, fault.New(fault.ErrConflict, err)
 	}
+	if err := s.mayRegister(r); err != nil {
+		return out, err
+	}
 	if r.ID == "" {
-		r.ID = fmt.Sprintf("%s:%d", r.Name, r.Port)
+		r.ID = r.DefaultID()
 	}
 	warnings := s.dropCheckIDs(&r)
 	if err := s.Local.Register(r); err != nil {

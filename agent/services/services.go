@@ -36,6 +36,9 @@ type Options struct {
 	Others  catalog.Publisher // gets them too, for the other members
 	Members func() []rpc.Target
 	Log     hclog.Logger
+
+	IsMixed    func() bool     // reports whether the cluster still uses Protocol2
+	OwnSockets func() []string // returns the paths of the agent's own unix sockets
 }
 
 // Services are the instances beside one agent, with their health checks.
@@ -53,6 +56,7 @@ type Services struct {
 	mu        sync.Mutex // guards the rest
 	records   map[string][]byte
 	withdrawn bool // the other members get no records
+	withheld  bool // some records wait until all members can read them
 }
 
 // New reads the registrations that an earlier run has kept. It publishes nothing before
@@ -95,16 +99,17 @@ func (s *Services) Start() error {
 func (s *Services) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.checks.Run(ctx) })
-	group.Go(func() error { return s.expireDrains(ctx) })
+	group.Go(func() error { return s.everySecond(ctx) })
 	group.Go(func() error { return s.locateAll(ctx) })
 	return group.Wait()
 }
 
-func (s *Services) expireDrains(ctx context.Context) error {
+func (s *Services) everySecond(ctx context.Context) error {
 	t := time.NewTimer(0)
 	defer t.Stop()
 	for {
 		t.Reset(beat.Next(time.Second))
+		s.publishWithheld()
 		for _, id := range s.Expire(time.Now()) {
 			s.log.Info("drain is over, clients of the instance are moved", "instance", id)
 		}
@@ -121,7 +126,7 @@ func (s *Services) SetLocal(key string, value []byte) {
 	s.mu.Lock()
 	s.records[key] = value
 	if !s.withdrawn {
-		s.Others.SetLocal(key, value)
+		s.publishLocked(key, value)
 	}
 	s.mu.Unlock()
 	s.setRecord(key, value)
@@ -158,13 +163,13 @@ func (s *Services) Restore() {
 	defer s.mu.Unlock()
 	s.withdrawn = false
 	for key, value := range s.records {
-		s.Others.SetLocal(key, value)
+		s.publishLocked(key, value)
 	}
 }
 
 // place returns where an instance beside this agent listens.
 func (s *Services) place(r api.ServiceRegistration) catalog.Instance {
-	i := catalog.Instance{Address: r.Address, Port: r.Port}
+	i := catalog.Instance{Address: r.Address, Port: r.Port, Socket: r.Socket, Protocol: r.Protocol}
 	if i.Address == "" && s.fallback != "" {
 		i.Address = s.Found(r)
 	}
@@ -262,11 +267,7 @@ func (s *Services) try(ctx context.Context, now, next api.ServiceRegistration) (
 // ServeTunnel connects another agent's proxy with an instance here that listens only on
 // this machine's loopback.
 func (s *Services) ServeTunnel(ctx context.Context, from wire.Hello, conn net.Conn) {
-	err := tunnel.Serve(ctx, conn, func(instance string) (addr string, ok bool) {
-		r, _, err := s.Registration(instance)
-		i := s.place(r)
-		return i.Addr(), err == nil && i.OnLoopback()
-	})
+	err := tunnel.Serve(ctx, conn, s.dialLocal)
 	if err != nil {
 		s.log.Debug("tunnel to an instance ended", "member", from.Name, "error", err)
 	}

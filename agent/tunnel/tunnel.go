@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
-	"github.com/rondel-project/rondel/agent/internal/descriptors"
 )
 
 // A tunnel begins with the length of the instance's id in one byte, and the id. The
@@ -71,9 +70,12 @@ func open(conn net.Conn, instance string) error {
 	return errFailed
 }
 
+// Dial connects to an instance of this agent, or returns ErrUnknown.
+type Dial func(ctx context.Context, instance string) (net.Conn, error)
+
 // Serve answers one request for a tunnel and carries it until both sides have
-// ended or ctx ends. address returns where an instance of this agent listens.
-func Serve(ctx context.Context, conn net.Conn, address func(instance string) (string, bool)) (err error) {
+// ended or ctx ends.
+func Serve(ctx context.Context, conn net.Conn, dial Dial) (err error) {
 	defer conn.Close()
 	defer contain.Panic(contain.Proxy, func() { err = contain.ErrPanic })
 	if err := conn.SetDeadline(time.Now().Add(2 * dialTimeout)); err != nil {
@@ -83,7 +85,7 @@ func Serve(ctx context.Context, conn net.Conn, address func(instance string) (st
 	if err != nil {
 		return fmt.Errorf("read the request for a tunnel: %w", err)
 	}
-	instance, status, err := connect(ctx, name, address)
+	instance, status, err := connect(ctx, name, dial)
 	if err == nil {
 		defer instance.Close()
 	}
@@ -112,14 +114,13 @@ func readRequest(conn net.Conn) (instance string, err error) {
 	return string(name), err
 }
 
-func connect(ctx context.Context, name string, address func(string) (string, bool)) (net.Conn, byte, error) {
-	addr, ok := address(name)
-	if !ok {
-		return nil, statusUnknown, ErrUnknown
-	}
-	d := net.Dialer{Timeout: dialTimeout, Control: descriptors.Reserve}
-	instance, err := d.DialContext(ctx, "tcp", addr)
+func connect(ctx context.Context, name string, dial Dial) (net.Conn, byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	instance, err := dial(ctx, name)
 	switch {
+	case errors.Is(err, ErrUnknown):
+		return nil, statusUnknown, err
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return nil, statusRefused, err
 	case err != nil:

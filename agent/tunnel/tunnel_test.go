@@ -42,7 +42,7 @@ func agents(t *testing.T, addr string) (*net.TCPConn, <-chan error) {
 			ended <- err
 			return
 		}
-		ended <- tunnel.Serve(context.Background(), conn, func(id string) (string, bool) { return addr, id == "shop" })
+		ended <- tunnel.Serve(context.Background(), conn, shopAt(addr))
 	}()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -133,9 +133,19 @@ func FuzzServe(f *testing.F) {
 			near.Close()
 		}()
 		go io.Copy(io.Discard, near)
-		err := tunnel.Serve(t.Context(), far, func(string) (string, bool) { return "", false })
+		err := tunnel.Serve(t.Context(), far, func(context.Context, string) (net.Conn, error) { return nil, tunnel.ErrUnknown })
 		if err == nil {
 			t.Error("a tunnel to nowhere was opened")
 		}
 	})
+}
+
+// shopAt connects to the only instance, which has the id "shop".
+func shopAt(addr string) tunnel.Dial {
+	return func(ctx context.Context, id string) (net.Conn, error) {
+		if id != "shop" {
+			return nil, tunnel.ErrUnknown
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
 }

@@ -41,7 +41,7 @@ func (c *Register) run(ctx context.Context, client *api.Client, args []string) e
 	}
 	for _, s := range list {
 		if s.ID == "" {
-			s.ID = fmt.Sprintf("%s:%d", s.Name, s.Port) // the agent's default, which is printed here
+			s.ID = s.DefaultID() // it is printed here
 		}
 		result, err := client.Agent().Register(ctx, s)
 		if err != nil {

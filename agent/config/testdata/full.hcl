@@ -73,6 +73,7 @@ service "shop" {
   name    = "store"
   address = "10.0.0.9"
   port    = 8080
+  socket  = "" # excludes address and port
   weight  = 50
   backup  = true
 

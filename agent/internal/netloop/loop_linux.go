@@ -335,14 +335,15 @@ func (l *Loop) interrupt() {
 	l.file.SetReadDeadline(time.Unix(1, 0)) // fails only after Close
 }
 
-// Detach returns the socket of a TCP connection, and closes the connection. It returns false
+// Detach returns the socket of a TCP or unix connection, and closes the connection. It returns false
 // for any other connection, and leaves that as it is.
 func Detach(nc net.Conn) (fd int, ok bool) {
-	tcp, ok := nc.(*net.TCPConn)
-	if !ok {
+	switch nc.(type) {
+	case *net.TCPConn, *net.UnixConn:
+	default:
 		return 0, false
 	}
-	raw, err := tcp.SyscallConn()
+	raw, err := nc.(syscall.Conn).SyscallConn()
 	if err != nil {
 		return 0, false
 	}
@@ -354,6 +355,6 @@ func Detach(nc net.Conn) (fd int, ok bool) {
 	}); err != nil || dupErr != nil {
 		return 0, false
 	}
-	tcp.Close()
+	nc.Close()
 	return fd, true
 }

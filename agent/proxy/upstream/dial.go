@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxyproto"
 )
@@ -47,8 +48,7 @@ func (t *Target) connect(end time.Time) (net.Conn, error) {
 	ctx, cancel := context.WithDeadline(t.alive, end)
 	defer cancel()
 	if !t.Tunnel {
-		d := net.Dialer{Control: descriptors.Reserve}
-		return d.DialContext(ctx, "tcp", t.Addr) //nolint:wrapcheck // the error names the address
+		return endpoint.Dial(ctx, t.Addr) //nolint:wrapcheck // the error names the address
 	}
 	nc, err := t.opt.Tunnel(ctx, t.Member, t.ID)
 	if err != nil {
@@ -73,7 +73,9 @@ func (t *Target) sendHeader(nc net.Conn, c *Client) error {
 // handshake does the TLS handshake on nc. It returns a connection also with an error.
 func (t *Target) handshake(nc net.Conn, s *Settings, protocol string) (net.Conn, error) {
 	name := strings.Replace(s.TLS.Name, "*", t.Service, 1)
-	if name == "" {
+	if name == "" && endpoint.IsSocket(t.Addr) {
+		name = "localhost"
+	} else if name == "" {
 		name, _, _ = net.SplitHostPort(t.Addr) // the address has a port
 	}
 	c := tlsconn.Client(nc, &tls.Config{

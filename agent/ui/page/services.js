@@ -114,7 +114,7 @@ export function Service({ service, full }) {
           <td class="wide"><span class="bar"><span style=${{ width: `${((now || 0) / most) * 100}%` }}></span></span></td>
           <td class="number">${now === undefined ? '' : `${rate(now)} per s`}</td>
           <td class="quiet remark">${why(i)}${i.EjectedUntil ? `, tried again at ${time(i.EjectedUntil)}` : ''}</td>
-          ${full && html`<td class="wide">${i.Address}:${i.Port}</td><td class="number wide">weight ${i.Weight}</td><td class="number wide">${inFlight(i)}</td><td class="buttons">${!onGone(i) && html`<${Weight} i=${i}/><${Actions} i=${i}/>`}</td>`}
+          ${full && html`<td class="wide">${i.Socket || `${i.Address}:${i.Port}`}</td><td class="number wide">weight ${i.Weight}</td><td class="number wide">${inFlight(i)}</td><td class="buttons">${!onGone(i) && html`<${Weight} i=${i}/><${Actions} i=${i}/>`}</td>`}
         </tr>`;
       })}</tbody>
     </table>

@@ -32,6 +32,8 @@ func (c *Control) HandOver(ctx context.Context) {
 		c.logLast(peers)
 	case err != nil:
 		c.log.Warn("stopping before others serve all of this member's slots", "error", err)
+	default:
+		c.awaitVoteMoved(ctx)
 	}
 }
 

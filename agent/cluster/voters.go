@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
 )
 
 // raftServers is the Raft configuration as the leader's work changes it.
@@ -17,6 +19,55 @@ type raftServers struct {
 
 // caughtUp is how many entries a follower may lack.
 const caughtUp = 100
+
+const (
+	indexTimeout = time.Second     // for a follower to say how much of the log it has
+	voteTimeout  = 5 * time.Second // for the leader to move the vote of a member that stops
+	votePoll     = 20 * time.Millisecond
+	// electionWait is how long a member that stops waits for a leader.
+	electionWait = time.Second
+)
+
+// awaitVoteMoved waits until the leader has given the vote of this stopping member to another, if
+// there is one to take it.
+func (c *Control) awaitVoteMoved(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, voteTimeout)
+	defer cancel()
+	for led := time.Now(); time.Since(led) < electionWait; {
+		v := c.Sessions.View()
+		list, _, stale, err := c.Raft.Servers(ctx)
+		if err != nil || !votes(list, c.Self) || !canMoveVote(v.Table, list, c.Roster) {
+			return
+		}
+		if !stale {
+			led = time.Now()
+		}
+		if m := v.Table.ByID(c.Self); m != nil && m.State != ring.Stopping { // one without slots has not asked yet
+			c.ToLeader(&ring.Stop{From: v.Self})
+		}
+		select {
+		case <-ctx.Done():
+			c.log.Warn("stopping before another member has taken this one's vote")
+			return
+		case <-time.After(votePoll):
+		}
+	}
+}
+
+// canMoveVote reports whether a member that stays could take a vote, or has just got one.
+func canMoveVote(t *ring.Table, list []consensus.Server, r *Roster) bool {
+	voters := 0
+	for _, s := range list {
+		if s.Voter {
+			voters++
+		}
+	}
+	return t.Speaks(member.Protocol3) && slices.ContainsFunc(t.Members, func(m ring.Member) bool {
+		known, _ := r.Member(m.ID)
+		stays := m.ID != r.self && known.Status == member.Alive && (m.State == ring.Up || m.State == ring.Joining)
+		return stays && (voters%2 == 0 || !votes(list, m.ID))
+	})
+}
 
 // Servers implements leader.Servers.
 func (r raftServers) Servers(ctx context.Context) ([]leader.Server, error) {
@@ -38,8 +89,10 @@ func (r raftServers) TransferLeadership(ctx context.Context) error {
 
 // CaughtUp implements leader.Servers.
 func (r raftServers) CaughtUp(ctx context.Context, id member.ID) bool {
+	ctx, cancel := context.WithTimeout(ctx, indexTimeout)
+	defer cancel()
 	has, err := r.prober.index(ctx, id)
-	return err == nil && has+caughtUp >= r.Node.LastIndex()
+	return err == nil && has > 0 && has+caughtUp >= r.Node.LastIndex()
 }
 
 // votes reports whether a server votes.

@@ -32,6 +32,11 @@ type GossipMember struct {
 	ring.Candidacy
 	Status    member.Status
 	Protocols member.Protocols
+	// Zone is the member's zone. It counts only with ZoneKnown, since it may arrive after the member.
+	Zone      string
+	ZoneKnown bool
+	// DiskFailed means that the member cannot write to its data directory.
+	DiskFailed bool
 }
 
 // ViewChanged is the whole member list, whenever it changed and once at the

@@ -41,6 +41,7 @@ func (c *Core) plan(now time.Duration) {
 	c.resetSlots(now, d)
 	c.removeMembers(now, d)
 	answers := c.planCommands(d)
+	c.gossip.planZones(d)
 	c.homes.plan(d, &c.observed)
 	d.PlanLearners(func(owner, num member.Number) bool { return c.wasDropped(now, owner, num) })
 	d.PlanMoves(&c.observed)

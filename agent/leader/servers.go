@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/beat"
@@ -26,6 +27,7 @@ type Servers interface {
 
 const (
 	reconcileEvery = time.Second
+	hurryEvery     = 20 * time.Millisecond // between the steps that move a vote
 	stepWait       = 5 * time.Second
 	readyAfter     = 5 * time.Second // of following closely, before a server gets a vote
 	// absentAfter is how long a voter is down before another one gets its vote: longer than
@@ -42,7 +44,7 @@ func (t *term) reconcileServers(ctx context.Context) {
 	var logged time.Duration
 	for {
 		_, newer := t.cfg.Raft.Watch()
-		err := t.reconcileOnce(ctx, since)
+		hurry, err := t.reconcileOnce(ctx, since)
 		if ctx.Err() != nil {
 			return
 		}
@@ -52,6 +54,9 @@ func (t *term) reconcileServers(ctx context.Context) {
 		case err.Error() != failed || now-logged >= noticeEvery:
 			failed, logged = err.Error(), now
 			t.log.Warn("raft configuration not changed", "error", err)
+		}
+		if hurry {
+			tick.Reset(hurryEvery)
 		}
 		select {
 		case <-tick.C:
@@ -80,38 +85,65 @@ func lasts(since map[member.ID]time.Duration, now, limit time.Duration) func(mem
 	return func(id member.ID) bool { at, ok := since[id]; return ok && now-at >= limit }
 }
 
-func (t *term) reconcileOnce(ctx context.Context, since followers) error {
+// reconcileOnce makes the change that is due. It reports whether the next one should follow soon.
+func (t *term) reconcileOnce(ctx context.Context, since followers) (hurry bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepWait)
 	defer cancel()
 	table, _ := t.cfg.Raft.Watch()
 	if len(table.Members) == 0 {
-		return nil
+		return false, nil
 	}
 	servers, err := t.cfg.Servers.Servers(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	view, _ := t.cfg.Gossip.Watch()
-	alive := make(map[member.ID]bool, len(view))
-	for _, s := range view {
-		alive[s.ID] = s.Status == member.Alive
-	}
+	alive, resigning := availability(table, view)
 	now := t.cfg.Now()
+	for i := range table.Members {
+		m := &table.Members[i]
+		observe(since.down, m.ID, m.State == ring.Down, now)
+	}
+	probation := readyAfter
 	for _, s := range servers {
 		observe(since.ready, s.ID, !s.Voter && alive[s.ID] && t.cfg.Servers.CaughtUp(ctx, s.ID), now)
-		m := table.ByID(s.ID)
-		observe(since.down, s.ID, !alive[s.ID] && m != nil && m.State == ring.Down, now)
+		if m := table.ByID(s.ID); s.Voter && (m == nil || resigning[s.ID]) {
+			probation = 0 // the voter is about to go
+			hurry = hurry || m != nil && m.State == ring.Stopping
+		}
 	}
+	down := lasts(since.down, now, absentAfter)
 	step, ok := NextStep(Electorate{
 		Self: t.cfg.Self, Table: table, Servers: servers,
-		Alive:  func(id member.ID) bool { return alive[id] },
-		Ready:  lasts(since.ready, now, readyAfter),
-		Absent: lasts(since.down, now, absentAfter),
+		Alive: func(id member.ID) bool { return alive[id] },
+		Ready: lasts(since.ready, now, probation),
+		Absent: func(id member.ID) bool {
+			// A member without a vote has none to keep during a restart.
+			_, isDown := since.down[id]
+			votes := slices.ContainsFunc(servers, func(s Server) bool { return s.ID == id && s.Voter })
+			return resigning[id] || down(id) || isDown && !votes
+		},
 	})
 	if !ok {
-		return nil
+		return hurry, nil
 	}
-	return t.doStep(ctx, step)
+	err = t.doStep(ctx, step)
+	return err == nil, err
+}
+
+// availability returns the members that are alive, and those of them that give up their vote.
+func availability(table *ring.Table, view []GossipMember) (alive, resigning map[member.ID]bool) {
+	alive, resigning = make(map[member.ID]bool), make(map[member.ID]bool)
+	for _, s := range view {
+		m := table.ByID(s.ID)
+		if s.Status != member.Alive || m == nil || m.State == ring.Down {
+			continue
+		}
+		// An agent of Protocol2 exits without waiting for its vote to move.
+		stops := m.State == ring.Stopping && m.Boot == s.Boot && table.Speaks(member.Protocol3)
+		alive[s.ID], resigning[s.ID] = true, stops || s.DiskFailed
+	}
+	return alive, resigning
 }
 
 func (t *term) doStep(ctx context.Context, step Step) (err error) {

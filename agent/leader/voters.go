@@ -43,7 +43,7 @@ type Electorate struct {
 	Servers []Server
 	Alive   func(member.ID) bool // gossip sees it alive
 	Ready   func(member.ID) bool // it has followed closely for a while
-	Absent  func(member.ID) bool // it is down for so long that another one votes in its place
+	Absent  func(member.ID) bool // it stops, cannot write to its disk, or has been down for a while
 }
 
 // StepKind is what to do to a server.
@@ -66,15 +66,15 @@ type Step struct {
 }
 
 // NextStep returns the one change of the Raft configuration that is due, if any. Servers that
-// are not in the table any more are replaced first and then removed. A voter that is down loses
+// are not in the table any more are replaced first and then removed. An absent voter loses
 // its vote when another one has replaced it.
 func NextStep(e Electorate) (Step, bool) {
 	p := newPoll(e)
 	for _, rule := range []func() (Step, bool){
-		p.readdress, p.handOver, p.promote, p.remove, p.demoteAbsent, p.demote, p.add, p.trim,
+		p.readdress, p.handOver, p.promote, p.remove, p.demoteAbsent, p.demote, p.add, p.spread, p.trim,
 	} {
 		if s, ok := rule(); ok {
-			return s, true
+			return p.freeAddress(s), true
 		}
 	}
 	return Step{}, false
@@ -89,37 +89,45 @@ type poll struct {
 	absent  []Server       // voters that another one replaces
 	gone    []Server       // not in the table any more
 	missing []*ring.Member // in the table, not a server
+	zones   zoneVotes      // of voters
 }
 
 func newPoll(e Electorate) *poll {
-	p := &poll{Electorate: e}
-	staying := 0
+	p := &poll{Electorate: e, zones: zoneVotes{}}
+	staying, present := 0, 0
 	for i := range e.Table.Members {
 		m := &e.Table.Members[i]
 		if m.State != ring.Leaving {
 			staying++
+			if !e.Absent(m.ID) {
+				present++
+			}
 		}
 		if m.State != ring.Leaving && !slices.ContainsFunc(e.Servers, func(s Server) bool { return s.ID == m.ID }) {
 			p.missing = append(p.missing, m)
 		}
 	}
 	p.target = VoterCount(staying)
+	if present < p.target { // replaced machines stay in the table, and must not keep votes
+		p.target = min(p.target, 3)
+	}
 	for _, s := range e.Servers {
 		switch m := e.Table.ByID(s.ID); {
 		case m == nil:
 			p.gone = append(p.gone, s)
-		case s.Voter && s.ID != e.Self && e.Absent(s.ID):
+		case s.Voter && e.Absent(s.ID):
 			p.absent = append(p.absent, s)
 		case s.Voter:
 			p.voters = append(p.voters, s)
+			p.zones[m.Zone]++
 		default:
 			p.spare = append(p.spare, s)
 		}
 	}
-	slices.SortFunc(p.voters, p.bySeniority)
-	slices.SortFunc(p.spare, p.bySeniority)
+	slices.SortFunc(p.voters, p.byPreference)
+	slices.SortFunc(p.spare, p.byPreference)
 	slices.SortFunc(p.gone, func(a, b Server) int { return cmp.Compare(a.ID, b.ID) })
-	slices.SortFunc(p.missing, func(a, b *ring.Member) int { return seniority(a, b) })
+	slices.SortFunc(p.missing, p.zones.prefer)
 	return p
 }
 
@@ -138,18 +146,13 @@ func seniority(a, b *ring.Member) int {
 	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Num, b.Num))
 }
 
-func (p *poll) bySeniority(a, b Server) int {
-	return seniority(p.Table.ByID(a.ID), p.Table.ByID(b.ID))
+func (p *poll) byPreference(a, b Server) int {
+	return p.zones.prefer(p.Table.ByID(a.ID), p.Table.ByID(b.ID))
 }
 
-func (p *poll) readdress() (Step, bool) {
-	for _, s := range slices.Concat(p.voters, p.spare) {
-		m := p.Table.ByID(s.ID)
-		if s.ID != p.Self && m.Addr != "" && m.Addr != s.Addr && p.Alive(s.ID) {
-			return Step{StepReaddress, Server{s.ID, m.Addr, s.Voter}}, true
-		}
-	}
-	return Step{}, false
+// canVote reports whether a member of the table could take a vote.
+func (p *poll) canVote(id member.ID) bool {
+	return p.Table.ByID(id).State != ring.Leaving && p.Alive(id) && !p.Absent(id)
 }
 
 // handOver lets another server lead where this one was removed from the table.
@@ -186,7 +189,7 @@ func (p *poll) votes() int {
 func (p *poll) promote() (Step, bool) {
 	var ready []Server
 	for _, s := range p.spare {
-		if p.Table.ByID(s.ID).State != ring.Leaving && p.Alive(s.ID) && p.Ready(s.ID) {
+		if p.canVote(s.ID) && p.Ready(s.ID) {
 			ready = append(ready, s)
 		}
 	}
@@ -213,16 +216,24 @@ func (p *poll) remove() (Step, bool) {
 	return Step{}, false
 }
 
-// demoteAbsent takes the votes of members that are down, once others have replaced them.
+// demoteAbsent takes the votes of absent members, once others have replaced them. An even number
+// of votes needs no replacement: one vote less tolerates as many failures.
 func (p *poll) demoteAbsent() (Step, bool) {
-	if len(p.absent) == 0 || len(p.voters) < p.target || p.livingVoters() <= (p.votes()-1)/2 {
+	total := p.votes()
+	if len(p.absent) == 0 || len(p.voters) < p.target && total%2 == 1 || p.livingVoters() <= (total-1)/2 {
 		return Step{}, false
 	}
-	return Step{StepDemote, p.absent[0]}, true
+	for _, s := range p.absent {
+		if s.ID != p.Self {
+			return Step{StepDemote, s}, true
+		}
+	}
+	return Step{Kind: StepTransfer, Server: Server{ID: p.Self}}, true // the next leader takes this vote
 }
 
 // demote takes votes from those that are too many: first from members that
-// leave, then from those that are not alive, then from the youngest. The leader keeps its own.
+// leave, then from those that are not alive, then from the youngest in the zone with most votes.
+// The leader keeps its own.
 func (p *poll) demote() (Step, bool) {
 	if len(p.voters) <= p.target {
 		return Step{}, false
@@ -259,7 +270,7 @@ func (p *poll) demote() (Step, bool) {
 func (p *poll) add() (Step, bool) {
 	present := len(p.voters)
 	for _, s := range p.spare {
-		if !p.Absent(s.ID) {
+		if p.canVote(s.ID) {
 			present++
 		}
 	}
@@ -267,21 +278,31 @@ func (p *poll) add() (Step, bool) {
 		return Step{}, false
 	}
 	for _, m := range p.missing {
-		if p.Alive(m.ID) && m.Addr != "" {
+		if p.canVote(m.ID) && m.Addr != "" {
 			return Step{StepAdd, Server{m.ID, m.Addr, false}}, true
 		}
 	}
 	return Step{}, false
 }
 
-// trim removes spares that are more than needed, first one that is absent.
+// trim removes spares that have lost their address, and those that are more than needed, first
+// one that cannot vote.
 func (p *poll) trim() (Step, bool) {
+	for _, s := range p.spare {
+		if s.Addr == noAddress(s.ID) && !p.Alive(s.ID) {
+			return Step{StepRemove, s}, true
+		}
+	}
+	spares := spareCount(p.target)
+	if _, ok := p.betterVoter(); ok {
+		spares = 1
+	}
 	n := len(p.spare)
-	if n == 0 || len(p.voters)+n <= max(p.target, len(p.voters))+spareCount(p.target) {
+	if n == 0 || len(p.voters)+n <= max(p.target, len(p.voters))+spares {
 		return Step{}, false
 	}
 	last := p.spare[n-1]
-	if i := slices.IndexFunc(p.spare, func(s Server) bool { return p.Absent(s.ID) }); i >= 0 {
+	if i := slices.IndexFunc(p.spare, func(s Server) bool { return !p.canVote(s.ID) }); i >= 0 {
 		last = p.spare[i]
 	}
 	return Step{StepRemove, last}, true

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -32,6 +33,9 @@ func play(t interface{ Fatalf(string, ...any) }, e Electorate) []Server {
 			return e.Servers
 		}
 		next := slices.DeleteFunc(slices.Clone(e.Servers), func(s Server) bool { return s.ID == step.Server.ID })
+		if slices.ContainsFunc(next, func(s Server) bool { return s.Addr == step.Server.Addr }) {
+			t.Fatalf("Raft rejects %+v in %v", step, next)
+		}
 		switch step.Kind {
 		case StepDemote:
 			next = append(next, Server{step.Server.ID, step.Server.Addr, false})
@@ -50,6 +54,8 @@ func play(t interface{ Fatalf(string, ...any) }, e Electorate) []Server {
 	return nil
 }
 
+func at(i int) string { return fmt.Sprint("h", i) }
+
 func voters(list []Server) (n int) {
 	for _, s := range list {
 		if s.Voter {
@@ -62,10 +68,10 @@ func voters(list []Server) (n int) {
 func electorate(n int) Electorate {
 	table := &ring.Table{}
 	for i := range n {
-		table.Members = append(table.Members, ring.Member{Num: member.Number(i + 1), ID: id(i + 1), Addr: "h", State: ring.Up})
+		table.Members = append(table.Members, ring.Member{Num: member.Number(i + 1), ID: id(i + 1), Addr: at(i + 1), State: ring.Up})
 	}
 	yes, no := func(member.ID) bool { return true }, func(member.ID) bool { return false }
-	return Electorate{Self: id(1), Table: table, Servers: []Server{{id(1), "h", true}}, Alive: yes, Ready: yes, Absent: no}
+	return Electorate{Self: id(1), Table: table, Servers: []Server{{id(1), at(1), true}}, Alive: yes, Ready: yes, Absent: no}
 }
 
 func TestNextStep_grows(t *testing.T) {
@@ -85,7 +91,7 @@ func TestNextStep_grows(t *testing.T) {
 
 func TestNextStep_cases(t *testing.T) {
 	t.Parallel()
-	three := []Server{{id(1), "h", true}, {id(2), "h", true}, {id(3), "h", true}}
+	three := []Server{{id(1), at(1), true}, {id(2), at(2), true}, {id(3), at(3), true}}
 	not := func(who ...int) func(member.ID) bool {
 		return func(x member.ID) bool {
 			return !slices.ContainsFunc(who, func(i int) bool { return id(i) == x })
@@ -98,49 +104,49 @@ func TestNextStep_cases(t *testing.T) {
 	}{
 		"a voter that has been down for a while is replaced": {
 			func(e *Electorate) {
-				e.Servers, e.Alive, e.Absent = append(three, Server{id(4), "h", false}), not(3), is(3)
-			}, Step{StepPromote, Server{id(4), "h", true}},
+				e.Servers, e.Alive, e.Absent = append(three, Server{id(4), at(4), false}), not(3), is(3)
+			}, Step{StepPromote, Server{id(4), at(4), true}},
 		},
 		"and then loses its vote": {
 			func(e *Electorate) {
-				e.Servers, e.Alive, e.Absent = append(three, Server{id(4), "h", true}), not(3), is(3)
-			}, Step{StepDemote, Server{id(3), "h", true}},
+				e.Servers, e.Alive, e.Absent = append(three, Server{id(4), at(4), true}), not(3), is(3)
+			}, Step{StepDemote, Server{id(3), at(3), true}},
 		},
 		"it keeps its vote without a replacement": {
 			func(e *Electorate) {
-				e.Servers, e.Alive, e.Absent, e.Ready = append(three, Server{id(4), "h", false}), not(3), is(3), not(4)
+				e.Servers, e.Alive, e.Absent, e.Ready = append(three, Server{id(4), at(4), false}), not(3), is(3), not(4)
 			}, Step{},
 		},
 		"a voter that has just died keeps its vote": {
-			func(e *Electorate) { e.Servers, e.Alive = append(three, Server{id(4), "h", false}), not(3) }, Step{},
+			func(e *Electorate) { e.Servers, e.Alive = append(three, Server{id(4), at(4), false}), not(3) }, Step{},
 		},
 		"another address": {
 			func(e *Electorate) { e.Servers = append(three, Server{id(4), "old", false}) },
-			Step{StepReaddress, Server{id(4), "h", false}},
+			Step{StepReaddress, Server{id(4), at(4), false}},
 		},
 		"no vote before it has caught up": {
 			func(e *Electorate) {
-				e.Servers = []Server{{id(1), "h", true}, {id(2), "h", false}, {id(3), "h", false}, {id(4), "h", false}}
+				e.Servers = []Server{{id(1), at(1), true}, {id(2), at(2), false}, {id(3), at(3), false}, {id(4), at(4), false}}
 				e.Ready = not(2, 3, 4)
 			}, Step{},
 		},
 		"no second voter without a third": {
 			func(e *Electorate) {
-				e.Servers = []Server{{id(1), "h", true}, {id(2), "h", false}, {id(3), "h", false}, {id(4), "h", false}}
+				e.Servers = []Server{{id(1), at(1), true}, {id(2), at(2), false}, {id(3), at(3), false}, {id(4), at(4), false}}
 				e.Ready = not(3, 4)
 			}, Step{},
 		},
 		"who is gone is replaced first": {
 			func(e *Electorate) {
-				e.Servers = append(three, Server{id(4), "h", false})
+				e.Servers = append(three, Server{id(4), at(4), false})
 				e.Table.Members = slices.Delete(e.Table.Members, 2, 3)
-			}, Step{StepPromote, Server{id(4), "h", true}},
+			}, Step{StepPromote, Server{id(4), at(4), true}},
 		},
 		"and then removed": {
 			func(e *Electorate) {
-				e.Servers = append(three, Server{id(4), "h", true})
+				e.Servers = append(three, Server{id(4), at(4), true})
 				e.Table.Members = slices.Delete(e.Table.Members, 2, 3)
-			}, Step{StepRemove, Server{id(3), "h", true}},
+			}, Step{StepRemove, Server{id(3), at(3), true}},
 		},
 		"not removed where that would leave no quorum": {
 			func(e *Electorate) {
@@ -151,7 +157,7 @@ func TestNextStep_cases(t *testing.T) {
 		},
 		"of two, one votes": {
 			func(e *Electorate) { e.Servers, e.Table.Members = three[:2:2], e.Table.Members[:2] },
-			Step{StepDemote, Server{id(2), "h", true}},
+			Step{StepDemote, Server{id(2), at(2), true}},
 		},
 		"the leader is gone itself": {
 			func(e *Electorate) { e.Servers, e.Table.Members = slices.Clone(three), e.Table.Members[1:] },
@@ -159,7 +165,7 @@ func TestNextStep_cases(t *testing.T) {
 		},
 		"a witness votes first": {
 			func(e *Electorate) { e.Table.Members[3].Witness = true },
-			Step{StepAdd, Server{id(4), "h", false}},
+			Step{StepAdd, Server{id(4), at(4), false}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -191,7 +197,11 @@ func TestNextStep_replacesTheDead(t *testing.T) {
 				living++
 			}
 		}
-		if want := min(5, i-1); living != want {
+		want := 5
+		if i-1 < 5 {
+			want = 3
+		}
+		if living != want || voters(e.Servers) != want {
 			t.Errorf("%d members are left, %d of them vote, want %d: %v", i-1, living, want, e.Servers)
 		}
 	}
@@ -205,11 +215,12 @@ func TestNextStep_neverLosesQuorum(t *testing.T) {
 		dead := map[member.ID]bool{}
 		for i := 1; i <= 11; i++ {
 			if rapid.Bool().Draw(t, "server") || i == 1 {
-				e.Servers = append(e.Servers, Server{id(i), "h", i == 1 || rapid.Bool().Draw(t, "votes")})
+				e.Servers = append(e.Servers, Server{id(i), at(i), i == 1 || rapid.Bool().Draw(t, "votes")})
 			}
 			dead[id(i)] = i > 1 && rapid.IntRange(0, 3).Draw(t, "dead") == 0
 		}
 		for i := range e.Table.Members {
+			e.Table.Members[i].Zone = rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "zone")
 			if rapid.IntRange(0, 4).Draw(t, "leaving") == 0 {
 				e.Table.Members[i].State = ring.Leaving
 			}

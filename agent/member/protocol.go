@@ -18,6 +18,7 @@ const (
 	// Its instances can have a unix socket, and speak FastCGI.
 	// Its rpc.ListSessions also carries prefixes and cursors that are not UTF-8.
 	// Its owners run Lua scripts, lists, and the Redis commands outside command.InProtocol2.
+	// Its table has the zones of members, and its voters hand their votes on when they stop.
 	Protocol3 Protocol = 3
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

@@ -228,7 +228,7 @@ func appendMembers(b []byte, members []Member, order []member.Number) []byte {
 		m := &members[i]
 		b = binary.AppendUvarint(b, uint64(m.Num))
 		b = append(b, m.Boot[:]...)
-		b = append(b, byte(m.State), codec.Flags(m.Witness, m.Drain, m.Discards > 0, m.Store != (Store{}), m.Placed, m.Away > 0))
+		b = append(b, byte(m.State), codec.Flags(m.Witness, m.Drain, m.Discards > 0, m.Store != (Store{}), m.Placed, m.Away > 0, m.Zone != ""))
 		b = binary.AppendUvarint(b, uint64(m.Weight))
 		b = binary.AppendUvarint(b, uint64(m.Changed))
 		b = appendID(b, m.ID)
@@ -243,6 +243,9 @@ func appendMembers(b []byte, members []Member, order []member.Number) []byte {
 		if m.Away > 0 {
 			b = binary.AppendUvarint(b, uint64(m.Away))
 		}
+		if m.Zone != "" {
+			b = codec.AppendBytes(b, m.Zone)
+		}
 	}
 	return appendNums(b, order)
 }
@@ -250,7 +253,7 @@ func appendMembers(b []byte, members []Member, order []member.Number) []byte {
 func (r reader) members() (members []Member, order []member.Number) {
 	for range r.Count(24) {
 		m := Member{Num: r.num(), Boot: r.Array16(), State: State(r.Byte())}
-		f := r.Flags(6)
+		f := r.Flags(7)
 		m.Witness, m.Drain, m.Placed = f&1 != 0, f&2 != 0, f&16 != 0
 		m.Weight = uint16(r.UpTo(math.MaxUint16))
 		m.Changed = r.epoch()
@@ -268,6 +271,11 @@ func (r reader) members() (members []Member, order []member.Number) {
 		if f&32 != 0 {
 			if m.Away = r.duration(); m.Away == 0 {
 				r.Failf("not away, and marked")
+			}
+		}
+		if f&64 != 0 {
+			if m.Zone = r.text(); m.Zone == "" {
+				r.Failf("no zone, and marked")
 			}
 		}
 		if m.State < Joining || m.State > Leaving {

@@ -34,10 +34,7 @@ func (d *Draft) shares(seen *Observed) []share {
 	if len(d.homeTakers()) == 0 {
 		return nil
 	}
-	current := make(map[member.Number]int)
-	for h := range Slot(Slots) {
-		current[d.t.Slots[h].Home]++
-	}
+	current := d.t.homeCounts()
 	left := Slots
 	var all []share
 	var dividing []int
@@ -228,6 +225,33 @@ func (d *Draft) placed(shares []share) bool {
 		}
 	}
 	return len(shares) > 0
+}
+
+// homeCounts returns how many slots each member is home to.
+func (t *Table) homeCounts() map[member.Number]int {
+	counts := make(map[member.Number]int)
+	for h := range Slot(Slots) {
+		counts[t.Slots[h].Home]++
+	}
+	return counts
+}
+
+// inheritHomes gives a new member the homes of the failed member that has most, which it probably
+// replaces. Otherwise the successors of replaced machines would serve ever more slots.
+func (d *Draft) inheritHomes(heir member.Number) {
+	counts := d.t.homeCounts()
+	var failed member.Number
+	most := 0
+	for _, num := range d.t.Order {
+		if d.member(num).State == Down && counts[num] > most {
+			failed, most = num, counts[num]
+		}
+	}
+	for h := range Slot(Slots) {
+		if s := &d.t.Slots[h]; most > 0 && s.Home == failed {
+			s.Home = heir
+		}
+	}
 }
 
 // releaseHomes gives all homes of a member that is about to be removed to others.

@@ -108,6 +108,9 @@ func (d *Draft) Join(c Candidacy) error {
 	d.t.Members = append(d.t.Members, c.entry(num, Joining))
 	d.t.Order = append(d.t.Order, num)
 	d.clearWalks()
+	if !c.Witness {
+		d.inheritHomes(num)
+	}
 	return nil
 }
 
@@ -124,6 +127,7 @@ func (d *Draft) rejoin(m *Member, c Candidacy) error {
 	}
 	next := c.entry(m.Num, m.State)
 	next.Drain, next.Placed, next.Discards, next.Changed = m.Drain, m.Placed, m.Discards, m.Changed
+	next.Zone = m.Zone
 	if !same || m.State == Down {
 		next.State = Joining
 	}

@@ -72,6 +72,7 @@ type Member struct {
 	ID      member.ID
 	Name    string
 	Addr    string // agent to agent, host:port
+	Zone    string // Members of one zone may fail together. It is empty before member.Protocol3.
 	Boot    member.Boot
 	State   State
 	Witness bool // votes, holds no sessions
@@ -263,7 +264,7 @@ func (t *Table) Walk(h Slot) []member.Number {
 
 // Want returns the members that should hold h, first the one that should own it:
 // the first members of Walk that are up or joining and not draining, as many
-// as the settings ask for. If all members drain, one of them is wanted all the same, since
+// as the settings ask for, from as many zones as possible. If all members drain, one of them is wanted all the same, since
 // sessions always need a member.
 func (t *Table) Want(h Slot) []member.Number {
 	return t.appendWanted(make([]member.Number, 0, t.Settings.Replicas+1), t.Walk(h))
@@ -272,8 +273,12 @@ func (t *Table) Want(h Slot) []member.Number {
 // appendWanted appends to out, which is empty, the members that Want returns for a walk.
 func (t *Table) appendWanted(out, walk []member.Number) []member.Number {
 	copies := int(t.Settings.Replicas) + 1
-	for _, num := range walk {
-		if m := t.Member(num); (m.State == Up || m.State == Joining) && !m.Drain {
+	for _, otherZones := range [...]bool{true, false} {
+		for _, num := range walk {
+			m := t.Member(num)
+			if m.State != Up && m.State != Joining || m.Drain || slices.Contains(out, num) || otherZones && t.hasZone(out, m.Zone) {
+				continue
+			}
 			if out = append(out, num); len(out) == copies {
 				return out
 			}

@@ -123,7 +123,7 @@ func (w *world) checkStep(old, now *Table) {
 			after = append(after, num)
 		}
 	}
-	if !slices.Equal(before, after) {
+	if !slices.Equal(before, after) && !now.hasZones() {
 		w.t.Fatalf("order was %v, is %v", old.Order, now.Order)
 	}
 	for _, m := range now.Members {
@@ -201,11 +201,19 @@ func obviousWant(t *Table, h Slot) (out []member.Number) {
 	if s.Swap && len(walk) >= 3 && walk[0].Num == s.Home {
 		walk[1], walk[2] = walk[2], walk[1]
 	}
+	var again []member.Number // their zone has come before
+	zones := map[string]bool{}
 	for _, m := range walk {
-		if (m.State == Up || m.State == Joining) && !m.Drain && len(out) <= int(t.Settings.Replicas) {
-			out = append(out, m.Num)
+		switch {
+		case m.State != Up && m.State != Joining || m.Drain:
+		case zones[m.Zone]:
+			again = append(again, m.Num)
+		default:
+			out, zones[m.Zone] = append(out, m.Num), m.Zone != ""
 		}
 	}
+	out = append(out, again...)
+	out = out[:min(len(out), int(t.Settings.Replicas)+1)]
 	for _, m := range walk {
 		if len(out) == 0 && (m.State == Up || m.State == Joining) {
 			out = append(out, m.Num)
@@ -264,6 +272,7 @@ func (w *world) work() {
 			from := Incarnation{s.Owner, w.table.Member(s.Owner).Boot}
 			d.AddInSync(from, Candidate{h, s.Epoch, s.Changed, s.Learners[0]})
 		}
+		d.SpreadZones()
 		d.PlanHomes(&w.seen)
 		d.PlanLearners(nil)
 		d.PlanMoves(&w.seen)

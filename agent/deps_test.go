@@ -70,7 +70,7 @@ agent/cluster: api agent/catalog agent/config agent/consensus agent/datadir agen
 agent/consensus: agent/member agent/ring
 agent/datadir: agent/datadir/format1 agent/member agent/ring
 agent/datadir/format1: agent/member agent/session
-agent/entries: api agent/catalog agent/check agent/config agent/proxy/route agent/replicate/engine agent/ring agent/rpc agent/wire
+agent/entries: api agent/member agent/catalog agent/check agent/config agent/proxy/route agent/replicate/engine agent/ring agent/rpc agent/wire
 agent/frontend: agent/http3 agent/trace api agent/accesslog agent/acme agent/catalog agent/certs agent/config agent/gossip agent/load agent/member agent/proxy agent/proxy/* agent/replicate/engine agent/ring agent/rpc agent/secret agent/session agent/telemetry agent/tunnel agent/wire
 agent/gossip: agent/member agent/secret
 agent/http1:

@@ -162,7 +162,7 @@ func (d *decoder) body(body hcl.Body, v reflect.Value, fields []option.Field, pr
 		return
 	}
 	for name, attr := range content.Attributes {
-		d.value(attr, here[name].In(v), option.Join(path, name))
+		d.value(attr, here[name], here[name].In(v), option.Join(path, name))
 	}
 	for _, block := range content.Blocks {
 		at := option.Join(path, block.Type)
@@ -201,14 +201,14 @@ func (d *decoder) isFirst(path string, block *hcl.Block) bool {
 	return true
 }
 
-func (d *decoder) value(attr *hcl.Attribute, field reflect.Value, path string) {
+func (d *decoder) value(attr *hcl.Attribute, f option.Field, field reflect.Value, path string) {
 	value, diags := attr.Expr.Value(nil)
 	if diags.HasErrors() {
 		d.report(path, diags)
 		return
 	}
 	at, shown := d.origin(attr.NameRange), oneLine(string(attr.Expr.Range().SliceBytes(d.text)))
-	texts, rule := texts(value, field.Kind() == reflect.Slice)
+	texts, rule := textsFor(f, field.Kind(), value)
 	if rule != "" {
 		d.unread[path] = Problem{Origin: at, Option: path, Value: hide(path, shown), Rule: rule}
 		return

@@ -81,7 +81,7 @@ func eachOption(block reflect.Value, path string, visit func(name string, value 
 	for _, f := range option.Fields(block.Type()) {
 		field, name := f.In(block), option.Join(path, f.Name)
 		if f.Kind == option.Attribute {
-			visit(name, field.Interface())
+			visit(name, f.Value(block))
 			continue
 		}
 		for i := range field.Len() {

@@ -87,7 +87,7 @@ func ParseEntries(name string, text []byte) (out []Entry, err error) {
 	}
 	routes := slices.Clone(l.file.Routes)
 	for i := range routes {
-		routes[i].Normalize(l.fail)
+		l.normalizeRoute(&routes[i])
 	}
 	route.CheckRoutes(routes, l.fail)
 	if problems := l.allProblems(); len(problems) > 0 {
@@ -160,7 +160,7 @@ func (l *loader) written(block reflect.Value, path string) map[string]any {
 			}
 			put(out, f.Name, list)
 		case f.Kind == option.Attribute && given:
-			put(out, f.Name, json.RawMessage(option.Text(field.Interface())))
+			put(out, f.Name, json.RawMessage(option.Text(f.Value(block))))
 		}
 	}
 	return out

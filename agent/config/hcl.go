@@ -43,7 +43,11 @@ func writeBlock(b *strings.Builder, indent, head string, options map[string]any)
 		}
 		switch v := options[name].(type) {
 		case map[string]any:
-			block(v)
+			if isMap(head, name) {
+				add(mapLiteral(v))
+			} else {
+				block(v)
+			}
 		case []any:
 			if len(v) > 0 {
 				if _, repeated := v[0].(map[string]any); repeated {

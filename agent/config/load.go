@@ -154,7 +154,7 @@ func (l *loader) combine() {
 	}
 	slices.SortFunc(r.Services, func(a, b api.ServiceRegistration) int { return strings.Compare(a.ID, b.ID) })
 	for i := range r.Routes {
-		r.Routes[i].Normalize(l.fail)
+		l.normalizeRoute(&r.Routes[i])
 	}
 	route.CheckRoutes(r.Routes, l.fail)
 	slices.SortFunc(r.Routes, func(a, b route.Route) int { return strings.Compare(a.Name, b.Name) })
@@ -173,6 +173,7 @@ func (l *loader) checkTogether(r Runtime) {
 		l.warn("session.on_partition", Refuse, "needs two members for each write: in a cluster of two, sessions cannot change while one member is down; use three members")
 	}
 	checkServices(l, r)
+	checkRouteFiles(l, r.Routes)
 	checkRedirects(l, r.Routes, r.Proxy)
 	checkListeners(l, r)
 }

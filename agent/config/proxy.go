@@ -74,6 +74,7 @@ func (p *Proxy) check(l *loader) {
 		l.checkPair(nth("proxy.certificate", i), c.CertFile, c.KeyFile, https)
 	}
 	p.ACME.check(l, https)
+	p.Headers.Check(l.fail, "proxy.headers")
 	checkAccessLog(l, p.AccessLog.Path)
 	l.readAuthorities("proxy.instance_ca_file", &p.InstanceCA)
 

@@ -2,10 +2,46 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
+
+// normalizeRoute completes and checks a route, also by the rules that depend on what is written.
+func (l *loader) normalizeRoute(r *route.Route) {
+	at := "route." + r.Name + "."
+	r.NamesService = l.isSet(at + "service")
+	r.Normalize(l.fail)
+	needs := func(block, name string) {
+		if l.isSet(at+block) && !l.isSet(at+block+"."+name) {
+			l.fail(at+block, nil, "needs the option "+name)
+		}
+	}
+	needs("respond", "status")
+	needs("rate_limit", "requests")
+	if !l.isSet(at + "files.accel_redirect") {
+		needs("files", "root")
+	}
+	if r.HasLiteralStar() {
+		l.warn(at+"path", r.Path, route.StarRule)
+	}
+}
+
+// checkRouteFiles warns of directories and error pages that are missing. A deployment may still
+// create them.
+func checkRouteFiles(l *loader, routes []route.Route) {
+	for _, r := range routes {
+		if root := r.Files.Root; root != "" && !isDir(root) {
+			l.warn("route."+r.Name+".files.root", root, "is not a directory that the agent can read on this machine")
+		}
+		if page := r.ErrorPage; page != "" && !strings.Contains(page, route.StatusPlaceholder) {
+			if _, err := os.Stat(page); err != nil {
+				l.warn("route."+r.Name+".error_page", page, reason(err))
+			}
+		}
+	}
+}
 
 // checkServices compares the services that are configured here with the routes.
 // Others may be registered by API or at other agents.
@@ -15,7 +51,7 @@ func checkServices(l *loader, r Runtime) {
 		services[s.Name] = true
 	}
 	for _, route := range r.Routes {
-		if !services[route.Service] && len(services) > 0 {
+		if route.NeedsService() && !services[route.Service] && len(services) > 0 {
 			l.warn("route."+route.Name+".service", route.Service, "is not the name of a service in this configuration: requests get 503 unless another agent or the API registers it")
 		}
 	}

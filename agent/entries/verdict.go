@@ -100,7 +100,9 @@ func changes(now, next *config.Runtime) (list []change) {
 // requests go to a route for all hosts now.
 func (e *Entries) compareRoutes(v *verdict, now, next *config.Runtime) {
 	catalog := e.Catalog.Snapshot()
-	exists := func(r *route.Route) bool { return r != nil && len(catalog.Instances(r.Service)) > 0 }
+	exists := func(r *route.Route) bool {
+		return r != nil && (!r.NeedsService() || len(catalog.Instances(r.Service)) > 0)
+	}
 	old, implicit := now.Routes, len(now.Routes) == 0
 	if service := e.Proxy.OnlyService(); implicit && service != "" {
 		old = []route.Route{route.DefaultRoute(service)}
@@ -117,21 +119,32 @@ func (e *Entries) compareRoutes(v *verdict, now, next *config.Runtime) {
 			*list = append(*list, text)
 		}
 	}
-	for _, r := range slices.Concat(old, next.Routes) {
+	for _, r := range oneForEachMatch(slices.Concat(old, next.Routes)) {
 		host, path := example(&r)
 		was, is := before.Match(host, path), after.Match(host, path)
 		switch {
 		case is == nil && len(next.Routes) == 0, is == nil && !exists(was), is != nil && exists(is):
-		case is == nil && implicit && !slices.ContainsFunc(next.Routes, func(x route.Route) bool { return x.Service == was.Service && x.Path == "/" }):
+		case is == nil && implicit && !slices.ContainsFunc(next.Routes, func(x route.Route) bool { return x.Service == was.Service && slices.Contains(x.Paths(), "/") }):
 			add(&v.Problems, "all requests go to service %[1]s now, because no route is configured, and would get 404: add a route to it, as in route %[1]q {}, in the same file", was.Service)
 		case is == nil:
 			add(&v.Warnings, "requests for %s get 404: no route matches them any more", requestsOf(&r))
-		case exists(was) && (was.Host != "" || r.Host == ""):
+		case exists(was) && len(catalog.Instances(was.Service)) > 0 && (was.Host != "" || r.Host == ""):
 			add(&v.Problems, "route %s: no instance of service %s is registered, and requests for %s, which go to service %s now, would get 503: register an instance first, or correct the name", is.Name, is.Service, requestsOf(&r), was.Service)
 		case was == nil || was.Name != is.Name || was.Service != is.Service:
 			add(&v.Warnings, "route %s: no instance of service %s is registered yet; until then its requests get 503", is.Name, is.Service)
 		}
 	}
+}
+
+// oneForEachMatch returns a copy of each route for each of its hosts and paths.
+func oneForEachMatch(routes []route.Route) (out []route.Route) {
+	for _, r := range routes {
+		one := r
+		for one.Host, one.Path = range r.Matches() {
+			out = append(out, one)
+		}
+	}
+	return out
 }
 
 func tableOf(routes []route.Route) route.Table[*route.Route] {

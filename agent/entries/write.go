@@ -44,6 +44,9 @@ func (e *Entries) Write(ctx context.Context, wanted []api.ConfigWrite, dry bool)
 		if err != nil {
 			return out, fault.New(fault.ErrInvalid, errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")))
 		}
+		if err := e.checkProtocol(checked); err != nil {
+			return out, err
+		}
 		w.Options = checked.Options
 	}
 	start := e.Sessions.View().Table.Entries.Changed
@@ -134,6 +137,9 @@ func (e *Entries) Check(ctx context.Context, list []ring.Entry, force bool) erro
 	next, problems := readable(&ring.Entries{List: list})
 	if len(problems) > 0 {
 		return fault.New(fault.ErrInvalid, errors.New("nothing was restored: "+strings.ReplaceAll(problems.Error(), "\n", "; ")))
+	}
+	if err := e.checkProtocol(next...); err != nil {
+		return err
 	}
 	if force {
 		return nil

@@ -87,10 +87,13 @@ func (f *Frontend) awaitInstances(ctx context.Context) {
 // allServed reports whether each service that requests go to has an instance.
 func (f *Frontend) allServed(s *catalog.Snapshot) bool {
 	names := map[string]bool{}
-	for _, r := range f.config.Load().Routes {
-		names[r.Service] = true
+	routes := f.config.Load().Routes
+	for _, r := range routes {
+		if r.NeedsService() || len(s.Instances(r.Service)) > 0 {
+			names[r.Service] = true
+		}
 	}
-	if len(names) == 0 {
+	if len(routes) == 0 {
 		for _, svc := range s.Services() {
 			names[svc.Name] = true
 		}
@@ -100,5 +103,5 @@ func (f *Frontend) allServed(s *catalog.Snapshot) bool {
 			return false
 		}
 	}
-	return len(names) > 0
+	return len(names)+len(routes) > 0
 }

@@ -47,7 +47,9 @@ func (f *Frontend) otherTraffic(ctx context.Context) []rpc.Reply[traffic] {
 func (f *Frontend) Routes(service string) (out []string) {
 	for _, r := range f.config.Load().Routes {
 		if r.Service == service {
-			out = append(out, cmp.Or(r.Host, "*")+r.Path)
+			for host, path := range r.Matches() {
+				out = append(out, cmp.Or(host, "*")+path)
+			}
 		}
 	}
 	return out

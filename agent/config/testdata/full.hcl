@@ -124,7 +124,37 @@ route "shop" {
 
   redirect_to = "https://{member}.example.com"
 
+  allow        = ["10.0.0.0/8", "192.0.2.1"]
+  strip_prefix = true
+  buffer       = "25MiB"
+  error_page   = "/srv/shop/{status}.html"
+
+  rate_limit {
+    requests = 600
+    per      = "1m"
+    burst    = 50
+  }
+  respond {
+    status   = 0
+    location = ""
+  }
+  files {
+    root           = "/srv/shop/public"
+    max_age        = "168h"
+    accel_redirect = { "/protected/" = "/srv/shop/private" }
+  }
+  fastcgi {
+    scripts = ["/index.php", "/admin/*.php"]
+    params  = { APP_ENV = "prod" }
+  }
+  headers {
+    request  = { "X-Debug-*" = "" }
+    response = { X-Frame-Options = "DENY" }
+    cookies  = "Secure"
+  }
+
   sticky {
+    enabled   = true
     cookie    = "__Host-lb"
     follow    = "instance"
     strict    = true
@@ -178,6 +208,12 @@ proxy {
 
   proxy_protocol      = "listed"
   proxy_protocol_from = ["10.0.0.7", "2001:db8:7::/48"]
+
+  headers {
+    request  = { X-Site = "one" }
+    response = { Server = "" }
+    cookies  = "SameSite=Lax"
+  }
 
   redirect_https  = false
   tls_min_version = "1.3"

@@ -15,6 +15,7 @@ type Field struct {
 	Default string
 	Reload  bool // a running agent can take over a change
 	Cluster bool // the cluster keeps the value
+	Words   bool // the value is a text of words between spaces, which a file may write as a list
 
 	rule  string
 	index []int
@@ -54,7 +55,7 @@ func fields(t reflect.Type, prefix string, index []int) (out []Field) {
 		case tagged:
 			out = append(out, Field{
 				Name: Join(prefix, name), Kind: kindOf(f.Type), Default: f.Tag.Get("default"), rule: f.Tag.Get("rule"),
-				Reload: flag == "reload", Cluster: flag == "cluster", index: at,
+				Reload: flag == "reload", Cluster: flag == "cluster", Words: flag == "words", index: at,
 			})
 		}
 	}
@@ -99,6 +100,14 @@ func label(t reflect.Type) []int {
 
 // In returns the field of the struct v that holds the option.
 func (f Field) In(v reflect.Value) reflect.Value { return v.FieldByIndex(f.index) }
+
+// Value returns the option's value in the struct v as a file has it: several words are a list.
+func (f Field) Value(v reflect.Value) any {
+	if f.Words && strings.Contains(f.In(v).String(), " ") {
+		return strings.Split(f.In(v).String(), " ")
+	}
+	return f.In(v).Interface()
+}
 
 // Type returns the type of the option in the struct type t.
 func (f Field) Type(t reflect.Type) reflect.Type { return t.FieldByIndex(f.index).Type }

@@ -34,6 +34,7 @@ type Options struct {
 	RedirectHTTPS     bool           `opt:"redirect_https,reload"`
 	H2C               bool           `opt:"h2c,reload"`      // clients may use HTTP/2 without TLS
 	Compress          []Coding       `opt:"compress,reload"` // for responses that applications send uncompressed; preferred ones first
+	Headers           Headers        `opt:"headers"`         // for all routes, and requests without one
 	Timeouts          Timeouts
 	Limits            Limits
 }
@@ -98,9 +99,9 @@ type Limits struct {
 // Route is a block "route": it says which requests go to which service, and how.
 type Route struct {
 	Name    string  `opt:"-"`
-	Host    string  `opt:"host"`             // lower case; "" any, "*.example.com" any name below
-	Path    string  `opt:"path" default:"/"` // prefix in escaped form, of whole segments
-	Service string  `opt:"service"`          // default: Name
+	Host    string  `opt:"host,words"`             // see Hosts; lower case; "" any, "*.example.com" any name below
+	Path    string  `opt:"path,words" default:"/"` // see Paths; prefixes of whole segments
+	Service string  `opt:"service"`                // default: Name
 	Balance Balance `opt:"balance" default:"round_robin" rule:"round_robin|weighted_round_robin|random|least_load|hash"`
 	HashOn  HashKey `opt:"hash_on"`
 
@@ -110,6 +111,20 @@ type Route struct {
 	Prefer     Prefer `opt:"prefer" default:"any" rule:"any|local"`
 	Mode       Mode   `opt:"mode" default:"proxy" rule:"proxy|redirect"`
 	RedirectTo string `opt:"redirect_to"` // where a member's proxy is reached; "": http, its address and port
+
+	// NamesService says that Service is written, and not derived from Name.
+	NamesService bool
+
+	// A request passes these in this order. Their blocks are in steps.go.
+	Allow       []netip.Prefix `opt:"allow"` // the networks of clients; empty: all
+	RateLimit   RateLimit      `opt:"rate_limit"`
+	Respond     Respond        `opt:"respond"`
+	StripPrefix bool           `opt:"strip_prefix"`
+	Files       Files          `opt:"files"`
+	Buffer      int64          `opt:"buffer" rule:"0B..1TiB"` // bytes of a body that are read before they are passed on
+	FastCGI     FastCGI        `opt:"fastcgi"`
+	ErrorPage   string         `opt:"error_page"` // the file for the proxy's own 502, 503 and 504
+	Headers     Headers        `opt:"headers"`
 
 	Sticky  Sticky  `opt:"sticky"`
 	Retry   Retry   `opt:"retry"`
@@ -212,9 +227,10 @@ const (
 // Sticky says how a client stays with its session and its instance. Without a Cookie
 // the route has no sessions.
 type Sticky struct {
-	Cookie string `opt:"cookie" default:"RONDEL"`
-	Follow Follow `opt:"follow" default:"owner" rule:"owner|instance"`
-	Strict bool   `opt:"strict"` // 503 rather than an instance that does not have the session
+	Enabled bool   `opt:"enabled" default:"true"` // if not, Route.Inherit removes Cookie
+	Cookie  string `opt:"cookie" default:"RONDEL"`
+	Follow  Follow `opt:"follow" default:"owner" rule:"owner|instance"`
+	Strict  bool   `opt:"strict"` // 503 rather than an instance that does not have the session
 
 	// Where an application's own session id is: in a cookie, a parameter of the path
 	// (";jsessionid=…"), one of the query, or a header, in lower case.
@@ -343,6 +359,9 @@ func (r *Route) Inherit(cfg *Config) {
 	own(&r.Timeouts.Response, cfg.Timeouts.Response)
 	own(&r.Timeouts.Send, cfg.Timeouts.Send)
 	own(&r.Timeouts.Tunnel, cfg.Timeouts.Tunnel)
+	if !r.Sticky.Enabled {
+		r.Sticky.Cookie = ""
+	}
 	if r.MaxBody == 0 {
 		r.MaxBody = cfg.Limits.RequestBody
 	}
@@ -369,11 +388,10 @@ func (c *Config) ConnectTimeout(service string) time.Duration {
 // Cookies returns the names of the proxy's own cookies that a browser may send to
 // the route: those of all routes that have a host in common.
 func (r *Route) Cookies(routes []Route) []string {
-	single := func(host string) bool { return host != "" && host[0] != '*' }
 	var names []string
 	for i := range routes {
 		o := &routes[i]
-		otherHost := single(r.Host) && single(o.Host) && !strings.EqualFold(r.Host, o.Host) && o.Sticky.Domain == ""
+		otherHost := !r.MayShareHost(o) && o.Sticky.Domain == ""
 		for _, name := range []string{o.Sticky.Cookie, o.Sticky.Marker()} {
 			if name != "" && !otherHost && !slices.Contains(names, name) {
 				names = append(names, name)

@@ -6,8 +6,8 @@
 // option there; rules between several options are in rules.go. Table maps host and path
 // to a route. Targets are the addresses to which a route redirects.
 //
-// It promises that nothing here changes once it is in force, that matching neither
-// locks nor allocates, and that Validate names every problem at once.
+// It promises that nothing here changes once it is in force, that matching does not lock,
+// and allocates only for a path that it has to clean, and that Validate names every problem at once.
 //
 // It knows no instances and no sessions: see packages balance and affinity.
 package route

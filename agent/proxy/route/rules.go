@@ -20,6 +20,7 @@ func (c *Config) Validate() error {
 		errs = append(errs, fmt.Errorf("%s = %s: %s", name, option.Text(value), rule))
 	}
 	option.Check(reflect.ValueOf(c.Options), "proxy", report)
+	c.Headers.Check(report, "proxy.headers")
 	for _, r := range c.Routes {
 		r.Normalize(report)
 	}
@@ -34,17 +35,13 @@ func (r *Route) Normalize(report option.Report) {
 	if r.Service == "" {
 		r.Service = r.Name
 	}
-	r.Host = strings.ToLower(r.Host)
 	if len(r.Name) > option.MaxName || !option.IsName(r.Name) {
 		report(at, r.Name, option.NameRule)
 	}
 	option.Check(reflect.ValueOf(*r), at, report)
-	if r.Host != "" && !option.IsHost(strings.TrimPrefix(r.Host, "*.")) {
-		report(at+".host", r.Host, `must be a host name without scheme or port, as in "shop.example.com" or "*.example.com"`)
-	}
-	if !strings.HasPrefix(r.Path, "/") || strings.ContainsAny(r.Path, "?# \t\r\n") {
-		report(at+".path", r.Path, `must start with a slash and have no "?", "#" or space, as in "/shop"`)
-	}
+	r.normalizeHosts(report, at+".host")
+	r.checkPaths(report, at+".path")
+	r.checkSteps(report, at)
 	if !option.IsName(r.Service) {
 		report(at+".service", r.Service, "must be the name of a service")
 	}
@@ -69,21 +66,32 @@ func (r *Route) Normalize(report option.Report) {
 
 // CheckRoutes reports routes that match exactly the same requests.
 func CheckRoutes(routes []Route, report option.Report) {
-	seen := map[string]string{}
-	for _, r := range routes {
-		key := r.Host + " " + strings.TrimSuffix(r.Path, "/")
-		if other, taken := seen[key]; taken {
-			report("route."+r.Name, nil, "matches the same host and path as route."+other)
+	seen := map[string]*Route{}
+	// claim returns another route that has the key, or nil.
+	claim := func(r *Route, key string) *Route {
+		other := seen[key]
+		if seen[key] = r; other == r {
+			return nil
 		}
-		seen[key] = r.Name
-		if r.Mode != ModeRedirect {
-			continue
+		return other
+	}
+	for i := range routes {
+		r := &routes[i]
+		for host, path := range r.Matches() {
+			other, alike := claim(r, host+" "+trimSlash(path)), claim(r, host+" clean "+trimSlash(cleanPrefix(path)))
+			if alike != nil && (r.MatchesAnySpelling() || alike.MatchesAnySpelling()) {
+				other = alike
+			}
+			if other != nil {
+				report("route."+r.Name, nil, "matches the same host and path as route."+other.Name)
+			}
+			if r.Mode != ModeRedirect {
+				continue
+			}
+			if other := claim(r, r.RedirectTo+" to "+trimSlash(path)); other != nil {
+				report("route."+r.Name+".redirect_to", r.RedirectTo, "redirects clients to the same address and path as route."+other.Name+", where the proxy cannot distinguish the two")
+			}
 		}
-		key = r.RedirectTo + " to " + strings.TrimSuffix(r.Path, "/")
-		if other, taken := seen[key]; taken {
-			report("route."+r.Name+".redirect_to", r.RedirectTo, "redirects clients to the same address and path as route."+other+", where the proxy cannot distinguish the two")
-		}
-		seen[key] = r.Name
 	}
 }
 

@@ -10,14 +10,25 @@ import (
 // Table finds the route of a request. T is what stands for a route. A table never
 // changes.
 type Table[T any] struct {
+	sent  index[T]  // for paths as they are sent
+	clean *index[T] // for cleaned paths; nil if no route matches any spelling
+}
+
+// index finds an entry by host and path.
+type index[T any] struct {
 	exact  map[string][]entry[T] // by host; longest path first
 	suffix []hostEntries[T]      // by what follows "*", longest first
 	any    []entry[T]
 }
 
+// entry is one path of a route at one of its hosts.
 type entry[T any] struct {
-	path  string
-	value T
+	host, path string
+	own        string // see NewTable
+	prefix     string // see Match.Prefix
+	strict     bool   // the route matches any spelling
+	route      *Route
+	value      T
 }
 
 type hostEntries[T any] struct {
@@ -29,18 +40,45 @@ type hostEntries[T any] struct {
 // one more host by which routes[i] is reached, "" for none: there it competes with
 // all routes that match the host, by the length of its path.
 func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
-	t := Table[T]{exact: map[string][]entry[T]{}}
-	suffixes := map[string][]entry[T]{}
+	var written []entry[T]
+	taken := map[string]bool{}
 	for i := range routes {
-		e := entry[T]{routes[i].Path, values[i]}
-		host := strings.ToLower(routes[i].Host)
+		r := &routes[i]
+		for host, path := range r.Matches() {
+			e := entry[T]{host: strings.ToLower(host), path: path, prefix: trimSlash(cleanPrefix(path)), strict: r.MatchesAnySpelling(), route: r, value: values[i]}
+			if i < len(own) {
+				e.own = own[i]
+			}
+			written, taken[e.host+trimSlash(path)] = append(written, e), true
+		}
+	}
+	sent, clean, strict := slices.Clone(written), slices.Clone(written), false
+	for i, e := range written {
+		clean[i].path, strict = cleanPrefix(e.path), strict || e.strict
+		for _, e.path = range asSent(e.path) {
+			if key := e.host + trimSlash(e.path); !taken[key] { // a route that is written so comes first
+				sent, taken[key] = append(sent, e), true
+			}
+		}
+	}
+	t := Table[T]{sent: *newIndex(sent)}
+	if strict {
+		t.clean = newIndex(clean)
+	}
+	return t
+}
+
+func newIndex[T any](entries []entry[T]) *index[T] {
+	t := &index[T]{exact: map[string][]entry[T]{}}
+	suffixes := map[string][]entry[T]{}
+	for _, e := range entries {
 		switch {
-		case host == "" || host == "*":
+		case e.host == "" || e.host == "*":
 			t.any = append(t.any, e)
-		case strings.HasPrefix(host, "*."):
-			suffixes[host[1:]] = append(suffixes[host[1:]], e)
+		case strings.HasPrefix(e.host, "*."):
+			suffixes[e.host[1:]] = append(suffixes[e.host[1:]], e)
 		default:
-			t.exact[host] = append(t.exact[host], e)
+			t.exact[e.host] = append(t.exact[e.host], e)
 		}
 	}
 	for suffix, list := range suffixes {
@@ -49,7 +87,7 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 	slices.SortFunc(t.suffix, func(a, b hostEntries[T]) int {
 		return cmp.Or(cmp.Compare(len(b.suffix), len(a.suffix)), cmp.Compare(a.suffix, b.suffix))
 	})
-	t.addOwn(routes, values, own)
+	t.addOwn(entries)
 	sortByPath(t.any)
 	for _, list := range t.exact {
 		sortByPath(list)
@@ -60,11 +98,17 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 	return t
 }
 
-func (t *Table[T]) addOwn(routes []Route, values []T, own []string) {
+func (t *index[T]) addOwn(entries []entry[T]) {
 	hosts := map[string][]entry[T]{}
-	for i, host := range own {
-		if host != "" {
-			hosts[host] = append(hosts[host], entry[T]{routes[i].Path, values[i]})
+	for _, e := range entries {
+		if e.own == "" {
+			continue
+		}
+		hosts[e.own] = append(hosts[e.own], e)
+		for _, below := range entries { // the rules for a site hold at a member's address, too
+			if below.strict && below.host == e.host && strings.HasPrefix(below.prefix, e.prefix+"/") {
+				hosts[e.own] = append(hosts[e.own], below)
+			}
 		}
 	}
 	for host, list := range hosts { // of equal paths, the routes with this own host come first
@@ -82,27 +126,23 @@ func sortByPath[T any](list []entry[T]) {
 	slices.SortStableFunc(list, func(a, b entry[T]) int { return cmp.Compare(len(b.path), len(a.path)) })
 }
 
-// Match returns the route of a request, or nothing: the host exactly, by its
+// find returns the entry for a request, or nil: the host exactly, by its
 // longest suffix, or any; within it the longest path prefix that has whole segments.
-func (t *Table[T]) Match(host, path []byte) (none T) {
-	name := Hostname(host)
+func (t *index[T]) find(name, path []byte) *entry[T] {
 	if len(t.exact) > 0 {
 		if e := longest(t.exact[string(name)], path); e != nil {
-			return e.value
+			return e
 		}
 	}
 	for i := range t.suffix {
 		h := &t.suffix[i]
 		if len(name) > len(h.suffix) && string(name[len(name)-len(h.suffix):]) == h.suffix {
 			if e := longest(h.entries, path); e != nil {
-				return e.value
+				return e
 			}
 		}
 	}
-	if e := longest(t.any, path); e != nil {
-		return e.value
-	}
-	return none
+	return longest(t.any, path)
 }
 
 func longest[T any](list []entry[T], path []byte) *entry[T] {

@@ -1,0 +1,123 @@
+package route
+
+import (
+	"bytes"
+	"encoding/hex"
+	"net/url"
+	"strings"
+)
+
+// A reading is a way in which servers understand a path. The zero value is the proxy's own, which
+// is also that of nginx.
+type reading uint8
+
+const (
+	escapedSlashIsText reading = 1 << iota // as in most routers
+	emptySegmentsCount                     // as in RFC 3986
+	parametersAreCut                       // "/a;b" is "/a", as in Java's servers
+	backslashIsSlash                       // as in the URL standard of browsers and Node.js
+	readings                               // the number of combinations
+)
+
+// isPlain reports whether all readings leave a path as it is.
+func isPlain(path []byte) bool {
+	for i, b := range path {
+		switch b {
+		case '%', ';', '\\':
+			return false
+		case '/', '.':
+			if i > 0 && path[i-1] == '/' {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// CleanPath decodes a path once, merges its slashes and resolves its dot segments. The result
+// keeps a final slash and a "%" that begins no escape, may contain any byte, and may be path itself.
+func CleanPath(path []byte) []byte {
+	if isPlain(path) {
+		return path
+	}
+	return reading(0).clean(nil, path, nil)
+}
+
+// EscapePath returns a decoded path as it is sent.
+func EscapePath(path []byte) string { return (&url.URL{Path: string(path)}).EscapedPath() }
+
+// clean returns the path in this reading, in the memory of buf. Unless up is nil, it is called for
+// each ".." with the directories before and after it.
+func (r reading) clean(buf, path []byte, up func(from, to []byte)) []byte {
+	out := append(buf[:0], '/')
+	path = bytes.TrimPrefix(path, out)
+	for more := true; more; {
+		dir := len(out)
+		out, path, more = r.appendSegment(out, path)
+		switch segment := out[dir:]; {
+		case string(segment) == "..":
+			parent := max(1, bytes.LastIndexByte(out[:dir-1], '/')+1)
+			if up != nil {
+				up(out[:dir], out[:parent])
+			}
+			out = out[:parent]
+		case string(segment) == ".":
+			out = out[:dir]
+		case more && (len(segment) > 0 || r&emptySegmentsCount != 0):
+			out = append(out, '/')
+		}
+	}
+	return out
+}
+
+// appendSegment decodes path up to its first separator. It reports whether there is one, and
+// returns what follows it.
+func (r reading) appendSegment(dst, path []byte) (_, rest []byte, more bool) {
+	for cut := false; len(path) > 0; {
+		b, n := decodeByte(path)
+		path = path[n:]
+		separates := b == '/' || b == '\\' && r&backslashIsSlash != 0
+		switch {
+		case separates && (n == 1 || r&escapedSlashIsText == 0):
+			return dst, path, true
+		case cut, b == ';' && r&parametersAreCut != 0:
+			cut = true
+		case b == '/':
+			dst = append(dst, "%2F"...)
+		default:
+			dst = append(dst, b)
+		}
+	}
+	return dst, nil, false
+}
+
+// decodeByte returns the first byte that path stands for, and how long it is there.
+func decodeByte(path []byte) (b byte, n int) {
+	if path[0] == '%' && len(path) >= 3 {
+		var out [1]byte
+		if _, err := hex.Decode(out[:], path[1:3]); err == nil {
+			return out[0], 3
+		}
+	}
+	return path[0], 1
+}
+
+// StripPrefix removes the segments of a Match's Prefix from its Path, however they are spelled.
+// The rest stays byte for byte, and begins with a slash.
+func StripPrefix(path []byte, prefix string) []byte {
+	rest := path
+	var space [64]byte
+	for left := strings.Count(prefix, "/"); left > 0 && len(rest) > 0; {
+		var segment []byte
+		if segment, rest, _ = reading(0).appendSegment(space[:0], rest); len(segment) > 0 && string(segment) != "." {
+			left--
+		}
+	}
+	switch at := len(path) - len(rest); {
+	case at == 0:
+		return path
+	case path[at-1] == '/':
+		return path[at-1:]
+	}
+	return append([]byte{'/'}, rest...)
+}

@@ -1,0 +1,110 @@
+package route
+
+import (
+	"slices"
+	"strings"
+)
+
+// Match is the route of a request.
+type Match[T any] struct {
+	// Route is the zero value if no route matches.
+	Route T
+	// Prefix is the route's path that matches, decoded and without a final slash.
+	Prefix string
+	// Path is the path for the instance. It is the request's own, unless the instance could
+	// take that for the path of another route.
+	Path []byte
+	// Guards are other routes that protect the path as some servers read it.
+	Guards []T
+}
+
+// Match returns the route of a request, or nothing.
+func (t *Table[T]) Match(host, path []byte) T { return t.Find(host, path).Route }
+
+// Find looks for the route of a request. It compares the path as it was sent, unless a route is
+// concerned that matches any spelling.
+func (t *Table[T]) Find(host, path []byte) Match[T] {
+	host = Hostname(host)
+	sent := t.sent.find(host, path)
+	if t.clean == nil {
+		return sent.match(path)
+	}
+	if isPlain(path) {
+		return choose(sent, t.clean.find(host, path)).match(path)
+	}
+	climbs, leaves := false, false
+	cleaned := reading(0).clean(nil, path, func(from, to []byte) {
+		a, b := t.clean.find(host, from), t.clean.find(host, to)
+		climbs, leaves = true, leaves || a != b && (a.isStrict() || b.isStrict())
+	})
+	e := choose(sent, t.clean.find(host, cleaned))
+	if e == nil {
+		return Match[T]{}
+	}
+	// An application that resolves no dot segments takes "/admin/../shop" for a page of "/admin".
+	moved := sent == nil || sent.route != e.route || sent.prefix != e.prefix
+	if leaves || moved && (climbs || sent != nil && sent.route.Protects()) {
+		path = []byte(EscapePath(cleaned))
+	}
+	m := e.match(path)
+	m.Guards = t.guards(host, path, e.route)
+	return m
+}
+
+// choose decides between the entry for the path as it was sent and that for the cleaned path.
+func choose[T any](sent, clean *entry[T]) *entry[T] {
+	if sent.isStrict() || clean.isStrict() {
+		return clean
+	}
+	return sent
+}
+
+// guards returns the routes other than chosen that protect the path in some reading.
+func (t *Table[T]) guards(host, path []byte, chosen *Route) (list []T) {
+	seen := []*Route{chosen}
+	var buf []byte
+	relevant := relevantReadings(path)
+	for r := reading(1); r < readings; r++ {
+		if r&^relevant != 0 {
+			continue
+		}
+		buf = r.clean(buf, path, nil)
+		if e := t.clean.find(host, buf); e != nil && e.route.Protects() && !slices.Contains(seen, e.route) {
+			seen, list = append(seen, e.route), append(list, e.value)
+		}
+	}
+	return list
+}
+
+// relevantReadings returns those that can make a difference for the path.
+func relevantReadings(path []byte) (r reading) {
+	for last := byte(0); len(path) > 0; {
+		b, n := decodeByte(path)
+		switch {
+		case b == ';':
+			r |= parametersAreCut
+		case b == '\\':
+			r |= backslashIsSlash | escapedSlashIsText
+		case b == '/' && n > 1:
+			r |= escapedSlashIsText
+		case b == '.' && last == '.':
+			r |= emptySegmentsCount
+		}
+		last, path = b, path[n:]
+	}
+	return r
+}
+
+func (e *entry[T]) isStrict() bool { return e != nil && e.strict }
+
+func (e *entry[T]) match(path []byte) Match[T] {
+	if e == nil {
+		return Match[T]{}
+	}
+	return Match[T]{Route: e.value, Prefix: e.prefix, Path: path}
+}
+
+// cleanPrefix returns a written prefix as cleaned paths have it.
+func cleanPrefix(path string) string { return string(CleanPath([]byte(withoutStar(path)))) }
+
+func trimSlash(path string) string { return strings.TrimSuffix(path, "/") }

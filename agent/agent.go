@@ -76,6 +76,7 @@ type Agent struct {
 	config    watch.Value[*config.Runtime]
 	dir       *datadir.Dir
 	keyring   *cluster.Keyring
+	together  *lifecycle.Together
 	pki       atomic.Pointer[wire.PKI]
 	transport *wire.Transport
 	loops     *netloop.Pool // of connections that carry many small messages
@@ -180,6 +181,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		Catalog: all, Members: roster, Transport: a.transport, Log: log,
 	})
 	a.Lifecycle = lifecycle.New(lifecycle.Parts{Cluster: a.Cluster, Instances: a.Services, Sessions: a.Sessions}, log)
+	a.together = lifecycle.NewTogether(a.dir.Boot, a.transport, roster.Targets)
 	a.hub = pubsub.New(a.transport, roster.Targets, log)
 	a.Sessions.OnEnded(a.hub.KeyEnded)
 	if len(a.redisAt) > 0 {

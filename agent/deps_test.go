@@ -82,7 +82,7 @@ agent/httpapi/*: api agent/http1 agent/httpapi/jsontext
 agent/httpapi/listener: agent/certs agent/config
 agent/internal/*:
 agent/leader: agent/member agent/ring
-agent/lifecycle:
+agent/lifecycle: agent/member agent/rpc agent/wire
 agent/load:
 agent/member:
 agent/proxy: agent/trace agent/proxy/* agent/member agent/accesslog
@@ -97,13 +97,14 @@ agent/proxy/server: agent/proxy/forward agent/proxy/header agent/proxy/listener 
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
 agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
 agent/proxyproto:
-agent/replicate: agent/backend agent/member agent/ring agent/session agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry
+agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry
 agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
 agent/replicate/expiry: agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/keystate: agent/ring agent/session
 agent/replicate/message: agent/ring agent/session
 agent/replicate/copies: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/transfer
 agent/replicate/replica: agent/session/keyvalue agent/backend agent/member agent/ring agent/session agent/replicate/message
+agent/replicate/restart: agent/member agent/ring agent/session agent/replicate/replica
 agent/replicate/takeover: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/transfer: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/touch: agent/backend agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
@@ -126,7 +127,8 @@ agent/redis/merge/history: agent/redis/merge agent/session
 agent/redis/pubsub: agent/redis/glob agent/rpc agent/session agent/wire
 agent/session: agent/member agent/ring agent/session/keyvalue
 agent/session/keyvalue:
-agent/sessions: agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
+agent/sessions/saved: agent/replicate/restart agent/ring
+agent/sessions: agent/sessions/saved agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
 agent/snapshot: api
 agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions
 agent/store:

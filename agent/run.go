@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/lifecycle"
+	"github.com/rondel-project/rondel/agent/member"
 )
 
 // Run runs the agent until ctx ends, until it is closed or has left the cluster, or until
@@ -24,6 +26,15 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, a.dir.Close())
 	}()
+	var staying []member.Boot // the runs that serve on after this one
+	if ctx.Err() == nil {     // otherwise the start has failed, and the file stays for the next one
+		a.Sessions.LoadSaved()
+	}
+	defer func() {
+		if ctx.Err() == nil && !a.Lifecycle.HasLeft() {
+			err = errors.Join(err, a.Sessions.SaveRest(staying))
+		}
+	}()
 	net := newStage(ctx, a.fail)   // how members reach each other
 	base := newStage(ctx, a.fail)  // what others need of this member
 	work := newStage(ctx, a.fail)  // what this member does
@@ -33,6 +44,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	defer net.stop()
 	defer base.stop()
 	defer work.stop()
+	defer func() { staying = a.stopInStep(ctx, lifecycle.Quiet, quietWait) }()
 	defer api.stop()
 	defer front.stop()
 
@@ -71,6 +83,10 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	if err := a.await(ctx, lifecycle.Closing); err != nil {
 		return err
 	}
+	a.together.Enter(lifecycle.HandingOver)
+	if a.Sessions.SavesOnStop() {
+		a.Sessions.AnnounceSave()
+	}
 	// Other agents send nothing more to the instances here, which are about to lose their
 	// agent. Then requests end, then other members take over the slots. The API stays to the
 	// last, since applications still work on those requests.
@@ -85,8 +101,24 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	}
 	if !a.Lifecycle.HasLeft() {
 		a.Cluster.HandOver(ctx)
+		a.stopInStep(ctx, lifecycle.Drained, drainedWait)
 	}
 	return nil
+}
+
+// How long an agent waits for others that stop at the same time: before and after it closes its ports.
+const (
+	drainedWait = 3 * time.Second
+	quietWait   = time.Second
+)
+
+// stopInStep enters a phase of the stop, and returns the runs of other members that have not reached it.
+func (a *Agent) stopInStep(ctx context.Context, p lifecycle.Phase, limit time.Duration) []member.Boot {
+	a.together.Enter(p)
+	if ctx.Err() != nil || a.Lifecycle.HasLeft() || !a.Sessions.SavesOnStop() {
+		return nil
+	}
+	return a.together.Await(ctx, limit)
 }
 
 // await waits until the agent has reached a state, or returns why it ends before that.

@@ -41,6 +41,9 @@ type Sessions interface {
 	BackendID() [16]byte // of the store that has all sessions; zero: the members have them
 	HasDisk() bool
 	OnDisk() bool
+	SavesOnStop() bool
+	Serves() bool // a new session
+	ServeAlone()
 	DiskProblem() string
 	Now() time.Duration // of a clock that never goes back
 }
@@ -172,7 +175,7 @@ func (c *Cluster) RunRaft(ctx context.Context) error {
 // Run joins the other members and takes part in the cluster until ctx ends.
 func (c *Cluster) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.followRaft, c.followMembers, c.followTable, c.cacheTable} {
+	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.followRaft, c.followMembers, c.followTable, c.cacheTable, survival{c}.run} {
 		group.Go(func() error { return part(ctx) })
 	}
 	return group.Wait()

@@ -14,6 +14,7 @@ import (
 
 const (
 	stopTimeout  = 10 * time.Second // until others serve this member's slots
+	leaderWait   = 2 * time.Second  // for an election, if the sessions can be saved instead
 	pollInterval = 100 * time.Millisecond
 )
 
@@ -71,11 +72,15 @@ var (
 // errLast when no other member stays.
 func (c *Control) askToStop(ctx context.Context, stuck time.Duration, peers *peerObserver) error {
 	var free, last time.Time // since when it owns nothing, and no other member stays
+	led := time.Now()
 	err := c.ask(ctx, stuck, func(self ring.Incarnation, n need) (*ring.Stop, bool) {
 		if n.owned == 0 && free.IsZero() {
 			free = time.Now()
 		}
-		if stays, _ := peers.observe(c); stays {
+		if c.LeaderID() != "" || !c.Sessions.SavesOnStop() {
+			led = time.Now()
+		}
+		if stays, _ := peers.observe(c); stays && time.Since(led) < leaderWait {
 			last = time.Time{}
 		} else if last.IsZero() {
 			last = time.Now()

@@ -55,7 +55,7 @@ func (c *Control) logLast(peers *peerObserver) {
 	_, unreached := peers.observe(c)
 	switch n := c.Sessions.Figures().Held; {
 	case n == 0, c.Sessions.View().Table.Settings.HasBackend(): // the store keeps them
-	case c.Sessions.OnDisk():
+	case c.Sessions.OnDisk(), c.Sessions.SavesOnStop():
 		c.log.Info("no other member stays to take over: the sessions here stay on disk", "sessions", n)
 	case unreached:
 		c.log.Info("no other member can be reached to take over: sessions that only this one holds are lost", "sessions", n)

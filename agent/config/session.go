@@ -14,16 +14,17 @@ import (
 
 // Session holds the options of one agent's session engine.
 type Session struct {
-	Backend   string        `opt:"session.backend" default:"ring" rule:"ring|file|sql"`
-	Fsync     string        `opt:"session.fsync" default:"always" rule:"always|everysec|no"` // durability = "disk": when a change is on the disk itself
-	TTL       time.Duration `opt:"session.ttl,reload" default:"30m" rule:"1s..8760h"`
-	MaxAge    time.Duration `opt:"session.max_age,reload" default:"24h" rule:"1s..87600h"`
-	MaxCount  int           `opt:"session.max_count,reload" default:"1000000" rule:"1..2147483647"`
-	MaxSize   int64         `opt:"session.max_size,reload" default:"1MiB" rule:"1KiB..7MiB"` // two fit into the 16 MiB queue between two agents
-	MaxMemory MemoryLimit   `opt:"session.max_memory,reload" default:"25%"`                  // see Memory
-	Eviction  string        `opt:"session.eviction,reload" default:"lru" rule:"lru|noeviction"`
-	Dir       string        `opt:"session.file.dir"`
-	DSN       DSN           `opt:"session.sql.dsn"`
+	Backend    string        `opt:"session.backend" default:"ring" rule:"ring|file|sql"`
+	Fsync      string        `opt:"session.fsync" default:"always" rule:"always|everysec|no"` // durability = "disk": when a change is on the disk itself
+	TTL        time.Duration `opt:"session.ttl,reload" default:"30m" rule:"1s..8760h"`
+	MaxAge     time.Duration `opt:"session.max_age,reload" default:"24h" rule:"1s..87600h"`
+	MaxCount   int           `opt:"session.max_count,reload" default:"1000000" rule:"1..2147483647"`
+	MaxSize    int64         `opt:"session.max_size,reload" default:"1MiB" rule:"1KiB..7MiB"` // two fit into the 16 MiB queue between two agents
+	MaxMemory  MemoryLimit   `opt:"session.max_memory,reload" default:"25%"`                  // see Memory
+	Eviction   string        `opt:"session.eviction,reload" default:"lru" rule:"lru|noeviction"`
+	SaveOnStop bool          `opt:"session.save_on_stop" default:"true"`
+	Dir        string        `opt:"session.file.dir"`
+	DSN        DSN           `opt:"session.sql.dsn"`
 }
 
 // DSN is the address of a database, with the password.

@@ -26,6 +26,7 @@ const (
 	Table    = "table"
 	Raft     = "raft"
 	Sessions = "sessions"
+	Saved    = "saved-sessions"
 	Keyring  = "keyring"
 	ACME     = "acme"
 	Socket   = "api.sock"
@@ -202,7 +203,7 @@ func (d *Dir) Forget() error {
 		return nil
 	}
 	var errs []error
-	for _, name := range []string{NodeID, Cluster, Table, Raft, Sessions, Format} {
+	for _, name := range []string{NodeID, Cluster, Table, Raft, Sessions, Saved, Format} {
 		errs = append(errs, os.RemoveAll(d.Path(name)))
 	}
 	return errors.Join(errs...)

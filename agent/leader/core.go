@@ -77,6 +77,7 @@ type run struct {
 type stored struct {
 	boot  member.Boot
 	store ring.Store
+	lacks ring.SlotSet
 	sent  int64 // by the member's clock
 }
 

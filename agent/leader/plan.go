@@ -175,11 +175,14 @@ func (c *Core) addMembers(now time.Duration, d *ring.Draft) {
 			if !c.isProven(s) {
 				continue
 			}
-			if c.table.Settings.Disk {
+			if mayBringSessions(c, m) {
 				if c.stores[s.ID].boot != s.Boot {
 					continue // its next Renew says what its disk holds
 				}
-				s.Store = c.stores[s.ID].store
+				s.Store, s.Lacks = c.stores[s.ID].store, c.stores[s.ID].lacks
+				if !c.table.Settings.Disk && m.IsContinuedBy(s.Store) {
+					expectSaved(c, d)
+				}
 			}
 		case isDown && !c.hasReturned(now, m, c.run(m.Num)):
 			continue
@@ -262,6 +265,9 @@ func (c *Core) markDown(now time.Duration, d *ring.Draft) map[member.Number]bool
 		if m == nil || m.Incarnation() != r.incarnation || (v.limited && !c.mayMarkDown(now)) {
 			continue // replaced in this very plan, or too many at once
 		}
+		if isAboutToReturn(c, now, m) {
+			continue
+		}
 		if v.limited {
 			c.downs = append(c.downs, now)
 		}
@@ -278,13 +284,12 @@ func (c *Core) markDown(now time.Duration, d *ring.Draft) map[member.Number]bool
 // resetSlots gives slots whose copies are all lost a new owner (rule L4), in serve mode and
 // after a while.
 func (c *Core) resetSlots(now time.Duration, d *ring.Draft) {
-	wait := c.table.Settings.StallTimeout
-	if c.table.Settings.Refuse || wait <= 0 {
+	if c.table.Settings.Refuse || c.table.Settings.StallTimeout <= 0 {
 		return
 	}
 	n := 0
 	for h := range ring.Slot(ring.Slots) {
-		if at := c.slots.stalled[h]; at != never && now-at >= wait && d.Reset(h) {
+		if at := c.slots.stalled[h]; at != never && now-at >= stallTimeout(c, h) && d.Reset(h) {
 			n++
 		}
 	}

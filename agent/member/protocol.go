@@ -20,6 +20,7 @@ const (
 	// Its owners run Lua scripts, lists, and the Redis commands outside command.InProtocol2.
 	// Its table has the zones of members, and its voters hand their votes on when they stop.
 	// Its entries may have the route options for files, headers and rules; it adds rpc.ReadFile.
+	// Its members save sessions at a stop (ring.Renew.Lacks, rpc.StopPhase), and stand in for stalled slots.
 	Protocol3 Protocol = 3
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

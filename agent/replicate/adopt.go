@@ -32,6 +32,9 @@ func (n *Node) merge(d *ring.Delta) {
 
 func (n *Node) adopt(tab *ring.Table) {
 	old, was := n.Table, n.Self
+	if n.Alone {
+		was = ring.Incarnation{}
+	}
 	n.Table, n.Out.Table = tab, tab
 	n.policyChanged = old.Epoch > 0 && n.Refuse != tab.Settings.Refuse
 	n.Refuse = tab.Settings.Refuse
@@ -44,9 +47,13 @@ func (n *Node) adopt(tab *ring.Table) {
 	if m := tab.ByID(n.ID); m != nil && m.Boot == n.Boot {
 		n.Self = m.Incarnation()
 		n.retirement.ObeyDiscards(m.Discards, old)
+		n.Restart.OnNamed()
+	} else {
+		n.lease.RenewAt = 0 // a leader is at work, and waits for what this process holds
 	}
 	n.rejoins.onTable(old)
 	for h := range ring.Slot(ring.Slots) {
+		n.rejoins.expectStandIns(h, old, was.Num == 0)
 		if tab.Slots[h].Epoch != old.Slots[h].Epoch || was != n.Self {
 			n.reconfigure(h, &old.Slots[h], &tab.Slots[h])
 		} else {
@@ -64,6 +71,7 @@ func (n *Node) adopt(tab *ring.Table) {
 func (n *Node) attach() {
 	if n.Detached.On {
 		n.Detached.On = false
+		n.Restart.EndAlone()
 		n.DropOldHints()
 		n.fetches.resetAll()
 		for h := range ring.Slot(ring.Slots) {

@@ -7,6 +7,7 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/copies"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
+	"github.com/rondel-project/rondel/agent/replicate/restart"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -14,9 +15,10 @@ import (
 // says which members are alive. What the member acknowledges is merged later.
 type detached struct {
 	*fetches
-	copies *copies.Copies
-	lease  *replica.Lease
-	epoch  ring.Epoch // of the table when the mode began
+	copies  *copies.Copies
+	lease   *replica.Lease
+	restart *restart.Restart
+	epoch   ring.Epoch // of the table when the mode began
 
 	// servers are the members to which this one sent requests while it was detached. Until
 	// viaUntil, requests go to the owner by way of them: they have records that the owner
@@ -46,6 +48,9 @@ func (d *detached) tick() bool {
 // other living copies are asked for it. A session that this member does not have may exist at
 // a member that it cannot ask; then it is not certain that there is none.
 func (d *detached) fetchFirst(o *op) bool {
+	if !d.Table.Slots[o.slot].InSyncHas(d.Self) {
+		return d.standIn(o)
+	}
 	h, id, tag := o.slot, o.req.ID, uint64(d.Detached.Count)
 	x := d.slots[h][id]
 	if x == nil || x.tag != tag {
@@ -78,6 +83,9 @@ func (d *detached) onRecords(from ring.Incarnation, m *message.Records) {
 	for _, u := range m.Updates {
 		if x := d.slots[m.Slot][u.ID]; u.Full != nil && x != nil && x.tag == m.Tag {
 			d.copies.Store(m.Slot, u, false)
+			if m.Tag == message.HintedOnly {
+				d.AddHint(d.Records.Get(m.Slot, u.ID), d.Now.Mono)
+			}
 		}
 	}
 	d.fetches.onRecords(from, m)

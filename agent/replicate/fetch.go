@@ -25,12 +25,20 @@ type fetch struct {
 	id       session.ID
 	tag      uint64             // of the Fetch
 	from     []ring.Incarnation // the members that have not answered
+	standIns []ring.Incarnation // the members whose records count only if they are hinted
 	began    int64
 	sentAt   int64
 	timeout  time.Duration
 	complete bool // no other member may have the session
 	done     bool
 	waiting  []*op
+}
+
+func (x *fetch) tagFor(to ring.Incarnation) uint64 {
+	if slices.Contains(x.standIns, to) {
+		return message.HintedOnly
+	}
+	return x.tag
 }
 
 // start asks the members for a session.
@@ -52,7 +60,7 @@ func (f *fetches) start(x *fetch) *fetch {
 func (f *fetches) send(x *fetch) {
 	x.sentAt = f.Now.Mono
 	for _, to := range x.from {
-		f.Send(to, &message.Fetch{SlotEpoch: f.At(x.slot), Tag: x.tag, IDs: []session.ID{x.id}})
+		f.Send(to, &message.Fetch{SlotEpoch: f.At(x.slot), Tag: x.tagFor(to), IDs: []session.ID{x.id}})
 	}
 }
 
@@ -64,7 +72,7 @@ func (f *fetches) wait(x *fetch, o *op) {
 // onRecords goes on when all members have answered. Their records are stored already.
 func (f *fetches) onRecords(from ring.Incarnation, m *message.Records) {
 	for _, id := range m.Requested {
-		if x := f.slots[m.Slot][id]; x != nil && !x.done && x.tag == m.Tag {
+		if x := f.slots[m.Slot][id]; x != nil && !x.done && x.tagFor(from) == m.Tag {
 			x.from = slices.DeleteFunc(x.from, func(y ring.Incarnation) bool { return y == from })
 			if len(x.from) == 0 {
 				f.finishFetch(x)

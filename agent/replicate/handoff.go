@@ -78,7 +78,7 @@ func (f *handoffs) hasMissingCopy(h ring.Slot, id session.ID) bool {
 func (f *handoffs) comesFirst(c *call, owner member.Number) bool {
 	e := f.Records.Get(c.slot, c.req.ID)
 	to, x := f.Incarnation(owner), c.handoff
-	if e == nil || !e.Hinted || x != nil && x.to == to && e.Rec.Version().Compare(x.version) <= 0 {
+	if e == nil || !e.Hinted || f.Table.StandIn(c.slot) != 0 || x != nil && x.to == to && e.Rec.Version().Compare(x.version) <= 0 {
 		return false
 	}
 	if x == nil || x.to != to || f.Now.Since(x.sentAt) >= f.Params.Resend {

@@ -8,6 +8,7 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/copies"
 	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
+	"github.com/rondel-project/rondel/agent/replicate/restart"
 	"github.com/rondel-project/rondel/agent/replicate/takeover"
 	"github.com/rondel-project/rondel/agent/replicate/touch"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
@@ -20,6 +21,8 @@ import (
 // Between steps the State may be read. A Node is not safe for concurrent use.
 type Node struct {
 	*replica.State
+	Restart *restart.Restart
+
 	router     *router
 	server     *server
 	writes     *writes
@@ -57,6 +60,7 @@ func NewNode(cfg replica.Config) *Node {
 	changes := &changes{}
 
 	n.lease = &replica.Lease{State: s}
+	n.Restart = restart.New(s, n.lease)
 	n.copies = copies.New(s, changes.add)
 	n.retirement = copies.NewRetirement(n.copies)
 	n.touches = touch.New(s)
@@ -72,7 +76,7 @@ func NewNode(cfg replica.Config) *Node {
 	n.rejoins = &rejoins{fetches: n.fetches, writes: n.writes}
 	n.expiry = expiry.New(s, n.writes, changes.add, n.rejoins.haveAnswered)
 	n.guard = &staleGuard{answers: answers, serve: serve, lease: n.lease, rejoins: n.rejoins}
-	n.detached = &detached{fetches: n.fetches, copies: n.copies, lease: n.lease}
+	n.detached = &detached{fetches: n.fetches, copies: n.copies, lease: n.lease, restart: n.Restart}
 	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, guard: n.guard, rejoins: n.rejoins, detached: n.detached}
 	n.stored = &stored{answers: answers, serve: serve, writes: n.writes}
 	n.writes.stored, n.server.stored = n.stored, n.stored
@@ -84,6 +88,9 @@ func NewNode(cfg replica.Config) *Node {
 func (n *Node) begin(t replica.Time, out *replica.Out) {
 	paused := n.Now.Mono != 0 && t.Since(n.Now.Mono) > n.Params.Silence
 	n.Now, n.Out = t, out
+	if n.Started.Wall == 0 {
+		n.Started = t
+	}
 	if paused {
 		n.guard.onPause()
 		n.DropOldHints()
@@ -147,6 +154,7 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 		n.expiry.Tick()
 	}
 	n.retirement.Tick()
+	n.Restart.Tick()
 	n.end()
 }
 
@@ -264,6 +272,7 @@ func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error
 	n.Now = t
 	elapsed = max(elapsed, 0)
 	n.retirement.SetActive(t.Mono - int64(elapsed))
+	n.Restart.OnLoad(elapsed)
 	return n.State.Load(records, elapsed)
 }
 

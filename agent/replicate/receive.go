@@ -44,6 +44,9 @@ func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, out *replica.Out)
 	n.begin(t, out)
 	before := n.Detached.Alive
 	n.Detached.Alive = make(map[ring.Incarnation]bool, len(alive))
+	for x := range before {
+		n.Peer(x.Num).AliveUntil = t.Wall
+	}
 	more := false
 	for _, x := range alive {
 		n.Detached.Alive[x] = true
@@ -196,7 +199,7 @@ func (n *Node) onRecords(from ring.Incarnation, m *message.Records) {
 	case !n.IsCurrent(m.SlotEpoch):
 	case m.Tag == 0:
 		n.takeovers.OnRecords(from, m)
-	case m.Tag == handoffTag:
+	case m.Tag == handoffTag, m.Tag == message.HintedOnly && n.IsOpen(m.Slot):
 		for _, u := range m.Updates {
 			n.handoffs.acceptFetched(m.Slot, from, u)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -21,12 +22,25 @@ const (
 // acknowledged (S6). If this member itself returns, it asks all copies of its slots (S1b).
 type rejoins struct {
 	*fetches
-	writes *writes
-	down   [ring.Slots][]ring.Incarnation // former copies that were marked down; after onReturn, also the present ones
+	writes  *writes
+	down    [ring.Slots][]ring.Incarnation // former copies that were marked down; after onReturn, also the present ones
+	revived [ring.Slots]int64              // when the slot came here after a time without any owner; 0: long ago
 }
 
 // expects reports whether members may rejoin that have served the slot.
-func (r *rejoins) expects(h ring.Slot) bool { return len(r.down[h]) > 0 }
+func (r *rejoins) expects(h ring.Slot) bool { return len(r.down[h]) > 0 || r.revived[h] != 0 }
+
+// expectStandIns notes a slot that has had no owner: any member may have served it (S7, S8). first says
+// that no earlier table named this process.
+func (r *rejoins) expectStandIns(h ring.Slot, old *ring.Table, first bool) {
+	s := &r.Table.Slots[h]
+	if r.Table.StandIn(h) != 0 {
+		r.reset(h) // another member may have stood in meanwhile
+	}
+	if !r.Refuse && r.Owns(h) && s.PrevEpoch != 0 && (first || old.Stalled(h) || s.Lost && s.Epoch != old.Slots[h].Epoch) {
+		r.revived[h] = r.Now.Mono
+	}
+}
 
 // addDown adds the copies of a slot that the leader has marked down. They may only be cut
 // off, and serve the slot without a leader.
@@ -121,17 +135,21 @@ func (r *rejoins) haveAnswered(e *session.Entry) bool {
 
 // ask asks the members that have rejoined for a session, once. It returns nil if there are none.
 func (r *rejoins) ask(h ring.Slot, id session.ID) *fetch {
-	if len(r.down[h]) == 0 {
+	if !r.expects(h) {
 		return nil
 	}
 	if x := r.slots[h][id]; x != nil && x.tag == handoffTag {
 		return x
 	}
 	from := r.rejoined(h)
-	if len(from) == 0 {
+	var standIns []ring.Incarnation
+	if r.revived[h] != 0 && r.Table.Speaks(member.Protocol3) {
+		standIns = slices.DeleteFunc(r.outsiders(h), func(x ring.Incarnation) bool { return slices.Contains(from, x) })
+	}
+	if from = append(from, standIns...); len(from) == 0 {
 		return nil
 	}
-	return r.start(&fetch{slot: h, id: id, tag: handoffTag, from: from, timeout: rejoinTimeout})
+	return r.start(&fetch{slot: h, id: id, tag: handoffTag, from: from, standIns: standIns, timeout: rejoinTimeout})
 }
 
 // rejoined returns the members to ask. Those that have rejoined long ago are forgotten.
@@ -144,7 +162,10 @@ func (r *rejoins) rejoined(h ring.Slot) (from []ring.Incarnation) {
 		}
 		return over
 	})
-	if len(r.down[h]) == 0 {
+	if r.Now.Since(r.revived[h]) > rejoinPeriod {
+		r.revived[h] = 0
+	}
+	if !r.expects(h) {
 		r.slots[h] = nil
 	}
 	return from

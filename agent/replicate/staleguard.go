@@ -32,7 +32,7 @@ func (g *staleGuard) onMessage() { g.heardAt = g.Now.Mono }
 // onPause is called when this process did not run for a while. The messages in its buffers may
 // be old.
 func (g *staleGuard) onPause() {
-	if g.hasPeers() && !g.HasBackend() {
+	if g.hasPeers() && !g.HasBackend() && !g.Alone {
 		g.suspect()
 	}
 }

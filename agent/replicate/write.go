@@ -341,6 +341,9 @@ func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
 	if ws.HasBackend() {
 		return append(out, writeCopy{}) // the store
 	}
+	if !ws.IsOpen(h) && ws.Table.StandIn(h) != 0 {
+		return out
+	}
 	for _, x := range ws.Table.Slots[h].InSync {
 		if x != ws.Self && ws.IsAlive(x) {
 			out = append(out, writeCopy{member: x})

@@ -18,6 +18,7 @@ type Renew struct {
 	Sent  int64 // the sender's own clock, returned in the Grant
 	Epoch Epoch // of the sender's table, so that the answer carries only what is new
 	Store Store
+	Lacks SlotSet // the slots that Store does not hold (member.Protocol3)
 	Owned []SlotLoad
 }
 

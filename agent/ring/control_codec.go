@@ -82,9 +82,15 @@ func DecodeMessage(b []byte) (Message, error) {
 var decoders = map[Kind]func(reader) Message{
 	KindRenew: func(r reader) Message {
 		m := &Renew{From: r.incarnation(), ID: r.id(), Sent: int64(r.Uvarint()), Epoch: r.epoch()}
-		if r.Flags(1) != 0 {
+		has := r.Flags(2)
+		if has&1 != 0 {
 			if m.Store = r.Array16(); m.Store == (Store{}) {
 				r.Failf("no store, and marked")
+			}
+		}
+		if has&2 != 0 {
+			if copy(m.Lacks[:], r.Fixed(len(m.Lacks))); m.Lacks == (SlotSet{}) {
+				r.Failf("no lacking slots, and marked")
 			}
 		}
 		n := r.Count(3)
@@ -133,8 +139,11 @@ func (m *Renew) append(b []byte) []byte {
 	b = appendID(b, m.ID)
 	b = binary.AppendUvarint(b, uint64(m.Sent))
 	b = binary.AppendUvarint(b, uint64(m.Epoch))
-	if b = append(b, codec.Flags(m.Store != (Store{}))); m.Store != (Store{}) {
+	if b = append(b, codec.Flags(m.Store != (Store{}), m.Lacks != (SlotSet{}))); m.Store != (Store{}) {
 		b = append(b, m.Store[:]...)
+	}
+	if m.Lacks != (SlotSet{}) {
+		b = append(b, m.Lacks[:]...)
 	}
 	b = binary.AppendUvarint(b, uint64(len(m.Owned)))
 	for _, s := range m.Owned {

@@ -29,7 +29,8 @@ type Candidacy struct {
 	Boot    member.Boot
 	Witness bool
 	Weight  uint16
-	Store   Store // what the run has found complete on its disk
+	Store   Store   // what the run has found complete on its disk
+	Lacks   SlotSet // the slots that Store does not hold
 }
 
 // First plans the first table (rule L0) for the members given: numbers and order by
@@ -135,10 +136,10 @@ func (d *Draft) rejoin(m *Member, c Candidacy) error {
 		next.Store = m.Store
 	}
 	witness := m.Witness != next.Witness
-	old, kept := m.Incarnation(), !same && m.Store != (Store{}) && m.Store == next.Store
+	old, kept := m.Incarnation(), !same && m.IsContinuedBy(next.Store)
 	*m = next
 	if kept {
-		d.replaceRun(old, next.Incarnation())
+		d.replaceRun(old, next.Incarnation(), &c.Lacks)
 	}
 	if witness {
 		d.clearWalks()
@@ -150,9 +151,9 @@ func (d *Draft) rejoin(m *Member, c Candidacy) error {
 // replaceRun puts a member's new run where the one before is in sync: the same
 // store holds the same copies. The slot epoch rises there, so that the slot's owner compares
 // them before it serves requests.
-func (d *Draft) replaceRun(old, run Incarnation) {
+func (d *Draft) replaceRun(old, run Incarnation, lacks *SlotSet) {
 	for h := range Slot(Slots) {
-		if s := &d.t.Slots[h]; s.InSyncHas(old) {
+		if s := &d.t.Slots[h]; s.InSyncHas(old) && !lacks.Has(h) {
 			set := slices.Clone(s.InSync)
 			set[slices.Index(set, old)] = run
 			d.setInSync(h, set)

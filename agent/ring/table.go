@@ -82,7 +82,7 @@ type Member struct {
 	// Discards rises each time that the member was away for so long that it must delete its
 	// copies, except those that are in sync.
 	Discards uint32
-	Store    Store // durability = "disk": what its disk was known to hold last
+	Store    Store // what its disk was known to hold last, or will hold after an orderly stop
 	// Away is how long it has been down at least. Leaders update it now and then for the next
 	// leader.
 	Away    time.Duration

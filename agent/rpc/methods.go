@@ -33,4 +33,5 @@ const (
 	SetWeight     // of an instance at the callee
 	Subscriptions // of the callee's Redis clients
 	Scripts       // that Redis clients have loaded
+	StopPhase     // how far the callee is with its stop
 )

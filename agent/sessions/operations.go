@@ -238,6 +238,9 @@ func merge(all []session.Summary, limit int) []session.Summary {
 
 // listOwned asks each owner for a page of its sessions.
 func (s *Sessions) listOwned(ctx context.Context, f session.Filter) ([]session.Page, error) {
+	if s.View().Self.Num == 0 && s.Serves() { // alone
+		return []session.Page{s.Owned(f)}, nil
+	}
 	t := s.View().Table
 	question, err := newListQuestion(f, t)
 	if err != nil {

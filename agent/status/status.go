@@ -69,12 +69,13 @@ func (s *Status) Unready() []string {
 // Unserving implements httpapi.Process.
 func (s *Status) Unserving() []string {
 	switch state := s.Lifecycle.State(); {
-	case s.Sessions.View().Table.Epoch == 0:
-		return []string{s.Cluster.Unformed()}
 	case state >= lifecycle.Stopping:
 		return []string{"this agent is stopping"}
 	case state >= lifecycle.Leaving:
 		return []string{"this agent is leaving the cluster"}
+	}
+	if why := s.Cluster.NoSessions(); why != "" {
+		return []string{why}
 	}
 	return s.Frontend.Problems()
 }

@@ -37,6 +37,7 @@ session {
   on_partition = "refuse"
   durability   = "memory"
   fsync        = "everysec"
+  save_on_stop = false
   ttl          = "45m"
   max_age      = "12h"
   eviction     = "lru"

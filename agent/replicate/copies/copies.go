@@ -160,7 +160,7 @@ func (c *Copies) OnFetch(from ring.Incarnation, m *message.Fetch) {
 	r := &message.Records{SlotEpoch: m.SlotEpoch, Tag: m.Tag}
 	size := 0
 	for _, id := range m.IDs {
-		if e := c.Records.Get(m.Slot, id); e != nil {
+		if e := c.Records.Get(m.Slot, id); e != nil && (e.Hinted || m.Tag != message.HintedOnly) {
 			size += int(transfer.Size(e.Rec))
 			if size > MaxFetchBytes && len(r.Updates) > 0 {
 				break // the first record is sent whatever its size

@@ -95,7 +95,8 @@ type Figures struct {
 	Pending  int // writes under way
 	Calls    int // unanswered requests
 	Detached bool
-	Hints    int // records that wait for their hand-off to the owner
+	Alone    bool // it has restarted without a leader, and serves by itself
+	Hints    int  // records that wait for their hand-off to the owner
 	Leader   member.Number
 	Clock    time.Duration // correction of the wall clock in stamps
 }
@@ -138,7 +139,7 @@ func (e *Engine) Leader() (num member.Number, term uint64) {
 // Figures returns the present figures.
 func (e *Engine) Figures() (f Figures) {
 	e.read(func(n *replicate.Node) {
-		f = Figures{Stats: n.Stats, Detached: n.Detached.On, Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
+		f = Figures{Stats: n.Stats, Detached: n.Detached.On, Alone: n.Alone, Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
 		f.Leader, _ = n.Leader()
 		f.Held, f.Records, f.Bytes = n.Records.Total()
 		f.Memory, f.Pools, f.Limits = n.Records.Memory(), n.Records.Usage(), n.Defaults
@@ -148,6 +149,8 @@ func (e *Engine) Figures() (f Figures) {
 			switch {
 			case n.IsOpen(h):
 				f.Open++
+				f.Owned += n.Records.Live(h)
+			case n.Alone:
 				f.Owned += n.Records.Live(h)
 			case n.Owns(h):
 				f.Closed++

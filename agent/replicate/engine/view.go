@@ -62,7 +62,7 @@ func newView(old *View, n *replicate.Node, now time.Time) *View {
 // draining.
 func (v *View) setNewSlots() {
 	v.newSlots = map[member.ID][]ring.Slot{}
-	var draining []ring.Slot
+	var draining, others, stalled []ring.Slot
 	for i := range v.Table.Members {
 		m := &v.Table.Members[i]
 		half := v.Table.LowerHalf(m.Num)
@@ -72,11 +72,17 @@ func (v *View) setNewSlots() {
 		}
 		if m.State == ring.Up {
 			v.allNew = append(v.allNew, half...)
+		} else if m.State == ring.Down {
+			stalled = append(stalled, half...)
+		} else {
+			others = append(others, half...)
 		}
 		v.newSlots[m.ID] = half
 	}
-	if len(v.allNew) == 0 {
-		v.allNew = draining
+	for _, slots := range [][]ring.Slot{draining, others, stalled} {
+		if len(v.allNew) == 0 {
+			v.allNew = slots
+		}
 	}
 }
 

@@ -63,6 +63,10 @@ func (x *Expiry) Tick() {
 // removeTombstone returns when to look at the tombstone again, if it stays.
 func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
 	h := e.Slot()
+	if x.Alone && e.Hinted && e.Born < x.Started.Mono { // an absent member may have saved the session
+		x.Records.Extend(e, x.Now.Mono+int64(x.Params.Tombstone))
+		return e.Deadline
+	}
 	if !x.IsOpen(h) {
 		if x.Now.Mono-e.Deadline > int64(10*time.Minute) {
 			x.Remove(e)
@@ -79,7 +83,7 @@ func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
 // expire returns when to look at the session again.
 func (x *Expiry) expire(e *session.Entry) (again int64) {
 	h := e.Slot()
-	if !x.IsOpen(h) {
+	if !x.IsOpen(h) && (!x.Alone || !e.Hinted) {
 		return x.Now.Mono + int64(x.Params.TouchLag) // its owner decides
 	}
 	if x.MayWrite() && x.Now.Mono >= x.GraceUntil && !x.writes.IsWriting(h, e.Rec.ID) {

@@ -243,3 +243,6 @@ func EachSession(m Message, f func(ring.Slot, session.ID)) {
 		}
 	}
 }
+
+// HintedOnly is the tag of a Fetch for records that wait for their hand-off (member.Protocol3).
+const HintedOnly = ^uint64(1)

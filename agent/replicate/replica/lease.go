@@ -18,6 +18,11 @@ type Lease struct {
 	Leader    member.Number
 	Term      uint64
 
+	// Saved is the id of sessions saved at a stop: of those that this process has loaded, until a
+	// table names it, and of its own once it stops. Lacks has the slots that they do not cover.
+	Saved ring.Store
+	Lacks ring.SlotSet
+
 	last       *ring.Renew // sent
 	operations uint64      // until then
 }
@@ -53,6 +58,9 @@ const idleAfter = time.Minute
 func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
 		From: ring.Incarnation{Num: l.Self.Num, Boot: l.Boot}, ID: l.ID, Sent: l.Now.Mono, Epoch: l.Table.Epoch, Store: l.Journal.Store(),
+	}
+	if l.Saved != (ring.Store{}) {
+		r.Store, r.Lacks = l.Saved, l.Lacks
 	}
 	for h := range ring.Slot(ring.Slots) {
 		if !l.Owns(h) {

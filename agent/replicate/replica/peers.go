@@ -14,6 +14,7 @@ type Peer struct {
 	RejoinedAt       int64      // when it was in contact again after it had been marked down, or this member had been silent; 0: it was not
 	UnreachableUntil int64      // until then it counts as unreachable from here
 	Refused          bool       // because its address refused a connection
+	AliveUntil       int64      // the wall time at which gossip was last known to see it alive
 	Delays           Delays     // of its acknowledgements of writes served here
 
 	tableSent   ring.Epoch
@@ -80,7 +81,7 @@ func (s *State) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
 }
 
 func (s *State) post(to ring.Incarnation, m message.Message, bulk bool, after uint64) {
-	if to.Num == s.Self.Num || to.Num == 0 {
+	if to.Num == s.Self.Num || to.Num == 0 || s.Alone {
 		return
 	}
 	p := s.Peer(to.Num)

@@ -68,7 +68,7 @@ func (s *State) SetHinted(e *session.Entry, hinted bool) {
 // isOld reports whether a hint is older than tombstones are kept: the session may have been
 // deleted since, and would come back (E2).
 func (s *State) isOld(x Hint) bool {
-	return s.Now.Since(x.Since) >= s.Params.Tombstone && !s.Owns(x.Slot())
+	return s.Now.Since(x.Since) >= s.Params.Tombstone && !s.Owns(x.Slot()) && !s.Alone
 }
 
 // DropOldHints gives up hints that are too old.
@@ -95,7 +95,7 @@ func (s *State) MayCreate(h ring.Slot, id session.ID) bool {
 		return false
 	case parts.Named, parts.Own:
 		return true
-	case s.Detached.On && !s.IsOpen(h) && !s.HasBackend():
+	case s.Detached.On && !s.IsOpen(h) && !s.HasBackend() && !s.Alone:
 		return parts.Issued.UnixMilli() >= s.Detached.SinceWall-1000
 	}
 	age := time.Duration(s.Now.Wall-parts.Issued.UnixMilli()) * time.Millisecond
@@ -106,7 +106,7 @@ func (s *State) MayCreate(h ring.Slot, id session.ID) bool {
 func (s *State) Gen(h ring.Slot, rec *session.Record) session.Gen {
 	g := session.Gen{Epoch: s.Table.Slots[h].Epoch}
 	if !s.IsOpen(h) {
-		g.Detach, g.Num = s.Detached.Count, s.Self.Num
+		g.Detach, g.Num = max(s.Detached.Count, 1), s.Self.Num
 	}
 	if rec != nil && rec.Gen.Compare(g) > 0 {
 		g = rec.Gen // a detached member wrote it in this same slot epoch

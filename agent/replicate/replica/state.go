@@ -14,20 +14,24 @@ import (
 // State is what one member knows and holds. It is not safe for concurrent use.
 type State struct {
 	Config
-	Now   Time
-	Out   *Out
-	Rand  *rand.Rand
-	Stats Stats
-	Busy  bool // the last tick left work for the next one
+	Now     Time
+	Started Time // of the first step
+	Out     *Out
+	Rand    *rand.Rand
+	Stats   Stats
+	Busy    bool // the last tick left work for the next one
 
 	Table   *ring.Table // the newest
 	Keys    *session.Keyring
 	Refuse  bool             // on_partition = "refuse", which a store outside of the members also sets
-	Self    ring.Incarnation // Num is 0 while the table does not name this process
+	Self    ring.Incarnation // Num is 0 while the table does not name this process, unless it is Alone
 	Records *session.Table
 
 	LeaseUntil int64 // refuse: after it, no read is answered and no write accepted (N2)
 	Detached   Detached
+	// Alone is set while a restarted process serves although no table names it (S7). It is also
+	// detached, and in no slot's set.
+	Alone bool
 
 	// Suspect is set after a pause of this process and, in serve mode, after a silence:
 	// another member may own this one's slots by now. It must not serve before it has
@@ -128,6 +132,14 @@ func (s *State) CloseSlot(h ring.Slot) (served uint64) {
 // that spares sessions a second move during an election.
 func (s *State) Server(h ring.Slot) member.Number {
 	t := &s.Table.Slots[h]
+	if s.Alone {
+		return s.Self.Num
+	}
+	if !s.IsOpen(h) {
+		if num := s.Table.StandIn(h); num != 0 {
+			return num
+		}
+	}
 	if !s.Detached.On {
 		return t.Owner
 	}
@@ -165,7 +177,9 @@ func (s *State) HasBackend() bool { return s.Table.Settings.HasBackend() }
 
 // IsAlive reports whether a copy must acknowledge writes: without a leader, that are
 // only those that gossip sees alive.
-func (s *State) IsAlive(x ring.Incarnation) bool { return !s.Detached.On || s.Detached.Alive[x] }
+func (s *State) IsAlive(x ring.Incarnation) bool {
+	return !s.Detached.On || s.Detached.Alive[x] && !s.Alone
+}
 
 // Merges reports whether records of a session that differ are merged (S3). Otherwise
 // the latest record wins. The on_partition under which the copies came to differ

@@ -202,6 +202,9 @@ func (h *host) stop(away int64, leave bool) {
 			}
 		}
 		if (!owns || w.now > limit) && w.mayLose(false, h) {
+			if !leave {
+				h.save()
+			}
 			if h.disk != nil {
 				h.disk.end()
 			}

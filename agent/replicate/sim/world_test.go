@@ -227,6 +227,7 @@ type host struct {
 	node       *replicate.Node
 	out        replica.Out
 	cached     *ring.Table // the last table, kept over restarts
+	saved      *savedFile  // nil: the last process saved nothing
 	disk       *disk       // nil: it has none
 	leaving    bool        // as ending, but for good
 	awayUntil  int64       // a long absence ends then
@@ -267,6 +268,7 @@ func (h *host) start() {
 	if h.disk != nil {
 		h.disk.load()
 	}
+	h.loadSaved()
 	if h.cached != nil && w.chance(0.7) {
 		h.step(func(t replica.Time, out *replica.Out) { h.node.Adopt(t, h.cached, out) })
 	}

@@ -1,0 +1,52 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate"
+	"github.com/rondel-project/rondel/agent/replicate/restart"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// ServeAlone has a restarted member serve although no table names it, if the cluster is in serve mode.
+func (e *Engine) ServeAlone() { e.step(e.node.ServeAlone) }
+
+// Serves reports whether a session that is created at this agent would be served.
+func (e *Engine) Serves() (yes bool) {
+	e.read(func(n *replicate.Node) {
+		if yes = n.Alone; yes || n.Self.Num == 0 || n.LeaseOver() {
+			return
+		}
+		for h := ring.Slot(0); h < ring.Slots && !yes; h++ {
+			x := n.Incarnation(n.Server(h))
+			if n.Refuse && len(n.Table.Slots[h].InSync) < int(n.Table.Settings.MinCopies) {
+				continue
+			}
+			yes = (x == n.Self || n.IsAlive(x)) && (!n.Table.Stalled(h) || n.Table.StandIn(h) != 0)
+		}
+	})
+	return yes
+}
+
+// AnnounceSave tells the leader that this process will save its sessions.
+func (e *Engine) AnnounceSave() { e.read(func(n *replicate.Node) { n.Restart.Announce() }) }
+
+// Save returns what this process saves, and a function that appends the records of a slot. That is nil if
+// this is not a member. The engine must not get requests or messages any more.
+func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) {
+	var ok bool
+	e.read(func(n *replicate.Node) { m, ok = n.Restart.Manifest(staying) })
+	if !ok {
+		return m, nil
+	}
+	return m, func(b []byte, h ring.Slot) []byte {
+		e.read(func(n *replicate.Node) { b = n.Restart.AppendSlot(b, e.clock(), &m, h) })
+		return b
+	}
+}
+
+// Restore takes the manifest of the process before this one, after Load has taken its records.
+func (e *Engine) Restore(m restart.Manifest, age time.Duration) {
+	e.read(func(n *replicate.Node) { n.Restart.Restore(m, age) })
+}

@@ -1,0 +1,242 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/replica"
+	"github.com/rondel-project/rondel/agent/replicate/restart"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// savedFile is what an orderly stop leaves for the next process.
+type savedFile struct {
+	manifest restart.Manifest
+	records  []byte
+	at       int64
+}
+
+// save saves what the processes that are not stopping do not hold.
+func (h *host) save() {
+	var staying []member.Boot
+	for _, o := range h.w.hosts {
+		if o.awake() && !o.ending && h.w.net.linked(h.idx, o.idx) {
+			staying = append(staying, o.boot)
+		}
+	}
+	m, ok := h.node.Restart.Manifest(staying)
+	if !ok || !h.node.Table.Speaks(member.Protocol3) || h.w.backend {
+		return
+	}
+	h.saved = &savedFile{manifest: m, at: h.w.now}
+	for s := range ring.Slot(ring.Slots) {
+		h.saved.records = h.node.Restart.AppendSlot(h.saved.records, h.time(), &m, s)
+	}
+}
+
+// loadSaved gives a new process the file, once.
+func (h *host) loadSaved() {
+	f := h.saved
+	if h.saved = nil; f == nil || h.cached == nil {
+		return
+	}
+	age := time.Duration(h.w.now - f.at)
+	if err := h.node.Load(h.time(), f.records, age); err != nil {
+		h.w.check.fail("m%d cannot read what it has saved: %v", h.idx, err)
+	}
+	h.node.Restart.Restore(f.manifest, age)
+}
+
+// cart is a session or a Redis key of a visitor who sends one request after the other.
+type cart struct {
+	id     session.ID
+	values []string // that it may have; "": it does not exist
+}
+
+// outage is a run in which all members stop in order and return, while carts are used (V12): a
+// response always shows the last acknowledged state.
+type outage struct {
+	*world
+	carts []*cart
+	last  int
+}
+
+func (o *outage) running() []*host {
+	return slices.DeleteFunc(slices.Clone(o.hosts), func(h *host) bool { return !h.up })
+}
+
+// do sends a request to a member that serves, and waits for the response.
+func (o *outage) do(req *session.Request) (r *session.Response) {
+	list := slices.DeleteFunc(o.running(), func(h *host) bool { return h.node.Self.Num == 0 })
+	if len(list) == 0 {
+		return &session.Response{Status: session.Unavailable}
+	}
+	h := list[o.rng.IntN(len(list))]
+	h.ask(req, func(a *replica.Answer) { r = a.Resp })
+	for r == nil {
+		if o.run(o.now + 5*ms); o.check.over() {
+			return &session.Response{Status: session.Unavailable}
+		}
+	}
+	o.logf("cart %q at m%d: kind %d: %d %s by %d version %v", req.ID[8:14], h.idx, req.Kind, r.Status, r.Code, r.Owner, r.Version)
+	return r
+}
+
+func (o *outage) write(c *cart, remove bool) bool {
+	o.last++
+	value := strconv.Itoa(o.last)
+	req := &session.Request{Kind: session.Patch, ID: c.id, Attrs: []session.Attr{*session.NewAttr("value", []byte(value), "", false, session.Stamp{})}}
+	words := [][]byte{[]byte("SET"), []byte("key"), []byte(value)}
+	if remove {
+		value, req, words = "", &session.Request{Kind: session.Delete, ID: c.id}, [][]byte{[]byte("DEL"), []byte("key")}
+	}
+	if c.id.IsKey() {
+		req = &session.Request{Kind: session.Run, ID: c.id, Commands: [][][]byte{words}}
+	}
+	r := o.do(req)
+	if r.Status == session.OK {
+		c.values = nil
+	}
+	if r.Status == session.OK || r.Status == session.UnknownOutcome {
+		c.values = append(c.values, value)
+	}
+	return r.Status == session.OK
+}
+
+func (o *outage) read(c *cart) bool {
+	r, value := o.do(&session.Request{Kind: session.Get, ID: c.id}), ""
+	if r.Status == session.OK {
+		value = string(r.Record.Attr("value").Value)
+	} else if r.Status != session.NotFound {
+		return false
+	}
+	if !slices.Contains(c.values, value) {
+		o.check.fail("V12: cart %q shows %q, want one of %q", c.id[8:14], value, c.values)
+	}
+	return true
+}
+
+// visit reports whether a new visitor gets a session.
+func (o *outage) visit(key bool) bool {
+	slot := ring.Slot(64 * o.rng.IntN(ring.Slots/64))
+	for i := 0; i < ring.Slots/64 && o.raft.table.Stalled(slot); i++ { // as engine.View.Mint
+		slot = (slot + 64) % ring.Slots
+	}
+	c := &cart{id: o.load.mint(slot), values: []string{""}}
+	for key {
+		c.id = session.KeyID(0, o.bytes(12))
+		h, _ := c.id.Slot()
+		key = h%64 != 0
+	}
+	o.carts = append(o.carts, c)
+	return o.read(c) && o.write(c, false)
+}
+
+func (o *outage) shop() {
+	for range 6 {
+		c := o.carts[o.rng.IntN(len(o.carts))]
+		if o.read(c) && !slices.Contains(c.values, "") {
+			o.write(c, o.chance(0.25))
+		}
+	}
+}
+
+func (o *outage) stopTogether(group []*host) {
+	for _, h := range group {
+		h.ending = true
+		h.node.Restart.Announce()
+	}
+	o.run(o.now + o.between(sc, 3*sc))
+	for _, h := range group {
+		h.save()
+	}
+	for _, h := range group {
+		if h.disk != nil {
+			h.disk.end()
+		}
+		h.crash(false)
+	}
+}
+
+// startAgain starts a member, which serves alone if it finds no other.
+func (o *outage) startAgain(h *host) {
+	h.start()
+	h.step(func(t replica.Time, out *replica.Out) { h.node.Adopt(t, h.cached, out) })
+	if len(o.running()) > 1 || o.members == 1 {
+		return
+	}
+	o.run(o.now + sc)
+	h.step(h.node.ServeAlone)
+	if o.visit(false) == o.refuse {
+		o.check.fail("V12: a member that is alone must serve new visitors in serve mode, and only then")
+	}
+}
+
+func (o *outage) play() {
+	o.run(5 * sc)
+	for i := range 12 {
+		o.visit(i%2 == 0)
+	}
+	for up := o.running(); len(up) > 0; up = o.running() {
+		o.shop()
+		o.rng.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
+		if !o.disk || o.refuse { // in serve mode a log counts although a detached member went on
+			up = up[:1+o.rng.IntN(len(up))]
+		}
+		o.stopTogether(up)
+		o.run(o.now + o.between(2*sc, 6*sc))
+	}
+	for n, i := range o.rng.Perm(o.members) {
+		o.startAgain(o.hosts[i])
+		o.run(o.now + o.between(0, 3*sc))
+		o.shop()
+		if n == 0 && o.chance(0.3) {
+			o.stopTogether(o.running())
+			o.run(o.now + 2*sc)
+			o.startAgain(o.hosts[i])
+		}
+		if o.chance(0.5) { // longer than ring.stall_timeout
+			o.run(o.now + 20*sc)
+			if !o.visit(false) && !o.refuse {
+				o.check.fail("V12: a new visitor gets no session from %d members", n+1)
+			}
+			o.shop()
+		}
+	}
+	for end := o.now + restAtMost; o.now < end && !o.check.over(); {
+		if o.run(o.now + 5*sc); o.check.atRest() == "" {
+			break
+		}
+	}
+	if bad := o.check.atRest(); bad != "" || o.check.lost {
+		o.check.fail("V8: a slot was reset: %v; %s", o.check.lost, bad)
+	}
+	for _, c := range o.carts {
+		if !o.check.over() && !o.read(c) {
+			o.check.fail("V12: a cart cannot be read after all members have returned")
+		}
+	}
+}
+
+func TestSim_allMembersRestart(t *testing.T) {
+	t.Parallel()
+	for n := *seed; n < *seed+uint64(max(*seeds/2, 1)); n++ {
+		s := scenario{
+			seed: n, members: []int{1, 2, 3, 3, 5}[n%5], disk: n%7 == 0,
+			replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: 10 * time.Minute,
+		}
+		s.refuse = n%3 == 0 && s.members > 1
+		o := &outage{world: newWorld(s)}
+		for _, h := range o.hosts {
+			h.wallOff = 0 // ids are minted by the true time
+		}
+		if o.play(); len(o.check.broken) > 0 {
+			t.Errorf("%v:\n  %s", s, strings.Join(o.check.broken, "\n  "))
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package ring
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/member"
+)
+
+// SlotSet is a set of slots, one bit each.
+type SlotSet [Slots / 8]byte
+
+// Add adds a slot.
+func (s *SlotSet) Add(h Slot) { s[h/8] |= 1 << (h % 8) }
+
+// Has reports whether the set contains a slot.
+func (s *SlotSet) Has(h Slot) bool { return s[h/8]&(1<<(h%8)) != 0 }
+
+// IsContinuedBy reports whether a process that has found this store holds what the member's run
+// held. Sessions that a run saved at its stop have its boot as their store id.
+func (m *Member) IsContinuedBy(s Store) bool {
+	return s != Store{} && (s == m.Store || s == Store(m.Boot))
+}
+
+// MayBeSaved reports whether a member in the slot's set may have saved its sessions at a stop.
+func (t *Table) MayBeSaved(h Slot) bool {
+	return !t.Settings.Disk && slices.ContainsFunc(t.Slots[h].InSync, func(x Incarnation) bool {
+		m := t.Member(x.Num)
+		return m != nil && m.Store != Store{}
+	})
+}
+
+// StandIn returns the member that serves new sessions in a stalled slot, in serve mode (S8).
+// It returns 0 for all other slots.
+func (t *Table) StandIn(h Slot) member.Number {
+	if t.Settings.Refuse || !t.Stalled(h) || !t.Speaks(member.Protocol3) {
+		return 0
+	}
+	for _, num := range t.Walk(h) {
+		if t.Member(num).State != Down {
+			return num
+		}
+	}
+	return 0
+}

@@ -1,0 +1,90 @@
+package sessions
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/datadir"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/sessions/saved"
+)
+
+// SavesOnStop reports whether an orderly stop saves the sessions that no other member takes over. While
+// the cluster can be rolled back it does not: release d9758204 would leave the file behind, outdated.
+func (s *Sessions) SavesOnStop() bool {
+	return s.Config.Session.SaveOnStop && s.Dir.Persistent() && s.Backend == nil && s.View().Table.Speaks(member.Protocol3)
+}
+
+// SaveRest saves what the staying runs do not hold, after all other parts of the agent have stopped.
+func (s *Sessions) SaveRest(staying []member.Boot) error {
+	if !s.SavesOnStop() {
+		return nil
+	}
+	m, appendSlot := s.Save(staying)
+	if appendSlot == nil {
+		return nil
+	}
+	path, size := s.Dir.Path(datadir.Saved), 0
+	if err := s.Dir.CacheTable(s.View().Table); err != nil {
+		s.log.Warn("the table cannot be written to disk", "error", err)
+	}
+	err := saved.Write(path, m, func(b []byte, h ring.Slot) []byte {
+		b = appendSlot(b, h)
+		size += len(b)
+		return b
+	})
+	for h := ring.Slot(0); err != nil && size == 0 && h < ring.Slots; h++ {
+		size = len(appendSlot(nil, h))
+	}
+	switch {
+	case size == 0: // nothing is lost without the file
+	case err != nil:
+		return fmt.Errorf("sessions that no other member has taken over are lost, since they cannot be saved: %w", err)
+	default:
+		s.log.Info("sessions saved for the next start", "file", path, "bytes", size)
+	}
+	return nil
+}
+
+// LoadSaved loads what the last orderly stop has saved, and removes the file. It is called before Run.
+func (s *Sessions) LoadSaved() {
+	if !s.Dir.Persistent() {
+		return
+	}
+	path, began, before := s.Dir.Path(datadir.Saved), time.Now(), s.Figures().Held
+	err := s.loadSaved(path)
+	switch loaded := s.Figures().Held - before; {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		s.log.Error("saved sessions are not loaded, or only in part", "file", path, "loaded", loaded, "error", err)
+	case loaded > 0:
+		s.log.Info("saved sessions loaded", "sessions", loaded, "took", time.Since(began).Round(time.Millisecond))
+	}
+}
+
+func (s *Sessions) loadSaved(path string) (err error) {
+	f, err := saved.Take(path)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	r, err := saved.NewReader(f, info.Size())
+	if err != nil {
+		return err
+	}
+	if t, _ := s.Dir.CachedTable(); t != nil { // without one, nothing is served before a leader has checked the same
+		if me := t.ByID(s.Dir.ID); me == nil || me.Boot != r.Run {
+			return errors.New("the file is not from the last run of this member")
+		}
+	}
+	err = r.Load(s.Load)
+	s.Restore(r.Manifest, r.Age())
+	return err
+}

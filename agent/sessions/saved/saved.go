@@ -1,0 +1,138 @@
+package saved
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/wholefile"
+	"github.com/rondel-project/rondel/agent/replicate/restart"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+const format = 1
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// ErrCorrupt means that a file is not as it was written.
+var ErrCorrupt = errors.New("the file is truncated or corrupt")
+
+// Header describes a file.
+type Header struct {
+	restart.Manifest
+	// Written is the time of the stop, in Unix nanoseconds.
+	Written int64
+}
+
+// Age returns the time since the file was written.
+func (h *Header) Age() time.Duration { return max(time.Since(time.Unix(0, h.Written)), 0) }
+
+// Write creates the file. It writes in place: if the disk fills up, the first slots are still saved.
+func Write(path string, m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) error {
+	b, err := binary.Append(nil, binary.BigEndian, Header{m, time.Now().UnixNano()})
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriter(f)
+	_, err = w.Write(appendFrame([]byte{format}, b))
+	var frame []byte
+	for h := ring.Slot(0); h < ring.Slots && err == nil; h++ {
+		b = appendSlot(b[:0], h)
+		frame = appendFrame(frame[:0], b)
+		_, err = w.Write(frame)
+	}
+	// Flush returns the error of a failed Write.
+	return errors.Join(w.Flush(), f.Sync(), f.Close(), wholefile.SyncDir(filepath.Dir(path)))
+}
+
+// appendFrame appends a frame. Its checksum covers the length, so that zeroed blocks are no empty frames.
+func appendFrame(to, b []byte) []byte {
+	from := len(to)
+	to = append(binary.BigEndian.AppendUint64(to, uint64(len(b))), b...)
+	return binary.BigEndian.AppendUint32(to, crc32.Checksum(to[from:], castagnoli))
+}
+
+// Take opens the file and removes it. A file that cannot be removed is an error: it would be found
+// again after a crash, when its sessions have changed.
+func Take(path string) (*os.File, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.Remove(path), wholefile.SyncDir(filepath.Dir(path))); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// Reader reads a file.
+type Reader struct {
+	Header
+	in   *bufio.Reader
+	size int64
+}
+
+// NewReader reads the header of a file of that size.
+func NewReader(in io.Reader, size int64) (*Reader, error) {
+	r := &Reader{in: bufio.NewReader(in), size: size}
+	if v, err := r.in.ReadByte(); err == nil && v != format {
+		return nil, fmt.Errorf("the file has format %d, and this version reads format %d", v, format)
+	}
+	b, err := r.frame()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := binary.Decode(b, binary.BigEndian, &r.Header); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	return r, nil
+}
+
+// Load passes the records of each slot to f. After an error, it adds the remaining slots to Lacks.
+func (r *Reader) Load(f func(records []byte, age time.Duration) error) (err error) {
+	age := r.Age()
+	for h := range ring.Slot(ring.Slots) {
+		var b []byte
+		if err == nil {
+			b, err = r.frame()
+		}
+		if len(b) > 0 {
+			err = f(b, age)
+		}
+		if err != nil {
+			r.Lacks.Add(h)
+		}
+	}
+	return err
+}
+
+func (r *Reader) frame() ([]byte, error) {
+	const lengthSize = 8
+	length, err := r.in.Peek(lengthSize)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	n := binary.BigEndian.Uint64(length)
+	if n > uint64(r.size) {
+		return nil, ErrCorrupt
+	}
+	end := lengthSize + n
+	b := make([]byte, end+crc32.Size)
+	if _, err := io.ReadFull(r.in, b); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	if crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
+		return nil, ErrCorrupt
+	}
+	return b[lengthSize:end], nil
+}

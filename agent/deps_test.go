@@ -89,9 +89,11 @@ agent/proxy: agent/trace agent/proxy/* agent/member agent/accesslog
 agent/proxy/affinity: agent/member agent/http1 agent/proxy/balance agent/proxy/route
 agent/proxy/balance: agent/member agent/proxy/route agent/proxy/upstream
 agent/proxy/compress: agent/http1 agent/proxy/route
+agent/proxy/files: agent/http1 agent/proxy/compress agent/proxy/header
 agent/proxy/forward: agent/trace agent/proxy/compress agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/accesslog
-agent/proxy/header: agent/proxy/listener agent/http1
+agent/proxy/header: agent/proxy/route agent/proxy/listener agent/http1
 agent/proxy/listener: agent/http3 agent/proxy/route agent/proxy/upstream agent/proxyproto
+agent/proxy/ratelimit: agent/proxy/route
 agent/proxy/route: agent/member agent/http1 agent/proxy/upstream
 agent/proxy/server: agent/proxy/forward agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/http3
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream

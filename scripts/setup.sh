@@ -29,6 +29,7 @@ missing() {
 	command -v chromium >/dev/null || echo chromium
 	command -v ip >/dev/null || echo iproute2
 	command -v curl >/dev/null || echo curl
+	installed nginx /usr/sbin/nginx || echo nginx-light
 	command -v prometheus >/dev/null || echo prometheus
 	command -v redis-server >/dev/null || echo redis-server
 	installed postgres /usr/lib/postgresql/*/bin/postgres || echo postgresql

@@ -130,7 +130,7 @@ func New(o Options) (_ *Frontend, err error) {
 	sessions := proxySessions{o.Sessions}
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: challenges, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
-		Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
+		Peers: &filePeers{f: f}, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
 	})
 	if err != nil {
 		return nil, err
@@ -141,6 +141,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.proxy.Listen(f.ports.listeners()...)
 	f.handleTraffic()
 	f.handleUsage()
+	f.handleFiles()
 	return f, nil
 }
 

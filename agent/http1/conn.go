@@ -89,6 +89,9 @@ func (c *Conn) Consumed() int64 { return c.got - int64(c.w-c.r) }
 // Sent returns how many bytes were written so far.
 func (c *Conn) Sent() int64 { return c.sent }
 
+// AddSent counts bytes that were written to the network connection directly.
+func (c *Conn) AddSent(n int64) { c.sent += n }
+
 // Write implements net.Conn, and counts the bytes. If it returns netloop.ErrAgain, Unsent has to be written next.
 func (c *Conn) Write(p []byte) (n int, err error) {
 	n, err = c.Conn.Write(p)

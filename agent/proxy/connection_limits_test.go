@@ -128,10 +128,10 @@ func TestLimits_connectionsOfOneClient(t *testing.T) {
 			})
 			var open []net.Conn
 			for range 2 {
-				nc, br := r.send(t, plainGet)
-				read(t, br, "GET")
+				nc, _ := r.send(t, "GET /hang HTTP/1.1\r\nHost: x\r\n\r\n") // an idle one would make room
 				open = append(open, nc)
 			}
+			eventually(t, "at work", func() bool { return r.Totals().InFlight == 2 })
 			served := func() bool {
 				nc, err := net.Dial("tcp", r.addr)
 				if err != nil {
@@ -167,10 +167,8 @@ func TestLimits_connectionsOfNamedClients(t *testing.T) {
 		_, err := http.ReadResponse(br, nil)
 		return nc, err
 	}
-	one, err := ask("203.0.113.1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	one, _ := r.send(t, "PROXY TCP4 203.0.113.1 192.0.2.1 1000 80\r\nGET /hang HTTP/1.1\r\nHost: x\r\n\r\n")
+	eventually(t, "at work", func() bool { return r.Totals().InFlight == 1 })
 	if _, err := ask("203.0.113.2"); err != nil {
 		t.Errorf("another client: %v", err)
 	}

@@ -24,7 +24,7 @@ func TestCookie_keepsResponseOutOfSharedCaches(t *testing.T) {
 	type response struct{ sent, withCookie string } // Cache-Control
 	responses := map[string]response{
 		"/none":     {"", "private"},
-		"/public":   {"public, max-age=60", "public, max-age=60|private"},
+		"/public":   {"public, max-age=60", "public, max-age=60"}, // it gets no cookie
 		"/no-cache": {"no-cache", "no-cache|private"},
 		"/private":  {"max-age=60, Private", "max-age=60, Private"},
 		"/no-store": {"no-store", "no-store"},

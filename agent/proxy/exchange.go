@@ -20,12 +20,16 @@ import (
 
 // exchange decides about the requests of one client connection, one after
 // another. Package forward carries them, in an event loop or a goroutine, and asks
-// here. This file is a request from top to bottom.
+// here. steps.go has the order; this file finds the route, the session and the instance.
 type exchange struct {
 	*forward.Exchange
 	p    *Proxy
 	snap *snapshot
 	rt   *routeEntry
+
+	prefix string         // of the route, that the path has
+	guards []*routeEntry  // see route.Match
+	reply  *forward.Reply // reused for the connection's files; nil until the first one
 
 	client     affinity.Client
 	choose     affinity.Chooser
@@ -37,51 +41,23 @@ func (p *Proxy) newExchange(x *forward.Exchange) forward.Policy { return &exchan
 
 // Begin implements forward.Policy.
 func (x *exchange) Begin() *route.Config {
-	carrier, p, tried := x.Exchange, x.p, x.choose.Tried[:0]
+	carrier, p, reply, tried := x.Exchange, x.p, x.reply, x.choose.Tried[:0]
 	clear(tried[:cap(tried)])
 	*x = exchange{}
 	x.Exchange, x.p, x.snap, x.choose.Tried = carrier, p, p.snap.Load(), tried
-	x.Observer = p.unrouted
+	x.Observer, x.Headers, x.reply = p.unrouted, x.snap.headers, reply
 	return &x.snap.cfg
-}
-
-// Serve implements forward.Policy.
-func (x *exchange) Serve() (keep bool) {
-	if x.isLocal() {
-		return x.answerLocally()
-	}
-	if !x.match() {
-		x.End = accesslog.EndNoRoute
-		return x.answer(http.StatusNotFound, "no route for this host and path")
-	}
-	if left, ok := header.MaxForwards(x.Request); ok && left == 0 {
-		return x.answerLast()
-	}
-	x.findSession(true)
-	if x.IsTooLarge() {
-		return x.AnswerTooLarge()
-	}
-	if x.mayRedirect() {
-		if answered, keep := x.redirect(); answered {
-			return keep
-		}
-	}
-	return x.Forward()
-}
-
-// Prepare implements forward.Policy: it is Serve for an event loop, up to where the
-// request is forwarded.
-func (x *exchange) Prepare() bool {
-	return !x.isLocal() && x.match() && !x.IsTooLarge() && x.findSession(false) && !x.mayRedirect()
 }
 
 // match finds the request's route.
 func (x *exchange) match() bool {
-	rt := x.snap.Match(x.Request.Host, x.Request.Path)
+	m := x.snap.Find(x.Request.Host, x.Request.Path)
+	rt := m.Route
 	if rt == nil {
 		return false
 	}
 	x.enter(x.snap, rt)
+	x.Path, x.prefix, x.guards = m.Path, m.Prefix, m.Guards
 	x.client.Begin(x.p.resolver, x.Request, &rt.Route, x.Memory, x.Began)
 	x.choose.Client = &x.client
 	return true
@@ -90,6 +66,7 @@ func (x *exchange) match() bool {
 func (x *exchange) enter(snap *snapshot, rt *routeEntry) {
 	x.snap, x.rt = snap, rt
 	x.Config, x.Route, x.Observer, x.Cookies = &snap.cfg, &rt.Route, rt.observer, rt.cookies
+	x.Headers, x.Tags = rt.headers, rt.tags
 	x.choose.Candidates = rt.Candidates
 }
 
@@ -205,9 +182,12 @@ func (x *exchange) createSession(i *balance.Instance) {
 // AppendBinding implements forward.Policy. A shared cache in front must not store the cookie:
 // it would give it to other clients too.
 func (x *exchange) AppendBinding(dst, session []byte) []byte {
-	n := len(dst)
-	dst = x.appendBinding(dst, session, x.instance())
-	if len(dst) > n && !x.Response.HasToken("cache-control", "private") && !x.Response.HasToken("cache-control", "no-store") {
+	i, n := x.instance(), len(dst)
+	if i == nil { // the response is a file
+		return dst
+	}
+	dst = x.appendBinding(dst, session, i)
+	if len(dst) > n && header.CachingOf(dst[:n]) != header.Private {
 		dst = append(dst, "Cache-Control: private\r\n"...)
 	}
 	return dst
@@ -245,13 +225,19 @@ func (x *exchange) appendBinding(dst, session []byte, i *balance.Instance) []byt
 		return dst
 	}
 	// An application that issues its own id has replaced the user's session, so the cookie has to follow.
-	if !asked && c.MayHoldBack() && !c.IssuesID(&x.Response) {
+	if !asked && (c.MayHoldBack() || x.isForAll(dst)) && !c.IssuesID(&x.Response) {
 		return dst
 	}
 	if c.State == affinity.MissingID && id == x.SessionID {
 		i.NewSessions.Add(1)
 	}
 	return x.appendCookie(dst, id, i.Tag)
+}
+
+// isForAll reports whether the application means a response, which has these headers so far, for
+// shared caches. The cookie then waits for the next one.
+func (x *exchange) isForAll(head []byte) bool {
+	return header.CachingOf(head) == header.Public && x.Response.Value("set-cookie") == nil
 }
 
 // appendCookie adds the Set-Cookie lines that bind the client.

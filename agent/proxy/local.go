@@ -53,7 +53,7 @@ func (x *exchange) redirectToHTTPS() (keep bool) {
 		return x.answer(http.StatusBadRequest, "this is served by https, and the request names no host")
 	}
 	location := append([]byte("https://"), host...)
-	if port := x.snap.cfg.HTTPSPort; port != 0 && port != 443 {
+	if port := x.snap.cfg.HTTPSPort; port != 0 && port != 443 && !isForwarded(x.Request.Host, x.snap.cfg.HTTPPort) {
 		location = strconv.AppendUint(append(location, ':'), uint64(port), 10)
 	}
 	if string(x.Request.Target) == "*" {
@@ -62,4 +62,11 @@ func (x *exchange) redirectToHTTPS() (keep bool) {
 		location = append(location, x.Request.Target...)
 	}
 	return x.Answer(header.Answer{Status: http.StatusPermanentRedirect, Text: "this is served by https", Location: location})
+}
+
+// isForwarded reports whether the client has used port 80, which the proxy does not listen on.
+// What forwards that port forwards 443 too, and the listener's own cannot be reached.
+func isForwarded(host []byte, listening uint16) bool {
+	namesPort := bytes.LastIndexByte(host, ':') > bytes.LastIndexByte(host, ']')
+	return listening != 0 && listening != 80 && (!namesPort || bytes.HasSuffix(host, []byte(":80")))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/files"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -33,6 +34,7 @@ type Options struct {
 	Sessions   affinity.Sessions // nil: no sessions, no cookies
 	Bindings   affinity.Bindings // nil: what is learned is known to this agent alone
 	Tunnel     upstream.Tunnel   // nil: no instance needs one
+	Peers      Peers             // nil: files are looked for on this machine alone
 	TagKey     []byte            // see SetTagKey
 	Position   int               // see SetPosition
 	Start      uint64            // where rounds begin: not always at the same instance after a restart
@@ -74,6 +76,8 @@ type Proxy struct {
 	resolver   *affinity.Resolver
 	redirects  *affinity.Redirects
 	tunnel     upstream.Tunnel
+	peers      Peers
+	disk       files.Disk
 	hidden     throttle.Log // of warnings that a balancer hides clients
 	scarce     throttle.Log // of warnings that there are no file descriptors left
 	observe    Observers
@@ -115,6 +119,7 @@ func New(opt Options) (*Proxy, error) {
 		sessions:   opt.Sessions,
 		redirects:  affinity.NewRedirects(),
 		tunnel:     opt.Tunnel,
+		peers:      opt.Peers,
 		observe:    opt.Observe,
 		cfg:        opt.Config,
 		tagKey:     opt.TagKey,
@@ -380,6 +385,7 @@ func (p *Proxy) sweep(ctx context.Context) {
 				}
 				b.ServeQueue() // its ejection may be over
 			}
+			p.disk.Sweep(now)
 			p.server.Sweep(now, targets)
 		}
 	}

@@ -2,12 +2,18 @@ package proxy
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/compress"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
+	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/ratelimit"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
@@ -15,10 +21,11 @@ import (
 // snapshot has everything that decides about a request. It never changes.
 type snapshot struct {
 	route.Table[*routeEntry]
-	cfg    route.Config
-	routes []*routeEntry     // as configured
-	tags   map[string]string // of all usable instances: the service of each
-	names  map[member.ID]string
+	cfg     route.Config
+	routes  []*routeEntry     // as configured
+	tags    map[string]string // of all usable instances: the service of each
+	names   map[member.ID]string
+	headers header.Rules // for requests without a route
 
 	// secrets are the query parameters that the access log masks: those of all routes, since
 	// a referer may belong to another route than its request.
@@ -29,6 +36,15 @@ type snapshot struct {
 type routeState struct {
 	balance.Rotation
 	observer forward.Observer
+
+	limited    throttle.Log // of warnings about the rate limit
+	unreadable throttle.Log // of warnings about files
+
+	// Proxy.mu guards these. Requests use the copies in routeEntry.
+	limit   route.RateLimit
+	limiter *ratelimit.Limiter
+	tags    *compress.Tags
+	served  string // the last service of the route that had an instance
 }
 
 // routeEntry is a route with the instances that its requests may go to.
@@ -38,6 +54,33 @@ type routeEntry struct {
 	observer forward.Observer
 	cookies  []string      // the proxy's own that clients may bring
 	targets  route.Targets // of a route that redirects
+
+	state      *routeState
+	headers    header.Rules
+	limiter    *ratelimit.Limiter // nil: there is no rate limit
+	tags       *compress.Tags     // nil: nothing is compressed
+	hasService bool               // otherwise what is no file gets 404
+	fileFields []byte             // header lines for the files of its root
+	site       []*routeEntry      // see siteOf
+}
+
+// prepareSteps derives what the steps of a request need from the route's options.
+func (rt *routeEntry) prepareSteps(cfg *route.Config, state *routeState, instances int) {
+	if state.limit != rt.RateLimit {
+		state.limit, state.limiter = rt.RateLimit, ratelimit.New(rt.RateLimit, time.Now())
+	}
+	if state.tags == nil && len(cfg.Compress) > 0 {
+		state.tags = new(compress.Tags)
+	}
+	if instances > 0 {
+		state.served = rt.Service
+	}
+	rt.state, rt.limiter, rt.tags = state, state.limiter, state.tags
+	rt.hasService = rt.NeedsService() || state.served == rt.Service // an outage is a 503, not a 404
+	rt.headers = header.NewRules(&cfg.Headers, &rt.Headers)
+	if age := rt.Files.MaxAge; age > 0 {
+		rt.fileFields = fmt.Appendf(nil, "Cache-Control: max-age=%d\r\n", age/time.Second)
+	}
 }
 
 // buildLocked builds a snapshot from the configuration and the instances. These are in
@@ -62,12 +105,19 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 		state := p.states[r.Name]
 		rt := &routeEntry{Route: r, observer: state.observer, cookies: r.Cookies(s.cfg.Routes), targets: r.Targets(p.self, p.members)}
 		rt.Inherit(&s.cfg)
+		rt.prepareSteps(&s.cfg, state, len(byService[r.Service]))
 		rt.Candidates = balance.NewCandidates(&rt.Route, p.services[r.Service], &state.Rotation, byService[r.Service])
 		s.routes, own[n] = append(s.routes, rt), rt.targets.Host()
 		if name := r.Sticky.LearnQuery; name != "" && !slices.Contains(s.secrets, name) {
 			s.secrets = append(s.secrets, name)
 		}
 	}
+	for _, rt := range s.routes {
+		if rt.Files.Root != "" {
+			rt.site = siteOf(rt, s.routes)
+		}
+	}
+	s.headers = header.NewRules(&s.cfg.Headers, &route.Headers{})
 	s.Table = route.NewTable(s.cfg.Routes, s.routes, own)
 	return s
 }

@@ -34,4 +34,5 @@ const (
 	Subscriptions // of the callee's Redis clients
 	Scripts       // that Redis clients have loaded
 	StopPhase     // how far the callee is with its stop
+	ReadFile      // a part of a route's file at the callee
 )

@@ -20,6 +20,12 @@ const tagLen = 11
 // CookieValue returns the first value of a cookie in the request, or nil.
 func CookieValue(q *http1.Request, name string) []byte { return nthCookie(q, name, 0) }
 
+// TagOf returns the tag of the instance that a request's cookie names, or nil.
+func TagOf(q *http1.Request, s *route.Sticky) []byte {
+	_, tag := splitCookie(CookieValue(q, s.Cookie))
+	return tag
+}
+
 // nthCookie returns the nth value, counted from 0, of a cookie that the request may
 // have more than once, or nil.
 func nthCookie(q *http1.Request, name string, n int) []byte {

@@ -64,11 +64,11 @@ func varies(q *http1.Request, r *http1.Response) bool {
 			return false
 		}
 	}
-	return shrinks(r.Value("content-type"))
+	return Shrinks(r.Value("content-type"))
 }
 
-// shrinks reports whether content of a type becomes much smaller.
-func shrinks(contentType []byte) bool {
+// Shrinks reports whether content of a type becomes much smaller.
+func Shrinks(contentType []byte) bool {
 	t, _, _ := bytes.Cut(contentType, []byte(";"))
 	t = bytes.ToLower(bytes.TrimSpace(t))
 	switch string(t) {
@@ -90,15 +90,15 @@ func choose(q *http1.Request, offered []route.Coding) (best route.Coding) {
 	}
 	highest := 0.0
 	for _, c := range offered {
-		if w := weight(q, string(c)); w > highest {
+		if w := Weight(q, string(c)); w > highest {
 			best, highest = c, w
 		}
 	}
 	return best
 }
 
-// weight returns how much the client wants a coding. 0 means not at all.
-func weight(q *http1.Request, coding string) float64 {
+// Weight returns how much the client wants a coding. 0 means not at all.
+func Weight(q *http1.Request, coding string) float64 {
 	named, others := -1.0, 0.0
 	q.EachToken("accept-encoding", func(token []byte) bool {
 		name, parameter, _ := bytes.Cut(token, []byte(";"))

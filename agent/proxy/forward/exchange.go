@@ -13,6 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/proxy/compress"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -45,6 +46,12 @@ type Exchange struct {
 	Queued    time.Duration
 	End       accesslog.End    // what ended the exchange
 	Target    *upstream.Target // of the instance that the access log names
+
+	Path     []byte // for the instance, escaped; the query stays that of Request
+	Prefix   string // that strip_prefix has removed from Path
+	Headers  header.Rules
+	Tags     *compress.Tags // nil: no ETag was weakened
+	UsedDisk bool           // which an event loop cannot, and similar requests tend to follow
 
 	Tries int  // how many instances were connected to
 	Sent  bool // an instance may have received a part of the request
@@ -113,6 +120,7 @@ func (x *Exchange) Begin(c *Client) Policy {
 	*x = Exchange{} // a literal with values would be built in another place and copied
 	x.c, x.policy, x.Request, x.Peer, x.Memory = c, policy, &c.Request, c.Peer, c.Memory
 	x.replay, x.Response.Fields = replay, fields
+	x.Path = x.Request.Path
 	x.Began = time.Now()
 	x.since = x.Began
 	x.notes = c.notes()
@@ -228,6 +236,9 @@ func (x *Exchange) endTry(o outcome) (again, keep bool) {
 	}
 	switch o {
 	case answered:
+		if isAccel(x) {
+			return false, x.policy.AnswerAccel(takeAccel(x))
+		}
 		return false, x.relay()
 	case clientGone:
 		x.End = accesslog.EndClient
@@ -364,12 +375,13 @@ func (x *Exchange) awaitAfter(err error, sent time.Time) outcome {
 func (x *Exchange) Answer(a header.Answer) (keep bool) {
 	keep = !x.Request.Close && x.body.Done() && !x.c.Stopping.Load()
 	h := header.AnswerHead{
-		Date: x.c.date.At(time.Now()), RequestID: x.RequestID[:],
+		Date: x.c.date.At(time.Now()), RequestID: x.RequestID[:], Edits: x.Headers.Response,
 		Close: !keep, KeepAlive: keep && x.Request.Minor == 0, Body: string(x.Request.Method) != "HEAD",
 	}
 	if x.c.offersHTTP3() {
 		h.HTTP3 = x.Request.Host
 	}
+	x.policy.AddErrorPage(&a)
 	var length int
 	x.c.Out, length = a.Append(x.c.Out[:0], h)
 	if err := x.sendHead(x.c.Out, length); err != nil {

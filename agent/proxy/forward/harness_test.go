@@ -13,6 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
+	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
@@ -43,6 +44,8 @@ func (f *fixed) Refresh()                               { f.refreshed++ }
 func (f *fixed) Connected()                             {}
 func (f *fixed) Unreachable(Instance, error)            {}
 func (f *fixed) AnswerNoInstance() bool                 { return false }
+func (f *fixed) AnswerAccel(Accel) bool                 { return false }
+func (f *fixed) AddErrorPage(*header.Answer)            {}
 func (f *fixed) Binds() bool                            { return false }
 func (f *fixed) AwaitBinding()                          {}
 func (f *fixed) RecordResponse()                        {}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
@@ -35,9 +36,13 @@ type Policy interface {
 	Unreachable(i Instance, err error)
 	// AnswerNoInstance answers a request for which there is no instance, or no further one.
 	AnswerNoInstance() (keep bool)
+	// AnswerAccel answers with the file that an instance has named. It may wait.
+	AnswerAccel(a Accel) (keep bool)
+	// AddErrorPage gives the proxy's own response the route's page for its status. It may wait.
+	AddErrorPage(a *header.Answer)
 
 	// AppendBinding adds a Set-Cookie line if the client's session or instance has changed.
-	// session is the value of Rondel-Session in the response.
+	// dst has the response's headers; session is the value of Rondel-Session in the response.
 	AppendBinding(dst, session []byte) []byte
 	// Binds reports whether AwaitBinding may have to wait for this response.
 	Binds() bool

@@ -102,6 +102,9 @@ func (x *Exchange) respond() {
 		consumed = x.upload.received.Load
 	}
 	f.keep = !x.Request.Close && consumed() && !x.c.Stopping.Load()
+	if x.Tags != nil {
+		x.Tags.Observe(&x.Response)
+	}
 	if f.encoder = nil; len(x.Config.Compress) > 0 {
 		f.encoder = x.c.encoders.Begin(x.Request, &x.Response, x.Config.Compress)
 	}

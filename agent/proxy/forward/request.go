@@ -9,10 +9,10 @@ import (
 
 // appendRequest adds the head of the request as an instance gets it.
 func (x *Exchange) appendRequest(dst []byte) []byte {
-	q := x.Request
+	q, from := x.Request, len(dst)
 	dst = append(dst, q.Method...)
 	dst = append(dst, ' ')
-	dst = append(dst, q.Target...)
+	dst = append(append(dst, x.Path...), q.Target[len(q.Path):]...)
 	dst = append(dst, " HTTP/1.1\r\n"...)
 	if q.Host != nil {
 		dst = header.AppendField(dst, "Host", q.Host)
@@ -40,7 +40,12 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 		case http1.Other:
 			// Request trailers are not forwarded, nor is their announcement.
 			if header.Reserved(f.Name) || !x.Origin.Trusted && header.NamesClient(f.Name) || http1.EqualFold(f.Name, "trailer") ||
-				bounded && http1.EqualFold(f.Name, "max-forwards") || x.span != nil && http1.EqualFold(f.Name, "traceparent") {
+				bounded && http1.EqualFold(f.Name, "max-forwards") || x.span != nil && http1.EqualFold(f.Name, "traceparent") ||
+				x.Prefix != "" && http1.EqualFold(f.Name, "x-forwarded-prefix") {
+				continue
+			}
+			if x.Tags != nil && http1.EqualFold(f.Name, "if-match") && !q.HopByHop(f) {
+				dst = x.Tags.AppendIfMatch(dst, f.Line)
 				continue
 			}
 		}
@@ -49,6 +54,10 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 		}
 	}
 	dst = x.Origin.AppendForwarded(dst, x.c.Peer, q)
+	if x.Prefix != "" {
+		dst = x.Origin.AppendPrefix(dst, q, x.Prefix)
+	}
+	dst = x.Headers.Request.Apply(dst, from)
 	if x.SessionID != "" {
 		dst = header.AppendField(dst, "Rondel-Session", x.SessionID)
 	}

@@ -7,13 +7,14 @@ import (
 
 // appendResponse adds the head of the final response, or of a 101, as the client gets it.
 func (x *Exchange) appendResponse(dst []byte, keep, chunk bool) []byte {
-	r := &x.Response
+	r, from := &x.Response, len(dst)
 	dst, session := header.AppendResponse(dst, &x.Response, &x.c.date)
-	dst = x.policy.AppendBinding(dst, session)
-	dst = header.AppendField(dst, "Rondel-Request-Id", x.RequestID[:])
 	if r.Status >= 200 && x.c.offersHTTP3() && x.Response.Value("alt-svc") == nil {
 		dst = header.AppendAltSvc(dst, x.Request.Host)
 	}
+	dst = x.Headers.Response.Apply(dst, from)
+	dst = x.policy.AppendBinding(dst, session)
+	dst = header.AppendField(dst, "Rondel-Request-Id", x.RequestID[:])
 	bodiless := r.Status == 304 || string(x.Request.Method) == "HEAD"
 	switch {
 	case r.Status == 204 || r.Status < 200:

@@ -3,6 +3,7 @@ package header
 import (
 	"net/http"
 	"strconv"
+	"time"
 )
 
 // Answer is a response that the proxy itself sends.
@@ -11,6 +12,15 @@ type Answer struct {
 	Text     string
 	Location []byte
 	Cookie   []byte // a whole Set-Cookie line
+
+	// Page replaces Text if it has a PageType.
+	Page     []byte
+	PageType string
+	// RetryAfter is how long a client has to wait after a 429.
+	RetryAfter time.Duration
+	// OfSite marks a response that the configuration asks for. Caches may keep it, and a redirect
+	// keeps the referrer.
+	OfSite bool
 }
 
 // AnswerHead has the other values that the head of an Answer needs.
@@ -22,36 +32,45 @@ type AnswerHead struct {
 	Body      bool // false for HEAD
 	// HTTP3 is the request's host if the client learns that it can use HTTP/3 there.
 	HTTP3 []byte
+	// Edits are the configured changes of headers, or nil.
+	Edits *Edits
 }
 
 // Append appends the whole response, and returns the length of its body.
 func (a *Answer) Append(dst []byte, h AnswerHead) ([]byte, int) {
+	from, body, mediaType := len(dst), a.Page, a.PageType
+	if mediaType == "" {
+		body, mediaType = []byte(a.Text+"\n"), "text/plain; charset=utf-8"
+	}
 	dst = append(dst, "HTTP/1.1 "...)
 	dst = strconv.AppendInt(dst, int64(a.Status), 10)
 	dst = append(dst, ' ')
 	dst = append(dst, http.StatusText(a.Status)...)
-	dst = append(dst, "\r\nCache-Control: no-store\r\n"...)
+	dst = append(dst, "\r\n"...)
 	if a.Status != http.StatusNoContent {
-		dst = append(dst, "Content-Type: text/plain; charset=utf-8\r\n"...)
-		dst = AppendLength(dst, int64(len(a.Text)+1))
+		dst = AppendField(dst, "Content-Type", mediaType)
 	}
 	dst = AppendField(dst, "Date", h.Date)
-	if h.RequestID != nil {
-		dst = AppendField(dst, "Rondel-Request-Id", h.RequestID)
-	}
 	if len(a.Location) > 0 {
 		dst = AppendField(dst, "Location", a.Location)
-		dst = append(dst, "Referrer-Policy: no-referrer\r\n"...)
 	}
-	dst = append(dst, a.Cookie...)
 	if h.HTTP3 != nil {
 		dst = AppendAltSvc(dst, h.HTTP3)
 	}
 	switch a.Status {
 	case http.StatusServiceUnavailable:
 		dst = append(dst, "Retry-After: 1\r\n"...)
+	case http.StatusTooManyRequests:
+		dst = AppendField(dst, "Retry-After", strconv.Itoa(int((a.RetryAfter-1)/time.Second)+1))
 	case http.StatusMethodNotAllowed:
 		dst = append(dst, "Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n"...)
+	}
+	dst = append(a.edit(dst, from, h.Edits), a.Cookie...)
+	if a.Status != http.StatusNoContent {
+		dst = AppendLength(dst, int64(len(body)))
+	}
+	if h.RequestID != nil {
+		dst = AppendField(dst, "Rondel-Request-Id", h.RequestID)
 	}
 	switch {
 	case h.Close:
@@ -63,5 +82,18 @@ func (a *Answer) Append(dst []byte, h AnswerHead) ([]byte, int) {
 	if !h.Body || a.Status == http.StatusNoContent {
 		return dst, 0
 	}
-	return append(append(dst, a.Text...), '\n'), len(a.Text) + 1
+	return append(dst, body...), len(body)
+}
+
+// edit applies the configured headers. A Cache-Control that is meant for the route's content must
+// not make a cache keep an error or a token.
+func (a *Answer) edit(dst []byte, from int, e *Edits) []byte {
+	if a.OfSite {
+		return e.Apply(dst, from)
+	}
+	dst = append(e.apply(dst, from), "Cache-Control: no-store\r\n"...)
+	if len(a.Location) > 0 {
+		dst = append(dst, "Referrer-Policy: no-referrer\r\n"...)
+	}
+	return dst
 }

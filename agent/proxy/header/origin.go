@@ -87,6 +87,9 @@ func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request)
 		proto = "https"
 	}
 	var old [3]bool // the peer has sent For, Host and Forwarded
+	if !o.Trusted || q.Value("x-real-ip") == nil {
+		dst = AppendField(dst, "X-Real-IP", o.Client)
+	}
 	dst = append(dst, "X-Forwarded-For: "...)
 	if o.Trusted {
 		dst, old[0] = appendJoined(dst, q, http1.XForwardedFor)
@@ -121,6 +124,16 @@ func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request)
 	dst = append(dst, ";proto="...)
 	dst = append(dst, proto...)
 	return append(dst, "\r\n"...)
+}
+
+// AppendPrefix appends X-Forwarded-Prefix with what was removed from the path: first by a trusted
+// peer, then here.
+func (o *Origin) AppendPrefix(dst []byte, q *http1.Request, prefix string) []byte {
+	dst = append(dst, "X-Forwarded-Prefix: "...)
+	if o.Trusted {
+		dst = append(dst, bytes.TrimRight(q.Value("x-forwarded-prefix"), "/")...)
+	}
+	return append(append(dst, prefix...), "\r\n"...)
 }
 
 // appendJoined appends the values of all fields with one name as one list.

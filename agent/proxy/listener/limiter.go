@@ -21,6 +21,11 @@ type limiter struct {
 
 	most int // connections without a configured limit; 0: any number
 
+	// makeRoom is called for a client at its limit, and reports whether one of its connections is closing.
+	makeRoom func(client netip.Addr) bool
+	// onRefusal is called for each connection or stream that is beyond the limit.
+	onRefusal func(client netip.Addr, limit int)
+
 	waiting atomic.Int32
 	mu      sync.Mutex // guards clients
 	clients map[netip.Addr]usage
@@ -31,7 +36,10 @@ type limiter struct {
 type usage struct{ connections, streams int }
 
 func newLimiter() *limiter {
-	return &limiter{most: descriptors.Clients(), freed: make(chan struct{}, 1), clients: map[netip.Addr]usage{}}
+	return &limiter{
+		makeRoom: func(netip.Addr) bool { return false }, onRefusal: func(netip.Addr, int) {},
+		most: descriptors.Clients(), freed: make(chan struct{}, 1), clients: map[netip.Addr]usage{},
+	}
 }
 
 // limits returns the limits for all connections and for those of one client; 0: none.
@@ -105,19 +113,34 @@ func (l *limiter) count(p *Peer, cfg *route.Config) bool {
 	if most == 0 || !p.Addr.IsValid() || Within(p.Addr.Addr(), cfg.TrustedProxies) {
 		return true
 	}
-	a := Network(p.Addr.Addr())
+	a, share := Network(p.Addr.Addr()), l.share(&cfg.Limits)
+	if l.add(a, most, share) || l.makeRoom(a) && l.add(a, most+maxClosing, share+maxClosing) {
+		p.slot.addr = a
+		return true
+	}
+	l.refused.Add(1)
+	l.onRefusal(a, most)
+	return false
+}
+
+// maxClosing is how many connections of a client may still count while new ones have their places.
+const maxClosing = 64
+
+// add counts a connection of a client that is below both limits.
+func (l *limiter) add(a netip.Addr, most, share int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	u := l.clients[a]
-	if u.connections >= most || u.connections+u.streams >= l.share(&cfg.Limits) {
-		l.refused.Add(1)
+	if u.connections >= most || u.connections+u.streams >= share {
 		return false
 	}
 	u.connections++
 	l.clients[a] = u
-	p.slot.addr = a
 	return true
 }
+
+// CountsFor reports whether the connection counts for the limit of this client.
+func (p *Peer) CountsFor(client netip.Addr) bool { return p.slot.addr == client }
 
 // Streams returns how many requests at a time the client may send on one HTTP/2
 // connection.
@@ -140,6 +163,7 @@ func (p *Peer) AddStream(set *route.Limits) bool {
 	defer l.mu.Unlock()
 	u := l.clients[a]
 	if most := l.share(set); most > 0 && u.connections+u.streams >= most {
+		l.onRefusal(a, most)
 		return false
 	}
 	u.streams++

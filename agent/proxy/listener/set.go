@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -39,6 +40,8 @@ type Handler interface {
 	Serve(nc net.Conn, p *Peer, secure *tls.Config)
 	// Evict closes an idle connection to make room.
 	Evict()
+	// EvictClient closes an idle connection of one client, and reports whether it has found one.
+	EvictClient(client netip.Addr) bool
 }
 
 // Options are the dependencies of a Set.
@@ -69,7 +72,17 @@ type listener struct {
 }
 
 // New returns a Set without any listener.
-func New(opt Options) *Set { return &Set{opt: opt, log: opt.Log, limiter: newLimiter()} }
+func New(opt Options) *Set {
+	l, refusals := newLimiter(), new(throttle.Log)
+	l.makeRoom = opt.Handler.EvictClient
+	l.onRefusal = func(client netip.Addr, limit int) {
+		if refusals.Allow() {
+			opt.Log.Warn("a client is rejected: it has too many connections or requests at once; if many users share its address, raise proxy.limits.connections_per_client, or name a load balancer in proxy.trusted_proxies",
+				"client", client, "limit", limit)
+		}
+	}
+	return &Set{opt: opt, log: opt.Log, limiter: l}
+}
 
 // Listen sets the listeners. Those that are missing in the list are closed after they
 // have accepted the clients that wait there; their connections stay. While Run runs it

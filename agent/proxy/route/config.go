@@ -19,6 +19,7 @@ import (
 type Config struct {
 	Options
 	Routes      []Route
+	HTTPPort    uint16        // of the listener without TLS; 0: the usual port
 	HTTPSPort   uint16        // where RedirectHTTPS sends clients; 0: the usual port
 	InstanceTLS upstream.TLS  // for instances that speak TLS
 	SessionTTL  time.Duration // after which the cluster deletes an unused session

@@ -43,6 +43,12 @@ func CleanPath(path []byte) []byte {
 	return reading(0).clean(nil, path, nil)
 }
 
+// Climbs reports whether a path has a ".." segment, in any spelling.
+func Climbs(path []byte) (found bool) {
+	reading(0).clean(nil, path, func(_, _ []byte) { found = true })
+	return found
+}
+
 // EscapePath returns a decoded path as it is sent.
 func EscapePath(path []byte) string { return (&url.URL{Path: string(path)}).EscapedPath() }
 

@@ -62,15 +62,17 @@ func choose[T any](sent, clean *entry[T]) *entry[T] {
 // guards returns the routes other than chosen that protect the path in some reading.
 func (t *Table[T]) guards(host, path []byte, chosen *Route) (list []T) {
 	seen := []*Route{chosen}
+	visit := func(read, _ []byte) {
+		if e := t.clean.find(host, read); e != nil && e.route.Protects() && !slices.Contains(seen, e.route) {
+			seen, list = append(seen, e.route), append(list, e.value)
+		}
+	}
 	var buf []byte
 	relevant := relevantReadings(path)
 	for r := reading(1); r < readings; r++ {
-		if r&^relevant != 0 {
-			continue
-		}
-		buf = r.clean(buf, path, nil)
-		if e := t.clean.find(host, buf); e != nil && e.route.Protects() && !slices.Contains(seen, e.route) {
-			seen, list = append(seen, e.route), append(list, e.value)
+		if r&^relevant == 0 {
+			buf = r.clean(buf, path, visit)
+			visit(buf, nil)
 		}
 	}
 	return list

@@ -59,7 +59,7 @@ type RateLimit struct {
 	Requests int           `opt:"requests" rule:"0..1000000"`
 	Per      time.Duration `opt:"per" default:"1s" rule:"1ms..24h"`
 	// Burst is how many requests may come at once. 0 means Requests.
-	Burst int `opt:"burst" rule:"0..10000"`
+	Burst int `opt:"burst" rule:"0..100000"`
 }
 
 // Protects reports whether the route keeps some requests from the application.
@@ -135,8 +135,8 @@ func (f *FastCGI) check(report option.Report, at string) {
 func (r *Respond) check(report option.Report, at string) {
 	redirects := slices.Contains([]int{301, 302, 303, 307, 308}, r.Status)
 	switch {
-	case r.Status == http.StatusPartialContent, r.Status == http.StatusNotModified:
-		report(at+".status", r.Status, "is only for range and conditional requests")
+	case r.Status == http.StatusResetContent, r.Status == http.StatusPartialContent, r.Status == http.StatusNotModified:
+		report(at+".status", r.Status, "cannot be the response to every request")
 	case redirects && r.Location == "":
 		report(at+".status", r.Status, "needs a location")
 	case !redirects && r.Location != "":

@@ -190,7 +190,7 @@ func (l *loop) evict() bool {
 		if i == maxLooks {
 			break
 		}
-		if c.state == reading && c.conn == nil && c.served && c.parent == nil && (oldest == nil || c.since.Before(oldest.since)) {
+		if c.isIdle() && (oldest == nil || c.since.Before(oldest.since)) {
 			oldest = c
 		}
 	}

@@ -1,0 +1,90 @@
+package files
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/proxy/compress"
+	"github.com/rondel-project/rondel/agent/proxy/header"
+)
+
+// Coding is the Content-Encoding of a compressed copy beside a file, or "" for the file itself.
+type Coding string
+
+func (c Coding) extension() string {
+	switch c {
+	case "br":
+		return ".br"
+	case "gzip":
+		return ".gz"
+	}
+	return ""
+}
+
+// Codings returns those that the client accepts, the preferred one first.
+func Codings(q *http1.Request) []Coding {
+	if q.Value("accept-encoding") == nil || q.Value("range") != nil {
+		return nil
+	}
+	switch br, gzip := compress.Weight(q, "br"), compress.Weight(q, "gzip"); {
+	case gzip > 0 && br >= gzip:
+		return []Coding{"br", "gzip"}
+	case gzip > 0 && br > 0:
+		return []Coding{"gzip", "br"}
+	case gzip > 0:
+		return []Coding{"gzip"}
+	case br > 0:
+		return []Coding{"br"}
+	}
+	return nil
+}
+
+// Info identifies the content of a file. Copies on other machines have the same one if they keep
+// the time of modification.
+type Info struct {
+	Size     int64
+	Modified int64 // in Unix nanoseconds
+	Coding   Coding
+}
+
+// File is an open file. Requests share a small one, so it never changes.
+type File struct {
+	Info
+	mediaType, etag string
+	varies          bool   // other clients may get another coding
+	fields          []byte // of a response with the whole file, except its type
+
+	small   []byte            // the whole content, unless content is set
+	content io.ReadSeekCloser // of a large file
+}
+
+func newFile(name string, info Info) *File {
+	f := &File{Info: info, mediaType: Type(name)}
+	f.etag = `"` + strconv.FormatInt(f.Modified, 16) + "-" + strconv.FormatInt(f.Size, 16) + f.Coding.extension() + `"`
+	f.varies = f.Coding != "" || compress.Shrinks([]byte(f.mediaType))
+	f.fields = header.AppendLength(make([]byte, 0, 160), f.Size)
+	f.fields = header.AppendField(f.fields, "ETag", f.etag)
+	f.fields = header.AppendField(f.fields, "Last-Modified", f.modTime().Format(http.TimeFormat))
+	f.fields = header.AppendField(f.fields, "Accept-Ranges", "bytes")
+	return f
+}
+
+func (f *File) modTime() time.Time { return time.Unix(0, f.Modified).UTC() }
+
+func (f *File) reader() io.ReadSeeker {
+	if f.content != nil {
+		return f.content
+	}
+	return bytes.NewReader(f.small)
+}
+
+// Release closes the file.
+func (f *File) Release() {
+	if f.content != nil {
+		_ = f.content.Close() // it was only read
+	}
+}

@@ -1,0 +1,136 @@
+package header
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// Rules are the blocks "headers" that apply to a route. Either part is nil if it changes nothing.
+type Rules struct{ Request, Response *Edits }
+
+// NewRules combines the proxy's block with a route's, which wins where both name a header.
+func NewRules(all, own *route.Headers) Rules {
+	return Rules{
+		Request:  newEdits(all.Request, own.Request, ""),
+		Response: newEdits(all.Response, own.Response, own.Cookies+";"+all.Cookies),
+	}
+}
+
+// Edits changes the headers of requests or of responses.
+type Edits struct {
+	removed      []string // folded names; a final "*" matches any rest
+	added        []byte   // whole lines
+	cacheControl []byte   // its line, which the proxy's own errors do not get
+	attributes   [][]byte // for cookies
+}
+
+func newEdits(all, own option.Map, cookies string) *Edits {
+	e, set := &Edits{}, option.Map{}
+	e.remove(own)
+	for name, value := range all {
+		if !e.removes([]byte(name)) {
+			set[name] = value
+		}
+	}
+	e.remove(all)
+	maps.Copy(set, own)
+	for _, name := range set.Names() {
+		switch value := strings.TrimSpace(set[name]); {
+		case value == "":
+		case strings.EqualFold(name, "cache-control"):
+			e.cacheControl = AppendField(nil, name, value)
+		default:
+			e.added = AppendField(e.added, name, value)
+		}
+	}
+	for attribute := range bytes.SplitSeq([]byte(cookies), []byte(";")) {
+		if attribute = bytes.TrimSpace(attribute); len(attribute) > 0 {
+			e.attributes = append(e.attributes, attribute)
+		}
+	}
+	if len(e.removed)+len(e.attributes) == 0 {
+		return nil
+	}
+	return e
+}
+
+// remove adds names to those that are removed, in all spellings that applications confuse.
+func (e *Edits) remove(headers option.Map) {
+	for name := range headers {
+		e.removed = append(e.removed, strings.Map(func(r rune) rune {
+			if r == '*' || 'a' <= r && r <= 'z' || '0' <= r && r <= '9' {
+				return r
+			}
+			return '-'
+		}, strings.ToLower(name)))
+	}
+}
+
+func (e *Edits) removes(name []byte) bool {
+	return slices.ContainsFunc(e.removed, func(pattern string) bool {
+		if stem, wild := strings.CutSuffix(pattern, "*"); wild {
+			return len(name) >= len(stem) && foldDash(name[:len(stem)], stem) && !http1.EqualFold(name, "host")
+		}
+		return len(name) == len(pattern) && foldDash(name, pattern)
+	})
+}
+
+// Apply edits the message that begins at dst[from], of which the first line and some headers have
+// been written. Those that are appended later stay as they are.
+func (e *Edits) Apply(dst []byte, from int) []byte {
+	if e == nil {
+		return dst
+	}
+	return append(e.apply(dst, from), e.cacheControl...)
+}
+
+func (e *Edits) apply(dst []byte, from int) []byte {
+	if e == nil {
+		return dst
+	}
+	from += bytes.IndexByte(dst[from:], '\n') + 1
+	end := len(dst) // the result is built behind the lines, and then moved over them
+	for line := range bytes.Lines(dst[from:end]) {
+		switch name, _, _ := bytes.Cut(line, []byte(":")); {
+		case e.removes(name):
+		case len(e.attributes) > 0 && http1.EqualFold(name, "set-cookie"):
+			dst = e.appendCookie(dst, line)
+		default:
+			dst = append(dst, line...)
+		}
+	}
+	return append(append(dst[:from], dst[end:]...), e.added...)
+}
+
+// appendCookie appends a Set-Cookie line with the attributes that it lacks.
+func (e *Edits) appendCookie(dst, line []byte) []byte {
+	from := len(dst)
+	dst = append(dst, bytes.TrimRight(line, "; \t\r\n")...)
+	for _, attribute := range e.attributes {
+		if !hasAttribute(dst[from:], attributeName(attribute)) {
+			dst = append(append(dst, "; "...), attribute...)
+		}
+	}
+	return append(dst, "\r\n"...)
+}
+
+func hasAttribute(cookie, name []byte) bool {
+	_, attributes, _ := bytes.Cut(cookie, []byte(";"))
+	for attribute := range bytes.SplitSeq(attributes, []byte(";")) {
+		if bytes.EqualFold(attributeName(attribute), name) {
+			return true
+		}
+	}
+	return false
+}
+
+func attributeName(attribute []byte) []byte {
+	name, _, _ := bytes.Cut(attribute, []byte("="))
+	return bytes.TrimSpace(name)
+}

@@ -1,0 +1,40 @@
+package header
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+func testEdits() *Edits {
+	all := route.Headers{Response: option.Map{"A": "all", "B": "all", "X-Debug-All": "all"}, Cookies: "Secure; SameSite=Strict"}
+	own := route.Headers{Response: option.Map{"b": "own", "X-Debug-*": "", "Ho*": ""}, Cookies: "SameSite=Lax"}
+	return NewRules(&all, &own).Response
+}
+
+func TestEdits_routeWinsOverProxy(t *testing.T) {
+	t.Parallel()
+	const sent = "first\r\nHost: x\r\nB: 1\r\nB: 2\r\nx_debug_sql: 1\r\nSet-Cookie: secure=1;\r\nset-cookie: a=b; samesite=None;SECURE\r\n"
+	const want = "first\r\nHost: x\r\nSet-Cookie: secure=1; SameSite=Lax; Secure\r\nset-cookie: a=b; samesite=None;SECURE\r\nA: all\r\nb: own\r\n"
+	if got := string(testEdits().Apply([]byte(sent), 0)); got != want {
+		t.Errorf("got %q\nwant %q", got, want)
+	}
+}
+
+func FuzzEdits(f *testing.F) {
+	f.Add("Set-Cookie:\r\nB: 1\r\nX-Debug-A: 1\r\nCache-Control: s-maxage=1\r\n")
+	f.Fuzz(func(t *testing.T, lines string) {
+		var r http1.Response
+		head := "HTTP/1.1 200 OK\r\n" + lines
+		if !strings.HasSuffix(head, "\r\n") || strings.Contains(head, "\n\r\n") || r.Parse([]byte(head+"\r\n"), nil) != nil {
+			return
+		}
+		out := append(testEdits().Apply([]byte(head), 0), "\r\n"...)
+		if r.Parse(out, nil) != nil || string(r.Value("b")) != "own" || r.Value("x-debug-a") != nil || CachingOf(out) != CachingOf([]byte(head)) {
+			t.Errorf("%q becomes %q", head, out)
+		}
+	})
+}

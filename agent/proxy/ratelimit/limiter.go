@@ -1,0 +1,55 @@
+package ratelimit
+
+import (
+	"cmp"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// generation is how many clients a Limiter remembers at least, and half of how many at most.
+const generation = 50_000
+
+// Limiter has a token bucket for each client, stored as the time at which it is full again.
+type Limiter struct {
+	start    time.Time     // times are durations since then
+	interval time.Duration // in which a bucket gains one token
+	capacity time.Duration // in which an empty bucket becomes full
+
+	mu          sync.Mutex // guards the rest
+	recent, old map[[16]byte]time.Duration
+	rotated     time.Duration // when recent was created
+}
+
+// New returns a Limiter, or nil if the options set no limit.
+func New(o route.RateLimit, now time.Time) *Limiter {
+	if o.Requests == 0 {
+		return nil
+	}
+	interval := o.Per / time.Duration(o.Requests)
+	return &Limiter{start: now, interval: interval, capacity: interval * time.Duration(cmp.Or(o.Burst, o.Requests))}
+}
+
+// Take counts a request and returns 0, or returns how long the client has to wait. A rejected
+// request does not count.
+func (l *Limiter) Take(client netip.Addr, at time.Time) (wait time.Duration) {
+	key, now := client.As16(), at.Sub(l.start)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	full, known := l.recent[key]
+	if !known {
+		full = l.old[key]
+		// After capacity, all buckets in old are full, and nothing is lost with them.
+		if l.recent == nil || len(l.recent) >= generation || now-l.rotated > l.capacity {
+			l.recent, l.old, l.rotated = map[[16]byte]time.Duration{}, l.recent, now
+		}
+	}
+	next := max(full, now) + l.interval
+	if wait = max(0, next-now-l.capacity); wait == 0 {
+		full = next
+	}
+	l.recent[key] = full // a client that keeps trying is not forgotten
+	return wait
+}

@@ -25,7 +25,7 @@ type Member struct {
 
 // Load is how busy a member is.
 type Load struct {
-	CPU          float64 `json:"CPU"` // share of all cores, 0 to 1
+	CPU          float64 `json:"CPU"` // share of all cores or of the container's limit, 0 to 1
 	InFlight     int     `json:"InFlight"`
 	RequestRate  float64 `json:"RequestRate"`  // requests per second
 	ErrorRate    float64 `json:"ErrorRate"`    // of these, failed ones: status 5xx or no response

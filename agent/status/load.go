@@ -16,7 +16,7 @@ const publishEvery = time.Second
 // Run measures the load of this machine, and publishes it to all members with the number
 // of sessions and the role of this agent, the copies that its sessions lack, and its warnings.
 func (s *Status) Run(ctx context.Context) error {
-	sampler := load.NewSampler(s.Frontend.Load, load.SystemTimes, func(err error) {
+	sampler := load.NewSampler(s.Frontend.Load, load.OwnTimes(), func(err error) {
 		s.Log.Warn("processor load cannot be read", "error", err)
 	})
 	group, ctx := errgroup.WithContext(ctx)

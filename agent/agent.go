@@ -166,7 +166,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	}
 	a.Services.Serve(a.transport)
 	if cfg.Telemetry.Traces != "" {
-		a.trace = trace.New(trace.Options{URL: cfg.Telemetry.Traces, Percent: cfg.Telemetry.Percent, Member: cfg.Node.Name, Log: log})
+		a.trace = trace.New(trace.Options{URL: cfg.Telemetry.Traces, Headers: cfg.Telemetry.HeaderValues(), Percent: cfg.Telemetry.Percent, Member: cfg.Node.Name, Log: log})
 	}
 	a.Frontend, err = frontend.New(frontend.Options{
 		Self: a.dir.ID, Config: cfg, Ports: ports, ACMEDir: a.dir.Path(datadir.ACME), Members: roster, Sessions: a.Sessions.Engine,

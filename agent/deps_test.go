@@ -136,7 +136,7 @@ agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/f
 agent/store:
 agent/telemetry:
 agent/token: agent/secret
-agent/trace: agent/accesslog
+agent/trace: agent/accesslog agent/version
 agent/tunnel:
 agent/ui:
 agent/version:

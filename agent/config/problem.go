@@ -103,7 +103,7 @@ func show(name string, value any) string { return hide(name, option.Text(value))
 
 // hide returns the text of a value without its secrets.
 func hide(name, text string) string {
-	if (slices.Contains(secretOptions, name) || mayHaveSecrets(name) && text != "{}") && text != "" && text != "[]" {
+	if (slices.Contains(secretOptions, name) || name == "telemetry.trace_headers" || mayHaveSecrets(name) && text != "{}") && text != "" && text != "[]" {
 		return "(hidden)"
 	}
 	return option.HideLogins(text)

@@ -77,3 +77,19 @@ func TestParseEntries_storesFormsThatAllReleasesRead(t *testing.T) {
 		t.Errorf("got %s, %v", got, err)
 	}
 }
+
+func TestTraceHeaders_areReadAndNeverShown(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"Authorization: Basic s3cret==", "Authorization=Basic%20s3cret=="} {
+		var h TraceHeader
+		if err := h.UnmarshalText([]byte(text)); err != nil || h != (TraceHeader{"Authorization", "Basic s3cret=="}) {
+			t.Errorf("%s reads as %v, %v", text, h, err)
+		}
+		if got, err := loadWritten(t, "", "RONDEL_TELEMETRY_TRACE_HEADERS="+text); got["telemetry.trace_headers"] != "(hidden)" {
+			t.Errorf("%s shows as %s, %v", text, got["telemetry.trace_headers"], err)
+		}
+	}
+	if _, err := loadWritten(t, `telemetry { trace_headers = "Bearer s3cret" }`); err == nil || strings.Contains(err.Error(), "s3cret") {
+		t.Errorf("got %v, want an error without the key", err)
+	}
+}

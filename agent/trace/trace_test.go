@@ -53,6 +53,7 @@ func TestTracer(t *testing.T) {
 	defer collector.Close()
 	var log bytes.Buffer
 	tracer := New(Options{URL: strings.Replace(collector.URL, "//", "//user:pa55word@", 1), Percent: 100, Member: "web1", Log: hclog.New(&hclog.LoggerOptions{Output: &log})})
+	tracer.stopTime = time.Minute
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- tracer.Run(ctx) }()
@@ -95,7 +96,7 @@ func TestBegin_share(t *testing.T) {
 	t.Parallel()
 	traced := 0
 	for range 1000 {
-		if New(Options{Percent: 10, Log: hclog.NewNullLogger()}).Begin(nil, []byte(request)) != nil {
+		if New(Options{Percent: 10, Log: hclog.NewNullLogger()}).Begin(nil, []byte(request)).Sampled() {
 			traced++
 		}
 	}

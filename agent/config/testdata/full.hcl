@@ -269,6 +269,7 @@ telemetry {
   address       = ":9100"
   traces        = "http://127.0.0.1:4318"
   trace_percent = 10
+  trace_headers = ["Authorization: Bearer key"]
 }
 
 redis {

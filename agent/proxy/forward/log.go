@@ -52,7 +52,7 @@ func (x *Exchange) Finish() (keep bool) {
 	if x.notes.logged {
 		x.log()
 	}
-	if x.span != nil {
+	if x.span.Sampled() {
 		e := x.entry()
 		x.c.Trace.End(x.span, &e)
 	}

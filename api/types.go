@@ -178,6 +178,9 @@ type CheckStatus struct {
 type ServiceTraffic struct {
 	InFlight int      `json:"InFlight"` // requests, streams and tunnels now
 	Members  []string `json:"Members"`  // members that have requests there, may send more, or do not respond
+
+	// Replaced is the traffic to versions that a deployment has replaced; nil: there is none.
+	Replaced *ReplacedTraffic `json:"Replaced,omitempty"`
 }
 
 // LoadReport is an application's report of its own load.

@@ -7,6 +7,7 @@ import (
 	"github.com/rondel-project/rondel/command/completion"
 	"github.com/rondel-project/rondel/command/config"
 	"github.com/rondel-project/rondel/command/demo"
+	"github.com/rondel-project/rondel/command/deploy"
 	"github.com/rondel-project/rondel/command/drain"
 	forceleave "github.com/rondel-project/rondel/command/force-leave"
 	"github.com/rondel-project/rondel/command/group"
@@ -44,6 +45,7 @@ func registry(s term.Streams) map[string]cli.CommandFactory {
 		"config versions":               config.NewVersions(s),
 		"config write":                  config.NewWrite(s),
 		"demo":                          demo.New(s),
+		"deploy":                        deploy.New(s),
 		"drain":                         drain.New(s),
 		"force-leave":                   forceleave.New(s),
 		"health":                        health.New(s),

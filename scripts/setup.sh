@@ -23,6 +23,7 @@ missing() {
 	cc="$(go env CC)"
 	command -v "${cc%% *}" >/dev/null || echo gcc libc6-dev
 	command -v python3 >/dev/null || echo python3
+	command -v gunicorn >/dev/null || echo gunicorn
 	command -v node >/dev/null || echo nodejs
 	command -v php >/dev/null || echo php-cli
 	command -v javac >/dev/null || echo default-jdk-headless

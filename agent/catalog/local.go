@@ -34,6 +34,7 @@ type Publisher interface {
 // LocalOptions are the options of Local.
 type LocalOptions struct {
 	Dir       string // directory of the file; empty: nothing is stored
+	Address   string // the one that the agent advertises
 	Publisher Publisher
 
 	// OnInstance is called for every instance that is added, changed or removed, before
@@ -53,6 +54,7 @@ type Local struct {
 	own     map[string]*localInstance
 
 	defaults map[string]api.ServiceRegistration // by service, for registrations by API
+	deployed map[string]deployment              // by the id of a configured instance; changed under both locks
 }
 
 // localInstance is one instance of this agent.
@@ -79,6 +81,9 @@ func OpenLocal(opts LocalOptions) (*Local, error) {
 		return nil, err
 	}
 	l.own = doc.instances()
+	if l.deployed, err = readDeployed(opts.Dir); err != nil {
+		return nil, err
+	}
 	return l, nil
 }
 
@@ -170,7 +175,7 @@ func (l *Local) SetDefaults(defaults map[string]api.ServiceRegistration) {
 func (l *Local) Next(configured []api.ServiceRegistration, defaults map[string]api.ServiceRegistration) []api.ServiceRegistration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := slices.Clone(configured)
+	out, _ := l.asDeployedLocked(configured)
 	for _, o := range l.own {
 		if o.configured || o.reg.Name == "" {
 			continue
@@ -298,6 +303,7 @@ func (l *Local) SetConfigured(regs []api.ServiceRegistration) error {
 	if err := l.forgetRegistrations(want); err != nil {
 		return err
 	}
+	regs = l.applyDeployments(regs)
 	l.mu.Lock()
 	var removed []api.ServiceRegistration
 	for id, o := range l.own {
@@ -307,10 +313,10 @@ func (l *Local) SetConfigured(regs []api.ServiceRegistration) error {
 			removed = append(removed, o.reg)
 		}
 	}
-	for id, r := range want {
-		n := renew(l.own[id], r)
+	for _, r := range regs {
+		n := renew(l.own[r.ID], r)
 		n.configured = true
-		l.own[id] = n
+		l.own[r.ID] = n
 		l.publishLocked(n)
 	}
 	l.mu.Unlock()

@@ -69,7 +69,7 @@ func newProbe(c api.ServiceCheck, at Target) probe {
 			u.Scheme = "https"
 		}
 		p.HTTP = u.String()
-		addr = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]))
+		addr = net.JoinHostPort(u.Hostname(), portOf(u))
 		if strings.HasPrefix(c.HTTP, "/") && endpoint.IsSocket(at.Addr) {
 			addr, p.socket = at.Addr, at.Addr
 		}

@@ -71,6 +71,15 @@ func NewRunner(onChange func(State)) *Runner {
 // States returns, but onChange does not report; one that replaces others of the same target
 // passes until its first result if they all did.
 func (r *Runner) Set(instance string, at Target, checks []api.ServiceCheck) {
+	r.set(instance, at, checks, false)
+}
+
+// SetProven is Set for a target that has just passed the checks: they pass until their first result.
+func (r *Runner) SetProven(instance string, at Target, checks []api.ServiceCheck) {
+	r.set(instance, at, checks, true)
+}
+
+func (r *Runner) set(instance string, at Target, checks []api.ServiceCheck, proven bool) {
 	now := time.Now()
 	probes := make([]probe, len(checks))
 	for i, c := range checks {
@@ -92,9 +101,13 @@ func (r *Runner) Set(instance string, at Target, checks []api.ServiceCheck) {
 	if earlier == 0 {
 		status = Critical
 	}
+	if proven {
+		status = Passing
+	}
 	for i, p := range probes {
 		k := key{instance, i}
-		if r.checks[k] != nil {
+		if c := r.checks[k]; c != nil {
+			c.at = at
 			continue
 		}
 		c := &run{probe: p, at: at}

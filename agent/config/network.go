@@ -151,13 +151,27 @@ type listener struct {
 	at     netip.AddrPort
 }
 
-// checkListeners reports every pair that cannot listen at the same time.
-func checkListeners(l *loader, r Runtime) {
-	all := []listener{
+// Listeners returns the TCP addresses at which the agent listens.
+func (r *Runtime) Listeners() (all []netip.AddrPort) {
+	for _, l := range r.listeners() {
+		if l.at.IsValid() {
+			all = append(all, l.at)
+		}
+	}
+	return all
+}
+
+func (r *Runtime) listeners() []listener {
+	return []listener{
 		{"ports.http", r.Network.HTTP}, {"ports.gossip", r.Network.Gossip}, {"ports.rpc", r.Network.RPC},
 		{"redis.address", r.Redis.Address}, {"proxy.http", r.Proxy.HTTP}, {"proxy.https", r.Proxy.HTTPS},
 		{"telemetry.address", r.Telemetry.Address},
 	}
+}
+
+// checkListeners reports every pair that cannot listen at the same time.
+func checkListeners(l *loader, r Runtime) {
+	all := r.listeners()
 	for i, later := range all {
 		for _, earlier := range all[:i] {
 			if collide(earlier.at, later.at) {

@@ -107,9 +107,17 @@ func (f *Frontend) AwaitTraffic(ctx context.Context) {
 
 // Traffic implements httpapi.Traffic.
 func (f *Frontend) Traffic(ctx context.Context, id string) (out api.ServiceTraffic, err error) {
-	if _, _, err := f.instances.Registration(id); err != nil {
+	reg, _, err := f.instances.Registration(id)
+	if err != nil {
 		return out, err
 	}
+	var addr string
+	for _, i := range f.catalog.Snapshot().Instances(reg.Name) {
+		if i.Member == f.self && i.ID == id {
+			addr = i.Addr()
+		}
+	}
+	var replaced api.ReplacedTraffic
 	self := rpc.Reply[traffic]{Member: f.config.Load().Node.Name, Value: f.proxy.Traffic(f.self)}
 	out.Members = []string{}
 	for _, t := range append(f.otherTraffic(ctx), self) {
@@ -118,7 +126,12 @@ func (f *Frontend) Traffic(ctx context.Context, id string) (out api.ServiceTraff
 		if ok || t.Err != nil {
 			out.Members = append(out.Members, t.Member)
 		}
+		if s.Replaced > 0 || s.Open && s.Addr != addr || t.Err != nil {
+			replaced.InFlight += int(s.Replaced)
+			replaced.Members, out.Replaced = append(replaced.Members, t.Member), &replaced
+		}
 	}
+	slices.SortFunc(replaced.Members, member.CompareNames)
 	slices.SortFunc(out.Members, member.CompareNames)
 	return out, nil
 }

@@ -148,6 +148,7 @@ func TestClient_clusterCallsMatchTheServer(t *testing.T) {
 		"maintenance a {Enable:true Drain:true Reason:new Deadline:10m0s}": func() error {
 			return a.Drain(ctx, "a", true, api.DrainOptions{Deadline: 10 * time.Minute, Reason: "new"})
 		},
+		"deploy a 81 true":            func() error { _, err := a.Deploy(ctx, "a", api.Deployment{Port: 81}, true); return err },
 		"weight a 7":                  func() error { return a.SetWeight(ctx, "a", 7) },
 		"load a 0.25":                 func() error { return a.ReportLoad(ctx, "a", 0.25) },
 		"check a passing ok":          func() error { return a.PassCheck(ctx, "a", "ok") },

@@ -58,6 +58,7 @@ func (s *Server) endpoints() []endpoint {
 		{"PUT", "/v1/agent/service/register", handler(agentServices{s}.register), "", token.Service},
 		{"PUT", "/v1/agent/service/deregister/:id", handler(agentServices{s}.deregister), "", token.Service},
 		{"PUT", "/v1/agent/service/maintenance/:id", handler(agentServices{s}.maintenance), "enable drain reason deadline node", token.Service},
+		{"PUT", "/v1/agent/service/deploy/:id", handler(agentServices{s}.deploy), "dry", token.Service},
 		{"GET", "/v1/agent/service/traffic/:id", call(s.o.Catalog.Traffic), "", token.Read},
 		{"PUT", "/v1/agent/service/load/:id", handler(agentServices{s}.load), "", token.Service},
 		{"PUT", "/v1/agent/service/weight/:id", handler(agentServices{s}.weight), "node", token.Service},

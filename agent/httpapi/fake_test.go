@@ -309,6 +309,10 @@ func (f fakeServices) Register(r api.ServiceRegistration) (api.RegisterResult, e
 	r.Weight = nil
 	return api.RegisterResult{}, f.called("register %+v weight %d", r, weight)
 }
+func (f fakeServices) Deploy(_ context.Context, id string, d api.Deployment, dryRun bool) (api.DeployResult, error) {
+	return api.DeployResult{}, f.called("deploy %s %d %v", id, d.Port, dryRun)
+}
+
 func (f fakeServices) Deregister(id string) error { return f.called("deregister %s", id) }
 func (f fakeServices) SetMaintenanceAt(_ context.Context, node, id string, m Maintenance) error {
 	return f.SetMaintenance(id+" at "+node, m)

@@ -120,6 +120,8 @@ type Services interface {
 	// says what is wrong with it.
 	Register(api.ServiceRegistration) (api.RegisterResult, error)
 	Deregister(id string) error
+	// Deploy checks the new version of an instance and, without dryRun, switches to it.
+	Deploy(ctx context.Context, id string, d api.Deployment, dryRun bool) (api.DeployResult, error)
 	SetMaintenance(id string, m Maintenance) error
 	// SetMaintenanceAt does that for an instance of another member, given by name.
 	SetMaintenanceAt(ctx context.Context, node, id string, m Maintenance) error

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -104,6 +105,15 @@ func readCheck(text []byte) (c api.ServiceCheck, err error) {
 
 func (s agentServices) deregister(r *request) (any, error) {
 	return nil, s.o.Services.Deregister(r.names[0])
+}
+
+func (s agentServices) deploy(r *request) (any, error) {
+	var d api.Deployment
+	dry, err := r.flag("dry")
+	if err = cmp.Or(err, r.readObject("deployment", jsontext.FieldsOf(&d)...)); err != nil {
+		return nil, err
+	}
+	return s.o.Services.Deploy(r.Context(), r.names[0], d, dry)
 }
 
 func (s agentServices) maintenance(r *request) (any, error) {

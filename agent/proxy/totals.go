@@ -69,8 +69,10 @@ func (p *Proxy) Totals() Totals {
 
 // Traffic is the traffic of this proxy to one instance.
 type Traffic struct {
-	InFlight int64 // requests, streams and tunnels now
-	Open     bool  // more may follow
+	InFlight int64  // requests, streams and tunnels now
+	Open     bool   // more may follow
+	Addr     string // where those go; agents of Protocol2 do not say
+	Replaced int64  // of InFlight, those at addresses that the instance had before
 }
 
 // Traffic returns the traffic to a member's instances, by their ids. Deregistered
@@ -79,20 +81,26 @@ func (p *Proxy) Traffic(of member.ID) map[string]Traffic {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	out := map[string]Traffic{}
-	add := func(b *balance.Backend) {
+	add := func(b *balance.Backend, retired bool) {
 		if n := b.InFlight.Load(); b.Target().Member == of && n > 0 {
-			out[b.Target().ID] = Traffic{InFlight: out[b.Target().ID].InFlight + n}
+			t := out[b.Target().ID]
+			if t.InFlight += n; retired {
+				t.Replaced += n
+			}
+			out[b.Target().ID] = t
 		}
 	}
 	for _, r := range p.retiring {
-		add(r.Backend)
+		add(r.Backend, true)
 	}
 	for _, b := range p.backends {
-		add(b)
+		add(b, false)
 	}
 	for i := range p.input {
 		if in := &p.input[i]; in.Member == of && !in.Maintenance {
-			out[in.ID] = Traffic{out[in.ID].InFlight, true}
+			t := out[in.ID]
+			t.Open, t.Addr = true, in.Addr
+			out[in.ID] = t
 		}
 	}
 	return out

@@ -32,7 +32,7 @@ func TestTotals_tunnelOfAnInstanceThatIsGone(t *testing.T) {
 	for _, out := range []bool{true, false} {
 		in.Maintenance = out
 		r.SetInstances([]balance.Info{in})
-		if got := r.Traffic("m1"); got[in.ID] != (Traffic{1, !out}) {
+		if got := r.Traffic("m1"); got[in.ID].InFlight != 1 || got[in.ID].Open == out || got[in.ID].Replaced != 0 {
 			t.Errorf("in maintenance, %v: %+v", out, got)
 		}
 	}
@@ -41,7 +41,7 @@ func TestTotals_tunnelOfAnInstanceThatIsGone(t *testing.T) {
 		if n := r.retire(after); r.Totals() != want || n != min(int(after), 1) {
 			t.Errorf("%+v, want %+v; %d are gone", r.Totals(), want, n)
 		}
-		if got := r.Traffic("m1"); len(got) != 1 || got[in.ID] != (Traffic{1, after == 0}) || len(r.Traffic("m2")) != 0 {
+		if got := r.Traffic("m1"); len(got) != 1 || got[in.ID].InFlight != 1 || got[in.ID].Open != (after == 0) || len(r.Traffic("m2")) != 0 {
 			t.Errorf("%+v after %s", got, after)
 		}
 		r.SetInstances(nil)

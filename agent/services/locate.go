@@ -63,9 +63,7 @@ func (s *Services) listens(ctx context.Context, r api.ServiceRegistration, addre
 // isOwnPort reports whether the agent itself listens on a port. A proxy that took itself for an
 // instance would forward requests in a loop.
 func (s *Services) isOwnPort(port int) bool {
-	c := s.Config.Get()
-	own := []netip.AddrPort{c.Proxy.HTTP, c.Proxy.HTTPS, c.Network.HTTP, c.Network.Gossip, c.Network.RPC, c.Redis.Address, c.Telemetry.Address}
-	return slices.ContainsFunc(own, func(at netip.AddrPort) bool {
+	return slices.ContainsFunc(s.Config.Get().Listeners(), func(at netip.AddrPort) bool {
 		return int(at.Port()) == port && (at.Addr().IsUnspecified() || at.Addr().String() == s.fallback)
 	})
 }

@@ -74,7 +74,7 @@ func New(o Options) (s *Services, err error) {
 		}
 		s.log.Log(level, "health check of an instance", "check", s.checkID(c.Instance, c.Index), "status", string(c.Status), "reason", c.Reason)
 	})
-	s.Local, err = catalog.OpenLocal(catalog.LocalOptions{Dir: o.Config.Get().Node.DataDir, Publisher: s, OnInstance: s.setChecks})
+	s.Local, err = catalog.OpenLocal(catalog.LocalOptions{Dir: o.Config.Get().Node.DataDir, Address: o.Address, Publisher: s, OnInstance: s.setChecks})
 	return s, err
 }
 

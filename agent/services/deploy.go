@@ -1,0 +1,112 @@
+package services
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/api"
+)
+
+// firstResponseTime is how long a version that has just started may take for a page.
+const firstResponseTime = api.Duration(10 * time.Second)
+
+// Deploy implements httpapi.Services.
+func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryRun bool) (out api.DeployResult, err error) {
+	now, next, err := s.PlanDeploy(id, d)
+	if err = cmp.Or(err, s.mayRegister(next)); err != nil {
+		return out, err
+	}
+	located, found := next, s.find(ctx, next)
+	located.Address = cmp.Or(next.Address, found)
+	out.From, out.To = s.place(now).Addr(), s.place(located).Addr()
+	switch {
+	case d.Check != "" && !strings.HasPrefix(d.Check, "/"):
+		return out, fault.New(fault.ErrInvalid, fmt.Errorf(`check %q: must be a path, as in "/health"`, d.Check))
+	case s.isAgent(out.To):
+		return out, fault.New(fault.ErrInvalid, fmt.Errorf("%s is a port of the agent itself", out.To))
+	}
+	if err := s.prove(ctx, located, d.Check); err != nil {
+		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%s is not healthy: %w", out.To, err))
+	}
+	out.Warnings = s.deployWarnings(now, next)
+	if dryRun || out.From == out.To {
+		return out, nil
+	}
+	return out, s.Local.Deploy(now, next, found, func() {
+		s.checks.SetProven(id, s.target(next), next.Checks)
+		s.log.Info("deployed a new version of an instance", "instance", id, "from", out.From, "to", out.To)
+	})
+}
+
+// find returns where an instance without an address listens, as locate would, or "".
+func (s *Services) find(ctx context.Context, r api.ServiceRegistration) string {
+	if s.fallback == "" || r.Address != "" || r.Socket != "" {
+		return ""
+	}
+	loopback := catalog.DefaultAddress(s.Address)
+	if !s.isOwnPort(r.Port) && s.listens(ctx, r, s.fallback) && !s.listens(ctx, r, loopback) {
+		return s.fallback
+	}
+	return loopback
+}
+
+// isAgent reports whether the agent itself listens at an address.
+func (s *Services) isAgent(address string) bool {
+	to, err := netip.ParseAddrPort(address)
+	return err == nil && slices.ContainsFunc(s.Config.Get().Listeners(), func(own netip.AddrPort) bool {
+		return own == to || own.Port() == to.Port() && own.Addr().IsUnspecified() && (to.Addr().IsLoopback() || to.Addr().String() == s.Address)
+	})
+}
+
+// prove says why the new version of an instance is not healthy.
+func (s *Services) prove(ctx context.Context, next api.ServiceRegistration, path string) error {
+	page := option.New[api.ServiceCheck]()
+	page.HTTP, page.Timeout = cmp.Or(path, "/"), firstResponseTime
+	connect := api.ServiceCheck{TCP: cmp.Or(next.Socket, strconv.Itoa(next.Port)), Timeout: firstResponseTime}
+	requested := false
+	for _, c := range append([]api.ServiceCheck{connect}, next.Checks...) {
+		if err := check.Prove(ctx, s.target(next), c); err != nil {
+			return err
+		}
+		if _, follows := check.Moved(c, next, next, s.Address); follows && c.HTTP != "" {
+			requested, page.Host = true, c.Host
+		}
+	}
+	switch {
+	case path != "":
+		return check.Prove(ctx, s.target(next), page)
+	case requested:
+		return nil
+	}
+	// An open port proves little: gunicorn and socket units listen before the application is loaded.
+	page.Healthy = "200-499"
+	if err := check.Prove(ctx, s.target(next), page); err != nil {
+		return fmt.Errorf("GET /: %w (-check names another path)", err)
+	}
+	return nil
+}
+
+// deployWarnings returns what may keep requests from a new version although it is healthy.
+func (s *Services) deployWarnings(now, next api.ServiceRegistration) (warnings []string) {
+	for i, c := range now.Checks {
+		if _, follows := check.Moved(c, now, next, s.Address); !follows && c.TTL == 0 {
+			warnings = append(warnings, fmt.Sprintf("check %s is of another address, and stays there: it must pass without the old version", s.checkID(now.ID, i)))
+		}
+	}
+	for _, i := range s.Instances() {
+		if i.ID == now.ID && (i.Maintenance || i.Draining) {
+			warnings = append(warnings, i.ID+" stays in maintenance or drained: see `rondel services list`")
+		}
+	}
+	return warnings
+}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
 )
@@ -45,10 +44,9 @@ func (m *FileMode) UnmarshalText(text []byte) error {
 
 func (a *API) check(l *loader, n Network) {
 	for i, host := range a.Hosts {
-		if !option.IsHost(host) {
+		if a.Hosts[i] = option.NormalHost(host); !option.IsHost(a.Hosts[i]) {
 			l.fail("api.hosts", host, `must be a host name without scheme or port, as in "rondel.example.com"`)
 		}
-		a.Hosts[i] = strings.ToLower(host)
 	}
 	if a.Socket != "" && !filepath.IsAbs(a.Socket) {
 		l.fail("api.socket", a.Socket, `must be a path from the root, as in "/run/rondel.sock"`)

@@ -99,11 +99,11 @@ func (a *ACME) check(l *loader, https bool) {
 		return
 	}
 	for i, host := range a.Hosts {
-		name := strings.ToLower(host)
+		name := option.NormalHost(host)
 		switch {
 		case strings.HasPrefix(host, "*."):
 			l.fail("proxy.acme.hosts", host, "must be a name without *: authorities issue wildcards only after verification by DNS; use a certificate block")
-		case option.IsAddress(host), !option.IsHost(host):
+		case option.IsAddress(host), !option.IsHost(name):
 			l.fail("proxy.acme.hosts", host, `must be a host name without scheme or port, as in "shop.example.com"`)
 		case slices.Contains(a.Hosts[:i], name):
 			l.fail("proxy.acme.hosts", host, "is given twice")

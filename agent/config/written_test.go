@@ -26,13 +26,13 @@ func TestLoad_valuesAsPeopleWriteThem(t *testing.T) {
 	t.Parallel()
 	got, err := loadWritten(t, "\ufeff"+`{"client": "localhost", "proxy": {"http": 80}, "session": {"durability": "Disk", "max_memory": "4 gb", "max_age": "7d"},
 		"service": {"shop": {"port": 8080, "protocol": "H2C"}}, "route": {"shop": {"balance": "LEAST-LOAD", "sticky": {"secure": true}}}}`,
-		"RONDEL_LOG_LEVEL=WARNING", "RONDEL_LOG_JSON=1")
+		"RONDEL_LOG_LEVEL=WARNING", "RONDEL_LOG_JSON=1", "RONDEL_API_HOSTS=Bücher.example.")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
 		"client": "127.0.0.1", "proxy.http": "127.0.0.1:80", "data_dir": "/home/shop/rondel", "log_level": "warn", "log_json": "true",
-		"session.durability": "disk", "session.max_memory": "4GB", "session.max_age": "168h",
+		"session.durability": "disk", "session.max_memory": "4GB", "session.max_age": "168h", "api.hosts": `["xn--bcher-kva.example"]`,
 		"service.shop.protocol": "h2c", "route.shop.balance": "least_load", "route.shop.sticky.secure": "on",
 	} {
 		if got[name] != want {

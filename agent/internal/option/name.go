@@ -3,6 +3,8 @@ package option
 import (
 	"net/netip"
 	"strings"
+
+	"golang.org/x/net/idna"
 )
 
 // MaxName is the length of the longest name of a member or a route, and NameRule the
@@ -30,6 +32,15 @@ func IsHost(s string) bool {
 		}
 	}
 	return true
+}
+
+// NormalHost returns a host name as clients send it: in lower-case ASCII, without a final dot.
+func NormalHost(s string) string {
+	s = strings.TrimSuffix(strings.ToLower(s), ".")
+	if ascii, err := idna.Lookup.ToASCII(s); err == nil && !IsHost(s) {
+		return ascii
+	}
+	return s
 }
 
 // IsAddress reports whether s is an IP address.

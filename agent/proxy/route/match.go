@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/net/idna"
-
 	"github.com/rondel-project/rondel/agent/internal/option"
 )
 
@@ -51,10 +49,8 @@ func (r *Route) normalizeHosts(report option.Report, at string) {
 	}
 	var hosts []string
 	for _, written := range r.Hosts() {
-		host, wild := strings.CutPrefix(strings.TrimSuffix(strings.ToLower(written), "."), "*.")
-		if ascii, err := idna.Lookup.ToASCII(host); err == nil && !option.IsHost(host) {
-			host = ascii
-		}
+		host, wild := strings.CutPrefix(written, "*.")
+		host = option.NormalHost(host)
 		switch {
 		case written == "" || strings.Contains(written, ","):
 			report(at, r.Host, `must be one host name or a list, as in ["example.com", "www.example.com"]`)

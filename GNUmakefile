@@ -63,7 +63,7 @@ test-page: setup ## test the web UI in headless Chromium
 	@GO="$(GO)" agent/ui/test/test.sh
 
 # The protocol's package has no goroutines at all; the tests of alerts and upgrades only run other programs.
-RACED = $(filter-out $(MODULE)/agent/replicate $(MODULE)/examples/monitoring $(MODULE)/agent/e2e/upgrade,$(shell $(GO) list ./...))
+RACED = $(filter-out $(MODULE)/agent/replicate $(MODULE)/examples/monitoring $(MODULE)/agent/e2e/%,$(shell $(GO) list ./...))
 
 # -exec lets the tests that build rondel reuse what `make test` has compiled.
 race: setup ## run the tests of PKG (default: all) COUNT (1) times with the race detector, except those in UNRACED
@@ -120,6 +120,10 @@ bench-proxy: bench-build ## compare Rondel with HAProxy, nginx and Caddy, ROUNDS
 bench-failover: bench-build ## show what clients see when an instance is killed, ROUNDS (5) times for each proxy; PEERS, REPORT
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/failover $(BENCH_FLAGS) -rounds=$(ROUNDS) -peers='$(or $(PEERS),.)'
+
+.PHONY: bench-virtual-ip
+bench-virtual-ip: setup ## compare the failover of virtual_ip and keepalived (as root); ROUNDS (5), REPORT
+	$(BENCH_COMMAND) ROUNDS=$(ROUNDS) REPORT='$(abspath $(REPORT))' $(GO) test ./agent/e2e/virtualip -v -run '^$$' -bench Gap -benchtime 1x -timeout 1h
 
 bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/idle $(BENCH_FLAGS) -secs=$(SECS)

@@ -16,6 +16,7 @@ import (
 	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/cluster"
+	"github.com/rondel-project/rondel/agent/cluster/vip"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/entries"
@@ -88,6 +89,8 @@ type Agent struct {
 	hub       *pubsub.Hub    // also without Redis clients: those of other agents want events of the keys here
 	trace     *trace.Tracer  // nil: requests are not traced
 	fatal     chan error     // the first error that ends the agent
+
+	virtualIPs *vip.Manager
 }
 
 // New builds an agent: it opens the data directory, waits for the store of sessions until
@@ -135,6 +138,9 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	if err != nil {
 		return nil, err
 	}
+	if err = a.addVirtualIPs(cfg, roster, log); err != nil {
+		return nil, err
+	}
 
 	a.Sessions, err = sessions.New(sessions.Options{
 		Dir: a.dir, Config: cfg, Transport: a.transport, Backend: env.Store, Clock: env.Clock, NoTable: func() string { return a.Cluster.Unformed() },
@@ -147,6 +153,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	a.Cluster, err = cluster.New(cluster.Options{
 		Config: &a.config, Dir: a.dir, Keyring: a.keyring, Transport: a.transport, Gossip: env.Gossip, Protocol: env.Protocol,
 		HTTPPort: a.API.Port(), ProxyPort: ports.Advertised(), RedisPort: redisPort(cfg, a.redisPort), Roster: roster, Catalog: all, Sessions: a.Sessions, Log: log,
+		VirtualIPs: a.virtualIPs,
 	})
 	if err != nil {
 		return nil, err

@@ -65,8 +65,10 @@ agent/backend/*: agent/session agent/backend
 agent/catalog: agent/member agent/load agent/check api
 agent/certs:
 agent/check: api
-agent/config: agent/accesslog agent/backend/sql agent/catalog agent/datadir agent/proxy/route agent/secret api
-agent/cluster: api agent/catalog agent/config agent/consensus agent/datadir agent/gossip agent/leader agent/member agent/replicate/engine agent/ring agent/rpc agent/secret agent/snapshot agent/telemetry agent/version agent/wire
+agent/config: agent/cluster/vip/link agent/accesslog agent/backend/sql agent/catalog agent/datadir agent/proxy/route agent/secret api
+agent/cluster: agent/cluster/vip api agent/catalog agent/config agent/consensus agent/datadir agent/gossip agent/leader agent/member agent/replicate/engine agent/ring agent/rpc agent/secret agent/snapshot agent/telemetry agent/version agent/wire
+agent/cluster/vip: agent/cluster/vip/link agent/rpc
+agent/cluster/vip/link:
 agent/consensus: agent/member agent/ring
 agent/datadir: agent/datadir/format1 agent/member agent/ring
 agent/datadir/format1: agent/member agent/session
@@ -166,6 +168,7 @@ var chosen = []string{
 	"github.com/hashicorp/raft", "github.com/hashicorp/raft-wal", "github.com/jackc/pgx/v5", "github.com/klauspost/compress", "github.com/mitchellh/cli", "github.com/prometheus/client_golang", "github.com/prometheus/client_model", "github.com/prometheus/common", "github.com/quic-go/qpack", "github.com/quic-go/quic-go",
 	"github.com/shirou/gopsutil/v4", "github.com/zclconf/go-cty", "golang.org/x/crypto", "golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/time",
 	"github.com/yuin/gopher-lua", "github.com/hashicorp/go-metrics", "github.com/hashicorp/go-msgpack/v2",
+	"github.com/mdlayher/arp", "github.com/mdlayher/ndp", "github.com/mholt/acmez/v3", "github.com/vishvananda/netlink",
 	"go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf",
 	"github.com/alecthomas/chroma/v2", "github.com/yuin/goldmark", "github.com/yuin/goldmark-highlighting/v2", // the website
 }

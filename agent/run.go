@@ -67,6 +67,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	work.run("configuration of the cluster", a.Entries.Run)
 	work.run("services", a.Services.Run)
 	work.run("instances", a.Frontend.Follow)
+	work.run("virtual IPs", a.virtualIPs.Run)
 	front.run("proxy", a.Frontend.Run)
 	api.run("API certificate", a.API.Run)
 	api.run("messages of Redis clients", a.hub.Run)
@@ -87,6 +88,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	if a.Sessions.SavesOnStop() {
 		a.Sessions.AnnounceSave()
 	}
+	a.virtualIPs.HandOver(ctx)
 	// Other agents send nothing more to the instances here, which are about to lose their
 	// agent. Then requests end, then other members take over the slots. The API stays to the
 	// last, since applications still work on those requests.

@@ -21,6 +21,9 @@ type Member struct {
 	Load     Load              `json:"Load"`
 	Sessions int               `json:"Sessions"`
 	Draining bool              `json:"Draining"` // it gets no new sessions and hands over its own
+
+	// VirtualIPs are the virtual IPs that the member holds.
+	VirtualIPs []string `json:"VirtualIPs,omitempty"`
 }
 
 // Load is how busy a member is.

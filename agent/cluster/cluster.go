@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/cluster/vip"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/datadir"
@@ -63,6 +64,8 @@ type Options struct {
 	Catalog   *catalog.Catalog
 	Sessions  Sessions
 	Log       hclog.Logger
+
+	VirtualIPs *vip.Manager
 }
 
 // Cluster is this agent's membership: gossip, the Raft server and what follows both.
@@ -75,6 +78,7 @@ type Cluster struct {
 	keyring *Keyring
 	leaving atomic.Bool
 
+	virtualIPs *vip.Manager
 	recovering atomic.Bool // by a request to this member
 }
 
@@ -86,7 +90,7 @@ func New(o Options) (_ *Cluster, err error) {
 	if err := ring.NewDraft(&ring.Table{}).PutEntries(first.Entries); err != nil {
 		return nil, fmt.Errorf("bootstrap_config: %w", err)
 	}
-	c := &Cluster{config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring}
+	c := &Cluster{config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs}
 	known, err := o.Dir.ClusterID()
 	if err != nil {
 		return nil, err

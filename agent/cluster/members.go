@@ -64,6 +64,7 @@ func (c *Cluster) describe(m gossip.Member, servers []consensus.Server) api.Memb
 	}
 	r, _ := c.catalog.Snapshot().Member(m.ID)
 	out.Role, out.Sessions = c.role(m, servers, r.Role), r.Sessions
+	out.VirtualIPs = c.virtualIPs.HeldBy(m.Name)
 	out.Load = api.Load{CPU: r.Load.CPU, InFlight: r.Load.InFlight, RequestRate: r.Load.RequestRate, ErrorRate: r.Load.ErrorRate, ResponseTime: r.Load.Response}
 	if e := c.Sessions.View().Table.ByID(m.ID); e != nil {
 		out.Draining = e.Drain
@@ -160,5 +161,5 @@ func (m Members) Warnings() (out []string) {
 		out = append(out, fmt.Sprintf("%s (%d at %s).", text, counts[text], strings.Join(names, ", ")))
 	}
 	slices.Sort(out)
-	return out
+	return append(m.virtualIPs.Problems(), out...)
 }

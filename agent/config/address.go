@@ -6,7 +6,10 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
+
+	"github.com/rondel-project/rondel/agent/cluster/vip/link"
 )
 
 // Host is what configuration depends on of the machine.
@@ -30,6 +33,7 @@ func ThisHost() (Host, error) {
 	}
 	h := Host{Name: name}
 	h.Home, _ = os.UserHomeDir() // a service may have none
+	virtual := link.Held() // they are the cluster's addresses, not the machine's
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		return Host{}, fmt.Errorf("list network interfaces: %w", err)
@@ -44,7 +48,7 @@ func ThisHost() (Host, error) {
 		}
 		for _, a := range addrs {
 			if ipnet, ok := a.(*net.IPNet); ok {
-				if addr, ok := netip.AddrFromSlice(ipnet.IP); ok {
+				if addr, ok := netip.AddrFromSlice(ipnet.IP); ok && !slices.Contains(virtual, addr.Unmap()) {
 					h.Addresses = append(h.Addresses, HostAddress{Interface: i.Name, Addr: addr.Unmap()})
 				}
 			}

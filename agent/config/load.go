@@ -115,6 +115,7 @@ func (l *loader) check() {
 		}
 	}
 	r.Network.check(l, r.Join)
+	r.VirtualIP.check(l, r)
 	r.Redis.Address = withAddress(r.Redis.Address, r.Network.Client)
 	r.Telemetry.Address = withAddress(r.Telemetry.Address, r.Network.Bind)
 	r.Proxy.HTTP, r.Proxy.HTTPS = withAddress(r.Proxy.HTTP, r.Network.Bind), withAddress(r.Proxy.HTTPS, r.Network.Bind)

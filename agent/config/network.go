@@ -33,7 +33,11 @@ func (l *loader) completeAddress(kind reflect.Type, name, text string) (string, 
 		addr, err := l.host.parseAddress(text)
 		return addr.String(), err
 	case reflect.TypeFor[netip.Prefix]():
-		prefix, err := parsePrefix(strings.TrimSpace(text))
+		parse := parsePrefix
+		if name == "virtual_ip" {
+			parse = parseVirtualIP
+		}
+		prefix, err := parse(strings.TrimSpace(text))
 		return prefix.String(), err
 	case reflect.TypeFor[netip.AddrPort]():
 		if strings.HasPrefix(name, "ports.") {

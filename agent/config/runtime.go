@@ -25,6 +25,7 @@ type Runtime struct {
 	Redis   Redis
 
 	Telemetry Telemetry
+	VirtualIP VirtualIP
 
 	Services []api.ServiceRegistration // of the service blocks, sorted by ID
 	Routes   []route.Route             `opt:"route,reload"` // sorted by Name

@@ -35,4 +35,5 @@ const (
 	Scripts       // that Redis clients have loaded
 	StopPhase     // how far the callee is with its stop
 	ReadFile      // a part of a route's file at the callee
+	VirtualIP     // whether caller and callee hold one
 )

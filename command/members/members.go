@@ -58,6 +58,10 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 
 func (c *Command) table(list []api.Member) *term.Table {
 	header := []string{"Name", "Address", "Status", "Role", "Version", "Load", "Sessions"}
+	virtual := slices.ContainsFunc(list, func(m api.Member) bool { return len(m.VirtualIPs) > 0 })
+	if virtual {
+		header = append(header, "VirtualIP")
+	}
 	if c.detailed {
 		header = append(header, "InFlight", "Requests/s", "ID", "Tags")
 	}
@@ -68,6 +72,9 @@ func (c *Command) table(list []api.Member) *term.Table {
 			status += ", draining"
 		}
 		row := []any{m.Name, net.JoinHostPort(m.Addr, strconv.Itoa(m.Port)), status, m.Role, m.Version, fmt.Sprintf("%.0f%%", m.Load.CPU*100), m.Sessions}
+		if virtual {
+			row = append(row, strings.Join(m.VirtualIPs, ","))
+		}
 		if c.detailed {
 			row = append(row, m.Load.InFlight, fmt.Sprintf("%.1f", m.Load.RequestRate), m.ID, tagText(m.Tags))
 		}

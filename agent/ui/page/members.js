@@ -6,7 +6,7 @@ import { Chart, Dot, Line, colour, count, percent, plural, rate } from './parts.
 
 const names = list => (list.length < 2 ? list.join('') : `${list.slice(0, -1).join(', ')} and ${list.at(-1)}`);
 
-const remark = member => cluster.summary.Members[member.Name] || '';
+const remark = member => [cluster.summary.Members[member.Name], member.VirtualIPs && `holds ${names(member.VirtualIPs)}`].filter(Boolean).join('; ');
 
 const level = m => (isGone(m) ? 'critical' : 'passing');
 

@@ -1,0 +1,9 @@
+// Package vip keeps each virtual IP at one serving member.
+//
+// The holder renews the address in its kernel and sends heartbeats. When they stop, the other
+// members probe the network for the address, and the first whose probe goes unanswered takes it.
+// So the network decides and no quorum is needed: members that cannot reach each other, but
+// share a network, still have one holder. If two holders meet, as after a partition, one yields.
+//
+// Package link does the work in the kernel and on the network.
+package vip

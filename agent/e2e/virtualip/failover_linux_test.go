@@ -1,0 +1,95 @@
+package virtualip
+
+import (
+	"syscall"
+	"testing"
+)
+
+func TestCartSurvivesTheHolder(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, `virtual_ip = ["10.0.0.100/24", "fd00::100/64"]`)
+	s.start()
+	carts := map[string]func(){ip4: s.shop(ip4), ip6: s.shop(ip6)}
+	for _, fault := range []struct {
+		ip     string
+		signal syscall.Signal
+	}{{ip4, syscall.SIGTERM}, {ip6, syscall.SIGKILL}, {ip4, syscall.SIGSTOP}} {
+		old := s.heldBy(1, fault.ip, nil)[0]
+		s.must(old.Run.Signal(fault.signal))
+		next := s.heldBy(1, fault.ip, old)[0]
+		carts[fault.ip]()
+		s.prints(next, []string{program, "members"}, "alive", fault.ip)
+		// The address must not count as a second one that the agent could advertise.
+		s.prints(next, []string{program, "validate", next.config}, "is valid")
+		if fault.signal == syscall.SIGSTOP {
+			s.must(old.Run.Signal(syscall.SIGCONT))
+		} else {
+			<-old.Run.Ended()
+		}
+		s.start()
+	}
+	for ip, hasCart := range carts {
+		s.heldBy(1, ip, nil)
+		hasCart()
+	}
+}
+
+func TestPartition(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		machines int
+		mode     string
+		holders  int
+	}{
+		"both sides serve":     {3, "serve", 2},
+		"both of two serve":    {2, "serve", 2},
+		"the majority serves":  {3, "refuse", 1},
+		"two have no majority": {2, "refuse", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, c.machines, withIP+"\n"+`session { on_partition = "`+c.mode+`" }`)
+			s.start()
+			hasCart := s.shop(ip4)
+			old := s.heldBy(1, ip4, nil)[0]
+			s.plug(old, "br1")
+			if c.mode == "refuse" {
+				s.heldBy(c.holders, ip4, old)
+			} else {
+				s.heldBy(c.holders, ip4, nil)
+			}
+			if c.holders > 0 {
+				hasCart()
+			}
+			s.plug(old, "br0")
+			s.heldBy(1, ip4, nil)
+			hasCart()
+		})
+	}
+}
+
+func TestAddressInUse(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, `virtual_ip = ["10.0.0.100/24", "fd00::100/64"]`)
+	s.must(s.users.IP("link set eth0 address 02:00:00:00:00:99", "address add 10.0.0.100/24 dev eth0", "address add fd00::100/64 dev eth0 nodad"))
+	s.start()
+	for _, ip := range []string{ip4, ip6} {
+		s.prints(s.machines[0], []string{program, "health"}, ip, "in use by 02:00:00:00:00:99")
+		if len(s.holders(ip)) > 0 {
+			t.Errorf("the agent has taken %s", ip)
+		}
+	}
+	s.must(s.users.IP("address delete 10.0.0.100/24 dev eth0"))
+	s.shop(ip4)()
+}
+
+func TestStartNamesTheCause(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, withIP+"\nadvertise = \"10.0.0.11\"")
+	m := s.machines[0]
+	agent := []string{"timeout", "30", program, "agent", "-config-file=" + m.config}
+	s.prints(m, append([]string{"setpriv", "--bounding-set=-net_admin"}, agent...), "virtual_ip", "CAP_NET_ADMIN")
+	s.prints(m, append([]string{"env", "RONDEL_VIRTUAL_IP=10.9.0.1/24"}, agent...), "10.9.0.1", "set virtual_ip_interface")
+	s.must(m.IP("address add 10.0.0.100/24 dev eth0"))
+	s.prints(m, agent, "in use: eth0 has it already")
+}

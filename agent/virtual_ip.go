@@ -1,0 +1,46 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/rondel-project/rondel/agent/cluster"
+	"github.com/rondel-project/rondel/agent/cluster/vip"
+	"github.com/rondel-project/rondel/agent/cluster/vip/link"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/wire"
+)
+
+// addVirtualIPs builds the manager of virtual IPs. An agent without any needs it to name the holders.
+func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hclog.Logger) (err error) {
+	links := map[netip.Addr]vip.Link{}
+	for _, prefix := range cfg.VirtualIP.Addresses {
+		if links[prefix.Addr()], err = link.Open(prefix, cfg.VirtualIP.Interface); err != nil {
+			return fmt.Errorf("virtual_ip %s: %w", prefix, err)
+		}
+	}
+	a.virtualIPs = vip.New(vip.Options{
+		Self: cfg.Node.Name, Links: links, Log: log,
+		Serving: func() bool { return len(a.Status.Unserving()) == 0 },
+		Members: func() (list []rpc.Target) {
+			for _, m := range roster.Others() {
+				if m.Protocols.Newest() >= member.Protocol3 {
+					list = append(list, rpc.Target{Name: m.Name, Addr: m.RPC().String()})
+				}
+			}
+			return list
+		},
+		Ask: func(ctx context.Context, to rpc.Target, m vip.Message) (vip.Message, error) {
+			return rpc.Ask[vip.Message](ctx, a.transport, to.Addr, rpc.VirtualIP, m)
+		},
+	})
+	rpc.Handle(a.transport, rpc.VirtualIP, func(_ context.Context, _ wire.Hello, m vip.Message) (vip.Message, error) {
+		return a.virtualIPs.Receive(m), nil
+	})
+	return nil
+}

@@ -136,7 +136,7 @@ func TestManager_obtains(t *testing.T) {
 	for name, tc := range map[string]struct{ http, tls bool }{"HTTP-01": {true, false}, "TLS-ALPN-01": {false, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := acmetest.Start(t, time.Hour)
+			a := acmetest.Start(t, acmetest.Quarter)
 			dir := t.TempDir()
 			set := func(o *acme.Options) {
 				o.HTTP, o.TLS, o.Dir = tc.http, tc.tls, dir
@@ -191,7 +191,7 @@ func TestManager_renews(t *testing.T) {
 // If an order fails, existing certificates stay, and the next order begins after a pause.
 func TestManager_refused(t *testing.T) {
 	t.Parallel()
-	a := acmetest.Start(t, time.Hour)
+	a := acmetest.Start(t, acmetest.Quarter)
 	a.HTTP.SetTargets("127.0.0.1:1") // nothing listens there
 	s := start(t, a, func(o *acme.Options) { o.TLS = false })
 	s.await(t, "it is said", func() bool { return strings.Contains(s.log.String(), "no certificate from the authority") })
@@ -202,7 +202,7 @@ func TestManager_refused(t *testing.T) {
 
 func TestManager_damagedFolder(t *testing.T) {
 	t.Parallel()
-	a := acmetest.Start(t, time.Hour)
+	a := acmetest.Start(t, acmetest.Quarter)
 	dir := t.TempDir()
 	set := func(o *acme.Options) { o.Dir = dir }
 	s := startOpen(t, a, set)
@@ -269,7 +269,7 @@ func TestManager_twoAgents(t *testing.T) {
 	for name, tc := range map[string]struct{ http, tls bool }{"HTTP-01": {true, false}, "TLS-ALPN-01": {false, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := acmetest.Start(t, time.Hour)
+			a := acmetest.Start(t, acmetest.Quarter)
 			toFirst, toSecond := &others{turn: false}, &others{turn: true}
 			set := func(o *others) func(*acme.Options) {
 				return func(opt *acme.Options) { opt.HTTP, opt.TLS, opt.Peers = tc.http, tc.tls, o }

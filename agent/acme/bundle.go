@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -35,6 +36,12 @@ func (b *bundle) overdue() time.Time { return b.lastPart(6) }
 func (b *bundle) lastPart(share time.Duration) time.Time {
 	life := b.cert.Leaf.NotAfter.Sub(b.cert.Leaf.NotBefore)
 	return b.cert.Leaf.NotAfter.Add(-life / share)
+}
+
+// isNewer compares the dates of issue first, since a replacement may have a shorter life.
+func (b *bundle) isNewer(o *bundle) bool {
+	x, y := b.cert.Leaf, o.cert.Leaf
+	return cmp.Or(x.NotBefore.Compare(y.NotBefore), x.NotAfter.Compare(y.NotAfter)) > 0
 }
 
 func parseBundle(text []byte, host string) (*bundle, error) {
@@ -76,9 +83,6 @@ func (m *Manager) open() (crypto.Signer, error) {
 	}
 	sum := sha256.Sum256([]byte(m.opt.Directory))
 	m.dir = filepath.Join(m.opt.Dir, hex.EncodeToString(sum[:8]))
-	if err := os.MkdirAll(m.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("create the folder of certificates: %w", err)
-	}
 	for _, h := range m.opt.Hosts {
 		text, err := os.ReadFile(m.file(h))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -94,10 +98,10 @@ func (m *Manager) open() (crypto.Signer, error) {
 		}
 		m.bundles[h] = b
 	}
-	return m.account()
+	return m.accountKey()
 }
 
-func (m *Manager) account() (crypto.Signer, error) {
+func (m *Manager) accountKey() (crypto.Signer, error) {
 	file := filepath.Join(m.dir, accountFile)
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -122,20 +126,36 @@ func (m *Manager) account() (crypto.Signer, error) {
 	if text, err = encodeKey(key); err != nil {
 		return nil, err
 	}
-	if err := wholefile.Write(file, text); err != nil {
-		return nil, fmt.Errorf("write the account's key: %w", err)
-	}
+	m.save(file, text)
 	return key, nil
 }
 
 func (m *Manager) file(host string) string { return filepath.Join(m.dir, host+".pem") }
 
-func (m *Manager) save(host string, text []byte) error {
+// save writes a file, or leaves it to saveAgain. Ordering another certificate instead would soon
+// exhaust the CA's limits.
+func (m *Manager) save(file string, text []byte) {
 	if m.dir == "" {
-		return nil
+		return
 	}
-	if err := wholefile.Write(m.file(host), text); err != nil {
-		return fmt.Errorf("write the certificate of %s: %w", host, err)
+	_, logged := m.unsaved[file]
+	err := os.MkdirAll(m.dir, 0o700)
+	if err == nil {
+		err = wholefile.Write(file, text)
 	}
-	return nil
+	if err == nil {
+		delete(m.unsaved, file)
+		return
+	}
+	if m.unsaved[file] = text; !logged {
+		m.log.Error("cannot write a certificate or key; it is used from memory, and the write is repeated every minute", "file", file, "error", err)
+	}
+}
+
+func (m *Manager) saveAgain() {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	for file, text := range m.unsaved {
+		m.save(file, text)
+	}
 }

@@ -10,7 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/crypto/acme"
+	"github.com/mholt/acmez/v3"
+	"github.com/mholt/acmez/v3/acme"
 )
 
 // Kind is the type of a challenge, by which the authority verifies a host name.
@@ -23,11 +24,14 @@ const (
 	TLSALPN01 Kind = "tls-alpn-01"
 )
 
+// ordering is not a challenge: an agent has a response of this kind while it orders for a host.
+const ordering Kind = "ordering"
+
 // PathPrefix is the path, without the token, of the authority's HTTP requests.
 const PathPrefix = "/.well-known/acme-challenge/"
 
 // Protocol is the authority's protocol in ALPN for TLSALPN01.
-const Protocol = acme.ALPNProto
+const Protocol = acmez.ACMETLS1Protocol
 
 const (
 	maxToken    = 128      // bytes of a token or host name
@@ -60,19 +64,14 @@ type peerResponse struct {
 
 // publish stores the response to a challenge until remove is called, and sends it to all
 // other agents, since the authority may ask any of them. It blocks until they have responded.
-func (m *Manager) publish(ctx context.Context, c *acme.Challenge, host string) (remove func(), err error) {
+func (m *Manager) publish(ctx context.Context, c acme.Challenge, host string) (remove func(), err error) {
 	q := challengeID{Kind(c.Type), host}
 	var response []byte
 	switch q.kind {
 	case HTTP01:
-		q.name = c.Token
-		text, err := m.client.HTTP01ChallengeResponse(c.Token)
-		if err != nil {
-			return nil, err
-		}
-		response = []byte(text)
+		q.name, response = c.Token, []byte(c.KeyAuthorization)
 	case TLSALPN01:
-		cert, err := m.client.TLSALPN01ChallengeCert(c.Token, host)
+		cert, err := acmez.TLSALPN01ChallengeCert(c)
 		if err != nil {
 			return nil, err
 		}
@@ -80,20 +79,25 @@ func (m *Manager) publish(ctx context.Context, c *acme.Challenge, host string) (
 			return nil, err
 		}
 	}
-	p := &m.responses
-	p.mu.Lock()
-	p.own[q] = response
-	p.mu.Unlock()
+	m.responses.add(q, response)
 	if m.opt.Peers != nil {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
 		m.opt.Peers.Send(ctx, q.kind, q.name, response)
 	}
-	return func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		delete(p.own, q)
-	}, nil
+	return func() { m.responses.remove(q) }, nil
+}
+
+func (p *responses) add(q challengeID, response []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.own[q] = response
+}
+
+func (p *responses) remove(q challengeID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.own, q)
 }
 
 // Response returns the response of this agent's own order, for another agent.

@@ -6,7 +6,7 @@
 // RFC 8737).
 //
 // It promises that all its work ends with Run, that a certificate is replaced only by a
-// better one, and that the pauses grow while the authority refuses. In a cluster one agent
+// newer one, and that the pauses grow while the authority refuses. In a cluster one agent
 // orders a certificate and the others copy it, and each agent can respond to the
 // authority.
 //

@@ -28,7 +28,7 @@ func (o *silentPeers) Response(ctx context.Context, _ acme.Kind, _ string) ([]by
 // answered by an agent that did not order.
 func TestManager_floodOfTokens(t *testing.T) {
 	t.Parallel()
-	a := acmetest.Start(t, time.Hour)
+	a := acmetest.Start(t, acmetest.Quarter)
 	toFirst, toSecond := &silentPeers{}, &others{turn: true}
 	second := startOpen(t, a, func(o *acme.Options) { o.TLS, o.Peers = false, toFirst })
 
@@ -60,7 +60,7 @@ func TestManager_floodOfTokens(t *testing.T) {
 
 func TestManager_challengesOfOtherAgentsAreBounded(t *testing.T) {
 	t.Parallel()
-	a := acmetest.Start(t, time.Hour)
+	a := acmetest.Start(t, acmetest.Quarter)
 	s := start(t, a, func(o *acme.Options) { o.Peers = &others{} })
 	for name, answer := range map[string]string{"": "x", "a/b": "x", "long": string(make([]byte, 1<<20)), "none": ""} {
 		if s.Receive(acme.HTTP01, name, []byte(answer)) {

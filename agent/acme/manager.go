@@ -10,25 +10,16 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/crypto/acme"
+	"github.com/mholt/acmez/v3/acme"
 )
 
 const (
 	requestTimeout = 30 * time.Second // one request to the authority
-	orderTimeout   = 3 * time.Minute  // a whole order
+	orderTimeout   = 3 * time.Minute  // one attempt at an order
 	peerTimeout    = 2 * time.Second  // other agents
 
-	pollMissing = time.Second // between questions to other agents, without a certificate
-	pollDue     = time.Minute // the same while one is due, or after a failed order
-	// ordererTimeout is how long an agent without a certificate waits for the agent that
-	// orders.
-	ordererTimeout = 2 * time.Minute
+	maxOrders = 8 // at a time, since CAs limit requests per second
 )
-
-// retryPauses are the times between failed orders. Authorities limit failures per hour.
-func retryPauses() []time.Duration {
-	return []time.Duration{time.Minute, 10 * time.Minute, time.Hour, 6 * time.Hour}
-}
 
 // Options are the options of a manager.
 type Options struct {
@@ -38,6 +29,9 @@ type Options struct {
 	Roots     *x509.CertPool
 	Dir       string // of account and certificates; "": in memory
 	HTTP, TLS bool   // open ports, which decide the types of challenges
+
+	// EABKeyID and EABKey bind the account to one that the CA has issued. The key is unpadded base64url.
+	EABKeyID, EABKey string
 
 	// Changed receives all certificates after a change.
 	Changed func([]*tls.Certificate)
@@ -64,24 +58,16 @@ type Manager struct {
 	opt       Options
 	log       hclog.Logger
 	dir       string
-	http      *http.Client
-	hosts     []*host
+	transport *http.Transport
 	responses responses
+	account   chan acme.Account // holds the account while nobody registers it
+	orders    chan struct{}     // one entry for each running order
 
-	client     *acme.Client // used by Run alone
-	registered bool
+	changing sync.Mutex        // orders the calls of Changed, and guards unsaved
+	unsaved  map[string][]byte // contents of files that could not be written
 
 	mu      sync.Mutex // guards bundles
 	bundles map[string]*bundle
-}
-
-// host is the state of one host's certificate, only for Run.
-type host struct {
-	name     string
-	next     time.Time // time of the next step
-	retry    time.Time // after a failure: time of the next order
-	since    time.Time // without a certificate, or with one that is due
-	failures int
 }
 
 // New returns a manager with the certificates in the folder. It starts nothing.
@@ -89,149 +75,63 @@ func New(opt Options) (*Manager, error) {
 	m := &Manager{
 		opt: opt, log: opt.Log.Named("acme"), bundles: map[string]*bundle{},
 		responses: responses{own: map[challengeID][]byte{}, received: map[challengeID]peerResponse{}, requests: make(chan struct{}, maxPeerRequests)},
-		http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConns: 2,
+		account:   make(chan acme.Account, 1), orders: make(chan struct{}, maxOrders), unsaved: map[string][]byte{},
+		transport: &http.Transport{
+			Proxy: http.ProxyFromEnvironment, MaxIdleConns: 2, IdleConnTimeout: time.Minute,
 			TLSClientConfig: &tls.Config{RootCAs: opt.Roots, MinVersion: tls.VersionTLS12},
-		}},
-	}
-	for _, name := range opt.Hosts {
-		m.hosts = append(m.hosts, &host{name: name})
+		},
 	}
 	key, err := m.open()
 	if err != nil {
 		return nil, err
 	}
-	m.client = &acme.Client{Key: key, HTTPClient: m.http, DirectoryURL: opt.Directory, UserAgent: "rondel"}
+	account := acme.Account{PrivateKey: key, TermsOfServiceAgreed: true}
+	if opt.Email != "" {
+		account.Contact = []string{"mailto:" + opt.Email}
+	}
+	m.account <- account
 	m.notify()
 	return m, nil
 }
 
 // Run obtains and renews certificates until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	defer m.http.CloseIdleConnections()
-	for {
-		next := time.Now().Add(pollDue)
-		for _, h := range m.hosts {
-			if now := time.Now(); !now.Before(h.next) {
-				m.advance(ctx, h, now)
-			}
-			if h.next.Before(next) {
-				next = h.next
-			}
-		}
-		timer := time.NewTimer(time.Until(next))
+	defer m.transport.CloseIdleConnections()
+	var hosts sync.WaitGroup
+	defer hosts.Wait()
+	for _, name := range m.opt.Hosts {
+		hosts.Go(func() { m.keepCurrent(ctx, name) })
+	}
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			timer.Stop()
-			return nil
-		case <-timer.C:
+		case <-time.After(time.Minute):
 		}
+		m.saveAgain()
 	}
+	return nil
 }
 
-// advance does the next step for one host.
-func (m *Manager) advance(ctx context.Context, h *host, now time.Time) {
-	old := m.current(h.name)
-	if old != nil && now.Before(old.due()) {
-		h.next, h.since, h.failures = old.due(), time.Time{}, 0
-		return
+// kinds returns the challenges that are possible with the open ports.
+func (m *Manager) kinds() (list []Kind) {
+	if m.opt.HTTP {
+		list = append(list, HTTP01)
 	}
-	if h.since.IsZero() {
-		h.since = now
+	if m.opt.TLS {
+		list = append(list, TLSALPN01)
 	}
-	mayOrder := !now.Before(h.retry)
-	if m.opt.Peers != nil {
-		if m.copyFromPeers(ctx, h.name, now) {
-			h.next = now // to compute when that one is due
-			return
-		}
-		mayOrder = mayOrder && (m.opt.Peers.IsOrderer() || isOrdererLate(old, h.since, now))
-	}
-	if !mayOrder {
-		h.next = now.Add(pollDue)
-		if old == nil && h.failures == 0 {
-			h.next = now.Add(pollMissing)
-		}
-		return
-	}
-	b, err := m.obtain(ctx, h)
-	if err == nil {
-		err = m.install(h.name, b)
-	}
-	if ctx.Err() != nil {
-		return
-	}
-	if err != nil {
-		pause := m.pause(h.failures)
-		h.failures++
-		h.retry = time.Now().Add(pause)
-		h.next = time.Now().Add(min(pause, pollDue)) // another agent may get a certificate earlier
-		m.log.Error("no certificate from the authority; it must reach this host's name at port 80 (HTTP-01) or 443 (TLS-ALPN-01) of an agent",
-			"host", h.name, "directory", m.opt.Directory, "again_in", pause, "error", err)
-		return
-	}
-	m.log.Info("certificate obtained", "host", h.name, "expires", b.cert.Leaf.NotAfter)
-	h.next = time.Now()
-}
-
-// pause returns the time until the next order after another failure. The other type of
-// challenge is tried immediately.
-func (m *Manager) pause(failures int) time.Duration {
-	kinds := 1
-	if m.opt.HTTP && m.opt.TLS {
-		kinds = 2
-	}
-	if (failures+1)%kinds != 0 {
-		return 0
-	}
-	return retryPauses()[min(failures/kinds, len(retryPauses())-1)]
-}
-
-// isOrdererLate reports whether the agent that orders has exceeded its time.
-func isOrdererLate(old *bundle, since, now time.Time) bool {
-	if old == nil {
-		return now.Sub(since) > ordererTimeout
-	}
-	return now.After(old.overdue())
-}
-
-// copyFromPeers installs a better certificate of another agent, if there is one.
-func (m *Manager) copyFromPeers(ctx context.Context, name string, now time.Time) bool {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	best := m.current(name)
-	found := false
-	for _, text := range m.opt.Peers.Bundles(ctx, name) {
-		b, err := parseBundle(text, name)
-		if err != nil {
-			m.log.Warn("certificate of another agent is invalid", "host", name, "error", err)
-			continue
-		}
-		if now.Before(b.due()) && (best == nil || b.cert.Leaf.NotAfter.After(best.cert.Leaf.NotAfter)) {
-			best, found = b, true
-		}
-	}
-	if !found {
-		return false
-	}
-	if err := m.install(name, best); err != nil {
-		m.log.Error("certificate of another agent cannot be stored", "host", name, "error", err)
-		return false
-	}
-	m.log.Info("certificate taken over from another agent", "host", name, "expires", best.cert.Leaf.NotAfter)
-	return true
+	return list
 }
 
 // install replaces the certificate and stores it.
-func (m *Manager) install(name string, b *bundle) error {
-	if err := m.save(name, b.text); err != nil {
-		return err
-	}
+func (m *Manager) install(name string, b *bundle) {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	m.save(m.file(name), b.text)
 	m.mu.Lock()
 	m.bundles[name] = b
 	m.mu.Unlock()
 	m.notify()
-	return nil
 }
 
 func (m *Manager) notify() {

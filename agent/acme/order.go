@@ -5,126 +5,133 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
-	"golang.org/x/crypto/acme"
+	"github.com/mholt/acmez/v3"
+	"github.com/mholt/acmez/v3/acme"
 )
 
-// obtain orders a certificate. After a failure it uses the other type of challenge, if
-// its port is open.
-func (m *Manager) obtain(ctx context.Context, h *host) (*bundle, error) {
+// maxOrderAge is how long an unfinished order is resumed.
+const maxOrderAge = 24 * time.Hour
+
+var errProcessing = errors.New("the CA is still issuing the certificate")
+
+// order is an order whose challenges are done. It outlives failures, because the CA counts its
+// certificate whether or not the agent fetches it.
+type order struct {
+	acme.Order
+	key   *ecdsa.PrivateKey
+	began time.Time
+}
+
+// obtain orders a certificate in place of old, which may be nil, or resumes the unfinished order.
+func (h *host) obtain(ctx context.Context, old *bundle) (*bundle, error) {
+	h.m.orders <- struct{}{}
+	defer func() { <-h.m.orders }()
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	if err := m.register(ctx); err != nil {
+	account, err := h.m.register(ctx, h.client)
+	if err != nil {
 		return nil, err
 	}
-	order, err := m.client.AuthorizeOrder(ctx, acme.DomainIDs(h.name))
-	if err != nil {
-		return nil, fmt.Errorf("order a certificate: %w", err)
-	}
-	for _, url := range order.AuthzURLs {
-		if err := m.authorize(ctx, url, h); err != nil {
+	if h.order == nil || time.Since(h.order.began) > maxOrderAge {
+		if h.order, err = h.place(ctx, account, old); err != nil {
 			return nil, err
 		}
 	}
-	uri := order.URI // later responses may omit it
-	if order, err = m.client.WaitOrder(ctx, uri); err != nil {
-		return nil, fmt.Errorf("wait for the order: %w", err)
+	b, err := h.finish(ctx, account, h.order)
+	if isRejected(err) || h.order.Status == acme.StatusInvalid {
+		h.order = nil
+	}
+	return b, err
+}
+
+// place creates an order and completes its challenges.
+func (h *host) place(ctx context.Context, account acme.Account, old *bundle) (*order, error) {
+	request := acme.Order{Identifiers: []acme.Identifier{{Type: "dns", Value: h.name}}}
+	if dir, err := h.client.GetDirectory(ctx); err == nil && dir.RenewalInfo != "" && old != nil {
+		request.Replaces, _ = acme.ARIUniqueIdentifier(old.cert.Leaf) // it only exempts from rate limits
+	}
+	placed, err := h.client.NewOrder(ctx, account, request)
+	if request.Replaces != "" && problem(err).Status != 0 && problem(err).Type != acme.ProblemTypeRateLimited {
+		request.Replaces = "" // the old one may be of another agent's account
+		placed, err = h.client.NewOrder(ctx, account, request)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("order a certificate: %w", err)
+	}
+	for _, url := range placed.Authorizations {
+		if err := h.authorize(ctx, account, url); err != nil {
+			return nil, err
+		}
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{h.name}}, key)
-	if err != nil {
-		return nil, err
-	}
-	chain, _, err := m.client.CreateOrderCert(ctx, order.FinalizeURL, csr, true)
-	if err != nil {
-		chain, err = m.fetch(ctx, uri, err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("get the certificate: %w", err)
-	}
-	text, err := encodePair(chain, key)
-	if err != nil {
-		return nil, err
-	}
-	return parseBundle(text, h.name)
+	return &order{placed, key, time.Now()}, nil
 }
 
-// fetch gets the certificate of an order after an error of the client. The client expects
-// the order's address in the response to its request for a certificate, but not every
-// authority repeats it there. If the authority has not accepted the order, the first error
-// is returned.
-func (m *Manager) fetch(ctx context.Context, uri string, first error) ([][]byte, error) {
-	order, err := m.client.WaitOrder(ctx, uri)
-	if err != nil || order.Status != acme.StatusValid || order.CertURL == "" {
-		return nil, first
-	}
-	return m.client.FetchCert(ctx, order.CertURL, true)
-}
-
-// register registers the account with the authority, once.
-func (m *Manager) register(ctx context.Context) error {
-	if m.registered {
-		return nil
-	}
-	account := &acme.Account{}
-	if m.opt.Email != "" {
-		account.Contact = []string{"mailto:" + m.opt.Email}
-	}
-	if _, err := m.client.Register(ctx, account, acme.AcceptTOS); err != nil && !errors.Is(err, acme.ErrAccountAlreadyExists) {
-		return fmt.Errorf("register with the authority: %w", err)
-	}
-	m.registered = true
-	return nil
-}
-
-// authorize completes a challenge for the host.
-func (m *Manager) authorize(ctx context.Context, url string, h *host) error {
-	z, err := m.client.GetAuthorization(ctx, url)
+// authorize completes a challenge: of another type after each failure, if its port is open.
+func (h *host) authorize(ctx context.Context, account acme.Account, url string) error {
+	z, err := h.client.GetAuthorization(ctx, account, url)
 	if err != nil {
-		return fmt.Errorf("read the authority's challenges: %w", err)
+		return fmt.Errorf("read the CA's challenges: %w", err)
 	}
 	if z.Status == acme.StatusValid {
-		return nil // still valid from an earlier order
+		return nil // from an earlier order
 	}
-	challenge := m.pick(z.Challenges, h.failures)
-	if challenge == nil {
-		return errors.New("the authority accepts no kind of challenge that is possible with the open ports")
+	var possible []acme.Challenge
+	for _, kind := range h.m.kinds() {
+		if i := slices.IndexFunc(z.Challenges, func(c acme.Challenge) bool { return c.Type == string(kind) }); i >= 0 {
+			possible = append(possible, z.Challenges[i])
+		}
 	}
-	remove, err := m.publish(ctx, challenge, h.name)
+	if len(possible) == 0 {
+		return errors.New("the CA accepts no kind of challenge that is possible with the open ports")
+	}
+	challenge := possible[h.failures%len(possible)]
+	remove, err := h.m.publish(ctx, challenge, h.name)
 	if err != nil {
 		return err
 	}
 	defer remove()
-	if _, err := m.client.Accept(ctx, challenge); err != nil {
+	if _, err := h.client.InitiateChallenge(ctx, account, challenge); err != nil {
 		return fmt.Errorf("start the challenge %s: %w", challenge.Type, err)
 	}
-	if _, err := m.client.WaitAuthorization(ctx, z.URI); err != nil {
-		return fmt.Errorf("proof by %s: %w", challenge.Type, err)
+	if z, err = h.client.PollAuthorization(ctx, account, z); z.Status == acme.StatusInvalid {
+		return fmt.Errorf("the CA must reach this name at port 80 (HTTP-01) or 443 (TLS-ALPN-01) of an agent; %s: %w", challenge.Type, err)
 	}
-	return nil
+	return err
 }
 
-// pick returns a challenge that is possible with the open ports: another type after each failure.
-func (m *Manager) pick(offered []*acme.Challenge, failures int) *acme.Challenge {
-	var possible []*acme.Challenge
-	for _, kind := range []struct {
-		name Kind
-		open bool // its port
-	}{{HTTP01, m.opt.HTTP}, {TLSALPN01, m.opt.TLS}} {
-		for _, c := range offered {
-			if kind.open && c.Type == string(kind.name) {
-				possible = append(possible, c)
-			}
-		}
+// finish has the CA issue the order's certificate, unless it has begun to, and fetches it.
+func (h *host) finish(ctx context.Context, account acme.Account, o *order) (*bundle, error) {
+	csr, err := acmez.NewCSR(o.key, []string{h.name})
+	if err != nil {
+		return nil, err
 	}
-	if len(possible) == 0 {
-		return nil
+	if o.Order, err = h.client.GetOrder(ctx, account, o.Order); err == nil && o.Status == acme.StatusReady {
+		o.Order, err = h.client.FinalizeOrder(ctx, account, o.Order, csr.Raw)
 	}
-	return possible[failures%len(possible)]
+	switch waiting := o.Status == acme.StatusProcessing || o.Status == acme.StatusPending; {
+	case waiting && (err == nil || ctx.Err() != nil):
+		return nil, errProcessing
+	case o.Status == acme.StatusInvalid: // acmez's error would wrap a nil pointer if the CA gives no reason
+		return nil, fmt.Errorf("the CA has rejected the order: %v", o.Error)
+	case err != nil:
+		return nil, fmt.Errorf("finalize the order: %w", err)
+	}
+	chains, err := h.client.GetCertificateChain(ctx, account, o.Certificate)
+	if err != nil {
+		return nil, fmt.Errorf("fetch the certificate: %w", err)
+	}
+	key, err := encodeKey(o.key)
+	if err != nil {
+		return nil, err
+	}
+	return parseBundle(slices.Concat(chains[0].ChainPEM, []byte("\n"), key), h.name)
 }

@@ -40,12 +40,29 @@ func Options() []goleak.Option {
 // Start starts an authority whose certificates are valid for a time.
 func Start(t *testing.T, life time.Duration) *Authority {
 	t.Helper()
+	return start(t, life, db.NewMemoryStore(), false)
+}
+
+// StartWithBinding starts an authority that requires this external account binding.
+func StartWithBinding(t *testing.T, keyID, key string) *Authority {
+	t.Helper()
+	store := db.NewMemoryStore()
+	if err := store.AddExternalAccountKeyByID(keyID, key); err != nil {
+		t.Fatal(err)
+	}
+	return start(t, Quarter, store, true)
+}
+
+// Quarter is the usual life of a certificate. For one of hours, Pebble advises a renewal at any time.
+const Quarter = 90 * 24 * time.Hour
+
+func start(t *testing.T, life time.Duration, store *db.MemoryStore, binding bool) *Authority {
+	t.Helper()
 	a := &Authority{HTTP: newRelay(t), TLS: newRelay(t)}
 	quiet := log.New(io.Discard, "", 0)
-	store := db.NewMemoryStore()
 	issuer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(life / time.Second)}})
 	validator := va.New(quiet, a.HTTP.port(), a.TLS.port(), true, resolver(t), store)
-	front := wfe.New(quiet, store, validator, issuer, []string{"authority.test"}, true, false, 1, 1)
+	front := wfe.New(quiet, store, validator, issuer, []string{"authority.test"}, true, binding, 1, 1)
 	srv := httptest.NewTLSServer(front.Handler())
 	t.Cleanup(srv.Close)
 	a.Directory = srv.URL + wfe.DirectoryPath

@@ -82,7 +82,7 @@ func awaitShown(t *testing.T, n *agenttest.Local) []byte {
 // If validation by HTTP fails, the other kind is used at once.
 func TestAgents_theOtherKind(t *testing.T) {
 	t.Parallel()
-	a := acmetest.Start(t, time.Hour)
+	a := acmetest.Start(t, acmetest.Quarter)
 	a.HTTP.SetTargets("127.0.0.1:1") // nothing listens there
 	one := startNode(t, 1, 1, nil, func(cfg *config.Runtime) {
 		cfg.Proxy.ACME.Directory, cfg.Proxy.ACME.CA = a.Directory, authorities(t, a)
@@ -97,7 +97,7 @@ func TestAgents_oneCertificateForTwo(t *testing.T) {
 	for name, byHTTP := range map[string]bool{"HTTP-01": true, "TLS-ALPN-01": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := acmetest.Start(t, time.Hour)
+			a := acmetest.Start(t, acmetest.Quarter)
 			both := secret.New()
 			set := func(cfg *config.Runtime) {
 				cfg.Proxy.ACME.Directory, cfg.Proxy.ACME.CA = a.Directory, authorities(t, a)
@@ -125,7 +125,7 @@ func TestAgents_oneCertificateForTwo(t *testing.T) {
 // certificate.
 func TestAgents_withoutASecret(t *testing.T) {
 	t.Parallel()
-	a := acmetest.Start(t, time.Hour)
+	a := acmetest.Start(t, acmetest.Quarter)
 	set := func(cfg *config.Runtime) {
 		cfg.Proxy.ACME.Directory, cfg.Proxy.ACME.CA = a.Directory, authorities(t, a)
 	}

@@ -235,8 +235,8 @@ func TestStore_brokenFiles(t *testing.T) {
 func TestStore_expiry(t *testing.T) {
 	t.Parallel()
 	day := 24 * time.Hour
-	s, log := newStore(t, pairFor(t, 20*day, "shop.example.com"))
-	now := time.Now()
+	s, log := newStore(t, pairFor(t, 90*day, "shop.example.com"))
+	now := time.Now().Add(70 * day)
 	count := func(d time.Duration, warnings, errors int) {
 		t.Helper()
 		log.Reset()
@@ -256,6 +256,11 @@ func TestStore_expiry(t *testing.T) {
 	if got := handshake(t, s, &tls.Config{}); got != "shop.example.com" {
 		t.Errorf("%s is shown", got) // an expired certificate is better than none
 	}
+	// A short-lived certificate is normally renewed with two days left.
+	s, log = newStore(t, pairFor(t, 6*day, "shop.example.com"))
+	now = time.Now()
+	count(4*day, 0, 0)
+	count(5*day, 1, 0)
 }
 
 func TestStore_obtainedCertificates(t *testing.T) {

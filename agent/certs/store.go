@@ -16,7 +16,7 @@ import (
 
 const (
 	checkEvery = time.Second
-	// warnAhead is how long before the end of a certificate the daily warnings begin.
+	// warnAhead is how long before the end of a certificate the daily warnings begin, at most.
 	warnAhead = 14 * 24 * time.Hour
 	warnEvery = 24 * time.Hour
 )
@@ -152,7 +152,7 @@ func (s *Store) refreshLocked(l *loadedPair) (changed bool) {
 
 func (s *Store) warnLocked(e *entry, warned *time.Time, now time.Time) {
 	left := e.cert.Leaf.NotAfter.Sub(now)
-	if left > warnAhead || now.Sub(*warned) < warnEvery {
+	if left > min(warnAhead, e.life()/4) || now.Sub(*warned) < warnEvery {
 		return
 	}
 	*warned = now
@@ -163,12 +163,15 @@ func (s *Store) warnLocked(e *entry, warned *time.Time, now time.Time) {
 	s.log.Warn("certificate expires soon; renew it", "source", e.source, "names", e.names, "expires", e.cert.Leaf.NotAfter)
 }
 
+func (e *entry) life() time.Duration { return e.cert.Leaf.NotAfter.Sub(e.cert.Leaf.NotBefore) }
+
 // Status describes one certificate.
 type Status struct {
 	Source  string   // its file, or the part of the agent that has obtained it
 	Names   []string // for which it is valid
 	Expires time.Time
-	Problem string // why the present files are not used; "": they are
+	Life    time.Duration // from its issue to Expires
+	Problem string        // why the present files are not used; "": they are
 }
 
 // Status describes all certificates, the default first.
@@ -177,7 +180,7 @@ func (s *Store) Status() []Status {
 	defer s.mu.Unlock()
 	var out []Status
 	for _, l := range slices.Concat(s.files, s.obtained) {
-		st := Status{Source: l.source, Names: l.names, Expires: l.cert.Leaf.NotAfter}
+		st := Status{Source: l.source, Names: l.names, Expires: l.cert.Leaf.NotAfter, Life: l.life()}
 		if l.problem != nil {
 			st.Problem = l.problem.Error()
 		}

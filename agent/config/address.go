@@ -33,7 +33,7 @@ func ThisHost() (Host, error) {
 	}
 	h := Host{Name: name}
 	h.Home, _ = os.UserHomeDir() // a service may have none
-	virtual := link.Held() // they are the cluster's addresses, not the machine's
+	virtual := link.Held()       // they are the cluster's addresses, not the machine's
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		return Host{}, fmt.Errorf("list network interfaces: %w", err)

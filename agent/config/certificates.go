@@ -2,6 +2,7 @@ package config
 
 import (
 	"crypto/x509"
+	"encoding/base64"
 	"net/url"
 	"slices"
 	"strings"
@@ -24,6 +25,8 @@ type ACME struct {
 	Directory string      `opt:"proxy.acme.directory" default:"https://acme-v02.api.letsencrypt.org/directory"`
 	CA        Authorities `opt:"proxy.acme.ca_file"` // of the directory's own certificate
 	Agree     bool        `opt:"proxy.acme.agree"`
+	EABKeyID  string      `opt:"proxy.acme.eab_key_id"`
+	EABKey    string      `opt:"proxy.acme.eab_key"` // unpadded base64url
 }
 
 // Authorities is a file with certificates of authorities, and its content when the
@@ -121,6 +124,10 @@ func (a *ACME) check(l *loader, https bool) {
 	}
 	if a.Email != "" && !strings.Contains(strings.Trim(a.Email, "@"), "@") {
 		l.fail("proxy.acme.email", a.Email, "must be an email address")
+	}
+	a.EABKey = strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(strings.TrimSpace(a.EABKey))
+	if _, err := base64.RawURLEncoding.DecodeString(a.EABKey); err != nil || (a.EABKey == "") != (a.EABKeyID == "") {
+		l.fail("proxy.acme.eab_key", a.EABKey, "must be the CA's HMAC key in base64, and be set together with eab_key_id")
 	}
 	l.readAuthorities("proxy.acme.ca_file", &a.CA)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // secretOptions names the options whose values are never shown.
-var secretOptions = []string{"secret", "encrypt"}
+var secretOptions = []string{"proxy.acme.eab_key", "secret", "encrypt"}
 
 // quotedKeygen matches what a shell makes of encrypt = "$(rondel keygen)". Scripts for release
 // 9cec3f5, whose keygen prints the secret alone, write their configuration that way.

@@ -25,6 +25,7 @@ func newAuthority(o Options, c *certificates) (*acme.Manager, error) {
 	peers := &acmePeers{self: o.Self, transport: o.Transport, members: o.Members, keyring: o.Keyring, sessions: o.Sessions}
 	m, err := acme.New(acme.Options{
 		Hosts: cfg.ACME.Hosts, Directory: cfg.ACME.Directory, Roots: cfg.ACME.CA.Pool(), Email: cfg.ACME.Email, Dir: o.ACMEDir,
+		EABKeyID: cfg.ACME.EABKeyID, EABKey: cfg.ACME.EABKey,
 		HTTP: cfg.HTTP.IsValid(), TLS: cfg.HTTPS.IsValid(), Log: o.Log.Named("proxy"), Peers: peers,
 		Changed: func(list []*tls.Certificate) { c.store.SetObtained("acme", list) },
 	})

@@ -46,7 +46,7 @@ func (f *Frontend) AddMetrics(s *telemetry.Sources) {
 			if len(c.Names) > 0 {
 				name = c.Names[0]
 			}
-			out = append(out, telemetry.Certificate{Source: c.Source, Name: name, Expires: c.Expires})
+			out = append(out, telemetry.Certificate{Source: c.Source, Name: name, Expires: c.Expires, Life: c.Life})
 		}
 		return out
 	}

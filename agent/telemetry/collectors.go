@@ -83,18 +83,25 @@ type Certificate struct {
 	Source  string // its file, or the part of the agent that has obtained it
 	Name    string // the first name for which it is valid
 	Expires time.Time
+	Life    time.Duration
 }
 
-// certificates adds the time at which each certificate expires.
+// certificates adds the time at which each certificate expires, and its lifetime.
 func (l *collectorList) certificates(f func() []Certificate) {
-	desc := prometheus.NewDesc("rondel_proxy_certificate_expires_seconds",
-		"When a certificate of the proxy expires, in seconds since 1970.", []string{"source", "name"}, nil)
+	l.certificateGauge("rondel_proxy_certificate_expires_seconds", "When a certificate of the proxy expires, in seconds since 1970.",
+		f, func(c Certificate) float64 { return float64(c.Expires.Unix()) })
+	l.certificateGauge("rondel_proxy_certificate_lifetime_seconds", "For how long a certificate of the proxy was issued.",
+		f, func(c Certificate) float64 { return c.Life.Seconds() })
+}
+
+func (l *collectorList) certificateGauge(name, help string, f func() []Certificate, value func(Certificate) float64) {
+	desc := prometheus.NewDesc(name, help, []string{"source", "name"}, nil)
 	*l = append(*l, &gauges{desc, func(add func(float64, ...string)) {
 		seen := map[[2]string]bool{}
 		for _, c := range f() {
 			if key := [2]string{c.Source, c.Name}; !seen[key] { // it may be configured twice
 				seen[key] = true
-				add(float64(c.Expires.Unix()), c.Source, c.Name)
+				add(value(c), c.Source, c.Name)
 			}
 		}
 	}})

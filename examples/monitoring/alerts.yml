@@ -48,6 +48,6 @@ groups:
           summary: "Memory for sessions is full: the least recently used ones are deleted. Raise session.max_memory or shorten session.ttl."
 
       - alert: RondelCertificateExpires
-        expr: rondel_proxy_certificate_expires_seconds - time() < 7 * 86400
+        expr: rondel_proxy_certificate_expires_seconds - time() < clamp_max(rondel_proxy_certificate_lifetime_seconds / 6, 7 * 86400)
         annotations:
           summary: "The certificate {{ $labels.name }} expires in {{ $value | humanizeDuration }}."

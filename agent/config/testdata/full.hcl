@@ -200,6 +200,9 @@ route "shop" {
   }
 }
 
+virtual_ip           = []
+virtual_ip_interface = "eth1"
+
 proxy {
   http            = ":9780"
   https           = ""
@@ -228,6 +231,9 @@ proxy {
     directory = "https://acme.example.com/directory"
     ca_file   = "authority.pem"
     agree     = true
+
+    eab_key_id = "shop"
+    eab_key    = "a2V5"
   }
   timeouts {
     handshake     = "5s"

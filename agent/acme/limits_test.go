@@ -1,0 +1,248 @@
+package acme
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/mholt/acmez/v3/acme"
+)
+
+// mockCA is a CA in simulated time that needs no challenges. It does what Pebble cannot.
+type mockCA struct {
+	backdate, life, processing time.Duration
+	limited                    string // a host that gets 429 for a day at a time
+	revoked                    int    // the first certificates, for which it advises a renewal
+
+	t      *testing.T
+	mu     sync.Mutex
+	orders []*mockOrder
+}
+
+type mockOrder struct {
+	acme.Order
+	cert  []byte
+	ready time.Time
+}
+
+func (ca *mockCA) RoundTrip(r *http.Request) (*http.Response, error) {
+	ca.mu.Lock()
+	defer ca.mu.Unlock()
+	w := httptest.NewRecorder()
+	w.Header().Set("Replay-Nonce", "n")
+	w.Header().Set("Content-Type", "application/json")
+	var in struct {
+		acme.Order
+		CSR string
+	}
+	if r.Body != nil {
+		var jws struct{ Payload string }
+		_ = json.NewDecoder(r.Body).Decode(&jws)
+		_ = json.Unmarshal(decode(jws.Payload), &in) // it is empty for a read
+	}
+	const at = "https://ca.test/"
+	kind, id, _ := strings.Cut(r.URL.Path[1:], "/")
+	n, _ := strconv.Atoi(id)
+	var out any = struct{}{}
+	switch kind {
+	case "":
+		out = acme.Directory{NewNonce: at + "nonce", NewAccount: at + "account", NewOrder: at + "new", RenewalInfo: at + "advice"}
+	case "account":
+		w.Header().Set("Location", at+"account")
+	case "new":
+		n = len(ca.orders)
+		in.Status, in.Finalize, in.Certificate = acme.StatusReady, fmt.Sprint(at, "order/", n), fmt.Sprint(at, "cert/", n)
+		ca.orders, out = append(ca.orders, &mockOrder{Order: in.Order}), in.Order
+		w.Header().Set("Location", in.Finalize)
+		if in.Identifiers[0].Value == ca.limited {
+			w.Header().Set("Retry-After", "86400")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	case "order":
+		o := ca.orders[n]
+		if in.CSR != "" {
+			o.Status, o.cert, o.ready = acme.StatusProcessing, ca.issue(n+1, decode(in.CSR)), time.Now().Add(ca.processing)
+		}
+		if o.cert != nil && !time.Now().Before(o.ready) {
+			o.Status = acme.StatusValid
+		}
+		w.Header().Set("Retry-After", "10")
+		out = o.Order
+	case "cert":
+		w.Header().Set("Content-Type", "application/pem-certificate-chain")
+		err := pem.Encode(w, &pem.Block{Type: "CERTIFICATE", Bytes: ca.orders[n].cert})
+		return w.Result(), err
+	case "advice":
+		var advice acme.RenewalInfo
+		window := &advice.SuggestedWindow
+		if window.End = time.Now(); int(decode(id[1:])[0]) > ca.revoked {
+			window.End = window.End.Add(10 * week)
+		}
+		window.Start = window.End.Add(-time.Hour)
+		out = advice
+	}
+	err := json.NewEncoder(w).Encode(out)
+	return w.Result(), err
+}
+
+func decode(text string) []byte {
+	b, _ := base64.RawURLEncoding.DecodeString(text)
+	return b
+}
+
+func (ca *mockCA) issue(serial int, der []byte) []byte {
+	csr, err1 := x509.ParseCertificateRequest(der)
+	key, err2 := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	template := &x509.Certificate{SerialNumber: big.NewInt(int64(serial)), DNSNames: csr.DNSNames, NotBefore: time.Now().Add(-ca.backdate), NotAfter: time.Now().Add(ca.life)}
+	cert, err3 := x509.CreateCertificate(rand.Reader, template, template, csr.PublicKey, key)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		ca.t.Error(err)
+	}
+	return cert
+}
+
+func (ca *mockCA) manager(t *testing.T, opt Options) *Manager {
+	opt.Hosts = append(opt.Hosts, "shop.test")
+	opt.Directory, opt.HTTP, opt.TLS, opt.Log, opt.Changed = "https://ca.test/", true, true, hclog.NewNullLogger(), func([]*tls.Certificate) {}
+	m, err := New(opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ca.t = t
+	m.transport.RegisterProtocol("https", ca)
+	return m
+}
+
+// ordersAfter checks how many orders there are after a time, and that the managers have a certificate.
+func (ca *mockCA) ordersAfter(d time.Duration, want int, managers ...*Manager) {
+	ca.t.Helper()
+	time.Sleep(d)
+	ca.mu.Lock()
+	defer ca.mu.Unlock()
+	if len(ca.orders) != want {
+		ca.t.Fatalf("%d orders, want %d", len(ca.orders), want)
+	}
+	for _, m := range managers {
+		if m.Bundle("shop.test") == nil {
+			ca.t.Error("no certificate is served")
+		}
+	}
+}
+
+func run(t *testing.T, m *Manager) *Manager {
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { _ = m.Run(t.Context()) })
+	return m
+}
+
+func TestManager_staysWithinLimits(t *testing.T) {
+	for name, c := range map[string]struct {
+		ca     *mockCA
+		after  time.Duration
+		orders int
+	}{
+		"usual":                 {&mockCA{life: week}, week, 2},
+		"backdated":             {&mockCA{backdate: time.Hour, life: 20 * time.Minute}, 10 * time.Minute, 1},
+		"backdated, renewed":    {&mockCA{backdate: time.Hour, life: 20 * time.Minute}, 19 * time.Minute, 2},
+		"wrong clock":           {&mockCA{backdate: 20 * week, life: -week}, week, 3},
+		"slow CA":               {&mockCA{life: week, processing: 200 * time.Second}, 4 * time.Minute, 1},
+		"revoked":               {&mockCA{life: week, revoked: 1}, 2 * time.Hour, 2},
+		"always to be replaced": {&mockCA{life: 12 * week, revoked: 100}, week, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c.ca.ordersAfter(c.after, c.orders, run(t, c.ca.manager(t, Options{})))
+			})
+			for i, o := range c.ca.orders {
+				if (o.Replaces != "") != (i > 0) {
+					t.Errorf("order %d replaces %q", i, o.Replaces)
+				}
+			}
+		})
+	}
+}
+
+func TestManager_obeysRetryAfterForOneHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := &mockCA{life: week, limited: "first.test"}
+		ca.ordersAfter(time.Second, 2, run(t, ca.manager(t, Options{Hosts: []string{"first.test"}})))
+		ca.ordersAfter(23*time.Hour, 2)
+		ca.ordersAfter(2*time.Hour, 3)
+	})
+}
+
+func TestManager_repeatsOnlyAFailedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := &mockCA{life: week}
+		m := ca.manager(t, Options{Dir: t.TempDir()})
+		file := m.file("shop.test")
+		if err := os.Mkdir(file, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		ca.ordersAfter(11*time.Minute+time.Second, 1, run(t, m))
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+		ca.ordersAfter(2*time.Minute, 1)
+		if text, err := os.ReadFile(file); string(text) != string(m.Bundle("shop.test")) {
+			t.Errorf("the file has %d bytes: %v", len(text), err)
+		}
+	})
+}
+
+// peer is the only other agent.
+type peer struct {
+	Peers
+	other   *Manager
+	orderer bool
+}
+
+func (p *peer) IsOrderer() bool { return p.orderer }
+
+func (p *peer) Response(_ context.Context, kind Kind, name string) ([]byte, bool) {
+	return p.other.Response(kind, name)
+}
+
+func (p *peer) Bundles(_ context.Context, host string) [][]byte {
+	return [][]byte{p.other.Bundle(host)}
+}
+
+func TestManager_waitsForTheSlowOrderOfAnotherAgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := &mockCA{backdate: 3 * time.Hour, life: time.Hour, processing: 10 * time.Minute}
+		a, b := &peer{orderer: true}, &peer{}
+		b.other, a.other = ca.manager(t, Options{Peers: a}), ca.manager(t, Options{Peers: b})
+		ca.ordersAfter(30*time.Minute, 1, run(t, a.other), run(t, b.other))
+	})
+}
+
+func FuzzRetryAfter(f *testing.F) {
+	for _, text := range []string{"", "120", "-1", "99999999999999999999", "Fri, 31 Dec 2100 23:59:59 GMT"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if d := retryAfter(text); d < 0 || d > maxRetryAfter {
+			t.Errorf("%q is %s", text, d)
+		}
+	})
+}

@@ -110,6 +110,10 @@ bench-redis: setup ## compare the Redis port with Redis and two replicas; the sa
 bench-stores: setup ## compare the stores: memory, disk, a directory, PostgreSQL, MariaDB; the same variables
 	$(BENCH_STORE) '^BenchmarkStores$$'
 
+.PHONY: bench-keys
+bench-keys: setup ## compare a million keys and large sets with Redis and two replicas; REPORT
+	$(BENCH_STORE) '^BenchmarkKeys$$'
+
 bench-memory: ## measure the memory of an idle session; REPORT
 	$(BENCH_STORE) '^BenchmarkMemory$$'
 

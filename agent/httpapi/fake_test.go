@@ -134,7 +134,7 @@ func (e *engine) List(_ context.Context, o session.Filter) ([]session.Summary, e
 	var out []session.Summary
 	for id, rec := range e.recs {
 		if !rec.Dead && string(id) > o.After && strings.HasPrefix(string(id), o.Prefix) &&
-			(o.Group == "" || o.Group == rec.Group) && (o.Principal == "" || o.Principal == rec.Principal) {
+			(o.Group == "" || o.Group == rec.Labels().Group) && (o.Principal == "" || o.Principal == rec.Labels().Principal) {
 			out = append(out, rec.Summary())
 		}
 	}

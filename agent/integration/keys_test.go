@@ -29,7 +29,7 @@ func TestKeys_scan(t *testing.T) {
 		for _, m := range c.Members() {
 			found := map[session.ID]bool{}
 			f := session.Filter{Prefix: "key:0:", Limit: 7}
-			for pages := 0; pages == 0 || f.From != 0; pages++ {
+			for pages := 0; pages == 0 || f.Start != 0; pages++ {
 				list, next, err := m.Agent.Sessions.Scan(t.Context(), f)
 				if err != nil || pages > 100 || next != 0 && len(list) < 7 {
 					t.Fatalf("page %d of %d keys: %v", pages, len(list), err)
@@ -37,7 +37,7 @@ func TestKeys_scan(t *testing.T) {
 				for _, x := range list {
 					found[x.ID] = true
 				}
-				f.From = next
+				f.Start = next
 			}
 			if !maps.Equal(found, want) {
 				t.Errorf("%d keys were found, %d are there", len(found), len(want))

@@ -21,6 +21,7 @@ const (
 	// Its table has the zones of members, and its voters hand their votes on when they stop.
 	// Its entries may have the route options for files, headers and rules; it adds rpc.ReadFile.
 	// Its members save sessions at a stop (ring.Renew.Lacks, rpc.StopPhase), and stand in for stalled slots.
+	// Its replicas limit the removed attributes of a record themselves. It adds rpc.VirtualIP.
 	Protocol3 Protocol = 3
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

@@ -124,7 +124,7 @@ func (o *owner) View() *engine.View {
 	return &engine.View{Table: &o.table, Self: ring.Incarnation{Num: 1}}
 }
 
-func (o *owner) Scan(context.Context, session.Filter) ([]session.Summary, ring.Slot, error) {
+func (o *owner) Scan(context.Context, session.Filter) ([]session.Summary, session.Position, error) {
 	return nil, 0, nil
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/glob"
 	"github.com/rondel-project/rondel/agent/redis/resp"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -74,7 +73,7 @@ func pause(ctx context.Context) bool {
 const scanTime = 3 * time.Second
 
 // scan is Sessions.Scan, repeated while an owner is being replaced.
-func scan(ctx context.Context, s Sessions, f session.Filter) (found []session.Summary, next ring.Slot, err error) {
+func scan(ctx context.Context, s Sessions, f session.Filter) (found []session.Summary, next session.Position, err error) {
 	limit := scanTime
 	if s.View().Table.Settings.HasBackend() {
 		limit = laterTime // a store lists all at once
@@ -95,16 +94,16 @@ func eachKey(ctx context.Context, s Sessions, prefix string, f func(session.Summ
 		for _, x := range found {
 			f(x)
 		}
-		if filter.From = next; err != nil || next == 0 {
+		if filter.Start = next; err != nil || next == 0 {
 			return err
 		}
 	}
 }
 
-// page returns the next keys. l.From is 0 after the last ones.
+// page returns the next keys. l.Start is 0 after the last ones.
 func (l *listing) page(ctx context.Context, s Sessions) (keys []string, err error) {
 	found, next, err := scan(ctx, s, l.Filter)
-	l.From = next
+	l.Start = next
 	for _, x := range found {
 		if _, key, _ := x.ID.Key(); glob.Match(l.pattern, key) {
 			keys = append(keys, key)
@@ -113,7 +112,7 @@ func (l *listing) page(ctx context.Context, s Sessions) (keys []string, err erro
 	return keys, err
 }
 
-// runScan is SCAN. Its cursor is the slot to go on with.
+// runScan is SCAN. Its cursor is the position to go on with.
 func runScan(c *Conn, args [][]byte) {
 	cursor, err := strconv.ParseUint(string(args[1]), 10, 64)
 	if err != nil {
@@ -147,14 +146,14 @@ func runScan(c *Conn, args [][]byte) {
 		}
 	}
 	l := c.newListing(pattern)
-	l.Limit, l.Group, l.From = min(limit, maxScan), group, ring.Slot(cursor%ring.Slots)
+	l.Limit, l.Group, l.Start = min(limit, maxScan), group, session.PositionAt(cursor)
 	c.later(func(ctx context.Context) func([]byte) []byte {
 		keys, err := l.page(ctx, c.s.o.Sessions)
 		if err != nil {
 			return replyError("LOADING " + err.Error())
 		}
 		return func(out []byte) []byte {
-			out = resp.AppendBulk(resp.AppendArray(out, 2), strconv.Itoa(int(l.From)))
+			out = resp.AppendBulk(resp.AppendArray(out, 2), strconv.FormatUint(l.Start.Cursor(), 10))
 			return appendList(out, keys)
 		}
 	})

@@ -7,7 +7,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -32,7 +31,7 @@ func (p panicking) StartAll(all []session.Operation) {
 	p.owner.StartAll(all)
 }
 
-func (panicking) Scan(context.Context, session.Filter) ([]session.Summary, ring.Slot, error) {
+func (panicking) Scan(context.Context, session.Filter) ([]session.Summary, session.Position, error) {
 	panic("injected")
 }
 

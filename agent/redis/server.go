@@ -27,7 +27,6 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/redis/settings"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -57,7 +56,7 @@ type Sessions interface {
 	// Flush sends what started operations have left in buffers.
 	Flush()
 	// Scan lists the sessions of some slots, and returns the slot to go on with.
-	Scan(ctx context.Context, f session.Filter) (list []session.Summary, next ring.Slot, err error)
+	Scan(ctx context.Context, f session.Filter) (list []session.Summary, next session.Position, err error)
 	Figures() engine.Figures
 	View() *engine.View
 }

@@ -93,7 +93,7 @@ func TestTransaction_outlivesItsClient(t *testing.T) {
 		}
 		await(t, func() bool { return s.Connections() == 0 })
 		for i := range n {
-			if r := o.records[session.KeyID(0, []byte(strconv.Itoa(i)))]; r == nil || string(r.Attrs[0].Value) != value {
+			if r := o.records[session.KeyID(0, []byte(strconv.Itoa(i)))]; r == nil || string(r.Attrs.List()[0].Value) != value {
 				t.Fatalf("key %d is %+v", i, r)
 			}
 		}

@@ -113,7 +113,7 @@ func TestRecords_removedAttributesAreBounded(t *testing.T) {
 		c.wantOK(c.do(1, &session.Request{Kind: session.DelAttr, ID: id, Name: name}))
 	}
 	for i := member.Number(1); i <= 3; i++ {
-		if n := len(c.record(i, 0, id).Attrs); n > 130 {
+		if n := c.record(i, 0, id).Attrs.Len(); n > 130 {
 			t.Errorf("member %d keeps %d removed attributes", i, n)
 		}
 	}

@@ -137,7 +137,7 @@ func TestCopy_mergesTheRecordOfADetachedMember(t *testing.T) {
 	mine := recordOf(t, id, session.Gen{Epoch: 1}, "mine")
 	other := recordOf(t, id, session.Gen{Epoch: 1, Detach: 1, Num: 2}, "other")
 	other = other.Restamp(session.Version{Gen: other.Gen, Ver: 9})
-	other.Attrs[0].Name = "b"
+	other.Attrs.List()[0].Name = "b"
 	n := c.nodes[3]
 	n.Records.Put(0, mine, c.now.Mono, 0, time.Hour)
 	c.step(3, func(n *Node, out *replica.Out) {

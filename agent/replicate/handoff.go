@@ -93,7 +93,7 @@ func (f *handoffs) accept(h ring.Slot, from ring.Incarnation, u *session.Update,
 	if !f.IsOpen(h) || u == nil || u.Full == nil {
 		return
 	}
-	f.Clock.See(u.Full.Attrs)
+	f.Clock.See(u.Full.Attrs.List())
 	f.writes.accept(&op{slot: h, handoff: u, merged: merged, from: from, deadline: f.Now.Mono + int64(f.Params.OpBudget)})
 }
 

@@ -283,7 +283,7 @@ func (ws *writes) env(h ring.Slot, rec *session.Record, req *session.Request) se
 	env := session.Env{
 		Gen: ws.Gen(h, rec), Stamp: ws.Stamp(), Now: ws.Now.Mono, Wall: ws.Now.Wall,
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run,
-		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone,
+		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
 	}
 	if rec == nil {
 		env.MayCreate = ws.MayCreate(h, req.ID)

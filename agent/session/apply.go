@@ -23,6 +23,8 @@ type Env struct {
 	KeepRemovedFor time.Duration // for how long, at least
 	Read           bool          // the record was read or touched, so its id is known
 	Answered       bool          // the operation of the present record is not sent again
+	// ReplicasForget says that replicas limit removed attributes themselves, as from Protocol3 on.
+	ReplicasForget bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
 	// Inherited are operations that led to the record, and that it may have dropped.
@@ -46,7 +48,8 @@ type Change struct {
 	Twin *Record
 	// Left is the time until a key expires. Zero: the write counts as a use of the session.
 	Left  time.Duration
-	small *small // that Next is in, or nil
+	small *small   // that Next is in, or nil
+	room  [1]*Attr // for Set
 }
 
 // Apply applies a write to a session's record; nil: there is none. It returns the change to
@@ -64,7 +67,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	if r := check(rec, req, env); r != nil {
 		return nil, r
 	}
-	next, small := newRecord(len(req.Commands) == 1 && (rec == nil || len(rec.Attrs) <= 1))
+	next, small := newRecord(len(req.Commands) == 1 && (rec == nil || rec.Attrs.Len() <= 1))
 	base := rec
 	if rec == nil || rec.Dead {
 		next.create(rec, req, env)
@@ -103,32 +106,32 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		if r != nil {
 			return nil, r
 		}
-		next.setAttrs(set, env.KeepRemoved)
+		next.Attrs = next.Attrs.with(set, env.KeepRemoved)
 		c.Set = set
 		if (req.Kind == Patch || req.Kind == Put) && req.TTL > 0 && req.TTL != next.TTL {
 			next.TTL, c.Full, c.Left = req.TTL, true, req.TTL
 		}
 	}
-	if env.KeepRemoved && next.limitRemovedAttrs() {
+	if env.KeepRemoved && next.limitRemovedAttrs() && !env.ReplicasForget {
 		c.Full = true
 	}
 	// A session may be above the limit after a merge, or after the limit was lowered. Then
 	// writes may only make it smaller.
 	before := 0
 	if base != nil {
-		before = base.size
+		before = base.Size()
 	}
 	ends := req.Kind == Delete || req.Kind == Rotate || c.ends
-	if next.size > env.MaxSize && next.size > before && !ends {
+	if next.Size() > env.MaxSize && next.Size() > before && !ends {
 		return nil, tooLarge(next, env.MaxSize)
 	}
 	if ends {
+		next.Dead, next.Attrs, next.labels = true, Attrs{}, nil
 		if req.Kind == Rotate {
 			c.Twin = rotate(base, req.NewID, env)
-			next.Rotated, resp.NewID = req.NewID, req.NewID
+			next.SetLabels(Labels{Rotated: req.NewID})
+			resp.NewID = req.NewID
 		}
-		next.Dead, next.Attrs, next.Type, next.Group, next.Principal = true, nil, "", "", ""
-		next.countAll()
 		c.Full = true
 	}
 	if req.Op != (OpID{}) {
@@ -149,8 +152,8 @@ func (r *Record) create(past *Record, req *Request, env Env) {
 	if age == 0 {
 		age = env.MaxAge
 	}
-	*r = Record{ID: req.ID, Created: env.Wall, MaxAge: age, Principal: req.Principal}
-	r.setStored(req.Group, ttl)
+	*r = Record{ID: req.ID, Created: env.Wall, MaxAge: age}
+	r.setStored(req.Group, req.Principal, ttl)
 	if past != nil {
 		r.Ver, r.Ops = past.Ver, past.Ops
 	}
@@ -255,7 +258,7 @@ func edit(rec *Record, req *Request, env Env, resp *Response) ([]*Attr, *Respons
 		set = lastOfEach(set)
 		if req.Kind == Put && rec != nil {
 			named := set
-			for _, old := range rec.Attrs {
+			for old := range rec.Attrs.All {
 				if _, ok := find(named, old.Name); !ok && !old.Dead {
 					set = append(set, put(old.Name, nil, "", true))
 				}
@@ -311,29 +314,21 @@ func rotate(rec *Record, id ID, env Env) *Record {
 
 func tooLarge(next *Record, limit int) *Response {
 	largest := &Attr{}
-	for _, a := range next.Attrs {
+	for a := range next.Attrs.All {
 		if !a.Dead && a.size() > largest.size() {
 			largest = a
 		}
 	}
 	return Fail(TooLarge, "session_too_large", fmt.Sprintf("the session would hold %d bytes, the limit is %d (session.max_size); its largest attribute is %q with %d",
-		next.size, limit, largest.Name, largest.size()))
+		next.Size(), limit, largest.Name, largest.size()))
 }
 
 // pruneRemovedAttrs drops removed attributes after Env.KeepRemovedFor: all copies know of
 // the removal. It reports whether there were any.
 func (r *Record) pruneRemovedAttrs(env Env) bool {
-	if r.removed == 0 {
-		return false
-	}
-	limit := uint64(max(0, env.Wall-env.KeepRemovedFor.Milliseconds())) << 16
-	old := func(a *Attr) bool { return a.Dead && a.Stamp.HLC < limit }
-	if slices.ContainsFunc(r.Attrs, old) {
-		r.Attrs = slices.DeleteFunc(slices.Clone(r.Attrs), old)
-		r.countAll()
-		return true
-	}
-	return false
+	before := r.Attrs
+	r.Attrs = before.forget(Stamp{HLC: uint64(max(0, env.Wall-env.KeepRemovedFor.Milliseconds())) << 16})
+	return r.Attrs != before
 }
 
 // maxRemovedAttrs bounds the removed attributes that a record keeps for merges. An
@@ -342,18 +337,14 @@ const maxRemovedAttrs = 128
 
 // limitRemovedAttrs drops the older half of the removed attributes if there are too many.
 func (r *Record) limitRemovedAttrs() bool {
-	if r.removed <= maxRemovedAttrs {
+	if len(r.Attrs.removed()) <= maxRemovedAttrs {
 		return false
 	}
 	var stamps []Stamp
-	for _, a := range r.Attrs {
-		if a.Dead {
-			stamps = append(stamps, a.Stamp)
-		}
+	for _, a := range r.Attrs.removed() {
+		stamps = append(stamps, a.Stamp)
 	}
 	slices.SortFunc(stamps, Stamp.Compare)
-	limit := stamps[len(stamps)-maxRemovedAttrs/2]
-	r.Attrs = slices.DeleteFunc(r.Attrs, func(a *Attr) bool { return a.Dead && a.Stamp.Compare(limit) < 0 })
-	r.countAll()
+	r.Attrs = r.Attrs.forget(stamps[len(stamps)-maxRemovedAttrs/2])
 	return true
 }

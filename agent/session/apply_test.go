@@ -180,8 +180,8 @@ func TestApply_writesOfDifferentAttributesAllSurvive(t *testing.T) {
 			rec, _ = apply(t, rec, &Request{Kind: Patch, ID: "s", Attrs: []Attr{jsonAttr(fmt.Sprintf("c%d-%d", c, i), "1")}}, testEnv())
 		}
 	}
-	if len(rec.Attrs) != 1000 || rec.Ver != 1000 {
-		t.Errorf("%d attributes at version %d, want 1000 of both", len(rec.Attrs), rec.Ver)
+	if len(rec.Attrs.List()) != 1000 || rec.Ver != 1000 {
+		t.Errorf("%d attributes at version %d, want 1000 of both", len(rec.Attrs.List()), rec.Ver)
 	}
 }
 
@@ -285,12 +285,12 @@ func TestApply_rotationCreatesATwinAndATombstone(t *testing.T) {
 	if c == nil || c.Twin == nil || !c.Full {
 		t.Fatalf("no twin: %+v", resp)
 	}
-	if !c.Next.Dead || c.Next.Rotated != "t" || len(c.Next.Attrs) != 0 || c.Next.Size() != 0 || resp.NewID != "t" {
+	if !c.Next.Dead || c.Next.Labels().Rotated != "t" || len(c.Next.Attrs.List()) != 0 || c.Next.Size() != 0 || resp.NewID != "t" {
 		t.Errorf("tombstone %+v, new id %q", c.Next, resp.NewID)
 	}
 	w := *rec
 	w.ID, w.Ver, w.Ops = "t", rec.Ver+1, nil
-	if merged(c.Twin) != merged(&w) || c.Twin.attrSum != rec.attrSum {
+	if merged(c.Twin) != merged(&w) || c.Twin.Attrs.totals() != rec.Attrs.totals() {
 		t.Errorf("twin %s\nwant %s", merged(c.Twin), merged(&w))
 	}
 	again, r := Apply(c.Next, req, testEnv())
@@ -399,7 +399,7 @@ func TestApply_deltaEqualsFull(t *testing.T) {
 			rec, copied = c.Next, got
 			step(model, req)
 			alive := map[string]string{}
-			for _, a := range rec.Attrs {
+			for _, a := range rec.Attrs.List() {
 				if !a.Dead {
 					alive[a.Name] = string(a.Value)
 				}
@@ -407,7 +407,7 @@ func TestApply_deltaEqualsFull(t *testing.T) {
 			if !rec.Dead && fmt.Sprint(alive) != fmt.Sprint(model) {
 				t.Fatalf("after %+v: %v, want %v", req, alive, model)
 			}
-			if !env.KeepRemoved && slices.ContainsFunc(rec.Attrs, func(a *Attr) bool { return a.Dead }) {
+			if !env.KeepRemoved && slices.ContainsFunc(rec.Attrs.List(), func(a *Attr) bool { return a.Dead }) {
 				t.Fatal("a removed attribute is still in the record")
 			}
 		}
@@ -469,11 +469,11 @@ func TestApply_import(t *testing.T) {
 		Kind: Import, ID: "s", TTL: time.Minute, MaxAge: time.Hour, Group: "g", Principal: "p", Attrs: []Attr{jsonAttr("a", "1"), {Name: "b", Value: []byte{0}, Type: "image/png"}},
 		Saved: &Saved{Version: 9, Created: 5}, Op: opID(1),
 	}, env)
-	if resp.Version.Ver != 9 || rec.Ver != 9 || rec.Created != 5 || rec.TTL != time.Minute || rec.MaxAge != time.Hour || rec.Group != "g" || rec.Principal != "p" {
+	if resp.Version.Ver != 9 || rec.Ver != 9 || rec.Created != 5 || rec.TTL != time.Minute || rec.MaxAge != time.Hour || rec.Labels().Group != "g" || rec.Labels().Principal != "p" {
 		t.Errorf("imported: %+v", rec)
 	}
 	if b := rec.Attr("b"); string(rec.Attr("a").Value) != "1" || b == nil || b.Type != "image/png" {
-		t.Errorf("attributes: %+v", rec.Attrs)
+		t.Errorf("attributes: %+v", rec.Attrs.List())
 	}
 }
 

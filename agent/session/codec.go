@@ -62,15 +62,17 @@ func (u *Update) ApplyTo(rec *Record, keepRemoved bool, now int64) (*Record, err
 	if rec == nil || rec.Version() != u.Base || rec.Dead {
 		return nil, ErrBase
 	}
-	oneAttr := len(rec.Attrs) == 1 && len(u.Set) == 1 && u.Set[0].Name == rec.Attrs[0].Name
+	oneAttr := rec.Attrs.one != nil && len(u.Set) == 1 && u.Set[0].Name == rec.Attrs.one.Name
 	n, small := newRecord(oneAttr)
 	*n = *rec
 	n.Gen, n.Ver = u.Next.Gen, u.Next.Ver
 	set := u.Set
 	if len(set) == 1 { // it may be in an UpdateRoom
-		set = small.listOf(*set[0])
+		set = []*Attr{small.hold(*set[0])}
 	}
-	n.setAttrs(set, keepRemoved)
+	if n.Attrs = n.Attrs.with(set, keepRemoved); keepRemoved {
+		n.limitRemovedAttrs()
+	}
 	if u.Op != nil && !small.remember(u.Op) {
 		n.Ops, n.filter = remember(n.Ops, *u.Op, now), nil
 	}
@@ -137,7 +139,8 @@ func readPlainAttr(r *codec.Reader) (a Attr) {
 	return a
 }
 
-const attrMin = 6 // bytes of the smallest attribute
+// The bytes of the smallest attribute and operation.
+const attrMin, opMin = 6, 28
 
 func appendAttrs(b []byte, attrs []*Attr) []byte {
 	b = binary.AppendUvarint(b, uint64(len(attrs)))
@@ -158,21 +161,22 @@ func readAttrs(r *codec.Reader, room *attrRoom) []*Attr {
 		a.sum = a.checksum()
 		return room.set(a)
 	}
+	return readSorted(r, n)
+}
+
+// readSorted reads n attributes, which must be sorted by name, without duplicates.
+func readSorted(r *codec.Reader, n int) []*Attr {
 	attrs := make([]*Attr, 0, n)
 	for range n {
 		attrs = append(attrs, readAttr(r))
 	}
-	return attrs
-}
-
-// checkOrder requires that the attributes are sorted by name, without duplicates.
-func checkOrder(r *codec.Reader, attrs []*Attr) {
 	for i := 1; i < len(attrs); i++ {
 		if attrs[i-1].Name >= attrs[i].Name {
 			r.Failf("attributes out of order")
-			return
+			return nil
 		}
 	}
+	return attrs
 }
 
 func appendOp(b []byte, o *Op, now int64) []byte {
@@ -204,10 +208,13 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 	b = binary.AppendUvarint(b, uint64(rec.StoredTTL()))
 	b = binary.AppendUvarint(b, uint64(rec.MaxAge))
 	b = codec.AppendBytes(b, rec.Label())
-	b = codec.AppendBytes(b, rec.Principal)
+	b = codec.AppendBytes(b, rec.Labels().Principal)
 	b = codec.AppendBool(b, rec.Dead)
-	b = codec.AppendBytes(b, rec.Rotated)
-	b = appendAttrs(b, rec.Attrs)
+	b = codec.AppendBytes(b, rec.Labels().Rotated)
+	b = binary.AppendUvarint(b, uint64(rec.Attrs.Len()))
+	for a := range rec.Attrs.All {
+		b = appendAttr(b, a)
+	}
 	b = binary.AppendUvarint(b, uint64(len(rec.Ops)))
 	for i := range rec.Ops {
 		b = appendOp(b, &rec.Ops[i], now)
@@ -217,25 +224,34 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 
 // readRecord reads what appendRecord has written. now is the receiver's clock.
 func readRecord(r *codec.Reader, now int64) *Record {
-	rec := &Record{ID: ID(r.String(maxID))}
+	head := Record{ID: ID(r.String(maxID))}
 	v := ReadVersion(r)
-	rec.Gen, rec.Ver = v.Gen, v.Ver
-	rec.Created = r.Varint()
+	head.Gen, head.Ver = v.Gen, v.Ver
+	head.Created = r.Varint()
 	ttl := r.Duration()
-	rec.MaxAge = r.Duration()
-	rec.setStored(r.String(maxName), ttl)
-	rec.Principal = r.String(maxName)
-	rec.Dead = r.Bool()
-	rec.Rotated = ID(r.String(maxID))
-	rec.Attrs = readAttrs(r, new(attrRoom))
-	checkOrder(r, rec.Attrs)
-	for range r.Count(28) {
+	head.MaxAge = r.Duration()
+	head.setStored(r.String(maxName), r.String(maxName), ttl)
+	head.Dead = r.Bool()
+	l := head.Labels()
+	if l.Rotated = ID(r.String(maxID)); l.Rotated != "" {
+		head.SetLabels(l)
+	}
+	var rec *Record
+	var ops int
+	if n := r.Count(attrMin); n == 1 {
+		a := readPlainAttr(r)
+		a.sum, ops = a.checksum(), r.Count(opMin)
+		rec = head.withOnly(a, ops)
+	} else {
+		head.Attrs = NewAttrs(readSorted(r, n)...)
+		rec, ops = new(head), r.Count(opMin)
+	}
+	for range ops {
 		rec.Ops = append(rec.Ops, readOp(r, now))
 	}
-	if rec.ID == "" || rec.Dead && len(rec.Attrs) > 0 {
+	if rec.ID == "" || rec.Dead && rec.Attrs.Len() > 0 {
 		r.Failf("a record without an id, or a tombstone with attributes")
 	}
-	rec.countAll()
 	return rec
 }
 
@@ -282,7 +298,6 @@ func (room *UpdateRoom) Read(r *codec.Reader, now int64) *Update {
 	u.ID = ID(r.Text(maxID))
 	u.Base, u.Next = ReadVersion(r), ReadVersion(r)
 	u.Set = readAttrs(r, &room.attr)
-	checkOrder(r, u.Set)
 	if r.Bool() {
 		room.op = readOp(r, now)
 		u.Op = &room.op

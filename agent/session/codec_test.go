@@ -52,13 +52,13 @@ func tidy(r *Record) *Record {
 		return nil
 	}
 	n := *r
-	n.Attrs, n.Ops = nil, nil
-	for _, a := range r.Attrs {
+	n.Attrs, n.Ops = Attrs{}, nil
+	for a := range r.Attrs.All {
 		x := *a
 		if len(x.Value) == 0 {
 			x.Value = nil
 		}
-		n.Attrs = append(n.Attrs, &x)
+		n.Attrs = n.Attrs.with([]*Attr{&x}, true)
 	}
 	n.Ops = append(n.Ops, r.Ops...)
 	return &n
@@ -91,7 +91,7 @@ func TestUpdate_roundTrip(t *testing.T) {
 			u.Op = &op
 		}
 		got := recode(t, u)
-		a, b := tidy(&Record{Attrs: got.Set}), tidy(&Record{Attrs: u.Set})
+		a, b := tidy(&Record{Attrs: NewAttrs(got.Set...)}), tidy(&Record{Attrs: NewAttrs(u.Set...)})
 		if !reflect.DeepEqual(a, b) || got.Base != u.Base || got.Next != u.Next || got.Version() != u.Version() || (got.Op == nil) != (u.Op == nil) {
 			t.Fatalf("got  %+v\nwant %+v", got, u)
 		}
@@ -182,7 +182,7 @@ var genResponse = rapid.Custom(func(t *rapid.T) *Response {
 		p.Value = v
 	}
 	if rapid.Bool().Draw(t, "hasAttr") {
-		p.Attr = tidy(&Record{Attrs: []*Attr{genAttr.Draw(t, "attr")}}).Attrs[0]
+		p.Attr = tidy(&Record{Attrs: NewAttrs(genAttr.Draw(t, "attr"))}).Attrs.List()[0]
 	}
 	if rapid.Bool().Draw(t, "hasRecord") {
 		p.Record = tidy(genRecord("s").Draw(t, "record"))
@@ -204,7 +204,7 @@ func TestResponse_roundTrip(t *testing.T) {
 			got.Value = nil
 		}
 		if got.Attr != nil {
-			got.Attr = tidy(&Record{Attrs: []*Attr{got.Attr}}).Attrs[0]
+			got.Attr = tidy(&Record{Attrs: NewAttrs(got.Attr)}).Attrs.List()[0]
 		}
 		if p.Record != nil { // the owner does not send what it remembers of resends
 			rec := *p.Record
@@ -221,9 +221,9 @@ func TestCodec_refusesDamagedRecords(t *testing.T) {
 	t.Parallel()
 	attr := func(name string) *Attr { return NewAttr(name, nil, "", false, Stamp{}) }
 	for name, rec := range map[string]*Record{
-		"attributes out of order":   {ID: "s", Attrs: []*Attr{attr("b"), attr("a")}},
-		"an attribute twice":        {ID: "s", Attrs: []*Attr{attr("a"), attr("a")}},
-		"a tombstone with contents": {ID: "s", Dead: true, Attrs: []*Attr{attr("a")}},
+		"attributes out of order":   {ID: "s", Attrs: NewAttrs(attr("b"), attr("a"))},
+		"an attribute twice":        {ID: "s", Attrs: NewAttrs(attr("a"), attr("a"))},
+		"a tombstone with contents": {ID: "s", Dead: true, Attrs: NewAttrs(attr("a"))},
 		"no id":                     {},
 		"a negative TTL":            {ID: "s", TTL: -1},
 		"an id of 5 KiB":            {ID: ID(make([]byte, 5<<10))},

@@ -12,12 +12,11 @@ import (
 func seedRecords() []*Record {
 	live := &Record{
 		ID: "s", Gen: Gen{Epoch: 300, Detach: 1, Num: 2}, Ver: 9, Created: 1_700_000_000_000, TTL: time.Minute, MaxAge: time.Hour,
-		Group: "g", Principal: "p",
-		Attrs: []*Attr{NewAttr("a", []byte("1"), "", false, Stamp{HLC: 1 << 40, Num: 3}), NewAttr("b", nil, "", true, Stamp{HLC: 2}), NewAttr("c", []byte{0, 255}, "image/png", false, Stamp{})},
-		Ops:   []Op{{ID: opID(1), Body: 7, Ver: 8, At: testNow - 5, Value: "3", Auto: true}},
+		labels: &Labels{Group: "g", Principal: "p"},
+		Attrs:  NewAttrs(NewAttr("a", []byte("1"), "", false, Stamp{HLC: 1 << 40, Num: 3}), NewAttr("b", nil, "", true, Stamp{HLC: 2}), NewAttr("c", []byte{0, 255}, "image/png", false, Stamp{})),
+		Ops:    []Op{{ID: opID(1), Body: 7, Ver: 8, At: testNow - 5, Value: "3", Auto: true}},
 	}
-	live.countAll()
-	return []*Record{live, {ID: "t", Dead: true, Rotated: "u"}}
+	return []*Record{live, {ID: "t", Dead: true, labels: &Labels{Rotated: "u"}}}
 }
 
 // A record that is read without an error is valid, and equal after another encoding.
@@ -31,7 +30,7 @@ func FuzzReadRecord(f *testing.F) {
 		if r.Done() != nil {
 			return
 		}
-		if rec.Dead && len(rec.Attrs) > 0 || rec.ID == "" {
+		if rec.Dead && len(rec.Attrs.List()) > 0 || rec.ID == "" {
 			t.Fatalf("a broken record was read: %+v", rec)
 		}
 		again := appendRecord(nil, rec, testNow)
@@ -50,7 +49,7 @@ func FuzzReadUpdate(f *testing.F) {
 	for _, rec := range seedRecords() {
 		f.Add(AppendUpdate(nil, &Update{ID: rec.ID, Full: rec, Left: time.Second, Age: time.Hour}, testNow))
 		if !rec.Dead {
-			f.Add(AppendUpdate(nil, &Update{ID: rec.ID, Base: rec.Version(), Next: Version{rec.Gen, 10}, Set: rec.Attrs, Op: &rec.Ops[0]}, testNow))
+			f.Add(AppendUpdate(nil, &Update{ID: rec.ID, Base: rec.Version(), Next: Version{rec.Gen, 10}, Set: rec.Attrs.List(), Op: &rec.Ops[0]}, testNow))
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -67,7 +66,7 @@ func FuzzReadUpdate(f *testing.F) {
 		base := &Record{ID: u.ID, Gen: u.Base.Gen, Ver: u.Base.Ver}
 		if n, err := u.ApplyTo(base, true, testNow); err == nil {
 			s := *n
-			if s.countAll(); s.Sum() != n.Sum() || s.size != n.size {
+			if s.Attrs = NewAttrs(n.Attrs.List()...); s.Sum() != n.Sum() || s.Size() != n.Size() {
 				t.Fatal("derived values are off")
 			}
 		}
@@ -77,7 +76,7 @@ func FuzzReadUpdate(f *testing.F) {
 func FuzzReadRequest(f *testing.F) {
 	f.Add(AppendRequest(nil, &Request{Kind: Get, ID: "s", Stale: true}))
 	f.Add(AppendRequest(nil, &Request{
-		Kind: Patch, ID: "s", Attrs: []Attr{*seedRecords()[0].Attrs[0]}, IfMatch: []Version{{Ver: 3}}, Op: opID(3), Body: 8,
+		Kind: Patch, ID: "s", Attrs: []Attr{*seedRecords()[0].Attrs.List()[0]}, IfMatch: []Version{{Ver: 3}}, Op: opID(3), Body: 8,
 		Acks: AcksNone, AutoOp: true, TTL: time.Minute,
 	}))
 	f.Add(AppendRequest(nil, &Request{Kind: Rotate, ID: "s", NewID: "t"}))
@@ -104,7 +103,7 @@ func FuzzReadRequest(f *testing.F) {
 
 func FuzzReadResponse(f *testing.F) {
 	rec := seedRecords()[0]
-	f.Add(AppendResponse(nil, &Response{Status: OK, ID: "s", Record: rec, Attr: rec.Attrs[0], Left: time.Minute, Replicas: nil, Owner: 1}, testNow))
+	f.Add(AppendResponse(nil, &Response{Status: OK, ID: "s", Record: rec, Attr: rec.Attrs.List()[0], Left: time.Minute, Replicas: nil, Owner: 1}, testNow))
 	f.Add(AppendResponse(nil, Fail(Unavailable, "no_leader", "later"), testNow))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := codec.NewReader(b)

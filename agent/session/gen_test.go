@@ -76,13 +76,14 @@ func genRecord(id ID) *rapid.Generator[*Record] {
 		}
 		if rapid.IntRange(0, 4).Draw(t, "tombstone") == 0 {
 			r.Dead = true
-			r.Rotated = ID(rapid.SampledFrom([]string{"", "next", "other"}).Draw(t, "rotated"))
+			r.SetLabels(Labels{Rotated: ID(rapid.SampledFrom([]string{"", "next", "other"}).Draw(t, "rotated"))})
 		} else {
-			r.Group = rapid.SampledFrom([]string{"", "g"}).Draw(t, "group")
-			r.Principal = rapid.SampledFrom([]string{"", "p", "q"}).Draw(t, "principal")
-			r.Attrs = genAttrs.Draw(t, "attrs")
+			r.SetLabels(Labels{
+				Group:     rapid.SampledFrom([]string{"", "g"}).Draw(t, "group"),
+				Principal: rapid.SampledFrom([]string{"", "p", "q"}).Draw(t, "principal"),
+			})
+			r.Attrs = NewAttrs(genAttrs.Draw(t, "attrs")...)
 		}
-		r.countAll()
 		return r
 	})
 }

@@ -104,7 +104,7 @@ func AsKey(rec *Record, left time.Duration) keyvalue.Key {
 	if rec.NoExpiry {
 		left = keyvalue.NoEnd
 	}
-	return keyvalue.Key{Type: rec.Type, Fields: (*fields)(&rec.Attrs), Left: left}
+	return keyvalue.Key{Type: rec.Labels().Type, Fields: (*fields)(&rec.Attrs), Left: left}
 }
 
 // Forever stands for the TTL and the time left of a key that does not expire, where a duration is needed.
@@ -112,29 +112,22 @@ func AsKey(rec *Record, left time.Duration) keyvalue.Key {
 const Forever = NamedMaxAge - time.Hour
 
 // fields are the attributes of a key. Pointers to them cost no allocation in a keyvalue.Key.
-type fields []*Attr
+type fields Attrs
 
 var noFields fields
 
 func (f *fields) Get(name string) ([]byte, bool) {
-	if i, ok := find(*f, name); ok && !(*f)[i].Dead {
-		return (*f)[i].Value, true
+	if a := Attrs(*f).get(name); a != nil && !a.Dead {
+		return a.Value, true
 	}
 	return nil, false
 }
 
-func (f *fields) Len() (n int) {
-	for _, a := range *f {
-		if !a.Dead {
-			n++
-		}
-	}
-	return n
-}
+func (f *fields) Len() int { return Attrs(*f).Len() - len(Attrs(*f).removed()) }
 
 func (f *fields) All() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
-		for _, a := range *f {
+		for a := range Attrs(*f).All {
 			if !a.Dead && !yield(a.Name, a.Value) {
 				return
 			}
@@ -164,7 +157,7 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 		if c.yields = req.MayYield && work > maxWork; c.yields {
 			return false
 		}
-		work += next.size + attrMemory*len(next.Attrs)
+		work += next.Size() + attrMemory*next.Attrs.Len()
 		key := AsKey(nil, 0)
 		if exists {
 			key = AsKey(next, left)
@@ -179,13 +172,12 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 		resp.Wrote = resp.Wrote || ch.Rewrites || ch.Expire
 		if ch.Delete {
 			exists, changed, c.Full = false, true, true
-			next.Attrs = nil
-			next.countAll()
+			next.Attrs = Attrs{}
 			continue
 		}
 		if ch.Put || len(ch.Set)+len(ch.Remove) > 0 {
 			if !exists {
-				left, next.TTL, next.NoExpiry = Forever, Forever, true
+				left, next.TTL, next.NoExpiry, c.Full = Forever, Forever, true, true
 			}
 			changed = true
 			c.edit(ch, env)
@@ -207,7 +199,9 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 		}
 		left = to
 	}
-	c.Full = c.Full || len(req.Commands) > 1 // Set has what the last one changed
+	if len(req.Commands) > 1 {
+		c.Set = lastOfEach(c.Set)
+	}
 	c.ends, resp.Wrote = !exists, resp.Wrote || changed
 	if rec == nil && !exists {
 		return false // a transaction has deleted the key that it created
@@ -221,28 +215,31 @@ func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (change
 // edit applies the change of one command to the fields.
 func (c *Change) edit(ch keyvalue.Change, env Env) {
 	next := c.Next
-	var set []*Attr
+	before := len(c.Set) // of earlier commands
+	if before == 0 {
+		c.Set = c.room[:0]
+	}
 	if ch.Put {
 		ch.Type = keyvalue.String
 		a := Attr{Name: keyvalue.StringField, Value: bytes.Clone(ch.Value), Stamp: env.Stamp}
 		a.sum = a.checksum()
-		set = c.small.listOf(a)
-		for _, a := range next.Attrs {
+		c.Set = append(c.Set, c.small.hold(a))
+		for a := range next.Attrs.All {
 			if !a.Dead && a.Name != keyvalue.StringField {
 				ch.Remove = append(ch.Remove, a.Name)
 			}
 		}
 	}
 	for _, f := range ch.Set {
-		set = append(set, NewAttr(f.Name, bytes.Clone(f.Value), "", false, env.Stamp))
+		c.Set = append(c.Set, NewAttr(f.Name, bytes.Clone(f.Value), "", false, env.Stamp))
 	}
-	if next.Type != ch.Type && len(set) > 0 {
-		next.Type, c.Full = ch.Type, true
+	if l := next.Labels(); l.Type != ch.Type && len(c.Set) > before {
+		l.Type, c.Full = ch.Type, true
+		next.SetLabels(l)
 	}
 	for _, name := range ch.Remove {
-		set = append(set, NewAttr(name, nil, "", true, env.Stamp))
+		c.Set = append(c.Set, NewAttr(name, nil, "", true, env.Stamp))
 	}
-	sortAttrs(set)
-	next.setAttrs(set, env.KeepRemoved)
-	c.Set = set
+	sortAttrs(c.Set[before:])
+	next.Attrs = next.Attrs.with(c.Set[before:], env.KeepRemoved)
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/session/keyvalue"
@@ -12,10 +13,8 @@ import (
 
 // Label returns the group of a session, or the type of a key. Lists show it and select by it.
 func (r *Record) Label() string {
-	if r.Type != "" {
-		return string(r.Type)
-	}
-	return r.Group
+	l := r.Labels()
+	return cmp.Or(string(l.Type), l.Group)
 }
 
 // StoredTTL returns the encoding of TTL and NoExpiry.
@@ -31,12 +30,12 @@ func MarksNoExpiry(id ID, storedTTL time.Duration) bool {
 	return storedTTL%time.Millisecond != 0 && id.IsKey()
 }
 
-// setStored sets the fields of a new record that Label and StoredTTL encode.
-func (r *Record) setStored(label string, ttl time.Duration) {
+// setStored sets the fields of a new record that Label and StoredTTL encode, and its principal.
+func (r *Record) setStored(label, principal string, ttl time.Duration) {
 	if r.ID.IsKey() {
-		r.Type = keyvalue.Type(label)
+		r.SetLabels(Labels{Type: keyvalue.Type(label), Principal: principal})
 	} else {
-		r.Group = label
+		r.SetLabels(Labels{Group: label, Principal: principal})
 	}
 	if r.TTL = ttl; MarksNoExpiry(r.ID, ttl) {
 		r.TTL, r.NoExpiry = ttl-1, true

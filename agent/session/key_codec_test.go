@@ -24,7 +24,7 @@ func TestKey_ofFormat2(t *testing.T) {
 	} {
 		b, _ := hex.DecodeString(x.written)
 		u := ReadUpdate(codec.NewReader(b), 0)
-		if r := u.Full; r.Type != x.typ || r.Group != "" || r.NoExpiry != x.noExpiry || r.Sum() != x.sum || !bytes.Equal(AppendUpdate(nil, u, 0), b) {
+		if r := u.Full; r.Labels().Type != x.typ || r.Labels().Group != "" || r.NoExpiry != x.noExpiry || r.Sum() != x.sum || !bytes.Equal(AppendUpdate(nil, u, 0), b) {
 			t.Errorf("%s: read %+v", x.typ, r)
 		}
 		if _, expires := NewTable(time.Hour).Put(0, u.Full, 1, 0, u.Left).Ends(); expires == x.noExpiry {

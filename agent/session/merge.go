@@ -30,15 +30,13 @@ func Merge(a, b *Record) (m *Record, conflicts int) {
 	}
 	n.Created = min(a.Created, b.Created)
 	if a.Dead || b.Dead {
-		n.Dead, n.Attrs, n.Group, n.Principal = true, nil, "", ""
-		n.Rotated = max(a.Rotated, b.Rotated)
-		n.countAll()
+		n.Dead, n.Attrs = true, Attrs{}
+		n.SetLabels(Labels{Rotated: max(a.Labels().Rotated, b.Labels().Rotated)})
 		return &n, 0
 	}
 	var set []*Attr
-	for _, y := range lo.Attrs {
-		if i, ok := find(hi.Attrs, y.Name); ok {
-			x := hi.Attrs[i]
+	for y := range lo.Attrs.All {
+		if x := hi.Attrs.get(y.Name); x != nil {
 			if x.sum == y.sum {
 				continue
 			}
@@ -49,7 +47,7 @@ func Merge(a, b *Record) (m *Record, conflicts int) {
 		}
 		set = append(set, y)
 	}
-	n.setAttrs(set, true)
+	n.Attrs = n.Attrs.with(set, true)
 	return &n, conflicts
 }
 
@@ -63,7 +61,7 @@ func (r *Record) Restamp(v Version) *Record {
 // SameContent reports whether two records have the same attributes. Versions and remembered
 // operations may differ.
 func SameContent(a, b *Record) bool {
-	return a.Dead == b.Dead && a.Rotated == b.Rotated && a.attrSum == b.attrSum && len(a.Attrs) == len(b.Attrs)
+	return a.Dead == b.Dead && a.Labels().Rotated == b.Labels().Rotated && a.Attrs.totals() == b.Attrs.totals()
 }
 
 // mergeOps returns the operations of both lists. If both sides did one, the earlier version

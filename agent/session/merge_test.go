@@ -14,8 +14,8 @@ import (
 // set of remembered operations.
 func merged(r *Record) string {
 	var b strings.Builder
-	fmt.Fprintln(&b, r.Version(), r.Dead, r.Rotated, r.Created, r.TTL, r.MaxAge, r.Group, r.Principal, r.Sum())
-	for _, a := range r.Attrs {
+	fmt.Fprintln(&b, r.Version(), r.Dead, r.Labels().Rotated, r.Created, r.TTL, r.MaxAge, r.Labels().Group, r.Labels().Principal, r.Sum())
+	for _, a := range r.Attrs.List() {
 		fmt.Fprintf(&b, "%q %q %q %v %v\n", a.Name, a.Value, a.Type, a.Dead, a.Stamp)
 	}
 	ops := slices.Clone(r.Ops)
@@ -63,7 +63,7 @@ func TestMerge_laws(t *testing.T) {
 		if got := merged(m(ab, b)); got != merged(ab) {
 			t.Fatalf("merging again changed it:\n%s\n%s", got, merged(ab))
 		}
-		if (a.Dead || b.Dead) != ab.Dead || ab.Dead && len(ab.Attrs) > 0 {
+		if (a.Dead || b.Dead) != ab.Dead || ab.Dead && len(ab.Attrs.List()) > 0 {
 			t.Fatal("a tombstone must win over everything")
 		}
 		if _, x := Merge(a, b); x != 0 {
@@ -97,7 +97,7 @@ func TestMerge_picksTheHigherStampOfEachAttribute(t *testing.T) {
 		m, conflicts := Merge(a, b)
 		want := map[string]*Attr{}
 		differ := 0
-		for _, x := range append(slices.Clone(a.Attrs), b.Attrs...) {
+		for _, x := range append(slices.Clone(a.Attrs.List()), b.Attrs.List()...) {
 			old, ok := want[x.Name]
 			if ok && old.sum != x.sum {
 				differ++
@@ -106,10 +106,10 @@ func TestMerge_picksTheHigherStampOfEachAttribute(t *testing.T) {
 				want[x.Name] = x
 			}
 		}
-		if len(m.Attrs) != len(want) {
-			t.Fatalf("%d attributes, want %d", len(m.Attrs), len(want))
+		if len(m.Attrs.List()) != len(want) {
+			t.Fatalf("%d attributes, want %d", len(m.Attrs.List()), len(want))
 		}
-		for _, x := range m.Attrs {
+		for _, x := range m.Attrs.List() {
 			if !reflect.DeepEqual(x, want[x.Name]) {
 				t.Fatalf("%q: got %+v, want %+v", x.Name, x, want[x.Name])
 			}
@@ -134,12 +134,8 @@ func TestMerge_changesNoInput(t *testing.T) {
 
 // checkDerived checks a record's checksum and sizes.
 func checkDerived(t *rapid.T, r *Record) {
-	n := *r
-	n.countAll()
-	if n.attrSum != r.attrSum || n.size != r.size {
-		t.Fatalf("derived values are off: sum %x size %d, want %x and %d", r.attrSum, r.size, n.attrSum, n.size)
-	}
-	if !slices.IsSortedFunc(r.Attrs, func(a, b *Attr) int { return strings.Compare(a.Name, b.Name) }) {
+	checkAttrs(t, r.Attrs)
+	if !slices.IsSortedFunc(r.Attrs.List(), func(a, b *Attr) int { return strings.Compare(a.Name, b.Name) }) {
 		t.Fatal("attributes out of order")
 	}
 }

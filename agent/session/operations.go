@@ -1,6 +1,10 @@
 package session
 
-import "github.com/rondel-project/rondel/agent/ring"
+import (
+	"cmp"
+
+	"github.com/rondel-project/rondel/agent/ring"
+)
 
 // Waiter receives the response to one operation, once, from any goroutine. It must not
 // block.
@@ -27,7 +31,12 @@ type Filter struct {
 	// BySlot asks for all sessions of some slots, from one on, until there are Limit or more.
 	BySlot bool
 	From   ring.Slot
+	// Start and End narrow that to a range of buckets, without End itself. An End of 0 means all.
+	Start, End Position
 }
+
+// Until returns the position after the last that the filter selects.
+func (f Filter) Until() Position { return min(cmp.Or(f.End, Positions), Positions) }
 
 // Summary is one line of a list of sessions.
 type Summary struct {
@@ -35,8 +44,8 @@ type Summary struct {
 	Size      int
 	Version   uint64
 	Group     string
-	Principal string
-	NoExpiry  bool `json:",omitempty"`
+	Principal string `json:",omitempty"`
+	NoExpiry  bool   `json:",omitempty"`
 }
 
 // Page is a part of the list of sessions: those that one member serves.
@@ -47,5 +56,5 @@ type Page struct {
 
 // Summary returns the record's line in a list.
 func (r *Record) Summary() Summary {
-	return Summary{ID: r.ID, Size: r.Size(), Version: r.Ver, Group: r.Label(), Principal: r.Principal, NoExpiry: r.NoExpiry}
+	return Summary{ID: r.ID, Size: r.Size(), Version: r.Ver, Group: r.Label(), Principal: r.Labels().Principal, NoExpiry: r.NoExpiry}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // Gen is the generation in which a record was committed: the slot epoch. A detached member
@@ -181,67 +179,22 @@ const (
 
 // Record is one version of a session. It never changes, and shares memory with the versions
 // before and after it. Attributes are allocated one by one: a version that changes one of
-// them copies only pointers to the others, and does not keep replaced values in memory.
+// them shares the others, and does not keep replaced values in memory.
 type Record struct {
 	// The first fields are those that a touch needs: they are in one cache line.
 	ID       ID
 	TTL      time.Duration
 	MaxAge   time.Duration
-	Dead     bool  // tombstone: deleted, expired or rotated away
-	NoExpiry bool  // a key that lives until it is deleted or evicted, whatever TTL and MaxAge are
-	removed  int32 // number of removed attributes
+	Dead     bool // tombstone: deleted, expired or rotated away
+	NoExpiry bool // a key that lives until it is deleted or evicted, whatever TTL and MaxAge are
 	Gen      Gen
 	Ver      uint64
 
-	Created   int64         // wall clock of the first owner in Unix milliseconds; only for people
-	Type      keyvalue.Type // of a key's value; empty for other sessions
-	Group     string
-	Principal string
-	Attrs     []*Attr // sorted by name
-	Ops       []Op    // oldest first
-	filter    *opFilter
-	Rotated   ID // the new id, if this is the tombstone of a rotation
-	attrSum   uint64
-	size      int
-}
-
-// small is a record with memory for one attribute and one operation, as most keys have.
-type small struct {
-	Record
-	attr attrRoom
-	op   [1]Op
-}
-
-// newRecord returns an empty record. If it will probably have one attribute, it is in a small one.
-func newRecord(oneAttr bool) (*Record, *small) {
-	if !oneAttr {
-		return new(Record), nil
-	}
-	s := new(small)
-	return &s.Record, s
-}
-
-// listOf returns a list of one attribute that the record gets. Both are in the small record's memory, if
-// there is one.
-func (s *small) listOf(a Attr) []*Attr {
-	if s == nil {
-		return new(attrRoom).set(a)
-	}
-	return s.attr.set(a)
-}
-
-// remember reports whether the operation is the only one to be remembered, and there is only one
-// attribute. Then it moves both into its memory, so that the record does not keep an older one.
-func (s *small) remember(op *Op) bool {
-	if s == nil || len(s.Attrs) != 1 || len(s.Ops) > 1 || len(s.Ops) == 1 && !s.Ops[0].isOver(op) {
-		return false
-	}
-	if s.Attrs[0] != &s.attr.attr {
-		s.Attrs = s.attr.set(*s.Attrs[0])
-	}
-	s.op[0] = *op
-	s.Ops, s.filter = s.op[:], nil
-	return true
+	Created int64   // wall clock of the first owner in Unix milliseconds; only for people
+	labels  *Labels // nil: all are empty
+	Attrs   Attrs
+	Ops     []Op // oldest first
+	filter  *opFilter
 }
 
 // Version returns the record's version.
@@ -249,19 +202,15 @@ func (r *Record) Version() Version { return Version{r.Gen, r.Ver} }
 
 // Attr returns the attribute with a name, or nil.
 func (r *Record) Attr(name string) *Attr {
-	if i, ok := find(r.Attrs, name); ok && !r.Attrs[i].Dead {
-		return r.Attrs[i]
+	if a := r.Attrs.get(name); a != nil && !a.Dead {
+		return a
 	}
 	return nil
 }
 
-func find(attrs []*Attr, name string) (int, bool) {
-	return slices.BinarySearchFunc(attrs, name, func(a *Attr, n string) int { return strings.Compare(a.Name, n) })
-}
-
 // Size returns the bytes that count for session.max_size: names, values and content types of
 // the attributes.
-func (r *Record) Size() int { return r.size }
+func (r *Record) Size() int { return r.Attrs.totals().size }
 
 // Sum returns a checksum of everything that must be equal at all copies. Deadlines and
 // remembered operations may differ.
@@ -270,7 +219,7 @@ func (r *Record) Sum() uint64 { return r.sumWith(r.textSum()) }
 // sumWith is Sum for a record whose textSum is known.
 func (r *Record) sumWith(texts uint64) uint64 {
 	var b [64]byte
-	binary.LittleEndian.PutUint64(b[0:], r.attrSum)
+	binary.LittleEndian.PutUint64(b[0:], r.Attrs.totals().sum)
 	binary.LittleEndian.PutUint64(b[8:], r.Gen.Epoch)
 	binary.LittleEndian.PutUint32(b[16:], r.Gen.Detach)
 	binary.LittleEndian.PutUint32(b[20:], uint32(r.Gen.Num))
@@ -287,12 +236,12 @@ func (r *Record) sumWith(texts uint64) uint64 {
 // hasTextsOf reports whether both records have the same textSum. Versions of a session mostly share the
 // texts, which are not read then.
 func (r *Record) hasTextsOf(o *Record) bool {
-	return r.ID == o.ID && r.Label() == o.Label() && r.Principal == o.Principal && r.Rotated == o.Rotated
+	return r.ID == o.ID && (r.labels == o.labels || r.Labels() == o.Labels())
 }
 
 // textSum returns a checksum of the texts that few changes replace.
 func (r *Record) textSum() (h uint64) {
-	for _, s := range [...]string{string(r.ID), r.Label(), r.Principal, string(r.Rotated)} {
+	for _, s := range [...]string{string(r.ID), r.Label(), r.Labels().Principal, string(r.Labels().Rotated)} {
 		h = bits.RotateLeft64(h, 17)
 		if s == "" {
 			h ^= noText
@@ -305,24 +254,6 @@ func (r *Record) textSum() (h uint64) {
 
 var noText = xxhash.Sum64String("")
 
-// countAll computes the checksum and the sizes of the attributes.
-func (r *Record) countAll() {
-	r.attrSum, r.size, r.removed = 0, 0, 0
-	for _, a := range r.Attrs {
-		r.count(a, +1)
-	}
-}
-
-// count adds one attribute to them, or removes it with -1.
-func (r *Record) count(a *Attr, by int) {
-	r.attrSum += uint64(by) * a.sum
-	if a.Dead {
-		r.removed += int32(by)
-	} else {
-		r.size += by * a.size()
-	}
-}
-
 // Memory of a session beside its contents, measured by BenchmarkTable_memory: for the record
 // with its entry and places in lists, for each attribute, and for each remembered operation.
 const (
@@ -332,43 +263,10 @@ const (
 )
 
 func (r *Record) memory() int {
-	return recordMemory + r.size + attrMemory*len(r.Attrs) + opMemory*cap(r.Ops)
+	return recordMemory + r.Size() + attrMemory*r.Attrs.Len() + opMemory*cap(r.Ops)
 }
 
 func (a *Attr) size() int { return len(a.Name) + len(a.Value) + len(a.Type) }
-
-// setAttrs replaces attributes. They are sorted by name, like those of the record. Removed ones stay
-// in the list only with keepRemoved.
-func (r *Record) setAttrs(set []*Attr, keepRemoved bool) {
-	if slices.EqualFunc(r.Attrs, set, func(old, a *Attr) bool { return old.Name == a.Name && !a.Dead }) {
-		for i, a := range set {
-			r.count(r.Attrs[i], -1)
-			r.count(a, +1)
-		}
-		r.Attrs = set
-		return
-	}
-	n := len(r.Attrs)
-	for _, a := range set {
-		if _, ok := find(r.Attrs, a.Name); !ok {
-			n++
-		}
-	}
-	attrs, rest := make([]*Attr, 0, n), r.Attrs
-	for _, a := range set {
-		i, ok := find(rest, a.Name)
-		attrs, rest = append(attrs, rest[:i]...), rest[i:]
-		if ok {
-			r.count(rest[0], -1)
-			rest = rest[1:]
-		}
-		if !a.Dead || keepRemoved {
-			attrs = append(attrs, a)
-			r.count(a, +1)
-		}
-	}
-	r.Attrs = append(attrs, rest...)
-}
 
 // remember returns ops with op added. Old operations are removed only when the list is full,
 // so that most writes do not copy it.

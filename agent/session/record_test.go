@@ -61,13 +61,10 @@ func TestSum_ignoresDeadlinesAndOperations(t *testing.T) {
 		}
 		n = *r
 		set := genAttr.Draw(t, "set")
-		n.setAttrs([]*Attr{set}, true)
-		again := n
-		if again.countAll(); again.attrSum != n.attrSum || again.size != n.size || again.removed != n.removed {
-			t.Fatalf("changed %+v, computed again %+v", n, again)
-		}
-		i, was := find(r.Attrs, set.Name)
-		same := was && r.Attrs[i].sum == set.sum
+		n.Attrs = n.Attrs.with([]*Attr{set}, true)
+		checkAttrs(t, n.Attrs)
+		i, was := find(r.Attrs.List(), set.Name)
+		same := was && r.Attrs.List()[i].sum == set.sum
 		if (n.Sum() == r.Sum()) != same || SameContent(&n, r) != same {
 			t.Fatal("every attribute counts")
 		}
@@ -77,7 +74,9 @@ func TestSum_ignoresDeadlinesAndOperations(t *testing.T) {
 			t.Fatal("death counts")
 		}
 		n = *r
-		n.Principal += "x"
+		l := n.Labels()
+		l.Principal += "x"
+		n.SetLabels(l)
 		if n.Sum() == r.Sum() {
 			t.Fatal("the principal counts")
 		}
@@ -109,7 +108,6 @@ func TestPruneOps_window(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := testNow
 		rec := &Record{ID: "s", TTL: time.Hour}
-		rec.countAll()
 		var all []Op
 		steps := rapid.IntRange(1, 60).Draw(t, "steps")
 		burst := rapid.SampledFrom([]int{1, 1, 8, 40}).Draw(t, "burst")

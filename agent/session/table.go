@@ -346,7 +346,7 @@ func (s *slotTable) count(t *Table, e *Entry, by int) {
 		t.usage[e.pool].count(e, by)
 		t.memory += int64(by) * int64(e.memory)
 	}
-	t.bytes += int64(by * e.Rec.size)
+	t.bytes += int64(by * e.Rec.Size())
 }
 
 func (s *slotTable) listOf(e *Entry) *useList {
@@ -470,11 +470,11 @@ func (t *Table) PruneOps(h ring.Slot, now int64) {
 
 func (e *Entry) pruneOps(now int64) {
 	if ops := pruneOps(nil, e.Rec.Ops, now, 0, 0); len(ops) < len(e.Rec.Ops) {
-		n := *e.Rec
-		n.Ops, n.filter = ops, nil
-		if len(n.Attrs) == 1 { // it may be in one piece of memory with the operations
-			n.Attrs = new(attrRoom).set(*n.Attrs[0])
+		if a := e.Rec.Attrs.one; a != nil { // it may be in one piece of memory with the operations
+			e.Rec = e.Rec.withOnly(*a, 0)
+		} else {
+			e.Rec = new(*e.Rec)
 		}
-		e.Rec = &n
+		e.Rec.Ops, e.Rec.filter = ops, nil
 	}
 }

@@ -15,7 +15,7 @@ func TestDefaults_memoryOfSessions(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := loaded.Runtime
-	for text, want := range map[string]int64{cfg.Session.MaxMemory: load.Memory() / 4, "10%": load.Memory() / 10, "64MiB": 64 << 20} {
+	for text, want := range map[config.MemoryLimit]int64{cfg.Session.MaxMemory: load.Memory() / 4, "10%": load.Memory() / 10, "64MiB": 64 << 20} {
 		cfg.Session.MaxMemory = text
 		if got := defaults(cfg).MaxMemory; got < want*99/100 || got > want {
 			t.Errorf("%s: %d bytes, want %d", text, got, want)

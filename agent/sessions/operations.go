@@ -175,33 +175,6 @@ func (s *Sessions) List(ctx context.Context, f session.Filter) ([]session.Summar
 
 var errMoving = fault.New(fault.ErrUnavailable, errors.New("some sessions are moving to another member; try again"))
 
-// Scan lists the sessions of some slots from f.From on: at least f.Limit, if there are so many.
-// next is the slot to go on from, or 0 if these were the last ones. A store outside of the members
-// lists all at once.
-func (s *Sessions) Scan(ctx context.Context, f session.Filter) (list []session.Summary, next ring.Slot, err error) {
-	if s.Backend != nil {
-		f.Limit = 0
-		list, err = s.listBackend(ctx, f)
-		return list, 0, err
-	}
-	f.BySlot = true
-	for range listTries {
-		pages, err := s.listOwned(ctx, f)
-		if err != nil {
-			return nil, 0, err
-		}
-		if all, end := join(pages, f.From); end > f.From {
-			return merge(all, 0), end % ring.Slots, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil, 0, ctx.Err()
-		case <-time.After(listPause):
-		}
-	}
-	return nil, 0, errMoving
-}
-
 // join returns the sessions in the slots from one to the first that no page has.
 func join(pages []session.Page, from ring.Slot) (all []session.Summary, end ring.Slot) {
 	var listed [ring.Slots]bool
@@ -247,7 +220,7 @@ func (s *Sessions) listOwned(ctx context.Context, f session.Filter) ([]session.P
 		return nil, err
 	}
 	owners := map[member.Number]bool{}
-	for h := range t.Slots {
+	for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
 		owners[t.Slots[h].Owner] = true
 	}
 	pages := make([]session.Page, len(t.Members))

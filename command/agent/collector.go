@@ -52,15 +52,16 @@ func (c *collector) collected() {
 func percentFor(allocated uint64, in time.Duration, scan, live uint64) int {
 	live = max(live, 4<<20) // Go treats smaller heaps like this one
 	garbage := float64(allocated) / max(in, time.Millisecond).Seconds() * float64(scan) / maxScan
-	return max(100, int(100*min(garbage, float64(live+maxGarbage))/float64(live)))
+	least := min(live, max(live/4, maxGarbage)) // a large heap that is seldom written need not double
+	return int(100 * max(float64(least), min(garbage, float64(live+maxGarbage))) / float64(live))
 }
 
 // Go itself returns memory to the system for minutes after it was needed. What a crowd of new clients leaves, such
 // as TLS handshakes, is returned at the first quiet look instead.
 const (
 	lookEvery   = 3 * time.Second
-	quiet       = 3 << 20 // bytes allocated between two looks, at most
-	worthGiving = 8 << 20 // bytes, at least
+	quiet       = 3 << 20 // bytes allocated between two looks, at most, for a small heap
+	worthGiving = 8 << 20 // bytes, at least, for a small heap
 )
 
 // releaser returns memory to the system.
@@ -78,7 +79,7 @@ func (r *releaser) look() {
 	}
 	metrics.Read(heap)
 	allocated, live, objects, free := heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64(), heap[3].Value.Uint64()
-	if allocated-r.allocated <= quiet && objects+free > live+max(worthGiving, live/4) {
+	if allocated-r.allocated <= max(quiet, live/64) && objects+free > live+max(worthGiving, live/16) {
 		debug.FreeOSMemory()
 	}
 	r.allocated = allocated

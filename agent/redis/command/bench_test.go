@@ -24,7 +24,13 @@ func benchmark(b *testing.B, rec *session.Record, words ...string) {
 
 func record(group, name string) *session.Record {
 	value := bytes.Repeat([]byte("x"), 1000)
-	return &session.Record{Type: command.Type(group), TTL: time.Minute, Attrs: []*session.Attr{session.NewAttr(name, value, "", false, session.Stamp{})}}
+	return keyOf(command.Type(group), session.NewAttr(name, value, "", false, session.Stamp{}))
+}
+
+func keyOf(t command.Type, attrs ...*session.Attr) *session.Record {
+	rec := &session.Record{TTL: time.Minute, Attrs: session.NewAttrs(attrs...)}
+	rec.SetLabels(session.Labels{Type: t})
+	return rec
 }
 
 func BenchmarkRun_get(b *testing.B) { benchmark(b, record("string", "value"), "GET", "session") }

@@ -26,8 +26,7 @@ func FuzzRun(f *testing.F) {
 		return session.NewAttr(name, []byte(value), "", false, session.Stamp{})
 	}
 	records := []*session.Record{
-		nil, {Type: "string", TTL: time.Minute, Attrs: []*session.Attr{attr("value", "5")}},
-		{Type: "hash", Attrs: []*session.Attr{attr("a", "5"), attr("b", "x\r\n")}}, {Type: "set", Attrs: []*session.Attr{attr("a", "")}},
+		nil, keyOf("string", attr("value", "5")), keyOf("hash", attr("a", "5"), attr("b", "x\r\n")), keyOf("set", attr("a", "")),
 	}
 	f.Fuzz(func(t *testing.T, text []byte, which uint8) {
 		args := command.Resolve(bytes.Split(text, []byte(" ")))

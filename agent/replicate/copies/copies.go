@@ -67,7 +67,7 @@ func (c *Copies) Store(h ring.Slot, u *session.Update, fromOwner bool) bool {
 	if u.Full == nil {
 		c.Clock.See(u.Set)
 	} else {
-		c.Clock.See(u.Full.Attrs)
+		c.Clock.See(u.Full.Attrs.List())
 	}
 	if merges && rec != nil && u.Full != nil {
 		c.merge(h, e, u, fromOwner)

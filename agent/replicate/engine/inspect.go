@@ -14,13 +14,13 @@ import (
 
 func matches(f session.Filter, r *session.Record) bool {
 	return strings.HasPrefix(string(r.ID), f.Prefix) && (f.After == "" || string(r.ID) > f.After) &&
-		(f.Group == "" || r.Label() == f.Group) && (f.Principal == "" || r.Principal == f.Principal)
+		(f.Group == "" || r.Label() == f.Group) && (f.Principal == "" || r.Labels().Principal == f.Principal)
 }
 
 // Owned lists the living sessions that this member serves, sorted by id. Records with
 // named ids are not listed: they are not sessions of users.
 func (e *Engine) Owned(f session.Filter) (out session.Page) {
-	for h := f.From; h < ring.Slots; h++ {
+	for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
 		e.addOwned(&out, h, f) // one slot at a time, so that others get the lock
 		switch full := f.Limit > 0 && len(out.Sessions) >= f.Limit; {
 		case full && f.BySlot:
@@ -43,12 +43,11 @@ func (e *Engine) addOwned(out *session.Page, h ring.Slot, f session.Filter) {
 		}
 		out.Slots = append(out.Slots, h)
 		now := e.begin().Mono
-		n.Records.Each(h, func(x *session.Entry) bool {
+		n.Records.EachBetween(h, f.Start, f.Until(), func(x *session.Entry) {
 			r := x.Rec
 			if at, ends := x.Ends(); !r.Dead && (!r.ID.Named() || r.ID.IsKey()) && (!ends || at > now) && matches(f, r) {
 				out.Sessions = append(out.Sessions, r.Summary())
 			}
-			return true
 		})
 	})
 }

@@ -33,7 +33,7 @@ func (s *State) ToBackend(generation uint64, u *session.Update) *backend.Session
 	}
 	now := s.WallTime()
 	return &backend.Session{
-		ID: rec.ID, Version: BackendVersion(generation, rec), Dead: rec.Dead, Group: rec.Label(), Principal: rec.Principal, Size: rec.Size(),
+		ID: rec.ID, Version: BackendVersion(generation, rec), Dead: rec.Dead, Group: rec.Label(), Principal: rec.Labels().Principal, Size: rec.Size(),
 		Saved: now, Deadline: now.Add(left), Data: session.AppendUpdate(make([]byte, 0, rec.Size()+256), u, s.Now.Mono),
 	}
 }

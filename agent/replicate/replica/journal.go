@@ -206,7 +206,9 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	if err != nil {
 		return fmt.Errorf("%w: a change is not based on the record before it: %w", ErrJournal, err)
 	}
-	l.Clock.See(next.Attrs)
+	if l.Clock.See(u.Set); u.Full != nil {
+		l.Clock.See(next.Attrs.List())
+	}
 	l.Detached.Count = max(l.Detached.Count, next.Gen.Detach)
 	left := u.Left
 	if left > 0 {

@@ -151,7 +151,7 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 }
 
 func (t *Takeovers) addRecord(h ring.Slot, d *difference, u *session.Update) {
-	t.Clock.See(u.Full.Attrs)
+	t.Clock.See(u.Full.Attrs.List())
 	d.age, d.left = max(d.age, u.Age), max(d.left, u.Left)
 	if t.Merges(h, d.id) {
 		merged, conflicts := session.Merge(d.latest, u.Full)

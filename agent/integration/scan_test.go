@@ -1,0 +1,42 @@
+package agent_test
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// Among many keys, pages have about the size that was asked for, and any agent continues a scan.
+func TestScan_pagesAreSmallerThanSlots(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		const keys = 4000
+		members := agenttest.NewCluster(t, 3).Members()
+		for i := range keys {
+			key := []byte(strconv.Itoa(i))
+			set := &session.Request{Kind: session.Run, ID: session.KeyID(0, key), Commands: [][][]byte{{[]byte("SET"), key, {}}}}
+			if r := members[0].Agent.Sessions.Do(t.Context(), set); r.Status != session.OK {
+				t.Fatalf("%+v", r)
+			}
+		}
+		found, withinSlot := map[session.ID]bool{}, false
+		f := session.Filter{Prefix: "key:0:", Limit: 30}
+		for page := 0; page == 0 || f.Start != 0; page++ {
+			list, next, err := members[page%3].Agent.Sessions.Scan(t.Context(), f)
+			if err != nil || len(list) > 3*f.Limit || page > keys {
+				t.Fatalf("page %d has %d keys: %v", page, len(list), err)
+			}
+			for _, x := range list {
+				if found[x.ID] {
+					t.Errorf("%s comes twice", x.ID)
+				}
+				found[x.ID] = true
+			}
+			f.Start, withinSlot = session.PositionAt(next.Cursor()), withinSlot || next%session.Buckets != 0
+		}
+		if len(found) != keys || !withinSlot {
+			t.Errorf("%d of %d keys; a page ended within a slot: %t", len(found), keys, withinSlot)
+		}
+	})
+}

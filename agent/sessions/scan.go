@@ -1,0 +1,60 @@
+package sessions
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// fewSessions can be examined in about the time that it takes to ask a member.
+const fewSessions = 2048
+
+// Scan lists the matching sessions among roughly f.Limit from f.Start on. next is the position to
+// go on from, or 0 after the last. A store outside of the members lists all at once.
+func (s *Sessions) Scan(ctx context.Context, f session.Filter) (list []session.Summary, next session.Position, err error) {
+	if s.Backend != nil {
+		f.Limit = 0
+		list, err = s.listBackend(ctx, f)
+		return list, 0, err
+	}
+	list, next, err = s.scan(ctx, f, f.Limit)
+	if err == nil && len(list) == 0 && next != 0 { // a rare pattern: save the client some empty pages
+		f.Start = next
+		return s.scan(ctx, f, fewSessions)
+	}
+	return list, next, err
+}
+
+// scan examines about count sessions, assuming that all slots are as full as those of this member.
+func (s *Sessions) scan(ctx context.Context, f session.Filter, count int) ([]session.Summary, session.Position, error) {
+	f.BySlot, f.From, f.End = true, f.Start.Slot(), session.Positions
+	if own := s.Figures(); own.Open > 0 && count > 0 {
+		perPosition := float64(own.Owned) / float64(own.Open*session.Buckets)
+		if perPosition*float64(session.Positions) > fewSessions {
+			f.End = min(f.End, f.Start+1+session.Position(float64(count)/perPosition))
+		}
+	}
+	for range listTries {
+		pages, err := s.listOwned(ctx, f)
+		if err != nil {
+			return nil, 0, err
+		}
+		if all, listed := join(pages, f.From); listed > f.From {
+			end := min(f.End, session.PositionOf(listed, 0))
+			all = slices.DeleteFunc(all, func(x session.Summary) bool { // agents of Protocol2 list whole slots
+				h, _ := x.ID.Slot()
+				p := session.PositionOf(h, session.Bucket(x.ID))
+				return p < f.Start || p >= end
+			})
+			return merge(all, 0), end % session.Positions, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, 0, ctx.Err()
+		case <-time.After(listPause):
+		}
+	}
+	return nil, 0, errMoving
+}

@@ -1,0 +1,84 @@
+package sessions_test
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	redigo "github.com/gomodule/redigo/redis"
+
+	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/report"
+)
+
+// BenchmarkKeys measures how costs grow with the number of keys and the size of a set. It is
+// `make bench-keys`.
+func BenchmarkKeys(b *testing.B) {
+	if os.Getenv("ROUNDS") == "" {
+		b.Skip("make bench-keys runs this")
+	}
+	rondel := startAgents(b, os.Args[0], "", "")
+	ours := measureKeys(b, rondel.procs[0].redis, rondel.pids())
+	redis := startRedis(b, false)
+	theirs := measureKeys(b, redis.lines[0].conn.RemoteAddr().String(), redis.pids())
+	table := report.Header("case", "Rondel", "Redis", "ratio")
+	for i, row := range ours {
+		table += report.Row(row.name, row.value, theirs[i].value, report.Ratio(row.value, theirs[i].value))
+	}
+	publish(b, "keys", table, redisVersion())
+}
+
+type keysRow struct{ name, value string }
+
+func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
+	must := func(err error) {
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	c, err := redigo.Dial("tcp", addr)
+	must(err)
+	defer func() { must(c.Close()) }()
+	add := func(format string, n int, value float64) {
+		rows = append(rows, keysRow{fmt.Sprintf(format, report.Count(float64(n))), report.Decimal(value)})
+	}
+	// pipeline sends commands 100 at a time, and returns the servers' CPU time for one in µs.
+	pipeline := func(from, to int, name string, args func(i int) []any) float64 {
+		before := cpuOf(b, pids)
+		for i := from; i < to; i++ {
+			must(c.Send(name, args(i)...))
+			if i%100 == 99 {
+				_, err := c.Do("PING") // it reports the first error of all
+				must(err)
+			}
+		}
+		return float64((cpuOf(b, pids) - before).Microseconds()) / float64(to-from)
+	}
+	empty, err := peers.RSS(pids)
+	must(err)
+	value, keys := text(500), 0
+	for _, n := range []int{100_000, 1_000_000} {
+		set := func(i int) []any { return []any{fmt.Sprintf("key:%012d", i%n), value, "EX", 3600} }
+		pipeline(keys, n, "SET", set)
+		if keys = n; n == 1_000_000 {
+			<-time.After(10 * time.Second)
+			full, err := peers.RSS(pids)
+			must(err)
+			add("RSS for each replica of %s keys, bytes", n, float64(full-empty)/float64(n*len(pids)))
+		}
+		add("CPU time of `SET`, %s keys, µs", n, pipeline(0, 500_000, "SET", func(i int) []any { return set(i * 2003) }))
+		const pages = 500
+		began, cursor := time.Now(), any(0)
+		for range pages {
+			page, err := redigo.Values(c.Do("SCAN", cursor, "COUNT", 100))
+			must(err)
+			cursor = page[0]
+		}
+		add("latency of `SCAN … COUNT 100`, %s keys, µs", n, float64(time.Since(began).Microseconds())/pages)
+	}
+	for _, n := range []int{1000, 50_000} {
+		add("CPU time of `SADD`, up to %s members, µs", n, pipeline(0, 50_000, "SADD", func(i int) []any { return []any{fmt.Sprint(n, ":", i/n), fmt.Sprint("m", i)} }))
+	}
+	return rows
+}

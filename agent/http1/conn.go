@@ -22,6 +22,9 @@ type Limits struct {
 // it and one may write; any may set deadlines.
 type Conn struct {
 	net.Conn
+	// Expires is when a pool stops using the connection for new requests. Zero means never.
+	Expires time.Time
+
 	buf  []byte
 	r, w int // buf[r:w] is unconsumed
 	held int // buf[:held] ends with the last head; it is valid until the next ReadHead or Release

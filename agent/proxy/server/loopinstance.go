@@ -67,6 +67,7 @@ func (l *loop) borrow(t *upstream.Target, now time.Time, most time.Duration) *lo
 	}
 	u := &loopInstance{Socket: netloop.Socket{FD: fd}, loop: l, idle: t.Idle(l.index), open: true}
 	u.hc = http1.NewUnbuffered(u, loopBuffer)
+	u.hc.Expires = hc.Expires
 	var err error
 	if u.At, err = l.Add(fd, u); err != nil {
 		u.Close()

@@ -20,6 +20,7 @@ const ReceiveBuffer = 16 << 10
 type Pool struct {
 	dial    dialer // bounded in time by itself
 	maxIdle func() int
+	ages    bool // its connections expire, see nameAge
 
 	count  atomic.Int64 // idle connections of all stacks
 	closed atomic.Bool
@@ -82,7 +83,11 @@ func (p *Pool) Dial(home http2.EventLoop, fresh bool) (*http1.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return http1.NewConn(nc, ReceiveBuffer), nil
+	c := http1.NewConn(nc, ReceiveBuffer)
+	if p.ages {
+		c.Expires = time.Now().Add(nameAge)
+	}
+	return c, nil
 }
 
 // Put returns a connection whose last response is complete, or closes it.
@@ -145,9 +150,15 @@ type idleConn struct {
 	login uint64 // see PutFor
 }
 
-// Get removes and returns the last used connection, unless it was idle for longer than most.
+// Get removes and returns the last used connection, unless it was idle for longer than most. It
+// closes those that are too old.
 func (s *Stack) Get(now time.Time, most time.Duration) *http1.Conn {
 	n := len(s.list)
+	for ; n > 0 && isTooOld(s.list[n-1].Conn, now); n-- {
+		old := s.list[n-1].Conn
+		s.cut(n-1, n)
+		old.Close()
+	}
 	if n == 0 || now.Sub(s.list[n-1].since) > most {
 		return nil
 	}

@@ -18,6 +18,8 @@ const (
 	HTTPS = "https" // HTTP/1.1 over TLS
 	H2    = "h2"    // HTTP/2 over TLS
 	H2C   = "h2c"   // HTTP/2 without TLS
+
+	FastCGI = "fastcgi" // see package fastcgi
 )
 
 // Key identifies an instance for its connections. With another address or protocol it is
@@ -33,7 +35,9 @@ type Key struct {
 }
 
 // Plain reports whether event loops can carry the instance's connections.
-func (k *Key) Plain() bool { return k.SendProxy == "" && !k.Tunnel && k.Protocol != HTTPS }
+func (k *Key) Plain() bool {
+	return k.SendProxy == "" && !k.Tunnel && k.Protocol != HTTPS && k.Protocol != FastCGI
+}
 
 // Settings are the settings for connections to an instance.
 type Settings struct {
@@ -68,8 +72,9 @@ type Target struct {
 	Key
 	opt      Options
 	settings atomic.Pointer[Settings]
-	shared   Pools   // for all clients, unless the instance gets PROXY protocol headers
-	clients  clients // if it does, and for clients that are pinned to it
+	shared   Pools     // for all clients, unless the instance gets PROXY protocol headers
+	clients  clients   // if it does, and for clients that are pinned to it
+	renewed  time.Time // see renewStreams
 
 	alive context.Context // ends when the instance's member fails
 	fail  context.CancelFunc
@@ -77,7 +82,7 @@ type Target struct {
 
 // New returns a Target without any connection.
 func New(k Key, s Settings, opt Options) *Target {
-	t := &Target{Key: k, opt: opt}
+	t := &Target{Key: k, opt: opt, renewed: time.Now()}
 	t.alive, t.fail = context.WithCancel(context.Background())
 	t.Set(s)
 	t.shared = t.newPools(nil)
@@ -107,6 +112,7 @@ func (t *Target) Idle(loop int) *Stack { return t.shared.Requests.Loop(loop) }
 
 // Sweep closes connections that were idle for too long.
 func (t *Target) Sweep(now time.Time) {
+	t.renewStreams(now)
 	idle := t.settings.Load().Idle
 	for _, p := range t.all() {
 		p.each(func(p *Pool) { p.Sweep(now, idle) })
@@ -163,6 +169,7 @@ func (t *Target) newPools(c *Client) Pools {
 	}
 	pool := func(dial dialer) *Pool { return newPool(dial, maxIdle, t.opt.Loops) }
 	http1 := pool(func(http2.EventLoop, bool) (net.Conn, error) { return t.dial(c, "http/1.1") })
+	http1.ages = t.hasName()
 	if t.Protocol != H2 && t.Protocol != H2C {
 		return Pools{Requests: http1}
 	}

@@ -92,7 +92,7 @@ type ServiceRegistration struct {
 	Weight  *int   `json:"Weight,omitempty" opt:"weight" default:"100" rule:"0..65535"` // 0: no new clients
 	Backup  bool   `json:"Backup,omitempty" opt:"backup"`
 
-	Protocol       string   `json:"Protocol,omitempty" opt:"protocol" default:"http1" rule:"http1|https|h2|h2c"`
+	Protocol       string   `json:"Protocol,omitempty" opt:"protocol" default:"http1" rule:"http1|https|h2|h2c|fastcgi"`
 	SendProxy      string   `json:"SendProxy,omitempty" opt:"send_proxy" rule:"|v1|v2"`               // connections to it begin with a PROXY header
 	MaxConnections int      `json:"MaxConnections,omitempty" opt:"max_connections" rule:"0..1000000"` // requests that each proxy sends it at a time; 0: no limit
 	SlowStart      Duration `json:"SlowStart,omitempty" opt:"slow_start" rule:"0s..1h"`               // time in which its weight grows after it has become healthy

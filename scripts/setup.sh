@@ -33,6 +33,8 @@ missing() {
 	installed nginx /usr/sbin/nginx || echo nginx-light
 	command -v prometheus >/dev/null || echo prometheus
 	command -v redis-server >/dev/null || echo redis-server
+	installed php-fpm /usr/sbin/php-fpm* || echo php-fpm
+	installed nginx /usr/sbin/nginx || echo nginx
 	installed postgres /usr/lib/postgresql/*/bin/postgres || echo postgresql
 	installed mariadbd /usr/sbin/mariadbd || echo mariadb-server-core mariadb-client-core
 }

@@ -99,6 +99,9 @@ func Normalize(r api.ServiceRegistration, path string, report option.Report) api
 	if r.SendProxy != "" && (r.Protocol == H2 || r.Protocol == H2C) {
 		report(at("send_proxy"), r.SendProxy, `needs protocol = "http1" or "https": a connection of `+r.Protocol+" carries many clients")
 	}
+	if r.SendProxy != "" && r.Protocol == FastCGI {
+		report(at("send_proxy"), r.SendProxy, `needs protocol = "http1" or "https": FastCGI has the client's address in REMOTE_ADDR`)
+	}
 	if len(r.Tags) > maxTags {
 		report(at("tags"), len(r.Tags), fmt.Sprintf("must be %d at most", maxTags))
 	}

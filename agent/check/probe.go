@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"syscall"
@@ -45,9 +46,16 @@ const (
 
 // Target is the instance that is checked.
 type Target struct {
-	Addr     string // HOST:PORT, or the path of a unix socket
-	Protocol string // http1, https, h2 or h2c
-	Preface  string // first bytes of each connection, before TLS
+	Addr     string  // HOST:PORT, or the path of a unix socket
+	Protocol string  // http1, https, h2 or h2c
+	Preface  string  // first bytes of each connection, before TLS
+	Gateway  Gateway // nil: it speaks HTTP itself
+}
+
+// Gateway lets an HTTP check reach an instance of another protocol. Its values are comparable.
+type Gateway interface {
+	// Open returns a connection over nc that takes a preface and then the request for a URL.
+	Open(nc net.Conn, u *url.URL) (conn net.Conn, preface string)
 }
 
 // probe is one check with its target. HTTP is a URL and TCP a full address.
@@ -55,6 +63,7 @@ type Target struct {
 type probe struct {
 	api.ServiceCheck
 	protocol, preface string
+	gateway           Gateway
 	socket            string // to connect to, instead of the URL's host
 }
 
@@ -82,7 +91,7 @@ func newProbe(c api.ServiceCheck, at Target) probe {
 		p.TCP = addr
 	}
 	if addr == at.Addr {
-		p.protocol, p.preface = at.Protocol, at.Preface
+		p.protocol, p.preface, p.gateway = at.Protocol, at.Preface, at.Gateway
 	}
 	return p
 }
@@ -143,6 +152,10 @@ func (p probe) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	conn, err := endpoint.DialWith(ctx, &net.Dialer{}, addr)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		err = errors.New("connection refused: no application listens on " + addr)
+	}
+	if err == nil && p.gateway != nil && p.HTTP != "" {
+		u, _ := url.Parse(p.HTTP) // newProbe has built it
+		conn, p.preface = p.gateway.Open(conn, u)
 	}
 	if err != nil || p.preface == "" {
 		return conn, err

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -48,11 +49,28 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 func checkServices(l *loader, r Runtime) {
 	services := map[string]bool{}
 	for _, s := range r.Services {
+		if s.Protocol == catalog.FastCGI && !services[s.Name] {
+			checkScriptRoots(l, r.Routes, s.Name)
+		}
 		services[s.Name] = true
 	}
 	for _, route := range r.Routes {
 		if route.NeedsService() && !services[route.Service] && len(services) > 0 {
 			l.warn("route."+route.Name+".service", route.Service, "is not the name of a service in this configuration: requests get 503 unless another agent or the API registers it")
+		}
+	}
+}
+
+// checkScriptRoots reports routes to a FastCGI service that do not say where its scripts are.
+func checkScriptRoots(l *loader, routes []route.Route, service string) {
+	const rule = `leads to a FastCGI service, so it needs the directory of the scripts, as in files { root = "/srv/shop/public" }`
+	for _, r := range routes {
+		switch at := "route." + r.Name; {
+		case r.Service != service || r.Files.Root != "" || !r.NeedsService():
+		case l.isSet(at):
+			l.fail(at, nil, rule)
+		default: // the default route, which an entry of the cluster may replace
+			l.warn(at, nil, rule+"; write it here, or for all machines with `rondel config write`")
 		}
 	}
 }

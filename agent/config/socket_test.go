@@ -16,3 +16,10 @@ func TestLoad_socket(t *testing.T) {
 		t.Errorf("%v is missing in %+v", want, r.Services)
 	}
 }
+
+func TestLoad_fastCGINeedsFiles(t *testing.T) {
+	t.Parallel()
+	const service = "service \"shop\" {\n socket = \"/run/php.sock\"\n protocol = \"fastcgi\"\n}\n"
+	wantProblem(t, service+`route "shop" {}`, "needs the directory of the scripts")
+	wantProblem(t, service+"route \"shop\" {\n files { root = \"/srv\" }\n}", "")
+}

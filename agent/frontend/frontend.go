@@ -131,6 +131,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: challenges, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
+		SpoolDir: o.Config.Node.DataDir,
 	})
 	if err != nil {
 		return nil, err

@@ -21,6 +21,7 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/server"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 	"github.com/rondel-project/rondel/agent/trace"
 )
@@ -42,6 +43,7 @@ type Options struct {
 	Access     *accesslog.Log
 	Trace      *trace.Tracer // nil: requests are not traced
 	Loops      int           // event loops that carry plain requests and tunnels; 0: as many as fit the machine, -1: none
+	SpoolDir   string        // for the files of buffered bodies; "": the system's temporary directory
 	Log        hclog.Logger
 }
 
@@ -132,7 +134,7 @@ func New(opt Options) (*Proxy, error) {
 	}
 	p.unrouted = p.observe.Route("")
 	p.server = server.New(server.Options{
-		Options: forward.Options{Policy: p.newExchange, Unrouted: p.unrouted, Access: opt.Access, Trace: opt.Trace, Log: p.log},
+		Options: forward.Options{Policy: p.newExchange, Unrouted: p.unrouted, Access: opt.Access, Trace: opt.Trace, Spool: &spool.Store{Dir: opt.SpoolDir}, Log: p.log},
 		Config:  p.config, Loops: opt.Loops,
 	})
 	p.resolver = affinity.NewResolver(opt.Sessions, opt.Bindings, p.server.Go)

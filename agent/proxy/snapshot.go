@@ -54,6 +54,7 @@ type routeEntry struct {
 	observer forward.Observer
 	cookies  []string      // the proxy's own that clients may bring
 	targets  route.Targets // of a route that redirects
+	fastCGI  bool          // an instance speaks it
 
 	state      *routeState
 	headers    header.Rules
@@ -106,6 +107,7 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 		rt := &routeEntry{Route: r, observer: state.observer, cookies: r.Cookies(s.cfg.Routes), targets: r.Targets(p.self, p.members)}
 		rt.Inherit(&s.cfg)
 		rt.prepareSteps(&s.cfg, state, len(byService[r.Service]))
+		rt.fastCGI = slices.ContainsFunc(byService[r.Service], func(i *balance.Instance) bool { return i.Protocol == upstream.FastCGI })
 		rt.Candidates = balance.NewCandidates(&rt.Route, p.services[r.Service], &state.Rotation, byService[r.Service])
 		s.routes, own[n] = append(s.routes, rt), rt.targets.Host()
 		if name := r.Sticky.LearnQuery; name != "" && !slices.Contains(s.secrets, name) {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 )
 
@@ -53,7 +54,7 @@ func (x *exchange) Serve() (keep bool) {
 func (x *exchange) Prepare() bool {
 	return !x.isLocal() && x.match() && len(x.guards) == 0 &&
 		x.rt.allows(&x.Origin) && x.rt.Respond.Status == 0 && x.stripPrefix() == proceed && x.fileName() == "" &&
-		x.rt.hasService && !x.IsTooLarge() && x.findSession(false) && !x.mayRedirect() &&
+		x.rt.hasService && x.rt.Buffer == 0 && !x.rt.fastCGI && !x.IsTooLarge() && x.findSession(false) && !x.mayRedirect() &&
 		x.rt.take(&x.Origin) == 0
 }
 
@@ -88,5 +89,5 @@ func (x *exchange) callService() verdict {
 			return answered(keep)
 		}
 	}
-	return answered(x.Forward())
+	return answered(forward.BufferBody(x.Exchange, x.rt.fastCGI) && x.Forward())
 }

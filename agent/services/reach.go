@@ -10,6 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/tunnel"
 	"github.com/rondel-project/rondel/api"
 )
@@ -23,7 +24,11 @@ func (s *Services) dialLocal(ctx context.Context, instance string) (net.Conn, er
 	if err != nil || !i.OnLoopback() && !i.NeedsOwnAgent() {
 		return nil, tunnel.ErrUnknown
 	}
-	return endpoint.Dial(ctx, i.Addr())
+	nc, err := endpoint.Dial(ctx, i.Addr())
+	if err == nil && i.Protocol == catalog.FastCGI {
+		nc = fastcgi.NewConn(nc, instance, s.log)
+	}
+	return nc, err
 }
 
 // mayRegister rejects what only the configuration file may define.

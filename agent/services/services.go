@@ -182,6 +182,9 @@ func (s *Services) place(r api.ServiceRegistration) catalog.Instance {
 // target returns an instance as its checks reach it.
 func (s *Services) target(r api.ServiceRegistration) check.Target {
 	t := check.Target{Addr: s.place(r).Addr(), Protocol: r.Protocol}
+	if r.Protocol == catalog.FastCGI {
+		t.Gateway = gateway{s, r.Name}
+	}
 	// The agent sends checks itself, and its header says so instead of naming a client.
 	switch r.SendProxy {
 	case "v1":

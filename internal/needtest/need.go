@@ -59,6 +59,9 @@ func Find(name string) (string, error) {
 			return path, nil
 		}
 	}
+	if versions, _ := filepath.Glob("/usr/sbin/" + name + "[0-9].*"); len(versions) > 0 { // as php-fpm8.2
+		return versions[len(versions)-1], nil
+	}
 	return "", err
 }
 

@@ -251,6 +251,7 @@ proxy {
     request_head           = "128KiB"
     response_head          = "512KiB"
     request_body           = "10MiB"
+    buffer                 = "2GiB"
     min_rate               = "100B"
     connections            = 10000
     connections_per_client = 100

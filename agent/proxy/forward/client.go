@@ -10,9 +10,11 @@ import (
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/proxy/compress"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 	"github.com/rondel-project/rondel/agent/trace"
 )
@@ -28,6 +30,7 @@ type Options struct {
 	Unrouted Observer               // of requests that could not be read
 	Access   *accesslog.Log         // nil: there is none
 	Trace    *trace.Tracer          // nil: requests are not traced
+	Spool    *spool.Store           // for buffered bodies
 	Log      hclog.Logger
 }
 
@@ -38,9 +41,10 @@ type Forwarder struct {
 	Stopping  atomic.Bool   // connections end with their present request
 	Buffers   sync.Pool     // of *[]byte, for large bodies
 
-	date     http1.DateCache
-	encoders compress.Encoders
-	requests [len(versions)]atomic.Uint64 // by the client's version of HTTP
+	spoolFull throttle.Log
+	date      http1.DateCache
+	encoders  compress.Encoders
+	requests  [len(versions)]atomic.Uint64 // by the client's version of HTTP
 }
 
 // New returns a Forwarder.

@@ -17,6 +17,7 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 	"github.com/rondel-project/rondel/agent/trace"
 )
@@ -62,12 +63,13 @@ type Exchange struct {
 	try
 	since     time.Time // Retry.Within counts from then on
 	body      http1.Body
-	replay    []byte // what was taken of the body
-	truncated bool   // more of the body was taken than replay holds
-	committed bool   // a part of a response was sent: no retry is possible
-	continued bool   // a 100 was sent
-	holding   bool   // a response is kept until another instance is connected
-	switched  bool   // both sides have switched protocols: a tunnel follows
+	stored    *spool.Buffer // the whole body, if BufferBody has read it
+	replay    []byte        // what was taken of the body
+	truncated bool          // more of the body was taken than replay holds
+	committed bool          // a part of a response was sent: no retry is possible
+	continued bool          // a 100 was sent
+	holding   bool          // a response is kept until another instance is connected
+	switched  bool          // both sides have switched protocols: a tunnel follows
 	flow      flow
 
 	status  int  // of the response that is being sent; 0: none
@@ -200,7 +202,9 @@ func (x *Exchange) dial(t *upstream.Target, fresh bool) error {
 		return nil
 	}
 	var err error
-	x.up, err = x.pool.Dial(x.c.Carrier.EventLoop(), fresh)
+	if x.up, err = x.pool.Dial(x.c.Carrier.EventLoop(), fresh); err == nil {
+		x.translate(x.c, t)
+	}
 	if x.notes.logged {
 		x.notes.dialed += time.Since(now)
 	}
@@ -312,6 +316,10 @@ func (x *Exchange) Abandon() {
 	if x.up != nil {
 		x.release(false)
 	}
+	if x.flow.queue != nil {
+		x.c.In.Abort()
+		_ = x.flow.drain() // ends its goroutine
+	}
 	if x.Observer != nil && !x.counted {
 		x.End = accesslog.EndPanic
 		x.Finish()
@@ -334,7 +342,11 @@ func (x *Exchange) send() outcome {
 func (x *Exchange) compose() bool {
 	c := x.c
 	x.expects = x.Request.Expect && !x.continued && len(x.replay) == 0
-	out := x.appendRequest(c.Out[:0])
+	out := c.Out[:0]
+	if x.instance.Target().Protocol == upstream.FastCGI {
+		out = appendCall(out, x)
+	}
+	out = x.appendRequest(out)
 	out = append(out, x.replay...)
 	if !x.body.Done() && !x.expects && c.In.Buffered() > 0 {
 		piece, _, err := x.readBody(nil)
@@ -364,7 +376,7 @@ func (x *Exchange) awaitAfter(err error, sent time.Time) outcome {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return timedOut
-	case err == nil && !x.body.Done() && !x.expects:
+	case err == nil && (!x.body.Done() && !x.expects || x.stored != nil):
 		startUpload(x, true)
 	}
 	return x.await(sent)

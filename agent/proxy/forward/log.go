@@ -44,6 +44,7 @@ func (x *Exchange) Finish() (keep bool) {
 		return false
 	}
 	x.replay = x.c.forget(x.replay)
+	x.stored.Free()
 	x.observe()
 	x.Observer.Passed(x.c.In.Consumed()-x.notes.inFrom, x.c.In.Sent()-x.notes.outFrom)
 	if x.Queued > 0 {

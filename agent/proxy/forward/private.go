@@ -61,7 +61,7 @@ func releaseAndSend(x *Exchange, last []byte) Progress {
 	last = bytes.Clone(last) // it may lie in the connection's buffer
 	x.Step(nil)              // ends the try
 	x.status = x.Response.Status
-	if _, err := x.c.In.Write(last); err != nil {
+	if err := x.flow.write(x.c.In, last); err != nil {
 		x.lostClient(err)
 		x.flow.keep = false
 	}

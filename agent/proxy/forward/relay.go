@@ -10,6 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/compress"
 	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 
@@ -20,6 +21,8 @@ type flow struct {
 	chunk    bool              // its body is chunked here
 	keep     bool              // the client connection can carry another request
 	reusable bool              // so can the one to the instance
+	queue    *spool.Queue      // writes to the client; nil: the response is not buffered
+	written  int               // bytes that were written or queued
 	failure  error             // that ends the body
 }
 
@@ -55,8 +58,16 @@ func (x *Exchange) relay() (keep bool) {
 	x.respond()
 	x.policy.AwaitBinding()
 	c.In.WriteWithin(time.Now(), x.Config.Timeouts.Body)
-	p := x.toClient(c.Out)
-	large := bodySpace{c: c}
+	if x.Route.Buffer > 0 {
+		return relayBuffered(x)
+	}
+	return relayBody(x)
+}
+
+// relayBody sends what respond has prepared, and the rest of the body. It BLOCKS.
+func relayBody(x *Exchange) (keep bool) {
+	p := x.toClient(x.c.Out)
+	large := bodySpace{c: x.c}
 	defer large.release()
 	for p != Ended {
 		now := time.Now()
@@ -69,11 +80,11 @@ func (x *Exchange) relay() (keep bool) {
 				return false
 			}
 		}
-		before := c.In.Sent()
+		before := x.flow.written
 		if p = x.Step(large.buf); p == Starved && !x.onSilence(now) {
 			return false
 		}
-		if c.In.Sent()-before >= upstream.ReceiveBuffer/2 {
+		if x.flow.written-before >= upstream.ReceiveBuffer/2 {
 			large.grow()
 		}
 	}
@@ -152,7 +163,9 @@ func (x *Exchange) Step(space []byte) Progress {
 	if len(piece) == 0 {
 		return Moved
 	}
-	c.In.WriteWithin(time.Now(), x.Config.Timeouts.Body) // the piece may have taken long to arrive
+	if f.queue == nil {
+		c.In.WriteWithin(time.Now(), x.Config.Timeouts.Body) // the piece may have taken long to arrive
+	}
 	return x.toClient(piece)
 }
 
@@ -161,7 +174,7 @@ func (x *Exchange) toClient(out []byte) Progress {
 	if x.private && x.c.Parent != nil && x.flow.failure == nil && x.flow.body.Done() {
 		return releaseAndSend(x, out)
 	}
-	_, err := x.c.In.Write(out)
+	err := x.flow.write(x.c.In, out)
 	blocked := errors.Is(err, netloop.ErrAgain)
 	if err != nil && !blocked {
 		return x.OnClientError(err)
@@ -197,6 +210,7 @@ func (x *Exchange) OnInstanceError(err error) Progress {
 		x.c.Log.Debug("response was incomplete", "instance", t.ID, "addr", t.Addr, "error", err)
 	}
 	x.release(false)
+	_ = x.flow.drain() // the client gets what has arrived, if it is still there
 	if !x.c.closeFor(err) {
 		x.c.In.Close()
 	}

@@ -84,6 +84,8 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 		dst = append(dst, "Connection: TE\r\nTE: trailers\r\n"...)
 	}
 	switch {
+	case x.stored != nil:
+		dst = header.AppendLength(dst, x.stored.Size())
 	case q.Framing == http1.Chunked:
 		dst = append(dst, "Transfer-Encoding: chunked\r\n"...)
 	case q.HasLength():

@@ -35,8 +35,8 @@ type upload struct {
 // newUpload returns one that has to send the rest of the body, or only to watch the client.
 func newUpload(x *Exchange, body bool) *upload {
 	u := &upload{x: x}
+	u.received.Store(!body || x.stored != nil)
 	if !body {
-		u.received.Store(true)
 		u.finished.Store(1)
 	}
 	return u
@@ -88,6 +88,10 @@ func (u *upload) clientLeft() bool { return u.verdict() == clientGone }
 // send sends the body until its end, or an error. In an event loop it returns when a connection is not ready.
 func (u *upload) send() {
 	if u.finished.Load() != 0 || u.broken || u.verdict() != answered {
+		return
+	}
+	if u.x.stored != nil {
+		u.sendStored()
 		return
 	}
 	x, in, up := u.x, u.x.c.In, u.x.up
@@ -190,13 +194,7 @@ func fillUntil(in *http1.Conn, stop <-chan struct{}) error {
 
 // fail records the client's error.
 func (u *upload) fail(err error) {
-	bad, malformed := errors.AsType[*http1.Error](err)
-	switch {
-	case malformed:
-		u.refusal = bad
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		u.refusal = &http1.Error{Status: http.StatusRequestTimeout, Reason: "the request body took too long"}
-	default:
+	if u.refusal = refusalFor(err); u.refusal == nil {
 		u.conclude(clientGone)
 		return
 	}

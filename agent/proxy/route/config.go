@@ -90,6 +90,7 @@ type Limits struct {
 	RequestHead          int64 `opt:"limits.request_head,reload" default:"64KiB" rule:"4KiB..16MiB"`
 	ResponseHead         int64 `opt:"limits.response_head,reload" default:"256KiB" rule:"4KiB..16MiB"`
 	RequestBody          int64 `opt:"limits.request_body,reload" rule:"0B..1TiB"`                      // 0: no limit
+	Buffer               int64 `opt:"limits.buffer,reload" default:"1GiB" rule:"64KiB..1TiB"`          // of all buffered bodies together
 	MinRate              int64 `opt:"limits.min_rate,reload" rule:"0B..1GiB"`                          // bytes a second of a client's body, over Timeouts.Body; 0: any
 	Connections          int   `opt:"limits.connections,reload" rule:"0..1073741824"`                  // of clients; 0: what package descriptors allows
 	ConnectionsPerClient int   `opt:"limits.connections_per_client,reload" rule:"0..1073741824"`       // of one address that is not a trusted proxy; 0: a quarter of Connections

@@ -1,0 +1,91 @@
+package fastcgi
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/rondel-project/rondel/agent/internal/codec"
+)
+
+// A Call is encoded as its version, the length of the rest in four bytes, and its fields. No HTTP
+// request begins with the version's byte, so a client cannot pose as a proxy.
+const (
+	callVersion = 1
+	callHeader  = 5
+	maxCall     = 1 << 20
+)
+
+var errCall = errors.New("the request to a FastCGI instance has no valid preamble")
+
+// Call is what the proxy knows about a request besides its headers.
+type Call struct {
+	Root    string            // directory of the scripts
+	Scripts []string          // see route.FastCGI
+	Params  map[string]string // further variables, which replace others of their names
+	Prefix  string            // what the route has stripped from the path
+
+	Protocol   string // the client's version of HTTP
+	HTTPS      bool
+	RemoteAddr []byte
+	RemotePort uint16 // 0: not known
+	ServerAddr []byte
+}
+
+// Append appends the call as it is written to a Conn, before the request.
+func (c *Call) Append(dst []byte) []byte {
+	dst = append(dst, callVersion, 0, 0, 0, 0)
+	begin := len(dst)
+	for _, s := range [...]string{c.Root, c.Prefix, c.Protocol} {
+		dst = codec.AppendBytes(dst, s)
+	}
+	dst = codec.AppendBytes(codec.AppendBytes(dst, c.RemoteAddr), c.ServerAddr)
+	dst = codec.AppendBool(binary.AppendUvarint(dst, uint64(c.RemotePort)), c.HTTPS)
+	dst = binary.AppendUvarint(dst, uint64(len(c.Scripts)))
+	for _, s := range c.Scripts {
+		dst = codec.AppendBytes(dst, s)
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(c.Params)))
+	for name, value := range c.Params {
+		dst = codec.AppendBytes(codec.AppendBytes(dst, name), value)
+	}
+	binary.BigEndian.PutUint32(dst[begin-4:], uint32(len(dst)-begin))
+	return dst
+}
+
+// cutCall splits off the fields of the call that p begins with. Both results are nil if the call
+// is incomplete.
+func cutCall(p []byte) (fields, rest []byte, err error) {
+	if len(p) < callHeader {
+		return nil, nil, nil
+	}
+	n := binary.BigEndian.Uint32(p[1:])
+	if p[0] != callVersion || n > maxCall {
+		return nil, nil, errCall
+	}
+	if p = p[callHeader:]; len(p) < int(n) {
+		return nil, nil, nil
+	}
+	return p[:n], p[n:], nil
+}
+
+// decode reads the fields in place: the call changes with them. A later version may add fields.
+func (c *Call) decode(fields []byte) error {
+	r := codec.NewReader(fields)
+	c.Root, c.Prefix, c.Protocol = r.Text(maxCall), r.Text(maxCall), r.Text(maxCall)
+	c.RemoteAddr, c.ServerAddr = r.Bytes(maxCall), r.Bytes(maxCall)
+	c.RemotePort, c.HTTPS = uint16(r.UpTo(math.MaxUint16)), r.Bool()
+	c.Scripts = c.Scripts[:0]
+	for range r.Count(1) {
+		c.Scripts = append(c.Scripts, r.Text(maxCall))
+	}
+	clear(c.Params)
+	for range r.Count(2) {
+		name := r.Text(maxCall)
+		c.Params[name] = r.Text(maxCall)
+	}
+	if r.Err() != nil || len(c.Scripts) == 0 {
+		return errCall
+	}
+	return nil
+}

@@ -1,0 +1,109 @@
+package fastcgi
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/rondel-project/rondel/agent/http1"
+)
+
+// Conn translates one request and its response. One goroutine may write while another one reads.
+// A read can be repeated after its deadline.
+type Conn struct {
+	net.Conn
+	instance string
+	log      hclog.Logger
+
+	request  encoder
+	rejected atomic.Pointer[rejection]
+
+	response decoder
+	logged   int    // bytes of the error output
+	unread   []byte // what the last read had no room for
+	err      error  // follows unread
+}
+
+// NewConn takes over a new connection to a FastCGI server. The log gets the scripts' error output.
+func NewConn(nc net.Conn, instance string, log hclog.Logger) *Conn {
+	return &Conn{Conn: nc, instance: instance, log: log}
+}
+
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// Write takes the next bytes of a Call and of the HTTP/1.1 request that follows it.
+func (c *Conn) Write(p []byte) (n int, err error) {
+	if c.rejected.Load() != nil {
+		return len(p), nil
+	}
+	buf := buffers.Get().(*[]byte)
+	defer buffers.Put(buf)
+	*buf, err = c.request.encode((*buf)[:0], p)
+	if r, ok := errors.AsType[*rejection](err); ok {
+		c.rejected.Store(r)
+		return len(p), c.Close() // frees the worker, and wakes the reader
+	}
+	if err == nil && len(*buf) > 0 {
+		n, err = c.Conn.Write(*buf)
+	}
+	if err != nil {
+		return min(n, len(p)), err // 0 tells the proxy that a retry is safe
+	}
+	return len(p), nil
+}
+
+// Read returns the next bytes of the HTTP/1.1 response.
+func (c *Conn) Read(p []byte) (int, error) {
+	n := copy(p, c.unread)
+	c.unread = c.unread[n:]
+	for n == 0 && len(p) > 0 {
+		if c.err != nil {
+			return 0, c.err
+		}
+		got, err := c.Conn.Read(p[:len(p)-len(p)/64]) // leaves room for what the translation adds
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			return 0, err
+		}
+		n = c.translate(p, got, err)
+	}
+	return n, nil
+}
+
+// translate replaces the result of a read by HTTP, and returns its length.
+func (c *Conn) translate(p []byte, got int, err error) int {
+	buf := buffers.Get().(*[]byte)
+	defer buffers.Put(buf)
+	*buf, c.err = c.response.decode((*buf)[:0], p[:got])
+	switch r := c.rejected.Load(); {
+	case r != nil:
+		*buf, c.err = r.append((*buf)[:0]), io.EOF
+	case c.err != nil:
+	case errors.Is(err, io.EOF):
+		c.err = io.ErrUnexpectedEOF
+	default:
+		c.err = err
+	}
+	c.report()
+	n := copy(p, *buf)
+	c.unread = append(c.unread, (*buf)[n:]...)
+	return n
+}
+
+// report logs what went wrong on the server's side. By default PHP reports its errors nowhere else.
+func (c *Conn) report() {
+	if text := c.response.stderr[c.logged:]; len(text) > 0 {
+		c.logged += len(text)
+		quoted := strconv.Quote(strings.TrimSpace(string(text))) // one line, whatever the script wrote
+		c.log.Warn("script wrote to its error output", "instance", c.instance, "text", quoted[1:len(quoted)-1])
+	}
+	if bad, ok := errors.AsType[*http1.Error](c.err); ok {
+		c.log.Warn("FastCGI response is invalid", "instance", c.instance, "error", bad)
+	}
+}

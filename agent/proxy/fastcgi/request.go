@@ -1,0 +1,135 @@
+package fastcgi
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// maxRequestHead limits a call with its request's headers. The proxy has applied a lower limit.
+const maxRequestHead = 32 << 20
+
+var errExcess = errors.New("a FastCGI connection carries one request")
+
+// rejection is a response that the client gets instead of a script's.
+type rejection struct {
+	status   int
+	text     string
+	location string
+}
+
+func (r *rejection) Error() string { return r.text }
+
+// Requests that no script gets.
+var (
+	errNoRoot   = &rejection{status: http.StatusInternalServerError, text: "the route to a FastCGI service needs files { root = ... }"}
+	errPath     = &rejection{status: http.StatusBadRequest, text: "the path contains a control character"}
+	errUnsized  = &rejection{status: http.StatusLengthRequired, text: "the body needs a Content-Length"}
+	errVariable = &rejection{status: http.StatusRequestHeaderFieldsTooLarge, text: "a header is too large for FastCGI"}
+)
+
+// append appends the rejection as an HTTP/1.1 response.
+func (r *rejection) append(dst []byte) []byte {
+	dst = fmt.Appendf(dst, "HTTP/1.1 %d %s\r\nConnection: close\r\n", r.status, http.StatusText(r.status))
+	if r.location != "" {
+		dst = fmt.Appendf(dst, "Location: %s\r\n", r.location)
+	}
+	return fmt.Appendf(dst, "Content-Type: text/plain; charset=utf-8\r\nContent-Length: %d\r\n\r\n%s\n", len(r.text)+1, r.text)
+}
+
+// encoder turns a call and its request into records.
+type encoder struct {
+	partial []byte // what has arrived, while the headers are incomplete
+	begun   bool
+	left    int64 // bytes of the body
+}
+
+// encode appends the records for the next bytes. The error may be a rejection.
+func (e *encoder) encode(dst, p []byte) (_ []byte, err error) {
+	if !e.begun {
+		if dst, p, err = e.begin(dst, p); !e.begun {
+			return dst, err
+		}
+	} else if len(p) == 0 {
+		return dst, nil
+	}
+	if e.left -= int64(len(p)); e.left < 0 {
+		return dst, errExcess
+	}
+	for content := range slices.Chunk(p, maxContent) {
+		dst = appendRecord(dst, typeStdin, content)
+	}
+	if e.left == 0 {
+		dst = appendRecord(dst, typeStdin, "")
+	}
+	return dst, nil
+}
+
+// begin gathers the call and the headers. Once they are complete it appends their records, and
+// returns what has arrived of the body.
+func (e *encoder) begin(dst, p []byte) (_, body []byte, err error) {
+	if e.partial != nil {
+		p = append(e.partial, p...)
+	}
+	call, rest, err := cutCall(p)
+	_, body, complete := bytes.Cut(rest, []byte("\r\n\r\n"))
+	switch {
+	case err != nil:
+	case complete:
+		h := heads.Get().(*head)
+		defer heads.Put(h)
+		dst, err = h.encode(dst, call, rest[:len(rest)-len(body)])
+		e.partial, e.begun, e.left = nil, err == nil, max(h.request.Length, 0)
+	case len(p) > maxRequestHead:
+		err = errVariable
+	case e.partial == nil:
+		e.partial = bytes.Clone(p)
+	default:
+		e.partial = p
+	}
+	return dst, body, err
+}
+
+// head is the memory for parsing what comes before a body.
+type head struct {
+	call    Call
+	request http1.Request
+}
+
+var heads = sync.Pool{New: func() any { return &head{call: Call{Params: map[string]string{}}} }}
+
+// encode appends the records that begin a request.
+func (h *head) encode(dst, call, request []byte) ([]byte, error) {
+	c, q := &h.call, &h.request
+	if err := errors.Join(c.decode(call), q.Parse(request)); err != nil {
+		return dst, err
+	}
+	target := route.CleanPath(q.Path)
+	switch {
+	case c.Root == "":
+		return dst, errNoRoot
+	case slices.ContainsFunc(target, func(b byte) bool { return b < ' ' }):
+		return dst, errPath
+	case q.Framing == http1.Chunked:
+		return dst, errUnsized
+	}
+	s := findScript(c.Root, c.Scripts, string(target))
+	if s.needsSlash {
+		r := &rejection{http.StatusMovedPermanently, "this is a directory", c.Prefix + route.EscapePath(target) + "/" + string(q.Target[len(q.Path):])}
+		if method := string(q.Method); method != http.MethodGet && method != http.MethodHead {
+			r.status = http.StatusPermanentRedirect // keeps the method
+		}
+		return dst, r
+	}
+	dst, ok := appendParams(appendRecord(dst, typeBegin, beginResponder), c, q, s)
+	if !ok {
+		return dst, errVariable
+	}
+	return dst, nil
+}

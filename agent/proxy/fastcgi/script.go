@@ -1,0 +1,79 @@
+package fastcgi
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// index is the script that a directory stands for.
+const index = "index.php"
+
+// script is the script that a request runs.
+type script struct {
+	root     string // without links
+	name     string // below root
+	pathInfo string // the rest of the request's path
+
+	// needsSlash says that the path names the script's directory without the final slash. Relative
+	// links in the response would lead to the wrong directory.
+	needsSlash bool
+}
+
+// findScript chooses the script for a decoded and cleaned path.
+func findScript(root string, patterns []string, target string) script {
+	s := script{root: resolve(root), name: patterns[0]}
+	for _, pattern := range patterns {
+		if name := firstSegments(target, strings.Count(pattern, "/")); s.matches(pattern, name) {
+			s.name, s.pathInfo = name, target[len(name):]
+			return s
+		}
+	}
+	dir, hasSlash := strings.CutSuffix(target, "/")
+	name := dir + "/" + index
+	for _, pattern := range patterns {
+		if s.matches(pattern, name) {
+			s.name, s.needsSlash = name, !hasSlash
+			break
+		}
+	}
+	return s
+}
+
+// resolve follows the links in root. PHP caches scripts by their path, and would go on running the
+// old release after a deployment has changed a link. A root that the agent cannot see stays as it is.
+func resolve(root string) string {
+	if resolved, err := filepath.EvalSymlinks(root); err == nil {
+		return resolved
+	}
+	return filepath.Clean(root)
+}
+
+// matches reports whether a pattern allows a request to run the named script.
+func (s *script) matches(pattern, name string) bool {
+	if !strings.ContainsAny(pattern, `*?[\`) {
+		return pattern == name
+	}
+	if ok, _ := path.Match(pattern, name); !ok || strings.Contains(name, "/.") {
+		return false
+	}
+	if strings.HasSuffix(pattern, "*") && path.Ext(name) != path.Ext(index) {
+		return false
+	}
+	// For a script that does not exist, PHP tries shorter paths: "/photo.jpg/x.php" would run the photo.
+	info, err := os.Stat(s.root + name)
+	return err == nil && info.Mode().IsRegular()
+}
+
+// firstSegments returns at most n segments of an absolute path.
+func firstSegments(target string, n int) string {
+	for i := range len(target) {
+		if target[i] == '/' {
+			if n--; n < 0 {
+				return target[:i]
+			}
+		}
+	}
+	return target
+}

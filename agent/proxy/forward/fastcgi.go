@@ -1,0 +1,30 @@
+package forward
+
+import (
+	"bytes"
+
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/upstream"
+)
+
+// translate lets a new connection to a local FastCGI instance carry HTTP. For another member's
+// instance, its agent does that.
+func (t *try) translate(c *Client, at *upstream.Target) {
+	if at.Protocol == upstream.FastCGI && !at.Tunnel {
+		t.up.Conn = fastcgi.NewConn(t.up.Conn, at.ID, c.Log)
+	}
+}
+
+// appendCall appends what a FastCGI instance needs before the request.
+func appendCall(dst []byte, x *Exchange) []byte {
+	r, peer := x.Route, x.Peer
+	call := fastcgi.Call{
+		Root: r.Files.Root, Scripts: r.FastCGI.Scripts, Params: r.FastCGI.Params, Prefix: x.Prefix,
+		Protocol: versions[x.c.httpVersion(x.Request)], HTTPS: x.Origin.HTTPS,
+		RemoteAddr: x.Origin.Client, ServerAddr: peer.Local.Addr().AppendTo(make([]byte, 0, 48)),
+	}
+	if bytes.Equal(x.Origin.Client, peer.Text) { // otherwise the port is a trusted proxy's
+		call.RemotePort = peer.Addr.Port()
+	}
+	return call.Append(dst)
+}

@@ -1,0 +1,54 @@
+package services
+
+import (
+	"maps"
+	"net"
+	"net/url"
+	"path"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// gateway lets HTTP checks reach the FastCGI instances of a service.
+type gateway struct {
+	services *Services
+	service  string
+}
+
+// Open implements check.Gateway.
+func (g gateway) Open(nc net.Conn, u *url.URL) (conn net.Conn, preface string) {
+	r, loopback := g.route(), []byte("127.0.0.1")
+	call := fastcgi.Call{
+		Root: r.Files.Root, Scripts: r.FastCGI.Scripts, Params: map[string]string{},
+		Protocol: "HTTP/1.1", RemoteAddr: loopback, ServerAddr: loopback,
+	}
+	switch {
+	case path.Ext(u.Path) == ".php": // a script for checks need not be public
+		call.Scripts = append(slices.Clip(call.Scripts), u.Path)
+	case u.Path != "/": // php-fpm looks for its ping.path here, applications read REQUEST_URI
+		call.Params["SCRIPT_NAME"] = u.Path
+	}
+	maps.Copy(call.Params, r.FastCGI.Params)
+	return fastcgi.NewConn(nc, "", hclog.NewNullLogger()), string(call.Append(nil))
+}
+
+// route returns the service's most general route with files. Without one, only the server's own
+// pages can be checked.
+func (g gateway) route() route.Route {
+	var best *route.Route
+	for _, r := range g.services.Config.Get().Routes {
+		if r.Service == g.service && r.Files.Root != "" && (best == nil || len(r.Path) < len(best.Path)) {
+			best = &r
+		}
+	}
+	if best == nil {
+		r := route.DefaultRoute(g.service)
+		r.Files.Root = "/nonexistent"
+		return r
+	}
+	return *best
+}

@@ -199,6 +199,9 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	if err = a.Metrics.Watch(a.metricSources()); err != nil {
 		return nil, err
 	}
+	for _, addr := range activation.Unused() {
+		a.log.Warn("no option uses a socket of the service manager, so its clients get no response: configure its address, or remove it from the socket unit", "addr", addr)
+	}
 	return a, a.commitDir(cfg)
 }
 

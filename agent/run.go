@@ -15,9 +15,10 @@ import (
 // a part cannot go on. It returns when all goroutines have ended and every port is free.
 // It can be called once.
 //
-// The parts stop in this order: the instances here are withdrawn, the proxy finishes its
-// requests, other members take over the slots, then the HTTP API ends, the services and the
-// cluster's control, sessions and Raft, and last the transport between agents.
+// The parts stop in this order: the instances here are withdrawn, running requests finish, and other
+// members take over the slots. Only then does the proxy close its ports. The HTTP API follows, the
+// services and the cluster's control, sessions and Raft, and the transport between agents. Last,
+// the sessions that nobody has taken over are saved.
 func (a *Agent) Run(ctx context.Context) (err error) {
 	defer a.Lifecycle.Reach(lifecycle.Stopped)
 	defer func() {
@@ -60,6 +61,8 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	base.run("sessions", a.Sessions.Run)
 	work.run("cluster", a.Cluster.Run)
 	work.run("status", a.Status.Run)
+	a.Services.Hide(true)
+	work.run("admission", a.admit)
 	if err := a.Services.Start(); err != nil {
 		return err
 	}
@@ -93,19 +96,20 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	// agent. Then requests end, then other members take over the slots. The API stays to the
 	// last, since applications still work on those requests.
 	a.Services.Withdraw()
-	var others sync.WaitGroup
-	others.Go(func() { a.Frontend.AwaitTraffic(ctx) })
-	front.stop()
-	others.Wait()
-	a.Lifecycle.Reach(lifecycle.Closed)
-	if err := a.await(ctx, lifecycle.Stopping); err != nil { // a Leave goes on until then
-		return err
+	a.Frontend.Drain(ctx)
+	if a.Lifecycle.State() < lifecycle.Stopping { // a Leave, which has handed everything over
+		front.stop()
+		a.Lifecycle.Reach(lifecycle.Closed)
+		if err := a.await(ctx, lifecycle.Stopping); err != nil {
+			return err
+		}
 	}
 	if !a.Lifecycle.HasLeft() {
 		a.Cluster.HandOver(ctx)
+		a.Frontend.AwaitLull(ctx)
 		a.stopInStep(ctx, lifecycle.Drained, drainedWait)
 	}
-	return nil
+	return ctx.Err()
 }
 
 // How long an agent waits for others that stop at the same time: before and after it closes its ports.

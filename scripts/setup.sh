@@ -29,6 +29,7 @@ missing() {
 	command -v javac >/dev/null || echo default-jdk-headless
 	command -v chromium >/dev/null || echo chromium
 	command -v ip >/dev/null || echo iproute2
+	command -v systemd-socket-activate >/dev/null || echo systemd
 	command -v curl >/dev/null || echo curl
 	installed nginx /usr/sbin/nginx || echo nginx-light
 	command -v prometheus >/dev/null || echo prometheus

@@ -39,6 +39,7 @@ func (n *Node) Lead(ctx context.Context, work func(context.Context, Term) error)
 			l.raft, replaced = n.raft.Watch()
 			if notices = nil; l.raft != nil {
 				notices = l.raft.LeaderCh()
+				n.electIfSingle(l.raft)
 			}
 		case leads := <-notices:
 			n.setHeartbeats(l.raft, leads)
@@ -78,6 +79,15 @@ func (n *Node) setHeartbeats(r *raft.Raft, leads bool) {
 	}
 	if err := r.ReloadConfig(c); err != nil {
 		n.log.Warn("could not change the time between heartbeats", "error", err)
+	}
+}
+
+// electIfSingle spares the only server of a cluster the wait for another leader's heartbeat. A
+// follower checks for one at once when its timeout is lowered.
+func (n *Node) electIfSingle(r *raft.Raft) {
+	if len(r.GetConfiguration().Configuration().Servers) == 1 {
+		n.setHeartbeats(r, true)
+		n.setHeartbeats(r, false)
 	}
 }
 

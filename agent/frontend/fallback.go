@@ -84,8 +84,9 @@ func (f *Frontend) awaitInstances(ctx context.Context) {
 	}
 }
 
-// allServed reports whether each service that requests go to has an instance.
-func (f *Frontend) allServed(s *catalog.Snapshot) bool {
+// allServed reports whether each service that requests go to has an instance. Those here count
+// only if this agent is serving sessions.
+func (f *Frontend) allServed(s *catalog.Snapshot, serving bool) bool {
 	names := map[string]bool{}
 	routes := f.config.Load().Routes
 	for _, r := range routes {
@@ -99,7 +100,7 @@ func (f *Frontend) allServed(s *catalog.Snapshot) bool {
 		}
 	}
 	for name := range names {
-		if len(s.Passing(name)) == 0 {
+		if !slices.ContainsFunc(s.Passing(name), func(i catalog.Instance) bool { return serving || i.Member != f.self }) {
 			return false
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
@@ -16,6 +17,7 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
@@ -92,6 +94,9 @@ type Frontend struct {
 	ready        chan struct{} // closed once the proxy has what requests need
 	resetKey     [32]byte      // see http3.Options
 
+	serving watch.Value[bool]         // see SetServing
+	overdue atomic.Pointer[time.Time] // requests from before then have had their time to drain
+
 	config   atomic.Pointer[config.Runtime]
 	mu       sync.Mutex // guards changes of config, and all below
 	ports    *Ports
@@ -159,7 +164,10 @@ func (f *Frontend) Run(ctx context.Context) error {
 	}
 	group.Go(func() error {
 		f.awaitInstances(ctx)
-		return f.proxy.Run(ctx)
+		if err := f.awaitTable(ctx); err != nil {
+			return err
+		}
+		return f.runProxy(ctx)
 	})
 	return group.Wait()
 }

@@ -19,10 +19,11 @@ func (f *Frontend) Follow(ctx context.Context) error {
 	var latest *catalog.Snapshot
 	var draining, failed map[member.ID]bool
 	var addresses map[member.ID]route.MemberAddress
-	ready := false
+	var ready, served, hasTable bool
 	for {
 		changed := f.catalog.Changed()
 		_, members := f.members.WatchIndex()
+		serving, toggled := f.serving.Watch()
 		view := f.sessions.View()
 		if view.Table.Epoch > 0 {
 			f.feedTable(&table, view.Table)
@@ -32,12 +33,13 @@ func (f *Frontend) Follow(ctx context.Context) error {
 			f.proxy.SetMemberAddresses(f.self, a)
 		}
 		s, d, dead := f.catalog.Snapshot(), drainingMembers(view.Table), f.members.Failed()
-		if s != latest || !maps.Equal(d, draining) || !maps.Equal(dead, failed) {
-			latest, draining, failed = s, d, dead
-			f.setInstances(s, draining, failed)
+		if s != latest || serving != served || hasTable == view.Keys.Empty() || !maps.Equal(d, draining) || !maps.Equal(dead, failed) {
+			latest, draining, failed, served, hasTable = s, d, dead, serving, !view.Keys.Empty()
+			// Without a table, no instance would get a session id.
+			f.setInstances(s, draining, failed, func(m member.ID) bool { return !hasTable || m == f.self && !serving })
 		}
-		// Requests need a table, so that they have a session, and an instance of each service.
-		if !ready && !view.Keys.Empty() && f.allServed(s) {
+		// Requests need a session, and an instance of each service.
+		if !ready && hasTable && f.allServed(s, serving) {
 			ready = true
 			close(f.ready)
 		}
@@ -46,6 +48,7 @@ func (f *Frontend) Follow(ctx context.Context) error {
 			return nil
 		case <-changed:
 		case <-members:
+		case <-toggled:
 		case <-view.Newer():
 		}
 	}
@@ -63,7 +66,7 @@ func drainingMembers(t *ring.Table) map[member.ID]bool {
 	return out
 }
 
-func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member.ID]bool) {
+func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member.ID]bool, barred func(member.ID) bool) {
 	var list []balance.Info
 	services := s.Services()
 	for _, svc := range services {
@@ -73,7 +76,7 @@ func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member
 			list = append(list, balance.Info{
 				Service: i.Name, ID: i.ID, Member: i.Member, Name: i.MemberName, Addr: i.Addr(), Tunnel: f.needsTunnel(i), Weight: i.Weight, Backup: i.Backup,
 				Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: i.SlowStart,
-				Health: proxyHealth(i), Maintenance: i.Maintenance || i.Moved, Draining: i.Draining || drains(i),
+				Health: proxyHealth(i), Maintenance: i.Maintenance || i.Moved || barred(i.Member), Draining: i.Draining || drains(i),
 				Local: i.Member == f.self, Dead: failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
 			})
 		}

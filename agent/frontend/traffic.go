@@ -18,9 +18,21 @@ import (
 // traffic is what one proxy sends to the instances of one agent, by the instance's id.
 type traffic = map[string]proxy.Traffic
 
+// trafficQuestion is the question of rpc.Traffic.
+type trafficQuestion struct {
+	Stopping bool `json:",omitempty"` // the caller stops: streams to its instances have to end
+}
+
 func (f *Frontend) handleTraffic() {
-	rpc.Handle(f.transport, rpc.Traffic, func(_ context.Context, from wire.Hello, _ rpc.None) (traffic, error) {
-		return f.proxy.Traffic(from.ID), nil
+	rpc.Handle(f.transport, rpc.Traffic, func(_ context.Context, from wire.Hello, q trafficQuestion) (traffic, error) {
+		all, open := f.proxy.Traffic(from.ID), false
+		for _, t := range all {
+			open = open || t.Open
+		}
+		if q.Stopping && !open { // so that clients reconnect to other instances
+			f.proxy.EndStreams(from.ID, remoteGrace)
+		}
+		return all, nil
 	})
 	rpc.Handle(f.transport, rpc.LastRequest, func(_ context.Context, _ wire.Hello, id string) (proxy.Decision, error) {
 		return f.proxy.LastRequest(id), nil
@@ -29,8 +41,8 @@ func (f *Frontend) handleTraffic() {
 
 // otherTraffic asks all other members at once what their proxies send to the
 // instances of this agent.
-func (f *Frontend) otherTraffic(ctx context.Context) []rpc.Reply[traffic] {
-	all := rpc.AskAll[traffic](ctx, f.transport, f.members.Targets(), rpc.Traffic, rpc.None{})
+func (f *Frontend) otherTraffic(ctx context.Context, q trafficQuestion) []rpc.Reply[traffic] {
+	all := rpc.AskAll[traffic](ctx, f.transport, f.members.Targets(), rpc.Traffic, q)
 	for i := range all {
 		var coded *wire.CodedError
 		switch err := all[i].Err; {
@@ -81,7 +93,7 @@ func (f *Frontend) AwaitTraffic(ctx context.Context) {
 	defer t.Stop()
 	for logged := false; ; {
 		requests, busy := int64(0), []string{}
-		for _, m := range f.otherTraffic(ctx) {
+		for _, m := range f.otherTraffic(ctx, trafficQuestion{Stopping: true}) {
 			for _, s := range m.Value {
 				requests += s.InFlight
 			}
@@ -120,7 +132,7 @@ func (f *Frontend) Traffic(ctx context.Context, id string) (out api.ServiceTraff
 	var replaced api.ReplacedTraffic
 	self := rpc.Reply[traffic]{Member: f.config.Load().Node.Name, Value: f.proxy.Traffic(f.self)}
 	out.Members = []string{}
-	for _, t := range append(f.otherTraffic(ctx), self) {
+	for _, t := range append(f.otherTraffic(ctx, trafficQuestion{}), self) {
 		s, ok := t.Value[id]
 		out.InFlight += int(s.InFlight)
 		if ok || t.Err != nil {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/activation"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
@@ -30,13 +31,14 @@ type sockets struct {
 
 // listen opens the port. Port 0 picks one.
 func listen(at netip.AddrPort) (*sockets, error) {
-	tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at))
+	tcp, err := activation.Listen(at)
 	if err != nil {
 		return nil, fmt.Errorf("listen for gossip on %s: %w", at, err)
 	}
-	s := &sockets{TCPListener: tcp}
-	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(s.AddrPort()))
+	s := &sockets{TCPListener: tcp.(*net.TCPListener)}
+	packets, err := activation.ListenPacket(s.AddrPort())
 	if err == nil {
+		udp := packets.(*net.UDPConn)
 		_ = udp.SetReadBuffer(packetBuffer) // a smaller one works too
 		s.udp, err = netloop.NewPacketConn(udp)
 	}

@@ -28,6 +28,11 @@ func (b *Body) Unframed() int64 { return b.chunks.data }
 // Trailers returns the trailer fields of a body that was returned without its chunks.
 func (b *Body) Trailers() []byte { return b.chunks.section }
 
+// IsBetweenChunks reports whether the body is forwarded in chunks, and the last one so far is complete.
+func (b *Body) IsBetweenChunks() bool {
+	return b.framing == Chunked && !b.chunks.unframed && b.chunks.state == sizeStart
+}
+
 // Done reports whether the whole body was read.
 func (b *Body) Done() bool { return b.done }
 

@@ -54,6 +54,7 @@ type Conn struct {
 	aborted  atomic.Bool  // a command has panicked
 
 	from          string // the client's address
+	opened        time.Time
 	needsPassword bool
 
 	loop    *netloop.Loop

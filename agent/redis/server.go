@@ -190,7 +190,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener) error {
 
 // serve serves a connection in an event loop if it can, else in a goroutine.
 func (s *Server) serve(nc net.Conn) {
-	c := &Conn{s: s, client: client{version: 2}, lastReply: firstReply}
+	c := &Conn{s: s, client: client{version: 2}, lastReply: firstReply, opened: time.Now()}
 	if _, ok := nc.(*net.UnixConn); ok {
 		c.from = "unix:" + s.o.Socket
 	} else {
@@ -249,10 +249,13 @@ func (s *Server) stop() {
 		s.ended.Wait()
 		close(ended)
 	}()
+	for s.hasNewClient() {
+		time.Sleep(lingerTime / 50)
+	}
 	for _, step := range []struct {
 		begin func()
 		time  time.Duration
-	}{{func() {}, lingerTime}, {func() { s.closing.Store(true) }, shutdownTime}, {s.abort, 0}} {
+	}{{func() { s.closing.Store(true) }, shutdownTime}, {s.abort, 0}} {
 		step.begin()
 		s.wakeAll()
 		select {
@@ -262,6 +265,19 @@ func (s *Server) stop() {
 		}
 	}
 	<-ended
+}
+
+// hasNewClient reports whether a connection is younger than lingerTime. Older ones belong to pools, and
+// would only delay a restart.
+func (s *Server) hasNewClient() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		if time.Since(c.opened) < lingerTime {
+			return true
+		}
+	}
+	return false
 }
 
 // wakeAll has the connections notice that the server stops.

@@ -56,6 +56,7 @@ type Services struct {
 	mu        sync.Mutex // guards the rest
 	records   map[string][]byte
 	withdrawn bool // the other members get no records
+	hidden    bool // the same, see Hide
 	withheld  bool // some records wait until all members can read them
 }
 
@@ -125,7 +126,7 @@ func (s *Services) everySecond(ctx context.Context) error {
 func (s *Services) SetLocal(key string, value []byte) {
 	s.mu.Lock()
 	s.records[key] = value
-	if !s.withdrawn {
+	if !s.withdrawn && !s.hidden {
 		s.publishLocked(key, value)
 	}
 	s.mu.Unlock()
@@ -148,22 +149,24 @@ func (s *Services) setRecord(key string, value []byte) {
 }
 
 // Withdraw has the other members forget the instances here, before their agent ends.
-func (s *Services) Withdraw() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.withdrawn = true
-	for key := range s.records {
-		s.Others.DeleteLocal(key)
-	}
-}
+func (s *Services) Withdraw() { s.setAndPublish(&s.withdrawn, true) }
 
 // Restore takes Withdraw back.
-func (s *Services) Restore() {
+func (s *Services) Restore() { s.setAndPublish(&s.withdrawn, false) }
+
+// Hide is Withdraw, or Restore, for the time in which this agent cannot serve sessions.
+func (s *Services) Hide(yes bool) { s.setAndPublish(&s.hidden, yes) }
+
+func (s *Services) setAndPublish(flag *bool, to bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.withdrawn = false
+	*flag = to
 	for key, value := range s.records {
-		s.publishLocked(key, value)
+		if s.withdrawn || s.hidden {
+			s.Others.DeleteLocal(key)
+		} else {
+			s.Others.SetLocal(key, value)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/certs"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/activation"
 )
 
 // Listeners are where the HTTP API is reached.
@@ -96,6 +97,9 @@ func openSocket(c config.API, path string) (_ net.Listener, _ string, err error)
 	if c.Socket != "" {
 		path = c.Socket
 	}
+	if l := activation.Unix(path); l != nil {
+		return l, l.Addr().String(), nil
+	}
 	created := path
 	if path == "" {
 		if created, err = os.MkdirTemp("", "rondel-"); err != nil { // for this user alone
@@ -119,6 +123,9 @@ func openSocket(c config.API, path string) (_ net.Listener, _ string, err error)
 
 // ListenUnix opens another unix socket in the way of the API's. It replaces no other kind of file.
 func ListenUnix(path string, mode config.FileMode) (net.Listener, error) {
+	if l := activation.Unix(path); l != nil {
+		return l, nil
+	}
 	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != os.ModeSocket {
 		return nil, fmt.Errorf("%s exists and is not a socket", path)
 	}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os"
 	"strconv"
+	"sync"
 )
 
 // firstFD is the first of the descriptors that the service manager passes.
@@ -29,6 +30,42 @@ func ListenPacket(addr netip.AddrPort) (net.PacketConn, error) {
 		}
 	}
 	return net.ListenPacket("udp", addr.String())
+}
+
+// IsPassed reports whether the service manager has opened a TCP address.
+func IsPassed(addr netip.AddrPort) bool {
+	for fd := range descriptors {
+		if l := open(fd, addr); l != nil {
+			_ = l.Close() // a duplicate
+			return true
+		}
+	}
+	return false
+}
+
+// Unix returns the unix socket that the service manager has opened at a path, or nil.
+func Unix(path string) net.Listener {
+	for fd := range descriptors {
+		if l := openUnix(fd, path); l != nil {
+			return l
+		}
+	}
+	return nil
+}
+
+// taken has the descriptors that were asked for. Like them, it belongs to the process.
+var taken sync.Map
+
+// Unused returns the addresses of the passed listeners that nothing has asked for.
+func Unused() (addrs []string) {
+	for fd := range descriptors {
+		if _, ok := taken.Load(fd); !ok {
+			if addr := listensAt(fd); addr != "" {
+				addrs = append(addrs, addr)
+			}
+		}
+	}
+	return addrs
 }
 
 // descriptors yields those that the service manager has passed.

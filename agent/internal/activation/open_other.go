@@ -10,3 +10,7 @@ import (
 func open(int, netip.AddrPort) net.Listener { return nil }
 
 func openPacket(int, netip.AddrPort) net.PacketConn { return nil }
+
+func openUnix(int, string) net.Listener { return nil }
+
+func listensAt(int) string { return "" }

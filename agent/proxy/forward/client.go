@@ -38,6 +38,7 @@ type Options struct {
 type Forwarder struct {
 	Options
 	Listeners *listener.Set // that accept the clients
+	Retiring  atomic.Bool   // connections end with their next response
 	Stopping  atomic.Bool   // connections end with their present request
 	Buffers   sync.Pool     // of *[]byte, for large bodies
 
@@ -64,6 +65,7 @@ type Client struct {
 	Memory  *any    // see Exchange.Memory
 	Request http1.Request
 	Out     []byte // the next write, to either side
+	Events  EventStream
 
 	inFrom, outFrom int64 // bytes read and written before the request
 }

@@ -293,6 +293,7 @@ func (x *Exchange) release(reuse bool) {
 		x.flow.encoder = nil
 	}
 	x.c.Carrier.Use(nil, nil)
+	x.c.Events.reset()
 	looped, inLoop := x.up.Conn.(interface{ Rest(now time.Time) })
 	switch {
 	case !reuse || !x.body.Done() || !inLoop && !x.private && x.c.opensStream(x.instance.Target()):
@@ -385,7 +386,7 @@ func (x *Exchange) awaitAfter(err error, sent time.Time) outcome {
 // Answer answers the request without an instance, and reports whether the client
 // connection can carry another request.
 func (x *Exchange) Answer(a header.Answer) (keep bool) {
-	keep = !x.Request.Close && x.body.Done() && !x.c.Stopping.Load()
+	keep = !x.Request.Close && x.body.Done() && !x.c.Retiring.Load()
 	h := header.AnswerHead{
 		Date: x.c.date.At(time.Now()), RequestID: x.RequestID[:], Edits: x.Headers.Response,
 		Close: !keep, KeepAlive: keep && x.Request.Minor == 0, Body: string(x.Request.Method) != "HEAD",

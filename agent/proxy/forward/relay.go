@@ -112,7 +112,7 @@ func (x *Exchange) respond() {
 	if x.upload != nil {
 		consumed = x.upload.received.Load
 	}
-	f.keep = !x.Request.Close && consumed() && !x.c.Stopping.Load()
+	f.keep = !x.Request.Close && consumed() && !x.c.Retiring.Load()
 	if x.Tags != nil {
 		x.Tags.Observe(&x.Response)
 	}
@@ -124,6 +124,7 @@ func (x *Exchange) respond() {
 	if x.Request.Minor == 0 && (x.Response.Framing == http1.Chunked || x.Response.Framing == http1.UntilClose) {
 		f.keep = false
 	}
+	c.Events.begin(&x.Response)
 	f.reusable = !x.Response.Close
 	c.Out = x.appendResponse(c.Out[:0], f.keep, f.chunk)
 	x.notes.heads += int64(len(c.Out))
@@ -197,6 +198,9 @@ func (x *Exchange) OnClientError(err error) Progress {
 // OnInstanceError ends a response whose body is incomplete. It closes the client
 // connection, by which the client sees that.
 func (x *Exchange) OnInstanceError(err error) Progress {
+	if x.c.Events.state.Load() == eventsEnding {
+		return endEvents(x)
+	}
 	x.End = accesslog.EndClient
 	if !x.upload.clientLeft() {
 		x.End = accesslog.EndInstance

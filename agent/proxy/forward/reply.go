@@ -47,7 +47,7 @@ func (r *Reply) Begin(head []byte) {
 	if len(x.Config.Compress) > 0 {
 		r.encoder = c.encoders.Begin(x.Request, &x.Response, x.Config.Compress)
 	}
-	r.keep = !x.Request.Close && x.HasReadRequest() && !c.Stopping.Load()
+	r.keep = !x.Request.Close && x.HasReadRequest() && !c.Retiring.Load()
 	c.Out = x.appendResponse(c.Out[:0], r.keep, r.encoder != nil)
 	x.policy.AwaitBinding()
 	x.status = x.Response.Status

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"bytes"
 	"net/http"
 	"time"
 
@@ -54,6 +55,7 @@ func (x *Exchange) Tunnel() (*tunnel.Tunnel, *http1.Conn) {
 	t := &tunnel.Tunnel{
 		Instance: x.instance, Observer: x.Observer, Idle: x.Route.Timeouts.Tunnel, Stuck: x.Config.Timeouts.Body,
 		In: c.In.Consumed() - x.notes.inFrom, Out: c.In.Sent() - x.notes.outFrom, Access: c.Access,
+		WebSocket: bytes.EqualFold(x.Request.Protocol, []byte("websocket")),
 	}
 	if x.notes.logged {
 		t.Entry = x.entry().Copy()

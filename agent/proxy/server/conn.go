@@ -47,6 +47,7 @@ type conn struct {
 	idle    bool             // waiting for a request
 	up      *http1.Conn      // that the present request uses
 	at      *upstream.Target // that up leads to
+	began   time.Time        // the request that uses up
 	aborted bool             // abort was called
 	streams multiplexed      // it speaks HTTP/2 or HTTP/3
 
@@ -302,7 +303,7 @@ func (c *conn) evict() bool {
 func (c *conn) Use(up *http1.Conn, at *upstream.Target) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.up, c.at = up, at
+	c.up, c.at, c.began = up, at, c.x.Began
 	return !c.aborted && (at == nil || !at.Failed())
 }
 

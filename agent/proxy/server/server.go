@@ -52,6 +52,7 @@ func New(opt Options) *Server {
 // every connection has ended.
 func (s *Server) Run(ctx context.Context) error {
 	err := s.Listeners.Run(ctx)
+	s.retire()
 	s.Stopping.Store(true)
 	s.loops.each((*loop).endIdle)
 	s.mu.Lock()
@@ -65,7 +66,7 @@ func (s *Server) Run(ctx context.Context) error {
 	limit := time.NewTimer(drain)
 	defer limit.Stop()
 	notice := time.AfterFunc(time.Second, func() {
-		s.Log.Info("waiting for requests, event streams and WebSockets to end", "at_most", drain)
+		s.Log.Info("waiting for requests to end", "at_most", drain)
 	})
 	defer notice.Stop()
 	select {
@@ -81,6 +82,7 @@ func (s *Server) Run(ctx context.Context) error {
 
 // Close ends all connections at once, also during a graceful stop.
 func (s *Server) Close() {
+	s.Retiring.Store(true)
 	s.Stopping.Store(true)
 	s.tunnels.Abort() // first, since conns that are aborted can start one
 	s.loops.aborted.Store(true)

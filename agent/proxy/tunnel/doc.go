@@ -11,6 +11,7 @@
 //     buffer in a loop, and small ones in goroutines.
 //   - If one side closes its half, the other half continues.
 //   - A tunnel ends when nothing has passed for Idle, or when a side receives nothing for Stuck.
+//   - A close frame of the proxy stands between two frames of the instance.
 //
 // It does not know how a tunnel begins: package forward does.
 package tunnel

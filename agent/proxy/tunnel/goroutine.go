@@ -60,7 +60,7 @@ func (e *end) run() {
 	defer e.t.set.mu.Unlock()
 	defer contain.Panic(contain.Proxy, e.t.abandon)
 	c := e.conn.(waiting)
-	e.other.write(c.Peek())
+	e.pass(c.Peek())
 	c.TakeBuffer()
 	small := make([]byte, waitingBuffer)
 	for space := small; e.mayForward(); {

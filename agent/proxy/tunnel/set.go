@@ -64,7 +64,7 @@ func (s *Set) Add(t *Tunnel, client, instance *http1.Conn) {
 	defer contain.Panic(contain.Proxy, t.abandon)
 	for i, c := range conns {
 		if !t.over {
-			t.ends[1-i].write(c.Peek())
+			t.ends[i].pass(c.Peek())
 		}
 		t.ends[i].advance() // TLS or HTTP/2 may have read more
 	}

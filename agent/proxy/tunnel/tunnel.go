@@ -26,14 +26,15 @@ type Observer interface {
 
 // Tunnel forwards bytes between a client and an instance until both have ended.
 type Tunnel struct {
-	Instance Instance
-	Observer Observer
-	Idle     time.Duration    // after which it ends
-	Stuck    time.Duration    // for which a side may receive nothing while there are bytes for it
-	In, Out  int64            // bytes from and to the client, at first those before the tunnel
-	Entry    *accesslog.Entry // nil: it is not logged
-	Access   *accesslog.Log
-	Done     func() // called at its end
+	Instance  Instance
+	Observer  Observer
+	Idle      time.Duration    // after which it ends
+	Stuck     time.Duration    // for which a side may receive nothing while there are bytes for it
+	In, Out   int64            // bytes from and to the client, at first those before the tunnel
+	Entry     *accesslog.Entry // nil: it is not logged
+	Access    *accesslog.Log
+	Done      func() // called at its end
+	WebSocket bool   // its client can get a close frame
 
 	set   *Set          // whose lock guards all below
 	index int           // in Set.list
@@ -41,6 +42,9 @@ type Tunnel struct {
 	cause accesslog.End // the first that has ended a part of it
 	over  bool
 	since time.Time // the first sweep after something has passed; zero: there was none
+
+	frames  frames    // of a WebSocket
+	leaveBy time.Time // see Set.GoAway; zero: it stays
 }
 
 // end is one of its connections.
@@ -70,11 +74,14 @@ func (e *end) mayForward() bool { return !e.t.over && !e.ended && e.other.unsent
 // forward reads once from e, and writes to the other end what has arrived. It returns the number
 // of bytes, or an error if there are none.
 func (e *end) forward(space []byte) (int, error) {
+	if e.sendClose() {
+		return 0, nil
+	}
 	n, err := e.Read(space)
 	switch {
 	case e.t.over: // since it began to wait
 	case n > 0:
-		e.other.write(space[:n])
+		e.pass(space[:n])
 		return n, nil
 	case !errors.Is(err, netloop.ErrAgain) && !errors.Is(err, os.ErrDeadlineExceeded):
 		e.finish(err)

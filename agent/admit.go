@@ -1,0 +1,41 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/beat"
+)
+
+const (
+	// electionGrace is how long sessions may be unavailable before users are kept away, so that an
+	// election moves nobody to another instance.
+	electionGrace = 3 * time.Second
+	admitPoll     = 50 * time.Millisecond
+)
+
+// admit keeps users away from the instances here while this agent cannot serve their sessions.
+func (a *Agent) admit(ctx context.Context) error {
+	admitted, failing := false, time.Now()
+	for {
+		serves, next := a.Sessions.Serves(), admitPoll
+		if serves {
+			failing, next = time.Time{}, beat.Next(time.Second)
+		} else if failing.IsZero() {
+			failing = time.Now()
+		}
+		if serves != admitted && (serves || time.Since(failing) > electionGrace) {
+			admitted = serves
+			a.Services.Hide(!serves)
+			a.Frontend.SetServing(serves)
+			if !serves {
+				a.log.Warn("the instances here get no requests until this agent serves sessions", "reason", a.Cluster.NoSessions())
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(next):
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package frontend
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/internal/activation"
+)
+
+// SetServing says whether this agent serves sessions. While it does not, the proxy sends requests only to
+// the instances of other members.
+func (f *Frontend) SetServing(yes bool) { f.serving.Set(yes) }
+
+// awaitTable keeps the ports closed while this agent has no table, so that a load balancer's TCP check
+// fails. A port of the service manager cannot be closed: its clients get 503.
+func (f *Frontend) awaitTable(ctx context.Context) error {
+	view := f.sessions.View()
+	if !view.Keys.Empty() || ctx.Err() != nil || !f.refuseClients() {
+		return nil
+	}
+	f.log.Warn("the proxy refuses connections until this agent is a member of a cluster")
+	for ; view.Keys.Empty(); view = f.sessions.View() {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-view.Newer():
+		}
+	}
+	if err := f.reopenPorts(); err != nil {
+		return err
+	}
+	f.awaitInstances(ctx)
+	return nil
+}
+
+// refuseClients closes the ports before the proxy runs, and reports whether it has.
+func (f *Frontend) refuseClients() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.ports.open) == 0 || slices.ContainsFunc(f.ports.open, func(p port) bool { return activation.IsPassed(p.addr) }) {
+		return false
+	}
+	f.proxy.Listen()
+	return true
+}
+
+func (f *Frontend) reopenPorts() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.proxy.Listen() // a reload may have opened some
+	for i := range f.ports.open {
+		p := &f.ports.open[i]
+		l, err := f.ports.listen("proxy", p.option, netip.AddrPortFrom(p.addr.Addr(), netip.MustParseAddrPort(p.Addr().String()).Port()))
+		if err != nil {
+			closePorts(f.ports.open[:i], nil)
+			return err
+		}
+		p.Listener, p.http3 = l, nil
+	}
+	f.secure(f.ports.open)
+	f.proxy.Listen(f.ports.listeners()...)
+	return nil
+}

@@ -1,0 +1,21 @@
+package proxy
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy/upstream"
+)
+
+// EndStreams ends WebSockets, other tunnels and event streams: those to a member's instances, or with ""
+// all. WebSockets get a close frame, and a call after the grace period ends those that are still open.
+func (p *Proxy) EndStreams(to member.ID, grace time.Duration) {
+	p.server.EndStreams(func(t *upstream.Target) bool { return to == "" || t.Member == to }, grace)
+}
+
+// HasRequestBefore reports whether an instance has a request that began before t, and that EndStreams
+// does not end.
+func (p *Proxy) HasRequestBefore(t time.Time) bool { return p.server.HasRequestBefore(t) }
+
+// IsWithinFrame reports whether a WebSocket could not get a close frame at once.
+func (p *Proxy) IsWithinFrame() bool { return p.server.IsWithinFrame() }

@@ -64,7 +64,7 @@ func (s *Services) publishLocked(key string, value []byte) {
 func (s *Services) publishWithheld() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.withheld || s.withdrawn || s.IsMixed() {
+	if !s.withheld || s.withdrawn || s.hidden || s.IsMixed() {
 		return
 	}
 	s.withheld = false

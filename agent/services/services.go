@@ -165,7 +165,7 @@ func (s *Services) setAndPublish(flag *bool, to bool) {
 		if s.withdrawn || s.hidden {
 			s.Others.DeleteLocal(key)
 		} else {
-			s.Others.SetLocal(key, value)
+			s.publishLocked(key, value)
 		}
 	}
 }

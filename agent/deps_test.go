@@ -103,11 +103,12 @@ agent/proxy/spool:
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
 agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
 agent/proxyproto:
-agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry
+agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/catchup agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry
 agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
 agent/replicate/expiry: agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/keystate: agent/ring agent/session
 agent/replicate/message: agent/ring agent/session
+agent/replicate/catchup: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/touch agent/replicate/transfer
 agent/replicate/copies: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/transfer
 agent/replicate/replica: agent/session/keyvalue agent/backend agent/member agent/ring agent/session agent/replicate/message
 agent/replicate/restart: agent/member agent/ring agent/session agent/replicate/replica

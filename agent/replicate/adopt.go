@@ -57,7 +57,7 @@ func (n *Node) adopt(tab *ring.Table) {
 		if tab.Slots[h].Epoch != old.Slots[h].Epoch || was != n.Self {
 			n.reconfigure(h, &old.Slots[h], &tab.Slots[h])
 		} else {
-			n.catchUps.revise(h)
+			n.catchUps.Revise(h)
 		}
 	}
 	if len(n.moved) > 0 {
@@ -94,10 +94,10 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState) {
 	n.takeovers.Cancel(h)
 	n.repairs.cancel(h)
 	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self.Num && !n.policyChanged {
-		n.catchUps.revise(h)
+		n.catchUps.Revise(h)
 		n.transfers.Revise(h)
 		if len(s.InSync) < len(old.InSync) {
-			n.catchUps.shortAt[h] = n.Now.Mono
+			n.catchUps.OnShort(h)
 		}
 		n.OpenSlot(h)
 		n.writes.sendAgain(h)
@@ -106,7 +106,7 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState) {
 	n.writes.close(h)
 	// A learner may have a write that has just ended without the copies in sync. It must
 	// be compared again.
-	n.catchUps.end(h)
+	n.catchUps.End(h)
 	n.fetches.reset(h)
 	n.transfers.Revise(h)
 	if n.HasBackend() {
@@ -115,8 +115,7 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState) {
 		n.moved = append(n.moved, h)
 	}
 	if owns {
-		// Not all owners begin at the same time (N10).
-		n.catchUps.notBefore[h] = n.Now.Mono + n.Rand.Int64N(int64(2*n.Params.Resend))
+		n.catchUps.Stagger(h)
 		n.takeovers.Begin(h)
 	} else {
 		n.server.dismissWaiting(h)
@@ -128,7 +127,7 @@ func (n *Node) onOpened(h ring.Slot) {
 	n.OpenSlot(h)
 	n.OtherPolicy[h] = false
 	n.repairs.schedule(h)
-	n.catchUps.shortAt[h] = n.Now.Mono
+	n.catchUps.OnShort(h)
 	n.Stats.Takeovers++
 	n.Records.Each(h, func(e *session.Entry) bool {
 		n.ExtendDeadline(e)

@@ -51,21 +51,21 @@ func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
 	c.clearSlot(3, 0)
 	c.learn(0, 3)
 	n := c.nodes[1]
-	if left := n.catchUps.recordsLeft(0); left != len(ids) {
+	if left := n.catchUps.RecordsLeft(0); left != len(ids) {
 		t.Errorf("%d records are left before the learner has said what it holds", left)
 	}
 	sum := c.bytesTo(3)
 	before, seconds := len(ids), 0
 	for ; n.Stats.Filled < uint64(len(ids)); seconds++ {
 		if seconds > 30 {
-			t.Fatalf("%d records confirmed after %d seconds, %d left", n.Stats.Filled, seconds, n.catchUps.recordsLeft(0))
+			t.Fatalf("%d records confirmed after %d seconds, %d left", n.Stats.Filled, seconds, n.catchUps.RecordsLeft(0))
 		}
 		*sum = 0
 		c.run(time.Second)
 		if *sum > fillRate {
 			t.Errorf("%d bytes in a second", *sum)
 		}
-		left := n.catchUps.recordsLeft(0)
+		left := n.catchUps.RecordsLeft(0)
 		if left > before || left+int(n.Stats.Filled) != len(ids) {
 			t.Errorf("%d left after %d, %d confirmed", left, before, n.Stats.Filled)
 		}
@@ -79,8 +79,8 @@ func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
 	if seconds < 5 {
 		t.Errorf("all was there within %d seconds", seconds)
 	}
-	if n.catchUps.recordsLeft(0) != 0 || n.Stats.FilledBytes < 200<<10 {
-		t.Errorf("%d left, %d bytes", n.catchUps.recordsLeft(0), n.Stats.FilledBytes)
+	if n.catchUps.RecordsLeft(0) != 0 || n.Stats.FilledBytes < 200<<10 {
+		t.Errorf("%d left, %d bytes", n.catchUps.RecordsLeft(0), n.Stats.FilledBytes)
 	}
 }
 

@@ -52,7 +52,7 @@ func TestCatchUp_removedRecordIsNotAwaited(t *testing.T) {
 	}
 	c.learn(0, 3)
 	c.run(700 * time.Millisecond)
-	a := c.nodes[1].catchUps.slots[0]
+	a := c.nodes[1].catchUps.Learner(0)
 	if a == nil || !a.IsUnacked() {
 		t.Fatalf("filling %+v", a)
 	}
@@ -72,7 +72,7 @@ func TestCatchUp_newHolderWaitsFromTheLossOfACopy(t *testing.T) {
 	c.create(0)
 	c.run(time.Minute)
 	c.fail(3)
-	if since := c.nodes[1].Now.Since(c.nodes[1].catchUps.shortAt[0]); since > time.Second {
+	if since := c.nodes[1].Now.Since(c.nodes[1].catchUps.ShortSince(0)); since > time.Second {
 		t.Errorf("the slot is one copy short for %v already, it says", since)
 	}
 }
@@ -188,7 +188,7 @@ func TestCatchUp_startsAgainAfterATakeover(t *testing.T) {
 	id := c.create(0)
 	c.learn(0, 3)
 	c.run(time.Second)
-	if a := c.nodes[1].catchUps.slots[0]; a == nil || !c.nodes[1].catchUps.isComplete(a) {
+	if a := c.nodes[1].catchUps.Learner(0); a == nil || !c.nodes[1].catchUps.IsComplete(a) {
 		t.Fatal("the learner did not catch up")
 	}
 	c.lose = func(e envelope) bool {

@@ -293,24 +293,24 @@ func (ws *writes) sendAgain(h ring.Slot) {
 	}
 }
 
-// addCopy has the slot's writes wait for a learner, too.
-func (ws *writes) addCopy(h ring.Slot, x ring.Incarnation) {
+// AddCopy has the slot's writes wait for a learner, too.
+func (ws *writes) AddCopy(h ring.Slot, x ring.Incarnation) {
 	for _, w := range ws.inOrder(h) {
 		w.copies = append(w.copies, writeCopy{member: x})
 		ws.Send(x, ws.inFull(w))
 	}
 }
 
-// removeCopy ends that.
-func (ws *writes) removeCopy(h ring.Slot, x ring.Incarnation) {
+// RemoveCopy ends that.
+func (ws *writes) RemoveCopy(h ring.Slot, x ring.Incarnation) {
 	for _, w := range ws.inOrder(h) {
 		w.copies = slices.DeleteFunc(w.copies, func(c writeCopy) bool { return c.member == x })
 		ws.check(w)
 	}
 }
 
-// waitFor reports whether some write of the slot waits for a copy.
-func (ws *writes) waitFor(h ring.Slot, x ring.Incarnation) bool {
+// WaitFor reports whether some write of the slot waits for a copy.
+func (ws *writes) WaitFor(h ring.Slot, x ring.Incarnation) bool {
 	for _, w := range ws.slots[h] {
 		if slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.member == x && !c.acked }) {
 			return true

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/catchup"
 	"github.com/rondel-project/rondel/agent/replicate/copies"
 	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
@@ -30,7 +31,7 @@ type Node struct {
 	touchAcks  *touchAcks
 	copies     *copies.Copies
 	takeovers  *takeover.Takeovers
-	catchUps   *catchUps
+	catchUps   *catchup.CatchUps
 	transfers  *transfer.Transfers
 	repairs    *repairs
 	expiry     *expiry.Expiry
@@ -68,7 +69,7 @@ func NewNode(cfg replica.Config) *Node {
 	n.transfers = transfer.New(s)
 	n.writes = &writes{answers: answers, changes: changes, transfers: n.transfers, perform: perform, byNumber: map[uint64]*write{}}
 	n.handoffs = &handoffs{State: s, writes: n.writes, transfers: n.transfers}
-	n.catchUps = &catchUps{State: s, writes: n.writes, transfers: n.transfers, touches: n.touches}
+	n.catchUps = catchup.New(s, n.writes, n.transfers, n.touches)
 	n.repairs = &repairs{State: s, changes: changes, writes: n.writes, transfers: n.transfers, catchUps: n.catchUps}
 	n.takeovers = takeover.New(s, n.onOpened)
 
@@ -103,7 +104,7 @@ func (n *Node) end() {
 		n.touchAcks.endRound()
 	}
 	n.takeovers.Flush()
-	n.catchUps.flush()
+	n.catchUps.Flush()
 	n.Out = nil
 }
 
@@ -172,14 +173,14 @@ func (n *Node) tickSlots() {
 	n.pruneAt = (n.pruneAt + 1) % ring.Slots
 	n.Records.PruneOps(n.pruneAt, n.Now.Mono)
 	n.writes.inherited.Prune(n.pruneAt, n.Now.Mono)
-	n.catchUps.countSingle()
+	n.catchUps.CountSingle()
 	for h := range ring.Slot(ring.Slots) {
-		n.Busy = n.Busy || n.takeovers.IsActive(h) || n.catchUps.slots[h] != nil || n.transfers.AreMissed(h)
+		n.Busy = n.Busy || n.takeovers.IsActive(h) || n.catchUps.Learner(h) != nil || n.transfers.AreMissed(h)
 		if n.takeovers.IsActive(h) {
 			n.takeovers.Tick(h)
 		}
 		if n.IsOpen(h) && !n.HasBackend() {
-			n.catchUps.tick(h)
+			n.catchUps.Tick(h)
 			n.transfers.Tick(h)
 			n.repairs.tick(h)
 		}
@@ -299,10 +300,10 @@ func (n *Node) CountMissed(h ring.Slot, to map[member.Number]int) {
 func (n *Node) CatchingUp() (slots, records int) {
 	for h := range ring.Slot(ring.Slots) {
 		if n.IsOpen(h) {
-			records += n.catchUps.recordsLeft(h)
+			records += n.catchUps.RecordsLeft(h)
 		}
 	}
-	return n.catchUps.active, records
+	return n.catchUps.Active(), records
 }
 
 // Unfinished returns the numbers of writes under way and of unanswered requests.

@@ -16,7 +16,7 @@ func (n *Node) Control(t replica.Time, msg any, out *replica.Out) {
 	case *ring.TableUpdate:
 		n.merge(m.Table)
 	case *ring.AddInSyncNo:
-		n.catchUps.onRefusal(m)
+		n.catchUps.OnRefusal(m)
 	}
 	n.end()
 }
@@ -106,7 +106,7 @@ func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
 		n.touches.OnTouch(from, m)
 	case *message.TouchAck:
 		if n.touches.OnTouchAck(from, m) {
-			n.catchUps.onTouchAck(from.Num)
+			n.catchUps.OnTouchAck(from.Num)
 			n.touchAcks.answer()
 		}
 
@@ -173,7 +173,7 @@ func (n *Node) onAck(from ring.Incarnation, m *message.Ack) {
 
 // onRecordAck takes what another member has stored of the records that it lacked.
 func (n *Node) onRecordAck(from ring.Incarnation, m *message.RecordAck) {
-	n.catchUps.onAck(from, m)
+	n.catchUps.OnAck(from, m)
 	n.transfers.OnAck(from, m)
 }
 
@@ -185,7 +185,7 @@ func (n *Node) onListing(from ring.Incarnation, m *message.Listing) {
 	case message.ForTakeover:
 		n.takeovers.OnListing(from, m)
 	case message.ForCatchUp:
-		n.catchUps.onListing(from, m)
+		n.catchUps.OnListing(from, m)
 	case message.ForRepair:
 		n.repairs.onListing(from, m)
 	}

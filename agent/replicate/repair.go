@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/catchup"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
@@ -43,7 +44,7 @@ type repairs struct {
 	changes   *changes
 	writes    *writes
 	transfers *transfer.Transfers
-	catchUps  *catchUps
+	catchUps  *catchup.CatchUps
 	next      [ring.Slots]int64 // when the slot is compared
 }
 
@@ -70,7 +71,7 @@ func (r *repairs) tick(h ring.Slot) {
 		return
 	}
 	to := slices.Clone(r.Table.Slots[h].InSync)
-	if u := r.catchUps.slots[h]; u != nil && r.catchUps.isComplete(u) {
+	if u := r.catchUps.Learner(h); u != nil && r.catchUps.IsComplete(u) {
 		to = append(to, u.To)
 	}
 	if len(to) == 1 {
@@ -99,8 +100,8 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 		defer r.cancel(h)
 	}
 	inSync := r.Table.Slots[h].InSyncHas(from)
-	learner := r.catchUps.slots[h]
-	if !inSync && (learner == nil || learner.To != from || !r.catchUps.isComplete(learner)) || m.Mask == 0 || !r.IsOpen(h) {
+	learner := r.catchUps.Learner(h)
+	if !inSync && (learner == nil || learner.To != from || !r.catchUps.IsComplete(learner)) || m.Mask == 0 || !r.IsOpen(h) {
 		return
 	}
 	hasChanged := func(id session.ID) bool { return c.changed[id] || r.writes.slots[h][id] != nil }

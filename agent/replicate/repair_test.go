@@ -138,7 +138,7 @@ func TestRepair_comparesACompleteLearner(t *testing.T) {
 	id := c.create(0, attr("a", "right"))
 	c.learn(0, 3)
 	c.run(2 * time.Second)
-	if a := c.nodes[1].catchUps.slots[0]; a == nil || !a.requested {
+	if a := c.nodes[1].catchUps.Learner(0); a == nil || !a.IsRequested() {
 		t.Fatal("AddInSync was not sent")
 	}
 	c.corrupt(3, 0, id, "wrong")

@@ -1,4 +1,4 @@
-package replicate
+package catchup
 
 import (
 	"slices"
@@ -12,15 +12,26 @@ import (
 	"github.com/rondel-project/rondel/agent/session"
 )
 
-// catchUps make learners copies in sync, one for each slot at a time (N9). A learner counts as
-// in sync when it has everything (isComplete), the leader was asked to add it (requestInSync),
+// Writes are the pending writes of an owner.
+type Writes interface {
+	// IsWriting reports whether the session has a pending write.
+	IsWriting(ring.Slot, session.ID) bool
+	// AddCopy has a slot's writes wait for a learner, and RemoveCopy ends that.
+	AddCopy(ring.Slot, ring.Incarnation)
+	RemoveCopy(ring.Slot, ring.Incarnation)
+	// WaitFor reports whether some write of a slot waits for a member.
+	WaitFor(ring.Slot, ring.Incarnation) bool
+}
+
+// CatchUps make learners copies in sync, one for each slot at a time (N9). A learner counts as
+// in sync when it has everything (IsComplete), the leader was asked to add it (requestInSync),
 // and the table names it.
-type catchUps struct {
+type CatchUps struct {
 	*replica.State
-	writes    *writes
+	writes    Writes
 	transfers *transfer.Transfers
 	touches   *touch.Replicator
-	slots     [ring.Slots]*catchUp
+	slots     [ring.Slots]*Learner
 	notBefore [ring.Slots]int64 // when the next one may begin
 	shortAt   [ring.Slots]int64 // since when the slot has been short of a copy, for Params.NewHolder
 	active    int
@@ -28,9 +39,9 @@ type catchUps struct {
 	requests  []ring.Candidate
 }
 
-// catchUp is the state of one learner. From the beginning every write goes to it and waits
+// Learner is the state of one learner. From the beginning every write goes to it and waits
 // for it. So nothing is missing when it has the last old record.
-type catchUp struct {
+type Learner struct {
 	*transfer.Transfer        // to the learner
 	tag                uint64 // of the last Compare
 	listed             bool   // what the learner has is known
@@ -45,8 +56,33 @@ type catchUp struct {
 	heardAt   int64 // when the learner last sent anything about the slot
 }
 
-// tick begins to fill the slot's first learner, or goes on with it.
-func (c *catchUps) tick(h ring.Slot) {
+// IsRequested reports whether the leader was asked to count the learner as in sync.
+func (u *Learner) IsRequested() bool { return u.requested }
+
+// New returns the catch-ups of a member's slots.
+func New(s *replica.State, writes Writes, transfers *transfer.Transfers, touches *touch.Replicator) *CatchUps {
+	return &CatchUps{State: s, writes: writes, transfers: transfers, touches: touches}
+}
+
+// Learner returns the learner of a slot that is catching up, or nil.
+func (c *CatchUps) Learner(h ring.Slot) *Learner { return c.slots[h] }
+
+// Active returns how many slots have such a learner.
+func (c *CatchUps) Active() int { return c.active }
+
+// Stagger delays a slot's next catch-up at random, so that not all new owners begin at once (N10).
+func (c *CatchUps) Stagger(h ring.Slot) {
+	c.notBefore[h] = c.Now.Mono + c.Rand.Int64N(int64(2*c.Params.Resend))
+}
+
+// OnShort notes that a slot may be short of a replica from now on.
+func (c *CatchUps) OnShort(h ring.Slot) { c.shortAt[h] = c.Now.Mono }
+
+// ShortSince returns the time of the last OnShort.
+func (c *CatchUps) ShortSince(h ring.Slot) int64 { return c.shortAt[h] }
+
+// Tick begins to fill the slot's first learner, or goes on with it.
+func (c *CatchUps) Tick(h ring.Slot) {
 	if c.slots[h] == nil {
 		if c.active >= c.Params.CatchUpSlots || !c.isReady(h) || !c.isDue(h) {
 			return
@@ -56,7 +92,7 @@ func (c *catchUps) tick(h ring.Slot) {
 	u := c.slots[h]
 	if c.isSilent(h, u) {
 		// All writes wait for it. The catch-up begins again later.
-		c.end(h)
+		c.End(h)
 		c.notBefore[h] = c.Now.Mono + int64(c.Params.NewHolder)
 		return
 	}
@@ -65,7 +101,7 @@ func (c *catchUps) tick(h ring.Slot) {
 		if c.Now.Since(u.sentAt) >= c.Params.Resend {
 			c.requestListing(h, u)
 		}
-	case c.isComplete(u):
+	case c.IsComplete(u):
 		c.requestInSync(h, u)
 	default:
 		c.transfers.Resend(h, u.Transfer)
@@ -74,8 +110,8 @@ func (c *catchUps) tick(h ring.Slot) {
 	}
 }
 
-// countSingle counts the slots with a single copy that wait for a learner.
-func (c *catchUps) countSingle() {
+// CountSingle counts the slots with a single copy that wait for a learner.
+func (c *CatchUps) CountSingle() {
 	c.single = 0
 	for h := range ring.Slot(ring.Slots) {
 		if len(c.Table.Slots[h].InSync) == 1 && c.IsOpen(h) && c.slots[h] == nil && c.isReady(h) {
@@ -85,7 +121,7 @@ func (c *catchUps) countSingle() {
 }
 
 // isReady reports whether the slot has a learner that can be filled now.
-func (c *catchUps) isReady(h ring.Slot) bool {
+func (c *CatchUps) isReady(h ring.Slot) bool {
 	s := &c.Table.Slots[h]
 	return len(s.Learners) > 0 && c.notBefore[h] <= c.Now.Mono && c.IsReachable(s.Learners[0].Num)
 }
@@ -93,7 +129,7 @@ func (c *catchUps) isReady(h ring.Slot) bool {
 // isDue reports whether to begin now. A slot with two copies first waits for the member that
 // had the third: a restart takes less time than a transfer of all records (N10). One that leaves
 // or drains does not return.
-func (c *catchUps) isDue(h ring.Slot) bool {
+func (c *CatchUps) isDue(h ring.Slot) bool {
 	s := &c.Table.Slots[h]
 	if len(s.InSync) > 1 && c.single > 0 {
 		return false
@@ -109,38 +145,38 @@ func (c *catchUps) isDue(h ring.Slot) bool {
 	return c.Now.Since(c.shortAt[h]) >= c.Params.NewHolder
 }
 
-func (c *catchUps) begin(h ring.Slot) {
+func (c *CatchUps) begin(h ring.Slot) {
 	learner := c.Table.Slots[h].Learners[0]
 	c.active++
-	c.slots[h] = &catchUp{Transfer: transfer.To(learner), tag: c.NextSeq(), heardAt: c.Now.Mono}
+	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), heardAt: c.Now.Mono}
 	c.Learners[h] = learner
-	c.writes.addCopy(h, learner)
+	c.writes.AddCopy(h, learner)
 }
 
 // isSilent reports whether a learner that is not in sync yet has not responded for too long.
-func (c *catchUps) isSilent(h ring.Slot, u *catchUp) bool {
+func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
 	timeout := 8 * c.Params.Resend
 	if u.requested || c.Now.Since(u.heardAt) < timeout {
 		return false
 	}
-	return !u.listed || u.IsUnacked() || c.touches.IsStalled(u.To.Num, timeout) || c.writes.waitFor(h, u.To)
+	return !u.listed || u.IsUnacked() || c.touches.IsStalled(u.To.Num, timeout) || c.writes.WaitFor(h, u.To)
 }
 
-// revise ends a catch-up that a newer table makes pointless: the learner is in sync, the
+// Revise ends a catch-up that a newer table makes pointless: the learner is in sync, the
 // slot has another owner, or the learner is not one any more and AddInSync was not sent.
-func (c *catchUps) revise(h ring.Slot) {
+func (c *CatchUps) Revise(h ring.Slot) {
 	u := c.slots[h]
 	if u == nil {
 		return
 	}
 	s := &c.Table.Slots[h]
 	if !c.Owns(h) || s.InSyncHas(u.To) || !u.requested && !slices.Contains(s.Learners, u.To) {
-		c.end(h)
+		c.End(h)
 	}
 }
 
-// end ends a catch-up. Writes do not wait for the learner any more, unless it is in sync.
-func (c *catchUps) end(h ring.Slot) {
+// End ends a catch-up. Writes do not wait for the learner any more, unless it is in sync.
+func (c *CatchUps) End(h ring.Slot) {
 	u := c.slots[h]
 	if u == nil {
 		return
@@ -149,19 +185,19 @@ func (c *catchUps) end(h ring.Slot) {
 	c.active--
 	c.transfers.Cancel(u.Transfer)
 	if !c.Table.Slots[h].InSyncHas(u.To) {
-		c.writes.removeCopy(h, u.To)
+		c.writes.RemoveCopy(h, u.To)
 	}
 }
 
 // requestListing asks for the learner's records.
-func (c *catchUps) requestListing(h ring.Slot, u *catchUp) {
+func (c *CatchUps) requestListing(h ring.Slot, u *Learner) {
 	u.sentAt = c.Now.Mono
 	c.SendBulk(u.To, &message.Compare{SlotEpoch: c.At(h), Purpose: message.ForCatchUp, Tag: u.tag, Buckets: c.Records.BucketSums(h)})
 }
 
-// onListing queues what the learner lacks. First the learner has to remove the records
+// OnListing queues what the learner lacks. First the learner has to remove the records
 // that were never committed, or have been removed since.
-func (c *catchUps) onListing(from ring.Incarnation, m *message.Listing) {
+func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	u := c.slots[m.Slot]
 	if u == nil || u.To != from || u.listed || u.tag != m.Tag {
 		return
@@ -169,7 +205,7 @@ func (c *catchUps) onListing(from ring.Incarnation, m *message.Listing) {
 	u.heardAt = c.Now.Mono
 	drop := &message.Discard{SlotEpoch: m.SlotEpoch}
 	for _, x := range m.Items {
-		if c.writes.slots[m.Slot][x.ID] != nil {
+		if c.writes.IsWriting(m.Slot, x.ID) {
 			continue // it has acknowledged a write that is under way
 		}
 		e := c.Records.Get(m.Slot, x.ID)
@@ -201,19 +237,19 @@ func (c *catchUps) onListing(from ring.Incarnation, m *message.Listing) {
 	})
 	c.transfers.SendNext(m.Slot, u.Transfer)
 	c.sendTouches(m.Slot, u)
-	if c.isComplete(u) {
+	if c.IsComplete(u) {
 		c.requestInSync(m.Slot, u)
 	}
 }
 
-// isComplete reports whether the learner has everything, so that it can become a copy in sync.
-func (c *catchUps) isComplete(u *catchUp) bool {
+// IsComplete reports whether the learner has everything, so that it can become a copy in sync.
+func (c *CatchUps) IsComplete(u *Learner) bool {
 	records, _ := u.Left()
 	return u.listed && records == 0 && len(u.touches) == 0 && c.touches.PeerAcked(u.To.Num, u.touchRound)
 }
 
-// onAck takes the learner's acknowledgement of a record.
-func (c *catchUps) onAck(from ring.Incarnation, m *message.RecordAck) {
+// OnAck takes the learner's acknowledgement of a record.
+func (c *CatchUps) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	u := c.slots[m.Slot]
 	if u == nil || u.To != from {
 		return
@@ -231,7 +267,7 @@ func (c *catchUps) onAck(from ring.Incarnation, m *message.RecordAck) {
 	}
 	if _, unsent := u.Left(); unsent > 0 {
 		c.transfers.SendNext(m.Slot, u.Transfer)
-	} else if c.isComplete(u) {
+	} else if c.IsComplete(u) {
 		c.requestInSync(m.Slot, u)
 	}
 }
@@ -239,7 +275,7 @@ func (c *catchUps) onAck(from ring.Incarnation, m *message.RecordAck) {
 const touchBatch = 512
 
 // sendTouches sends the deadlines of sessions that the learner has, one batch at a time.
-func (c *catchUps) sendTouches(h ring.Slot, u *catchUp) {
+func (c *CatchUps) sendTouches(h ring.Slot, u *Learner) {
 	num := u.To.Num
 	if len(u.touches) == 0 || !c.touches.PeerAcked(num, u.touchRound) || c.touches.QueueLen(num) >= touch.MaxBatch {
 		return
@@ -252,16 +288,16 @@ func (c *catchUps) sendTouches(h ring.Slot, u *catchUp) {
 	c.touches.Flush()
 }
 
-// onTouchAck goes on with the learners of a peer that has acknowledged a batch of
+// OnTouchAck goes on with the learners of a peer that has acknowledged a batch of
 // deadlines.
-func (c *catchUps) onTouchAck(num member.Number) {
+func (c *CatchUps) OnTouchAck(num member.Number) {
 	if c.active == 0 {
 		return
 	}
 	for h := range ring.Slot(ring.Slots) {
 		if u := c.slots[h]; u != nil && u.To.Num == num && u.listed {
 			c.sendTouches(h, u)
-			if c.isComplete(u) {
+			if c.IsComplete(u) {
 				c.requestInSync(h, u)
 			}
 		}
@@ -270,7 +306,7 @@ func (c *catchUps) onTouchAck(num member.Number) {
 
 // requestInSync asks the leader to add the learner to the copies in sync. From now on it
 // may be one of them already, so writes need it until the leader has answered (N9).
-func (c *catchUps) requestInSync(h ring.Slot, u *catchUp) {
+func (c *CatchUps) requestInSync(h ring.Slot, u *Learner) {
 	s := &c.Table.Slots[h]
 	if !c.IsOpen(h) || u.requested && u.changed == s.Changed && c.Now.Since(u.sentAt) < c.Params.Resend {
 		return
@@ -279,29 +315,29 @@ func (c *catchUps) requestInSync(h ring.Slot, u *catchUp) {
 	c.requests = append(c.requests, ring.Candidate{Slot: h, Epoch: s.Epoch, Changed: s.Changed, Cand: u.To})
 }
 
-// flush sends the requests of this step.
-func (c *catchUps) flush() {
+// Flush sends the requests of this step.
+func (c *CatchUps) Flush() {
 	if len(c.requests) > 0 {
 		c.Out.Leader = append(c.Out.Leader, &ring.AddInSync{From: c.Self, Slots: c.requests})
 		c.requests = nil
 	}
 }
 
-// onRefusal ends a catch-up that the leader has refused. Only a refusal of the last
+// OnRefusal ends a catch-up that the leader has refused. Only a refusal of the last
 // request counts: the leader may still accept that.
-func (c *catchUps) onRefusal(m *ring.AddInSyncNo) {
+func (c *CatchUps) OnRefusal(m *ring.AddInSyncNo) {
 	for _, x := range m.Slots {
 		if x.Slot >= ring.Slots {
 			continue
 		}
 		if u := c.slots[x.Slot]; u != nil && u.requested && u.To == x.Cand && x.Epoch == c.Table.Slots[x.Slot].Epoch && x.Changed == u.changed {
-			c.end(x.Slot)
+			c.End(x.Slot)
 		}
 	}
 }
 
-// recordsLeft returns how many records the slot's learners lack at most.
-func (c *catchUps) recordsLeft(h ring.Slot) (left int) {
+// RecordsLeft returns how many records the slot's learners lack at most.
+func (c *CatchUps) RecordsLeft(h ring.Slot) (left int) {
 	u := c.slots[h]
 	for _, x := range c.Table.Slots[h].Learners {
 		if u != nil && u.To == x && u.listed {

@@ -103,9 +103,11 @@ agent/proxy/spool:
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
 agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
 agent/proxyproto:
-agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/catchup agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry
+agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/catchup agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry agent/replicate/poll agent/replicate/readlease
 agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
 agent/replicate/expiry: agent/ring agent/session agent/replicate/message agent/replicate/replica
+agent/replicate/poll: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
+agent/replicate/readlease: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/keystate: agent/ring agent/session
 agent/replicate/message: agent/ring agent/session
 agent/replicate/catchup: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/touch agent/replicate/transfer

@@ -123,7 +123,7 @@ func New(o Options) (_ *Cluster, err error) {
 	}
 	c.Control = newControl(controlOptions{
 		Self: o.Dir.ID, Boot: o.Dir.Boot, Addr: addr, Expect: cfg.Join.BootstrapExpect, Cluster: first,
-		Raft: raft, Roster: o.Roster, Transport: o.Transport, Sessions: o.Sessions, Log: o.Log,
+		Profile: gossip.Profile(cfg.Join.Profile), Raft: raft, Roster: o.Roster, Transport: o.Transport, Sessions: o.Sessions, Log: o.Log,
 	})
 	o.Transport.OnUnreachable(c.onUnreachable)
 	rpc.Handle(o.Transport, rpc.Settings, func(context.Context, wire.Hello, rpc.None) (memberSettings, error) {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/consensus"
+	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -24,6 +25,7 @@ type controlOptions struct {
 	Addr      string         // where other agents reach this one
 	Expect    int            // how many agents form a new cluster
 	Cluster   leader.Cluster // what the cluster begins with, if this agent leads its first term
+	Profile   gossip.Profile
 	Raft      *consensus.Node
 	Roster    *Roster
 	Transport *wire.Transport
@@ -52,8 +54,13 @@ func newControl(o controlOptions) *Control {
 		Node: o.Raft, Log: o.Log, Voters: leader.VoterCount, View: c.bootstrapPeers, Ask: c.prober.askBootstrap,
 		Self: consensus.BootstrapPeer{ID: o.Self, Addr: o.Addr, Expect: o.Expect},
 	})
+	params := leader.Default()
+	if o.Profile == gossip.WAN { // it promises to tolerate pauses
+		params.Frozen = 0
+	}
 	c.leader = leader.NewLeader(leader.Config{
-		Self: o.Self, Cluster: o.Cluster, Raft: o.Raft, Send: c, Probe: c.prober,
+		Params: params,
+		Self:   o.Self, Cluster: o.Cluster, Raft: o.Raft, Send: c, Probe: c.prober,
 		Gossip: o.Roster, Servers: raftServers{o.Raft, c.prober}, Log: o.Log, Now: o.Sessions.Now,
 	})
 	o.Transport.Handle(rpc.KindControl, c.receive)

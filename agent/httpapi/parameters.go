@@ -111,6 +111,7 @@ func (p *parameters) request(kind session.Kind, body ...[]byte) (*session.Reques
 		return nil, err
 	}
 	if kind == session.Get || kind == session.GetAttr {
+		req.Timed = kind == session.Get && req.ID.IsKey() // an export keeps the deadline
 		return req, p.readIfNoneMatch()
 	}
 	if len(p.ifMatch) > 0 {

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -55,6 +56,14 @@ func runSchedule(t *testing.T, mode string, seed uint64) {
 		id := ok(t, "create", c.Members()[i%scheduleMembers].Create(attrs{"n": 0}, "")).ID
 		ids, h.session[id] = append(ids, id), i
 	}
+	if !strings.HasPrefix(mode, "store") {
+		c.Await("a replica answers a read", 5*time.Second, func() bool {
+			for _, m := range slices.Repeat(c.Members(), 2) {
+				h.do(scheduleClients, m, ids[0], readsBelow-1, 0)
+			}
+			return replicaReads(c) > 0
+		})
+	}
 	stop := make(chan struct{})
 	var work sync.WaitGroup
 	for u := range scheduleClients {
@@ -67,7 +76,11 @@ func runSchedule(t *testing.T, mode string, seed uint64) {
 				case <-time.After(time.Duration(5+rng.IntN(80)) * time.Millisecond):
 				}
 				members := c.Members()
-				h.do(u, members[rng.IntN(len(members))], ids[rng.IntN(len(ids))], rng.IntN(400), u*1_000_000+i)
+				m, id := members[rng.IntN(len(members))], ids[rng.IntN(len(ids))]
+				h.do(u, m, id, rng.IntN(400), u*1_000_000+i)
+				if i%3 == 0 { // a replica often has a lease by now
+					h.do(u, m, id, readsBelow-1, 0)
+				}
 			}
 		})
 	}

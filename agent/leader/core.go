@@ -39,6 +39,7 @@ type Core struct {
 	dirty       bool // plan at the next tick
 	settled     bool // time alone changes nothing in the next plan
 	planned     time.Duration
+	stepped     time.Duration
 	downs       []time.Duration      // when members were marked down, within Params.DownGap
 	hasDeadCopy bool                 // a dead member is in a set beside one that is not known to have outlived it
 	conflicts   map[member.Boot]bool // runs whose name conflict was logged
@@ -125,6 +126,8 @@ func (c *Core) IsIdle(now time.Duration) bool {
 // Step takes one event and returns what to do about it, in order.
 func (c *Core) Step(now time.Duration, ev Event) []Action {
 	c.out = nil
+	unwatchAfterPause(c.runs, now-c.stepped, &c.p)
+	c.stepped = now
 	switch ev := ev.(type) {
 	case Renewed:
 		c.onRenewed(now, ev.Renew)

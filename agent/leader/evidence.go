@@ -10,6 +10,7 @@ import (
 // evidence is what indicates a member's death (rule L2). Each piece counts for
 // Params.Evidence; a probe that reaches the member clears it.
 type evidence struct {
+	watched        time.Duration // a member reported that it leaves requests unanswered
 	probing        bool
 	probeSent      time.Duration
 	failed         time.Duration // the last probe of this agent failed
@@ -26,7 +27,7 @@ type evidence struct {
 func noEvidence() evidence {
 	return evidence{
 		probeSent: never, failed: never, refused: never, viaSent: never,
-		unreachableVia: never, reachedVia: never, refusedVia: never,
+		unreachableVia: never, reachedVia: never, refusedVia: never, watched: never,
 	}
 }
 
@@ -69,7 +70,7 @@ func (c *Core) isDead(now time.Duration, r *run) bool {
 	if c.isSelf(r.incarnation.Num) {
 		return false
 	}
-	if c.isRefused(now, r) {
+	if c.isRefused(now, r) || r.isFrozen(now, &c.p) {
 		return true
 	}
 	failed := c.p.isRecent(now, r.failed) || c.p.isRecent(now, r.refused)
@@ -129,17 +130,18 @@ func (r *run) beginProbe(now time.Duration, p *Params) bool {
 // isSuspect reports whether a member may have failed.
 func (c *Core) isSuspect(now time.Duration, m *ring.Member) bool {
 	r := c.run(m.Num)
-	return c.gossip.isDead(m) || c.p.isRecent(now, r.refused) || c.p.isRecent(now, r.refusedVia)
+	return c.gossip.isDead(m) || r.isWatched(now, &c.p) || c.p.isRecent(now, r.refused) || c.p.isRecent(now, r.refusedVia)
 }
 
 // probeVia has another member probe r, when gossip considers it dead or this agent cannot
 // reach it, and the last such result is old.
 func (c *Core) probeVia(now time.Duration, r *run) {
-	if !c.gossip.isDead(c.table.Member(r.incarnation.Num)) && !c.p.isRecent(now, r.failed) && !c.p.isRecent(now, r.refused) {
+	watched := r.isWatched(now, &c.p)
+	if !watched && !c.gossip.isDead(c.table.Member(r.incarnation.Num)) && !c.p.isRecent(now, r.failed) && !c.p.isRecent(now, r.refused) {
 		return
 	}
 	gap := c.p.IndirectWait
-	if r.proof.needed { // writes may be waiting for the plan
+	if r.proof.needed || watched { // writes may be waiting for the plan
 		gap = 0
 	}
 	if c.p.isRecent(now, r.unreachableVia) || c.p.isRecent(now, r.refusedVia) || now-r.reachedVia < gap {

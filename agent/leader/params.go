@@ -22,6 +22,7 @@ type Params struct {
 	SlowHold     time.Duration // for so long it is not filled again
 	DownGap      time.Duration // the window of the rate limit on marking members down
 	Replan       time.Duration // the longest time between two plans, unless nothing depends on the time
+	Frozen       time.Duration // in serve mode, a member that answers nobody for so long is down; 0: gossip must agree
 	DownMax      time.Duration // a member that was down for longer discards what it holds
 }
 
@@ -40,6 +41,7 @@ func Default() Params {
 		SlowHold:     10 * time.Second,
 		DownGap:      5 * time.Second,
 		Replan:       time.Second,
+		Frozen:       625 * time.Millisecond, // more than the pause that an owner notices (rule S1b)
 		DownMax:      time.Hour,
 	}
 }

@@ -56,6 +56,11 @@ func (c *Core) onReported(now time.Duration, m *ring.Report) {
 		}
 	}
 	r.report = next
+	for _, who := range m.Silent {
+		if about := c.current(who); about != nil && !c.table.Settings.Refuse {
+			about.watch(now, &c.p)
+		}
+	}
 }
 
 // findings are what the reports show together.

@@ -166,6 +166,9 @@ func (s *stage) act(a Action) []Event {
 		return []Event{Probed{a.Who.Incarnation, s.byID(a.Who.ID).answers}}
 	case ProbeVia:
 		s.asks = append(s.asks, a)
+		if s.byID(a.Who.ID).others == NoAnswer {
+			return nil
+		}
 		if p := s.byID(a.Who.ID); p.Boot != a.Who.Boot && p.Addr == a.Who.Addr { // another run responds at its address
 			return []Event{ProbedVia{a.Who.Incarnation, a.Via.Num, ConnRefused}}
 		}

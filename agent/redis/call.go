@@ -90,6 +90,7 @@ func (p *part) reply(out []byte) []byte {
 func (p *part) prepare(x *call, cmd *command.Command, args [][]byte) {
 	p.s, p.to, p.cmd, p.args = x.conn.s, x, cmd, args
 	p.req.ID = session.KeyID(x.conn.db, args[1])
+	p.req.Timed = cmd.IsTimed(args)
 	if p.req.Kind = session.Get; cmd.Writes {
 		p.list[0] = args
 		p.req.Kind, p.req.Commands = session.Run, p.list[:]

@@ -24,7 +24,7 @@ type lookup struct {
 var freeLookups = sync.Pool{New: func() any { return new(lookups) }}
 
 // lookUp replies to the next commands as long as they only read, and this member has their keys. Most
-// reads of clients that know the owners are done here. It reports false if there is no such command.
+// reads at an owner or a replica are done here. It reports false if there is no such command.
 func (c *Conn) lookUp() bool {
 	if len(c.calls) > 0 || !c.next.isNone() || c.caching || c.parser.Partial() || c.s.monitors.Any() {
 		return false
@@ -36,8 +36,8 @@ func (c *Conn) lookUp() bool {
 		if cmd == nil || cmd.Writes {
 			break
 		}
-		x := session.Lookup{ID: session.KeyID(c.db, args[1])}
-		if x.Slot, _ = x.ID.Slot(); !view.Owns(x.Slot) {
+		x := session.Lookup{ID: session.KeyID(c.db, args[1]), Timed: cmd.IsTimed(args)}
+		if x.Slot, _ = x.ID.Slot(); !view.Holds(x.Slot) {
 			break
 		}
 		if l == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -32,13 +33,19 @@ func (o *operation) start() {
 	o.s.o.Sessions.Start(&o.req, o)
 }
 
-// identify gives a write an id, so that it happens once while it is repeated.
+// identify gives a write an id, so that it happens once while it is repeated, and notes what its
+// commands do with the deadline.
 func (o *operation) identify() {
 	o.until = time.Now().Add(retryTimeout)
 	if o.req.Kind.Mutates() {
 		binary.NativeEndian.PutUint64(o.req.Op[:], rand.Uint64())
 		binary.NativeEndian.PutUint64(o.req.Op[8:], rand.Uint64()|1)
 		o.req.AutoOp = true
+	}
+	for _, args := range o.req.Commands {
+		cmd := command.Lookup(args[0])
+		o.req.Timed = o.req.Timed || cmd == nil || cmd.IsTimed(args)
+		o.req.Renews = len(o.req.Commands) == 1 && cmd != nil && cmd.Renews(args)
 	}
 }
 

@@ -20,7 +20,7 @@ func runRename(c *Conn, args [][]byte) {
 	from, to := session.KeyID(c.db, args[1]), session.KeyID(c.db, args[2])
 	c.later(func(ctx context.Context) func([]byte) []byte {
 		for {
-			r := c.s.do(session.Request{Kind: session.Get, ID: from})
+			r := c.s.do(session.Request{Kind: session.Get, ID: from, Timed: true})
 			switch {
 			case r.Status == session.NotFound:
 				return replyError("ERR no such key")

@@ -51,6 +51,9 @@ func (n *Node) adopt(tab *ring.Table) {
 	} else {
 		n.lease.RenewAt = 0 // a leader is at work, and waits for what this process holds
 	}
+	n.lender.OnTable(old)
+	n.borrower.OnTable(old)
+	n.voter.OnTable(old)
 	n.rejoins.onTable(old)
 	for h := range ring.Slot(ring.Slots) {
 		n.rejoins.expectStandIns(h, old, was.Num == 0)

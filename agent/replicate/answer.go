@@ -150,7 +150,7 @@ func (a *answers) settle(c *call, r *session.Response, answered int32) {
 func (a *answers) end(c *call, r *session.Response) {
 	c.done = true
 	a.unanswered--
-	if c.sent > 0 {
+	if c.sent > 0 || c.poll != nil {
 		delete(a.calls, c.id)
 	}
 	if c.from.Num != 0 {

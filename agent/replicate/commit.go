@@ -68,7 +68,9 @@ func (ws *writes) check(w *write) {
 		return
 	}
 	if !slices.ContainsFunc(w.copies, func(c writeCopy) bool { return !c.acked }) {
-		ws.commit(w)
+		if ws.lender.MayCommit(w.slot) {
+			ws.commit(w)
+		}
 		return
 	}
 	if w.op != nil && w.op.req != nil && w.op.req.Acks == 1 && !w.op.answered {
@@ -95,6 +97,7 @@ func (ws *writes) commit(w *write) {
 	ws.end(w)
 	e, twin := ws.store(w)
 	if ws.skippedCopies(w) || w.detached || w.degraded {
+		ws.lender.OnPartialCommit(w.slot)
 		ws.AddHint(e, w.began)
 		if twin != nil {
 			ws.AddHint(twin, w.began)
@@ -220,6 +223,9 @@ func (ws *writes) tick() {
 			keep = append(keep, w) // the store answers in any case
 			continue
 		}
+		if ws.check(w); w.done { // it has waited for a read lease to end
+			continue
+		}
 		if ws.Now.Since(w.sentAt) >= ws.Params.Resend {
 			ws.send(w)
 		}
@@ -238,7 +244,7 @@ func (ws *writes) tick() {
 		}
 	}
 	// The commits in this loop have begun other writes, which stand behind.
-	ws.pending = append(keep, ws.pending[began:]...)
+	ws.pending, ws.doneUpTo = append(keep, ws.pending[began:]...), 0
 }
 
 // degrade commits a write that one other member in sync has acknowledged. A detached

@@ -8,6 +8,8 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/catchup"
 	"github.com/rondel-project/rondel/agent/replicate/copies"
 	"github.com/rondel-project/rondel/agent/replicate/expiry"
+	"github.com/rondel-project/rondel/agent/replicate/poll"
+	"github.com/rondel-project/rondel/agent/replicate/readlease"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/replicate/restart"
 	"github.com/rondel-project/rondel/agent/replicate/takeover"
@@ -38,6 +40,8 @@ type Node struct {
 	retirement *copies.Retirement
 	lease      *replica.Lease
 	stored     *stored
+	lender     *readlease.Lender
+	borrower   *readlease.Borrower
 
 	// These matter only in serve mode.
 	guard    *staleGuard
@@ -45,9 +49,11 @@ type Node struct {
 	rejoins  *rejoins
 	fetches  *fetches
 	handoffs *handoffs
+	voter    *poll.Voter
 
 	policyChanged bool        // the table that is being adopted has another on_partition
 	moved         []ring.Slot // given to other owners in this step
+	firstSend     int         // of this step, in Out.Sends
 	pruneAt       ring.Slot   // whose old operation ids are removed next
 }
 
@@ -71,7 +77,6 @@ func NewNode(cfg replica.Config) *Node {
 	n.handoffs = &handoffs{State: s, writes: n.writes, transfers: n.transfers}
 	n.catchUps = catchup.New(s, n.writes, n.transfers, n.touches)
 	n.repairs = &repairs{State: s, changes: changes, writes: n.writes, transfers: n.transfers, catchUps: n.catchUps}
-	n.takeovers = takeover.New(s, n.onOpened)
 
 	n.fetches = &fetches{answers: answers, serve: serve}
 	n.rejoins = &rejoins{fetches: n.fetches, writes: n.writes}
@@ -81,19 +86,24 @@ func NewNode(cfg replica.Config) *Node {
 	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, guard: n.guard, rejoins: n.rejoins, detached: n.detached}
 	n.stored = &stored{answers: answers, serve: serve, writes: n.writes}
 	n.writes.stored, n.server.stored = n.stored, n.stored
-	n.writes.extend = n.server.extend
-	n.router = &router{answers: answers, server: n.server, handoffs: n.handoffs, detached: n.detached}
+	n.lender, n.borrower = readlease.New(s, n.server)
+	n.voter = poll.NewVoter(s, n.rejoins.hasOutsider)
+	n.takeovers = takeover.New(s, n.onOpened, n.lender.MayOpen)
+	n.writes.extend, n.writes.lender, n.touchAcks.permit = n.server.extend, n.lender, n.server.permit
+	n.router = &router{answers: answers, server: n.server, handoffs: n.handoffs, detached: n.detached, borrower: n.borrower, voter: n.voter}
 	return n
 }
 
 func (n *Node) begin(t replica.Time, out *replica.Out) {
 	paused := n.Now.Mono != 0 && t.Since(n.Now.Mono) > n.Params.Silence
-	n.Now, n.Out = t, out
+	n.Now, n.Out, n.firstSend = t, out, len(out.Sends)
 	if n.Started.Wall == 0 {
 		n.Started = t
 	}
 	if paused {
 		n.guard.onPause()
+		n.voter.OnPause()
+		n.lender.Tick()
 		n.DropOldHints()
 	}
 }
@@ -105,6 +115,7 @@ func (n *Node) end() {
 	}
 	n.takeovers.Flush()
 	n.catchUps.Flush()
+	n.lender.Notify(n.Out.Sends[n.firstSend:])
 	n.Out = nil
 }
 
@@ -116,12 +127,16 @@ func (n *Node) Request(t replica.Time, to session.Waiter, req *session.Request, 
 	n.end()
 }
 
-// Read finds those of some sessions that this member serves, if it has to wait for nothing. Request
+// Read finds those of some sessions that this member can answer for without waiting. Request
 // finds the others.
 func (n *Node) Read(t replica.Time, all []session.Lookup, out *replica.Out) {
 	n.begin(t, out)
 	for i := range all {
-		n.server.lookUp(&all[i])
+		if x := &all[i]; n.IsOpen(x.Slot) {
+			n.server.lookUp(x)
+		} else if !x.Timed {
+			n.router.lookUp(x)
+		}
 	}
 	n.end()
 }
@@ -129,7 +144,7 @@ func (n *Node) Read(t replica.Time, all []session.Lookup, out *replica.Out) {
 // IsIdle reports whether the last tick left nothing for the next one.
 func (n *Node) IsIdle() bool {
 	return !n.Busy && !n.Detached.On && !n.Suspect && !n.Isolated && n.Now.Since(n.lease.GrantedAt) <= 3*n.Params.Renew &&
-		len(n.router.queue)+len(n.writes.pending)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle()
+		len(n.router.queue)+len(n.writes.pending)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
 }
 
 // Tick does what is due. It is called every 25 ms or so, and less often while the member
@@ -142,6 +157,8 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 	n.guard.tick()
 	n.tickDetached()
 	n.fetches.tick()
+	n.lender.Tick()
+	n.borrower.Tick()
 	n.router.tick()
 	n.ClearSlow()
 	n.writes.tick()

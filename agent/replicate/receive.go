@@ -76,7 +76,7 @@ func (n *Node) Receive(t replica.Time, from ring.Incarnation, epoch ring.Epoch, 
 	if sender := n.Table.Member(from.Num); sender != nil && sender.Boot == from.Boot {
 		p := n.Peer(from.Num)
 		p.Epoch = max(p.Epoch, epoch)
-		p.UnreachableUntil = 0
+		p.UnreachableUntil, p.HeardAt = 0, t.Mono
 		n.guard.onMessage()
 		if sender.State == ring.Down && !n.Refuse {
 			n.rejoins.onRejoin(from)
@@ -109,6 +109,23 @@ func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
 			n.catchUps.OnTouchAck(from.Num)
 			n.touchAcks.answer()
 		}
+
+	case *message.ReadReport:
+		n.lender.OnReport(from, m)
+	case *message.ReadLease:
+		n.borrower.OnLease(from, m)
+	case *message.Committed:
+		n.borrower.OnCommitted(from, m)
+	case *message.Permit:
+		n.borrower.OnPermit(from, m)
+	case *message.Recall:
+		n.borrower.OnRecall(from, m)
+	case *message.Poll:
+		if vote := n.voter.Vote(m); vote != nil {
+			n.Send(from, vote)
+		}
+	case *message.Vote:
+		n.router.onVote(from, m)
 
 	case *message.Seal:
 		n.takeovers.OnSeal(from, m)
@@ -154,6 +171,7 @@ func (n *Node) onReplicate(from ring.Incarnation, m *message.Replicate) {
 	case !n.Refuse && from.Num != s.Owner && n.IsOpen(m.Slot):
 		n.handoffs.onReplicate(from, m)
 	default:
+		n.borrower.OnWrite(from, m)
 		n.copies.OnReplicate(from, m)
 	}
 }

@@ -42,6 +42,14 @@ func (r *rejoins) expectStandIns(h ring.Slot, old *ring.Table, first bool) {
 	}
 }
 
+// hasOutsider reports whether a member has rejoined that may have served the slot, and is not in sync.
+func (r *rejoins) hasOutsider(h ring.Slot) bool {
+	return slices.ContainsFunc(r.down[h], func(x ring.Incarnation) bool {
+		at := r.Peer(x.Num).RejoinedAt
+		return at != 0 && r.Now.Since(at) <= rejoinPeriod && !r.Table.Slots[h].InSyncHas(x)
+	})
+}
+
 // addDown adds the copies of a slot that the leader has marked down. They may only be cut
 // off, and serve the slot without a leader.
 func (r *rejoins) addDown(h ring.Slot, old, s *ring.SlotState) {
@@ -139,6 +147,9 @@ func (r *rejoins) ask(h ring.Slot, id session.ID) *fetch {
 		return nil
 	}
 	if x := r.slots[h][id]; x != nil && x.tag == handoffTag {
+		if x.done {
+			r.rejoined(h) // the period must end even if no other session is asked for
+		}
 		return x
 	}
 	from := r.rejoined(h)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/poll"
+	"github.com/rondel-project/rondel/agent/replicate/readlease"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -34,6 +36,7 @@ type call struct {
 	tries     int32 // without a reply of the owner
 	sent      int32 // how many requests were sent for it
 	handoff   *callHandoff
+	poll      *poll.Poll
 
 	after uint64 // Answer.After
 	first op     // of this member, in the same memory
@@ -58,6 +61,8 @@ type router struct {
 	server   *server
 	handoffs *handoffs
 	detached *detached
+	borrower *readlease.Borrower
+	voter    *poll.Voter
 }
 
 // start begins a call.
@@ -100,7 +105,8 @@ func (r *router) route(c *call) {
 		}
 		o.slot, o.req, o.call, o.deadline = c.slot, c.req, c, c.deadline
 		r.server.serve(o)
-	default:
+	case !r.readLeased(c):
+		r.borrower.BeforeForward(c.first.entry)
 		r.forward(c, owner)
 	}
 }
@@ -124,7 +130,7 @@ func (r *router) validate(c *call) bool {
 	}
 	parts, err := r.Keys.ParseAny(string(c.req.ID))
 	if errors.Is(err, session.ErrForeignID) {
-		r.end(c, message.UnknownSession())
+		r.end(c, session.Unknown())
 	}
 	if err != nil {
 		return false
@@ -165,7 +171,7 @@ func (r *router) forward(c *call, owner member.Number) {
 	at := r.At(c.slot)
 	c.state, c.sentAt, c.sentTo, c.sentEpoch = callForwarded, r.Now.Mono, owner, at.Epoch
 	c.tries++
-	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req}
+	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed && r.Table.Speaks(member.Protocol3)}
 	relay := func() *message.Forward {
 		m := *msg
 		m.Relay = true
@@ -231,6 +237,9 @@ func (r *router) tick() {
 		case c.state == callWaiting, c.state == callForwarded && r.Now.Since(c.sentAt) > r.Params.Resend:
 			r.route(c)
 		}
+		if !c.done && c.state == callForwarded {
+			r.bypassSilence(c)
+		}
 		if !c.done {
 			keep = append(keep, c)
 		}
@@ -295,6 +304,9 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 	resp := m.Resp
 	if resp.Status == session.OK && (c.req.Kind == session.Get && resp.Record == nil || c.req.Kind == session.GetAttr && resp.Attr == nil) {
 		resp = message.Unavailable("no_record", "the owner's answer is not one that this agent can read; try again")
+	}
+	if !c.req.Kind.Mutates() {
+		r.borrower.OnReply(c.slot, resp, c.deadline-int64(r.Params.OpBudget))
 	}
 	r.settle(c, resp, 1)
 	if !c.done && c.state == callWaiting && c.sentEpoch != r.Table.Slots[c.slot].Epoch {

@@ -104,7 +104,9 @@ func (s *server) perform(o *op) {
 		}
 		e = s.Records.GetAgain(e, h, id)
 	}
-	o.entry = e
+	if o.entry = e; s.waitForReplicas(o, e) {
+		return
+	}
 	if o.req.Kind.Mutates() {
 		s.writes.accept(o)
 		return
@@ -125,6 +127,7 @@ func (s *server) perform(o *op) {
 // finishUse answers an op that has extended a deadline, when the copies know that.
 func (s *server) finishUse(e *session.Entry, o *op, r *session.Response) {
 	if !s.touchAcks.wait(e, o, r) {
+		s.permit(o)
 		s.finish(o, r)
 	}
 }
@@ -156,17 +159,12 @@ func (s *server) waitForEnd(e *session.Entry, o *op) bool {
 // read answers Get, GetAttr, Head and Touch from the committed record (R1).
 func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *session.Response {
 	if e == nil || e.Rec.Dead {
-		r := message.UnknownSession()
-		if e != nil && req.Kind == session.Head {
-			r.Code = message.CodeEnded
-		}
-		return r
+		return session.Show(e, req, s.Now.Mono)
 	}
 	e.Read, e.Referenced = true, e.Rec.ID.IsKey()
-	r := &session.Response{Status: session.OK, ID: e.Rec.ID, Version: e.Rec.Version(), Owner: s.Self.Num, Stale: s.Isolated}
-	if req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, r.Version) {
+	if req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, e.Rec.Version()) {
 		f := session.Fail(session.VersionMismatch, "version_mismatch", "the session has changed since the version in If-Match; read it again")
-		f.ID, f.Version = r.ID, r.Version
+		f.ID, f.Version = e.Rec.ID, e.Rec.Version()
 		return f
 	}
 	switch {
@@ -175,17 +173,11 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 	case req.Touch:
 		s.touches.Touch(e, s.Now.Mono, 0)
 	}
-	switch req.Kind {
-	case session.Get:
-		r.Record = e.Rec
-	case session.GetAttr:
-		if r.Attr = e.Rec.Attr(req.Name); r.Attr == nil {
-			f := session.Fail(session.NoAttr, "unknown_attribute", "the session has no such attribute")
-			f.ID, f.Version = r.ID, r.Version
-			return f
-		}
+	r := session.Show(e, req, s.Now.Mono)
+	if r.Status != session.OK {
+		return r
 	}
-	s.writes.setTimes(e, r)
+	r.Owner, r.Stale = s.Self.Num, s.Isolated
 	if req.Kind != session.Head {
 		r.Replicas = s.writes.replicas(h, e.Rec.ID)
 	}
@@ -194,22 +186,17 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 
 // lookUp does what Node.Read does for one session.
 func (s *server) lookUp(x *session.Lookup) {
-	if s.HasBackend() || !s.isReady(x.Slot) {
+	if s.HasBackend() || !s.isReady(x.Slot) || s.writes.overdue(x.Slot, x.ID) != nil {
 		return
 	}
 	e := s.Records.Get(x.Slot, x.ID)
 	if e != nil && !e.Rec.Dead {
-		if s.isEnding(x.Slot, e) {
+		if s.isEnding(x.Slot, e) || x.Timed && s.writes.lender.IsLent(e) {
 			return
 		}
-		e.Read, e.Referenced, x.Record = true, true, e.Rec
-		if at, ok := e.Ends(); ok {
-			x.Left = max(time.Duration(at-s.Now.Mono), 0)
-		}
+		e.Read, e.Referenced = true, true
 	}
-	if x.Known = true; e != nil {
-		x.After = e.Logged
-	}
+	x.Set(e, s.Now.Mono)
 	s.Stats.Reads++
 }
 

@@ -10,6 +10,7 @@ import (
 type touchAcks struct {
 	*answers
 	touches *touch.Replicator
+	permit  func(*op)
 	urgent  bool // an answer waits for the present round
 	waiting []*touchAck
 }
@@ -70,6 +71,7 @@ func (t *touchAcks) answer() {
 		case !t.Serves(w.o.slot), t.LeaseOver(), w.o.deadline <= t.Now.Mono:
 			t.finish(w.o, message.Retry())
 		case t.touches.Acked(w.o.slot, w.round), late && (t.touches.AckedByAny(w.o.slot, w.round) || !t.Suspect):
+			t.permit(w.o)
 			t.finish(w.o, w.resp)
 		default:
 			keep = append(keep, w)

@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/readlease"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
@@ -26,15 +28,18 @@ type writes struct {
 	changes   *changes
 	transfers *transfer.Transfers
 	stored    *stored
+	lender    *readlease.Lender
 	perform   func(*op) // does a read that waited for a write
 	// extend moves the deadline of a session, and answers the op.
-	extend    func(*op, *session.Entry, time.Duration, *session.Response)
-	slots     [ring.Slots]map[session.ID]*write
-	watches   keystate.Watches
-	inherited keystate.Inherited
-	unchanged keystate.Unchanged
-	byNumber  map[uint64]*write
-	pending   []*write // in the order in which they began; some may be done
+	extend     func(*op, *session.Entry, time.Duration, *session.Response)
+	slots      [ring.Slots]map[session.ID]*write
+	watches    keystate.Watches
+	inherited  keystate.Inherited
+	unchanged  keystate.Unchanged
+	byNumber   map[uint64]*write
+	pending    []*write // in the order in which they began; some may be done
+	doneUpTo   int      // in pending
+	lastNumber uint64
 }
 
 // write is one change of a session.
@@ -57,8 +62,9 @@ type write struct {
 	age     time.Duration      // of that session
 	copies  []writeCopy
 
-	began  int64
-	sentAt int64
+	firstNumber uint64
+	began       int64
+	sentAt      int64
 
 	queue []*op // the next writes
 	reads []*op // that must see the result
@@ -223,7 +229,7 @@ func (ws *writes) start(o *op) {
 		if resp.Status == session.OK && resp.Replay {
 			ws.hintReplay(h, e, resp.NewID)
 			resp.Replicas = ws.replicas(h, o.req.ID)
-			ws.setTimes(e, resp)
+			resp.SetTimes(e, ws.Now.Mono)
 			if rec.Ver == resp.Version.Ver {
 				ws.announceEnd(rec, o) // the owner that did it may have lost the slot first
 			}
@@ -332,6 +338,7 @@ func (ws *writes) launch(h ring.Slot, o *op, e *session.Entry, c *session.Change
 // number gives the write the number that the copies acknowledge.
 func (ws *writes) number(w *write) {
 	w.number = ws.NextSeq()
+	w.firstNumber, ws.lastNumber = cmp.Or(w.firstNumber, w.number), w.number
 	ws.byNumber[w.number] = w
 }
 
@@ -419,15 +426,6 @@ func (ws *writes) inOrder(h ring.Slot) []*write {
 	}
 	slices.SortFunc(list, func(a, b *write) int { return int(a.number) - int(b.number) })
 	return list
-}
-
-func (ws *writes) setTimes(e *session.Entry, r *session.Response) {
-	r.Idle = ws.Now.Since(e.Used)
-	if at, ok := e.Ends(); ok {
-		r.Left = max(time.Duration(at-ws.Now.Mono), 0)
-	} else if e.Rec.NoExpiry {
-		r.Left = session.Forever
-	}
 }
 
 // replicas returns the other members that have the session's present record. Only the

@@ -85,6 +85,8 @@ type Report struct {
 	From        Incarnation
 	Slow        []Incarnation
 	Unreachable []Unreachable
+	// Silent are owners for which the sender's requests are waiting. It needs member.Protocol3.
+	Silent []Incarnation
 }
 
 // Unreachable is one member that the sender could not reach. Refused means that its

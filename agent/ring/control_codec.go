@@ -124,6 +124,9 @@ var decoders = map[Kind]func(reader) Message{
 		for range r.Count(18) {
 			m.Unreachable = append(m.Unreachable, Unreachable{r.incarnation(), r.Flags(1) != 0})
 		}
+		for r.Len() > 0 && r.Err() == nil {
+			m.Silent = append(m.Silent, r.incarnation())
+		}
 		return m
 	},
 	KindStop: func(r reader) Message {
@@ -180,6 +183,9 @@ func (m *Report) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(m.Unreachable)))
 	for _, u := range m.Unreachable {
 		b = append(appendIncarnation(b, u.Who), codec.Flags(u.Refused))
+	}
+	for _, x := range m.Silent {
+		b = appendIncarnation(b, x)
 	}
 	return b
 }

@@ -68,12 +68,17 @@ type Request struct {
 	Watch bool
 	// MayYield lets the owner reply to a costly Run with CodeYield. It needs member.Protocol3.
 	MayYield bool
+	// Timed says that the result depends on the exact deadline, so the owner first collects the replicas' renewals.
+	Timed bool
+	// Renews says that the one command of a Run only reads the key and sets its time left. It is not sent to other members.
+	Renews bool
 }
 
 // Lookup is a session that is to be read together with others.
 type Lookup struct {
-	ID   ID
-	Slot ring.Slot // of ID
+	ID    ID
+	Slot  ring.Slot // of ID
+	Timed bool      // as in Request
 
 	Known  bool          // the following is the answer; else only a Request finds it
 	Record *Record       // nil: there is no such session

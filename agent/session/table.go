@@ -26,6 +26,11 @@ type Entry struct {
 	// session. TouchRound is the round in which they got it (its last 32 bits).
 	CopyDeadline int64
 	TouchRound   uint32
+	// Permit is the term in which the owner let replicas renew the session, or zero. They know CopyDeadline then.
+	Permit uint32
+
+	Unreported bool // this replica has answered for the session, and not told the owner yet
+	Renewed    bool // and has restarted its idle time
 
 	Read       bool // this member has answered a read or a touch of the session
 	Referenced bool // a client has read the key since it took its place in the list by last use
@@ -168,7 +173,7 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 		switch at := now + int64(left); {
 		case left <= 0:
 		case rec.Dead || e.Rec.Dead, rec.TTL != e.Rec.TTL, rec.NoExpiry != e.Rec.NoExpiry: // the client has given it another end
-			e.Deadline = at
+			e.Deadline, e.Permit = at, 0
 		default:
 			// A use that the sender does not know may have extended it.
 			e.Deadline = max(e.Deadline, at)

@@ -65,6 +65,8 @@ func (s *Sessions) AddMetrics(to *telemetry.Sources) {
 	to.Expired = func() uint64 { return s.Figures().Expired }
 	to.Evicted = func() uint64 { return s.Figures().Evicted }
 	to.Degraded = func() uint64 { return s.Figures().Degraded }
+	to.ReplicaReads = func() uint64 { return s.Figures().ReplicaReads }
+	to.PolledReads = func() uint64 { return s.Figures().Polled }
 	to.Repaired = func() uint64 { return s.Figures().Repaired }
 	to.MissingCopies = func() map[string]int {
 		out, t := map[string]int{}, s.View().Table

@@ -125,7 +125,7 @@ func (j *job) read(commit *session.Request) (key command.Key, failed *session.Re
 		commit.Watch, commit.Value = len(r.Value) > 0, r.Value
 	}
 	var version session.Version
-	r := j.Do(session.Request{Kind: session.Get, ID: commit.ID})
+	r := j.Do(session.Request{Kind: session.Get, ID: commit.ID, Timed: true})
 	if r.Status == session.OK {
 		version = r.Record.Version()
 	} else if r.Status != session.NotFound {

@@ -62,7 +62,8 @@ func (e *Engine) StartAll(all []session.Operation) {
 	}
 }
 
-// Read finds those of some sessions that this member can read at once. Start finds the others.
+// Read finds those of some sessions that this member can read at once. Start finds the others. The
+// caller has to call Flush, as after Start.
 func (e *Engine) Read(all []session.Lookup) {
 	e.stepBuffered(func(now replica.Time, out *replica.Out) {
 		for i := range all {
@@ -118,7 +119,7 @@ func (e *Engine) Exists(ctx context.Context, id session.ID) (exists, known bool)
 // It returns false if that is not known, or not any more.
 func (e *Engine) Ended(ctx context.Context, id session.ID) bool {
 	r := e.Do(ctx, &session.Request{Kind: session.Head, ID: id})
-	return r.Status == session.NotFound && r.Code == message.CodeEnded
+	return r.Status == session.NotFound && r.Code == session.CodeEnded
 }
 
 // answer completes a request. The caller has the lock.

@@ -105,6 +105,9 @@ func (v *View) Locate(h ring.Slot, now time.Time) (owner member.ID, successors [
 // Owns reports whether the table names this member as the slot's owner.
 func (v *View) Owns(h ring.Slot) bool { return v.Self.Num != 0 && v.Table.Slots[h].Owner == v.Self.Num }
 
+// Holds reports whether this member owns the slot or is one of its in-sync replicas.
+func (v *View) Holds(h ring.Slot) bool { return v.Table.Slots[h].InSyncHas(v.Self) }
+
 // Mint returns a new session id in a slot of the member near. If that opens no new
 // sessions, the slot is of any member that is up. Mint returns false without a table.
 func (v *View) Mint(near member.ID, now time.Time) (session.ID, bool) {

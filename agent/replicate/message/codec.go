@@ -33,6 +33,13 @@ const (
 	kindPing
 	kindPong
 	kindRecordAck
+	kindReadReport
+	kindReadLease
+	kindCommitted
+	kindPermit
+	kindRecall
+	kindPoll
+	kindVote
 )
 
 const maxID = 4 << 10
@@ -83,7 +90,7 @@ func Append(b []byte, m Message, now int64) []byte {
 		return appendItems(appendSlotEpoch(append(b, kindDiscard), m.SlotEpoch), m.Items)
 	case *Forward:
 		b = binary.AppendUvarint(appendSlotEpoch(append(b, kindForward), m.SlotEpoch), m.Handle)
-		b = codec.AppendBool(append(b, m.Hop), m.Relay)
+		b = append(b, m.Hop, codec.Flags(m.Relay, m.Timed))
 		b = binary.AppendUvarint(b, uint64(max(m.Budget, 0)))
 		return session.AppendRequest(b, m.Req)
 	case *Reply:
@@ -110,6 +117,20 @@ func Append(b []byte, m Message, now int64) []byte {
 		return session.AppendUpdate(appendSlotEpoch(append(b, kindHandoff), m.SlotEpoch), m.Update, now)
 	case *HandoffAck:
 		return session.AppendVersion(codec.AppendBytes(appendSlotEpoch(append(b, kindHandoffAck), m.SlotEpoch), m.ID), m.Version)
+	case *ReadReport:
+		return appendReport(append(b, kindReadReport), m)
+	case *ReadLease:
+		return appendLease(append(b, kindReadLease), m)
+	case *Committed:
+		return appendNumbers(append(b, kindCommitted), m.Lease, m.Below)
+	case *Permit:
+		return appendPermit(append(b, kindPermit), m)
+	case *Recall:
+		return appendNumbers(appendSlotEpoch(append(b, kindRecall), m.SlotEpoch), uint64(m.Term), m.Number)
+	case *Poll:
+		return codec.AppendBytes(appendNumbers(appendSlotEpoch(append(b, kindPoll), m.SlotEpoch), m.Handle), m.ID)
+	case *Vote:
+		return appendUpdates(appendNumbers(appendSlotEpoch(append(b, kindVote), m.SlotEpoch), m.Handle), m.Updates, now)
 	case *Ping:
 		return binary.AppendUvarint(append(b, kindPing), m.Nonce)
 	case *Pong:
@@ -204,9 +225,11 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 	case kindDiscard:
 		m = &Discard{readSlotEpoch(r), readItems(r)}
 	case kindForward:
-		f := &Forward{SlotEpoch: readSlotEpoch(r), Handle: r.Uvarint(), Hop: r.Byte(), Relay: r.Bool()}
-		f.Budget = r.Duration()
+		f := &Forward{SlotEpoch: readSlotEpoch(r), Handle: r.Uvarint(), Hop: r.Byte()}
+		flags := r.Flags(2)
+		f.Relay, f.Timed, f.Budget = flags&1 != 0, flags&2 != 0, r.Duration()
 		f.Req = session.ReadRequest(r)
+		f.Req.Timed = f.Timed
 		m = f
 	case kindReply:
 		m = &Reply{r.Uvarint(), session.ReadResponse(r, now)}
@@ -234,6 +257,20 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = &Handoff{readSlotEpoch(r), session.ReadUpdate(r, now)}
 	case kindHandoffAck:
 		m = &HandoffAck{readSlotEpoch(r), ReadID(r), session.ReadVersion(r)}
+	case kindReadReport:
+		m = readReport(r)
+	case kindReadLease:
+		m = readLease(r)
+	case kindCommitted:
+		m = &Committed{r.Uvarint(), r.Uvarint()}
+	case kindPermit:
+		m = &Permit{readSlotEpoch(r), ReadID(r), session.ReadVersion(r), readTerm(r), r.Varint()}
+	case kindRecall:
+		m = &Recall{readSlotEpoch(r), readTerm(r), r.Uvarint()}
+	case kindPoll:
+		m = &Poll{readSlotEpoch(r), r.Uvarint(), ReadID(r)}
+	case kindVote:
+		m = &Vote{readSlotEpoch(r), r.Uvarint(), readUpdates(r, now)}
 	case kindPing:
 		m = &Ping{r.Uvarint()}
 	case kindPong:

@@ -146,6 +146,7 @@ type Forward struct {
 	Handle uint64
 	Hop    uint8
 	Relay  bool
+	Timed  bool          // carries Req.Timed; it needs member.Protocol3
 	Budget time.Duration // time left to answer the client
 	Req    *session.Request
 }

@@ -33,11 +33,3 @@ const CodeOwnerLost = "owner_lost"
 func OwnerLost() *session.Response {
 	return session.Fail(session.UnknownOutcome, CodeOwnerLost, "the owner changed during the write")
 }
-
-// CodeEnded is the error code of Head for a session that has ended.
-const CodeEnded = "session_ended"
-
-// UnknownSession returns the response if there is certainly no such session.
-func UnknownSession() *session.Response {
-	return session.Fail(session.NotFound, "unknown_session", "no session has this id: it has ended, or the id is wrong")
-}

@@ -44,5 +44,12 @@ func Samples(id session.ID) []message.Message {
 		&message.HandoffAck{SlotEpoch: at, ID: id, Version: rec.Version()},
 		&message.Ping{Nonce: 1},
 		&message.Pong{Nonce: 1},
+		&message.ReadReport{Number: 1, Asked: 2, Final: true, Recalled: 3, Uses: []message.Use{{Slot: 5, ID: id, Renewed: true, Ago: time.Second}}},
+		&message.ReadLease{Committed: message.Committed{Lease: 1, Below: 2}, Table: 1, Until: 4, Slots: []message.LeasedSlot{{Slot: 5, Sum: 6, Pending: 7, Term: 8, Touched: 9}}},
+		&message.Committed{Lease: 1, Below: 2},
+		&message.Permit{SlotEpoch: at, ID: id, Version: rec.Version(), Term: 3, Until: 4},
+		&message.Recall{SlotEpoch: at, Term: 3, Number: 4},
+		&message.Poll{SlotEpoch: at, Handle: 8, ID: id},
+		&message.Vote{SlotEpoch: at, Handle: 8, Updates: []*session.Update{full}},
 	}
 }

@@ -63,6 +63,8 @@ func (s *State) logRecordOf(m message.Message) uint64 {
 	switch m.(type) {
 	case *message.Ack, *message.RecordAck, *message.SealAck, *message.Listing, *message.Records, *message.TouchAck, *message.HandoffAck, *message.DropPermit:
 		return s.Journal.last
+	case *message.ReadLease, *message.Committed, *message.Permit, *message.Vote: // the receiver shows clients what these confirm
+		return s.Journal.last
 	}
 	return 0
 }

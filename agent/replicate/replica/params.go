@@ -75,6 +75,8 @@ func TouchInterval(ttl time.Duration) time.Duration { return min(ttl/20, 10*time
 // Stats counts events since the start.
 type Stats struct {
 	Writes, Reads    uint64
+	ReplicaReads     uint64 // those of Reads that were answered under a read lease
+	Polled           uint64 // reads that the replicas of a silent owner have answered
 	Takeovers        uint64 // slots opened by this member
 	Divergence       uint64 // differences between copies in sync: must stay 0
 	MergeConflicts   uint64 // attributes that both sides of a partition changed

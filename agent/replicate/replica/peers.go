@@ -13,6 +13,7 @@ type Peer struct {
 	Epoch            ring.Epoch // the newest table that it has for certain
 	RejoinedAt       int64      // when it was in contact again after it had been marked down, or this member had been silent; 0: it was not
 	UnreachableUntil int64      // until then it counts as unreachable from here
+	HeardAt          int64      // when its last message arrived
 	Refused          bool       // because its address refused a connection
 	AliveUntil       int64      // the wall time at which gossip was last known to see it alive
 	Delays           Delays     // of its acknowledgements of writes served here
@@ -20,6 +21,7 @@ type Peer struct {
 	tableSent   ring.Epoch
 	tableSentAt int64
 	reportedAt  int64
+	silentAt    int64
 }
 
 // Peer returns what is known of a member.
@@ -129,6 +131,14 @@ func (s *State) ReportUnreachable(num member.Number, refused bool) {
 	}
 }
 
+// ReportSilent has the leader probe an owner for which requests are waiting (L2f).
+func ReportSilent(s *State, num member.Number) {
+	if p := s.Peer(num); s.Now.Since(p.silentAt) >= s.Params.Resend {
+		p.silentAt = s.Now.Mono
+		s.report(s.Incarnation(num))
+	}
+}
+
 // ClearSlow begins a new tick's list of slow copies.
 func (s *State) ClearSlow() { s.reports.slow = s.reports.slow[:0] }
 
@@ -141,9 +151,9 @@ func (s *State) TickReport() {
 
 // report sends everything that is known, since the leader takes the last report
 // for complete.
-func (s *State) report() {
+func (s *State) report(silent ...ring.Incarnation) {
 	s.reports.sentAt = s.Now.Mono
-	r := &ring.Report{From: s.Self, Slow: slices.Clone(s.reports.slow)}
+	r := &ring.Report{From: s.Self, Slow: slices.Clone(s.reports.slow), Silent: silent}
 	for _, num := range SortedKeys(s.peers) {
 		if p := s.peers[num]; p.UnreachableUntil > s.Now.Mono && s.Table.Member(num) != nil {
 			r.Unreachable = append(r.Unreachable, ring.Unreachable{Who: s.Incarnation(num), Refused: p.Refused})

@@ -168,7 +168,7 @@ func (s *State) TouchLag(rec *session.Record) time.Duration {
 // extensions of several takeovers do not add up: no deadline is later than after a
 // use.
 func (s *State) ExtendDeadline(e *session.Entry) {
-	e.CopyDeadline = 0 // not known
+	e.CopyDeadline, e.Permit = 0, 0 // not known
 	if !e.Rec.Dead && e.Deadline != 0 {
 		ttl := e.Rec.TTL
 		slack := s.TouchLag(e.Rec) + ring.MaxDrift(ttl)

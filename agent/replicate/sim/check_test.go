@@ -230,6 +230,7 @@ func (c *checker) addStats(h *host) {
 	s := h.node.Stats
 	c.past.Divergence += s.Divergence
 	c.past.Degraded += s.Degraded
+	c.w.stats["polled"] += int(s.Polled)
 	c.past.MergeConflicts += s.MergeConflicts
 }
 

@@ -53,6 +53,9 @@ func pause(w *world, h *host, d int64) {
 	if h.up {
 		h.paused = max(h.paused, w.now+d)
 		w.count("pause m%d for %v", h.idx, d)
+		if !w.refuse {
+			w.load.readDuring(d)
+		}
 	}
 }
 

@@ -420,6 +420,9 @@ func (o *op) repeat() {
 func (o *op) over() {
 	w := o.l.w
 	c := o.client
+	if c >= clients { // see readDuring
+		return
+	}
 	think := w.between(2*ms, 80*ms)
 	if w.chance(0.02) {
 		think = w.between(200*ms, 1500*ms)

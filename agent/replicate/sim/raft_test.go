@@ -246,7 +246,7 @@ func (l *term) updateView() {
 		if boot.IsZero() {
 			continue
 		}
-		seen = append(seen, leader.GossipMember{Candidacy: ring.Candidacy{ID: o.id, Name: o.name, Addr: o.addr, Boot: boot, Weight: 100}, Status: status, Protocols: member.Protocols{Max: member.NewestProtocol}})
+		seen = append(seen, leader.GossipMember{Candidacy: ring.Candidacy{ID: o.id, Name: o.name, Addr: o.addr, Boot: boot, Weight: 100}, Status: status, Protocols: h.w.protocols()})
 	}
 	if !slices.Equal(seen, l.seen) || l.lookedAt == 0 {
 		l.seen, l.lookedAt = seen, h.w.now

@@ -19,7 +19,7 @@ var (
 	seeds  = flag.Int("seeds", 60, "how many seeds TestSim runs")
 	seed   = flag.Uint64("seed", 1, "the first seed")
 	most   = flag.Int("failures", 3, "after how many failing seeds TestSim stops")
-	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, memory, store, absence, short queues or settings: only seeds of that kind")
+	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, memory, store, absence, protocol 2, short queues or settings: only seeds of that kind")
 	length = flag.Duration("length", 15*time.Second, "simulated time with load and faults")
 )
 
@@ -63,6 +63,9 @@ func scenarioOf(seed uint64) scenario {
 	if seed%16 == 5 {
 		s.backend, s.alwaysLoad, s.refuse, s.partitions, s.replicas = true, one(3), true, true, 2
 		s.disk, s.syncEverySecond, s.settingsChange, s.longAbsence = false, false, false, false
+	}
+	if one(4) { // half of these are upgraded under load
+		s.upgradeAt = []time.Duration{s.length / 3, time.Hour}[rng.IntN(2)]
 	}
 	return s
 }

@@ -66,6 +66,9 @@ func (u *user) use() {
 				// count as a use.
 				u.created, u.usedLate, u.lives = true, false, u.lives+1
 			}
+			if w.chance(0.3) && !u.usedLate {
+				u.renew(h, w.rng.IntN(15))
+			}
 			switch {
 			case w.chance(0.08): // until after the deadline
 				wait = int64(userTTL) + w.between(3*sc, 6*sc)

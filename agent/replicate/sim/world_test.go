@@ -49,6 +49,7 @@ type scenario struct {
 	syncSlots       int           // Params.SyncSlots
 	downMax         time.Duration // of the leader (E2)
 	reapAfter       time.Duration // ring.reap_after
+	upgradeAt       time.Duration // until then the members speak member.Protocol2
 	length          time.Duration // of the part with clients and faults
 }
 
@@ -71,6 +72,9 @@ func (s scenario) String() string {
 		mode += ", store"
 	default:
 		mode += ", memory"
+	}
+	if s.upgradeAt > 0 {
+		mode += ", protocol 2"
 	}
 	if s.longAbsence {
 		mode += ", absence"
@@ -275,6 +279,7 @@ func (h *host) start() {
 	boot := h.boot
 	h.every(boot, 25*ms, 40*ms, func() { h.step(h.node.Tick) })
 	h.every(boot, 90*ms, 110*ms, h.gossip.tick)
+	h.every(boot, 10*ms, 120*ms, h.lookUp)
 	h.every(boot, 900*ms, 1100*ms, h.measureClock)
 	w.logf("start m%d boot %v", h.idx, h.boot)
 }

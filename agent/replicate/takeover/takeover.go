@@ -13,9 +13,10 @@ import (
 // Takeovers are the takeovers of one member, at most one for each slot.
 type Takeovers struct {
 	*replica.State
-	opened func(ring.Slot)
-	slots  [ring.Slots]*takeover
-	seals  map[member.Number][]message.SlotEpoch // to be sent at the end of the step
+	opened  func(ring.Slot)
+	mayOpen func(h ring.Slot, sealed int64) bool
+	slots   [ring.Slots]*takeover
+	seals   map[member.Number][]message.SlotEpoch // to be sent at the end of the step
 }
 
 // takeover is the way to an open slot.
@@ -38,6 +39,7 @@ const (
 	listing
 	fetching
 	storing
+	waiting // for read leases to end
 )
 
 // copyState is what is known of another copy.
@@ -51,9 +53,10 @@ type copyState struct {
 	fetch  []session.ID // records still to be fetched from it
 }
 
-// New returns the takeovers of a member. opened is called when a slot may be served.
-func New(s *replica.State, opened func(ring.Slot)) *Takeovers {
-	return &Takeovers{State: s, opened: opened, seals: map[member.Number][]message.SlotEpoch{}}
+// New returns the takeovers of a member. opened is called when a slot may be served, which mayOpen
+// can delay.
+func New(s *replica.State, opened func(ring.Slot), mayOpen func(h ring.Slot, sealed int64) bool) *Takeovers {
+	return &Takeovers{State: s, opened: opened, mayOpen: mayOpen, seals: map[member.Number][]message.SlotEpoch{}}
 }
 
 // IsActive reports whether the slot is being taken over.
@@ -87,14 +90,20 @@ func (t *Takeovers) Begin(h ring.Slot) {
 }
 
 func (t *Takeovers) open(h ring.Slot) {
-	t.slots[h] = nil
-	t.opened(h)
+	o := t.slots[h]
+	if o.phase != waiting {
+		o.phase, o.sentAt = waiting, t.Now.Mono
+	}
+	if t.mayOpen(h, o.sentAt) {
+		t.slots[h] = nil
+		t.opened(h)
+	}
 }
 
 // Tick sends again what was not answered.
 func (t *Takeovers) Tick(h ring.Slot) {
 	o := t.slots[h]
-	if t.Now.Since(o.sentAt) < t.Params.Resend {
+	if o.phase != waiting && t.Now.Since(o.sentAt) < t.Params.Resend {
 		return
 	}
 	switch o.phase {
@@ -104,6 +113,8 @@ func (t *Takeovers) Tick(h ring.Slot) {
 		t.requestListings(h)
 	case fetching:
 		t.fetchOrStore(h)
+	case waiting:
+		t.open(h)
 	case storing:
 		t.resendRecords(h)
 	}

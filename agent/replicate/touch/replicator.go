@@ -26,6 +26,7 @@ type Replicator struct {
 	peers map[member.Number]*peer
 	// logRecords has the last log record of each of the last rounds.
 	logRecords [64]uint64
+	touched    [ring.Slots]int64
 }
 
 // New returns a Replicator for a member.
@@ -37,6 +38,7 @@ func New(s *replica.State) *Replicator {
 // copies. interval is how often the caller reports uses of one session.
 func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration) {
 	r.Records.Use(e, from)
+	r.note(e)
 	if e.Rec.TTL == 0 {
 		return
 	}
@@ -48,6 +50,15 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 		r.used = append(r.used, e)
 	}
 }
+
+func (r *Replicator) note(e *session.Entry) {
+	if !e.Rec.ID.IsKey() {
+		r.touched[e.Slot()] = r.Now.Mono
+	}
+}
+
+// Last returns when a session of a slot was last touched. Keys do not count.
+func (r *Replicator) Last(h ring.Slot) int64 { return r.touched[h] }
 
 // Round returns the number of the round that is being collected.
 func (r *Replicator) Round() uint64 { return r.round }
@@ -163,6 +174,7 @@ func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
 			if e.Rec.ID.IsKey() {
 				x.Left = min(x.Left, e.Rec.TTL) // a later write may have shortened its life
 			}
+			r.note(e)
 			r.Records.Extend(e, r.Now.Mono+int64(x.Left))
 			r.LogTouch(e)
 		}

@@ -1,0 +1,39 @@
+package leader
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+)
+
+// watch begins to probe a member for which requests are waiting (rule L2f).
+func (r *run) watch(now time.Duration, p *Params) {
+	if p.Frozen == 0 || r.isWatched(now, p) {
+		return
+	}
+	r.watched = now
+	if !r.probing {
+		r.probeSent = never
+	}
+}
+
+// isWatched reports whether a member was reported as silent, and has given no sign of life since.
+func (r *run) isWatched(now time.Duration, p *Params) bool {
+	return p.isRecent(now, r.watched) && max(r.heard, r.reachedVia) < r.watched
+}
+
+// isFrozen reports whether a watched member has answered neither this agent nor another one for
+// Params.Frozen. Gossip would take twice as long.
+func (r *run) isFrozen(now time.Duration, p *Params) bool {
+	return r.isWatched(now, p) && now-r.watched >= p.Frozen && min(r.failed, r.unreachableVia) >= r.watched
+}
+
+// unwatchAfterPause ends all watches if this agent did not run for a while. Probes that timed out
+// meanwhile say nothing about others.
+func unwatchAfterPause(runs map[member.Number]*run, sinceLastStep time.Duration, p *Params) {
+	if p.Frozen > 0 && sinceLastStep > p.Frozen/2 {
+		for _, r := range runs {
+			r.watched = never
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package leader
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+func (s *stage) reportSilent(i int) {
+	m, err := ring.DecodeMessage(ring.AppendMessage(nil, &ring.Report{From: s.holder(2), Silent: []ring.Incarnation{s.holder(i)}}))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.step(Reported{m.(*ring.Report)})
+}
+
+func TestCore_frozenMemberIsDownWithoutGossip(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.cut(3)
+	s.run(100 * ms)
+	s.reportSilent(3)
+	if took := s.until(700*ms, "down", s.down(3)); took <= 600*ms {
+		t.Errorf("down after %v, a pause that the member would not notice", took)
+	}
+}
+
+func TestCore_busyMemberIsNotFrozen(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		options func(*Options)
+		others  Reach
+		then    func(*stage)
+	}{
+		"it asks for a lease":    {then: func(s *stage) { s.run(550 * ms); s.renew(3) }},
+		"it answers a probe":     {then: func(s *stage) { s.peer(3).answers = Reached }},
+		"the leader has paused":  {then: func(s *stage) { s.now += 700 * ms }},
+		"another reaches it":     {others: Reached},
+		"the other is busy, too": {others: NoAnswer},
+		"refuse mode":            {options: refuse},
+		"the wan profile":        {options: func(o *Options) { o.Params.Frozen = 0 }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStage(t, 3, func(o *Options) {
+				if x.options != nil {
+					x.options(o)
+				}
+			})
+			s.cut(3)
+			s.peer(3).others = x.others
+			s.run(100 * ms)
+			if s.reportSilent(3); x.then != nil {
+				x.then(s)
+			}
+			if s.run(2 * time.Second); len(s.notes) > 0 {
+				t.Errorf("notes %+v", s.notes)
+			}
+		})
+	}
+}

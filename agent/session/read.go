@@ -1,0 +1,75 @@
+package session
+
+import "time"
+
+// CodeEnded is the error code of Head for a session that has ended.
+const CodeEnded = "session_ended"
+
+// Unknown returns the response if there is certainly no such session.
+func Unknown() *Response {
+	return Fail(NotFound, "unknown_session", "no session has this id: it has ended, or the id is wrong")
+}
+
+// OnlyReads reports whether a committed record is all that the request needs.
+func (q *Request) OnlyReads() bool {
+	return (q.Kind == Get || q.Kind == GetAttr || q.Kind == Head) && !q.Touch && !q.Watch && !q.Timed
+}
+
+// OnlyRenews reports whether the request restarts the idle time unconditionally, and changes nothing else.
+// For a Run, RunRenewal has the last word.
+func (q *Request) OnlyRenews() bool {
+	renews := q.Kind == Touch || q.Touch && !q.Kind.Mutates() || q.Renews
+	return renews && q.TTL == 0 && len(q.IfMatch) == 0 && !q.Watch && !q.Timed
+}
+
+// RunRenewal returns the reply to a Run with Renews, and reports whether it sets the idle time that the key has.
+func RunRenewal(rec *Record, req *Request, env Env) (reply []byte, same bool) {
+	reply, ch := env.Run(AsKey(rec, env.Left), req.Commands[0], time.UnixMilli(env.Wall), nil)
+	return reply, ch.Expire && !ch.Delete && ch.Left == rec.TTL && !rec.NoExpiry
+}
+
+// Show returns the response to a read of a session. e is nil if there is none.
+func Show(e *Entry, req *Request, now int64) *Response {
+	if e == nil || e.Rec.Dead {
+		r := Unknown()
+		if e != nil && req.Kind == Head {
+			r.Code = CodeEnded
+		}
+		return r
+	}
+	r := &Response{Status: OK, ID: e.Rec.ID, Version: e.Rec.Version()}
+	switch req.Kind {
+	case Get:
+		r.Record = e.Rec
+	case GetAttr:
+		if r.Attr = e.Rec.Attr(req.Name); r.Attr == nil {
+			r.Status, r.Code, r.Error = NoAttr, "unknown_attribute", "the session has no such attribute"
+			return r
+		}
+	}
+	r.SetTimes(e, now)
+	return r
+}
+
+// SetTimes sets Idle and Left.
+func (r *Response) SetTimes(e *Entry, now int64) {
+	r.Idle = time.Duration(now - e.Used)
+	if at, ok := e.Ends(); ok {
+		r.Left = max(time.Duration(at-now), 0)
+	} else if e.Rec.NoExpiry {
+		r.Left = Forever
+	}
+}
+
+// Set answers the lookup. e is nil if there is no such session.
+func (x *Lookup) Set(e *Entry, now int64) {
+	if x.Known = true; e == nil {
+		return
+	}
+	if x.After = e.Logged; !e.Rec.Dead {
+		x.Record = e.Rec
+		if at, ok := e.Ends(); ok {
+			x.Left = max(time.Duration(at-now), 0)
+		}
+	}
+}

@@ -246,6 +246,7 @@ func (a *Agent) addAPI(cfg config.Runtime, roster *cluster.Roster, log hclog.Log
 func (a *Agent) metricSources() (sources telemetry.Sources) {
 	a.Sessions.AddMetrics(&sources)
 	a.Cluster.AddMetrics(&sources)
+	a.Status.AddMetrics(&sources)
 	a.Frontend.AddMetrics(&sources)
 	a.redis.AddMetrics(&sources)
 	if a.trace != nil {

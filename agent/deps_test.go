@@ -79,7 +79,8 @@ agent/http1:
 agent/http1/translate: agent/http1
 agent/http2: agent/http1/translate
 agent/http3: agent/http1/translate
-agent/httpapi: agent/httpapi/* api agent/member agent/ring agent/session agent/http1 agent/secret agent/snapshot agent/token agent/version
+agent/httpapi: agent/httpapi/* api agent/member agent/ring agent/session agent/http1 agent/secret agent/snapshot agent/token agent/version agent/status/verdict
+agent/httpapi/overview: api agent/status/verdict
 agent/httpapi/*: api agent/http1 agent/httpapi/jsontext
 agent/httpapi/listener: agent/certs agent/config
 agent/internal/*:
@@ -139,7 +140,8 @@ agent/session/keyvalue:
 agent/sessions/saved: agent/replicate/restart agent/ring
 agent/sessions: agent/sessions/saved agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
 agent/snapshot: api
-agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions
+agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions agent/status/verdict agent/telemetry
+agent/status/verdict: agent/leader agent/member agent/ring
 agent/store:
 agent/telemetry:
 agent/token: agent/secret

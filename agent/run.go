@@ -153,8 +153,11 @@ func (a *Agent) fail(err error) {
 }
 
 // Close finishes requests, hands this member's sessions over and ends Run, within ctx.
-// The member will come back.
+// The member will come back, unless leave_on_terminate is set.
 func (a *Agent) Close(ctx context.Context) error {
+	if a.config.Get().Node.LeaveOnTerminate {
+		a.Lifecycle.TryLeave(ctx)
+	}
 	a.Lifecycle.Reach(lifecycle.Stopping)
 	if !a.Lifecycle.Await(ctx, lifecycle.Stopped) {
 		return fmt.Errorf("stop the agent: %w", ctx.Err())

@@ -25,7 +25,7 @@ type Summary struct {
 
 	Members map[string]string `json:"Members"` // why a member's figures are not as usual, by its name
 
-	// Warnings names the evictions and the rejected Redis commands of the last hour, at all members.
+	// Warnings names what else is wrong, and the evictions and rejected Redis commands of the last hour.
 	Warnings []string `json:"Warnings,omitempty"`
 }
 

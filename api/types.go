@@ -24,6 +24,8 @@ type Member struct {
 
 	// VirtualIPs are the virtual IPs that the member holds.
 	VirtualIPs []string `json:"VirtualIPs,omitempty"`
+	// Zone is the availability zone or rack of the member, if it has one.
+	Zone string `json:"Zone,omitempty"`
 }
 
 // Load is how busy a member is.
@@ -460,7 +462,7 @@ type AgentHealth struct {
 	Healthy bool     `json:"Healthy"`
 	Reasons []string `json:"Reasons"` // why it is not healthy
 
-	// Warnings names the evictions and the rejected Redis commands of the last hour, at all members.
+	// Warnings names what is wrong but allows a restart, such as a failed member or recent evictions.
 	Warnings []string `json:"Warnings,omitempty"`
 }
 

@@ -48,6 +48,25 @@ func TestHealth_waitsForAnAgentThatStarts(t *testing.T) {
 	}
 }
 
+func TestHealth_waitDoesNotRepeatItself(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(responsesInTurn("/v1/health/agent",
+		`503 {"Error":"9 slots"}`, `503 {"Error":"web1 joins"}`, `503 {"Error":"7 slots"}`, `503 {"Error":"web2 joins"}`, `{"Healthy":true}`))
+	defer server.Close()
+	got := run(t, "", "health", "-wait", "-serving", "-http-addr="+server.URL)
+	if got.code != 0 || got.stderr != "Not yet: 9 slots\nNot yet: web1 joins\nNot yet: web2 joins\n" {
+		t.Errorf("%+v", got)
+	}
+}
+
+// The resolver rejects a name with an empty label without asking a server.
+func TestHealth_waitFailsForAnUnknownHost(t *testing.T) {
+	t.Parallel()
+	if got := run(t, "", "health", "-wait", "-http-addr=web..invalid:8700"); got.code != 1 || !strings.Contains(got.stderr, "no host named web..invalid") {
+		t.Errorf("%+v", got)
+	}
+}
+
 // Without a failed member, the others are healthy after a while.
 func TestHealth_namesFailedMembers(t *testing.T) {
 	t.Parallel()

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rondel-project/rondel/internal/agents"
 )
 
 const pollEvery = 20 * time.Millisecond
@@ -70,8 +72,8 @@ func (c *Cluster) Await(what string, limit time.Duration, ok func() bool) time.D
 	return time.Since(start)
 }
 
-// WaitHealthy waits until each running agent reports that another one could be restarted
-// now, and all name the same leader.
+// WaitHealthy waits until each running agent reports that sessions have all the copies that
+// they can have, and all name the same leader.
 func (c *Cluster) WaitHealthy(limit time.Duration) time.Duration {
 	c.t.Helper()
 	start := time.Now()
@@ -97,7 +99,7 @@ func (c *Cluster) unhealthy() string {
 			return fmt.Sprintf("%s has ended: %v", m.Name, m.err)
 		default:
 		}
-		if a := m.Get("/v1/health/agent"); a.Status != 200 {
+		if a := m.Get("/v1/health/agent"); a.Status != 200 && !agents.LacksOnlyVoters(a.Error) {
 			return fmt.Sprintf("%s: %s", m.Name, a)
 		}
 	}

@@ -179,7 +179,8 @@ func (c *Cluster) RunRaft(ctx context.Context) error {
 // Run joins the other members and takes part in the cluster until ctx ends.
 func (c *Cluster) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.followRaft, c.followMembers, c.followTable, c.cacheTable, survival{c}.run} {
+	m := &monitor{Cluster: c}
+	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.followRaft, c.followMembers, c.followTable, c.cacheTable, survival{c}.run, m.run, m.watchLinks} {
 		group.Go(func() error { return part(ctx) })
 	}
 	return group.Wait()
@@ -229,31 +230,4 @@ func (c *Cluster) Unformed() string {
 		return "this agent has not found its cluster yet, or that has no leader"
 	}
 	return fmt.Sprintf("the cluster is not formed yet: %d of %d agents are here", here, expect)
-}
-
-// Unready returns what is still changing in the cluster: while it is, no other member
-// should be restarted.
-func (c *Cluster) Unready() (why []string) {
-	v := c.Sessions.View()
-	if v.Table.Epoch == 0 {
-		return []string{c.Unformed()}
-	}
-	if c.LeaderID() == "" {
-		why = append(why, "there is no leader")
-	}
-	if me := v.Table.ByID(c.Self); v.Self.Num == 0 || me == nil || me.State != ring.Up {
-		if err := c.Gossip.Mismatch(); err != nil {
-			why = append(why, err.Error())
-		}
-		return append(why, "the table does not name this run of the agent as up yet")
-	}
-	for _, m := range c.Roster.Members() {
-		if m.Status != member.Alive || m.Witness {
-			continue
-		}
-		if e := v.Table.ByID(m.ID); e == nil || e.Boot != m.Boot || e.State != ring.Up {
-			why = append(why, fmt.Sprintf("member %s is alive, and not up in the table yet", m.Name))
-		}
-	}
-	return why
 }

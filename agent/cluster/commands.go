@@ -103,6 +103,9 @@ func (c *Control) handleCommands() {
 
 // executeHere executes a command as the leader. Its errors can be sent to other agents.
 func (c *Control) executeHere(ctx context.Context, command command) (Result, error) {
+	if err := c.Raft.Suspended(); err != nil && c.LeaderID() == c.Self {
+		return Result{}, &wire.CodedError{Code: codeRefused, Message: "nothing can be changed until the leader's disk accepts writes: " + err.Error()}
+	}
 	if change, ok := command.(serverCommand); ok {
 		return Result{}, c.changeServers(ctx, change)
 	}

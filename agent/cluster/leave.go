@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/api"
 )
@@ -16,6 +19,9 @@ func breaksQuorum(why string) error {
 
 // MayLeave refuses a leave after which the cluster could not decide anything.
 func (c *Control) MayLeave(ctx context.Context) error {
+	if c.Raft.Suspended() != nil && !c.Alone() {
+		return nil // the others decide without this member already
+	}
 	list, _, _, err := c.Raft.Servers(ctx)
 	if err != nil {
 		return fmt.Errorf("the voters are not known: %w", err)
@@ -42,6 +48,11 @@ func (c *Control) MayLeave(ctx context.Context) error {
 		return breaksQuorum(fmt.Sprintf("of the %d voters that stay only %d are alive, too few to decide anything; bring the others back, or use -force", others, here))
 	}
 	return nil
+}
+
+// OthersStay reports whether another member that holds sessions is alive and does not leave.
+func (c *Control) OthersStay() bool {
+	return slices.ContainsFunc(c.Roster.Others(), func(m gossip.Member) bool { return !m.Witness && m.Status == member.Alive })
 }
 
 // AwaitRemoval waits until Raft does not count on this server any more.

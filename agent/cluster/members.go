@@ -59,6 +59,10 @@ func (c *Cluster) describe(m gossip.Member, servers []consensus.Server) api.Memb
 	}
 	// Gossip does not know the range of a member that failed before this agent started.
 	out.Tags["protocol"] = strconv.Itoa(int(max(m.Protocols.Newest(), c.Sessions.View().Table.Protocol())))
+	out.Zone = c.Roster.Condition(m.ID).Zone
+	if e := c.Sessions.View().Table.ByID(m.ID); e != nil && out.Zone == "" {
+		out.Zone = e.Zone
+	}
 	if !m.IsPresent() {
 		return out
 	}

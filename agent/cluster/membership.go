@@ -16,6 +16,7 @@ import (
 func (c *Cluster) onMember(e gossip.Event) {
 	if e.Kind == gossip.Removed {
 		c.catalog.RemoveMember(e.Member.ID)
+		c.setRecord(e.Member.ID, conditionKey, nil)
 	} else {
 		c.setMember(e.Member)
 	}
@@ -30,7 +31,13 @@ func (c *Cluster) setMember(m gossip.Member) {
 }
 
 func (c *Cluster) setRecord(id member.ID, key string, value []byte) {
-	if err := c.catalog.SetRecord(id, key, value); err != nil {
+	var err error
+	if key == conditionKey {
+		err = c.Roster.setCondition(id, value)
+	} else {
+		err = c.catalog.SetRecord(id, key, value)
+	}
+	if err != nil {
 		c.log.Warn("record of a member refused", "member", id, "error", err)
 	}
 }

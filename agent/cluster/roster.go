@@ -29,12 +29,14 @@ type memberList struct {
 	all    []gossip.Member
 	byID   map[member.ID]gossip.Member
 	pruned map[member.ID]member.Boot // made to leave, and not in all any more
+
+	conditions map[member.ID]Condition
 }
 
 // NewRoster returns the roster of one agent, which knows no member yet.
 func NewRoster(self member.ID) *Roster {
 	r := &Roster{self: self, avoided: map[member.ID]bool{}}
-	r.latest.Set(memberList{index: 1})
+	r.latest.Set(memberList{index: 1, conditions: map[member.ID]Condition{}})
 	return r
 }
 
@@ -61,7 +63,9 @@ func (r *Roster) Set(list []gossip.Member, pruned map[member.ID]member.Boot) {
 	for _, m := range list {
 		byID[m.ID] = m
 	}
-	r.latest.Set(memberList{index: r.latest.Get().index + 1, all: list, byID: byID, pruned: pruned})
+	r.latest.Update(func(old memberList) memberList {
+		return memberList{index: old.index + 1, all: list, byID: byID, pruned: pruned, conditions: old.conditions}
+	})
 }
 
 // Members returns all members, also those that have failed or left.
@@ -120,10 +124,12 @@ func (r *Roster) Watch() ([]leader.GossipMember, <-chan struct{}) {
 	list, changed := r.latest.Watch()
 	seen := make([]leader.GossipMember, 0, len(list.all))
 	for _, m := range list.all {
+		condition, known := list.conditions[m.ID]
 		seen = append(seen, leader.GossipMember{
 			Candidacy: ring.Candidacy{ID: m.ID, Name: m.Name, Addr: m.RPC().String(), Boot: m.Boot, Witness: m.Witness},
 			Status:    m.Status,
 			Protocols: m.Protocols,
+			Zone:      condition.Zone, ZoneKnown: known, DiskFailed: condition.Disk != "",
 		})
 	}
 	for id, boot := range list.pruned {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/config"
@@ -80,20 +79,16 @@ func (c *Cluster) cacheTable(ctx context.Context) error {
 	}
 	tick := time.NewTimer(0)
 	defer tick.Stop()
-	var cluster [16]byte
 	var cached ring.Epoch
 	failed := false
 	for {
 		tick.Reset(beat.Next(cacheEvery))
 		t := c.Sessions.View().Table
-		if t.Cluster != cluster { // at the beginning, and after a recovery
-			if err := c.dir.SetClusterID(t.Cluster); err != nil {
-				return fmt.Errorf("write the cluster's id: %w", err)
-			}
-			cluster = t.Cluster
-		}
 		if t.Epoch != cached {
-			err := c.dir.CacheTable(t)
+			err := c.dir.SetClusterID(t.Cluster) // it changes at the beginning, and after a recovery
+			if err == nil {
+				err = c.dir.CacheTable(t)
+			}
 			if err == nil {
 				cached = t.Epoch
 			} else if !failed {

@@ -18,6 +18,9 @@ func (n *Node) check(l *loader, dev bool, at Network) {
 	if len(n.Name) > option.MaxName || !option.IsName(n.Name) {
 		l.fail("node_name", n.Name, option.NameRule)
 	}
+	if n.Zone != "" && (len(n.Zone) > option.MaxName || !option.IsName(n.Zone)) {
+		l.fail("zone", n.Zone, option.NameRule)
+	}
 	switch {
 	case dev && n.DataDir != "":
 		l.warn("data_dir", n.DataDir, "has no effect with -dev, which stores nothing on disk")
@@ -61,6 +64,8 @@ func (j *Join) check(l *loader, r Runtime) {
 		l.fail("dev", true, "creates its own cluster, which cannot join another one; remove join and retry_join, or set bootstrap_expect")
 	case !r.Dev && j.BootstrapExpect == 0 && j.isAlone():
 		l.warn("bootstrap_expect", 0, "without join and retry_join means that the agent waits for `rondel join`; set it to 1 for a new cluster with one member")
+	case j.BootstrapExpect == 2:
+		l.warn("bootstrap_expect", 2, "gives only one of the two members a vote: if that machine is lost, there is no leader until you run `rondel operator raft recover`; a third agent, even with witness = true, avoids that")
 	}
 	if r.Node.Witness && j.BootstrapExpect == 1 {
 		l.fail("witness", true, "cannot be the only member: it holds no sessions")

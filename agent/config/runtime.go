@@ -54,6 +54,10 @@ type Node struct {
 	DataDir string `opt:"data_dir"`  // empty with Dev
 	PidFile string `opt:"pid_file"`
 	Witness bool   `opt:"witness"`
+	// Zone names the machines that may fail together with this one.
+	Zone string `opt:"zone"`
+	// LeaveOnTerminate makes the agent leave the cluster when it is stopped.
+	LeaveOnTerminate bool `opt:"leave_on_terminate"`
 }
 
 // Log is the agent's log.

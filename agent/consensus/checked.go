@@ -117,6 +117,10 @@ func checkTerm(r *raft.Raft, term uint64) error {
 }
 
 func (t *checkedTransport) checkEntries(r *raft.Raft, m *raft.AppendEntriesRequest) error {
+	stores := t.node.stores.Load()
+	if stores == nil {
+		return ErrNotRunning
+	}
 	applied, term := r.AppliedIndex(), m.PrevLogTerm
 	for i, l := range m.Entries {
 		if l == nil || l.Index != m.PrevLogEntry+1+uint64(i) || l.Term < term || l.Term > m.Term {
@@ -127,7 +131,7 @@ func (t *checkedTransport) checkEntries(r *raft.Raft, m *raft.AppendEntriesReque
 			return fmt.Errorf("%w: entry %d: %w", ErrImpossible, l.Index, err)
 		}
 		var own raft.Log
-		if l.Index <= applied && t.node.stores.guard.LogStore.GetLog(l.Index, &own) == nil && own.Term != l.Term {
+		if l.Index <= applied && stores.guard.LogStore.GetLog(l.Index, &own) == nil && own.Term != l.Term {
 			return fmt.Errorf("%w: another entry %d is applied already", ErrImpossible, l.Index)
 		}
 	}

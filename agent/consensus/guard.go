@@ -80,7 +80,7 @@ func (g *guard) StoreLogs(logs []*raft.Log) error {
 	if err != nil {
 		err = fmt.Errorf("write the raft log: %w", err)
 	}
-	return g.report(err, false)
+	return g.report(failedWrite(err), false)
 }
 
 // DeleteRange implements raft.LogStore.
@@ -89,13 +89,15 @@ func (g *guard) DeleteRange(from, to uint64) error {
 	if err != nil {
 		err = fmt.Errorf("shorten the raft log: %w", err)
 	}
-	return g.report(err, false)
+	return g.report(failedWrite(err), false)
 }
 
 // Set implements raft.StableStore.
-func (g *guard) Set(key, val []byte) error { return g.report(g.StableStore.Set(key, val), true) }
+func (g *guard) Set(key, val []byte) error {
+	return g.report(failedWrite(g.StableStore.Set(key, val)), true)
+}
 
 // SetUint64 implements raft.StableStore.
 func (g *guard) SetUint64(key []byte, val uint64) error {
-	return g.report(g.StableStore.SetUint64(key, val), true)
+	return g.report(failedWrite(g.StableStore.SetUint64(key, val)), true)
 }

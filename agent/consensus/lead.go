@@ -40,6 +40,8 @@ func (n *Node) Lead(ctx context.Context, work func(context.Context, Term) error)
 			if notices = nil; l.raft != nil {
 				notices = l.raft.LeaderCh()
 				n.electIfSingle(l.raft)
+			} else if n.leadsSuspended() {
+				l.start(ctx)
 			}
 		case leads := <-notices:
 			n.setHeartbeats(l.raft, leads)
@@ -49,7 +51,7 @@ func (n *Node) Lead(ctx context.Context, work func(context.Context, Term) error)
 			}
 		case err := <-l.done:
 			l.stop()
-			if err == nil || ctx.Err() != nil || l.raft.State() != raft.Leader {
+			if err == nil || ctx.Err() != nil || l.raft == nil || l.raft.State() != raft.Leader {
 				continue
 			}
 			if errors.Is(err, raft.ErrLeadershipTransferInProgress) {
@@ -94,6 +96,7 @@ func (n *Node) electIfSingle(r *raft.Raft) {
 type lead struct {
 	node   *Node
 	raft   *raft.Raft
+	term   uint64 // the last in which work has started
 	work   func(context.Context, Term) error
 	cancel context.CancelFunc
 	done   chan error
@@ -102,7 +105,10 @@ type lead struct {
 }
 
 func (l *lead) start(ctx context.Context) {
-	term := Term{Number: l.raft.CurrentTerm(), Elected: time.Now()}
+	if l.raft != nil {
+		l.term = l.raft.CurrentTerm()
+	}
+	term := Term{Number: l.term, Elected: time.Now()}
 	ctx, l.cancel = context.WithCancel(ctx)
 	l.done, l.over = make(chan error, 1), make(chan struct{})
 	go func(done chan<- error, over chan<- struct{}) {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -27,7 +29,7 @@ const (
 type Node struct {
 	cfg    Config
 	log    hclog.Logger
-	stores *stores
+	stores atomic.Pointer[stores] // nil while they cannot be opened
 	fsm    *machine
 	raft   watch.Value[*raft.Raft] // nil while Raft does not run
 	ready  chan struct{}           // closed when raft is set for the first time
@@ -35,6 +37,8 @@ type Node struct {
 	had    bool                    // there was state when it was opened
 
 	recoveries chan recovery
+	suspension watch.Value[suspension]
+	hasLed     atomic.Bool // a Barrier has succeeded
 
 	dials  dialContexts
 	quorum *quorum
@@ -59,11 +63,16 @@ func Open(cfg Config) (*Node, error) {
 		quorum: newQuorum(),
 	}
 	n.fsm = newMachine(n.fault)
+	_, missing := os.Stat(cfg.Dir)
 	s, err := openStores(cfg.Dir, newRaftLog(n.log), n.fault)
+	if missing == nil && isUnwritable(err) { // a full disk must not keep a member from returning
+		n.suspend(err, nil, n.Table())
+		return n, nil
+	}
 	if err != nil {
 		return nil, err
 	}
-	n.stores = s
+	n.stores.Store(s)
 	n.had, err = raft.HasExistingState(s.guard, s.guard, s.snapshots)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("read raft state in %s: %w", cfg.Dir, err), s.close())
@@ -80,13 +89,14 @@ func (n *Node) fault(err error) {
 
 // Close closes the stores of a Node whose Run has ended or was never called.
 func (n *Node) Close() error {
-	n.closing.Do(func() { n.closeErr = n.stores.close() })
+	n.closing.Do(func() { n.closeErr = n.stores.Load().close() })
 	return n.closeErr
 }
 
-// Run starts Raft, and blocks until ctx is done or Raft cannot go on: the disk
-// failed, an entry could not be understood, or this server was removed from the
-// configuration (ErrRemoved). It closes the transport and the stores.
+// Run starts Raft, and blocks until ctx is done or Raft cannot go on: the log
+// is corrupt, an entry could not be understood, or this server was removed from the
+// configuration (ErrRemoved). While the disk rejects writes, Raft is suspended. Run closes the
+// transport and the stores.
 func (n *Node) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, n.Close()) }()
 	trans := n.cfg.Transport
@@ -101,22 +111,38 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	defer receiving.Wait()
 	defer close(stop)
 	for {
+		if n.Suspended() != nil && !n.reopen(ctx) {
+			return nil
+		}
 		next, err := n.runOnce(ctx, checked)
+		if n.Suspended() != nil {
+			continue
+		}
 		if err != nil || next == nil {
 			return err
 		}
-		n.stores.guard.running.Store(false)
-		next.done <- n.stores.replace(next.Recovery, checked)
+		n.stores.Load().guard.running.Store(false)
+		next.done <- n.stores.Load().replace(next.Recovery, checked)
 	}
 }
 
 // runOnce runs Raft until it has to end, or to begin again with another state.
 func (n *Node) runOnce(ctx context.Context, trans raft.Transport) (next *recovery, err error) {
+	before := n.Table()
 	r, err := n.start(trans)
+	defer func() {
+		if isUnwritable(err) {
+			n.suspend(err, r, before)
+		}
+	}()
 	if err != nil {
 		return nil, fmt.Errorf("start raft: %w", err)
 	}
-	n.stores.guard.running.Store(true)
+	if n.Suspended() != nil {
+		n.log.Info("the disk accepts writes again: raft resumes")
+		n.suspension.Set(suspension{})
+	}
+	n.stores.Load().guard.running.Store(true)
 	n.raft.Set(r)
 	select {
 	case <-n.ready:
@@ -165,10 +191,15 @@ func (n *Node) start(trans raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%v: %w", p, ErrDamaged)
+			select {
+			case err = <-n.faults: // it also panics if it cannot write the term
+			default:
+			}
 		}
 	}()
 	c := n.raftConfig()
-	return raft.NewRaft(c, n.fsm, n.stores.guard, n.stores.guard, n.stores.snapshots, trans)
+	s := n.stores.Load()
+	return raft.NewRaft(c, n.fsm, s.guard, s.guard, s.snapshots, trans)
 }
 
 func (n *Node) raftConfig() *raft.Config {
@@ -218,9 +249,9 @@ func (n *Node) watch(ctx context.Context, r *raft.Raft) (*recovery, error) {
 			return nil, fmt.Errorf("raft cannot go on: %w", err)
 		case <-check.C:
 			check.Reset(beat.Next(checkEvery))
-			if last := r.LastIndex(); last != synced && n.stores.log != nil {
-				if err := n.stores.log.SyncEnd(); err != nil {
-					return nil, fmt.Errorf("raft cannot go on: %w", err)
+			if last := r.LastIndex(); last != synced && n.stores.Load().log != nil {
+				if err := n.stores.Load().log.SyncEnd(); err != nil {
+					return nil, fmt.Errorf("sync the raft log: %w", failedWrite(err))
 				}
 				synced = last
 			}
@@ -237,7 +268,7 @@ func (n *Node) Ready() <-chan struct{} { return n.ready }
 // HasState reports whether this server has ever been part of a cluster: state
 // was there when it was opened, or has come since.
 func (n *Node) HasState() bool {
-	if n.had {
+	if n.had || n.Suspended() != nil {
 		return true
 	}
 	if r := n.raft.Get(); r != nil {

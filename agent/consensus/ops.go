@@ -14,6 +14,9 @@ import (
 
 // Leader returns the leader as far as this server knows, or "".
 func (n *Node) Leader() member.ID {
+	if n.leadsSuspended() {
+		return n.cfg.ID
+	}
 	r := n.raft.Get()
 	if r == nil {
 		return ""
@@ -59,6 +62,9 @@ func (n *Node) Term() uint64 {
 // planned from another table, it returns ErrStale and the present table. After
 // ErrUnknownOutcome, the change may still be committed.
 func (n *Node) Propose(ctx context.Context, c *ring.Change) (*ring.Table, error) {
+	if n.leadsSuspended() {
+		<-ctx.Done() // an error would end the term, and its leases
+	}
 	r := n.raft.Get()
 	if r == nil {
 		return nil, ErrNotRunning
@@ -90,6 +96,9 @@ func (n *Node) Propose(ctx context.Context, c *ring.Change) (*ring.Table, error)
 
 // Barrier returns nil when all entries before the call are applied here.
 func (n *Node) Barrier(ctx context.Context) error {
+	if n.leadsSuspended() {
+		return nil
+	}
 	r := n.raft.Get()
 	if r == nil {
 		return ErrNotRunning
@@ -97,6 +106,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 	if err := n.await(ctx, func() raft.Future { return r.Barrier(0) }); err != nil {
 		return fmt.Errorf("barrier: %w", err)
 	}
+	n.hasLed.Store(true)
 	return nil
 }
 

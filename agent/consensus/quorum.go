@@ -58,6 +58,9 @@ func (q *quorum) confirmedSince(start time.Time, own raft.ServerID, servers []ra
 // Verify returns nil when a quorum confirmed, in a round started after the
 // call, that this server leads.
 func (n *Node) Verify(ctx context.Context) error {
+	if n.leadsSuspended() {
+		return nil
+	}
 	r := n.raft.Get()
 	if r == nil {
 		return ErrNotRunning

@@ -28,7 +28,7 @@ type stores struct {
 }
 
 func (s *stores) close() error {
-	if s.log == nil {
+	if s == nil || s.log == nil {
 		return nil
 	}
 	return s.log.Close()

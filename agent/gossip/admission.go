@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -110,6 +111,9 @@ func (g *Gossip) logRefusal(addr string, h hello, err error) {
 		level = hclog.Info
 	}
 	host, _, _ := net.SplitHostPort(addr)
+	if from, _ := netip.ParseAddr(host); from.IsValid() && errors.Is(err, ErrKeysDiffer) {
+		g.joinErrors.note(netip.AddrPortFrom(from.Unmap(), 0), err)
+	}
 	g.kinds.Log(g.log, level, "refused "+host+" "+kind, "refused an agent", append(pairs, "error", err)...)
 }
 

@@ -25,7 +25,8 @@ import (
 // Gossip is one agent's part in gossip. Its methods may be called from any
 // goroutine, but those that take a context not from within OnEvent or OnRecord.
 type Gossip struct {
-	mismatch atomic.Pointer[mismatch]
+	mismatch   atomic.Pointer[mismatch]
+	joinErrors joinErrors
 
 	opts    Options
 	self    netip.AddrPort

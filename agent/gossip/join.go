@@ -100,7 +100,9 @@ func (g *Gossip) dialOnce(ctx context.Context, to netip.AddrPort) error {
 	if to == g.self {
 		return errSelf
 	}
-	if _, err := g.trans.ask(ctx, to, g.hello(helloAsk)); err != nil {
+	_, err := g.trans.ask(ctx, to, g.hello(helloAsk))
+	g.joinErrors.note(to, err)
+	if err != nil {
 		g.noteMismatch(to, err)
 		return err
 	}

@@ -70,12 +70,15 @@ func (s *Server) healthAgent(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reasons := s.o.Process.Unready
+	var found, warnings []string
 	if serving {
-		reasons = s.o.Process.Unserving
+		found = s.o.Process.Unserving()
+	} else {
+		v := s.o.Process.Verdict()
+		found, warnings = v.Reasons(), v.Warnings()
 	}
-	if found := reasons(); len(found) > 0 {
+	if len(found) > 0 {
 		return nil, failure(http.StatusServiceUnavailable, api.CodeUnhealthy, "%s", strings.Join(found, "; "))
 	}
-	return api.AgentHealth{Healthy: true, Reasons: []string{}, Warnings: s.o.Process.Warnings()}, nil
+	return api.AgentHealth{Healthy: true, Reasons: []string{}, Warnings: append(warnings, s.o.Process.Warnings()...)}, nil
 }

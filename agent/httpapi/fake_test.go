@@ -24,6 +24,7 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/logtest"
@@ -363,10 +364,13 @@ func (f fakeCatalog) EvenOut(_ context.Context, service string, all bool) (api.S
 type fakeProcess struct{ *cluster }
 
 func (f fakeProcess) Self() api.Self { return api.Self{Member: f.members[1]} }
-func (f fakeProcess) Unready() []string {
+func (f fakeProcess) Verdict() (v verdict.Verdict) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.unready
+	for _, text := range f.unready {
+		v = append(v, verdict.Finding{Check: verdict.Copies, Text: text})
+	}
+	return v
 }
 func (f fakeProcess) Unserving() []string                   { return nil }
 func (f fakeProcess) Leave(_ context.Context, b bool) error { return f.called("leave %v", b) }

@@ -9,6 +9,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -190,9 +191,9 @@ type Raft interface {
 type Process interface {
 	// Self returns the configuration with secrets masked, and statistics.
 	Self() api.Self
-	// Unready returns why another agent must not be restarted now, Unserving why
-	// this one does not serve; empty: there is no reason.
-	Unready() []string
+	// Verdict evaluates the health of the cluster. Unserving returns only its findings on why
+	// a new visitor gets no session here, and is cheap.
+	Verdict() verdict.Verdict
 	Unserving() []string
 	// Warnings says what has cost clients data lately, at any member.
 	Warnings() []string

@@ -143,6 +143,7 @@ func (s *Server) recordState() {
 	defer s.recording.Unlock()
 	s.overview.Observe(time.Now(), overview.State{
 		Members: s.members(), Ring: s.ringInfo(), Services: s.services(), Entries: s.o.Config.Entries(""), Warnings: s.o.Process.Warnings(),
+		Verdict: s.o.Process.Verdict(),
 	})
 }
 

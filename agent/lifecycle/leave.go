@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	leaveTimeout = 60 * time.Second // without any progress
-	forceTimeout = 15 * time.Second // the same, when forced
-	pollInterval = 100 * time.Millisecond
+	leaveTimeout     = 60 * time.Second // without any progress
+	forceTimeout     = 15 * time.Second // the same, when forced
+	terminateTimeout = 45 * time.Second // for all of a leave before a stop
+	pollInterval     = 100 * time.Millisecond
 
 	// operationTimeout is more than any operation on a session takes.
 	operationTimeout = 5 * time.Second
@@ -29,6 +30,7 @@ type Parts struct {
 type Cluster interface {
 	MayLeave(context.Context) error // refuses where the cluster could decide nothing without this member
 	Alone() bool                    // no other member could take anything over
+	OthersStay() bool               // a member that holds sessions is alive and does not leave
 	SetLeaving(bool)
 	StepDown(context.Context)
 	AskToLeave(ctx context.Context, idle time.Duration) error
@@ -84,6 +86,30 @@ func (l *Lifecycle) Leave(ctx context.Context, force bool) error {
 	l.log.Info("left the cluster")
 	l.Reach(Stopping)
 	return nil
+}
+
+// TryLeave leaves the cluster before a stop, if the others can take over. Otherwise the member
+// stays in it, as the last one does, or all if they stop at once.
+func (l *Lifecycle) TryLeave(ctx context.Context) {
+	if l.State() != Running || l.parts.Cluster.Alone() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, terminateTimeout)
+	defer cancel()
+	go func() {
+		for ctx.Err() == nil && l.parts.Cluster.OthersStay() {
+			select {
+			case <-ctx.Done():
+			case <-time.After(pollInterval):
+			}
+		}
+		if l.State() <= Leaving { // later all is handed over
+			cancel()
+		}
+	}()
+	if err := l.Leave(ctx, false); err != nil {
+		l.log.Warn("stopping without leaving the cluster", "error", err)
+	}
 }
 
 // handOver has the others take over all that is here, and remove this member from the

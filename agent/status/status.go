@@ -3,8 +3,8 @@ package status
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -30,6 +30,8 @@ type Status struct {
 	Log       hclog.Logger
 	// ReadConfig reads the configuration again and takes it over; nil: there is none.
 	ReadConfig func() (changed, needsRestart, warnings []string, err error)
+
+	short atomic.Pointer[shortCount]
 }
 
 // Self implements httpapi.Process.
@@ -42,28 +44,6 @@ func (s *Status) Self() api.Self {
 		stats["certificates"] = shown
 	}
 	return out
-}
-
-// Unready implements httpapi.Process.
-func (s *Status) Unready() []string {
-	why := append(s.Frontend.Problems(), s.Cluster.Unready()...)
-	if s.Sessions.View().Self.Num == 0 {
-		return why // what follows is unknown
-	}
-	if problem := s.Sessions.DiskProblem(); problem != "" {
-		why = append(why, problem)
-	}
-	if problem := s.Sessions.BackendProblem(); problem != "" {
-		why = append(why, problem)
-	}
-	switch short := s.Sessions.ShortSlots(); short {
-	case 0:
-	case 1:
-		why = append(why, "1 slot held here does not have all its copies yet")
-	default:
-		why = append(why, fmt.Sprintf("%d slots held here do not have all their copies yet", short))
-	}
-	return why
 }
 
 // Unserving implements httpapi.Process.

@@ -104,6 +104,7 @@ func TestWatch(t *testing.T) {
 		ProxyWaiting:     func() map[string]int { return map[string]int{"shop": 11} },
 		ProxyRequests:    func() map[string]uint64 { return map[string]uint64{"HTTP/2.0": 13} },
 		AccessLogDropped: func() uint64 { return 12 },
+		Checks:           func() []Health { return []Health{{[]string{"leader"}, true}} },
 		MemberHealth:     func() []Health { return []Health{{[]string{"m1"}, true}, {[]string{"m2"}, false}} },
 		InstanceHealth:   func() []Health { return []Health{{[]string{"shop", "shop-1", "m1"}, true}} },
 	})

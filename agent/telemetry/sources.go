@@ -51,6 +51,8 @@ type Sources struct {
 	// that are not in maintenance, by service, id and member.
 	MemberHealth, InstanceHealth func() []Health
 	RaftTerm, RaftIndex          func() uint64
+	// Checks returns the result of each check of the health evaluation.
+	Checks func() []Health
 	// GossipHealth is memberlist's score: 0 is healthy, more means slower responses.
 	GossipHealth func() int
 	// Leader reports whether this agent leads.
@@ -133,6 +135,7 @@ func (l *collectorList) addCluster(s *Sources) {
 	gauge(l, "rondel_ring_epoch", "Epoch of the ring that this agent uses.", s.RingEpoch)
 	gauge(l, "rondel_gossip_health", "0 while this agent answers gossip in time; higher if it is late.", s.GossipHealth)
 	l.counts("rondel_gossip_members", "Members by status, as seen by this agent.", "status", s.Members)
+	l.health("rondel_health", "1 while this check of `rondel health` passes at this agent, else 0.", s.Checks, "check")
 	l.health("rondel_member_up", "1 while the member responds to gossip, 0 while it has failed.", s.MemberHealth, "member")
 	l.health("rondel_instance_healthy", "1 while the instance passes its checks, else 0. Absent during maintenance.", s.InstanceHealth, "service", "id", "member")
 	l.flag("rondel_leader", "1 while this agent is the leader.", s.Leader)

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"regexp"
 	"strings"
+	"time"
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/flags"
@@ -21,13 +24,13 @@ type Command struct {
 func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
 		Name: "health", Synopsis: "Show whether the next agent may be restarted, or wait until then",
-		Text: "Shows whether the next agent may be restarted: the agent that you ask is back in its cluster, and its sessions have all their replicas. Otherwise the command shows the reason and fails.\n\n" +
+		Text: "Shows whether the next agent may be restarted: that costs neither the majority of voters nor a session. Otherwise the command shows the reason and fails.\n\n" +
 			"With -wait the command waits until then, also for an agent that has not started yet. This restarts all agents, one after the other:\n\n" +
 			"  for m in web1 web2 web3; do\n    ssh $m 'systemctl restart rondel && rondel health -wait' || break\n  done",
 		Examples: []string{"rondel health", "rondel health -wait", "rondel health -serving"},
 	})}
 	c.Bool(&c.wait, "wait", "wait until the next agent may be restarted, with progress on stderr")
-	c.Bool(&c.serving, "serving", "ask only whether the agent serves requests, as a load balancer in front needs it")
+	c.Bool(&c.serving, "serving", "ask only whether a new visitor gets a session at this agent, as a load balancer in front needs it")
 	c.WithAgent(c.run)
 	return c
 }
@@ -39,7 +42,12 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 			question = client.Health().Serving
 		}
 		h, err := question(ctx)
+		var lookup *net.DNSError
 		switch {
+		case errors.As(err, &lookup) && lookup.IsNotFound:
+			return "", fmt.Errorf("there is no host named %s: check -http-addr and RONDEL_HTTP_ADDR", lookup.Name)
+		case c.wait && lookup != nil:
+			return "Not yet: the name " + lookup.Name + " cannot be resolved", nil
 		case c.wait && api.IsUnreachable(err):
 			return fmt.Sprintf("Not yet: %v", err), nil
 		case err != nil:
@@ -53,7 +61,7 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 		return "Not yet: " + strings.Join(h.Reasons, "; "), nil
 	}
 	if c.wait {
-		if err := c.Await(ctx, 0, ask); err != nil {
+		if err := c.Await(ctx, 0, withoutRepeats(ask)); err != nil {
 			return err
 		}
 	} else if left, err := ask(ctx); err != nil {
@@ -71,7 +79,7 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 	}
 	result := "Healthy: the next agent may be restarted."
 	for _, m := range members {
-		if m.Status == "failed" { // the others are healthy without it
+		if m.Status == "failed" && protocol(m) == 0 { // an agent of protocol 2 neither counts the voters nor warns
 			fmt.Fprintf(c.Err, "Warning: %s does not respond. Start it first: without a majority the cluster has no leader.\n", term.Clean(m.Name))
 			result = "Healthy: the agent is back in its cluster, and its sessions have all their replicas."
 		}
@@ -81,4 +89,22 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 	}
 	_, err = fmt.Fprintln(c.Out, result)
 	return err
+}
+
+// repeatAfter is how long a reason is not shown again with other numbers.
+const repeatAfter = 30 * time.Second
+
+// numbers matches counts and ports, but not the digits in a name.
+var numbers = regexp.MustCompile(`\b\d+\b`)
+
+// withoutRepeats keeps the last text while ask returns one that was shown lately, numbers aside.
+func withoutRepeats(ask func(context.Context) (string, error)) func(context.Context) (string, error) {
+	last, shown := "", map[string]time.Time{}
+	return func(ctx context.Context) (string, error) {
+		text, err := ask(ctx)
+		if kind := numbers.ReplaceAllString(text, "#"); text == "" || time.Since(shown[kind]) >= repeatAfter {
+			last, shown[kind] = text, time.Now()
+		}
+		return last, err
+	}
 }

@@ -62,6 +62,10 @@ func (c *Command) table(list []api.Member) *term.Table {
 	if virtual {
 		header = append(header, "VirtualIP")
 	}
+	zones := slices.ContainsFunc(list, func(m api.Member) bool { return m.Zone != "" })
+	if zones {
+		header = append(header, "Zone")
+	}
 	if c.detailed {
 		header = append(header, "InFlight", "Requests/s", "ID", "Tags")
 	}
@@ -74,6 +78,9 @@ func (c *Command) table(list []api.Member) *term.Table {
 		row := []any{m.Name, net.JoinHostPort(m.Addr, strconv.Itoa(m.Port)), status, m.Role, m.Version, fmt.Sprintf("%.0f%%", m.Load.CPU*100), m.Sessions}
 		if virtual {
 			row = append(row, strings.Join(m.VirtualIPs, ","))
+		}
+		if zones {
+			row = append(row, m.Zone)
 		}
 		if c.detailed {
 			row = append(row, m.Load.InFlight, fmt.Sprintf("%.1f", m.Load.RequestRate), m.ID, tagText(m.Tags))

@@ -21,6 +21,7 @@ func table() []setting {
 	return []setting{
 		{"data-dir", "data_dir", "DIR", "directory of the agent's identity and state", false},
 		{"node", "node_name", "NAME", "name of this member (default: the host name; followed by the address if -bind is a loopback address such as 127.0.0.12)", false},
+		{"zone", "zone", "NAME", "availability zone or rack of this machine: copies and votes are spread over zones", false},
 		{"bind", "bind", "ADDRESS", "address for gossip, traffic between agents and the proxy (default 0.0.0.0)", false},
 		{"advertise", "advertise", "ADDRESS", "address by which other agents reach this one (default: -bind, or this machine's only private address)", false},
 		{"client", "client", "ADDRESS", "address for the HTTP API and the Redis port (default 127.0.0.1)", false},

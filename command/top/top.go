@@ -84,7 +84,7 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 		if err != nil {
 			return err
 		}
-		return c.Show(v, func(w io.Writer) error { return c.write(w, v, 0) })
+		return c.Show(v, func(w io.Writer) error { return c.write(w, v, 0, 0) })
 	}
 	return c.live(ctx, client, out)
 }
@@ -139,8 +139,8 @@ func (c *Command) live(ctx context.Context, client *api.Client, out *os.File) er
 			fmt.Fprintf(&text, "%s\n\n", term.Clean(err.Error()))
 		}
 		if shown != nil {
-			_, height, _ := xterm.GetSize(int(out.Fd()))
-			if err := c.write(&text, shown, height); err != nil {
+			width, height, _ := xterm.GetSize(int(out.Fd()))
+			if err := c.write(&text, shown, width, height); err != nil {
 				return err
 			}
 		}
@@ -184,13 +184,29 @@ func draw(out *os.File, text string) {
 	io.WriteString(out, b.String())
 }
 
-// write writes the view; height is that of the terminal, 0 if there is none.
-func (c *Command) write(w io.Writer, v *view, height int) error {
+// fold breaks a text at spaces into lines of a width, so that a terminal shows all of it.
+func fold(text string, width int) (lines []string) {
+	for width > 0 && len(text) > width {
+		at := strings.LastIndexByte(text[:width+1], ' ')
+		if at <= 0 {
+			break
+		}
+		lines, text = append(lines, text[:at]), text[at+1:]
+	}
+	return append(lines, text)
+}
+
+// write writes the view; width and height are those of the terminal, 0 if there is none.
+func (c *Command) write(w io.Writer, v *view, width, height int) error {
 	headline := v.Summary.Headline
 	if !v.Summary.Since.IsZero() {
 		headline += fmt.Sprintf(" (for %s)", time.Since(v.Summary.Since).Round(time.Second))
 	}
-	if _, err := fmt.Fprintf(w, "%s.\n%s\n\n", term.Clean(headline), term.Clean(v.Summary.Detail)); err != nil {
+	var summary []string
+	for _, text := range append([]string{headline + ".", v.Summary.Detail}, v.Summary.Warnings...) {
+		summary = append(summary, fold(term.Clean(text), width)...)
+	}
+	if _, err := fmt.Fprintf(w, "%s\n\n", strings.Join(summary, "\n")); err != nil {
 		return err
 	}
 	if err := c.members(v).Write(w); err != nil {
@@ -209,7 +225,7 @@ func (c *Command) write(w io.Writer, v *view, height int) error {
 	}
 	last := 10
 	if height > 0 {
-		last = max(0, height-len(v.Members)-len(v.Services)-9)
+		last = max(0, height-len(v.Members)-len(v.Services)-len(summary)-7)
 	}
 	events := term.NewTable()
 	for _, e := range slices.Backward(v.Events[max(0, len(v.Events)-last):]) {

@@ -1,5 +1,5 @@
 # Alerts about Rondel. Each agent reports on all members and instances, so that a machine that is
-# gone has an alert, too.
+# gone has an alert, too. The metric rondel_health has the checks of `rondel health`, which names the cause.
 groups:
   - name: rondel
     rules:
@@ -23,11 +23,36 @@ groups:
           summary: "No instance of {{ $labels.service }} is healthy: its visitors get errors."
 
       - alert: RondelNoLeader
-        expr: sum(rondel_leader) == 0
+        expr: max(rondel_health{check="leader"}) == 0
         for: 30s
         labels: { severity: page }
         annotations:
           summary: "The cluster has no leader: nobody takes over from a machine that fails now."
+
+      - alert: RondelNotServing
+        expr: rondel_health{check="serving"} == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "New visitors get no session at {{ $labels.instance }}."
+
+      - alert: RondelMajorityAtRisk
+        expr: min(rondel_health{check="majority"}) == 0
+        for: 30s
+        annotations:
+          summary: "If one more voter stops, the cluster has no leader."
+
+      - alert: RondelNetwork
+        expr: min(rondel_health{check="network"}) == 0
+        for: 30s
+        annotations:
+          summary: "Members that are alive cannot reach each other. `rondel health` names the address and port."
+
+      - alert: RondelStorage
+        expr: min(rondel_health{check="storage"}) == 0
+        for: 30s
+        annotations:
+          summary: "A data directory or the session store rejects writes. `rondel health` names it."
 
       - alert: RondelCopiesMissing
         expr: sum by (member) (rondel_session_copies_missing) > 0

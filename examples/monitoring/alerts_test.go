@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,7 +100,7 @@ func await(t *testing.T, what string, ok func() (bool, string)) {
 	t.Fatalf("%s: %s", what, last)
 }
 
-// A killed agent causes the alert about it, and no other.
+// A killed agent causes the alerts about it and its vote, and no other.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
 	needtest.Program(t, "prometheus", "prometheus")
@@ -133,9 +134,10 @@ func TestAlerts(t *testing.T) {
 			var names []string
 			for _, a := range all.Alerts {
 				if a.State == "firing" {
-					names = append(names, a.Labels["alertname"]+" "+a.Labels["member"])
+					names = append(names, strings.TrimSpace(a.Labels["alertname"]+" "+a.Labels["member"]))
 				}
 			}
+			slices.Sort(names)
 			got := strings.Join(names, ", ")
 			return err == nil && got == want, fmt.Sprint(got, " ", err)
 		})
@@ -156,7 +158,7 @@ func TestAlerts(t *testing.T) {
 	})
 	fires("")
 	cluster[2].Close()
-	fires("RondelMemberDown " + cluster[2].Name)
+	fires("RondelMajorityAtRisk, RondelMemberDown " + cluster[2].Name)
 
 	// What the dashboard asks for exists.
 	var board struct {

@@ -113,6 +113,12 @@ func (c Cluster) AwaitHealthy(ctx context.Context) error {
 	return nil
 }
 
+// LacksOnlyVoters reports whether an agent is unhealthy only because no voter can be spared, as
+// while one of three is down.
+func LacksOnlyVoters(reasons string) bool {
+	return strings.HasPrefix(reasons, "another restart would cost the majority") && !strings.Contains(reasons, "; ")
+}
+
 func (c Cluster) isHealthyFor(ctx context.Context, a *Agent) error {
 	ring, _, err := a.API.Ring().Get(ctx, api.Wait{})
 	if err != nil {
@@ -127,8 +133,8 @@ func (c Cluster) isHealthyFor(ctx context.Context, a *Agent) error {
 	if err != nil {
 		return err
 	}
-	if !h.Healthy {
-		return errors.New(strings.Join(h.Reasons, "; "))
+	if why := strings.Join(h.Reasons, "; "); !h.Healthy && !LacksOnlyVoters(why) {
+		return errors.New(why)
 	}
 	return nil
 }

@@ -2,7 +2,8 @@
 // and in the network between them while clients write. It counts acknowledged
 // writes that were lost, operations that were done twice, deleted sessions that
 // came back, and responses that denied an existing session, and measures how long
-// nobody could write.
+// nobody could write. During each fault it compares what the agents say about their
+// health with what they do.
 //
 // It needs root and iproute2. At the end it removes everything that it created and
 // stops only processes that it started. It writes a report, and exits with 1 if a

@@ -163,8 +163,10 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 }
 
 // strike causes one fault, and waits until the cluster is healthy again.
-func strike(ctx context.Context, c *cluster, w *writers, f fault, o *outcome) error {
+func strike(ctx context.Context, c *cluster, w *writers, f fault, o *outcome) (err error) {
 	sleep(ctx, time.Second)
+	stopAudit := startAudit(ctx, w)
+	defer func() { err = errors.Join(err, stopAudit()) }()
 	r := &run{c: c, w: w, watched: w.sessions}
 	w.begin()
 	if err := f.strike(ctx, r); err != nil {

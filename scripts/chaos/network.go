@@ -145,6 +145,13 @@ func (w *network) set(a, b int, l link, oneWay bool) {
 	}
 }
 
+// connects reports whether packets pass between two machines in both directions.
+func (w *network) connects(a, b int) bool {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	return !w.links[[2]int{a, b}].cut && !w.links[[2]int{b, a}].cut
+}
+
 // isolate disconnects a machine: packets to it are lost, and connections are not even
 // refused.
 func (w *network) isolate(i int) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -24,6 +25,7 @@ type State struct {
 	Services []api.CatalogService
 	Entries  []api.ConfigEntry
 	Warnings []string
+	Verdict  verdict.Verdict
 }
 
 // recorded is an event, and the number of the change that made it what it is.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -50,6 +51,7 @@ func TestRecorder_listsEvents(t *testing.T) {
 	}{
 		"a member fails": {
 			func(s *State) { // the ring knows first
+				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding"}}
 				s.Ring.Missing = []api.MissingCopies{{Member: "web3", Sessions: 1212}}
 				s.Ring.Members[2].Owned, s.Ring.Members[0].Owned, s.Ring.Members[1].Owned = 0, 450, 450
 				s.Ring.Members[2].State, s.Ring.Members[2].Slots, s.Ring.Members[2].ServedBy = "down", 300, map[string]int{"web1": 150, "web2": 150}
@@ -64,14 +66,18 @@ func TestRecorder_listsEvents(t *testing.T) {
 					s.Members[i].Sessions = 0
 				}
 				s.member("web3").Status = "failed"
+				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding"}}
 			},
 			"warning: web3 stopped responding. Other machines serve its users. There are no sessions.",
 			"critical web3 stopped responding",
 			"",
 		},
 		"there is no leader": {
-			func(s *State) { s.Ring.Leader = ""; s.member("web2").Status = "failed" },
-			"critical: The cluster has no leader. Sessions are served as before, but nobody takes over from a machine that fails now. web2 does not respond.",
+			func(s *State) {
+				s.Ring.Leader, s.member("web2").Status = "", "failed"
+				s.Verdict = verdict.Verdict{{Check: verdict.Leader, Text: "the cluster has no leader", Advice: "start web2"}}
+			},
+			"critical: The cluster has no leader. Start web2.",
 			"critical web2 stopped responding, warning The cluster has no leader",
 			"",
 		},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -97,7 +98,7 @@ func ringEvents(old, now *api.RingInfo) (out []event) {
 		}
 	}
 	if len(gave) > 0 && len(got) > 0 {
-		e := event{kind: "ring", level: passing, text: fmt.Sprintf("%s took over sessions of %s", names(got), names(gave))}
+		e := event{kind: "ring", level: passing, text: fmt.Sprintf("%s took over sessions of %s", verdict.List(got), verdict.List(gave))}
 		e.replaces = e.text
 		out = append(out, e)
 	}
@@ -106,7 +107,7 @@ func ringEvents(old, now *api.RingInfo) (out []event) {
 		for _, m := range r.Missing {
 			members = append(members, m.Member)
 		}
-		return names(members)
+		return verdict.List(members)
 	}
 	const lack = "Sessions lack their copy at "
 	switch was, is := missing(old), missing(now); {
@@ -188,7 +189,12 @@ func entryEvents(old, now []api.ConfigEntry) (out []event) {
 // summarize says what matters most now. Since stays while the headline does.
 func summarize(s *State, left time.Duration, old api.Summary, now time.Time) api.Summary {
 	out := headline(s, left)
-	out.Members, out.Warnings = remarks(s), s.Warnings
+	for _, f := range s.Verdict {
+		if text := s.capital(f.Text); text != out.Headline && text+"." != out.Detail {
+			out.Warnings = append(out.Warnings, s.capital(f.String())+".")
+		}
+	}
+	out.Members, out.Warnings = remarks(s), append(out.Warnings, s.Warnings...)
 	if out.Level != passing {
 		if out.Since = now; out.Headline == old.Headline {
 			out.Since = old.Since
@@ -229,14 +235,19 @@ func headline(s *State, left time.Duration) api.Summary {
 			copies += fmt.Sprintf(", for about %s", seconds(left))
 		}
 	}
+	var worst verdict.Finding
+	if len(s.Verdict) > 0 {
+		worst = s.Verdict[0]
+	}
 	switch service, reason := unavailable(s.Services); {
-	case s.Ring.Leader == "":
-		return api.Summary{Level: critical, Headline: "The cluster has no leader", Detail: "Sessions are served as before, but nobody takes over from a machine that fails now. " +
-			either(len(failed) > 0, names(failed)+either(len(failed) == 1, " does", " do")+" not respond.", "If this lasts, see the agents' logs.")}
+	case worst.IsCritical():
+		return s.announce(worst, critical)
 	case service != "":
 		return api.Summary{Level: critical, Headline: fmt.Sprintf("%s has no healthy instance", service), Detail: "Its visitors get an error" + because(reason) + "."}
-	case len(failed) > 0:
-		return api.Summary{Level: warning, Headline: names(failed) + " stopped responding", Detail: "Other machines serve " + either(len(failed) == 1, "its", "their") + " users. " + copies + "."}
+	case worst.Check == verdict.Members:
+		return api.Summary{Level: warning, Headline: worst.Text, Detail: "Other machines serve " + either(len(failed) == 1, "its", "their") + " users. " + copies + "."}
+	case worst.Check != "" && worst.Check != verdict.Copies:
+		return s.announce(worst, warning)
 	case missing > 0:
 		return api.Summary{Level: warning, Headline: "Some sessions lack a copy", Detail: copies + "."}
 	}
@@ -252,11 +263,31 @@ func headline(s *State, left time.Duration) api.Summary {
 			return api.Summary{Level: passing, Headline: m.Name + " is being drained", Detail: fmt.Sprintf("%s still %s to move.", count(m.Sessions, "session"), either(m.Sessions == 1, "has", "have"))}
 		}
 	}
+	if worst.Check == verdict.Copies {
+		return api.Summary{Level: warning, Headline: "Sessions are being copied", Detail: s.capital(worst.Text) + "."}
+	}
 	busy := fmt.Sprintf("%s, %s per second.", count(alive, "machine"), count(int(rate+0.5), "request"))
 	if alive < 2 {
 		return api.Summary{Level: passing, Headline: "One machine holds all sessions", Detail: "A second one would keep them if it fails. " + fmt.Sprintf("%s, %s per second.", count(sessions, "session"), count(int(rate+0.5), "request"))}
 	}
 	return api.Summary{Level: passing, Headline: copies, Detail: busy}
+}
+
+// announce makes a finding the summary.
+func (s *State) announce(f verdict.Finding, level string) api.Summary {
+	if f.Check == verdict.Serving {
+		return api.Summary{Level: level, Headline: "This agent takes no visitors", Detail: s.capital(f.Text) + "."}
+	}
+	return api.Summary{Level: level, Headline: s.capital(f.Text), Detail: sentence(f.Advice)}
+}
+
+// capital begins a text with a capital letter, unless it begins with the name of a member.
+func (s *State) capital(text string) string {
+	first, _, _ := strings.Cut(text, " ")
+	if slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == strings.TrimSuffix(first, ",") }) {
+		return text
+	}
+	return strings.TrimSuffix(sentence(text), ".")
 }
 
 // remarks says of members what is not as usual.
@@ -343,17 +374,6 @@ var reasons = map[string]string{
 	"backup":      "as no other was available",
 	"here":        "on the machine that the browser has asked",
 	"last_resort": "though it had just failed, as all others had",
-}
-
-// names joins names: "a, b and c", "a, b and 9 others".
-func names(list []string) string {
-	if len(list) > 4 {
-		list = []string{list[0], list[1], fmt.Sprintf("%d others", len(list)-2)}
-	}
-	if len(list) < 2 {
-		return strings.Join(list, "")
-	}
-	return strings.Join(list[:len(list)-1], ", ") + " and " + list[len(list)-1]
 }
 
 // count returns a number with its noun: "1 session", "12,345 sessions".

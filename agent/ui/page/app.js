@@ -23,7 +23,7 @@ function Summary() {
 
 function Warnings() {
   const all = cluster.summary.Warnings;
-  return all && html`<ul class="warnings" aria-label="Warnings of the last hour">${all.map(text => html`<li>${text}</li>`)}</ul>`;
+  return all && html`<ul class="warnings" aria-label="Warnings">${all.map(text => html`<li>${text}</li>`)}</ul>`;
 }
 
 function Overview() {

@@ -1,0 +1,148 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/diskroom"
+	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/member"
+)
+
+const (
+	// conditionKey names the record in gossip. Agents of member.Protocol2 pass it on unread.
+	conditionKey   = "c"
+	maxCondition   = 16 << 10 // bytes
+	conditionEvery = time.Second
+)
+
+// Condition is what a member publishes for the leader's choice of voters and for health checks.
+type Condition struct {
+	Zone string `json:",omitempty"`
+	// Disk says why the member cannot write to its data directory.
+	Disk string `json:",omitempty"`
+	// NoTCP and NoUDP list the runs of members that it cannot reach, by member.Boot.String.
+	NoTCP []string `json:",omitempty"`
+	NoUDP []string `json:",omitempty"`
+	// Voters is set by the leader, for members that are no Raft servers.
+	Voters []member.ID `json:",omitempty"`
+}
+
+func decodeCondition(b []byte) (c Condition, err error) {
+	if len(b) > maxCondition {
+		return c, fmt.Errorf("condition of %d bytes", len(b))
+	}
+	if err := json.Unmarshal(b, &c); err != nil {
+		return Condition{}, fmt.Errorf("condition: %w", err)
+	}
+	if len(c.Zone) > option.MaxName {
+		return Condition{}, fmt.Errorf("zone of %d bytes", len(c.Zone))
+	}
+	return c, nil
+}
+
+// Condition returns what a member has published last.
+func (r *Roster) Condition(id member.ID) Condition { return r.latest.Get().conditions[id] }
+
+// setCondition takes a member's record. Nil deletes it.
+func (r *Roster) setCondition(id member.ID, record []byte) (err error) {
+	var c Condition
+	if record != nil {
+		c, err = decodeCondition(record)
+	}
+	r.latest.Update(func(list memberList) memberList {
+		list.index++
+		list.conditions = maps.Clone(list.conditions)
+		if list.conditions[id] = c; record == nil || err != nil {
+			delete(list.conditions, id)
+		}
+		return list
+	})
+	return err
+}
+
+// monitor watches this member's disk and links, and publishes its Condition.
+type monitor struct {
+	*Cluster
+	links     links
+	published string
+}
+
+func (m *monitor) run(ctx context.Context) error {
+	for {
+		if err := m.publish(); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(beat.Next(conditionEvery)):
+		}
+	}
+}
+
+func (m *monitor) watchLinks(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(beat.Next(conditionEvery)):
+		}
+		m.links.probe(neighbours(m.Self, m.Roster.Others()), func(to gossip.Member) (tcp, udp bool) {
+			tcp = m.prober.responds(ctx, to)
+			return tcp, tcp && m.Gossip.PingUDP(to) == nil
+		})
+	}
+}
+
+func (m *monitor) publish() error {
+	node := m.config.Get().Node
+	c := Condition{Zone: node.Zone}
+	if err := m.diskError(node.DataDir); err != nil {
+		c.Disk = err.Error()
+	}
+	if c.Disk != "" && m.Roster.Condition(m.Self).Disk == "" {
+		m.log.Error("the data directory cannot be written", "path", node.DataDir, "error", c.Disk)
+	}
+	c.NoTCP, c.NoUDP = m.links.broken()
+	if m.Leading() {
+		c.Voters = m.Voters()
+	}
+	record, err := json.Marshal(c)
+	if err != nil || string(record) == m.published {
+		return err
+	}
+	m.published = string(record)
+	m.Gossip.SetLocal(conditionKey, record)
+	return m.Roster.setCondition(m.Self, record)
+}
+
+func (m *monitor) diskError(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if err := diskroom.Check(dir); err != nil {
+		return err
+	}
+	return m.Raft.Suspended()
+}
+
+// Voters returns the members that vote, or nil if the leader has not told this agent. The
+// configuration of a Raft server that follows no leader may be outdated.
+func (c *Control) Voters() (ids []member.ID) {
+	list, _, stale, _ := c.Raft.Servers(context.Background()) // responds at once, and is stale after an error
+	if stale {
+		return c.Roster.Condition(c.LeaderID()).Voters
+	}
+	for _, s := range list {
+		if s.Voter {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,78 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/status/verdict"
+	"github.com/rondel-project/rondel/agent/telemetry"
+)
+
+// Verdict implements httpapi.Process.
+func (s *Status) Verdict() verdict.Verdict {
+	c, t := s.Cluster, s.Sessions.View().Table
+	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings()}
+	f.Rejected, f.Silent = c.Gossip.JoinErrors()
+	for _, m := range c.Roster.Members() {
+		if said := c.Roster.Condition(m.ID); m.IsPresent() {
+			f.Present = append(f.Present, verdict.Member{
+				ID: m.ID, Boot: m.Boot, Name: m.Name, TCP: m.RPC().String(), UDP: m.Gossip().String(),
+				Zone: said.Zone, Disk: said.Disk, NoTCP: said.NoTCP, NoUDP: said.NoUDP,
+			})
+		}
+	}
+	slices.SortFunc(f.Present, func(a, b verdict.Member) int { return member.CompareNames(a.Name, b.Name) })
+	return verdict.Evaluate(f)
+}
+
+// Unready returns why no other agent should be restarted now.
+func (s *Status) Unready() []string { return s.Verdict().Reasons() }
+
+// ownFindings returns what the parts of this agent report.
+func (s *Status) ownFindings() (out []verdict.Finding) {
+	add := func(check verdict.Check, problems ...string) {
+		for _, text := range problems {
+			if text != "" && !slices.ContainsFunc(out, func(f verdict.Finding) bool { return f.Text == text }) {
+				out = append(out, verdict.Finding{Check: check, Text: text})
+			}
+		}
+	}
+	add(verdict.Serving, s.Unserving()...)
+	if s.Sessions.View().Self.Num != 0 { // else the settings may be outdated
+		add(verdict.Storage, s.Sessions.DiskProblem(), s.Sessions.BackendProblem())
+	}
+	return out
+}
+
+// shortCount is how many slots of a table lack a copy.
+type shortCount struct {
+	table *ring.Table
+	slots int
+}
+
+// shortSlots counts once for each table, since an idle agent evaluates its health every second.
+func (s *Status) shortSlots(t *ring.Table) int {
+	count := s.short.Load()
+	if count == nil || count.table != t {
+		count = &shortCount{table: t}
+		for h := range ring.Slot(ring.Slots) {
+			if t.Short(h) {
+				count.slots++
+			}
+		}
+		s.short.Store(count)
+	}
+	return count.slots
+}
+
+// AddMetrics adds the result of each check.
+func (s *Status) AddMetrics(to *telemetry.Sources) {
+	to.Checks = func() (out []telemetry.Health) {
+		v := s.Verdict()
+		for _, check := range verdict.Checks() {
+			out = append(out, telemetry.Health{Labels: []string{string(check)}, Healthy: v.Passes(check)})
+		}
+		return out
+	}
+}

@@ -1,0 +1,222 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/agent/leader"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// maxLinks limits the broken links that are named for TCP, and for UDP.
+const maxLinks = 6
+
+// Facts is what an agent knows.
+type Facts struct {
+	Self  member.ID
+	Table *ring.Table
+	// Present has the members that gossip shows alive or leaving, this agent among them.
+	Present   []Member
+	HasLeader bool
+	// Voters is nil if they are unknown.
+	Voters []member.ID
+	// ShortSlots counts the slots in the table that lack a copy at a living member.
+	ShortSlots int
+	// Rejected and Silent say why other agents could not be joined.
+	Rejected, Silent []error
+	// Own has what the parts of this agent report about themselves.
+	Own []Finding
+}
+
+// Member is a member as gossip shows it.
+type Member struct {
+	ID         member.ID
+	Boot       member.Boot
+	Name, Zone string
+	// TCP is the address of its port between agents, UDP that of gossip.
+	TCP, UDP string
+	// Disk says why it cannot write to its data directory.
+	Disk string
+	// NoTCP and NoUDP list the runs that it cannot reach, by member.Boot.String.
+	NoTCP, NoUDP []string
+}
+
+func (f Facts) present(id member.ID) (Member, bool) {
+	if i := slices.IndexFunc(f.Present, func(m Member) bool { return m.ID == id }); i >= 0 {
+		return f.Present[i], true
+	}
+	return Member{}, false
+}
+
+// names returns the sorted names of the table's members for which is returns true.
+func (f Facts) names(is func(*ring.Member) bool) (out []string) {
+	for i := range f.Table.Members {
+		if m := &f.Table.Members[i]; is(m) {
+			out = append(out, m.Name)
+		}
+	}
+	slices.SortFunc(out, member.CompareNames)
+	return out
+}
+
+func (f Facts) isAway(m *ring.Member) bool {
+	_, ok := f.present(m.ID)
+	return !ok
+}
+
+// hasFailed is like isAway, and also believes the leader, which notices a death before gossip does.
+func (f Facts) hasFailed(m *ring.Member) bool { return m.State == ring.Down || f.isAway(m) }
+
+func (f Facts) network() (out []Finding) {
+	const advice = "check the firewall between them"
+	var tcp, udp []Finding
+	for _, from := range f.Present {
+		if len(from.NoTCP)+len(from.NoUDP) == 0 {
+			continue
+		}
+		for _, to := range f.Present {
+			link := from.Name + " cannot reach " + to.Name + " at "
+			if len(tcp) < maxLinks && slices.Contains(from.NoTCP, to.Boot.String()) {
+				tcp = append(tcp, Finding{Check: Network, Text: link + to.TCP + " (TCP)", Advice: advice})
+			}
+			if len(udp) < maxLinks && slices.Contains(from.NoUDP, to.Boot.String()) {
+				udp = append(udp, Finding{Check: Network, Text: link + to.UDP + " (UDP)", Advice: advice, Tolerable: true})
+			}
+		}
+	}
+	// Old addresses in retry_join and strangers matter only while somebody is missing.
+	var joins []error
+	switch {
+	case f.Table.Epoch == 0:
+		joins = slices.Concat(f.Rejected, f.Silent)
+	case !f.HasLeader || len(f.names(f.isAway)) > 0:
+		joins = f.Rejected
+	}
+	for _, err := range joins {
+		out = append(out, Finding{Check: Network, Text: err.Error(), Tolerable: f.HasLeader && len(f.majority()) == 0})
+	}
+	return slices.Concat(out, tcp, udp)
+}
+
+func (f Facts) disks() (out []Finding) {
+	for _, m := range f.Present {
+		if m.Disk != "" {
+			out = append(out, Finding{
+				Check: Storage, Text: fmt.Sprintf("%s cannot write to its data directory (%s)", m.Name, m.Disk),
+				Advice: "it serves from memory, and recovers by itself once the disk accepts writes",
+			})
+		}
+	}
+	return out
+}
+
+func (f Facts) leadership() []Finding {
+	if f.HasLeader {
+		return f.majority()
+	}
+	advice := "nobody takes over from a machine that fails now"
+	if away := f.names(f.isAway); len(away) > 0 {
+		advice += fmt.Sprintf(". Start %s, or if lost permanently, run `rondel operator raft recover %s`", List(away), strings.Join(away, " "))
+	}
+	return []Finding{{Check: Leader, Text: "the cluster has no leader", Advice: advice}}
+}
+
+// canVote reports whether the leader can count on a member's vote, if it has one.
+func (f Facts) canVote(m *ring.Member) bool {
+	p, ok := f.present(m.ID)
+	return ok && p.Disk == "" && (m.State == ring.Up || m.State == ring.Joining)
+}
+
+func (f Facts) majority() []Finding {
+	if f.Voters == nil && !f.Table.Speaks(member.Protocol3) { // an older leader does not publish them
+		return nil
+	}
+	working, zones := 0, map[string]int{}
+	var spares []*ring.Member
+	for i := range f.Table.Members {
+		switch m := &f.Table.Members[i]; {
+		case !f.canVote(m):
+		case slices.Contains(f.Voters, m.ID):
+			working++
+			zones[m.Zone]++
+		default:
+			spares = append(spares, m)
+		}
+	}
+	enough := working+len(spares) >= 3
+	found := Finding{Check: Majority, Text: "another restart would cost the majority"}
+	switch failed := f.names(f.hasFailed); {
+	case len(f.Voters) <= 1 && !enough:
+		return nil // the only voter of one or two members hands its vote on, or returns with it
+	case working-1 > len(f.Voters)/2:
+		if !slices.ContainsFunc(spares, func(m *ring.Member) bool { return leader.SpreadsVotes(zones, m.Zone) }) {
+			return nil
+		}
+		found.Text = "the votes are not spread over the zones yet"
+	case enough:
+		found.Advice = "the leader is still moving votes"
+	case len(failed) > 0:
+		found.Advice = fmt.Sprintf("start %s or a new machine, or run %s", List(failed), forceLeave(failed))
+	default:
+		found.Advice = fmt.Sprintf("%d of %d voters can vote", working, len(f.Voters))
+	}
+	return []Finding{found}
+}
+
+func (f Facts) failures() []Finding {
+	failed := f.names(func(m *ring.Member) bool { return f.hasFailed(m) && !m.Drain })
+	if len(failed) == 0 || !f.HasLeader {
+		return nil
+	}
+	return []Finding{{Check: Members, Text: List(failed) + " stopped responding", Advice: "if that is permanent, run " + forceLeave(failed), Tolerable: true}}
+}
+
+func (f Facts) copies() (out []Finding) {
+	add := func(format string, args ...any) {
+		out = append(out, Finding{Check: Copies, Text: fmt.Sprintf(format, args...)})
+	}
+	for _, p := range f.Present {
+		m := f.Table.ByID(p.ID)
+		switch isUp := m != nil && m.Boot == p.Boot && m.State == ring.Up; {
+		case !isUp && p.ID == f.Self:
+			return []Finding{{Check: Copies, Text: "this agent is not up in the ring yet"}} // its table may be outdated
+		case m != nil && m.Boot == p.Boot && (m.State == ring.Stopping || m.State == ring.Leaving):
+			add("%s is %s", p.Name, m.State)
+		case !isUp:
+			add("%s is alive, and not up in the ring yet", p.Name)
+		case p.Zone != "" && p.Zone != m.Zone && f.Table.Speaks(member.Protocol3):
+			add("the ring does not have the zone of %s yet", p.Name)
+		}
+	}
+	if counted := f.names(func(m *ring.Member) bool { return m.State != ring.Down && f.isAway(m) }); len(counted) > 0 && f.HasLeader {
+		add("nobody has taken over from %s yet", List(counted))
+	}
+	switch f.ShortSlots {
+	case 0:
+	case 1:
+		add("1 slot does not have all its copies yet")
+	default:
+		add("%d slots do not have all their copies yet", f.ShortSlots)
+	}
+	return out
+}
+
+func forceLeave(names []string) string {
+	if len(names) == 1 {
+		return "`rondel force-leave " + names[0] + "`"
+	}
+	return "`rondel force-leave NAME` for each"
+}
+
+// List joins names: "a, b and c", "a, b and 9 others".
+func List(names []string) string {
+	if len(names) > 4 {
+		names = []string{names[0], names[1], fmt.Sprintf("%d others", len(names)-2)}
+	}
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+}

@@ -1,0 +1,84 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Check is an aspect of health. It is the label of a metric.
+type Check string
+
+// The checks.
+const (
+	Serving  Check = "serving"  // A new visitor gets a session at this agent.
+	Leader   Check = "leader"   // There is a leader.
+	Network  Check = "network"  // The living members reach each other.
+	Storage  Check = "storage"  // Data directories and the session store accept writes.
+	Members  Check = "members"  // No member has failed.
+	Majority Check = "majority" // One more voter can stop.
+	Copies   Check = "copies"   // Sessions have all the copies that the living members can hold.
+)
+
+// Checks returns all checks, the most urgent first.
+func Checks() []Check { return []Check{Serving, Leader, Network, Storage, Members, Majority, Copies} }
+
+// Finding is something that is not as it should be.
+type Finding struct {
+	Check Check
+	// Text says what is wrong, and Advice what follows or what to do. Both are clauses.
+	Text, Advice string
+	// Tolerable means that another agent may be restarted all the same.
+	Tolerable bool
+}
+
+// String returns the finding as one line.
+func (f Finding) String() string {
+	if f.Advice == "" {
+		return f.Text
+	}
+	return f.Text + ": " + f.Advice
+}
+
+// IsCritical reports whether users are affected, or will be by the next failure.
+func (f Finding) IsCritical() bool { return f.Check == Serving || f.Check == Leader }
+
+// Verdict is all findings, the most urgent first.
+type Verdict []Finding
+
+// Evaluate returns the verdict on what an agent knows.
+func Evaluate(f Facts) Verdict {
+	v := slices.Concat(f.Own, f.network(), f.disks())
+	if f.Table.Epoch > 0 {
+		v = slices.Concat(v, f.leadership(), f.failures(), f.copies())
+	} else {
+		v = append(v, Finding{Check: Leader, Text: "this agent knows no leader", Tolerable: true}) // Own says why
+	}
+	order := Checks()
+	slices.SortStableFunc(v, func(a, b Finding) int { return cmp.Compare(slices.Index(order, a.Check), slices.Index(order, b.Check)) })
+	return v
+}
+
+// Passes reports whether a check has no finding.
+func (v Verdict) Passes(c Check) bool {
+	return !slices.ContainsFunc(v, func(f Finding) bool { return f.Check == c })
+}
+
+// Reasons returns why no other agent should be restarted now.
+func (v Verdict) Reasons() (out []string) {
+	for _, f := range v {
+		if !f.Tolerable {
+			out = append(out, f.String())
+		}
+	}
+	return out
+}
+
+// Warnings returns the findings that allow a restart.
+func (v Verdict) Warnings() (out []string) {
+	for _, f := range v {
+		if f.Tolerable {
+			out = append(out, f.String()+".")
+		}
+	}
+	return out
+}

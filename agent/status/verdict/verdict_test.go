@@ -1,0 +1,59 @@
+package verdict
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// facts describes a cluster by a letter for each member: v votes and n does not. V and N have failed.
+func facts(members string) Facts {
+	f := Facts{Self: "web1", Table: &ring.Table{Epoch: 1}, HasLeader: true}
+	for i, kind := range members {
+		name := fmt.Sprint("web", i+1)
+		m := ring.Member{Num: member.Number(i + 1), ID: member.ID(name), Name: name, Boot: member.Boot{byte(i)}, State: ring.Down}
+		if kind >= 'a' {
+			m.State = ring.Up
+			f.Present = append(f.Present, Member{ID: m.ID, Boot: m.Boot, Name: name, TCP: name + ":8702"})
+		}
+		if kind == 'v' || kind == 'V' {
+			f.Voters = append(f.Voters, m.ID)
+		}
+		f.Table.Members = append(f.Table.Members, m)
+	}
+	return f
+}
+
+func TestEvaluate_majority(t *testing.T) {
+	t.Parallel()
+	for members, want := range map[string]string{
+		"v": "", "vn": "", "vN": "", "vvv": "", "vvvNN": "", "vvvvVnn": "",
+		"vv": "2 of 2 voters", "vnn": "moving votes", "vvVn": "moving votes", "vvvV": "moving votes", "vvvVV": "moving votes",
+		"vvV": "rondel force-leave web3",
+	} {
+		if got := strings.Join(Evaluate(facts(members)).Reasons(), "; "); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q, want %q", members, got, want)
+		}
+	}
+}
+
+func TestEvaluate_namesTheCauseFirst(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(*Facts){
+		"web2 cannot reach web1 at web1:8702 (TCP)":   func(f *Facts) { f.ShortSlots, f.Present[1].NoTCP = 5, []string{f.Present[0].Boot.String()} },
+		"web3 cannot write":                           func(f *Facts) { f.Present[2].Disk = "full" },
+		"rondel operator raft recover web2 web3 web4": func(f *Facts) { f.HasLeader, f.Present = false, f.Present[:1] },
+		"nobody has taken over from web4":             func(f *Facts) { f.Present = f.Present[:3] },
+		"web4 is stopping":                            func(f *Facts) { f.Table.Members[3].State = ring.Stopping },
+		"not spread over the zones":                   func(f *Facts) { f.Table.Members[3].Zone = "b" },
+	} {
+		f := facts("vvvn")
+		change(&f)
+		if got := Evaluate(f).Reasons(); len(got) == 0 || !strings.Contains(got[0], want) {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

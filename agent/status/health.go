@@ -39,10 +39,20 @@ func (s *Status) ownFindings() (out []verdict.Finding) {
 		}
 	}
 	add(verdict.Serving, s.Unserving()...)
+	add(verdict.Members, s.Cluster.Awaited())
 	if s.Sessions.View().Self.Num != 0 { // else the settings may be outdated
 		add(verdict.Storage, s.Sessions.DiskProblem(), s.Sessions.BackendProblem())
 	}
 	return out
+}
+
+// restartWarning warns if this agent is configured to lose sessions that no other member has. That
+// does not fail the health check, which could never pass otherwise.
+func (s *Status) restartWarning() []string {
+	if s.Sessions.Config.Session.SaveOnStop || s.Sessions.OnDisk() || s.Sessions.Backend != nil || !s.Cluster.Alone() {
+		return nil
+	}
+	return []string{"A restart of this agent loses its sessions: no other member holds them, and session.save_on_stop is false."}
 }
 
 // shortCount is how many slots of a table lack a copy.

@@ -13,7 +13,9 @@ import (
 const warnFor = time.Hour
 
 // Warnings implements httpapi.Process.
-func (s *Status) Warnings() []string { return cluster.Members{Cluster: s.Cluster}.Warnings() }
+func (s *Status) Warnings() []string {
+	return append(s.restartWarning(), cluster.Members{Cluster: s.Cluster}.Warnings()...)
+}
 
 // warnings records when the count of each warning has risen last, by its text.
 type warnings map[string]struct {

@@ -126,6 +126,8 @@ func faults() []fault {
 			r.c.net.heal()
 			return nil
 		}},
+		{"port 8702 blocked towards an owner", nil, nil, func(ctx context.Context, r *run) error { return r.blockPort(ctx, false) }},
+		{"port 8702 blocked towards the leader", nil, nil, func(ctx context.Context, r *run) error { return r.blockPort(ctx, true) }},
 		{"one successor slow: 150 ms each way, 2 % lost", nil, nil, func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
@@ -234,6 +236,22 @@ func (r *run) killOwner(ctx context.Context, leads, vanishes bool) error {
 	sleep(ctx, 8*time.Second)
 	r.c.net.heal()
 	return r.victim.Start()
+}
+
+// blockPort drops what an owner responds at its port between agents, for 15 s. Gossip still works.
+func (r *run) blockPort(ctx context.Context, leads bool) error {
+	if err := r.choose(ctx, leads); err != nil {
+		return err
+	}
+	r.w.avoid(r.victim)
+	rule := func(verb string) error {
+		return ip("-n", r.c.net.names[r.victim.i], "rule", verb, "ipproto", "tcp", "sport", "8702", "blackhole")
+	}
+	if err := rule("add"); err != nil {
+		return err
+	}
+	sleep(ctx, 15*time.Second)
+	return rule("delete")
 }
 
 // kill kills agents at the same time, and starts them again after 8 s.

@@ -4,7 +4,8 @@ node_name        = "web1"
 data_dir         = "/tmp/rondel-full"
 pid_file         = "/tmp/rondel-full.pid"
 witness          = true
-zone = "eu-1a"
+zone             = "eu-1a"
+
 leave_on_terminate = true
 bind             = "10.0.0.5"
 advertise        = "192.0.2.10"

@@ -51,7 +51,7 @@ func TestRecorder_listsEvents(t *testing.T) {
 	}{
 		"a member fails": {
 			func(s *State) { // the ring knows first
-				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding"}}
+				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true}}
 				s.Ring.Missing = []api.MissingCopies{{Member: "web3", Sessions: 1212}}
 				s.Ring.Members[2].Owned, s.Ring.Members[0].Owned, s.Ring.Members[1].Owned = 0, 450, 450
 				s.Ring.Members[2].State, s.Ring.Members[2].Slots, s.Ring.Members[2].ServedBy = "down", 300, map[string]int{"web1": 150, "web2": 150}
@@ -66,7 +66,7 @@ func TestRecorder_listsEvents(t *testing.T) {
 					s.Members[i].Sessions = 0
 				}
 				s.member("web3").Status = "failed"
-				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding"}}
+				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true}}
 			},
 			"warning: web3 stopped responding. Other machines serve its users. There are no sessions.",
 			"critical web3 stopped responding",

@@ -244,7 +244,7 @@ func headline(s *State, left time.Duration) api.Summary {
 		return s.announce(worst, critical)
 	case service != "":
 		return api.Summary{Level: critical, Headline: fmt.Sprintf("%s has no healthy instance", service), Detail: "Its visitors get an error" + because(reason) + "."}
-	case worst.Check == verdict.Members:
+	case worst.Check == verdict.Members && worst.Tolerable:
 		return api.Summary{Level: warning, Headline: worst.Text, Detail: "Other machines serve " + either(len(failed) == 1, "its", "their") + " users. " + copies + "."}
 	case worst.Check != "" && worst.Check != verdict.Copies:
 		return s.announce(worst, warning)

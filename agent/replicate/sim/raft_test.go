@@ -247,6 +247,10 @@ func (l *term) updateView() {
 			continue
 		}
 		seen = append(seen, leader.GossipMember{Candidacy: ring.Candidacy{ID: o.id, Name: o.name, Addr: o.addr, Boot: boot, Weight: 100}, Status: status, Protocols: h.w.protocols()})
+		if zones := h.w.zones; zones > 0 { // neighbours share a zone, until the leader orders the ring
+			last := &seen[len(seen)-1]
+			last.Zone, last.ZoneKnown = string(rune('a'+j*zones/len(h.w.hosts))), true
+		}
 	}
 	if !slices.Equal(seen, l.seen) || l.lookedAt == 0 {
 		l.seen, l.lookedAt = seen, h.w.now

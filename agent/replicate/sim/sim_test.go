@@ -60,6 +60,9 @@ func scenarioOf(seed uint64) scenario {
 	s.disk = one(3)
 	s.syncEverySecond = s.disk && one(4)
 	s.settingsChange = !s.refuse && !s.longAbsence && one(4)
+	if seed%7 == 3 {
+		s.zones = 2 + int(seed/7%2)
+	}
 	if seed%16 == 5 {
 		s.backend, s.alwaysLoad, s.refuse, s.partitions, s.replicas = true, one(3), true, true, 2
 		s.disk, s.syncEverySecond, s.settingsChange, s.longAbsence = false, false, false, false

@@ -34,6 +34,7 @@ type scenario struct {
 	refuse          bool
 	partitions      bool
 	members         int
+	zones           int           // over which the members are spread; 0: they have none
 	allSlots        bool          // all slots are in use, not a few
 	fastGossip      bool          // gossip and probes detect failures within a lease, so that reads depend on the lease
 	lateMember      bool          // the last member joins when there are already sessions

@@ -146,7 +146,8 @@ agent/store:
 agent/telemetry:
 agent/token: agent/secret
 agent/trace: agent/accesslog agent/version
-agent/tunnel:
+agent/tunnel: agent/member agent/tunnel/mux agent/wire
+agent/tunnel/mux:
 agent/ui:
 agent/version:
 agent/wire: agent/member agent/secret

@@ -26,6 +26,7 @@ import (
 	"github.com/rondel-project/rondel/agent/session"
 	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/agent/trace"
+	"github.com/rondel-project/rondel/agent/tunnel"
 	"github.com/rondel-project/rondel/agent/wire"
 	"github.com/rondel-project/rondel/api"
 )
@@ -91,6 +92,7 @@ type Frontend struct {
 	tickets      tickets
 	authority    *acme.Manager // nil: certificates come from files alone
 	proxy        *proxy.Proxy
+	tunnels      *tunnel.Client
 	ready        chan struct{} // closed once the proxy has what requests need
 	resetKey     [32]byte      // see http3.Options
 
@@ -132,6 +134,7 @@ func New(o Options) (_ *Frontend, err error) {
 	if f.authority != nil {
 		challenges = f.authority
 	}
+	f.tunnels = tunnel.NewClient(o.Transport, func() bool { return o.Sessions.View().Table.Speaks(member.Protocol3) })
 	sessions := proxySessions{o.Sessions}
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: challenges, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
@@ -157,6 +160,7 @@ func (f *Frontend) Close() error { return f.access.Close() }
 // Run serves clients until ctx ends, and then until their requests have ended or
 // the time for that is over.
 func (f *Frontend) Run(ctx context.Context) error {
+	defer f.tunnels.Close()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return f.certificates.store.Run(ctx) })
 	if f.authority != nil {

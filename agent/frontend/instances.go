@@ -35,6 +35,7 @@ func (f *Frontend) Follow(ctx context.Context) error {
 		s, d, dead := f.catalog.Snapshot(), drainingMembers(view.Table), f.members.Failed()
 		if s != latest || serving != served || hasTable == view.Keys.Empty() || !maps.Equal(d, draining) || !maps.Equal(dead, failed) {
 			latest, draining, failed, served, hasTable = s, d, dead, serving, !view.Keys.Empty()
+			f.tunnels.Retire(failed)
 			// Without a table, no instance would get a session id.
 			f.setInstances(s, draining, failed, func(m member.ID) bool { return !hasTable || m == f.self && !serving })
 		}

@@ -5,8 +5,8 @@ import (
 	"net"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/tunnel"
 	"github.com/rondel-project/rondel/agent/wire"
 )
 
@@ -25,17 +25,10 @@ func (f *Frontend) needsTunnel(i catalog.Instance) bool {
 }
 
 // openTunnel implements proxy.Tunnel.
-func (f *Frontend) openTunnel(ctx context.Context, m member.ID, instance string) (net.Conn, error) {
+func (f *Frontend) openTunnel(ctx context.Context, m member.ID, instance string, loop *netloop.Loop) (net.Conn, error) {
 	peer, ok := f.members.Peer(m)
 	if !ok {
 		return nil, wire.ErrUnreachable
 	}
-	conn, err := f.transport.Stream(ctx, peer)
-	if err != nil {
-		return nil, err
-	}
-	if err := tunnel.Open(ctx, conn, instance); err != nil {
-		return nil, err
-	}
-	return conn, nil
+	return f.tunnels.Dial(ctx, peer, instance, loop)
 }

@@ -138,7 +138,7 @@ func BenchmarkClient(b *testing.B) {
 			io.WriteString(w, body)
 		})})
 	})
-	dial := func() (net.Conn, error) {
+	dial := func(EventLoop) (net.Conn, error) {
 		return tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
 	}
 	b.Run("this package", func(b *testing.B) {
@@ -180,7 +180,7 @@ func BenchmarkClient(b *testing.B) {
 		all.Wait()
 	})
 	b.Run("x/net", func(b *testing.B) {
-		t := &http2.Transport{DialTLSContext: func(context.Context, string, string, *tls.Config) (net.Conn, error) { return dial() }}
+		t := &http2.Transport{DialTLSContext: func(context.Context, string, string, *tls.Config) (net.Conn, error) { return dial(nil) }}
 		benchmarkCPU(b, func(pb *testing.PB) error {
 			for pb.Next() {
 				q, err := http.NewRequest("GET", "https://shop.example.com/index.html", nil)

@@ -33,10 +33,10 @@ type Limits struct {
 
 // ClientOptions are the options of a Client.
 type ClientOptions struct {
-	Dial   func() (net.Conn, error) // limits its own time
-	Limits func() Limits            // called for each new connection
-	Secure bool                     // the requests' scheme is https
-	Go     func(func())             // runs the reader of a connection, and waits for its end
+	Dial   func(home EventLoop) (net.Conn, error) // limits its own time
+	Limits func() Limits                          // called for each new connection
+	Secure bool                                   // the requests' scheme is https
+	Go     func(func())                           // runs the reader of a connection, and waits for its end
 }
 
 // Client is all HTTP/2 connections to one instance. Its methods may be called
@@ -158,7 +158,7 @@ func (c *Client) connectLocked(home EventLoop) error {
 	one := &call{done: make(chan struct{})}
 	c.call = one
 	c.mu.Unlock()
-	m, err := contain.Call(contain.HTTP2, c.connect)
+	m, err := contain.Call(contain.HTTP2, func() (*mux, error) { return c.connect(home) })
 	var nc net.Conn
 	var in LoopConn
 	if err == nil && home != nil {
@@ -187,8 +187,8 @@ func (c *Client) connectLocked(home EventLoop) error {
 
 // connect creates a connection and waits for the instance's settings. They prove that it
 // speaks HTTP/2, and say how many streams it accepts.
-func (c *Client) connect() (*mux, error) {
-	nc, err := c.opt.Dial()
+func (c *Client) connect(home EventLoop) (*mux, error) {
+	nc, err := c.opt.Dial(home)
 	if err != nil {
 		return nil, err
 	}
@@ -350,7 +350,7 @@ func (c *Client) connectionLocked(p *pipe) (*mux, error) {
 			c.release(p)
 			return m, nil
 		}
-		if p.wr.isExpired() {
+		if p.wr.IsExpired() {
 			return nil, errNoRoom
 		}
 		if err := p.awaitChangeLocked(m); err != nil {

@@ -58,7 +58,7 @@ func instance(t *testing.T, most uint32, do func(fr *http2.Framer, f *http2.Meta
 		}
 	})
 	c := NewClient(ClientOptions{
-		Dial:   func() (net.Conn, error) { return net.Dial("tcp", ln.Addr().String()) },
+		Dial:   func(EventLoop) (net.Conn, error) { return net.Dial("tcp", ln.Addr().String()) },
 		Limits: func() Limits { return Limits{64 << 10, time.Minute, time.Minute, time.Minute} },
 		Go:     all.Go,
 	})
@@ -237,7 +237,7 @@ func TestClient_notHTTP2(t *testing.T) {
 		io.WriteString(nc, "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
 	})
 	c := NewClient(ClientOptions{
-		Dial:   func() (net.Conn, error) { return net.Dial("tcp", ln.Addr().String()) },
+		Dial:   func(EventLoop) (net.Conn, error) { return net.Dial("tcp", ln.Addr().String()) },
 		Limits: func() Limits { return Limits{64 << 10, time.Second, time.Second, 5 * time.Second} }, Go: all.Go,
 	})
 	if nc, err := c.Dial(nil, false); err == nil {

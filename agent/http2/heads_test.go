@@ -38,7 +38,7 @@ func TestClient_headersDoNotWaitForTheBody(t *testing.T) {
 				}
 			})
 			c := NewClient(ClientOptions{
-				Dial:   func() (net.Conn, error) { return near, nil },
+				Dial:   func(EventLoop) (net.Conn, error) { return near, nil },
 				Limits: func() Limits { return Limits{1 << 10, 24 * time.Hour, time.Hour, time.Hour} },
 				Go:     all.Go,
 			})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/internal/waiter"
 )
 
 // Loop is an event loop that carries a connection. Its methods must not block.
@@ -23,6 +24,8 @@ type EventLoop interface {
 	// nil if that is not possible. run has to be called as Server.Run is, and flush as
 	// Server.Flush is.
 	Adopt(nc net.Conn, run func() error, flush func()) (net.Conn, LoopConn)
+	// Netloop returns the loop itself.
+	Netloop() *netloop.Loop
 }
 
 // LoopConn is a connection in an event loop.
@@ -155,12 +158,12 @@ func (p *pipe) Poll(ready func(gone bool)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ready = ready
-	p.rd.deadline, p.wr.deadline = time.Time{}, time.Time{}
+	p.rd.Deadline, p.wr.Deadline = time.Time{}, time.Time{}
 }
 
 // wakeLocked lets the user of w try again.
-func (p *pipe) wakeLocked(w *waiter) {
-	w.cond.Broadcast()
+func (p *pipe) wakeLocked(w *waiter.Waiter) {
+	w.Cond.Broadcast()
 	if p.ready == nil || p.changed {
 		return
 	}
@@ -170,9 +173,9 @@ func (p *pipe) wakeLocked(w *waiter) {
 }
 
 // waitLocked waits for a call of wakeLocked, or returns ErrAgain instead.
-func (p *pipe) waitLocked(w *waiter) error {
+func (p *pipe) waitLocked(w *waiter.Waiter) error {
 	if p.ready != nil {
 		return netloop.ErrAgain
 	}
-	return w.wait()
+	return w.Wait()
 }

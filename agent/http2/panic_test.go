@@ -89,7 +89,7 @@ func TestClient_panicFailsOneDial(t *testing.T) {
 	t.Parallel()
 	var next faultyConn
 	c := NewClient(ClientOptions{
-		Dial:   func() (net.Conn, error) { next.reach("Dial"); return next, nil },
+		Dial:   func(EventLoop) (net.Conn, error) { next.reach("Dial"); return next, nil },
 		Limits: func() Limits { return Limits{Write: time.Minute, Greet: time.Minute} },
 	})
 	for _, method := range []string{"Dial", "Write", "Read", "Dial"} {

@@ -13,6 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http1/translate"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/internal/waiter"
 )
 
 // pipe is an in-memory connection for requests one after the other, each on its own stream.
@@ -28,7 +29,7 @@ type pipe struct {
 	in       []byte    // received, as HTTP/1.1; in[r:] is unread
 	r        int
 
-	rd, wr    waiter
+	rd, wr    waiter.Waiter
 	closed    bool
 	ready     func(gone bool) // see Poll; nil: reads and writes wait
 	changed   bool            // ready has to be called
@@ -53,7 +54,7 @@ type host interface {
 
 func newPipe(mu *sync.Mutex, h host, m *mux) *pipe {
 	p := &pipe{mu: mu, host: h, m: m}
-	p.rd.cond.L, p.wr.cond.L = mu, mu
+	p.rd.Cond.L, p.wr.Cond.L = mu, mu
 	return p
 }
 
@@ -65,7 +66,7 @@ func (p *pipe) Read(b []byte) (int, error) {
 		if p.closed {
 			return 0, net.ErrClosed
 		}
-		if p.rd.isExpired() {
+		if p.rd.IsExpired() {
 			return 0, os.ErrDeadlineExceeded
 		}
 		s := p.s
@@ -161,7 +162,7 @@ func (p *pipe) awaitRoomLocked(s *stream) error {
 			return s.err
 		case s.sent:
 			return translate.ErrBeyond
-		case p.wr.isExpired():
+		case p.wr.IsExpired():
 			return os.ErrDeadlineExceeded
 		case len(s.m.out) < outLimit:
 			return nil
@@ -182,7 +183,7 @@ func (p *pipe) awaitChangeLocked(m *mux) error {
 	if p.ready != nil { // wakeLocked removes it
 		return netloop.ErrAgain
 	}
-	err := p.wr.wait()
+	err := p.wr.Wait()
 	delete(m.blocked, p)
 	return err
 }
@@ -302,27 +303,27 @@ func (p *pipe) Close() error {
 		s.unread = 0
 	}
 	p.in = nil
-	p.rd.stop()
-	p.wr.stop()
+	p.rd.Stop()
+	p.wr.Stop()
 	return nil
 }
 
 // SetDeadline implements net.Conn.
 func (p *pipe) SetDeadline(t time.Time) error {
-	p.rd.setDeadline(t)
-	p.wr.setDeadline(t)
+	p.rd.SetDeadline(t)
+	p.wr.SetDeadline(t)
 	return nil
 }
 
 // SetReadDeadline implements net.Conn.
 func (p *pipe) SetReadDeadline(t time.Time) error {
-	p.rd.setDeadline(t)
+	p.rd.SetDeadline(t)
 	return nil
 }
 
 // SetWriteDeadline implements net.Conn.
 func (p *pipe) SetWriteDeadline(t time.Time) error {
-	p.wr.setDeadline(t)
+	p.wr.SetDeadline(t)
 	return nil
 }
 

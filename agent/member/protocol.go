@@ -23,6 +23,7 @@ const (
 	// Its members save sessions at a stop (ring.Renew.Lacks, rpc.StopPhase), and stand in for stalled slots.
 	// Its replicas limit the removed attributes of a record themselves. It adds rpc.VirtualIP.
 	// Its replicas answer reads under leases and in polls, and its members report silent owners.
+	// Its tunnels to instances share connections.
 	Protocol3 Protocol = 3
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/internal/needtest"
@@ -79,7 +80,7 @@ func TestConnectionAuth_belongsToOneClient(t *testing.T) {
 
 func testConnectionAuth(t *testing.T, v version, loops int, way string) {
 	apps := map[string]*h2App{"a1": startNTLM(t), "a2": startNTLM(t)}
-	s := setup{cfg: h2cConfig(), loops: loops, tunnel: func(_ context.Context, _ member.ID, id string) (net.Conn, error) {
+	s := setup{cfg: h2cConfig(), loops: loops, tunnel: func(_ context.Context, _ member.ID, id string, _ *netloop.Loop) (net.Conn, error) {
 		nc, err := net.Dial("tcp", apps[id].Listener.Addr().String())
 		return struct{ net.Conn }{nc}, err
 	}}

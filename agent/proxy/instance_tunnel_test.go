@@ -6,6 +6,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 )
@@ -17,7 +18,7 @@ func TestInstance_throughItsAgent(t *testing.T) {
 	a := startApp(t, "a1", echo("a1"))
 	inst := instanceOf(a, "m2")
 	inst.Addr, inst.Tunnel = "127.0.0.1:1", true // nothing listens there
-	r := startRig(t, setup{apps: []balance.Info{inst}, tunnel: func(ctx context.Context, m member.ID, instance string) (net.Conn, error) {
+	r := startRig(t, setup{apps: []balance.Info{inst}, tunnel: func(ctx context.Context, m member.ID, instance string, _ *netloop.Loop) (net.Conn, error) {
 		if m != "m2" || instance != "a1" {
 			t.Errorf("a tunnel to instance %s of member %s", instance, m)
 		}

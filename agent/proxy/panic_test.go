@@ -14,6 +14,7 @@ import (
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
@@ -155,7 +156,7 @@ func TestPanic_inTheConnectionToAnInstance(t *testing.T) {
 			a := startApp(t, "a1", c.app)
 			in := instanceOf(a, "m2")
 			in.Tunnel = true
-			r := startRig(t, setup{apps: []balance.Info{in}, tunnel: func(context.Context, member.ID, string) (net.Conn, error) {
+			r := startRig(t, setup{apps: []balance.Info{in}, tunnel: func(context.Context, member.ID, string, *netloop.Loop) (net.Conn, error) {
 				if name == "dial" {
 					panic("injected")
 				}

@@ -273,7 +273,7 @@ func (s *Services) try(ctx context.Context, now, next api.ServiceRegistration) (
 // ServeTunnel connects another agent's proxy with an instance here that listens only on
 // this machine's loopback.
 func (s *Services) ServeTunnel(ctx context.Context, from wire.Hello, conn net.Conn) {
-	err := tunnel.Serve(ctx, conn, s.dialLocal)
+	err := tunnel.Serve(ctx, conn, s.dialLocal, s.transport)
 	if err != nil {
 		s.log.Debug("tunnel to an instance ended", "member", from.Name, "error", err)
 	}

@@ -33,7 +33,7 @@ func TestServe_panicClosesOneTunnel(t *testing.T) {
 				_, _ = io.WriteString(out, "!") // Serve returns only if this arrives
 			}
 		}()
-		if err := tunnel.Serve(t.Context(), touchy{in}, shopAt(addr)); !errors.Is(err, want) {
+		if err := tunnel.Serve(t.Context(), touchy{in}, shopAt(addr), nil); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", name, err, want)
 		}
 	}

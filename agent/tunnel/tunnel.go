@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/tunnel/mux"
 )
 
 // A tunnel begins with the length of the instance's id in one byte, and the id. The
@@ -28,8 +29,9 @@ const dialTimeout = 2 * time.Second
 
 var (
 	// ErrUnknown means that the agent has no instance of that id.
-	ErrUnknown = errors.New("the agent there has no such instance")
-	errFailed  = errors.New("the agent there cannot connect to the instance")
+	ErrUnknown  = errors.New("the agent there has no such instance")
+	errNoStatus = errors.New("the connection to the agent there has failed")
+	errFailed   = errors.New("the agent there cannot connect to the instance")
 )
 
 // Open asks the agent at the other end of conn for a connection to an instance. After an
@@ -53,11 +55,11 @@ func open(conn net.Conn, instance string) error {
 		return ErrUnknown
 	}
 	if _, err := conn.Write(append([]byte{byte(len(instance))}, instance...)); err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errNoStatus, err)
 	}
 	var status [1]byte
 	if _, err := io.ReadFull(conn, status[:]); err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errNoStatus, err)
 	}
 	switch status[0] {
 	case statusOpen:
@@ -74,8 +76,8 @@ func open(conn net.Conn, instance string) error {
 type Dial func(ctx context.Context, instance string) (net.Conn, error)
 
 // Serve answers one request for a tunnel and carries it until both sides have
-// ended or ctx ends.
-func Serve(ctx context.Context, conn net.Conn, dial Dial) (err error) {
+// ended or ctx ends, or leaves that to an event loop. With loops, conn may become a shared connection.
+func Serve(ctx context.Context, conn net.Conn, dial Dial, loops Loops) (err error) {
 	defer conn.Close()
 	defer contain.Panic(contain.Proxy, func() { err = contain.ErrPanic })
 	if err := conn.SetDeadline(time.Now().Add(2 * dialTimeout)); err != nil {
@@ -84,6 +86,11 @@ func Serve(ctx context.Context, conn net.Conn, dial Dial) (err error) {
 	name, err := readRequest(conn)
 	if err != nil {
 		return fmt.Errorf("read the request for a tunnel: %w", err)
+	}
+	if name == shareRequest && loops != nil {
+		if loop := loops.LoopFor(conn); loop != nil {
+			return serveShared(ctx, conn, dial, loop)
+		}
 	}
 	instance, status, err := connect(ctx, name, dial)
 	if err == nil {
@@ -94,6 +101,9 @@ func Serve(ctx context.Context, conn net.Conn, dial Dial) (err error) {
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return err
+	}
+	if stream, ok := conn.(*mux.Stream); ok && stream.Splice(instance) {
+		return nil
 	}
 	release := context.AfterFunc(ctx, func() { abort(instance); abort(conn) })
 	defer release()
@@ -178,6 +188,9 @@ func copyOnce(dst, src net.Conn, buffer []byte) (int, error) {
 // abort closes a connection in a way that the other end notices as a failure: TLS without
 // the closing message, TCP with a reset.
 func abort(conn net.Conn) {
+	if stream, ok := conn.(*mux.Stream); ok {
+		stream.Abort()
+	}
 	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = secure.NetConn()
 	}

@@ -42,7 +42,7 @@ func agents(t *testing.T, addr string) (*net.TCPConn, <-chan error) {
 			ended <- err
 			return
 		}
-		ended <- tunnel.Serve(context.Background(), conn, shopAt(addr))
+		ended <- tunnel.Serve(context.Background(), conn, shopAt(addr), nil)
 	}()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -133,7 +133,7 @@ func FuzzServe(f *testing.F) {
 			near.Close()
 		}()
 		go io.Copy(io.Discard, near)
-		err := tunnel.Serve(t.Context(), far, func(context.Context, string) (net.Conn, error) { return nil, tunnel.ErrUnknown })
+		err := tunnel.Serve(t.Context(), far, func(context.Context, string) (net.Conn, error) { return nil, tunnel.ErrUnknown }, nil)
 		if err == nil {
 			t.Error("a tunnel to nowhere was opened")
 		}

@@ -73,6 +73,17 @@ func (c *sealedConn) Close() error { return c.socket.Close() }
 // NetConn returns the connection below.
 func (c *sealedConn) NetConn() net.Conn { return c.socket.Conn }
 
+// Use replaces the connection below by a form of it that does not wait. Write then takes all bytes.
+// If it returns netloop.ErrAgain, empty writes send the rest.
+func (c *sealedConn) Use(nc net.Conn) {
+	c.socket.Conn = nc
+	c.socket.readFrom(nc)
+	c.socket.try = func(p []byte) int {
+		n, _ := nc.Write(p) // writing the rest returns the error
+		return n
+	}
+}
+
 // socket is what TLS reads from and writes to. It reads much at a time and hands
 // out one record after the other, and it collects the records of one write, so
 // that they leave with one system call.

@@ -35,17 +35,20 @@ type loopedLane struct {
 	dry   bool // all that has come is in r
 }
 
+// LoopFor returns an event loop that can carry a connection of this transport, or nil.
+func (t *Transport) LoopFor(conn net.Conn) *netloop.Loop {
+	if _, ok := conn.(*sealedConn).NetConn().(*net.TCPConn); !ok || t.opts.Loops == nil {
+		return nil
+	}
+	loop, _ := t.opts.Loops.Next() // nil on a system without loops
+	return loop
+}
+
 // loopLane takes a connection over, if it can be read in a loop, and nil
 // otherwise.
 func (t *Transport) loopLane(conn *sealedConn, from Hello) *loopedLane {
-	if t.opts.Loops == nil {
-		return nil
-	}
-	if _, ok := conn.socket.Conn.(*net.TCPConn); !ok {
-		return nil
-	}
-	loop, err := t.opts.Loops.Next()
-	if err != nil {
+	loop := t.LoopFor(conn)
+	if loop == nil {
 		return nil
 	}
 	fd, ok := netloop.Detach(conn.socket.Conn)

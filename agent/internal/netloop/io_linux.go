@@ -69,3 +69,8 @@ func Shutdown(fd int) { unix.Shutdown(fd, unix.SHUT_RDWR) } //nolint:errcheck //
 
 // Close closes the descriptor of a connection without waiting.
 func Close(fd int) { unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
+
+// ResetOnClose makes the other side see a failure when the descriptor is closed.
+func ResetOnClose(fd int) {
+	_ = unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}) // fails only if it is no socket
+}

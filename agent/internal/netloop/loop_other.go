@@ -74,6 +74,9 @@ func Quiet(int) bool { return false }
 // CloseWrite returns ErrUnsupported.
 func CloseWrite(int) error { return ErrUnsupported }
 
+// ResetOnClose does nothing.
+func ResetOnClose(int) {}
+
 // Shutdown does nothing.
 func Shutdown(int) {}
 

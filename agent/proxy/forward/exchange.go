@@ -196,7 +196,7 @@ func (x *Exchange) dial(t *upstream.Target, fresh bool) error {
 	case x.private:
 		x.up = x.pool.GetFor(x.c.login())
 	case !x.c.opensStream(t):
-		x.up = x.pool.Get(now, x.mostIdle())
+		x.up = x.pool.Get(x.c.Carrier.EventLoop(), now, x.mostIdle())
 	}
 	if x.reused = x.up != nil || t.Multiplexed() && !fresh; x.up != nil {
 		return nil

@@ -115,10 +115,15 @@ func (c *loopClient) attach(nc net.Conn) (ok bool) {
 	return ok
 }
 
-// polled is a stream of HTTP/2: see the methods there.
-type polled interface {
+// loopStream is a stream of HTTP/2 or of the relay: see the methods there.
+type loopStream interface {
 	net.Conn
 	Poll(ready func(gone bool))
 	Quiet() bool
+}
+
+// polled is a stream of HTTP/2.
+type polled interface {
+	loopStream
 	CloseFor(err error) error
 }

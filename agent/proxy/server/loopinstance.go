@@ -15,7 +15,7 @@ import (
 // guards it. As a net.Conn it reads and writes without waiting.
 type loopInstance struct {
 	netloop.Socket
-	stream polled // through which it reads and writes, if the instance speaks HTTP/2; nil: the socket
+	stream loopStream // through which it reads and writes, if the instance speaks HTTP/2 or is relayed; nil: the socket
 	loop   *loop
 	idle   *upstream.Stack // where it is kept between requests
 	hc     *http1.Conn     // over this; has a buffer while there is something in it
@@ -47,6 +47,10 @@ func (l *loop) open(t *upstream.Target) *loopInstance {
 	if !ok {
 		return nil
 	}
+	return l.overStream(t, stream)
+}
+
+func (l *loop) overStream(t *upstream.Target, stream loopStream) *loopInstance {
 	u := &loopInstance{Socket: netloop.Socket{At: -1}, stream: stream, loop: l, idle: t.Idle(l.index), open: true}
 	u.hc = http1.NewUnbuffered(u, loopBuffer)
 	stream.Poll(u.Ready)
@@ -56,9 +60,12 @@ func (l *loop) open(t *upstream.Target) *loopInstance {
 // borrow takes an idle connection from the pool of the goroutines.
 func (l *loop) borrow(t *upstream.Target, now time.Time, most time.Duration) *loopInstance {
 	pool := t.Pools(nil).Requests
-	hc := pool.Get(now, most)
+	hc := pool.Get(l, now, most)
 	if hc == nil {
 		return nil
+	}
+	if stream, ok := hc.Conn.(loopStream); ok {
+		return l.overStream(t, stream)
 	}
 	fd, ok := netloop.Detach(hc.Conn)
 	if !ok {

@@ -69,8 +69,14 @@ func (l *loop) mux(nc net.Conn) (net.Conn, *loopMux) {
 	return m, m
 }
 
+// Netloop implements http2.EventLoop.
+func (l *loop) Netloop() *netloop.Loop { return l.Loop }
+
 // Adopt implements http2.EventLoop.
 func (l *loop) Adopt(nc net.Conn, run func() error, flush func()) (net.Conn, http2.LoopConn) {
+	if relayed, m := l.adoptRelayed(nc, run, flush); relayed != nil {
+		return relayed, m
+	}
 	nc, m := l.mux(nc)
 	if m != nil {
 		m.run, m.flush = run, flush

@@ -19,7 +19,7 @@ func (c *conn) tunnel(t *tunnel.Tunnel, up *http1.Conn) {
 		s.wg.Done()
 	}
 	set := s.tunnels
-	if c.home != nil && !t.Instance.Target().Tunnel {
+	if _, shared := up.Conn.(loopStream); c.home != nil && (shared || !t.Instance.Target().Tunnel) {
 		set = c.home.loop.tunnels
 	}
 	set.Add(t, c.In, up)

@@ -13,7 +13,7 @@ import (
 // maxTurn is how many pieces a connection forwards before others get their turn.
 const maxTurn = 4
 
-// stream is one of HTTP/2 in the event loop, see Poll there.
+// stream is one of HTTP/2 or of the relay in an event loop, see Poll there.
 type stream interface {
 	net.Conn
 	conn

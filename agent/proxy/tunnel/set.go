@@ -31,7 +31,7 @@ type Set struct {
 func NewSet(l *netloop.Loop) *Set { return &Set{loop: l, space: make([]byte, bufferSize)} }
 
 // Add adds a tunnel, which owns both connections from then on. In an event loop they must be
-// TCP connections, with or without TLS, or HTTP/2 streams of this loop.
+// TCP connections, with or without TLS, streams of the relay, or HTTP/2 streams of this loop.
 func (s *Set) Add(t *Tunnel, client, instance *http1.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,7 +24,7 @@ func TestPool_replacesBusyConnectionsToNames(t *testing.T) {
 		for second := 0; second < 30 && c != nil; second++ {
 			p.Put(c, now)
 			now = now.Add(time.Second)
-			c = p.Get(now, time.Minute)
+			c = p.Get(nil, now, time.Minute)
 		}
 		if replaced := c == nil; replaced != want || p.Idle() != 0 {
 			t.Errorf("%s: replaced within 30 s: %v, with %d idle connections", addr, replaced, p.Idle())

@@ -49,11 +49,11 @@ func TestClient_connectionsAreItsOwn(t *testing.T) {
 	i := startInstance(t)
 	target, a, b := i.target(), newClient(), newClient()
 	i.idle(target, a)
-	if got := target.Pools(b).Requests.Get(time.Now(), time.Hour); got != nil {
+	if got := target.Pools(b).Requests.Get(nil, time.Now(), time.Hour); got != nil {
 		t.Error("a client got the connection of another one")
 	}
 	var got *http1.Conn
-	if got = target.Pools(a).Requests.Get(time.Now(), time.Hour); got == nil {
+	if got = target.Pools(a).Requests.Get(nil, time.Now(), time.Hour); got == nil {
 		t.Fatal("a client did not get its own connection")
 	}
 	got.Close()

@@ -9,8 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/proxyproto"
 )
@@ -22,10 +24,10 @@ func (k *Key) secure() bool { return k.Protocol == HTTPS || k.Protocol == H2 }
 
 // dial creates a connection to the instance: TCP, then the PROXY protocol header if it
 // gets one, then TLS. It BLOCKS for up to Settings.Connect.
-func (t *Target) dial(c *Client, protocol string) (net.Conn, error) {
+func (t *Target) dial(home http2.EventLoop, c *Client, protocol string) (net.Conn, error) {
 	s := t.settings.Load()
 	end := time.Now().Add(s.Connect)
-	nc, err := t.connect(end)
+	nc, err := t.connect(home, end)
 	if err != nil {
 		return nil, err
 	}
@@ -44,13 +46,17 @@ func (t *Target) dial(c *Client, protocol string) (net.Conn, error) {
 	return nc, nil
 }
 
-func (t *Target) connect(end time.Time) (net.Conn, error) {
+func (t *Target) connect(home http2.EventLoop, end time.Time) (net.Conn, error) {
 	ctx, cancel := context.WithDeadline(t.alive, end)
 	defer cancel()
 	if !t.Tunnel {
 		return endpoint.Dial(ctx, t.Addr) //nolint:wrapcheck // the error names the address
 	}
-	nc, err := t.opt.Tunnel(ctx, t.Member, t.ID)
+	var loop *netloop.Loop
+	if home != nil {
+		loop = home.Netloop()
+	}
+	nc, err := t.opt.Tunnel(ctx, t.Member, t.ID, loop)
 	if err != nil {
 		return nil, err
 	}

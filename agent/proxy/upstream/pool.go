@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
 // ReceiveBuffer is the size of a connection's receive buffer.
@@ -46,11 +47,11 @@ func newPool(dial dialer, maxIdle func() int, loops int) *Pool {
 func (p *Pool) Loop(index int) *Stack { return &p.loops[index] }
 
 // Get returns an idle connection that was idle for at most that long and was not
-// closed, or nil.
-func (p *Pool) Get(now time.Time, most time.Duration) *http1.Conn {
+// closed, or nil. Unless home is nil, it leaves out streams of the relay that another loop carries.
+func (p *Pool) Get(home http2.EventLoop, now time.Time, most time.Duration) *http1.Conn {
 	for {
 		p.mu.Lock()
-		c := p.shared.Get(now, most)
+		c := p.shared.getIn(home, now, most)
 		p.mu.Unlock()
 		if c == nil || c.Quiet() {
 			return c
@@ -153,18 +154,29 @@ type idleConn struct {
 // Get removes and returns the last used connection, unless it was idle for longer than most. It
 // closes those that are too old.
 func (s *Stack) Get(now time.Time, most time.Duration) *http1.Conn {
-	n := len(s.list)
-	for ; n > 0 && isTooOld(s.list[n-1].Conn, now); n-- {
-		old := s.list[n-1].Conn
-		s.cut(n-1, n)
-		old.Close()
+	return s.getIn(nil, now, most)
+}
+
+func (s *Stack) getIn(home http2.EventLoop, now time.Time, most time.Duration) *http1.Conn {
+	for i, c := range slices.Backward(s.list) {
+		switch {
+		case isTooOld(c.Conn, now):
+			s.cut(i, i+1)
+			c.Close()
+		case now.Sub(c.since) > most:
+			return nil
+		case home == nil || c.suits(home.Netloop()):
+			s.cut(i, i+1)
+			return c.Conn
+		}
 	}
-	if n == 0 || now.Sub(s.list[n-1].since) > most {
-		return nil
-	}
-	c := s.list[n-1].Conn
-	s.cut(n-1, n)
-	return c
+	return nil
+}
+
+// suits reports whether a loop can use the connection without waking another one.
+func (c idleConn) suits(loop *netloop.Loop) bool {
+	stream, ok := c.Conn.Conn.(interface{ Loop() *netloop.Loop })
+	return !ok || stream.Loop() == loop
 }
 
 func (s *Stack) getFor(login uint64) *http1.Conn {

@@ -71,11 +71,11 @@ func TestPool_handsOutWhatIsFitForAnotherRequest(t *testing.T) {
 	}
 	for end := time.Now().Add(time.Minute); b.Quiet() && time.Now().Before(end); {
 	}
-	if got := p.Get(now, time.Second); got != a {
+	if got := p.Get(nil, now, time.Second); got != a {
 		t.Error("a connection with unexpected bytes was reused")
 	}
 	p.Put(a, now)
-	if p.Get(now.Add(2*time.Second), time.Second) != nil {
+	if p.Get(nil, now.Add(2*time.Second), time.Second) != nil {
 		t.Error("a connection that was idle for too long was reused")
 	}
 	p.Sweep(now.Add(2*time.Second), time.Second)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/member"
 )
 
@@ -36,7 +37,7 @@ type Key struct {
 
 // Plain reports whether event loops can carry the instance's connections.
 func (k *Key) Plain() bool {
-	return k.SendProxy == "" && !k.Tunnel && k.Protocol != HTTPS && k.Protocol != FastCGI
+	return k.SendProxy == "" && k.Protocol != HTTPS && k.Protocol != FastCGI
 }
 
 // Settings are the settings for connections to an instance.
@@ -57,8 +58,9 @@ type TLS struct {
 	Sessions   tls.ClientSessionCache
 }
 
-// Tunnel connects to an instance that listens only on the machine of its member.
-type Tunnel func(ctx context.Context, m member.ID, instance string) (net.Conn, error)
+// Tunnel connects to an instance that listens only on the machine of its member. It prefers a
+// stream that loop carries; loop may be nil.
+type Tunnel func(ctx context.Context, m member.ID, instance string, loop *netloop.Loop) (net.Conn, error)
 
 // Options are the options of a Target.
 type Options struct {
@@ -168,13 +170,13 @@ func (t *Target) newPools(c *Client) Pools {
 		return t.maxIdle()
 	}
 	pool := func(dial dialer) *Pool { return newPool(dial, maxIdle, t.opt.Loops) }
-	http1 := pool(func(http2.EventLoop, bool) (net.Conn, error) { return t.dial(c, "http/1.1") })
+	http1 := pool(func(home http2.EventLoop, _ bool) (net.Conn, error) { return t.dial(home, c, "http/1.1") })
 	http1.ages = t.hasName()
 	if t.Protocol != H2 && t.Protocol != H2C {
 		return Pools{Requests: http1}
 	}
 	mux := http2.NewClient(http2.ClientOptions{
-		Dial: func() (net.Conn, error) { return t.dial(c, "h2") }, Secure: t.secure(), Go: t.opt.Go,
+		Dial: func(home http2.EventLoop) (net.Conn, error) { return t.dial(home, c, "h2") }, Secure: t.secure(), Go: t.opt.Go,
 		Limits: func() http2.Limits {
 			s := t.settings.Load()
 			return http2.Limits{Head: s.ResponseHead, Idle: s.Idle, Write: s.Send, Greet: s.Connect}

@@ -224,7 +224,8 @@ func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.L
 		address = a.redisPort.Addr().String()
 	}
 	a.redis = redis.New(redis.Options{
-		Hub: a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
+		KeyUsed: a.Frontend.Keys.Used,
+		Hub:     a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
 		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: eval.SharedLibrary(a.transport, roster.Targets),
 		Sessions: a.Sessions, Keyring: a.keyring.Keyring, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
 		MaxSession: int(cfg.Session.MaxSize), Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,

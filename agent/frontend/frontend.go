@@ -20,6 +20,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy"
+	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/secret"
@@ -78,6 +79,9 @@ type Options struct {
 
 // Frontend is the proxy of one agent with all that it needs.
 type Frontend struct {
+	// Keys has to be told the keys that applications use at the Redis port.
+	Keys *affinity.Keys
+
 	self      member.ID
 	log       hclog.Logger
 	members   Members
@@ -136,10 +140,11 @@ func New(o Options) (_ *Frontend, err error) {
 	}
 	f.tunnels = tunnel.NewClient(o.Transport, func() bool { return o.Sessions.View().Table.Speaks(member.Protocol3) })
 	sessions := proxySessions{o.Sessions}
+	f.Keys = affinity.NewKeys(sessions)
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: challenges, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
-		SpoolDir: o.Config.Node.DataDir,
+		SpoolDir: o.Config.Node.DataDir, Keys: f.Keys,
 	})
 	if err != nil {
 		return nil, err

@@ -45,6 +45,15 @@ func (s proxySessions) Locate(slot uint16) (member.ID, []member.ID, time.Duratio
 	return s.View().Locate(ring.Slot(slot), time.Now())
 }
 
+// KeySlot implements affinity.KeySpace.
+func (proxySessions) KeySlot(key string) uint16 {
+	slot, _ := session.KeyID(0, []byte(key)).Slot() // it is the same in all databases
+	return uint16(slot)
+}
+
+// Copies implements affinity.KeySpace.
+func (s proxySessions) Copies() int { return 1 + s.View().Table.Replicas() }
+
 // Exists implements affinity.Sessions.
 func (s proxySessions) Exists(ctx context.Context, id string) (exists, known bool) {
 	return s.Sessions.Exists(ctx, session.ID(id))

@@ -78,10 +78,20 @@ func (x *exchange) findSession(wait bool) bool {
 	}
 	x.SessionID = x.client.ID
 	x.choose.Now, x.choose.Position = x.Began, x.p.position.Load()
+	if x.followsKeys() {
+		x.choose.Key = x.p.keys.Find(x.rt.Service, x.rt.EvenMachines, x.Request)
+	}
 	if x.rt.Balance == route.Hash {
 		x.choose.HashKey = affinity.HashKey(x.Request, x.Route, x.Origin.Client)
 	}
 	return true
+}
+
+// followsKeys reports whether the route's clients may move to the owners of their Redis keys. After a
+// redirect to another host, they would lack the application's cookie.
+func (x *exchange) followsKeys() bool {
+	s := &x.rt.Sticky
+	return x.p.keys != nil && x.client.HasSessions() && s.Follow == route.FollowOwner && !s.Strict && x.rt.Mode != route.ModeRedirect
 }
 
 // Choose implements forward.Policy.
@@ -188,6 +198,9 @@ func (x *exchange) AppendBinding(dst, session []byte) []byte {
 	i, n := x.instance(), len(dst)
 	if i == nil { // the response is a file
 		return dst
+	}
+	if i.Local && x.followsKeys() {
+		x.p.keys.Sample(x.rt.Service, x.rt.EvenMachines, &x.Response, x.Began)
 	}
 	dst = x.appendBinding(dst, session, i)
 	if len(dst) > n && header.CachingOf(dst[:n]) != header.Private {

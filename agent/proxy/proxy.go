@@ -34,6 +34,7 @@ type Options struct {
 	Challenges Challenges        // nil: no certificate authority asks here
 	Sessions   affinity.Sessions // nil: no sessions, no cookies
 	Bindings   affinity.Bindings // nil: what is learned is known to this agent alone
+	Keys       *affinity.Keys    // nil: clients do not follow their Redis keys
 	Tunnel     upstream.Tunnel   // nil: no instance needs one
 	Peers      Peers             // nil: files are looked for on this machine alone
 	TagKey     []byte            // see SetTagKey
@@ -77,6 +78,7 @@ type Proxy struct {
 	sessions   affinity.Sessions // nil: there are none
 	resolver   *affinity.Resolver
 	redirects  *affinity.Redirects
+	keys       *affinity.Keys
 	tunnel     upstream.Tunnel
 	peers      Peers
 	disk       files.Disk
@@ -120,6 +122,7 @@ func New(opt Options) (*Proxy, error) {
 		challenges: opt.Challenges,
 		sessions:   opt.Sessions,
 		redirects:  affinity.NewRedirects(),
+		keys:       opt.Keys,
 		tunnel:     opt.Tunnel,
 		peers:      opt.Peers,
 		observe:    opt.Observe,
@@ -372,6 +375,9 @@ func (p *Proxy) sweep(ctx context.Context) {
 			return
 		case now := <-tick.C:
 			tick.Reset(beat.Next(sweepEvery))
+			if p.keys != nil {
+				p.keys.Sweep(now)
+			}
 			p.mu.Lock()
 			p.retireLocked(now)
 			list, targets := make([]*balance.Backend, 0, len(p.backends)), make([]*upstream.Target, 0, len(p.backends))

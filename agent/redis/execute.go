@@ -155,6 +155,9 @@ func (c *Conn) keyCommand(r request) (*command.Command, [][]byte) {
 	if cmd == nil || !cmd.Accepts(len(args)) || len(args[1]) > session.MaxKeyLen || !c.canStart() {
 		return nil, args
 	}
+	if used := c.s.o.KeyUsed; used != nil {
+		used(args[1])
+	}
 	return cmd, args
 }
 

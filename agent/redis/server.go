@@ -61,10 +61,11 @@ type Sessions interface {
 	View() *engine.View
 }
 
-// Options makes a Server. All but Loops are needed.
+// Options makes a Server. All but Loops and KeyUsed are needed.
 type Options struct {
 	Log           hclog.Logger
 	Sessions      Sessions
+	KeyUsed       func([]byte)    // gets the key of each command about one key, and must not keep it
 	Loops         *netloop.Pool   // call Sessions.Flush after each round; nil: connections have goroutines
 	Keyring       *secret.Keyring // signs the tokens that are passwords
 	NeedsPassword bool

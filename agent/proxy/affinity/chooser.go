@@ -18,6 +18,7 @@ type Chooser struct {
 	*balance.Candidates
 	Client   *Client
 	HashKey  []byte
+	Key      Key                 // if it is known, its owner counts instead of the session's
 	Home     []*balance.Instance // preferred for new clients: those of the member whose own address the client used
 	Pinned   *balance.Instance   // has authenticated the client connection; it stands in for a cookie
 	Reason   Reason              // the last instance was chosen for
@@ -128,7 +129,11 @@ func (c *Chooser) preferred() *balance.Instance {
 // unless it has to follow the session's owner; else one at the owner, at a successor,
 // anywhere.
 func (c *Chooser) forSession() *balance.Instance {
-	owner, successors, stable := c.Client.sessions.Locate(c.Client.slot)
+	slot := c.Client.slot
+	if c.Key.follow {
+		slot = c.Key.slot
+	}
+	owner, successors, stable := c.Client.sessions.Locate(slot)
 	own := c.ownInstance()
 	if c.WaitFor != nil {
 		return nil
@@ -183,8 +188,12 @@ func (c *Chooser) ownInstance() *balance.Instance {
 
 // mustFollow reports whether a client has to leave its instance for its session's owner:
 // the owner has changed since the id was issued, and has been the same for a while. A
-// client that was bound to another member from the start stays there.
+// client that was bound to another member from the start stays there, unless the owner is that of its
+// Redis key: the application has chosen that id without regard to the machine.
 func (c *Chooser) mustFollow(own *balance.Instance, owner member.ID, stable time.Duration) bool {
+	if c.Key.known {
+		return c.Key.follow && c.Pinned == nil && owner != "" && own.Member != owner && stable >= stablePeriod
+	}
 	return c.Route.Sticky.Follow == route.FollowOwner && owner != "" && own.Member != owner &&
 		stable >= stablePeriod && c.Client.issued.Before(c.Now.Add(-stable))
 }

@@ -20,6 +20,9 @@ type Candidates struct {
 	Spare    [][]*Instance        // used when no active instance and none of an earlier list can be
 	ByTag    map[string]*Instance // the instances that bound clients may use
 
+	// EvenMachines is the number of machines with active instances if all get the same share, else 0.
+	EvenMachines int
+
 	limited map[*Backend]*Instance // active instances with a limit, for which new clients may wait
 	reserve map[*Backend]*Instance // the same with spare instances, when no active one can be used
 	plan    plan                   // of active
@@ -32,6 +35,7 @@ func NewCandidates(r *route.Route, service *Service, rotation *Rotation, all []*
 	c := &Candidates{Route: r, service: service, rotation: rotation}
 	c.sort(all)
 	c.prepare()
+	c.EvenMachines = c.evenMachines()
 	return c
 }
 

@@ -120,6 +120,11 @@ func (b *bench) record(ctx context.Context, l load, s *site) error {
 	if err := perf.Start(); err != nil {
 		return err
 	}
-	_, err := s.browse(ctx, l.users, b.length)
-	return errors.Join(err, perf.Wait())
+	ended := make(chan error, 1)
+	go func() { ended <- perf.Wait() }()
+	var err error
+	for err == nil && len(ended) == 0 { // perf takes a while to begin
+		_, err = s.browse(ctx, l.users, time.Second/2)
+	}
+	return errors.Join(err, <-ended)
 }

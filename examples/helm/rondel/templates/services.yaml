@@ -1,0 +1,24 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "rondel.name" . }}
+  {{- include "rondel.metadata" . | nindent 2 }}
+  annotations: {{ toJson .Values.service.annotations }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: {{- include "rondel.selector" . | nindent 4 }}
+  ports: {{- toYaml .Values.service.ports | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "rondel.name" . }}-members
+  {{- include "rondel.metadata" . | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # no agent is ready before it has found the others
+  selector: {{- include "rondel.selector" . | nindent 4 }}
+  ports:
+    - { name: gossip, port: 8701 }
+    - { name: rpc, port: 8702 }
+    - { name: telemetry, port: 9100 }

@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Usage: scripts/dist/test.sh packages|containers [ARGUMENTS OF unittest]
+# Installs the tools of a test, and runs it on bin/rondel. The test has its own network, mounts and
+# processes, so it reaches no other machine and leaves nothing running. It needs root on Debian.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+export CACHE="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/dist"
+
+fail() {
+	echo "$*" >&2
+	exit 1
+}
+
+# system PACKAGE... installs Debian packages.
+system() {
+	dpkg -s "$@" >/dev/null 2>&1 && return
+	scripts/retry.sh apt-get update -qq
+	DEBIAN_FRONTEND=noninteractive scripts/retry.sh apt-get install -qqy --no-install-recommends "$@" >/dev/null
+}
+
+# cached DIRECTORY COMMAND... fills a directory by a command, unless this command has filled it.
+cached() {
+	grep -qsxF "$*" "$1.done" && return
+	rm -rf "$1"
+	scripts/retry.sh "${@:2}" >/dev/null
+	echo "$*" >"$1.done"
+}
+
+[ "$(id -u)" = 0 ] || fail "this test creates namespaces: run it as root"
+mkdir -p "$CACHE"
+system curl dnsmasq-base iproute2 openssl python3
+case "${1:-}" in
+packages)
+	system debootstrap pebble rpm systemd-container
+	cached "$CACHE/debian" debootstrap --variant=minbase --include=systemd,dbus,sudo,curl,ca-certificates,iproute2 bookworm "$CACHE/debian"
+	rm -rf bin/packages && mkdir bin/packages
+	scripts/dist/package.sh bin/rondel "$("${GO:-go}" env GOARCH)" bin/packages
+	;;
+containers)
+	system buildah busybox-static procps
+	command -v micromamba >/dev/null || fail "Helm and Kubernetes come from conda-forge: install micromamba"
+	cached "$CACHE/tools" micromamba create -qy -p "$CACHE/tools" --override-channels -c conda-forge \
+		docker-compose=5.5.1 etcd=3.4.16 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 kubernetes-server=1.34.3
+	PATH="$CACHE/tools/bin:$PATH"
+	;;
+*) fail "name a test: packages or containers" ;;
+esac
+
+cd scripts/dist/tests
+exec unshare --net --pid --mount-proc --kill-child /usr/bin/python3 -B -m unittest -v "test_$1" "${@:2}"

@@ -15,7 +15,7 @@ export CGO_ENABLED ?= 0
 
 MODULE  := github.com/rondel-project/rondel
 COMMIT  := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
-DATE    := $(shell git log -1 --format=%cI 2>/dev/null)
+DATE    := $(shell TZ=UTC git log -1 --format=%cd --date=format-local:%Y-%m-%dT%H:%M:%SZ 2>/dev/null)
 STAMP   := -X $(MODULE)/agent/version.commit=$(COMMIT) -X $(MODULE)/agent/version.date=$(DATE)
 GOBUILD := CGO_ENABLED=0 $(GO) build -buildvcs=false -ldflags '-s -w $(STAMP)'
 
@@ -26,7 +26,7 @@ STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 .PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps tidy docs docs-check man website website-serve cover dist clean setup
 
 help: ## list targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 dev: build ## build bin/rondel
 build:
@@ -195,12 +195,31 @@ cover: ## print test coverage as a table, and write cover.out
 	$(GO) test -coverprofile=cover.out ./...
 	$(GO) tool cover -func=cover.out | tail -n 1
 
-dist: ## build the binary for every supported system into dist/
-	@set -euo pipefail; for target in linux/amd64 linux/arm64 darwin/arm64; do \
-		export GOOS="$${target%/*}" GOARCH="$${target#*/}"; \
-		echo "dist/rondel_$${GOOS}_$${GOARCH}"; \
-		$(GOBUILD) -trimpath -o "dist/rondel_$${GOOS}_$${GOARCH}" .; \
+TARGETS ?= linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 freebsd/amd64
+
+# The variables keep the builder's own settings out of the binaries.
+dist: build man ## build binaries, .deb and .rpm packages and checksums into dist/; TARGETS, as in "linux/amd64"; NFPM
+	rm -f dist/rondel[-_]* dist/SHA256SUMS
+	@set -euo pipefail; for target in $(TARGETS); do \
+		os="$${target%/*}" arch="$${target#*/}"; binary="dist/rondel_$${os}_$$arch"; \
+		echo "$$binary"; \
+		GOOS=$$os GOARCH=$$arch GOAMD64=v1 GOARM64=v8.0 GOARM=7 GOFLAGS=-trimpath $(GOBUILD) -o "$$binary" .; \
+		[ $$os != linux ] || GO="$(GO)" scripts/dist/package.sh "$$binary" $$arch dist; \
 	done
+	cd dist && $(if $(shell command -v sha256sum),sha256sum,shasum -a 256) rondel[-_]* >SHA256SUMS
+
+.PHONY: dist-clients test-packages test-containers test-dist-clients
+dist-clients: ## build the packages for npm, PyPI, Maven and Composer into dist/clients
+	scripts/dist/clients.sh dist/clients
+
+test-packages: build man ## follow the install page on three Debian systems under systemd-nspawn (as root)
+	@scripts/dist/test.sh packages
+
+test-containers: build ## check the Dockerfile, the Compose file and the Helm chart, and run their processes (as root)
+	@scripts/dist/test.sh containers
+
+test-dist-clients: dist-clients ## install the clients' packages and the Go client's module into new applications
+	cd scripts/dist/tests && python3 -B -m unittest -v test_clients
 
 clean: ## remove build results
 	rm -rf bin dist cover.out

@@ -10,7 +10,7 @@
 //	balance   the instances of a service, and one for a request that may go to several
 //	upstream  connections to instances: dialing, TLS, HTTP/2, one idle pool
 //
-// exchange.go is a request from top to bottom; proxy.go creates the parts, updates what
+// steps.go is a request from top to bottom; proxy.go creates the parts, updates what
 // they know and stops them. See DESIGN.md for how an instance is chosen.
 //
 // It decides from memory only: routes and instances are one immutable snapshot

@@ -1,0 +1,70 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestRoute_mistakesAreNamed(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]string{
+		`host = []`:                     "one or more",
+		`host = "a.test, b.test"`:       "or a list",
+		`host = ["a.test", "b.test:1"]`: `"b.test:1": must be a host name without scheme or port`,
+		`path = ["/a", "b"]`:            "must start with a slash",
+		`allow = ["office"]`:            "office",
+		`files {}`:                      "needs the option root",
+		`files { root = "public" }`:     "whole path",
+		`error_page = "/{code}.html"`:   "{status}",
+		`respond {}`:                    "needs the option status",
+		`respond { status = 301 }`:      "needs a location",
+		`rate_limit { per = "1m" }`:     "needs the option requests",
+
+		`files { accel_redirect = "/srv" }`:                         "names with texts",
+		`fastcgi { scripts = ["/*.php"] }`:                          "without a wildcard",
+		`headers { request = { A = "hunter2\r\nB: 1" } }`:           "one line",
+		`headers { request = ["hunter2"] }`:                         "names with texts",
+		`headers { response = { Content-Length = 1 } }`:             "writes itself",
+		`headers { response = { "X-*" = "a" } }`:                    "can only remove",
+		`headers { cookies = "Secure, HttpOnly" }`:                  "attributes of cookies",
+		"respond {\nstatus = 302\nlocation = \"/{target}\"\n}":      "could choose the host",
+		"path = \"/*.sql\"\nrespond { status = 404 }":               "matches only itself",
+		"path = [\"/a\", \"/%74aken/*\"]\nrespond { status = 404 }": "same host and path",
+	} {
+		_, err := ParseEntries("a.hcl", []byte("route \"b\" { path = \"/taken\" }\nroute \"a\" {\n"+body+"\n}"))
+		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: got %s, want %q", body, got, want)
+		}
+	}
+}
+
+func TestRoute_listsAndMapsAreReadBackAsWritten(t *testing.T) {
+	t.Parallel()
+	const text = `route "a" {
+  allow = ["10.0.0.0/8"]
+  host  = ["a.test", "b.test"]
+  path  = "/a,b"
+  headers {
+    response = { "Link" = "</a>; rel=\"$${x}\", </b>", "X-*" = "" }
+  }
+}
+`
+	list, err := ParseEntries("a.hcl", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored, err := CheckEntry(list[0])
+	if got, _ := stored.HCL(); err != nil || got != text {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
+
+func TestRoute_valuesForApplicationsAreHidden(t *testing.T) {
+	t.Parallel()
+	path := write(t, t.TempDir(), "a.hcl", "route \"a\" {\nfastcgi { params = { A = \"hunter2\" } }\n}")
+	r := mustLoad(t, Options{Paths: []string{path}, Flags: []Setting{devFlag()}, Environ: []string{`RONDEL_PROXY_HEADERS_REQUEST={"A": "hunter2"}`}}).Runtime
+	if shown := fmt.Sprint(r.Effective(), Masked(r)); r.Proxy.Headers.Request["A"] != "hunter2" || strings.Contains(shown, "hunter2") {
+		t.Errorf("%v is shown in %s", r.Proxy.Headers.Request, shown)
+	}
+}

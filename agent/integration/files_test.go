@@ -1,0 +1,118 @@
+package agent_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/api"
+)
+
+func TestFiles_comeFromTheAgentBesideTheClientsInstance(t *testing.T) {
+	t.Parallel()
+	const routes = `route "app" {
+  files {
+    root           = "%[1]s"
+    accel_redirect = { "/private" = "%[1]s" }
+  }
+}
+route "static" {
+  path         = "/static/"
+  strip_prefix = true
+  files { root = "%[1]s" }
+}
+`
+	s, large := &site{}, func(name string) string { return strings.Repeat(name+"-12", 70_000) }
+	for i, name := range []string{"m1", "m2", "m3"} { // m1 has neither an instance nor new.js
+		dir := t.TempDir()
+		text := fmt.Sprintf(routes, dir)
+		writeSiteFile(t, dir+"/export.csv", strings.Repeat(name, i+1))
+		if i > 0 {
+			text += fmt.Sprintf("service %q {\nname = \"app\"\nport = 1\n}", name)
+			writeSiteFile(t, dir+"/new.js", large(name))
+		}
+		s.addAgent(t, max(0, 1-i), standInSite(t, text))
+	}
+	// Calls between agents have a timeout, which a busy machine may exceed.
+	want := func(request, prefix string) {
+		t.Helper()
+		s.await(t, request, func() bool {
+			resp, body := visitSite(t, s.agents[0], request)
+			return resp.StatusCode < 300 && strings.HasPrefix(body, prefix)
+		})
+	}
+	s.await(t, "sessions stay at their owners", func() bool { return len(s.agents[0].Frontend.Instances()) == 2 && s.rests() })
+	for _, name := range []string{"m2", "m3"} {
+		cookie := ""
+		s.await(t, "a client of "+name, func() bool {
+			resp, body := visitSite(t, s.agents[0], "/")
+			if cookies := resp.Cookies(); body == name+" /" && len(cookies) == 2 {
+				cookie = " | Cookie: RONDEL=" + cookies[1].Value
+			}
+			return cookie != ""
+		})
+		want("/new.js"+cookie, large(name))
+		want("/static/new.js | Range: bytes=200001-"+cookie, large(name)[200001:])
+		want("/export.csv"+cookie, "m1")
+		want("/none.js"+cookie, name+" /none.js")
+		want("/get?send=/private/export.csv"+cookie, name+name)
+	}
+	want("/static/new.js | Range: bytes=2-4", "-12") // without a cookie
+
+	entry := api.ConfigWrite{Kind: "route", Name: "hidden", Options: []byte(`{"path": ["/a", "/export.csv"], "respond": {"status": 410}, "headers": {"response": {"A": "b"}}}`)}
+	s.await(t, "the entry is written", func() bool {
+		_, err := s.agents[0].Entries.Write(t.Context(), []api.ConfigWrite{entry}, false)
+		return err == nil
+	})
+	for _, a := range s.agents {
+		s.await(t, a.Name+" applies the entry", func() bool {
+			resp, _ := visitSite(t, a, "/export.csv")
+			return resp.StatusCode == http.StatusGone && resp.Header.Get("A") == "b"
+		})
+	}
+}
+
+func TestEntries_newRouteOptionsWaitForTheLastUpgrade(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), agenttest.Protocol(member.Protocol2))
+		write := func(options string) error {
+			_, err := c.Member("m1").Entries.Write(t.Context(), []api.ConfigWrite{{Kind: "route", Name: "a", Options: []byte(options)}}, false)
+			return err
+		}
+		if err := write(`{"host": ["a.test"], "path": "/a,b"}`); err != nil {
+			t.Fatal(err)
+		}
+		if got := string(c.Member("m1").Entries.Entries("route")[0].Options); got != `{"host":"a.test","path":"/a,b"}` {
+			t.Errorf("stored as %s", got)
+		}
+		newer := []string{
+			`{"host": "a.test b.test"}`, `{"host": "bücher.test"}`, `{"host": "a.test."}`, `{"path": ["/a", "/b"]}`, `{"allow": []}`, `{"buffer": "1MiB"}`,
+			`{"strip_prefix": false}`, `{"error_page": "/a"}`, `{"files": {"root": "/a"}}`, `{"fastcgi": {"params": {}}}`, `{"sticky": {"enabled": false}}`,
+			`{"headers": {"cookies": "Secure"}}`, `{"respond": {"status": 404}}`, `{"rate_limit": {"requests": 1}}`,
+		}
+		for _, options := range newer {
+			if err := write(options); !strings.Contains(fmt.Sprint(err), "needs all agents to be upgraded") {
+				t.Errorf("%s: %v", options, err)
+			}
+		}
+		c.SetProtocol(0)
+		for _, name := range c.Names() {
+			c.Stop(name)
+			c.Restart(name, true)
+			c.WaitHealthy(time.Minute)
+		}
+		c.Await("the new protocol", time.Minute, func() bool { return c.Member("m1").Sessions.View().Table.Speaks(member.Protocol3) })
+		for _, options := range newer {
+			if err := write(options); err != nil {
+				t.Errorf("%s: %v", options, err)
+			}
+		}
+	})
+}

@@ -31,7 +31,6 @@ missing() {
 	command -v ip >/dev/null || echo iproute2
 	command -v systemd-socket-activate >/dev/null || echo systemd
 	command -v curl >/dev/null || echo curl
-	installed nginx /usr/sbin/nginx || echo nginx-light
 	command -v prometheus >/dev/null || echo prometheus
 	command -v redis-server >/dev/null || echo redis-server
 	installed php-fpm /usr/sbin/php-fpm* || echo php-fpm

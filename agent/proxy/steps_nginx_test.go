@@ -35,7 +35,7 @@ http {
 
 func startNginx(t *testing.T, s *webSite) *streamClient {
 	t.Helper()
-	program := needtest.Program(t, "nginx", "nginx-light")
+	program := needtest.Program(t, "nginx", "nginx")
 	dir, err := os.MkdirTemp("", "nginx") // short enough for a unix socket
 	if err != nil {
 		t.Fatal(err)

@@ -98,6 +98,7 @@ func (r *Reply) ReadFrom(from io.Reader) (int64, error) {
 // sendFile continues for as long as the client receives something within Timeouts.Body.
 func (r *Reply) sendFile(tcp *net.TCPConn, part *io.LimitedReader) (sent int64, _ error) {
 	in := r.x.c.In
+	defer cork(tcp)()
 	for r.flush(); r.err == nil; {
 		in.WriteWithin(time.Now(), r.x.Config.Timeouts.Body)
 		n, err := tcp.ReadFrom(part)

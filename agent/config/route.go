@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/catalog"
@@ -12,8 +13,9 @@ import (
 // normalizeRoute completes and checks a route, also by the rules that depend on what is written.
 func (l *loader) normalizeRoute(r *route.Route) {
 	at := "route." + r.Name + "."
-	r.NamesService = l.isSet(at + "service")
 	r.Normalize(l.fail)
+	isHere := slices.ContainsFunc(l.file.Services, func(s service) bool { return s.Name == r.Service })
+	r.ExpectsService = r.Files.Root != "" && (isHere || l.isSet(at+"service"))
 	needs := func(block, name string) {
 		if l.isSet(at+block) && !l.isSet(at+block+"."+name) {
 			l.fail(at+block, nil, "needs the option "+name)

@@ -68,3 +68,13 @@ func TestRoute_valuesForApplicationsAreHidden(t *testing.T) {
 		t.Errorf("%v is shown in %s", r.Proxy.Headers.Request, shown)
 	}
 }
+
+func TestRoute_withFilesNeedsOnlyAServiceThatIsMeant(t *testing.T) {
+	t.Parallel()
+	for rest, want := range map[string]bool{"}": false, "service = \"a\"\n}": true, "}\nservice \"a\" { port = 1 }": true} {
+		path := write(t, t.TempDir(), "a.hcl", "route \"a\" {\nfiles { root = \"/srv\" }\n"+rest)
+		if got := mustLoad(t, Options{Paths: []string{path}, Flags: []Setting{devFlag()}}).Runtime.Routes[0].NeedsService(); got != want {
+			t.Errorf("%q: %v", rest, got)
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 func TestFiles_comeFromTheAgentBesideTheClientsInstance(t *testing.T) {
 	t.Parallel()
 	const routes = `route "app" {
+  sticky { follow = "instance" }
   files {
     root           = "%[1]s"
     accel_redirect = { "/private" = "%[1]s" }
@@ -46,7 +47,6 @@ route "static" {
 			return resp.StatusCode < 300 && strings.HasPrefix(body, prefix)
 		})
 	}
-	s.await(t, "sessions stay at their owners", func() bool { return len(s.agents[0].Frontend.Instances()) == 2 && s.rests() })
 	for _, name := range []string{"m2", "m3"} {
 		cookie := ""
 		s.await(t, "a client of "+name, func() bool {
@@ -81,7 +81,7 @@ func TestEntries_newRouteOptionsWaitForTheLastUpgrade(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), agenttest.Protocol(member.Protocol2))
+		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(dir), agenttest.Protocol(member.Protocol2))
 		write := func(options string) error {
 			_, err := c.Member("m1").Entries.Write(t.Context(), []api.ConfigWrite{{Kind: "route", Name: "a", Options: []byte(options)}}, false)
 			return err

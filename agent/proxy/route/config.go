@@ -114,8 +114,8 @@ type Route struct {
 	Mode       Mode   `opt:"mode" default:"proxy" rule:"proxy|redirect"`
 	RedirectTo string `opt:"redirect_to"` // where a member's proxy is reached; "": http, its address and port
 
-	// NamesService says that Service is written, and not derived from Name.
-	NamesService bool
+	// ExpectsService says of a route with files that the configuration names or defines its Service.
+	ExpectsService bool
 
 	// A request passes these in this order. Their blocks are in steps.go.
 	Allow       []netip.Prefix `opt:"allow"` // the networks of clients; empty: all

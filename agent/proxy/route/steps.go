@@ -76,7 +76,7 @@ func (r *Route) MatchesAnySpelling() bool {
 // NeedsService reports whether the route is incomplete without an instance. A route with files
 // uses the service of its own name if there is one, but does not need it.
 func (r *Route) NeedsService() bool {
-	return r.Respond.Status == 0 && (r.Files.Root == "" || r.NamesService || r.Service != r.Name)
+	return r.Respond.Status == 0 && (r.Files.Root == "" || r.ExpectsService || r.Service != r.Name)
 }
 
 // checkSteps checks the options for what happens before a request reaches an instance.

@@ -347,6 +347,7 @@ func (p *Proxy) Run(ctx context.Context, listeners ...net.Listener) error {
 	}
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { p.sweep(ctx) })
+	sweeper.Go(func() { p.disk.Run(ctx) })
 	err := p.server.Run(ctx)
 	cancel()
 	sweeper.Wait()
@@ -393,7 +394,6 @@ func (p *Proxy) sweep(ctx context.Context) {
 				}
 				b.ServeQueue() // its ejection may be over
 			}
-			p.disk.Sweep(now)
 			p.server.Sweep(now, targets)
 		}
 	}

@@ -55,6 +55,9 @@ func (d *Disk) open(k key, v version) (*File, error) {
 	if known := d.memory.get(k, v); known != nil {
 		return known, nil
 	}
+	if known := d.memory.borrow(k, v); known != nil {
+		return known, nil
+	}
 	file, err := openBelow(k.root, k.file())
 	if err != nil {
 		return nil, orMissing(err)
@@ -65,7 +68,9 @@ func (d *Disk) open(k key, v version) (*File, error) {
 	}
 	f := newFile(k.name, Info{Size: info.Size(), Modified: info.ModTime().UnixNano(), Coding: k.coding})
 	if f.Size > maxSmall {
-		f.content = file
+		if f.content = file; v.describes(info) {
+			f.reuse = func() bool { return d.memory.keepOpen(k, v, f) }
+		}
 		return f, nil
 	}
 	f.small = make([]byte, f.Size)

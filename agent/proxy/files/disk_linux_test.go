@@ -86,20 +86,26 @@ func TestOpen_seesEveryChangeAtOnce(t *testing.T) {
 	want := func(name, text string) {
 		t.Helper()
 		if got := content(t, d, root, name); got != text {
-			t.Fatalf("%s has %q, want %q", name, got, text)
+			t.Fatalf("%s has %.20q, want %.20q", name, got, text)
 		}
 	}
 	write("/v1/a", "one")
 	write("/v1/b", "one")
 	write("/v2/b", "new")
+	large := strings.Repeat("x", maxSmall)
+	write("/v1/c", "one"+large)
+	write("/v2/c", "new"+large)
+	defer d.memory.forget()
 	must(t, os.Symlink("v1", root))
-	for end := time.Now().Add(time.Minute); len(d.memory.files) < 2; <-time.After(50 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); len(d.memory.files)+len(d.memory.open) < 3; <-time.After(50 * time.Millisecond) {
 		want("/a", "one")
 		want("/b", "one")
+		want("/c", "one"+large)
 		if time.Now().After(end) {
-			t.Fatal("small files are not kept")
+			t.Fatal("files are not kept")
 		}
 	}
+	want("/c", "one"+large)
 	for _, text := range []string{"two", "six"} { // with the same size and time
 		write("/v1/a", text)
 		want("/a", text)
@@ -107,6 +113,7 @@ func TestOpen_seesEveryChangeAtOnce(t *testing.T) {
 	must(t, os.Remove(root), os.Symlink("v2", root))
 	want("/a", "")
 	want("/b", "new")
+	want("/c", "new"+large)
 }
 
 func TestOpenRemote_failsIfTheFileChanges(t *testing.T) {

@@ -60,6 +60,7 @@ type File struct {
 
 	small   []byte            // the whole content, unless content is set
 	content io.ReadSeekCloser // of a large file
+	reuse   func() bool       // keeps a large file open for another request, if it can; may be nil
 }
 
 func newFile(name string, info Info) *File {
@@ -82,9 +83,9 @@ func (f *File) reader() io.ReadSeeker {
 	return bytes.NewReader(f.small)
 }
 
-// Release closes the file.
+// Release ends the use of the file.
 func (f *File) Release() {
-	if f.content != nil {
+	if f.content != nil && (f.reuse == nil || !f.reuse()) {
 		_ = f.content.Close() // it was only read
 	}
 }

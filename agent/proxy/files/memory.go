@@ -1,14 +1,20 @@
 package files
 
 import (
+	"context"
+	"io"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/beat"
 )
 
 const (
 	maxSmall    = 64 << 10 // the size of the largest file that is read as a whole
 	maxMemory   = 16 << 20 // bytes of all files that are kept
 	overhead    = 512      // bytes that one takes beside its name and content
+	maxOpen     = 32       // large files that stay open between requests
 	forgetEvery = 10 * time.Second
 )
 
@@ -20,16 +26,17 @@ type key struct {
 
 func (k key) file() string { return k.name + k.coding.extension() }
 
-// memory keeps small files, so that a request costs one stat instead of eight system calls. It
-// returns a file only for the version that is on disk.
+// memory keeps small files, and descriptors of large ones, so that opening one costs a stat instead
+// of a dozen system calls. It returns a file only for the version that is on disk.
 type memory struct {
 	mu    sync.RWMutex // guards the rest
 	files map[key]kept
 	size  int
-	since time.Time
+	open  []kept // large files that no request uses
 }
 
 type kept struct {
+	key     key
 	version version
 	file    *File
 }
@@ -50,16 +57,52 @@ func (m *memory) put(k key, v version, f *File) {
 		m.files = map[key]kept{}
 	}
 	if size := m.size + len(k.name) + len(f.small) + overhead; size <= maxMemory {
-		m.files[k], m.size = kept{v, f}, size
+		m.files[k], m.size = kept{k, v, f}, size
 	}
 }
 
-// Sweep frees the memory of small files from time to time. Those in demand return at once.
-func (d *Disk) Sweep(now time.Time) {
-	m := &d.memory
+// borrow returns an open large file for one request, or nil.
+func (m *memory) borrow(k key, v version) (f *File) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if now.Sub(m.since) >= forgetEvery {
-		m.files, m.size, m.since = nil, 0, now
+	if i := slices.IndexFunc(m.open, func(o kept) bool { return o.version == v && o.key == k }); i >= 0 {
+		f = m.open[i].file
+		m.open = slices.Delete(m.open, i, i+1)
+	}
+	return f
+}
+
+// keepOpen takes a large file after a request, and reports whether there is room for it.
+func (m *memory) keepOpen(k key, v version, f *File) bool {
+	if _, err := f.content.Seek(0, io.SeekStart); err != nil {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.open) == maxOpen {
+		return false
+	}
+	m.open = append(m.open, kept{k, v, f})
+	return true
+}
+
+// Run forgets all files from time to time, and when ctx ends. Those in demand return at once.
+func (d *Disk) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-time.After(beat.Next(forgetEvery)):
+		}
+		d.memory.forget()
+	}
+}
+
+func (m *memory) forget() {
+	m.mu.Lock()
+	open := m.open
+	m.files, m.size, m.open = nil, 0, nil
+	m.mu.Unlock()
+	for _, o := range open {
+		_ = o.file.content.Close() // it was only read
 	}
 }

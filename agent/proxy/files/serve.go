@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/proxy/header"
@@ -37,6 +38,9 @@ func (f *File) Serve(c Client, q *http1.Request, extra Extra) {
 	mediaType := cmp.Or(extra.Type, f.mediaType)
 	if conditions := conditionsOf(q); conditions != nil {
 		w := &responseWriter{Client: c, file: f, extra: extra.Fields, header: http.Header{"Etag": {f.etag}, "Content-Type": {mediaType}}}
+		if f.content != nil && strings.Contains(conditions.Get("Range"), ",") {
+			f.reuse = nil // a goroutine of ServeContent reads several ranges, and may outlive the call
+		}
 		http.ServeContent(w, &http.Request{Method: string(q.Method), Header: conditions}, "", f.modTime(), f.reader())
 		return
 	}

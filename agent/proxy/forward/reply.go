@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
@@ -97,8 +98,10 @@ func (r *Reply) ReadFrom(from io.Reader) (int64, error) {
 
 // sendFile continues for as long as the client receives something within Timeouts.Body.
 func (r *Reply) sendFile(tcp *net.TCPConn, part *io.LimitedReader) (sent int64, _ error) {
-	in := r.x.c.In
-	defer cork(tcp)()
+	c, in := r.x.c, r.x.c.In
+	early := writeMore(tcp, c.Out)
+	in.AddSent(int64(early))
+	c.Out = slices.Delete(c.Out, 0, early)
 	for r.flush(); r.err == nil; {
 		in.WriteWithin(time.Now(), r.x.Config.Timeouts.Body)
 		n, err := tcp.ReadFrom(part)

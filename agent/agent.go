@@ -38,6 +38,7 @@ import (
 	"github.com/rondel-project/rondel/agent/services"
 	"github.com/rondel-project/rondel/agent/sessions"
 	"github.com/rondel-project/rondel/agent/status"
+	"github.com/rondel-project/rondel/agent/status/doctor"
 	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/agent/trace"
@@ -238,6 +239,10 @@ func (a *Agent) addAPI(cfg config.Runtime, roster *cluster.Roster, log hclog.Log
 		Process: a.Status, Members: cluster.Members{Cluster: a.Cluster}, Ring: cluster.Ring{Cluster: a.Cluster}, Moves: a.Cluster, Settings: a.Cluster, Config: a.Entries,
 		Raft: a.Cluster, Tokens: a.Cluster, Secrets: cluster.Secrets{Cluster: a.Cluster}, Snapshots: a.Cluster, Sessions: a.Sessions,
 		Services: a.Services, Checks: a.Services, Catalog: a.Frontend, Logger: log, Logs: interceptLogger(log), Metrics: a.Metrics,
+		Doctor: doctor.New(doctor.Options{
+			Config: a.config.Get, Gossip: a.Cluster.Gossip, Transport: a.transport, Verdict: a.Status.Verdict,
+			Instances: a.Services.Services, Certificates: a.Frontend.ShownCertificates,
+		}),
 		Node: cfg.Node.Name, Hosts: cfg.API.Hosts, MaxSession: int(cfg.Session.MaxSize), Loops: a.loops,
 		Keyring: a.keyring.Keyring, Anonymous: anonymous(cfg), Socket: a.API.Socket, Page: ui.Handler(roster.APIs),
 	})

@@ -44,6 +44,7 @@ command/demo/page: command/demo/machines
 command/demo/machines: agent/secret api command/demo/shop internal/agents
 command/flags: api command/term
 command/drain: api command/flags command/handover command/term
+command/doctor: agent/config agent/status/doctor api command/flags command/settings command/term
 command/group: command/flags command/term
 command/handover: api command/term
 command/keyring: agent/secret api command/flags command/term
@@ -141,6 +142,7 @@ agent/sessions/saved: agent/replicate/restart agent/ring
 agent/sessions: agent/sessions/saved agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
 agent/snapshot: api
 agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions agent/status/verdict agent/telemetry
+agent/status/doctor: api agent/catalog agent/certs agent/check agent/config agent/gossip agent/member agent/rpc agent/status/verdict agent/wire
 agent/status/verdict: agent/leader agent/member agent/ring
 agent/store:
 agent/telemetry:

@@ -6,8 +6,10 @@ import (
 	"github.com/rondel-project/rondel/command/agent"
 	"github.com/rondel-project/rondel/command/completion"
 	"github.com/rondel-project/rondel/command/config"
+	"github.com/rondel-project/rondel/command/debug"
 	"github.com/rondel-project/rondel/command/demo"
 	"github.com/rondel-project/rondel/command/deploy"
+	"github.com/rondel-project/rondel/command/doctor"
 	"github.com/rondel-project/rondel/command/drain"
 	forceleave "github.com/rondel-project/rondel/command/force-leave"
 	"github.com/rondel-project/rondel/command/group"
@@ -44,8 +46,10 @@ func registry(s term.Streams) map[string]cli.CommandFactory {
 		"config restore":                config.NewRestore(s),
 		"config versions":               config.NewVersions(s),
 		"config write":                  config.NewWrite(s),
+		"debug":                         debug.New(s),
 		"demo":                          demo.New(s),
 		"deploy":                        deploy.New(s),
+		"doctor":                        doctor.New(s),
 		"drain":                         drain.New(s),
 		"force-leave":                   forceleave.New(s),
 		"health":                        health.New(s),

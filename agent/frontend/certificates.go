@@ -93,3 +93,8 @@ func (f *Frontend) Certificates() map[string]string {
 	}
 	return out
 }
+
+// ShownCertificates returns the certificates that clients get. It is never nil.
+func (f *Frontend) ShownCertificates() []certs.Status {
+	return append([]certs.Status{}, f.certificates.store.Status()...)
+}

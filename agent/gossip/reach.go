@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -62,4 +63,20 @@ func (g *Gossip) JoinErrors() (rejected, silent []error) {
 func (g *Gossip) PingUDP(m Member) error {
 	_, err := g.ml.Ping(m.Name, net.UDPAddrFromAddrPort(m.Gossip()))
 	return err
+}
+
+// Greet makes a handshake with the agent at an address, without joining it.
+func (g *Gossip) Greet(ctx context.Context, addr netip.AddrPort) error {
+	if _, err := g.trans.ask(ctx, addr, g.hello(helloAsk)); !errors.Is(err, errSelf) {
+		return err
+	}
+	return nil
+}
+
+// IsRefusal reports whether a handshake has failed because the two agents cannot work together.
+func IsRefusal(err error) bool { return refusal(err) != nil }
+
+// Resolve returns the addresses that Join dials with the system's resolver.
+func Resolve(ctx context.Context, addrs []string, self netip.AddrPort) ([]netip.AddrPort, []error) {
+	return resolve(ctx, net.DefaultResolver, addrs, self)
 }

@@ -66,6 +66,8 @@ func (s *Server) endpoints() []endpoint {
 		{"PUT", "/v1/agent/check/warn/:id", agentServices{s}.report("warning"), "note load", token.Service},
 		{"PUT", "/v1/agent/check/fail/:id", agentServices{s}.report("critical"), "note", token.Service},
 		{"GET", "/v1/agent/monitor", handler(s.agentMonitor), "loglevel logjson", token.Read},
+		{"GET", "/v1/agent/doctor", handler(func(r *request) (any, error) { return s.o.Doctor.Examine(r.Context()) }), "", token.Read},
+		{"GET", "/v1/agent/profiles", show(s.o.Doctor.Profiles), "", token.Read},
 		{"GET", "/v1/agent/metrics", handler(s.agentMetrics), "format", token.Status},
 
 		{"GET", "/v1/health/agent", handler(s.healthAgent), "serving", token.Status},

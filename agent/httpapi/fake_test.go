@@ -479,6 +479,7 @@ func newHarness(t testing.TB) *harness {
 		Metrics:   h.metrics,
 		Tokens:    fakeRing{h.cluster},
 		Secrets:   fakeSecrets{h.cluster},
+		Doctor:    fakeDoctor{},
 		Snapshots: fakeSettings{h.cluster},
 		Loops:     loops,
 
@@ -598,3 +599,11 @@ func waitFor(t *testing.T, what string, holds func() bool) {
 }
 
 func (f fakeProcess) Warnings() []string { return nil }
+
+type fakeDoctor struct{}
+
+func (fakeDoctor) Examine(context.Context) (api.Diagnosis, error) {
+	return api.Diagnosis{Node: "m1", Findings: []api.Finding{}}, nil
+}
+
+func (fakeDoctor) Profiles() map[string][]byte { return map[string][]byte{"heap": {1}} }

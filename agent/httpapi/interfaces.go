@@ -236,3 +236,10 @@ type Logs interface {
 	RegisterSink(hclog.SinkAdapter)
 	DeregisterSink(hclog.SinkAdapter)
 }
+
+// Doctor examines the agent and its cluster on request.
+type Doctor interface {
+	Examine(ctx context.Context) (api.Diagnosis, error)
+	// Profiles returns profiles of the process by name.
+	Profiles() map[string][]byte
+}

@@ -47,6 +47,7 @@ type Options struct {
 	Secrets  Secrets
 
 	Snapshots Snapshots
+	Doctor    Doctor
 
 	Keyring   *secret.Keyring // signs and verifies tokens
 	Anonymous token.Role      // of requests without a token; Operator: the agent is insecure

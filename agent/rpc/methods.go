@@ -36,4 +36,5 @@ const (
 	StopPhase     // how far the callee is with its stop
 	ReadFile      // a part of a route's file at the callee
 	VirtualIP     // whether caller and callee hold one
+	ProbeAll      // what the callee finds when it probes all other members
 )

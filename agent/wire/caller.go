@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
 )
 
 // caller is the one connection by which calls go to an address.
@@ -58,6 +60,16 @@ func (t *Transport) Call(ctx context.Context, addr string, method byte, body []b
 		}
 		return got, nil
 	}
+}
+
+// Greet opens and closes a connection to a member. Unlike a call it notices a firewall that lets
+// only established connections pass.
+func (t *Transport) Greet(ctx context.Context, addr string, id member.ID) (Hello, error) {
+	conn, hello, err := t.dial(ctx, addr, Call, want{id: id})
+	if err == nil {
+		conn.Close()
+	}
+	return hello, err
 }
 
 func (t *Transport) caller(addr string) (*caller, error) {

@@ -64,6 +64,7 @@ func TestNetwork_portBlockedFromTheStart(t *testing.T) {
 	}
 	startOn(t, hosts, "aaa")
 	allName(t, hosts, 1, "web2 cannot reach web1 at 10.0.0.11:8702 (TCP)")
+	says(t, on(hosts[1], "doctor"), 1, "tcp           web2 cannot reach web1 at 10.0.0.11:8702 (TCP)")
 	for _, h := range hosts {
 		must(t, h.IP("rule delete"+dropTCP))
 	}
@@ -78,6 +79,7 @@ func TestNetwork_portBlockedLater(t *testing.T) {
 	says(t, on(hosts[2], "health"), 0, "may be restarted")
 	must(t, hosts[2].IP("rule add"+dropTCP))
 	allName(t, hosts, 1, "web1 cannot reach web3 at 10.0.0.13:8702 (TCP)")
+	says(t, on(hosts[2], "doctor"), 1, "tcp           web1 cannot reach web3 at 10.0.0.13:8702 (TCP)")
 }
 
 func TestNetwork_udpBlocked(t *testing.T) {
@@ -87,6 +89,7 @@ func TestNetwork_udpBlocked(t *testing.T) {
 	must(t, hosts[2].IP("rule add"+dropUDP))
 	startOn(t, hosts, "aaa")
 	allName(t, hosts[:2], 0, "web1 cannot reach web3 at 10.0.0.13:8701 (UDP)")
+	says(t, on(hosts[0], "doctor"), 1, "udp           web2 cannot reach web3 at 10.0.0.13:8701 (UDP)")
 }
 
 func TestNetwork_wrongSecret(t *testing.T) {
@@ -94,5 +97,7 @@ func TestNetwork_wrongSecret(t *testing.T) {
 	hosts := threeHosts(t)
 	startOn(t, hosts, "aab")
 	allName(t, hosts[:1], 1, "web1 rejects the agent at 10.0.0.13: it has another secret")
+	says(t, on(hosts[0], "doctor"), 1, "10.0.0.13: it has another secret")
 	allName(t, hosts[2:], 1, "web3 cannot join the agent at 10.0.0.11:8701: it has another secret")
+	says(t, on(hosts[2], "doctor"), 1, "web3 and the agent to join at 10.0.0.11:8701 have different secrets")
 }

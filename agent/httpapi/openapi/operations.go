@@ -59,6 +59,8 @@ var operations = map[string]description{
 	"PUT /v1/agent/check/warn/:id":                  {does: "Report a warning of an application"},
 	"PUT /v1/agent/check/fail/:id":                  {does: "Report that an application is not healthy"},
 	"GET /v1/agent/monitor":                         {does: "Stream the log", text: "text/plain"},
+	"GET /v1/agent/doctor":                          {does: "Probe all pairs of members, and check this machine", response: api.Diagnosis{}},
+	"GET /v1/agent/profiles":                        {does: "Return the goroutine and heap profiles, in base64", response: map[string]string{}},
 	"GET /v1/agent/metrics":                         {does: "Show the metrics, as JSON or for Prometheus", response: map[string]any{}},
 	"GET /v1/health/agent":                          {does: "Say whether the next agent may be restarted, or whether this one serves", response: api.AgentHealth{}},
 	"GET /v1/status/leader":                         {does: "Show the leader's address", response: ""},

@@ -10,6 +10,9 @@ import (
 // limit.
 const most = 1 << 20
 
+// Limit returns how many descriptors this process may have; 0 if the system has no limit.
+func Limit() int { return limit() }
+
 // Clients returns how many connections the proxy accepts from clients; 0 if the system has
 // no limit.
 func Clients() int { return limit() * 3 / 8 }

@@ -1,0 +1,163 @@
+package doctor
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"runtime/pprof"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/rondel-project/rondel/agent/certs"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/status/verdict"
+	"github.com/rondel-project/rondel/agent/wire"
+	"github.com/rondel-project/rondel/api"
+)
+
+const (
+	askTime = 30 * time.Second // for another member's probes
+	// atOnce limits the probes of one member, and the members that probe.
+	atOnce = 32
+)
+
+// Options are the parts of a running agent.
+type Options struct {
+	Config       func() *config.Runtime
+	Gossip       *gossip.Gossip
+	Transport    *wire.Transport
+	Verdict      func() verdict.Verdict
+	Instances    func() []api.Service
+	Certificates func() []certs.Status // those that the proxy shows
+}
+
+// Doctor examines a running agent and its cluster.
+type Doctor struct {
+	Options
+	running chan struct{} // one examination at a time
+}
+
+// New returns a doctor, which also probes for those of other members.
+func New(o Options) *Doctor {
+	d := &Doctor{Options: o, running: make(chan struct{}, 1)}
+	rpc.Handle(o.Transport, rpc.ProbeAll, func(ctx context.Context, _ wire.Hello, _ rpc.None) (findings, error) {
+		found, _ := d.probeAll(ctx)
+		return found, nil
+	})
+	return d
+}
+
+// Examine implements httpapi.Doctor.
+func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
+	select {
+	case d.running <- struct{}{}:
+		defer func() { <-d.running }()
+	case <-ctx.Done():
+		return api.Diagnosis{}, ctx.Err()
+	}
+	cfg := d.Config()
+	f, reached := d.probeAll(ctx)
+	probers := append(d.askOthers(ctx, reached, &f), cfg.Node.Name)
+	f.versions(d.Gossip.Members())
+	f.health(d.Verdict(), probers)
+	if missing := cfg.Join.BootstrapExpect - len(d.Gossip.Members()); missing > 0 && d.Gossip.Self().Cluster == [16]byte{} {
+		f.fail("cluster", fmt.Sprintf("bootstrap_expect needs %d more", missing), "start the missing agents with this one in retry_join; if they run, use `rondel doctor` there")
+	}
+	if n := len(reached) + 1; n > 1 {
+		f.pass("tcp", "%d members reach each other at both ports", n)
+		f.pass("udp", "%d members exchange gossip packets", n)
+		f.pass("secret", "%d members accept each other", n)
+		f.pass("clock", "%d clocks agree within %s", n, clockTolerance)
+	}
+	f.descriptors(openDescriptors())
+	f.disk(cfg.Node.DataDir)
+	f.certificates(cfg, d.Certificates(), time.Now())
+	f.instances(d.Instances())
+	return f.diagnosis(cfg.Node.Name), ctx.Err()
+}
+
+// askOthers has members probe all others, and returns the names of those that did.
+func (d *Doctor) askOthers(ctx context.Context, members []gossip.Member, f *findings) (names []string) {
+	for _, r := range parallel(members, func(m gossip.Member) rpc.Reply[findings] {
+		ctx, cancel := context.WithTimeout(ctx, askTime)
+		defer cancel()
+		found, err := rpc.Ask[findings](ctx, d.Transport, m.RPC().String(), rpc.ProbeAll, rpc.None{})
+		return rpc.Reply[findings]{Member: m.Name, Value: found, Err: err}
+	}) {
+		switch coded := (*wire.CodedError)(nil); {
+		case r.Err == nil:
+			*f, names = append(*f, r.Value...), append(names, r.Member)
+		case errors.As(r.Err, &coded) && coded.Code == wire.CodeUnknownMethod:
+			f.warn("version", r.Member+" is too old to probe the others, so only connections to it were checked", "upgrade it")
+		default:
+			f.warn("tcp", fmt.Sprintf("%s has not reported its probes: %v", r.Member, r.Err), "run `rondel doctor` there")
+		}
+	}
+	return names
+}
+
+// parallel returns the results of do in the order of the items.
+func parallel[T, R any](items []T, do func(T) R) []R {
+	results := make([]R, len(items))
+	var group errgroup.Group
+	group.SetLimit(atOnce)
+	for i, item := range items {
+		group.Go(func() error {
+			results[i] = do(item)
+			return nil
+		})
+	}
+	_ = group.Wait() // its functions return no error
+	return results
+}
+
+func (f *findings) versions(members []gossip.Member) {
+	names := map[string][]string{}
+	for _, m := range members {
+		if m.IsPresent() {
+			version := fmt.Sprintf("%s (protocol %d)", m.Version, m.Protocols.Newest())
+			names[version] = append(names[version], m.Name)
+		}
+	}
+	var groups []string
+	for _, version := range slices.Sorted(maps.Keys(names)) {
+		groups = append(groups, version+" on "+verdict.List(names[version]))
+	}
+	if len(groups) > 1 {
+		f.warn("version", "versions differ: "+strings.Join(groups, "; "), "finish the upgrade, one agent at a time")
+	}
+	f.pass("version", "%s", strings.Join(groups, ""))
+}
+
+// health adds the verdict. Of its broken links it keeps those from members that have not just probed.
+func (f *findings) health(v verdict.Verdict, probers []string) {
+	for _, one := range v {
+		from, _, _ := strings.Cut(one.Text, " cannot ")
+		switch {
+		case one.Check == verdict.Network && slices.Contains(probers, from):
+		case one.Tolerable, one.Check == verdict.Majority: // a small cluster has no voter to spare
+			f.warn("cluster", one.Text, one.Advice)
+		default:
+			f.fail("cluster", one.Text, one.Advice)
+		}
+	}
+	f.pass("cluster", "it has a leader, and sessions have their copies")
+}
+
+// Profiles implements httpapi.Doctor. They have stacks and counts, and no contents of memory.
+func (*Doctor) Profiles() map[string][]byte {
+	out := map[string][]byte{}
+	for _, name := range []string{"goroutine", "heap"} {
+		var b bytes.Buffer
+		_ = pprof.Lookup(name).WriteTo(&b, 0) // a buffer has no errors
+		out[name] = b.Bytes()
+	}
+	return out
+}

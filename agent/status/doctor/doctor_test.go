@@ -1,0 +1,64 @@
+package doctor
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/certs"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/api"
+)
+
+func TestFindings_oneForEachCause(t *testing.T) {
+	web1 := gossip.Member{Name: "web1", Addr: netip.MustParseAddr("10.0.0.11"), GossipPort: 8701, Status: member.Alive, Meta: member.Meta{RPCPort: 8702, Version: "1"}}
+	web2 := web1
+	web2.Name, web2.Version = "web2", "2"
+	probed := func(l link) func(*findings) {
+		return func(f *findings) {
+			l.to = web1
+			f.link("web2", l)
+			f.pass("clock", "fine")
+		}
+	}
+	now := time.Date(2030, 1, 10, 0, 0, 0, 0, time.UTC)
+	shows := func(days int, hosts ...string) func(*findings) {
+		cfg := &config.Runtime{Proxy: config.Proxy{ACME: config.ACME{Hosts: hosts}}}
+		return func(f *findings) {
+			f.certificates(cfg, []certs.Status{{Source: "a.pem", Expires: now.AddDate(0, 0, days)}}, now)
+		}
+	}
+	const refused = syscall.ECONNREFUSED
+	for want, examine := range map[string]func(*findings){
+		"critical clock: the clock of web1 is 1m0s behind that of web2": probed(link{ahead: -time.Minute}),
+		"warning clock: the clock of web1 is 2s ahead":                  probed(link{ahead: 2 * time.Second}),
+		"passing clock": probed(link{ahead: -2 * time.Second, accuracy: 2 * time.Second}),
+		"critical tcp: web2 cannot reach web1 at 10.0.0.11:8702 (TCP), nor": probed(link{gossip: refused, udp: refused, rpc: refused}),
+		"critical tcp: web2 cannot reach web1 at 10.0.0.11:8701 (TCP)":      probed(link{gossip: refused}),
+		"critical secret":  probed(link{gossip: gossip.ErrKeysDiffer, udp: refused, rpc: refused}),
+		"critical version": probed(link{gossip: gossip.ErrVersion, udp: refused}),
+		"warning version: versions differ: 1 (protocol 2) on web1; 2": func(f *findings) { f.versions([]gossip.Member{web1, web2}) },
+		"warning descriptors":  func(f *findings) { f.descriptors(20, 1024) },
+		"critical descriptors": func(f *findings) { f.descriptors(50000, 65536) },
+		"critical disk":        func(f *findings) { f.disk(t.TempDir() + "/gone") },
+		"critical certificates: the certificate from a.pem expired on 2030-01-09": shows(-1),
+		"warning certificates":          shows(3),
+		"passing certificates":          shows(60),
+		"critical certificates: a.test": shows(60, "a.test"),
+		"critical instances: shop is not healthy: status 500": func(f *findings) {
+			f.instances([]api.Service{{ID: "shop", Checks: []api.CheckStatus{{Status: "critical", Output: "status 500"}}}})
+		},
+	} {
+		var f findings
+		examine(&f)
+		got := fmt.Sprintf("%s %s: %s", f[0].Status, f[0].Check, f[0].Text)
+		if !strings.HasPrefix(got, want) || (f[0].Advice == "") != (f[0].Status == "passing") || len(f) > 1 && f[1].Status != "passing" {
+			t.Errorf("got %+v, want only %q, with advice", f, want)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package doctor
+
+import (
+	"crypto/x509"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/rondel-project/rondel/agent/certs"
+	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/descriptors"
+	"github.com/rondel-project/rondel/agent/internal/diskroom"
+	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/api/pemfile"
+)
+
+const (
+	fewDescriptors = 8192
+	littleDisk     = 256 << 20 // bytes
+	expiresSoon    = 14 * 24 * time.Hour
+)
+
+// openDescriptors returns how many file descriptors this process has, and may have.
+func openDescriptors() (open, limit int) {
+	all, _ := os.ReadDir("/dev/fd") // without it, the limit alone is checked
+	return len(all), descriptors.Limit()
+}
+
+func (f *findings) descriptors(open, limit int) {
+	const advice = "raise the limit to 65536 or more (LimitNOFILE, ulimit -n), and restart the agent"
+	use := fmt.Sprintf("%d of %d file descriptors are in use", open, limit)
+	switch {
+	case limit == 0:
+	case open >= limit*3/4:
+		f.fail("descriptors", use+", so the proxy opens no connections", advice)
+	case open >= limit/2, limit < fewDescriptors:
+		f.warn("descriptors", use+", which leaves room for few clients", advice)
+	default:
+		f.pass("descriptors", "%s", use)
+	}
+}
+
+func (f *findings) disk(dir string) {
+	if dir == "" {
+		return
+	}
+	var fs unix.Statfs_t
+	if err := unix.Access(dir, unix.W_OK); err != nil {
+		f.fail("disk", fmt.Sprintf("user %d cannot write to %s: %v", os.Getuid(), dir, err), "data_dir must belong to the agent's user, on a file system that is mounted read-write")
+	} else if err := diskroom.Check(dir); err != nil {
+		f.fail("disk", fmt.Sprintf("%s accepts no writes: %v", dir, err), "free space or inodes on its file system")
+	} else if unix.Statfs(dir, &fs) == nil && fs.Blocks > 0 {
+		free := float64(fs.Bavail) * float64(fs.Bsize)
+		if free < littleDisk {
+			f.warn("disk", fmt.Sprintf("%s has only %.0f MiB free", dir, free/(1<<20)), "free space on its file system")
+		}
+		f.pass("disk", "%s is writable, with %.1f GiB free", dir, free/(1<<30))
+	}
+}
+
+// certificates checks the files that the configuration names, and what the proxy shows: nil without an agent.
+func (f *findings) certificates(cfg *config.Runtime, shown []certs.Status, now time.Time) {
+	var ends []time.Time
+	valid := func(what string, from, until time.Time) {
+		switch ends = append(ends, until); {
+		case now.After(until):
+			f.fail("certificates", what+" expired on "+until.UTC().Format(time.DateOnly), "renew it")
+		case now.Before(from):
+			f.fail("certificates", what+" is not valid before "+from.UTC().Format(time.RFC3339), "check this machine's clock")
+		case until.Sub(now) < expiresSoon:
+			f.warn("certificates", what+" expires on "+until.UTC().Format(time.DateOnly), "renew it")
+		}
+	}
+	pairs := []config.Certificate{{CertFile: cfg.API.CertFile, KeyFile: cfg.API.KeyFile}, {CertFile: cfg.PKI.CertFile, KeyFile: cfg.PKI.KeyFile}}
+	if cfg.Proxy.HTTPS.IsValid() {
+		pairs = append(pairs, cfg.Proxy.Pairs()...)
+	}
+	for _, p := range slices.DeleteFunc(pairs, func(p config.Certificate) bool { return p.CertFile == "" }) {
+		pair, err := pemfile.KeyPair(p.CertFile, p.KeyFile)
+		if err != nil {
+			f.fail("certificates", err.Error(), "repair the files: the agent cannot start with them")
+			continue
+		}
+		valid("the certificate from "+p.CertFile, pair.Leaf.NotBefore, pair.Leaf.NotAfter)
+		for _, der := range pair.Certificate[1:] {
+			if c, err := x509.ParseCertificate(der); err == nil {
+				valid(fmt.Sprintf("the CA certificate %q in %s", c.Subject.CommonName, p.CertFile), c.NotBefore, c.NotAfter)
+			}
+		}
+	}
+	for _, c := range shown {
+		valid("the certificate from "+c.Source, time.Time{}, c.Expires)
+	}
+	for _, host := range cfg.Proxy.ACME.Hosts {
+		if shown != nil && !slices.ContainsFunc(shown, func(c certs.Status) bool { return slices.Contains(c.Names, host) }) {
+			f.fail("certificates", host+" has no certificate yet", "its DNS name must lead to the proxy's port 80 or 443; the leader's log has the CA's response")
+		}
+	}
+	if len(ends) > 0 {
+		f.pass("certificates", "all are valid until %s or longer", slices.MinFunc(ends, time.Time.Compare).UTC().Format(time.DateOnly))
+	}
+	f.pass("certificates", "none are configured")
+}
+
+const startApplication = "start the application, or correct the port and the checks of its service"
+
+func (f *findings) instances(all []api.Service) {
+	for _, s := range all {
+		switch {
+		case s.Maintenance:
+			f.warn("instances", s.ID+" is in maintenance", "to end that, run `rondel services maint -disable -id="+s.ID+"`")
+			continue
+		case s.Drain:
+			f.warn("instances", s.ID+" is drained", "to end that, run `rondel services drain -disable -id="+s.ID+"`")
+		}
+		for _, c := range s.Checks {
+			if status := check.Status(c.Status); status != check.Passing {
+				f.add(status, "instances", s.ID+" is not healthy: "+c.Output, startApplication)
+			}
+		}
+	}
+	if len(all) == 0 {
+		f.pass("instances", "this machine has none")
+	}
+	f.pass("instances", "%d of %[1]d on this machine pass their checks", len(all))
+}

@@ -105,7 +105,7 @@ func TestDeploy_gunicornUnderLoad(t *testing.T) {
 		u := &countingUser{proxy: c[i%len(c)].Place.Proxy()}
 		u.Jar, _ = cookiejar.New(nil)
 		users.Go(func() {
-			for ; !stopped.Load(); time.Sleep(5 * time.Millisecond) {
+			for ; !stopped.Load(); <-time.After(5 * time.Millisecond) {
 				if version, err := u.post("/"); err != nil {
 					t.Errorf("version %q: %v", version, err)
 					return

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -136,4 +137,17 @@ func TestBuffer_streamsAndShowsABrokenResponse(t *testing.T) {
 	if got, err := io.ReadAll(resp.Body); err == nil || string(got) != "firstlast" {
 		t.Errorf("%q, %v", got, err)
 	}
+}
+
+// A deployment does not wait for a request that is still being buffered, so that must go to the new version.
+func TestBuffer_instanceMovesDuringAnUpload(t *testing.T) {
+	t.Parallel()
+	r := startBuffering(t, setup{}, 1<<20, 1<<30, echo("old"))
+	slow, br := r.send(t, "POST / HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 3\r\n\r\n")
+	wantBufferedResponse(t, br, 100, "")
+	moved := slices.Clone(r.input)
+	moved[0].Addr = startApp(t, "new", returnsSizedBody).addr()
+	r.SetInstances(moved)
+	_, _ = io.WriteString(slow, "new")
+	wantBufferedResponse(t, br, 200, "new")
 }

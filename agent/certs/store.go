@@ -152,7 +152,7 @@ func (s *Store) refreshLocked(l *loadedPair) (changed bool) {
 
 func (s *Store) warnLocked(e *entry, warned *time.Time, now time.Time) {
 	left := e.cert.Leaf.NotAfter.Sub(now)
-	if left > min(warnAhead, e.life()/4) || now.Sub(*warned) < warnEvery {
+	if left > WarnAhead(e.life()) || now.Sub(*warned) < warnEvery {
 		return
 	}
 	*warned = now
@@ -164,6 +164,9 @@ func (s *Store) warnLocked(e *entry, warned *time.Time, now time.Time) {
 }
 
 func (e *entry) life() time.Duration { return e.cert.Leaf.NotAfter.Sub(e.cert.Leaf.NotBefore) }
+
+// WarnAhead returns how long before its end a certificate with that lifetime expires soon.
+func WarnAhead(life time.Duration) time.Duration { return min(warnAhead, life/4) }
 
 // Status describes one certificate.
 type Status struct {

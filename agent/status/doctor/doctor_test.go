@@ -30,7 +30,7 @@ func TestFindings_oneForEachCause(t *testing.T) {
 	shows := func(days int, hosts ...string) func(*findings) {
 		cfg := &config.Runtime{Proxy: config.Proxy{ACME: config.ACME{Hosts: hosts}}}
 		return func(f *findings) {
-			f.certificates(cfg, []certs.Status{{Source: "a.pem", Expires: now.AddDate(0, 0, days)}}, now)
+			f.certificates(cfg, []certs.Status{{Source: "a.pem", Life: 90 * 24 * time.Hour, Expires: now.AddDate(0, 0, days)}}, now)
 		}
 	}
 	const refused = syscall.ECONNREFUSED

@@ -21,7 +21,6 @@ import (
 const (
 	fewDescriptors = 8192
 	littleDisk     = 256 << 20 // bytes
-	expiresSoon    = 14 * 24 * time.Hour
 )
 
 // openDescriptors returns how many file descriptors this process has, and may have.
@@ -71,7 +70,7 @@ func (f *findings) certificates(cfg *config.Runtime, shown []certs.Status, now t
 			f.fail("certificates", what+" expired on "+until.UTC().Format(time.DateOnly), "renew it")
 		case now.Before(from):
 			f.fail("certificates", what+" is not valid before "+from.UTC().Format(time.RFC3339), "check this machine's clock")
-		case until.Sub(now) < expiresSoon:
+		case until.Sub(now) < certs.WarnAhead(until.Sub(from)):
 			f.warn("certificates", what+" expires on "+until.UTC().Format(time.DateOnly), "renew it")
 		}
 	}
@@ -93,7 +92,7 @@ func (f *findings) certificates(cfg *config.Runtime, shown []certs.Status, now t
 		}
 	}
 	for _, c := range shown {
-		valid("the certificate from "+c.Source, time.Time{}, c.Expires)
+		valid("the certificate from "+c.Source, c.Expires.Add(-c.Life), c.Expires)
 	}
 	for _, host := range cfg.Proxy.ACME.Hosts {
 		if shown != nil && !slices.ContainsFunc(shown, func(c certs.Status) bool { return slices.Contains(c.Names, host) }) {

@@ -89,7 +89,7 @@ func TestCluster_changesCallTheAgent(t *testing.T) {
 		{"/v1/agent/check/fail/service:a", "", "check service:a critical "},
 		{
 			"/v1/agent/service/register", `{"ID":"s1","Name":"shop","Address":"10.0.0.1","Port":80,"Weight":5,"Backup":true,"Protocol":"h2","SendProxy":"v1","MaxConnections":9,"SlowStart":"10s","Tags":["a"],"Checks":[{"HTTP":"/h","Interval":"2s","Timeout":"1s","Method":"HEAD","Host":"h.example","Scheme":"https","Healthy":"200","Warning":"503","Contains":"ok","BodyLimit":9,"Rise":2,"Fall":3},{"ID":"mine","TTL":"10s"}]}`,
-			"register {ID:s1 Name:shop Address:10.0.0.1 Port:80 Weight:<nil> Backup:true Protocol:h2 SendProxy:v1 MaxConnections:9 SlowStart:10s Tags:[a] Checks:[{ID: HTTP:/h TCP: TTL:0s Interval:2s Timeout:1s Method:HEAD Host:h.example Scheme:https Healthy:200 Warning:503 Contains:ok BodyLimit:9 Rise:2 Fall:3} {ID:mine HTTP: TCP: TTL:10s Interval:0s Timeout:0s Method: Host: Scheme: Healthy: Warning: Contains: BodyLimit:0 Rise:0 Fall:0}]} weight 5",
+			"register {ID:s1 Name:shop Address:10.0.0.1 Port:80 Weight:<nil> Backup:true Protocol:h2 SendProxy:v1 MaxConnections:9 SlowStart:10s Tags:[a] Checks:[{ID: HTTP:/h TCP: TTL:0s Interval:2s Timeout:1s Method:HEAD Host:h.example Scheme:https Healthy:200 Warning:503 Contains:ok BodyLimit:9 Rise:2 Fall:3} {ID:mine HTTP: TCP: TTL:10s Interval:0s Timeout:0s Method: Host: Scheme: Healthy: Warning: Contains: BodyLimit:0 Rise:0 Fall:0}] Socket:} weight 5",
 		},
 	} {
 		h.want(h.do("PUT", c.target, c.body), 200)

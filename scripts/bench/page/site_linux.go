@@ -19,7 +19,7 @@ import (
 
 const redisPort = "127.0.0.1:8703"
 
-// rondelConfig is the file of first-cluster.md, plus TLS.
+// rondelConfig has the default options, plus TLS.
 const rondelConfig = `node_name        = "web%d"
 advertise        = %q
 data_dir         = %q

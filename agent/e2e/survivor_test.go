@@ -183,3 +183,21 @@ func TestRestart_ofOneAndWithAFullDisk(t *testing.T) {
 	n.awaitSessions(t)
 	n.wantKeys(t, `[<nil>]`, "a")
 }
+
+func TestServing_withoutALeaseNoUserIsTaken(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, withShop(t, func(http.ResponseWriter, *http.Request) {}), withConfig(t, "session {\n  on_partition = \"refuse\"\n}\n"))
+	c[0].awaitVisit(t)
+	c[1:].killAll(t)
+	until(t, later, "visitors are turned away, and health names the command", func(ctx context.Context) error {
+		if err := c[0].visit(ctx, "/"); err == nil || !strings.HasPrefix(err.Error(), "503") {
+			return errors.Join(errors.New("no 503"), err)
+		}
+		if out, errs, code := rondel(t, "health", "-serving", "-http-addr="+c[0].url()); code == 0 || !strings.Contains(out+errs, "raft recover") {
+			return errors.New(out + errs)
+		}
+		return nil
+	})
+	c[1].start(t)
+	c[0].awaitVisit(t)
+}

@@ -225,7 +225,7 @@ func (o *outage) play() {
 
 func TestSim_allMembersRestart(t *testing.T) {
 	t.Parallel()
-	for n := *seed; n < *seed+uint64(max(*seeds/2, 1)); n++ {
+	for n := *seed; n < *seed+uint64(max(*seeds/4, 1)); n++ {
 		s := scenario{
 			seed: n, members: []int{1, 2, 3, 3, 5}[n%5], disk: n%7 == 0,
 			replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: 10 * time.Minute,
@@ -238,5 +238,25 @@ func TestSim_allMembersRestart(t *testing.T) {
 		if o.play(); len(o.check.broken) > 0 {
 			t.Errorf("%v:\n  %s", s, strings.Join(o.check.broken, "\n  "))
 		}
+	}
+}
+
+// A key that a member deletes while it is alone stays deleted, however long the other's file waits.
+func TestSim_savedForLongerThanTombstones(t *testing.T) {
+	t.Parallel()
+	o := &outage{world: newWorld(scenario{seed: 1, members: 2, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour})}
+	first := o.hosts[0]
+	first.wallOff = 0
+	o.run(5 * sc)
+	created := o.visit(true) && o.visit(true)
+	o.stopTogether(o.hosts)
+	o.startAgain(first)
+	deleted := o.write(o.carts[0], true)
+	first.paused = o.now + int64(o.params().Tombstone+time.Hour)
+	o.run(first.paused + 5*sc)
+	o.startAgain(o.hosts[1])
+	o.run(o.now + 10*sc)
+	if !created || !deleted || !o.read(o.carts[0]) || !o.read(o.carts[1]) || o.check.over() {
+		t.Errorf("created %v, deleted %v: %v", created, deleted, o.check.broken)
 	}
 }

@@ -51,7 +51,8 @@ func (m *Manager) keepCurrent(ctx context.Context, name string) {
 	h.client = &acme.Client{Directory: m.opt.Directory, UserAgent: "rondel", HTTPClient: &http.Client{Timeout: requestTimeout, Transport: &h.throttle}}
 	for ctx.Err() == nil {
 		pause := h.advance(ctx)
-		if h.order == nil || time.Since(h.order.began) > maxOrdering {
+		// While the order runs, or the CA has asked for a pause, the other agents wait too.
+		if running := h.order != nil && time.Since(h.order.began) < maxOrdering; !running && !time.Now().Before(h.throttle.until) {
 			m.responses.remove(challengeID{ordering, name})
 		}
 		select {

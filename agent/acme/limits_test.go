@@ -30,8 +30,9 @@ import (
 // mockCA is a CA in simulated time that needs no challenges. It does what Pebble cannot.
 type mockCA struct {
 	backdate, life, processing time.Duration
-	limited                    string // a host that gets 429 for a day at a time
-	revoked                    int    // the first certificates, for which it advises a renewal
+	missing                    time.Duration // for which a new certificate gets 404
+	limited                    string        // a host that gets 429 for a day at a time
+	revoked                    int           // the first certificates, for which it advises a renewal
 
 	t      *testing.T
 	mu     sync.Mutex
@@ -88,6 +89,11 @@ func (ca *mockCA) RoundTrip(r *http.Request) (*http.Response, error) {
 		w.Header().Set("Retry-After", "10")
 		out = o.Order
 	case "cert":
+		if time.Since(ca.orders[n].ready) < ca.missing {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			break
+		}
 		w.Header().Set("Content-Type", "application/pem-certificate-chain")
 		err := pem.Encode(w, &pem.Block{Type: "CERTIFICATE", Bytes: ca.orders[n].cert})
 		return w.Result(), err
@@ -166,6 +172,7 @@ func TestManager_staysWithinLimits(t *testing.T) {
 		"backdated, renewed":    {&mockCA{backdate: time.Hour, life: 20 * time.Minute}, 19 * time.Minute, 2},
 		"wrong clock":           {&mockCA{backdate: 20 * week, life: -week}, week, 3},
 		"slow CA":               {&mockCA{life: week, processing: 200 * time.Second}, 4 * time.Minute, 1},
+		"late download":         {&mockCA{life: week, missing: 5 * time.Minute}, time.Hour, 1},
 		"revoked":               {&mockCA{life: week, revoked: 1}, 2 * time.Hour, 2},
 		"always to be replaced": {&mockCA{life: 12 * week, revoked: 100}, week, 5},
 	} {

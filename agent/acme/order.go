@@ -43,7 +43,8 @@ func (h *host) obtain(ctx context.Context, old *bundle) (*bundle, error) {
 		}
 	}
 	b, err := h.finish(ctx, account, h.order)
-	if isRejected(err) || h.order.Status == acme.StatusInvalid {
+	issued := h.order.Status == acme.StatusProcessing || h.order.Status == acme.StatusValid
+	if isRejected(err) && !issued || h.order.Status == acme.StatusInvalid {
 		h.order = nil
 	}
 	return b, err

@@ -326,6 +326,9 @@ func tooLarge(next *Record, limit int) *Response {
 // pruneRemovedAttrs drops removed attributes after Env.KeepRemovedFor: all copies know of
 // the removal. It reports whether there were any.
 func (r *Record) pruneRemovedAttrs(env Env) bool {
+	if r.ID.IsKey() && r.Attrs.Len() > 2*maxRemovedAttrs {
+		return false // not worth replicating the whole key
+	}
 	before := r.Attrs
 	r.Attrs = before.forget(Stamp{HLC: uint64(max(0, env.Wall-env.KeepRemovedFor.Milliseconds())) << 16})
 	return r.Attrs != before
@@ -339,6 +342,10 @@ const maxRemovedAttrs = 128
 func (r *Record) limitRemovedAttrs() bool {
 	if len(r.Attrs.removed()) <= maxRemovedAttrs {
 		return false
+	}
+	if r.ID.IsKey() { // it is merged as a whole, and one command may have removed thousands
+		r.Attrs = r.Attrs.with(r.Attrs.removed(), false)
+		return true
 	}
 	var stamps []Stamp
 	for _, a := range r.Attrs.removed() {

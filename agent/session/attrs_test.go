@@ -80,7 +80,8 @@ func TestLargeSet_writesCostWhatTheyTouch(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for i := range writes {
-		env.Stamp.HLC++
+		env.Wall += (5 * time.Minute).Milliseconds()
+		env.Stamp.HLC = uint64(env.Wall) << 16
 		name := all[i*37].Name
 		c, _ := Apply(owner, &Request{Kind: Run, ID: owner.ID, Commands: [][][]byte{{[]byte("SADD"), []byte(name + "x")}, {[]byte("SREM"), []byte(name)}}}, env)
 		var err error

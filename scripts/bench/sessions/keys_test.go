@@ -77,8 +77,20 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 		}
 		add("latency of `SCAN … COUNT 100`, %s keys, µs", n, float64(time.Since(began).Microseconds())/pages)
 	}
-	for _, n := range []int{1000, 50_000} {
-		add("CPU time of `SADD`, up to %s members, µs", n, pipeline(0, 50_000, "SADD", func(i int) []any { return []any{fmt.Sprint(n, ":", i/n), fmt.Sprint("m", i)} }))
+	for _, n := range []int{500, 50_000} {
+		const sets = 10
+		// sadd adds some members to each set in turn.
+		sadd := func(members int) func(int) []any {
+			return func(i int) []any {
+				args := []any{fmt.Sprint(n, ":", i%sets)}
+				for m := range members {
+					args = append(args, fmt.Sprint(m, ":", i))
+				}
+				return args
+			}
+		}
+		pipeline(0, 100*sets, "SADD", sadd(n/100))
+		add("CPU time of `SADD`, from %s members on, µs", n, pipeline(100*sets, 2100*sets, "SADD", sadd(1)))
 	}
 	return rows
 }

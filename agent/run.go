@@ -91,13 +91,14 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	if a.Sessions.SavesOnStop() {
 		a.Sessions.AnnounceSave()
 	}
-	a.virtualIPs.HandOver(ctx)
+	a.virtualIPs.Retire()
 	// Other agents send nothing more to the instances here, which are about to lose their
 	// agent. Then requests end, then other members take over the slots. The API stays to the
 	// last, since applications still work on those requests.
 	a.Services.Withdraw()
 	a.Frontend.Drain(ctx)
 	if a.Lifecycle.State() < lifecycle.Stopping { // a Leave, which has handed everything over
+		a.virtualIPs.HandOver(ctx)
 		front.stop()
 		a.Lifecycle.Reach(lifecycle.Closed)
 		if err := a.await(ctx, lifecycle.Stopping); err != nil {
@@ -107,6 +108,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	if !a.Lifecycle.HasLeft() {
 		a.Cluster.HandOver(ctx)
 		a.Frontend.AwaitLull(ctx)
+		a.virtualIPs.HandOver(ctx) // only now, since it breaks the connections to them
 		a.stopInStep(ctx, lifecycle.Drained, drainedWait)
 	}
 	return ctx.Err()

@@ -84,7 +84,7 @@ func (a *address) step(ctx context.Context) Message {
 	if serving || a.stopping {
 		a.served = now
 	}
-	if members <= a.reach || now.Sub(a.reachAt) > reachWindow {
+	if !a.held || members <= a.reach || now.Sub(a.reachAt) > reachWindow {
 		a.reach, a.reachAt = members, now
 	}
 	switch {
@@ -168,7 +168,7 @@ func (a *address) announce() {
 func (a *address) stop(ctx context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.stopping = true
+	a.stopping, a.reach, a.reachAt = true, -1, time.Now() // it yields to any other holder
 	if a.held {
 		a.offer(ctx)
 	}

@@ -44,7 +44,7 @@ type Message struct {
 	Holds   bool
 	// Offer asks the receiver to take the address over.
 	Offer bool
-	// Reach is the lowest number of other members that the sender has seen lately.
+	// Reach is the lowest number of other members that the sender has seen lately, as the holder.
 	Reach int
 }
 
@@ -78,7 +78,16 @@ func (m *Manager) Run(ctx context.Context) error {
 	return nil
 }
 
-// HandOver passes this member's addresses on, and keeps it from taking any. An address that no
+// Retire keeps a stopping member from taking addresses. Those that it has stay until HandOver.
+func (m *Manager) Retire() {
+	m.each(func(a *address) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.stopping = true
+	})
+}
+
+// HandOver retires this member, and passes its addresses on. An address that no
 // other member takes stays until Run returns.
 func (m *Manager) HandOver(ctx context.Context) {
 	m.each(func(a *address) { a.stop(ctx) })

@@ -152,6 +152,11 @@ func TestKilledHolderIsReplacedWithinThreeSeconds(t *testing.T) {
 func TestHandOver(t *testing.T) {
 	simulate(t, func(t *testing.T, n *network, holder *machine) {
 		for left := 2; left >= 0; left-- {
+			holder.Retire()
+			n.change(func() { holder.unserving = true })
+			if n.holderAfter(10*time.Second) != holder {
+				t.Fatal("the address has moved while requests could still be running")
+			}
 			holder.HandOver(t.Context())
 			var next *machine
 			n.change(func() { next = n.gateway })

@@ -11,6 +11,8 @@ import (
 
 	"github.com/mdlayher/arp"
 	"github.com/mdlayher/ndp"
+	"github.com/mdlayher/packet"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -35,8 +37,8 @@ func (a *Address) dial() (neighbours, error) {
 	}
 	ip := a.prefix.Addr()
 	if ip.Is4() {
-		c, err := arp.Dial(at)
-		return arpNeighbours{c, ip}, err
+		c, err := packet.Listen(at, packet.Datagram, unix.ETH_P_ARP, nil) // arp.Dial needs an IPv4 address there
+		return arpNeighbours{c, ip, at.HardwareAddr}, err
 	}
 	c, _, err := ndp.Listen(at, ndp.Unspecified)
 	return ndpNeighbours{c, ip, at.HardwareAddr}, err
@@ -74,8 +76,9 @@ func (a *Address) Probe() (err error) {
 
 // arpNeighbours sends the probes and announcements of RFC 5227.
 type arpNeighbours struct {
-	*arp.Client
-	ip netip.Addr
+	*packet.Conn
+	ip  netip.Addr
+	own net.HardwareAddr
 }
 
 func (n arpNeighbours) announce() error { return n.request(n.ip) }
@@ -83,20 +86,25 @@ func (n arpNeighbours) announce() error { return n.request(n.ip) }
 func (n arpNeighbours) ask() error { return n.request(netip.IPv4Unspecified()) }
 
 func (n arpNeighbours) request(from netip.Addr) error {
-	p, err := arp.NewPacket(arp.OperationRequest, n.HardwareAddr(), from, make(net.HardwareAddr, 6), n.ip)
+	p, err := arp.NewPacket(arp.OperationRequest, n.own, from, make(net.HardwareAddr, 6), n.ip)
 	if err != nil {
 		return err
 	}
-	return n.WriteTo(p, net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff})
+	b, err := p.MarshalBinary()
+	if err == nil {
+		_, err = n.WriteTo(b, &packet.Addr{HardwareAddr: net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}})
+	}
+	return err
 }
 
 func (n arpNeighbours) answer() (string, error) {
-	for {
-		p, _, err := n.Read()
+	for b := make([]byte, 128); ; {
+		size, _, err := n.ReadFrom(b)
 		if err != nil {
 			return "", err
 		}
-		if p.SenderIP == n.ip && !bytes.Equal(p.SenderHardwareAddr, n.HardwareAddr()) {
+		var p arp.Packet
+		if p.UnmarshalBinary(b[:size]) == nil && p.SenderIP == n.ip && !bytes.Equal(p.SenderHardwareAddr, n.own) {
 			return p.SenderHardwareAddr.String(), nil
 		}
 	}

@@ -33,10 +33,12 @@ func TestFailover_silentOwnerDelaysRequestsBriefly(t *testing.T) {
 						}
 					})
 				}
+				reads := 6 // later ones would depend on the random timeouts of the election
 				if !leads {
+					reads = 20
 					within(time.Second, "write", func() agenttest.Response { return c.Other(owner.Name).Put(id, attrs{"n": 2}) })
 				}
-				for i := range 20 {
+				for i := range reads {
 					for _, m := range c.Members() {
 						if m.Name != owner.Name {
 							within(500*time.Millisecond, fmt.Sprint("read ", i, " at ", m.Name), func() agenttest.Response { return m.Read(id) })

@@ -25,6 +25,7 @@ type detached struct {
 	// may still lack.
 	servers  [ring.Slots]member.Number
 	viaUntil int64
+	viaSince int64 // A server that has been silent since then has acknowledged nothing to this member.
 }
 
 const viaPeriod = 10 * time.Second
@@ -40,6 +41,7 @@ func (d *detached) tick() bool {
 	s.Count++
 	if d.viaUntil <= d.Now.Mono {
 		clear(d.servers[:])
+		d.viaSince = d.Now.Mono
 	}
 	return true
 }
@@ -103,7 +105,8 @@ func (d *detached) formerServer(h ring.Slot, owner member.Number) member.Number 
 			return 0
 		}
 	}
-	if v := d.servers[h]; d.Now.Mono < d.viaUntil && v != owner && v != d.Self.Num && d.Incarnation(v).Num != 0 && d.IsReachable(v) {
+	if v := d.servers[h]; d.Now.Mono < d.viaUntil && v != owner && v != d.Self.Num && d.Incarnation(v).Num != 0 && d.IsReachable(v) &&
+		d.Peer(v).HeardAt >= d.viaSince {
 		return v
 	}
 	return 0

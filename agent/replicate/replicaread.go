@@ -84,7 +84,7 @@ func (r *router) replicaResponse(c *call, e *session.Entry) *session.Response {
 // bypassSilence reports an owner that does not answer to the leader (L2f), and reads from its replicas (R6).
 func (r *router) bypassSilence(c *call) {
 	waited := r.Params.OpBudget - time.Duration(c.deadline-r.Now.Mono)
-	if !poll.IsOn(r.State) || c.from.Num != 0 || c.sentTo != r.Table.Slots[c.slot].Owner {
+	if !poll.IsOn(r.State) || c.from.Num != 0 || r.Table.Stalled(c.slot) {
 		return
 	}
 	if min(waited, r.Now.Since(r.Peer(c.sentTo).HeardAt)) >= r.Params.Degrade/3 {
@@ -103,7 +103,7 @@ func (r *router) bypassSilence(c *call) {
 
 func (r *router) onVote(from ring.Incarnation, m *message.Vote) {
 	c := r.calls[m.Handle]
-	if c == nil || c.poll == nil || c.state != callForwarded || !r.IsCurrent(m.SlotEpoch) {
+	if c == nil || c.poll == nil || c.state == callServing || !r.IsCurrent(m.SlotEpoch) {
 		return
 	}
 	if e, ok := c.poll.Count(from, m, r.Now.Mono); ok {

@@ -363,3 +363,34 @@ func TestReplicaRead_showsTheOwnersTimes(t *testing.T) {
 		}
 	})
 }
+
+// The quiet survivors of a frozen leader must not take themselves for cut off, and then ask it for each session.
+func TestStaleGuard_frozenLeaderDelaysNoOtherOwner(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.change(0, func(s *ring.SlotState) { s.Owner = 2 })
+	id := c.create(0)
+	c.alive(2, 1, 2, 3)
+	c.dead[1] = true
+	for i := range 30 {
+		c.lead[2], c.lead[3] = i > 12, i > 12
+		c.run(100 * time.Millisecond)
+		if r := c.done[c.start(2, &session.Request{Kind: session.Get, ID: id})]; r == nil || r.Stale {
+			t.Fatalf("read %d: %+v", i, r)
+		}
+	}
+}
+
+func TestRoute_notByWayOfAFrozenFormerOwner(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false), member.Protocol3)
+	l.dead[1] = true
+	l.detach(3, 1, 2, 3)
+	l.wantOK(l.do(3, l.get()))
+	l.lead[3] = true
+	l.fail(1)
+	write := l.start(3, l.command("SET k new EX 20"))
+	if l.run(100 * time.Millisecond); l.done[write] == nil {
+		t.Error("the write has not reached the new owner")
+	}
+}

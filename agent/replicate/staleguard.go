@@ -22,6 +22,7 @@ type staleGuard struct {
 	heardAt   int64  // the last message from another member
 	nonce     uint64 // of the last Ping; 0: the next one is due
 	pingedAt  int64
+	hailedAt  int64 // when it last asked for a sign of life
 	waiting   []*op
 }
 
@@ -55,8 +56,7 @@ func (g *staleGuard) hasPeers() bool {
 }
 
 func (g *staleGuard) tick() {
-	silent := g.Now.Since(max(g.heardAt, g.lease.GrantedAt)) > g.Params.Silence
-	if silent && !g.Suspect && !g.Isolated && !g.Refuse && g.Self.Num != 0 && g.hasPeers() {
+	if !g.Suspect && !g.Isolated && !g.Refuse && g.Self.Num != 0 && g.hasPeers() && g.isSilent() {
 		g.suspect()
 	}
 	if !g.Suspect && !g.Isolated || g.Refuse {
@@ -72,12 +72,31 @@ func (g *staleGuard) tick() {
 	}
 }
 
+// isSilent reports whether no member has been heard for Params.Silence. It hails them shortly before,
+// because a quiet member hears only the leader, which may be the one that has failed.
+func (g *staleGuard) isSilent() bool {
+	last := max(g.heardAt, g.lease.GrantedAt)
+	if g.Now.Since(last) <= g.Params.Silence*5/6 {
+		return false
+	}
+	if g.Busy = true; g.hailedAt <= last {
+		g.hailedAt = g.Now.Mono
+		g.sendPings(0)
+		return false
+	}
+	return g.Now.Since(last) > g.Params.Silence
+}
+
 // ping asks all members that may have a newer table.
 func (g *staleGuard) ping() {
 	g.nonce, g.pingedAt = g.NextSeq(), g.Now.Mono
+	g.sendPings(g.nonce)
+}
+
+func (g *staleGuard) sendPings(nonce uint64) {
 	for i := range g.Table.Members {
 		if m := &g.Table.Members[i]; m.Num != g.Self.Num && m.State != ring.Down {
-			g.Send(m.Incarnation(), &message.Ping{Nonce: g.nonce})
+			g.Send(m.Incarnation(), &message.Ping{Nonce: nonce})
 		}
 	}
 }

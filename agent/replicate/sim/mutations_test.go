@@ -129,7 +129,7 @@ var mutations = []mutation{
 	{"reads do not wait for the disk", "disk", "", []edit{{"replicate/answer.go",
 		"case o.single:\n", "case o.single && o.req != nil && !o.req.Kind.Mutates():\n		after = 0\n	case o.single:\n"}}},
 	{"a disk that was lost counts as the one before (L3)", "disk", "", []edit{{"ring/members.go",
-		"!same && m.Store != (Store{}) && m.Store == next.Store", "!same && m.Store != (Store{})"}}},
+		"!same && m.IsContinuedBy(next.Store)", "!same && m.Store != (Store{})"}}},
 	{"changes are logged without their base", "disk", "", []edit{{"replicate/replica/journal.go",
 		"return h >= j.whole", "return false"}}},
 	{"a write that was not committed stays in the log", "disk", "", []edit{{"replicate/writelog.go",

@@ -15,6 +15,9 @@ import (
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
+// settleTime is how long a key must have had its owner before users follow it.
+const settleTime = 10 * time.Second
+
 // bench is one run of the benchmark.
 type bench struct {
 	bin, against, profile string
@@ -108,6 +111,9 @@ func (b *bench) compare(ctx context.Context, hosts int) (err error) {
 		if err := b.start(ctx, s, hosts); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
+	}
+	if hosts > 3 && len(loads) > 0 {
+		time.Sleep(settleTime)
 	}
 	for _, l := range loads {
 		if err := b.measure(ctx, l, sites); err != nil {

@@ -6,6 +6,7 @@
 //	cookie.go      the proxy's cookie: a session id and the tag of an instance
 //	application.go where requests and responses have the application's own ids
 //	bindings.go    what those ids are bound to
+//	keys.go        the Redis key that has the session, from the application's cookie
 //	chooser.go     the instances that a request may try, best first
 //	token.go       tokens that carry a session to another address
 //

@@ -95,7 +95,7 @@ bench-build:
 chaos: bench-build ## cause faults among five agents in network namespaces while clients write, then replace 20 machines (as root); ROUNDS (5, each of 12 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
 	@scripts/setup-chaos.sh
 	$(BENCH_COMMAND) $(GO) run ./scripts/chaos $(BENCH_FLAGS) -rounds=$(ROUNDS) -fault='$(or $(FAULT),.)' -mode='$(or $(MODE),.)' -keep='$(KEEP)' -results='$(RESULTS)'
-	$(if $(FAULT),,$(GO) test -count=1 -timeout 30m ./agent/e2e/machines -long)
+	$(if $(FAULT),,$(GO) test -count=1 -timeout 30m -tags chaos ./agent/e2e/machines)
 
 bench-page: setup bench-build ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
 	@scripts/setup-chaos.sh

@@ -39,7 +39,7 @@ func (c *Control) awaitVoteMoved(ctx context.Context) {
 		if err != nil || !votes(list, c.Self) || !canMoveVote(v.Table, list, c.Roster) {
 			return
 		}
-		if !stale {
+		if !stale || isMoving(list) { // the election may need this vote
 			led = time.Now()
 		}
 		if m := v.Table.ByID(c.Self); m != nil && m.State != ring.Stopping { // one without slots has not asked yet
@@ -54,18 +54,23 @@ func (c *Control) awaitVoteMoved(ctx context.Context) {
 	}
 }
 
-// canMoveVote reports whether a member that stays could take a vote, or has just got one.
-func canMoveVote(t *ring.Table, list []consensus.Server, r *Roster) bool {
+// isMoving reports whether the number of voters is even, as it is while a vote moves.
+func isMoving(list []consensus.Server) bool {
 	voters := 0
 	for _, s := range list {
 		if s.Voter {
 			voters++
 		}
 	}
+	return voters%2 == 0
+}
+
+// canMoveVote reports whether a member that stays could take a vote, or has just got one.
+func canMoveVote(t *ring.Table, list []consensus.Server, r *Roster) bool {
 	return t.Speaks(member.Protocol3) && slices.ContainsFunc(t.Members, func(m ring.Member) bool {
 		known, _ := r.Member(m.ID)
 		stays := m.ID != r.self && known.Status == member.Alive && (m.State == ring.Up || m.State == ring.Joining)
-		return stays && (voters%2 == 0 || !votes(list, m.ID))
+		return stays && (isMoving(list) || !votes(list, m.ID))
 	})
 }
 

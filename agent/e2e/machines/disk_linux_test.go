@@ -35,7 +35,7 @@ func smallDisks(t *testing.T, n int, session string) *site {
 	for _, a := range s.all {
 		dir := filepath.Join(s.dir, a.Name)
 		must(t, os.Mkdir(dir, 0o700))
-		must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=16m"))
+		must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=48m"))
 		t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
 	}
 	s.start(s.all...)
@@ -47,7 +47,7 @@ func smallDisks(t *testing.T, n int, session string) *site {
 func (s *site) fill(a *agents.Agent) (free func()) {
 	s.t.Helper()
 	file := filepath.Join(s.dir, a.Name, "filler")
-	if err := os.WriteFile(file, make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+	if err := os.WriteFile(file, make([]byte, 48<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		s.t.Fatalf("the disk is not full: %v", err)
 	}
 	s.writeUntilSuspended(a)
@@ -93,43 +93,33 @@ func (s *site) serves(a *agents.Agent) {
 	})
 }
 
-func TestDisk_full(t *testing.T) {
+func TestDisk_fullAtTheLeader(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		size, afterLeader int
-		session           string
-	}{
-		"leader":         {3, 0, ""},
-		"follower":       {3, 1, ""},
-		"single machine": {1, 0, `durability = "disk"`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if name != "leader" {
-				onlyLong(t)
-			}
-			t.Parallel()
-			s := smallDisks(t, c.size, c.session)
-			leader, _ := s.raft()
-			full := s.all[(slices.Index(s.all, leader)+c.afterLeader)%c.size]
-			free := s.fill(full)
-			if full != leader {
-				s.stop(syscall.SIGTERM, full)
-				must(t, full.Start())
-			}
-			s.serves(full)
-			cause := full.Name + " cannot write to its data directory (no space left on device)"
-			says(t, rondel(s.all[0], "health"), 1, cause)
-			says(t, rondel(full, "top"), 0, cause)
+	fullDisk(t, 3, 0, "")
+}
 
-			free()
-			s.healthy()
-			if c.size > 1 { // the next change needs its vote
-				s.stop(syscall.SIGKILL, s.all[(slices.Index(s.all, full)+1)%c.size])
-			}
-			until(t, "a change", func() error { return s.configure(full) })
-			s.holdsAll(full)
-		})
+// fullDisk fills the disk of the leader or of a member after it, and frees it again.
+func fullDisk(t *testing.T, size, afterLeader int, session string) {
+	s := smallDisks(t, size, session)
+	leader, _ := s.raft()
+	full := s.all[(slices.Index(s.all, leader)+afterLeader)%size]
+	free := s.fill(full)
+	if full != leader {
+		s.stop(syscall.SIGTERM, full)
+		must(t, full.Start())
 	}
+	s.serves(full)
+	cause := full.Name + " cannot write to its data directory (no space left on device)"
+	says(t, rondel(s.all[0], "health"), 1, cause)
+	says(t, rondel(full, "top"), 0, cause)
+
+	free()
+	s.healthy()
+	if size > 1 { // the next change needs its vote
+		s.stop(syscall.SIGKILL, s.all[(slices.Index(s.all, full)+1)%size])
+	}
+	until(t, "a change", func() error { return s.configure(full) })
+	s.holdsAll(full)
 }
 
 // A tmpfs with open files cannot become read-only. A file size limit of zero fails all writes alike.

@@ -12,11 +12,8 @@ import (
 	"github.com/rondel-project/rondel/internal/needtest"
 )
 
-// Routing rules that drop what a host responds at a port.
-const (
-	dropTCP = " ipproto tcp sport 8702 blackhole"
-	dropUDP = " ipproto udp sport 8701 blackhole"
-)
+// dropTCP is a routing rule that drops what a host responds at the port between agents.
+const dropTCP = " ipproto tcp sport 8702 blackhole"
 
 func threeHosts(t *testing.T) []*lan.Host {
 	t.Helper()
@@ -69,27 +66,6 @@ func TestNetwork_portBlockedFromTheStart(t *testing.T) {
 		must(t, h.IP("rule delete"+dropTCP))
 	}
 	says(t, on(hosts[0], "health"), 0, "may be restarted")
-}
-
-func TestNetwork_portBlockedLater(t *testing.T) {
-	onlyLong(t)
-	t.Parallel()
-	hosts := threeHosts(t)
-	startOn(t, hosts, "aaa")
-	says(t, on(hosts[2], "health"), 0, "may be restarted")
-	must(t, hosts[2].IP("rule add"+dropTCP))
-	allName(t, hosts, 1, "web1 cannot reach web3 at 10.0.0.13:8702 (TCP)")
-	says(t, on(hosts[2], "doctor"), 1, "tcp           web1 cannot reach web3 at 10.0.0.13:8702 (TCP)")
-}
-
-func TestNetwork_udpBlocked(t *testing.T) {
-	onlyLong(t)
-	t.Parallel()
-	hosts := threeHosts(t)
-	must(t, hosts[2].IP("rule add"+dropUDP))
-	startOn(t, hosts, "aaa")
-	allName(t, hosts[:2], 0, "web1 cannot reach web3 at 10.0.0.13:8701 (UDP)")
-	says(t, on(hosts[0], "doctor"), 1, "udp           web2 cannot reach web3 at 10.0.0.13:8701 (UDP)")
 }
 
 func TestNetwork_wrongSecret(t *testing.T) {

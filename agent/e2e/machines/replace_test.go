@@ -14,10 +14,10 @@ import (
 
 func TestReplace_asSoonAsHealthAllows(t *testing.T) {
 	t.Parallel()
-	replacements := 3
-	if *long {
-		replacements = 20
-	}
+	replaceMachines(t, 2)
+}
+
+func replaceMachines(t *testing.T, replacements int) {
 	s := newSite(t, 3+replacements, 3, "")
 	s.start(s.all[:3]...)
 	s.visit(s.all[:3]...)
@@ -28,18 +28,19 @@ func TestReplace_asSoonAsHealthAllows(t *testing.T) {
 		s.stop(syscall.SIGTERM, old)
 		s.healthy()
 		_, servers := s.raft()
-		if working := slices.DeleteFunc(slices.Clone(servers), func(r api.RaftServer) bool { return !r.Voter || !s.all.Find(r.Node).Alive() }); len(working) != 3 {
+		if working := slices.DeleteFunc(slices.Clone(servers), func(r api.RaftServer) bool { return !r.Voter || !s.all.Find(r.Node).Alive() }); len(working) < 3 {
 			t.Fatalf("healthy after replacement %d, with %+v", i+1, servers)
 		}
 	}
 	stop()
+	s.healthy()
 	leader, _ := s.raft()
 	ring, _, err := leader.API.Ring().Get(t.Context(), api.Wait{})
 	must(t, err)
 	orphans := 0
 	for _, m := range ring.Members {
 		t.Logf("%s is %s, home to %d slots, and serves %d", m.Name, m.State, m.Slots, m.Owned)
-		if m.State == "down" && m.Slots > 0 {
+		if !s.all.Find(m.Name).Alive() && m.Slots > 0 {
 			orphans++
 		}
 	}
@@ -96,6 +97,7 @@ func TestReplace_leaveOnTerminate(t *testing.T) {
 		}
 	}
 	s.start(s.all[1:]...)
+	s.holdsAll(s.all[1])
 }
 
 // rename gives the agent at a place another name, and the data directory of that name.
@@ -118,17 +120,6 @@ func (s *site) votesAtTheirAddresses() {
 		}
 		return nil
 	})
-}
-
-func TestAddresses_ofADeadMember(t *testing.T) {
-	onlyLong(t)
-	t.Parallel()
-	s := newSite(t, 3, 3, "")
-	s.start(s.all...)
-	s.stop(syscall.SIGTERM, s.all[0])
-	s.rename(s.all[0], "m4")
-	s.start(s.all[0])
-	s.votesAtTheirAddresses()
 }
 
 func TestAddresses_allChange(t *testing.T) {
@@ -155,6 +146,7 @@ func TestZones_oneIsLost(t *testing.T) {
 	s.start(s.all[3:]...)
 	s.visit(s.all...)
 	says(t, rondel(s.all[0], "members"), 0, "eu-1c")
+	s.healthy()
 	s.stop(syscall.SIGKILL, s.all[:2]...)
 	leader, _ := s.raft()
 	s.holdsAll(leader)

@@ -22,20 +22,11 @@ import (
 
 var program string
 
-var long = flag.Bool("long", false, "run all cases and replace 20 machines, as make chaos does")
-
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "4"); err != nil { // the tests mostly wait
 		panic(err)
 	}
 	programtest.Main(m, &program)
-}
-
-func onlyLong(t *testing.T) {
-	t.Helper()
-	if !*long {
-		t.Skip("make chaos runs this")
-	}
 }
 
 const patience = 2 * time.Minute

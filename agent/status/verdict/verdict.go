@@ -51,7 +51,7 @@ func Evaluate(f Facts) Verdict {
 	if f.Table.Epoch > 0 {
 		v = slices.Concat(v, f.leadership(), f.failures(), f.copies())
 	} else {
-		v = append(v, Finding{Check: Leader, Text: "this agent knows no leader", Tolerable: true}) // Own says why
+		v = append(v, Finding{Check: Leader, Text: "this agent knows no leader", Tolerable: len(f.Own) > 0}) // Own says why, unless the table has just come
 	}
 	order := Checks()
 	slices.SortStableFunc(v, func(a, b Finding) int { return cmp.Compare(slices.Index(order, a.Check), slices.Index(order, b.Check)) })

@@ -21,15 +21,15 @@ func (r *Restart) BeginAlone() {
 	r.Detached.Count++
 }
 
-// EndAlone ends that. Sessions that were created meanwhile cannot have been deleted elsewhere, so
-// they are handed off however old they are.
+// EndAlone ends that. Sessions that were created meanwhile cannot have been deleted elsewhere, and
+// a tombstone revives nothing, so both are handed off however old they are.
 func (r *Restart) EndAlone() {
 	if !r.Alone {
 		return
 	}
 	r.Alone = false
 	for i := range r.Hints {
-		if x := &r.Hints[i]; x.Born >= r.Started.Mono {
+		if x := &r.Hints[i]; x.Born >= r.Started.Mono || !x.Removed() && x.Rec.Dead {
 			x.Since = r.Now.Mono
 		}
 	}

@@ -260,3 +260,25 @@ func TestSim_savedForLongerThanTombstones(t *testing.T) {
 		t.Errorf("created %v, deleted %v: %v", created, deleted, o.check.broken)
 	}
 }
+
+// The same if the others have loaded their files and opened the slots before they meet that member.
+func TestSim_oldDeletionsReachALaterOwner(t *testing.T) {
+	t.Parallel()
+	o := &outage{world: newWorld(scenario{seed: 1, members: 3, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour})}
+	first := o.hosts[0]
+	first.wallOff = 0
+	o.run(5 * sc)
+	done := o.visit(true) && o.visit(true) && o.visit(true)
+	o.stopTogether(o.hosts)
+	o.startAgain(first)
+	done = done && o.write(o.carts[0], true) && o.write(o.carts[1], true)
+	back := o.now + int64(o.params().Tombstone+time.Hour)
+	first.paused = back
+	o.run(back - 30*sc)
+	o.startAgain(o.hosts[1])
+	o.startAgain(o.hosts[2])
+	o.run(back + 20*sc)
+	if !done || !o.read(o.carts[0]) || !o.read(o.carts[1]) || !o.read(o.carts[2]) || o.check.over() {
+		t.Errorf("written %v: %v", done, o.check.broken)
+	}
+}

@@ -12,7 +12,7 @@ import (
 const (
 	leaveTimeout     = 60 * time.Second // without any progress
 	forceTimeout     = 15 * time.Second // the same, when forced
-	terminateTimeout = 45 * time.Second // for all of a leave before a stop
+	terminateTimeout = 45 * time.Second // for the hand-over of a leave before a stop
 	pollInterval     = 100 * time.Millisecond
 
 	// operationTimeout is more than any operation on a session takes.
@@ -57,6 +57,16 @@ type Sessions interface {
 // forced Leave also goes on when not everything could be handed over, and replaces one
 // that may still give up. The agent stops after it.
 func (l *Lifecycle) Leave(ctx context.Context, force bool) error {
+	return l.leaveAfter(ctx, force, func() error {
+		if l.parts.Cluster.Alone() {
+			return nil
+		}
+		return l.handOver(ctx, l.forced, force)
+	})
+}
+
+// leaveAfter leaves the cluster if handOver succeeds.
+func (l *Lifecycle) leaveAfter(ctx context.Context, force bool, handOver func() error) error {
 	if force {
 		l.force()
 		l.leave.Lock()
@@ -76,10 +86,8 @@ func (l *Lifecycle) Leave(ctx context.Context, force bool) error {
 	l.log.Info("leaving the cluster", "force", force)
 	l.parts.Instances.Withdraw()
 	l.parts.Cluster.SetLeaving(true)
-	if !l.parts.Cluster.Alone() {
-		if err := l.handOver(ctx, force); err != nil {
-			return err
-		}
+	if err := handOver(); err != nil {
+		return err
 	}
 	l.parts.Cluster.AnnounceLeave(ctx)
 	l.left.Store(true)
@@ -94,27 +102,26 @@ func (l *Lifecycle) TryLeave(ctx context.Context) {
 	if l.State() != Running || l.parts.Cluster.Alone() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, terminateTimeout)
+	patience, cancel := context.WithTimeout(l.forced, terminateTimeout)
 	defer cancel()
 	go func() {
-		for ctx.Err() == nil && l.parts.Cluster.OthersStay() {
+		defer cancel()
+		for patience.Err() == nil && l.parts.Cluster.OthersStay() {
 			select {
-			case <-ctx.Done():
+			case <-patience.Done():
 			case <-time.After(pollInterval):
 			}
 		}
-		if l.State() <= Leaving { // later all is handed over
-			cancel()
-		}
 	}()
-	if err := l.Leave(ctx, false); err != nil {
+	if err := l.leaveAfter(ctx, false, func() error { return l.handOver(ctx, patience, false) }); err != nil {
 		l.log.Warn("stopping without leaving the cluster", "error", err)
 	}
 }
 
 // handOver has the others take over all that is here, and remove this member from the
-// table and from Raft. If that fails the member stays, unless forced.
-func (l *Lifecycle) handOver(ctx context.Context, force bool) error {
+// table and from Raft. If the take-over fails, or patience ends before it, the member stays, unless
+// forced. After it there is no way back, so patience does not limit the removal.
+func (l *Lifecycle) handOver(ctx, patience context.Context, force bool) error {
 	c := l.parts.Cluster
 	c.StepDown(ctx)
 	running, cancel := l.untilStopping(ctx)
@@ -124,7 +131,7 @@ func (l *Lifecycle) handOver(ctx context.Context, force bool) error {
 	idle := forceTimeout
 	if !force {
 		idle = leaveTimeout
-		defer context.AfterFunc(l.forced, stopAsking)()
+		defer context.AfterFunc(patience, stopAsking)()
 	}
 	err := c.AskToLeave(asking, idle)
 	switch {

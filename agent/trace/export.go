@@ -3,10 +3,12 @@ package trace
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -17,7 +19,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/version"
 )
 
@@ -83,7 +84,7 @@ func (t *Tracer) export(ctx context.Context, stop <-chan struct{}, spans []*trac
 		}
 		if again {
 			if t.retrying.Allow() {
-				t.Log.Warn("cannot send spans, retrying", "collector", option.HideLogins(t.URL), "error", err)
+				t.Log.Warn("cannot send spans, retrying", "collector", t.host(), "error", err)
 			}
 			select {
 			case <-stop:
@@ -101,8 +102,17 @@ func (t *Tracer) export(ctx context.Context, stop <-chan struct{}, spans []*trac
 func (t *Tracer) lose(spans uint64, why error) {
 	t.dropped.Add(spans)
 	if t.failing.Allow() {
-		t.Log.Warn("spans are lost", "collector", option.HideLogins(t.URL), "error", why)
+		t.Log.Warn("spans are lost", "collector", t.host(), "error", why)
 	}
+}
+
+// host names the collector in the log. Any other part of its URL may be an API key.
+func (t *Tracer) host() string {
+	u, err := url.Parse(t.URL)
+	if err != nil {
+		return ""
+	}
+	return u.Host
 }
 
 // post makes one request, and returns the response with the beginning of its body.
@@ -125,7 +135,7 @@ func (t *Tracer) post(ctx context.Context, spans []*tracepb.Span) (*http.Respons
 	r.Header.Set("Content-Type", "application/x-protobuf")
 	response, err := t.client.Do(r)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, errors.Unwrap(err) // a *url.Error, which quotes the URL
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, _ = io.ReadAll(io.LimitReader(response.Body, maxResponse)) // the status counts without it

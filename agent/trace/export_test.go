@@ -53,6 +53,18 @@ func TestExport_followsOTLP(t *testing.T) {
 	}
 }
 
+func TestExport_logsNoKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		tracer := New(Options{URL: "http://s3cret@collector.test/s3cret/v1/traces?key=s3cret", Log: hclog.New(&hclog.LoggerOptions{Output: &log})})
+		tracer.client.Transport = roundTrip(func(*http.Request) (*http.Response, error) { return nil, io.ErrUnexpectedEOF })
+		tracer.export(t.Context(), nil, []*tracepb.Span{{}})
+		if got := log.String(); strings.Contains(got, "s3cret") || !strings.Contains(got, `collector=collector.test error="unexpected EOF"`) {
+			t.Error(got)
+		}
+	})
+}
+
 func TestBegin_followsTraceContext(t *testing.T) {
 	tracer := New(Options{Percent: 0, Log: hclog.NewNullLogger()})
 	for text, valid := range map[string]bool{

@@ -26,7 +26,7 @@ func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hc
 	}
 	a.virtualIPs = vip.New(vip.Options{
 		Self: cfg.Node.Name, Links: links, Log: log,
-		Serving: func() bool { return len(a.Status.Unserving()) == 0 },
+		Serving: func() bool { return a.Status.TakesRequests() },
 		Members: func() (list []rpc.Target) {
 			for _, m := range roster.Others() {
 				if m.Protocols.Newest() >= member.Protocol3 {

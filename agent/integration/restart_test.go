@@ -209,3 +209,14 @@ func TestRestart_savesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestRestart_healthWarnsDuringAnUpgrade(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()), agenttest.Protocol(member.Protocol2))
+		m := c.Member(c.Leader())
+		c.Crash(c.Other(m.Name).Name)
+		c.Await("health warns of a restart", time.Minute, func() bool {
+			return strings.Contains(string(m.Get("/v1/health/agent").Raw), "saved only once all members are upgraded")
+		})
+	})
+}

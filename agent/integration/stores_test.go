@@ -97,12 +97,16 @@ func TestStores_storeIsAway(t *testing.T) {
 				if a := m.Get("/v1/health/agent"); a.Status != 503 || !strings.Contains(string(a.Raw), "the store of sessions") {
 					t.Errorf("the agent's health without the store: %v", a)
 				}
+				if a := m.Get("/v1/health/agent?serving"); a.Status != 503 || !m.Status.TakesRequests() {
+					t.Errorf("serving without the store: %v; fit for a virtual IP: %v", a, m.Status.TakesRequests())
+				}
 				if fault == backendtest.Fail {
 					if a := m.Get("/v1/sessions"); a.Status != 503 {
 						t.Errorf("a list without the store: %v", a)
 					}
 				}
 				m.Store().SetFault(backendtest.None)
+				ok(t, "serving", m.Get("/v1/health/agent?serving"))
 				ok(t, "health", m.Get("/v1/health/agent"))
 				if !strings.Contains(m.Log(), "the store of sessions responds again") {
 					t.Errorf("the log does not have the end of the failure:\n%s", m.Log())

@@ -38,21 +38,37 @@ func (s *Status) ownFindings() (out []verdict.Finding) {
 			}
 		}
 	}
-	add(verdict.Serving, s.Unserving()...)
+	backend := s.backendProblem()
+	add(verdict.Serving, s.unserving(backend)...)
 	add(verdict.Members, s.Cluster.Awaited())
 	if s.Sessions.View().Self.Num != 0 { // else the settings may be outdated
-		add(verdict.Storage, s.Sessions.DiskProblem(), s.Sessions.BackendProblem())
+		add(verdict.Storage, s.Sessions.DiskProblem(), backend)
 	}
 	return out
 }
 
-// restartWarning warns if this agent is configured to lose sessions that no other member has. That
+// backendProblem asks the store of sessions, if there is one and the table names this agent.
+func (s *Status) backendProblem() string {
+	if s.Sessions.View().Self.Num == 0 {
+		return ""
+	}
+	return s.Sessions.BackendProblem()
+}
+
+// restartWarning warns if a restart of this agent would lose sessions that no other member has. That
 // does not fail the health check, which could never pass otherwise.
 func (s *Status) restartWarning() []string {
-	if s.Sessions.Config.Session.SaveOnStop || s.Sessions.OnDisk() || s.Sessions.Backend != nil || !s.Cluster.Alone() {
+	if s.Sessions.OnDisk() || s.Sessions.Backend != nil || !s.Cluster.Alone() {
 		return nil
 	}
-	return []string{"A restart of this agent loses its sessions: no other member holds them, and session.save_on_stop is false."}
+	const loses = "A restart of this agent loses its sessions: no other member holds them, and "
+	switch t := s.Sessions.View().Table; {
+	case !s.Sessions.Config.Session.SaveOnStop:
+		return []string{loses + "session.save_on_stop is false."}
+	case len(t.Members) > 1 && !t.Speaks(member.Protocol3):
+		return []string{loses + "they are saved only once all members are upgraded or have left."}
+	}
+	return nil
 }
 
 // shortCount is how many slots of a table lack a copy.

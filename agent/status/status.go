@@ -47,7 +47,12 @@ func (s *Status) Self() api.Self {
 }
 
 // Unserving implements httpapi.Process.
-func (s *Status) Unserving() []string {
+func (s *Status) Unserving() []string { return s.unserving(s.backendProblem()) }
+
+// TakesRequests is whether this agent serves, apart from a store that all members share. It does not block.
+func (s *Status) TakesRequests() bool { return len(s.unserving("")) == 0 }
+
+func (s *Status) unserving(backendProblem string) []string {
 	switch state := s.Lifecycle.State(); {
 	case state >= lifecycle.Stopping:
 		return []string{"this agent is stopping"}
@@ -56,6 +61,9 @@ func (s *Status) Unserving() []string {
 	}
 	if why := s.Cluster.NoSessions(); why != "" {
 		return []string{why}
+	}
+	if backendProblem != "" {
+		return []string{"new visitors get no session until the store of sessions accepts writes"}
 	}
 	return s.Frontend.Problems()
 }

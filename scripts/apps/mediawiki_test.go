@@ -9,13 +9,27 @@ import (
 	"github.com/rondel-project/rondel/internal/agents"
 )
 
-func TestMediaWiki(t *testing.T) {
-	s := newSite(t)
-	root := *installed + "/mediawiki/usr/share/mediawiki"
+func (s *site) installMediaWiki() (root string) {
+	root = *installed + "/mediawiki/usr/share/mediawiki"
 	s.run(agents.Program{Path: "php", Dir: root, Env: []string{"MW_CONFIG_FILE=" + s.dir + "/LocalSettings.php"}, Args: []string{
 		"maintenance/install.php", "--dbtype=sqlite", "--dbpath=" + s.dir, "--confpath=" + s.dir,
 		"--server=http://" + s.machines[0].App(), "--scriptpath=", "--pass=" + password, "Wiki", "Admin",
 	}})
+	return root
+}
+
+func TestMediaWikiFPM(t *testing.T) {
+	g := newGuide(t, "mediawiki")
+	g.installMediaWiki()
+	g.servePHP("MW_CONFIG_FILE=" + g.testdata("mediawiki/fpm.php"))
+	g.browse()
+	g.hides("/images/upload.php")
+	g.hides("/images/deleted/photo.png")
+}
+
+func TestMediaWiki(t *testing.T) {
+	s := newSite(t)
+	root := s.installMediaWiki()
 	s.serve(func(m *machine) agents.Program {
 		return agents.Program{Path: "php", Dir: root, Args: []string{"-q", "-S", m.App()}, Env: []string{"MW_CONFIG_FILE=" + s.testdata("mediawiki/settings.php"), "DATA=" + s.dir}}
 	})

@@ -43,6 +43,15 @@ type machine struct {
 }
 
 func newSite(t *testing.T) *site {
+	s := newMachines(t)
+	if !*control {
+		s.startAgents(func(m *machine) string { return "-service=app:" + port(m.App()) })
+	}
+	return s
+}
+
+// newMachines returns a site without agents.
+func newMachines(t *testing.T) *site {
 	s := &site{T: t, dir: t.TempDir()}
 	places, err := agents.FreePlaces(3)
 	s.check(err)
@@ -54,19 +63,27 @@ func newSite(t *testing.T) *site {
 		for _, m := range s.machines {
 			m.redis = redis
 		}
-		return s
 	}
-	s.cluster, err = agents.NewAt(places, "m", *binary, t.TempDir())
+	return s
+}
+
+// startAgents starts an agent on each machine, with a flag that defines its instance.
+func (s *site) startAgents(flag func(*machine) string) {
+	var places []agents.Place
+	for _, m := range s.machines {
+		places = append(places, m.Place)
+	}
+	var err error
+	s.cluster, err = agents.NewAt(places, "m", *binary, s.TempDir())
 	s.check(err)
-	t.Cleanup(s.cluster.Close)
-	for _, a := range s.cluster {
-		a.Args = append(a.Args, "-service=app:"+port(a.Place.App()))
+	s.Cleanup(s.cluster.Close)
+	for i, a := range s.cluster {
+		a.Args = append(a.Args, flag(s.machines[i]))
 		a.Run = s.start(a.Program)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(s.Context(), patience)
 	defer cancel()
 	s.check(s.cluster.AwaitHealthy(ctx))
-	return s
 }
 
 // serve starts an instance on each machine. Its environment names its own address and Redis's.
@@ -79,9 +96,13 @@ func (s *site) serve(instance func(*machine) agents.Program) {
 	for _, m := range s.machines {
 		s.awaitListener(m.instance, m.App())
 	}
+	s.awaitInstances("app")
+}
+
+func (s *site) awaitInstances(service string) {
 	for _, a := range s.cluster {
 		s.await("healthy instances", func() bool {
-			passing, _, err := a.API.Catalog().Service(s.Context(), "app", true, api.Wait{})
+			passing, _, err := a.API.Catalog().Service(s.Context(), service, true, api.Wait{})
 			return err == nil && len(passing) == len(s.machines)
 		})
 	}
@@ -94,7 +115,7 @@ func (s *site) acrossKill(work func(round int)) {
 	s.Log("killing a machine")
 	kill(s.machines[0].instance)
 	s.machines = s.machines[1:]
-	if !*control {
+	if len(s.cluster) > 0 {
 		if *freeze {
 			s.check(s.cluster[0].Run.Signal(syscall.SIGSTOP))
 		} else {

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(express flask gitea laravel mediawiki oauth2-proxy socket.io wagtail)
+all=(django express flask gitea laravel mediawiki mediawiki-fpm oauth2-proxy socket.io wagtail wordpress)
 
 fail() {
 	echo "$*" >&2
@@ -55,6 +55,10 @@ cached() {
 [ $# -gt 0 ] || set -- "${all[@]}"
 for application; do
 	case "$application" in
+	django | mediawiki-fpm | wordpress) cached browser npm playwright-core@1.66.1 ;;
+	esac
+	case "$application" in
+	django) cached django pypi Django==5.2.20 gunicorn==23.0.0 redis==8.2.1 ;;
 	express | socket.io)
 		cached node npm express@5.3.0 express-session@1.19.0 connect-redis@9.0.0 redis@6.4.0 \
 			express-rate-limit@8.7.6 rate-limit-redis@6.0.1 socket.io@4.8.4 @socket.io/redis-adapter@8.3.0
@@ -62,12 +66,16 @@ for application; do
 	flask) cached flask pypi Flask==3.1.3 Flask-Session==0.8.0 Flask-Limiter==4.1.1 limits==5.8.0 redis==8.2.1 ;;
 	gitea) cached gitea conda gitea=1.25.5 ;;
 	laravel) system php-cli php-redis php-illuminate-{cache,container,redis,session} ;;
-	mediawiki)
-		system php-{cli,intl,mbstring,redis,sqlite3,xml}
+	mediawiki | mediawiki-fpm)
+		system php-{cli,fpm,gd,intl,mbstring,redis,sqlite3,xml}
 		cached mediawiki debian 'mediawiki=1:1.39.*' 'mediawiki-classes=1:1.39.*' # Debian drops superseded patches
 		;;
 	oauth2-proxy) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
 	wagtail) cached wagtail pypi wagtail==8.1.1 Django==5.2.20 redis==8.2.1 ;;
+	wordpress)
+		system php-{fpm,gd,mysql}
+		cached wordpress debian wordpress wordpress-theme-twentytwentythree libjs-underscore php-getid3
+		;;
 	*) fail "unknown application $application; choose from: ${all[*]}" ;;
 	esac
 done

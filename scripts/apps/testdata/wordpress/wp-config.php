@@ -1,0 +1,23 @@
+<?php
+
+declare(strict_types=1);
+
+define('DB_HOST', 'localhost:' . getenv('DATABASE'));
+define('DB_NAME', 'wordpress');
+define('DB_USER', 'root');
+define('DB_PASSWORD', '');
+define('WP_CONTENT_DIR', getenv('DATA') . '/wordpress/wp-content');
+define('DISABLE_WP_CRON', true);
+$table_prefix = 'wp_';
+
+// It sends no requests and no mail, and its pages name no other host.
+foreach ([
+    'pre_http_request' => fn (): WP_Error => new WP_Error('offline', 'offline'),
+    'pre_wp_mail' => fn (): bool => true,
+    'pre_option_show_avatars' => fn (): int => 0,
+    'pre_option_permalink_structure' => fn (): string => '/%postname%/',
+] as $hook => $function) {
+    $GLOBALS['wp_filter'][$hook][10][] = ['function' => $function, 'accepted_args' => 0];
+}
+
+require_once ABSPATH . 'wp-settings.php';

@@ -10,6 +10,7 @@ PATH="$PATH:/usr/sbin:/usr/local/sbin"
 missing=()
 command -v haproxy >/dev/null || missing+=(haproxy)
 command -v nginx >/dev/null || missing+=(nginx)
+compgen -G '/usr/sbin/php-fpm*' >/dev/null || missing+=(php-fpm)
 command -v taskset >/dev/null || missing+=(util-linux)
 if [ ${#missing[@]} -gt 0 ]; then
 	sudo=

@@ -31,6 +31,9 @@ func Caddy(name string, options ...string) Peer {
     %s
   }
 `, scheme+strings.Join(s.Instances, " "+scheme), strings.Join(options, "\n    "))
+		if s.Site != nil {
+			proxy = s.Site.caddy()
+		}
 		text := fmt.Sprintf("{\n  admin off\n  auto_https off\n  persist_config off\n  servers {\n    protocols h1 h2\n  }\n  log {\n    level ERROR\n  }\n}\nhttp://:%s {\n  bind 127.0.0.1\n%s}\n", port, proxy)
 		if s.TLS != "" {
 			_, port, err := net.SplitHostPort(s.TLS)

@@ -34,6 +34,10 @@ func Nginx(name string) Peer {
 		if err != nil {
 			return Program{}, err
 		}
+		if s.Site != nil {
+			path, err := nginxConf(r, slug(name), s.Threads, s.Site.nginx(s.Addr))
+			return Program{Args: []string{bin, "-c", path}}, err
+		}
 		var b strings.Builder
 		const keep = " keepalive 256; keepalive_requests 1000000000; "
 		fmt.Fprintf(&b, "  upstream any {\n%s   %s\n  }\n", lines(s.Instances, "    server ADDR;\n"), keep)

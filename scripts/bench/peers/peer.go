@@ -20,6 +20,7 @@ type Setting struct {
 	Cert, Key string   // files for that
 	Instances []string // their addresses; the first one's name is b001
 	H2C       bool     // instances speak HTTP/2 without TLS, as for gRPC
+	Site      *Site    // what a web server serves instead of Instances
 	Threads   int
 	CPU       int // where it may run; -1: anywhere
 }

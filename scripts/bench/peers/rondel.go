@@ -44,6 +44,9 @@ func rondel(r *Runner, name, path string, s *Setting, api string, ports []string
 		protocol = "  protocol = \"h2c\"\n"
 	}
 	text += more
+	if s.Site != nil {
+		text += s.Site.rondel()
+	}
 	for i, addr := range s.Instances {
 		text += Service(i, addr, protocol)
 	}

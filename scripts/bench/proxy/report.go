@@ -53,6 +53,7 @@ func limits() (all []limit) {
 			all = append(all, limit{c.name + ": processor time, of HAProxy's", c.name, rondel, base, cpuOf, c.limit})
 		}
 	}
+	all = append(all, siteLimits()...)
 	return append(all,
 		limit{"1 KiB: p99, of HAProxy's", small, rondel, base, p99Of, 1.5},
 		limit{"1 KiB: processor time, of Caddy's", small, rondel, "Caddy", cpuOf, 0.25},
@@ -74,6 +75,9 @@ func (r *results) text() string {
 	}
 	for _, name := range r.cases {
 		to := base
+		if isSiteCase(name) {
+			to = siteBase
+		}
 		switch name {
 		case sessionsCase:
 			to = fewSessions
@@ -116,12 +120,14 @@ func (r *results) page(file string) error {
 	if len(r.cases) == 0 {
 		return nil
 	}
-	var compared, parts []string
+	var compared, site, parts []string
 	for _, name := range r.cases {
-		switch name {
-		case sessionsCase:
+		switch {
+		case isSiteCase(name):
+			site = append(site, name)
+		case name == sessionsCase:
 			parts = append(parts, r.summary([]string{name}, busySessions, fewSessions))
-		case instancesCase:
+		case name == instancesCase:
 			parts = append(parts, r.summary([]string{name}, manyInstances, fewInstances))
 		default:
 			compared = append(compared, name)
@@ -135,6 +141,11 @@ func (r *results) page(file string) error {
 		all = append(all, rows...)
 	}
 	rounds := report.Rounds(r.rounds, r.each.Seconds(), median(all, func(r row) float64 { return r.others }))
+	if len(site) > 0 {
+		if err := report.Write(file, "site", r.summary(site, "Rondel", siteBase)+rounds, peers.Versions()...); err != nil || len(parts) == 0 {
+			return err
+		}
+	}
 	return report.Write(file, "proxy", strings.Join(parts, "\n")+rounds, peers.Versions()...)
 }
 

@@ -43,7 +43,7 @@ func bench(ctx context.Context, s settings) error {
 			return err
 		}
 	}
-	for _, more := range []func(context.Context, *results) error{s.growth, s.idleConnections} {
+	for _, more := range []func(context.Context, *results) error{s.site, s.growth, s.idleConnections} {
 		if err := more(ctx, res); err != nil {
 			return err
 		}

@@ -100,7 +100,7 @@ agent/proxy/header: agent/proxy/route agent/proxy/listener agent/http1
 agent/proxy/listener: agent/http3 agent/proxy/route agent/proxy/upstream agent/proxyproto
 agent/proxy/ratelimit: agent/proxy/route
 agent/proxy/route: agent/member agent/http1 agent/proxy/upstream
-agent/proxy/server: agent/proxy/forward agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/http3
+agent/proxy/server: agent/proxy/fastcgi agent/proxy/forward agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/http3
 agent/proxy/spool:
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
 agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto

@@ -181,6 +181,7 @@ http {
 		"GET /?do=status&code=404 HTTP/1.1":      "\r\n",
 		"GET /?do=status&code=304 HTTP/1.1":      "\r\n",
 		"GET /redirect HTTP/1.1":                 "\r\n",
+		"GET /large HTTP/1.1":                    "\r\n",
 		"GET /fatal HTTP/1.1":                    "\r\n",
 		"GET /stream HTTP/1.1":                   "\r\n",
 	} {
@@ -192,9 +193,13 @@ http {
 		}
 	}
 
+	if r, _ := s.ask(t, s.agents[0], "/index.php?do=large&after=1200000", ""); !strings.HasSuffix(r.body, ",200000") {
+		t.Errorf("a page that is too slow for an event loop: %d with %d bytes", r.status, len(r.body))
+	}
+
 	s.deploy(t, "second")
 	for _, a := range s.agents {
-		for path, want := range map[string]string{"/file": "/second/index.php", "/": "\nREMOTE_ADDR=127.", "/%00": "control character"} {
+		for path, want := range map[string]string{"/file": "/second/index.php", "/": "\nREMOTE_ADDR=127.", "/index.php?do=file": "/second/index.php", "/%00": "control character"} {
 			if r, _ := s.ask(t, a, path, ""); !strings.Contains(r.body, want) {
 				t.Errorf("%s at %s: %q, want %q", path, a.Name, r.body, want)
 			}

@@ -151,3 +151,28 @@ func TestBuffer_instanceMovesDuringAnUpload(t *testing.T) {
 	_, _ = io.WriteString(slow, "new")
 	wantBufferedResponse(t, br, 200, "new")
 }
+
+// The second request finds an idle connection, so an event loop begins its response.
+func TestBuffer_takesOverFromAnEventLoop(t *testing.T) {
+	t.Parallel()
+	for _, client := range []struct{ secure, h2 bool }{{}, {secure: true}, {true, true}} {
+		body := strings.Repeat("0123456", 2<<20)
+		r := startBuffering(t, setup{secure: client.secure}, 32<<20, 1<<30, raw(nil, fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)))
+		transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: client.h2}
+		t.Cleanup(transport.CloseIdleConnections)
+		q, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+r.addr, nil)
+		if client.secure {
+			q.URL.Scheme = "https"
+		}
+		for range 2 {
+			resp, err := transport.RoundTrip(q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			eventually(t, "the instance is free", func() bool { return r.Counters()[0].InFlight == 0 })
+			if got, err := io.ReadAll(resp.Body); err != nil || string(got) != body || resp.Body.Close() != nil {
+				t.Errorf("%+v: %d bytes, %v", client, len(got), err)
+			}
+		}
+	}
+}

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
+	"path"
 	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/internal/dentry"
 	"github.com/rondel-project/rondel/agent/proxy/files"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
@@ -26,10 +28,18 @@ func (x *exchange) fileName() string {
 	return files.Name(string(route.CleanPath(x.Path)))
 }
 
+// isNoFile reports whether it is certain, without waiting, that no file answers the request.
+func (x *exchange) isNoFile(name string) bool {
+	return name == "" || x.isPage() && dentry.IsMissing(x.rt.Files.Root+name)
+}
+
+// isPage reports whether the request is more likely for the application than for a file.
+func (x *exchange) isPage() bool { return x.rt.hasService && path.Ext(string(x.Path)) == "" }
+
 // serveFile answers with a file of the route's root, if there is one.
 func (x *exchange) serveFile() verdict {
 	name := x.fileName()
-	if name == "" {
+	if x.isNoFile(name) {
 		return proceed
 	}
 	x.UsedDisk = true

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"errors"
-	"path"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/member"
@@ -40,7 +39,7 @@ func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
 // deployment, a page names files that only the machine of its instance has.
 func (x *exchange) fileHolders() (list []member.ID) {
 	peers := x.p.peers
-	if peers == nil || x.rt.hasService && path.Ext(string(x.Path)) == "" { // an application's pages must not wait for this
+	if peers == nil || x.isPage() { // an application's pages must not wait for this
 		return nil
 	}
 	bound := false

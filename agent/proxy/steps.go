@@ -53,8 +53,8 @@ func (x *exchange) Serve() (keep bool) {
 // instance without waiting. Otherwise Serve starts again, so the rate limit counts last.
 func (x *exchange) Prepare() bool {
 	return !x.isLocal() && x.match() && len(x.guards) == 0 &&
-		x.rt.allows(&x.Origin) && x.rt.Respond.Status == 0 && x.stripPrefix() == proceed && x.fileName() == "" &&
-		x.rt.hasService && x.rt.Buffer == 0 && !x.rt.fastCGI && !x.IsTooLarge() && x.findSession(false) && !x.mayRedirect() &&
+		x.rt.allows(&x.Origin) && x.rt.Respond.Status == 0 && x.stripPrefix() == proceed && x.isNoFile(x.fileName()) &&
+		x.rt.hasService && forward.SkipsBuffer(x.Exchange, x.rt.fastCGI) && !x.IsTooLarge() && x.findSession(false) && !x.mayRedirect() &&
 		x.rt.take(&x.Origin) == 0
 }
 

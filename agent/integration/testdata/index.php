@@ -15,6 +15,10 @@ switch ($_GET['do'] ?? basename($_SERVER['REQUEST_URI'])) {
     case 'echo':
         echo file_get_contents('php://input');
         break;
+    case 'large':
+        usleep((int) ($_GET['after'] ?? 0));
+        echo implode(',', range(1, 200000));
+        break;
     case 'fatal':
         throw new Exception('broken');
     case 'file':

@@ -53,10 +53,15 @@ func Keep(nc net.Conn) (net.Conn, error) {
 	return nc, nil
 }
 
+// IsReserved reports whether Reserve would reject a new descriptor.
+func IsReserved(fd int) bool { return isAbove(fd, limit()) }
+
+func isAbove(fd, limit int) bool { return limit > 0 && fd >= limit*3/4 }
+
 // scarce reports whether three quarters of the descriptors were in use when this one was
 // created: the system always uses the lowest free number.
 func scarce(c syscall.RawConn, limit int) bool {
 	var number int
 	err := c.Control(func(fd uintptr) { number = int(fd) })
-	return limit > 0 && err == nil && number >= limit*3/4
+	return err == nil && isAbove(number, limit)
 }

@@ -59,6 +59,9 @@ func (*Listener) SetDeadline(time.Time) error { return ErrUnsupported }
 // Close does nothing.
 func (*Listener) Close() error { return nil }
 
+// Connect connects to nothing.
+func Connect(string) (int, bool) { return -1, false }
+
 // Detach takes nothing.
 func Detach(net.Conn) (int, bool) { return 0, false }
 

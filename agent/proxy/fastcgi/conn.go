@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
 // Conn translates one request and its response. One goroutine may write while another one reads.
@@ -23,6 +24,7 @@ type Conn struct {
 	log      hclog.Logger
 
 	request  encoder
+	unsent   []byte // records that an event loop could not write
 	rejected atomic.Pointer[rejection]
 
 	response decoder
@@ -45,13 +47,21 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 	}
 	buf := buffers.Get().(*[]byte)
 	defer buffers.Put(buf)
-	*buf, err = c.request.encode((*buf)[:0], p)
+	_, c.request.inLoop = c.Conn.(*netloop.Socket)
+	*buf, err = c.request.encode(append((*buf)[:0], c.unsent...), p)
+	if c.unsent = nil; err != nil && c.request.inLoop {
+		return 0, netloop.ErrAgain
+	}
 	if r, ok := errors.AsType[*rejection](err); ok {
 		c.rejected.Store(r)
 		return len(p), c.Close() // frees the worker, and wakes the reader
 	}
 	if err == nil && len(*buf) > 0 {
 		n, err = c.Conn.Write(*buf)
+	}
+	if errors.Is(err, netloop.ErrAgain) {
+		c.unsent = append(c.unsent, (*buf)[n:]...)
+		return len(p), err
 	}
 	if err != nil {
 		return min(n, len(p)), err // 0 tells the proxy that a retry is safe
@@ -68,12 +78,17 @@ func (c *Conn) Read(p []byte) (int, error) {
 			return 0, c.err
 		}
 		got, err := c.Conn.Read(p[:len(p)-len(p)/64]) // leaves room for what the translation adds
-		if errors.Is(err, os.ErrDeadlineExceeded) {
+		if errors.Is(err, netloop.ErrAgain) || errors.Is(err, os.ErrDeadlineExceeded) {
 			return 0, err
 		}
 		n = c.translate(p, got, err)
 	}
 	return n, nil
+}
+
+// HasUnread reports whether Read has bytes or an error left, even if the server sends nothing more.
+func (c *Conn) HasUnread() bool {
+	return len(c.unread) > 0 || c.err != nil && !errors.Is(c.err, io.EOF)
 }
 
 // translate replaces the result of a read by HTTP, and returns its length.

@@ -11,5 +11,6 @@
 //   - A connection carries one request, because php-fpm reserves a worker for each open one.
 //   - A response that the server has not ended is never passed on as complete.
 //
-// It reads the file system, so event loops must not use it.
+// Over a netloop.Socket it never waits, not for the disk either: Write returns netloop.ErrAgain,
+// and a goroutine continues.
 package fastcgi

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -47,6 +48,7 @@ func (r *rejection) append(dst []byte) []byte {
 type encoder struct {
 	partial []byte // what has arrived, while the headers are incomplete
 	begun   bool
+	inLoop  bool  // it gets the whole request at once, and must not wait for the disk
 	left    int64 // bytes of the body
 }
 
@@ -84,7 +86,7 @@ func (e *encoder) begin(dst, p []byte) (_, body []byte, err error) {
 	case complete:
 		h := heads.Get().(*head)
 		defer heads.Put(h)
-		dst, err = h.encode(dst, call, rest[:len(rest)-len(body)])
+		dst, err = h.encode(dst, call, rest[:len(rest)-len(body)], !e.inLoop)
 		e.partial, e.begun, e.left = nil, err == nil, max(h.request.Length, 0)
 	case len(p) > maxRequestHead:
 		err = errVariable
@@ -105,7 +107,7 @@ type head struct {
 var heads = sync.Pool{New: func() any { return &head{call: Call{Params: map[string]string{}}} }}
 
 // encode appends the records that begin a request.
-func (h *head) encode(dst, call, request []byte) ([]byte, error) {
+func (h *head) encode(dst, call, request []byte, mayWait bool) ([]byte, error) {
 	c, q := &h.call, &h.request
 	if err := errors.Join(c.decode(call), q.Parse(request)); err != nil {
 		return dst, err
@@ -119,7 +121,10 @@ func (h *head) encode(dst, call, request []byte) ([]byte, error) {
 	case q.Framing == http1.Chunked:
 		return dst, errUnsized
 	}
-	s := findScript(c.Root, c.Scripts, string(target))
+	s := findScript(c.Root, c.Scripts, string(target), mayWait)
+	if s.unsure {
+		return dst, netloop.ErrAgain
+	}
 	if s.needsSlash {
 		r := &rejection{http.StatusMovedPermanently, "this is a directory", c.Prefix + route.EscapePath(target) + "/" + string(q.Target[len(q.Path):])}
 		if method := string(q.Method); method != http.MethodGet && method != http.MethodHead {

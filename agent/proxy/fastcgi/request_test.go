@@ -14,7 +14,7 @@ import (
 
 func newSite(tb testing.TB) *Call {
 	tb.Helper()
-	root := resolve(tb.TempDir())
+	root := (&script{mayWait: true}).resolve(tb.TempDir())
 	for _, name := range strings.Fields(`index.php wp-login.php secret.php wp-admin/index.php wp-admin/.old.php wp-dir.php/a
 		wp-content/up.php wp-content/index.php tools/a.php tools/photo.jpg pages/photo.jpg`) {
 		file := filepath.Join(root, name)

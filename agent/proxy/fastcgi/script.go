@@ -5,6 +5,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/rondel-project/rondel/agent/internal/dentry"
 )
 
 // index is the script that a directory stands for.
@@ -19,11 +21,15 @@ type script struct {
 	// needsSlash says that the path names the script's directory without the final slash. Relative
 	// links in the response would lead to the wrong directory.
 	needsSlash bool
+
+	mayWait bool // for the disk
+	unsure  bool // a lookup would have had to wait, so all of the above may be wrong
 }
 
 // findScript chooses the script for a decoded and cleaned path.
-func findScript(root string, patterns []string, target string) script {
-	s := script{root: resolve(root), name: patterns[0]}
+func findScript(root string, patterns []string, target string, mayWait bool) script {
+	s := script{name: patterns[0], mayWait: mayWait}
+	s.root = s.resolve(root)
 	for _, pattern := range patterns {
 		if name := firstSegments(target, strings.Count(pattern, "/")); s.matches(pattern, name) {
 			s.name, s.pathInfo = name, target[len(name):]
@@ -43,7 +49,10 @@ func findScript(root string, patterns []string, target string) script {
 
 // resolve follows the links in root. PHP caches scripts by their path, and would go on running the
 // old release after a deployment has changed a link. A root that the agent cannot see stays as it is.
-func resolve(root string) string {
+func (s *script) resolve(root string) string {
+	if resolved, known := dentry.Resolve(root); s.settlesFor(known) {
+		return resolved
+	}
 	if resolved, err := filepath.EvalSymlinks(root); err == nil {
 		return resolved
 	}
@@ -62,8 +71,17 @@ func (s *script) matches(pattern, name string) bool {
 		return false
 	}
 	// For a script that does not exist, PHP tries shorter paths: "/photo.jpg/x.php" would run the photo.
+	if regular, known := dentry.IsRegular(s.root + name); s.settlesFor(known) {
+		return regular
+	}
 	info, err := os.Stat(s.root + name)
 	return err == nil && info.Mode().IsRegular()
+}
+
+// settlesFor reports whether the search goes on with a cached answer, instead of asking the disk.
+func (s *script) settlesFor(known bool) bool {
+	s.unsure = s.unsure || !known && !s.mayWait
+	return known || s.unsure
 }
 
 // firstSegments returns at most n segments of an absolute path.

@@ -48,6 +48,14 @@ func BufferBody(x *Exchange, fastCGI bool) bool {
 	return false
 }
 
+// SkipsBuffer reports whether an event loop can forward the request without BufferBody.
+func SkipsBuffer(x *Exchange, fastCGI bool) bool {
+	if x.Route.Buffer == 0 {
+		return !fastCGI || x.c.HasWholeRequest()
+	}
+	return x.c.HasWholeRequest() && x.Request.Length <= x.Route.Buffer
+}
+
 // inviteBody sends a 100 to a client that waits for one.
 func inviteBody(x *Exchange) error {
 	if !x.Request.Expect {
@@ -130,6 +138,19 @@ func (u *upload) sendStored() {
 	u.finished.Store(time.Now().UnixNano())
 }
 
+// BufferRest returns the Continuation of a response that is Blocked in an event loop, or nil if the
+// instance waits for the client.
+func BufferRest(x *Exchange) Continuation {
+	if x.Route.Buffer == 0 {
+		return nil
+	}
+	return func() bool {
+		x.c.Out = append(x.c.Out[:0], x.c.In.Unsent()...)
+		x.c.In.WriteWithin(time.Now(), x.Config.Timeouts.Body)
+		return relayBuffered(x)
+	}
+}
+
 // relayBuffered forwards the response that respond has begun, as fast as the instance sends it.
 // The try ends with the last byte from the instance, while the client may still be receiving.
 func relayBuffered(x *Exchange) (keep bool) {
@@ -143,6 +164,9 @@ func relayBuffered(x *Exchange) (keep bool) {
 		_, err := c.In.Write(p)
 		return err //nolint:wrapcheck // the caller distinguishes kinds of errors
 	})
+	if len(x.c.Out) == 0 {
+		f.queue.Flush() // the connection itself has kept what the loop could not write
+	}
 	keep = relayBody(x)
 	if x.End == accesslog.EndClient {
 		c.In.Abort() // a client that has closed only its half would delay the queue

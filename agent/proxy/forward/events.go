@@ -44,7 +44,7 @@ func (e *EventStream) reset() {
 // endEvents ends an event stream as a complete response, unless it is within a chunk.
 func endEvents(x *Exchange) Progress {
 	c, f := x.c, &x.flow
-	if len(c.In.Unsent()) == 0 && (f.chunk || f.body.IsBetweenChunks()) {
+	if f.drain() == nil && len(c.In.Unsent()) == 0 && (f.chunk || f.body.IsBetweenChunks()) {
 		_, _ = c.In.Write([]byte("0\r\n\r\n")) // the connection closes in any case
 	}
 	x.End, f.keep = accesslog.EndStopped, false

@@ -28,7 +28,8 @@ func (x *Exchange) Start(idle func(t *upstream.Target, most time.Duration, sure 
 	if up == nil {
 		return x.Forward
 	}
-	x.Chosen, x.up, x.reused, x.pool = nil, up, true, i.Target().Pools(nil).Requests
+	x.Chosen, x.up, x.pool = nil, up, i.Target().Pools(nil).Requests
+	x.reused = i.Target().Protocol != upstream.FastCGI // whose connections are always new
 	x.connected(i)
 	if !x.compose() {
 		return func() bool { return x.resume(x.upload.verdict()) }

@@ -8,6 +8,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 
@@ -21,6 +22,8 @@ type loopInstance struct {
 	hc     *http1.Conn     // over this; has a buffer while there is something in it
 	client *loopClient     // whose request it carries; nil: it is idle
 	open   bool
+
+	fastCGI *fastcgi.Conn // through which it reads and writes the socket; nil: the instance speaks HTTP
 }
 
 // connection returns a connection to t that was idle for at most that long, or nil.
@@ -30,6 +33,8 @@ func (l *loop) connection(t *upstream.Target, now time.Time, most time.Duration,
 	for {
 		hc := idle.Get(now, most)
 		switch {
+		case t.Protocol == upstream.FastCGI:
+			return l.connectFastCGI(t)
 		case hc == nil && t.Multiplexed():
 			return l.open(t)
 		case hc == nil:
@@ -130,6 +135,9 @@ func (u *loopInstance) Ready(hup bool) {
 
 // Read implements net.Conn.
 func (u *loopInstance) Read(p []byte) (int, error) {
+	if u.fastCGI != nil {
+		return u.readFastCGI(p)
+	}
 	if u.stream == nil {
 		return u.Socket.Read(p)
 	}
@@ -140,6 +148,9 @@ func (u *loopInstance) Read(p []byte) (int, error) {
 
 // Write implements net.Conn.
 func (u *loopInstance) Write(p []byte) (int, error) {
+	if u.fastCGI != nil {
+		return u.fastCGI.Write(p) //nolint:wrapcheck // as above
+	}
 	if u.stream == nil {
 		return u.Socket.Write(p)
 	}
@@ -182,6 +193,9 @@ func (u *loopInstance) leave() (err error) {
 	default:
 		u.loop.Remove(u.At)
 		nc, err = netloop.NetConn(u.FD)
+		if u.fastCGI != nil {
+			u.fastCGI.Conn, nc = nc, u.fastCGI
+		}
 	}
 	u.open, u.client = false, nil
 	if !u.hc.HasBuffer() {

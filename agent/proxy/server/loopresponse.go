@@ -50,6 +50,10 @@ func (c *loopClient) relay(p forward.Progress) {
 	l.out, r.Out = r.Out[:0], nil
 	switch p {
 	case forward.Blocked:
+		if rest := forward.BufferRest(&r.x); rest != nil {
+			c.leave(handoff{resume: rest})
+			return
+		}
 		c.state, c.since, c.slowReader = blocked, time.Now(), true
 		c.up.dropBuffer()
 		if c.parent == nil {
@@ -109,6 +113,8 @@ func (c *loopClient) onSilence() {
 	switch {
 	case c.state == gathering:
 		c.leaveEarly()
+	case c.state == awaiting && c.awaitsScript():
+		c.loop.startTimer(c, time.Now())
 	case c.state == awaiting:
 		c.leave(handoff{resume: c.conn.x.Await})
 	case c.Hup:

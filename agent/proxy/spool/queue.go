@@ -39,6 +39,10 @@ func (q *Queue) Add(p []byte) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(p) > 0 && q.err == nil {
+		if q.size == 0 && q.sending {
+			q.changed.Wait()
+			continue
+		}
 		if q.size == 0 { // nothing could be stored, so nothing is before p
 			q.size, q.err = q.limit, q.send(p)
 			break
@@ -54,7 +58,7 @@ func (q *Queue) Add(p []byte) error {
 			p, q.in = p[n:], q.in+n
 			if !q.sending {
 				q.sending = true
-				go q.drain()
+				go q.drain(false)
 			}
 		case q.ring.Size() < q.size:
 			q.size = q.ring.Size()
@@ -65,12 +69,22 @@ func (q *Queue) Add(p []byte) error {
 	return q.err
 }
 
+// Flush lets a new queue begin with an empty send.
+func (q *Queue) Flush() {
+	q.sending = true
+	go q.drain(true)
+}
+
 // drain sends until the queue is empty.
-func (q *Queue) drain() {
+func (q *Queue) drain(flush bool) {
 	buf := pieces.Get().(*[sendSize]byte)
 	defer pieces.Put(buf)
 	defer contain.Panic(contain.Proxy, func() { q.next(nil, contain.ErrPanic) })
-	for piece := q.next(buf[:], nil); piece != nil; {
+	var err error
+	if flush {
+		err = q.send(nil)
+	}
+	for piece := q.next(buf[:], err); piece != nil; {
 		piece = q.next(buf[:], q.send(piece))
 	}
 }

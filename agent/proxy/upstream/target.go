@@ -5,10 +5,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/member"
 )
@@ -37,7 +39,12 @@ type Key struct {
 
 // Plain reports whether event loops can carry the instance's connections.
 func (k *Key) Plain() bool {
-	return k.SendProxy == "" && k.Protocol != HTTPS && k.Protocol != FastCGI
+	return k.SendProxy == "" && k.Protocol != HTTPS && (k.Protocol != FastCGI || k.connectsAtOnce())
+}
+
+// connectsAtOnce reports whether an event loop can create connections, see netloop.Connect.
+func (k *Key) connectsAtOnce() bool {
+	return !k.Tunnel && (endpoint.IsSocket(k.Addr) || strings.HasPrefix(k.Addr, "127."))
 }
 
 // Settings are the settings for connections to an instance.

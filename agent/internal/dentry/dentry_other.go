@@ -1,0 +1,12 @@
+//go:build !linux
+
+package dentry
+
+// IsMissing returns false.
+func IsMissing(string) bool { return false }
+
+// IsRegular knows no path.
+func IsRegular(string) (regular, known bool) { return false, false }
+
+// Resolve knows no path.
+func Resolve(string) (resolved string, known bool) { return "", false }

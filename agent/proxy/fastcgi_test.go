@@ -1,0 +1,54 @@
+package proxy
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/fcgi"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/proxy/upstream"
+)
+
+// The integration tests use php-fpm on unix sockets. These servers are Go's, on TCP.
+func TestFastCGI_overTCP(t *testing.T) {
+	t.Parallel()
+	var apps []balance.Info
+	for _, name := range []string{"a1", "a2"} {
+		ln := listen(t)
+		t.Cleanup(func() { _ = ln.Close() })
+		go fcgi.Serve(ln, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { //nolint:errcheck // until ln is closed
+			body, _ := io.ReadAll(q.Body)
+			_, _ = fmt.Fprintf(w, "%s %s %s", name, fcgi.ProcessEnv(q)["DOCUMENT_URI"], body)
+		}))
+		apps = append(apps, balance.Info{Service: "shop", ID: name, Member: "m1", Addr: ln.Addr().String(), Protocol: upstream.FastCGI, Weight: 100, Health: balance.Passing})
+	}
+	cfg, site := route.Default(), route.DefaultRoute("shop")
+	site.Files.Root, site.FastCGI.Scripts = t.TempDir(), []string{"/index.php", "/admin/index.php"}
+	below := site
+	below.Name, below.Path, below.StripPrefix = "below", "/shop/", true
+	cfg.Routes = []route.Route{site, below}
+	r := startRig(t, setup{cfg: cfg, apps: []balance.Info{apps[0]}})
+
+	nc, br := r.send(t, "")
+	for _, c := range [][2]string{{"/cart", "200 a1 /index.php hi"}, {"/shop/admin?a", "308 /shop/admin/?a"}, {"/shop/admin/", "200 a1 /admin/index.php hi"}} {
+		_, _ = io.WriteString(nc, "POST "+c[0]+" HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nhi")
+		resp, body := read(t, br, "POST")
+		if got := fmt.Sprint(resp.StatusCode, " ", cmp.Or(resp.Header.Get("Location"), body)); got != c[1] {
+			t.Errorf("%s: %q, want %q", c[0], got, c[1])
+		}
+	}
+
+	_, cookie, _ := r.get(t, "")
+	apps[0].Draining = true
+	r.SetInstances(apps)
+	for range 2 {
+		old, _, _ := r.get(t, cookie)
+		if fresh, _, _ := r.get(t, ""); old != "a1" || fresh != "a2" {
+			t.Errorf("during a drain its client is at %s, a new one at %s", old, fresh)
+		}
+	}
+}

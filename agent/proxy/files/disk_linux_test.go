@@ -5,11 +5,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -40,7 +42,7 @@ func content(t testing.TB, d *Disk, root, path string) string {
 func FuzzOpen_servesNoSecret(f *testing.F) {
 	root := f.TempDir() + "/public"
 	for _, name := range []string{
-		"../outside", "../public2/a", ".env", ".git/config", ".well-known/.a", "a.php", "b.PHP", "a.php.bak", "a.php~", "a.php.gz", "a.phtml", "a.php5", "a.inc.php",
+		"../outside", "../public2/a", ".env", ".git/config", ".well-known/.a", "a.php", "b.PHP", "a.php.bak", "a.php~", "a.php.gz", "a.phtml", "a.php5", "a.inc.php", "db.inc",
 	} {
 		must(f, put(filepath.Join(root, name), "secret"))
 		f.Add(name)
@@ -66,7 +68,7 @@ func FuzzOpen_servesNoSecret(f *testing.F) {
 func TestOpen_servesOrdinaryNamesAndLinksInside(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	names := []string{"a b.txt", "ü\xff", ".well-known/a", "mode.php.js", "php/php.ini.txt", "a.pharmacy.pdf", "a..b"}
+	names := []string{"a b.txt", "ü\xff", ".well-known/a", "mode.php.js", "php/php.ini.txt", "a.pharmacy.pdf", "a..b", "Acme.Inc.pdf"}
 	for _, name := range names {
 		must(t, put(root+"/"+name, "public"))
 	}
@@ -114,6 +116,40 @@ func TestOpen_seesEveryChangeAtOnce(t *testing.T) {
 	want("/a", "")
 	want("/b", "new")
 	want("/c", "new"+large)
+}
+
+// goneClient has closed its connection.
+type goneClient struct{}
+
+func (goneClient) Space() []byte             { return nil }
+func (goneClient) Begin([]byte)              {}
+func (goneClient) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+func (goneClient) ReadFrom(r io.Reader) (int64, error) {
+	_, _ = r.Read(make([]byte, 4096))
+	return 0, io.ErrClosedPipe
+}
+
+func TestServe_abortedRangesDoNotDisturbTheNextRequest(t *testing.T) {
+	t.Parallel()
+	root, d, text := t.TempDir(), new(Disk), strings.Repeat("0123456", maxSmall)
+	defer d.memory.forget()
+	var q http1.Request
+	must(t, put(root+"/a", text), q.Parse([]byte("GET /a HTTP/1.1\r\nHost: x\r\nRange: bytes=100-199,300-399\r\n\r\n")))
+	for end := time.Now().Add(time.Minute); len(d.memory.open) == 0; <-time.After(50 * time.Millisecond) {
+		if content(t, d, root, "/a") != text || time.Now().After(end) {
+			t.Fatal("the file is not kept open")
+		}
+	}
+	for range 20 {
+		f, err := d.Open(root, "/a", nil)
+		must(t, err)
+		f.Serve(goneClient{}, &q, Extra{})
+		f.Release()
+		runtime.Gosched()
+		if got := content(t, d, root, "/a"); got != text {
+			t.Fatalf("the next request gets %d of %d bytes", len(got), len(text))
+		}
+	}
 }
 
 func TestOpenRemote_failsIfTheFileChanges(t *testing.T) {

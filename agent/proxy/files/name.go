@@ -55,7 +55,7 @@ func isPHP(base string) bool {
 			return !slices.Contains([]string{".css", ".js"}, path.Ext(base)) && !strings.HasPrefix(Type(base), "image/")
 		}
 	}
-	return false
+	return path.Ext(base) == ".inc"
 }
 
 // webTypes are those that package mime may know only from the system's table, which containers lack.

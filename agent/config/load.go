@@ -175,6 +175,7 @@ func (l *loader) checkTogether(r Runtime) {
 	}
 	checkServices(l, r)
 	checkRouteFiles(l, r.Routes)
+	checkRestrictions(l, r.Routes)
 	checkRedirects(l, r.Routes, r.Proxy)
 	checkListeners(l, r)
 }

@@ -46,6 +46,31 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 	}
 }
 
+// checkRestrictions warns of a rule for a path that requests avoid by their host, which decides first.
+func checkRestrictions(l *loader, routes []route.Route) {
+	all := make([]*route.Route, len(routes))
+	for i := range routes {
+		all[i] = &routes[i]
+	}
+	table := route.NewTable(routes, all, nil)
+	for _, r := range all {
+		if !r.Restricts() {
+			continue
+		}
+		path := []byte(r.Paths()[0])
+		site := table.Match([]byte(r.Hosts()[0]), []byte("/"))
+		for _, o := range all {
+			isMeant := o == site || r.Host == "" && (o.Service == r.Service || site == nil && r.Respond.Status != 0)
+			if isMeant && !o.Protects() && slices.ContainsFunc(o.Hosts(), func(host string) bool {
+				m := table.Find([]byte(host), path)
+				return m.Route == o && len(m.Prefix)+1 < len(path)
+			}) {
+				l.warn("route."+r.Name, nil, fmt.Sprintf("does not protect %s at every host of route %q, because the host decides first: give both routes the same host", path, o.Name))
+			}
+		}
+	}
+}
+
 // checkServices compares the services that are configured here with the routes.
 // Others may be registered by API or at other agents.
 func checkServices(l *loader, r Runtime) {

@@ -69,6 +69,20 @@ func TestRoute_valuesForApplicationsAreHidden(t *testing.T) {
 	}
 }
 
+func TestRoute_warnsOfARuleThatAHostAvoids(t *testing.T) {
+	t.Parallel()
+	const one, two = `host = "a.test"`, `host = ["a.test", "*.a.test"]`
+	for hosts, want := range map[[2]string]bool{{one, ""}: true, {"", one}: true, {two, one}: true, {"", ""}: false, {two, two}: false, {one, two}: false} {
+		for _, rule := range []string{"respond { status = 404 }", "service = \"a\"\nallow = [\"10.0.0.0/8\"]"} {
+			text := fmt.Sprintf("route \"a\" {\n%s\n}\nroute \"b\" {\n%s\npath = \"/admin\"\n%s\n}", hosts[0], hosts[1], rule)
+			got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings
+			if strings.Contains(fmt.Sprint(got), "does not protect /admin") != want {
+				t.Errorf("%s: %v", text, got)
+			}
+		}
+	}
+}
+
 func TestRoute_withFilesNeedsOnlyAServiceThatIsMeant(t *testing.T) {
 	t.Parallel()
 	for rest, want := range map[string]bool{"}": false, "service = \"a\"\n}": true, "}\nservice \"a\" { port = 1 }": true} {

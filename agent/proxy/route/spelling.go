@@ -1,9 +1,6 @@
 package route
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // Match is the route of a request.
 type Match[T any] struct {
@@ -14,7 +11,7 @@ type Match[T any] struct {
 	// Path is the path for the instance. It is the request's own, unless the instance could
 	// take that for the path of another route.
 	Path []byte
-	// Guards are other routes that protect the path as some servers read it.
+	// Guards are other routes that protect the path as some servers read it, or an alias of it.
 	Guards []T
 }
 
@@ -27,10 +24,14 @@ func (t *Table[T]) Find(host, path []byte) Match[T] {
 	host = Hostname(host)
 	sent := t.sent.find(host, path)
 	if t.clean == nil {
-		return sent.match(path)
+		return sent.match(path, nil)
 	}
 	if isPlain(path) {
-		return choose(sent, t.clean.find(host, path)).match(path)
+		s := guardSearch[T]{table: t, host: host, chosen: choose(sent, t.clean.find(host, path))}
+		if s.chosen != nil {
+			s.visitAliases(path)
+		}
+		return s.chosen.match(path, s.found)
 	}
 	climbs, leaves := false, false
 	cleaned := reading(0).clean(nil, path, func(from, to []byte) {
@@ -46,9 +47,12 @@ func (t *Table[T]) Find(host, path []byte) Match[T] {
 	if leaves || moved && (climbs || sent != nil && sent.route.Protects()) {
 		path = []byte(EscapePath(cleaned))
 	}
-	m := e.match(path)
-	m.Guards = t.guards(host, path, e.route)
-	return m
+	s := guardSearch[T]{table: t, host: host, chosen: e}
+	s.readAll("", path)
+	if e.route.StripPrefix && e.prefix != "" {
+		s.readAll(e.prefix, StripPrefix(path, e.prefix))
+	}
+	return e.match(path, s.found)
 }
 
 // choose decides between the entry for the path as it was sent and that for the cleaned path.
@@ -57,25 +61,6 @@ func choose[T any](sent, clean *entry[T]) *entry[T] {
 		return clean
 	}
 	return sent
-}
-
-// guards returns the routes other than chosen that protect the path in some reading.
-func (t *Table[T]) guards(host, path []byte, chosen *Route) (list []T) {
-	seen := []*Route{chosen}
-	visit := func(read, _ []byte) {
-		if e := t.clean.find(host, read); e != nil && e.route.Protects() && !slices.Contains(seen, e.route) {
-			seen, list = append(seen, e.route), append(list, e.value)
-		}
-	}
-	var buf []byte
-	relevant := relevantReadings(path)
-	for r := reading(1); r < readings; r++ {
-		if r&^relevant == 0 {
-			buf = r.clean(buf, path, visit)
-			visit(buf, nil)
-		}
-	}
-	return list
 }
 
 // relevantReadings returns those that can make a difference for the path.
@@ -99,11 +84,11 @@ func relevantReadings(path []byte) (r reading) {
 
 func (e *entry[T]) isStrict() bool { return e != nil && e.strict }
 
-func (e *entry[T]) match(path []byte) Match[T] {
+func (e *entry[T]) match(path []byte, guards []T) Match[T] {
 	if e == nil {
 		return Match[T]{}
 	}
-	return Match[T]{Route: e.value, Prefix: e.prefix, Path: path}
+	return Match[T]{Route: e.value, Prefix: e.prefix, Path: path, Guards: guards}
 }
 
 // cleanPrefix returns a written prefix as cleaned paths have it.

@@ -72,6 +72,38 @@ func TestFind_spellings(t *testing.T) {
 	}
 }
 
+func TestFind_guardsAliases(t *testing.T) {
+	t.Parallel()
+	site := func(r *Route) { r.Files.Root = "/srv" }
+	table := tableByName(t, nil, routeAt("app", "", "/", site), routeAt("git", "", "/git/", site, stripped),
+		routeAt("admin", "", "/admin /git/admin /setup/index.php /a/report/index.html", private), routeAt("open", "", "/admin/open"),
+		routeAt("old", "", "/old /index.html", func(r *Route) { r.Respond = Respond{Status: 301, Location: "/"} }),
+		routeAt("bare", "bare.test", "/", site), routeAt("script", "bare.test", "/index.php", private))
+	for want, all := range map[string][]string{
+		"admin": {
+			"/index.php/admin", "/index.phpadmin", "//%69ndex.php/%61dmin/x", "/index.php/admin/../x", "/git/index.php/admin",
+			"/index.php/admin/" + strings.Repeat("x", 200), "/setup/", "/setup/.", "/a/report/",
+		},
+		"": {
+			"/", "/index.php", "/index.php/admins", "/index.php/admin/open", "/index.php/old", "/index.php/a/report/index.html2",
+			"/setup/a.css", "/admin/open/", "/git/a%2Fb", "bare.test/",
+		},
+	} {
+		for _, at := range all {
+			host, path, _ := strings.Cut(at, "/")
+			if got := table.Find([]byte(host), []byte("/"+path)).Guards; strings.Join(got, " ") != want {
+				t.Errorf("%s has the guards %q, want %q", at, got, want)
+			}
+		}
+	}
+	table = tableByName(t, nil, routeAt("git", "", "/git/", stripped), routeAt("admin", "", "/git/admin", private))
+	for _, path := range []string{`/git/..\admin`, "/git/..;/admin", "/git/a%2Fb%2Fc/../../admin"} {
+		if got := table.Find(nil, []byte(path)).Guards; len(got) != 1 {
+			t.Errorf("%s has the guards %q", path, got)
+		}
+	}
+}
+
 func TestStripPrefix_keepsTheRest(t *testing.T) {
 	t.Parallel()
 	for sent, want := range map[string]string{

@@ -12,6 +12,9 @@ import (
 type Table[T any] struct {
 	sent  index[T]  // for paths as they are sent
 	clean *index[T] // for cleaned paths; nil if no route matches any spelling
+
+	restricts bool // some route does
+	longest   int  // the length of the longest prefix
 }
 
 // index finds an entry by host and path.
@@ -26,6 +29,7 @@ type entry[T any] struct {
 	host, path string
 	own        string // see NewTable
 	prefix     string // see Match.Prefix
+	script     string // see Route.mainScript
 	strict     bool   // the route matches any spelling
 	route      *Route
 	value      T
@@ -40,12 +44,15 @@ type hostEntries[T any] struct {
 // one more host by which routes[i] is reached, "" for none: there it competes with
 // all routes that match the host, by the length of its path.
 func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
+	var t Table[T]
 	var written []entry[T]
 	taken := map[string]bool{}
 	for i := range routes {
 		r := &routes[i]
 		for host, path := range r.Matches() {
 			e := entry[T]{host: strings.ToLower(host), path: path, prefix: trimSlash(cleanPrefix(path)), strict: r.MatchesAnySpelling(), route: r, value: values[i]}
+			e.script = r.mainScript(e.prefix)
+			t.restricts, t.longest = t.restricts || r.Restricts(), max(t.longest, len(e.prefix))
 			if i < len(own) {
 				e.own = own[i]
 			}
@@ -61,7 +68,7 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 			}
 		}
 	}
-	t := Table[T]{sent: *newIndex(sent)}
+	t.sent = *newIndex(sent)
 	if strict {
 		t.clean = newIndex(clean)
 	}

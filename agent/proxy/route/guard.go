@@ -1,0 +1,98 @@
+package route
+
+import (
+	"bytes"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// Restricts reports whether the route rejects some requests. A redirect protects without that.
+func (r *Route) Restricts() bool {
+	return len(r.Allow) > 0 || r.Respond.Status >= http.StatusBadRequest || r.RateLimit.Requests > 0
+}
+
+// guardSearch collects the Guards of a request.
+type guardSearch[T any] struct {
+	table  *Table[T]
+	host   []byte
+	chosen *entry[T]
+	seen   []*Route
+	found  []T
+}
+
+// readAll visits a path in each reading. The instance reads it without the prefix, so its dot
+// segments cannot leave that.
+func (s *guardSearch[T]) readAll(prefix string, path []byte) {
+	var buf, whole []byte
+	visit := func(read, _ []byte) {
+		if prefix != "" {
+			whole = append(append(whole[:0], prefix...), s.significant(read)...)
+			read = whole
+		}
+		if e := s.table.clean.find(s.host, read); e != nil && e.route.Protects() {
+			s.add(e)
+		}
+		s.visitAliases(read)
+	}
+	relevant := relevantReadings(path)
+	for r := range readings {
+		if r&^relevant == 0 {
+			buf = r.clean(buf, path, visit)
+			visit(buf, nil)
+		}
+	}
+}
+
+// visitAliases visits the other names of a cleaned path: frameworks take "/index.php/admin" for
+// "/admin", and a directory stands for its index.
+func (s *guardSearch[T]) visitAliases(path []byte) {
+	if !s.table.restricts {
+		return
+	}
+	path = s.significant(path)
+	script := s.chosen.script
+	home := script[:strings.LastIndexByte(script, '/')+1]
+	if len(path) > len(script) && string(path[:len(script)]) == script {
+		s.visitBelow([]byte(home), bytes.TrimPrefix(path[len(script):], []byte("/")))
+	}
+	if s.chosen.route.Files.Root != "" && bytes.HasSuffix(path, []byte("/")) {
+		s.visitBelow(path, []byte("index.html"))
+		if string(path) != home { // sites hide the name of the script that gets all their pages
+			s.visitBelow(path, []byte("index.php"))
+		}
+	}
+}
+
+// visitBelow looks for a rule about a name in a directory. Redirects do not count, since they often
+// lead from one alias to the other.
+func (s *guardSearch[T]) visitBelow(dir, name []byte) {
+	path := append(append(make([]byte, 0, 128), dir...), name...)
+	if e := s.table.clean.find(s.host, path); e != nil && e.route.Restricts() && len(e.prefix) > len(dir) {
+		s.add(e)
+	}
+}
+
+// significant cuts a path where it is longer than any script and prefix together. A path may have
+// thousands of dot segments, and is copied for each.
+func (s *guardSearch[T]) significant(path []byte) []byte {
+	return path[:min(len(path), len(s.chosen.script)+s.table.longest+1)]
+}
+
+func (s *guardSearch[T]) add(e *entry[T]) {
+	if e.route != s.chosen.route && !slices.Contains(s.seen, e.route) {
+		s.seen, s.found = append(s.seen, e.route), append(s.found, e.value)
+	}
+}
+
+// mainScript returns the path by which clients can name the script that gets all other requests.
+func (r *Route) mainScript(prefix string) string {
+	script := "/index.php"
+	if len(r.FastCGI.Scripts) > 0 {
+		script = r.FastCGI.Scripts[0]
+	}
+	if r.StripPrefix {
+		return prefix + script
+	}
+	return script
+}

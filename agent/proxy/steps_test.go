@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -76,6 +77,7 @@ func newWebSite(t *testing.T) *webSite {
 	r.Path, r.Files = "/", route.Files{Root: s.dir + "/public", AccelRedirect: option.Map{"/protected/": s.dir + "/private"}}
 	r = add("static", "static")
 	r.Path, r.StripPrefix, r.Files = "/static", true, route.Files{Root: s.dir + "/public", MaxAge: time.Hour}
+	r.Headers.Response = option.Map{"Vary": "Origin"}
 	r = add("git", "shop")
 	r.StripPrefix, r.Headers = true, route.Headers{Request: option.Map{"X-Role": "guest"}, Response: option.Map{"X-Powered-By": ""}, Cookies: "Secure"}
 	r = add("down", "down")
@@ -144,6 +146,7 @@ func TestSteps_inEveryVersion(t *testing.T) {
 			{"GET /login/|X-Forwarded-For: 10.1.1.1", "200 app"},
 
 			{"GET /admin/|X-Real-IP: 10.1.1.1", "403 *"},
+			{"POST /index.php/admin/", "403 *"},
 			{"GET /admin;x/", "403 *"},
 			{"GET /admin/../x", "200 app|Got-Target: /x"},
 			{"GET /x/../%64ata/a.txt", "404 *"},
@@ -163,6 +166,7 @@ func TestSteps_inEveryVersion(t *testing.T) {
 			{"GET /s.css|Accept-Encoding: gzip, br", "200 brotli|Content-Encoding: br|Content-Type: text/css*|Vary: Accept-Encoding"},
 			{`GET /s.css|Accept-Encoding: gzip, br;q=0|If-None-Match: "old"`, "200 gzipped|Content-Encoding: gzip"},
 			{"GET /s.css", "200 plain|Vary: Accept-Encoding"},
+			{"GET /static/s.css|Accept-Encoding: br", "200 brotli|Vary: Accept-Encoding, Origin"},
 			{"GET //docs?a", "301 *|Location: /docs/?a"},
 			{"GET /static", "301 *|Location: /static/"},
 			{"GET /static/docs/", "200 docs"},
@@ -260,10 +264,11 @@ func TestLimits_aClientsIdleConnectionsMakeRoom(t *testing.T) {
 			read(t, br, "GET")
 			eventually(t, "the limit holds", func() bool { return r.Connections().Open <= limit })
 		}
-		for range limit + 1 { // those without a request are not idle
-			r.send(t, "")
-		}
 		eventually(t, "a warning", func() bool {
+			// Those without a request are not idle. The reset of a refused one may already fail the dial.
+			if nc, err := net.Dial("tcp", r.addr); err == nil {
+				t.Cleanup(func() { _ = nc.Close() })
+			}
 			return strings.Contains(log.String(), "connections_per_client") && strings.Contains(log.String(), "client=127.0.0.1")
 		})
 	}

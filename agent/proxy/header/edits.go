@@ -54,7 +54,7 @@ func newEdits(all, own option.Map, cookies string) *Edits {
 			e.attributes = append(e.attributes, attribute)
 		}
 	}
-	if len(e.removed)+len(e.attributes) == 0 {
+	if len(e.removed)+len(e.added)+len(e.attributes) == 0 {
 		return nil
 	}
 	return e
@@ -62,7 +62,10 @@ func newEdits(all, own option.Map, cookies string) *Edits {
 
 // remove adds names to those that are removed, in all spellings that applications confuse.
 func (e *Edits) remove(headers option.Map) {
-	for name := range headers {
+	for name, value := range headers {
+		if strings.EqualFold(name, "vary") && value != "" {
+			continue // without the other values, a cache would mix up codings or users
+		}
 		e.removed = append(e.removed, strings.Map(func(r rune) rune {
 			if r == '*' || 'a' <= r && r <= 'z' || '0' <= r && r <= '9' {
 				return r

@@ -25,7 +25,11 @@ func (x *exchange) fileName() string {
 	if x.rt.Files.Root == "" || !files.IsRead(x.Request) || x.UpgradePasses() {
 		return ""
 	}
-	return files.Name(string(route.CleanPath(x.Path)))
+	clean := string(route.CleanPath(x.Path))
+	if x.rt.hasService && x.rt.FastCGI.NamesScript(clean) {
+		return ""
+	}
+	return files.Name(clean)
 }
 
 // isNoFile reports whether it is certain, without waiting, that no file answers the request.

@@ -55,7 +55,7 @@ func newWebSite(t *testing.T) *webSite {
 		"public/a.txt": "0123456789", "public/empty.txt": "", "public/large.txt": s.large, "public/medium.txt": s.large[:40_000],
 		"public/index.html": "home", "public/docs/index.html": "docs", "public/ü b.txt": "umlaut", "public/data/a.txt": "secret",
 		"public/s.css": "plain", "public/s.css.gz": "gzipped", "public/s.css.br": "brotli", "public/.env": "secret", "public/a.php": "secret",
-		"private/report.txt": "report", "503.html": "sorry",
+		"private/report.txt": "report", "503.html": "sorry", "public/app.fcgi": "secret", "public/docs/a.pl": "secret",
 	} {
 		path, then := filepath.Join(s.dir, name), time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644), os.Chtimes(path, then, then)); err != nil {
@@ -75,6 +75,7 @@ func newWebSite(t *testing.T) *webSite {
 	}
 	r := add("shop", "shop")
 	r.Path, r.Files = "/", route.Files{Root: s.dir + "/public", AccelRedirect: option.Map{"/protected/": s.dir + "/private"}}
+	r.FastCGI.Scripts = []string{"/index.php", "/app.fcgi", "/docs/*.pl", "/*"}
 	r = add("static", "static")
 	r.Path, r.StripPrefix, r.Files = "/static", true, route.Files{Root: s.dir + "/public", MaxAge: time.Hour}
 	r.Headers.Response = option.Map{"Vary": "Origin"}
@@ -173,6 +174,7 @@ func TestSteps_inEveryVersion(t *testing.T) {
 			{"GET /static/none", "404 *|Cache-Control: no-store"},
 			{"GET /static/" + strings.Repeat("a", 300), "404 *"},
 			{"POST /static/a.txt", "404 *"},
+			{"GET /app.fcgi", "200 app"}, {"GET /docs/%61.pl", "200 app"},
 			{"POST /a.txt", "200 app"}, {"GET /.env", "200 app"}, {"GET /a.php", "200 app"}, {"GET /a.txt/", "200 app"},
 
 			{"GET /x?Empty&X-Accel-Redirect=/protected/report.txt&Content-Type=a/b&Content-Disposition=inline|Range: bytes=2-", "206 port|Content-Type: a/b|Content-Disposition: inline"},

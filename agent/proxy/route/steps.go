@@ -31,6 +31,21 @@ type FastCGI struct {
 	Params option.Map `opt:"params"`
 }
 
+// NamesScript reports whether a cleaned path is for one of the Scripts, and so for no file. It skips
+// wildcards that match only PHP files, which are never served anyway.
+func (f *FastCGI) NamesScript(clean string) bool {
+	return slices.ContainsFunc(f.Scripts, func(pattern string) bool {
+		if rest, ok := strings.CutPrefix(clean, pattern); ok {
+			return rest == "" || rest[0] == '/'
+		}
+		if strings.HasSuffix(pattern, ".php") || strings.HasSuffix(pattern, "*") {
+			return false
+		}
+		ok, _ := path.Match(pattern, clean) // check has rejected invalid patterns
+		return ok
+	})
+}
+
 // Headers changes headers. An empty value removes a header, and its name may then end with "*".
 type Headers struct {
 	Request  option.Map `opt:"request,reload"`

@@ -25,6 +25,7 @@ type rejoins struct {
 	writes  *writes
 	down    [ring.Slots][]ring.Incarnation // former copies that were marked down; after onReturn, also the present ones
 	revived [ring.Slots]int64              // when the slot came here after a time without any owner; 0: long ago
+	resumed [ring.Slots]int64              // the same, whichever member it came to
 }
 
 // expects reports whether members may rejoin that have served the slot.
@@ -37,13 +38,24 @@ func (r *rejoins) expectStandIns(h ring.Slot, old *ring.Table, first bool) {
 	if r.Table.StandIn(h) != 0 {
 		r.reset(h) // another member may have stood in meanwhile
 	}
-	if !r.Refuse && r.Owns(h) && s.PrevEpoch != 0 && (first || old.Stalled(h) || s.Lost && s.Epoch != old.Slots[h].Epoch) {
+	if r.Refuse || s.PrevEpoch == 0 {
+		return
+	}
+	unowned := old.Stalled(h) || s.Lost && s.Epoch != old.Slots[h].Epoch
+	if r.Owns(h) && (first || unowned) {
 		r.revived[h] = r.Now.Mono
+	}
+	if restarted := first && old.ByID(r.ID) != nil; unowned || restarted && s.InSyncHas(r.Self) {
+		r.resumed[h] = r.Now.Mono
 	}
 }
 
-// hasOutsider reports whether a member has rejoined that may have served the slot, and is not in sync.
+// hasOutsider reports whether a member that is not in sync may have served the slot: as a stand-in, or
+// before it rejoined.
 func (r *rejoins) hasOutsider(h ring.Slot) bool {
+	if at := r.resumed[h]; at != 0 && r.Now.Since(at) <= rejoinPeriod && len(r.outsiders(h)) > 0 {
+		return true
+	}
 	return slices.ContainsFunc(r.down[h], func(x ring.Incarnation) bool {
 		at := r.Peer(x.Num).RejoinedAt
 		return at != 0 && r.Now.Since(at) <= rejoinPeriod && !r.Table.Slots[h].InSyncHas(x)

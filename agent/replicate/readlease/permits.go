@@ -42,19 +42,23 @@ func (l *Lender) apply(uses []message.Use) {
 
 // compensate gives sessions the latest deadline that a lost report could have, so that none expires early.
 func (l *Lender) compensate() {
-	s := l.s
-	l.lostReport, l.compensated = false, s.Now.Mono
+	l.lostReport, l.compensated = false, l.s.Now.Mono
 	for h := range ring.Slot(ring.Slots) {
-		if !s.IsOpen(h) || !l.permitted[h] {
-			continue // a takeover adds the same margin
-		}
-		s.Records.EachLiving(h, func(e *session.Entry) bool {
-			if e.Permit != 0 {
-				s.Records.Extend(e, min(e.CopyDeadline+int64(s.TouchLag(e.Rec)), s.Now.Mono+int64(e.Rec.TTL)))
-			}
-			return true
-		})
+		l.compensateSlot(h)
 	}
+}
+
+func (l *Lender) compensateSlot(h ring.Slot) {
+	s := l.s
+	if !s.IsOpen(h) || !l.permitted[h] {
+		return // a takeover adds the same margin
+	}
+	s.Records.EachLiving(h, func(e *session.Entry) bool {
+		if l.IsLent(e) {
+			s.Records.Extend(e, min(e.CopyDeadline+int64(s.TouchLag(e.Rec)), s.Now.Mono+int64(e.Rec.TTL)))
+		}
+		return true
+	})
 }
 
 // recall waits until the replicas have given up a slot's permits and reported their renewals.
@@ -114,6 +118,9 @@ func (l *Lender) endRecalls() {
 	l.recalls = slices.DeleteFunc(l.recalls, func(r *recall) bool {
 		if len(r.from) > 0 && l.s.Now.Mono < r.until {
 			return false
+		}
+		if len(r.from) > 0 || l.lostReport { // those that wait may write back the deadline that they read
+			l.compensateSlot(r.Slot)
 		}
 		l.recalled[r.Slot], ready = r.Term-1, append(ready, r.waiting...)
 		return true

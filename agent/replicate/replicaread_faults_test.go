@@ -1,0 +1,60 @@
+package replicate
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// RENAME, exports and scripts that extend a lock write back the time left that they have read.
+func TestRecall_makesUpForAMissingReport(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(*leased){
+		"the replica is silent": func(l *leased) { l.dead[2] = true },
+		"its last report is lost": func(l *leased) {
+			l.lose = func(e envelope) bool {
+				_, ok := e.msg.(*message.ReadReport)
+				return ok
+			}
+			l.run(300 * time.Millisecond)
+			l.lose = nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLeases(t, func(t *testing.T, l *leased) {
+				l.renewLocally()
+				renewed := l.now.Mono
+				fault(l)
+				left := l.wantOK(l.do(1, &session.Request{Kind: session.Get, ID: l.id, Timed: true})).Left
+				if least := 20*time.Second - l.now.Since(renewed); left < least || left > 20*time.Second {
+					t.Errorf("%v are left, want %v to 20s", left, least)
+				}
+			})
+		})
+	}
+}
+
+// The replicas may agree on a record that a stand-in has changed or deleted.
+func TestPoll_notWhileTheOwnerAsksStandIns(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false), member.Protocol3)
+	l.alive(2, 1, 2, 3)
+	l.change(l.slot, func(s *ring.SlotState) { s.InSync = l.holders(1, 2) })
+	for _, state := range []ring.State{ring.Down, ring.Up} {
+		a, b := *l.table.Member(1), *l.table.Member(2)
+		a.State, b.State = state, state
+		l.commit(&ring.Change{Base: l.table.Epoch, Members: []ring.Member{a, b}})
+	}
+	l.wantOK(l.do(1, l.command("PERSIST k")))
+	l.dead[1] = true
+	l.run(4 * time.Second)
+	if l.do(2, l.get()).Status == session.OK {
+		t.Error("a replica has answered without the stand-in")
+	}
+	l.run(rejoinPeriod)
+	l.wantOK(l.do(2, l.get()))
+}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -217,6 +218,10 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 		left = max(left-l.elapsed, 1)
 	}
 	e := l.Records.Put(h, next, l.Now.Mono, u.Age+l.elapsed, left)
+	if left == 1 && !next.Dead && e.Deadline == l.Now.Mono+1 {
+		// It has expired meanwhile. A takeover's margin must count from then, and 0 would mean never.
+		e.Deadline = cmp.Or(l.Now.Mono+int64(u.Left-l.elapsed), 1)
+	}
 	l.setHinted(e, flags&putHinted != 0)
 	return nil
 }

@@ -19,6 +19,20 @@ func (r *Restart) BeginAlone() {
 	r.Self = ring.Incarnation{Num: me.Num, Boot: r.Boot}
 	r.Alone, r.Suspect, r.Isolated, r.Detached.On = true, false, true, true
 	r.Detached.Count++
+	if !r.extended {
+		r.extended = true
+		r.extendDeadlines()
+	}
+}
+
+// extendDeadlines allows for uses that only absent members know of, as a new owner does (E3).
+func (r *Restart) extendDeadlines() {
+	for h := range ring.Slot(ring.Slots) {
+		r.Records.EachLiving(h, func(e *session.Entry) bool {
+			r.ExtendDeadline(e)
+			return true
+		})
+	}
 }
 
 // EndAlone ends that. Sessions that were created meanwhile cannot have been deleted elsewhere, and

@@ -32,6 +32,7 @@ type Restart struct {
 	found    Manifest
 	restored bool // there was an orderly stop
 	named    bool // a table has named this process
+	extended bool // the loaded deadlines have got their margin
 	prunedAt int64
 	passedOn ring.SlotSet // at the stop: the slots that another replica continues to serve
 }

@@ -1,0 +1,58 @@
+package replicate
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/replica"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// restartAfter stops all members in order, and starts member 3 with a file of that age.
+func (l *leased) restartAfter(age time.Duration) *Node {
+	old := l.nodes[3]
+	manifest, _ := old.Restart.Manifest(nil)
+	records := old.Restart.AppendSlot(nil, l.now, &manifest, l.slot)
+	n := NewNode(replica.Config{ID: old.ID, Boot: member.Boot{99}, Params: old.Params, Run: old.Run, Defaults: old.Defaults})
+	if err := n.Load(l.now, records, age); err != nil {
+		l.t.Fatal(err)
+	}
+	n.Restart.Restore(manifest, age)
+	l.nodes[3], l.dead[1], l.dead[2] = n, true, true
+	clear(l.lead)
+	l.step(3, func(n *Node, out *replica.Out) { n.Adopt(l.now, l.table, out) })
+	return n
+}
+
+// The key was renewed for 20 s just before the stop, which member 3 does not know.
+func TestRestart_savedKeysExpireOnTime(t *testing.T) {
+	t.Parallel()
+	for name, serve := range map[string]func(*leased, *Node){
+		"alone": func(l *leased, _ *Node) {
+			l.step(3, func(n *Node, out *replica.Out) { n.ServeAlone(l.now, out) })
+		},
+		"as the owner": func(l *leased, n *Node) {
+			table, me := *l.table, ring.Incarnation{Num: 3, Boot: n.Boot}
+			table.Members = []ring.Member{*l.table.Member(3)}
+			table.Members[0].Boot = n.Boot
+			table.Epoch++
+			for h := range table.Slots {
+				s := &table.Slots[h]
+				s.Owner, s.InSync, s.PrevEpoch, s.Epoch = 3, []ring.Incarnation{me}, s.Epoch, s.Epoch+1
+			}
+			l.step(3, func(n *Node, out *replica.Out) { n.Adopt(l.now, &table, out) })
+		},
+	} {
+		for age, want := range map[time.Duration]session.Status{19500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
+			l := newLeased(newTrio(t, false), member.Protocol3)
+			l.renewLocally()
+			serve(l, l.restartAfter(age))
+			l.run(50 * time.Millisecond)
+			if got := l.do(3, l.get()).Status; got != want {
+				t.Errorf("%s, after %v: status %d, want %d", name, age, got, want)
+			}
+		}
+	}
+}

@@ -113,9 +113,12 @@ func (c *Conn) translate(p []byte, got int, err error) int {
 
 // report logs what went wrong on the server's side. By default PHP reports its errors nowhere else.
 func (c *Conn) report() {
-	if text := c.response.stderr[c.logged:]; len(text) > 0 {
+	r := &c.response.records
+	continues := c.err == nil && r.kind() == typeStderr && r.content > 0 // perhaps within a credential
+	if text := c.response.stderr[c.logged:]; len(text) > 0 && !continues {
+		credentials, _ := c.request.credentials.Load().([]byte)
 		c.logged += len(text)
-		quoted := strconv.Quote(strings.TrimSpace(string(text))) // one line, whatever the script wrote
+		quoted := strconv.Quote(strings.TrimSpace(mask(string(text), credentials))) // one line, whatever the script wrote
 		c.log.Warn("script wrote to its error output", "instance", c.instance, "text", quoted[1:len(quoted)-1])
 	}
 	if bad, ok := errors.AsType[*http1.Error](c.err); ok {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
@@ -50,6 +51,8 @@ type encoder struct {
 	begun   bool
 	inLoop  bool  // it gets the whole request at once, and must not wait for the disk
 	left    int64 // bytes of the body
+
+	credentials atomic.Value // []byte, for the goroutine that reads the response
 }
 
 // encode appends the records for the next bytes. The error may be a rejection.
@@ -88,6 +91,9 @@ func (e *encoder) begin(dst, p []byte) (_, body []byte, err error) {
 		defer heads.Put(h)
 		dst, err = h.encode(dst, call, rest[:len(rest)-len(body)], !e.inLoop)
 		e.partial, e.begun, e.left = nil, err == nil, max(h.request.Length, 0)
+		if e.begun {
+			e.credentials.Store(credentialsOf(&h.request))
+		}
 	case len(p) > maxRequestHead:
 		err = errVariable
 	case e.partial == nil:

@@ -148,7 +148,9 @@ func (f *findings) health(v verdict.Verdict, probers []string) {
 			f.fail("cluster", one.Text, one.Advice)
 		}
 	}
-	f.pass("cluster", "it has a leader, and sessions have their copies")
+	if len(v.Reasons()) == 0 {
+		f.pass("cluster", "it has a leader, and sessions have their copies")
+	}
 }
 
 // Profiles implements httpapi.Doctor. They have stacks and counts, and no contents of memory.

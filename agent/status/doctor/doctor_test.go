@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -60,5 +61,13 @@ func TestFindings_oneForEachCause(t *testing.T) {
 		if !strings.HasPrefix(got, want) || (f[0].Advice == "") != (f[0].Status == "passing") || len(f) > 1 && f[1].Status != "passing" {
 			t.Errorf("got %+v, want only %q, with advice", f, want)
 		}
+	}
+}
+
+func TestFindings_clusterDoesNotPassWithABrokenLink(t *testing.T) {
+	var f findings
+	f.health(verdict.Verdict{{Check: verdict.Network, Text: "web1 cannot reach web2"}}, []string{"web1"})
+	if len(f) != 0 {
+		t.Errorf("%+v, want nothing beside the result of web1's probe", f)
 	}
 }

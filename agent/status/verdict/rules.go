@@ -67,7 +67,10 @@ func (f Facts) isAway(m *ring.Member) bool {
 }
 
 // hasFailed is like isAway, and also believes the leader, which notices a death before gossip does.
-func (f Facts) hasFailed(m *ring.Member) bool { return m.State == ring.Down || f.isAway(m) }
+// This agent has not failed, although the table says so just after its restart.
+func (f Facts) hasFailed(m *ring.Member) bool {
+	return m.ID != f.Self && (m.State == ring.Down || f.isAway(m))
+}
 
 func (f Facts) network() (out []Finding) {
 	const advice = "check the firewall between them"

@@ -58,3 +58,12 @@ func TestEvaluate_namesTheCauseFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestEvaluate_restartedAgentIsNotToBeRemoved(t *testing.T) {
+	t.Parallel()
+	f := facts("vvv")
+	f.Table.Members[0].State = ring.Down
+	if got := fmt.Sprint(Evaluate(f)); strings.Contains(got, "force-leave") || !strings.Contains(got, "not up in the ring yet") {
+		t.Errorf("%s, want it to wait for the ring", got)
+	}
+}

@@ -250,9 +250,21 @@ func (c *Command) members(v *view) *term.Table {
 			continue
 		}
 		t.Row(role, line, fmt.Sprintf("%.0f", m.Load.RequestRate), fmt.Sprintf("%.1f", m.Load.ErrorRate),
-			time.Duration(m.Load.ResponseTime*float64(time.Second)).Round(100*time.Microsecond), m.Sessions, fmt.Sprintf("%.0f%%", m.Load.CPU*100), v.Summary.Members[m.Name])
+			time.Duration(m.Load.ResponseTime*float64(time.Second)).Round(100*time.Microsecond), m.Sessions, fmt.Sprintf("%.0f%%", m.Load.CPU*100), v.remark(&m))
 	}
 	return t
+}
+
+// remark says what is special about a live member.
+func (v *view) remark(m *api.Member) string {
+	var parts []string
+	if said := v.Summary.Members[m.Name]; said != "" {
+		parts = append(parts, said)
+	}
+	if len(m.VirtualIPs) > 0 {
+		parts = append(parts, "holds "+strings.Join(m.VirtualIPs, ", "))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // attention names the first instance that is not as it should be.

@@ -164,7 +164,7 @@ func TestRestart_ofAllLogsNobodyOut(t *testing.T) {
 func TestRestart_ofOneAndWithAFullDisk(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/dev/full"); err != nil {
-		t.Skip(err)
+		needtest.Missing(t, "/dev/full", "run the tests on Linux")
 	}
 	n := newSingle(t, "")
 	n.replies(t, []any{"SET", "a", "1"})

@@ -16,14 +16,14 @@ func TestScan_pagesAreSmallerThanSlots(t *testing.T) {
 		for i := range keys {
 			key := []byte(strconv.Itoa(i))
 			set := &session.Request{Kind: session.Run, ID: session.KeyID(0, key), Commands: [][][]byte{{[]byte("SET"), key, {}}}}
-			if r := members[0].Agent.Sessions.Do(t.Context(), set); r.Status != session.OK {
+			if r := members[0].Sessions.Do(t.Context(), set); r.Status != session.OK {
 				t.Fatalf("%+v", r)
 			}
 		}
 		found, withinSlot := map[session.ID]bool{}, false
 		f := session.Filter{Prefix: "key:0:", Limit: 30}
 		for page := 0; page == 0 || f.Start != 0; page++ {
-			list, next, err := members[page%3].Agent.Sessions.Scan(t.Context(), f)
+			list, next, err := members[page%3].Sessions.Scan(t.Context(), f)
 			if err != nil || len(list) > 3*f.Limit || page > keys {
 				t.Fatalf("page %d has %d keys: %v", page, len(list), err)
 			}

@@ -60,7 +60,7 @@ func ParseDuration(s string) (time.Duration, error) {
 		case !ok:
 			return 0, errors.New(`write numbers with the units w, d, h, m, s or ms, as in "1h30m" or "30d"`)
 		case rest == s && after == "" && strings.HasSuffix(s, "M"):
-			return 0, errors.New(`M can mean minutes or months: write m or d, as in "30m" or "30d"`)
+			return 0, errors.New(`the unit M can mean minutes or months: write m or d, as in "30m" or "30d"`)
 		case time.Duration(n) > MaxDuration-sum:
 			return 0, errors.New("must be at most " + FormatDuration(MaxDuration))
 		}

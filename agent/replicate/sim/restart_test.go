@@ -248,7 +248,8 @@ func TestSim_savedForLongerThanTombstones(t *testing.T) {
 	first := o.hosts[0]
 	first.wallOff = 0
 	o.run(5 * sc)
-	created := o.visit(true) && o.visit(true)
+	created := o.visit(true)
+	created = o.visit(true) && created
 	o.stopTogether(o.hosts)
 	o.startAgain(first)
 	deleted := o.write(o.carts[0], true)
@@ -268,7 +269,10 @@ func TestSim_oldDeletionsReachALaterOwner(t *testing.T) {
 	first := o.hosts[0]
 	first.wallOff = 0
 	o.run(5 * sc)
-	done := o.visit(true) && o.visit(true) && o.visit(true)
+	done := true
+	for range 3 {
+		done = done && o.visit(true)
+	}
 	o.stopTogether(o.hosts)
 	o.startAgain(first)
 	done = done && o.write(o.carts[0], true) && o.write(o.carts[1], true)

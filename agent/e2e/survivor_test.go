@@ -138,6 +138,28 @@ func TestRestart_survivorOfTwo(t *testing.T) {
 	}
 }
 
+// New visitors read their keys first, and half of those are in the lost member's slots.
+func TestServing_newKeysWithoutALeader(t *testing.T) {
+	t.Parallel()
+	c := unstarted(t, 2).startAll(t)
+	c[0].replies(t, []any{"SET", "kept", "1"})
+	c.settled(t)
+	c.whole(t)
+	until(t, later, "the first member leads", func(ctx context.Context) error {
+		self, err := c[0].API.Agent().Self(ctx)
+		if err == nil && self.Member.Role != "leader" {
+			c[0], c[1] = c[1], c[0]
+		}
+		return err
+	})
+	c[0].kill(t)
+	keys := []any{"kept"}
+	for i := range 16 {
+		keys = append(keys, fmt.Sprint("visitor", i))
+	}
+	c[1].wantKeys(t, `["1"`+strings.Repeat(" <nil>", 16)+"]", keys...)
+}
+
 func TestRestart_ofAllLogsNobodyOut(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -73,6 +73,11 @@ func (d *detached) fetchFirst(o *op) bool {
 		d.wait(x, o)
 		return false
 	}
+	if id.IsKey() && len(x.from) == 0 {
+		// A key does not show its age, and applications read a new visitor's before they write it.
+		// So it is missing if no living copy has it.
+		return true
+	}
 	if !x.complete && d.Records.Get(h, id) == nil && !(o.req.Kind.Mutates() && d.MayCreate(h, id)) {
 		d.finish(o, message.Unavailable("not_certain", "this part of the cluster does not hold the session, and cannot ask the members that may; try again"))
 		return false

@@ -2,7 +2,9 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,9 +28,37 @@ func (l *loader) normalizeRoute(r *route.Route) {
 	if !l.isSet(at + "files.accel_redirect") {
 		needs("files", "root")
 	}
+	checkNginxHabits(l, r)
 	if r.HasLiteralStar() {
 		l.warn(at+"path", r.Path, route.StarRule)
 	}
+}
+
+var nginxVariable = regexp.MustCompile(`\$(args|document_root|host|https|realpath_root|scheme|uri|(fastcgi|http|proxy|remote|request|server)_[a-z_]+)\b`)
+
+// checkNginxHabits warns of values that are valid, but do not mean what they do in nginx.
+func checkNginxHabits(l *loader, r *route.Route) {
+	const literal = "has a variable of nginx, which is sent as it is written"
+	at := "route." + r.Name + "."
+	if slices.Contains(r.Hosts(), "_") {
+		l.warn(at+"host", "_", "matches only that name: a route without host gets the requests for all other hosts")
+	}
+	if nginxVariable.MatchString(r.Respond.Location) {
+		l.warn(at+"respond.location", r.Respond.Location, literal+": "+route.TargetPlaceholder+" is the request's path and query")
+	}
+	if r.StripPrefix && r.Respond.Status != 0 {
+		l.warn(at+"strip_prefix", true, "has no effect with respond: "+route.TargetPlaceholder+" is the whole path")
+	}
+	check := func(option string, values map[string]string) {
+		for _, name := range slices.Sorted(maps.Keys(values)) {
+			if nginxVariable.MatchString(values[name]) { // the value may be a secret
+				l.warn(at+option, nil, name+" "+literal+": remove it, or write a fixed value")
+			}
+		}
+	}
+	check("headers.request", r.Headers.Request)
+	check("headers.response", r.Headers.Response)
+	check("fastcgi.params", r.FastCGI.Params)
 }
 
 // checkRouteFiles warns of directories and error pages that are missing. A deployment may still

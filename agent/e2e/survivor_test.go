@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // unstarted returns the agents of a cluster.

@@ -86,7 +86,7 @@ func (p *pipe) Read(b []byte) (int, error) {
 		if p.ended && p.s == nil {
 			return 0, io.EOF
 		}
-		if cap(p.in) > outLimit/2 && !p.isUploading() { // earlier pieces were larger
+		if cap(p.in) > outLimit/2 && !p.isUploading() || p.exceedsShare() { // earlier pieces were larger
 			p.in = nil
 		}
 		if err := p.waitLocked(&p.rd); err != nil {

@@ -57,3 +57,14 @@ func (p *pipe) isUploading() bool {
 	_, server := p.host.(*Server)
 	return server && p.s != nil && !p.s.received && !p.s.in.IsTunnel()
 }
+
+// exceedsShare reports whether an upload's buffer is too large to keep while it waits among many
+// streams. Empty buffers count against no window, so these streams share a quarter of one.
+func (p *pipe) exceedsShare() bool {
+	if !p.isUploading() {
+		return false
+	}
+	m := p.s.m
+	share := m.limit.connection / 4 / int64(max(1, len(m.streams)))
+	return share < maxFrame && int64(cap(p.in)) > share
+}

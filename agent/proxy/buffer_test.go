@@ -20,6 +20,7 @@ func startBuffering(t *testing.T, s setup, each, total int64, handlers ...func(n
 	s.cfg = route.Default()
 	s.cfg.Routes = []route.Route{route.DefaultRoute("shop")}
 	s.cfg.Routes[0].Buffer, s.cfg.Routes[0].Queue.Timeout, s.cfg.Limits.Buffer = each, eventTimeout, total
+	s.cfg.Routes[0].Retry.Within = eventTimeout
 	for n, handle := range handlers {
 		i := instanceOf(startApp(t, fmt.Sprint("a", n), handle), "m1")
 		i.MaxConnections = 1

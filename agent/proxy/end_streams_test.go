@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"testing"
 	"time"
 
@@ -77,9 +78,12 @@ func TestEndStreams_eventStreamEndsComplete(t *testing.T) {
 	t.Parallel()
 	eachWay(t, func(t *testing.T, loops int) {
 		for _, rest := range []string{"\r\ndata: 1\n\n", "Transfer-Encoding: chunked\r\n\r\n9\r\ndata: 1\n\n\r\n"} {
+			var first sync.Once
 			a := startApp(t, "a1", func(nc net.Conn) { // an event loop needs an idle connection
-				_, _ = http.ReadRequest(bufio.NewReader(nc))
-				_, _ = io.WriteString(nc, "HTTP/1.1 204 No Content\r\n\r\n")
+				first.Do(func() {
+					_, _ = http.ReadRequest(bufio.NewReader(nc))
+					_, _ = io.WriteString(nc, "HTTP/1.1 204 No Content\r\n\r\n")
+				})
 				sendThenEcho("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream; charset=utf-8\r\n" + rest)(nc)
 			})
 			r, _ := loggedIn(t, loops, accesslog.Config{}, route.Default(), instanceOf(a, "m1"))

@@ -51,16 +51,20 @@ func steadyMemory(t *testing.T, span time.Duration) (used int) {
 // The memory of an idle connection does not depend on its earlier requests, except for the buffers
 // that crypto/tls and HPACK keep.
 func TestMemory_idleConnections(t *testing.T) {
-	const n = 150
 	lender := httptest.NewTLSServer(nil)
 	lender.Close()
 	kinds := []*struct {
 		name string
 		alpn string // "": without TLS
+		n    int    // so many that a few stacks more or less do not count
 		most int
 		r    *rig
 		idle []int
-	}{{name: "plain", most: 1 << 10}, {name: "TLS", alpn: "http/1.1", most: 48 << 10}, {name: "HTTP/2 over TLS", alpn: "h2", most: 64 << 10}}
+	}{
+		{name: "HTTP/2 over TLS", alpn: "h2", n: 100, most: 64 << 10},
+		{name: "TLS", alpn: "http/1.1", n: 100, most: 48 << 10},
+		{name: "plain", n: 800, most: 1 << 10}, // last, or 1% of the others' memory would hide it
+	}
 	a := startApp(t, "a1", echo("a1"))
 	for _, k := range kinds {
 		ln := listen(t)
@@ -73,7 +77,7 @@ func TestMemory_idleConnections(t *testing.T) {
 		}
 		p.SetInstances([]balance.Info{instanceOf(a, "m1")})
 		k.r = serveRigOn(t, p, ln)
-		for range n {
+		for range k.n {
 			k.idle = append(k.idle, k.r.idleAfterMuch(t, k.alpn))
 		}
 	}
@@ -84,8 +88,8 @@ func TestMemory_idleConnections(t *testing.T) {
 			netloop.Close(fd)
 		}
 		eventually(t, "they are gone", func() bool { return k.r.Connections().Open == 0 })
-		rest := steadyMemory(t, 0)
-		each := (used - rest) / n
+		rest := steadyMemory(t, sweepEvery/10)
+		each := (used - rest) / k.n
 		t.Logf("%s: an idle connection takes %d bytes of at most %d", k.name, each, k.most)
 		if each > k.most {
 			t.Errorf("%s: %d bytes", k.name, each)

@@ -87,7 +87,9 @@ func TestDebug_archiveHasNothingSecret(t *testing.T) {
 		_, _ = conn.Do("XADD", "s3cret", "*", "s3cret", "s3cret") // rejected, and reported
 		_, stored := conn.Do("SET", "s3cret", "s3cret")
 		response, err := http.Get("http://user:s3cret@" + n.Place.Proxy() + "/login?q=s3cret")
-		must(err)
+		if err != nil { // the port may open a moment after the cluster has formed
+			return errors.Join(err, conn.Close())
+		}
 		return errors.Join(stored, conn.Close(), response.Body.Close())
 	})
 	n.logs(t, "cannot send spans")

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gomodule/redigo/redis"
+
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/needtest"
@@ -75,9 +77,28 @@ func (n *node) awaitVisit(t *testing.T) {
 	until(t, later, n.Name+" serves a visitor", func(ctx context.Context) error { return n.visit(ctx, "/") })
 }
 
+// insist repeats a Redis command while the reply is LOADING, as clients do.
+func (n *node) insist(t *testing.T, command string, args ...any) (text string) {
+	t.Helper()
+	conn, err := redis.Dial("tcp", n.Place.Redis())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	until(t, soon, n.Name+" replies to "+command, func(context.Context) error {
+		reply, err := conn.Do(command, args...)
+		if err != nil && !strings.HasPrefix(err.Error(), "LOADING") {
+			t.Fatalf("%s: %v", command, err)
+		}
+		text = fmt.Sprintf("%q", reply)
+		return err
+	})
+	return text
+}
+
 func (n *node) wantKeys(t *testing.T, want string, keys ...any) {
 	t.Helper()
-	if got := n.replies(t, append([]any{"MGET"}, keys...))[0]; got != want {
+	if got := n.insist(t, "MGET", keys...); got != want {
 		t.Errorf("at %s the keys %v are %s, want %s", n.Name, keys, got, want)
 	}
 }
@@ -110,18 +131,20 @@ func TestRestart_survivorOfTwo(t *testing.T) {
 	})
 	lost := c.without(last)[0]
 	kept, deleted := create(t, lost), create(t, lost)
-	last.replies(t, []any{"SET", "kept", "1"}, []any{"SET", "deleted", "1"})
+	last.insist(t, "SET", "kept", "1")
+	last.insist(t, "SET", "deleted", "1")
 	c.settled(t)
 	c.whole(t)
 	lost.kill(t)
 	last.signal(t, syscall.SIGTERM)
 	last.start(t)
 	last.awaitVisit(t)
-	if out, errs, code := rondel(t, "health", "-serving", "-http-addr="+last.url()); code != 0 {
+	if out, errs, code := rondel(t, "health", "-serving", "-wait", "-http-addr="+last.url()); code != 0 {
 		t.Errorf("health -serving: %s%s", out, errs)
 	}
 	last.wantKeys(t, `["1" "1" <nil>]`, "kept", "deleted", "new")
-	last.replies(t, []any{"DEL", "deleted"}, []any{"SET", "new", "2"})
+	last.insist(t, "DEL", "deleted")
+	last.insist(t, "SET", "new", "2")
 	fresh := create(t, last)
 	write(t, last, fresh, 2)
 	write(t, last, kept, 3)
@@ -134,9 +157,16 @@ func TestRestart_survivorOfTwo(t *testing.T) {
 	read(t, lost, fresh, 2)
 	read(t, lost, kept, 3)
 	lost.wantKeys(t, `["1" <nil> "2"]`, "kept", "deleted", "new")
-	if _, err := value(t.Context(), lost, deleted); !api.IsNotFound(err) {
-		t.Errorf("the deleted session: %v", err)
-	}
+	until(t, soon, "the deleted session is not found", func(ctx context.Context) error {
+		_, err := value(ctx, lost, deleted)
+		if err == nil {
+			t.Fatal("the deleted session is back")
+		}
+		if api.IsNotFound(err) {
+			return nil
+		}
+		return err
+	})
 }
 
 // New visitors read their keys first, and half of those are in the lost member's slots.
@@ -169,7 +199,8 @@ func TestRestart_ofAllLogsNobodyOut(t *testing.T) {
 		ids = append(ids, create(t, n))
 		write(t, n, ids[i], i)
 	}
-	c[0].replies(t, []any{"SET", "a", "1"}, []any{"SET", "b", "2", "EX", 3600})
+	c[0].insist(t, "SET", "a", "1")
+	c[0].insist(t, "SET", "b", "2", "EX", 3600)
 	for _, n := range c {
 		if err := n.Run.Signal(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
@@ -190,7 +221,7 @@ func TestRestart_ofOneAndWithAFullDisk(t *testing.T) {
 		needtest.Missing(t, "/dev/full", "run the tests on Linux")
 	}
 	n := newSingle(t, "")
-	n.replies(t, []any{"SET", "a", "1"})
+	n.insist(t, "SET", "a", "1")
 	n.signal(t, syscall.SIGTERM)
 	n.start(t)
 	n.awaitSessions(t)

@@ -39,6 +39,7 @@ route "static" {
 		}
 		s.addAgent(t, max(0, 1-i), standInSite(t, text))
 	}
+	s.awaitPorts(t)
 	// Calls between agents have a timeout, which a busy machine may exceed.
 	want := func(request, prefix string) {
 		t.Helper()

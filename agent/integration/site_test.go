@@ -53,6 +53,7 @@ func newSite(t *testing.T, agents, shops int, configure ...func(*config.Runtime)
 
 func (s *site) ready(t *testing.T) {
 	t.Helper()
+	s.awaitPorts(t)
 	s.await(t, "all proxies know all shops and can make ids", func() bool {
 		for _, a := range s.agents {
 			if len(a.Frontend.Instances()) != len(s.shops) {
@@ -325,4 +326,16 @@ func listenAlone(t *testing.T, h http.Handler) *httptest.Server {
 	srv.Start()
 	t.Cleanup(srv.Close)
 	return srv
+}
+
+// awaitPorts has to precede the first request: an agent that is slow to join closes its port meanwhile.
+func (s *site) awaitPorts(t *testing.T) {
+	t.Helper()
+	for _, a := range s.agents {
+		s.await(t, a.Name+" is a member", func() bool { return !a.Sessions.View().Keys.Empty() })
+		s.await(t, a.Name+" listens", func() bool {
+			nc, err := net.Dial("tcp", proxyOf(a))
+			return err == nil && nc.Close() == nil
+		})
+	}
 }

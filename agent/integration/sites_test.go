@@ -143,6 +143,7 @@ func TestSites_ofWellKnownApplications(t *testing.T) {
 			}
 			s := &site{}
 			s.addAgent(t, 1, standInSite(t, text))
+			s.awaitPorts(t)
 			for _, m := range regexp.MustCompile(`#> (.*) => (.*)`).FindAllStringSubmatch(text, -1) {
 				checkVisit(t, s, m[1], strings.Split(m[2], " | "))
 			}

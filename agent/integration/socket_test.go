@@ -35,6 +35,7 @@ func TestSocket_isCheckedAndReachedByAllAgents(t *testing.T) {
 	path, own := filepath.Join(dir, "shop.sock"), filepath.Join(dir, "api.sock")
 	s.addAgent(t, 1, func(c *config.Runtime) { c.API.Socket = own })
 	s.addAgent(t, 0)
+	s.awaitPorts(t)
 	services := s.agents[0].Services
 
 	if _, err := services.Register(api.ServiceRegistration{Name: "shop", Socket: dir + "/./api.sock"}); !strings.Contains(fmt.Sprint(err), "the agent itself") {

@@ -173,7 +173,7 @@ func TestRestart_survivorOfTwo(t *testing.T) {
 func TestServing_newKeysWithoutALeader(t *testing.T) {
 	t.Parallel()
 	c := unstarted(t, 2).startAll(t)
-	c[0].replies(t, []any{"SET", "kept", "1"})
+	c[0].insist(t, "SET", "kept", "1")
 	c.settled(t)
 	c.whole(t)
 	until(t, later, "the first member leads", func(ctx context.Context) error {

@@ -48,6 +48,7 @@ func TestHealthCheck_decidesWhoGetsRequests(t *testing.T) {
 		}}
 	})
 	a := s.agents[0]
+	s.awaitPorts(t)
 	s.await(t, "it was probed", func() bool { return probed.Load() > 1 })
 	if r, _ := s.ask(t, a, "/", ""); r.status != 503 || asked.Load() != 0 {
 		t.Errorf("before the first success: %d", r.status)

@@ -89,6 +89,7 @@ func TestRedirect_ofWholeAgents(t *testing.T) {
 		s.addShop(t, name, s.agents[n])
 	}
 	const shop = "http://shop.example.com"
+	s.awaitPorts(t)
 	s.await(t, "every agent sends clients to each", func() bool {
 		got := map[string]bool{}
 		for _, a := range s.agents {

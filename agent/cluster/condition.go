@@ -29,6 +29,8 @@ type Condition struct {
 	// NoTCP and NoUDP list the runs of members that it cannot reach, by member.Boot.String.
 	NoTCP []string `json:",omitempty"`
 	NoUDP []string `json:",omitempty"`
+	// OnlyUDP lists those of NoTCP that respond to gossip, so they are neither dead nor paused.
+	OnlyUDP []string `json:",omitempty"`
 	// Voters is set by the leader, for members that are no Raft servers.
 	Voters []member.ID `json:",omitempty"`
 }
@@ -94,9 +96,11 @@ func (m *monitor) watchLinks(ctx context.Context) error {
 		case <-time.After(beat.Next(conditionEvery)):
 		}
 		m.links.probe(neighbours(m.Self, m.Roster.Others()), func(to gossip.Member) (tcp, udp bool) {
-			tcp = m.prober.responds(ctx, to)
-			return tcp, tcp && m.Gossip.PingUDP(to) == nil
+			return m.prober.responds(ctx, to), ctx.Err() == nil && m.Gossip.PingUDP(to) == nil
 		})
+		if m.Roster.IsBlocked() {
+			m.StepDown(ctx) // Raft keeps such a leader, whose own connections work
+		}
 	}
 }
 
@@ -110,6 +114,7 @@ func (m *monitor) publish() error {
 		m.log.Error("the data directory cannot be written", "path", node.DataDir, "error", c.Disk)
 	}
 	c.NoTCP, c.NoUDP = m.links.broken()
+	c.OnlyUDP = m.links.onlyUDP()
 	if m.Leading() {
 		c.Voters = m.Voters()
 	}

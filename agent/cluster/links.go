@@ -34,7 +34,8 @@ type links struct {
 }
 
 // linkFailures counts the probes that have failed in a row, and the rounds without the member.
-type linkFailures struct{ tcp, udp, absent int }
+// onlyUDP counts the failures of TCP after which UDP got a response.
+type linkFailures struct{ tcp, udp, onlyUDP, absent int }
 
 // neighbours returns the members that follow self in the order of ids. It sorts others.
 func neighbours(self member.ID, others []gossip.Member) []gossip.Member {
@@ -55,7 +56,10 @@ func (l *links) probe(members []gossip.Member, try func(gossip.Member) (tcp, udp
 		}
 		probing.Go(func() {
 			if tcp, udp := try(m); !tcp {
-				counts[i] = linkFailures{tcp: before.tcp + 1, udp: before.udp}
+				counts[i] = linkFailures{tcp: before.tcp + 1, udp: before.udp, onlyUDP: before.onlyUDP}
+				if udp {
+					counts[i].onlyUDP++
+				}
 			} else if !udp {
 				counts[i].udp = before.udp + 1
 			}

@@ -123,6 +123,7 @@ func (r *Roster) WatchIndex() (uint64, <-chan struct{}) {
 func (r *Roster) Watch() ([]leader.GossipMember, <-chan struct{}) {
 	list, changed := r.latest.Watch()
 	seen := make([]leader.GossipMember, 0, len(list.all))
+	blocked := list.blocked()
 	for _, m := range list.all {
 		condition, known := list.conditions[m.ID]
 		seen = append(seen, leader.GossipMember{
@@ -130,6 +131,7 @@ func (r *Roster) Watch() ([]leader.GossipMember, <-chan struct{}) {
 			Status:    m.Status,
 			Protocols: m.Protocols,
 			Zone:      condition.Zone, ZoneKnown: known, DiskFailed: condition.Disk != "",
+			Blocked: slices.Contains(blocked, m.ID),
 		})
 	}
 	for id, boot := range list.pruned {

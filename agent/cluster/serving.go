@@ -79,6 +79,10 @@ func (c survival) absent() (names []string) {
 // NoSessions says why a new visitor gets no session at this agent, and what an operator can do. It
 // returns "" if they get one.
 func (c *Cluster) NoSessions() string {
+	if c.Roster.IsBlocked() {
+		self, _ := c.Roster.Peer(c.Self)
+		return "the other members cannot reach this agent at " + self.Addr + " (TCP): check its firewall"
+	}
 	if c.Sessions.Serves() {
 		return ""
 	}

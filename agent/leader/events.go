@@ -37,6 +37,8 @@ type GossipMember struct {
 	ZoneKnown bool
 	// DiskFailed means that the member cannot write to its data directory.
 	DiskFailed bool
+	// Blocked means that the member runs, but the others cannot connect to it (rule L2c).
+	Blocked bool
 }
 
 // ViewChanged is the whole member list, whenever it changed and once at the

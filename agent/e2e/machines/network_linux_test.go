@@ -3,7 +3,10 @@ package machines
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -40,8 +43,15 @@ func startOn(t *testing.T, hosts []*lan.Host, secrets string) {
 	}
 }
 
-func on(h *lan.Host, command string) agents.Program {
-	return h.Program(agents.Program{Path: program, Args: []string{command}})
+func on(h *lan.Host, args ...string) agents.Program {
+	return h.Program(agents.Program{Path: program, Args: args})
+}
+
+func outputOf(t *testing.T, command agents.Program) (string, error) {
+	cmd := exec.CommandContext(t.Context(), command.Path, command.Args...)
+	cmd.Env = agents.Environment()
+	out, err := cmd.Output()
+	return string(bytes.TrimSpace(out)), err
 }
 
 // allName waits until health and top name a cause on each host.
@@ -66,6 +76,46 @@ func TestNetwork_portBlockedFromTheStart(t *testing.T) {
 		must(t, h.IP("rule delete"+dropTCP))
 	}
 	says(t, on(hosts[0], "health"), 0, "may be restarted")
+}
+
+// The leader has to step down first, and is then a blocked member like any other.
+func TestNetwork_portBlockedAtTheLeader(t *testing.T) {
+	t.Parallel()
+	hosts := threeHosts(t)
+	startOn(t, hosts, "aaa")
+	ids := make([]string, len(hosts))
+	for i, h := range hosts {
+		says(t, on(h, "health"), 0, "may be restarted")
+		until(t, "a session", func() (err error) {
+			ids[i], err = outputOf(t, on(h, "session", "create", "user=lovelace"))
+			return err
+		})
+	}
+	serves := func(h *lan.Host) {
+		says(t, on(h, "health", "-serving"), 0, "Healthy")
+		says(t, on(h, "session", "create"), 0, "")
+		for _, id := range ids {
+			says(t, on(h, "session", "get", "--", id), 0, "lovelace")
+		}
+	}
+	var n int
+	until(t, "a leader", func() error {
+		var c struct{ Leader string }
+		out, err := outputOf(t, on(hosts[0], "operator", "raft", "list-peers", "-format=json"))
+		if err = errors.Join(err, json.Unmarshal([]byte(out), &c)); err == nil {
+			_, err = fmt.Sscanf(c.Leader, "web%d", &n)
+		}
+		return err
+	})
+	blocked := hosts[n-1]
+	must(t, blocked.IP("rule add"+dropTCP))
+	says(t, on(blocked, "health", "-serving"), 1, "cannot reach this agent at "+blocked.Addr+":8702")
+	for _, i := range []int{n % 3, (n + 1) % 3} {
+		says(t, on(hosts[i], "health"), 1, fmt.Sprintf("web%d is alive, and not up in the ring", n))
+		serves(hosts[i])
+	}
+	must(t, blocked.IP("rule delete"+dropTCP))
+	serves(blocked)
 }
 
 func TestNetwork_wrongSecret(t *testing.T) {

@@ -56,3 +56,17 @@ func TestRestart_savedKeysExpireOnTime(t *testing.T) {
 		}
 	}
 }
+
+func TestRestart_twiceRevivesNothing(t *testing.T) {
+	t.Parallel()
+	for age, want := range map[time.Duration]session.Status{19500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
+		l := newLeased(newTrio(t, false), member.Protocol3)
+		l.renewLocally()
+		l.restartAfter(age)
+		l.restartAfter(10 * time.Millisecond)
+		l.step(3, func(n *Node, out *replica.Out) { n.ServeAlone(l.now, out) })
+		if got := l.do(3, l.get()).Status; got != want {
+			t.Errorf("after %v: status %d, want %d", age, got, want)
+		}
+	}
+}

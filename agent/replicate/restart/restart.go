@@ -84,13 +84,19 @@ func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot)
 	}
 	r.Now, r.Out = t, &replica.Out{Log: b}
 	r.Records.Each(h, func(e *session.Entry) bool {
-		if e.Hinted || !m.Lacks.Has(h) {
+		if e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) {
 			r.LogUpdate(h, e.Hinted, r.StoredUpdate(e))
 		}
 		return true
 	})
 	b, r.Out = r.Out.Log, nil
 	return b
+}
+
+// hasExpired reports whether a session is past its deadline and a new owner's margin (E3). A file
+// cannot say how long ago that was, so the next process would add the margin again.
+func (r *Restart) hasExpired(e *session.Entry) bool {
+	return !e.Rec.Dead && e.Deadline != 0 && r.Now.Since(e.Deadline) > r.TouchLag(e.Rec)+ring.MaxDrift(e.Rec.TTL)
 }
 
 // OnLoad takes the age of the records that were loaded last. Without a leader, those older than

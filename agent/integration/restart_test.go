@@ -135,6 +135,31 @@ func TestRestart_oneAfterTheOther(t *testing.T) {
 	})
 }
 
+// Any new key may be in the file of the member that stopped last.
+func TestRestart_redisPortWaitsForTheLast(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(func(*config.Session) {}))
+		names := c.Names()
+		for _, name := range names {
+			c.Stop(name)
+			time.Sleep(4 * time.Second)
+		}
+		for _, name := range names[:2] {
+			m := awaitServing(c, c.Restart(name, true))
+			time.Sleep(35 * time.Second)
+			why := strings.Join(m.Status.Unserving(), " ")
+			if !strings.Contains(why, names[2]+" or, if that is impossible, run `rondel ") || !m.Status.TakesRequests() {
+				t.Errorf("%s says %q; fit for a virtual IP: %v", name, why, m.Status.TakesRequests())
+			}
+		}
+		c.Restart(names[2], true)
+		c.WaitHealthy(time.Minute)
+		for _, m := range c.Members() {
+			ok(t, "serving", m.Get("/v1/health/agent?serving"))
+		}
+	})
+}
+
 // Each of the members that stop together holds the last state.
 func TestRestart_allAtOnce(t *testing.T) {
 	for _, mode := range []config.Partition{config.Serve, config.Refuse} {

@@ -49,10 +49,22 @@ func (s *Status) Self() api.Self {
 // Unserving implements httpapi.Process.
 func (s *Status) Unserving() []string { return s.unserving(s.backendProblem()) }
 
-// TakesRequests is whether this agent serves, apart from a store that all members share. It does not block.
-func (s *Status) TakesRequests() bool { return len(s.unserving("")) == 0 }
+// TakesRequests is whether this agent serves, apart from what all members lack alike: a store, or the
+// keys of an absent member. It does not block.
+func (s *Status) TakesRequests() bool { return len(s.unservingWith("")) == 0 }
 
 func (s *Status) unserving(backendProblem string) []string {
+	shared := ""
+	if backendProblem != "" {
+		shared = "new visitors get no session until the store of sessions accepts writes"
+	} else if s.Redis != nil && !s.Sessions.ServesKeys() {
+		shared = s.Cluster.Awaited()
+	}
+	return s.unservingWith(shared)
+}
+
+// unservingWith returns this agent's most urgent problems. shared is one that all members have, or "".
+func (s *Status) unservingWith(shared string) []string {
 	switch state := s.Lifecycle.State(); {
 	case state >= lifecycle.Stopping:
 		return []string{"this agent is stopping"}
@@ -62,8 +74,8 @@ func (s *Status) unserving(backendProblem string) []string {
 	if why := s.Cluster.NoSessions(); why != "" {
 		return []string{why}
 	}
-	if backendProblem != "" {
-		return []string{"new visitors get no session until the store of sessions accepts writes"}
+	if shared != "" {
+		return []string{shared}
 	}
 	return s.Frontend.Problems()
 }

@@ -29,6 +29,13 @@ func (e *Engine) Serves() (yes bool) {
 	return yes
 }
 
+// ServesKeys reports whether most new Redis keys can be served without an absent member. A few slots
+// do not count: all agents lack the same ones, so a load balancer would drop them all.
+func (e *Engine) ServesKeys() (yes bool) {
+	e.read(func(n *replicate.Node) { yes = 2*n.Restart.AwaitedSlots() < ring.Slots })
+	return yes
+}
+
 // AnnounceSave tells the leader that this process will save its sessions.
 func (e *Engine) AnnounceSave() { e.read(func(n *replicate.Node) { n.Restart.Announce() }) }
 

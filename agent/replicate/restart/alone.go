@@ -64,17 +64,28 @@ func (r *Restart) Knows(h ring.Slot, id session.ID) bool {
 	if e != nil && e.Hinted || e == nil && r.isNew(h, id) {
 		return true
 	}
-	if !r.Alone {
-		return false
+	return r.Alone && r.knowsAlone(h, e != nil, id.Named())
+}
+
+// AwaitedSlots counts the slots in which a new key waits for an absent member, which may hold it.
+func (r *Restart) AwaitedSlots() (n int) {
+	for h := range ring.Slot(ring.Slots) {
+		if r.Alone && !r.knowsAlone(h, false, true) || !r.Alone && r.Table.Stalled(h) {
+			n++
+		}
 	}
+	return n
+}
+
+func (r *Restart) knowsAlone(h ring.Slot, held, named bool) bool {
 	me := r.Table.Member(r.Self.Num)
 	current := r.Table.Slots[h].InSyncHas(me.Incarnation()) && !r.found.Lacks.Has(h) && !r.found.Outdated
 	switch {
-	case e != nil:
+	case held:
 		return current
 	case current && (!r.found.Crashed || me.IsContinuedBy(r.Journal.Store())):
 		return true
-	case r.found.Crashed && id.Named(): // a name does not show its age, and new visitors read theirs first
+	case r.found.Crashed && named: // a name does not show its age, and new visitors read theirs first
 		return true
 	}
 	// The slot restarts empty when a leader would decide so (L4).

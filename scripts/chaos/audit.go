@@ -35,6 +35,7 @@ type sighting struct {
 	name                 string
 	serves, mayRestart   bool // what it says
 	givesSession, leaves bool
+	blocked              bool // it may create sessions, but no other agent can read them
 }
 
 // startAudit audits until the returned function is called, which returns a lasting contradiction.
@@ -73,7 +74,7 @@ func (a *audit) contradictions(ctx context.Context) (found []string) {
 	cost := a.costOfRestart(ctx, seen)
 	for _, name := range slices.Sorted(maps.Keys(seen)) {
 		s := seen[name]
-		if s.serves != s.givesSession && !s.leaves {
+		if s.serves != s.givesSession && !s.leaves && !s.blocked {
 			found = append(found, fmt.Sprintf("%s says that it serves: %t, and gives new visitors sessions: %t", name, s.serves, s.givesSession))
 		}
 		if s.mayRestart && cost != "" {
@@ -121,6 +122,7 @@ func visit(ctx context.Context, at *agent) (s sighting, err error) {
 	return sighting{
 		agent: at, name: self.Member.Name, serves: serving.Healthy, mayRestart: restart.Healthy,
 		givesSession: err == nil, leaves: strings.Contains(why, "is leaving") || strings.Contains(why, "is stopping"),
+		blocked: strings.Contains(why, "cannot reach this agent"),
 	}, nil
 }
 

@@ -208,6 +208,9 @@ func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 		if m := d.Table().Member(pair[0]); m == nil || m.State == ring.Down {
 			continue
 		}
+		if c.isSelf(pair[0]) && hearsNobody(c, now) {
+			continue // its port may be blocked (L2c), and then the other copies are needed
+		}
 		if !c.shares.areInSync(c.table, pair[0], pair[1]) || !c.outlived(now, d, pair[0], pair[1]) {
 			continue
 		}
@@ -216,6 +219,20 @@ func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 		owner.report.dropped = append(owner.report.dropped, slowMember{slow.incarnation, now})
 		c.do(Note{Kind: NoteSlow, Num: pair[1], Name: c.table.Member(pair[1]).Name})
 	}
+}
+
+// hearsNobody reports whether all other members that are not down, at least two, are silent.
+func hearsNobody(c *Core, now time.Duration) bool {
+	silent := 0
+	for i := range c.table.Members {
+		if m := &c.table.Members[i]; m.ID != c.self && m.State != ring.Down {
+			if now-c.run(m.Num).heard < c.p.Heard {
+				return false
+			}
+			silent++
+		}
+	}
+	return silent >= 2
 }
 
 // wasDropped reports whether a member was slow for an owner a moment ago, so that it is

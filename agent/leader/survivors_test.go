@@ -153,3 +153,22 @@ func TestCore_surplusCopyStaysWithoutASurvivor(t *testing.T) {
 	s.run(time.Second)
 	s.wantInSync(h, 3, false)
 }
+
+// A blocked leader is soon marked down, and its slots would stall without their other copies.
+func TestCore_leaderThatHearsNobodyKeepsItsCopies(t *testing.T) {
+	t.Parallel()
+	s, _ := pairStage(t)
+	h := ring.Slot(0)
+	for s.table.Slots[h].Owner != 1 || !s.table.Slots[h].InSyncHas(s.holder(2)) {
+		h++
+	}
+	for i := 2; i <= len(s.table.Members); i++ {
+		s.peer(i).renews = false
+	}
+	s.peer(1).slow = []int{2}
+	s.run(3 * time.Second)
+	s.wantInSync(h, 2, true)
+	s.peer(3).renews = true
+	s.run(2 * time.Second)
+	s.wantInSync(h, 2, false)
+}

@@ -14,7 +14,7 @@ func TestParseDuration_verdicts(t *testing.T) {
 	for text, want := range map[string]string{
 		"30s": "", "1h30m": "", "1.5h": "", "250ms": "", "0s": "", "87600h": "",
 		"30": unit, "0": unit, "1e9": unit, "0.5": unit, "": "write a number with a unit",
-		"1h30": malformed, "1y": malformed, "1 000s": malformed, "1M": "M can mean", "1,5h": "a comma", "null": malformed, "NaN": malformed, "+1s": malformed, "s": malformed, "99999999999999h": most,
+		"1h30": malformed, "1y": malformed, "1 000s": malformed, "1M": "the unit M can mean", "1,5h": "a comma", "null": malformed, "NaN": malformed, "+1s": malformed, "s": malformed, "99999999999999h": most,
 		"-1s": negative, "-1": negative, "87600h1s": most,
 	} {
 		if d, err := ParseDuration(text); (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {

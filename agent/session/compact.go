@@ -59,6 +59,17 @@ func (r *Record) withOnly(a Attr, ops int) *Record {
 	return &s.Record
 }
 
+// withOps returns a copy of r with other operations, which keeps none of r's own memory alive.
+func (r *Record) withOps(ops []Op) *Record {
+	if a := r.Attrs.one; a != nil {
+		r = r.withOnly(*a, 0)
+	} else {
+		r = new(*r)
+	}
+	r.Ops, r.filter = ops, nil
+	return r
+}
+
 // newRecord returns an empty record. If it will probably have one attribute, it is in a small one.
 func newRecord(oneAttr bool) (*Record, *small) {
 	if !oneAttr {

@@ -457,10 +457,11 @@ func (h *expiryHeap) Pop() any {
 func (t *Table) PruneOps(h ring.Slot, now int64) {
 	s := &t.slots[h]
 	kept := s.withOps[:0]
+	var ops []Op
 	for _, e := range s.withOps {
-		if !e.removed {
+		if ops = pruneOps(ops[:0], e.Rec.Ops, now, 0, 0); !e.removed && len(ops) < len(e.Rec.Ops) {
 			s.count(t, e, -1)
-			e.pruneOps(now)
+			e.Rec = e.Rec.withOps(append([]Op(nil), ops...))
 			s.count(t, e, +1)
 		}
 		if e.withOps = !e.removed && len(e.Rec.Ops) > 0; e.withOps {
@@ -470,16 +471,5 @@ func (t *Table) PruneOps(h ring.Slot, now int64) {
 	clear(s.withOps[len(kept):])
 	if s.withOps = kept; len(kept) == 0 {
 		s.withOps = nil
-	}
-}
-
-func (e *Entry) pruneOps(now int64) {
-	if ops := pruneOps(nil, e.Rec.Ops, now, 0, 0); len(ops) < len(e.Rec.Ops) {
-		if a := e.Rec.Attrs.one; a != nil { // it may be in one piece of memory with the operations
-			e.Rec = e.Rec.withOnly(*a, 0)
-		} else {
-			e.Rec = new(*e.Rec)
-		}
-		e.Rec.Ops, e.Rec.filter = ops, nil
 	}
 }

@@ -57,6 +57,23 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 	}
 	empty, err := peers.RSS(pids)
 	must(err)
+	for _, n := range []int{500, 50_000} {
+		const sets = 10
+		// sadd adds some members to each set in turn.
+		sadd := func(members int) func(int) []any {
+			return func(i int) []any {
+				args := []any{fmt.Sprint(n, ":", i%sets)}
+				for m := range members {
+					args = append(args, fmt.Sprint(m, ":", i))
+				}
+				return args
+			}
+		}
+		pipeline(0, 100*sets, "SADD", sadd(n/100))
+		add("CPU time of `SADD`, from %s members on, µs", n, pipeline(100*sets, 2100*sets, "SADD", sadd(1)))
+	}
+	_, err = c.Do("FLUSHDB")
+	must(err)
 	value, keys := text(500), 0
 	for _, n := range []int{100_000, 1_000_000} {
 		set := func(i int) []any { return []any{fmt.Sprintf("key:%012d", i%n), value, "EX", 3600} }
@@ -76,21 +93,6 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 			cursor = page[0]
 		}
 		add("latency of `SCAN … COUNT 100`, %s keys, µs", n, float64(time.Since(began).Microseconds())/pages)
-	}
-	for _, n := range []int{500, 50_000} {
-		const sets = 10
-		// sadd adds some members to each set in turn.
-		sadd := func(members int) func(int) []any {
-			return func(i int) []any {
-				args := []any{fmt.Sprint(n, ":", i%sets)}
-				for m := range members {
-					args = append(args, fmt.Sprint(m, ":", i))
-				}
-				return args
-			}
-		}
-		pipeline(0, 100*sets, "SADD", sadd(n/100))
-		add("CPU time of `SADD`, from %s members on, µs", n, pipeline(100*sets, 2100*sets, "SADD", sadd(1)))
 	}
 	return rows
 }

@@ -16,20 +16,41 @@ import (
 // frozen agent owns some of both.
 const probes = 48
 
-// measureFrozen freezes another agent in each round.
-func (b *bench) measureFrozen(ctx context.Context, name string, s *site) error {
-	var reads, writes []float64
-	for round := range b.rounds {
-		if err := s.awaitHealthy(ctx); err != nil {
+// startTime is longer than the replicas of a new cluster abstain from polls.
+const startTime = 4 * time.Second
+
+// measureFrozen freezes another agent of a new cluster in each round, and a second one as soon as the
+// first is back. Replicas are more careful then.
+func (b *bench) measureFrozen(ctx context.Context, like *site) error {
+	hosts := len(like.hosts)
+	var reads, writes [2][]float64
+	run := func(round int) (err error) {
+		s := &site{name: fmt.Sprint(like.name, " ", round), bin: like.bin}
+		defer func() { err = errors.Join(err, s.close()) }()
+		if err := b.start(ctx, s, hosts); err != nil {
 			return err
 		}
-		waits, err := s.freeze(round % len(s.hosts))
-		if err != nil {
-			return err
+		time.Sleep(startTime)
+		for i := range reads {
+			if err := s.awaitHealthy(ctx); err != nil {
+				return err
+			}
+			waits, err := s.freeze((round + i) % hosts)
+			if err != nil {
+				return err
+			}
+			reads[i], writes[i] = append(reads[i], slices.Max(waits[:probes])), append(writes[i], slices.Max(waits[probes:]))
 		}
-		reads, writes = append(reads, slices.Max(waits[:probes])), append(writes, slices.Max(waits[probes:]))
+		return nil
 	}
-	b.results.addFrozen(name+": "+s.name, reads, writes)
+	for round := range b.rounds {
+		if err := run(round); err != nil {
+			return err
+		}
+	}
+	for i, what := range []string{"one frozen", "then another"} {
+		b.results.addFrozen(fmt.Sprintf("%d hosts, %s: %s", hosts, what, like.name), reads[i], writes[i])
+	}
 	return nil
 }
 

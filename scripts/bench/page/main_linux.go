@@ -124,7 +124,7 @@ func (b *bench) compare(ctx context.Context, hosts int) (err error) {
 		return nil
 	}
 	for _, s := range sites[1:] { // Redis without Sentinel has no failover
-		if err := b.measureFrozen(ctx, frozen, s); err != nil {
+		if err := b.measureFrozen(ctx, s); err != nil {
 			return fmt.Errorf("%s with a frozen host: %w", s.name, err)
 		}
 	}

@@ -11,12 +11,14 @@ define('DISABLE_WP_CRON', true);
 $table_prefix = 'wp_';
 
 // It sends no requests and no mail, and its pages name no other host.
-foreach ([
+foreach (
+    [
     'pre_http_request' => fn (): WP_Error => new WP_Error('offline', 'offline'),
     'pre_wp_mail' => fn (): bool => true,
     'pre_option_show_avatars' => fn (): int => 0,
     'pre_option_permalink_structure' => fn (): string => '/%postname%/',
-] as $hook => $function) {
+    ] as $hook => $function
+) {
     $GLOBALS['wp_filter'][$hook][10][] = ['function' => $function, 'accepted_args' => 0];
 }
 

@@ -176,7 +176,7 @@ func allowedImports() map[string][]string {
 var chosen = []string{
 	"github.com/andybalholm/brotli", "github.com/cespare/xxhash/v2", "github.com/go-sql-driver/mysql", "github.com/gorilla/sessions", "github.com/hashicorp/go-hclog", "github.com/hashicorp/hcl/v2", "github.com/hashicorp/memberlist",
 	"github.com/hashicorp/raft", "github.com/hashicorp/raft-wal", "github.com/jackc/pgx/v5", "github.com/klauspost/compress", "github.com/mitchellh/cli", "github.com/prometheus/client_golang", "github.com/prometheus/client_model", "github.com/prometheus/common", "github.com/quic-go/qpack", "github.com/quic-go/quic-go",
-	"github.com/shirou/gopsutil/v4", "github.com/zclconf/go-cty", "golang.org/x/crypto", "golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/time",
+	"github.com/shirou/gopsutil/v4", "github.com/zclconf/go-cty", "golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/time",
 	"github.com/yuin/gopher-lua", "github.com/hashicorp/go-metrics", "github.com/hashicorp/go-msgpack/v2",
 	"github.com/mdlayher/arp", "github.com/mdlayher/ndp", "github.com/mdlayher/packet", "github.com/mholt/acmez/v3", "github.com/vishvananda/netlink",
 	"go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf",

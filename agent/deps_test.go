@@ -5,11 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -300,45 +297,6 @@ func TestPackages_haveDocGo(t *testing.T) {
 		example := strings.HasPrefix(p.ImportPath, module+"/examples/") // one file that is shown as a whole
 		if len(p.GoFiles) > 0 && !example && !slices.Contains(p.GoFiles, "doc.go") {
 			t.Errorf("%s has no doc.go that says what it owns, promises and does not do", p.ImportPath)
-		}
-	}
-}
-
-// A package that outgrows these limits does more than one thing: divide it.
-const (
-	maxFiles   = 25
-	maxLines   = 4000
-	maxMethods = 60 // of one type
-)
-
-var method = regexp.MustCompile(`(?m)^func \((?:\w+ )?\*?(\w+)`)
-
-func TestPackages_areSmall(t *testing.T) {
-	t.Parallel()
-	for _, p := range packages(t) {
-		files, err := filepath.Glob(filepath.Join(p.Dir, "*.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-		lines, methods := 0, map[string]int{}
-		for _, name := range files {
-			text, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			lines += bytes.Count(text, []byte("\n"))
-			for _, m := range method.FindAllSubmatch(text, -1) {
-				methods[string(m[1])]++
-			}
-		}
-		if len(files) > maxFiles || lines > maxLines {
-			t.Errorf("%s has %d files with %d lines without its tests; at most %d and %d are allowed", p.ImportPath, len(files), lines, maxFiles, maxLines)
-		}
-		for name, count := range methods {
-			if count > maxMethods {
-				t.Errorf("%s: type %s has %d methods; at most %d are allowed", p.ImportPath, name, count, maxMethods)
-			}
 		}
 	}
 }

@@ -25,7 +25,8 @@ type Store interface {
 	// the first ones if the machine crashes or another member changes the next one at the same
 	// moment. Save returns ErrConflict if the store has another version than the Base
 	// of a change, and ErrUnavailable if certainly nothing has changed. After any other error
-	// the changes may have been made, or may still be: do not modify them.
+	// the changes may have been made, or may still be: do not modify them. A change that was made
+	// is no error, even if its session is extended, changed or swept before Save returns.
 	Save(ctx context.Context, changes ...Change) error
 
 	// Extend sets later deadlines. It skips sessions that the store does not have, or has

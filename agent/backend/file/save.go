@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/backend"
@@ -177,16 +178,32 @@ func (s *Store) commit(c *change) error {
 		_ = s.disk.rename(c.next.path()+writtenSuffix, c.next.path()) // else find does it
 		return nil
 	}
-	// After a long pause, the file can be another writer's.
-	b, err := s.disk.read(c.to, int64(c.head))
-	if absent(err) {
-		return errUnknown // it was changed or swept since, or set aside as another writer's
+	return s.checkOwn(c)
+}
+
+// checkOwn finds out whether the file that a creation has renamed was its own: after a long pause,
+// it can be another writer's. Others may extend, change or sweep the session before this looks.
+func (s *Store) checkOwn(c *change) error {
+	for at := c.next; at.sum == c.next.sum; {
+		b, err := s.disk.read(at.path(), int64(c.head))
+		if err == nil {
+			_, err = decode(at, b, false)
+		}
+		if errors.Is(err, errDamaged) {
+			_ = s.disk.remove(at.path())
+			return errUnknown
+		}
+		if !absent(err) {
+			return err
+		}
+		if at, _, err = s.find(c.next.id); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		_, err = decode(c.next, b, false)
-	}
-	if errors.Is(err, errDamaged) {
-		_ = s.disk.remove(c.to)
+	// Whoever reads another writer's file under this name sets it aside. Otherwise the session was
+	// changed by somebody who has read it, or swept because its deadline is over: it was saved.
+	setAside, err := s.names(damagedFolder)
+	if slices.Contains(setAside, c.next.damagedName()) {
 		return errUnknown
 	}
 	return err

@@ -141,9 +141,12 @@ func (s *Store) Load(ctx context.Context, id session.ID) (*backend.Session, erro
 	})
 }
 
+// damagedName is the name of a file that was set aside. It is logged, so it must not have the id.
+func (s state) damagedName() string { return fmt.Sprintf("%016x", s.sum) }
+
 // setAside moves a damaged file out of the way.
 func (s *Store) setAside(damaged state, cause error) error {
-	to := filepath.Join(damagedFolder, fmt.Sprintf("%016x", damaged.sum)) // logs must not have ids
+	to := filepath.Join(damagedFolder, damaged.damagedName())
 	if err := s.makeFolder(damagedFolder); err != nil {
 		return err
 	}

@@ -78,6 +78,7 @@ type Agent struct {
 	config    watch.Value[*config.Runtime]
 	dir       *datadir.Dir
 	keyring   *cluster.Keyring
+	gate      *token.Gate
 	together  *lifecycle.Together
 	pki       atomic.Pointer[wire.PKI]
 	transport *wire.Transport
@@ -133,6 +134,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		opened = append(opened, env.Store)
 	}
 	a.keyring = cluster.OpenKeyring("", a.dir, cfg, log)
+	a.gate = token.NewGate(a.keyring.Keyring, func(id token.ID) bool { return a.Sessions.View().Table.Tokens.IsRevoked(id) })
 	roster, all := cluster.NewRoster(a.dir.ID), catalog.New()
 
 	ports, err := a.openPorts(env, cfg, roster, log, func(c io.Closer) { opened = append(opened, c) })
@@ -195,7 +197,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	if len(a.redisAt) > 0 {
 		a.addRedis(cfg, roster, log)
 	}
-	a.Status = &status.Status{Cluster: a.Cluster, Sessions: a.Sessions, Frontend: a.Frontend, Entries: a.Entries, Lifecycle: a.Lifecycle, Redis: a.redis, Log: a.log, ReadConfig: reload}
+	a.Status = &status.Status{Cluster: a.Cluster, Sessions: a.Sessions, Frontend: a.Frontend, Entries: a.Entries, Lifecycle: a.Lifecycle, Redis: a.redis, Gate: a.gate, Log: a.log, ReadConfig: reload}
 	a.addAPI(cfg, roster, log)
 	if err = a.Metrics.Watch(a.metricSources()); err != nil {
 		return nil, err
@@ -228,7 +230,7 @@ func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.L
 		KeyUsed: a.Frontend.Keys.Used,
 		Hub:     a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
 		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: eval.SharedLibrary(a.transport, roster.Targets),
-		Sessions: a.Sessions, Keyring: a.keyring.Keyring, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
+		Sessions: a.Sessions, Gate: a.gate, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
 		MaxSession: int(cfg.Session.MaxSize), Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
 	})
 }
@@ -244,7 +246,7 @@ func (a *Agent) addAPI(cfg config.Runtime, roster *cluster.Roster, log hclog.Log
 			Instances: a.Services.Services, Certificates: a.Frontend.ShownCertificates,
 		}),
 		Node: cfg.Node.Name, Hosts: cfg.API.Hosts, MaxSession: int(cfg.Session.MaxSize), Loops: a.loops,
-		Keyring: a.keyring.Keyring, Anonymous: anonymous(cfg), Socket: a.API.Socket, Page: ui.Handler(roster.APIs),
+		Keyring: a.keyring.Keyring, Gate: a.gate, Anonymous: anonymous(cfg), Socket: a.API.Socket, Page: ui.Handler(roster.APIs),
 	})
 }
 

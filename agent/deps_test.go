@@ -120,7 +120,7 @@ agent/ring: agent/member
 agent/rpc: agent/wire
 agent/secret:
 agent/services: agent/proxy/fastcgi agent/proxy/route api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
-agent/redis: agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/eval agent/redis/script agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/secret agent/session agent/telemetry agent/token
+agent/redis: agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/eval agent/redis/script agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/session agent/telemetry agent/token
 agent/redis/command: agent/session/keyvalue agent/redis/glob agent/redis/rejected agent/redis/resp agent/redis/script
 agent/redis/eval: agent/redis/command agent/redis/resp agent/redis/script agent/rpc agent/session agent/wire
 agent/redis/script: agent/redis/resp
@@ -138,7 +138,7 @@ agent/session/keyvalue:
 agent/sessions/saved: agent/replicate/restart agent/ring
 agent/sessions: agent/sessions/saved agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
 agent/snapshot: api
-agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions agent/status/verdict agent/telemetry
+agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions agent/status/verdict agent/telemetry agent/token
 agent/status/doctor: api agent/catalog agent/certs agent/check agent/config agent/gossip agent/member agent/rpc agent/status/verdict agent/wire
 agent/status/verdict: agent/leader agent/member agent/ring
 agent/store:

@@ -143,7 +143,7 @@ type MemberRecord struct {
 	Warnings []MemberWarning
 }
 
-// MemberWarning is something that has cost clients data lately, and how often.
+// MemberWarning is something that has cost clients data lately, and how often. With a count of 0, it is about to.
 type MemberWarning struct {
 	Text  string
 	Count uint64

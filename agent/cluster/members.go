@@ -162,7 +162,11 @@ func (m Members) Warnings() (out []string) {
 	}
 	for text, names := range reporters {
 		slices.SortFunc(names, member.CompareNames)
-		out = append(out, fmt.Sprintf("%s (%d at %s).", text, counts[text], strings.Join(names, ", ")))
+		where := "at " + strings.Join(names, ", ")
+		if counts[text] > 0 {
+			where = fmt.Sprint(counts[text], " ", where)
+		}
+		out = append(out, text+" ("+where+").")
 	}
 	slices.Sort(out)
 	return append(m.virtualIPs.Problems(), out...)

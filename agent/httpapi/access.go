@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
@@ -50,16 +50,33 @@ func (r *request) token() string {
 }
 
 // tokenOf returns the token of a request, if it is valid.
-func (s *Server) tokenOf(r *request) (token.Token, error) {
+func (s *Server) tokenOf(r *request) (token.Login, error) {
 	text := r.token()
 	if text == "" {
-		return token.Token{}, errors.New("this needs a token")
+		return token.Login{}, errors.New("this needs a token")
 	}
-	t, err := token.Verify(text, s.o.Keyring.Get(), time.Now())
-	if err == nil && s.o.Ring.Table().Tokens.IsRevoked(t.ID) {
-		err = errors.New("the token was revoked")
+	return s.o.Gate.Verify(text)
+}
+
+// hold closes the connection of an authorized request if its right ends before release is called:
+// with its token, or else with a reload that takes the role from requests without one.
+func (s *Server) hold(r *request, needs token.Role) (release func()) {
+	t, err := s.tokenOf(r)
+	isOperator, ctx := r.fromSocket() && r.token() == "", r.Context()
+	return s.o.Gate.Hold(func() bool {
+		if err == nil && !s.o.Gate.IsValid(t) {
+			return false
+		}
+		return isOperator || needs <= max(t.Role, s.rules.Load().anonymous)
+	}, func() { dispatch.Close(ctx) })
+}
+
+// mayEndToken is for an endpoint that can end the token of its own request, which still gets the response.
+func mayEndToken(h handler) handler {
+	return func(r *request) (any, error) {
+		r.release()
+		return h(r)
 	}
-	return t, err
 }
 
 // admitWaiting admits a request that keeps its connection for a long time, until release

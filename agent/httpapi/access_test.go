@@ -18,7 +18,7 @@ import (
 // protect has the harness's agent require tokens, and returns the secret that signs them.
 func (h *harness) protect() secret.Secret {
 	s := secret.New()
-	h.server.o.Keyring = secret.NewKeyring(s)
+	h.server.o.Keyring.Set([]secret.Secret{s})
 	h.server.Reload(nil, 0, token.Status)
 	return s
 }

@@ -461,8 +461,10 @@ func newHarness(t testing.TB) *harness {
 		}
 	})
 	h.base = sync.OnceValue(func() string { return h.serve() })
+	keyring := secret.NewKeyring(secret.New())
 	h.server = New(Options{
-		Keyring:   secret.NewKeyring(secret.New()),
+		Keyring:   keyring,
+		Gate:      token.NewGate(keyring, func(id token.ID) bool { return fakeRing{h.cluster}.Table().Tokens.IsRevoked(id) }),
 		Logger:    h.log,
 		Process:   fakeProcess{h.cluster},
 		Members:   fakeMembers{h.cluster},

@@ -40,6 +40,7 @@ type request struct {
 	parameters
 	queryErr error
 	w        *statusWriter // for header fields and streams; other responses are returned
+	release  func()        // lets the request go on after the end of its token, see hold
 }
 
 func newRequest(w http.ResponseWriter, r *http.Request) *request {

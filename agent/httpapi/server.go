@@ -49,7 +49,8 @@ type Options struct {
 	Snapshots Snapshots
 	Doctor    Doctor
 
-	Keyring   *secret.Keyring // signs and verifies tokens
+	Keyring   *secret.Keyring // signs tokens
+	Gate      *token.Gate     // verifies them
 	Anonymous token.Role      // of requests without a token; Operator: the agent is insecure
 	Socket    string          // path of the listener that only operators can open; empty: none
 
@@ -191,6 +192,10 @@ func (s *Server) serve(r *request) (err error) {
 	}
 	if err := s.authorize(r, needs); err != nil {
 		return err
+	}
+	if needs > token.Anyone {
+		r.release = s.hold(r, needs)
+		defer r.release()
 	}
 	if r.queryErr != nil {
 		return badRequest("the query is malformed: %s", r.queryErr)

@@ -10,13 +10,6 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/session"
-	"github.com/rondel-project/rondel/agent/token"
-)
-
-// A client that has to give a password can send only small commands before.
-const (
-	maxArgsBefore = 10
-	maxSizeBefore = 16 << 10
 )
 
 // maxName is the length of the longest name of a client, and of its library.
@@ -24,19 +17,17 @@ const maxName = 256
 
 // client is what a connection has told about its client.
 type client struct {
-	version       int // of the protocol
-	db            int // the key space
-	authenticated bool
-	name          string
-	library       string // its name and version
-	transaction   *transaction
-	watched       map[session.ID]watch // that must not change before EXEC
-	caching       bool                 // the client wants to keep what the next command reads
-	messages      *subscriber
-	lagging       lagging
+	version      int    // of the protocol
+	db           int    // the key space
+	releaseToken func() // ends the watch on the token of its login; nil: it has not logged in
+	name         string
+	library      string // its name and version
+	transaction  *transaction
+	watched      map[session.ID]watch // that must not change before EXEC
+	caching      bool                 // the client wants to keep what the next command reads
+	messages     *subscriber
+	lagging      lagging
 }
-
-func (c *Conn) isAuthenticated() bool { return c.authenticated || !c.needsPassword }
 
 // limits returns the limits for the next command.
 func (c *Conn) limits() (args, size int) {
@@ -97,38 +88,6 @@ func runHello(c *Conn, args [][]byte) {
 	})
 }
 
-func runAuth(c *Conn, args [][]byte) {
-	if len(args) > 3 {
-		c.refuse("ERR syntax error")
-	} else if c.login(args[len(args)-1]) {
-		c.ok()
-	}
-}
-
-// login checks a password. The name of the user does not matter.
-func (c *Conn) login(password []byte) bool {
-	hint := ""
-	if !c.needsPassword {
-		hint = "; on this address none is needed"
-	}
-	t, err := token.Verify(string(password), c.s.o.Keyring.Get(), time.Now())
-	switch {
-	case err != nil:
-		c.refuse("WRONGPASS the password must be a token with the role service (rondel token create -role=service)" + hint + ": " + err.Error())
-	case c.s.o.Sessions.View().Table.Tokens.IsRevoked(t.ID):
-		c.refuse("WRONGPASS the token was revoked")
-	case t.Role < token.Service:
-		c.refuse("WRONGPASS the token's role is " + t.Role.String() + ", and Redis clients need service")
-	default:
-		c.authenticated = true
-		if c.nc != nil {
-			c.nc.SetWriteDeadline(time.Time{}) // fails on a closed connection
-		}
-		return true
-	}
-	return false
-}
-
 func (c *Conn) setName(name string) bool {
 	if strings.ContainsFunc(name, func(r rune) bool { return r < '!' || r > '~' }) {
 		c.refuse("ERR Client names cannot contain spaces, newlines or special characters.")
@@ -181,9 +140,7 @@ func runQuit(c *Conn, _ [][]byte) {
 
 func runReset(c *Conn, _ [][]byte) {
 	c.forget()
-	if c.authenticated {
-		c.loginBy = time.Now().Add(loginTime)
-	}
+	c.logout()
 	c.client = client{version: 2}
 	c.status("RESET")
 }

@@ -50,7 +50,7 @@ type Conn struct {
 	ready    atomic.Bool  // something may have arrived
 	hup      atomic.Bool  // the client has ended its half: read until its end
 	answered atomic.Bool  // calls have ended, and wake was not called for them yet
-	late     atomic.Bool  // restTime has passed
+	late     atomic.Bool  // restTime has passed, or the token of the login has ended
 	aborted  atomic.Bool  // a command has panicked
 
 	from          string // the client's address

@@ -20,6 +20,7 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/token"
 )
 
 // soon is how long tests wait for what must happen, on a busy machine.
@@ -144,7 +145,7 @@ func serve(t testing.TB, o *owner, change ...func(*Options)) (*Server, string) {
 	loops := netloop.NewPool(netloop.Options{})
 	options := Options{
 		Log: hclog.NewNullLogger(), Sessions: o, Loops: loops, MaxSession: 1 << 20,
-		Keyring: secret.NewKeyring(secret.Known()),
+		Gate: token.NewGate(secret.NewKeyring(secret.Known()), func(id token.ID) bool { return o.table.Tokens.IsRevoked(id) }),
 	}
 	for _, f := range change {
 		f(&options)

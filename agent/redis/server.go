@@ -27,8 +27,8 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/redis/settings"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/token"
 )
 
 const (
@@ -65,9 +65,9 @@ type Sessions interface {
 type Options struct {
 	Log           hclog.Logger
 	Sessions      Sessions
-	KeyUsed       func([]byte)    // gets the key of each command about one key, and must not keep it
-	Loops         *netloop.Pool   // call Sessions.Flush after each round; nil: connections have goroutines
-	Keyring       *secret.Keyring // signs the tokens that are passwords
+	KeyUsed       func([]byte)  // gets the key of each command about one key, and must not keep it
+	Loops         *netloop.Pool // call Sessions.Flush after each round; nil: connections have goroutines
+	Gate          *token.Gate   // verifies the tokens that are passwords
 	NeedsPassword bool
 	Address       string      // where the clients connect
 	MaxSession    int         // session.max_size
@@ -222,6 +222,7 @@ func (s *Server) serve(nc net.Conn) {
 }
 
 func (s *Server) remove(c *Conn) {
+	c.logout()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)

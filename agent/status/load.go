@@ -33,7 +33,7 @@ func (s *Status) Run(ctx context.Context) error {
 			counts := map[string]uint64{}
 			s.Sessions.AddWarnings(counts)
 			s.Redis.AddWarnings(counts)
-			r.Warnings = warned.update(counts, time.Now())
+			r.Warnings = append(warned.update(counts, time.Now()), s.tokenWarnings(published.Warnings)...)
 			if isNews(published, r) {
 				published = r
 				s.Cluster.Publish(r)

@@ -16,6 +16,7 @@ import (
 	"github.com/rondel-project/rondel/agent/lifecycle"
 	"github.com/rondel-project/rondel/agent/redis"
 	"github.com/rondel-project/rondel/agent/sessions"
+	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -27,6 +28,7 @@ type Status struct {
 	Entries   *entries.Entries
 	Lifecycle *lifecycle.Lifecycle
 	Redis     *redis.Server // nil: no port for Redis clients
+	Gate      *token.Gate
 	Log       hclog.Logger
 	// ReadConfig reads the configuration again and takes it over; nil: there is none.
 	ReadConfig func() (changed, needsRestart, warnings []string, err error)

@@ -87,30 +87,25 @@ func (t Token) Sign(s secret.Secret) string {
 	return base64.RawURLEncoding.EncodeToString(append(b, signature(b, s)...))
 }
 
-// Verify returns the token in a text that was signed with one of the secrets.
-func Verify(text string, secrets []secret.Secret, now time.Time) (Token, error) {
+// read returns the token in a text that was signed with one of the secrets.
+func read(text string, secrets []secret.Secret) (Login, error) {
 	if base64.RawURLEncoding.DecodedLen(len(text)) != size {
-		return Token{}, ErrInvalid
+		return Login{}, ErrInvalid
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	if err != nil || len(b) != size {
-		return Token{}, ErrInvalid
+		return Login{}, ErrInvalid
 	}
 	claims, mac := b[:claimsSize], b[claimsSize:]
 	for _, s := range secrets {
-		if !hmac.Equal(mac, signature(claims, s)) {
-			continue
+		if hmac.Equal(mac, signature(claims, s)) {
+			return Login{Token{
+				ID: ID(claims), Role: Role(claims[len(ID{})]),
+				Expires: time.Unix(int64(binary.BigEndian.Uint64(claims[len(ID{})+1:])), 0),
+			}, s}, nil
 		}
-		t := Token{
-			ID: ID(claims), Role: Role(claims[len(ID{})]),
-			Expires: time.Unix(int64(binary.BigEndian.Uint64(claims[len(ID{})+1:])), 0),
-		}
-		if !now.Before(t.Expires) {
-			return Token{}, ErrExpired
-		}
-		return t, nil
 	}
-	return Token{}, ErrInvalid
+	return Login{}, ErrInvalid
 }
 
 func signature(claims []byte, s secret.Secret) []byte {

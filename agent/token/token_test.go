@@ -9,21 +9,26 @@ import (
 	"github.com/rondel-project/rondel/agent/token"
 )
 
+func verify(text string, secrets ...secret.Secret) (token.Token, error) {
+	l, err := token.NewGate(secret.NewKeyring(secrets...), func(token.ID) bool { return false }).Verify(text)
+	return l.Token, err
+}
+
 func TestVerify_acceptsEverySecretOfTheKeyring(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	first, second, stranger := secret.New(), secret.New(), secret.New()
 	made := token.New(token.Service, now.Add(time.Hour))
 	for _, s := range []secret.Secret{first, second} {
-		got, err := token.Verify(made.Sign(s), []secret.Secret{first, second}, now)
+		got, err := verify(made.Sign(s), first, second)
 		if err != nil || got != made {
 			t.Errorf("%+v became %+v, %v", made, got, err)
 		}
 	}
-	if _, err := token.Verify(made.Sign(stranger), []secret.Secret{first, second}, now); !errors.Is(err, token.ErrInvalid) {
+	if _, err := verify(made.Sign(stranger), first, second); !errors.Is(err, token.ErrInvalid) {
 		t.Errorf("a token of another cluster: %v", err)
 	}
-	if _, err := token.Verify(made.Sign(first), []secret.Secret{first}, now.Add(time.Hour)); !errors.Is(err, token.ErrExpired) {
+	if _, err := verify(token.New(token.Service, now).Sign(first), first); !errors.Is(err, token.ErrExpired) {
 		t.Errorf("a token after its time: %v", err)
 	}
 }
@@ -37,7 +42,7 @@ func TestVerify_refusesEveryChange(t *testing.T) {
 		if b[i] = 'A'; text[i] == 'A' {
 			b[i] = 'B'
 		}
-		if _, err := token.Verify(string(b), []secret.Secret{s}, now); err == nil {
+		if _, err := verify(string(b), s); err == nil {
 			t.Errorf("accepted with another character at %d", i)
 		}
 	}
@@ -58,15 +63,15 @@ func TestParseRole(t *testing.T) {
 }
 
 func FuzzVerify(f *testing.F) {
-	s, now := secret.New(), time.Unix(1_700_000_000, 0)
-	made := token.New(token.Operator, now.Add(time.Hour))
+	s, now := secret.New(), time.Now()
+	made := token.New(token.Operator, now.AddDate(1, 0, 0))
 	good := made.Sign(s)
 	f.Add(good)
 	f.Add("")
 	f.Add(good[:len(good)-1])
 	f.Add(good + "=")
 	f.Fuzz(func(t *testing.T, text string) {
-		if got, err := token.Verify(text, []secret.Secret{s}, now); err == nil && (text != good || got != made) {
+		if got, err := verify(text, s); err == nil && (text != good || got != made) {
 			t.Fatalf("%q was accepted as %+v", text, got)
 		}
 	})

@@ -116,6 +116,14 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
+// Close closes the connection of the request that has this context. That ends the context, and reads
+// and writes that wait.
+func Close(ctx context.Context) {
+	if c, ok := ctx.Value(connKey{}).(*httpConn); ok {
+		c.close()
+	}
+}
+
 // markResponses marks what is written from a handler's call on as its response. The handler's
 // buffer counts until it returns.
 func markResponses(h http.Handler) http.Handler {

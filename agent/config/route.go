@@ -23,8 +23,10 @@ func (l *loader) normalizeRoute(r *route.Route) {
 			l.fail(at+block, nil, "needs the option "+name)
 		}
 	}
-	needs("respond", "status")
-	needs("rate_limit", "requests")
+	for _, f := range route.Tagged("block", "needs") {
+		block, name, _ := strings.Cut(f.Name, ".")
+		needs(block, name)
+	}
 	if !l.isSet(at + "files.accel_redirect") {
 		needs("files", "root")
 	}

@@ -27,6 +27,9 @@ type exchange struct {
 	snap *snapshot
 	rt   *routeEntry
 
+	passed  uint8 // steps
+	mayWait bool  // a goroutine runs them
+
 	prefix string         // of the route, that the path has
 	guards []*routeEntry  // see route.Match
 	reply  *forward.Reply // reused for the connection's files; nil until the first one
@@ -58,8 +61,6 @@ func (x *exchange) match() bool {
 	}
 	x.enter(x.snap, rt)
 	x.Path, x.prefix, x.guards = m.Path, m.Prefix, m.Guards
-	x.client.Begin(x.p.resolver, x.Request, &rt.Route, x.Memory, x.Began)
-	x.choose.Client = &x.client
 	return true
 }
 
@@ -70,11 +71,12 @@ func (x *exchange) enter(snap *snapshot, rt *routeEntry) {
 	x.choose.Candidates = rt.Candidates
 }
 
-// findSession finds out what an instance is chosen by. If it may not wait but would have
-// to, it returns false, and nothing has changed.
-func (x *exchange) findSession(wait bool) bool {
-	if !x.client.Resolve(x.snap.cfg.SessionTTL, wait) {
-		return false
+// findSession finds out what an instance is chosen by.
+func (x *exchange) findSession() verdict {
+	x.client.Begin(x.p.resolver, x.Request, &x.rt.Route, x.Memory, x.Began)
+	x.choose.Client = &x.client
+	if !x.client.Resolve(x.snap.cfg.SessionTTL, x.mayWait) {
+		return wouldBlock
 	}
 	x.SessionID = x.client.ID
 	x.choose.Now, x.choose.Position = x.Began, x.p.position.Load()
@@ -84,7 +86,7 @@ func (x *exchange) findSession(wait bool) bool {
 	if x.rt.Balance == route.Hash {
 		x.choose.HashKey = affinity.HashKey(x.Request, x.Route, x.Origin.Client)
 	}
-	return true
+	return proceed
 }
 
 // followsKeys reports whether the route's clients may move to the owners of their Redis keys. After a
@@ -349,12 +351,4 @@ func (x *exchange) Describe(e *accesslog.Entry) {
 // answer answers the request without an instance.
 func (x *exchange) answer(status int, text string) (keep bool) {
 	return x.Answer(header.Answer{Status: status, Text: text})
-}
-
-// answerLast answers a request that may not be forwarded any further.
-func (x *exchange) answerLast() (keep bool) {
-	if string(x.Request.Method) == "OPTIONS" {
-		return x.answer(http.StatusNoContent, "")
-	}
-	return x.answer(http.StatusMethodNotAllowed, "Max-Forwards does not allow this request to be forwarded")
 }

@@ -25,8 +25,7 @@ func (x *exchange) rulers(yield func(*routeEntry) bool) {
 func (x *exchange) allow() verdict {
 	for rt := range x.rulers {
 		if !rt.allows(&x.Origin) {
-			x.End = accesslog.EndForbidden
-			return answered(x.answer(http.StatusForbidden, "this address may not use this path"))
+			return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusForbidden, Text: "this address may not use this path"})
 		}
 	}
 	return proceed
@@ -41,6 +40,9 @@ func (rt *routeEntry) allows(o *header.Origin) bool {
 }
 
 func (x *exchange) rateLimit() verdict {
+	if !x.mayWait && len(x.guards) > 0 { // one limit could count the request before another rejects it
+		return wouldBlock
+	}
 	for rt := range x.rulers {
 		wait := rt.take(&x.Origin)
 		if wait == 0 {
@@ -49,8 +51,7 @@ func (x *exchange) rateLimit() verdict {
 		if rt.state.limited.Allow() {
 			x.p.log.Warn("requests are rejected: a client has reached the route's rate_limit", "route", rt.Name, "client", string(x.Origin.Client))
 		}
-		x.End = accesslog.EndRateLimit
-		return answered(x.Answer(header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait}))
+		return x.finish(accesslog.EndRateLimit, header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait})
 	}
 	return proceed
 }
@@ -74,7 +75,7 @@ func (x *exchange) respond() verdict {
 			target = "/"
 		}
 		location := strings.ReplaceAll(r.Location, route.TargetPlaceholder, target)
-		return answered(x.Answer(header.Answer{Status: r.Status, Text: http.StatusText(r.Status), Location: []byte(location), OfSite: true}))
+		return x.finish(accesslog.EndDone, header.Answer{Status: r.Status, Text: http.StatusText(r.Status), Location: []byte(location), OfSite: true})
 	}
 	return proceed
 }

@@ -46,6 +46,9 @@ func (x *exchange) serveFile() verdict {
 	if x.isNoFile(name) {
 		return proceed
 	}
+	if !x.mayWait {
+		return wouldBlock
+	}
 	x.UsedDisk = true
 	codings := files.Codings(x.Request)
 	f, err := x.p.disk.Open(x.rt.Files.Root, name, codings)

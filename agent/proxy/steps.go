@@ -8,11 +8,14 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/header"
 )
 
-// A step answers a request, or passes it on to the next one. It may wait.
+// A step answers a request, or passes it on to the next one. Unless exchange.mayWait is set, it
+// returns wouldBlock instead of waiting or answering. A goroutine then calls it again, so it must
+// not have counted the request.
 type step func(*exchange) verdict
 
-// steps are what every request passes, in this order and in every version of HTTP. The route's
-// headers and its error_page apply to the response of whichever step answers.
+// steps are what every request passes before it is forwarded: in this order, in every version of
+// HTTP, in event loops and in goroutines. The route's headers and its error_page apply to the
+// response of whichever step answers.
 var steps = [...]step{
 	(*exchange).local,       // ACME challenges and redirect_https
 	(*exchange).findRoute,   // host and path
@@ -21,16 +24,22 @@ var steps = [...]step{
 	(*exchange).respond,     // a fixed status, or a redirect
 	(*exchange).stripPrefix, // for files and instances
 	(*exchange).serveFile,   // GET and HEAD, without a session
-	(*exchange).callService, // session, buffer, instance, X-Accel-Redirect
+	(*exchange).needService, // 404
+	(*exchange).maxForwards, // OPTIONS and TRACE
+	(*exchange).findSession, // what an instance is chosen by
+	(*exchange).limitBody,   // 413
+	(*exchange).sendToOwner, // mode = "redirect"
+	(*exchange).bufferBody,  // buffer, and FastCGI
 }
 
 // verdict is the result of a step.
 type verdict uint8
 
 const (
-	proceed   verdict = iota // the next step gets the request
-	keepAlive                // it is answered, and the client connection can carry another one
-	hangUp                   // it is answered, and the client connection closes
+	proceed    verdict = iota // the next step gets the request
+	wouldBlock                // an event loop has to leave the request to a goroutine
+	keepAlive                 // it is answered, and the client connection can carry another one
+	hangUp                    // it is answered, and the client connection closes
 )
 
 func answered(keep bool) verdict {
@@ -40,27 +49,43 @@ func answered(keep bool) verdict {
 	return hangUp
 }
 
-// Serve implements forward.Policy.
-func (x *exchange) Serve() (keep bool) {
-	v := proceed
-	for i := 0; v == proceed; i++ { // the last step always answers
-		v = steps[i](x)
+// run runs the steps that the request has not passed yet, until one does not pass it on.
+func (x *exchange) run() verdict {
+	for ; int(x.passed) < len(steps); x.passed++ {
+		if v := steps[x.passed](x); v != proceed {
+			return v
+		}
 	}
-	return v == keepAlive
+	return proceed
 }
 
-// Prepare implements forward.Policy: it reports whether all steps pass the request on to an
-// instance without waiting. Otherwise Serve starts again, so the rate limit counts last.
-func (x *exchange) Prepare() bool {
-	return !x.isLocal() && x.match() && len(x.guards) == 0 &&
-		x.rt.allows(&x.Origin) && x.rt.Respond.Status == 0 && x.stripPrefix() == proceed && x.isNoFile(x.fileName()) &&
-		x.rt.hasService && forward.SkipsBuffer(x.Exchange, x.rt.fastCGI) && !x.IsTooLarge() && x.findSession(false) && !x.mayRedirect() &&
-		x.rt.take(&x.Origin) == 0
+// Prepare implements forward.Policy.
+func (x *exchange) Prepare() bool { return x.run() == proceed }
+
+// Serve implements forward.Policy.
+func (x *exchange) Serve() (keep bool) {
+	x.mayWait = true
+	if v := x.run(); v != proceed {
+		return v == keepAlive
+	}
+	return x.Forward()
+}
+
+// finish is the verdict of a step that answers the request itself.
+func (x *exchange) finish(end accesslog.End, a header.Answer) verdict {
+	if !x.mayWait {
+		return wouldBlock
+	}
+	x.End = end
+	return answered(x.Answer(a))
 }
 
 func (x *exchange) local() verdict {
-	if !x.isLocal() {
+	switch {
+	case !x.isLocal():
 		return proceed
+	case !x.mayWait:
+		return wouldBlock
 	}
 	return answered(x.answerLocally())
 }
@@ -69,25 +94,56 @@ func (x *exchange) findRoute() verdict {
 	if x.match() {
 		return proceed
 	}
-	x.End = accesslog.EndNoRoute
-	return answered(x.answer(http.StatusNotFound, "no route for this host and path"))
+	return x.finish(accesslog.EndNoRoute, header.Answer{Status: http.StatusNotFound, Text: "no route for this host and path"})
 }
 
-func (x *exchange) callService() verdict {
-	if !x.rt.hasService {
-		return answered(x.answer(http.StatusNotFound, noFile))
+func (x *exchange) needService() verdict {
+	if x.rt.hasService {
+		return proceed
 	}
-	if left, ok := header.MaxForwards(x.Request); ok && left == 0 {
-		return answered(x.answerLast())
+	return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusNotFound, Text: noFile})
+}
+
+// maxForwards answers a request that may not be forwarded any further.
+func (x *exchange) maxForwards() verdict {
+	if left, ok := header.MaxForwards(x.Request); !ok || left > 0 {
+		return proceed
 	}
-	x.findSession(true)
-	if x.IsTooLarge() {
-		return answered(x.AnswerTooLarge())
+	if string(x.Request.Method) == http.MethodOptions {
+		return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusNoContent})
 	}
-	if x.mayRedirect() {
-		if done, keep := x.redirect(); done {
-			return answered(keep)
-		}
+	return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusMethodNotAllowed, Text: "Max-Forwards does not allow this request to be forwarded"})
+}
+
+func (x *exchange) limitBody() verdict {
+	switch {
+	case !x.IsTooLarge():
+		return proceed
+	case !x.mayWait:
+		return wouldBlock
 	}
-	return answered(forward.BufferBody(x.Exchange, x.rt.fastCGI) && x.Forward())
+	return answered(x.AnswerTooLarge())
+}
+
+func (x *exchange) sendToOwner() verdict {
+	switch {
+	case !x.mayRedirect():
+		return proceed
+	case !x.mayWait:
+		return wouldBlock
+	}
+	if done, keep := x.redirect(); done {
+		return answered(keep)
+	}
+	return proceed
+}
+
+func (x *exchange) bufferBody() verdict {
+	switch {
+	case !x.mayWait && !forward.SkipsBuffer(x.Exchange, x.rt.fastCGI):
+		return wouldBlock
+	case x.mayWait && !forward.BufferBody(x.Exchange, x.rt.fastCGI):
+		return hangUp
+	}
+	return proceed
 }

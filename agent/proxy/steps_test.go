@@ -275,3 +275,15 @@ func TestLimits_aClientsIdleConnectionsMakeRoom(t *testing.T) {
 		})
 	}
 }
+
+func TestSteps_countARequestOnceWhenItLeavesTheEventLoop(t *testing.T) {
+	t.Parallel()
+	s := newWebSite(t)
+	s.cfg.Routes[0].RateLimit = route.RateLimit{Requests: 3, Per: 24 * time.Hour}
+	r := startRig(t, setup{cfg: s.cfg, apps: s.apps, loops: 1})
+	for i, want := range []int{200, 200, 200, 429} {
+		if resp, _ := r.request(t, "/a.txt", ""); resp.StatusCode != want { // each connection begins in the loop
+			t.Errorf("request %d: got %d, want %d", i, resp.StatusCode, want)
+		}
+	}
+}

@@ -17,6 +17,9 @@ type Field struct {
 	Cluster bool // the cluster keeps the value
 	Words   bool // the value is a text of words between spaces, which a file may write as a list
 
+	// Tag has the tags of the field, followed by those of the sections around it.
+	Tag reflect.StructTag
+
 	rule  string
 	index []int
 }
@@ -51,9 +54,13 @@ func fields(t reflect.Type, prefix string, index []int) (out []Field) {
 		switch {
 		case name == "-":
 		case f.Type.Kind() == reflect.Struct && !isText(f.Type):
-			out = append(out, fields(f.Type, Join(prefix, name), at)...)
+			for _, inner := range fields(f.Type, Join(prefix, name), at) {
+				inner.Tag += " " + f.Tag
+				out = append(out, inner)
+			}
 		case tagged:
 			out = append(out, Field{
+				Tag:  f.Tag,
 				Name: Join(prefix, name), Kind: kindOf(f.Type), Default: f.Tag.Get("default"), rule: f.Tag.Get("rule"),
 				Reload: flag == "reload", Cluster: flag == "cluster", Words: flag == "words", index: at,
 			})

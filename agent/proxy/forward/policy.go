@@ -20,8 +20,8 @@ type Policy interface {
 	// client connection can carry another one. It may wait.
 	Serve() (keep bool)
 	// Prepare is the part of Serve before Exchange.Forward, for an event loop. It returns
-	// false if it would have to wait, or the request is not forwarded. Begin and Serve
-	// follow then.
+	// false if it would have to wait, or the request is not forwarded. Serve then
+	// continues where it has stopped.
 	Prepare() bool
 
 	// Choose returns the instance for the next try and counts the request there. It returns

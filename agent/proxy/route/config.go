@@ -98,7 +98,8 @@ type Limits struct {
 	Streams              int   `opt:"max_streams,reload" default:"100" rule:"1..10000"`                // simultaneous requests on one HTTP/2 or HTTP/3 connection of a client
 }
 
-// Route is a block "route": it says which requests go to which service, and how.
+// Route is a block "route": it says which requests go to which service, and how. traits.go
+// explains the tags that only its options have.
 type Route struct {
 	Name    string  `opt:"-"`
 	Host    string  `opt:"host,words"`             // see Hosts; lower case; "" any, "*.example.com" any name below
@@ -118,15 +119,15 @@ type Route struct {
 	ExpectsService bool
 
 	// A request passes these in this order. Their blocks are in steps.go.
-	Allow       []netip.Prefix `opt:"allow"` // the networks of clients; empty: all
-	RateLimit   RateLimit      `opt:"rate_limit"`
-	Respond     Respond        `opt:"respond"`
-	StripPrefix bool           `opt:"strip_prefix"`
-	Files       Files          `opt:"files"`
-	Buffer      int64          `opt:"buffer" rule:"0B..1TiB"` // bytes of a body that are read before they are passed on
-	FastCGI     FastCGI        `opt:"fastcgi"`
-	ErrorPage   string         `opt:"error_page"` // the file for the proxy's own 502, 503 and 504
-	Headers     Headers        `opt:"headers"`
+	Allow       []netip.Prefix `opt:"allow" since:"3" path:"protects"` // the networks of clients; empty: all
+	RateLimit   RateLimit      `opt:"rate_limit" since:"3"`
+	Respond     Respond        `opt:"respond" since:"3"`
+	StripPrefix bool           `opt:"strip_prefix" since:"3" path:"cleans"`
+	Files       Files          `opt:"files" since:"3"`
+	Buffer      int64          `opt:"buffer" since:"3" rule:"0B..1TiB"` // bytes of a body that are read before they are passed on
+	FastCGI     FastCGI        `opt:"fastcgi" since:"3"`
+	ErrorPage   string         `opt:"error_page" since:"3"` // the file for the proxy's own 502, 503 and 504
+	Headers     Headers        `opt:"headers" since:"3" path:"cleans"`
 
 	Sticky  Sticky  `opt:"sticky"`
 	Retry   Retry   `opt:"retry"`
@@ -229,7 +230,7 @@ const (
 // Sticky says how a client stays with its session and its instance. Without a Cookie
 // the route has no sessions.
 type Sticky struct {
-	Enabled bool   `opt:"enabled" default:"true"` // if not, Route.Inherit removes Cookie
+	Enabled bool   `opt:"enabled" since:"3" default:"true"` // if not, Route.Inherit removes Cookie
 	Cookie  string `opt:"cookie" default:"RONDEL"`
 	Follow  Follow `opt:"follow" default:"owner" rule:"owner|instance"`
 	Strict  bool   `opt:"strict"` // 503 rather than an instance that does not have the session

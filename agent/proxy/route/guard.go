@@ -2,15 +2,9 @@ package route
 
 import (
 	"bytes"
-	"net/http"
 	"slices"
 	"strings"
 )
-
-// Restricts reports whether the route rejects some requests. A redirect protects without that.
-func (r *Route) Restricts() bool {
-	return len(r.Allow) > 0 || r.Respond.Status >= http.StatusBadRequest || r.RateLimit.Requests > 0
-}
 
 // guardSearch collects the Guards of a request.
 type guardSearch[T any] struct {
@@ -30,7 +24,7 @@ func (s *guardSearch[T]) readAll(prefix string, path []byte) {
 			whole = append(append(whole[:0], prefix...), s.significant(read)...)
 			read = whole
 		}
-		if e := s.table.clean.find(s.host, read); e != nil && e.route.Protects() {
+		if e := s.table.clean.find(s.host, read); e != nil && e.protects {
 			s.add(e)
 		}
 		s.visitAliases(read)
@@ -68,7 +62,7 @@ func (s *guardSearch[T]) visitAliases(path []byte) {
 // lead from one alias to the other.
 func (s *guardSearch[T]) visitBelow(dir, name []byte) {
 	path := append(append(make([]byte, 0, 128), dir...), name...)
-	if e := s.table.clean.find(s.host, path); e != nil && e.route.Restricts() && len(e.prefix) > len(dir) {
+	if e := s.table.clean.find(s.host, path); e != nil && e.restricts && len(e.prefix) > len(dir) {
 		s.add(e)
 	}
 }

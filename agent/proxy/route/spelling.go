@@ -44,7 +44,7 @@ func (t *Table[T]) Find(host, path []byte) Match[T] {
 	}
 	// An application that resolves no dot segments takes "/admin/../shop" for a page of "/admin".
 	moved := sent == nil || sent.route != e.route || sent.prefix != e.prefix
-	if leaves || moved && (climbs || sent != nil && sent.route.Protects()) {
+	if leaves || moved && (climbs || sent != nil && sent.protects) {
 		path = []byte(EscapePath(cleaned))
 	}
 	s := guardSearch[T]{table: t, host: host, chosen: e}

@@ -15,7 +15,7 @@ import (
 // Files says which files the proxy serves itself.
 type Files struct {
 	// Root is the directory of the public files, or "" if there is none.
-	Root string `opt:"root"`
+	Root string `opt:"root" path:"cleans"`
 	// MaxAge is how long caches may use a file of Root without asking again.
 	MaxAge time.Duration `opt:"max_age" rule:"1s..87600h|0s"`
 	// AccelRedirect maps prefixes of an application's X-Accel-Redirect to directories.
@@ -54,12 +54,9 @@ type Headers struct {
 	Cookies string `opt:"cookies,reload"`
 }
 
-// IsZero reports whether no header is changed.
-func (h *Headers) IsZero() bool { return len(h.Request)+len(h.Response)+len(h.Cookies) == 0 }
-
 // Respond is the response to all requests of a route, unless Status is 0.
 type Respond struct {
-	Status   int    `opt:"status" rule:"200..599|0"`
+	Status   int    `opt:"status" rule:"200..599|0" path:"protects" block:"needs"`
 	Location string `opt:"location"`
 }
 
@@ -71,21 +68,10 @@ const (
 
 // RateLimit limits each client of a route to so many Requests Per period, unless Requests is 0.
 type RateLimit struct {
-	Requests int           `opt:"requests" rule:"0..1000000"`
+	Requests int           `opt:"requests" rule:"0..1000000" path:"protects" block:"needs"`
 	Per      time.Duration `opt:"per" default:"1s" rule:"1ms..24h"`
 	// Burst is how many requests may come at once. 0 means Requests.
 	Burst int `opt:"burst" rule:"0..100000"`
-}
-
-// Protects reports whether the route keeps some requests from the application.
-func (r *Route) Protects() bool {
-	return len(r.Allow) > 0 || r.Respond.Status != 0 || r.RateLimit.Requests > 0
-}
-
-// MatchesAnySpelling reports whether the route is chosen by the decoded and cleaned path, because
-// it has a rule that a request must not avoid.
-func (r *Route) MatchesAnySpelling() bool {
-	return r.Protects() || r.Files.Root != "" || r.StripPrefix || !r.Headers.IsZero()
 }
 
 // NeedsService reports whether the route is incomplete without an instance. A route with files

@@ -31,6 +31,8 @@ type entry[T any] struct {
 	prefix     string // see Match.Prefix
 	script     string // see Route.mainScript
 	strict     bool   // the route matches any spelling
+	protects   bool   // see Route.Protects
+	restricts  bool   // see Route.Restricts
 	route      *Route
 	value      T
 }
@@ -51,8 +53,8 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 		r := &routes[i]
 		for host, path := range r.Matches() {
 			e := entry[T]{host: strings.ToLower(host), path: path, prefix: trimSlash(cleanPrefix(path)), strict: r.MatchesAnySpelling(), route: r, value: values[i]}
-			e.script = r.mainScript(e.prefix)
-			t.restricts, t.longest = t.restricts || r.Restricts(), max(t.longest, len(e.prefix))
+			e.script, e.protects, e.restricts = r.mainScript(e.prefix), r.Protects(), r.Restricts()
+			t.restricts, t.longest = t.restricts || e.restricts, max(t.longest, len(e.prefix))
 			if i < len(own) {
 				e.own = own[i]
 			}

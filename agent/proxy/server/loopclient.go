@@ -189,8 +189,12 @@ func (c *loopClient) request() {
 	l, r := c.loop, c.conn
 	c.head, c.slowReader = time.Time{}, c.parent != nil // which may have many slow streams
 	c.served = true
-	if !r.isPlain() || !r.hasArrived() || !r.x.Begin(&r.Client).Prepare() {
+	if !r.isPlain() || !r.hasArrived() {
 		c.leave(handoff{resume: r.begin, unusual: true})
+		return
+	}
+	if policy := r.x.Begin(&r.Client); !policy.Prepare() {
+		c.leave(handoff{resume: policy.Serve, unusual: true})
 		return
 	}
 	r.Out = l.out

@@ -77,7 +77,7 @@ agent/http1:
 agent/http1/translate: agent/http1
 agent/http2: agent/http1/translate
 agent/http3: agent/http1/translate
-agent/httpapi: agent/httpapi/* api agent/member agent/ring agent/session agent/http1 agent/secret agent/snapshot agent/token agent/version agent/status/verdict
+agent/httpapi: agent/httpapi/* agent/config api agent/member agent/ring agent/session agent/http1 agent/secret agent/snapshot agent/token agent/version agent/status/verdict
 agent/httpapi/overview: api agent/status/verdict
 agent/httpapi/*: api agent/http1 agent/httpapi/jsontext
 agent/httpapi/listener: agent/certs agent/config

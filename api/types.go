@@ -126,8 +126,8 @@ type ServiceCheck struct {
 	// ID is accepted and has no effect: the agent names checks itself. See [CheckStatus.ID].
 	ID string `json:"ID,omitempty"`
 
-	HTTP     string   `json:"HTTP,omitempty" opt:"http"` // a path of the instance, or a URL
-	TCP      string   `json:"TCP,omitempty" opt:"tcp"`   // HOST:PORT, or :PORT of the instance
+	HTTP     string   `json:"HTTP,omitempty" opt:"http" secret:"query"` // a path of the instance, or a URL
+	TCP      string   `json:"TCP,omitempty" opt:"tcp"`                  // HOST:PORT, or :PORT of the instance
 	TTL      Duration `json:"TTL,omitempty" opt:"ttl" rule:"10ms..24h|0s"`
 	Interval Duration `json:"Interval,omitempty" opt:"interval" default:"2s" rule:"10ms..24h"`
 	Timeout  Duration `json:"Timeout,omitempty" opt:"timeout" rule:"1ms..1h"` // default: 1s, or half of a shorter Interval

@@ -6,10 +6,13 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/rondel-project/rondel/agent/internal/option"
 )
 
 const (
@@ -96,9 +99,15 @@ func (h *host) advance(ctx context.Context) time.Duration {
 	case ctx.Err() == nil:
 		pause := max(h.pauseAfterFailure(), time.Until(h.throttle.until))
 		h.retry = time.Now().Add(pause)
-		h.log.Error("no certificate from the authority", "directory", h.m.opt.Directory, "again_in", pause.Round(time.Second), "error", err)
+		h.log.Error("no certificate from the authority", "directory", option.SecretPath.Hide(h.m.opt.Directory), "again_in", pause.Round(time.Second), "error", h.withoutKey(err))
 	}
 	return 0
+}
+
+// withoutKey returns the text of an error without the path of the directory, where some CAs have an API key.
+func (h *host) withoutKey(err error) string {
+	base := strings.TrimSuffix(h.m.opt.Directory, "/directory") // the CA's other URLs begin with it too
+	return strings.ReplaceAll(err.Error(), base, option.SecretPath.Hide(base))
 }
 
 // untilDue returns the time until a certificate is to be renewed: earlier than usual if the CA

@@ -22,11 +22,11 @@ type Certificate struct {
 type ACME struct {
 	Hosts     []string    `opt:"proxy.acme.hosts"` // lower case
 	Email     string      `opt:"proxy.acme.email"`
-	Directory string      `opt:"proxy.acme.directory" default:"https://acme-v02.api.letsencrypt.org/directory"`
+	Directory string      `opt:"proxy.acme.directory" secret:"path" default:"https://acme-v02.api.letsencrypt.org/directory"`
 	CA        Authorities `opt:"proxy.acme.ca_file"` // of the directory's own certificate
 	Agree     bool        `opt:"proxy.acme.agree"`
 	EABKeyID  string      `opt:"proxy.acme.eab_key_id"`
-	EABKey    string      `opt:"proxy.acme.eab_key"` // unpadded base64url
+	EABKey    string      `opt:"proxy.acme.eab_key" secret:"key"` // unpadded base64url
 }
 
 // Authorities is a file with certificates of authorities, and its content when the

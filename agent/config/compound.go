@@ -65,8 +65,3 @@ func mapLiteral(m map[string]any) string {
 	}
 	return "{ " + strings.Join(pairs, ", ") + " }"
 }
-
-// mayHaveSecrets reports whether an option passes values to applications, which are often credentials.
-func mayHaveSecrets(name string) bool {
-	return strings.HasSuffix(name, ".headers.request") || strings.HasSuffix(name, ".fastcgi.params")
-}

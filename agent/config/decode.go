@@ -210,7 +210,7 @@ func (d *decoder) value(attr *hcl.Attribute, f option.Field, field reflect.Value
 	at, shown := d.origin(attr.NameRange), oneLine(string(attr.Expr.Range().SliceBytes(d.text)))
 	texts, rule := textsFor(f, field.Kind(), value)
 	if rule != "" {
-		d.unread[path] = Problem{Origin: at, Option: path, Value: hide(path, shown), Rule: rule}
+		d.unread[path] = Problem{Origin: at, Option: path, Value: Hide(path, shown), Rule: rule}
 		return
 	}
 	d.assign(field, path, shown, at, texts...)
@@ -271,7 +271,7 @@ func (d *decoder) report(path string, diags hcl.Diagnostics) {
 		}
 		if diag.Subject != nil {
 			p.Origin.Line = diag.Subject.Start.Line
-			if name := strings.Trim(string(diag.Subject.SliceBytes(d.text)), `"`); option.IsName(name) {
+			if name := strings.Trim(string(diag.Subject.SliceBytes(d.text)), `"`); option.IsName(name) && secrecy(path) == "" {
 				p.Option = option.Join(path, name)
 				if near := cmp.Or(consulNames[name], d.inSection(name)); path == "" && near != "" {
 					p.Rule, _, _ = strings.Cut(p.Rule, " Did you mean")

@@ -23,9 +23,9 @@ func (e Effective) IsDefault() bool { return e.Origin == defaultSource }
 // that set it.
 func (r Runtime) Effective() []Effective { return r.effective(show) }
 
-// EffectiveWithLogins is Effective with the users and passwords in the URLs of checks, so that two
+// EffectiveWithSecrets is Effective with the secrets that entries can have, so that two
 // configurations can be compared.
-func (r Runtime) EffectiveWithLogins() []Effective {
+func (r Runtime) EffectiveWithSecrets() []Effective {
 	return r.effective(func(_ string, value any) string { return option.Text(value) })
 }
 

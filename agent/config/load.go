@@ -262,7 +262,7 @@ func (l *loader) assign(field reflect.Value, name, shown string, at Origin, text
 	if errors.As(err, &item) {
 		shown = show(name, item.Item)
 	}
-	l.unread[name] = Problem{Origin: at, Option: name, Value: hide(name, shown), Rule: err.Error()}
+	l.unread[name] = Problem{Origin: at, Option: name, Value: Hide(name, shown), Rule: err.Error()}
 }
 
 // store reads texts into the field of an option: one text, or several for a list.

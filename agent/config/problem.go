@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/rondel-project/rondel/agent/internal/option"
 )
 
 // Problem is one error in the configuration.
@@ -96,17 +94,6 @@ func (l *loader) fail(name string, value any, rule string) {
 // warn reports an option that works, but probably not as intended.
 func (l *loader) warn(name string, value any, rule string) {
 	l.warnings = append(l.warnings, l.problem(name, value, rule))
-}
-
-// show writes a value as a configuration file would, and keeps secrets out of logs.
-func show(name string, value any) string { return hide(name, option.Text(value)) }
-
-// hide returns the text of a value without its secrets.
-func hide(name, text string) string {
-	if (slices.Contains(secretOptions, name) || name == "telemetry.trace_headers" || mayHaveSecrets(name) && text != "{}") && text != "" && text != "[]" {
-		return "(hidden)"
-	}
-	return option.HideLogins(text)
 }
 
 func parent(path string) string {

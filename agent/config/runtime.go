@@ -105,10 +105,10 @@ type Join struct {
 	// Secrets protect everything between agents: all are accepted, the first
 	// signs. Without one, agents on loopback share the one of their user. Those of
 	// the two options below are among them.
-	Secrets    []secret.Secret `opt:"secret,reload"`
+	Secrets    []secret.Secret `opt:"secret,reload" secret:"key"`
 	SecretFile string          `opt:"secret_file,reload"`
-	Encrypt    []secret.Secret `opt:"encrypt,reload"`  // the name that users of Consul know
-	Insecure   bool            `opt:"insecure,reload"` // Secrets is the public one
+	Encrypt    []secret.Secret `opt:"encrypt,reload" secret:"key"` // the name that users of Consul know
+	Insecure   bool            `opt:"insecure,reload"`             // Secrets is the public one
 }
 
 // PKI names the files of certificates that agents use between each other instead

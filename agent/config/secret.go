@@ -3,14 +3,13 @@ package config
 import (
 	"net/netip"
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/secret"
 )
-
-// secretOptions names the options whose values are never shown.
-var secretOptions = []string{"proxy.acme.eab_key", "secret", "encrypt"}
 
 // quotedKeygen matches what a shell makes of encrypt = "$(rondel keygen)". Scripts for release
 // 9cec3f5, whose keygen prints the secret alone, write their configuration that way.
@@ -19,9 +18,9 @@ var quotedKeygen = regexp.MustCompile(`"secret = ("[A-Za-z0-9+/]{43}=")"`)
 // warnOfReadableSecrets warns of a configuration file with a secret that other users
 // can read.
 func (l *loader) warnOfReadableSecrets(file string) {
-	for _, name := range secretOptions {
-		if at, written := l.source[name]; written {
-			l.warnIfReadable(name, file, at)
+	for _, f := range option.Fields(reflect.TypeFor[Runtime]()) {
+		if at, written := l.source[f.Name]; written && f.Secret == option.SecretKey {
+			l.warnIfReadable(f.Name, file, at)
 		}
 	}
 }

@@ -24,7 +24,7 @@ type Session struct {
 	Eviction   string        `opt:"session.eviction,reload" default:"lru" rule:"lru|noeviction"`
 	SaveOnStop bool          `opt:"session.save_on_stop" default:"true"`
 	Dir        string        `opt:"session.file.dir"`
-	DSN        DSN           `opt:"session.sql.dsn"`
+	DSN        DSN           `opt:"session.sql.dsn" secret:"value"`
 }
 
 // DSN is the address of a database, with the password.

@@ -13,10 +13,10 @@ import (
 
 // Telemetry holds the options about monitoring.
 type Telemetry struct {
-	Address netip.AddrPort `opt:"telemetry.address"` // not valid: no listener
-	Traces  string         `opt:"telemetry.traces"`  // URL of a collector; empty: requests are not traced
+	Address netip.AddrPort `opt:"telemetry.address"`              // not valid: no listener
+	Traces  string         `opt:"telemetry.traces" secret:"path"` // URL of a collector; empty: requests are not traced
 	Percent int            `opt:"telemetry.trace_percent" default:"100" rule:"0..100"`
-	Headers []TraceHeader  `opt:"telemetry.trace_headers"`
+	Headers []TraceHeader  `opt:"telemetry.trace_headers" secret:"value"`
 }
 
 // TraceHeader is a header of the requests to the collector. Its value, usually an API key, is never shown.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/api"
 )
@@ -25,6 +24,11 @@ type verdict struct {
 
 // change is an option that gets another value; "" stands for none.
 type change struct{ Option, Before, After string }
+
+// hidden returns the change without secrets.
+func (c change) hidden() change {
+	return change{c.Option, config.Hide(c.Option, c.Before), config.Hide(c.Option, c.After)}
+}
 
 // preview checks what this member would do with these entries instead of the present ones.
 func (e *Entries) preview(ctx context.Context, list []config.Entry) (v verdict) {
@@ -68,8 +72,8 @@ func heartBeats(r api.ServiceRegistration) api.Duration {
 // changes lists the options that differ. The defaults of blocks that come or go are left
 // out.
 func changes(now, next *config.Runtime) (list []change) {
-	before, all := map[string]config.Effective{}, next.EffectiveWithLogins()
-	for _, o := range now.EffectiveWithLogins() {
+	before, all := map[string]config.Effective{}, next.EffectiveWithSecrets()
+	for _, o := range now.EffectiveWithSecrets() {
 		before[o.Option] = o
 	}
 	for _, o := range all {
@@ -85,7 +89,7 @@ func changes(now, next *config.Runtime) (list []change) {
 		}
 	}
 	for i, c := range list {
-		list[i].Before, list[i].After = option.HideLogins(c.Before), option.HideLogins(c.After)
+		list[i] = c.hidden()
 	}
 	slices.SortFunc(list, func(a, b change) int { return cmp.Compare(a.Option, b.Option) })
 	return list

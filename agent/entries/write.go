@@ -1,6 +1,7 @@
 package entries
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/wire"
@@ -43,6 +46,9 @@ func (e *Entries) Write(ctx context.Context, wanted []api.ConfigWrite, dry bool)
 		checked, err := config.CheckEntry(config.Entry{Kind: w.Kind, Name: w.Name, Options: w.Options})
 		if err != nil {
 			return out, fault.New(fault.ErrInvalid, errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")))
+		}
+		if bytes.Contains(checked.Options, []byte(strconv.Quote(option.Hidden))) {
+			return out, fault.New(fault.ErrInvalid, fmt.Errorf("%s %s has %q in place of a secret: read it again with an operator's token", w.Kind, w.Name, option.Hidden))
 		}
 		if err := e.checkProtocol(checked); err != nil {
 			return out, err
@@ -205,6 +211,7 @@ func (s *summary) add(r rpc.Reply[verdict], present []rpc.Target) {
 		s.warnings.add(text, r.Member)
 	}
 	for _, c := range r.Value.Changes {
+		c = c.hidden() // earlier releases hide less
 		s.nodes[c] = append(s.nodes[c], r.Member)
 	}
 	for service, trial := range r.Value.Checks {

@@ -1,12 +1,11 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"net/http"
 	"strconv"
 
+	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
-	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
@@ -18,12 +17,12 @@ func (s entries) list(r *request) (any, error) {
 	return s.redact(r, s.o.Config.Entries(r.names[0])), nil
 }
 
-// redact hides the passwords of checks from clients who are not operators. Operators write again
+// redact hides secrets from clients who are not operators. Operators write again
 // what they have read.
 func (s entries) redact(r *request, list []api.ConfigEntry) []api.ConfigEntry {
 	if s.authorize(r, token.Operator) != nil {
 		for i, e := range list {
-			list[i].Options = json.RawMessage(option.HideLogins(string(e.Options)))
+			list[i].Options = config.HideEntry(e.Kind, e.Options)
 		}
 	}
 	return list

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"math"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -22,9 +23,9 @@ func (s agentServices) list(r *request) (any, error) {
 	isOperator := s.authorize(r, token.Operator) == nil
 	for i := range out {
 		out[i].Tags, out[i].Checks = list(out[i].Tags), list(slices.Clone(out[i].Checks))
-		for j, c := range out[i].Checks {
+		for j := range out[i].Checks {
 			if !isOperator {
-				out[i].Checks[j].HTTP = option.HideLogins(c.HTTP)
+				option.HideSecrets(reflect.ValueOf(&out[i].Checks[j].ServiceCheck).Elem())
 			}
 		}
 	}

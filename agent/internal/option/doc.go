@@ -13,6 +13,8 @@
 // A rule is a list of alternatives between bars: words ("http1|h2") or ranges
 // ("0|1s..1h"). Rules that concern several options are functions of the part.
 //
+// An option that can hold a secret has the tag "secret", which every output follows: see Secrecy.
+//
 // Where a new option goes, and what else belongs to it, is in .github/CONTRIBUTING.md.
 //
 // The package knows no files, no flags and no part of the agent.

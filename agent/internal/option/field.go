@@ -16,6 +16,7 @@ type Field struct {
 	Reload  bool // a running agent can take over a change
 	Cluster bool // the cluster keeps the value
 	Words   bool // the value is a text of words between spaces, which a file may write as a list
+	Secret  Secrecy
 
 	// Tag has the tags of the field, followed by those of the sections around it.
 	Tag reflect.StructTag
@@ -62,7 +63,7 @@ func fields(t reflect.Type, prefix string, index []int) (out []Field) {
 			out = append(out, Field{
 				Tag:  f.Tag,
 				Name: Join(prefix, name), Kind: kindOf(f.Type), Default: f.Tag.Get("default"), rule: f.Tag.Get("rule"),
-				Reload: flag == "reload", Cluster: flag == "cluster", Words: flag == "words", index: at,
+				Reload: flag == "reload", Cluster: flag == "cluster", Words: flag == "words", Secret: Secrecy(f.Tag.Get("secret")), index: at,
 			})
 		}
 	}

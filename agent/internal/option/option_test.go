@@ -94,7 +94,7 @@ func TestSet_readsWhatTextWrites(t *testing.T) {
 }
 
 // A password with a slash makes a URL invalid. It must not appear in the error about that.
-func TestHideLogins(t *testing.T) {
+func TestSecrecy_hidesLogins(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		`"http://127.0.0.1:8080/up"`:                        `"http://127.0.0.1:8080/up"`,
@@ -102,7 +102,7 @@ func TestHideLogins(t *testing.T) {
 		`"http://ada:Hunter/2?#@127.0.0.1/up"`:              `"http://hidden@127.0.0.1/up"`,
 		`["http://ada:Hun@ter2@a/up","http://b/","c@d.de"]`: `["http://hidden@a/up","http://b/","c@d.de"]`,
 	} {
-		if got := HideLogins(text); got != want {
+		if got := Secrecy("").Hide(text); got != want {
 			t.Errorf("%s is shown as %s, want %s", text, got, want)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -133,9 +132,3 @@ func Text(value any) string {
 	}
 	return string(text)
 }
-
-// login also matches passwords with characters that are not allowed there.
-var login = regexp.MustCompile(`//(?:[^"\\]|\\.)*@`)
-
-// HideLogins hides users and passwords in the URLs of a text, such as that of several options.
-func HideLogins(text string) string { return login.ReplaceAllString(text, "//hidden@") }

@@ -28,7 +28,7 @@ type FastCGI struct {
 	// first one has no wildcard, and gets all other requests.
 	Scripts []string `opt:"scripts" default:"/index.php"`
 	// Params are further variables for the scripts.
-	Params option.Map `opt:"params"`
+	Params option.Map `opt:"params" secret:"value"`
 }
 
 // NamesScript reports whether a cleaned path is for one of the Scripts, and so for no file. It skips
@@ -48,7 +48,7 @@ func (f *FastCGI) NamesScript(clean string) bool {
 
 // Headers changes headers. An empty value removes a header, and its name may then end with "*".
 type Headers struct {
-	Request  option.Map `opt:"request,reload"`
+	Request  option.Map `opt:"request,reload" secret:"value"`
 	Response option.Map `opt:"response,reload"`
 	// Cookies are attributes for the application's cookies that lack them.
 	Cookies string `opt:"cookies,reload"`

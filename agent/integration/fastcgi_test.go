@@ -31,7 +31,7 @@ type phpSite struct {
 	dir string
 }
 
-func newPHPSite(t *testing.T) *phpSite {
+func newPHPSite(t *testing.T, configure ...func(*config.Runtime)) *phpSite {
 	t.Helper()
 	s := &phpSite{dir: socketDir(t)}
 	s.deploy(t, "first")
@@ -40,6 +40,9 @@ func newPHPSite(t *testing.T) *phpSite {
 			r := route.DefaultRoute("shop")
 			r.Files.Root, r.Retry.Within = s.dir+"/current", time.Minute
 			c.Routes = []route.Route{r}
+			for _, change := range configure {
+				change(c)
+			}
 		})
 	}
 	s.addPHP(t, "php1", 0)
@@ -144,9 +147,9 @@ func askPHP(t *testing.T, addr, line, rest string) reply {
 	}
 }
 
-func TestFastCGI_likeNginx(t *testing.T) {
-	t.Parallel()
-	s := newPHPSite(t)
+// addNginx puts nginx before the first php-fpm, at nginx.sock.
+func (s *phpSite) addNginx(t *testing.T) {
+	t.Helper()
 	s.serve(t, "nginx", `daemon off; master_process off; pid {dir}/pid; error_log stderr; events {}
 http {
   access_log off; client_max_body_size 0;
@@ -161,6 +164,12 @@ http {
     }
   }
 }`, needtest.Program(t, "nginx", "nginx"), "-c")
+}
+
+func TestFastCGI_likeNginx(t *testing.T) {
+	t.Parallel()
+	s := newPHPSite(t)
+	s.addNginx(t)
 
 	// These differ by design, or because nginx listens on a unix socket.
 	differs := regexp.MustCompile(`(?m)^(HTTP_(X_FORWARDED_\w+|FORWARDED|X_REAL_IP|VIA|RONDEL_\w+)|REMOTE_\w+|SERVER_(ADDR|PORT|SOFTWARE))=.*\n`)

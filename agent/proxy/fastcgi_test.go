@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/fcgi"
 	"testing"
@@ -50,5 +51,30 @@ func TestFastCGI_overTCP(t *testing.T) {
 		if fresh, _, _ := r.get(t, ""); old != "a1" || fresh != "a2" {
 			t.Errorf("during a drain its client is at %s, a new one at %s", old, fresh)
 		}
+	}
+}
+
+func TestFastCGI_instanceThatAppearsDuringARequestGetsNoPartOfIt(t *testing.T) {
+	t.Parallel()
+	begun, release := make(chan struct{}), make(chan struct{})
+	defer close(release)
+	busy := instanceOf(startApp(t, "http", func(net.Conn) { close(begun); <-release }), "m1")
+	busy.MaxConnections = 1
+	cfg, site := route.Default(), route.DefaultRoute("shop")
+	site.Files.Root, site.Queue.Timeout = t.TempDir(), eventTimeout
+	cfg.Routes = []route.Route{site}
+	r := startRig(t, setup{cfg: cfg, apps: []balance.Info{busy}})
+	r.send(t, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
+	receive(t, "the first request", begun)
+	_, br := r.send(t, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\nhalf")
+	eventually(t, "a waiting request", func() bool { return r.queueLength("shop") == 1 })
+
+	got := make(chan []byte, 1)
+	php := instanceOf(startApp(t, "php", func(nc net.Conn) { all, _ := io.ReadAll(nc); got <- all }), "m1")
+	php.Protocol = upstream.FastCGI
+	r.SetInstances([]balance.Info{php})
+	wantBufferedResponse(t, br, 503, "the service has changed to FastCGI during the request\n")
+	if all := receive(t, "the end of the connection", got); len(all) > 0 {
+		t.Errorf("the instance got %q", all)
 	}
 }

@@ -15,6 +15,17 @@ switch ($_GET['do'] ?? basename($_SERVER['REQUEST_URI'])) {
     case 'echo':
         echo file_get_contents('php://input');
         break;
+    case 'save': // the length of the body
+        ignore_user_abort(true);
+        $in = fopen('php://input', 'r');
+        for ($length = 0; !feof($in); $length += strlen(fread($in, 8192))) {
+            if (isset($_GET['progress'])) {
+                echo '.';
+                flush();
+            }
+        }
+        file_put_contents(getenv('MARKS') . '/saved-' . $_GET['mark'], (string) $length);
+        break;
     case 'large':
         usleep((int) ($_GET['after'] ?? 0));
         echo implode(',', range(1, 200000));

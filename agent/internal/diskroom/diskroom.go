@@ -26,3 +26,18 @@ func Check(dir string) error {
 	_ = os.Remove(path)       // it may not have been created
 	return errors.Unwrap(err) // without the name of that file
 }
+
+// fewInodes is the number of free inodes below which Free reports no space.
+const fewInodes = 256
+
+// Free returns how many bytes new files in the directory can take, if its file system tells.
+func Free(dir string) (bytes int64, known bool) {
+	var fs unix.Statfs_t
+	if unix.Statfs(dir, &fs) != nil || fs.Blocks == 0 {
+		return 0, false
+	}
+	if fs.Files > 0 && fs.Ffree < fewInodes {
+		return 0, true
+	}
+	return int64(min(float64(fs.Bavail)*float64(fs.Bsize), 1<<60)), true
+}

@@ -3,7 +3,9 @@ package forward
 import (
 	"cmp"
 	"errors"
+	"math"
 	"net/http"
+	"net/netip"
 	"os"
 	"time"
 
@@ -14,23 +16,25 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 )
 
-// A server with few workers cannot wait for slow clients. With Route.Buffer the proxy does.
+// A server with few workers cannot wait for slow clients. With Route.Buffer the proxy does. It always
+// waits for the body of a FastCGI request: php-fpm takes a closed connection for the end of the body,
+// and runs the script with what it has.
 
-var errNoRoom = &http1.Error{Status: http.StatusServiceUnavailable, Reason: "there is no room for the body at the moment"}
+var (
+	errNoRoom  = &http1.Error{Status: http.StatusServiceUnavailable, Reason: "there is no room for the body at the moment"}
+	errNoShare = &http1.Error{Status: http.StatusServiceUnavailable, Reason: "there is no room for the body: this client has used its share of the buffer"}
+	errPartial = &http1.Error{Status: http.StatusServiceUnavailable, Reason: "the service has changed to FastCGI during the request"}
+)
 
 // BufferBody reads the request's body before an instance is chosen, if the route asks for that or
-// FastCGI needs its length. It BLOCKS. If it returns false, the request has ended, and the client
+// has FastCGI instances. It BLOCKS. If it returns false, the request has ended, and the client
 // connection has to close.
 func BufferBody(x *Exchange, fastCGI bool) bool {
-	var err error
-	switch {
-	case x.body.Done():
-	case x.Route.Buffer > 0, fastCGI && x.Request.Framing == http1.Chunked:
-		err = storeBody(x)
-		x.since = time.Now() // the client's time does not count against retries
-	case fastCGI:
-		err = inviteBody(x) // FastCGI has no interim responses
+	if x.body.Done() || x.Route.Buffer == 0 && !fastCGI {
+		return true
 	}
+	err := storeBody(x)
+	x.since = time.Now() // the client's time does not count against retries
 	if err == nil {
 		return true
 	}
@@ -65,22 +69,42 @@ func inviteBody(x *Exchange) error {
 	return x.sendHead([]byte("HTTP/1.1 100 Continue\r\n\r\n"), 0)
 }
 
+// budget returns what a buffer of the request counts against. A trusted proxy that names no client
+// stands for many, and has no share.
+func (x *Exchange) budget(upload bool) spool.Budget {
+	b := spool.Budget{Total: x.Config.Limits.Buffer, Upload: upload}
+	if a, err := netip.ParseAddr(string(x.Origin.Client)); err == nil && !listener.Within(a, x.Config.TrustedProxies) {
+		b.Client = listener.Network(a)
+	}
+	return b
+}
+
+// mostStored returns the size from which on the request's body gets 413. Without Route.Buffer,
+// only the disk limits a body that announces its length.
+func (x *Exchange) mostStored() int64 {
+	most := cmp.Or(x.Route.MaxBody, math.MaxInt64)
+	if x.Route.Buffer == 0 && x.Request.Framing == http1.Sized {
+		return most
+	}
+	return min(most, x.Config.Limits.Buffer, cmp.Or(x.Route.Buffer, most))
+}
+
 // storeBody reads the whole body, unless its announced length already exceeds a limit.
 func storeBody(x *Exchange) error {
-	c, q, total := x.c, x.Request, x.Config.Limits.Buffer
-	most := min(total, cmp.Or(x.Route.Buffer, total), cmp.Or(x.Route.MaxBody, total))
+	c, q, most := x.c, x.Request, x.mostStored()
 	switch {
 	case q.Length > most:
 		return errBodySize
 	case c.HasWholeRequest():
 		return inviteBody(x)
-	case c.Spool.Used()+q.Length > total:
-		return c.noRoom(spool.ErrFull)
+	}
+	x.stored = c.Spool.NewBuffer(x.budget(true))
+	if err := x.stored.Fits(max(q.Length, 0)); err != nil {
+		return x.noRoom(err)
 	}
 	if err := inviteBody(x); err != nil {
 		return err
 	}
-	x.stored = c.Spool.NewBuffer(total)
 	x.body.Begin(q.Framing, q.Length, true, nil)
 	large := bodySpace{c: c}
 	defer large.release()
@@ -98,7 +122,7 @@ func storeBody(x *Exchange) error {
 			return os.ErrDeadlineExceeded
 		}
 		if err := x.stored.Put(piece, x.stored.Size()); err != nil {
-			return c.noRoom(err)
+			return x.noRoom(err)
 		}
 		if len(piece) >= ClientBuffer/2 {
 			large.grow()
@@ -109,9 +133,17 @@ func storeBody(x *Exchange) error {
 }
 
 // noRoom logs why a body cannot be buffered, and returns the error for its client.
-func (f *Forwarder) noRoom(cause error) error {
-	if f.spoolFull.Allow() {
-		f.Log.Warn("requests are rejected: their bodies cannot be buffered", "error", cause)
+func (x *Exchange) noRoom(cause error) error {
+	c := x.c
+	if errors.Is(cause, spool.ErrShare) {
+		if c.shareUsed.Allow() {
+			c.Log.Warn("a client's uploads are rejected; if many users share its address, raise proxy.limits.buffer, or name a load balancer in proxy.trusted_proxies",
+				"client", x.Origin.Network(), "error", cause)
+		}
+		return errNoShare
+	}
+	if c.spoolFull.Allow() {
+		c.Log.Warn("requests are rejected: their bodies cannot be buffered", "error", cause)
 	}
 	return errNoRoom
 }
@@ -127,7 +159,7 @@ func (u *upload) sendStored() {
 	for at := int64(0); at < body.Size(); {
 		piece := large.buf[:min(int64(len(large.buf)), body.Size()-at)]
 		if err := body.Get(piece, at); err != nil {
-			u.fail(c.noRoom(err))
+			u.fail(u.x.noRoom(err))
 			return
 		}
 		if u.isStopped() || !u.write(piece, time.Now()) {
@@ -159,7 +191,7 @@ func relayBuffered(x *Exchange) (keep bool) {
 		releaseAndSend(x, c.Out)
 		return f.keep
 	}
-	f.queue = spool.NewQueue(c.Spool.NewBuffer(x.Config.Limits.Buffer), x.Route.Buffer, func(p []byte) error {
+	f.queue = spool.NewQueue(c.Spool.NewBuffer(x.budget(false)), x.Route.Buffer, func(p []byte) error {
 		c.In.WriteWithin(time.Now(), timeout)
 		_, err := c.In.Write(p)
 		return err //nolint:wrapcheck // the caller distinguishes kinds of errors

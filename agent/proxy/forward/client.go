@@ -43,6 +43,7 @@ type Forwarder struct {
 	Buffers   sync.Pool     // of *[]byte, for large bodies
 
 	spoolFull throttle.Log
+	shareUsed throttle.Log
 	date      http1.DateCache
 	encoders  compress.Encoders
 	requests  [len(versions)]atomic.Uint64 // by the client's version of HTTP

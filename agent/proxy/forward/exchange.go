@@ -345,6 +345,11 @@ func (x *Exchange) compose() bool {
 	x.expects = x.Request.Expect && !x.continued && len(x.replay) == 0
 	out := c.Out[:0]
 	if x.instance.Target().Protocol == upstream.FastCGI {
+		if !x.body.Done() && (x.expects || !c.HasWholeRequest()) { // BufferBody saw no such instance
+			x.upload = newUpload(x, true)
+			x.upload.fail(errPartial)
+			return false
+		}
 		out = appendCall(out, x)
 	}
 	out = x.appendRequest(out)

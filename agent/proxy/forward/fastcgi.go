@@ -2,7 +2,9 @@ package forward
 
 import (
 	"bytes"
+	"time"
 
+	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
@@ -27,4 +29,27 @@ func appendCall(dst []byte, x *Exchange) []byte {
 		call.RemotePort = peer.Addr.Port()
 	}
 	return call.Append(dst)
+}
+
+// finishScriptInput sends a script the rest of a buffered body after its client has left, and drops its
+// output meanwhile. A script that responds before it reads would otherwise get half of the body. It BLOCKS.
+func (u *upload) finishScriptInput() {
+	x := u.x
+	left := x.End == accesslog.EndClient || x.End == accesslog.EndClientTimeout
+	if !left || x.stored == nil || x.instance.Target().Protocol != upstream.FastCGI {
+		return
+	}
+	for u.finished.Load() == 0 {
+		select {
+		case <-u.done:
+			return
+		default:
+		}
+		x.up.Discard(x.up.Buffered())
+		x.up.Resume()
+		x.up.ReadWithin(time.Now(), WatchAfter)
+		if err := x.up.Fill(); err != nil && !notReady(err) {
+			return
+		}
+	}
 }

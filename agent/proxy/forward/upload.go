@@ -217,6 +217,7 @@ const lastWrite = time.Second
 // instance can be reused.
 func (u *upload) end() bool {
 	if u.done != nil {
+		u.finishScriptInput()
 		in, up := u.x.c.In, u.x.up
 		close(u.stopped)
 		in.Interrupt()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"sync"
-	"sync/atomic"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 )
@@ -15,63 +14,53 @@ const (
 	maxBlocks = 1024     // further bodies go to their file from the first byte
 )
 
-// ErrFull means that the bodies have reached their total bound.
-var ErrFull = errors.New("the limit proxy.limits.buffer is reached")
-
 var blocks = sync.Pool{New: func() any { return new([blockSize]byte) }}
-
-// Store counts what the buffers of one proxy hold. Any goroutine may use it.
-type Store struct {
-	// Dir is the directory of the files, or "" for the system's.
-	Dir string
-
-	bytes, blocks atomic.Int64
-}
-
-// Used returns how many bytes all buffers hold.
-func (s *Store) Used() int64 { return s.bytes.Load() }
-
-// take adds n to a counter, unless that would exceed the limit.
-func take(counter *atomic.Int64, n, limit int64) bool {
-	if n == 0 || counter.Add(n) <= limit {
-		return true
-	}
-	counter.Add(-n)
-	return false
-}
 
 // Buffer holds one body. One goroutine at a time may use it.
 type Buffer struct {
 	store  *Store
-	total  int64
-	size   int64
+	budget Budget
+	held   usage
 	memory []byte
 	file   *os.File // what follows memory
 }
 
-// NewBuffer returns an empty buffer that grows while the store holds less than total bytes.
-func (s *Store) NewBuffer(total int64) *Buffer { return &Buffer{store: s, total: total} }
+// NewBuffer returns an empty buffer that grows within a budget.
+func (s *Store) NewBuffer(budget Budget) *Buffer { return &Buffer{store: s, budget: budget} }
 
 // Size returns how many bytes the buffer holds.
-func (b *Buffer) Size() int64 { return b.size }
+func (b *Buffer) Size() int64 { return b.held.size }
+
+// Fits returns why the buffer could not grow to a size now. It reserves nothing.
+func (b *Buffer) Fits(size int64) error {
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	next, room := b.store.plan(b, size)
+	return b.store.check(b, next, room)
+}
 
 // Put stores p at an offset of at most Size. After an error the size is unchanged.
 func (b *Buffer) Put(p []byte, at int64) error {
-	growth := max(0, at+int64(len(p))-b.size)
-	if !take(&b.store.bytes, growth, b.total) {
-		return ErrFull
+	before := b.held
+	if end := at + int64(len(p)); end > before.size {
+		if err := b.store.grow(b, end); err != nil {
+			return err
+		}
 	}
-	if b.size == 0 && b.memory == nil && take(&b.store.blocks, 1, maxBlocks) {
+	if b.held.blocks > before.blocks {
 		b.memory = blocks.Get().(*[blockSize]byte)[:]
 	}
 	memory, inFile := b.locate(at)
 	if rest := p[copy(memory, p):]; len(rest) > 0 {
 		if err := b.write(rest, inFile); err != nil {
-			b.store.bytes.Add(-growth)
+			if before.size == 0 {
+				b.Free()
+			} else {
+				b.store.shrink(b, before)
+			}
 			return fmt.Errorf("buffer a body: %w", err)
 		}
 	}
-	b.size += growth
 	return nil
 }
 
@@ -119,16 +108,15 @@ func createUnnamed(dir string) (*os.File, error) {
 
 // Free empties the buffer and returns its space to the store. The buffer may be nil.
 func (b *Buffer) Free() {
-	if b == nil {
+	if b == nil || b.held.size == 0 {
 		return
 	}
 	if b.memory != nil {
 		blocks.Put((*[blockSize]byte)(b.memory))
-		b.store.blocks.Add(-1)
 	}
 	if b.file != nil {
 		_ = b.file.Close() // its content is not needed
 	}
-	b.store.bytes.Add(-b.size)
-	b.size, b.memory, b.file = 0, nil, nil
+	b.store.shrink(b, usage{})
+	b.memory, b.file = nil, nil
 }

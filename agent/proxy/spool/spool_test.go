@@ -19,7 +19,7 @@ func randomBytes(n int) []byte {
 func TestBuffer_sharesOneBound(t *testing.T) {
 	t.Parallel()
 	s, data := &Store{Dir: t.TempDir()}, randomBytes(200_000)
-	a, b := s.NewBuffer(300_000), s.NewBuffer(300_000)
+	a, b := s.NewBuffer(Budget{Total: 300_000}), s.NewBuffer(Budget{Total: 300_000})
 	if err := a.Put(data, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestQueue_keepsAllBytesInOrder(t *testing.T) {
 	} {
 		s, reads, random := &Store{Dir: c.dir}, make(chan struct{}), rand.New(rand.NewPCG(1, 2))
 		var got []byte
-		q := NewQueue(s.NewBuffer(c.total), c.limit, func(p []byte) error {
+		q := NewQueue(s.NewBuffer(Budget{Total: c.total}), c.limit, func(p []byte) error {
 			<-reads
 			got = append(got, p...)
 			return nil
@@ -67,7 +67,7 @@ func TestQueue_keepsAllBytesInOrder(t *testing.T) {
 				t.Errorf("%s: holds %d bytes", name, used)
 			}
 		}
-		if err = errors.Join(err, q.Wait()); err != nil || !bytes.Equal(got, data) || s.Used() != 0 || s.blocks.Load() != 0 {
+		if err = errors.Join(err, q.Wait()); err != nil || !bytes.Equal(got, data) || s.Used() != 0 || s.all.blocks != 0 {
 			t.Errorf("%s: %v, %d bytes arrived, %d are still held", name, err, len(got), s.Used())
 		}
 	}
@@ -76,7 +76,7 @@ func TestQueue_keepsAllBytesInOrder(t *testing.T) {
 func TestQueue_endsWithItsReceiver(t *testing.T) {
 	t.Parallel()
 	s := &Store{}
-	q := NewQueue(s.NewBuffer(100), 10, func([]byte) error { return io.ErrClosedPipe })
+	q := NewQueue(s.NewBuffer(Budget{Total: 100}), 10, func([]byte) error { return io.ErrClosedPipe })
 	if err := q.Add(make([]byte, 100)); !errors.Is(err, io.ErrClosedPipe) || q.Wait() == nil || s.Used() != 0 {
 		t.Errorf("%v, with %d bytes held", err, s.Used())
 	}

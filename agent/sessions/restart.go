@@ -49,13 +49,13 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	return nil
 }
 
-// LoadSaved loads what the last orderly stop has saved, and removes the file. It is called before Run.
+// LoadSaved loads what the last orderly stop has saved, and removes the file or sets it aside. It is called before Run.
 func (s *Sessions) LoadSaved() {
 	if !s.Dir.Persistent() {
 		return
 	}
 	path, began, before := s.Dir.Path(datadir.Saved), time.Now(), s.Figures().Held
-	err := s.loadSaved(path)
+	err := saved.Take(path, s.loadSaved)
 	switch loaded := s.Figures().Held - before; {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -65,26 +65,13 @@ func (s *Sessions) LoadSaved() {
 	}
 }
 
-func (s *Sessions) loadSaved(path string) (err error) {
-	f, err := saved.Take(path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	r, err := saved.NewReader(f, info.Size())
-	if err != nil {
-		return err
-	}
+func (s *Sessions) loadSaved(r *saved.Reader) error {
 	if t, _ := s.Dir.CachedTable(); t != nil { // without one, nothing is served before a leader has checked the same
 		if me := t.ByID(s.Dir.ID); me == nil || me.Boot != r.Run {
 			return errors.New("the file is not from the last run of this member")
 		}
 	}
-	err = r.Load(s.Load)
+	err := r.Load(s.Load)
 	s.Restore(r.Manifest, r.Age())
 	return err
 }

@@ -23,19 +23,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // ErrCorrupt means that a file is not as it was written.
 var ErrCorrupt = errors.New("the file is truncated or corrupt")
 
-// Header describes a file.
-type Header struct {
-	restart.Manifest
-	// Written is the time of the stop, in Unix nanoseconds.
-	Written int64
-}
-
-// Age returns the time since the file was written.
-func (h *Header) Age() time.Duration { return max(time.Since(time.Unix(0, h.Written)), 0) }
-
 // Write creates the file. It writes in place: if the disk fills up, the first slots are still saved.
 func Write(path string, m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) error {
-	b, err := binary.Append(nil, binary.BigEndian, Header{m, time.Now().UnixNano()})
+	header := Header{m, time.Now().UnixNano()}
+	b, err := header.encode()
 	if err != nil {
 		return err
 	}
@@ -62,19 +53,6 @@ func appendFrame(to, b []byte) []byte {
 	return binary.BigEndian.AppendUint32(to, crc32.Checksum(to[from:], castagnoli))
 }
 
-// Take opens the file and removes it. A file that cannot be removed is an error: it would be found
-// again after a crash, when its sessions have changed.
-func Take(path string) (*os.File, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(os.Remove(path), wholefile.SyncDir(filepath.Dir(path))); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
-}
-
 // Reader reads a file.
 type Reader struct {
 	Header
@@ -92,7 +70,7 @@ func NewReader(in io.Reader, size int64) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := binary.Decode(b, binary.BigEndian, &r.Header); err != nil {
+	if err := r.decode(b); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return r, nil

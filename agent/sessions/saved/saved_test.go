@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,18 +68,86 @@ func TestReader_noticesFaults(t *testing.T) {
 	}
 }
 
+func loadAll(r *Reader) error { return r.Load(func([]byte, time.Duration) error { return nil }) }
+
 func TestTake_onlyOnce(t *testing.T) {
 	path, _ := sample(t)
-	f, err := Take(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.Close() }()
-	if info, err := f.Stat(); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("others can read the file: %v, %v", info, err)
 	}
-	if _, err := Take(path); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the second time: %v", err)
+	err := Take(path, func(r *Reader) error {
+		if err := Take(path, loadAll); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("after a crash while it is loaded: %v", err)
+		}
+		return loadAll(r)
+	})
+	if left, _ := os.ReadDir(filepath.Dir(path)); err != nil || len(left) > 0 {
+		t.Errorf("%v; left are %v", err, left)
+	}
+}
+
+func TestTake_keepsWhatItCannotLoad(t *testing.T) {
+	path, file := sample(t)
+	rejected := []struct {
+		file []byte
+		load func(*Reader) error
+		want string
+	}{
+		{append([]byte{format + 1}, file[1:]...), loadAll, fmt.Sprint("has format ", format+1)},
+		{file[:20], loadAll, "truncated or corrupt"},
+		{file[:len(file)-1], loadAll, "truncated or corrupt"},
+		{file, func(*Reader) error { return errors.New("unknown record") }, "unknown record"},
+	}
+	name := func(i int) string { return fmt.Sprintf("%s.rejected-%d", path, i+1) }
+	take := func(file []byte, load func(*Reader) error) error {
+		if err := os.WriteFile(path, file, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return Take(path, load)
+	}
+	for i, c := range rejected {
+		if err := take(c.file, c.load); err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), name(i)) {
+			t.Errorf("got %v, want %q and the name %s", err, c.want, name(i))
+		}
+		if err := Take(path, loadAll); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("the second time: %v", err)
+		}
+	}
+	if err := take(file, loadAll); err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range rejected {
+		if kept, err := os.ReadFile(name(i)); err != nil || !bytes.Equal(kept, c.file) {
+			t.Errorf("%s has %d bytes (%v), want %d", name(i), len(kept), err, len(c.file))
+		}
+	}
+}
+
+// Release 6ce6cf90 has written the files in testdata.
+func TestHeader_ofTheRelease(t *testing.T) {
+	for name, want := range map[string]restart.Manifest{"crashed": {Crashed: true}, "logged": {Logged: true}, "outdated": {Outdated: true}} {
+		want.Run = member.Boot{1, 2, 3, 15: 16}
+		want.Lacks.Add(3)
+		want.Lacks.Add(1023)
+		file, err := os.ReadFile("testdata/format1-" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := NewReader(bytes.NewReader(file), int64(len(file)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var slots []string
+		err = r.Load(func(records []byte, _ time.Duration) error {
+			slots = append(slots, string(records))
+			return nil
+		})
+		if err != nil || fmt.Sprint(slots) != "[0 500 1000]" || r.Manifest != want || time.Unix(0, r.Written).UTC().Format(time.DateOnly) != "2026-12-25" {
+			t.Errorf("%s: %v, slots %v, header %+v", name, err, slots, r.Header)
+		}
+		if b, err := r.encode(); err != nil || !bytes.HasPrefix(file, appendFrame([]byte{format}, b)) {
+			t.Errorf("%s: the release could not read the header %x (%v)", name, b, err)
+		}
 	}
 }
 

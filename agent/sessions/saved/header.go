@@ -1,0 +1,43 @@
+package saved
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/replicate/restart"
+)
+
+// Header describes a file.
+type Header struct {
+	restart.Manifest
+	// Written is the time of the stop, in Unix nanoseconds.
+	Written int64
+}
+
+// Age returns the time since the file was written.
+func (h *Header) Age() time.Duration { return max(time.Since(time.Unix(0, h.Written)), 0) }
+
+// stored returns the fields in the order of the file. Readers ignore what follows them.
+func (h *Header) stored() []any {
+	return []any{(*[16]byte)(&h.Run), &h.Crashed, &h.Logged, &h.Outdated, (*[128]byte)(&h.Lacks), &h.Written}
+}
+
+func (h *Header) encode() (b []byte, err error) {
+	for _, field := range h.stored() {
+		if b, err = binary.Append(b, binary.BigEndian, field); err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+func (h *Header) decode(b []byte) error {
+	for _, field := range h.stored() {
+		n, err := binary.Decode(b, binary.BigEndian, field)
+		if err != nil {
+			return err
+		}
+		b = b[n:]
+	}
+	return nil
+}

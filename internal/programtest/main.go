@@ -5,14 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"testing"
 )
 
 // Main builds rondel, sets program to its path, runs the tests of a package from its
 // TestMain, and ends the process.
-func Main(m *testing.M, program *string) { os.Exit(run(m, program)) }
+func Main(m interface{ Run() int }, program *string) { os.Exit(run(m, program)) }
 
-func run(m *testing.M, program *string) int {
+func run(m interface{ Run() int }, program *string) int {
 	dir, err := os.MkdirTemp("", "rondel-test-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

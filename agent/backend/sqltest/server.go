@@ -189,6 +189,15 @@ func (s *Server) Database(name string) (url string, err error) {
 	return fmt.Sprintf(kinds[s.kind].url, s.dir, name), nil
 }
 
+// Connect connects as administrator to the database at an address that Database has returned.
+func (s *Server) Connect(url string) (*sql.DB, error) {
+	if s.kind == "mysql" { // its driver has addresses of another form
+		name, _, _ := strings.Cut(strings.TrimPrefix(url, "mysql://root@/"), "?")
+		url = fmt.Sprintf(kinds[s.kind].admin, s.dir) + name
+	}
+	return sql.Open(kinds[s.kind].driver, url)
+}
+
 // Close ends the server and deletes its data.
 func (s *Server) Close() {
 	if s.db != nil {

@@ -1,5 +1,5 @@
 // Package upgrade tests this build against the releases: it opens data that they wrote, and runs
-// in one cluster with the last one.
+// in one cluster with those that can.
 //
 // The archives in testdata were written by the releases' own binaries. To add one, add a row to
 // fixtures and run the tests with -record. Their sessions and tokens last ten years, the longest
@@ -14,19 +14,24 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/rondel-project/rondel/agent/backend/sqltest"
 	"github.com/rondel-project/rondel/internal/needtest"
 	"github.com/rondel-project/rondel/internal/programtest"
 )
 
+// The releases, numbered by their newest protocol.
 const (
-	firstRelease = "9cec3f5"
-	lastRelease  = "d9758204"
+	release1 = "9cec3f5"
+	release2 = "d9758204"
+	release3 = "6ce6cf90"
 )
 
 // program is the path of this build's binary.
 var program string
 
-func TestMain(m *testing.M) { programtest.Main(m, &program) }
+var databases sqltest.Shared
+
+func TestMain(m *testing.M) { programtest.Main(sqltest.Tests{M: m, Shared: &databases}, &program) }
 
 var building sync.Mutex
 
@@ -49,7 +54,7 @@ func release(t *testing.T, commit string) string {
 	}
 	unpack(t, archive, source)
 	unfinished := binary + "." + strconv.Itoa(os.Getpid())
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", unfinished, ".")
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", unfinished, ".")
 	build.Dir = source
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", commit, err, out)

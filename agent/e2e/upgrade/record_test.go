@@ -20,16 +20,21 @@ import (
 
 var record = flag.Bool("record", false, "have the releases write the archives that are missing in testdata")
 
-// fixture is a site that a release has filled before it was killed.
+// fixture is a site that a release has filled before all its agents ended.
 type fixture struct {
-	release, store, config string
-	members                int
+	release, store string
+	members        int
 }
 
 var fixtures = []fixture{
-	{firstRelease, "disk", onDisk, 3},
-	{lastRelease, "disk", onDisk, 1},
-	{lastRelease, "file", inFiles, 1},
+	{release1, "disk", 3},
+	{release2, "disk", 1},
+	{release3, "disk", 1},
+	{release2, "file", 1},
+	{release3, "file", 1},
+	{release3, "memory", 3},
+	{release3, "postgres", 1},
+	{release3, "mysql", 1},
 }
 
 func (f fixture) name() string    { return f.release + "-" + f.store }
@@ -43,28 +48,20 @@ type contents struct {
 	Token    string            // signed with a secret that only the keyring has
 }
 
-// keys are written by the releases that have a Redis port.
-var keys = []struct{ write, read, want string }{
-	{"SET text \xff\x00 EX 315360000", "GET text", "\xff\x00"},
-	{"HSET hash field value", "HGETALL hash", "[field value]"},
-	{"EXPIRE hash 315360000", "TYPE hash", "hash"},
-	{"SADD set member", "SMEMBERS set", "[member]"},
-	{"EXPIRE set 315360000", "TYPE set", "set"},
-	{"ZADD sorted 1.5 member", "ZRANGEBYSCORE sorted 1.5 1.5", "[member]"},
-	{"EXPIRE sorted 315360000", "TYPE sorted", "zset"},
-}
-
 // open returns the fixture's site, with no agent running.
 func (f fixture) open(t *testing.T) (s *site, c contents) {
-	s = newSite(t, f.members, f.config)
+	s = newSite(t, f.members, f.store)
 	unpack(t, f.archive(), s.dir)
+	if s.dsn != "" {
+		s.loadDatabase()
+	}
 	text, err := os.ReadFile(s.path("contents.json"))
 	must(t, errors.Join(err, json.Unmarshal(text, &c)))
 	return s, c
 }
 
 func (f fixture) record(t *testing.T) {
-	s := newSite(t, f.members, f.config)
+	s := newSite(t, f.members, f.store)
 	s.start(release(t, f.release), s.Cluster...)
 	c := s.writeSessions()
 	first := s.Cluster[0]
@@ -75,11 +72,8 @@ func (f fixture) record(t *testing.T) {
 		_, _ = first.API.Agent().Register(t.Context(), r) // the first release sends no result; Maintenance fails without the instance
 		must(t, first.API.Agent().Maintenance(t.Context(), r.Name+":1", true, "repairs"))
 	}
-	if f.release != firstRelease {
-		for _, k := range keys {
-			_, err := command(first, k.write)
-			must(t, err)
-		}
+	if f.release != release1 {
+		s.writeKeys(f.release)
 		installed := secret.New()
 		must(t, os.WriteFile(s.path("secret.hcl"), []byte(installed.Line()), 0o600))
 		must(t, os.WriteFile(s.path("entry.hcl"), []byte(`session { ttl = "47m" }`), 0o600))
@@ -90,7 +84,10 @@ func (f fixture) record(t *testing.T) {
 		s.run("snapshot", "save", "snapshot")
 		s.run("session", "export", "export")
 	}
-	s.kill()
+	s.stopAll()
+	if s.dsn != "" {
+		s.dumpDatabase()
+	}
 	for _, a := range s.Cluster {
 		must(t, os.RemoveAll(s.path(a.Name+"/api.sock")))
 	}

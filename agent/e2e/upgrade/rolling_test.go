@@ -11,16 +11,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/backend/sqltest"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/internal/agents"
-	"github.com/rondel-project/rondel/internal/needtest"
 )
 
-// user has a cart in the shop and a counter at the Redis port. Each step adds one to both.
+// user has a cart in the shop, and keys at the Redis port. Each step adds one item to all of them,
+// and logs in, renews the login or logs out.
 type user struct {
 	key, cookie string
 	items       int
+	scripts     bool // it also uses what Protocol3 adds
 }
 
 func (u *user) step(a *agents.Agent) error {
@@ -28,8 +28,22 @@ func (u *user) step(a *agents.Agent) error {
 	if page, err := visit(a, http.MethodPost, &u.cookie); err != nil || !strings.HasPrefix(page, fmt.Sprint(u.items, " items")) {
 		return fmt.Errorf("the proxy of %s: %q, %v; want %d items", a.Name, page, err, u.items)
 	}
-	if n, err := command(a, "HINCRBY "+u.key+" items 1"); err != nil || n != fmt.Sprint(u.items) {
-		return fmt.Errorf("the Redis port of %s: %q, %v; want %d", a.Name, n, err, u.items)
+	n := fmt.Sprint(u.items)
+	steps := [][2]string{
+		{"HINCRBY KEY items 1", n},
+		[][2]string{{"DEL KEY:login", "1"}, {"SET KEY:login ada EX 3600 NX", "OK"}, {"EXPIRE KEY:login 3600", "1"}}[u.items%3],
+		{"EXISTS KEY:login", fmt.Sprint(min(u.items%3, 1))},
+	}
+	if u.scripts {
+		steps = append(steps,
+			[2]string{"EVAL return(redis.call('RPUSH',KEYS[1],'x')) 1 KEY:list", n},
+			[2]string{"MULTI; SADD KEY:set " + n + "; SCARD KEY:set; EXEC", "[1 " + n + "]"})
+	}
+	for _, step := range steps {
+		line := strings.ReplaceAll(step[0], " KEY", " "+u.key)
+		if got, err := command(a, line); err != nil || got != step[1] {
+			return fmt.Errorf("%s at %s: %q, %v; want %s", line, a.Name, got, err, step[1])
+		}
 	}
 	return nil
 }
@@ -79,77 +93,85 @@ func (s *site) checkKeysWithoutExpiry(upgraded, old *agents.Agent) {
 	}
 }
 
-func inDatabase(t *testing.T, kind string) string {
-	if kind == "postgres" {
-		needtest.Program(t, "postgres", "postgresql")
-	} else {
-		needtest.Program(t, "mariadbd", "mariadb-server-core mariadb-client-core")
-	}
-	server, err := sqltest.Start(kind, sqltest.Unsafe(kind))
-	must(t, err)
-	t.Cleanup(server.Close)
-	dsn, err := server.Database("shop")
-	must(t, err)
-	return fmt.Sprintf("session {\n backend = \"sql\"\n sql { dsn = %q }\n}", dsn)
-}
-
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for name, config := range map[string]string{"memory": "", "disk": onDisk, "file": inFiles, "postgres": "", "mysql": ""} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			old := release(t, lastRelease)
-			if name == "postgres" || name == "mysql" {
-				config = inDatabase(t, name)
-			}
-			s := newSite(t, 3, config)
-			s.start(old, s.Cluster...)
-			users := make([]user, 12)
-			for k := range users {
-				users[k].key = fmt.Sprint("user", k)
-			}
-			s.stepAll(users)
-
-			s.replace(0, program, users)
-			s.replace(1, program, users)
-			if format := s.format(s.Cluster[0]); format != "2" {
-				t.Fatalf("the format is %q before the last agent is upgraded", format)
-			}
-			if out, err := exec.Command(program, "health", "-wait", "-http-addr="+s.Cluster[0].Place.HTTP()).CombinedOutput(); !strings.Contains(string(out), "upgraded or have left: m3.") {
-				t.Errorf("health does not name the last agent: %v\n%s", err, out)
-			}
-			s.checkKeysWithoutExpiry(s.Cluster[0], s.Cluster[2])
-			s.replace(0, old, users) // rolled back
-			if log := s.Cluster[0].Tail(1000); strings.Contains(log, "damaged") {
-				t.Errorf("the release cannot read what this build wrote:\n%s", log)
-			}
-			s.replace(2, program, users)
-			s.replace(0, program, users)
-			for _, a := range s.Cluster {
-				s.await("the newest format at "+a.Name, func() bool { return s.format(a) == fmt.Sprint(member.NewestProtocol) })
-			}
-			s.stepAll(users)
-
-			s.stop(s.Cluster[0]) // too late for a rollback, which must cost nothing
-			before := digest(t, s.path("m1"))
-			s.failToStart(old, s.Cluster[0], "a newer version of rondel")
-			if !maps.Equal(before, digest(t, s.path("m1"))) {
-				t.Error("the release has changed the data directory")
-			}
-			s.start(program, s.Cluster[0])
-			if config != "" {
-				s.kill()
-				s.start(program, s.Cluster...)
-			}
-			s.stepAll(users)
-		})
+	for _, from := range []struct {
+		release  string
+		protocol member.Protocol
+		stores   []string
+	}{
+		{release2, member.Protocol2, []string{"memory", "disk", "file", "postgres", "mysql"}},
+		{release3, member.Protocol3, []string{"memory", "disk", "file"}}, // a database gets the same records as a file
+	} {
+		for _, store := range from.stores {
+			t.Run(from.release+"-"+store, func(t *testing.T) {
+				t.Parallel()
+				old := release(t, from.release)
+				newSite(t, 3, store).upgrade(old, from.protocol)
+			})
+		}
 	}
 }
 
-func TestMismatch_lastReleaseJoinsAnUpgradedCluster(t *testing.T) {
+// upgrade starts the site with the binary of a release, and replaces that by this build. On the way it rolls back.
+func (s *site) upgrade(old string, protocol member.Protocol) {
+	t, switches := s.t, protocol < member.NewestProtocol
+	s.start(old, s.Cluster...)
+	users := make([]user, 12)
+	for k := range users {
+		users[k] = user{key: fmt.Sprint("user", k), scripts: protocol >= member.Protocol3}
+	}
+	s.stepAll(users)
+
+	s.replace(0, program, users)
+	s.replace(1, program, users)
+	if format := s.format(s.Cluster[0]); format != fmt.Sprint(protocol) {
+		t.Fatalf("the format is %q before the last agent is upgraded", format)
+	}
+	out, err := exec.Command(program, "health", "-wait", "-http-addr="+s.Cluster[0].Place.HTTP()).CombinedOutput()
+	if strings.Contains(string(out), "upgraded or have left: m3.") != switches {
+		t.Errorf("health names the last agent if, and only if, the protocol is to change: %v\n%s", err, out)
+	}
+	s.checkKeysWithoutExpiry(s.Cluster[0], s.Cluster[2])
+	s.replace(0, old, users) // rolled back
+	if s.store == "memory" && protocol >= member.Protocol3 {
+		s.stopAll()
+		s.start(old, s.Cluster...) // m2 reads what this build has saved
+		if log := s.Cluster[1].Tail(1000); !strings.Contains(log, "saved sessions loaded") || strings.Contains(log, "saved sessions are not loaded") {
+			t.Errorf("the release cannot read what this build has saved:\n%s", log)
+		}
+		s.replace(1, program, users)
+	}
+	if log := s.Cluster[0].Tail(1000); strings.Contains(log, "damaged") {
+		t.Errorf("the release cannot read what this build wrote:\n%s", log)
+	}
+	s.replace(2, program, users)
+	s.replace(0, program, users)
+	for _, a := range s.Cluster {
+		s.await("the newest format at "+a.Name, func() bool { return s.format(a) == fmt.Sprint(member.NewestProtocol) })
+	}
+	s.stepAll(users)
+
+	if switches {
+		s.stop(s.Cluster[0]) // too late for a rollback, which must cost nothing
+		before := digest(t, s.path("m1"))
+		s.failToStart(old, s.Cluster[0], "a newer version of rondel")
+		if !maps.Equal(before, digest(t, s.path("m1"))) {
+			t.Error("the release has changed the data directory")
+		}
+		s.start(program, s.Cluster[0])
+	}
+	if s.store != "memory" {
+		s.stopAll()
+		s.start(program, s.Cluster...)
+	}
+	s.stepAll(users)
+}
+
+func TestMismatch_release2JoinsAnUpgradedCluster(t *testing.T) {
 	t.Parallel()
-	old := release(t, lastRelease)
-	s := newSite(t, 3, "")
+	old := release(t, release2)
+	s := newSite(t, 3, "memory")
 	s.start(program, s.Cluster...)
 	late := s.Cluster[2]
 	s.stop(late)
@@ -162,9 +184,9 @@ func TestMismatch_lastReleaseJoinsAnUpgradedCluster(t *testing.T) {
 
 func TestMismatch_firstRelease(t *testing.T) {
 	t.Parallel()
-	binary := release(t, firstRelease)
+	binary := release(t, release1)
 	for _, encrypts := range []bool{true, false} {
-		s := newSite(t, 2, "")
+		s := newSite(t, 2, "memory")
 		old, upgraded := s.Cluster[0], s.Cluster[1]
 		if !encrypts {
 			old.Args = old.Args[:len(old.Args)-1] // without the configuration file

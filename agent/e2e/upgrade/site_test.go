@@ -26,9 +26,6 @@ import (
 const (
 	patience = 2 * time.Minute
 	tenYears = api.Duration(10 * 365 * 24 * time.Hour)
-
-	onDisk  = `session { durability = "disk" }`
-	inFiles = "session {\n backend = \"file\"\n file { dir = \"DIR/store\" }\n}"
 )
 
 // site is a cluster with a shop beside each agent.
@@ -36,11 +33,24 @@ type site struct {
 	agents.Cluster
 	t   *testing.T
 	dir string // has the data directories
+
+	store string // memory, disk, file, postgres or mysql
+	dsn   string // of its database, if it has one
 }
 
-// newSite prepares n agents. DIR in their configuration stands for the site's directory.
-func newSite(t *testing.T, n int, config string) *site {
-	s := &site{t: t, dir: t.TempDir()}
+// newSite prepares n agents that keep sessions in a store.
+func newSite(t *testing.T, n int, store string) *site {
+	s := &site{t: t, dir: t.TempDir(), store: store}
+	config := ""
+	switch store {
+	case "disk":
+		config = `session { durability = "disk" }`
+	case "file":
+		config = fmt.Sprintf("session {\n backend = \"file\"\n file { dir = %q }\n}", s.path("store"))
+	case "postgres", "mysql":
+		s.dsn = databases.Database(t, store)
+		config = fmt.Sprintf("session {\n backend = \"sql\"\n sql { dsn = %q }\n}", s.dsn)
+	}
 	must(t, os.Mkdir(s.path("store"), 0o700))
 	var err error
 	s.Cluster, err = agents.New(program, s.dir, n)
@@ -51,7 +61,7 @@ func newSite(t *testing.T, n int, config string) *site {
 		own := t.TempDir()
 		file := filepath.Join(own, "agent.hcl")
 		text := fmt.Sprintf("encrypt = %q\n%s\nservice \"shop\" {\n address = \"127.0.0.1\"\n port = %d\n}\nroute \"shop\" { service = \"shop\" }\n",
-			strings.Repeat("A", 43)+"=", strings.ReplaceAll(config, "DIR", s.dir), app.Listener.Addr().(*net.TCPAddr).Port)
+			strings.Repeat("A", 43)+"=", config, app.Listener.Addr().(*net.TCPAddr).Port)
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		a.Args, a.Log = append(a.Args, "-config-file="+file), filepath.Join(own, "log")
 	}
@@ -105,18 +115,34 @@ func visit(a *agents.Agent, method string, cookie *string) (string, error) {
 	return string(body), errors.Join(err, response.Body.Close())
 }
 
-// command sends a Redis command whose words are separated by spaces.
-func command(a *agents.Agent, line string) (string, error) {
+// command sends Redis commands, which are separated by "; " and their words by spaces. It returns
+// the last reply.
+func command(a *agents.Agent, lines string) (string, error) {
 	conn, err := redis.Dial("tcp", a.Place.Redis(), redis.DialReadTimeout(patience))
 	if err != nil {
 		return "", err
 	}
-	words := strings.Split(line, " ")
-	reply, err := conn.Do(words[0], redis.Args{}.AddFlat(words[1:])...)
-	if n, ok := reply.(int64); ok {
-		reply = fmt.Sprint(n)
+	var reply any
+	for line := range strings.SplitSeq(lines, "; ") {
+		words := strings.Split(line, " ")
+		if reply, err = conn.Do(words[0], redis.Args{}.AddFlat(words[1:])...); err != nil {
+			break
+		}
 	}
-	return fmt.Sprintf("%s", reply), errors.Join(err, conn.Close())
+	return fmt.Sprint(readable(reply)), errors.Join(err, conn.Close())
+}
+
+// readable replaces the bytes in a reply by strings.
+func readable(reply any) any {
+	switch reply := reply.(type) {
+	case []byte:
+		return string(reply)
+	case []any:
+		for i := range reply {
+			reply[i] = readable(reply[i])
+		}
+	}
+	return reply
 }
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
@@ -142,7 +168,7 @@ func (s *site) start(binary string, list ...*agents.Agent) {
 func (s *site) launch(binary string, a *agents.Agent) {
 	s.t.Helper()
 	a.Path = binary
-	if filepath.Base(binary) == firstRelease { // it has no Redis port
+	if filepath.Base(binary) == release1 { // it has no Redis port
 		a.Args = slices.DeleteFunc(a.Args, func(flag string) bool { return strings.HasPrefix(flag, "-redis-port") })
 	}
 	must(s.t, a.Start())
@@ -153,10 +179,15 @@ func (s *site) stop(a *agents.Agent) {
 	must(s.t, a.Run.End(s.t.Context(), syscall.SIGTERM))
 }
 
-// kill ends all agents at once.
-func (s *site) kill() {
+// stopAll ends all agents at once, as harshly as their store allows: it kills them, unless they
+// have to save their sessions.
+func (s *site) stopAll() {
+	signal := syscall.SIGKILL
+	if s.store == "memory" {
+		signal = syscall.SIGTERM
+	}
 	for _, a := range s.Cluster {
-		must(s.t, a.Run.Kill())
+		must(s.t, a.Run.Signal(signal))
 	}
 	for _, a := range s.Cluster {
 		<-a.Run.Ended()

@@ -40,13 +40,8 @@ func (s *site) checkSessions(c contents) {
 	}
 }
 
-func (s *site) checkKeysAndSettings() {
+func (s *site) checkSettings() {
 	s.t.Helper()
-	for _, k := range keys {
-		if got, err := command(s.Cluster[0], k.read); err != nil || got != k.want {
-			s.t.Errorf("%s: %q (%v), want %q", k.read, got, err, k.want)
-		}
-	}
 	if list := s.run("token", "list"); !strings.Contains(list, "monitoring") {
 		s.t.Errorf("the token is not listed:\n%s", list)
 	}
@@ -82,14 +77,15 @@ func TestStored_opensWhole(t *testing.T) {
 				s.start(program, s.Cluster...)
 				s.checkSessions(c)
 				s.checkServices()
-				if f.release != firstRelease {
-					s.checkKeysAndSettings()
+				if f.release != release1 {
+					s.checkKeys(f.release)
+					s.checkSettings()
 					s.run("info", "-token="+c.Token)
 				}
-				s.kill()
+				s.stopAll()
 			}
 			for path := range digest(t, s.dir) {
-				if strings.Contains(path, "damaged") || strings.Contains(path, "format-1") {
+				if strings.Contains(path, "damaged") || strings.Contains(path, "format-1") || strings.Contains(path, "rejected") {
 					t.Errorf("%s is left behind", path)
 				}
 			}
@@ -99,14 +95,20 @@ func TestStored_opensWhole(t *testing.T) {
 
 func TestStored_snapshotAndExportFillANewCluster(t *testing.T) {
 	t.Parallel()
-	old, c := fixtures[1].open(t)
-	s := newSite(t, 1, "")
-	s.start(program, s.Cluster...)
-	s.run("keyring", "install", old.path("secret.hcl")) // it has signed the token
-	s.run("snapshot", "restore", "-force", old.path("snapshot"))
-	s.run("session", "import", old.path("export"))
-	s.checkSessions(c)
-	s.checkKeysAndSettings()
+	for _, f := range fixtures[1:3] {
+		t.Run(f.release, func(t *testing.T) {
+			t.Parallel()
+			old, c := f.open(t)
+			s := newSite(t, 1, "memory")
+			s.start(program, s.Cluster...)
+			s.run("keyring", "install", old.path("secret.hcl")) // it has signed the token
+			s.run("snapshot", "restore", "-force", old.path("snapshot"))
+			s.run("session", "import", old.path("export"))
+			s.checkSessions(c)
+			s.checkKeys(f.release)
+			s.checkSettings()
+		})
+	}
 }
 
 func TestStored_newerFormatIsRejectedUnchanged(t *testing.T) {
@@ -122,13 +124,13 @@ func TestStored_newerFormatIsRejectedUnchanged(t *testing.T) {
 
 func TestStored_failedStartMovesNothing(t *testing.T) {
 	t.Parallel()
-	for _, f := range fixtures[:2] {
+	for _, f := range fixtures[:3] {
 		t.Run(f.name(), func(t *testing.T) {
 			s, _ := f.open(t)
 			must(t, os.WriteFile(s.path("m1/sessions/log-00000001/end"), []byte("corrupt"), 0o600))
 			taken, err := net.Listen("tcp", s.Cluster[0].Place.Gossip()) // bound after the sessions are loaded
 			must(t, err)
-			before := digest(t, s.path("m1"))
+			before, recorded := digest(t, s.path("m1")), s.format(s.Cluster[0])
 			s.failToStart(program, s.Cluster[0], "address already in use")
 			must(t, taken.Close())
 			after := digest(t, s.path("m1"))
@@ -137,7 +139,7 @@ func TestStored_failedStartMovesNothing(t *testing.T) {
 					t.Errorf("%s was changed", path)
 				}
 			}
-			if format := s.format(s.Cluster[0]); format != "" {
+			if format := s.format(s.Cluster[0]); format != recorded {
 				t.Errorf("the failed start has written format %s", format)
 			}
 		})
@@ -164,11 +166,11 @@ func TestStored_migrationSurvivesACrash(t *testing.T) {
 	}
 }
 
-func TestStored_afterTheLastReleaseFailedOnFormat1(t *testing.T) {
+func TestStored_afterRelease2FailedOnFormat1(t *testing.T) {
 	t.Parallel()
 	s, c := fixtures[0].open(t)
 	for _, a := range s.Cluster {
-		s.failToStart(release(t, lastRelease), a, "damaged")
+		s.failToStart(release(t, release2), a, "damaged")
 	}
 	s.start(program, s.Cluster...)
 	s.checkSessions(c)

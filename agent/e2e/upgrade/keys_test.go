@@ -1,0 +1,92 @@
+package upgrade
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// key is commands that a release has executed, and a command with the reply that they cause.
+type key struct{ write, read, want string }
+
+// deadline is that of the key "login": July 2036.
+const deadline = 2100000000
+
+// keysOf returns what a release with a Redis port has written.
+func keysOf(release string) []key {
+	keys := []key{
+		{"SET text \xff\x00 EX 315360000", "GET text", "\xff\x00"},
+		{"HSET hash field value", "HGETALL hash", "[field value]"},
+		{"EXPIRE hash 315360000", "TYPE hash", "hash"},
+		{"SADD set member", "SMEMBERS set", "[member]"},
+		{"EXPIRE set 315360000", "TYPE set", "set"},
+		{"ZADD sorted 1.5 member", "ZRANGEBYSCORE sorted 1.5 1.5", "[member]"},
+		{"EXPIRE sorted 315360000", "TYPE sorted", "zset"},
+	}
+	if release == release2 {
+		return keys
+	}
+	var fields, members strings.Builder
+	for i := range 300 {
+		fmt.Fprintf(&fields, " f%d v%d", i, i)
+		fmt.Fprintf(&members, " %d m%d", i, i)
+	}
+	return slices.Concat(keys, []key{
+		{"RPUSH list b c \xff; LPUSH list a; LSET list 2 C", "LRANGE list 0 -1", "[a b C \xff]"},
+		{"INCRBY counter 41; INCR counter", "GET counter", "42"},
+		{"SET empty ", "EXISTS empty", "1"},
+		{"HSET \xfe/name \xfd \xfc", "HGET \xfe/name \xfd", "\xfc"},
+		{"SELECT 3; SET text other", "SELECT 3; GET text", "other"},
+		{"HSET large" + fields.String() + "; HDEL large f7", "MULTI; HLEN large; HMGET large f0 f7 f299; EXEC", "[299 [v0 <nil> v299]]"},
+		{"ZADD ranks" + members.String() + "; ZREM ranks m1; ZINCRBY ranks -500 m9", "ZRANGE ranks 0 2 WITHSCORES", "[m9 -491 m0 0 m2 2]"},
+		{"SADD tags a b; SREM tags a", "SMEMBERS tags", "[b]"},
+		{"EVAL return(redis.call('RPUSH',KEYS[1],'x')) 1 scripted", "LRANGE scripted 0 -1", "[x]"},
+		{"MULTI; HSET both a 1; HINCRBY both a 1; EXEC", "HGETALL both", "[a 2]"},
+
+		{fmt.Sprint("SET login ada EX 60; EXPIREAT login ", deadline), "GET login", "ada"},
+		{"SET forever v", "TTL forever", "-1"},
+		{"SET persisted v EX 60; PERSIST persisted", "TTL persisted", "-1"},
+		{"SET expired v PX 1", "EXISTS expired", "0"},
+
+		{"SET logout ada; DEL logout", "EXISTS logout", "0"},
+		{"HSET reused old 1; DEL reused; HSET reused new 2", "HGETALL reused", "[new 2]"},
+		{"SADD retyped member; SET retyped text", "GET retyped", "text"},
+		{"SADD emptied member; SREM emptied member", "EXISTS emptied", "0"},
+		{"SELECT 4; SET flushed v; FLUSHDB", "SELECT 4; EXISTS flushed", "0"},
+	})
+}
+
+func (s *site) writeKeys(release string) {
+	for _, k := range keysOf(release) {
+		_, err := command(s.Cluster[0], k.write)
+		must(s.t, err)
+	}
+	// A key that has only just expired would be stored, and get the margin of a restart.
+	s.await("the expiry of a key", func() bool {
+		reply, err := command(s.Cluster[0], "EXISTS expired")
+		return err == nil && reply == "0"
+	})
+}
+
+func (s *site) checkKeys(release string) {
+	s.t.Helper()
+	for _, k := range keysOf(release) {
+		if got, err := command(s.Cluster[0], k.read); err != nil || got != k.want {
+			s.t.Errorf("%q: %q (%v), want %q", k.read, got, err, k.want)
+		}
+	}
+	if release == release2 {
+		return
+	}
+	reply, err := command(s.Cluster[0], "EXPIRETIME login")
+	must(s.t, err)
+	at, err := strconv.ParseInt(reply, 10, 64)
+	if late := time.Duration(at-deadline) * time.Second; err != nil || late < -time.Minute || late > margin {
+		s.t.Errorf("the deadline is %s, want %d", reply, deadline)
+	}
+}
+
+// margin is what restarts may add to that deadline: each a hundredth of the key's ten years.
+const margin = 180 * 24 * time.Hour

@@ -137,7 +137,7 @@ agent/session: agent/member agent/ring agent/session/keyvalue
 agent/session/keyvalue:
 agent/sessions/saved: agent/replicate/restart agent/ring
 agent/sessions: agent/sessions/saved agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
-agent/snapshot: api
+agent/snapshot: api agent/ring
 agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions agent/status/verdict agent/telemetry agent/token
 agent/status/doctor: api agent/catalog agent/certs agent/check agent/config agent/gossip agent/member agent/rpc agent/status/verdict agent/wire
 agent/status/verdict: agent/leader agent/member agent/ring

@@ -40,13 +40,16 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	base := newStage(ctx, a.fail)  // what others need of this member
 	work := newStage(ctx, a.fail)  // what this member does
 	api := newStage(ctx, a.fail)   // what applications beside it use
+	redis := newStage(ctx, a.fail) // the same, for Redis clients
 	front := newStage(ctx, a.fail) // what browsers reach
 	defer func() { err = errors.Join(err, a.loops.Close()) }()
 	defer net.stop()
 	defer base.stop()
 	defer work.stop()
 	defer func() { staying = a.stopInStep(ctx, lifecycle.Quiet, quietWait) }()
+	defer redis.stop()
 	defer api.stop()
+	defer redis.cancel()
 	defer front.stop()
 
 	net.run("agent-to-agent transport", a.transport.Run)
@@ -75,7 +78,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	api.run("API certificate", a.API.Run)
 	api.run("messages of Redis clients", a.hub.Run)
 	if a.redis != nil {
-		api.run("Redis clients", func(ctx context.Context) error { return a.redis.Run(ctx, a.redisAt...) })
+		redis.run("Redis clients", func(ctx context.Context) error { return a.redis.Run(ctx, a.redisAt...) })
 	}
 	if a.metricsAt != nil {
 		api.run("monitoring", func(ctx context.Context) error {
@@ -100,6 +103,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	if a.Lifecycle.State() < lifecycle.Stopping { // a Leave, which has handed everything over
 		a.virtualIPs.HandOver(ctx)
 		front.stop()
+		redis.stop() // its commands are still forwarded; afterwards they could only wait
 		a.Lifecycle.Reach(lifecycle.Closed)
 		if err := a.await(ctx, lifecycle.Stopping); err != nil {
 			return err

@@ -218,5 +218,5 @@ func (p *recoveryPlan) check(lost []string) (next *ring.Table, term uint64, err 
 }
 
 func describeSilent(names []string) string {
-	return fmt.Sprintf("these members do not respond: %[1]s. Start those that still exist. If the rest is lost for good, name them all: `rondel operator raft recover %[2]s`", strings.Join(names, ", "), strings.Join(names, " "))
+	return fmt.Sprintf("these members do not respond: %[1]s. Start those that still exist. If the rest is lost for good, name them all: `rondel operator raft recover %[2]s`, which loses the sessions that only they have", strings.Join(names, ", "), strings.Join(names, " "))
 }

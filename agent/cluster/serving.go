@@ -89,7 +89,7 @@ func (c *Cluster) NoSessions() string {
 	v, hasLeader := c.Sessions.View(), c.LeaderID() != ""
 	switch {
 	case v.Table.Epoch == 0 && !hasLeader && c.Roster.Cluster() != [16]byte{}:
-		return c.Unformed() + "; if a majority of its voters is lost, run `rondel operator raft recover` on a remaining member"
+		return c.Unformed() + "; if a majority of its voters is lost, run `rondel operator raft recover` on a remaining member, which loses the sessions that only those have"
 	case v.Table.Epoch == 0:
 		return c.Unformed()
 	case !hasLeader:
@@ -137,5 +137,5 @@ func advice(absent []string, command string) string {
 	if len(absent) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(": start %s or, if that is impossible, run `rondel %s`", strings.Join(absent, ", "), command)
+	return fmt.Sprintf(": start %s or, if that is impossible, run `rondel %s`, which loses the sessions that no running member has", strings.Join(absent, ", "), command)
 }

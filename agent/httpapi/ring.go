@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -110,6 +111,17 @@ func (s *Server) ringLocate(r *request) (any, error) {
 		out.Successors = append(out.Successors, memberName(t, num))
 	}
 	return out, nil
+}
+
+func (s *Server) ringLoss(r *request) (any, error) {
+	force, err := r.flag("force")
+	if err != nil {
+		return nil, err
+	}
+	if r.query.Has("nodes") {
+		return s.o.Ring.Loss(strings.Split(r.query.Get("nodes"), ","))
+	}
+	return s.o.Ring.LossByLeaving(r.Context(), force), nil
 }
 
 func memberName(t *ring.Table, num member.Number) string {

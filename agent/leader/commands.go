@@ -193,7 +193,7 @@ func maySet(t *ring.Table, a Set) error {
 	if now.AlwaysLoad && !a.To.AlwaysLoad {
 		for i := range t.Members {
 			if m := &t.Members[i]; m.State == ring.Down {
-				return refused("%s is down, or cut off: then it may still change sessions in the store, and the others would not notice; wait until it returns, or remove it with `rondel force-leave %s`", m.Name, m.Name)
+				return refused("%s is down, or cut off: then it may still change sessions in the store, and the others would not notice; wait until it returns, or remove it with `rondel force-leave %s`, which loses no session in the store", m.Name, m.Name)
 			}
 		}
 	}

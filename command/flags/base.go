@@ -26,6 +26,7 @@ type Base struct {
 	term.Streams
 
 	format string
+	yes    bool
 	agent  api.Config
 	action Action
 }

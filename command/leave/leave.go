@@ -28,16 +28,20 @@ func New(streams term.Streams) *Command {
 		Name: "leave", Synopsis: "Leave the cluster permanently, after handing over sessions",
 		Text: "Makes the agent leave the cluster permanently and stop: it hands its sessions over, finishes its requests, and gives up its place on the ring and its vote. " +
 			"The command shows progress and returns when the agent has left. If the agent can hand nothing over for a minute, it stays and the command fails.\n\n" +
-			"The command fails if the cluster would lose its quorum, and for the last member. To stop an agent only for a while, send SIGTERM to its process.",
+			"The command fails if the cluster would lose its quorum, and for the last member. To stop an agent only for a while, send SIGTERM to its process.\n\n" + flags.ConfirmHelp,
 		Examples: []string{"rondel leave", "rondel leave -http-addr=10.0.0.11:8700"},
 	})}
 	c.Bool(&c.force, "force", "leave even if the cluster loses its quorum, or sessions that cannot be handed over")
+	c.WithYes()
 	c.WithAgent(c.run)
 	return c
 }
 
 func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error {
-	err := c.leave(ctx, client)
+	loss, err := client.Ring().LossByLeaving(ctx, c.force)
+	if err = c.ConfirmLoss(ctx, "this agent", loss, err); err == nil {
+		err = c.leave(ctx, client)
+	}
 	if err != nil {
 		return fmt.Errorf("leave: %w", err)
 	}

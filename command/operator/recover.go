@@ -18,16 +18,23 @@ func NewRecover(streams term.Streams) *Recover {
 	c := &Recover{Base: flags.NewBase(streams, flags.Usage{
 		Name: "operator raft recover", Synopsis: "Continue without voters that are lost permanently",
 		Operands: "[NODE...]", Max: -1,
-		Text: "If a majority of the voters is lost permanently, the cluster cannot elect a leader. This command makes the members that respond a cluster of their own, with the same settings and tokens. Their agents keep running, and no session that they hold is lost. Run it on one of them, once.\n\n" +
+		Text: "If a majority of the voters is lost permanently, the cluster cannot elect a leader. This command makes the members that respond a cluster of their own, with the same settings and tokens. Their agents keep running, and no session that they hold is lost. Run it on one of them, once. " + flags.ConfirmHelp + "\n\n" +
 			"Name every member that does not respond; without names, the command lists them and changes nothing. It fails while there is a leader or enough voters to elect one, and if a member that you name responds.\n\n" +
 			"It cannot know whether the others are lost or only partitioned. Make sure that they are switched off. If they still run, they continue as the old cluster, and both serve users. The two never merge: to bring a machine over, stop its agent, move its data directory away, and start the agent again.",
 		Examples: []string{"rondel operator raft recover", "rondel operator raft recover web2 web3"},
 	})}
+	c.WithYes()
 	c.WithAgent(c.run)
 	return c
 }
 
 func (c *Recover) run(ctx context.Context, client *api.Client, lost []string) error {
+	if len(lost) > 0 { // without names, nothing changes
+		loss, err := client.Ring().Loss(ctx, lost...)
+		if err := c.ConfirmLoss(ctx, strings.Join(lost, ", "), loss, err); err != nil {
+			return fmt.Errorf("recover: %w", err)
+		}
+	}
 	r, err := client.Operator().Recover(ctx, lost)
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)

@@ -69,19 +69,26 @@ func NewRestore(streams term.Streams) *Restore {
 		Name: "snapshot restore", Synopsis: "Restore settings, configuration, tokens and keys from a file",
 		Operands: "FILE", Min: 1, Max: 1, Args: fileArgument,
 		Text: "Restores the settings of the cluster, the entries of `rondel config` and the list of API tokens from a snapshot, and makes the session ids valid that were issued when it was saved. " +
-			"The cluster keeps running: its members, their slots and all sessions stay, newer session ids remain valid, and a token that was revoked since remains revoked.\n\n" +
+			"The cluster keeps running: its members, their slots and sessions stay, newer session ids remain valid, and a token that was revoked since remains revoked. " +
+			"Only other limits of sessions, or another cluster's keys, can cost sessions. " + flags.ConfirmHelp + "\n\n" +
 			"If all machines were lost, create a new cluster with the same `secret`, and restore the snapshot there with -force, before its first users come. The command needs the role operator.",
 		Examples: []string{"rondel snapshot restore /var/backups/rondel.snapshot", "rondel snapshot restore -force /var/backups/rondel.snapshot"},
 	})}
 	c.Bool(&c.force, "force", "restore the snapshot of another cluster, which this one replaces")
+	c.WithYes()
 	c.WithAgent(c.run)
 	return c
 }
 
 func (c *Restore) run(ctx context.Context, client *api.Client, args []string) error {
-	b, _, err := read(&c.Base, args[0])
+	b, file, err := read(&c.Base, args[0])
 	if err != nil {
 		return err
+	}
+	if losses := c.losses(ctx, client, file); len(losses) > 0 {
+		if err := c.Confirm(ctx, strings.Join(losses, "; ")+". The command cannot know how many these are, if any."); err != nil {
+			return err
+		}
 	}
 	s, err := client.Operator().RestoreSnapshot(ctx, b, c.force)
 	if err != nil {
@@ -89,6 +96,30 @@ func (c *Restore) run(ctx context.Context, client *api.Client, args []string) er
 	}
 	_, err = fmt.Fprintf(c.Out, "Restored the snapshot of %s. `rondel operator show` shows the settings and what remains to be done.\n", s.Created.Format(time.RFC3339))
 	return err
+}
+
+// losses says what restoring a file can destroy. If the agent does not say what it has now, it
+// rejects the file too.
+func (c *Restore) losses(ctx context.Context, client *api.Client, file snapshot.File) []string {
+	b, err := client.Operator().SaveSnapshot(ctx)
+	if err != nil {
+		return nil
+	}
+	now, err := snapshot.Decode(b)
+	if err == nil && now.Cluster != file.Cluster && !c.force {
+		return nil
+	}
+	if some, err := client.Sessions().List(ctx, api.SessionList{Limit: 1}); err == nil && len(some) == 0 {
+		return nil
+	}
+	var losses []string
+	if err == nil {
+		losses, err = file.Losses(now)
+	}
+	if err != nil {
+		return []string{fmt.Sprintf("sessions may be lost, since this version cannot compare the snapshot with the cluster (%v)", err)}
+	}
+	return losses
 }
 
 // Inspect describes a snapshot.

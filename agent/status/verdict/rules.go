@@ -121,7 +121,7 @@ func (f Facts) leadership() []Finding {
 	}
 	advice := "nobody takes over from a machine that fails now"
 	if away := f.names(f.isAway); len(away) > 0 {
-		advice += fmt.Sprintf(". Start %s, or if lost permanently, run `rondel operator raft recover %s`", List(away), strings.Join(away, " "))
+		advice += fmt.Sprintf(". Start %s, or if lost permanently, run `rondel operator raft recover %s`%s", List(away), strings.Join(away, " "), f.cost(away))
 	}
 	return []Finding{{Check: Leader, Text: "the cluster has no leader", Advice: advice}}
 }
@@ -161,7 +161,7 @@ func (f Facts) majority() []Finding {
 	case enough:
 		found.Advice = "the leader is still moving votes"
 	case len(failed) > 0:
-		found.Advice = fmt.Sprintf("start %s or a new machine, or run %s", List(failed), forceLeave(failed))
+		found.Advice = fmt.Sprintf("start %s or a new machine, or run %s", List(failed), f.forceLeave(failed))
 	default:
 		found.Advice = fmt.Sprintf("%d of %d voters can vote", working, len(f.Voters))
 	}
@@ -173,7 +173,7 @@ func (f Facts) failures() []Finding {
 	if len(failed) == 0 || !f.HasLeader {
 		return nil
 	}
-	return []Finding{{Check: Members, Text: List(failed) + " stopped responding", Advice: "if that is permanent, run " + forceLeave(failed), Tolerable: true}}
+	return []Finding{{Check: Members, Text: List(failed) + " stopped responding", Advice: "if that is permanent, run " + f.forceLeave(failed), Tolerable: true}}
 }
 
 func (f Facts) copies() (out []Finding) {
@@ -206,11 +206,23 @@ func (f Facts) copies() (out []Finding) {
 	return out
 }
 
-func forceLeave(names []string) string {
+func (f Facts) forceLeave(names []string) string {
 	if len(names) == 1 {
-		return "`rondel force-leave " + names[0] + "`"
+		return "`rondel force-leave " + names[0] + "`" + f.cost(names)
 	}
-	return "`rondel force-leave NAME` for each"
+	return "`rondel force-leave NAME` for each" + f.cost(names)
+}
+
+// cost says what the removal of members loses, as a clause.
+func (f Facts) cost(names []string) string {
+	slots := f.Table.OnlyAt(func(m *ring.Member) bool { return slices.Contains(names, m.Name) }, func(m *ring.Member) bool {
+		p, ok := f.present(m.ID)
+		return ok && p.Boot == m.Boot
+	})
+	if slots == 0 {
+		return ", which loses no session"
+	}
+	return fmt.Sprintf(", which loses the sessions of %d of %d slots", slots, ring.Slots)
 }
 
 // List joins names: "a, b and c", "a, b and 9 others".

@@ -63,9 +63,11 @@ function Actions({ member, place }) {
   const name = member.Name;
   const query = encodeURIComponent(name);
   if (member.Status !== 'alive') {
+    const held = place ? place.Owned + place.Copies : 0;
+    const loss = held ? `The sessions that only ${name} has are lost, in up to ${plural(held, 'slot')}; this agent cannot know how many they are.` : 'No session is lost.';
     return html`<${Action} name="Remove from the cluster" path="/v1/agent/force-leave/${query}"
       progress=${removed(name)} done="${name} is no member any more, and all sessions have their copies."
-      explain="${name} gives up its place and its slots. Do this if the machine will not come back; if it does, it joins as a new member."/>`;
+      explain="${name} gives up its place and its slots. ${loss} Do this if the machine will not come back; if it does, it joins as a new member."/>`;
   }
   const next = heirs(name);
   return html`

@@ -1,0 +1,51 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/api"
+)
+
+// Loss implements httpapi.Ring.
+func (r Ring) Loss(nodes []string) (api.Loss, error) {
+	t, err := r.table()
+	if err != nil {
+		return api.Loss{}, err
+	}
+	loss := api.Loss{Slots: t.OnlyAt(func(m *ring.Member) bool { return slices.Contains(nodes, m.Name) }, r.runs)}
+	if loss.Slots > 0 {
+		loss.Sessions = -1 // only those members could count them
+	}
+	return loss, nil
+}
+
+// LossByLeaving implements httpapi.Ring.
+func (r Ring) LossByLeaving(ctx context.Context, force bool) api.Loss {
+	if !force && (!r.Alone() || r.MayLeave(ctx) != nil) {
+		return api.Loss{} // it hands everything over, or stays
+	}
+	t := r.Table()
+	me := t.ByID(r.Self)
+	if me == nil {
+		return api.Loss{}
+	}
+	loss := api.Loss{Slots: t.OnlyAt(func(m *ring.Member) bool { return m.ID == me.ID }, r.runs)}
+	if loss.Slots > 0 {
+		held := 0
+		for h := range t.Slots {
+			if _, ok := t.Slots[h].InSyncBoot(me.Num); ok {
+				held++
+			}
+		}
+		loss.Sessions = (r.Sessions.Figures().Held*loss.Slots + held - 1) / held
+	}
+	return loss
+}
+
+// runs reports whether gossip sees the run of a member that the table names.
+func (r Ring) runs(m *ring.Member) bool {
+	known, ok := r.Roster.Member(m.ID)
+	return ok && known.IsPresent() && known.Boot == m.Boot
+}

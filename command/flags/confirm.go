@@ -1,0 +1,64 @@
+package flags
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	xterm "golang.org/x/term"
+
+	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/command/term"
+)
+
+// ConfirmHelp is the paragraph in the help of a command that calls Confirm.
+const ConfirmHelp = "If the command can destroy sessions, it says so on stderr. At a terminal it then asks before it changes anything."
+
+var errDeclined = errors.New("cancelled; nothing was changed")
+
+// WithYes declares -yes. The command must be at its final address.
+func (b *Base) WithYes() { b.Bool(&b.yes, "yes", "do not ask before destroying sessions") }
+
+// Confirm warns of what a command is about to destroy. If stdin is a terminal, it fails unless the
+// user agrees.
+func (b *Base) Confirm(ctx context.Context, warning string) error {
+	_, _ = fmt.Fprintln(b.Err, "Warning:", term.Clean(warning))
+	in, ok := b.In.(*os.File)
+	if b.yes || !ok || !xterm.IsTerminal(int(in.Fd())) {
+		return nil
+	}
+	_, _ = fmt.Fprint(b.Err, "Continue? [y/N] ")
+	answer := make(chan string, 1)
+	go func() { // an interrupt does not end the read
+		line, _ := bufio.NewReader(in).ReadString('\n')
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-ctx.Done():
+	case word := <-answer:
+		if word == "y" || word == "yes" {
+			return nil
+		}
+	}
+	return errDeclined
+}
+
+// ConfirmLoss is Confirm for the removal of members, if that can lose anything. holders names them;
+// loss and err are the agent's response.
+func (b *Base) ConfirmLoss(ctx context.Context, holders string, loss *api.Loss, err error) error {
+	var refusal *api.Error
+	switch {
+	case err != nil && (!errors.As(err, &refusal) || refusal.Code == api.CodeUnauthorized):
+		return err // the command itself would fail in the same way
+	case err != nil: // as from an older agent
+		return b.Confirm(ctx, "this destroys the sessions that are only on "+holders+". The agent cannot know how many there are, if any.")
+	case loss.Slots == 0 || loss.Sessions == 0:
+		return nil
+	case loss.Sessions < 0:
+		return b.Confirm(ctx, fmt.Sprintf("this destroys the sessions of %d of 1024 slots, which are only on %s. The agent cannot know how many sessions these are.", loss.Slots, holders))
+	}
+	return b.Confirm(ctx, fmt.Sprintf("this destroys the sessions that are only on %s, unless another member takes them over: about %d.", holders, loss.Sessions))
+}

@@ -83,7 +83,7 @@ bench: ## run the benchmarks that match BENCH (default: all)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...
 
 # With REPORT=website/content/docs/performance.md a benchmark writes its tables into that page, with this command.
-BENCH_COMMAND = BENCH_COMMAND="$(strip make $@ $(foreach v,ROUNDS SECS ONLY PEERS FAULT MODE,$(if $(filter command environment,$(origin $v)),$v='$($v)')))"
+BENCH_COMMAND = BENCH_COMMAND="$(strip make $@ $(foreach v,ROUNDS SECS ONLY PEERS FAULT MODE AGENTS,$(if $(filter command environment,$(origin $v)),$v='$($v)')))"
 BENCH_FLAGS   = -bin bin/rondel-bench -report='$(REPORT)'
 BENCH_STORE   = $(BENCH_COMMAND) ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' \
 	REPORT='$(abspath $(REPORT))' $(GO) test ./scripts/bench/sessions -vet=off -run '^$$' -benchtime 1x -timeout 1h -bench
@@ -92,10 +92,14 @@ BENCH_STORE   = $(BENCH_COMMAND) ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PR
 bench-build:
 	$(GO) build -buildvcs=false -o bin/rondel-bench .
 
-chaos: bench-build ## cause faults among five agents in network namespaces while clients write, then replace 20 machines (as root); ROUNDS (5, each of 12 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
+chaos: bench-build ## cause faults among agents in network namespaces while HTTP and Redis clients write, then replace 20 machines (as root); AGENTS (5), ROUNDS (5, each of 25 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
 	@scripts/setup-chaos.sh
-	$(BENCH_COMMAND) $(GO) run ./scripts/chaos $(BENCH_FLAGS) -rounds=$(ROUNDS) -fault='$(or $(FAULT),.)' -mode='$(or $(MODE),.)' -keep='$(KEEP)' -results='$(RESULTS)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/chaos $(BENCH_FLAGS) -agents=$(or $(AGENTS),5) -rounds=$(ROUNDS) -fault='$(or $(FAULT),.)' -mode='$(or $(MODE),.)' -keep='$(KEEP)' -results='$(RESULTS)'
 	$(if $(FAULT),,$(GO) test -count=1 -timeout 30m -tags chaos ./agent/e2e/machines)
+
+.PHONY: chaos-short
+chaos-short: ## cause blips, a pause, a broken link and a partition among three agents, in 90 s (as root); KEEP
+	@$(MAKE) --no-print-directory chaos AGENTS=3 ROUNDS=1 MODE=serve FAULT='^(blip|pause: a follower, 3|broken link: two|partition: a follower)'
 
 bench-page: setup bench-build ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
 	@scripts/setup-chaos.sh

@@ -178,7 +178,8 @@ var chosen = []string{
 	"github.com/mdlayher/arp", "github.com/mdlayher/ndp", "github.com/mdlayher/packet", "github.com/mholt/acmez/v3", "github.com/vishvananda/netlink",
 	"go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf",
 	"github.com/alecthomas/chroma/v2", "github.com/yuin/goldmark", "github.com/yuin/goldmark-highlighting/v2", // the website
-	"github.com/gomodule/redigo", // the application of a benchmark
+	"github.com/gomodule/redigo",        // the application of a benchmark
+	"github.com/anishathalye/porcupine", // scripts/chaos
 }
 
 type listed struct {

@@ -150,7 +150,7 @@ func (a *audit) costOfRestart(ctx context.Context, seen map[string]sighting) str
 				voters = append(voters, s.Node)
 			}
 		}
-		if working(voters)-1 <= len(voters)/2 {
+		if len(a.w.c.agents) > 2 && working(voters)-1 <= len(voters)/2 { // of two agents, the only voter hands its vote on
 			continue
 		}
 		for _, s := range a.w.sessions {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/api"
@@ -44,7 +45,7 @@ func newCluster(ctx context.Context, net *network, bin, dir string, n int, m mod
 		// ip replaces itself by the agent (exec), so this process can stop it.
 		args := []string{
 			"netns", "exec", net.names[i], bin, "agent", "-node=" + name, "-data-dir=" + filepath.Join(dir, name), "-bind=" + address(i), "-client=" + address(i),
-			"-bootstrap-expect=3", "-config-file=" + conf,
+			fmt.Sprint("-bootstrap-expect=", min(n, 3)), "-redis-port=" + redisPort, "-config-file=" + conf,
 		}
 		for k := range n {
 			if k != i {
@@ -90,6 +91,39 @@ func (c *cluster) leave(ctx context.Context, a *agent) error {
 	case <-ctx.Done():
 		return fmt.Errorf("%s has left, but its process does not end", a.Name)
 	}
+}
+
+// except returns the agents that are not on a side.
+func (c *cluster) except(side []*agent) []*agent {
+	return slices.DeleteFunc(slices.Clone(c.agents), func(a *agent) bool { return slices.Contains(side, a) })
+}
+
+// split cuts a side off from the other agents. Clients still reach all.
+func (c *cluster) split(side []*agent) {
+	for _, a := range side {
+		for _, b := range c.except(side) {
+			c.net.set(a.i, b.i, link{cut: true}, false)
+		}
+	}
+}
+
+// runs returns the agents' processes, by name.
+func (c *cluster) runs() map[string]*agents.Process {
+	all := map[string]*agents.Process{}
+	for _, a := range c.agents {
+		all[a.Name] = a.Run
+	}
+	return all
+}
+
+// restartedSince names the agents that have another process than in an earlier result of runs.
+func (c *cluster) restartedSince(runs map[string]*agents.Process) (names []string) {
+	for _, a := range c.agents {
+		if a.Run != runs[a.Name] {
+			names = append(names, a.Name)
+		}
+	}
+	return names
 }
 
 func (c *cluster) stop() {

@@ -5,6 +5,10 @@
 // nobody could write. During each fault it compares what the agents say about their
 // health with what they do.
 //
+// Redis clients use the same keys at every agent, also at the affected ones. Each fault
+// has a guarantee for them: linearizable histories, no failed command, or the rules by
+// which the sides of a partition merge.
+//
 // It needs root and iproute2. At the end it removes everything that it created and
 // stops only processes that it started. It writes a report, and exits with 1 if a
 // promise was broken.

@@ -32,8 +32,13 @@ type fault struct {
 	// promise is the longest time in which nobody can write to a session of the
 	// affected member; 0: no promise.
 	promise map[string]time.Duration
-	strike  func(ctx context.Context, r *run) error
+	agents  int // the fewest that it needs
+	redis   guarantee
+	strike  strikeFunc
 }
+
+// strikeFunc causes a fault, and returns when it is over.
+type strikeFunc func(ctx context.Context, r *run) error
 
 // run is one occurrence of a fault.
 type run struct {
@@ -42,6 +47,8 @@ type run struct {
 	victim    *agent
 	watched   []*testSession // the sessions whose gap counts
 	successor *agent         // the successor that takes over one of them
+	redis     guarantee      // in this mode and cluster
+	conflicts *conflicts     // nil: none were caused
 }
 
 // gaps converts promises in seconds; the mode disk has those of serve.
@@ -53,32 +60,32 @@ func gaps(serve, refuse float64) map[string]time.Duration {
 const settleTime = 3 * time.Second // how long clients continue after a fault
 
 func faults() []fault {
-	return []fault{
-		{"owner killed, connections refused", nil, gaps(1, 2.5), func(ctx context.Context, r *run) error {
+	return append([]fault{
+		{name: "owner killed, connections refused", promise: gaps(1, 2.5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, false, false)
 		}},
-		{"owner and leader killed, connections refused", nil, gaps(3, 5), func(ctx context.Context, r *run) error {
+		{name: "owner and leader killed, connections refused", promise: gaps(3, 5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, true, false)
 		}},
-		{"owner's machine vanishes", nil, gaps(3, 3.5), func(ctx context.Context, r *run) error {
+		{name: "owner's machine vanishes", promise: gaps(3, 3.5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, false, true)
 		}},
-		{"owner's and leader's machine vanishes", nil, gaps(4, 5), func(ctx context.Context, r *run) error {
+		{name: "owner's and leader's machine vanishes", promise: gaps(4, 5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, true, true)
 		}},
-		{"owner and one successor killed together", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "owner and one successor killed together", agents: 4, redis: linearizable, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
 			return r.kill(ctx, r.victim, r.successor)
 		}},
-		{"two ring neighbours killed together, the leader one of them", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "two ring neighbours killed together, the leader one of them", agents: 4, redis: linearizable, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, true); err != nil {
 				return err
 			}
 			return r.kill(ctx, r.victim, r.successor)
 		}},
-		{"owner paused for 10 s", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "owner paused for 10 s", redis: merged, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
@@ -89,7 +96,7 @@ func faults() []fault {
 			sleep(ctx, 10*time.Second)
 			return r.victim.Run.Signal(syscall.SIGCONT)
 		}},
-		{"owner cut off for 8 s, and healed", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "owner cut off for 8 s, and healed", redis: merged, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
@@ -99,25 +106,19 @@ func faults() []fault {
 			r.c.net.heal()
 			return nil
 		}},
-		{"leader and one more cut off together for 8 s", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "leader and one more cut off together for 8 s", agents: 4, redis: merged, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, true); err != nil {
 				return err
 			}
 			two := []*agent{r.victim, r.successor}
 			r.w.avoid(two...)
 			sleep(ctx, 2*tryTimeout) // writes that both sides acknowledge at the same time would be a conflict, not a loss
-			for _, a := range two {
-				for _, b := range r.c.agents {
-					if b != two[0] && b != two[1] {
-						r.c.net.set(a.i, b.i, link{cut: true}, false)
-					}
-				}
-			}
+			r.c.split(two)
 			sleep(ctx, 8*time.Second)
 			r.c.net.heal()
 			return nil
 		}},
-		{"owner cannot reach one successor, which can reach it", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "owner cannot reach one successor, which can reach it", agents: 3, redis: seamless, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
@@ -126,9 +127,9 @@ func faults() []fault {
 			r.c.net.heal()
 			return nil
 		}},
-		{"port 8702 blocked towards an owner", nil, nil, func(ctx context.Context, r *run) error { return r.blockPort(ctx, false) }},
-		{"port 8702 blocked towards the leader", nil, nil, func(ctx context.Context, r *run) error { return r.blockPort(ctx, true) }},
-		{"one successor slow: 150 ms each way, 2 % lost", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "port 8702 blocked towards an owner", agents: 3, redis: merged, strike: func(ctx context.Context, r *run) error { return r.blockPort(ctx, false) }},
+		{name: "port 8702 blocked towards the leader", agents: 3, redis: merged, strike: func(ctx context.Context, r *run) error { return r.blockPort(ctx, true) }},
+		{name: "one successor slow: 150 ms each way, 2 % lost", redis: linearizable, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
@@ -142,8 +143,8 @@ func faults() []fault {
 			r.c.net.heal()
 			return nil
 		}},
-		{"rolling restart that waits on /v1/health/agent", nil, nil, rolling},
-		{"leave under load, and joining again", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "rolling restart that waits on /v1/health/agent", redis: failover, strike: rolling},
+		{name: "leave under load, and joining again", agents: 3, redis: failover, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
@@ -154,7 +155,7 @@ func faults() []fault {
 			sleep(ctx, 3*time.Second)
 			return r.victim.Start()
 		}},
-		{"drain, and back", nil, nil, func(ctx context.Context, r *run) error {
+		{name: "drain, and back", agents: 3, redis: seamless, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
@@ -167,7 +168,7 @@ func faults() []fault {
 			_, err := r.victim.API.Agent().DrainMember(ctx, "", false)
 			return err
 		}},
-		{"a member returns with its old disk after deletes", []string{"disk"}, nil, func(ctx context.Context, r *run) error {
+		{name: "a member returns with its old disk after deletes", modes: []string{"disk"}, redis: failover, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err
 			}
@@ -179,7 +180,7 @@ func faults() []fault {
 			sleep(ctx, 5*time.Second) // meanwhile sessions are deleted
 			return r.victim.Start()
 		}},
-		{"all members killed at once, and started again", []string{"disk"}, nil, func(ctx context.Context, r *run) error {
+		{name: "all members killed at once, and started again", modes: []string{"disk"}, redis: merged, strike: func(ctx context.Context, r *run) error {
 			for _, a := range r.c.agents {
 				_ = a.Run.Kill()
 			}
@@ -194,7 +195,7 @@ func faults() []fault {
 			}
 			return nil
 		}},
-	}
+	}, outages()...)
 }
 
 // choose finds a session whose owner is the leader, or is not.
@@ -205,11 +206,11 @@ func (r *run) choose(ctx context.Context, leads bool) error {
 	}
 	for _, s := range r.w.sessions {
 		owner, successors, err := r.c.locate(ctx, s.id)
-		if err != nil || len(successors) < 2 || (owner == leader) != leads {
+		if err != nil || len(successors) < min(2, len(r.c.agents)-1) || (owner == leader) != leads {
 			continue
 		}
 		r.victim, r.successor = owner, successors[0]
-		if !leads && r.successor == leader {
+		if r.successor == leader && len(successors) > 1 {
 			r.successor = successors[1]
 		}
 		if r.watched = r.w.owned(ctx, owner); len(r.watched) > 0 {

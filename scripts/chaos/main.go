@@ -37,12 +37,12 @@ func main() {
 	flag.StringVar(&s.results, "results", "", "keep results in this file, and continue with those in it: a repeated fault replaces its earlier result")
 	flag.StringVar(&s.keep, "keep", "", "keep the agents' logs and data in this directory")
 	flag.IntVar(&s.rounds, "rounds", 1, "how often to cause each fault")
-	flag.IntVar(&s.agents, "agents", 5, "number of agents, 4 to 9")
+	flag.IntVar(&s.agents, "agents", 5, "number of agents, 2 to 9")
 	flag.Parse()
 	var errs [2]error
 	s.fault, errs[0] = regexp.Compile(*fault)
 	s.mode, errs[1] = regexp.Compile(*which)
-	if err := errors.Join(errs[:]...); err != nil || flag.NArg() > 0 || s.agents < 4 || s.agents > 9 || s.rounds < 1 {
+	if err := errors.Join(errs[:]...); err != nil || flag.NArg() > 0 || s.agents < 2 || s.agents > 9 || s.rounds < 1 {
 		fmt.Fprintln(os.Stderr, "chaos: invalid options:", err)
 		flag.Usage()
 		os.Exit(2)
@@ -95,7 +95,7 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 		}
 	}
 	if len(all) == 0 {
-		return false, errors.New("no fault or no mode has that name")
+		return false, errors.New("no mode has that name, or no fault that is possible with so many agents")
 	}
 	text := summary(all)
 	if continued {
@@ -110,7 +110,7 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 
 func (s settings) faultsOf(m mode) (list []fault) {
 	for _, f := range faults() {
-		if s.mode.MatchString(m.name) && (f.modes == nil || slices.Contains(f.modes, m.name)) && s.fault.MatchString(f.name) {
+		if s.mode.MatchString(m.name) && (f.modes == nil || slices.Contains(f.modes, m.name)) && s.agents >= f.agents && s.fault.MatchString(f.name) {
 			list = append(list, f)
 		}
 	}
@@ -140,6 +140,9 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 	defer w.stop()
 	for i, f := range list {
 		o := &outcome{fault: f, mode: m, promise: f.promise[m.name]}
+		if s.agents == 2 {
+			o.promise = 0 // the survivor has no majority
+		}
 		for range s.rounds {
 			if ctx.Err() != nil {
 				return i, ctx.Err() // interrupted
@@ -164,10 +167,17 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 
 // strike causes one fault, and waits until the cluster is healthy again.
 func strike(ctx context.Context, c *cluster, w *writers, f fault, o *outcome) (err error) {
+	clients, runs := startRedisClients(ctx, c), c.runs()
+	defer clients.stop()
 	sleep(ctx, time.Second)
 	stopAudit := startAudit(ctx, w)
 	defer func() { err = errors.Join(err, stopAudit()) }()
-	r := &run{c: c, w: w, watched: w.sessions}
+	r := &run{c: c, w: w, watched: w.sessions, redis: f.redis.in(o.mode, len(c.agents))}
+	defer func() {
+		if r.conflicts != nil {
+			r.conflicts.stop()
+		}
+	}()
 	w.begin()
 	if err := f.strike(ctx, r); err != nil {
 		return errors.Join(err, ctx.Err())
@@ -183,6 +193,10 @@ func strike(ctx context.Context, c *cluster, w *writers, f fault, o *outcome) (e
 		return err
 	}
 	o.healed = max(o.healed, time.Since(healing))
+	if r.conflicts != nil {
+		r.conflicts.check(ctx, &o.total.Redis)
+	}
+	clients.check(ctx, r.redis, c.restartedSince(runs), &o.total.Redis)
 	t, err := w.count(ctx)
 	o.total.faultCount = o.total.add(t.faultCount)
 	o.total.Acked += t.Acked

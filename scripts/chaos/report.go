@@ -31,7 +31,7 @@ func (o *outcome) worst() time.Duration {
 
 // isKept reports whether all promises were isKept.
 func (o *outcome) isKept() bool {
-	return o.err == nil && !o.total.any() && (o.promise == 0 || o.worst() <= o.promise)
+	return o.err == nil && !o.total.any() && len(o.total.Redis.Broken) == 0 && (o.promise == 0 || o.worst() <= o.promise)
 }
 
 func (o *outcome) String() string {
@@ -41,6 +41,10 @@ func (o *outcome) String() string {
 	}
 	if o.err != nil {
 		text += ": " + o.err.Error()
+	}
+	text += fmt.Sprintf("\n  Redis: %d commands, longest wait %s", o.total.Redis.Commands, short(o.total.Redis.Longest))
+	for _, broken := range o.total.Redis.Broken {
+		text += "\n  BROKEN: " + broken
 	}
 	return text
 }
@@ -60,11 +64,12 @@ func summary(all []*outcome) string {
 	gaps := map[string][]string{}
 	for _, o := range all {
 		sum.Acked, sum.Deleted, sum.faultCount = sum.Acked+o.total.Acked, sum.Deleted+o.total.Deleted, sum.add(o.total.faultCount)
+		sum.Redis.Commands, sum.Redis.Broken = sum.Redis.Commands+o.total.Redis.Commands, append(sum.Redis.Broken, o.total.Redis.Broken...)
 		if gaps[o.fault.name] == nil {
 			gaps[o.fault.name] = make([]string, len(names))
 		}
 		cell := short(o.worst())
-		if o.err != nil {
+		if o.err != nil || len(o.total.Redis.Broken) > 0 {
 			cell = "failed"
 		}
 		gaps[o.fault.name][slices.Index(names, o.mode.name)] = cell
@@ -78,5 +83,6 @@ func summary(all []*outcome) string {
 	}
 	fmt.Fprintf(&b, "\nOf %s acknowledged writes, %d were lost and %d applied twice. Of %s deleted sessions, %d came back.\n%d responses denied an existing session, and %d reads were stale.\n",
 		report.Count(float64(sum.Acked)), sum.Lost, sum.Doubled, report.Count(float64(sum.Deleted)), sum.Resurrected, sum.Missing, sum.Stale)
+	fmt.Fprintf(&b, "The checks of %s Redis commands found %d broken guarantees.\n", report.Count(float64(sum.Redis.Commands)), len(sum.Redis.Broken))
 	return b.String()
 }

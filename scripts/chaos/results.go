@@ -18,6 +18,7 @@ type result struct {
 	Total       tally
 	Gaps        []time.Duration
 	Healed      time.Duration
+	Promise     time.Duration
 	Err         string `json:",omitempty"`
 }
 
@@ -38,7 +39,7 @@ func loadResults(file string) (all []*outcome, err error) {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	for _, r := range list {
-		o := &outcome{total: r.Total, gaps: r.Gaps, healed: r.Healed}
+		o := &outcome{total: r.Total, gaps: r.Gaps, healed: r.Healed, promise: r.Promise}
 		for _, m := range modes() {
 			if m.name == r.Mode {
 				o.mode = m
@@ -49,7 +50,6 @@ func loadResults(file string) (all []*outcome, err error) {
 			continue // this fault no longer exists
 		}
 		o.fault = faults()[i]
-		o.promise = o.fault.promise[r.Mode]
 		if r.Err != "" {
 			o.err = errors.New(r.Err)
 		}
@@ -64,7 +64,7 @@ func saveResults(file string, all []*outcome) error {
 	}
 	var list []result
 	for _, o := range all {
-		r := result{Mode: o.mode.name, Fault: o.fault.name, Total: o.total, Gaps: o.gaps, Healed: o.healed}
+		r := result{Mode: o.mode.name, Fault: o.fault.name, Total: o.total, Gaps: o.gaps, Healed: o.healed, Promise: o.promise}
 		if o.err != nil {
 			r.Err = o.err.Error()
 		}

@@ -303,6 +303,7 @@ type tally struct {
 	faultCount
 	Acked   int64
 	Deleted int
+	Redis   redisTally
 }
 
 // count stops all writers for the time of a comparison: every agent must return what

@@ -26,6 +26,7 @@ import (
 	"github.com/rondel-project/rondel/agent/httpapi/listener"
 	"github.com/rondel-project/rondel/agent/internal/activation"
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/lifecycle"
@@ -80,6 +81,7 @@ type Agent struct {
 	keyring   *cluster.Keyring
 	gate      *token.Gate
 	together  *lifecycle.Together
+	own       *endpoint.Own
 	pki       atomic.Pointer[wire.PKI]
 	transport *wire.Transport
 	loops     *netloop.Pool // of connections that carry many small messages
@@ -112,7 +114,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 			}
 		}
 	}()
-	a := &Agent{log: log.Named("agent"), Metrics: telemetry.New(), fatal: make(chan error, 1)}
+	a := &Agent{log: log.Named("agent"), Metrics: telemetry.New(), own: cfg.NewOwn(), fatal: make(chan error, 1)}
 	contain.LogTo(a.log)
 	a.config.Set(&cfg)
 	pki, err := loadPKI(cfg.PKI)
@@ -162,10 +164,11 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		return nil, err
 	}
 	opened = append(opened, a.Cluster)
+	a.own.Set("gossip", net.TCPAddrFromAddrPort(netip.AddrPortFrom(cfg.Network.Gossip.Addr(), a.Cluster.Gossip.Self().Gossip().Port())))
+	a.own.SetNamed(cfg.NamedAddresses())
 	a.Services, err = services.New(services.Options{
 		Self: a.dir.ID, Address: a.Cluster.Gossip.Self().Addr.String(), Config: &a.config, Catalog: all, Others: a.Cluster.Gossip,
-		Members: roster.Targets, Log: log,
-		OwnSockets: func() []string { return []string{a.API.Socket, cfg.Redis.Socket} },
+		Members: roster.Targets, Own: a.own, Log: log,
 		IsMixed: func() bool {
 			t := a.Sessions.View().Table
 			return t.Epoch > 0 && !t.Speaks(member.Protocol3)
@@ -270,6 +273,7 @@ func (a *Agent) openPorts(env Env, cfg config.Runtime, roster *cluster.Roster, l
 	if err != nil {
 		return nil, err
 	}
+	a.own.Set("rpc", port.Addr())
 	flush := func() { a.Sessions.Flush() }
 	a.loops = netloop.NewPool(netloop.Options{Round: flush, Failed: a.fail})
 	a.transport = wire.New(wire.Options{
@@ -312,7 +316,14 @@ func (a *Agent) openPorts(env Env, cfg config.Runtime, roster *cluster.Roster, l
 		}
 		keep(a.metricsAt)
 	}
-	if ports, err = frontend.Listen(env.listen, cfg.Proxy); err != nil {
+	var addrs []net.Addr
+	for _, l := range slices.Concat(a.API.All, a.redisAt, []net.Listener{a.metricsAt}) {
+		if l != nil {
+			addrs = append(addrs, l.Addr())
+		}
+	}
+	a.own.Set("clients", addrs...)
+	if ports, err = frontend.Listen(env.listen, cfg.Proxy, a.own); err != nil {
 		return nil, err
 	}
 	keep(ports)

@@ -63,7 +63,7 @@ agent/backend/*: agent/session agent/backend
 agent/catalog: agent/member agent/load agent/check api
 agent/certs:
 agent/check: api
-agent/config: agent/cluster/vip/link agent/accesslog agent/backend/sql agent/catalog agent/datadir agent/proxy/route agent/secret api
+agent/config: agent/cluster/vip/link agent/accesslog agent/backend/sql agent/catalog agent/check agent/datadir agent/proxy/route agent/secret api
 agent/cluster: agent/cluster/vip api agent/catalog agent/config agent/consensus agent/datadir agent/gossip agent/leader agent/member agent/replicate/engine agent/ring agent/rpc agent/secret agent/snapshot agent/telemetry agent/version agent/wire
 agent/cluster/vip: agent/cluster/vip/link agent/rpc
 agent/cluster/vip/link:

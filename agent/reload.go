@@ -22,7 +22,9 @@ func (a *Agent) apply(cfg config.Runtime) error {
 		return err
 	}
 	err = a.Frontend.Reload(cfg, func() error {
+		a.own.SetNamed(cfg.NamedAddresses()) // before the checks of new instances start
 		if err := a.Services.SetConfigured(cfg.Services); err != nil {
+			a.own.SetNamed(old.NamedAddresses())
 			return fmt.Errorf("services: %w", err)
 		}
 		a.Services.SetDefaults(cfg.ServiceDefaults)

@@ -223,7 +223,7 @@ func DefaultAddress(member string) string {
 
 func loopback(addr string) bool {
 	a, err := netip.ParseAddr(addr)
-	return err == nil && a.IsLoopback() || addr == "localhost"
+	return err == nil && a.IsLoopback() || strings.EqualFold(addr, "localhost")
 }
 
 // Changed returns a channel that is closed at the next change. Call it before Snapshot

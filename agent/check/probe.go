@@ -2,7 +2,6 @@ package check
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -50,6 +49,7 @@ type Target struct {
 	Protocol string  // http1, https, h2 or h2c
 	Preface  string  // first bytes of each connection, before TLS
 	Gateway  Gateway // nil: it speaks HTTP itself
+	Dialer   endpoint.Dialer
 }
 
 // Gateway lets an HTTP check reach an instance of another protocol. Its values are comparable.
@@ -64,11 +64,12 @@ type probe struct {
 	api.ServiceCheck
 	protocol, preface string
 	gateway           Gateway
-	socket            string // to connect to, instead of the URL's host
+	dialer            endpoint.Dialer
+	addr              string // to connect to: HOST:PORT, or the path of a unix socket
 }
 
 func newProbe(c api.ServiceCheck, at Target) probe {
-	p := probe{ServiceCheck: c}
+	p := probe{ServiceCheck: c, dialer: at.Dialer}
 	addr, base := c.TCP, at.Addr
 	if endpoint.IsSocket(at.Addr) {
 		base = "localhost"
@@ -80,7 +81,7 @@ func newProbe(c api.ServiceCheck, at Target) probe {
 		p.HTTP = u.String()
 		addr = net.JoinHostPort(u.Hostname(), portOf(u))
 		if strings.HasPrefix(c.HTTP, "/") && endpoint.IsSocket(at.Addr) {
-			addr, p.socket = at.Addr, at.Addr
+			addr = at.Addr
 		}
 	}
 	if host, port, err := splitPort(c.TCP); c.TCP != "" && err == nil {
@@ -90,10 +91,15 @@ func newProbe(c api.ServiceCheck, at Target) probe {
 		addr = net.JoinHostPort(host, port)
 		p.TCP = addr
 	}
-	if addr == at.Addr {
+	if p.addr = addr; addr == at.Addr {
 		p.protocol, p.preface, p.gateway = at.Protocol, at.Preface, at.Gateway
 	}
 	return p
+}
+
+// Addr returns the address that a check of an instance connects to, or "" if it connects to none.
+func Addr(c api.ServiceCheck, instance string) string {
+	return newProbe(c, Target{Addr: instance}).addr
 }
 
 // run checks once. It returns the reason why the instance is healthy, or an error.
@@ -148,8 +154,10 @@ func (p probe) probeTCP(ctx context.Context) (string, error) {
 
 // dial opens a connection that begins with the preface.
 func (p probe) dial(ctx context.Context, _, addr string) (net.Conn, error) {
-	addr = cmp.Or(p.socket, addr)
-	conn, err := endpoint.DialWith(ctx, &net.Dialer{}, addr)
+	if endpoint.IsSocket(p.addr) {
+		addr = p.addr // the URL's host is a placeholder
+	}
+	conn, err := p.dialer.Dial(ctx, addr)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		err = errors.New("connection refused: no application listens on " + addr)
 	}
@@ -210,15 +218,32 @@ func (p probe) probeHTTP(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("status %d, want %s", resp.StatusCode, p.Healthy)
 	}
 	if p.Contains != "" {
-		body, err := io.ReadAll(io.LimitReader(resp.Body, p.BodyLimit))
-		if err != nil {
-			return "", fmt.Errorf("read body: %w", err)
-		}
-		if !bytes.Contains(body, []byte(p.Contains)) {
-			return "", fmt.Errorf("the first %d bytes of the body do not contain %q", len(body), p.Contains)
+		if err := search(io.LimitReader(resp.Body, p.BodyLimit), p.Contains); err != nil {
+			return "", err
 		}
 	}
 	return fmt.Sprintf("status %d", resp.StatusCode), nil
+}
+
+// search returns an error unless a body contains a text. It keeps little of the body, since many checks
+// can run at once.
+func search(body io.Reader, text string) error {
+	want := []byte(text)
+	window, kept, total := make([]byte, 2*len(want)+4<<10), 0, 0
+	for found := false; ; {
+		n, err := body.Read(window[kept:])
+		found = found || bytes.Contains(window[:kept+n], want)
+		kept, total = copy(window, window[max(0, kept+n-len(want)):kept+n]), total+n
+		switch {
+		case err == nil:
+		case !errors.Is(err, io.EOF):
+			return fmt.Errorf("read body: %w", err)
+		case found:
+			return nil
+		default:
+			return fmt.Errorf("the first %d bytes of the body do not contain %q", total, text)
+		}
+	}
 }
 
 // protocols returns the protocol of the instance: one with only HTTP/2 does not

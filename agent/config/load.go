@@ -138,6 +138,7 @@ func (l *loader) check() {
 
 	l.combine()
 	checkAddresses(l, r.Services, l.host)
+	warnOfOwnAddresses(l, r)
 }
 
 // combine completes and checks what can be in the cluster's entries as well as in files.

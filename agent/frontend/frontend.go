@@ -144,7 +144,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: challenges, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
-		SpoolDir: o.Config.Node.DataDir, Keys: f.Keys,
+		SpoolDir: o.Config.Node.DataDir, Keys: f.Keys, Own: o.Ports.own,
 	})
 	if err != nil {
 		return nil, err
@@ -216,7 +216,7 @@ func (f *Frontend) Reload(next config.Runtime, also func() error) error {
 	commit()
 	f.config.Store(&next)
 	f.secure(ports)
-	f.ports.open = ports
+	f.ports.adopt(ports)
 	f.proxy.Listen(f.ports.listeners()...)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/http3"
 	"github.com/rondel-project/rondel/agent/internal/activation"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 )
 
@@ -19,6 +20,7 @@ type ListenFunc func(what, option string, addr netip.AddrPort) (net.Listener, er
 // Ports are the proxy's listeners.
 type Ports struct {
 	listen ListenFunc
+	own    *endpoint.Own
 	open   []port
 }
 
@@ -37,11 +39,21 @@ const (
 )
 
 // Listen binds the ports of a configuration. No connection is accepted yet.
-func Listen(listen ListenFunc, cfg config.Proxy) (*Ports, error) {
-	p := &Ports{listen: listen}
-	var err error
-	p.open, err = p.bind(cfg)
+func Listen(listen ListenFunc, cfg config.Proxy, own *endpoint.Own) (*Ports, error) {
+	p := &Ports{listen: listen, own: own}
+	ports, err := p.bind(cfg)
+	p.adopt(ports)
 	return p, err
+}
+
+// adopt makes the result of bind the proxy's ports.
+func (p *Ports) adopt(ports []port) {
+	var addrs []net.Addr
+	for _, o := range ports {
+		addrs = append(addrs, o.Addr())
+	}
+	p.own.Set("proxy", addrs...)
+	p.open = ports
 }
 
 // Close closes all ports, before there is a frontend that has taken them over.

@@ -45,7 +45,7 @@ func TestFastCGI_noScriptRunsOnHalfARequest(t *testing.T) {
 			"expect":  "Expect: 100-continue\r\nContent-Length: 600000\r\n\r\n",
 			"chunked": "Transfer-Encoding: chunked\r\n\r\nfffff\r\n",
 		} {
-			nc, err := endpoint.Dial(t.Context(), addr)
+			nc, err := endpoint.Dialer{}.Dial(t.Context(), addr)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -121,7 +121,7 @@ func (s *phpSite) register(t *testing.T, sh *shop, checks ...api.ServiceCheck) {
 // whose body it reads at most 2 MiB.
 func askPHP(t *testing.T, addr, line, rest string) reply {
 	t.Helper()
-	nc, err := endpoint.Dial(t.Context(), addr)
+	nc, err := endpoint.Dialer{}.Dial(t.Context(), addr)
 	if err != nil {
 		t.Fatal(err)
 	}

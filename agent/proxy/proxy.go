@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
@@ -36,6 +37,7 @@ type Options struct {
 	Bindings   affinity.Bindings // nil: what is learned is known to this agent alone
 	Keys       *affinity.Keys    // nil: clients do not follow their Redis keys
 	Tunnel     upstream.Tunnel   // nil: no instance needs one
+	Own        *endpoint.Own     // where the agent listens; nil: nowhere
 	Peers      Peers             // nil: files are looked for on this machine alone
 	TagKey     []byte            // see SetTagKey
 	Position   int               // see SetPosition
@@ -80,6 +82,7 @@ type Proxy struct {
 	redirects  *affinity.Redirects
 	keys       *affinity.Keys
 	tunnel     upstream.Tunnel
+	own        *endpoint.Own
 	peers      Peers
 	disk       files.Disk
 	hidden     throttle.Log // of warnings that a balancer hides clients
@@ -124,6 +127,7 @@ func New(opt Options) (*Proxy, error) {
 		redirects:  affinity.NewRedirects(),
 		keys:       opt.Keys,
 		tunnel:     opt.Tunnel,
+		own:        opt.Own,
 		peers:      opt.Peers,
 		observe:    opt.Observe,
 		cfg:        opt.Config,
@@ -233,7 +237,7 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 		}
 		b := p.backends[k]
 		if b == nil || in.Dead && !b.Latest().Dead {
-			t := upstream.New(k, upstreamSettings(&p.cfg, &in), upstream.Options{Loops: p.server.Loops(), Go: p.muxes.Go, Tunnel: p.tunnel})
+			t := upstream.New(k, upstreamSettings(&p.cfg, &in), upstream.Options{Loops: p.server.Loops(), Go: p.muxes.Go, Tunnel: p.tunnel, Own: p.own})
 			b = balance.NewBackend(t, p.serviceLocked(in.Service))
 		}
 		b.Target().Set(upstreamSettings(&p.cfg, &in))

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/api"
@@ -20,31 +19,45 @@ import (
 // firstResponseTime is how long a version that has just started may take for a page.
 const firstResponseTime = api.Duration(10 * time.Second)
 
+// maxDeploying is how many new versions may be checked at once. Each takes a file descriptor of those
+// that are kept free for health checks and the cluster.
+const maxDeploying = 32
+
 // Deploy implements httpapi.Services.
 func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryRun bool) (out api.DeployResult, err error) {
+	select {
+	case s.deploying <- struct{}{}:
+		defer func() { <-s.deploying }()
+	default:
+		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%d new versions are being checked at this agent, which is the limit; try again", maxDeploying))
+	}
 	now, next, err := s.PlanDeploy(id, d)
-	if err = cmp.Or(err, s.mayRegister(next)); err != nil {
+	if err != nil {
 		return out, err
 	}
 	located, found := next, s.find(ctx, next)
 	located.Address = cmp.Or(next.Address, found)
 	out.From, out.To = s.place(now).Addr(), s.place(located).Addr()
-	switch {
-	case d.Check != "" && !strings.HasPrefix(d.Check, "/"):
+	if d.Check != "" && !strings.HasPrefix(d.Check, "/") {
 		return out, fault.New(fault.ErrInvalid, fmt.Errorf(`check %q: must be a path, as in "/health"`, d.Check))
-	case s.isAgent(out.To):
-		return out, fault.New(fault.ErrInvalid, fmt.Errorf("%s is a port of the agent itself", out.To))
+	}
+	if err := s.mayRegister(ctx, located); err != nil {
+		return out, err
 	}
 	if err := s.prove(ctx, located, d.Check); err != nil {
 		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%s is not healthy: %w", out.To, err))
 	}
 	out.Warnings = s.deployWarnings(now, next)
-	if dryRun || out.From == out.To {
+	from := out.From
+	if endpoint.Same(ctx, from, out.To) {
+		out.From = out.To // there is no old version that the operator could stop
+	}
+	if dryRun || from == out.To {
 		return out, nil
 	}
 	return out, s.Local.Deploy(now, next, found, func() {
 		s.checks.SetProven(id, s.target(next), next.Checks)
-		s.log.Info("deployed a new version of an instance", "instance", id, "from", out.From, "to", out.To)
+		s.log.Info("deployed a new version of an instance", "instance", id, "from", from, "to", out.To)
 	})
 }
 
@@ -54,18 +67,10 @@ func (s *Services) find(ctx context.Context, r api.ServiceRegistration) string {
 		return ""
 	}
 	loopback := catalog.DefaultAddress(s.Address)
-	if !s.isOwnPort(r.Port) && s.listens(ctx, r, s.fallback) && !s.listens(ctx, r, loopback) {
+	if s.listens(ctx, r, s.fallback) && !s.listens(ctx, r, loopback) {
 		return s.fallback
 	}
 	return loopback
-}
-
-// isAgent reports whether the agent itself listens at an address.
-func (s *Services) isAgent(address string) bool {
-	to, err := netip.ParseAddrPort(address)
-	return err == nil && slices.ContainsFunc(s.Config.Get().Listeners(), func(own netip.AddrPort) bool {
-		return own == to || own.Port() == to.Port() && own.Addr().IsUnspecified() && (to.Addr().IsLoopback() || to.Addr().String() == s.Address)
-	})
 }
 
 // prove says why the new version of an instance is not healthy.

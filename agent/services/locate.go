@@ -2,8 +2,6 @@ package services
 
 import (
 	"context"
-	"net/netip"
-	"slices"
 	"strconv"
 	"time"
 
@@ -43,7 +41,7 @@ func (s *Services) locate(ctx context.Context, r api.ServiceRegistration) {
 		// process that has the same port on the machine's address.
 	case s.listens(ctx, r, loopback):
 		s.SetFound(r, loopback)
-	case found != "" || s.isOwnPort(r.Port) || !s.listens(ctx, r, s.fallback):
+	case found != "" || !s.listens(ctx, r, s.fallback):
 	case s.listens(ctx, r, loopback): // it has just started, on all addresses
 		s.SetFound(r, loopback)
 	default:
@@ -53,17 +51,9 @@ func (s *Services) locate(ctx context.Context, r api.ServiceRegistration) {
 	}
 }
 
-// listens reports whether the instance's port accepts a connection on an address.
+// listens reports whether the instance's port accepts a connection on an address, and is not the agent's.
 func (s *Services) listens(ctx context.Context, r api.ServiceRegistration, address string) bool {
 	r.Address = address
 	connect := api.ServiceCheck{TCP: strconv.Itoa(r.Port), Timeout: api.Duration(tryTime)}
 	return check.Try(ctx, s.target(r), connect) == nil && ctx.Err() == nil
-}
-
-// isOwnPort reports whether the agent itself listens on a port. A proxy that took itself for an
-// instance would forward requests in a loop.
-func (s *Services) isOwnPort(port int) bool {
-	return slices.ContainsFunc(s.Config.Get().Listeners(), func(at netip.AddrPort) bool {
-		return int(at.Port()) == port && (at.Addr().IsUnspecified() || at.Addr().String() == s.fallback)
-	})
 }

@@ -86,7 +86,7 @@ func TestLocate(t *testing.T) {
 func TestLocate_neverFindsTheProxy(t *testing.T) {
 	t.Parallel()
 	s, r := withoutAddress(t, nil)
-	s.Config.Set(&config.Runtime{Proxy: config.Proxy{HTTP: netip.AddrPortFrom(netip.MustParseAddr(machine), uint16(r.Port))}})
+	s.Own.Set("proxy", net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(machine), uint16(r.Port))))
 	listen(t, machine, r.Port)
 	if s.locate(t.Context(), r); s.Found(r) != "" {
 		t.Errorf("found on %s", s.Found(r))

@@ -48,7 +48,7 @@ func (s *Services) Register(r api.ServiceRegistration) (out api.RegisterResult, 
 	if err := s.needsRoute(r.Name); err != nil {
 		return out, fault.New(fault.ErrConflict, err)
 	}
-	if err := s.mayRegister(r); err != nil {
+	if err := s.mayRegister(context.Background(), r); err != nil {
 		return out, err
 	}
 	if r.ID == "" {

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
+	"net/netip"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/tunnel"
 	"github.com/rondel-project/rondel/api"
@@ -24,25 +26,35 @@ func (s *Services) dialLocal(ctx context.Context, instance string) (net.Conn, er
 	if err != nil || !i.OnLoopback() && !i.NeedsOwnAgent() {
 		return nil, tunnel.ErrUnknown
 	}
-	nc, err := endpoint.Dial(ctx, i.Addr())
+	nc, err := endpoint.Dialer{Own: s.Own, Instance: instance}.Dial(ctx, i.Addr())
 	if err == nil && i.Protocol == catalog.FastCGI {
 		nc = fastcgi.NewConn(nc, instance, s.log)
 	}
 	return nc, err
 }
 
-// mayRegister rejects what only the configuration file may define.
-func (s *Services) mayRegister(r api.ServiceRegistration) error {
-	if s.place(r).NeedsOwnAgent() && s.IsMixed() {
+// mayRegister rejects an instance that could get no requests, so that its owner learns the reason at once.
+// What protects the agent is the same decision at each connection.
+func (s *Services) mayRegister(ctx context.Context, r api.ServiceRegistration) error {
+	at := s.place(r)
+	if at.NeedsOwnAgent() && s.IsMixed() {
 		return errNotUpgraded // after a rollback the agent could not read its registrations
 	}
-	// The agent's own sockets ask for no token, so the proxy would open them to everybody.
-	if socket, err := os.Stat(r.Socket); err == nil {
-		for _, path := range s.OwnSockets() {
-			if own, err := os.Stat(path); err == nil && os.SameFile(socket, own) {
-				return fmt.Errorf("%w: socket = %q: belongs to the agent itself", catalog.ErrInvalid, r.Socket)
-			}
+	if err := (endpoint.Dialer{Own: s.Own, Instance: r.ID}).Vet(ctx, at.Addr()); err != nil {
+		return fmt.Errorf("%w: %w", catalog.ErrInvalid, err)
+	}
+	for i, c := range r.Checks {
+		if err := s.target(r).Dialer.Vet(ctx, check.Addr(c, at.Addr())); err != nil {
+			return fmt.Errorf("%w: check[%d]: %w", catalog.ErrInvalid, i+1, err)
 		}
+	}
+	// Stored registrations and files may have these spellings, so the rules of package catalog allow them.
+	switch ip, err := netip.ParseAddr(r.Address); {
+	case err != nil:
+	case ip.Unmap().WithZone("").IsUnspecified():
+		return fmt.Errorf("%w: address = %q: must be one address, not a wildcard", catalog.ErrInvalid, r.Address)
+	case ip.Zone() != "" && (len(ip.Zone()) > option.MaxName || !option.IsName(ip.Zone())):
+		return fmt.Errorf("%w: address = %q: must have the name of an interface after the %%", catalog.ErrInvalid, r.Address)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxyproto"
@@ -37,8 +38,8 @@ type Options struct {
 	Members func() []rpc.Target
 	Log     hclog.Logger
 
-	IsMixed    func() bool     // reports whether the cluster still uses Protocol2
-	OwnSockets func() []string // returns the paths of the agent's own unix sockets
+	IsMixed func() bool   // reports whether the cluster still uses Protocol2
+	Own     *endpoint.Own // where the agent itself listens
 }
 
 // Services are the instances beside one agent, with their health checks.
@@ -52,6 +53,7 @@ type Services struct {
 	registered chan struct{} // wakes locateAll
 
 	transport *wire.Transport
+	deploying chan struct{} // has an element for each new version that is being checked
 
 	mu        sync.Mutex // guards the rest
 	records   map[string][]byte
@@ -63,7 +65,7 @@ type Services struct {
 // New reads the registrations that an earlier run has kept. It publishes nothing before
 // Start.
 func New(o Options) (s *Services, err error) {
-	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}, registered: make(chan struct{}, 1)}
+	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}, registered: make(chan struct{}, 1), deploying: make(chan struct{}, maxDeploying)}
 	if o.Address != catalog.DefaultAddress(o.Address) {
 		s.fallback = o.Address
 	}
@@ -184,7 +186,7 @@ func (s *Services) place(r api.ServiceRegistration) catalog.Instance {
 
 // target returns an instance as its checks reach it.
 func (s *Services) target(r api.ServiceRegistration) check.Target {
-	t := check.Target{Addr: s.place(r).Addr(), Protocol: r.Protocol}
+	t := check.Target{Addr: s.place(r).Addr(), Protocol: r.Protocol, Dialer: endpoint.Dialer{Own: s.Own, Instance: r.ID, ForCheck: true}}
 	if r.Protocol == catalog.FastCGI {
 		t.Gateway = gateway{s, r.Name}
 	}

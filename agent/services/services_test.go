@@ -36,7 +36,7 @@ func TestServices_checksOfInstancesThatWantAHeader(t *testing.T) {
 func newServices(t *testing.T, log io.Writer, cfg config.Runtime) *Services {
 	t.Helper()
 	o := Options{
-		Self: member.NewID(), Address: "127.0.0.1", Config: &watch.Value[*config.Runtime]{}, Catalog: catalog.New(), Others: nobody{},
+		Self: member.NewID(), Address: "127.0.0.1", Config: &watch.Value[*config.Runtime]{}, Catalog: catalog.New(), Others: nobody{}, Own: cfg.NewOwn(),
 		Log: hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: log}),
 	}
 	o.Config.Set(&cfg)

@@ -157,7 +157,7 @@ func listenSocket(path string, mode os.FileMode) (_ net.Listener, err error) {
 		return nil, err
 	}
 	defer os.Remove(dir)
-	first := filepath.Join(dir, "s")
+	first := filepath.Join(dir, "s") // package endpoint recognises the sockets of agents by this name
 	l, err := net.Listen("unix", first)
 	if err != nil {
 		return nil, fmt.Errorf("%w (the path of a socket has at most 107 characters)", err)

@@ -1,16 +1,20 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
+	"net/netip"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
 // MaxPath is the length of the longest path of a unix socket on Linux.
@@ -22,18 +26,40 @@ const fullPause = 10 * time.Millisecond
 // IsSocket reports whether an address is the path of a unix socket.
 func IsSocket(addr string) bool { return strings.HasPrefix(addr, "/") }
 
-// Dial connects for a client of the proxy, see descriptors.Reserve.
-func Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return DialWith(ctx, &net.Dialer{Control: descriptors.Reserve}, addr)
+// Dialer connects to an instance, and never to the agent itself: then the error is ErrOwn. Its values are
+// comparable.
+type Dialer struct {
+	Own      *Own
+	Instance string // its id
+	ForCheck bool   // otherwise for a client of the proxy, see descriptors.Reserve
 }
 
-// DialWith connects with a dialer. The error is ECONNREFUSED if nothing listens at the address.
-func DialWith(ctx context.Context, d *net.Dialer, addr string) (net.Conn, error) {
+func (d Dialer) use(addr string) Named { return Named{d.Instance, d.ForCheck, addr} }
+
+// Dial connects to an address. The error is ECONNREFUSED if nothing listens there.
+func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	dialer := net.Dialer{Control: func(network, resolved string, c syscall.RawConn) error {
+		if network != "unix" {
+			to, err := parseResolved(resolved)
+			if err = cmp.Or(err, d.Own.checkPort(to, d.use(addr))); err != nil {
+				return err
+			}
+		}
+		if d.ForCheck {
+			return nil
+		}
+		return descriptors.Reserve(network, resolved, c)
+	}}
 	if !IsSocket(addr) {
-		return d.DialContext(ctx, "tcp", addr) //nolint:wrapcheck // the error names the address
+		return dialer.DialContext(ctx, "tcp", addr) //nolint:wrapcheck // the error names the address
 	}
 	for {
-		nc, err := d.DialContext(ctx, "unix", addr)
+		nc, err := dialer.DialContext(ctx, "unix", addr)
+		if err == nil {
+			if err := d.Own.checkSocket(addr, nc.RemoteAddr().String()); err != nil {
+				return nil, errors.Join(err, nc.Close())
+			}
+		}
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // servers remove their socket when they exit
 			return nil, fmt.Errorf("%w: %w", syscall.ECONNREFUSED, err)
@@ -49,4 +75,52 @@ func DialWith(ctx context.Context, d *net.Dialer, addr string) (net.Conn, error)
 		case <-time.After(fullPause):
 		}
 	}
+}
+
+// parseResolved reads the address that net.Dialer connects to. It has no host for a check of ":PORT" in a URL.
+func parseResolved(addr string) (netip.AddrPort, error) {
+	if strings.HasPrefix(addr, ":") {
+		addr = "0.0.0.0" + addr
+	}
+	return netip.ParseAddrPort(addr)
+}
+
+// Connect is Dial for an event loop, see netloop.Connect. After false, Dial tells the reason.
+func (d Dialer) Connect(addr string) (fd int, ok bool) {
+	if !IsSocket(addr) {
+		if to, err := netip.ParseAddrPort(addr); err != nil || d.Own.checkPort(to, d.use(addr)) != nil {
+			return -1, false
+		}
+		return netloop.Connect(addr)
+	}
+	if fd, ok = netloop.Connect(addr); !ok {
+		return -1, false
+	}
+	if peer, ok := netloop.PeerPath(fd); !ok || d.Own.checkSocket(addr, peer) != nil {
+		netloop.Close(fd)
+		return -1, false
+	}
+	return fd, true
+}
+
+// Vet returns ErrOwn if Dial would, as things are now, and otherwise nil. Nothing has to listen at the address.
+func (d Dialer) Vet(ctx context.Context, addr string) (err error) {
+	if IsSocket(addr) {
+		if nc, failed := new(net.Dialer).DialContext(ctx, "unix", addr); failed == nil {
+			err = d.Own.checkSocket(addr, nc.RemoteAddr().String())
+			_ = nc.Close() // nothing was sent
+		}
+		return err
+	}
+	host, digits, _ := net.SplitHostPort(addr) // an invalid address has port 0, which no listener has
+	port, _ := strconv.ParseUint(digits, 10, 16)
+	if port == 0 || len(d.Own.listenersAt(uint16(port), d.use(addr))) == 0 {
+		return nil
+	}
+	for _, ip := range resolve(ctx, host) {
+		if err := d.Own.checkPort(netip.AddrPortFrom(ip, uint16(port)), d.use(addr)); errors.Is(err, ErrOwn) {
+			return err
+		}
+	}
+	return nil
 }

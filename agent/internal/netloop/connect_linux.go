@@ -41,3 +41,12 @@ func connect(family uintptr, to unsafe.Pointer, size uintptr) (int, bool) {
 	}
 	return int(fd), true
 }
+
+// PeerPath returns the path that the peer of a unix socket was bound to.
+func PeerPath(fd int) (path string, ok bool) {
+	peer, _ := unix.Getpeername(fd) // nil after an error
+	if at, ok := peer.(*unix.SockaddrUnix); ok {
+		return at.Name, true
+	}
+	return "", false
+}

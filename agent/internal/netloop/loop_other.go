@@ -59,6 +59,9 @@ func (*Listener) SetDeadline(time.Time) error { return ErrUnsupported }
 // Close does nothing.
 func (*Listener) Close() error { return nil }
 
+// PeerPath knows no peer.
+func PeerPath(int) (string, bool) { return "", false }
+
 // Connect connects to nothing.
 func Connect(string) (int, bool) { return -1, false }
 

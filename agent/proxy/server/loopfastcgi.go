@@ -13,7 +13,7 @@ import (
 // connectFastCGI returns a new connection to a FastCGI instance of this machine, since those are
 // never idle. After nil a goroutine tries again, and handles the error.
 func (l *loop) connectFastCGI(t *upstream.Target) *loopInstance {
-	fd, ok := netloop.Connect(t.Addr)
+	fd, ok := t.Dialer().Connect(t.Addr)
 	if !ok {
 		return nil
 	}

@@ -22,6 +22,9 @@ var errProtocol = errors.New("the instance speaks TLS, but not HTTP/2")
 // secure reports whether the instance uses TLS.
 func (k *Key) secure() bool { return k.Protocol == HTTPS || k.Protocol == H2 }
 
+// Dialer returns what connects to the instance, unless it needs a tunnel.
+func (t *Target) Dialer() endpoint.Dialer { return endpoint.Dialer{Own: t.opt.Own, Instance: t.ID} }
+
 // dial creates a connection to the instance: TCP, then the PROXY protocol header if it
 // gets one, then TLS. It BLOCKS for up to Settings.Connect.
 func (t *Target) dial(home http2.EventLoop, c *Client, protocol string) (net.Conn, error) {
@@ -50,7 +53,7 @@ func (t *Target) connect(home http2.EventLoop, end time.Time) (net.Conn, error) 
 	ctx, cancel := context.WithDeadline(t.alive, end)
 	defer cancel()
 	if !t.Tunnel {
-		return endpoint.Dial(ctx, t.Addr) //nolint:wrapcheck // the error names the address
+		return t.Dialer().Dial(ctx, t.Addr) //nolint:wrapcheck // the error names the address
 	}
 	var loop *netloop.Loop
 	if home != nil {

@@ -72,6 +72,7 @@ type Tunnel func(ctx context.Context, m member.ID, instance string, loop *netloo
 // Options are the options of a Target.
 type Options struct {
 	Tunnel Tunnel
+	Own    *endpoint.Own
 	Go     func(func()) // runs the reader of an HTTP/2 connection
 	Loops  int          // number of event loops with idle connections of their own
 }

@@ -108,7 +108,7 @@ func (f *findings) applications(ctx context.Context, cfg *config.Runtime) {
 func connect(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeFor)
 	defer cancel()
-	c, err := endpoint.Dial(ctx, addr)
+	c, err := endpoint.Dialer{}.Dial(ctx, addr)
 	if err != nil {
 		return err
 	}

@@ -122,11 +122,12 @@ func TestToken_takesItsConnectionsWithIt(t *testing.T) {
 func TestToken_waitingRequestsEndWithTheirRight(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		m := agenttest.NewCluster(t, 1).Members()[0]
+		time.Sleep(time.Minute) // until the table changes no more
 		cfg := m.Cluster.Config()
-		index := m.Get("/v1/agent/members").Header.Get("X-Rondel-Index")
+		index := m.Get("/v1/ring").Header.Get("X-Rondel-Index")
 		ends := func(what string, at time.Time, header ...string) {
 			t.Helper()
-			got := m.Do("GET", "/v1/agent/members?index="+index, nil, header...)
+			got := m.Do("GET", "/v1/ring?index="+index, nil, header...)
 			if late := time.Since(at); got.OK() || late < 0 || late > time.Second {
 				t.Errorf("%v after %s: %s", late, what, got)
 			}

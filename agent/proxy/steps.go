@@ -26,6 +26,7 @@ var steps = [...]step{
 	(*exchange).serveFile,   // GET and HEAD, without a session
 	(*exchange).needService, // 404
 	(*exchange).maxForwards, // OPTIONS and TRACE
+	(*exchange).stopLoop,    // 508
 	(*exchange).findSession, // what an instance is chosen by
 	(*exchange).limitBody,   // 413
 	(*exchange).sendToOwner, // mode = "redirect"
@@ -113,6 +114,17 @@ func (x *exchange) maxForwards() verdict {
 		return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusNoContent})
 	}
 	return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusMethodNotAllowed, Text: "Max-Forwards does not allow this request to be forwarded"})
+}
+
+// maxPasses is how often agents forward one request. The first repeat is no loop yet: an application
+// may call its own site with the headers that it has received.
+const maxPasses = 10
+
+func (x *exchange) stopLoop() verdict {
+	if header.Passes(x.Request) < maxPasses {
+		return proceed
+	}
+	return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusLoopDetected, Text: "the request loops: an instance leads back to the proxy"})
 }
 
 func (x *exchange) limitBody() verdict {

@@ -75,7 +75,7 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 	} else {
 		dst = append(dst, '1', '.', '0'+byte(q.Minor))
 	}
-	dst = append(dst, " rondel\r\n"...)
+	dst = append(dst, header.ViaName+"\r\n"...)
 	switch {
 	case x.UpgradePasses():
 		dst = append(dst, "Connection: Upgrade\r\n"...)

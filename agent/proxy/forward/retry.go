@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"net/http"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
@@ -46,7 +47,8 @@ func (x *Exchange) refreshAfter(i Instance) bool {
 // HasRetryStatus reports whether the route retries requests after a response of this
 // status.
 func (x *Exchange) HasRetryStatus() bool {
-	return x.Route.Retry.HasStatus(x.Response.Status)
+	// Each pass of a loop would multiply the retries.
+	return x.Route.Retry.HasStatus(x.Response.Status) && x.Response.Status != http.StatusLoopDetected
 }
 
 // recordResponse records the response, unless retryOnStatus has done so.

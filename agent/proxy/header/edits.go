@@ -100,8 +100,8 @@ func (e *Edits) apply(dst []byte, from int) []byte {
 	from += bytes.IndexByte(dst[from:], '\n') + 1
 	end := len(dst) // the result is built behind the lines, and then moved over them
 	for line := range bytes.Lines(dst[from:end]) {
-		switch name, _, _ := bytes.Cut(line, []byte(":")); {
-		case e.removes(name):
+		switch name, value, _ := bytes.Cut(line, []byte(":")); {
+		case e.removes(name) && passes(name, value) == 0: // without those, a loop would never end
 		case len(e.attributes) > 0 && http1.EqualFold(name, "set-cookie"):
 			dst = e.appendCookie(dst, line)
 		default:

@@ -129,6 +129,9 @@ func visit(ctx context.Context, at *agent) (s sighting, err error) {
 // costOfRestart returns what the loss of one more agent can cost, or "". It counts the voters and
 // holders that do respond, and that the network connects with the leader.
 func (a *audit) costOfRestart(ctx context.Context, seen map[string]sighting) string {
+	if len(a.w.c.agents) == 2 {
+		return "" // they hand their only vote on, and the last one saves its sessions
+	}
 	ctx, cancel := context.WithTimeout(ctx, visitorWaits)
 	defer cancel()
 	for _, leader := range seen {
@@ -150,7 +153,7 @@ func (a *audit) costOfRestart(ctx context.Context, seen map[string]sighting) str
 				voters = append(voters, s.Node)
 			}
 		}
-		if len(a.w.c.agents) > 2 && working(voters)-1 <= len(voters)/2 { // of two agents, the only voter hands its vote on
+		if working(voters)-1 <= len(voters)/2 {
 			continue
 		}
 		for _, s := range a.w.sessions {

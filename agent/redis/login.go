@@ -43,7 +43,7 @@ func (c *Conn) login(password []byte) bool {
 		c.logout()
 		c.releaseToken = gate.Hold(func() bool { return gate.IsValid(t) }, c.expel)
 		if c.nc != nil {
-			c.nc.SetWriteDeadline(time.Time{}) // fails on a closed connection
+			_ = c.nc.SetWriteDeadline(time.Time{}) // fails on a closed connection
 		}
 		return true
 	}

@@ -33,6 +33,12 @@ func appendJSON(dst, p []byte) []byte {
 			continue
 		}
 		r, size := utf8.DecodeRune(p[i:])
+		if r <= 0x9f { // a C1 control character, which terminals obey
+			dst = append(append(dst, p[from:i]...), '\\', 'u', '0', '0', hexDigits[r>>4], hexDigits[r&15])
+			i += size
+			from = i
+			continue
+		}
 		// For some readers, these two separators end a line.
 		if r != utf8.RuneError && r != '\u2028' && r != '\u2029' || r == utf8.RuneError && size > 1 {
 			i += size

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/rondel-project/rondel/internal/leaktest"
@@ -186,4 +187,20 @@ func FuzzAppendURL(f *testing.F) {
 			t.Errorf("%q is logged as %q", path, got)
 		}
 	})
+}
+
+func TestEntry_hasNoControlCharacters(t *testing.T) {
+	t.Parallel()
+	const text = "a\u009b31m\u0085\u0080\u009f\x7f\x1b\u00a0ě"
+	e := sample()
+	e.UserAgent, e.Referer, e.Target, e.Host, e.Instance = []byte(text), []byte(text), []byte("/?"+text+"="+text), []byte(text), text
+	for _, f := range []Format{JSON, Combined} {
+		if got := strings.TrimSuffix(line(e, f, QueryFull), "\n"); strings.ContainsFunc(got, unicode.IsControl) {
+			t.Errorf("%q", got)
+		}
+	}
+	var got struct{ Referer string }
+	if err := json.Unmarshal([]byte(line(e, JSON, QueryFull)), &got); err != nil || got.Referer != text {
+		t.Errorf("reads back as %q, %v", got.Referer, err)
+	}
 }

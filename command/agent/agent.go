@@ -111,7 +111,7 @@ func (c *Command) run(signals <-chan os.Signal) (err error) {
 	}
 	cfg := loaded.Runtime
 	log := hclog.NewInterceptLogger(&hclog.LoggerOptions{
-		Name: "rondel", Level: hclog.LevelFromString(cfg.Log.Level), JSONFormat: cfg.Log.JSON, Output: c.Err,
+		Name: "rondel", Level: hclog.LevelFromString(cfg.Log.Level), JSONFormat: cfg.Log.JSON, Output: term.Escaping{To: c.Err},
 	})
 	announce(log, loaded)
 

@@ -39,7 +39,7 @@ func (c *Read) run(ctx context.Context, client *api.Client, args []string) error
 		if err != nil {
 			return err
 		}
-		_, err = io.WriteString(w, text)
+		_, err = io.WriteString(term.Escaping{To: w}, text)
 		return err
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/command/term"
 )
 
 const hidden = "(hidden)"
@@ -74,7 +75,8 @@ func (f filter) document(value any) ([]byte, error) {
 	if err := decoder.Decode(&plain); err != nil {
 		return nil, err
 	}
-	return json.MarshalIndent(f.walk(plain), "", "  ")
+	text, err = json.MarshalIndent(f.walk(plain), "", "  ")
+	return term.EscapeControls(text), err
 }
 
 func (f filter) walk(value any) any {

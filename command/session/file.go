@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"github.com/rondel-project/rondel/api/textfile"
+	"github.com/rondel-project/rondel/command/term"
 )
 
 // A file of sessions has one JSON object in each line: first a header, then the sessions as the
@@ -43,11 +44,12 @@ func newWriter(to io.Writer) (*writer, error) {
 	return w, json.NewEncoder(w).Encode(header{format, formatVersion})
 }
 
-// add writes a session.
+// add writes a session. One with a line break or a control character becomes a string, from which the
+// import gets the same bytes.
 func (w *writer) add(session []byte) error {
 	w.sessions++
-	if bytes.ContainsRune(session, '\n') {
-		return json.NewEncoder(w).Encode(string(session))
+	if bytes.ContainsRune(session, '\n') || len(term.EscapeControls(session)) > len(session) {
+		return json.NewEncoder(term.Escaping{To: w}).Encode(string(session))
 	}
 	w.Write(session)
 	return w.WriteByte('\n') // returns the error of an earlier write, too

@@ -35,6 +35,15 @@ func readAll(from io.Reader) (sessions []string, err error) {
 	return sessions, err
 }
 
+func TestFile_escapesControlCharacters(t *testing.T) {
+	t.Parallel()
+	const session = "{\"ID\":\"a\u009b31m\x7f\"}"
+	text := file(t, session)
+	if got, err := readAll(strings.NewReader(text)); strings.ContainsAny(text, "\u009b\x7f") || !errors.Is(err, io.EOF) || strings.Join(got, " ") != session {
+		t.Errorf("%q reads back as %q, %v", text, got, err)
+	}
+}
+
 func TestFile_errorsNameTheLine(t *testing.T) {
 	t.Parallel()
 	whole := file(t, `{"ID":"a"}`, "{\"ID\":\n\"b\"}")

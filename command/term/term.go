@@ -62,7 +62,7 @@ func WriteJSON(w io.Writer, v any) error {
 	whole.Elem().Set(reflect.ValueOf(v))
 	fill(whole)
 	v = whole.Interface()
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(Escaping{w})
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(v)

@@ -2,6 +2,7 @@ package term
 
 import (
 	"bytes"
+	"encoding/json"
 	"strings"
 	"testing"
 	"unicode"
@@ -33,6 +34,17 @@ func TestWriteJSON_keepsTextAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := "{\n  \"A\": \"<&>\",\n  \"L\": [],\n  \"M\": {}\n}\n"; b.String() != want {
+		t.Errorf("got %q", b.String())
+	}
+}
+
+func TestWriteJSON_escapesControlCharacters(t *testing.T) {
+	t.Parallel()
+	var b bytes.Buffer
+	if err := WriteJSON(&b, map[string]any{"\u0085": json.RawMessage("\"\u009d\x7f\""), "a": "\u009b1m\u00a0ě"}); err != nil {
+		t.Fatal(err)
+	}
+	if want := "{\n  \"a\": \"\\u009b1m\u00a0ě\",\n  \"\\u0085\": \"\\u009d\\u007f\"\n}\n"; b.String() != want {
 		t.Errorf("got %q", b.String())
 	}
 }

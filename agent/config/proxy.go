@@ -66,6 +66,8 @@ func (p *Proxy) check(l *loader) {
 		l.fail("proxy.http3", true, "needs proxy.https, whose port number it uses")
 	case p.HTTP3 && p.ProxyProtocol == route.ProxyProtocolRequired:
 		l.fail("proxy.http3", true, `cannot be used with proxy_protocol = "required": HTTP/3 connections have no such header`)
+	case p.HTTP3 && p.ProxyProtocol == route.ProxyProtocolListed:
+		l.warn("proxy.http3", true, "has no PROXY header: if a load balancer forwards UDP under its own address, allow, rate_limit and trusted_proxies take that for the client's")
 	}
 	if p.CertFile != "" || p.KeyFile != "" {
 		l.checkPair("proxy", p.CertFile, p.KeyFile, https)

@@ -24,7 +24,7 @@ const (
 	// connection then.
 	lingerFor = time.Second
 	// budgetBurst and budgetRate limit what costs the client little and this side much: requests
-	// that it cancels, and frames and streams that say nothing. Their costs are those of http2.
+	// that it cancels or spoils, and frames and streams that say nothing. Their costs are those of http2.
 	budgetBurst = 10_000
 	budgetRate  = 2000 // a second
 	cancelCost  = 10
@@ -37,6 +37,7 @@ const (
 // http2.
 type ServerOptions struct {
 	Head    int           // of a request's header section; a larger one gets a 431
+	Header  time.Duration // for the client's settings or first request; 0: Idle
 	Idle    time.Duration // without a request
 	Admit   func() bool
 	Release func()
@@ -59,6 +60,7 @@ type Conn struct {
 
 	mu       sync.Mutex // guards the rest
 	streams  int
+	greeted  bool             // the client has sent its settings
 	served   bool             // there was a request
 	heads    int              // sum of the header sections of current requests
 	next     quic.StreamID    // of the next request
@@ -89,7 +91,7 @@ func (c *Conn) Serve(opt ServerOptions) error {
 	control.Write(append(appendFrame([]byte{streamControl}, frameSettings, len(b)), b...)) // an error shows again below
 	c.mu.Lock()
 	c.control = control
-	c.timer = time.AfterFunc(opt.Idle, c.expire)
+	c.timer = time.AfterFunc(c.restLocked(), c.expire)
 	if c.draining {
 		c.drainLocked()
 	}
@@ -124,6 +126,7 @@ func (c *Conn) accept(q *quic.Stream) {
 		q.CancelRead(codeRejected)
 		q.CancelWrite(codeRejected)
 		q.ReleaseStreamCredit()
+		c.spendCancel()
 		return
 	}
 	s := newStream(c, q)
@@ -157,10 +160,17 @@ func (c *Conn) countHead(s *stream, size int) bool {
 	return true
 }
 
+// spendCancel counts a request that was canceled or rejected, and closes the connection after too many.
+func (c *Conn) spendCancel() {
+	if !c.spare.AllowN(time.Now(), cancelCost) {
+		c.abort(codeExcessive, "too many canceled or rejected requests")
+	}
+}
+
 // end is called at the end of a stream. The client may have canceled it.
 func (c *Conn) end(s *stream, canceled bool) {
-	if canceled && !c.spare.AllowN(time.Now(), cancelCost) {
-		c.abort(codeExcessive, "too many canceled requests")
+	if canceled {
+		c.spendCancel()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -176,8 +186,11 @@ func (c *Conn) end(s *stream, canceled bool) {
 
 // restLocked returns for how long the connection may have no request.
 func (c *Conn) restLocked() time.Duration {
-	if c.draining {
+	switch {
+	case c.draining:
 		return lingerFor
+	case !c.greeted && !c.served && c.opt.Header > 0:
+		return min(c.opt.Header, c.opt.Idle)
 	}
 	return c.opt.Idle
 }
@@ -285,6 +298,9 @@ func (c *Conn) readControl(q *quic.ReceiveStream, kind uint64) error {
 			if err != nil {
 				return err //nolint:wrapcheck // the connection has ended
 			}
+			if !c.spare.AllowN(time.Now(), emptyCost) {
+				return connectionError(codeExcessive)
+			}
 			continue
 		}
 		err := f.next()
@@ -300,6 +316,9 @@ func (c *Conn) readControl(q *quic.ReceiveStream, kind uint64) error {
 		case f.left > controlFrame, !c.spare.AllowN(time.Now(), emptyCost):
 			return connectionError(codeExcessive)
 		}
+		c.mu.Lock()
+		c.greeted = true
+		c.mu.Unlock()
 		for f.inside {
 			if _, err := f.piece(space); err != nil {
 				return err

@@ -72,7 +72,9 @@ func serve(t testing.TB, set Settings, opt ServerOptions) (*peer, *Conn) {
 	if opt.Idle == 0 {
 		opt.Idle = time.Minute
 	}
-	opt.Admit, opt.Release = func() bool { return true }, func() {}
+	if opt.Release = func() {}; opt.Admit == nil {
+		opt.Admit = func() bool { return true }
+	}
 	if opt.Serve == nil {
 		opt.Serve = func(nc net.Conn) { all.Go(func() { apptest.Serve(nc) }) }
 	}
@@ -176,4 +178,14 @@ func ended(err error) string {
 		return fmt.Sprintf("close %#x", uint64(all.ErrorCode))
 	}
 	return err.Error()
+}
+
+// end waits for the end of the connection, and returns its code.
+func (p *peer) end() string {
+	select {
+	case <-p.q.Context().Done():
+		return ended(context.Cause(p.q.Context()))
+	case <-p.ctx.Done():
+		return "no end"
+	}
 }

@@ -94,6 +94,13 @@ func TestServer_brokenConnections(t *testing.T) {
 			}
 		}
 	}
+	flood := func(use func(*quic.Stream)) func(*peer) {
+		return func(p *peer) {
+			for s, err := p.q.OpenStreamSync(p.ctx); err == nil; s, err = p.q.OpenStreamSync(p.ctx) {
+				use(s)
+			}
+		}
+	}
 	settings := frame(frameSettings, nil)
 	for name, c := range map[string]struct {
 		do   func(*peer)
@@ -122,6 +129,19 @@ func TestServer_brokenConnections(t *testing.T) {
 				s.CancelWrite(codeCancelled)
 			}
 		}, "0x107"},
+		"endless unknown frame": {func(p *peer) { p.open(false, section(get("/")...), appendFrame(nil, 0x21, 1<<30)) }, "0x107"},
+		"endless QPACK stream": {func(p *peer) {
+			s, err := p.q.OpenUniStreamSync(p.ctx)
+			for b := []byte{streamEncoder}; err == nil; b = bytes.Repeat([]byte{0x20}, 1<<16) {
+				_, err = s.Write(b)
+			}
+		}, "0x107"},
+		"rapid reset of one side": {flood(func(s *quic.Stream) { s.CancelWrite(codeCancelled) }), "0x107"},
+		"rapid malformed requests": {flood(func(s *quic.Stream) {
+			_, _ = s.Write(section(get("/", "connection", "close")...))
+			_ = s.Close()
+		}), "0x107"},
+		"rapid large headers": {flood(func(s *quic.Stream) { _, _ = s.Write(appendFrame(nil, frameHeaders, 1<<20)) }), "0x107"},
 		"two control streams": {func(p *peer) { control(settings)(p); control(settings)(p) }, "0x103"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -204,6 +224,26 @@ func TestServer_canceledRequestsCount(t *testing.T) {
 	}
 	for _, nc := range append(list[1:], <-held) {
 		nc.Close()
+	}
+}
+
+func TestServer_rejectedRequestsCount(t *testing.T) {
+	t.Parallel()
+	p, _ := serve(t, Settings{}, ServerOptions{Admit: func() bool { return false }})
+	p.open(false, section(get("/hang")...))
+	for s, err := p.q.OpenStreamSync(p.ctx); err == nil; s, err = p.q.OpenStreamSync(p.ctx) {
+		_, _ = s.Write(section(get("/")...))
+	}
+	if got := p.end(); got != "close 0x107" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestServer_leavesAClientThatSaysNothing(t *testing.T) {
+	t.Parallel()
+	p, _ := serve(t, Settings{}, ServerOptions{Header: 50 * time.Millisecond, Idle: time.Hour})
+	if got := p.end(); got != "close 0x100" {
+		t.Errorf("got %q", got)
 	}
 }
 

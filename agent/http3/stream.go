@@ -64,6 +64,7 @@ type stream struct {
 	size     int        // of the header section, counted by c
 	sent     bool       // the whole response was sent
 	closed   bool
+	spoiled  bool                 // the client has reset its side, or sent what is not acceptable
 	reset    quic.StreamErrorCode // if Close has to reset the stream; 0: Close chooses the code
 	readBy   time.Time            // the deadline for reads
 	hurried  bool                 // the present read has an earlier one
@@ -110,7 +111,8 @@ func (s *stream) receive(space []byte) error {
 		}
 	}
 	if s.frames.fresh { // endsSoon may have read its beginning
-		if (s.frames.left == 0 || s.frames.kind > frameHeaders) && !s.c.spare.AllowN(time.Now(), emptyCost) {
+		cost := emptyCost * (1 + int(min(s.frames.left/controlFrame, budgetBurst))) // HTTP/2 has no larger frames
+		if (s.frames.left == 0 || s.frames.kind > frameHeaders) && !s.c.spare.AllowN(time.Now(), cost) {
 			return connectionError(codeExcessive)
 		}
 		switch s.frames.kind {
@@ -267,6 +269,9 @@ func (s *stream) await() error {
 func (s *stream) fail(err error) error {
 	var all connectionError
 	var peer *quic.StreamError
+	s.mu.Lock()
+	s.spoiled = true
+	s.mu.Unlock()
 	switch {
 	case errors.As(err, &all):
 		s.c.abort(quic.ApplicationErrorCode(all), all.Error())
@@ -417,10 +422,10 @@ func (s *stream) Close() error {
 		return net.ErrClosed
 	}
 	s.closed = true
-	sent, code := s.sent, s.reset
+	sent, code, spoiled := s.sent, s.reset, s.spoiled
 	s.mu.Unlock()
 	var peer *quic.StreamError
-	canceled := !sent && errors.As(context.Cause(s.q.Context()), &peer)
+	canceled := spoiled || !sent && errors.As(context.Cause(s.q.Context()), &peer)
 	switch {
 	case sent: // the rest of the request is not needed
 		code = codeNone

@@ -17,7 +17,7 @@ func (c *conn) serveHTTP3(q *http3.Conn) {
 	c.useStreams(q, 3)
 	peers := []*listener.Peer{c.Peer} // one for each address that the client has had
 	err := q.Serve(http3.ServerOptions{
-		Head: int(cfg.Limits.RequestHead), Idle: cfg.Timeouts.Idle,
+		Head: int(cfg.Limits.RequestHead), Header: cfg.Timeouts.Header, Idle: cfg.Timeouts.Idle,
 		Admit: c.admitStream, Release: c.Peer.RemoveStream,
 		Serve: func(stream net.Conn) {
 			peer := peers[len(peers)-1]

@@ -14,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
-	"github.com/hashicorp/hcl/v2/hclparse"
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
@@ -24,35 +23,45 @@ import (
 // decoder reads one file into the options of a loader.
 type decoder struct {
 	*loader
-	name string
-	text []byte
+	name  string
+	text  []byte
+	meter meter
+
+	blocks int // that were read
+	before int // problems of other sources
 }
+
+const (
+	maxBlocks   = 100_000 // and sections of a file
+	maxLabelled = 20_000  // routes, and services, of all files: some rules compare each with all others
+)
 
 // decode reads one file. The format follows the suffix; a file of another name
 // is JSON if its first character is a brace, else HCL.
 func (l *loader) decode(name string, text []byte) {
 	l.source = Origins{}
 	text = quotedKeygen.ReplaceAll(text, []byte("$1"))
-	d := &decoder{loader: l, name: name, text: text}
-	parser := hclparse.NewParser()
-	parse := parser.ParseHCL
+	d := &decoder{loader: l, name: name, text: text, before: len(l.problems) + len(l.unread)}
+	var parsed *hcl.File
+	var diags hcl.Diagnostics
+	var p *Problem
 	if isJSON(name, text) {
-		parse = parser.ParseJSON
+		parsed, d.text, diags, p = parseJSON(name, text)
+	} else {
+		parsed, diags, p = parseHCL(name, text)
 	}
-	parsed, diags := parse(text, name)
 	// HCL's parser skips such bytes in comments; that for JSON would replace them silently.
-	if line := textfile.FirstInvalid(text); line > 0 && (diags.HasErrors() || isJSON(name, text)) {
-		l.problems = append(l.problems, Problem{Origin: Origin{name, line}, Rule: "is not UTF-8, but perhaps Windows-1252 or Latin-1: save the file as UTF-8"})
-		return
+	if !utf8.Valid(text) && (diags.HasErrors() || isJSON(name, text)) {
+		p = problemAt(textfile.FirstInvalid(text), "is not UTF-8, but perhaps Windows-1252 or Latin-1: save the file as UTF-8")
 	}
-	if p := jsonProblem(text); diags.HasErrors() && isJSON(name, text) && p != nil {
-		p.Origin.Source = name
+	if p != nil {
+		p.Source = name
 		l.problems = append(l.problems, *p)
 		return
 	}
 	for _, diag := range diags {
-		if at := diag.Subject; at != nil && pasted(at.SliceBytes(text)) != "" { // the other errors follow from it
-			l.problems = append(l.problems, Problem{Origin: d.origin(*at), Rule: pasted(at.SliceBytes(text))})
+		if at := diag.Subject; at != nil && pasted(at.SliceBytes(d.text)) != "" { // the other errors follow from it
+			l.problems = append(l.problems, Problem{Origin: d.origin(*at), Rule: pasted(at.SliceBytes(d.text))})
 			return
 		}
 	}
@@ -165,6 +174,12 @@ func (d *decoder) body(body hcl.Body, v reflect.Value, fields []option.Field, pr
 		d.value(attr, here[name], here[name].In(v), option.Join(path, name))
 	}
 	for _, block := range content.Blocks {
+		if d.blocks++; d.blocks == maxBlocks+1 {
+			d.problems = append(d.problems, Problem{Origin: d.origin(block.DefRange), Rule: fmt.Sprintf("has more than %d blocks", maxBlocks)})
+		}
+		if d.hasGivenUp() {
+			return
+		}
 		at := option.Join(path, block.Type)
 		f, isBlock := here[block.Type]
 		switch {
@@ -173,10 +188,7 @@ func (d *decoder) body(body hcl.Body, v reflect.Value, fields []option.Field, pr
 				d.body(block.Body, v, fields, prefix+block.Type+".", at)
 			}
 		case f.Kind == option.Labelled:
-			if at = option.Join(at, block.Labels[0]); d.isFirst(at, block) {
-				into := d.blockIn(f.In(v), block.Labels[0])
-				d.body(block.Body, into, option.Fields(into.Type()), "", at)
-			}
+			d.labelled(block, f.In(v), option.Join(at, block.Labels[0]))
 		default:
 			list := f.In(v)
 			if _, more := d.source[nth(at, 0)]; !more {
@@ -188,6 +200,32 @@ func (d *decoder) body(body hcl.Body, v reflect.Value, fields []option.Field, pr
 			d.body(block.Body, into, option.Fields(into.Type()), "", at)
 		}
 	}
+}
+
+// labelled reads a block into the one of its name in a list, or into a new one.
+func (d *decoder) labelled(block *hcl.Block, list reflect.Value, path string) {
+	_, known := d.origins[path]
+	if !d.isFirst(path, block) {
+		return
+	}
+	var into reflect.Value
+	switch {
+	case known:
+		into = d.blockIn(list, block.Labels[0])
+	case list.Len() >= maxLabelled:
+		d.problems = append(d.problems, Problem{Origin: d.origin(block.DefRange), Rule: fmt.Sprintf("has more than %d %s blocks", maxLabelled, block.Type)})
+		d.blocks = maxBlocks + 1
+		return
+	default:
+		into = d.appendBlock(list)
+		option.Label(into).SetString(block.Labels[0])
+	}
+	d.body(block.Body, into, option.Fields(into.Type()), "", path)
+}
+
+// hasGivenUp reports whether the rest of the file is skipped. A problem says why.
+func (d *decoder) hasGivenUp() bool {
+	return d.blocks > maxBlocks || d.meter.spent > maxComputed || len(d.problems)+len(d.unread)-d.before >= maxProblems
 }
 
 // isFirst records where a block is, and reports one that is given twice in a file.
@@ -202,18 +240,33 @@ func (d *decoder) isFirst(path string, block *hcl.Block) bool {
 }
 
 func (d *decoder) value(attr *hcl.Attribute, f option.Field, field reflect.Value, path string) {
-	value, diags := attr.Expr.Value(nil)
+	if d.hasGivenUp() {
+		return
+	}
+	value, diags, err := d.meter.evaluate(attr.Expr)
+	if errors.Is(err, errNumber) && field.Kind() == reflect.Int {
+		err = errors.New("must be a whole number")
+	}
+	if err != nil {
+		d.problems = append(d.problems, Problem{Origin: d.origin(attr.NameRange), Option: path, Value: Hide(path, d.shown(attr)), Rule: err.Error()})
+		return
+	}
 	if diags.HasErrors() {
 		d.report(path, diags)
 		return
 	}
-	at, shown := d.origin(attr.NameRange), oneLine(string(attr.Expr.Range().SliceBytes(d.text)))
+	at, shown := d.origin(attr.NameRange), d.shown(attr)
 	texts, rule := textsFor(f, field.Kind(), value)
 	if rule != "" {
 		d.unread[path] = Problem{Origin: at, Option: path, Value: Hide(path, shown), Rule: rule}
 		return
 	}
 	d.assign(field, path, shown, at, texts...)
+}
+
+// shown returns the value of an option as it is written.
+func (d *decoder) shown(attr *hcl.Attribute) string {
+	return oneLine(string(attr.Expr.Range().SliceBytes(d.text)))
 }
 
 // texts returns a value as text, as for a flag.
@@ -264,7 +317,7 @@ var unquoted = []string{"Invalid expression", "Variables not allowed", "Invalid 
 // report turns the parser's diagnostics into problems. Where the parser points
 // at a name that is not expected, that name is the option.
 func (d *decoder) report(path string, diags hcl.Diagnostics) {
-	for _, diag := range diags {
+	for _, diag := range diags[:min(len(diags), maxProblems)] {
 		p := Problem{Origin: Origin{Source: d.name}, Option: path, Rule: oneLine(diag.Summary + ": " + diag.Detail)}
 		if slices.ContainsFunc(unquoted, func(s string) bool { return strings.HasPrefix(p.Rule, s) }) {
 			p.Rule += ` Text needs quotes, as in node_name = "web1".`

@@ -10,6 +10,9 @@
 // written, the option, the value and the rule, and the same verdict for all sources
 // of a value. `rondel validate` and the start of an agent both call Load.
 //
+// It limits the size, nesting and numbers of a text before HCL's parser and evaluator get it, so
+// that no file or entry ends or stalls a running agent.
+//
 // It opens no connections. The caller passes the addresses of the machine and the
 // environment. It reads only the files that the configuration names.
 package config

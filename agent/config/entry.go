@@ -65,6 +65,9 @@ func CheckEntry(e Entry) (Entry, error) {
 	case named && !option.IsName(e.Name):
 		return e, Problems{{Option: e.Kind, Value: option.Text(e.Name), Rule: option.NameRule}}
 	}
+	if p := measureJSON(e.Options); p != nil { // document cannot say why it fails
+		return e, Problems{{Option: e.Kind, Value: option.Text(e.Name), Rule: p.Rule}}
+	}
 	list, err := ParseEntries("", document([]Entry{e}))
 	if err != nil {
 		return e, err
@@ -85,11 +88,7 @@ func ParseEntries(name string, text []byte) (out []Entry, err error) {
 		s.Name, s.Port, s.Socket = s.ID, 1, ""
 		s.registration(l)
 	}
-	routes := slices.Clone(l.file.Routes)
-	for i := range routes {
-		l.normalizeRoute(&routes[i])
-	}
-	route.CheckRoutes(routes, l.fail)
+	l.checkRoutes(slices.Clone(l.file.Routes))
 	if problems := l.allProblems(); len(problems) > 0 {
 		return nil, problems
 	}

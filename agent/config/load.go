@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -155,12 +156,29 @@ func (l *loader) combine() {
 		l.block("route", r.Services[0].Name)
 	}
 	slices.SortFunc(r.Services, func(a, b api.ServiceRegistration) int { return strings.Compare(a.ID, b.ID) })
-	for i := range r.Routes {
-		l.normalizeRoute(&r.Routes[i])
+	if !l.checkRoutes(r.Routes) {
+		return
 	}
-	route.CheckRoutes(r.Routes, l.fail)
 	slices.SortFunc(r.Routes, func(a, b route.Route) int { return strings.Compare(a.Name, b.Name) })
 	l.checkTogether(*r)
+}
+
+// maxMatches limits the pairs of a host and a path in all routes. The proxy has an entry for each.
+const maxMatches = 250_000
+
+// checkRoutes completes and checks routes. It returns false if they are too large for further checks.
+func (l *loader) checkRoutes(routes []route.Route) bool {
+	matches := 0
+	for i := range routes {
+		r := &routes[i]
+		if matches += len(r.Hosts()) * len(r.Paths()); matches > maxMatches {
+			l.fail("route."+r.Name, nil, fmt.Sprintf("makes more than %d pairs of a host and a path in all routes", maxMatches))
+			return false
+		}
+		l.normalizeRoute(r)
+	}
+	route.CheckRoutes(routes, l.fail)
+	return true
 }
 
 // checkTogether applies the rules between the agent's parts.

@@ -27,7 +27,7 @@ func expand(path string) (files, skipped []string, err error) {
 	}
 	for _, entry := range entries {
 		full := filepath.Join(path, entry.Name())
-		if !isConfiguration(entry.Name()) || isDir(full) {
+		if !isConfiguration(entry.Name()) || isSpecial(full) {
 			skipped = append(skipped, full)
 			continue
 		}
@@ -44,6 +44,12 @@ func isConfiguration(name string) bool {
 func isDir(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.IsDir()
+}
+
+// isSpecial reports whether a path is a directory, or a pipe or device that reading might wait for.
+func isSpecial(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.Mode().IsRegular()
 }
 
 // pathOption matches the options that name files and directories.

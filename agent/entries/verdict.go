@@ -43,6 +43,7 @@ func (e *Entries) preview(ctx context.Context, list []config.Entry) (v verdict) 
 			v.Problems = append(v.Problems, p.Error())
 		}
 	}
+	v.addExposed(now, next)
 	v.Changes = changes(now, next)
 	if len(v.Problems) > 0 {
 		return v
@@ -57,6 +58,21 @@ func (e *Entries) preview(ctx context.Context, list []config.Entry) (v verdict) 
 	}
 	v.Checks = e.Services.TryChecks(ctx, next)
 	return v
+}
+
+// addExposed adds the routes that would name something private, unless they do already.
+func (v *verdict) addExposed(now, next *config.Runtime) {
+	known := slices.Concat(now.Exposed())
+	add := func(list *[]string, found config.Problems) {
+		for _, p := range found {
+			if !slices.Contains(known, p) {
+				*list = append(*list, p.Error())
+			}
+		}
+	}
+	problems, warnings := next.Exposed()
+	add(&v.Problems, problems)
+	add(&v.Warnings, warnings)
 }
 
 // heartBeats returns the time within which instances have to send a heart-beat, or 0.

@@ -17,7 +17,7 @@ const instanceSessions = 256
 func proxyConfig(cfg config.Runtime, fallback string) route.Config {
 	p := route.Default()
 	p.Options, p.Routes, p.HTTPSPort, p.SessionTTL = cfg.Proxy.Options, cfg.Routes, cfg.Proxy.HTTPS.Port(), cfg.Session.TTL
-	p.HTTPPort = cfg.Proxy.HTTP.Port()
+	p.HTTPPort, p.Private = cfg.Proxy.HTTP.Port(), cfg.PrivateFiles()
 	p.InstanceTLS = upstream.TLS{
 		Roots: cfg.Proxy.InstanceCA.Pool(), Name: cfg.Proxy.InstanceServerName, SkipVerify: cfg.Proxy.InstanceSkipVerify,
 		Sessions: tls.NewLRUClientSessionCache(instanceSessions),

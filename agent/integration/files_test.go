@@ -117,3 +117,21 @@ func TestEntries_newRouteOptionsWaitForTheLastUpgrade(t *testing.T) {
 		}
 	})
 }
+
+func TestEntries_cannotPublishTheDataDirectory(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		m := agenttest.NewCluster(t, 1, agenttest.OnDisk(dir)).Member("m1")
+		write := func(root string) (api.ConfigResult, error) {
+			return m.Entries.Write(t.Context(), []api.ConfigWrite{{Kind: "route", Name: "a", Options: fmt.Appendf(nil, `{"files": {"root": %q}}`, root)}}, false)
+		}
+		data := m.Entries.Config.Get().Node.DataDir
+		if _, err := write(data + "/raft"); !strings.Contains(fmt.Sprint(err), "route.a.files.root: leads to data_dir") {
+			t.Errorf("a root in data_dir: %v", err)
+		}
+		if out, err := write(data + "/.."); err != nil || !strings.Contains(fmt.Sprint(out.Warnings), "never served") {
+			t.Errorf("a root above data_dir: %v, warnings %q", err, out.Warnings)
+		}
+	})
+}

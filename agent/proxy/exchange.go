@@ -52,16 +52,21 @@ func (x *exchange) Begin() *route.Config {
 	return &x.snap.cfg
 }
 
-// match finds the request's route.
-func (x *exchange) match() bool {
-	m := x.snap.Find(x.Request.Host, x.Request.Path)
-	rt := m.Route
-	if rt == nil {
-		return false
+// findRoute finds the request's route.
+func (x *exchange) findRoute() verdict {
+	if !x.mayWait && x.snap.IsCostly(x.Request.Path) {
+		return wouldBlock
 	}
-	x.enter(x.snap, rt)
+	m := x.snap.Find(x.Request.Host, x.Request.Path)
+	switch {
+	case m.TooManyDots:
+		return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusBadRequest, Text: `the path has more than ` + strconv.Itoa(route.MaxDotSegments) + ` segments that are "." or ".."`})
+	case m.Route == nil:
+		return x.finish(accesslog.EndNoRoute, header.Answer{Status: http.StatusNotFound, Text: "no route for this host and path"})
+	}
+	x.enter(x.snap, m.Route)
 	x.Path, x.prefix, x.guards = m.Path, m.Prefix, m.Guards
-	return true
+	return proceed
 }
 
 func (x *exchange) enter(snap *snapshot, rt *routeEntry) {

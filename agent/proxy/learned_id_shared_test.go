@@ -292,7 +292,7 @@ func TestLearn_eventLoopNeverWaits(t *testing.T) {
 		}
 		x := &exchange{Exchange: &forward.Exchange{Request: q, Began: time.Now(), Memory: new(any)}, p: p}
 		x.Begin()
-		x.match()
+		x.findRoute()
 		if got := x.findSession() == proceed; got != want {
 			t.Errorf("%q: %v", cookie, got)
 		}

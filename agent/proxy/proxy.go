@@ -211,6 +211,7 @@ func (p *Proxy) config() *route.Config { return &p.snap.Load().cfg }
 func (p *Proxy) rebuildLocked() {
 	instances, stopped, dead := p.updateBackendsLocked()
 	p.updateRoutesLocked()
+	p.disk.SetPrivate(p.cfg.Private)
 	p.snap.Store(p.buildLocked(instances))
 	p.updateServicesLocked(instances)
 	for _, b := range stopped { // applications that stop may wait for idle connections to end

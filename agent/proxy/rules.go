@@ -3,7 +3,6 @@ package proxy
 import (
 	"net/http"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
@@ -12,72 +11,63 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// rulers yields the routes whose rules the request has to pass: its guards and its own.
-func (x *exchange) rulers(yield func(*routeEntry) bool) {
+// applyAll applies a rule of the request's guards and of its route, until one does not pass the request on.
+func (x *exchange) applyAll(rule func(*exchange, *routeEntry) verdict) verdict {
 	for _, rt := range x.guards {
-		if !yield(rt) {
-			return
+		if v := rule(x, rt); v != proceed {
+			return v
 		}
 	}
-	yield(x.rt)
+	return rule(x, x.rt)
 }
 
-func (x *exchange) allow() verdict {
-	for rt := range x.rulers {
-		if !rt.allows(&x.Origin) {
-			return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusForbidden, Text: "this address may not use this path"})
-		}
+func (x *exchange) allow() verdict { return x.applyAll((*exchange).allowBy) }
+
+func (x *exchange) allowBy(rt *routeEntry) verdict {
+	if rt.allows(x.Origin.Client) {
+		return proceed
 	}
-	return proceed
+	return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusForbidden, Text: "this address may not use this path"})
 }
 
-func (rt *routeEntry) allows(o *header.Origin) bool {
+func (rt *routeEntry) allows(client []byte) bool {
 	if len(rt.Allow) == 0 {
 		return true
 	}
-	client, err := netip.ParseAddr(string(o.Client))
-	return err == nil && listener.Within(client, rt.Allow)
+	addr, err := netip.ParseAddr(string(client))
+	return err == nil && listener.Within(addr, rt.Allow)
 }
 
 func (x *exchange) rateLimit() verdict {
 	if !x.mayWait && len(x.guards) > 0 { // one limit could count the request before another rejects it
 		return wouldBlock
 	}
-	for rt := range x.rulers {
-		wait := rt.take(&x.Origin)
-		if wait == 0 {
-			continue
-		}
-		if rt.state.limited.Allow() {
-			x.p.log.Warn("requests are rejected: a client has reached the route's rate_limit", "route", rt.Name, "client", string(x.Origin.Client))
-		}
-		return x.finish(accesslog.EndRateLimit, header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait})
-	}
-	return proceed
+	return x.applyAll((*exchange).rateLimitBy)
 }
 
-// take counts a request for the rate limit and returns 0, or returns how long the client has to wait.
-func (rt *routeEntry) take(o *header.Origin) time.Duration {
+func (x *exchange) rateLimitBy(rt *routeEntry) verdict {
 	if rt.limiter == nil {
-		return 0
+		return proceed
 	}
-	return rt.limiter.Take(o.Network(), time.Now())
+	wait := rt.limiter.Take(x.Origin.Network(), time.Now())
+	if wait == 0 {
+		return proceed
+	}
+	if rt.state.limited.Allow() {
+		x.p.log.Warn("requests are rejected: a client has reached the route's rate_limit", "route", rt.Name, "client", string(x.Origin.Client))
+	}
+	return x.finish(accesslog.EndRateLimit, header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait})
 }
 
-func (x *exchange) respond() verdict {
-	for rt := range x.rulers {
-		r := &rt.Respond
-		if r.Status == 0 {
-			continue
-		}
-		target := string(x.Request.Target) // it has no spaces or control characters
-		if target == "*" {
-			target = "/"
-		}
-		location := strings.ReplaceAll(r.Location, route.TargetPlaceholder, target)
-		return x.finish(accesslog.EndDone, header.Answer{Status: r.Status, Text: http.StatusText(r.Status), Location: []byte(location), OfSite: true})
+func (x *exchange) respond() verdict { return x.applyAll((*exchange).respondBy) }
+
+func (x *exchange) respondBy(rt *routeEntry) verdict {
+	r := &rt.Respond
+	if r.Status == 0 {
+		return proceed
 	}
-	return proceed
+	location := r.LocationFor(string(x.Request.Target))
+	return x.finish(accesslog.EndDone, header.Answer{Status: r.Status, Text: http.StatusText(r.Status), Location: location, OfSite: true})
 }
 
 func (x *exchange) stripPrefix() verdict {

@@ -27,6 +27,8 @@ type snapshot struct {
 	names   map[member.ID]string
 	headers header.Rules // for requests without a route
 
+	scripted []*routeEntry // routes with scripts that are not PHP files by their names
+
 	// secrets are the query parameters that the access log masks: those of all routes, since
 	// a referer may belong to another route than its request.
 	secrets []string
@@ -63,6 +65,7 @@ type routeEntry struct {
 	hasService bool               // otherwise what is no file gets 404
 	fileFields []byte             // header lines for the files of its root
 	site       []*routeEntry      // see siteOf
+	mounts     []string           // see route.Route.Mounts
 }
 
 // prepareSteps derives what the steps of a request need from the route's options.
@@ -116,7 +119,10 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 	}
 	for _, rt := range s.routes {
 		if rt.Files.Root != "" {
-			rt.site = siteOf(rt, s.routes)
+			rt.site, rt.mounts = siteOf(rt, s.routes), rt.Mounts()
+			if rt.FastCGI.HasOtherScripts() {
+				s.scripted = append(s.scripted, rt)
+			}
 		}
 	}
 	s.headers = header.NewRules(&s.cfg.Headers, &route.Headers{})

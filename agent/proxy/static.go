@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -25,11 +26,11 @@ func (x *exchange) fileName() string {
 	if x.rt.Files.Root == "" || !files.IsRead(x.Request) || x.UpgradePasses() {
 		return ""
 	}
-	clean := string(route.CleanPath(x.Path))
-	if x.rt.hasService && x.rt.FastCGI.NamesScript(clean) {
+	name := files.Name(string(route.CleanPath(x.Path)))
+	if x.rt.FastCGI.NamesScript(name) {
 		return ""
 	}
-	return files.Name(clean)
+	return name
 }
 
 // isNoFile reports whether it is certain, without waiting, that no file answers the request.
@@ -38,7 +39,9 @@ func (x *exchange) isNoFile(name string) bool {
 }
 
 // isPage reports whether the request is more likely for the application than for a file.
-func (x *exchange) isPage() bool { return x.rt.hasService && path.Ext(string(x.Path)) == "" }
+func (x *exchange) isPage() bool {
+	return x.rt.hasService && path.Ext(string(route.CleanPath(x.Path))) == ""
+}
 
 // serveFile answers with a file of the route's root, if there is one.
 func (x *exchange) serveFile() verdict {
@@ -50,10 +53,32 @@ func (x *exchange) serveFile() verdict {
 		return wouldBlock
 	}
 	x.UsedDisk = true
-	codings := files.Codings(x.Request)
-	f, err := x.p.disk.Open(x.rt.Files.Root, name, codings)
-	if errors.Is(err, files.ErrMissing) {
-		f, err = x.p.openRemote(files.Query{Route: x.rt.Name, Name: []byte(name), Codings: codings}, x.fileHolders()...)
+	var rejecter *routeEntry
+	var limits []*routeEntry // of the file's other paths
+	f, err := x.openFile(name, func(p files.Place) bool {
+		rejecter = nil
+		return x.snap.mayServe(x.rt, x.Request.Host, p, func(o *routeEntry) bool {
+			switch {
+			case o == x.rt, slices.Contains(x.guards, o), slices.Contains(limits, o):
+			case o.rejects(x.Origin.Client):
+				rejecter = o
+			default:
+				limits = append(limits, o)
+			}
+			return rejecter == nil
+		})
+	})
+	if errors.Is(err, files.ErrDenied) && rejecter != nil { // the application might serve the file too
+		if v := x.allowBy(rejecter); v != proceed {
+			return v
+		}
+		return x.respondBy(rejecter)
+	}
+	for i := 0; err == nil && i < len(limits); i++ {
+		if v := x.rateLimitBy(limits[i]); v != proceed {
+			f.Release()
+			return v
+		}
 	}
 	if err == nil && x.Prefix != "" && string(route.CleanPath(x.Request.Path)) == x.prefix {
 		f.Release() // it is the index of the root itself, asked for without a slash
@@ -66,6 +91,22 @@ func (x *exchange) serveFile() verdict {
 		return answered(x.Answer(addSlash(x.Request.Path, x.Request.Query)))
 	}
 	return x.onFileError(x.rt.Files.Root, err)
+}
+
+// openFile opens a file of the route's root, on this machine or on another one.
+func (x *exchange) openFile(name string, rules files.Rules) (*files.File, error) {
+	codings := files.Codings(x.Request)
+	f, err := x.p.disk.Open(x.rt.Files.Root, name, codings, rules)
+	if !errors.Is(err, files.ErrMissing) {
+		return f, err
+	}
+	for _, m := range x.fileHolders() {
+		q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: slices.Clone(codings), Host: string(x.Request.Host), Client: string(x.Origin.Client)}
+		if f, err := files.OpenRemote(q, x.p.asker(m), rules); err == nil || errors.Is(err, files.ErrDenied) {
+			return f, err
+		}
+	}
+	return nil, files.ErrMissing
 }
 
 // addSlash redirects to a directory, so that the relative links in its index work. The path is
@@ -81,13 +122,13 @@ func addSlash(path, query []byte) header.Answer {
 // onFileError logs why a file cannot be served. If the machine is at fault it answers the request,
 // because caches would keep a 404.
 func (x *exchange) onFileError(root string, err error) verdict {
-	if errors.Is(err, files.ErrMissing) || errors.Is(err, files.ErrDirectory) {
+	if errors.Is(err, files.ErrMissing) || errors.Is(err, files.ErrDirectory) || errors.Is(err, files.ErrDenied) {
 		return proceed
 	}
 	if x.rt.state.unreadable.Allow() {
 		x.p.log.Warn("a file is not served", "route", x.rt.Name, "root", root, "error", err)
 	}
-	if errors.Is(err, files.ErrLink) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ELOOP) {
+	if errors.Is(err, files.ErrLink) || errors.Is(err, files.ErrPrivate) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ELOOP) {
 		return proceed
 	}
 	x.End = accesslog.EndFile
@@ -114,7 +155,7 @@ func (x *exchange) AnswerAccel(a forward.Accel) (keep bool) {
 		return x.answer(http.StatusNotFound, noFile)
 	}
 	root := x.rt.Files.AccelRedirect[prefix]
-	f, err := x.p.openAt(x.Target.Member, root, files.Query{Route: x.rt.Name, Accel: prefix, Name: []byte(name)})
+	f, err := x.p.openAt(x.Target.Member, root, files.Query{Route: x.rt.Name, Accel: prefix, Name: []byte(name)}, x.snap.isNoScript)
 	if err == nil {
 		return x.sendFile(f, files.Extra{Type: a.Type, Fields: a.Fields})
 	}
@@ -146,7 +187,7 @@ func (x *exchange) AddErrorPage(a *header.Answer) {
 		return
 	}
 	path := strings.ReplaceAll(x.rt.ErrorPage, route.StatusPlaceholder, strconv.Itoa(a.Status))
-	page, err := files.ReadPage(path)
+	page, err := x.p.disk.ReadPage(path, x.snap.isNoScript)
 	if err == nil {
 		a.Page, a.PageType = page, files.Type(path)
 	} else if x.rt.state.unreadable.Allow() {

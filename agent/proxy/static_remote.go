@@ -21,18 +21,26 @@ type Peers interface {
 	ReadFile(member.ID, files.Query) (files.Part, error)
 }
 
-// ReadFile answers another agent's query. That agent has applied the route's rules.
+// ReadFile answers another agent's query. What this agent's own rules hide counts as missing.
 func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
-	for _, rt := range p.snap.Load().routes {
-		root := rt.Files.Root
-		if q.Accel != "" {
-			root = rt.Files.AccelRedirect[q.Accel]
-		}
-		if rt.Name == q.Route && root != "" {
-			return p.disk.ReadPart(root, q)
-		}
+	snap := p.snap.Load()
+	i := slices.IndexFunc(snap.routes, func(rt *routeEntry) bool { return rt.Name == q.Route })
+	if i < 0 {
+		return files.Part{}, errors.ErrUnsupported
 	}
-	return files.Part{}, errors.ErrUnsupported
+	rt := snap.routes[i]
+	root, rules := rt.Files.AccelRedirect[q.Accel], files.Rules(snap.isNoScript) // the application has checked the client
+	if q.Accel == "" {
+		root, rules = rt.Files.Root, snap.rulesFor(rt, q)
+	}
+	if root == "" {
+		return files.Part{}, errors.ErrUnsupported
+	}
+	part, err := p.disk.ReadPart(root, q, rules)
+	if errors.Is(err, files.ErrDenied) || errors.Is(err, files.ErrPrivate) {
+		err = files.ErrMissing
+	}
+	return part, err
 }
 
 // fileHolders returns the members to ask for a file that is missing here. During a rolling
@@ -75,30 +83,20 @@ func siteOf(rt *routeEntry, all []*routeEntry) (site []*routeEntry) {
 	return site
 }
 
-// openRemote opens a file at the first of the members that has it.
-func (p *Proxy) openRemote(q files.Query, members ...member.ID) (*files.File, error) {
-	for _, m := range members {
-		if f, err := files.OpenRemote(q, p.asker(m)); err == nil {
-			return f, nil
-		}
-	}
-	return nil, files.ErrMissing
-}
-
 // openAt opens the file that an instance at m has named. A file of that name on this machine may
 // be another user's, so it is used only if it is the same, or if m has no such directory.
-func (p *Proxy) openAt(m member.ID, root string, q files.Query) (*files.File, error) {
+func (p *Proxy) openAt(m member.ID, root string, q files.Query, rules files.Rules) (*files.File, error) {
 	if p.peers == nil || p.peers.IsSelf(m) {
-		return p.disk.Open(root, string(q.Name), nil)
+		return p.disk.Open(root, string(q.Name), nil, rules)
 	}
-	theirs, err := files.OpenRemote(q, p.asker(m))
+	theirs, err := files.OpenRemote(q, p.asker(m), rules)
 	if errors.Is(err, errors.ErrUnsupported) {
-		return p.disk.Open(root, string(q.Name), nil)
+		return p.disk.Open(root, string(q.Name), nil, rules)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if ours, err := p.disk.Open(root, string(q.Name), nil); err == nil {
+	if ours, err := p.disk.Open(root, string(q.Name), nil, rules); err == nil {
 		if ours.Info == theirs.Info {
 			return ours, nil
 		}

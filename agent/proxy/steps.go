@@ -91,13 +91,6 @@ func (x *exchange) local() verdict {
 	return answered(x.answerLocally())
 }
 
-func (x *exchange) findRoute() verdict {
-	if x.match() {
-		return proceed
-	}
-	return x.finish(accesslog.EndNoRoute, header.Answer{Status: http.StatusNotFound, Text: "no route for this host and path"})
-}
-
 func (x *exchange) needService() verdict {
 	if x.rt.hasService {
 		return proceed

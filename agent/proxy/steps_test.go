@@ -152,6 +152,8 @@ func TestSteps_inEveryVersion(t *testing.T) {
 			{"GET /admin/../x", "200 app|Got-Target: /x"},
 			{"GET /x/../%64ata/a.txt", "404 *"},
 			{"GET /old/a%0d%0ab?c", "301 *|Location: https://new.test/old/a%0d%0ab?c|Referrer-Policy: "},
+			{"GET /" + strings.Repeat("a/../", route.MaxDotSegments) + "a.txt", "200 0123456789"},
+			{"GET /" + strings.Repeat("a/../", route.MaxDotSegments+1) + "a.txt", "400 the path has more than 40 segments*"},
 			{"GET /down/", "503 sorry|Content-Type: text/html*|Cache-Control: no-store"},
 			{"HEAD /down/", "503 |Content-Length: 5"},
 

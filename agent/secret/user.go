@@ -12,6 +12,9 @@ import (
 	"github.com/rondel-project/rondel/api/textfile"
 )
 
+// UserFile is the name of the secret in UserDir.
+const UserFile = "secret"
+
 // UserDir returns the directory in which the agents and commands of this user
 // find each other's files.
 func UserDir() (string, error) {
@@ -50,7 +53,7 @@ func ReadFile(path string) ([]Secret, error) {
 // OfUser returns the secret in dir, and creates it if there is none. Agents that start at
 // the same moment get the same one.
 func OfUser(dir string) (Secret, error) {
-	path := filepath.Join(dir, "secret")
+	path := filepath.Join(dir, UserFile)
 	if all, err := ReadFile(path); err == nil {
 		return all[0], nil
 	} else if !errors.Is(err, fs.ErrNotExist) {

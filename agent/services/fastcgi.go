@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/private"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
@@ -33,7 +35,23 @@ func (g gateway) Open(nc net.Conn, u *url.URL) (conn net.Conn, preface string) {
 		call.Params["SCRIPT_NAME"] = u.Path
 	}
 	maps.Copy(call.Params, r.FastCGI.Params)
-	return fastcgi.NewConn(nc, "", hclog.NewNullLogger()), string(call.Append(nil))
+	return fastcgi.NewConn(nc, "", g.services.privateFiles(), hclog.NewNullLogger()), string(call.Append(nil))
+}
+
+// privateOf is the private files of one configuration.
+type privateOf struct {
+	cfg   *config.Runtime
+	files *private.Files
+}
+
+// privateFiles returns those that no instance may run as a script.
+func (s *Services) privateFiles() *private.Files {
+	cfg, p := s.Config.Get(), s.private.Load()
+	if p == nil || p.cfg != cfg {
+		p = &privateOf{cfg, cfg.PrivateFiles()}
+		s.private.Store(p)
+	}
+	return p.files
 }
 
 // route returns the service's most general route with files. Without one, only the server's own

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -54,6 +55,7 @@ type Services struct {
 
 	transport *wire.Transport
 	deploying chan struct{} // has an element for each new version that is being checked
+	private   atomic.Pointer[privateOf]
 
 	mu        sync.Mutex // guards the rest
 	records   map[string][]byte

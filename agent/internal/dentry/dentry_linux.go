@@ -47,11 +47,27 @@ func IsRegular(path string) (regular, known bool) {
 		return false, meansMissing(errno)
 	}
 	defer release(fd)
-	var empty byte
-	var s unix.Statx_t
-	_, _, errno = unix.RawSyscall6(unix.SYS_STATX, fd, uintptr(unsafe.Pointer(&empty)), unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC,
-		unix.STATX_TYPE, uintptr(unsafe.Pointer(&s)), 0)
+	s, errno := statx(fd, unix.STATX_TYPE)
 	return s.Mode&unix.S_IFMT == unix.S_IFREG, errno == 0
+}
+
+// VersionOf returns the version of the file that a path leads to. It is zero if this process finds
+// none. A path that continues below a file is not known.
+func VersionOf(path string) (v Version, known bool) {
+	fd, errno := open(path, 0)
+	if errno != 0 {
+		return Version{}, errno == unix.ENOENT || errno == unix.EACCES
+	}
+	defer release(fd)
+	s, errno := statx(fd, unix.STATX_INO|unix.STATX_CTIME)
+	return Version{unix.Mkdev(s.Dev_major, s.Dev_minor), s.Ino, s.Ctime.Sec*1e9 + int64(s.Ctime.Nsec)}, errno == 0
+}
+
+func statx(fd, mask uintptr) (s unix.Statx_t, errno unix.Errno) {
+	var empty byte
+	_, _, errno = unix.RawSyscall6(unix.SYS_STATX, fd, uintptr(unsafe.Pointer(&empty)), unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC,
+		mask, uintptr(unsafe.Pointer(&s)), 0)
+	return s, errno
 }
 
 // Resolve returns an existing path without its links.

@@ -10,3 +10,6 @@ func IsRegular(string) (regular, known bool) { return false, false }
 
 // Resolve knows no path.
 func Resolve(string) (resolved string, known bool) { return "", false }
+
+// VersionOf knows no path.
+func VersionOf(string) (v Version, known bool) { return Version{}, false }

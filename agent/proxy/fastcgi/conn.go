@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/internal/private"
 )
 
 // Conn translates one request and its response. One goroutine may write while another one reads.
@@ -34,8 +35,9 @@ type Conn struct {
 }
 
 // NewConn takes over a new connection to a FastCGI server. The log gets the scripts' error output.
-func NewConn(nc net.Conn, instance string, log hclog.Logger) *Conn {
-	return &Conn{Conn: nc, instance: instance, log: log}
+// Private files are not run as scripts.
+func NewConn(nc net.Conn, instance string, all *private.Files, log hclog.Logger) *Conn {
+	return &Conn{Conn: nc, instance: instance, log: log, request: encoder{private: all}}
 }
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}

@@ -20,7 +20,7 @@ func TestConn_logsNoCredentials(t *testing.T) {
 		_ = far.Close()
 	}()
 	var log strings.Builder
-	c := NewConn(near, "php", hclog.New(&hclog.LoggerOptions{Output: &log}))
+	c := NewConn(near, "php", nil, hclog.New(&hclog.LoggerOptions{Output: &log}))
 	if _, err := c.Write(append(newSite(t).Append(nil), "GET / HTTP/1.1\r\nHost: x\r\nCookie: session=cookie12; b=s%3Asigned56; lang=en\r\n"+
 		"Authorization: Bearer token3456\r\nRondel-Session: rondel78\r\n\r\n"...)); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/internal/private"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -32,6 +33,7 @@ func (r *rejection) Error() string { return r.text }
 var (
 	errNoRoot   = &rejection{status: http.StatusInternalServerError, text: "the route to a FastCGI service needs files { root = ... }"}
 	errPath     = &rejection{status: http.StatusBadRequest, text: "the path contains a control character"}
+	errPrivate  = &rejection{status: http.StatusNotFound, text: "there is no such script"}
 	errUnsized  = &rejection{status: http.StatusLengthRequired, text: "the body needs a Content-Length"}
 	errVariable = &rejection{status: http.StatusRequestHeaderFieldsTooLarge, text: "a header is too large for FastCGI"}
 )
@@ -47,6 +49,8 @@ func (r *rejection) append(dst []byte) []byte {
 
 // encoder turns a call and its request into records.
 type encoder struct {
+	private *private.Files // are not run
+
 	partial []byte // what has arrived, while the headers are incomplete
 	begun   bool
 	inLoop  bool  // it gets the whole request at once, and must not wait for the disk
@@ -89,7 +93,7 @@ func (e *encoder) begin(dst, p []byte) (_, body []byte, err error) {
 	case complete:
 		h := heads.Get().(*head)
 		defer heads.Put(h)
-		dst, err = h.encode(dst, call, rest[:len(rest)-len(body)], !e.inLoop)
+		dst, err = h.encode(dst, call, rest[:len(rest)-len(body)], e.private, !e.inLoop)
 		e.partial, e.begun, e.left = nil, err == nil, max(h.request.Length, 0)
 		if e.begun {
 			e.credentials.Store(credentialsOf(&h.request))
@@ -113,7 +117,7 @@ type head struct {
 var heads = sync.Pool{New: func() any { return &head{call: Call{Params: map[string]string{}}} }}
 
 // encode appends the records that begin a request.
-func (h *head) encode(dst, call, request []byte, mayWait bool) ([]byte, error) {
+func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait bool) ([]byte, error) {
 	c, q := &h.call, &h.request
 	if err := errors.Join(c.decode(call), q.Parse(request)); err != nil {
 		return dst, err
@@ -128,6 +132,9 @@ func (h *head) encode(dst, call, request []byte, mayWait bool) ([]byte, error) {
 		return dst, errUnsized
 	}
 	s := findScript(c.Root, c.Scripts, string(target), mayWait)
+	if s.isPrivate(all, c.Params) {
+		return dst, errPrivate
+	}
 	if s.unsure {
 		return dst, netloop.ErrAgain
 	}

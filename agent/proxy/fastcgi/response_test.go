@@ -24,7 +24,7 @@ func (s server) Read(p []byte) (int, error) { return s.sent.Read(p) }
 
 // receive returns status and body as an HTTP client gets them, or "error".
 func receive(records io.Reader) string {
-	response, err := http.ReadResponse(bufio.NewReader(NewConn(server{sent: records}, "", hclog.NewNullLogger())), nil)
+	response, err := http.ReadResponse(bufio.NewReader(NewConn(server{sent: records}, "", nil, hclog.NewNullLogger())), nil)
 	if err != nil {
 		return "error"
 	}
@@ -79,7 +79,7 @@ func TestResponse_logsErrorOutputInOneBoundedLine(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	records := strings.NewReader(padded(typeStderr, "PHP Fatal error\n"+strings.Repeat("x", 5000)))
-	_, _ = NewConn(server{sent: records}, "php", hclog.New(&hclog.LoggerOptions{Output: &log})).Read(make([]byte, 8000))
+	_, _ = NewConn(server{sent: records}, "php", nil, hclog.New(&hclog.LoggerOptions{Output: &log})).Read(make([]byte, 8000))
 	if got := log.String(); !strings.Contains(got, "PHP Fatal error") || strings.Count(got, "\n") != 1 || len(got) > maxStderr+200 {
 		t.Errorf("log: %s", got)
 	}

@@ -1,16 +1,18 @@
 package fastcgi
 
 import (
+	"cmp"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/dentry"
+	"github.com/rondel-project/rondel/agent/internal/private"
 )
 
-// index is the script that a directory stands for.
-const index = "index.php"
+// indexes are the scripts that a directory may stand for, the preferred one first.
+var indexes = [...]string{"index.php", "index.html"}
 
 // script is the script that a request runs.
 type script struct {
@@ -37,14 +39,27 @@ func findScript(root string, patterns []string, target string, mayWait bool) scr
 		}
 	}
 	dir, hasSlash := strings.CutSuffix(target, "/")
-	name := dir + "/" + index
-	for _, pattern := range patterns {
-		if s.matches(pattern, name) {
-			s.name, s.needsSlash = name, !hasSlash
-			break
+	for _, index := range indexes {
+		name := dir + "/" + index
+		for _, pattern := range patterns {
+			if s.matches(pattern, name) {
+				s.name, s.needsSlash = name, !hasSlash
+				return s
+			}
 		}
 	}
 	return s
+}
+
+// isPrivate reports whether the server would open a private file. PHP prints what is not code.
+func (s *script) isPrivate(all *private.Files, params map[string]string) bool {
+	file, fixed := params["SCRIPT_FILENAME"]
+	if !fixed {
+		file = cmp.Or(params["DOCUMENT_ROOT"], s.root) + s.name
+	}
+	found, known := all.Lookup(file, s.mayWait)
+	s.unsure = s.unsure || !known
+	return found
 }
 
 // resolve follows the links in root. PHP caches scripts by their path, and would go on running the
@@ -67,7 +82,7 @@ func (s *script) matches(pattern, name string) bool {
 	if ok, _ := path.Match(pattern, name); !ok || strings.Contains(name, "/.") {
 		return false
 	}
-	if strings.HasSuffix(pattern, "*") && path.Ext(name) != path.Ext(index) {
+	if strings.HasSuffix(pattern, "*") && path.Ext(name) != ".php" {
 		return false
 	}
 	// For a script that does not exist, PHP tries shorter paths: "/photo.jpg/x.php" would run the photo.

@@ -29,7 +29,7 @@ func put(path, content string) error {
 // content returns what a request for the path gets, or "".
 func content(t testing.TB, d *Disk, root, path string) string {
 	t.Helper()
-	f, err := d.Open(root, Name(string(route.CleanPath([]byte(path)))), []Coding{"gzip"})
+	f, err := d.Open(root, Name(string(route.CleanPath([]byte(path)))), []Coding{"gzip"}, nil)
 	if err != nil {
 		return ""
 	}
@@ -43,6 +43,7 @@ func FuzzOpen_servesNoSecret(f *testing.F) {
 	root := f.TempDir() + "/public"
 	for _, name := range []string{
 		"../outside", "../public2/a", ".env", ".git/config", ".well-known/.a", "a.php", "b.PHP", "a.php.bak", "a.php~", "a.php.gz", "a.phtml", "a.php5", "a.inc.php", "db.inc",
+		"db.inc.bak", "db.inc~", "db.inc.orig", "db.inc.gz", "db.INC.1", "db.inc_old", "#db.inc#", "db.inc.txt", "db.inc.tar.gz",
 	} {
 		must(f, put(filepath.Join(root, name), "secret"))
 		f.Add(name)
@@ -59,7 +60,7 @@ func FuzzOpen_servesNoSecret(f *testing.F) {
 		if content(t, new(Disk), root, "/"+path) == "secret" {
 			t.Errorf("%q is served", path)
 		}
-		if part, _ := new(Disk).ReadPart(root, Query{Name: []byte("/" + path)}); string(part.Data) == "secret" {
+		if part, _ := new(Disk).ReadPart(root, Query{Name: []byte("/" + path)}, nil); string(part.Data) == "secret" {
 			t.Errorf("%q is sent to another agent", path)
 		}
 	})
@@ -68,7 +69,7 @@ func FuzzOpen_servesNoSecret(f *testing.F) {
 func TestOpen_servesOrdinaryNamesAndLinksInside(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	names := []string{"a b.txt", "ü\xff", ".well-known/a", "mode.php.js", "php/php.ini.txt", "a.pharmacy.pdf", "a..b", "Acme.Inc.pdf"}
+	names := []string{"a b.txt", "ü\xff", ".well-known/a", "mode.php.js", "php/php.ini.txt", "a.pharmacy.pdf", "a..b", "Acme.Inc.pdf", "menu.inc.html", "a.inc.js.gz", "a.include"}
 	for _, name := range names {
 		must(t, put(root+"/"+name, "public"))
 	}
@@ -141,7 +142,7 @@ func TestServe_abortedRangesDoNotDisturbTheNextRequest(t *testing.T) {
 		}
 	}
 	for range 20 {
-		f, err := d.Open(root, "/a", nil)
+		f, err := d.Open(root, "/a", nil, nil)
 		must(t, err)
 		f.Serve(goneClient{}, &q, Extra{})
 		f.Release()
@@ -156,7 +157,7 @@ func TestOpenRemote_failsIfTheFileChanges(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	must(t, put(root+"/a", strings.Repeat("a", 2*PartSize)))
-	f, err := OpenRemote(Query{Name: []byte("/a")}, func(q Query) (Part, error) { return new(Disk).ReadPart(root, q) })
+	f, err := OpenRemote(Query{Name: []byte("/a")}, func(q Query) (Part, error) { return new(Disk).ReadPart(root, q, nil) }, nil)
 	must(t, err, put(root+"/a", strings.Repeat("b", 3*PartSize)))
 	if got, err := io.ReadAll(f.reader()); !errors.Is(err, errChanged) || strings.Contains(string(got), "b") {
 		t.Errorf("read %d bytes, error %v", len(got), err)

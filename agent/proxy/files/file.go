@@ -54,6 +54,7 @@ type Info struct {
 // File is an open file. Requests share a small one, so it never changes.
 type File struct {
 	Info
+	place           Place
 	mediaType, etag string
 	varies          bool   // other clients may get another coding
 	fields          []byte // of a response with the whole file, except its type
@@ -63,8 +64,8 @@ type File struct {
 	reuse   func() bool       // keeps a large file open for another request, if it can; may be nil
 }
 
-func newFile(name string, info Info) *File {
-	f := &File{Info: info, mediaType: Type(name)}
+func newFile(name string, place Place, info Info) *File {
+	f := &File{Info: info, place: place, mediaType: Type(name)}
 	f.etag = `"` + strconv.FormatInt(f.Modified, 16) + "-" + strconv.FormatInt(f.Size, 16) + f.Coding.extension() + `"`
 	f.varies = f.Coding != "" || compress.Shrinks([]byte(f.mediaType))
 	f.fields = header.AppendLength(make([]byte, 0, 160), f.Size)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/private"
 )
 
 const (
@@ -22,6 +23,7 @@ const (
 type key struct {
 	root, name string
 	coding     Coding
+	private    *private.Files // that it is not among
 }
 
 func (k key) file() string { return k.name + k.coding.extension() }
@@ -56,7 +58,7 @@ func (m *memory) put(k key, v version, f *File) {
 	if m.files == nil {
 		m.files = map[key]kept{}
 	}
-	if size := m.size + len(k.name) + len(f.small) + overhead; size <= maxMemory {
+	if size := m.size + len(k.name) + len(f.place.Path) + len(f.small) + overhead; size <= maxMemory {
 		m.files[k], m.size = kept{k, v, f}, size
 	}
 }

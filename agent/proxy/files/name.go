@@ -25,6 +25,14 @@ func Name(clean string) string {
 	return clean
 }
 
+// Directory returns the path of the directory if name is that of its index, and otherwise name.
+func Directory(name string) string {
+	if dir, base := path.Split(name); base == index {
+		return dir
+	}
+	return name
+}
+
 // isPublic reports whether a file of this name may be served.
 func isPublic(name string) bool {
 	name, rooted := strings.CutPrefix(name, "/")
@@ -43,9 +51,11 @@ func isPublic(name string) bool {
 }
 
 // isPHP reports whether a name in lower case is that of PHP source, or of a copy of it such as
-// "config.php.bak". "mode.php.js" is neither.
+// "config.php.bak". "mode.php.js" and "acme.inc.pdf" are neither.
 func isPHP(base string) bool {
+	base = strings.TrimSuffix(strings.TrimSuffix(base, ".gz"), ".br")
 	_, extensions, _ := strings.Cut(base, ".")
+	included := false
 	for e := range strings.SplitSeq(extensions, ".") {
 		if end := strings.IndexFunc(e, func(r rune) bool { return r < 'a' || r > 'z' }); end >= 0 {
 			e = e[:end] // as in "php5", "php~" and "php_old"
@@ -53,9 +63,19 @@ func isPHP(base string) bool {
 		switch e {
 		case "php", "phps", "pht", "phtml", "phar":
 			return !slices.Contains([]string{".css", ".js"}, path.Ext(base)) && !strings.HasPrefix(Type(base), "image/")
+		case "inc":
+			included = true
 		}
 	}
-	return path.Ext(base) == ".inc"
+	return included && !isDocument(base)
+}
+
+// documents are the extensions of pages, their parts and office files. No copy of source gets one.
+var documents = strings.Fields(".css .csv .doc .docx .htm .html .js .json .map .mjs .odp .ods .odt .pdf .ppt .pptx .wasm .xls .xlsx .xml")
+
+func isDocument(base string) bool {
+	kind, _, _ := strings.Cut(Type(base), "/")
+	return slices.Contains(documents, path.Ext(base)) || slices.Contains([]string{"audio", "font", "image", "video"}, kind)
 }
 
 // webTypes are those that package mime may know only from the system's table, which containers lack.

@@ -1,8 +1,10 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"io"
+	"slices"
 )
 
 // PartSize is how much of a file one call between agents carries.
@@ -20,18 +22,23 @@ type Query struct {
 	Name    []byte
 	Codings []Coding
 	Offset  int64
+	// Host and Client are the request's host and address, for that agent's rules. Older agents
+	// send neither, and get only what every client may have.
+	Host, Client string
 }
 
 // Part is the reply to a Query.
 type Part struct {
 	Info
+	// Real is Place.Real, for the rules of the agent that asks. Older agents do not send it.
+	Real []byte
 	// Data is not encoded as JSON, which would cost more than all else.
 	Data []byte `json:"-"`
 }
 
 // ReadPart answers a Query with a file below root.
-func (d *Disk) ReadPart(root string, q Query) (Part, error) {
-	f, err := d.Open(root, string(q.Name), q.Codings)
+func (d *Disk) ReadPart(root string, q Query, rules Rules) (Part, error) {
+	f, err := d.Open(root, string(q.Name), q.Codings, rules)
 	if err != nil {
 		return Part{}, err
 	}
@@ -39,7 +46,7 @@ func (d *Disk) ReadPart(root string, q Query) (Part, error) {
 	if q.Offset < 0 || q.Offset > f.Size {
 		return Part{}, errChanged
 	}
-	r, part := f.reader(), Part{Info: f.Info, Data: make([]byte, min(PartSize, f.Size-q.Offset))}
+	r, part := f.reader(), Part{Info: f.Info, Real: []byte(f.place.Real), Data: make([]byte, min(PartSize, f.Size-q.Offset))}
 	if _, err = r.Seek(q.Offset, io.SeekStart); err == nil {
 		_, err = io.ReadFull(r, part.Data)
 	}
@@ -47,12 +54,22 @@ func (d *Disk) ReadPart(root string, q Query) (Part, error) {
 }
 
 // OpenRemote opens a file at the agent that ask calls.
-func OpenRemote(q Query, ask func(Query) (Part, error)) (*File, error) {
+func OpenRemote(q Query, ask func(Query) (Part, error), rules Rules) (*File, error) {
 	first, err := ask(q)
 	if err != nil {
 		return nil, err
 	}
-	f := newFile(string(q.Name), first.Info)
+	name := string(q.Name) + first.Coding.extension()
+	place := Place{Name: name, Real: cmp.Or(string(first.Real), name)}
+	if err := permit(place, rules); err != nil {
+		i := slices.Index(q.Codings, first.Coding)
+		if i < 0 {
+			return nil, err
+		}
+		q.Codings = q.Codings[i+1:] // the client may have the file, but not this copy
+		return OpenRemote(q, ask, rules)
+	}
+	f := newFile(string(q.Name), place, first.Info)
 	f.content = section{io.NewSectionReader(&remote{ask: ask, query: q, part: first}, 0, f.Size)}
 	return f, nil
 }

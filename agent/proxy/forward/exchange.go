@@ -203,7 +203,7 @@ func (x *Exchange) dial(t *upstream.Target, fresh bool) error {
 	}
 	var err error
 	if x.up, err = x.pool.Dial(x.c.Carrier.EventLoop(), fresh); err == nil {
-		x.translate(x.c, t)
+		x.translate(t)
 	}
 	if x.notes.logged {
 		x.notes.dialed += time.Since(now)

@@ -11,9 +11,9 @@ import (
 
 // translate lets a new connection to a local FastCGI instance carry HTTP. For another member's
 // instance, its agent does that.
-func (t *try) translate(c *Client, at *upstream.Target) {
+func (x *Exchange) translate(at *upstream.Target) {
 	if at.Protocol == upstream.FastCGI && !at.Tunnel {
-		t.up.Conn = fastcgi.NewConn(t.up.Conn, at.ID, c.Log)
+		x.up.Conn = fastcgi.NewConn(x.up.Conn, at.ID, x.Config.Private, x.c.Log)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/internal/private"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 	"github.com/rondel-project/rondel/api/unit"
 )
@@ -24,6 +25,8 @@ type Config struct {
 	InstanceTLS upstream.TLS  // for instances that speak TLS
 	SessionTTL  time.Duration // after which the cluster deletes an unused session
 	Continue    time.Duration // how long an instance may take to respond to an expectation
+
+	Private *private.Files // what no route serves or runs
 }
 
 // Options are the proxy's options that concern all routes, in section "proxy" of the

@@ -39,7 +39,7 @@ func (s *guardSearch[T]) readAll(prefix string, path []byte) {
 }
 
 // visitAliases visits the other names of a cleaned path: frameworks take "/index.php/admin" for
-// "/admin", and a directory stands for its index.
+// "/admin", a directory stands for its index, and a copy for its file.
 func (s *guardSearch[T]) visitAliases(path []byte) {
 	if !s.table.restricts {
 		return
@@ -50,7 +50,15 @@ func (s *guardSearch[T]) visitAliases(path []byte) {
 	if len(path) > len(script) && string(path[:len(script)]) == script {
 		s.visitBelow([]byte(home), bytes.TrimPrefix(path[len(script):], []byte("/")))
 	}
-	if s.chosen.route.Files.Root != "" && bytes.HasSuffix(path, []byte("/")) {
+	if s.chosen.route.Files.Root == "" {
+		return
+	}
+	for original := range Originals(path) {
+		if e := s.table.ruleFor(s.host, original); e != nil {
+			s.add(e)
+		}
+	}
+	if bytes.HasSuffix(path, []byte("/")) {
 		s.visitBelow(path, []byte("index.html"))
 		if string(path) != home { // sites hide the name of the script that gets all their pages
 			s.visitBelow(path, []byte("index.php"))
@@ -67,10 +75,50 @@ func (s *guardSearch[T]) visitBelow(dir, name []byte) {
 	}
 }
 
-// significant cuts a path where it is longer than any script and prefix together. A path may have
-// thousands of dot segments, and is copied for each.
+// ruleFor returns the entry that restricts a file by its own name, or nil.
+func (t *Table[T]) ruleFor(host, path []byte) *entry[T] {
+	if len(path) > t.longest {
+		return nil
+	}
+	if e := t.clean.find(host, path); e != nil && e.restricts && len(e.prefix) == len(path) {
+		return e
+	}
+	return nil
+}
+
+// PassesFileRules reports whether passes holds for each route that restricts a file, or one that it is a
+// copy of. The file's decoded and cleaned path is mount and name together.
+func (t *Table[T]) PassesFileRules(host []byte, mount, name string, passes func(T) bool) bool {
+	if !t.restricts {
+		return true
+	}
+	host, path := Hostname(host), append(append(make([]byte, 0, 256), mount...), name...)
+	if e := t.clean.find(host, path); e != nil && e.restricts && !passes(e.value) {
+		return false
+	}
+	for original := range Originals(name) {
+		if e := t.ruleFor(host, path[:len(mount)+len(original)]); e != nil && !passes(e.value) {
+			return false
+		}
+	}
+	return true
+}
+
+// Mounts returns what comes before the name of a file of Files.Root in each of its paths.
+func (r *Route) Mounts() (list []string) {
+	if !r.StripPrefix {
+		return []string{""}
+	}
+	for _, path := range r.Paths() {
+		list = append(list, trimSlash(cleanPrefix(path)))
+	}
+	return list
+}
+
+// significant cuts a path where it is longer than any script, prefix and extensions of a copy together.
+// A path is copied for each of its dot segments.
 func (s *guardSearch[T]) significant(path []byte) []byte {
-	return path[:min(len(path), len(s.chosen.script)+s.table.longest+1)]
+	return path[:min(len(path), len(s.chosen.script)+s.table.longest+maxCopySuffix+1)]
 }
 
 func (s *guardSearch[T]) add(e *entry[T]) {

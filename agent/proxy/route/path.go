@@ -34,6 +34,33 @@ func isPlain(path []byte) bool {
 	return true
 }
 
+// MaxDotSegments is how many "." and ".." a path may have where routes compare cleaned paths. Each one
+// costs a search in each reading.
+const MaxDotSegments = 40
+
+// dotSegments counts the segments that are "." or ".." in some reading.
+func dotSegments(path []byte) (count int) {
+	for dots := 0; ; { // at the start of the segment; more than two: it is another one
+		b, n := byte('/'), 0
+		if len(path) > 0 {
+			b, n = decodeByte(path)
+		}
+		if (b == '/' || b == '\\' || b == ';') && (dots == 1 || dots == 2) {
+			count++
+		}
+		switch path = path[n:]; {
+		case n == 0:
+			return count
+		case b == '/', b == '\\':
+			dots = 0
+		case b == '.':
+			dots++
+		default:
+			dots = 3
+		}
+	}
+}
+
 // CleanPath decodes a path once, merges its slashes and resolves its dot segments. The result
 // keeps a final slash and a "%" that begins no escape, may contain any byte, and may be path itself.
 func CleanPath(path []byte) []byte {

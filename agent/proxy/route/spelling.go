@@ -13,6 +13,8 @@ type Match[T any] struct {
 	Path []byte
 	// Guards are other routes that protect the path as some servers read it, or an alias of it.
 	Guards []T
+	// TooManyDots says that no route was looked for, because of MaxDotSegments.
+	TooManyDots bool
 }
 
 // Match returns the route of a request, or nothing.
@@ -32,6 +34,9 @@ func (t *Table[T]) Find(host, path []byte) Match[T] {
 			s.visitAliases(path)
 		}
 		return s.chosen.match(path, s.found)
+	}
+	if dotSegments(path) > MaxDotSegments {
+		return Match[T]{TooManyDots: true}
 	}
 	climbs, leaves := false, false
 	cleaned := reading(0).clean(nil, path, func(from, to []byte) {
@@ -53,6 +58,12 @@ func (t *Table[T]) Find(host, path []byte) Match[T] {
 		s.readAll(e.prefix, StripPrefix(path, e.prefix))
 	}
 	return e.match(path, s.found)
+}
+
+// IsCostly reports whether Find may take longer for a path than an event loop should.
+func (t *Table[T]) IsCostly(path []byte) bool {
+	const long = 2 << 10
+	return t.clean != nil && !isPlain(path) && (len(path) > long || dotSegments(path) > 0)
 }
 
 // choose decides between the entry for the path as it was sent and that for the cleaned path.

@@ -19,8 +19,8 @@ func routeAt(name, host, path string, change ...func(*Route)) Route {
 	return r
 }
 
-func private(r *Route)  { r.Allow = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} }
-func stripped(r *Route) { r.StripPrefix = true }
+func officeOnly(r *Route) { r.Allow = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} }
+func stripped(r *Route)   { r.StripPrefix = true }
 
 func tableByName(t testing.TB, own []string, routes ...Route) Table[string] {
 	t.Helper()
@@ -35,7 +35,7 @@ func tableByName(t testing.TB, own []string, routes ...Route) Table[string] {
 }
 
 func guardedTable(t testing.TB) Table[string] {
-	return tableByName(t, nil, routeAt("app", "", "/"), routeAt("api", "", "/api"), routeAt("admin", "", "/admin/ /bücher/*", private),
+	return tableByName(t, nil, routeAt("app", "", "/"), routeAt("api", "", "/api"), routeAt("admin", "", "/admin/ /bücher/*", officeOnly),
 		routeAt("open", "", "/admin/open"), routeAt("git", "", "/code/git/", stripped))
 }
 
@@ -76,9 +76,9 @@ func TestFind_guardsAliases(t *testing.T) {
 	t.Parallel()
 	site := func(r *Route) { r.Files.Root = "/srv" }
 	table := tableByName(t, nil, routeAt("app", "", "/", site), routeAt("git", "", "/git/", site, stripped),
-		routeAt("admin", "", "/admin /git/admin /setup/index.php /a/report/index.html", private), routeAt("open", "", "/admin/open"),
+		routeAt("admin", "", "/admin /git/admin /setup/index.php /a/report/index.html", officeOnly), routeAt("open", "", "/admin/open"),
 		routeAt("old", "", "/old /index.html", func(r *Route) { r.Respond = Respond{Status: 301, Location: "/"} }),
-		routeAt("bare", "bare.test", "/", site), routeAt("script", "bare.test", "/index.php", private))
+		routeAt("bare", "bare.test", "/", site), routeAt("script", "bare.test", "/index.php", officeOnly))
 	for want, all := range map[string][]string{
 		"admin": {
 			"/index.php/admin", "/index.phpadmin", "//%69ndex.php/%61dmin/x", "/index.php/admin/../x", "/git/index.php/admin",
@@ -96,7 +96,7 @@ func TestFind_guardsAliases(t *testing.T) {
 			}
 		}
 	}
-	table = tableByName(t, nil, routeAt("git", "", "/git/", stripped), routeAt("admin", "", "/git/admin", private))
+	table = tableByName(t, nil, routeAt("git", "", "/git/", stripped), routeAt("admin", "", "/git/admin", officeOnly))
 	for _, path := range []string{`/git/..\admin`, "/git/..;/admin", "/git/a%2Fb%2Fc/../../admin"} {
 		if got := table.Find(nil, []byte(path)).Guards; len(got) != 1 {
 			t.Errorf("%s has the guards %q", path, got)
@@ -132,7 +132,7 @@ func TestTable_hostsAndPathsAsPeopleWriteThem(t *testing.T) {
 
 func TestTable_rulesHoldAtAMembersOwnAddress(t *testing.T) {
 	t.Parallel()
-	table := tableByName(t, []string{"m1.test"}, routeAt("shop", "shop.test", "/"), routeAt("admin", "shop.test", "/admin", private))
+	table := tableByName(t, []string{"m1.test"}, routeAt("shop", "shop.test", "/"), routeAt("admin", "shop.test", "/admin", officeOnly))
 	if got := table.Match([]byte("m1.test"), []byte("/admin/x")); got != "admin" {
 		t.Errorf("got route %q", got)
 	}
@@ -167,4 +167,38 @@ func FuzzFind(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestFind_boundsDotSegmentsInEveryReading(t *testing.T) {
+	t.Parallel()
+	guarded, plain := guardedTable(t), tableByName(t, nil, routeAt("app", "", "/"))
+	for _, climb := range []string{"/a/..", "/a/%2e%2E", `\a\..`, "%2fa%2F.%2e", "/a/..;x", "%5ca%5c..", "/."} {
+		most := []byte("/x" + strings.Repeat(climb, MaxDotSegments))
+		if m := guarded.Find(nil, most); m.TooManyDots || m.Route != "app" || !guarded.IsCostly(most) {
+			t.Errorf("%s at the limit: %+v", climb, m)
+		}
+		if m := guarded.Find(nil, append(most, climb...)); !m.TooManyDots || m.Route != "" {
+			t.Errorf("%s above the limit: %+v", climb, m)
+		}
+		if got := plain.Match(nil, append(most, climb...)); got != "app" {
+			t.Errorf("%s has the route %q where no path is cleaned", climb, got)
+		}
+	}
+	if names := []byte(strings.Repeat("/.../..a/a..", 100)); guarded.Find(nil, names).TooManyDots {
+		t.Error("names with dots count as dot segments")
+	}
+	if guarded.IsCostly([]byte("/a%20b")) || !guarded.IsCostly([]byte(strings.Repeat("/a;%2f", 1000))) {
+		t.Error("only long paths and those with dot segments are too costly for an event loop")
+	}
+}
+
+func TestFind_allocatesNothingForAPlainPath(t *testing.T) {
+	table := tableByName(t, nil, routeAt("app", "", "/", func(r *Route) { r.Files.Root = "/srv" }), routeAt("admin", "", "/admin/report.csv", officeOnly))
+	host, path := []byte("x"), []byte("/app.js.gz")
+	if n := testing.AllocsPerRun(100, func() {
+		table.Find(host, path)
+		table.PassesFileRules(host, "", "/app.js.gz", func(string) bool { return true })
+	}); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
 }

@@ -31,14 +31,30 @@ type FastCGI struct {
 	Params option.Map `opt:"params" secret:"value"`
 }
 
-// NamesScript reports whether a cleaned path is for one of the Scripts, and so for no file. It skips
-// wildcards that match only PHP files, which are never served anyway.
+// HasOtherScripts reports whether some of the Scripts are not PHP files by their names.
+func (f *FastCGI) HasOtherScripts() bool { return slices.ContainsFunc(f.Scripts, matchesOthers) }
+
+func matchesOthers(pattern string) bool {
+	return !strings.HasSuffix(pattern, ".php") && !strings.HasSuffix(pattern, "*")
+}
+
+// NamesScript reports whether a cleaned path is for one of the Scripts or a copy of one, and so for no
+// file. It skips wildcards that match only PHP files, which are never served anyway.
 func (f *FastCGI) NamesScript(clean string) bool {
+	for original := range Originals(clean) {
+		if f.matches(original) {
+			return true
+		}
+	}
+	return f.matches(clean)
+}
+
+func (f *FastCGI) matches(clean string) bool {
 	return slices.ContainsFunc(f.Scripts, func(pattern string) bool {
 		if rest, ok := strings.CutPrefix(clean, pattern); ok {
 			return rest == "" || rest[0] == '/'
 		}
-		if strings.HasSuffix(pattern, ".php") || strings.HasSuffix(pattern, "*") {
+		if !matchesOthers(pattern) {
 			return false
 		}
 		ok, _ := path.Match(pattern, clean) // check has rejected invalid patterns

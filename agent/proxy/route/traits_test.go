@@ -49,7 +49,7 @@ func TestTags_sayWhatARouteDoesToItsPath(t *testing.T) {
 		"redirect":      {func(r *Route) { r.Respond.Status = 301 }, [3]bool{true, true}},
 		"error":         {func(r *Route) { r.Respond.Status = 404 }, [3]bool{true, true, true}},
 		"rate_limit":    {func(r *Route) { r.RateLimit.Requests = 1 }, [3]bool{true, true, true}},
-		"allow":         {private, [3]bool{true, true, true}},
+		"allow":         {officeOnly, [3]bool{true, true, true}},
 	} {
 		r := routeAt("a", "", "/", tc.change)
 		if got := [3]bool{r.MatchesAnySpelling(), r.Protects(), r.Restricts()}; got != tc.want {

@@ -1,0 +1,53 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/secret"
+)
+
+func TestRoute_thatNamesSomethingPrivateIsReported(t *testing.T) {
+	t.Parallel()
+	dir, site := t.TempDir(), t.TempDir()
+	key := write(t, dir, "cluster.key", secret.New().Text())
+	if err := os.Symlink(dir, site+"/link"); err != nil {
+		t.Fatal(err)
+	}
+	const rejected, warned = "are never served", "is never served"
+	for body, want := range map[string]string{
+		`files { root = "DIR/data" }`:                                 rejected, // it does not exist yet
+		`files { root = "SITE/link/data/acme/" }`:                     rejected,
+		`files { accel_redirect = { "/a" = "DIR/data" } }`:            rejected,
+		`error_page = "DIR/data/{status}.html"`:                       rejected,
+		`error_page = "SITE/link/cluster.key"`:                        rejected,
+		`error_page = "DIR/tls.key"`:                                  rejected,
+		`error_page = "DIR/db.key"`:                                   rejected,
+		`error_page = "DIR/a.hcl"`:                                    rejected,
+		`fastcgi { params = { SCRIPT_FILENAME = "DIR/data/table" } }`: rejected,
+		`files { root = "SITE/link" }`:                                warned,
+		`files { root = "SITE" }`:                                     "",
+		`files { root = "DIR/database" }`:                             "",
+	} {
+		text := fmt.Sprintf(`data_dir = "DIR/data"
+bind = "127.0.0.1"
+node_name = "a"
+secret_file = %q
+proxy {
+  cert_file = "DIR/tls.crt"
+  key_file = "DIR/tls.key"
+}
+session {
+  sql { dsn = "postgres://db/shop?sslkey=DIR/db.key" }
+}
+route "a" {
+%s
+}`, key, body)
+		loaded, err := Load(Options{Paths: []string{write(t, dir, "a.hcl", strings.NewReplacer("DIR", dir, "SITE", site).Replace(text))}})
+		if (err != nil) != (want == rejected) || err != nil && !strings.Contains(err.Error(), rejected) || strings.Contains(fmt.Sprint(loaded.Warnings), warned) != (want == warned) {
+			t.Errorf("%s: error %v, warnings %v", body, err, loaded.Warnings)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package files
+
+import (
+	"errors"
+	"fmt"
+)
+
+var (
+	// ErrLink means that a symbolic link leads to a file that may not be served.
+	ErrLink = errors.New("a symbolic link leads out of the root, or to a file that is never served")
+	// ErrPrivate means that the file is in the data directory, or a key or secret of the agent.
+	ErrPrivate = errors.New("it belongs to data_dir, or has a key or secret of the agent")
+	// ErrDenied means that the Rules do not let this client have the file.
+	ErrDenied = errors.New("a route's rule hides the file")
+)
+
+// Place is where a file that was opened really is.
+type Place struct {
+	// Name is the name below the root that was opened, with the index or the extension of a copy.
+	Name string
+	// Real is Name without links.
+	Real string
+	// Path is the whole path without links, or "" if another agent has the file.
+	Path string
+
+	isPrivate bool
+}
+
+// Rules reports whether one client may have a file. Nil allows all.
+type Rules func(Place) bool
+
+// permit decides whether a client gets a file. Every file passes it for every request, whether it
+// comes from the disk, from memory or from another agent.
+func permit(p Place, rules Rules) error {
+	switch {
+	case p.isPrivate:
+		return fmt.Errorf("%s: %w", p.Path, ErrPrivate)
+	case p.Real != p.Name && !isPublic(p.Real): // nothing is opened by a Name that is not public
+		return fmt.Errorf("%s: %w", p.Name, ErrLink)
+	case rules != nil && !rules(p):
+		return ErrDenied
+	}
+	return nil
+}

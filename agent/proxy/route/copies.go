@@ -1,0 +1,37 @@
+package route
+
+import (
+	"iter"
+	"strings"
+)
+
+// copyExtensions are what compressors, editors and people append to the name of a file.
+var copyExtensions = [...]string{".gz", ".br", ".zst", ".bz2", ".xz", "~", ".bak", ".backup", ".old", ".orig", ".save", ".swp", ".tmp"}
+
+const (
+	maxCopies     = 4                          // extensions that are cut from one name
+	maxCopySuffix = maxCopies * len(".backup") // their length
+)
+
+// Originals yields the names of which a file may be a copy: "a.sql.gz" and "a.sql" for "a.sql.gz.bak".
+func Originals[S string | []byte](name S) iter.Seq[S] {
+	return func(yield func(S) bool) {
+		end := len(name)
+		for range maxCopies {
+			n := copyExtension(name[:end])
+			if end -= n; n == 0 || !yield(name[:end]) {
+				return
+			}
+		}
+	}
+}
+
+// copyExtension returns the length of the extension that marks a copy, or 0.
+func copyExtension[S string | []byte](name S) int {
+	for _, e := range &copyExtensions {
+		if at := len(name) - len(e); at > 0 && name[at] == e[0] && name[at-1] != '/' && strings.EqualFold(string(name[at:]), e) {
+			return len(e)
+		}
+	}
+	return 0
+}

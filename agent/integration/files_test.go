@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/api"
 )
@@ -134,4 +135,37 @@ func TestEntries_cannotPublishTheDataDirectory(t *testing.T) {
 			t.Errorf("a root above data_dir: %v, warnings %q", err, out.Warnings)
 		}
 	})
+}
+
+func TestFiles_dataDirIsNeitherServedNorRun(t *testing.T) {
+	t.Parallel()
+	const routes = `route "app" {
+  files { root = "%[1]s" }
+}
+route "script" {
+  path    = "/script"
+  service = "app"
+  files { root = "%[1]s" }
+  fastcgi { params = { SCRIPT_FILENAME = "%[2]s/data/a.txt" } }
+}
+`
+	s, dir := &site{}, t.TempDir()
+	writeSiteFile(t, dir+"/a.txt", "public")
+	service := fmt.Sprintf("service \"app\" {\nsocket = \"%s/s\"\nprotocol = \"fastcgi\"\n}", t.TempDir())
+	s.addAgent(t, 1, standInSite(t, fmt.Sprintf(routes, t.TempDir(), dir)))
+	s.addAgent(t, 0, standInSite(t, fmt.Sprintf(routes, dir, dir)+service), func(c *config.Runtime) { c.Dev, c.Node.DataDir = false, dir+"/data" })
+	s.awaitPorts(t)
+	writeSiteFile(t, dir+"/data/a.txt", "private")
+	for _, a := range s.agents {
+		s.await(t, a.Name+" serves the site", func() bool {
+			_, body := visitSite(t, a, "/a.txt")
+			return body == "public"
+		})
+		if resp, body := visitSite(t, a, "/data/a.txt"); resp.StatusCode != http.StatusOK || !strings.Contains(body, "index.php") {
+			t.Errorf("%s: the application should respond, got %d %q", a.Name, resp.StatusCode, body)
+		}
+		if resp, body := visitSite(t, a, "/script"); resp.StatusCode != http.StatusNotFound {
+			t.Errorf("%s: the script gives %d %q", a.Name, resp.StatusCode, body)
+		}
+	}
 }

@@ -120,9 +120,9 @@ agent/ring: agent/member
 agent/rpc: agent/wire
 agent/secret:
 agent/services: agent/proxy/fastcgi agent/proxy/route api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
-agent/redis: agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/eval agent/redis/script agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/session agent/telemetry agent/token
+agent/redis: agent/redis/fair agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/eval agent/redis/script agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/session agent/telemetry agent/token
 agent/redis/command: agent/session/keyvalue agent/redis/glob agent/redis/rejected agent/redis/resp agent/redis/script
-agent/redis/eval: agent/redis/command agent/redis/resp agent/redis/script agent/rpc agent/session agent/wire
+agent/redis/eval: agent/redis/command agent/redis/fair agent/redis/resp agent/redis/script agent/rpc agent/session agent/wire
 agent/redis/script: agent/redis/resp
 agent/redis/monitor: agent/redis/command agent/redis/pubsub
 agent/redis/topology: agent/member agent/redis/resp agent/ring agent/session
@@ -130,9 +130,10 @@ agent/redis/rejected:
 agent/redis/resp:
 agent/redis/settings: agent/redis/glob agent/redis/pubsub
 agent/redis/glob:
+agent/redis/fair:
 agent/redis/merge:
 agent/redis/merge/history: agent/redis/merge agent/session
-agent/redis/pubsub: agent/redis/glob agent/rpc agent/session agent/wire
+agent/redis/pubsub: agent/redis/fair agent/redis/glob agent/rpc agent/session agent/wire
 agent/session: agent/member agent/ring agent/session/keyvalue
 agent/session/keyvalue:
 agent/sessions/saved: agent/replicate/restart agent/ring

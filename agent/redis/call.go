@@ -11,15 +11,27 @@ import (
 
 // call is a command that has to ask the owners of its keys.
 type call struct {
-	conn  *Conn
-	left  atomic.Int32 // parts that have not ended
-	bytes int          // of the arguments, and about as many as the reply will have
-	parts []part       // one for each key
-	one   [1]part      // for parts, as a rule
-	join  joiner       // nil: there is one part, and its reply is the call's
+	conn    *Conn
+	left    atomic.Int32            // parts that have not ended
+	held    atomic.Int32            // bytes of responses that count for the connection
+	bytes   int                     // of the arguments, and about as many as the reply will have
+	parts   []part                  // one for each key
+	one     [1]part                 // for parts, as a rule
+	instead func(out []byte) []byte // appends the reply; nil: it is that of the one part
+	several *several                // nil: the command has one key
 
-	caching bool // the client wants to keep what it reads
+	memory  int32 // of the arguments and parts
+	caching bool  // the client wants to keep what it reads
 }
+
+// newCall returns the call for a command with so many parts at a time.
+func (c *Conn) newCall(args [][]byte, parts int) *call {
+	bytes := size(args) + argumentMemory*len(args) + partMemory*(parts-1)
+	return &call{conn: c, bytes: bytes, memory: int32(bytes)}
+}
+
+// partMemory is about the bytes of a part, with those of its operation.
+const partMemory = 1 << 10
 
 // part is what a call does to one key.
 type part struct {
@@ -46,14 +58,27 @@ func (x *call) resume() {
 
 func (x *call) abort() { x.conn.abort() }
 
+func (x *call) hasSeveralKeys() bool {
+	return len(x.parts) > 1 || x.several != nil && x.several.keys(x.several.args) > 1
+}
+
 func (x *call) isDone() bool { return x.left.Load() == 0 }
 
 // reply appends the reply.
 func (x *call) reply(out []byte) []byte {
-	if x.join != nil {
-		return x.join(x.parts, out)
+	if x.instead != nil {
+		return x.instead(out)
 	}
 	return x.parts[0].reply(out)
+}
+
+// effort estimates the work of reply.
+func (x *call) effort() int {
+	if x.instead != nil || x.parts[0].req.Kind != session.Get {
+		return 0
+	}
+	p := &x.parts[0]
+	return effortOfRead(p.cmd, p.args, p.resp.Record)
 }
 
 // refusal returns the error for a request that has failed. Clients repeat a command that the server
@@ -101,44 +126,65 @@ func (p *part) prepare(x *call, cmd *command.Command, args [][]byte) {
 // it: the owner could do two writes of one key in another order, and reads do not wait for writes.
 func (c *Conn) start(x *call) bool {
 	x.bytes += c.lastReply // many large ones would keep others' messages waiting between two agents
-	if len(c.calls) > 0 && (len(c.calls) >= maxCalls || c.bytes+x.bytes > maxBytes || slices.ContainsFunc(c.calls, x.isAfter)) {
+	if len(c.calls) > 0 && (len(c.calls) >= maxCalls || c.bytes+x.bytes > maxBytes || c.lateParts.Load() > 0 ||
+		x.several.hasMore() || slices.ContainsFunc(c.calls, x.isAfter)) {
 		return false
 	}
 	x.caching, c.caching = c.caching, false
 	c.calls, c.unstarted = append(c.calls, x), c.unstarted+1
-	c.bytes += x.bytes
+	c.bytes, c.arguments = c.bytes+x.bytes, c.arguments+int(x.memory)
 	x.left.Store(int32(len(x.parts)) + 1) // nobody has to wake this connection for what ends at once
 	return true
 }
 
 // startCalls starts the calls that start has accepted, together.
 func (c *Conn) startCalls() {
-	if c.unstarted == 0 {
-		return
+	if c.unstarted > 0 {
+		c.launch(c.calls[len(c.calls)-c.unstarted:])
+		c.unstarted = 0
 	}
-	calls := c.calls[len(c.calls)-c.unstarted:]
+}
+
+// launch starts the parts of calls.
+func (c *Conn) launch(calls []*call) {
 	all := make([]session.Operation, 0, len(calls))
+	var late []*inTurn
 	for _, x := range calls {
+		if c.lastReply >= largeValue && x.parts[0].req.Kind == session.Get && (x.several != nil || x != c.calls[0]) {
+			c.s.readHere(x) // lookUp has tried the first one
+		}
 		for i := range x.parts {
-			if p := &x.parts[i]; !p.beginEval(x) && !p.begin() {
+			if p := &x.parts[i]; p.resp == nil && !p.beginEval(x) && !p.begin() {
 				p.identify()
-				all = append(all, session.Operation{Req: &p.req, To: &p.operation})
+				switch t := c.needsTurn(p); {
+				case t == nil:
+					all = append(all, session.Operation{Req: &p.req, To: &p.operation})
+				case late == nil && t.try():
+					all = append(all, session.Operation{Req: &p.req, To: t})
+				default:
+					late = append(late, t)
+				}
 			}
 		}
 	}
-	if c.nc != nil {
-		c.s.o.Sessions.StartAll(all)
+	if c.nc != nil || late != nil { // the late ones follow these
+		startAll(c.s.o.Sessions, all)
 	} else {
 		c.s.round.add(c.loop, all)
+	}
+	if late != nil {
+		c.startLate(late)
 	}
 	for _, x := range calls {
 		x.left.Add(-1)
 	}
-	c.unstarted = 0
 }
 
 // isAfter reports whether the call must begin after another one has ended.
 func (x *call) isAfter(before *call) bool {
+	if before.several.hasMore() {
+		return true
+	}
 	if before.isDone() {
 		return false
 	}

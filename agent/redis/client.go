@@ -17,16 +17,18 @@ const maxName = 256
 
 // client is what a connection has told about its client.
 type client struct {
-	version      int    // of the protocol
-	db           int    // the key space
-	releaseToken func() // ends the watch on the token of its login; nil: it has not logged in
-	name         string
-	library      string // its name and version
-	transaction  *transaction
-	watched      map[session.ID]watch // that must not change before EXEC
-	caching      bool                 // the client wants to keep what the next command reads
-	messages     *subscriber
-	lagging      lagging
+	version        int    // of the protocol
+	db             int    // the key space
+	releaseToken   func() // ends the watch on the token of its login; nil: it has not logged in
+	name           string
+	library        string
+	libraryVersion string
+	transaction    *transaction
+	watched        map[session.ID]watch // that must not change before EXEC
+	watchedMemory  int                  // if there are any
+	caching        bool                 // the client wants to keep what the next command reads
+	messages       *subscriber
+	lagging        lagging
 }
 
 // limits returns the limits for the next command.
@@ -88,8 +90,30 @@ func runHello(c *Conn, args [][]byte) {
 	})
 }
 
+// isPrintable reports whether a text stays one field of one line in CLIENT LIST.
+func isPrintable(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r < '!' || r > '~' })
+}
+
+// setInfo is CLIENT SETINFO.
+func (c *Conn) setInfo(attribute []byte, value string) {
+	to := &c.library
+	if command.IsWord(attribute, "LIB-VER") {
+		to = &c.libraryVersion
+	} else if !command.IsWord(attribute, "LIB-NAME") {
+		c.refuse(fmt.Sprintf("ERR Unrecognized option '%.128s'", attribute))
+		return
+	}
+	if !isPrintable(value) {
+		c.refuse(fmt.Sprintf("ERR %s cannot contain spaces, newlines or special characters.", attribute))
+		return
+	}
+	*to = strings.Clone(value[:min(len(value), maxName)])
+	c.ok()
+}
+
 func (c *Conn) setName(name string) bool {
-	if strings.ContainsFunc(name, func(r rune) bool { return r < '!' || r > '~' }) {
+	if !isPrintable(name) {
 		c.refuse("ERR Client names cannot contain spaces, newlines or special characters.")
 		return false
 	}
@@ -172,10 +196,7 @@ func runClient(c *Conn, args [][]byte) {
 			c.ok()
 		}
 	case name == "setinfo" && len(rest) == 2:
-		if len(c.library) < maxName {
-			c.library = strings.TrimSpace(c.library + " " + string(rest[1][:min(len(rest[1]), 64)]))
-		}
-		c.ok()
+		c.setInfo(rest[0], string(rest[1]))
 	case name == "getname" && len(rest) == 0:
 		c.add(func(out []byte) []byte {
 			if c.name == "" {
@@ -207,7 +228,7 @@ func runClient(c *Conn, args [][]byte) {
 
 // line describes the connection as CLIENT LIST does.
 func (c *Conn) line() string {
-	return fmt.Sprintf("id=%d name=%s db=%d resp=%d lib-name=%s\n", c.id, c.name, c.db, c.version, c.library)
+	return fmt.Sprintf("id=%d name=%s db=%d resp=%d lib-name=%s lib-ver=%s\n", c.id, c.name, c.db, c.version, c.library, c.libraryVersion)
 }
 
 func runTime(c *Conn, _ [][]byte) {

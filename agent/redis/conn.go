@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,12 +17,12 @@ import (
 
 // Limits of one connection.
 const (
-	bufferSize  = 32 << 10 // larger buffers are made for larger commands
-	maxReplies  = 16 << 10 // bytes of replies that wait to be sent; then no command is begun
-	maxCalls    = 64       // commands under way
-	maxBytes    = 1 << 20  // of the commands under way and their replies, if there are several
-	maxTogether = 16       // commands that read or start together
-	maxSteps    = 256      // in a row in an event loop, where other connections wait
+	bufferSize  = 32 << 10  // larger buffers are made for larger commands
+	maxRead     = 128 << 10 // bytes that are read and parsed in one step
+	maxReplies  = 16 << 10  // bytes of replies that wait to be sent; then no command is begun
+	maxCalls    = 64        // commands under way
+	maxBytes    = 1 << 20   // of the commands under way and their replies, if there are several
+	maxTogether = 16        // commands that read or start together
 
 	firstReply = maxBytes / (maxTogether + 1) // bytes that are expected of a connection's first reply
 )
@@ -44,18 +45,20 @@ func freeBuffer(b []byte) {
 // Conn is the connection of a client. Its event loop and the responses of owners call wake. Only one
 // caller works at a time, until nothing is left to do; what others bring meanwhile is its work, too.
 type Conn struct {
-	s        *Server
-	id       int64
-	signals  atomic.Int32 // calls of wake that are not handled yet
-	ready    atomic.Bool  // something may have arrived
-	hup      atomic.Bool  // the client has ended its half: read until its end
-	answered atomic.Bool  // calls have ended, and wake was not called for them yet
-	late     atomic.Bool  // restTime has passed, or the token of the login has ended
-	aborted  atomic.Bool  // a command has panicked
+	s         *Server
+	id        int64
+	signals   atomic.Int32 // calls of wake that are not handled yet
+	lateParts atomic.Int32 // goroutines of startLate
+	ready     atomic.Bool  // something may have arrived
+	hup       atomic.Bool  // the client has ended its half: read until its end
+	answered  atomic.Bool  // calls have ended, and wake was not called for them yet
+	late      atomic.Bool  // restTime has passed, or the token of the login has ended
+	aborted   atomic.Bool  // a command has panicked
 
 	from          string // the client's address
 	opened        time.Time
 	needsPassword bool
+	isStranger    bool // it has never logged in; guarded by Server.mu
 
 	loop    *netloop.Loop
 	fd      int
@@ -64,24 +67,29 @@ type Conn struct {
 	woken   chan struct{} // for the goroutine of nc
 	loginBy time.Time     // in a goroutine, if the client needs a password
 
+	holding
+
 	// The following is for the one that works.
+	pace
 	client
 	parser    resp.Parser
 	in        []byte // in[r:w] has arrived and is not parsed yet
 	r, w      int
 	pinned    int64       // the size of earlier buffers that the present command or transaction refers to
-	large     int64       // what of held and in counts for the limit of all connections
+	large     int64       // pinned, and in if it is large
 	rest      *time.Timer // sets late; nil: none
 	next      request     // has to wait for the calls
 	executing *execution  // nil: no transaction is running
 	calls     []*call     // in the order of their replies
 	unstarted int         // the last ones of calls, which startCalls starts
 	bytes     int         // of the calls' arguments, and about as many as their replies will have
+	arguments int         // the memory of the calls' arguments and parts
 	lastReply int         // bytes of the last call's reply, about as many as the next one will have
 	out       []byte
-	full      bool // the client has to read before more can be sent
-	eof       bool // nothing more will arrive
-	draining  bool // no more commands are executed
+	unsent    unsent // follows out
+	full      bool   // the client has to read before more can be sent
+	eof       bool   // nothing more will arrive
+	draining  bool   // no more commands are executed
 	closed    bool
 	removed   bool // closed, and all calls are finished
 }
@@ -120,12 +128,14 @@ func (c *Conn) wake() {
 }
 
 // run works until there is nothing more to do. Its caller is an event loop, or the goroutine that reads the
-// responses of a member. Other connections wait for both, so after maxSteps another goroutine continues.
-func (c *Conn) run() {
+// responses of a member. Other connections wait for both, so another goroutine continues what takes long.
+func (c *Conn) run() { c.runWith((*Conn).work) }
+
+func (c *Conn) runWith(work func(*Conn) bool) {
 	for {
 		n := c.signals.Load()
-		if c.work() {
-			go c.run()
+		if work(c) {
+			go c.runWith((*Conn).workInTurn)
 			return
 		}
 		if c.signals.CompareAndSwap(n, 0) {
@@ -137,33 +147,41 @@ func (c *Conn) run() {
 // work does what can be done without waiting. It reports whether it has stopped before the end.
 func (c *Conn) work() (more bool) {
 	defer contain.Panic(contain.Redis, c.abort)
+	defer c.account()
 	if c.aborted.Load() {
-		c.calls, c.unstarted, c.executing = nil, 0, nil // they may never end
+		c.calls, c.unstarted = nil, 0 // they may never end
+		c.endExecution()
 		c.close()
 	}
 	if c.s.life.Err() != nil || c.late.Load() {
 		c.close()
 	}
-	for range maxSteps {
+	for step := 0; c.hasTime(step); step++ {
+		if !c.isShed && c.isEvicted() {
+			c.shed()
+		}
 		c.reply()
 		c.deliver()
 		switch {
-		case c.executing != nil && c.s.life.Err() == nil && (c.closed || len(c.out) < maxReplies) && c.executing.proceed(c):
+		case c.wanted > 0:
+			return c.stopEarly()
+		case c.executing != nil && c.s.life.Err() == nil && (c.closed || !c.isBackedUp()) && c.executing.proceed(c):
 			if c.closed { // the transaction is completed without its client
-				c.out = c.out[:0]
+				c.out, c.unsent = c.out[:0], unsent{}
 			}
 		case c.closed:
 			if len(c.calls) == 0 && !c.removed {
 				c.removed = true
-				c.forget() // a transaction may have subscribed since
+				c.endExecution() // the server stops
+				c.forget()       // a transaction may have subscribed since
 				c.s.remove(c)
 			}
 			return false
-		case c.full || len(c.out) >= maxReplies:
+		case c.full || c.isBackedUp():
 			if !c.send() {
 				return false
 			}
-		case c.executing == nil && (c.lookUp() || c.begin()):
+		case c.executing == nil && (c.lookUp() || c.begin()), c.wanted > 0:
 		case c.receive():
 		default:
 			if c.send() {
@@ -172,21 +190,44 @@ func (c *Conn) work() (more bool) {
 			return false
 		}
 	}
+	return c.stopEarly()
+}
+
+// stopEarly sends the replies before the wait for a turn, so that only a client that does not read keeps them. It
+// reports false if the client has to read first, which wakes the connection.
+func (c *Conn) stopEarly() (more bool) {
+	if !c.closed && !c.send() {
+		return false
+	}
+	if c.outSize > bufferSize && c.s.turns.Waiting() > 0 {
+		c.out, c.outSize = nil, 0
+	}
 	return true
 }
 
 // reply appends the replies of the calls that have ended.
 func (c *Conn) reply() {
+	if len(c.unsent.pieces) > 0 && !c.full {
+		c.fill()
+	}
 	n := 0
-	for ; n < len(c.calls) && c.calls[n].isDone() && (len(c.out) < maxReplies || c.closed); n++ {
+	for ; n < len(c.calls) && c.calls[n].isDone() && (c.closed || !c.isBackedUp()); n++ {
 		x := c.calls[n]
-		c.bytes -= x.bytes
-		if !c.closed {
+		if x.several != nil {
+			if !x.several.proceed(x) {
+				break
+			}
+		} else if !c.closed {
+			if !c.afford(x.effort()) {
+				break
+			}
 			from := len(c.out)
 			c.add(x.reply)
-			c.lastReply = len(c.out) - from
-			c.invalidate(x)
+			c.lastReply = max(len(c.out)-from, int(x.held.Load()))
 		}
+		c.bytes, c.arguments = c.bytes-x.bytes, c.arguments-int(x.memory)
+		x.release()
+		c.invalidate(x)
 	}
 	if n > 0 {
 		c.calls = slices.Delete(c.calls, 0, n)
@@ -196,12 +237,20 @@ func (c *Conn) reply() {
 // invalidate tells a client that wants to keep what it has read that this is out of date: there
 // are no messages about changes of other clients.
 func (c *Conn) invalidate(x *call) {
-	if !x.caching || c.version == 2 {
+	if !x.caching || c.version == 2 || c.closed {
 		return
 	}
-	for i := range x.parts {
-		c.add(func(out []byte) []byte { return resp.AppendInvalidate(out, x.parts[i].args[1]) })
+	var messages []byte
+	if s := x.several; s != nil {
+		for i := 1; i < len(s.args); i += s.step {
+			messages = resp.AppendInvalidate(messages, s.args[i])
+		}
+	} else {
+		for i := range x.parts {
+			messages = resp.AppendInvalidate(messages, x.parts[i].args[1])
+		}
 	}
+	c.addAll([][]byte{messages})
 }
 
 // add adds the reply that f appends.
@@ -221,7 +270,7 @@ func (c *Conn) add(f func(out []byte) []byte) {
 // It reports false if there is none, or if it has to wait for those before it.
 func (c *Conn) begin() bool {
 	n := 0
-	for n < maxTogether && (!c.next.isNone() || c.parse()) && c.execute(c.next) {
+	for n < maxTogether && c.wanted == 0 && (!c.next.isNone() || c.parse()) && c.afford(c.effortOfNext()) && c.execute(c.next) {
 		if c.s.monitors.Any() && c.isAuthenticated() {
 			c.s.monitors.Show(c.db, c.from, c.next.args)
 		}
@@ -235,9 +284,24 @@ func (c *Conn) begin() bool {
 	return n > 0
 }
 
+// effortOfNext estimates the work to begin the next command, in the unit of command.Command.Effort.
+func (c *Conn) effortOfNext() int {
+	effort := len(c.next.args)
+	if c.transaction != nil {
+		effort *= 4 // each may be a key
+	}
+	if c.s.monitors.Any() {
+		effort += size(c.next.args) / 16
+	}
+	return effort
+}
+
 // parse sets next. It reports false if no command has arrived.
 func (c *Conn) parse() bool {
 	if c.draining {
+		return false
+	}
+	if n := c.parser.Expected(c.in[c.r:c.w]); n > 0 && !c.afford(n) {
 		return false
 	}
 	c.parser.MaxArgs, c.parser.MaxSize = c.limits()
@@ -261,7 +325,7 @@ func (c *Conn) receive() bool {
 	if !c.makeSpace() {
 		return true
 	}
-	space := c.in[c.w:]
+	space := c.in[c.w:min(c.w+maxRead, len(c.in))]
 	n, err := netloop.Read(c.fd, space)
 	c.w += n
 	switch {
@@ -284,8 +348,6 @@ func (c *Conn) isInUse() bool {
 func (c *Conn) isCollecting() bool {
 	return c.parser.Holds() || c.executing != nil || c.transaction != nil && len(c.transaction.steps) > 0
 }
-
-var errNoMemory = errors.New("too many large commands are arriving at the same time; try again")
 
 // makeSpace makes space behind the received bytes. It reports false if there is no memory for
 // that: then the connection ends after the replies to the commands before.
@@ -310,8 +372,8 @@ func (c *Conn) makeSpace() bool {
 		size = 2 * len(rest)
 		large += int64(size)
 	}
-	if !c.s.reserve(&c.large, large) {
-		c.next.err = errNoMemory
+	c.large = large
+	if c.account(); c.isEvicted() {
 		return false
 	}
 	if size == bufferSize {
@@ -338,12 +400,13 @@ func (c *Conn) send() bool {
 	if len(c.out) > 0 {
 		n, err := 0, error(nil)
 		if c.nc != nil {
-			n, err = c.nc.Write(c.out)
+			n, err = c.write()
 		} else {
 			n, err = netloop.Write(c.fd, c.out)
 		}
 		switch {
-		case errors.Is(err, netloop.ErrAgain):
+		case errors.Is(err, netloop.ErrAgain) && !c.isEvicted():
+			c.outSize = max(c.outSize, cap(c.out))
 			c.out, c.full = c.out[n:], true
 			c.loop.Writable(c.place)
 			return false
@@ -351,7 +414,9 @@ func (c *Conn) send() bool {
 			c.close()
 			return false
 		}
-		c.out = c.out[:0]
+		if c.out = c.out[:0]; c.counted > 0 && int64(c.outSize) > c.counted/2 {
+			c.renew()
+		}
 	}
 	c.full = false
 	return true
@@ -360,7 +425,7 @@ func (c *Conn) send() bool {
 // releaseIdle frees what an idle connection does not need, and closes one that has nothing more to do.
 func (c *Conn) releaseIdle() {
 	freeBuffer(c.out)
-	c.out = nil
+	c.out, c.outSize = nil, 0
 	if len(c.calls) > 0 {
 		return
 	}
@@ -374,8 +439,7 @@ func (c *Conn) releaseIdle() {
 	}
 	if c.r == c.w && !c.isInUse() {
 		freeBuffer(c.in)
-		c.in, c.r, c.w, c.pinned = nil, 0, 0, 0
-		c.s.reserve(&c.large, 0)
+		c.in, c.r, c.w, c.pinned, c.large = nil, 0, 0, 0, 0
 		c.stopRest()
 	}
 	if c.large > 0 && c.rest == nil {
@@ -419,8 +483,11 @@ func (c *Conn) end() {
 	c.closed = true
 	c.stopRest()
 	c.forget()
-	c.in, c.out, c.next = nil, nil, request{}
-	c.s.reserve(&c.large, 0)
+	c.dropInput()
+	if c.executing != nil {
+		c.executing.dropReplies()
+	}
+	c.out, c.outSize, c.unsent = nil, 0, unsent{}
 }
 
 // linger closes the connection when the client has received the last replies, or after a while.
@@ -437,8 +504,16 @@ func (c *Conn) linger() {
 		defer c.s.remove(c)
 		defer nc.Close()
 		if half, ok := nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-			nc.SetReadDeadline(time.Now().Add(c.s.linger)) // fails on a closed connection, as reads do
-			io.Copy(io.Discard, nc)                        // until the client's end
+			discard(nc, time.Now().Add(c.s.linger))
 		}
 	}()
+}
+
+// discard reads until the client's end, or until a time. A late wake interrupts a read, and does not end that.
+func discard(nc net.Conn, until time.Time) {
+	for time.Now().Before(until) && nc.SetReadDeadline(until) == nil {
+		if _, err := io.Copy(io.Discard, nc); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return
+		}
+	}
 }

@@ -13,10 +13,13 @@
 // a user out for good after one error, or after one null that should have been a session.
 // Commands of one connection about one key take effect in order, others at the same time.
 //
-// Files: server.go accepts connections, conn.go has their steps, goroutine.go those over TLS.
-// execute.go finds out what a command is, reject.go reports what is unsupported. For keys: lookup.go reads
+// Each client has a budget: memory.go counts what it holds, and evicts the worst when all hold too much.
+// pace.go moves work that takes long out of the event loops. strangers.go bounds those without a password.
+//
+// Files: server.go accepts connections, conn.go has their steps, goroutine.go those over TLS, unsent.go long
+// replies. execute.go finds out what a command is, reject.go reports what is unsupported. For keys: lookup.go reads
 // what is at this member, call.go, round.go and operation.go ask owners, several.go splits commands,
 // transaction.go, exec.go and watch.go combine them, merging.go and effect.go merge changes that clients
-// make at the same time. For the connection: client.go, subscribe.go, describe.go, info.go. later.go,
-// rename.go and wait.go have commands that take long.
+// make at the same time. For the connection: client.go, login.go, subscribe.go, describe.go, info.go. later.go,
+// listing.go, rename.go and wait.go have commands that take long.
 package redis

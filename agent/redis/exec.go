@@ -2,23 +2,30 @@ package redis
 
 import (
 	"context"
+	"slices"
 
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
 const notRun = "LOADING the command was not run, because an earlier part of the transaction timed out"
 
+var errLargeReplies = resp.AppendError(nil, "ERR the command was done, but the replies are larger than 64 MiB")
+
 // execution is a transaction after EXEC. The connection does nothing else until it has ended.
 type execution struct {
-	steps    []step
-	next     int // the step that replies next
-	watched  map[session.ID]watch
-	call     *call // of the first batches that the next step needs
-	received int   // bytes of replies
-	aborted  bool  // a watched key was written
-	gaveUp   bool  // a batch has timed out, and each further call could take as long
-	caching  bool  // the client wants to keep what it reads
+	steps      []step
+	next       int // the step that replies next
+	watched    map[session.ID]watch
+	call       *call // of the first batches that the next step needs
+	memory     int   // as in transaction
+	largest    int   // bytes of the largest reply of the last call
+	received   int   // bytes of replies
+	aborted    bool  // a watched key was written
+	overflowed bool  // the replies have exceeded maxReply
+	gaveUp     bool  // a batch has timed out, and each further call could take as long
+	caching    bool  // the client wants to keep what it reads
 }
 
 func runExec(c *Conn, _ [][]byte) {
@@ -32,7 +39,14 @@ func runExec(c *Conn, _ [][]byte) {
 		c.refuse("EXECABORT Transaction discarded because of previous errors.")
 		return
 	}
-	e := &execution{steps: t.steps, watched: watched, aborted: anyExpired(watched), caching: c.caching}
+	if len(watched) > 0 {
+		t.memory += c.watchedMemory
+	}
+	if t.memory += int(c.large); !c.s.admitExecution(t.memory) {
+		c.reject([][]byte{[]byte("EXEC")}, rejected.TooCostly, "EXECABORT too many large transactions run at this agent; try again")
+		return
+	}
+	e := &execution{steps: t.steps, memory: t.memory, watched: watched, aborted: anyExpired(watched), caching: c.caching}
 	c.executing, c.caching = e, false
 	if len(watched) > 0 && len(t.open) == 0 {
 		c.later(func(context.Context) func([]byte) []byte {
@@ -42,18 +56,40 @@ func runExec(c *Conn, _ [][]byte) {
 	}
 }
 
+// A transaction that runs cannot be evicted. So large ones may take only half of the memory for clients.
+const largeTransaction = 256 << 10
+
+// admitExecution reports whether a transaction with so much memory may run. If so, endExecution must follow.
+func (s *Server) admitExecution(memory int) bool {
+	if n := int64(memory); memory > largeTransaction {
+		if all := s.running.Add(n); all > maxLarge/2 && all > n {
+			s.running.Add(-n)
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Conn) endExecution() {
+	if e := c.executing; e != nil && e.memory > largeTransaction {
+		c.s.running.Add(-int64(e.memory))
+	}
+	c.executing = nil
+}
+
 // proceed takes the next step. It reports false if that has to wait for a call.
 func (e *execution) proceed(c *Conn) bool {
 	switch {
 	case len(c.calls) > 0:
 		return false
 	case e.call != nil:
-		e.collect()
+		e.collect(c)
 	case e.aborted:
 		c.add(resp.AppendNullArray)
-		c.executing = nil
+		c.endExecution()
 	case e.next < len(e.steps) && len(e.steps[e.next].needs) > 0:
 		e.start(c)
+	case e.next < len(e.steps) && !c.afford(len(e.steps[e.next].args)):
 	default:
 		if e.next == 0 {
 			c.add(func(out []byte) []byte { return resp.AppendArray(out, len(e.steps)) })
@@ -70,7 +106,7 @@ func (e *execution) proceed(c *Conn) bool {
 
 // start starts as many batches as a pipeline may have under way.
 func (e *execution) start(c *Conn) {
-	x := &call{conn: c, join: func(_ []part, out []byte) []byte { return out }}
+	x := &call{conn: c, instead: func(out []byte) []byte { return out }}
 	needs, n := e.steps[e.next].needs, 0
 	if e.gaveUp {
 		reply := resp.AppendError(nil, notRun)
@@ -80,8 +116,21 @@ func (e *execution) start(c *Conn) {
 		e.steps[e.next].needs = nil
 		return
 	}
-	for ; n < min(len(needs), maxCalls) && x.bytes < maxBytes; n++ {
-		x.bytes += needs[n].bytes
+	if c.closed || e.overflowed { // nobody gets further replies
+		for ; len(needs) > 0 && !slices.ContainsFunc(needs[0].commands, writes); needs = needs[1:] {
+			needs[0].replies, needs[0].failed = errLargeReplies, true
+		}
+		if e.steps[e.next].needs = needs; len(needs) == 0 {
+			return
+		}
+	}
+	maxValues := maxCalls
+	if c.lastReply >= largeValue {
+		maxValues = maxUnsureReads
+	}
+	for values := 0; n < min(len(needs), maxCalls) && values < maxValues && x.bytes < maxBytes; n++ {
+		x.bytes += needs[n].bytes + e.largest
+		values += valuesOf(needs[n].commands)
 	}
 	x.parts = make([]part, n)
 	for i, b := range needs[:n] {
@@ -97,18 +146,23 @@ func (e *execution) start(c *Conn) {
 
 // collect takes the replies of the call. A batch that has failed gives each of its commands the error:
 // after one error in place of EXEC's array, phpredis waits for the elements until its timeout.
-func (e *execution) collect() {
+func (e *execution) collect(c *Conn) {
 	s := &e.steps[e.next]
+	e.largest = 0
 	for i := range e.call.parts {
 		p, b := &e.call.parts[i], s.needs[i]
 		b.replies, b.failed = p.reply(nil), p.resp.Status != session.OK || len(p.resp.Value) == 0
-		if e.received += len(b.replies); e.received > maxReply && !b.failed {
-			b.replies, b.failed = resp.AppendError(nil, "ERR the command was done, but the replies are larger than 64 MiB"), true
+		e.largest = max(e.largest, len(b.replies))
+		if e.received+len(b.replies) > maxReply && !b.failed || c.closed {
+			b.replies, b.failed, e.overflowed = errLargeReplies, true, true
+		} else {
+			e.received += len(b.replies)
 		}
 		e.gaveUp = e.gaveUp || isTransient(p.resp)
 		e.aborted = len(e.watched) > 0 && p.resp.Status == session.VersionMismatch
 	}
 	s.needs, e.call = s.needs[len(e.call.parts):], nil
+	c.account()
 }
 
 func (s *step) reply(c *Conn, gaveUp bool) {
@@ -127,16 +181,28 @@ func (s *step) reply(c *Conn, gaveUp bool) {
 			replies[i], b.replies = resp.Cut(b.replies)
 		}
 	}
-	c.add(func(out []byte) []byte {
-		if s.join == nil {
-			return append(out, replies[0]...)
+	if s.join != nil {
+		c.addAll(s.join(replies))
+	} else {
+		c.add(func(out []byte) []byte { return append(out, replies[0]...) })
+	}
+}
+
+// dropReplies frees the replies of a transaction whose client is gone.
+func (e *execution) dropReplies() {
+	if e.received == 0 {
+		return
+	}
+	for _, s := range e.steps {
+		for _, b := range s.batches {
+			b.replies, b.failed = errLargeReplies, true
 		}
-		return s.join(len(replies), func(i int, out []byte) []byte { return append(out, replies[i]...) }, out)
-	})
+	}
+	e.received = 0
 }
 
 func (e *execution) finish(c *Conn) {
-	c.executing = nil
+	c.endExecution()
 	if !e.caching || c.version == 2 {
 		return
 	}

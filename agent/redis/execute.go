@@ -94,16 +94,14 @@ func (c *Conn) execute(r request) bool {
 		if len(c.calls) >= maxCalls {
 			return false
 		}
-		x := &call{conn: c, bytes: size(r.args)}
+		x := c.newCall(r.args, 1)
 		x.parts = x.one[:]
 		x.one[0].prepare(x, cmd, r.args)
 		return c.start(x)
 	}
 	if r.err == nil && c.canStart() {
 		if s, ok := multiKeys[lower(r.args[0])]; ok && c.check(r.args) == "" {
-			x := &call{conn: c, bytes: size(r.args)}
-			s.parts(x, r.args)
-			return c.start(x)
+			return c.start(s.newCall(c, r.args))
 		}
 	}
 	if len(c.calls) > 0 {

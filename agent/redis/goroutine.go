@@ -1,8 +1,10 @@
 package redis
 
 import (
+	"crypto/tls"
 	"errors"
 	"os"
+	"runtime"
 	"time"
 )
 
@@ -15,8 +17,12 @@ const loginTime = 10 * time.Second
 // serve serves a connection that cannot be in an event loop, because of TLS or of the system. The
 // steps are the same, but reads and writes wait.
 func (c *Conn) serve() {
-	for !c.removed {
-		more := c.work()
+	for more := false; !c.removed; {
+		if more {
+			more = c.workInTurn()
+		} else {
+			more = c.work()
+		}
 		c.s.o.Sessions.Flush()
 		switch {
 		case more, c.removed:
@@ -46,8 +52,33 @@ func (c *Conn) await() {
 		return
 	default:
 	}
-	n, err := c.nc.Read(c.in[c.w:])
-	c.w += n
+	n, err := c.nc.Read(c.in[c.w:min(c.w+maxRead, len(c.in))])
+	if c.w += n; n > maxReplies/2 {
+		runtime.Gosched() // a client that always has more would keep the CPU for 10 ms
+	}
 	wasWoken := errors.Is(err, os.ErrDeadlineExceeded) && (limit.IsZero() || time.Now().Before(limit))
 	c.eof = err != nil && !wasWoken
+}
+
+// write sends the replies. The client may never read them: so they count first, and no turn waits.
+func (c *Conn) write() (int, error) {
+	c.account()
+	c.leaveTurn()
+	if c.isEvicted() {
+		_ = c.nc.SetWriteDeadline(time.Now().Add(farewellTime)) // fails on a closed connection, as Write does
+	}
+	n, err := c.nc.Write(c.out)
+	if err != nil {
+		c.hangUp()
+	}
+	return n, err
+}
+
+// hangUp closes the socket. To close TLS would wait for a client that does not read.
+func (c *Conn) hangUp() {
+	nc := c.nc
+	if secure, ok := nc.(*tls.Conn); ok {
+		nc = secure.NetConn()
+	}
+	_ = nc.Close() // it may be closed already
 }

@@ -100,11 +100,12 @@ func (s *Server) holdsAll() bool {
 }
 
 func (s *Server) countKeys(ctx context.Context) (pools [session.Pools]session.Usage, err error) {
-	err = eachKey(ctx, s.o.Sessions, session.KeyPrefix, func(x session.Summary) {
+	err = s.eachKey(ctx, session.KeyPrefix, func(x session.Summary) error {
 		u := &pools[x.ID.Pool()]
 		if u.Count++; x.NoExpiry {
 			u.NoExpiry++
 		}
+		return nil
 	})
 	return pools, err
 }
@@ -137,8 +138,13 @@ func (s *Server) fixedSettings() map[string]string {
 	}
 }
 
+// maxPatterns is more than the names of all of Redis's settings have.
+const maxPatterns = 8 << 10
+
 func runConfig(c *Conn, args [][]byte) {
 	switch name := lower(args[1]); {
+	case name == "get" && size(args[2:])+len(args) > maxPatterns:
+		c.refuse(fmt.Sprintf("ERR the patterns of CONFIG GET can have %d bytes", maxPatterns))
 	case name == "get" && len(args) > 2:
 		found := c.s.settings.Get(args[2:])
 		c.add(func(out []byte) []byte {

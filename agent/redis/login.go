@@ -42,6 +42,9 @@ func (c *Conn) login(password []byte) bool {
 	default:
 		c.logout()
 		c.releaseToken = gate.Hold(func() bool { return gate.IsValid(t) }, c.expel)
+		c.s.mu.Lock()
+		c.s.removeStranger(c)
+		c.s.mu.Unlock()
 		if c.nc != nil {
 			_ = c.nc.SetWriteDeadline(time.Time{}) // fails on a closed connection
 		}

@@ -54,6 +54,9 @@ func (c *Conn) lookUp() bool {
 	done := 0
 	for ; done < n && l.found[done].Known && len(c.out) < maxReplies; done++ {
 		x, f := &l.commands[done], &l.found[done]
+		if !c.afford(effortOfRead(x.cmd, x.args, f.Record)) {
+			break
+		}
 		c.add(func(out []byte) []byte { return c.read(f.ID, x.cmd, x.args, f.Record, f.Left, out) })
 	}
 	if done < n { // the others are parsed again
@@ -64,6 +67,13 @@ func (c *Conn) lookUp() bool {
 	freeLookups.Put(l)
 	c.s.commands.Add(uint64(done))
 	return done > 0
+}
+
+func effortOfRead(cmd *command.Command, args [][]byte, rec *session.Record) int {
+	if rec == nil {
+		return len(args)
+	}
+	return cmd.Effort(args, rec.Attrs.Len(), rec.Size())
 }
 
 // read appends the reply to a command that only reads.

@@ -82,7 +82,7 @@ func (m *mergedSet) compare(f func()) {
 // newValue returns the place of the value that replaces the key's in any case, or 0. An MSET of several
 // keys has none: it may name one key twice.
 func (p *part) newValue() int {
-	if len(p.req.Commands) != 1 || len(p.req.IfMatch) > 0 || len(p.to.(*call).parts) > 1 ||
+	if len(p.req.Commands) != 1 || len(p.req.IfMatch) > 0 || p.to.(*call).hasSeveralKeys() ||
 		hasOption(p.cmd, p.args, "NX") || hasOption(p.cmd, p.args, "XX") || hasOption(p.cmd, p.args, "GET") {
 		return 0
 	}

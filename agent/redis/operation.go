@@ -88,6 +88,9 @@ func (o *operation) Collect(r *session.Response) {
 			return
 		}
 	}
+	if x, ok := o.to.(*call); ok {
+		r = x.keep(r)
+	}
 	o.resp = r
 	o.to.ended()
 }

@@ -54,7 +54,7 @@ func (s *Server) do(req session.Request) *session.Response {
 	}
 	end := make(outcome)
 	o := operation{s: s, req: req, to: end}
-	o.start()
+	s.startAlone(&o)
 	s.o.Sessions.Flush()
 	<-end // an operation ends when its time is over
 	return o.resp

@@ -38,13 +38,19 @@ func (r *round) start() {
 	all := r.all
 	r.all = nil
 	r.mu.Unlock()
-	if len(all) > 0 {
-		waiting := append(make([]session.Operation, 0, maxTogether), all...) // StartAll overwrites its argument
-		defer contain.Panic(contain.Redis, func() {
-			for _, o := range waiting { // it is not known which of them have started
-				o.To.(*operation).abort()
-			}
-		})
-		r.sessions.StartAll(all)
+	startAll(r.sessions, all)
+}
+
+// startAll starts operations. A panic closes their connections.
+func startAll(s Sessions, all []session.Operation) {
+	if len(all) == 0 {
+		return
 	}
+	waiting := append(make([]session.Operation, 0, maxTogether), all...) // StartAll overwrites its argument
+	defer contain.Panic(contain.Redis, func() {
+		for _, o := range waiting { // it is not known which of them have started
+			o.To.(interface{ abort() }).abort()
+		}
+	})
+	s.StartAll(all)
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 
@@ -15,6 +16,7 @@ import (
 
 func (s *Server) newRunner() *eval.Runner {
 	return eval.New(eval.Options{
+		Admit:    s.admitScript,
 		Do:       s.do,
 		Library:  cmp.Or(s.o.Scripts, new(script.Library)),
 		Upgraded: func() bool { return s.o.Sessions.View().Table.Speaks(member.Protocol3) },
@@ -36,9 +38,10 @@ func (p *part) beginEval(x *call) bool {
 	} else {
 		p.s.scripts.Remember(p.args)
 	}
+	ctx := x.conn.commandContext()
 	go func() {
 		defer contain.Panic(contain.Redis, x.abort)
-		p.resp = p.s.scripts.Perform(p.s.life, p.req, binding)
+		p.resp = x.keep(p.s.scripts.Perform(ctx, p.req, binding))
 		x.ended()
 		x.resume()
 	}()
@@ -55,8 +58,8 @@ func runEval(c *Conn, args [][]byte) {
 	e, p := command.OnKey(args, key), new(part)
 	p.prepare(&call{conn: c}, command.Lookup(e[0]), e)
 	c.s.scripts.Remember(e)
-	c.later(func(ctx context.Context) func([]byte) []byte {
-		p.resp = c.s.scripts.Perform(ctx, p.req, eval.Unknown)
+	c.laterCall(func(ctx context.Context, x *call) func([]byte) []byte {
+		p.resp = x.keep(c.s.scripts.Perform(ctx, p.req, eval.Unknown))
 		return p.reply
 	})
 }
@@ -67,7 +70,7 @@ func runScript(c *Conn, args [][]byte) {
 	switch sub := lower(args[1]); {
 	case sub == "load" && len(rest) == 1:
 		c.later(func(ctx context.Context) func([]byte) []byte {
-			p, err := script.Compile(rest[0])
+			p, err := c.s.scripts.Compile(ctx, rest[0])
 			if err != nil {
 				return replyError(err.Error())
 			}
@@ -78,12 +81,17 @@ func runScript(c *Conn, args [][]byte) {
 		c.later(func(ctx context.Context) func([]byte) []byte {
 			library.Fetch(ctx, rest...)
 			reply := resp.AppendArray(nil, len(rest))
+			exists := map[string]int64{} // a text that does not compile is tried once
 			for _, sum := range rest {
-				if library.Has(sum) {
-					reply = resp.AppendInt(reply, 1)
-				} else {
-					reply = resp.AppendInt(reply, 0)
+				sum = bytes.ToLower(sum)
+				n, known := exists[string(sum)]
+				if text, ok := library.Text(sum); ok && !known {
+					if _, err := c.s.scripts.Compile(ctx, text); err == nil {
+						n = 1
+					}
+					exists[string(sum)] = n
 				}
+				reply = resp.AppendInt(reply, n)
 			}
 			return func(out []byte) []byte { return append(out, reply...) }
 		})

@@ -19,6 +19,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/redis/eval"
+	"github.com/rondel-project/rondel/agent/redis/fair"
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/redis/monitor"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
@@ -32,9 +33,8 @@ import (
 )
 
 const (
-	maxArgs  = 1 << 17   // of one command
-	maxNames = 64 << 10  // bytes of a command beside a session as large as may be
-	maxLarge = 256 << 20 // bytes of all buffers for large commands
+	maxArgs  = 1 << 17  // of one command
+	maxNames = 64 << 10 // bytes of a command beside a session as large as may be
 )
 
 // When the server stops, clients that connect for each request have lingerTime to finish theirs.
@@ -89,7 +89,14 @@ type Server struct {
 	linger      time.Duration // for a client to receive the last replies
 	limit       atomic.Int64  // of connections; 0: none
 	maxSession  atomic.Int64
-	large       atomic.Int64  // bytes of buffers for large commands
+	large       atomic.Int64 // bytes that connections hold, see maxLarge
+	running     atomic.Int64 // those of transactions after EXEC
+	collecting  atomic.Bool  // Go collects what evicted connections have held
+	evictions   throttle.Log
+	turns       fair.Queue    // for what connections cannot do in one go
+	scriptStart sync.Mutex    // see startAlone
+	owners      sync.Map      // the *ownerQueues of each member.Number
+	listings    fair.Queue    // for commands that list keys or subscriptions
 	reads       history.Reads // if values are merged
 	losses      history.Losses
 	round       round // of the event loops
@@ -106,10 +113,12 @@ type Server struct {
 	life        context.Context // ends when nothing is waited for any more
 	abort       context.CancelFunc
 
-	mu    sync.Mutex // guards the following
-	last  int64      // the id of the newest connection
-	conns map[*Conn]struct{}
-	ended sync.WaitGroup // for conns
+	mu        sync.Mutex // guards the following
+	last      int64      // the id of the newest connection
+	conns     map[*Conn]struct{}
+	garbage   int64          // bytes of those that were evicted since the last collection
+	strangers []stranger     // the oldest first
+	ended     sync.WaitGroup // for conns
 }
 
 // New returns a server that accepts nothing until Run.
@@ -119,7 +128,7 @@ func New(o Options) *Server {
 	s.rejected, s.settings = rejected.New(s.log), settings.New(o.Hub, s.fixedSettings)
 	s.reset.Store(&counters{})
 	s.scripts = s.newRunner()
-	s.round.sessions = o.Sessions
+	s.round.sessions, s.listings.Turns = o.Sessions, maxListings
 	s.life, s.abort = context.WithCancel(context.Background())
 	s.Reload(o.MaxSession)
 	return s
@@ -164,7 +173,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener) error {
 			return nil
 		case err == nil:
 			pause = 0
-			if limit := int(s.limit.Load()); limit > 0 && s.Connections() >= limit {
+			if limit := int(s.limit.Load()); !s.admit(limit) {
 				if _, secure := nc.(*tls.Conn); !secure { // TLS would wait for the handshake
 					nc.Write(resp.AppendError(nil, "ERR max number of clients reached")) // the client may be gone
 				}
@@ -198,27 +207,41 @@ func (s *Server) serve(nc net.Conn) {
 		c.from, c.needsPassword = nc.RemoteAddr().String(), s.o.NeedsPassword
 	}
 	c.ready.Store(true)
-	s.mu.Lock()
-	s.last++
-	c.id = s.last
-	s.conns[c] = struct{}{}
-	s.ended.Add(1)
-	s.mu.Unlock()
+	c.signals.Store(1) // the loop may report something before the place is known
+	from := nc.RemoteAddr()
 	if _, ok := nc.(*net.TCPConn); ok && s.o.Loops != nil {
 		if loop, err := s.o.Loops.Next(); err == nil {
 			if fd, ok := netloop.Detach(nc); ok {
 				c.loop, c.fd = loop, fd
-				c.signals.Store(1) // the loop may report something before the place is known
-				if c.place, err = loop.Add(fd, c); err != nil {
-					c.close()
-				}
-				c.run()
-				return
 			}
 		}
 	}
-	c.nc, c.woken, c.loginBy = nc, make(chan struct{}, 1), time.Now().Add(loginTime)
-	go c.serve()
+	if c.loop == nil {
+		c.nc, c.woken, c.loginBy = nc, make(chan struct{}, 1), time.Now().Add(loginTime)
+	}
+	s.add(c, from)
+	if c.loop == nil {
+		go c.serve()
+		return
+	}
+	var err error
+	if c.place, err = c.loop.Add(c.fd, c); err != nil {
+		c.close()
+	}
+	c.run()
+}
+
+// add lets other goroutines find a connection.
+func (s *Server) add(c *Conn, from net.Addr) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last++
+	c.id = s.last
+	s.conns[c] = struct{}{}
+	s.ended.Add(1)
+	if c.needsPassword {
+		s.addStranger(c, from)
+	}
 }
 
 func (s *Server) remove(c *Conn) {
@@ -226,21 +249,10 @@ func (s *Server) remove(c *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)
+	s.removeStranger(c)
+	c.releaseAll()
+	c.endLife()
 	s.ended.Done()
-}
-
-// reserve sets the size of a connection's large buffer. It reports false, and changes nothing, if
-// there is no memory for it.
-func (s *Server) reserve(counted *int64, size int64) bool {
-	if size == *counted {
-		return true
-	}
-	if s.large.Add(size-*counted) > maxLarge && size > *counted {
-		s.large.Add(*counted - size)
-		return false
-	}
-	*counted = size
-	return true
 }
 
 // stop ends the connections, and waits for commands that have begun.

@@ -3,9 +3,12 @@ package redis
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
@@ -25,9 +28,14 @@ type subscriber struct {
 
 	mu      sync.Mutex // guards the following
 	waiting []delivery
-	bytes   int
-	full    bool // messages were lost, so the connection has to end
+	bytes   int  // of waiting
+	ended   bool // it takes no more messages
 }
+
+var (
+	errUnread         = fmt.Errorf("the client has not read %d MiB of messages", maxWaiting>>20)
+	errCostlyPatterns = errors.New("the patterns of this connection take too long to match: subscribe to fewer or simpler ones")
+)
 
 type subscription struct {
 	name      string
@@ -42,27 +50,58 @@ type delivery struct {
 	pubsub.Message
 }
 
+// size is what a message counts for maxWaiting.
+func (d *delivery) size() int { return len(d.pattern) + len(d.Channel) + len(d.Data) + 64 }
+
+// memory is the subscriber's share of what a message takes.
+func (d *delivery) memory() int { return 128 + (len(d.Channel)+len(d.Data))/(d.Others+1) }
+
 // Deliver implements pubsub.Subscriber.
 func (s *subscriber) Deliver(pattern string, m pubsub.Message) {
+	d := delivery{pattern, m}
 	s.mu.Lock()
-	isFirst := len(s.waiting) == 0 // those behind it are taken together with it
-	if s.bytes += len(pattern) + len(m.Channel) + len(m.Data) + 64; s.bytes > maxWaiting {
-		s.waiting, s.full = nil, true
-	} else {
-		s.waiting = append(s.waiting, delivery{pattern, m})
-	}
-	s.mu.Unlock()
-	if isFirst {
-		go s.conn.wake() // it may change subscriptions, for which the hub has to be free
+	defer s.mu.Unlock()
+	switch {
+	case s.ended:
+	case s.bytes+d.size() > maxWaiting:
+		s.ended = true
+		s.conn.evict(errUnread)
+	default:
+		s.waiting, s.bytes = append(s.waiting, d), s.bytes+d.size()
+		s.conn.hold(int64(d.memory()))
+		if len(s.waiting) == 1 { // those behind it are taken together with it
+			go s.conn.wake()
+		}
 	}
 }
 
-// take returns the messages that have come, and whether some were lost.
-func (s *subscriber) take() (all []delivery, lost bool) {
+// Evict implements pubsub.Evictable.
+func (s *subscriber) Evict() { s.conn.evict(errCostlyPatterns) }
+
+// take returns the next message, if there is one.
+func (s *subscriber) take() (d delivery, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all, s.waiting, s.bytes = s.waiting, nil, 0
-	return all, s.full
+	if len(s.waiting) == 0 {
+		s.waiting = nil
+		return d, false
+	}
+	d, s.waiting[0] = s.waiting[0], delivery{}
+	s.waiting, s.bytes = s.waiting[1:], s.bytes-d.size()
+	s.conn.hold(-int64(d.memory()))
+	return d, true
+}
+
+// end drops the messages that wait, and all that come later.
+func (s *subscriber) end() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	memory := 0
+	for i := range s.waiting {
+		memory += s.waiting[i].memory()
+	}
+	s.conn.hold(-int64(memory))
+	s.waiting, s.ended = nil, true
 }
 
 // isSubscribed reports whether the client may only change its subscriptions: version 2 of the
@@ -71,28 +110,40 @@ func (c *Conn) isSubscribed() bool {
 	return c.version == 2 && c.messages != nil && len(c.messages.names) > 0
 }
 
-// deliver appends the messages that have come.
+// deliver appends the messages that have come, as far as there is room.
 func (c *Conn) deliver() {
-	if c.messages == nil || c.closed || c.full || c.executing != nil {
+	for c.messages != nil && !c.closed && !c.full && c.executing == nil && !c.isBackedUp() {
+		d, ok := c.messages.take()
+		if !ok {
+			return
+		}
+		c.addMessage(&d)
+	}
+}
+
+var lineEnd = []byte("\r\n")
+
+// addMessage adds a message. A large one is not copied, since many subscribers may be slow to read it.
+func (c *Conn) addMessage(d *delivery) {
+	head, push := make([]byte, 0, 64+len(d.pattern)+len(d.Channel)), resp.AppendPush
+	if c.version == 2 {
+		push = resp.AppendArray
+	}
+	switch names := c.messages.names; {
+	case d.Channel == nil: // a line for a monitor
+		head = append(head, '+')
+	case d.pattern == "" && names[subscription{string(d.Channel), false}]:
+		head = resp.AppendBulk(push(head, 3), "message")
+	case names[subscription{d.pattern, true}] && (d.pattern != "" || len(d.Channel) == 0):
+		head = resp.AppendBulk(resp.AppendBulk(push(head, 4), "pmessage"), d.pattern)
+	default: // it has unsubscribed since, and would take the message for a reply
 		return
 	}
-	all, lost := c.messages.take()
-	for _, m := range all {
-		c.add(func(out []byte) []byte {
-			if m.Channel == nil { // for a monitor
-				return resp.AppendStatus(out, string(m.Data))
-			}
-			if m.pattern == "" {
-				out = resp.AppendBulk(resp.AppendPush(out, 3), "message")
-			} else {
-				out = resp.AppendBulk(resp.AppendBulk(resp.AppendPush(out, 4), "pmessage"), m.pattern)
-			}
-			return resp.AppendBulk(resp.AppendBulk(out, m.Channel), m.Data)
-		})
+	if d.Channel != nil {
+		head = resp.AppendBulkHead(resp.AppendBulk(head, d.Channel), len(d.Data))
 	}
-	if lost {
-		c.close()
-	}
+	c.unsent.memory += len(head) + d.memory()
+	c.addRaw([][]byte{head, d.Data, lineEnd})
 }
 
 func runSubscribe(c *Conn, args [][]byte)    { c.subscribeTo(args, false) }
@@ -117,7 +168,7 @@ func (c *Conn) subscribeTo(args [][]byte, isPattern bool) {
 			}
 		}
 		c.messages.names[x] = true
-		c.s.o.Hub.Subscribe(c.messages, string(name), isPattern)
+		c.s.o.Hub.Subscribe(c.messages, x.name, isPattern)
 		c.confirm(args[0], name)
 	}
 }
@@ -169,16 +220,26 @@ func (c *Conn) forget() {
 	if c.messages == nil {
 		return
 	}
-	for x := range c.messages.names {
-		c.s.o.Hub.Unsubscribe(c.messages, x.name, x.isPattern)
-	}
-	c.s.monitors.Remove(c.messages)
+	s, hub := c.messages, c.s.o.Hub
 	c.messages = nil
+	c.s.monitors.Remove(s)
+	s.end()
+	unsubscribe := func() {
+		for x := range s.names {
+			hub.Unsubscribe(s, x.name, x.isPattern)
+		}
+	}
+	if len(s.names) > maxEffort {
+		go unsubscribe()
+	} else {
+		unsubscribe()
+	}
 }
 
 func runPublish(c *Conn, args [][]byte) {
 	m := pubsub.Message{Channel: append([]byte{}, args[1]...), Data: bytes.Clone(args[2])} // subscribers may read them later
-	c.later(func(ctx context.Context) func([]byte) []byte {
+	c.laterCall(func(ctx context.Context, x *call) func([]byte) []byte {
+		x.hold(4 * size(args)) // it is encoded for the other members
 		n := c.s.o.Hub.Publish(ctx, m)
 		return func(out []byte) []byte { return resp.AppendInt(out, int64(n)) }
 	})
@@ -206,21 +267,30 @@ func runPubsub(c *Conn, args [][]byte) {
 		c.refuse("ERR PUBSUB needs all agents to be upgraded")
 		return
 	}
-	c.later(func(ctx context.Context) func([]byte) []byte {
-		counts := c.s.o.Hub.Subscribers(ctx, q)
-		return func(out []byte) []byte {
-			switch name {
-			case "channels":
-				return appendList(out, slices.Sorted(maps.Keys(counts)))
-			case "numpat":
-				return resp.AppendInt(out, int64(len(counts)))
-			}
-			out = resp.AppendArray(out, 2*len(rest))
-			for _, channel := range rest {
-				out = resp.AppendInt(resp.AppendBulk(out, channel), int64(counts[string(channel)]))
-			}
-			return out
+	c.laterCall(func(ctx context.Context, x *call) func([]byte) []byte {
+		end := c.s.listings.Take(ctx, 10*time.Millisecond)
+		if end == nil {
+			return c.listingError(errManyListings)
 		}
+		defer end()
+		counts, err := c.s.o.Hub.Subscribers(ctx, q)
+		if err != nil {
+			return replyError("ERR " + err.Error())
+		}
+		var reply []byte
+		switch name {
+		case "channels":
+			reply = appendList(nil, slices.Sorted(maps.Keys(counts)))
+		case "numpat":
+			reply = resp.AppendInt(nil, int64(len(counts)))
+		default:
+			reply = resp.AppendArray(nil, 2*len(rest))
+			for _, channel := range rest {
+				reply = resp.AppendInt(resp.AppendBulk(reply, channel), int64(counts[string(channel)]))
+			}
+		}
+		x.hold(cap(reply))
+		return func(out []byte) []byte { return append(out, reply...) }
 	})
 }
 

@@ -14,7 +14,6 @@ const (
 	maxQueued      = 1000    // commands for one key, which keep its owner busy
 	maxQueuedAll   = 100_000 // commands; one with several keys counts for each
 	maxQueuedBytes = 64 << 20
-	argumentMemory = 24 // bytes that an argument takes beside its text
 )
 
 const (
@@ -34,6 +33,7 @@ type transaction struct {
 	first   int                   // the first step since the last barrier
 	count   int
 	bytes   int
+	memory  int  // beside the buffers in which the commands have arrived
 	refused bool // a command was refused, so EXEC refuses all
 }
 
@@ -74,11 +74,13 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 	}
 	t.steps = append(t.steps, step{args: args})
 	t.bytes += size(args) + argumentMemory*len(args)
+	t.memory += keyMemory + argumentMemory*cap(args)
 	fits := true
 	if m, several := multiKeys[name]; several {
 		t.steps[len(t.steps)-1].join = m.join
-		for i := range m.keys(args) {
-			fits = fits && t.add(m.single(args, i), c.s.maxCommand())
+		for i := 0; fits && i < m.keys(args); i++ {
+			fits = t.add(m.single(args, i), c.s.maxCommand())
+			t.memory += keyMemory / 4
 		}
 	} else if !isLocal {
 		c.s.scripts.Remember(args)
@@ -106,6 +108,7 @@ func (t *transaction) add(args [][]byte, maxBytes int) bool {
 	if b == nil {
 		b = &batch{id: id}
 		t.open[id] = b
+		t.memory += keyMemory*3/4 + len(id)
 		t.steps[t.first].needs = append(t.steps[t.first].needs, b)
 	}
 	last := &t.steps[len(t.steps)-1]
@@ -142,3 +145,13 @@ func (b *batch) prepare(x *call, p *part) {
 	p.prepare(x, command.Lookup(last[0]), last)
 	p.req.Kind, p.req.ID, p.req.Commands = session.Run, b.id, b.commands
 }
+
+// valuesOf returns how many times the replies to commands may be as large as their key.
+func valuesOf(commands [][][]byte) (n int) {
+	for _, args := range commands {
+		n += command.Lookup(args[0]).Values(args)
+	}
+	return n
+}
+
+func writes(args [][]byte) bool { return command.Lookup(args[0]).Writes }

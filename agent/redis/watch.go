@@ -66,7 +66,7 @@ func runWatch(c *Conn, args [][]byte) {
 		c.refuse("ERR WATCH inside MULTI is not allowed")
 		return
 	}
-	added := map[session.ID]watch{}
+	added, memory := map[session.ID]watch{}, 0
 	for _, key := range args[1:] {
 		if len(key) > session.MaxKeyLen {
 			c.reject(args, rejected.TooLarge, longKey)
@@ -74,15 +74,19 @@ func runWatch(c *Conn, args [][]byte) {
 		}
 		id := session.KeyID(c.db, key)
 		if _, ok := c.watched[id]; !ok {
-			added[id] = watch{}
+			added[id], memory = watch{}, memory+watchMemory+len(id)
+		}
+		if len(c.watched)+len(added) > maxWatched {
+			c.reject(args, rejected.TooLarge, fmt.Sprintf("ERR a connection can watch %d keys", maxWatched))
+			return
 		}
 	}
-	if len(c.watched)+len(added) > maxWatched {
-		c.reject(args, rejected.TooLarge, fmt.Sprintf("ERR a connection can watch %d keys", maxWatched))
-		return
-	}
-	c.later(func(context.Context) func([]byte) []byte {
+	c.laterCall(func(_ context.Context, x *call) func([]byte) []byte {
+		x.hold(memory)
 		for id := range added {
+			if c.isEvicted() {
+				return c.replyEvicted
+			}
 			w, failed := c.s.watch(id)
 			if failed != nil {
 				return replyError(refusal(failed))
@@ -90,8 +94,12 @@ func runWatch(c *Conn, args [][]byte) {
 			added[id] = w
 		}
 		return func(out []byte) []byte {
-			maps.Copy(added, c.watched)
-			c.watched = added
+			if len(c.watched) == 0 {
+				c.watched, c.watchedMemory = added, memory
+			} else {
+				maps.Copy(c.watched, added)
+				c.watchedMemory += memory
+			}
 			return replyOK(out)
 		}
 	})

@@ -6,7 +6,7 @@ import (
 
 // bitCommands treat a string as an array of bits. The highest bit of a byte comes first.
 var bitCommands = []Command{
-	{Name: "getbit", Arity: 3, run: getbit},
+	{Name: "getbit", Arity: 3, reads: named, run: getbit},
 	{Name: "setbit", Arity: 4, Writes: true, run: setbit},
 	{Name: "bitcount", Arity: -2, run: bitcount},
 	{Name: "bitpos", Arity: -3, run: bitpos},

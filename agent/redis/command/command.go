@@ -56,6 +56,7 @@ type Command struct {
 	Arity
 	Writes bool
 	Script bool // a form of EVAL
+	reads  extent
 	run    func(*call)
 }
 

@@ -24,6 +24,7 @@ func TestCommands_boundTheirWork(t *testing.T) {
 		{many, "SSCAN k 0 MATCH " + strings.Repeat("*", 50_000) + "x", costly},
 		{long, "SSCAN k 0 MATCH *b", one},
 		{many, "SRANDMEMBER k -100000", "*100000\r\n"},
+		{"HSET k f " + strings.Repeat("v", 500_000), "HMGET k" + strings.Repeat(" f", 100), "-ERR the reply would be larger than 16 MiB"},
 		{long, "SRANDMEMBER k -1000", large},
 		{"HSET k f " + strings.Repeat("v", 5000), "HRANDFIELD k -1000", "*1000\r\n"},
 		{"HSET k f " + strings.Repeat("v", 5000), "HRANDFIELD k -1000 WITHVALUES", large},

@@ -157,6 +157,20 @@ func (s Scope) callWithoutKey(name string, args [][]byte) ([]byte, error) {
 	return failed("ERR Unknown Redis command called from script")
 }
 
+// maxQuickReply is by how much the reply of a script at the owner may be larger than its key. The replies of all
+// clients share the queue to their agent.
+const maxQuickReply = 256 << 10
+
+var errLongReply = fmt.Errorf("%w: its reply is too large for the key's owner", script.ErrLimit)
+
+// Size returns the bytes of the names and values.
+func Size(f Fields) (n int) {
+	for name, v := range f.All() {
+		n += len(name) + len(v)
+	}
+	return n
+}
+
 // evalQuickly runs a script at the owner, where other keys wait. It yields if the script needs more
 // than a moment, or more than this key.
 func evalQuickly(c *call) {
@@ -171,6 +185,9 @@ func evalQuickly(c *call) {
 			return d, nil
 		},
 	})
+	if err == nil && len(reply) > maxQuickReply && len(reply) > maxQuickReply+Size(c.key.Fields) {
+		err = errLongReply
+	}
 	if err != nil {
 		c.fail(err.Error())
 		c.change.Yield = true

@@ -14,16 +14,16 @@ var hashCommands = []Command{
 	{Name: "hsetnx", Arity: 4, Writes: true, run: hsetnx},
 	{Name: "hincrby", Arity: 4, Writes: true, run: hincrby},
 	{Name: "hdel", Arity: -3, Writes: true, run: func(c *call) { c.remove(Hash) }},
-	{Name: "hget", Arity: 3, run: hget},
-	{Name: "hmget", Arity: -3, run: hmget},
+	{Name: "hget", Arity: 3, reads: named, run: hget},
+	{Name: "hmget", Arity: -3, reads: repeated, run: hmget},
 	{Name: "hgetall", Arity: 2, run: hgetall},
 	{Name: "hkeys", Arity: 2, run: hkeys},
 	{Name: "hvals", Arity: 2, run: hvals},
-	{Name: "hlen", Arity: 2, run: func(c *call) { c.count(Hash) }},
-	{Name: "hexists", Arity: 3, run: func(c *call) { c.has(Hash) }},
-	{Name: "hstrlen", Arity: 3, run: hstrlen},
+	{Name: "hlen", Arity: 2, reads: named, run: func(c *call) { c.count(Hash) }},
+	{Name: "hexists", Arity: 3, reads: named, run: func(c *call) { c.has(Hash) }},
+	{Name: "hstrlen", Arity: 3, reads: named, run: hstrlen},
 	{Name: "hincrbyfloat", Arity: 4, Writes: true, run: hincrbyfloat},
-	{Name: "hrandfield", Arity: -2, run: func(c *call) { c.random(Hash, "WITHVALUES") }},
+	{Name: "hrandfield", Arity: -2, reads: sampled, run: func(c *call) { c.random(Hash, "WITHVALUES") }},
 	{Name: "hscan", Arity: -3, run: func(c *call) { c.scan(Hash) }},
 }
 
@@ -148,14 +148,14 @@ func hmget(c *call) {
 	c.array(len(c.args) - 2)
 	for _, name := range c.args[2:] {
 		if c.field(name); len(c.reply)-c.start > maxReply {
-			c.fail("ERR the reply would be larger than 64 MiB: name each field once")
+			c.fail("ERR the reply would be larger than 16 MiB: name each field once")
 			return
 		}
 	}
 }
 
 // maxReply is more than all fields of a key have.
-const maxReply = 64 << 20
+const maxReply = 16 << 20
 
 func hgetall(c *call) {
 	if !c.is(Hash) {

@@ -21,7 +21,7 @@ var listCommands = []Command{
 	{Name: "rpushx", Arity: -3, Writes: true, run: func(c *call) { pushIfExists(c, backward) }},
 	{Name: "lpop", Arity: -2, Writes: true, run: func(c *call) { pop(c, forward) }},
 	{Name: "rpop", Arity: -2, Writes: true, run: func(c *call) { pop(c, backward) }},
-	{Name: "llen", Arity: 2, run: func(c *call) { c.count(List) }},
+	{Name: "llen", Arity: 2, reads: named, run: func(c *call) { c.count(List) }},
 	{Name: "lindex", Arity: 3, run: lindex},
 	{Name: "lrange", Arity: 4, run: lrange},
 	{Name: "lpos", Arity: -3, run: lpos},

@@ -111,7 +111,7 @@ func (c *call) listFields(list []Field, withValues bool) {
 			c.bulk(f.Value)
 		}
 		if len(c.reply)-c.start > maxReply {
-			c.fail("ERR the reply would be larger than 64 MiB: ask for fewer elements")
+			c.fail("ERR the reply would be larger than 16 MiB: ask for fewer elements")
 			return
 		}
 	}

@@ -40,7 +40,7 @@ func (c *call) scan(t Type) {
 	for name, v := range c.key.Fields.All() {
 		switch matches := budget.Match(pattern, name); {
 		case budget.Spent():
-			c.fail("ERR a pattern that takes this long to match is not supported")
+			c.fail("ERR " + glob.ErrCostly.Error())
 			return
 		case !matches:
 		case t == Set:

@@ -13,15 +13,15 @@ import (
 var sortedSetCommands = []Command{
 	{Name: "zadd", Arity: -4, Writes: true, run: func(c *call) { c.addScores(false) }},
 	{Name: "zrem", Arity: -3, Writes: true, run: func(c *call) { c.remove(SortedSet) }},
-	{Name: "zcard", Arity: 2, run: func(c *call) { c.count(SortedSet) }},
+	{Name: "zcard", Arity: 2, reads: named, run: func(c *call) { c.count(SortedSet) }},
 	{Name: "zincrby", Arity: 4, Writes: true, run: func(c *call) { c.addScores(true) }},
-	{Name: "zscore", Arity: 3, run: zscore},
-	{Name: "zmscore", Arity: -3, run: zmscore},
+	{Name: "zscore", Arity: 3, reads: named, run: zscore},
+	{Name: "zmscore", Arity: -3, reads: named, run: zmscore},
 	{Name: "zrank", Arity: 3, run: func(c *call) { rank(c, forward) }},
 	{Name: "zrevrank", Arity: 3, run: func(c *call) { rank(c, backward) }},
 	{Name: "zpopmin", Arity: -2, Writes: true, run: func(c *call) { popMembers(c, forward) }},
 	{Name: "zpopmax", Arity: -2, Writes: true, run: func(c *call) { popMembers(c, backward) }},
-	{Name: "zrandmember", Arity: -2, run: func(c *call) { c.random(SortedSet, "WITHSCORES") }},
+	{Name: "zrandmember", Arity: -2, reads: sampled, run: func(c *call) { c.random(SortedSet, "WITHSCORES") }},
 	{Name: "zscan", Arity: -3, run: func(c *call) { c.scan(SortedSet) }},
 }
 

@@ -7,18 +7,18 @@ import (
 )
 
 var stringCommands = []Command{
-	{Name: "get", Arity: 2, run: get},
-	{Name: "mget", Arity: 2, run: mget},
+	{Name: "get", Arity: 2, reads: named, run: get},
+	{Name: "mget", Arity: 2, reads: named, run: mget},
 	{Name: "set", Arity: -3, Writes: true, run: set},
 	{Name: "mset", Arity: 3, Writes: true, run: set},
 	{Name: "setex", Arity: 4, Writes: true, run: func(c *call) { c.setFor(ex) }},
 	{Name: "psetex", Arity: 4, Writes: true, run: func(c *call) { c.setFor(px) }},
 	{Name: "setnx", Arity: 3, Writes: true, run: setnx},
-	{Name: "getex", Arity: -2, Writes: true, run: getex},
+	{Name: "getex", Arity: -2, Writes: true, reads: named, run: getex},
 	{Name: "getdel", Arity: 2, Writes: true, run: getdel},
 	{Name: "getset", Arity: 3, Writes: true, run: getset},
 	{Name: "append", Arity: 3, Writes: true, run: appendTo},
-	{Name: "strlen", Arity: 2, run: strlen},
+	{Name: "strlen", Arity: 2, reads: named, run: strlen},
 	{Name: "incr", Arity: 2, Writes: true, run: func(c *call) { c.addNumber(1) }},
 	{Name: "decr", Arity: 2, Writes: true, run: func(c *call) { c.addNumber(-1) }},
 	{Name: "incrby", Arity: 3, Writes: true, run: incrby},

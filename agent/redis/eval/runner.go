@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/fair"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/session"
@@ -22,24 +23,26 @@ const (
 	maxOwnerText = 8 << 10 // bytes of a script that an owner compiles
 )
 
-// Options makes a Runner. All are needed.
+// Options makes a Runner. All but Admit are needed.
 type Options struct {
 	Do       func(session.Request) *session.Response // performs a request exactly once
 	Upgraded func() bool                             // reports whether all members speak protocol 3
 	Publish  func(ctx context.Context, channel, message []byte)
 	Library  *script.Library
+	Admit    func(context.Context, session.ID) (end func(yielded bool)) // waits until the owner may get a script; nil: ctx has ended
 }
 
 // Runner performs the requests that an owner may not be able to run.
 type Runner struct {
 	Options
 	turns   turns
-	long    chan struct{} // has an element for each script that runs within script.Full
-	running sync.Map      // the context of each of them: its context.CancelCauseFunc
+	brief   fair.Queue // for the scripts that run within script.Quick and script.Brief
+	long    fair.Queue // for those that run within script.Full
+	running sync.Map   // the context of each long one: its context.CancelCauseFunc
 }
 
 // New returns a runner.
-func New(o Options) *Runner { return &Runner{Options: o, long: make(chan struct{}, maxLong)} }
+func New(o Options) *Runner { return &Runner{Options: o, long: fair.Queue{Turns: maxLong}} }
 
 func isScript(args [][]byte) bool {
 	cmd := command.Lookup(args[0])
@@ -101,9 +104,9 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 	small := j.findTexts(ctx)
 	for ctx.Err() == nil {
 		if small && j.binding != Unknown && r.Upgraded() {
-			attempt := j.req
-			attempt.MayYield = true
-			if response := r.Do(attempt); response.Code != session.CodeYield {
+			if response := j.atOwner(ctx); response == nil {
+				break
+			} else if response.Code != session.CodeYield {
 				return response
 			}
 		}

@@ -65,13 +65,15 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 	}
 	d := command.NewDraft(key)
 	var replies []byte
+	var plain stint
+	defer plain.stop()
 	j.outbox = outbox{}
 	for _, args := range j.req.Commands {
 		if ctx.Err() != nil {
 			return nil
 		}
 		before := j.outbox
-		o, err := j.run(ctx, d.Key, args)
+		o, err := j.run(ctx, &plain, d.Key, args)
 		if err == nil && o.change.Type == command.List && !j.Upgraded() {
 			err = ErrLists
 		}
@@ -82,10 +84,11 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		}
 		d.Apply(o.change)
 		replies = append(replies, o.reply...)
-		if len(replies) > maxBytes || size(d.Fields) > maxBytes {
+		if len(replies) > maxBytes || command.Size(d.Fields) > maxBytes {
 			return session.Fail(session.TooLarge, "session_too_large", "the key or the replies would be larger than 8 MiB; see session.max_size")
 		}
 	}
+	plain.stop()
 	response, name := session.Response{Status: session.OK}, j.req.Commands[0][1]
 	if commit.Commands = d.Commands(name); len(commit.Commands) == 0 && d.Change().Rewrites && j.Upgraded() {
 		commit.Commands = [][][]byte{command.Rewrite(name)}
@@ -106,13 +109,6 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 	}
 	response.Value = replies
 	return &response
-}
-
-func size(f command.Fields) (n int) {
-	for name, v := range f.All() {
-		n += len(name) + len(v)
-	}
-	return n
 }
 
 // read returns a snapshot of the key, and makes the commit depend on it.
@@ -136,28 +132,6 @@ func (j *job) read(commit *session.Request) (key command.Key, failed *session.Re
 	}
 	commit.IfMatch = []session.Version{version}
 	return session.AsKey(r.Record, r.Left), nil
-}
-
-// run runs one command. Only scripts that prove to be long wait for each other.
-func (j *job) run(ctx context.Context, key command.Key, args [][]byte) (o outcome, err error) {
-	if !isScript(args) {
-		o.reply, o.change = command.Execute(key, args, time.Now(), nil)
-		return o, nil
-	}
-	if o, err = j.runScript(ctx, script.Brief, key, args); !errors.Is(err, script.ErrLimit) {
-		return o, err
-	}
-	select {
-	case j.long <- struct{}{}:
-		defer func() { <-j.long }()
-	case <-ctx.Done():
-		return o, fmt.Errorf("%w: too many long scripts run at this agent", script.ErrLimit)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	j.running.Store(ctx, cancel)
-	defer j.running.Delete(ctx)
-	return j.runScript(ctx, script.Full, key, args)
 }
 
 func (j *job) runScript(ctx context.Context, limits *script.Limits, key command.Key, e command.Eval) (o outcome, err error) {

@@ -1,6 +1,12 @@
 package glob
 
-import "strings"
+import (
+	"errors"
+	"strings"
+)
+
+// ErrCostly is the error for a pattern that has spent its Budget.
+var ErrCostly = errors.New("a pattern that takes this long to match is not supported")
 
 // maxSteps is more than the comparison of a name with a sensible pattern takes.
 const maxSteps = 1 << 16
@@ -20,6 +26,21 @@ func (b *Budget) Match(pattern, name string) bool {
 	return b.match(pattern, name)
 }
 
+// Within returns a budget of a fixed number of steps, for Compare.
+func Within(steps int) Budget { return Budget{steps: maxSteps - steps} }
+
+// Compare is Match for many patterns and one name, which adds nothing to the budget.
+func (b *Budget) Compare(pattern, name string) bool {
+	b.steps += stepsPerPattern
+	return b.match(pattern, name) && !b.Spent()
+}
+
+// stepsPerPattern is what it costs to fetch a pattern from memory.
+const stepsPerPattern = 8
+
+// Left returns the steps that are not spent.
+func (b *Budget) Left() int { return max(maxSteps-b.steps, 0) }
+
 // Spent reports whether the last comparison took too long.
 func (b *Budget) Spent() bool { return b.steps > maxSteps }
 
@@ -32,6 +53,9 @@ func (b *Budget) match(pattern, name string) bool {
 		}
 		if p < len(pattern) {
 			if pattern[p] == '*' {
+				if p == len(pattern)-1 {
+					return true
+				}
 				star, next = p, n
 				p++
 				continue

@@ -51,7 +51,7 @@ func (m *Monitors) Show(db int, from string, args [][]byte) {
 		hide = hide || name == "auth" || name == "acl" || name == "migrate" || name == "hello" && command.IsWord(a, "AUTH")
 	}
 	for s := range m.all.Range {
-		s.(pubsub.Subscriber).Deliver("", pubsub.Message{Data: line})
+		s.(pubsub.Subscriber).Deliver("", pubsub.Message{Data: line, Others: max(int(m.count.Load())-1, 0)})
 	}
 }
 

@@ -2,6 +2,9 @@ package pubsub
 
 import (
 	"context"
+	"errors"
+	"strings"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/glob"
 	"github.com/rondel-project/rondel/agent/rpc"
@@ -20,35 +23,82 @@ type Count struct {
 	Subscribers int
 }
 
+// maxNames bounds the bytes of one member's answer to a Query.
+const maxNames = 8 << 20
+
+var errTooMany = errors.New("the names of the subscriptions are larger than 8 MiB: use a pattern that matches fewer")
+
 // Subscribers counts the subscribers at all members by name. As in Publish, a member that does not
 // respond has none. It needs member.Protocol3.
-func (h *Hub) Subscribers(ctx context.Context, q Query) map[string]int {
-	all := h.count(q)
+func (h *Hub) Subscribers(ctx context.Context, q Query) (map[string]int, error) {
+	all, err := h.count(ctx, q)
+	if err != nil {
+		return nil, err
+	}
 	for _, r := range rpc.AskAll[[]Count](ctx, h.transport, h.members(), rpc.Subscriptions, q) {
+		for _, refusal := range []error{errTooMany, glob.ErrCostly} {
+			if r.Err != nil && strings.Contains(r.Err.Error(), refusal.Error()) { // only the text arrives
+				return nil, refusal
+			}
+		}
 		all = append(all, r.Value...)
 	}
 	sum := map[string]int{}
 	for _, c := range all {
 		sum[string(c.Name)] += c.Subscribers
 	}
-	return sum
+	return sum, nil
 }
 
-func (h *Hub) count(q Query) (out []Count) {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	all := h.subscriptions(q.Patterns)
+func (h *Hub) count(ctx context.Context, q Query) (out []Count, err error) {
 	if len(q.Names) > 0 {
-		named := subscriptions{}
-		for _, name := range q.Names {
-			named[string(name)] = all[string(name)]
-		}
-		all = named
+		return h.countNamed(q), nil
 	}
-	for name, subscribers := range all {
-		if len(q.Names) > 0 || glob.Match(string(q.Match), name) {
-			out = append(out, Count{[]byte(name), len(subscribers)})
+	end := h.costly.Take(ctx, 10*time.Millisecond)
+	if end == nil {
+		return nil, ctx.Err()
+	}
+	defer end()
+	var budget glob.Budget
+	match, size := string(q.Match), 0
+	for _, x := range h.census(q.Patterns) {
+		if budget.Match(match, x.name) {
+			out, size = append(out, Count{[]byte(x.name), x.subscribers}), size+len(x.name)
+		}
+		if budget.Spent() {
+			return nil, glob.ErrCostly
+		} else if size > maxNames {
+			return nil, errTooMany
+		}
+	}
+	return out, nil
+}
+
+func (h *Hub) countNamed(q Query) (out []Count) {
+	seen := map[string]bool{}
+	for _, name := range q.Names {
+		if !seen[string(name)] {
+			seen[string(name)] = true
+			h.mu.RLock()
+			out = append(out, Count{name, len(h.subscriptions(q.Patterns)[string(name)])})
+			h.mu.RUnlock()
 		}
 	}
 	return out
+}
+
+type tally struct {
+	name        string
+	subscribers int
+}
+
+// census lists all channels or patterns, so that they can be compared without the lock.
+func (h *Hub) census(patterns bool) []tally {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	all := make([]tally, 0, len(h.subscriptions(patterns)))
+	for name, subscribers := range h.subscriptions(patterns) {
+		all = append(all, tally{name, len(subscribers)})
+	}
+	return all
 }

@@ -160,7 +160,7 @@ func (h *Hub) KeyEnded(id session.ID, version uint64, expired bool) {
 		event = "expired"
 	}
 	select {
-	case h.events.ended <- Message{fmt.Appendf(nil, "%s%d__:%s", keyEvents, db, event), []byte(key), version}:
+	case h.events.ended <- Message{Channel: fmt.Appendf(nil, "%s%d__:%s", keyEvents, db, event), Data: []byte(key), Version: version}:
 	default:
 		if h.events.lost.Allow() {
 			h.log.Warn("events of ended keys were lost: there are too many at once")
@@ -169,7 +169,7 @@ func (h *Hub) KeyEnded(id session.ID, version uint64, expired bool) {
 }
 
 // deliverEvent gives this agent's clients a message of KeyEnded.
-func (h *Hub) deliverEvent(m Message) {
+func (h *Hub) deliverEvent(ctx context.Context, m Message) {
 	db, event, _ := strings.Cut(strings.TrimPrefix(string(m.Channel), keyEvents), ":")
 	classes, class := h.Classes(), "g"
 	if event == "expired" {
@@ -179,10 +179,10 @@ func (h *Hub) deliverEvent(m Message) {
 		return
 	}
 	if strings.Contains(classes, "K") {
-		h.deliver(Message{Channel: fmt.Appendf(nil, "%s%s:%s", keySpace, db, m.Data), Data: []byte(event)})
+		h.deliver(ctx, Message{Channel: fmt.Appendf(nil, "%s%s:%s", keySpace, db, m.Data), Data: []byte(event)})
 	}
 	if strings.Contains(classes, "E") {
-		h.deliver(m)
+		h.deliver(ctx, m)
 	}
 }
 
@@ -208,12 +208,7 @@ func (h *Hub) Run(ctx context.Context) error {
 // askForEnded asks all members to tell of ended keys, if a client here has subscribed to that.
 func (h *Hub) askForEnded(ctx context.Context) {
 	h.mu.RLock()
-	listens := false
-	for _, isPattern := range []bool{false, true} {
-		for name := range h.subscriptions(isPattern) {
-			listens = listens || isAboutKeys(name, isPattern)
-		}
-	}
+	listens := h.aboutKeys > 0
 	h.mu.RUnlock()
 	if listens {
 		h.events.want(own)
@@ -227,7 +222,7 @@ func (h *Hub) sendEnded(ctx context.Context, first Message) {
 		all = append(all, <-h.events.ended)
 	}
 	for _, m := range all {
-		h.deliverEvent(m)
+		h.deliverEvent(ctx, m)
 	}
 	to := slices.DeleteFunc(h.members(), func(m rpc.Target) bool { return !h.events.wants(m.Name) })
 	rpc.AskAll[int](ctx, h.transport, to, rpc.Publish, all)

@@ -2,13 +2,16 @@ package pubsub_test
 
 import (
 	"context"
+	"errors"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/glob"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/secret"
@@ -115,5 +118,34 @@ func TestHub_endedKeys(t *testing.T) {
 	}
 	if got, want := <-far, " __keyevent@2__:expired cart"; got != want {
 		t.Errorf("received %q, want %q", got, want)
+	}
+}
+
+// A list of channels is never short of those that took a member too long.
+func TestHub_rejectsCostlyQueries(t *testing.T) {
+	t.Parallel()
+	here, there := hubs(t)
+	there.Subscribe(make(reader), strings.Repeat("a", 1000), false)
+	for _, hub := range []*pubsub.Hub{here, there} {
+		if _, err := hub.Subscribers(t.Context(), pubsub.Query{Match: []byte("*" + strings.Repeat("a", 200) + "b")}); !errors.Is(err, glob.ErrCostly) {
+			t.Errorf("the error is %v", err)
+		}
+		if counts, err := hub.Subscribers(t.Context(), pubsub.Query{Match: []byte("*a")}); err != nil || len(counts) != 1 {
+			t.Errorf("%d channels, %v", len(counts), err)
+		}
+	}
+}
+
+// subscribing changes a subscription when it gets a message, as an event loop may do meanwhile.
+type subscribing struct{ hub *pubsub.Hub }
+
+func (s subscribing) Deliver(string, pubsub.Message) { s.hub.Subscribe(s, "other", false) }
+
+func TestHub_deliversWithoutItsLock(t *testing.T) {
+	t.Parallel()
+	here, _ := hubs(t)
+	here.Subscribe(subscribing{here}, "n*", true)
+	if n := here.Publish(t.Context(), pubsub.Message{Channel: []byte("news")}); n != 1 {
+		t.Errorf("%d subscribers got the message", n)
 	}
 }

@@ -3,8 +3,10 @@ package resp
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
+	"unsafe"
 )
 
 // ErrTooLarge means that a command exceeds the parser's limits. It was passed over, and the next
@@ -45,6 +47,22 @@ func (p *Parser) Partial() bool { return p.missing > 0 }
 // Holds reports whether the parser refers to bytes that it was given.
 func (p *Parser) Holds() bool { return len(p.args) > 0 }
 
+// Expected returns how many arguments Next would read from b at most, if that is a hundred or more.
+func (p *Parser) Expected(b []byte) int {
+	n := p.missing
+	if n == 0 && len(b) > 4 && b[0] == '*' && b[2] != '\r' && b[3] != '\r' {
+		line, _, _ := bytes.Cut(b[:min(len(b), 20)], []byte("\r"))
+		n, _ = length(line) // Next reports the error
+	}
+	if n < 100 {
+		return 0
+	}
+	return min(n, len(b)/len("$0\r\n\r\n"))
+}
+
+// Memory returns the bytes of its list of arguments.
+func (p *Parser) Memory() int { return cap(p.args) * int(unsafe.Sizeof([]byte{})) }
+
 // Next reads from b until a command is complete. Else it returns no arguments, and has to be
 // called with the bytes behind the used ones once there are more. The arguments are parts of the
 // slices that it was given. After any error but ErrTooLarge the connection has to end.
@@ -83,6 +101,9 @@ func (p *Parser) step(b []byte) (used int, err error) {
 			return 0, nil
 		}
 		used = p.bulk
+		if len(p.args) == cap(p.args) { // append would leave five times the list as garbage
+			p.args = slices.Grow(p.args, min(p.missing, 3*len(p.args)))
+		}
 		p.args = append(p.args, b[:used-2:used-2])
 		p.bulk = 0
 		p.missing--
@@ -103,10 +124,11 @@ func (p *Parser) step(b []byte) (used int, err error) {
 		err = p.beginArgument(line)
 	case len(line) > 0 && line[0] == '*':
 		err = p.beginCommand(line)
+	case len(line) > p.MaxSize:
+		p.Skipped, p.tooLarge = nil, true
 	default:
-		p.args, err = splitLine(line)
-		p.Skipped = nil
-		p.tooLarge = len(line) > p.MaxSize || len(p.args) > p.MaxArgs
+		p.args, err = splitLine(line, p.MaxArgs+1)
+		p.Skipped, p.tooLarge = nil, len(p.args) > p.MaxArgs
 	}
 	return end + 1, err
 }
@@ -155,11 +177,12 @@ func (p *Parser) beginArgument(line []byte) error {
 	return nil
 }
 
-// splitLine reads a command that a person has typed: words, or texts in double quotes.
-func splitLine(typed []byte) (args [][]byte, err error) {
+// splitLine reads a command that a person has typed: words, or texts in double quotes. It stops after
+// a number of them.
+func splitLine(typed []byte, most int) (args [][]byte, err error) {
 	for line := string(typed); ; {
 		line = strings.TrimLeft(line, " \t")
-		if line == "" {
+		if line == "" || len(args) == most {
 			return args, nil
 		}
 		end := strings.IndexAny(line, " \t")

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 )
 
@@ -28,8 +29,14 @@ func AppendInt(out []byte, n int64) []byte { return appendHead(out, ':', n) }
 
 // AppendBulk appends a value.
 func AppendBulk[T string | []byte](out []byte, value T) []byte {
+	if len(out) > 64<<10 && len(value)+16 > cap(out)-len(out) {
+		out = slices.Grow(out, max(len(out), len(value)+16)) // append would leave five times the reply as garbage
+	}
 	return append(append(appendHead(out, '$', int64(len(value))), value...), "\r\n"...)
 }
+
+// AppendBulkHead begins a value of n bytes, which follow with a line end.
+func AppendBulkHead(out []byte, n int) []byte { return appendHead(out, '$', int64(n)) }
 
 // AppendNull appends the reply for what does not exist.
 func AppendNull(out []byte) []byte { return append(out, "_\r\n"...) }

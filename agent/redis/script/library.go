@@ -55,16 +55,6 @@ func (l *Library) Load(ctx context.Context, text []byte) {
 // Flush has all members forget their scripts.
 func (l *Library) Flush(ctx context.Context) { l.tell(ctx, Message{Flush: true}) }
 
-// Has reports whether this member has a valid script with a SHA-1.
-func (l *Library) Has(sum []byte) bool {
-	text, ok := l.Text(sum)
-	if !ok {
-		return false
-	}
-	_, err := Compile(text)
-	return err == nil
-}
-
 // tell passes a message to the libraries of all members, and keeps the scripts that they answer with.
 func (l *Library) tell(ctx context.Context, m Message) {
 	l.Answer(m)

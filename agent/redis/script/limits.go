@@ -24,7 +24,7 @@ type Limits struct {
 var (
 	// Quick is for places where others wait. The steps take about a millisecond.
 	Quick = &Limits{Time: 10 * time.Millisecond, Steps: 20_000, Memory: 8 << 20, Calls: 100}
-	// Brief is for places where any number of scripts run at the same time.
+	// Brief is for scripts that other scripts wait for.
 	Brief = &Limits{Time: 200 * time.Millisecond, Steps: 1_000_000, Memory: 8 << 20, Calls: 200}
 	// Full is what a script may use at most.
 	Full = &Limits{Time: 3 * time.Second, Steps: math.MaxInt, Memory: 128 << 20, Calls: 5000}

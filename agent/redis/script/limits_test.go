@@ -128,7 +128,7 @@ func TestLibrary_keepsLoadedScripts(t *testing.T) {
 	for i := range 2 * cacheSize / MaxText {
 		l.Answer(Message{Texts: [][]byte{make([]byte, MaxText-i)}})
 	}
-	if !l.Has([]byte(Sum([]byte("return 1")))) || l.evaluated.size > cacheSize {
+	if _, ok := l.Text([]byte(Sum([]byte("return 1")))); !ok || l.evaluated.size > cacheSize {
 		t.Errorf("%d loaded scripts, and %d bytes of others", len(l.loaded.entries), l.evaluated.size)
 	}
 }

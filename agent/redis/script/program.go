@@ -48,9 +48,12 @@ var configure = sync.OnceFunc(func() {
 	lua.CompatVarArg = false    // the table "arg" of Lua 5.0 would not be charged
 })
 
+// Compiled returns the program for a text if it need not be compiled.
+func Compiled(text []byte) (*Program, bool) { return compiled.get(text) }
+
 // Compile returns the program for a text. The error is a reply for the client.
 func Compile(text []byte) (*Program, error) {
-	if p, ok := compiled.get(text); ok {
+	if p, ok := Compiled(text); ok {
 		return p, nil
 	}
 	if len(text) > MaxText {

@@ -1,0 +1,58 @@
+package fair
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestQueue_order(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		q := Queue{Turns: 1}
+		end := q.Take(t.Context(), 0)
+		var order []string
+		ask := func(name string, client int64, takes time.Duration) {
+			go func() {
+				defer q.Take(ForClient(t.Context(), client), takes)()
+				order = append(order, name)
+				time.Sleep(takes)
+			}()
+			synctest.Wait()
+		}
+		for range 3 {
+			ask("greedy", 1, time.Second)
+		}
+		ask("modest", 2, time.Second)
+		ask("short", 3, time.Millisecond)
+		if len(order) > 0 {
+			t.Fatalf("%v have run without a turn", order)
+		}
+		end()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if want := []string{"short", "greedy", "modest", "greedy", "greedy"}; !slices.Equal(order, want) {
+			t.Errorf("the order is %v, want %v", order, want)
+		}
+	})
+}
+
+func TestQueue_losesNoTurnToOneThatGivesUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		q := Queue{Turns: 2}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		first, second := q.Take(ctx, 0), q.Take(ctx, 0)
+		if q.Take(ctx, 0) != nil {
+			t.Fatal("there is a third turn")
+		}
+		first()
+		second()
+		if q.Take(ctx, 0) == nil || q.Take(ctx, 0) == nil || q.Waiting() > 0 {
+			t.Error("a turn is lost")
+		}
+	})
+}

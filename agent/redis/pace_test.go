@@ -1,0 +1,142 @@
+package redis
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/session"
+)
+
+// Costly commands wait for a turn outside the event loop.
+func TestPace_costlyCommandsTakeTurns(t *testing.T) {
+	t.Parallel()
+	s, addr := serve(t, &owner{})
+	s.turns.Turns = 1
+	c := dial(t, addr)
+	c.send(withKeys("SADD", "", 10_001) + "SADD one a\n")
+	c.want(":10000\r\n:1\r\n")
+	for command, reply := range map[string]string{
+		withKeys("EXISTS", "none", 10_000):    ":0\r\n",
+		"MULTI\n" + withKeys("DEL", "", 2000): "+OK\r\n+QUEUED\r\n",
+		"SSCAN 0 0 MATCH none\n":              "*2\r\n$1\r\n0\r\n*0\r\n",
+		"SRANDMEMBER one -50000\n":            "*50000\r\n",
+	} {
+		end := s.turns.Take(context.Background(), 0)
+		c := dial(t, addr)
+		go func() { _, _ = c.Write([]byte(command)) }() // an error shows as a missing reply
+		await(t, func() bool { return s.turns.Waiting() > 0 })
+		end()
+		c.want(reply)
+		must(t, c.Close())
+	}
+}
+
+// A command about many keys has few of them under way, and the commands around it wait.
+func TestSeveral_runsInWindows(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		o := &owner{hold: true}
+		_, addr := serve(t, o, carrier)
+		c := dial(t, addr)
+		const n = 3*maxWrites + 1
+		set, values := []string{"MSET"}, ""
+		for i := range n {
+			set, values = append(set, strconv.Itoa(i%(n-1)), "v"+strconv.Itoa(i)), values+"$4\r\nv"+strconv.Itoa(n-1)+"\r\n"
+		}
+		c.send(encode(set...) + encode(append([]string{"MGET", "none"}, slices.Repeat([]string{"0"}, n)...)...) + withKeys("UNLINK", "", n))
+		for range 3*n + 1 {
+			o.release(t)
+			o.mu.Lock()
+			held := len(o.held)
+			o.mu.Unlock()
+			if held > maxWrites {
+				t.Fatalf("%d keys are under way", held)
+			}
+		}
+		c.want("+OK\r\n*" + strconv.Itoa(n+1) + "\r\n$-1\r\n" + values + ":" + strconv.Itoa(n-1) + "\r\n")
+	})
+}
+
+func TestSeveral_outlivesItsClient(t *testing.T) {
+	t.Parallel()
+	o := &owner{hold: true}
+	s, addr := serve(t, o)
+	c := dial(t, addr)
+	c.send(withKeys("DEL", "", 2*maxWrites))
+	o.release(t)
+	must(t, c.Close())
+	for range 2*maxWrites - 1 {
+		o.release(t)
+	}
+	await(t, func() bool { return s.Connections() == 0 })
+}
+
+// However many clients read, an owner has few reads at a time whose replies may be large.
+func TestOwners_boundUnsureReads(t *testing.T) {
+	t.Parallel()
+	o := &owner{hold: true}
+	s, addr := serve(t, o)
+	var all []*peer
+	for range 3 * maxUnsureReads {
+		c := dial(t, addr)
+		c.send("GET a\n")
+		all = append(all, c)
+	}
+	queue := &s.queuesFor(session.KeyID(0, []byte("a"))).unsure
+	await(t, func() bool { return queue.Waiting() == 2*maxUnsureReads })
+	for range all {
+		o.release(t)
+	}
+	for _, c := range all {
+		c.want("$-1\r\n")
+	}
+}
+
+// listed is an owner that lists keys with long names.
+type listed struct{ *owner }
+
+func (listed) Scan(context.Context, session.Filter) (list []session.Summary, _ session.Position, _ error) {
+	for i := range 100 {
+		list = append(list, session.Summary{ID: session.KeyID(0, []byte(strings.Repeat("a", 998)+strconv.Itoa(10+i%90)))})
+	}
+	return list, 0, nil
+}
+
+func TestPatterns_thatTakeLongAreRejected(t *testing.T) {
+	t.Parallel()
+	o := &owner{}
+	_, addr := serve(t, o, withHub, func(opt *Options) { opt.Sessions = listed{o} })
+	c := dial(t, addr)
+	name, costly := strings.Repeat("a", 998), "*"+strings.Repeat("a", 200)+"b"
+	const refusal = "-ERR a pattern that takes this long to match is not supported\r\n"
+	c.send(encode("KEYS", costly) + encode("SCAN", "0", "MATCH", costly))
+	c.want(strings.Repeat(refusal, 2))
+	c.send(encode("CONFIG", "GET", strings.Repeat("*", maxPatterns)) + "KEYS *99\nKEYS *\nDBSIZE\n")
+	c.want("-ERR the patterns of CONFIG GET can have 8192 bytes\r\n*1\r\n$1000\r\n" + name + "99\r\n*100\r\n")
+	c.skip(200)
+	c.want(":100\r\n")
+}
+
+// The subscriber whose patterns take too long is closed. The publisher and other subscribers lose nothing.
+func TestPatterns_costlySubscriberPays(t *testing.T) {
+	t.Parallel()
+	_, addr := serve(t, &owner{}, withHub)
+	costly, many, c := dial(t, addr), dial(t, addr), dial(t, addr)
+	costly.send(withKeys("PSUBSCRIBE", "*"+strings.Repeat("[a-z]", 100), 1000))
+	costly.skip(6 * 1000)
+	many.send(withKeys("PSUBSCRIBE", "*:", 300) + "PSUBSCRIBE *aa\n")
+	many.skip(6 * 301)
+	for _, length := range []int{2000, 600} { // a long channel is not the subscriber's fault
+		costly.send("PING\n")
+		costly.want("*2\r\n$4\r\npong\r\n$0\r\n\r\n")
+		channel := strings.Repeat("a", length)
+		c.send(encode("PUBLISH", channel, "x"))
+		c.want(":1\r\n")
+		many.want("*4\r\n$8\r\npmessage\r\n$3\r\n*aa\r\n$" + strconv.Itoa(length) + "\r\n" + channel + "\r\n$1\r\nx\r\n")
+	}
+	if last := costly.closed(); last != "-ERR "+errCostlyPatterns.Error() {
+		t.Errorf("the connection ends with %.100q", last)
+	}
+}

@@ -25,7 +25,7 @@ func (s *Status) tokenWarnings(known []catalog.MemberWarning) (out []catalog.Mem
 		w := catalog.MemberWarning{Text: fmt.Sprintf("Token %s is in use and %s at %s: give its clients a new one from `rondel token create -role=%s`, then revoke it",
 			name, verb, t.Expires.UTC().Format(time.RFC3339), t.Role)}
 		if !slices.Contains(known, w) {
-			s.Log.Warn("a token in use "+verb, "id", t.ID.String(), "at", t.Expires.UTC())
+			s.Log.Warn("a token in use expires soon or has expired", "id", t.ID.String(), "at", t.Expires.UTC())
 		}
 		out = append(out, w)
 	}

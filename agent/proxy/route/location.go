@@ -2,20 +2,22 @@ package route
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 )
 
 // LocationFor returns the Location for a request's target, which has no spaces, control characters
-// or "#". Wherever the target stands, it adds no parameter to those that the option has.
+// or "#". Wherever the target stands, it repeats no parameter that the option has.
 func (r *Respond) LocationFor(target string) []byte {
 	if target == "*" {
 		target = "/"
 	}
 	var out []byte
+	var moved string // the request's query, if it has to follow that of the option
 	for rest := r.Location; ; {
 		text, after, found := strings.Cut(rest, TargetPlaceholder)
 		if out = append(out, text...); !found {
-			return out
+			return addQuery(out, moved)
 		}
 		before := r.Location[:len(r.Location)-len(after)]
 		_, fragment, _ := strings.Cut(before, "#")
@@ -23,12 +25,53 @@ func (r *Respond) LocationFor(target string) []byte {
 		switch {
 		case strings.Contains(before, "?"), strings.Contains(fragment, "="): // it is the value of a parameter
 			out = append(out, url.QueryEscape(target)...)
-		case strings.Contains(upToFragment, "?"): // the option's query replaces the request's
-			path, _, _ := strings.Cut(target, "?")
+		case strings.Contains(upToFragment, "?"):
+			var path string
+			path, moved, _ = strings.Cut(target, "?")
 			out = append(out, path...)
 		default:
 			out = append(out, target...)
 		}
 		rest = after
 	}
+}
+
+// addQuery adds to the query of a location those parameters whose names it does not have.
+func addQuery(location []byte, query string) []byte {
+	if query == "" {
+		return location
+	}
+	head, own, _ := strings.Cut(string(location), "?")
+	own, fragment, hasFragment := strings.Cut(own, "#")
+	taken, kept := parameterNames(own), strings.FieldsFunc(own, func(r rune) bool { return r == '&' })
+	for parameter := range strings.SplitSeq(query, "&") {
+		if parameter != "" && !slices.ContainsFunc(parameterNames(parameter), func(name string) bool { return slices.Contains(taken, name) }) {
+			kept = append(kept, parameter)
+		}
+	}
+	out := head + "?" + strings.Join(kept, "&")
+	if hasFragment {
+		out += "#" + fragment
+	}
+	return []byte(out)
+}
+
+// parameterNames returns the names in a query, with one spelling for all that frameworks confuse:
+// some also split at ";" or ignore case, and PHP reads "a.b[]" as "a_b".
+func parameterNames(query string) (names []string) {
+	for parameter := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' || r == ';' }) {
+		name, _, _ := strings.Cut(parameter, "=")
+		var plain []byte
+		for rest := []byte(name); len(rest) > 0; {
+			b, n := decodeByte(rest)
+			if b == 0 || b == '[' && len(plain) > 0 && strings.ContainsAny(string(rest[n:]), "]%") {
+				break
+			}
+			if rest = rest[n:]; !strings.ContainsRune(" +._[]", rune(b)) {
+				plain = append(plain, b)
+			}
+		}
+		names = append(names, strings.ToLower(string(plain)))
+	}
+	return names
 }

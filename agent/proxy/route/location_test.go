@@ -10,8 +10,9 @@ func TestLocationFor_escapesTheTargetForItsPlace(t *testing.T) {
 		"https://a.test{target}":          "https://a.test" + target,
 		"/login?next={target}":            "/login?next=" + escaped,
 		"/in?to=https://a.test{target}&b": "/in?to=https://a.test" + escaped + "&b",
-		"/new{target}?next=/home":         "/new/a%20b+c?next=/home",
-		"/new{target}?next={target}":      "/new/a%20b+c?next=" + escaped,
+		"/new{target}?next=/home":         "/new/a%20b+c?next=/home&x=1",
+		"/new{target}?from=old#top":       "/new/a%20b+c?from=old&x=1&next=//o.test#top",
+		"/new{target}?next={target}":      "/new/a%20b+c?next=" + escaped + "&x=1",
 		"/new{target}#top?":               "/new" + target + "#top?",
 		"/app#{target}":                   "/app#" + target,
 		"/app#next={target}":              "/app#next=" + escaped,
@@ -19,6 +20,16 @@ func TestLocationFor_escapesTheTargetForItsPlace(t *testing.T) {
 		r := Respond{Location: location}
 		if got := string(r.LocationFor(target)); got != want {
 			t.Errorf("%s: got %s, want %s", location, got, want)
+		}
+	}
+}
+
+func TestLocationFor_noSpellingRepeatsAParameter(t *testing.T) {
+	t.Parallel()
+	r := Respond{Location: "/new{target}?go_to=/home"}
+	for _, name := range []string{"go_to", "GO_TO", "go%5fto", "go.to", "go+to", "go[to", "+go_to", "go_to[]", "go_to%5B0%5D", "go_to%00x", "a=1;go_to"} {
+		if got := string(r.LocationFor("/a?" + name + "=//o.test&page=2")); got != "/new/a?go_to=/home&page=2" {
+			t.Errorf("%s: %s", name, got)
 		}
 	}
 }

@@ -126,6 +126,9 @@ func (l *Local) Register(given api.ServiceRegistration) error {
 		if o != nil && o.configured {
 			return nil, ErrConfigured
 		}
+		if err := l.checkBudgetLocked(&r); err != nil {
+			return nil, err
+		}
 		n := renew(o, r)
 		n.given = given
 		return n, nil

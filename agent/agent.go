@@ -138,6 +138,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	a.keyring = cluster.OpenKeyring("", a.dir, cfg, log)
 	a.gate = token.NewGate(a.keyring.Keyring, func(id token.ID) bool { return a.Sessions.View().Table.Tokens.IsRevoked(id) })
 	roster, all := cluster.NewRoster(a.dir.ID), catalog.New()
+	a.own.Members = membersAt(roster, a.dir.ID)
 
 	ports, err := a.openPorts(env, cfg, roster, log, func(c io.Closer) { opened = append(opened, c) })
 	if err != nil {
@@ -353,6 +354,21 @@ func redisPort(cfg config.Runtime, l net.Listener) uint16 {
 		return 0
 	}
 	return netip.MustParseAddrPort(l.Addr().String()).Port()
+}
+
+// membersAt returns endpoint.Own.Members. It leaves out their proxies, which give an agent no more
+// than any visitor.
+func membersAt(roster *cluster.Roster, self member.ID) func(uint16) []netip.Addr {
+	return func(port uint16) (at []netip.Addr) {
+		all := roster.Members()
+		for i := range all {
+			m := &all[i]
+			if (port == m.HTTPPort || port == m.RedisPort || port == m.RPCPort || port == m.GossipPort) && m.ID != self && m.IsPresent() {
+				at = append(at, m.Addr)
+			}
+		}
+		return at
+	}
 }
 
 // anonymous is what a request without a token may do at the API.

@@ -172,3 +172,26 @@ func TestLoop_endsWhileAnApplicationMayCallItsSite(t *testing.T) {
 		t.Errorf("after %d passes: %d %s", passes.Load(), r.status, r.body)
 	}
 }
+
+func TestOwnPorts_ofOtherMembersAreNoInstances(t *testing.T) {
+	t.Parallel()
+	s := &site{}
+	s.addAgent(t, 1)
+	s.addAgent(t, 0)
+	s.awaitPorts(t)
+	a, other := s.agents[0], s.agents[1]
+	s.await(t, "the other member", func() bool { return len(a.Services.Members()) == 1 })
+	self, otherAPI := other.Cluster.Gossip.Self(), other.API.All[0].Addr().String()
+	for _, addr := range []string{otherAPI, self.Gossip().String(), self.RPC().String()} {
+		if _, err := a.Services.Register(instanceAt("shop", addr)); !strings.Contains(fmt.Sprint(err), "another member") {
+			t.Errorf("%s: %v", addr, err)
+		}
+	}
+	// An earlier release has accepted and stored this one.
+	if err := a.Services.Local.Register(instanceAt("shop", otherAPI)); err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range s.agents { // the second one would get its own API through the relay
+		s.awaitUnreached(t, a, "/v1/agent/members", "shop")
+	}
+}

@@ -32,9 +32,12 @@ type Dialer struct {
 	Own      *Own
 	Instance string // its id
 	ForCheck bool   // otherwise for a client of the proxy, see descriptors.Reserve
+	// Foreign says that another member has the instance. Only that one knows whether its files allow
+	// the port of a member.
+	Foreign bool
 }
 
-func (d Dialer) use(addr string) Named { return Named{d.Instance, d.ForCheck, addr} }
+func (d Dialer) use(addr string) use { return use{Named{d.Instance, d.ForCheck, addr}, d.Foreign} }
 
 // Dial connects to an address. The error is ECONNREFUSED if nothing listens there.
 func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {

@@ -24,10 +24,19 @@ type Named struct {
 	Addr     string
 }
 
+// use is the purpose of a connection.
+type use struct {
+	Named
+	foreign bool // see Dialer.Foreign
+}
+
 // Own knows where an agent listens. Its methods may be called from any goroutine. Nil has no listeners.
 type Own struct {
 	// Virtual are addresses that the agent's machine can get at any time. They do not change.
 	Virtual []netip.Addr
+	// Members returns the addresses of the other members whose API, Redis or cluster port has a number.
+	// It may be nil, and does not change.
+	Members func(port uint16) []netip.Addr
 
 	mu      sync.RWMutex // guards the rest
 	parts   map[string][]net.Addr
@@ -65,10 +74,22 @@ func (o *Own) SetNamed(all []Named) {
 	o.named = all
 }
 
-// listenersAt returns the addresses at which the agent has a port, and none if the use is allowed.
-func (o *Own) listenersAt(port uint16, use Named) (at []netip.Addr) {
+// listenersAt returns the addresses at which the agent or another member has a port, and none if the
+// use is allowed.
+func (o *Own) listenersAt(port uint16, use use) (at []netip.Addr) {
 	if o == nil {
 		return nil
+	}
+	if o.Members != nil && !use.foreign {
+		at = o.Members(port)
+	}
+	for i, ip := range at {
+		if at[i] = plain(ip); ip.IsLoopback() {
+			continue
+		}
+		if here, err := o.isLocal(ip); here || err != nil { // a member on this machine listens on loopback too
+			at = append(at, netip.IPv4Unspecified())
+		}
 	}
 	o.mu.RLock()
 	defer o.mu.RUnlock()
@@ -77,7 +98,7 @@ func (o *Own) listenersAt(port uint16, use Named) (at []netip.Addr) {
 			at = append(at, plain(p.Addr()))
 		}
 	}
-	if len(at) > 0 && slices.Contains(o.named, use) {
+	if len(at) > 0 && slices.Contains(o.named, use.Named) {
 		return nil
 	}
 	return at
@@ -85,8 +106,12 @@ func (o *Own) listenersAt(port uint16, use Named) (at []netip.Addr) {
 
 func plain(ip netip.Addr) netip.Addr { return ip.Unmap().WithZone("") }
 
-// checkPort returns ErrOwn if a connection to an IP address would arrive at the agent.
-func (o *Own) checkPort(to netip.AddrPort, use Named) error {
+// checkPort returns ErrOwn if a connection to an IP address would arrive at the agent or another member.
+func (o *Own) checkPort(to netip.AddrPort, use use) error {
+	orMember := ""
+	if o != nil && o.Members != nil {
+		orMember = " or to another member"
+	}
 	for _, at := range o.listenersAt(to.Port(), use) {
 		ip := plain(to.Addr())
 		own := ip == at || ip.IsUnspecified() && at.IsLoopback() // the kernel takes a wildcard for loopback
@@ -97,7 +122,7 @@ func (o *Own) checkPort(to netip.AddrPort, use Named) error {
 			}
 		}
 		if own {
-			return fmt.Errorf("port %d %w", to.Port(), ErrOwn)
+			return fmt.Errorf("port %d %w%s", to.Port(), ErrOwn, orMember)
 		}
 	}
 	return nil

@@ -29,7 +29,7 @@ func TestOwn_knowsAllAddressesOfItsMachine(t *testing.T) {
 				if err := os.WriteFile("/proc/sys/net/ipv4/ip_nonlocal_bind", []byte(nonlocalBind), 0); err != nil {
 					return err
 				}
-				if err := own.checkPort(netip.AddrPortFrom(netip.MustParseAddr(ip), 80), Named{}); !errors.Is(err, want) {
+				if err := own.checkPort(netip.AddrPortFrom(netip.MustParseAddr(ip), 80), use{}); !errors.Is(err, want) {
 					t.Errorf("%s with ip_nonlocal_bind = %s: %v, want %v", ip, nonlocalBind, err, want)
 				}
 			}

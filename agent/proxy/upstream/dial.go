@@ -23,7 +23,9 @@ var errProtocol = errors.New("the instance speaks TLS, but not HTTP/2")
 func (k *Key) secure() bool { return k.Protocol == HTTPS || k.Protocol == H2 }
 
 // Dialer returns what connects to the instance, unless it needs a tunnel.
-func (t *Target) Dialer() endpoint.Dialer { return endpoint.Dialer{Own: t.opt.Own, Instance: t.ID} }
+func (t *Target) Dialer() endpoint.Dialer {
+	return endpoint.Dialer{Own: t.opt.Own, Instance: t.ID, Foreign: t.opt.Foreign}
+}
 
 // dial creates a connection to the instance: TCP, then the PROXY protocol header if it
 // gets one, then TLS. It BLOCKS for up to Settings.Connect.

@@ -71,10 +71,11 @@ type Tunnel func(ctx context.Context, m member.ID, instance string, loop *netloo
 
 // Options are the options of a Target.
 type Options struct {
-	Tunnel Tunnel
-	Own    *endpoint.Own
-	Go     func(func()) // runs the reader of an HTTP/2 connection
-	Loops  int          // number of event loops with idle connections of their own
+	Tunnel  Tunnel
+	Own     *endpoint.Own
+	Foreign bool         // another member has the instance
+	Go      func(func()) // runs the reader of an HTTP/2 connection
+	Loops   int          // number of event loops with idle connections of their own
 }
 
 // Target has the connections to one instance.

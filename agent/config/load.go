@@ -81,7 +81,7 @@ func Load(o Options) (Loaded, error) {
 	l.file.Origins = l.origins
 	l.file.KeepDefaultService(datadir.DefaultService(l.file.Node.DataDir))
 	l.warnings = append(l.warnings, l.file.Unrouted()...)
-	l.checkExposed()
+	l.warnOfExposed()
 	if len(read) > 0 { // an option that seems to be missing may be in a part that could not be read
 		missing := func(p Problem) bool { return p.Option != "" && !l.isSet(p.Option) }
 		l.problems = append(l.problems[:found], slices.DeleteFunc(l.problems[found:], missing)...)

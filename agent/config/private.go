@@ -55,11 +55,12 @@ func (j *Join) entryFiles() (all []string) {
 // contain something private. The proxy serves neither, whatever is done about these.
 func (r *Runtime) Exposed() (problems, warnings Problems) {
 	all := r.PrivateFiles()
+	reported := map[Problem]bool{}
 	for _, rt := range r.Routes {
 		report := func(list *Problems, name, rule string) {
 			name = "route." + rt.Name + "." + name
-			if p := (Problem{Origin: r.Origins.of(name), Option: name, Rule: rule}); !slices.Contains(*list, p) {
-				*list = append(*list, p)
+			if p := (Problem{Origin: r.Origins.of(name), Option: name, Rule: rule}); !reported[p] {
+				*list, reported[p] = append(*list, p), true
 			}
 		}
 		file := func(name, path string) (ok bool) {
@@ -94,14 +95,12 @@ func (r *Runtime) Exposed() (problems, warnings Problems) {
 	return problems, warnings
 }
 
-// checkExposed reports routes that name something private. Of those in bootstrap_config it only warns,
-// since a cluster that exists does not read them.
-func (l *loader) checkExposed() {
-	r := &l.file.Runtime
-	problems, warnings := r.Exposed()
-	if len(r.Join.Entries) > 0 && len(problems)+len(l.problems) == 0 {
-		with, _ := r.With(r.Join.Entries)
-		warnings = slices.Concat(with.Exposed())
+// warnOfExposed warns of routes that name something private, also in bootstrap_config. An error would
+// keep an agent from starting with the files of an earlier release, and take its other routes down.
+func (l *loader) warnOfExposed() {
+	r := l.file.Runtime
+	if len(r.Join.Entries) > 0 && len(l.problems) == 0 {
+		r, _ = r.With(r.Join.Entries)
 	}
-	l.problems, l.warnings = append(l.problems, problems...), append(l.warnings, warnings...)
+	l.warnings = append(l.warnings, slices.Concat(r.Exposed())...)
 }

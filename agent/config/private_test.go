@@ -46,7 +46,9 @@ route "a" {
 %s
 }`, key, body)
 		loaded, err := Load(Options{Paths: []string{write(t, dir, "a.hcl", strings.NewReplacer("DIR", dir, "SITE", site).Replace(text))}})
-		if (err != nil) != (want == rejected) || err != nil && !strings.Contains(err.Error(), rejected) || strings.Contains(fmt.Sprint(loaded.Warnings), warned) != (want == warned) {
+		said := fmt.Sprint(loaded.Warnings)
+		problems, _ := loaded.Runtime.Exposed() // for which an entry is rejected
+		if err != nil || (len(problems) > 0) != (want == rejected) || strings.Contains(said, rejected) != (want == rejected) || strings.Contains(said, warned) != (want == warned) {
 			t.Errorf("%s: error %v, warnings %v", body, err, loaded.Warnings)
 		}
 	}

@@ -80,6 +80,7 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 	f.disk(cfg.Node.DataDir)
 	f.certificates(cfg, d.Certificates(), time.Now())
 	f.instances(d.Instances())
+	f.exposed(cfg)
 	return f.diagnosis(cfg.Node.Name), ctx.Err()
 }
 
@@ -134,6 +135,13 @@ func (f *findings) versions(members []gossip.Member) {
 		f.warn("version", "versions differ: "+strings.Join(groups, "; "), "finish the upgrade, one agent at a time")
 	}
 	f.pass("version", "%s", strings.Join(groups, ""))
+}
+
+// exposed warns of the routes in force that name something private, whether from files or entries.
+func (f *findings) exposed(cfg *config.Runtime) {
+	for _, p := range slices.Concat(cfg.Exposed()) {
+		f.warn("config", p.Error(), "")
+	}
 }
 
 // health adds the verdict. Of its broken links it keeps those from members that have not just probed.

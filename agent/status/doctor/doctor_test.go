@@ -71,3 +71,17 @@ func TestFindings_clusterDoesNotPassWithABrokenLink(t *testing.T) {
 		t.Errorf("%+v, want nothing beside the result of web1's probe", f)
 	}
 }
+
+func TestFindings_entryThatNamesTheDataDirectory(t *testing.T) {
+	t.Parallel()
+	loaded, err := config.Load(config.Options{Flags: []config.Setting{{Option: "dev", Value: "true"}, {Option: "node_name", Value: "a"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	loaded.Runtime.Node.DataDir = t.TempDir()
+	cfg, problems := loaded.Runtime.With([]config.Entry{{Kind: config.KindRoute, Name: "a", Options: fmt.Appendf(nil, `{"files": {"root": %q}}`, loaded.Runtime.Node.DataDir)}})
+	var f findings
+	if f.exposed(&cfg); len(problems) > 0 || !strings.Contains(fmt.Sprint(f), "route.a.files.root: leads to data_dir") {
+		t.Errorf("%v, %v", f, problems)
+	}
+}

@@ -89,6 +89,15 @@ func TestDecode_limitsBlocks(t *testing.T) {
 	}
 }
 
+func TestLoad_doesNotWarnOfEachPairOfRoutes(t *testing.T) {
+	t.Parallel()
+	text := numbered("route \"site%d\" { host = \"h%[1]d.test\" }\nroute \"rule%[1]d\" {\n path = \"/hidden%[1]d\"\n respond { status = 404 }\n}\n", 30)
+	got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}})
+	if n := strings.Count(fmt.Sprint(got.Warnings), "does not protect"); n != maxProblems {
+		t.Errorf("%d warnings", n)
+	}
+}
+
 // The parser skips the brace in each of these blocks, so that it takes the next one for an inner block.
 func TestParseHCL_stopsAtThePartWithAnError(t *testing.T) {
 	t.Parallel()

@@ -169,14 +169,17 @@ const maxMatches = 250_000
 
 // checkRoutes completes and checks routes. It returns false if they are too large for further checks.
 func (l *loader) checkRoutes(routes []route.Route) bool {
-	matches := 0
+	matches, here := 0, map[string]bool{}
+	for i := range l.file.Services {
+		here[l.file.Services[i].Name] = true
+	}
 	for i := range routes {
 		r := &routes[i]
 		if matches += len(r.Hosts()) * len(r.Paths()); matches > maxMatches {
 			l.fail("route."+r.Name, nil, fmt.Sprintf("makes more than %d pairs of a host and a path in all routes", maxMatches))
 			return false
 		}
-		l.normalizeRoute(r)
+		l.normalizeRoute(r, here)
 	}
 	route.CheckRoutes(routes, l.fail)
 	return true

@@ -12,18 +12,20 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// normalizeRoute completes and checks a route, also by the rules that depend on what is written.
-func (l *loader) normalizeRoute(r *route.Route) {
+var neededInBlocks = route.Tagged("block", "needs")
+
+// normalizeRoute completes and checks a route, also by the rules that depend on what is written. Here has
+// the names of the services in this configuration.
+func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 	at := "route." + r.Name + "."
 	r.Normalize(l.fail)
-	isHere := slices.ContainsFunc(l.file.Services, func(s service) bool { return s.Name == r.Service })
-	r.ExpectsService = r.Files.Root != "" && (isHere || l.isSet(at+"service"))
+	r.ExpectsService = r.Files.Root != "" && (here[r.Service] || l.isSet(at+"service"))
 	needs := func(block, name string) {
 		if l.isSet(at+block) && !l.isSet(at+block+"."+name) {
 			l.fail(at+block, nil, "needs the option "+name)
 		}
 	}
-	for _, f := range route.Tagged("block", "needs") {
+	for _, f := range neededInBlocks {
 		block, name, _ := strings.Cut(f.Name, ".")
 		needs(block, name)
 	}
@@ -80,20 +82,34 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 
 // checkRestrictions warns of a rule for a path that requests avoid by their host, which decides first.
 func checkRestrictions(l *loader, routes []route.Route) {
-	all := make([]*route.Route, len(routes))
-	for i := range routes {
-		all[i] = &routes[i]
-	}
+	all := pointers(routes)
 	table := route.NewTable(routes, all, nil)
+	open := slices.DeleteFunc(slices.Clone(all), func(o *route.Route) bool { return o.Host == "" || o.Protects() })
+	before, ofService, sites := len(l.warnings), byService(open), map[string]*route.Route{}
 	for _, r := range all {
 		if !r.Restricts() {
 			continue
 		}
+		site, known := sites[r.Hosts()[0]]
+		if !known {
+			site = table.Match([]byte(r.Hosts()[0]), []byte("/"))
+			sites[r.Hosts()[0]] = site
+		}
+		var meant []*route.Route
+		if r.Host == "" && site == nil && r.Respond.Status != 0 {
+			meant = open
+		} else if r.Host == "" {
+			meant = ofService[r.Service]
+		}
+		if site != nil && !site.Protects() && !slices.Contains(meant, site) {
+			meant = append(slices.Clip(meant), site)
+		}
 		path := []byte(r.Paths()[0])
-		site := table.Match([]byte(r.Hosts()[0]), []byte("/"))
-		for _, o := range all {
-			isMeant := o == site || r.Host == "" && (o.Service == r.Service || site == nil && r.Respond.Status != 0)
-			if isMeant && !o.Protects() && slices.ContainsFunc(o.Hosts(), func(host string) bool {
+		for _, o := range meant {
+			if len(l.warnings) >= before+maxProblems { // there can be one for each pair of routes
+				return
+			}
+			if slices.ContainsFunc(o.Hosts(), func(host string) bool {
 				m := table.Find([]byte(host), path)
 				return m.Route == o && len(m.Prefix)+1 < len(path)
 			}) {
@@ -103,13 +119,29 @@ func checkRestrictions(l *loader, routes []route.Route) {
 	}
 }
 
+func pointers(routes []route.Route) []*route.Route {
+	all := make([]*route.Route, len(routes))
+	for i := range routes {
+		all[i] = &routes[i]
+	}
+	return all
+}
+
+func byService(routes []*route.Route) map[string][]*route.Route {
+	out := map[string][]*route.Route{}
+	for _, r := range routes {
+		out[r.Service] = append(out[r.Service], r)
+	}
+	return out
+}
+
 // checkServices compares the services that are configured here with the routes.
 // Others may be registered by API or at other agents.
 func checkServices(l *loader, r Runtime) {
-	services := map[string]bool{}
+	services, routes := map[string]bool{}, byService(pointers(r.Routes))
 	for _, s := range r.Services {
 		if s.Protocol == catalog.FastCGI && !services[s.Name] {
-			checkScriptRoots(l, r.Routes, s.Name)
+			checkScriptRoots(l, routes[s.Name])
 		}
 		services[s.Name] = true
 	}
@@ -121,11 +153,11 @@ func checkServices(l *loader, r Runtime) {
 }
 
 // checkScriptRoots reports routes to a FastCGI service that do not say where its scripts are.
-func checkScriptRoots(l *loader, routes []route.Route, service string) {
+func checkScriptRoots(l *loader, routes []*route.Route) {
 	const rule = `leads to a FastCGI service, so it needs the directory of the scripts, as in files { root = "/srv/shop/public" }`
 	for _, r := range routes {
 		switch at := "route." + r.Name; {
-		case r.Service != service || r.Files.Root != "" || !r.NeedsService():
+		case r.Files.Root != "" || !r.NeedsService():
 		case l.isSet(at):
 			l.fail(at, nil, rule)
 		default: // the default route, which an entry of the cluster may replace
@@ -140,9 +172,9 @@ func (r *Runtime) Unrouted() (list Problems) {
 	if !r.Proxy.Listens() {
 		return nil
 	}
-	seen := map[string]bool{}
+	seen, routes := map[string]bool{}, byService(pointers(r.Routes))
 	for _, s := range r.Services {
-		if seen[s.Name] || r.HasRouteTo(s.Name) {
+		if seen[s.Name] || len(routes[s.Name]) > 0 {
 			continue
 		}
 		seen[s.Name] = true

@@ -123,3 +123,29 @@ func TestFastCGI_scriptGetsItsBodyAfterTheClientHasLeft(t *testing.T) {
 		t.Errorf("the script has saved %s bytes", got)
 	}
 }
+
+func TestFastCGI_parallelUploadsWithoutBufferIgnoreItsLimit(t *testing.T) {
+	t.Parallel()
+	const size = 1 << 20
+	s := newPHPSite(t, func(c *config.Runtime) { c.Proxy.Limits.Buffer = size })
+	var all []net.Conn
+	for i := range 4 {
+		nc, err := net.Dial("tcp", proxyOf(s.agents[0]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer nc.Close()
+		_ = nc.SetDeadline(time.Now().Add(time.Minute))
+		if _, err = fmt.Fprintf(nc, "PUT /?do=save&mark=%d HTTP/1.0\r\nHost: shop.test\r\nContent-Length: %d\r\n\r\n%s", i, size, strings.Repeat("x", size-1)); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, nc)
+	}
+	for i, nc := range all {
+		_, err := io.WriteString(nc, "x")
+		response, _ := io.ReadAll(nc)
+		if got := s.saved(fmt.Sprint(i)); err != nil || got != fmt.Sprint(size) {
+			t.Errorf("upload %d: the script has saved %q bytes: %v, %.200s", i, got, err, response)
+		}
+	}
+}

@@ -72,18 +72,23 @@ func inviteBody(x *Exchange) error {
 // budget returns what a buffer of the request counts against. A trusted proxy that names no client
 // stands for many, and has no share.
 func (x *Exchange) budget(upload bool) spool.Budget {
-	b := spool.Budget{Total: x.Config.Limits.Buffer, Upload: upload}
+	b := spool.Budget{Total: x.Config.Limits.Buffer, Upload: upload, DiskOnly: upload && x.onlyDiskLimitsBody()}
 	if a, err := netip.ParseAddr(string(x.Origin.Client)); err == nil && !listener.Within(a, x.Config.TrustedProxies) {
 		b.Client = listener.Network(a)
 	}
 	return b
 }
 
-// mostStored returns the size from which on the request's body gets 413. Without Route.Buffer,
-// only the disk limits a body that announces its length.
+// onlyDiskLimitsBody reports whether the body is stored only so that no script runs on a part of it.
+// The operator has then not sized Limits.Buffer for it.
+func (x *Exchange) onlyDiskLimitsBody() bool {
+	return x.Route.Buffer == 0 && x.Request.Framing == http1.Sized
+}
+
+// mostStored returns the size from which on the request's body gets 413.
 func (x *Exchange) mostStored() int64 {
 	most := cmp.Or(x.Route.MaxBody, math.MaxInt64)
-	if x.Route.Buffer == 0 && x.Request.Framing == http1.Sized {
+	if x.onlyDiskLimitsBody() {
 		return most
 	}
 	return min(most, x.Config.Limits.Buffer, cmp.Or(x.Route.Buffer, most))

@@ -24,6 +24,8 @@ type Budget struct {
 	// largest upload is therefore outside its share. An upload counts for at most half of Total, so
 	// that it can be of any size, and one client still leaves a quarter to the others.
 	Upload bool
+	// DiskOnly marks a buffer that does not count against Total.
+	DiskOnly bool
 }
 
 // Store counts what the buffers of one proxy hold. Any goroutine may use it.
@@ -71,7 +73,9 @@ func (s *Store) Used() int64 {
 // more of it. The caller holds mu, which plan releases while it asks the disk.
 func (s *Store) plan(b *Buffer, size int64) (next usage, room int64) {
 	next = usage{size: size, counted: size, blocks: b.held.blocks}
-	if b.budget.Upload {
+	if b.budget.DiskOnly {
+		next.counted = 0
+	} else if b.budget.Upload {
 		next.counted = min(size, b.budget.Total/2)
 	}
 	if b.held.size == 0 && s.all.blocks < maxBlocks && s.clients[b.budget.Client].blocks < maxBlocks/4 {

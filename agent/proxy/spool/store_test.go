@@ -52,12 +52,12 @@ func TestStore_oneClientLeavesRoomForOthers(t *testing.T) {
 			s := storeWith(t, c.free)
 			var err error
 			for range 6 {
-				_, err = fill(t, s, Budget{c.total, clientNumber(1), c.upload}, c.each)
+				_, err = fill(t, s, Budget{Total: c.total, Client: clientNumber(1), Upload: c.upload}, c.each)
 			}
 			if !errors.Is(err, ErrShare) || s.Used() != c.most {
 				t.Errorf("the client holds %d bytes, want %d: %v", s.Used(), c.most, err)
 			}
-			if _, err := fill(t, s, Budget{c.total, clientNumber(2), true}, 2*mib); err != nil {
+			if _, err := fill(t, s, Budget{Total: c.total, Client: clientNumber(2), Upload: true}, 2*mib); err != nil {
 				t.Errorf("another client: %v", err)
 			}
 		})
@@ -66,7 +66,7 @@ func TestStore_oneClientLeavesRoomForOthers(t *testing.T) {
 
 func TestStore_smallUploadsPassBesideALargeOne(t *testing.T) {
 	t.Parallel()
-	s, budget := storeWith(t, 1<<40), Budget{mib, clientNumber(1), true}
+	s, budget := storeWith(t, 1<<40), Budget{Total: mib, Client: clientNumber(1), Upload: true}
 	for _, size := range []int64{1000, 3 * mib, 200_000} {
 		if _, err := fill(t, s, budget, size); err != nil {
 			t.Errorf("%d bytes: %v", size, err)
@@ -79,7 +79,7 @@ func TestStore_leavesHalfOfTheDisk(t *testing.T) {
 	s := storeWith(t, 40*mib)
 	var err error
 	for n := range 30 {
-		_, err = fill(t, s, Budget{1 << 30, clientNumber(n), true}, mib)
+		_, err = fill(t, s, Budget{Total: 1 << 30, Client: clientNumber(n), Upload: true}, mib)
 	}
 	if !errors.Is(err, ErrDisk) || s.all.filed != 20*mib {
 		t.Errorf("%d bytes are on the disk: %v", s.all.filed, err)
@@ -87,7 +87,7 @@ func TestStore_leavesHalfOfTheDisk(t *testing.T) {
 	if err := s.NewBuffer(Budget{Total: 1 << 30}).Fits(mib); !errors.Is(err, ErrDisk) {
 		t.Errorf("an announced body: %v", err)
 	}
-	if _, err := fill(t, s, Budget{1 << 30, clientNumber(99), true}, blockSize); err != nil {
+	if _, err := fill(t, s, Budget{Total: 1 << 30, Client: clientNumber(99), Upload: true}, blockSize); err != nil {
 		t.Errorf("a body that fits into memory: %v", err)
 	}
 }
@@ -96,9 +96,9 @@ func TestStore_tinyBodiesOfOneClientLeaveMemory(t *testing.T) {
 	t.Parallel()
 	s := storeWith(t, 0)
 	for range maxBlocks {
-		_, _ = fill(t, s, Budget{1 << 30, clientNumber(1), true}, 1)
+		_, _ = fill(t, s, Budget{Total: 1 << 30, Client: clientNumber(1), Upload: true}, 1)
 	}
-	if _, err := fill(t, s, Budget{1 << 30, clientNumber(2), true}, 1000); err != nil || s.all.blocks != maxBlocks/4+1 {
+	if _, err := fill(t, s, Budget{Total: 1 << 30, Client: clientNumber(2), Upload: true}, 1000); err != nil || s.all.blocks != maxBlocks/4+1 {
 		t.Errorf("%d blocks are in use: %v", s.all.blocks, err)
 	}
 }

@@ -127,7 +127,7 @@ func (x *call) keep(r *session.Response) *session.Response {
 	if x.conn.isEvicted() {
 		return dropped()
 	}
-	x.hold(n)
+	x.hold(n + cap(r.Value)) // a reply is copied on its way, and Go frees the copies late
 	return r
 }
 

@@ -2,10 +2,15 @@ package redis
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -14,7 +19,9 @@ import (
 func TestPace_costlyCommandsTakeTurns(t *testing.T) {
 	t.Parallel()
 	s, addr := serve(t, &owner{})
-	s.turns.Turns = 1
+	for range runtime.GOMAXPROCS(0)/2 - 1 { // one turn is left
+		defer s.turns.Take(t.Context(), 0)()
+	}
 	c := dial(t, addr)
 	c.send(withKeys("SADD", "", 10_001) + "SADD one a\n")
 	c.want(":10000\r\n:1\r\n")
@@ -92,6 +99,27 @@ func TestOwners_boundUnsureReads(t *testing.T) {
 	for _, c := range all {
 		c.want("$-1\r\n")
 	}
+}
+
+// An owner gets a bounded number of scripts at a time, and fewer while it takes long to give them up.
+func TestOwners_boundScripts(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, id := New(Options{Log: hclog.NewNullLogger(), Sessions: &owner{}}), session.KeyID(0, []byte("a"))
+		for _, want := range []int{maxScripts, maxSlowScripts} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			var ends []func(bool)
+			for end := s.admitScript(ctx, id); end != nil && len(ends) <= want; end = s.admitScript(ctx, id) {
+				ends = append(ends, end)
+			}
+			if cancel(); len(ends) != want {
+				t.Fatalf("%d scripts are admitted, want %d", len(ends), want)
+			}
+			for _, end := range ends {
+				end(true)
+			}
+		}
+	})
 }
 
 // listed is an owner that lists keys with long names.

@@ -51,8 +51,10 @@ func TestQueue_losesNoTurnToOneThatGivesUp(t *testing.T) {
 		}
 		first()
 		second()
-		if q.Take(ctx, 0) == nil || q.Take(ctx, 0) == nil || q.Waiting() > 0 {
-			t.Error("a turn is lost")
+		for range q.Turns {
+			if q.Try() == nil || q.Waiting() > 0 {
+				t.Error("a turn is lost")
+			}
 		}
 	})
 }

@@ -29,8 +29,8 @@ func AppendInt(out []byte, n int64) []byte { return appendHead(out, ':', n) }
 
 // AppendBulk appends a value.
 func AppendBulk[T string | []byte](out []byte, value T) []byte {
-	if len(out) > 64<<10 && len(value)+16 > cap(out)-len(out) {
-		out = slices.Grow(out, max(len(out), len(value)+16)) // append would leave five times the reply as garbage
+	if n := len(out) + len(value) + 16; n > cap(out) && n > 64<<10 {
+		out = slices.Grow(out, max(len(out), len(value)+16)) // append would leave up to five times the reply as garbage
 	}
 	return append(append(appendHead(out, '$', int64(len(value))), value...), "\r\n"...)
 }

@@ -137,7 +137,8 @@ func (c *Conn) startLate(all []*inTurn) {
 		defer contain.Panic(contain.Redis, c.abort)
 		defer c.lateParts.Add(-1)
 		c.s.o.Sessions.Flush()
-		for _, t := range all {
+		for i, t := range all {
+			all[i] = nil // else its response would stay, uncounted, until the last one has a turn
 			t.startInTurn(ctx, c, time.Duration(size*t.values()))
 		}
 	}()

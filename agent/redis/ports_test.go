@@ -46,9 +46,10 @@ func ports(t *testing.T, f func(t *testing.T, p port)) {
 			o := &owner{}
 			s, addr := serve(t, o, withHub, func(o *Options) { o.NeedsPassword = kind == "tls" })
 			network := "tcp"
-			if kind == "unix" {
+			switch kind {
+			case "unix":
 				network, addr = kind, listen(t, s, kind, filepath.Join(shortDir(t), "s"), nil)
-			} else if kind == "tls" {
+			case "tls":
 				addr = listen(t, s, network, "127.0.0.1:0", selfSigned(t))
 			}
 			f(t, port{s, o, func() *peer {

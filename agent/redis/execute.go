@@ -117,10 +117,10 @@ func (c *Conn) execute(r request) bool {
 		c.refuse(noAuth)
 	case errors.Is(r.err, resp.ErrTooLarge):
 		c.reject(c.parser.Skipped, rejected.TooLarge, c.s.tooLarge())
+	case errors.Is(r.err, resp.ErrHTTP), name == "post", name == "host:": // a web page makes a browser send this
+		c.draining = true
 	case r.err != nil:
 		c.fail("ERR " + r.err.Error())
-	case name == "post", name == "host:": // a web page makes a browser send this
-		c.draining = true
 	case !c.isAuthenticated() && !o.before:
 		c.refuse(noAuth)
 	case known && !o.arity.Accepts(len(r.args)):

@@ -149,6 +149,21 @@ func TestConn_refusesBrowsers(t *testing.T) {
 	}
 }
 
+// Visitors cannot write through a proxy that has the port as an instance, such as another agent's.
+func TestConn_refusesRequestsOfAProxy(t *testing.T) {
+	t.Parallel()
+	o := &owner{}
+	_, addr := serve(t, o)
+	for _, line := range []string{"SET /k HTTP/1.1", "rpush /k?a=1 HTTP/1.0"} {
+		c := dial(t, addr)
+		c.send(line + "\r\nSET a 1\r\nHost: shop.test\r\n\r\n")
+		c.ends()
+	}
+	if keys := o.keys(); keys != "" {
+		t.Errorf("a visitor has written %s", keys)
+	}
+}
+
 func TestMGet_limitsReply(t *testing.T) {
 	t.Parallel()
 	_, addr := serve(t, &owner{})

@@ -9,6 +9,9 @@ import (
 	"unsafe"
 )
 
+// ErrHTTP means that a line is the first one of an HTTP request.
+var ErrHTTP = errors.New("this port does not speak HTTP")
+
 // ErrTooLarge means that a command exceeds the parser's limits. It was passed over, and the next
 // one can be read.
 var ErrTooLarge = errors.New("the command is too large")
@@ -124,6 +127,8 @@ func (p *Parser) step(b []byte) (used int, err error) {
 		err = p.beginArgument(line)
 	case len(line) > 0 && line[0] == '*':
 		err = p.beginCommand(line)
+	case isRequestLine(line):
+		err = ErrHTTP
 	case len(line) > p.MaxSize:
 		p.Skipped, p.tooLarge = nil, true
 	default:
@@ -175,6 +180,13 @@ func (p *Parser) beginArgument(line []byte) error {
 		p.tooLarge, p.args = true, nil
 	}
 	return nil
+}
+
+// isRequestLine reports whether a line is one such as "SET /key HTTP/1.1". A reverse proxy passes on any method.
+func isRequestLine(line []byte) bool {
+	_, rest, _ := bytes.Cut(line, []byte(" "))
+	target, version, _ := bytes.Cut(rest, []byte(" "))
+	return bytes.HasPrefix(target, []byte("/")) && bytes.HasPrefix(version, []byte("HTTP/1."))
 }
 
 // splitLine reads a command that a person has typed: words, or texts in double quotes. It stops after

@@ -134,7 +134,7 @@ func TestFastCGI_parallelUploadsWithoutBufferIgnoreItsLimit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer nc.Close()
+		t.Cleanup(func() { _ = nc.Close() })
 		_ = nc.SetDeadline(time.Now().Add(time.Minute))
 		if _, err = fmt.Fprintf(nc, "PUT /?do=save&mark=%d HTTP/1.0\r\nHost: shop.test\r\nContent-Length: %d\r\n\r\n%s", i, size, strings.Repeat("x", size-1)); err != nil {
 			t.Fatal(err)

@@ -135,7 +135,7 @@ func serve(t testing.TB, o *owner, change ...func(*Options)) (*Server, string) {
 	o.records = map[session.ID]*session.Record{}
 	if len(o.table.Members) == 0 {
 		for h := range o.table.Slots {
-			o.table.Slots[h].Owner = 1
+			o.table.Slots[h].Owner, o.table.Slots[h].InSync = 1, []ring.Incarnation{{Num: 1}}
 		}
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -30,6 +30,8 @@ func (c *Conn) lookUp() bool {
 		return false
 	}
 	var l *lookups
+	var first request
+	var firstEnd int
 	n, from, view := 0, c.r, c.s.o.Sessions.View()
 	for n < maxTogether && c.parse() {
 		cmd, args := c.keyCommand(c.next)
@@ -41,7 +43,7 @@ func (c *Conn) lookUp() bool {
 			break
 		}
 		if l == nil {
-			l = freeLookups.Get().(*lookups)
+			l, first, firstEnd = freeLookups.Get().(*lookups), c.next, c.r
 		}
 		l.commands[n], l.found[n] = lookup{from, cmd, args}, x
 		c.next, from = request{}, c.r
@@ -59,7 +61,9 @@ func (c *Conn) lookUp() bool {
 		}
 		c.add(func(out []byte) []byte { return c.read(f.ID, x.cmd, x.args, f.Record, f.Left, out) })
 	}
-	if done < n { // the others are parsed again
+	if done == 0 { // begin takes the first one as it is: to parse it again could use up every turn
+		c.r, c.next, c.parser = firstEnd, first, resp.Parser{}
+	} else if done < n { // the others are parsed again
 		c.r, c.next, c.parser = l.commands[done].from, request{}, resp.Parser{}
 	}
 	clear(l.commands[:n])

@@ -41,6 +41,22 @@ func TestPace_costlyCommandsTakeTurns(t *testing.T) {
 	}
 }
 
+// A read is answered also if parsing it, or the command behind it, leaves no time for the reply.
+func TestPace_readsThatFillATurnAreAnswered(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		_, addr := serve(t, &owner{}, carrier)
+		for _, x := range []struct{ commands, replies string }{
+			{withKeys("HMGET", "", 2500), "*2499\r\n" + strings.Repeat("$-1\r\n", 2499)},
+			{withKeys("HMGET", "later", 2100), "*2099\r\n" + strings.Repeat("$-1\r\n", 2099)},
+			{"GET a\n" + encode(append([]string{"SADD"}, make([]string, 5000)...)...), "$-1\r\n:1\r\n"},
+		} {
+			c := dial(t, addr)
+			c.send("PING\n" + x.commands + "PING\n")
+			c.want("+PONG\r\n" + x.replies + "+PONG\r\n")
+		}
+	})
+}
+
 // A command about many keys has few of them under way, and the commands around it wait.
 func TestSeveral_runsInWindows(t *testing.T) {
 	carriers(t, func(t *testing.T, carrier func(*Options)) {

@@ -40,7 +40,7 @@ func (s *Server) AddWarnings(counts map[string]uint64) {
 	if s == nil {
 		return
 	}
-	for k, n := range s.rejected.Counts() {
+	for k, n := range s.rejected.Summary() {
 		counts[k.String()] = n
 	}
 }

@@ -30,7 +30,12 @@ type Kind struct {
 
 // String describes the rejection in sentences.
 func (k Kind) String() string {
-	if k.Prefix != "" {
+	switch {
+	case k.Command == many:
+		return fmt.Sprintf("Rejected many Redis commands, which the log names. For each, %s", k.Reason)
+	case k.Prefix == many:
+		return fmt.Sprintf("Rejected the Redis command %s on many keys: %s", k.Command, k.Reason)
+	case k.Prefix != "":
 		return fmt.Sprintf("Rejected the Redis command %s on %q: %s", k.Command, k.Prefix, k.Reason)
 	}
 	return fmt.Sprintf("Rejected the Redis command %s: %s", k.Command, k.Reason)
@@ -74,4 +79,34 @@ func (c *Counter) Counts() map[Kind]uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.counts)
+}
+
+// many stands for the commands or prefixes of kinds that Summary has merged.
+const many = "(many)"
+
+// How many kinds Summary lists one by one.
+const (
+	maxPerCommand = 3
+	maxPerReason  = 6
+)
+
+// Summary is Counts for people: it merges the kinds of a command, and then those of a reason, if they are many.
+func (c *Counter) Summary() map[Kind]uint64 {
+	counts := merge(c.Counts(), maxPerCommand, func(k Kind) Kind { return Kind{k.Command, many, k.Reason} })
+	return merge(counts, maxPerReason, func(k Kind) Kind { return Kind{many, many, k.Reason} })
+}
+
+// merge replaces the kinds of each group that has more than limit by the group.
+func merge(counts map[Kind]uint64, limit int, group func(Kind) Kind) map[Kind]uint64 {
+	sizes, merged := map[Kind]int{}, map[Kind]uint64{}
+	for k := range counts {
+		sizes[group(k)]++
+	}
+	for k, n := range counts {
+		if sizes[group(k)] > limit {
+			k = group(k)
+		}
+		merged[k] += n
+	}
+	return merged
 }

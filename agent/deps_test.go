@@ -33,7 +33,7 @@ scripts/man: command
 scripts/clients/cluster: command command/term internal/agents
 command: command/* agent/version agent/config agent
 command/*: api command/flags command/term
-command/agent: agent/config agent/version command/flags command/term command/settings
+command/agent: agent/config agent/load agent/version command/flags command/term command/settings
 command/config: agent/config api command/flags command/term
 command/demo: api command/flags command/term command/demo/*
 command/demo/*: api

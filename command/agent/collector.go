@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/load"
 )
 
 // Go collects garbage when the heap has doubled. While few sessions are written often, that is many times a
@@ -16,24 +18,38 @@ const (
 	maxGarbage = 32 << 20
 )
 
-// collector adapts GOGC, which is the garbage that may pile up, as a percentage of the live heap.
+// reserve is the memory that garbage leaves to the rest of the machine, or 5/8 of the machine's if that is less.
+const reserve = 1280 << 20
+
+// collector adapts GOGC, which is the garbage that may pile up, as a percentage of the live heap, and GOMEMLIMIT.
 type collector struct {
 	at        time.Time // of the last collection
 	allocated uint64    // until then, in bytes
+	live      uint64    // after it
 	percent   int
+	memory    uint64 // of the machine or the control group; 0: GOMEMLIMIT stays as it is
 }
 
 // PaceCollector adapts Go's garbage collector to the load of an agent as long as the process runs, unless the
 // environment has GOGC.
 func PaceCollector() {
 	if os.Getenv("GOGC") == "" {
-		(&collector{at: time.Now(), percent: 100}).awaitCollection()
+		c := &collector{at: time.Now(), percent: 100}
+		if os.Getenv("GOMEMLIMIT") == "" {
+			c.memory = uint64(load.Memory())
+		}
+		c.awaitCollection()
 		new(releaser).run()
 	}
 }
 
 // awaitCollection has collected called after the next collection, by the end of an object that nobody uses.
-func (c *collector) awaitCollection() { runtime.AddCleanup(new([64]byte), (*collector).collected, c) }
+func (c *collector) awaitCollection() {
+	runtime.AddCleanup(new([64]byte), func(c *collector) {
+		c.collected()
+		c.awaitCollection()
+	}, c)
+}
 
 func (c *collector) collected() {
 	heap := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/heap/live:bytes"}}
@@ -44,7 +60,32 @@ func (c *collector) collected() {
 		c.percent = percent
 		debug.SetGCPercent(percent)
 	}
-	c.awaitCollection()
+	c.limitMemory()
+}
+
+// limitMemory sets GOMEMLIMIT. GOGC alone would double what a burst of large requests holds.
+func (c *collector) limitMemory() {
+	if c.memory == 0 {
+		return
+	}
+	m := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+	}
+	metrics.Read(m)
+	overhead := m[1].Value.Uint64() - m[2].Value.Uint64() - m[3].Value.Uint64() - m[4].Value.Uint64()
+	// What was allocated during a collection counts as live, so one high figure does not raise the limit.
+	live := min(c.live, m[0].Value.Uint64())
+	c.live = m[0].Value.Uint64()
+	if limit := int64(limitFor(c.memory, live, overhead)); limit != debug.SetMemoryLimit(-1) {
+		debug.SetMemoryLimit(limit)
+	}
+}
+
+// limitFor returns GOMEMLIMIT. overhead is what Go needs beside the objects, such as stacks. The limit rises with
+// a live heap that comes near it, since Go would otherwise collect all the time.
+func limitFor(memory, live, overhead uint64) uint64 {
+	return max(memory-min(reserve, memory/8*5), overhead+live+max(live/4, maxGarbage))
 }
 
 // percentFor returns GOGC after so many bytes were allocated in a time. scan are the bytes that a collection

@@ -33,6 +33,32 @@ func TestCollectorPercent(t *testing.T) {
 	}
 }
 
+func TestCollectorLimit(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name                         string
+		memory, live, overhead, want uint64 // in MiB
+	}{
+		{"a burst on a small machine", 2048, 500, 40, 768},
+		{"sessions at their default limit may double", 4096, 1024, 100, 2816},
+		{"more is live than the limit", 2048, 1000, 50, 1300},
+		{"a tiny machine", 128, 30, 10, 72},
+	} {
+		if got := limitFor(c.memory<<20, c.live<<20, c.overhead<<20) >> 20; got != c.want {
+			t.Errorf("%s: GOMEMLIMIT is %d MiB, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestCollectorSetsLimit(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	(&collector{at: time.Now(), memory: 1 << 40}).collected()
+	if got := debug.SetMemoryLimit(-1); got != 1<<40-reserve {
+		t.Errorf("GOMEMLIMIT is %d", got)
+	}
+}
+
 // TestCollectorFollowsLoad allocates until garbage may take more memory than before.
 func TestCollectorFollowsLoad(t *testing.T) {
 	t.Parallel()

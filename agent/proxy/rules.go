@@ -38,6 +38,20 @@ func (rt *routeEntry) allows(client []byte) bool {
 	return err == nil && listener.Within(addr, rt.Allow)
 }
 
+// Access implements forward.Policy. The statuses are only 403 and 404, because they come back like
+// an instance's: a 503 would count as its failure.
+func (x *exchange) Access() route.Access {
+	return x.snap.AccessAt(x.Request.Host, func(rt *routeEntry) int {
+		switch {
+		case !rt.rejects(x.Origin.Client):
+			return 0
+		case rt.Respond.Status == http.StatusForbidden, !rt.allows(x.Origin.Client):
+			return http.StatusForbidden
+		}
+		return http.StatusNotFound
+	})
+}
+
 func (x *exchange) rateLimit() verdict {
 	if !x.mayWait && len(x.guards) > 0 { // one limit could count the request before another rejects it
 		return wouldBlock

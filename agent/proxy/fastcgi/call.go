@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // A Call is encoded as its version, the length of the rest in four bytes, and its fields. No HTTP
@@ -24,6 +25,8 @@ type Call struct {
 	Scripts []string          // see route.FastCGI
 	Params  map[string]string // further variables, which replace others of their names
 	Prefix  string            // what the route has stripped from the path
+	Access  route.Access      // for a script that a link leads to
+	Mounts  []string          // see route.Route.Mounts
 
 	Protocol   string // the client's version of HTTP
 	HTTPS      bool
@@ -48,6 +51,14 @@ func (c *Call) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(c.Params)))
 	for name, value := range c.Params {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, name), value)
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(c.Access)))
+	for _, r := range c.Access {
+		dst = binary.AppendUvarint(codec.AppendBytes(dst, r.Path), uint64(r.Status))
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(c.Mounts)))
+	for _, s := range c.Mounts {
+		dst = codec.AppendBytes(dst, s)
 	}
 	binary.BigEndian.PutUint32(dst[begin-4:], uint32(len(dst)-begin))
 	return dst
@@ -83,6 +94,14 @@ func (c *Call) decode(fields []byte) error {
 	for range r.Count(2) {
 		name := r.Text(maxCall)
 		c.Params[name] = r.Text(maxCall)
+	}
+	if c.Access, c.Mounts = c.Access[:0], c.Mounts[:0]; r.Len() > 0 { // older agents send neither
+		for range r.Count(2) {
+			c.Access = append(c.Access, route.PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
+		}
+		for range r.Count(1) {
+			c.Mounts = append(c.Mounts, r.Text(maxCall))
+		}
 	}
 	if r.Err() != nil || len(c.Scripts) == 0 {
 		return errCall

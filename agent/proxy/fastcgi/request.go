@@ -33,7 +33,9 @@ func (r *rejection) Error() string { return r.text }
 var (
 	errNoRoot   = &rejection{status: http.StatusInternalServerError, text: "the route to a FastCGI service needs files { root = ... }"}
 	errPath     = &rejection{status: http.StatusBadRequest, text: "the path contains a control character"}
-	errPrivate  = &rejection{status: http.StatusNotFound, text: "there is no such script"}
+	errNoScript = &rejection{status: http.StatusNotFound, text: "there is no such script"}
+	errLink     = &rejection{status: http.StatusNotFound, text: "the script is a link that leads out of the root or to a hidden file, and fastcgi.scripts does not name it exactly"}
+	errDenied   = &rejection{status: http.StatusForbidden, text: "this address may not use this path"}
 	errUnsized  = &rejection{status: http.StatusLengthRequired, text: "the body needs a Content-Length"}
 	errVariable = &rejection{status: http.StatusRequestHeaderFieldsTooLarge, text: "a header is too large for FastCGI"}
 )
@@ -133,10 +135,14 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 	}
 	s := findScript(c.Root, c.Scripts, string(target), mayWait)
 	if s.isPrivate(all, c.Params) {
-		return dst, errPrivate
+		return dst, errNoScript
 	}
+	denied := s.checkLinks(c)
 	if s.unsure {
 		return dst, netloop.ErrAgain
+	}
+	if denied != nil {
+		return dst, denied
 	}
 	if s.needsSlash {
 		r := &rejection{http.StatusMovedPermanently, "this is a directory", c.Prefix + route.EscapePath(target) + "/" + string(q.Target[len(q.Path):])}

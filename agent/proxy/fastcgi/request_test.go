@@ -160,3 +160,20 @@ func FuzzCall(f *testing.F) {
 		}
 	})
 }
+
+func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
+	t.Parallel()
+	c := &Call{Root: t.TempDir() + "/missing", Scripts: []string{"/index.php", "/api.php"}, Mounts: []string{""}}
+	if vars, _, err := send(t, c, "GET /api.php HTTP/1.1\r\nHost: x\r\n\r\n", 1<<20); err != nil || vars["SCRIPT_FILENAME"] != c.Root+"/api.php" {
+		t.Error(vars, err)
+	}
+}
+
+func TestCall_ofAnOlderAgentHasNoAccess(t *testing.T) {
+	t.Parallel()
+	fields := (&Call{Scripts: []string{"/index.php"}}).Append(nil)[callHeader:]
+	c := Call{Mounts: []string{"/of-the-last-call"}}
+	if err := c.decode(fields[:len(fields)-2]); err != nil || len(c.Mounts) > 0 {
+		t.Error(c, err)
+	}
+}

@@ -2,9 +2,11 @@ package fastcgi
 
 import (
 	"cmp"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/dentry"
@@ -31,6 +33,8 @@ type script struct {
 // findScript chooses the script for a decoded and cleaned path.
 func findScript(root string, patterns []string, target string, mayWait bool) script {
 	s := script{name: patterns[0], mayWait: mayWait}
+	// PHP caches scripts by their path, and would go on running the old release after a deployment has
+	// changed a link.
 	s.root = s.resolve(root)
 	for _, pattern := range patterns {
 		if name := firstSegments(target, strings.Count(pattern, "/")); s.matches(pattern, name) {
@@ -62,16 +66,48 @@ func (s *script) isPrivate(all *private.Files, params map[string]string) bool {
 	return found
 }
 
-// resolve follows the links in root. PHP caches scripts by their path, and would go on running the
-// old release after a deployment has changed a link. A root that the agent cannot see stays as it is.
-func (s *script) resolve(root string) string {
-	if resolved, known := dentry.Resolve(root); s.settlesFor(known) {
+// checkLinks rejects a script that is a link, or below one, to a file that the client may not run.
+// The first script is the site itself, wherever it is. Another that the operator has named exactly may
+// be outside the root, as in Debian's packages.
+func (s *script) checkLinks(c *Call) error {
+	if _, fixed := c.Params["SCRIPT_FILENAME"]; fixed || s.name == c.Scripts[0] {
+		return nil
+	}
+	root := strings.TrimSuffix(s.root, "/")
+	name, inside := strings.CutPrefix(s.resolve(root+s.name), root+"/")
+	switch name = "/" + name; {
+	case inside && name == s.name:
+		return nil
+	case (!inside || strings.Contains(name, "/.")) && !slices.Contains(c.Scripts, s.name):
+		return errLink
+	case !inside:
+		return nil
+	}
+	paths := []string{name + s.pathInfo}
+	if name == c.Scripts[0] && s.pathInfo != "" { // frameworks take "/index.php/admin" for "/admin"
+		paths = append(paths, path.Join(path.Dir(name), s.pathInfo))
+	}
+	for _, mount := range c.Mounts {
+		for _, p := range paths {
+			if status := c.Access.Status(mount + p); status == http.StatusForbidden {
+				return errDenied
+			} else if status != 0 {
+				return errNoScript
+			}
+		}
+	}
+	return nil
+}
+
+// resolve follows the links in a path. One that the agent cannot see stays as it is.
+func (s *script) resolve(file string) string {
+	if resolved, known := dentry.Resolve(file); s.settlesFor(known) {
 		return resolved
 	}
-	if resolved, err := filepath.EvalSymlinks(root); err == nil {
+	if resolved, err := filepath.EvalSymlinks(file); err == nil {
 		return resolved
 	}
-	return filepath.Clean(root)
+	return filepath.Clean(file)
 }
 
 // matches reports whether a pattern allows a request to run the named script.

@@ -28,6 +28,9 @@ func appendCall(dst []byte, x *Exchange) []byte {
 	if bytes.Equal(x.Origin.Client, peer.Text) { // otherwise the port is a trusted proxy's
 		call.RemotePort = peer.Addr.Port()
 	}
+	if len(call.Scripts) > 1 { // no rule applies to the first
+		call.Access, call.Mounts = x.policy.Access(), r.Mounts()
+	}
 	return call.Append(dst)
 }
 

@@ -32,6 +32,8 @@ type Policy interface {
 	Refresh()
 	// Connected is called before each try, when there is a connection to Exchange.Instance.
 	Connected()
+	// Access returns the paths that the client may not reach through a link to a script.
+	Access() route.Access
 	// Unreachable is called when a connection to an instance has failed.
 	Unreachable(i Instance, err error)
 	// AnswerNoInstance answers a request for which there is no instance, or no further one.

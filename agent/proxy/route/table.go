@@ -156,19 +156,19 @@ func (t *index[T]) find(name, path []byte) *entry[T] {
 
 func longest[T any](list []entry[T], path []byte) *entry[T] {
 	for i := range list {
-		e := &list[i]
-		p := e.path
-		if p == "" || p == "/" {
-			return e
-		}
-		if len(path) < len(p) || string(path[:len(p)]) != p {
-			continue
-		}
-		if len(path) == len(p) || p[len(p)-1] == '/' || path[len(p)] == '/' {
+		if e := &list[i]; covers(e.path, path) {
 			return e
 		}
 	}
 	return nil
+}
+
+// covers reports whether a path begins with the whole segments of a route's path p.
+func covers(p string, path []byte) bool {
+	if p == "" || p == "/" {
+		return true
+	}
+	return len(path) >= len(p) && string(path[:len(p)]) == p && (len(path) == len(p) || p[len(p)-1] == '/' || path[len(p)] == '/')
 }
 
 // Hostname returns the host without port and final dot, in lower case. It

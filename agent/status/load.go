@@ -25,7 +25,7 @@ func (s *Status) Run(ctx context.Context) error {
 		t := time.NewTimer(0)
 		defer t.Stop()
 		var published catalog.MemberRecord
-		missing, warned := missingCopies{log: s.Log}, warnings{}
+		missing, warned, tokens := missingCopies{log: s.Log}, warnings{}, notices{}
 		for {
 			t.Reset(beat.Next(publishEvery))
 			r := catalog.MemberRecord{Load: sampler.Load(), Sessions: s.Sessions.Figures().Owned, Role: s.Cluster.Role()}
@@ -33,7 +33,7 @@ func (s *Status) Run(ctx context.Context) error {
 			counts := map[string]uint64{}
 			s.Sessions.AddWarnings(counts)
 			s.Redis.AddWarnings(counts)
-			r.Warnings = append(warned.update(counts, time.Now()), s.tokenWarnings(published.Warnings)...)
+			r.Warnings = append(warned.update(counts, time.Now()), s.tokenWarnings(&tokens, published.Warnings)...)
 			if isNews(published, r) {
 				published = r
 				s.Cluster.Publish(r)

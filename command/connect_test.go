@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -147,5 +148,19 @@ func TestCommands_brokenPipeIsSilent(t *testing.T) {
 		if errs.Len() > 0 {
 			t.Errorf("%s: stderr %q", format, errs.String())
 		}
+	}
+}
+
+func TestMonitor_saysThatItsTokenHasEnded(t *testing.T) {
+	t.Parallel()
+	var ended atomic.Bool
+	denying := fakeAgent(map[string]string{"GET /v1/agent/monitor?loglevel=info": `401 {"Error":"the token was revoked","Code":"unauthorized"}`})
+	address := serveSocket(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if ended.Swap(true) {
+			denying.ServeHTTP(w, r)
+		}
+	}))
+	if got := run(t, "", "monitor", "-http-addr="+address); got.code != 1 || !strings.Contains(got.stderr, "closed its log: the token was revoked") {
+		t.Errorf("%+v", got)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"time"
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/flags"
@@ -42,8 +44,26 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 	if ctx.Err() != nil {
 		return nil // interrupted, which is how this command ends
 	}
+	if denied := c.denial(ctx, client); denied != nil {
+		return fmt.Errorf("the agent closed its log: %w", denied)
+	}
 	if err == nil || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the agent closed its log; it has probably stopped")
 	}
 	return fmt.Errorf("read the log: %w", err)
+}
+
+// denial returns why this client may no longer read the log, or nil. A stream ends without a reason,
+// so it asks again.
+func (c *Command) denial(ctx context.Context, client *api.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	log, err := client.Agent().Monitor(ctx, c.level)
+	if err == nil {
+		_ = log.Close() // nothing was read
+	}
+	if api.HasStatus(err, http.StatusUnauthorized) || api.HasStatus(err, http.StatusForbidden) {
+		return err
+	}
+	return nil
 }

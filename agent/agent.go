@@ -115,6 +115,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		}
 	}()
 	a := &Agent{log: log.Named("agent"), Metrics: telemetry.New(), own: cfg.NewOwn(), fatal: make(chan error, 1)}
+	a.own.Warn = a.log.Warn
 	contain.LogTo(a.log)
 	a.config.Set(&cfg)
 	pki, err := loadPKI(cfg.PKI)

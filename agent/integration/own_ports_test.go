@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/config"
@@ -115,6 +117,8 @@ func TestOwnSockets_behindALaterLink(t *testing.T) {
 	s.addAgent(t, 1, func(c *config.Runtime) { c.API.Socket, c.Redis.Socket = at("api.sock"), at("redis.sock") })
 	s.addAgent(t, 0, func(c *config.Runtime) { c.API.Socket = at("other.sock") })
 	s.awaitPorts(t)
+	var warned ownWarning
+	s.agents[0].Log.RegisterSink(&warned)
 	services := s.agents[0].Services
 	for _, target := range []string{"api.sock", "redis.sock", "other.sock"} {
 		registerAt(t, s.agents[0], api.ServiceRegistration{ID: target, Name: "shop", Socket: at("to-" + target), Checks: []api.ServiceCheck{}})
@@ -132,6 +136,18 @@ func TestOwnSockets_behindALaterLink(t *testing.T) {
 	})
 	for _, a := range s.agents { // the second one uses the relay
 		s.awaitUnreached(t, a, "/v1/operator/tokens", "api.sock", "redis.sock", "other.sock")
+	}
+	if !warned.Load() {
+		t.Error("the log does not say why instances without checks get no requests")
+	}
+}
+
+// ownWarning notes whether a log has warned of an instance that is the agent.
+type ownWarning struct{ atomic.Bool }
+
+func (w *ownWarning) Accept(_ string, level hclog.Level, msg string, pairs ...any) {
+	if level == hclog.Warn && strings.Contains(msg, "gets no requests") && strings.Contains(fmt.Sprint(pairs...), "belongs to the agent itself") {
+		w.Store(true)
 	}
 }
 

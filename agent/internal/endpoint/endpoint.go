@@ -45,7 +45,7 @@ func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		if network != "unix" {
 			to, err := parseResolved(resolved)
 			if err = cmp.Or(err, d.Own.checkPort(to, d.use(addr))); err != nil {
-				return err
+				return d.report(err)
 			}
 		}
 		if d.ForCheck {
@@ -60,7 +60,7 @@ func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		nc, err := dialer.DialContext(ctx, "unix", addr)
 		if err == nil {
 			if err := d.Own.checkSocket(addr, nc.RemoteAddr().String()); err != nil {
-				return nil, errors.Join(err, nc.Close())
+				return nil, errors.Join(d.report(err), nc.Close())
 			}
 		}
 		switch {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"github.com/rondel-project/rondel/agent/internal/throttle"
 )
 
 // ErrOwn means that an address leads to the agent. Its ports and sockets trust their local clients, so
@@ -37,6 +39,10 @@ type Own struct {
 	// Members returns the addresses of the other members whose API, Redis or cluster port has a number.
 	// It may be nil, and does not change.
 	Members func(port uint16) []netip.Addr
+	// Warn logs a rejected connection, at most once a minute. It may be nil, and does not change.
+	Warn func(msg string, pairs ...any)
+
+	warned throttle.Log
 
 	mu      sync.RWMutex // guards the rest
 	parts   map[string][]net.Addr
@@ -102,6 +108,14 @@ func (o *Own) listenersAt(port uint16, use use) (at []netip.Addr) {
 		return nil
 	}
 	return at
+}
+
+// report logs an ErrOwn, and returns any error as it is. Checks show theirs as their output.
+func (d Dialer) report(err error) error {
+	if o := d.Own; errors.Is(err, ErrOwn) && !d.ForCheck && o != nil && o.Warn != nil && o.warned.Allow() {
+		o.Warn("an instance gets no requests, because its address leads to an agent", "instance", d.Instance, "error", err)
+	}
+	return err
 }
 
 func plain(ip netip.Addr) netip.Addr { return ip.Unmap().WithZone("") }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/fcgi"
+	"strings"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/proxy/balance"
@@ -76,5 +77,25 @@ func TestFastCGI_instanceThatAppearsDuringARequestGetsNoPartOfIt(t *testing.T) {
 	wantBufferedResponse(t, br, 503, "the service has changed to FastCGI during the request\n")
 	if all := receive(t, "the end of the connection", got); len(all) > 0 {
 		t.Errorf("the instance got %q", all)
+	}
+}
+
+func TestFastCGI_413NamesTheLimit(t *testing.T) {
+	t.Parallel()
+	for want, limits := range map[string][3]int64{
+		": 1MiB (limits.request_body)": {1 << 20, 2 << 20, 3 << 20},
+		": 2MiB (the route's buffer)":  {0, 2 << 20, 3 << 20},
+		": 3MiB (proxy.limits.buffer)": {0, 4 << 20, 3 << 20},
+		"B (free disk space)":          {0, 0, 3 << 20},
+	} {
+		php := instanceOf(startApp(t, "php", func(net.Conn) {}), "m1")
+		php.Protocol = upstream.FastCGI
+		cfg, site := route.Default(), route.DefaultRoute("shop")
+		site.Files.Root, site.MaxBody, site.Buffer, cfg.Limits.Buffer = t.TempDir(), limits[0], limits[1], limits[2]
+		cfg.Routes = []route.Route{site}
+		_, br := startRig(t, setup{cfg: cfg, apps: []balance.Info{php}}).send(t, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 900000000000000000\r\n\r\n")
+		if resp, body := read(t, br, "POST"); resp.StatusCode != 413 || !strings.Contains(body, want) || resp.Header.Get("Retry-After") != "" {
+			t.Errorf("%s %q, want 413 with %q", resp.Status, body, want)
+		}
 	}
 }

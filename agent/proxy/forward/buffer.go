@@ -1,9 +1,7 @@
 package forward
 
 import (
-	"cmp"
 	"errors"
-	"math"
 	"net/http"
 	"net/netip"
 	"os"
@@ -85,21 +83,24 @@ func (x *Exchange) onlyDiskLimitsBody() bool {
 	return x.Route.Buffer == 0 && x.Request.Framing == http1.Sized
 }
 
-// mostStored returns the size from which on the request's body gets 413.
-func (x *Exchange) mostStored() int64 {
-	most := cmp.Or(x.Route.MaxBody, math.MaxInt64)
-	if x.onlyDiskLimitsBody() {
-		return most
+// storeLimit returns the lowest of the configured limits for the request's body.
+func (x *Exchange) storeLimit() bodyLimit {
+	l := x.routeLimit()
+	if most := x.Route.Buffer; most > 0 && most < l.most {
+		l = bodyLimit{most, "the route's buffer"}
 	}
-	return min(most, x.Config.Limits.Buffer, cmp.Or(x.Route.Buffer, most))
+	if most := x.Config.Limits.Buffer; most < l.most && !x.onlyDiskLimitsBody() {
+		l = bodyLimit{most, "proxy.limits.buffer"}
+	}
+	return l
 }
 
 // storeBody reads the whole body, unless its announced length already exceeds a limit.
 func storeBody(x *Exchange) error {
-	c, q, most := x.c, x.Request, x.mostStored()
+	c, q, limit := x.c, x.Request, x.storeLimit()
 	switch {
-	case q.Length > most:
-		return errBodySize
+	case q.Length > limit.most:
+		return limit.exceeded()
 	case c.HasWholeRequest():
 		return inviteBody(x)
 	}
@@ -121,8 +122,8 @@ func storeBody(x *Exchange) error {
 		switch {
 		case err != nil:
 			return err //nolint:wrapcheck // the caller distinguishes kinds of errors
-		case x.stored.Size()+int64(len(piece)) > most:
-			return errBodySize
+		case x.stored.Size()+int64(len(piece)) > limit.most:
+			return limit.exceeded()
 		case !done && rate.TooSlow(len(piece), time.Since(began), x.Config.Limits.MinRate, timeout):
 			return os.ErrDeadlineExceeded
 		}
@@ -137,9 +138,12 @@ func storeBody(x *Exchange) error {
 	return nil
 }
 
-// noRoom logs why a body cannot be buffered, and returns the error for its client.
+// noRoom returns the error for the client of a body that cannot be buffered, and logs a shortage.
 func (x *Exchange) noRoom(cause error) error {
 	c := x.c
+	if large, ok := errors.AsType[*spool.TooLargeError](cause); ok {
+		return bodyLimit{large.Most &^ (1<<20 - 1), "free disk space"}.exceeded() // in whole MiB
+	}
 	if errors.Is(cause, spool.ErrShare) {
 		if c.shareUsed.Allow() {
 			c.Log.Warn("a client's uploads are rejected; if many users share its address, raise proxy.limits.buffer, or name a load balancer in proxy.trusted_proxies",

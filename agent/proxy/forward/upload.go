@@ -1,8 +1,10 @@
 package forward
 
 import (
+	"cmp"
 	"errors"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -14,6 +16,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // upload sends an instance the part of a request's body that did not leave with the head. In an event loop,
@@ -258,15 +261,28 @@ func (x *Exchange) readBody(space []byte) (piece []byte, done bool, err error) {
 	return piece, done, err
 }
 
-// errBodySize refuses a body that is longer than the route allows.
-var errBodySize = &http1.Error{Status: http.StatusRequestEntityTooLarge, Reason: "the body is longer than is allowed here"}
+// bodyLimit is the size of the largest body, and what sets it.
+type bodyLimit struct {
+	most int64
+	name string
+}
+
+// exceeded returns the error for a longer body.
+func (l bodyLimit) exceeded() *http1.Error {
+	reason := "the body is longer than is allowed here: " + unit.FormatSize(l.most) + " (" + l.name + ")"
+	return &http1.Error{Status: http.StatusRequestEntityTooLarge, Reason: reason}
+}
+
+func (x *Exchange) routeLimit() bodyLimit {
+	return bodyLimit{cmp.Or(x.Route.MaxBody, math.MaxInt64), "limits.request_body"}
+}
 
 // checkSize returns an error if the body is too long, by its Content-Length or by what
 // has arrived.
 func (x *Exchange) checkSize() error {
 	most := x.Route.MaxBody
 	if most > 0 && (x.Request.HasLength() && x.Request.Length > most || x.body.Unframed() > most) {
-		return errBodySize
+		return x.routeLimit().exceeded()
 	}
 	return nil
 }
@@ -277,7 +293,8 @@ func (x *Exchange) IsTooLarge() bool { return x.checkSize() != nil }
 // AnswerTooLarge answers such a request.
 func (x *Exchange) AnswerTooLarge() (keep bool) {
 	x.End = accesslog.EndRefused
-	return x.Answer(header.Answer{Status: errBodySize.Status, Text: errBodySize.Reason})
+	bad := x.routeLimit().exceeded()
+	return x.Answer(header.Answer{Status: bad.Status, Text: bad.Reason})
 }
 
 // Watch watches the client while its request waits in the queue. left is closed if the

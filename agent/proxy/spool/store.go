@@ -2,6 +2,7 @@ package spool
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"sync"
 )
@@ -12,6 +13,13 @@ var (
 	ErrDisk  = errors.New("the rest of the disk of data_dir is kept for sessions and Raft")
 	ErrShare = errors.New("the client has used its share of proxy.limits.buffer or of the disk")
 )
+
+// TooLargeError means that an upload would not fit on the disk even without any other buffer.
+type TooLargeError struct{ Most int64 }
+
+func (e *TooLargeError) Error() string {
+	return fmt.Sprintf("the disk of data_dir has room for an upload of %d bytes", e.Most)
+}
 
 // Budget says what a buffer counts against.
 type Budget struct {
@@ -95,7 +103,13 @@ func (s *Store) check(b *Buffer, next usage, room int64) error {
 	growth, total := next.minus(b.held), b.budget.Total
 	overTotal := func(u usage, limit int64) bool { return growth.counted > 0 && u.counted > limit }
 	overRoom := func(u usage, limit int64) bool { return growth.filed > 0 && u.filed > limit }
+	alone := room
+	if b.budget.Client.IsValid() {
+		alone = room / 4 * 3
+	}
 	switch all := s.all.plus(growth); {
+	case b.budget.Upload && room >= leastFree && overRoom(next, alone): // with less room, the full disk is at fault
+		return &TooLargeError{alone}
 	case overTotal(all, total):
 		return ErrFull
 	case overRoom(all, room):
@@ -111,7 +125,7 @@ func (s *Store) check(b *Buffer, next usage, room int64) error {
 	} else if c.largest != nil {
 		shared = own.minus(c.largest.held)
 	}
-	if overTotal(shared, total/4) || overRoom(shared, room/4) || overRoom(own, room/4*3) {
+	if overTotal(shared, total/4) || overRoom(shared, room/4) || overRoom(own, alone) {
 		return ErrShare
 	}
 	return nil

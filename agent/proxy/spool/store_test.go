@@ -110,3 +110,17 @@ func TestStore_asksTheRealDisk(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestStore_uploadThatCannotFitAloneIsTooLarge(t *testing.T) {
+	t.Parallel()
+	s := storeWith(t, 80*mib)
+	for client, most := range map[netip.Addr]int64{{}: 40 * mib, clientNumber(1): 30 * mib} {
+		b := s.NewBuffer(Budget{Client: client, Upload: true, DiskOnly: true})
+		if large, ok := errors.AsType[*TooLargeError](b.Fits(most + mib)); !ok || large.Most != most || b.Fits(most) != nil {
+			t.Errorf("%v: %v, want a limit of %d", client, large, most)
+		}
+	}
+	if err := storeWith(t, leastFree).NewBuffer(Budget{Upload: true, DiskOnly: true}).Fits(mib); !errors.Is(err, ErrDisk) {
+		t.Errorf("on a full disk: %v", err)
+	}
+}

@@ -51,6 +51,7 @@ func TestBuffer_uploadsOfOneClientHaveAShare(t *testing.T) {
 			if resp, body := read(t, br, "POST"); resp.StatusCode != c.third || c.third == 503 && !strings.Contains(body, "its share") {
 				t.Errorf("the third upload: %s %.80q", resp.Status, body)
 			}
+			r.awaitBuffered(t, 2*90_000) // the buffers of a request are freed after its response
 			_, br = r.send(t, postFrom("198.51.100.1", 100_000, 100_000))
 			wantBufferedResponse(t, br, 200, "")
 		})

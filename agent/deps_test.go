@@ -102,16 +102,17 @@ agent/proxy/spool:
 agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
 agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
 agent/proxyproto:
-agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/catchup agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/expiry agent/replicate/poll agent/replicate/readlease
+agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/catchup agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/once agent/replicate/standing agent/replicate/expiry agent/replicate/readlease
 agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
 agent/replicate/expiry: agent/ring agent/session agent/replicate/message agent/replicate/replica
-agent/replicate/poll: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
+agent/replicate/once: agent/ring agent/session
+agent/replicate/standing: agent/member agent/ring
 agent/replicate/readlease: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/keystate: agent/ring agent/session
 agent/replicate/message: agent/ring agent/session
 agent/replicate/catchup: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/touch agent/replicate/transfer
 agent/replicate/copies: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/transfer
-agent/replicate/replica: agent/session/keyvalue agent/backend agent/member agent/ring agent/session agent/replicate/message
+agent/replicate/replica: agent/replicate/standing agent/session/keyvalue agent/backend agent/member agent/ring agent/session agent/replicate/message
 agent/replicate/restart: agent/member agent/ring agent/session agent/replicate/replica
 agent/replicate/takeover: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/transfer: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica

@@ -37,14 +37,14 @@ type Sessions interface {
 	Requests() <-chan ring.Message // to the leader
 	Control(ring.Message)          // takes a message of the leader
 	Adopt(*ring.Table)
-	Alive(map[member.ID]member.Boot)
-	PeerDown(id member.ID, boot member.Boot, refused bool)
+	Alive(alive map[member.ID]member.Boot, voters []member.ID)
+	PeerDown(id member.ID, boot member.Boot, refused, ended bool)
 	BackendID() [16]byte // of the store that has all sessions; zero: the members have them
 	HasDisk() bool
 	OnDisk() bool
 	SavesOnStop() bool
 	Serves() bool // a new session
-	ServeAlone()
+	ServesAlone() bool
 	DiskProblem() string
 	Now() time.Duration // of a clock that never goes back
 }
@@ -180,7 +180,7 @@ func (c *Cluster) RunRaft(ctx context.Context) error {
 func (c *Cluster) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	m := &monitor{Cluster: c}
-	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.followRaft, c.followMembers, c.followTable, c.cacheTable, survival{c}.run, m.run, m.watchLinks} {
+	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.followRaft, c.followMembers, c.followTable, c.cacheTable, m.run, m.watchLinks} {
 		group.Go(func() error { return part(ctx) })
 	}
 	return group.Wait()

@@ -76,9 +76,13 @@ type monitor struct {
 }
 
 func (m *monitor) run(ctx context.Context) error {
-	for {
+	for alone := false; ; {
 		if err := m.publish(); err != nil {
 			return err
+		}
+		was := alone
+		if alone = m.Sessions.ServesAlone(); alone && !was {
+			m.log.Warn("there is no leader: this agent serves sessions alone, and merges them when the others return", "absent", survival{m.Cluster}.absent())
 		}
 		select {
 		case <-ctx.Done():

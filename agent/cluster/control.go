@@ -56,7 +56,7 @@ func newControl(o controlOptions) *Control {
 	})
 	params := leader.Default()
 	if o.Profile == gossip.WAN { // it promises to tolerate pauses
-		params.Frozen = 0
+		params.Frozen, params.Lease = 0, ring.LeaseTime
 	}
 	c.leader = leader.NewLeader(leader.Config{
 		Params: params,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/wire"
@@ -55,7 +56,13 @@ func (c *Cluster) followMembers(ctx context.Context) error {
 	for {
 		v := c.Sessions.View()
 		_, changed := c.Roster.WatchIndex()
-		c.Sessions.Alive(c.Roster.Alive())
+		var voters []member.ID
+		for _, s := range c.servers() {
+			if s.Voter {
+				voters = append(voters, s.ID)
+			}
+		}
+		c.Sessions.Alive(c.Roster.Alive(), voters)
 		c.listDead(v.Table)
 		select {
 		case <-ctx.Done():
@@ -83,14 +90,13 @@ func (c *Cluster) listDead(t *ring.Table) {
 // onUnreachable takes what connections show of a member. It is called many times a
 // second while a member is gone, and must not block.
 func (c *Cluster) onUnreachable(u wire.Unreachable) {
-	// Where another run answers, the one that we know has ended.
-	refused := u.Reason == wire.Refused || u.Reason == wire.WrongBoot
-	c.Sessions.PeerDown(u.Peer.ID, u.Peer.Boot, refused)
+	refused := u.Reason == wire.Refused || u.Ended
+	c.Sessions.PeerDown(u.Peer.ID, u.Peer.Boot, refused, u.Ended)
 	if !refused {
 		return
 	}
 	if m := c.Sessions.View().Table.ByID(u.Peer.ID); m != nil && m.Boot == u.Peer.Boot {
-		c.leader.Refused(m.Incarnation())
+		c.leader.Refused(leader.Refused{Who: m.Incarnation(), Ended: u.Ended})
 	}
 	c.avoid(u.Peer)
 }

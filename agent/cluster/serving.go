@@ -1,69 +1,15 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
-// A restarted member serves alone after aloneAfter, which is enough for gossip to find the others. If
-// it has found a majority of the voters, they have electionTimeout to elect a leader.
-const (
-	aloneAfter      = time.Second
-	electionTimeout = 10 * time.Second
-)
-
 // survival is what a member does about the absence of the others.
 type survival struct{ *Cluster }
-
-// run has a restarted member serve alone while no leader can add it to the table (S7).
-func (c survival) run(ctx context.Context) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for since := time.Now(); c.Sessions.View().Self.Num == 0; {
-		switch waited := time.Since(since); {
-		case c.LeaderID() != "" || c.hasServingPeer():
-			since = time.Now()
-		case waited < aloneAfter, c.Sessions.Serves(), waited < electionTimeout && c.seesMajority():
-		default:
-			if c.Sessions.ServeAlone(); c.Sessions.Serves() {
-				c.log.Warn("there is no leader: this agent serves sessions alone, and merges them when the others return", "absent", c.absent())
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
-	return nil
-}
-
-// hasServingPeer reports whether a run that the table names is alive. It serves without a leader, so
-// users are better off there.
-func (c survival) hasServingPeer() bool {
-	alive := c.Roster.Alive()
-	return slices.ContainsFunc(c.Sessions.View().Table.Members, func(m ring.Member) bool {
-		return !m.Witness && m.State != ring.Down && alive[m.ID] == m.Boot
-	})
-}
-
-func (c survival) seesMajority() bool {
-	alive, voters, here := c.Roster.Alive(), 0, 0
-	for _, s := range c.servers() {
-		if s.Voter {
-			voters++
-			if _, ok := alive[s.ID]; ok {
-				here++
-			}
-		}
-	}
-	return here > voters/2
-}
 
 // absent returns the names of the table's members that gossip does not see.
 func (c survival) absent() (names []string) {

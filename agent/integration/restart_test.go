@@ -135,27 +135,29 @@ func TestRestart_oneAfterTheOther(t *testing.T) {
 	})
 }
 
-// Any new key may be in the file of the member that stopped last.
-func TestRestart_redisPortWaitsForTheLast(t *testing.T) {
+// Any key may be in the file of the member that stopped last.
+func TestRestart_redisPortServesNewVisitorsBeforeTheLastIsBack(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(func(*config.Session) {}))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
 		names := c.Names()
+		dialPort(t, c, names[0]).want("SET old ann; SET ended bob", "OK; OK")
 		for _, name := range names {
 			c.Stop(name)
 			time.Sleep(4 * time.Second)
 		}
 		for _, name := range names[:2] {
 			m := awaitServing(c, c.Restart(name, true))
-			time.Sleep(35 * time.Second)
-			why := strings.Join(m.Status.Unserving(), " ")
-			if !strings.Contains(why, names[2]+" or, if that is impossible, run `rondel ") || !m.Status.TakesRequests() {
-				t.Errorf("%s says %q; fit for a virtual IP: %v", name, why, m.Status.TakesRequests())
+			time.Sleep(5 * time.Second)
+			began := time.Now()
+			dialPort(t, c, name).want("SET "+name+" 1; GET "+names[0]+"; SETNX old guest"+name+"; DEL ended", map[string]string{names[0]: "OK; 1; 1; 0", names[1]: "OK; 1; 0; 0"}[name])
+			if took, why := time.Since(began), m.Status.Unserving(); took > time.Second || len(why) > 0 {
+				t.Errorf("%s has answered after %v, and says %q", name, took, why)
 			}
 		}
 		c.Restart(names[2], true)
 		c.WaitHealthy(time.Minute)
-		for _, m := range c.Members() {
-			ok(t, "serving", m.Get("/v1/health/agent?serving"))
+		for _, name := range names {
+			dialPort(t, c, name).want("GET old; EXISTS ended; GET "+names[0]+"; GET "+names[1], "ann; 0; 1; 1")
 		}
 	})
 }

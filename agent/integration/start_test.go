@@ -20,6 +20,7 @@ import (
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/api"
 )
@@ -98,8 +99,9 @@ func TestStart_atAnotherAddress(t *testing.T) {
 				end(c, "m3")
 				time.Sleep(500 * time.Millisecond)
 				start, m := time.Now(), c.Move("m3")
-				c.WaitHealthy(2 * time.Second)
-				c.Await("it has Raft's log", 2*time.Second-time.Since(start), func() bool {
+				const limit = 2*time.Second + ring.ShortLease // a new leader waits for the old process's lease
+				c.WaitHealthy(limit)
+				c.Await("it has Raft's log", limit-time.Since(start), func() bool {
 					return m.Servers().Index >= c.Other("m3").Servers().Index
 				})
 			})

@@ -29,11 +29,13 @@ type Core struct {
 	observed ring.Observed
 	homes    homes
 
-	leases   leases
-	requests requests
-	inFlight *ring.Change // proposed, without an outcome yet
-	proposed requests     // those that inFlight serves
-	out      []Action
+	leases leases
+
+	settlement settlement
+	requests   requests
+	inFlight   *ring.Change // proposed, without an outcome yet
+	proposed   requests     // those that inFlight serves
+	out        []Action
 
 	urgent      bool // plan before the next tick
 	dirty       bool // plan at the next tick
@@ -62,7 +64,10 @@ type run struct {
 	heard       time.Duration // when its last message came
 	idle        bool          // it asks less often for its lease
 	renew       *ring.Renew   // arrived since the last quorum round started
-	granted     time.Duration // last grant sent
+	leaseEnd    time.Duration // its last lease is over by then
+	stamp       uint64        // of its last Renew,
+	stampAt     time.Duration // which came then
+	hinted      bool          // and said this
 	epoch       ring.Epoch    // of its table, by its last message
 	sent        ring.Epoch    // of the newest table sent to it
 	sentAt      time.Duration
@@ -147,7 +152,7 @@ func (c *Core) Step(now time.Duration, ev Event) []Action {
 		c.gossip = newGossipView(ev.Members)
 		c.urgent = true
 	case Refused:
-		c.onRefused(now, ev.Who)
+		c.onRefused(now, ev)
 	case Probed:
 		c.onProbed(now, ev)
 	case ProbedVia:
@@ -186,7 +191,7 @@ func (c *Core) run(num member.Number) *run {
 	r := c.runs[num]
 	if r == nil || r.incarnation != m.Incarnation() {
 		r = &run{
-			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, granted: never, isolated: never,
+			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, leaseEnd: never, stampAt: never, isolated: never,
 			downAt: never, rejoin: never, evidence: noEvidence(), report: report{at: never},
 		}
 		c.runs[num] = r

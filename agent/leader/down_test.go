@@ -57,13 +57,26 @@ func TestCore_killedMemberIsDownAtOnce(t *testing.T) {
 	s := newStage(t, 3)
 	s.kill(3)
 	s.run(50 * ms)
-	s.step(Refused{s.holder(3)}) // the leader's own connection failed; the other member is asked, and was refused too
+	s.step(Refused{Who: s.holder(3), Ended: true}) // the leader's own connection failed; the other member is asked, and was refused too
 	if s.state(3) != ring.Down {
 		t.Fatal("not down by two refusals")
 	}
 	s.run(2 * time.Second)
 	if s.state(3) != ring.Down {
 		t.Error("gossip that is late brought it back")
+	}
+}
+
+// A firewall that rejects connections leaves the member running, with its lease.
+func TestCore_refusalAloneWaitsForTheLease(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	asked := s.peer(3).granted[len(s.peer(3).granted)-1]
+	s.kill(3)
+	s.step(Refused{Who: s.holder(3)})
+	s.until(time.Second, "down", s.down(3))
+	if s.now-asked <= ring.ShortLease {
+		t.Errorf("down %s after it has asked for its last lease", s.now-asked)
 	}
 }
 
@@ -82,7 +95,7 @@ func TestCore_reportedRefusalIsChecked(t *testing.T) {
 	s := newStage(t, 3)
 	s.kill(3)
 	s.peer(2).refusing = []int{3}
-	s.until(500*ms, "down", s.down(3))
+	s.until(ring.ShortLease+250*ms, "down", s.down(3))
 }
 
 func TestCore_singleLeaderNeedsNoIndirectProbe(t *testing.T) {
@@ -98,7 +111,7 @@ func TestCore_refuseModeWaitsForTheLease(t *testing.T) {
 	s := newStage(t, 3, refuse)
 	s.kill(3)
 	last := s.peer(3).granted[len(s.peer(3).granted)-1]
-	s.step(Refused{s.holder(3)})
+	s.step(Refused{Who: s.holder(3), Ended: true})
 	s.until(2*time.Second, "down", s.down(3))
 	if s.now-last <= 1515*ms {
 		t.Errorf("down %s after its last grant", s.now-last)
@@ -112,7 +125,7 @@ func TestCore_newLeaderWaitsForLeasesOfTheLast(t *testing.T) {
 	elected := s.now
 	s.core = New(Options{Params: Default(), Self: id(1), Term: 3, Elected: elected, Table: s.table})
 	s.look()
-	s.step(Refused{s.holder(3)})
+	s.step(Refused{Who: s.holder(3), Ended: true})
 	s.peer(2).refusing = []int{3}
 	s.until(5*time.Second, "down", s.down(3))
 	if s.now-elected <= 1515*ms {

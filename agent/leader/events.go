@@ -46,8 +46,11 @@ type GossipMember struct {
 type ViewChanged struct{ Members []GossipMember }
 
 // Refused means that a connection of this agent to a member's address was
-// refused: no process listens there.
-type Refused struct{ Who ring.Incarnation }
+// refused. Ended says that no firewall can be the cause: the process has ended.
+type Refused struct {
+	Who   ring.Incarnation
+	Ended bool
+}
 
 // Reach is the result of a probe.
 type Reach uint8

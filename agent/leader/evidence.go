@@ -15,6 +15,7 @@ type evidence struct {
 	probeSent      time.Duration
 	failed         time.Duration // the last probe of this agent failed
 	refused        time.Duration // this agent's connection was refused
+	ended          bool          // and not by a firewall
 	viaPending     bool          // another member is probing it
 	viaSent        time.Duration
 	via            member.Number
@@ -81,7 +82,7 @@ func (c *Core) isDead(now time.Duration, r *run) bool {
 }
 
 // isRefused reports whether connections to a member's address are refused (rule L2a):
-// its process has ended.
+// its process has ended, or a firewall rejects them.
 func (c *Core) isRefused(now time.Duration, r *run) bool {
 	return c.p.isRecent(now, r.refused) && (c.p.isRecent(now, r.refusedVia) || c.isAlone(now, r))
 }
@@ -163,9 +164,9 @@ func (c *Core) probeVia(now time.Duration, r *run) {
 	c.do(ProbeVia{Via: c.peer(via), Who: c.peer(r.incarnation.Num)})
 }
 
-func (c *Core) onRefused(now time.Duration, who ring.Incarnation) {
-	if r := c.current(who); r != nil {
-		r.refused = now
+func (c *Core) onRefused(now time.Duration, ev Refused) {
+	if r := c.current(ev.Who); r != nil {
+		r.refused, r.ended = now, ev.Ended
 		c.urgent = true
 	}
 }
@@ -242,7 +243,7 @@ func (c *Core) failures(now time.Duration) (out []failure) {
 		}
 		switch {
 		case !c.isDead(now, r):
-			if r.isolated != never && now > r.isolated+leaseOver() {
+			if r.isolated != never && now > r.isolated+c.leaseOver() {
 				out = append(out, failure{m.Num, "cut off from its successors", true, true})
 			}
 		case c.isRefused(now, r):

@@ -32,7 +32,10 @@ func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 		return
 	}
 	r.idle = now-r.heard > idleGap
-	r.heard, r.epoch = now, m.Epoch
+	c.settlement.forgotten = max(c.settlement.forgotten, m.Forgotten)
+	if r.heard, r.epoch = now, m.Epoch; m.Stamp > r.stamp { // else the network has delayed it
+		r.stamp, r.stampAt, r.hinted = m.Stamp, now, m.Hinted
+	}
 	if m.Epoch < r.sent && now-r.sentAt > ring.LeaseTime/5 {
 		r.sent = m.Epoch // it was lost
 	}
@@ -125,6 +128,7 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 	if !ev.OK {
 		return
 	}
+	present := c.settle(now)
 	for _, m := range batch {
 		r := c.current(m.From)
 		if r == nil || c.table.Member(m.From.Num).State == ring.Down || c.deniesLease(now, r) {
@@ -137,7 +141,10 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 		if m.Epoch < c.table.Epoch {
 			g.Table = c.table.Since(m.Epoch)
 		}
-		r.granted = now
+		if c.table.Speaks(member.Protocol4) {
+			g.Lease, g.Present, g.Settled, g.Forgotten = c.lease(), present, c.settlement.stamp, c.settlement.forgotten
+		}
+		r.leaseEnd = max(r.leaseEnd, r.heard+c.leaseOver())
 		c.do(Send{c.peer(m.From.Num), g})
 	}
 }
@@ -148,15 +155,22 @@ func (c *Core) deniesLease(now time.Duration, r *run) bool {
 	return c.leases.goingDown[num] || r.isolated != never || c.isDead(now, r)
 }
 
-// leaseOver returns how long after a Grant its lease is over by any member's clock.
-func leaseOver() time.Duration { return ring.LeaseTime + ring.MaxDrift(ring.LeaseTime) }
+// lease returns how long a lease lasts.
+func (c *Core) lease() time.Duration {
+	if c.table.Settings.Refuse {
+		return ring.LeaseTime
+	}
+	return c.p.Lease
+}
 
-// holdsNoLease reports whether a member cannot serve by a lease: its lease is over, by its
-// own clock too, or the cluster needs no leases, as in serve mode.
+// leaseOver returns how long after its request a lease is over by any member's clock.
+func (c *Core) leaseOver() time.Duration { return c.lease() + ring.MaxDrift(c.lease()) }
+
+// holdsNoLease reports whether a member cannot serve by a lease: its lease is over, by its own clock too,
+// or the cluster needs none. In serve mode it is enough that its process has ended.
 func (c *Core) holdsNoLease(now time.Duration, r *run) bool {
-	if !c.table.Settings.NeedLeases() {
+	if s := &c.table.Settings; s.AlwaysLoad || !s.Refuse && r.ended {
 		return true
 	}
-	since := max(r.granted, c.elected)
-	return now > since+leaseOver()
+	return now > max(r.leaseEnd, c.elected+c.leaseOver())
 }

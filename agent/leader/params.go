@@ -22,6 +22,8 @@ type Params struct {
 	SlowHold     time.Duration // for so long it is not filled again
 	DownGap      time.Duration // the window of the rate limit on marking members down
 	Replan       time.Duration // the longest time between two plans, unless nothing depends on the time
+	Lease        time.Duration // in serve mode
+	Settle       time.Duration // how long all members are present before the deletions until then count as settled
 	Frozen       time.Duration // in serve mode, a member that answers nobody for so long is down; 0: gossip must agree
 	DownMax      time.Duration // a member that was down for longer discards what it holds
 }
@@ -41,7 +43,9 @@ func Default() Params {
 		SlowHold:     10 * time.Second,
 		DownGap:      5 * time.Second,
 		Replan:       time.Second,
-		Frozen:       625 * time.Millisecond, // more than the pause that an owner notices (rule S1b)
+		Frozen:       625 * time.Millisecond, // its lease is over by then
+		Lease:        ring.ShortLease,
+		Settle:       15 * time.Second, // more than an agent retries a write, which keeps its stamp
 		DownMax:      time.Hour,
 	}
 }

@@ -101,7 +101,10 @@ func (c *Core) weighReports(now time.Duration) findings {
 			if c.current(s.who) == nil || !partners[num][s.who.Num] {
 				continue
 			}
-			affected[s.who.Num] = true
+			// Two members that report each other have one broken link.
+			if _, mutual := find(c.run(s.who.Num).report.slow, r.incarnation); !mutual || !affected[num] {
+				affected[s.who.Num] = true
+			}
 			// Only while the owner is alive: if it has died since, the slow member would
 			// be the only other one with the data.
 			if r.report.at-s.since >= c.p.SlowFor && now-r.report.at <= c.p.Heard/5 {

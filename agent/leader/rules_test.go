@@ -18,7 +18,7 @@ func TestCore_returnTakesSlotsAgain(t *testing.T) {
 		p.sessions, p.busy = 5, true
 	}
 	s.kill(3)
-	s.step(Refused{s.holder(3)})
+	s.step(Refused{Who: s.holder(3), Ended: true})
 	s.gossip(3, member.Failed)
 	s.run(20 * time.Second)
 	p := s.peer(3)
@@ -82,7 +82,7 @@ func TestCore_restartAtAnotherAddressWaitsForTheOldProcess(t *testing.T) {
 		_, replaced := restart(s)
 		s.look()
 		s.until(5*time.Second, "replaced", replaced)
-		if took := s.now - granted[len(granted)-1]; took < leaseOver() {
+		if took := s.now - granted[len(granted)-1]; took < s.core.leaseOver() {
 			t.Errorf("replaced %v after its last grant, while its lease may run", took)
 		}
 	})
@@ -327,7 +327,7 @@ func TestCore_stalledSlotIsResetInServeModeOnly(t *testing.T) {
 			t.Parallel()
 			s := newStage(t, 2, func(o *Options) { o.Cluster.Settings.Replicas, o.Cluster.Settings.Refuse = 0, mode == "refuse" })
 			s.kill(2)
-			s.step(Refused{s.holder(2)})
+			s.step(Refused{Who: s.holder(2), Ended: true})
 			s.gossip(2, member.Failed)
 			s.until(5*time.Second, "down", s.down(2))
 			s.run(28 * time.Second)
@@ -516,7 +516,7 @@ func TestCore_sameInputSameOutput(t *testing.T) {
 	play := func() []byte {
 		s := newStage(t, 5)
 		s.kill(2)
-		s.step(Refused{s.holder(2)})
+		s.step(Refused{Who: s.holder(2), Ended: true})
 		s.gossip(2, member.Failed)
 		s.peer(4).slow = []int{5}
 		s.join(6)

@@ -129,7 +129,7 @@ func (l *Leader) Handle(m ring.Message) error {
 }
 
 // Refused reports that a connection to a member was refused.
-func (l *Leader) Refused(who ring.Incarnation) { _ = l.offer(Refused{who}) } // does nothing between terms
+func (l *Leader) Refused(ev Refused) { _ = l.offer(ev) } // does nothing between terms
 
 func (l *Leader) offer(ev Event) error {
 	l.mu.Lock()

@@ -29,8 +29,9 @@ type peer struct {
 	closed    map[ring.Slot]bool
 	sessions  uint32
 	busy      bool
+	hinted    bool
 	table     *ring.Table
-	granted   []time.Duration
+	granted   []time.Duration // when its leases began
 	slow      []int
 	unreached []int
 	refusing  []int
@@ -207,7 +208,7 @@ func (s *stage) receive(a Send) {
 			s.t.Errorf("grant %+v", m)
 		}
 		adopt(m.Table)
-		p.granted = append(p.granted, s.now)
+		p.granted = append(p.granted, time.Duration(m.Sent))
 	case *ring.TableUpdate:
 		adopt(m.Table)
 	case *ring.AddInSyncNo:
@@ -218,6 +219,7 @@ func (s *stage) receive(a Send) {
 func (s *stage) renew(i int) {
 	p := s.peer(i)
 	r := &ring.Renew{ID: p.ID, Store: p.store, Sent: int64(s.now), Epoch: p.table.Epoch, From: ring.Incarnation{Boot: p.Boot}}
+	r.Stamp, r.Hinted = uint64(s.now), p.hinted
 	if m := p.table.ByID(p.ID); m != nil {
 		r.From.Num = m.Num
 		for h := range ring.Slot(ring.Slots) {

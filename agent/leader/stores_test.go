@@ -102,7 +102,7 @@ func TestCore_disksAreWaitedFor(t *testing.T) {
 	s.run(2 * time.Second)
 	for i := 2; i <= 4; i++ {
 		s.kill(i)
-		s.step(Refused{s.holder(i)})
+		s.step(Refused{Who: s.holder(i), Ended: true})
 		s.gossip(i, member.Failed)
 	}
 	s.run(5 * time.Minute)
@@ -141,7 +141,7 @@ func testFailTogether(t *testing.T, between time.Duration) {
 		t.Fatal("no slot is with members 2 and 3")
 	}
 	s.kill(2)
-	s.step(Refused{s.holder(2)})
+	s.step(Refused{Who: s.holder(2), Ended: true})
 	s.gossip(2, member.Failed)
 	s.run(between)
 	s.kill(3)

@@ -115,7 +115,7 @@ func TestCore_failoverWaitsOnlyForOneProbe(t *testing.T) {
 	s.gossip(3, member.Alive)
 	s.now += ms
 	s.kill(2)
-	s.step(Refused{s.holder(2)})
+	s.step(Refused{Who: s.holder(2), Ended: true})
 	if owner := s.table.Slots[h].Owner; owner != 3 {
 		t.Errorf("the owner is %d, want 3", owner)
 	}

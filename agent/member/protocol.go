@@ -25,10 +25,13 @@ const (
 	// Its replicas answer reads under leases and in polls, and its members report silent owners.
 	// Its tunnels to instances share connections.
 	Protocol3 Protocol = 3
+	// Protocol4 adds the time limit and the stamp of a forwarded write, and what members say in a Pong.
+	// Its keys have session.Marks and merge by them, and its leader says when tombstones are settled.
+	Protocol4 Protocol = 4
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.
 	OldestProtocol = Protocol2
-	NewestProtocol = Protocol3
+	NewestProtocol = Protocol4
 )
 
 // Protocols is the range of protocols that an agent speaks. The zero value is that of an agent

@@ -158,7 +158,7 @@ func (e *execution) collect(c *Conn) {
 		} else {
 			e.received += len(b.replies)
 		}
-		e.gaveUp = e.gaveUp || isTransient(p.resp)
+		e.gaveUp = e.gaveUp || p.resp.IsTransient()
 		e.aborted = len(e.watched) > 0 && p.resp.Status == session.VersionMismatch
 	}
 	s.needs, e.call = s.needs[len(e.call.parts):], nil

@@ -28,13 +28,14 @@ const soon = 2 * time.Minute
 
 // owner is the owner of all sessions.
 type owner struct {
-	mu      sync.Mutex
-	records map[session.ID]*session.Record
-	started []string
-	hold    bool                                     // operations wait for release
-	held    []func()                                 // that wait
-	answer  func(*session.Request) *session.Response // instead of the record's; nil: none
-	table   ring.Table                               // in which it is member 1
+	numbered uint64 // writes
+	mu       sync.Mutex
+	records  map[session.ID]*session.Record
+	started  []string
+	hold     bool                                     // operations wait for release
+	held     []func()                                 // that wait
+	answer   func(*session.Request) *session.Response // instead of the record's; nil: none
+	table    ring.Table                               // in which it is member 1
 }
 
 func (o *owner) Start(req *session.Request, w session.Waiter) {
@@ -59,6 +60,10 @@ func (o *owner) StartAll(all []session.Operation) {
 }
 
 func (o *owner) do(req *session.Request) *session.Response {
+	if req.AutoOp && req.Op == (session.OpID{}) {
+		o.numbered++
+		req.Op = session.Numbered(session.Serial{Entry: 2, Number: o.numbered, Mark: o.numbered})
+	}
 	if o.answer != nil {
 		if r := o.answer(req); r != nil {
 			return r

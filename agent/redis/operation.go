@@ -1,8 +1,6 @@
 package redis
 
 import (
-	"encoding/binary"
-	"math/rand/v2"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
@@ -33,15 +31,11 @@ func (o *operation) start() {
 	o.s.o.Sessions.Start(&o.req, o)
 }
 
-// identify gives a write an id, so that it happens once while it is repeated, and notes what its
+// identify has a write numbered, so that it happens once while it is repeated, and notes what its
 // commands do with the deadline.
 func (o *operation) identify() {
 	o.until = time.Now().Add(retryTimeout)
-	if o.req.Kind.Mutates() {
-		binary.NativeEndian.PutUint64(o.req.Op[:], rand.Uint64())
-		binary.NativeEndian.PutUint64(o.req.Op[8:], rand.Uint64()|1)
-		o.req.AutoOp = true
-	}
+	o.req.Op, o.req.AutoOp = session.OpID{}, o.req.Kind.Mutates()
 	for _, args := range o.req.Commands {
 		cmd := command.Lookup(args[0])
 		o.req.Timed = o.req.Timed || cmd == nil || cmd.IsTimed(args)
@@ -69,15 +63,10 @@ func (o *operation) abort() {
 	}
 }
 
-// isTransient reports whether a request has failed in a way that is worth another attempt.
-func isTransient(r *session.Response) bool {
-	return (r.Status == session.Unavailable || r.Status == session.UnknownOutcome) && r.Code != session.CodeOutOfMemory
-}
-
 // Collect implements session.Collector.
 func (o *operation) Collect(r *session.Response) {
 	defer contain.Panic(contain.Redis, o.abort)
-	if isTransient(r) && o.s.life.Err() == nil {
+	if r.IsTransient() && o.s.life.Err() == nil {
 		if time.Now().Before(o.until) {
 			o.s.repeated.Add(1)
 			time.AfterFunc(retryPause, func() {

@@ -113,7 +113,7 @@ func (m *several) collect(x *call) (failure []byte) {
 		space = reply[len(reply):]
 		m.replies, m.bytes = append(m.replies, reply), m.bytes+len(reply)
 		largest = max(largest, responseSize(p.resp))
-		if isTransient(p.resp) { // each further attempt could take as long
+		if p.resp.IsTransient() { // each further attempt could take as long
 			return reply
 		} else if m.bytes > maxReply {
 			return resp.AppendError(nil, errLargeReply)

@@ -32,17 +32,17 @@ func (n *Node) merge(d *ring.Delta) {
 
 func (n *Node) adopt(tab *ring.Table) {
 	old, was := n.Table, n.Self
-	if n.Alone {
-		was = ring.Incarnation{}
+	// A newer table comes from a leader, or from a member that has had one in reach for longer.
+	if n.Standing.OnContact(n.Now.Mono, n.Now.Mono) {
+		n.onContact()
+		was = n.Self
 	}
 	n.Table, n.Out.Table = tab, tab
-	n.policyChanged = old.Epoch > 0 && n.Refuse != tab.Settings.Refuse
+	n.Standing.Forget(tab)
 	n.Refuse = tab.Settings.Refuse
 	if !slices.Equal(old.Keys, tab.Keys) {
 		n.Keys = session.NewKeyring(tab.Keys)
 	}
-	n.lease.TableAt = n.Now.Mono
-	n.attach()
 	n.Self = ring.Incarnation{}
 	if m := tab.ByID(n.ID); m != nil && m.Boot == n.Boot {
 		n.Self = m.Incarnation()
@@ -53,12 +53,14 @@ func (n *Node) adopt(tab *ring.Table) {
 	}
 	n.lender.OnTable(old)
 	n.borrower.OnTable(old)
-	n.voter.OnTable(old)
-	n.rejoins.onTable(old)
+	n.noteDepartures(old)
+	n.fetches.onTable(old, was.Num == 0 && n.Self.Num != 0)
 	for h := range ring.Slot(ring.Slots) {
-		n.rejoins.expectStandIns(h, old, was.Num == 0)
+		if !old.Stalled(h) && tab.Stalled(h) {
+			n.server.stalledAt = n.Now.Mono
+		}
 		if tab.Slots[h].Epoch != old.Slots[h].Epoch || was != n.Self {
-			n.reconfigure(h, &old.Slots[h], &tab.Slots[h])
+			n.reconfigure(h, &old.Slots[h], &tab.Slots[h], old.Epoch > 0 && old.Settings.Refuse != n.Refuse)
 		} else {
 			n.catchUps.Revise(h)
 		}
@@ -67,36 +69,29 @@ func (n *Node) adopt(tab *ring.Table) {
 		n.touches.HandOver(n.moved)
 		n.moved = n.moved[:0]
 	}
+	n.confirmations.release()
 	n.router.retryWaiting()
 }
 
-// attach ends the detached mode.
-func (n *Node) attach() {
-	if n.Detached.On {
-		n.Detached.On = false
-		n.Restart.EndAlone()
-		n.DropOldHints()
-		n.fetches.resetAll()
-		for h := range ring.Slot(ring.Slots) {
-			if n.HasBackend() && !n.Owns(h) {
-				n.writes.close(h)
-				n.stored.close(h)
-			}
+// noteDepartures finds the members that a newer table shows as away.
+func (n *Node) noteDepartures(old *ring.Table) {
+	for i := range n.Table.Members {
+		m := &n.Table.Members[i]
+		if was := old.Member(m.Num); m.MayBeAway() && (was == nil || was.State != m.State || was.Boot != m.Boot) {
+			n.Absence.OnDeparture(n.Now.Mono)
 		}
 	}
 }
 
 // reconfigure follows a change of a slot's owner or copies in sync (N1). An owner that
 // has served the slot until now goes on without a takeover (N4), unless on_partition has
-// changed: its pending writes and the copies' records were made under the old rule.
-func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState) {
-	n.rejoins.addDown(h, old, s)
+// changed: its pending writes were made under the old rule.
+func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bool) {
 	owns := n.Owns(h)
-	n.OtherPolicy[h] = owns && n.OtherPolicy[h] != n.policyChanged
 	served := n.CloseSlot(h)
 	n.takeovers.Cancel(h)
 	n.repairs.cancel(h)
-	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self.Num && !n.policyChanged {
+	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self.Num && !policyChanged {
 		n.catchUps.Revise(h)
 		n.transfers.Revise(h)
 		if len(s.InSync) < len(old.InSync) {
@@ -128,14 +123,18 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState) {
 // onOpened begins to serve a slot after its takeover.
 func (n *Node) onOpened(h ring.Slot) {
 	n.OpenSlot(h)
-	n.OtherPolicy[h] = false
 	n.repairs.schedule(h)
 	n.catchUps.OnShort(h)
 	n.Stats.Takeovers++
-	n.Records.Each(h, func(e *session.Entry) bool {
+	n.extendDeadlines(h)
+	n.server.serveWaiting(h)
+}
+
+// extendDeadlines is called when this member begins to serve a slot that another one has served (E3).
+func (n *Node) extendDeadlines(h ring.Slot) {
+	n.Records.EachLiving(h, func(e *session.Entry) bool {
 		n.ExtendDeadline(e)
 		return true
 	})
 	n.Records.Reschedule(h)
-	n.server.serveWaiting(h)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/once"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
@@ -20,9 +21,13 @@ type op struct {
 	loaded     bool // its session has just been loaded from the store outside of the members
 	mayBeDone  bool // that store may have done it
 	single     bool // see after
+	confirmed  bool // no other member had opened the slot at some time since the op arrived
 	handle     uint64
+	epoch      uint64 // of the slot, when the op arrived
+	stamp      uint64 // from when a write entered the cluster; zero: unknown
 	deadline   int64
 	handoff    *session.Update // instead of req: a record from another member, to be merged (S6)
+	result     *session.Update // of that merge
 	merged     func()          // if set, it is called when this member holds the handoff
 	duplicates []*op           // the same operation, sent again before this one was done
 	left       time.Duration   // that a key has after this write
@@ -39,7 +44,7 @@ func (o *op) times() (age, left time.Duration, ok bool) {
 	case o == nil:
 		return 0, 0, false
 	case o.handoff != nil:
-		return o.handoff.Age, o.handoff.Left, true
+		return o.result.Age, o.result.Left, true
 	case o.req.Kind == session.Import:
 		return o.req.Saved.Age, o.req.Saved.Left, true
 	case o.left > 0:
@@ -48,11 +53,8 @@ func (o *op) times() (age, left time.Duration, ok bool) {
 	return 0, 0, false
 }
 
-// isFinal reports whether the op is not sent again if it succeeds now. So it is if its client waits at
-// this agent, and no other agent has got the request.
-func (o *op) isFinal() bool {
-	return o != nil && o.call != nil && o.call.from.Num == 0 && !o.call.done && !o.call.mayBeDone && o.req.AutoOp && o.req.Acks == 0
-}
+// mayBeCopy reports whether the op is a write that an agent may have sent more than once.
+func (o *op) mayBeCopy() bool { return o.req.AutoOp && (o.call == nil || o.call.from.Num != 0) }
 
 // dependOn must be called if the answer shows a record as it is now.
 func (o *op) dependOn(e *session.Entry) {
@@ -71,6 +73,7 @@ type answers struct {
 	*replica.State
 	unanswered int              // calls
 	calls      map[uint64]*call // those of them that were sent to other agents
+	numbers    *once.Numbers
 }
 
 // enqueue has an op wait, or refuses it if the queue is full.
@@ -150,12 +153,15 @@ func (a *answers) settle(c *call, r *session.Response, answered int32) {
 func (a *answers) end(c *call, r *session.Response) {
 	c.done = true
 	a.unanswered--
-	if c.sent > 0 || c.poll != nil {
+	if c.sentTo != 0 {
 		delete(a.calls, c.id)
 	}
 	if c.from.Num != 0 {
 		a.SendReply(c.from, &message.Reply{Handle: c.handle, Resp: r}, c.after)
 		return
+	}
+	if c.req.AutoOp && !(c.repeats && r.IsTransient()) {
+		a.numbers.Done(c.slot, c.req.Op)
 	}
 	a.Out.Answers = append(a.Out.Answers, replica.Answer{To: c.to, Resp: r, After: c.after, Mutates: c.req.Kind.Mutates()})
 }

@@ -94,17 +94,17 @@ func (c *trio) missed() (n int) {
 	return n
 }
 
-// The records of degraded writes are copied at the same rate.
+// The records that an owner has written alone are copied at the same rate.
 func TestTransfers_missedRecordsHaveARate(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	c.lowerRate()
-	c.between(true, []member.Number{1}, []member.Number{3})
+	c.detach(1, 1, 2)
 	ids := c.kilobytes(100)
 	if behind := c.missed(); behind != len(ids) {
 		t.Fatalf("%d of %d records are missing", behind, len(ids))
 	}
-	c.between(false, []member.Number{1}, []member.Number{3})
+	c.heal()
 	sum := c.bytesTo(3)
 	seconds := 0
 	for ; c.missed() > 0; seconds++ {

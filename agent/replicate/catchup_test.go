@@ -110,7 +110,7 @@ func TestCatchUp_unreachableLearnerDelaysNoOtherSlot(t *testing.T) {
 	c.create(3)
 	c.cut[[2]member.Number{1, 3}] = true
 	down := func() {
-		c.step(1, func(n *Node, out *replica.Out) { n.PeerDown(c.now, 3, true, out) })
+		c.step(1, func(n *Node, out *replica.Out) { n.PeerDown(c.now, 3, Refused, out) })
 	}
 	down()
 	c.change(0, func(s *ring.SlotState) { s.InSync, s.Learners = c.holders(1), c.holders(3) })

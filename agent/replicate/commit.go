@@ -68,7 +68,7 @@ func (ws *writes) check(w *write) {
 		return
 	}
 	if !slices.ContainsFunc(w.copies, func(c writeCopy) bool { return !c.acked }) {
-		if ws.lender.MayCommit(w.slot) {
+		if ws.lender.MayCommit(w.slot) && ws.checkCopies(w.slot, nil) == nil {
 			ws.commit(w)
 		}
 		return
@@ -95,17 +95,21 @@ func (w *write) ackedInSync(s *ring.SlotState) (out []member.Number) {
 // commit makes the write the session's record, answers it and begins the next one.
 func (ws *writes) commit(w *write) {
 	ws.end(w)
-	e, twin := ws.store(w)
-	if ws.skippedCopies(w) || w.detached || w.degraded {
+	before, partial := ws.entryOf(w), ws.skippedCopies(w) || w.unowned
+	lived := before != nil && !before.Rec.Dead
+	e, twin := ws.store(w, partial)
+	if partial {
+		ws.Stats.Degraded++
 		ws.lender.OnPartialCommit(w.slot)
 		ws.AddHint(e, w.began)
 		if twin != nil {
 			ws.AddHint(twin, w.began)
 		}
 	}
-	e.Answered = w.op.isFinal() && !ws.Journal.IsOn() // a disk may fail after this; a store outside of the members has the write already
 	ws.answer(w, e, twin)
-	ws.announceEnd(w.next, w.op)
+	if lived {
+		ws.announceEnd(w.next, w.op)
+	}
 	if w.op != nil && w.op.handoff != nil {
 		ws.ackHandoff(w.op)
 	}
@@ -135,8 +139,8 @@ func (ws *writes) entryOf(w *write) *session.Entry {
 	return w.entry
 }
 
-// store stores the records of a committed write.
-func (ws *writes) store(w *write) (e, twin *session.Entry) {
+// store stores the records of a committed write. partial says that some copy lacks them.
+func (ws *writes) store(w *write, partial bool) (e, twin *session.Entry) {
 	age, left, unused := w.op.times()
 	if e := ws.entryOf(w); e != nil {
 		age = ws.Now.Since(e.Born)
@@ -153,10 +157,12 @@ func (ws *writes) store(w *write) (e, twin *session.Entry) {
 	if twin != nil {
 		twin.Generation = w.generation
 	}
-	toAll := !w.degraded && !w.detached
+	toAll := !partial
 	switch {
 	case w.next.Dead:
 		e.CopyDeadline = 0 // the copies know nothing of the next session with this named id
+	case w.op != nil && w.op.handoff != nil:
+		e.CopyDeadline = min(e.CopyDeadline, e.Deadline)
 	case ofKey && toAll:
 		e.CopyDeadline = w.began + int64(w.op.left)
 	case !unused && toAll && w.next.TTL > 0:
@@ -168,24 +174,26 @@ func (ws *writes) store(w *write) (e, twin *session.Entry) {
 	return e, twin
 }
 
-// skippedCopies reports whether a detached owner did not send the write to all copies
-// in sync. They get it as soon as they can be reached, or the record is handed off to
-// the next owner (S2, S6).
+// skippedCopies reports whether a member that is alone did not wait for all copies. They get the write as
+// soon as they can be reached, or the record is handed off to the next owner (S2, S6).
 func (ws *writes) skippedCopies(w *write) (skipped bool) {
 	if ws.Refuse {
 		return false
 	}
-	for _, x := range ws.Table.Slots[w.slot].InSync {
-		if x == ws.Self || slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.member == x }) {
-			continue
+	check := func(x ring.Incarnation) {
+		if x.Num == 0 || x == ws.Self || slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.member == x }) {
+			return
 		}
-		skipped = true
-		if ws.Owns(w.slot) {
+		if skipped = true; ws.Owns(w.slot) {
 			for _, id := range w.ids() {
 				ws.transfers.AddMissed(w.slot, x, id)
 			}
 		}
 	}
+	for _, x := range ws.Table.Slots[w.slot].InSync {
+		check(x)
+	}
+	check(ws.Learners[w.slot])
 	return skipped
 }
 
@@ -210,8 +218,7 @@ func (ws *writes) answer(w *write, e, twin *session.Entry) {
 	}
 }
 
-// tick sends unacknowledged writes again and reports the copies that delay them. In
-// serve mode it answers those that have waited for long enough (S1).
+// tick sends unacknowledged writes again and reports the copies that delay them.
 func (ws *writes) tick() {
 	began := len(ws.pending)
 	keep := ws.pending[:0]
@@ -229,49 +236,32 @@ func (ws *writes) tick() {
 		if ws.Now.Since(w.sentAt) >= ws.Params.Resend {
 			ws.send(w)
 		}
-		if ws.Now.Since(w.began) > ws.Params.Degrade {
-			for _, c := range w.copies {
-				if !c.acked {
-					ws.ReportSlow(c.member)
-				}
-			}
-			if !ws.Refuse {
-				ws.degrade(w)
+		for _, c := range w.copies {
+			if !c.acked {
+				ws.ReportDelay(c.member, ws.Now.Since(w.began))
 			}
 		}
-		if !w.done {
-			keep = append(keep, w)
-		}
+		keep = append(keep, w)
 	}
 	// The commits in this loop have begun other writes, which stand behind.
 	ws.pending, ws.doneUpTo = append(keep, ws.pending[began:]...), 0
 }
 
-// degrade commits a write that one other member in sync has acknowledged. A detached
-// member that is alone commits it at once. The other copies get it later (S1).
-func (ws *writes) degrade(w *write) {
-	if w.op != nil && w.op.req != nil && w.op.req.Acks > 0 && !w.op.answered && w.op.deadline > ws.Now.Mono {
+// dropUnreachable has the slot's writes go on without the copies that are not on this member's side (S2).
+func (ws *writes) dropUnreachable(h ring.Slot) {
+	if len(ws.slots[h]) == 0 {
 		return
 	}
-	if len(w.ackedInSync(&ws.Table.Slots[w.slot])) == 0 && !(ws.Detached.On && !ws.Suspect) {
-		return
+	for _, w := range ws.inOrder(h) {
+		w.copies = slices.DeleteFunc(w.copies, func(c writeCopy) bool { return !c.acked && !ws.IsAlive(c.member) })
+		ws.check(w)
 	}
-	ws.Stats.Degraded++
-	for _, id := range w.ids() {
-		for _, c := range w.copies {
-			if !c.acked {
-				ws.transfers.AddMissed(w.slot, c.member, id)
-			}
-		}
-	}
-	w.degraded = true
-	ws.commit(w)
 }
 
 // close ends the writes of a slot that this member does not serve any more: those that
 // were sent may or may not happen, those in the queue do not (N1).
 func (ws *writes) close(h ring.Slot) {
-	ws.watches[h], ws.inherited[h] = nil, nil
+	ws.watches[h], ws.results[h], ws.since[h] = nil, nil, ws.Table.Slots[h].Epoch
 	for _, w := range ws.inOrder(h) {
 		ws.end(w)
 		ws.undoLog(w)

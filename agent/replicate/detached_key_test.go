@@ -3,8 +3,8 @@ package replicate
 import (
 	"strconv"
 	"testing"
+	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -24,16 +24,17 @@ func TestDetached_keyIsMissingIfNoLivingCopyHasIt(t *testing.T) {
 			t.Errorf("%s: status %d (%s), want %d", what, r.Status, r.Error, status)
 		}
 	}
-	c.cut[[2]member.Number{1, 2}] = true
+	c.detach(1, 1, 3)
 	c.wantOK(c.do(1, &session.Request{Kind: session.Run, ID: keys[0], Commands: [][][]byte{{[]byte("SET"), []byte("k"), []byte("1")}}}))
 	c.dead[1] = true
+	clear(c.cut)
 	c.detach(2, 2, 3)
 	c.detach(3, 2, 3)
 	want(keys[0], session.OK, "a key that only the other copy has")
 	want(keys[1], session.NotFound, "a key that neither copy has")
 	c.dead[3] = true
-	want(keys[2], session.Unavailable, "a key for which a living copy does not answer")
-	c.alive(2, 2)
+	want(keys[2], session.NotFound, "a key for which the other copy does not answer")
+	c.run(2 * time.Second)
 	want(keys[3], session.NotFound, "a key that the last copy lacks")
 	want(c.oldID(0), session.Unavailable, "a session that the last copy lacks")
 }

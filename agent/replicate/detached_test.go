@@ -111,15 +111,15 @@ func TestDetached_mergeKeepsTheChangesOfBothSides(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	id := c.create(0)
-	c.cut[[2]member.Number{1, 2}] = true
+	c.detach(1, 1, 3)
 	if r := c.wantOK(c.do(1, set(id, "acked", "1"))); len(r.Replicas) != 1 || r.Replicas[0] != 3 {
 		t.Fatalf("replicas %v", r.Replicas)
 	}
 	c.dead[1] = true
-	c.detach(2, 2) // gossip does not list member 3 yet
-	c.detach(3, 2, 3)
+	c.detach(2, 2)
 	c.wantOK(c.do(2, set(id, "b", "1")))
-	c.alive(2, 2, 3)
+	clear(c.cut)
+	c.run(time.Second)
 	c.wantOK(c.do(2, set(id, "b", "2")))
 	c.run(0)
 	if c.value(3, 0, id, "acked") != "1" || c.value(3, 0, id, "b") != "2" {
@@ -139,7 +139,7 @@ func TestCopy_mergesTheRecordOfADetachedMember(t *testing.T) {
 	other = other.Restamp(session.Version{Gen: other.Gen, Ver: 9})
 	other.Attrs.List()[0].Name = "b"
 	n := c.nodes[3]
-	n.Records.Put(0, mine, c.now.Mono, 0, time.Hour)
+	n.AddHint(n.Records.Put(0, mine, c.now.Mono, 0, time.Hour), c.now.Mono)
 	c.step(3, func(n *Node, out *replica.Out) {
 		n.Receive(c.now, c.holder(2), c.table.Epoch, &message.Replicate{SlotEpoch: message.SlotEpoch{Slot: 0, Epoch: 1}, Updates: []*session.Update{{ID: id, Full: other, Left: time.Hour}}}, out)
 	})
@@ -164,7 +164,7 @@ func TestHandoff_doesNotRestoreAnExpiredSession(t *testing.T) {
 	if r := c.do(1, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
 		t.Errorf("two minutes after its end: status %d, left %v", r.Status, r.Left)
 	}
-	if r := c.record(1, 0, id); r != nil {
+	if r := c.record(1, 0, id); r != nil && !r.Dead {
 		t.Errorf("an expired session was created again: %+v", r)
 	}
 	if n := c.nodes[3].Records.Hinted(); n != 0 {
@@ -219,114 +219,20 @@ func TestHandoff_isBounded(t *testing.T) {
 	}
 }
 
-func TestWrite_withAcksEndsWithItsRequest(t *testing.T) {
+func TestWrite_withAcksFailsOnASideWithFewerReplicas(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	id := c.create(0)
-	c.cut[[2]member.Number{1, 3}] = true
+	c.detach(1, 1, 2)
 	req := incr(id)
 	req.Acks = 2
-	if r := c.do(1, req); r.Status != session.UnknownOutcome {
-		t.Fatalf("status %d", r.Status)
+	if r := c.do(1, req); r.Status == session.OK {
+		t.Fatalf("acknowledged by %v", r.Replicas)
 	}
-	c.run(time.Second)
 	began := c.now.Mono
 	c.wantOK(c.do(1, incr(id)))
-	if took := time.Duration(c.now.Mono - began); took > time.Second {
+	if took := time.Duration(c.now.Mono - began); took > 0 {
 		t.Errorf("the next write waited %v for one that was given up", took)
-	}
-}
-
-func TestStaleGuard_ignoresAGrantFromBeforeAPause(t *testing.T) {
-	t.Parallel()
-	c := newTrio(t, false)
-	n := c.nodes[1]
-	n.lease.RenewAt = 0
-	var out replica.Out
-	n.Tick(c.now, &out)
-	var sent int64
-	for _, m := range out.Leader {
-		if r, ok := m.(*ring.Renew); ok {
-			sent = r.Sent
-		}
-	}
-	c.now.Mono += int64(10 * time.Minute)
-	n.Control(c.now, &ring.Grant{To: n.Self, Sent: sent, Leader: 2, Term: 1}, &replica.Out{})
-	if !n.Suspect {
-		t.Error("a grant that waited in a buffer for ten minutes proves nothing")
-	}
-	n.Control(c.now, &ring.Grant{To: n.Self, Sent: c.now.Mono, Leader: 2, Term: 1}, &replica.Out{})
-	if n.Suspect {
-		t.Error("still asking after a grant of now")
-	}
-}
-
-// After a pause, a member without an answer to its ping stays isolated. Old messages from a
-// buffer are no answer.
-func TestStaleGuard_ignoresMessagesFromBeforeAPause(t *testing.T) {
-	t.Parallel()
-	c := newTrio(t, false)
-	id := c.create(0, attr("a", "old"))
-	waited := c.table.Epoch
-	get := func() *session.Response {
-		t.Helper()
-		return c.wantOK(c.do(1, &session.Request{Kind: session.GetAttr, ID: id, Name: "a"}))
-	}
-	c.fail(1) // the member is paused
-	c.run(10 * time.Second)
-	c.wantOK(c.do(2, set(id, "a", "new")))
-	c.dead[1], c.lead[1] = false, false
-	c.between(true, []member.Number{1}, []member.Number{2, 3})
-	if r := get(); string(r.Attr.Value) != "old" || !r.Stale {
-		t.Fatalf("a member that nobody answers shows %q, stale %v", r.Attr.Value, r.Stale)
-	}
-	for _, m := range []message.Message{&message.Pong{Nonce: 1}, &message.TableRequest{}} {
-		c.step(1, func(n *Node, out *replica.Out) { n.Receive(c.now, c.holder(2), waited, m, out) })
-		if r := get(); !r.Stale {
-			t.Errorf("after a %T of before its pause it shows %q, not marked stale", m, r.Attr.Value)
-		}
-	}
-	c.step(1, func(n *Node, out *replica.Out) {
-		n.Control(c.now, &ring.Grant{To: n.Self, Sent: n.lease.SentAt, Leader: 2, Term: 1}, out)
-	})
-	if r := get(); !r.Stale {
-		t.Errorf("after a grant of before its pause it shows %q, not marked stale", r.Attr.Value)
-	}
-	c.between(false, []member.Number{1}, []member.Number{2, 3})
-	for range 40 { // it may be asked again first
-		c.step(1, func(n *Node, out *replica.Out) { n.Receive(c.now, c.holder(3), waited, &message.TableRequest{}, out) })
-		c.run(25 * time.Millisecond)
-		if r := get(); !r.Stale {
-			if string(r.Attr.Value) != "new" {
-				t.Errorf("it shows %q, not marked stale", r.Attr.Value)
-			}
-			return
-		}
-	}
-	t.Error("isolated although the others answer")
-}
-
-func TestStaleGuard_lateAnswerEndsTheIsolation(t *testing.T) {
-	t.Parallel()
-	c := newTrio(t, false)
-	id := c.create(0)
-	n := c.nodes[1]
-	c.lead[1] = false
-	c.between(true, []member.Number{1}, []member.Number{2, 3})
-	c.run(1200 * time.Millisecond)
-	if !n.Isolated {
-		t.Fatal("not isolated although nobody answers")
-	}
-	c.between(false, []member.Number{1}, []member.Number{2, 3})
-	c.step(1, func(n *Node, out *replica.Out) {
-		n.Receive(c.now, c.holder(2), c.table.Epoch, &message.TableRequest{}, out)
-	})
-	c.run(time.Second)
-	if n.Isolated {
-		t.Error("isolated although another member has answered")
-	}
-	if r := c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id})); r.Stale {
-		t.Error("the answer is marked stale")
 	}
 }
 
@@ -338,7 +244,7 @@ func TestWrite_queuedWriteNeedsALease(t *testing.T) {
 	second := c.start(1, &session.Request{Kind: session.DelAttr, ID: id, Name: "b"})
 	n := c.nodes[1]
 	c.lead[1] = false
-	n.LeaseUntil = c.now.Mono - 1
+	c.now.Mono = n.Standing.LeaseUntil()
 	c.run(0)
 	c.wantOK(c.done[first])
 	if c.done[second] != nil {

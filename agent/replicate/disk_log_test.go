@@ -194,10 +194,10 @@ func TestDisk_newProcessGetsTheRecordsThatWereMissed(t *testing.T) {
 	c.addDisks()
 	id := c.create(3, attr("a", "1"))
 	c.run(time.Second)
-	c.between(true, []member.Number{3}, []member.Number{1, 2})
+	c.detach(1, 1, 2)
 	c.wantOK(c.do(1, set(id, "a", "2"))) // with one copy
 	c.rebootOne(3)
-	clear(c.cut)
+	c.heal()
 	c.nodes[1].repairs.next[3] = c.now.Mono + int64(time.Hour) // no comparison finds this
 	c.rename(3)
 	c.run(2 * time.Second)

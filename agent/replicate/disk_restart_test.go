@@ -313,8 +313,7 @@ func TestDisk_hintsSurviveARestart(t *testing.T) {
 	id := c.create(4, attr("a", "1")) // member 2's
 	c.run(time.Second)
 	c.between(true, []member.Number{3}, []member.Number{1, 2})
-	c.detach(3)
-	c.alive(3, 3)
+	c.detach(3, 3)
 	c.wantOK(c.do(3, set(id, "b", "alone")))
 	c.rebootOne(3)
 	if e := c.nodes[3].Records.Get(4, id); e == nil || !e.Hinted {

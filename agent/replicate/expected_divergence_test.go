@@ -32,10 +32,13 @@ func TestRepair_partitionsCauseNoDivergence(t *testing.T) {
 				loss = rng.Float64() * rng.Float64()
 				clear(c.cut)
 				a, b := member.Number(rng.IntN(3)+1), member.Number(rng.IntN(3)+1)
+				if round%4 == 0 {
+					c.detach(a, a)
+				}
 				c.cut[[2]member.Number{a, b}] = true
 				c.cut[[2]member.Number{b, a}] = rng.IntN(2) == 0
 				for i := member.Number(1); i <= 3; i++ {
-					c.lead[i] = rng.IntN(4) > 0
+					c.lead[i] = rng.IntN(4) > 0 && !c.nodes[i].IsAlone() || round%4 == 3
 				}
 				for range 20 {
 					id := ids[rng.IntN(len(ids))]
@@ -51,7 +54,11 @@ func TestRepair_partitionsCauseNoDivergence(t *testing.T) {
 					c.run(time.Duration(rng.IntN(150)) * time.Millisecond)
 				}
 			}
-			if c.nodes[1].Stats.Degraded == 0 || c.nodes[1].Stats.MergeConflicts == 0 {
+			var degraded, conflicts uint64
+			for _, n := range c.nodes {
+				degraded, conflicts = degraded+n.Stats.Degraded, conflicts+n.Stats.MergeConflicts
+			}
+			if degraded == 0 || conflicts == 0 {
 				t.Error("nothing was done during the partition")
 			}
 			for num, n := range c.nodes {
@@ -75,7 +82,7 @@ func TestRepair_hintedRecordsAreNoDivergence(t *testing.T) {
 			e := c.nodes[3].Records.Get(0, id)
 			if hinted {
 				c.nodes[3].AddHint(e, c.now.Mono)
-				c.nodes[3].handoffs.sentAt = c.now.Mono // not at once
+				c.nodes[3].Hints[0].SentAt = c.now.Mono // not at once
 			}
 			c.nodes[1].repairs.next[0] = 0
 			c.run(100 * time.Millisecond)

@@ -5,19 +5,36 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
-// fetches ask other members for their records of a session before this member serves it.
-// The requests for the session wait. There are three reasons: this member is detached, or
-// another one has rejoined, or this one has.
+const (
+	// fetchTimeout is how long a request waits for members that do not answer.
+	fetchTimeout = time.Second
+	// expectFor is how long a member is asked if it cannot say when it has handed off its hinted records.
+	expectFor = time.Minute
+)
+
+// fetches ask other members for their records of a session before this member serves it, and merge them.
+// A request that came first would change an older record, and its later stamps would replace what they have
+// acknowledged (S6). A member that is alone asks its side. Others ask the members that may have hinted records.
 type fetches struct {
 	*answers
-	serve func(*op)
-	slots [ring.Slots]map[session.ID]*fetch
-	all   []*fetch // unanswered; some may be done
+	serve    func(*op)
+	writes   *writes
+	expected map[member.Number]expectation
+	slots    [ring.Slots]map[session.ID]*fetch
+	all      []*fetch // unanswered; some may be done
+}
+
+// expectation is the reason to believe that a member has hinted records.
+type expectation struct {
+	round uint64 // answers to pings from this one on can disprove it
+	until int64
 }
 
 type fetch struct {
@@ -25,34 +42,110 @@ type fetch struct {
 	id       session.ID
 	tag      uint64             // of the Fetch
 	from     []ring.Incarnation // the members that have not answered
-	standIns []ring.Incarnation // the members whose records count only if they are hinted
 	began    int64
 	sentAt   int64
-	timeout  time.Duration
-	complete bool // no other member may have the session
 	done     bool
+	timedOut bool
 	waiting  []*op
 }
 
-func (x *fetch) tagFor(to ring.Incarnation) uint64 {
-	if slices.Contains(x.standIns, to) {
-		return message.HintedOnly
+// expect notes that a member may have served sessions without their owners.
+func (f *fetches) expect(num member.Number) {
+	if m := f.Table.Member(num); f.Refuse || m == nil || m.Witness || num == f.Self.Num {
+		return
 	}
-	return x.tag
+	if _, ok := f.expected[num]; !ok && !f.IsAlone() {
+		f.resetAll() // it may have newer records than the members that were asked
+	}
+	f.expected[num] = expectation{f.NextPing(), f.Now.Mono + int64(expectFor)}
 }
 
-// start asks the members for a session.
-func (f *fetches) start(x *fetch) *fetch {
-	if f.slots[x.slot] == nil {
-		f.slots[x.slot] = map[session.ID]*fetch{}
+// expectAll does so for all members that are not down, and asks them whether it is true.
+func (f *fetches) expectAll() {
+	for i := range f.Table.Members {
+		if m := &f.Table.Members[i]; m.State != ring.Down {
+			f.expectBack(m.Num)
+		}
 	}
-	f.slots[x.slot][x.id] = x
-	x.began = f.Now.Mono
-	if len(x.from) == 0 {
-		f.finishFetch(x)
+}
+
+// expectBack does so for a member that has just shown that it is in contact again.
+func (f *fetches) expectBack(num member.Number) {
+	f.expect(num)
+	if _, ok := f.expected[num]; ok {
+		f.Ping(f.Incarnation(num))
+	}
+}
+
+// onPong takes a member's word on its hinted records. Without that, split says whether it may have any.
+func (f *fetches) onPong(num member.Number, m *message.Pong, split bool) {
+	switch x, ok := f.expected[num]; {
+	case m.Clean && ok && m.Nonce >= x.round:
+		delete(f.expected, num)
+	case !m.Clean && (split || f.Table.Speaks(member.Protocol4)):
+		f.expect(num)
+	}
+}
+
+// onTable finds the members that have returned, and slots that a stand-in may have served (S7, S8). first says
+// that no earlier table named this process.
+func (f *fetches) onTable(old *ring.Table, first bool) {
+	for i := range f.Table.Members {
+		m := &f.Table.Members[i]
+		switch was := old.Member(m.Num); {
+		case was == nil:
+		case m.State == ring.Down && was.State != ring.Down:
+			delete(f.expected, m.Num)
+		case m.State != ring.Down && (was.Boot == m.Boot && was.State == ring.Down || was.Boot != m.Boot && f.Table.Speaks(member.Protocol3)):
+			f.Peer(m.Num).Expect()
+			f.expectBack(m.Num)
+		}
+	}
+	stalled := false
+	for h := ring.Slot(0); h < ring.Slots && !stalled; h++ {
+		stalled = old.Stalled(h) || f.Table.Slots[h].Lost && f.Table.Slots[h].Epoch != old.Slots[h].Epoch
+	}
+	if (stalled || first && old.ByID(f.ID) != nil) && f.Table.Speaks(member.Protocol3) {
+		f.resetAll()
+		f.expectAll()
+	}
+}
+
+// sources returns the members to ask.
+func (f *fetches) sources() (from []ring.Incarnation) {
+	if f.IsAlone() {
+		return slices.Clone(f.Standing.Side())
+	}
+	for _, num := range replica.SortedKeys(f.expected) {
+		if x := f.Incarnation(num); !f.IsSilent(num, fetchTimeout) && !f.Standing.HasEnded(x) {
+			from = append(from, x)
+		}
+	}
+	return from
+}
+
+// areDue reports whether sessions have to be fetched before they are served.
+func (f *fetches) areDue() bool { return len(f.expected) > 0 || len(f.Standing.Side()) > 0 }
+
+// ask asks for a session, once. It returns nil if there is nobody to ask.
+func (f *fetches) ask(h ring.Slot, id session.ID) *fetch {
+	if !f.areDue() {
+		return nil
+	}
+	if x := f.slots[h][id]; x != nil {
 		return x
 	}
-	f.all = append(f.all, x)
+	x := &fetch{slot: h, id: id, tag: message.HintedOnly, from: f.sources(), began: f.Now.Mono}
+	if len(x.from) == 0 {
+		return nil
+	}
+	if f.IsAlone() { // a replica may have a write that its owner had not committed
+		x.tag = handoffTag
+	}
+	if f.slots[h] == nil {
+		f.slots[h] = map[session.ID]*fetch{}
+	}
+	f.slots[h][id], f.all = x, append(f.all, x)
 	f.send(x)
 	return x
 }
@@ -60,19 +153,47 @@ func (f *fetches) start(x *fetch) *fetch {
 func (f *fetches) send(x *fetch) {
 	x.sentAt = f.Now.Mono
 	for _, to := range x.from {
-		f.Send(to, &message.Fetch{SlotEpoch: f.At(x.slot), Tag: x.tagFor(to), IDs: []session.ID{x.id}})
+		f.Send(to, &message.Fetch{SlotEpoch: f.At(x.slot), Tag: x.tag, IDs: []session.ID{x.id}})
 	}
 }
 
-// wait has a request wait for the answers.
-func (f *fetches) wait(x *fetch, o *op) {
-	f.enqueue(&x.waiting, o, "the other copies of this session")
+// delay has a request wait until its session is fetched and merged. It reports false if there is nothing to
+// wait for.
+func (f *fetches) delay(o *op) bool {
+	x := f.ask(o.slot, o.req.ID)
+	if x == nil {
+		return false
+	}
+	if !x.done {
+		f.enqueue(&x.waiting, o, "the other copies of this session")
+		return true
+	}
+	w := f.writes.slots[o.slot][x.id]
+	if o.req.Kind.Mutates() || w == nil || !w.merges() {
+		return false
+	}
+	f.enqueue(&w.reads, o, "the other copies of this session")
+	return true
 }
 
-// onRecords goes on when all members have answered. Their records are stored already.
+// haveAnswered asks for a session, and reports whether that is done.
+func (f *fetches) haveAnswered(e *session.Entry) bool {
+	x := f.ask(e.Slot(), e.Rec.ID)
+	return x == nil || x.done
+}
+
+// isComplete reports whether all replicas have answered for a session that this member serves alone.
+func (f *fetches) isComplete(h ring.Slot, id session.ID) bool {
+	if x := f.slots[h][id]; x != nil && x.timedOut {
+		return false
+	}
+	return !slices.ContainsFunc(f.Table.Slots[h].InSync, func(x ring.Incarnation) bool { return x != f.Self && !f.IsAlive(x) })
+}
+
+// onRecords goes on when all members have answered. The merges of their records have begun.
 func (f *fetches) onRecords(from ring.Incarnation, m *message.Records) {
 	for _, id := range m.Requested {
-		if x := f.slots[m.Slot][id]; x != nil && !x.done && x.tagFor(from) == m.Tag {
+		if x := f.slots[m.Slot][id]; x != nil && !x.done && x.tag == m.Tag {
 			x.from = slices.DeleteFunc(x.from, func(y ring.Incarnation) bool { return y == from })
 			if len(x.from) == 0 {
 				f.finishFetch(x)
@@ -83,11 +204,20 @@ func (f *fetches) onRecords(from ring.Incarnation, m *message.Records) {
 
 // tick asks again, and goes on without the members that do not answer in time.
 func (f *fetches) tick() {
+	for _, num := range replica.SortedKeys(f.expected) {
+		if f.expected[num].until <= f.Now.Mono || f.Table.Member(num) == nil {
+			delete(f.expected, num)
+		} else {
+			f.PingAgain(num)
+		}
+	}
+	sources := f.sources()
 	for _, x := range takeAll(&f.all) {
+		x.from = slices.DeleteFunc(x.from, func(y ring.Incarnation) bool { return !slices.Contains(sources, y) })
 		switch {
 		case x.done:
-		case f.Now.Since(x.began) > x.timeout:
-			x.complete = false
+		case len(x.from) == 0 || f.Now.Since(x.began) > fetchTimeout:
+			x.timedOut = len(x.from) > 0
 			f.finishFetch(x)
 		default:
 			if f.Now.Since(x.sentAt) >= f.Params.Resend {
@@ -100,13 +230,15 @@ func (f *fetches) tick() {
 
 func (f *fetches) finishFetch(x *fetch) {
 	x.done = true
-	if x.tag != handoffTag { // this member takes the session over from the owner
-		if e := f.Records.Get(x.slot, x.id); e != nil {
-			f.ExtendDeadline(e)
-		}
-	}
 	for _, o := range takeAll(&x.waiting) {
 		f.serve(o)
+	}
+}
+
+// prune forgets which sessions of a slot were fetched.
+func (f *fetches) prune(h ring.Slot) {
+	if maps.DeleteFunc(f.slots[h], func(_ session.ID, x *fetch) bool { return x.done }); len(f.slots[h]) == 0 {
+		f.slots[h] = nil
 	}
 }
 
@@ -120,7 +252,9 @@ func (f *fetches) resetAll() {
 // reset ends the slot's fetches. The requests that wait are sent to the owner again.
 func (f *fetches) reset(h ring.Slot) {
 	all := f.slots[h]
-	f.slots[h] = nil
+	if f.slots[h] = nil; all == nil {
+		return
+	}
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		x := all[id]
 		x.done = true

@@ -15,7 +15,6 @@ type handoffs struct {
 	*replica.State
 	writes    *writes
 	transfers *transfer.Transfers
-	sentAt    int64
 }
 
 // callHandoff is the hand-off that a request waits for.
@@ -29,38 +28,33 @@ type callHandoff struct {
 // overloaded with merges.
 const maxHandoffs = 256
 
-// tick hands off the records that are hinted. This member's own are done when all copies
-// have them.
+// tick goes on with the hints, which are a queue. It hands off a record when it was not sent a moment ago.
+// This member's own are done when all copies have them.
 func (f *handoffs) tick() {
-	if len(f.Hints) == 0 || f.Now.Since(f.sentAt) < 2*f.Params.Resend {
-		return
-	}
-	f.sentAt = f.Now.Mono
-	f.DropOldHints()
-	all := f.Hints
-	f.Hints = nil
-	budget, later := maxHandoffs, []replica.Hint(nil)
-	for i, x := range all {
-		if budget == 0 {
-			f.Hints = append(f.Hints, all[i:]...) // they come first the next time
-			break
+	for range min(len(f.Hints), maxHandoffs) {
+		x := f.Hints[0]
+		if x.SentAt != 0 && f.Now.Since(x.SentAt) < 2*f.Params.Resend {
+			return
 		}
-		h := x.Slot()
-		if !x.Hinted || f.Records.Get(h, x.Rec.ID) != x.Entry {
+		f.Hints[0], f.Hints = replica.Hint{}, f.Hints[1:]
+		if x.Hinted && f.IsOld(x) {
+			f.SetHinted(x.Entry, false)
+		}
+		if !x.Hinted {
 			continue
 		}
-		later = append(later, x)
-		switch owner := f.Table.Slots[h].Owner; {
+		x.SentAt = f.Now.Mono
+		f.Hints = append(f.Hints, x)
+		switch h, owner := x.Slot(), f.Table.Slots[x.Slot()].Owner; {
+		case f.IsAlone():
 		case f.IsOpen(h):
-			if f.writes.slots[h][x.Rec.ID] == nil && !f.hasMissingCopy(h, x.Rec.ID) {
+			if f.IsLeased() && f.writes.slots[h][x.Rec.ID] == nil && !f.hasMissingCopy(h, x.Rec.ID) {
 				f.SetHinted(x.Entry, false)
 			}
-		case owner != 0 && owner != f.Self.Num:
-			budget--
+		case owner != 0 && owner != f.Self.Num && f.Self.Num != 0 && !f.Table.Stalled(h):
 			f.SendBulk(f.Incarnation(owner), &message.Handoff{SlotEpoch: f.At(h), Update: f.StoredUpdate(x.Entry)})
 		}
 	}
-	f.Hints = append(f.Hints, later...)
 }
 
 func (f *handoffs) hasMissingCopy(h ring.Slot, id session.ID) bool {
@@ -78,7 +72,7 @@ func (f *handoffs) hasMissingCopy(h ring.Slot, id session.ID) bool {
 func (f *handoffs) comesFirst(c *call, owner member.Number) bool {
 	e := f.Records.Get(c.slot, c.req.ID)
 	to, x := f.Incarnation(owner), c.handoff
-	if e == nil || !e.Hinted || f.Table.StandIn(c.slot) != 0 || x != nil && x.to == to && e.Rec.Version().Compare(x.version) <= 0 {
+	if e == nil || !e.Hinted || f.IsAlone() || f.Table.StandIn(c.slot) != 0 || x != nil && x.to == to && e.Rec.Version().Compare(x.version) <= 0 {
 		return false
 	}
 	if x == nil || x.to != to || f.Now.Since(x.sentAt) >= f.Params.Resend {
@@ -90,24 +84,24 @@ func (f *handoffs) comesFirst(c *call, owner member.Number) bool {
 
 // accept merges a record from another member, as a write of this owner.
 func (f *handoffs) accept(h ring.Slot, from ring.Incarnation, u *session.Update, merged func()) {
-	if !f.IsOpen(h) || u == nil || u.Full == nil {
+	if !f.Serves(h) || from.Num != 0 && !f.IsOpen(h) || u == nil || u.Full == nil {
 		return
 	}
-	f.Clock.See(u.Full.Attrs.List())
+	f.Clock.See(u.Full.Newest())
 	f.writes.accept(&op{slot: h, handoff: u, merged: merged, from: from, deadline: f.Now.Mono + int64(f.Params.OpBudget)})
 }
 
-// acceptFetched merges a record that this owner has asked a copy for. If it has expired and the
-// owner has none, no tombstone would ever remove it there, so the copy discards it.
+// acceptFetched merges a record that this owner has asked a copy for. If the owner keeps nothing
+// of it, no tombstone would ever remove it there, so the copy discards it.
 func (f *handoffs) acceptFetched(h ring.Slot, from ring.Incarnation, u *session.Update) {
 	f.accept(h, ring.Incarnation{}, u, func() {
-		if u.IsExpired() && f.Records.Get(h, u.ID) == nil {
+		if f.Records.Get(h, u.ID) == nil {
 			f.SendBulk(from, &message.Discard{SlotEpoch: f.At(h), Items: []message.Item{{ID: u.ID, Version: u.Version()}}})
 		}
 	})
 }
 
-// onReplicate accepts the records that a detached member has written while this one owns
+// onReplicate accepts the records that a member without a leader has written while this one owns
 // the slot. It acknowledges the write when all are merged, since the sender then names this
 // member as a replica.
 func (f *handoffs) onReplicate(from ring.Incarnation, m *message.Replicate) {
@@ -146,27 +140,42 @@ func (f *handoffs) onAck(m *message.HandoffAck) bool {
 	return true
 }
 
-// merge returns the change that merges a handed-off record into rec; nil if rec has all
-// of it. Equal contents with a higher version are merged, too: the version of the result
-// is above both, so that all copies store it.
-func (ws *writes) merge(h ring.Slot, rec *session.Record, u *session.Update) *session.Change {
-	if rec == nil && u.IsExpired() {
-		return nil
+// startMerge begins the write that merges a handed-off record into e's, if that lacks anything. Equal contents
+// with a higher version are merged, too: the version of the result is above both, so that all copies store it.
+func (ws *writes) startMerge(o *op, e *session.Entry) {
+	h, u := o.slot, o.handoff
+	var mine *session.Update
+	if e != nil && (ws.IsOpen(h) || ws.Counts(e)) {
+		mine = ws.StoredUpdate(e)
 	}
-	m, conflicts := session.Merge(rec, u.Full)
-	if rec != nil && session.SameContent(m, rec) && u.Full.Version().Compare(rec.Version()) <= 0 {
-		return nil
+	// A key that this member has deleted and forgotten must not return (E7).
+	deleted := ws.Absence.HasForgotten() && u.Full.Origin != session.Unmarked && !u.Full.Dead && !u.Full.Apart
+	if mine == nil && (u.IsExpired() || u.Full.IsVoid() || deleted) {
+		ws.ackHandoff(o)
+		return
 	}
-	ws.Stats.MergeConflicts += uint64(conflicts)
-	v := session.Version{Gen: ws.Gen(h, m), Ver: m.Ver + 1}
-	if rec != nil {
-		v.Ver = max(rec.Ver, u.Full.Ver) + 1
+	o.result = ws.Merge(mine, u)
+	m := o.result.Full
+	if mine != nil && session.SameContent(m, e.Rec) && u.Version().Compare(e.Rec.Version()) <= 0 {
+		if !m.Dead && o.result.Left > mine.Left { // only used
+			ws.Records.Extend(e, ws.Now.Mono+int64(o.result.Left))
+		}
+		ws.ackHandoff(o)
+		return
 	}
-	return &session.Change{Next: m.Restamp(v), Full: true}
+	base := ws.FirstVersion(h)
+	if e != nil {
+		base = session.Version{Gen: ws.Gen(h, e.Rec), Ver: e.Rec.Ver}
+	}
+	v := session.Version{Gen: ws.Gen(h, m), Ver: max(base.Ver, m.Ver, u.Full.Ver) + 1}
+	if base.Gen.Compare(v.Gen) > 0 {
+		v.Gen = base.Gen
+	}
+	ws.launch(h, o, e, &session.Change{Next: m.Restamp(v), Full: true}, nil)
 }
 
-// hintReplay marks the records of a repeated operation for hand-off, if a detached member
-// acknowledges it. The owner may have failed before it committed the operation, so that no other
+// hintReplay marks the records of a repeated operation for hand-off, if a member without a
+// leader acknowledges it. The owner may have failed before it committed the operation, so that no other
 // member has the result. rotated is the session's new id, if it got one.
 func (ws *writes) hintReplay(h ring.Slot, e *session.Entry, rotated session.ID) {
 	if ws.IsOpen(h) {

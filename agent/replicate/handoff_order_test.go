@@ -14,15 +14,14 @@ func TestHandoff_comesBeforeRequests(t *testing.T) {
 	c := newTrio(t, false)
 	id := c.create(4) // member 2's
 	c.between(true, []member.Number{3}, []member.Number{1, 2})
-	c.detach(3)
-	c.alive(3, 3)
+	c.detach(3, 3)
 	for range 5 {
 		c.wantOK(c.do(3, incr(id)))
 	}
 	c.between(false, []member.Number{3}, []member.Number{1, 2})
 	c.alive(3, 1, 2, 3)
 	c.lead[3] = true
-	for c.nodes[3].Detached.On {
+	for c.nodes[3].IsAlone() {
 		c.step(3, func(n *Node, out *replica.Out) { n.lease.RenewAt = 0; n.Tick(c.now, out) })
 	}
 	if r := c.wantOK(c.do(3, incr(id))); string(r.Value) != "6" {

@@ -21,11 +21,13 @@ func TestHandoff_goesOnUntilAllCopiesHaveTheRecord(t *testing.T) {
 	c.between(true, []member.Number{1}, []member.Number{2})
 	c.detach(1, 1, 3)
 	c.nodes[3].AddHint(c.nodes[3].Records.Put(0, ended.Next, c.now.Mono, 0, time.Hour), c.now.Mono)
+	c.do(3, &session.Request{Kind: session.Get, ID: id})
 	c.run(2 * time.Second)
 	if !c.record(1, 0, id).Dead || c.record(2, 0, id).Dead {
 		t.Fatal("not only the owner has the record")
 	}
 	c.dead[1] = true
+	c.heal()
 	c.change(0, func(s *ring.SlotState) { s.Owner, s.InSync = 2, c.holders(2) })
 	c.run(2 * time.Second)
 	if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
@@ -145,7 +147,9 @@ func TestHandoff_ageCountsFromTheBeginningOfTheWrite(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	id := c.create(0)
-	c.cut[[2]member.Number{1, 3}] = true
+	c.detach(1, 1, 2)
+	c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id}))
+	c.dead[2] = true
 	began := c.now.Mono
 	c.wantOK(c.do(1, incr(id)))
 	n := c.nodes[1]

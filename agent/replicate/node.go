@@ -8,10 +8,11 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/catchup"
 	"github.com/rondel-project/rondel/agent/replicate/copies"
 	"github.com/rondel-project/rondel/agent/replicate/expiry"
-	"github.com/rondel-project/rondel/agent/replicate/poll"
+	"github.com/rondel-project/rondel/agent/replicate/once"
 	"github.com/rondel-project/rondel/agent/replicate/readlease"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/replicate/restart"
+	"github.com/rondel-project/rondel/agent/replicate/standing"
 	"github.com/rondel-project/rondel/agent/replicate/takeover"
 	"github.com/rondel-project/rondel/agent/replicate/touch"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
@@ -44,26 +45,23 @@ type Node struct {
 	borrower   *readlease.Borrower
 
 	// These matter only in serve mode.
-	guard    *staleGuard
-	detached *detached
-	rejoins  *rejoins
-	fetches  *fetches
-	handoffs *handoffs
-	voter    *poll.Voter
+	confirmations *confirmations
+	fetches       *fetches
+	handoffs      *handoffs
+	searchedAt    int64        // when all members were last pinged
+	extended      ring.SlotSet // the slots that this member has begun to serve since it is alone
 
-	policyChanged bool        // the table that is being adopted has another on_partition
-	moved         []ring.Slot // given to other owners in this step
-	firstSend     int         // of this step, in Out.Sends
-	pruneAt       ring.Slot   // whose old operation ids are removed next
+	moved     []ring.Slot // given to other owners in this step
+	firstSend int         // of this step, in Out.Sends
+	pruneAt   ring.Slot   // whose old operation ids are removed next
 }
 
 // NewNode returns a member that has no table yet.
 func NewNode(cfg replica.Config) *Node {
 	s := replica.New(cfg)
 	n := &Node{State: s}
-	answers := &answers{State: s, calls: map[uint64]*call{}}
+	answers := &answers{State: s, calls: map[uint64]*call{}, numbers: once.NewNumbers(s.Rand.Uint64())}
 	serve := func(o *op) { n.server.serve(o) }
-	perform := func(o *op) { n.server.perform(o) }
 	changes := &changes{}
 
 	n.lease = &replica.Lease{State: s}
@@ -73,36 +71,31 @@ func NewNode(cfg replica.Config) *Node {
 	n.touches = touch.New(s)
 	n.touchAcks = &touchAcks{answers: answers, touches: n.touches}
 	n.transfers = transfer.New(s)
-	n.writes = &writes{answers: answers, changes: changes, transfers: n.transfers, perform: perform, byNumber: map[uint64]*write{}}
+	n.writes = &writes{answers: answers, changes: changes, transfers: n.transfers, serve: serve, byNumber: map[uint64]*write{}}
 	n.handoffs = &handoffs{State: s, writes: n.writes, transfers: n.transfers}
 	n.catchUps = catchup.New(s, n.writes, n.transfers, n.touches)
 	n.repairs = &repairs{State: s, changes: changes, writes: n.writes, transfers: n.transfers, catchUps: n.catchUps}
 
-	n.fetches = &fetches{answers: answers, serve: serve}
-	n.rejoins = &rejoins{fetches: n.fetches, writes: n.writes}
-	n.expiry = expiry.New(s, n.writes, changes.add, n.rejoins.haveAnswered)
-	n.guard = &staleGuard{answers: answers, serve: serve, lease: n.lease, rejoins: n.rejoins}
-	n.detached = &detached{fetches: n.fetches, copies: n.copies, lease: n.lease, restart: n.Restart}
-	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, guard: n.guard, rejoins: n.rejoins, detached: n.detached}
+	n.fetches = &fetches{answers: answers, serve: serve, writes: n.writes, expected: map[member.Number]expectation{}}
+	n.expiry = expiry.New(s, n.writes, changes.add, n.fetches.haveAnswered)
+	n.confirmations = &confirmations{answers: answers, serve: serve, writes: n.writes}
+	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, confirmations: n.confirmations, fetches: n.fetches, restart: n.Restart}
 	n.stored = &stored{answers: answers, serve: serve, writes: n.writes}
 	n.writes.stored, n.server.stored = n.stored, n.stored
 	n.lender, n.borrower = readlease.New(s, n.server)
-	n.voter = poll.NewVoter(s, n.rejoins.hasOutsider)
 	n.takeovers = takeover.New(s, n.onOpened, n.lender.MayOpen)
 	n.writes.extend, n.writes.lender, n.touchAcks.permit = n.server.extend, n.lender, n.server.permit
-	n.router = &router{answers: answers, server: n.server, handoffs: n.handoffs, detached: n.detached, borrower: n.borrower, voter: n.voter}
+	n.router = &router{answers: answers, server: n.server, handoffs: n.handoffs, via: &via{State: s}, borrower: n.borrower}
 	return n
 }
 
 func (n *Node) begin(t replica.Time, out *replica.Out) {
-	paused := n.Now.Mono != 0 && t.Since(n.Now.Mono) > n.Params.Silence
+	gap := t.Since(n.Now.Mono)
 	n.Now, n.Out, n.firstSend = t, out, len(out.Sends)
 	if n.Started.Wall == 0 {
-		n.Started = t
-	}
-	if paused {
-		n.guard.onPause()
-		n.voter.OnPause()
+		n.Started, n.Standing = t, standing.Start(t.Mono)
+	} else if gap > n.Params.Pause {
+		n.Standing.OnPause(gap)
 		n.lender.Tick()
 		n.DropOldHints()
 	}
@@ -143,8 +136,8 @@ func (n *Node) Read(t replica.Time, all []session.Lookup, out *replica.Out) {
 
 // IsIdle reports whether the last tick left nothing for the next one.
 func (n *Node) IsIdle() bool {
-	return !n.Busy && !n.Detached.On && !n.Suspect && !n.Isolated && n.Now.Since(n.lease.GrantedAt) <= 3*n.Params.Renew &&
-		len(n.router.queue)+len(n.writes.pending)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
+	return !n.Busy && !n.IsAlone() && n.Now.Since(n.lease.GrantedAt) <= 3*n.Params.Renew &&
+		len(n.router.queue)+len(n.confirmations.waiting)+len(n.writes.pending)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
 }
 
 // Tick does what is due. It is called every 25 ms or so, and less often while the member
@@ -154,8 +147,9 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 	n.Busy = false
 	n.Clock.Tick(n.State)
 	n.lease.Tick()
-	n.guard.tick()
-	n.tickDetached()
+	n.tickStanding()
+	n.confirmations.release()
+	n.handoffs.tick()
 	n.fetches.tick()
 	n.lender.Tick()
 	n.borrower.Tick()
@@ -172,24 +166,15 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 		n.expiry.Tick()
 	}
 	n.retirement.Tick()
-	n.Restart.Tick()
 	n.end()
-}
-
-func (n *Node) tickDetached() {
-	if n.detached.tick() {
-		n.router.retryWaiting()
-	}
-	if !n.Detached.On {
-		n.handoffs.tick()
-	}
 }
 
 func (n *Node) tickSlots() {
 	// One slot in each tick, so that idle sessions cost nothing for old operations.
 	n.pruneAt = (n.pruneAt + 1) % ring.Slots
 	n.Records.PruneOps(n.pruneAt, n.Now.Mono)
-	n.writes.inherited.Prune(n.pruneAt, n.Now.Mono)
+	n.writes.results.Prune(n.pruneAt, n.Now.Mono)
+	n.fetches.prune(n.pruneAt)
 	n.catchUps.CountSingle()
 	for h := range ring.Slot(ring.Slots) {
 		n.Busy = n.Busy || n.takeovers.IsActive(h) || n.catchUps.Learner(h) != nil || n.transfers.AreMissed(h)
@@ -248,19 +233,6 @@ func (n *Node) BackendDone(t replica.Time, c *replica.BackendCall, found *backen
 	c.Then(found, err)
 	if len(n.touchAcks.waiting) > 0 {
 		n.touchAcks.answer()
-	}
-	n.end()
-}
-
-// PeerDown reports that another member cannot be reached: its address refused a connection,
-// or did not respond.
-func (n *Node) PeerDown(t replica.Time, num member.Number, refused bool, out *replica.Out) {
-	n.begin(t, out)
-	if num != n.Self.Num && num != 0 {
-		n.ReportUnreachable(num, refused)
-		if !refused {
-			n.router.onUnreachable(num)
-		}
 	}
 	n.end()
 }

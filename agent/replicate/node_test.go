@@ -146,35 +146,17 @@ func TestNode_rotationReplacesTheID(t *testing.T) {
 	}
 }
 
-func TestServe_answersWithOneSlowCopy(t *testing.T) {
+func TestWrite_waitsForAllCopies(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, false)
-	id := c.mint(0)
-	c.cut[[2]member.Number{1, 3}] = true
-	r := c.wantOK(c.do(1, &session.Request{Kind: session.Create, ID: id, Attrs: []session.Attr{attr("a", `1`)}}))
-	if len(r.Replicas) != 1 || r.Replicas[0] != 2 {
-		t.Fatalf("replicas %v", r.Replicas)
-	}
-	delete(c.cut, [2]member.Number{1, 3})
-	c.run(2 * time.Second)
-	if e := c.nodes[3].Records.Get(0, id); e == nil {
-		t.Fatal("the slow copy was not repaired")
-	}
-	if c.nodes[1].Records.Hinted() != 0 {
-		t.Error("the record is still hinted")
-	}
-}
-
-func TestRefuse_waitsForAllCopies(t *testing.T) {
-	t.Parallel()
-	c := newTrio(t, true)
-	id := c.mint(0)
-	c.cut[[2]member.Number{1, 3}] = true
-	r := c.do(1, &session.Request{Kind: session.Create, ID: id})
-	if r.Status != session.UnknownOutcome || r.Code != "outcome_unknown" {
-		t.Fatalf("status %d %s", r.Status, r.Code)
-	}
-	if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
-		t.Fatalf("a pending write is visible: status %d", r.Status)
-	}
+	inBothModes(t, func(t *testing.T, c *trio) {
+		id := c.mint(0)
+		c.cut[[2]member.Number{1, 3}] = true
+		r := c.do(1, &session.Request{Kind: session.Create, ID: id})
+		if r.Status != session.UnknownOutcome || r.Code != "outcome_unknown" {
+			t.Fatalf("status %d %s", r.Status, r.Code)
+		}
+		if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
+			t.Fatalf("a pending write is visible: status %d", r.Status)
+		}
+	})
 }

@@ -20,7 +20,7 @@ type Queues struct {
 
 // Queues measures the queues. It visits everything that waits, for tests.
 func (n *Node) Queues() Queues {
-	q := Queues{Waiting: len(n.guard.waiting), CatchUps: n.catchUps.Active(), Touches: len(n.touchAcks.waiting), Bulk: n.transfers.InFlight()}
+	q := Queues{Waiting: len(n.confirmations.waiting), CatchUps: n.catchUps.Active(), Touches: len(n.touchAcks.waiting), Bulk: n.transfers.InFlight()}
 	for h := range ring.Slot(ring.Slots) {
 		q.Waiting = max(q.Waiting, len(n.server.waiting[h]))
 		q.Takeover = max(q.Takeover, n.takeovers.InFlight(h))

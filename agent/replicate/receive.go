@@ -1,6 +1,8 @@
 package replicate
 
 import (
+	"slices"
+
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -27,38 +29,20 @@ func (n *Node) onGrant(g *ring.Grant) {
 		return
 	}
 	n.merge(g.Table)
-	if !n.lease.Accept(g) {
+	split := n.mayHaveSplit()
+	until, ok := n.lease.Accept(g)
+	if !ok {
 		return
 	}
 	n.retirement.SetActive(g.Sent)
-	recent := n.Now.Since(g.Sent) <= ring.LeaseTime // not delayed by the network
-	if recent && n.Detached.On {
-		n.attach()
+	n.Absence.OnGrant(g, n.Now.Mono)
+	if n.Standing.OnGrant(until, n.Now.Mono) {
+		n.onContact()
 		n.router.retryWaiting()
+	} else if split { // no table says so if there was no leader
+		n.fetches.expectAll()
 	}
-	n.guard.onGrant(g.Sent, recent)
-}
-
-// Alive takes the members that gossip sees alive.
-func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, out *replica.Out) {
-	n.begin(t, out)
-	before := n.Detached.Alive
-	n.Detached.Alive = make(map[ring.Incarnation]bool, len(alive))
-	for x := range before {
-		n.Peer(x.Num).AliveUntil = t.Wall
-	}
-	more := false
-	for _, x := range alive {
-		n.Detached.Alive[x] = true
-		more = more || !before[x]
-	}
-	if n.Detached.On {
-		if more { // they may have newer records
-			n.fetches.resetAll()
-		}
-		n.router.retryWaiting()
-	}
-	n.end()
+	n.confirmations.release()
 }
 
 // maxMissed bounds how many log entries a table from another member may be ahead. A
@@ -72,18 +56,29 @@ func (n *Node) Receive(t replica.Time, from ring.Incarnation, epoch ring.Epoch, 
 	if u, ok := m.(*message.TableUpdate); ok && u.Table != nil && (n.Table.Epoch == 0 || u.Table.Epoch <= n.Table.Epoch+maxMissed) {
 		n.merge(u.Table)
 	}
-	// Messages of processes that the table does not name are ignored.
-	if sender := n.Table.Member(from.Num); sender != nil && sender.Boot == from.Boot {
+	if n.listensTo(from, m) {
 		p := n.Peer(from.Num)
-		p.Epoch = max(p.Epoch, epoch)
-		p.UnreachableUntil, p.HeardAt = 0, t.Mono
-		n.guard.onMessage()
-		if sender.State == ring.Down && !n.Refuse {
-			n.rejoins.onRejoin(from)
+		returns := n.Table.Member(from.Num).State == ring.Down && n.Table.Names(from) && t.Since(p.HeardAt) > fetchTimeout
+		if p.Heard(from.Boot, epoch, t.Mono); returns {
+			p.Expect()
+			n.fetches.expectBack(from.Num)
 		}
 		n.dispatch(from, m)
 	}
 	n.end()
+}
+
+// listensTo reports whether a message counts. Of a process that the table does not name, only pings do,
+// unless both are on one side without a leader.
+func (n *Node) listensTo(from ring.Incarnation, m message.Message) bool {
+	if n.Table.Names(from) {
+		return true
+	}
+	switch m.(type) {
+	case *message.Ping, *message.Pong:
+		return n.Table.Member(from.Num) != nil && slices.Contains(n.Standing.Gossip(), from)
+	}
+	return n.Table.Member(from.Num) != nil && slices.Contains(n.Standing.Side(), from)
 }
 
 func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
@@ -120,13 +115,6 @@ func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
 		n.borrower.OnPermit(from, m)
 	case *message.Recall:
 		n.borrower.OnRecall(from, m)
-	case *message.Poll:
-		if vote := n.voter.Vote(m); vote != nil {
-			n.Send(from, vote)
-		}
-	case *message.Vote:
-		n.router.onVote(from, m)
-
 	case *message.Seal:
 		n.takeovers.OnSeal(from, m)
 	case *message.SealAck:
@@ -155,9 +143,9 @@ func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
 	case *message.TableRequest:
 		n.SendTable(from)
 	case *message.Ping:
-		n.guard.onPing(from, m)
+		n.onPing(from, m)
 	case *message.Pong:
-		n.guard.onPong(from, m)
+		n.onPong(from, m)
 	}
 }
 
@@ -217,12 +205,10 @@ func (n *Node) onRecords(from ring.Incarnation, m *message.Records) {
 	case !n.IsCurrent(m.SlotEpoch):
 	case m.Tag == 0:
 		n.takeovers.OnRecords(from, m)
-	case m.Tag == handoffTag, m.Tag == message.HintedOnly && n.IsOpen(m.Slot):
+	default:
 		for _, u := range m.Updates {
 			n.handoffs.acceptFetched(m.Slot, from, u)
 		}
-		n.rejoins.onRecords(from, m)
-	default:
-		n.detached.onRecords(from, m)
+		n.fetches.onRecords(from, m)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
+	"github.com/rondel-project/rondel/agent/replicate/standing"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -32,7 +33,7 @@ func TestRejoin_ownerFetchesRecordsBeforeItServes(t *testing.T) {
 		"a write": incr,
 	} {
 		c, id := newRejoin(t)
-		c.nodes[3].handoffs.sentAt = c.now.Mono + int64(time.Hour) // its hand-off comes too late
+		c.loseHandoffs() // its hand-off comes too late
 		c.between(false, []member.Number{3}, []member.Number{1, 2})
 		c.lead[3] = true
 		c.commit(c.rejoinChange(3, 0))
@@ -54,8 +55,8 @@ func TestRejoin_ownerDoesNotWaitForADeadMember(t *testing.T) {
 	}
 	c.commit(c.rejoinChange(3, 0)) // the leader reaches the member, this owner does not
 	began = c.now.Mono
-	c.wantOK(c.do(1, incr(id)))
-	if took := time.Duration(c.now.Mono - began); took > rejoinTimeout+500*time.Millisecond {
+	c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id}))
+	if took := time.Duration(c.now.Mono - began); took > fetchTimeout+500*time.Millisecond {
 		t.Errorf("took %v where the other does not answer", took)
 	}
 }
@@ -86,7 +87,7 @@ func TestRejoin_pausedOwnerDoesNotEndSessionsThatWereUsed(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	id := c.mint(0)
-	c.wantOK(c.do(1, &session.Request{Kind: session.Create, ID: id, TTL: 8 * time.Second}))
+	c.wantOK(c.do(1, &session.Request{Kind: session.Create, ID: id, TTL: 12 * time.Second}))
 	c.run(3 * time.Second)
 	c.dead[1], c.lead[1] = true, false
 	c.detach(2, 2, 3)
@@ -94,7 +95,8 @@ func TestRejoin_pausedOwnerDoesNotEndSessionsThatWereUsed(t *testing.T) {
 	c.run(2 * time.Second)
 	c.wantOK(c.do(2, &session.Request{Kind: session.Touch, ID: id}))
 	delete(c.dead, 1)
-	c.lead[1], c.dead[2] = true, true // member 3 knows of the use, too
+	c.heal()
+	c.fail(2) // member 3 knows of the use, too
 	c.run(6 * time.Second)
 	c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id}))
 }
@@ -131,11 +133,11 @@ func TestDetached_endsWithANewerTable(t *testing.T) {
 		t.Fatal("detached, it goes by gossip")
 	}
 	c.change(5, func(*ring.SlotState) {})
-	if n := c.nodes[3]; n.Detached.On || n.Server(0) != 1 {
-		t.Errorf("detached %v with a table of now, and takes %d for the owner", n.Detached.On, n.Server(0))
+	if n := c.nodes[3]; n.IsAlone() || n.Server(0) != 1 {
+		t.Errorf("detached %v with a table of now, and takes %d for the owner", n.IsAlone(), n.Server(0))
 	}
-	c.run(2 * time.Second)
-	if !c.nodes[3].Detached.On {
+	c.run(standing.Patience + time.Second)
+	if !c.nodes[3].IsAlone() {
 		t.Error("not detached, though nothing came since")
 	}
 }
@@ -150,7 +152,7 @@ func TestDetached_doesNotEndWithADelayedGrant(t *testing.T) {
 	c.step(3, func(n *Node, out *replica.Out) {
 		n.Control(c.now, &ring.Grant{To: n.Self, Sent: sent, Leader: 1, Term: 1}, out)
 	})
-	if !n.Detached.On {
+	if !n.IsAlone() {
 		t.Error("a delayed grant has ended the detached mode")
 	}
 }

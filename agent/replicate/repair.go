@@ -67,7 +67,7 @@ func (r *repairs) tick(h ring.Slot) {
 	}
 	r.schedule(h)
 	r.changes.slots[h] = nil
-	if r.Detached.On {
+	if r.IsAlone() {
 		return
 	}
 	to := slices.Clone(r.Table.Slots[h].InSync)
@@ -112,13 +112,13 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 		e := r.Records.Get(h, x.ID)
 		switch {
 		case hasChanged(x.ID):
-		case e == nil && x.Dead:
+		case e == nil && x.Dead && !x.Hinted:
 			discard.Items = append(discard.Items, x) // the owner has removed the tombstone
 		case e == nil || x.Version.Compare(e.Rec.Version()) > 0:
 			if !isExpectedDivergence(e, x) {
 				divergence++
 			}
-			if r.Refuse {
+			if !x.Hinted {
 				discard.Items = append(discard.Items, x)
 			} else if len(fetch.IDs) < maxFetch {
 				fetch.IDs = append(fetch.IDs, x.ID)

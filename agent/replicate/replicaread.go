@@ -1,19 +1,15 @@
 package replicate
 
 import (
-	"time"
-
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
-	"github.com/rondel-project/rondel/agent/replicate/poll"
-	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
 // findLeased is readlease.Borrower.Find, unless requests go by way of members that served without a leader.
 func (r *router) findLeased(h ring.Slot, id session.ID) (*session.Entry, bool) {
-	if r.Now.Mono < r.detached.viaUntil {
+	if r.Now.Mono < r.via.until {
 		return nil, false
 	}
 	return r.borrower.Find(h, id)
@@ -81,39 +77,6 @@ func (r *router) replicaResponse(c *call, e *session.Entry) *session.Response {
 	return resp
 }
 
-// bypassSilence reports an owner that does not answer to the leader (L2f), and reads from its replicas (R6).
-func (r *router) bypassSilence(c *call) {
-	waited := r.Params.OpBudget - time.Duration(c.deadline-r.Now.Mono)
-	if !poll.IsOn(r.State) || c.from.Num != 0 || r.Table.Stalled(c.slot) {
-		return
-	}
-	if min(waited, r.Now.Since(r.Peer(c.sentTo).HeardAt)) >= r.Params.Degrade/3 {
-		replica.ReportSilent(r.State, c.sentTo)
-	}
-	if waited < r.Params.Degrade || !c.req.OnlyReads() {
-		return
-	}
-	if c.poll == nil {
-		c.poll, r.calls[c.id] = new(poll.Poll), c
-	}
-	if own := c.poll.Ask(r.voter, message.Poll{SlotEpoch: r.At(c.slot), Handle: c.id, ID: c.req.ID}); own != nil {
-		r.onVote(r.Self, own)
-	}
-}
-
-func (r *router) onVote(from ring.Incarnation, m *message.Vote) {
-	c := r.calls[m.Handle]
-	if c == nil || c.poll == nil || c.state == callServing || !r.IsCurrent(m.SlotEpoch) {
-		return
-	}
-	if e, ok := c.poll.Count(from, m, r.Now.Mono); ok {
-		r.Stats.Polled++
-		resp := r.replicaResponse(c, e)
-		resp.Stale, c.after = r.Isolated, r.Journal.Last()
-		r.end(c, resp)
-	}
-}
-
 // IsSettled implements readlease.Owner.
 func (s *server) IsSettled(h ring.Slot) bool { return s.isReady(h) && !s.writes.transfers.AreMissed(h) }
 
@@ -155,7 +118,7 @@ func (s *server) permit(o *op) {
 	}
 }
 
-// waitForReplicas has an op wait if replicas may have shown or done something that it must see (R5, R6).
+// waitForReplicas has an op wait if replicas may have renewed a session whose deadline it must see (R5).
 func (s *server) waitForReplicas(o *op, e *session.Entry) bool {
 	if (o.req.Timed || o.req.Watch) && e != nil && s.writes.lender.IsLent(e) {
 		if !s.writes.lender.Recall(o.slot, func() { s.serve(o) }) {
@@ -163,16 +126,20 @@ func (s *server) waitForReplicas(o *op, e *session.Entry) bool {
 		}
 		return true
 	}
-	if w := s.writes.overdue(o.slot, o.req.ID); w != nil && !o.req.Kind.Mutates() {
+	if w := s.writes.mayBePolled(o.slot, o.req.ID); w != nil && !o.req.Kind.Mutates() {
 		s.enqueue(&w.reads, o, "a write of this session")
 		return true
 	}
 	return false
 }
 
-// overdue returns the session's pending write if a poll may have shown it (R6).
-func (ws *writes) overdue(h ring.Slot, id session.ID) *write {
-	if w := ws.slots[h][id]; w != nil && poll.MayHaveShown(ws.State, w.began) {
+// mayBePolled returns the session's pending write if replicas of an earlier release may have shown it. They do
+// that when the owner has been silent for Params.Slow.
+func (ws *writes) mayBePolled(h ring.Slot, id session.ID) *write {
+	if ws.Refuse || ws.Table.Protocol() != member.Protocol3 {
+		return nil
+	}
+	if w := ws.slots[h][id]; w != nil && ws.Now.Since(w.began) >= ws.Params.Slow-2*ring.MaxDrift(ws.Params.Slow) {
 		return w
 	}
 	return nil

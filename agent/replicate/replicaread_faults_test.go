@@ -4,9 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -36,25 +34,4 @@ func TestRecall_makesUpForAMissingReport(t *testing.T) {
 			})
 		})
 	}
-}
-
-// The replicas may agree on a record that a stand-in has changed or deleted.
-func TestPoll_notWhileTheOwnerAsksStandIns(t *testing.T) {
-	t.Parallel()
-	l := newLeased(newTrio(t, false), member.Protocol3)
-	l.alive(2, 1, 2, 3)
-	l.change(l.slot, func(s *ring.SlotState) { s.InSync = l.holders(1, 2) })
-	for _, state := range []ring.State{ring.Down, ring.Up} {
-		a, b := *l.table.Member(1), *l.table.Member(2)
-		a.State, b.State = state, state
-		l.commit(&ring.Change{Base: l.table.Epoch, Members: []ring.Member{a, b}})
-	}
-	l.wantOK(l.do(1, l.command("PERSIST k")))
-	l.dead[1] = true
-	l.run(4 * time.Second)
-	if l.do(2, l.get()).Status == session.OK {
-		t.Error("a replica has answered without the stand-in")
-	}
-	l.run(rejoinPeriod)
-	l.wantOK(l.do(2, l.get()))
 }

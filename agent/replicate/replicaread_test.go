@@ -19,16 +19,13 @@ type leased struct {
 	slot ring.Slot
 }
 
-func newLeased(c *trio, p member.Protocol) *leased {
+func newLeased(c *trio) *leased {
 	l := &leased{trio: c, id: session.KeyID(0, []byte("k"))}
 	l.slot, _ = l.id.Slot()
 	c.change(l.slot, func(s *ring.SlotState) { s.Owner = 1 })
 	c.run(0)
-	if d := ring.NewDraft(c.table); p > member.Protocol2 {
-		d.RaiseProtocol(p)
-		c.commit(d.Change())
-	}
 	c.wantOK(c.do(1, l.command("SET k old EX 20")))
+	c.wantOK(c.do(1, l.command("EXPIRE k 20"))) // the first renewal is a write
 	c.wantOK(c.do(2, l.get()))
 	c.wantOK(c.do(3, l.get()))
 	return l
@@ -36,7 +33,7 @@ func newLeased(c *trio, p member.Protocol) *leased {
 
 func withLeases(t *testing.T, test func(*testing.T, *leased)) {
 	t.Parallel()
-	inBothModes(t, func(t *testing.T, c *trio) { test(t, newLeased(c, member.Protocol3)) })
+	inBothModes(t, func(t *testing.T, c *trio) { test(t, newLeased(c)) })
 }
 
 func (l *leased) get() *session.Request { return &session.Request{Kind: session.Get, ID: l.id} }
@@ -121,7 +118,7 @@ func TestReplicaRead_pagesCostOnlyTheirWrites(t *testing.T) {
 
 func TestReplicaRead_needsAllAgentsUpgraded(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, false)
+	c := newOldTrio(t, member.Protocol2)
 	c.lose = func(e envelope) bool {
 		switch m := e.msg.(type) {
 		case *message.ReadReport, *message.Permit, *message.Poll:
@@ -133,7 +130,7 @@ func TestReplicaRead_needsAllAgentsUpgraded(t *testing.T) {
 		}
 		return false
 	}
-	l := newLeased(c, member.Protocol2)
+	l := newLeased(c)
 	l.wantOK(l.do(2, l.command("EXPIRE k 20")))
 	l.wantOK(l.do(2, &session.Request{Kind: session.Get, ID: l.id, Timed: true}))
 	l.wantShows(2, "")
@@ -154,19 +151,15 @@ func TestReplicaRead_showsNoPendingWrite(t *testing.T) {
 
 func TestReplicaRead_missesNoWriteThatSkippedIt(t *testing.T) {
 	t.Parallel()
-	l := newLeased(newTrio(t, false), member.Protocol3)
-	l.lose = loseWritesTo(3)
-	write := l.start(1, l.command("SET k new EX 20"))
+	l := newLeased(newTrio(t, false))
+	l.detach(1, 1, 2)
+	l.wantOK(l.do(1, l.command("SET k new EX 20")))
+	l.heal()
 	for range 30 {
-		if l.read(3, 25*time.Millisecond); l.done[write] != nil {
-			if got := keyValue(l.do(3, l.get()).Record); got != "new" {
-				t.Fatalf("read %q", got)
-			}
-			l.wantShows(3, "")
+		if l.read(3, 25*time.Millisecond); l.shows(3) == "old" {
+			t.Fatal("the replica shows the old value")
 		}
 	}
-	l.wantOK(l.done[write])
-	l.lose = nil
 	l.read(3, 1500*time.Millisecond)
 	l.wantShows(3, "new")
 }
@@ -231,7 +224,7 @@ func TestReplicaRenewal_neverExpiresEarly(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newLeased(newTrio(t, true), member.Protocol3)
+			l := newLeased(newTrio(t, true))
 			l.renewLocally()
 			renewed := l.now.Mono
 			x.fault(l)
@@ -269,6 +262,7 @@ func TestReplicaRenewal_isSeenByTTLAndWatch(t *testing.T) {
 		for renewal, want := range []session.Status{session.OK, session.VersionMismatch} {
 			l.wantOK(l.do(1, l.command("DEL k")))
 			l.wantOK(l.do(1, l.command("SET k old EX 20")))
+			l.wantOK(l.do(1, l.command("EXPIRE k 20")))
 			l.renewLocally()
 			exec := l.command("SET k new EX 20")
 			exec.Watch, exec.Value = true, l.do(3, &session.Request{Kind: session.Head, ID: l.id, Watch: true}).Value
@@ -280,69 +274,6 @@ func TestReplicaRenewal_isSeenByTTLAndWatch(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestPoll_readsWhileTheOwnerIsFrozen(t *testing.T) {
-	t.Parallel()
-	for name, prepare := range map[string]func(*leased){
-		"at a replica":      func(*leased) {},
-		"the owner has led": func(l *leased) { clear(l.lead) },
-		"at another's agent": func(l *leased) {
-			l.change(l.slot, func(s *ring.SlotState) { s.InSync = l.holders(1, 2) })
-			l.run(3 * time.Second)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLeased(newTrio(t, false), member.Protocol3)
-			l.alive(2, 1, 2, 3)
-			l.alive(3, 1, 2, 3)
-			prepare(l)
-			l.dead[1] = true
-			for range 5 {
-				began := l.now.Mono
-				if got := keyValue(l.do(3, l.get()).Record); got != "old" || l.now.Since(began) > 400*time.Millisecond {
-					t.Fatalf("read %q after %v", got, l.now.Since(began))
-				}
-				l.run(250 * time.Millisecond)
-			}
-		})
-	}
-}
-
-func TestPoll_needsAllReplicasToAgree(t *testing.T) {
-	t.Parallel()
-	l := newLeased(newTrio(t, false), member.Protocol3)
-	l.lose = loseWritesTo(3)
-	l.wantOK(l.do(1, l.command("SET k new EX 20")))
-	l.dead[1] = true
-	a, b := l.start(2, l.get()), l.start(3, l.get())
-	l.run(time.Second)
-	l.lose = nil
-	l.fail(1)
-	l.run(500 * time.Millisecond)
-	for _, read := range []uint64{a, b} {
-		if got := keyValue(l.done[read].Record); got != "new" {
-			t.Errorf("read %q", got)
-		}
-	}
-}
-
-func TestPoll_ownerShowsNothingOlder(t *testing.T) {
-	t.Parallel()
-	l := newLeased(newTrio(t, false), member.Protocol3)
-	l.start(1, l.command("SET k new EX 20"))
-	l.deliver()
-	l.deliver()
-	l.dead[1] = true
-	if got := keyValue(l.do(3, l.get()).Record); got != "new" {
-		t.Fatalf("the poll found %q", got)
-	}
-	l.dead[1] = false
-	l.wantShows(1, "")
-	if got := keyValue(l.do(1, l.get()).Record); got != "new" {
-		t.Errorf("then the owner showed %q", got)
-	}
 }
 
 func TestReplicaRead_showsTheOwnersTimes(t *testing.T) {
@@ -364,26 +295,25 @@ func TestReplicaRead_showsTheOwnersTimes(t *testing.T) {
 	})
 }
 
-// The quiet survivors of a frozen leader must not take themselves for cut off, and then ask it for each session.
-func TestStaleGuard_frozenLeaderDelaysNoOtherOwner(t *testing.T) {
+func TestConfirm_frozenLeaderDelaysNoSlotThatItDoesNotHold(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
-	c.change(0, func(s *ring.SlotState) { s.Owner = 2 })
+	c.change(0, func(s *ring.SlotState) { s.Owner, s.InSync = 2, c.holders(2, 3) })
 	id := c.create(0)
-	c.alive(2, 1, 2, 3)
 	c.dead[1] = true
 	for i := range 30 {
 		c.lead[2], c.lead[3] = i > 12, i > 12
 		c.run(100 * time.Millisecond)
-		if r := c.done[c.start(2, &session.Request{Kind: session.Get, ID: id})]; r == nil || r.Stale {
-			t.Fatalf("read %d: %+v", i, r)
+		read := c.start(2, &session.Request{Kind: session.Get, ID: id})
+		if c.run(0); c.done[read] == nil || c.done[read].Stale {
+			t.Fatalf("read %d: %+v", i, c.done[read])
 		}
 	}
 }
 
 func TestRoute_notByWayOfAFrozenFormerOwner(t *testing.T) {
 	t.Parallel()
-	l := newLeased(newTrio(t, false), member.Protocol3)
+	l := newLeased(newTrio(t, false))
 	l.dead[1] = true
 	l.detach(3, 1, 2, 3)
 	l.wantOK(l.do(3, l.get()))

@@ -26,12 +26,21 @@ func (l *leased) restartAfter(age time.Duration) *Node {
 	return n
 }
 
+// serveAlone has member 3 find that the others have ended.
+func (l *leased) serveAlone() {
+	l.step(3, func(n *Node, out *replica.Out) {
+		n.PeerDown(l.now, 1, Refused, out)
+		n.PeerDown(l.now, 2, Refused, out)
+	})
+	l.detach(3, 3)
+}
+
 // The key was renewed for 20 s just before the stop, which member 3 does not know.
 func TestRestart_savedKeysExpireOnTime(t *testing.T) {
 	t.Parallel()
 	for name, serve := range map[string]func(*leased, *Node){
 		"alone": func(l *leased, _ *Node) {
-			l.step(3, func(n *Node, out *replica.Out) { n.ServeAlone(l.now, out) })
+			l.serveAlone()
 		},
 		"as the owner": func(l *leased, n *Node) {
 			table, me := *l.table, ring.Incarnation{Num: 3, Boot: n.Boot}
@@ -45,8 +54,8 @@ func TestRestart_savedKeysExpireOnTime(t *testing.T) {
 			l.step(3, func(n *Node, out *replica.Out) { n.Adopt(l.now, &table, out) })
 		},
 	} {
-		for age, want := range map[time.Duration]session.Status{19500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
-			l := newLeased(newTrio(t, false), member.Protocol3)
+		for age, want := range map[time.Duration]session.Status{18500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
+			l := newLeased(newTrio(t, false))
 			l.renewLocally()
 			serve(l, l.restartAfter(age))
 			l.run(50 * time.Millisecond)
@@ -59,12 +68,12 @@ func TestRestart_savedKeysExpireOnTime(t *testing.T) {
 
 func TestRestart_twiceRevivesNothing(t *testing.T) {
 	t.Parallel()
-	for age, want := range map[time.Duration]session.Status{19500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
-		l := newLeased(newTrio(t, false), member.Protocol3)
+	for age, want := range map[time.Duration]session.Status{18500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
+		l := newLeased(newTrio(t, false))
 		l.renewLocally()
 		l.restartAfter(age)
 		l.restartAfter(10 * time.Millisecond)
-		l.step(3, func(n *Node, out *replica.Out) { n.ServeAlone(l.now, out) })
+		l.serveAlone()
 		if got := l.do(3, l.get()).Status; got != want {
 			t.Errorf("after %v: status %d, want %d", age, got, want)
 		}

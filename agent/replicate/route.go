@@ -1,13 +1,11 @@
 package replicate
 
 import (
-	"encoding/binary"
 	"errors"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
-	"github.com/rondel-project/rondel/agent/replicate/poll"
 	"github.com/rondel-project/rondel/agent/replicate/readlease"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
@@ -25,18 +23,20 @@ type call struct {
 	handle   uint64 // of the relayed request
 	req      *session.Request
 	deadline int64
+	stamp    uint64 // of a write, from when it entered the cluster
+	repeats  bool   // the client starts the request again after a transient failure
 
 	sentAt    int64
-	sentEpoch uint64 // the slot epoch then
+	sentEpoch uint64 // the slot epoch then; a relayed request is valid under one only
 	sentTo    member.Number
 	hop       uint8
 	state     callState
 	mayBeDone bool  // an owner may do the operation, or may have done it
 	ownerLost bool  // an owner was replaced while it worked on it
+	wasLate   bool  // an attempt has arrived after its time limit
 	tries     int32 // without a reply of the owner
 	sent      int32 // how many requests were sent for it
 	handoff   *callHandoff
-	poll      *poll.Poll
 
 	after uint64 // Answer.After
 	first op     // of this member, in the same memory
@@ -60,28 +60,34 @@ type router struct {
 	queue    []*call // in the order in which they began; some may be done
 	server   *server
 	handoffs *handoffs
-	detached *detached
+	via      *via
 	borrower *readlease.Borrower
-	voter    *poll.Voter
 }
 
 // start begins a call.
 func (r *router) start(c *call) {
-	c.id = r.NextSeq()
+	c.id, c.repeats = r.NextSeq(), c.req.AutoOp
 	r.unanswered++
-	if c.req.Kind.Mutates() && c.req.Op == (session.OpID{}) {
-		// With an operation id the request can be sent again, also to the next owner.
-		// It is the caller's request, so a copy gets the id.
-		req := *c.req
-		binary.LittleEndian.PutUint64(req.Op[:8], r.Rand.Uint64())
-		binary.LittleEndian.PutUint64(req.Op[8:], r.Rand.Uint64()|1)
-		req.AutoOp = true
-		c.req = &req
-	}
 	r.route(c)
 	if !c.done { // most reads are
 		r.queue = append(r.queue, c)
 	}
+}
+
+// identify gives a client's write its stamp and an operation id, with which it can be sent again, also to
+// the next owner (W7, W8). It reports false if the client repeats the write too late.
+func (r *router) identify(c *call) (ok bool) {
+	if c.req.AutoOp && r.numbers.Issued(c.req.Op) {
+		c.stamp, ok = r.numbers.Awaited(c.slot, c.req.Op, r.Now.Mono)
+		return ok
+	}
+	if c.stamp = r.Stamp().HLC; c.req.Op == (session.OpID{}) {
+		if !c.repeats { // it is the caller's request, so a copy gets the id
+			c.req = new(*c.req)
+		}
+		c.req.Op, c.req.AutoOp = r.numbers.Next(c.slot, r.Now.Mono, c.stamp), true
+	}
+	return true
 }
 
 // route sends the call to the member that can serve it now. Otherwise it waits.
@@ -95,7 +101,11 @@ func (r *router) route(c *call) {
 	}
 	owner := r.Server(c.slot)
 	switch {
-	case owner == 0:
+	case c.from.Num != 0 && c.sentEpoch != r.Table.Slots[c.slot].Epoch:
+		r.end(c, message.Retry())
+	case c.from.Num == 0 && c.stamp == 0 && c.req.Kind.Mutates() && !r.identify(c):
+		r.end(c, message.UnknownOutcome())
+	case owner == 0, r.Self.Num == 0:
 	case owner != r.Self.Num && r.handoffs.comesFirst(c, owner):
 	case owner == r.Self.Num:
 		c.state = callServing
@@ -104,6 +114,7 @@ func (r *router) route(c *call) {
 			o = &op{}
 		}
 		o.slot, o.req, o.call, o.deadline = c.slot, c.req, c, c.deadline
+		o.epoch, o.stamp = r.Table.Slots[c.slot].Epoch, c.stamp
 		r.server.serve(o)
 	case !r.readLeased(c):
 		r.borrower.BeforeForward(c.first.entry)
@@ -145,7 +156,7 @@ func (r *router) readStale(c *call) bool {
 		return false
 	}
 	e := r.Records.Get(c.slot, c.req.ID)
-	if e == nil || e.Rec.Dead || r.server.isExpired(e) {
+	if e == nil || e.Rec.Dead || e.IsExpired(r.Now.Mono) {
 		return false
 	}
 	if r.IsOpen(c.slot) && !r.LeaseOver() {
@@ -169,6 +180,11 @@ func (r *router) forward(c *call, owner member.Number) {
 		return
 	}
 	at := r.At(c.slot)
+	if c.sentTo != 0 && (c.sentEpoch != at.Epoch || c.sentTo != owner) {
+		// An earlier owner's reply may say that nothing has changed, while the next owner does the write (W7).
+		delete(r.calls, c.id)
+		c.id = r.NextSeq()
+	}
 	c.state, c.sentAt, c.sentTo, c.sentEpoch = callForwarded, r.Now.Mono, owner, at.Epoch
 	c.tries++
 	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed && r.Table.Speaks(member.Protocol3)}
@@ -177,23 +193,23 @@ func (r *router) forward(c *call, owner member.Number) {
 		m.Relay = true
 		return &m
 	}
-	if via := r.detached.formerServer(c.slot, owner); via != 0 && c.from.Num == 0 {
+	if via := r.via.formerServer(c.slot, owner); via != 0 && c.from.Num == 0 {
 		r.send(c, via, relay())
 		return
 	}
-	reachable := r.IsReachable(owner)
-	if reachable || c.tries > 1 {
-		r.send(c, owner, msg)
-	}
-	if (!reachable && !r.Peer(owner).Refused || c.tries > 1) && c.from.Num == 0 {
-		left := 2
+	reachable, relays := r.IsReachable(owner), 0
+	if (!reachable && !r.Peer(owner).Refused || c.tries > 1) && c.from.Num == 0 && !r.IsAlone() {
 		for i := range r.Table.Members {
 			m := &r.Table.Members[i]
-			if left > 0 && m.Num != owner && m.Num != r.Self.Num && m.State == ring.Up && r.IsReachable(m.Num) {
-				left--
+			if relays < 2 && m.Num != owner && m.Num != r.Self.Num && m.State == ring.Up && r.IsReachable(m.Num) {
+				relays++
 				r.send(c, m.Num, relay())
 			}
 		}
+	}
+	if reachable || c.tries > 1 || relays == 0 && !r.Peer(owner).Refused {
+		msg.Relay = r.IsAlone() // the receiver may reach a member that comes before it
+		r.send(c, owner, msg)
 	}
 }
 
@@ -201,7 +217,11 @@ func (r *router) send(c *call, to member.Number, msg *message.Forward) {
 	c.sent++
 	r.calls[c.id] = c
 	c.mayBeDone = c.mayBeDone || c.req.Kind.Mutates()
-	r.Send(r.Incarnation(to), msg)
+	run := r.RunOf(to)
+	if c.req.Kind.Mutates() && r.Table.Speaks(member.Protocol4) {
+		msg.Until, msg.Stamp = r.Peer(to).ClockAt(run.Boot, c.deadline), c.stamp
+	}
+	r.Send(run, msg)
 }
 
 // retryWaiting routes the waiting calls again, after a new table or with other living
@@ -237,8 +257,8 @@ func (r *router) tick() {
 		case c.state == callWaiting, c.state == callForwarded && r.Now.Since(c.sentAt) > r.Params.Resend:
 			r.route(c)
 		}
-		if !c.done && c.state == callForwarded {
-			r.bypassSilence(c)
+		if !c.done && c.state == callForwarded && !r.IsAlone() {
+			r.ReportSilent(c.sentTo, r.Params.OpBudget-time.Duration(c.deadline-r.Now.Mono))
 		}
 		if !c.done {
 			keep = append(keep, c)
@@ -270,21 +290,27 @@ func (r *router) onForward(from ring.Incarnation, m *message.Forward) {
 		if m.Epoch > epoch {
 			r.Send(from, &message.TableRequest{})
 		}
-		r.Send(from, &message.Reply{Handle: m.Handle, Resp: message.Retry()})
+		r.SendReply(from, &message.Reply{Handle: m.Handle, Resp: message.Retry()}, 0)
 		return
 	}
 	deadline := r.Now.Mono + int64(min(m.Budget, r.Params.OpBudget))
+	if m.Until != 0 {
+		if deadline = min(deadline, m.Until); deadline <= r.Now.Mono {
+			r.SendReply(from, &message.Reply{Handle: m.Handle, Resp: message.Late()}, 0)
+			return
+		}
+	}
 	if r.Server(m.Slot) == r.Self.Num {
-		r.server.serve(&op{slot: m.Slot, req: m.Req, from: from, handle: m.Handle, deadline: deadline})
+		r.server.serve(&op{slot: m.Slot, req: m.Req, from: from, handle: m.Handle, epoch: m.Epoch, stamp: m.Stamp, deadline: deadline})
 		return
 	}
-	// After a pause the request may come from a buffer, and be older than operations are
+	// After a pause a request without a time limit may come from a buffer, and be older than operations are
 	// remembered: the owner would do it twice.
-	if m.Relay && m.Hop < maxHops && r.MayWrite() {
-		r.start(&call{handle: m.Handle, from: from, req: m.Req, slot: m.Slot, hop: m.Hop + 1, deadline: deadline})
+	if m.Relay && m.Hop < maxHops && (r.MayServe() || r.Table.Speaks(member.Protocol4)) {
+		r.start(&call{handle: m.Handle, from: from, req: m.Req, slot: m.Slot, sentEpoch: m.Epoch, stamp: m.Stamp, hop: m.Hop + 1, deadline: deadline})
 		return
 	}
-	r.Send(from, &message.Reply{Handle: m.Handle, Resp: message.Retry()})
+	r.SendReply(from, &message.Reply{Handle: m.Handle, Resp: message.Retry()}, 0)
 }
 
 func isIn(h ring.Slot, id session.ID) bool {
@@ -293,6 +319,7 @@ func isIn(h ring.Slot, id session.ID) bool {
 }
 
 func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
+	r.Peer(from.Num).SetClock(m.Clock, r.Now.Mono)
 	c := r.calls[m.Handle]
 	if c == nil || m.Resp == nil || c.state != callForwarded {
 		return
@@ -309,8 +336,13 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 		r.borrower.OnReply(c.slot, resp, c.deadline-int64(r.Params.OpBudget))
 	}
 	r.settle(c, resp, 1)
-	if !c.done && c.state == callWaiting && c.sentEpoch != r.Table.Slots[c.slot].Epoch {
-		r.route(c) // a newer table came with the reply
+	if resp.Code == message.CodeLate {
+		c.sent-- // that copy will do nothing
+	}
+	gotClock := resp.Code == message.CodeLate && !c.wasLate
+	c.wasLate = c.wasLate || gotClock
+	if !c.done && c.state == callWaiting && (gotClock || c.sentEpoch != r.Table.Slots[c.slot].Epoch) {
+		r.route(c) // the owner's time or a newer table came with the reply
 	}
 }
 

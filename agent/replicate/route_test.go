@@ -67,22 +67,21 @@ func TestRoute_refusalOfTheOnlyRequestIsTheAnswer(t *testing.T) {
 }
 
 // After a pause, a member reads requests from its buffers. The owner may have executed
-// them, and does not remember their operations for long.
+// them, and does not remember their operations for long. From protocol 4 on, requests say how old they may be.
 func TestRoute_noOldRequestsAreRelayedAfterAPause(t *testing.T) {
 	t.Parallel()
-	inBothModes(t, func(t *testing.T, c *trio) {
-		id := c.create(0)
-		msg := &message.Forward{SlotEpoch: c.nodes[2].At(0), Relay: true, Budget: time.Second, Req: incr(id)}
-		for _, pause := range []time.Duration{0, time.Minute} {
-			c.now.Mono += int64(pause)
-			c.queue = nil
-			c.step(3, func(n *Node, out *replica.Out) { n.Receive(c.now, c.holder(2), c.table.Epoch, msg, out) })
-			relayed := slices.ContainsFunc(c.queue, func(e envelope) bool { _, ok := e.msg.(*message.Forward); return ok })
-			if relayed != (pause == 0) {
-				t.Errorf("after a pause of %v: relayed %v", pause, relayed)
-			}
+	c := newOldTrio(t, member.Protocol3)
+	id := c.create(0)
+	msg := &message.Forward{SlotEpoch: c.nodes[2].At(0), Relay: true, Budget: time.Second, Req: incr(id)}
+	for _, pause := range []time.Duration{0, time.Minute} {
+		c.now.Mono += int64(pause)
+		c.queue = nil
+		c.step(3, func(n *Node, out *replica.Out) { n.Receive(c.now, c.holder(2), c.table.Epoch, msg, out) })
+		relayed := slices.ContainsFunc(c.queue, func(e envelope) bool { _, ok := e.msg.(*message.Forward); return ok })
+		if relayed != (pause == 0) {
+			t.Errorf("after a pause of %v: relayed %v", pause, relayed)
 		}
-	})
+	}
 }
 
 // An owner that has lost its lease responds to each attempt. Requests through other members
@@ -119,6 +118,7 @@ func TestRoute_replyWithoutARecordIsAnError(t *testing.T) {
 			t.Parallel()
 			c := newTrio(t, true)
 			req.ID = c.create(0, attr("n", "1"))
+			c.change(0, func(s *ring.SlotState) { s.InSync = c.holders(1, 3) })
 			c.wantOK(c.do(2, &req))
 			c.seen = func(e envelope) {
 				if m, ok := e.msg.(*message.Reply); ok {

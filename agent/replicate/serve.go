@@ -5,75 +5,82 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/restart"
+	"github.com/rondel-project/rondel/agent/replicate/standing"
 	"github.com/rondel-project/rondel/agent/replicate/touch"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
-// server answers requests for the slots that this member serves: as the owner by the
-// table or, without a leader in serve mode, as the first living copy (S2).
+// server answers requests for the slots that this member serves: as the owner by the table or, in serve
+// mode, as a stand-in or alone (S2, S8).
 type server struct {
 	*answers
-	writes    *writes
-	touches   *touch.Replicator
-	touchAcks *touchAcks
-	guard     *staleGuard
-	rejoins   *rejoins
-	detached  *detached
-	stored    *stored
-	waiting   [ring.Slots][]*op // for the slot to open
+	writes        *writes
+	touches       *touch.Replicator
+	touchAcks     *touchAcks
+	confirmations *confirmations
+	fetches       *fetches
+	restart       *restart.Restart
+	stored        *stored
+	waiting       [ring.Slots][]*op // for the slot to open
+	stalledAt     int64             // when a slot last became stalled
 }
 
 // serve answers a request, or has it wait for what it depends on.
 func (s *server) serve(o *op) {
-	if s.HasBackend() {
-		switch {
-		case s.Owns(o.slot) && !s.IsOpen(o.slot):
-			s.enqueue(&s.waiting[o.slot], o, "this slot to open")
-		case !s.Serves(o.slot), s.LeaseOver():
-			s.finish(o, message.Retry())
-		case !s.stored.loadFirst(o):
+	h := o.slot
+	switch {
+	case s.Owns(h) && !s.IsOpen(h) && !s.IsAlone(): // alone, the takeover may wait for members that never return
+		s.enqueue(&s.waiting[h], o, "this slot to open")
+	case !s.Serves(h), s.LeaseOver(): // R1, W1
+		s.finish(o, message.Retry())
+	case s.HasBackend():
+		if !s.stored.loadFirst(o) {
 			s.perform(o)
 		}
-		return
-	}
-	switch h := o.slot; {
-	case s.Owns(h):
-		if !s.IsOpen(h) && s.Detached.On {
-			s.serveDetached(o) // the takeover may wait for members that never return
-			return
-		}
-		if !s.IsOpen(h) {
-			s.enqueue(&s.waiting[h], o, "this slot to open")
-			return
-		}
-		if s.LeaseOver() {
-			s.finish(o, message.Retry()) // R1, W1
-			return
-		}
-		if !s.Refuse && s.Suspect {
-			s.guard.wait(o)
-			return
-		}
-		if s.rejoins.fetchFirst(o) {
-			return
-		}
+	case !s.MayServe() && !s.IsOpen(h):
+		s.finish(o, message.Retry())
+	case !s.MayServe() && !o.confirmed:
+		s.confirmations.wait(o)
+	case s.fetches.delay(o):
+	case s.IsOpen(h) || s.knows(o):
 		s.perform(o)
-	case s.Server(h) == s.Self.Num:
-		s.serveDetached(o)
+	case s.IsAlone():
+		s.finish(o, message.Unavailable("not_certain", "this part of the cluster does not hold the session, and cannot ask the members that may; try again"))
 	default:
 		s.finish(o, message.Retry())
 	}
 }
 
-func (s *server) serveDetached(o *op) {
-	if s.Suspect {
-		s.guard.wait(o)
-		return
+// knows reports whether a member that has not opened a slot may answer from what it holds. A session that it
+// lacks may exist at a member that it cannot ask. But a key does not show its age, and applications read a
+// new visitor's before they write it. So a key counts as missing.
+func (s *server) knows(o *op) bool {
+	h, id := o.slot, o.req.ID
+	creates := o.req.Kind.Mutates() && s.IsAlone() && s.IsNamed() && s.MayCreate(h, id)
+	if !s.Table.Slots[h].InSyncHas(s.Self) {
+		return id.IsKey() && s.mayServeBlind(h) || s.restart.Knows(h, id) || creates && id.Issued() && s.Records.Get(h, id) == nil
 	}
-	if s.detached.fetchFirst(o) {
-		s.perform(o)
+	return id.IsKey() || s.Records.Get(h, id) != nil || s.fetches.isComplete(h, id) || creates
+}
+
+// mayServeBlind reports whether a member without a copy of a slot may serve its keys (S9). A stand-in waits
+// for silent holders as long as they do before they serve alone.
+func (s *server) mayServeBlind(h ring.Slot) bool {
+	if !s.MarksKeys() || s.Refuse {
+		return false
 	}
+	mayAnswer := func(x ring.Incarnation) bool { return !s.IsSilent(x.Num, standing.Patience) }
+	waited := s.Now.Since(s.stalledAt) > standing.Patience || !slices.ContainsFunc(s.Table.Slots[h].InSync, mayAnswer)
+	return s.IsAlone() || waited || !s.hasSilentHolder(h)
+}
+
+// hasSilentHolder reports whether a process in the slot's set may be running, as far as this member knows.
+func (s *server) hasSilentHolder(h ring.Slot) bool {
+	return !s.Table.MayBeSaved(h) && slices.ContainsFunc(s.Table.Slots[h].InSync, func(x ring.Incarnation) bool {
+		return x.Num != s.Self.Num && !s.Standing.HasEnded(x)
+	})
 }
 
 // serveWaiting serves the requests that waited for the slot to open.
@@ -98,6 +105,9 @@ func (s *server) perform(o *op) {
 	}
 	h, id := o.slot, o.req.ID
 	e := s.Records.GetAgain(o.entry, h, id)
+	if e != nil && !s.IsOpen(h) && !s.Counts(e) {
+		e = nil
+	}
 	if e != nil && !e.Rec.Dead && s.isEnding(h, e) {
 		if s.waitForEnd(e, o) {
 			return
@@ -132,18 +142,12 @@ func (s *server) finishUse(e *session.Entry, o *op, r *session.Response) {
 	}
 }
 
-// isExpired reports whether the session's time is over.
-func (s *server) isExpired(e *session.Entry) bool {
-	at, ok := e.Ends()
-	return ok && at <= s.Now.Mono && s.Now.Mono >= s.GraceUntil
-}
-
 // waitForEnd has a request wait until the tombstone of an expired session is
 // committed (E1). It reports false if that has happened already.
 func (s *server) waitForEnd(e *session.Entry, o *op) bool {
 	w := s.writes.slots[o.slot][e.Rec.ID]
 	if w == nil {
-		w = s.writes.expire(o.slot, e)
+		w = s.writes.bury(e, true)
 	}
 	switch {
 	case w == nil:
@@ -177,7 +181,7 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 	if r.Status != session.OK {
 		return r
 	}
-	r.Owner, r.Stale = s.Self.Num, s.Isolated
+	r.Owner, r.Stale = s.Self.Num, s.IsAlone() && (len(s.Standing.Side()) == 0 || !s.IsNamed())
 	if req.Kind != session.Head {
 		r.Replicas = s.writes.replicas(h, e.Rec.ID)
 	}
@@ -186,7 +190,7 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 
 // lookUp does what Node.Read does for one session.
 func (s *server) lookUp(x *session.Lookup) {
-	if s.HasBackend() || !s.isReady(x.Slot) || s.writes.overdue(x.Slot, x.ID) != nil {
+	if s.HasBackend() || !s.isReady(x.Slot) || s.writes.mayBePolled(x.Slot, x.ID) != nil {
 		return
 	}
 	e := s.Records.Get(x.Slot, x.ID)
@@ -202,7 +206,9 @@ func (s *server) lookUp(x *session.Lookup) {
 
 // extend does an op that only extends the deadline of a key.
 func (s *server) extend(o *op, e *session.Entry, left time.Duration, r *session.Response) {
-	s.touches.Touch(e, s.Now.Mono-int64(e.Rec.TTL-left), 0)
+	if left > 0 {
+		s.touches.Touch(e, s.Now.Mono-int64(e.Rec.TTL-left), 0)
+	}
 	o.dependOn(e)
 	r.Replicas = s.writes.replicas(o.slot, e.Rec.ID)
 	s.finishUse(e, o, r)
@@ -210,12 +216,12 @@ func (s *server) extend(o *op, e *session.Entry, left time.Duration, r *session.
 
 // isReady reports whether this member can answer for the slot's sessions without waiting.
 func (s *server) isReady(h ring.Slot) bool {
-	return s.IsOpen(h) && !s.LeaseOver() && (s.Refuse || !s.Suspect) && !s.rejoins.expects(h)
+	return s.IsOpen(h) && s.MayServe() && !s.fetches.areDue()
 }
 
 // isEnding reports whether the time of a session is over, or its end is not committed yet.
 func (s *server) isEnding(h ring.Slot, e *session.Entry) bool {
-	return s.isExpired(e) || s.writes.isEnding(h, e.Rec.ID)
+	return e.IsExpired(s.Now.Mono) || s.writes.isEnding(h, e.Rec.ID)
 }
 
 // touch extends the deadline of a session if this member could answer a Touch at once. It

@@ -48,11 +48,7 @@ func TestTakeover_fetchesEachRecordOnce(t *testing.T) {
 		if !c.nodes[2].IsOpen(0) || c.nodes[2].Records.Count(0) != many {
 			t.Fatalf("open %v with %d records", c.nodes[2].IsOpen(0), c.nodes[2].Records.Count(0))
 		}
-		most := many
-		if !c.table.Settings.Refuse {
-			most = 2 * many // all copies are merged
-		}
-		if fetched != most || commits != 2*many {
+		if fetched != many || commits != 2*many {
 			t.Errorf("%d records fetched, %d sent to be stored", fetched, commits)
 		}
 	})

@@ -19,13 +19,12 @@ type touchAck struct {
 	o     *op
 	resp  *session.Response
 	round uint64
-	began int64
 }
 
 // wait holds the answer to an op that has used e until the copies have the deadline.
 // It reports false if they have it, or need not have it.
 func (t *touchAcks) wait(e *session.Entry, o *op, r *session.Response) bool {
-	if e == nil || e.Rec.TTL == 0 || !t.Serves(o.slot) {
+	if e == nil || e.Rec.TTL == 0 || !t.Serves(o.slot) || !t.IsOpen(o.slot) && !t.IsAlone() {
 		return false
 	}
 	round := t.touches.RoundOf(e)
@@ -41,7 +40,7 @@ func (t *touchAcks) wait(e *session.Entry, o *op, r *session.Response) bool {
 		return true
 	}
 	t.urgent = t.urgent || present
-	t.waiting = append(t.waiting, &touchAck{o: o, resp: r, round: round, began: t.Now.Mono})
+	t.waiting = append(t.waiting, &touchAck{o: o, resp: r, round: round})
 	return true
 }
 
@@ -61,16 +60,14 @@ func (t *touchAcks) endRound() {
 
 // answer answers the requests whose copies have acknowledged the round. A slow copy
 // delays them until the leader has removed it: it could take over with its old
-// deadline. Without a leader no copy is removed. Then one copy is enough after a while,
-// or none if a detached member is alone, as for a write (S1).
+// deadline. A member that is alone waits only for its side.
 func (t *touchAcks) answer() {
 	var keep []*touchAck
 	for _, w := range takeAll(&t.waiting) {
-		late := t.Detached.On && !t.HasBackend() && t.Now.Since(w.began) > t.Params.Degrade
 		switch {
 		case !t.Serves(w.o.slot), t.LeaseOver(), w.o.deadline <= t.Now.Mono:
 			t.finish(w.o, message.Retry())
-		case t.touches.Acked(w.o.slot, w.round), late && (t.touches.AckedByAny(w.o.slot, w.round) || !t.Suspect):
+		case t.touches.Acked(w.o.slot, w.round):
 			t.permit(w.o)
 			t.finish(w.o, w.resp)
 		default:

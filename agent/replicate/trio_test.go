@@ -40,6 +40,8 @@ type trio struct {
 	seen   func(envelope)
 	disks  map[member.Number]*disk // of members that have a disk
 	ended  []replica.Ended
+
+	forgotten uint64 // as the leader has it
 }
 
 type envelope struct {
@@ -60,10 +62,16 @@ func inBothModes(t *testing.T, test func(*testing.T, *trio)) {
 	}
 }
 
-func newTrio(t *testing.T, refuse bool) *trio {
+func newTrio(t *testing.T, refuse bool) *trio { return newTrioOf(t, messagetest.Table(refuse)) }
+
+// newOldTrio returns members in serve mode that speak an earlier protocol.
+func newOldTrio(t *testing.T, p member.Protocol) *trio {
+	return newTrioOf(t, messagetest.TableOf(p, false))
+}
+
+func newTrioOf(t *testing.T, tab *ring.Table) *trio {
 	c := &trio{t: t, now: replica.Time{Mono: 1e9, Wall: 1_700_000_000_000}, nodes: map[member.Number]*Node{}, dead: map[member.Number]bool{},
 		cut: map[[2]member.Number]bool{}, done: map[uint64]*session.Response{}, lead: map[member.Number]bool{1: true, 2: true, 3: true}}
-	tab := messagetest.Table(refuse)
 	for _, m := range tab.Members {
 		c.nodes[m.Num] = NewNode(replica.Config{ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(30 * time.Minute), Seed: uint64(m.Num), Run: command.Execute,
 			Defaults: replica.Defaults{TTL: 30 * time.Minute, MaxAge: 24 * time.Hour, MaxSize: 1 << 20}})
@@ -121,6 +129,10 @@ func (c *trio) step(i member.Number, f func(n *Node, out *replica.Out)) {
 		case *ring.Renew:
 			if c.lead[i] {
 				g := &ring.Grant{To: m.From, Sent: m.Sent, Leader: 1, Term: 1, Table: c.table.Since(m.Epoch)}
+				if c.table.Speaks(member.Protocol4) && !c.table.Settings.Refuse {
+					c.forgotten = max(c.forgotten, m.Forgotten)
+					g.Lease, g.Present, g.Forgotten = ring.ShortLease, c.allPresent(), c.forgotten
+				}
 				c.step(i, func(n *Node, out *replica.Out) { n.Control(c.now, g, out) })
 			}
 		case *ring.AddInSync:
@@ -129,6 +141,21 @@ func (c *trio) step(i member.Number, f func(n *Node, out *replica.Out)) {
 				c.take(m)
 			}
 		}
+	}
+}
+
+// allPresent reports whether all members reach the leader and have handed off their hinted records.
+func (c *trio) allPresent() bool {
+	return !slices.ContainsFunc(c.table.Members, func(m ring.Member) bool {
+		return c.dead[m.Num] || !c.lead[m.Num] || m.MayBeAway() || c.nodes[m.Num].Records.Hinted() > 0
+	})
+}
+
+// loseHandoffs has the network lose all hand-offs.
+func (c *trio) loseHandoffs() {
+	c.lose = func(e envelope) bool {
+		_, ok := e.msg.(*message.Handoff)
+		return ok
 	}
 }
 
@@ -319,22 +346,31 @@ func (c *trio) learn(h ring.Slot, num member.Number) {
 	})
 }
 
-// detach disconnects a member from the leader until it is detached.
-func (c *trio) detach(num member.Number, alive ...member.Number) {
+// detach cuts a side off from the leader and the other members, and waits until one of it serves alone.
+func (c *trio) detach(num member.Number, side ...member.Number) {
 	c.t.Helper()
-	c.lead[num] = false
-	c.alive(num, alive...)
-	for range 100 {
-		if c.nodes[num].Detached.On {
+	c.between(true, side, slices.DeleteFunc([]member.Number{1, 2, 3}, func(x member.Number) bool { return c.dead[x] || slices.Contains(side, x) }))
+	for _, x := range side {
+		c.lead[x] = false
+	}
+	c.alive(num, side...)
+	for range 400 {
+		if c.nodes[num].IsAlone() {
 			return
 		}
 		c.run(25 * time.Millisecond)
 	}
-	c.t.Fatalf("member %d is not detached", num)
+	c.t.Fatalf("member %d does not serve alone", num)
+}
+
+// heal restores all links, and those to the leader.
+func (c *trio) heal() {
+	clear(c.cut)
+	c.lead[1], c.lead[2], c.lead[3] = true, true, true
 }
 
 func (c *trio) alive(num member.Number, alive ...member.Number) {
-	c.step(num, func(n *Node, out *replica.Out) { n.Alive(c.now, c.holders(alive...), out) })
+	c.step(num, func(n *Node, out *replica.Out) { n.Alive(c.now, c.holders(alive...), nil, out) })
 }
 
 // between cuts or restores all links between two groups.

@@ -10,6 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/once"
 	"github.com/rondel-project/rondel/agent/replicate/readlease"
 	"github.com/rondel-project/rondel/agent/replicate/transfer"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -20,8 +21,8 @@ import (
 // session, with the requests that wait for it (W2).
 //
 // A write waits for all copies (W5). If a copy dies, the leader removes it from those in
-// sync, and sendAgain goes on with the others (N4); in serve mode, degrade answers earlier
-// (S1). If the owner loses the slot, close ends the write, and the agent that got the request
+// sync, and sendAgain goes on with the others (N4); a member that is alone does so by
+// itself (S2). If the owner loses the slot, close ends the write, and the agent that got the request
 // sends it to the next owner (N1).
 type writes struct {
 	*answers
@@ -29,13 +30,13 @@ type writes struct {
 	transfers *transfer.Transfers
 	stored    *stored
 	lender    *readlease.Lender
-	perform   func(*op) // does a read that waited for a write
-	// extend moves the deadline of a session, and answers the op.
+	serve     func(*op) // does a request that waited for a write
+	// extend moves the deadline of a session unless the time is zero, and answers the op.
 	extend     func(*op, *session.Entry, time.Duration, *session.Response)
 	slots      [ring.Slots]map[session.ID]*write
 	watches    keystate.Watches
-	inherited  keystate.Inherited
-	unchanged  keystate.Unchanged
+	results    once.Results
+	since      [ring.Slots]uint64 // the slot epoch before which another member may have owned the slot
 	byNumber   map[uint64]*write
 	pending    []*write // in the order in which they began; some may be done
 	doneUpTo   int      // in pending
@@ -44,11 +45,10 @@ type writes struct {
 
 // write is one change of a session.
 type write struct {
-	number   uint64 // another one in each slot epoch
-	slot     ring.Slot
-	done     bool
-	detached bool // begun without an open slot
-	degraded bool // answered before all copies had it (S1)
+	number  uint64 // another one in each slot epoch
+	slot    ring.Slot
+	done    bool
+	unowned bool // begun without an open slot
 
 	entry *session.Entry // of the session, as it was found last
 	op    *op            // nil: the session expires or is evicted
@@ -143,18 +143,14 @@ func (ws *writes) startAll(queue, reads []*op) {
 			}
 			continue
 		}
-		if o.handoff == nil && (o.deadline <= ws.Now.Mono || !ws.MayWrite()) {
+		if o.handoff == nil && (o.deadline <= ws.Now.Mono || ws.LeaseOver() || !ws.Serves(o.slot)) {
 			ws.finish(o, message.Retry())
 			continue
 		}
 		ws.start(o)
 	}
 	for _, o := range reads {
-		if ws.LeaseOver() {
-			ws.finish(o, message.Retry()) // it waited for longer than the lease lasts
-			continue
-		}
-		ws.perform(o)
+		ws.serve(o)
 	}
 }
 
@@ -178,42 +174,49 @@ func (ws *writes) start(o *op) {
 		return
 	}
 	e := ws.Records.GetAgain(o.entry, h, o.sessionID())
-	var rec *session.Record
-	if e != nil {
-		rec = e.Rec
-	}
 	if o.handoff != nil {
-		if c := ws.merge(h, rec, o.handoff); c != nil {
-			ws.launch(h, o, e, c, nil)
-			return
-		}
-		if e != nil && !rec.Dead && !o.handoff.Full.Dead { // only used
-			ws.Records.Extend(e, ws.Now.Mono+int64(o.handoff.Left))
-		}
-		ws.ackHandoff(o)
+		ws.startMerge(o, e)
 		return
 	}
-	env := ws.env(h, rec, o.req)
-	if e != nil {
-		env.Read, env.Answered, env.Left = e.Read, e.Answered, ws.TimeLeft(e)
+	if e != nil && e.IsExpired(ws.Now.Mono) && ws.recordOf(e) == e.Rec { // while the op was in a queue
+		ws.serve(o)
+		return
 	}
-	if rec != nil && o.req.Kind == session.Run && ws.IsOpen(h) {
-		env.Inherited = ws.inherited.Ops(h, rec, env.Gen)
+	var earlier *once.Result
+	// Its agent may have had another owner's response. Without a cache nothing fences the owners of a store.
+	late := o.epoch < ws.since[h] || ws.Table.Settings.AlwaysLoad && o.req.AutoOp && e != nil && e.Rec.HasPassed(o.req.Op)
+	if o.mayBeCopy() && !late {
+		earlier, late = ws.results.Find(h, o.req.Op, ws.Now.Mono)
 	}
-	env.Written = o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value)
-	c, resp := apply(rec, o.req, env)
-	if reply, ok := ws.unchanged.Reply(o.req); ok && c != nil {
-		c, resp = nil, &session.Response{Status: session.OK, ID: o.req.ID, Value: reply}
+	switch {
+	case late:
+		ws.finish(o, message.Retry())
+	case earlier == nil && e != nil && o.req.AutoOp && e.Rec.IsFullFor(o.req.Op, ws.Now.Mono):
+		ws.finish(o, message.Unavailable("overloaded", "too many results of this session's writes are awaited; try again"))
+	case earlier == nil || earlier.Lost:
+		ws.run(o, e, earlier != nil)
+	case earlier.Renewed && e != nil && !e.Rec.Dead:
+		ws.extend(o, e, 0, &earlier.Response)
+	default:
+		ws.answerUnchanged(o, e, &earlier.Response)
 	}
-	if c != nil && c.Next != nil && expiry.LacksRoom(ws.State, rec, c.Next) {
+}
+
+// run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
+func (ws *writes) run(o *op, e *session.Entry, unchanged bool) {
+	h, rec := o.slot, ws.recordOf(e)
+	c, resp := apply(rec, o.req, ws.env(o, e, rec))
+	switch {
+	case c == nil:
+	case unchanged && c.Next != nil:
+		ws.finish(o, message.Retry())
+		return
+	case c.Next != nil && expiry.LacksRoom(ws.State, rec, c.Next):
 		ws.Stats.OutOfMemory++
-		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`))
-		return
-	}
-	if c != nil && rec == nil && expiry.Churns(ws.State, o.req.ID) {
+		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
+	case rec == nil && expiry.Churns(ws.State, o.req.ID):
 		ws.Stats.Churned++
-		ws.finish(o, message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory"))
-		return
+		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory")
 	}
 	if resp.Wrote {
 		ws.watches.Void(h, o.req.ID)
@@ -221,35 +224,39 @@ func (ws *writes) start(o *op) {
 	if e != nil && o.req.Kind == session.Run {
 		e.Referenced = true
 	}
-	if c != nil && c.Next == nil {
+	if (c == nil || c.Next == nil) && o.mayBeCopy() && !unchanged && !resp.Replay {
+		ws.results.Add(h, o.req.Op, resp, c != nil)
+	}
+	switch {
+	case c == nil:
+		ws.answerUnchanged(o, e, resp)
+	case c.Next == nil:
 		ws.extend(o, e, c.Left, resp)
-		return
-	}
-	if c == nil {
-		if resp.Status == session.OK && resp.Replay {
-			ws.hintReplay(h, e, resp.NewID)
-			resp.Replicas = ws.replicas(h, o.req.ID)
-			resp.SetTimes(e, ws.Now.Mono)
-			if rec.Ver == resp.Version.Ver {
-				ws.announceEnd(rec, o) // the owner that did it may have lost the slot first
-			}
-		} else if resp.Status == session.OK {
-			ws.unchanged.Add(o.req, resp.Value)
-			resp.Replicas = ws.replicas(h, o.req.ID)
+	case c.Twin != nil && ws.slots[h][c.Twin.ID] != nil:
+		ws.appendTo(ws.slots[h][c.Twin.ID], o)
+	default:
+		if c.Twin != nil {
+			ws.mergeTwin(h, c)
 		}
-		o.dependOn(e)
-		ws.finish(o, resp)
-		return
+		o.left = c.Left
+		ws.launch(h, o, e, c, resp)
 	}
-	if c.Twin != nil {
-		if w := ws.slots[h][c.Twin.ID]; w != nil {
-			ws.appendTo(w, o)
-			return
+}
+
+// answerUnchanged answers a write that is refused, was done before, or has no effect.
+func (ws *writes) answerUnchanged(o *op, e *session.Entry, resp *session.Response) {
+	if resp.Status == session.OK {
+		resp.Replicas = ws.replicas(o.slot, o.req.ID)
+	}
+	if resp.Status == session.OK && resp.Replay {
+		ws.hintReplay(o.slot, e, resp.NewID)
+		resp.SetTimes(e, ws.Now.Mono)
+		if e.Rec.Ver == resp.Version.Ver {
+			ws.announceEnd(e.Rec, o) // the owner that did it may have lost the slot first
 		}
-		ws.mergeTwin(h, c)
 	}
-	o.left = c.Left
-	ws.launch(h, o, e, c, resp)
+	o.dependOn(e)
+	ws.finish(o, resp)
 }
 
 // apply runs a client's write. session.Apply computes the change without touching the record, so a
@@ -277,24 +284,51 @@ func (ws *writes) checkCopies(h ring.Slot, req *session.Request) *session.Respon
 // already: both sides of a partition may have done the same rotation.
 func (ws *writes) mergeTwin(h ring.Slot, c *session.Change) {
 	if e := ws.Records.Get(h, c.Twin.ID); e != nil {
-		m, conflicts := session.Merge(e.Rec, c.Twin)
-		ws.Stats.MergeConflicts += uint64(conflicts)
+		m := ws.Merge(ws.StoredUpdate(e), ws.FullUpdate(e, c.Twin)).Full
 		c.Twin = m.Restamp(session.Version{Gen: ws.Gen(h, m), Ver: max(e.Rec.Ver, c.Twin.Ver) + 1})
 	}
 }
 
-// env returns what session.Apply needs besides the record and the request.
-func (ws *writes) env(h ring.Slot, rec *session.Record, req *session.Request) session.Env {
-	d := ws.Defaults
-	env := session.Env{
-		Gen: ws.Gen(h, rec), Stamp: ws.Stamp(), Now: ws.Now.Mono, Wall: ws.Now.Wall,
-		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run,
-		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
+// recordOf returns the record that a write is based on. Of a leftover only the version counts.
+func (ws *writes) recordOf(e *session.Entry) *session.Record {
+	switch {
+	case e == nil:
+		return nil
+	case ws.IsOpen(e.Slot()) || ws.Counts(e):
+		return e.Rec
 	}
-	if rec == nil {
-		env.MayCreate = ws.MayCreate(h, req.ID)
+	return &session.Record{ID: e.Rec.ID, Dead: true, Gen: e.Rec.Gen, Ver: e.Rec.Ver}
+}
+
+// env returns what session.Apply needs for an op besides the request and the record, which is e's.
+func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env {
+	h, d := o.slot, &ws.Defaults
+	env := session.Env{
+		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now.Mono, Wall: ws.Now.Wall,
+		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
+		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
+		Written: o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
+	}
+	if e != nil {
+		env.Read, env.Left = e.Read, ws.TimeLeft(e)
+	} else if env.MayCreate = ws.MayCreate(h, o.req.ID); o.req.ID.Named() {
+		first := ws.FirstVersion(h)
+		env.Gen, env.After = first.Gen, first.Ver
 	}
 	return env
+}
+
+// stampOf returns a write's stamp: the one from when it entered the cluster, but above all that it replaces (W8).
+func (ws *writes) stampOf(o *op, rec *session.Record) session.Stamp {
+	stamp := o.stamp
+	if stamp == 0 {
+		stamp = ws.Stamp().HLC
+	}
+	if stamp = max(stamp, ws.Absence.Settled()+1); rec != nil {
+		stamp = max(stamp, rec.Newest()+1)
+	}
+	ws.Clock.See(stamp)
+	return session.Stamp{HLC: stamp, Num: ws.Self.Num}
 }
 
 // launch sends a change to the copies.
@@ -302,15 +336,13 @@ func (ws *writes) launch(h ring.Slot, o *op, e *session.Entry, c *session.Change
 	ws.Stats.Writes++
 	w := &write{
 		slot: h, entry: e, op: o, resp: resp, next: c.Next, twin: c.Twin,
-		began: ws.Now.Mono, detached: !ws.IsOpen(h),
+		began: ws.Now.Mono, unowned: !ws.IsOpen(h),
 	}
 	ws.number(w)
 	w.copies = ws.copiesOf(h, w.room.copies[:0])
 	w.updates = append(w.room.updates[:0], ws.Update(e, c, &w.room.update))
 	if age, left, ok := o.times(); ok && !c.Next.Dead && c.Next.TTL > 0 && left > 0 {
-		if w.age, w.left = age, left; e != nil && !e.Rec.Dead && o.left == 0 {
-			w.left = max(w.left, time.Duration(e.Deadline-ws.Now.Mono))
-		}
+		w.age, w.left = age, left
 		w.setTimes(w.updates[0])
 	}
 	if c.Twin != nil {
@@ -348,18 +380,27 @@ func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
 	if ws.HasBackend() {
 		return append(out, writeCopy{}) // the store
 	}
-	if !ws.IsOpen(h) && ws.Table.StandIn(h) != 0 {
+	if !ws.IsOpen(h) && !ws.IsAlone() { // a stand-in
 		return out
 	}
 	for _, x := range ws.Table.Slots[h].InSync {
-		if x != ws.Self && ws.IsAlive(x) {
+		if ws.IsAlone() {
+			x = ws.RunOf(x.Num)
+		}
+		if x.Num != ws.Self.Num && ws.IsAlive(x) {
 			out = append(out, writeCopy{member: x})
 		}
 	}
-	if l := ws.Learners[h]; l.Num != 0 && !slices.Contains(out, writeCopy{member: l}) {
+	if l := ws.Learners[h]; l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {
 		out = append(out, writeCopy{member: l})
 	}
 	return out
+}
+
+// merges reports whether the write, or one that waits for it, merges another member's record.
+func (w *write) merges() bool {
+	isMerge := func(o *op) bool { return o != nil && o.handoff != nil }
+	return isMerge(w.op) || slices.ContainsFunc(w.queue, isMerge)
 }
 
 // ids returns the sessions that the write changes.
@@ -370,22 +411,21 @@ func (w *write) ids() []session.ID {
 	return []session.ID{w.next.ID}
 }
 
-// expire begins to write the tombstone of a session. It returns nil if too few copies
-// are in sync.
-func (ws *writes) expire(h ring.Slot, e *session.Entry) *write {
+// bury begins to write the tombstone of a session that has expired or is evicted. It returns nil if too few
+// copies are in sync.
+func (ws *writes) bury(e *session.Entry, expired bool) *write {
+	h := e.Slot()
 	if ws.checkCopies(h, nil) != nil {
 		return nil
 	}
-	req := &session.Request{Kind: session.Delete, ID: e.Rec.ID}
-	c, _ := session.Apply(e.Rec, req, ws.env(h, e.Rec, req))
-	if c == nil {
-		return nil
-	}
-	return ws.launch(h, nil, e, c, nil)
+	return ws.launch(h, nil, e, session.End(e.Rec, expired, ws.env(&op{slot: h, req: &session.Request{}}, e, e.Rec)), nil)
 }
 
 // Expire implements expiry.Writes.
-func (ws *writes) Expire(e *session.Entry) bool { return ws.expire(e.Slot(), e) != nil }
+func (ws *writes) Expire(e *session.Entry) bool { return ws.bury(e, true) != nil }
+
+// Evict implements expiry.Writes.
+func (ws *writes) Evict(e *session.Entry) bool { return ws.bury(e, false) != nil }
 
 // IsWriting implements expiry.Writes.
 func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool { return ws.slots[h][id] != nil }

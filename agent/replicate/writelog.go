@@ -11,7 +11,7 @@ import (
 // write at the same time. If this process ends before the write is committed, the next
 // one has the record as a copy would: the write may have happened.
 func (ws *writes) log(w *write, e *session.Entry) {
-	if !ws.Journal.IsOn() || w.detached || w.op != nil && w.op.handoff != nil {
+	if !ws.Journal.IsOn() || w.unowned || w.op != nil && w.op.handoff != nil {
 		return
 	}
 	if e != nil {

@@ -20,6 +20,12 @@ type Renew struct {
 	Store Store
 	Lacks SlotSet // the slots that Store does not hold (member.Protocol3)
 	Owned []SlotLoad
+	// Stamp is below all that the sender will give to writes. Hinted says that it holds records which
+	// their owners may lack. Both need member.Protocol4.
+	Stamp  uint64
+	Hinted bool
+	// Forgotten is the latest deletion whose tombstone has gone before it was settled. It is absent if Stamp is zero.
+	Forgotten uint64
 }
 
 // SlotLoad is what an owner reports about one slot.
@@ -30,9 +36,13 @@ type SlotLoad struct {
 	Idle     bool   // no request for the last minute
 }
 
-// LeaseTime is how long a lease lasts. Its holder counts from when it sent the Renew, the
-// leader from when it sent the Grant, and both allow for MaxDrift.
+// LeaseTime is how long a lease lasts in refuse mode. Its holder counts from when it sent the Renew, the
+// leader from when that had arrived, and both allow for MaxDrift.
 const LeaseTime = 1500 * time.Millisecond
+
+// ShortLease is how long a lease lasts in serve mode, unless the Grant says otherwise. An owner without one
+// is only slower there, and a failover has to wait for its end.
+const ShortLease = 600 * time.Millisecond
 
 // MaxDrift returns by how much the clocks of two members may differ d after they agreed.
 func MaxDrift(d time.Duration) time.Duration { return d / 100 }
@@ -44,6 +54,14 @@ type Grant struct {
 	Leader member.Number
 	Term   uint64
 	Table  *Delta
+	// The rest needs member.Protocol4, and is absent if Lease is zero.
+	Lease time.Duration
+	// Present says that no member is away or has hinted records. Settled is a stamp up to which all replicas
+	// have all deletions (E7).
+	Present bool
+	Settled uint64
+	// Forgotten is the highest of the members, so that it outlives each of them.
+	Forgotten uint64
 }
 
 // NotLeader answers a Renew, or anything else meant for a leader, that reached
@@ -85,7 +103,7 @@ type Report struct {
 	From        Incarnation
 	Slow        []Incarnation
 	Unreachable []Unreachable
-	// Silent are owners for which the sender's requests are waiting. It needs member.Protocol3.
+	// Silent are members for which the sender's requests are waiting. It needs member.Protocol3.
 	Silent []Incarnation
 }
 

@@ -82,7 +82,12 @@ func DecodeMessage(b []byte) (Message, error) {
 var decoders = map[Kind]func(reader) Message{
 	KindRenew: func(r reader) Message {
 		m := &Renew{From: r.incarnation(), ID: r.id(), Sent: int64(r.Uvarint()), Epoch: r.epoch()}
-		has := r.Flags(2)
+		has := r.Flags(4)
+		if m.Hinted = has&8 != 0; has&4 != 0 {
+			if m.Stamp, m.Forgotten = r.Uvarint(), r.Uvarint(); m.Stamp == 0 {
+				r.Failf("no stamp, and marked")
+			}
+		}
 		if has&1 != 0 {
 			if m.Store = r.Array16(); m.Store == (Store{}) {
 				r.Failf("no store, and marked")
@@ -105,10 +110,17 @@ var decoders = map[Kind]func(reader) Message{
 		return m
 	},
 	KindGrant: func(r reader) Message {
-		return &Grant{
-			To: r.incarnation(), Sent: int64(r.Uvarint()), Leader: r.num(), Term: r.Uvarint(),
-			Table: r.optionalDelta(),
+		m := &Grant{To: r.incarnation(), Sent: int64(r.Uvarint()), Leader: r.num(), Term: r.Uvarint()}
+		has := r.Flags(2)
+		if has&2 != 0 {
+			if m.Lease, m.Present, m.Settled, m.Forgotten = r.duration(), r.Bool(), r.Uvarint(), r.Uvarint(); m.Lease == 0 || m.Lease > LeaseTime {
+				r.Failf("a lease of %v", m.Lease)
+			}
 		}
+		if has&1 != 0 {
+			m.Table = r.delta()
+		}
+		return m
 	},
 	KindNotLeader:   func(r reader) Message { return &NotLeader{Hint: r.id()} },
 	KindTableUpdate: func(r reader) Message { return &TableUpdate{Table: r.optionalDelta()} },
@@ -142,7 +154,10 @@ func (m *Renew) append(b []byte) []byte {
 	b = appendID(b, m.ID)
 	b = binary.AppendUvarint(b, uint64(m.Sent))
 	b = binary.AppendUvarint(b, uint64(m.Epoch))
-	if b = append(b, codec.Flags(m.Store != (Store{}), m.Lacks != (SlotSet{}))); m.Store != (Store{}) {
+	if b = append(b, codec.Flags(m.Store != (Store{}), m.Lacks != (SlotSet{}), m.Stamp != 0, m.Hinted)); m.Stamp != 0 {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, m.Stamp), m.Forgotten)
+	}
+	if m.Store != (Store{}) {
 		b = append(b, m.Store[:]...)
 	}
 	if m.Lacks != (SlotSet{}) {
@@ -162,7 +177,14 @@ func (m *Grant) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(m.Sent))
 	b = binary.AppendUvarint(b, uint64(m.Leader))
 	b = binary.AppendUvarint(b, m.Term)
-	return appendOptionalDelta(b, m.Table)
+	if b = append(b, codec.Flags(m.Table != nil, m.Lease != 0)); m.Lease != 0 {
+		b = binary.AppendUvarint(codec.AppendBool(binary.AppendUvarint(b, uint64(m.Lease)), m.Present), m.Settled)
+		b = binary.AppendUvarint(b, m.Forgotten)
+	}
+	if m.Table != nil {
+		b = AppendDelta(b, m.Table)
+	}
+	return b
 }
 
 func (m *NotLeader) append(b []byte) []byte   { return appendID(b, m.Hint) }

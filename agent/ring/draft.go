@@ -207,8 +207,7 @@ func (d *Draft) UpdateSets() {
 
 // mayReturn reports whether a run is its member's last one, so that its copies still exist.
 func (d *Draft) mayReturn(x Incarnation) bool {
-	m := d.member(x.Num)
-	return m != nil && m.Boot == x.Boot
+	return d.t.Names(x)
 }
 
 // outlived reports whether one of the runs that stay in a set is proven to be alive. They may

@@ -153,7 +153,8 @@ func (s *Settings) UseBackend(id [16]byte) {
 // HasBackend reports whether the sessions are in a store outside of the members.
 func (s *Settings) HasBackend() bool { return s.Backend != [16]byte{} }
 
-// NeedLeases reports whether only a member with a lease may serve sessions.
+// NeedLeases reports whether only a member with a lease may serve sessions. In serve mode one without asks
+// its replicas.
 func (s *Settings) NeedLeases() bool { return s.Refuse && !s.AlwaysLoad }
 
 // ErrSettings means that a setting is outside of its bounds.
@@ -361,3 +362,12 @@ func (t *Table) LowerHalf(num member.Number) []Slot {
 	}
 	return own[:(len(own)+1)/2]
 }
+
+// Names reports whether a process is its member's present one.
+func (t *Table) Names(x Incarnation) bool {
+	m := t.Member(x.Num)
+	return m != nil && m.Boot == x.Boot
+}
+
+// MayBeAway reports whether the member may serve sessions without the others, or has done so lately.
+func (m *Member) MayBeAway() bool { return !m.Witness && m.State != Up && m.State != Leaving }

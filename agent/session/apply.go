@@ -22,13 +22,13 @@ type Env struct {
 	KeepRemoved    bool          // serve mode: keep removed attributes in the record
 	KeepRemovedFor time.Duration // for how long, at least
 	Read           bool          // the record was read or touched, so its id is known
-	Answered       bool          // the operation of the present record is not sent again
 	// ReplicasForget says that replicas limit removed attributes themselves, as from Protocol3 on.
 	ReplicasForget bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
-	// Inherited are operations that led to the record, and that it may have dropped.
-	Inherited []Op
+	// After is the version that a new session has to exceed.
+	After uint64
+	Sides Sides
 	// Written says that the ticket of a request with Watch is void.
 	Written bool
 	// Run runs the commands of requests of the kind Run.
@@ -41,7 +41,9 @@ type Change struct {
 	Set  []*Attr // the attributes that change
 	Op   *Op     // to be remembered; nil: none
 	Full bool    // copies need the full record, not only Set
-	ends bool    // the commands of a Run have deleted the key
+	// KeepsRemoved says that no removed attribute is forgotten, however many there are.
+	KeepsRemoved bool
+	ends         bool // the commands of a Run have left no key
 	// yields says that a command of a Run cannot finish here.
 	yields bool
 	// Twin is the second record of a rotation: the session with its new id.
@@ -60,9 +62,6 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		if op := rec.findOp(req.Op); op != nil {
 			return nil, replay(rec, op, req, env)
 		}
-		if i := slices.IndexFunc(env.Inherited, func(op Op) bool { return op.ID == req.Op }); i >= 0 {
-			return nil, replay(rec, &env.Inherited[i], req, env)
-		}
 	}
 	if r := check(rec, req, env); r != nil {
 		return nil, r
@@ -76,6 +75,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		*next = *rec
 	}
 	next.Gen, next.Ver = env.Gen, next.Ver+1
+	next.mark(rec, &env)
 	both := &struct { // one allocation
 		c    Change
 		resp Response
@@ -85,7 +85,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		c.Full = true
 	}
 	if req.Kind == Run {
-		changed := c.run(base, req, env, resp)
+		changed := c.run(rec, req, &env, resp)
 		if c.yields {
 			return nil, Fail(Conflict, CodeYield, "the command cannot finish at the owner")
 		}
@@ -110,9 +110,18 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		c.Set = set
 		if (req.Kind == Patch || req.Kind == Put) && req.TTL > 0 && req.TTL != next.TTL {
 			next.TTL, c.Full, c.Left = req.TTL, true, req.TTL
+			next.markTimed(&env)
+		}
+		if req.Kind == Delete {
+			next.markDeleted(&env)
+		} else if base == nil {
+			next.markTimed(&env)
 		}
 	}
-	if env.KeepRemoved && next.limitRemovedAttrs() && !env.ReplicasForget {
+	if c.KeepsRemoved = env.Sides.Away && next.Origin != Unmarked; c.KeepsRemoved && len(next.Attrs.removed()) > maxRemovedFields {
+		next.Attrs, c.Full = next.Attrs.keepRemoved(maxRemovedFields/2), true
+	}
+	if env.KeepRemoved && !c.KeepsRemoved && next.limitRemovedAttrs() && !env.ReplicasForget {
 		c.Full = true
 	}
 	// A session may be above the limit after a merge, or after the limit was lowered. Then
@@ -126,7 +135,10 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		return nil, tooLarge(next, env.MaxSize)
 	}
 	if ends {
-		next.Dead, next.Attrs, next.labels = true, Attrs{}, nil
+		// To remove a key's last field is no deletion, so a merge needs the removals.
+		if next.Dead = true; next.Origin == Unmarked || next.Attrs.Len() == 0 || !c.ends {
+			next.Attrs, next.extras, next.Expired = Attrs{}, nil, false
+		}
 		if req.Kind == Rotate {
 			c.Twin = rotate(base, req.NewID, env)
 			next.SetLabels(Labels{Rotated: req.NewID})
@@ -152,7 +164,7 @@ func (r *Record) create(past *Record, req *Request, env Env) {
 	if age == 0 {
 		age = env.MaxAge
 	}
-	*r = Record{ID: req.ID, Created: env.Wall, MaxAge: age}
+	*r = Record{ID: req.ID, Ver: env.After, Created: env.Wall, MaxAge: age}
 	r.setStored(req.Group, req.Principal, ttl)
 	if past != nil {
 		r.Ver, r.Ops = past.Ver, past.Ops
@@ -161,14 +173,14 @@ func (r *Record) create(past *Record, req *Request, env Env) {
 	case Run:
 		r.TTL, r.NoExpiry, r.MaxAge = Forever, true, NamedMaxAge
 	case Import:
-		r.Created, r.Ver = req.Saved.Created, req.Saved.Version-1
+		r.Created, r.Ver = req.Saved.Created, max(r.Ver, req.Saved.Version-1)
 	}
 }
 
 // rememberOp adds the operation to the record, so that it has no effect if it is sent again.
 func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 	next := c.Next
-	op := Op{ID: req.Op, Body: req.Body, Ver: next.Ver, At: env.Now, Auto: req.AutoOp, Forget: env.Answered}
+	op := Op{ID: req.Op, Body: req.Body, Ver: next.Ver, At: env.Now, Auto: req.AutoOp}
 	switch {
 	case req.Kind == Rotate:
 		op.Value = string(req.NewID)
@@ -177,18 +189,20 @@ func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 	}
 	if !c.small.remember(&op) {
 		next.Ops = remember(next.Ops, op, env.Now)
-		next.filter = next.filter.add(next.Ops)
+		next.setFilter(next.filter().add(next.Ops))
 	}
 	c.Op = &next.Ops[len(next.Ops)-1]
 	if c.Twin != nil {
-		c.Twin.Ops, c.Twin.filter = nil, nil
+		c.Twin.setOps(nil)
 	}
 }
 
 // check refuses writes that the record does not allow.
 func check(rec *Record, req *Request, env Env) *Response {
 	switch {
-	case req.Kind == Import && rec != nil && rec.Dead:
+	case req.Kind == Delete && rec != nil && rec.Expired: // another side may still use it
+		rec = nil
+	case req.Kind == Import && rec != nil && rec.Dead && rec.Origin == Unmarked:
 		return Fail(Conflict, "session_ended", "the session has ended or was deleted since, and stays so")
 	case rec != nil && rec.Dead && (!rec.ID.Named() || req.Kind == Delete || req.Kind == Rotate || req.IfMatchAny):
 		return Fail(NotFound, "unknown_session", "the session has ended or was deleted; a new one needs a new id")
@@ -308,7 +322,8 @@ func lastOfEach(attrs []*Attr) []*Attr {
 // rotate returns the record for the new id.
 func rotate(rec *Record, id ID, env Env) *Record {
 	n := *rec
-	n.ID, n.Gen, n.Ver, n.Ops, n.filter = id, env.Gen, rec.Ver+1, nil, nil
+	n.ID, n.Gen, n.Ver = id, env.Gen, rec.Ver+1
+	n.setOps(nil)
 	return &n
 }
 
@@ -338,12 +353,21 @@ func (r *Record) pruneRemovedAttrs(env Env) bool {
 // application may set and remove new names without end.
 const maxRemovedAttrs = 128
 
+// maxRemovedFields is that bound for a key while a member is away. Each removal copies their list.
+const maxRemovedFields = 16 << 10
+
+// keepRemoved drops all but at most n of the latest removed attributes.
+func (s Attrs) keepRemoved(n int) Attrs {
+	removed := slices.SortedFunc(slices.Values(s.removed()), func(a, b *Attr) int { return b.Stamp.Compare(a.Stamp) })
+	return s.forget(Stamp{HLC: removed[n].Stamp.HLC + 1})
+}
+
 // limitRemovedAttrs drops the older half of the removed attributes if there are too many.
 func (r *Record) limitRemovedAttrs() bool {
 	if len(r.Attrs.removed()) <= maxRemovedAttrs {
 		return false
 	}
-	if r.ID.IsKey() { // it is merged as a whole, and one command may have removed thousands
+	if r.ID.IsKey() { // one command may have removed thousands
 		r.Attrs = r.Attrs.with(r.Attrs.removed(), false)
 		return true
 	}

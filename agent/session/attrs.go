@@ -15,6 +15,7 @@ type Attrs struct {
 type attrTree struct {
 	root attrNode
 	attrTotals
+	newest  uint64  // the highest stamp that the tree has had
 	removed []*Attr // those in the tree that are Dead, by name
 }
 
@@ -76,6 +77,20 @@ func (t *attrTotals) add(a *Attr, by int) {
 	}
 }
 
+// newest returns a time that no attribute's stamp exceeds.
+func (s Attrs) newest() uint64 {
+	switch {
+	case s.many != nil:
+		return s.many.newest
+	case s.one != nil:
+		return s.one.Stamp.HLC
+	}
+	return 0
+}
+
+// living returns the number of attributes that are not removed.
+func (s Attrs) living() int { return s.Len() - len(s.removed()) }
+
 func (s Attrs) removed() []*Attr {
 	if s.many == nil {
 		return nil
@@ -112,7 +127,7 @@ func (s Attrs) with(set []*Attr, keepRemoved bool) Attrs {
 	if len(set) == 0 {
 		return s
 	}
-	t := &attrTree{attrTotals: s.totals()}
+	t := &attrTree{attrTotals: s.totals(), newest: s.newest()}
 	if s.many != nil {
 		*t = *s.many
 	} else if s.one != nil {
@@ -123,6 +138,7 @@ func (s Attrs) with(set []*Attr, keepRemoved bool) Attrs {
 	for _, a := range set {
 		old := s.get(a.Name)
 		t.add(old, -1)
+		t.newest = max(t.newest, a.Stamp.HLC)
 		if keep(a) {
 			t.add(a, +1)
 		}

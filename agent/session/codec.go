@@ -34,6 +34,10 @@ type Update struct {
 	Next Version
 	Set  []*Attr
 	Op   *Op
+	// Marks are those of the next version. KeepsRemoved is as in Change.
+	Marks        Marks
+	KeepsRemoved bool
+
 	Left time.Duration // until it expires if it is not used
 	Age  time.Duration // since it was created
 }
@@ -66,15 +70,16 @@ func (u *Update) ApplyTo(rec *Record, keepRemoved bool, now int64) (*Record, err
 	n, small := newRecord(oneAttr)
 	*n = *rec
 	n.Gen, n.Ver = u.Next.Gen, u.Next.Ver
+	n.setMarks(u.Marks)
 	set := u.Set
 	if len(set) == 1 { // it may be in an UpdateRoom
 		set = []*Attr{small.hold(*set[0])}
 	}
-	if n.Attrs = n.Attrs.with(set, keepRemoved); keepRemoved {
+	if n.Attrs = n.Attrs.with(set, keepRemoved); keepRemoved && !u.KeepsRemoved {
 		n.limitRemovedAttrs()
 	}
 	if u.Op != nil && !small.remember(u.Op) {
-		n.Ops, n.filter = remember(n.Ops, *u.Op, now), nil
+		n.setOps(remember(n.Ops, *u.Op, now))
 	}
 	return n, nil
 }
@@ -183,7 +188,7 @@ func appendOp(b []byte, o *Op, now int64) []byte {
 	b = append(b, o.ID[:]...)
 	b = binary.LittleEndian.AppendUint64(b, o.Body)
 	b = binary.AppendUvarint(b, o.Ver)
-	b = append(b, codec.Flags(o.Auto, o.Forget))
+	b = append(b, codec.Flags(o.Auto))
 	b = binary.AppendUvarint(b, uint64(max(0, now-o.At)))
 	return codec.AppendBytes(b, o.Value)
 }
@@ -192,8 +197,7 @@ func readOp(r *codec.Reader, now int64) (o Op) {
 	copy(o.ID[:], r.Fixed(16))
 	o.Body = r.Uint64()
 	o.Ver = r.Uvarint()
-	flags := r.Flags(2)
-	o.Auto, o.Forget = flags&1 != 0, flags&2 != 0
+	o.Auto = r.Flags(2)&1 != 0 // Protocol3 has a second flag, which only allows to forget an operation early
 	o.At = now - int64(min(r.Uvarint(), uint64(maxOpAge)))
 	o.setValue(r.Bytes(maxID))
 	return o
@@ -209,7 +213,9 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 	b = binary.AppendUvarint(b, uint64(rec.MaxAge))
 	b = codec.AppendBytes(b, rec.Label())
 	b = codec.AppendBytes(b, rec.Labels().Principal)
-	b = codec.AppendBool(b, rec.Dead)
+	if b = append(b, codec.Flags(rec.Dead, rec.Expired, rec.Origin != Unmarked)); rec.Origin != Unmarked {
+		b = appendMarks(b, rec.Marks())
+	}
 	b = codec.AppendBytes(b, rec.Labels().Rotated)
 	b = binary.AppendUvarint(b, uint64(rec.Attrs.Len()))
 	for a := range rec.Attrs.All {
@@ -231,7 +237,10 @@ func readRecord(r *codec.Reader, now int64) *Record {
 	ttl := r.Duration()
 	head.MaxAge = r.Duration()
 	head.setStored(r.String(maxName), r.String(maxName), ttl)
-	head.Dead = r.Bool()
+	flags := r.Flags(3) // before member.Protocol4 only the first is set
+	if head.Dead, head.Expired = flags&1 != 0, flags&2 != 0; flags&4 != 0 {
+		head.setMarks(readMarks(r))
+	}
 	l := head.Labels()
 	if l.Rotated = ID(r.String(maxID)); l.Rotated != "" {
 		head.SetLabels(l)
@@ -249,7 +258,7 @@ func readRecord(r *codec.Reader, now int64) *Record {
 	for range ops {
 		rec.Ops = append(rec.Ops, readOp(r, now))
 	}
-	if rec.ID == "" || rec.Dead && rec.Attrs.Len() > 0 {
+	if rec.ID == "" || rec.Dead && !rec.Expired && rec.Attrs.living() > 0 || rec.Expired && !rec.Dead {
 		r.Failf("a record without an id, or a tombstone with attributes")
 	}
 	return rec
@@ -267,7 +276,9 @@ func AppendUpdate(b []byte, u *Update, now int64) []byte {
 	b = AppendVersion(b, u.Base)
 	b = AppendVersion(b, u.Next)
 	b = appendAttrs(b, u.Set)
-	b = codec.AppendBool(b, u.Op != nil)
+	if b = append(b, codec.Flags(u.Op != nil, u.Marks.Origin != Unmarked, u.KeepsRemoved)); u.Marks.Origin != Unmarked {
+		b = appendMarks(b, u.Marks)
+	}
 	if u.Op != nil {
 		b = appendOp(b, u.Op, now)
 	}
@@ -298,7 +309,11 @@ func (room *UpdateRoom) Read(r *codec.Reader, now int64) *Update {
 	u.ID = ID(r.Text(maxID))
 	u.Base, u.Next = ReadVersion(r), ReadVersion(r)
 	u.Set = readAttrs(r, &room.attr)
-	if r.Bool() {
+	flags := r.Flags(3) // before member.Protocol4 only the first is set
+	if u.KeepsRemoved = flags&4 != 0; flags&2 != 0 {
+		u.Marks = readMarks(r)
+	}
+	if flags&1 != 0 {
 		room.op = readOp(r, now)
 		u.Op = &room.op
 	}

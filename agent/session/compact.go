@@ -12,27 +12,54 @@ type Labels struct {
 	Rotated   ID // the new id, if this is the tombstone of a rotation
 }
 
-// stringLabels are shared by all Redis strings.
-var stringLabels = Labels{Type: keyvalue.String}
+// extras are what few records need, or many share.
+type extras struct {
+	Labels
+	filter *opFilter
+}
+
+// stringExtras are shared by all Redis strings.
+var stringExtras = extras{Labels: Labels{Type: keyvalue.String}}
 
 // Labels returns the record's labels.
 func (r *Record) Labels() Labels {
-	if r.labels == nil {
+	if r.extras == nil {
 		return Labels{}
 	}
-	return *r.labels
+	return r.extras.Labels
 }
 
 // SetLabels sets the labels of a record that is being built.
-func (r *Record) SetLabels(l Labels) {
-	switch l {
-	case Labels{}:
-		r.labels = nil
-	case stringLabels:
-		r.labels = &stringLabels
-	default:
-		r.labels = new(l)
+func (r *Record) SetLabels(l Labels) { r.setExtras(extras{l, r.filter()}) }
+
+func (r *Record) filter() *opFilter {
+	if r.extras == nil {
+		return nil
 	}
+	return r.extras.filter
+}
+
+func (r *Record) setFilter(f *opFilter) {
+	if f != r.filter() {
+		r.setExtras(extras{r.Labels(), f})
+	}
+}
+
+func (r *Record) setExtras(x extras) {
+	switch x {
+	case extras{}:
+		r.extras = nil
+	case stringExtras:
+		r.extras = &stringExtras
+	default:
+		r.extras = new(x)
+	}
+}
+
+// setOps replaces the operations of a record that is being built.
+func (r *Record) setOps(ops []Op) {
+	r.Ops = ops
+	r.setFilter(nil)
 }
 
 // single is a record with its only attribute.
@@ -51,11 +78,13 @@ type small struct {
 func (r *Record) withOnly(a Attr, ops int) *Record {
 	if ops == 1 {
 		s := &small{single: single{*r, a}}
-		s.Attrs, s.Ops, s.filter = NewAttrs(&s.attr), s.op[:0], nil
+		s.Attrs = NewAttrs(&s.attr)
+		s.setOps(s.op[:0])
 		return &s.Record
 	}
 	s := &single{*r, a}
-	s.Attrs, s.Ops, s.filter = NewAttrs(&s.attr), nil, nil
+	s.Attrs = NewAttrs(&s.attr)
+	s.setOps(nil)
 	return &s.Record
 }
 
@@ -66,7 +95,7 @@ func (r *Record) withOps(ops []Op) *Record {
 	} else {
 		r = new(*r)
 	}
-	r.Ops, r.filter = ops, nil
+	r.setOps(ops)
 	return r
 }
 
@@ -91,11 +120,11 @@ func (s *small) hold(a Attr) *Attr {
 // remember reports whether the operation is the only one to be remembered, and there is only one
 // attribute. Then it moves both into its memory, so that the record does not keep an older one.
 func (s *small) remember(op *Op) bool {
-	if s == nil || s.Attrs.one == nil || len(s.Ops) > 1 || len(s.Ops) == 1 && !s.Ops[0].isOver(op) {
+	if s == nil || s.Attrs.one == nil || len(s.Ops) > 1 || len(s.Ops) == 1 && !op.serial().passes(s.Ops[0].serial()) {
 		return false
 	}
 	s.Attrs.one = s.hold(*s.Attrs.one)
 	s.op[0] = *op
-	s.Ops, s.filter = s.op[:], nil
+	s.setOps(s.op[:])
 	return true
 }

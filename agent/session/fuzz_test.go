@@ -12,11 +12,11 @@ import (
 func seedRecords() []*Record {
 	live := &Record{
 		ID: "s", Gen: Gen{Epoch: 300, Detach: 1, Num: 2}, Ver: 9, Created: 1_700_000_000_000, TTL: time.Minute, MaxAge: time.Hour,
-		labels: &Labels{Group: "g", Principal: "p"},
+		extras: &extras{Labels: Labels{Group: "g", Principal: "p"}},
 		Attrs:  NewAttrs(NewAttr("a", []byte("1"), "", false, Stamp{HLC: 1 << 40, Num: 3}), NewAttr("b", nil, "", true, Stamp{HLC: 2}), NewAttr("c", []byte{0, 255}, "image/png", false, Stamp{})),
 		Ops:    []Op{{ID: opID(1), Body: 7, Ver: 8, At: testNow - 5, Value: "3", Auto: true}},
 	}
-	return []*Record{live, {ID: "t", Dead: true, labels: &Labels{Rotated: "u"}}}
+	return []*Record{live, {ID: "t", Dead: true, extras: &extras{Labels: Labels{Rotated: "u"}}}}
 }
 
 // A record that is read without an error is valid, and equal after another encoding.
@@ -39,7 +39,7 @@ func FuzzReadRecord(f *testing.F) {
 		if r.Done() != nil || got.Sum() != rec.Sum() || !bytes.Equal(appendRecord(nil, got, testNow), again) {
 			t.Fatalf("not the same again: %v", r.Err())
 		}
-		if m, n := Merge(rec, got); n != 0 || m.Sum() != rec.Sum() {
+		if m, n := mergeRecords(rec, got); n != 0 || m.Sum() != rec.Sum() {
 			t.Fatal("merging with itself changed it")
 		}
 	})

@@ -59,7 +59,7 @@ var (
 const testNow = int64(24 * time.Hour)
 
 func opID(n int) (id OpID) {
-	id[0], id[1], id[15] = byte(n), byte(n>>8), 1
+	id[0], id[1], id[8], id[15] = byte(n), byte(n>>8), 1, 1
 	return id
 }
 

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"bytes"
 	"encoding/json"
 	"iter"
 	"strconv"
@@ -123,7 +122,7 @@ func (f *fields) Get(name string) ([]byte, bool) {
 	return nil, false
 }
 
-func (f *fields) Len() int { return Attrs(*f).Len() - len(Attrs(*f).removed()) }
+func (f *fields) Len() int { return Attrs(*f).living() }
 
 func (f *fields) All() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
@@ -133,113 +132,4 @@ func (f *fields) All() iter.Seq2[string, []byte] {
 			}
 		}
 	}
-}
-
-// maxReply is the size of the largest reply that a record remembers. A client that repeats a
-// command with a larger one gets an empty reply.
-const maxReply = maxID
-
-// maxReplies bounds the replies to one request: two must fit into the queue between two agents. A
-// transaction may read a large value many times.
-const maxReplies = 8 << 20
-
-// maxWork bounds a request with MayYield. Each command counts the memory of the key, which it may copy or sort.
-const maxWork = 16 << 20
-
-// run runs the request's commands on the record. c.Next is their result, c.Left the time that the
-// key has left. It reports whether the record changes. If it does not, c.Left is positive if the
-// deadline moves to it.
-func (c *Change) run(rec *Record, req *Request, env Env, resp *Response) (changed bool) {
-	next, left := c.Next, env.Left
-	now := time.UnixMilli(env.Wall)
-	exists, extends, work := rec != nil, false, 0
-	for _, args := range req.Commands {
-		if c.yields = req.MayYield && work > maxWork; c.yields {
-			return false
-		}
-		work += next.Size() + attrMemory*next.Attrs.Len()
-		key := AsKey(nil, 0)
-		if exists {
-			key = AsKey(next, left)
-		}
-		var ch keyvalue.Change
-		if resp.Value, ch = env.Run(key, args, now, resp.Value); len(resp.Value) > maxReplies {
-			break
-		}
-		if c.yields = ch.Yield; c.yields {
-			return false
-		}
-		resp.Wrote = resp.Wrote || ch.Rewrites || ch.Expire
-		if ch.Delete {
-			exists, changed, c.Full = false, true, true
-			next.Attrs = Attrs{}
-			continue
-		}
-		if ch.Put || len(ch.Set)+len(ch.Remove) > 0 {
-			if !exists {
-				left, next.TTL, next.NoExpiry, c.Full = Forever, Forever, true, true
-			}
-			changed = true
-			c.edit(ch, env)
-			exists = (*fields)(&next.Attrs).Len() > 0
-		}
-		if !ch.Expire || !exists {
-			continue
-		}
-		to, noExpiry := ch.Left, ch.Left == keyvalue.NoEnd
-		if noExpiry {
-			to = Forever
-		}
-		switch {
-		case noExpiry && next.NoExpiry:
-		case noExpiry == next.NoExpiry && (to == next.TTL || to >= left && to < next.TTL):
-			extends = true // as a use of a session does
-		default:
-			next.TTL, next.NoExpiry, c.Full, changed = to, noExpiry, true, true
-		}
-		left = to
-	}
-	if len(req.Commands) > 1 {
-		c.Set = lastOfEach(c.Set)
-	}
-	c.ends, resp.Wrote = !exists, resp.Wrote || changed
-	if rec == nil && !exists {
-		return false // a transaction has deleted the key that it created
-	}
-	if changed || extends {
-		c.Left = left
-	}
-	return changed
-}
-
-// edit applies the change of one command to the fields.
-func (c *Change) edit(ch keyvalue.Change, env Env) {
-	next := c.Next
-	before := len(c.Set) // of earlier commands
-	if before == 0 {
-		c.Set = c.room[:0]
-	}
-	if ch.Put {
-		ch.Type = keyvalue.String
-		a := Attr{Name: keyvalue.StringField, Value: bytes.Clone(ch.Value), Stamp: env.Stamp}
-		a.sum = a.checksum()
-		c.Set = append(c.Set, c.small.hold(a))
-		for a := range next.Attrs.All {
-			if !a.Dead && a.Name != keyvalue.StringField {
-				ch.Remove = append(ch.Remove, a.Name)
-			}
-		}
-	}
-	for _, f := range ch.Set {
-		c.Set = append(c.Set, NewAttr(f.Name, bytes.Clone(f.Value), "", false, env.Stamp))
-	}
-	if l := next.Labels(); l.Type != ch.Type && len(c.Set) > before {
-		l.Type, c.Full = ch.Type, true
-		next.SetLabels(l)
-	}
-	for _, name := range ch.Remove {
-		c.Set = append(c.Set, NewAttr(name, nil, "", true, env.Stamp))
-	}
-	sortAttrs(c.Set[before:])
-	next.Attrs = next.Attrs.with(c.Set[before:], env.KeepRemoved)
 }

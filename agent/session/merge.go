@@ -3,40 +3,160 @@ package session
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
-// Merge merges two records of one session that were written on two sides of a partition. For
-// each attribute the higher stamp wins, and a tombstone wins over everything. Of a named id,
-// the record with the higher version wins as a whole.
+// MergeUpdates merges two full records of one session that were written on two sides of a partition, with their
+// deadlines (S3). a may be nil. All replicas have the deletions up to settled. conflicts is the number of
+// attributes that both sides have changed.
 //
-// On contents, Merge is commutative, associative and idempotent. The result has the higher
-// version of the two; if it is equal to neither, the caller must give it a new one. conflicts
-// is the number of attributes that both sides have changed.
-func Merge(a, b *Record) (m *Record, conflicts int) {
+// On contents, the merge is commutative, associative and idempotent. The result has the higher version of the
+// two; if it is equal to neither, the caller must give it a new one.
+func MergeUpdates(a, b *Update, settled uint64, now time.Time) (m *Update, conflicts int) {
 	if a == nil {
-		return b, 0
-	}
-	if b == nil {
-		return a, 0
+		return new(*b), 0
 	}
 	hi, lo := a, b
-	if c := a.Version().Compare(b.Version()); c < 0 || c == 0 && a.Sum() < b.Sum() {
+	if c := a.Version().Compare(b.Version()); c < 0 || c == 0 && a.Full.Sum() < b.Full.Sum() {
 		hi, lo = b, a
 	}
-	n := *hi
-	n.Ops, n.filter = mergeOps(a.Ops, b.Ops), nil
-	if n.ID.Named() {
-		return &n, 0
+	m = &Update{ID: hi.Full.ID, Full: new(*hi.Full), Left: hi.Left, Age: max(a.Age, b.Age)}
+	switch {
+	case a.Full.Origin != Unmarked || b.Full.Origin != Unmarked:
+		conflicts = m.mergeKey(lo, settled, now)
+	case m.ID.Named():
+		m.mergeNamed(lo)
+	default:
+		conflicts = m.mergeSession(lo)
 	}
-	n.Created = min(a.Created, b.Created)
-	if a.Dead || b.Dead {
-		n.Dead, n.Attrs = true, Attrs{}
-		n.SetLabels(Labels{Rotated: max(a.Labels().Rotated, b.Labels().Rotated)})
-		return &n, 0
+	m.Full.Gen, m.Full.Ver = hi.Full.Gen, hi.Full.Ver
+	m.Full.setOps(mergeOps(a.Full.Ops, b.Full.Ops))
+	return m, conflicts
+}
+
+// isOver reports whether the session's time is over, whether or not its owner has ended it yet.
+func (u *Update) isOver() bool { return u.Full.Expired || u.IsExpired() }
+
+// take replaces the record and its deadline by another's.
+func (m *Update) take(u *Update) { *m.Full, m.Left = *u.Full, u.Left }
+
+// mergeNamed merges the record of a named id that has no Marks: the higher version wins whole, unless it has
+// only expired.
+func (m *Update) mergeNamed(lo *Update) {
+	switch x, y := m.Full, lo.Full; {
+	case x.Expired && !lo.isOver():
+		m.take(lo)
+	case !x.Dead && !y.Dead && x.StoredTTL() == y.StoredTTL():
+		m.Left = max(m.Left, lo.Left)
 	}
+}
+
+// mergeSession merges a session whose id is never used again. For each attribute the higher stamp wins. A
+// deletion wins over everything, and a use over expiry.
+func (m *Update) mergeSession(lo *Update) (conflicts int) {
+	x, y := m.Full, lo.Full
+	deleted, expired := x.Dead && !x.Expired || y.Dead && !y.Expired, (x.Expired || y.Expired) && m.isOver() && lo.isOver()
+	switch dead := deleted || expired; {
+	case x.Dead != dead:
+		m.Left = lo.Left
+	case y.Dead == dead:
+		m.Left = max(m.Left, lo.Left)
+	}
+	x.Created, x.Dead, x.Expired = min(x.Created, y.Created), deleted || expired, expired
+	if deleted {
+		x.Attrs = Attrs{}
+		x.SetLabels(Labels{Rotated: max(x.Labels().Rotated, y.Labels().Rotated)})
+		return 0
+	}
+	x.Attrs, conflicts = mergeAttrs(x.Attrs, y.Attrs)
+	return conflicts
+}
+
+// mergeKey merges a key. Of two records, the one with the later deletion wins whole, and then the one with
+// the greater type. Otherwise they merge by field, and the later command sets the deadline.
+func (m *Update) mergeKey(lo *Update, settled uint64, now time.Time) (conflicts int) {
+	x, y := m.Full, lo.Full
+	for _, r := range []*Record{x, y} {
+		if r.Origin == Settled {
+			settled = max(settled, r.Deleted)
+		}
+	}
+	switch order := cmp.Or(cmp.Compare(x.rank(settled), y.rank(settled)), cmp.Compare(x.Labels().Type, y.Labels().Type)); {
+	case order < 0:
+		m.take(lo)
+		return 0
+	case order > 0:
+		return 0
+	}
+	attrs, marks, created := x.Attrs, mergeMarks(x.Marks(), y.Marks(), settled), min(x.Created, y.Created)
+	if !x.Labels().Type.IsOneField() {
+		attrs, conflicts = mergeAttrs(x.Attrs, y.Attrs)
+	} else if x.Attrs.totals() != y.Attrs.totals() {
+		if conflicts = 1; cmp.Or(y.Attrs.latest().Compare(x.Attrs.latest()), cmp.Compare(y.Attrs.totals().sum, x.Attrs.totals().sum)) > 0 {
+			attrs = y.Attrs
+		}
+	}
+	left, other := m.keyLeft(now), lo.keyLeft(now)
+	if cmp.Or(cmp.Compare(y.Timed, x.Timed), cmp.Compare(y.StoredTTL(), x.StoredTTL()), cmp.Compare(other, left)) > 0 {
+		m.take(lo)
+		left = other
+	}
+	x.setMarks(marks)
+	x.Attrs, x.Created, x.Dead = attrs, created, x.Expired || attrs.living() == 0
+	if m.Left = max(left, 1); x.Dead {
+		m.Left = 0 // as long as any tombstone
+	}
+	return conflicts
+}
+
+// rank orders keys by the latest deletion that they have seen. Settled deletions count as none. Below
+// all others stand a blind key, and then a tombstone that says nothing.
+func (r *Record) rank(settled uint64) uint64 {
+	switch {
+	case r.Origin == Deletion && r.Deleted > settled:
+		return max(r.Deleted, 3)
+	case r.Dead && r.Attrs.Len() == 0:
+		return 0
+	case r.Origin == Blind && r.Deleted > settled:
+		return 1
+	}
+	return 2
+}
+
+// keyLeft returns the time until a key's deadline. It is 0 if the key has expired, and less if that is only due.
+func (u *Update) keyLeft(now time.Time) time.Duration {
+	switch r := u.Full; {
+	case r.Expired:
+		return 0
+	case r.NoExpiry:
+		return Forever
+	case u.IsExpired():
+		return -1
+	case r.Dead:
+		return max(r.emptiedUntil().Sub(now), 1)
+	}
+	return u.Left
+}
+
+// mergeMarks merges the marks of two keys of equal rank.
+func mergeMarks(a, b Marks, settled uint64) Marks {
+	m := Marks{max(a.Origin, b.Origin), a.Renewed || b.Renewed, a.Apart && b.Apart, max(a.Deleted, b.Deleted), max(a.Timed, b.Timed)}
+	switch {
+	case a.Origin == Blind && b.Origin == Blind:
+		m.Deleted = min(a.Deleted, b.Deleted)
+	case a.Origin != b.Origin && m.Deleted <= settled:
+		m.Origin = Settled
+	case a.Origin != b.Origin: // void tombstones, of which one is blind
+		m.Origin, m.Deleted = Settled, min(a.Deleted, b.Deleted)
+	}
+	return m
+}
+
+// mergeAttrs returns the attribute with the higher stamp for each name.
+func mergeAttrs(a, b Attrs) (m Attrs, conflicts int) {
 	var set []*Attr
-	for y := range lo.Attrs.All {
-		if x := hi.Attrs.get(y.Name); x != nil {
+	for y := range b.All {
+		if x := a.get(y.Name); x != nil {
 			if x.sum == y.sum {
 				continue
 			}
@@ -47,8 +167,17 @@ func Merge(a, b *Record) (m *Record, conflicts int) {
 		}
 		set = append(set, y)
 	}
-	n.Attrs = n.Attrs.with(set, true)
-	return &n, conflicts
+	return a.with(set, true), conflicts
+}
+
+// latest returns the highest stamp of the attributes.
+func (s Attrs) latest() (latest Stamp) {
+	for a := range s.All {
+		if a.Stamp.Compare(latest) > 0 {
+			latest = a.Stamp
+		}
+	}
+	return latest
 }
 
 // Restamp returns r with another version.
@@ -58,15 +187,15 @@ func (r *Record) Restamp(v Version) *Record {
 	return &n
 }
 
-// SameContent reports whether two records have the same attributes. Versions and remembered
+// SameContent reports whether two records have the same attributes and marks. Versions and remembered
 // operations may differ.
 func SameContent(a, b *Record) bool {
-	return a.Dead == b.Dead && a.Labels().Rotated == b.Labels().Rotated && a.Attrs.totals() == b.Attrs.totals()
+	return a.Dead == b.Dead && a.Expired == b.Expired && a.Marks() == b.Marks() &&
+		a.Labels().Rotated == b.Labels().Rotated && a.Attrs.totals() == b.Attrs.totals()
 }
 
 // mergeOps returns the operations of both lists. If both sides did one, the earlier version
-// counts: that was the first response. None may be forgotten because of the next one, which may be
-// the other side's.
+// counts: that was the first response.
 func mergeOps(a, b []Op) []Op {
 	if len(a) == 0 {
 		return b
@@ -86,9 +215,6 @@ func mergeOps(a, b []Op) []Op {
 		} else if o.compare(&out[i]) < 0 {
 			out[i] = o
 		}
-	}
-	for i := range out {
-		out[i].Forget = false
 	}
 	slices.SortFunc(out, func(x, y Op) int { return cmp.Or(cmp.Compare(x.At, y.At), slices.Compare(x.ID[:], y.ID[:])) })
 	return out

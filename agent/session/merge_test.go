@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
@@ -49,7 +50,7 @@ func TestMerge_laws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := genStates(3).Draw(t, "states")
 		a, b, c := s[0], s[1], s[2]
-		m := func(x, y *Record) *Record { r, _ := Merge(x, y); return r }
+		m := func(x, y *Record) *Record { r, _ := mergeRecords(x, y); return r }
 		if got, want := merged(m(b, a)), merged(m(a, b)); got != want {
 			t.Fatalf("not commutative:\n%s\n%s", got, want)
 		}
@@ -66,8 +67,8 @@ func TestMerge_laws(t *testing.T) {
 		if (a.Dead || b.Dead) != ab.Dead || ab.Dead && len(ab.Attrs.List()) > 0 {
 			t.Fatal("a tombstone must win over everything")
 		}
-		if _, x := Merge(a, b); x != 0 {
-			if _, y := Merge(b, a); x != y {
+		if _, x := mergeRecords(a, b); x != 0 {
+			if _, y := mergeRecords(b, a); x != y {
 				t.Fatalf("%d conflicts one way, %d the other", x, y)
 			}
 		}
@@ -75,14 +76,16 @@ func TestMerge_laws(t *testing.T) {
 	})
 }
 
+func mergeRecords(a, b *Record) (*Record, int) {
+	m, conflicts := MergeUpdates(&Update{ID: a.ID, Full: a}, &Update{ID: b.ID, Full: b}, 0, time.UnixMilli(testNow))
+	return m.Full, conflicts
+}
+
 func TestMerge_nil(t *testing.T) {
 	t.Parallel()
-	r := &Record{ID: "s"}
-	if m, n := Merge(nil, r); m != r || n != 0 {
-		t.Error("nil must be the neutral element on the left")
-	}
-	if m, n := Merge(r, nil); m != r || n != 0 {
-		t.Error("nil must be the neutral element on the right")
+	u := &Update{ID: "s", Full: &Record{ID: "s"}, Left: time.Hour}
+	if m, n := MergeUpdates(nil, u, 0, time.UnixMilli(testNow)); m.Full != u.Full || m.Left != u.Left || n != 0 {
+		t.Error("nil must be the neutral element")
 	}
 }
 
@@ -94,7 +97,7 @@ func TestMerge_picksTheHigherStampOfEachAttribute(t *testing.T) {
 		if a.Dead || b.Dead {
 			return
 		}
-		m, conflicts := Merge(a, b)
+		m, conflicts := mergeRecords(a, b)
 		want := map[string]*Attr{}
 		differ := 0
 		for _, x := range append(slices.Clone(a.Attrs.List()), b.Attrs.List()...) {
@@ -125,7 +128,7 @@ func TestMerge_changesNoInput(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := genStates(2).Draw(t, "states")
 		a, b := merged(s[0]), merged(s[1])
-		Merge(s[0], s[1])
+		mergeRecords(s[0], s[1])
 		if merged(s[0]) != a || merged(s[1]) != b {
 			t.Fatal("an input was changed")
 		}

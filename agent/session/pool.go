@@ -50,10 +50,11 @@ func (u *Usage) count(e *Entry, by int) {
 	}
 }
 
-// poolTable has the living sessions of one pool in one slot.
+// poolTable has the sessions of one pool in one slot.
 type poolTable struct {
-	useList
+	useList // of the living ones
 	Usage
+	tombstones useList
 }
 
 func (s *slotTable) pool(p Pool) *poolTable {
@@ -93,12 +94,12 @@ func (t *Table) EachUsage(h ring.Slot, f func(Pool, Usage)) {
 //
 // A read of a key only sets Entry.Referenced, which costs nothing. It counts as a use when the key would
 // be the oldest, as in the clock algorithm.
-func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(ID) bool) *Entry {
+func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *Entry {
 	s := &t.slots[h]
 	for e := s.pool(p).oldest; e != nil; {
 		next := e.newer
 		switch {
-		case busy(e.Rec.ID):
+		case busy(e):
 			e = next
 		case !e.Referenced:
 			return e

@@ -11,11 +11,12 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/member"
 )
 
-// Gen is the generation in which a record was committed: the slot epoch. A detached member
-// adds its number, and how often it has been detached.
+// Gen is the generation in which a record was committed: the slot epoch. A member that serves alone
+// adds its number, and how often it has begun to.
 type Gen struct {
 	Epoch  uint64
 	Detach uint32
@@ -139,44 +140,6 @@ func (a *Attr) checksum() uint64 {
 	return d.Sum64()
 }
 
-// OpID is the hash of an idempotency key with method and path. Zero: no key.
-type OpID [16]byte
-
-// Op is a write that a session remembers: if it is sent again, it changes nothing and gets
-// the first response.
-type Op struct {
-	ID    OpID
-	Body  uint64 // hash of the request's body, to detect a reused key
-	Ver   uint64
-	Value string // result of incr, append and rotate, or the replies of a Run
-	At    int64  // when it happened, on this member's own clock
-	Auto  bool   // the id comes from an agent that may retry, not from a client
-	// Forget says that the operation of the version before is not sent again: it may be forgotten.
-	Forget bool
-}
-
-// okReply is the reply to most commands.
-const okReply = "+OK\r\n"
-
-func (o *Op) setValue(v []byte) {
-	if string(v) == okReply {
-		o.Value = okReply // takes no memory
-	} else {
-		o.Value = string(v)
-	}
-}
-
-// A record remembers the client's last keptOps operations for maxOpAge, and all (at most
-// maxOps) for minOpAge. Those with the ids of agents are remembered for a shorter time.
-const (
-	keptOps      = 32
-	maxOps       = 4096 // about 130 writes a second for minOpAge
-	minOpAge     = 30 * time.Second
-	maxOpAge     = 10 * time.Minute
-	maxAutoOpAge = 20 * time.Second // agents retry for up to 12 s
-	maxAutoOps   = 512              // each write copies the list
-)
-
 // Record is one version of a session. It never changes, and shares memory with the versions
 // before and after it. Attributes are allocated one by one: a version that changes one of
 // them shares the others, and does not keep replaced values in memory.
@@ -187,14 +150,20 @@ type Record struct {
 	MaxAge   time.Duration
 	Dead     bool // tombstone: deleted, expired or rotated away
 	NoExpiry bool // a key that lives until it is deleted or evicted, whatever TTL and MaxAge are
-	Gen      Gen
-	Ver      uint64
+	// Expired says that a tombstone keeps the attributes, since another side may have renewed the session (E8).
+	Expired bool
+	Origin  Origin // This and the next two, Deleted and Timed are a key's Marks.
+	Renewed bool
+	Apart   bool
+	Gen     Gen
+	Ver     uint64
+	Deleted uint64
+	Timed   uint64
 
 	Created int64   // wall clock of the first owner in Unix milliseconds; only for people
-	labels  *Labels // nil: all are empty
+	extras  *extras // nil: all are empty
 	Attrs   Attrs
 	Ops     []Op // oldest first
-	filter  *opFilter
 }
 
 // Version returns the record's version.
@@ -218,7 +187,7 @@ func (r *Record) Sum() uint64 { return r.sumWith(r.textSum()) }
 
 // sumWith is Sum for a record whose textSum is known.
 func (r *Record) sumWith(texts uint64) uint64 {
-	var b [64]byte
+	var b [80]byte
 	binary.LittleEndian.PutUint64(b[0:], r.Attrs.totals().sum)
 	binary.LittleEndian.PutUint64(b[8:], r.Gen.Epoch)
 	binary.LittleEndian.PutUint32(b[16:], r.Gen.Detach)
@@ -230,13 +199,19 @@ func (r *Record) sumWith(texts uint64) uint64 {
 		b[48] = 1
 	}
 	binary.LittleEndian.PutUint64(b[56:], texts)
+	if r.Origin == Unmarked && !r.Expired { // as in every release
+		return xxhash.Sum64(b[:64])
+	}
+	b[49], b[50] = byte(r.Origin), codec.Flags(r.Expired, r.Renewed, r.Apart)
+	binary.LittleEndian.PutUint64(b[64:], r.Deleted)
+	binary.LittleEndian.PutUint64(b[72:], r.Timed)
 	return xxhash.Sum64(b[:])
 }
 
 // hasTextsOf reports whether both records have the same textSum. Versions of a session mostly share the
 // texts, which are not read then.
 func (r *Record) hasTextsOf(o *Record) bool {
-	return r.ID == o.ID && (r.labels == o.labels || r.Labels() == o.Labels())
+	return r.ID == o.ID && (r.extras == o.extras || r.Labels() == o.Labels())
 }
 
 // textSum returns a checksum of the texts that few changes replace.
@@ -267,119 +242,3 @@ func (r *Record) memory() int {
 }
 
 func (a *Attr) size() int { return len(a.Name) + len(a.Value) + len(a.Type) }
-
-// remember returns ops with op added. Old operations are removed only when the list is full,
-// so that most writes do not copy it.
-//
-// The result may share memory with ops, behind its end: only one version of a session follows
-// another, and nothing reads a change that was given up.
-func remember(ops []Op, op Op, now int64) []Op {
-	if len(ops) < cap(ops) {
-		return append(ops, op)
-	}
-	client, auto := 1, 0
-	if op.Auto {
-		client, auto = 0, 1
-	}
-	var few [32]Op
-	kept := pruneOps(few[:0], ops, now, client, auto)
-	// Room for as many again as are left, not as there were: else it doubles each time.
-	return append(append(make([]Op, 0, 2*len(kept)+2), kept...), op)
-}
-
-// IsAbandoned reports whether an operation is too old for an agent to send it again.
-func (o *Op) IsAbandoned(now int64) bool { return time.Duration(now-o.At) > maxAutoOpAge }
-
-// isOver reports whether the next operation says that this one may be forgotten.
-func (o *Op) isOver(next *Op) bool { return next.Forget && next.Ver == o.Ver+1 }
-
-func isOver(ops []Op, i int) bool { return i+1 < len(ops) && ops[i].isOver(&ops[i+1]) }
-
-// pruneOps appends the operations to out that must still be remembered at now. client and
-// auto are the numbers of operations with ids of clients and of agents that follow.
-func pruneOps(out, ops []Op, now int64, client, auto int) []Op {
-	for i := range ops {
-		switch {
-		case isOver(ops, i):
-		case ops[i].Auto:
-			auto++
-		default:
-			client++
-		}
-	}
-	for i, o := range ops {
-		if isOver(ops, i) {
-			continue
-		}
-		age := time.Duration(now - o.At)
-		if o.Auto {
-			if age <= maxAutoOpAge && auto <= maxAutoOps {
-				out = append(out, o)
-			}
-			auto--
-			continue
-		}
-		if client <= maxOps && (age <= minOpAge || client <= keptOps && age <= maxOpAge) {
-			out = append(out, o)
-		}
-		client--
-	}
-	return out
-}
-
-// findOp returns the remembered operation with an id, or nil.
-func (r *Record) findOp(id OpID) *Op {
-	if r.filter.excludes(r.Ops, id) {
-		return nil
-	}
-	for i := len(r.Ops) - 1; i >= 0; i-- {
-		if r.Ops[i].ID == id {
-			return &r.Ops[i]
-		}
-	}
-	return nil
-}
-
-// opFilter is a Bloom filter of the operations that a record remembers. Almost every
-// write is new, and a session that is written often remembers hundreds: reading all their
-// ids would take longer than the rest of the write. Only the owner searches, so only its
-// records have one. States of a session share it, as they share the list.
-type opFilter struct {
-	list *Op // the first one of the list that it is for
-	bits []uint64
-}
-
-// minFiltered is the size of the shortest list with a filter.
-const minFiltered = 64
-
-// excludes reports whether the list has no operation of that id for certain.
-func (f *opFilter) excludes(ops []Op, id OpID) bool {
-	if f == nil || len(ops) == 0 || f.list != &ops[0] {
-		return false
-	}
-	word, bit := f.position(id)
-	return *word&bit == 0
-}
-
-// position uses parts of the id itself, which is a hash or random.
-func (f *opFilter) position(id OpID) (word *uint64, bit uint64) {
-	h := binary.LittleEndian.Uint64(id[:])
-	return &f.bits[h>>6%uint64(len(f.bits))], 1 << (h & 63)
-}
-
-// add returns the filter of a list to which an operation was appended.
-func (f *opFilter) add(ops []Op) *opFilter {
-	if cap(ops) < minFiltered {
-		return nil
-	}
-	added := ops[len(ops)-1:]
-	if f == nil || f.list != &ops[0] {
-		f = &opFilter{list: &ops[0], bits: make([]uint64, cap(ops)/4)} // 16 bits for each
-		added = ops
-	}
-	for i := range added {
-		word, bit := f.position(added[i].ID)
-		*word |= bit
-	}
-	return f
-}

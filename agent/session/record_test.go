@@ -127,12 +127,12 @@ func TestPruneOps_window(t *testing.T) {
 					t.Fatalf("operation %x of %d is not found", o.ID, len(rec.Ops))
 				}
 			}
-			if limit := 2 * (maxOps + maxAutoOps + 1); len(rec.Ops) > limit {
+			if limit := 2 * (maxOps + maxOps + 1); len(rec.Ops) > limit {
 				t.Fatalf("%d operations are remembered, more than %d", len(rec.Ops), limit)
 			}
 		}
 		now += int64(rapid.SampledFrom([]time.Duration{0, 10*time.Second + 1, 31 * time.Second, 10*time.Minute + 1}).Draw(t, "idle"))
-		checkOps(t, pruneOps(nil, rec.Ops, now, 0, 0), all, now, true)
+		checkOps(t, pruneOps(slices.Clone(rec.Ops), now), all, now, true)
 	})
 }
 
@@ -152,7 +152,7 @@ func checkOps(t *rapid.T, kept, all []Op, now int64, exactly bool) {
 	for _, o := range slices.Backward(all) {
 		age := time.Duration(now - o.At)
 		if o.Auto {
-			if must := age <= maxAutoOpAge && autos < maxAutoOps; has(o.ID) != must && (must || exactly) {
+			if must := age <= ResultTime && autos < maxOps; has(o.ID) != must && (must || exactly) {
 				t.Fatalf("an agent's operation of age %v with %d after it: kept %v, want %v", age, autos, has(o.ID), must)
 			}
 			autos++

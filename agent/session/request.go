@@ -58,7 +58,9 @@ type Request struct {
 	IfMatchAny bool      // If-Match: *
 	Op         OpID      // from Idempotency-Key
 	Body       uint64    // hash of the body; with Op
-	AutoOp     bool      // Op comes from an agent, not from a client
+	// AutoOp says that Op comes from an agent, not from a client. If Op is zero, the engine sets it in this
+	// request, and the caller may start the request again while the response IsTransient, within ResultTime.
+	AutoOp bool
 
 	Acks  int8 // 1 or 2 copies must acknowledge the change; 0: all in sync; AcksNone: none
 	Stale bool // Get, GetAttr: any copy may respond
@@ -152,3 +154,8 @@ const CodeOutOfMemory = "out_of_memory"
 
 // CodeYield is the code of a Run that has changed nothing because of keyvalue.Change.Yield or Request.MayYield.
 const CodeYield = "yield"
+
+// IsTransient reports whether a request has failed in a way that is worth another attempt.
+func (r *Response) IsTransient() bool {
+	return (r.Status == Unavailable || r.Status == UnknownOutcome) && r.Code != CodeOutOfMemory
+}

@@ -34,7 +34,6 @@ type Entry struct {
 
 	Read       bool // this member has answered a read or a touch of the session
 	Referenced bool // a client has read the key since it took its place in the list by last use
-	Answered   bool // the operation that led to Rec is not sent again: its client has the response
 	Hinted     bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
 	removed    bool // from the table
 	withOps    bool // in slotTable.withOps
@@ -76,15 +75,20 @@ func (e *Entry) Ends() (int64, bool) {
 	return at, ok
 }
 
+// IsExpired reports whether the entry is a session whose time is over, and not yet a tombstone.
+func (e *Entry) IsExpired(now int64) bool {
+	at, ends := e.Ends()
+	return ends && at <= now && !e.Rec.Dead
+}
+
 // slotTable has the sessions of one slot.
 type slotTable struct {
-	byID       index
-	buckets    [Buckets]uint64 // the sums of their records' checksums
-	live       int
-	others     poolTable   // of OtherSessions
-	databases  []poolTable // up to the last one in use
-	tombstones useList
-	withOps    []*Entry // sessions that remember operations, or did at the last PruneOps
+	byID      index
+	buckets   [Buckets]uint64 // the sums of their records' checksums
+	live      int
+	others    poolTable   // of OtherSessions
+	databases []poolTable // up to the last one in use
+	withOps   []*Entry    // sessions that remember operations, or did at the last PruneOps
 }
 
 // useList is a list of entries by last use.
@@ -172,7 +176,7 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 		e.Born = min(e.Born, now-int64(age))
 		switch at := now + int64(left); {
 		case left <= 0:
-		case rec.Dead || e.Rec.Dead, rec.TTL != e.Rec.TTL, rec.NoExpiry != e.Rec.NoExpiry: // the client has given it another end
+		case rec.Dead || e.Rec.Dead, rec.TTL != e.Rec.TTL, rec.NoExpiry != e.Rec.NoExpiry, rec.Timed < e.Rec.Timed: // a client has given it another end
 			e.Deadline, e.Permit = at, 0
 		default:
 			// A use that the sender does not know may have extended it.
@@ -182,7 +186,9 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 	if e.Rec == nil || !rec.hasTextsOf(e.Rec) {
 		e.textSum = rec.textSum()
 	}
-	e.Rec, e.Answered = rec, false
+	if e.Rec = rec; rec.Dead {
+		e.Used = now
+	}
 	s.count(t, e, +1)
 	s.link(e)
 	if len(rec.Ops) > 0 && !e.withOps {
@@ -300,8 +306,18 @@ func Bucket(id ID) int { return int(xxhash.Sum64String(string(id)) % Buckets) }
 // Each calls f for the records of a slot until f returns false: tombstones first, then
 // living sessions pool by pool, the least recently used first. f may remove its entry.
 func (t *Table) Each(h ring.Slot, f func(*Entry) bool) {
-	if t.slots[h].tombstones.each(f) {
-		t.EachLiving(h, f)
+	for _, p := range t.slots[h].pools {
+		if !p.tombstones.each(f) {
+			return
+		}
+	}
+	t.EachLiving(h, f)
+}
+
+// EachTombstone is Each for the tombstones of one pool. Entry.Used is when each was written.
+func (t *Table) EachTombstone(h ring.Slot, p Pool, f func(*Entry) bool) {
+	if s := &t.slots[h]; p == OtherSessions || int(p) < len(s.databases) {
+		s.pool(p).tombstones.each(f)
 	}
 }
 
@@ -340,7 +356,7 @@ func (t *Table) Newest(h ring.Slot) (newest *Entry) {
 func (s *slotTable) count(t *Table, e *Entry, by int) {
 	s.buckets[e.bucket] += uint64(by) * e.Rec.sumWith(e.textSum)
 	if e.Rec.Dead {
-		t.buried[e.pool] += int64(by * (recordMemory + len(e.Rec.ID)))
+		t.buried[e.pool] += int64(by * (recordMemory + len(e.Rec.ID) + e.Rec.Size() + attrMemory*e.Rec.Attrs.Len()))
 	} else {
 		if by > 0 {
 			e.memory = uint32(e.Rec.memory())
@@ -356,7 +372,7 @@ func (s *slotTable) count(t *Table, e *Entry, by int) {
 
 func (s *slotTable) listOf(e *Entry) *useList {
 	if e.Rec.Dead {
-		return &s.tombstones
+		return &s.pool(e.pool).tombstones
 	}
 	return &s.pool(e.pool).useList
 }
@@ -459,7 +475,7 @@ func (t *Table) PruneOps(h ring.Slot, now int64) {
 	kept := s.withOps[:0]
 	var ops []Op
 	for _, e := range s.withOps {
-		if ops = pruneOps(ops[:0], e.Rec.Ops, now, 0, 0); !e.removed && len(ops) < len(e.Rec.Ops) {
+		if ops = pruneOps(append(ops[:0], e.Rec.Ops...), now); !e.removed && len(ops) < len(e.Rec.Ops) {
 			s.count(t, e, -1)
 			e.Rec = e.Rec.withOps(append([]Op(nil), ops...))
 			s.count(t, e, +1)

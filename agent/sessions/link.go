@@ -45,7 +45,7 @@ const maxOutlets = 4096
 
 func (l *link) outlet(to *ring.Member, bulk bool) *outlet {
 	key := lane{to.Num, bulk}
-	if o := l.outlets[key]; o != nil && o.to == to {
+	if o := l.outlets[key]; o != nil && (o.to == to || o.to.Boot == to.Boot && o.to.Addr == to.Addr) {
 		return o
 	}
 	by := wire.Foreground

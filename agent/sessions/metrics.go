@@ -47,7 +47,7 @@ func (s *Sessions) AddWarnings(counts map[string]uint64) {
 		}
 	}
 	if f.Churned > 0 {
-		counts["Rejected new Redis keys: tombstones fill the memory. Create fewer keys, shorten session.ttl, or add memory"] = f.Churned
+		counts["Rejected new Redis keys: tombstones fill the memory. Upgrade all agents, shorten session.ttl, or add memory"] = f.Churned
 	}
 	if f.OutOfMemory > 0 {
 		counts["Rejected writes"+advice] = f.OutOfMemory
@@ -66,7 +66,7 @@ func (s *Sessions) AddMetrics(to *telemetry.Sources) {
 	to.Evicted = func() uint64 { return s.Figures().Evicted }
 	to.Degraded = func() uint64 { return s.Figures().Degraded }
 	to.ReplicaReads = func() uint64 { return s.Figures().ReplicaReads }
-	to.PolledReads = func() uint64 { return s.Figures().Polled }
+	to.PolledReads = func() uint64 { return 0 } // there are no polls, but queries of the metric must keep working
 	to.Repaired = func() uint64 { return s.Figures().Repaired }
 	to.MissingCopies = func() map[string]int {
 		out, t := map[string]int{}, s.View().Table

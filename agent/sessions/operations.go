@@ -211,18 +211,12 @@ func merge(all []session.Summary, limit int) []session.Summary {
 
 // listOwned asks each owner for a page of its sessions.
 func (s *Sessions) listOwned(ctx context.Context, f session.Filter) ([]session.Page, error) {
-	if s.View().Self.Num == 0 && s.Serves() { // alone
-		return []session.Page{s.Owned(f)}, nil
-	}
 	t := s.View().Table
 	question, err := newListQuestion(f, t)
 	if err != nil {
 		return nil, err
 	}
-	owners := map[member.Number]bool{}
-	for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
-		owners[t.Slots[h].Owner] = true
-	}
+	owners := s.Servers(f)
 	pages := make([]session.Page, len(t.Members))
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range t.Members {

@@ -114,6 +114,7 @@ func (t *Transport) serveConn(ctx context.Context, conn net.Conn) (kept bool) {
 		}
 	default:
 		err = t.serveLane(ctx, sealed, from, lane)
+		t.endings.onEnd(from.ID, from.Boot, err)
 	}
 	if errors.Is(err, errBadFrame) {
 		t.stats.broken.Add(1)

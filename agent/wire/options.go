@@ -60,10 +60,7 @@ const bulkFactor = 5
 
 func (o Options) withDefaults() Options {
 	if o.Dial == nil {
-		var d net.Dialer
-		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return d.DialContext(ctx, "tcp", addr)
-		}
+		o.Dial = dialTCP
 	}
 	orInt := func(v *int, d int) {
 		if *v == 0 {

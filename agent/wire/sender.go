@@ -45,6 +45,7 @@ func (s *sender) run(ctx context.Context) {
 			return
 		}
 		s.out.setOffline(true)
+		s.t.endings.onEnd(s.peer.ID, s.peer.Boot, err)
 		redial = s.lost(err)
 		if time.Since(up) >= o.BackoffMax {
 			backoff = o.BackoffMin
@@ -82,7 +83,7 @@ func (s *sender) failed(ctx context.Context, err error, backoff time.Duration) b
 	reason := reasonOf(err)
 	s.t.log.Debug("cannot reach member", "member", s.peer.ID, "addr", s.peer.Addr,
 		"lane", s.lane.String(), "reason", reason.String(), "error", err)
-	s.t.unreachable(Unreachable{Peer: s.peer, Lane: s.lane, Reason: reason})
+	s.t.unreachable(Unreachable{Peer: s.peer, Lane: s.lane, Reason: reason, Ended: s.t.endings.prove(s.peer, reason)})
 	if reason != NoResponse && reason != Refused {
 		// Another agent is at the address. The queued messages are not for it.
 		s.out.refuse(&RefusedError{Reason: reason})
@@ -92,7 +93,7 @@ func (s *sender) failed(ctx context.Context, err error, backoff time.Duration) b
 	}
 	s.out.expire(time.Now().Add(-s.t.opts.QueueAge))
 	if reason != Refused {
-		return pause(ctx, backoff, nil)
+		return pause(ctx, min(backoff, redialEvery), nil)
 	}
 	// A killed process is back soon: the next message tries at once, though
 	// not more often than the shortest pause.

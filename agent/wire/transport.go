@@ -51,6 +51,7 @@ type Transport struct {
 	conns   map[net.Conn]struct{} // accepted and served here
 	closed  bool
 
+	endings   endings
 	greetings handshake.Pending // accepted connections that have not greeted yet
 
 	proof  atomic.Pointer[credentials] // of the secrets when they were last needed
@@ -197,6 +198,9 @@ func (t *Transport) dial(ctx context.Context, addr string, lane Lane, w want) (*
 	if err != nil {
 		return nil, Hello{}, fmt.Errorf("dial %s: %w: %w", addr, ErrUnreachable, err)
 	}
+	if lane == Foreground || lane == Raft {
+		limitUnacked(conn)
+	}
 	// The greeting has a deadline of its own; this ends it when ctx does.
 	release := context.AfterFunc(ctx, func() { conn.Close() })
 	sealed, err := t.secure(conn, true)
@@ -212,6 +216,7 @@ func (t *Transport) dial(ctx context.Context, addr string, lane Lane, w want) (*
 		t.logSecret(addr, err)
 		return nil, Hello{}, fmt.Errorf("dial %s: %w: %w", addr, ErrUnreachable, err)
 	}
+	t.endings.onConnect(hello.ID)
 	return sealed, hello, nil
 }
 

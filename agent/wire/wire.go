@@ -62,8 +62,8 @@ type Hello struct {
 // Reason says why a peer could not be reached.
 type Reason byte
 
-// The reasons. Only Refused proves that the process has ended: its machine responded
-// that the port is closed. The Wrong ones mean that another agent is at the address.
+// The reasons. Refused means that the machine, or a firewall, has responded that the port is
+// closed. The Wrong ones mean that another agent is at the address.
 const (
 	NoResponse Reason = iota
 	Refused
@@ -95,6 +95,7 @@ type Unreachable struct {
 	Peer   Peer
 	Lane   Lane
 	Reason Reason
+	Ended  bool // the process has ended for certain
 }
 
 var (

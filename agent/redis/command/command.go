@@ -20,7 +20,7 @@ const (
 	String Type = keyvalue.String
 	Hash   Type = "hash"
 	Set    Type = "set"
-	List   Type = "list"
+	List        = keyvalue.List
 
 	SortedSet Type = "zset"
 )

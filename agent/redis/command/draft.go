@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,9 @@ type Draft struct {
 	written  bool // Fields is a fieldList of the draft's own
 	expires  bool // Left was set
 	rewrites bool // as in Change
+	// For Key.Restamp: the key was deleted, and these fields were set or removed since.
+	deleted bool
+	named   map[string]bool
 }
 
 // NewDraft returns a draft without changes.
@@ -23,19 +27,39 @@ func NewDraft(key Key) *Draft { return &Draft{Key: key, base: key} }
 
 // Apply adds the change of a command that has run on d.Key.
 func (d *Draft) Apply(ch Change) {
-	switch {
-	case ch.Delete:
+	existed := d.Type != None
+	if d.Restamp {
+		d.note(ch)
+	}
+	if ch.Delete && existed {
 		d.replace(None, nil)
+	}
+	switch {
 	case ch.Put:
 		d.replace(String, fieldList{{Name: StringField, Value: ch.Value}})
+	case len(ch.Set) > 0 && ch.Type != d.Type:
+		d.replace(ch.Type, fieldList(nil).with(ch.Set))
 	case len(ch.Set) > 0:
 		d.replace(ch.Type, d.own().without(ch.Remove).with(ch.Set))
-	case len(ch.Remove) > 0:
+	case len(ch.Remove) > 0 && d.Type != None:
 		d.replace(d.Type, d.own().without(ch.Remove))
 	}
 	d.rewrites = d.rewrites || d.written || ch.Rewrites
 	if ch.Expire && d.Type != None {
 		d.Left, d.expires = ch.Left, true
+	}
+}
+
+// note records what a comparison with the original key would not show.
+func (d *Draft) note(ch Change) {
+	if d.deleted = d.deleted || ch.Delete; d.named == nil {
+		d.named = map[string]bool{}
+	}
+	for _, f := range ch.Set {
+		d.named[f.Name] = true
+	}
+	for _, name := range ch.Remove {
+		d.named[name] = true
 	}
 }
 
@@ -58,17 +82,28 @@ func (d *Draft) replace(t Type, fields fieldList) {
 
 // Change returns all changes as one.
 func (d *Draft) Change() Change {
-	ch := Change{Type: d.Type, Expire: d.expires, Left: d.Left, Rewrites: d.rewrites}
+	ch := Change{Type: d.Type, Delete: d.deleted, Expire: d.expires, Left: d.Left, Rewrites: d.rewrites}
 	switch {
-	case d.Type == None:
-		return Change{Delete: d.base.Type != None, Rewrites: d.rewrites}
+	case d.Type == None && (d.deleted || !d.Restamp || d.base.Type.IsOneField()):
+		return Change{Delete: d.base.Type != None || d.deleted, Rewrites: d.rewrites}
+	case d.Type == None: // to remove the last member is no deletion
+		ch = Change{Type: d.base.Type, Rewrites: d.rewrites}
+		_, ch.Remove = difference(d.base.Fields, nil)
 	case !d.written:
 	case d.Type == String:
 		ch.Put, ch.Value = true, d.own()[0].Value
-	default:
-		if ch.Set, ch.Remove = difference(d.base.Fields, d.own()); d.Type != d.base.Type {
-			ch.Set = d.own()
+	case d.Type != d.base.Type || d.deleted:
+		ch.Set = d.own()
+	case d.Restamp && d.Type != List:
+		for _, name := range slices.Sorted(maps.Keys(d.named)) {
+			if v, ok := d.Fields.Get(name); ok {
+				ch.Set = append(ch.Set, Field{Name: name, Value: v})
+			} else {
+				ch.Remove = append(ch.Remove, name)
+			}
 		}
+	default:
+		ch.Set, ch.Remove = difference(d.base.Fields, d.own())
 	}
 	return ch
 }
@@ -78,11 +113,13 @@ func (d *Draft) Change() Change {
 func (d *Draft) Commands(key []byte) (list [][][]byte) {
 	ch := d.Change()
 	switch {
-	case ch.Delete:
+	case ch.Delete && d.Type == None:
 		return append(list, newCommand("DEL", key))
+	case ch.Delete:
+		return Copy(d.Key, key)
 	case ch.Put:
 		list = append(list, writeFields(String, key, d.own()))
-	case d.Type != d.base.Type:
+	case d.Type != d.base.Type && d.Type != None:
 		return Copy(d.Key, key)
 	case d.Type == List && d.written:
 		list = append(list, writeFields(List, key, d.own()), newCommand("LTRIM", key, strconv.Itoa(-d.Fields.Len()), "-1"))
@@ -92,7 +129,7 @@ func (d *Draft) Commands(key []byte) (list [][][]byte) {
 			list = append(list, writeFields(d.Type, key, ch.Set))
 		}
 		if len(ch.Remove) > 0 {
-			list = append(list, newCommand(removers[d.Type], key, ch.Remove...))
+			list = append(list, newCommand(removers[ch.Type], key, ch.Remove...))
 		}
 	}
 	if ch.Expire {

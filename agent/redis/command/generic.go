@@ -23,7 +23,7 @@ var genericCommands = []Command{
 
 func del(c *call) {
 	exists(c)
-	c.change.Delete = c.key.Type != None
+	c.change.Delete = c.key.Type != None || c.key.Restamp
 }
 
 func exists(c *call) { c.flag(c.key.Type != None) }

@@ -75,7 +75,7 @@ func (c *call) add(t Type, set []Field) (added int, ok bool) {
 		if !exists {
 			added++
 		}
-		if !exists || !bytes.Equal(old, f.Value) {
+		if !exists || c.key.Restamp || !bytes.Equal(old, f.Value) {
 			changed = append(changed, f)
 		}
 	}
@@ -115,15 +115,20 @@ func (c *call) remove(t Type) {
 	if !c.is(t) {
 		return
 	}
-	var names []string
-	for _, name := range c.args[2:] {
-		if _, exists := c.key.Fields.Get(string(name)); exists {
-			names = append(names, string(name))
-		}
+	names := make([]string, len(c.args)-2)
+	for i, name := range c.args[2:] {
+		names[i] = string(name)
 	}
 	slices.Sort(names)
-	c.change.Remove = slices.Compact(names)
-	c.number(int64(len(c.change.Remove)))
+	removed := 0
+	c.change.Type, c.change.Remove = t, slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		if _, exists := c.key.Fields.Get(name); exists {
+			removed++
+			return false
+		}
+		return !c.key.Restamp || len(name) > maxName
+	})
+	c.number(int64(removed))
 }
 
 func hget(c *call) {

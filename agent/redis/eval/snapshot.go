@@ -131,7 +131,9 @@ func (j *job) read(commit *session.Request) (key command.Key, failed *session.Re
 		return key, session.Fail(session.VersionMismatch, "version_mismatch", "the key was written since WATCH")
 	}
 	commit.IfMatch = []session.Version{version}
-	return session.AsKey(r.Record, r.Left), nil
+	key = session.AsKey(r.Record, r.Left)
+	key.Restamp = true // the owner leaves out what it does not need
+	return key, nil
 }
 
 func (j *job) runScript(ctx context.Context, limits *script.Limits, key command.Key, e command.Eval) (o outcome, err error) {

@@ -91,7 +91,8 @@ func (c *CatchUps) Tick(h ring.Slot) {
 	}
 	u := c.slots[h]
 	if c.isSilent(h, u) {
-		// All writes wait for it. The catch-up begins again later.
+		// All writes wait for it. The catch-up begins again later, when it answers pings.
+		c.Ping(u.To)
 		c.End(h)
 		c.notBefore[h] = c.Now.Mono + int64(c.Params.NewHolder)
 		return
@@ -209,7 +210,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 			continue // it has acknowledged a write that is under way
 		}
 		e := c.Records.Get(m.Slot, x.ID)
-		if e == nil || c.Refuse && x.Version.Compare(e.Rec.Version()) > 0 {
+		if e == nil || x.Version.Compare(e.Rec.Version()) > 0 {
 			drop.Items = append(drop.Items, x)
 		}
 	}

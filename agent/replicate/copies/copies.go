@@ -26,89 +26,75 @@ func New(s *replica.State, onChange func(ring.Slot, session.ID)) *Copies {
 
 // OnReplicate stores new records of a session (W4). The sender has the same table.
 func (c *Copies) OnReplicate(from ring.Incarnation, m *message.Replicate) {
-	fromOwner := from.Num == c.Table.Slots[m.Slot].Owner
+	fromOwner := from == c.Incarnation(c.Table.Slots[m.Slot].Owner)
 	if c.Refuse && !fromOwner {
 		return
 	}
 	needFull := false
 	for _, u := range m.Updates {
-		if !c.Store(m.Slot, u, fromOwner) {
+		if !c.store(m.Slot, u, !fromOwner || c.IsAlone()) {
 			needFull = true
 			break
-		}
-		if c.Detached.On { // the sender may fail before it can hand this off
-			c.addHint(c.Records.Get(m.Slot, u.ID))
 		}
 	}
 	c.Acknowledge(from, m, needFull)
 }
 
-// Store brings this copy to the version of the update or a later one. It reports false
-// if it needs the full record.
-func (c *Copies) Store(h ring.Slot, u *session.Update, fromOwner bool) bool {
+// store brings this copy to the version of the update or a later one. It reports false if it needs the
+// full record. alone says that the sender serves without a leader, and may fail before it can hand off.
+func (c *Copies) store(h ring.Slot, u *session.Update, alone bool) bool {
 	e := c.Records.Get(h, u.ID)
 	var rec *session.Record
-	if e != nil {
+	if e != nil && (!alone || c.Counts(e)) {
 		rec = e.Rec
 	}
-	merges := !c.Refuse || e != nil && e.Hinted // see State.Merges
+	merges := rec != nil && (alone || e.Hinted)
+	if v := u.Version(); merges && alone && v.Compare(rec.Version()) > 0 {
+		// The sender has fetched this record first. A merge would undo its expiry, which is no deletion (E8).
+		merges = e.Hinted && (v.Gen != rec.Gen || v.Ver != rec.Ver+1)
+	}
 	if !merges && rec != nil {
 		// One version has one content. Another content here is damage, and is replaced.
 		later := rec.Version().Compare(u.Version())
-		if damaged := later == 0 && fromOwner && u.Full != nil && u.Full.Sum() != rec.Sum(); later >= 0 && !damaged {
+		if damaged := later == 0 && u.Full != nil && u.Full.Sum() != rec.Sum(); later >= 0 && !damaged {
 			return true
 		}
 	}
 	next, err := u.ApplyTo(rec, !c.Refuse, c.Now.Mono)
 	if err != nil {
-		// In serve mode two members may have made the same version of different content.
+		// Two sides may have made the same version of different content.
 		return !merges && rec != nil && rec.Version() == u.Version()
 	}
-	if u.Full == nil {
-		c.Clock.See(u.Set)
-	} else {
-		c.Clock.See(u.Full.Attrs.List())
+	if merges && u.Full == nil && (next.Origin != rec.Origin || next.Deleted != rec.Deleted || next.Timed < rec.Timed) {
+		return false // the base is such a version
 	}
-	if merges && rec != nil && u.Full != nil {
-		c.merge(h, e, u, fromOwner)
-		return true
-	}
+	c.Clock.See(next.Newest())
 	c.onChange(h, next.ID)
-	c.Put(e, h, next, u.Age, u.Left, u)
+	if merges && u.Full != nil {
+		c.merge(e, u)
+	} else {
+		e = c.Put(e, h, next, u.Age, u.Left, u)
+	}
+	if alone {
+		c.addHint(e)
+	}
 	return true
 }
 
-// merge merges a full record with the one here, so that neither loses what another
-// member has written at the same time (S3). If the sender lacks something, the result
-// is handed off to the owner.
-func (c *Copies) merge(h ring.Slot, e *session.Entry, u *session.Update, fromOwner bool) {
-	newer := u.Full.Version().Compare(e.Rec.Version())
+// merge merges a full record with the one here, so that neither loses what another side has written (S3).
+func (c *Copies) merge(e *session.Entry, u *session.Update) {
+	newer := u.Version().Compare(e.Rec.Version())
 	if newer == 0 && u.Full.Sum() == e.Rec.Sum() {
 		return
 	}
-	c.onChange(h, u.ID)
-	if newer > 0 && fromOwner && u.Full.Gen.Detach == 0 && !e.Hinted && !e.Rec.Dead {
-		c.Put(e, h, u.Full, u.Age, u.Left, nil)
-		return
-	}
-	merged, conflicts := session.Merge(e.Rec, u.Full)
-	complete := session.SameContent(merged, u.Full) // the sender has all of it
-	if !session.SameContent(merged, e.Rec) || newer > 0 {
-		c.Stats.MergeConflicts += uint64(conflicts)
-		left := u.Left
-		if merged.Dead && !u.Full.Dead {
-			left = c.TimeLeft(e) // of the tombstone
-		}
-		e = c.Put(e, h, merged, u.Age, left, nil)
-	}
-	if !complete {
-		c.addHint(e)
+	if m := c.Merge(c.StoredUpdate(e), u); newer > 0 || !session.SameContent(m.Full, e.Rec) {
+		c.Put(e, e.Slot(), m.Full, m.Age, m.Left, nil)
 	}
 }
 
 // addHint marks a record for its hand-off. After a pause the update may come from a buffer, and be as old as the last
 // lease.
-func (c *Copies) addHint(e *session.Entry) { c.AddHint(e, min(c.Now.Mono, c.LeaseUntil)) }
+func (c *Copies) addHint(e *session.Entry) { c.AddHint(e, min(c.Now.Mono, c.Standing.LeaseUntil())) }
 
 // OnCompare lists the records in the buckets that differ from the owner's.
 func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
@@ -134,9 +120,7 @@ func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
 	if l.Mask != 0 {
 		c.Records.Each(m.Slot, func(e *session.Entry) bool {
 			if l.Covers(e.Rec.ID) {
-				x := message.ItemOf(e)
-				x.Hinted = e.Hinted && m.Purpose == message.ForRepair
-				l.Items = append(l.Items, x)
+				l.Items = append(l.Items, message.ItemOf(e))
 			}
 			return true
 		})
@@ -160,7 +144,7 @@ func (c *Copies) OnFetch(from ring.Incarnation, m *message.Fetch) {
 	r := &message.Records{SlotEpoch: m.SlotEpoch, Tag: m.Tag}
 	size := 0
 	for _, id := range m.IDs {
-		if e := c.Records.Get(m.Slot, id); e != nil && (e.Hinted || m.Tag != message.HintedOnly) {
+		if e := c.Records.Get(m.Slot, id); e != nil && (e.Hinted || m.Tag != message.HintedOnly && c.Counts(e)) {
 			size += int(transfer.Size(e.Rec))
 			if size > MaxFetchBytes && len(r.Updates) > 0 {
 				break // the first record is sent whatever its size
@@ -179,7 +163,7 @@ func (c *Copies) OnDiscard(from ring.Incarnation, m *message.Discard) {
 	}
 	for _, x := range m.Items {
 		if e := c.Records.Get(m.Slot, x.ID); e != nil && e.Rec.Version() == x.Version && !e.Hinted {
-			c.Remove(e)
+			c.Bury(e)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func NewRetirement(c *Copies) *Retirement { return &Retirement{State: c.State, c
 // Tick asks the owners of slots that this member is no copy of whether it may remove
 // their records (E6).
 func (r *Retirement) Tick() {
-	if r.Now.Since(r.requestedAt) < 4*r.Params.Resend || r.Self.Num == 0 {
+	if r.Now.Since(r.requestedAt) < 4*r.Params.Resend || r.Self.Num == 0 || r.IsAlone() {
 		return
 	}
 	r.requestedAt = r.Now.Mono
@@ -109,7 +109,7 @@ func (r *Retirement) ObeyDiscards(count uint32, old *ring.Table) {
 func (r *Retirement) removeOld(remove func(ring.Slot) bool) {
 	kept := map[*session.Entry]bool{}
 	for _, x := range r.Hints {
-		if r.Now.Since(x.Since) < r.Params.Tombstone {
+		if !r.IsOld(x) {
 			kept[x.Entry] = true
 		}
 	}

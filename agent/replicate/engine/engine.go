@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -186,13 +187,13 @@ func (e *Engine) deliver(now replica.Time) {
 	var encoded message.Message
 	for i := range e.out.Sends {
 		s := &e.out.Sends[i]
-		m := e.node.Table.Member(s.To.Num)
-		if m == nil || m.Boot != s.To.Boot {
+		m := e.process(s.To)
+		if m == nil {
 			continue
 		}
 		if s.Msg != encoded { // a message to several copies is encoded once
 			e.buf = binary.AppendUvarint(e.buf[:0], uint64(e.node.Table.Epoch))
-			e.buf = binary.AppendUvarint(e.buf, uint64(e.node.Self.Num))
+			e.buf = binary.AppendUvarint(e.buf, uint64(e.node.Sender().Num))
 			e.buf = message.Append(e.buf, s.Msg, now.Mono)
 			encoded = s.Msg
 		}
@@ -232,6 +233,20 @@ func (e *Engine) deliver(now replica.Time) {
 	}
 }
 
+// process returns where to reach a process, or nil if it has ended. Gossip may know of one that
+// the table does not name yet.
+func (e *Engine) process(x ring.Incarnation) *ring.Member {
+	switch m := e.node.Table.Member(x.Num); {
+	case m == nil || m.Boot == x.Boot:
+		return m
+	case slices.Contains(e.node.Standing.Gossip(), x):
+		next := *m
+		next.Boot = x.Boot
+		return &next
+	}
+	return nil
+}
+
 // Flush sends the messages that requests have buffered.
 func (e *Engine) Flush() { e.read(func(*replicate.Node) { e.link.Flush() }) }
 
@@ -254,24 +269,36 @@ func (e *Engine) Control(m ring.Message) {
 	e.step(func(now replica.Time, out *replica.Out) { e.node.Control(now, m, out) })
 }
 
-// Alive takes the members that gossip sees alive.
-func (e *Engine) Alive(alive map[member.ID]member.Boot) {
+// Alive takes the members that gossip sees alive, and those that vote in Raft.
+func (e *Engine) Alive(alive map[member.ID]member.Boot, voters []member.ID) {
 	e.step(func(now replica.Time, out *replica.Out) {
-		var list []ring.Incarnation
+		var runs []ring.Incarnation
+		var voting []member.Number
 		for i := range e.node.Table.Members {
-			if m := &e.node.Table.Members[i]; alive[m.ID] == m.Boot {
-				list = append(list, m.Incarnation())
+			m := &e.node.Table.Members[i]
+			if boot, ok := alive[m.ID]; ok {
+				runs = append(runs, ring.Incarnation{Num: m.Num, Boot: boot})
+			}
+			if slices.Contains(voters, m.ID) {
+				voting = append(voting, m.Num)
 			}
 		}
-		e.node.Alive(now, list, out)
+		e.node.Alive(now, runs, voting, out)
 	})
 }
 
-// PeerDown reports that a member's address refused a connection, or did not respond.
-func (e *Engine) PeerDown(id member.ID, boot member.Boot, refused bool) {
+// PeerDown reports that a member's address did not respond, or refused a connection. ended says that the
+// process has ended for certain.
+func (e *Engine) PeerDown(id member.ID, boot member.Boot, refused, ended bool) {
+	why := replicate.NoResponse
+	if ended {
+		why = replicate.Ended
+	} else if refused {
+		why = replicate.Refused
+	}
 	e.step(func(now replica.Time, out *replica.Out) {
 		if m := e.node.Table.ByID(id); m != nil && m.Boot == boot {
-			e.node.PeerDown(now, m.Num, refused, out)
+			e.node.PeerDown(now, m.Num, why, out)
 		}
 	})
 }

@@ -107,7 +107,7 @@ func (e *Engine) release() {
 		case x.payload == nil:
 			e.answer(x.answer)
 		default:
-			if m := e.node.Table.Member(x.to.Num); m != nil && m.Boot == x.to.Boot {
+			if m := e.process(x.to); m != nil {
 				e.link.Send(m, x.bulk, x.payload)
 			}
 		}

@@ -45,11 +45,22 @@ func (e *Engine) addOwned(out *session.Page, h ring.Slot, f session.Filter) {
 		now := e.begin().Mono
 		n.Records.EachBetween(h, f.Start, f.Until(), func(x *session.Entry) {
 			r := x.Rec
-			if at, ends := x.Ends(); !r.Dead && (!r.ID.Named() || r.ID.IsKey()) && (!ends || at > now) && matches(f, r) {
+			if at, ends := x.Ends(); !r.Dead && (!r.ID.Named() || r.ID.IsKey()) && (!ends || at > now) && n.Counts(x) && matches(f, r) {
 				out.Sessions = append(out.Sessions, r.Summary())
 			}
 		})
 	})
+}
+
+// Servers returns the members that serve the slots which a filter selects.
+func (e *Engine) Servers(f session.Filter) map[member.Number]bool {
+	servers := map[member.Number]bool{}
+	e.read(func(n *replicate.Node) {
+		for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
+			servers[n.Server(h)] = true
+		}
+	})
+	return servers
 }
 
 // Held returns the version that this member holds of a session, 0 if it has none, and whether
@@ -138,7 +149,7 @@ func (e *Engine) Leader() (num member.Number, term uint64) {
 // Figures returns the present figures.
 func (e *Engine) Figures() (f Figures) {
 	e.read(func(n *replicate.Node) {
-		f = Figures{Stats: n.Stats, Detached: n.Detached.On, Alone: n.Alone, Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
+		f = Figures{Stats: n.Stats, Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
 		f.Leader, _ = n.Leader()
 		f.Held, f.Records, f.Bytes = n.Records.Total()
 		f.Memory, f.Pools, f.Limits = n.Records.Memory(), n.Records.Usage(), n.Defaults
@@ -149,7 +160,7 @@ func (e *Engine) Figures() (f Figures) {
 			case n.IsOpen(h):
 				f.Open++
 				f.Owned += n.Records.Live(h)
-			case n.Alone:
+			case n.IsAlone() && n.Serves(h):
 				f.Owned += n.Records.Live(h)
 			case n.Owns(h):
 				f.Closed++

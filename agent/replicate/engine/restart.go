@@ -9,30 +9,32 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
-// ServeAlone has a restarted member serve although no table names it, if the cluster is in serve mode.
-func (e *Engine) ServeAlone() { e.step(e.node.ServeAlone) }
-
 // Serves reports whether a session that is created at this agent would be served.
 func (e *Engine) Serves() (yes bool) {
 	e.read(func(n *replicate.Node) {
-		if yes = n.Alone; yes || n.Self.Num == 0 || n.LeaseOver() {
+		if yes = n.IsAlone(); yes || n.Self.Num == 0 || n.LeaseOver() {
 			return
 		}
 		for h := ring.Slot(0); h < ring.Slots && !yes; h++ {
-			x := n.Incarnation(n.Server(h))
 			if n.Refuse && len(n.Table.Slots[h].InSync) < int(n.Table.Settings.MinCopies) {
 				continue
 			}
-			yes = (x == n.Self || n.IsAlive(x)) && (!n.Table.Stalled(h) || n.Table.StandIn(h) != 0)
+			yes = !n.Table.Stalled(h) || n.Table.StandIn(h) != 0
 		}
 	})
 	return yes
 }
 
-// ServesKeys reports whether most new Redis keys can be served without an absent member. A few slots
+// ServesAlone reports whether this member serves sessions without a leader.
+func (e *Engine) ServesAlone() (yes bool) {
+	e.read(func(n *replicate.Node) { yes = n.IsAlone() })
+	return yes
+}
+
+// ServesKeys reports whether two thirds of the Redis keys can be served without an absent member. A few slots
 // do not count: all agents lack the same ones, so a load balancer would drop them all.
 func (e *Engine) ServesKeys() (yes bool) {
-	e.read(func(n *replicate.Node) { yes = 2*n.Restart.AwaitedSlots() < ring.Slots })
+	e.read(func(n *replicate.Node) { yes = 3*n.AwaitedSlots() < ring.Slots })
 	return yes
 }
 

@@ -37,7 +37,7 @@ func (x *Expiry) evict() {
 	d := &x.Defaults
 	live, _, _ := x.Records.Total()
 	tooMany, tooLarge := d.MaxCount > 0 && live > d.MaxCount, d.MaxMemory > 0 && x.Records.Memory() > d.MaxMemory
-	if !tooMany && !tooLarge || d.NoEviction || !x.MayWrite() {
+	if !tooMany && !tooLarge || d.NoEviction || !x.MayServe() {
 		return
 	}
 	count, memory := x.owned()
@@ -54,7 +54,7 @@ func (x *Expiry) evict() {
 		}
 		count[pool]--
 		memory[pool] -= oldest.Memory() * x.copiesOf(oldest.Slot())
-		if !x.writes.Expire(oldest) {
+		if !x.writes.Evict(oldest) {
 			return
 		}
 		x.Stats.Evicted++
@@ -68,7 +68,7 @@ func (x *Expiry) evict() {
 // whose tombstones are being written.
 func (x *Expiry) owned() (count, memory Amounts) {
 	for h := range ring.Slot(ring.Slots) {
-		if !x.IsOpen(h) {
+		if !x.Serves(h) {
 			continue
 		}
 		x.Records.EachUsage(h, func(p session.Pool, u session.Usage) {
@@ -100,10 +100,10 @@ func (x *Expiry) Oldest() *session.Entry {
 // oldestOf returns the least recently used session of a pool that is not being written.
 func (x *Expiry) oldestOf(p session.Pool) (oldest *session.Entry) {
 	for h := range ring.Slot(ring.Slots) {
-		if !x.IsOpen(h) {
+		if !x.Serves(h) {
 			continue
 		}
-		e := x.Records.Oldest(h, p, x.Now.Mono, func(id session.ID) bool { return x.writes.IsWriting(h, id) })
+		e := x.Records.Oldest(h, p, x.Now.Mono, func(e *session.Entry) bool { return x.writes.IsWriting(h, e.Rec.ID) || !x.Counts(e) })
 		if e != nil && (oldest == nil || e.Used < oldest.Used) {
 			oldest = e
 		}
@@ -132,15 +132,4 @@ func LacksRoom(s *replica.State, rec, next *session.Record) bool {
 		}
 	}
 	return owned >= d.MaxCount
-}
-
-// Churns reports whether a new key must be rejected because tombstones fill the memory. Eviction would add
-// to them, and to drop them early would let deleted keys return (E1). Databases that have few are spared.
-func Churns(s *replica.State, id session.ID) bool {
-	d := &s.Defaults
-	if d.TombstoneRoom == 0 || d.MaxMemory == 0 || !id.IsKey() || s.HasBackend() {
-		return false
-	}
-	taken, unused := Amounts(s.Records.TombstoneMemory()), max(0, d.MaxMemory-s.Records.Memory())
-	return taken.Sum()-unused > d.TombstoneRoom && taken[id.Pool()] > d.TombstoneRoom/8
 }

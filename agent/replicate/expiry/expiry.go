@@ -17,7 +17,9 @@ type Writes interface {
 	IsWriting(ring.Slot, session.ID) bool
 	// Expire begins to write a tombstone. It reports false if too few replicas are in sync.
 	Expire(*session.Entry) bool
-	// EachEnding calls f for the sessions whose tombstones Expire has begun to write.
+	// Evict is Expire for a session whose time is not over.
+	Evict(*session.Entry) bool
+	// EachEnding calls f for the sessions whose tombstones these two have begun to write.
 	EachEnding(h ring.Slot, f func(session.ID))
 }
 
@@ -29,6 +31,8 @@ type Expiry struct {
 	onChange func(ring.Slot, session.ID)
 	mayEnd   func(*session.Entry) bool
 	removed  map[ring.Slot][]message.Item // tombstones that this tick has removed
+	sweptAt  int64
+	trimNext ring.Slot
 }
 
 // New returns the expiry of a member's sessions. onChange is called before a tombstone is removed. mayEnd
@@ -51,6 +55,7 @@ func (x *Expiry) Tick() {
 		}
 		return x.expire(e)
 	})
+	x.sweep()
 	for _, h := range slices.Sorted(maps.Keys(x.removed)) {
 		discard := &message.Discard{SlotEpoch: x.At(h), Items: x.removed[h]}
 		for _, c := range x.Table.Slots[h].InSync {
@@ -60,36 +65,18 @@ func (x *Expiry) Tick() {
 	x.evict()
 }
 
-// removeTombstone returns when to look at the tombstone again, if it stays.
-func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
-	h := e.Slot()
-	if x.Alone && e.Hinted && e.Born < x.Started.Mono { // an absent member may have saved the session
-		x.Records.Extend(e, x.Now.Mono+int64(x.Params.Tombstone))
-		return e.Deadline
-	}
-	if !x.IsOpen(h) {
-		if x.Now.Mono-e.Deadline > int64(10*time.Minute) {
-			x.Remove(e)
-			return 0
-		}
-		return x.Now.Mono + int64(time.Minute)
-	}
-	x.removed[h] = append(x.removed[h], message.ItemOf(e))
-	x.onChange(h, e.Rec.ID)
-	x.Remove(e)
-	return 0
-}
-
 // expire returns when to look at the session again.
 func (x *Expiry) expire(e *session.Entry) (again int64) {
 	h := e.Slot()
-	if !x.IsOpen(h) && (!x.Alone || !e.Hinted) {
+	if !x.Serves(h) || !x.Counts(e) {
 		return x.Now.Mono + int64(x.Params.TouchLag) // its owner decides
 	}
-	if x.MayWrite() && x.Now.Mono >= x.GraceUntil && !x.writes.IsWriting(h, e.Rec.ID) {
-		if x.mayEnd(e) && x.writes.Expire(e) {
-			x.Stats.Expired++
-		}
+	switch {
+	case !x.MayServe() || x.writes.IsWriting(h, e.Rec.ID):
+	case !x.mayEnd(e): // the others are being asked
+		return x.Now.Mono + int64(x.Params.Resend)
+	case x.writes.Expire(e):
+		x.Stats.Expired++
 	}
 	return x.Now.Mono + int64(time.Second)
 }

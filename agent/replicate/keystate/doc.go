@@ -1,5 +1,4 @@
-// Package keystate has what an owner knows about Redis keys beside their records: the tickets of
-// WATCH, the operations that it took over with a slot, and those that changed nothing.
+// Package keystate has what an owner knows about Redis keys beside their records: the tickets of WATCH.
 //
 // None of it is replicated or stored.
 package keystate

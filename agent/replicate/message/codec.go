@@ -39,7 +39,9 @@ const (
 	kindPermit
 	kindRecall
 	kindPoll
-	kindVote
+	_ // the answer to a Poll
+	kindReplyWithClock
+	kindPongWithStanding
 )
 
 const maxID = 4 << 10
@@ -90,11 +92,18 @@ func Append(b []byte, m Message, now int64) []byte {
 		return appendItems(appendSlotEpoch(append(b, kindDiscard), m.SlotEpoch), m.Items)
 	case *Forward:
 		b = binary.AppendUvarint(appendSlotEpoch(append(b, kindForward), m.SlotEpoch), m.Handle)
-		b = append(b, m.Hop, codec.Flags(m.Relay, m.Timed))
-		b = binary.AppendUvarint(b, uint64(max(m.Budget, 0)))
+		b = append(b, m.Hop, codec.Flags(m.Relay, m.Timed, m.Until != 0))
+		if b = binary.AppendUvarint(b, uint64(max(m.Budget, 0))); m.Until != 0 {
+			b = binary.AppendUvarint(binary.AppendVarint(b, m.Until), m.Stamp)
+		}
 		return session.AppendRequest(b, m.Req)
 	case *Reply:
-		return session.AppendResponse(binary.AppendUvarint(append(b, kindReply), m.Handle), m.Resp, now)
+		if m.Clock == 0 {
+			b = append(b, kindReply)
+		} else {
+			b = binary.AppendVarint(append(b, kindReplyWithClock), m.Clock)
+		}
+		return session.AppendResponse(binary.AppendUvarint(b, m.Handle), m.Resp, now)
 	case *TableUpdate:
 		return ring.AppendDelta(append(b, kindTableUpdate), m.Table)
 	case *TableRequest:
@@ -129,11 +138,12 @@ func Append(b []byte, m Message, now int64) []byte {
 		return appendNumbers(appendSlotEpoch(append(b, kindRecall), m.SlotEpoch), uint64(m.Term), m.Number)
 	case *Poll:
 		return codec.AppendBytes(appendNumbers(appendSlotEpoch(append(b, kindPoll), m.SlotEpoch), m.Handle), m.ID)
-	case *Vote:
-		return appendUpdates(appendNumbers(appendSlotEpoch(append(b, kindVote), m.SlotEpoch), m.Handle), m.Updates, now)
 	case *Ping:
 		return binary.AppendUvarint(append(b, kindPing), m.Nonce)
 	case *Pong:
+		if flags := codec.Flags(m.Leased, m.Alone, m.Clean); flags != 0 {
+			return binary.AppendUvarint(append(b, kindPongWithStanding, flags), m.Nonce)
+		}
 		return binary.AppendUvarint(append(b, kindPong), m.Nonce)
 	}
 	panic(fmt.Sprintf("message %T has no encoding", m))
@@ -226,13 +236,17 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = &Discard{readSlotEpoch(r), readItems(r)}
 	case kindForward:
 		f := &Forward{SlotEpoch: readSlotEpoch(r), Handle: r.Uvarint(), Hop: r.Byte()}
-		flags := r.Flags(2)
-		f.Relay, f.Timed, f.Budget = flags&1 != 0, flags&2 != 0, r.Duration()
+		flags := r.Flags(3)
+		if f.Relay, f.Timed, f.Budget = flags&1 != 0, flags&2 != 0, r.Duration(); flags&4 != 0 {
+			f.Until, f.Stamp = r.Varint(), r.Uvarint()
+		}
 		f.Req = session.ReadRequest(r)
 		f.Req.Timed = f.Timed
 		m = f
 	case kindReply:
-		m = &Reply{r.Uvarint(), session.ReadResponse(r, now)}
+		m = &Reply{Handle: r.Uvarint(), Resp: session.ReadResponse(r, now)}
+	case kindReplyWithClock:
+		m = &Reply{Clock: r.Varint(), Handle: r.Uvarint(), Resp: session.ReadResponse(r, now)}
 	case kindTableUpdate:
 		d, err := ring.DecodeDelta(r.Fixed(r.Len()))
 		if err != nil {
@@ -269,12 +283,13 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = &Recall{readSlotEpoch(r), readTerm(r), r.Uvarint()}
 	case kindPoll:
 		m = &Poll{readSlotEpoch(r), r.Uvarint(), ReadID(r)}
-	case kindVote:
-		m = &Vote{readSlotEpoch(r), r.Uvarint(), readUpdates(r, now)}
 	case kindPing:
 		m = &Ping{r.Uvarint()}
 	case kindPong:
-		m = &Pong{r.Uvarint()}
+		m = &Pong{Nonce: r.Uvarint()}
+	case kindPongWithStanding:
+		flags := r.Flags(3)
+		m = &Pong{Nonce: r.Uvarint(), Leased: flags&1 != 0, Alone: flags&2 != 0, Clean: flags&4 != 0}
 	default:
 		r.Failf("kind %d", kind)
 	}

@@ -104,8 +104,7 @@ type Item struct {
 	Version session.Version
 	Sum     uint64
 	Dead    bool
-	// Hinted is set in listings for repair: the record waits for its hand-off to
-	// the owner (S6), so a difference is expected.
+	// Hinted says that the record waits for its hand-off to the owner (S6), so a difference is expected.
 	Hinted bool
 }
 
@@ -114,7 +113,7 @@ func (x *Item) Shows(r *session.Record) bool { return x.Version == r.Version() &
 
 // ItemOf returns the line of a listing for a record.
 func ItemOf(e *session.Entry) Item {
-	return Item{ID: e.Rec.ID, Version: e.Rec.Version(), Sum: e.Rec.Sum(), Dead: e.Rec.Dead}
+	return Item{ID: e.Rec.ID, Version: e.Rec.Version(), Sum: e.Rec.Sum(), Dead: e.Rec.Dead, Hinted: e.Hinted}
 }
 
 // Fetch asks for full records.
@@ -149,12 +148,17 @@ type Forward struct {
 	Timed  bool          // carries Req.Timed; it needs member.Protocol3
 	Budget time.Duration // time left to answer the client
 	Req    *session.Request
+	// Until is the time on the receiver's clock after which it must not begin a write, and Stamp is when the
+	// write entered the cluster (W8). Both are zero for reads, and before member.Protocol4.
+	Until int64
+	Stamp uint64
 }
 
 // Reply answers a Forward.
 type Reply struct {
 	Handle uint64
 	Resp   *session.Response
+	Clock  int64 // the sender's, for Forward.Until; zero before member.Protocol4
 }
 
 // TableUpdate brings the receiver's table up to date. It is sent before any
@@ -203,12 +207,16 @@ type HandoffAck struct {
 	Version session.Version
 }
 
-// Ping asks for a newer table, if there is one. An owner that was silent for a
-// while sends it before it serves again (S1b).
+// Ping asks for a sign of life. An owner without a lease learns from it that a replica has no newer table (S1).
 type Ping struct{ Nonce uint64 }
 
-// Pong answers a Ping.
-type Pong struct{ Nonce uint64 }
+// Pong answers a Ping. Before member.Protocol4 it has only the nonce.
+type Pong struct {
+	Nonce  uint64
+	Leased bool
+	Alone  bool
+	Clean  bool // the sender has no hinted records, and makes none
+}
 
 func (*Seal) message()         {}
 func (*SealAck) message()      {}

@@ -66,18 +66,11 @@ type Recall struct {
 	Number uint64
 }
 
-// Poll asks a replica for its record of a session whose owner is silent (R6).
+// Poll is what agents of release 6ce6cf90 ask the replicas of a silent owner. It gets no answer.
 type Poll struct {
 	SlotEpoch
 	Handle uint64
 	ID     session.ID
-}
-
-// Vote answers a Poll. Updates has the replica's record, if it has one.
-type Vote struct {
-	SlotEpoch
-	Handle  uint64
-	Updates []*session.Update
 }
 
 func (*ReadReport) message() {}
@@ -86,4 +79,3 @@ func (*Committed) message()  {}
 func (*Permit) message()     {}
 func (*Recall) message()     {}
 func (*Poll) message()       {}
-func (*Vote) message()       {}

@@ -33,3 +33,10 @@ const CodeOwnerLost = "owner_lost"
 func OwnerLost() *session.Response {
 	return session.Fail(session.UnknownOutcome, CodeOwnerLost, "the owner changed during the write")
 }
+
+// CodeLate is the error code of Late.
+const CodeLate = "late"
+
+// Late returns the response to a write that has arrived after its Forward.Until. The reply has the time, so
+// the sender can send it again at once.
+func Late() *session.Response { return session.Fail(session.Retry, CodeLate, "the request is too old") }

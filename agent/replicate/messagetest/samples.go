@@ -50,6 +50,8 @@ func Samples(id session.ID) []message.Message {
 		&message.Permit{SlotEpoch: at, ID: id, Version: rec.Version(), Term: 3, Until: 4},
 		&message.Recall{SlotEpoch: at, Term: 3, Number: 4},
 		&message.Poll{SlotEpoch: at, Handle: 8, ID: id},
-		&message.Vote{SlotEpoch: at, Handle: 8, Updates: []*session.Update{full}},
+		&message.Pong{Nonce: 7, Leased: true, Clean: true},
+		&message.Reply{Handle: 8, Clock: 9, Resp: message.Late()},
+		&message.Forward{SlotEpoch: at, Handle: 8, Until: 9, Stamp: 10, Req: &session.Request{Kind: session.Delete, ID: id}},
 	}
 }

@@ -10,9 +10,12 @@ import (
 
 // Table returns a table with the members 1 to 3, which are in sync for all slots. Member
 // h%3+1 owns slot h.
-func Table(refuse bool) *ring.Table {
+func Table(refuse bool) *ring.Table { return TableOf(member.NewestProtocol, refuse) }
+
+// TableOf is Table for a cluster that speaks protocol p.
+func TableOf(p member.Protocol, refuse bool) *ring.Table {
 	c := &ring.Change{
-		NextNum: 4, Keys: []ring.Key{{ID: 1, Secret: [32]byte{1}}},
+		Protocol: p, NextNum: 4, Keys: []ring.Key{{ID: 1, Secret: [32]byte{1}}},
 		Settings: &ring.Settings{Replicas: 2, Refuse: refuse, MinCopies: 2, ReapAfter: time.Hour},
 	}
 	var all []ring.Incarnation

@@ -77,7 +77,7 @@ func (b *Borrower) leaseFrom(owner ring.Incarnation) *lease {
 func (b *Borrower) OnWrite(from ring.Incarnation, m *message.Replicate) {
 	if x := &b.slots[m.Slot]; from.Num == b.s.Table.Slots[m.Slot].Owner {
 		x.lastWrite = max(x.lastWrite, m.Write)
-	} else { // a detached member serves the slot, too
+	} else { // a member without a leader serves the slot, too
 		x.equal = false
 	}
 	if id := m.Updates[0].ID; m.Write != 0 && !id.IsKey() && b.slots[m.Slot].lease != nil {
@@ -120,7 +120,7 @@ func (b *Borrower) OnCommitted(from ring.Incarnation, m *message.Committed) {
 func (b *Borrower) Find(h ring.Slot, id session.ID) (*session.Entry, bool) {
 	s, x := b.s, &b.slots[h]
 	l := x.lease
-	if l == nil || !isInContact(s) {
+	if l == nil || !s.IsLeased() {
 		return nil, false
 	}
 	if s.Now.Since(l.asked) >= length(s)/2 {

@@ -65,7 +65,7 @@ func (l *Lender) OnReport(from ring.Incarnation, m *message.ReadReport) {
 	x.report = m.Number
 	l.apply(m.Uses)
 	x.open = x.open && !m.Final
-	if m.Asked != 0 && isOn(l.s) && isInContact(l.s) {
+	if m.Asked != 0 && isOn(l.s) && l.s.IsLeased() {
 		l.grant(x, m.Asked)
 	}
 	l.onRecalled(x, m.Recalled)
@@ -75,7 +75,7 @@ func (l *Lender) OnReport(from ring.Incarnation, m *message.ReadReport) {
 func (l *Lender) grant(x *loan, asked int64) {
 	s := l.s
 	x.open, x.asked, x.heard = true, asked, s.Now.Mono
-	x.until = min(s.Now.Mono+int64(length(s)), s.LeaseUntil)
+	x.until = min(s.Now.Mono+int64(length(s)), s.Standing.LeaseUntil())
 	x.told = message.Committed{Lease: s.NextSeq(), Below: l.owner.FirstPending()}
 	m := &message.ReadLease{Committed: x.told, Table: s.Table.Epoch, Until: x.onTheirClock(x.until)}
 	m.Slots = make([]message.LeasedSlot, 0, ring.Slots/len(s.Table.Members)+1)
@@ -104,7 +104,7 @@ func (l *Lender) Notify(sends []replica.Send) {
 	}
 }
 
-// OnPartialCommit must be called when a write is committed without some replica (S1). For the holders of
+// OnPartialCommit must be called when a write is committed without some replica (S2). For the holders of
 // present leases it stays pending, and later leases leave the slot out until it is repaired.
 func (l *Lender) OnPartialCommit(h ring.Slot) {
 	l.stopNotices()

@@ -17,7 +17,7 @@ const minIdleTime = 5 * time.Second
 // deadline is a margin beyond Entry.CopyDeadline, which all replicas must have acknowledged.
 func (l *Lender) Permit(to ring.Incarnation, e *session.Entry) {
 	s, h, x := l.s, e.Slot(), l.loan(to)
-	if x == nil || !x.open || e.Rec.TTL < minIdleTime || !isInContact(s) || !l.owner.IsSettled(h) || l.recallOf(h) != nil {
+	if x == nil || !x.open || e.Rec.TTL < minIdleTime || !s.IsLeased() || !l.owner.IsSettled(h) || l.recallOf(h) != nil {
 		return
 	}
 	until := min(e.CopyDeadline-int64(e.Rec.TTL), s.Now.Mono) + int64(s.TouchLag(e.Rec))

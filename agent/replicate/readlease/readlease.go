@@ -36,20 +36,15 @@ func New(s *replica.State, owner Owner) (*Lender, *Borrower) {
 	return &Lender{s: s, owner: owner, terms: t}, &Borrower{s: s, terms: t}
 }
 
-// length returns how long a lease lasts. It is over before a write that began after its grant can be
-// committed without the replica (S1), so a slow replica delays no write more for having a lease.
-func length(s *replica.State) time.Duration { return s.Params.Degrade * 5 / 6 }
+// length returns how long a lease lasts. It is over before the leader can remove a slow replica, which so
+// delays no write more for having a lease.
+func length(s *replica.State) time.Duration { return s.Params.Slow * 5 / 6 }
 
 // lessDrift returns a time that passes on any other member's clock before d does on this one's.
 func lessDrift(d int64) int64 { return d - 2*int64(ring.MaxDrift(time.Duration(d))) }
 
 // isOn reports whether the cluster uses read leases. With an external store, replicas hold no records.
 func isOn(s *replica.State) bool { return s.Table.Speaks(member.Protocol3) && !s.HasBackend() }
-
-// isInContact reports whether the member has a lease of the leader, and no reason to doubt its table.
-func isInContact(s *replica.State) bool {
-	return s.Now.Mono < s.LeaseUntil && !s.Suspect && !s.Isolated && !s.Detached.On
-}
 
 // checksum returns that of a slot's records. It costs less than session.Table.Sum.
 func checksum(s *replica.State, h ring.Slot) (sum uint64) {

@@ -48,7 +48,7 @@ func (b *Borrower) followTerm(h ring.Slot, term uint32) {
 // Renew restarts the idle time of a session that Find has returned. It reports false without a permit (R4).
 func (b *Borrower) Renew(e *session.Entry) bool {
 	s := b.s
-	if e.Permit != b.terms[e.Slot()] || s.Now.Mono+int64(e.Rec.TTL-s.TouchLag(e.Rec)) > e.CopyDeadline {
+	if e.Permit != b.terms[e.Slot()] || e.Rec.ID.IsKey() && s.IsAway() || s.Now.Mono+int64(e.Rec.TTL-s.TouchLag(e.Rec)) > e.CopyDeadline {
 		return false
 	}
 	s.Records.Use(e, s.Now.Mono)

@@ -26,12 +26,8 @@ type Clock struct {
 // most members.
 func (c *Clock) Offset() time.Duration { return time.Duration(c.offset) * time.Millisecond }
 
-// See advances the clock past the stamps of a record that another member sent.
-func (c *Clock) See(attrs []*session.Attr) {
-	for _, a := range attrs {
-		c.hlc = max(c.hlc, a.Stamp.HLC)
-	}
-}
+// See advances the clock past a stamp from another member.
+func (c *Clock) See(hlc uint64) { c.hlc = max(c.hlc, hlc) }
 
 // WallTime returns the time, which differs by at most maxClockError from that of most members.
 func (s *State) WallTime() time.Time { return time.UnixMilli(s.Now.Wall + s.Clock.offset) }

@@ -8,7 +8,7 @@
 // record is logged before anything that depends on it leaves.
 //
 // Owns is what the table says. IsOpen is true from the end of the takeover on. Serves adds
-// what a member does without a leader. LeaseOver and MayWrite say whether it may answer now.
+// what a member does without a leader. LeaseOver and MayServe say whether it may answer now.
 //
 // It takes no decisions: the parts of package replicate do, and the packages
 // touch and takeover.

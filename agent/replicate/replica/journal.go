@@ -64,7 +64,7 @@ func (s *State) logRecordOf(m message.Message) uint64 {
 	switch m.(type) {
 	case *message.Ack, *message.RecordAck, *message.SealAck, *message.Listing, *message.Records, *message.TouchAck, *message.HandoffAck, *message.DropPermit:
 		return s.Journal.last
-	case *message.ReadLease, *message.Committed, *message.Permit, *message.Vote: // the receiver shows clients what these confirm
+	case *message.ReadLease, *message.Committed, *message.Permit: // the receiver shows clients what these confirm
 		return s.Journal.last
 	}
 	return 0
@@ -209,10 +209,8 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	if err != nil {
 		return fmt.Errorf("%w: a change is not based on the record before it: %w", ErrJournal, err)
 	}
-	if l.Clock.See(u.Set); u.Full != nil {
-		l.Clock.See(next.Attrs.List())
-	}
-	l.Detached.Count = max(l.Detached.Count, next.Gen.Detach)
+	l.Clock.See(next.Newest())
+	l.TimesAlone = max(l.TimesAlone, next.Gen.Detach)
 	left := u.Left
 	if left > 0 {
 		left = max(left-l.elapsed, 1)
@@ -230,7 +228,7 @@ func (l loader) setHinted(e *session.Entry, hinted bool) {
 	if e.Hinted != hinted {
 		l.Records.SetHinted(e, hinted)
 		if hinted {
-			l.Hints = append(l.Hints, Hint{e, l.Now.Mono - int64(l.elapsed)})
+			l.Hints = append(l.Hints, Hint{Entry: e, Since: l.Now.Mono - int64(l.elapsed)})
 		}
 	}
 }

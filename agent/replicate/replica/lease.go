@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,7 +14,6 @@ type Lease struct {
 	*State
 	GrantedAt int64 // when the last grant came
 	SentAt    int64 // when the Renew was sent that it answers
-	TableAt   int64 // when the last newer table came
 	RenewAt   int64 // when this member asks for the next one
 	Leader    member.Number
 	Term      uint64
@@ -26,10 +26,6 @@ type Lease struct {
 	last       *ring.Renew // sent
 	operations uint64      // until then
 }
-
-// LastContact returns when this member was last in contact with the leader, directly or
-// through the sender of a newer table.
-func (l *Lease) LastContact() int64 { return max(l.SentAt, l.TableAt) }
 
 // Tick asks for the next lease. An idle member leaves out every second request.
 func (l *Lease) Tick() {
@@ -48,7 +44,7 @@ func (l *Lease) Tick() {
 
 // isRepetition reports whether a request tells the leader nothing that the one before did not.
 func isRepetition(a, b *ring.Renew) bool {
-	return a.From == b.From && a.Epoch == b.Epoch && a.Store == b.Store && slices.Equal(a.Owned, b.Owned)
+	return a.From == b.From && a.Epoch == b.Epoch && a.Store == b.Store && a.Hinted == b.Hinted && slices.Equal(a.Owned, b.Owned)
 }
 
 // idleAfter is when a slot counts as idle after the last use of a session in it.
@@ -58,6 +54,9 @@ const idleAfter = time.Minute
 func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
 		From: ring.Incarnation{Num: l.Self.Num, Boot: l.Boot}, ID: l.ID, Sent: l.Now.Mono, Epoch: l.Table.Epoch, Store: l.Journal.Store(),
+	}
+	if l.Table.Speaks(member.Protocol4) {
+		r.Stamp, r.Hinted, r.Forgotten = l.Stamp().HLC, l.Records.Hinted() > 0, l.Absence.forgotten
 	}
 	if l.Saved != (ring.Store{}) {
 		r.Store, r.Lacks = l.Saved, l.Lacks
@@ -75,19 +74,17 @@ func (l *Lease) renewal() *ring.Renew {
 	return r
 }
 
-// Accept begins a new lease. It counts from when this member asked for it (N2). It
-// reports false if the grant gives no lease: it is older than the last one, or for
-// another member.
-func (l *Lease) Accept(g *ring.Grant) bool {
+// Accept returns when the lease of a grant ends. It counts from when this member asked for it (N2). It
+// reports false if the grant gives no lease: it is older than the last one, or for another member.
+func (l *Lease) Accept(g *ring.Grant) (until int64, ok bool) {
 	if g.Sent > l.Now.Mono || g.Sent < l.SentAt {
-		return false
+		return 0, false
 	}
 	l.SentAt, l.GrantedAt = g.Sent, l.Now.Mono
 	l.Leader, l.Term = g.Leader, g.Term
-	if l.Self.Num == 0 || g.To.Num != l.Self.Num && g.To.Num != 0 {
-		return false
+	length := cmp.Or(g.Lease, ring.ShortLease)
+	if g.Lease == 0 && l.Refuse {
+		length = ring.LeaseTime
 	}
-	until := g.Sent + int64(ring.LeaseTime-ring.MaxDrift(ring.LeaseTime))
-	l.LeaseUntil = max(l.LeaseUntil, until)
-	return true
+	return g.Sent + int64(length-ring.MaxDrift(length)), l.IsNamed() && (g.To.Num == l.Self.Num || g.To.Num == 0)
 }

@@ -24,10 +24,8 @@ type Params struct {
 	Renew        time.Duration // between renewals
 	Resend       time.Duration // until an unanswered message is sent again
 	OpBudget     time.Duration // until a request is answered in any case
-	Degrade      time.Duration // serve: until a write may be answered with fewer copies
-	Silence      time.Duration // serve: silence after which an owner must ping the others before it serves
-	PingTimeout  time.Duration // serve: how long it waits for an answer to that
-	FetchTimeout time.Duration // serve: how long a detached member waits for the other copies of a session
+	Slow         time.Duration // until a copy that delays a write is reported to the leader
+	Pause        time.Duration // between two steps, from which on the process counts as paused
 	TouchLag     time.Duration // by how much a copy's deadline may be behind the owner's; a tenth of the TTL if that is less
 	Repair       time.Duration // between comparisons of a slot's copies
 	Tombstone    time.Duration // how long a deleted session is remembered
@@ -44,9 +42,8 @@ type Params struct {
 // gives. ttl is the configured session.ttl.
 func DefaultParams(ttl time.Duration) Params {
 	return Params{
-		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Degrade: 300 * time.Millisecond,
-		Silence: 600 * time.Millisecond, PingTimeout: 200 * time.Millisecond, FetchTimeout: 200 * time.Millisecond,
-		TouchLag: 30 * time.Second, Repair: 30 * time.Second,
+		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Slow: 300 * time.Millisecond,
+		Pause: 600 * time.Millisecond, TouchLag: 30 * time.Second, Repair: 30 * time.Second,
 		Tombstone: 2*ttl + time.Hour, Away: time.Hour, NewHolder: 10 * time.Second,
 		BulkRate: 16 << 20, BulkWindow: 1 << 20, CatchUpSlots: 64, MaxWaiting: 1024, MaxQueue: 64,
 	}
@@ -76,15 +73,14 @@ func TouchInterval(ttl time.Duration) time.Duration { return min(ttl/20, 10*time
 type Stats struct {
 	Writes, Reads    uint64
 	ReplicaReads     uint64 // those of Reads that were answered under a read lease
-	Polled           uint64 // reads that the replicas of a silent owner have answered
 	Takeovers        uint64 // slots opened by this member
 	Divergence       uint64 // differences between copies in sync: must stay 0
 	MergeConflicts   uint64 // attributes that both sides of a partition changed
 	Expired, Evicted uint64
 	EvictedBy        string // the option whose limit evicted the last session
 	EvictedFrom      [session.Pools]uint64
+	Churned          uint64 // new keys that were rejected because of tombstones
 	OutOfMemory      uint64 // writes rejected because of Defaults.NoEviction
-	Churned          uint64 // new keys rejected because of Defaults.TombstoneRoom
 	Degraded         uint64 // writes answered with fewer copies
 	Repaired         uint64 // records sent again to a copy in sync
 	Filled           uint64 // records that learners have acknowledged

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
@@ -11,13 +12,18 @@ import (
 // Peer is what this member knows of another one.
 type Peer struct {
 	Epoch            ring.Epoch // the newest table that it has for certain
-	RejoinedAt       int64      // when it was in contact again after it had been marked down, or this member had been silent; 0: it was not
 	UnreachableUntil int64      // until then it counts as unreachable from here
 	HeardAt          int64      // when its last message arrived
 	Refused          bool       // because its address refused a connection
 	AliveUntil       int64      // the wall time at which gossip was last known to see it alive
 	Delays           Delays     // of its acknowledgements of writes served here
 
+	boot        member.Boot // of the process that sent the last message
+	clock       int64       // its clock showed at least this
+	clockAt     int64       // at this time on this member's; zero: never
+	pinged      uint64      // the nonce of the last Ping
+	confirmed   uint64      // that of the last one that it answered without a newer table
+	owesSince   int64       // when the first unanswered one was sent; zero: there is none
 	tableSent   ring.Epoch
 	tableSentAt int64
 	reportedAt  int64
@@ -34,6 +40,30 @@ func (s *State) Peer(num member.Number) *Peer {
 	return p
 }
 
+// Heard notes a message from a process, which had the table of this epoch.
+func (p *Peer) Heard(boot member.Boot, epoch ring.Epoch, now int64) {
+	if p.boot != boot {
+		p.boot, p.Epoch, p.tableSent, p.clockAt, p.confirmed = boot, 0, 0, 0, 0
+	}
+	p.Epoch, p.UnreachableUntil, p.HeardAt = max(p.Epoch, epoch), 0, now
+}
+
+// SetClock takes the time that a reply has brought.
+func (p *Peer) SetClock(theirs, now int64) {
+	if theirs != 0 && theirs > p.ClockAt(p.boot, now) {
+		p.clock, p.clockAt = theirs, now
+	}
+}
+
+// ClockAt returns a time that a process's clock has reached when this member's shows at.
+func (p *Peer) ClockAt(boot member.Boot, at int64) int64 {
+	if p.clockAt == 0 || p.boot != boot {
+		return -1 // no clock shows less
+	}
+	passed := time.Duration(at - p.clockAt)
+	return p.clock + int64(passed-2*ring.MaxDrift(passed))
+}
+
 // Delays returns the delays of all members that have acknowledged writes.
 func (s *State) Delays() map[member.Number]Delays {
 	out := map[member.Number]Delays{}
@@ -45,9 +75,9 @@ func (s *State) Delays() map[member.Number]Delays {
 	return out
 }
 
-// IsReachable reports whether a member was not reported as unreachable lately.
+// IsReachable reports whether a member answers pings, and was not reported as unreachable lately.
 func (s *State) IsReachable(num member.Number) bool {
-	return s.Peer(num).UnreachableUntil <= s.Now.Mono
+	return s.Peer(num).UnreachableUntil <= s.Now.Mono && !s.IsSilent(num, s.Params.Resend)
 }
 
 // Send sends m. It sends the table first, unless the receiver has it.
@@ -79,11 +109,14 @@ func (s *State) SendBulk(to ring.Incarnation, m message.Message) {
 // SendReply sends the answer to a forwarded request. It leaves when the log record
 // after is on disk.
 func (s *State) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
+	if s.Table.Speaks(member.Protocol4) {
+		m.Clock = s.Now.Mono
+	}
 	s.post(to, m, false, after)
 }
 
 func (s *State) post(to ring.Incarnation, m message.Message, bulk bool, after uint64) {
-	if to.Num == s.Self.Num || to.Num == 0 || s.Alone {
+	if to.Num == s.Sender().Num || to.Num == 0 {
 		return
 	}
 	p := s.Peer(to.Num)
@@ -109,12 +142,14 @@ func (s *State) sendTable(to ring.Incarnation, p *Peer) {
 // reports are this member's observations of others, for the leader.
 type reports struct {
 	slow   []ring.Incarnation // copies that delayed something in the last tick
+	silent []ring.Incarnation // to be reported with the next tick
 	sentAt int64
 }
 
-// ReportSlow reports a copy that does not acknowledge what it was sent.
-func (s *State) ReportSlow(x ring.Incarnation) {
-	if !slices.Contains(s.reports.slow, x) {
+// ReportDelay is called while a copy has not acknowledged what it was sent some time ago.
+func (s *State) ReportDelay(x ring.Incarnation, waited time.Duration) {
+	s.ReportSilent(x.Num, waited)
+	if waited > s.Params.Slow && !slices.Contains(s.reports.slow, x) {
 		s.reports.slow = append(s.reports.slow, x)
 	}
 }
@@ -131,11 +166,16 @@ func (s *State) ReportUnreachable(num member.Number, refused bool) {
 	}
 }
 
-// ReportSilent has the leader probe an owner for which requests are waiting (L2f).
-func ReportSilent(s *State, num member.Number) {
-	if p := s.Peer(num); s.Now.Since(p.silentAt) >= s.Params.Resend {
+// ReportSilent is called while a request waits for a member. It has the leader probe one that sends nothing
+// either (L2f), and finds out whether the way to it is broken.
+func (s *State) ReportSilent(num member.Number, waited time.Duration) {
+	p, after := s.Peer(num), s.Params.Slow/3
+	if waited >= s.Params.Resend {
+		s.PingAgain(num)
+	}
+	if min(waited, s.Now.Since(p.HeardAt), s.Now.Since(p.silentAt)) >= after && !s.Refuse && s.Table.Speaks(member.Protocol3) && !s.IsAlone() {
 		p.silentAt = s.Now.Mono
-		s.report(s.Incarnation(num))
+		s.reports.silent = append(s.reports.silent, s.Incarnation(num))
 	}
 }
 
@@ -144,16 +184,17 @@ func (s *State) ClearSlow() { s.reports.slow = s.reports.slow[:0] }
 
 // TickReport reports slow copies for as long as they are slow (W5, L11, L2b).
 func (s *State) TickReport() {
-	if len(s.reports.slow) > 0 && s.Now.Since(s.reports.sentAt) >= s.Params.Resend {
+	if len(s.reports.silent) > 0 || len(s.reports.slow) > 0 && s.Now.Since(s.reports.sentAt) >= s.Params.Resend {
 		s.report()
 	}
 }
 
 // report sends everything that is known, since the leader takes the last report
 // for complete.
-func (s *State) report(silent ...ring.Incarnation) {
+func (s *State) report() {
 	s.reports.sentAt = s.Now.Mono
-	r := &ring.Report{From: s.Self, Slow: slices.Clone(s.reports.slow), Silent: silent}
+	r := &ring.Report{From: s.Self, Slow: slices.Clone(s.reports.slow), Silent: s.reports.silent}
+	s.reports.silent = nil
 	for _, num := range SortedKeys(s.peers) {
 		if p := s.peers[num]; p.UnreachableUntil > s.Now.Mono && s.Table.Member(num) != nil {
 			r.Unreachable = append(r.Unreachable, ring.Unreachable{Who: s.Incarnation(num), Refused: p.Refused})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/replicate/standing"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -23,7 +24,9 @@ func (s *State) Put(e *session.Entry, h ring.Slot, rec *session.Record, age, lef
 	e = s.Records.PutAt(e, h, rec, s.Now.Mono, age, left)
 	u := s.StoredUpdate(e)
 	if logDelta {
-		u = &session.Update{ID: delta.ID, Base: delta.Base, Next: delta.Next, Set: delta.Set, Op: delta.Op, Left: u.Left, Age: u.Age}
+		left, age := u.Left, u.Age
+		*u = *delta
+		u.Left, u.Age = left, age
 	}
 	s.LogUpdate(h, e.Hinted, u)
 	e.Logged = s.Journal.last
@@ -42,12 +45,13 @@ func (s *State) Remove(e *session.Entry) {
 // copies. It waits for its hand-off to the owner (S6).
 type Hint struct {
 	*session.Entry
-	Since int64
+	Since  int64
+	SentAt int64
 }
 
 // AddHint marks a record for hand-off to the slot's owner, unless it is too old for that.
 func (s *State) AddHint(e *session.Entry, since int64) {
-	if x := (Hint{e, since}); !s.Refuse && !e.Hinted && !s.isOld(x) {
+	if x := (Hint{Entry: e, Since: since}); !s.Refuse && !e.Hinted && !s.IsOld(x) {
 		s.SetHinted(e, true)
 		s.Hints = append(s.Hints, x)
 	}
@@ -65,16 +69,17 @@ func (s *State) SetHinted(e *session.Entry, hinted bool) {
 	}
 }
 
-// isOld reports whether a hint is older than tombstones are kept: the session may have been
-// deleted since, and would come back (E2).
-func (s *State) isOld(x Hint) bool {
-	return s.Now.Since(x.Since) >= s.Params.Tombstone && !s.Owns(x.Slot()) && !s.Alone
+// IsOld reports whether a hint is older than tombstones are kept: the session may have been deleted since,
+// and would come back (E2). That cannot happen to a key's deletion, nor to a key that only this side knows.
+func (s *State) IsOld(x Hint) bool {
+	safe := x.Rec.Origin == session.Deletion && x.Rec.Dead || x.Rec.Apart
+	return s.Now.Since(x.Since) >= s.Params.Tombstone && !safe && !s.Owns(x.Slot()) && (s.IsNamed() || !s.IsAlone())
 }
 
 // DropOldHints gives up hints that are too old.
 func (s *State) DropOldHints() {
 	s.Hints = slices.DeleteFunc(s.Hints, func(x Hint) bool {
-		old := s.isOld(x)
+		old := s.IsOld(x)
 		if old && !x.Removed() {
 			s.SetHinted(x.Entry, false)
 		}
@@ -85,8 +90,8 @@ func (s *State) DropOldHints() {
 const maxClockSkew = 5 * time.Minute
 
 // MayCreate reports whether a write may create the session of an id. The id must be
-// younger than session.ttl, so that no tombstone has to outlive that. A detached
-// member accepts only ids that were issued since it was detached: other members may
+// younger than session.ttl, so that no tombstone has to outlive that. A member that is
+// alone accepts only ids that were issued since it lost contact: other members may
 // have the sessions of older ones.
 func (s *State) MayCreate(h ring.Slot, id session.ID) bool {
 	parts, err := s.Keys.ParseAny(string(id))
@@ -95,8 +100,8 @@ func (s *State) MayCreate(h ring.Slot, id session.ID) bool {
 		return false
 	case parts.Named, parts.Own:
 		return true
-	case s.Detached.On && !s.IsOpen(h) && !s.HasBackend() && !s.Alone:
-		return parts.Issued.UnixMilli() >= s.Detached.SinceWall-1000
+	case s.IsAlone() && !s.IsOpen(h) && s.IsNamed():
+		return parts.Issued.UnixMilli() >= s.AloneSince-standing.Patience.Milliseconds()-1000
 	}
 	age := time.Duration(s.Now.Wall-parts.Issued.UnixMilli()) * time.Millisecond
 	return age <= min(s.Defaults.TTL, s.ttl)+maxClockSkew && age >= -maxClockSkew
@@ -106,17 +111,20 @@ func (s *State) MayCreate(h ring.Slot, id session.ID) bool {
 func (s *State) Gen(h ring.Slot, rec *session.Record) session.Gen {
 	g := session.Gen{Epoch: s.Table.Slots[h].Epoch}
 	if !s.IsOpen(h) {
-		g.Detach, g.Num = max(s.Detached.Count, 1), s.Self.Num
+		g.Detach, g.Num = max(s.TimesAlone, 1), s.Self.Num
 	}
 	if rec != nil && rec.Gen.Compare(g) > 0 {
-		g = rec.Gen // a detached member wrote it in this same slot epoch
+		g = rec.Gen // a member that was alone wrote it in this same slot epoch
 	}
 	return g
 }
 
 // IdleTime returns how long a record lives on from now if nobody uses the session.
 func (s *State) IdleTime(rec *session.Record) time.Duration {
-	if rec.Dead {
+	switch {
+	case rec.IsVoid(), rec.Dead && rec.Origin == session.Deletion && rec.Attrs.Len() == 0 && rec.Deleted <= s.Absence.forgotten:
+		return session.ResultTime
+	case rec.Dead:
 		return s.Params.Tombstone
 	}
 	return rec.TTL
@@ -128,7 +136,7 @@ func (s *State) Update(e *session.Entry, c *session.Change, room *session.Update
 		return s.FullUpdate(e, c.Next)
 	}
 	*room = session.Update{
-		ID: c.Next.ID, Base: e.Rec.Version(), Next: c.Next.Version(), Set: c.Set, Op: c.Op,
+		ID: c.Next.ID, Base: e.Rec.Version(), Next: c.Next.Version(), Set: c.Set, Op: c.Op, Marks: c.Next.Marks(), KeepsRemoved: c.KeepsRemoved,
 		Left: s.IdleTime(c.Next), Age: s.Now.Since(e.Born),
 	}
 	return room
@@ -158,8 +166,11 @@ func (s *State) TimeLeft(e *session.Entry) time.Duration {
 }
 
 // TouchLag returns by how much the deadline that the copies know may be behind the
-// owner's (E4).
+// owner's (E4). It is exact for a key that has never been renewed.
 func (s *State) TouchLag(rec *session.Record) time.Duration {
+	if rec.Origin != session.Unmarked && !rec.Renewed {
+		return 0
+	}
 	return min(rec.TTL/10, s.Params.TouchLag)
 }
 
@@ -169,7 +180,7 @@ func (s *State) TouchLag(rec *session.Record) time.Duration {
 // use.
 func (s *State) ExtendDeadline(e *session.Entry) {
 	e.CopyDeadline, e.Permit = 0, 0 // not known
-	if !e.Rec.Dead && e.Deadline != 0 {
+	if !e.Rec.Dead && e.Deadline != 0 && s.TouchLag(e.Rec) > 0 {
 		ttl := e.Rec.TTL
 		slack := s.TouchLag(e.Rec) + ring.MaxDrift(ttl)
 		s.Records.Extend(e, min(e.Deadline+int64(slack), s.Now.Mono+int64(ttl+TouchInterval(s.ttl))))

@@ -30,16 +30,16 @@ type Restart struct {
 	lease *replica.Lease
 
 	found    Manifest
-	restored bool // there was an orderly stop
-	named    bool // a table has named this process
-	extended bool // the loaded deadlines have got their margin
-	prunedAt int64
+	restored bool         // there was an orderly stop
+	named    bool         // a table has named this process
 	passedOn ring.SlotSet // at the stop: the slots that another replica continues to serve
 }
 
 // New returns the restart of a process that has found nothing so far.
 func New(s *replica.State, lease *replica.Lease) *Restart {
-	return &Restart{State: s, lease: lease, found: Manifest{Crashed: true}}
+	r := &Restart{State: s, lease: lease, found: Manifest{Crashed: true}}
+	s.Restored = r.holding
+	return r
 }
 
 // Announce tells the leader that this process will save its sessions, so that its slots wait for it.

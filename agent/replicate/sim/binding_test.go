@@ -171,7 +171,7 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 }
 
 // certain reports whether responses are guarantees in this run.
-func (b *binding) certain() bool { return b.w.refuse || !b.w.partitions }
+func (b *binding) certain() bool { return !b.w.split || !b.w.partitions }
 
 // shows checks the result of a read.
 func (b *binding) shows(r *session.Response) {

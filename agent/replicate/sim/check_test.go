@@ -57,8 +57,8 @@ func (c *checker) checkStep(h *host) {
 	if h.out.Table != nil && c.w.chance(0.05) {
 		c.sameTable(h, t)
 	}
-	if h.node.Detached.On {
-		h.detachedAt = c.w.now
+	if h.node.IsAlone() {
+		h.detachedAt, c.w.split = c.w.now, true
 	}
 	c.checkLease(h)
 	if c.w.chance(0.01) || c.w.shortQueues && c.w.chance(0.1) {
@@ -209,6 +209,7 @@ func (c *checker) checkTable(old, t *ring.Table) {
 		if b.Epoch == a.Epoch && (b.Owner != a.Owner || !slices.Equal(a.InSync, b.InSync)) {
 			c.fail("slot %d changed without a new slot epoch", h)
 		}
+		c.w.split = c.w.split || !t.Settings.Refuse && t.Stalled(h)
 		if b.Lost && !a.Lost {
 			c.lost = true
 			if c.w.disk && !c.w.settingsChange {
@@ -230,7 +231,6 @@ func (c *checker) addStats(h *host) {
 	s := h.node.Stats
 	c.past.Divergence += s.Divergence
 	c.past.Degraded += s.Degraded
-	c.w.stats["polled"] += int(s.Polled)
 	c.past.MergeConflicts += s.MergeConflicts
 }
 
@@ -301,7 +301,7 @@ func (c *checker) differences(h ring.Slot, s *ring.SlotState) (text string) {
 			text += fmt.Sprintf("\n    m%d:", o.idx)
 			var lines []string
 			o.node.Records.Each(h, func(e *session.Entry) bool {
-				lines = append(lines, fmt.Sprintf(" %s@%v dead=%v sum=%x hinted=%v", e.Rec.ID[12:16], e.Rec.Version(), e.Rec.Dead, e.Rec.Sum()&0xffff, e.Hinted))
+				lines = append(lines, fmt.Sprintf(" %s@%v dead=%v sum=%x hinted=%v", short(e.Rec.ID), e.Rec.Version(), e.Rec.Dead, e.Rec.Sum()&0xffff, e.Hinted))
 				return true
 			})
 			slices.Sort(lines)
@@ -325,11 +325,14 @@ func (c *checker) final() {
 	for _, f := range w.load.all {
 		c.finalFamily(f)
 	}
+	if !w.split {
+		w.load.redis.check()
+	}
 	for _, x := range w.load.crowds {
 		x.final()
 	}
 	for _, f := range w.load.all {
-		if f.fewerAcks || !w.refuse && (w.partitions || f.degraded || f.unknown > 0 && c.past.Degraded > 0) {
+		if f.fewerAcks || w.split && (w.partitions || f.degraded || f.unknown > 0 && c.past.Degraded > 0) {
 			w.stats["unchecked"]++
 			continue
 		}

@@ -41,7 +41,7 @@ func (w *world) faults() {
 		quiet = append(quiet, stopStore, slowStore, slowStore)
 	}
 	if w.partitions {
-		quiet = append(quiet, cutLink, isolate, mute, cutFromLeader, split, slowLink, slowMember, loseMessages, forgetLease)
+		quiet = append(quiet, cutLink, isolate, mute, cutFromLeader, split, slowLink, slowMember, loseMessages, forgetLease, reject)
 	}
 	quiet[w.rng.IntN(len(quiet))](w, h, d)
 }
@@ -220,6 +220,13 @@ func isolate(w *world, h *host, d int64) {
 		w.net.cut[h.idx][j], w.net.cut[j][h.idx] = w.now+d, w.now+d
 	}
 	w.count("isolate m%d for %v", h.idx, d)
+}
+
+// reject isolates a member by a firewall that refuses connections.
+func reject(w *world, h *host, d int64) {
+	w.net.rejects = true
+	isolate(w, h, d)
+	w.at(d, -1, func() { w.net.rejects = false })
 }
 
 // mute cuts all links from a member, or all links to it.

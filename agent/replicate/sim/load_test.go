@@ -26,6 +26,7 @@ type load struct {
 	all    []*family
 	users  []*user
 	crowds []*crowd
+	redis  redisLoad
 	next   int
 	end    int64
 }
@@ -67,6 +68,7 @@ func (l *load) init(w *world) {
 		w.at(w.between(500*ms, 1500*ms), -1, u.begin)
 	}
 	w.at(w.between(500*ms, 1500*ms), -1, (&binding{w: w}).begin)
+	l.redis.init(w)
 }
 
 func (l *load) fresh() *family {
@@ -204,7 +206,9 @@ func (l *load) client(c int) {
 	}
 	if o.changes() {
 		copy(o.req.Op[:], w.bytes(16))
-		o.req.AutoOp = o.in.kind != create && w.chance(0.3)
+		if o.req.AutoOp = o.in.kind != create && w.chance(0.3); o.req.AutoOp {
+			o.req.Op = session.OpID{}
+		}
 		if f.fewerAcks {
 			o.req.Acks = int8(w.rng.IntN(3)) - 1
 		}
@@ -260,8 +264,7 @@ func (o *op) try() {
 			w.at(ms, -1, func() { o.answer(try, nil) })
 			return
 		}
-		req := o.req
-		h.ask(&req, func(a *replica.Answer) {
+		h.ask(&o.req, func(a *replica.Answer) {
 			w.at(w.between(50*us, 500*us), -1, func() { o.answer(try, a) })
 		})
 	})

@@ -18,7 +18,7 @@ var mutate = flag.Int("mutate", 0, "how many seeds of its kind TestMutations giv
 // The simulation is built with the changed files instead of the real ones.
 type mutation struct {
 	name   string
-	mode   string // the kind of runs that can detect it, as in TestSim's -mode
+	mode   string // the kind of runs that can detect it, as in TestSim's -mode, or the name of another simulation
 	masked string // why nothing detects it although the rule is necessary; "": it must be detected
 	edits  []edit
 }
@@ -30,21 +30,22 @@ var mutations = []mutation{
 	{"writes are answered after the first acknowledgement (W5)", "", "", []edit{{"replicate/commit.go",
 		"if !slices.ContainsFunc(w.copies, func(c writeCopy) bool { return !c.acked }) {",
 		"if len(w.copies) == 0 || slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.acked }) {"}}},
-	{"owners serve without a valid lease (R1, W1)", "", "", []edit{{"replicate/replica/state.go",
-		"return s.Table.Settings.NeedLeases() && s.Now.Mono >= s.LeaseUntil", "return false"}}},
+	{"owners serve without a valid lease (R1, W1)", "", "", []edit{{"replicate/replica/side.go",
+		"return s.Table.Settings.NeedLeases() && !s.IsLeased()", "return false"}, {"replicate/replica/side.go",
+		"return s.Standing.State(s.Now.Mono) != standing.Waiting", "return s.Refuse || s.Standing.State(s.Now.Mono) != standing.Waiting"}}},
 	{"a lease counts from the receipt of its grant (N2)", "", "", []edit{{"replicate/replica/lease.go",
-		"until := g.Sent + int64", "until := l.Now.Mono + int64"}}},
+		"g.Sent + int64", "l.Now.Mono + int64"}}},
 	{"a dead owner is replaced before its lease is over (L2d)", "", "", []edit{{"leader/leases.go",
-		"return now > since+leaseOver()", "return now > since"}}},
+		"max(r.leaseEnd, c.elected+c.leaseOver())", "c.elected+c.leaseOver()"}}},
 	{"a new leader does not wait for the leases of the one before (L2e)", "", "", []edit{{"leader/leases.go",
-		"since := max(r.granted, c.elected)", "since := r.granted"}}},
+		"max(r.leaseEnd, c.elected+c.leaseOver())", "r.leaseEnd"}}},
 	{"reads show pending writes (R1)", "", "", []edit{{"replicate/serve.go",
 		"r := s.read(h, e, o.req)",
 		"if w := s.writes.slots[h][id]; w != nil && w.next.ID == id && e != nil && !w.next.Dead {\n\t\tx := *e\n\t\tx.Rec = w.next\n\t\te = &x\n\t}\n\tr := s.read(h, e, o.req)"}}},
 	{"a learner is in sync before it has everything (N9)", "", "", []edit{{"replicate/catchup/catchup.go",
 		"return u.listed && records == 0 && len(u.touches) == 0 && c.touches.PeerAcked(u.To.Num, u.touchRound)", "return u.listed && records >= 0"}}},
 	{"writes do not wait for a learner (W3)", "", "", []edit{{"replicate/write.go",
-		"if l := ws.Learners[h]; l.Num != 0 && !slices.Contains(out, writeCopy{member: l}) {", "if l := ws.Learners[h]; false {"}}},
+		"if l := ws.Learners[h]; l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {", "if l := ws.Learners[h]; false {"}}},
 	{"slots open without a takeover (N3)", "", "", []edit{{"replicate/takeover/takeover.go",
 		"if len(o.copies) == 0 || t.Table.Settings.AlwaysLoad {", "if true {"}}},
 	{"a takeover repairs no differences (N3)", "", "", []edit{{"replicate/takeover/takeover.go",
@@ -78,24 +79,34 @@ var mutations = []mutation{
 		"l.compensate()", ""}}},
 	{"permits are not recalled (R5)", "", "", []edit{{"replicate/readlease/permits.go",
 		"return e.Permit > l.recalled[e.Slot()]", "return false"}}},
-	{"replicas that differ decide a poll (R6)", "(serve", "", []edit{{"replicate/poll/poll.go",
-		" && !p.split", ""}}},
-	{"an owner shows an older record than a poll did (R6)", "(serve", "", []edit{{"replicate/poll/poll.go",
-		"return IsOn(s) && s.Now", "return false && s.Now"}}},
 	{"a member counts as frozen on the leader's word alone (L2f)", "(serve", "", []edit{{"leader/frozen.go",
 		"min(r.failed, r.unreachableVia)", "r.failed"}}},
 	{"operations are not remembered (W2)", "", "", []edit{{"session/apply.go",
 		"if rec != nil && req.Op != (OpID{}) {", "if false {"}}},
-	{"operations without a response are forgotten (W2)", "", "", []edit{{"replicate/answer.go",
-		"!o.call.done && !o.call.mayBeDone && o.req.AutoOp", "o.req.AutoOp"}}},
+	{"the mark passes writes that are awaited (W7)", "", "", []edit{{"replicate/once/numbers.go",
+		" && w.writes[over].until <= now", ""}}},
+	{"writes that made no version run again (W7)", "", "", []edit{{"replicate/write.go",
+		"ws.results.Add(h, o.req.Op, resp, c != nil)", ""}}},
+	{"a write runs after its agent has given up (W8)", "", "", []edit{{"replicate/route.go",
+		"if m.Until != 0 {", "if false {"}}},
+	{"an owner without a lease asks no replica (S1)", "TestSim_blips", "", []edit{{"replicate/serve.go",
+		"case !s.MayServe() && !o.confirmed:", "case false:"}}},
+	{"a member serves alone as soon as its lease is over (S2)", "TestSim_blips", "", []edit{{"replicate/standing/standing.go",
+		"	return waited > Patience\n", "	return true\n"}}},
+	{"an owner asks no returning member for its records (S7)", "(serve", "", []edit{{"replicate/fetch.go",
+		"len(f.expected) > 0 || ", ""}}},
+	{"a later write wins over a deletion that it has not seen (S3)", "TestSim_partitions", "", []edit{{"session/merge.go",
+		"return max(r.Deleted, 3)", "return 2"}}},
+	{"a key from a member without a copy counts like any other (S9)", "TestSim_partitions", "", []edit{{"session/merge.go",
+		"r.Origin == Blind && r.Deleted > settled", "false"}}},
+	{"commands that change nothing leave no trace for a merge (S3)", "TestSim_partitions", "", []edit{{"session/run.go",
+		"key.Restamp = env.Sides.Away", ""}}},
+	{"deletions are settled while a member is away (E7)", "TestSim_partitions", "", []edit{{"leader/settle.go",
+		"m.MayBeAway() || r.hinted || now-r.stampAt > c.p.Heard", "false"}}},
 	{"nothing is removed after a long absence (E2)", "absence", "", []edit{{"replicate/adopt.go",
 		"n.retirement.ObeyDiscards(m.Discards, old)", ""}}},
 	{"after a long absence, messages from buffers count as new (E2)", "absence", "", []edit{{"replicate/copies/copies.go",
-		"min(c.Now.Mono, c.LeaseUntil)", "c.Now.Mono"}}},
-	{"after a pause, requests from buffers are relayed (P2)", "absence", "", []edit{{"replicate/route.go",
-		"m.Hop < maxHops && r.MayWrite()", "m.Hop < maxHops"}}},
-	{"an owner that was paused asks no copies for sessions (S1b)", "(serve", "", []edit{{"replicate/staleguard.go",
-		"		g.rejoins.onReturn()\n", ""}}},
+		"min(c.Now.Mono, c.Standing.LeaseUntil())", "c.Now.Mono"}}},
 	{"queues of writes have no bound (W2)", "short queues", "", []edit{{"replicate/write.go",
 		"\n	if len(w.queue) >= ws.Params.MaxQueue {", "\n	if false {"}}},
 	{"a takeover does not extend deadlines (E3)", "", "", []edit{{"replicate/replica/records.go",
@@ -104,10 +115,8 @@ var mutations = []mutation{
 		"s.touchAcks.wait(e, o, r)", "false"}, {"replicate/node.go", "	n.touches.Tick()\n	n.touchAcks.endRound()\n", "	n.touches.Tick()\n"}}},
 	{"an owner goes on without a takeover after any change (N4)", "", "", []edit{{"replicate/adopt.go",
 		"if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self.Num", "if owns && (served != 0 || old.Epoch != 0)"}}},
-	{"copies that differ go by the new on_partition (S3)", "settings", "", []edit{{"replicate/replica/state.go",
-		"return s.Refuse == s.OtherPolicy[h]", "return !s.Refuse"}}},
 	{"slots stay open under a new on_partition (N4)", "settings", "", []edit{{"replicate/adopt.go",
-		" && !n.policyChanged", ""}}},
+		" && !policyChanged", ""}}},
 	{"pending writes need no new acknowledgements (N4)", "", "", []edit{{"replicate/commit.go",
 		"		w.copies = ws.copiesOf(h, nil)\n", ""}}},
 	{"copies accept writes from an earlier owner, and do not send it the table first (W4)", "refuse", "", []edit{{"replicate/receive.go",
@@ -202,7 +211,11 @@ func TestMutations(t *testing.T) {
 			if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", list, "-o", bin, ".").CombinedOutput(); err != nil {
 				t.Fatalf("the changed program does not build: %s", out)
 			}
-			out, err := exec.CommandContext(t.Context(), bin, "-test.run=TestSim$", "-failures=1", "-mode="+m.mode, "-seeds="+strconv.Itoa(*mutate)).CombinedOutput()
+			test := "TestSim"
+			if strings.HasPrefix(m.mode, test) {
+				test = m.mode
+			}
+			out, err := exec.CommandContext(t.Context(), bin, "-test.run="+test+"$", "-failures=1", "-mode="+m.mode, "-seeds="+strconv.Itoa(*mutate)).CombinedOutput()
 			if found := failedSeed.FindSubmatch(out); err != nil && found != nil {
 				rule := regexp.MustCompile(`at [^:]*: ([^\n]{0,90})`).FindSubmatch(out)
 				t.Logf("seed %s: %s", found[1], rule[1])

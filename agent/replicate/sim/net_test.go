@@ -2,10 +2,14 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/rondel-project/rondel/agent/leader"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -19,6 +23,8 @@ type network struct {
 	cut     [][]int64 // until when the link is cut, by sender and receiver
 	slow    [][]int64 // until when all messages are delayed
 	lossy   [][]int64 // until when many messages are lost, delayed or repeated
+	rejects bool      // cut links refuse connections, as a firewall may
+	cutAt   [][]int64 // since when the link is known to be cut
 	last    [][][2]int64
 	refused [][]int64 // when a refused connection was last reported to the sender
 	failing [][]int64 // since when the sender cannot reach the other
@@ -39,6 +45,7 @@ func grid[T any](n int) [][]T {
 func (n *network) init(w *world) {
 	n.w = w
 	n.cut, n.slow, n.last = grid[int64](w.members), grid[int64](w.members), grid[[2]int64](w.members)
+	n.cutAt = grid[int64](w.members)
 	n.refused, n.failing, n.lossy = grid[int64](w.members), grid[int64](w.members), grid[int64](w.members)
 }
 
@@ -74,6 +81,7 @@ func (n *network) deliverOnce(from, to int, lane int, once bool, f func()) {
 		p /= 30 // a fifth is lost, a fifth is delayed, a tenth is repeated
 	}
 	switch {
+	case w.relays: // these runs have time limits, and TCP loses nothing
 	case p < 0.005:
 		w.stats["dropped"]++
 		return
@@ -99,7 +107,7 @@ type packet struct {
 }
 
 func (n *network) packet(h *host, epoch ring.Epoch, s replica.Send) packet {
-	l := packet{from: h.node.Self, epoch: epoch, to: s.To, bytes: message.Append(nil, s.Msg, h.mono()), what: s.Msg}
+	l := packet{from: h.node.Sender(), epoch: epoch, to: s.To, bytes: message.Append(nil, s.Msg, h.mono()), what: s.Msg}
 	if s.Bulk {
 		l.lane = 1
 	}
@@ -110,11 +118,15 @@ func (n *network) packet(h *host, epoch ring.Epoch, s replica.Send) packet {
 func (n *network) post(h *host, l packet) {
 	w := n.w
 	m := h.node.Table.Member(l.to.Num)
-	if m == nil || m.Boot != l.to.Boot || l.from.Num == 0 {
+	if m == nil || m.Boot != l.to.Boot && !slices.Contains(h.node.Standing.Gossip(), l.to) || l.from.Num == 0 {
 		return
 	}
 	to := w.byID[m.ID]
 	if !n.reachable(h, to) || m.Addr != w.hosts[to].addr {
+		return
+	}
+	if r := w.hosts[to]; n.linked(h.idx, to) && r.awake() && r.boot != l.to.Boot { // the greeting shows another process
+		n.report(h, to, l.to.Boot, replicate.Ended)
 		return
 	}
 	_, once := l.what.(*message.Forward)
@@ -155,6 +167,10 @@ func (n *network) reachable(h *host, to int) bool {
 		}
 		return false
 	}
+	if n.rejects && w.now-n.refused[h.idx][to] > 100*ms {
+		n.refused[h.idx][to] = w.now
+		n.report(h, to, r.boot, replicate.Refused)
+	}
 	if n.failing[h.idx][to] == 0 {
 		n.failing[h.idx][to] = w.now
 	}
@@ -167,10 +183,20 @@ func (n *network) reachable(h *host, to int) bool {
 
 func (n *network) reportDown(h *host, to int, refused bool) {
 	w := n.w
-	boot, lost, id := h.boot, w.hosts[to].boot, w.hosts[to].id
-	if m := h.node.Table.ByID(id); m != nil && m.Addr != w.hosts[to].addr {
-		lost = m.Boot // the address of the previous process refuses connections
+	lost, why := w.hosts[to].boot, replicate.NoResponse
+	if m := h.node.Table.ByID(w.hosts[to].id); m != nil && refused {
+		lost, why = m.Boot, replicate.Ended
+		if !w.relays && lost[0]%4 == 0 { // its connections were reset, not closed
+			why = replicate.Refused
+		}
 	}
+	n.report(h, to, lost, why)
+}
+
+// report tells a host why it cannot reach a process.
+func (n *network) report(h *host, to int, lost member.Boot, why replicate.Reach) {
+	w := n.w
+	boot, id := h.boot, w.hosts[to].id
 	w.at(w.between(100*us, 2*ms), h.idx, func() {
 		if !h.up || h.boot != boot {
 			return
@@ -180,11 +206,27 @@ func (n *network) reportDown(h *host, to int, refused bool) {
 			return
 		}
 		peer := m.Incarnation()
-		h.step(func(t replica.Time, out *replica.Out) { h.node.PeerDown(t, peer.Num, refused, out) })
-		if refused && h.lead != nil {
-			h.lead.step(leader.Refused{Who: peer})
+		h.step(func(t replica.Time, out *replica.Out) { h.node.PeerDown(t, peer.Num, why, out) })
+		if why != replicate.NoResponse && h.lead != nil {
+			h.lead.step(leader.Refused{Who: peer, Ended: why == replicate.Ended})
 		}
 	})
+}
+
+// relay delivers a control message, through another member if the link has been cut for a while.
+func (n *network) relay(from, to int, f func()) {
+	w := n.w
+	if n.linked(from, to) {
+		n.cutAt[from][to] = 0
+	} else if n.cutAt[from][to] = cmp.Or(n.cutAt[from][to], w.now); w.relays && w.now-min(n.cutAt[from][to], cmp.Or(n.cutAt[to][from], w.now)) > 650*ms {
+		for via, h := range w.hosts {
+			if h.awake() && n.linked(from, via) && n.linked(via, to) {
+				n.deliver(from, via, 0, func() { n.deliver(via, to, 0, f) })
+				return
+			}
+		}
+	}
+	n.deliver(from, to, 0, f)
 }
 
 // toLeader sends a control message to the leader that the sender knows.
@@ -203,7 +245,7 @@ func (n *network) toLeader(h *host, m ring.Message) {
 		return
 	}
 	msg, boot := n.recode(m), w.hosts[to].boot
-	n.deliver(h.idx, to, 0, func() {
+	n.relay(h.idx, to, func() {
 		r := w.hosts[to]
 		if !r.up || r.boot != boot || r.lead == nil {
 			return // the connection was to another process
@@ -246,7 +288,7 @@ func (n *network) control(h *host, to leader.Peer, m ring.Message) {
 		return
 	}
 	msg := n.recode(m)
-	n.deliver(h.idx, i, 0, func() {
+	n.relay(h.idx, i, func() {
 		r := w.hosts[i]
 		if !r.up || r.boot != to.Boot {
 			return
@@ -269,6 +311,9 @@ func (n *network) probe(i int, peer leader.Peer, done func(leader.Reach)) {
 	w.at(w.between(200*us, 3*ms), -1, func() {
 		r := w.hosts[to]
 		switch {
+		case !n.linked(i, to) && n.rejects:
+			w.at(ms, i, func() { done(leader.ConnRefused) })
+			return
 		case !n.linked(i, to) || n.slow[i][to] > w.now || n.slow[to][i] > w.now:
 		case !r.up, peer.Addr != "" && peer.Addr != r.addr, r.awake() && r.boot != peer.Boot:
 			w.at(ms, i, func() { done(leader.ConnRefused) })
@@ -294,7 +339,7 @@ func text(m message.Message) string {
 	case *message.Records:
 		ups = m.Updates
 	case *message.Forward:
-		s += fmt.Sprintf(" {%s kind %d op %x}", m.Req.ID[12:16], m.Req.Kind, m.Req.Op[:4])
+		s += fmt.Sprintf(" {%s kind %d op %x}", short(m.Req.ID), m.Req.Kind, m.Req.Op[:4])
 	case *message.Reply:
 		s += fmt.Sprintf(" {%d %s}", m.Resp.Status, m.Resp.Code)
 	}
@@ -302,4 +347,12 @@ func text(m message.Message) string {
 		s += fmt.Sprintf(" {%s base %v -> %v full %v}", u.ID, u.Base, u.Version(), u.Full != nil)
 	}
 	return s
+}
+
+// short returns enough of an id to tell it from others in a log.
+func short(id session.ID) string {
+	if id.IsKey() {
+		return strconv.Quote(string(id))
+	}
+	return string(id[12:16])
 }

@@ -35,13 +35,13 @@ func (r *raft) init(w *world) {
 
 // quorum reports whether host i reaches a majority.
 func (r *raft) quorum(i int) bool {
-	n := 0
+	n, voters := 0, cmp.Or(r.w.voters, r.w.members)
 	for j, h := range r.w.hosts {
-		if h.awake() && r.w.net.linked(i, j) {
+		if j < voters && h.awake() && r.w.net.linked(i, j) {
 			n++
 		}
 	}
-	return r.w.hosts[i].awake() && n > r.w.members/2
+	return i < voters && r.w.hosts[i].awake() && n > voters/2
 }
 
 // manage replaces a leader that has lost its majority.
@@ -399,7 +399,7 @@ func (g *gossip) tick() {
 	}
 	g.updateAlive()
 	r := &w.raft
-	if r.leader >= 0 && (r.leader == h.idx || w.chance(0.4)) && slices.Contains(w.connected(h.idx), r.leader) {
+	if r.leader >= 0 && (r.leader == h.idx || w.relays || w.chance(0.4)) && slices.Contains(w.connected(h.idx), r.leader) {
 		h.leader = r.leader
 		if h.lead != nil && h.lead.number < r.term && w.chance(0.5) {
 			h.lead = nil
@@ -418,10 +418,17 @@ func (g *gossip) updateAlive() {
 	h, w := g.h, g.h.w
 	t := h.node.Table
 	var alive []ring.Incarnation
+	var voters []member.Number
 	for j, o := range w.hosts {
-		boot, status := g.of(j)
-		if m := t.ByID(o.id); m != nil && m.Boot == boot && status == member.Alive {
-			alive = append(alive, m.Incarnation())
+		m := t.ByID(o.id)
+		if m == nil {
+			continue
+		}
+		if boot, status := g.of(j); !boot.IsZero() && status == member.Alive {
+			alive = append(alive, ring.Incarnation{Num: m.Num, Boot: boot})
+		}
+		if j < cmp.Or(w.voters, w.members) {
+			voters = append(voters, m.Num)
 		}
 	}
 	slices.SortFunc(alive, func(a, b ring.Incarnation) int { return cmp.Compare(a.Num, b.Num) })
@@ -429,7 +436,7 @@ func (g *gossip) updateAlive() {
 		return
 	}
 	g.sentAlive, g.sentAt = alive, w.now
-	h.step(func(at replica.Time, out *replica.Out) { h.node.Alive(at, alive, out) })
+	h.step(func(at replica.Time, out *replica.Out) { h.node.Alive(at, alive, voters, out) })
 }
 
 // connected returns the hosts to which some path of running members leads.

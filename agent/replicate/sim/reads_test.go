@@ -11,7 +11,7 @@ import (
 // protocols returns what the members speak at present.
 func (w *world) protocols() member.Protocols {
 	if w.now < int64(w.upgradeAt) {
-		return member.Protocols{}
+		return member.Protocols{Max: w.older}
 	}
 	return member.Protocols{Max: member.NewestProtocol}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -115,10 +116,21 @@ func (o *outage) read(c *cart) bool {
 	} else if r.Status != session.NotFound {
 		return false
 	}
+	// A key whose holders are all absent reads as missing, and returns with them.
+	if value == "" && c.id.IsKey() && !o.refuse && !slices.Contains(c.values, "") && o.isHeldByAbsent(c.id) {
+		return false
+	}
 	if !slices.Contains(c.values, value) {
 		o.check.fail("V12: cart %q shows %q, want one of %q", c.id[8:14], value, c.values)
 	}
 	return true
+}
+
+// isHeldByAbsent reports whether a member that does not run has saved a session, or has it in its log.
+func (o *outage) isHeldByAbsent(id session.ID) bool {
+	return slices.ContainsFunc(o.hosts, func(h *host) bool {
+		return !h.up && (h.disk != nil || h.saved != nil && bytes.Contains(h.saved.records, []byte(id)))
+	})
 }
 
 // visit reports whether a new visitor gets a session.
@@ -170,9 +182,8 @@ func (o *outage) startAgain(h *host) {
 	if len(o.running()) > 1 || o.members == 1 {
 		return
 	}
-	o.run(o.now + sc)
-	h.step(h.node.ServeAlone)
-	if o.visit(false) == o.refuse {
+	o.run(o.now + 3*sc/2)
+	if o.visit(false) == o.refuse || o.visit(true) == o.refuse {
 		o.check.fail("V12: a member that is alone must serve new visitors in serve mode, and only then")
 	}
 }
@@ -202,7 +213,7 @@ func (o *outage) play() {
 		}
 		if o.chance(0.5) { // longer than ring.stall_timeout
 			o.run(o.now + 20*sc)
-			if !o.visit(false) && !o.refuse {
+			if (!o.visit(false) || !o.visit(true)) && !o.refuse {
 				o.check.fail("V12: a new visitor gets no session from %d members", n+1)
 			}
 			o.shop()
@@ -223,9 +234,12 @@ func (o *outage) play() {
 	}
 }
 
+// restartShare is how many seeds of TestSim there are for one of this test, whose runs are longer.
+const restartShare = 4
+
 func TestSim_allMembersRestart(t *testing.T) {
 	t.Parallel()
-	for n := *seed; n < *seed+uint64(max(*seeds/4, 1)); n++ {
+	for n := *seed; n < *seed+uint64(max(*seeds/restartShare, 1)); n++ {
 		s := scenario{
 			seed: n, members: []int{1, 2, 3, 3, 5}[n%5], disk: n%7 == 0,
 			replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: 10 * time.Minute,

@@ -12,7 +12,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/replicate"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -34,6 +33,8 @@ type scenario struct {
 	refuse          bool
 	partitions      bool
 	members         int
+	voters          int           // the first members; 0: all
+	relays          bool          // a member that does not reach the leader asks through another one
 	zones           int           // over which the members are spread; 0: they have none
 	allSlots        bool          // all slots are in use, not a few
 	fastGossip      bool          // gossip and probes detect failures within a lease, so that reads depend on the lease
@@ -50,7 +51,8 @@ type scenario struct {
 	syncSlots       int           // Params.SyncSlots
 	downMax         time.Duration // of the leader (E2)
 	reapAfter       time.Duration // ring.reap_after
-	upgradeAt       time.Duration // until then the members speak member.Protocol2
+	upgradeAt       time.Duration // until then the members speak an older protocol
+	older           member.Protocol
 	length          time.Duration // of the part with clients and faults
 }
 
@@ -75,7 +77,7 @@ func (s scenario) String() string {
 		mode += ", memory"
 	}
 	if s.upgradeAt > 0 {
-		mode += ", protocol 2"
+		mode += fmt.Sprint(", protocol ", s.older)
 	}
 	if s.longAbsence {
 		mode += ", absence"
@@ -105,6 +107,7 @@ type world struct {
 	check   checker
 	storage storage
 	stats   map[string]int
+	split   bool   // a member has served alone, or may have stood in for a stalled slot
 	trace   uint64 // changes with every step: equal traces mean equal runs
 	log     int    // length of SIM_LOG: 1 shows events, 2 messages too
 }
@@ -267,7 +270,7 @@ func (h *host) start() {
 	h.calls, h.lead, h.leader, h.tableSeen, h.divergence = map[call]func(*replica.Answer){}, nil, -1, 0, 0
 	h.gossip.init(h)
 	h.node = replicate.NewNode(replica.Config{
-		ID: h.id, Boot: h.boot, Params: w.params(), Seed: w.rng.Uint64(), Run: command.Execute,
+		ID: h.id, Boot: h.boot, Params: w.params(), Seed: w.rng.Uint64(), Run: w.execute,
 		Defaults: replica.Defaults{TTL: sessionTTL, MaxAge: 12 * time.Hour, MaxSize: 1 << 20},
 	})
 	if h.disk != nil {

@@ -3,8 +3,8 @@ package takeover
 import (
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
@@ -19,9 +19,8 @@ const (
 // difference is a session whose record is not the same at all copies.
 type difference struct {
 	id     session.ID
-	latest *session.Record // of those known so far
-	age    time.Duration
-	left   time.Duration
+	merges bool                      // some copy's record is hinted; otherwise the latest wins (S3)
+	latest *session.Update           // with the full record, of those known so far
 	stored map[ring.Incarnation]bool // by these copies
 }
 
@@ -63,7 +62,12 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 	if e := t.Records.Get(h, id); e != nil {
 		x := message.ItemOf(e)
 		mine = &x
-		d.latest, d.age, d.left = e.Rec, t.Now.Since(e.Born), t.StoredUpdate(e).Left
+		d.latest, d.merges = t.StoredUpdate(e), e.Hinted
+	}
+	// Earlier releases do not list their hints, and acknowledge writes that some replicas lack.
+	d.merges = d.merges || !t.Refuse && !t.Table.Speaks(member.Protocol4)
+	for _, c := range t.slots[h].copies {
+		d.merges = d.merges || c.items[id].Hinted
 	}
 	bucket := uint32(1) << session.Bucket(id)
 	differs := false
@@ -80,11 +84,11 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 			differs = differs || mine != nil
 			continue
 		}
-		if mine != nil && x == *mine {
+		if mine != nil && x.Version == mine.Version && x.Sum == mine.Sum {
 			continue
 		}
 		differs = true
-		if t.Merges(h, id) {
+		if d.merges {
 			c.fetch = append(c.fetch, id)
 			continue
 		}
@@ -135,7 +139,7 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 			c.fetch = slices.DeleteFunc(c.fetch, func(id session.ID) bool { return slices.Contains(m.Requested, id) })
 			for _, u := range m.Updates {
 				if d := o.byID[u.ID]; d != nil && u.Full != nil {
-					t.addRecord(m.Slot, d, u)
+					t.addRecord(d, u)
 				}
 			}
 			// An answer that arrives twice must not ask for the next batch twice.
@@ -150,15 +154,13 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 	}
 }
 
-func (t *Takeovers) addRecord(h ring.Slot, d *difference, u *session.Update) {
-	t.Clock.See(u.Full.Attrs.List())
-	d.age, d.left = max(d.age, u.Age), max(d.left, u.Left)
-	if t.Merges(h, d.id) {
-		merged, conflicts := session.Merge(d.latest, u.Full)
-		t.Stats.MergeConflicts += uint64(conflicts)
-		d.latest = merged
-	} else if d.latest == nil || u.Full.Version().Compare(d.latest.Version()) > 0 {
-		d.latest = u.Full
+func (t *Takeovers) addRecord(d *difference, u *session.Update) {
+	t.Clock.See(u.Full.Newest())
+	switch {
+	case d.merges:
+		d.latest = t.Merge(d.latest, u)
+	case d.latest == nil || u.Version().Compare(d.latest.Version()) > 0:
+		d.latest = new(*u)
 	}
 }
 
@@ -171,18 +173,19 @@ func (t *Takeovers) store(h ring.Slot) {
 		if d.latest == nil {
 			continue // the session ended after it was listed
 		}
-		v := session.Version{Gen: session.Gen{Epoch: t.Table.Slots[h].Epoch}, Ver: d.latest.Ver}
-		if t.Merges(h, d.id) {
+		e := t.Records.Get(h, d.id)
+		if e != nil && e.Hinted { // this member may have served it alone meanwhile
+			d.latest, d.merges = t.Merge(t.StoredUpdate(e), d.latest), true
+		}
+		v := d.latest.Version()
+		if g := (session.Gen{Epoch: t.Table.Slots[h].Epoch}); g.Compare(v.Gen) > 0 {
+			v.Gen = g
+		}
+		if d.merges {
 			v.Ver++
-			if d.latest.Gen.Compare(v.Gen) > 0 {
-				v.Gen = d.latest.Gen
-			}
 		}
-		d.latest = d.latest.Restamp(v)
-		if d.latest.ID.Named() && !d.latest.Dead {
-			d.left = min(d.left, d.latest.TTL) // it may be the time left of a tombstone
-		}
-		t.Put(t.Records.Get(h, d.id), h, d.latest, d.age, d.left, nil)
+		d.latest.Full = d.latest.Full.Restamp(v)
+		t.Put(e, h, d.latest.Full, d.latest.Age, d.latest.Left, nil)
 		o.left++
 	}
 	t.sendRecords(h)
@@ -219,7 +222,7 @@ func (t *Takeovers) sendRecord(h ring.Slot, d *difference) {
 			continue
 		}
 		if msg == nil {
-			msg = &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{{ID: d.id, Full: d.latest, Age: d.age, Left: d.left}}}
+			msg = &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{d.latest}}
 		}
 		t.Send(c.member, msg)
 	}

@@ -23,6 +23,7 @@ type Takeovers struct {
 type takeover struct {
 	phase  phase
 	copies []*copyState // the other members in sync
+	began  int64
 	sentAt int64
 	byID   map[session.ID]*difference
 	order  []*difference // sorted by id
@@ -75,7 +76,7 @@ func (t *Takeovers) Cancel(h ring.Slot) { t.slots[h] = nil }
 
 // Begin begins to take over a slot that this member owns now.
 func (t *Takeovers) Begin(h ring.Slot) {
-	o := &takeover{}
+	o := &takeover{began: t.Now.Mono}
 	for _, x := range t.Table.Slots[h].InSync {
 		if x != t.Self {
 			o.copies = append(o.copies, &copyState{member: x})
@@ -103,6 +104,11 @@ func (t *Takeovers) open(h ring.Slot) {
 // Tick sends again what was not answered.
 func (t *Takeovers) Tick(h ring.Slot) {
 	o := t.slots[h]
+	for _, c := range o.copies {
+		if !c.sealed {
+			t.ReportSilent(c.member.Num, t.Now.Since(o.began))
+		}
+	}
 	if o.phase != waiting && t.Now.Since(o.sentAt) < t.Params.Resend {
 		return
 	}

@@ -143,9 +143,7 @@ func (r *Replicator) Tick() {
 		if r.Now.Since(p.sentAt) >= r.Params.Resend || p.sentTo != r.Incarnation(num) { // a restarted member may take over at once
 			r.resend(num, p)
 		}
-		if r.Now.Since(p.since) > r.Params.Degrade {
-			r.ReportSlow(r.Incarnation(num))
-		}
+		r.ReportDelay(r.Incarnation(num), r.Now.Since(p.since))
 	}
 }
 

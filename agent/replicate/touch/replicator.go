@@ -1,7 +1,6 @@
 package touch
 
 import (
-	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
@@ -41,6 +40,9 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 	r.note(e)
 	if e.Rec.TTL == 0 {
 		return
+	}
+	if r.IsAlone() { // the other side may let it expire
+		r.AddHint(e, r.Now.Mono)
 	}
 	if interval > 0 {
 		r.Records.Extend(e, from+int64(e.Rec.TTL+interval))
@@ -156,12 +158,7 @@ func (r *Replicator) Acked(h ring.Slot, round uint64) bool {
 		}
 	}
 	l := r.Learners[h]
-	return l.Num == 0 || r.PeerAcked(l.Num, round)
-}
-
-// AckedByAny reports whether one copy in sync has acknowledged a round.
-func (r *Replicator) AckedByAny(h ring.Slot, round uint64) bool {
-	return slices.ContainsFunc(r.Table.Slots[h].InSync, func(x ring.Incarnation) bool { return x != r.Self && r.PeerAcked(x.Num, round) })
+	return l.Num == 0 || !r.IsAlive(l) || r.PeerAcked(l.Num, round)
 }
 
 // OnTouch takes deadlines from an owner.
@@ -176,7 +173,9 @@ func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
 			}
 			r.note(e)
 			r.Records.Extend(e, r.Now.Mono+int64(x.Left))
-			r.LogTouch(e)
+			if r.LogTouch(e); r.IsAlone() { // the sender may fail before it can hand off
+				r.AddHint(e, r.Now.Mono)
+			}
 		}
 	}
 	r.SendBulk(from, &message.TouchAck{Seq: m.Seq})

@@ -15,7 +15,11 @@ type Type string
 const (
 	None   Type = "none"
 	String Type = "string"
+	List   Type = "list"
 )
+
+// IsOneField reports whether a merge takes a value of the type whole, from the side that wrote it last.
+func (t Type) IsOneField() bool { return t == String || t == List }
 
 // Fields are the fields of a value, sorted by name: those of a hash, the members of a set,
 // whose values are empty, or the one field of a string.
@@ -33,6 +37,9 @@ type Key struct {
 	Type   Type // None: there is no such key
 	Fields Fields
 	Left   time.Duration // until it ends; NoEnd: the client has set no end
+	// Restamp asks that a change also has what the command would write or remove if the key were different:
+	// on another side of a partition it may be.
+	Restamp bool
 }
 
 // NoEnd is the time left of a key whose client has set no end.
@@ -46,10 +53,10 @@ type Field struct {
 
 // Change is what a command changes of its key. A key that has no fields left is deleted.
 type Change struct {
-	Delete bool     // the key; nothing else counts then
-	Type   Type     // of the value from now on, if fields are set
+	Delete bool     // the key, before the rest applies
+	Type   Type     // of the value from now on, if fields are set or the key is missing
 	Set    []Field  // each name once
-	Remove []string // fields that exist
+	Remove []string // fields that exist, and others for Key.Restamp
 	// Put says that the key's value is a string from now on, which is Value.
 	Put   bool
 	Value []byte // a part of the arguments, or new

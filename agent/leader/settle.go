@@ -1,0 +1,37 @@
+package leader
+
+import (
+	"math"
+	"time"
+)
+
+// settlement finds the stamp up to which all replicas have all deletions (rule E7). Their tombstones may
+// go then.
+type settlement struct {
+	stamp uint64
+	next  uint64 // All members' clocks had passed it; zero: a member was away since.
+	since time.Duration
+
+	forgotten uint64 // the highest that a member has reported
+}
+
+// settle advances the stamp, and reports whether all members are present and have handed off their hinted
+// records. Then no member has a write that the others lack, for longer than it takes to commit one.
+func (c *Core) settle(now time.Duration) (present bool) {
+	s, slowest := &c.settlement, uint64(math.MaxUint64)
+	for i := range c.table.Members {
+		m := &c.table.Members[i]
+		switch r := c.run(m.Num); {
+		case m.Witness:
+		case m.MayBeAway() || r.hinted || now-r.stampAt > c.p.Heard:
+			s.next = 0
+			return false
+		default:
+			slowest = min(slowest, r.stamp)
+		}
+	}
+	if s.next == 0 || now-s.since >= c.p.Settle {
+		s.stamp, s.next, s.since = max(s.stamp, s.next), slowest, now
+	}
+	return true
+}

@@ -1,0 +1,51 @@
+package wire
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	// redialEvery is the time between attempts to connect. The kernel would wait a second, and then longer, so a
+	// network that is back would stay unused. A member must find the others before it serves alone.
+	redialEvery = 250 * time.Millisecond
+	// unackedTimeout ends a connection whose data the other machine does not acknowledge, for the same reason:
+	// by then TCP waits for seconds between retransmissions. It also ends one to a process that reads
+	// nothing for so long while its buffers are full. Messages are sent again on the next connection.
+	unackedTimeout = 1500 * time.Millisecond
+)
+
+// dialTCP connects, with further attempts beside those that have no response yet.
+func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	defer cancel()
+	type result struct {
+		conn net.Conn
+		err  error
+	}
+	first, again := make(chan result), time.NewTicker(redialEvery)
+	defer again.Stop()
+	for {
+		attempts.Go(func() {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			select {
+			case first <- result{conn, err}:
+			case <-ctx.Done():
+				if err == nil {
+					_ = conn.Close() // nothing was sent
+				}
+			}
+		})
+		select {
+		case r := <-first:
+			return r.conn, r.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-again.C:
+		}
+	}
+}

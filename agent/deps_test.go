@@ -104,7 +104,7 @@ agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
 agent/proxyproto:
 agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/catchup agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/once agent/replicate/standing agent/replicate/expiry agent/replicate/readlease
 agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
-agent/replicate/expiry: agent/ring agent/session agent/replicate/message agent/replicate/replica
+agent/replicate/expiry: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
 agent/replicate/once: agent/ring agent/session
 agent/replicate/standing: agent/member agent/ring
 agent/replicate/readlease: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica

@@ -32,7 +32,11 @@ type probeTarget struct {
 }
 
 func (c *prober) handle(raft *consensus.Node, bootstrap *consensus.Bootstrap) {
-	c.transport.HandleCall(rpc.Probe, func(context.Context, wire.Hello, []byte) ([]byte, error) {
+	c.transport.HandleCall(rpc.Probe, func(_ context.Context, _ wire.Hello, cluster []byte) ([]byte, error) {
+		// A connection may be from before a recovery, which has made this agent a member of a new cluster.
+		if own := c.roster.Cluster(); len(cluster) == len(own) && own != [16]byte{} && [16]byte(cluster) != [16]byte{} && [16]byte(cluster) != own {
+			return nil, errors.New("this agent belongs to another cluster")
+		}
 		return c.boot[:], nil
 	})
 	rpc.Handle(c.transport, rpc.ProbeIndirect, func(ctx context.Context, _ wire.Hello, t probeTarget) (leader.Reach, error) {
@@ -49,7 +53,8 @@ func (c *prober) handle(raft *consensus.Node, bootstrap *consensus.Bootstrap) {
 
 // reach tries to reach one run of a member.
 func (c *prober) reach(ctx context.Context, addr string, boot member.Boot) leader.Reach {
-	b, err := c.transport.Call(ctx, addr, rpc.Probe, nil)
+	cluster := c.roster.Cluster()
+	b, err := c.transport.Call(ctx, addr, rpc.Probe, cluster[:])
 	switch {
 	case err == nil && string(b) == string(boot[:]):
 		return leader.Reached

@@ -50,10 +50,16 @@ func (s *Server) watch(id session.ID) (w watch, failed *session.Response) {
 	return w, nil
 }
 
+// hasOnlyTickets reports whether a new version of a key may come from a command that has changed nothing.
+func (s *Server) hasOnlyTickets(w watch) bool {
+	t := s.o.Sessions.View().Table
+	return w.ticket != "" && t.Speaks(member.Protocol4) && !t.Settings.HasBackend()
+}
+
 // areUnwritten reports whether the owners confirm that no watched key was written.
 func (s *Server) areUnwritten(watched map[session.ID]watch) bool {
 	for id, before := range watched {
-		if w, failed := s.watch(id); failed != nil || w.version != before.version || w.ticket != before.ticket {
+		if w, failed := s.watch(id); failed != nil || w.ticket != before.ticket || w.version != before.version && !s.hasOnlyTickets(w) {
 			return false
 		}
 	}

@@ -126,7 +126,9 @@ func (ws *writes) announceEnd(rec *session.Record, o *op) {
 // end must be called when a write is committed or given up.
 func (ws *writes) end(w *write) {
 	w.done = true
-	ws.watches.Void(w.slot, w.next.ID)
+	if !w.isTrace() {
+		ws.watches.Void(w.slot, w.next.ID)
+	}
 	delete(ws.byNumber, w.number)
 	for _, id := range w.ids() {
 		delete(ws.slots[w.slot], id)

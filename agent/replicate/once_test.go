@@ -244,3 +244,32 @@ func TestOnce_writesWithoutAnswerAreRemembered(t *testing.T) {
 		t.Errorf("after its response, when the owner may have forgotten it: %+v", r)
 	}
 }
+
+// While a member is away, such commands make a version for the merge.
+func TestWatch_ignoresCommandsThatChangeNothing(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	_, owner, at, absent := c.roles("k")
+	c.fail(absent)
+	c.run(3 * time.Second)
+	for _, x := range []struct {
+		before, write string
+		want          session.Status
+	}{
+		{"DEL k", "DEL k", session.OK},
+		{"SADD k a", "SADD k a", session.OK},
+		{"SADD k a", "SREM k b", session.OK},
+		{"SADD k a", "SADD k b", session.VersionMismatch},
+		{"SADD k a", "SREM k a", session.VersionMismatch},
+		{"SET k 1", "SET k 1", session.VersionMismatch},
+	} {
+		c.redis(owner, "DEL k")
+		c.redis(owner, x.before)
+		exec := redis("SET k mine")
+		watch := c.do(at, &session.Request{Kind: session.Head, ID: exec.ID, Watch: true})
+		exec.Watch, exec.Value, exec.IfMatch = true, watch.Value, []session.Version{watch.Version}
+		if c.redis(owner, x.write); c.do(at, exec).Status != x.want {
+			t.Errorf("%s; WATCH; %s: want status %d", x.before, x.write, x.want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/replicate/message"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/replicate/standing"
@@ -49,6 +50,7 @@ func (n *Node) search() {
 // followSide is called when this member begins to serve alone, or reaches other members than before.
 func (n *Node) followSide() {
 	n.Absence.OnDeparture(n.Now.Mono)
+	n.writes.watches = keystate.Watches{} // another member may serve their keys for a while
 	n.fetches.resetAll()
 	for h := range ring.Slot(ring.Slots) {
 		n.writes.dropUnreachable(h)
@@ -71,6 +73,7 @@ func (n *Node) onContact() {
 		n.Restart.OnContact()
 	}
 	n.DropOldHints()
+	n.writes.watches = keystate.Watches{}
 	n.fetches.resetAll()
 	n.fetches.expectAll()
 	n.extended = ring.SlotSet{}

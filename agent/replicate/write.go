@@ -397,6 +397,9 @@ func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
 	return out
 }
 
+// isTrace reports whether the write is only for a merge: its commands have changed nothing that clients see.
+func (w *write) isTrace() bool { return w.resp != nil && w.op.req.Kind == session.Run && !w.resp.Wrote }
+
 // merges reports whether the write, or one that waits for it, merges another member's record.
 func (w *write) merges() bool {
 	isMerge := func(o *op) bool { return o != nil && o.handoff != nil }

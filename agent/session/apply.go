@@ -220,7 +220,8 @@ func check(rec *Record, req *Request, env Env) *Response {
 	if rec != nil {
 		now = rec.Version()
 	}
-	if env.Written || len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, now) {
+	// A marked key also gets versions from commands that change nothing, so its ticket alone counts.
+	if env.Written || len(req.IfMatch) > 0 && !(req.Watch && env.Sides.Marks) && !slices.Contains(req.IfMatch, now) {
 		r := Fail(VersionMismatch, "version_mismatch", "the session has changed since the version in If-Match; read it again")
 		if rec != nil {
 			r.ID, r.Version = rec.ID, now

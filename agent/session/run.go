@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/session/keyvalue"
@@ -99,16 +100,32 @@ func (k *keyRun) apply(ch keyvalue.Change) (wrote bool) {
 				next.Attrs = Attrs{}
 			}
 		}
+		differs := !k.env.Sides.Away || !k.exists || ch.Put || next.Attrs.differFrom(ch)
 		k.edit(ch)
 		if k.exists && next.Attrs.living() == 0 && !next.NoExpiry && next.Origin != Unmarked { // see emptiedUntil
 			next.TTL = max(time.UnixMilli(k.env.Wall).Add(k.left).Sub(timeOf(next.Timed)).Truncate(time.Millisecond), time.Millisecond)
 		}
-		k.exists, k.changed, wrote = next.Attrs.living() > 0 && !next.Expired, true, true
+		k.exists, k.changed, wrote = next.Attrs.living() > 0 && !next.Expired, true, wrote || differs
 	}
 	if ch.Expire && k.exists {
 		k.expire(ch.Left)
 	}
 	return wrote
+}
+
+// differFrom reports whether a change does more to the fields than to give them new stamps.
+func (s Attrs) differFrom(ch keyvalue.Change) bool {
+	living := func(name string) *Attr {
+		if a := s.get(name); a != nil && !a.Dead {
+			return a
+		}
+		return nil
+	}
+	return slices.ContainsFunc(ch.Remove, func(name string) bool { return living(name) != nil }) ||
+		slices.ContainsFunc(ch.Set, func(f keyvalue.Field) bool {
+			a := living(f.Name)
+			return a == nil || !bytes.Equal(a.Value, f.Value)
+		})
 }
 
 // clear removes the key's value and type. A deletion also removes what other sides have written meanwhile.

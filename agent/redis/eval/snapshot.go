@@ -127,10 +127,12 @@ func (j *job) read(commit *session.Request) (key command.Key, failed *session.Re
 	} else if r.Status != session.NotFound {
 		return key, r
 	}
-	if len(commit.IfMatch) > 0 && !slices.Contains(commit.IfMatch, version) {
+	switch {
+	case len(commit.IfMatch) == 0:
+		commit.IfMatch = []session.Version{version}
+	case !j.req.Watch && !slices.Contains(commit.IfMatch, version): // with a ticket the owner decides
 		return key, session.Fail(session.VersionMismatch, "version_mismatch", "the key was written since WATCH")
 	}
-	commit.IfMatch = []session.Version{version}
 	key = session.AsKey(r.Record, r.Left)
 	key.Restamp = true // the owner leaves out what it does not need
 	return key, nil

@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"math"
 	"time"
 )
 
@@ -18,7 +17,7 @@ type settlement struct {
 // settle advances the stamp, and reports whether all members are present and have handed off their hinted
 // records. Then no member has a write that the others lack, for longer than it takes to commit one.
 func (c *Core) settle(now time.Duration) (present bool) {
-	s, slowest := &c.settlement, uint64(math.MaxUint64)
+	s, slowest := &c.settlement, uint64(0)
 	for i := range c.table.Members {
 		m := &c.table.Members[i]
 		switch r := c.run(m.Num); {
@@ -26,9 +25,12 @@ func (c *Core) settle(now time.Duration) (present bool) {
 		case m.MayBeAway() || r.hinted || now-r.stampAt > c.p.Heard:
 			s.next = 0
 			return false
-		default:
-			slowest = min(slowest, r.stamp)
+		case slowest == 0 || r.stamp < slowest:
+			slowest = r.stamp
 		}
+	}
+	if slowest == 0 { // there is no table yet
+		return false
 	}
 	if s.next == 0 || now-s.since >= c.p.Settle {
 		s.stamp, s.next, s.since = max(s.stamp, s.next), slowest, now

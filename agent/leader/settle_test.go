@@ -3,6 +3,8 @@ package leader
 import (
 	"testing"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
 )
 
 func TestCore_settlesDeletionsOnlyWhileAllArePresent(t *testing.T) {
@@ -26,5 +28,16 @@ func TestCore_settlesDeletionsOnlyWhileAllArePresent(t *testing.T) {
 				t.Errorf("deletions from %v after its departure are settled", settled-left)
 			}
 		})
+	}
+}
+
+// Members ask for leases before the first table has named them.
+func TestCore_settlesNothingWithoutMembers(t *testing.T) {
+	t.Parallel()
+	c := New(Options{Params: Default(), Self: id(1), Term: 1, Table: &ring.Table{}})
+	for now := time.Duration(0); now < time.Minute; now += time.Second {
+		if present := c.settle(now); present || c.settlement != (settlement{}) {
+			t.Fatalf("present %v, %+v", present, c.settlement)
+		}
 	}
 }

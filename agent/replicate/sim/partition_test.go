@@ -186,13 +186,14 @@ func TestSim_partitions(t *testing.T) {
 		for _, h := range w.hosts {
 			h.wallOff = 0 // otherwise nobody knows which command was later
 		}
-		w.run(3 * sc)
+		age := int64(seed/3%2) * 35 * sc // by then the leader announces settled deletions
+		w.run(age + 3*sc)
 		keys := make([]*sharedKey, 200)
 		for i := range keys {
 			keys[i] = newSharedKey(w, i)
 		}
-		w.run(4 * sc)
-		sides := w.partition(23 * sc)
+		w.run(age + 4*sc)
+		sides := w.partition(age + 23*sc)
 		for _, s := range keys {
 			h, _ := s.id.Slot()
 			before := s.sides[0]
@@ -204,7 +205,7 @@ func TestSim_partitions(t *testing.T) {
 			}
 		}
 		for round := range int64(7) { // the leader marks only two members down in 5 s; deadlines fall between the rounds
-			w.run((16 + round) * sc)
+			w.run(age + (16+round)*sc)
 			for _, s := range keys {
 				if s.expire(w.now); w.chance(0.5) {
 					side := w.rng.IntN(2)
@@ -213,12 +214,12 @@ func TestSim_partitions(t *testing.T) {
 				}
 			}
 		}
-		w.run(28 * sc)
+		w.run(age + 28*sc)
 		for _, s := range keys {
-			s.expire(23 * sc)
+			s.expire(age + 23*sc)
 			s.send(w.hosts[w.rng.IntN(w.members)], "TYPE K", slices.Concat(s.sides[0], s.sides[1]))
 		}
-		w.run(83 * sc)
+		w.run(age + 83*sc)
 		for _, h := range w.hosts {
 			if live, all, _ := h.node.Records.Total(); live != all && !w.check.over() {
 				w.check.fail("V17: m%d has %d tombstones after a minute", h.idx, all-live)

@@ -243,7 +243,8 @@ func (c *Core) failures(now time.Duration) (out []failure) {
 		}
 		switch {
 		case !c.isDead(now, r):
-			if r.isolated != never && now > r.isolated+c.leaseOver() {
+			// Reports outlast a short lease, and a fault that is over must not take a member out.
+			if r.isolated != never && now > r.isolated+max(c.leaseOver(), ring.LeaseTime) {
 				out = append(out, failure{m.Num, "cut off from its successors", true, true})
 			}
 		case c.isRefused(now, r):

@@ -528,3 +528,17 @@ func TestCore_sameInputSameOutput(t *testing.T) {
 		t.Error("two runs differ")
 	}
 }
+
+// A member that has no table yet refuses connections for a moment, and a blip has the same effect.
+func TestCore_briefIsolationTakesNobodyOut(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 5)
+	s.peer(1).unreached, s.peer(2).unreached = []int{3}, []int{3}
+	s.run(300 * ms)
+	s.peer(1).unreached, s.peer(2).unreached = nil, nil
+	for range 50 {
+		if s.run(100 * ms); s.state(3) != ring.Up {
+			t.Fatalf("state %v", s.state(3))
+		}
+	}
+}

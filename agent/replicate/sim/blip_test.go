@@ -97,3 +97,24 @@ func TestSim_failover(t *testing.T) {
 		return w
 	})
 }
+
+// V16: a slot that moves while a link is broken opens, although its new owner cannot reach one of its copies.
+func TestSim_moveAcrossBrokenLink(t *testing.T) {
+	eachSeed(t, 20, func(seed uint64) *world {
+		s := withDefaults(seed, 12*time.Second)
+		s.members, s.voters = 3, 3
+		w := newWorld(s)
+		w.run(3 * sc)
+		a := w.hosts[w.rng.IntN(3)]
+		b, third := w.hosts[(a.idx+1)%3], w.hosts[(a.idx+2)%3]
+		w.net.cut[a.idx][b.idx], w.net.cut[b.idx][a.idx] = w.now+60*sc, w.now+60*sc
+		w.run(w.now + w.between(0, 3*sc))
+		w.raft.drain(third.number(), true)
+		w.run(w.load.end + 3*sc)
+		if longest := w.load.redis.longestWait(-1, 0); longest > 3*time.Second {
+			w.check.fail("V16: a command has waited for %v", longest)
+		}
+		w.load.redis.check()
+		return w
+	})
+}

@@ -101,12 +101,28 @@ func (t *Takeovers) open(h ring.Slot) {
 	}
 }
 
-// Tick sends again what was not answered.
+// awaits reports whether the takeover needs an answer from a copy.
+func (o *takeover) awaits(c *copyState) bool {
+	switch o.phase {
+	case sealing:
+		return !c.sealed
+	case listing:
+		return !c.listed
+	case fetching:
+		return len(c.fetch) > 0
+	case storing:
+		return slices.ContainsFunc(o.order[:o.next], func(d *difference) bool { return d.latest != nil && !d.stored[c.member] })
+	default:
+		return false
+	}
+}
+
+// Tick sends again what was not answered, and reports the copies that delay the takeover (L11).
 func (t *Takeovers) Tick(h ring.Slot) {
 	o := t.slots[h]
 	for _, c := range o.copies {
-		if !c.sealed {
-			t.ReportSilent(c.member.Num, t.Now.Since(o.began))
+		if o.awaits(c) { // A large slot takes long, so only silence counts as a delay.
+			t.ReportDelay(c.member, t.Now.Since(max(o.began, t.Peer(c.member.Num).HeardAt)))
 		}
 	}
 	if o.phase != waiting && t.Now.Since(o.sentAt) < t.Params.Resend {

@@ -27,6 +27,7 @@ type raft struct {
 type proposal struct {
 	term   uint64
 	change *ring.Change
+	heard  []bool // by host: the leader had a link to it
 }
 
 func (r *raft) init(w *world) {
@@ -75,12 +76,13 @@ func (r *raft) elect(not int) {
 	if len(able) == 0 {
 		return
 	}
-	if p := r.pending; p != nil && w.chance(0.5) {
-		r.commit(p.change) // it had reached a majority
+	next := able[w.rng.IntN(len(able))]
+	if p := r.pending; p != nil && p.heard[next] && w.chance(0.5) {
+		r.commit(p.change) // it was in the new leader's log
 	}
 	r.pending = nil
 	r.term++
-	r.leader, r.lost = able[w.rng.IntN(len(able))], 0
+	r.leader, r.lost = next, 0
 	w.stats["elections"]++
 	h, term, boot := w.hosts[r.leader], r.term, w.hosts[r.leader].boot
 	w.logf("term %d: m%d", term, r.leader)
@@ -309,7 +311,10 @@ func (l *term) verify(batch uint64) {
 func (l *term) propose(c *ring.Change) {
 	w := l.h.w
 	r := &w.raft
-	p := &proposal{l.number, c}
+	p := &proposal{term: l.number, change: c}
+	for i := range w.hosts {
+		p.heard = append(p.heard, w.net.linked(l.h.idx, i))
+	}
 	if r.term == l.number && r.leader == l.h.idx {
 		r.pending = p
 	}

@@ -57,6 +57,7 @@ func (h *host) loadSaved() {
 type cart struct {
 	id     session.ID
 	values []string // that it may have; "": it does not exist
+	apart  bool     // a member outside its slot's set has saved it
 }
 
 // outage is a run in which all members stop in order and return, while carts are used (V12): a
@@ -116,20 +117,26 @@ func (o *outage) read(c *cart) bool {
 	} else if r.Status != session.NotFound {
 		return false
 	}
-	// A key whose holders are all absent reads as missing, and returns with them.
-	if value == "" && c.id.IsKey() && !o.refuse && !slices.Contains(c.values, "") && o.isHeldByAbsent(c.id) {
-		return false
-	}
 	if !slices.Contains(c.values, value) {
+		// Until its last holders are back, a key reads as missing, and a cart that was served outside its
+		// set as its other holders have it.
+		if (value == "" && c.id.IsKey() || c.apart) && !o.refuse && o.isHeldByAbsent(c.id) {
+			return false
+		}
 		o.check.fail("V12: cart %q shows %q, want one of %q", c.id[8:14], value, c.values)
 	}
 	return true
 }
 
-// isHeldByAbsent reports whether a member that does not run has saved a session, or has it in its log.
+// isHeldByAbsent reports whether a member has saved a session, or has it in its log, and does not run or
+// has had no time to find the others.
 func (o *outage) isHeldByAbsent(id session.ID) bool {
 	return slices.ContainsFunc(o.hosts, func(h *host) bool {
-		return !h.up && (h.disk != nil || h.saved != nil && bytes.Contains(h.saved.records, []byte(id)))
+		if !h.up {
+			return h.disk != nil || h.saved != nil && bytes.Contains(h.saved.records, []byte(id))
+		}
+		slot, _ := id.Slot()
+		return h.node.Now.Since(h.node.Started.Mono) < 500*time.Millisecond && h.node.Records.Get(slot, id) != nil
 	})
 }
 
@@ -166,6 +173,12 @@ func (o *outage) stopTogether(group []*host) {
 	o.run(o.now + o.between(sc, 3*sc))
 	for _, h := range group {
 		h.save()
+		for _, c := range o.carts {
+			slot, _ := c.id.Slot()
+			if e := h.node.Records.Get(slot, c.id); e != nil && e.Hinted && !h.node.Table.Slots[slot].InSyncHas(h.node.Self) && h.node.IsNamed() {
+				c.apart = true
+			}
+		}
 	}
 	for _, h := range group {
 		if h.disk != nil {

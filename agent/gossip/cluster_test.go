@@ -573,6 +573,19 @@ func TestGossip_leave(t *testing.T) {
 	})
 }
 
+// An agent may be stopped while it leaves.
+func TestGossip_leaveAfterClose(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.close()
+		a := c.form(2, nil)[1]
+		if err := errors.Join(a.Close(), a.Leave(t.Context())); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestGossip_forceLeave(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

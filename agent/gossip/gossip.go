@@ -57,6 +57,7 @@ type Gossip struct {
 	wakePeers  chan struct{}
 	updating   chan struct{} // one slot: UpdateNode must not run twice at once
 	fatal      chan error
+	open       chan struct{} // has a token while memberlist may be left or shut down; closed afterwards
 	closeOnce  sync.Once
 	closeErr   error
 }
@@ -82,8 +83,9 @@ func New(opts Options) (*Gossip, error) {
 		members: newMembers(), entries: newEntries(opts.Meta.ID, opts.Meta.Boot),
 		wakeEvents: make(chan struct{}, 1), wakeFetch: make(chan struct{}, 1), wakeMeta: make(chan struct{}, 1),
 		wakeDial: make(chan struct{}, 1), wakePeers: make(chan struct{}, 1),
-		updating: make(chan struct{}, 1), fatal: make(chan error, 1),
+		updating: make(chan struct{}, 1), fatal: make(chan error, 1), open: make(chan struct{}, 1),
 	}
+	g.open <- struct{}{}
 	// One send to each of GossipNodes at the least: with fewer, one member of a few
 	// may be left out by all others, and learn of it only with the next exchange of everything.
 	g.queue = &memberlist.TransmitLimitedQueue{RetransmitMult: 4, NumNodes: func() int { return int(g.size.Load()) }}
@@ -146,6 +148,8 @@ func (g *Gossip) Run(ctx context.Context) error {
 // be called more than once.
 func (g *Gossip) Close() error {
 	g.closeOnce.Do(func() {
+		<-g.open
+		defer close(g.open)
 		if err := g.ml.Shutdown(); err != nil {
 			g.closeErr = fmt.Errorf("stop gossip: %w", err)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/netip"
 	"time"
 
@@ -48,7 +49,7 @@ func (g *Gossip) Leave(ctx context.Context) error {
 		return fmt.Errorf("leave gossip: %w", err)
 	}
 	deadline, _ := ctx.Deadline()
-	if err := g.ml.Leave(max(time.Until(deadline), time.Millisecond)); err != nil {
+	if err := g.leaveList(max(time.Until(deadline), time.Millisecond)); err != nil {
 		// In a large cluster the library waits for more sends than it makes; the
 		// messages are on their way all the same.
 		g.log.Debug("leave not confirmed", "error", err)
@@ -57,6 +58,15 @@ func (g *Gossip) Leave(ctx context.Context) error {
 		sleep(ctx, 4*g.times.gossipInterval)
 	}
 	return nil
+}
+
+// leaveList tells memberlist, which panics if it has been shut down.
+func (g *Gossip) leaveList(limit time.Duration) error {
+	if _, ok := <-g.open; !ok {
+		return net.ErrClosed
+	}
+	defer func() { g.open <- struct{}{} }()
+	return g.ml.Leave(limit)
 }
 
 // ForceLeave changes a failed member to a left one, everywhere; with prune it is

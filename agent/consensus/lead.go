@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -30,6 +31,8 @@ func (n *Node) Lead(ctx context.Context, work func(context.Context, Term) error)
 	defer l.stop()
 	var notices <-chan bool
 	var replaced <-chan struct{} = n.ready
+	silence := time.NewTimer(n.cfg.Timings.Heartbeat)
+	defer silence.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -43,6 +46,8 @@ func (n *Node) Lead(ctx context.Context, work func(context.Context, Term) error)
 			} else if n.leadsSuspended() {
 				l.start(ctx)
 			}
+		case <-silence.C:
+			silence.Reset(n.limitSilence(l.raft))
 		case leads := <-notices:
 			n.setHeartbeats(l.raft, leads)
 			l.stop()
@@ -84,13 +89,33 @@ func (n *Node) setHeartbeats(r *raft.Raft, leads bool) {
 	}
 }
 
-// electIfSingle spares the only server of a cluster the wait for another leader's heartbeat. A
-// follower checks for one at once when its timeout is lowered.
+// electIfSingle spares the only server of a cluster the wait for another leader's heartbeat.
 func (n *Node) electIfSingle(r *raft.Raft) {
 	if len(r.GetConfiguration().Configuration().Servers) == 1 {
-		n.setHeartbeats(r, true)
-		n.setHeartbeats(r, false)
+		n.checkHeartbeat(r)
 	}
+}
+
+// limitSilence has a follower give up a leader that has been silent for about two heartbeat timeouts, and
+// returns when to call it again. Raft checks at random times, so it takes between one and three.
+func (n *Node) limitSilence(r *raft.Raft) time.Duration {
+	beat := n.cfg.Timings.Heartbeat
+	limit := 2*beat + rand.N(beat/2) // followers that begin at once split the vote
+	if r == nil || r.State() != raft.Follower || n.Leader() == "" {
+		return 2 * beat
+	}
+	if silent := time.Since(r.LastContact()); silent < 2*beat {
+		return limit - silent
+	}
+	n.checkHeartbeat(r)
+	return limit
+}
+
+// checkHeartbeat has a follower check at once whether a heartbeat is overdue, as it does when its timeout is
+// lowered.
+func (n *Node) checkHeartbeat(r *raft.Raft) {
+	n.setHeartbeats(r, true)
+	n.setHeartbeats(r, false)
 }
 
 type lead struct {

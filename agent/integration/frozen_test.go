@@ -3,6 +3,7 @@ package agent_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -11,8 +12,8 @@ import (
 	"github.com/rondel-project/rondel/agent/agenttest"
 )
 
-// A machine that goes silent delays requests by less than a second. If it has led, that counts from the next
-// election, whose timeouts are random.
+// A machine that goes silent delays requests by less than a second. If it has led, all others give it up within
+// 1.25 s first.
 func TestFailover_silentOwnerDelaysRequestsBriefly(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		t.Run(fmt.Sprint("it leads: ", leads), func(t *testing.T) {
@@ -27,6 +28,11 @@ func TestFailover_silentOwnerDelaysRequestsBriefly(t *testing.T) {
 				c.Cut(owner.Name)
 				var requests sync.WaitGroup
 				survivor := c.Other(owner.Name)
+				c.Await("nobody follows it", 1300*time.Millisecond, func() bool {
+					return !slices.ContainsFunc(c.Members(), func(m *agenttest.Member) bool {
+						return m != owner && m.Cluster.Raft.Leader() == owner.Cluster.Self
+					})
+				})
 				c.Await("a leader", 5*time.Second, func() bool {
 					leader := survivor.Cluster.LeaderID()
 					return leader != "" && leader != owner.Cluster.Self

@@ -106,7 +106,7 @@ func (p *part) reply(out []byte) []byte {
 	case p.req.Kind == session.Get:
 		return p.to.(*call).conn.read(p.req.ID, p.cmd, p.args, r.Record, r.Left, out)
 	case len(r.Value) == 0:
-		return resp.AppendError(out, "ERR the command was done, but its reply was lost with the member that has done it")
+		return resp.AppendError(out, "ERR the command was done, but its reply was lost between two agents and too large to be kept")
 	}
 	return append(out, r.Value...)
 }

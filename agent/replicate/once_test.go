@@ -3,6 +3,7 @@ package replicate
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -270,6 +271,51 @@ func TestWatch_ignoresCommandsThatChangeNothing(t *testing.T) {
 		exec.Watch, exec.Value, exec.IfMatch = true, watch.Value, []session.Version{watch.Version}
 		if c.redis(owner, x.write); c.do(at, exec).Status != x.want {
 			t.Errorf("%s; WATCH; %s: want status %d", x.before, x.write, x.want)
+		}
+	}
+}
+
+// Whether its first reply is lost or its owner fails, a write returns the value that it has replaced or removed.
+func TestOnce_largeRepliesAreKept(t *testing.T) {
+	t.Parallel()
+	value := strings.Repeat("a", 100_000)
+	for _, cmd := range []string{"GETDEL k", "GETSET k x", "GET k;EXPIRE k 1800", "GETEX k EX 100"} {
+		for _, fails := range []bool{false, true} {
+			c := newTrio(t, false)
+			h, owner, at, _ := c.roles("k")
+			c.redis(at, "SET k "+value+" EX 1800")
+			before := c.nodes[at].Records.Memory()
+			c.lose = func(e envelope) bool { _, ok := e.msg.(*message.Reply); return ok }
+			call := c.start(at, redis(cmd))
+			c.run(100 * time.Millisecond)
+			if c.lose = nil; fails {
+				c.fail(owner)
+			}
+			c.run(time.Second)
+			if r := c.done[call]; r == nil || !strings.Contains(string(r.Value), value) {
+				t.Errorf("%s, owner fails: %v: the reply lacks the value", cmd, fails)
+			}
+			c.run(2 * time.Minute)
+			if e := c.nodes[at].Records.Get(h, redis(cmd).ID); e != nil && len(e.Rec.Ops) > 0 || c.nodes[at].Records.Memory() > before+1000 {
+				t.Errorf("%s, owner fails: %v: the reply is still kept", cmd, fails)
+			}
+		}
+	}
+}
+
+// A key that is written all the time keeps only the large replies that are awaited.
+func TestOnce_largeRepliesDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	h, owner, at, _ := c.roles("k")
+	for range 40 { // the list of operations grows
+		c.start(at, redis("INCR k"))
+	}
+	c.run(time.Second)
+	for range 30 {
+		c.redis(at, "GETSET k "+strings.Repeat("a", 100_000))
+		if n := len(slices.DeleteFunc(slices.Clone(c.record(owner, h, redis("GET k").ID).Ops), func(o session.Op) bool { return len(o.Value) < 100_000 })); n > 1 {
+			t.Fatalf("%d large replies are kept", n)
 		}
 	}
 }

@@ -24,6 +24,8 @@ type Env struct {
 	Read           bool          // the record was read or touched, so its id is known
 	// ReplicasForget says that replicas limit removed attributes themselves, as from Protocol3 on.
 	ReplicasForget bool
+	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on.
+	LargeReplies bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
 	// After is the version that a new session has to exceed.
@@ -184,7 +186,7 @@ func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 	switch {
 	case req.Kind == Rotate:
 		op.Value = string(req.NewID)
-	case len(resp.Value) <= maxReply:
+	case len(resp.Value) <= smallReply, env.LargeReplies && req.AutoOp && len(resp.Value) <= maxResults:
 		op.setValue(resp.Value)
 	}
 	if !c.small.remember(&op) {

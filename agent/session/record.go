@@ -40,6 +40,9 @@ func (v Version) Compare(o Version) int {
 	return cmp.Or(v.Gen.Compare(o.Gen), cmp.Compare(v.Ver, o.Ver))
 }
 
+// Follows reports whether the next write of o's owner has made this version, which therefore lacks nothing of o.
+func (v Version) Follows(o Version) bool { return v.Gen == o.Gen && v.Ver == o.Ver+1 }
+
 // String returns the form used in an ETag, without its quotes: "epoch-version"
 // or "epoch.detach.number-version".
 func (v Version) String() string { return string(v.Append(nil)) }
@@ -238,7 +241,7 @@ const (
 )
 
 func (r *Record) memory() int {
-	return recordMemory + r.Size() + attrMemory*r.Attrs.Len() + opMemory*cap(r.Ops)
+	return recordMemory + r.Size() + attrMemory*r.Attrs.Len() + opMemory*cap(r.Ops) + largeReply(r.Ops)
 }
 
 func (a *Attr) size() int { return len(a.Name) + len(a.Value) + len(a.Type) }

@@ -50,6 +50,18 @@ type Op struct {
 	Auto  bool   // the id comes from an agent that may retry, not from a client
 }
 
+// A record remembers replies of up to maxResults bytes. Those over smallReply are freed as early as possible, and
+// agents before Protocol4 cannot read them.
+const smallReply = 4 << 10
+
+// largeReply returns the size of the last operation's reply, or 0 if that is small.
+func largeReply(ops []Op) int {
+	if n := len(ops); n > 0 && len(ops[n-1].Value) > smallReply {
+		return len(ops[n-1].Value)
+	}
+	return 0
+}
+
 // okReply is the reply to most commands.
 const okReply = "+OK\r\n"
 
@@ -73,13 +85,13 @@ const (
 	maxOpAge = 10 * time.Minute
 )
 
-// remember returns ops with op added. Old operations are removed only when the list is full,
-// so that most writes do not copy it.
+// remember returns ops with op added. Old operations are removed only when the list is full
+// or ends with a large reply, so that most writes do not copy it.
 //
 // The result may share memory with ops, behind its end: only one version of a session follows
 // another, and nothing reads a change that was given up.
 func remember(ops []Op, op Op, now int64) []Op {
-	if len(ops) < cap(ops) {
+	if len(ops) < cap(ops) && largeReply(ops) == 0 {
 		return append(ops, op)
 	}
 	var few [32]Op
@@ -131,10 +143,10 @@ func pruneOps(ops []Op, now int64) []Op {
 // passed. The record has to fit into the queue between two agents.
 const maxResults = 4 << 20
 
-// IsFullFor reports whether an operation has to wait until earlier results are passed. It counts only
-// now and then.
+// IsFullFor reports whether an operation has to wait until earlier results are passed. It counts after a
+// large reply, and otherwise only now and then.
 func (r *Record) IsFullFor(id OpID, now int64) bool {
-	if n := len(r.Ops); n == 0 || n%256 != 0 || r.findOp(id) != nil {
+	if n := len(r.Ops); n == 0 || n%256 != 0 && largeReply(r.Ops) == 0 || r.findOp(id) != nil {
 		return false
 	}
 	size := 0

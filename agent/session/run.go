@@ -8,10 +8,6 @@ import (
 	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
-// maxReply is the size of the largest reply that a record remembers. A client that repeats a
-// command with a larger one gets an empty reply.
-const maxReply = maxID
-
 // maxReplies bounds the replies to one request: two must fit into the queue between two agents. A
 // transaction may read a large value many times.
 const maxReplies = 8 << 20

@@ -157,9 +157,11 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 func (t *Takeovers) addRecord(d *difference, u *session.Update) {
 	t.Clock.See(u.Full.Newest())
 	switch {
-	case d.merges:
+	case d.latest == nil:
+		d.latest = new(*u)
+	case d.merges && !u.Version().Follows(d.latest.Version()) && !d.latest.Version().Follows(u.Version()):
 		d.latest = t.Merge(d.latest, u)
-	case d.latest == nil || u.Version().Compare(d.latest.Version()) > 0:
+	case u.Version().Compare(d.latest.Version()) > 0:
 		d.latest = new(*u)
 	}
 }

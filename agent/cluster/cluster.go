@@ -34,6 +34,7 @@ import (
 type Sessions interface {
 	View() *engine.View
 	Figures() engine.Figures
+	AwaitedSlots() int
 	Requests() <-chan ring.Message // to the leader
 	Control(ring.Message)          // takes a message of the leader
 	Adopt(*ring.Table)

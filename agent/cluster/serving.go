@@ -52,8 +52,10 @@ func (c *Cluster) NoSessions() string {
 // Awaited says for which absent members sessions are waiting, and what an operator can do. It returns ""
 // if none is. New visitors may get sessions all the same.
 func (c *Cluster) Awaited() string {
-	if c.Sessions.Figures().Alone {
+	if f := c.Sessions.Figures(); f.Alone {
 		return "this agent has restarted without a leader and serves sessions alone" + survival{c}.recoveryAdvice()
+	} else if n := c.Sessions.AwaitedSlots(); f.Detached && n > 0 {
+		return fmt.Sprintf("this agent has no leader, and reaches no replica of %d of %d slots: check its network to %s", n, ring.Slots, strings.Join(survival{c}.absent(), ", "))
 	}
 	t, stalled := c.Sessions.View().Table, 0
 	var names []string

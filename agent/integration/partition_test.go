@@ -199,3 +199,21 @@ func TestPartition_slowMember(t *testing.T) {
 		}
 	})
 }
+
+// Most keys read as missing at one of five members that is cut off, so load balancers must avoid it.
+func TestPartition_sideWithoutReplicasDoesNotServe(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 5, agenttest.Expect(5), withRedisPort(nil))
+		m := c.Other(c.Leader())
+		c.Cut(m.Name)
+		c.Await("it serves alone", 10*time.Second, m.Sessions.ServesAlone)
+		if r := m.Get("/v1/health/agent?serving"); r.Status != 503 || !strings.Contains(string(r.Raw), "reaches no replica of") {
+			t.Errorf("the member that is cut off: %s", r)
+		}
+		if r := c.Other(m.Name).Get("/v1/health/agent?serving"); r.Status != 200 {
+			t.Errorf("another member: %s", r)
+		}
+		c.Heal()
+		c.Await("it serves again", 10*time.Second, func() bool { return m.Get("/v1/health/agent?serving").Status == 200 })
+	})
+}

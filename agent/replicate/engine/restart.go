@@ -31,12 +31,15 @@ func (e *Engine) ServesAlone() (yes bool) {
 	return yes
 }
 
-// ServesKeys reports whether two thirds of the Redis keys can be served without an absent member. A few slots
-// do not count: all agents lack the same ones, so a load balancer would drop them all.
-func (e *Engine) ServesKeys() (yes bool) {
-	e.read(func(n *replicate.Node) { yes = 3*n.AwaitedSlots() < ring.Slots })
-	return yes
+// AwaitedSlots counts the slots whose Redis keys cannot be read without an absent member.
+func (e *Engine) AwaitedSlots() (count int) {
+	e.read(func(n *replicate.Node) { count = n.AwaitedSlots() })
+	return count
 }
+
+// ServesKeys reports whether two thirds of the Redis keys can be served without an absent member. A few slots
+// do not count: if the absent members have failed, a load balancer would drop all that are left.
+func (e *Engine) ServesKeys() bool { return 3*e.AwaitedSlots() < ring.Slots }
 
 // AnnounceSave tells the leader that this process will save its sessions.
 func (e *Engine) AnnounceSave() { e.read(func(n *replicate.Node) { n.Restart.Announce() }) }

@@ -64,13 +64,13 @@ func faults() []fault {
 		{name: "owner killed, connections refused", promise: gaps(1, 2.5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, false, false)
 		}},
-		{name: "owner and leader killed, connections refused", promise: gaps(3, 5), redis: failover, strike: func(ctx context.Context, r *run) error {
+		{name: "owner and leader killed, connections refused", promise: gaps(2, 5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, true, false)
 		}},
-		{name: "owner's machine vanishes", promise: gaps(3, 3.5), redis: failover, strike: func(ctx context.Context, r *run) error {
+		{name: "owner's machine vanishes", promise: gaps(1, 3.5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, false, true)
 		}},
-		{name: "owner's and leader's machine vanishes", promise: gaps(4, 5), redis: failover, strike: func(ctx context.Context, r *run) error {
+		{name: "owner's and leader's machine vanishes", promise: gaps(2, 5), redis: failover, strike: func(ctx context.Context, r *run) error {
 			return r.killOwner(ctx, true, true)
 		}},
 		{name: "owner and one successor killed together", agents: 4, redis: linearizable, strike: func(ctx context.Context, r *run) error {

@@ -306,13 +306,34 @@ type tally struct {
 	Redis   redisTally
 }
 
+// interrupt takes w.hold when all writes that have begun are acknowledged. After an error the writers are of no use.
+func (w *writers) interrupt() error {
+	held := make(chan struct{})
+	go func() {
+		w.hold.Lock()
+		close(held)
+	}()
+	select {
+	case <-held:
+		return nil
+	case <-time.After(30 * time.Second):
+		go func() { // so that the writers can end
+			<-held
+			w.hold.Unlock()
+		}()
+		return errors.New("a write is not acknowledged 30 s after the cluster is healthy")
+	}
+}
+
 // count stops all writers for the time of a comparison: every agent must return what
 // was acknowledged.
 func (w *writers) count(ctx context.Context) (tally, error) {
 	w.avoid()
-	w.hold.Lock()
-	defer w.hold.Unlock()
 	var t tally
+	if err := w.interrupt(); err != nil {
+		return t, err
+	}
+	defer w.hold.Unlock()
 	for _, s := range w.sessions {
 		for _, a := range w.c.agents {
 			v, err := w.readSaved(ctx, a, s)

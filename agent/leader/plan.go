@@ -24,7 +24,7 @@ func (c *Core) plan(now time.Duration) {
 	c.recordStores(d)
 	c.recordAbsences(now, d)
 	for _, s := range c.requests.stops {
-		if c.current(s.From) == nil {
+		if !d.Table().Names(s.From) { // this very plan may have added its successor
 			continue
 		}
 		if s.Leave {

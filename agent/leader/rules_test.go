@@ -542,3 +542,17 @@ func TestCore_briefIsolationTakesNobodyOut(t *testing.T) {
 		}
 	}
 }
+
+// A process that is restarted at once must not inherit the stop of the one before.
+func TestCore_stopConcernsOneRun(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	before := s.holder(3)
+	s.restart(3, ring.Store{})
+	s.core.requests.stops = []ring.Stop{{From: before}} // it came while an entry was in flight
+	s.renew(3)
+	s.run(5 * time.Second)
+	if s.holder(3) == before || s.state(3) != ring.Up {
+		t.Errorf("%v is %v", s.holder(3), s.state(3))
+	}
+}

@@ -78,8 +78,11 @@ func (s *server) mayServeBlind(h ring.Slot) bool {
 
 // hasSilentHolder reports whether a process in the slot's set may be running, as far as this member knows.
 func (s *server) hasSilentHolder(h ring.Slot) bool {
-	return !s.Table.MayBeSaved(h) && slices.ContainsFunc(s.Table.Slots[h].InSync, func(x ring.Incarnation) bool {
-		return x.Num != s.Self.Num && !s.Standing.HasEnded(x)
+	return slices.ContainsFunc(s.Table.Slots[h].InSync, func(x ring.Incarnation) bool {
+		// After a restart the leader guesses that silent members have stopped. One that ran just now may be paused.
+		heard := s.Peer(x.Num).HeardAt
+		stopped := s.Table.MayHaveSaved(x.Num) && (heard == 0 || s.Now.Since(heard) > standing.Patience)
+		return x.Num != s.Self.Num && !s.Standing.HasEnded(x) && !stopped
 	})
 }
 

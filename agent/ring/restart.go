@@ -23,10 +23,13 @@ func (m *Member) IsContinuedBy(s Store) bool {
 
 // MayBeSaved reports whether a member in the slot's set may have saved its sessions at a stop.
 func (t *Table) MayBeSaved(h Slot) bool {
-	return !t.Settings.Disk && slices.ContainsFunc(t.Slots[h].InSync, func(x Incarnation) bool {
-		m := t.Member(x.Num)
-		return m != nil && m.Store != Store{}
-	})
+	return slices.ContainsFunc(t.Slots[h].InSync, func(x Incarnation) bool { return t.MayHaveSaved(x.Num) })
+}
+
+// MayHaveSaved reports whether a member may have stopped and saved its sessions.
+func (t *Table) MayHaveSaved(num member.Number) bool {
+	m := t.Member(num)
+	return !t.Settings.Disk && m != nil && m.Store != Store{}
 }
 
 // StandIn returns the member that serves new sessions in a stalled slot, in serve mode (S8).

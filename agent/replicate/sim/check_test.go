@@ -245,7 +245,11 @@ func (c *checker) atRest() string {
 		}
 		want := t.Want(h)
 		if len(want) != min(int(t.Settings.Replicas)+1, len(w.hosts)) || len(t.Members) != len(w.hosts) {
-			return fmt.Sprintf("slot %d wants %v", h, want)
+			var members []string
+			for _, m := range t.Members {
+				members = append(members, fmt.Sprint(m.Incarnation(), m.State))
+			}
+			return fmt.Sprintf("slot %d wants %v of %v", h, want, members)
 		}
 		var in []member.Number
 		for _, x := range s.InSync {

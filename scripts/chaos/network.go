@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,6 +41,9 @@ func address(i int) string { return fmt.Sprintf("10.99.0.%d", i+1) }
 
 // newNetwork creates n namespaces for agents, and a device for the clients.
 func newNetwork(n int) (_ *network, err error) {
+	if err := checkAddressesFree(); err != nil {
+		return nil, err
+	}
 	w := &network{links: map[[2]int]link{}}
 	defer func() {
 		if err != nil {
@@ -78,6 +83,17 @@ func newNetwork(n int) (_ *network, err error) {
 		w.work.Go(func() { w.forward(i) })
 	}
 	return w, nil
+}
+
+// checkAddressesFree fails if this machine has an address in the agents' network. Clients would reach other agents.
+func checkAddressesFree() error {
+	addrs, err := net.InterfaceAddrs()
+	for _, a := range addrs {
+		if strings.HasPrefix(a.String(), strings.TrimSuffix(address(0), "1")) {
+			return fmt.Errorf("this machine has the address %s, perhaps from another run; `unshare -n` gives a run its own network", a)
+		}
+	}
+	return err
 }
 
 func ip(args ...string) error {

@@ -35,7 +35,7 @@ type sighting struct {
 	name                 string
 	serves, mayRestart   bool // what it says
 	givesSession, leaves bool
-	blocked              bool // it may create sessions, but no other agent can read them
+	cutOff               bool // it may create sessions, but no other agent can read them, or it lacks most of theirs
 }
 
 // startAudit audits until the returned function is called, which returns a lasting contradiction.
@@ -74,7 +74,7 @@ func (a *audit) contradictions(ctx context.Context) (found []string) {
 	cost := a.costOfRestart(ctx, seen)
 	for _, name := range slices.Sorted(maps.Keys(seen)) {
 		s := seen[name]
-		if s.serves != s.givesSession && !s.leaves && !s.blocked {
+		if s.serves != s.givesSession && !s.leaves && !s.cutOff {
 			found = append(found, fmt.Sprintf("%s says that it serves: %t, and gives new visitors sessions: %t", name, s.serves, s.givesSession))
 		}
 		if s.mayRestart && cost != "" {
@@ -122,7 +122,7 @@ func visit(ctx context.Context, at *agent) (s sighting, err error) {
 	return sighting{
 		agent: at, name: self.Member.Name, serves: serving.Healthy, mayRestart: restart.Healthy,
 		givesSession: err == nil, leaves: strings.Contains(why, "is leaving") || strings.Contains(why, "is stopping"),
-		blocked: strings.Contains(why, "cannot reach this agent"),
+		cutOff: strings.Contains(why, "cannot reach this agent") || strings.Contains(why, "reaches no replica"),
 	}, nil
 }
 

@@ -105,7 +105,7 @@ func New(o Options) *Core {
 		conflicts: make(map[member.Boot]bool), retired: make(map[member.Boot]bool), answered: make(map[member.Boot]bool),
 		planned: never, dirty: true,
 	}
-	c.leases.started = never
+	c.leases.started, c.leases.asked = never, o.Elected
 	for h := range c.slots.since {
 		c.slots.since[h], c.slots.stalled[h] = o.Elected, never
 	}

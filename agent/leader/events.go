@@ -110,8 +110,8 @@ func (Proposed) event()        {}
 func (Committed) event()       {}
 func (Tick) event()            {}
 
-// Action is something to be done: Propose, Verify, Send, Probe, ProbeVia, Answer
-// or Note.
+// Action is something to be done: Propose, Verify, Send, Probe, ProbeVia, Answer,
+// Resign or Note.
 type Action interface{ action() }
 
 // Propose asks for one entry in the log. Its outcome is a Proposed; until then
@@ -153,6 +153,9 @@ type Answer struct {
 	Err   error      // wraps ErrRefused where the state of the cluster forbids it
 }
 
+// Resign asks for the leadership to be handed to another member.
+type Resign struct{}
+
 // NoteKind says what a Note is about.
 type NoteKind uint8
 
@@ -179,4 +182,5 @@ func (Send) action()     {}
 func (Probe) action()    {}
 func (ProbeVia) action() {}
 func (Answer) action()   {}
+func (Resign) action()   {}
 func (Note) action()     {}

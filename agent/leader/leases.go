@@ -13,6 +13,7 @@ type leases struct {
 	number    uint64
 	running   bool
 	started   time.Duration
+	asked     time.Duration          // when another member last asked for a lease
 	partial   bool                   // not all members that are up had asked when the last round started
 	goingDown map[member.Number]bool // in an entry that marks them down
 }
@@ -22,6 +23,9 @@ const idleGap = ring.LeaseTime / 5
 
 func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 	r := c.current(m.From)
+	if m.ID != c.self {
+		c.leases.asked = now
+	}
 	// A late one must not restore the name of a disk that has failed.
 	if was := c.stores[m.ID]; was.boot != m.From.Boot || was.sent <= m.Sent {
 		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent}
@@ -128,6 +132,7 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 	if !ev.OK {
 		return
 	}
+	c.resignIfDeaf(now)
 	present := c.settle(now)
 	for _, m := range batch {
 		r := c.current(m.From)
@@ -146,6 +151,24 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 		}
 		r.leaseEnd = max(r.leaseEnd, r.heard+c.leaseOver())
 		c.do(Send{c.peer(m.From.Num), g})
+	}
+}
+
+// resignIfDeaf hands the leadership on if a quorum follows this agent but no request of the others arrives
+// (L2c). Its port may be blocked: Raft keeps such a leader, and the others would soon serve without one.
+func (c *Core) resignIfDeaf(now time.Duration) {
+	if c.leases.started-c.leases.asked < 2*c.p.Heard {
+		return
+	}
+	alive := 0
+	for _, m := range c.gossip {
+		if m.ID != c.self && m.Status == member.Alive {
+			alive++
+		}
+	}
+	if alive >= 2 {
+		c.leases.asked = now
+		c.do(Resign{})
 	}
 }
 

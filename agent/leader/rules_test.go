@@ -556,3 +556,32 @@ func TestCore_stopConcernsOneRun(t *testing.T) {
 		t.Errorf("%v is %v", s.holder(3), s.state(3))
 	}
 }
+
+func TestCore_leaderThatNobodyReachesResigns(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		silent, failed []int
+		want           bool
+	}{
+		"all are silent": {silent: []int{2, 3}, want: true},
+		"one is silent":  {silent: []int{2}},
+		"one has failed": {silent: []int{2, 3}, failed: []int{3}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newStage(t, 3)
+			for _, i := range c.silent {
+				s.peer(i).renews = false
+			}
+			for _, i := range c.failed {
+				s.gossip(i, member.Failed)
+			}
+			if s.run(1500 * ms); s.resigned {
+				t.Fatal("resigned too early")
+			}
+			if s.run(time.Second); s.resigned != c.want {
+				t.Errorf("resigned: %v", s.resigned)
+			}
+		})
+	}
+}

@@ -39,21 +39,22 @@ type peer struct {
 
 // stage simulates everything except the leader's core, in fake time.
 type stage struct {
-	t       *testing.T
-	core    *Core
-	now     time.Duration
-	peers   []*peer // peers[0] is member 1, the leader
-	table   *ring.Table
-	notes   []Note
-	asks    []ProbeVia
-	probes  []Probe
-	noes    []ring.Candidate
-	verify  []uint64
-	hold    bool // verification rounds get no response
-	fails   int  // the next proposals that fail because of an older table
-	entries int
-	learns  bool // owners copy records to their learners
-	o       Options
+	t        *testing.T
+	core     *Core
+	now      time.Duration
+	peers    []*peer // peers[0] is member 1, the leader
+	table    *ring.Table
+	notes    []Note
+	resigned bool
+	asks     []ProbeVia
+	probes   []Probe
+	noes     []ring.Candidate
+	verify   []uint64
+	hold     bool // verification rounds get no response
+	fails    int  // the next proposals that fail because of an older table
+	entries  int
+	learns   bool // owners copy records to their learners
+	o        Options
 }
 
 func newStage(t *testing.T, n int, edit ...func(*Options)) *stage {
@@ -174,6 +175,8 @@ func (s *stage) act(a Action) []Event {
 			return []Event{ProbedVia{a.Who.Incarnation, a.Via.Num, ConnRefused}}
 		}
 		return []Event{ProbedVia{a.Who.Incarnation, a.Via.Num, cmp.Or(s.byID(a.Who.ID).others, s.byID(a.Who.ID).answers)}}
+	case Resign:
+		s.resigned = true
 	case Note:
 		s.notes = append(s.notes, a)
 	}

@@ -105,6 +105,8 @@ func (t *term) act(ctx context.Context, a Action) {
 		t.cfg.Send.Send(a.To, a.Message)
 	case Answer:
 		t.answer(a)
+	case Resign:
+		t.work.Go(func() { t.resign(ctx) })
 	case Note:
 		t.note(a)
 	}
@@ -130,6 +132,16 @@ func (t *term) propose(ctx context.Context, c *ring.Change) result {
 		return result{ev: Proposed{false, table}}
 	}
 	return result{err: fmt.Errorf("change of the table: %w", err)}
+}
+
+func (t *term) resign(ctx context.Context) {
+	if t.cfg.Servers == nil {
+		return
+	}
+	t.log.Warn("no member reaches this leader, so it hands the leadership on: check its firewall")
+	if err := t.cfg.Servers.TransferLeadership(ctx); err != nil && ctx.Err() == nil {
+		t.log.Warn("could not hand over leadership", "error", err)
+	}
 }
 
 func (t *term) note(n Note) {

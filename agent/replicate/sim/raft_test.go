@@ -278,6 +278,10 @@ func (l *term) step(ev leader.Event) {
 			w.net.probe(l.h.idx, a.Who, func(r leader.Reach) { l.stepIfLeading(leader.Probed{Who: who, Result: r}) })
 		case leader.ProbeVia:
 			l.ask(a)
+		case leader.Resign:
+			if l.leads() {
+				w.raft.elect(l.h.idx)
+			}
 		case leader.Note:
 			w.logf("leader m%d: %+v", l.h.idx, a)
 		}

@@ -31,6 +31,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/lifecycle"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/redis"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/eval"
@@ -168,9 +169,10 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	opened = append(opened, a.Cluster)
 	a.own.Set("gossip", net.TCPAddrFromAddrPort(netip.AddrPortFrom(cfg.Network.Gossip.Addr(), a.Cluster.Gossip.Self().Gossip().Port())))
 	a.own.SetNamed(cfg.NamedAddresses())
+	bodies := &spool.Store{Dir: cfg.Node.DataDir}
 	a.Services, err = services.New(services.Options{
 		Self: a.dir.ID, Address: a.Cluster.Gossip.Self().Addr.String(), Config: &a.config, Catalog: all, Others: a.Cluster.Gossip,
-		Members: roster.Targets, Own: a.own, Log: log,
+		Members: roster.Targets, Own: a.own, Spool: bodies, Log: log,
 		IsMixed: func() bool {
 			t := a.Sessions.View().Table
 			return t.Epoch > 0 && !t.Speaks(member.Protocol3)
@@ -185,7 +187,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	}
 	a.Frontend, err = frontend.New(frontend.Options{
 		Self: a.dir.ID, Config: cfg, Ports: ports, ACMEDir: a.dir.Path(datadir.ACME), Members: roster, Sessions: a.Sessions.Engine,
-		Catalog: all, Instances: a.Services, Transport: a.transport, Keyring: a.keyring.Keyring, Metrics: &a.Metrics.Proxy, Trace: a.trace, Log: log,
+		Catalog: all, Instances: a.Services, Transport: a.transport, Keyring: a.keyring.Keyring, Metrics: &a.Metrics.Proxy, Trace: a.trace, Spool: bodies, Log: log,
 	})
 	if err != nil {
 		return nil, err

@@ -90,7 +90,7 @@ agent/proxy: agent/trace agent/proxy/* agent/member agent/accesslog
 agent/proxy/affinity: agent/member agent/http1 agent/proxy/balance agent/proxy/route
 agent/proxy/balance: agent/member agent/proxy/route agent/proxy/upstream
 agent/proxy/compress: agent/http1 agent/proxy/route
-agent/proxy/fastcgi: agent/http1 agent/proxy/route
+agent/proxy/fastcgi: agent/http1 agent/proxy/route agent/proxy/spool
 agent/proxy/files: agent/proxy/route agent/http1 agent/proxy/compress agent/proxy/header
 agent/proxy/forward: agent/proxy/fastcgi agent/proxy/spool agent/trace agent/proxy/compress agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/accesslog
 agent/proxy/header: agent/proxy/route agent/proxy/listener agent/http1
@@ -120,7 +120,7 @@ agent/replicate/touch: agent/backend agent/member agent/ring agent/session agent
 agent/ring: agent/member
 agent/rpc: agent/wire
 agent/secret:
-agent/services: agent/proxy/fastcgi agent/proxy/route api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
+agent/services: agent/proxy/fastcgi agent/proxy/listener agent/proxy/route agent/proxy/spool api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
 agent/redis: agent/redis/fair agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/eval agent/redis/script agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/session agent/telemetry agent/token
 agent/redis/command: agent/session/keyvalue agent/redis/glob agent/redis/rejected agent/redis/resp agent/redis/script
 agent/redis/eval: agent/redis/command agent/redis/fair agent/redis/resp agent/redis/script agent/rpc agent/session agent/wire

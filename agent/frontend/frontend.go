@@ -21,6 +21,7 @@ import (
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/secret"
@@ -74,6 +75,7 @@ type Options struct {
 	Keyring   *secret.Keyring
 	Metrics   *telemetry.Proxy
 	Trace     *trace.Tracer // nil: requests are not traced
+	Spool     *spool.Store  // for buffered bodies
 	Log       hclog.Logger
 }
 
@@ -144,7 +146,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: challenges, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
-		SpoolDir: o.Config.Node.DataDir, Keys: f.Keys, Own: o.Ports.own,
+		Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own,
 	})
 	if err != nil {
 		return nil, err

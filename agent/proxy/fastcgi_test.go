@@ -9,6 +9,7 @@ import (
 	"net/http/fcgi"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -78,6 +79,32 @@ func TestFastCGI_instanceThatAppearsDuringARequestGetsNoPartOfIt(t *testing.T) {
 	if all := receive(t, "the end of the connection", got); len(all) > 0 {
 		t.Errorf("the instance got %q", all)
 	}
+}
+
+// A request waits in the backlog of a busy php-fpm, whose worker later runs the script with what it can read.
+func TestFastCGI_serverGetsTheWholeBodyAfterATimeout(t *testing.T) {
+	t.Parallel()
+	const size = 32 << 20 // more than the kernel buffers
+	ln := listen(t)
+	t.Cleanup(func() { _ = ln.Close() })
+	php := balance.Info{Service: "shop", ID: "php", Member: "m1", Addr: ln.Addr().String(), Protocol: upstream.FastCGI, Weight: 100, Health: balance.Passing}
+	cfg, site := route.Default(), route.DefaultRoute("shop")
+	site.Files.Root, site.Timeouts.Send = t.TempDir(), time.Second
+	cfg.Routes = []route.Route{site}
+	r := startRig(t, setup{cfg: cfg, apps: []balance.Info{php}})
+	body := strings.Repeat("1234567.", size/8)
+	_, br := r.send(t, fmt.Sprintf("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", size, body))
+	wantBufferedResponse(t, br, 504, "the instance did not answer in time\n")
+
+	got := make(chan []byte, 1)
+	go fcgi.Serve(ln, http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) { //nolint:errcheck // until ln is closed
+		all, _ := io.ReadAll(q.Body)
+		got <- all
+	}))
+	if all := receive(t, "the script's end", got); string(all) != body {
+		t.Errorf("the script got %d bytes", len(all))
+	}
+	eventually(t, "a freed buffer", func() bool { return r.server.Spool.Used() == 0 })
 }
 
 func TestFastCGI_413NamesTheLimit(t *testing.T) {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -46,7 +47,7 @@ type Options struct {
 	Access     *accesslog.Log
 	Trace      *trace.Tracer // nil: requests are not traced
 	Loops      int           // event loops that carry plain requests and tunnels; 0: as many as fit the machine, -1: none
-	SpoolDir   string        // for the files of buffered bodies; "": the system's temporary directory
+	Spool      *spool.Store  // for buffered bodies; nil: one in the system's temporary directory
 	Log        hclog.Logger
 }
 
@@ -141,7 +142,7 @@ func New(opt Options) (*Proxy, error) {
 	}
 	p.unrouted = p.observe.Route("")
 	p.server = server.New(server.Options{
-		Options: forward.Options{Policy: p.newExchange, Unrouted: p.unrouted, Access: opt.Access, Trace: opt.Trace, Spool: &spool.Store{Dir: opt.SpoolDir}, Log: p.log},
+		Options: forward.Options{Policy: p.newExchange, Unrouted: p.unrouted, Access: opt.Access, Trace: opt.Trace, Spool: cmp.Or(opt.Spool, &spool.Store{}), Log: p.log},
 		Config:  p.config, Loops: opt.Loops,
 	})
 	p.resolver = affinity.NewResolver(opt.Sessions, opt.Bindings, p.server.Go)

@@ -12,7 +12,9 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/private"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 )
 
 // gateway lets HTTP checks reach the FastCGI instances of a service.
@@ -36,6 +38,11 @@ func (g gateway) Open(nc net.Conn, u *url.URL) (conn net.Conn, preface string) {
 	}
 	maps.Copy(call.Params, r.FastCGI.Params)
 	return fastcgi.NewConn(nc, "", g.services.privateFiles(), hclog.NewNullLogger()), string(call.Append(nil))
+}
+
+// roomFor implements fastcgi.Room. The limits of the route and proxy.limits.buffer are the other agent's to apply.
+func (s *Services) roomFor(client string) *spool.Buffer {
+	return s.Spool.NewBuffer(spool.Budget{Client: listener.ShareOf(client, s.Config.Get().Proxy.TrustedProxies), Upload: true, DiskOnly: true})
 }
 
 // privateOf is the private files of one configuration.

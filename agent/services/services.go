@@ -22,6 +22,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxyproto"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/tunnel"
@@ -41,6 +42,7 @@ type Options struct {
 
 	IsMixed func() bool   // reports whether the cluster still uses Protocol2
 	Own     *endpoint.Own // where the agent itself listens
+	Spool   *spool.Store  // for the bodies that other agents send to FastCGI instances
 }
 
 // Services are the instances beside one agent, with their health checks.

@@ -19,6 +19,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -37,7 +38,7 @@ func newServices(t *testing.T, log io.Writer, cfg config.Runtime) *Services {
 	t.Helper()
 	o := Options{
 		Self: member.NewID(), Address: "127.0.0.1", Config: &watch.Value[*config.Runtime]{}, Catalog: catalog.New(), Others: nobody{}, Own: cfg.NewOwn(),
-		Log: hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: log}),
+		Spool: &spool.Store{Dir: t.TempDir()}, Log: hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: log}),
 	}
 	o.Config.Set(&cfg)
 	s, err := New(o)

@@ -25,7 +25,7 @@ type Conn struct {
 	log      hclog.Logger
 
 	request  encoder
-	unsent   []byte // records that an event loop could not write
+	unsent   []byte // records that could not be written yet
 	rejected atomic.Pointer[rejection]
 
 	response decoder
@@ -55,8 +55,7 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 		return 0, netloop.ErrAgain
 	}
 	if r, ok := errors.AsType[*rejection](err); ok {
-		c.rejected.Store(r)
-		return len(p), c.Close() // frees the worker, and wakes the reader
+		return len(p), c.reject(r)
 	}
 	if err == nil && len(*buf) > 0 {
 		n, err = c.Conn.Write(*buf)
@@ -65,10 +64,19 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 		c.unsent = append(c.unsent, (*buf)[n:]...)
 		return len(p), err
 	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.unsent = append(c.unsent, (*buf)[n:]...) // for Whole
+	}
 	if err != nil {
 		return min(n, len(p)), err // 0 tells the proxy that a retry is safe
 	}
 	return len(p), nil
+}
+
+// reject makes r the response.
+func (c *Conn) reject(r *rejection) error {
+	c.rejected.Store(r)
+	return c.Close() // frees the worker, and wakes the reader
 }
 
 // Read returns the next bytes of the HTTP/1.1 response.

@@ -9,6 +9,7 @@
 //   - Only a script that the route lists is run, and a wildcard matches only an existing file.
 //   - A request's headers become HTTP_ variables and CONTENT_TYPE, and never HTTP_PROXY.
 //   - A connection carries one request, because php-fpm reserves a worker for each open one.
+//   - With Whole, a script gets its whole body or does not start, whatever happens to its client.
 //   - A response that the server has not ended is never passed on as complete.
 //
 // Over a netloop.Socket it never waits, not for the disk either: Write returns netloop.ErrAgain,

@@ -55,8 +55,9 @@ type encoder struct {
 
 	partial []byte // what has arrived, while the headers are incomplete
 	begun   bool
-	inLoop  bool  // it gets the whole request at once, and must not wait for the disk
-	left    int64 // bytes of the body
+	inLoop  bool   // it gets the whole request at once, and must not wait for the disk
+	left    int64  // bytes of the body
+	client  string // its address, if the body has not come with the headers
 
 	credentials atomic.Value // []byte, for the goroutine that reads the response
 }
@@ -70,6 +71,11 @@ func (e *encoder) encode(dst, p []byte) (_ []byte, err error) {
 	} else if len(p) == 0 {
 		return dst, nil
 	}
+	return e.appendBody(dst, p)
+}
+
+// appendBody appends the records for the next bytes of the body, and after the last one its end.
+func (e *encoder) appendBody(dst, p []byte) ([]byte, error) {
 	if e.left -= int64(len(p)); e.left < 0 {
 		return dst, errExcess
 	}
@@ -99,6 +105,9 @@ func (e *encoder) begin(dst, p []byte) (_, body []byte, err error) {
 		e.partial, e.begun, e.left = nil, err == nil, max(h.request.Length, 0)
 		if e.begun {
 			e.credentials.Store(credentialsOf(&h.request))
+		}
+		if e.begun && e.left > int64(len(body)) {
+			e.client = string(h.call.RemoteAddr)
 		}
 	case len(p) > maxRequestHead:
 		err = errVariable

@@ -3,7 +3,6 @@ package forward
 import (
 	"errors"
 	"net/http"
-	"net/netip"
 	"os"
 	"time"
 
@@ -67,14 +66,12 @@ func inviteBody(x *Exchange) error {
 	return x.sendHead([]byte("HTTP/1.1 100 Continue\r\n\r\n"), 0)
 }
 
-// budget returns what a buffer of the request counts against. A trusted proxy that names no client
-// stands for many, and has no share.
+// budget returns what a buffer of the request counts against.
 func (x *Exchange) budget(upload bool) spool.Budget {
-	b := spool.Budget{Total: x.Config.Limits.Buffer, Upload: upload, DiskOnly: upload && x.onlyDiskLimitsBody()}
-	if a, err := netip.ParseAddr(string(x.Origin.Client)); err == nil && !listener.Within(a, x.Config.TrustedProxies) {
-		b.Client = listener.Network(a)
+	return spool.Budget{
+		Total: x.Config.Limits.Buffer, Client: listener.ShareOf(string(x.Origin.Client), x.Config.TrustedProxies),
+		Upload: upload, DiskOnly: upload && x.onlyDiskLimitsBody(),
 	}
-	return b
 }
 
 // onlyDiskLimitsBody reports whether the body is stored only so that no script runs on a part of it.

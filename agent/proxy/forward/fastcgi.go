@@ -12,8 +12,12 @@ import (
 // translate lets a new connection to a local FastCGI instance carry HTTP. For another member's
 // instance, its agent does that.
 func (x *Exchange) translate(at *upstream.Target) {
-	if at.Protocol == upstream.FastCGI && !at.Tunnel {
-		x.up.Conn = fastcgi.NewConn(x.up.Conn, at.ID, x.Config.Private, x.c.Log)
+	if at.Protocol != upstream.FastCGI || at.Tunnel {
+		return
+	}
+	c := fastcgi.NewConn(x.up.Conn, at.ID, x.Config.Private, x.c.Log)
+	if x.up.Conn = c; x.stored != nil {
+		x.up.Conn = c.Stored(x.stored)
 	}
 }
 
@@ -34,12 +38,12 @@ func appendCall(dst []byte, x *Exchange) []byte {
 	return call.Append(dst)
 }
 
-// finishScriptInput sends a script the rest of a buffered body after its client has left, and drops its
-// output meanwhile. A script that responds before it reads would otherwise get half of the body. It BLOCKS.
+// finishScriptInput sends another member's script the rest of a buffered body after its client has left,
+// and drops its output meanwhile. An agent without fastcgi.Whole has already started the script. It BLOCKS.
 func (u *upload) finishScriptInput() {
 	x := u.x
 	left := x.End == accesslog.EndClient || x.End == accesslog.EndClientTimeout
-	if !left || x.stored == nil || x.instance.Target().Protocol != upstream.FastCGI {
+	if !left || x.stored == nil || x.instance.Target().Protocol != upstream.FastCGI || !x.instance.Target().Tunnel {
 		return
 	}
 	for u.finished.Load() == 0 {

@@ -45,6 +45,7 @@ func (x *Exchange) Finish() (keep bool) {
 	}
 	x.replay = x.c.forget(x.replay)
 	x.stored.Free()
+	x.stored = nil
 	x.observe()
 	x.Observer.Passed(x.c.In.Consumed()-x.notes.inFrom, x.c.In.Sent()-x.notes.outFrom)
 	if x.Queued > 0 {

@@ -82,6 +82,15 @@ func Network(a netip.Addr) netip.Addr {
 	return netip.PrefixFrom(a, 64).Masked().Addr()
 }
 
+// ShareOf returns the Network against whose share a client's buffers count. A trusted proxy that names no
+// client stands for many and has no share, so the result is not valid.
+func ShareOf(client string, trusted []netip.Prefix) netip.Addr {
+	if a, err := netip.ParseAddr(client); err == nil && !Within(a, trusted) {
+		return Network(a)
+	}
+	return netip.Addr{}
+}
+
 // Within reports whether an address belongs to one of the networks.
 func Within(a netip.Addr, networks []netip.Prefix) bool {
 	for _, n := range networks {

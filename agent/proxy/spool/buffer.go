@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 )
@@ -16,13 +17,14 @@ const (
 
 var blocks = sync.Pool{New: func() any { return new([blockSize]byte) }}
 
-// Buffer holds one body. One goroutine at a time may use it.
+// Buffer holds one body. One goroutine at a time may use it, unless it is shared.
 type Buffer struct {
 	store  *Store
 	budget Budget
 	held   usage
 	memory []byte
-	file   *os.File // what follows memory
+	file   *os.File     // what follows memory
+	others atomic.Int32 // users besides the first
 }
 
 // NewBuffer returns an empty buffer that grows within a budget.
@@ -106,9 +108,18 @@ func createUnnamed(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// Free empties the buffer and returns its space to the store. The buffer may be nil.
+// Share returns b for one more user. All may then only read it, and each calls Free once.
+func (b *Buffer) Share() *Buffer {
+	b.others.Add(1)
+	return b
+}
+
+// Free empties the buffer and returns its space to the store, unless it has another user. The buffer may be nil.
 func (b *Buffer) Free() {
-	if b == nil || b.held.size == 0 {
+	if b == nil || b.others.Add(-1) >= 0 {
+		return
+	}
+	if b.others.Store(0); b.held.size == 0 {
 		return
 	}
 	if b.memory != nil {

@@ -1,5 +1,5 @@
 // Package spool holds bodies between a slow client and an instance: the beginning of each in
-// memory, the rest in a temporary file. All bodies of a proxy share one bound, and count by the
+// memory, the rest in a temporary file. All bodies of an agent share one bound, and count by the
 // bytes that have arrived, so a client cannot occupy space by announcing a length. Each client
 // has a share of that bound, and the files leave half of the disk's free space alone.
 //

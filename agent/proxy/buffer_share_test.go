@@ -79,7 +79,7 @@ func TestBuffer_unreadResponsesOfOneClientHaveAShare(t *testing.T) {
 		unread = append(unread, br)
 	}
 	eventually(t, "buffered responses", func() bool { return r.server.Spool.Used() > total/16 })
-	_, br := r.send(t, postFrom("192.0.2.2", total, total))
+	_, br := r.send(t, postFrom("192.0.2.2", total/4*3, total/4*3)) // all that the share leaves
 	wantBufferedResponse(t, br, 200, "")
 	eventually(t, "no more than the share", func() bool { return r.server.Spool.Used() <= total/4 })
 	for _, br := range unread {

@@ -107,6 +107,19 @@ func TestFastCGI_serverGetsTheWholeBodyAfterATimeout(t *testing.T) {
 	eventually(t, "a freed buffer", func() bool { return r.server.Spool.Used() == 0 })
 }
 
+func TestFastCGI_chunkedUploadLeavesRoomForOthers(t *testing.T) {
+	t.Parallel()
+	const most = 3 << 20
+	php := instanceOf(startApp(t, "php", func(net.Conn) {}), "m1")
+	php.Protocol = upstream.FastCGI
+	cfg, site := route.Default(), route.DefaultRoute("shop")
+	site.Files.Root, cfg.Limits.Buffer = t.TempDir(), 4<<20
+	cfg.Routes = []route.Route{site}
+	_, br := startRig(t, setup{cfg: cfg, apps: []balance.Info{php}}).send(t,
+		fmt.Sprintf("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", most+1, strings.Repeat("x", most+1)))
+	wantBufferedResponse(t, br, 413, "the body is longer than is allowed here: 3MiB (three quarters of proxy.limits.buffer)\n")
+}
+
 func TestFastCGI_413NamesTheLimit(t *testing.T) {
 	t.Parallel()
 	for want, limits := range map[string][3]int64{

@@ -86,8 +86,12 @@ func (x *Exchange) storeLimit() bodyLimit {
 	if most := x.Route.Buffer; most > 0 && most < l.most {
 		l = bodyLimit{most, "the route's buffer"}
 	}
-	if most := x.Config.Limits.Buffer; most < l.most && !x.onlyDiskLimitsBody() {
-		l = bodyLimit{most, "proxy.limits.buffer"}
+	all := bodyLimit{x.Config.Limits.Buffer, "proxy.limits.buffer"}
+	if x.Route.Buffer == 0 { // only a route's buffer can allow one client to take all
+		all = bodyLimit{all.most / 4 * 3, "three quarters of proxy.limits.buffer"}
+	}
+	if all.most < l.most && !x.onlyDiskLimitsBody() {
+		l = all
 	}
 	return l
 }

@@ -29,8 +29,8 @@ type Budget struct {
 	// is not valid, the buffer belongs to no share.
 	Client netip.Addr
 	// Upload marks the body of a request, which fails where a response would only wait. A client's
-	// largest upload is therefore outside its share. An upload counts for at most half of Total, so
-	// that it can be of any size, and one client still leaves a quarter to the others.
+	// largest upload is therefore outside its share. The client still leaves a quarter to the others,
+	// unless that upload alone is larger than the rest.
 	Upload bool
 	// DiskOnly marks a buffer that does not count against Total.
 	DiskOnly bool
@@ -83,8 +83,6 @@ func (s *Store) plan(b *Buffer, size int64) (next usage, room int64) {
 	next = usage{size: size, counted: size, blocks: b.held.blocks}
 	if b.budget.DiskOnly {
 		next.counted = 0
-	} else if b.budget.Upload {
-		next.counted = min(size, b.budget.Total/2)
 	}
 	if b.held.size == 0 && s.all.blocks < maxBlocks && s.clients[b.budget.Client].blocks < maxBlocks/4 {
 		next.blocks = 1
@@ -125,7 +123,7 @@ func (s *Store) check(b *Buffer, next usage, room int64) error {
 	} else if c.largest != nil {
 		shared = own.minus(c.largest.held)
 	}
-	if overTotal(shared, total/4) || overRoom(shared, room/4) || overRoom(own, alone) {
+	if overTotal(shared, total/4) || overTotal(own, max(total/4*3, next.counted)) || overRoom(shared, room/4) || overRoom(own, alone) {
 		return ErrShare
 	}
 	return nil

@@ -41,11 +41,11 @@ func TestStore_oneClientLeavesRoomForOthers(t *testing.T) {
 		upload            bool
 		most              int64 // that the client gets
 	}{
-		"responses":                     {1 << 40, 8 * mib, 3 * mib, false, 2 * mib},
-		"uploads":                       {1 << 40, 8 * mib, 2 * mib, true, 4 * mib},
-		"uploads larger than the bound": {1 << 40, 8 * mib, 9 * mib, true, 11 * mib},
-		"responses on a small disk":     {leastFree + 8*mib, 1 << 30, 3 * mib, false, 2*mib + 6*blockSize},
-		"uploads on a small disk":       {leastFree + 8*mib, 1 << 30, 9 * mib, true, 6*mib + 6*blockSize},
+		"responses":                 {1 << 40, 8 * mib, 3 * mib, false, 2 * mib},
+		"uploads":                   {1 << 40, 8 * mib, 2 * mib, true, 4 * mib},
+		"large uploads":             {1 << 40, 8 * mib, 5 * mib, true, 6 * mib},
+		"responses on a small disk": {leastFree + 8*mib, 1 << 30, 3 * mib, false, 2*mib + 6*blockSize},
+		"uploads on a small disk":   {leastFree + 8*mib, 1 << 30, 9 * mib, true, 6*mib + 6*blockSize},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -66,10 +66,21 @@ func TestStore_oneClientLeavesRoomForOthers(t *testing.T) {
 
 func TestStore_smallUploadsPassBesideALargeOne(t *testing.T) {
 	t.Parallel()
-	s, budget := storeWith(t, 1<<40), Budget{Total: mib, Client: clientNumber(1), Upload: true}
+	s, budget := storeWith(t, 1<<40), Budget{Total: 5 * mib, Client: clientNumber(1), Upload: true}
 	for _, size := range []int64{1000, 3 * mib, 200_000} {
 		if _, err := fill(t, s, budget, size); err != nil {
 			t.Errorf("%d bytes: %v", size, err)
+		}
+	}
+}
+
+func TestStore_neverExceedsTheTotal(t *testing.T) {
+	t.Parallel()
+	const total = 8 * mib
+	s := storeWith(t, 1<<40)
+	for n, want := range []error{nil, ErrFull, ErrFull} {
+		if _, err := fill(t, s, Budget{Total: total, Client: clientNumber(n), Upload: true}, total); !errors.Is(err, want) || s.Used() > total {
+			t.Errorf("upload %d: %v, and all hold %d bytes", n, err, s.Used())
 		}
 	}
 }

@@ -43,7 +43,7 @@ func encodeInstance(i Instance) []byte {
 	}
 	b = binary.BigEndian.AppendUint16(b, uint16(i.Port))
 	b = binary.BigEndian.AppendUint16(b, uint16(i.Weight))
-	b = append(b, codec.Flags(i.Backup, i.Maintenance, i.Draining, i.Moved))
+	b = append(b, codec.Flags(i.Backup, i.Maintenance, i.Draining, i.Moved, i.ByAPI))
 	b = binary.BigEndian.AppendUint32(b, math.Float32bits(float32(i.Load)))
 	b = codec.AppendBytes(b, i.Reason)
 	b = binary.AppendUvarint(b, uint64(len(i.Tags)))
@@ -100,7 +100,7 @@ func decodeInstance(b []byte) (Instance, error) {
 	i.Port, i.Weight = int(d.uint16()), int(d.uint16())
 	flags := d.Byte() // a later version may have more
 	i.Backup, i.Maintenance, i.Draining = flags&1 != 0, flags&2 != 0, flags&4 != 0
-	i.Moved = flags&8 != 0
+	i.Moved, i.ByAPI = flags&8 != 0, flags&16 != 0
 	i.Load = math.Round(float64(d.float32())*1e6) / 1e6 // 0.4 must not become 0.4000000059
 	if math.IsNaN(i.Load) || i.Load < 0 {
 		i.Load = 0

@@ -50,3 +50,34 @@ func TestDeploy_lastsUntilTheConfigurationNamesAnotherPort(t *testing.T) {
 		}
 	}
 }
+
+// lastRecord keeps the record that was published last.
+type lastRecord struct {
+	nowhere
+	value []byte
+}
+
+func (r *lastRecord) SetLocal(_ string, value []byte) { r.value = value }
+
+func TestLocal_publishesWhetherItsFilesNameAnAddress(t *testing.T) {
+	t.Parallel()
+	last := &lastRecord{}
+	l, err := OpenLocal(LocalOptions{Dir: t.TempDir(), Publisher: last})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect := func(what string, byAPI bool, changed error) {
+		t.Helper()
+		if i, err := decodeInstance(last.value); errors.Join(changed, err) != nil || i.ByAPI != byAPI {
+			t.Errorf("%s: %+v, %v", what, i, errors.Join(changed, err))
+		}
+	}
+	deploy := func(port int) error {
+		now, next, err := l.PlanDeploy("file", api.Deployment{Port: port})
+		return errors.Join(err, l.Deploy(now, next, "", func() {}))
+	}
+	expect("registered", true, l.Register(api.ServiceRegistration{ID: "api", Name: "shop", Port: 8080}))
+	expect("configured", false, l.SetConfigured([]api.ServiceRegistration{{ID: "file", Name: "shop", Port: 8080}}))
+	expect("deployed", true, deploy(8081))
+	expect("deployed back", false, deploy(8080))
+}

@@ -395,7 +395,10 @@ func (l *Local) SetCheck(id string, index int, health Health, reason string) {
 }
 
 func (l *Local) publishLocked(o *localInstance) {
-	l.opts.Publisher.SetLocal(instancePrefix+o.reg.ID, encodeInstance(o.instance()))
+	i := o.instance()
+	d, deployed := l.deployed[i.ID]
+	i.ByAPI = !o.configured || deployed && d.Deployed != d.Configured
+	l.opts.Publisher.SetLocal(instancePrefix+i.ID, encodeInstance(i))
 }
 
 // instance returns the instance as it is published.

@@ -78,7 +78,8 @@ func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member
 				Service: i.Name, ID: i.ID, Member: i.Member, Name: i.MemberName, Addr: i.Addr(), Tunnel: f.needsTunnel(i), Weight: i.Weight, Backup: i.Backup,
 				Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: i.SlowStart,
 				Health: proxyHealth(i), Maintenance: i.Maintenance || i.Moved || barred(i.Member), Draining: i.Draining || drains(i),
-				Local: i.Member == f.self, Dead: failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
+				Local: i.Member == f.self, NamedElsewhere: i.Member != f.self && !i.ByAPI,
+				Dead: failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
 			})
 		}
 	}

@@ -239,8 +239,7 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 		}
 		b := p.backends[k]
 		if b == nil || in.Dead && !b.Latest().Dead {
-			foreign := p.peers != nil && !p.peers.IsSelf(in.Member)
-			t := upstream.New(k, upstreamSettings(&p.cfg, &in), upstream.Options{Loops: p.server.Loops(), Go: p.muxes.Go, Tunnel: p.tunnel, Own: p.own, Foreign: foreign})
+			t := upstream.New(k, upstreamSettings(&p.cfg, &in), upstream.Options{Loops: p.server.Loops(), Go: p.muxes.Go, Tunnel: p.tunnel, Own: p.own})
 			b = balance.NewBackend(t, p.serviceLocked(in.Service))
 		}
 		b.Target().Set(upstreamSettings(&p.cfg, &in))

@@ -135,7 +135,7 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 func upstreamSettings(c *route.Config, in *balance.Info) upstream.Settings {
 	s := upstream.Settings{
 		Connect: c.ConnectTimeout(in.Service), Send: c.Timeouts.Send, Idle: c.Timeouts.InstanceIdle,
-		MaxIdle: c.Limits.IdlePerInstance, ResponseHead: int(c.Limits.ResponseHead), TLS: c.InstanceTLS,
+		MaxIdle: c.Limits.IdlePerInstance, ResponseHead: int(c.Limits.ResponseHead), TLS: c.InstanceTLS, NamedElsewhere: in.NamedElsewhere,
 	}
 	if in.Maintenance {
 		s.MaxIdle = 0

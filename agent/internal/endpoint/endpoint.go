@@ -32,12 +32,14 @@ type Dialer struct {
 	Own      *Own
 	Instance string // its id
 	ForCheck bool   // otherwise for a client of the proxy, see descriptors.Reserve
-	// Foreign says that another member has the instance. Only that one knows whether its files allow
-	// the port of a member.
-	Foreign bool
+	// NamedElsewhere says that another member has the instance, and that its files may name the address,
+	// which allows the port of a member.
+	NamedElsewhere bool
 }
 
-func (d Dialer) use(addr string) use { return use{Named{d.Instance, d.ForCheck, addr}, d.Foreign} }
+func (d Dialer) use(addr string) use {
+	return use{Named{d.Instance, d.ForCheck, addr}, d.NamedElsewhere}
+}
 
 // Dial connects to an address. The error is ECONNREFUSED if nothing listens there.
 func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {

@@ -29,7 +29,7 @@ type Named struct {
 // use is the purpose of a connection.
 type use struct {
 	Named
-	foreign bool // see Dialer.Foreign
+	elsewhere bool // see Dialer.NamedElsewhere
 }
 
 // Own knows where an agent listens. Its methods may be called from any goroutine. Nil has no listeners.
@@ -86,7 +86,7 @@ func (o *Own) listenersAt(port uint16, use use) (at []netip.Addr) {
 	if o == nil {
 		return nil
 	}
-	if o.Members != nil && !use.foreign {
+	if o.Members != nil && !use.elsewhere {
 		at = o.Members(port)
 	}
 	for i, ip := range at {

@@ -32,6 +32,8 @@ type Info struct {
 	Weight  int    // 0: no new clients
 	Backup  bool
 
+	NamedElsewhere bool // see endpoint.Dialer
+
 	Protocol       string        // what it speaks: http1, https, h2 or h2c; "" is http1
 	SendProxy      string        // which PROXY header its connections begin with: "", v1 or v2
 	MaxConnections int           // requests from this proxy at a time; 0: no limit

@@ -55,6 +55,8 @@ type Settings struct {
 	MaxIdle      int           // number of idle connections that are kept
 	ResponseHead int
 	TLS          TLS
+
+	NamedElsewhere bool // see endpoint.Dialer
 }
 
 // TLS has the settings for instances that use TLS.
@@ -71,11 +73,10 @@ type Tunnel func(ctx context.Context, m member.ID, instance string, loop *netloo
 
 // Options are the options of a Target.
 type Options struct {
-	Tunnel  Tunnel
-	Own     *endpoint.Own
-	Foreign bool         // another member has the instance
-	Go      func(func()) // runs the reader of an HTTP/2 connection
-	Loops   int          // number of event loops with idle connections of their own
+	Tunnel Tunnel
+	Own    *endpoint.Own
+	Go     func(func()) // runs the reader of an HTTP/2 connection
+	Loops  int          // number of event loops with idle connections of their own
 }
 
 // Target has the connections to one instance.

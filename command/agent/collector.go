@@ -18,8 +18,9 @@ const (
 	maxGarbage = 32 << 20
 )
 
-// reserve is the memory that garbage leaves to the rest of the machine, or 5/8 of the machine's if that is less.
-const reserve = 1280 << 20
+// reserve is the memory that garbage leaves to the rest of the machine, or 11/16 of the machine's if that is less.
+// It allows for what a busy agent allocates beyond the limit during a collection.
+const reserve = 1408 << 20
 
 // collector adapts GOGC, which is the garbage that may pile up, as a percentage of the live heap, and GOMEMLIMIT.
 type collector struct {
@@ -85,7 +86,7 @@ func (c *collector) limitMemory() {
 // limitFor returns GOMEMLIMIT. overhead is what Go needs beside the objects, such as stacks. The limit rises with
 // a live heap that comes near it, since Go would otherwise collect all the time.
 func limitFor(memory, live, overhead uint64) uint64 {
-	return max(memory-min(reserve, memory/8*5), overhead+live+max(live/4, maxGarbage))
+	return max(memory-min(reserve, memory/16*11), overhead+live+max(live/4, maxGarbage))
 }
 
 // percentFor returns GOGC after so many bytes were allocated in a time. scan are the bytes that a collection

@@ -39,8 +39,8 @@ func TestCollectorLimit(t *testing.T) {
 		name                         string
 		memory, live, overhead, want uint64 // in MiB
 	}{
-		{"a burst on a small machine", 2048, 500, 40, 768},
-		{"sessions at their default limit may double", 4096, 1024, 100, 2816},
+		{"a burst on a small machine", 2048, 400, 40, 640},
+		{"sessions at their default limit may double", 4096, 1024, 100, 2688},
 		{"more is live than the limit", 2048, 1000, 50, 1300},
 		{"a tiny machine", 128, 30, 10, 72},
 	} {

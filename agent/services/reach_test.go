@@ -38,14 +38,22 @@ type relayedPHP struct {
 	dir string
 }
 
-func newRelayedPHP(t *testing.T) relayedPHP {
+func newRelayedPHP(t *testing.T, network string) relayedPHP {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "php") //nolint:usetesting // the path of a socket has to be short
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	conf := fmt.Appendf(nil, "error_log = %s/log\n[www]\nlisten = %[1]s/sock\npm = static\npm.max_children = 1\n", dir)
+	addr := dir + "/sock"
+	instance := api.ServiceRegistration{ID: "php", Name: "shop", Socket: addr, Protocol: "fastcgi"}
+	if network == "tcp" {
+		if instance.Port, err = agents.FreePort(); err != nil {
+			t.Fatal(err)
+		}
+		instance.Socket, instance.Address, addr = "", "127.0.0.1", fmt.Sprint("127.0.0.1:", instance.Port)
+	}
+	conf := fmt.Appendf(nil, "error_log = %s/log\n[www]\nlisten = %s\npm = static\npm.max_children = 1\n", dir, addr)
 	if err := errors.Join(os.WriteFile(dir+"/conf", conf, 0o600), os.WriteFile(dir+"/index.php", []byte(saveLength), 0o600)); err != nil {
 		t.Fatal(err)
 	}
@@ -58,12 +66,12 @@ func newRelayedPHP(t *testing.T) relayedPHP {
 		<-fpm.Ended()
 	})
 	await(t, "php-fpm listens", func() bool {
-		nc, err := net.Dial("unix", dir+"/sock")
+		nc, err := net.Dial(network, addr)
 		return err == nil && nc.Close() == nil
 	})
 	s := newServices(t, t.Output(), config.Runtime{})
 	s.IsMixed = func() bool { return false }
-	if _, err := s.Register(api.ServiceRegistration{ID: "php", Name: "shop", Socket: dir + "/sock", Protocol: "fastcgi"}); err != nil {
+	if _, err := s.Register(instance); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { await(t, "all bodies are freed", func() bool { return s.Spool.Used() == 0 }) })
@@ -114,7 +122,7 @@ func (p relayedPHP) awaitSaved(t *testing.T, mark string, length int) {
 
 func TestTunnel_noScriptRunsOnHalfARequest(t *testing.T) {
 	t.Parallel()
-	p := newRelayedPHP(t)
+	p := newRelayedPHP(t, "unix")
 	for _, method := range []string{"POST", "PUT"} {
 		for _, sent := range []int{0, 10, 99_999} {
 			nc, written := p.send(t, method, fmt.Sprint("half-", method, sent), 100_000, sent)
@@ -137,18 +145,20 @@ func TestTunnel_noScriptRunsOnHalfARequest(t *testing.T) {
 func TestTunnel_scriptGetsItsBodyAfterTheTunnelHasFailed(t *testing.T) {
 	t.Parallel()
 	const size = 8 << 20
-	p := newRelayedPHP(t)
-	nc, _ := p.send(t, "PUT", "failed", size, size)
-	_, err := nc.Read(make([]byte, 1))
-	if err = errors.Join(err, nc.Close()); err != nil {
-		t.Fatal(err)
+	for _, network := range []string{"unix", "tcp"} {
+		p := newRelayedPHP(t, network)
+		nc, _ := p.send(t, "PUT", "failed", size, size)
+		_, err := nc.Read(make([]byte, 1))
+		if err = errors.Join(err, nc.Close()); err != nil {
+			t.Fatal(err)
+		}
+		p.awaitSaved(t, "failed", size)
 	}
-	p.awaitSaved(t, "failed", size)
 }
 
 func TestTunnel_rejectsABodyWithoutRoom(t *testing.T) {
 	t.Parallel()
-	nc, _ := newRelayedPHP(t).send(t, "PUT", "huge", 1<<59, 10)
+	nc, _ := newRelayedPHP(t, "unix").send(t, "PUT", "huge", 1<<59, 10)
 	resp, err := http.ReadResponse(bufio.NewReader(nc), nil)
 	if err != nil {
 		t.Fatal(err)

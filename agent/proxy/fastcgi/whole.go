@@ -17,6 +17,9 @@ import (
 // then it does not learn that its client is gone, so one that never reads keeps its worker.
 const patience = 5 * time.Minute
 
+// inWindow is the size of a body that a server receives before it reads any.
+const inWindow = 32 << 10
+
 var errNoRoom = &rejection{status: http.StatusInsufficientStorage, text: "there is no room for the body at the instance's agent"}
 
 // Room returns an empty buffer for the body that a client has sent to another agent.
@@ -31,16 +34,19 @@ type Whole struct {
 	room Room // nil: the caller has stored the body
 
 	reading sync.Mutex // held by Read
-	writing sync.Mutex // held by Write; guards body and started
+	writing sync.Mutex // held by Write; guards body, size and started
 	body    *spool.Buffer
-	started bool // the server may have all that it needs to start the script
+	size    int64 // of the body
+	started bool  // the server may have all that it needs to start the script
 
 	closing sync.Mutex // keeps the caller's deadlines from replacing those that follow Close
 	closed  atomic.Bool
 }
 
 // Stored returns c for a request whose body the caller has stored, and writes after the headers.
-func (c *Conn) Stored(body *spool.Buffer) *Whole { return &Whole{Conn: c, body: body.Share()} }
+func (c *Conn) Stored(body *spool.Buffer) *Whole {
+	return &Whole{Conn: c, body: body.Share(), size: body.Size()}
+}
 
 // Relayed returns c for another agent's request, whose body it stores first.
 func (c *Conn) Relayed(room Room) *Whole { return &Whole{Conn: c, room: room} }
@@ -76,7 +82,7 @@ func (w *Whole) hold(p []byte) (err error) {
 		if w.unsent, p, err = e.begin(nil, p); !e.begun {
 			return err
 		}
-		if int64(len(p)) >= e.left {
+		if w.size = e.left; int64(len(p)) >= e.left {
 			if w.unsent, err = e.appendBody(w.unsent, p); err == nil {
 				_, err = w.Conn.Write(nil)
 			}
@@ -159,14 +165,26 @@ func (w *Whole) finish() {
 	defer contain.Panic(contain.Proxy, nil)
 	w.writing.Lock()
 	w.reading.Lock()
-	defer w.body.Free()
+	defer func() { w.body.Free() }()
 	defer w.Conn.Close() //nolint:errcheck // nobody is left to tell
-	if !w.started || w.body == nil || w.request.left == 0 && len(w.unsent) == 0 {
+	isSent := w.body == nil || w.request.left == 0 && len(w.unsent) == 0
+	if !w.started || isSent && (w.size <= inWindow || w.err != nil) {
 		return
 	}
 	_ = w.Conn.SetReadDeadline(time.Time{})
-	go io.Copy(io.Discard, w.Conn.Conn) //nolint:errcheck // the script may write before it reads
-	_ = w.sendRest(func() { _ = w.Conn.SetWriteDeadline(time.Now().Add(patience)) })
+	ended := make(chan struct{})
+	go func() { // the script may write before it reads
+		defer close(ended)
+		_, _ = io.Copy(io.Discard, w.Conn.Conn)
+	}()
+	if !isSent && w.sendRest(func() { _ = w.Conn.SetWriteDeadline(time.Now().Add(patience)) }) != nil {
+		return
+	}
+	w.body.Free()
+	w.body = nil
+	// Over TCP, output for a closed connection makes the kernel drop what it has not sent yet.
+	_ = w.Conn.SetReadDeadline(time.Now().Add(patience))
+	<-ended
 }
 
 // SetDeadline implements net.Conn.

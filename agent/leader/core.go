@@ -105,7 +105,7 @@ func New(o Options) *Core {
 		conflicts: make(map[member.Boot]bool), retired: make(map[member.Boot]bool), answered: make(map[member.Boot]bool),
 		planned: never, dirty: true,
 	}
-	c.leases.started, c.leases.asked = never, o.Elected
+	c.leases.started = never
 	for h := range c.slots.since {
 		c.slots.since[h], c.slots.stalled[h] = o.Elected, never
 	}
@@ -132,6 +132,9 @@ func (c *Core) IsIdle(now time.Duration) bool {
 func (c *Core) Step(now time.Duration, ev Event) []Action {
 	c.out = nil
 	unwatchAfterPause(c.runs, now-c.stepped, &c.p)
+	if now-c.stepped > c.p.Heard { // it was paused, or has waited for the barrier, and could hear nobody
+		c.leases.asked = now
+	}
 	c.stepped = now
 	switch ev := ev.(type) {
 	case Renewed:

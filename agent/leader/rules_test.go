@@ -585,3 +585,12 @@ func TestCore_leaderThatNobodyReachesResigns(t *testing.T) {
 		})
 	}
 }
+
+func TestCore_leaderThatDidNotRunDoesNotResign(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.now += 3 * time.Second
+	if s.step(Tick{}); s.resigned {
+		t.Error("resigned before it could hear anybody")
+	}
+}

@@ -319,3 +319,23 @@ func TestOnce_largeRepliesDoNotPileUp(t *testing.T) {
 		}
 	}
 }
+
+// An agent that sends nothing after a burst leaves its replies in the key. They count, and delay nobody.
+func TestOnce_largeRepliesAreBounded(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	h, owner, at, other := c.roles("k")
+	for i := range 8 {
+		c.start(at, redis("GETSET k "+strings.Repeat("a", 1_000_000+i)))
+	}
+	c.run(time.Second)
+	if kept, counted := c.record(owner, h, redis("GET k").ID).LargeReplies(), c.nodes[owner].Records.Memory(); kept < 4e6 || kept > 4<<20 || counted < 5e6 {
+		t.Errorf("%d bytes of replies are kept, and the key counts as %d", kept, counted)
+	}
+	if got := c.redis(other, "DEL k"); got != ":1" {
+		t.Errorf("DEL returns %q", got)
+	}
+	if buried := c.nodes[owner].Records.TombstoneMemory(); slices.Max(buried[:]) < 4e6 {
+		t.Errorf("the tombstone counts as %d bytes", slices.Max(buried[:]))
+	}
+}

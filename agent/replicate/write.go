@@ -307,7 +307,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now.Mono, Wall: ws.Now.Wall,
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
 		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
-		LargeReplies: ws.Table.Speaks(member.Protocol4),
+		LargeReplies: ws.Table.Speaks(member.Protocol4) && !ws.HasBackend(),
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
 	}
 	if e != nil {

@@ -24,7 +24,8 @@ type Env struct {
 	Read           bool          // the record was read or touched, so its id is known
 	// ReplicasForget says that replicas limit removed attributes themselves, as from Protocol3 on.
 	ReplicasForget bool
-	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on.
+	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on. An external
+	// store has no room for them.
 	LargeReplies bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
@@ -186,14 +187,16 @@ func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 	switch {
 	case req.Kind == Rotate:
 		op.Value = string(req.NewID)
-	case len(resp.Value) <= smallReply, env.LargeReplies && req.AutoOp && len(resp.Value) <= maxResults:
+	case len(resp.Value) <= smallReply, env.LargeReplies && req.AutoOp && req.Kind == Run && len(resp.Value) <= maxLargeReplies:
 		op.setValue(resp.Value)
 	}
 	if !c.small.remember(&op) {
 		next.Ops = remember(next.Ops, op, env.Now)
 		next.setFilter(next.filter().add(next.Ops))
 	}
-	c.Op = &next.Ops[len(next.Ops)-1]
+	if c.Op = &next.Ops[len(next.Ops)-1]; c.Op.isLarge() && next.LargeReplies() > maxLargeReplies {
+		c.Op.Value = ""
+	}
 	if c.Twin != nil {
 		c.Twin.setOps(nil)
 	}

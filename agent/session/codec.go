@@ -199,7 +199,7 @@ func readOp(r *codec.Reader, now int64) (o Op) {
 	o.Ver = r.Uvarint()
 	o.Auto = r.Flags(2)&1 != 0 // Protocol3 has a second flag, which only allows to forget an operation early
 	o.At = now - int64(min(r.Uvarint(), uint64(maxOpAge)))
-	o.setValue(r.Bytes(maxResults))
+	o.setValue(r.Bytes(maxLargeReplies))
 	return o
 }
 

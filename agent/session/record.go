@@ -241,7 +241,7 @@ const (
 )
 
 func (r *Record) memory() int {
-	return recordMemory + r.Size() + attrMemory*r.Attrs.Len() + opMemory*cap(r.Ops) + largeReply(r.Ops)
+	return recordMemory + r.Size() + attrMemory*r.Attrs.Len() + opMemory*cap(r.Ops) + r.LargeReplies()
 }
 
 func (a *Attr) size() int { return len(a.Name) + len(a.Value) + len(a.Type) }

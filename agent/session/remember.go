@@ -50,16 +50,26 @@ type Op struct {
 	Auto  bool   // the id comes from an agent that may retry, not from a client
 }
 
-// A record remembers replies of up to maxResults bytes. Those over smallReply are freed as early as possible, and
-// agents before Protocol4 cannot read them.
-const smallReply = 4 << 10
+// Replies over smallReply are freed as early as possible. A record keeps maxLargeReplies bytes of them, and
+// remembers further operations without their replies. Agents before Protocol4 cannot read them.
+const (
+	smallReply      = 4 << 10
+	maxLargeReplies = 4 << 20
+)
 
-// largeReply returns the size of the last operation's reply, or 0 if that is small.
-func largeReply(ops []Op) int {
-	if n := len(ops); n > 0 && len(ops[n-1].Value) > smallReply {
-		return len(ops[n-1].Value)
+func (o *Op) isLarge() bool { return len(o.Value) > smallReply }
+
+// LargeReplies returns the bytes of the large replies that the record keeps, which Size does not count.
+func (r *Record) LargeReplies() (size int) {
+	if !r.ID.IsKey() { // others have none, and may have thousands of operations
+		return 0
 	}
-	return 0
+	for i := range r.Ops {
+		if r.Ops[i].isLarge() {
+			size += len(r.Ops[i].Value)
+		}
+	}
+	return size
 }
 
 // okReply is the reply to most commands.
@@ -86,12 +96,12 @@ const (
 )
 
 // remember returns ops with op added. Old operations are removed only when the list is full
-// or ends with a large reply, so that most writes do not copy it.
+// or a reply is large, so that most writes do not copy it.
 //
 // The result may share memory with ops, behind its end: only one version of a session follows
 // another, and nothing reads a change that was given up.
 func remember(ops []Op, op Op, now int64) []Op {
-	if len(ops) < cap(ops) && largeReply(ops) == 0 {
+	if n := len(ops); n < cap(ops) && !op.isLarge() && (n == 0 || !ops[n-1].isLarge()) {
 		return append(ops, op)
 	}
 	var few [32]Op
@@ -139,19 +149,21 @@ func pruneOps(ops []Op, now int64) []Op {
 	return ops[:copy(ops, ops[first:])]
 }
 
-// maxResults bounds the bytes of a record's results, which a write that waits for long can keep from being
+// maxResults bounds the bytes of a record's small results, which a write that waits for long can keep from being
 // passed. The record has to fit into the queue between two agents.
 const maxResults = 4 << 20
 
-// IsFullFor reports whether an operation has to wait until earlier results are passed. It counts after a
-// large reply, and otherwise only now and then.
+// IsFullFor reports whether an operation has to wait until earlier results are passed. It counts only
+// now and then.
 func (r *Record) IsFullFor(id OpID, now int64) bool {
-	if n := len(r.Ops); n == 0 || n%256 != 0 && largeReply(r.Ops) == 0 || r.findOp(id) != nil {
+	if n := len(r.Ops); n == 0 || n%256 != 0 || r.findOp(id) != nil {
 		return false
 	}
 	size := 0
 	for _, o := range pruneOps(append(slices.Clone(r.Ops), Op{ID: id, At: now, Auto: true}), now) {
-		size += len(o.Value)
+		if !o.isLarge() {
+			size += len(o.Value)
+		}
 	}
 	return size > maxResults
 }

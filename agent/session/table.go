@@ -356,7 +356,7 @@ func (t *Table) Newest(h ring.Slot) (newest *Entry) {
 func (s *slotTable) count(t *Table, e *Entry, by int) {
 	s.buckets[e.bucket] += uint64(by) * e.Rec.sumWith(e.textSum)
 	if e.Rec.Dead {
-		t.buried[e.pool] += int64(by * (recordMemory + len(e.Rec.ID) + e.Rec.Size() + attrMemory*e.Rec.Attrs.Len()))
+		t.buried[e.pool] += int64(by * (recordMemory + len(e.Rec.ID) + e.Rec.Size() + attrMemory*e.Rec.Attrs.Len() + e.Rec.LargeReplies()))
 	} else {
 		if by > 0 {
 			e.memory = uint32(e.Rec.memory())

@@ -254,4 +254,4 @@ func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 }
 
 // Size returns what a record on its way costs, approximately.
-func Size(r *session.Record) int64 { return int64(r.Size() + 256) }
+func Size(r *session.Record) int64 { return int64(r.Size() + r.LargeReplies() + 256) }

@@ -209,14 +209,20 @@ func (t *checkedTransport) checkTerm(term uint64, err error) error {
 	return err
 }
 
-// AppendEntries implements raft.Transport. If the connection has ended since it was
-// last used, the next one is tried at once; Raft would wait for Timings.Commit.
+// overLiveConnection calls send again at once if it took a connection that has ended since its last use. Raft
+// would wait for Timings.Commit, or for the next election.
+func overLiveConnection(send func() error) error {
+	err := send()
+	for tries := 0; isDisconnect(err) && tries < maxPool; tries++ {
+		err = send()
+	}
+	return err
+}
+
+// AppendEntries implements raft.Transport.
 func (t *checkedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, m *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	asked := time.Now()
-	err := t.Transport.AppendEntries(id, to, m, response)
-	for tries := 0; isDisconnect(err) && tries < maxPool; tries++ {
-		err = t.Transport.AppendEntries(id, to, m, response)
-	}
+	err := overLiveConnection(func() error { return t.Transport.AppendEntries(id, to, m, response) })
 	err = t.checkTerm(response.Term, err)
 	if err == nil && response.Success {
 		t.node.quorum.confirm(id, asked)
@@ -231,13 +237,13 @@ func (t *checkedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddre
 
 // RequestVote implements raft.Transport.
 func (t *checkedTransport) RequestVote(id raft.ServerID, to raft.ServerAddress, m *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
-	err := t.Transport.RequestVote(id, to, m, response)
+	err := overLiveConnection(func() error { return t.Transport.RequestVote(id, to, m, response) })
 	return t.checkTerm(response.Term, err)
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *checkedTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, m *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	err := t.Transport.(raft.WithPreVote).RequestPreVote(id, to, m, response)
+	err := overLiveConnection(func() error { return t.Transport.(raft.WithPreVote).RequestPreVote(id, to, m, response) })
 	return t.checkTerm(response.Term, err)
 }
 

@@ -3,6 +3,7 @@ package consensus
 import (
 	"bytes"
 	"errors"
+	"io"
 	"math"
 	"testing"
 	"testing/synctest"
@@ -101,4 +102,38 @@ func FuzzReadable(f *testing.F) {
 			raft.DecodeConfiguration(data)
 		}
 	})
+}
+
+// endedPool is a transport whose kept connections have all ended, as when the other server was restarted.
+type endedPool struct {
+	raft.Transport
+	ended int
+}
+
+func (p *endedPool) send() error {
+	if p.ended--; p.ended >= 0 {
+		return io.EOF
+	}
+	return nil
+}
+
+func (p *endedPool) RequestVote(raft.ServerID, raft.ServerAddress, *raft.RequestVoteRequest, *raft.RequestVoteResponse) error {
+	return p.send()
+}
+
+func (p *endedPool) RequestPreVote(raft.ServerID, raft.ServerAddress, *raft.RequestPreVoteRequest, *raft.RequestPreVoteResponse) error {
+	return p.send()
+}
+
+func TestCheckedTransport_endedConnectionsCostNoElection(t *testing.T) {
+	t.Parallel()
+	pool := &endedPool{ended: maxPool}
+	trans := &checkedTransport{Transport: pool, node: &Node{}}
+	if err := trans.RequestPreVote("", "", nil, new(raft.RequestPreVoteResponse)); err != nil {
+		t.Error("pre-vote:", err)
+	}
+	pool.ended = maxPool
+	if err := trans.RequestVote("", "", nil, new(raft.RequestVoteResponse)); err != nil {
+		t.Error("vote:", err)
+	}
 }

@@ -198,8 +198,13 @@ func faults() []fault {
 	}, outages()...)
 }
 
-// choose finds a session whose owner is the leader, or is not.
+// choose finds a session whose owner is the leader, or is not. A member that has just returned gets its
+// slots back only after a while.
 func (r *run) choose(ctx context.Context, leads bool) error {
+	return untilRight(ctx, time.Now().Add(30*time.Second), func() error { return r.chooseNow(ctx, leads) })
+}
+
+func (r *run) chooseNow(ctx context.Context, leads bool) error {
 	leader, err := r.c.leader(ctx)
 	if err != nil {
 		return err

@@ -309,7 +309,9 @@ func (o *op) answer(try int, a *replica.Answer) {
 	if a != nil {
 		r = a.Resp
 	}
-	w.addToTrace(o.in.kind, r != nil)
+	if w.addToTrace(int(o.in.kind)); r != nil {
+		w.addToTrace(int(r.Status))
+	}
 	if r != nil {
 		w.logf("family %d client %d %v id %d try %d: %d %s by %d version %v", o.fam.n, o.client, o.in.kind, o.in.id, try, r.Status, r.Code, r.Owner, r.Version)
 	} else {

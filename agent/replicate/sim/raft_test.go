@@ -264,7 +264,7 @@ func (l *term) updateView() {
 func (l *term) step(ev leader.Event) {
 	w := l.h.w
 	actions := l.core.Step(time.Duration(l.h.mono()), ev)
-	w.addToTrace("lead", l.h.idx, len(actions))
+	w.addToTrace(-1, l.h.idx, len(actions))
 	for _, a := range actions {
 		switch a := a.(type) {
 		case leader.Send:

@@ -3,7 +3,6 @@ package sim
 import (
 	"container/heap"
 	"fmt"
-	"hash/fnv"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -211,10 +210,12 @@ func (w *world) logf(format string, args ...any) {
 	}
 }
 
-func (w *world) addToTrace(args ...any) {
-	f := fnv.New64a()
-	fmt.Fprint(f, w.trace, w.now, args)
-	w.trace = f.Sum64()
+// addToTrace adds numbers and the time to a hash of the run, as FNV-1a adds bytes.
+func (w *world) addToTrace(numbers ...int) {
+	const prime = 1099511628211
+	for _, n := range numbers {
+		w.trace = (w.trace ^ uint64(n) ^ uint64(w.now)<<16) * prime
+	}
 }
 
 // host is a machine with an agent, which may have crashed.
@@ -324,7 +325,7 @@ func (h *host) step(f func(replica.Time, *replica.Out)) {
 	h.out.Reset()
 	f(h.time(), &h.out)
 	t := h.node.Table
-	w.addToTrace(h.idx, t.Epoch, len(h.out.Sends), len(h.out.Answers), len(h.out.Leader))
+	w.addToTrace(h.idx, int(t.Epoch), len(h.out.Sends), len(h.out.Answers), len(h.out.Leader))
 	w.check.checkStep(h)
 	if h.out.Table != nil {
 		h.cached = h.out.Table

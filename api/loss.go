@@ -9,9 +9,10 @@ import (
 
 // Loss is what the cluster can lose with some of its members.
 type Loss struct {
-	// Slots counts those of which no other running member has a current copy. Zero: nothing is lost.
+	// Slots counts those of which no other running member has a current copy.
 	Slots int `json:"Slots"`
-	// Sessions estimates the sessions and Redis keys in them. It is -1 if the agent cannot know.
+	// Sessions estimates the sessions and Redis keys in them. It is -1 if the agent cannot know, also
+	// without such slots if a member may be serving behind a partition. Zero: nothing is lost.
 	Sessions int `json:"Sessions"`
 }
 

@@ -35,6 +35,7 @@ type Sessions interface {
 	View() *engine.View
 	Figures() engine.Figures
 	AwaitedSlots() int
+	HasEnded(ring.Incarnation) bool
 	Requests() <-chan ring.Message // to the leader
 	Control(ring.Message)          // takes a message of the leader
 	Adopt(*ring.Table)

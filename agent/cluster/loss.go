@@ -14,11 +14,17 @@ func (r Ring) Loss(nodes []string) (api.Loss, error) {
 	if err != nil {
 		return api.Loss{}, err
 	}
-	loss := api.Loss{Slots: t.OnlyAt(func(m *ring.Member) bool { return slices.Contains(nodes, m.Name) }, r.runs)}
-	if loss.Slots > 0 {
+	goes := func(m *ring.Member) bool { return slices.Contains(nodes, m.Name) }
+	loss := api.Loss{Slots: t.OnlyAt(goes, r.runs)}
+	if loss.Slots > 0 || slices.ContainsFunc(t.Members, func(m ring.Member) bool { return goes(&m) && r.mayServeApart(t, &m) }) {
 		loss.Sessions = -1 // only those members could count them
 	}
 	return loss, nil
+}
+
+// mayServeApart reports whether a member may be serving sessions behind a partition.
+func (r Ring) mayServeApart(t *ring.Table, m *ring.Member) bool {
+	return !t.Settings.Refuse && !m.Witness && !r.runs(m) && !r.Sessions.HasEnded(m.Incarnation())
 }
 
 // LossByLeaving implements httpapi.Ring.

@@ -41,7 +41,7 @@ func (c *Cluster) NoSessions() string {
 	case !hasLeader:
 		return "this agent cannot serve sessions without a leader" + survival{c}.recoveryAdvice()
 	case v.Self.Num == 0:
-		return "the leader has not added this run of the agent to the table yet"
+		return "the leader has not added this run of the agent to the table yet; after `rondel force-leave`, restart the agent"
 	}
 	if why := c.Awaited(); why != "" {
 		return why

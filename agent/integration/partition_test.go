@@ -217,3 +217,21 @@ func TestPartition_sideWithoutReplicasDoesNotServe(t *testing.T) {
 		c.Await("it serves again", 10*time.Second, func() bool { return m.Get("/v1/health/agent?serving").Status == 200 })
 	})
 }
+
+// A member that is only cut off goes on serving, so nobody can know what its removal destroys.
+func TestPartition_removalMayDestroyChanges(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 5, agenttest.Expect(5))
+		at := c.Member(c.Leader())
+		_, two := sides(c, false)
+		manySessions(t, c, 15)
+		c.Cut(two[0])
+		c.Crash(two[1])
+		time.Sleep(10 * time.Second)
+		for name, want := range map[string]string{two[0]: `"Sessions":-1`, two[1]: `"Sessions":0`} {
+			if r := at.Get("/v1/ring/loss?nodes=" + name); !strings.Contains(string(r.Raw), want) {
+				t.Errorf("%s: %s, want %s", name, r.Raw, want)
+			}
+		}
+	})
+}

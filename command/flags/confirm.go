@@ -55,8 +55,10 @@ func (b *Base) ConfirmLoss(ctx context.Context, holders string, loss *api.Loss, 
 		return err // the command itself would fail in the same way
 	case err != nil: // as from an older agent
 		return b.Confirm(ctx, "this destroys the sessions that are only on "+holders+". The agent cannot know how many there are, if any.")
-	case loss.Slots == 0 || loss.Sessions == 0:
+	case loss.Sessions == 0:
 		return nil
+	case loss.Slots == 0:
+		return b.Confirm(ctx, "the network may be partitioned. If so, this destroys the logins, changes and logouts since then at "+holders+". The agent cannot know how many there are, if any.")
 	case loss.Sessions < 0:
 		return b.Confirm(ctx, fmt.Sprintf("this destroys the sessions of %d of 1024 slots, which are only on %s. The agent cannot know how many sessions these are.", loss.Slots, holders))
 	}

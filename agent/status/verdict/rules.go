@@ -219,10 +219,13 @@ func (f Facts) cost(names []string) string {
 		p, ok := f.present(m.ID)
 		return ok && p.Boot == m.Boot
 	})
-	if slots == 0 {
+	switch {
+	case slots > 0:
+		return fmt.Sprintf(", which loses the sessions of %d of %d slots", slots, ring.Slots)
+	case f.Table.Settings.Refuse:
 		return ", which loses no session"
 	}
-	return fmt.Sprintf(", which loses the sessions of %d of %d slots", slots, ring.Slots)
+	return ", which loses no session unless the network is partitioned"
 }
 
 // List joins names: "a, b and c", "a, b and 9 others".

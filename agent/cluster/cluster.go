@@ -35,7 +35,6 @@ type Sessions interface {
 	View() *engine.View
 	Figures() engine.Figures
 	AwaitedSlots() int
-	HasEnded(ring.Incarnation) bool
 	Requests() <-chan ring.Message // to the leader
 	Control(ring.Message)          // takes a message of the leader
 	Adopt(*ring.Table)

@@ -31,12 +31,6 @@ func (e *Engine) ServesAlone() (yes bool) {
 	return yes
 }
 
-// HasEnded reports whether another member's process is known to have ended.
-func (e *Engine) HasEnded(x ring.Incarnation) (yes bool) {
-	e.read(func(n *replicate.Node) { yes = n.Standing.HasEnded(x) })
-	return yes
-}
-
 // AwaitedSlots counts the slots whose Redis keys cannot be read without an absent member.
 func (e *Engine) AwaitedSlots() (count int) {
 	e.read(func(n *replicate.Node) { count = n.AwaitedSlots() })

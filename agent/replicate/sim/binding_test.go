@@ -25,7 +25,7 @@ type binding struct {
 	maybe map[int]int // other values that it may have, whose writes may still be unfinished
 	used  int64       // when the last acknowledged use began
 	late  bool        // serve mode: the last use was after the deadline, and a tombstone may have been on its way
-	blind bool        // a member without a copy of the slot has served the key, which reads as missing there (S9)
+	blind bool        // a member without a copy of the slot has served it, and a name reads as missing there (S9)
 	alone holders     // see world.soleHolder
 }
 
@@ -139,7 +139,7 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 	}
 	r := a.Resp
 	w.logf("binding %s: kind %d of %d: %d %s by %d version %v left %v", b.id[12:16], req.Kind, wrote, r.Status, r.Code, r.Owner, r.Version, r.Left)
-	b.blind = b.blind || b.isKey && slices.ContainsFunc(w.hosts, func(h *host) bool { // by its own table
+	b.blind = b.blind || slices.ContainsFunc(w.hosts, func(h *host) bool { // by its own table
 		return h.up && r.Owner != 0 && h.node.Self.Num == r.Owner && w.split && h.node.Holds(b.slot) != replica.Complete
 	})
 	extends := req.Kind == session.Run && wrote < 0

@@ -3,28 +3,32 @@ package cluster
 import (
 	"context"
 	"slices"
+	"time"
 
+	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/api"
 )
 
 // Loss implements httpapi.Ring.
-func (r Ring) Loss(nodes []string) (api.Loss, error) {
+func (r Ring) Loss(ctx context.Context, nodes []string) (api.Loss, error) {
 	t, err := r.table()
 	if err != nil {
 		return api.Loss{}, err
 	}
 	goes := func(m *ring.Member) bool { return slices.Contains(nodes, m.Name) }
 	loss := api.Loss{Slots: t.OnlyAt(goes, r.runs)}
-	if loss.Slots > 0 || slices.ContainsFunc(t.Members, func(m ring.Member) bool { return goes(&m) && r.mayServeApart(t, &m) }) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if loss.Slots > 0 || slices.ContainsFunc(t.Members, func(m ring.Member) bool { return goes(&m) && r.mayServeApart(ctx, t, &m) }) {
 		loss.Sessions = -1 // only those members could count them
 	}
 	return loss, nil
 }
 
-// mayServeApart reports whether a member may be serving sessions behind a partition.
-func (r Ring) mayServeApart(t *ring.Table, m *ring.Member) bool {
-	return !t.Settings.Refuse && !m.Witness && !r.runs(m) && !r.Sessions.HasEnded(m.Incarnation())
+// mayServeApart reports whether a member may be serving sessions behind a partition: its machine does not respond.
+func (r Ring) mayServeApart(ctx context.Context, t *ring.Table, m *ring.Member) bool {
+	return !t.Settings.Refuse && !m.Witness && !r.runs(m) && r.prober.reach(ctx, m.Addr, m.Boot) != leader.ConnRefused
 }
 
 // LossByLeaving implements httpapi.Ring.

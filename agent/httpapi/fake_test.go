@@ -260,7 +260,7 @@ func (f fakeRing) Table() *ring.Table {
 func (f fakeRing) Leader() string               { return f.leader }
 func (f fakeRing) Missing() []api.MissingCopies { return nil }
 
-func (f fakeRing) Loss([]string) (api.Loss, error) { return api.Loss{}, nil }
+func (f fakeRing) Loss(context.Context, []string) (api.Loss, error) { return api.Loss{}, nil }
 
 func (f fakeRing) LossByLeaving(context.Context, bool) api.Loss { return api.Loss{} }
 func (f fakeRing) Locate(key string) (ring.Slot, error) {

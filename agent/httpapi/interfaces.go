@@ -73,7 +73,7 @@ type Ring interface {
 	// Missing returns the members whose copies of sessions are missing, sorted by name.
 	Missing() []api.MissingCopies
 	// Loss returns what the removal of failed members can destroy.
-	Loss(nodes []string) (api.Loss, error)
+	Loss(ctx context.Context, nodes []string) (api.Loss, error)
 	// LossByLeaving returns what a leave of this agent can destroy.
 	LossByLeaving(ctx context.Context, force bool) api.Loss
 	// Locate returns the slot of a session. ErrInvalid: it is no session id.

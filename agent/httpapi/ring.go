@@ -119,7 +119,7 @@ func (s *Server) ringLoss(r *request) (any, error) {
 		return nil, err
 	}
 	if r.query.Has("nodes") {
-		return s.o.Ring.Loss(strings.Split(r.query.Get("nodes"), ","))
+		return s.o.Ring.Loss(r.Context(), strings.Split(r.query.Get("nodes"), ","))
 	}
 	return s.o.Ring.LossByLeaving(r.Context(), force), nil
 }

@@ -70,6 +70,9 @@ func TestStore_noFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept, lost := backendtest.NewSession(backendtest.NewID(), session.Version{}, 100), backendtest.NewID()
+	for lost[:prefixLen] == kept.ID[:prefixLen] { // keys of one database share their folder
+		lost = backendtest.NewID()
+	}
 	save(t, s, session.Version{}, kept)
 	name, _ := folder(lost)
 	pipe, file := filepath.Join(dir, name), filepath.Join(dir, strings.Repeat("0", 2*prefixLen))

@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/session/keyvalue"
 )
 
 // storeStage is the owner of a session in a store outside of the members. The test is the store.
@@ -198,5 +200,33 @@ func TestStored_leavesTombstonesToTheStore(t *testing.T) {
 	s.request(session.Patch)
 	if a := s.answer(tombstone, nil); len(a) != 1 || a[0].Resp.Status != session.NotFound {
 		t.Errorf("a write of the deleted session: %+v", a)
+	}
+}
+
+// A script's save gets no answer, and its second attempt yields. Its agent then runs it again, so the first save
+// must not take effect later.
+func TestStored_aYieldFencesAnEarlierAttempt(t *testing.T) {
+	t.Parallel()
+	for _, alwaysLoad := range []bool{false, true} {
+		s := newStoreStage(t, alwaysLoad)
+		for i, h := 0, ring.Slot(1); h != 0; i++ {
+			s.id = session.KeyID(0, fmt.Append(nil, i))
+			h, _ = s.id.Slot()
+		}
+		req := &session.Request{Kind: session.Run, ID: s.id, AutoOp: true, Commands: [][][]byte{{[]byte("INCR"), []byte("key")}}}
+		send := func(out *replica.Out) { s.n.Request(s.c.now, nil, req, nil, out) }
+		s.step(send)
+		s.answer(nil, nil)
+		late := s.pending().Save[0]
+		s.answer(nil, errors.New("no answer"))
+		s.n.Run = func(_ keyvalue.Key, _ [][]byte, _ time.Time, out []byte) ([]byte, keyvalue.Change) {
+			return out, keyvalue.Change{Yield: true}
+		}
+		if a := s.answer(nil, nil); len(a) > 0 || s.pending().Save[0].Base != late.Base || !s.saved().Dead {
+			t.Fatalf("the yield has answers %v, and calls %+v", a, s.out.Backend)
+		}
+		if a := s.answer(nil, nil); len(a) != 1 || a[0].Resp.Code != session.CodeYield {
+			t.Errorf("after the save: %v", a)
+		}
 	}
 }

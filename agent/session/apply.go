@@ -27,6 +27,9 @@ type Env struct {
 	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on. An external
 	// store has no room for them.
 	LargeReplies bool
+	// KeepsYields makes a version that remembers a yield. An earlier attempt, which did not yield, may still be on
+	// its way to an external store, and must conflict there.
+	KeepsYields bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
 	// After is the version that a new session has to exceed.
@@ -90,7 +93,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	if req.Kind == Run {
 		changed := c.run(rec, req, &env, resp)
 		if c.yields {
-			return nil, Fail(Conflict, CodeYield, "the command cannot finish at the owner")
+			return rememberYield(rec, req, env), yielded()
 		}
 		if len(resp.Value) > maxReplies {
 			return nil, Fail(TooLarge, "reply_too_large", fmt.Sprintf("the replies would be larger than %d MiB; read less at once", maxReplies>>20))
@@ -241,6 +244,9 @@ func replay(rec *Record, op *Op, req *Request, env Env) *Response {
 	if op.Body != req.Body {
 		return Fail(Conflict, "idempotency_key_reused",
 			"this Idempotency-Key was used for another body; use a new key for a new request")
+	}
+	if req.Kind == Run && op.Value == CodeYield { // no Redis reply looks like this
+		return yielded()
 	}
 	r := &Response{Status: OK, ID: rec.ID, Version: Version{rec.Gen, op.Ver}, Replay: true}
 	switch req.Kind {

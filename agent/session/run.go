@@ -181,3 +181,18 @@ func (k *keyRun) edit(ch keyvalue.Change) {
 	sortAttrs(k.Set[before:])
 	next.Attrs = next.Attrs.with(k.Set[before:], k.env.KeepRemoved)
 }
+
+func yielded() *Response { return Fail(Conflict, CodeYield, "the command cannot finish at the owner") }
+
+// rememberYield returns the change that Env.KeepsYields asks for, or nil. It leaves the key as it is.
+func rememberYield(rec *Record, req *Request, env Env) *Change {
+	if !env.KeepsYields || req.Op == (OpID{}) {
+		return nil
+	}
+	if rec == nil {
+		rec = &Record{ID: req.ID, Ver: env.After, Dead: true}
+	}
+	c := &Change{Next: rec.Restamp(Version{env.Gen, rec.Ver + 1}), Full: true, Left: env.Left}
+	c.rememberOp(req, &Response{Value: []byte(CodeYield)}, env)
+	return c
+}

@@ -155,6 +155,7 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 	n.borrower.Tick()
 	n.router.tick()
 	n.ClearSlow()
+	n.TickPings()
 	n.writes.tick()
 	n.tickSlots()
 	n.touches.Tick()

@@ -13,7 +13,6 @@ import (
 
 // tickStanding searches for the others while there is no leader, and begins to serve alone (S2).
 func (n *Node) tickStanding() {
-	n.TickPings()
 	me := n.Table.ByID(n.ID)
 	if n.Refuse || me == nil || me.Witness && !n.IsNamed() {
 		return

@@ -149,7 +149,13 @@ type reports struct {
 // ReportDelay is called while a copy has not acknowledged what it was sent some time ago.
 func (s *State) ReportDelay(x ring.Incarnation, waited time.Duration) {
 	s.ReportSilent(x.Num, waited)
-	if waited > s.Params.Slow && !slices.Contains(s.reports.slow, x) {
+	if waited > s.Params.Slow {
+		s.reportSlow(x)
+	}
+}
+
+func (s *State) reportSlow(x ring.Incarnation) {
+	if !slices.Contains(s.reports.slow, x) {
 		s.reports.slow = append(s.reports.slow, x)
 	}
 }

@@ -55,11 +55,14 @@ func (s *State) IsSilent(num member.Number, d time.Duration) bool {
 	return p.owesSince != 0 && s.Now.Since(p.owesSince) >= d
 }
 
-// TickPings pings the members that owe an answer, until the leader marks them down.
+// TickPings pings the members that owe an answer, until the leader marks them down. It reports those that are
+// silent as slow, so that both ends of a broken link leave each other's slots before a write waits for that.
 func (s *State) TickPings() {
 	for i := range s.Table.Members {
 		if m := &s.Table.Members[i]; m.State != ring.Down && s.IsSilent(m.Num, 0) {
-			s.PingAgain(m.Num)
+			if s.PingAgain(m.Num); s.IsSilent(m.Num, s.Params.Slow) {
+				s.reportSlow(m.Incarnation())
+			}
 		}
 	}
 }

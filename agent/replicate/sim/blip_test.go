@@ -118,3 +118,20 @@ func TestSim_moveAcrossBrokenLink(t *testing.T) {
 		return w
 	})
 }
+
+// V16: both ends of a broken link leave each other's slots, also if only one of them has had a write.
+func TestSim_brokenLinkIsLeftAtBothEnds(t *testing.T) {
+	t.Parallel()
+	o := newWorld(withDefaults(1, 0))
+	o.run(5 * sc)
+	a, b := o.hosts[0], o.hosts[1]
+	key := o.newKey(func(h ring.Slot) bool { return o.raft.table.Slots[h].Owner == a.number() })
+	o.net.cut[a.idx][b.idx], o.net.cut[b.idx][a.idx] = o.now+60*sc, o.now+60*sc
+	b.redis(key, "INCR K", func(string) {})
+	o.run(o.now + 3*sc)
+	for h, slot := range o.raft.table.Slots {
+		if slot.InSyncHas(a.node.Self) && slot.InSyncHas(b.node.Self) && (slot.Owner == a.number() || slot.Owner == b.number()) {
+			t.Fatalf("writes to slot %d would still wait: %+v", h, slot)
+		}
+	}
+}

@@ -176,7 +176,7 @@ func (c *Core) addMembers(now time.Duration, d *ring.Draft) {
 				continue
 			}
 			if mayBringSessions(c, m) {
-				if c.stores[s.ID].boot != s.Boot {
+				if c.stores[s.ID].boot != s.Boot || awaitsReturn(c, now) {
 					continue // its next Renew says what its disk holds
 				}
 				s.Store, s.Lacks = c.stores[s.ID].store, c.stores[s.ID].lacks

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
@@ -29,6 +30,15 @@ func expectSaved(c *Core, d *ring.Draft) {
 func isAboutToReturn(c *Core, now time.Duration, m *ring.Member) bool {
 	s, ok := c.gossip.byID(m.ID)
 	return ok && s.Status == member.Alive && s.Boot != m.Boot && s.Addr == m.Addr && mayBringSessions(c, m) && now-c.elected < 2*ring.LeaseTime
+}
+
+// awaitsReturn reports whether some member is about to return. It may have created sessions in any slot, so
+// the members that return with it are added in the same table, and owners ask it before they serve.
+func awaitsReturn(c *Core, now time.Duration) bool {
+	return slices.ContainsFunc(c.table.Members, func(m ring.Member) bool {
+		s, _ := c.gossip.byID(m.ID)
+		return isAboutToReturn(c, now, &m) && c.stores[m.ID].boot != s.Boot
+	})
 }
 
 // stallTimeout returns how long a stalled slot waits before it restarts empty.

@@ -165,3 +165,24 @@ func testFailTogether(t *testing.T, between time.Duration) {
 		}
 	}
 }
+
+// A member that has served alone may have sessions of any slot. The others do not open theirs without it.
+func TestCore_membersThatReturnWithoutALeaderAreAddedTogether(t *testing.T) {
+	t.Parallel()
+	for _, reports := range []bool{true, false} {
+		s := newStage(t, 3, onDisk)
+		s.run(2 * time.Second)
+		s.restart(2, ring.Store{2})
+		s.restart(3, ring.Store{3})
+		s.peer(3).renews = false
+		s.elect(0)
+		added := func() bool { return s.table.ByID(id(2)).Boot == s.peer(2).Boot }
+		if s.run(time.Second); added() {
+			t.Fatal("a member is added while another is about to return")
+		}
+		s.peer(3).renews = reports
+		if took := s.until(4*time.Second, "the member is added", added); reports && took > 500*ms {
+			t.Errorf("it has waited for another %v", took)
+		}
+	}
+}

@@ -68,14 +68,14 @@ func (n *Node) Receive(t replica.Time, from ring.Incarnation, epoch ring.Epoch, 
 	n.end()
 }
 
-// listensTo reports whether a message counts. Of a process that the table does not name, only pings do,
-// unless both are on one side without a leader.
+// listensTo reports whether a message counts. Of a process that the table does not name, only those do
+// that change nothing, unless both are on one side without a leader.
 func (n *Node) listensTo(from ring.Incarnation, m message.Message) bool {
 	if n.Table.Names(from) {
 		return true
 	}
 	switch m.(type) {
-	case *message.Ping, *message.Pong:
+	case *message.Ping, *message.Pong, *message.Fetch:
 		return n.Table.Member(from.Num) != nil && slices.Contains(n.Standing.Gossip(), from)
 	}
 	return n.Table.Member(from.Num) != nil && slices.Contains(n.Standing.Side(), from)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/replica"
+	"github.com/rondel-project/rondel/agent/replicate/restart"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
@@ -76,6 +77,38 @@ func TestRestart_twiceRevivesNothing(t *testing.T) {
 		l.serveAlone()
 		if got := l.do(3, l.get()).Status; got != want {
 			t.Errorf("after %v: status %d, want %d", age, got, want)
+		}
+	}
+}
+
+// What is left of a corrupt log may lack a renewal, so an expired session is as uncertain as a missing one.
+func TestRestart_partialRecordsProveNoExpiry(t *testing.T) {
+	t.Parallel()
+	for crashed, want := range map[bool]session.Status{false: session.NotFound, true: session.Unavailable} {
+		l := newLeased(newTrio(t, false))
+		id := l.mint(l.slot)
+		l.wantOK(l.do(3, &session.Request{Kind: session.Create, ID: id, TTL: time.Minute}))
+		l.run(2 * time.Second)
+		l.restartAfter(2*time.Minute).Restart.Restore(restart.Manifest{Run: l.table.Member(3).Boot, Crashed: crashed}, 0)
+		l.serveAlone()
+		if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
+			t.Errorf("after a crash: %v; got %+v", crashed, r)
+		}
+	}
+}
+
+// Ids carry whole seconds. One from the second before a restart may be that of a session at an absent member.
+func TestRestart_idFromJustBeforeIsNotNew(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false))
+	id, n := l.mint(l.slot), l.restartAfter(0)
+	lacks := restart.Manifest{Run: l.table.Member(3).Boot}
+	lacks.Lacks.Add(l.slot)
+	n.Restart.Restore(lacks, 0)
+	l.serveAlone()
+	for id, want := range map[session.ID]session.Status{id: session.Unavailable, l.mint(l.slot): session.NotFound} {
+		if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
+			t.Errorf("got %+v, want %v", r, want)
 		}
 	}
 }

@@ -34,7 +34,8 @@ func (r *Restart) holding(h ring.Slot) replica.Holding {
 // Knows reports whether a member outside a slot's set may answer for a session from what it holds, which
 // may be nothing. Otherwise an absent member probably has a newer record.
 func (r *Restart) Knows(h ring.Slot, id session.ID) bool {
-	if e := r.Records.Get(h, id); e != nil {
+	// A corrupt log may have lost the renewal of a session that seems to have expired.
+	if e := r.Records.Get(h, id); e != nil && (!e.Rec.Expired && !e.IsExpired(r.Now.Mono) || r.Holds(h) != replica.Partial) {
 		return r.Counts(e)
 	}
 	return r.isNew(h, id) || r.KnowsMissing(h, id.Named())
@@ -57,7 +58,7 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
-	since := r.Started.Wall - 1000 // ids carry whole seconds
+	since := r.Started.Wall // ids carry whole seconds, and a process issues none in its first
 	switch {
 	case r.IsAlone() && r.IsNamed():
 		return false

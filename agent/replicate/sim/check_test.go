@@ -377,7 +377,7 @@ func (c *checker) versions(f *family) {
 type holders []member.Boot
 
 func (k holders) alive(w *world) bool {
-	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.up && slices.Contains(k, h.boot) })
+	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.awake() && slices.Contains(k, h.boot) })
 }
 
 // soleHolder returns the process that may be the only one to know a use of a session: without a

@@ -409,6 +409,9 @@ func (g *gossip) tick() {
 	g.updateAlive()
 	r := &w.raft
 	if r.leader >= 0 && (r.leader == h.idx || w.relays || w.chance(0.4)) && slices.Contains(w.connected(h.idx), r.leader) {
+		if h.leader < 0 {
+			h.foundAt = w.now
+		}
 		h.leader = r.leader
 		if h.lead != nil && h.lead.number < r.term && w.chance(0.5) {
 			h.lead = nil

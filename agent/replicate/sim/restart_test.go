@@ -129,14 +129,15 @@ func (o *outage) read(c *cart) bool {
 }
 
 // isHeldByAbsent reports whether a member has saved a session, or has it in its log, and does not run or
-// has had no time to find the others.
+// has had no time to find the others and their leader.
 func (o *outage) isHeldByAbsent(id session.ID) bool {
 	return slices.ContainsFunc(o.hosts, func(h *host) bool {
 		if !h.up {
 			return h.disk != nil || h.saved != nil && bytes.Contains(h.saved.records, []byte(id))
 		}
 		slot, _ := id.Slot()
-		return h.node.Now.Since(h.node.Started.Mono) < 500*time.Millisecond && h.node.Records.Get(slot, id) != nil
+		searches := !h.node.IsNamed() && o.raft.leader >= 0 && (h.leader < 0 || o.now-h.foundAt < 500*ms)
+		return (searches || h.node.Now.Since(h.node.Started.Mono) < 500*time.Millisecond) && h.node.Records.Get(slot, id) != nil
 	})
 }
 
@@ -311,5 +312,38 @@ func TestSim_oldDeletionsReachALaterOwner(t *testing.T) {
 	o.run(back + 20*sc)
 	if !done || !o.read(o.carts[0]) || !o.read(o.carts[1]) || !o.read(o.carts[2]) || o.check.over() {
 		t.Errorf("written %v: %v", done, o.check.broken)
+	}
+}
+
+// A member that returns to a side answers for its records as soon as it is asked, before it serves itself.
+func TestSim_returningMemberAnswersItsSide(t *testing.T) {
+	t.Parallel()
+	o := &outage{world: newWorld(scenario{seed: 1, members: 5, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour})}
+	o.run(5 * sc)
+	for range 20 {
+		o.visit(true)
+	}
+	o.stopTogether(o.hosts)
+	first, second := o.hosts[0], o.hosts[2]
+	o.startAgain(first)
+	o.run(o.now + 5*sc)
+	o.startAgain(second)
+	for len(first.node.Standing.Side()) == 0 {
+		o.run(o.now + 5*ms)
+	}
+	asked := 0
+	for _, c := range o.carts {
+		if h, _ := c.id.Slot(); second.node.Records.Get(h, c.id) != nil && first.node.Server(h) == first.number() {
+			asked++
+			first.ask(&session.Request{Kind: session.Get, ID: c.id}, func(a *replica.Answer) {
+				if a.Resp.Status == session.OK {
+					asked--
+				}
+			})
+		}
+	}
+	before := asked
+	if o.run(o.now + 100*ms); before == 0 || asked > 0 || second.node.IsAlone() {
+		t.Errorf("%d keys are unanswered at once, and %d later", before, asked)
 	}
 }

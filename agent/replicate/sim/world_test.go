@@ -247,6 +247,7 @@ type host struct {
 	writes     uint64
 	lead       *term // the term in which it is the leader, until it notices the end
 	leader     int   // the leader that it knows; -1: none
+	foundAt    int64 // when it first knew one
 	gossip     gossip
 	gate       fsyncGate
 	calls      map[call]func(*replica.Answer)

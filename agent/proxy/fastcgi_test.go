@@ -107,17 +107,30 @@ func TestFastCGI_serverGetsTheWholeBodyAfterATimeout(t *testing.T) {
 	eventually(t, "a freed buffer", func() bool { return r.server.Spool.Used() == 0 })
 }
 
+// A chunked upload may be as large as proxy.limits.buffer, and takes none of that from other clients.
 func TestFastCGI_chunkedUploadLeavesRoomForOthers(t *testing.T) {
 	t.Parallel()
-	const most = 3 << 20
-	php := instanceOf(startApp(t, "php", func(net.Conn) {}), "m1")
-	php.Protocol = upstream.FastCGI
+	const most = 4 << 20
+	ln := listen(t)
+	t.Cleanup(func() { _ = ln.Close() })
+	go fcgi.Serve(ln, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { //nolint:errcheck // until ln is closed
+		n, _ := io.Copy(io.Discard, q.Body)
+		_, _ = fmt.Fprint(w, n)
+	}))
+	php := balance.Info{Service: "shop", ID: "php", Member: "m1", Addr: ln.Addr().String(), Protocol: upstream.FastCGI, Weight: 100, Health: balance.Passing}
 	cfg, site := route.Default(), route.DefaultRoute("shop")
-	site.Files.Root, cfg.Limits.Buffer = t.TempDir(), 4<<20
+	site.Files.Root, cfg.Limits.Buffer = t.TempDir(), most
 	cfg.Routes = []route.Route{site}
-	_, br := startRig(t, setup{cfg: cfg, apps: []balance.Info{php}}).send(t,
-		fmt.Sprintf("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", most+1, strings.Repeat("x", most+1)))
-	wantBufferedResponse(t, br, 413, "the body is longer than is allowed here: 3MiB (three quarters of proxy.limits.buffer)\n")
+	r := startRig(t, setup{cfg: cfg, apps: []balance.Info{php}})
+	chunk := func(size int) string {
+		return fmt.Sprintf("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n", size, strings.Repeat("x", size))
+	}
+	r.send(t, chunk(most))
+	r.awaitBuffered(t, most)
+	_, br := r.send(t, chunk(most)+"0\r\n\r\n")
+	wantBufferedResponse(t, br, 200, fmt.Sprint(most))
+	_, br = r.send(t, chunk(most+1)+"0\r\n\r\n")
+	wantBufferedResponse(t, br, 413, "the body is longer than is allowed here: 4MiB (proxy.limits.buffer)\n")
 }
 
 func TestFastCGI_413NamesTheLimit(t *testing.T) {

@@ -66,18 +66,13 @@ func inviteBody(x *Exchange) error {
 	return x.sendHead([]byte("HTTP/1.1 100 Continue\r\n\r\n"), 0)
 }
 
-// budget returns what a buffer of the request counts against.
+// budget returns what a buffer of the request counts against. Without Route.Buffer a body is stored only so
+// that no script runs on a part of it, and the operator has not sized Limits.Buffer for that.
 func (x *Exchange) budget(upload bool) spool.Budget {
 	return spool.Budget{
 		Total: x.Config.Limits.Buffer, Client: listener.ShareOf(string(x.Origin.Client), x.Config.TrustedProxies),
-		Upload: upload, DiskOnly: upload && x.onlyDiskLimitsBody(),
+		Upload: upload, DiskOnly: x.Route.Buffer == 0,
 	}
-}
-
-// onlyDiskLimitsBody reports whether the body is stored only so that no script runs on a part of it.
-// The operator has then not sized Limits.Buffer for it.
-func (x *Exchange) onlyDiskLimitsBody() bool {
-	return x.Route.Buffer == 0 && x.Request.Framing == http1.Sized
 }
 
 // storeLimit returns the lowest of the configured limits for the request's body.
@@ -86,12 +81,8 @@ func (x *Exchange) storeLimit() bodyLimit {
 	if most := x.Route.Buffer; most > 0 && most < l.most {
 		l = bodyLimit{most, "the route's buffer"}
 	}
-	all := bodyLimit{x.Config.Limits.Buffer, "proxy.limits.buffer"}
-	if x.Route.Buffer == 0 { // only a route's buffer can allow one client to take all
-		all = bodyLimit{all.most / 4 * 3, "three quarters of proxy.limits.buffer"}
-	}
-	if all.most < l.most && !x.onlyDiskLimitsBody() {
-		l = all
+	if most := x.Config.Limits.Buffer; most < l.most && (x.Route.Buffer > 0 || x.Request.Framing != http1.Sized) {
+		l = bodyLimit{most, "proxy.limits.buffer"}
 	}
 	return l
 }

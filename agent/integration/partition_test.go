@@ -235,3 +235,43 @@ func TestPartition_removalMayDestroyChanges(t *testing.T) {
 		}
 	})
 }
+
+// FLUSHDB on either side deletes what the other has written meanwhile, but not what was written after seeing it.
+func TestPartition_flushDeletesWhatHasNotSeenIt(t *testing.T) {
+	for _, at := range []string{"minority", "majority"} {
+		t.Run(at, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 3, withRedisPort(nil))
+				alone := c.Other(c.Leader())
+				flusher, other := dialPort(t, c, alone.Name), dialPort(t, c, c.Leader())
+				if at == "majority" {
+					flusher, other = other, flusher
+				}
+				other.want("SET old 1", "OK")
+				c.Cut(alone.Name)
+				c.Await("it serves alone", 10*time.Second, alone.Sessions.ServesAlone)
+				for i := range 20 {
+					other.want(fmt.Sprint("SET unseen", i, " 1"), "OK")
+				}
+				other.want("SELECT 1", "OK")
+				other.want("SET apart 1", "OK")
+				flusher.want("FLUSHDB", "OK")
+				flusher.want("SET new 1", "OK")
+				c.Heal()
+				time.Sleep(10 * time.Second)
+				other.want("GET apart", "1")
+				other.want("SELECT 0", "OK")
+				for _, p := range []portClient{flusher, other} {
+					p.want("KEYS *", "[new]")
+					p.want("GET unseen7", "<nil>")
+				}
+				other.want("SET unseen7 2", "OK")
+				time.Sleep(time.Minute)
+				flusher.want("MGET new unseen7", "[1 2]")
+				if f := alone.Sessions.Figures(); f.Records != 3 {
+					t.Errorf("%d records are left of three keys", f.Records)
+				}
+			})
+		})
+	}
+}

@@ -1,18 +1,12 @@
 package redis
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/rondel-project/rondel/agent/internal/contain"
-	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/fair"
 	"github.com/rondel-project/rondel/agent/redis/resp"
-	"github.com/rondel-project/rondel/agent/session"
 )
 
 // laterTime is how long a command may take that asks all members.
@@ -56,43 +50,4 @@ func replyError(text string) func([]byte) []byte {
 
 func (c *Conn) replyEvicted(out []byte) []byte {
 	return resp.AppendError(out, "ERR "+(*c.evicted.Load()).Error())
-}
-
-// runFlush is FLUSHDB and FLUSHALL. It deletes the keys one by one, however long that takes.
-func runFlush(c *Conn, args [][]byte) {
-	if len(args) > 2 || len(args) == 2 && !command.IsWord(args[1], "SYNC") && !command.IsWord(args[1], "ASYNC") {
-		c.refuse("ERR syntax error")
-		return
-	}
-	prefix := string(session.KeyID(c.db, nil))
-	if command.IsWord(args[0], "FLUSHALL") {
-		prefix = session.KeyPrefix
-	}
-	c.later(func(context.Context) func([]byte) []byte {
-		deleting, ctx := errgroup.WithContext(c.s.life)
-		deleting.SetLimit(maxCalls)
-		err := c.s.eachKey(fair.ForClient(ctx, c.id), prefix, func(x session.Summary) error {
-			deleting.Go(func() error {
-				defer contain.Panic(contain.Redis, c.abort)
-				return c.s.flush(ctx, x.ID)
-			})
-			return nil
-		})
-		if err := cmp.Or(deleting.Wait(), err); err != nil {
-			return replyError("LOADING some keys may be left: " + err.Error())
-		}
-		return replyOK
-	})
-}
-
-// flush deletes a key without an event, as Redis does.
-func (s *Server) flush(ctx context.Context, id session.ID) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	_, key, _ := id.Key()
-	if r := s.do(session.Request{Kind: session.Run, ID: id, NewID: id, Commands: [][][]byte{{[]byte("DEL"), []byte(key)}}}); r.Status != session.OK {
-		return errors.New(r.Error)
-	}
-	return nil
 }

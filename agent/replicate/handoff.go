@@ -150,7 +150,7 @@ func (ws *writes) startMerge(o *op, e *session.Entry) {
 	}
 	// A key that this member has deleted and forgotten must not return (E7).
 	deleted := ws.Absence.HasForgotten() && u.Full.Origin != session.Unmarked && !u.Full.Dead && !u.Full.Apart
-	if mine == nil && (u.IsExpired() || u.Full.IsVoid() || deleted) {
+	if mine == nil && (u.IsExpired() || u.Full.IsVoid() || deleted) || ws.IsOldFlush(u.Full) {
 		ws.ackHandoff(o)
 		return
 	}

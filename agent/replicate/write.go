@@ -311,7 +311,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		KeepsYields:  ws.Table.Speaks(member.Protocol4) && ws.HasBackend(),
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
 	}
-	if e != nil {
+	if env.Sides.Flushed = ws.Records.Flushed(h, o.req.ID); e != nil {
 		env.Read, env.Left = e.Read, ws.TimeLeft(e)
 	} else if env.MayCreate = ws.MayCreate(h, o.req.ID); o.req.ID.Named() {
 		first := ws.FirstVersion(h)
@@ -423,7 +423,7 @@ func (ws *writes) bury(e *session.Entry, expired bool) *write {
 	if ws.checkCopies(h, nil) != nil {
 		return nil
 	}
-	return ws.launch(h, nil, e, session.End(e.Rec, expired, ws.env(&op{slot: h, req: &session.Request{}}, e, e.Rec)), nil)
+	return ws.launch(h, nil, e, session.End(e.Rec, expired, ws.env(&op{slot: h, req: &session.Request{ID: e.Rec.ID}}, e, e.Rec)), nil)
 }
 
 // Expire implements expiry.Writes.

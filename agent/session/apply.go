@@ -69,6 +69,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 			return nil, replay(rec, op, req, env)
 		}
 	}
+	rec = rec.afterFlush(env.Sides.Flushed)
 	if r := check(rec, req, env); r != nil {
 		return nil, r
 	}

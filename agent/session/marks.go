@@ -49,9 +49,10 @@ func (r *Record) IsVoid() bool {
 
 // emptiedUntil returns the deadline of a key that has lost its last field. Its entry has that of a tombstone,
 // so the TTL counts from Timed.
-func (r *Record) emptiedUntil() time.Time { return timeOf(r.Timed).Add(r.TTL) }
+func (r *Record) emptiedUntil() time.Time { return TimeOf(r.Timed).Add(r.TTL) }
 
-func timeOf(hlc uint64) time.Time { return time.UnixMilli(int64(hlc >> 16)) }
+// TimeOf returns the time of a stamp.
+func TimeOf(hlc uint64) time.Time { return time.UnixMilli(int64(hlc >> 16)) }
 
 // Sides is what a write has to know about the other sides of a partition. The zero value marks nothing.
 type Sides struct {
@@ -65,6 +66,7 @@ type Sides struct {
 
 	Settled   uint64 // All replicas have all deletions up to this stamp.
 	Forgotten uint64 // the latest deletion whose tombstone has gone before it was settled, or zero
+	Flushed   uint64 // see Table.Flushed
 }
 
 // mark gives the next version of a key the marks that follow from the record before it, which may be nil.
@@ -84,6 +86,8 @@ func (r *Record) mark(before *Record, env *Env) {
 		m.Timed = 0
 	}
 	switch isNew := before == nil || before.Dead && before.Attrs.Len() == 0 && m.Origin != Deletion; {
+	case isNew && s.Flushed != 0:
+		m.Origin, m.Deleted = Deletion, max(s.Flushed, s.Forgotten)
 	case isNew && s.Blind:
 		m.Origin, m.Deleted = Blind, env.Stamp.HLC
 	case isNew && s.Forgotten != 0: // one of those deletions may have been of this key
@@ -121,7 +125,7 @@ func End(rec *Record, expired bool, env Env) *Change {
 	if next.Expired = expired && env.Sides.Away && shared; !next.Expired {
 		next.Attrs, next.extras = Attrs{}, nil
 	}
-	return &Change{Next: next, Full: true}
+	return &Change{Next: next.afterFlush(env.Sides.Flushed), Full: true}
 }
 
 func appendMarks(b []byte, m Marks) []byte {

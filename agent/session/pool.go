@@ -55,6 +55,7 @@ type poolTable struct {
 	useList // of the living ones
 	Usage
 	tombstones useList
+	flush      *Entry // the last tombstone of the FlushID; it may be gone
 }
 
 func (s *slotTable) pool(p Pool) *poolTable {

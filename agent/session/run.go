@@ -99,7 +99,7 @@ func (k *keyRun) apply(ch keyvalue.Change) (wrote bool) {
 		differs := !k.env.Sides.Away || !k.exists || ch.Put || next.Attrs.differFrom(ch)
 		k.edit(ch)
 		if k.exists && next.Attrs.living() == 0 && !next.NoExpiry && next.Origin != Unmarked { // see emptiedUntil
-			next.TTL = max(time.UnixMilli(k.env.Wall).Add(k.left).Sub(timeOf(next.Timed)).Truncate(time.Millisecond), time.Millisecond)
+			next.TTL = max(time.UnixMilli(k.env.Wall).Add(k.left).Sub(TimeOf(next.Timed)).Truncate(time.Millisecond), time.Millisecond)
 		}
 		k.exists, k.changed, wrote = next.Attrs.living() > 0 && !next.Expired, true, wrote || differs
 	}

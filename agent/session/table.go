@@ -37,6 +37,7 @@ type Entry struct {
 	Hinted     bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
 	removed    bool // from the table
 	withOps    bool // in slotTable.withOps
+	flushed    bool // a flush on another side has deleted the key
 	slot       ring.Slot
 	pool       Pool
 	bucket     uint8  // Bucket of the id
@@ -63,6 +64,9 @@ func (e *Entry) Removed() bool { return e.removed }
 
 // Ends returns when the session expires if it is not used, and false if it never does.
 func (e *Entry) Ends() (int64, bool) {
+	if e.flushed {
+		return 1, true
+	}
 	if e.Rec.NoExpiry && !e.Rec.Dead {
 		return 0, false
 	}
@@ -86,6 +90,7 @@ type slotTable struct {
 	byID      index
 	buckets   [Buckets]uint64 // the sums of their records' checksums
 	live      int
+	hasFlush  bool        // some pool has had one
 	others    poolTable   // of OtherSessions
 	databases []poolTable // up to the last one in use
 	withOps   []*Entry    // sessions that remember operations, or did at the last PruneOps
@@ -206,6 +211,7 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 	case e.Deadline == 0:
 		e.Deadline = now + int64(rec.TTL)
 	}
+	t.followFlush(e)
 	t.schedule(e)
 	return e
 }

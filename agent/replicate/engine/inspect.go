@@ -106,6 +106,7 @@ type Figures struct {
 	Calls    int // unanswered requests
 	Detached bool
 	Alone    bool // it has restarted without a leader, and serves by itself
+	Away     bool // another side may hold keys, so writes allow for a merge
 	Hints    int  // records that wait for their hand-off to the owner
 	Leader   member.Number
 	Clock    time.Duration // correction of the wall clock in stamps
@@ -151,6 +152,7 @@ func (e *Engine) Figures() (f Figures) {
 	e.read(func(n *replicate.Node) {
 		f = Figures{Stats: n.Stats, Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
 		f.Leader, _ = n.Leader()
+		f.Away = n.IsAway()
 		f.Held, f.Records, f.Bytes = n.Records.Total()
 		f.Memory, f.Pools, f.Limits = n.Records.Memory(), n.Records.Usage(), n.Defaults
 		f.Filling, f.FillLeft = n.CatchingUp()

@@ -77,6 +77,12 @@ func (s *State) Bury(e *session.Entry) {
 	}
 }
 
+// IsOldFlush reports whether a record is a flush that comes too late. Keys that were created after it may
+// no longer show that they have seen it.
+func (s *State) IsOldFlush(rec *session.Record) bool {
+	return rec.IsFlush() && (rec.Deleted <= s.Absence.settled || s.WallTime().Sub(session.TimeOf(rec.Deleted)) >= s.Params.Tombstone)
+}
+
 // FirstVersion returns the version that a new session with a named id has to exceed.
 func (s *State) FirstVersion(h ring.Slot) session.Version {
 	if g := s.Gen(h, nil); g.Compare(s.floors[h].Gen) > 0 {

@@ -101,6 +101,8 @@ var mutations = []mutation{
 		"r.Origin == Blind && r.Deleted > settled", "false"}}},
 	{"commands that change nothing leave no trace for a merge (S3)", "TestSim_partitions", "", []edit{{"session/run.go",
 		"key.Restamp = env.Sides.Away", ""}}},
+	{"a flush spares the keys of the other side (S3)", "TestSim_partitions", "", []edit{{"session/table.go",
+		"t.followFlush(e)", ""}}},
 	{"deletions are settled while a member is away (E7)", "TestSim_partitions", "", []edit{{"leader/settle.go",
 		"m.MayBeAway() || r.hinted || now-r.stampAt > c.p.Heard", "false"}}},
 	{"nothing is removed after a long absence (E2)", "absence", "", []edit{{"replicate/adopt.go",

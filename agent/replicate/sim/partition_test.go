@@ -160,6 +160,22 @@ func (s *sharedKey) send(h *host, text string, k knowledge) {
 	})
 }
 
+// flush does the part of FLUSHDB that concerns all sides.
+func (h *host) flush(keys []*sharedKey, side int) {
+	w := h.w
+	for slot := ring.Slot(0); slot < ring.Slots; slot += 64 {
+		h.redis(session.FlushID(0, slot), "DEL K", func(reply string) {
+			if reply != ":0" {
+				w.check.fail("V17: the flush of slot %d: %q", slot, reply)
+			}
+		})
+	}
+	for _, s := range keys {
+		s.sides[side] = append(s.sides[side], trace{at: w.now})
+		s.story = append(s.story, fmt.Sprintf("%v m%d FLUSHDB", dur(w.now), h.idx))
+	}
+}
+
 // newSharedKey returns a key that is missing, a string with or without a deadline, or a hash.
 func newSharedKey(w *world, n int) *sharedKey {
 	s, end := &sharedKey{id: w.newKey(func(h ring.Slot) bool { return h%64 == 0 }), isNew: n%4 == 0}, w.now+14500*ms
@@ -212,6 +228,10 @@ func TestSim_partitions(t *testing.T) {
 					text := s.command(w, side)
 					s.send(sides[side][w.rng.IntN(len(sides[side]))], text, slices.Clone(s.sides[side]))
 				}
+			}
+			if w.run(w.now + 250*ms); w.chance(0.07) {
+				side := w.rng.IntN(2)
+				sides[side][0].flush(keys, side)
 			}
 		}
 		w.run(age + 28*sc)

@@ -107,3 +107,12 @@ func TestSecrecy_hidesLogins(t *testing.T) {
 		}
 	}
 }
+
+func TestSecrecy_hidesCredentialsInAnySpelling(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"Token", "api%5Fkey", "%74oken", "a=1;token", "auth[user]", "a=1&x+key"} {
+		if got, want := SecretQuery.Hide("/up?"+name+"=Hunter2&page=1"), "/up?"+name+"=hidden&page=1"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -21,9 +21,10 @@ const (
 
 var (
 	// login also matches passwords with characters that are not allowed there.
-	login      = regexp.MustCompile(`//(?:[^"\\]|\\.)*@`)
-	afterHost  = regexp.MustCompile(`^(.*?://[^/?#]*)([/?#].*?)("?)$`)
-	credential = regexp.MustCompile(`(?i)((?:[?&]|\\u0026)[\w.-]*(?:auth|key|pass|pwd|secret|sig|token)[\w.-]*=)[^&"\\]+`)
+	login     = regexp.MustCompile(`//(?:[^"\\]|\\.)*@`)
+	afterHost = regexp.MustCompile(`^(.*?://[^/?#]*)([/?#].*?)("?)$`)
+	// credential also matches names with an escape, which may spell anything.
+	credential = regexp.MustCompile(`(?i)((?:[?&;]|\\u0026)[^?&;="\\]*(?:auth|key|pass|pwd|secret|sig|token|%)[^?&;="\\]*=)[^&"\\]+`)
 )
 
 // Hide returns a value, plain or as a file has it, without its secrets.

@@ -267,7 +267,8 @@ func startScripts(t *testing.T) []balance.Info {
 func TestFiles_scriptsRunAndAreNeverServed(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	writeFiles(t, root, "/index.html", "/sub/index.html", "/sub/a.css", "/docs/index.html", "/dispatch.fcgi", "/dispatch.fcgi.orig")
+	writeFiles(t, root, "/index.html", "/sub/index.html", "/sub/a.css", "/docs/index.html", "/dispatch.fcgi", "/dispatch.fcgi.orig",
+		"/sub/index.html.1", "/dispatch.fcgi.20260101.gz")
 	noErrors(t, os.Symlink("dispatch.fcgi", root+"/source.txt"))
 	r := startRig(t, setup{cfg: siteWith(root, map[string]func(*route.Route){
 		"/":       scripts("/dispatch.fcgi", "/index.html", "/sub/*.html"),
@@ -275,7 +276,7 @@ func TestFiles_scriptsRunAndAreNeverServed(t *testing.T) {
 	})})
 	r.wantAll(t, map[string]string{
 		"/dispatch.fcgi": "404", "/dispatch.fcgi.orig": "404", "/source.txt": "404", "/": "404", "/assets/": "404",
-		"/assets/a.css": "200 file", "/docs/": "200 file",
+		"/sub/index.html.1": "404", "/dispatch.fcgi.20260101.gz": "404", "/assets/a.css": "200 file", "/docs/": "200 file",
 	})
 	r.SetInstances(startScripts(t))
 	r.wantAll(t, map[string]string{"/": "200 ran index.html as /index.html", "/sub/": "200 ran index.html as /sub/index.html", "/docs/": "200 file"})

@@ -35,3 +35,12 @@ func copyExtension[S string | []byte](name S) int {
 	}
 	return 0
 }
+
+// unnumbered returns a name without a final number, as in "page.html.1". Rules for paths do not use it, because
+// "/v1.2" is no copy of "/v1".
+func unnumbered(name string) string {
+	if rest := strings.TrimRight(name, "0123456789"); rest != name && strings.HasSuffix(rest, ".") {
+		return rest[:len(rest)-1]
+	}
+	return name
+}

@@ -1,9 +1,11 @@
 package route
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // LocationFor returns the Location for a request's target, which has no spaces, control characters
@@ -27,13 +29,30 @@ func (r *Respond) LocationFor(target string) []byte {
 			out = append(out, url.QueryEscape(target)...)
 		case strings.Contains(upToFragment, "?"):
 			var path string
-			path, moved, _ = strings.Cut(target, "?")
+			path, moved, _ = strings.Cut(asPath(target), "?")
 			out = append(out, path...)
 		default:
-			out = append(out, target...)
+			out = append(out, asPath(target)...)
 		}
 		rest = after
 	}
+}
+
+// asPath returns a target that stays below the path before it, and has no bytes that a URL must not have.
+// Browsers take a backslash for a slash.
+func asPath(target string) string {
+	if path, _, _ := strings.Cut(target, "?"); Climbs([]byte(path)) {
+		target = EscapePath(CleanPath([]byte(path))) + target[len(path):]
+	}
+	var out []byte
+	for _, b := range []byte(target) {
+		if b >= utf8.RuneSelf || strings.IndexByte(`"<>\`, b) >= 0 {
+			out = fmt.Appendf(out, "%%%02X", b)
+		} else {
+			out = append(out, b)
+		}
+	}
+	return string(out)
 }
 
 // addQuery adds to the query of a location those parameters whose names it does not have.

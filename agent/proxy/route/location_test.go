@@ -33,3 +33,19 @@ func TestLocationFor_noSpellingRepeatsAParameter(t *testing.T) {
 		}
 	}
 }
+
+func TestLocationFor_staysBelowItsPath(t *testing.T) {
+	t.Parallel()
+	r := Respond{Location: "/new{target}"}
+	for target, want := range map[string]string{
+		"/../../z?a=../b": "/new/z?a=../b",
+		"/a/%2e%2E/../z":  "/new/z",
+		`/..\z`:           "/new/..%5Cz",
+		`/"<é>?q="`:       "/new/%22%3C%C3%A9%3E?q=%22",
+		"/a%2Fb//c/.":     "/new/a%2Fb//c/.",
+	} {
+		if got := string(r.LocationFor(target)); got != want {
+			t.Errorf("%s: got %s, want %s", target, got, want)
+		}
+	}
+}

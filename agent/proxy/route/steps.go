@@ -42,11 +42,11 @@ func matchesOthers(pattern string) bool {
 // file. It skips wildcards that match only PHP files, which are never served anyway.
 func (f *FastCGI) NamesScript(clean string) bool {
 	for original := range Originals(clean) {
-		if f.matches(original) {
+		if f.matches(original) || f.matches(unnumbered(original)) {
 			return true
 		}
 	}
-	return f.matches(clean)
+	return f.matches(clean) || f.matches(unnumbered(clean))
 }
 
 func (f *FastCGI) matches(clean string) bool {

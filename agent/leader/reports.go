@@ -89,7 +89,7 @@ func (c *Core) weighReports(now time.Duration) findings {
 		lasting := 0
 		for _, s := range r.report.slow {
 			about := c.current(s.who)
-			if about != nil && partners[num][s.who.Num] && now-s.since >= c.p.SlowFor && c.isReachable(now, about) {
+			if about != nil && partners[num][s.who.Num] && r.report.at-s.since >= c.p.SlowFor && c.isReachable(now, about) {
 				lasting++
 			}
 		}

@@ -594,3 +594,16 @@ func TestCore_leaderThatDidNotRunDoesNotResign(t *testing.T) {
 		t.Error("resigned before it could hear anybody")
 	}
 }
+
+// A member that wakes with unanswered pings reports all others once. It is not cut off from them.
+func TestCore_oneReportIsolatesNobody(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.run(2 * time.Second)
+	s.step(Reported{&ring.Report{From: s.holder(2), Slow: []ring.Incarnation{s.holder(1), s.holder(3)}}})
+	for range 40 {
+		if s.run(50 * ms); s.core.run(s.holder(2).Num).isolated != never {
+			t.Fatal("the member counts as cut off")
+		}
+	}
+}

@@ -275,3 +275,23 @@ func TestPartition_flushDeletesWhatHasNotSeenIt(t *testing.T) {
 		})
 	}
 }
+
+// The flush has not been handed off yet when the first writes after the partition arrive.
+func TestPartition_flushSparesTheFirstWritesAfterIt(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, withRedisPort(nil))
+		alone := c.Other(c.Leader())
+		p := dialPort(t, c, alone.Name)
+		c.Cut(alone.Name)
+		c.Await("it serves alone", 10*time.Second, alone.Sessions.ServesAlone)
+		p.want("FLUSHDB", "OK")
+		time.Sleep(3 * time.Second)
+		c.Heal()
+		for i := range 1000 {
+			p.want(fmt.Sprint("SET k", i, " 1"), "OK")
+			time.Sleep(3 * time.Millisecond)
+		}
+		time.Sleep(10 * time.Second)
+		p.want("DBSIZE", "1000")
+	})
+}

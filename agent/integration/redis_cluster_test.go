@@ -265,3 +265,16 @@ func TestRedis_storedKeysOfFormat2DoNotExpire(t *testing.T) {
 		}
 	})
 }
+
+func TestRedis_watchOutlastsALongScriptInAnExternalStore(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, withRedisPort(nil), agenttest.InStore(backendtest.NewMemory()))
+		time.Sleep(2 * time.Second) // a WATCH may fail just after its slot has moved
+		p := dialPort(t, c, "m1")
+		p.want("SET k 1; WATCH k; MULTI", "OK; OK; OK")
+		if _, err := p.Do("EVAL", "local n=0 for i=1,300000 do n=n+1 end return redis.call('INCR',KEYS[1])", 1, "k"); err != nil {
+			t.Fatal(err)
+		}
+		p.want("EXEC", "[2]")
+	})
+}

@@ -35,7 +35,7 @@ func runFlush(c *Conn, args [][]byte) {
 		if err == nil && c.s.o.Sessions.Figures().Away {
 			err = c.deleteEach(func(_ context.Context, del func(session.ID)) error {
 				for i := range count * ring.Slots {
-					del(session.FlushID(first+i/ring.Slots, ring.Slot(i%ring.Slots)))
+					del(session.FlushID(session.Pool(first+i/ring.Slots), ring.Slot(i%ring.Slots)))
 				}
 				return nil
 			})

@@ -96,7 +96,7 @@ func (w *write) ackedInSync(s *ring.SlotState) (out []member.Number) {
 func (ws *writes) commit(w *write) {
 	ws.end(w)
 	before, partial := ws.entryOf(w), ws.skippedCopies(w) || w.unowned
-	lived := before != nil && !before.Rec.Dead
+	lived := before != nil && !before.Rec.Dead && !before.IsFlushed()
 	e, twin := ws.store(w, partial)
 	if partial {
 		ws.Stats.Degraded++

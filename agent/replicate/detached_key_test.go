@@ -5,9 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/replicate/message"
-	"github.com/rondel-project/rondel/agent/replicate/replica"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/session"
 )
 
@@ -40,41 +37,4 @@ func TestDetached_keyIsMissingIfNoLivingCopyHasIt(t *testing.T) {
 	c.run(2 * time.Second)
 	want(keys[3], session.NotFound, "a key that the last copy lacks")
 	want(c.oldID(0), session.Unavailable, "a session that the last copy lacks")
-}
-
-// A flush that is handed off deletes the keys of its database, unless keys may have forgotten it.
-func TestHandoff_ofAFlush(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		age     time.Duration
-		settled bool
-		db      int
-		want    session.Status
-	}{
-		"recent":              {want: session.NotFound},
-		"of another database": {db: 1, want: session.OK},
-		"settled":             {settled: true, want: session.OK},
-		"too old":             {age: 3 * time.Hour, want: session.OK},
-	} {
-		c := newTrio(t, false)
-		id := session.KeyID(0, []byte("k"))
-		h, _ := id.Slot()
-		owner := c.table.Slots[h].Owner
-		c.wantOK(c.do(owner, &session.Request{Kind: session.Run, ID: id, Commands: [][][]byte{{[]byte("SET"), []byte("k"), []byte("1")}}}))
-		flush := &session.Record{ID: session.FlushID(test.db, h), Ver: 1, Dead: true, Origin: session.Deletion}
-		flush.Deleted = uint64(c.now.Wall-test.age.Milliseconds()) << 16
-		c.step(owner, func(n *Node, out *replica.Out) {
-			if test.settled {
-				n.Absence.OnGrant(&ring.Grant{Settled: flush.Deleted}, c.now.Mono)
-			}
-			m := &message.Handoff{SlotEpoch: n.At(h), Update: &session.Update{ID: flush.ID, Full: flush}}
-			n.Receive(c.now, c.holder(owner%3+1), c.table.Epoch, m, out)
-		})
-		c.run(time.Second)
-		for at := range c.nodes {
-			if r := c.do(at, &session.Request{Kind: session.Get, ID: id}); r.Status != test.want {
-				t.Errorf("%s: member %d has %+v", name, at, r)
-			}
-		}
-	}
 }

@@ -157,22 +157,33 @@ func (f *fetches) send(x *fetch) {
 	}
 }
 
-// delay has a request wait until its session is fetched and merged. It reports false if there is nothing to
-// wait for.
+// delay has a request wait until its session is fetched and merged, and any flush of a key's database. It
+// reports false if there is nothing to wait for.
 func (f *fetches) delay(o *op) bool {
 	x := f.ask(o.slot, o.req.ID)
 	if x == nil {
 		return false
 	}
-	if !x.done {
-		f.enqueue(&x.waiting, o, "the other copies of this session")
+	if o.req.ID.IsKey() && f.MarksKeys() && f.waitFor(f.ask(o.slot, session.FlushID(o.req.ID.Pool(), o.slot)), o) {
 		return true
 	}
-	w := f.writes.slots[o.slot][x.id]
-	if o.req.Kind.Mutates() || w == nil || !w.merges() {
+	return (!x.done || !o.req.Kind.Mutates()) && f.waitFor(x, o) // a write queues behind the merge by itself
+}
+
+// waitFor has a request wait until a fetch, which may be nil, is answered and merged. It reports false if it is.
+func (f *fetches) waitFor(x *fetch, o *op) bool {
+	if x == nil {
 		return false
 	}
-	f.enqueue(&w.reads, o, "the other copies of this session")
+	queue := &x.waiting
+	if x.done {
+		w := f.writes.slots[x.slot][x.id]
+		if w == nil || !w.merges() {
+			return false
+		}
+		queue = &w.reads
+	}
+	f.enqueue(queue, o, "the other copies of this session")
 	return true
 }
 

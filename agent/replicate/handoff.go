@@ -19,6 +19,7 @@ type handoffs struct {
 
 // callHandoff is the hand-off that a request waits for.
 type callHandoff struct {
+	id      session.ID
 	sentAt  int64
 	to      ring.Incarnation
 	version session.Version // that the owner has
@@ -37,10 +38,7 @@ func (f *handoffs) tick() {
 			return
 		}
 		f.Hints[0], f.Hints = replica.Hint{}, f.Hints[1:]
-		if x.Hinted && f.IsOld(x) {
-			f.SetHinted(x.Entry, false)
-		}
-		if !x.Hinted {
+		if f.DropIfOld(x) {
 			continue
 		}
 		x.SentAt = f.Now.Mono
@@ -66,17 +64,30 @@ func (f *handoffs) hasMissingCopy(h ring.Slot, id session.ID) bool {
 	return false
 }
 
-// comesFirst reports whether a call must wait until the owner has this member's record of
-// the session. Otherwise the owner would change its older record, and the later stamps
+// comesFirst reports whether a call must wait until the owner has this member's flush of a key's database,
+// and then its record of the session. Otherwise the owner would change its older record, and the later stamps
 // would replace what this member has acknowledged.
 func (f *handoffs) comesFirst(c *call, owner member.Number) bool {
-	e := f.Records.Get(c.slot, c.req.ID)
-	to, x := f.Incarnation(owner), c.handoff
-	if e == nil || !e.Hinted || f.IsAlone() || f.Table.StandIn(c.slot) != 0 || x != nil && x.to == to && e.Rec.Version().Compare(x.version) <= 0 {
+	if f.Records.Hinted() == 0 || f.IsAlone() || f.Table.StandIn(c.slot) != 0 {
 		return false
 	}
-	if x == nil || x.to != to || f.Now.Since(x.sentAt) >= f.Params.Resend {
-		c.handoff = &callHandoff{sentAt: f.Now.Mono, to: to}
+	to := f.Incarnation(owner)
+	pastFlush := c.handoff != nil && c.handoff.to == to && c.handoff.id == c.req.ID
+	return !pastFlush && f.handOff(c, f.Records.Flush(c.slot, c.req.ID), to) || f.handOff(c, f.Records.Get(c.slot, c.req.ID), to)
+}
+
+// handOff sends a hinted record for a call. It reports false if there is none, or the owner has it.
+func (f *handoffs) handOff(c *call, e *session.Entry, to ring.Incarnation) bool {
+	if e == nil || !e.Hinted {
+		return false
+	}
+	x := c.handoff
+	sent := x != nil && x.to == to && x.id == e.Rec.ID
+	if sent && e.Rec.Version().Compare(x.version) <= 0 {
+		return false
+	}
+	if !sent || f.Now.Since(x.sentAt) >= f.Params.Resend {
+		c.handoff = &callHandoff{id: e.Rec.ID, sentAt: f.Now.Mono, to: to}
 		f.Send(to, &message.Handoff{SlotEpoch: f.At(c.slot), Update: f.StoredUpdate(e)})
 	}
 	return true
@@ -130,7 +141,7 @@ func (f *handoffs) onAck(m *message.HandoffAck) bool {
 		return false
 	}
 	e := f.Records.Get(m.Slot, m.ID)
-	if e == nil || !e.Hinted || e.Rec.Version().Compare(m.Version) > 0 {
+	if e == nil || f.DropIfOld(replica.Hint{Entry: e, Since: f.Now.Mono}) || e.Rec.Version().Compare(m.Version) > 0 {
 		return false
 	}
 	if m.Epoch != 0 {

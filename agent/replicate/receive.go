@@ -68,17 +68,18 @@ func (n *Node) Receive(t replica.Time, from ring.Incarnation, epoch ring.Epoch, 
 	n.end()
 }
 
-// listensTo reports whether a message counts. Of a process that the table does not name, only those do
-// that change nothing, unless both are on one side without a leader.
+// listensTo reports whether a message counts. A process that the table does not name may send pings, their
+// answers and fetches, and anything else only while both are on one side without a leader.
 func (n *Node) listensTo(from ring.Incarnation, m message.Message) bool {
 	if n.Table.Names(from) {
 		return true
 	}
+	known := slices.Contains(n.Standing.Side(), from)
 	switch m.(type) {
 	case *message.Ping, *message.Pong, *message.Fetch:
-		return n.Table.Member(from.Num) != nil && slices.Contains(n.Standing.Gossip(), from)
+		known = known || slices.Contains(n.Standing.Gossip(), from)
 	}
-	return n.Table.Member(from.Num) != nil && slices.Contains(n.Standing.Side(), from)
+	return known && n.Table.Member(from.Num) != nil
 }
 
 func (n *Node) dispatch(from ring.Incarnation, m message.Message) {

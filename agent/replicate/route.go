@@ -353,7 +353,7 @@ func (r *router) onHandoffAck(from ring.Incarnation, m *message.HandoffAck) {
 		return
 	}
 	for _, c := range r.queue {
-		if !c.done && c.state == callWaiting && c.req.ID == m.ID && c.handoff != nil && c.handoff.to == from {
+		if !c.done && c.state == callWaiting && c.handoff != nil && c.handoff.id == m.ID && c.handoff.to == from {
 			c.handoff.version = m.Version
 			r.route(c)
 		}

@@ -31,6 +31,8 @@ type stored struct {
 	writes *writes
 	loads  [ring.Slots]map[session.ID]*load
 	doubts [ring.Slots]uint64 // saves whose outcome is unknown
+	// doubted is a stamp for each slot. No write with a later one has had such a save, here or at an earlier owner.
+	doubted [ring.Slots]uint64
 }
 
 // load is a session that is being loaded.
@@ -141,6 +143,7 @@ func storeUnavailable() *session.Response {
 func (s *stored) addDoubt(h ring.Slot, err error) {
 	if !errors.Is(err, backend.ErrConflict) && !errors.Is(err, backend.ErrUnavailable) {
 		s.doubts[h]++
+		s.doubted[h] = max(s.doubted[h], s.Stamp().HLC)
 	}
 }
 
@@ -212,6 +215,9 @@ func (s *stored) abort(w *write, err error) {
 
 // close removes the slot's sessions from memory, since another member serves them now.
 func (s *stored) close(h ring.Slot) {
+	if s.Table.Slots[h].PrevEpoch != 0 {
+		s.doubted[h] = s.Stamp().HLC + 1000<<16 // the clocks of others may be a second ahead
+	}
 	all := s.loads[h]
 	s.loads[h] = nil
 	for _, id := range slices.Sorted(maps.Keys(all)) {

@@ -308,10 +308,11 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
 		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
 		LargeReplies: ws.Table.Speaks(member.Protocol4) && !ws.HasBackend(),
-		KeepsYields:  ws.Table.Speaks(member.Protocol4) && ws.HasBackend(),
+		KeepsYields:  ws.HasBackend() && ws.Table.Speaks(member.Protocol4) && o.stamp <= ws.stored.doubted[h],
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
 	}
-	if env.Sides.Flushed = ws.Records.Flushed(h, o.req.ID); e != nil {
+	env.Sides.Flushed = ws.Records.Flushed(h, o.req.ID)
+	if e != nil {
 		env.Read, env.Left = e.Read, ws.TimeLeft(e)
 	} else if env.MayCreate = ws.MayCreate(h, o.req.ID); o.req.ID.Named() {
 		first := ws.FirstVersion(h)
@@ -326,7 +327,7 @@ func (ws *writes) stampOf(o *op, rec *session.Record) session.Stamp {
 	if stamp == 0 {
 		stamp = ws.Stamp().HLC
 	}
-	if stamp = max(stamp, ws.Absence.Settled()+1); rec != nil {
+	if stamp = max(stamp, ws.Absence.Settled()+1, ws.Records.Flushed(o.slot, o.req.ID)+1); rec != nil {
 		stamp = max(stamp, rec.Newest()+1)
 	}
 	ws.Clock.See(stamp)

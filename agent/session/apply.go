@@ -28,7 +28,7 @@ type Env struct {
 	// store has no room for them.
 	LargeReplies bool
 	// KeepsYields makes a version that remembers a yield. An earlier attempt, which did not yield, may still be on
-	// its way to an external store, and must conflict there.
+	// its way to an external store, and must conflict there. The version fails a WATCH of the key.
 	KeepsYields bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
@@ -150,6 +150,9 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 			c.Twin = rotate(base, req.NewID, env)
 			next.SetLabels(Labels{Rotated: req.NewID})
 			resp.NewID = req.NewID
+		}
+		if req.isFlush() {
+			next.SetLabels(Labels{Rotated: req.ID})
 		}
 		c.Full = true
 	}

@@ -3,7 +3,6 @@ package session
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/rondel-project/rondel/agent/ring"
@@ -27,17 +26,20 @@ var flushKeys = sync.OnceValue(func() *[ring.Slots]string {
 	return keys
 })
 
-// FlushID returns the key whose deletion deletes all keys of a database in a slot.
-func FlushID(db int, h ring.Slot) ID { return KeyID(db, []byte(flushKeys()[h])) }
+// FlushID returns the key whose deletion deletes all keys of a database in a slot. The request must have
+// it as its NewID too.
+func FlushID(db Pool, h ring.Slot) ID { return KeyID(int(db), []byte(flushKeys()[h])) }
 
 // IsFlush reports whether the record is the tombstone of a FlushID.
-func (r *Record) IsFlush() bool {
-	if !r.Dead || r.Origin != Deletion || !strings.Contains(string(r.ID), flushPrefix) {
+func (r *Record) IsFlush() bool { return r.Dead && r.Origin == Deletion && r.Labels().Rotated == r.ID }
+
+// isFlush reports whether the request comes from FLUSHDB, and not from a client that names the same key.
+func (q *Request) isFlush() bool {
+	if q.Kind != Run || q.NewID != q.ID {
 		return false
 	}
-	db, _, _ := r.ID.Key()
-	h, _ := r.ID.Slot()
-	return db < Databases && r.ID == FlushID(db, h)
+	h, _ := q.ID.Slot()
+	return q.ID == FlushID(q.ID.Pool(), h)
 }
 
 // precedes reports whether a key has not seen the flush with this stamp. Zero is no flush.
@@ -55,33 +57,45 @@ func (r *Record) afterFlush(flush uint64) *Record {
 	return next
 }
 
-// Flushed returns the stamp of the flush that a slot has for the database of a key, or zero.
-func (t *Table) Flushed(h ring.Slot, id ID) uint64 {
-	s := &t.slots[h]
-	if !s.hasFlush {
-		return 0
+// Flush returns the flush that a slot has for the database of a key, or nil.
+func (t *Table) Flush(h ring.Slot, id ID) *Entry {
+	if s := &t.slots[h]; s.hasFlush {
+		return s.pool(id.Pool()).flush
 	}
-	return s.pool(id.Pool()).flushed()
+	return nil
 }
 
-func (p *poolTable) flushed() uint64 {
-	if e := p.flush; e != nil && !e.removed && e.Rec.IsFlush() {
+// Flushed returns the stamp of that flush, or zero.
+func (t *Table) Flushed(h ring.Slot, id ID) uint64 {
+	if e := t.Flush(h, id); e != nil {
 		return e.Rec.Deleted
 	}
 	return 0
 }
 
-// followFlush is called for each new record. It ends the keys that a flush has deleted.
+// IsFlushed reports whether a flush has deleted the key, which has no tombstone yet.
+func (e *Entry) IsFlushed() bool { return e.flushed }
+
+// followFlush is called when an entry has got a record, or is removed. A key counts as flushed exactly while
+// its pool has a flush that it has not seen.
 func (t *Table) followFlush(e *Entry) {
 	s := &t.slots[e.slot]
 	p := s.pool(e.pool)
-	if e.flushed = !e.Rec.Dead && e.Rec.precedes(p.flushed()); !e.Rec.IsFlush() {
-		return
-	}
-	p.flush, s.hasFlush = e, true
-	p.each(func(key *Entry) bool {
-		key.flushed = key.Rec.precedes(e.Rec.Deleted)
-		t.schedule(key)
+	follow := func(key *Entry) bool {
+		if key.flushed = p.flush != nil && !key.Rec.Dead && key.Rec.precedes(p.flush.Rec.Deleted); key.flushed {
+			t.schedule(key)
+		}
 		return true
-	})
+	}
+	switch {
+	case !e.removed && e.Rec.IsFlush():
+		p.flush, s.hasFlush = e, true
+		p.each(follow)
+	case e == p.flush:
+		p.flush = nil
+		p.each(follow)
+	}
+	if !e.removed {
+		follow(e)
+	}
 }

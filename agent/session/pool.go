@@ -55,7 +55,7 @@ type poolTable struct {
 	useList // of the living ones
 	Usage
 	tombstones useList
-	flush      *Entry // the last tombstone of the FlushID; it may be gone
+	flush      *Entry // the tombstone of its FlushID, or nil
 }
 
 func (s *slotTable) pool(p Pool) *poolTable {

@@ -152,7 +152,7 @@ func Fail(s Status, code, msg string) *Response { return &Response{Status: s, Co
 // CodeOutOfMemory is the code of a write that is rejected because there is no room, and nothing may be evicted.
 const CodeOutOfMemory = "out_of_memory"
 
-// CodeYield is the code of a Run that has changed nothing because of keyvalue.Change.Yield or Request.MayYield.
+// CodeYield is the code of a Run that has changed no value because of keyvalue.Change.Yield or Request.MayYield.
 const CodeYield = "yield"
 
 // IsTransient reports whether a request has failed in a way that is worth another attempt.

@@ -184,7 +184,7 @@ func (k *keyRun) edit(ch keyvalue.Change) {
 
 func yielded() *Response { return Fail(Conflict, CodeYield, "the command cannot finish at the owner") }
 
-// rememberYield returns the change that Env.KeepsYields asks for, or nil. It leaves the key as it is.
+// rememberYield returns the change that Env.KeepsYields asks for, or nil. Only the key's version changes.
 func rememberYield(rec *Record, req *Request, env Env) *Change {
 	if !env.KeepsYields || req.Op == (OpID{}) {
 		return nil

@@ -37,7 +37,7 @@ type Entry struct {
 	Hinted     bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
 	removed    bool // from the table
 	withOps    bool // in slotTable.withOps
-	flushed    bool // a flush on another side has deleted the key
+	flushed    bool // see IsFlushed
 	slot       ring.Slot
 	pool       Pool
 	bucket     uint8  // Bucket of the id
@@ -259,6 +259,7 @@ func (t *Table) Remove(e *Entry) {
 	s.byID.remove(t.hash(e.Rec.ID), e)
 	e.removed = true
 	t.total--
+	t.followFlush(e)
 	if e.checkAt != 0 {
 		t.stale++
 		t.sweep()

@@ -106,7 +106,7 @@ type Figures struct {
 	Calls    int // unanswered requests
 	Detached bool
 	Alone    bool // it has restarted without a leader, and serves by itself
-	Away     bool // another side may hold keys, so writes allow for a merge
+	Away     bool // see replica.State.IsAway
 	Hints    int  // records that wait for their hand-off to the owner
 	Leader   member.Number
 	Clock    time.Duration // correction of the wall clock in stamps

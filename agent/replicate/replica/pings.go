@@ -60,7 +60,8 @@ func (s *State) IsSilent(num member.Number, d time.Duration) bool {
 func (s *State) TickPings() {
 	for i := range s.Table.Members {
 		if m := &s.Table.Members[i]; m.State != ring.Down && s.IsSilent(m.Num, 0) {
-			if s.PingAgain(m.Num); s.IsSilent(m.Num, s.Params.Slow) {
+			s.PingAgain(m.Num)
+			if s.IsSilent(m.Num, s.Params.Slow) {
 				s.reportSlow(m.Incarnation())
 			}
 		}

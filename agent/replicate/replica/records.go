@@ -76,16 +76,20 @@ func (s *State) IsOld(x Hint) bool {
 	return s.Now.Since(x.Since) >= s.Params.Tombstone && !safe && !s.Owns(x.Slot()) && (s.IsNamed() || !s.IsAlone())
 }
 
-// DropOldHints gives up hints that are too old.
-func (s *State) DropOldHints() {
-	s.Hints = slices.DeleteFunc(s.Hints, func(x Hint) bool {
-		old := s.IsOld(x)
-		if old && !x.Removed() {
-			s.SetHinted(x.Entry, false)
-		}
-		return old
-	})
+// DropIfOld gives up a hint that is too old. It reports whether the record is not hinted, now or before.
+func (s *State) DropIfOld(x Hint) bool {
+	switch {
+	case !x.Hinted:
+	case s.IsOldFlush(x.Rec): // it would hide keys here, which the owner keeps
+		s.Remove(x.Entry)
+	case s.IsOld(x):
+		s.SetHinted(x.Entry, false)
+	}
+	return !x.Hinted
 }
+
+// DropOldHints gives up hints that are too old.
+func (s *State) DropOldHints() { s.Hints = slices.DeleteFunc(s.Hints, s.DropIfOld) }
 
 const maxClockSkew = 5 * time.Minute
 

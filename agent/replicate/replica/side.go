@@ -115,7 +115,7 @@ func (s *State) Holds(h ring.Slot) Holding {
 	switch {
 	case s.Table.Slots[h].InSyncHas(s.Self):
 		return Complete
-	case s.Self.Num != 0 && !s.IsNamed():
+	case s.Sender().Num != 0 && !s.IsNamed():
 		return s.Restored(h)
 	}
 	return Leftovers

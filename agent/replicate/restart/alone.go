@@ -21,7 +21,7 @@ func (r *Restart) OnContact() {
 
 // holding says what the loaded records of a slot are worth.
 func (r *Restart) holding(h ring.Slot) replica.Holding {
-	me := r.Table.Member(r.Self.Num)
+	me := r.Table.Member(r.Sender().Num)
 	switch {
 	case !r.Table.Slots[h].InSyncHas(me.Incarnation()) || r.found.Lacks.Has(h) || r.found.Outdated:
 		return replica.Leftovers
@@ -58,7 +58,7 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
-	since := r.Started.Wall // ids carry whole seconds, and a process issues none in its first
+	since := r.Started.Wall // ids carry whole seconds, so none from this one counts
 	switch {
 	case r.IsAlone() && r.IsNamed():
 		return false

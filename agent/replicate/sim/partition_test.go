@@ -164,9 +164,10 @@ func (s *sharedKey) send(h *host, text string, k knowledge) {
 func (h *host) flush(keys []*sharedKey, side int) {
 	w := h.w
 	for slot := ring.Slot(0); slot < ring.Slots; slot += 64 {
-		h.redis(session.FlushID(0, slot), "DEL K", func(reply string) {
-			if reply != ":0" {
-				w.check.fail("V17: the flush of slot %d: %q", slot, reply)
+		id := session.FlushID(0, slot)
+		h.ask(&session.Request{Kind: session.Run, ID: id, NewID: id, Commands: [][][]byte{{[]byte("DEL"), []byte("key")}}}, func(a *replica.Answer) {
+			if a.Resp.Status != session.OK {
+				w.check.fail("V17: the flush of slot %d: %s", slot, a.Resp.Code)
 			}
 		})
 	}

@@ -323,17 +323,19 @@ func TestSim_returningMemberAnswersItsSide(t *testing.T) {
 	for range 20 {
 		o.visit(true)
 	}
-	o.stopTogether(o.hosts)
 	first, second := o.hosts[0], o.hosts[2]
+	first.wallOff = 0
+	o.stopTogether([]*host{first, o.hosts[1], o.hosts[3]}) // they stay in the sets, and save nothing that the others go on serving
+	o.stopTogether(o.running())
 	o.startAgain(first)
 	o.run(o.now + 5*sc)
 	o.startAgain(second)
-	for len(first.node.Standing.Side()) == 0 {
+	for end := o.now + sc; len(first.node.Standing.Side()) == 0 && o.now < end; {
 		o.run(o.now + 5*ms)
 	}
 	asked := 0
 	for _, c := range o.carts {
-		if h, _ := c.id.Slot(); second.node.Records.Get(h, c.id) != nil && first.node.Server(h) == first.number() {
+		if h, _ := c.id.Slot(); second.node.Records.Get(h, c.id) != nil && first.node.Records.Get(h, c.id) == nil && first.node.Server(h) == first.number() {
 			asked++
 			first.ask(&session.Request{Kind: session.Get, ID: c.id}, func(a *replica.Answer) {
 				if a.Resp.Status == session.OK {
@@ -342,8 +344,11 @@ func TestSim_returningMemberAnswersItsSide(t *testing.T) {
 			})
 		}
 	}
-	before := asked
-	if o.run(o.now + 100*ms); before == 0 || asked > 0 || second.node.IsAlone() {
-		t.Errorf("%d keys are unanswered at once, and %d later", before, asked)
+	o.run(o.now + 100*ms)
+	if merges, _ := first.node.Unfinished(); asked == 0 || merges != asked || second.node.IsAlone() {
+		t.Errorf("%d of %d keys are being merged", merges, asked)
+	}
+	if o.run(o.now + 2*sc); asked > 0 {
+		t.Errorf("%d keys were not found", asked)
 	}
 }

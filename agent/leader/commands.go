@@ -3,6 +3,7 @@ package leader
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -70,16 +71,23 @@ type Restore struct {
 	Now   int64  // Unix seconds
 }
 
-// planCommands plans what operators asked for, and returns the answers to send when that is
-// committed.
-func (c *Core) planCommands(d *ring.Draft) (answers []Answer) {
-	for _, a := range c.requests.commands {
+// planCommands plans what operators asked for. It returns the answers to send when that is
+// committed, and takes the commands that have to wait for a later plan out of the requests.
+func (c *Core) planCommands(now time.Duration, d *ring.Draft) (answers []Answer, later []CommandReceived) {
+	all := c.requests.commands
+	c.requests.commands = nil
+	for _, a := range all {
+		if c.delaysServeMode(now, a.Command) {
+			later = append(later, a)
+			continue
+		}
+		c.requests.commands = append(c.requests.commands, a)
 		moved, err := a.plan(c, d)
 		if a.Op != 0 {
 			answers = append(answers, Answer{Op: a.Op, Moved: moved, Err: err})
 		}
 	}
-	return answers
+	return answers, later
 }
 
 func (a Drain) plan(_ *Core, d *ring.Draft) (int, error) {

@@ -9,13 +9,14 @@ import (
 
 // leases holds the quorum round that must end before Grants are sent (rule L1).
 type leases struct {
-	batch     []*ring.Renew // covered by the round that is running
-	number    uint64
-	running   bool
-	started   time.Duration
-	asked     time.Duration          // when another member last asked for a lease
-	partial   bool                   // not all members that are up had asked when the last round started
-	goingDown map[member.Number]bool // in an entry that marks them down
+	batch      []*ring.Renew // covered by the round that is running
+	number     uint64
+	running    bool
+	started    time.Duration
+	asked      time.Duration          // when another member last asked for a lease
+	partial    bool                   // not all members that are up had asked when the last round started
+	goingDown  map[member.Number]bool // in an entry that marks them down
+	shortUntil time.Duration          // leases are those of serve mode until then, because it is about to begin
 }
 
 // idleGap is between the times after which busy and idle members ask for their next lease.
@@ -146,10 +147,14 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 		if m.Epoch < c.table.Epoch {
 			g.Table = c.table.Since(m.Epoch)
 		}
+		length := c.lease()
 		if c.table.Speaks(member.Protocol4) {
-			g.Lease, g.Present, g.Settled, g.Forgotten = c.lease(), present, c.settlement.stamp, c.settlement.forgotten
+			if now < l.shortUntil {
+				length = c.p.Lease
+			}
+			g.Lease, g.Present, g.Settled, g.Forgotten = length, present, c.settlement.stamp, c.settlement.forgotten
 		}
-		r.leaseEnd = max(r.leaseEnd, r.heard+c.leaseOver())
+		r.leaseEnd = max(r.leaseEnd, r.heard+length+ring.MaxDrift(length))
 		c.do(Send{c.peer(m.From.Num), g})
 	}
 }
@@ -176,6 +181,20 @@ func (c *Core) resignIfDeaf(now time.Duration) {
 func (c *Core) deniesLease(now time.Duration, r *run) bool {
 	num := r.incarnation.Num
 	return c.leases.goingDown[num] || r.isolated != never || c.isDead(now, r)
+}
+
+// delaysServeMode reports whether a command begins serve mode while a longer lease of refuse mode may run. The
+// next leader would not wait for that lease. Meanwhile this one grants short ones.
+func (c *Core) delaysServeMode(now time.Duration, a Command) bool {
+	if set, ok := a.(Set); !ok || set.To.Refuse || !c.table.Settings.Refuse || !c.table.Speaks(member.Protocol4) {
+		return false
+	}
+	c.leases.shortUntil = now + 2*ring.LeaseTime
+	last := c.elected + c.leaseOver()
+	for i := range c.table.Members {
+		last = max(last, c.run(c.table.Members[i].Num).leaseEnd)
+	}
+	return last > now+c.p.Lease+ring.MaxDrift(c.p.Lease)
 }
 
 // lease returns how long a lease lasts.

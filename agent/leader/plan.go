@@ -40,7 +40,7 @@ func (c *Core) plan(now time.Duration) {
 	c.dropSlow(now, d)
 	c.resetSlots(now, d)
 	c.removeMembers(now, d)
-	answers := c.planCommands(d)
+	answers, later := c.planCommands(now, d)
 	c.gossip.planZones(d)
 	c.homes.plan(d, &c.observed)
 	d.PlanLearners(func(owner, num member.Number) bool { return c.wasDropped(now, owner, num) })
@@ -50,7 +50,7 @@ func (c *Core) plan(now time.Duration) {
 	c.raiseProtocol(d)
 	c.proposed = c.requests
 	c.proposed.answers = answers
-	c.requests = requests{}
+	c.requests, c.dirty = requests{commands: later}, c.dirty || later != nil
 	c.propose(d.Change(), downs)
 	c.renewProofs(now)
 }

@@ -214,7 +214,7 @@ func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 		if c.isSelf(pair[0]) && hearsNobody(c, now) {
 			continue // its port may be blocked (L2c), and then the other copies are needed
 		}
-		if !c.shares.areInSync(c.table, pair[0], pair[1]) || !c.outlived(now, d, pair[0], pair[1]) {
+		if !c.shares.areInSync(c.table, pair[0], pair[1]) || mayStillServe(c, now, d.Table(), pair[0], slow) || !c.outlived(now, d, pair[0], pair[1]) {
 			continue
 		}
 		d.DropSlow(pair[0], pair[1])
@@ -222,6 +222,19 @@ func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 		owner.report.dropped = append(owner.report.dropped, slowMember{slow.incarnation, now})
 		c.do(Note{Kind: NoteSlow, Num: pair[1], Name: c.table.Member(pair[1]).Name})
 	}
+}
+
+// mayStillServe reports whether a member may have a lease from before one of its slots moved to an owner. That
+// owner opens the slot when all members of the set have sealed it, so this one must stay there.
+func mayStillServe(c *Core, now time.Duration, t *ring.Table, owner member.Number, r *run) bool {
+	for h := range t.Slots {
+		s := &t.Slots[h]
+		unaware := c.table.Slots[h].Owner == r.incarnation.Num || r.epoch < s.Changed && now-c.slots.since[h] < c.leaseOver()
+		if s.Owner == owner && s.InSyncHas(r.incarnation) && unaware {
+			return true
+		}
+	}
+	return false
 }
 
 // hearsNobody reports whether all other members that are not down, at least two, are silent.

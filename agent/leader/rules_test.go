@@ -607,3 +607,48 @@ func TestCore_oneReportIsolatesNobody(t *testing.T) {
 		}
 	}
 }
+
+// A successor waits only for the leases of the mode that the table has.
+func TestCore_serveModeBeginsWhenLongLeasesAreOver(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3, refuse)
+	for _, p := range s.peers {
+		p.Protocols.Max = member.NewestProtocol
+	}
+	s.look()
+	s.run(3 * time.Second)
+	to := s.table.Settings
+	to.Refuse, to.MinCopies = false, 1
+	s.step(CommandReceived{Command: Set{From: s.table.Settings, To: to}})
+	s.until(2*time.Second, "serve mode", func() bool { return !s.table.Settings.Refuse })
+	for i := 1; i <= 3; i++ {
+		if left := s.core.run(s.holder(i).Num).leaseEnd - s.now; left > s.core.leaseOver() {
+			t.Errorf("the lease of member %d lasts another %v", i, left)
+		}
+	}
+}
+
+// A new owner opens a slot without the members that have left its set. The owner before must know of the move
+// by then, even if it has long been slow for the new one.
+func TestCore_formerOwnerStaysInTheSetUntilItKnows(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3, refuse)
+	s.peer(2).slow = []int{3}
+	s.run(20 * time.Second)
+	before, moved := s.table, map[int]ring.Epoch{}
+	s.step(CommandReceived{Command: Drain{Num: 3, On: true}})
+	for range 100 {
+		for h, x := range s.table.Slots {
+			if before.Slots[h].Owner != 3 || x.Owner != 2 {
+				continue
+			}
+			if moved[h] = cmp.Or(moved[h], x.Changed); !x.InSyncHas(s.holder(3)) && s.core.run(3).epoch < moved[h] {
+				t.Fatalf("it has left slot %d with table %d, before the move in %d", h, s.core.run(3).epoch, moved[h])
+			}
+		}
+		s.run(10 * ms)
+	}
+	if len(moved) == 0 {
+		t.Error("no slot has moved")
+	}
+}

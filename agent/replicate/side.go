@@ -7,6 +7,7 @@ import (
 	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/replicate/standing"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/session"
 )
 
 // This file connects a Node to its standing: what it tells that, and what follows from a change.
@@ -119,7 +120,7 @@ func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, voters []member.N
 	n.begin(t, out)
 	for _, x := range n.Standing.Gossip() {
 		if n.Table.Names(x) {
-			n.Peer(x.Num).AliveUntil = t.Wall
+			n.Peer(x.Num).AliveUntil = session.TimeOf(n.Stamp().HLC).UnixMilli() // the clock may have been set back
 		}
 	}
 	n.Standing.OnGossip(alive, voters)

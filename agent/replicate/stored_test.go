@@ -47,6 +47,14 @@ func (s *storeStage) request(kind session.Kind) []replica.Answer {
 	})
 }
 
+// useKey makes the session a key.
+func (s *storeStage) useKey() {
+	for i, h := 0, ring.Slot(1); h != 0; i++ {
+		s.id = session.KeyID(0, fmt.Append(nil, i))
+		h, _ = s.id.Slot()
+	}
+}
+
 // pending returns the only call of the store.
 func (s *storeStage) pending() replica.BackendCall {
 	s.t.Helper()
@@ -209,10 +217,7 @@ func TestStored_aYieldFencesAnEarlierAttempt(t *testing.T) {
 	t.Parallel()
 	for _, alwaysLoad := range []bool{false, true} {
 		s := newStoreStage(t, alwaysLoad)
-		for i, h := 0, ring.Slot(1); h != 0; i++ {
-			s.id = session.KeyID(0, fmt.Append(nil, i))
-			h, _ = s.id.Slot()
-		}
+		s.useKey()
 		req := &session.Request{Kind: session.Run, ID: s.id, AutoOp: true, Commands: [][][]byte{{[]byte("INCR"), []byte("key")}}}
 		send := func(out *replica.Out) { s.n.Request(s.c.now, nil, req, nil, out) }
 		s.step(send)
@@ -228,5 +233,30 @@ func TestStored_aYieldFencesAnEarlierAttempt(t *testing.T) {
 		if a := s.answer(nil, nil); len(a) != 1 || a[0].Resp.Code != session.CodeYield {
 			t.Errorf("after the save: %v", a)
 		}
+	}
+}
+
+// The owner before may have found the key, and may still save the same SET XX.
+func TestStored_aNewOwnerRemembersAWriteWithoutEffect(t *testing.T) {
+	t.Parallel()
+	s := newStoreStage(t, true)
+	s.useKey()
+	send := func() {
+		req := &session.Request{Kind: session.Run, ID: s.id, Commands: [][][]byte{{[]byte("SET"), []byte("key"), []byte("1"), []byte("XX")}}}
+		s.step(func(out *replica.Out) { s.n.Request(s.c.now, nil, req, nil, out) })
+	}
+	next := s.c.table.Slots[0].Owner%3 + 1
+	s.c.change(0, func(slot *ring.SlotState) { slot.Owner = next })
+	s.n = s.c.nodes[next]
+	send()
+	if a := s.answer(nil, nil); len(a) > 0 || !s.saved().Dead {
+		t.Fatalf("just after the move: %v", a)
+	}
+	kept := s.saved()
+	s.answer(nil, nil)
+	s.c.run(2 * time.Second)
+	send()
+	if a := s.answer(kept, nil); len(a) != 1 || len(s.out.Backend) > 0 {
+		t.Errorf("later: %v, and the calls %v", a, s.out.Backend)
 	}
 }

@@ -27,9 +27,9 @@ type Env struct {
 	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on. An external
 	// store has no room for them.
 	LargeReplies bool
-	// KeepsYields makes a version that remembers a yield. An earlier attempt, which did not yield, may still be on
-	// its way to an external store, and must conflict there. The version fails a WATCH of the key.
-	KeepsYields bool
+	// KeepsResults makes a version also for a Run that yields or changes nothing. An earlier attempt with another
+	// outcome may still be on its way to an external store, and must conflict there. The version fails a WATCH.
+	KeepsResults bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
 	// After is the version that a new session has to exceed.
@@ -94,7 +94,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	if req.Kind == Run {
 		changed := c.run(rec, req, &env, resp)
 		if c.yields {
-			return rememberYield(rec, req, env), yielded()
+			return rememberResult(rec, req, env, []byte(CodeYield)), yielded()
 		}
 		if len(resp.Value) > maxReplies {
 			return nil, Fail(TooLarge, "reply_too_large", fmt.Sprintf("the replies would be larger than %d MiB; read less at once", maxReplies>>20))
@@ -104,7 +104,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 				resp.Version = base.Version()
 			}
 			if c.Left == 0 {
-				return nil, resp
+				return rememberResult(rec, req, env, resp.Value), resp
 			}
 			return &Change{Left: c.Left}, resp
 		}

@@ -184,15 +184,15 @@ func (k *keyRun) edit(ch keyvalue.Change) {
 
 func yielded() *Response { return Fail(Conflict, CodeYield, "the command cannot finish at the owner") }
 
-// rememberYield returns the change that Env.KeepsYields asks for, or nil. Only the key's version changes.
-func rememberYield(rec *Record, req *Request, env Env) *Change {
-	if !env.KeepsYields || req.Op == (OpID{}) {
+// rememberResult returns the change that Env.KeepsResults asks for, or nil. Only the key's version changes.
+func rememberResult(rec *Record, req *Request, env Env, result []byte) *Change {
+	if !env.KeepsResults || req.Op == (OpID{}) {
 		return nil
 	}
 	if rec == nil {
 		rec = &Record{ID: req.ID, Ver: env.After, Dead: true}
 	}
 	c := &Change{Next: rec.Restamp(Version{env.Gen, rec.Ver + 1}), Full: true, Left: env.Left}
-	c.rememberOp(req, &Response{Value: []byte(CodeYield)}, env)
+	c.rememberOp(req, &Response{Value: result}, env)
 	return c
 }

@@ -107,6 +107,7 @@ type world struct {
 	storage storage
 	stats   map[string]int
 	split   bool   // a member has served alone, or may have stood in for a stalled slot
+	apart   bool   // before protocol 4, which has sides: a restarted member and another one were alone at once
 	trace   uint64 // changes with every step: equal traces mean equal runs
 	log     int    // length of SIM_LOG: 1 shows events, 2 messages too
 }

@@ -55,7 +55,8 @@ func (c *Control) OthersStay() bool {
 	return slices.ContainsFunc(c.Roster.Others(), func(m gossip.Member) bool { return !m.Witness && m.Status == member.Alive })
 }
 
-// AwaitRemoval waits until Raft does not count on this server any more.
+// AwaitRemoval waits until Raft does not count on this server's vote any more. The entry that then removes the
+// server may never reach it.
 func (c *Control) AwaitRemoval(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
@@ -63,7 +64,7 @@ func (c *Control) AwaitRemoval(ctx context.Context) {
 	defer t.Stop()
 	for {
 		list, _, _, err := c.Raft.Servers(ctx)
-		if err != nil || !listed(list, c.Self) {
+		if err != nil || !votes(list, c.Self) {
 			return
 		}
 		select {

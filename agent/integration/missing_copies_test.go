@@ -10,8 +10,7 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
-// awaitMissing waits until every agent reports these copies as missing, for any number of
-// sessions if sessions is negative.
+// awaitMissing waits until every agent reports these copies as missing.
 func awaitMissing(t *testing.T, c *agenttest.Cluster, what, member string, sessions int) (last api.MissingCopies) {
 	t.Helper()
 	c.Await(what, time.Minute, func() bool {
@@ -23,7 +22,7 @@ func awaitMissing(t *testing.T, c *agenttest.Cluster, what, member string, sessi
 				}
 				continue
 			}
-			if len(missing) != 1 || missing[0].Member != member || sessions >= 0 && missing[0].Sessions != sessions {
+			if len(missing) != 1 || missing[0].Member != member || missing[0].Sessions != sessions {
 				return false
 			}
 			last = missing[0]
@@ -113,7 +112,16 @@ func TestMissingCopies_ofASlowMember(t *testing.T) {
 				t.Errorf("a write without m3: response %s", a.Raw)
 			}
 		}
-		awaitMissing(t, c, "the copies of m3 are missing", "m3", -1)
+		// m3 cannot send to m1 either. If it has noticed, the copies of m1 are missing too.
+		c.Await("the copies of m3 are missing, and none of m2", time.Minute, func() bool {
+			return !slices.ContainsFunc(c.Members(), func(m *agenttest.Member) bool {
+				var names []string
+				for _, x := range m.Ring().Missing {
+					names = append(names, x.Member)
+				}
+				return !slices.Contains(names, "m3") || slices.Contains(names, "m2")
+			})
+		})
 		if p := place(c.Member("m1"), "m3"); p.State != "up" {
 			t.Errorf("m3 is %s", p.State)
 		}

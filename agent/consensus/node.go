@@ -38,7 +38,9 @@ type Node struct {
 
 	recoveries chan recovery
 	suspension watch.Value[suspension]
-	hasLed     atomic.Bool // a Barrier has succeeded
+	hasLed     atomic.Bool  // a Barrier has succeeded
+	stopping   atomic.Bool  // Raft takes no more calls
+	calls      atomic.Int32 // that wait for Raft
 
 	dials  dialContexts
 	quorum *quorum
@@ -143,6 +145,7 @@ func (n *Node) runOnce(ctx context.Context, trans raft.Transport) (next *recover
 		n.suspension.Set(suspension{})
 	}
 	n.stores.Load().guard.running.Store(true)
+	n.stopping.Store(false)
 	n.raft.Set(r)
 	select {
 	case <-n.ready:
@@ -154,6 +157,7 @@ func (n *Node) runOnce(ctx context.Context, trans raft.Transport) (next *recover
 	if err != nil && r.State() == raft.Leader {
 		n.handOver(ctx, r)
 	}
+	n.endCalls()
 	done := make(chan error, 1)
 	go func() { done <- r.Shutdown().Error() }()
 	select {

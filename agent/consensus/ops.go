@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -225,12 +226,29 @@ func (n *Node) TransferLeadership(ctx context.Context, to member.ID) error {
 // some calls block before they return one. The goroutine that waits ends with Raft at the
 // latest.
 func (n *Node) await(ctx context.Context, ask func() raft.Future) error {
+	n.calls.Add(1)
 	done := make(chan error, 1)
-	go func() { done <- ask().Error() }()
+	go func() {
+		defer n.calls.Add(-1)
+		if n.stopping.Load() {
+			done <- raft.ErrRaftShutdown
+			return
+		}
+		done <- ask().Error()
+	}()
 	select {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// endCalls gives Raft a moment to take the calls from its queues, and lets no more in. It never answers those
+// that are still there, or arrive, when it shuts down.
+func (n *Node) endCalls() {
+	n.stopping.Store(true)
+	for i := 0; i < 10 && n.calls.Load() > 0; i++ {
+		time.Sleep(time.Millisecond)
 	}
 }

@@ -261,7 +261,7 @@ func TestRebalance_afterABusyClusterGrew(t *testing.T) {
 // Moves and rebalances that were agreed continue under another leader.
 func TestMove_survivesItsLeader(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 4)
+		c := agenttest.NewCluster(t, 4, agenttest.Expect(4))
 		lead := c.Leader()
 		from, to := c.Other(lead), c.Other(lead, c.Other(lead).Name)
 		ids := sessions(t, c, 150)
@@ -292,7 +292,7 @@ func TestMove_refusesWhatCannotBe(t *testing.T) {
 // share again.
 func TestReap_givesSlotsAwayAndBack(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 4, agenttest.OnDisk(t.TempDir()), agenttest.Configure(func(_ string, cfg *config.Runtime) {
+		c := agenttest.NewCluster(t, 4, agenttest.Expect(4), agenttest.OnDisk(t.TempDir()), agenttest.Configure(func(_ string, cfg *config.Runtime) {
 			cfg.Cluster.ReapAfter = time.Minute
 		}))
 		dead := c.Other(c.Leader()).Name

@@ -1,6 +1,8 @@
 package replicate
 
 import (
+	"slices"
+
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/replicate/message"
@@ -86,6 +88,9 @@ func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
 		pong.Leased, pong.Alone, pong.Clean = n.IsLeased(), n.IsAlone(), !n.IsAlone() && n.Records.Hinted() == 0
 	}
 	n.Send(from, pong)
+	if n.IsAlone() && !n.IsAlive(from) { // it may hold keys that read as missing until it is on this side
+		n.searchedAt = 0
+	}
 }
 
 func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
@@ -122,6 +127,9 @@ func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, voters []member.N
 		if n.Table.Names(x) {
 			n.Peer(x.Num).AliveUntil = session.TimeOf(n.Stamp().HLC).UnixMilli() // the clock may have been set back
 		}
+	}
+	if !slices.Equal(alive, n.Standing.Gossip()) {
+		n.searchedAt = 0
 	}
 	n.Standing.OnGossip(alive, voters)
 	n.end()

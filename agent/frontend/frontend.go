@@ -47,6 +47,7 @@ type Members interface {
 // Sessions is the session engine.
 type Sessions interface {
 	View() *engine.View
+	WallTime() time.Time
 	Do(context.Context, *session.Request) *session.Response
 	Start(*session.Request, session.Waiter)
 	Flush()

@@ -17,7 +17,7 @@ type proxySessions struct{ Sessions }
 
 // Mint implements affinity.Sessions.
 func (s proxySessions) Mint(m member.ID) (string, bool) {
-	id, ok := s.View().Mint(m, time.Now())
+	id, ok := s.View().Mint(m, s.WallTime())
 	return string(id), ok
 }
 

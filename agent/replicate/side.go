@@ -28,7 +28,7 @@ func (n *Node) tickStanding() {
 		return
 	}
 	if n.Self = n.Sender(); !was {
-		n.TimesAlone, n.AloneSince = n.TimesAlone+1, n.Now.Wall
+		n.TimesAlone, n.AloneSince = n.TimesAlone+1, n.WallTime().UnixMilli()
 		n.router.via.begin()
 	}
 	n.followSide()
@@ -132,6 +132,15 @@ func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, voters []member.N
 		n.searchedAt = 0
 	}
 	n.Standing.OnGossip(alive, voters)
+	n.end()
+}
+
+// Withhold keeps this member from serving alone while the cluster is in reach and does not admit it.
+func (n *Node) Withhold(t replica.Time, on bool, out *replica.Out) {
+	n.begin(t, out)
+	if n.Standing.Withhold(on, n.Now.Mono) {
+		n.onContact()
+	}
 	n.end()
 }
 

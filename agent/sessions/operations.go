@@ -127,7 +127,7 @@ func outcome(s session.Status) telemetry.Outcome {
 
 // Mint implements httpapi.Sessions.
 func (s *Sessions) Mint() (session.ID, error) {
-	id, ok := s.View().Mint(s.Dir.ID, time.Now())
+	id, ok := s.View().Mint(s.Dir.ID, s.WallTime())
 	if !ok {
 		return "", fault.New(fault.ErrUnavailable, errors.New(s.NoTable()))
 	}
@@ -141,7 +141,7 @@ func (s *Sessions) MintBeside(id session.ID) (session.ID, error) {
 	if err != nil {
 		return "", err
 	}
-	return keys.Mint(p.Slot, time.Now()), nil
+	return keys.Mint(p.Slot, s.WallTime()), nil
 }
 
 // A slot that is moving may be listed by neither member for a moment.

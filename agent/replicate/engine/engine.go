@@ -74,6 +74,7 @@ type Engine struct {
 
 	onEnded    atomic.Pointer[func(id session.ID, version uint64, expired bool)]
 	view       atomic.Pointer[View]
+	epoch      atomic.Int64 // ms: the cluster's time when Mono was 0
 	filter     touchFilter
 	touches    touchBuffer
 	handshakes handshakes
@@ -96,6 +97,20 @@ func New(o Options, log hclog.Logger) *Engine {
 	e.filter.interval = replica.TouchInterval(o.Defaults.TTL)
 	e.view.Store(newView(nil, e.node, time.Now()))
 	return e
+}
+
+// WallTime returns the time as most members have it, even just after this machine's clock was set.
+func (e *Engine) WallTime() time.Time {
+	now := e.clock()
+	if epoch := e.epoch.Load(); epoch != 0 {
+		return time.UnixMilli(epoch + now.Mono/1e6)
+	}
+	return time.UnixMilli(now.Wall)
+}
+
+// Withhold keeps this member from serving without a leader, or allows that again.
+func (e *Engine) Withhold(on bool) {
+	e.step(func(now replica.Time, out *replica.Out) { e.node.Withhold(now, on, out) })
 }
 
 // Run ticks the Node until ctx ends.
@@ -122,6 +137,7 @@ func (e *Engine) tick() {
 	e.step(func(now replica.Time, out *replica.Out) {
 		e.node.Tick(now, out)
 		offset, stats = e.node.Clock.Offset(), e.node.Stats
+		e.epoch.Store(e.node.WallTime().UnixMilli() - now.Mono/1e6)
 		next := tickEvery
 		if e.idle = e.node.IsIdle(); e.idle {
 			next = beat.Next(idleTick)
@@ -130,7 +146,7 @@ func (e *Engine) tick() {
 	})
 	switch changed := (offset - e.offset).Abs() > time.Second; {
 	case changed && offset != 0:
-		e.log.Warn("clock differs from those of most members, stamps of changes are corrected", "offset", offset)
+		e.log.Warn("clock differs from those of most members, stamps of changes and session ids are corrected", "offset", offset)
 		e.offset = offset
 	case changed:
 		e.log.Info("clock agrees with those of most members again")

@@ -19,8 +19,14 @@ type Clock struct {
 	hlc       uint64
 	ahead     map[ring.Incarnation]int64 // ms: another member's wall clock minus this one's Mono
 	offset    int64                      // ms, added to Wall in stamps
+	rival     int64                      // ms: the other offset in the middle, if the clocks are evenly split
+	measured  int64                      // ms: Wall minus Mono at the last measurement
+	corrected int64                      // ms: the same at the last correction
 	correctAt int64
 }
+
+// epoch returns what the wall clock showed when Mono was 0. It changes when the clock is set.
+func epoch(t Time) int64 { return t.Wall - t.Mono/1e6 }
 
 // Offset returns the correction of the wall clock; 0 while it agrees with those of
 // most members.
@@ -49,27 +55,31 @@ func (c *Clock) Measure(s *State, peer ring.Incarnation, ahead time.Duration) {
 		c.ahead = map[ring.Incarnation]int64{}
 	}
 	// Compared with Mono, since that does not jump if this member's clock is set.
-	c.ahead[peer] = ahead.Milliseconds() + s.Now.Wall - s.Now.Mono/1e6
+	c.measured = epoch(s.Now)
+	c.ahead[peer] = ahead.Milliseconds() + c.measured
 	c.correct(s)
 }
 
-// Tick corrects the clock once a second.
+// Tick corrects the clock once a second, and at once if it was set.
 func (c *Clock) Tick(s *State) {
-	if c.correctAt <= s.Now.Mono {
+	if c.correctAt <= s.Now.Mono || isOff(epoch(s.Now)-c.corrected) {
 		c.correctAt = s.Now.Mono + 1e9
 		c.correct(s)
 	}
 }
 
-// correct takes the median of all clocks, this member's included. Of two clocks in the
-// middle it takes the one nearer to its own, so that in a cluster of two neither follows
-// the other.
+func isOff(ms int64) bool { return ms > maxClockError || ms < -maxClockError }
+
+// correct takes the median of all clocks. This member's counts as it was at the last measurement, since
+// the others know no later state. Of two clocks in the middle it takes the one nearer to its own, so that
+// in a cluster of two neither follows the other.
 func (c *Clock) correct(s *State) {
-	offsets := []int64{0}
+	var offsets []int64
+	c.corrected = epoch(s.Now)
 	for i := range s.Table.Members {
 		m := &s.Table.Members[i]
 		if ahead, ok := c.ahead[m.Incarnation()]; ok && m.State != ring.Down && m.Num != s.Self.Num {
-			offsets = append(offsets, ahead-(s.Now.Wall-s.Now.Mono/1e6))
+			offsets = append(offsets, ahead-c.corrected)
 		}
 	}
 	for peer := range c.ahead {
@@ -77,14 +87,16 @@ func (c *Clock) correct(s *State) {
 			delete(c.ahead, peer)
 		}
 	}
-	slices.Sort(offsets)
-	low, high := offsets[(len(offsets)-1)/2], offsets[len(offsets)/2]
-	median := low
-	if max(high, -high) < max(low, -low) {
-		median = high
+	if c.offset, c.rival = 0, 0; len(offsets) == 0 {
+		return
 	}
-	c.offset = 0
-	if median > maxClockError || median < -maxClockError {
-		c.offset = median
+	offsets = append(offsets, c.measured-c.corrected)
+	slices.Sort(offsets)
+	near, far := offsets[(len(offsets)-1)/2], offsets[len(offsets)/2]
+	if max(far, -far) < max(near, -near) {
+		near, far = far, near
+	}
+	if c.rival = far; isOff(near) {
+		c.offset = near
 	}
 }

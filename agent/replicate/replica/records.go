@@ -107,8 +107,12 @@ func (s *State) MayCreate(h ring.Slot, id session.ID) bool {
 	case s.IsAlone() && !s.IsOpen(h) && s.IsNamed():
 		return parts.Issued.UnixMilli() >= s.AloneSince-standing.Patience.Milliseconds()-1000
 	}
-	age := time.Duration(s.Now.Wall-parts.Issued.UnixMilli()) * time.Millisecond
-	return age <= min(s.Defaults.TTL, s.ttl)+maxClockSkew && age >= -maxClockSkew
+	isYoung := func(offset int64) bool {
+		age := time.UnixMilli(s.Now.Wall + offset).Sub(parts.Issued)
+		return age <= min(s.Defaults.TTL, s.ttl)+maxClockSkew && age >= -maxClockSkew
+	}
+	s.Clock.Tick(s)
+	return isYoung(s.Clock.offset) || isYoung(s.Clock.rival)
 }
 
 // Gen returns the generation of the version after rec.

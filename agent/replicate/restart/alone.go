@@ -58,7 +58,7 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
-	since := r.Started.Wall // ids carry whole seconds, so none from this one counts
+	since := r.WallTime().Add(-r.Now.Since(r.Started.Mono)).UnixMilli() // ids carry whole seconds, so none from this one counts
 	switch {
 	case r.IsAlone() && r.IsNamed():
 		return false

@@ -38,6 +38,7 @@ const (
 // Standing is one member's state. Its times are nanoseconds on the member's own clock.
 type Standing struct {
 	alone      bool
+	withheld   bool
 	leaseUntil int64
 	contact    int64 // when this member, or one that it reaches, was last known to have a lease
 	invited    bool  // a member that is alone has answered since
@@ -99,6 +100,13 @@ func (s *Standing) OnContact(at, now int64) bool {
 	return true
 }
 
+// Withhold keeps the member from serving alone, or allows that again. It reports whether the member stops
+// being alone.
+func (s *Standing) Withhold(on bool, now int64) bool {
+	s.withheld = on
+	return s.OnContact(now, now)
+}
+
 // OnAnswer takes a process's answer to a ping that was sent at some time. alone says that it serves alone.
 func (s *Standing) OnAnswer(from ring.Incarnation, asked int64, alone bool) {
 	s.answered[from] = max(s.answered[from], asked)
@@ -128,7 +136,7 @@ func (s *Standing) OnPause(d time.Duration) {
 // Tick has a member in serve mode begin to serve alone when that is due, and follows its side. It reports
 // whether either has changed.
 func (s *Standing) Tick(now int64, t *ring.Table, self ring.Incarnation) (changed bool) {
-	if !s.alone && (now < s.leaseUntil || !s.hasWaited(now, t, self)) {
+	if !s.alone && (s.withheld || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
 		return false
 	}
 	var side []ring.Incarnation

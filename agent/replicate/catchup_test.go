@@ -229,3 +229,25 @@ func TestCatchUp_replacesALeavingMemberAtOnce(t *testing.T) {
 		t.Error("the new copy has to wait")
 	}
 }
+
+// The leader has marked the learner down while the request to add it was under way, and may yet accept another.
+func TestCatchUp_learnerKeepsTheRecordsThatItHasListed(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, true)
+	id := c.create(0)
+	c.change(0, func(s *ring.SlotState) { s.InSync = c.holders(1, 2) })
+	c.learn(0, 3)
+	c.run(time.Second)
+	if u := c.nodes[1].catchUps.Learner(0); u == nil || !u.IsRequested() {
+		t.Fatal("the owner has not asked to add the learner")
+	}
+	down := *c.table.Member(3)
+	down.State = ring.Down
+	slot := c.table.Slots[0]
+	slot.Learners = nil
+	c.commit(&ring.Change{Base: c.table.Epoch, Members: []ring.Member{down}, Slots: []ring.SlotChange{{Slot: 0, State: slot}}})
+	c.run(3 * time.Second)
+	if c.nodes[1].catchUps.Learner(0) != nil && c.record(3, 0, id) == nil {
+		t.Error("the owner counts on a record that the learner has removed")
+	}
+}

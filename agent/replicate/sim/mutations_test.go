@@ -109,6 +109,8 @@ var mutations = []mutation{
 		"n.retirement.ObeyDiscards(m.Discards, old)", ""}}},
 	{"after a long absence, messages from buffers count as new (E2)", "absence", "", []edit{{"replicate/copies/copies.go",
 		"min(c.Now.Mono, c.Standing.LeaseUntil())", "c.Now.Mono"}}},
+	{"a learner may remove the records that it has listed (N9)", "", "", []edit{{"replicate/copies/retirement.go",
+		" || r.Learners[at.Slot] == from", ""}}},
 	{"queues of writes have no bound (W2)", "short queues", "", []edit{{"replicate/write.go",
 		"\n	if len(w.queue) >= ws.Params.MaxQueue {", "\n	if false {"}}},
 	{"a takeover does not extend deadlines (E3)", "", "", []edit{{"replicate/replica/records.go",

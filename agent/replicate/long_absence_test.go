@@ -154,3 +154,33 @@ func TestLongAbsence_bufferedMessagesRestoreNoSession(t *testing.T) {
 		t.Errorf("status %d: the deleted session is there again", r.Status)
 	}
 }
+
+// The same with a write from a member that served alone, which this one would hand off.
+func TestLongAbsence_bufferedWriteOfASideIsNoHint(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	id := c.mint(0)
+	c.wantOK(c.do(1, &session.Request{Kind: session.Create, ID: id, TTL: 100 * time.Hour}))
+	c.detach(2, 2, 3)
+	c.detach(3, 2, 3)
+	var buffered *envelope
+	c.lose = func(e envelope) bool {
+		if _, ok := e.msg.(*message.Replicate); ok {
+			buffered = &e
+		}
+		return buffered != nil
+	}
+	c.start(2, incr(id))
+	c.run(time.Second)
+	if buffered == nil {
+		t.Fatal("the write was not replicated")
+	}
+	n := c.nodes[buffered.to.Num]
+	c.now.Mono += int64(n.Params.Tombstone + time.Minute)
+	c.step(buffered.to.Num, func(n *Node, out *replica.Out) {
+		n.Receive(c.now, c.holder(5-buffered.to.Num), c.table.Epoch, buffered.msg, out)
+	})
+	if e := n.Records.Get(0, id); e != nil && e.Hinted {
+		t.Error("the write counts as new")
+	}
+}

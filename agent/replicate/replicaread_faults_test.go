@@ -35,3 +35,44 @@ func TestRecall_makesUpForAMissingReport(t *testing.T) {
 		})
 	}
 }
+
+// The write began on a side without member 3, and is still pending when that gets its next read lease.
+func TestReplicaRead_missesNoWriteThatOutlastsAPartition(t *testing.T) {
+	t.Parallel()
+	for pending := 100 * time.Millisecond; pending < 1500*time.Millisecond; pending += 100 * time.Millisecond {
+		l := newLeased(newTrio(t, false))
+		l.detach(1, 1, 2)
+		l.lose = loseWritesTo(2)
+		write := l.start(1, l.command("SET k new EX 20"))
+		l.run(0)
+		l.heal()
+		l.lose = loseWritesTo(2)
+		l.read(3, pending)
+		l.lose = func(e envelope) bool {
+			_, repairs := e.msg.(*message.Records)
+			return repairs
+		}
+		for range 40 {
+			l.start(3, l.command("TTL k")) // the reply brings news of committed writes
+			if l.read(3, 25*time.Millisecond); l.done[write] != nil && l.done[write].Status == session.OK && l.shows(3) == "old" {
+				t.Fatalf("the replica shows the old value after a write that was pending for %s", pending)
+			}
+		}
+		l.wantOK(l.done[write])
+	}
+}
+
+func TestReplicaRenewal_outlastsALostReport(t *testing.T) {
+	withLeases(t, func(t *testing.T, l *leased) {
+		l.renewLocally()
+		renewed := l.now.Mono
+		l.lose = func(e envelope) bool {
+			_, ok := e.msg.(*message.ReadReport)
+			return ok
+		}
+		l.run(20*time.Second - 100*time.Millisecond - l.now.Since(renewed))
+		if r := l.do(1, l.get()); r.Status != session.OK {
+			t.Errorf("status %d before the deadline", r.Status)
+		}
+	})
+}

@@ -137,8 +137,8 @@ func (t *Transport) credentials() (*credentials, error) {
 }
 
 // secure makes an encrypted connection of conn, with a member at the other end.
-func (t *Transport) secure(conn net.Conn, dialled bool) (*sealedConn, error) {
-	if err := conn.SetDeadline(time.Now().Add(t.opts.HandshakeTimeout)); err != nil {
+func (t *Transport) secure(conn net.Conn, dialled bool, timeout time.Duration) (*sealedConn, error) {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	c, err := t.credentials()

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -160,7 +161,7 @@ func greet(conn *sealedConn, self Hello, lane Lane, w want, timeout time.Duratio
 	if err := conn.SetDeadline(sent.Add(timeout)); err != nil {
 		return Hello{}, fmt.Errorf("greet: %w", err)
 	}
-	self.Wall = sent
+	self.Wall = cmp.Or(self.Wall, sent)
 	g := greeting{version: version, tag: byte(lane), hello: self, want: w}
 	if _, err := conn.Write(g.appendTo(nil)); err != nil {
 		return Hello{}, fmt.Errorf("greet: %w", err)
@@ -186,14 +187,15 @@ func greet(conn *sealedConn, self Hello, lane Lane, w want, timeout time.Duratio
 		return Hello{}, &RefusedError{Reason: WrongCluster}
 	}
 	half := time.Since(sent) / 2
-	response.hello.Offset = response.hello.Wall.Sub(sent.Add(half))
+	response.hello.Offset = response.hello.Wall.Sub(self.Wall.Add(half))
 	return response.hello, conn.SetDeadline(time.Time{})
 }
 
 // welcome is greet's other side. It returns a RefusedError after sending the reason to the
 // dialling end.
 func welcome(conn *sealedConn, self Hello, timeout time.Duration) (Lane, Hello, error) {
-	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
+	began := time.Now()
+	if err := conn.SetDeadline(began.Add(timeout)); err != nil {
 		return 0, Hello{}, err
 	}
 	g, err := readGreeting(conn)
@@ -207,9 +209,8 @@ func welcome(conn *sealedConn, self Hello, timeout time.Duration) (Lane, Hello, 
 	if g.version == version && (lane < Raft || lane > Stream) {
 		return 0, Hello{}, fmt.Errorf("lane %d: %w", lane, errBadGreeting)
 	}
-	now := time.Now()
-	g.hello.Offset = g.hello.Wall.Sub(now)
-	self.Wall = now
+	self.Wall = cmp.Or(self.Wall, began).Add(time.Since(began))
+	g.hello.Offset = g.hello.Wall.Sub(self.Wall)
 	reason, ok := check(self, g)
 	response := greeting{version: version, tag: verdictOK, hello: self}
 	if !ok {

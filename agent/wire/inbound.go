@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
@@ -71,9 +72,13 @@ func (t *Transport) serveConn(ctx context.Context, conn net.Conn) (kept bool) {
 	addr := conn.RemoteAddr().String()
 	var lane Lane
 	var from Hello
-	sealed, err := t.secure(conn, false)
+	timeout := t.opts.HandshakeTimeout
+	if at, err := netip.ParseAddrPort(addr); err == nil && t.opts.MemberAddr != nil && (at.Addr().IsLoopback() || t.opts.MemberAddr(at.Addr().Unmap())) {
+		timeout *= patienceFactor // the dialling end decides when to give up
+	}
+	sealed, err := t.secure(conn, false, timeout)
 	if err == nil {
-		lane, from, err = welcome(sealed, t.opts.Self(), t.opts.HandshakeTimeout)
+		lane, from, err = welcome(sealed, t.opts.Self(), timeout)
 	}
 	t.greetings.Remove(conn)
 	var refused *RefusedError

@@ -23,6 +23,7 @@ type link struct {
 	timeout time.Duration // for the response to a ping
 	write   time.Duration // for a write to make progress
 	idle    time.Duration // without use, before the link ends itself
+	silent  func()        // called while a ping is overdue, if the link stays; may be nil
 	busy    func() bool   // in use although nothing is sent; may be nil
 	frame   func(kind byte, payload []byte) error
 }
@@ -71,8 +72,12 @@ func (l *link) supervise(ctx context.Context, heard *atomic.Bool, ended <-chan e
 		before, now := looked, time.Now()
 		looked = now
 		if waiting && !heard.Load() {
-			if l.isDead(l.out.pingSent(), before, now) {
+			switch sent := l.out.pingSent(); {
+			case !l.isDead(sent, before, now):
+			case now.Sub(sent) >= patienceFactor*l.timeout || !isAcknowledged(l.conn.NetConn()):
 				return 2, errNoPong
+			case l.silent != nil: // its machine has all data, so a new connection would only add to its work
+				l.silent()
 			}
 			continue
 		}

@@ -19,7 +19,7 @@ type Options struct {
 	// Dial makes a connection; it must end with ctx. The error of a refused one
 	// must be syscall.ECONNREFUSED.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Self returns this agent's greeting, without Wall and Offset. It is called from many
+	// Self returns this agent's greeting, without Offset; a zero Wall is the system's time. It is called from many
 	// goroutines.
 	Self func() Hello
 	// Keyring is the secrets by which members know each other.

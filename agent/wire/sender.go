@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"syscall"
 	"time"
 )
@@ -40,6 +41,7 @@ func (s *sender) run(ctx context.Context) {
 		s.out.setOffline(false)
 		l := s.t.link(conn, s.out, s.lane)
 		l.frame = func(byte, []byte) error { return errBadFrame } // there are only pings
+		l.silent = func() { s.t.unreachable(Unreachable{Peer: s.peer, Lane: s.lane, Reason: NoResponse}) }
 		err = l.run(ctx)
 		if ctx.Err() != nil || errors.Is(err, errIdle) {
 			return
@@ -128,9 +130,10 @@ func (s *sender) awaitWork(ctx context.Context) bool {
 	}
 }
 
-// pause waits for d, or less if early is signalled; false means that ctx ended.
+// pause waits for d and a random part of it, so that agents do not dial in step, or less if early is signalled.
+// It returns false if ctx has ended.
 func pause(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
-	timer := time.NewTimer(d)
+	timer := time.NewTimer(d + rand.N(d/4+1))
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,8 +52,9 @@ type Transport struct {
 	conns   map[net.Conn]struct{} // accepted and served here
 	closed  bool
 
-	endings   endings
-	greetings handshake.Pending // accepted connections that have not greeted yet
+	endings    endings
+	handshakes *handshakes
+	greetings  handshake.Pending // accepted connections that have not greeted yet
 
 	proof  atomic.Pointer[credentials] // of the secrets when they were last needed
 	warned throttle.Log                // of agents with another secret
@@ -70,13 +72,14 @@ type senderKey struct {
 // Handlers are registered between the two. The transport owns the listener.
 func New(opts Options, log hclog.Logger) *Transport {
 	t := &Transport{
-		opts:      opts.withDefaults(),
-		log:       log.Named("wire"),
-		group:     stopper.New(),
-		callers:   map[string]*caller{},
-		inbound:   map[inboundKey]*inbound{},
-		conns:     map[net.Conn]struct{}{},
-		greetings: handshake.Pending{MemberAddr: opts.MemberAddr},
+		opts:       opts.withDefaults(),
+		log:        log.Named("wire"),
+		group:      stopper.New(),
+		callers:    map[string]*caller{},
+		inbound:    map[inboundKey]*inbound{},
+		conns:      map[net.Conn]struct{}{},
+		handshakes: newHandshakes(),
+		greetings:  handshake.Pending{MemberAddr: opts.MemberAddr},
 	}
 	t.senders.Store(&map[senderKey]*sender{})
 	t.raft = newRaftLayer(t)
@@ -192,25 +195,16 @@ func (t *Transport) forget(key senderKey, s *sender) {
 
 // dial connects, encrypts and greets. Its errors unwrap to ErrUnreachable or ctx's.
 func (t *Transport) dial(ctx context.Context, addr string, lane Lane, w want) (*sealedConn, Hello, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.opts.DialTimeout)
+	connecting, cancel := context.WithTimeout(ctx, t.opts.DialTimeout)
 	defer cancel()
-	conn, err := t.opts.Dial(ctx, addr)
+	conn, err := t.opts.Dial(connecting, addr)
 	if err != nil {
 		return nil, Hello{}, fmt.Errorf("dial %s: %w: %w", addr, ErrUnreachable, err)
 	}
 	if lane == Foreground || lane == Raft {
 		limitUnacked(conn)
 	}
-	// The greeting has a deadline of its own; this ends it when ctx does.
-	release := context.AfterFunc(ctx, func() { conn.Close() })
-	sealed, err := t.secure(conn, true)
-	var hello Hello
-	if err == nil {
-		hello, err = greet(sealed, t.opts.Self(), lane, w, t.opts.HandshakeTimeout)
-	}
-	if !release() && err == nil {
-		err = ctx.Err()
-	}
+	sealed, hello, err := t.introduce(ctx, conn, addr, lane, w)
 	if err != nil {
 		conn.Close()
 		t.logSecret(addr, err)
@@ -218,6 +212,32 @@ func (t *Transport) dial(ctx context.Context, addr string, lane Lane, w want) (*
 	}
 	t.endings.onConnect(hello.ID)
 	return sealed, hello, nil
+}
+
+// introduce encrypts a new connection, and greets.
+func (t *Transport) introduce(ctx context.Context, conn net.Conn, addr string, lane Lane, w want) (sealed *sealedConn, hello Hello, err error) {
+	timeout := t.handshakes.timeout(addr, t.opts.HandshakeTimeout)
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	defer func() {
+		if ctx.Err() == nil {
+			t.handshakes.note(addr, errors.Is(err, os.ErrDeadlineExceeded) || err != nil && limited.Err() != nil)
+		}
+	}()
+	done, err := t.handshakes.awaitTurn(limited)
+	if err != nil {
+		return nil, Hello{}, err
+	}
+	defer done()
+	// The greeting has a deadline of its own; this ends it when ctx does.
+	release := context.AfterFunc(limited, func() { conn.Close() })
+	if sealed, err = t.secure(conn, true, timeout); err == nil {
+		hello, err = greet(sealed, t.opts.Self(), lane, w, timeout)
+	}
+	if !release() && err == nil {
+		err = limited.Err()
+	}
+	return sealed, hello, err
 }
 
 func (t *Transport) link(conn *sealedConn, out *outbox, lane Lane) *link {

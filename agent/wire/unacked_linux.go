@@ -18,3 +18,18 @@ func limitUnacked(conn net.Conn) {
 		})
 	}
 }
+
+// isAcknowledged reports whether the other machine keeps acknowledging what is sent on a connection.
+func isAcknowledged(conn net.Conn) (yes bool) {
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return false
+	}
+	if raw, err := tcp.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { // a closed connection acknowledges nothing
+			info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+			yes = err == nil && info.Retransmits == 0 && info.Probes == 0
+		})
+	}
+	return yes
+}

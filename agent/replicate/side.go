@@ -34,18 +34,24 @@ func (n *Node) tickStanding() {
 	n.followSide()
 }
 
-// search pings all processes that the table or gossip names.
+// search pings the processes that the table or gossip names.
 func (n *Node) search() {
 	n.searchedAt = n.Now.Mono
+	var all []ring.Incarnation
 	for i := range n.Table.Members {
 		if x := n.Table.Members[i].Incarnation(); x.Num != n.Sender().Num && !n.Standing.HasEnded(x) {
-			n.Ping(x)
+			all = append(all, x)
 		}
 	}
 	for _, x := range n.Standing.Gossip() {
 		if x.Num != n.Sender().Num && !n.Table.Names(x) && n.Table.Speaks(member.Protocol4) {
-			n.Ping(x)
+			all = append(all, x)
 		}
+	}
+	for _, x := range slices.DeleteFunc(all, func(x ring.Incarnation) bool {
+		return standing.Pace(n.Table) > 1 && (!n.IsPingDue(x.Num) || !n.Standing.Seeks(x.Num, n.Now.Mono, n.Table, n.Sender()))
+	}) {
+		n.Ping(x)
 	}
 }
 

@@ -115,10 +115,12 @@ type Figures struct {
 // MissingCopies counts for each member the sessions that this member serves and that lack
 // the other's copy, or the latest record there.
 func (e *Engine) MissingCopies() map[member.Number]int {
-	t, out := e.View().Table, map[member.Number]int{}
+	v, out := e.View(), map[member.Number]int{}
 	var missing [ring.Slots][]member.Number
 	for h := range ring.Slot(ring.Slots) {
-		missing[h] = t.Missing(h)
+		if v.Table.Slots[h].Owner == v.Self.Num {
+			missing[h] = v.Table.Missing(h)
+		}
 	}
 	e.read(func(n *replicate.Node) {
 		for h := range ring.Slot(ring.Slots) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/standing"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -120,10 +121,20 @@ func (s *State) post(to ring.Incarnation, m message.Message, bulk bool, after ui
 		return
 	}
 	p := s.Peer(to.Num)
-	if p.Epoch < s.Table.Epoch && (p.tableSent < s.Table.Epoch || s.Now.Since(p.tableSentAt) > s.Params.Resend) {
+	if p.Epoch < s.Table.Epoch && (p.tableSent < s.Table.Epoch || s.Now.Since(p.tableSentAt) > s.Params.Resend) && s.needsTable(m) {
 		s.sendTable(to, p)
 	}
 	s.Out.Sends = append(s.Out.Sends, Send{To: to, Bulk: bulk, Msg: m, After: after})
+}
+
+// needsTable reports whether the table goes ahead of a message. In a large cluster, each member's search would send
+// the whole table to all others. One that lacks it asks after a Pong.
+func (s *State) needsTable(m message.Message) bool {
+	switch m.(type) {
+	case *message.Ping, *message.Pong:
+		return standing.Pace(s.Table) == 1
+	}
+	return true
 }
 
 // SendTable answers a member that asks for the table. It lacks the table even if

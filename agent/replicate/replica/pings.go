@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/message"
+	"github.com/rondel-project/rondel/agent/replicate/standing"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -20,9 +21,14 @@ func (s *State) Ping(to ring.Incarnation) {
 
 // PingAgain pings a member unless that was done a moment ago.
 func (s *State) PingAgain(num member.Number) {
-	if s.Now.Since(int64(s.Peer(num).pinged)) >= s.Params.Resend {
+	if s.IsPingDue(num) {
 		s.Ping(s.Incarnation(num))
 	}
+}
+
+// IsPingDue reports whether a member's last ping is old enough for another.
+func (s *State) IsPingDue(num member.Number) bool {
+	return s.Now.Since(int64(s.Peer(num).pinged)) >= standing.Pace(s.Table)*s.Params.Resend
 }
 
 // NextPing returns a number that only the nonces of future pings reach.

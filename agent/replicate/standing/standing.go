@@ -35,13 +35,19 @@ const (
 	lostAfter = 1500 * time.Millisecond
 )
 
+// Pace returns by which factor a cluster stretches the time between pings. Their number grows with the square of its
+// size, and members send most when they are short of CPU time. It is 1 below ten members.
+func Pace(t *ring.Table) time.Duration { return time.Duration(1 + len(t.Members)/10) }
+
 // Standing is one member's state. Its times are nanoseconds on the member's own clock.
 type Standing struct {
 	alone      bool
 	withheld   bool
+	started    int64
 	leaseUntil int64
 	contact    int64 // when this member, or one that it reaches, was last known to have a lease
-	invited    bool  // a member that is alone has answered since
+	pace       time.Duration
+	invited    bool // a member that is alone has answered since
 
 	gossip   []ring.Incarnation // the processes that gossip sees alive
 	voters   []member.Number
@@ -52,7 +58,7 @@ type Standing struct {
 
 // Start returns the standing of a process that starts now.
 func Start(now int64) Standing {
-	return Standing{contact: now, answered: map[ring.Incarnation]int64{}, ended: map[ring.Incarnation]bool{}}
+	return Standing{started: now, contact: now, pace: 1, answered: map[ring.Incarnation]int64{}, ended: map[ring.Incarnation]bool{}}
 }
 
 // State returns what the member may do.
@@ -81,6 +87,19 @@ func (s *Standing) HasEnded(x ring.Incarnation) bool { return s.ended[x] }
 // IsSearching reports whether the member should ping all others.
 func (s *Standing) IsSearching(now int64, named bool) bool {
 	return s.alone || !named || now >= s.leaseUntil && time.Duration(now-s.contact) > searchAfter
+}
+
+// Seeks reports whether the search of a large cluster includes a member. It begins with the voters, since most waits
+// end with an election. The others follow shortly before this member would serve alone.
+func (s *Standing) Seeks(num member.Number, now int64, t *ring.Table, self ring.Incarnation) bool {
+	if s.alone || s.invited || slices.Contains(s.voters, num) {
+		return true
+	}
+	limit := Patience
+	if s.reachesMajority(now, t, self) {
+		limit += electionWait
+	}
+	return time.Duration(now-s.contact) > limit-lostAfter || t.Member(self.Num).Boot != self.Boot && time.Duration(now-s.started) > limit
 }
 
 // OnGrant takes a lease. It reports whether the member stops being alone.
@@ -136,7 +155,7 @@ func (s *Standing) OnPause(d time.Duration) {
 // Tick has a member in serve mode begin to serve alone when that is due, and follows its side. It reports
 // whether either has changed.
 func (s *Standing) Tick(now int64, t *ring.Table, self ring.Incarnation) (changed bool) {
-	if !s.alone && (s.withheld || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
+	if s.pace = Pace(t); !s.alone && (s.withheld || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
 		return false
 	}
 	var side []ring.Incarnation
@@ -187,7 +206,7 @@ func (s *Standing) isIgnored(now int64, t *ring.Table, self ring.Incarnation) bo
 
 func (s *Standing) hasAnswered(now int64, x ring.Incarnation) bool {
 	at, ok := s.answered[x]
-	return ok && time.Duration(now-at) < lostAfter
+	return ok && time.Duration(now-at) < s.pace*lostAfter
 }
 
 // isLast reports whether no other process that the table names can be serving.

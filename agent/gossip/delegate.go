@@ -87,6 +87,7 @@ func (d delegate) NotifyLeave(n *memberlist.Node) {
 func (d delegate) update(change func(*Gossip)) {
 	d.g.mu.Lock()
 	change(d.g)
+	d.g.known.Store(int32(len(d.g.members.byName)))
 	d.g.size.Store(int32(len(d.g.members.present())))
 	d.g.mu.Unlock()
 	d.g.wakeAll()

@@ -58,7 +58,7 @@ func (g *Gossip) logEvent(e Event) {
 	case Removed:
 		g.log.Info("member removed", pairs...)
 	case Updated:
-		g.log.Debug("member updated", append(pairs, "epoch", e.Member.Epoch)...)
+		g.log.Debug("member updated", pairs...)
 	}
 }
 

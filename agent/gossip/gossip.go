@@ -37,6 +37,7 @@ type Gossip struct {
 	keyring *memberlist.Keyring
 	ml      *memberlist.Memberlist
 	queue   *memberlist.TransmitLimitedQueue
+	known   atomic.Int32 // members, also those that have failed
 	size    atomic.Int32 // members that are present, this one included
 
 	// mu guards what follows. memberlist's callbacks take it with memberlist's own
@@ -110,7 +111,7 @@ func New(opts Options) (*Gossip, error) {
 	conf.BindPort, conf.AdvertiseAddr, conf.AdvertisePort = int(g.self.Port()), g.self.Addr().String(), int(g.self.Port())
 	conf.Name = opts.Name
 	conf.Keyring = g.keyring
-	conf.Logger = log.New(libraryLog{g.log, &g.kinds}, "", 0)
+	conf.Logger = log.New(libraryLog{g.log, &g.kinds, g.slack}, "", 0)
 	conf.Delegate, conf.Events, conf.Alive = delegate{g}, delegate{g}, delegate{g}
 	conf.Conflict, conf.Merge, conf.Ping = delegate{g}, delegate{g}, delegate{g}
 	if g.ml, err = memberlist.Create(conf); err != nil {

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"strings"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -12,6 +13,7 @@ import (
 type libraryLog struct {
 	log   hclog.Logger
 	kinds *throttle.Kinds
+	slack func() time.Duration
 }
 
 // libraryLevels has the levels of the library's prefixes. This package logs the events
@@ -36,6 +38,9 @@ func (l libraryLog) Write(p []byte) (int, error) {
 	}
 	line = strings.TrimPrefix(line, "memberlist: ")
 	if name, ok := between(line, "Was able to connect to ", " over TCP but UDP probes failed"); ok {
+		if l.slack() > 0 { // it may only have been late
+			return len(p), nil
+		}
 		l.kinds.Log(l.log, hclog.Warn, "udp "+name, "member responds over tcp but not over udp: is udp blocked between the two", "member", name)
 		return len(p), nil
 	}

@@ -39,7 +39,7 @@ func mustAddr(s string) netip.AddrPort { return netip.MustParseAddrPort(s) }
 func TestLibraryLog_aLineOfEachKind(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	lib := libraryLog{hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Info}), &throttle.Kinds{}}
+	lib := libraryLog{hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Info}), &throttle.Kinds{}, func() time.Duration { return 0 }}
 	for i := range 50 {
 		fmt.Fprintf(lib, "[ERR] memberlist: Push/Pull with m2 failed: dial tcp 10.0.0.1:41%02d: refused\n", i)
 		io.WriteString(lib, "[WARN] memberlist: Was able to connect to m3 over TCP but UDP probes failed, network may be misconfigured\n")

@@ -48,6 +48,13 @@ const (
 	udpBuffer = 1400 - tagSize - 5
 )
 
+// slack returns how much longer a member may take to respond once its machine has accepted the connection. A probe
+// that gets no response by UDP ends with such a connection, so a member that is only busy is not suspected. Every member
+// passes each suspicion and its refutation on many times: in a large cluster that is enough work to cause the next.
+func (g *Gossip) slack() time.Duration {
+	return min(time.Duration(g.known.Load()/10)*500*time.Millisecond, 3*time.Second)
+}
+
 // config returns memberlist's settings. The probe timeout is below half of the
 // interval, since a helper's "no response either" takes one more timeout and
 // would otherwise always come too late and count against the prober's own

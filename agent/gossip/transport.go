@@ -111,7 +111,16 @@ func hasText(first byte, n int) bool { return first == 1 && n > 1+12+16 }
 // checkedStream is a stream for memberlist, which reads one message from it.
 type checkedStream struct {
 	net.Conn
-	in io.Reader // nil until the head of the message was checked
+	in    io.Reader // nil until the head of the message was checked
+	slack time.Duration
+}
+
+// SetDeadline adds the slack to memberlist's deadline.
+func (s *checkedStream) SetDeadline(t time.Time) error {
+	if !t.IsZero() && s.slack > 0 {
+		t = time.Now().Add(max(time.Until(t), 0) + s.slack)
+	}
+	return s.Conn.SetDeadline(t)
 }
 
 func (s *checkedStream) Read(p []byte) (int, error) {
@@ -196,7 +205,7 @@ func (t *transport) retry(what string, err error) bool {
 // accept responds to a handshake, and passes the stream on to memberlist if it is for that.
 func (t *transport) accept(conn net.Conn) {
 	from := conn.RemoteAddr().String()
-	conn.SetDeadline(time.Now().Add(dialTimeout))
+	conn.SetDeadline(time.Now().Add(dialTimeout + t.gossip.slack()))
 	stop := context.AfterFunc(t.ctx, func() { conn.Close() })
 	defer stop()
 	code, h, err := t.readHello(conn)
@@ -227,7 +236,7 @@ func (t *transport) accept(conn net.Conn) {
 	}
 	conn.SetDeadline(time.Time{})
 	select {
-	case t.streams <- &checkedStream{Conn: conn}:
+	case t.streams <- &checkedStream{Conn: conn, slack: t.gossip.slack()}:
 	case <-t.ctx.Done():
 		conn.Close()
 	}
@@ -265,16 +274,21 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, d time.Duration) (n
 	if err != nil {
 		return nil, fmt.Errorf("dial: %w", err)
 	}
+	slack := t.gossip.slack()
+	if slack > 0 { // this agent may be the one that is late
+		d = max(d, 0) + slack/3
+		deadline = time.Now().Add(d)
+	}
 	conn, err := t.network.Dial(to, d)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := t.handshake(conn, t.gossip.hello(helloGossip), deadline, maxHello); err != nil {
+	if _, err := t.handshake(conn, t.gossip.hello(helloGossip), deadline.Add(slack), maxHello); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("%s: %w", a.Addr, err)
 	}
 	conn.SetDeadline(time.Time{})
-	return &checkedStream{Conn: conn}, nil
+	return &checkedStream{Conn: conn, slack: slack}, nil
 }
 
 // ask connects to an agent for a handshake alone and returns the reply.

@@ -40,7 +40,7 @@ type Meta struct {
 	Witness   bool   // it votes, and has no sessions
 	Leaving   bool   // it hands over its slots to leave the cluster
 	Departed  bool   // it has left: its end is not a failure
-	Epoch     uint64 // ring epoch that the member has applied
+	Epoch     uint64 // not set any more: each change of Meta is gossiped to all, by all
 	Version   string // of the software, at most MaxVersionLen bytes
 	// Protocols takes the last two bytes of the room for Version. Agents of Protocol2 leave
 	// them zero, and ignore them.

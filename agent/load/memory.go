@@ -18,8 +18,11 @@ func Memory() int64 {
 // process, by the files below root (versions 1 and 2).
 func groupMemory(root string, total int64) int64 {
 	for _, g := range cgroups(root, "memory") {
-		if limit := number(g.words("memory.max", "memory.limit_in_bytes"), 0); limit > 0 {
-			total = min(total, limit)
+		// Above memory.high the kernel slows the process down so much that the others take it for dead.
+		for _, words := range [][]string{g.words("memory.max", "memory.limit_in_bytes"), g.words("memory.high")} {
+			if limit := number(words, 0); limit > 0 {
+				total = min(total, limit)
+			}
 		}
 	}
 	return total

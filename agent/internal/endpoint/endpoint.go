@@ -41,9 +41,9 @@ func (d Dialer) use(addr string) use {
 	return use{Named{d.Instance, d.ForCheck, addr}, d.NamedElsewhere}
 }
 
-// Dial connects to an address. The error is ECONNREFUSED if nothing listens there.
-func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	dialer := net.Dialer{Control: func(network, resolved string, c syscall.RawConn) error {
+// dialer returns one that does not connect to the agent's ports.
+func (d Dialer) dialer(addr string) net.Dialer {
+	return net.Dialer{Control: func(network, resolved string, c syscall.RawConn) error {
 		if network != "unix" {
 			to, err := parseResolved(resolved)
 			if err = cmp.Or(err, d.Own.checkPort(to, d.use(addr))); err != nil {
@@ -55,6 +55,22 @@ func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		}
 		return descriptors.Reserve(network, resolved, c)
 	}}
+}
+
+// explain makes the errors of a unix socket like those of a port.
+func explain(err error) error {
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // servers remove their socket when they exit
+		return fmt.Errorf("%w: %w", syscall.ECONNREFUSED, err)
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w: the agent's user needs write access to the socket", err)
+	}
+	return err
+}
+
+// Dial connects to an address. The error is ECONNREFUSED if nothing listens there.
+func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	dialer := d.dialer(addr)
 	if !IsSocket(addr) {
 		return dialer.DialContext(ctx, "tcp", addr) //nolint:wrapcheck // the error names the address
 	}
@@ -65,13 +81,8 @@ func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 				return nil, errors.Join(d.report(err), nc.Close())
 			}
 		}
-		switch {
-		case errors.Is(err, fs.ErrNotExist): // servers remove their socket when they exit
-			return nil, fmt.Errorf("%w: %w", syscall.ECONNREFUSED, err)
-		case errors.Is(err, fs.ErrPermission):
-			return nil, fmt.Errorf("%w: the agent's user needs write access to the socket", err)
-		case !errors.Is(err, syscall.EAGAIN):
-			return nc, err //nolint:wrapcheck // as above
+		if !errors.Is(err, syscall.EAGAIN) {
+			return nc, explain(err)
 		}
 		// The backlog is full. With TCP the kernel would try again.
 		select {

@@ -96,7 +96,9 @@ func (m *Manager) open() (crypto.Signer, error) {
 			m.log.Warn("certificate on disk is invalid, ordering another one", "file", m.file(h), "error", err)
 			continue
 		}
-		m.bundles[h] = b
+		if old := m.bundles[h]; old == nil || b.isNewer(old) {
+			m.bundles[h] = b
+		}
 	}
 	return m.accountKey()
 }

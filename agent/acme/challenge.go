@@ -142,6 +142,13 @@ func (m *Manager) stored(kind Kind, name string) ([]byte, bool) {
 	return t.response, true
 }
 
+// Expects reports whether another agent has announced an HTTP challenge. It may be for a name that this agent's
+// configuration does not have yet.
+func (m *Manager) Expects(token string) bool {
+	_, announced := m.stored(HTTP01, token)
+	return announced
+}
+
 // Respond returns the response to an HTTP request with a token. It may wait for other
 // agents.
 func (m *Manager) Respond(ctx context.Context, token string) (string, bool) {
@@ -153,7 +160,7 @@ func (m *Manager) Respond(ctx context.Context, token string) (string, bool) {
 // other agents.
 func (m *Manager) Certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	name := strings.ToLower(hello.ServerName)
-	if !m.Covers(name) {
+	if _, announced := m.stored(TLSALPN01, name); !announced && !m.Covers(name) {
 		return nil, fmt.Errorf("no certificate is requested for %q", name)
 	}
 	text, ok := m.lookUp(hello.Context(), TLSALPN01, name)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -35,8 +36,11 @@ type Options struct {
 
 	// Changed receives all certificates after a change.
 	Changed func([]*tls.Certificate)
-	Peers   Peers // nil: this agent is alone
-	Log     hclog.Logger
+	// Previous is the manager that this one replaces, or nil. Its certificates and the challenges of other
+	// agents are taken over.
+	Previous *Manager
+	Peers    Peers // nil: this agent is alone
+	Log      hclog.Logger
 }
 
 // Peers are the other agents of the cluster. The methods may block until ctx ends.
@@ -81,6 +85,12 @@ func New(opt Options) (*Manager, error) {
 			TLSClientConfig: &tls.Config{RootCAs: opt.Roots, MinVersion: tls.VersionTLS12},
 		},
 	}
+	m.takeOver(opt.Previous)
+	m.opt.Previous = nil
+	if len(opt.Hosts) == 0 { // it only answers the challenges of other agents
+		m.notify()
+		return m, nil
+	}
 	key, err := m.open()
 	if err != nil {
 		return nil, err
@@ -94,13 +104,36 @@ func New(opt Options) (*Manager, error) {
 	return m, nil
 }
 
+// takeOver copies what the previous manager has in memory.
+func (m *Manager) takeOver(old *Manager) {
+	if old == nil {
+		return
+	}
+	old.responses.mu.Lock()
+	maps.Copy(m.responses.received, old.responses.received)
+	old.responses.mu.Unlock()
+	if old.opt.Directory != m.opt.Directory {
+		return
+	}
+	old.changing.Lock()
+	defer old.changing.Unlock()
+	maps.Copy(m.unsaved, old.unsaved)
+	for _, name := range m.opt.Hosts {
+		if b := old.current(name); b != nil {
+			m.bundles[name] = b
+		}
+	}
+}
+
 // Run obtains and renews certificates until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
 	defer m.transport.CloseIdleConnections()
 	var hosts sync.WaitGroup
 	defer hosts.Wait()
 	for _, name := range m.opt.Hosts {
-		hosts.Go(func() { m.keepCurrent(ctx, name) })
+		if len(m.kinds()) > 0 { // with closed ports an order could only fail
+			hosts.Go(func() { m.keepCurrent(ctx, name) })
+		}
 	}
 	for ctx.Err() == nil {
 		select {

@@ -43,7 +43,7 @@ func New(streams term.Streams) *Command {
 	c := &Command{duration: 10 * time.Second, Base: flags.NewBase(streams, flags.Usage{
 		Name: "debug", Synopsis: "Write an archive for a bug report", Option: "output",
 		Text: "Writes a .tar.gz with this agent's view of the cluster, its options, the result of `rondel doctor`, profiles, and its log and metrics over some seconds.\n\n" +
-			"The archive has no secrets, tokens, passwords, header values, session ids or session contents. " +
+			"The archive has no secrets, tokens, passwords, header values, session ids, session contents or output of applications. " +
 			"It does have names and addresses, file paths, and the notes of heartbeats and maintenance.",
 		Examples: []string{"rondel debug", "rondel debug -duration=2m -output=web1.tar.gz"},
 	})}

@@ -20,10 +20,13 @@ var (
 	// harmlessOptions are the last words of options with choices, names, addresses and paths.
 	harmlessOptions = strings.Fields(`
 		anonymous backend balance compress durability eviction fallback follow format fsync healthy level merge method mode on partition
-		prefer profile protocol proxy query scheme secure site statuses transactions version warning
+		group prefer profile protocol proxy query scheme secure site statuses transactions version warning
 		cookie domain host hosts name service zone
 		address advertise allow bind client from gossip http https join proxies rpc tcp
 		config dir file page path root scripts socket`)
+
+	// scriptOutput matches a log line with what an application has written.
+	scriptOutput = regexp.MustCompile(`(?m)((?:script wrote to its error output|FastCGI response is invalid): instance=\S+).*$`)
 
 	login = regexp.MustCompile(`//[^\s"]*@`)
 	query = regexp.MustCompile(`(/[^\s"?]*\?)[^\s"]+`)
@@ -59,6 +62,7 @@ func newFilter(options []api.ConfigOption, instances []api.Service) filter {
 }
 
 func (f filter) text(s string) string {
+	s = scriptOutput.ReplaceAllString(s, "${1} "+hidden)
 	s = login.ReplaceAllString(f.values.Replace(s), "//hidden@")
 	return query.ReplaceAllString(s, "${1}"+hidden)
 }

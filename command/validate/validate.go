@@ -40,7 +40,7 @@ func New(streams term.Streams) *Command {
 		Text: "Checks configuration files and directories, in the order given, together with the environment and the flags of the agent: " +
 			"write validate instead of agent in its command line. " +
 			"It reports every problem at once, with the same result as the start of an agent on this machine, and needs no running agent. " +
-			"It does not try whether ports are free, whether data_dir can be used, or whether a database responds.\n\n" +
+			"As root, it also checks that the owner of data_dir can read the files. It does not try whether ports are free, whether data_dir can be used, or whether a database responds.\n\n" +
 			"`rondel config write -dry-run` checks entries for the whole cluster.",
 		Examples: []string{"rondel validate /etc/rondel.d", "rondel validate -dev shop.hcl", "rondel validate -show -data-dir=/var/lib/rondel /etc/rondel.d"},
 	})}
@@ -60,6 +60,12 @@ func (c *Command) run(ctx context.Context, args []string) error {
 	loaded, err := c.settings.Load(os.Environ(), args...)
 	if err == nil {
 		err = checkStore(ctx, loaded.Runtime)
+	}
+	if err == nil {
+		denied, warnings := checkAccess(loaded, args)
+		if loaded.Warnings = append(loaded.Warnings, warnings...); len(denied) > 0 {
+			err = denied
+		}
 	}
 	var problems config.Problems
 	if err != nil && !errors.As(err, &problems) {

@@ -20,6 +20,7 @@ contents:
   - { src: rondel.socket, dst: /usr/lib/systemd/system/rondel.socket }
   - { dst: /etc/rondel.d, type: dir, file_info: { mode: 0750, group: rondel } }
   - { src: rondel.hcl, dst: /etc/rondel.d/rondel.hcl, type: config|noreplace, file_info: { mode: 0640, group: rondel } }
+  - { src: needrestart.conf, dst: /etc/needrestart/conf.d/rondel.conf, type: config, packager: deb }
   - { dst: /var/lib/rondel, type: dir, file_info: { mode: 0700, owner: rondel, group: rondel } }
   - { src: "*.1.gz", dst: /usr/share/man/man1/ }
   - { src: completion.bash, dst: /usr/share/bash-completion/completions/rondel }

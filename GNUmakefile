@@ -83,7 +83,7 @@ bench: ## run the benchmarks that match BENCH (default: all)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...
 
 # With REPORT=website/content/docs/performance.md a benchmark writes its tables into that page, with this command.
-BENCH_COMMAND = BENCH_COMMAND="$(strip make $@ $(foreach v,ROUNDS SECS ONLY PEERS FAULT MODE AGENTS,$(if $(filter command environment,$(origin $v)),$v='$($v)')))"
+BENCH_COMMAND = BENCH_COMMAND="$(strip make $@ $(foreach v,ROUNDS SECS ONLY PEERS FAULT MODE AGENTS SIZES,$(if $(filter command environment,$(origin $v)),$v='$($v)')))"
 BENCH_FLAGS   = -bin bin/rondel-bench -report='$(REPORT)'
 BENCH_STORE   = $(BENCH_COMMAND) ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' \
 	REPORT='$(abspath $(REPORT))' $(GO) test ./scripts/bench/sessions -vet=off -run '^$$' -benchtime 1x -timeout 1h -bench
@@ -133,6 +133,10 @@ bench-failover: bench-build ## show what clients see when an instance is killed,
 .PHONY: bench-virtual-ip
 bench-virtual-ip: setup ## compare the failover of virtual_ip and keepalived (as root); ROUNDS (5), REPORT
 	$(BENCH_COMMAND) ROUNDS=$(ROUNDS) REPORT='$(abspath $(REPORT))' $(GO) test ./agent/e2e/virtualip -v -run '^$$' -bench Gap -benchtime 1x -timeout 1h
+
+.PHONY: bench-scale
+bench-scale: bench-build ## grow a cluster to SIZES (25,50,100) agents, kill a tenth and starve all; REPORT, KEEP
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/scale $(BENCH_FLAGS) $(SIZES:%=-sizes=%) -keep='$(KEEP)'
 
 bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/idle $(BENCH_FLAGS) -secs=$(SECS)

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/report"
+)
+
+const (
+	founders   = 3
+	startEvery = 200 * time.Millisecond
+	giveUp     = 4 * time.Minute
+	// A starved agent runs for one slice, and is then stopped for a random time up to longestStop.
+	starveFor   = 20 * time.Second
+	slice       = 50 * time.Millisecond
+	longestStop = 3 * time.Second
+	idleAfter   = 10 * time.Second
+	idleFor     = 10 * time.Second
+)
+
+var errUnhealthy = errors.New("the cluster stays unhealthy")
+
+// cluster has all agents, also those that have not started yet.
+type cluster struct{ agents.Cluster }
+
+func newCluster(bin, dir string, most int) (cluster, error) {
+	all, err := agents.New(bin, dir, most, fmt.Sprint("-bootstrap-expect=", founders))
+	for _, a := range all {
+		a.Args = slices.DeleteFunc(a.Args, func(arg string) bool { return strings.HasPrefix(arg, "-retry-join=") })
+		for _, founder := range all[:founders] {
+			a.Args = append(a.Args, "-retry-join="+founder.Place.Gossip())
+		}
+	}
+	return cluster{all}, err
+}
+
+func (c cluster) running() []*agents.Agent {
+	return slices.DeleteFunc(slices.Clone(c.Cluster), func(a *agents.Agent) bool { return !a.Alive() })
+}
+
+// found starts the first agents, and writes the keys.
+func (c cluster) found(ctx context.Context) error {
+	if err := c.grow(founders); err != nil {
+		return err
+	}
+	if _, err := c.recover(ctx, "the start"); err != nil {
+		return err
+	}
+	return writeKeys(c.Cluster[0].Place.Redis())
+}
+
+// grow starts agents until so many run. Those that were killed return.
+func (c cluster) grow(size int) error {
+	for _, a := range c.Cluster[:size] {
+		if !a.Alive() {
+			if err := a.Start(); err != nil {
+				return err
+			}
+			time.Sleep(startEvery)
+		}
+	}
+	return nil
+}
+
+// recover returns how long it takes until all agents are healthy at once: the ring does not change while they are asked.
+func (c cluster) recover(ctx context.Context, after string) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, giveUp)
+	defer cancel()
+	began, first := time.Now(), c.running()[0]
+	for epoch, since := uint64(0), began; ; since = time.Now() {
+		if err := c.AwaitHealthy(ctx); ctx.Err() != nil {
+			return 0, errors.Join(fmt.Errorf("%w after %s", errUnhealthy, after), err)
+		} else if err != nil {
+			return 0, fmt.Errorf("after %s: %w", after, err)
+		}
+		_, now, err := first.API.Ring().Get(ctx, api.Wait{})
+		if err == nil && now == epoch {
+			_, _ = fmt.Fprintf(os.Stderr, "healthy %.1f s after %s\n", since.Sub(began).Seconds(), after)
+			return since.Sub(began), nil
+		}
+		epoch = now
+	}
+}
+
+// measure takes the cluster through all steps at one size, and returns its row of the table.
+func (c cluster) measure(ctx context.Context, size int) (string, error) {
+	if err := c.grow(size); err != nil {
+		return "", err
+	}
+	grown, err := c.recover(ctx, fmt.Sprint("the growth to ", size))
+	if err != nil {
+		return "", err
+	}
+	idle, rss, err := c.idle(ctx)
+	if err != nil {
+		return "", err
+	}
+	_, _ = fmt.Fprintf(os.Stderr, "idle: %.1f %% of a core\n", idle)
+	var killed time.Duration
+	for n := range max(1, size/10) {
+		victim := c.victim(ctx, n == 0)
+		victim.Close()
+		d, err := c.recover(ctx, "the kill of "+victim.Name)
+		if err != nil {
+			return "", err
+		}
+		killed = max(killed, d)
+	}
+	c.starve()
+	starved, err := c.recover(ctx, "the starvation")
+	if err != nil {
+		return "", err
+	}
+	lost, err := countLost(c.running()[0].Place.Redis())
+	seconds := func(d time.Duration) string { return report.Decimal(d.Seconds()) }
+	return report.Row(strconv.Itoa(size), seconds(grown), seconds(killed), seconds(starved), strconv.Itoa(lost), report.Decimal(idle), strconv.Itoa(rss>>20)), err
+}
+
+// victim returns the leader, or any running agent.
+func (c cluster) victim(ctx context.Context, leader bool) *agents.Agent {
+	running := c.running()
+	if ring, _, err := running[0].API.Ring().Get(ctx, api.Wait{}); leader && err == nil && c.Find(ring.Leader) != nil {
+		return c.Find(ring.Leader)
+	}
+	return running[rand.N(len(running))]
+}
+
+// starve gives each agent about 3 % of the time, as a host does that is far overcommitted.
+func (c cluster) starve() {
+	end := time.Now().Add(starveFor)
+	var all sync.WaitGroup
+	for _, a := range c.running() {
+		all.Go(func() {
+			for time.Now().Before(end) {
+				_ = a.Run.Signal(syscall.SIGSTOP) // recover notices an agent that has exited
+				time.Sleep(min(rand.N(longestStop), time.Until(end)))
+				_ = a.Run.Signal(syscall.SIGCONT)
+				time.Sleep(slice)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// idle returns the mean CPU time in percent of a core, and the mean memory in bytes.
+func (c cluster) idle(ctx context.Context) (percent float64, rss int, err error) {
+	var pids []int
+	for _, a := range c.running() {
+		pids = append(pids, a.Run.Pid)
+	}
+	var used [2]time.Duration
+	for i, wait := range []time.Duration{idleAfter, idleFor} {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+		var failed error
+		used[i], failed = peers.CPU(pids)
+		err = errors.Join(err, failed)
+	}
+	rss, failed := peers.RSS(pids)
+	return 100 * (used[1] - used[0]).Seconds() / idleFor.Seconds() / float64(len(pids)), rss / len(pids), errors.Join(err, failed, ctx.Err())
+}

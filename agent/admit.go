@@ -2,8 +2,10 @@ package agent
 
 import (
 	"context"
+	"net/url"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 )
 
@@ -38,4 +40,24 @@ func (a *Agent) admit(ctx context.Context) error {
 		case <-time.After(next):
 		}
 	}
+}
+
+// probe answers /health at the port for monitoring. It returns why this agent does not serve; with ?instances also which
+// instances here have yet to become healthy, and with ?restart why no agent should be restarted.
+func (a *Agent) probe(query url.Values) []string {
+	if query.Has("restart") {
+		return a.Status.Unready()
+	}
+	why := a.Status.Unserving()
+	// Later failures do not count: that of a shared database would take all agents out of service.
+	if query.Has("instances") && !a.proven.Load() {
+		all := a.Services.Instances()
+		for _, i := range all {
+			if i.Health == catalog.Critical && !i.Maintenance {
+				why = append(why, i.ID+" is not healthy")
+			}
+		}
+		a.proven.Store(len(all) > 0 && len(why) == 0)
+	}
+	return why
 }

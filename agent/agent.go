@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -46,6 +47,7 @@ import (
 	"github.com/rondel-project/rondel/agent/trace"
 	"github.com/rondel-project/rondel/agent/ui"
 	"github.com/rondel-project/rondel/agent/wire"
+	"github.com/rondel-project/rondel/api"
 )
 
 // ReloadFunc reads the configuration again and passes it to Agent.Reload.
@@ -78,6 +80,8 @@ type Agent struct {
 
 	log       hclog.Logger
 	config    watch.Value[*config.Runtime]
+	pending   watch.Value[[]string] // options that wait for a restart
+	proven    atomic.Bool           // a probe has found all instances healthy
 	dir       *datadir.Dir
 	keyring   *cluster.Keyring
 	gate      *token.Gate
@@ -139,6 +143,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	}
 	a.keyring = cluster.OpenKeyring("", a.dir, cfg, log)
 	a.gate = token.NewGate(a.keyring.Keyring, func(id token.ID) bool { return a.Sessions.View().Table.Tokens.IsRevoked(id) })
+	a.gate.Now = func() time.Time { return a.Sessions.WallTime() }
 	roster, all := cluster.NewRoster(a.dir.ID), catalog.New()
 	a.own.Members = membersAt(roster, a.dir.ID)
 
@@ -173,6 +178,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	a.Services, err = services.New(services.Options{
 		Self: a.dir.ID, Address: a.Cluster.Gossip.Self().Addr.String(), Config: &a.config, Catalog: all, Others: a.Cluster.Gossip,
 		Members: roster.Targets, Own: a.own, Spool: bodies, Log: log,
+		Traffic: func(ctx context.Context, id string) (api.ServiceTraffic, error) { return a.Frontend.Traffic(ctx, id) },
 		IsMixed: func() bool {
 			t := a.Sessions.View().Table
 			return t.Epoch > 0 && !t.Speaks(member.Protocol3)
@@ -205,8 +211,8 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		a.addRedis(cfg, roster, log)
 	}
 	a.Status = &status.Status{Cluster: a.Cluster, Sessions: a.Sessions, Frontend: a.Frontend, Entries: a.Entries, Lifecycle: a.Lifecycle, Redis: a.redis, Gate: a.gate, Log: a.log, ReadConfig: reload}
-	a.addAPI(cfg, roster, log)
-	if err = a.Metrics.Watch(a.metricSources()); err != nil {
+	a.addAPI(env, cfg, roster, log)
+	if err = a.Metrics.Watch(a.metricSources(log)); err != nil {
 		return nil, err
 	}
 	for _, addr := range activation.Unused() {
@@ -243,7 +249,7 @@ func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.L
 }
 
 // addAPI builds the server of the HTTP API, which needs all other parts.
-func (a *Agent) addAPI(cfg config.Runtime, roster *cluster.Roster, log hclog.Logger) {
+func (a *Agent) addAPI(env Env, cfg config.Runtime, roster *cluster.Roster, log hclog.Logger) {
 	a.server = httpapi.New(httpapi.Options{
 		Process: a.Status, Members: cluster.Members{Cluster: a.Cluster}, Ring: cluster.Ring{Cluster: a.Cluster}, Moves: a.Cluster, Settings: a.Cluster, Config: a.Entries,
 		Raft: a.Cluster, Tokens: a.Cluster, Secrets: cluster.Secrets{Cluster: a.Cluster}, Snapshots: a.Cluster, Sessions: a.Sessions,
@@ -251,6 +257,7 @@ func (a *Agent) addAPI(cfg config.Runtime, roster *cluster.Roster, log hclog.Log
 		Doctor: doctor.New(doctor.Options{
 			Config: a.config.Get, Gossip: a.Cluster.Gossip, Transport: a.transport, Verdict: a.Status.Verdict,
 			Instances: a.Services.Services, Certificates: a.Frontend.ShownCertificates,
+			Pending: a.pending.Get, Listeners: a.Frontend.Addrs, Dial: env.Dial,
 		}),
 		Node: cfg.Node.Name, Hosts: cfg.API.Hosts, MaxSession: int(cfg.Session.MaxSize), Loops: a.loops,
 		Keyring: a.keyring.Keyring, Gate: a.gate, Anonymous: anonymous(cfg), Socket: a.API.Socket, Page: ui.Handler(roster.APIs),
@@ -258,7 +265,11 @@ func (a *Agent) addAPI(cfg config.Runtime, roster *cluster.Roster, log hclog.Log
 }
 
 // metricSources returns what the parts measure when metrics are read.
-func (a *Agent) metricSources() (sources telemetry.Sources) {
+func (a *Agent) metricSources(log hclog.Logger) (sources telemetry.Sources) {
+	sources.LogDropped = func() uint64 { return 0 }
+	if l, ok := log.(interface{ Dropped() uint64 }); ok {
+		sources.LogDropped = l.Dropped
+	}
 	a.Sessions.AddMetrics(&sources)
 	a.Cluster.AddMetrics(&sources)
 	a.Status.AddMetrics(&sources)
@@ -280,8 +291,15 @@ func (a *Agent) openPorts(env Env, cfg config.Runtime, roster *cluster.Roster, l
 	a.own.Set("rpc", port.Addr())
 	flush := func() { a.Sessions.Flush() }
 	a.loops = netloop.NewPool(netloop.Options{Round: flush, Failed: a.fail})
+	hello := func() wire.Hello {
+		h := a.Cluster.Hello()
+		if env.Clock != nil {
+			h.Wall = time.UnixMilli(env.Clock().Wall)
+		}
+		return h
+	}
 	a.transport = wire.New(wire.Options{
-		Listener: port, Dial: env.Dial, Self: func() wire.Hello { return a.Cluster.Hello() }, Keyring: a.keyring.Keyring, PKI: a.pki.Load,
+		Listener: port, Dial: env.Dial, Self: hello, Keyring: a.keyring.Keyring, PKI: a.pki.Load,
 		Member: func(id member.ID) bool { return a.Cluster.Knows(id) }, MemberAddr: roster.HasAddr, Loops: a.loops, Handled: flush,
 	}, log)
 	keep(a.transport)
@@ -308,7 +326,7 @@ func (a *Agent) openPorts(env Env, cfg config.Runtime, roster *cluster.Roster, l
 		a.redisAt = append(a.redisAt, a.redisPort)
 	}
 	if cfg.Redis.Socket != "" {
-		if port, err = listener.ListenUnix(cfg.Redis.Socket, cfg.Redis.SocketMode); err != nil {
+		if port, err = listener.ListenUnix(cfg.Redis.Socket, cfg.Redis.SocketMode, cfg.Redis.SocketGroup); err != nil {
 			return nil, fmt.Errorf("open redis.socket: %w", err)
 		}
 		keep(port)

@@ -27,7 +27,7 @@ api/sessions: api
 api/sessions/gorilla: api/sessions
 examples/go: api/sessions
 scripts/apps:
-scripts/bench/*: internal/agents internal/lan scripts/bench/load scripts/bench/peers scripts/bench/report
+scripts/bench/*: api internal/agents internal/lan scripts/bench/load scripts/bench/peers scripts/bench/report
 scripts/chaos: api internal/agents scripts/bench/report
 scripts/man: command
 scripts/clients/cluster: command command/term internal/agents
@@ -39,6 +39,7 @@ command/demo: api command/flags command/term command/demo/*
 command/demo/*: api
 command/demo/page: command/demo/machines
 command/demo/machines: agent/secret api command/demo/shop internal/agents
+command/deploy: agent/catalog/outcomes api command/flags command/term
 command/flags: api command/term
 command/drain: api command/flags command/handover command/term
 command/doctor: agent/config agent/status/doctor api command/flags command/settings command/term
@@ -55,12 +56,13 @@ command/term:
 command/snapshot: agent/snapshot api command/flags command/term
 command/validate: agent/backend/file agent/config command/flags command/settings command/term
 command/version: agent/version command/flags command/term
-agent: agent/*
+agent: api agent/*
 agent/accesslog:
 agent/acme:
 agent/backend: agent/session
 agent/backend/*: agent/session agent/backend
-agent/catalog: agent/member agent/load agent/check api
+agent/catalog/outcomes: agent/member
+agent/catalog: agent/catalog/outcomes agent/member agent/load agent/check api
 agent/certs:
 agent/check: api
 agent/config: agent/cluster/vip/link agent/accesslog agent/backend/sql agent/catalog agent/check agent/datadir agent/proxy/route agent/secret api
@@ -71,7 +73,7 @@ agent/consensus: agent/member agent/ring
 agent/datadir: agent/datadir/format1 agent/member agent/ring
 agent/datadir/format1: agent/member agent/session
 agent/entries: api agent/member agent/catalog agent/check agent/config agent/proxy/route agent/replicate/engine agent/ring agent/rpc agent/wire
-agent/frontend: agent/http3 agent/trace api agent/accesslog agent/acme agent/catalog agent/certs agent/config agent/gossip agent/load agent/member agent/proxy agent/proxy/* agent/replicate/engine agent/ring agent/rpc agent/secret agent/session agent/telemetry agent/tunnel agent/wire
+agent/frontend: agent/catalog/outcomes agent/cluster/vip/link agent/http3 agent/trace api agent/accesslog agent/acme agent/catalog agent/certs agent/config agent/gossip agent/load agent/member agent/proxy agent/proxy/* agent/replicate/engine agent/ring agent/rpc agent/secret agent/session agent/telemetry agent/tunnel agent/wire
 agent/gossip: agent/member agent/secret
 agent/http1:
 agent/http1/translate: agent/http1

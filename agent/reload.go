@@ -50,6 +50,9 @@ func (a *Agent) apply(cfg config.Runtime) error {
 	return nil
 }
 
+// AwaitsRestart takes the options that have changed in the files, and need a restart.
+func (a *Agent) AwaitsRestart(options []string) { a.pending.Set(options) }
+
 // Unrouted returns a warning for each service of this agent that gets no requests.
 func (a *Agent) Unrouted() config.Problems { return a.config.Get().Unrouted() }
 

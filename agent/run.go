@@ -82,7 +82,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	}
 	if a.metricsAt != nil {
 		api.run("monitoring", func(ctx context.Context) error {
-			return a.Metrics.Serve(ctx, a.metricsAt, a.Status.Unserving, a.log)
+			return a.Metrics.Serve(ctx, a.metricsAt, a.probe, a.log)
 		})
 	}
 	api.run("HTTP API", func(ctx context.Context) error { return a.server.Run(ctx, a.API.All...) })
@@ -111,8 +111,8 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	}
 	if !a.Lifecycle.HasLeft() {
 		a.Cluster.HandOver(ctx)
+		a.virtualIPs.HandOver(ctx)
 		a.Frontend.AwaitLull(ctx)
-		a.virtualIPs.HandOver(ctx) // only now, since it breaks the connections to them
 		a.stopInStep(ctx, lifecycle.Drained, drainedWait)
 	}
 	return ctx.Err()

@@ -26,7 +26,7 @@ func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hc
 	}
 	a.virtualIPs = vip.New(vip.Options{
 		Self: cfg.Node.Name, Links: links, Log: log,
-		Serving: func() bool { return a.Status.TakesRequests() },
+		Rank: a.rank, Vacate: func(ctx context.Context) func() { return a.Frontend.Vacate(ctx) },
 		Members: func() (list []rpc.Target) {
 			for _, m := range roster.Others() {
 				if m.Protocols.Newest() >= member.Protocol3 {
@@ -43,4 +43,20 @@ func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hc
 		return a.virtualIPs.Receive(m), nil
 	})
 	return nil
+}
+
+// rank returns how well this agent would serve the users of a virtual IP.
+func (a *Agent) rank() vip.Rank {
+	self := a.Sessions.View().Table.ByID(a.dir.ID)
+	switch alone := a.Sessions.ServesAlone(); {
+	case !a.Status.TakesRequests(), a.config.Get().Proxy.Closed:
+		return vip.Unfit
+	case alone && a.Cluster.Awaited() != "":
+		return vip.Lacking
+	case alone:
+		return vip.Alone
+	case self != nil && self.Drain:
+		return vip.Drained
+	}
+	return vip.Fit
 }

@@ -119,7 +119,7 @@ func (a Agent) Drain(ctx context.Context, id string, enable bool, opt DrainOptio
 
 // ServiceTraffic returns what all members send to an instance of this agent.
 func (a Agent) ServiceTraffic(ctx context.Context, id string) (*ServiceTraffic, error) {
-	return fetch[ServiceTraffic](ctx, a.c, call{method: http.MethodGet, path: path("/v1/agent/service/traffic", id)})
+	return a.ServiceTrafficAt(ctx, "", id)
 }
 
 // ReportLoad reports the load of an instance: 0 idle, 1 full.

@@ -130,10 +130,10 @@ type ServiceCheck struct {
 	TCP      string   `json:"TCP,omitempty" opt:"tcp"`                  // HOST:PORT, or :PORT of the instance
 	TTL      Duration `json:"TTL,omitempty" opt:"ttl" rule:"10ms..24h|0s"`
 	Interval Duration `json:"Interval,omitempty" opt:"interval" default:"2s" rule:"10ms..24h"`
-	Timeout  Duration `json:"Timeout,omitempty" opt:"timeout" rule:"1ms..1h"` // default: 1s, or half of a shorter Interval
+	Timeout  Duration `json:"Timeout,omitempty" opt:"timeout" rule:"1ms..1h"` // default: 10s for HTTP; for TCP 1s, or half of a shorter Interval
 
 	Method    string `json:"Method,omitempty" opt:"method" default:"GET"`
-	Host      string `json:"Host,omitempty" opt:"host"`                                             // header; default: the instance's address
+	Host      string `json:"Host,omitempty" opt:"host"`                                             // header; default: the host of the service's route
 	Scheme    string `json:"Scheme,omitempty" opt:"scheme" rule:"|http|https"`                      // of a path; default: as the instance's Protocol
 	Healthy   string `json:"Healthy,omitempty" opt:"healthy" default:"200-399"`                     // statuses, as "200-299,401"
 	Warning   string `json:"Warning,omitempty" opt:"warning" default:"429"`                         // statuses that count as a warning
@@ -166,6 +166,9 @@ type Service struct {
 	Reason      string        `json:"Reason,omitempty"`    // of the maintenance or the drain
 	Load        float64       `json:"Load"`                // as the application reported it
 	Checks      []CheckStatus `json:"Checks"`
+
+	// Overrides is the address in the configuration, if a deployment has switched the instance to another one.
+	Overrides string `json:"Overrides,omitempty"`
 }
 
 // CheckStatus is a check and its last result.
@@ -186,6 +189,8 @@ type ServiceTraffic struct {
 
 	// Replaced is the traffic to versions that a deployment has replaced; nil: there is none.
 	Replaced *ReplacedTraffic `json:"Replaced,omitempty"`
+	// Responses is nil if no proxy sends it requests, or all are of earlier releases.
+	Responses *Responses `json:"Responses,omitempty"`
 }
 
 // LoadReport is an application's report of its own load.
@@ -229,6 +234,9 @@ type CatalogInstance struct {
 	Queued       int       `json:"Queued"`                // requests for it that wait at the agent
 	Failures     uint64    `json:"Failures"`              // that the agent counted
 	EjectedUntil time.Time `json:"EjectedUntil,omitzero"` // because of these failures
+
+	// Errors says what its users get, if its share of errors stands out.
+	Errors string `json:"Errors,omitempty"`
 }
 
 // ServiceBalance says how the clients and requests of a service are spread over its
@@ -464,6 +472,8 @@ type AgentHealth struct {
 
 	// Warnings names what is wrong but allows a restart, such as a failed member or recent evictions.
 	Warnings []string `json:"Warnings,omitempty"`
+	// UsersGetErrors says that one of the Warnings is about errors that users get.
+	UsersGetErrors bool `json:"UsersGetErrors,omitempty"`
 }
 
 // Event is one event of /v1/event/stream.

@@ -136,3 +136,32 @@ func TestAgents_withoutASecret(t *testing.T) {
 		t.Error("they show one certificate")
 	}
 }
+
+// The authority also asks the agent that has not been reloaded yet.
+func TestAgents_firstNameByReload(t *testing.T) {
+	t.Parallel()
+	a, both := acmetest.Start(t, acmetest.Quarter), secret.New()
+	set := func(cfg *config.Runtime) {
+		cfg.Join.Secrets, cfg.Proxy.ACME.Hosts = []secret.Secret{both}, nil
+	}
+	one := startNode(t, 1, 2, nil, set)
+	two := startNode(t, 2, 2, []*agenttest.Local{one}, set)
+	a.HTTP.SetTargets(plain(two))
+	for deadline := time.Now().Add(time.Minute); len(one.Status.Unready()) > 1 || len(two.Status.Unserving()) > 0; <-time.After(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal(one.Status.Unready())
+		}
+	}
+	var shown [][]byte
+	for _, n := range []*agenttest.Local{one, two} {
+		cfg := n.Cluster.Config()
+		cfg.Proxy.ACME = config.ACME{Hosts: []string{"shop.example.com"}, Agree: true, Directory: a.Directory, CA: authorities(t, a)}
+		if err := n.Reload(cfg); err != nil {
+			t.Fatal(err)
+		}
+		shown = append(shown, awaitShown(t, n))
+	}
+	if !bytes.Equal(shown[0], shown[1]) {
+		t.Error("they show two certificates")
+	}
+}

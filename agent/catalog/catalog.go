@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/member"
 )
@@ -41,6 +42,8 @@ type Snapshot struct {
 	Index    uint64
 	services map[string][]Instance
 	members  map[member.ID]MemberRecord
+	away     []Instance
+	outcomes []outcomes.Row
 }
 
 // New returns an empty catalog.
@@ -155,25 +158,29 @@ func (c *Catalog) Snapshot() *Snapshot {
 	if !c.stale.Load() {
 		return old
 	}
-	s := &Snapshot{Index: c.index.Get(), services: old.services, members: make(map[member.ID]MemberRecord, len(c.members))}
+	s := &Snapshot{Index: c.index.Get(), services: old.services, away: old.away, members: make(map[member.ID]MemberRecord, len(c.members))}
 	if len(c.dirty) > 0 {
 		s.services = maps.Clone(old.services)
-		c.rebuildLocked(s.services)
+		s.away = c.rebuildLocked(s.services)
 	}
 	for id, k := range c.members {
-		s.members[id] = k.record
+		if s.members[id] = k.record; k.status == member.Alive || k.status == member.Leaving {
+			s.outcomes = append(s.outcomes, k.record.Outcomes...)
+		}
 	}
 	c.current.Store(s)
 	c.stale.Store(false)
 	return s
 }
 
-// rebuildLocked rebuilds the lists of the services that have changed.
-func (c *Catalog) rebuildLocked(services map[string][]Instance) {
+// rebuildLocked rebuilds the lists of the services that have changed. It returns the instances that are away.
+func (c *Catalog) rebuildLocked(services map[string][]Instance) (away []Instance) {
 	fresh := map[string][]Instance{}
 	for _, k := range c.members {
 		for _, i := range k.instances {
-			if _, ok := c.dirty[i.Name]; ok {
+			if i.Away {
+				away = append(away, i)
+			} else if _, ok := c.dirty[i.Name]; ok {
 				fresh[i.Name] = append(fresh[i.Name], k.describe(i))
 			}
 		}
@@ -190,11 +197,12 @@ func (c *Catalog) rebuildLocked(services map[string][]Instance) {
 		services[name] = list
 	}
 	clear(c.dirty)
+	return away
 }
 
 // describe returns an instance with the name, the address and the status of its member.
 func (k *memberState) describe(i Instance) Instance {
-	i.MemberName = k.name
+	i.MemberName, i.Orphaned = k.name, k.status != member.Alive && k.status != member.Leaving
 	i.Beside = i.Address == "" || i.Address == k.addr || loopback(i.Address)
 	if i.Address == "" {
 		i.Address = DefaultAddress(k.addr)
@@ -280,3 +288,9 @@ func (s *Snapshot) Member(id member.ID) (MemberRecord, bool) {
 	m, ok := s.members[id]
 	return m, ok
 }
+
+// Away returns the instances whose agents are stopping or starting, in no order.
+func (s *Snapshot) Away() []Instance { return s.away }
+
+// Outcomes returns what the living members have published of their proxies' responses.
+func (s *Snapshot) Outcomes() []outcomes.Row { return s.outcomes }

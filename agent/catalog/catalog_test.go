@@ -291,7 +291,6 @@ func TestRegistration_faults(t *testing.T) {
 		"wildcard":        {api.ServiceRegistration{Name: "a", Port: 1, Address: "0.0.0.0"}, "must be one address"},
 		"tag":             {api.ServiceRegistration{Name: "a", Port: 1, Tags: []string{"\n"}}, "control characters"},
 		"check":           {api.ServiceRegistration{Name: "a", Port: 1, Checks: []api.ServiceCheck{{}}}, "check[1]: needs exactly one"},
-		"timeout":         {api.ServiceRegistration{Name: "a", Port: 1, Checks: []api.ServiceCheck{{HTTP: "/", Interval: 1e9, Timeout: 1e9}}}, "check[1].timeout = \"1s\": must be less than"},
 		"relative socket": {api.ServiceRegistration{Name: "a", Socket: "a.sock"}, "must be an absolute path"},
 		"long socket":     {api.ServiceRegistration{Name: "a", Socket: strings.Repeat("/a", 54)}, "at most 107 bytes"},
 		"socket and port": {api.ServiceRegistration{Name: "a", Socket: "/a.sock", Port: 1}, "replaces address and port"},

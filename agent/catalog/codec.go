@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
@@ -43,7 +44,7 @@ func encodeInstance(i Instance) []byte {
 	}
 	b = binary.BigEndian.AppendUint16(b, uint16(i.Port))
 	b = binary.BigEndian.AppendUint16(b, uint16(i.Weight))
-	b = append(b, codec.Flags(i.Backup, i.Maintenance, i.Draining, i.Moved, i.ByAPI))
+	b = append(b, codec.Flags(i.Backup, i.Maintenance || i.Away, i.Draining, i.Moved, i.ByAPI, i.Away, i.Silent))
 	b = binary.BigEndian.AppendUint32(b, math.Float32bits(float32(i.Load)))
 	b = codec.AppendBytes(b, i.Reason)
 	b = binary.AppendUvarint(b, uint64(len(i.Tags)))
@@ -68,6 +69,17 @@ func encodeInstance(i Instance) []byte {
 		b = codec.AppendBytes(b, i.Socket)
 	}
 	return b
+}
+
+// AsAway returns the record of an instance whose agent is about to return, or nil if no user would wait for it.
+// Agents of earlier releases read it as maintenance.
+func AsAway(record []byte) []byte {
+	i, err := decodeInstance(record)
+	if err != nil || i.Maintenance || i.Moved {
+		return nil
+	}
+	i.Away, i.Reason = true, "its agent is stopping or starting"
+	return encodeInstance(i)
 }
 
 // NeedsProtocol3 reports whether agents of Protocol2 cannot read the record of an instance.
@@ -100,7 +112,7 @@ func decodeInstance(b []byte) (Instance, error) {
 	i.Port, i.Weight = int(d.uint16()), int(d.uint16())
 	flags := d.Byte() // a later version may have more
 	i.Backup, i.Maintenance, i.Draining = flags&1 != 0, flags&2 != 0, flags&4 != 0
-	i.Moved, i.ByAPI = flags&8 != 0, flags&16 != 0
+	i.Moved, i.ByAPI, i.Away, i.Silent = flags&8 != 0, flags&16 != 0, flags&32 != 0, flags&64 != 0
 	i.Load = math.Round(float64(d.float32())*1e6) / 1e6 // 0.4 must not become 0.4000000059
 	if math.IsNaN(i.Load) || i.Load < 0 {
 		i.Load = 0
@@ -141,6 +153,7 @@ type MemberRecord struct {
 	Role     string // leader, voter, nonvoter or witness, as it knows
 	Missing  []MissingCopies
 	Warnings []MemberWarning
+	Outcomes []outcomes.Row
 }
 
 // MemberWarning is something that has cost clients data lately, and how often. With a count of 0, it is about to.
@@ -167,7 +180,8 @@ const maxMissing = 50
 
 // Equal reports whether both records say the same.
 func (m MemberRecord) Equal(o MemberRecord) bool {
-	return m.Load == o.Load && m.Sessions == o.Sessions && m.Role == o.Role && slices.Equal(m.Missing, o.Missing) && slices.Equal(m.Warnings, o.Warnings)
+	return m.Load == o.Load && m.Sessions == o.Sessions && m.Role == o.Role && slices.Equal(m.Missing, o.Missing) && slices.Equal(m.Warnings, o.Warnings) &&
+		slices.Equal(m.Outcomes, o.Outcomes)
 }
 
 // Encode returns the record, for the key MemberKey.
@@ -184,10 +198,17 @@ func (m MemberRecord) Encode() []byte {
 		b = binary.AppendUvarint(b, uint64(max(c.Sessions, 0)))
 		b = binary.AppendUvarint(b, uint64(max(c.Since, 0)))
 	}
-	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings) > 0 { // readers of Protocol2 stop before them
+	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings)+len(m.Outcomes) > 0 { // readers of Protocol2 stop before them
 		b = binary.AppendUvarint(b, uint64(len(warnings)))
 		for _, w := range warnings {
 			b = binary.AppendUvarint(codec.AppendBytes(b, w.Text[:min(len(w.Text), maxWarningLen)]), w.Count)
+		}
+	}
+	if rows := m.Outcomes[:min(len(m.Outcomes), outcomes.MaxRows)]; len(rows) > 0 { // readers of Protocol3 stop before them
+		b = binary.AppendUvarint(b, uint64(len(rows)))
+		for _, r := range rows {
+			b = codec.AppendBytes(codec.AppendBytes(codec.AppendBytes(b, r.Service), string(r.Member)), r.Instance)
+			b = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(b, r.Requests), r.Failed), r.Rejected)
 		}
 	}
 	return b
@@ -213,6 +234,14 @@ func DecodeMember(b []byte) (MemberRecord, error) {
 	if d.Len() > 0 {
 		for range d.UpTo(maxWarnings) {
 			m.Warnings = append(m.Warnings, MemberWarning{Text: d.String(maxWarningLen), Count: d.Uvarint()})
+		}
+	}
+	if d.Len() > 0 {
+		for range d.UpTo(outcomes.MaxRows) {
+			m.Outcomes = append(m.Outcomes, outcomes.Row{
+				Subject: outcomes.Subject{Service: d.String(maxNameLen), Member: member.ID(d.String(maxIDLen)), Instance: d.String(maxIDLen)},
+				Counts:  outcomes.Counts{Requests: d.Uvarint(), Failed: d.Uvarint(), Rejected: d.Uvarint()},
+			})
 		}
 	}
 	if d.Err() != nil {

@@ -61,7 +61,11 @@ func (l *Local) PlanDeploy(id string, d api.Deployment) (now, next api.ServiceRe
 		return now, next, err
 	}
 	to := place{d.Address, d.Port, d.Socket}
-	if d.Socket == "" {
+	if d.Rollback {
+		if to, err = l.previous(now); err != nil {
+			return now, next, err
+		}
+	} else if d.Socket == "" {
 		l.mu.Lock()
 		to.Address = cmp.Or(d.Address, now.Address, l.deployed[id].Configured.Address)
 		l.mu.Unlock()
@@ -87,7 +91,7 @@ func (l *Local) Deploy(now, next api.ServiceRegistration, found string, switched
 			n := o.proven(next, found)
 			n.given = l.moved(o.given, placeOf(next))
 			if r, _ := Complete(inherit(n.given, l.defaults)); !slices.Equal(r.Checks, next.Checks) {
-				n.given.Checks = next.Checks // those of the service name the old port
+				n.given.Checks = check.Portable(next.Checks) // those of the service name the old port
 			}
 			return n, nil
 		})
@@ -111,6 +115,14 @@ func (l *Local) deployConfigured(now, next api.ServiceRegistration, found string
 	l.deployed, l.own[now.ID] = all, l.own[now.ID].proven(next, found)
 	l.publishLocked(l.own[now.ID])
 	return nil
+}
+
+// Overridden returns the address, port and socket that the configuration has for an instance, if it was deployed elsewhere.
+func (l *Local) Overridden(id string) (api.ServiceRegistration, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d, ok := l.deployed[id]
+	return api.ServiceRegistration{Address: d.Configured.Address, Port: d.Configured.Port, Socket: d.Configured.Socket}, ok && d.Deployed != d.Configured
 }
 
 // proven returns the instance with a registration whose probes pass.

@@ -83,8 +83,11 @@ type Instance struct {
 	Maintenance bool
 	Draining    bool    // gets no new clients; also while its member leaves
 	Drain       Drain   // reason and deadline, if an operator drains it
+	Away        bool    // its agent is stopping or starting; only Snapshot.Away has such instances
 	Moved       bool    // the deadline of its drain is over: no clients at all
 	Load        float64 // as its application reported it
+	Silent      bool    // a TTL check is critical, so the application itself does not ask for requests
+	Orphaned    bool    // its member has failed or left, or is not known yet
 	Beside      bool    // it runs on its member's machine, according to its address
 
 	Health Health // the worst of its checks, maintenance and its member
@@ -111,4 +114,10 @@ func (i *Instance) updateHealth() {
 			i.Health, i.Reason = c.Health, c.Reason
 		}
 	}
+}
+
+// FailsOnlyProbes reports whether the instance is critical for no other reason than its agent's probes. It may
+// be busy, or have come back since.
+func (i Instance) FailsOnlyProbes() bool {
+	return i.Health == Critical && !i.Maintenance && !i.Orphaned && !i.Silent
 }

@@ -55,6 +55,9 @@ type Local struct {
 
 	defaults map[string]api.ServiceRegistration // by service, for registrations by API
 	deployed map[string]deployment              // by the id of a configured instance; changed under both locks
+
+	history    []past
+	historyErr error // its file cannot be read, and is left alone; the agent can serve without it
 }
 
 // localInstance is one instance of this agent.
@@ -84,6 +87,7 @@ func OpenLocal(opts LocalOptions) (*Local, error) {
 	if l.deployed, err = readDeployed(opts.Dir); err != nil {
 		return nil, err
 	}
+	l.history, l.historyErr = readHistory(opts.Dir)
 	return l, nil
 }
 
@@ -412,6 +416,9 @@ func (o *localInstance) instance() Instance {
 	}
 	if o.drain != nil {
 		i.Draining, i.Drain, i.Moved = true, *o.drain, o.moved
+	}
+	for k, c := range o.checks {
+		i.Silent = i.Silent || c.Health == Critical && k < len(o.reg.Checks) && o.reg.Checks[k].TTL > 0
 	}
 	i.updateHealth()
 	if o.inMaintenance {

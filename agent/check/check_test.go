@@ -399,7 +399,6 @@ func TestNormalize_rules(t *testing.T) {
 	}{
 		"none":            {api.ServiceCheck{}, "check: needs exactly one of http, tcp and ttl"},
 		"two":             {api.ServiceCheck{HTTP: "/", TCP: ":80"}, "check: needs exactly one of http, tcp and ttl"},
-		"timeout":         {api.ServiceCheck{HTTP: "/", Interval: 1e9, Timeout: 1e9}, "check.timeout: must be less than the check's interval, 1s"},
 		"negative":        {api.ServiceCheck{HTTP: "/", Interval: -1e9}, "check.interval: must be between 10ms and 24h"},
 		"relative":        {api.ServiceCheck{HTTP: "health"}, "check.http: must be a path of the instance"},
 		"scheme":          {api.ServiceCheck{HTTP: "ftp://x/"}, "check.http: must be a path of the instance"},
@@ -419,9 +418,9 @@ func TestNormalize_rules(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, text, tc.want)
 		}
 	}
-	short := normal(t, api.ServiceCheck{HTTP: "/h", Interval: 1e9})[0]
-	if short.Timeout != 5e8 {
-		t.Errorf("timeout of a check every second: %s", short.Timeout)
+	short := normal(t, api.ServiceCheck{TCP: ":1", Interval: 1e9}, api.ServiceCheck{HTTP: "/h", Interval: 1e9})
+	if short[0].Timeout != 5e8 || short[1].Timeout != 1e10 {
+		t.Errorf("timeouts of checks every second: %s for TCP, %s for HTTP", short[0].Timeout, short[1].Timeout)
 	}
 }
 

@@ -2,6 +2,7 @@ package check
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -49,13 +50,23 @@ type Target struct {
 	Protocol string  // http1, https, h2 or h2c
 	Preface  string  // first bytes of each connection, before TLS
 	Gateway  Gateway // nil: it speaks HTTP itself
+	Site     Site    // nil: not known
 	Dialer   endpoint.Dialer
+}
+
+// Site is how users address an instance. Applications reject other hosts, and redirect other schemes. Its values
+// are comparable.
+type Site interface {
+	// Origin returns the host of users' requests, or "", and whether they use HTTPS.
+	Origin() (host string, https bool)
 }
 
 // Gateway lets an HTTP check reach an instance of another protocol. Its values are comparable.
 type Gateway interface {
 	// Open returns a connection over nc that takes a preface and then the request for a URL.
-	Open(nc net.Conn, u *url.URL) (conn net.Conn, preface string)
+	Open(nc net.Conn, u *url.URL, https bool) (conn net.Conn, preface string)
+	// Problem says why the instance would fail every request, although it listens.
+	Problem() error
 }
 
 // probe is one check with its target. HTTP is a URL and TCP a full address.
@@ -64,6 +75,7 @@ type probe struct {
 	api.ServiceCheck
 	protocol, preface string
 	gateway           Gateway
+	site              Site
 	dialer            endpoint.Dialer
 	addr              string // to connect to: HOST:PORT, or the path of a unix socket
 }
@@ -93,6 +105,9 @@ func newProbe(c api.ServiceCheck, at Target) probe {
 	}
 	if p.addr = addr; addr == at.Addr {
 		p.protocol, p.preface, p.gateway = at.Protocol, at.Preface, at.Gateway
+		if strings.HasPrefix(c.HTTP, "/") { // a URL names its own host
+			p.site = at.Site
+		}
 	}
 	return p
 }
@@ -139,6 +154,9 @@ func Try(ctx context.Context, at Target, c api.ServiceCheck) error {
 }
 
 func (p probe) probeTCP(ctx context.Context) (string, error) {
+	if p.gateway != nil { // some FastCGI libraries exit when a connection ends without a request
+		return "listens", cmp.Or(refused(p.dialer.Knock(ctx, p.addr), p.addr), p.gateway.Problem())
+	}
 	conn, err := p.dial(ctx, "tcp", p.TCP)
 	if err != nil {
 		return "", err
@@ -152,18 +170,32 @@ func (p probe) probeTCP(ctx context.Context) (string, error) {
 	return "connected", nil
 }
 
+// refused explains a refused connection, and returns other errors as they are.
+func refused(err error, addr string) error {
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return errors.New("connection refused: no application listens on " + addr)
+	}
+	return err
+}
+
+// origin returns the host and scheme that the probe poses as.
+func (p probe) origin() (host string, https bool) {
+	if p.site != nil {
+		host, https = p.site.Origin()
+	}
+	return cmp.Or(p.Host, host), https
+}
+
 // dial opens a connection that begins with the preface.
 func (p probe) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if endpoint.IsSocket(p.addr) {
 		addr = p.addr // the URL's host is a placeholder
 	}
 	conn, err := p.dialer.Dial(ctx, addr)
-	if errors.Is(err, syscall.ECONNREFUSED) {
-		err = errors.New("connection refused: no application listens on " + addr)
-	}
-	if err == nil && p.gateway != nil && p.HTTP != "" {
+	if err = refused(err, addr); err == nil && p.gateway != nil && p.HTTP != "" {
 		u, _ := url.Parse(p.HTTP) // newProbe has built it
-		conn, p.preface = p.gateway.Open(conn, u)
+		_, https := p.origin()
+		conn, p.preface = p.gateway.Open(conn, u, https)
 	}
 	if err != nil || p.preface == "" {
 		return conn, err
@@ -191,8 +223,13 @@ func (p probe) probeHTTP(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	req.Host = p.Host
+	host, https := p.origin()
+	req.Host = host
 	req.Header.Set("User-Agent", "rondel-check")
+	if https { // as the proxy says it
+		req.Header.Set("X-Forwarded-Proto", "https")
+		req.Header.Set("Forwarded", "proto=https")
+	}
 	// Each probe has its own transport: it shares no connection and leaves none open.
 	transport := &http.Transport{
 		DialContext:            p.dial,

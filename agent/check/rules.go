@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +15,23 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
-const defaultTimeout = api.Duration(time.Second)
+// The default timeouts. An HTTP probe waits in the application's queue behind its users' requests, so a late
+// response says that it is busy, not that it is dead.
+const (
+	defaultTimeout     = api.Duration(time.Second)
+	defaultHTTPTimeout = api.Duration(10 * time.Second)
+)
+
+// Portable returns checks without the default timeout of HTTP. Earlier releases reject one that is longer than the interval.
+func Portable(checks []api.ServiceCheck) []api.ServiceCheck {
+	checks = slices.Clone(checks)
+	for i, c := range checks {
+		if c.HTTP != "" && c.Timeout == defaultHTTPTimeout && c.Timeout >= c.Interval {
+			checks[i].Timeout = 0
+		}
+	}
+	return checks
+}
 
 // Normalize sets the default timeout and reports every rule that the check breaks. Other
 // defaults must be set. Path is the place of the check in the configuration, such as
@@ -29,15 +46,16 @@ func Normalize(c api.ServiceCheck, path string, report option.Report) api.Servic
 	if kinds != 1 {
 		report(path, nil, "needs exactly one of http, tcp and ttl")
 	}
-	if c.Timeout == 0 {
+	switch {
+	case c.Timeout != 0:
+	case c.HTTP != "":
+		c.Timeout = defaultHTTPTimeout
+	default:
 		c.Timeout = min(defaultTimeout, c.Interval/2)
 	}
 	option.Check(reflect.ValueOf(c), path, report)
 	if c.TTL > 0 && kinds == 1 {
 		return api.ServiceCheck{TTL: c.TTL} // the other options have no meaning
-	}
-	if c.Timeout >= c.Interval {
-		report(path+".timeout", c.Timeout, "must be less than the check's interval, "+c.Interval.String())
 	}
 	if _, err := requestURL(c.HTTP, "instance"); c.HTTP != "" && err != nil {
 		report(path+".http", c.HTTP, err.Error())

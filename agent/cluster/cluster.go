@@ -46,6 +46,7 @@ type Sessions interface {
 	SavesOnStop() bool
 	Serves() bool // a new session
 	ServesAlone() bool
+	Withhold(on bool) // keeps it from serving alone
 	DiskProblem() string
 	Now() time.Duration // of a clock that never goes back
 }
@@ -181,7 +182,7 @@ func (c *Cluster) RunRaft(ctx context.Context) error {
 func (c *Cluster) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	m := &monitor{Cluster: c}
-	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.followRaft, c.followMembers, c.followTable, c.cacheTable, m.run, m.watchLinks} {
+	for _, part := range []func(context.Context) error{c.Control.Run, c.join, c.awaitAdmission, c.followRaft, c.followMembers, c.followTable, c.cacheTable, m.run, m.watchLinks} {
 		group.Go(func() error { return part(ctx) })
 	}
 	return group.Wait()

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/agent/internal/diskroom"
@@ -31,8 +32,9 @@ type Condition struct {
 	NoUDP []string `json:",omitempty"`
 	// OnlyUDP lists those of NoTCP that respond to gossip, so they are neither dead nor paused.
 	OnlyUDP []string `json:",omitempty"`
-	// Voters is set by the leader, for members that are no Raft servers.
-	Voters []member.ID `json:",omitempty"`
+	// Voters and Nonvoters are set by the leader, for members that are no Raft servers.
+	Voters    []member.ID `json:",omitempty"`
+	Nonvoters []member.ID `json:",omitempty"`
 }
 
 func decodeCondition(b []byte) (c Condition, err error) {
@@ -121,6 +123,11 @@ func (m *monitor) publish() error {
 	c.OnlyUDP = m.links.onlyUDP()
 	if m.Leading() {
 		c.Voters = m.Voters()
+		for _, s := range m.servers() {
+			if !s.Voter {
+				c.Nonvoters = append(c.Nonvoters, s.ID)
+			}
+		}
 	}
 	record, err := json.Marshal(c)
 	if err != nil || string(record) == m.published {
@@ -143,11 +150,15 @@ func (m *monitor) diskError(dir string) error {
 
 // Voters returns the members that vote, or nil if the leader has not told this agent. The
 // configuration of a Raft server that follows no leader may be outdated.
-func (c *Control) Voters() (ids []member.ID) {
+func (c *Control) Voters() []member.ID {
 	list, _, stale, _ := c.Raft.Servers(context.Background()) // responds at once, and is stale after an error
 	if stale {
 		return c.Roster.Condition(c.LeaderID()).Voters
 	}
+	return votersOf(list)
+}
+
+func votersOf(list []consensus.Server) (ids []member.ID) {
 	for _, s := range list {
 		if s.Voter {
 			ids = append(ids, s.ID)

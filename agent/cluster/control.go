@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -35,6 +37,8 @@ type controlOptions struct {
 
 // Control finds the leader, and carries messages between it and this member.
 type Control struct {
+	voters watch.Value[[]member.ID] // see followVoters
+
 	controlOptions
 	log       hclog.Logger
 	prober    *prober
@@ -130,11 +134,11 @@ func (c *Control) LeaderID() member.ID {
 func (c *Control) ToLeader(m ring.Message) {
 	id := c.LeaderID()
 	if id == "" {
-		here := c.Roster.Others()
+		here := c.others("")
 		if len(here) == 0 {
 			return
 		}
-		id = here[int(c.turn.Add(1))%len(here)].ID
+		id = here[int(c.turn.Add(1))%len(here)]
 	}
 	if id == c.Self {
 		_ = c.leader.Handle(m) // not leading yet, or no longer: the timer of the sender repeats it
@@ -150,14 +154,38 @@ func (c *Control) ToLeader(m ring.Message) {
 	}
 }
 
-// others returns the members that can relay messages for a member.
-func (c *Control) others(to member.ID) (list []member.ID) {
+// manyMembers is the size from which members look for the leader among the voters. If each asked all others,
+// every election would cost a handshake for each pair.
+const manyMembers = 10
+
+// others returns the members to ask for the leader, or to relay messages for a member.
+func (c *Control) others(to member.ID) []member.ID {
+	var all, voters []member.ID
+	known := c.voters.Get()
 	for _, m := range c.Roster.Others() {
-		if m.ID != to {
-			list = append(list, m.ID)
+		if m.ID == to {
+			continue
+		}
+		if all = append(all, m.ID); slices.Contains(known, m.ID) {
+			voters = append(voters, m.ID)
 		}
 	}
-	return list
+	if len(all) < manyMembers || len(voters) == 0 {
+		return all
+	}
+	return voters
+}
+
+// followVoters returns the voters, and keeps the last that were known for the time without a leader.
+func (c *Control) followVoters() []member.ID {
+	ids := c.Voters()
+	if list, _, _, _ := c.Raft.Servers(context.Background()); listed(list, c.Self) { // responds at once
+		ids = votersOf(list)
+	}
+	if len(ids) > 0 {
+		c.voters.Set(ids)
+	}
+	return c.voters.Get()
 }
 
 func (c *Control) send(id member.ID, m ring.Message) {

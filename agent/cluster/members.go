@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rondel-project/rondel/agent/cluster/vip"
 	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/internal/fault"
@@ -147,7 +148,16 @@ func (c *Cluster) AddMetrics(to *telemetry.Sources) {
 	to.RaftTerm, to.RaftIndex = c.Raft.Term, c.Raft.LastIndex
 	to.GossipHealth = c.Gossip.HealthScore
 	to.Leader = c.Leading
+	to.VirtualIPs = func() (out []telemetry.VirtualIP) {
+		for _, s := range c.VirtualIPs() {
+			out = append(out, telemetry.VirtualIP{Address: s.Address.String(), Held: s.Held, Taken: s.Taken})
+		}
+		return out
+	}
 }
+
+// VirtualIPs returns those that this member may hold.
+func (c *Cluster) VirtualIPs() []vip.State { return c.virtualIPs.States() }
 
 // Warnings adds up the warnings that the members report.
 func (m Members) Warnings() (out []string) {
@@ -169,5 +179,5 @@ func (m Members) Warnings() (out []string) {
 		out = append(out, text+" ("+where+").")
 	}
 	slices.Sort(out)
-	return append(m.virtualIPs.Problems(), out...)
+	return out
 }

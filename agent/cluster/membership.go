@@ -56,13 +56,7 @@ func (c *Cluster) followMembers(ctx context.Context) error {
 	for {
 		v := c.Sessions.View()
 		_, changed := c.Roster.WatchIndex()
-		var voters []member.ID
-		for _, s := range c.servers() {
-			if s.Voter {
-				voters = append(voters, s.ID)
-			}
-		}
-		c.Sessions.Alive(c.Roster.Alive(), voters)
+		c.Sessions.Alive(c.Roster.Alive(), c.followVoters())
 		c.listDead(v.Table)
 		select {
 		case <-ctx.Done():
@@ -90,12 +84,17 @@ func (c *Cluster) listDead(t *ring.Table) {
 // onUnreachable takes what connections show of a member. It is called many times a
 // second while a member is gone, and must not block.
 func (c *Cluster) onUnreachable(u wire.Unreachable) {
+	m := c.Sessions.View().Table.ByID(u.Peer.ID)
+	named := m != nil && m.Boot == u.Peer.Boot
+	if named && m.Addr != u.Peer.Addr { // replies went to the address of its former run, before gossip knew better
+		return
+	}
 	refused := u.Reason == wire.Refused || u.Ended
 	c.Sessions.PeerDown(u.Peer.ID, u.Peer.Boot, refused, u.Ended)
 	if !refused {
 		return
 	}
-	if m := c.Sessions.View().Table.ByID(u.Peer.ID); m != nil && m.Boot == u.Peer.Boot {
+	if named {
 		c.leader.Refused(leader.Refused{Who: m.Incarnation(), Ended: u.Ended})
 	}
 	c.avoid(u.Peer)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/api"
@@ -14,11 +15,16 @@ import (
 
 // Configuration implements httpapi.Raft.
 func (c *Cluster) Configuration(ctx context.Context) (out api.RaftConfiguration, err error) {
-	list, index, _, err := c.Raft.Servers(ctx)
+	list, index, stale, err := c.Raft.Servers(ctx)
 	if err != nil {
 		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("raft configuration: %w", err))
 	}
 	lead := c.LeaderID()
+	if stale && lead != "" && lead != c.Self { // this agent is outside Raft
+		if list = c.publishedServers(lead); len(list) == 0 {
+			list = []consensus.Server{{ID: lead, Addr: c.prober.addrOf(lead, ""), Voter: true}}
+		}
+	}
 	out.Index, out.Leader = max(index, c.Raft.LastIndex()), c.leaderName()
 	for _, s := range list {
 		m, _ := c.Roster.Member(s.ID)
@@ -26,6 +32,15 @@ func (c *Cluster) Configuration(ctx context.Context) (out api.RaftConfiguration,
 		out.Servers = append(out.Servers, r)
 	}
 	return out, nil
+}
+
+// publishedServers returns the Raft servers as the leader has published them.
+func (c *Cluster) publishedServers(lead member.ID) (list []consensus.Server) {
+	said := c.Roster.Condition(lead)
+	for _, id := range slices.Concat(said.Voters, said.Nonvoters) {
+		list = append(list, consensus.Server{ID: id, Addr: c.prober.addrOf(id, ""), Voter: slices.Contains(said.Voters, id)})
+	}
+	return list
 }
 
 // server returns the Raft server with a name or id. An agent that is none itself knows only

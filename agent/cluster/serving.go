@@ -25,6 +25,9 @@ func (c survival) absent() (names []string) {
 // NoSessions says why a new visitor gets no session at this agent, and what an operator can do. It
 // returns "" if they get one.
 func (c *Cluster) NoSessions() string {
+	if why := c.Unadmitted(); why != "" {
+		return why
+	}
 	if c.Roster.IsBlocked() {
 		self, _ := c.Roster.Peer(c.Self)
 		return "the other members cannot reach this agent at " + self.Addr + " (TCP): check its firewall"
@@ -35,6 +38,9 @@ func (c *Cluster) NoSessions() string {
 	v, hasLeader := c.Sessions.View(), c.LeaderID() != ""
 	switch {
 	case v.Table.Epoch == 0 && !hasLeader && c.Roster.Cluster() != [16]byte{}:
+		if rejected, _ := c.Gossip.JoinErrors(); len(rejected) > 0 {
+			return rejected[0].Error()
+		}
 		return c.Unformed() + "; if a majority of its voters is lost, run `rondel operator raft recover` on a remaining member, which loses the sessions that only those have"
 	case v.Table.Epoch == 0:
 		return c.Unformed()
@@ -77,6 +83,9 @@ func (c *Cluster) Awaited() string {
 }
 
 func (c survival) recoveryAdvice() string {
+	if rejected, _ := c.Gossip.JoinErrors(); len(rejected) > 0 { // the others run, so a recovery would split the cluster
+		return ", because " + rejected[0].Error()
+	}
 	names := c.absent()
 	return advice(names, "operator raft recover "+strings.Join(names, " "))
 }

@@ -34,7 +34,7 @@ func (c *Cluster) followRaft(ctx context.Context) error {
 	}
 }
 
-// followTable publishes the epoch of each table. It compares the settings of each
+// followTable publishes the cluster and the protocol of the table. It compares the settings of each
 // configuration with the cluster's once.
 func (c *Cluster) followTable(ctx context.Context) error {
 	var compared *config.Runtime
@@ -43,7 +43,7 @@ func (c *Cluster) followTable(ctx context.Context) error {
 		v := c.Sessions.View()
 		if t := v.Table; t.Epoch > 0 {
 			c.Gossip.UpdateMeta(func(m *member.Meta) {
-				m.Cluster, m.Epoch = t.Cluster, uint64(t.Epoch)
+				m.Cluster = t.Cluster
 				m.Protocols.Min = t.Protocol() // agents that cannot read the table are rejected
 			})
 			if v.Self.Num != 0 && compared != cfg { // else the table may be an old one

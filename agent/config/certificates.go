@@ -20,13 +20,13 @@ type Certificate struct {
 // ACME holds the options of certificates that an authority issues. Without hosts
 // none are requested.
 type ACME struct {
-	Hosts     []string    `opt:"proxy.acme.hosts"` // lower case
-	Email     string      `opt:"proxy.acme.email"`
-	Directory string      `opt:"proxy.acme.directory" secret:"path" default:"https://acme-v02.api.letsencrypt.org/directory"`
-	CA        Authorities `opt:"proxy.acme.ca_file"` // of the directory's own certificate
-	Agree     bool        `opt:"proxy.acme.agree"`
-	EABKeyID  string      `opt:"proxy.acme.eab_key_id"`
-	EABKey    string      `opt:"proxy.acme.eab_key" secret:"key"` // unpadded base64url
+	Hosts     []string    `opt:"proxy.acme.hosts,reload"` // lower case
+	Email     string      `opt:"proxy.acme.email,reload"`
+	Directory string      `opt:"proxy.acme.directory,reload" secret:"path" default:"https://acme-v02.api.letsencrypt.org/directory"`
+	CA        Authorities `opt:"proxy.acme.ca_file,reload"` // of the directory's own certificate
+	Agree     bool        `opt:"proxy.acme.agree,reload"`
+	EABKeyID  string      `opt:"proxy.acme.eab_key_id,reload"`
+	EABKey    string      `opt:"proxy.acme.eab_key,reload" secret:"key"` // unpadded base64url
 }
 
 // Authorities is a file with certificates of authorities, and its content when the

@@ -16,6 +16,7 @@ type Proxy struct {
 	route.Options `opt:"proxy"`
 	AccessLog     accesslog.Config `opt:"proxy.access_log"`
 
+	Closed        bool           `opt:"proxy.closed,reload"` // HTTP and HTTPS are off, whatever the other options say
 	HTTP          netip.AddrPort `opt:"proxy.http,reload" default:":8780"`
 	HTTPS         netip.AddrPort `opt:"proxy.https,reload"`
 	HTTP3         bool           `opt:"proxy.http3,reload"` // default: if there is HTTPS without PROXY protocol
@@ -54,6 +55,7 @@ func (p Proxy) Pairs() []Certificate {
 func (p *Proxy) check(l *loader) {
 	https := p.HTTPS.IsValid() || l.isUnread("proxy.https")
 	switch {
+	case !p.Listens(): // a later file has closed the ports
 	case https && len(p.Pairs()) == 0 && p.KeyFile == "" && len(p.ACME.Hosts) == 0:
 		l.fail("proxy.https", p.HTTPS, "needs a certificate: set cert_file and key_file, add a certificate block, or use acme")
 	case p.RedirectHTTPS && !https:
@@ -62,7 +64,7 @@ func (p *Proxy) check(l *loader) {
 	switch {
 	case !l.isSet("proxy.http3"):
 		p.HTTP3 = p.HTTPS.IsValid() && p.ProxyProtocol == route.ProxyProtocolOff
-	case p.HTTP3 && !https:
+	case p.HTTP3 && !https && p.Listens():
 		l.fail("proxy.http3", true, "needs proxy.https, whose port number it uses")
 	case p.HTTP3 && p.ProxyProtocol == route.ProxyProtocolRequired:
 		l.fail("proxy.http3", true, `cannot be used with proxy_protocol = "required": HTTP/3 connections have no such header`)
@@ -75,7 +77,7 @@ func (p *Proxy) check(l *loader) {
 	for i, c := range p.Certificates {
 		l.checkPair(nth("proxy.certificate", i), c.CertFile, c.KeyFile, https)
 	}
-	p.ACME.check(l, https)
+	p.ACME.check(l, https || !p.Listens())
 	p.Headers.Check(l.fail, "proxy.headers")
 	checkAccessLog(l, p.AccessLog.Path)
 	l.readAuthorities("proxy.instance_ca_file", &p.InstanceCA)
@@ -92,6 +94,9 @@ func (p *Proxy) check(l *loader) {
 	name := p.InstanceServerName
 	if name != "" && (strings.Count(name, "*") > 1 || !option.IsHost(strings.Replace(name, "*", "service", 1))) {
 		l.fail("proxy.instance_server_name", name, `must be a host name, in which one "*" may stand for the service's name, as in "*.internal"`)
+	}
+	if p.Closed {
+		p.HTTP, p.HTTPS = netip.AddrPort{}, netip.AddrPort{}
 	}
 }
 

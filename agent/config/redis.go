@@ -13,6 +13,7 @@ type Redis struct {
 
 	Socket       string   `opt:"redis.socket"` // "": no unix socket
 	SocketMode   FileMode `opt:"redis.socket_mode" default:"0660"`
+	SocketGroup  string   `opt:"redis.socket_group"` // "": the agent's
 	Transactions string   `opt:"redis.transactions" default:"multi-key" rule:"multi-key|single-key"`
 }
 
@@ -22,6 +23,9 @@ func (r *Redis) check(l *loader, a API, insecure bool) {
 	}
 	if r.Socket != "" && !filepath.IsAbs(r.Socket) {
 		l.fail("redis.socket", r.Socket, `must be a path from the root, as in "/run/rondel/redis.sock"`)
+	}
+	if r.SocketGroup != "" && r.Socket == "" {
+		l.fail("redis.socket_group", r.SocketGroup, "needs redis.socket")
 	}
 	if r.Cluster && !r.Address.IsValid() {
 		l.fail("redis.cluster", r.Cluster, "needs redis.address")

@@ -20,6 +20,9 @@ func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 	at := "route." + r.Name + "."
 	r.Normalize(l.fail)
 	r.ExpectsService = r.Files.Root != "" && (here[r.Service] || l.isSet(at+"service"))
+	if r.HashOn.From == route.HashClientIP && !l.isSet(at+"hash_balance_factor") {
+		r.HashBalance = 0 // a client's parallel requests belong together
+	}
 	needs := func(block, name string) {
 		if l.isSet(at+block) && !l.isSet(at+block+"."+name) {
 			l.fail(at+block, nil, "needs the option "+name)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/api"
 )
@@ -77,7 +78,7 @@ func ParseServices(name string, text []byte) ([]api.ServiceRegistration, error) 
 		r := l.onlyWritten(s)
 		r.Name = complete.Name
 		if r.Checks != nil {
-			r.Checks = complete.Checks
+			r.Checks = check.Portable(complete.Checks)
 		}
 		out = append(out, r)
 	}

@@ -225,8 +225,7 @@ func (b *Bootstrap) begin(list []BootstrapPeer) bool {
 	return b.creating
 }
 
-// Run returns when this server has Raft state that it created or had at the start; if it
-// joins a cluster, when the table contains it.
+// Run returns when this server has Raft state.
 func (b *Bootstrap) Run(ctx context.Context) error {
 	select {
 	case <-b.cfg.Node.Ready():
@@ -260,26 +259,7 @@ func (b *Bootstrap) Run(ctx context.Context) error {
 			return nil
 		}
 	}
-	if logged != "" {
-		b.awaitTable(ctx)
-	}
 	return nil
-}
-
-// awaitTable waits until the table contains this member, and logs that.
-func (b *Bootstrap) awaitTable(ctx context.Context) {
-	for {
-		t, newer := b.cfg.Node.Watch()
-		if t.ByID(b.cfg.Self.ID) != nil {
-			b.log.Info("member of the cluster", "members", len(t.Members))
-			return
-		}
-		select {
-		case <-newer:
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 func (b *Bootstrap) try(ctx context.Context) (reason string, made bool, err error) {

@@ -15,7 +15,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/internal/logtest"
 )
 
@@ -213,9 +212,8 @@ func TestBootstrap_manyAtOnce(t *testing.T) {
 	}
 }
 
-// A member that joins reports that it has found the cluster, and that it is a member once
-// the table contains it, not earlier. It does not report that a cluster is missing.
-func TestBootstrap_logsThatTheTableHasTheMember(t *testing.T) {
+// A member that joins reports that it has found the cluster. It does not report that a cluster is missing.
+func TestBootstrap_logsThatItHasFoundACluster(t *testing.T) {
 	t.Parallel()
 	for _, expect := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
@@ -234,27 +232,13 @@ func TestBootstrap_logsThatTheTableHasTheMember(t *testing.T) {
 			})
 			ended := make(chan error, 1)
 			go func() { ended <- b.Run(t.Context()) }()
-			says := func(when string, found, named int) {
-				t.Helper()
-				time.Sleep(3 * DefaultTimings().Commit) // a server learns with a delay that an entry is committed
-				text := log.String()
-				if strings.Count(text, "found a cluster") != found || strings.Count(text, "member of the cluster: members=2") != named || strings.Contains(text, "no cluster") {
-					t.Errorf("%s it says:\n%s", when, text)
-				}
+			time.Sleep(3 * DefaultTimings().Commit)
+			if text := log.String(); strings.Count(text, "found a cluster") != 1 || strings.Contains(text, "no cluster") {
+				t.Errorf("it says:\n%s", text)
 			}
-			says("before it is taken in", 1, 0)
 			if err := l.AddNonvoter(t.Context(), s.id, s.addr); err != nil {
 				t.Fatal(err)
 			}
-			says("before the table names it", 1, 0)
-			d := ring.NewDraft(l.Table())
-			d.First([16]byte{1}, ring.Settings{MinCopies: 1, ReapAfter: time.Hour}, []ring.Key{{ID: 1}}, []ring.Candidacy{
-				{ID: l.id, Name: "m0", Addr: l.addr, Boot: member.Boot{1}}, {ID: s.id, Name: "m1", Addr: s.addr, Boot: member.Boot{2}},
-			})
-			if _, err := l.Propose(t.Context(), d.Change()); err != nil {
-				t.Fatal(err)
-			}
-			says("as a member", 1, 1)
 			if err := <-ended; err != nil {
 				t.Error(err)
 			}

@@ -64,7 +64,7 @@ func TestDeploy_gunicornUnderLoad(t *testing.T) {
 	}
 	deploy := func(flags ...string) *node {
 		n := newNode(t, "deploy", home.Place)
-		n.Args = append([]string{"deploy", "shop", "-http-addr=" + home.url(), "-timeout=2m", "-drain-timeout=2m"}, flags...)
+		n.Args = append([]string{"deploy", "shop", "-http-addr=" + home.url(), "-timeout=2m", "-drain-timeout=2m", "-watch=500ms"}, flags...)
 		return run(n)
 	}
 	exits := func(n *node, code int, says string) {

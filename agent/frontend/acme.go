@@ -5,7 +5,6 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
-	"crypto/tls"
 	"errors"
 	"sync"
 
@@ -15,26 +14,6 @@ import (
 	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/wire"
 )
-
-// newAuthority returns the manager of certificates from an authority, or nil if none are configured.
-func newAuthority(o Options, c *certificates) (*acme.Manager, error) {
-	cfg := o.Config.Proxy
-	if len(cfg.ACME.Hosts) == 0 {
-		return nil, nil
-	}
-	peers := &acmePeers{self: o.Self, transport: o.Transport, members: o.Members, keyring: o.Keyring, sessions: o.Sessions}
-	m, err := acme.New(acme.Options{
-		Hosts: cfg.ACME.Hosts, Directory: cfg.ACME.Directory, Roots: cfg.ACME.CA.Pool(), Email: cfg.ACME.Email, Dir: o.ACMEDir,
-		EABKeyID: cfg.ACME.EABKeyID, EABKey: cfg.ACME.EABKey,
-		HTTP: cfg.HTTP.IsValid(), TLS: cfg.HTTPS.IsValid(), Log: o.Log.Named("proxy"), Peers: peers,
-		Changed: func(list []*tls.Certificate) { c.store.SetObtained("acme", list) },
-	})
-	if err != nil {
-		return nil, err
-	}
-	peers.handle(m)
-	return m, nil
-}
 
 // acmePeers implements acme.Peers. Private keys are never sent if the secret is publicly
 // known: then each agent orders for itself.
@@ -72,17 +51,17 @@ type challengeResponse struct {
 	Response []byte
 }
 
-func (o *acmePeers) handle(m *acme.Manager) {
+func (o *acmePeers) handle(current func() *acme.Manager) {
 	rpc.Handle(o.transport, rpc.ChallengeResponse, func(_ context.Context, _ wire.Hello, q challengeQuery) ([]byte, error) {
-		response, _ := m.Response(q.Kind, q.Name)
+		response, _ := current().Response(q.Kind, q.Name)
 		return response, nil
 	})
 	rpc.Handle(o.transport, rpc.AnnounceChallenge, func(_ context.Context, _ wire.Hello, a challengeResponse) ([]byte, error) {
-		m.Receive(a.Kind, a.Name, a.Response)
+		current().Receive(a.Kind, a.Name, a.Response)
 		return nil, nil
 	})
 	rpc.Handle(o.transport, rpc.Certificates, func(_ context.Context, _ wire.Hello, host string) ([]byte, error) {
-		text := m.Bundle(host)
+		text := current().Bundle(host)
 		if text == nil || o.insecure() {
 			return nil, nil
 		}

@@ -68,8 +68,8 @@ func (f *Frontend) newTLS() *tls.Config {
 		if err := f.tickets.renew(time.Now()); err != nil {
 			return nil, err
 		}
-		if f.authority != nil && len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == acme.Protocol {
-			return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{acme.Protocol}, GetCertificate: f.authority.Certificate}, nil
+		if len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == acme.Protocol {
+			return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{acme.Protocol}, GetCertificate: f.authority.current.Get().Certificate}, nil
 		}
 		cfg := f.certificates.config.Load()
 		if !slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {

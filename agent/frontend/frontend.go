@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
-	"github.com/rondel-project/rondel/agent/acme"
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/gossip"
@@ -97,7 +96,7 @@ type Frontend struct {
 	access       *accesslog.Log
 	certificates *certificates
 	tickets      tickets
-	authority    *acme.Manager // nil: certificates come from files alone
+	authority    *authority
 	proxy        *proxy.Proxy
 	tunnels      *tunnel.Client
 	ready        chan struct{} // closed once the proxy has what requests need
@@ -106,10 +105,13 @@ type Frontend struct {
 	serving watch.Value[bool]         // see SetServing
 	overdue atomic.Pointer[time.Time] // requests from before then have had their time to drain
 
+	window window
+
 	config   atomic.Pointer[config.Runtime]
 	mu       sync.Mutex // guards changes of config, and all below
 	ports    *Ports
 	fallback fallback
+	vacating int // callers of Vacate
 }
 
 // New returns a frontend that accepts no connections before Run. It takes over the
@@ -134,18 +136,14 @@ func New(o Options) (_ *Frontend, err error) {
 	if f.certificates, err = newCertificates(o.Config.Proxy, o.Log); err != nil {
 		return nil, err
 	}
-	if f.authority, err = newAuthority(o, f.certificates); err != nil {
-		return nil, fmt.Errorf("certificates of an authority: %w", err)
-	}
-	var challenges proxy.Challenges
-	if f.authority != nil {
-		challenges = f.authority
+	if f.authority, err = newAuthority(o, f.certificates.store); err != nil {
+		return nil, err
 	}
 	f.tunnels = tunnel.NewClient(o.Transport, func() bool { return o.Sessions.View().Table.Speaks(member.Protocol3) })
 	sessions := proxySessions{o.Sessions}
 	f.Keys = affinity.NewKeys(sessions)
 	f.proxy, err = proxy.New(proxy.Options{
-		Challenges: challenges, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
+		Challenges: f.authority, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
 		Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own,
 	})
@@ -171,9 +169,7 @@ func (f *Frontend) Run(ctx context.Context) error {
 	defer f.tunnels.Close()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return f.certificates.store.Run(ctx) })
-	if f.authority != nil {
-		group.Go(func() error { return f.authority.Run(ctx) })
-	}
+	group.Go(func() error { return f.authority.run(ctx) })
 	group.Go(func() error {
 		f.awaitInstances(ctx)
 		if err := f.awaitTable(ctx); err != nil {
@@ -197,6 +193,10 @@ func (f *Frontend) Reload(next config.Runtime, also func() error) error {
 	if err != nil {
 		return err
 	}
+	commitACME, err := f.authority.prepare(next.Proxy)
+	if err != nil {
+		return err
+	}
 	ports, err := f.ports.bind(next.Proxy)
 	if err != nil {
 		return err
@@ -217,6 +217,7 @@ func (f *Frontend) Reload(next config.Runtime, also func() error) error {
 		return err
 	}
 	commit()
+	commitACME()
 	f.config.Store(&next)
 	f.secure(ports)
 	f.ports.adopt(ports)

@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -19,7 +23,8 @@ func (f *Frontend) Follow(ctx context.Context) error {
 	var latest *catalog.Snapshot
 	var draining, failed map[member.ID]bool
 	var addresses map[member.ID]route.MemberAddress
-	var ready, served, hasTable bool
+	var ready, served, hasServed, hasTable bool
+	restarting := restarts{began: time.Now(), awaited: map[proxy.Place]restart{}}
 	for {
 		changed := f.catalog.Changed()
 		_, members := f.members.WatchIndex()
@@ -33,11 +38,19 @@ func (f *Frontend) Follow(ctx context.Context) error {
 			f.proxy.SetMemberAddresses(f.self, a)
 		}
 		s, d, dead := f.catalog.Snapshot(), drainingMembers(view.Table), f.members.Failed()
+		hasServed = hasServed || serving
+		away := f.awayFrom(s, !hasServed)
+		restarting.note(away, f.members, time.Now())
+		f.proxy.SetWaits(restarting.waits(s, view.Table)) // before instances go
 		if s != latest || serving != served || hasTable == view.Keys.Empty() || !maps.Equal(d, draining) || !maps.Equal(dead, failed) {
 			latest, draining, failed, served, hasTable = s, d, dead, serving, !view.Keys.Empty()
 			f.tunnels.Retire(failed)
 			// Without a table, no instance would get a session id.
 			f.setInstances(s, draining, failed, func(m member.ID) bool { return !hasTable || m == f.self && !serving })
+		}
+		if len(restarting.awaited) > 0 {
+			restarting.forget(s, away, time.Now())
+			f.proxy.SetWaits(restarting.waits(s, view.Table)) // after they have come
 		}
 		// Requests need a session, and an instance of each service.
 		if !ready && hasTable && f.allServed(s, serving) {
@@ -73,12 +86,14 @@ func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member
 	for _, svc := range services {
 		instances := s.Instances(svc.Name)
 		drains := drainsWithMember(instances, draining)
+		noneHealthy := !slices.ContainsFunc(instances, func(i catalog.Instance) bool { return i.Health != catalog.Critical && !i.Moved && !barred(i.Member) })
 		for _, i := range instances {
 			list = append(list, balance.Info{
 				Service: i.Name, ID: i.ID, Member: i.Member, Name: i.MemberName, Addr: i.Addr(), Tunnel: f.needsTunnel(i), Weight: i.Weight, Backup: i.Backup,
 				Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: i.SlowStart,
 				Health: proxyHealth(i), Maintenance: i.Maintenance || i.Moved || barred(i.Member), Draining: i.Draining || drains(i),
-				Local: i.Member == f.self, NamedElsewhere: i.Member != f.self && !i.ByAPI,
+				LastResort: noneHealthy && i.FailsOnlyProbes(),
+				Local:      i.Member == f.self, NamedElsewhere: i.Member != f.self && !i.ByAPI,
 				Dead: failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
 			})
 		}
@@ -137,6 +152,10 @@ func (f *Frontend) Instances() []api.CatalogInstance {
 	for _, c := range f.proxy.Counters() {
 		counts[key{c.Member, c.ID}] = c
 	}
+	faults := map[outcomes.Subject]string{}
+	for _, fault := range f.Faults() {
+		faults[fault.Subject] = fault.What
+	}
 	var out []api.CatalogInstance
 	s := f.catalog.Snapshot()
 	for _, svc := range s.Services() {
@@ -148,6 +167,7 @@ func (f *Frontend) Instances() []api.CatalogInstance {
 				Backup: i.Backup, Tags: append([]string{}, i.Tags...), Health: string(i.Health), Maintenance: i.Maintenance,
 				Drain: i.Draining, Load: i.Load, InFlight: int(n.InFlight), NewSessions: n.NewSessions,
 				Reason: trafficReason(i), DrainUntil: i.Drain.Until, Queued: n.Queued, Failures: n.Failures, EjectedUntil: n.Ejected,
+				Errors: cmp.Or(faults[outcomes.Subject{Service: i.Name, Member: i.Member, Instance: i.ID}], faults[outcomes.Subject{Service: i.Name}]),
 			})
 		}
 	}

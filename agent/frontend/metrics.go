@@ -36,6 +36,13 @@ func (f *Frontend) AddMetrics(s *telemetry.Sources) {
 		}
 		return out
 	}
+	s.Faults = func() (out []telemetry.Fault) {
+		for _, fault := range f.Faults() {
+			m, _ := f.members.Member(fault.Member)
+			out = append(out, telemetry.Fault{Service: fault.Service, ID: fault.Instance, Member: m.Name, Ratio: fault.Ratio()})
+		}
+		return out
+	}
 	s.ProxyConnections = func() telemetry.Connections {
 		c := f.proxy.Connections()
 		return telemetry.Connections{Open: c.Open, Accepted: c.Accepted, Refused: c.Refused}

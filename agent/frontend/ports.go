@@ -121,10 +121,11 @@ func closePorts(list, but []port) {
 	}
 }
 
-// secure has new listeners for HTTPS speak TLS, and opens the port for HTTP/3 beside them.
+// secure prepares new listeners. Those for HTTPS speak TLS, and get the port for HTTP/3 beside them.
 func (f *Frontend) secure(ports []port) {
 	for i := range ports {
 		p := &ports[i]
+		f.prepareSocket(p.Listener)
 		if p.option != tlsPort {
 			continue
 		}

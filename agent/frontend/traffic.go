@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy"
 	"github.com/rondel-project/rondel/agent/rpc"
@@ -16,7 +17,49 @@ import (
 )
 
 // traffic is what one proxy sends to the instances of one agent, by the instance's id.
-type traffic = map[string]proxy.Traffic
+type traffic = map[string]instanceTraffic
+
+type instanceTraffic struct {
+	proxy.Traffic
+	Responses *api.Responses `json:",omitempty"` // at Addr
+}
+
+// trafficTo returns what this proxy sends to the instances of a member.
+func (f *Frontend) trafficTo(id member.ID) traffic {
+	all := traffic{}
+	for instance, t := range f.proxy.Traffic(id) {
+		all[instance] = instanceTraffic{Traffic: t}
+	}
+	f.window.mu.Lock()
+	recent := f.window.Recent()
+	f.window.mu.Unlock()
+	for _, c := range f.proxy.Counters() {
+		if t := all[c.ID]; c.Member == id && t.Open {
+			total, lately := countsOf(c), recent[subjectOf(c)]
+			if total.Requests <= lately.Requests { // the rest were of the version before
+				lately = total
+			}
+			t.Responses = &api.Responses{Total: api.ResponseCounts(total), Recent: api.ResponseCounts(lately), Host: c.Origin.Host, HTTPS: c.Origin.HTTPS}
+			all[c.ID] = t
+		}
+	}
+	return all
+}
+
+// addResponses adds those of one proxy to a sum, which may be nil.
+func addResponses(sum, r *api.Responses) *api.Responses {
+	if sum == nil {
+		return r
+	}
+	plus := func(a, b api.ResponseCounts) api.ResponseCounts {
+		return api.ResponseCounts(outcomes.Counts(a).Plus(outcomes.Counts(b)))
+	}
+	if r.Host != "" && (sum.Host == "" || r.Total.Requests > sum.Total.Requests) {
+		sum.Host, sum.HTTPS = r.Host, r.HTTPS
+	}
+	sum.Total, sum.Recent = plus(sum.Total, r.Total), plus(sum.Recent, r.Recent)
+	return sum
+}
 
 // trafficQuestion is the question of rpc.Traffic.
 type trafficQuestion struct {
@@ -25,7 +68,7 @@ type trafficQuestion struct {
 
 func (f *Frontend) handleTraffic() {
 	rpc.Handle(f.transport, rpc.Traffic, func(_ context.Context, from wire.Hello, q trafficQuestion) (traffic, error) {
-		all, open := f.proxy.Traffic(from.ID), false
+		all, open := f.trafficTo(from.ID), false
 		for _, t := range all {
 			open = open || t.Open
 		}
@@ -117,7 +160,7 @@ func (f *Frontend) AwaitTraffic(ctx context.Context) {
 	}
 }
 
-// Traffic implements httpapi.Traffic.
+// Traffic asks all members how much they send to an instance of this agent.
 func (f *Frontend) Traffic(ctx context.Context, id string) (out api.ServiceTraffic, err error) {
 	reg, _, err := f.instances.Registration(id)
 	if err != nil {
@@ -130,13 +173,16 @@ func (f *Frontend) Traffic(ctx context.Context, id string) (out api.ServiceTraff
 		}
 	}
 	var replaced api.ReplacedTraffic
-	self := rpc.Reply[traffic]{Member: f.config.Load().Node.Name, Value: f.proxy.Traffic(f.self)}
+	self := rpc.Reply[traffic]{Member: f.config.Load().Node.Name, Value: f.trafficTo(f.self)}
 	out.Members = []string{}
 	for _, t := range append(f.otherTraffic(ctx, trafficQuestion{}), self) {
 		s, ok := t.Value[id]
 		out.InFlight += int(s.InFlight)
 		if ok || t.Err != nil {
 			out.Members = append(out.Members, t.Member)
+		}
+		if s.Responses != nil && s.Addr == addr {
+			out.Responses = addResponses(out.Responses, s.Responses)
 		}
 		if s.Replaced > 0 || s.Open && s.Addr != addr || t.Err != nil {
 			replaced.InFlight += int(s.Replaced)

@@ -70,15 +70,15 @@ func (s *Server) healthAgent(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var found, warnings []string
+	var found, warnings, errs []string
 	if serving {
 		found = s.o.Process.Unserving()
 	} else {
 		v := s.o.Process.Verdict()
-		found, warnings = v.Reasons(), v.Warnings()
+		found, warnings, errs = v.Reasons(), v.Warnings(), v.Errors()
 	}
 	if len(found) > 0 {
-		return nil, failure(http.StatusServiceUnavailable, api.CodeUnhealthy, "%s", strings.Join(found, "; "))
+		return nil, failure(http.StatusServiceUnavailable, api.CodeUnhealthy, "%s", strings.Join(append(found, errs...), "; "))
 	}
-	return api.AgentHealth{Healthy: true, Reasons: []string{}, Warnings: append(warnings, s.o.Process.Warnings()...)}, nil
+	return api.AgentHealth{Healthy: true, Reasons: []string{}, UsersGetErrors: len(errs) > 0, Warnings: append(warnings, s.o.Process.Warnings()...)}, nil
 }

@@ -314,7 +314,7 @@ func (f fakeServices) Register(r api.ServiceRegistration) (api.RegisterResult, e
 	r.Weight = nil
 	return api.RegisterResult{}, f.called("register %+v weight %d", r, weight)
 }
-func (f fakeServices) Deploy(_ context.Context, id string, d api.Deployment, dryRun bool) (api.DeployResult, error) {
+func (f fakeServices) DeployAt(_ context.Context, _, id string, d api.Deployment, dryRun bool) (api.DeployResult, error) {
 	return api.DeployResult{}, f.called("deploy %s %d %v", id, d.Port, dryRun)
 }
 
@@ -347,7 +347,10 @@ type fakeCatalog struct{ *cluster }
 
 func (f fakeCatalog) Watch() (uint64, <-chan struct{}) { return f.catalogIndex.Watch() }
 func (f fakeCatalog) Instances() []api.CatalogInstance { return f.instances }
-func (f fakeCatalog) Traffic(_ context.Context, id string) (api.ServiceTraffic, error) {
+func (f fakeServices) DeploymentsAt(_ context.Context, node, id string) ([]api.PastDeployment, error) {
+	return []api.PastDeployment{}, f.called("deployments %s %s", node, id)
+}
+func (f fakeServices) TrafficAt(_ context.Context, _, id string) (api.ServiceTraffic, error) {
 	return api.ServiceTraffic{InFlight: 2, Members: []string{"m2"}}, f.called("traffic %s", id)
 }
 

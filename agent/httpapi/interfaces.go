@@ -125,8 +125,12 @@ type Services interface {
 	// says what is wrong with it.
 	Register(api.ServiceRegistration) (api.RegisterResult, error)
 	Deregister(id string) error
-	// Deploy checks the new version of an instance and, without dryRun, switches to it.
-	Deploy(ctx context.Context, id string, d api.Deployment, dryRun bool) (api.DeployResult, error)
+	// DeployAt checks the new version of an instance and, without dryRun, switches to it. Here and
+	// in the next two, node is the name of its member, or "" for this one.
+	DeployAt(ctx context.Context, node, id string, d api.Deployment, dryRun bool) (api.DeployResult, error)
+	DeploymentsAt(ctx context.Context, node, id string) ([]api.PastDeployment, error)
+	// TrafficAt asks all members how much they send to an instance.
+	TrafficAt(ctx context.Context, node, id string) (api.ServiceTraffic, error)
 	SetMaintenance(id string, m Maintenance) error
 	// SetMaintenanceAt does that for an instance of another member, given by name.
 	SetMaintenanceAt(ctx context.Context, node, id string, m Maintenance) error
@@ -164,8 +168,6 @@ type Catalog interface {
 	Instances() []api.CatalogInstance
 	// Routes returns the hosts and paths of a service.
 	Routes(service string) []string
-	// Traffic asks all members how much they send to an instance of this agent.
-	Traffic(ctx context.Context, id string) (api.ServiceTraffic, error)
 	// Balance asks all members how the clients of a service are spread. ErrNotFound: it
 	// has no instances.
 	Balance(ctx context.Context, service string) (api.ServiceBalance, error)

@@ -119,7 +119,7 @@ const defaultTokenTTL = 30 * 24 * time.Hour
 
 // list returns the tokens that have neither expired nor ended with their secret.
 func (s tokens) list(*request) (any, error) {
-	now, secrets, out := time.Now().Unix(), s.o.Keyring.Get(), []api.Token{}
+	now, secrets, out := s.o.Gate.Now().Unix(), s.o.Keyring.Get(), []api.Token{}
 	for _, t := range s.o.Ring.Table().Tokens.List {
 		if t.Expires > now && slices.ContainsFunc(secrets, func(s secret.Secret) bool { return s.ID() == t.Secret }) {
 			out = append(out, apiToken(t))
@@ -155,7 +155,7 @@ func (s tokens) create(r *request) (any, error) {
 	case s.rules.Load().anonymous == token.Operator:
 		return nil, failure(http.StatusConflict, api.CodeConflict, "this cluster is insecure and needs no tokens; give it a secret, and take insecure out of its configuration")
 	}
-	created, signer := token.New(role, time.Now().Add(ttl)), s.o.Keyring.Get()[0]
+	created, signer := token.New(role, s.o.Gate.Now().Add(ttl)), s.o.Keyring.Get()[0]
 	entry := ring.Token{ID: created.ID, Role: uint8(role), Expires: created.Expires.Unix(), Name: name, Secret: signer.ID()}
 	if err := s.o.Tokens.PutToken(r.Context(), entry); err != nil {
 		return nil, err

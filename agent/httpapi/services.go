@@ -114,7 +114,21 @@ func (s agentServices) deploy(r *request) (any, error) {
 	if err = cmp.Or(err, r.readObject("deployment", jsontext.FieldsOf(&d)...)); err != nil {
 		return nil, err
 	}
-	return s.o.Services.Deploy(r.Context(), r.names[0], d, dry)
+	node := r.query.Get("node")
+	if node != "" && node != s.o.Node { // an application's token must not redirect the users of other machines
+		if err := s.authorize(r, token.Operator); err != nil {
+			return nil, err
+		}
+	}
+	return s.o.Services.DeployAt(r.Context(), node, r.names[0], d, dry)
+}
+
+func (s agentServices) deployments(r *request) (any, error) {
+	return s.o.Services.DeploymentsAt(r.Context(), r.query.Get("node"), r.names[0])
+}
+
+func (s agentServices) traffic(r *request) (any, error) {
+	return s.o.Services.TrafficAt(r.Context(), r.query.Get("node"), r.names[0])
 }
 
 func (s agentServices) maintenance(r *request) (any, error) {

@@ -110,11 +110,15 @@ func (s *Server) eventStream(r *request) (any, error) {
 			_, services = s.o.Catalog.Watch()
 			events = changes.Services(s.services())
 		case <-counts.C:
-			events = slices.Concat(changes.Sessions(s.sessionCounts()), changes.Copies(s.o.Ring.Missing()), changes.Overview(s.overview.Latest(changes.Seen)))
+			events = slices.Concat(changes.Members(s.members()), changes.Sessions(s.sessionCounts()), changes.Copies(s.o.Ring.Missing()), changes.Overview(s.overview.Latest(changes.Seen)))
 		case <-keepAlive.C:
 			open = stream.Send([]byte(": keep-alive\n\n"))
 		case <-ctx.Done():
 			return nil, nil
+		}
+		if len(events) > 0 { // the rest of a page must not contradict them
+			state := s.recordState()
+			events = slices.Concat(events, changes.Members(state.Members), changes.Services(state.Services), changes.Overview(s.overview.Latest(changes.Seen)))
 		}
 		open = open && stream.SendEvents(events...)
 	}
@@ -128,8 +132,9 @@ func (s *Server) observe() {
 	for {
 		select {
 		case <-t.C:
-			t.Reset(beat.Next(observeEvery))
-			s.moves.observe(time.Now(), s.o.Ring.Table())
+			table := s.o.Ring.Table()
+			t.Reset(beat.Next(observeEvery * observePace(len(table.Members))))
+			s.moves.observe(time.Now(), table)
 			s.recordState()
 		case <-s.stopping.Done():
 			return
@@ -137,14 +142,25 @@ func (s *Server) observe() {
 	}
 }
 
-// recordState adds the present state of the cluster to the overview.
-func (s *Server) recordState() {
+// observePace returns how much less often the state of a cluster is recorded, since it grows with the cluster.
+// Five is the step of the history.
+func observePace(members int) time.Duration {
+	if members < 20 {
+		return 1
+	}
+	return 5
+}
+
+// recordState adds the present state of the cluster to the overview, and returns it.
+func (s *Server) recordState() overview.State {
 	s.recording.Lock() // states are recorded in the order in which they were read
 	defer s.recording.Unlock()
-	s.overview.Observe(time.Now(), overview.State{
+	state := overview.State{
 		Members: s.members(), Ring: s.ringInfo(), Services: s.services(), Entries: s.o.Config.Entries(""), Warnings: s.o.Process.Warnings(),
 		Verdict: s.o.Process.Verdict(),
-	})
+	}
+	s.overview.Observe(time.Now(), state)
+	return state
 }
 
 // currentOverview includes the present state: the last one that was recorded may be a second old, and from before

@@ -7,9 +7,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/api"
 )
 
 // The root is a link too, and the second agent reaches php-fpm through the first.
@@ -60,4 +62,17 @@ func TestFastCGI_rulesCoverLinksToScripts(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestFastCGI_brokenLinkToTheReleaseIsNamed(t *testing.T) {
+	t.Parallel()
+	s := newPHPSite(t)
+	s.register(t, s.shops[0], api.ServiceCheck{TCP: s.dir + "/php1.sock", Interval: api.Duration(200 * time.Millisecond)})
+	says := func() string { return strings.Join(s.agents[1].Status.Verdict().Errors(), "\n") }
+	if err := os.Rename(s.dir+"/first", s.dir+"/gone"); err != nil {
+		t.Fatal(err)
+	}
+	s.await(t, "the other agent names the link", func() bool { return strings.Contains(says(), "current is a link to first") })
+	s.deploy(t, "second")
+	s.await(t, "all is well", func() bool { return says() == "" })
 }

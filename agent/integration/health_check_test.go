@@ -36,6 +36,8 @@ func TestHealthCheck_decidesWhoGetsRequests(t *testing.T) {
 	}))
 	t.Cleanup(app.Close)
 	addr := app.Listener.Addr().(*net.TCPAddr)
+	sorry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }))
+	t.Cleanup(sorry.Close)
 	s := &site{}
 	s.addAgent(t, 1, func(cfg *config.Runtime) {
 		cfg.Services = []api.ServiceRegistration{{
@@ -45,10 +47,15 @@ func TestHealthCheck_decidesWhoGetsRequests(t *testing.T) {
 				HTTP: "/health", Interval: api.Duration(time.Second), Timeout: api.Duration(950 * time.Millisecond),
 				Host: "shop.example.com", Healthy: "200-399", Rise: 2, Fall: 4,
 			}},
+		}, {
+			ID: "sorry", Name: "shop", Address: addr.IP.String(), Port: sorry.Listener.Addr().(*net.TCPAddr).Port, Protocol: "http1", Backup: true,
+			Checks: []api.ServiceCheck{{TTL: api.Duration(time.Hour)}},
 		}}
 	})
 	a := s.agents[0]
 	s.awaitPorts(t)
+	backup := &shop{id: "sorry", agent: a}
+	backup.feels(t, "passing")
 	s.await(t, "it was probed", func() bool { return probed.Load() > 1 })
 	if r, _ := s.ask(t, a, "/", ""); r.status != 503 || asked.Load() != 0 {
 		t.Errorf("before the first success: %d", r.status)
@@ -96,6 +103,9 @@ func TestHealthCheck_decidesWhoGetsRequests(t *testing.T) {
 
 	status.Store(500)
 	s.await(t, "it is out", func() bool { r, _ := s.ask(t, a, "/", ""); return r.status == 503 })
+	backup.feels(t, "critical")
+	s.await(t, "it is the last resort", func() bool { r, _ := s.ask(t, a, "/", ""); return r.status == 200 })
+	app.Close()
 	began := time.Now()
 	if r, _ := s.ask(t, a, "/", ""); r.status != 503 || !strings.Contains(r.body, "healthy") || time.Since(began) > 5*time.Second {
 		t.Errorf("all down: %d %q after %v", r.status, r.body, time.Since(began))

@@ -96,6 +96,8 @@ func TestStart_atAnotherAddress(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+				time.Sleep(time.Second) // a member that got the first table late may count as slow for a while
+				c.WaitHealthy(time.Minute)
 				end(c, "m3")
 				time.Sleep(500 * time.Millisecond)
 				start, m := time.Now(), c.Move("m3")

@@ -1,10 +1,13 @@
 package agent_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/api"
 )
 
 // livingVoters returns how many voters run, and how many there are.
@@ -77,6 +80,34 @@ func TestRaft_operatorsCommands(t *testing.T) {
 		}
 		if a := by.Do("POST", "/v1/operator/raft/transfer-leader?id="+dead, nil); a.Status != 404 {
 			t.Errorf("transfer to a member that was removed: %s", a)
+		}
+	})
+}
+
+func TestRaft_membersOutsideAnswerAlike(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 6)
+		time.Sleep(20 * time.Second)
+		leader := c.Member(c.Leader())
+		want := leader.Servers()
+		if len(want.Servers) == len(c.Members()) {
+			t.Fatal("all members are Raft servers")
+		}
+		for _, m := range c.Members() {
+			got := m.Servers()
+			for _, s := range want.Servers {
+				if !slices.ContainsFunc(got.Servers, func(x api.RaftServer) bool { return x.Node == s.Node && x.Voter == s.Voter && x.Leader == s.Leader }) {
+					t.Errorf("%s lacks %+v: %+v", m.Name, s, got.Servers)
+				}
+			}
+			for _, path := range []string{"/v1/status/leader", "/v1/status/peers"} {
+				if a, b := m.Get(path), leader.Get(path); !a.OK() || len(a.Raw) != len(b.Raw) {
+					t.Errorf("%s at %s: %s, want %s", path, m.Name, a.Raw, b.Raw)
+				}
+			}
+			if !strings.Contains(m.Log(), "this agent is a member of the cluster") {
+				t.Errorf("%s does not log that it has joined", m.Name)
+			}
 		}
 	})
 }

@@ -282,12 +282,18 @@ func (x *exchange) Binds() bool { return x.client.IssuesID(&x.Response) }
 // AwaitBinding implements forward.Policy.
 func (x *exchange) AwaitBinding() { x.client.AwaitBinding() }
 
+// sampleOrigin is how many successful responses there are for one whose origin is kept.
+const sampleOrigin = 1024
+
 // RecordResponse implements forward.Policy: the instance has answered the request.
 func (x *exchange) RecordResponse() {
-	x.instance().Responses[min(x.Response.Status/100, 5)].Add(1)
+	class := min(x.Response.Status/100, 5)
+	if n := x.instance().Responses[class].Add(1); class == 2 && n%sampleOrigin == 1 {
+		x.instance().Origin.Store(&balance.Origin{Host: string(x.Request.Host), HTTPS: x.Origin.HTTPS})
+	}
 	switch status := x.Response.Status; {
 	case status >= 400 && slices.Contains(x.rt.Outlier.Statuses, status):
-		x.RecordFailure("status " + strconv.Itoa(status))
+		x.recordFailure(x.instance(), "status "+strconv.Itoa(status))
 	case x.HasRetryStatus(): // the route retries after it, and that is all
 		x.instance().Failures.Add(1)
 	default:
@@ -297,7 +303,10 @@ func (x *exchange) RecordResponse() {
 
 // RecordFailure implements forward.Policy: the instance has failed the request. It is not
 // called for what the client did.
-func (x *exchange) RecordFailure(reason string) { x.recordFailure(x.instance(), reason) }
+func (x *exchange) RecordFailure(reason string) {
+	x.instance().Responses[0].Add(1)
+	x.recordFailure(x.instance(), reason)
+}
 
 // recordFailure counts a failure of an instance, which may eject it.
 func (x *exchange) recordFailure(i *balance.Instance, reason string) {

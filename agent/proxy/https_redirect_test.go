@@ -75,6 +75,8 @@ func TestRedirectHTTPS_noRedirectOfHTTPS(t *testing.T) {
 // oneToken provides one ACME token of one host.
 type oneToken struct{}
 
+func (oneToken) Expects(string) bool { return false }
+
 func (oneToken) Covers(host string) bool { return host == "shop.example.com" }
 
 func (oneToken) Respond(_ context.Context, token string) (string, bool) {

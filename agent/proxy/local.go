@@ -16,6 +16,8 @@ type Challenges interface {
 	// Covers reports whether certificates for the host are obtained here. It must not
 	// wait.
 	Covers(host string) bool
+	// Expects reports whether an agent awaits the challenge with a token. It must not wait.
+	Expects(token string) bool
 	// Respond returns the response to a token. It may wait for a while.
 	Respond(ctx context.Context, token string) (string, bool)
 }
@@ -31,7 +33,8 @@ func (x *exchange) isLocal() bool {
 // isChallenge reports whether this is a challenge for a host whose certificate is obtained
 // here. Others are forwarded: an application may obtain its own.
 func (x *exchange) isChallenge() bool {
-	return x.p.challenges != nil && bytes.HasPrefix(x.Request.Path, []byte(challengePath)) && x.p.challenges.Covers(string(route.Hostname(x.Request.Host)))
+	token, ok := bytes.CutPrefix(x.Request.Path, []byte(challengePath))
+	return ok && x.p.challenges != nil && (x.p.challenges.Covers(string(route.Hostname(x.Request.Host))) || x.p.challenges.Expects(string(token)))
 }
 
 // answerLocally answers such a request. It BLOCKS.

@@ -99,6 +99,7 @@ type Proxy struct {
 	mu       sync.Mutex // guards what snapshots are built from, and what is gone
 	cfg      route.Config
 	input    []balance.Info
+	waits    Waits
 	tagKey   []byte
 	self     member.ID
 	members  map[member.ID]route.MemberAddress

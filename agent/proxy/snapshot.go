@@ -24,6 +24,7 @@ type snapshot struct {
 	cfg     route.Config
 	routes  []*routeEntry     // as configured
 	tags    map[string]string // of all usable instances: the service of each
+	awaited *awaited
 	names   map[member.ID]string
 	headers header.Rules // for requests without a route
 
@@ -90,7 +91,7 @@ func (rt *routeEntry) prepareSteps(cfg *route.Config, state *routeState, instanc
 // buildLocked builds a snapshot from the configuration and the instances. These are in
 // order of member and id, the same on all agents.
 func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
-	s := &snapshot{cfg: p.cfg, tags: map[string]string{}, names: map[member.ID]string{}, secrets: []string{affinity.TokenParam}}
+	s := &snapshot{cfg: p.cfg, awaited: p.awaitedLocked(), tags: map[string]string{}, names: map[member.ID]string{}, secrets: []string{affinity.TokenParam}}
 	byService := map[string][]*balance.Instance{}
 	for _, i := range instances {
 		byService[i.Service] = append(byService[i.Service], i)

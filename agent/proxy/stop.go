@@ -19,3 +19,10 @@ func (p *Proxy) HasRequestBefore(t time.Time) bool { return p.server.HasRequestB
 
 // IsWithinFrame reports whether a WebSocket could not get a close frame at once.
 func (p *Proxy) IsWithinFrame() bool { return p.server.IsWithinFrame() }
+
+// SetRetiring says whether each response closes its connection.
+func (p *Proxy) SetRetiring(on bool) { p.server.SetRetiring(on) }
+
+// Vacate closes idle connections, and reports whether no request is left. It is called again and again with
+// the time since SetRetiring. Tunnels and event streams stay, and do not count.
+func (p *Proxy) Vacate(since time.Duration) bool { return p.server.Vacate(since) }

@@ -21,20 +21,24 @@ const (
 	Traffic // what the callee's proxy sends to instances of the caller
 	Settings
 	Keyring
-	Usage         // what the callee's proxy sends to the instances of a service
-	Survivor      // what the callee knows, before a recovery
-	Recover       // the state with which members continue that have lost the others
-	CheckEntries  // whether entries of the cluster's configuration fit the callee
-	Publish       // messages for the callee's Redis clients
-	WantEnded     // the caller's Redis clients want to know of ended keys
-	Maintain      // maintenance or drain of an instance at the callee
-	Holding       // what the callee holds of a session
-	LastRequest   // of a session, by way of the callee's proxy
-	SetWeight     // of an instance at the callee
-	Subscriptions // of the callee's Redis clients
-	Scripts       // that Redis clients have loaded
-	StopPhase     // how far the callee is with its stop
-	ReadFile      // a part of a route's file at the callee
-	VirtualIP     // whether caller and callee hold one
-	ProbeAll      // what the callee finds when it probes all other members
+	Usage           // what the callee's proxy sends to the instances of a service
+	Survivor        // what the callee knows, before a recovery
+	Recover         // the state with which members continue that have lost the others
+	CheckEntries    // whether entries of the cluster's configuration fit the callee
+	Publish         // messages for the callee's Redis clients
+	WantEnded       // the caller's Redis clients want to know of ended keys
+	Maintain        // maintenance or drain of an instance at the callee
+	Holding         // what the callee holds of a session
+	LastRequest     // of a session, by way of the callee's proxy
+	SetWeight       // of an instance at the callee
+	Subscriptions   // of the callee's Redis clients
+	Scripts         // that Redis clients have loaded
+	StopPhase       // how far the callee is with its stop
+	ReadFile        // a part of a route's file at the callee
+	VirtualIP       // whether caller and callee hold one
+	ProbeAll        // what the callee finds when it probes all other members
+	Deploy          // a new version of an instance at the callee
+	Deployments     // of an instance at the callee
+	InstanceTraffic // what all proxies send to an instance at the callee
+	PublicPorts     // where the callee's proxy listens
 )

@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -23,13 +24,16 @@ const firstResponseTime = api.Duration(10 * time.Second)
 // that are kept free for health checks and the cluster.
 const maxDeploying = 32
 
-// Deploy implements httpapi.Services.
+// Deploy checks the new version of an instance here and, without dryRun, switches to it.
 func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryRun bool) (out api.DeployResult, err error) {
 	select {
 	case s.deploying <- struct{}{}:
 		defer func() { <-s.deploying }()
 	default:
 		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%d new versions are being checked at this agent, which is the limit; try again", maxDeploying))
+	}
+	if d.Rollback && (d.Port != 0 || d.Socket != "" || d.Address != "") {
+		return out, fault.New(fault.ErrInvalid, errors.New("a rollback returns to the previous address, so it takes no other"))
 	}
 	now, next, err := s.PlanDeploy(id, d)
 	if err != nil {
@@ -48,6 +52,9 @@ func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryR
 		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%s is not healthy: %w", out.To, err))
 	}
 	out.Warnings = s.deployWarnings(now, next)
+	for _, c := range next.Checks {
+		out.Rise = max(out.Rise, api.Duration(c.Rise-1)*c.Interval)
+	}
 	from := out.From
 	if endpoint.Same(ctx, from, out.To) {
 		out.From = out.To // there is no old version that the operator could stop
@@ -55,10 +62,16 @@ func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryR
 	if dryRun || from == out.To {
 		return out, nil
 	}
-	return out, s.Local.Deploy(now, next, found, func() {
+	if err := s.Local.Deploy(now, next, found, func() {
 		s.checks.SetProven(id, s.target(next), next.Checks)
-		s.log.Info("deployed a new version of an instance", "instance", id, "from", from, "to", out.To)
-	})
+		s.log.Info("deployed a new version of an instance", "instance", id, "from", from, "to", out.To, "rollback", d.Rollback)
+	}); err != nil {
+		return out, err
+	}
+	if err := s.Remember(now, next, api.PastDeployment{From: from, To: out.To, RolledBack: d.Rollback}); err != nil {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("after a restart of the agent, -rollback will not know this switch: %v", err))
+	}
+	return out, nil
 }
 
 // find returns where an instance without an address listens, as locate would, or "".
@@ -78,9 +91,9 @@ func (s *Services) prove(ctx context.Context, next api.ServiceRegistration, path
 	page := option.New[api.ServiceCheck]()
 	page.HTTP, page.Timeout = cmp.Or(path, "/"), firstResponseTime
 	connect := api.ServiceCheck{TCP: cmp.Or(next.Socket, strconv.Itoa(next.Port)), Timeout: firstResponseTime}
-	requested := false
+	requested, target := false, s.asVisited(ctx, next)
 	for _, c := range append([]api.ServiceCheck{connect}, next.Checks...) {
-		if err := check.Prove(ctx, s.target(next), c); err != nil {
+		if err := check.Prove(ctx, target, c); err != nil {
 			return err
 		}
 		if _, follows := check.Moved(c, next, next, s.Address); follows && c.HTTP != "" {
@@ -89,16 +102,30 @@ func (s *Services) prove(ctx context.Context, next api.ServiceRegistration, path
 	}
 	switch {
 	case path != "":
-		return check.Prove(ctx, s.target(next), page)
+		return check.Prove(ctx, target, page)
 	case requested:
 		return nil
 	}
 	// An open port proves little: gunicorn and socket units listen before the application is loaded.
 	page.Healthy = "200-499"
-	if err := check.Prove(ctx, s.target(next), page); err != nil {
+	if err := check.Prove(ctx, target, page); err != nil {
 		return fmt.Errorf("GET /: %w (-check names another path)", err)
 	}
 	return nil
+}
+
+// asVisited returns the new version of an instance as users would reach it. Their requests show what the
+// configuration cannot: the host of a route without one, and TLS that ends at a balancer in front.
+func (s *Services) asVisited(ctx context.Context, next api.ServiceRegistration) check.Target {
+	t := s.target(next)
+	if s.Traffic == nil {
+		return t
+	}
+	if seen, err := s.Traffic(ctx, next.ID); err == nil && seen.Responses != nil && seen.Responses.Host != "" {
+		host, https := t.Site.Origin()
+		t.Site = fixedSite{cmp.Or(host, seen.Responses.Host), https || seen.Responses.HTTPS}
+	}
+	return t
 }
 
 // deployWarnings returns what may keep requests from a new version although it is healthy.

@@ -1,10 +1,15 @@
 package services
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"maps"
 	"net"
 	"net/url"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 
 	"github.com/hashicorp/go-hclog"
@@ -24,11 +29,11 @@ type gateway struct {
 }
 
 // Open implements check.Gateway.
-func (g gateway) Open(nc net.Conn, u *url.URL) (conn net.Conn, preface string) {
+func (g gateway) Open(nc net.Conn, u *url.URL, https bool) (conn net.Conn, preface string) {
 	r, loopback := g.route(), []byte("127.0.0.1")
 	call := fastcgi.Call{
 		Root: r.Files.Root, Scripts: r.FastCGI.Scripts, Params: map[string]string{},
-		Protocol: "HTTP/1.1", RemoteAddr: loopback, ServerAddr: loopback,
+		Protocol: "HTTP/1.1", HTTPS: https, RemoteAddr: loopback, ServerAddr: loopback,
 	}
 	switch {
 	case path.Ext(u.Path) == ".php": // a script for checks need not be public
@@ -38,6 +43,20 @@ func (g gateway) Open(nc net.Conn, u *url.URL) (conn net.Conn, preface string) {
 	}
 	maps.Copy(call.Params, r.FastCGI.Params)
 	return fastcgi.NewConn(nc, "", g.services.privateFiles(), hclog.NewNullLogger()), string(call.Append(nil))
+}
+
+// Problem implements check.Gateway: it finds a broken link in the root. A root that is simply absent may exist in
+// the container of php-fpm.
+func (g gateway) Problem() error {
+	for dir := g.route().Files.Root; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		if to, err := os.Readlink(dir); err == nil {
+			return fmt.Errorf("its scripts are missing: %s is a link to %s, which does not exist", dir, to)
+		}
+	}
+	return nil
 }
 
 // roomFor implements fastcgi.Room. The limits of the route and proxy.limits.buffer are the other agent's to apply.

@@ -27,6 +27,9 @@ func (s *Services) Services() (out []api.Service) {
 			Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: api.Duration(i.SlowStart),
 			Health: string(i.Health), Maintenance: i.Maintenance, Drain: i.Draining, Load: i.Load, Checks: []api.CheckStatus{},
 		}
+		if configured, ok := s.Overridden(i.ID); ok {
+			v.Overrides = s.place(configured).Addr()
+		}
 		v.DrainUntil, v.Reason = i.Drain.Until, i.Drain.Reason
 		if i.Maintenance {
 			v.Reason = i.Reason
@@ -129,19 +132,18 @@ func (s *Services) SetWeightAt(ctx context.Context, node, id string, w int) erro
 
 // change asks another member to change one of its instances.
 func (s *Services) change(ctx context.Context, node string, method byte, question any) error {
-	for _, t := range s.Members() {
-		if t.Name == node {
-			problem, err := rpc.Ask[string](ctx, s.transport, t.Addr, method, question)
-			if err != nil {
-				return fault.New(fault.ErrUnavailable, fmt.Errorf("%s does not respond: %w", node, err))
-			}
-			if problem != "" {
-				return fault.New(fault.ErrNotFound, fmt.Errorf("%s: %s", node, problem))
-			}
-			return nil
-		}
+	addr, err := s.addrOf(node)
+	if err != nil {
+		return err
 	}
-	return fault.New(fault.ErrNotFound, fmt.Errorf("no member that responds is called %q", node))
+	problem, err := rpc.Ask[string](ctx, s.transport, addr, method, question)
+	if err != nil {
+		return fault.New(fault.ErrUnavailable, fmt.Errorf("%s does not respond: %w", node, err))
+	}
+	if problem != "" {
+		return fault.New(fault.ErrNotFound, fmt.Errorf("%s: %s", node, problem))
+	}
+	return nil
 }
 
 // maintain returns what is wrong with a request of another agent.

@@ -60,7 +60,18 @@ func (s *Services) mayRegister(ctx context.Context, r api.ServiceRegistration) e
 }
 
 // publishLocked sends a record to the other members, unless some of them cannot read it yet.
+// While this agent stops or starts, the record says so, because users of the instance may want to wait.
 func (s *Services) publishLocked(key string, value []byte) {
+	switch {
+	case s.hidden && s.admitted:
+		value = nil
+	case s.hidden, s.withdrawn:
+		value = catalog.AsAway(value)
+	}
+	if value == nil {
+		s.Others.DeleteLocal(key)
+		return
+	}
 	if catalog.NeedsProtocol3(value) && s.IsMixed() {
 		if !s.withheld {
 			s.log.Warn("instances with a unix socket or FastCGI get requests from this agent alone until all agents are upgraded")

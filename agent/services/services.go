@@ -40,6 +40,9 @@ type Options struct {
 	Members func() []rpc.Target
 	Log     hclog.Logger
 
+	// Traffic asks all members what they send to an instance here.
+	Traffic func(ctx context.Context, id string) (api.ServiceTraffic, error)
+
 	IsMixed func() bool   // reports whether the cluster still uses Protocol2
 	Own     *endpoint.Own // where the agent itself listens
 	Spool   *spool.Store  // for the bodies that other agents send to FastCGI instances
@@ -63,6 +66,7 @@ type Services struct {
 	records   map[string][]byte
 	withdrawn bool // the other members get no records
 	hidden    bool // the same, see Hide
+	admitted  bool // Hide(false) was called
 	withheld  bool // some records wait until all members can read them
 }
 
@@ -91,6 +95,7 @@ func (s *Services) Serve(t *wire.Transport) {
 	t.HandleStream(s.ServeTunnel)
 	rpc.Handle(t, rpc.Maintain, s.maintain)
 	rpc.Handle(t, rpc.SetWeight, s.weigh)
+	s.serveDeployments(t)
 }
 
 // Start publishes the instances.
@@ -132,9 +137,7 @@ func (s *Services) everySecond(ctx context.Context) error {
 func (s *Services) SetLocal(key string, value []byte) {
 	s.mu.Lock()
 	s.records[key] = value
-	if !s.withdrawn && !s.hidden {
-		s.publishLocked(key, value)
-	}
+	s.publishLocked(key, value)
 	s.mu.Unlock()
 	s.setRecord(key, value)
 }
@@ -154,7 +157,7 @@ func (s *Services) setRecord(key string, value []byte) {
 	}
 }
 
-// Withdraw has the other members forget the instances here, before their agent ends.
+// Withdraw has the other members send nothing more to the instances here, before their agent ends.
 func (s *Services) Withdraw() { s.setAndPublish(&s.withdrawn, true) }
 
 // Restore takes Withdraw back.
@@ -167,12 +170,9 @@ func (s *Services) setAndPublish(flag *bool, to bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	*flag = to
+	s.admitted = s.admitted || !s.hidden
 	for key, value := range s.records {
-		if s.withdrawn || s.hidden {
-			s.Others.DeleteLocal(key)
-		} else {
-			s.publishLocked(key, value)
-		}
+		s.publishLocked(key, value)
 	}
 }
 
@@ -190,7 +190,7 @@ func (s *Services) place(r api.ServiceRegistration) catalog.Instance {
 
 // target returns an instance as its checks reach it.
 func (s *Services) target(r api.ServiceRegistration) check.Target {
-	t := check.Target{Addr: s.place(r).Addr(), Protocol: r.Protocol, Dialer: endpoint.Dialer{Own: s.Own, Instance: r.ID, ForCheck: true}}
+	t := check.Target{Addr: s.place(r).Addr(), Protocol: r.Protocol, Site: configuredSite{s, r.Name}, Dialer: endpoint.Dialer{Own: s.Own, Instance: r.ID, ForCheck: true}}
 	if r.Protocol == catalog.FastCGI {
 		t.Gateway = gateway{s, r.Name}
 	}

@@ -12,7 +12,13 @@ import (
 // Verdict implements httpapi.Process.
 func (s *Status) Verdict() verdict.Verdict {
 	c, t := s.Cluster, s.Sessions.View().Table
+	if why := c.Unadmitted(); why != "" { // all else would follow from that, and its advice would do harm
+		return verdict.Verdict{{Check: verdict.Serving, Text: why}}
+	}
 	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings()}
+	if t.Epoch > 0 {
+		f.Own = append(f.Own, s.userFindings()...)
+	}
 	f.Rejected, f.Silent = c.Gossip.JoinErrors()
 	for _, m := range c.Roster.Members() {
 		if said := c.Roster.Condition(m.ID); m.IsPresent() {

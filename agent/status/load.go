@@ -25,6 +25,7 @@ func (s *Status) Run(ctx context.Context) error {
 		t := time.NewTimer(0)
 		defer t.Stop()
 		var published catalog.MemberRecord
+		var publishedAt time.Time
 		missing, warned, tokens := missingCopies{log: s.Log}, warnings{}, notices{}
 		for {
 			t.Reset(beat.Next(publishEvery))
@@ -34,8 +35,9 @@ func (s *Status) Run(ctx context.Context) error {
 			s.Sessions.AddWarnings(counts)
 			s.Redis.AddWarnings(counts)
 			r.Warnings = append(warned.update(counts, time.Now()), s.tokenWarnings(&tokens, published.Warnings)...)
-			if isNews(published, r) {
-				published = r
+			r.Warnings, r.Outcomes = append(r.Warnings, s.clockWarning()...), s.Frontend.SampleOutcomes()
+			if isNews(published, r) && (r.Role != published.Role || time.Since(publishedAt) >= publishPause(len(s.Cluster.Roster.Members()))) {
+				published, publishedAt = r, time.Now()
 				s.Cluster.Publish(r)
 			}
 			select {
@@ -46,6 +48,12 @@ func (s *Status) Run(ctx context.Context) error {
 		}
 	})
 	return group.Wait()
+}
+
+// publishPause returns the least time between two records of a member. Every member passes each record on, so without
+// it a cluster's work would grow with the square of its size just when loads change.
+func publishPause(members int) time.Duration {
+	return time.Duration(members/10) * publishEvery * 9 / 10
 }
 
 // isNews reports whether a record is to be published after another: not for a load that

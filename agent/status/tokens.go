@@ -39,12 +39,12 @@ func (n *notices) due(expiring []token.Token, now time.Time) (out []token.Token)
 // tokenWarnings warns of the tokens that clients of this agent use, and that expire soon. It logs
 // those that are not among the warnings known.
 func (s *Status) tokenWarnings(n *notices, known []catalog.MemberWarning) (out []catalog.MemberWarning) {
-	for _, t := range n.due(s.Gate.Expiring(tokenNotice), time.Now()) {
+	for _, t := range n.due(s.Gate.Expiring(tokenNotice), s.Gate.Now()) {
 		name, verb := t.ID.String(), "expires"
 		if entry, _ := s.Sessions.View().Table.Tokens.Find(t.ID); entry.Name != "" {
 			name += fmt.Sprintf(" %q", entry.Name)
 		}
-		if !time.Now().Before(t.Expires) {
+		if !s.Gate.Now().Before(t.Expires) {
 			verb = "expired"
 		}
 		w := catalog.MemberWarning{Text: fmt.Sprintf("Token %s is in use and %s at %s: give its clients a new one from `rondel token create -role=%s`, then revoke it",

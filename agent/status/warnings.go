@@ -40,3 +40,14 @@ func (all warnings) update(counts map[string]uint64, now time.Time) (out []catal
 	})
 	return out
 }
+
+// wrongClock is the error of a clock that operators should know of.
+const wrongClock = 5 * time.Second
+
+// clockWarning warns if this machine's clock differs from those of most members.
+func (s *Status) clockWarning() []catalog.MemberWarning {
+	if s.Sessions.Figures().Clock.Abs() < wrongClock {
+		return nil
+	}
+	return []catalog.MemberWarning{{Text: "A clock differs from those of most members: synchronize it with `timedatectl set-ntp true`"}}
+}

@@ -78,6 +78,25 @@ func (l *collectorList) health(name, help string, f func() []Health, labels ...s
 	}
 }
 
+// Fault is an instance, a machine, a service or the site, if its users get too many errors.
+type Fault struct {
+	Service, ID, Member string
+	Ratio               float64
+}
+
+// faults adds a gauge for each fault.
+func (l *collectorList) faults(f func() []Fault) {
+	if f == nil {
+		return
+	}
+	const help = "Share of errors in the last 20 s, only while it stands out: of an instance, a machine (member alone), a service, or the site (no labels)."
+	*l = append(*l, &gauges{prometheus.NewDesc("rondel_error_ratio", help, []string{"service", "id", "member"}, nil), func(add func(float64, ...string)) {
+		for _, fault := range f() {
+			add(fault.Ratio, fault.Service, fault.ID, fault.Member)
+		}
+	}})
+}
+
 // Certificate is one of the proxy's certificates.
 type Certificate struct {
 	Source  string // its file, or the part of the agent that has obtained it

@@ -58,6 +58,20 @@ func (p *Proxy) Outcomes() (failed uint64, busy time.Duration) {
 	return failed, busy
 }
 
+// Responses returns how many responses clients have got, and how many of them had a status from 500.
+func (p *Proxy) Responses() (all, failed uint64) {
+	for _, m := range collected(p.requests) {
+		for _, l := range m.Label {
+			if class, n := l.GetValue(), uint64(m.Counter.GetValue()); l.GetName() == "class" && class != "none" {
+				if all += n; class == "5xx" {
+					failed += n
+				}
+			}
+		}
+	}
+	return all, failed
+}
+
 // Forget removes the figures of a route that is gone.
 func (p *Proxy) Forget(name string) {
 	p.retries.DeleteLabelValues(name)

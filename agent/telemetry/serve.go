@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -16,16 +17,16 @@ import (
 // maxConnections are served at the same time; others wait, so that they use no descriptors.
 const maxConnections = 32
 
-// Serve answers /metrics and /health on a listener until ctx ends. Unserving returns why this
-// agent does not serve requests.
-func (m *Metrics) Serve(ctx context.Context, l net.Listener, unserving func() []string, log hclog.Logger) error {
+// Serve answers /metrics and /health on a listener until ctx ends. Health returns why this
+// agent does not pass the check that a query asks for.
+func (m *Metrics) Serve(ctx context.Context, l net.Listener, health func(url.Values) []string, log hclog.Logger) error {
 	log = log.Named("telemetry")
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(m, promhttp.HandlerOpts{
 		ErrorLog: log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Error}), ErrorHandling: promhttp.ContinueOnError, MaxRequestsInFlight: 8,
 	}))
-	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
-		if why := unserving(); len(why) > 0 {
+	mux.HandleFunc("GET /health", func(w http.ResponseWriter, r *http.Request) {
+		if why := health(r.URL.Query()); len(why) > 0 {
 			http.Error(w, strings.Join(why, "\n"), http.StatusServiceUnavailable)
 		}
 	})

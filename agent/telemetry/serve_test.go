@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -39,7 +40,7 @@ func TestServe(t *testing.T) {
 	why.Store(&[]string{})
 	done := make(chan error, 1)
 	go func() {
-		done <- New().Serve(ctx, counted{l, &accepted}, func() []string { return *why.Load() }, hclog.NewNullLogger())
+		done <- New().Serve(ctx, counted{l, &accepted}, func(url.Values) []string { return *why.Load() }, hclog.NewNullLogger())
 	}()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	get := func(path string, status int, part string) {

@@ -53,10 +53,14 @@ type Sources struct {
 	RaftTerm, RaftIndex          func() uint64
 	// Checks returns the result of each check of the health evaluation.
 	Checks func() []Health
+	// Faults returns the subjects whose users get too many errors.
+	Faults func() []Fault
 	// GossipHealth is memberlist's score: 0 is healthy, more means slower responses.
 	GossipHealth func() int
 	// Leader reports whether this agent leads.
 	Leader func() bool
+	// VirtualIPs returns those that this agent may hold.
+	VirtualIPs func() []VirtualIP
 
 	// Certificates returns those of the proxy.
 	Certificates func() []Certificate
@@ -75,6 +79,8 @@ type Sources struct {
 	ProxyWaiting     func() map[string]int    // queued requests, by route
 	ProxyRequests    func() map[string]uint64 // by the client's version of HTTP
 
+	// LogDropped is how many lines of the agent's log were lost.
+	LogDropped func() uint64
 	// AccessLogDropped is how many lines of the access log were lost.
 	AccessLogDropped func() uint64
 	TracesDropped    func() uint64 // spans of requests
@@ -138,6 +144,10 @@ func (l *collectorList) addCluster(s *Sources) {
 	l.health("rondel_health", "1 while this check of `rondel health` passes at this agent, else 0.", s.Checks, "check")
 	l.health("rondel_member_up", "1 while the member responds to gossip, 0 while it has failed.", s.MemberHealth, "member")
 	l.health("rondel_instance_healthy", "1 while the instance passes its checks, else 0. Absent during maintenance.", s.InstanceHealth, "service", "id", "member")
+	l.faults(s.Faults)
+	if s.VirtualIPs != nil {
+		*l = append(*l, newVirtualIPs(s.VirtualIPs))
+	}
 	l.flag("rondel_leader", "1 while this agent is the leader.", s.Leader)
 	gauge(l, "rondel_raft_term", "Term of Raft.", s.RaftTerm)
 	gauge(l, "rondel_raft_last_index", "Last entry in this agent's Raft log; one that stays behind the others' is a slow or cut off server.", s.RaftIndex)
@@ -154,6 +164,7 @@ func (l *collectorList) addProxy(s *Sources) {
 	if s.Certificates != nil {
 		l.certificates(s.Certificates)
 	}
+	l.total("rondel_log_dropped_total", "Lines of the agent's log that were lost because their reader was too slow or gone.", s.LogDropped)
 	l.total("rondel_access_log_dropped_total", "Access log lines that were lost because writing was too slow.", s.AccessLogDropped)
 	l.total("rondel_traces_dropped_total", "Spans of requests that were lost because the collector was too slow or unreachable.", s.TracesDropped)
 	gauge(l, "rondel_redis_connections", "Open connections of Redis clients.", s.RedisConnections)

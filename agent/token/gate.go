@@ -25,6 +25,9 @@ const (
 // Gate decides for all ports of an agent whether a token is valid, and ends the connections of
 // those that no longer are. Its methods may be called from any goroutine.
 type Gate struct {
+	// Now returns the time by which tokens expire. It may be set before the first use.
+	Now func() time.Time
+
 	keyring *secret.Keyring
 	revoked func(ID) bool
 
@@ -52,7 +55,7 @@ type hold struct {
 
 // NewGate returns a gate for the tokens that are signed with a secret of the keyring.
 func NewGate(keyring *secret.Keyring, revoked func(ID) bool) *Gate {
-	return &Gate{keyring: keyring, revoked: revoked, used: map[ID]use{}, holds: map[*hold]struct{}{}}
+	return &Gate{Now: time.Now, keyring: keyring, revoked: revoked, used: map[ID]use{}, holds: map[*hold]struct{}{}}
 }
 
 // Verify returns the token in a text, if it is valid.
@@ -85,7 +88,7 @@ func (g *Gate) check(l Login) error {
 		return ErrInvalid
 	case g.revoked(l.ID):
 		return ErrRevoked
-	case !time.Now().Before(l.Expires):
+	case !g.Now().Before(l.Expires):
 		return ErrExpired
 	}
 	return nil
@@ -94,7 +97,7 @@ func (g *Gate) check(l Login) error {
 func (g *Gate) note(l Login) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.used[l.ID] = use{l, time.Now()}
+	g.used[l.ID] = use{l, g.Now()}
 }
 
 // Hold watches an open connection until release is called. Once allowed returns false, it calls end
@@ -137,7 +140,7 @@ func (g *Gate) sweep() {
 // Expiring returns the tokens in use that expire within a time, the earliest first. An expired one is
 // among them if clients have sent it since.
 func (g *Gate) Expiring(within time.Duration) (out []Token) {
-	now := time.Now()
+	now := g.Now()
 	g.mu.Lock()
 	maps.DeleteFunc(g.used, func(_ ID, u use) bool { return now.Sub(u.last) > inUseFor })
 	all := slices.Collect(maps.Values(g.used))

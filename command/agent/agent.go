@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"slices"
@@ -33,6 +34,8 @@ type Agent interface {
 	// Reload applies a configuration that differs from the one before only in
 	// options that can change. It applies all of it or nothing.
 	Reload(cfg config.Runtime) error
+	// AwaitsRestart takes the options that have changed in the files, and need a restart.
+	AwaitsRestart(options []string)
 	// Unrouted returns a warning for each service of this agent that gets no requests.
 	Unrouted() config.Problems
 	// Reopen creates log files again that were moved away, for example by logrotate.
@@ -92,6 +95,7 @@ func (c *Command) Run(args []string) int {
 		ch := make(chan os.Signal, 4)
 		signal.Notify(ch, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 		defer signal.Stop(ch)
+		signal.Ignore(syscall.SIGPIPE) // otherwise Go exits when the reader of stdout or stderr has gone
 		signals = ch
 	}
 	return c.Exit(c.run(signals))
@@ -110,9 +114,12 @@ func (c *Command) run(signals <-chan os.Signal) (err error) {
 		return err
 	}
 	cfg := loaded.Runtime
-	log := hclog.NewInterceptLogger(&hclog.LoggerOptions{
-		Name: "rondel", Level: hclog.LevelFromString(cfg.Log.Level), JSONFormat: cfg.Log.JSON, Output: term.Escaping{To: c.Err},
-	})
+	log := newLog(cfg.Log, c.Err)
+	defer func() {
+		if !log.writer.flush() {
+			c.Err = io.Discard // the message of an error would wait too
+		}
+	}()
 	announce(log, loaded)
 
 	r := &reloader{load: func() (config.Loaded, error) { return c.settings.Load(os.Environ()) }, log: log, current: cfg}

@@ -81,6 +81,8 @@ func (f *fakeAgent) Reload(cfg config.Runtime) error {
 
 func (f *fakeAgent) Unrouted() config.Problems { return nil }
 
+func (f *fakeAgent) AwaitsRestart([]string) {}
+
 func (f *fakeAgent) Reopen() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

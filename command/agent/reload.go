@@ -55,6 +55,7 @@ func (r *reloader) reload() (changed, needsRestart, warnings []string, err error
 		r.current = next
 		r.log.SetLevel(hclog.LevelFromString(next.Log.Level))
 	}
+	r.agent.AwaitsRestart(needsRestart)
 	r.log.Info("configuration reloaded", "changed", changed)
 	if len(needsRestart) > 0 {
 		r.log.Warn("changed options need a restart", "options", needsRestart)

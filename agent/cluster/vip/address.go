@@ -2,7 +2,6 @@ package vip
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/cluster/vip/link"
+	"github.com/rondel-project/rondel/agent/rpc"
 )
 
 const (
@@ -23,8 +23,13 @@ const (
 	grace = time.Second
 	// settleTime is how long the kernel of a former holder may still answer for the address.
 	settleTime    = 2 * link.Lifetime
+	vacantAfter   = 10 * time.Second // longer than a failover or an election
 	announceEvery = 10 * time.Second
 	reachWindow   = time.Minute
+	// rankDelay is how much longer a member waits for a free address than one of the next higher rank.
+	rankDelay = 250 * time.Millisecond
+	// refusalPause follows an offer that nobody has taken, since each attempt makes users wait.
+	refusalPause = time.Minute
 )
 
 // address is one virtual IP that this member may hold.
@@ -34,14 +39,22 @@ type address struct {
 	link    Link
 	holders *holders
 	log     hclog.Logger
+	since   time.Time  // this process has listened for heartbeats
+	passing sync.Mutex // held while the address is passed on
 
 	mu        sync.Mutex // guards the rest
 	held      bool
+	taken     uint64
 	stopping  bool
+	rank      Rank
+	ranks     map[string]Rank // of the others, from their replies to the last heartbeats
 	renewed   time.Time
 	announced time.Time
 	contested time.Time // when another machine may last have had the address
 	served    time.Time // when this member could last serve users
+	free      time.Time // since when nobody has answered probes
+	outranked time.Time // when another member was last seen to serve better
+	passAt    time.Time // from when that moves the address
 	reach     int
 	reachAt   time.Time
 	failing   time.Time // since when taking the address has failed
@@ -50,38 +63,66 @@ type address struct {
 
 func (a *address) run(ctx context.Context) {
 	var sending sync.WaitGroup
-	defer sending.Wait()
 	for ctx.Err() == nil {
 		if beat := a.step(ctx); beat.Holds {
 			for _, to := range a.opt.Members() {
-				sending.Go(func() {
-					ctx, cancel := context.WithTimeout(ctx, askTimeout)
-					defer cancel()
-					if reply, err := a.opt.Ask(ctx, to, beat); err == nil && reply.Holds {
-						a.meet(reply)
-					}
-				})
+				sending.Go(func() { a.send(ctx, to, beat) })
 			}
 			a.announce()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(tick - rand.N(tick/2)):
+		if prober := a.pause(ctx); a.isOutranked(prober) && a.passing.TryLock() {
+			sending.Go(func() {
+				defer a.passing.Unlock()
+				a.passOn(ctx, prober)
+			})
 		}
 	}
+	sending.Wait()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.stopping = true
 	a.release("the agent stops")
 }
 
+// send sends a heartbeat, and takes the reply.
+func (a *address) send(ctx context.Context, to rpc.Target, beat Message) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	reply, _ := a.opt.Ask(ctx, to, beat) // a member that does not reply is Unfit
+	a.mu.Lock()
+	a.ranks[to.Name] = reply.Rank
+	a.mu.Unlock()
+	if reply.Holds {
+		a.meet(reply)
+	}
+}
+
+// pause waits for the next step. Members that get no heartbeats cannot be asked for their rank, so a
+// holder that may be outranked listens to their probes meanwhile, and returns the highest.
+func (a *address) pause(ctx context.Context) Rank {
+	d := tick - rand.N(tick/2)
+	a.mu.Lock()
+	listens := a.held && !a.stopping && a.rank < Fit
+	a.mu.Unlock()
+	if listens {
+		if rank, err := a.link.Listen(d); err == nil { // otherwise the renewal fails too, and says why
+			return Rank(rank)
+		}
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return Unfit
+}
+
 // step takes, renews or releases the address. It returns a heartbeat if one is due.
 func (a *address) step(ctx context.Context) Message {
-	serving, members := a.opt.Serving(), len(a.opt.Members())
+	rank, members := a.opt.Rank(), len(a.opt.Members())
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	now := time.Now()
-	if serving || a.stopping {
+	now, serving := time.Now(), rank > Unfit
+	if a.rank = rank; serving || a.stopping {
 		a.served = now
 	}
 	if !a.held || members <= a.reach || now.Sub(a.reachAt) > reachWindow {
@@ -92,11 +133,12 @@ func (a *address) step(ctx context.Context) Message {
 		a.noteFailure(a.claim())
 		return a.state()
 	case !a.held:
+		a.free = time.Time{}
 		a.noteFailure(nil)
 	case now.Sub(a.renewed) >= link.Lifetime:
 		a.release("the agent was paused, and another member may have it")
 	case now.Sub(a.served) > grace:
-		if !a.offer(ctx) {
+		if !a.offer(ctx, Unfit) {
 			a.release("the agent does not serve")
 		}
 	case now.Sub(a.renewed) >= renewEvery:
@@ -108,13 +150,22 @@ func (a *address) step(ctx context.Context) Message {
 	return Message{}
 }
 
-// claim takes the address unless a machine answers for it. It unlocks a.mu while it probes.
+// claim takes the address once no machine has answered for it for as long as this member's rank demands.
+// It unlocks a.mu while it probes.
 func (a *address) claim() error {
+	rank, began := a.rank, time.Now()
 	a.mu.Unlock()
-	err := a.link.Probe()
+	err := a.link.Probe(uint8(rank))
 	a.mu.Lock()
 	if err != nil || a.stopping || !a.holders.isSilent(a.ip) {
+		a.free = time.Time{}
 		return err
+	}
+	if a.free.IsZero() {
+		a.free = began
+	}
+	if time.Since(a.free) < time.Duration(Fit-rank)*rankDelay {
+		return nil
 	}
 	return a.take()
 }
@@ -123,7 +174,9 @@ func (a *address) take() error {
 	if err := a.renew(); err != nil {
 		return err
 	}
-	a.contested, a.served = a.renewed, a.renewed
+	a.contested, a.served, a.free = a.renewed, a.renewed, time.Time{}
+	a.taken, a.passAt = a.taken+1, time.Time{}
+	clear(a.ranks)
 	a.noteFailure(nil)
 	a.log.Info("took the virtual IP")
 	return nil
@@ -165,49 +218,15 @@ func (a *address) announce() {
 	}
 }
 
-func (a *address) stop(ctx context.Context) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.stopping, a.reach, a.reachAt = true, -1, time.Now() // it yields to any other holder
-	if a.held {
-		a.offer(ctx)
-	}
-}
-
-// offer reports whether another member has taken the address over. It unlocks a.mu while it asks.
-//
-// The address then stays in the kernel until it expires or the agent stops. Otherwise responses
-// that are under way could not be sent, and their clients would wait until they time out.
-func (a *address) offer(ctx context.Context) (taken bool) {
-	a.held = false
-	a.mu.Unlock()
-	defer func() {
-		a.mu.Lock()
-		a.held = !taken
-	}()
-	ctx, cancel := context.WithTimeout(ctx, 2*askTimeout)
-	defer cancel()
-	for _, to := range a.opt.Members() {
-		ctx, cancel := context.WithTimeout(ctx, askTimeout)
-		reply, err := a.opt.Ask(ctx, to, Message{Address: a.ip, Member: a.opt.Self, Offer: true})
-		cancel()
-		if err == nil && reply.Holds {
-			a.holders.note(reply)
-			a.log.Info("handed the virtual IP over", "to", reply.Member)
-			return true
-		}
-	}
-	return false
-}
-
 func (a *address) receive(from Message) Message {
-	accept := from.Offer && a.opt.Serving()
+	rank := a.opt.Rank()
+	accept := from.Offer && rank > from.Rank
 	if accept {
 		defer a.announce()
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.contested = time.Now()
+	a.contested, a.rank = time.Now(), rank
 	if accept && !a.held && !a.stopping {
 		a.noteFailure(a.take())
 	}
@@ -227,7 +246,11 @@ func (a *address) meet(other Message) {
 }
 
 func (a *address) state() Message {
-	return Message{Address: a.ip, Member: a.opt.Self, Holds: a.held, Reach: a.reach}
+	m := Message{Address: a.ip, Member: a.opt.Self, Holds: a.held, Reach: a.reach}
+	if !a.stopping && a.failing.IsZero() { // otherwise it would not take the address
+		m.Rank = a.rank
+	}
+	return m
 }
 
 // noteFailure records the result of an attempt to take the address, and logs a lasting failure once.
@@ -245,11 +268,9 @@ func (a *address) noteFailure(err error) {
 	}
 }
 
-func (a *address) problem() string {
+func (a *address) describe() State {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.failure == nil {
-		return ""
-	}
-	return fmt.Sprintf("%s cannot take the virtual IP %s: %v.", a.opt.Self, a.ip, a.failure)
+	vacant := min(a.holders.silence(a.ip), time.Since(a.since)) > vacantAfter
+	return State{Address: a.ip, Held: a.held, Taken: a.taken, Vacant: vacant, Problem: a.failure}
 }

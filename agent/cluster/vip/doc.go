@@ -5,5 +5,8 @@
 // So the network decides and no quorum is needed: members that cannot reach each other, but
 // share a network, still have one holder. If two holders meet, as after a partition, one yields.
 //
+// Each member has a rank. A holder that learns of a higher one, from a reply to its heartbeat or from a
+// probe, lets its requests finish and passes the address on.
+//
 // Package link does the work in the kernel and on the network.
 package vip

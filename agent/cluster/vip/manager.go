@@ -19,8 +19,22 @@ type Link interface {
 	Renew() error
 	Remove() error
 	Announce() error
-	Probe() error
+	Probe(rank uint8) error
+	Listen(d time.Duration) (rank uint8, err error)
 }
+
+// Rank says how well a member serves users. A holder yields to a member of higher rank. The numbers are
+// part of the protocol.
+type Rank uint8
+
+// The ranks. Messages of earlier releases have none, which reads as Unfit.
+const (
+	Unfit   Rank = iota // It takes no requests, and holds no address.
+	Lacking             // It has no leader, and lacks sessions.
+	Alone               // It has no leader.
+	Drained             // An operator wants it to have no users.
+	Fit
+)
 
 // Options are the options of a Manager.
 type Options struct {
@@ -28,8 +42,10 @@ type Options struct {
 	Self string
 	// Links are the addresses that this member may hold. Without any, it only notes the holders.
 	Links map[netip.Addr]Link
-	// Serving reports whether this member can serve users.
-	Serving func() bool
+	// Rank returns this member's rank.
+	Rank func() Rank
+	// Vacate waits for the running requests, which a move would break. New connections wait until resume.
+	Vacate func(context.Context) (resume func())
 	// Members returns the other members that are alive.
 	Members func() []rpc.Target
 	// Ask calls [Manager.Receive] at another member.
@@ -42,15 +58,19 @@ type Message struct {
 	Address netip.Addr
 	Member  string
 	Holds   bool
-	// Offer asks the receiver to take the address over.
+	// Offer asks the receiver to take the address over, if its rank is higher.
 	Offer bool
+	Rank  Rank `json:",omitempty"`
 	// Reach is the lowest number of other members that the sender has seen lately, as the holder.
 	Reach int
 }
 
-// beats decides between two holders. After a partition the larger side wins, since it is likelier
-// to have the users.
+// beats decides between two holders. Of equal ranks, the larger side of a partition wins, since it is
+// likelier to have the users.
 func (m Message) beats(other Message) bool {
+	if m.Rank != other.Rank && min(m.Rank, other.Rank) != Unfit {
+		return m.Rank > other.Rank
+	}
 	if m.Reach != other.Reach {
 		return m.Reach > other.Reach
 	}
@@ -67,7 +87,7 @@ type Manager struct {
 func New(opt Options) *Manager {
 	m := &Manager{addresses: map[netip.Addr]*address{}, holders: &holders{last: map[netip.Addr]heartbeat{}}}
 	for ip, l := range opt.Links {
-		m.addresses[ip] = &address{opt: opt, ip: ip, link: l, holders: m.holders, log: opt.Log.Named("virtual_ip").With("address", ip)}
+		m.addresses[ip] = &address{opt: opt, ip: ip, link: l, ranks: map[string]Rank{}, holders: m.holders, since: time.Now(), log: opt.Log.Named("virtual_ip").With("address", ip)}
 	}
 	return m
 }
@@ -123,12 +143,21 @@ func (m *Manager) HeldBy(member string) (out []string) {
 	return out
 }
 
-// Problems says why this member cannot take addresses that no member holds.
-func (m *Manager) Problems() (out []string) {
+// State is what this member knows of an address that it may hold.
+type State struct {
+	Address netip.Addr
+	Held    bool   // by this member
+	Taken   uint64 // how often this member has taken it
+	// Vacant says that this member has heard of no holder for several seconds.
+	Vacant bool
+	// Problem says why this member cannot take it, if that has lasted.
+	Problem error
+}
+
+// States returns the addresses that this member may hold.
+func (m *Manager) States() (out []State) {
 	for _, ip := range slices.SortedFunc(maps.Keys(m.addresses), netip.Addr.Compare) {
-		if problem := m.addresses[ip].problem(); problem != "" {
-			out = append(out, problem)
-		}
+		out = append(out, m.addresses[ip].describe())
 	}
 	return out
 }
@@ -152,8 +181,11 @@ func (h *holders) note(m Message) {
 	}
 }
 
-func (h *holders) isSilent(ip netip.Addr) bool {
+// silence returns the time since the last heartbeat for an address.
+func (h *holders) silence(ip netip.Addr) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return time.Since(h.last[ip].at) > 2*renewEvery
+	return time.Since(h.last[ip].at)
 }
+
+func (h *holders) isSilent(ip netip.Addr) bool { return h.silence(ip) > 2*renewEvery }

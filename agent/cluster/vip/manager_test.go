@@ -33,7 +33,11 @@ type machine struct {
 	segment    int
 	firewalled bool // it reaches no member, but ARP works
 	killed     bool
+	linkDown   bool
 	unserving  bool
+	rank       Rank  // while it serves
+	probed     uint8 // the highest rank that has probed since it last listened
+	vacated    int
 }
 
 func (n *network) change(f func()) {
@@ -51,8 +55,15 @@ func (m *machine) ifAlive(f func()) error {
 	return nil
 }
 
-func (m *machine) Renew() error {
-	return m.ifAlive(func() { m.expires = time.Now().Add(link.Lifetime) })
+func (m *machine) Renew() (err error) {
+	dead := m.ifAlive(func() {
+		if m.linkDown {
+			err = errors.New("the link is down")
+		} else {
+			m.expires = time.Now().Add(link.Lifetime)
+		}
+	})
+	return errors.Join(dead, err)
 }
 
 func (m *machine) Remove() error { return m.ifAlive(func() { m.expires = time.Time{} }) }
@@ -65,11 +76,20 @@ func (m *machine) Announce() error {
 	})
 }
 
-func (m *machine) Probe() (err error) {
+func (m *machine) Listen(d time.Duration) (rank uint8, _ error) {
+	m.net.change(func() { m.probed = 0 })
+	time.Sleep(d)
+	m.net.change(func() { rank = m.probed })
+	return rank, nil
+}
+
+func (m *machine) Probe(rank uint8) (err error) {
 	holders := m.net.holders()
 	m.net.change(func() {
-		if slices.ContainsFunc(holders, func(h *machine) bool { return h != m && h.segment == m.segment }) {
-			err = errors.New("in use")
+		for _, h := range holders {
+			if h != m && h.segment == m.segment {
+				err, h.probed = errors.New("in use"), max(h.probed, rank)
+			}
 		}
 	})
 	if err == nil {
@@ -110,17 +130,29 @@ func (n *network) holderAfter(d time.Duration) *machine {
 	return holders[0]
 }
 
+// vacateTime is how long the requests of a holder take to finish. The address would expire meanwhile.
+const vacateTime = 5 * time.Second
+
 // simulate calls test with three members, once one of them holds the address.
 func simulate(t *testing.T, test func(t *testing.T, n *network, holder *machine)) {
 	synctest.Test(t, func(t *testing.T) {
 		n, byName := &network{t: t}, map[string]*machine{}
 		for i := range 3 {
-			m := &machine{net: n, name: fmt.Sprint("web", i)}
+			m := &machine{net: n, name: fmt.Sprint("web", i), rank: Fit}
 			m.Manager = New(Options{
 				Self: m.name, Links: map[netip.Addr]Link{netip.MustParseAddr("10.0.0.100"): m}, Members: m.members, Log: hclog.NewNullLogger(),
-				Serving: func() (serving bool) {
-					n.change(func() { serving = !m.unserving })
-					return serving
+				Rank: func() (rank Rank) {
+					n.change(func() {
+						if !m.unserving {
+							rank = m.rank
+						}
+					})
+					return rank
+				},
+				Vacate: func(context.Context) func() {
+					time.Sleep(vacateTime)
+					n.change(func() { m.vacated++ })
+					return func() {}
 				},
 				Ask: func(_ context.Context, to rpc.Target, from Message) (Message, error) {
 					return byName[to.Name].Receive(from), nil
@@ -142,8 +174,8 @@ func TestKilledHolderIsReplacedWithinThreeSeconds(t *testing.T) {
 		n.change(func() { old.killed = true })
 		next := n.holderAfter(3 * time.Second)
 		for _, m := range n.machines {
-			if m != old && (len(m.HeldBy(old.name)) > 0 || len(m.HeldBy(next.name)) != 1 || len(m.Problems()) > 0) {
-				t.Errorf("%s has %q for the old holder, %q for the new one, and problems %q", m.name, m.HeldBy(old.name), m.HeldBy(next.name), m.Problems())
+			if m != old && (len(m.HeldBy(old.name)) > 0 || len(m.HeldBy(next.name)) != 1 || m.States()[0].Problem != nil || m.States()[0].Vacant) {
+				t.Errorf("%s has %q for the old holder, %q for the new one, and %+v", m.name, m.HeldBy(old.name), m.HeldBy(next.name), m.States())
 			}
 		}
 	})
@@ -210,4 +242,97 @@ func TestLargerSideKeepsTheAddressAfterAPartition(t *testing.T) {
 			}
 		})
 	}
+}
+
+// moves returns how often the address was taken. At the start, two members may take it at once.
+func (n *network) moves() (sum uint64) {
+	for _, m := range n.machines {
+		sum += m.States()[0].Taken
+	}
+	return sum
+}
+
+func TestOutrankedHolderYieldsOnceItsRequestsAreDone(t *testing.T) {
+	for _, rank := range []Rank{Lacking, Alone, Drained} {
+		for _, firewalled := range []bool{false, true} {
+			simulate(t, func(t *testing.T, n *network, old *machine) {
+				before := n.moves()
+				n.change(func() { old.rank, old.firewalled, old.vacated = rank, firewalled, 0 })
+				if n.holderAfter(vacateTime) != old {
+					t.Fatal("the address has moved or expired while requests were running")
+				}
+				next := n.holderAfter(5 * time.Second)
+				if next == old || n.holderAfter(time.Minute) != next || old.vacated != 1 || n.moves() != before+1 {
+					t.Errorf("rank %d, firewalled %t: the address has not moved exactly once", rank, firewalled)
+				}
+			})
+		}
+	}
+}
+
+func TestEqualRanksKeepTheHolder(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network, old *machine) {
+		n.change(func() {
+			for _, m := range n.machines {
+				m.rank, m.firewalled = Alone, true
+			}
+		})
+		if n.holderAfter(time.Minute) != old || old.vacated > 1 {
+			t.Errorf("the address has moved, or users were held back %d times", old.vacated)
+		}
+	})
+}
+
+func TestLowerRankClaimsLast(t *testing.T) {
+	for range 30 {
+		simulate(t, func(t *testing.T, n *network, old *machine) {
+			others := slices.DeleteFunc(slices.Clone(n.machines), func(m *machine) bool { return m == old })
+			n.change(func() { others[0].rank, others[0].firewalled = Lacking, true })
+			time.Sleep(time.Second)
+			before := n.moves()
+			n.change(func() { old.killed = true })
+			if n.holderAfter(3*time.Second) != others[1] || n.moves() != before+1 {
+				t.Fatal("the member without the sessions has taken the address")
+			}
+		})
+	}
+}
+
+func TestVacant(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network, _ *machine) {
+		n.change(func() {
+			for _, m := range n.machines {
+				m.unserving = true
+			}
+		})
+		time.Sleep(vacantAfter + 2*grace)
+		if s := n.machines[0].States()[0]; !s.Vacant || s.Held {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestDrainedHolderWithoutASuccessorKeepsServing(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network, old *machine) {
+		n.change(func() {
+			for _, m := range n.machines {
+				m.linkDown = m != old
+			}
+			old.rank, old.vacated = Drained, 0
+		})
+		if n.holderAfter(refusalPause) != old || old.vacated != 1 {
+			t.Errorf("the address has moved, or users were held back %d times", old.vacated)
+		}
+	})
+}
+
+func TestLateLeaseMovesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network, old *machine) {
+		n.change(func() { old.rank, old.vacated = Alone, 0 })
+		time.Sleep(grace / 2)
+		n.change(func() { old.rank = Fit })
+		if n.holderAfter(time.Minute) != old || old.vacated > 0 {
+			t.Errorf("the address has moved, or users were held back %d times", old.vacated)
+		}
+	})
 }

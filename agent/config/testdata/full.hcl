@@ -207,6 +207,7 @@ virtual_ip           = []
 virtual_ip_interface = "eth1"
 
 proxy {
+  closed          = false
   http            = ":9780"
   https           = ""
   cert_file       = "cert.pem"
@@ -285,6 +286,7 @@ telemetry {
 redis {
   socket       = "/run/rondel/redis.sock"
   socket_mode  = "0660"
+  socket_group = "www-data"
   transactions = "multi-key"
 
   address = "127.0.0.1:8703"

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,7 @@ type site struct {
 	*lan.LAN
 	machines []*machine
 	users    *lan.Host
+	slow     atomic.Int32 // requests with ?takes=DURATION that have reached a shop
 }
 
 type machine struct {
@@ -93,6 +95,11 @@ func newSite(tb testing.TB, n int, options string) *site {
 func (s *site) openShop(h *lan.Host) {
 	agent := &http.Transport{DialContext: h.Dial, DisableKeepAlives: true}
 	shop := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if d, err := time.ParseDuration(r.URL.Query().Get("takes")); err == nil {
+			s.slow.Add(1)
+			<-time.After(d)
+			return
+		}
 		url := "http://127.0.0.1:8700/v1/sessions/" + r.Header.Get("Rondel-Session") + "/attributes" + r.URL.Path
 		body, _ := io.ReadAll(r.Body)
 		text, err := fetch(&http.Client{Transport: agent, Timeout: 5 * time.Second}, r.Method, url, string(body))

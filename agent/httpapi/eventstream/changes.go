@@ -24,14 +24,14 @@ type Changes struct {
 }
 
 // Members returns an event for each member that is new or has another status,
-// role or address. Load is left out: it changes all the time.
+// role, address or virtual IP. Load is left out: it changes all the time.
 func (c *Changes) Members(now []api.Member) []api.Event {
 	var out []api.Event
 	next := make(map[string]api.Member, len(now))
 	for _, m := range now {
 		next[m.Name] = m
 		old := c.members[m.Name]
-		if old.Status != m.Status || old.Role != m.Role || old.Addr != m.Addr || old.ID != m.ID {
+		if old.Status != m.Status || old.Role != m.Role || old.Addr != m.Addr || old.ID != m.ID || !slices.Equal(old.VirtualIPs, m.VirtualIPs) {
 			out = append(out, Event("member", m))
 		}
 	}
@@ -51,6 +51,7 @@ func (c *Changes) Services(now []api.CatalogService) []api.Event {
 	var out []api.Event
 	next := make(map[string]api.CatalogService, len(now))
 	for _, svc := range now {
+		svc.Instances = slices.Clone(svc.Instances)
 		for i := range svc.Instances {
 			in := &svc.Instances[i]
 			in.Load, in.InFlight, in.NewSessions = 0, 0, 0

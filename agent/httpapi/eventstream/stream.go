@@ -41,14 +41,13 @@ func (s *Stream) Send(b []byte) bool {
 	return s.control.Flush() == nil
 }
 
-// SendEvents sends server-sent events.
+// SendEvents sends server-sent events with one write, so that a page shows them together.
 func (s *Stream) SendEvents(events ...api.Event) bool {
+	var b []byte
 	for _, e := range events {
-		if !s.Send(fmt.Appendf(nil, "event: %s\ndata: %s\n\n", e.Type, e.Data)) {
-			return false
-		}
+		b = fmt.Appendf(b, "event: %s\ndata: %s\n\n", e.Type, e.Data)
 	}
-	return true
+	return len(b) == 0 || s.Send(b)
 }
 
 // Lines takes the output of a log, and never blocks the logger.

@@ -8,7 +8,9 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/user"
 	"path/filepath"
+	"strconv"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -122,7 +124,7 @@ func openSocket(c config.API, path string) (_ net.Listener, _ string, err error)
 }
 
 // ListenUnix opens another unix socket in the way of the API's. It replaces no other kind of file.
-func ListenUnix(path string, mode config.FileMode) (net.Listener, error) {
+func ListenUnix(path string, mode config.FileMode, group string) (net.Listener, error) {
 	if l := activation.Unix(path); l != nil {
 		return l, nil
 	}
@@ -133,7 +135,30 @@ func ListenUnix(path string, mode config.FileMode) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &socket{l, path}, nil
+	s := &socket{l, path}
+	if err := setGroup(path, group); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// setGroup gives a socket to a group, by name or number, unless that is "".
+func setGroup(path, group string) error {
+	if group == "" {
+		return nil
+	}
+	id, err := strconv.Atoi(group)
+	if err != nil {
+		found, err := user.LookupGroup(group)
+		if err != nil {
+			return err
+		}
+		id, _ = strconv.Atoi(found.Gid) // a number on all systems with unix sockets
+	}
+	if err := os.Lchown(path, -1, id); err != nil {
+		return fmt.Errorf("%w: the agent has to be a member of the group; with systemd, set SupplementaryGroups=%s in its unit", err, group)
+	}
+	return nil
 }
 
 // socket is a unix socket that is removed when it is closed.

@@ -4,6 +4,8 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -52,5 +54,19 @@ func TestListenSocket_replacesAStaleSocket(t *testing.T) {
 		t.Errorf("after that: %v", err)
 	} else {
 		c.Close()
+	}
+}
+
+func TestListenUnix_group(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "s")
+	if _, err := ListenUnix(path, 0o660, "no-such-group"); err == nil || !strings.Contains(err.Error(), "no-such-group") {
+		t.Errorf("an unknown group: %v", err)
+	}
+	l, err := ListenUnix(path, 0o660, strconv.Itoa(os.Getgid()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Close(); err != nil {
+		t.Error(err)
 	}
 }

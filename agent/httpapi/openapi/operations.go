@@ -52,6 +52,7 @@ var operations = map[string]description{
 	"PUT /v1/agent/service/deregister/:id":          {does: "Remove an instance"},
 	"PUT /v1/agent/service/maintenance/:id":         {does: "Start or end maintenance or drain of an instance"},
 	"PUT /v1/agent/service/deploy/:id":              {does: "Switch an instance to a new version, if that is healthy", request: api.Deployment{}, response: api.DeployResult{}},
+	"GET /v1/agent/service/deployments/:id":         {does: "List the last deployments of an instance", response: []api.PastDeployment{}},
 	"GET /v1/agent/service/traffic/:id":             {does: "Show what all members send to an instance", response: api.ServiceTraffic{}},
 	"PUT /v1/agent/service/load/:id":                {does: "Set the load that the application reports", request: api.LoadReport{}},
 	"PUT /v1/agent/service/weight/:id":              {does: "Change an instance's weight", request: weight{}},

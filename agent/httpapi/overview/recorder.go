@@ -46,7 +46,7 @@ type Recorder struct {
 	missing shortage
 }
 
-// Observe takes in the state of now. It is called at least about once a second.
+// Observe takes in the state of now. It is called at least once in each step.
 func (r *Recorder) Observe(now time.Time, s State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,7 +59,7 @@ func (r *Recorder) Observe(now time.Time, s State) {
 	}
 	r.missing.update(now, s.Ring.Missing)
 	r.summary = summarize(&s, r.missing.left(now), r.summary, now)
-	if now.Sub(r.end) >= step {
+	if now.Sub(r.end) >= step-step/10 {
 		r.sample(now, &s)
 	}
 	r.last = &s

@@ -94,9 +94,10 @@ func TestRecorder_listsEvents(t *testing.T) {
 				for i := range s.Services[0].Instances {
 					s.Services[0].Instances[i].Health = "critical"
 				}
+				s.Verdict = verdict.Verdict{{Check: verdict.Requests, Text: "shop has no healthy instance", Advice: "connection refused", Tolerable: true, Down: true}}
 			},
-			"critical: shop has no healthy instance. Its visitors get an error.",
-			"critical shop on web1 is not healthy, critical shop on web2 is not healthy, critical shop on web3 is not healthy",
+			"critical: shop has no healthy instance. Connection refused.",
+			"critical shop on web1 is not healthy, critical shop on web2 is not healthy, critical shop on web3 is not healthy, critical shop has no healthy instance",
 			"",
 		},
 		"maintenance and a drain": {

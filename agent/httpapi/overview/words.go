@@ -29,7 +29,7 @@ type event struct {
 func eventsBetween(old, now *State) (out []event) {
 	out = memberEvents(old, now)
 	out = append(out, ringEvents(&old.Ring, &now.Ring)...)
-	out = append(out, serviceEvents(old, now)...)
+	out = slices.Concat(out, virtualIPEvents(old, now), serviceEvents(old, now), errorEvents(old, now))
 	return append(out, entryEvents(old.Entries, now.Entries)...)
 }
 
@@ -143,6 +143,8 @@ func serviceEvents(old, now *State) (out []event) {
 			switch {
 			case !known:
 				say(passing, in, "is registered")
+			case placeOf(in) != placeOf(was):
+				say(passing, in, "was switched from "+placeOf(was)+" to "+placeOf(in))
 			case in.Maintenance != was.Maintenance:
 				say(passing, in, either(in.Maintenance, "is in maintenance", "is in service again"))
 			case in.Drain != was.Drain:
@@ -196,7 +198,7 @@ func summarize(s *State, left time.Duration, old api.Summary, now time.Time) api
 	}
 	out.Members, out.Warnings = remarks(s), append(out.Warnings, s.Warnings...)
 	if out.Level != passing {
-		if out.Since = now; out.Headline == old.Headline {
+		if out.Since = now; withoutDigits(out.Headline) == withoutDigits(old.Headline) {
 			out.Since = old.Since
 		}
 	}
@@ -239,11 +241,9 @@ func headline(s *State, left time.Duration) api.Summary {
 	if len(s.Verdict) > 0 {
 		worst = s.Verdict[0]
 	}
-	switch service, reason := unavailable(s.Services); {
+	switch {
 	case worst.IsCritical():
 		return s.announce(worst, critical)
-	case service != "":
-		return api.Summary{Level: critical, Headline: fmt.Sprintf("%s has no healthy instance", service), Detail: "Its visitors get an error" + because(reason) + "."}
 	case worst.Check == verdict.Members && worst.Tolerable:
 		return api.Summary{Level: warning, Headline: worst.Text, Detail: "Other machines serve " + either(len(failed) == 1, "its", "their") + " users. " + copies + "."}
 	case worst.Check != "" && worst.Check != verdict.Copies:
@@ -281,10 +281,11 @@ func (s *State) announce(f verdict.Finding, level string) api.Summary {
 	return api.Summary{Level: level, Headline: s.capital(f.Text), Detail: sentence(f.Advice)}
 }
 
-// capital begins a text with a capital letter, unless it begins with the name of a member.
+// capital begins a text with a capital letter, unless it begins with the name of a member or a service.
 func (s *State) capital(text string) string {
 	first, _, _ := strings.Cut(text, " ")
-	if slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == strings.TrimSuffix(first, ",") }) {
+	if slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.Name == strings.TrimSuffix(first, ",") }) ||
+		slices.ContainsFunc(s.Services, func(svc api.CatalogService) bool { return strings.HasPrefix(first, svc.Name) }) {
 		return text
 	}
 	return strings.TrimSuffix(sentence(text), ".")
@@ -300,6 +301,13 @@ func remarks(s *State) map[string]string {
 		for _, other := range slices.Sorted(maps.Keys(m.ServedBy)) {
 			if other != m.Name {
 				notes[other] = append(notes[other], "+ "+part(m.ServedBy[other], m.Slots)+" of "+m.Name)
+			}
+		}
+	}
+	for _, svc := range s.Services {
+		for _, in := range svc.Instances {
+			if in.Errors != "" {
+				notes[in.Member] = append(notes[in.Member], svc.Name+" "+in.Errors)
 			}
 		}
 	}
@@ -326,17 +334,6 @@ func part(n, slots int) string {
 		return "half"
 	}
 	return count(n, "slot")
-}
-
-// unavailable returns a service none of whose instances gets requests, and why.
-func unavailable(services []api.CatalogService) (name, reason string) {
-	for _, s := range services {
-		if len(s.Instances) > 0 && !slices.ContainsFunc(s.Instances, func(in api.CatalogInstance) bool { return in.Health != critical && !in.Maintenance }) {
-			in := s.Instances[0]
-			return s.Name, in.Reason
-		}
-	}
-	return "", ""
 }
 
 // Explain adds the sentences to the explanation of a session.

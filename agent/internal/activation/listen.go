@@ -1,6 +1,7 @@
 package activation
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"os"
@@ -19,7 +20,9 @@ func Listen(addr netip.AddrPort) (net.Listener, error) {
 			return l, nil
 		}
 	}
-	return net.Listen("tcp", addr.String())
+	var plain net.ListenConfig
+	plain.SetMultipathTCP(false) // Go's default, whose sockets take no filter
+	return plain.Listen(context.Background(), "tcp", addr.String())
 }
 
 // ListenPacket is Listen for UDP.

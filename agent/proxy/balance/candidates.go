@@ -98,6 +98,8 @@ func (c *Candidates) sort(all []*Instance) {
 	}
 	if c.Active == nil { // backups do not replace draining instances
 		c.reason, waiting = why(all), [4][]*Instance{}
+	} else if c.Active[0].LastResort {
+		c.reason = why(all)
 	}
 	for _, t := range waiting {
 		if len(t) > 0 {

@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"cmp"
 	"math"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,7 @@ type Info struct {
 	SlowStart      time.Duration // until its full weight counts after it has recovered
 
 	Health      Health
+	LastResort  bool    // it is Critical like all of its service, and is tried all the same
 	Maintenance bool    // no traffic at all
 	Draining    bool    // no new clients
 	Local       bool    // on this agent's machine
@@ -49,7 +51,9 @@ type Info struct {
 }
 
 // IsUsable reports whether clients that are bound to the instance may use it.
-func (i *Info) IsUsable() bool { return i.Health != Critical && !i.Maintenance && !i.Dead }
+func (i *Info) IsUsable() bool {
+	return (i.Health != Critical || i.LastResort) && !i.Maintenance && !i.Dead
+}
 
 // TakesNewClients reports whether new clients may use the instance.
 func (i *Info) TakesNewClients() bool { return i.IsUsable() && !i.Draining && i.Weight > 0 }
@@ -71,9 +75,16 @@ type Counters struct {
 	Requests    uint64
 	NewSessions uint64
 	Failures    uint64    // failed connections, reads and writes, but not those that a client caused
+	Origin      Origin    // of a request that has succeeded
 	Queued      int       // requests of its own clients that wait for room
 	Ejected     time.Time // until when it is ejected; zero: it is not
-	Responses   [6]uint64 // by the first digit of their status
+	Responses   [6]uint64 // by the first digit of their status; [0] counts requests that got none
+}
+
+// Origin is how a client has addressed an instance.
+type Origin struct {
+	Host  string
+	HTTPS bool
 }
 
 // Backend is the state of an instance that outlives snapshots: connections and counters.
@@ -95,7 +106,9 @@ type Backend struct {
 	Requests      atomic.Uint64
 	NewSessions   atomic.Uint64
 	Failures      atomic.Uint64
-	Responses     [6]atomic.Uint64 // by the first digit of their status
+	Responses     [6]atomic.Uint64 // as in Counters
+
+	Origin atomic.Pointer[Origin] // nil: no request has succeeded
 
 	clients     clients
 	usableSince atomic.Int64 // in Unix time
@@ -118,7 +131,7 @@ func (b *Backend) Latest() Info {
 func (b *Backend) Update(in Info, tag string, now time.Time) *Instance {
 	b.SetLoad(&in)
 	i := &Instance{Backend: b, Info: in, Tag: tag}
-	if i.IsUsable() && b.latest != nil && !b.latest.IsUsable() {
+	if i.IsUsable() && b.latest != nil && (!b.latest.IsUsable() || b.latest.LastResort && !i.LastResort) {
 		b.recovered.Store(now.UnixNano())
 		b.EndEjection()
 	}
@@ -153,6 +166,7 @@ func (b *Backend) Counters() Counters {
 		responses[class] = b.Responses[class].Load()
 	}
 	return Counters{
+		Origin:  *cmp.Or(b.Origin.Load(), &Origin{}),
 		Service: b.target.Service, ID: b.target.ID, Member: b.target.Member,
 		InFlight: b.InFlight.Load(), Requests: b.Requests.Load(),
 		NewSessions: b.NewSessions.Load(), Failures: b.Failures.Load(),

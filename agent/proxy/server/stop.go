@@ -86,3 +86,48 @@ func (c *loopClient) endEvents() {
 	c.conn.x.OnInstanceError(net.ErrClosed)
 	c.finished()
 }
+
+// handshakeWait is how long Vacate waits for the first request of a connection. Browsers open some in advance.
+const handshakeWait = time.Second
+
+// SetRetiring says whether each response closes its connection. During a stop it always does.
+func (s *Server) SetRetiring(on bool) { s.Retiring.Store(on || s.Stopping.Load()) }
+
+// Vacate closes idle connections, and reports whether no request is left.
+func (s *Server) Vacate(since time.Duration) bool {
+	if since < firstRequestWait && s.Listeners.Connections().Open > 0 { // as in retire
+		return false
+	}
+	s.loops.each(func(l *loop) {
+		for _, c := range slices.Backward(l.clients) { // the last one takes the place of one that goes
+			if c.isIdle() {
+				c.end()
+			}
+		}
+	})
+	s.mu.Lock()
+	for c := range s.conns {
+		c.vacate()
+	}
+	s.mu.Unlock()
+	early := since < handshakeWait
+	return !s.has(
+		func(c *loopClient) bool {
+			return c.conn != nil && !c.conn.Events.IsOpen() || early && !c.served && c.parent == nil
+		},
+		func(c *conn) bool { return c.streams == nil && (!c.idle && !c.Events.IsOpen() || early && !c.served) },
+	)
+}
+
+// vacate ends a connection that waits for a further request, and one with streams after the last of them.
+func (c *conn) vacate() {
+	c.mu.Lock()
+	streams := c.streams
+	if streams != nil {
+		streams.Shutdown()
+	}
+	c.mu.Unlock()
+	if streams == nil {
+		c.evict()
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"runtime/pprof"
 	"slices"
 	"strings"
@@ -36,6 +37,10 @@ type Options struct {
 	Verdict      func() verdict.Verdict
 	Instances    func() []api.Service
 	Certificates func() []certs.Status // those that the proxy shows
+	Pending      func() []string       // options that wait for a restart
+	Listeners    func() []string       // where the proxy listens
+	// Dial connects to a proxy; nil: by TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Doctor examines a running agent and its cluster.
@@ -51,6 +56,7 @@ func New(o Options) *Doctor {
 		found, _ := d.probeAll(ctx)
 		return found, nil
 	})
+	rpc.Handle(o.Transport, rpc.PublicPorts, func(context.Context, wire.Hello, rpc.None) ([]string, error) { return o.Listeners(), nil })
 	return d
 }
 
@@ -76,11 +82,18 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 		f.pass("secret", "%d members accept each other", n)
 		f.pass("clock", "%d clocks agree within %s", n, clockTolerance)
 	}
+	if len(d.Listeners()) > 0 {
+		f.pass("proxy", "its ports accept connections at every member%s", map[bool]string{true: " and virtual IP"}[len(cfg.VirtualIP.Addresses) > 0])
+	}
 	f.descriptors(openDescriptors())
 	f.disk(cfg.Node.DataDir)
 	f.certificates(cfg, d.Certificates(), time.Now())
 	f.instances(d.Instances())
 	f.exposed(cfg)
+	f.roots(cfg, d.Instances())
+	if pending := d.Pending(); len(pending) > 0 {
+		f.warn("config", "these options have changed, and are not in force yet: "+strings.Join(pending, ", "), "restart the agent")
+	}
 	return f.diagnosis(cfg.Node.Name), ctx.Err()
 }
 
@@ -150,6 +163,8 @@ func (f *findings) health(v verdict.Verdict, probers []string) {
 		from, _, _ := strings.Cut(one.Text, " cannot ")
 		switch {
 		case one.Check == verdict.Network && slices.Contains(probers, from):
+		case one.Check == verdict.Requests:
+			f.fail("requests", one.Text, one.Advice)
 		case one.Tolerable, one.Check == verdict.Majority: // a small cluster has no voter to spare
 			f.warn("cluster", one.Text, one.Advice)
 		default:

@@ -43,7 +43,7 @@ func (d *Doctor) probeAll(ctx context.Context) (f findings, reached []gossip.Mem
 			reached = append(reached, l.to)
 		}
 	}
-	return append(f, <-joins...), reached
+	return slices.Concat(f, <-joins, d.probeProxies(ctx, self, reached)), reached
 }
 
 func (d *Doctor) probe(ctx context.Context, m gossip.Member) link {

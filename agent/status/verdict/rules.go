@@ -120,7 +120,9 @@ func (f Facts) leadership() []Finding {
 		return f.majority()
 	}
 	advice := "nobody takes over from a machine that fails now"
-	if away := f.names(f.isAway); len(away) > 0 {
+	if len(f.Rejected) > 0 { // the others run, so a recovery would split the cluster
+		advice = f.Rejected[0].Error()
+	} else if away := f.names(f.isAway); len(away) > 0 {
 		advice += fmt.Sprintf(". Start %s, or if lost permanently, run `rondel operator raft recover %s`%s", List(away), strings.Join(away, " "), f.cost(away))
 	}
 	return []Finding{{Check: Leader, Text: "the cluster has no leader", Advice: advice}}

@@ -12,6 +12,7 @@ type Check string
 const (
 	Serving  Check = "serving"  // A new visitor gets a session at this agent.
 	Leader   Check = "leader"   // There is a leader.
+	Requests Check = "requests" // Users get their pages.
 	Network  Check = "network"  // The living members reach each other.
 	Storage  Check = "storage"  // Data directories and the session store accept writes.
 	Members  Check = "members"  // No member has failed.
@@ -20,7 +21,9 @@ const (
 )
 
 // Checks returns all checks, the most urgent first.
-func Checks() []Check { return []Check{Serving, Leader, Network, Storage, Members, Majority, Copies} }
+func Checks() []Check {
+	return []Check{Serving, Leader, Requests, Network, Storage, Members, Majority, Copies}
+}
 
 // Finding is something that is not as it should be.
 type Finding struct {
@@ -29,6 +32,8 @@ type Finding struct {
 	Text, Advice string
 	// Tolerable means that another agent may be restarted all the same.
 	Tolerable bool
+	// Down means that the site, or one of its services, is down.
+	Down bool
 }
 
 // String returns the finding as one line.
@@ -40,7 +45,7 @@ func (f Finding) String() string {
 }
 
 // IsCritical reports whether users are affected, or will be by the next failure.
-func (f Finding) IsCritical() bool { return f.Check == Serving || f.Check == Leader }
+func (f Finding) IsCritical() bool { return f.Check == Serving || f.Check == Leader || f.Down }
 
 // Verdict is all findings, the most urgent first.
 type Verdict []Finding
@@ -78,6 +83,16 @@ func (v Verdict) Warnings() (out []string) {
 	for _, f := range v {
 		if f.Tolerable {
 			out = append(out, f.String()+".")
+		}
+	}
+	return out
+}
+
+// Errors returns what users get instead of their pages.
+func (v Verdict) Errors() (out []string) {
+	for _, f := range v {
+		if f.Check == Requests {
+			out = append(out, f.String())
 		}
 	}
 	return out

@@ -7,7 +7,7 @@ import { Dot, plural, rate, time } from './parts.js';
 // Instances of a large service are listed on the first page only if there is something to say.
 const few = 12;
 
-const level = i => (i.Maintenance || i.Drain ? 'warning' : i.Health);
+const level = i => (i.Maintenance || i.Drain || (i.Errors && i.Health === 'passing') ? 'warning' : i.Health);
 
 const onGone = i => !cluster.members.some(m => m.Name === i.Member && !isGone(m));
 
@@ -16,7 +16,7 @@ function why(i) {
   if (onGone(i)) return 'machine gone';
   if (i.Maintenance) return i.Reason ? `maintenance: ${i.Reason}` : 'maintenance';
   if (i.Drain) return i.Reason ? `no new users: ${i.Reason}` : 'no new users';
-  if (i.Reason) return i.Reason;
+  if (i.Reason || i.Errors) return i.Reason || i.Errors;
   if (i.Weight === 0) return 'weight 0: no new users';
   return i.Backup ? 'backup' : '';
 }
@@ -103,8 +103,9 @@ export function Service({ service, full }) {
   const all = service.Instances.toSorted(byName('Member'));
   const shown = full || all.length <= few ? all : all.filter(i => level(i) !== 'passing' || why(i)).slice(0, few);
   const others = service.Instances.length - shown.length;
+  const well = all.filter(i => i.Health === 'passing' && !i.Maintenance && !i.Errors && !onGone(i)).length;
   return html`<section>
-    <h2>${routes(service)}${service.Name} <span class="quiet">${service.Passing} of ${plural(service.Instances.length, 'instance')} healthy</span></h2>
+    <h2>${routes(service)}${service.Name} <span class="quiet">${well} of ${plural(service.Instances.length, 'instance')} healthy</span></h2>
     <table>
       <thead class="hidden"><tr><th>Member</th><th>Traffic</th><th>per s</th><th>State</th>${full && html`<th>Address</th><th>Weight</th><th>In flight</th><th>Actions</th>`}</tr></thead>
       <tbody>${shown.map(i => {

@@ -5,13 +5,18 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 )
 
-const lifetimeSeconds = int(Lifetime / time.Second)
+const (
+	lifetimeSeconds = int(Lifetime / time.Second)
+	// lastMetric lets any other route to the address's network win.
+	lastMetric = 1 << 30
+)
 
 // Address is one virtual IP at a network interface.
 type Address struct {
@@ -101,7 +106,30 @@ func (a *Address) Renew() error {
 	if err != nil {
 		return err
 	}
-	return netlink.AddrReplace(nil, a.on(at))
+	if a.routed {
+		if err := a.checkRouted(at); err != nil {
+			return err
+		}
+	}
+	held := a.on(at)
+	if err := netlink.AddrReplace(nil, held); err != nil || a.routed || a.prefix.Addr().Is6() || a.prefix.IsSingleIP() {
+		return err
+	}
+	// The kernel removes this route with the address that is its source.
+	network := &net.IPNet{IP: a.prefix.Masked().Addr().AsSlice(), Mask: net.CIDRMask(a.prefix.Bits(), 32)}
+	return netlink.RouteReplace(&netlink.Route{LinkIndex: at.Index, Dst: network, Src: held.IP, Scope: netlink.SCOPE_LINK, Priority: lastMetric})
+}
+
+// checkRouted fails while the interface lacks its own address in the network, as between two DHCP leases.
+// The machine would answer for the virtual IP, but could send no response.
+func (a *Address) checkRouted(at *net.Interface) error {
+	all, err := addresses()
+	if err == nil && !slices.ContainsFunc(all, func(own netlink.Addr) bool {
+		return own.LinkIndex == at.Index && !isHeld(own) && own.Contains(a.prefix.Addr().AsSlice())
+	}) {
+		return fmt.Errorf("%s has no address of its own in that network", a.device)
+	}
+	return err
 }
 
 // Remove removes the address if the interface has it.
@@ -128,10 +156,12 @@ func (a *Address) running() (*net.Interface, error) {
 	return at, nil
 }
 
+// on returns the address as the interface has it. IPv4 gets no network: of several addresses in one network,
+// Linux removes the later ones with the first, and only the first has a route.
 func (a *Address) on(at *net.Interface) *netlink.Addr {
 	ip := a.prefix.Addr()
 	out := &netlink.Addr{
-		IPNet:     &net.IPNet{IP: ip.AsSlice(), Mask: net.CIDRMask(a.prefix.Bits(), ip.BitLen())},
+		IPNet:     &net.IPNet{IP: ip.AsSlice(), Mask: net.CIDRMask(ip.BitLen(), ip.BitLen())},
 		LinkIndex: at.Index,
 		ValidLft:  lifetimeSeconds,
 		// Outgoing connections must not use the address: they would break when it moves.
@@ -141,6 +171,7 @@ func (a *Address) on(at *net.Interface) *netlink.Addr {
 		out.Flags |= unix.IFA_F_NOPREFIXROUTE
 	}
 	if ip.Is6() {
+		out.Mask = net.CIDRMask(a.prefix.Bits(), ip.BitLen())
 		out.Flags |= unix.IFA_F_NODAD // Probe has done that in less time
 	}
 	return out

@@ -5,6 +5,8 @@ package link
 import (
 	"errors"
 	"net/netip"
+	"syscall"
+	"time"
 )
 
 // Address is one virtual IP at a network interface.
@@ -12,7 +14,8 @@ type Address interface {
 	Renew() error
 	Remove() error
 	Announce() error
-	Probe() error
+	Probe(rank uint8) error
+	Listen(d time.Duration) (rank uint8, err error)
 }
 
 // Open fails on this system.
@@ -22,3 +25,9 @@ func Open(netip.Prefix, string) (Address, error) {
 
 // Held returns no addresses on this system.
 func Held() []netip.Addr { return nil }
+
+// HoldBack does nothing on this system.
+func HoldBack(syscall.Conn, bool) error { return nil }
+
+// KeepSending does nothing on this system.
+func KeepSending(syscall.Conn) error { return nil }

@@ -1,0 +1,91 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/rondel-project/rondel/api"
+)
+
+// The copy is that of a machine's image: same name, same id, another address.
+func TestCopyOfAMember_staysOutOfService(t *testing.T) {
+	t.Parallel()
+	c, _ := newShops(t, "")
+	original, dir := c[2], filepath.Join(t.TempDir(), "copy")
+	original.signal(t, syscall.SIGTERM)
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(filepath.Dir(original.Log), original.Name))); err != nil {
+		t.Fatal(err)
+	}
+	original.start(t)
+	c.whole(t)
+	id := create(t, c[0])
+	write(t, c[0], id, 1)
+
+	twin := newNode(t, "copy", freePlaces(t, 1)[0])
+	twin.Args = slices.Concat(original.Args, twin.Place.Flags(), []string{"-data-dir=" + dir})
+	twin.API, _ = api.NewClient(api.Config{Address: twin.url()})
+	twin.start(t)
+	t.Cleanup(twin.Close)
+	until(t, soon, "the copy says what it is", func(ctx context.Context) error {
+		if h, err := twin.API.Health().Serving(ctx); err == nil && h.Healthy {
+			t.Fatalf("the copy serves:\n%s", twin.Tail(20))
+		}
+		if !strings.Contains(twin.Tail(100), "this agent stays out of service") {
+			return errors.New(twin.Tail(3))
+		}
+		return nil
+	})
+	if out := twin.says(t, "health", 1, "data directory is a copy", "move "+dir+" away"); strings.Contains(out, "recover") {
+		t.Errorf("the advice would split the cluster:\n%s", out)
+	}
+	if _, err := value(t.Context(), twin, id); err == nil || api.HasCode(err, api.CodeNotFound) {
+		t.Errorf("a session at the copy: %v", err)
+	}
+	read(t, original, id, 1)
+}
+
+func TestLog_readerStallsAndGoes(t *testing.T) {
+	t.Parallel()
+	n := unstarted(t, 1, "-log-level=debug")[0]
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	size, err := unix.FcntlInt(w.Fd(), unix.F_SETPIPE_SZ, 4096)
+	if err == nil {
+		_, err = io.WriteString(w, strings.Repeat("\n", size)) // the agent's first line blocks
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Path, n.Args, n.Open = "/bin/sh", append([]string{"-c", `exec "$0" "$@" >&3 2>&3`, program}, n.Args...), []*os.File{w}
+	cluster{n}.startAll(t)
+	write(t, n, create(t, n), 1)
+	n.says(t, "reload", 0)
+
+	if err := errors.Join(r.Close(), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	n.says(t, "reload", 0)
+	write(t, n, create(t, n), 1)
+	until(t, soon, "lost lines are counted", func(context.Context) error {
+		text, err := n.fetch(metrics)
+		if !regexp.MustCompile(`\nrondel_log_dropped_total [1-9]`).MatchString(text) {
+			return errors.Join(errors.New("none are"), err)
+		}
+		return nil
+	})
+	if n.signal(t, syscall.SIGTERM); !n.Run.State().Success() {
+		t.Error(n.Run.State())
+	}
+}

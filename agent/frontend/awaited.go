@@ -1,0 +1,96 @@
+package frontend
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy"
+	"github.com/rondel-project/rondel/agent/ring"
+)
+
+// Users who must keep their instance wait while its agent restarts: up to stopWait for the old process to end, and
+// up to startWait each for the new one to appear and to serve.
+const (
+	stopWait  = 40 * time.Second
+	startWait = 15 * time.Second
+)
+
+// restarts are the instances whose agents are restarting.
+type restarts struct {
+	began   time.Time // this agent's start
+	awaited map[proxy.Place]restart
+}
+
+type restart struct {
+	boot    member.Boot // of the instance's member
+	present bool
+	since   time.Time
+	until   time.Time
+}
+
+// note adds the instances that are away, and follows their members.
+func (r *restarts) note(away []catalog.Instance, members Members, now time.Time) {
+	for _, i := range away {
+		at := proxy.Place{Member: i.Member, ID: i.ID}
+		if _, known := r.awaited[at]; !known {
+			m, _ := members.Member(i.Member)
+			r.awaited[at] = restart{boot: m.Boot, present: true, since: now, until: now.Add(stopWait)}
+		}
+	}
+	for at, x := range r.awaited {
+		switch m, _ := members.Member(at.Member); {
+		case m.Status == member.Leaving, m.Status == member.Left:
+			x.until = time.Time{}
+		case now.Before(x.until) && now.Sub(x.since) < stopWait+startWait && (m.Boot != x.boot || m.IsPresent() != x.present):
+			x.boot, x.present, x.until = m.Boot, m.IsPresent(), now.Add(startWait)
+		}
+		r.awaited[at] = x
+	}
+}
+
+// forget removes the instances that are back, and those that nobody waits for any more.
+func (r *restarts) forget(s *catalog.Snapshot, away []catalog.Instance, now time.Time) {
+	back := map[proxy.Place]bool{}
+	for _, svc := range s.Services() {
+		for _, i := range s.Instances(svc.Name) {
+			back[proxy.Place{Member: i.Member, ID: i.ID}] = i.Health != catalog.Critical || i.Maintenance
+		}
+	}
+	for at, x := range r.awaited {
+		isAway := slices.ContainsFunc(away, func(i catalog.Instance) bool { return i.Member == at.Member && i.ID == at.ID })
+		if !isAway && (back[at] || now.After(x.until)) {
+			delete(r.awaited, at)
+		}
+	}
+}
+
+// waits returns how long the proxy lets users wait. A new agent cannot know the instances of members that it has
+// not heard from.
+func (r *restarts) waits(s *catalog.Snapshot, t *ring.Table) proxy.Waits {
+	w := proxy.Waits{For: map[proxy.Place]time.Time{}}
+	for at, x := range r.awaited {
+		w.For[at] = x.until
+	}
+	if time.Since(r.began) < startWait && slices.ContainsFunc(t.Members, func(m ring.Member) bool { record, _ := s.Member(m.ID); return record.Role == "" }) {
+		w.ForUnknown = r.began.Add(startWait)
+	}
+	return w
+}
+
+// awayFrom returns the instances whose agents stop or start. starting says that this one has not served yet.
+func (f *Frontend) awayFrom(s *catalog.Snapshot, starting bool) []catalog.Instance {
+	away := slices.Clone(s.Away())
+	if !starting {
+		return away
+	}
+	for _, svc := range s.Services() {
+		for _, i := range s.Instances(svc.Name) {
+			if i.Member == f.self && !i.Maintenance {
+				away = append(away, i)
+			}
+		}
+	}
+	return away
+}

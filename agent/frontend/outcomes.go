@@ -1,0 +1,102 @@
+package frontend
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/catalog/outcomes"
+	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// window has this proxy's responses of the last seconds.
+type window struct {
+	mu sync.Mutex
+	outcomes.Window
+}
+
+func countsOf(c balance.Counters) outcomes.Counts {
+	out := outcomes.Counts{Failed: c.Responses[0] + c.Responses[5], Rejected: c.Responses[4]}
+	for _, n := range c.Responses {
+		out.Requests += n
+	}
+	return out
+}
+
+func subjectOf(c balance.Counters) outcomes.Subject {
+	return outcomes.Subject{Service: c.Service, Member: c.Member, Instance: c.ID}
+}
+
+// SampleOutcomes is called once a second. It returns the counts of responses that this member has to publish.
+func (f *Frontend) SampleOutcomes() []outcomes.Row {
+	own := outcomes.Row{Subject: outcomes.Subject{Member: f.self}}
+	own.Requests, own.Failed = f.metrics.Responses()
+	totals := []outcomes.Row{own}
+	for _, c := range f.proxy.Counters() {
+		totals = append(totals, outcomes.Row{Subject: subjectOf(c), Counts: countsOf(c)})
+	}
+	f.window.mu.Lock()
+	defer f.window.mu.Unlock()
+	f.window.Add(totals)
+	return f.window.Publish(f.self, f.catalog.Snapshot().Outcomes())
+}
+
+// Fault is a subject whose users get too many errors, in words.
+type Fault struct {
+	outcomes.Fault
+	// Who names the subject, and What says what it does.
+	Who, What string
+}
+
+// Faults returns where the users of the whole cluster have got too many errors lately, the gravest first.
+func (f *Frontend) Faults() (out []Fault) {
+	s := f.catalog.Snapshot()
+	for _, found := range outcomes.Judge(s.Outcomes()) {
+		m, _ := f.members.Member(found.Member)
+		fault := Fault{Fault: found, Who: "the site", What: fmt.Sprintf("fails %d %% of its requests", rounded(found.Percent()))}
+		switch {
+		case found.Instance != "":
+			fault.Who = found.Service + " on " + m.Name
+			if siblings := slices.DeleteFunc(slices.Clone(s.Instances(found.Service)), func(i catalog.Instance) bool { return i.Member != m.ID }); len(siblings) > 1 {
+				fault.Who = found.Instance + " on " + m.Name
+			}
+		case found.Service != "":
+			fault.Who = found.Service
+		case found.Member != "":
+			fault.Who = "the proxy on " + m.Name
+		}
+		if found.Rejected {
+			fault.What = fmt.Sprintf("answers %d %% of its requests with a 4xx status", rounded(found.Percent()))
+		} else if found.IsDown() {
+			fault.What = "is down: it " + fault.What
+		}
+		out = append(out, fault)
+	}
+	return out
+}
+
+// rounded keeps a percentage from changing with each request.
+func rounded(percent int) int { return (percent + 2) / 5 * 5 }
+
+// Outages says which services that users can reach have no healthy instance, and why.
+func (f *Frontend) Outages() (out []Outage) {
+	s, cfg, only := f.catalog.Snapshot(), f.config.Load(), f.OnlyService()
+	for _, svc := range s.Services() {
+		routed := len(cfg.Routes) == 0 && svc.Name == only || slices.ContainsFunc(cfg.Routes, func(r route.Route) bool { return r.Service == svc.Name })
+		if routed && svc.Passing == 0 {
+			out = append(out, Outage{svc.Name, s.Instances(svc.Name)[0].Reason})
+		}
+	}
+	for _, r := range cfg.Routes {
+		missing := Outage{r.Service, "none is registered at an agent that serves"}
+		if cfg.Proxy.Listens() && r.NeedsService() && len(s.Instances(r.Service)) == 0 && !slices.Contains(out, missing) {
+			out = append(out, missing)
+		}
+	}
+	return out
+}
+
+// Outage is a service without a healthy instance.
+type Outage struct{ Service, Reason string }

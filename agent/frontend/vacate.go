@@ -1,0 +1,61 @@
+package frontend
+
+import (
+	"context"
+	"errors"
+	"net"
+	"syscall"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/cluster/vip/link"
+	"github.com/rondel-project/rondel/agent/proxy/listener"
+)
+
+const (
+	// vacateLimit lets requests of 5 s finish. Clients repeat their attempt to connect after 1, 3 and 7 s.
+	vacateLimit = 6 * time.Second
+	// lastBytes is how long the kernel may need to deliver responses that the proxy has written.
+	lastBytes = 250 * time.Millisecond
+)
+
+// Vacate prepares the move of a virtual IP, which breaks all connections to it. It ends each connection after
+// its request. New ones wait until resume is called.
+func (f *Frontend) Vacate(ctx context.Context) (resume func()) {
+	f.holdBack(+1)
+	began := time.Now()
+	if !poll(ctx, vacateLimit, func() bool { return f.proxy.Vacate(time.Since(began)) }) {
+		f.log.Warn("a virtual IP moves although requests are running", "waited", vacateLimit)
+	}
+	time.Sleep(lastBytes)
+	return func() { f.holdBack(-1) }
+}
+
+// holdBack counts the callers of Vacate, and has new clients wait while there are any.
+func (f *Frontend) holdBack(callers int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.vacating += callers
+	f.proxy.SetRetiring(f.vacating > 0)
+	for _, p := range f.ports.open {
+		f.prepareSocket(p.Listener)
+	}
+}
+
+// prepareSocket sets the options that virtual IPs need at a listener. One from the service manager still has
+// those of the last process.
+func (f *Frontend) prepareSocket(l net.Listener) {
+	if secure, ok := l.(*listener.TLS); ok {
+		l = secure.Listener
+	}
+	socket, ok := l.(syscall.Conn)
+	if !ok {
+		return
+	}
+	err := link.HoldBack(socket, f.vacating > 0)
+	if len(f.config.Load().VirtualIP.Addresses) == 0 {
+		return
+	}
+	if err = errors.Join(err, link.KeepSending(socket)); err != nil && !errors.Is(err, net.ErrClosed) {
+		f.log.Warn("connections may hang or fail when a virtual IP moves", "addr", l.Addr(), "error", err)
+	}
+}

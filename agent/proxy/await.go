@@ -1,0 +1,104 @@
+package proxy
+
+import (
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/proxy/affinity"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+const awaitPoll = 50 * time.Millisecond
+
+// Waits say until when clients wait for their instance, on routes with follow = "instance".
+type Waits struct {
+	For        map[Place]time.Time
+	ForUnknown time.Time // for instances that this proxy has never seen
+}
+
+// SetWaits sets the instances that are about to return.
+func (p *Proxy) SetWaits(w Waits) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !maps.Equal(w.For, p.waits.For) || !w.ForUnknown.Equal(p.waits.ForUnknown) {
+		p.waits = w
+		p.rebuildLocked()
+	}
+}
+
+// awaited is Waits by the tags in cookies.
+type awaited struct {
+	until   map[string]time.Time
+	unknown time.Time
+}
+
+// awaitedLocked returns nil if nobody waits.
+func (p *Proxy) awaitedLocked() *awaited {
+	if len(p.waits.For) == 0 && p.waits.ForUnknown.IsZero() {
+		return nil
+	}
+	a := &awaited{until: map[string]time.Time{}, unknown: p.waits.ForUnknown}
+	for _, in := range p.input {
+		a.until[affinity.InstanceTag(p.tagKey, in.Member, in.ID)] = time.Time{}
+	}
+	for at, until := range p.waits.For {
+		a.until[affinity.InstanceTag(p.tagKey, at.Member, at.ID)] = until
+	}
+	return a
+}
+
+// awaitsInstance reports whether the client has to wait for its own instance.
+func (x *exchange) awaitsInstance() bool {
+	a, tag := x.snap.awaited, x.client.Tag
+	if a == nil || tag == "" || x.rt.Sticky.Follow != route.FollowInstance || x.snap.tags[tag] != "" {
+		return false
+	}
+	until, known := a.until[tag]
+	if !known {
+		until = a.unknown
+	}
+	return time.Now().Before(until)
+}
+
+// awaitInstance waits while the agent of the client's instance restarts. Another instance would lack what
+// the application keeps in memory.
+func (x *exchange) awaitInstance() verdict {
+	switch {
+	case !x.awaitsInstance():
+		return proceed
+	case !x.mayWait:
+		return wouldBlock
+	}
+	switch x.waitForInstance() {
+	case accesslog.EndClient:
+		x.End = accesslog.EndClient
+		return hangUp
+	case accesslog.EndNoInstance:
+		x.End = accesslog.EndNoInstance
+		return answered(x.answer(http.StatusServiceUnavailable, "the agents are restarting"))
+	}
+	x.choose.Now = time.Now()
+	return proceed
+}
+
+// waitForInstance BLOCKS, and returns how the request ends if it cannot go on.
+func (x *exchange) waitForInstance() accesslog.End {
+	began, poll := time.Now(), time.NewTicker(awaitPoll)
+	defer poll.Stop()
+	defer func() { x.Queued += time.Since(began) }()
+	left, stop := x.Watch()
+	defer stop()
+	for ; x.awaitsInstance(); x.Refresh() {
+		select {
+		case <-left:
+			return accesslog.EndClient
+		case <-poll.C:
+		}
+		if x.p.server.Stopping.Load() { // two agents that stop would wait for each other
+			return accesslog.EndNoInstance
+		}
+	}
+	return accesslog.EndDone
+}

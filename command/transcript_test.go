@@ -115,7 +115,7 @@ func transcripts(t *testing.T) map[string]struct {
 		"services": {map[string]string{
 			"GET /v1/catalog/services": `[{"Name":"shop","Instances":[{"ID":"shop","Name":"shop","Member":"web1","Address":"::1","Port":8080,"Weight":50,"Backup":true,"Health":"passing","Drain":true,"Reason":"new version","DrainUntil":"2026-01-02T03:04:05Z","Tags":["blue"],"InFlight":2,"Queued":3,"Load":0.5},{"ID":"shop","Name":"shop","Member":"web2","Address":"10.0.0.12","Port":8080,"Weight":100,"Health":"passing","NewSessions":25},{"ID":"shop","Name":"shop","Member":"web3","Address":"10.0.0.13","Port":8080,"Weight":100,"Health":"passing","EjectedUntil":"2026-01-02T03:04:05Z","Failures":7}]}]`,
 			"GET /v1/agent/self":       `{"Member":{"Name":"web1"}}`,
-			`PUT /v1/agent/service/register {"ID":"shop","Name":"store","Port":8080,"Checks":[{"HTTP":"/health","Interval":"2s","Timeout":"1s","Method":"GET","Healthy":"200-399","Warning":"429","BodyLimit":65536,"Rise":1,"Fall":1}]}`: ``,
+			`PUT /v1/agent/service/register {"ID":"shop","Name":"store","Port":8080,"Checks":[{"HTTP":"/health","Interval":"2s","Method":"GET","Healthy":"200-399","Warning":"429","BodyLimit":65536,"Rise":1,"Fall":1}]}`: ``,
 			"PUT /v1/agent/service/deregister/shop":                                                      ``,
 			"PUT /v1/agent/service/deregister/nix":                                                       `404 {"Error":"no instance nix is registered here","Code":"not_found"}`,
 			"PUT /v1/agent/service/maintenance/shop?enable=true&reason=disk":                             ``,
@@ -210,7 +210,8 @@ func transcripts(t *testing.T) map[string]struct {
 			"GET /v1/config/route/blog":          `404 {"Error":"there is no entry route blog; ` + "`rondel config list`" + ` shows all","Code":"not_found"}`,
 			"GET /v1/config/route/shop/versions": `[{"Kind":"route","Name":"shop","Version":17,"Written":"2026-01-02T03:04:05Z","Deleted":true},{"Kind":"route","Name":"shop","Version":9,"Written":"2026-01-01T03:04:05Z","Options":{"host":"old.example.com"}},{"Kind":"route","Name":"shop","Version":7,"Written":"2026-01-01T03:04:05Z","Options":{}}]`,
 			`PUT /v1/config {"Entries":[{"Kind":"route","Name":"shop","Options":{}}]}`: `{"Entries":[{"Kind":"route","Name":"shop","Version":17,"Unchanged":true}],"Changes":[],"Warnings":[]}`,
-			"GET /v1/agent/config": `[{"Option":"route.shop.host","Value":"\"shop.example.com\"","Origin":"cluster entry route shop"},{"Option":"session.ttl","Value":"\"1h\"","Origin":"/etc/rondel.d/web1.hcl:3"}]`,
+			"GET /v1/agent/services": `[]`,
+			"GET /v1/agent/config":   `[{"Option":"route.shop.host","Value":"\"shop.example.com\"","Origin":"cluster entry route shop"},{"Option":"session.ttl","Value":"\"1h\"","Origin":"/etc/rondel.d/web1.hcl:3"}]`,
 		}, []string{
 			"config write -", "config write -dry-run -", "config write -version=17 -", "config write no-such-file", "config delete -version=16 route shop", "config delete -dry-run route shop", "config delete route shop",
 			"config list", "config list service", "config read route shop", "config read -format=json route shop", "config read route blog", "config versions route shop", "config restore route shop 9", "config restore route shop 8", "config restore route shop 7", "config restore route shop 17", "config restore -format=json route shop 17", "info -config",

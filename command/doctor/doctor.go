@@ -33,7 +33,7 @@ func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
 		Name: "doctor", Synopsis: "Find problems of the network and of this machine",
 		Operands: "[PATH...]", Max: -1,
-		Text: "Checks every pair of members (TCP, UDP, secret, version, clock) and this machine (file descriptors, disk, certificates, instances), " +
+		Text: "Checks every pair of members (TCP, UDP, secret, version, clock, the proxy's ports), the virtual IPs, what users get, and this machine (file descriptors, disk, certificates, instances), " +
 			"and says what to do about each problem. It works before a cluster has formed. The exit code is 1 if a check fails, and 0 with warnings alone.\n\n" +
 			"If no agent responds, it checks whether one could start and reach the others. For that it takes the agent's files and options, " +
 			"as `rondel validate` does; the default is " + serviceConfig + ".",

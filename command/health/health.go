@@ -36,6 +36,7 @@ func New(streams term.Streams) *Command {
 }
 
 func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error {
+	usersGetErrors := false
 	ask := func(ctx context.Context) (string, error) {
 		question := client.Health().Agent
 		if c.serving {
@@ -53,6 +54,7 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 		case err != nil:
 			return "", fmt.Errorf("read the agent's health: %w", err)
 		case h.Healthy:
+			usersGetErrors = h.UsersGetErrors
 			for _, w := range h.Warnings {
 				fmt.Fprintf(c.Err, "Warning: %s\n", term.Clean(w))
 			}
@@ -83,6 +85,9 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 			fmt.Fprintf(c.Err, "Warning: %s does not respond. Start it first: without a majority the cluster has no leader.\n", term.Clean(m.Name))
 			result = "Healthy: the agent is back in its cluster, and its sessions have all their replicas."
 		}
+	}
+	if usersGetErrors {
+		result = "The next agent may be restarted, but users get errors."
 	}
 	if names := notUpgraded(members); len(names) > 0 {
 		fmt.Fprintf(c.Err, "Note: an upgrade is under way. New features wait until these members are upgraded or have left: %s.\n", term.Clean(strings.Join(names, ", ")))

@@ -1,11 +1,14 @@
 package info
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"slices"
+	"strconv"
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/flags"
@@ -71,6 +74,27 @@ func (c *Command) showConfig(ctx context.Context, client *api.Client) error {
 		for _, o := range options {
 			t.Row(o.Option, o.Value, o.Origin)
 		}
-		return t.Write(w)
+		if err := t.Write(w); err != nil {
+			return err
+		}
+		return noteDeployments(ctx, client.Agent(), w)
 	})
+}
+
+// noteDeployments names the instances that `rondel deploy` has taken away from the addresses in the configuration.
+func noteDeployments(ctx context.Context, agent api.Agent, w io.Writer) error {
+	instances, err := agent.Services(ctx)
+	if err != nil {
+		return fmt.Errorf("list the instances: %w", err)
+	}
+	for _, s := range instances {
+		if s.Overrides == "" {
+			continue
+		}
+		at := cmp.Or(s.Socket, net.JoinHostPort(s.Address, strconv.Itoa(s.Port)))
+		if _, err := fmt.Fprintln(w, term.Clean(fmt.Sprintf("Note: %s is at %s, not at %s: `rondel deploy` has switched it.", s.ID, at, s.Overrides))); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -216,7 +216,7 @@ func (c *Command) write(w io.Writer, v *view, width, height int) error {
 	if len(v.Services) > 0 {
 		services := term.NewTable("Service", "Healthy", "")
 		for _, s := range v.Services {
-			services.Row(s.Name, fmt.Sprintf("%d of %d", s.Passing, len(s.Instances)), attention(&s))
+			services.Row(s.Name, fmt.Sprintf("%d of %d", healthy(&s), len(s.Instances)), attention(&s))
 		}
 		if err := services.Write(w); err != nil {
 			return err
@@ -267,14 +267,25 @@ func (v *view) remark(m *api.Member) string {
 	return strings.Join(parts, "; ")
 }
 
+// healthy counts the instances that pass their checks and serve their users.
+func healthy(s *api.CatalogService) int {
+	n := s.Passing
+	for _, i := range s.Instances {
+		if i.Errors != "" && i.Health == "passing" && !i.Maintenance {
+			n--
+		}
+	}
+	return n
+}
+
 // attention names the first instance that is not as it should be.
 func attention(s *api.CatalogService) string {
 	for _, i := range s.Instances {
 		switch {
 		case i.Maintenance:
 			return i.Member + ": maintenance"
-		case i.Health != "passing" || i.Reason != "":
-			return i.Member + ": " + cmp.Or(i.Reason, i.Health)
+		case i.Health != "passing" || i.Reason != "" || i.Errors != "":
+			return i.Member + ": " + cmp.Or(i.Reason, i.Errors, i.Health)
 		}
 	}
 	return ""

@@ -7,6 +7,9 @@ imagePullSecrets: []
 
 replicas: 3
 
+# An upgrade begins only if `rondel health` allows a restart. Kubernetes would go on while a pod is down.
+checkBeforeUpgrade: true
+
 # The agents' configuration in HCL: services, routes, sessions. A change replaces the pods one by one.
 config: ""
 
@@ -19,6 +22,8 @@ existingSecret: ""
 
 service:
   type: ClusterIP
+  # For LoadBalancer and NodePort. "Cluster" would replace each client's address by a node's, for allow and rate_limit too.
+  externalTrafficPolicy: Local
   annotations: {}
   ports:
     - { name: http, port: 80, targetPort: 8780 }

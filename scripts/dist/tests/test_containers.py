@@ -106,9 +106,11 @@ class Containers(NetworkTest):
         Path("next.yaml").write_text(shop.read_text().replace("config: |", 'config: |\n  session { ttl = "1h" }'))
         versions = []
         for values in shop, "next.yaml":
-            run(f"helm upgrade --install rondel {chart} -f {values}")
+            run(f"helm upgrade --install --no-hooks rondel {chart} -f {values}")  # no controller would run the job
             objects = json.loads(run("kubectl get statefulset,service,configmap,secret,pdb -o json"))["items"]
             versions.append({(o["kind"], o["metadata"]["name"]): o for o in objects})
+        job = json.loads(run("helm get hooks rondel | kubectl create --dry-run=server -o json -f -"))
+        self.upgrade_check = job["spec"]["template"]["spec"]["containers"][0]["command"]
         server.kill()
         etcd.kill()
         return versions
@@ -159,7 +161,7 @@ class Containers(NetworkTest):
 
         def probe(kind, address):
             get = spec[kind]["httpGet"]
-            eventually(run, f"curl -fsS --noproxy '*' --max-time 5 http://{address}:{ports[get['port']]}{get['path']}")
+            eventually(run, f"curl -fsS --noproxy '*' --max-time 5 'http://{address}:{ports[get['port']]}{get['path']}'")
 
         def start(objects, group):
             addresses = {name: next(free) for name in group}
@@ -195,6 +197,9 @@ class Containers(NetworkTest):
             start(old, names)
             eventually(self.browse, site() + "/cart.json")
             self.assertNotIn("configuration warning", Path("rondel-0.log").read_text())
+
+        with self.step("an upgrade may begin"):
+            pods[names[0]][-1].exec([*self.upgrade_check[:-1], endpoints[names[1]]])
 
         with self.step("a rolling update changes every address, and fails no request"):
             with self.shopping(site):

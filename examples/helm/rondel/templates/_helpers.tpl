@@ -4,6 +4,9 @@
 {{- end }}
 
 {{- define "rondel.image" -}}
+{{- if not (kindIs "string" (.Values.image.tag | default "")) }}
+{{- fail "image.tag must be a string, or YAML changes its digits: put it in quotes, or use --set-string" }}
+{{- end -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 

@@ -6,6 +6,9 @@ metadata:
   annotations: {{ toJson .Values.service.annotations }}
 spec:
   type: {{ .Values.service.type }}
+  {{- if has .Values.service.type (list "LoadBalancer" "NodePort") }}
+  externalTrafficPolicy: {{ .Values.service.externalTrafficPolicy | default "Local" }}
+  {{- end }}
   selector: {{- include "rondel.selector" . | nindent 4 }}
   ports: {{- toYaml .Values.service.ports | nindent 4 }}
 ---

@@ -51,8 +51,9 @@ spec:
             httpGet: { path: /metrics, port: telemetry }
             timeoutSeconds: 5
             failureThreshold: 6
+          # A pod is ready only once the application has passed its checks, so a broken release stops at the first pod.
           readinessProbe:
-            httpGet: { path: /health, port: telemetry }
+            httpGet: { path: "/health?instances", port: telemetry }
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:

@@ -22,6 +22,24 @@ groups:
         annotations:
           summary: "No instance of {{ $labels.service }} is healthy: its visitors get errors."
 
+      - alert: RondelInstanceFails
+        expr: max by (service, id, member) (rondel_error_ratio{member!=""})
+        annotations:
+          summary: '{{ or $labels.id "The proxy" }} on {{ $labels.member }} answers {{ $value | humanizePercentage }} of its requests with errors.'
+
+      - alert: RondelSiteDown
+        expr: max by (service) (rondel_error_ratio{member=""}) >= 0.75
+        labels: { severity: page }
+        annotations:
+          summary: '{{ or $labels.service "The site" }} is down: {{ $value | humanizePercentage }} of its requests fail.'
+
+      - alert: RondelVirtualIPVacant
+        expr: max by (address) (rondel_virtual_ip_held) == 0
+        for: 15s
+        labels: { severity: page }
+        annotations:
+          summary: "No member holds {{ $labels.address }}: the site is down there."
+
       - alert: RondelNoLeader
         expr: max(rondel_health{check="leader"}) == 0
         for: 30s

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(django express flask gitea laravel mediawiki mediawiki-fpm oauth2-proxy socket.io wagtail wordpress)
+all=(django express flask gitea laravel mediawiki mediawiki-fpm oauth2-proxy socket.io streamlit wagtail wordpress)
 
 fail() {
 	echo "$*" >&2
@@ -55,7 +55,7 @@ cached() {
 [ $# -gt 0 ] || set -- "${all[@]}"
 for application; do
 	case "$application" in
-	django | mediawiki-fpm | wordpress) cached browser npm playwright-core@1.66.1 ;;
+	django | mediawiki-fpm | streamlit | wordpress) cached browser npm playwright-core@1.66.1 ;;
 	esac
 	case "$application" in
 	django) cached django pypi Django==5.2.20 gunicorn==23.0.0 redis==8.2.1 ;;
@@ -71,6 +71,7 @@ for application; do
 		cached mediawiki debian 'mediawiki=1:1.39.*' 'mediawiki-classes=1:1.39.*' # Debian drops superseded patches
 		;;
 	oauth2-proxy) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
+	streamlit) cached streamlit pypi streamlit==1.69.0 ;;
 	wagtail) cached wagtail pypi wagtail==8.1.1 Django==5.2.20 redis==8.2.1 ;;
 	wordpress)
 		system php-{fpm,gd,mysql}

@@ -78,7 +78,10 @@ func (s *Server) healthAgent(r *request) (any, error) {
 		found, warnings, errs = v.Reasons(), v.Warnings(), v.Errors()
 	}
 	if len(found) > 0 {
-		return nil, failure(http.StatusServiceUnavailable, api.CodeUnhealthy, "%s", strings.Join(append(found, errs...), "; "))
+		for _, e := range errs { // they forbid no restart, so they come last
+			found = append(found, "users get errors: "+e)
+		}
+		return nil, failure(http.StatusServiceUnavailable, api.CodeUnhealthy, "%s", strings.Join(found, "; "))
 	}
 	return api.AgentHealth{Healthy: true, Reasons: []string{}, UsersGetErrors: len(errs) > 0, Warnings: append(warnings, s.o.Process.Warnings()...)}, nil
 }

@@ -116,6 +116,7 @@ func (c Cluster) AwaitHealthy(ctx context.Context) error {
 // LacksOnlyVoters reports whether an agent is unhealthy only because no voter can be spared, as
 // while one of three is down.
 func LacksOnlyVoters(reasons string) bool {
+	reasons, _, _ = strings.Cut(reasons, "; users get errors: ")
 	return strings.HasPrefix(reasons, "another restart would cost the majority") && !strings.Contains(reasons, "; ")
 }
 

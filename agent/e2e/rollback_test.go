@@ -21,6 +21,7 @@ func TestDeploy_badReleaseUndoesItself(t *testing.T) {
 		}
 	}
 
+	c[2].shows(t, "/v1/status/overview", "Summary") // an event is the difference from a state that it has recorded
 	exits(c[2], "deploy shop -port=9001 -all -watch=2s", 1, "m2: the new version failed", "is back at "+old[1].addr, "-rollback -all`: m1")
 	c.servedBy(t, next[0], old[1], old[2])
 	c[2].shows(t, "/v1/status/overview", "shop on m1 was switched from "+old[0].addr+" to "+next[0].addr)

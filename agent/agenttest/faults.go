@@ -96,9 +96,9 @@ func (c *Cluster) link() {
 func (c *Cluster) Crash(name string) {
 	m := c.Member(name)
 	m.ended.Store(true)
-	m.host.kill()
 	c.gossip.Crash(netip.AddrPortFrom(m.Addr, gossipPort))
-	m.cancel()
+	m.cancel() // first, or the agent may take its closed ports for a failure, and save its sessions
+	m.host.kill()
 }
 
 // Unplug takes the power from a member's machine. Unlike after Crash, new connections are

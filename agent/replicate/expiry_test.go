@@ -39,6 +39,24 @@ func TestExpiry_useDoesNotSaveAnExpiringSession(t *testing.T) {
 	}
 }
 
+// A key that outlived its deadline for longer could meet the other side's in a merge, and replace it.
+func TestExpiry_followsALapseOfTheLeaseAtOnce(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	id := c.createShort(0)
+	c.run(59 * time.Second)
+	c.lead[1] = false
+	c.run(1100 * time.Millisecond)
+	if c.nodes[1].IsLeased() || c.record(1, 0, id).Dead {
+		t.Fatal("the deadline has not passed without a lease")
+	}
+	c.lead[1] = true
+	c.run(500 * time.Millisecond)
+	if !c.record(1, 0, id).Dead {
+		t.Error("the session has not expired")
+	}
+}
+
 // While an owner is paused, others may serve its sessions. Afterwards it must not expire them
 // before it can have their records.
 func TestExpiry_waitsAfterAPause(t *testing.T) {

@@ -37,7 +37,7 @@ func (x *Expiry) evict() {
 	d := &x.Defaults
 	live, _, _ := x.Records.Total()
 	tooMany, tooLarge := d.MaxCount > 0 && live > d.MaxCount, d.MaxMemory > 0 && x.Records.Memory() > d.MaxMemory
-	if !tooMany && !tooLarge || d.NoEviction || !x.MayServe() {
+	if !tooMany && !tooLarge || d.NoEviction {
 		return
 	}
 	count, memory := x.owned()

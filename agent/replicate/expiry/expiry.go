@@ -45,8 +45,11 @@ func New(s *replica.State, writes Writes, onChange func(ring.Slot, session.ID), 
 const MaxExpired = 4096
 
 // Tick writes the tombstones of expired sessions, and removes tombstones that are old
-// enough.
+// enough. What falls due while this member waits for a lease is done as soon as it may serve again.
 func (x *Expiry) Tick() {
+	if !x.MayServe() {
+		return
+	}
 	x.removed = map[ring.Slot][]message.Item{}
 	x.Records.EachExpired(x.Now.Mono, MaxExpired, func(e *session.Entry) (again int64) {
 		x.Busy = true // there may be more
@@ -72,7 +75,7 @@ func (x *Expiry) expire(e *session.Entry) (again int64) {
 		return x.Now.Mono + int64(x.Params.TouchLag) // its owner decides
 	}
 	switch {
-	case !x.MayServe() || x.writes.IsWriting(h, e.Rec.ID):
+	case x.writes.IsWriting(h, e.Rec.ID):
 	case !x.mayEnd(e): // the others are being asked
 		return x.Now.Mono + int64(x.Params.Resend)
 	case x.writes.Expire(e):

@@ -26,7 +26,7 @@ func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hc
 	}
 	a.virtualIPs = vip.New(vip.Options{
 		Self: cfg.Node.Name, Links: links, Log: log,
-		Rank: a.rank, Vacate: func(ctx context.Context) func() { return a.Frontend.Vacate(ctx) },
+		Rank: a.rank, Vacate: func(ctx context.Context, ip netip.Addr) func() { return a.Frontend.Vacate(ctx, ip) },
 		Members: func() (list []rpc.Target) {
 			for _, m := range roster.Others() {
 				if m.Protocols.Newest() >= member.Protocol3 {

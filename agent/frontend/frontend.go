@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -111,7 +112,7 @@ type Frontend struct {
 	mu       sync.Mutex // guards changes of config, and all below
 	ports    *Ports
 	fallback fallback
-	vacating int // callers of Vacate
+	vacating []netip.Addr // the virtual IPs that are about to move
 }
 
 // New returns a frontend that accepts no connections before Run. It takes over the

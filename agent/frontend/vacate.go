@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -18,24 +20,26 @@ const (
 	lastBytes = 250 * time.Millisecond
 )
 
-// Vacate prepares the move of a virtual IP, which breaks all connections to it. It ends each connection after
-// its request. New ones wait until resume is called.
-func (f *Frontend) Vacate(ctx context.Context) (resume func()) {
-	f.holdBack(+1)
+// Vacate prepares the move of a virtual IP, which breaks all connections to it. It ends each of them after
+// its request. New ones wait until resume is called. The machine's other addresses serve on.
+func (f *Frontend) Vacate(ctx context.Context, ip netip.Addr) (resume func()) {
+	f.holdBack(ip, true)
 	began := time.Now()
-	if !poll(ctx, vacateLimit, func() bool { return f.proxy.Vacate(time.Since(began)) }) {
-		f.log.Warn("a virtual IP moves although requests are running", "waited", vacateLimit)
+	if !poll(ctx, vacateLimit, func() bool { return f.proxy.Vacate(ip, time.Since(began)) }) {
+		f.log.Warn("a virtual IP moves although requests are running", "address", ip, "waited", vacateLimit)
 	}
 	time.Sleep(lastBytes)
-	return func() { f.holdBack(-1) }
+	return func() { f.holdBack(ip, false) }
 }
 
-// holdBack counts the callers of Vacate, and has new clients wait while there are any.
-func (f *Frontend) holdBack(callers int) {
+// holdBack has new clients of an address wait, or accepts them again.
+func (f *Frontend) holdBack(ip netip.Addr, on bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.vacating += callers
-	f.proxy.SetRetiring(f.vacating > 0)
+	if f.vacating = slices.DeleteFunc(f.vacating, func(a netip.Addr) bool { return a == ip }); on {
+		f.vacating = append(f.vacating, ip)
+	}
+	f.proxy.SetRetiring(len(f.vacating) > 0)
 	for _, p := range f.ports.open {
 		f.prepareSocket(p.Listener)
 	}
@@ -51,7 +55,7 @@ func (f *Frontend) prepareSocket(l net.Listener) {
 	if !ok {
 		return
 	}
-	err := link.HoldBack(socket, f.vacating > 0)
+	err := link.HoldBack(socket, f.vacating)
 	if len(f.config.Load().VirtualIP.Addresses) == 0 {
 		return
 	}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
@@ -23,6 +24,6 @@ func (p *Proxy) IsWithinFrame() bool { return p.server.IsWithinFrame() }
 // SetRetiring says whether each response closes its connection.
 func (p *Proxy) SetRetiring(on bool) { p.server.SetRetiring(on) }
 
-// Vacate closes idle connections, and reports whether no request is left. It is called again and again with
-// the time since SetRetiring. Tunnels and event streams stay, and do not count.
-func (p *Proxy) Vacate(since time.Duration) bool { return p.server.Vacate(since) }
+// Vacate closes the idle connections to an address of this machine, and reports whether no request to it is left. It is
+// called again and again with the time since SetRetiring. Tunnels and event streams stay, and do not count.
+func (p *Proxy) Vacate(ip netip.Addr, since time.Duration) bool { return p.server.Vacate(ip, since) }

@@ -33,7 +33,7 @@ func (a *address) isOutranked(prober Rank) bool {
 // passOn lets the running requests finish, and leaves the address to a member of higher rank. Renewals
 // continue meanwhile.
 func (a *address) passOn(ctx context.Context, prober Rank) {
-	defer a.opt.Vacate(ctx)()
+	defer a.opt.Vacate(ctx, a.ip)()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.held || a.offer(ctx, a.rank) {
@@ -58,7 +58,7 @@ func (a *address) stop(ctx context.Context) {
 	if !held || len(a.opt.Members()) == 0 {
 		return
 	}
-	defer a.opt.Vacate(ctx)()
+	defer a.opt.Vacate(ctx, a.ip)()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.held {

@@ -44,8 +44,8 @@ type Options struct {
 	Links map[netip.Addr]Link
 	// Rank returns this member's rank.
 	Rank func() Rank
-	// Vacate waits for the running requests, which a move would break. New connections wait until resume.
-	Vacate func(context.Context) (resume func())
+	// Vacate waits for the requests to an address, which its move would break. New connections to it wait until resume.
+	Vacate func(context.Context, netip.Addr) (resume func())
 	// Members returns the other members that are alive.
 	Members func() []rpc.Target
 	// Ask calls [Manager.Receive] at another member.

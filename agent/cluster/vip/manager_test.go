@@ -149,7 +149,7 @@ func simulate(t *testing.T, test func(t *testing.T, n *network, holder *machine)
 					})
 					return rank
 				},
-				Vacate: func(context.Context) func() {
+				Vacate: func(context.Context, netip.Addr) func() {
 					time.Sleep(vacateTime)
 					n.change(func() { m.vacated++ })
 					return func() {}

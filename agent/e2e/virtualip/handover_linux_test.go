@@ -74,6 +74,33 @@ func TestOrderlyMovesFailNoRequest(t *testing.T) {
 	s.shows(third, "/v1/agent/metrics?format=prometheus", `rondel_virtual_ip_held{address="10.0.0.100"} 1`)
 }
 
+// A move neither waits for the requests to the machine's own address, nor makes them wait.
+func TestMoveSparesOtherAddresses(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 2, withIP)
+	s.start()
+	holder := s.heldBy(1, ip4, nil)[0]
+	user := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: s.users.Dial, DisableKeepAlives: true}}
+	var long sync.WaitGroup
+	long.Go(func() {
+		if _, err := fetch(user, "POST", "http://"+holder.Addr+"/?takes=12s", ""); err != nil {
+			t.Error(err)
+		}
+	})
+	defer long.Wait()
+	s.until(func() error {
+		if s.slow.Load() == 0 {
+			return errors.New("the long request has not begun")
+		}
+		return nil
+	})
+	s.prints(holder, []string{program, "drain", "-enable"}, holder.Name)
+	s.heldBy(1, ip4, holder)
+	if log := holder.Tail(100); strings.Contains(log, "although requests are running") {
+		t.Errorf("the move has waited:\n%s", log)
+	}
+}
+
 // shows waits until a response of the machine's agent contains a text.
 func (s *site) shows(m *machine, path, text string) {
 	s.Helper()

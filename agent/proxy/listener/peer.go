@@ -17,7 +17,8 @@ type Peer struct {
 	Node  []byte // the quoted address and port, as Forwarded has it
 	HTTPS bool
 
-	slot slot
+	relayed bool // Local is an address of the balancer.
+	slot    slot
 }
 
 func newPeer(nc net.Conn) *Peer {
@@ -47,6 +48,11 @@ func NewPeer(addr, local netip.AddrPort) *Peer {
 	p.Text = p.Addr.Addr().AppendTo(nil)
 	p.Node = append(p.Addr.AppendTo([]byte{'"'}), '"')
 	return p
+}
+
+// MayHaveDialled reports whether the connection leads to an address of this machine, or that is not known.
+func (p *Peer) MayHaveDialled(ip netip.Addr) bool {
+	return p.Local.Addr() == ip || p.Local.Addr().IsUnspecified() || p.relayed
 }
 
 // Moved returns the peer at the present address of an HTTP/3 client, or nil if that has not

@@ -123,12 +123,12 @@ func (c *conn) open() bool {
 		return false
 	}
 	nc, peer, ok := c.s.Listeners.Open(nc, c.Peer, c.secure)
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.Peer = peer; !ok {
 		return false
 	}
 	nc.SetDeadline(time.Time{})
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.In = http1.NewConn(nc, forward.ClientBuffer)
 	return !c.aborted
 }

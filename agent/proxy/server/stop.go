@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -93,41 +94,43 @@ const handshakeWait = time.Second
 // SetRetiring says whether each response closes its connection. During a stop it always does.
 func (s *Server) SetRetiring(on bool) { s.Retiring.Store(on || s.Stopping.Load()) }
 
-// Vacate closes idle connections, and reports whether no request is left.
-func (s *Server) Vacate(since time.Duration) bool {
+// Vacate closes the idle connections to an address, and reports whether no request to it is left.
+func (s *Server) Vacate(ip netip.Addr, since time.Duration) bool {
 	if since < firstRequestWait && s.Listeners.Connections().Open > 0 { // as in retire
 		return false
 	}
 	s.loops.each(func(l *loop) {
 		for _, c := range slices.Backward(l.clients) { // the last one takes the place of one that goes
-			if c.isIdle() {
+			if c.isIdle() && c.peer.MayHaveDialled(ip) {
 				c.end()
 			}
 		}
 	})
 	s.mu.Lock()
 	for c := range s.conns {
-		c.vacate()
+		c.vacate(ip)
 	}
 	s.mu.Unlock()
 	early := since < handshakeWait
 	return !s.has(
 		func(c *loopClient) bool {
-			return c.conn != nil && !c.conn.Events.IsOpen() || early && !c.served && c.parent == nil
+			return c.peer.MayHaveDialled(ip) && (c.conn != nil && !c.conn.Events.IsOpen() || early && !c.served && c.parent == nil)
 		},
-		func(c *conn) bool { return c.streams == nil && (!c.idle && !c.Events.IsOpen() || early && !c.served) },
+		func(c *conn) bool {
+			return c.Peer.MayHaveDialled(ip) && c.streams == nil && (!c.idle && !c.Events.IsOpen() || early && !c.served)
+		},
 	)
 }
 
-// vacate ends a connection that waits for a further request, and one with streams after the last of them.
-func (c *conn) vacate() {
+// vacate ends a connection to an address: at once if it waits for a further request, or after the last of its streams.
+func (c *conn) vacate(ip netip.Addr) {
 	c.mu.Lock()
-	streams := c.streams
-	if streams != nil {
+	moves, streams := c.Peer.MayHaveDialled(ip), c.streams
+	if moves && streams != nil {
 		streams.Shutdown()
 	}
 	c.mu.Unlock()
-	if streams == nil {
+	if moves && streams == nil {
 		c.evict()
 	}
 }

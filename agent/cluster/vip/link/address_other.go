@@ -27,7 +27,7 @@ func Open(netip.Prefix, string) (Address, error) {
 func Held() []netip.Addr { return nil }
 
 // HoldBack does nothing on this system.
-func HoldBack(syscall.Conn, bool) error { return nil }
+func HoldBack(syscall.Conn, []netip.Addr) error { return nil }
 
 // KeepSending does nothing on this system.
 func KeepSending(syscall.Conn) error { return nil }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -51,6 +52,18 @@ func TestCopyOfAMember_staysOutOfService(t *testing.T) {
 	if _, err := value(t.Context(), twin, id); err == nil || api.HasCode(err, api.CodeNotFound) {
 		t.Errorf("a session at the copy: %v", err)
 	}
+	read(t, original, id, 1)
+
+	// It does not take the place of the member while that one is away.
+	original.signal(t, syscall.SIGTERM)
+	for end := time.Now().Add(12 * time.Second); time.Now().Before(end); <-time.After(100 * time.Millisecond) { // two rounds of dialling
+		if h, err := twin.API.Health().Serving(t.Context()); err == nil && h.Healthy {
+			t.Fatalf("the copy serves without the original:\n%s", twin.Tail(20))
+		}
+	}
+	twin.says(t, "health", 1, "data directory is a copy")
+	original.start(t)
+	c.whole(t)
 	read(t, original, id, 1)
 }
 

@@ -34,7 +34,7 @@ func (g *Gossip) admit(h hello) (byte, reply) {
 		return replyVersion, reply{detail: detail}
 	}
 	if code, detail := g.checkNameLocked(h, now); code != replyOK {
-		return code, reply{detail: detail}
+		return code, g.pointToOtherRunLocked(h, reply{detail: detail})
 	}
 	if t := g.members.tombstones[h.meta.ID]; t.left && !t.bySelf && t.boot == h.meta.Boot {
 		// An operator removed it, and it is alive after all.

@@ -27,6 +27,7 @@ import (
 type Gossip struct {
 	mismatch   atomic.Pointer[mismatch]
 	joinErrors joinErrors
+	otherRun   otherRun
 
 	opts    Options
 	self    netip.AddrPort

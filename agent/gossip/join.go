@@ -100,8 +100,14 @@ func (g *Gossip) dialOnce(ctx context.Context, to netip.AddrPort) error {
 	if to == g.self {
 		return errSelf
 	}
-	_, err := g.trans.ask(ctx, to, g.hello(helloAsk))
+	if g.otherRun.isProven() {
+		return errOldRun
+	}
+	p, err := g.trans.ask(ctx, to, g.hello(helloAsk))
 	g.joinErrors.note(to, err)
+	if g.otherRun.note(to, err); errors.Is(err, errOldRun) {
+		g.findOtherRun(ctx, p)
+	}
 	if err != nil {
 		g.noteMismatch(to, err)
 		return err

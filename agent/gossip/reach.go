@@ -18,40 +18,14 @@ const maxJoinErrors = 16
 // joinErrors has the last failed handshake with each address. The port of an agent that has
 // dialled this one is unknown, and zero.
 type joinErrors struct {
-	mu       sync.Mutex
-	at       map[netip.AddrPort]mismatch
-	otherRun otherRun
-}
-
-// otherRun is since when agents reject this one because they list another run of its member.
-type otherRun struct {
-	at          netip.AddrPort // of the last of them
-	first, last time.Time
-}
-
-// OtherRun returns an agent that rejects this one because it lists another run of this member, or an invalid
-// address. lasting says that gossip would have found that run dead by now.
-func (g *Gossip) OtherRun() (at netip.AddrPort, lasting bool) {
-	g.joinErrors.mu.Lock()
-	defer g.joinErrors.mu.Unlock()
-	r := g.joinErrors.otherRun
-	if time.Since(r.last) >= mismatchShown {
-		return netip.AddrPort{}, false
-	}
-	return r.at, r.last.Sub(r.first) > g.times.detection+reclaimTime/2
+	mu sync.Mutex
+	at map[netip.AddrPort]mismatch
 }
 
 // note records the outcome of a handshake.
 func (j *joinErrors) note(addr netip.AddrPort, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !errors.Is(err, errOldRun) {
-		if err == nil || addr == j.otherRun.at {
-			j.otherRun = otherRun{}
-		}
-	} else if j.otherRun.at, j.otherRun.last = addr, time.Now(); j.otherRun.first.IsZero() {
-		j.otherRun.first = j.otherRun.last
-	}
 	maps.DeleteFunc(j.at, func(at netip.AddrPort, m mismatch) bool { return at == addr || time.Since(m.at) >= mismatchShown })
 	if err == nil || len(j.at) == maxJoinErrors {
 		return

@@ -182,7 +182,7 @@ func (t *transport) receiveStreams() {
 			}
 			continue
 		}
-		if !t.pending.Add(conn) {
+		if t.gossip.otherRun.isProven() || !t.pending.Add(conn) {
 			conn.Close()
 			continue
 		}

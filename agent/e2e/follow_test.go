@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -15,9 +16,28 @@ func TestRestart_usersKeepTheirInstance(t *testing.T) {
 	c, shops := newShops(t, `route "shop" {
 		sticky { follow = "instance" }
 	}`)
+	keepTheirInstance(t, c, shops, newBrowser)
+}
+
+func TestRestart_clientsWithoutCookiesKeepTheirInstance(t *testing.T) {
+	t.Parallel()
+	c, shops := newShops(t, `route "shop" {
+		balance = "hash"
+		hash_on = "header:User"
+		sticky { follow = "instance" }
+	}`)
+	keepTheirInstance(t, c, shops, func() *browser {
+		b := newBrowser()
+		b.Jar, b.user = nil, rand.Text()
+		return b
+	})
+}
+
+// keepTheirInstance restarts the agents in turn, while each instance has a user.
+func keepTheirInstance(t *testing.T, c cluster, shops []*instance, newUser func() *browser) {
 	users := map[string]*browser{}
 	until(t, soon, "each instance has a user", func(context.Context) error {
-		b := newBrowser()
+		b := newUser()
 		addr, err := b.get(c[0])
 		if err == nil {
 			users[addr] = b

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/cookiejar"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -77,11 +78,14 @@ func (c cluster) servedBy(t *testing.T, want ...*instance) {
 	}
 }
 
-type browser struct{ http.Client }
+type browser struct {
+	http.Client
+	user string // sent in the header User
+}
 
 func newBrowser() *browser {
 	jar, _ := cookiejar.New(nil) // fails only with options
-	return &browser{http.Client{Jar: jar, Timeout: later}}
+	return &browser{Client: http.Client{Jar: jar, Timeout: later}}
 }
 
 // get returns the address of the instance that has responded. All proxies have one name, as behind DNS.
@@ -89,7 +93,7 @@ func (b *browser) get(at *node) (string, error) {
 	b.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, at.Place.Proxy())
 	}}
-	response, err := b.Get("http://shop.example/")
+	response, err := b.Do(&http.Request{URL: &url.URL{Scheme: "http", Host: "shop.example", Path: "/"}, Header: http.Header{"User": {b.user}}})
 	if err != nil {
 		return "", err
 	}

@@ -24,10 +24,10 @@ type restarts struct {
 }
 
 type restart struct {
+	proxy.Wait
 	boot    member.Boot // of the instance's member
 	present bool
 	since   time.Time
-	until   time.Time
 }
 
 // note adds the instances that are away, and follows their members.
@@ -36,15 +36,19 @@ func (r *restarts) note(away []catalog.Instance, members Members, now time.Time)
 		at := proxy.Place{Member: i.Member, ID: i.ID}
 		if _, known := r.awaited[at]; !known {
 			m, _ := members.Member(i.Member)
-			r.awaited[at] = restart{boot: m.Boot, present: true, since: now, until: now.Add(stopWait)}
+			w := proxy.Wait{Until: now.Add(stopWait), Service: i.Name}
+			if !i.Backup && !i.Draining {
+				w.Weight = i.Weight
+			}
+			r.awaited[at] = restart{Wait: w, boot: m.Boot, present: true, since: now}
 		}
 	}
 	for at, x := range r.awaited {
 		switch m, _ := members.Member(at.Member); {
 		case m.Status == member.Leaving, m.Status == member.Left:
-			x.until = time.Time{}
-		case now.Before(x.until) && now.Sub(x.since) < stopWait+startWait && (m.Boot != x.boot || m.IsPresent() != x.present):
-			x.boot, x.present, x.until = m.Boot, m.IsPresent(), now.Add(startWait)
+			x.Until = time.Time{}
+		case now.Before(x.Until) && now.Sub(x.since) < stopWait+startWait && (m.Boot != x.boot || m.IsPresent() != x.present):
+			x.boot, x.present, x.Until = m.Boot, m.IsPresent(), now.Add(startWait)
 		}
 		r.awaited[at] = x
 	}
@@ -60,7 +64,7 @@ func (r *restarts) forget(s *catalog.Snapshot, away []catalog.Instance, now time
 	}
 	for at, x := range r.awaited {
 		isAway := slices.ContainsFunc(away, func(i catalog.Instance) bool { return i.Member == at.Member && i.ID == at.ID })
-		if !isAway && (back[at] || now.After(x.until)) {
+		if !isAway && (back[at] || now.After(x.Until)) {
 			delete(r.awaited, at)
 		}
 	}
@@ -69,9 +73,9 @@ func (r *restarts) forget(s *catalog.Snapshot, away []catalog.Instance, now time
 // waits returns how long the proxy lets users wait. A new agent cannot know the instances of members that it has
 // not heard from.
 func (r *restarts) waits(s *catalog.Snapshot, t *ring.Table) proxy.Waits {
-	w := proxy.Waits{For: map[proxy.Place]time.Time{}}
+	w := proxy.Waits{For: map[proxy.Place]proxy.Wait{}}
 	for at, x := range r.awaited {
-		w.For[at] = x.until
+		w.For[at] = x.Wait
 	}
 	if time.Since(r.began) < startWait && slices.ContainsFunc(t.Members, func(m ring.Member) bool { record, _ := s.Member(m.ID); return record.Role == "" }) {
 		w.ForUnknown = r.began.Add(startWait)

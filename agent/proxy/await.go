@@ -14,8 +14,15 @@ const awaitPoll = 50 * time.Millisecond
 
 // Waits say until when clients wait for their instance, on routes with follow = "instance".
 type Waits struct {
-	For        map[Place]time.Time
+	For        map[Place]Wait
 	ForUnknown time.Time // for instances that this proxy has never seen
+}
+
+// Wait is the wait for one instance.
+type Wait struct {
+	Until   time.Time
+	Service string
+	Weight  int // 0: no key is hashed to it
 }
 
 // SetWaits sets the instances that are about to return.
@@ -28,10 +35,10 @@ func (p *Proxy) SetWaits(w Waits) {
 	}
 }
 
-// awaited is Waits by the tags in cookies.
+// awaited is Waits, also by the tags in cookies.
 type awaited struct {
-	until   map[string]time.Time
-	unknown time.Time
+	Waits
+	until map[string]time.Time
 }
 
 // awaitedLocked returns nil if nobody waits.
@@ -39,12 +46,12 @@ func (p *Proxy) awaitedLocked() *awaited {
 	if len(p.waits.For) == 0 && p.waits.ForUnknown.IsZero() {
 		return nil
 	}
-	a := &awaited{until: map[string]time.Time{}, unknown: p.waits.ForUnknown}
+	a := &awaited{Waits: p.waits, until: map[string]time.Time{}}
 	for _, in := range p.input {
 		a.until[affinity.InstanceTag(p.tagKey, in.Member, in.ID)] = time.Time{}
 	}
-	for at, until := range p.waits.For {
-		a.until[affinity.InstanceTag(p.tagKey, at.Member, at.ID)] = until
+	for at, w := range p.waits.For {
+		a.until[affinity.InstanceTag(p.tagKey, at.Member, at.ID)] = w.Until
 	}
 	return a
 }
@@ -52,14 +59,27 @@ func (p *Proxy) awaitedLocked() *awaited {
 // awaitsInstance reports whether the client has to wait for its own instance.
 func (x *exchange) awaitsInstance() bool {
 	a, tag := x.snap.awaited, x.client.Tag
-	if a == nil || tag == "" || x.rt.Sticky.Follow != route.FollowInstance || x.snap.tags[tag] != "" {
+	switch {
+	case a == nil || x.rt.Sticky.Follow != route.FollowInstance || x.snap.tags[tag] != "":
 		return false
+	case tag == "":
+		return len(x.choose.HashKey) > 0 && x.isHashedToAwaited()
 	}
 	until, known := a.until[tag]
 	if !known {
-		until = a.unknown
+		until = a.ForUnknown
 	}
 	return time.Now().Before(until)
+}
+
+// isHashedToAwaited reports whether the key of a client without a cookie belongs to an instance that is about to return.
+func (x *exchange) isHashedToAwaited() bool {
+	for at, w := range x.snap.awaited.For {
+		if w.Service == x.rt.Service && time.Now().Before(w.Until) && x.rt.WouldOwn(at.Member, at.ID, w.Weight, x.choose.HashKey) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitInstance waits while the agent of the client's instance restarts. Another instance would lack what

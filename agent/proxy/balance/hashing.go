@@ -3,6 +3,10 @@ package balance
 import (
 	"math"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/rondel-project/rondel/agent/member"
 )
 
 const (
@@ -96,6 +100,17 @@ func (k *Picker) byHash(c *Candidates, list []*Instance, hash uint64, suspects b
 	}
 	return best
 }
+
+// WouldOwn reports whether an instance that is not active would take a key from those that are.
+func (c *Candidates) WouldOwn(m member.ID, id string, weight int, key []byte) bool {
+	bucket := bucketHash(bucketOf(hashOf(key)))
+	own := score(bucket, instanceHash(m, id), float64(weight))
+	return weight > 0 && !slices.ContainsFunc(c.Active, func(i *Instance) bool {
+		return score(bucket, i.hash, float64(i.Weight)) >= own || i.Member == m && i.ID == id
+	})
+}
+
+func instanceHash(m member.ID, id string) uint64 { return xxhash.Sum64String(string(m) + "\x00" + id) }
 
 // bound is how many requests an instance may have for each unit of weight; 0: any number.
 type bound float64

@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
@@ -147,7 +145,7 @@ func (b *Backend) Update(in Info, tag string, now time.Time) *Instance {
 
 // NewBackend returns the state of a new instance.
 func NewBackend(t *upstream.Target, s *Service) *Backend {
-	b := &Backend{target: t, service: s, hash: xxhash.Sum64String(string(t.Member) + "\x00" + t.ID)}
+	b := &Backend{target: t, service: s, hash: instanceHash(t.Member, t.ID)}
 	b.clients.minute.Store(time.Now().Unix() / 60)
 	return b
 }

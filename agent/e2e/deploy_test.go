@@ -135,7 +135,7 @@ func TestDeploy_gunicornUnderLoad(t *testing.T) {
 		until(t, soon, "a slow request runs", func(context.Context) error { _, err := os.Stat(hold); return err })
 		deploying := deploy(next.flag)
 		app := serve(next.version, next.bind)
-		deploying.logs(t, "requests from "+c[1].Name+"; running: 1")
+		deploying.logs(t, "the proxy on "+c[1].Name+" (running requests: 1)")
 		must(os.Remove(hold))
 		exits(deploying, 0, "You can stop the old version")
 		must(old.Run.Signal(syscall.SIGQUIT)) // does not wait for requests

@@ -115,6 +115,10 @@ func (c *Command) awaitDrained(ctx context.Context, t target) error {
 		case traffic.Replaced == nil:
 			return "", nil
 		}
-		return fmt.Sprintf("the old version may still have requests from %s; running: %d", strings.Join(traffic.Replaced.Members, ", "), traffic.Replaced.InFlight), nil
+		left := "the old version is still in use by the proxy on " + strings.Join(traffic.Replaced.Members, ", ")
+		if n := traffic.Replaced.InFlight; n > 0 {
+			left += fmt.Sprintf(" (running requests: %d)", n)
+		}
+		return left, nil
 	})
 }

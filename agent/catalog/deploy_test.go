@@ -2,6 +2,9 @@ package catalog
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/rondel-project/rondel/api"
@@ -80,4 +83,36 @@ func TestLocal_publishesWhetherItsFilesNameAnAddress(t *testing.T) {
 	expect("configured", false, l.SetConfigured([]api.ServiceRegistration{{ID: "file", Name: "shop", Port: 8080}}))
 	expect("deployed", true, deploy(8081))
 	expect("deployed back", false, deploy(8080))
+}
+
+// A damaged history costs the rollback, not the agent's start or a deployment, and stays as it is.
+func TestDeploy_damagedHistory(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"", `{"Format": 1, "Deployments": [{`, `{"Format": 2}`} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, historyName)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l, err := OpenLocal(LocalOptions{Dir: dir, Publisher: nowhere{}})
+		if err == nil {
+			err = l.Register(api.ServiceRegistration{ID: "shop", Name: "shop", Port: 8080})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := l.PlanDeploy("shop", api.Deployment{Rollback: true}); err == nil || !strings.Contains(err.Error(), path) {
+			t.Errorf("a rollback with %q: %v", text, err)
+		}
+		now, next, err := l.PlanDeploy("shop", api.Deployment{Port: 8081})
+		if err := errors.Join(err, l.Deploy(now, next, "", func() {})); err != nil {
+			t.Fatal(err)
+		}
+		if err := l.Remember(now, next, api.PastDeployment{}); err == nil || !strings.Contains(err.Error(), path) {
+			t.Errorf("remembering with %q: %v", text, err)
+		}
+		if kept, err := os.ReadFile(path); string(kept) != text {
+			t.Errorf("%q has become %q: %v", text, kept, err)
+		}
+	}
 }

@@ -1,7 +1,7 @@
 // The page: its header, its first sentence, and what the address after # selects.
 import { html, render, useEffect, useState } from './vendor/preact.js';
 import { cluster, onChange, run } from './cluster.js';
-import { Ago, time } from './parts.js';
+import { Ago, time, withCode } from './parts.js';
 import { Member, Members } from './members.js';
 import { Ring, moving } from './ring.js';
 import { Action, Dialog } from './actions.js';
@@ -13,12 +13,12 @@ function Events({ last = 200 }) {
   if (!events.length) return html`<p class="quiet">Nothing since this agent started.</p>`;
   // Rows have no key: so the texts change, and nothing moves.
   return html`<table class="events"><tbody>${events.map(e => html`<tr>
-    <td class="quiet">${time(e.Time)}</td><td class=${e.Level}>${e.Text}</td></tr>`)}</tbody></table>`;
+    <td class="quiet">${time(e.Time)}</td><td class=${e.Level}>${withCode(e.Text)}</td></tr>`)}</tbody></table>`;
 }
 
 function Summary() {
   const { Headline, Since, Detail } = cluster.summary;
-  return html`<h1 class="summary" role="status">${Headline}${Since && html` <${Ago} since=${Since} text=${t => `(for ${t})`}/>`}. <span class="quiet">${Detail}</span></h1>`;
+  return html`<h1 class="summary" role="status">${withCode(Headline)}${Since && html` <${Ago} since=${Since} text=${t => `(for ${t})`}/>`}. <span class="quiet">${withCode(Detail)}</span></h1>`;
 }
 
 function Warnings() {

@@ -29,6 +29,9 @@ export function Ago({ since, text = time => `${time} ago` }) {
   return html`<span class="figures">${text(duration((Date.now() - new Date(since)) / 1000))}</span>`;
 }
 
+// withCode shows what stands between backticks as code.
+export const withCode = (text = '') => text.split('`').map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+
 const words = { passing: 'healthy', warning: 'impaired', critical: 'not healthy' };
 
 // Dot shows a level by colour and shape, and says it.

@@ -20,7 +20,7 @@ const (
 func (a *Agent) admit(ctx context.Context) error {
 	admitted, failing := false, time.Now()
 	for {
-		serves, next := a.Sessions.Serves() && !a.Cluster.Roster.IsBlocked(), admitPoll
+		serves, next := a.Sessions.Serves() && !a.Cluster.Roster.IsBlocked() && !a.Cluster.Gossip.IsCopy(), admitPoll
 		if serves {
 			failing, next = time.Time{}, beat.Next(time.Second)
 		} else if failing.IsZero() {

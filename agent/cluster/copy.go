@@ -12,7 +12,7 @@ const admissionPoll = 200 * time.Millisecond
 // Unadmitted says why the cluster is in reach and does not admit this agent: another run of its member is alive there.
 // It returns "" otherwise.
 func (c *Cluster) Unadmitted() string {
-	if v := c.Sessions.View(); v.Table.Names(v.Self) || len(c.Roster.Others()) > 0 {
+	if v := c.Sessions.View(); !c.Gossip.IsCopy() && (v.Table.Names(v.Self) || len(c.Roster.Others()) > 0) {
 		return ""
 	}
 	switch at, lasting := c.Gossip.OtherRun(); {
@@ -22,7 +22,8 @@ func (c *Cluster) Unadmitted() string {
 		return fmt.Sprintf("the agent at %s still lists another run of this member as alive; if that lasts, this agent's data directory is a copy", at)
 	default:
 		return fmt.Sprintf("this agent's data directory is a copy: the agent at %s knows a running member with the same id. "+
-			"Stop this agent, move %s away, give the machine a node_name of its own, and start it again", at, c.config.Get().Node.DataDir)
+			"Stop this agent, move %s away, give the machine a node_name of its own, and start it again. "+
+			"If this machine is the original, stop the other one and restart this agent", at, c.config.Get().Node.DataDir)
 	}
 }
 

@@ -18,25 +18,30 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
-// The copy is that of a machine's image: same name, same id, another address.
-func TestCopyOfAMember_staysOutOfService(t *testing.T) {
-	t.Parallel()
-	c, _ := newShops(t, "")
-	original, dir := c[2], filepath.Join(t.TempDir(), "copy")
+// copyOf starts an agent as from a machine's image: same name, same id, another address.
+func (c cluster) copyOf(t *testing.T, original *node, args ...string) *node {
+	t.Helper()
+	twin, dir := newNode(t, "copy", freePlaces(t, 1)[0]), filepath.Join(t.TempDir(), "copy")
 	original.signal(t, syscall.SIGTERM)
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join(filepath.Dir(original.Log), original.Name))); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(original.dataDir())); err != nil {
 		t.Fatal(err)
 	}
 	original.start(t)
 	c.whole(t)
-	id := create(t, c[0])
-	write(t, c[0], id, 1)
-
-	twin := newNode(t, "copy", freePlaces(t, 1)[0])
-	twin.Args = slices.Concat(original.Args, twin.Place.Flags(), []string{"-data-dir=" + dir})
+	twin.Args = slices.Concat(original.Args, twin.Place.Flags(), args)
+	twin.Args[slices.Index(twin.Args, "-data-dir="+original.dataDir())] = "-data-dir=" + dir
 	twin.API, _ = api.NewClient(api.Config{Address: twin.url()})
 	twin.start(t)
 	t.Cleanup(twin.Close)
+	return twin
+}
+
+func TestCopyOfAMember_staysOutOfService(t *testing.T) {
+	t.Parallel()
+	c, _ := newShops(t, "")
+	original, twin := c[2], c.copyOf(t, c[2])
+	id := create(t, c[0])
+	write(t, c[0], id, 1)
 	until(t, soon, "the copy says what it is", func(ctx context.Context) error {
 		if h, err := twin.API.Health().Serving(ctx); err == nil && h.Healthy {
 			t.Fatalf("the copy serves:\n%s", twin.Tail(20))
@@ -46,7 +51,7 @@ func TestCopyOfAMember_staysOutOfService(t *testing.T) {
 		}
 		return nil
 	})
-	if out := twin.says(t, "health", 1, "data directory is a copy", "move "+dir+" away"); strings.Contains(out, "recover") {
+	if out := twin.says(t, "health", 1, "data directory is a copy", "move "+twin.dataDir()+" away"); strings.Contains(out, "recover") {
 		t.Errorf("the advice would split the cluster:\n%s", out)
 	}
 	if _, err := value(t.Context(), twin, id); err == nil || api.HasCode(err, api.CodeNotFound) {
@@ -65,6 +70,23 @@ func TestCopyOfAMember_staysOutOfService(t *testing.T) {
 	original.start(t)
 	c.whole(t)
 	read(t, original, id, 1)
+}
+
+// Its own vote is a majority, so it has a leader.
+func TestCopyOfAMember_ofTheOnlyOne(t *testing.T) {
+	t.Parallel()
+	c := unstarted(t, 1)
+	c.startAll(t)
+	twin := c.copyOf(t, c[0], "-retry-join="+c[0].Place.Gossip())
+	until(t, soon, "the copy has elected itself", func(context.Context) error {
+		if !strings.Contains(twin.Tail(100), "leading") {
+			return errors.New(twin.Tail(3))
+		}
+		return nil
+	})
+	twin.says(t, "health -serving", 1, "data directory is a copy")
+	twin.says(t, "health", 1, "data directory is a copy")
+	c[0].says(t, "health", 0)
 }
 
 func TestLog_readerStallsAndGoes(t *testing.T) {

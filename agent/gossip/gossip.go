@@ -30,6 +30,7 @@ type Gossip struct {
 	otherRun   otherRun
 
 	opts    Options
+	started time.Time
 	self    netip.AddrPort
 	times   timings
 	log     hclog.Logger
@@ -81,7 +82,7 @@ func New(opts Options) (*Gossip, error) {
 		return nil, err
 	}
 	g := &Gossip{
-		opts: opts, times: times, log: opts.Log.Named("gossip"), meta: opts.Meta,
+		opts: opts, started: time.Now(), times: times, log: opts.Log.Named("gossip"), meta: opts.Meta,
 		members: newMembers(), entries: newEntries(opts.Meta.ID, opts.Meta.Boot),
 		wakeEvents: make(chan struct{}, 1), wakeFetch: make(chan struct{}, 1), wakeMeta: make(chan struct{}, 1),
 		wakeDial: make(chan struct{}, 1), wakePeers: make(chan struct{}, 1),

@@ -127,7 +127,7 @@ func decodeHello(kind byte, b []byte) (hello, error) {
 
 // reply is the second frame. Detail names the responding agent for people, cluster is the one
 // it is in; seen and boot say how it lists the dialling agent; entry is the response to helloFetch.
-// A refusal uses the last three to point to another run of the dialling agent's member.
+// A refusal uses seen and entry otherwise: see pointToOtherRunLocked.
 type reply struct {
 	detail  string
 	cluster [16]byte

@@ -100,7 +100,7 @@ func (g *Gossip) dialOnce(ctx context.Context, to netip.AddrPort) error {
 	if to == g.self {
 		return errSelf
 	}
-	if g.otherRun.isProven() {
+	if g.IsCopy() {
 		return errOldRun
 	}
 	p, err := g.trans.ask(ctx, to, g.hello(helloAsk))

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"net/netip"
 	"sync"
@@ -15,10 +16,7 @@ type otherRun struct {
 	mu          sync.Mutex
 	at          netip.AddrPort // of the last of them
 	first, last time.Time
-
-	// proven says that the other run has responded itself, so this agent's data directory is a copy. The agent then
-	// neither joins nor admits anybody. Otherwise it would take the member's place at that one's next restart.
-	proven bool
+	isCopy      bool // see Gossip.IsCopy
 }
 
 // note records the outcome of a handshake.
@@ -26,7 +24,7 @@ func (r *otherRun) note(addr netip.AddrPort, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case r.proven:
+	case r.isCopy:
 	case errors.Is(err, errOldRun):
 		if r.at, r.last = addr, time.Now(); r.first.IsZero() {
 			r.first = r.last
@@ -36,10 +34,12 @@ func (r *otherRun) note(addr netip.AddrPort, err error) {
 	}
 }
 
-func (r *otherRun) isProven() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.proven
+// IsCopy reports whether an earlier run of this member has responded, so that this agent's data directory is a copy.
+// The agent then joins nobody any more. Otherwise it would take the member's place at that one's next restart.
+func (g *Gossip) IsCopy() bool {
+	g.otherRun.mu.Lock()
+	defer g.otherRun.mu.Unlock()
+	return g.otherRun.isCopy
 }
 
 // OtherRun returns an agent that rejects this one because it lists another run of this member, or an invalid
@@ -48,20 +48,27 @@ func (g *Gossip) OtherRun() (at netip.AddrPort, lasting bool) {
 	r := &g.otherRun
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.proven && time.Since(r.last) >= mismatchShown {
+	if !r.isCopy && time.Since(r.last) >= mismatchShown {
 		return netip.AddrPort{}, false
 	}
-	return r.at, r.proven || r.last.Sub(r.first) > g.times.detection+reclaimTime/2
+	return r.at, r.isCopy || r.last.Sub(r.first) > g.times.detection+reclaimTime/2
 }
 
-// pointToOtherRunLocked adds to a refusal where another run of the refused member is, or that it is this agent.
-// An agent that has met nobody may be the copy itself, and says nothing.
+// staysAwayFrom reports whether this agent may be a copy, and so must not join the cluster by being dialled.
+func (g *Gossip) staysAwayFrom(h hello) bool {
+	at, _ := g.OtherRun()
+	return at.IsValid() && g.size.Load() <= 1 && h.meta.ID != g.opts.Meta.ID
+}
+
+// pointToOtherRunLocked completes a refusal. If this agent is the other run of the refused member, it says
+// for how long it has run. Otherwise it says where the other run is.
 func (g *Gossip) pointToOtherRunLocked(h hello, p reply) reply {
-	switch m := g.members.byID(h.meta.ID); {
-	case h.meta.ID == g.meta.ID && g.size.Load() > 1:
-		p.seen, p.boot = member.Alive, g.meta.Boot
-	case m != nil && m.IsPresent():
-		p.entry = appendAddrPort(nil, m.Gossip())
+	if h.meta.ID != g.meta.ID {
+		if m := g.members.byID(h.meta.ID); m != nil && m.IsPresent() {
+			p.entry = appendAddrPort(nil, m.Gossip())
+		}
+	} else if !g.IsCopy() {
+		p.seen, p.entry = member.Alive, binary.BigEndian.AppendUint64(nil, uint64(time.Since(g.started)))
 	}
 	return p
 }
@@ -69,15 +76,15 @@ func (g *Gossip) pointToOtherRunLocked(h hello, p reply) reply {
 // findOtherRun follows a refusal to the other run of this member. It waits until that run is overdue, since
 // the former address of a machine that has moved does not respond.
 func (g *Gossip) findOtherRun(ctx context.Context, p reply) {
-	if _, lasting := g.OtherRun(); lasting && len(p.entry) > 0 {
+	if _, lasting := g.OtherRun(); lasting && p.seen != member.Alive && len(p.entry) > 0 {
 		var err error
 		if p, err = g.trans.ask(ctx, newReader(p.entry).addrPort(), g.hello(helloAsk)); !errors.Is(err, errOldRun) {
 			return
 		}
 	}
-	if p.seen == member.Alive && g.size.Load() <= 1 {
+	if p.seen == member.Alive && len(p.entry) == 8 && g.size.Load() <= 1 && time.Duration(binary.BigEndian.Uint64(p.entry)) > time.Since(g.started) {
 		g.otherRun.mu.Lock()
 		defer g.otherRun.mu.Unlock()
-		g.otherRun.proven = true
+		g.otherRun.isCopy = true
 	}
 }

@@ -182,7 +182,7 @@ func (t *transport) receiveStreams() {
 			}
 			continue
 		}
-		if t.gossip.otherRun.isProven() || !t.pending.Add(conn) {
+		if !t.pending.Add(conn) {
 			conn.Close()
 			continue
 		}
@@ -209,6 +209,10 @@ func (t *transport) accept(conn net.Conn) {
 	stop := context.AfterFunc(t.ctx, func() { conn.Close() })
 	defer stop()
 	code, h, err := t.readHello(conn)
+	if err == nil && t.gossip.staysAwayFrom(h) {
+		conn.Close()
+		return
+	}
 	if err == nil {
 		var p reply
 		code, p = t.gossip.admit(h)

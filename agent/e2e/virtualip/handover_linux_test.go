@@ -74,7 +74,7 @@ func TestOrderlyMovesFailNoRequest(t *testing.T) {
 	s.shows(third, "/v1/agent/metrics?format=prometheus", `rondel_virtual_ip_held{address="10.0.0.100"} 1`)
 }
 
-// A move neither waits for the requests to the machine's own address, nor makes them wait.
+// A move does not wait for the requests to the machine's own address.
 func TestMoveSparesOtherAddresses(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 2, withIP)

@@ -62,7 +62,7 @@ func (s *Set) readHeader(nc net.Conn, p *Peer) (*Peer, error) {
 		return p, err //nolint:wrapcheck // it says what is wrong with the header
 	}
 	client := NewPeer(h.Source, h.Destination)
-	client.relayed, client.slot = true, p.slot
+	client.balancer, client.slot = p, p.slot
 	if !s.limiter.count(client, cfg) {
 		return client, errTooMany
 	}

@@ -1,6 +1,7 @@
 package listener
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 	"net/netip"
@@ -17,8 +18,8 @@ type Peer struct {
 	Node  []byte // the quoted address and port, as Forwarded has it
 	HTTPS bool
 
-	relayed bool // Local is an address of the balancer.
-	slot    slot
+	balancer *Peer // whose connection this is, after a PROXY protocol header
+	slot     slot
 }
 
 func newPeer(nc net.Conn) *Peer {
@@ -52,7 +53,8 @@ func NewPeer(addr, local netip.AddrPort) *Peer {
 
 // MayHaveDialled reports whether the connection leads to an address of this machine, or that is not known.
 func (p *Peer) MayHaveDialled(ip netip.Addr) bool {
-	return p.Local.Addr() == ip || p.Local.Addr().IsUnspecified() || p.relayed
+	local := cmp.Or(p.balancer, p).Local.Addr()
+	return local == ip || local.IsUnspecified()
 }
 
 // Moved returns the peer at the present address of an HTTP/3 client, or nil if that has not

@@ -19,18 +19,37 @@ func TestRestart_usersKeepTheirInstance(t *testing.T) {
 	keepTheirInstance(t, c, shops, newBrowser)
 }
 
+const hashedByUser = `route "shop" {
+	balance = "hash"
+	hash_on = "header:User"
+	sticky { follow = "instance" }
+}`
+
+func newUserWithoutCookies() *browser {
+	b := newBrowser()
+	b.Jar, b.user = nil, rand.Text()
+	return b
+}
+
 func TestRestart_clientsWithoutCookiesKeepTheirInstance(t *testing.T) {
 	t.Parallel()
-	c, shops := newShops(t, `route "shop" {
-		balance = "hash"
-		hash_on = "header:User"
-		sticky { follow = "instance" }
-	}`)
-	keepTheirInstance(t, c, shops, func() *browser {
-		b := newBrowser()
-		b.Jar, b.user = nil, rand.Text()
-		return b
-	})
+	c, shops := newShops(t, hashedByUser)
+	keepTheirInstance(t, c, shops, newUserWithoutCookies)
+}
+
+func TestRestart_nobodyWaitsForADrainedMember(t *testing.T) {
+	t.Parallel()
+	c, shops := newShops(t, hashedByUser)
+	c[2].says(t, "drain -enable", 0)
+	c.servedBy(t, shops[:2]...)
+	c[2].signal(t, syscall.SIGTERM)
+	for range 30 {
+		b := newUserWithoutCookies()
+		b.Timeout = 10 * time.Second // they would wait for 15 s
+		if _, err := b.get(c[0]); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // keepTheirInstance restarts the agents in turn, while each instance has a user.

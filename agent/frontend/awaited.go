@@ -7,6 +7,7 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy"
+	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -19,6 +20,7 @@ const (
 
 // restarts are the instances whose agents are restarting.
 type restarts struct {
+	self    member.ID
 	began   time.Time // this agent's start
 	awaited map[proxy.Place]restart
 }
@@ -31,14 +33,18 @@ type restart struct {
 }
 
 // note adds the instances that are away, and follows their members.
-func (r *restarts) note(away []catalog.Instance, members Members, now time.Time) {
+func (r *restarts) note(away []catalog.Instance, members Members, draining map[member.ID]bool, now time.Time) {
 	for _, i := range away {
 		at := proxy.Place{Member: i.Member, ID: i.ID}
 		if _, known := r.awaited[at]; !known {
 			m, _ := members.Member(i.Member)
-			w := proxy.Wait{Until: now.Add(stopWait), Service: i.Name}
-			if !i.Backup && !i.Draining {
-				w.Weight = i.Weight
+			w := proxy.Wait{Until: now.Add(stopWait), Instance: balance.Info{
+				Service: i.Name, ID: i.ID, Member: i.Member, Weight: i.Weight, Backup: i.Backup, Local: i.Member == r.self,
+				Health: balance.Passing, Draining: i.Draining || draining[i.Member],
+			}}
+			// This agent's own instances have had no check yet.
+			if i.Away && slices.ContainsFunc(i.Checks, func(c catalog.CheckState) bool { return c.Health == catalog.Critical }) {
+				w.Instance.Health = balance.Critical
 			}
 			r.awaited[at] = restart{Wait: w, boot: m.Boot, present: true, since: now}
 		}
@@ -77,8 +83,16 @@ func (r *restarts) waits(s *catalog.Snapshot, t *ring.Table) proxy.Waits {
 	for at, x := range r.awaited {
 		w.For[at] = x.Wait
 	}
-	if time.Since(r.began) < startWait && slices.ContainsFunc(t.Members, func(m ring.Member) bool { record, _ := s.Member(m.ID); return record.Role == "" }) {
-		w.ForUnknown = r.began.Add(startWait)
+	until := r.began.Add(startWait)
+	if time.Now().After(until) {
+		return w
+	}
+	for _, m := range t.Members {
+		if record, _ := s.Member(m.ID); record.Role == "" {
+			if w.ForUnknown = until; m.State != ring.Down {
+				w.ForAll = until
+			}
+		}
 	}
 	return w
 }

@@ -24,7 +24,7 @@ func (f *Frontend) Follow(ctx context.Context) error {
 	var draining, failed map[member.ID]bool
 	var addresses map[member.ID]route.MemberAddress
 	var ready, served, hasServed, hasTable bool
-	restarting := restarts{began: time.Now(), awaited: map[proxy.Place]restart{}}
+	restarting := restarts{self: f.self, began: time.Now(), awaited: map[proxy.Place]restart{}}
 	for {
 		changed := f.catalog.Changed()
 		_, members := f.members.WatchIndex()
@@ -40,7 +40,7 @@ func (f *Frontend) Follow(ctx context.Context) error {
 		s, d, dead := f.catalog.Snapshot(), drainingMembers(view.Table), f.members.Failed()
 		hasServed = hasServed || serving
 		away := f.awayFrom(s, !hasServed)
-		restarting.note(away, f.members, time.Now())
+		restarting.note(away, f.members, d, time.Now())
 		f.proxy.SetWaits(restarting.waits(s, view.Table)) // before instances go
 		if s != latest || serving != served || hasTable == view.Keys.Empty() || !maps.Equal(d, draining) || !maps.Equal(dead, failed) {
 			latest, draining, failed, served, hasTable = s, d, dead, serving, !view.Keys.Empty()

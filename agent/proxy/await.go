@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
+	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -16,20 +17,22 @@ const awaitPoll = 50 * time.Millisecond
 type Waits struct {
 	For        map[Place]Wait
 	ForUnknown time.Time // for instances that this proxy has never seen
+	// ForAll is ForUnknown for hashed clients without a cookie. Any of them may belong to such an instance, so
+	// members that are down do not count.
+	ForAll time.Time
 }
 
 // Wait is the wait for one instance.
 type Wait struct {
-	Until   time.Time
-	Service string
-	Weight  int // 0: no key is hashed to it
+	Until    time.Time
+	Instance balance.Info // as it will be when it is back
 }
 
 // SetWaits sets the instances that are about to return.
 func (p *Proxy) SetWaits(w Waits) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !maps.Equal(w.For, p.waits.For) || !w.ForUnknown.Equal(p.waits.ForUnknown) {
+	if !maps.Equal(w.For, p.waits.For) || !w.ForUnknown.Equal(p.waits.ForUnknown) || !w.ForAll.Equal(p.waits.ForAll) {
 		p.waits = w
 		p.rebuildLocked()
 	}
@@ -63,7 +66,7 @@ func (x *exchange) awaitsInstance() bool {
 	case a == nil || x.rt.Sticky.Follow != route.FollowInstance || x.snap.tags[tag] != "":
 		return false
 	case tag == "":
-		return len(x.choose.HashKey) > 0 && x.isHashedToAwaited()
+		return len(x.choose.HashKey) > 0 && (time.Now().Before(a.ForAll) || x.isHashedToAwaited())
 	}
 	until, known := a.until[tag]
 	if !known {
@@ -74,8 +77,8 @@ func (x *exchange) awaitsInstance() bool {
 
 // isHashedToAwaited reports whether the key of a client without a cookie belongs to an instance that is about to return.
 func (x *exchange) isHashedToAwaited() bool {
-	for at, w := range x.snap.awaited.For {
-		if w.Service == x.rt.Service && time.Now().Before(w.Until) && x.rt.WouldOwn(at.Member, at.ID, w.Weight, x.choose.HashKey) {
+	for _, w := range x.snap.awaited.For {
+		if time.Now().Before(w.Until) && x.rt.WouldOwn(&w.Instance, x.choose.HashKey) {
 			return true
 		}
 	}

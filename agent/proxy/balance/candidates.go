@@ -59,20 +59,21 @@ type Rotation struct {
 // Waiting returns how many requests of the route are queued.
 func (t *Rotation) Waiting() int { return int(t.waiting.Load()) }
 
+// tier returns an instance's rank in the route's order of preference, from 0 to 3.
+func (c *Candidates) tier(i *Info) (t int) {
+	if i.Backup {
+		t = 2
+	}
+	if c.Route.Prefer == route.PreferLocal && !i.Local {
+		t++
+	}
+	return t
+}
+
 // sort divides a service's instances into tiers. The first tier with an instance that
 // takes new clients is active. Backups get no requests, also not of bound clients,
 // while any other instance is healthy.
 func (c *Candidates) sort(all []*Instance) {
-	tier := func(i *Instance) int {
-		t := 0
-		if i.Backup {
-			t = 2
-		}
-		if c.Route.Prefer == route.PreferLocal && !i.Local {
-			t++
-		}
-		return t
-	}
 	var tiers, waiting [4][]*Instance
 	primary := false
 	for _, i := range all {
@@ -80,7 +81,8 @@ func (c *Candidates) sort(all []*Instance) {
 			primary = true
 		}
 		if i.TakesNewClients() {
-			tiers[tier(i)] = append(tiers[tier(i)], i)
+			t := c.tier(&i.Info)
+			tiers[t] = append(tiers[t], i)
 		}
 	}
 	if primary { // also draining ones and those with weight 0 are healthy

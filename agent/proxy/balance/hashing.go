@@ -102,11 +102,17 @@ func (k *Picker) byHash(c *Candidates, list []*Instance, hash uint64, suspects b
 }
 
 // WouldOwn reports whether an instance that is not active would take a key from those that are.
-func (c *Candidates) WouldOwn(m member.ID, id string, weight int, key []byte) bool {
+func (c *Candidates) WouldOwn(absent *Info, key []byte) bool {
+	if absent.Service != c.Route.Service || !absent.TakesNewClients() {
+		return false
+	}
 	bucket := bucketHash(bucketOf(hashOf(key)))
-	own := score(bucket, instanceHash(m, id), float64(weight))
-	return weight > 0 && !slices.ContainsFunc(c.Active, func(i *Instance) bool {
-		return score(bucket, i.hash, float64(i.Weight)) >= own || i.Member == m && i.ID == id
+	own := score(bucket, instanceHash(absent.Member, absent.ID), float64(absent.Weight))
+	return !slices.ContainsFunc(c.Active, func(i *Instance) bool {
+		if mine, theirs := c.tier(absent), c.tier(&i.Info); mine != theirs {
+			return theirs < mine
+		}
+		return score(bucket, i.hash, float64(i.Weight)) >= own || i.Member == absent.Member && i.ID == absent.ID
 	})
 }
 

@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -162,5 +164,33 @@ func TestHash_mapIsFixed(t *testing.T) {
 	}
 	if want := "1000213322331301"; got != want {
 		t.Errorf("keys went to %s, not %s", got, want)
+	}
+}
+
+// An absent instance would own just the keys that it has when it is present.
+func TestWouldOwn(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 200 {
+		r := &route.Route{Service: "shop", Balance: route.Hash}
+		if random.IntN(2) == 0 {
+			r.Prefer = route.PreferLocal
+		}
+		var all []*Instance
+		for n := range 4 {
+			info := Info{
+				Service: "shop", ID: strconv.Itoa(n), Health: Passing, Weight: 1 + random.IntN(3),
+				Backup: random.IntN(3) == 0, Local: random.IntN(3) == 0, Draining: n == 0 && random.IntN(4) == 0,
+			}
+			all = append(all, &Instance{Info: info, Backend: &Backend{hash: instanceHash(info.Member, info.ID)}})
+		}
+		with, without := NewCandidates(r, &Service{}, &Rotation{}, all), NewCandidates(r, &Service{}, &Rotation{}, all[1:])
+		for n := range 20 {
+			key := []byte(strconv.Itoa(n))
+			owns := (&Picker{}).Pick(with, with.Active, key, true) == all[0]
+			if without.WouldOwn(&all[0].Info, key) != owns || with.WouldOwn(&all[0].Info, key) {
+				t.Fatalf("%+v owns key %d: %t", all[0].Info, n, owns)
+			}
+		}
 	}
 }

@@ -19,6 +19,9 @@ import (
 const (
 	// linkTimeout bounds the dial of a shared connection, for which several requests may wait.
 	linkTimeout = 10 * time.Second
+	// unackedTimeout ends a shared connection over a broken link, which gossip does not report. Its requests then have
+	// time for a new dial, and for another instance, within a route's default limit for retries.
+	unackedTimeout = 2500 * time.Millisecond
 	// askAgain is how long an agent is remembered with which no connection can be shared.
 	askAgain = 10 * time.Minute
 )
@@ -170,6 +173,7 @@ func (c *Client) dialLink(ctx context.Context, key pathKey) (*mux.Link, error) {
 	var link *mux.Link
 	err = errCannotShare
 	if loop := c.transport.LoopFor(conn); loop != nil {
+		wire.LimitUnacked(conn.(mux.Conn).NetConn(), unackedTimeout)
 		link, err = mux.NewLink(conn.(mux.Conn), cmp.Or(key.loop, loop), nil)
 	}
 	if err != nil {

@@ -12,8 +12,7 @@ const (
 	// network that is back would stay unused. A member must find the others before it serves alone.
 	redialEvery = 250 * time.Millisecond
 	// unackedTimeout ends a connection whose data the other machine does not acknowledge, for the same reason:
-	// by then TCP waits for seconds between retransmissions. It also ends one to a process that reads
-	// nothing for so long while its buffers are full. Messages are sent again on the next connection.
+	// by then TCP waits for seconds between retransmissions. Messages are sent again on the next connection.
 	unackedTimeout = 1500 * time.Millisecond
 )
 

@@ -202,7 +202,7 @@ func (t *Transport) dial(ctx context.Context, addr string, lane Lane, w want) (*
 		return nil, Hello{}, fmt.Errorf("dial %s: %w: %w", addr, ErrUnreachable, err)
 	}
 	if lane == Foreground || lane == Raft {
-		limitUnacked(conn)
+		LimitUnacked(conn, unackedTimeout)
 	}
 	sealed, hello, err := t.introduce(ctx, conn, addr, lane, w)
 	if err != nil {

@@ -2,19 +2,21 @@ package wire
 
 import (
 	"net"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// limitUnacked sets unackedTimeout. Without it, only pings find a broken connection, and later.
-func limitUnacked(conn net.Conn) {
+// LimitUnacked ends a TCP connection when the other machine has not acknowledged its data for some time. It also
+// ends one to a process that reads nothing for so long while its buffers are full.
+func LimitUnacked(conn net.Conn, limit time.Duration) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return
 	}
 	if raw, err := tcp.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) {
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(unackedTimeout.Milliseconds()))
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(limit.Milliseconds()))
 		})
 	}
 }

@@ -2,10 +2,13 @@
 
 package wire
 
-import "net"
+import (
+	"net"
+	"time"
+)
 
-// limitUnacked does nothing: only Linux has the option.
-func limitUnacked(net.Conn) {}
+// LimitUnacked does nothing on this system.
+func LimitUnacked(net.Conn, time.Duration) {}
 
 // isAcknowledged cannot tell on this system.
 func isAcknowledged(net.Conn) bool { return false }

@@ -88,3 +88,24 @@ func TestAlone_neverWhileAnotherMemberHasALease(t *testing.T) {
 		t.Error("alone beside members with a leader")
 	}
 }
+
+// The only holder may be paused. It needs nobody's confirmation, and would create the same session.
+func TestStandIn_waitsForASilentHolder(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.changeAll(func(ring.Slot) bool { return true }, func(s *ring.SlotState) { s.Owner, s.InSync = 1, c.holders(1) })
+	c.run(time.Second)
+	c.wantOK(c.do(2, &session.Request{Kind: session.Create, ID: c.mint(0)}))
+	c.dead[1] = true
+	down := *c.table.Member(1)
+	down.State = ring.Down
+	c.commit(&ring.Change{Base: c.table.Epoch, Members: []ring.Member{down}})
+	c.alive(2, 2, 3)
+	c.alive(3, 2, 3)
+	c.run(1100 * time.Millisecond)
+	if r := c.do(2, &session.Request{Kind: session.Create, ID: c.mint(0)}); !r.IsTransient() {
+		t.Errorf("in a pause of 3 s: %d %s", r.Status, r.Code)
+	}
+	c.run(time.Second)
+	c.wantOK(c.do(2, &session.Request{Kind: session.Create, ID: c.mint(0)}))
+}

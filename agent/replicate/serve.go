@@ -60,17 +60,20 @@ func (s *server) knows(o *op) bool {
 	h, id := o.slot, o.req.ID
 	creates := o.req.Kind.Mutates() && s.IsAlone() && s.IsNamed() && s.MayCreate(h, id)
 	if !s.Table.Slots[h].InSyncHas(s.Self) {
-		return id.IsKey() && s.mayServeBlind(h) || s.restart.Knows(h, id) || creates && id.Issued() && s.Records.Get(h, id) == nil
+		held := s.Records.Get(h, id) != nil
+		return id.IsKey() && s.mayServeBlind(h) || s.restart.Knows(h, id) && (held || s.hasWaitedFor(h)) || creates && id.Issued() && !held
 	}
 	return id.IsKey() || s.Records.Get(h, id) != nil || s.fetches.isComplete(h, id) || creates
 }
 
-// mayServeBlind reports whether a member without a copy of a slot may serve its keys (S9). A stand-in waits
-// for silent holders as long as they do before they serve alone.
+// mayServeBlind reports whether a member without a copy of a slot may serve its keys (S9).
 func (s *server) mayServeBlind(h ring.Slot) bool {
-	if !s.MarksKeys() || s.Refuse {
-		return false
-	}
+	return s.MarksKeys() && !s.Refuse && s.hasWaitedFor(h)
+}
+
+// hasWaitedFor reports whether this member may create sessions without a slot's holders. A stand-in waits for
+// silent ones as long as they do before they serve alone.
+func (s *server) hasWaitedFor(h ring.Slot) bool {
 	mayAnswer := func(x ring.Incarnation) bool { return !s.IsSilent(x.Num, standing.Patience) }
 	waited := s.Now.Since(s.stalledAt) > standing.Patience || !slices.ContainsFunc(s.Table.Slots[h].InSync, mayAnswer)
 	return s.IsAlone() || waited || !s.hasSilentHolder(h)

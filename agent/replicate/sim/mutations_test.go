@@ -105,6 +105,8 @@ var mutations = []mutation{
 		"p.flush, s.hasFlush = e, true", ""}}},
 	{"deletions are settled while a member is away (E7)", "TestSim_partitions", "", []edit{{"leader/settle.go",
 		"m.MayBeAway() || r.hinted || now-r.stampAt > c.p.Heard", "false"}}},
+	{"a stand-in creates sessions without waiting for a silent holder (S8)", "(serve", "", []edit{{"replicate/serve.go",
+		" && (held || s.hasWaitedFor(h))", ""}}},
 	{"nothing is removed after a long absence (E2)", "absence", "", []edit{{"replicate/adopt.go",
 		"n.retirement.ObeyDiscards(m.Discards, old)", ""}}},
 	{"after a long absence, messages from buffers count as new (E2)", "absence", "", []edit{{"replicate/copies/copies.go",

@@ -81,10 +81,11 @@ type run struct {
 
 // stored is what a run last reported about its disk.
 type stored struct {
-	boot  member.Boot
-	store ring.Store
-	lacks ring.SlotSet
-	sent  int64 // by the member's clock
+	boot   member.Boot
+	store  ring.Store
+	lacks  ring.SlotSet
+	sent   int64 // by the member's clock
+	hinted bool
 }
 
 // slotTimes are the leader's own clocks for each slot.

@@ -29,7 +29,7 @@ func (c *Core) onRenewed(now time.Duration, m *ring.Renew) {
 	}
 	// A late one must not restore the name of a disk that has failed.
 	if was := c.stores[m.ID]; was.boot != m.From.Boot || was.sent <= m.Sent {
-		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent}
+		c.stores[m.ID] = stored{m.From.Boot, m.Store, m.Lacks, m.Sent, m.Hinted}
 		c.urgent = c.urgent || was.boot != m.From.Boot || was.store != m.Store
 	}
 	if r == nil { // the table does not name this run: it gets the table, and may find itself there

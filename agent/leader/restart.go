@@ -25,19 +25,27 @@ func expectSaved(c *Core, d *ring.Draft) {
 	}
 }
 
-// isAboutToReturn reports whether a member has restarted while there was no leader, and has had no time
-// to say what it holds. It may have served alone (S7), so its slots must not open without it.
-func isAboutToReturn(c *Core, now time.Duration, m *ring.Member) bool {
+// newRun returns the run of a member that has restarted while there was no leader, for as long as it may have had
+// no time to say what it holds. It may have served alone (S7), so its slots must not open without it.
+func newRun(c *Core, now time.Duration, m *ring.Member) (GossipMember, bool) {
 	s, ok := c.gossip.byID(m.ID)
-	return ok && s.Status == member.Alive && s.Boot != m.Boot && s.Addr == m.Addr && mayBringSessions(c, m) && now-c.elected < 2*ring.LeaseTime
+	return s, ok && s.Status == member.Alive && s.Boot != m.Boot && mayBringSessions(c, m) && now-c.elected < 2*ring.LeaseTime
+}
+
+// isAboutToReturn reports whether a new run will take a member's place without its being marked down.
+func isAboutToReturn(c *Core, now time.Duration, m *ring.Member) bool {
+	s, ok := newRun(c, now, m)
+	return ok && s.Addr == m.Addr
 }
 
 // awaitsReturn reports whether some member is about to return. It may have created sessions in any slot, so
-// the members that return with it are added in the same table, and owners ask it before they serve.
+// the members that return with it are added in the same table, and owners ask it before they serve. At another
+// address it can be added only when its former run is down.
 func awaitsReturn(c *Core, now time.Duration) bool {
 	return slices.ContainsFunc(c.table.Members, func(m ring.Member) bool {
-		s, _ := c.gossip.byID(m.ID)
-		return isAboutToReturn(c, now, &m) && c.stores[m.ID].boot != s.Boot
+		s, ok := newRun(c, now, &m)
+		said := c.stores[m.ID]
+		return ok && (said.boot != s.Boot || said.hinted && s.Addr != m.Addr && m.State != ring.Down && m.ID != c.self)
 	})
 }
 

@@ -186,3 +186,23 @@ func TestCore_membersThatReturnWithoutALeaderAreAddedTogether(t *testing.T) {
 		}
 	}
 }
+
+// At a new address it can be added only when its former run is down.
+func TestCore_membersWaitForOneThatHasServedAloneAndMoved(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3, onDisk)
+	s.run(2 * time.Second)
+	s.restart(2, ring.Store{2})
+	s.peer(3).Addr, s.peer(3).hinted = "elsewhere", true
+	s.restart(3, ring.Store{3})
+	s.peer(3).answers, s.peer(3).others = NoAnswer, NoAnswer
+	s.elect(0)
+	added := func(i int) bool { return s.table.ByID(id(i)).Boot == s.peer(i).Boot }
+	if s.run(time.Second); added(2) {
+		t.Fatal("a member is added while the former run of the other is not down")
+	}
+	s.peer(3).answers, s.peer(3).others = ConnRefused, ConnRefused
+	if s.until(4*time.Second, "the member is added", func() bool { return added(2) }); !added(3) {
+		t.Error("it is added without the one that has hinted records")
+	}
+}

@@ -73,6 +73,7 @@ type Options struct {
 // Cluster is this agent's membership: gossip, the Raft server and what follows both.
 type Cluster struct {
 	*Control
+	started time.Time
 	config  *watch.Value[*config.Runtime]
 	dir     *datadir.Dir
 	Gossip  *gossip.Gossip
@@ -92,7 +93,7 @@ func New(o Options) (_ *Cluster, err error) {
 	if err := ring.NewDraft(&ring.Table{}).PutEntries(first.Entries); err != nil {
 		return nil, fmt.Errorf("bootstrap_config: %w", err)
 	}
-	c := &Cluster{config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs}
+	c := &Cluster{started: time.Now(), config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs}
 	known, err := o.Dir.ClusterID()
 	if err != nil {
 		return nil, err

@@ -3,28 +3,47 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"net/netip"
+	"path/filepath"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/gossip"
 )
 
-// admissionPoll is shorter than the second after which a restarted agent may serve alone.
-const admissionPoll = 200 * time.Millisecond
+const (
+	// admissionPoll is shorter than the second after which a restarted agent may serve alone.
+	admissionPoll = 200 * time.Millisecond
+	// returnTime is enough for a restarted agent to find a cluster that works.
+	returnTime = 4 * time.Second
+)
 
 // Unadmitted says why the cluster is in reach and does not admit this agent: another run of its member is alive there.
 // It returns "" otherwise.
 func (c *Cluster) Unadmitted() string {
-	if v := c.Sessions.View(); !c.Gossip.IsCopy() && (v.Table.Names(v.Self) || len(c.Roster.Others()) > 0) {
+	at, lasting := c.Gossip.OtherRun()
+	switch v, dir := c.Sessions.View(), c.config.Get().Node.DataDir; {
+	case c.Gossip.IsCopy():
+		return fmt.Sprintf("%s. If this machine is the original, stop the other one, delete %s and restart this agent", aboutCopy(at, dir), filepath.Join(dir, gossip.CopyFile))
+	case !at.IsValid() || v.Table.Names(v.Self) || len(c.Roster.Others()) > 0:
 		return ""
+	case lasting:
+		return aboutCopy(at, dir)
 	}
-	switch at, lasting := c.Gossip.OtherRun(); {
-	case !at.IsValid():
-		return ""
-	case !lasting:
-		return fmt.Sprintf("the agent at %s still lists another run of this member as alive; if that lasts, this agent's data directory is a copy", at)
-	default:
-		return fmt.Sprintf("this agent's data directory is a copy: the agent at %s knows a running member with the same id. "+
-			"Stop this agent, move %s away, give the machine a node_name of its own, and start it again. "+
-			"If this machine is the original, stop the other one and restart this agent", at, c.config.Get().Node.DataDir)
+	return fmt.Sprintf("the agent at %s still lists another run of this member as alive; if that lasts, this agent's data directory is a copy", at)
+}
+
+func aboutCopy(at netip.AddrPort, dir string) string {
+	return fmt.Sprintf("this agent's data directory is a copy: the agent at %s knew a running member with the same id. "+
+		"Stop this agent and any socket unit of it, move %s away, give the machine a node_name of its own, and start it again", at, dir)
+}
+
+// IsReturning reports whether this agent has only just restarted, and the others have had no time to admit it.
+func (c *Cluster) IsReturning() bool {
+	if time.Since(c.started) > returnTime {
+		return false
 	}
+	v := c.Sessions.View()
+	return v.Table.Epoch > 0 && !v.Table.Names(v.Self)
 }
 
 // awaitAdmission keeps a copy of a member from serving alone: it would have none of the sessions that changed since. It

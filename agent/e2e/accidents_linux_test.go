@@ -59,8 +59,10 @@ func TestCopyOfAMember_staysOutOfService(t *testing.T) {
 	}
 	read(t, original, id, 1)
 
-	// It does not take the place of the member while that one is away.
+	// It does not take the place of the member while that one is away, not even after a restart.
 	original.signal(t, syscall.SIGTERM)
+	twin.signal(t, syscall.SIGTERM)
+	twin.start(t)
 	for end := time.Now().Add(12 * time.Second); time.Now().Before(end); <-time.After(100 * time.Millisecond) { // two rounds of dialling
 		if h, err := twin.API.Health().Serving(t.Context()); err == nil && h.Healthy {
 			t.Fatalf("the copy serves without the original:\n%s", twin.Tail(20))
@@ -70,6 +72,32 @@ func TestCopyOfAMember_staysOutOfService(t *testing.T) {
 	original.start(t)
 	c.whole(t)
 	read(t, original, id, 1)
+}
+
+// The copy has its machine's name, and takes the member's place. The advice gives that back to the original.
+func TestCopyOfAMember_startsFirst(t *testing.T) {
+	t.Parallel()
+	c, _ := newShops(t, "")
+	original, twin := c[2], c.copyOf(t, c[2], "-node=twin")
+	twin.says(t, "health", 1, "data directory is a copy")
+	original.signal(t, syscall.SIGTERM)
+	twin.signal(t, syscall.SIGTERM)
+	marker := func(n *node) string { return filepath.Join(n.dataDir(), "is-copy") }
+	if err := os.RemoveAll(marker(twin)); err != nil {
+		t.Fatal(err)
+	}
+	twin.start(t)
+	twin.says(t, "health", 0)
+
+	original.start(t)
+	original.says(t, "health", 1, "If this machine is the original", marker(original))
+	twin.signal(t, syscall.SIGTERM)
+	original.signal(t, syscall.SIGTERM)
+	if err := os.Remove(marker(original)); err != nil {
+		t.Fatal(err)
+	}
+	original.start(t)
+	original.says(t, "health", 0)
 }
 
 // Its own vote is a majority, so it has a leader.

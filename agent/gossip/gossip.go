@@ -97,6 +97,7 @@ func New(opts Options) (*Gossip, error) {
 		return nil, fmt.Errorf("gossip keys: %w", err)
 	}
 	g.peers = loadPeers(opts.DataDir, opts.Meta.ID, g.log)
+	g.otherRun.load(opts.DataDir)
 	network := opts.Network
 	if network == nil {
 		if network, err = listen(opts.Bind); err != nil {

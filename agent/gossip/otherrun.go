@@ -5,11 +5,18 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/wholefile"
 	"github.com/rondel-project/rondel/agent/member"
 )
+
+// CopyFile is in a data directory that was found to be a copy, so that a restart does not forget that. It has the
+// address of the agent that said so.
+const CopyFile = "is-copy"
 
 // otherRun is since when agents reject this one because they list another run of its member.
 type otherRun struct {
@@ -31,6 +38,14 @@ func (r *otherRun) note(addr netip.AddrPort, err error) {
 		}
 	case err == nil || addr == r.at:
 		r.at, r.first, r.last = netip.AddrPort{}, time.Time{}, time.Time{}
+	}
+}
+
+// load reads the CopyFile of a data directory, if there is one.
+func (r *otherRun) load(dir string) {
+	if text, err := os.ReadFile(filepath.Join(dir, CopyFile)); dir != "" && err == nil {
+		r.at, _ = netip.ParseAddrPort(string(text)) // it is only shown
+		r.isCopy = true
 	}
 }
 
@@ -57,7 +72,7 @@ func (g *Gossip) OtherRun() (at netip.AddrPort, lasting bool) {
 // staysAwayFrom reports whether this agent may be a copy, and so must not join the cluster by being dialled.
 func (g *Gossip) staysAwayFrom(h hello) bool {
 	at, _ := g.OtherRun()
-	return at.IsValid() && g.size.Load() <= 1 && h.meta.ID != g.opts.Meta.ID
+	return (at.IsValid() || g.IsCopy()) && g.size.Load() <= 1 && h.meta.ID != g.opts.Meta.ID
 }
 
 // pointToOtherRunLocked completes a refusal. If this agent is the other run of the refused member, it says
@@ -83,8 +98,20 @@ func (g *Gossip) findOtherRun(ctx context.Context, p reply) {
 		}
 	}
 	if p.seen == member.Alive && len(p.entry) == 8 && g.size.Load() <= 1 && time.Duration(binary.BigEndian.Uint64(p.entry)) > time.Since(g.started) {
-		g.otherRun.mu.Lock()
-		defer g.otherRun.mu.Unlock()
-		g.otherRun.isCopy = true
+		g.becomeCopy()
+	}
+}
+
+func (g *Gossip) becomeCopy() {
+	r := &g.otherRun
+	r.mu.Lock()
+	was, at := r.isCopy, r.at
+	r.isCopy = true
+	r.mu.Unlock()
+	if was || g.opts.DataDir == "" {
+		return
+	}
+	if err := wholefile.Write(filepath.Join(g.opts.DataDir, CopyFile), []byte(at.String())); err != nil {
+		g.log.Warn("cannot record that the data directory is a copy", "error", err)
 	}
 }

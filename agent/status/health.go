@@ -15,6 +15,9 @@ func (s *Status) Verdict() verdict.Verdict {
 	if why := c.Unadmitted(); why != "" { // all else would follow from that, and its advice would do harm
 		return verdict.Verdict{{Check: verdict.Serving, Text: why}}
 	}
+	if c.IsReturning() { // the others only seem to be gone
+		return verdict.Verdict{{Check: verdict.Members, Text: "this agent has just started, and is joining its cluster"}}
+	}
 	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings()}
 	if t.Epoch > 0 {
 		f.Own = append(f.Own, s.userFindings()...)

@@ -44,8 +44,8 @@ func (l libraryLog) Write(p []byte) (int, error) {
 		l.kinds.Log(l.log, hclog.Warn, "udp "+name, "member responds over tcp but not over udp: is udp blocked between the two", "member", name)
 		return len(p), nil
 	}
-	if level < hclog.Warn {
-		l.log.Log(level, "memberlist", "detail", line)
+	if level < hclog.Warn || strings.HasPrefix(line, "Refuting an alive message") { // as after each quick restart
+		l.log.Log(min(level, hclog.Debug), "memberlist", "detail", line)
 		return len(p), nil
 	}
 	l.kinds.Log(l.log, level, kindOf(line), "memberlist", "detail", line)

@@ -25,7 +25,7 @@ func (s *Status) userFindings() (out []verdict.Finding) {
 	for _, f := range s.Frontend.Faults() {
 		advice := "the access log says how each request has ended"
 		if f.Instance != "" {
-			advice = "see its log there, or take it out of service with `rondel services maint`"
+			advice = "see its log on that machine, or run `rondel services maint -enable -id=" + f.Instance + "` there"
 		}
 		add(f.IsDown(), f.Who+" "+f.What, advice)
 	}

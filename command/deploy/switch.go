@@ -115,7 +115,7 @@ func (c *Command) awaitDrained(ctx context.Context, t target) error {
 		case traffic.Replaced == nil:
 			return "", nil
 		}
-		left := "the old version is still in use by the proxy on " + strings.Join(traffic.Replaced.Members, ", ")
+		left := "the replaced version is still in use by the proxy on " + strings.Join(traffic.Replaced.Members, ", ")
 		if n := traffic.Replaced.InFlight; n > 0 {
 			left += fmt.Sprintf(" (running requests: %d)", n)
 		}

@@ -16,7 +16,11 @@ func (s *Status) Verdict() verdict.Verdict {
 		return verdict.Verdict{{Check: verdict.Serving, Text: why}}
 	}
 	if c.IsReturning() { // the others only seem to be gone
-		return verdict.Verdict{{Check: verdict.Members, Text: "this agent has just started, and is joining its cluster"}}
+		joining := verdict.Finding{Check: verdict.Members, Text: "this agent has just started, and is joining its cluster"}
+		if !s.TakesRequests() {
+			joining.Check = verdict.Serving
+		}
+		return verdict.Verdict{joining}
 	}
 	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings()}
 	if t.Epoch > 0 {

@@ -214,6 +214,9 @@ func (c *Core) dropSlow(now time.Duration, d *ring.Draft) {
 		if c.isSelf(pair[0]) && hearsNobody(c, now) {
 			continue // its port may be blocked (L2c), and then the other copies are needed
 		}
+		if _, partners := c.shares.of(c.table); len(partners[pair[0]]) == 1 && c.timesDropped(now, pair[0]) >= 2 {
+			continue // the owner itself is slow, and must not be left with the only copy
+		}
 		if !c.shares.areInSync(c.table, pair[0], pair[1]) || mayStillServe(c, now, d.Table(), pair[0], slow) || !c.outlived(now, d, pair[0], pair[1]) {
 			continue
 		}
@@ -249,6 +252,16 @@ func hearsNobody(c *Core, now time.Duration) bool {
 		}
 	}
 	return silent >= 2
+}
+
+// timesDropped returns for how many owners a member was slow a moment ago.
+func (c *Core) timesDropped(now time.Duration, num member.Number) (n int) {
+	for i := range c.table.Members {
+		if c.wasDropped(now, c.table.Members[i].Num, num) {
+			n++
+		}
+	}
+	return n
 }
 
 // wasDropped reports whether a member was slow for an owner a moment ago, so that it is

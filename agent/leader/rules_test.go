@@ -304,6 +304,20 @@ func TestCore_slowMemberIsRemovedFromTheReportedSlotsOnly(t *testing.T) {
 	s.until(10*time.Second, "settled", s.settled)
 }
 
+// Behind a slow link it finds one replica slow after the other. With refuse, it could then write nothing.
+func TestCore_slowOwnerKeepsItsLastReplica(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 7, refuse)
+	h := slices.IndexFunc(s.table.Slots[:], func(st ring.SlotState) bool { return st.Owner == 3 })
+	s.peer(1).slow, s.peer(2).slow, s.peer(3).slow = []int{3}, []int{3}, []int{4}
+	s.until(3*time.Second, "one replica is dropped", func() bool { return len(s.table.Slots[h].InSync) == 2 })
+	s.peer(1).slow, s.peer(2).slow, s.peer(3).slow = nil, nil, []int{5}
+	s.run(3 * time.Second)
+	if in := s.table.Slots[h].InSync; len(in) != 2 {
+		t.Errorf("in sync: %v", in)
+	}
+}
+
 // An owner that has died may have reported another member as slow because of its own
 // problem. The other member's copies must stay in sync.
 func TestCore_reportsOfDeadMembersDoNotCount(t *testing.T) {

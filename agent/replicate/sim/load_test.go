@@ -387,7 +387,9 @@ func (o *op) finish(r *session.Response) {
 		case put, patch, incr, appendTo, create:
 			f.seen = append(f.seen, o)
 		}
-		if r.Stale || !w.refuse && o.changes() && o.replicas < o.copies {
+		_, holds := w.raft.table.Slots[f.slot].InSyncBoot(r.Owner)
+		outside := !holds && r.Version.Gen.Detach != 0 // it is no copy itself, so one more has to have the write
+		if r.Stale || !w.refuse && o.changes() && (o.replicas < o.copies || outside && o.replicas == o.copies) {
 			f.degraded = true
 		}
 		if f.fewerAcks && o.changes() && o.req.Acks != 0 {

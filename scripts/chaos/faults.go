@@ -199,9 +199,18 @@ func faults() []fault {
 }
 
 // choose finds a session whose owner is the leader, or is not. A member that has just returned gets its
-// slots back only after a while.
+// slots back only after a while. One that has joined late gets only idle slots, so it has to stop leading.
 func (r *run) choose(ctx context.Context, leads bool) error {
-	return untilRight(ctx, time.Now().Add(30*time.Second), func() error { return r.chooseNow(ctx, leads) })
+	for try := 1; ; try++ {
+		err := untilRight(ctx, time.Now().Add(30*time.Second), func() error { return r.chooseNow(ctx, leads) })
+		if err == nil || !leads || try == len(r.c.agents) {
+			return err
+		}
+		if _, err := r.w.pick().API.Operator().TransferLeader(ctx, ""); err != nil {
+			return fmt.Errorf("find a leader with sessions: %w", err)
+		}
+		sleep(ctx, settleTime)
+	}
 }
 
 func (r *run) chooseNow(ctx context.Context, leads bool) error {

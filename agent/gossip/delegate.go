@@ -99,6 +99,8 @@ func (g *Gossip) wakeAll() {
 	watch.Notify(g.wakePeers)
 }
 
+var errOtherName = errors.New("it is another run of this member, under another name")
+
 // NotifyAlive is asked before memberlist accepts that a member is alive.
 func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	var meta member.Meta
@@ -120,6 +122,8 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	case other:
 		g.kinds.Log(g.log, hclog.Warn, "other cluster "+n.Name+nodeAddr(n).String(), "ignored a member of another cluster", "member", n.Name, "addr", nodeAddr(n))
 		return ErrOtherCluster
+	case n.Name != g.opts.Name && meta.ID == g.opts.Meta.ID: // listed, it could be taken for this agent
+		return errOtherName
 	case hasLeft:
 		return errHasLeft
 	case taken:

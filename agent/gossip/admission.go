@@ -46,6 +46,10 @@ func (g *Gossip) admit(h hello) (byte, reply) {
 	if m := g.members.byName[h.name]; m != nil && m.ID == h.meta.ID {
 		p.seen, p.boot = m.Status, m.Boot
 	}
+	if h.kind == helloAsk {
+		id := g.meta.ID.Bytes()
+		p.entry = id[:]
+	}
 	if h.kind == helloFetch {
 		entry, ok := g.entries.encode(h.target)
 		if !ok {

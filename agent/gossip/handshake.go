@@ -126,7 +126,8 @@ func decodeHello(kind byte, b []byte) (hello, error) {
 }
 
 // reply is the second frame. Detail names the responding agent for people, cluster is the one
-// it is in; seen and boot say how it lists the dialling agent; entry is the response to helloFetch.
+// it is in; seen and boot say how it lists the dialling agent; entry is the response to helloFetch,
+// or after helloAsk the id of the responding agent.
 // A refusal uses seen and entry otherwise: see pointToOtherRunLocked.
 type reply struct {
 	detail  string

@@ -112,6 +112,9 @@ func (g *Gossip) dialOnce(ctx context.Context, to netip.AddrPort) error {
 		g.noteMismatch(to, err)
 		return err
 	}
+	if g.isSecondRun(p) {
+		return errSecondRun
+	}
 	if _, err := g.ml.Join([]string{to.String()}); err != nil {
 		if only := errors.Unwrap(err); only != nil {
 			err = only // the library's list of one has several lines

@@ -46,6 +46,19 @@ func TestCopy_staysOutWhenTheOriginalIsGone(t *testing.T) {
 	})
 }
 
+func TestCopy_isNotJoinedUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		defer c.close()
+		all := c.form(3, nil)
+		twin := c.start(7, func(o *gossip.Options) { o.Meta.ID = all[2].Self().ID })
+		if c.joins(all[0], twin) || twin.count(member.Alive) != 1 {
+			t.Errorf("the copy sees %v", twin.Members())
+		}
+	})
+}
+
 func TestCopy_isTheLaterOfTwo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

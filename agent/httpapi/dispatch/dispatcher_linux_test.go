@@ -39,9 +39,12 @@ func TestDispatcher_connectionsAreLimited(t *testing.T) {
 			}
 		}
 		for range limit { // each request waits for the rest of its body
-			c := dial(t, s.listener)
-			io.WriteString(c, "PUT /other HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n{")
-			c.Read(make([]byte, 1))
+			waitFor(t, "room for a request", func() bool { // a connection becomes idle only after its response
+				c := dial(t, s.listener)
+				_, _ = io.WriteString(c, "PUT /other HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n{")
+				_, err := c.Read(make([]byte, 1))
+				return err == nil
+			})
 		}
 		if err := ask(s.listener, operation); err == nil {
 			t.Error("one connection too many was served")

@@ -126,7 +126,7 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 			}
 		}
 	}
-	s.headers = header.NewRules(&s.cfg.Headers, &route.Headers{})
+	s.headers = header.NewRules(&s.cfg.Headers)
 	s.Table = route.NewTable(s.cfg.Routes, s.routes, own)
 	return s
 }

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +40,9 @@ func webApp(w http.ResponseWriter, q *http.Request) {
 		w.Header()["Got-"+name] = values
 	}
 	w.Header().Set("Got-Target", q.RequestURI)
+	if status, err := strconv.Atoi(q.URL.Query().Get("Status")); err == nil {
+		w.WriteHeader(status)
+	}
 	if !q.URL.Query().Has("Empty") {
 		_, _ = io.WriteString(w, "app")
 	}
@@ -83,6 +87,9 @@ func newWebSite(t *testing.T) *webSite {
 	r.StripPrefix, r.Headers = true, route.Headers{Request: option.Map{"X-Role": "guest"}, Response: option.Map{"X-Powered-By": ""}, Cookies: "Secure"}
 	r = add("down", "down")
 	r.ErrorPage, r.Headers.Response = s.dir+"/{status}.html", option.Map{"Cache-Control": "max-age=60"}
+	r = add("cached", "shop")
+	r.Sticky.Enabled, r.Headers.Response = false, option.Map{"Cache-Control": "max-age=60", "CDN-Cache-Control": "max-age=99", "Expires": ""}
+	add("uncached", "shop").Headers.Response = option.Map{"Cache-Control": "no-store"}
 	add("admin", "shop").Allow = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	add("data", "data").Respond.Status = 404
 	add("old", "old").Respond = route.Respond{Status: 301, Location: "https://new.test{target}"}
@@ -139,6 +146,10 @@ func TestSteps_inEveryVersion(t *testing.T) {
 			{"GET /git/?Cache-Control=public", "200 app|Set-Cookie: |Cache-Control: public"},
 			{"GET /git/?Cache-Control=s-maxage%3D9", "200 app|Set-Cookie: "},
 			{"GET /git/?Cache-Control=public&Set-Cookie=a%3D1", "200 app|Cache-Control: public, private"},
+			{"GET /cached/?Cache-Control=no-store", "200 app|Cache-Control: max-age=60|Cdn-Cache-Control: max-age=99|Expires: "},
+			{"GET /cached/?Status=500", "500 app|Cache-Control: |Cdn-Cache-Control: "},
+			{"GET /cached/?Status=404&Cache-Control=no-store&Expires=0", "404 app|Cache-Control: no-store|Expires: 0"},
+			{"GET /uncached/?Status=404&Cache-Control=max-age%3D9", "404 app|Cache-Control: no-store"},
 			{"GET /git/?X-Accel-Redirect=/protected/report.txt", "200 app|X-Accel-Redirect: /protected/report.txt"},
 			{"GET /admin/|X-Forwarded-For: 10.1.1.1", "200 app|Got-X-Real-Ip: 10.1.1.1"},
 			{"POST /?X-Accel-Redirect=/protected/report.txt", "200 report|X-Accel-Redirect: |Set-Cookie: RONDEL=*"},

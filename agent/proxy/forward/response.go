@@ -12,7 +12,7 @@ func (x *Exchange) appendResponse(dst []byte, keep, chunk bool) []byte {
 	if r.Status >= 200 && x.c.offersHTTP3() && x.Response.Value("alt-svc") == nil {
 		dst = header.AppendAltSvc(dst, x.Request.Host)
 	}
-	dst = x.Headers.Response.Apply(dst, from)
+	dst = x.Headers.ForStatus(r.Status).Apply(dst, from)
 	dst = x.policy.AppendBinding(dst, session)
 	dst = header.AppendField(dst, "Rondel-Request-Id", x.RequestID[:])
 	bodiless := r.Status == 304 || string(x.Request.Method) == "HEAD"

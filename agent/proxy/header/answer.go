@@ -32,8 +32,8 @@ type AnswerHead struct {
 	Body      bool // false for HEAD
 	// HTTP3 is the request's host if the client learns that it can use HTTP/3 there.
 	HTTP3 []byte
-	// Edits are the configured changes of headers, or nil.
-	Edits *Edits
+	// Rules are the configured changes of headers.
+	Rules Rules
 }
 
 // Append appends the whole response, and returns the length of its body.
@@ -65,7 +65,7 @@ func (a *Answer) Append(dst []byte, h AnswerHead) ([]byte, int) {
 	case http.StatusMethodNotAllowed:
 		dst = append(dst, "Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n"...)
 	}
-	dst = append(a.edit(dst, from, h.Edits), a.Cookie...)
+	dst = append(a.edit(dst, from, &h.Rules), a.Cookie...)
 	if a.Status != http.StatusNoContent {
 		dst = AppendLength(dst, int64(len(body)))
 	}
@@ -87,11 +87,13 @@ func (a *Answer) Append(dst []byte, h AnswerHead) ([]byte, int) {
 
 // edit applies the configured headers. A Cache-Control that is meant for the route's content must
 // not make a cache keep an error or a token.
-func (a *Answer) edit(dst []byte, from int, e *Edits) []byte {
+func (a *Answer) edit(dst []byte, from int, r *Rules) []byte {
 	if a.OfSite {
-		return e.Apply(dst, from)
+		return r.Response.Apply(dst, from)
 	}
-	dst = append(e.apply(dst, from), "Cache-Control: no-store\r\n"...)
+	if dst = r.Error.Apply(dst, from); CachingOf(dst[from:]) != Private {
+		dst = append(dst, "Cache-Control: no-store\r\n"...)
+	}
 	if len(a.Location) > 0 {
 		dst = append(dst, "Referrer-Policy: no-referrer\r\n"...)
 	}

@@ -3,6 +3,7 @@ package header
 import (
 	"bytes"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -11,41 +12,60 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// Rules are the blocks "headers" that apply to a route. Either part is nil if it changes nothing.
-type Rules struct{ Request, Response *Edits }
+// Rules are the blocks "headers" that apply to a route. A part is nil if it changes nothing.
+type Rules struct {
+	Request, Response *Edits
+	// Error replaces Response where the status is an error. It does not make that cacheable.
+	Error *Edits
+}
 
-// NewRules combines the proxy's block with a route's, which wins where both name a header.
-func NewRules(all, own *route.Headers) Rules {
-	return Rules{
-		Request:  newEdits(all.Request, own.Request, ""),
-		Response: newEdits(all.Response, own.Response, own.Cookies+";"+all.Cookies),
+// NewRules combines blocks. Where several name a header, the last one wins.
+func NewRules(blocks ...*route.Headers) Rules {
+	var request, response, failure []option.Map
+	var cookies string
+	for _, b := range blocks {
+		forErrors := maps.Clone(b.Response)
+		maps.DeleteFunc(forErrors, allowsCaching)
+		request, response, failure = append(request, b.Request), append(response, b.Response), append(failure, forErrors)
+		cookies = b.Cookies + ";" + cookies
 	}
+	return Rules{Request: newEdits(request, ""), Response: newEdits(response, cookies), Error: newEdits(failure, cookies)}
+}
+
+// ForStatus returns the edits for a response.
+func (r *Rules) ForStatus(status int) *Edits {
+	if status >= http.StatusBadRequest {
+		return r.Error
+	}
+	return r.Response
+}
+
+// allowsCaching reports whether setting or removing a header may let a browser or a CDN store a response.
+func allowsCaching(name, value string) bool {
+	name = strings.ToLower(name)
+	concernsCaches := strings.HasSuffix(name, "cache-control") || slices.Contains([]string{"expires", "pragma", "surrogate-control", "x-accel-expires"}, name)
+	return concernsCaches && !strings.Contains(strings.ToLower(value), "no-store")
 }
 
 // Edits changes the headers of requests or of responses.
 type Edits struct {
-	removed      []string // folded names; a final "*" matches any rest
-	added        []byte   // whole lines
-	cacheControl []byte   // its line, which the proxy's own errors do not get
-	attributes   [][]byte // for cookies
+	removed    []string // folded names; a final "*" matches any rest
+	added      []byte   // whole lines
+	attributes [][]byte // for cookies
 }
 
-func newEdits(all, own option.Map, cookies string) *Edits {
+func newEdits(blocks []option.Map, cookies string) *Edits {
 	e, set := &Edits{}, option.Map{}
-	e.remove(own)
-	for name, value := range all {
-		if !e.removes([]byte(name)) {
-			set[name] = value
+	for _, block := range slices.Backward(blocks) {
+		for name, value := range block {
+			if _, later := set[name]; !later && !e.removes([]byte(name)) {
+				set[name] = value
+			}
 		}
+		e.remove(block)
 	}
-	e.remove(all)
-	maps.Copy(set, own)
 	for _, name := range set.Names() {
-		switch value := strings.TrimSpace(set[name]); {
-		case value == "":
-		case strings.EqualFold(name, "cache-control"):
-			e.cacheControl = AppendField(nil, name, value)
-		default:
+		if value := strings.TrimSpace(set[name]); value != "" {
 			e.added = AppendField(e.added, name, value)
 		}
 	}
@@ -87,13 +107,6 @@ func (e *Edits) removes(name []byte) bool {
 // Apply edits the message that begins at dst[from], of which the first line and some headers have
 // been written. Those that are appended later stay as they are.
 func (e *Edits) Apply(dst []byte, from int) []byte {
-	if e == nil {
-		return dst
-	}
-	return append(e.apply(dst, from), e.cacheControl...)
-}
-
-func (e *Edits) apply(dst []byte, from int) []byte {
 	if e == nil {
 		return dst
 	}

@@ -43,7 +43,7 @@ func FuzzOpen_servesNoSecret(f *testing.F) {
 	root := f.TempDir() + "/public"
 	for _, name := range []string{
 		"../outside", "../public2/a", ".env", ".git/config", ".well-known/.a", "a.php", "b.PHP", "a.php.bak", "a.php~", "a.php.gz", "a.phtml", "a.php5", "a.inc.php", "db.inc",
-		"db.inc.bak", "db.inc~", "db.inc.orig", "db.inc.gz", "db.INC.1", "db.inc_old", "#db.inc#", "db.inc.txt", "db.inc.tar.gz",
+		"db.inc.bak", "db.inc~", "db.inc.orig", "db.inc.gz", "db.INC.1", "db.inc_old", "#db.inc#", "db.inc.txt", "db.inc.tar.gz", "a.php.txt", "a.php.html", "a.php.zip",
 	} {
 		must(f, put(filepath.Join(root, name), "secret"))
 		f.Add(name)
@@ -69,7 +69,8 @@ func FuzzOpen_servesNoSecret(f *testing.F) {
 func TestOpen_servesOrdinaryNamesAndLinksInside(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	names := []string{"a b.txt", "ü\xff", ".well-known/a", "mode.php.js", "php/php.ini.txt", "a.pharmacy.pdf", "a..b", "Acme.Inc.pdf", "menu.inc.html", "a.inc.js.gz", "a.include"}
+	names := []string{"a b.txt", "ü\xff", ".well-known/a", "mode.php.js", "php/php.ini.txt", "a.pharmacy.pdf", "a..b", "Acme.Inc.pdf", "menu.inc.html", "a.inc.js.gz", "a.include",
+		"Learning.PHP.pdf", "intro.php.mp4", "talk.php.docx"}
 	for _, name := range names {
 		must(t, put(root+"/"+name, "public"))
 	}

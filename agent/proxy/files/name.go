@@ -1,7 +1,6 @@
 package files
 
 import (
-	"mime"
 	"path"
 	"runtime"
 	"slices"
@@ -51,7 +50,7 @@ func isPublic(name string) bool {
 }
 
 // isPHP reports whether a name in lower case is that of PHP source, or of a copy of it such as
-// "config.php.bak". "mode.php.js" and "acme.inc.pdf" are neither.
+// "config.php.bak". "mode.php.js", "Learning.PHP.pdf" and "acme.inc.pdf" are neither.
 func isPHP(base string) bool {
 	base = strings.TrimSuffix(strings.TrimSuffix(base, ".gz"), ".br")
 	_, extensions, _ := strings.Cut(base, ".")
@@ -62,41 +61,21 @@ func isPHP(base string) bool {
 		}
 		switch e {
 		case "php", "phps", "pht", "phtml", "phar":
-			return !slices.Contains([]string{".css", ".js"}, path.Ext(base)) && !strings.HasPrefix(Type(base), "image/")
+			return !isDocument(base)
 		case "inc":
 			included = true
 		}
 	}
-	return included && !isDocument(base)
+	return included && !isDocument(base) && !slices.Contains(pages, path.Ext(base))
 }
 
-// documents are the extensions of pages, their parts and office files. No copy of source gets one.
-var documents = strings.Fields(".css .csv .doc .docx .htm .html .js .json .map .mjs .odp .ods .odt .pdf .ppt .pptx .wasm .xls .xlsx .xml")
+// pages are the extensions of pages and data. A listing of source may have one, but no copy of an include.
+var pages = strings.Fields(".csv .htm .html .json .map .xml")
+
+// documents are the extensions of assets and office files. No copy of source has one.
+var documents = strings.Fields(".css .doc .docx .epub .js .mjs .odp .ods .odt .pdf .ppt .pptx .wasm .xls .xlsx")
 
 func isDocument(base string) bool {
 	kind, _, _ := strings.Cut(Type(base), "/")
 	return slices.Contains(documents, path.Ext(base)) || slices.Contains([]string{"audio", "font", "image", "video"}, kind)
-}
-
-// webTypes are those that package mime may know only from the system's table, which containers lack.
-var webTypes = map[string]string{
-	".map":         "application/json",
-	".otf":         "font/otf",
-	".ttf":         "font/ttf",
-	".webmanifest": "application/manifest+json",
-	".woff":        "font/woff",
-	".woff2":       "font/woff2",
-}
-
-// Type returns the Content-Type for a name. It never looks at the content, which could turn an
-// upload into a web page.
-func Type(name string) string {
-	extension := strings.ToLower(path.Ext(name))
-	if t := webTypes[extension]; t != "" {
-		return t
-	}
-	if t := mime.TypeByExtension(extension); t != "" {
-		return t
-	}
-	return "application/octet-stream"
 }

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/rondel-project/rondel/agent/internal/private"
 )
@@ -22,6 +25,7 @@ var (
 // Disk opens the files of this machine. The zero value is ready for use by many goroutines.
 type Disk struct {
 	memory  memory
+	digests digests
 	private atomic.Pointer[private.Files]
 }
 
@@ -43,16 +47,39 @@ func (d *Disk) Open(root, name string, codings []Coding, rules Rules) (*File, er
 	if err != nil {
 		return nil, err
 	}
-	all := d.private.Load()
+	original := key{root, name, "", d.private.Load()}
 	for _, coding := range codings {
-		k := key{root, name, coding, all}
-		if v, err := stat(root + k.file()); err == nil {
-			if f, err := d.open(k, v, rules); err == nil {
-				return f, nil
-			}
+		if f := d.openCopy(original, v, coding, rules); f != nil {
+			return f, nil
 		}
 	}
-	return d.open(key{root, name, "", all}, v, rules)
+	return d.open(original, v, rules)
+}
+
+// openCopy opens the compressed copy of a file of the version v, or returns nil. A copy that is older
+// than the file may be left from before an edit, or may just have been deployed first.
+func (d *Disk) openCopy(original key, v version, coding Coding, rules Rules) *File {
+	k := original
+	k.coding = coding
+	copied, err := stat(k.root + k.file())
+	if err != nil {
+		return nil
+	}
+	f, err := d.open(k, copied, rules)
+	if err != nil {
+		return nil
+	}
+	if f.Modified >= v.modTime() {
+		return f
+	}
+	if plain, err := d.open(original, v, nil); err == nil {
+		defer plain.Release()
+		if d.digests.isCopyOf(f, copied, plain.Info) {
+			return f
+		}
+	}
+	f.Release()
+	return nil
 }
 
 // open opens a file that had the version v a moment ago.
@@ -80,19 +107,30 @@ func (d *Disk) open(k key, v version, rules Rules) (*File, error) {
 	if err := permit(place, rules); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	f := newFile(k.name, place, Info{Size: info.Size(), Modified: info.ModTime().UnixNano(), Coding: k.coding})
-	if f.Size > maxSmall {
-		if f.content = file; v.describes(info) {
+	return d.load(k, v, file, info, place)
+}
+
+// load takes over an open file. It reads and closes a small one.
+func (d *Disk) load(k key, v version, file *os.File, stat fs.FileInfo, place Place) (_ *File, err error) {
+	info, lasting := Info{Size: stat.Size(), Modified: stat.ModTime().UnixNano(), Coding: k.coding}, v.describes(stat)
+	if info.Size > maxSmall {
+		if info.Digest, err = d.digests.ofLarge(file, info, v, lasting); err != nil {
+			return nil, errors.Join(err, file.Close())
+		}
+		f := newFile(k.name, place, info)
+		if f.content, f.lasting = file, lasting; lasting {
 			f.reuse = func() bool { return d.memory.keepOpen(k, v, f) }
 		}
 		return f, nil
 	}
-	f.small = make([]byte, f.Size)
-	_, err = io.ReadFull(file, f.small)
+	small := make([]byte, info.Size)
+	_, err = io.ReadFull(file, small)
 	if err = errors.Join(err, file.Close()); err != nil {
 		return nil, fmt.Errorf("read %s: %w", file.Name(), err)
 	}
-	if v.describes(info) {
+	info.Digest = xxhash.Sum64(small)
+	f := newFile(k.name, place, info)
+	if f.small, f.lasting = small, lasting; lasting {
 		d.memory.put(k, v, f)
 	}
 	return f, nil

@@ -2,6 +2,7 @@ package files
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"net/http"
 	"strconv"
@@ -43,12 +44,19 @@ func Codings(q *http1.Request) []Coding {
 	return nil
 }
 
-// Info identifies the content of a file. Copies on other machines have the same one if they keep
-// the time of modification.
+// Info identifies the content of a file.
 type Info struct {
 	Size     int64
 	Modified int64 // in Unix nanoseconds
 	Coding   Coding
+	// Digest is a hash of the content. It is 0 for most files above maxHashed, and from older agents.
+	Digest uint64
+}
+
+// source is the content of a file.
+type source interface {
+	io.ReadSeeker
+	io.ReaderAt
 }
 
 // File is an open file. Requests share a small one, so it never changes.
@@ -59,25 +67,38 @@ type File struct {
 	varies          bool   // other clients may get another coding
 	fields          []byte // of a response with the whole file, except its type
 
-	small   []byte            // the whole content, unless content is set
-	content io.ReadSeekCloser // of a large file
-	reuse   func() bool       // keeps a large file open for another request, if it can; may be nil
+	lasting bool // every change of the file changes its version
+
+	small   []byte      // the whole content, unless content is set
+	content interface { // of a large file
+		source
+		io.Closer
+	}
+	reuse func() bool // keeps a large file open for another request, if it can; may be nil
 }
 
 func newFile(name string, place Place, info Info) *File {
 	f := &File{Info: info, place: place, mediaType: Type(name)}
-	f.etag = `"` + strconv.FormatInt(f.Modified, 16) + "-" + strconv.FormatInt(f.Size, 16) + f.Coding.extension() + `"`
+	f.etag = `"` + strconv.FormatUint(cmp.Or(f.Digest, uint64(f.Modified)), 16) + "-" + strconv.FormatInt(f.Size, 16) + f.Coding.extension() + `"`
 	f.varies = f.Coding != "" || compress.Shrinks([]byte(f.mediaType))
 	f.fields = header.AppendLength(make([]byte, 0, 160), f.Size)
 	f.fields = header.AppendField(f.fields, "ETag", f.etag)
-	f.fields = header.AppendField(f.fields, "Last-Modified", f.modTime().Format(http.TimeFormat))
+	if f.hasRealTime() { // otherwise browsers would keep the file for a tenth of its apparent age
+		f.fields = header.AppendField(f.fields, "Last-Modified", f.modTime().Format(http.TimeFormat))
+	}
 	f.fields = header.AppendField(f.fields, "Accept-Ranges", "bytes")
 	return f
 }
 
-func (f *File) modTime() time.Time { return time.Unix(0, f.Modified).UTC() }
+// modTime returns the time of modification, or the zero time if that says nothing.
+func (f *File) modTime() time.Time {
+	if !f.hasRealTime() {
+		return time.Time{}
+	}
+	return time.Unix(0, f.Modified).UTC()
+}
 
-func (f *File) reader() io.ReadSeeker {
+func (f *File) reader() source {
 	if f.content != nil {
 		return f.content
 	}

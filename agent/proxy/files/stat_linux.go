@@ -19,6 +19,9 @@ func versionOf(s *syscall.Stat_t) version {
 	return version{uint64(s.Dev), s.Ino, s.Size, s.Mtim, s.Ctim}
 }
 
+// modTime returns the time of modification, in Unix nanoseconds.
+func (v version) modTime() int64 { return v.modified.Nano() }
+
 // stat returns the version of a regular file.
 func stat(path string) (version, error) {
 	var s syscall.Stat_t

@@ -7,8 +7,10 @@ import (
 	"os"
 )
 
-// version says nothing on these systems, so files are read for every request.
-type version struct{}
+// version may miss a change on these systems, so files are read for every request.
+type version struct{ modified int64 }
+
+func (v version) modTime() int64 { return v.modified }
 
 // stat checks that path is a regular file.
 func stat(path string) (version, error) {
@@ -19,8 +21,9 @@ func stat(path string) (version, error) {
 		return version{}, ErrDirectory
 	case !info.Mode().IsRegular():
 		return version{}, ErrMissing
+	default:
+		return version{info.ModTime().UnixNano()}, nil
 	}
-	return version{}, nil
 }
 
 func (version) describes(fs.FileInfo) bool { return false }

@@ -1,0 +1,98 @@
+package files
+
+import (
+	"io"
+	"sync"
+	"time"
+
+	"github.com/andybalholm/brotli"
+	"github.com/cespare/xxhash/v2"
+	"github.com/klauspost/compress/gzip"
+)
+
+const (
+	// maxHashed is the size up to which a file's ETag comes from its content. For a larger one, the
+	// first request would wait too long.
+	maxHashed  = 8 << 20
+	maxDigests = 1 << 15 // that are remembered
+)
+
+// hasRealTime reports whether the time of modification says anything about the content. Reproducible
+// builds give all files one time: Nix one in 1970, buildpacks in 1980, npm in 1985.
+func (i Info) hasRealTime() bool { return time.Unix(0, i.Modified).Year() >= 1990 }
+
+// digests remembers the hashes of files by their versions.
+type digests struct {
+	mu    sync.Mutex // guards known
+	known map[digestKey]uint64
+}
+
+type digestKey struct {
+	version version
+	decoded bool // the hash is that of what a compressed copy stands for
+}
+
+func (d *digests) get(k digestKey) (digest uint64, ok bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	digest, ok = d.known[k]
+	return digest, ok
+}
+
+func (d *digests) put(k digestKey, digest uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.known == nil || len(d.known) == maxDigests {
+		d.known = map[digestKey]uint64{}
+	}
+	d.known[k] = digest
+}
+
+// ofLarge returns the Digest of a file that is not read as a whole. lasting says that v describes it.
+func (d *digests) ofLarge(file io.ReaderAt, info Info, v version, lasting bool) (uint64, error) {
+	if info.Size > maxHashed && info.hasRealTime() {
+		return 0, nil
+	}
+	if digest, ok := d.get(digestKey{version: v}); ok && lasting {
+		return digest, nil
+	}
+	digest, err := hash(io.NewSectionReader(file, 0, info.Size))
+	if err == nil && lasting {
+		d.put(digestKey{version: v}, digest)
+	}
+	return digest, err
+}
+
+// isCopyOf reports whether a compressed file of the version v has the content of the original.
+func (d *digests) isCopyOf(compressed *File, v version, original Info) bool {
+	if original.Digest == 0 || original.Size > maxHashed {
+		return false
+	}
+	k := digestKey{v, true}
+	digest, ok := d.get(k)
+	if !ok {
+		digest, _ = hashDecoded(compressed) // a corrupt copy equals nothing
+		if compressed.lasting {
+			d.put(k, digest)
+		}
+	}
+	return digest == original.Digest
+}
+
+func hashDecoded(f *File) (_ uint64, err error) {
+	var from io.Reader = io.NewSectionReader(f.reader(), 0, f.Size)
+	if f.Coding == "br" {
+		from = brotli.NewReader(from)
+	} else if from, err = gzip.NewReader(from); err != nil {
+		return 0, err
+	}
+	return hash(io.LimitReader(from, maxHashed+1))
+}
+
+func hash(from io.Reader) (uint64, error) {
+	h := xxhash.New()
+	if _, err := io.Copy(h, from); err != nil {
+		return 0, err
+	}
+	return h.Sum64(), nil
+}

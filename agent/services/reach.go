@@ -28,7 +28,7 @@ func (s *Services) dialLocal(ctx context.Context, instance string) (net.Conn, er
 	}
 	nc, err := endpoint.Dialer{Own: s.Own, Instance: instance}.Dial(ctx, i.Addr())
 	if err == nil && i.Protocol == catalog.FastCGI {
-		nc = fastcgi.NewConn(nc, instance, s.privateFiles(), s.log).Relayed(s.roomFor)
+		nc = fastcgi.NewConn(nc, instance, s.privateFiles(), s.scriptLog).Relayed(s.roomFor)
 	}
 	return nc, err
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxyproto"
 	"github.com/rondel-project/rondel/agent/rpc"
@@ -51,6 +52,8 @@ type Options struct {
 // Services are the instances beside one agent, with their health checks.
 type Services struct {
 	*catalog.Local
+
+	scriptLog hclog.Logger // for what FastCGI scripts report
 	Options
 	log    hclog.Logger
 	checks *check.Runner
@@ -74,6 +77,7 @@ type Services struct {
 // Start.
 func New(o Options) (s *Services, err error) {
 	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}, registered: make(chan struct{}, 1), deploying: make(chan struct{}, maxDeploying)}
+	s.scriptLog = fastcgi.Throttle(s.log)
 	if o.Address != catalog.DefaultAddress(o.Address) {
 		s.fallback = o.Address
 	}

@@ -5,14 +5,11 @@ import (
 	"io"
 	"net"
 	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/private"
 )
@@ -29,7 +26,6 @@ type Conn struct {
 	rejected atomic.Pointer[rejection]
 
 	response decoder
-	logged   int    // bytes of the error output
 	unread   []byte // what the last read had no room for
 	err      error  // follows unread
 }
@@ -119,19 +115,4 @@ func (c *Conn) translate(p []byte, got int, err error) int {
 	n := copy(p, *buf)
 	c.unread = append(c.unread, (*buf)[n:]...)
 	return n
-}
-
-// report logs what went wrong on the server's side. By default PHP reports its errors nowhere else.
-func (c *Conn) report() {
-	r := &c.response.records
-	continues := c.err == nil && r.kind() == typeStderr && r.content > 0 // perhaps within a credential
-	if text := c.response.stderr[c.logged:]; len(text) > 0 && !continues {
-		credentials, _ := c.request.credentials.Load().([]byte)
-		c.logged += len(text)
-		quoted := strconv.Quote(strings.TrimSpace(mask(string(text), credentials))) // one line, whatever the script wrote
-		c.log.Warn("script wrote to its error output", "instance", c.instance, "text", quoted[1:len(quoted)-1])
-	}
-	if bad, ok := errors.AsType[*http1.Error](c.err); ok {
-		c.log.Warn("FastCGI response is invalid", "instance", c.instance, "error", bad)
-	}
 }

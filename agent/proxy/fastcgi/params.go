@@ -40,8 +40,8 @@ func appendParams(dst []byte, c *Call, q *http1.Request, s script) ([]byte, bool
 	set(p, "CONTENT_TYPE", q.Value("content-type"))
 	set(p, "CONTENT_LENGTH", q.Value("content-length"))
 	set(p, "GATEWAY_INTERFACE", "CGI/1.1")
-	set(p, "SERVER_SOFTWARE", "rondel")
-	set(p, "REDIRECT_STATUS", "200") // php-cgi runs nothing without it
+	set(p, "SERVER_SOFTWARE", "rondel (like nginx)") // Moodle and WordPress look for a server that they know
+	set(p, "REDIRECT_STATUS", "200")                 // php-cgi runs nothing without it
 	p.setConnection(c, q.Host)
 	p.setHeaders(&q.Fields)
 	return appendRecord(p.out, typeParams, ""), !p.tooLarge

@@ -59,7 +59,7 @@ type encoder struct {
 	left    int64  // bytes of the body
 	client  string // its address, if the body has not come with the headers
 
-	credentials atomic.Value // []byte, for the goroutine that reads the response
+	subject atomic.Pointer[subject] // for the goroutine that reads the response
 }
 
 // encode appends the records for the next bytes. The error may be a rejection.
@@ -104,7 +104,7 @@ func (e *encoder) begin(dst, p []byte) (_, body []byte, err error) {
 		dst, err = h.encode(dst, call, rest[:len(rest)-len(body)], e.private, !e.inLoop)
 		e.partial, e.begun, e.left = nil, err == nil, max(h.request.Length, 0)
 		if e.begun {
-			e.credentials.Store(credentialsOf(&h.request))
+			e.subject.Store(&subject{h.script, credentialsOf(&h.request)})
 		}
 		if e.begun && e.left > int64(len(body)) {
 			e.client = string(h.call.RemoteAddr)
@@ -123,6 +123,7 @@ func (e *encoder) begin(dst, p []byte) (_, body []byte, err error) {
 type head struct {
 	call    Call
 	request http1.Request
+	script  string // that the request runs
 }
 
 var heads = sync.Pool{New: func() any { return &head{call: Call{Params: map[string]string{}}} }}
@@ -160,6 +161,7 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 		}
 		return dst, r
 	}
+	h.script = s.name
 	dst, ok := appendParams(appendRecord(dst, typeBegin, beginResponder), c, q, s)
 	if !ok {
 		return dst, errVariable

@@ -6,14 +6,17 @@ import (
 	"net/http"
 	"strconv"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/rondel-project/rondel/agent/http1"
 )
 
 const (
 	// maxResponseHead is the highest value of proxy.limits.response_head, which the proxy applies.
 	maxResponseHead = 16 << 20
-	// maxStderr is how much of one request's error output is kept.
-	maxStderr = 2 << 10
+
+	maxDropped     = 4  // invalid header lines of a response that the log names
+	maxDroppedName = 64 // bytes of each
 )
 
 var (
@@ -32,7 +35,8 @@ type decoder struct {
 	inBody  bool
 	chunked bool
 	end     [endLen]byte
-	stderr  []byte
+	stderr  errorOutput
+	dropped []string // the names in the first header lines that were invalid
 }
 
 // decode appends what the next bytes stand for. It returns io.EOF at the end of the response.
@@ -43,7 +47,7 @@ func (d *decoder) decode(dst, p []byte) (_ []byte, err error) {
 		switch kind := d.records.kind(); {
 		case len(content) == 0:
 		case kind == typeStderr:
-			d.stderr = append(d.stderr, content[:min(len(content), maxStderr-len(d.stderr))]...)
+			d.stderr.add(content)
 		case kind == typeEnd:
 			left := d.records.content
 			if copy(d.end[endLen-left-len(content):], content); left == 0 {
@@ -112,13 +116,18 @@ func (d *decoder) gatherHead(dst, p []byte) ([]byte, error) {
 }
 
 // appendHead appends the status line and the headers. Framing is not up to the script, except for
-// a length.
+// a length. PHP sends any line that a script gives it, and invalid ones are dropped.
 func (d *decoder) appendHead(dst, lines []byte) ([]byte, error) {
 	dst, err := appendStatus(dst, lines)
 	d.chunked = true
 	for line := range bytes.Lines(lines) {
 		switch name, _ := splitLine(line); {
 		case http1.EqualFold(name, "status"), http1.EqualFold(name, "transfer-encoding"):
+			continue
+		case !isValid(line):
+			if len(d.dropped) < maxDropped {
+				d.dropped = append(d.dropped, string(name[:min(len(name), maxDroppedName)]))
+			}
 			continue
 		case http1.EqualFold(name, "content-length"):
 			d.chunked = false
@@ -131,6 +140,16 @@ func (d *decoder) appendHead(dst, lines []byte) ([]byte, error) {
 	return append(dst, "Connection: close\r\n\r\n"...), err
 }
 
+// isValid reports whether a header line can be part of an HTTP response.
+func isValid(line []byte) bool {
+	name, value := splitLine(line)
+	if http1.EqualFold(name, "content-length") {
+		_, err := strconv.ParseUint(string(value), 10, 63)
+		return err == nil
+	}
+	return bytes.IndexByte(line, ':') > 0 && httpguts.ValidHeaderFieldName(string(name)) && httpguts.ValidHeaderFieldValue(string(value))
+}
+
 // appendStatus appends the status line that a script's headers ask for.
 func appendStatus(dst, lines []byte) ([]byte, error) {
 	status := []byte("200")
@@ -140,7 +159,7 @@ func appendStatus(dst, lines []byte) ([]byte, error) {
 			status = value
 			break
 		}
-		if http1.EqualFold(name, "location") {
+		if http1.EqualFold(name, "location") && isValid(line) {
 			status = []byte("302")
 		}
 	}

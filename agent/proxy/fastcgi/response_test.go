@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -50,19 +52,21 @@ func responses() map[string]string {
 	return map[string]string{
 		stdout("A: b\r\n\r") + padded(typeStderr, "x") + stdout("\nhi") + stdout("!") + stdout("") + end: "200 OK: hi!",
 
-		stdout("status: 404\n\nhi") + end:                   "404 Not Found: hi",
-		stdout("Location: /a\n\n") + end:                    "302 Found: ",
-		stdout("Location: /a\nStatus: 201 Made\n\n") + end:  "201 Made: ",
-		stdout("\r\nhi") + end:                              "200 OK: hi",
-		stdout("Transfer-Encoding: chunked\n\nhi") + end:    "200 OK: hi",
-		stdout("Content-Length: 2\n\nhiHTTP/1.1 200") + end: "200 OK: hi",
-		padded(typeEnd, "\x00\x00\x00\x00\x02\x00\x00\x00"): "503 Service Unavailable: " + errDeclined.text + "\n",
-		stdout("Content-Length: 3\n\nhi") + end:             "error",
-		stdout("A: b\n\nthe worker dies"):                   "error",
-		stdout("A: b\n") + end:                              "error",
-		stdout("Status: 101\n\n") + end:                     "error",
-		stdout("Status: ok\n\n") + end:                      "error",
-		"HTTP/1.1 400 Bad Request\r\n\r\n":                  "error",
+		stdout("status: 404\n\nhi") + end:                        "404 Not Found: hi",
+		stdout("Location: /a\n\n") + end:                         "302 Found: ",
+		stdout("Location: /a\nStatus: 201 Made\n\n") + end:       "201 Made: ",
+		stdout("\r\nhi") + end:                                   "200 OK: hi",
+		stdout("Transfer-Encoding: chunked\n\nhi") + end:         "200 OK: hi",
+		stdout("Content-Length: 2\n\nhiHTTP/1.1 200") + end:      "200 OK: hi",
+		padded(typeEnd, "\x00\x00\x00\x00\x02\x00\x00\x00"):      "503 Service Unavailable: " + errDeclined.text + "\n",
+		stdout("no-cache\ncharset=utf-8\nA b: c\n\nhi") + end:    "200 OK: hi",
+		stdout("Content-Length:\nLocation\nA: \x01\n\nhi") + end: "200 OK: hi",
+		stdout("Content-Length: 3\n\nhi") + end:                  "error",
+		stdout("A: b\n\nthe worker dies"):                        "error",
+		stdout("A: b\n") + end:                                   "error",
+		stdout("Status: 101\n\n") + end:                          "error",
+		stdout("Status: ok\n\n") + end:                           "error",
+		"HTTP/1.1 400 Bad Request\r\n\r\n":                       "error",
 	}
 }
 
@@ -83,6 +87,33 @@ func TestResponse_logsErrorOutputInOneBoundedLine(t *testing.T) {
 	if got := log.String(); !strings.Contains(got, "PHP Fatal error") || strings.Count(got, "\n") != 1 || len(got) > maxStderr+200 {
 		t.Errorf("log: %s", got)
 	}
+}
+
+func TestResponse_logsTheEndOfErrorsAndInvalidHeaders(t *testing.T) {
+	t.Parallel()
+	var log bytes.Buffer
+	records := strings.Repeat(padded(typeStderr, "PHP Notice: something small\n"), 300) + padded(typeStderr, "PHP Fatal error: the cause") +
+		stdout("no-cache\n\n") + padded(typeEnd, "\x00\x00\x00\x00\x00\x00\x00\x00")
+	_, _ = io.ReadAll(NewConn(server{sent: strings.NewReader(records)}, "php", nil, hclog.New(&hclog.LoggerOptions{Output: &log})))
+	if got := log.String(); !strings.Contains(got, "PHP Fatal error: the cause") || !strings.Contains(got, "headers=no-cache") || len(got) > 3*maxStderr {
+		t.Errorf("log: %s", got)
+	}
+}
+
+func TestThrottle_countsWhatItOmits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		log := Throttle(hclog.New(&hclog.LoggerOptions{Output: &out}))
+		for range 1000 {
+			log.Warn("notice")
+		}
+		time.Sleep(time.Second)
+		log.Warn("notice")
+		if got := out.String(); strings.Count(got, "\n") != 101 || !strings.HasSuffix(got, "omitted=900\n") {
+			t.Errorf("log: %s", got)
+		}
+	})
 }
 
 // A response does not depend on the pieces in which it arrives.

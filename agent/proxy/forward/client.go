@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/proxy/compress"
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
@@ -41,6 +42,7 @@ type Forwarder struct {
 	Retiring  atomic.Bool   // connections end with their next response
 	Stopping  atomic.Bool   // connections end with their present request
 	Buffers   sync.Pool     // of *[]byte, for large bodies
+	ScriptLog hclog.Logger  // for what FastCGI scripts report
 
 	spoolFull throttle.Log
 	shareUsed throttle.Log
@@ -51,7 +53,7 @@ type Forwarder struct {
 
 // New returns a Forwarder.
 func New(opt Options) *Forwarder {
-	f := &Forwarder{Options: opt}
+	f := &Forwarder{Options: opt, ScriptLog: fastcgi.Throttle(opt.Log)}
 	f.Buffers.New = func() any { b := make([]byte, largeBuffer); return &b }
 	return f
 }

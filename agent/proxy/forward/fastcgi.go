@@ -15,7 +15,7 @@ func (x *Exchange) translate(at *upstream.Target) {
 	if at.Protocol != upstream.FastCGI || at.Tunnel {
 		return
 	}
-	c := fastcgi.NewConn(x.up.Conn, at.ID, x.Config.Private, x.c.Log)
+	c := fastcgi.NewConn(x.up.Conn, at.ID, x.Config.Private, x.c.ScriptLog)
 	if x.up.Conn = c; x.stored != nil {
 		x.up.Conn = c.Stored(x.stored)
 	}

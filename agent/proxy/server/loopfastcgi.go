@@ -18,7 +18,7 @@ func (l *loop) connectFastCGI(t *upstream.Target) *loopInstance {
 		return nil
 	}
 	u := &loopInstance{Socket: netloop.Socket{FD: fd}, loop: l, open: true}
-	u.fastCGI = fastcgi.NewConn(&u.Socket, t.ID, l.s.config().Private, l.s.Log)
+	u.fastCGI = fastcgi.NewConn(&u.Socket, t.ID, l.s.config().Private, l.s.ScriptLog)
 	u.hc = http1.NewUnbuffered(u, loopBuffer)
 	var err error
 	if u.At, err = l.Add(fd, u); err != nil || descriptors.IsReserved(fd) {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"sync"
+	"time"
 )
 
 // A stream may send a window of bytes that the other side has not read. The link has no window of
@@ -18,6 +19,8 @@ const (
 	maxGrowth = 32 << 20
 	// share is what a stream may add to one batch, so that streams take turns on a slow network.
 	share = 64 << 10
+	// reclaimEvery is how often a link at maxGrowth looks for unused windows.
+	reclaimEvery = 250 * time.Millisecond
 )
 
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
@@ -38,9 +41,21 @@ func (s *Stream) take(f frame) error {
 		if more > uint32(maxWindow-s.credit) {
 			return fmt.Errorf("%w: too much credit for stream %d", errProtocol, s.id)
 		}
+		if spare := s.credit - firstWindow; more == 0 && spare > 0 {
+			s.credit -= spare
+			s.enqueueAmount(kindReturn, spare)
+			s.link.schedule()
+		}
 		if s.credit += int(more); hadCredit {
 			return nil
 		}
+	case kindReturn:
+		spare := int64(binary.BigEndian.Uint32(f.payload))
+		if spare > int64(s.window-s.consumed-len(s.unread())-firstWindow) {
+			return fmt.Errorf("%w: too much credit returned for stream %d", errProtocol, s.id)
+		}
+		s.shrink(int(spare))
+		return nil
 	case kindEnd:
 		s.receivedEnd = true
 	case kindClose:
@@ -68,7 +83,11 @@ func (s *Stream) consume(n int) {
 		return
 	}
 	if s.in == nil {
-		growth := min(s.window, maxWindow-s.window, maxGrowth-s.link.grown)
+		wanted := min(s.window, maxWindow-s.window)
+		if wanted > maxGrowth-s.link.grown {
+			s.link.reclaim(s)
+		}
+		growth := min(wanted, maxGrowth-s.link.grown)
 		s.window += growth
 		s.consumed += growth
 		s.link.grown += growth
@@ -78,8 +97,34 @@ func (s *Stream) consume(n int) {
 }
 
 func (s *Stream) returnCredit() {
-	s.link.enqueue(kindCredit, s.id, binary.BigEndian.AppendUint32(make([]byte, 0, 4), uint32(s.consumed)))
+	s.enqueueAmount(kindCredit, s.consumed)
 	s.consumed = 0
+}
+
+func (s *Stream) enqueueAmount(k kind, n int) {
+	s.link.enqueue(k, s.id, binary.BigEndian.AppendUint32(make([]byte, 0, 4), uint32(n)))
+}
+
+// reclaim shrinks the grown windows that have nothing unread, so that the needy stream's can grow. A
+// connection to an instance stays open after a download, and would keep its window.
+func (l *Link) reclaim(needy *Stream) {
+	if time.Since(l.reclaimed) < reclaimEvery {
+		return
+	}
+	l.reclaimed = time.Now()
+	for _, s := range l.streams {
+		if s != needy && s.window > firstWindow && s.in == nil && !s.gone {
+			withheld := min(s.consumed, s.window-firstWindow)
+			s.consumed -= withheld
+			s.shrink(withheld)
+			s.enqueueAmount(kindCredit, 0)
+		}
+	}
+}
+
+func (s *Stream) shrink(n int) {
+	s.window -= n
+	s.link.grown -= n
 }
 
 // room returns the size of the largest payload that the stream may queue. If that is 0, the stream

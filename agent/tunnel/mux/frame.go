@@ -14,13 +14,16 @@ const (
 	kindOpen kind = 1
 	// kindData carries bytes of a stream.
 	kindData kind = 2
-	// kindCredit allows its receiver to send as many more bytes as its 4 bytes say.
+	// kindCredit allows its receiver to send as many more bytes as its 4 bytes say. With 0 it asks
+	// for kindReturn, which older agents neither know nor send.
 	kindCredit kind = 3
 	// kindEnd closes the sender's half of a stream.
 	kindEnd kind = 4
 	// kindClose says that the sender has forgotten the stream. Without kindEnd before it, the
 	// stream has failed.
 	kindClose kind = 5
+	// kindReturn gives back as much unused credit as its 4 bytes say.
+	kindReturn kind = 6
 )
 
 const (
@@ -54,7 +57,7 @@ func parseFrame(b []byte) (f frame, size int, err error) {
 		valid = length == 0
 	case kindData:
 		valid = length > 0 && length <= maxPayload
-	case kindCredit:
+	case kindCredit, kindReturn:
 		valid = length == 4
 	}
 	if !valid {

@@ -50,6 +50,8 @@ type Link struct {
 	grown   int // the sum of what the streams' windows have grown
 	idle    *time.Timer
 
+	reclaimed time.Time // see reclaim
+
 	in []byte // the beginning of a frame
 
 	queue   []byte // frames of the next batch

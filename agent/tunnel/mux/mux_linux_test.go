@@ -249,6 +249,27 @@ func TestSplice_responseBeforeTheEndOfAnUpload(t *testing.T) {
 	}
 }
 
+func TestLink_idleStreamsGiveUpTheirWindows(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	piece := make([]byte, maxPayload)
+	for i := range 2 * maxGrowth / maxWindow { // all stay open
+		near, far := p.open()
+		for end := time.Now().Add(patience); locked(p.near, func() int { return near.window }) < maxWindow; {
+			_, err := far.Write(piece)
+			must(t, err)
+			_, err = io.ReadFull(near, piece)
+			must(t, err)
+			if time.Now().After(end) {
+				t.Fatalf("the window of stream %d does not grow", i)
+			}
+		}
+		if grown := locked(p.near, func() int { return p.near.grown }); grown > maxGrowth {
+			t.Fatalf("the windows have grown by %d bytes", grown)
+		}
+	}
+}
+
 func TestLink_oneWriteForARound(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)

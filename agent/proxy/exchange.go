@@ -34,6 +34,8 @@ type exchange struct {
 	guards []*routeEntry  // see route.Match
 	reply  *forward.Reply // reused for the connection's files; nil until the first one
 
+	mayBeFile bool // a member that may have the file has not replied
+
 	client     affinity.Client
 	choose     affinity.Chooser
 	issuedFor  string             // the member that SessionID was created for, if it was created here
@@ -205,6 +207,10 @@ func (x *exchange) AppendBinding(dst, session []byte) []byte {
 	i, n := x.instance(), len(dst)
 	if i == nil { // the response is a file
 		return dst
+	}
+	if x.mayBeFile && x.Response.Status == http.StatusNotFound {
+		dst = append(dst, "Cache-Control: no-store\r\n"...)
+		n = len(dst)
 	}
 	if i.Local && x.followsKeys() {
 		x.p.keys.Sample(x.rt.Service, x.rt.EvenMachines, &x.Response, x.Began)

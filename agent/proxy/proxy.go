@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/time/rate"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/beat"
@@ -92,6 +93,9 @@ type Proxy struct {
 	unrouted   forward.Observer // of requests without a route
 	server     *server.Server
 
+	lookups     questions     // for files
+	wideLookups *rate.Limiter // see lookupRate
+
 	recent   recent
 	snap     atomic.Pointer[snapshot]
 	position atomic.Uint64
@@ -122,21 +126,22 @@ func New(opt Options) (*Proxy, error) {
 		log = hclog.NewNullLogger()
 	}
 	p := &Proxy{
-		log:        log.Named("proxy"),
-		start:      opt.Start,
-		challenges: opt.Challenges,
-		sessions:   opt.Sessions,
-		redirects:  affinity.NewRedirects(),
-		keys:       opt.Keys,
-		tunnel:     opt.Tunnel,
-		own:        opt.Own,
-		peers:      opt.Peers,
-		observe:    opt.Observe,
-		cfg:        opt.Config,
-		tagKey:     opt.TagKey,
-		backends:   map[upstream.Key]*balance.Backend{},
-		states:     map[string]*routeState{},
-		services:   map[string]*balance.Service{},
+		log:         log.Named("proxy"),
+		start:       opt.Start,
+		challenges:  opt.Challenges,
+		sessions:    opt.Sessions,
+		redirects:   affinity.NewRedirects(),
+		keys:        opt.Keys,
+		tunnel:      opt.Tunnel,
+		own:         opt.Own,
+		peers:       opt.Peers,
+		observe:     opt.Observe,
+		cfg:         opt.Config,
+		tagKey:      opt.TagKey,
+		wideLookups: rate.NewLimiter(lookupRate, 5*lookupRate),
+		backends:    map[upstream.Key]*balance.Backend{},
+		states:      map[string]*routeState{},
+		services:    map[string]*balance.Service{},
 	}
 	if p.observe == nil {
 		p.observe = noObserver{}

@@ -3,7 +3,9 @@ package proxy
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/throttle"
@@ -26,6 +28,7 @@ type snapshot struct {
 	tags    map[string]string // of all usable instances: the service of each
 	awaited *awaited
 	names   map[member.ID]string
+	others  []member.ID  // the members that are present, perhaps with this one
 	headers header.Rules // for requests without a route
 
 	scripted []*routeEntry // routes with scripts that are not PHP files by their names
@@ -42,6 +45,8 @@ type routeState struct {
 
 	limited    throttle.Log // of warnings about the rate limit
 	unreadable throttle.Log // of warnings about files
+
+	holder atomic.Pointer[member.ID] // that had the last file which this machine lacked
 
 	// Proxy.mu guards these. Requests use the copies in routeEntry.
 	limit   route.RateLimit
@@ -92,10 +97,14 @@ func (rt *routeEntry) prepareSteps(cfg *route.Config, state *routeState, instanc
 // order of member and id, the same on all agents.
 func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 	s := &snapshot{cfg: p.cfg, awaited: p.awaitedLocked(), tags: map[string]string{}, names: map[member.ID]string{}, secrets: []string{affinity.TokenParam}}
+	s.others = slices.Collect(maps.Keys(p.members))
 	byService := map[string][]*balance.Instance{}
 	for _, i := range instances {
 		byService[i.Service] = append(byService[i.Service], i)
 		s.names[i.Member] = i.Name
+		if len(p.members) == 0 && !slices.Contains(s.others, i.Member) { // they are not known yet
+			s.others = append(s.others, i.Member)
+		}
 		if i.IsUsable() && i.Tag != "" {
 			s.tags[i.Tag] = i.Service
 		}

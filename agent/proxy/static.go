@@ -89,6 +89,9 @@ func (x *exchange) serveFile() verdict {
 		return answered(x.sendFile(f, files.Extra{Fields: x.rt.fileFields}))
 	case errors.Is(err, files.ErrDirectory):
 		return answered(x.Answer(addSlash(x.Request.Path, x.Request.Query)))
+	case errors.Is(err, errSilent):
+		x.mayBeFile = true
+		return proceed
 	}
 	return x.onFileError(x.rt.Files.Root, err)
 }
@@ -97,16 +100,10 @@ func (x *exchange) serveFile() verdict {
 func (x *exchange) openFile(name string, rules files.Rules) (*files.File, error) {
 	codings := files.Codings(x.Request)
 	f, err := x.p.disk.Open(x.rt.Files.Root, name, codings, rules)
-	if !errors.Is(err, files.ErrMissing) {
+	if !errors.Is(err, files.ErrMissing) || x.p.peers == nil || x.isPage() { // an application's pages must not wait
 		return f, err
 	}
-	for _, m := range x.fileHolders() {
-		q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: slices.Clone(codings), Host: string(x.Request.Host), Client: string(x.Origin.Client)}
-		if f, err := files.OpenRemote(q, x.p.asker(m), rules); err == nil || errors.Is(err, files.ErrDenied) {
-			return f, err
-		}
-	}
-	return nil, files.ErrMissing
+	return x.openElsewhere(name, codings, rules)
 }
 
 // addSlash redirects to a directory, so that the relative links in its index work. The path is

@@ -2,15 +2,25 @@ package proxy
 
 import (
 	"errors"
+	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/files"
 )
 
-// maxHolders is how many members are asked for a file of a client that has no instance.
-const maxHolders = 3
+const (
+	// shortPatience is how long a request waits for other members if it can go on without them.
+	shortPatience = 300 * time.Millisecond
+	longPatience  = 2 * time.Second
+
+	// An agent makes lookupRate calls a second to ask all members for files, and beyond that asks
+	// fewHolders. Otherwise a scan for missing files would cost each member as much as the first.
+	lookupRate = 1000
+	fewHolders = 3
+)
 
 // Peers are the other agents, which may have files that this machine lacks.
 type Peers interface {
@@ -43,32 +53,66 @@ func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
 	return part, err
 }
 
-// fileHolders returns the members to ask for a file that is missing here. During a rolling
-// deployment, a page names files that only the machine of its instance has.
-func (x *exchange) fileHolders() (list []member.ID) {
-	peers := x.p.peers
-	if peers == nil || x.isPage() { // an application's pages must not wait for this
-		return nil
-	}
-	bound := false
-	add := func(m member.ID) {
-		if len(list) < maxHolders && !peers.IsSelf(m) && !slices.Contains(list, m) {
-			list = append(list, m)
+// openElsewhere opens a file that this machine lacks. During a rolling deployment, a page names files
+// that only some machines have. The error is errSilent if one that may have it does not reply.
+func (x *exchange) openElsewhere(name string, codings []files.Coding, rules files.Rules) (*files.File, error) {
+	peers, failure := x.p.peers, files.ErrMissing
+	q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: codings, Host: string(x.Request.Host), Client: string(x.Origin.Client)}
+	search := func(members []member.ID, patience time.Duration, lookup files.Query) (*files.File, bool, error) {
+		for r := range askAll(&x.p.lookups, members, patience, func(m member.ID) (files.Part, error) { return peers.ReadFile(m, lookup) }) {
+			if r.err == nil {
+				holder := r.from
+				x.rt.state.holder.Store(&holder)
+				f, err := r.value.Open(q, x.p.asker(holder), rules)
+				return f, true, err
+			}
+			if !errors.Is(r.err, files.ErrMissing) && !errors.Is(r.err, errors.ErrUnsupported) {
+				failure = errSilent
+			}
 		}
+		return nil, false, nil
 	}
+	likely, patience := x.likelyHolders()
+	if f, found, err := search(likely, patience, q); found {
+		return f, err
+	}
+	lookup := q
+	lookup.InfoOnly = true
+	if f, found, err := search(x.otherHolders(likely), x.rt.patienceForFiles(), lookup); found {
+		return f, err
+	}
+	return nil, failure
+}
+
+// patienceForFiles returns how long a request waits for members that may have nothing to do with it.
+func (rt *routeEntry) patienceForFiles() time.Duration {
+	if rt.hasService {
+		return shortPatience
+	}
+	return longPatience
+}
+
+// likelyHolders returns the members of the client's instances, whose version of a file fits its page.
+// For another client it returns the member that had the last file.
+func (x *exchange) likelyHolders() (list []member.ID, patience time.Duration) {
 	for _, rt := range x.rt.site {
-		if i := rt.ByTag[string(affinity.TagOf(x.Request, &rt.Sticky))]; i != nil {
-			bound = true
-			add(i.Member)
+		i := rt.ByTag[string(affinity.TagOf(x.Request, &rt.Sticky))]
+		if i != nil && !x.p.peers.IsSelf(i.Member) && !slices.Contains(list, i.Member) {
+			list = append(list, i.Member)
 		}
 	}
-	if bound {
-		return list
+	if last := x.rt.state.holder.Load(); list == nil && last != nil && slices.Contains(x.snap.others, *last) {
+		return []member.ID{*last}, x.rt.patienceForFiles()
 	}
-	for _, rt := range x.rt.site {
-		for _, i := range rt.Active {
-			add(i.Member)
-		}
+	return list, longPatience
+}
+
+// otherHolders returns all members that were not asked yet, or a few if too many files are missing.
+func (x *exchange) otherHolders(asked []member.ID) []member.ID {
+	list := slices.DeleteFunc(slices.Clone(x.snap.others), func(m member.ID) bool { return slices.Contains(asked, m) || x.p.peers.IsSelf(m) })
+	if len(list) > fewHolders && !x.p.wideLookups.AllowN(time.Now(), len(list)) {
+		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+		return list[:fewHolders]
 	}
 	return list
 }

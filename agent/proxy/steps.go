@@ -93,8 +93,11 @@ func (x *exchange) local() verdict {
 }
 
 func (x *exchange) needService() verdict {
-	if x.rt.hasService {
+	switch {
+	case x.rt.hasService:
 		return proceed
+	case x.mayBeFile:
+		return x.finish(accesslog.EndFile, header.Answer{Status: http.StatusServiceUnavailable, Text: "a machine that may have this file does not reply"})
 	}
 	return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusNotFound, Text: noFile})
 }

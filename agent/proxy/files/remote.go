@@ -22,6 +22,8 @@ type Query struct {
 	Name    []byte
 	Codings []Coding
 	Offset  int64
+	// InfoOnly asks for a Part without Data. Older agents ignore it.
+	InfoOnly bool
 	// Host and Client are the request's host and address, for that agent's rules. Older agents
 	// send neither, and get only what every client may have.
 	Host, Client string
@@ -46,7 +48,11 @@ func (d *Disk) ReadPart(root string, q Query, rules Rules) (Part, error) {
 	if q.Offset < 0 || q.Offset > f.Size {
 		return Part{}, errChanged
 	}
-	r, part := f.reader(), Part{Info: f.Info, Real: []byte(f.place.Real), Data: make([]byte, min(PartSize, f.Size-q.Offset))}
+	r, part := f.reader(), Part{Info: f.Info, Real: []byte(f.place.Real)}
+	if q.InfoOnly {
+		return part, nil
+	}
+	part.Data = make([]byte, min(PartSize, f.Size-q.Offset))
 	if _, err = r.Seek(q.Offset, io.SeekStart); err == nil {
 		_, err = io.ReadFull(r, part.Data)
 	}
@@ -59,18 +65,23 @@ func OpenRemote(q Query, ask func(Query) (Part, error), rules Rules) (*File, err
 	if err != nil {
 		return nil, err
 	}
-	name := string(q.Name) + first.Coding.extension()
-	place := Place{Name: name, Real: cmp.Or(string(first.Real), name)}
+	return first.Open(q, ask, rules)
+}
+
+// Open is OpenRemote for a caller that has the first reply already.
+func (p Part) Open(q Query, ask func(Query) (Part, error), rules Rules) (*File, error) {
+	name := string(q.Name) + p.Coding.extension()
+	place := Place{Name: name, Real: cmp.Or(string(p.Real), name)}
 	if err := permit(place, rules); err != nil {
-		i := slices.Index(q.Codings, first.Coding)
+		i := slices.Index(q.Codings, p.Coding)
 		if i < 0 {
 			return nil, err
 		}
 		q.Codings = q.Codings[i+1:] // the client may have the file, but not this copy
 		return OpenRemote(q, ask, rules)
 	}
-	f := newFile(string(q.Name), place, first.Info)
-	f.content = section{io.NewSectionReader(&remote{ask: ask, query: q, part: first}, 0, f.Size)}
+	f := newFile(string(q.Name), place, p.Info)
+	f.content = section{io.NewSectionReader(&remote{ask: ask, query: q, part: p}, 0, f.Size)}
 	return f, nil
 }
 

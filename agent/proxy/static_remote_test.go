@@ -1,0 +1,96 @@
+package proxy
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// holders is the other agents of "m0". One that is nil does not reply until thawed is closed.
+type holders struct {
+	agents map[member.ID]*Proxy
+	thawed <-chan struct{}
+}
+
+func (*holders) IsSelf(m member.ID) bool { return m == "m0" }
+
+func (c *holders) ReadFile(m member.ID, q files.Query) (files.Part, error) {
+	if c.agents[m] == nil {
+		<-c.thawed
+		return files.Part{}, files.ErrMissing
+	}
+	return c.agents[m].ReadFile(q)
+}
+
+func (c *holders) start(t *testing.T, cfg route.Config, apps []balance.Info) *rig {
+	t.Helper()
+	r := startRig(t, setup{cfg: cfg, apps: apps, options: func(o *Options) { o.Peers = c }})
+	members := map[member.ID]route.MemberAddress{"m0": {Port: "80"}}
+	for m := range c.agents {
+		members[m] = route.MemberAddress{Port: "80"}
+	}
+	r.SetMemberAddresses("m0", members)
+	return r
+}
+
+func TestFiles_comeFromAnyMemberThatHasThem(t *testing.T) {
+	t.Parallel()
+	c, want := &holders{agents: map[member.ID]*Proxy{}}, map[string]string{"/none.js": "404"}
+	for i := 1; i < 8; i++ {
+		root, name := t.TempDir(), fmt.Sprintf("/assets/app-%d.js", i)
+		writeFiles(t, root, name)
+		c.agents[member.ID(fmt.Sprint("m", i))], want[name] = startRig(t, setup{cfg: siteWith(root, nil)}).Proxy, "200 file "+name
+	}
+	c.start(t, siteWith(t.TempDir(), nil), nil).wantAll(t, want)
+
+	r := c.start(t, siteWith(t.TempDir(), nil), []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m1")})
+	_, cookie, _ := r.get(t, "")
+	r.wantAll(t, map[string]string{"/assets/app-7.js|Cookie: " + cookie: "200 file", "/none.js|Cookie: " + cookie: "200 app"})
+}
+
+func TestFiles_aSilentMemberCausesNoCacheable404(t *testing.T) {
+	t.Parallel()
+	frozen := func() *holders { return &holders{map[member.ID]*Proxy{"m9": nil}, t.Context().Done()} }
+	frozen().start(t, siteWith(t.TempDir(), nil), nil).wantAll(t, map[string]string{"/a.js": "503"})
+
+	r := frozen().start(t, siteWith(t.TempDir(), nil), newWebSite(t).apps)
+	r.wantAll(t, map[string]string{"/api/items.json": "200 app"})
+	if resp, _ := r.request(t, "/a.js?Status=404", ""); resp.StatusCode != 404 || resp.Header.Get("Cache-Control") != "no-store" {
+		t.Errorf("got %d with %v", resp.StatusCode, resp.Header)
+	}
+}
+
+func TestAskAll_waitsForASilentMemberOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var q questions
+		var calls atomic.Int32
+		ask := func() (got string) {
+			began := time.Now()
+			for r := range askAll(&q, []member.ID{"frozen", "slow"}, time.Second, func(m member.ID) (int, error) {
+				calls.Add(1)
+				time.Sleep(map[member.ID]time.Duration{"frozen": 5 * time.Second, "slow": time.Millisecond}[m])
+				return 0, nil
+			}) {
+				got += fmt.Sprint(r.from, " ", r.err != nil, " ")
+			}
+			return got + time.Since(began).String()
+		}
+		for _, want := range []string{"slow false  true 1s", "slow false  true 1ms", "slow false  true 1ms"} {
+			if got := ask(); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		time.Sleep(5 * time.Second)
+		if synctest.Wait(); calls.Load() != 4 || len(q.open) != 0 {
+			t.Errorf("%d calls, open: %v", calls.Load(), q.open)
+		}
+	})
+}

@@ -78,6 +78,9 @@ func (r *Runtime) Exposed() (problems, warnings Problems) {
 			}
 		}
 		dir("files.root", rt.Files.Root)
+		for _, linked := range rt.Files.Links {
+			dir("files.links", linked)
+		}
 		for _, prefix := range rt.Files.AccelRedirect.Names() {
 			dir("files.accel_redirect", rt.Files.AccelRedirect[prefix])
 		}

@@ -75,6 +75,16 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 		if root := r.Files.Root; root != "" && !isDir(root) {
 			l.warn("route."+r.Name+".files.root", root, "is not a directory that the agent can read on this machine")
 		}
+		for _, dir := range r.Files.Links {
+			if !isDir(dir) {
+				l.warn("route."+r.Name+".files.links", dir, "is not a directory that the agent can read on this machine")
+			}
+		}
+		if name := r.Files.Fallback; name != "" && isDir(r.Files.Root) {
+			if _, err := os.Stat(r.Files.Root + name); err != nil {
+				l.warn("route."+r.Name+".files.fallback", name, "below root: "+reason(err))
+			}
+		}
 		if page := r.ErrorPage; page != "" && !strings.Contains(page, route.StatusPlaceholder) {
 			if _, err := os.Stat(page); err != nil {
 				l.warn("route."+r.Name+".error_page", page, reason(err))

@@ -3,6 +3,7 @@ package proxy
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
@@ -20,6 +21,21 @@ func (x *exchange) applyAll(rule func(*exchange, *routeEntry) verdict) verdict {
 	}
 	return rule(x, x.rt)
 }
+
+// pass applies the rules of routes that turn out to protect what the request leads to. It may wait.
+func (x *exchange) pass(routes ...*routeEntry) verdict {
+	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.rateLimitBy, x.respondBy} {
+		for _, rt := range routes {
+			if v := rule(rt); v != proceed {
+				return v
+			}
+		}
+	}
+	x.guards = append(x.guards, routes...)
+	return proceed
+}
+
+func (x *exchange) hasPassed(rt *routeEntry) bool { return rt == x.rt || slices.Contains(x.guards, rt) }
 
 func (x *exchange) allow() verdict { return x.applyAll((*exchange).allowBy) }
 

@@ -64,6 +64,8 @@ type routeEntry struct {
 	targets  route.Targets // of a route that redirects
 	fastCGI  bool          // an instance speaks it
 
+	mayRunScripts bool // an instance speaks FastCGI, or there is none to tell
+
 	state      *routeState
 	headers    header.Rules
 	limiter    *ratelimit.Limiter // nil: there is no rate limit
@@ -121,6 +123,7 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 		rt.Inherit(&s.cfg)
 		rt.prepareSteps(&s.cfg, state, len(byService[r.Service]))
 		rt.fastCGI = slices.ContainsFunc(byService[r.Service], func(i *balance.Instance) bool { return i.Protocol == upstream.FastCGI })
+		rt.mayRunScripts = rt.fastCGI || rt.hasService && len(byService[r.Service]) == 0
 		rt.Candidates = balance.NewCandidates(&rt.Route, p.services[r.Service], &state.Rotation, byService[r.Service])
 		s.routes, own[n] = append(s.routes, rt), rt.targets.Host()
 		if name := r.Sticky.LearnQuery; name != "" && !slices.Contains(s.secrets, name) {

@@ -1,10 +1,10 @@
 package proxy
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"net/http"
+	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -33,52 +33,74 @@ func (x *exchange) fileName() string {
 	return name
 }
 
-// isNoFile reports whether it is certain, without waiting, that no file answers the request.
-func (x *exchange) isNoFile(name string) bool {
-	return name == "" || x.isPage() && dentry.IsMissing(x.rt.Files.Root+name)
+// fileNames returns the files that may answer a request for a name, the preferred one first.
+func (x *exchange) fileNames(name string) []string {
+	if x.rt.Files.TriesHTML() && path.Ext(name) != ".html" {
+		return []string{name, name + ".html"}
+	}
+	return []string{name}
 }
 
 // isPage reports whether the request is more likely for the application than for a file.
 func (x *exchange) isPage() bool {
-	return x.rt.hasService && path.Ext(string(route.CleanPath(x.Path))) == ""
+	return (x.rt.hasService || x.rt.Files.Fallback != "") && path.Ext(string(route.CleanPath(x.Path))) == ""
 }
 
 // serveFile answers with a file of the route's root, if there is one.
 func (x *exchange) serveFile() verdict {
 	name := x.fileName()
-	if x.isNoFile(name) {
+	if name == "" {
 		return proceed
 	}
-	if !x.mayWait {
+	names, isPage := x.fileNames(name), x.isPage()
+	switch {
+	case isPage && !slices.ContainsFunc(names, func(name string) bool { return !dentry.IsMissing(x.rt.Files.Root + name) }):
+		return proceed
+	case !x.mayWait:
+		return wouldBlock
+	case x.hasIndexScript():
+		return proceed
+	}
+	return x.serveFirst(names, !isPage, false) // an application's pages must not wait for other members
+}
+
+// hasIndexScript reports whether the request is for a directory whose index.php comes before its index.html.
+func (x *exchange) hasIndexScript() bool {
+	dir := string(route.CleanPath(x.Path))
+	if !x.rt.mayRunScripts || !strings.HasSuffix(dir, "/") || !x.rt.FastCGI.Lists(dir+"index.php") {
+		return false
+	}
+	_, err := os.Stat(x.rt.Files.Root + dir + "index.php")
+	return err == nil
+}
+
+// serveFallback answers a navigation with the page of a single-page application.
+func (x *exchange) serveFallback() verdict {
+	if x.rt.Files.Fallback == "" || x.fileName() == "" {
+		return proceed
+	}
+	// Clients such as curl and crawlers accept anything. Where there is a service, they may mean that.
+	name, navigates := string(route.CleanPath(x.Path)), header.NavigationOf(x.Request)
+	wanted := navigates == header.Navigates && !files.IsAsset(name) || navigates == header.MayNavigate && !x.rt.hasService && path.Ext(name) == ""
+	switch {
+	case !wanted:
+		return proceed
+	case !x.mayWait:
 		return wouldBlock
 	}
+	return x.serveFirst([]string{x.rt.Files.Fallback}, true, true)
+}
+
+// serveFirst answers with the first of the files that exists, here or else at another member.
+func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdict {
 	x.UsedDisk = true
-	var rejecter *routeEntry
-	var limits []*routeEntry // of the file's other paths
-	f, err := x.openFile(name, func(p files.Place) bool {
-		rejecter = nil
-		return x.snap.mayServe(x.rt, x.Request.Host, p, func(o *routeEntry) bool {
-			switch {
-			case o == x.rt, slices.Contains(x.guards, o), slices.Contains(limits, o):
-			case o.rejects(x.Origin.Client):
-				rejecter = o
-			default:
-				limits = append(limits, o)
-			}
-			return rejecter == nil
-		})
-	})
-	if errors.Is(err, files.ErrDenied) && rejecter != nil { // the application might serve the file too
-		if v := x.allowBy(rejecter); v != proceed {
-			return v
-		}
-		return x.respondBy(rejecter)
-	}
-	for i := 0; err == nil && i < len(limits); i++ {
-		if v := x.rateLimitBy(limits[i]); v != proceed {
+	rules := fileRules{x: x}
+	f, name, err := x.openFile(names, askOthers, rules.permit)
+	if v := rules.apply(err); v != proceed {
+		if err == nil {
 			f.Release()
-			return v
 		}
+		return v
 	}
 	if err == nil && x.Prefix != "" && string(route.CleanPath(x.Request.Path)) == x.prefix {
 		f.Release() // it is the index of the root itself, asked for without a slash
@@ -86,7 +108,11 @@ func (x *exchange) serveFile() verdict {
 	}
 	switch {
 	case err == nil:
-		return answered(x.sendFile(f, files.Extra{Fields: x.rt.fileFields}))
+		fields := x.adoptRouteOf(name).fileFields
+		if isFallback { // it names the assets of one release
+			fields = []byte("Cache-Control: no-cache\r\nVary: Accept\r\n")
+		}
+		return answered(x.sendFile(f, files.Extra{Fields: fields}))
 	case errors.Is(err, files.ErrDirectory):
 		return answered(x.Answer(addSlash(x.Request.Path, x.Request.Query)))
 	case errors.Is(err, errSilent):
@@ -96,14 +122,37 @@ func (x *exchange) serveFile() verdict {
 	return x.onFileError(x.rt.Files.Root, err)
 }
 
-// openFile opens a file of the route's root, on this machine or on another one.
-func (x *exchange) openFile(name string, rules files.Rules) (*files.File, error) {
+func (x *exchange) openFile(names []string, askOthers bool, rules files.Rules) (f *files.File, name string, err error) {
 	codings := files.Codings(x.Request)
-	f, err := x.p.disk.Open(x.rt.Files.Root, name, codings, rules)
-	if !errors.Is(err, files.ErrMissing) || x.p.peers == nil || x.isPage() { // an application's pages must not wait
-		return f, err
+	for _, name = range names {
+		if f, err = x.p.disk.Open(x.rt.Files.Root, name, codings, rules, x.rt.Files.Links...); !errors.Is(err, files.ErrMissing) {
+			return f, name, err
+		}
 	}
-	return x.openElsewhere(name, codings, rules)
+	for i := 0; askOthers && x.p.peers != nil && i < len(names) && errors.Is(err, files.ErrMissing); i++ {
+		name = names[i]
+		f, err = x.openElsewhere(name, codings, rules)
+	}
+	return f, name, err
+}
+
+// adoptRouteOf adds the headers of a route for exactly this file, such as "/index.html" for "/". It
+// returns the route whose max_age applies.
+func (x *exchange) adoptRouteOf(name string) *routeEntry {
+	if name == string(x.Path) {
+		return x.rt
+	}
+	if x.rt.StripPrefix {
+		name = x.prefix + name
+	}
+	m := x.snap.Find(x.Request.Host, []byte(route.EscapePath([]byte(name))))
+	if m.Route == nil || m.Route == x.rt || m.Prefix != name || m.Route.Respond.Status != 0 {
+		return x.rt
+	}
+	if x.Headers = header.NewRules(&x.snap.cfg.Headers, &x.rt.Headers, &m.Route.Headers); m.Route.Files.Root == "" {
+		return x.rt
+	}
+	return m.Route
 }
 
 // addSlash redirects to a directory, so that the relative links in its index work. The path is
@@ -125,6 +174,9 @@ func (x *exchange) onFileError(root string, err error) verdict {
 	if x.rt.state.unreadable.Allow() {
 		x.p.log.Warn("a file is not served", "route", x.rt.Name, "root", root, "error", err)
 	}
+	if errors.Is(err, files.ErrLink) && x.rt.fastCGI { // its first script would respond with a page
+		return answered(x.answer(http.StatusNotFound, noFile))
+	}
 	if errors.Is(err, files.ErrLink) || errors.Is(err, files.ErrPrivate) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ELOOP) {
 		return proceed
 	}
@@ -142,52 +194,20 @@ func (x *exchange) sendFile(f *files.File, extra files.Extra) (keep bool) {
 	return x.reply.End()
 }
 
-// AnswerAccel implements forward.Policy.
-func (x *exchange) AnswerAccel(a forward.Accel) (keep bool) {
-	prefix, name := accelFile(&x.rt.Files, a.Target)
-	if name == "" {
-		if x.rt.state.unreadable.Allow() {
-			x.p.log.Warn("X-Accel-Redirect names a path outside files.accel_redirect, or one that is never served", "route", x.rt.Name)
-		}
-		return x.answer(http.StatusNotFound, noFile)
-	}
-	root := x.rt.Files.AccelRedirect[prefix]
-	f, err := x.p.openAt(x.Target.Member, root, files.Query{Route: x.rt.Name, Accel: prefix, Name: []byte(name)}, x.snap.isNoScript)
-	if err == nil {
-		return x.sendFile(f, files.Extra{Type: a.Type, Fields: a.Fields})
-	}
-	if v := x.onFileError(root, err); v != proceed {
-		return v == keepAlive
-	}
-	return x.answer(http.StatusNotFound, noFile)
-}
-
-// accelFile returns the longest prefix in accel_redirect that a target has, and the name of the
-// file in its directory, or "".
-func accelFile(f *route.Files, target []byte) (prefix, name string) {
-	path, _, _ := bytes.Cut(target, []byte("?"))
-	if route.Climbs(path) { // the application has checked one user's directory, and this is another's
-		return "", ""
-	}
-	clean := string(route.CleanPath(path))
-	for p := range f.AccelRedirect {
-		if rest, ok := strings.CutPrefix(clean, strings.TrimSuffix(p, "/")+"/"); ok && len(p) > len(prefix) {
-			prefix, name = p, files.Name("/"+rest)
-		}
-	}
-	return prefix, name
-}
-
-// AddErrorPage implements forward.Policy.
+// AddErrorPage implements forward.Policy. A page without a placeholder is one for outages.
 func (x *exchange) AddErrorPage(a *header.Answer) {
-	if x.rt == nil || x.rt.ErrorPage == "" || a.Status < http.StatusBadGateway || a.Status > http.StatusGatewayTimeout {
+	if x.rt == nil || x.rt.ErrorPage == "" || a.Status < http.StatusBadRequest || a.PageType != "" {
 		return
 	}
 	path := strings.ReplaceAll(x.rt.ErrorPage, route.StatusPlaceholder, strconv.Itoa(a.Status))
+	isOutage := a.Status >= http.StatusBadGateway && a.Status <= http.StatusGatewayTimeout
+	if !isOutage && path == x.rt.ErrorPage {
+		return
+	}
 	page, err := x.p.disk.ReadPage(path, x.snap.isNoScript)
 	if err == nil {
 		a.Page, a.PageType = page, files.Type(path)
-	} else if x.rt.state.unreadable.Allow() {
+	} else if (isOutage || !errors.Is(err, fs.ErrNotExist)) && x.rt.state.unreadable.Allow() {
 		x.p.log.Warn("the error_page cannot be read", "route", x.rt.Name, "path", path, "error", err)
 	}
 }

@@ -40,13 +40,14 @@ func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
 	}
 	rt := snap.routes[i]
 	root, rules := rt.Files.AccelRedirect[q.Accel], files.Rules(snap.isNoScript) // the application has checked the client
+	var linked []string
 	if q.Accel == "" {
-		root, rules = rt.Files.Root, snap.rulesFor(rt, q)
+		root, rules, linked = rt.Files.Root, snap.rulesFor(rt, q), rt.Files.Links
 	}
 	if root == "" {
 		return files.Part{}, errors.ErrUnsupported
 	}
-	part, err := p.disk.ReadPart(root, q, rules)
+	part, err := p.disk.ReadPart(root, q, rules, linked...)
 	if errors.Is(err, files.ErrDenied) || errors.Is(err, files.ErrPrivate) {
 		err = files.ErrMissing
 	}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -11,9 +12,50 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// mayServe reports whether a client may have a file of a route's root: it is no script, and the client
+// fileRules finds the rules for the file that a request really opens.
+type fileRules struct {
+	x        *exchange
+	hidden   bool
+	rejecter *routeEntry
+	others   []*routeEntry // of the file's other paths, which the request has yet to pass
+}
+
+// permit implements files.Rules.
+func (r *fileRules) permit(p files.Place) bool {
+	x := r.x
+	r.hidden, r.rejecter = x.rt.hides(p), nil
+	return x.snap.mayServe(x.rt, x.Request.Host, p, func(o *routeEntry) bool {
+		switch {
+		case x.hasPassed(o), slices.Contains(r.others, o):
+		case o.rejects(x.Origin.Client):
+			r.rejecter = o
+		default:
+			r.others = append(r.others, o)
+		}
+		return r.rejecter == nil
+	})
+}
+
+// apply answers a request that may not have the file, since the application might serve it too. err is
+// that of opening it.
+func (r *fileRules) apply(err error) verdict {
+	switch denied := errors.Is(err, files.ErrDenied); {
+	case denied && r.hidden:
+		return answered(r.x.answer(http.StatusNotFound, noFile))
+	case denied && r.rejecter != nil:
+		return r.x.pass(r.rejecter)
+	case err == nil:
+		return r.x.pass(r.others...)
+	}
+	return proceed
+}
+
+// mayServe reports whether a client may have a file of a route's root: it is neither hidden nor a script, and the client
 // passes every route that restricts one of the file's paths at this host.
 func (s *snapshot) mayServe(rt *routeEntry, host []byte, p files.Place, passes func(*routeEntry) bool) bool {
+	if rt.hides(p) {
+		return false
+	}
 	names := []string{p.Name, p.Real}
 	for _, name := range slices.Compact(names) {
 		if rt.FastCGI.NamesScript(name) {
@@ -29,6 +71,12 @@ func (s *snapshot) mayServe(rt *routeEntry, host []byte, p files.Place, passes f
 		p.Path = filepath.Join(rt.Files.Root, p.Real)
 	}
 	return s.isNoScript(p)
+}
+
+// hides reports whether files.hide covers one of a file's names.
+func (rt *routeEntry) hides(p files.Place) bool {
+	h := rt.Files.Hide
+	return h.Covers(p.Name) || p.Real != p.Name && h.Covers(p.Real) || h.Covers(p.Linked)
 }
 
 // isNoScript reports whether no route runs the file. Routes may share a directory.

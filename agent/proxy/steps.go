@@ -24,6 +24,7 @@ var steps = [...]step{
 	(*exchange).respond,       // a fixed status, or a redirect
 	(*exchange).stripPrefix,   // for files and instances
 	(*exchange).serveFile,     // GET and HEAD, without a session
+	(*exchange).serveFallback, // files.fallback, for a navigation
 	(*exchange).needService,   // 404
 	(*exchange).maxForwards,   // OPTIONS and TRACE
 	(*exchange).stopLoop,      // 508

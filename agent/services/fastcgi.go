@@ -32,7 +32,7 @@ type gateway struct {
 func (g gateway) Open(nc net.Conn, u *url.URL, https bool) (conn net.Conn, preface string) {
 	r, loopback := g.route(), []byte("127.0.0.1")
 	call := fastcgi.Call{
-		Root: r.Files.Root, Scripts: r.FastCGI.Scripts, Params: map[string]string{},
+		Root: r.Files.Root, Scripts: r.FastCGI.Scripts, Params: map[string]string{}, Links: r.Files.Links,
 		Protocol: "HTTP/1.1", HTTPS: https, RemoteAddr: loopback, ServerAddr: loopback,
 	}
 	switch {

@@ -146,10 +146,16 @@ route "shop" {
     root           = "/srv/shop/public"
     max_age        = "168h"
     accel_redirect = { "/protected/" = "/srv/shop/private" }
+    fallback       = "/app.html"
+    try_html       = true
+    links          = ["/usr/share"]
+    hide           = ["*.yml", "/vendor"]
   }
   fastcgi {
     scripts = ["/index.php", "/admin/*.php"]
     params  = { APP_ENV = "prod" }
+
+    catch_all = false
   }
   headers {
     request  = { "X-Debug-*" = "" }

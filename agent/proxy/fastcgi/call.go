@@ -28,6 +28,12 @@ type Call struct {
 	Access  route.Access      // for a script that a link leads to
 	Mounts  []string          // see route.Route.Mounts
 
+	Links      []string   // see route.Files
+	Hide       route.Hide // see route.Files
+	NoCatchAll bool       // a request that names no script gets 404
+	URI        []byte     // the client's own target if the route has rewritten it
+	User       string     // that the proxy has authenticated
+
 	Protocol   string // the client's version of HTTP
 	HTTPS      bool
 	RemoteAddr []byte
@@ -44,10 +50,7 @@ func (c *Call) Append(dst []byte) []byte {
 	}
 	dst = codec.AppendBytes(codec.AppendBytes(dst, c.RemoteAddr), c.ServerAddr)
 	dst = codec.AppendBool(binary.AppendUvarint(dst, uint64(c.RemotePort)), c.HTTPS)
-	dst = binary.AppendUvarint(dst, uint64(len(c.Scripts)))
-	for _, s := range c.Scripts {
-		dst = codec.AppendBytes(dst, s)
-	}
+	dst = appendTexts(dst, c.Scripts)
 	dst = binary.AppendUvarint(dst, uint64(len(c.Params)))
 	for name, value := range c.Params {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, name), value)
@@ -56,11 +59,17 @@ func (c *Call) Append(dst []byte) []byte {
 	for _, r := range c.Access {
 		dst = binary.AppendUvarint(codec.AppendBytes(dst, r.Path), uint64(r.Status))
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(c.Mounts)))
-	for _, s := range c.Mounts {
+	dst = appendTexts(appendTexts(appendTexts(dst, c.Mounts), c.Links), c.Hide)
+	dst = codec.AppendBytes(codec.AppendBytes(codec.AppendBool(dst, c.NoCatchAll), c.URI), c.User)
+	binary.BigEndian.PutUint32(dst[begin-4:], uint32(len(dst)-begin))
+	return dst
+}
+
+func appendTexts(dst []byte, list []string) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(list)))
+	for _, s := range list {
 		dst = codec.AppendBytes(dst, s)
 	}
-	binary.BigEndian.PutUint32(dst[begin-4:], uint32(len(dst)-begin))
 	return dst
 }
 
@@ -86,10 +95,13 @@ func (c *Call) decode(fields []byte) error {
 	c.Root, c.Prefix, c.Protocol = r.Text(maxCall), r.Text(maxCall), r.Text(maxCall)
 	c.RemoteAddr, c.ServerAddr = r.Bytes(maxCall), r.Bytes(maxCall)
 	c.RemotePort, c.HTTPS = uint16(r.UpTo(math.MaxUint16)), r.Bool()
-	c.Scripts = c.Scripts[:0]
-	for range r.Count(1) {
-		c.Scripts = append(c.Scripts, r.Text(maxCall))
+	texts := func(list []string) []string {
+		for range r.Count(1) {
+			list = append(list, r.Text(maxCall))
+		}
+		return list
 	}
+	c.Scripts = texts(c.Scripts[:0])
 	clear(c.Params)
 	for range r.Count(2) {
 		name := r.Text(maxCall)
@@ -99,9 +111,11 @@ func (c *Call) decode(fields []byte) error {
 		for range r.Count(2) {
 			c.Access = append(c.Access, route.PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
 		}
-		for range r.Count(1) {
-			c.Mounts = append(c.Mounts, r.Text(maxCall))
-		}
+		c.Mounts = texts(c.Mounts)
+	}
+	if c.Links, c.Hide, c.NoCatchAll, c.URI, c.User = c.Links[:0], c.Hide[:0], false, nil, ""; r.Len() > 0 { // nor these
+		c.Links, c.Hide = texts(c.Links), texts(c.Hide)
+		c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
 	}
 	if r.Err() != nil || len(c.Scripts) == 0 {
 		return errCall

@@ -29,12 +29,15 @@ type rejection struct {
 
 func (r *rejection) Error() string { return r.text }
 
+// RejectedHeader has the text of an error that the agent has made, and no script. The proxy sends it as its own.
+const RejectedHeader = "rondel-rejected"
+
 // Requests that no script gets.
 var (
 	errNoRoot   = &rejection{status: http.StatusInternalServerError, text: "the route to a FastCGI service needs files { root = ... }"}
 	errPath     = &rejection{status: http.StatusBadRequest, text: "the path contains a control character"}
 	errNoScript = &rejection{status: http.StatusNotFound, text: "there is no such script"}
-	errLink     = &rejection{status: http.StatusNotFound, text: "the script is a link that leads out of the root or to a hidden file, and fastcgi.scripts does not name it exactly"}
+	errLink     = &rejection{status: http.StatusNotFound, text: "the script is a link that leads out of the root and files.links or to a hidden file, and fastcgi.scripts does not name it exactly"}
 	errDenied   = &rejection{status: http.StatusForbidden, text: "this address may not use this path"}
 	errUnsized  = &rejection{status: http.StatusLengthRequired, text: "the body needs a Content-Length"}
 	errVariable = &rejection{status: http.StatusRequestHeaderFieldsTooLarge, text: "a header is too large for FastCGI"}
@@ -45,6 +48,8 @@ func (r *rejection) append(dst []byte) []byte {
 	dst = fmt.Appendf(dst, "HTTP/1.1 %d %s\r\nConnection: close\r\n", r.status, http.StatusText(r.status))
 	if r.location != "" {
 		dst = fmt.Appendf(dst, "Location: %s\r\n", r.location)
+	} else {
+		dst = fmt.Appendf(dst, "%s: %s\r\n", RejectedHeader, r.text)
 	}
 	return fmt.Appendf(dst, "Content-Type: text/plain; charset=utf-8\r\nContent-Length: %d\r\n\r\n%s\n", len(r.text)+1, r.text)
 }
@@ -153,6 +158,9 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 	}
 	if denied != nil {
 		return dst, denied
+	}
+	if !s.named && c.NoCatchAll {
+		return dst, errNoScript
 	}
 	if s.needsSlash {
 		r := &rejection{http.StatusMovedPermanently, "this is a directory", c.Prefix + route.EscapePath(target) + "/" + string(q.Target[len(q.Path):])}

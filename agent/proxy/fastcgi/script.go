@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/dentry"
 	"github.com/rondel-project/rondel/agent/internal/private"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // indexes are the scripts that a directory may stand for, the preferred one first.
@@ -21,6 +22,7 @@ type script struct {
 	root     string // without links
 	name     string // below root
 	pathInfo string // the rest of the request's path
+	named    bool   // by the path; otherwise it is the one for all other requests
 
 	// needsSlash says that the path names the script's directory without the final slash. Relative
 	// links in the response would lead to the wrong directory.
@@ -37,9 +39,15 @@ func findScript(root string, patterns []string, target string, mayWait bool) scr
 	// changed a link.
 	s.root = s.resolve(root)
 	for _, pattern := range patterns {
-		if name := firstSegments(target, strings.Count(pattern, "/")); s.matches(pattern, name) {
-			s.name, s.pathInfo = name, target[len(name):]
-			return s
+		for depth, most := route.Depths(pattern); depth <= most; depth++ {
+			name := firstSegments(target, depth)
+			if s.matches(pattern, name) {
+				s.name, s.pathInfo, s.named = name, target[len(name):], true
+				return s
+			}
+			if name == target {
+				break
+			}
 		}
 	}
 	dir, hasSlash := strings.CutSuffix(target, "/")
@@ -47,7 +55,7 @@ func findScript(root string, patterns []string, target string, mayWait bool) scr
 		name := dir + "/" + index
 		for _, pattern := range patterns {
 			if s.matches(pattern, name) {
-				s.name, s.needsSlash = name, !hasSlash
+				s.name, s.needsSlash, s.named = name, !hasSlash, true
 				return s
 			}
 		}
@@ -66,7 +74,7 @@ func (s *script) isPrivate(all *private.Files, params map[string]string) bool {
 	return found
 }
 
-// checkLinks rejects a script that is a link, or below one, to a file that the client may not run.
+// checkLinks rejects a script that is hidden, or is a link, or below one, to a file that the client may not run.
 // The first script is the site itself, wherever it is. Another that the operator has named exactly may
 // be outside the root, as in Debian's packages.
 func (s *script) checkLinks(c *Call) error {
@@ -74,11 +82,19 @@ func (s *script) checkLinks(c *Call) error {
 		return nil
 	}
 	root := strings.TrimSuffix(s.root, "/")
-	name, inside := strings.CutPrefix(s.resolve(root+s.name), root+"/")
+	file := s.resolve(root + s.name)
+	name, inside := strings.CutPrefix(file, root+"/")
+	reachable := inside
+	for i := 0; !reachable && i < len(c.Links); i++ {
+		name, reachable = strings.CutPrefix(file, strings.TrimSuffix(s.resolve(c.Links[i]), "/")+"/")
+	}
+	exact := slices.Contains(c.Scripts, s.name)
 	switch name = "/" + name; {
+	case !exact && (c.Hide.Covers(s.name) || c.Hide.Covers(name)):
+		return errNoScript
 	case inside && name == s.name:
 		return nil
-	case (!inside || strings.Contains(name, "/.")) && !slices.Contains(c.Scripts, s.name):
+	case !exact && (!reachable || strings.Contains(name, "/.")):
 		return errLink
 	case !inside:
 		return nil
@@ -115,7 +131,7 @@ func (s *script) matches(pattern, name string) bool {
 	if !strings.ContainsAny(pattern, `*?[\`) {
 		return pattern == name
 	}
-	if ok, _ := path.Match(pattern, name); !ok || strings.Contains(name, "/.") {
+	if !route.MatchPath(pattern, name) || strings.Contains(name, "/.") {
 		return false
 	}
 	if strings.HasSuffix(pattern, "*") && path.Ext(name) != ".php" {

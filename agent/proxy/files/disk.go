@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -33,8 +34,9 @@ type Disk struct {
 func (d *Disk) SetPrivate(all *private.Files) { d.private.Store(all) }
 
 // Open opens a file below root, or the copy beside it in the first of the codings that has one
-// which the client may have. Links are resolved for each call, also those in root.
-func (d *Disk) Open(root, name string, codings []Coding, rules Rules) (*File, error) {
+// which the client may have. Links are resolved for each call, also those in root. They may lead
+// into the linked directories.
+func (d *Disk) Open(root, name string, codings []Coding, rules Rules, linked ...string) (*File, error) {
 	if root == "" || !isPublic(name) {
 		return nil, ErrMissing
 	}
@@ -47,7 +49,7 @@ func (d *Disk) Open(root, name string, codings []Coding, rules Rules) (*File, er
 	if err != nil {
 		return nil, err
 	}
-	original := key{root, name, "", d.private.Load()}
+	original := key{root: root, name: name, linked: strings.Join(linked, "\x00"), private: d.private.Load()}
 	for _, coding := range codings {
 		if f := d.openCopy(original, v, coding, rules); f != nil {
 			return f, nil
@@ -95,7 +97,7 @@ func (d *Disk) open(k key, v version, rules Rules) (*File, error) {
 		}
 		return known, nil
 	}
-	file, place, err := openBelow(k.root, k.file())
+	file, place, err := openBelow(k.root, k.file(), k.linkedDirs())
 	if err != nil {
 		return nil, orMissing(err)
 	}

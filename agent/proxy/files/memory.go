@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,8 +23,13 @@ const (
 // key names a file, or its compressed copy.
 type key struct {
 	root, name string
+	linked     string // the directories into which links may lead, with zero bytes between them
 	coding     Coding
 	private    *private.Files // that it is not among
+}
+
+func (k key) linkedDirs() []string {
+	return strings.FieldsFunc(k.linked, func(r rune) bool { return r == 0 })
 }
 
 func (k key) file() string { return k.name + k.coding.extension() }

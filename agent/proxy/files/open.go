@@ -15,8 +15,9 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// openBelow opens a file that is inside root, and says where it is, whatever happens to links meanwhile.
-func openBelow(root, name string) (*os.File, Place, error) {
+// openBelow opens a file that is inside root or one of the linked directories. It says where the file is,
+// whatever happens to links meanwhile.
+func openBelow(root, name string, linked []string) (*os.File, Place, error) {
 	realRoot, err := resolve(root)
 	if err != nil {
 		return nil, Place{}, err
@@ -26,12 +27,16 @@ func openBelow(root, name string) (*os.File, Place, error) {
 	if err != nil {
 		return nil, Place{}, err
 	}
-	if !strings.HasPrefix(path, realRoot+"/") {
-		return nil, Place{}, fmt.Errorf("%s: %w", name, ErrLink)
+	base, place := realRoot, Place{Name: name, Path: path}
+	if strings.HasPrefix(path, realRoot+"/") {
+		place.Real = path[len(realRoot):]
+	} else if base, err = linkedAbove(path, linked); err == nil {
+		place.Real, place.Linked = lastInside(realRoot, name), path[len(base):]
+	} else {
+		return nil, Place{}, fmt.Errorf("%s: %w", name, err)
 	}
-	place := Place{Name: name, Real: path[len(realRoot):], Path: path}
-	segments := strings.Split(place.Real[1:], "/") // one by one, because os.Root would follow a new link
-	fd, err := openAt(unix.AT_FDCWD, realRoot+"/"+segments[0])
+	segments := strings.Split(path[len(base)+1:], "/") // one by one, because os.Root would follow a new link
+	fd, err := openAt(unix.AT_FDCWD, base+"/"+segments[0])
 	for i := 1; err == nil && i < len(segments); i++ {
 		dir := fd
 		fd, err = openAt(dir, segments[i])
@@ -41,6 +46,52 @@ func openBelow(root, name string) (*os.File, Place, error) {
 		return nil, Place{}, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
 	return os.NewFile(uintptr(fd), path), place, nil
+}
+
+// linkedAbove returns the nearest of the directories that has a path, without its links and a final slash.
+func linkedAbove(path string, dirs []string) (nearest string, err error) {
+	err = ErrLink
+	for _, dir := range dirs {
+		dir, failed := resolve(dir)
+		if dir = strings.TrimSuffix(dir, "/"); failed == nil && strings.HasPrefix(path, dir+"/") && len(dir) >= len(nearest) {
+			nearest, err = dir, nil
+		}
+	}
+	return nearest, err
+}
+
+// lastInside follows the links in a name for as long as they stay in root. The result is the name by
+// which rules for paths know a file outside.
+func lastInside(root, name string) string {
+	const maxLinks = 40 // as in Linux
+	for end, links := 0, 0; end < len(name) && links < maxLinks; {
+		dir := name[:end]
+		segment, _, _ := strings.Cut(name[end+1:], "/")
+		end += 1 + len(segment)
+		target, err := os.Readlink(root + name[:end])
+		if err != nil {
+			continue
+		}
+		if !filepath.IsAbs(target) {
+			target = filepath.Join(root+dir, target)
+		}
+		inside, ok := within(root, filepath.Clean(target))
+		if !ok {
+			break
+		}
+		name, end, links = inside+name[end:], 0, links+1
+	}
+	return name
+}
+
+// within returns what follows root in a path, which may reach root by a link such as "current".
+func within(root, path string) (name string, ok bool) {
+	for dir := path; dir != "/"; dir = filepath.Dir(dir) {
+		if resolved, err := resolve(dir); err == nil && resolved == root {
+			return path[len(dir):], true
+		}
+	}
+	return "", false
 }
 
 // openAt opens a name that is no link.

@@ -7,7 +7,7 @@ import (
 
 var (
 	// ErrLink means that a symbolic link leads to a file that may not be served.
-	ErrLink = errors.New("a symbolic link leads out of the root, or to a file that is never served")
+	ErrLink = errors.New("a symbolic link leads out of the root and of files.links, or to a file that is never served")
 	// ErrPrivate means that the file is in the data directory, or a key or secret of the agent.
 	ErrPrivate = errors.New("it belongs to data_dir, or has a key or secret of the agent")
 	// ErrDenied means that the Rules do not let this client have the file.
@@ -18,8 +18,10 @@ var (
 type Place struct {
 	// Name is the name below the root that was opened, with the index or the extension of a copy.
 	Name string
-	// Real is Name without links.
+	// Real is Name without the links that stay inside the root.
 	Real string
+	// Linked is the name below the directory outside the root that has the file, or "".
+	Linked string
 	// Path is the whole path without links, or "" if another agent has the file.
 	Path string
 
@@ -35,7 +37,7 @@ func permit(p Place, rules Rules) error {
 	switch {
 	case p.isPrivate:
 		return fmt.Errorf("%s: %w", p.Path, ErrPrivate)
-	case p.Real != p.Name && !isPublic(p.Real): // nothing is opened by a Name that is not public
+	case p.Real != p.Name && !isPublic(p.Real), p.Linked != "" && !isPublic(p.Linked): // nothing is opened by a Name that is not public
 		return fmt.Errorf("%s: %w", p.Name, ErrLink)
 	case rules != nil && !rules(p):
 		return ErrDenied

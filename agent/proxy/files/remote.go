@@ -39,8 +39,8 @@ type Part struct {
 }
 
 // ReadPart answers a Query with a file below root.
-func (d *Disk) ReadPart(root string, q Query, rules Rules) (Part, error) {
-	f, err := d.Open(root, string(q.Name), q.Codings, rules)
+func (d *Disk) ReadPart(root string, q Query, rules Rules, linked ...string) (Part, error) {
+	f, err := d.Open(root, string(q.Name), q.Codings, rules, linked...)
 	if err != nil {
 		return Part{}, err
 	}

@@ -243,6 +243,9 @@ func (x *Exchange) endTry(o outcome) (again, keep bool) {
 		if isAccel(x) {
 			return false, x.policy.AnswerAccel(takeAccel(x))
 		}
+		if isRejection(x) {
+			return false, answerRejection(x)
+		}
 		return false, x.relay()
 	case clientGone:
 		x.End = accesslog.EndClient

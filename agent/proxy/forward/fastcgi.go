@@ -2,10 +2,12 @@ package forward
 
 import (
 	"bytes"
+	"net/http"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 
@@ -26,16 +28,31 @@ func appendCall(dst []byte, x *Exchange) []byte {
 	r, peer := x.Route, x.Peer
 	call := fastcgi.Call{
 		Root: r.Files.Root, Scripts: r.FastCGI.Scripts, Params: r.FastCGI.Params, Prefix: x.Prefix,
-		Protocol: versions[x.c.httpVersion(x.Request)], HTTPS: x.Origin.HTTPS,
+		NoCatchAll: !r.FastCGI.CatchAll,
+		Protocol:   versions[x.c.httpVersion(x.Request)], HTTPS: x.Origin.HTTPS,
 		RemoteAddr: x.Origin.Client, ServerAddr: peer.Local.Addr().AppendTo(make([]byte, 0, 48)),
 	}
 	if bytes.Equal(x.Origin.Client, peer.Text) { // otherwise the port is a trusted proxy's
 		call.RemotePort = peer.Addr.Port()
 	}
 	if len(call.Scripts) > 1 { // no rule applies to the first
-		call.Access, call.Mounts = x.policy.Access(), r.Mounts()
+		call.Access, call.Mounts, call.Links, call.Hide = x.policy.Access(), r.Mounts(), r.Files.Links, r.Files.Hide
 	}
 	return call.Append(dst)
+}
+
+// isRejection reports whether the agent beside a FastCGI instance has made the response.
+func isRejection(x *Exchange) bool {
+	return x.Response.Status >= http.StatusBadRequest && x.instance.Target().Protocol == upstream.FastCGI && x.Response.Value(fastcgi.RejectedHeader) != nil
+}
+
+// answerRejection answers with the proxy's own error, which gets the route's error page.
+func answerRejection(x *Exchange) (keep bool) {
+	a := header.Answer{Status: x.Response.Status, Text: string(x.Response.Value(fastcgi.RejectedHeader))}
+	x.recordResponse()
+	x.up.Release()
+	x.release(false)
+	return x.Answer(a)
 }
 
 // finishScriptInput sends another member's script the rest of a buffered body after its client has left,

@@ -73,7 +73,7 @@ func (x *Exchange) Receive() (Progress, Continuation) {
 	switch o := x.head(); {
 	case o == pending:
 		return Starved, nil
-	case o != answered, x.Response.Status == http.StatusSwitchingProtocols, x.HasRetryStatus(), x.policy.Binds(), x.private, isAccel(x),
+	case o != answered, x.Response.Status == http.StatusSwitchingProtocols, x.HasRetryStatus(), x.policy.Binds(), x.private, isAccel(x), isRejection(x),
 		len(x.Config.Compress) > 0 && compress.Applies(x.Request, &x.Response, x.Config.Compress): // which computes for long
 		return Starved, func() bool {
 			if o == answered {

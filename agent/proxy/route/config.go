@@ -129,7 +129,7 @@ type Route struct {
 	Files       Files          `opt:"files" since:"3"`
 	Buffer      int64          `opt:"buffer" since:"3" rule:"0B..1TiB"` // bytes of a body that are read before they are passed on
 	FastCGI     FastCGI        `opt:"fastcgi" since:"3"`
-	ErrorPage   string         `opt:"error_page" since:"3"` // the file for the proxy's own 502, 503 and 504
+	ErrorPage   string         `opt:"error_page" since:"3"` // the file for the proxy's own errors
 	Headers     Headers        `opt:"headers" since:"3" path:"cleans"`
 
 	Sticky  Sticky  `opt:"sticky"`

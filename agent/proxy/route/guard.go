@@ -39,7 +39,7 @@ func (s *guardSearch[T]) readAll(prefix string, path []byte) {
 }
 
 // visitAliases visits the other names of a cleaned path: frameworks take "/index.php/admin" for
-// "/admin", a directory stands for its index, and a copy for its file.
+// "/admin", a directory stands for its index, a copy for its file, and "/about.html" may stand for "/about".
 func (s *guardSearch[T]) visitAliases(path []byte) {
 	if !s.table.restricts {
 		return
@@ -55,6 +55,11 @@ func (s *guardSearch[T]) visitAliases(path []byte) {
 	}
 	for original := range Originals(path) {
 		if e := s.table.ruleFor(s.host, original); e != nil {
+			s.add(e)
+		}
+	}
+	if page, ok := bytes.CutSuffix(path, []byte(".html")); ok && s.chosen.route.Files.TriesHTML() {
+		if e := s.table.ruleFor(s.host, page); e != nil {
 			s.add(e)
 		}
 	}

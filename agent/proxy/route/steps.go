@@ -2,7 +2,6 @@ package route
 
 import (
 	"net/http"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,56 +10,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/option"
 )
-
-// Files says which files the proxy serves itself.
-type Files struct {
-	// Root is the directory of the public files, or "" if there is none.
-	Root string `opt:"root" path:"cleans"`
-	// MaxAge is how long caches may use a file of Root without asking again.
-	MaxAge time.Duration `opt:"max_age" rule:"1s..87600h|0s"`
-	// AccelRedirect maps prefixes of an application's X-Accel-Redirect to directories.
-	AccelRedirect option.Map `opt:"accel_redirect"`
-}
-
-// FastCGI says how requests become calls of scripts below Files.Root.
-type FastCGI struct {
-	// Scripts are the patterns, as for path.Match, of the scripts that a request may name. The
-	// first one has no wildcard, and gets all other requests.
-	Scripts []string `opt:"scripts" default:"/index.php"`
-	// Params are further variables for the scripts.
-	Params option.Map `opt:"params" secret:"value"`
-}
-
-// HasOtherScripts reports whether some of the Scripts are not PHP files by their names.
-func (f *FastCGI) HasOtherScripts() bool { return slices.ContainsFunc(f.Scripts, matchesOthers) }
-
-func matchesOthers(pattern string) bool {
-	return !strings.HasSuffix(pattern, ".php") && !strings.HasSuffix(pattern, "*")
-}
-
-// NamesScript reports whether a cleaned path is for one of the Scripts or a copy of one, and so for no
-// file. It skips wildcards that match only PHP files, which are never served anyway.
-func (f *FastCGI) NamesScript(clean string) bool {
-	for original := range Originals(clean) {
-		if f.matches(original) || f.matches(unnumbered(original)) {
-			return true
-		}
-	}
-	return f.matches(clean) || f.matches(unnumbered(clean))
-}
-
-func (f *FastCGI) matches(clean string) bool {
-	return slices.ContainsFunc(f.Scripts, func(pattern string) bool {
-		if rest, ok := strings.CutPrefix(clean, pattern); ok {
-			return rest == "" || rest[0] == '/'
-		}
-		if !matchesOthers(pattern) {
-			return false
-		}
-		ok, _ := path.Match(pattern, clean) // check has rejected invalid patterns
-		return ok
-	})
-}
 
 // Headers changes headers. An empty value removes a header, and its name may then end with "*".
 type Headers struct {
@@ -121,33 +70,6 @@ func hasOtherPlaceholder(text, known string) bool {
 }
 
 func hasControl(text string) bool { return strings.ContainsFunc(text, unicode.IsControl) }
-
-func (f *Files) check(report option.Report, at string) {
-	if f.Root != "" && !filepath.IsAbs(f.Root) {
-		report(at+".root", f.Root, `must be the whole path of a directory, as in "/srv/shop/public"`)
-	}
-	for _, prefix := range f.AccelRedirect.Names() {
-		if !strings.HasPrefix(prefix, "/") || !filepath.IsAbs(f.AccelRedirect[prefix]) {
-			report(at+".accel_redirect", prefix, `must map a prefix to the whole path of a directory, as in { "/protected/" = "/srv/shop/private" }`)
-		}
-	}
-}
-
-func (f *FastCGI) check(report option.Report, at string) {
-	if len(f.Scripts) == 0 || strings.ContainsAny(f.Scripts[0], `*?[\`) {
-		report(at+".scripts", f.Scripts, `must begin with the script that gets all other requests, without a wildcard, as in ["/index.php"]`)
-	}
-	for _, script := range f.Scripts {
-		if _, err := path.Match(script, ""); err != nil || script == "/" || path.Clean("/"+script) != script || hasControl(script) {
-			report(at+".scripts", script, `must be the path of a script below files.root, as in "/index.php" or "/wp-admin/*.php"`)
-		}
-	}
-	for _, name := range f.Params.Names() {
-		if !option.IsToken(name) || strings.ContainsRune(f.Params[name], 0) {
-			report(at+".params", nil, option.Text(name)+" must be the name of a variable, as in APP_ENV, with a value without zero bytes")
-		}
-	}
-}
 
 func (r *Respond) check(report option.Report, at string) {
 	redirects := slices.Contains([]int{301, 302, 303, 307, 308}, r.Status)

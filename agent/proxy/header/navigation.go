@@ -1,0 +1,29 @@
+package header
+
+import (
+	"bytes"
+
+	"github.com/rondel-project/rondel/agent/http1"
+)
+
+// Navigation says whether a request is for a page that a person will see.
+type Navigation uint8
+
+// MayNavigate is for clients that accept anything and do not say what for, such as curl.
+const (
+	DoesNotNavigate Navigation = iota
+	MayNavigate
+	Navigates
+)
+
+// NavigationOf judges a request by its Accept header. Browsers send Sec-Fetch-Dest only by HTTPS, and
+// a service worker changes it.
+func NavigationOf(q *http1.Request) Navigation {
+	switch accept := q.Value("accept"); {
+	case bytes.Contains(accept, []byte("text/html")):
+		return Navigates
+	case (len(accept) == 0 || string(accept) == "*/*") && q.Value("sec-fetch-dest") == nil:
+		return MayNavigate
+	}
+	return DoesNotNavigate
+}

@@ -1,0 +1,127 @@
+package route
+
+import (
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/option"
+)
+
+// Files says which files the proxy serves itself.
+type Files struct {
+	// Root is the directory of the public files, or "" if there is none.
+	Root string `opt:"root" path:"cleans"`
+	// MaxAge is how long caches may use a file of Root without asking again.
+	MaxAge time.Duration `opt:"max_age" rule:"1s..87600h|0s"`
+	// AccelRedirect maps prefixes of an application's X-Accel-Redirect to directories.
+	AccelRedirect option.Map `opt:"accel_redirect"`
+	// Fallback is the file below Root that a navigation gets if no other one answers it.
+	Fallback string `opt:"fallback" since:"4"`
+	// TryHTML lets "/about" find "/about.html". A Fallback implies it.
+	TryHTML bool `opt:"try_html" since:"4"`
+	// Links are the directories outside Root into which symbolic links may lead.
+	Links []string `opt:"links" since:"4"`
+	// Hide has the patterns of files that are not served.
+	Hide Hide `opt:"hide" since:"4"`
+}
+
+// TriesHTML reports whether a path also stands for the file that has ".html" added.
+func (f *Files) TriesHTML() bool { return f.TryHTML || f.Fallback != "" }
+
+// Hide are patterns. One without a slash is for any name in a path, and others begin at the root.
+type Hide []string
+
+// Covers reports whether a file below the root, a directory above it, or a file of which it is a copy
+// matches a pattern. It ignores case, as some file systems do.
+func (h Hide) Covers(name string) bool {
+	if len(h) == 0 {
+		return false
+	}
+	name = strings.ToLower(name)
+	for original := range Originals(name) {
+		if h.matches(original) {
+			return true
+		}
+	}
+	for ; len(name) > 1; name = path.Dir(name) {
+		if h.matches(name) {
+			return true
+		}
+	}
+	return false
+}
+
+func (h Hide) matches(name string) bool {
+	return slices.ContainsFunc(h, func(pattern string) bool {
+		if pattern = strings.TrimSuffix(strings.ToLower(pattern), "/"); strings.HasPrefix(pattern, "/") {
+			return MatchPath(pattern, name)
+		}
+		return MatchPath(pattern, path.Base(name))
+	})
+}
+
+// anyDepth in a pattern stands for any number of directories.
+const anyDepth = "/**/"
+
+// MatchPath is path.Match for a valid pattern, which may have anyDepth once.
+func MatchPath(pattern, name string) bool {
+	if before, after, found := strings.Cut(pattern, anyDepth); found {
+		depth := strings.Count(name, "/") - strings.Count(pattern, "/") + 1
+		pattern = before + strings.Repeat("/*", max(depth, 0)) + "/" + after
+	}
+	ok, _ := path.Match(pattern, name)
+	return ok
+}
+
+// Depths returns how many segments a path has at least and at most if it matches a pattern.
+func Depths(pattern string) (least, most int) {
+	const maxDirectories = 32 // that anyDepth stands for; each may cost a look at the disk
+	n := strings.Count(pattern, "/")
+	if strings.Contains(pattern, anyDepth) {
+		return n - 1, n - 1 + maxDirectories
+	}
+	return n, n
+}
+
+func isPattern(pattern string) bool {
+	_, err := path.Match(pattern, "")
+	return err == nil && !hasControl(pattern) && strings.Count(pattern+"/", "**/") <= 1
+}
+
+// isName reports whether a path is that of something below a root, written plainly.
+func isName(name string) bool {
+	return name != "/" && path.Clean("/"+name) == name && !hasControl(name)
+}
+
+func (f *Files) check(report option.Report, at string) {
+	if f.Root != "" && !filepath.IsAbs(f.Root) {
+		report(at+".root", f.Root, `must be the whole path of a directory, as in "/srv/shop/public"`)
+	}
+	for _, prefix := range f.AccelRedirect.Names() {
+		if !strings.HasPrefix(prefix, "/") || !filepath.IsAbs(f.AccelRedirect[prefix]) {
+			report(at+".accel_redirect", prefix, `must map a prefix to the whole path of a directory, as in { "/protected/" = "/srv/shop/private" }`)
+		}
+	}
+	if name := f.Fallback; name != "" && (!isName(name) || strings.Contains(name, "/.") || strings.Contains(name, "?") || path.Ext(name) == ".php") {
+		report(at+".fallback", name, `must be the path of a file below root, as in "/index.html"; for a script, see fastcgi.scripts`)
+	} else if f.Hide.Covers(name) {
+		report(at+".fallback", name, "is hidden by hide")
+	}
+	for _, dir := range f.Links {
+		if !filepath.IsAbs(dir) || hasControl(dir) {
+			report(at+".links", dir, `must be the whole path of a directory, as in "/usr/share"`)
+		}
+	}
+	for _, pattern := range f.Hide {
+		stem := strings.TrimSuffix(pattern, "/")
+		if isBase := stem != "" && !strings.Contains(stem, "/"); !isPattern(stem) || !isBase && !isName(stem) {
+			report(at+".hide", pattern, `must be a name, as in "*.yml", or a path below root, as in "/config" or "/**/db/*.xml"`)
+		}
+	}
+	if f.Root == "" && (f.TriesHTML() || len(f.Links)+len(f.Hide) > 0) {
+		report(at, nil, "needs the option root for fallback, try_html, links and hide")
+	}
+}

@@ -54,7 +54,13 @@ func checkNginxHabits(l *loader, r *route.Route) {
 		l.warn(at+"respond.location", r.Respond.Location, literal+": "+route.TargetPlaceholder+" is the request's path and query")
 	}
 	if r.StripPrefix && r.Respond.Status != 0 {
-		l.warn(at+"strip_prefix", true, "has no effect with respond: "+route.TargetPlaceholder+" is the whole path")
+		l.warn(at+"strip_prefix", true, "has no effect with respond: "+route.TargetPlaceholder+" is the whole path, and "+route.RestPlaceholder+" what follows the prefix")
+	}
+	if nginxVariable.MatchString(r.Rewrite) || strings.Contains(r.Rewrite+r.Respond.Location, "$1") {
+		l.warn(strings.TrimSuffix(at, "."), nil, literal+": "+route.RestPlaceholder+" is what follows the route's path")
+	}
+	if script, _, _ := strings.Cut(r.Rewrite, "?"); r.Files.Root != "" && strings.HasSuffix(script, ".php") && !strings.Contains(script, "{") && !r.FastCGI.Lists(script) {
+		l.warn(at+"rewrite", r.Rewrite, "names a script that does not run unless it is in fastcgi.scripts")
 	}
 	check := func(option string, values map[string]string) {
 		for _, name := range slices.Sorted(maps.Keys(values)) {

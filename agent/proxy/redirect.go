@@ -81,6 +81,7 @@ func (x *exchange) redirectTo(location, cookie []byte) (keep bool) {
 // setTarget changes the request's target to a part of the present one.
 func (x *exchange) setTarget(target []byte) {
 	q := x.Request
+	x.Rewritten, _ = affinity.CutToken(x.Rewritten)
 	q.Target, q.Path, q.Query = target, target, nil
 	if i := bytes.IndexByte(target, '?'); i >= 0 {
 		q.Path, q.Query = target[:i], target[i+1:]

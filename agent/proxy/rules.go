@@ -24,7 +24,7 @@ func (x *exchange) applyAll(rule func(*exchange, *routeEntry) verdict) verdict {
 
 // pass applies the rules of routes that turn out to protect what the request leads to. It may wait.
 func (x *exchange) pass(routes ...*routeEntry) verdict {
-	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.rateLimitBy, x.respondBy} {
+	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.rateLimitBy, x.rejectBy} {
 		for _, rt := range routes {
 			if v := rule(rt); v != proceed {
 				return v
@@ -96,8 +96,24 @@ func (x *exchange) respondBy(rt *routeEntry) verdict {
 	if r.Status == 0 {
 		return proceed
 	}
-	location := r.LocationFor(string(x.Request.Target))
+	location := r.Redirect(string(x.Request.Target), x.restFor(rt))
 	return x.finish(accesslog.EndDone, header.Answer{Status: r.Status, Text: http.StatusText(r.Status), Location: location, OfSite: true})
+}
+
+// rejectBy is respondBy without redirects.
+func (x *exchange) rejectBy(rt *routeEntry) verdict {
+	if rt.Respond.Status < http.StatusBadRequest {
+		return proceed
+	}
+	return x.respondBy(rt)
+}
+
+// restFor returns the value of {rest}. It is empty for a guard, whose path only some servers read into the request's.
+func (x *exchange) restFor(rt *routeEntry) string {
+	if rt != x.rt {
+		return ""
+	}
+	return route.Rest(x.Request.Path, x.prefix)
 }
 
 func (x *exchange) stripPrefix() verdict {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -113,6 +114,8 @@ func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdic
 			fields = []byte("Cache-Control: no-cache\r\nVary: Accept\r\n")
 		}
 		return answered(x.sendFile(f, files.Extra{Fields: fields}))
+	case errors.Is(err, files.ErrDirectory) && x.Rewritten != nil && bytes.HasSuffix(x.Request.Path, []byte("/")): // a redirect would loop
+		return x.serveFirst([]string{files.Name(name + "/")}, askOthers, false)
 	case errors.Is(err, files.ErrDirectory):
 		return answered(x.Answer(addSlash(x.Request.Path, x.Request.Query)))
 	case errors.Is(err, errSilent):
@@ -139,7 +142,7 @@ func (x *exchange) openFile(names []string, askOthers bool, rules files.Rules) (
 // adoptRouteOf adds the headers of a route for exactly this file, such as "/index.html" for "/". It
 // returns the route whose max_age applies.
 func (x *exchange) adoptRouteOf(name string) *routeEntry {
-	if name == string(x.Path) {
+	if name == string(x.Path) && x.Rewritten == nil {
 		return x.rt
 	}
 	if x.rt.StripPrefix {

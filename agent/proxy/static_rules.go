@@ -133,9 +133,18 @@ func (s *snapshot) hostsOf(rt *routeEntry, host string) (all []string) {
 	return all
 }
 
+// mayRewriteTo reports whether a path begins as the route's rewritten ones do.
+func (rt *routeEntry) mayRewriteTo(name string) bool {
+	fixed, _, _ := strings.Cut(rt.Rewrite, route.RestPlaceholder)
+	return fixed != "" && strings.HasPrefix(name, fixed)
+}
+
 // leadsToFile reports whether a visitor of this agent can ask for a file of the route's root. Another
 // route may have taken its path.
 func (s *snapshot) leadsToFile(rt *routeEntry, host, name string) bool {
+	if name == rt.Files.Fallback || rt.mayRewriteTo(name) {
+		return true
+	}
 	for _, mount := range rt.mounts {
 		for _, path := range []string{mount + name, mount + files.Directory(name)} {
 			m := s.Find([]byte(host), []byte(route.EscapePath([]byte(path))))

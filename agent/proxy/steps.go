@@ -17,22 +17,24 @@ type step func(*exchange) verdict
 // HTTP, in event loops and in goroutines. The route's headers and its error_page apply to the
 // response of whichever step answers.
 var steps = [...]step{
-	(*exchange).local,         // ACME challenges and redirect_https
-	(*exchange).findRoute,     // host and path
-	(*exchange).allow,         // 403
-	(*exchange).rateLimit,     // 429
-	(*exchange).respond,       // a fixed status, or a redirect
-	(*exchange).stripPrefix,   // for files and instances
-	(*exchange).serveFile,     // GET and HEAD, without a session
-	(*exchange).serveFallback, // files.fallback, for a navigation
-	(*exchange).needService,   // 404
-	(*exchange).maxForwards,   // OPTIONS and TRACE
-	(*exchange).stopLoop,      // 508
-	(*exchange).findSession,   // what an instance is chosen by
-	(*exchange).limitBody,     // 413
-	(*exchange).awaitInstance, // follow = "instance", while its agent restarts
-	(*exchange).sendToOwner,   // mode = "redirect"
-	(*exchange).bufferBody,    // buffer, and FastCGI
+	(*exchange).local,          // ACME challenges and redirect_https
+	(*exchange).findRoute,      // host and path
+	(*exchange).allow,          // 403
+	(*exchange).rateLimit,      // 429
+	(*exchange).respond,        // a fixed status, or a redirect
+	(*exchange).stripPrefix,    // for files and instances
+	(*exchange).serveFile,      // GET and HEAD, without a session
+	(*exchange).rewrite,        // unless the path names a script
+	(*exchange).serveRewritten, // the file of the new path
+	(*exchange).serveFallback,  // files.fallback, for a navigation
+	(*exchange).needService,    // 404
+	(*exchange).maxForwards,    // OPTIONS and TRACE
+	(*exchange).stopLoop,       // 508
+	(*exchange).findSession,    // what an instance is chosen by
+	(*exchange).limitBody,      // 413
+	(*exchange).awaitInstance,  // follow = "instance", while its agent restarts
+	(*exchange).sendToOwner,    // mode = "redirect"
+	(*exchange).bufferBody,     // buffer, and FastCGI
 }
 
 // verdict is the result of a step.

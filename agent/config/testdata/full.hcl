@@ -130,6 +130,7 @@ route "shop" {
 
   allow        = ["10.0.0.0/8", "192.0.2.1"]
   strip_prefix = true
+  rewrite      = "" # not with strip_prefix
   buffer       = "25MiB"
   error_page   = "/srv/shop/{status}.html"
 

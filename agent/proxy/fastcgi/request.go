@@ -143,12 +143,22 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 	switch {
 	case c.Root == "":
 		return dst, errNoRoot
-	case slices.ContainsFunc(target, func(b byte) bool { return b < ' ' }):
+	case hasControl(target):
 		return dst, errPath
 	case q.Framing == http1.Chunked:
 		return dst, errUnsized
 	}
 	s := findScript(c.Root, c.Scripts, string(target), mayWait)
+	uri, query := q.Target, q.Query
+	if len(c.URI) > 0 { // the proxy's machine may lack a script that the client has named
+		uri = c.URI
+		path, own, _ := bytes.Cut(uri, []byte("?"))
+		target = route.CleanPath(path)
+		if original := findScript(c.Root, c.Scripts, string(target), mayWait); original.unsure || original.named && !hasControl(target) {
+			s, query = original, own
+		}
+		s.needsSlash = s.needsSlash && !bytes.HasSuffix(target, []byte("/")) // a redirect would loop
+	}
 	if s.isPrivate(all, c.Params) {
 		return dst, errNoScript
 	}
@@ -163,16 +173,24 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 		return dst, errNoScript
 	}
 	if s.needsSlash {
-		r := &rejection{http.StatusMovedPermanently, "this is a directory", c.Prefix + route.EscapePath(target) + "/" + string(q.Target[len(q.Path):])}
+		r := &rejection{http.StatusMovedPermanently, "this is a directory", c.Prefix + route.EscapePath(target) + "/"}
+		if at := bytes.IndexByte(uri, '?'); at >= 0 {
+			r.location += string(uri[at:])
+		}
 		if method := string(q.Method); method != http.MethodGet && method != http.MethodHead {
 			r.status = http.StatusPermanentRedirect // keeps the method
 		}
 		return dst, r
 	}
 	h.script = s.name
+	q.Target, q.Query = uri, query
 	dst, ok := appendParams(appendRecord(dst, typeBegin, beginResponder), c, q, s)
 	if !ok {
 		return dst, errVariable
 	}
 	return dst, nil
+}
+
+func hasControl(path []byte) bool {
+	return slices.ContainsFunc(path, func(b byte) bool { return b < ' ' })
 }

@@ -100,6 +100,18 @@ func TestRequest_choosesTheScript(t *testing.T) {
 	}
 }
 
+func TestRequest_rewrittenKeepsItsURI(t *testing.T) {
+	t.Parallel()
+	site := newSite(t)
+	for uri, want := range map[string]string{"/page?a=1": "/index.php id=page&a=1", "/tools/a.php?a=1": "/tools/a.php a=1"} {
+		site.URI = []byte(uri)
+		vars, _, err := send(t, site, "GET /index.php?id=page&a=1 HTTP/1.1\r\nHost: x\r\n\r\n", 1<<20)
+		if got := vars["SCRIPT_NAME"] + " " + vars["QUERY_STRING"]; err != nil || got != want || vars["REQUEST_URI"] != uri {
+			t.Errorf("%s: %q for %s, %v", uri, got, vars["REQUEST_URI"], err)
+		}
+	}
+}
+
 func TestRequest_variables(t *testing.T) {
 	t.Parallel()
 	site, long, body := newSite(t), strings.Repeat("x", 40_000), strings.Repeat("body", 25_000)

@@ -63,6 +63,13 @@ func findScript(root string, patterns []string, target string, mayWait bool) scr
 	return s
 }
 
+// NamesScript reports whether a decoded and cleaned path names one of the scripts, or its directory.
+// Without mayWait that is known only if the kernel has cached the names.
+func NamesScript(root string, patterns []string, target string, mayWait bool) (named, known bool) {
+	s := findScript(root, patterns, target, mayWait)
+	return s.named, !s.unsure
+}
+
 // isPrivate reports whether the server would open a private file. PHP prints what is not code.
 func (s *script) isPrivate(all *private.Files, params map[string]string) bool {
 	file, fixed := params["SCRIPT_FILENAME"]

@@ -48,7 +48,9 @@ type Exchange struct {
 	End       accesslog.End    // what ended the exchange
 	Target    *upstream.Target // of the instance that the access log names
 
-	Path     []byte // for the instance, escaped; the query stays that of Request
+	Rewritten []byte // the target for the instance, if it is not Path with the query of Request
+
+	Path     []byte // for the instance, escaped
 	Prefix   string // that strip_prefix has removed from Path
 	Headers  header.Rules
 	Tags     *compress.Tags // nil: no ETag was weakened

@@ -35,6 +35,9 @@ func appendCall(dst []byte, x *Exchange) []byte {
 	if bytes.Equal(x.Origin.Client, peer.Text) { // otherwise the port is a trusted proxy's
 		call.RemotePort = peer.Addr.Port()
 	}
+	if x.Rewritten != nil {
+		call.URI = x.Request.Target
+	}
 	if len(call.Scripts) > 1 { // no rule applies to the first
 		call.Access, call.Mounts, call.Links, call.Hide = x.policy.Access(), r.Mounts(), r.Files.Links, r.Files.Hide
 	}

@@ -12,7 +12,11 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 	q, from := x.Request, len(dst)
 	dst = append(dst, q.Method...)
 	dst = append(dst, ' ')
-	dst = append(append(dst, x.Path...), q.Target[len(q.Path):]...)
+	if x.Rewritten != nil {
+		dst = append(dst, x.Rewritten...)
+	} else {
+		dst = append(append(dst, x.Path...), q.Target[len(q.Path):]...)
+	}
 	dst = append(dst, " HTTP/1.1\r\n"...)
 	if q.Host != nil {
 		dst = header.AppendField(dst, "Host", q.Host)

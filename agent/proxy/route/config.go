@@ -121,12 +121,13 @@ type Route struct {
 	// ExpectsService says of a route with files that the configuration names or defines its Service.
 	ExpectsService bool
 
-	// A request passes these in this order. Their blocks are in steps.go.
+	// A request passes these in this order. Their blocks are in steps.go, files.go and scripts.go.
 	Allow       []netip.Prefix `opt:"allow" since:"3" path:"protects"` // the networks of clients; empty: all
 	RateLimit   RateLimit      `opt:"rate_limit" since:"3"`
 	Respond     Respond        `opt:"respond" since:"3"`
 	StripPrefix bool           `opt:"strip_prefix" since:"3" path:"cleans"`
 	Files       Files          `opt:"files" since:"3"`
+	Rewrite     string         `opt:"rewrite" since:"4" path:"cleans"`  // the target for requests that name no file or script
 	Buffer      int64          `opt:"buffer" since:"3" rule:"0B..1TiB"` // bytes of a body that are read before they are passed on
 	FastCGI     FastCGI        `opt:"fastcgi" since:"3"`
 	ErrorPage   string         `opt:"error_page" since:"3"` // the file for the proxy's own errors

@@ -13,6 +13,8 @@ type guardSearch[T any] struct {
 	chosen *entry[T]
 	seen   []*Route
 	found  []T
+
+	restrictions bool // redirects do not count
 }
 
 // readAll visits a path in each reading. The instance reads it without the prefix, so its dot
@@ -24,7 +26,7 @@ func (s *guardSearch[T]) readAll(prefix string, path []byte) {
 			whole = append(append(whole[:0], prefix...), s.significant(read)...)
 			read = whole
 		}
-		if e := s.table.clean.find(s.host, read); e != nil && e.protects {
+		if e := s.table.clean.find(s.host, read); e != nil && (e.restricts || e.protects && !s.restrictions) {
 			s.add(e)
 		}
 		s.visitAliases(read)

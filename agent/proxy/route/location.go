@@ -8,6 +8,19 @@ import (
 	"unicode/utf8"
 )
 
+// Redirect returns the Location for a request's target, and for the Rest of its path.
+func (r *Respond) Redirect(target, rest string) []byte {
+	if !strings.Contains(r.Location, RestPlaceholder) {
+		return r.LocationFor(target)
+	}
+	expanded := Respond{Location: expandRest(r.Location, rest)}
+	if strings.Contains(r.Location, TargetPlaceholder) {
+		return expanded.LocationFor(target)
+	}
+	_, query, _ := strings.Cut(asPath(target), "?")
+	return addQuery([]byte(expanded.Location), query)
+}
+
 // LocationFor returns the Location for a request's target, which has no spaces, control characters
 // or "#". Wherever the target stands, it repeats no parameter that the option has.
 func (r *Respond) LocationFor(target string) []byte {
@@ -60,8 +73,8 @@ func addQuery(location []byte, query string) []byte {
 	if query == "" {
 		return location
 	}
-	head, own, _ := strings.Cut(string(location), "?")
-	own, fragment, hasFragment := strings.Cut(own, "#")
+	head, fragment, hasFragment := strings.Cut(string(location), "#")
+	head, own, _ := strings.Cut(head, "?")
 	taken, kept := parameterNames(own), strings.FieldsFunc(own, func(r rune) bool { return r == '&' })
 	for parameter := range strings.SplitSeq(query, "&") {
 		if parameter != "" && !slices.ContainsFunc(parameterNames(parameter), func(name string) bool { return slices.Contains(taken, name) }) {

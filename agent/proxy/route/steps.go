@@ -28,6 +28,7 @@ type Respond struct {
 // The placeholders in options.
 const (
 	TargetPlaceholder = "{target}" // in Respond.Location, the request's path and query
+	RestPlaceholder   = "{rest}"   // there and in Route.Rewrite, what follows the route's path
 	StatusPlaceholder = "{status}" // in Route.ErrorPage
 )
 
@@ -51,6 +52,7 @@ func (r *Route) checkSteps(report option.Report, at string) {
 	r.FastCGI.check(report, at+".fastcgi")
 	r.Headers.Check(report, at+".headers")
 	r.Respond.check(report, at+".respond")
+	r.checkRewrite(report, at+".rewrite")
 	if page := r.ErrorPage; page != "" && (!filepath.IsAbs(page) || hasOtherPlaceholder(page, StatusPlaceholder)) {
 		report(at+".error_page", page, `must be the whole path of a file, in which {status} may stand for the status, as in "/srv/shop/{status}.html"`)
 	}
@@ -65,8 +67,11 @@ func (r *Route) checkSteps(report option.Report, at string) {
 	}
 }
 
-func hasOtherPlaceholder(text, known string) bool {
-	return strings.ContainsAny(strings.ReplaceAll(text, known, ""), "{}")
+func hasOtherPlaceholder(text string, known ...string) bool {
+	for _, placeholder := range known {
+		text = strings.ReplaceAll(text, placeholder, "")
+	}
+	return strings.ContainsAny(text, "{}")
 }
 
 func hasControl(text string) bool { return strings.ContainsFunc(text, unicode.IsControl) }
@@ -80,12 +85,22 @@ func (r *Respond) check(report option.Report, at string) {
 		report(at+".status", r.Status, "needs a location")
 	case !redirects && r.Location != "":
 		report(at+".location", r.Location, "needs the status 301, 302, 303, 307 or 308")
-	case hasControl(r.Location), strings.Contains(r.Location, " "), hasOtherPlaceholder(r.Location, TargetPlaceholder):
-		report(at+".location", r.Location, `must be a URL or a path, in which {target} may stand for the request's path and query, as in "https://shop.example.com{target}"`)
+	default:
+		checkLocation(r.Location, report, at+".location")
 	}
-	before, _, found := strings.Cut(r.Location, TargetPlaceholder)
-	if before = strings.TrimRight(before, "/"); found && (before == "" || strings.HasSuffix(before, ":")) {
-		report(at+".location", r.Location, "needs a host or a path before {target}: a request could choose the host otherwise")
+}
+
+func checkLocation(location string, report option.Report, at string) {
+	if hasControl(location) || strings.Contains(location, " ") || hasOtherPlaceholder(location, TargetPlaceholder, RestPlaceholder) {
+		report(at, location, `must be a URL or a path, in which {target} may stand for the request's path and query, and {rest} for what follows the route's path, as in "https://shop.example.com{target}"`)
+	}
+	before, _, found := strings.Cut(location, TargetPlaceholder)
+	if before = strings.TrimRight(strings.ReplaceAll(before, RestPlaceholder, ""), "/"); found && (before == "" || strings.HasSuffix(before, ":")) {
+		report(at, location, "needs a host or a path before {target}: a request could choose the host otherwise")
+	}
+	before, _, found = strings.Cut(location, RestPlaceholder)
+	if stem := strings.TrimRight(before, `/\`); found && before != "/" && (stem == "" || strings.HasSuffix(stem, ":")) && !strings.ContainsAny(stem, "?#") {
+		report(at, location, "needs a host or a path before {rest}: a request could choose the host otherwise")
 	}
 }
 

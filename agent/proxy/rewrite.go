@@ -1,0 +1,45 @@
+package proxy
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// rewrite gives a request that names no file or script the route's target. It stays in its route, and
+// passes the rules of all others that restrict the new path.
+func (x *exchange) rewrite() verdict {
+	if x.rt.Rewrite == "" || x.Path[0] != '/' {
+		return proceed
+	}
+	if x.rt.fastCGI {
+		named, known := fastcgi.NamesScript(x.rt.Files.Root, x.rt.FastCGI.Scripts, string(route.CleanPath(x.Path)), x.mayWait)
+		if !known {
+			return wouldBlock
+		}
+		if named {
+			return proceed
+		}
+	}
+	target := x.rt.Rewritten(route.Rest(x.Path, x.prefix), string(x.Request.Query))
+	path, _, _ := bytes.Cut(target, []byte("?"))
+	if !x.mayWait && x.snap.IsCostly(path) {
+		return wouldBlock
+	}
+	guards := slices.DeleteFunc(x.snap.GuardsOf(x.Request.Host, path, &x.rt.Route), x.hasPassed)
+	if !x.mayWait && len(guards) > 0 {
+		return wouldBlock
+	}
+	x.Path, x.Rewritten = path, target
+	return x.pass(guards...)
+}
+
+// serveRewritten is serveFile for the path that rewrite has made.
+func (x *exchange) serveRewritten() verdict {
+	if x.Rewritten == nil {
+		return proceed
+	}
+	return x.serveFile()
+}

@@ -1,0 +1,64 @@
+package route
+
+import (
+	"net/url"
+	"strings"
+
+	"github.com/rondel-project/rondel/agent/internal/option"
+)
+
+// Rest returns what follows a Match's Prefix in a path: decoded, cleaned, and without a first slash.
+func Rest(path []byte, prefix string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(string(CleanPath(path)), prefix), "/")
+}
+
+// Rewritten returns the target that a request with this rest and query gets instead of its own.
+func (r *Route) Rewritten(rest, query string) []byte {
+	return addQuery([]byte(asPath(expandRest(r.Rewrite, rest))), query)
+}
+
+// expandRest replaces RestPlaceholder, escaped for its place. In a path it begins a segment, so
+// that it can never continue a host's name.
+func expandRest(template, rest string) string {
+	var out string
+	for {
+		text, after, found := strings.Cut(template, RestPlaceholder)
+		if out += text; !found {
+			return out
+		}
+		_, fragment, _ := strings.Cut(out, "#")
+		switch {
+		case strings.Contains(out, "?"), strings.Contains(fragment, "="):
+			out += url.QueryEscape(rest)
+		case rest != "":
+			out = strings.TrimSuffix(out, "/") + EscapePath([]byte("/"+rest))
+		}
+		if template = after; strings.HasSuffix(out, "/") { // two slashes would begin a host
+			template = strings.TrimPrefix(template, "/")
+		}
+	}
+}
+
+// GuardsOf returns the routes that restrict a path to which r has rewritten a request, in any reading.
+func (t *Table[T]) GuardsOf(host, path []byte, r *Route) []T {
+	if !t.restricts {
+		return nil
+	}
+	s := guardSearch[T]{table: t, host: Hostname(host), chosen: &entry[T]{route: r, script: r.mainScript("")}, restrictions: true}
+	s.readAll("", path)
+	return s.found
+}
+
+func (r *Route) checkRewrite(report option.Report, at string) {
+	path, _, _ := strings.Cut(r.Rewrite, "?")
+	switch {
+	case r.Rewrite == "":
+	case !strings.HasPrefix(path, "/"), strings.HasPrefix(path, "//"), dotSegments([]byte(path)) > 0,
+		hasControl(r.Rewrite), strings.ContainsAny(r.Rewrite, " #"), hasOtherPlaceholder(r.Rewrite, RestPlaceholder):
+		report(at, r.Rewrite, `must be a path, in which {rest} may stand for what follows the route's path, as in "/doku.php?id={rest}"; for a redirect, use respond`)
+	case r.StripPrefix:
+		report(at, r.Rewrite, "cannot be used with strip_prefix: {rest} already lacks the prefix")
+	case r.Respond.Status != 0:
+		report(at, r.Rewrite, "has no effect, because respond answers all requests of the route")
+	}
+}

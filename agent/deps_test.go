@@ -65,7 +65,7 @@ agent/catalog/outcomes: agent/member
 agent/catalog: agent/catalog/outcomes agent/member agent/load agent/check api
 agent/certs:
 agent/check: api
-agent/config: agent/cluster/vip/link agent/accesslog agent/backend/sql agent/catalog agent/check agent/datadir agent/proxy/route agent/secret api
+agent/config: agent/cluster/vip/link agent/accesslog agent/backend/sql agent/catalog agent/check agent/datadir agent/proxy/login agent/proxy/route agent/secret api
 agent/cluster: agent/cluster/vip api agent/catalog agent/config agent/consensus agent/datadir agent/gossip agent/leader agent/member agent/replicate/engine agent/ring agent/rpc agent/secret agent/snapshot agent/telemetry agent/version agent/wire
 agent/cluster/vip: agent/cluster/vip/link agent/rpc
 agent/cluster/vip/link:
@@ -97,6 +97,7 @@ agent/proxy/files: agent/proxy/route agent/http1 agent/proxy/compress agent/prox
 agent/proxy/forward: agent/proxy/fastcgi agent/proxy/spool agent/trace agent/proxy/compress agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/accesslog
 agent/proxy/header: agent/proxy/route agent/proxy/listener agent/http1
 agent/proxy/listener: agent/http3 agent/proxy/route agent/proxy/upstream agent/proxyproto
+agent/proxy/login: agent/http1 agent/proxy/header agent/proxy/route
 agent/proxy/ratelimit: agent/proxy/route
 agent/proxy/route: agent/member agent/http1 agent/proxy/upstream
 agent/proxy/server: agent/proxy/fastcgi agent/proxy/forward agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/http3
@@ -178,7 +179,7 @@ var chosen = []string{
 	"github.com/andybalholm/brotli", "github.com/cespare/xxhash/v2", "github.com/go-sql-driver/mysql", "github.com/gorilla/sessions", "github.com/hashicorp/go-hclog", "github.com/hashicorp/hcl/v2", "github.com/hashicorp/memberlist",
 	"github.com/hashicorp/raft", "github.com/hashicorp/raft-wal", "github.com/jackc/pgx/v5", "github.com/klauspost/compress", "github.com/mitchellh/cli", "github.com/prometheus/client_golang", "github.com/prometheus/client_model", "github.com/prometheus/common", "github.com/quic-go/qpack", "github.com/quic-go/quic-go",
 	"github.com/shirou/gopsutil/v4", "github.com/zclconf/go-cty", "golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys", "golang.org/x/term", "golang.org/x/time",
-	"github.com/yuin/gopher-lua", "github.com/hashicorp/go-metrics", "github.com/hashicorp/go-msgpack/v2",
+	"github.com/tg123/go-htpasswd", "github.com/yuin/gopher-lua", "github.com/hashicorp/go-metrics", "github.com/hashicorp/go-msgpack/v2",
 	"github.com/mdlayher/arp", "github.com/mdlayher/ndp", "github.com/mdlayher/packet", "github.com/mholt/acmez/v3", "github.com/vishvananda/netlink",
 	"go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf",
 	"github.com/alecthomas/chroma/v2", "github.com/yuin/goldmark", "github.com/yuin/goldmark-highlighting/v2", // the website

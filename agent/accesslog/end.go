@@ -20,15 +20,16 @@ const (
 	EndIdle                       // nothing passed through a tunnel for too long
 	EndStopped                    // the agent stopped, and the time for requests to end was over
 	EndPanic                      // a bug in the agent failed it
-	EndForbidden                  // the route does not allow the client's address
+	EndForbidden                  // the route does not allow the client's address, or needs a login
 	EndRateLimit                  // the client has reached the route's rate limit
 	EndFile                       // a file could not be read, or not to its end
+	EndLogin                      // a login could not be checked
 )
 
 var endNames = [...]string{
 	"done", "client", "client_timeout", "refused", "no_route", "no_instance", "queue_full", "queue_timeout",
 	"unreachable", "instance", "instance_timeout", "invalid_response", "idle", "stopped", "panic",
-	"forbidden", "rate_limit", "file",
+	"forbidden", "rate_limit", "file", "login",
 }
 
 // String returns the name in the access log.

@@ -26,6 +26,9 @@ func (r *Runtime) PrivateFiles() *private.Files {
 			paths = append(paths, c.CertFile)
 		}
 	}
+	for _, rt := range r.Routes {
+		paths = append(paths, rt.BasicAuth.File)
+	}
 	for _, at := range r.Origins {
 		if at.Line > 0 && !slices.Contains(paths, at.Source) {
 			paths = append(paths, at.Source)

@@ -3,12 +3,14 @@ package config
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/proxy/login"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -31,6 +33,16 @@ func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 	for _, f := range neededInBlocks {
 		block, name, _ := strings.Cut(f.Name, ".")
 		needs(block, name)
+	}
+	for name, value := range map[string]string{"basic_auth.file": r.BasicAuth.File, "forward_auth.url": r.ForwardAuth.URL} {
+		if value == "" && l.isSet(at+name) { // as from a variable that is not set
+			l.fail(at+name, value, "is empty: to let everybody in, remove the block")
+		}
+	}
+	for _, allowed := range r.Allow {
+		if slices.ContainsFunc(r.Deny, func(d netip.Prefix) bool { return d.Bits() <= allowed.Bits() && d.Contains(allowed.Addr()) }) {
+			l.warn(at+"allow", allowed, "has no effect, because deny comes first; allow alone already rejects all others")
+		}
 	}
 	if !l.isSet(at + "files.accel_redirect") {
 		needs("files", "root")
@@ -80,6 +92,13 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 	for _, r := range routes {
 		if root := r.Files.Root; root != "" && !isDir(root) {
 			l.warn("route."+r.Name+".files.root", root, "is not a directory that the agent can read on this machine")
+		}
+		if file := r.BasicAuth.File; file != "" {
+			if users, err := login.ReadUsers(file); err != nil {
+				l.warn("route."+r.Name+".basic_auth.file", file, reason(err)+": requests get 503")
+			} else if err := users.Problem(); err != nil {
+				l.warn("route."+r.Name+".basic_auth.file", file, err.Error())
+			}
 		}
 		for _, dir := range r.Files.Links {
 			if !isDir(dir) {

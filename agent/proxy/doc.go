@@ -6,6 +6,7 @@
 //	forward   one request and its response: the steps that both take
 //	header    the fields in which proxies speak: who the client is, what is reserved
 //	route     the configuration, and the route of a request
+//	login     who the user is, for routes that need to know
 //	affinity  the session of a request, and the instance that it is bound to
 //	balance   the instances of a service, and one for a request that may go to several
 //	upstream  connections to instances: dialing, TLS, HTTP/2, one idle pool

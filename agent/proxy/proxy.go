@@ -22,6 +22,7 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/files"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
+	"github.com/rondel-project/rondel/agent/proxy/login"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/server"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
@@ -93,6 +94,9 @@ type Proxy struct {
 	unrouted   forward.Observer // of requests without a route
 	server     *server.Server
 
+	hashers      login.Hashers
+	loginServers login.Servers
+
 	lookups     questions     // for files
 	wideLookups *rate.Limiter // see lookupRate
 
@@ -126,22 +130,24 @@ func New(opt Options) (*Proxy, error) {
 		log = hclog.NewNullLogger()
 	}
 	p := &Proxy{
-		log:         log.Named("proxy"),
-		start:       opt.Start,
-		challenges:  opt.Challenges,
-		sessions:    opt.Sessions,
-		redirects:   affinity.NewRedirects(),
-		keys:        opt.Keys,
-		tunnel:      opt.Tunnel,
-		own:         opt.Own,
-		peers:       opt.Peers,
-		observe:     opt.Observe,
-		cfg:         opt.Config,
-		tagKey:      opt.TagKey,
-		wideLookups: rate.NewLimiter(lookupRate, 5*lookupRate),
-		backends:    map[upstream.Key]*balance.Backend{},
-		states:      map[string]*routeState{},
-		services:    map[string]*balance.Service{},
+		log:          log.Named("proxy"),
+		start:        opt.Start,
+		challenges:   opt.Challenges,
+		sessions:     opt.Sessions,
+		redirects:    affinity.NewRedirects(),
+		keys:         opt.Keys,
+		tunnel:       opt.Tunnel,
+		own:          opt.Own,
+		peers:        opt.Peers,
+		observe:      opt.Observe,
+		cfg:          opt.Config,
+		tagKey:       opt.TagKey,
+		hashers:      login.NewHashers(),
+		loginServers: login.NewServers(opt.Own),
+		wideLookups:  rate.NewLimiter(lookupRate, 5*lookupRate),
+		backends:     map[upstream.Key]*balance.Backend{},
+		states:       map[string]*routeState{},
+		services:     map[string]*balance.Service{},
 	}
 	if p.observe == nil {
 		p.observe = noObserver{}
@@ -363,6 +369,7 @@ func (p *Proxy) Run(ctx context.Context, listeners ...net.Listener) error {
 	err := p.server.Run(ctx)
 	cancel()
 	sweeper.Wait()
+	p.loginServers.Close()
 	p.mu.Lock()
 	targets := make([]*upstream.Target, 0, len(p.backends))
 	for _, b := range p.backends {

@@ -24,7 +24,7 @@ func (x *exchange) applyAll(rule func(*exchange, *routeEntry) verdict) verdict {
 
 // pass applies the rules of routes that turn out to protect what the request leads to. It may wait.
 func (x *exchange) pass(routes ...*routeEntry) verdict {
-	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.rateLimitBy, x.rejectBy} {
+	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.rateLimitBy, x.logInBy, x.rejectBy} {
 		for _, rt := range routes {
 			if v := rule(rt); v != proceed {
 				return v
@@ -47,11 +47,11 @@ func (x *exchange) allowBy(rt *routeEntry) verdict {
 }
 
 func (rt *routeEntry) allows(client []byte) bool {
-	if len(rt.Allow) == 0 {
+	if len(rt.Allow)+len(rt.Deny) == 0 {
 		return true
 	}
 	addr, err := netip.ParseAddr(string(client))
-	return err == nil && listener.Within(addr, rt.Allow)
+	return err == nil && (len(rt.Allow) == 0 || listener.Within(addr, rt.Allow)) && !listener.Within(addr, rt.Deny)
 }
 
 // Access implements forward.Policy. The statuses are only 403 and 404, because they come back like
@@ -59,6 +59,8 @@ func (rt *routeEntry) allows(client []byte) bool {
 func (x *exchange) Access() route.Access {
 	return x.snap.AccessAt(x.Request.Host, func(rt *routeEntry) int {
 		switch {
+		case rt.NeedsLogin() && !x.hasPassed(rt):
+			return http.StatusForbidden
 		case !rt.rejects(x.Origin.Client):
 			return 0
 		case rt.Respond.Status == http.StatusForbidden, !rt.allows(x.Origin.Client):

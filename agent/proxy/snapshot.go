@@ -15,6 +15,7 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/compress"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/login"
 	"github.com/rondel-project/rondel/agent/proxy/ratelimit"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
@@ -31,6 +32,7 @@ type snapshot struct {
 	others  []member.ID  // the members that are present, perhaps with this one
 	headers header.Rules // for requests without a route
 
+	logins   []string      // the names of the routes that need one
 	scripted []*routeEntry // routes with scripts that are not PHP files by their names
 
 	// secrets are the query parameters that the access log masks: those of all routes, since
@@ -43,16 +45,18 @@ type routeState struct {
 	balance.Rotation
 	observer forward.Observer
 
-	limited    throttle.Log // of warnings about the rate limit
-	unreadable throttle.Log // of warnings about files
+	limited     throttle.Log // of warnings about the rate limit
+	unreadable  throttle.Log // of warnings about files
+	loginFailed throttle.Log // of warnings that logins cannot be checked
 
 	holder atomic.Pointer[member.ID] // that had the last file which this machine lacked
 
 	// Proxy.mu guards these. Requests use the copies in routeEntry.
-	limit   route.RateLimit
-	limiter *ratelimit.Limiter
-	tags    *compress.Tags
-	served  string // the last service of the route that had an instance
+	limit     route.RateLimit
+	limiter   *ratelimit.Limiter
+	tags      *compress.Tags
+	passwords *login.File
+	served    string // the last service of the route that had an instance
 }
 
 // routeEntry is a route with the instances that its requests may go to.
@@ -70,10 +74,11 @@ type routeEntry struct {
 	headers    header.Rules
 	limiter    *ratelimit.Limiter // nil: there is no rate limit
 	tags       *compress.Tags     // nil: nothing is compressed
-	hasService bool               // otherwise what is no file gets 404
-	fileFields []byte             // header lines for the files of its root
-	site       []*routeEntry      // see siteOf
-	mounts     []string           // see route.Route.Mounts
+	passwords  *login.File
+	hasService bool          // otherwise what is no file gets 404
+	fileFields []byte        // header lines for the files of its root
+	site       []*routeEntry // see siteOf
+	mounts     []string      // see route.Route.Mounts
 }
 
 // prepareSteps derives what the steps of a request need from the route's options.
@@ -89,7 +94,7 @@ func (rt *routeEntry) prepareSteps(cfg *route.Config, state *routeState, instanc
 	}
 	rt.state, rt.limiter, rt.tags = state, state.limiter, state.tags
 	rt.hasService = rt.NeedsService() || state.served == rt.Service // an outage is a 503, not a 404
-	rt.headers = header.NewRules(&cfg.Headers, &rt.Headers)
+	rt.headers = header.NewRules(withoutIdentity(&rt.Route, cfg.Routes), &cfg.Headers, &rt.Headers)
 	if age := rt.Files.MaxAge; age > 0 {
 		rt.fileFields = fmt.Appendf(nil, "Cache-Control: max-age=%d\r\n", age/time.Second)
 	}
@@ -123,6 +128,9 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 		rt.Inherit(&s.cfg)
 		rt.prepareSteps(&s.cfg, state, len(byService[r.Service]))
 		rt.fastCGI = slices.ContainsFunc(byService[r.Service], func(i *balance.Instance) bool { return i.Protocol == upstream.FastCGI })
+		if rt.passwords = p.passwordsLocked(&r, state); r.NeedsLogin() {
+			s.logins = append(s.logins, r.Name)
+		}
 		rt.mayRunScripts = rt.fastCGI || rt.hasService && len(byService[r.Service]) == 0
 		rt.Candidates = balance.NewCandidates(&rt.Route, p.services[r.Service], &state.Rotation, byService[r.Service])
 		s.routes, own[n] = append(s.routes, rt), rt.targets.Host()

@@ -189,6 +189,9 @@ func (x *exchange) onFileError(root string, err error) verdict {
 
 func (x *exchange) sendFile(f *files.File, extra files.Extra) (keep bool) {
 	defer f.Release()
+	if x.Identity != nil && header.CachingOf(extra.Fields) == header.Unstated { // a CDN would give it to everybody
+		extra.Fields = slices.Concat(extra.Fields, []byte("Cache-Control: private\r\n"))
+	}
 	if x.reply == nil {
 		x.reply = new(forward.Reply)
 	}

@@ -58,7 +58,7 @@ func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
 // that only some machines have. The error is errSilent if one that may have it does not reply.
 func (x *exchange) openElsewhere(name string, codings []files.Coding, rules files.Rules) (*files.File, error) {
 	peers, failure := x.p.peers, files.ErrMissing
-	q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: codings, Host: string(x.Request.Host), Client: string(x.Origin.Client)}
+	q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: codings, Host: string(x.Request.Host), Client: string(x.Origin.Client), Logins: x.snap.logins}
 	search := func(members []member.ID, patience time.Duration, lookup files.Query) (*files.File, bool, error) {
 		for r := range askAll(&x.p.lookups, members, patience, func(m member.ID) (files.Part, error) { return peers.ReadFile(m, lookup) }) {
 			if r.err == nil {

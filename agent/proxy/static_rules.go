@@ -103,10 +103,12 @@ func (rt *routeEntry) rejects(client []byte) bool {
 }
 
 // rulesFor returns this agent's rules for the client of another agent, whose routes may be older.
-// That agent counts the request for rate limits.
+// That agent counts the request for rate limits, and checks the logins that it names.
 func (s *snapshot) rulesFor(rt *routeEntry, q files.Query) files.Rules {
 	hosts := s.hostsOf(rt, q.Host)
-	passes := func(o *routeEntry) bool { return !o.rejects([]byte(q.Client)) }
+	passes := func(o *routeEntry) bool {
+		return !o.rejects([]byte(q.Client)) && (!o.NeedsLogin() || slices.Contains(q.Logins, o.Name))
+	}
 	return func(p files.Place) bool {
 		return len(hosts) > 0 && (q.Host == "" || s.mayServe(rt, []byte(q.Host), p, passes)) && !slices.ContainsFunc(hosts, func(host string) bool {
 			return !s.leadsToFile(rt, host, string(q.Name)) || !s.mayServe(rt, []byte(host), p, passes)

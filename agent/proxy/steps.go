@@ -21,6 +21,7 @@ var steps = [...]step{
 	(*exchange).findRoute,      // host and path
 	(*exchange).allow,          // 403
 	(*exchange).rateLimit,      // 429
+	(*exchange).logIn,          // basic_auth and forward_auth
 	(*exchange).respond,        // a fixed status, or a redirect
 	(*exchange).stripPrefix,    // for files and instances
 	(*exchange).serveFile,      // GET and HEAD, without a session

@@ -129,6 +129,7 @@ route "shop" {
   redirect_to = "https://{member}.example.com"
 
   allow        = ["10.0.0.0/8", "192.0.2.1"]
+  deny         = ["10.9.0.0/16"]
   strip_prefix = true
   rewrite      = "" # not with strip_prefix
   buffer       = "25MiB"
@@ -138,6 +139,16 @@ route "shop" {
     requests = 600
     per      = "1m"
     burst    = 50
+  }
+  basic_auth {
+    file  = "/etc/rondel/htpasswd"
+    realm = "Staff"
+  }
+  forward_auth {
+    url     = "http://127.0.0.1:4180/oauth2/auth"
+    headers = ["X-Auth-Request-Email"]
+    sign_in = "/oauth2/start?rd={target}"
+    timeout = "3s"
   }
   respond {
     status   = 0

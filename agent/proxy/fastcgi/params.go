@@ -67,6 +67,9 @@ func (p *params) setConnection(c *Call, host []byte) {
 	set(p, "SERVER_PORT", port)
 	set(p, "SERVER_ADDR", c.ServerAddr)
 	set(p, "REMOTE_ADDR", c.RemoteAddr)
+	if c.User != "" {
+		set(p, "REMOTE_USER", c.User)
+	}
 	if c.RemotePort != 0 {
 		set(p, "REMOTE_PORT", strconv.AppendUint(make([]byte, 0, 5), uint64(c.RemotePort), 10))
 	}

@@ -27,6 +27,8 @@ type Query struct {
 	// Host and Client are the request's host and address, for that agent's rules. Older agents
 	// send neither, and get only what every client may have.
 	Host, Client string
+	// Logins are the routes at which the agent that asks needs a login.
+	Logins []string
 }
 
 // Part is the reply to a Query.

@@ -48,6 +48,10 @@ type Exchange struct {
 	End       accesslog.End    // what ended the exchange
 	Target    *upstream.Target // of the instance that the access log names
 
+	Identity     http.Header // of the user, for the instance; nil: no login was needed
+	User         string      // their name, for FastCGI
+	LoginCookies []byte      // Set-Cookie lines that every response gets
+
 	Rewritten []byte // the target for the instance, if it is not Path with the query of Request
 
 	Path     []byte // for the instance, escaped
@@ -405,6 +409,7 @@ func (x *Exchange) Answer(a header.Answer) (keep bool) {
 		h.HTTP3 = x.Request.Host
 	}
 	x.policy.AddErrorPage(&a)
+	a.Cookie = append(a.Cookie, x.LoginCookies...)
 	var length int
 	x.c.Out, length = a.Append(x.c.Out[:0], h)
 	if err := x.sendHead(x.c.Out, length); err != nil {

@@ -28,8 +28,8 @@ func appendCall(dst []byte, x *Exchange) []byte {
 	r, peer := x.Route, x.Peer
 	call := fastcgi.Call{
 		Root: r.Files.Root, Scripts: r.FastCGI.Scripts, Params: r.FastCGI.Params, Prefix: x.Prefix,
-		NoCatchAll: !r.FastCGI.CatchAll,
-		Protocol:   versions[x.c.httpVersion(x.Request)], HTTPS: x.Origin.HTTPS,
+		NoCatchAll: !r.FastCGI.CatchAll, User: x.User,
+		Protocol: versions[x.c.httpVersion(x.Request)], HTTPS: x.Origin.HTTPS,
 		RemoteAddr: x.Origin.Client, ServerAddr: peer.Local.Addr().AppendTo(make([]byte, 0, 48)),
 	}
 	if bytes.Equal(x.Origin.Client, peer.Text) { // otherwise the port is a trusted proxy's

@@ -62,6 +62,11 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 		dst = x.Origin.AppendPrefix(dst, q, x.Prefix)
 	}
 	dst = x.Headers.Request.Apply(dst, from)
+	for name, values := range x.Identity {
+		for _, value := range values {
+			dst = header.AppendField(dst, name, value)
+		}
+	}
 	if x.SessionID != "" {
 		dst = header.AppendField(dst, "Rondel-Session", x.SessionID)
 	}

@@ -14,6 +14,9 @@ func (x *Exchange) appendResponse(dst []byte, keep, chunk bool) []byte {
 	}
 	dst = x.Headers.ForStatus(r.Status).Apply(dst, from)
 	dst = x.policy.AppendBinding(dst, session)
+	if len(x.LoginCookies) > 0 { // a shared cache would give the login to others
+		dst = append(append(dst, x.LoginCookies...), "Cache-Control: private\r\n"...)
+	}
 	dst = header.AppendField(dst, "Rondel-Request-Id", x.RequestID[:])
 	bodiless := r.Status == 304 || string(x.Request.Method) == "HEAD"
 	switch {

@@ -11,7 +11,8 @@ type Answer struct {
 	Status   int
 	Text     string
 	Location []byte
-	Cookie   []byte // a whole Set-Cookie line
+	Cookie   []byte // whole Set-Cookie lines
+	Fields   []byte // further whole lines
 
 	// Page replaces Text if it has a PageType.
 	Page     []byte
@@ -54,6 +55,7 @@ func (a *Answer) Append(dst []byte, h AnswerHead) ([]byte, int) {
 	if len(a.Location) > 0 {
 		dst = AppendField(dst, "Location", a.Location)
 	}
+	dst = append(dst, a.Fields...)
 	if h.HTTP3 != nil {
 		dst = AppendAltSvc(dst, h.HTTP3)
 	}

@@ -121,9 +121,12 @@ type Route struct {
 	// ExpectsService says of a route with files that the configuration names or defines its Service.
 	ExpectsService bool
 
-	// A request passes these in this order. Their blocks are in steps.go, files.go and scripts.go.
+	// A request passes these in this order. Their blocks are in steps.go, login.go, files.go and scripts.go.
 	Allow       []netip.Prefix `opt:"allow" since:"3" path:"protects"` // the networks of clients; empty: all
+	Deny        []netip.Prefix `opt:"deny" since:"4" path:"protects"`  // the networks that are rejected, even within Allow
 	RateLimit   RateLimit      `opt:"rate_limit" since:"3"`
+	BasicAuth   BasicAuth      `opt:"basic_auth" since:"4"`
+	ForwardAuth ForwardAuth    `opt:"forward_auth" since:"4"`
 	Respond     Respond        `opt:"respond" since:"3"`
 	StripPrefix bool           `opt:"strip_prefix" since:"3" path:"cleans"`
 	Files       Files          `opt:"files" since:"3"`

@@ -52,6 +52,8 @@ func (r *Route) checkSteps(report option.Report, at string) {
 	r.FastCGI.check(report, at+".fastcgi")
 	r.Headers.Check(report, at+".headers")
 	r.Respond.check(report, at+".respond")
+	r.BasicAuth.check(report, at+".basic_auth")
+	r.ForwardAuth.check(report, at+".forward_auth")
 	r.checkRewrite(report, at+".rewrite")
 	if page := r.ErrorPage; page != "" && (!filepath.IsAbs(page) || hasOtherPlaceholder(page, StatusPlaceholder)) {
 		report(at+".error_page", page, `must be the whole path of a file, in which {status} may stand for the status, as in "/srv/shop/{status}.html"`)

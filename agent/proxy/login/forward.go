@@ -1,0 +1,143 @@
+package login
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+const (
+	maxHead = 256 << 10 // of the server's response
+	maxPage = 1 << 20   // of its body that the client gets
+)
+
+// Servers asks the servers of forward_auth. Many goroutines may use it.
+type Servers struct{ transport *http.Transport }
+
+// NewServers returns Servers that never connect to the agent itself.
+func NewServers(own *endpoint.Own) Servers {
+	dialer := endpoint.Dialer{Own: own, ForCheck: true}
+	return Servers{&http.Transport{
+		DialContext:         func(ctx context.Context, _, addr string) (net.Conn, error) { return dialer.Dial(ctx, addr) },
+		DisableCompression:  true,
+		MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: maxHead,
+	}}
+}
+
+// Close closes the idle connections.
+func (s Servers) Close() { s.transport.CloseIdleConnections() }
+
+// Question is a request, as a server needs to know it.
+type Question struct {
+	Request *http1.Request
+	Origin  header.Origin
+	// URI is the cleaned path that is protected, with the query. The server may have rules for paths.
+	URI string
+	// Cookies are the names of the proxy's own, which the server does not get.
+	Cookies []string
+}
+
+// Decision is a server's response.
+type Decision struct {
+	// Rejection is the client's response, or nil if the request passes.
+	Rejection *header.Answer
+	// Identity has the headers for the instance.
+	Identity http.Header
+	// Cookies are the Set-Cookie lines for the client, as after a renewal of its login.
+	Cookies []byte
+}
+
+// Ask asks the server about a request. Its body is not sent.
+func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), o.Timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, o.URL, nil)
+	if err != nil {
+		return d, err
+	}
+	request.Header = q.headers(o)
+	r, err := s.transport.RoundTrip(request)
+	if err != nil {
+		return d, err
+	}
+	page, err := io.ReadAll(io.LimitReader(r.Body, maxPage))
+	if err = errors.Join(err, r.Body.Close()); err != nil {
+		return d, err
+	}
+	d.Cookies = appendAll(nil, r.Header, "Set-Cookie")
+	switch status := r.StatusCode; {
+	case status/100 == 2:
+		d.Identity = http.Header{}
+		for _, name := range o.Headers {
+			if values := r.Header.Values(name); values != nil {
+				d.Identity[http.CanonicalHeaderKey(name)] = values
+			}
+		}
+	case status == http.StatusUnauthorized, status == http.StatusForbidden, status == http.StatusTooManyRequests, status/100 == 3 && r.Header.Get("Location") != "":
+		d.Rejection = &header.Answer{
+			Status: status, Text: http.StatusText(status), Location: []byte(r.Header.Get("Location")),
+			Fields: appendAll(nil, r.Header, "WWW-Authenticate"),
+		}
+		if len(page) > 0 {
+			d.Rejection.Page, d.Rejection.PageType = page, r.Header.Get("Content-Type")
+		}
+	default:
+		return d, fmt.Errorf("it responds with %d, and not with 2xx, a redirect, 401 or 403", status)
+	}
+	return d, nil
+}
+
+func appendAll(dst []byte, h http.Header, name string) []byte {
+	for _, value := range h.Values(name) {
+		dst = header.AppendField(dst, name, value)
+	}
+	return dst
+}
+
+// headers returns the client's headers without those that concern its body or connection, or that
+// the server trusts.
+func (q Question) headers(o *route.ForwardAuth) http.Header {
+	h, r := http.Header{"User-Agent": nil}, q.Request
+	withheld := []string{"accept-encoding", "content-", "expect", "forwarded", "host", "if-", "range", "remote-", "x-auth-request-", "x-original-"}
+	for i := range r.Fields.Fields {
+		f := &r.Fields.Fields[i]
+		name := strings.ToLower(string(f.Name))
+		isNamed := func(other string) bool {
+			return strings.EqualFold(name, other) && name != "authorization" || strings.HasSuffix(other, "-") && strings.HasPrefix(name, other)
+		}
+		switch {
+		case r.HopByHop(f), header.Reserved(f.Name), header.NamesClient(f.Name), strings.Contains(name, "_"):
+		case slices.ContainsFunc(withheld, isNamed), slices.ContainsFunc(o.Headers, isNamed):
+		case f.Known == http1.Cookie:
+			if _, others, ok := strings.Cut(string(header.AppendCookies(nil, f, q.Cookies)), ":"); ok {
+				h.Add("Cookie", strings.TrimSpace(others))
+			}
+		default:
+			h.Add(name, string(f.Value))
+		}
+	}
+	scheme := "http"
+	if q.Origin.HTTPS {
+		scheme = "https"
+	}
+	for name, value := range map[string]string{
+		"X-Forwarded-Method": string(r.Method), "X-Forwarded-Proto": scheme, "X-Forwarded-Host": string(r.Host), "X-Forwarded-Uri": q.URI,
+		"X-Forwarded-For": string(q.Origin.Client), "X-Real-IP": string(q.Origin.Client),
+		"X-Original-Method": string(r.Method), "X-Original-URL": (&url.URL{Scheme: scheme, Host: string(r.Host)}).String() + q.URI,
+	} {
+		h.Set(name, value)
+	}
+	return h
+}

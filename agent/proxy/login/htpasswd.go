@@ -1,0 +1,113 @@
+package login
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/tg123/go-htpasswd"
+
+	"github.com/rondel-project/rondel/api/textfile"
+)
+
+const maxFile = 16 << 20
+
+// Users is the content of an htpasswd file.
+type Users struct {
+	digest [sha256.Size]byte // of the text
+	hashes map[string]htpasswd.EncodedPasswd
+	// decoy is checked for a name that is unknown, so that the time does not tell which ones exist.
+	decoy htpasswd.EncodedPasswd
+	// unusable are the numbers of the lines that let nobody in, except for comments.
+	unusable []int
+}
+
+// ReadUsers reads an htpasswd file.
+func ReadUsers(path string) (*Users, error) {
+	if info, err := os.Stat(path); err != nil {
+		return nil, err
+	} else if !info.Mode().IsRegular() || info.Size() > maxFile {
+		return nil, errors.New("it is not a regular file of up to 16 MiB")
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	raw, err := io.ReadAll(io.LimitReader(file, maxFile))
+	if err = errors.Join(err, file.Close()); err != nil {
+		return nil, err
+	}
+	text, err := textfile.Decode(raw)
+	if err != nil { // names may be in Latin-1, which old clients also send
+		text = raw
+	}
+	return parseUsers(string(text)), nil
+}
+
+// parseUsers reads lines of "name:hash" or "name:hash:comment". The first line for a name counts.
+func parseUsers(text string) *Users {
+	u, number := &Users{digest: sha256.Sum256([]byte(text)), hashes: map[string]htpasswd.EncodedPasswd{}}, 0
+	for line := range strings.Lines(text) {
+		number++
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		name, rest, _ := strings.Cut(line, ":")
+		written, _, _ := strings.Cut(rest, ":")
+		hash := parseHash(written)
+		if hash == nil {
+			u.unusable = append(u.unusable, number)
+		} else if u.decoy == nil {
+			u.decoy = hash
+		}
+		if _, known := u.hashes[name]; !known {
+			u.hashes[name] = hash
+		}
+	}
+	return u
+}
+
+// shaCrypt is the form of SHA-256 and SHA-512 hashes. The library panics on some others.
+var shaCrypt = regexp.MustCompile(`^\$[56]\$(rounds=[1-9]\d{3,6}\$)?[./\w+]{1,16}\$[./\w]+$`)
+
+// parseHash returns nil for what it does not know. The library would take that for the password itself,
+// and so "!" or a DES hash would let in whoever types them.
+func parseHash(text string) htpasswd.EncodedPasswd {
+	parsers := []htpasswd.PasswdParser{htpasswd.AcceptBcrypt, htpasswd.AcceptMd5, htpasswd.AcceptSha, htpasswd.AcceptSsha}
+	if shaCrypt.MatchString(text) {
+		parsers = append(parsers, htpasswd.AcceptCryptSha)
+	}
+	if plain, ok := strings.CutPrefix(text, "{PLAIN}"); ok && plain != "" {
+		text, parsers = plain, []htpasswd.PasswdParser{htpasswd.AcceptPlain}
+	}
+	for _, parse := range parsers {
+		if hash, err := parse(text); err == nil && hash != nil {
+			return hash
+		}
+	}
+	return nil
+}
+
+// matches reports whether a user has the password. It computes for long.
+func (u *Users) matches(name, password string) bool {
+	if hash := u.hashes[name]; hash != nil {
+		return hash.MatchesPassword(password)
+	}
+	if u.decoy != nil {
+		u.decoy.MatchesPassword(password)
+	}
+	return false
+}
+
+// Problem returns an error that names the lines that let nobody in, or nil.
+func (u *Users) Problem() error {
+	if len(u.unusable) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the lines %v have no hash by bcrypt, MD5, SHA-1, SHA-256 or SHA-512, so their users cannot log in: set the passwords again with `htpasswd -B`",
+		u.unusable[:min(len(u.unusable), 10)])
+}

@@ -145,7 +145,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.Keys = affinity.NewKeys(sessions)
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: f.authority, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
-		Peers: &filePeers{f: f}, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
+		Peers: &filePeers{f: f}, Count: f.countAt, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
 		Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own,
 	})
 	if err != nil {
@@ -158,6 +158,7 @@ func New(o Options) (_ *Frontend, err error) {
 	f.handleTraffic()
 	f.handleUsage()
 	f.handleFiles()
+	f.handleCounts()
 	return f, nil
 }
 

@@ -169,3 +169,27 @@ route "script" {
 		}
 	}
 }
+
+func TestEntries_rateLimitHoldsForTheCluster(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, 1)
+	entry := api.ConfigWrite{Kind: "route", Name: "shop", Options: []byte(`{"rewrite": "/new/{rest}", "headers": {"response": {"Limited": "yes"}},
+		"rate_limit": {"requests": 20, "per": "24h", "cluster": true}}`)}
+	s.await(t, "the entry is written", func() bool {
+		_, err := s.agents[0].Entries.Write(t.Context(), []api.ConfigWrite{entry}, false)
+		return err == nil
+	})
+	passed := 0
+	for i := range 60 {
+		s.await(t, "the entry applies", func() bool {
+			r, _ := s.ask(t, s.agents[i%3], "/", "")
+			if r.status == http.StatusOK && r.header.Get("Limited") != "" {
+				passed++
+			}
+			return r.header.Get("Limited") != ""
+		})
+	}
+	if passed < 20 || passed >= 40 { // on a busy machine, an agent may give up on a call and count by itself
+		t.Errorf("%d requests pass a limit of 20", passed)
+	}
+}

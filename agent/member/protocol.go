@@ -27,6 +27,7 @@ const (
 	Protocol3 Protocol = 3
 	// Protocol4 adds the time limit and the stamp of a forwarded write, and what members say in a Pong.
 	// Its keys have session.Marks and merge by them, and its leader says when tombstones are settled.
+	// Its entries may have the route options for rewrites, logins and fallbacks; it adds rpc.CountRequest.
 	Protocol4 Protocol = 4
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

@@ -249,7 +249,7 @@ func newProxy(t testing.TB, s *setup) *Proxy {
 	if s.sess == nil {
 		s.sess = newSessions()
 	}
-	o := Options{Config: longerTimeouts(s.cfg), Sessions: s.sess, Bindings: s.bindings, Tunnel: s.tunnel, Access: s.access, TagKey: []byte("secret"), Position: s.position, Loops: s.loops}
+	o := Options{Config: longerTimeouts(s.cfg), Sessions: s.sess, Bindings: s.bindings, Tunnel: s.tunnel, Access: s.access, TagKey: []byte("secret"), Position: s.position, Loops: s.loops, Patience: eventTimeout}
 	if s.options != nil {
 		s.options(&o)
 	}

@@ -42,6 +42,8 @@ type Options struct {
 	Tunnel     upstream.Tunnel   // nil: no instance needs one
 	Own        *endpoint.Own     // where the agent listens; nil: nowhere
 	Peers      Peers             // nil: files are looked for on this machine alone
+	Count      CountAt           // nil: each agent counts its own requests for rate limits
+	Patience   time.Duration     // of a request that can go on without other members; 0: shortPatience
 	TagKey     []byte            // see SetTagKey
 	Position   int               // see SetPosition
 	Start      uint64            // where rounds begin: not always at the same instance after a restart
@@ -52,6 +54,9 @@ type Options struct {
 	Spool      *spool.Store  // for buffered bodies; nil: one in the system's temporary directory
 	Log        hclog.Logger
 }
+
+// CountAt calls Proxy.Count at a member.
+type CountAt func(member.ID, Count) (Counted, error)
 
 // Observers has an Observer for each route. Its methods are called when the
 // configuration changes, never for a request.
@@ -87,6 +92,8 @@ type Proxy struct {
 	tunnel     upstream.Tunnel
 	own        *endpoint.Own
 	peers      Peers
+	count      CountAt
+	patience   time.Duration
 	disk       files.Disk
 	hidden     throttle.Log // of warnings that a balancer hides clients
 	scarce     throttle.Log // of warnings that there are no file descriptors left
@@ -98,6 +105,7 @@ type Proxy struct {
 	loginServers login.Servers
 
 	lookups     questions     // for files
+	counts      questions     // for rate limits
 	wideLookups *rate.Limiter // see lookupRate
 
 	recent   recent
@@ -139,6 +147,8 @@ func New(opt Options) (*Proxy, error) {
 		tunnel:       opt.Tunnel,
 		own:          opt.Own,
 		peers:        opt.Peers,
+		count:        opt.Count,
+		patience:     cmp.Or(opt.Patience, shortPatience),
 		observe:      opt.Observe,
 		cfg:          opt.Config,
 		tagKey:       opt.TagKey,

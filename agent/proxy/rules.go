@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/header"
@@ -68,27 +67,6 @@ func (x *exchange) Access() route.Access {
 		}
 		return http.StatusNotFound
 	})
-}
-
-func (x *exchange) rateLimit() verdict {
-	if !x.mayWait && len(x.guards) > 0 { // one limit could count the request before another rejects it
-		return wouldBlock
-	}
-	return x.applyAll((*exchange).rateLimitBy)
-}
-
-func (x *exchange) rateLimitBy(rt *routeEntry) verdict {
-	if rt.limiter == nil {
-		return proceed
-	}
-	wait := rt.limiter.Take(x.Origin.Network(), time.Now())
-	if wait == 0 {
-		return proceed
-	}
-	if rt.state.limited.Allow() {
-		x.p.log.Warn("requests are rejected: a client has reached the route's rate_limit", "route", rt.Name, "client", string(x.Origin.Client))
-	}
-	return x.finish(accesslog.EndRateLimit, header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait})
 }
 
 func (x *exchange) respond() verdict { return x.applyAll((*exchange).respondBy) }

@@ -29,6 +29,8 @@ type snapshot struct {
 	tags    map[string]string // of all usable instances: the service of each
 	awaited *awaited
 	names   map[member.ID]string
+	self    member.ID
+	proxies []member.ID  // the members that are present and have a proxy
 	others  []member.ID  // the members that are present, perhaps with this one
 	headers header.Rules // for requests without a route
 
@@ -104,7 +106,10 @@ func (rt *routeEntry) prepareSteps(cfg *route.Config, state *routeState, instanc
 // order of member and id, the same on all agents.
 func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 	s := &snapshot{cfg: p.cfg, awaited: p.awaitedLocked(), tags: map[string]string{}, names: map[member.ID]string{}, secrets: []string{affinity.TokenParam}}
-	s.others = slices.Collect(maps.Keys(p.members))
+	s.self, s.others = p.self, slices.Collect(maps.Keys(p.members))
+	if p.count != nil {
+		s.proxies = slices.DeleteFunc(slices.Clone(s.others), func(m member.ID) bool { return p.members[m].Port == "" })
+	}
 	byService := map[string][]*balance.Instance{}
 	for _, i := range instances {
 		byService[i.Service] = append(byService[i.Service], i)

@@ -79,18 +79,18 @@ func (x *exchange) openElsewhere(name string, codings []files.Coding, rules file
 	}
 	lookup := q
 	lookup.InfoOnly = true
-	if f, found, err := search(x.otherHolders(likely), x.rt.patienceForFiles(), lookup); found {
+	if f, found, err := search(x.otherHolders(likely), x.patienceForFiles(), lookup); found {
 		return f, err
 	}
 	return nil, failure
 }
 
 // patienceForFiles returns how long a request waits for members that may have nothing to do with it.
-func (rt *routeEntry) patienceForFiles() time.Duration {
-	if rt.hasService {
-		return shortPatience
+func (x *exchange) patienceForFiles() time.Duration {
+	if x.rt.hasService {
+		return x.p.patience
 	}
-	return longPatience
+	return max(x.p.patience, longPatience)
 }
 
 // likelyHolders returns the members of the client's instances, whose version of a file fits its page.
@@ -103,9 +103,9 @@ func (x *exchange) likelyHolders() (list []member.ID, patience time.Duration) {
 		}
 	}
 	if last := x.rt.state.holder.Load(); list == nil && last != nil && slices.Contains(x.snap.others, *last) {
-		return []member.ID{*last}, x.rt.patienceForFiles()
+		return []member.ID{*last}, x.patienceForFiles()
 	}
-	return list, longPatience
+	return list, max(x.p.patience, longPatience)
 }
 
 // otherHolders returns all members that were not asked yet, or a few if too many files are missing.

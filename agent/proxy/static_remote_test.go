@@ -31,7 +31,11 @@ func (c *holders) ReadFile(m member.ID, q files.Query) (files.Part, error) {
 
 func (c *holders) start(t *testing.T, cfg route.Config, apps []balance.Info) *rig {
 	t.Helper()
-	r := startRig(t, setup{cfg: cfg, apps: apps, options: func(o *Options) { o.Peers = c }})
+	r := startRig(t, setup{cfg: cfg, apps: apps, options: func(o *Options) {
+		if o.Peers = c; c.thawed != nil {
+			o.Patience = time.Millisecond
+		}
+	}})
 	members := map[member.ID]route.MemberAddress{"m0": {Port: "80"}}
 	for m := range c.agents {
 		members[m] = route.MemberAddress{Port: "80"}

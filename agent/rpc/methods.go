@@ -41,4 +41,5 @@ const (
 	Deployments     // of an instance at the callee
 	InstanceTraffic // what all proxies send to an instance at the callee
 	PublicPorts     // where the callee's proxy listens
+	CountRequest    // for a rate limit that holds for the cluster
 )

@@ -139,6 +139,7 @@ route "shop" {
     requests = 600
     per      = "1m"
     burst    = 50
+    cluster  = true
   }
   basic_auth {
     file  = "/etc/rondel/htpasswd"

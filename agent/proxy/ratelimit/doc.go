@@ -1,5 +1,5 @@
 // Package ratelimit limits how often each client may send a request.
 //
-// It owns the state of one route's clients, and promises that this has a fixed bound. It knows
-// nothing of other agents: each counts the requests that it gets.
+// It owns the state of one route's clients, and promises that this has a fixed bound. It does
+// not talk to other agents, but can merge their buckets into its own.
 package ratelimit

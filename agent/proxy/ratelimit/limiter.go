@@ -35,6 +35,28 @@ func New(o route.RateLimit, now time.Time) *Limiter {
 // Take counts a request and returns 0, or returns how long the client has to wait. A rejected
 // request does not count.
 func (l *Limiter) Take(client netip.Addr, at time.Time) (wait time.Duration) {
+	l.update(client, at, func(used time.Duration) time.Duration {
+		if wait = l.WaitFor(used); wait > 0 {
+			return used
+		}
+		return used + l.interval
+	})
+	return wait
+}
+
+// WaitFor returns how long a client has to wait whose bucket is full again after used.
+func (l *Limiter) WaitFor(used time.Duration) time.Duration {
+	return max(0, used+l.interval-l.capacity)
+}
+
+// Merge empties a client's bucket at least as far as another agent's copy of it, which is full again
+// after used. It returns the same for the result.
+func (l *Limiter) Merge(client netip.Addr, used time.Duration, at time.Time) time.Duration {
+	return l.update(client, at, func(own time.Duration) time.Duration { return max(own, min(used, l.capacity)) })
+}
+
+// update changes the time after which a client's bucket is full again, and returns it.
+func (l *Limiter) update(client netip.Addr, at time.Time, change func(used time.Duration) time.Duration) time.Duration {
 	key, now := client.As16(), at.Sub(l.start)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,10 +68,7 @@ func (l *Limiter) Take(client netip.Addr, at time.Time) (wait time.Duration) {
 			l.recent, l.old, l.rotated = map[[16]byte]time.Duration{}, l.recent, now
 		}
 	}
-	next := max(full, now) + l.interval
-	if wait = max(0, next-now-l.capacity); wait == 0 {
-		full = next
-	}
-	l.recent[key] = full // a client that keeps trying is not forgotten
-	return wait
+	used := change(max(0, full-now))
+	l.recent[key] = now + used // a client that keeps trying is not forgotten
+	return used
 }

@@ -38,6 +38,8 @@ type RateLimit struct {
 	Per      time.Duration `opt:"per" default:"1s" rule:"1ms..24h"`
 	// Burst is how many requests may come at once. 0 means Requests.
 	Burst int `opt:"burst" rule:"0..100000"`
+	// Cluster counts a client's requests to all agents together.
+	Cluster bool `opt:"cluster" since:"4"`
 }
 
 // NeedsService reports whether the route is incomplete without an instance. A route with files

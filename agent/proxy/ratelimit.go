@@ -1,0 +1,100 @@
+package proxy
+
+import (
+	"errors"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/proxy/header"
+)
+
+func (x *exchange) rateLimit() verdict {
+	if !x.mayWait && (len(x.guards) > 0 || x.rt.RateLimit.Cluster) { // one limit could count the request before another rejects it
+		return wouldBlock
+	}
+	return x.applyAll((*exchange).rateLimitBy)
+}
+
+func (x *exchange) rateLimitBy(rt *routeEntry) verdict {
+	if rt.limiter == nil {
+		return proceed
+	}
+	wait := x.take(rt, x.Origin.Network())
+	if wait == 0 {
+		return proceed
+	}
+	if rt.state.limited.Allow() {
+		x.p.log.Warn("requests are rejected: a client has reached the route's rate_limit", "route", rt.Name, "client", string(x.Origin.Client))
+	}
+	return x.finish(accesslog.EndRateLimit, header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait})
+}
+
+// Count asks the member that counts a client's requests for the cluster.
+type Count struct {
+	Route  string
+	Client netip.Addr
+	// Used is after how long the asking agent's copy of the client's bucket is full again. The
+	// member may be new to this client.
+	Used time.Duration
+}
+
+// Counted is the reply to a Count.
+type Counted struct {
+	// Wait is 0 if the request passes.
+	Wait time.Duration
+	// Used is for the asking agent's copy of the bucket.
+	Used time.Duration
+}
+
+// take counts a request, and returns how long the client has to wait. With a limit for the cluster, one
+// member counts each client. This agent keeps a copy of the bucket: that rejects a flood without
+// calls, and counts while the member is silent.
+func (x *exchange) take(rt *routeEntry, client netip.Addr) (wait time.Duration) {
+	if !rt.RateLimit.Cluster {
+		return rt.limiter.Take(client, time.Now())
+	}
+	p, m := x.p, x.snap.counterOf(client)
+	q := Count{Route: rt.Name, Client: client, Used: rt.limiter.Merge(client, 0, time.Now())}
+	if m != "" && rt.limiter.WaitFor(q.Used) == 0 {
+		for r := range askAll(&p.counts, []member.ID{m}, p.patience, func(m member.ID) (Counted, error) { return p.count(m, q) }) {
+			if r.err == nil {
+				rt.limiter.Merge(client, r.value.Used, time.Now())
+				return r.value.Wait
+			}
+		}
+	}
+	return rt.limiter.Take(client, time.Now())
+}
+
+// counterOf returns the member that counts a client's requests, or "" for this one. All agents choose
+// the same, and a member that comes or goes moves only its own share of the clients.
+func (s *snapshot) counterOf(client netip.Addr) (counter member.ID) {
+	address, highest := client.As16(), uint64(0)
+	for _, m := range s.proxies {
+		if weight := xxhash.Sum64String(string(address[:]) + string(m)); weight >= highest {
+			counter, highest = m, weight
+		}
+	}
+	if counter == s.self {
+		return ""
+	}
+	return counter
+}
+
+// Count answers another agent. The error is errors.ErrUnsupported if the route has no such limit here.
+func (p *Proxy) Count(q Count) (Counted, error) {
+	routes := p.snap.Load().routes
+	i := slices.IndexFunc(routes, func(rt *routeEntry) bool { return rt.Name == q.Route && rt.RateLimit.Cluster && rt.limiter != nil })
+	if i < 0 {
+		return Counted{}, errors.ErrUnsupported
+	}
+	limiter, now := routes[i].limiter, time.Now()
+	limiter.Merge(q.Client, q.Used, now)
+	return Counted{Wait: limiter.Take(q.Client, now), Used: limiter.Merge(q.Client, 0, now)}, nil
+}

@@ -244,7 +244,7 @@ func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.L
 		Hub:     a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
 		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: eval.SharedLibrary(a.transport, roster.Targets),
 		Sessions: a.Sessions, Gate: a.gate, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
-		MaxSession: int(cfg.Session.MaxSize), Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
+		MaxSession: int(cfg.Session.MaxSize), Self: a.dir.ID, Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
 	})
 }
 

@@ -49,7 +49,8 @@ command/keyring: agent/secret api command/flags command/term
 command/keygen: agent/secret command/flags command/term
 command/leave: api command/flags command/handover command/term
 command/ring: api command/flags command/handover command/term
-command/session: agent/backend/sql api command/flags command/term
+command/session: agent/backend/sql api command/flags command/session/rediscopy command/term
+command/session/rediscopy:
 command/services: agent/config api command/flags command/term
 command/settings: agent/config command/flags
 command/term:
@@ -183,7 +184,7 @@ var chosen = []string{
 	"github.com/mdlayher/arp", "github.com/mdlayher/ndp", "github.com/mdlayher/packet", "github.com/mholt/acmez/v3", "github.com/vishvananda/netlink",
 	"go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf",
 	"github.com/alecthomas/chroma/v2", "github.com/yuin/goldmark", "github.com/yuin/goldmark-highlighting/v2", // the website
-	"github.com/gomodule/redigo",        // the application of a benchmark
+	"github.com/gomodule/redigo",        // session import and export
 	"github.com/anishathalye/porcupine", // scripts/chaos
 }
 

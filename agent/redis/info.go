@@ -56,8 +56,8 @@ func runInfo(c *Conn, args [][]byte) {
 			sections = append(sections, fmt.Sprintf("# "+name+"\r\n"+strings.ReplaceAll(format, " ", "\r\n")+"\r\n", values...))
 		}
 	}
-	section("Server", "redis_version:%s redis_mode:%s server_name:rondel run_id:%x uptime_in_seconds:%d",
-		serverVersion, s.mode(), s.o.Boot[:], int(time.Since(s.started).Seconds()))
+	section("Server", "redis_version:%s redis_mode:%s server_name:rondel run_id:%x uptime_in_seconds:%d rondel_member:%s",
+		serverVersion, s.mode(), s.o.Boot[:], int(time.Since(s.started).Seconds()), s.o.Self)
 	section("Clients", "connected_clients:%d maxclients:%d blocked_clients:0", s.Connections(), s.limit.Load())
 	section("Memory", "used_memory:%d used_memory_human:%.2fM maxmemory:%d maxmemory_policy:%s", f.Memory, float64(f.Memory)/(1<<20), f.Limits.MaxMemory, policy(&f))
 	section("Persistence", "loading:0")

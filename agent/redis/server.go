@@ -69,8 +69,9 @@ type Options struct {
 	Loops         *netloop.Pool // call Sessions.Flush after each round; nil: connections have goroutines
 	Gate          *token.Gate   // verifies the tokens that are passwords
 	NeedsPassword bool
-	Address       string      // where the clients connect
-	MaxSession    int         // session.max_size
+	Address       string // where the clients connect
+	MaxSession    int    // session.max_size
+	Self          member.ID
 	Boot          member.Boot // identifies this run of the agent
 	Hub           *pubsub.Hub
 	Scripts       *script.Library                     // nil: scripts are not shared with other members

@@ -1,3 +1,3 @@
 // Package session holds the commands about sessions. They use the HTTP API as an application
-// would.
+// would, and the Redis port to copy a Redis.
 package session

@@ -18,31 +18,43 @@ import (
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/flags"
+	"github.com/rondel-project/rondel/command/session/rediscopy"
 	"github.com/rondel-project/rondel/command/term"
 )
 
 // connections is how many sessions export and import transfer at a time.
 const connections = 32
 
-// Export writes all sessions to a file.
-type Export struct{ flags.Base }
+// Export writes all sessions to a file, or copies the Redis keys to a Redis.
+type Export struct {
+	flags.Base
+	redis redisMove
+}
 
 // NewExport returns the command.
 func NewExport(streams term.Streams) *Export {
 	c := &Export{Base: flags.NewBase(streams, flags.Usage{
-		Name: "session export", Synopsis: "Write all sessions to a file",
-		Operands: "FILE", Min: 1, Max: 1, Args: "the file to write, or - for stdout",
+		Name: "session export", Synopsis: "Write all sessions to a file, or copy keys to a Redis",
+		Operands: "FILE|URL", Min: 1, Max: 1, Args: "the file to write, - for stdout, or the URL of a Redis",
 		Text: "Writes all sessions with their ids, contents and times to a file, which `rondel session import` reads: as a backup, or to move them to another cluster. The cluster keeps running. " +
 			"Each session is written as it is when the command reads it; one that expires or is deleted before that is left out. Members may fail meanwhile: the command waits up to a minute for an agent that does not respond.\n\n" +
 			"The file contains the data of your users, and ids that give access to their sessions. Only its owner can read it; store copies encrypted. " +
-			"An older file of that name is replaced when the new one is complete. Each line is JSON. The command needs the role operator.",
-		Examples: []string{"rondel session export /var/backups/sessions", "rondel session export - | gzip > sessions.gz"},
+			"An older file of that name is replaced when the new one is complete. Each line is JSON. The command needs the role operator.\n\n" +
+			"With a URL, it copies the keys of Redis clients to that Redis, and overwrites those that it has. Sessions of the HTTP API stay behind. " + redisHelp,
+		Examples: []string{"rondel session export /var/backups/sessions", "rondel session export - | gzip > sessions.gz", "rondel session export -prune redis://10.0.0.9"},
 	})}
+	c.redis.declare(&c.Base, false)
 	c.WithAgent(c.run)
 	return c
 }
 
 func (c *Export) run(ctx context.Context, client *api.Client, args []string) error {
+	if rediscopy.IsURL(args[0]) {
+		return c.redis.run(ctx, client, args[0])
+	}
+	if err := c.redis.rejectOptions(); err != nil {
+		return err
+	}
 	var n int
 	err := c.WriteFile(args[0], func(to io.Writer) (err error) {
 		n, err = c.export(ctx, client, to)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	xterm "golang.org/x/term"
@@ -71,4 +72,11 @@ func ShowProgress(w io.Writer, text func() string) (stop func()) {
 		close(stopped)
 		<-done
 	}
+}
+
+// Bar returns a progress bar with a percentage.
+func Bar(done, total int) string {
+	const width = 30
+	percent := 100 * done / max(total, 1)
+	return fmt.Sprintf("[%-*s] %3d%%", width, strings.Repeat("#", width*percent/100), percent)
 }

@@ -1,0 +1,252 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/api/pemfile"
+	"github.com/rondel-project/rondel/command/flags"
+	"github.com/rondel-project/rondel/command/session/rediscopy"
+	"github.com/rondel-project/rondel/command/term"
+)
+
+// envRedisPassword is the variable that redis-cli reads.
+const envRedisPassword = "REDISCLI_AUTH"
+
+const redisHelp = "The URL is redis://USER:PASSWORD@HOST:PORT, rediss://… for TLS, or unix:///PATH. With /NUMBER at its end, only that database is copied. " +
+	"The password can also be in " + envRedisPassword + ", which ps does not show. Strings, hashes, lists, sets and sorted sets are copied with their deadlines; " +
+	"what is left out is named, and the exit code is then 1. The agent needs its Redis port or socket."
+
+// redisMove is an import from Redis or an export to it.
+type redisMove struct {
+	*flags.Base
+	imports bool
+
+	replace, prune, follow    bool
+	agentURL                  string
+	caFile, certFile, keyFile string
+}
+
+var redisOptions = []string{"follow", "prune", "replace", "agent-redis", "redis-ca-file", "redis-cert", "redis-key"}
+
+// declare adds the options to a command, which must be at its final address.
+func (m *redisMove) declare(b *flags.Base, imports bool) {
+	m.Base, m.imports, m.replace = b, imports, !imports
+	b.Bool(&m.follow, "follow", "keep copying changes and deletions until Ctrl-C, and then copy the last ones")
+	b.Bool(&m.prune, "prune", "delete the keys that only the destination has, in the databases that are copied")
+	if imports {
+		b.Bool(&m.replace, "replace", "overwrite the keys that Rondel has already, as -follow does")
+	}
+	b.String(&m.agentURL, "agent-redis", "URL", "the agent's Redis port, if it needs TLS or is not on this machine")
+	b.String(&m.caFile, "redis-ca-file", "FILE", "PEM certificates of the CAs for rediss:// (default: the system's)")
+	b.String(&m.certFile, "redis-cert", "FILE", "PEM certificate of this client, for rediss://")
+	b.String(&m.keyFile, "redis-key", "FILE", "PEM key of that certificate")
+	b.WithYes()
+}
+
+// rejectOptions fails if the command line has an option that a file cannot use.
+func (m *redisMove) rejectOptions() error {
+	if i := slices.IndexFunc(redisOptions, m.Given); i >= 0 {
+		return flags.Misuse("-%s needs a redis:// URL instead of a file", redisOptions[i])
+	}
+	return nil
+}
+
+func (m *redisMove) run(ctx context.Context, client *api.Client, url string) error {
+	redis, err := m.server(url)
+	if err != nil {
+		return err
+	}
+	defer redis.Close()
+	redis.Password = cmp.Or(redis.Password, os.Getenv(envRedisPassword))
+	if err := m.checkRedis(ctx, redis); err != nil {
+		return err
+	}
+	agent, err := m.findAgent(ctx, client)
+	if err != nil {
+		return err
+	}
+	defer agent.Close()
+	c := &rediscopy.Copy{From: agent, To: redis, Database: redis.Database, Replace: m.replace, Prune: m.prune, Follows: m.follow}
+	if m.imports {
+		c.From, c.To = redis, agent
+	}
+	defer c.Close()
+	total, err := m.announce(ctx, c)
+	if err != nil {
+		return err
+	}
+	evicted := evictions(ctx, c.To)
+	err = m.copy(ctx, c, total)
+	return m.report(c, err, evictions(context.WithoutCancel(ctx), c.To) != evicted)
+}
+
+// server reads a URL, and adds the options for TLS.
+func (m *redisMove) server(url string) (*rediscopy.Server, error) {
+	s, err := rediscopy.ParseURL(url)
+	if err != nil {
+		return nil, flags.Misuse("%v", err)
+	}
+	if s.TLS != nil && m.caFile != "" {
+		s.TLS.RootCAs, _, err = pemfile.Authorities(m.caFile)
+	}
+	if s.TLS != nil && m.certFile != "" && err == nil {
+		s.TLS.Certificates = make([]tls.Certificate, 1)
+		s.TLS.Certificates[0], err = pemfile.KeyPair(m.certFile, cmp.Or(m.keyFile, m.certFile))
+	}
+	return s, err
+}
+
+// checkRedis explains why a server cannot be used.
+func (m *redisMove) checkRedis(ctx context.Context, s *rediscopy.Server) error {
+	info, err := s.Info(ctx, "server")
+	var unknownCA *tls.CertificateVerificationError
+	switch {
+	case errors.As(err, &unknownCA) && m.caFile == "":
+		return fmt.Errorf("%s; name its CA with -redis-ca-file", err.Error())
+	case err != nil && strings.Contains(err.Error(), "NOAUTH"):
+		return fmt.Errorf("%s needs a password: put it into %s or the URL", s.Address, envRedisPassword)
+	case err != nil && s.TLS == nil && (strings.HasSuffix(err.Error(), "EOF") || strings.HasSuffix(err.Error(), "reset by peer")):
+		return fmt.Errorf("%s; if it needs TLS, use rediss://", err.Error())
+	case err != nil:
+		return errors.New(err.Error()) // wrapped, it would get the advice for an agent
+	case info["redis_mode"] == "sentinel":
+		masters, _ := s.Info(ctx, "sentinel") // without them, the advice stands
+		return fmt.Errorf("%s is a Sentinel: use the address of its primary (%s)", s.Address, masters["master0"])
+	case info["redis_mode"] == "cluster" && info["server_name"] != "rondel" && (m.prune || !m.imports):
+		return fmt.Errorf("%s is a node of Redis Cluster, and has only some of the keys: it can only be imported, without -prune", s.Address)
+	case info["redis_mode"] == "cluster" && info["server_name"] != "rondel":
+		_, _ = fmt.Fprintln(m.Err, "Warning: this is one node of Redis Cluster. Import each primary.")
+	}
+	return nil
+}
+
+// findAgent returns the Redis port of the agent that the command line names.
+func (m *redisMove) findAgent(ctx context.Context, client *api.Client) (*rediscopy.Server, error) {
+	self, err := client.Agent().Self(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var urls []string
+	if socket, _ := self.Config["redis.socket"].(string); socket != "" {
+		urls = append(urls, "unix://"+socket)
+	}
+	if address, err := netip.ParseAddrPort(fmt.Sprint(self.Config["redis.address"])); err == nil {
+		urls = append(urls, "redis://"+address.String())
+	}
+	if m.agentURL != "" {
+		urls = []string{m.agentURL}
+	}
+	problem := errors.New(`the agent has no Redis port: add redis { address = "127.0.0.1:8703" } to its configuration, and restart it`)
+	for _, url := range urls {
+		s, err := m.server(url)
+		if err != nil {
+			return nil, err
+		}
+		info, err := s.Info(ctx, "server")
+		if err == nil && info["rondel_member"] == self.Member.ID {
+			return s, nil
+		}
+		s.Close()
+		reason := cmp.Or(err, fmt.Errorf("%s is another server", s.Address)).Error()
+		problem = fmt.Errorf("the Redis port of %s cannot be used: %s; run this on its machine, or name the port in -agent-redis, as in rediss://:PASSWORD@HOST:PORT", self.Member.Name, reason)
+	}
+	return nil, problem
+}
+
+// announce says what will not be copied, asks before keys are destroyed, and returns how many there are to copy.
+func (m *redisMove) announce(ctx context.Context, c *rediscopy.Copy) (total int, _ error) {
+	from, err := c.From.Keys(ctx)
+	if err != nil {
+		return 0, err
+	}
+	to, err := c.To.Keys(ctx)
+	if err != nil {
+		return 0, err
+	}
+	threatened := 0
+	for _, db := range slices.Sorted(maps.Keys(from)) {
+		if !c.Selects(db) {
+			_, _ = fmt.Fprintf(m.Err, "Database %d with %s is left out, because the URL names database %d.\n", db, countKeys(from[db]), c.Database)
+			continue
+		}
+		total, threatened = total+from[db], threatened+to[db]
+	}
+	switch threatened = cmp.Or(to[c.Database], threatened); {
+	case threatened > 0 && m.prune:
+		err = m.Confirm(ctx, fmt.Sprintf("this can overwrite or delete the %s that %s has in these databases.", countKeys(threatened), c.To.Address))
+	case threatened > 0 && (m.replace || m.follow):
+		err = m.Confirm(ctx, fmt.Sprintf("this can overwrite the %s that %s has in these databases.", countKeys(threatened), c.To.Address))
+	}
+	return total, err
+}
+
+func (m *redisMove) copy(ctx context.Context, c *rediscopy.Copy, total int) error {
+	stop := term.ShowProgress(m.Err, func() string {
+		seen := min(int(c.Seen.Load()), total)
+		return fmt.Sprintf("%s %d of %s", term.Bar(seen, total), seen, countKeys(total))
+	})
+	err := c.Run(ctx)
+	if stop(); err != nil || !m.follow {
+		return err
+	}
+	first := c.Written.Load() + c.Deleted.Load()
+	if c.Untracked != nil {
+		_, _ = fmt.Fprintf(m.Err, "%s does not report changes, so all keys are compared again and again: %s.\n", c.From.Address, term.Clean(c.Untracked.Error()))
+	}
+	_, _ = fmt.Fprintf(m.Out, "Copied %s. Following changes: press Ctrl-C when nothing writes to %s any more.\n", countKeys(int(c.Written.Load())), c.From.Address)
+	defer term.ShowProgress(m.Err, func() string { return fmt.Sprintf("%d changes copied", c.Written.Load()+c.Deleted.Load()-first) })()
+	return c.Follow(ctx)
+}
+
+// evictions returns a server's count of evicted keys, or "".
+func evictions(ctx context.Context, s *rediscopy.Server) string {
+	stats, _ := s.Info(ctx, "stats") // the copy reports a server that is gone
+	return stats["evicted_keys"]
+}
+
+func (m *redisMove) report(c *rediscopy.Copy, err error, evicted bool) error {
+	for _, reason := range c.Reasons {
+		_, _ = fmt.Fprintf(m.Err, "Left out: %s\n", term.Clean(reason))
+	}
+	for _, db := range slices.Sorted(maps.Keys(c.Extra)) {
+		if n := c.Extra[db]; n > 0 {
+			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d. Old logins among them stay valid; see -prune.\n", c.To.Address, countKeys(n), db)
+		}
+	}
+	verb := map[bool]string{true: "Imported", false: "Exported"}[m.imports]
+	summary := fmt.Sprintf("%s %s; deleted: %d", verb, countKeys(int(c.Written.Load())), c.Deleted.Load())
+	if m.follow {
+		summary = fmt.Sprintf("%s %d keys and changes; deleted: %d", verb, c.Written.Load(), c.Deleted.Load())
+	}
+	if kept := c.Kept.Load(); kept > 0 {
+		summary += fmt.Sprintf("; already there, and kept without -replace: %d", kept)
+	}
+	if err != nil {
+		return fmt.Errorf("%s. %s until then, and you can repeat the command", err.Error(), summary)
+	}
+	_, err = fmt.Fprintln(m.Out, summary+".")
+	switch {
+	case evicted:
+		return fmt.Errorf("%s has evicted keys meanwhile, perhaps logins: give it more memory, and repeat the command", c.To.Address)
+	case c.LeftOut > 0:
+		return fmt.Errorf("%s left out", countKeys(c.LeftOut))
+	}
+	return err
+}
+
+func countKeys(n int) string {
+	if n == 1 {
+		return "1 key"
+	}
+	return fmt.Sprintf("%d keys", n)
+}

@@ -1,0 +1,264 @@
+package rediscopy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// ErrInterrupted means that the context has ended before the copy was complete.
+var ErrInterrupted = errors.New("interrupted")
+
+// maxNamed is how many of the keys that were left out a Report names.
+const maxNamed = 20
+
+// Copy copies the keys of one server to another.
+type Copy struct {
+	From, To *Server
+	// Database is the only one that is copied, or AllDatabases.
+	Database int
+	// Replace overwrites the keys that To has already.
+	Replace bool
+	// Prune deletes the keys that only To has, in the databases that are copied.
+	Prune bool
+	// Follows says that Follow comes after Run. It implies Replace.
+	Follows bool
+
+	Report
+
+	databases map[int]bool // that were met; false: To lacks it
+	follower
+}
+
+// Report says what a Copy has done. Other goroutines may read its counters.
+type Report struct {
+	// Seen counts the source's keys that Run has got to.
+	Seen atomic.Int64
+	// Written and Deleted count the changes at the target.
+	Written, Deleted atomic.Int64
+	// Kept counts the keys that the target had already.
+	Kept atomic.Int64
+
+	// Extra counts by database the keys that only the target has.
+	Extra map[int]int
+	// LeftOut counts the keys that could not be copied.
+	LeftOut int
+	// Reasons names the first of those, and the databases that the target lacks.
+	Reasons []string
+
+	leftOut map[keyID]bool
+}
+
+// keyID stands for a key in a database.
+type keyID uint64
+
+var seed = maphash.MakeSeed()
+
+func idOf(db int, name string) keyID {
+	return keyID(maphash.Comparable(seed, struct {
+		db   int
+		name string
+	}{db, name}))
+}
+
+// Selects reports whether a database is to be copied.
+func (c *Copy) Selects(db int) bool { return c.Database == AllDatabases || c.Database == db }
+
+// Run copies all keys once. One that is changed meanwhile arrives in its old or its new state.
+func (c *Copy) Run(ctx context.Context) error {
+	c.databases, c.Extra, c.leftOut = map[int]bool{}, map[int]int{}, map[keyID]bool{}
+	before, err := c.To.Keys(ctx)
+	if err != nil {
+		return err
+	}
+	if c.Follows {
+		c.Replace, c.copied = true, map[keyID]copied{}
+		if err := c.watch(ctx); err != nil {
+			return err
+		}
+	}
+	if err := c.copyAll(ctx); err != nil {
+		return err
+	}
+	for db, keys := range before {
+		if !c.Selects(db) {
+			continue
+		}
+		if !c.databases[db] { // it may hold a job queue that has never moved
+			c.Extra[db] = keys
+			continue
+		}
+		if err := c.eachExtra(ctx, db, func(names []string) error { return c.prune(ctx, db, names) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyAll copies every key of the source.
+func (c *Copy) copyAll(ctx context.Context) error {
+	databases, err := c.findDatabases(ctx)
+	for i := 0; err == nil && i < len(databases); i++ {
+		err = c.From.scan(ctx, databases[i], func(names []string) error {
+			if err := c.copyKeys(ctx, databases[i], names); err != nil {
+				return err
+			}
+			c.Seen.Add(int64(len(names)))
+			_, err := c.copyChanges(ctx) // Redis closes a connection whose messages pile up
+			return err
+		})
+	}
+	return err
+}
+
+// findDatabases returns the databases to copy: the source has or had keys there, and the target can take them.
+func (c *Copy) findDatabases(ctx context.Context) ([]int, error) {
+	counts, err := c.From.Keys(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if c.Database != AllDatabases {
+		counts = map[int]int{c.Database: counts[c.Database]}
+	}
+	for _, db := range slices.Sorted(maps.Keys(counts)) {
+		if _, met := c.databases[db]; met {
+			continue
+		}
+		_, err := c.To.ask(ctx, db, cmd("PING"))
+		if c.databases[db] = err == nil; errors.Is(err, errNoDatabase) {
+			c.LeftOut += counts[db]
+			c.Reasons = append(c.Reasons, fmt.Sprintf("database %d with %d keys: %s has no such database", db, counts[db], c.To.Address))
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.databases)), func(db int) bool { return !c.databases[db] }), nil
+}
+
+// copyKeys brings the source's present state of some keys to the target.
+func (c *Copy) copyKeys(ctx context.Context, db int, names []string) error {
+	const attempts = 3
+	for attempt := 1; len(names) > 0; attempt++ {
+		var again []string
+		for batch := range slices.Chunk(names, batchKeys) {
+			err := c.From.read(ctx, db, batch, func(entries []entry) error {
+				return c.write(ctx, db, slices.DeleteFunc(entries, func(e entry) bool {
+					retry := errors.Is(e.problem, errChanged) && attempt < attempts
+					if retry {
+						again = append(again, e.name)
+					}
+					return retry
+				}))
+			})
+			if err != nil {
+				return err
+			}
+		}
+		names = again
+	}
+	return nil
+}
+
+func (c *Copy) write(ctx context.Context, db int, entries []entry) error {
+	changes, now := make([]change, len(entries)), time.Now()
+	for i, e := range entries {
+		changes[i] = change{entry: e, action: c.actionFor(idOf(db, e.name), &e, now)}
+	}
+	if err := c.To.apply(ctx, db, changes); err != nil {
+		return err
+	}
+	var outdated []change
+	for i := range changes {
+		ch := &changes[i]
+		id := idOf(db, ch.name)
+		switch {
+		case ch.action == keep: // small changes of its deadline have to add up
+			continue
+		case ch.rejected != nil && concernsAll(ch.rejected):
+			return fmt.Errorf("%s: %w", c.To.Address, ch.rejected)
+		case ch.rejected != nil:
+			if _, known := c.copied[id]; known {
+				outdated = append(outdated, change{entry: entry{name: ch.name}, action: remove})
+			}
+			ch.kind, ch.problem = nil, ch.rejected
+		case ch.applied && ch.action == remove:
+			c.Deleted.Add(1)
+		case ch.applied:
+			c.Written.Add(1)
+		case ch.kind != nil && !c.Replace:
+			c.Kept.Add(1)
+		}
+		if c.remember(id, &ch.entry); ch.problem != nil {
+			c.leaveOut(id, fmt.Sprintf("key %.100q in database %d: %s", ch.name, db, ch.problem))
+		}
+	}
+	return c.To.apply(ctx, db, outdated)
+}
+
+// concernsAll reports whether the target would reject the other keys for the same reason.
+func concernsAll(err error) bool {
+	code, _, _ := strings.Cut(err.Error(), " ")
+	return slices.Contains([]string{"OOM", "READONLY", "NOPERM", "NOAUTH", "MISCONF", "NOREPLICAS", "MOVED"}, code)
+}
+
+func (r *Report) leaveOut(id keyID, reason string) {
+	if r.leftOut[id] {
+		return
+	}
+	if len(r.leftOut) < 100*batchKeys { // beyond that, a key that changes counts again
+		r.leftOut[id] = true
+	}
+	if r.LeftOut++; len(r.Reasons) < maxNamed {
+		r.Reasons = append(r.Reasons, reason)
+	}
+}
+
+// eachExtra calls each with the keys that only the target has.
+func (c *Copy) eachExtra(ctx context.Context, db int, each func(names []string) error) error {
+	return c.To.scan(ctx, db, func(names []string) error {
+		found, err := c.From.has(ctx, db, names)
+		if err != nil {
+			return err
+		}
+		var extra []string
+		for i, name := range names {
+			if !found[i] {
+				extra = append(extra, name)
+			}
+		}
+		if err := each(extra); err != nil {
+			return err
+		}
+		_, err = c.copyChanges(ctx)
+		return err
+	})
+}
+
+// prune deletes keys that only the target has, or counts them.
+func (c *Copy) prune(ctx context.Context, db int, names []string) error {
+	if !c.Prune {
+		c.Extra[db] += len(names)
+		return nil
+	}
+	changes := make([]change, len(names))
+	for i, name := range names {
+		changes[i] = change{entry: entry{name: name}, action: remove}
+		delete(c.copied, idOf(db, name))
+	}
+	err := c.To.apply(ctx, db, changes)
+	for _, ch := range changes {
+		if ch.rejected != nil {
+			return fmt.Errorf("%s: %w", c.To.Address, ch.rejected)
+		}
+		if ch.applied {
+			c.Deleted.Add(1)
+		}
+	}
+	return err
+}

@@ -1,0 +1,45 @@
+package rediscopy
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestActionFor_expiryIsNoLogout(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	key := func(value string, ttl time.Duration) *entry {
+		return &entry{kind: stringKind, values: []any{[]byte(value)}, deadline: now.Add(ttl)}
+	}
+	for name, tc := range map[string]struct {
+		was, is *entry
+		want    action
+	}{
+		"deleted":                 {key("a", time.Hour), &entry{}, remove},
+		"expired":                 {key("a", time.Millisecond), &entry{}, leave},
+		"never copied":            {&entry{}, &entry{}, leave},
+		"read again":              {key("a", time.Hour), key("a", time.Hour+300*time.Millisecond), keep},
+		"renewed":                 {key("a", time.Hour), key("a", 2*time.Hour), renew},
+		"renewed at the last":     {key("a", 0), key("a", time.Hour), replace},
+		"changed":                 {key("a", time.Hour), key("b", time.Hour), update},
+		"created after an expiry": {key("a", -time.Hour), key("b", time.Hour), replace},
+	} {
+		c := Copy{Replace: true, follower: follower{copied: map[keyID]copied{}}}
+		if c.remember(1, tc.was); c.actionFor(1, tc.is, now) != tc.want {
+			t.Errorf("%s: got %d, want %d", name, c.actionFor(1, tc.is, now), tc.want)
+		}
+	}
+}
+
+func FuzzParseURL(f *testing.F) {
+	for _, url := range []string{"redis://h", "rediss://u:secret@[::1]:1/2", "redis://secret@h", "redis://:secret/x@h", "redis://u:1?secret@h", "unix:///a?db=1"} {
+		f.Add(url)
+	}
+	f.Fuzz(func(t *testing.T, url string) {
+		s, err := ParseURL(url)
+		if err != nil && strings.Contains(err.Error(), "secret") || err == nil && (s.Address == "" || s.Database < AllDatabases) {
+			t.Errorf("%q: %+v, %v", url, s, err)
+		}
+	})
+}

@@ -1,0 +1,235 @@
+package rediscopy
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+const (
+	dialTimeout  = 10 * time.Second
+	replyTimeout = 30 * time.Second // above the time for which an agent waits for a failover
+	retryTime    = time.Minute
+	retryPause   = 200 * time.Millisecond
+)
+
+// AllDatabases is the Database of a URL that names none.
+const AllDatabases = -1
+
+// Server is Redis, or an agent's Redis port. One goroutine may use it.
+type Server struct {
+	Network, Address string
+	User, Password   string
+	TLS              *tls.Config // nil: none
+	Database         int
+
+	conn     redis.Conn
+	selected int
+	reached  bool // once; from then on it is worth waiting for
+}
+
+// IsURL reports whether an argument is meant as a server's address.
+func IsURL(text string) bool {
+	scheme, _, found := strings.Cut(strings.ToLower(text), "://")
+	return found && slices.Contains([]string{"redis", "rediss", "unix"}, scheme)
+}
+
+var errURL = errors.New("the address must be redis://HOST, rediss://HOST for TLS, or unix:///PATH, as in redis://USER:PASSWORD@HOST:6379/0; percent-encode a password's special characters")
+
+// ParseURL reads a server's address. Its errors do not repeat it, because it may have a password.
+func ParseURL(text string) (*Server, error) {
+	u, err := url.Parse(text)
+	if err != nil || !IsURL(text) || u.Fragment != "" {
+		return nil, errURL
+	}
+	s := &Server{Network: "tcp", Address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), User: u.User.Username(), Database: AllDatabases}
+	var hasBoth bool
+	if s.Password, hasBoth = u.User.Password(); !hasBoth { // as redis-cli reads it
+		s.User, s.Password = "", s.User
+	}
+	database := cmp.Or(strings.TrimPrefix(u.Path, "/"), u.Query().Get("db"))
+	switch {
+	case u.Scheme == "unix" && u.Host == "" && u.Path != "":
+		s.Network, s.Address, database = "unix", u.Path, u.Query().Get("db")
+	case u.Scheme == "unix", u.Hostname() == "", strings.Contains(u.RawQuery, "@"):
+		return nil, errURL
+	case u.Scheme == "rediss":
+		s.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	}
+	if database != "" {
+		if s.Database, err = strconv.Atoi(database); err != nil || s.Database < 0 {
+			return nil, errURL
+		}
+	}
+	return s, nil
+}
+
+// Close closes the connection. The next call opens another.
+func (s *Server) Close() {
+	if s.conn != nil {
+		_ = s.conn.Close() // all replies were read, or it has failed
+		s.conn = nil
+	}
+}
+
+func (s *Server) dial(ctx context.Context) (redis.Conn, error) {
+	return redis.DialContext(ctx, s.Network, s.Address, redis.DialUsername(s.User), redis.DialPassword(s.Password),
+		redis.DialUseTLS(s.TLS != nil), redis.DialTLSConfig(s.TLS),
+		redis.DialConnectTimeout(dialTimeout), redis.DialReadTimeout(replyTimeout), redis.DialWriteTimeout(replyTimeout))
+}
+
+// command is a name with its arguments.
+type command struct {
+	name string
+	args []any
+}
+
+func cmd(name string, args ...any) command { return command{name, args} }
+
+// errNoDatabase means that a server has rejected SELECT.
+var errNoDatabase = errors.New("there is no such database")
+
+// send sends commands to a database in one pipeline. A reply may be a redis.Error. While the server is
+// away it sends all again, so they must do no harm twice.
+func (s *Server) send(ctx context.Context, db int, commands ...command) (replies []any, err error) {
+	if len(commands) == 0 {
+		return nil, nil
+	}
+	for began := time.Now(); ; {
+		if replies, err = s.sendOnce(ctx, db, commands); err == nil {
+			s.reached = true
+			return replies, nil
+		}
+		s.Close()
+		_, rejected := errors.AsType[redis.Error](err)
+		if !s.reached || rejected && passing(err) == nil || errors.Is(err, errNoDatabase) || time.Since(began) > retryTime {
+			return nil, fmt.Errorf("%s: %w", s.Address, err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ErrInterrupted
+		case <-time.After(retryPause):
+		}
+	}
+}
+
+func (s *Server) sendOnce(ctx context.Context, db int, commands []command) (_ []any, err error) {
+	if s.conn == nil {
+		if s.conn, err = s.dial(ctx); err != nil {
+			s.conn = nil
+			return nil, err
+		}
+		s.selected = 0
+	}
+	if db != AllDatabases && db != s.selected { // not in the pipeline, whose writes would go elsewhere if it failed
+		if _, err := s.conn.Do("SELECT", db); err != nil && strings.HasPrefix(err.Error(), "ERR") {
+			return nil, errNoDatabase
+		} else if err != nil {
+			return nil, err
+		}
+		s.selected = db
+	}
+	for _, c := range commands {
+		if err := s.conn.Send(c.name, c.args...); err != nil {
+			return nil, err
+		}
+	}
+	replies, err := redis.Values(s.conn.Do(""))
+	return replies, cmp.Or(err, passing(replies))
+}
+
+// passing returns an error in a reply that ends by itself, or nil.
+func passing(reply any) error {
+	switch reply := reply.(type) {
+	case redis.Error:
+		if code, _, _ := strings.Cut(string(reply), " "); slices.Contains([]string{"LOADING", "BUSY", "TRYAGAIN", "MASTERDOWN"}, code) {
+			return reply
+		}
+	case []any:
+		for _, inner := range reply {
+			if err := passing(inner); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// ask sends one command, and returns an error in its reply.
+func (s *Server) ask(ctx context.Context, db int, c command) (any, error) {
+	replies, err := s.send(ctx, db, c)
+	if err != nil {
+		return nil, err
+	}
+	if rejected, ok := replies[0].(redis.Error); ok {
+		return nil, fmt.Errorf("%s: %s: %w", s.Address, c.name, rejected)
+	}
+	return replies[0], nil
+}
+
+// Info returns the fields of a section of INFO.
+func (s *Server) Info(ctx context.Context, section string) (map[string]string, error) {
+	text, err := redis.String(s.ask(ctx, AllDatabases, cmd("INFO", section)))
+	fields := map[string]string{}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields, err
+}
+
+// Keys returns how many keys each database has that has any.
+func (s *Server) Keys(ctx context.Context) (map[int]int, error) {
+	fields, err := s.Info(ctx, "keyspace")
+	counts := map[int]int{}
+	for name, value := range fields {
+		var db, keys int
+		if _, err := fmt.Sscanf(name+":"+value, "db%d:keys=%d", &db, &keys); err == nil && keys > 0 {
+			counts[db] = keys
+		}
+	}
+	return counts, err
+}
+
+// scan calls each with the names in a database, page by page. A name may come twice.
+func (s *Server) scan(ctx context.Context, db int, each func(names []string) error) error {
+	for cursor := "0"; ctx.Err() == nil; {
+		page, err := redis.Values(s.ask(ctx, db, cmd("SCAN", cursor, "COUNT", batchKeys)))
+		if err != nil {
+			return err
+		}
+		var names []string
+		if _, err := redis.Scan(page, &cursor, &names); err != nil {
+			return fmt.Errorf("%s: SCAN: %w", s.Address, err)
+		}
+		if err := each(names); err != nil || cursor == "0" {
+			return err
+		}
+	}
+	return ErrInterrupted
+}
+
+// has reports which of the keys exist.
+func (s *Server) has(ctx context.Context, db int, names []string) ([]bool, error) {
+	commands := make([]command, len(names))
+	for i, name := range names {
+		commands[i] = cmd("EXISTS", name)
+	}
+	replies, err := s.send(ctx, db, commands...)
+	found := make([]bool, len(replies))
+	for i, reply := range replies {
+		found[i] = reply != int64(0) // an error does not show that it is gone
+	}
+	return found, err
+}

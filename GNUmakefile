@@ -119,6 +119,10 @@ bench-stores: setup ## compare the stores: memory, disk, a directory, PostgreSQL
 bench-keys: setup ## compare a million keys and large sets with Redis and two replicas; REPORT
 	$(BENCH_STORE) '^BenchmarkKeys$$'
 
+.PHONY: bench-move
+bench-move: setup bench-build ## time the import of a million keys from Redis, and their export; REPORT
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/move $(BENCH_FLAGS)
+
 bench-memory: ## measure the memory of an idle session; REPORT
 	$(BENCH_STORE) '^BenchmarkMemory$$'
 

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(django express flask gitea laravel mediawiki mediawiki-fpm oauth2-proxy socket.io streamlit wagtail wordpress)
+all=(django express flask gitea laravel mediawiki mediawiki-fpm move oauth2-proxy socket.io streamlit wagtail wordpress)
 
 fail() {
 	echo "$*" >&2
@@ -63,7 +63,7 @@ for application; do
 		cached node npm express@5.3.0 express-session@1.19.0 connect-redis@9.0.0 redis@6.4.0 \
 			express-rate-limit@8.7.6 rate-limit-redis@6.0.1 socket.io@4.8.4 @socket.io/redis-adapter@8.3.0
 		;;
-	flask) cached flask pypi Flask==3.1.3 Flask-Session==0.8.0 Flask-Limiter==4.1.1 limits==5.8.0 redis==8.2.1 ;;
+	flask | move) cached flask pypi Flask==3.1.3 Flask-Session==0.8.0 Flask-Limiter==4.1.1 limits==5.8.0 redis==8.2.1 ;;
 	gitea) cached gitea conda gitea=1.25.5 ;;
 	laravel) system php-cli php-redis php-illuminate-{cache,container,redis,session} ;;
 	mediawiki | mediawiki-fpm)

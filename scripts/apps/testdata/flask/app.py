@@ -28,6 +28,17 @@ def login() -> str:
     return session["name"]
 
 
+@app.post("/logout")
+def logout() -> str:
+    session.clear()
+    return ""
+
+
+@app.post("/me")
+def me() -> str:
+    return str(session.get("name", ""))
+
+
 @app.post("/limited")
 @limiter.limit("10/hour")
 def limited() -> str:

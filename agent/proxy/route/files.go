@@ -63,32 +63,48 @@ func (h Hide) matches(name string) bool {
 	})
 }
 
-// anyDepth in a pattern stands for any number of directories.
-const anyDepth = "/**/"
+// anyDepth, as a segment of a pattern before its last, stands for any number of directories.
+const anyDepth = "**"
 
-// MatchPath is path.Match for a valid pattern, which may have anyDepth once.
+// MatchPath is path.Match for a valid pattern, which may have anyDepth.
 func MatchPath(pattern, name string) bool {
-	if before, after, found := strings.Cut(pattern, anyDepth); found {
-		depth := strings.Count(name, "/") - strings.Count(pattern, "/") + 1
-		pattern = before + strings.Repeat("/*", max(depth, 0)) + "/" + after
+	matches := func(pattern, name string) bool {
+		ok, _ := path.Match(pattern, name)
+		return ok
 	}
-	ok, _ := path.Match(pattern, name)
-	return ok
+	if !strings.Contains(pattern, "/"+anyDepth+"/") {
+		return matches(pattern, name)
+	}
+	parts, segments := strings.Split(pattern, "/"), strings.Split(name, "/")
+	p, s, retryP, retryS := 0, 0, -1, 0
+	for s < len(segments) {
+		switch {
+		case p < len(parts)-1 && parts[p] == anyDepth:
+			p, retryP, retryS = p+1, p+1, s
+		case p < len(parts) && matches(parts[p], segments[s]):
+			p, s = p+1, s+1
+		case retryP >= 0: // the last anyDepth takes one more directory
+			retryS++
+			p, s = retryP, retryS
+		default:
+			return false
+		}
+	}
+	return p == len(parts)
 }
 
 // Depths returns how many segments a path has at least and at most if it matches a pattern.
 func Depths(pattern string) (least, most int) {
-	const maxDirectories = 32 // that anyDepth stands for; each may cost a look at the disk
-	n := strings.Count(pattern, "/")
-	if strings.Contains(pattern, anyDepth) {
-		return n - 1, n - 1 + maxDirectories
+	const deepest = 32 // each depth may cost a look at the disk
+	if n := strings.Count(pattern, "/"); !strings.Contains(pattern, "/"+anyDepth+"/") {
+		return n, n
 	}
-	return n, n
+	return 1, deepest
 }
 
 func isPattern(pattern string) bool {
 	_, err := path.Match(pattern, "")
-	return err == nil && !hasControl(pattern) && strings.Count(pattern+"/", "**/") <= 1
+	return err == nil && !hasControl(pattern)
 }
 
 // isName reports whether a path is that of something below a root, written plainly.

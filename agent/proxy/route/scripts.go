@@ -56,7 +56,7 @@ func (f *FastCGI) check(report option.Report, at string) {
 	}
 	for _, script := range f.Scripts {
 		if !isPattern(script) || !isName(script) {
-			report(at+".scripts", script, `must be the path of a script below files.root, as in "/index.php", "/wp-admin/*.php" or, with one "**" for any depth, "/**/*.php"`)
+			report(at+".scripts", script, `must be the path of a script below files.root, as in "/index.php", "/wp-admin/*.php" or, for any depth, "/**/*.php"`)
 		}
 	}
 	for _, name := range f.Params.Names() {

@@ -26,23 +26,37 @@ import (
 // guide is a site whose agents are its only web servers, configured by a page of the manual.
 type guide struct {
 	*site
-	name    string // of the page, and of the application's directory among those installed
+	name    string // of the application in browser/visit.cjs
 	service string
 	origin  string
+	pool    string // further lines for php-fpm
 }
 
-// newGuide starts the agents. It changes only the paths in the page's configuration.
-func newGuide(t *testing.T, name string) *guide {
-	page, err := os.ReadFile("../../website/content/docs/" + name + ".md")
-	found := regexp.MustCompile("(?s)```hcl\n(service \"(\\w+)\".*?)```").FindStringSubmatch(string(page))
+// newGuide starts the agents with the first configuration of an application's page.
+func newGuide(t *testing.T, name string) *guide { return newUnpackedGuide(t, name, name, `\w+`) }
+
+// newUnpackedGuide is startGuide for an application that test.sh has unpacked into a directory of the page's name.
+func newUnpackedGuide(t *testing.T, name, page, service string) *guide {
+	return startGuide(t, name, page, `service "(`+service+`)"`, func(g *guide, _ *machine) []string {
+		return []string{"/usr/share/", *installed + "/" + page + "/usr/share/", "/var/lib/", g.dir + "/"}
+	})
+}
+
+// startGuide starts the agents with the configuration of a page that begins with a pattern, whose group is
+// the service. It changes only paths and addresses: changes returns old and new ones, and may be nil.
+func startGuide(t *testing.T, name, page, pattern string, changes func(*guide, *machine) []string) *guide {
+	text, err := os.ReadFile("../../website/content/docs/" + page + ".md")
+	found := regexp.MustCompile("(?s)```hcl\n(" + pattern + ".*?)```").FindStringSubmatch(string(text))
 	if found == nil || strings.Count(found[1], "\n") > 30 {
 		t.Fatalf("the page needs a configuration of at most 30 lines: %v", err)
 	}
 	g := &guide{site: newMachines(t), name: name, service: found[2]}
 	g.startAgents(func(m *machine) string {
-		text := strings.NewReplacer("/usr/share/", *installed+"/"+name+"/usr/share/", "/var/lib/", g.dir+"/", "/srv/", g.dir+"/",
-			"/run/php/php-fpm.sock", g.socket(m), "/run/app/app.sock", g.socket(m)).Replace(found[1])
-		return "-config-file=" + g.write(m.Addr+".hcl", text)
+		pairs := []string{"/srv/", g.dir + "/", "/run/php/php-fpm.sock", g.socket(m), "/run/app/app.sock", g.socket(m)}
+		if changes != nil {
+			pairs = append(pairs, changes(g, m)...)
+		}
+		return "-config-file=" + g.write(m.Addr+".hcl", strings.NewReplacer(pairs...).Replace(found[1]))
 	})
 	g.origin = "http://" + g.balance()
 	return g
@@ -74,7 +88,7 @@ func (g *guide) balance() string {
 				return
 			}
 			m := all[turn%len(all)]
-			if !m.instance.Alive() {
+			if m.instance != nil && !m.instance.Alive() {
 				m = all[(turn+1)%len(all)]
 			}
 			agent, err := net.Dial("tcp", m.Proxy())
@@ -101,7 +115,7 @@ func (g *guide) serve(instance func(socket string) agents.Program) {
 
 func (g *guide) servePHP(env ...string) {
 	g.serve(func(socket string) agents.Program {
-		conf := fmt.Sprintf("error_log = %s.log\n[www]\nlisten = %[1]s\npm = static\npm.max_children = 2\nclear_env = no\n", socket)
+		conf := fmt.Sprintf("error_log = %s.log\n[www]\nlisten = %[1]s\npm = static\npm.max_children = 2\nclear_env = no\n", socket) + g.pool
 		return agents.Program{Path: needtest.Program(g, "php-fpm", "php-fpm"), Env: env, Args: []string{"-FR", "-y", g.write(filepath.Base(socket)+".conf", conf)}}
 	})
 }
@@ -113,16 +127,19 @@ func (g *guide) browse() {
 		_, _ = rand.NewChaCha8([32]byte{byte(round)}).Read(photo.Pix) // too large for a buffer's memory
 		g.check(png.Encode(file, photo))
 		g.write(fmt.Sprintf("photo%d.png", round), file.String())
-		g.run(agents.Program{Path: "node", Args: []string{g.testdata("browser/visit.cjs"), g.name, strconv.Itoa(round)}, Env: []string{
-			"NODE_PATH=" + *installed + "/browser/node_modules", "CHROMIUM=" + needtest.Program(g, "chromium", "chromium"),
-			"DATA=" + g.dir, "ORIGIN=" + g.origin, "PASSWORD=" + password, "SCREENSHOTS=" + *installed + "/screenshots",
-		}})
-		if round == 1 {
+		if g.visit(round); round == 1 {
 			i := g.usersMachine()
 			g.machines[0], g.machines[i], g.cluster[0], g.cluster[i] = g.machines[i], g.machines[0], g.cluster[i], g.cluster[0]
 		}
 	})
 	g.Log("screenshots are in", *installed+"/screenshots")
+}
+
+func (g *guide) visit(round int) {
+	g.run(agents.Program{Path: "node", Args: []string{g.testdata("browser/visit.cjs"), g.name, strconv.Itoa(round)}, Env: []string{
+		"NODE_PATH=" + *installed + "/browser/node_modules", "CHROMIUM=" + needtest.Program(g, "chromium", "chromium"),
+		"DATA=" + g.dir, "ORIGIN=" + g.origin, "PASSWORD=" + password, "SCREENSHOTS=" + *installed + "/screenshots",
+	}})
 }
 
 // usersMachine returns the index of the machine whose instance got the browser's last request.

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -19,18 +20,56 @@ import (
 	"github.com/rondel-project/rondel/internal/agents"
 )
 
+// oauth2Proxy returns a machine's instance of oauth2-proxy.
+func (s *site) oauth2Proxy(m *machine, provider string, flags ...string) agents.Program {
+	return agents.Program{Path: *installed + "/oauth2-proxy/bin/oauth2-proxy", Args: append(flags,
+		"--session-store-type=redis", "--redis-connection-url=redis://"+m.redis+"/0?read_timeout=15s",
+		"--cookie-refresh=1s", "--cookie-secure=false", "--cookie-secret=0123456789abcdef0123456789abcdef",
+		"--http-address="+m.App(), "--email-domain=*",
+		"--provider=oidc", "--client-id=site", "--client-secret="+password, "--skip-oidc-discovery",
+		"--oidc-issuer-url="+provider, "--oidc-jwks-url="+provider+"/keys", "--redeem-url="+provider+"/token",
+		"--redirect-url="+origin+"/oauth2/callback",
+	)}
+}
+
+func TestForwardAuth(t *testing.T) {
+	provider := startProvider(&site{T: t})
+	g := startGuide(t, "", "logins", `service "(app)"`, func(_ *guide, m *machine) []string {
+		return []string{"127.0.0.1:4180", m.App(), "port = 4180", "port = " + port(m.App()), "{ port = 8080 }", "{\naddress = \"127.0.0.1\"\nport = " + provider[strings.LastIndexByte(provider, ':')+1:] + "\n}"}
+	})
+	g.proxiesOnly = true
+	g.site.serve(func(m *machine) agents.Program {
+		return g.oauth2Proxy(m, provider, "--reverse-proxy", "--set-xauthrequest", "--login-url="+origin+"/authorize")
+	})
+	g.awaitInstances("oauth2")
+	users := g.users(func(u *user) {
+		u.client.CheckRedirect = func(q *http.Request, _ []*http.Request) error {
+			if q.URL.Path == "/authorize" { // the provider logs the user in
+				q.URL.Path, q.URL.RawQuery = "/oauth2/callback", url.Values{"code": {u.name}, "state": {q.FormValue("state")}}.Encode()
+			}
+			return nil
+		}
+		u.get("/identity?a=1").shows(u.name + "@example.com at /identity\\?a=1")
+		u.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	})
+	g.acrossKill(func(int) {
+		for _, u := range users {
+			u.get("/identity").shows(u.name + "@example.com")
+		}
+	})
+	users[0].get("/oauth2/sign_out").status(http.StatusFound)
+	users[0].get("/identity").status(http.StatusFound)
+	for _, m := range g.machines {
+		kill(m.instance)
+	}
+	users[1].get("/identity").status(http.StatusServiceUnavailable)
+}
+
 func TestOAuth2Proxy(t *testing.T) {
 	s := newSite(t)
 	provider := startProvider(s)
 	s.serve(func(m *machine) agents.Program {
-		return agents.Program{Path: *installed + "/oauth2-proxy/bin/oauth2-proxy", Args: []string{
-			"--session-store-type=redis", "--redis-connection-url=redis://" + m.redis + "/0?read_timeout=15s",
-			"--cookie-refresh=1s", "--cookie-secure=false", "--cookie-secret=0123456789abcdef0123456789abcdef",
-			"--http-address=" + m.App(), "--upstream=" + provider, "--pass-access-token", "--email-domain=*",
-			"--provider=oidc", "--client-id=site", "--client-secret=" + password, "--skip-oidc-discovery",
-			"--oidc-issuer-url=" + provider, "--oidc-jwks-url=" + provider + "/keys", "--redeem-url=" + provider + "/token",
-			"--login-url=" + origin + "/authorize", "--skip-auth-route=^/authorize", "--redirect-url=" + origin + "/oauth2/callback",
-		}}
+		return s.oauth2Proxy(m, provider, "--upstream="+provider, "--pass-access-token", "--login-url="+origin+"/authorize", "--skip-auth-route=^/authorize")
 	})
 	users := s.users(func(u *user) {
 		u.get("/me").status(http.StatusForbidden)
@@ -89,6 +128,9 @@ func startProvider(s *site) (address string) {
 	})
 	mux.HandleFunc("/me", func(w http.ResponseWriter, r *http.Request) {
 		_, _ = fmt.Fprintln(w, r.Header.Get("X-Forwarded-Email"), r.Header.Get("X-Forwarded-Access-Token"))
+	})
+	mux.HandleFunc("/identity", func(w http.ResponseWriter, r *http.Request) {
+		_, _ = fmt.Fprintln(w, r.Header.Get("X-Auth-Request-Email"), "at", r.RequestURI)
 	})
 	server := httptest.NewServer(mux)
 	s.Cleanup(server.Close)

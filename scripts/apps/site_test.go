@@ -34,6 +34,8 @@ type site struct {
 	dir      string     // shared by the instances, for their database and uploads
 	machines []*machine // those that run
 	cluster  agents.Cluster
+
+	proxiesOnly bool // users do not connect to the instances
 }
 
 type machine struct {

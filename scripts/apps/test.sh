@@ -7,7 +7,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(django express flask gitea laravel mediawiki mediawiki-fpm move oauth2-proxy socket.io streamlit wagtail wordpress)
+all=(django dokuwiki express flask forward-auth gitea laravel mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin roundcube socket.io
+	streamlit vite wagtail wordpress wordpress-network)
 
 fail() {
 	echo "$*" >&2
@@ -55,10 +56,13 @@ cached() {
 [ $# -gt 0 ] || set -- "${all[@]}"
 for application; do
 	case "$application" in
-	django | mediawiki-fpm | streamlit | wordpress) cached browser npm playwright-core@1.66.1 ;;
+	django | dokuwiki | mediawiki-fpm | phpmyadmin | roundcube | streamlit | vite | wordpress*) cached browser npm playwright-core@1.66.1 ;;
 	esac
 	case "$application" in
 	django) cached django pypi Django==5.2.20 gunicorn==23.0.0 redis==8.2.1 ;;
+	dokuwiki) system php-{fpm,gd,redis} dokuwiki ;; # these three have absolute paths built in
+	phpmyadmin) system php-{fpm,redis} dbconfig-no-thanks phpmyadmin ;;
+	roundcube) system php-{fpm,redis} dbconfig-no-thanks roundcube-{core,sqlite3} ;;
 	express | socket.io)
 		cached node npm express@5.3.0 express-session@1.19.0 connect-redis@9.0.0 redis@6.4.0 \
 			express-rate-limit@8.7.6 rate-limit-redis@6.0.1 socket.io@4.8.4 @socket.io/redis-adapter@8.3.0
@@ -70,10 +74,11 @@ for application; do
 		system php-{cli,fpm,gd,intl,mbstring,redis,sqlite3,xml}
 		cached mediawiki debian 'mediawiki=1:1.39.*' 'mediawiki-classes=1:1.39.*' # Debian drops superseded patches
 		;;
-	oauth2-proxy) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
+	oauth2-proxy | forward-auth) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
 	streamlit) cached streamlit pypi streamlit==1.69.0 ;;
+	vite) cached vite npm vite@8.4.6 vue@3.5.48 vue-router@4.5.1 ;;
 	wagtail) cached wagtail pypi wagtail==8.1.1 Django==5.2.20 redis==8.2.1 ;;
-	wordpress)
+	wordpress | wordpress-network)
 		system php-{fpm,gd,mysql}
 		cached wordpress debian wordpress wordpress-theme-twentytwentythree libjs-underscore php-getid3
 		;;

@@ -47,7 +47,9 @@ func (s *site) users(login func(*user)) (all []*user) {
 func (u *user) dial(ctx context.Context, network, _ string) (net.Conn, error) {
 	var addresses []string
 	for _, m := range u.machines {
-		addresses = append(addresses, m.App())
+		if !u.proxiesOnly {
+			addresses = append(addresses, m.App())
+		}
 	}
 	for _, a := range u.cluster {
 		addresses = append(addresses, a.Place.Proxy())

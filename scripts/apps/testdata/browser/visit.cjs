@@ -1,5 +1,5 @@
 // Usage: visit.cjs APPLICATION ROUND
-// One user's visit in Chromium. They log in only in round 1, and upload a photo in each round.
+// One user's visit in Chromium. They log in only in round 1, and upload a photo or use the site in each round.
 const assert = require('node:assert/strict');
 const { readFileSync } = require('node:fs');
 const { chromium } = require('playwright-core');
@@ -24,7 +24,18 @@ async function submit(page, fields, button) {
   await Promise.all([page.waitForEvent('load'), page.click(button)]);
 }
 
-// upload returns the URL of the photo.
+async function uploadToWordPress(page, photo, site) {
+  await page.goto(`${site}/hello-world/`);
+  await page.waitForSelector('#wpadminbar');
+  await page.goto(`${site}/wp-admin/upload.php`);
+  const response = page.waitForResponse('**/async-upload.php');
+  await page.setInputFiles('input[type=file]', photo);
+  const { data } = await (await response).json();
+  await page.waitForSelector(`.attachment img[src*="photo${round}"]`);
+  return data.url;
+}
+
+// An application has upload, which returns the URL of the photo, or use.
 const applications = {
   wordpress: {
     async logIn(page) {
@@ -33,15 +44,68 @@ const applications = {
       await page.goto('/wp-admin');
       await submit(page, { '#user_login': 'Admin', '#user_pass': PASSWORD }, '#wp-submit');
     },
-    async upload(page, photo) {
-      await page.goto('/hello-world/');
-      await page.waitForSelector('#wpadminbar');
-      await page.goto('/wp-admin/upload.php');
-      const response = page.waitForResponse('**/async-upload.php');
-      await page.setInputFiles('input[type=file]', photo);
-      const { data } = await (await response).json();
-      await page.waitForSelector(`.attachment img[src*="photo${round}"]`);
-      return data.url;
+    upload: (page, photo) => uploadToWordPress(page, photo, ''),
+  },
+  network: {
+    async logIn(page) {
+      await page.goto('/news/wp-admin');
+      await submit(page, { '#user_login': 'Admin', '#user_pass': PASSWORD }, '#wp-submit');
+      await page.goto('/wp-admin/network/sites.php');
+      await page.waitForSelector('td.blogname >> text=/news');
+      await settle(page);
+      await page.goto('/news/');
+      assert.equal(await page.title(), 'News');
+    },
+    upload: (page, photo) => uploadToWordPress(page, photo, '/news'),
+  },
+  roundcube: {
+    async logIn(page) {
+      await page.goto('/');
+      await submit(page, { '#rcmloginuser': 'ann', '#rcmloginpwd': PASSWORD }, '#rcmloginsubmit');
+    },
+    async use(page) {
+      await page.goto('/?_task=mail');
+      await page.waitForSelector('#mailboxlist .inbox');
+      await settle(page);
+      await page.goto('/?_task=mail&_action=compose');
+      await page.fill('#compose-subject', `Letter ${round}`);
+    },
+  },
+  phpmyadmin: {
+    async logIn(page) {
+      await page.goto('/');
+      await submit(page, { '#input_username': 'Admin', '#input_password': PASSWORD }, '#input_go');
+    },
+    async use(page) {
+      await page.goto('/index.php?route=/database/sql&db=shop');
+      await page.waitForSelector('.CodeMirror');
+    },
+  },
+  dokuwiki: {
+    async logIn(page) {
+      await page.goto('/wiki:syntax');
+      await page.waitForSelector('h1#formatting_syntax');
+      await page.locator('h2#media_files').scrollIntoViewIfNeeded(); // images load lazily
+      await page.waitForSelector('img[src^="/_media/wiki:dokuwiki-128.png"]');
+      await settle(page);
+      await page.goto('/start?do=login');
+      await submit(page, { '[name=u]': 'admin', '[name=p]': PASSWORD }, '#dw__login [type=submit]');
+    },
+    async use(page) {
+      await page.goto(`/notes:day${round}?do=edit`);
+      await submit(page, { '#wiki__text': `====== Day ${round} ======\n{{wiki:dokuwiki-128.png}}` }, '#edbtn__save');
+      assert.equal(new URL(page.url()).pathname, `/notes:day${round}`);
+      await page.waitForSelector(`h1 >> text=Day ${round}`);
+    },
+  },
+  vite: {
+    async logIn() {},
+    async use(page) {
+      await page.goto('/orders/7');
+      await page.click('text=Next');
+      await page.reload();
+      await page.waitForSelector('text=Order 8');
+      assert.equal((await page.request.get('/assets/missing.js')).status(), 404);
     },
   },
   mediawiki: {
@@ -86,9 +150,14 @@ async function visit(browser) {
     if (response.status() >= 400 || wrongType) problems.push(`${response.status()} ${response.url()}`);
   });
   try {
-    if (round === '1') await applications[name].logIn(page);
-    const download = await page.request.get(await applications[name].upload(page, photo));
-    assert.ok(readFileSync(photo).equals(await download.body()), `${download.status()} ${download.url()} is not the upload`);
+    const { logIn, upload, use } = applications[name];
+    if (round === '1') await logIn(page);
+    if (use) {
+      await use(page);
+    } else {
+      const download = await page.request.get(await upload(page, photo));
+      assert.ok(readFileSync(photo).equals(await download.body()), `${download.status()} ${download.url()} is not the upload`);
+    }
     await settle(page);
     assert.deepEqual(problems, []);
     await page.context().storageState({ path: cookies });

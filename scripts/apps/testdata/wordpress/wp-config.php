@@ -10,6 +10,13 @@ define('WP_CONTENT_DIR', getenv('DATA') . '/wordpress/wp-content');
 define('DISABLE_WP_CRON', true);
 $table_prefix = 'wp_';
 
+if (getenv('NETWORK')) {
+    define('MULTISITE', true);
+    define('SUBDOMAIN_INSTALL', false);
+    define('DOMAIN_CURRENT_SITE', str_replace('http://', '', (string) getenv('ORIGIN')));
+    define('PATH_CURRENT_SITE', '/');
+}
+
 // It sends no requests and no mail, and its pages name no other host.
 foreach (
     [

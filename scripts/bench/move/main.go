@@ -46,9 +46,12 @@ func run(args []string) (err error) {
 		return err
 	}
 	defer func() { _ = server.End(context.Background(), os.Kill) }() // it has nothing to save
-	cluster, err := startCluster(ctx, *bin, dir)
-	defer cluster.Close()
+	cluster, err := agents.New(*bin, dir, 3, "-bootstrap-expect=3")
 	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	if err := start(ctx, cluster); err != nil {
 		return err
 	}
 	table, err := measure(ctx, *bin, cluster[0], dir+"/s")
@@ -59,18 +62,16 @@ func run(args []string) (err error) {
 	return report.Write(*page, "move", table)
 }
 
-func startCluster(ctx context.Context, bin, dir string) (agents.Cluster, error) {
-	cluster, err := agents.New(bin, dir, 3, "-bootstrap-expect=3")
-	for i := 0; err == nil && i < len(cluster); i++ {
-		cluster[i].Env = append(cluster[i].Env, "RONDEL_SESSION_MAX_MEMORY=2GiB", "RONDEL_SESSION_MAX_COUNT="+strconv.Itoa(2*keys))
-		err = cluster[i].Start()
-	}
-	if err != nil {
-		return cluster, err
+func start(ctx context.Context, cluster agents.Cluster) error {
+	for _, a := range cluster {
+		a.Env = append(a.Env, "RONDEL_SESSION_MAX_MEMORY=2GiB", "RONDEL_SESSION_MAX_COUNT="+strconv.Itoa(2*keys))
+		if err := a.Start(); err != nil {
+			return err
+		}
 	}
 	forming, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	return cluster, cluster.AwaitHealthy(forming)
+	return cluster.AwaitHealthy(forming)
 }
 
 func measure(ctx context.Context, bin string, agent *agents.Agent, socket string) (table string, err error) {

@@ -93,7 +93,7 @@ agent/proxy: agent/trace agent/proxy/* agent/member agent/accesslog
 agent/proxy/affinity: agent/member agent/http1 agent/proxy/balance agent/proxy/route
 agent/proxy/balance: agent/member agent/proxy/route agent/proxy/upstream
 agent/proxy/compress: agent/http1 agent/proxy/route
-agent/proxy/fastcgi: agent/http1 agent/proxy/route agent/proxy/spool
+agent/proxy/fastcgi: agent/http1 agent/proxy/files agent/proxy/route agent/proxy/spool
 agent/proxy/files: agent/proxy/route agent/http1 agent/proxy/compress agent/proxy/header
 agent/proxy/forward: agent/proxy/fastcgi agent/proxy/spool agent/trace agent/proxy/compress agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/accesslog
 agent/proxy/header: agent/proxy/route agent/proxy/listener agent/http1

@@ -147,6 +147,45 @@ func TestRedisMove_passwordAndTLS(t *testing.T) {
 	wantAll(t, n.sessionCommand(t, 0, "import", ca, "rediss://reader:p%40ss%2Fword@"+at), "Imported 1 key")
 }
 
+func TestRedisMove_keepsTheCopiesWhenRedisRestarts(t *testing.T) {
+	t.Parallel()
+	n, first, second := newSingle(t, ""), startRedis(t), startRedis(t)
+	link := first + "2"
+	real, ours := redisAt(t, "unix", first), redisAt(t, "tcp", n.Place.Redis())
+	real("SET login 1")
+	redisAt(t, "unix", second)("SET other 1")
+	if err := os.Symlink(first, link); err != nil {
+		t.Fatal(err)
+	}
+	p := n.follow(t, link)
+	until(t, later, "the first copy", func(context.Context) error {
+		if out := p.Tail(5); !strings.Contains(out, "Following") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	if err := errors.Join(os.Remove(link), os.Symlink(second, link)); err != nil {
+		t.Fatal(err)
+	}
+	real("CLIENT KILL TYPE normal", "CLIENT KILL TYPE pubsub")
+	if err := p.End(t.Context(), os.Interrupt); err != nil || p.State().Success() || ours("GET login") != "1" {
+		t.Errorf("%v: %s", err, p.Tail(5))
+	}
+}
+
+// follow starts an import with -follow.
+func (n *node) follow(t *testing.T, socket string) *agents.Process {
+	t.Helper()
+	p, err := agents.Program{Name: "import", Path: program, Log: t.TempDir() + "/log", Args: []string{
+		"session", "import", "-follow", "-http-addr=unix://" + filepath.Join(n.dataDir(), "api.sock"), "unix://" + socket,
+	}}.Start()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.End(context.Background(), os.Kill) })
+	return p
+}
+
 func TestRedisMove_follows(t *testing.T) {
 	t.Parallel()
 	for name, acl := range map[string]string{"tracking": "+client", "scanning": "-client|tracking"} {
@@ -155,13 +194,7 @@ func TestRedisMove_follows(t *testing.T) {
 			n, socket := newSingle(t, ""), startRedis(t)
 			real, ours := redisAt(t, "unix", socket), redisAt(t, "tcp", n.Place.Redis())
 			real("ACL SETUSER default "+acl, "SET logout 1", "SET changed 1", "SET left 1 EX 5000", "HSET gone f 1", "SET newer 1 EX 5000", "SET moved 1", "SELECT 1", "SET cached 1", "SELECT 0")
-			p, err := agents.Program{Name: "import", Path: program, Log: t.TempDir() + "/log", Args: []string{
-				"session", "import", "-follow", "-http-addr=unix://" + filepath.Join(n.dataDir(), "api.sock"), "unix://" + socket,
-			}}.Start()
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = p.End(context.Background(), os.Kill) })
+			p := n.follow(t, socket)
 			arrives := func(want string, commands ...string) {
 				t.Helper()
 				until(t, later, fmt.Sprint(commands), func(context.Context) error {

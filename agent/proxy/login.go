@@ -51,6 +51,9 @@ func (x *exchange) checkPassword(rt *routeEntry) verdict {
 }
 
 func (x *exchange) askServer(rt *routeEntry) verdict {
+	if route.HasDotSegments(x.Path) { // the server and the application may resolve them differently
+		return x.rejectDots()
+	}
 	uri := x.Prefix + route.EscapePath(route.CleanPath(x.Path))
 	if x.Request.Query != nil {
 		uri += "?" + string(x.Request.Query)
@@ -82,7 +85,7 @@ func (x *exchange) addIdentity(h http.Header) {
 // failLogin rejects a request about which nothing could be decided.
 func (x *exchange) failLogin(rt *routeEntry, what string, err error) verdict {
 	if rt.state.loginFailed.Allow() {
-		x.p.log.Warn("requests are rejected: "+what, "route", rt.Name, "error", err)
+		x.p.log.Warn("requests are rejected, because their login cannot be checked", "route", rt.Name, "cause", what, "error", err)
 	}
 	return x.finish(accesslog.EndLogin, header.Answer{Status: http.StatusServiceUnavailable, Text: "the login cannot be checked"})
 }

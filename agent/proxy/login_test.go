@@ -99,11 +99,13 @@ func TestForwardAuth(t *testing.T) {
 	s.cfg.Routes[0].ForwardAuth.URL, s.cfg.Routes[0].ForwardAuth.SignIn = server.URL, "/start?rd={target}"
 	overAllVersions(t, func(t *testing.T, v version) {
 		_, c := startStreams(t, v, s.cfg, s.apps)
-		c.expect("POST /x/%2e%2e/a?b|Cookie: RONDEL=x; login=ann|X-Forwarded-Uri: /public|Remote-User: root|X-Auth-Request-Email: root",
+		c.expect("POST //%61?b|Cookie: RONDEL=x; login=ann|X-Forwarded-Uri: /public|Remote-User: root|X-Auth-Request-Email: root",
 			"200 app|Got-X-Auth-Request-User: ann POST [/a?b] []|Got-X-Auth-Request-Email: |Got-Remote-User: |Got-X-Other: ")
 		c.expect("GET /a.txt|Cookie: login=ann", "200 0123456789|Set-Cookie: login=renewed|Cache-Control: private*")
 		c.expect("GET /a.txt?b"+navigation, "302 *|Location: /start?rd=%2Fa.txt%3Fb|Cache-Control: no-store")
 		c.expect("GET /a.txt|Accept: application/json", "401 *")
+		c.expect("GET /private/..%2fpublic|Cookie: login=ann", "400 *")
+		c.expect("GET /public/..;/admin|Cookie: login=ann", "400 *")
 		c.expect("GET /a.txt|Cookie: login=bob", "403 not for bob*")
 		c.expect("GET /a.txt|Cookie: login=old", "302 *|Location: https://sso.test/")
 		c.expect("GET /a.txt|Cookie: login=crash", "503 *")

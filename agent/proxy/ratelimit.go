@@ -59,12 +59,12 @@ func (x *exchange) take(rt *routeEntry, client netip.Addr) (wait time.Duration) 
 	if !rt.RateLimit.Cluster {
 		return rt.limiter.Take(client, time.Now())
 	}
-	p, m := x.p, x.snap.counterOf(client)
-	q := Count{Route: rt.Name, Client: client, Used: rt.limiter.Merge(client, 0, time.Now())}
+	p, m, asked := x.p, x.snap.counterOf(client), time.Now()
+	q := Count{Route: rt.Name, Client: client, Used: rt.limiter.Merge(client, 0, asked)}
 	if m != "" && rt.limiter.WaitFor(q.Used) == 0 {
 		for r := range askAll(&p.counts, []member.ID{m}, p.patience, func(m member.ID) (Counted, error) { return p.count(m, q) }) {
 			if r.err == nil {
-				rt.limiter.Merge(client, r.value.Used, time.Now())
+				rt.limiter.Merge(client, r.value.Used, asked) // the round trip must not count against the client
 				return r.value.Wait
 			}
 		}
@@ -95,6 +95,8 @@ func (p *Proxy) Count(q Count) (Counted, error) {
 		return Counted{}, errors.ErrUnsupported
 	}
 	limiter, now := routes[i].limiter, time.Now()
-	limiter.Merge(q.Client, q.Used, now)
+	if limiter.Merge(q.Client, 0, now) == 0 { // otherwise it knows better, and each delay would add up
+		limiter.Merge(q.Client, q.Used, now)
+	}
 	return Counted{Wait: limiter.Take(q.Client, now), Used: limiter.Merge(q.Client, 0, now)}, nil
 }

@@ -2,9 +2,14 @@ package proxy
 
 import (
 	"bytes"
+	"net/http"
+	"os"
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -25,6 +30,9 @@ func (x *exchange) rewrite() verdict {
 	}
 	target := x.rt.Rewritten(route.Rest(x.Path, x.prefix), string(x.Request.Query))
 	path, _, _ := bytes.Cut(target, []byte("?"))
+	if route.HasDotSegments(path) { // such as "..;", by which a request could leave the new prefix
+		return x.rejectDots()
+	}
 	if !x.mayWait && x.snap.IsCostly(path) {
 		return wouldBlock
 	}
@@ -34,6 +42,21 @@ func (x *exchange) rewrite() verdict {
 	}
 	x.Path, x.Rewritten = path, target
 	return x.pass(guards...)
+}
+
+func (x *exchange) rejectDots() verdict {
+	return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusBadRequest, Text: `the path has a segment that is "." or ".."`})
+}
+
+// rewritesToFile reports whether the request is about to be rewritten to a file of this machine.
+func (x *exchange) rewritesToFile() bool {
+	if x.rt.Rewrite == "" || x.Rewritten != nil {
+		return false
+	}
+	path, _, _ := bytes.Cut(x.rt.Rewritten(route.Rest(x.Path, x.prefix), ""), []byte("?"))
+	name := files.Name(string(route.CleanPath(path)))
+	_, err := os.Stat(x.rt.Files.Root + name)
+	return name != "" && err == nil
 }
 
 // serveRewritten is serveFile for the path that rewrite has made.

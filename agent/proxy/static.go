@@ -51,7 +51,7 @@ func (x *exchange) isPage() bool {
 func (x *exchange) serveFile() verdict {
 	name := x.fileName()
 	if name == "" {
-		return proceed
+		return x.hideFromApplication()
 	}
 	names, isPage := x.fileNames(name), x.isPage()
 	switch {
@@ -62,7 +62,26 @@ func (x *exchange) serveFile() verdict {
 	case x.hasIndexScript():
 		return proceed
 	}
-	return x.serveFirst(names, !isPage, false) // an application's pages must not wait for other members
+	return x.serveFirst(names, !isPage && !x.rewritesToFile(), false) // an application's pages must not wait for other members
+}
+
+// hideFromApplication answers a request for a hidden file that the proxy would not serve anyway, such as a
+// POST. The application might. FastCGI servers run only scripts, which package fastcgi checks.
+func (x *exchange) hideFromApplication() verdict {
+	if len(x.rt.Files.Hide) == 0 || x.rt.fastCGI {
+		return proceed
+	}
+	name := string(route.CleanPath(x.Path))
+	switch {
+	case !x.rt.Files.Hide.Covers(name):
+		return proceed
+	case !x.mayWait:
+		return wouldBlock
+	}
+	if _, err := os.Stat(x.rt.Files.Root + name); err != nil {
+		return proceed
+	}
+	return answered(x.answer(http.StatusNotFound, noFile))
 }
 
 // hasIndexScript reports whether the request is for a directory whose index.php comes before its index.html.

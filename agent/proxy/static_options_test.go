@@ -16,7 +16,7 @@ const navigation = "|Accept: text/html,application/xhtml+xml,*/*;q=0.8"
 func TestFiles_fallbackIsForNavigations(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	writeFiles(t, root, "/index.html", "/about.html", "/about/team.html", "/docs/index.html", "/staff.html", "/plan.html", "/v1.2.html")
+	writeFiles(t, root, "/index.html", "/about.html", "/about/team.html", "/docs/index.html", "/staff.html", "/staff.html.gz", "/plan.html", "/v1.2.html")
 	cfg := siteWith(root, map[string]func(*route.Route){
 		"/":      func(r *route.Route) { r.Files.Fallback, r.Files.MaxAge = "/index.html", time.Hour },
 		"/staff": officeOnly, "/plan.html": hide,
@@ -27,7 +27,7 @@ func TestFiles_fallbackIsForNavigations(t *testing.T) {
 		"/about": "200 file /about.html", "/about/team": "200 file /about/team.html", "/v1.2": "200 file /v1.2.html", "/docs": "301",
 		"/no.js": "404", "/no.js" + navigation: "404", "/no.png|Accept: image/*,*/*": "404", "/photo|Accept: image/*,*/*": "404",
 		"/api/x|Accept: application/json": "404", "/api/x|Accept: */*|Sec-Fetch-Dest: empty": "404", "/.env" + navigation: "404",
-		"/staff.html": "403", "/plan" + navigation: "404",
+		"/staff.html": "403", "/staff.html.gz": "403", "/plan" + navigation: "404",
 	})
 	if resp, _ := r.request(t, "/orders/7", ""); resp.Header.Get("Cache-Control") != "no-cache" {
 		t.Errorf("the fallback has %v", resp.Header)
@@ -57,7 +57,7 @@ func TestFiles_linksLeadOnlyWhereTheRouteAllows(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	root := dir + "/current"
-	writeFiles(t, dir, "/v1/index.php", "/share/a.js", "/share/in/b.txt", "/share/.env", "/share/db.php", "/share/c.yml", "/share/key", "/shared/x.txt", "/shared/x.php")
+	writeFiles(t, dir, "/v1/index.php", "/share/a.js", "/share/in/b.txt", "/share/in/run.php", "/share/.env", "/share/db.php", "/share/c.yml", "/share/key", "/shared/x.txt", "/shared/x.php")
 	noErrors(t, os.Symlink("v1", root), os.Symlink("../shared", dir+"/share/out"))
 	for link, target := range map[string]string{
 		"lib": "../share", "a.js": dir + "/share/a.js", "env.txt": "../share/.env", "db.txt": "../share/db.php", "c.txt": "../share/c.yml",
@@ -73,7 +73,7 @@ func TestFiles_linksLeadOnlyWhereTheRouteAllows(t *testing.T) {
 	owner.wantAll(t, map[string]string{
 		"/a.js": "200 file /share/a.js", "/lib/a.js": "200 file /share/a.js", "/lib/db.php": "200 ran db.php", "/lib/key": "200 ran index.php",
 		"/env.txt": "404", "/db.txt": "404", "/c.txt": "404", "/out/x.txt": "404", "/lib/out/x.txt": "404", "/out/x.php": "404",
-		"/alias/b.txt": "404", "/absolute/b.txt": "404",
+		"/alias/b.txt": "404", "/alias/run.php": "404", "/absolute/b.txt": "404",
 	})
 	startAsker(t, siteWith(t.TempDir(), nil), newWebSite(t).apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{
 		"/lib/a.js": "200 file", "/c.txt": "200 app", "/alias/b.txt": "200 app",
@@ -95,6 +95,11 @@ func TestFiles_hideCoversNamesDirectoriesAndCopies(t *testing.T) {
 	startRig(t, setup{apps: startScripts(t), cfg: siteWith(root, map[string]func(*route.Route){"/": func(r *route.Route) {
 		r.Files.Hide, r.FastCGI.Scripts = route.Hide{"*.yml", "install.xml", "/vendor", "tests/", "/x/**/up.txt"}, []string{"/index.php", "/**/*.php"}
 	}})}).wantAll(t, want)
+
+	startRig(t, setup{apps: newWebSite(t).apps, cfg: siteWith(root, map[string]func(*route.Route){
+		"/":     func(r *route.Route) { r.Files.Hide = route.Hide{"*.yml"} },
+		"/news": func(r *route.Route) { r.Files.Root, r.Rewrite = root, "/{rest}" },
+	})}).wantAll(t, map[string]string{"/a.yml|Connection: upgrade|Upgrade: websocket": "404", "/news/a.yml": "404", "/news/up.txt": "200 file", "/none.yml": "200 app"})
 }
 
 func TestFastCGI_scriptsAtAnyDepthComeBeforeAnIndexFile(t *testing.T) {

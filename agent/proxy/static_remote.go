@@ -2,8 +2,10 @@ package proxy
 
 import (
 	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
@@ -48,7 +50,7 @@ func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
 		return files.Part{}, errors.ErrUnsupported
 	}
 	part, err := p.disk.ReadPart(root, q, rules, linked...)
-	if errors.Is(err, files.ErrDenied) || errors.Is(err, files.ErrPrivate) {
+	if errors.Is(err, files.ErrDenied) || errors.Is(err, files.ErrPrivate) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ELOOP) {
 		err = files.ErrMissing
 	}
 	return part, err

@@ -24,7 +24,11 @@ type fileRules struct {
 func (r *fileRules) permit(p files.Place) bool {
 	x := r.x
 	r.hidden, r.rejecter = x.rt.hides(p), nil
-	return x.snap.mayServe(x.rt, x.Request.Host, p, func(o *routeEntry) bool {
+	if x.Rewritten != nil && !r.hidden { // by the route of the new path
+		o := x.snap.Match(x.Request.Host, x.Path)
+		r.hidden = o != nil && o.Files.Root == x.rt.Files.Root && o.hides(p)
+	}
+	return !r.hidden && x.snap.mayServe(x.rt, x.Request.Host, p, func(o *routeEntry) bool {
 		switch {
 		case x.hasPassed(o), slices.Contains(r.others, o):
 		case o.rejects(x.Origin.Client):

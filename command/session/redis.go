@@ -6,11 +6,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/netip"
 	"os"
 	"slices"
-	"strings"
+	"syscall"
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/api/pemfile"
@@ -113,9 +114,9 @@ func (m *redisMove) checkRedis(ctx context.Context, s *rediscopy.Server) error {
 	switch {
 	case errors.As(err, &unknownCA) && m.caFile == "":
 		return fmt.Errorf("%s; name its CA with -redis-ca-file", err.Error())
-	case err != nil && strings.Contains(err.Error(), "NOAUTH"):
+	case rediscopy.Code(err) == "NOAUTH":
 		return fmt.Errorf("%s needs a password: put it into %s or the URL", s.Address, envRedisPassword)
-	case err != nil && s.TLS == nil && (strings.HasSuffix(err.Error(), "EOF") || strings.HasSuffix(err.Error(), "reset by peer")):
+	case s.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
 		return fmt.Errorf("%s; if it needs TLS, use rediss://", err.Error())
 	case err != nil:
 		return errors.New(err.Error()) // wrapped, it would get the advice for an agent
@@ -157,7 +158,7 @@ func (m *redisMove) findAgent(ctx context.Context, client *api.Client) (*redisco
 			return s, nil
 		}
 		s.Close()
-		reason := cmp.Or(err, fmt.Errorf("%s is another server", s.Address)).Error()
+		reason := cmp.Or(err, fmt.Errorf("%s is another server, or an agent that needs an upgrade", s.Address)).Error()
 		problem = fmt.Errorf("the Redis port of %s cannot be used: %s; run this on its machine, or name the port in -agent-redis, as in rediss://:PASSWORD@HOST:PORT", self.Member.Name, reason)
 	}
 	return nil, problem
@@ -220,7 +221,7 @@ func (m *redisMove) report(c *rediscopy.Copy, err error, evicted bool) error {
 	}
 	for _, db := range slices.Sorted(maps.Keys(c.Extra)) {
 		if n := c.Extra[db]; n > 0 {
-			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d. Old logins among them stay valid; see -prune.\n", c.To.Address, countKeys(n), db)
+			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d. Old logins among them stay valid. To delete them, use -prune and end the URL with /%[3]d.\n", c.To.Address, countKeys(n), db)
 		}
 	}
 	verb := map[bool]string{true: "Imported", false: "Exported"}[m.imports]

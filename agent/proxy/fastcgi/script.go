@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/dentry"
 	"github.com/rondel-project/rondel/agent/internal/private"
+	"github.com/rondel-project/rondel/agent/proxy/files"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -103,8 +104,14 @@ func (s *script) checkLinks(c *Call) error {
 		return nil
 	case !exact && (!reachable || strings.Contains(name, "/.")):
 		return errLink
-	case !inside:
+	case !inside && (!reachable || len(c.Access)+len(c.Hide) == 0):
 		return nil
+	case !inside && s.settlesFor(false):
+		return nil // a goroutine looks again
+	case !inside:
+		if name = files.LastInside(root, s.name); !exact && c.Hide.Covers(name) {
+			return errNoScript
+		}
 	}
 	paths := []string{name + s.pathInfo}
 	if name == c.Scripts[0] && s.pathInfo != "" { // frameworks take "/index.php/admin" for "/admin"

@@ -42,8 +42,14 @@ func (d *digests) get(k digestKey) (digest uint64, ok bool) {
 func (d *digests) put(k digestKey, digest uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.known == nil || len(d.known) == maxDigests {
+	if d.known == nil {
 		d.known = map[digestKey]uint64{}
+	}
+	for other := range d.known { // any one
+		if len(d.known) < maxDigests {
+			break
+		}
+		delete(d.known, other)
 	}
 	d.known[k] = digest
 }

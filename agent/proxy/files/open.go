@@ -31,7 +31,7 @@ func openBelow(root, name string, linked []string) (*os.File, Place, error) {
 	if strings.HasPrefix(path, realRoot+"/") {
 		place.Real = path[len(realRoot):]
 	} else if base, err = linkedAbove(path, linked); err == nil {
-		place.Real, place.Linked = lastInside(realRoot, name), path[len(base):]
+		place.Real, place.Linked = LastInside(realRoot, name), path[len(base):]
 	} else {
 		return nil, Place{}, fmt.Errorf("%s: %w", name, err)
 	}
@@ -60,9 +60,9 @@ func linkedAbove(path string, dirs []string) (nearest string, err error) {
 	return nearest, err
 }
 
-// lastInside follows the links in a name for as long as they stay in root. The result is the name by
-// which rules for paths know a file outside.
-func lastInside(root, name string) string {
+// LastInside follows the links in a name for as long as they stay in root. The result is the name by
+// which rules for paths know a file outside. The root has no links and no final slash.
+func LastInside(root, name string) string {
 	const maxLinks = 40 // as in Linux
 	for end, links := 0, 0; end < len(name) && links < maxLinks; {
 		dir := name[:end]

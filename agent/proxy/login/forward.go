@@ -110,7 +110,7 @@ func appendAll(dst []byte, h http.Header, name string) []byte {
 // the server trusts.
 func (q Question) headers(o *route.ForwardAuth) http.Header {
 	h, r := http.Header{"User-Agent": nil}, q.Request
-	withheld := []string{"accept-encoding", "content-", "expect", "forwarded", "host", "if-", "range", "remote-", "x-auth-request-", "x-original-"}
+	withheld := []string{"accept-encoding", "content-", "expect", "forwarded", "host", "if-", "range", "remote-", "x-auth-request-", "x-original-", "x-remote-"}
 	for i := range r.Fields.Fields {
 		f := &r.Fields.Fields[i]
 		name := strings.ToLower(string(f.Name))

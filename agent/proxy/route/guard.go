@@ -41,7 +41,7 @@ func (s *guardSearch[T]) readAll(prefix string, path []byte) {
 }
 
 // visitAliases visits the other names of a cleaned path: frameworks take "/index.php/admin" for
-// "/admin", a directory stands for its index, a copy for its file, and "/about.html" may stand for "/about".
+// "/admin", a directory stands for its index, and a copy for its file.
 func (s *guardSearch[T]) visitAliases(path []byte) {
 	if !s.table.restricts {
 		return
@@ -57,11 +57,6 @@ func (s *guardSearch[T]) visitAliases(path []byte) {
 	}
 	for original := range Originals(path) {
 		if e := s.table.ruleFor(s.host, original); e != nil {
-			s.add(e)
-		}
-	}
-	if page, ok := bytes.CutSuffix(path, []byte(".html")); ok && s.chosen.route.Files.TriesHTML() {
-		if e := s.table.ruleFor(s.host, page); e != nil {
 			s.add(e)
 		}
 	}
@@ -103,12 +98,20 @@ func (t *Table[T]) PassesFileRules(host []byte, mount, name string, passes func(
 	if e := t.clean.find(host, path); e != nil && e.restricts && !passes(e.value) {
 		return false
 	}
+	fails := func(name string) bool {
+		e := t.ruleFor(host, path[:len(mount)+len(name)])
+		return e != nil && !passes(e.value)
+	}
+	failsAsPage := func(name string) bool { // "/about.html" may be the page "/about"
+		page, ok := strings.CutSuffix(name, ".html")
+		return ok && t.triesHTML && fails(page)
+	}
 	for original := range Originals(name) {
-		if e := t.ruleFor(host, path[:len(mount)+len(original)]); e != nil && !passes(e.value) {
+		if fails(original) || failsAsPage(original) {
 			return false
 		}
 	}
-	return true
+	return !failsAsPage(name)
 }
 
 // Mounts returns what comes before the name of a file of Files.Root in each of its paths.

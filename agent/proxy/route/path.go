@@ -38,6 +38,9 @@ func isPlain(path []byte) bool {
 // costs a search in each reading.
 const MaxDotSegments = 40
 
+// HasDotSegments reports whether some server would find a "." or ".." in a path.
+func HasDotSegments(path []byte) bool { return dotSegments(path) > 0 }
+
 // dotSegments counts the segments that are "." or ".." in some reading.
 func dotSegments(path []byte) (count int) {
 	for dots := 0; ; { // at the start of the segment; more than two: it is another one

@@ -14,6 +14,7 @@ type Table[T any] struct {
 	clean *index[T] // for cleaned paths; nil if no route matches any spelling
 
 	restricts bool // some route does
+	triesHTML bool // some route does
 	longest   int  // the length of the longest prefix
 }
 
@@ -51,6 +52,7 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 	taken := map[string]bool{}
 	for i := range routes {
 		r := &routes[i]
+		t.triesHTML = t.triesHTML || r.Files.TriesHTML()
 		for host, path := range r.Matches() {
 			e := entry[T]{host: strings.ToLower(host), path: path, prefix: trimSlash(cleanPrefix(path)), strict: r.MatchesAnySpelling(), route: r, value: values[i]}
 			e.script, e.protects, e.restricts = r.mainScript(e.prefix), r.Protects(), r.Restricts()

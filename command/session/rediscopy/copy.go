@@ -7,7 +7,6 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -203,8 +202,7 @@ func (c *Copy) write(ctx context.Context, db int, entries []entry) error {
 
 // concernsAll reports whether the target would reject the other keys for the same reason.
 func concernsAll(err error) bool {
-	code, _, _ := strings.Cut(err.Error(), " ")
-	return slices.Contains([]string{"OOM", "READONLY", "NOPERM", "NOAUTH", "MISCONF", "NOREPLICAS", "MOVED"}, code)
+	return slices.Contains([]string{"OOM", "READONLY", "NOPERM", "NOAUTH", "MISCONF", "NOREPLICAS", "MOVED"}, Code(err))
 }
 
 func (r *Report) leaveOut(id keyID, reason string) {

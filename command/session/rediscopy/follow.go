@@ -85,12 +85,9 @@ func (c *Copy) watch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	keys, err := c.From.Keys(ctx)
-	if err != nil {
-		return err
-	}
-	if server["run_id"] != c.runID && len(keys) == 0 && len(c.copied) > 0 {
-		return fmt.Errorf("%s has restarted without its keys, and their copies stay", c.From.Address)
+	// It may be empty, or have an old snapshot. The keys of an agent outlive its restart.
+	if c.runID != "" && server["run_id"] != c.runID && server["server_name"] != "rondel" {
+		return fmt.Errorf("%s has restarted, and may have lost changes: check its keys, and add -prune to copy its deletions too", c.From.Address)
 	}
 	if c.runID = server["run_id"]; c.Untracked != nil || c.tracker != nil {
 		return nil
@@ -114,7 +111,7 @@ func (c *Copy) watch(ctx context.Context) error {
 		c.tracker = conn
 		return nil
 	}
-	if _, rejected := errors.AsType[redis.Error](err); rejected {
+	if Code(err) != "" {
 		c.Untracked = err
 	}
 	_ = conn.Close() // the next scan makes up for it

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -123,7 +122,7 @@ func (e *entry) set(content, ttl any, now time.Time) {
 	left, err := redis.Int64(ttl, nil)
 	switch content := content.(type) {
 	case redis.Error:
-		if err = content; strings.HasPrefix(string(content), "WRONGTYPE") {
+		if err = content; Code(content) == "WRONGTYPE" {
 			err = errChanged
 		}
 	case []byte:

@@ -111,8 +111,7 @@ func (s *Server) send(ctx context.Context, db int, commands ...command) (replies
 			return replies, nil
 		}
 		s.Close()
-		_, rejected := errors.AsType[redis.Error](err)
-		if !s.reached || rejected && passing(err) == nil || errors.Is(err, errNoDatabase) || time.Since(began) > retryTime {
+		if !s.reached || Code(err) != "" && passing(err) == nil || errors.Is(err, errNoDatabase) || time.Since(began) > retryTime {
 			return nil, fmt.Errorf("%s: %w", s.Address, err)
 		}
 		select {
@@ -132,7 +131,7 @@ func (s *Server) sendOnce(ctx context.Context, db int, commands []command) (_ []
 		s.selected = 0
 	}
 	if db != AllDatabases && db != s.selected { // not in the pipeline, whose writes would go elsewhere if it failed
-		if _, err := s.conn.Do("SELECT", db); err != nil && strings.HasPrefix(err.Error(), "ERR") {
+		if _, err := s.conn.Do("SELECT", db); Code(err) == "ERR" {
 			return nil, errNoDatabase
 		} else if err != nil {
 			return nil, err
@@ -148,11 +147,18 @@ func (s *Server) sendOnce(ctx context.Context, db int, commands []command) (_ []
 	return replies, cmp.Or(err, passing(replies))
 }
 
+// Code returns the first word of a server's error, such as "NOAUTH", or "" for another error.
+func Code(err error) string {
+	reply, _ := errors.AsType[redis.Error](err)
+	code, _, _ := strings.Cut(string(reply), " ")
+	return code
+}
+
 // passing returns an error in a reply that ends by itself, or nil.
 func passing(reply any) error {
 	switch reply := reply.(type) {
 	case redis.Error:
-		if code, _, _ := strings.Cut(string(reply), " "); slices.Contains([]string{"LOADING", "BUSY", "TRYAGAIN", "MASTERDOWN"}, code) {
+		if slices.Contains([]string{"LOADING", "BUSY", "TRYAGAIN", "MASTERDOWN"}, Code(reply)) {
 			return reply
 		}
 	case []any:

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -73,6 +74,16 @@ func checkNginxHabits(l *loader, r *route.Route) {
 	}
 	if script, _, _ := strings.Cut(r.Rewrite, "?"); r.Files.Root != "" && strings.HasSuffix(script, ".php") && !strings.Contains(script, "{") && !r.FastCGI.Lists(script) {
 		l.warn(at+"rewrite", r.Rewrite, "names a script that does not run unless it is in fastcgi.scripts")
+	}
+	for _, pattern := range r.Files.Hide {
+		if strings.HasPrefix(pattern, ".") {
+			l.warn(at+"files.hide", pattern, `has no effect, because names that begin with a dot are never served; for an extension, write "*`+pattern+`"`)
+		} else if strings.HasPrefix(pattern, strings.TrimSuffix(r.Files.Root, "/")+"/") && r.Files.Root != "/" {
+			l.warn(at+"files.hide", pattern, "is looked for below root: leave out "+r.Files.Root)
+		}
+	}
+	if strings.HasPrefix(filepath.Base(r.ErrorPage), "40") {
+		l.warn(at+"error_page", r.ErrorPage, "is only for 502, 503 and 504: write "+route.StatusPlaceholder+" for the number")
 	}
 	check := func(option string, values map[string]string) {
 		for _, name := range slices.Sorted(maps.Keys(values)) {

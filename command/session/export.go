@@ -52,7 +52,7 @@ func (c *Export) run(ctx context.Context, client *api.Client, args []string) err
 	if rediscopy.IsURL(args[0]) {
 		return c.redis.run(ctx, client, args[0])
 	}
-	if err := c.redis.rejectOptions(); err != nil {
+	if err := c.redis.rejectForFile(args[0]); err != nil {
 		return err
 	}
 	var n int

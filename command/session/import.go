@@ -72,7 +72,7 @@ func (c *Import) run(ctx context.Context, client *api.Client, args []string) err
 	if rediscopy.IsURL(args[0]) {
 		return c.redis.run(ctx, client, args[0])
 	}
-	if err := c.redis.rejectOptions(); err != nil {
+	if err := c.redis.rejectForFile(args[0]); err != nil {
 		return err
 	}
 	from, name, err := c.Open(args[0])

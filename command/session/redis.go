@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/rondel-project/rondel/api"
@@ -54,8 +55,11 @@ func (m *redisMove) declare(b *flags.Base, imports bool) {
 	b.WithYes()
 }
 
-// rejectOptions fails if the command line has an option that a file cannot use.
-func (m *redisMove) rejectOptions() error {
+// rejectForFile fails if the command line was meant for a Redis, and names a file.
+func (m *redisMove) rejectForFile(name string) error {
+	if _, err := netip.ParseAddrPort(name); err == nil || strings.Contains(name, "://") || strings.HasSuffix(name, ":6379") {
+		return flags.Misuse("the address of a Redis begins with redis://, rediss:// or unix://")
+	}
 	if i := slices.IndexFunc(redisOptions, m.Given); i >= 0 {
 		return flags.Misuse("-%s needs a redis:// URL instead of a file", redisOptions[i])
 	}
@@ -197,7 +201,13 @@ func (m *redisMove) copy(ctx context.Context, c *rediscopy.Copy, total int) erro
 		return fmt.Sprintf("%s %d of %s", term.Bar(seen, total), seen, countKeys(total))
 	})
 	err := c.Run(ctx)
-	if stop(); err != nil || !m.follow {
+	stop()
+	for _, db := range slices.Sorted(maps.Keys(c.Extra)) {
+		if n := c.Extra[db]; n > 0 {
+			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d. Old logins among them stay valid. To delete them, use -prune and end the URL with /%[3]d.\n", c.To.Address, countKeys(n), db)
+		}
+	}
+	if err != nil || !m.follow {
 		return err
 	}
 	first := c.Written.Load() + c.Deleted.Load()
@@ -218,11 +228,6 @@ func evictions(ctx context.Context, s *rediscopy.Server) string {
 func (m *redisMove) report(c *rediscopy.Copy, err error, evicted bool) error {
 	for _, reason := range c.Reasons {
 		_, _ = fmt.Fprintf(m.Err, "Left out: %s\n", term.Clean(reason))
-	}
-	for _, db := range slices.Sorted(maps.Keys(c.Extra)) {
-		if n := c.Extra[db]; n > 0 {
-			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d. Old logins among them stay valid. To delete them, use -prune and end the URL with /%[3]d.\n", c.To.Address, countKeys(n), db)
-		}
 	}
 	verb := map[bool]string{true: "Imported", false: "Exported"}[m.imports]
 	summary := fmt.Sprintf("%s %s; deleted: %d", verb, countKeys(int(c.Written.Load())), c.Deleted.Load())

@@ -69,10 +69,11 @@ func (d *digests) ofLarge(file io.ReaderAt, info Info, v version, lasting bool) 
 	return digest, err
 }
 
-// isCopyOf reports whether a compressed file of the version v has the content of the original.
+// isCopyOf reports whether a compressed file of the version v has the content of the original. For a large
+// one it goes by their times.
 func (d *digests) isCopyOf(compressed *File, v version, original Info) bool {
 	if original.Digest == 0 || original.Size > maxHashed {
-		return false
+		return compressed.Modified >= original.Modified
 	}
 	k := digestKey{v, true}
 	digest, ok := d.get(k)

@@ -71,7 +71,7 @@ func (d *Disk) openCopy(original key, v version, coding Coding, rules Rules) *Fi
 	if err != nil {
 		return nil
 	}
-	if f.Modified >= v.modTime() {
+	if !v.isNewerThan(copied) {
 		return f
 	}
 	if plain, err := d.open(original, v, nil); err == nil {

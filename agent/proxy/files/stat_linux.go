@@ -19,8 +19,11 @@ func versionOf(s *syscall.Stat_t) version {
 	return version{uint64(s.Dev), s.Ino, s.Size, s.Mtim, s.Ctim}
 }
 
-// modTime returns the time of modification, in Unix nanoseconds.
-func (v version) modTime() int64 { return v.modified.Nano() }
+// isNewerThan reports whether a file was modified after another, or has been replaced since, as by a
+// rollback that keeps times.
+func (v version) isNewerThan(o version) bool {
+	return v.modified.Nano() > o.modified.Nano() || v.changed.Nano()-o.changed.Nano() > int64(time.Second)
+}
 
 // stat returns the version of a regular file.
 func stat(path string) (version, error) {

@@ -10,7 +10,7 @@ import (
 // version may miss a change on these systems, so files are read for every request.
 type version struct{ modified int64 }
 
-func (v version) modTime() int64 { return v.modified }
+func (v version) isNewerThan(o version) bool { return v.modified > o.modified }
 
 // stat checks that path is a regular file.
 func stat(path string) (version, error) {

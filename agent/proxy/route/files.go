@@ -135,6 +135,8 @@ func (f *Files) check(report option.Report, at string) {
 		stem := strings.TrimSuffix(pattern, "/")
 		if isBase := stem != "" && !strings.Contains(stem, "/"); !isPattern(stem) || !isBase && !isName(stem) {
 			report(at+".hide", pattern, `must be a name, as in "*.yml", or a path below root, as in "/config" or "/**/db/*.xml"`)
+		} else if strings.ContainsAny(stem, "${}|") || strings.HasPrefix(stem, "^") || strings.HasPrefix(stem, `\.`) {
+			report(at+".hide", pattern, `would hide nothing: patterns are no regular expressions, so list each extension, as in ["*.yml", "*.ini"]`)
 		}
 	}
 	if f.Root == "" && (f.TriesHTML() || len(f.Links)+len(f.Hide) > 0) {

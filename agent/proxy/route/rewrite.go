@@ -2,6 +2,7 @@ package route
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
@@ -14,11 +15,18 @@ func Rest(path []byte, prefix string) string {
 
 // Rewritten returns the target that a request with this rest and query gets instead of its own.
 func (r *Route) Rewritten(rest, query string) []byte {
-	return addQuery([]byte(asPath(expandRest(r.Rewrite, rest))), query)
+	target := asPath(expandRest(r.Rewrite, rest))
+	if path, own, _ := strings.Cut(target, "?"); rest == "" && query != "" { // "/?id=a" keeps its id
+		kept := slices.DeleteFunc(strings.Split(own, "&"), func(p string) bool {
+			return strings.HasSuffix(p, "=") && strings.Contains(r.Rewrite, p+RestPlaceholder)
+		})
+		target = path + "?" + strings.Join(kept, "&")
+	}
+	return addQuery([]byte(target), query)
 }
 
-// expandRest replaces RestPlaceholder, escaped for its place. In a path it begins a segment, so
-// that it can never continue a host's name.
+// expandRest replaces RestPlaceholder, escaped for its place. In a path it begins a segment unless
+// isInName, so that it can never continue a host's name.
 func expandRest(template, rest string) string {
 	var out string
 	for {
@@ -30,6 +38,8 @@ func expandRest(template, rest string) string {
 		switch {
 		case strings.Contains(out, "?"), strings.Contains(fragment, "="):
 			out += url.QueryEscape(rest)
+		case isInName(out):
+			out += EscapePath([]byte("/" + rest))[1:]
 		case rest != "":
 			out = strings.TrimSuffix(out, "/") + EscapePath([]byte("/"+rest))
 		}
@@ -37,6 +47,14 @@ func expandRest(template, rest string) string {
 			template = strings.TrimPrefix(template, "/")
 		}
 	}
+}
+
+// isInName reports whether a URL or path ends in the beginning of a name, such as "/user-".
+func isInName(location string) bool {
+	if _, afterScheme, found := strings.Cut(location, "//"); found {
+		location = afterScheme
+	}
+	return strings.Contains(location, "/") && (strings.HasSuffix(location, "-") || strings.HasSuffix(location, "_"))
 }
 
 // GuardsOf returns the routes that restrict a path to which r has rewritten a request, in any reading.

@@ -15,6 +15,7 @@ func TestRest_isEscapedForItsPlace(t *testing.T) {
 		{"/new{rest}", "/old/a/", "/new/a/"},
 		{"/new{rest}", "/old/", "/new"},
 		{"/{rest}", "/old//evil.test/%5Cx", "/evil.test/%5Cx"},
+		{"/user-{rest}", "/old/7", "/user-7"},
 		{"/{rest}/x", "/old", "/x"},
 		{"/{rest}.html", "/%6fld/x/../a%0d%0a", "/a%0D%0A.html"},
 		{"/{rest}", "/old/%7Btarget%7D", "/%7Btarget%7D"},
@@ -24,6 +25,9 @@ func TestRest_isEscapedForItsPlace(t *testing.T) {
 		if got, redirect := r.Rewritten(rest, query), r.Respond.Redirect(tc.target, rest); string(got) != tc.want || string(redirect) != tc.want {
 			t.Errorf("%+v: got %s, and the redirect %s", tc, got, redirect)
 		}
+	}
+	if got := (&Route{Rewrite: "/doku.php?id={rest}&fixed="}).Rewritten("", "id=start&fixed=1"); string(got) != "/doku.php?fixed=&id=start" {
+		t.Errorf("without a rest: %s", got)
 	}
 	if got := (&Respond{Location: "https://new.test{rest}#top"}).Redirect("/old/@evil.test?a=1", "@evil.test"); string(got) != "https://new.test/@evil.test?a=1#top" {
 		t.Errorf("got %s", got)
@@ -50,7 +54,7 @@ func FuzzRewritten(f *testing.F) {
 		rest := Rest([]byte("/"+path), "")
 		target := (&Route{Rewrite: "/in/{rest}?id={rest}"}).Rewritten(rest, query)
 		u, err := url.ParseRequestURI(string(target))
-		if err != nil || u.Path != "/in/"+rest || Climbs([]byte(u.EscapedPath())) || len(u.Query()["id"]) > 1 {
+		if err != nil || u.Path != "/in/"+rest || Climbs([]byte(u.EscapedPath())) || rest != "" && len(u.Query()["id"]) > 1 {
 			t.Errorf("%q and %q become %q: %v", path, query, target, err)
 		}
 	})

@@ -57,10 +57,11 @@ func ParseURL(text string) (*Server, error) {
 	if s.Password, hasBoth = u.User.Password(); !hasBoth { // as redis-cli reads it
 		s.User, s.Password = "", s.User
 	}
-	database := cmp.Or(strings.TrimPrefix(u.Path, "/"), u.Query().Get("db"))
+	inQuery := cmp.Or(u.Query().Get("db"), u.Query().Get("database")) // as redis-py and phpredis write it
+	database := cmp.Or(strings.TrimPrefix(u.Path, "/"), inQuery)
 	switch {
 	case u.Scheme == "unix" && u.Host == "" && u.Path != "":
-		s.Network, s.Address, database = "unix", u.Path, u.Query().Get("db")
+		s.Network, s.Address, database = "unix", u.Path, inQuery
 	case u.Scheme == "unix", u.Hostname() == "", strings.Contains(u.RawQuery, "@"):
 		return nil, errURL
 	case u.Scheme == "rediss":

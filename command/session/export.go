@@ -35,7 +35,7 @@ type Export struct {
 func NewExport(streams term.Streams) *Export {
 	c := &Export{Base: flags.NewBase(streams, flags.Usage{
 		Name: "session export", Synopsis: "Write all sessions to a file, or copy keys to a Redis",
-		Operands: "FILE|URL", Min: 1, Max: 1, Args: "the file to write, - for stdout, or the URL of a Redis",
+		Operands: "FILE-OR-URL", Min: 1, Max: 1, Args: "the file to write, - for stdout, or the URL of a Redis",
 		Text: "Writes all sessions with their ids, contents and times to a file, which `rondel session import` reads: as a backup, or to move them to another cluster. The cluster keeps running. " +
 			"Each session is written as it is when the command reads it; one that expires or is deleted before that is left out. Members may fail meanwhile: the command waits up to a minute for an agent that does not respond.\n\n" +
 			"The file contains the data of your users, and ids that give access to their sessions. Only its owner can read it; store copies encrypted. " +

@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -33,6 +34,19 @@ func TestRecall_makesUpForAMissingReport(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The leader's probe of a frozen replica must not begin only when the recall has given up on it.
+func TestRecall_reportsASilentReplicaWhileItWaits(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false))
+	l.renewLocally()
+	l.dead[2], l.silent = true, nil
+	ttl := l.start(1, &session.Request{Kind: session.Get, ID: l.id, Timed: true})
+	l.run(150 * time.Millisecond)
+	if l.done[ttl] != nil || !slices.Equal(l.silent, l.holders(2)) {
+		t.Errorf("the answer is %+v and the leader was told of %v, want no answer yet and member 2", l.done[ttl], l.silent)
 	}
 }
 

@@ -34,6 +34,7 @@ type trio struct {
 	done   map[uint64]*session.Response
 	last   uint64
 	adds   []*ring.AddInSync      // requests to the leader
+	silent []ring.Incarnation     // reported to the leader
 	lead   map[member.Number]bool // false: has no contact to the leader
 	adding bool                   // the leader adds all candidates to the copies in sync
 	lose   func(envelope) bool
@@ -135,6 +136,8 @@ func (c *trio) step(i member.Number, f func(n *Node, out *replica.Out)) {
 				}
 				c.step(i, func(n *Node, out *replica.Out) { n.Control(c.now, g, out) })
 			}
+		case *ring.Report:
+			c.silent = append(c.silent, m.Silent...)
 		case *ring.AddInSync:
 			c.adds = append(c.adds, m)
 			if c.adding {

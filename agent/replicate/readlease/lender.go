@@ -117,7 +117,8 @@ func (l *Lender) stopNotices() {
 	}
 }
 
-// Tick stops waiting for replicas that do not report. It must also be called first after a pause.
+// Tick tells the leader of replicas that do not report (L2f), and stops waiting for them. It must also be
+// called first after a pause.
 func (l *Lender) Tick() {
 	s := l.s
 	for _, x := range l.loans {
@@ -130,6 +131,11 @@ func (l *Lender) Tick() {
 		l.compensate()
 	}
 	l.endRecalls()
+	for _, r := range l.recalls {
+		for _, x := range r.from {
+			s.ReportSilent(x.to.Num, s.Now.Since(r.began))
+		}
+	}
 }
 
 // IsIdle reports whether no request waits for a replica.

@@ -65,7 +65,7 @@ func (l *Lender) compensateSlot(h ring.Slot) {
 type recall struct {
 	*message.Recall
 	from    []*loan
-	until   int64 // By then the leases of earlier terms are over.
+	began   int64 // A lease's length later, the leases of earlier terms are over.
 	waiting []func()
 }
 
@@ -87,7 +87,7 @@ func (l *Lender) Recall(h ring.Slot, then func()) bool {
 	s, r := l.s, l.recallOf(h)
 	if r == nil {
 		l.terms[h]++
-		r = &recall{Recall: &message.Recall{SlotEpoch: s.At(h), Term: l.terms[h], Number: s.NextSeq()}, until: s.Now.Mono + int64(length(s))}
+		r = &recall{Recall: &message.Recall{SlotEpoch: s.At(h), Term: l.terms[h], Number: s.NextSeq()}, began: s.Now.Mono}
 		for _, x := range l.loans {
 			if x.open {
 				r.from = append(r.from, x)
@@ -116,7 +116,7 @@ func (l *Lender) onRecalled(x *loan, number uint64) {
 func (l *Lender) endRecalls() {
 	var ready []func()
 	l.recalls = slices.DeleteFunc(l.recalls, func(r *recall) bool {
-		if len(r.from) > 0 && l.s.Now.Mono < r.until {
+		if len(r.from) > 0 && l.s.Now.Since(r.began) < length(l.s) {
 			return false
 		}
 		if len(r.from) > 0 || l.lostReport { // those that wait may write back the deadline that they read

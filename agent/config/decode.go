@@ -326,7 +326,7 @@ func (d *decoder) report(path string, diags hcl.Diagnostics) {
 			p.Origin.Line = diag.Subject.Start.Line
 			if name := strings.Trim(string(diag.Subject.SliceBytes(d.text)), `"`); option.IsName(name) && secrecy(path) == "" {
 				p.Option = option.Join(path, name)
-				if near := cmp.Or(consulNames[name], d.inSection(name)); path == "" && near != "" {
+				if near := d.meantBy(path, name); near != "" {
 					p.Rule, _, _ = strings.Cut(p.Rule, " Did you mean")
 					p.Rule += " Did you mean " + near + "?"
 				}
@@ -339,6 +339,24 @@ func (d *decoder) report(path string, diags hcl.Diagnostics) {
 // consulNames maps options of Consul to those with the same purpose.
 var consulNames = map[string]string{
 	"bind_addr": "bind", "advertise_addr": "advertise", "client_addr": "client", "start_join": "join", "bootstrap": "bootstrap_expect",
+}
+
+// nginxNames maps directives of nginx to the options of a route with the same purpose.
+var nginxNames = map[string]string{
+	"server_name": "host", "proxy_pass": "service", "fastcgi_pass": "service", "return": "respond", "add_header": "headers.response",
+	"root": "files.root", "alias": "files.root with strip_prefix", "expires": "files.max_age", "try_files": "files.fallback or rewrite",
+	"auth_basic": "basic_auth", "auth_basic_user_file": "basic_auth", "auth_request": "forward_auth", "limit_req": "rate_limit",
+}
+
+// meantBy returns the option for which an unknown name in a block probably stands, or "".
+func (l *loader) meantBy(block, name string) string {
+	switch {
+	case block == "":
+		return cmp.Or(consulNames[name], l.inSection(name))
+	case strings.HasPrefix(block, "route."):
+		return nginxNames[name]
+	}
+	return ""
 }
 
 // inSection returns the option of this name if exactly one section has it, else "".

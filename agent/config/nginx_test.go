@@ -15,12 +15,39 @@ func TestRoute_warnsOfHabitsFromNginx(t *testing.T) {
 		`headers { request = { X-Real-IP = "$remote_addr" } }`:                                      "X-Real-IP has a variable",
 		`headers { response = { Link = "hunter2 $host" } }`:                                         "Link has a variable",
 		`fastcgi { params = { A = "$document_root/a" } }`:                                           "A has a variable",
-		`fastcgi { params = { A = "$2y$10$hostile" } }`:                                             "",
+		`rewrite = "/a/$1"`: "{rest} is what follows",
+		"rewrite = \"/doku.php\"\nfiles { root = \"/\" }":                            "does not run unless",
+		"files {\nroot = \"/\"\nhide = [\".yml\"]\n}":                                `write "*.yml"`,
+		"files {\nroot = \"/usr\"\nhide = [\"/usr/lib\"]\n}":                         "leave out /usr",
+		`error_page = "/srv/404.html"`:                                               "write {status}",
+		"allow = [\"10.0.0.1\"]\ndeny = [\"0.0.0.0/0\"]":                             "deny comes first",
+		"files { root = \"/\" }\n}\nroute \"b\" {\npath = \"/b\"\nallow = [\"::1\"]": "inherits nothing",
+		`fastcgi { params = { A = "$2y$10$hostile" } }`:                              "",
 	} {
 		path := write(t, t.TempDir(), "a.hcl", "route \"a\" {\n"+body+"\n}")
 		list := mustLoad(t, Options{Paths: []string{path}, Flags: []Setting{devFlag()}}).Warnings
 		if got := fmt.Sprint(list); !strings.Contains(got, want) || want == "" && len(list) > 0 || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: got %s, want %q", body, got, want)
+		}
+	}
+}
+
+func TestRoute_rejectsHabitsFromNginx(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]string{
+		`try_files = "$uri /index.html"`:                     "Did you mean files.fallback or rewrite?",
+		`files { try_files = ["$uri"] }`:                     "Did you mean files.fallback or rewrite?",
+		`auth_basic { file = "/a" }`:                         "Did you mean basic_auth?",
+		`root = "/srv"`:                                      "Did you mean files.root?",
+		`basic_auth { file = "" }`:                           "remove the block",
+		`forward_auth { url = "" }`:                          "remove the block",
+		`rewrite = "https://a.test/{rest}"`:                  "use respond",
+		"files {\nroot = \"/\"\nhide = [\"*.(yml|ini)\"]\n}": "no regular expressions",
+		"files {\nroot = \"/\"\nhide = [\"*.html\"]\nfallback = \"/index.html\"\n}": "is hidden",
+	} {
+		path := write(t, t.TempDir(), "a.hcl", "route \"a\" {\n"+body+"\n}")
+		if _, err := Load(Options{Paths: []string{path}, Flags: []Setting{devFlag()}}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", body, err, want)
 		}
 	}
 }

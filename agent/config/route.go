@@ -194,9 +194,15 @@ func checkServices(l *loader, r Runtime) {
 		}
 		services[s.Name] = true
 	}
+	const unknown = "is not the name of a service in this configuration: requests get 503 unless another agent or the API registers it"
+	hasFiles := slices.ContainsFunc(r.Routes, func(o route.Route) bool { return o.Files.Root != "" })
 	for _, route := range r.Routes {
-		if route.NeedsService() && !services[route.Service] && len(services) > 0 {
-			l.warn("route."+route.Name+".service", route.Service, "is not the name of a service in this configuration: requests get 503 unless another agent or the API registers it")
+		switch at := "route." + route.Name + ".service"; {
+		case !route.NeedsService() || services[route.Service]:
+		case hasFiles && route.Restricts() && !l.isSet(at):
+			l.warn(at, route.Service, unknown+". A route inherits nothing: repeat the site's files or service in it")
+		case len(services) > 0:
+			l.warn(at, route.Service, unknown)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/andybalholm/brotli"
 	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/gzip"
+	"golang.org/x/sync/singleflight"
 )
 
 const (
@@ -23,6 +25,8 @@ func (i Info) hasRealTime() bool { return time.Unix(0, i.Modified).Year() >= 199
 
 // digests remembers the hashes of files by their versions.
 type digests struct {
+	hashing singleflight.Group // after a deployment, many clients ask for a new file at once
+
 	mu    sync.Mutex // guards known
 	known map[digestKey]uint64
 }
@@ -59,13 +63,25 @@ func (d *digests) ofLarge(file io.ReaderAt, info Info, v version, lasting bool) 
 	if info.Size > maxHashed && info.hasRealTime() {
 		return 0, nil
 	}
-	if digest, ok := d.get(digestKey{version: v}); ok && lasting {
+	return d.of(digestKey{version: v}, lasting, func() (uint64, error) { return hash(io.NewSectionReader(file, 0, info.Size)) })
+}
+
+// of computes a hash. That of a lasting version is remembered, and computed once for all who ask meanwhile.
+func (d *digests) of(k digestKey, lasting bool, compute func() (uint64, error)) (uint64, error) {
+	if !lasting {
+		return compute()
+	}
+	if digest, ok := d.get(k); ok {
 		return digest, nil
 	}
-	digest, err := hash(io.NewSectionReader(file, 0, info.Size))
-	if err == nil && lasting {
-		d.put(digestKey{version: v}, digest)
-	}
+	result, err, _ := d.hashing.Do(fmt.Sprint(k), func() (any, error) {
+		digest, err := compute()
+		if err == nil {
+			d.put(k, digest)
+		}
+		return digest, err
+	})
+	digest, _ := result.(uint64)
 	return digest, err
 }
 
@@ -75,14 +91,11 @@ func (d *digests) isCopyOf(compressed *File, v version, original Info) bool {
 	if original.Digest == 0 || original.Size > maxHashed {
 		return compressed.Modified >= original.Modified
 	}
-	k := digestKey{v, true}
-	digest, ok := d.get(k)
-	if !ok {
-		digest, _ = hashDecoded(compressed) // a corrupt copy equals nothing
-		if compressed.lasting {
-			d.put(k, digest)
-		}
+	compute := func() (uint64, error) {
+		digest, _ := hashDecoded(compressed) // a corrupt copy equals nothing, and that is worth remembering
+		return digest, nil
 	}
+	digest, _ := d.of(digestKey{v, true}, compressed.lasting, compute)
 	return digest == original.Digest
 }
 

@@ -7,7 +7,10 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/andybalholm/brotli"
@@ -60,4 +63,25 @@ func TestOpen_skipsACopyFromBeforeAnEdit(t *testing.T) {
 			t.Errorf("%s: the copy hides the edit", coding)
 		}
 	}
+}
+
+func TestDigests_hashOnceForParallelRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var d digests
+		var hashes atomic.Uint64
+		var requests sync.WaitGroup
+		for range 10 {
+			requests.Go(func() {
+				digest, err := d.of(digestKey{}, true, func() (uint64, error) {
+					time.Sleep(time.Second)
+					return hashes.Add(1), nil
+				})
+				if digest != 1 || err != nil {
+					t.Errorf("got hash number %d, %v", digest, err)
+				}
+			})
+		}
+		requests.Wait()
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/tg123/go-htpasswd"
@@ -23,7 +24,7 @@ type Users struct {
 	// decoy is checked for a name that is unknown, so that the time does not tell which ones exist.
 	decoy htpasswd.EncodedPasswd
 	// unusable are the numbers of the lines that let nobody in, except for comments.
-	unusable []int
+	unusable []string
 }
 
 // ReadUsers reads an htpasswd file.
@@ -60,7 +61,7 @@ func parseUsers(text string) *Users {
 		written, _, _ := strings.Cut(rest, ":")
 		hash := parseHash(written)
 		if hash == nil {
-			u.unusable = append(u.unusable, number)
+			u.unusable = append(u.unusable, strconv.Itoa(number))
 		} else if u.decoy == nil {
 			u.decoy = hash
 		}
@@ -108,6 +109,6 @@ func (u *Users) Problem() error {
 	if len(u.unusable) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the lines %v have no hash by bcrypt, MD5, SHA-1, SHA-256 or SHA-512, so their users cannot log in: set the passwords again with `htpasswd -B`",
-		u.unusable[:min(len(u.unusable), 10)])
+	return fmt.Errorf("line %s: no hash by bcrypt, MD5, SHA-1, SHA-256 or SHA-512, so the user cannot log in: set the password again with `htpasswd -B`",
+		strings.Join(u.unusable[:min(len(u.unusable), 10)], ", "))
 }

@@ -94,26 +94,38 @@ func TestEntries_newRouteOptionsWaitForTheLastUpgrade(t *testing.T) {
 		if got := string(c.Member("m1").Entries.Entries("route")[0].Options); got != `{"host":"a.test","path":"/a,b"}` {
 			t.Errorf("stored as %s", got)
 		}
-		newer := []string{
-			`{"host": "a.test b.test"}`, `{"host": "bücher.test"}`, `{"host": "a.test."}`, `{"path": ["/a", "/b"]}`, `{"allow": []}`, `{"buffer": "1MiB"}`,
-			`{"strip_prefix": false}`, `{"error_page": "/a"}`, `{"files": {"root": "/a"}}`, `{"fastcgi": {"params": {}}}`, `{"sticky": {"enabled": false}}`,
-			`{"headers": {"cookies": "Secure"}}`, `{"respond": {"status": 404}}`, `{"rate_limit": {"requests": 1}}`,
-		}
-		for _, options := range newer {
-			if err := write(options); !strings.Contains(fmt.Sprint(err), "needs all agents to be upgraded") {
-				t.Errorf("%s: %v", options, err)
+		for _, step := range []struct {
+			protocol member.Protocol
+			newer    []string
+		}{
+			{member.Protocol3, []string{
+				`{"host": "a.test b.test"}`, `{"host": "bücher.test"}`, `{"host": "a.test."}`, `{"path": ["/a", "/b"]}`, `{"allow": []}`, `{"buffer": "1MiB"}`,
+				`{"strip_prefix": false}`, `{"error_page": "/a"}`, `{"files": {"root": "/a"}}`, `{"fastcgi": {"params": {}}}`, `{"sticky": {"enabled": false}}`,
+				`{"headers": {"cookies": "Secure"}}`, `{"respond": {"status": 404}}`, `{"rate_limit": {"requests": 1}}`,
+			}},
+			{member.Protocol4, []string{
+				`{"deny": ["::1"]}`, `{"rewrite": "/a"}`, `{"basic_auth": {"file": "/b"}}`, `{"forward_auth": {"url": "http://127.0.0.1:1"}}`,
+				`{"rate_limit": {"requests": 1, "cluster": true}}`, `{"fastcgi": {"catch_all": false}}`,
+				`{"files": {"root": "/a", "fallback": "/b"}}`, `{"files": {"root": "/a", "try_html": true}}`,
+				`{"files": {"root": "/a", "links": ["/b"]}}`, `{"files": {"root": "/a", "hide": ["b"]}}`,
+			}},
+		} {
+			for _, options := range step.newer {
+				if err := write(options); !strings.Contains(fmt.Sprint(err), "needs all agents to be upgraded") {
+					t.Errorf("%s: %v", options, err)
+				}
 			}
-		}
-		c.SetProtocol(0)
-		for _, name := range c.Names() {
-			c.Stop(name)
-			c.Restart(name, true)
-			c.WaitHealthy(time.Minute)
-		}
-		c.Await("the new protocol", time.Minute, func() bool { return c.Member("m1").Sessions.View().Table.Speaks(member.Protocol3) })
-		for _, options := range newer {
-			if err := write(options); err != nil {
-				t.Errorf("%s: %v", options, err)
+			c.SetProtocol(step.protocol)
+			for _, name := range c.Names() {
+				c.Stop(name)
+				c.Restart(name, true)
+				c.WaitHealthy(time.Minute)
+			}
+			c.Await("the new protocol", time.Minute, func() bool { return c.Member("m1").Sessions.View().Table.Speaks(step.protocol) })
+			for _, options := range step.newer {
+				if err := write(options); err != nil {
+					t.Errorf("%s: %v", options, err)
+				}
 			}
 		}
 	})

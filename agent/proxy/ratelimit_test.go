@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -51,5 +52,21 @@ func TestRateLimit_holdsForTheCluster(t *testing.T) {
 	}
 	if n := passing(99, 30); n != 15 {
 		t.Errorf("while the others are silent, %d requests pass, and not 5 at each agent", n)
+	}
+}
+
+// An agent's copy of a bucket lags by the time that the replies took.
+func TestCount_addsNoDelaysToAKnownBucket(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, setup{cfg: siteWith("", map[string]func(*route.Route){"/": func(r *route.Route) {
+		r.Name, r.Respond.Status, r.RateLimit = "limited", 200, route.RateLimit{Requests: 24, Per: 24 * time.Hour, Cluster: true}
+	}})})
+	q := Count{Route: "limited", Client: netip.MustParseAddr("192.0.2.1"), Used: 4 * time.Hour}
+	for passed := 4; passed <= 24; passed++ {
+		counted, err := r.Count(q)
+		if err != nil || (counted.Wait == 0) != (passed < 24) {
+			t.Fatalf("after %d requests: %+v, %v", passed, counted, err)
+		}
+		q.Used = counted.Used + 30*time.Minute
 	}
 }

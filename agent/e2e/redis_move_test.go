@@ -31,7 +31,7 @@ func startRedis(t *testing.T, args ...string) (socket string) {
 	socket = dir + "/s"
 	p, err := agents.Program{
 		Name: "redis", Path: needtest.Program(t, "redis-server", "redis-server"), Log: dir + "/log",
-		Args: append([]string{"--port", "0", "--bind", "127.0.0.1", "--unixsocket", socket, "--save", "", "--dir", dir, "--databases", "32"}, args...),
+		Args: append(args, "--port", "0", "--bind", "127.0.0.1", "--unixsocket", socket, "--save", "", "--dir", dir, "--databases", "32"),
 	}.Start()
 	if err != nil {
 		t.Fatal(err)
@@ -147,6 +147,51 @@ func TestRedisMove_passwordAndTLS(t *testing.T) {
 	wantAll(t, n.sessionCommand(t, 0, "import", ca, "rediss://reader:p%40ss%2Fword@"+at), "Imported 1 key")
 }
 
+func TestRedisMove_explainsAWrongAddress(t *testing.T) {
+	t.Parallel()
+	n, primary, conf := newSingle(t, ""), "127.0.0.1:1", t.TempDir()+"/sentinel.conf"
+	for _, address := range []string{"127.0.0.1:7000", "localhost:6379", "tcp://localhost"} {
+		for _, verb := range []string{"import", "export"} {
+			wantAll(t, n.sessionCommand(t, 2, verb, address), "begins with redis://")
+		}
+	}
+	if err := os.WriteFile(conf, []byte("sentinel monitor shop 127.0.0.1 1 1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	socket := startRedis(t, conf, "--sentinel")
+	for _, url := range []string{"unix://" + socket, "unix://:swordfish@" + socket} {
+		wantAll(t, n.sessionCommand(t, 1, "import", url), "is a Sentinel", primary)
+	}
+}
+
+func TestRedisMove_saysThatRedisIsAway(t *testing.T) {
+	t.Parallel()
+	n, socket := newSingle(t, ""), startRedis(t)
+	real, p := redisAt(t, "unix", socket), n.follow(t, socket)
+	awaitOutput(t, p, "Following")
+	if err := os.Rename(socket, socket+"2"); err != nil {
+		t.Fatal(err)
+	}
+	real("CLIENT KILL TYPE normal", "CLIENT KILL TYPE pubsub", "SET meanwhile 1")
+	awaitOutput(t, p, "is unavailable")
+	if err := errors.Join(os.Rename(socket+"2", socket), p.End(t.Context(), os.Interrupt)); err != nil || !p.State().Success() {
+		t.Fatalf("%v: %s", err, p.Tail(5))
+	}
+	if got := redisAt(t, "tcp", n.Place.Redis())("GET meanwhile"); got != "1" {
+		t.Errorf("the write during the outage is %s", got)
+	}
+}
+
+func awaitOutput(t *testing.T, p *agents.Process, text string) {
+	t.Helper()
+	until(t, later, text, func(context.Context) error {
+		if out := p.Tail(5); !strings.Contains(out, text) {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
 func TestRedisMove_keepsTheCopiesWhenRedisRestarts(t *testing.T) {
 	t.Parallel()
 	n, first, second := newSingle(t, ""), startRedis(t), startRedis(t)
@@ -158,12 +203,7 @@ func TestRedisMove_keepsTheCopiesWhenRedisRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := n.follow(t, link)
-	until(t, later, "the first copy", func(context.Context) error {
-		if out := p.Tail(5); !strings.Contains(out, "Following") {
-			return errors.New(out)
-		}
-		return nil
-	})
+	awaitOutput(t, p, "Following")
 	if err := errors.Join(os.Remove(link), os.Symlink(second, link)); err != nil {
 		t.Fatal(err)
 	}

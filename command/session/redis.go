@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/api/pemfile"
@@ -101,6 +102,9 @@ func (m *redisMove) server(url string) (*rediscopy.Server, error) {
 	if err != nil {
 		return nil, flags.Misuse("%v", err)
 	}
+	s.OnOutage = func(err error, left time.Duration) {
+		_, _ = fmt.Fprintf(m.Err, "\nWarning: nothing is copied while %s is unavailable: %s. Trying again for %s.\n", s.Address, term.Clean(err.Error()), left.Round(time.Second))
+	}
 	if s.TLS != nil && m.caFile != "" {
 		s.TLS.RootCAs, _, err = pemfile.Authorities(m.caFile)
 	}
@@ -114,6 +118,13 @@ func (m *redisMove) server(url string) (*rediscopy.Server, error) {
 // checkRedis explains why a server cannot be used.
 func (m *redisMove) checkRedis(ctx context.Context, s *rediscopy.Server) error {
 	info, err := s.Info(ctx, "server")
+	if rediscopy.Code(err) != "" && s.Password != "" { // a Sentinel seldom has the password of its primary
+		anonymous := rediscopy.Server{Network: s.Network, Address: s.Address, TLS: s.TLS}
+		defer anonymous.Close()
+		if other, _ := anonymous.Info(ctx, "server"); other["redis_mode"] == "sentinel" {
+			s, info, err = &anonymous, other, nil
+		}
+	}
 	var unknownCA *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &unknownCA) && m.caFile == "":

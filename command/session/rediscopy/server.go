@@ -20,6 +20,7 @@ const (
 	dialTimeout  = 10 * time.Second
 	replyTimeout = 30 * time.Second // above the time for which an agent waits for a failover
 	retryTime    = time.Minute
+	quietTime    = time.Second // of it, before the user is told
 	retryPause   = 200 * time.Millisecond
 )
 
@@ -32,6 +33,8 @@ type Server struct {
 	User, Password   string
 	TLS              *tls.Config // nil: none
 	Database         int
+	// OnOutage, unless nil, is called when the server has been away for a while, and is still waited for.
+	OnOutage func(err error, left time.Duration)
 
 	conn     redis.Conn
 	selected int
@@ -106,7 +109,7 @@ func (s *Server) send(ctx context.Context, db int, commands ...command) (replies
 	if len(commands) == 0 {
 		return nil, nil
 	}
-	for began := time.Now(); ; {
+	for began, told := time.Now(), s.OnOutage == nil; ; {
 		if replies, err = s.sendOnce(ctx, db, commands); err == nil {
 			s.reached = true
 			return replies, nil
@@ -114,6 +117,10 @@ func (s *Server) send(ctx context.Context, db int, commands ...command) (replies
 		s.Close()
 		if !s.reached || Code(err) != "" && passing(err) == nil || errors.Is(err, errNoDatabase) || time.Since(began) > retryTime {
 			return nil, fmt.Errorf("%s: %w", s.Address, err)
+		}
+		if waited := time.Since(began); !told && waited > quietTime {
+			told = true
+			s.OnOutage(err, retryTime-waited)
 		}
 		select {
 		case <-ctx.Done():

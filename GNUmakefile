@@ -142,8 +142,8 @@ bench-virtual-ip: setup ## compare the failover of virtual_ip and keepalived (as
 bench-scale: bench-build ## grow a cluster to SIZES (25,50,100) agents, kill a tenth and starve all; REPORT, KEEP
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/scale $(BENCH_FLAGS) $(SIZES:%=-sizes=%) -keep='$(KEEP)'
 
-bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; REPORT
-	$(BENCH_COMMAND) $(GO) run ./scripts/bench/idle $(BENCH_FLAGS) -secs=$(SECS)
+bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; AGAINST, REPORT
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/idle $(BENCH_FLAGS) -secs=$(SECS) -against='$(AGAINST)'
 
 check: modules fmt vet staticcheck golangci-lint linters apidiff vulncheck lint deps docs-check tidy ## analyse the code without running it
 

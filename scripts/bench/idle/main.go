@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
@@ -25,6 +27,7 @@ func main() { peers.Main("bench-idle", run) }
 func run(args []string) error {
 	flags := flag.NewFlagSet("bench-idle", flag.ContinueOnError)
 	bin := flags.String("bin", "bin/rondel", "Rondel's binary")
+	against := flags.String("against", "", "another binary of Rondel, to measure at the same time")
 	secs := flags.Int("secs", 4, "how long to measure, in seconds")
 	page := flags.String("report", "", "write the table into this page")
 	if err := flags.Parse(args); err != nil {
@@ -37,18 +40,29 @@ func run(args []string) error {
 	defer stop()
 	table := report.Header("agents", "% of a core, mean", "busiest agent", "RSS, MiB, mean")
 	for _, size := range []int{3, 12} {
-		row, err := measureCluster(ctx, *bin, size, time.Duration(*secs)*time.Second)
-		if err != nil {
+		var ours, theirs string
+		both, ctx := errgroup.WithContext(ctx)
+		start := func(row *string, bin, name string) {
+			both.Go(func() (err error) {
+				*row, err = measureCluster(ctx, bin, name, size, time.Duration(*secs)*time.Second)
+				return err
+			})
+		}
+		start(&ours, *bin, strconv.Itoa(size))
+		if *against != "" {
+			start(&theirs, *against, fmt.Sprintf("%d of the other build", size))
+		}
+		if err := both.Wait(); err != nil {
 			return fmt.Errorf("%d agents: %w", size, err)
 		}
-		table += row
+		table += ours + theirs
 	}
 	fmt.Print(table)
 	return report.Write(*page, "idle", table)
 }
 
 // measureCluster starts a cluster and returns its row of the table.
-func measureCluster(ctx context.Context, bin string, size int, d time.Duration) (row string, err error) {
+func measureCluster(ctx context.Context, bin, name string, size int, d time.Duration) (row string, err error) {
 	dir, err := os.MkdirTemp("", "bench")
 	if err != nil {
 		return "", err
@@ -71,10 +85,10 @@ func measureCluster(ctx context.Context, bin string, size int, d time.Duration) 
 	if err := cluster.AwaitHealthy(forming); err != nil {
 		return "", err
 	}
-	return measure(ctx, pids, d)
+	return measure(ctx, name, pids, d)
 }
 
-func measure(ctx context.Context, pids []int, d time.Duration) (string, error) {
+func measure(ctx context.Context, name string, pids []int, d time.Duration) (string, error) {
 	before, err := cpuAfter(ctx, settleTime, pids)
 	if err != nil {
 		return "", err
@@ -91,7 +105,7 @@ func measure(ctx context.Context, pids []int, d time.Duration) (string, error) {
 	rss, err := peers.RSS(pids)
 	percent := func(cpu time.Duration) string { return report.Decimal(100 * cpu.Seconds() / d.Seconds()) }
 	n := len(pids)
-	return report.Row(strconv.Itoa(n), percent(sum/time.Duration(n)), percent(slices.Max(used)), strconv.Itoa(rss/n>>20)), err
+	return report.Row(name, percent(sum/time.Duration(n)), percent(slices.Max(used)), strconv.Itoa(rss/n>>20)), err
 }
 
 // cpuAfter waits, and returns the CPU time of each process since its start.

@@ -54,7 +54,7 @@ const base = "HAProxy"
 const spliced = "HAProxy, splice"
 
 func (s *settings) allPeers() []peers.Peer {
-	list := []peers.Peer{
+	return s.withEarlierBuild(
 		// All clients share the connections to instances, as in Rondel: that costs
 		// least, above all for clients with new connections.
 		peers.HAProxy(base, peers.HAProxyOptions{Defaults: []string{"http-reuse always"}}),
@@ -63,7 +63,11 @@ func (s *settings) allPeers() []peers.Peer {
 		peers.Nginx("nginx"),
 		peers.Caddy("Caddy"),
 		peers.Reverse("httputil"),
-	}
+	)
+}
+
+// withEarlierBuild adds the binary of -against, if there is one.
+func (s *settings) withEarlierBuild(list ...peers.Peer) []peers.Peer {
 	if s.against != "" {
 		list = append(list, peers.Rondel("Rondel before", s.against))
 	}

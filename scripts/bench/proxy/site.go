@@ -75,7 +75,7 @@ func (f *fleet) startWebServers(ctx context.Context) (running []*runningPeer, cl
 	f.instances, clients = append(f.instances, php), map[*runningPeer]load.Client{}
 	c := browser(false)
 	defer c.CloseIdleConnections()
-	for _, p := range []peers.Peer{peers.Nginx(siteBase), peers.Rondel("Rondel", f.bin), peers.Caddy("Caddy")} {
+	for _, p := range f.withEarlierBuild(peers.Nginx(siteBase), peers.Rondel("Rondel", f.bin), peers.Caddy("Caddy")) {
 		if p.Name != siteBase && !f.peers.MatchString(p.Name) {
 			continue
 		}

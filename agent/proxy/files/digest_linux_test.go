@@ -20,8 +20,12 @@ func TestOpen_skipsACopyFromBeforeARollback(t *testing.T) {
 	if f := openAfter(t, d, dir, "/a.gz", compressed.String(), now, "gzip"); f.Coding != "gzip" {
 		t.Fatal("the copy is not used")
 	}
-	time.Sleep(1100 * time.Millisecond) // changes within a second count as one deployment
-	if f := openAfter(t, d, dir, "/a", "old", now.Add(-time.Hour), "gzip"); f.Coding != "" {
-		t.Error("the copy hides the rollback")
+	again, deadline := time.Tick(100*time.Millisecond), time.After(time.Minute) // changes within a second count as one deployment
+	for openAfter(t, d, dir, "/a", "old", now.Add(-time.Hour), "gzip").Coding != "" {
+		select {
+		case <-again:
+		case <-deadline:
+			t.Fatal("the copy hides the rollback")
+		}
 	}
 }

@@ -12,7 +12,19 @@ if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
 fi
 git() { command git -c core.quotePath=false "$@"; }
 
+# moved prints where the release's files are now. It follows them commit by commit, because a file
+# that was both edited and moved no longer resembles what it was.
+moved() {
+	local renames=(--name-status --find-renames -l0 --diff-filter=R)
+	{
+		git ls-tree -r --name-only "$release"
+		git log --reverse --topo-order --format= "${renames[@]}" "$release..HEAD"
+		git diff "${renames[@]}" HEAD --
+	} | awk -F'\t' 'NF == 1 { old[$1] } NF == 3 && $2 in old { delete old[$2]; old[$3] } END { for (file in old) print file }'
+}
+
 # The diff has no pathspec, which would hide where a file was moved from.
 added="$(git diff --name-only --find-renames -l0 --diff-filter=A "$release" -- && git ls-files --others --exclude-standard)"
+old="$(moved)"
 wanted="$(git ls-files --cached --others --exclude-standard -- "$@")"
-comm -12 <(sort -u <<<"$added") <(sort -u <<<"$wanted") | sed '/^$/d'
+comm -12 <(sort -u <<<"$added") <(sort -u <<<"$wanted") | comm -23 - <(sort -u <<<"$old") | sed '/^$/d'

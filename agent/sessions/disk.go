@@ -12,7 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store"
+	"github.com/rondel-project/rondel/agent/store/wal"
 )
 
 // openStore opens the store where there is a data directory. It is used while the cluster
@@ -21,8 +21,8 @@ func (s *Sessions) openStore() (err error) {
 	if !s.Dir.Persistent() {
 		return nil
 	}
-	s.store, err = store.Open(store.Options{
-		Dir: s.Dir.Path(datadir.Sessions), Member: string(s.Dir.ID), Sync: store.Policy(s.Config.Session.Fsync), Slots: ring.Slots, Log: s.Log, Kernel: kernelBoot(),
+	s.store, err = wal.Open(wal.Options{
+		Dir: s.Dir.Path(datadir.Sessions), Member: string(s.Dir.ID), Sync: wal.Policy(s.Config.Session.Fsync), Slots: ring.Slots, Log: s.Log, Kernel: kernelBoot(),
 	})
 	if err != nil {
 		return fmt.Errorf("open the store of sessions: %w", err)
@@ -76,7 +76,7 @@ func (s *Sessions) RunStore(ctx context.Context) error {
 // keeper is the engine as the store knows it.
 type keeper struct{ *engine.Engine }
 
-// Dump implements store.Keeper.
+// Dump implements wal.Keeper.
 func (k keeper) Dump(slot int) uint64 { return k.Engine.Dump(ring.Slot(slot)) }
 
 // followDurability uses the store while the cluster keeps sessions on disk.
@@ -115,7 +115,7 @@ func (s *Sessions) DiskProblem() string {
 }
 
 // diskProblem compares the state of a store with the id that the table has of it.
-func diskProblem(state store.State, inTable ring.Store) string {
+func diskProblem(state wal.State, inTable ring.Store) string {
 	switch {
 	case !state.Whole:
 		return "sessions are not on disk here: " + state.Reason

@@ -5,24 +5,24 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store"
+	"github.com/rondel-project/rondel/agent/store/wal"
 )
 
 // After a failure, a complete disk counts only when the table has its new id: a whole
 // cluster that stops before that restarts without it.
 func TestDisk_countsOnceTheTableNamesIt(t *testing.T) {
 	t.Parallel()
-	id, earlier := store.ID{1}, store.ID{2}
+	id, earlier := wal.ID{1}, wal.ID{2}
 	for name, c := range map[string]struct {
-		state store.State
+		state wal.State
 		named ring.Store
 		want  string
 	}{
-		"whole and named":           {store.State{Whole: true, ID: id}, id, ""},
-		"whole, not named yet":      {store.State{Whole: true, ID: id}, ring.Store{}, "does not say so yet"},
-		"whole, another one named":  {store.State{Whole: true, ID: id}, earlier, "does not say so yet"},
-		"not whole":                 {store.State{Reason: "no room"}, ring.Store{}, "not on disk here: no room"},
-		"not whole, once was named": {store.State{Reason: "no room"}, earlier, "not on disk here: no room"},
+		"whole and named":           {wal.State{Whole: true, ID: id}, id, ""},
+		"whole, not named yet":      {wal.State{Whole: true, ID: id}, ring.Store{}, "does not say so yet"},
+		"whole, another one named":  {wal.State{Whole: true, ID: id}, earlier, "does not say so yet"},
+		"not whole":                 {wal.State{Reason: "no room"}, ring.Store{}, "not on disk here: no room"},
+		"not whole, once was named": {wal.State{Reason: "no room"}, earlier, "not on disk here: no room"},
 	} {
 		got := diskProblem(c.state, c.named)
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {

@@ -19,7 +19,7 @@ import (
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/session"
 	"github.com/rondel-project/rondel/agent/session/keyvalue"
-	"github.com/rondel-project/rondel/agent/store"
+	"github.com/rondel-project/rondel/agent/store/wal"
 	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/agent/wire"
 )
@@ -42,7 +42,7 @@ type Sessions struct {
 	*engine.Engine
 	Options
 	log       hclog.Logger
-	store     *store.Store  // nil: there is no data directory
+	store     *wal.Store    // nil: there is no data directory
 	tombstone time.Duration // how long ended sessions are remembered
 	requests  chan ring.Message
 	refusing  atomic.Bool

@@ -1,4 +1,4 @@
-// Package store keeps on disk what a member holds (session.durability = "disk"):
+// Package wal keeps on disk what a member holds (session.durability = "disk"):
 // a write-ahead log of what agent/replicate logs, in a directory of its own.
 //
 // It promises that synced records survive the end of the process (with fsync = "always"
@@ -11,4 +11,4 @@
 // slot, and the log before them is deleted.
 //
 // It does not read the records.
-package store
+package wal

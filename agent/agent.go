@@ -14,7 +14,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/cluster"
 	"github.com/rondel-project/rondel/agent/cluster/vip"
@@ -37,11 +36,12 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
-	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/services"
 	"github.com/rondel-project/rondel/agent/sessions"
 	"github.com/rondel-project/rondel/agent/status"
 	"github.com/rondel-project/rondel/agent/status/doctor"
+	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/agent/trace"

@@ -16,12 +16,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent"
-	"github.com/rondel-project/rondel/agent/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/gossip/gossiptest"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
 
 const (

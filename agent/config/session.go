@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/backend/sql"
+	"github.com/rondel-project/rondel/agent/store/backend/sql"
 	"github.com/rondel-project/rondel/api/unit"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/rondel-project/rondel/agent/backend/sqltest"
+	"github.com/rondel-project/rondel/agent/store/backend/sqltest"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 )

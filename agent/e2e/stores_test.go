@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/backend/sqltest"
+	"github.com/rondel-project/rondel/agent/store/backend/sqltest"
 )
 
 // With sessions in a database, no acknowledged write is lost when an agent is killed, when

@@ -7,9 +7,9 @@ import (
 
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
-	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/replicate/engine"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // proxySessions answers the proxy's questions about sessions and bindings.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
-	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/replicate/engine"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // An id with a key that the cluster does not have is replaced, for example after the

@@ -5,7 +5,7 @@ import (
 	"mime"
 
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // attributeRequest is request for an operation on the attribute that the path names.

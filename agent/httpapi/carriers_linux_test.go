@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // sendAll sends bytes, closes its half of the connection, and returns the responses without

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 func TestCreate_onceForEachIdempotencyKey(t *testing.T) {

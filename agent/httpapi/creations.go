@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/httpapi/overview"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/api"
 )
 

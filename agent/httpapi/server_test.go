@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/httpapi/openapi"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 var update = flag.Bool("update", false, "write the golden files again")

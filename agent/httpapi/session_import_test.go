@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // An import stores nothing that replicas could not read, or that responses could not show.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 )
 
 // The last acknowledged write survives the death of any member.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // A scan returns every key, from any member, whatever its batch size is.

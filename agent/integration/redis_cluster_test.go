@@ -10,11 +10,11 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/backend"
-	"github.com/rondel-project/rondel/agent/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // portClient is a Redis client whose commands and replies are text.

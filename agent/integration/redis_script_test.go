@@ -12,7 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 const countScript = `local n = (redis.call("get", KEYS[1]) or 0) + 1 redis.call("set", KEYS[1], n, "EX", 600) return n`

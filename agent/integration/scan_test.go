@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Among many keys, pages have about the size that was asked for, and any agent continues a scan.

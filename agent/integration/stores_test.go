@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 )
 
 // storeDir returns a directory that only its owner can open.

@@ -8,7 +8,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/merge"
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 func effectOf(cmd *command.Command, args [][]byte) history.Effect {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 const notRun = "LOADING the command was not run, because an earlier part of the transaction timed out"

@@ -16,10 +16,10 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/replicate/engine"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/replicate/engine"
+	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/token"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
-	"github.com/rondel-project/rondel/agent/replicate/engine"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/replicate/engine"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // mode is what clients look for before they ask for the members.

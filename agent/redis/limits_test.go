@@ -13,7 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/agent/wire"
 )

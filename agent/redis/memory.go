@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // maxLarge bounds the memory that all connections hold for their clients: commands that arrive, wait or run,

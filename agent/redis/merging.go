@@ -9,7 +9,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/merge"
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // setters are the commands that replace a value, with the place of the new one.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Each step names a connection and a command about one key. A, B and C are at one agent, X is at another.

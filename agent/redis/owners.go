@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/redis/fair"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // How many requests of all clients may be under way at one owner, of those that can keep it busy or fill its

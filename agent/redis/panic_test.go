@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // panicking is an owner that panics in scans, and for the key "bad".

@@ -9,7 +9,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // reject refuses a command that Redis would run, and reports that to the operators.

@@ -6,7 +6,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/redis/resp"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // runRename is RENAME. The two keys may have different owners: the new one is written first, and the

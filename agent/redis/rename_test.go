@@ -3,7 +3,7 @@ package redis
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // A key keeps its type, its fields and its time under another name, and what is written to it

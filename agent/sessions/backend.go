@@ -9,13 +9,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/backend"
-	"github.com/rondel-project/rondel/agent/backend/file"
-	"github.com/rondel-project/rondel/agent/backend/sql"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/backend/file"
+	"github.com/rondel-project/rondel/agent/store/backend/sql"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 const openTimeout = 10 * time.Second

@@ -11,10 +11,10 @@ import (
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/replicate/engine"
-	"github.com/rondel-project/rondel/agent/replicate/messagetest"
-	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/engine"
+	"github.com/rondel-project/rondel/agent/store/replicate/messagetest"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
 
 // The log says once that the agent waits for its store, and why, without the password.

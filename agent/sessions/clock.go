@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
 
 // clock returns the time for the session engine. Mono never goes back, and includes the

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/rondel-project/rondel/agent/replicate/replica"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/telemetry"
 )
 

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/backend"
 	"github.com/rondel-project/rondel/agent/internal/codec"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // isKept reports whether a store has a session with a deadline that stands for none.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // fewSessions can be examined in about the time that it takes to ask a member.

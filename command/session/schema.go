@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/rondel-project/rondel/agent/backend/sql"
+	"github.com/rondel-project/rondel/agent/store/backend/sql"
 	"github.com/rondel-project/rondel/command/flags"
 	"github.com/rondel-project/rondel/command/term"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/backend/file"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/store/backend/file"
 	"github.com/rondel-project/rondel/command/flags"
 	"github.com/rondel-project/rondel/command/settings"
 	"github.com/rondel-project/rondel/command/term"

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/backend/sqltest"
+	"github.com/rondel-project/rondel/agent/store/backend/sqltest"
 	"github.com/rondel-project/rondel/internal/agents"
 )
 

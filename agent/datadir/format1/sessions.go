@@ -16,7 +16,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/entrylog"
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // continued is format 2's type for an entry whose records go on in the next one.

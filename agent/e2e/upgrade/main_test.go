@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/backend/sqltest"
+	"github.com/rondel-project/rondel/agent/store/backend/sqltest"
 	"github.com/rondel-project/rondel/internal/needtest"
 	"github.com/rondel-project/rondel/internal/programtest"
 )

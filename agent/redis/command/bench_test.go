@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 func benchmark(b *testing.B, rec *session.Record, words ...string) {

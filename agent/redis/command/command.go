@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session/keyvalue"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // Type is the type of a key's value.

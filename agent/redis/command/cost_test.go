@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 func TestCommands_boundTheirWork(t *testing.T) {

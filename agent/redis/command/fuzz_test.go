@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/resp"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Whatever a client sends, each command gives one whole reply, in both versions of the protocol.

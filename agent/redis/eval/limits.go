@@ -9,7 +9,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/fair"
 	"github.com/rondel-project/rondel/agent/redis/script"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 var errBusy = fmt.Errorf("%w: too many long scripts run at this agent", script.ErrLimit)

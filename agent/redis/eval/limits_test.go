@@ -9,7 +9,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/script"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Nothing runs or compiles without a turn, not even for a moment, and short scripts do not wait for long ones.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // maxPause bounds the pause after a commit that was slow, as during a failover.

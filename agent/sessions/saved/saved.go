@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
-	"github.com/rondel-project/rondel/agent/replicate/restart"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/restart"
 )
 
 const format = 1

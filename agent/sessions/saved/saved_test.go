@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/replicate/restart"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/restart"
 )
 
 func sample(tb testing.TB) (path string, file []byte) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // BenchmarkSessions measures the session engine of three agents in one process

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // BenchmarkGrowth measures what a write costs in clusters of 3, 6 and 12 agents,

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 

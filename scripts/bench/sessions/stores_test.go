@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/backend/sqltest"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/backend/sqltest"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // BenchmarkStores compares the places of sessions, with three agents for each. It is `make

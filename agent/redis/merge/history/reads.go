@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/merge"
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Bounds of what is remembered of reads. A write whose read is forgotten is not merged.

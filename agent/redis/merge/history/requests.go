@@ -3,7 +3,7 @@ package history
 import (
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/session"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Effect is what a command at a key's owner means for requests that read the value and write it back.

@@ -1,0 +1,140 @@
+package replicate
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Adopt takes a table from this agent's Raft server. It also replaces a different table
+// of the same epoch, and one with an epoch that is too high to be true: these came from a
+// faulty member.
+func (n *Node) Adopt(t replica.Time, tab *ring.Table, out *replica.Out) {
+	n.begin(t, out)
+	if tab.Epoch > n.Table.Epoch || tab.Epoch == n.Table.Epoch && !tab.Same(n.Table) || n.Table.Epoch > tab.Epoch+ring.MaxJump {
+		n.adopt(tab)
+	}
+	n.end()
+}
+
+// merge brings the table up to date. A gap is closed by the next Renew, which names the
+// epoch of the present table.
+func (n *Node) merge(d *ring.Delta) {
+	if d == nil {
+		return
+	}
+	if t, err := n.Table.Merge(d); err == nil && t != n.Table {
+		n.adopt(t)
+	}
+}
+
+func (n *Node) adopt(tab *ring.Table) {
+	old, was := n.Table, n.Self
+	// A newer table comes from a leader, or from a member that has had one in reach for longer.
+	if n.Standing.OnContact(n.Now.Mono, n.Now.Mono) {
+		n.onContact()
+		was = n.Self
+	}
+	n.Table, n.Out.Table = tab, tab
+	n.Standing.Forget(tab)
+	n.Refuse = tab.Settings.Refuse
+	if !slices.Equal(old.Keys, tab.Keys) {
+		n.Keys = session.NewKeyring(tab.Keys)
+	}
+	n.Self = ring.Incarnation{}
+	if m := tab.ByID(n.ID); m != nil && m.Boot == n.Boot {
+		n.Self = m.Incarnation()
+		n.retirement.ObeyDiscards(m.Discards, old)
+		n.Restart.OnNamed()
+	} else {
+		n.lease.RenewAt = 0 // a leader is at work, and waits for what this process holds
+	}
+	n.lender.OnTable(old)
+	n.borrower.OnTable(old)
+	n.noteDepartures(old)
+	n.fetches.onTable(old, was.Num == 0 && n.Self.Num != 0)
+	for h := range ring.Slot(ring.Slots) {
+		if !old.Stalled(h) && tab.Stalled(h) {
+			n.server.stalledAt = n.Now.Mono
+		}
+		if tab.Slots[h].Epoch != old.Slots[h].Epoch || was != n.Self {
+			n.reconfigure(h, &old.Slots[h], &tab.Slots[h], old.Epoch > 0 && old.Settings.Refuse != n.Refuse)
+		} else {
+			n.catchUps.Revise(h)
+		}
+	}
+	if len(n.moved) > 0 {
+		n.touches.HandOver(n.moved)
+		n.moved = n.moved[:0]
+	}
+	n.confirmations.release()
+	n.router.retryWaiting()
+}
+
+// noteDepartures finds the members that a newer table shows as away.
+func (n *Node) noteDepartures(old *ring.Table) {
+	for i := range n.Table.Members {
+		m := &n.Table.Members[i]
+		if was := old.Member(m.Num); m.MayBeAway() && (was == nil || was.State != m.State || was.Boot != m.Boot) {
+			n.Absence.OnDeparture(n.Now.Mono)
+		}
+	}
+}
+
+// reconfigure follows a change of a slot's owner or copies in sync (N1). An owner that
+// has served the slot until now goes on without a takeover (N4), unless on_partition has
+// changed: its pending writes were made under the old rule.
+func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bool) {
+	owns := n.Owns(h)
+	served := n.CloseSlot(h)
+	n.takeovers.Cancel(h)
+	n.repairs.cancel(h)
+	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self.Num && !policyChanged {
+		n.catchUps.Revise(h)
+		n.transfers.Revise(h)
+		if len(s.InSync) < len(old.InSync) {
+			n.catchUps.OnShort(h)
+		}
+		n.OpenSlot(h)
+		n.writes.sendAgain(h)
+		return
+	}
+	n.writes.close(h)
+	// A learner may have a write that has just ended without the copies in sync. It must
+	// be compared again.
+	n.catchUps.End(h)
+	n.fetches.reset(h)
+	n.transfers.Revise(h)
+	if n.HasBackend() {
+		n.stored.close(h)
+	} else if served != 0 && !owns {
+		n.moved = append(n.moved, h)
+	}
+	if owns {
+		n.catchUps.Stagger(h)
+		n.takeovers.Begin(h)
+	} else {
+		n.server.dismissWaiting(h)
+	}
+}
+
+// onOpened begins to serve a slot after its takeover.
+func (n *Node) onOpened(h ring.Slot) {
+	n.OpenSlot(h)
+	n.repairs.schedule(h)
+	n.catchUps.OnShort(h)
+	n.Stats.Takeovers++
+	n.extendDeadlines(h)
+	n.server.serveWaiting(h)
+}
+
+// extendDeadlines is called when this member begins to serve a slot that another one has served (E3).
+func (n *Node) extendDeadlines(h ring.Slot) {
+	n.Records.EachLiving(h, func(e *session.Entry) bool {
+		n.ExtendDeadline(e)
+		return true
+	})
+	n.Records.Reschedule(h)
+}

@@ -1,0 +1,167 @@
+package replicate
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/once"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// op is a request at the member that serves its session.
+type op struct {
+	req        *session.Request
+	entry      *session.Entry   // of the session, as it was found last
+	call       *call            // the request came from a client of this agent, or
+	from       ring.Incarnation // from the agent that forwarded it
+	slot       ring.Slot
+	answered   bool
+	loaded     bool // its session has just been loaded from the store outside of the members
+	mayBeDone  bool // that store may have done it
+	single     bool // see after
+	confirmed  bool // no other member had opened the slot at some time since the op arrived
+	handle     uint64
+	epoch      uint64 // of the slot, when the op arrived
+	stamp      uint64 // from when a write entered the cluster; zero: unknown
+	deadline   int64
+	handoff    *session.Update // instead of req: a record from another member, to be merged (S6)
+	result     *session.Update // of that merge
+	merged     func()          // if set, it is called when this member holds the handoff
+	duplicates []*op           // the same operation, sent again before this one was done
+	left       time.Duration   // that a key has after this write
+
+	// An answer leaves when everything that was logged before it is on disk. If the
+	// answer depends on single records only, it waits for the log record after.
+	after uint64
+}
+
+// times returns how old a session is that is merged or imported, and how long it lives on, or how
+// long a key does. Such a write is no use of the session. Other writes return false.
+func (o *op) times() (age, left time.Duration, ok bool) {
+	switch {
+	case o == nil:
+		return 0, 0, false
+	case o.handoff != nil:
+		return o.result.Age, o.result.Left, true
+	case o.req.Kind == session.Import:
+		return o.req.Saved.Age, o.req.Saved.Left, true
+	case o.left > 0:
+		return 0, o.left, true
+	}
+	return 0, 0, false
+}
+
+// mayBeCopy reports whether the op is a write that an agent may have sent more than once.
+func (o *op) mayBeCopy() bool { return o.req.AutoOp && (o.call == nil || o.call.from.Num != 0) }
+
+// dependOn must be called if the answer shows a record as it is now.
+func (o *op) dependOn(e *session.Entry) {
+	if o == nil {
+		return
+	}
+	o.single = true
+	if e != nil {
+		o.after = max(o.after, e.Logged)
+	}
+}
+
+// answers returns the responses to requests: to a client of this agent, or to the
+// agent that forwarded the request.
+type answers struct {
+	*replica.State
+	unanswered int              // calls
+	calls      map[uint64]*call // those of them that were sent to other agents
+	numbers    *once.Numbers
+}
+
+// enqueue has an op wait, or refuses it if the queue is full.
+func (a *answers) enqueue(queue *[]*op, o *op, what string) {
+	if len(*queue) >= a.Params.MaxWaiting {
+		a.finish(o, message.Unavailable("overloaded", "too many requests wait for "+what+"; try again"))
+		return
+	}
+	*queue = append(*queue, o)
+}
+
+// takeAll empties a queue.
+func takeAll[T any](queue *[]T) []T {
+	all := *queue
+	*queue = nil
+	return all
+}
+
+// finish answers an op, and its duplicates. It may be called again for duplicates that came
+// after an early answer.
+func (a *answers) finish(o *op, r *session.Response) {
+	if o == nil || o.handoff != nil {
+		return
+	}
+	if o.mayBeDone && (r.Status == session.Retry || r.Status == session.Unavailable) {
+		r = message.OwnerLost()
+	}
+	if r.Owner == 0 {
+		r.Owner = a.Self.Num
+	}
+	for _, d := range takeAll(&o.duplicates) {
+		c := *r
+		c.Replay = true
+		d.single, d.after = o.single, o.after
+		a.finish(d, &c)
+	}
+	if o.answered {
+		return
+	}
+	o.answered = true
+	after := a.Journal.Last()
+	switch {
+	case r.Status == session.Retry, r.Status == session.Unavailable, r.Status == session.UnknownOutcome:
+		after = 0 // promises nothing
+	case o.single:
+		after = o.after
+	}
+	if o.call != nil {
+		o.call.after = after
+		a.settle(o.call, r, 0)
+		return
+	}
+	a.SendReply(o.from, &message.Reply{Handle: o.handle, Resp: r}, after)
+}
+
+// settle ends a call with an owner's response, or has the router send the call to the next
+// owner. answered is how many of the requests that were sent for the call have a response
+// with this one.
+//
+// After a refusal the owner will not do the operation. But if another request for the same
+// call is still on its way, an owner may do it. Then the refusal must not reach the client.
+func (a *answers) settle(c *call, r *session.Response, answered int32) {
+	switch {
+	case c.done:
+	case r.Status == session.Retry:
+		c.state = callWaiting
+	case r.Status == session.UnknownOutcome && r.Code == message.CodeOwnerLost:
+		c.mayBeDone, c.ownerLost, c.state = true, true, callWaiting
+	case r.Status == session.Unavailable && c.mayBeDone && (c.sent > answered || c.ownerLost):
+		c.state = callWaiting
+	default:
+		a.end(c, r)
+	}
+}
+
+// end answers a call.
+func (a *answers) end(c *call, r *session.Response) {
+	c.done = true
+	a.unanswered--
+	if c.sentTo != 0 {
+		delete(a.calls, c.id)
+	}
+	if c.from.Num != 0 {
+		a.SendReply(c.from, &message.Reply{Handle: c.handle, Resp: r}, c.after)
+		return
+	}
+	if c.req.AutoOp && !(c.repeats && r.IsTransient()) {
+		a.numbers.Done(c.slot, c.req.Op)
+	}
+	a.Out.Answers = append(a.Out.Answers, replica.Answer{To: c.to, Resp: r, After: c.after, Mutates: c.req.Kind.Mutates()})
+}

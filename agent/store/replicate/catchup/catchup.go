@@ -1,0 +1,352 @@
+package catchup
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/touch"
+	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Writes are the pending writes of an owner.
+type Writes interface {
+	// IsWriting reports whether the session has a pending write.
+	IsWriting(ring.Slot, session.ID) bool
+	// AddCopy has a slot's writes wait for a learner, and RemoveCopy ends that.
+	AddCopy(ring.Slot, ring.Incarnation)
+	RemoveCopy(ring.Slot, ring.Incarnation)
+	// WaitFor reports whether some write of a slot waits for a member.
+	WaitFor(ring.Slot, ring.Incarnation) bool
+}
+
+// CatchUps make learners copies in sync, one for each slot at a time (N9). A learner counts as
+// in sync when it has everything (IsComplete), the leader was asked to add it (requestInSync),
+// and the table names it.
+type CatchUps struct {
+	*replica.State
+	writes    Writes
+	transfers *transfer.Transfers
+	touches   *touch.Replicator
+	slots     [ring.Slots]*Learner
+	notBefore [ring.Slots]int64 // when the next one may begin
+	shortAt   [ring.Slots]int64 // since when the slot has been short of a copy, for Params.NewHolder
+	active    int
+	single    int // slots with a single copy that wait for a learner: they go first
+	requests  []ring.Candidate
+}
+
+// Learner is the state of one learner. From the beginning every write goes to it and waits
+// for it. So nothing is missing when it has the last old record.
+type Learner struct {
+	*transfer.Transfer        // to the learner
+	tag                uint64 // of the last Compare
+	listed             bool   // what the learner has is known
+	discarded          bool   // it had to remove something
+
+	touches    []session.ID // records that it has, but maybe with old deadlines
+	touchRound uint64       // the last round in which it was sent such; 0: none
+
+	requested bool       // AddInSync was sent: the learner may be in sync already
+	changed   ring.Epoch // Candidate.Changed of the last AddInSync
+	sentAt    int64
+	heardAt   int64 // when the learner last sent anything about the slot
+}
+
+// IsRequested reports whether the leader was asked to count the learner as in sync.
+func (u *Learner) IsRequested() bool { return u.requested }
+
+// New returns the catch-ups of a member's slots.
+func New(s *replica.State, writes Writes, transfers *transfer.Transfers, touches *touch.Replicator) *CatchUps {
+	return &CatchUps{State: s, writes: writes, transfers: transfers, touches: touches}
+}
+
+// Learner returns the learner of a slot that is catching up, or nil.
+func (c *CatchUps) Learner(h ring.Slot) *Learner { return c.slots[h] }
+
+// Active returns how many slots have such a learner.
+func (c *CatchUps) Active() int { return c.active }
+
+// Stagger delays a slot's next catch-up at random, so that not all new owners begin at once (N10).
+func (c *CatchUps) Stagger(h ring.Slot) {
+	c.notBefore[h] = c.Now.Mono + c.Rand.Int64N(int64(2*c.Params.Resend))
+}
+
+// OnShort notes that a slot may be short of a replica from now on.
+func (c *CatchUps) OnShort(h ring.Slot) { c.shortAt[h] = c.Now.Mono }
+
+// ShortSince returns the time of the last OnShort.
+func (c *CatchUps) ShortSince(h ring.Slot) int64 { return c.shortAt[h] }
+
+// Tick begins to fill the slot's first learner, or goes on with it.
+func (c *CatchUps) Tick(h ring.Slot) {
+	if c.slots[h] == nil {
+		if c.active >= c.Params.CatchUpSlots || !c.isReady(h) || !c.isDue(h) {
+			return
+		}
+		c.begin(h)
+	}
+	u := c.slots[h]
+	if c.isSilent(h, u) {
+		// All writes wait for it. The catch-up begins again later, when it answers pings.
+		c.Ping(u.To)
+		c.End(h)
+		c.notBefore[h] = c.Now.Mono + int64(c.Params.NewHolder)
+		return
+	}
+	switch {
+	case !u.listed:
+		if c.Now.Since(u.sentAt) >= c.Params.Resend {
+			c.requestListing(h, u)
+		}
+	case c.IsComplete(u):
+		c.requestInSync(h, u)
+	default:
+		c.transfers.Resend(h, u.Transfer)
+		c.transfers.SendNext(h, u.Transfer)
+		c.sendTouches(h, u)
+	}
+}
+
+// CountSingle counts the slots with a single copy that wait for a learner.
+func (c *CatchUps) CountSingle() {
+	c.single = 0
+	for h := range ring.Slot(ring.Slots) {
+		if len(c.Table.Slots[h].InSync) == 1 && c.IsOpen(h) && c.slots[h] == nil && c.isReady(h) {
+			c.single++
+		}
+	}
+}
+
+// isReady reports whether the slot has a learner that can be filled now.
+func (c *CatchUps) isReady(h ring.Slot) bool {
+	s := &c.Table.Slots[h]
+	return len(s.Learners) > 0 && c.notBefore[h] <= c.Now.Mono && c.IsReachable(s.Learners[0].Num)
+}
+
+// isDue reports whether to begin now. A slot with two copies first waits for the member that
+// had the third: a restart takes less time than a transfer of all records (N10). One that leaves
+// or drains does not return.
+func (c *CatchUps) isDue(h ring.Slot) bool {
+	s := &c.Table.Slots[h]
+	if len(s.InSync) > 1 && c.single > 0 {
+		return false
+	}
+	replicas := int(c.Table.Settings.Replicas)
+	if len(s.InSync) < replicas || c.Records.Count(h) == 0 {
+		return true
+	}
+	walk := slices.DeleteFunc(c.Table.Walk(h), func(num member.Number) bool { return !c.Table.Member(num).HoldsCopies() })
+	if slices.Contains(walk[:min(len(walk), replicas+1)], s.Learners[0].Num) {
+		return true
+	}
+	return c.Now.Since(c.shortAt[h]) >= c.Params.NewHolder
+}
+
+func (c *CatchUps) begin(h ring.Slot) {
+	learner := c.Table.Slots[h].Learners[0]
+	c.active++
+	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), heardAt: c.Now.Mono}
+	c.Learners[h] = learner
+	c.writes.AddCopy(h, learner)
+}
+
+// isSilent reports whether a learner that is not in sync yet has not responded for too long.
+func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
+	timeout := 8 * c.Params.Resend
+	if u.requested || c.Now.Since(u.heardAt) < timeout {
+		return false
+	}
+	return !u.listed || u.IsUnacked() || c.touches.IsStalled(u.To.Num, timeout) || c.writes.WaitFor(h, u.To)
+}
+
+// Revise ends a catch-up that a newer table makes pointless: the learner is in sync, the
+// slot has another owner, or the learner is not one any more and AddInSync was not sent.
+func (c *CatchUps) Revise(h ring.Slot) {
+	u := c.slots[h]
+	if u == nil {
+		return
+	}
+	s := &c.Table.Slots[h]
+	if !c.Owns(h) || s.InSyncHas(u.To) || !u.requested && !slices.Contains(s.Learners, u.To) {
+		c.End(h)
+	}
+}
+
+// End ends a catch-up. Writes do not wait for the learner any more, unless it is in sync.
+func (c *CatchUps) End(h ring.Slot) {
+	u := c.slots[h]
+	if u == nil {
+		return
+	}
+	c.slots[h], c.Learners[h] = nil, ring.Incarnation{}
+	c.active--
+	c.transfers.Cancel(u.Transfer)
+	if !c.Table.Slots[h].InSyncHas(u.To) {
+		c.writes.RemoveCopy(h, u.To)
+	}
+}
+
+// requestListing asks for the learner's records.
+func (c *CatchUps) requestListing(h ring.Slot, u *Learner) {
+	u.sentAt = c.Now.Mono
+	c.SendBulk(u.To, &message.Compare{SlotEpoch: c.At(h), Purpose: message.ForCatchUp, Tag: u.tag, Buckets: c.Records.BucketSums(h)})
+}
+
+// OnListing queues what the learner lacks. First the learner has to remove the records
+// that were never committed, or have been removed since.
+func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
+	u := c.slots[m.Slot]
+	if u == nil || u.To != from || u.listed || u.tag != m.Tag {
+		return
+	}
+	u.heardAt = c.Now.Mono
+	drop := &message.Discard{SlotEpoch: m.SlotEpoch}
+	for _, x := range m.Items {
+		if c.writes.IsWriting(m.Slot, x.ID) {
+			continue // it has acknowledged a write that is under way
+		}
+		e := c.Records.Get(m.Slot, x.ID)
+		if e == nil || x.Version.Compare(e.Rec.Version()) > 0 {
+			drop.Items = append(drop.Items, x)
+		}
+	}
+	if len(drop.Items) > 0 {
+		// The Discard may get lost, so the learner has to send another listing.
+		c.SendBulk(from, drop)
+		u.tag = c.NextSeq()
+		if u.sentAt = c.Now.Mono; !u.discarded {
+			u.discarded = true
+			c.requestListing(m.Slot, u)
+		}
+		return
+	}
+	u.listed = true
+	theirs := m.ByID()
+	c.Records.Each(m.Slot, func(e *session.Entry) bool {
+		x := theirs[e.Rec.ID]
+		switch {
+		case m.Covers(e.Rec.ID) && !x.Shows(e.Rec):
+			u.Add(e.Rec.ID)
+		case !e.Rec.Dead && e.Deadline != 0:
+			u.touches = append(u.touches, e.Rec.ID) // equal records may have different deadlines
+		}
+		return true
+	})
+	c.transfers.SendNext(m.Slot, u.Transfer)
+	c.sendTouches(m.Slot, u)
+	if c.IsComplete(u) {
+		c.requestInSync(m.Slot, u)
+	}
+}
+
+// IsComplete reports whether the learner has everything, so that it can become a copy in sync.
+func (c *CatchUps) IsComplete(u *Learner) bool {
+	records, _ := u.Left()
+	return u.listed && records == 0 && len(u.touches) == 0 && c.touches.PeerAcked(u.To.Num, u.touchRound)
+}
+
+// OnAck takes the learner's acknowledgement of a record.
+func (c *CatchUps) OnAck(from ring.Incarnation, m *message.RecordAck) {
+	u := c.slots[m.Slot]
+	if u == nil || u.To != from {
+		return
+	}
+	u.heardAt = c.Now.Mono
+	size, deadline, ok := c.transfers.Acked(u.Transfer, m)
+	if !ok {
+		return
+	}
+	c.Stats.Filled++
+	c.Stats.FilledBytes += uint64(size)
+	if e := c.Records.Get(m.Slot, m.ID); e != nil && e.CopyDeadline > deadline {
+		u.touches = append(u.touches, m.ID) // the learner ignored the deadline while it had no record
+		c.sendTouches(m.Slot, u)
+	}
+	if _, unsent := u.Left(); unsent > 0 {
+		c.transfers.SendNext(m.Slot, u.Transfer)
+	} else if c.IsComplete(u) {
+		c.requestInSync(m.Slot, u)
+	}
+}
+
+const touchBatch = 512
+
+// sendTouches sends the deadlines of sessions that the learner has, one batch at a time.
+func (c *CatchUps) sendTouches(h ring.Slot, u *Learner) {
+	num := u.To.Num
+	if len(u.touches) == 0 || !c.touches.PeerAcked(num, u.touchRound) || c.touches.QueueLen(num) >= touch.MaxBatch {
+		return
+	}
+	batch := u.touches[:min(len(u.touches), touchBatch)]
+	for _, id := range batch {
+		c.touches.Queue(num, h, id)
+	}
+	u.touches, u.touchRound = u.touches[len(batch):], c.touches.Round()
+	c.touches.Flush()
+}
+
+// OnTouchAck goes on with the learners of a peer that has acknowledged a batch of
+// deadlines.
+func (c *CatchUps) OnTouchAck(num member.Number) {
+	if c.active == 0 {
+		return
+	}
+	for h := range ring.Slot(ring.Slots) {
+		if u := c.slots[h]; u != nil && u.To.Num == num && u.listed {
+			c.sendTouches(h, u)
+			if c.IsComplete(u) {
+				c.requestInSync(h, u)
+			}
+		}
+	}
+}
+
+// requestInSync asks the leader to add the learner to the copies in sync. From now on it
+// may be one of them already, so writes need it until the leader has answered (N9).
+func (c *CatchUps) requestInSync(h ring.Slot, u *Learner) {
+	s := &c.Table.Slots[h]
+	if !c.IsOpen(h) || u.requested && u.changed == s.Changed && c.Now.Since(u.sentAt) < c.Params.Resend {
+		return
+	}
+	u.requested, u.sentAt, u.changed = true, c.Now.Mono, s.Changed
+	c.requests = append(c.requests, ring.Candidate{Slot: h, Epoch: s.Epoch, Changed: s.Changed, Cand: u.To})
+}
+
+// Flush sends the requests of this step.
+func (c *CatchUps) Flush() {
+	if len(c.requests) > 0 {
+		c.Out.Leader = append(c.Out.Leader, &ring.AddInSync{From: c.Self, Slots: c.requests})
+		c.requests = nil
+	}
+}
+
+// OnRefusal ends a catch-up that the leader has refused. Only a refusal of the last
+// request counts: the leader may still accept that.
+func (c *CatchUps) OnRefusal(m *ring.AddInSyncNo) {
+	for _, x := range m.Slots {
+		if x.Slot >= ring.Slots {
+			continue
+		}
+		if u := c.slots[x.Slot]; u != nil && u.requested && u.To == x.Cand && x.Epoch == c.Table.Slots[x.Slot].Epoch && x.Changed == u.changed {
+			c.End(x.Slot)
+		}
+	}
+}
+
+// RecordsLeft returns how many records the slot's learners lack at most.
+func (c *CatchUps) RecordsLeft(h ring.Slot) (left int) {
+	u := c.slots[h]
+	for _, x := range c.Table.Slots[h].Learners {
+		if u != nil && u.To == x && u.listed {
+			records, _ := u.Left()
+			left += records
+		} else {
+			left += c.Records.Count(h)
+		}
+	}
+	return left
+}

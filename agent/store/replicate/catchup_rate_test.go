@@ -1,0 +1,128 @@
+package replicate
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// lowerRate makes catch-up slow enough to measure: 20 records of 1 KiB per second.
+func (c *trio) lowerRate() {
+	for _, n := range c.nodes {
+		n.Params.BulkRate, n.Params.BulkWindow = 32<<10, 8<<10
+	}
+}
+
+const fillRate = 32<<10 + 8<<10 + 2<<10 // records per second: the window may be full at the start, and the last record may exceed it
+
+// bytesTo counts the bytes of full records that a member receives.
+func (c *trio) bytesTo(num member.Number) *int64 {
+	sum := new(int64)
+	c.seen = func(e envelope) {
+		if m, ok := e.msg.(*message.Replicate); ok && e.to.Num == num {
+			for _, u := range m.Updates {
+				if u.Full != nil {
+					*sum += transfer.Size(u.Full)
+				}
+			}
+		}
+	}
+	return sum
+}
+
+func (c *trio) kilobytes(n int) (ids []session.ID) {
+	for range n {
+		ids = append(ids, c.create(0, attr("a", string(make([]byte, 1<<10)))))
+	}
+	return ids
+}
+
+// A copy is restored at a limited rate. Writes do not wait, and the metrics show what is
+// left.
+func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, true)
+	c.lowerRate()
+	ids := c.kilobytes(200)
+	c.clearSlot(3, 0)
+	c.learn(0, 3)
+	n := c.nodes[1]
+	if left := n.catchUps.RecordsLeft(0); left != len(ids) {
+		t.Errorf("%d records are left before the learner has said what it holds", left)
+	}
+	sum := c.bytesTo(3)
+	before, seconds := len(ids), 0
+	for ; n.Stats.Filled < uint64(len(ids)); seconds++ {
+		if seconds > 30 {
+			t.Fatalf("%d records confirmed after %d seconds, %d left", n.Stats.Filled, seconds, n.catchUps.RecordsLeft(0))
+		}
+		*sum = 0
+		c.run(time.Second)
+		if *sum > fillRate {
+			t.Errorf("%d bytes in a second", *sum)
+		}
+		left := n.catchUps.RecordsLeft(0)
+		if left > before || left+int(n.Stats.Filled) != len(ids) {
+			t.Errorf("%d left after %d, %d confirmed", left, before, n.Stats.Filled)
+		}
+		before = left
+		began := c.now.Mono
+		c.wantOK(c.do(1, incr(c.create(1))))
+		if took := time.Duration(c.now.Mono - began); took > 100*time.Millisecond {
+			t.Errorf("a write took %v meanwhile", took)
+		}
+	}
+	if seconds < 5 {
+		t.Errorf("all was there within %d seconds", seconds)
+	}
+	if n.catchUps.RecordsLeft(0) != 0 || n.Stats.FilledBytes < 200<<10 {
+		t.Errorf("%d left, %d bytes", n.catchUps.RecordsLeft(0), n.Stats.FilledBytes)
+	}
+}
+
+// missed is how many records member 3 lacks in slot 0.
+func (c *trio) missed() (n int) {
+	c.nodes[1].transfers.EachMissed(0, func(num member.Number, _ session.ID) {
+		if num == 3 {
+			n++
+		}
+	})
+	return n
+}
+
+// The records that an owner has written alone are copied at the same rate.
+func TestTransfers_missedRecordsHaveARate(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.lowerRate()
+	c.detach(1, 1, 2)
+	ids := c.kilobytes(100)
+	if behind := c.missed(); behind != len(ids) {
+		t.Fatalf("%d of %d records are missing", behind, len(ids))
+	}
+	c.heal()
+	sum := c.bytesTo(3)
+	seconds := 0
+	for ; c.missed() > 0; seconds++ {
+		if seconds > 30 {
+			t.Fatalf("%d records are missing after %d seconds", c.missed(), seconds)
+		}
+		*sum = 0
+		c.run(time.Second)
+		if *sum > fillRate {
+			t.Errorf("%d bytes in a second", *sum)
+		}
+	}
+	if seconds < 3 {
+		t.Errorf("the copy had everything within %d seconds", seconds)
+	}
+	for _, id := range ids {
+		if c.record(3, 0, id) == nil {
+			t.Fatal("a record is missing")
+		}
+	}
+}

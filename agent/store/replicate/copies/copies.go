@@ -1,0 +1,169 @@
+package copies
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Copies is what a member does for the owners of slots of which it holds a copy: it
+// stores records, and says which ones it has.
+type Copies struct {
+	*replica.State
+	onChange func(ring.Slot, session.ID) // a record is about to change
+	// listedAt is when this member, as a learner, last sent a listing to a slot's owner.
+	listedAt [ring.Slots]int64
+}
+
+// New returns the copies of a member. onChange is called before a record changes.
+func New(s *replica.State, onChange func(ring.Slot, session.ID)) *Copies {
+	return &Copies{State: s, onChange: onChange}
+}
+
+// OnReplicate stores new records of a session (W4). The sender has the same table.
+func (c *Copies) OnReplicate(from ring.Incarnation, m *message.Replicate) {
+	fromOwner := from == c.Incarnation(c.Table.Slots[m.Slot].Owner)
+	if c.Refuse && !fromOwner {
+		return
+	}
+	needFull := false
+	for _, u := range m.Updates {
+		if !c.store(m.Slot, u, !fromOwner || c.IsAlone()) {
+			needFull = true
+			break
+		}
+	}
+	c.Acknowledge(from, m, needFull)
+}
+
+// store brings this copy to the version of the update or a later one. It reports false if it needs the
+// full record. alone says that the sender serves without a leader, and may fail before it can hand off.
+func (c *Copies) store(h ring.Slot, u *session.Update, alone bool) bool {
+	e := c.Records.Get(h, u.ID)
+	var rec *session.Record
+	if e != nil && (!alone || c.Counts(e)) {
+		rec = e.Rec
+	}
+	merges := rec != nil && (alone || e.Hinted)
+	if v := u.Version(); merges && alone && v.Compare(rec.Version()) > 0 {
+		// The sender has fetched this record first. A merge would undo its expiry, which is no deletion (E8).
+		merges = e.Hinted && !v.Follows(rec.Version())
+	}
+	if !merges && rec != nil {
+		// One version has one content. Another content here is damage, and is replaced.
+		later := rec.Version().Compare(u.Version())
+		if damaged := later == 0 && u.Full != nil && u.Full.Sum() != rec.Sum(); later >= 0 && !damaged {
+			return true
+		}
+	}
+	next, err := u.ApplyTo(rec, !c.Refuse, c.Now.Mono)
+	if err != nil {
+		// Two sides may have made the same version of different content.
+		return !merges && rec != nil && rec.Version() == u.Version()
+	}
+	if merges && u.Full == nil && (next.Origin != rec.Origin || next.Deleted != rec.Deleted || next.Timed < rec.Timed) {
+		return false // the base is such a version
+	}
+	c.Clock.See(next.Newest())
+	c.onChange(h, next.ID)
+	if merges && u.Full != nil {
+		c.merge(e, u)
+	} else {
+		e = c.Put(e, h, next, u.Age, u.Left, u)
+	}
+	if alone {
+		c.addHint(e)
+	}
+	return true
+}
+
+// merge merges a full record with the one here, so that neither loses what another side has written (S3).
+func (c *Copies) merge(e *session.Entry, u *session.Update) {
+	newer := u.Version().Compare(e.Rec.Version())
+	if newer == 0 && u.Full.Sum() == e.Rec.Sum() {
+		return
+	}
+	if m := c.Merge(c.StoredUpdate(e), u); newer > 0 || !session.SameContent(m.Full, e.Rec) {
+		c.Put(e, e.Slot(), m.Full, m.Age, m.Left, nil)
+	}
+}
+
+// addHint marks a record for its hand-off. After a pause the update may come from a buffer, and be as old as the last
+// lease.
+func (c *Copies) addHint(e *session.Entry) { c.AddHint(e, min(c.Now.Mono, c.Standing.LeaseUntil())) }
+
+// OnCompare lists the records in the buckets that differ from the owner's.
+func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
+	if !c.IsCurrent(m.SlotEpoch) {
+		c.Send(from, &message.TableRequest{})
+		return
+	}
+	if m.Purpose == message.ForCatchUp {
+		if s := &c.Table.Slots[m.Slot]; !slices.Contains(s.Learners, c.Self) && !s.InSyncHas(c.Self) {
+			// With the newer table, which makes this member a learner, it may have to remove
+			// its records first (E2).
+			c.Send(from, &message.TableRequest{})
+			return
+		}
+		c.listedAt[m.Slot] = c.Now.Mono
+	}
+	l := &message.Listing{SlotEpoch: m.SlotEpoch, Purpose: m.Purpose, Tag: m.Tag}
+	for i, sum := range c.Records.BucketSums(m.Slot) {
+		if sum != m.Buckets[i] {
+			l.Mask |= 1 << i
+		}
+	}
+	if l.Mask != 0 {
+		c.Records.Each(m.Slot, func(e *session.Entry) bool {
+			if l.Covers(e.Rec.ID) {
+				l.Items = append(l.Items, message.ItemOf(e))
+			}
+			return true
+		})
+	}
+	if m.Purpose == message.ForTakeover {
+		c.Send(from, l)
+	} else {
+		c.SendBulk(from, l)
+	}
+}
+
+// MaxFetchBytes bounds the answer to one Fetch. The sender asks again for the rest.
+const MaxFetchBytes = 2 << 20
+
+// OnFetch sends records to the member that asks for them.
+func (c *Copies) OnFetch(from ring.Incarnation, m *message.Fetch) {
+	if !c.IsCurrent(m.SlotEpoch) {
+		c.Send(from, &message.TableRequest{})
+		return
+	}
+	r := &message.Records{SlotEpoch: m.SlotEpoch, Tag: m.Tag}
+	size := 0
+	for _, id := range m.IDs {
+		if e := c.Records.Get(m.Slot, id); e != nil && (e.Hinted || m.Tag != message.HintedOnly && c.Counts(e)) {
+			size += int(transfer.Size(e.Rec))
+			if size > MaxFetchBytes && len(r.Updates) > 0 {
+				break // the first record is sent whatever its size
+			}
+			r.Updates = append(r.Updates, c.StoredUpdate(e))
+		}
+		r.Requested = append(r.Requested, id)
+	}
+	c.Send(from, r)
+}
+
+// OnDiscard removes the records that the owner has removed, or never had.
+func (c *Copies) OnDiscard(from ring.Incarnation, m *message.Discard) {
+	if !c.IsCurrent(m.SlotEpoch) || from.Num != c.Table.Slots[m.Slot].Owner {
+		return
+	}
+	for _, x := range m.Items {
+		if e := c.Records.Get(m.Slot, x.ID); e != nil && e.Rec.Version() == x.Version && !e.Hinted {
+			c.Bury(e)
+		}
+	}
+}

@@ -1,0 +1,336 @@
+package engine
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/internal/throttle"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/replicate"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Link sends an engine's messages. Its methods never block, and may drop messages. They
+// are called one at a time with the engine's lock held, so they must not call back.
+type Link interface {
+	// Send sends a payload to one process of a member, at the latest with the next Flush.
+	// The payload may be reused after it returns.
+	Send(to *ring.Member, bulk bool, payload []byte)
+	Flush()
+	// ToLeader sends a control message to the leader.
+	ToLeader(m ring.Message)
+}
+
+// Options configure an Engine.
+type Options struct {
+	replica.Config
+	Link  Link
+	Clock func() replica.Time // Mono must never go back
+	// Disk, if set, keeps the log of the Node. It is used after SetStore.
+	Disk Disk
+	// Backend, if set, has all sessions.
+	Backend backend.Store
+}
+
+const (
+	tickEvery = 25 * time.Millisecond
+	idleTick  = 200 * time.Millisecond // while the Node is idle
+)
+
+// Engine passes events to a Node, and sends the messages and answers that follow.
+type Engine struct {
+	log     hclog.Logger
+	link    Link
+	clock   func() replica.Time
+	disk    Disk
+	backend *backendCalls
+	exit    func(p any, stack []byte) // ends the process after a panic; replaced in tests
+
+	mu      sync.Mutex  // guards the following up to view; exitOnPanic is deferred with it held
+	timer   *time.Timer // of the next tick
+	idle    bool        // that tick is idleTick after the last
+	node    *replicate.Node
+	out     replica.Out
+	buf     []byte
+	done    []completion // answers that are not delivered yet
+	spare   []completion // empty, for done
+	gate    fsyncGate
+	lookups lookups
+	names   names // of the last response's replicas
+
+	onEnded    atomic.Pointer[func(id session.ID, version uint64, expired bool)]
+	view       atomic.Pointer[View]
+	epoch      atomic.Int64 // ms: the cluster's time when Mono was 0
+	filter     touchFilter
+	touches    touchBuffer
+	handshakes handshakes
+	offset     time.Duration // of the clock, as logged last; only for Run
+	evicted    uint64        // the same of evicted sessions
+	evictions  throttle.Log
+	mailboxes  sync.Pool
+	inboxes    sync.Pool
+}
+
+// New returns an engine that has no table yet. It starts no goroutine before Run.
+func New(o Options, log hclog.Logger) *Engine {
+	e := &Engine{
+		log: log.Named("sessions"), link: o.Link, clock: o.Clock, disk: o.Disk, backend: newBackendCalls(o.Backend, log.Named("sessions")), exit: exit,
+		node: replicate.NewNode(o.Config), gate: fsyncGate{limit: maxGated},
+		timer: time.NewTimer(tickEvery),
+	}
+	e.mailboxes.New = func() any { return make(mailbox, 1) }
+	e.inboxes.New = func() any { return new(inbox) }
+	e.filter.interval = replica.TouchInterval(o.Defaults.TTL)
+	e.view.Store(newView(nil, e.node, time.Now()))
+	return e
+}
+
+// WallTime returns the time as most members have it, even just after this machine's clock was set.
+func (e *Engine) WallTime() time.Time {
+	now := e.clock()
+	if epoch := e.epoch.Load(); epoch != 0 {
+		return time.UnixMilli(epoch + now.Mono/1e6)
+	}
+	return time.UnixMilli(now.Wall)
+}
+
+// Withhold keeps this member from serving without a leader, or allows that again.
+func (e *Engine) Withhold(on bool) {
+	e.step(func(now replica.Time, out *replica.Out) { e.node.Withhold(now, on, out) })
+}
+
+// Run ticks the Node until ctx ends.
+func (e *Engine) Run(ctx context.Context) error {
+	defer e.timer.Stop()
+	defer e.backend.close()
+	for {
+		newer := e.view.Load().newer
+		e.tick()
+		select {
+		case <-ctx.Done():
+			e.closeTouches()
+			return nil
+		case <-e.timer.C:
+		case <-newer: // a new table may bring work to an idle Node
+		}
+	}
+}
+
+// tick ticks the Node and sets the timer of the next tick.
+func (e *Engine) tick() {
+	var offset time.Duration
+	var stats replica.Stats
+	e.step(func(now replica.Time, out *replica.Out) {
+		e.node.Tick(now, out)
+		offset, stats = e.node.Clock.Offset(), e.node.Stats
+		e.epoch.Store(e.node.WallTime().UnixMilli() - now.Mono/1e6)
+		next := tickEvery
+		if e.idle = e.node.IsIdle(); e.idle {
+			next = beat.Next(idleTick)
+		}
+		e.timer.Reset(next)
+	})
+	switch changed := (offset - e.offset).Abs() > time.Second; {
+	case changed && offset != 0:
+		e.log.Warn("clock differs from those of most members, stamps of changes and session ids are corrected", "offset", offset)
+		e.offset = offset
+	case changed:
+		e.log.Info("clock agrees with those of most members again")
+		e.offset = 0
+	}
+	if stats.Evicted > e.evicted && e.evictions.Allow() {
+		e.log.Warn("deleted the least recently used sessions, since there is no room for more", "count", stats.Evicted-e.evicted, "limit", stats.EvictedBy)
+		e.evicted = stats.Evicted
+	}
+}
+
+// step runs f with the lock held, and sends what the Node wants sent.
+func (e *Engine) step(f func(now replica.Time, out *replica.Out)) {
+	e.mu.Lock()
+	e.run(f, true)
+	e.unlockAndAnswer()
+}
+
+// stepBuffered is step, but messages may wait for the next Flush.
+func (e *Engine) stepBuffered(f func(now replica.Time, out *replica.Out)) {
+	e.mu.Lock()
+	e.run(f, false)
+	e.unlockAndAnswer()
+}
+
+func (e *Engine) run(f func(now replica.Time, out *replica.Out), flush bool) {
+	defer e.exitOnPanic()
+	now := e.begin()
+	e.out.Reset()
+	f(now, &e.out)
+	e.deliver(now)
+	if flush {
+		e.link.Flush()
+	}
+}
+
+// read runs f with the lock held. f must not change anything.
+func (e *Engine) read(f func(n *replicate.Node)) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	defer e.exitOnPanic()
+	f(e.node)
+}
+
+// deliver sends the messages and answers of a step, or has them wait for the disk.
+func (e *Engine) deliver(now replica.Time) {
+	if e.idle && !e.node.IsIdle() {
+		e.idle = false
+		e.timer.Reset(tickEvery)
+	}
+	if e.disk != nil {
+		e.writeLog()
+	}
+	var encoded message.Message
+	for i := range e.out.Sends {
+		s := &e.out.Sends[i]
+		m := e.process(s.To)
+		if m == nil {
+			continue
+		}
+		if s.Msg != encoded { // a message to several copies is encoded once
+			e.buf = binary.AppendUvarint(e.buf[:0], uint64(e.node.Table.Epoch))
+			e.buf = binary.AppendUvarint(e.buf, uint64(e.node.Sender().Num))
+			e.buf = message.Append(e.buf, s.Msg, now.Mono)
+			encoded = s.Msg
+		}
+		if e.gate.blocks(s.After) {
+			e.gate.addSend(s, e.buf)
+			continue
+		}
+		e.link.Send(m, s.Bulk, e.buf)
+	}
+	if cap(e.buf) > 1<<20 {
+		e.buf = nil
+	}
+	for _, c := range e.out.Backend {
+		e.backend.start(&c, func(found *backend.Session, err error) {
+			e.step(func(now replica.Time, out *replica.Out) { e.node.BackendDone(now, &c, found, err, out) })
+		})
+	}
+	for _, m := range e.out.Leader {
+		e.link.ToLeader(m)
+	}
+	for _, a := range e.out.Answers {
+		if e.gate.blocks(a.After) {
+			e.gateAnswer(a)
+			continue
+		}
+		e.answer(a)
+	}
+	if f := e.onEnded.Load(); f != nil {
+		for _, x := range e.out.Ended {
+			contain.Run(contain.Redis, func() { (*f)(x.ID, x.Version, x.Expired) })
+		}
+	}
+	if e.out.Table != nil {
+		old := e.view.Load()
+		e.view.Store(newView(old, e.node, time.Now()))
+		close(old.newer)
+	}
+}
+
+// process returns where to reach a process, or nil if it has ended. Gossip may know of one that
+// the table does not name yet.
+func (e *Engine) process(x ring.Incarnation) *ring.Member {
+	switch m := e.node.Table.Member(x.Num); {
+	case m == nil || m.Boot == x.Boot:
+		return m
+	case slices.Contains(e.node.Standing.Gossip(), x):
+		next := *m
+		next.Boot = x.Boot
+		return &next
+	}
+	return nil
+}
+
+// Flush sends the messages that requests have buffered.
+func (e *Engine) Flush() { e.read(func(*replicate.Node) { e.link.Flush() }) }
+
+// OnEnded has f called for each key that was deleted here, or whose time is over. f must not block,
+// nor call the engine.
+func (e *Engine) OnEnded(f func(id session.ID, version uint64, expired bool)) { e.onEnded.Store(&f) }
+
+// SetDefaults changes the properties of sessions whose requests do not give them.
+func (e *Engine) SetDefaults(d replica.Defaults) {
+	e.read(func(n *replicate.Node) { n.Defaults = d })
+}
+
+// Adopt takes a table from this agent's Raft server.
+func (e *Engine) Adopt(t *ring.Table) {
+	e.step(func(now replica.Time, out *replica.Out) { e.node.Adopt(now, t, out) })
+}
+
+// Control takes a message from the leader.
+func (e *Engine) Control(m ring.Message) {
+	e.step(func(now replica.Time, out *replica.Out) { e.node.Control(now, m, out) })
+}
+
+// Alive takes the members that gossip sees alive, and those that vote in Raft.
+func (e *Engine) Alive(alive map[member.ID]member.Boot, voters []member.ID) {
+	e.step(func(now replica.Time, out *replica.Out) {
+		var runs []ring.Incarnation
+		var voting []member.Number
+		for i := range e.node.Table.Members {
+			m := &e.node.Table.Members[i]
+			if boot, ok := alive[m.ID]; ok {
+				runs = append(runs, ring.Incarnation{Num: m.Num, Boot: boot})
+			}
+			if slices.Contains(voters, m.ID) {
+				voting = append(voting, m.Num)
+			}
+		}
+		e.node.Alive(now, runs, voting, out)
+	})
+}
+
+// PeerDown reports that a member's address did not respond, or refused a connection. ended says that the
+// process has ended for certain.
+func (e *Engine) PeerDown(id member.ID, boot member.Boot, refused, ended bool) {
+	why := replicate.NoResponse
+	if ended {
+		why = replicate.Ended
+	} else if refused {
+		why = replicate.Refused
+	}
+	e.step(func(now replica.Time, out *replica.Out) {
+		if m := e.node.Table.ByID(id); m != nil && m.Boot == boot {
+			e.node.PeerDown(now, m.Num, why, out)
+		}
+	})
+}
+
+// exitOnPanic is deferred wherever the Node is used. After a panic in the middle of a
+// step its state is undefined. Callers may recover panics to answer other requests; then
+// this member would gossip and vote, but never serve again. So the process ends. The lock
+// stays held until then.
+func (e *Engine) exitOnPanic() {
+	if p := recover(); p != nil {
+		e.exit(p, debug.Stack())
+	}
+}
+
+// exit panics in a goroutine of its own, where nobody recovers it. It does not return.
+func exit(p any, stack []byte) {
+	go func() { panic(fmt.Sprintf("in the session core: %v\n\n%s", p, stack)) }()
+	select {}
+}

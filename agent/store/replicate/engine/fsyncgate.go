@@ -1,0 +1,170 @@
+package engine
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+)
+
+// Disk keeps the log of a Node. Package store has one.
+type Disk interface {
+	// Append takes the log records of one step, of which upto is the last. It copies them,
+	// and never blocks. When they are on disk, Engine.Synced is called.
+	Append(upto uint64, records []byte)
+}
+
+const (
+	maxGated   = 64 << 20 // bytes that wait for the disk, approximately
+	gatedExtra = 256      // what a message or an answer takes besides its contents
+)
+
+// fsyncGate holds messages and answers until the log records that they depend on are on
+// disk. Its size is bounded. Without room, a message is dropped, as the network might
+// drop it, and a request is answered with an error.
+type fsyncGate struct {
+	closed bool   // messages and answers have to wait
+	doubt  bool   // closed depends on whether the table names a store of this member
+	synced uint64 // the last log record on disk
+	queue  []gated
+	size   int
+	limit  int
+}
+
+// gated is a message or an answer that waits.
+type gated struct {
+	after   uint64
+	to      ring.Incarnation
+	bulk    bool
+	payload []byte // nil: it is an answer
+	answer  replica.Answer
+}
+
+func (g *fsyncGate) blocks(after uint64) bool { return g.closed && after > g.synced }
+
+func (x *gated) size() int {
+	n := gatedExtra + len(x.payload)
+	if r := x.answer.Resp; r != nil && r.Record != nil {
+		n += r.Record.Size()
+	}
+	return n
+}
+
+// add reports whether there was room.
+func (g *fsyncGate) add(x gated) bool {
+	n := x.size()
+	if g.size+n > g.limit {
+		return false
+	}
+	g.queue, g.size = append(g.queue, x), g.size+n
+	return true
+}
+
+func (g *fsyncGate) addSend(s *replica.Send, payload []byte) {
+	if g.size+gatedExtra+len(payload) <= g.limit {
+		g.add(gated{after: s.After, to: s.To, bulk: s.Bulk, payload: bytes.Clone(payload)})
+	}
+}
+
+func (e *Engine) gateAnswer(a replica.Answer) {
+	if e.gate.add(gated{after: a.After, answer: a}) {
+		return
+	}
+	a.Resp = message.Unavailable("overloaded", "too much waits for this agent's disk; try again")
+	if a.Mutates {
+		a.Resp = message.UnknownOutcome()
+	}
+	e.answer(a)
+}
+
+// writeLog gives the step's log records to the disk. If a store is in doubt, it opens the
+// gate as soon as the table names no store of this member.
+func (e *Engine) writeLog() {
+	if len(e.out.Log) > 0 {
+		e.disk.Append(e.out.Logged, e.out.Log)
+	}
+	if e.gate.doubt {
+		m := e.node.Table.Member(e.node.Self.Num)
+		if e.gate.closed = m == nil || m.Store != (ring.Store{}); !e.gate.closed {
+			e.release()
+		}
+	}
+}
+
+// release sends what does not have to wait any more.
+func (e *Engine) release() {
+	g := &e.gate
+	keep := g.queue[:0]
+	g.size = 0
+	for _, x := range g.queue {
+		switch {
+		case g.blocks(x.after):
+			keep = append(keep, x)
+			g.size += x.size()
+		case x.payload == nil:
+			e.answer(x.answer)
+		default:
+			if m := e.process(x.to); m != nil {
+				e.link.Send(m, x.bulk, x.payload)
+			}
+		}
+	}
+	clear(g.queue[len(keep):])
+	g.queue = keep
+}
+
+// Synced takes the number of the last log record that is as safe as session.fsync
+// promises.
+func (e *Engine) Synced(upto uint64) {
+	e.mu.Lock()
+	e.setSynced(upto)
+	e.unlockAndAnswer()
+}
+
+func (e *Engine) setSynced(upto uint64) {
+	defer e.exitOnPanic()
+	if upto > e.gate.synced {
+		e.gate.synced = upto
+		e.release()
+		e.link.Flush()
+	}
+}
+
+// SetStore takes the id of the disk that holds everything this member holds. From now on
+// messages and answers wait for it. The zero id says that there is no such disk: sessions
+// go on from memory. With doubt, an earlier id may still be found on the disk after a
+// restart. Then messages and answers wait until the table does not name it any more.
+func (e *Engine) SetStore(id ring.Store, doubt bool) {
+	e.step(func(replica.Time, *replica.Out) {
+		e.gate.doubt = doubt && id == (ring.Store{})
+		e.node.SetStore(id, e.gate.doubt)
+		e.gate.closed = id != (ring.Store{}) || e.gate.doubt
+		if !e.gate.closed {
+			e.release()
+		}
+	})
+}
+
+// Load takes the log of an earlier process, in its order, before Run. elapsed is the time
+// since it was written. It returns replica.ErrJournal if the log is damaged.
+func (e *Engine) Load(records []byte, elapsed time.Duration) (err error) {
+	e.read(func(n *replicate.Node) { err = n.Load(e.clock(), records, elapsed) })
+	return err
+}
+
+// BeginDump begins to log everything again. When Dump has been called for each slot, the
+// log before this point can be deleted.
+func (e *Engine) BeginDump() { e.read(func(n *replicate.Node) { n.BeginDump() }) }
+
+// Dump logs everything in a slot again. It returns the number of the last log record of
+// that.
+func (e *Engine) Dump(h ring.Slot) (upto uint64) {
+	e.step(func(now replica.Time, out *replica.Out) {
+		e.node.Dump(now, h, out)
+		upto = e.node.Journal.Last()
+	})
+	return upto
+}

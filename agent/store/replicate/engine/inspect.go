@@ -1,0 +1,175 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+func matches(f session.Filter, r *session.Record) bool {
+	return strings.HasPrefix(string(r.ID), f.Prefix) && (f.After == "" || string(r.ID) > f.After) &&
+		(f.Group == "" || r.Label() == f.Group) && (f.Principal == "" || r.Labels().Principal == f.Principal)
+}
+
+// Owned lists the living sessions that this member serves, sorted by id. Records with
+// named ids are not listed: they are not sessions of users.
+func (e *Engine) Owned(f session.Filter) (out session.Page) {
+	for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
+		e.addOwned(&out, h, f) // one slot at a time, so that others get the lock
+		switch full := f.Limit > 0 && len(out.Sessions) >= f.Limit; {
+		case full && f.BySlot:
+			return out
+		case full && len(out.Sessions) > 4*f.Limit:
+			out.Sessions = first(out.Sessions, f.Limit)
+		}
+	}
+	if f.BySlot {
+		return out
+	}
+	out.Sessions = first(out.Sessions, f.Limit)
+	return out
+}
+
+func (e *Engine) addOwned(out *session.Page, h ring.Slot, f session.Filter) {
+	e.read(func(n *replicate.Node) {
+		if n.Self.Num == 0 || n.Server(h) != n.Self.Num {
+			return
+		}
+		out.Slots = append(out.Slots, h)
+		now := e.begin().Mono
+		n.Records.EachBetween(h, f.Start, f.Until(), func(x *session.Entry) {
+			r := x.Rec
+			if at, ends := x.Ends(); !r.Dead && (!r.ID.Named() || r.ID.IsKey()) && (!ends || at > now) && n.Counts(x) && matches(f, r) {
+				out.Sessions = append(out.Sessions, r.Summary())
+			}
+		})
+	})
+}
+
+// Servers returns the members that serve the slots which a filter selects.
+func (e *Engine) Servers(f session.Filter) map[member.Number]bool {
+	servers := map[member.Number]bool{}
+	e.read(func(n *replicate.Node) {
+		for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
+			servers[n.Server(h)] = true
+		}
+	})
+	return servers
+}
+
+// Held returns the version that this member holds of a session, 0 if it has none, and whether
+// the session has ended.
+func (e *Engine) Held(id session.ID) (version uint64, ended bool) {
+	h, ok := id.Slot()
+	if !ok {
+		return 0, false
+	}
+	e.read(func(n *replicate.Node) {
+		if x := n.Records.Get(h, id); x != nil {
+			at, ends := x.Ends()
+			version, ended = x.Rec.Ver, x.Rec.Dead || ends && at <= e.begin().Mono
+		}
+	})
+	return version, ended
+}
+
+// first returns the first lines by id, all if limit is 0.
+func first(list []session.Summary, limit int) []session.Summary {
+	slices.SortFunc(list, func(a, b session.Summary) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	if limit > 0 && len(list) > limit {
+		list = list[:limit]
+	}
+	return list
+}
+
+// Figures are the figures of an engine.
+type Figures struct {
+	replica.Stats
+	Owned    int // living sessions in slots that this member serves
+	Held     int // living sessions with copies of others'
+	Records  int // the same with tombstones
+	Bytes    int64
+	Memory   int64                        // that counts for session.max_memory
+	Pools    [session.Pools]session.Usage // of the sessions that are held
+	Limits   replica.Defaults
+	Open     int // slots that this member serves
+	Closed   int // slots that it owns and has not opened yet
+	Filling  int // slots whose learners are catching up
+	FillLeft int // records that learners lack, at most
+	Pending  int // writes under way
+	Calls    int // unanswered requests
+	Detached bool
+	Alone    bool // it has restarted without a leader, and serves by itself
+	Away     bool // see replica.State.IsAway
+	Hints    int  // records that wait for their hand-off to the owner
+	Leader   member.Number
+	Clock    time.Duration // correction of the wall clock in stamps
+}
+
+// MissingCopies counts for each member the sessions that this member serves and that lack
+// the other's copy, or the latest record there.
+func (e *Engine) MissingCopies() map[member.Number]int {
+	v, out := e.View(), map[member.Number]int{}
+	var missing [ring.Slots][]member.Number
+	for h := range ring.Slot(ring.Slots) {
+		if v.Table.Slots[h].Owner == v.Self.Num {
+			missing[h] = v.Table.Missing(h)
+		}
+	}
+	e.read(func(n *replicate.Node) {
+		for h := range ring.Slot(ring.Slots) {
+			if !n.IsOpen(h) || n.Records.Live(h) == 0 {
+				continue
+			}
+			for _, num := range missing[h] {
+				out[num] += n.Records.Live(h)
+			}
+			n.CountMissed(h, out)
+		}
+	})
+	return out
+}
+
+// ReplicationDelays returns how long each member took to acknowledge writes of sessions that
+// this member serves.
+func (e *Engine) ReplicationDelays() (out map[member.Number]replica.Delays) {
+	e.read(func(n *replicate.Node) { out = n.Delays() })
+	return out
+}
+
+// Leader returns the member that granted the last lease, and its term.
+func (e *Engine) Leader() (num member.Number, term uint64) {
+	e.read(func(n *replicate.Node) { num, term = n.Leader() })
+	return num, term
+}
+
+// Figures returns the present figures.
+func (e *Engine) Figures() (f Figures) {
+	e.read(func(n *replicate.Node) {
+		f = Figures{Stats: n.Stats, Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
+		f.Leader, _ = n.Leader()
+		f.Away = n.IsAway()
+		f.Held, f.Records, f.Bytes = n.Records.Total()
+		f.Memory, f.Pools, f.Limits = n.Records.Memory(), n.Records.Usage(), n.Defaults
+		f.Filling, f.FillLeft = n.CatchingUp()
+		f.Pending, f.Calls = n.Unfinished()
+		for h := range ring.Slot(ring.Slots) {
+			switch {
+			case n.IsOpen(h):
+				f.Open++
+				f.Owned += n.Records.Live(h)
+			case n.IsAlone() && n.Serves(h):
+				f.Owned += n.Records.Live(h)
+			case n.Owns(h):
+				f.Closed++
+			}
+		}
+	})
+	return f
+}

@@ -1,0 +1,64 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate"
+	"github.com/rondel-project/rondel/agent/store/replicate/restart"
+)
+
+// Serves reports whether a session that is created at this agent would be served.
+func (e *Engine) Serves() (yes bool) {
+	e.read(func(n *replicate.Node) {
+		if yes = n.IsAlone(); yes || n.Self.Num == 0 || n.LeaseOver() {
+			return
+		}
+		for h := ring.Slot(0); h < ring.Slots && !yes; h++ {
+			if n.Refuse && len(n.Table.Slots[h].InSync) < int(n.Table.Settings.MinCopies) {
+				continue
+			}
+			yes = !n.Table.Stalled(h) || n.Table.StandIn(h) != 0
+		}
+	})
+	return yes
+}
+
+// ServesAlone reports whether this member serves sessions without a leader.
+func (e *Engine) ServesAlone() (yes bool) {
+	e.read(func(n *replicate.Node) { yes = n.IsAlone() })
+	return yes
+}
+
+// AwaitedSlots counts the slots whose Redis keys cannot be read without an absent member.
+func (e *Engine) AwaitedSlots() (count int) {
+	e.read(func(n *replicate.Node) { count = n.AwaitedSlots() })
+	return count
+}
+
+// ServesKeys reports whether two thirds of the Redis keys can be served without an absent member. A few slots
+// do not count: if the absent members have failed, a load balancer would drop all that are left.
+func (e *Engine) ServesKeys() bool { return 3*e.AwaitedSlots() < ring.Slots }
+
+// AnnounceSave tells the leader that this process will save its sessions.
+func (e *Engine) AnnounceSave() { e.read(func(n *replicate.Node) { n.Restart.Announce() }) }
+
+// Save returns what this process saves, and a function that appends the records of a slot. That is nil if
+// this is not a member. The engine must not get requests or messages any more.
+func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) {
+	var ok bool
+	e.read(func(n *replicate.Node) { m, ok = n.Restart.Manifest(staying) })
+	if !ok {
+		return m, nil
+	}
+	return m, func(b []byte, h ring.Slot) []byte {
+		e.read(func(n *replicate.Node) { b = n.Restart.AppendSlot(b, e.clock(), &m, h) })
+		return b
+	}
+}
+
+// Restore takes the manifest of the process before this one, after Load has taken its records.
+func (e *Engine) Restore(m restart.Manifest, age time.Duration) {
+	e.read(func(n *replicate.Node) { n.Restart.Restore(m, age) })
+}

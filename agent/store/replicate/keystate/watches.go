@@ -1,0 +1,54 @@
+package keystate
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/rand/v2"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// maxWatches bounds the watched keys of one slot.
+const maxWatches = 512
+
+// Watches has a ticket for each key that a client watches, by the hash of its id. Versions do not show
+// every write: one that changes nothing makes none, and a deleted key has none.
+//
+// Only the owner has the tickets. To lose one is safe, since the client repeats its transaction.
+type Watches [ring.Slots]map[uint64][8]byte
+
+// Ticket returns the key's ticket, which all its watchers share.
+func (w *Watches) Ticket(h ring.Slot, id session.ID, random *rand.Rand) []byte {
+	sum := xxhash.Sum64String(string(id))
+	t, ok := w[h][sum]
+	if !ok {
+		if w[h] == nil || len(w[h]) == maxWatches { // nearly all were abandoned
+			w[h] = map[uint64][8]byte{}
+		}
+		binary.LittleEndian.PutUint64(t[:], random.Uint64())
+		w[h][sum] = t
+	}
+	return t[:]
+}
+
+// IsValid reports whether the key has not been written since the ticket was issued.
+func (w *Watches) IsValid(h ring.Slot, id session.ID, ticket []byte) bool {
+	t, ok := w[h][xxhash.Sum64String(string(id))]
+	return ok && bytes.Equal(t[:], ticket)
+}
+
+// Has reports whether a client watches the key.
+func (w *Watches) Has(h ring.Slot, id session.ID) bool {
+	_, ok := w[h][xxhash.Sum64String(string(id))]
+	return ok
+}
+
+// Void notes a write of the key.
+func (w *Watches) Void(h ring.Slot, id session.ID) {
+	if len(w[h]) > 0 {
+		delete(w[h], xxhash.Sum64String(string(id)))
+	}
+}

@@ -1,0 +1,81 @@
+package message
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// The messages in this file let replicas answer reads. They need member.Protocol3.
+
+// ReadReport tells an owner which of its sessions a replica has read or renewed, and may ask for a
+// read lease (R2, R4).
+type ReadReport struct {
+	Number   uint64 // Reports count from 1, so that the owner notices a lost one.
+	Asked    int64  // Unless it is zero, the replica asks for a lease from this time on its own clock.
+	Final    bool   // All leases that the replica has asked for are over.
+	Recalled uint64 // The report answers the Recall with this number.
+	Uses     []Use
+}
+
+// Use is a read or a renewal of a session at a replica.
+type Use struct {
+	Slot    ring.Slot
+	ID      session.ID
+	Renewed bool
+	Ago     time.Duration // since the renewal
+}
+
+// ReadLease lets a replica answer reads for some slots (R2).
+type ReadLease struct {
+	Committed
+	Table ring.Epoch
+	Until int64 // on the replica's clock
+	Slots []LeasedSlot
+}
+
+// LeasedSlot is the state of a slot at its owner when it grants a lease.
+type LeasedSlot struct {
+	Slot    ring.Slot
+	Sum     uint64        // of the committed records
+	Pending uint64        // the number of the last pending write, or zero
+	Term    uint32        // Permits of earlier terms are void.
+	Touched time.Duration // since a session other than a key was last touched
+}
+
+// Committed tells the holder of a lease that all writes below a number are committed (R3).
+type Committed struct {
+	Lease uint64
+	Below uint64
+}
+
+// Permit lets a replica renew a session by itself while it has a lease (R4).
+type Permit struct {
+	SlotEpoch
+	ID      session.ID
+	Version session.Version
+	Term    uint32
+	Until   int64 // on the replica's clock
+}
+
+// Recall voids a slot's permits before a term, and asks for a ReadReport (R5).
+type Recall struct {
+	SlotEpoch
+	Term   uint32
+	Number uint64
+}
+
+// Poll is what agents of release 6ce6cf90 ask the replicas of a silent owner. It gets no answer.
+type Poll struct {
+	SlotEpoch
+	Handle uint64
+	ID     session.ID
+}
+
+func (*ReadReport) message() {}
+func (*ReadLease) message()  {}
+func (*Committed) message()  {}
+func (*Permit) message()     {}
+func (*Recall) message()     {}
+func (*Poll) message()       {}

@@ -1,0 +1,60 @@
+package message
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+func readTerm(r *codec.Reader) uint32 { return uint32(r.UpTo(math.MaxUint32)) }
+
+func appendReport(b []byte, m *ReadReport) []byte {
+	b = binary.AppendVarint(appendNumbers(b, m.Number), m.Asked)
+	b = appendNumbers(codec.AppendBool(b, m.Final), m.Recalled, uint64(len(m.Uses)))
+	for _, u := range m.Uses {
+		b = codec.AppendBytes(appendNumbers(b, uint64(u.Slot)), u.ID)
+		b = appendNumbers(codec.AppendBool(b, u.Renewed), uint64(max(u.Ago, 0)))
+	}
+	return b
+}
+
+func readReport(r *codec.Reader) *ReadReport {
+	m := &ReadReport{Number: r.Uvarint(), Asked: r.Varint(), Final: r.Bool(), Recalled: r.Uvarint(), Uses: make([]Use, r.Count(4))}
+	for i := range m.Uses {
+		m.Uses[i] = Use{ReadSlot(r), ReadID(r), r.Bool(), r.Duration()}
+	}
+	return m
+}
+
+func appendLease(b []byte, m *ReadLease) []byte {
+	b = binary.AppendVarint(appendNumbers(b, m.Lease, m.Below, uint64(m.Table)), m.Until)
+	b = appendNumbers(b, uint64(len(m.Slots)))
+	for _, s := range m.Slots {
+		b = binary.LittleEndian.AppendUint64(appendNumbers(b, uint64(s.Slot)), s.Sum)
+		b = appendNumbers(b, s.Pending, uint64(s.Term), uint64(max(s.Touched, 0)))
+	}
+	return b
+}
+
+func readLease(r *codec.Reader) *ReadLease {
+	m := &ReadLease{Committed{r.Uvarint(), r.Uvarint()}, ring.Epoch(r.Uvarint()), r.Varint(), make([]LeasedSlot, r.Count(12))}
+	for i := range m.Slots {
+		m.Slots[i] = LeasedSlot{ReadSlot(r), r.Uint64(), r.Uvarint(), readTerm(r), r.Duration()}
+	}
+	return m
+}
+
+func appendPermit(b []byte, m *Permit) []byte {
+	b = session.AppendVersion(codec.AppendBytes(appendSlotEpoch(b, m.SlotEpoch), m.ID), m.Version)
+	return binary.AppendVarint(appendNumbers(b, uint64(m.Term)), m.Until)
+}

@@ -1,0 +1,300 @@
+package replicate
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/replicate/catchup"
+	"github.com/rondel-project/rondel/agent/store/replicate/copies"
+	"github.com/rondel-project/rondel/agent/store/replicate/expiry"
+	"github.com/rondel-project/rondel/agent/store/replicate/once"
+	"github.com/rondel-project/rondel/agent/store/replicate/readlease"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/restart"
+	"github.com/rondel-project/rondel/agent/store/replicate/standing"
+	"github.com/rondel-project/rondel/agent/store/replicate/takeover"
+	"github.com/rondel-project/rondel/agent/store/replicate/touch"
+	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Node is one member's part of the protocol. It routes tables, messages, requests and
+// ticks to its parts. Each exported method is one step: it gets the time, and fills out.
+// Between steps the State may be read. A Node is not safe for concurrent use.
+type Node struct {
+	*replica.State
+	Restart *restart.Restart
+
+	router     *router
+	server     *server
+	writes     *writes
+	touches    *touch.Replicator
+	touchAcks  *touchAcks
+	copies     *copies.Copies
+	takeovers  *takeover.Takeovers
+	catchUps   *catchup.CatchUps
+	transfers  *transfer.Transfers
+	repairs    *repairs
+	expiry     *expiry.Expiry
+	retirement *copies.Retirement
+	lease      *replica.Lease
+	stored     *stored
+	lender     *readlease.Lender
+	borrower   *readlease.Borrower
+
+	// These matter only in serve mode.
+	confirmations *confirmations
+	fetches       *fetches
+	handoffs      *handoffs
+	searchedAt    int64        // when all members were last pinged
+	extended      ring.SlotSet // the slots that this member has begun to serve since it is alone
+
+	moved     []ring.Slot // given to other owners in this step
+	firstSend int         // of this step, in Out.Sends
+	pruneAt   ring.Slot   // whose old operation ids are removed next
+}
+
+// NewNode returns a member that has no table yet.
+func NewNode(cfg replica.Config) *Node {
+	s := replica.New(cfg)
+	n := &Node{State: s}
+	answers := &answers{State: s, calls: map[uint64]*call{}, numbers: once.NewNumbers(s.Rand.Uint64())}
+	serve := func(o *op) { n.server.serve(o) }
+	changes := &changes{}
+
+	n.lease = &replica.Lease{State: s}
+	n.Restart = restart.New(s, n.lease)
+	n.copies = copies.New(s, changes.add)
+	n.retirement = copies.NewRetirement(n.copies)
+	n.touches = touch.New(s)
+	n.touchAcks = &touchAcks{answers: answers, touches: n.touches}
+	n.transfers = transfer.New(s)
+	n.writes = &writes{answers: answers, changes: changes, transfers: n.transfers, serve: serve, byNumber: map[uint64]*write{}}
+	n.handoffs = &handoffs{State: s, writes: n.writes, transfers: n.transfers}
+	n.catchUps = catchup.New(s, n.writes, n.transfers, n.touches)
+	n.repairs = &repairs{State: s, changes: changes, writes: n.writes, transfers: n.transfers, catchUps: n.catchUps}
+
+	n.fetches = &fetches{answers: answers, serve: serve, writes: n.writes, expected: map[member.Number]expectation{}}
+	n.expiry = expiry.New(s, n.writes, changes.add, n.fetches.haveAnswered)
+	n.confirmations = &confirmations{answers: answers, serve: serve, writes: n.writes}
+	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, confirmations: n.confirmations, fetches: n.fetches, restart: n.Restart}
+	n.stored = &stored{answers: answers, serve: serve, writes: n.writes}
+	n.writes.stored, n.server.stored = n.stored, n.stored
+	n.lender, n.borrower = readlease.New(s, n.server)
+	n.takeovers = takeover.New(s, n.onOpened, n.lender.MayOpen)
+	n.writes.extend, n.writes.lender, n.touchAcks.permit = n.server.extend, n.lender, n.server.permit
+	n.router = &router{answers: answers, server: n.server, handoffs: n.handoffs, via: &via{State: s}, borrower: n.borrower}
+	return n
+}
+
+func (n *Node) begin(t replica.Time, out *replica.Out) {
+	gap := t.Since(n.Now.Mono)
+	n.Now, n.Out, n.firstSend = t, out, len(out.Sends)
+	if n.Started.Wall == 0 {
+		n.Started, n.Standing = t, standing.Start(t.Mono)
+	} else if gap > n.Params.Pause {
+		n.Standing.OnPause(gap)
+		n.lender.Tick()
+		n.DropOldHints()
+	}
+}
+
+// end sends what the step has collected for several slots.
+func (n *Node) end() {
+	if n.touchAcks.urgent {
+		n.touchAcks.endRound()
+	}
+	n.takeovers.Flush()
+	n.catchUps.Flush()
+	n.lender.Notify(n.Out.Sends[n.firstSend:])
+	n.Out = nil
+}
+
+// Request starts a client's request. The answer comes in this step or in a later one, at the
+// latest after Params.OpBudget. e is the session's entry; nil: it is not known.
+func (n *Node) Request(t replica.Time, to session.Waiter, req *session.Request, e *session.Entry, out *replica.Out) {
+	n.begin(t, out)
+	n.router.start(&call{to: to, req: req, first: op{entry: e}, deadline: n.Now.Mono + int64(n.Params.OpBudget)})
+	n.end()
+}
+
+// Read finds those of some sessions that this member can answer for without waiting. Request
+// finds the others.
+func (n *Node) Read(t replica.Time, all []session.Lookup, out *replica.Out) {
+	n.begin(t, out)
+	for i := range all {
+		if x := &all[i]; n.IsOpen(x.Slot) {
+			n.server.lookUp(x)
+		} else if !x.Timed {
+			n.router.lookUp(x)
+		}
+	}
+	n.end()
+}
+
+// IsIdle reports whether the last tick left nothing for the next one.
+func (n *Node) IsIdle() bool {
+	return !n.Busy && !n.IsAlone() && n.Now.Since(n.lease.GrantedAt) <= 3*n.Params.Renew &&
+		len(n.router.queue)+len(n.confirmations.waiting)+len(n.writes.pending)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
+}
+
+// Tick does what is due. It is called every 25 ms or so, and less often while the member
+// is idle.
+func (n *Node) Tick(t replica.Time, out *replica.Out) {
+	n.begin(t, out)
+	n.Busy = false
+	n.Clock.Tick(n.State)
+	n.lease.Tick()
+	n.tickStanding()
+	n.confirmations.release()
+	n.handoffs.tick()
+	n.fetches.tick()
+	n.lender.Tick()
+	n.borrower.Tick()
+	n.router.tick()
+	n.ClearSlow()
+	n.TickPings()
+	n.writes.tick()
+	n.tickSlots()
+	n.touches.Tick()
+	n.touchAcks.endRound()
+	n.TickReport()
+	if n.HasBackend() {
+		n.stored.tick(n.expiry.Oldest)
+	} else {
+		n.expiry.Tick()
+	}
+	n.retirement.Tick()
+	n.end()
+}
+
+func (n *Node) tickSlots() {
+	// One slot in each tick, so that idle sessions cost nothing for old operations.
+	n.pruneAt = (n.pruneAt + 1) % ring.Slots
+	n.Records.PruneOps(n.pruneAt, n.Now.Mono)
+	n.writes.results.Prune(n.pruneAt, n.Now.Mono)
+	n.fetches.prune(n.pruneAt)
+	n.catchUps.CountSingle()
+	for h := range ring.Slot(ring.Slots) {
+		n.Busy = n.Busy || n.takeovers.IsActive(h) || n.catchUps.Learner(h) != nil || n.transfers.AreMissed(h)
+		if n.takeovers.IsActive(h) {
+			n.takeovers.Tick(h)
+		}
+		if n.IsOpen(h) && !n.HasBackend() {
+			n.catchUps.Tick(h)
+			n.transfers.Tick(h)
+			n.repairs.tick(h)
+		}
+	}
+}
+
+// Touch extends the deadline of a session that was used. There is no answer. The caller
+// reports no other use of the session for interval. If this member serves the session, there
+// is no call: proxies report uses for most of their requests.
+func (n *Node) Touch(t replica.Time, id session.ID, interval time.Duration, out *replica.Out) {
+	n.begin(t, out)
+	if h, ok := id.Slot(); !ok || !n.server.touch(h, n.Records.Get(h, id), t.Mono, interval) {
+		n.callTouch(id, interval)
+	}
+	n.end()
+}
+
+func (n *Node) callTouch(id session.ID, interval time.Duration) {
+	n.router.start(&call{
+		deadline: n.Now.Mono + int64(n.Params.OpBudget),
+		req:      &session.Request{Kind: session.Touch, ID: id, TTL: interval},
+	})
+}
+
+// TouchAll is Touch for many sessions. There must have been no other step since the first
+// of them was used: TouchAll takes the state of that moment, in which the sessions had
+// not expired, and this member owned them. Their idle times start at t, since the last
+// uses are not known.
+func (n *Node) TouchAll(t replica.Time, b *touch.Batch, interval time.Duration, out *replica.Out) {
+	at := max(min(b.Since, t.Mono), n.Now.Mono)
+	n.begin(replica.Time{Mono: at, Wall: t.Wall - (t.Mono-at)/int64(time.Millisecond)}, out)
+	for i, e := range b.Find(n.Records) {
+		if n.server.touch(b.Slots[i], e, t.Mono, interval) {
+			b.IDs[i] = "" // done
+		}
+	}
+	for _, id := range b.IDs { // not in the first loop, since a call may change what was found
+		if id != "" {
+			n.callTouch(id, interval)
+		}
+	}
+	n.end()
+}
+
+// BackendDone takes the result of a BackendCall.
+func (n *Node) BackendDone(t replica.Time, c *replica.BackendCall, found *backend.Session, err error, out *replica.Out) {
+	n.begin(t, out)
+	c.Then(found, err)
+	if len(n.touchAcks.waiting) > 0 {
+		n.touchAcks.answer()
+	}
+	n.end()
+}
+
+// PeerClock reports how far another member's wall clock is ahead of this one's.
+func (n *Node) PeerClock(t replica.Time, x ring.Incarnation, ahead time.Duration, out *replica.Out) {
+	n.begin(t, out)
+	n.Clock.Measure(n.State, x, ahead)
+	n.end()
+}
+
+// Leader returns the member that granted the last lease, and its term.
+func (n *Node) Leader() (member.Number, uint64) { return n.lease.Leader, n.lease.Term }
+
+// SetStore takes the id of the disk that holds everything, or 0 if there is none. The
+// leader gets it with the next Renew.
+func (n *Node) SetStore(id ring.Store, doubt bool) {
+	if n.Journal.Store() != id {
+		n.lease.RenewAt = 0
+	}
+	n.State.SetStore(id, doubt)
+}
+
+// Load applies the log of an earlier run before the first step. elapsed is the time since
+// it was written.
+func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error {
+	n.Now = t
+	elapsed = max(elapsed, 0)
+	n.retirement.SetActive(t.Mono - int64(elapsed))
+	n.Restart.OnLoad(elapsed)
+	return n.State.Load(records, elapsed)
+}
+
+// Dump logs everything in a slot again. The slots are dumped in order after BeginDump.
+func (n *Node) Dump(t replica.Time, h ring.Slot, out *replica.Out) {
+	n.begin(t, out)
+	if n.Journal.IsOn() {
+		n.writes.dump(h)
+	}
+	n.end()
+}
+
+// CountMissed adds the living sessions of which copies in sync lack the latest record.
+func (n *Node) CountMissed(h ring.Slot, to map[member.Number]int) {
+	n.transfers.EachMissed(h, func(num member.Number, id session.ID) {
+		if e := n.Records.Get(h, id); e != nil && !e.Rec.Dead {
+			to[num]++
+		}
+	})
+}
+
+// CatchingUp returns how many slots have a learner that is catching up, and how many
+// records the learners of this member's slots lack at most.
+func (n *Node) CatchingUp() (slots, records int) {
+	for h := range ring.Slot(ring.Slots) {
+		if n.IsOpen(h) {
+			records += n.catchUps.RecordsLeft(h)
+		}
+	}
+	return n.catchUps.Active(), records
+}
+
+// Unfinished returns the numbers of writes under way and of unanswered requests.
+func (n *Node) Unfinished() (writes, requests int) { return len(n.writes.pending), n.router.unanswered }

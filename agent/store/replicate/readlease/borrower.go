@@ -1,0 +1,163 @@
+package readlease
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Borrower holds the read leases of this member as a replica.
+type Borrower struct {
+	s      *replica.State
+	terms  *terms
+	leases []*lease
+	slots  [ring.Slots]slot
+}
+
+// lease is what one owner has granted, and what it has to be told.
+type lease struct {
+	message.Committed
+	from   ring.Incarnation
+	until  int64
+	asked  int64  // when this member last asked; zero after the final report
+	report uint64 // the number of the last report
+	used   []*session.Entry
+}
+
+// slot is what is known of a slot in its present epoch.
+type slot struct {
+	lease     *lease // It is nil unless this member is an in-sync replica.
+	granted   uint64 // the last lease that covered the slot
+	lastWrite uint64 // the highest number of a write that is known
+	touched   int64  // when the owner last touched a session other than a key
+	ownerTerm uint32
+	equal     bool // The records were the owner's when last no write was pending.
+}
+
+// OnTable gives up all leases: others take a newer table for proof of that.
+func (b *Borrower) OnTable(old *ring.Table) {
+	s := b.s
+	b.leases = slices.DeleteFunc(b.leases, func(l *lease) bool {
+		l.until = 0
+		if len(l.used) > 0 { // the next uses of these sessions may concern another owner
+			b.report(l, &message.ReadReport{})
+		}
+		return s.Incarnation(l.from.Num) != l.from
+	})
+	for h := range ring.Slot(ring.Slots) {
+		is, x := &s.Table.Slots[h], &b.slots[h]
+		if is.Epoch != old.Slots[h].Epoch {
+			*x = slot{}
+			b.terms[h]++
+		}
+		x.lease = nil
+		if owner := s.Incarnation(is.Owner); isOn(s) && owner != s.Self && is.InSyncHas(s.Self) && is.InSyncHas(owner) {
+			if x.lease = b.leaseFrom(owner); x.lease == nil {
+				x.lease = &lease{from: owner}
+				b.leases = append(b.leases, x.lease)
+			}
+		}
+	}
+}
+
+func (b *Borrower) leaseFrom(owner ring.Incarnation) *lease {
+	for _, l := range b.leases {
+		if l.from == owner {
+			return l
+		}
+	}
+	return nil
+}
+
+// OnWrite must be called for each write of the present slot epoch that this member stores.
+func (b *Borrower) OnWrite(from ring.Incarnation, m *message.Replicate) {
+	if x := &b.slots[m.Slot]; from.Num == b.s.Table.Slots[m.Slot].Owner {
+		x.lastWrite = max(x.lastWrite, m.Write)
+	} else { // a member without a leader serves the slot, too
+		x.equal = false
+	}
+	if id := m.Updates[0].ID; m.Write != 0 && !id.IsKey() && b.slots[m.Slot].lease != nil {
+		if e := b.s.Records.Get(m.Slot, id); e != nil {
+			e.Used = b.s.Now.Mono
+		}
+	}
+}
+
+// OnLease takes a lease.
+func (b *Borrower) OnLease(from ring.Incarnation, m *message.ReadLease) {
+	l := b.leaseFrom(from)
+	if l == nil || m.Table != b.s.Table.Epoch || m.Lease <= l.Lease {
+		return
+	}
+	l.Committed, l.until = m.Committed, min(m.Until, l.asked+int64(length(b.s)))
+	for _, granted := range m.Slots {
+		x := &b.slots[granted.Slot]
+		if x.lease != l {
+			continue
+		}
+		x.granted, x.lastWrite = m.Lease, max(x.lastWrite, granted.Pending)
+		x.touched = b.s.Now.Mono - int64(granted.Touched)
+		if x.lastWrite < m.Below {
+			x.equal = checksum(b.s, granted.Slot) == granted.Sum
+		}
+		b.followTerm(granted.Slot, granted.Term)
+	}
+}
+
+// OnCommitted takes a notice of committed writes.
+func (b *Borrower) OnCommitted(from ring.Incarnation, m *message.Committed) {
+	if l := b.leaseFrom(from); l != nil && l.Lease == m.Lease {
+		l.Below = max(l.Below, m.Below)
+	}
+}
+
+// Find returns a session's entry, which is nil if there is none, and reports whether the owner would
+// answer from the same record (R3). It asks for the next lease when half of the last one is over.
+func (b *Borrower) Find(h ring.Slot, id session.ID) (*session.Entry, bool) {
+	s, x := b.s, &b.slots[h]
+	l := x.lease
+	if l == nil || !s.IsLeased() {
+		return nil, false
+	}
+	if s.Now.Since(l.asked) >= length(s)/2 {
+		l.asked = s.Now.Mono
+		b.report(l, &message.ReadReport{Asked: l.asked})
+	}
+	if s.Now.Mono >= l.until || x.granted != l.Lease || !x.equal || x.lastWrite >= l.Below {
+		return nil, false
+	}
+	e := s.Records.Get(h, id)
+	return e, e == nil || !e.Hinted && (e.Rec.Dead || !b.needsOwner(e))
+}
+
+// needsOwner reports whether a read of a live session depends on more than its record.
+func (b *Borrower) needsOwner(e *session.Entry) bool {
+	if !e.Read && !e.Rec.ID.IsKey() {
+		return true // the first read ends the time in which a retry of the creation gets the id
+	}
+	at, ends := e.Ends() // only the owner knows the exact deadline
+	return ends && time.Duration(at-b.s.Now.Mono) < max(b.s.Params.OpBudget, b.s.TouchLag(e.Rec))
+}
+
+// KnowsLastUse reports whether the owner, when it granted the lease, cannot have known of a much later use
+// of a session than this replica does. It replicates only some touches (E4).
+func (b *Borrower) KnowsLastUse(e *session.Entry) bool {
+	return e.Rec.Dead || e.Rec.ID.IsKey() || b.slots[e.Slot()].touched <= e.Used+int64(length(b.s))
+}
+
+// OnReply takes the owner's answer to a read or touch of a session that began at a given time.
+func (b *Borrower) OnReply(h ring.Slot, r *session.Response, began int64) {
+	if b.slots[h].lease == nil || r.Status != session.OK || r.ID.IsKey() {
+		return
+	}
+	if e := b.s.Records.Get(h, r.ID); e != nil && e.Rec.Version() == r.Version {
+		if e.Read = true; !e.Renewed {
+			e.Used = b.s.Now.Mono - int64(r.Idle)
+		}
+		b.s.Records.Extend(e, began+int64(r.Left)) // later answers from here show no earlier deadline
+	}
+}

@@ -1,0 +1,55 @@
+package readlease
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Owner is what a Lender needs of the member that serves the slots.
+type Owner interface {
+	// IsSettled reports whether the member could answer for a slot at once, and no replica has missed a write.
+	IsSettled(ring.Slot) bool
+	// LastPending returns the number of a slot's last pending write, or zero.
+	LastPending(ring.Slot) uint64
+	// FirstPending returns a number below which no write is pending, or will be.
+	FirstPending() uint64
+	// LastTouch returns when a session of a slot, other than a key, was last touched.
+	LastTouch(ring.Slot) int64
+	// Renewed restarts the idle time of a session that a replica has renewed.
+	Renewed(e *session.Entry, at int64)
+}
+
+// terms has the present term of each slot's permits. Entry.Permit is the term in which a session got its
+// permit, so a new term voids all of them without a visit to each.
+type terms [ring.Slots]uint32
+
+// New returns both sides of a member's read leases.
+func New(s *replica.State, owner Owner) (*Lender, *Borrower) {
+	t := new(terms) // shared, because a member changes sides
+	for h := range t {
+		t[h] = 1
+	}
+	return &Lender{s: s, owner: owner, terms: t}, &Borrower{s: s, terms: t}
+}
+
+// length returns how long a lease lasts. It is over before the leader can remove a slow replica, which so
+// delays no write more for having a lease.
+func length(s *replica.State) time.Duration { return s.Params.Slow * 5 / 6 }
+
+// lessDrift returns a time that passes on any other member's clock before d does on this one's.
+func lessDrift(d int64) int64 { return d - 2*int64(ring.MaxDrift(time.Duration(d))) }
+
+// isOn reports whether the cluster uses read leases. With an external store, replicas hold no records.
+func isOn(s *replica.State) bool { return s.Table.Speaks(member.Protocol3) && !s.HasBackend() }
+
+// checksum returns that of a slot's records. It costs less than session.Table.Sum.
+func checksum(s *replica.State, h ring.Slot) (sum uint64) {
+	for _, bucket := range s.Records.BucketSums(h) {
+		sum += bucket
+	}
+	return sum
+}

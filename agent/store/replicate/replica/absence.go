@@ -1,0 +1,99 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// presentFor is how long the leader's word that all members are present counts. A member that loses contact
+// serves alone only later.
+const presentFor = 2 * time.Second
+
+// Absence is what a member knows about those that may serve sessions without it (E7).
+type Absence struct {
+	presentUntil int64
+	departure    int64  // when a member was last found to be away
+	settled      uint64 // All replicas have all deletions up to this stamp.
+	forgotten    uint64 // the latest deletion whose tombstone went before it was settled
+}
+
+// OnGrant takes what the leader knows.
+func (a *Absence) OnGrant(g *ring.Grant, now int64) {
+	if a.settled, a.forgotten = max(a.settled, g.Settled), max(a.forgotten, g.Forgotten); a.forgotten <= a.settled {
+		a.forgotten = 0
+	}
+	if g.Present {
+		a.presentUntil = g.Sent + int64(presentFor)
+	} else if now < a.presentUntil {
+		a.OnDeparture(now)
+	}
+}
+
+// OnDeparture notes that a member may have gone with the sessions that exist now.
+func (a *Absence) OnDeparture(now int64) { a.presentUntil, a.departure = 0, now }
+
+// Settled returns the stamp up to which all replicas have all deletions.
+func (a *Absence) Settled() uint64 { return a.settled }
+
+// HasForgotten reports whether a member has dropped a deletion that an absent one may lack.
+func (a *Absence) HasForgotten() bool { return a.forgotten != 0 }
+
+// AllPresent reports whether no member is away or has hinted records.
+func (s *State) AllPresent() bool { return s.Now.Mono < s.Absence.presentUntil }
+
+// MarksKeys reports whether keys get session.Marks. A store outside of the members never merges.
+func (s *State) MarksKeys() bool { return s.Table.Speaks(member.Protocol4) && !s.HasBackend() }
+
+// IsAway reports whether writes must allow for a merge with a member that is away.
+func (s *State) IsAway() bool { return !s.Refuse && !s.AllPresent() && s.MarksKeys() }
+
+// Sides returns what a write needs to know about other sides. e is the session's entry, or nil.
+func (s *State) Sides(h ring.Slot, e *session.Entry) session.Sides {
+	a := &s.Absence
+	sides := session.Sides{Marks: s.MarksKeys(), Away: s.IsAway(), Settled: a.settled}
+	if sides.Away {
+		sides.Alone, sides.Blind, sides.Forgotten = s.IsAlone(), s.Holds(h) != Complete, a.forgotten
+		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.Started.Mono) && e.Rec.Created > s.Started.Wall
+	}
+	return sides
+}
+
+// Bury removes a tombstone, or any record that its owner has discarded.
+func (s *State) Bury(e *session.Entry) {
+	s.Remove(e)
+	rec, h := e.Rec, e.Slot()
+	if !rec.ID.Named() {
+		return
+	}
+	// A replica may still have it when the name is used again, and would ignore a lower version.
+	if rec.Version().Compare(s.floors[h]) > 0 {
+		s.floors[h] = rec.Version()
+	}
+	if a := &s.Absence; rec.Dead && rec.Origin == session.Deletion && rec.Deleted > a.settled && s.IsAway() {
+		a.forgotten = max(a.forgotten, rec.Deleted)
+	}
+}
+
+// IsOldFlush reports whether a record is a flush that comes too late. Keys that were created after it may
+// no longer show that they have seen it.
+func (s *State) IsOldFlush(rec *session.Record) bool {
+	return rec.IsFlush() && (rec.Deleted <= s.Absence.settled || s.WallTime().Sub(session.TimeOf(rec.Deleted)) >= s.Params.Tombstone)
+}
+
+// FirstVersion returns the version that a new session with a named id has to exceed.
+func (s *State) FirstVersion(h ring.Slot) session.Version {
+	if g := s.Gen(h, nil); g.Compare(s.floors[h].Gen) > 0 {
+		return session.Version{Gen: g}
+	}
+	return s.floors[h]
+}
+
+// Merge merges the full records of two updates; a may be nil.
+func (s *State) Merge(a, b *session.Update) *session.Update {
+	m, conflicts := session.MergeUpdates(a, b, s.Absence.settled, s.WallTime())
+	s.Stats.MergeConflicts += uint64(conflicts)
+	return m
+}

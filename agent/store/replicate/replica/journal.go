@@ -1,0 +1,234 @@
+package replica
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Journal is the log of changes that a disk keeps (durability = "disk"). Each
+// change becomes a record of Out.Log, numbered from 1 in each run of the process.
+// Messages and answers that promise something leave when the records that they
+// depend on are on disk. Other messages leave at once, so that the disks of all
+// members write at the same time.
+type Journal struct {
+	on    bool // a disk keeps the log, or is about to
+	last  uint64
+	store ring.Store
+	// whole is the first slot whose changes are logged as full records: the log may
+	// have been cut after the record that a delta is based on.
+	whole ring.Slot
+}
+
+// The first byte of a log record says its kind. The numbers never change.
+const (
+	logPut byte = iota + 1
+	logTouch
+	logRemove
+	logHint
+	logDiscards
+)
+
+// The flags of a logged put.
+const (
+	putHinted   byte = 1 << iota
+	putKeepDead      // the delta keeps removed attributes
+)
+
+// ErrJournal means that a log is not one that a member has written.
+var ErrJournal = errors.New("the log of sessions is damaged")
+
+// IsOn reports whether changes are logged.
+func (j *Journal) IsOn() bool { return j.on }
+
+// NeedsFull reports whether the slot's changes are logged as full records.
+func (j *Journal) NeedsFull(h ring.Slot) bool { return h >= j.whole }
+
+// Last returns the number of the last log record.
+func (j *Journal) Last() uint64 { return j.last }
+
+// Store returns the id of the disk that holds everything; 0 if there is none.
+func (j *Journal) Store() ring.Store { return j.store }
+
+// logRecordOf returns the number of the log record that must be on disk before m
+// leaves.
+func (s *State) logRecordOf(m message.Message) uint64 {
+	switch m.(type) {
+	case *message.Ack, *message.RecordAck, *message.SealAck, *message.Listing, *message.Records, *message.TouchAck, *message.HandoffAck, *message.DropPermit:
+		return s.Journal.last
+	case *message.ReadLease, *message.Committed, *message.Permit: // the receiver shows clients what these confirm
+		return s.Journal.last
+	}
+	return 0
+}
+
+// appendRecord begins the next log record.
+func (s *State) appendRecord(kind byte, h ring.Slot) []byte {
+	s.Journal.last++
+	s.Out.Logged = s.Journal.last
+	return binary.AppendUvarint(append(s.Out.Log, kind), uint64(h))
+}
+
+// LogUpdate logs a change of a session.
+func (s *State) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
+	var flags byte
+	if hinted {
+		flags |= putHinted
+	}
+	if u.Full == nil && !s.Refuse {
+		flags |= putKeepDead
+	}
+	s.Out.Log = session.AppendUpdate(append(s.appendRecord(logPut, h), flags), u, s.Now.Mono)
+}
+
+// LogRecord logs the full record of a session.
+func (s *State) LogRecord(e *session.Entry) {
+	s.LogUpdate(e.Slot(), e.Hinted, s.StoredUpdate(e))
+	e.Logged = s.Journal.last
+}
+
+// LogRemoval logs that there is no record of a session.
+func (s *State) LogRemoval(h ring.Slot, id session.ID) {
+	s.Out.Log = codec.AppendBytes(s.appendRecord(logRemove, h), id)
+}
+
+// LogTouch logs how long a session lives on after it was used.
+func (s *State) LogTouch(e *session.Entry) {
+	if s.Journal.on && !e.Rec.Dead && e.Deadline != 0 {
+		b := codec.AppendBytes(s.appendRecord(logTouch, e.Slot()), e.Rec.ID)
+		s.Out.Log = binary.AppendUvarint(b, uint64(s.TimeLeft(e)))
+	}
+}
+
+// SetDiscards sets and logs Discards.
+func (s *State) SetDiscards(count uint32) {
+	s.Discards = count
+	if s.Journal.on {
+		s.Out.Log = binary.AppendUvarint(s.appendRecord(logDiscards, 0), uint64(count))
+	}
+}
+
+// SetStore takes the id of the disk that holds everything, or 0. Without one,
+// nothing is logged until the next BeginDump. With doubt, an earlier id may still be
+// on the disk: the log goes on, since answers wait for its numbers.
+func (s *State) SetStore(id ring.Store, doubt bool) {
+	s.Journal.on, s.Journal.store = id != ring.Store{} || doubt, id
+}
+
+// BeginDump begins to log everything again. Until DumpSlot has come to a slot, its
+// changes are logged as full records, so that the log before this point can be
+// deleted.
+func (s *State) BeginDump() { s.Journal.on, s.Journal.whole = true, 0 }
+
+// DumpSlot logs all records of a slot. It is called for each slot in order.
+func (s *State) DumpSlot(h ring.Slot) {
+	if h == 0 {
+		s.SetDiscards(s.Discards)
+	}
+	s.Records.Each(h, func(e *session.Entry) bool {
+		s.LogRecord(e)
+		return true
+	})
+	s.Journal.whole = h + 1
+}
+
+// Load applies log records of an earlier run, in their order, before the first step.
+// elapsed is the time since they were written: sessions have aged by that. Load
+// returns ErrJournal for damaged records, after it has applied those before them.
+func (s *State) Load(records []byte, elapsed time.Duration) error {
+	r := codec.NewReader(records)
+	l := loader{s, elapsed}
+	for r.Len() > 0 && r.Err() == nil {
+		if err := l.record(r); err != nil {
+			return err
+		}
+	}
+	if err := r.Err(); err != nil {
+		return fmt.Errorf("%w: %w", ErrJournal, err)
+	}
+	return nil
+}
+
+// loader applies log records that were written some time ago.
+type loader struct {
+	*State
+	elapsed time.Duration
+}
+
+// record applies one record. The caller finds errors of r.
+func (l loader) record(r *codec.Reader) error {
+	kind, h := r.Byte(), message.ReadSlot(r)
+	writtenAt := l.Now.Mono - int64(l.elapsed)
+	switch kind {
+	case logPut:
+		flags := r.Byte()
+		u := session.ReadUpdate(r, writtenAt)
+		if r.Err() != nil {
+			return nil
+		}
+		return l.update(h, flags, u)
+	case logTouch:
+		id, left := message.ReadID(r), r.Duration()
+		if e := l.Records.Get(h, id); r.Err() == nil && e != nil && !e.Rec.Dead {
+			l.Records.Extend(e, writtenAt+int64(left))
+		}
+	case logRemove:
+		id := message.ReadID(r)
+		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
+			l.Records.Remove(e)
+		}
+	case logHint:
+		id, hinted := message.ReadID(r), r.Bool()
+		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
+			l.setHinted(e, hinted)
+		}
+	case logDiscards:
+		if k := r.Uvarint(); r.Err() == nil && k <= math.MaxUint32 {
+			l.Discards = uint32(k)
+		}
+	default:
+		r.Fail(fmt.Errorf("record of kind %d: %w", kind, codec.ErrMalformed))
+	}
+	return nil
+}
+
+func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
+	var rec *session.Record
+	if e := l.Records.Get(h, u.ID); e != nil {
+		rec = e.Rec
+	}
+	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.Now.Mono)
+	if err != nil {
+		return fmt.Errorf("%w: a change is not based on the record before it: %w", ErrJournal, err)
+	}
+	l.Clock.See(next.Newest())
+	l.TimesAlone = max(l.TimesAlone, next.Gen.Detach)
+	left := u.Left
+	if left > 0 {
+		left = max(left-l.elapsed, 1)
+	}
+	e := l.Records.Put(h, next, l.Now.Mono, u.Age+l.elapsed, left)
+	if left == 1 && !next.Dead && e.Deadline == l.Now.Mono+1 {
+		// It has expired meanwhile. A takeover's margin must count from then, and 0 would mean never.
+		e.Deadline = cmp.Or(l.Now.Mono+int64(u.Left-l.elapsed), 1)
+	}
+	l.setHinted(e, flags&putHinted != 0)
+	return nil
+}
+
+func (l loader) setHinted(e *session.Entry, hinted bool) {
+	if e.Hinted != hinted {
+		l.Records.SetHinted(e, hinted)
+		if hinted {
+			l.Hints = append(l.Hints, Hint{Entry: e, Since: l.Now.Mono - int64(l.elapsed)})
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
+)
+
+// Config configures one member's part of the protocol.
+type Config struct {
+	ID       member.ID
+	Boot     member.Boot
+	Params   Params
+	Defaults Defaults
+	Seed     uint64          // of jitter and of operation ids
+	Run      keyvalue.Runner // runs commands on keys
+}
+
+// Params are the times and bounds of the protocol. DefaultParams returns the
+// values to use; tests lower some of them.
+type Params struct {
+	Renew        time.Duration // between renewals
+	Resend       time.Duration // until an unanswered message is sent again
+	OpBudget     time.Duration // until a request is answered in any case
+	Slow         time.Duration // until a copy that delays a write is reported to the leader
+	Pause        time.Duration // between two steps, from which on the process counts as paused
+	TouchLag     time.Duration // by how much a copy's deadline may be behind the owner's; a tenth of the TTL if that is less
+	Repair       time.Duration // between comparisons of a slot's copies
+	Tombstone    time.Duration // how long a deleted session is remembered
+	Away         time.Duration // absence after which a member removes its old records (E2)
+	NewHolder    time.Duration // how long a slot with two copies waits before another member gets the third
+	BulkRate     int64         // bytes per second to one peer for catch-up and repair
+	BulkWindow   int64         // bytes in flight to one peer for catch-up
+	CatchUpSlots int           // slots whose learners catch up at the same time
+	MaxWaiting   int           // requests that wait for one slot to open
+	MaxQueue     int           // writes that wait for one session
+}
+
+// DefaultParams returns the values that the page about the session protocol
+// gives. ttl is the configured session.ttl.
+func DefaultParams(ttl time.Duration) Params {
+	return Params{
+		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Slow: 300 * time.Millisecond,
+		Pause: 600 * time.Millisecond, TouchLag: 30 * time.Second, Repair: 30 * time.Second,
+		Tombstone: 2*ttl + time.Hour, Away: time.Hour, NewHolder: 10 * time.Second,
+		BulkRate: 16 << 20, BulkWindow: 1 << 20, CatchUpSlots: 64, MaxWaiting: 1024, MaxQueue: 64,
+	}
+}
+
+// Defaults are the properties of sessions whose requests do not give them, and
+// the bounds of what one member keeps.
+type Defaults struct {
+	TTL      time.Duration
+	MaxAge   time.Duration
+	MaxSize  int // bytes of one session's attributes
+	MaxCount int // sessions owned by this member; 0: no bound
+	// MaxMemory bounds the bytes that all sessions in this member take, copies
+	// included; 0: no bound.
+	MaxMemory int64
+	// TombstoneRoom is the bytes that tombstones may take beyond what sessions leave of MaxMemory; 0: any.
+	TombstoneRoom int64
+	// NoEviction rejects writes at these bounds, instead of evicting sessions.
+	NoEviction bool
+}
+
+// TouchInterval returns how often an agent reports the use of one session, if
+// session.ttl is ttl. The owner adds as much to the session's deadline.
+func TouchInterval(ttl time.Duration) time.Duration { return min(ttl/20, 10*time.Second) }
+
+// Stats counts events since the start.
+type Stats struct {
+	Writes, Reads    uint64
+	ReplicaReads     uint64 // those of Reads that were answered under a read lease
+	Takeovers        uint64 // slots opened by this member
+	Divergence       uint64 // differences between copies in sync: must stay 0
+	MergeConflicts   uint64 // attributes that both sides of a partition changed
+	Expired, Evicted uint64
+	EvictedBy        string // the option whose limit evicted the last session
+	EvictedFrom      [session.Pools]uint64
+	Churned          uint64 // new keys that were rejected because of tombstones
+	OutOfMemory      uint64 // writes rejected because of Defaults.NoEviction
+	Degraded         uint64 // writes answered with fewer copies
+	Repaired         uint64 // records sent again to a copy in sync
+	Filled           uint64 // records that learners have acknowledged
+	FilledBytes      uint64 // the approximate size of these
+}

@@ -1,0 +1,75 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Time is a moment on the clocks of one member.
+type Time struct {
+	Mono int64 // nanoseconds on a clock that never jumps
+	Wall int64 // Unix milliseconds; only for stamps and for people
+}
+
+// Since returns how long ago the moment at was, given as Mono.
+func (t Time) Since(at int64) time.Duration { return time.Duration(t.Mono - at) }
+
+// Out collects what a step wants done. The caller resets it after each step.
+type Out struct {
+	Sends   []Send
+	Answers []Answer
+	Leader  []ring.Message // to the leader
+	Table   *ring.Table    // adopted in this step
+	Log     []byte         // records for the disk, if the member has one
+	Logged  uint64         // number of the last of these records
+	Backend []BackendCall  // to the store that has all sessions, if they are not kept by the members
+	Ended   []Ended
+}
+
+// Ended is a key that was deleted, or whose time is over.
+type Ended struct {
+	ID      session.ID
+	Version uint64 // of the tombstone; two owners may report the same one
+	Expired bool
+}
+
+// BackendCall is one call of a store outside of the members: Load, Save or Extend. Node.BackendDone
+// takes its result.
+type BackendCall struct {
+	Load   session.ID
+	Save   []backend.Change
+	Extend []backend.Deadline
+	Then   func(*backend.Session, error)
+}
+
+// Send is a message to be sent. The connection drops it if the member has
+// restarted since.
+type Send struct {
+	To    ring.Incarnation
+	Bulk  bool // may wait for other messages
+	Msg   message.Message
+	After uint64 // the log record that must be on disk first; 0: none
+}
+
+// Answer is the response to a request of this agent.
+type Answer struct {
+	To      session.Waiter // nil: nobody needs the response
+	Resp    *session.Response
+	After   uint64 // the log record that must be on disk first; 0: none
+	Mutates bool   // the request changes something
+}
+
+// Reset empties o for the next step and keeps its memory.
+func (o *Out) Reset() {
+	clear(o.Sends)
+	clear(o.Answers)
+	clear(o.Leader)
+	clear(o.Backend)
+	clear(o.Ended)
+	o.Sends, o.Answers, o.Leader, o.Table = o.Sends[:0], o.Answers[:0], o.Leader[:0], nil
+	o.Log, o.Logged, o.Backend, o.Ended = o.Log[:0], 0, o.Backend[:0], o.Ended[:0]
+}

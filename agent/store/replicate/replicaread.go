@@ -1,0 +1,146 @@
+package replicate
+
+import (
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// findLeased is readlease.Borrower.Find, unless requests go by way of members that served without a leader.
+func (r *router) findLeased(h ring.Slot, id session.ID) (*session.Entry, bool) {
+	if r.Now.Mono < r.via.until {
+		return nil, false
+	}
+	return r.borrower.Find(h, id)
+}
+
+// lookUp does what Node.Read does for a session of which this member is a replica.
+func (r *router) lookUp(x *session.Lookup) {
+	if e, ok := r.findLeased(x.Slot, x.ID); ok {
+		r.countLeased(e)
+		x.Set(e, r.Now.Mono)
+	}
+}
+
+func (r *router) countLeased(e *session.Entry) {
+	r.Stats.Reads++
+	r.Stats.ReplicaReads++
+	if e != nil && !e.Rec.Dead && e.Rec.ID.IsKey() {
+		r.borrower.Use(e)
+	}
+}
+
+// readLeased answers a read or a renewal from this member's replica, if its lease allows that (R3, R4).
+func (r *router) readLeased(c *call) bool {
+	req, renews := c.req, c.req.OnlyRenews()
+	if !renews && !req.OnlyReads() || c.mayBeDone {
+		return false
+	}
+	e, ok := r.findLeased(c.slot, req.ID)
+	if !ok || renews && (e == nil || e.Rec.Dead) {
+		return false
+	}
+	if req.Kind == session.Get && !renews && e != nil && !r.borrower.KnowsLastUse(e) {
+		return false // the response shows it
+	}
+	var reply []byte
+	if req.Kind == session.Run {
+		reply, ok = session.RunRenewal(e.Rec, req, session.Env{Left: r.TimeLeft(e), Wall: r.Now.Wall, Run: r.Run})
+	}
+	if !ok || renews && !r.borrower.Renew(e) {
+		return false
+	}
+	r.countLeased(e)
+	resp := r.replicaResponse(c, e)
+	resp.Value = reply
+	r.end(c, resp)
+	return true
+}
+
+// replicaResponse returns what the owner would answer from a record that all replicas have.
+func (r *router) replicaResponse(c *call, e *session.Entry) *session.Response {
+	slot := &r.Table.Slots[c.slot]
+	resp := session.Show(e, c.req, r.Now.Mono)
+	if resp.Owner = slot.Owner; e != nil {
+		c.after = e.Logged
+	}
+	if resp.Status != session.OK || c.req.Kind == session.Head {
+		return resp
+	}
+	resp.Replicas = make([]member.Number, 0, len(slot.InSync))
+	for _, x := range slot.InSync {
+		if x.Num != slot.Owner {
+			resp.Replicas = append(resp.Replicas, x.Num)
+		}
+	}
+	return resp
+}
+
+// IsSettled implements readlease.Owner.
+func (s *server) IsSettled(h ring.Slot) bool { return s.isReady(h) && !s.writes.transfers.AreMissed(h) }
+
+// LastPending implements readlease.Owner.
+func (s *server) LastPending(h ring.Slot) (last uint64) {
+	for _, w := range s.writes.slots[h] {
+		last = max(last, w.number)
+	}
+	return last
+}
+
+// FirstPending implements readlease.Owner.
+func (s *server) FirstPending() uint64 {
+	ws := s.writes
+	for ; ws.doneUpTo < len(ws.pending); ws.doneUpTo++ {
+		if w := ws.pending[ws.doneUpTo]; !w.done {
+			return w.firstNumber
+		}
+	}
+	return ws.lastNumber + 1
+}
+
+// LastTouch implements readlease.Owner.
+func (s *server) LastTouch(h ring.Slot) int64 { return s.touches.Last(h) }
+
+// Renewed implements readlease.Owner.
+func (s *server) Renewed(e *session.Entry, at int64) {
+	s.writes.watches.Void(e.Slot(), e.Rec.ID)
+	used := max(e.Used, at)
+	s.touches.Touch(e, at, 0)
+	e.Used = used
+}
+
+// permit lets the replica that has forwarded a renewal do the next ones by itself (R4).
+func (s *server) permit(o *op) {
+	e := o.entry
+	if o.from.Num != 0 && e != nil && !e.Rec.Dead && o.req.TTL == 0 && s.touches.Acked(o.slot, s.touches.RoundOf(e)) && !s.writes.watches.Has(o.slot, e.Rec.ID) {
+		s.writes.lender.Permit(o.from, e)
+	}
+}
+
+// waitForReplicas has an op wait if replicas may have renewed a session whose deadline it must see (R5).
+func (s *server) waitForReplicas(o *op, e *session.Entry) bool {
+	if (o.req.Timed || o.req.Watch) && e != nil && s.writes.lender.IsLent(e) {
+		if !s.writes.lender.Recall(o.slot, func() { s.serve(o) }) {
+			s.finish(o, message.Unavailable("overloaded", "too many requests wait for the replicas of this session; try again"))
+		}
+		return true
+	}
+	if w := s.writes.mayBePolled(o.slot, o.req.ID); w != nil && !o.req.Kind.Mutates() {
+		s.enqueue(&w.reads, o, "a write of this session")
+		return true
+	}
+	return false
+}
+
+// mayBePolled returns the session's pending write if replicas of an earlier release may have shown it. They do
+// that when the owner has been silent for Params.Slow.
+func (ws *writes) mayBePolled(h ring.Slot, id session.ID) *write {
+	if ws.Refuse || ws.Table.Protocol() != member.Protocol3 {
+		return nil
+	}
+	if w := ws.slots[h][id]; w != nil && ws.Now.Since(w.began) >= ws.Params.Slow-2*ring.MaxDrift(ws.Params.Slow) {
+		return w
+	}
+	return nil
+}

@@ -1,0 +1,326 @@
+package replicate
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// leased is a trio with the key k, which member 1 owns, has the value "old", and lives for 20 s.
+type leased struct {
+	*trio
+	id   session.ID
+	slot ring.Slot
+}
+
+func newLeased(c *trio) *leased {
+	l := &leased{trio: c, id: session.KeyID(0, []byte("k"))}
+	l.slot, _ = l.id.Slot()
+	c.change(l.slot, func(s *ring.SlotState) { s.Owner = 1 })
+	c.run(0)
+	c.wantOK(c.do(1, l.command("SET k old EX 20")))
+	c.wantOK(c.do(1, l.command("EXPIRE k 20"))) // the first renewal is a write
+	c.wantOK(c.do(2, l.get()))
+	c.wantOK(c.do(3, l.get()))
+	return l
+}
+
+func withLeases(t *testing.T, test func(*testing.T, *leased)) {
+	t.Parallel()
+	inBothModes(t, func(t *testing.T, c *trio) { test(t, newLeased(c)) })
+}
+
+func (l *leased) get() *session.Request { return &session.Request{Kind: session.Get, ID: l.id} }
+
+func (l *leased) command(text string) *session.Request {
+	args := bytes.Fields([]byte(text))
+	renews := string(args[0]) == "EXPIRE" || string(args[0]) == "GETEX"
+	return &session.Request{Kind: session.Run, ID: l.id, Commands: [][][]byte{args}, Renews: renews}
+}
+
+func keyValue(rec *session.Record) string {
+	v, _ := session.AsKey(rec, 0).Fields.Get("value")
+	return string(v)
+}
+
+// shows returns what a member answers without waiting, or "".
+func (l *leased) shows(at member.Number) string {
+	x := []session.Lookup{{ID: l.id, Slot: l.slot}}
+	l.step(at, func(n *Node, out *replica.Out) { n.Read(l.now, x, out) })
+	return keyValue(x[0].Record)
+}
+
+func (l *leased) wantShows(at member.Number, want string) {
+	l.t.Helper()
+	if got := l.shows(at); got != want {
+		l.t.Fatalf("member %d shows %q, want %q", at, got, want)
+	}
+}
+
+// read lets time pass while a member keeps its lease.
+func (l *leased) read(at member.Number, d time.Duration) {
+	for ; d > 0; d -= 25 * time.Millisecond {
+		l.shows(at)
+		l.run(25 * time.Millisecond)
+	}
+}
+
+// renewLocally gets member 2 a permit, and renews the key there a second later.
+func (l *leased) renewLocally() {
+	l.t.Helper()
+	l.wantOK(l.do(2, l.command("EXPIRE k 20")))
+	l.read(2, time.Second)
+	l.shows(2)
+	l.run(0)
+	if r := l.done[l.start(2, l.command("GETEX k EX 20"))]; r == nil || string(r.Value) != "$3\r\nold\r\n" {
+		l.t.Fatalf("the replica's answer is %+v", r)
+	}
+}
+
+func loseWritesTo(num member.Number) func(envelope) bool {
+	return func(e envelope) bool {
+		_, ok := e.msg.(*message.Replicate)
+		return ok && e.to.Num == num
+	}
+}
+
+func TestReplicaRead_pagesCostOnlyTheirWrites(t *testing.T) {
+	withLeases(t, func(t *testing.T, l *leased) {
+		l.wantOK(l.do(2, l.command("EXPIRE k 20")))
+		messages := 0
+		l.seen = func(e envelope) {
+			switch e.msg.(type) {
+			case *message.Committed, *message.ReadReport: // these accompany others
+			default:
+				messages++
+			}
+		}
+		for _, value := range []string{"a", "b", "c"} {
+			l.wantOK(l.do(2, l.command("SET k "+value+" EX 20")))
+			for range 4 {
+				l.wantShows(2, value)
+				if l.done[l.start(2, l.command("EXPIRE k 20"))] == nil || len(l.queue) > 0 {
+					t.Fatalf("a renewal has sent %+v", l.queue)
+				}
+			}
+		}
+		if messages != 3*6 {
+			t.Errorf("%d messages for three writes", messages)
+		}
+	})
+}
+
+func TestReplicaRead_needsAllAgentsUpgraded(t *testing.T) {
+	t.Parallel()
+	c := newOldTrio(t, member.Protocol2)
+	c.lose = func(e envelope) bool {
+		switch m := e.msg.(type) {
+		case *message.ReadReport, *message.Permit, *message.Poll:
+			t.Errorf("%T was sent", m)
+		case *message.Forward:
+			if m.Timed {
+				t.Error("Forward.Timed was sent")
+			}
+		}
+		return false
+	}
+	l := newLeased(c)
+	l.wantOK(l.do(2, l.command("EXPIRE k 20")))
+	l.wantOK(l.do(2, &session.Request{Kind: session.Get, ID: l.id, Timed: true}))
+	l.wantShows(2, "")
+	l.dead[1] = true
+	l.start(2, l.get())
+	l.run(time.Second)
+}
+
+func TestReplicaRead_showsNoPendingWrite(t *testing.T) {
+	withLeases(t, func(_ *testing.T, l *leased) {
+		l.lose = loseWritesTo(3)
+		l.start(1, l.command("SET k new EX 20"))
+		l.run(0)
+		l.wantShows(2, "")
+		l.wantShows(3, "old")
+	})
+}
+
+func TestReplicaRead_missesNoWriteThatSkippedIt(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false))
+	l.detach(1, 1, 2)
+	l.wantOK(l.do(1, l.command("SET k new EX 20")))
+	l.heal()
+	for range 30 {
+		if l.read(3, 25*time.Millisecond); l.shows(3) == "old" {
+			t.Fatal("the replica shows the old value")
+		}
+	}
+	l.read(3, 1500*time.Millisecond)
+	l.wantShows(3, "new")
+}
+
+func TestReplicaRead_writesWaitForARemovedReplica(t *testing.T) {
+	t.Parallel()
+	for name, owner := range map[string]member.Number{"same owner": 1, "new owner": 2} {
+		t.Run(name, func(t *testing.T) {
+			withLeases(t, func(_ *testing.T, l *leased) {
+				l.dead[3] = true // it learns nothing, but still answers
+				l.change(l.slot, func(s *ring.SlotState) { s.Owner, s.InSync = owner, l.holders(1, 2) })
+				l.wantShows(3, "old")
+				l.wantOK(l.do(owner, l.command("SET k new EX 20")))
+				l.wantShows(3, "")
+			})
+		})
+	}
+}
+
+func TestReplicaRead_notFromACorruptReplica(t *testing.T) {
+	withLeases(t, func(_ *testing.T, l *leased) {
+		l.clearSlot(3, l.slot)
+		l.read(3, 300*time.Millisecond)
+		l.wantOK(l.do(3, l.get()))
+	})
+}
+
+func TestReplicaRead_countsAsAUseAtTheOwner(t *testing.T) {
+	withLeases(t, func(t *testing.T, l *leased) {
+		e := l.nodes[1].Records.Get(l.slot, l.id)
+		e.Referenced = false
+		l.wantShows(2, "old")
+		if l.run(300 * time.Millisecond); !e.Referenced {
+			t.Error("the key would be evicted first")
+		}
+		create := &session.Request{Kind: session.Create, ID: l.mint(l.slot), Op: session.OpID{1}}
+		l.wantOK(l.do(1, create))
+		l.read(2, 200*time.Millisecond)
+		l.wantOK(l.do(2, &session.Request{Kind: session.Get, ID: create.ID}))
+		if r := l.do(1, create); r.Status != session.Conflict {
+			t.Errorf("a retried creation got status %d after a read", r.Status)
+		}
+	})
+}
+
+func TestReplicaRenewal_neverExpiresEarly(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		fault func(*leased)
+		late  time.Duration
+	}{
+		"no fault":      {func(*leased) {}, 0},
+		"replica fails": {func(l *leased) { l.fail(2) }, 2 * time.Second},
+		"owner fails":   {func(l *leased) { l.fail(1) }, 2200 * time.Millisecond},
+		"report is lost": {func(l *leased) {
+			l.lose = func(e envelope) bool {
+				r, ok := e.msg.(*message.ReadReport)
+				return ok && len(r.Uses) > 0 && r.Uses[0].Renewed
+			}
+			l.read(2, 300*time.Millisecond)
+		}, 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLeased(newTrio(t, true))
+			l.renewLocally()
+			renewed := l.now.Mono
+			x.fault(l)
+			l.run(1500 * time.Millisecond)
+			left := l.wantOK(l.do(3, &session.Request{Kind: session.Get, ID: l.id, Timed: true})).Left
+			if late := left + l.now.Since(renewed) - 20*time.Second; late < 0 || late > x.late {
+				t.Errorf("the key expires %v late, want 0 to %v", late, x.late)
+			}
+		})
+	}
+}
+
+func TestReplicaRenewal_hasLimits(t *testing.T) {
+	withLeases(t, func(t *testing.T, l *leased) {
+		forwarded := func(why, text string) {
+			if l.done[l.start(2, l.command(text))] != nil {
+				t.Errorf("the replica has renewed %s", why)
+			}
+			l.run(0)
+		}
+		l.renewLocally()
+		l.read(2, 1100*time.Millisecond)
+		forwarded("beyond the margin", "EXPIRE k 20")
+		forwarded("to another idle time", "EXPIRE k 10")
+		forwarded("with the permit for another idle time", "EXPIRE k 10")
+	})
+}
+
+func TestReplicaRenewal_isSeenByTTLAndWatch(t *testing.T) {
+	withLeases(t, func(t *testing.T, l *leased) {
+		l.renewLocally()
+		if left := l.do(3, &session.Request{Kind: session.Get, ID: l.id, Timed: true}).Left; left != 20*time.Second {
+			t.Errorf("%v are left", left)
+		}
+		for renewal, want := range []session.Status{session.OK, session.VersionMismatch} {
+			l.wantOK(l.do(1, l.command("DEL k")))
+			l.wantOK(l.do(1, l.command("SET k old EX 20")))
+			l.wantOK(l.do(1, l.command("EXPIRE k 20")))
+			l.renewLocally()
+			exec := l.command("SET k new EX 20")
+			exec.Watch, exec.Value = true, l.do(3, &session.Request{Kind: session.Head, ID: l.id, Watch: true}).Value
+			for range renewal {
+				l.wantOK(l.do(2, l.command("EXPIRE k 20")))
+			}
+			if got := l.do(3, exec).Status; got != want {
+				t.Errorf("%d renewals after WATCH: status %d, want %d", renewal, got, want)
+			}
+		}
+	})
+}
+
+func TestReplicaRead_showsTheOwnersTimes(t *testing.T) {
+	withLeases(t, func(t *testing.T, l *leased) {
+		id := l.create(l.slot)
+		get := &session.Request{Kind: session.Get, ID: id}
+		l.wantOK(l.do(2, get))
+		for _, use := range []*session.Request{touchRequest(id), set(id, "a", "1"), {Kind: session.Touch, ID: id, TTL: time.Second}} {
+			l.read(2, time.Second)
+			l.wantOK(l.do(1, use))
+			l.read(2, 250*time.Millisecond)
+			if want, got := l.do(1, get), l.do(2, get); got.Left != want.Left || got.Idle != want.Idle {
+				t.Errorf("after kind %d: idle for %v with %v left, want %v and %v", use.Kind, got.Idle, got.Left, want.Idle, want.Left)
+			}
+			if l.done[l.start(2, get)] == nil {
+				t.Errorf("after kind %d: the replica keeps asking the owner", use.Kind)
+			}
+		}
+	})
+}
+
+func TestConfirm_frozenLeaderDelaysNoSlotThatItDoesNotHold(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.change(0, func(s *ring.SlotState) { s.Owner, s.InSync = 2, c.holders(2, 3) })
+	id := c.create(0)
+	c.dead[1] = true
+	for i := range 30 {
+		c.lead[2], c.lead[3] = i > 12, i > 12
+		c.run(100 * time.Millisecond)
+		read := c.start(2, &session.Request{Kind: session.Get, ID: id})
+		if c.run(0); c.done[read] == nil || c.done[read].Stale {
+			t.Fatalf("read %d: %+v", i, c.done[read])
+		}
+	}
+}
+
+func TestRoute_notByWayOfAFrozenFormerOwner(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false))
+	l.dead[1] = true
+	l.detach(3, 1, 2, 3)
+	l.wantOK(l.do(3, l.get()))
+	l.lead[3] = true
+	l.fail(1)
+	write := l.start(3, l.command("SET k new EX 20"))
+	if l.run(100 * time.Millisecond); l.done[write] == nil {
+		t.Error("the write has not reached the new owner")
+	}
+}

@@ -1,0 +1,138 @@
+package restart
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Manifest describes what a process has saved at its stop.
+type Manifest struct {
+	// Run is the member's boot in the last table.
+	Run member.Boot
+	// Crashed says that this run ended without saving. Later processes have served alone.
+	Crashed bool
+	// Logged says that the records are in the log of durability = "disk".
+	Logged bool
+	// Outdated says that the records were too old to be served alone when they were loaded.
+	Outdated bool
+	// Lacks has the slots of which at most hinted records are saved.
+	Lacks ring.SlotSet
+}
+
+// Restart is what a process knows of the one before it.
+type Restart struct {
+	*replica.State
+	lease *replica.Lease
+
+	found    Manifest
+	restored bool         // there was an orderly stop
+	named    bool         // a table has named this process
+	passedOn ring.SlotSet // at the stop: the slots that another replica continues to serve
+}
+
+// New returns the restart of a process that has found nothing so far.
+func New(s *replica.State, lease *replica.Lease) *Restart {
+	r := &Restart{State: s, lease: lease, found: Manifest{Crashed: true}}
+	s.Restored = r.holding
+	return r
+}
+
+// Announce tells the leader that this process will save its sessions, so that its slots wait for it.
+func (r *Restart) Announce() {
+	if r.named && !r.Table.Settings.Disk {
+		r.lease.Saved, r.lease.RenewAt = ring.Store(r.Boot), 0
+	}
+}
+
+// Manifest returns what this process saves. staying are the runs that continue to serve: their slots
+// will change, so the records here are of no use. It reports false if this is not a member.
+func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
+	me := r.Table.ByID(r.ID)
+	if me == nil {
+		return Manifest{}, false
+	}
+	m := r.found
+	if me.Boot == r.Boot {
+		m = Manifest{}
+	} else if !me.IsContinuedBy(ring.Store(m.Run)) {
+		m.Crashed = true
+	}
+	m.Run, m.Logged = me.Boot, r.Journal.IsOn()
+	for h := range ring.Slot(ring.Slots) {
+		s := &r.Table.Slots[h]
+		if !s.InSyncHas(me.Incarnation()) {
+			m.Lacks.Add(h)
+		} else if slices.ContainsFunc(s.InSync, func(x ring.Incarnation) bool { return slices.Contains(staying, x.Boot) }) {
+			m.Lacks.Add(h)
+			if r.named { // otherwise that replica has none of the hinted records
+				r.passedOn.Add(h)
+			}
+		}
+	}
+	return m, true
+}
+
+// AppendSlot appends what is saved of a slot, as State.Load reads it. It is called between steps.
+func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot) []byte {
+	if m.Logged || r.passedOn.Has(h) || m.Lacks.Has(h) && r.Records.Hinted() == 0 {
+		return b
+	}
+	r.Now, r.Out = t, &replica.Out{Log: b}
+	r.Records.Each(h, func(e *session.Entry) bool {
+		if e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) {
+			r.LogUpdate(h, e.Hinted, r.StoredUpdate(e))
+		}
+		return true
+	})
+	b, r.Out = r.Out.Log, nil
+	return b
+}
+
+// hasExpired reports whether a session is past its deadline and a new owner's margin (E3). A file
+// cannot say how long ago that was, so the next process would add the margin again.
+func (r *Restart) hasExpired(e *session.Entry) bool {
+	return !e.Rec.Dead && e.Deadline != 0 && r.Now.Since(e.Deadline) > r.TouchLag(e.Rec)+ring.MaxDrift(e.Rec.TTL)
+}
+
+// OnLoad takes the age of the records that were loaded last. Without a leader, those older than
+// tombstones are not served: a write would revive a session that others have deleted (E2).
+func (r *Restart) OnLoad(age time.Duration) { r.found.Outdated = age >= r.Params.Tombstone }
+
+// Restore takes the manifest of the process before, after its records were loaded.
+func (r *Restart) Restore(m Manifest, age time.Duration) {
+	m.Outdated = m.Outdated || age >= r.Params.Tombstone
+	r.found, r.restored = m, true
+	if !m.Crashed && !m.Logged {
+		r.lease.Saved, r.lease.Lacks = ring.Store(m.Run), m.Lacks
+	}
+}
+
+// OnNamed is called for each table that names this process. With the first one it removes the saved
+// records of slots in which it has not taken its predecessor's place.
+func (r *Restart) OnNamed() {
+	if r.named {
+		return
+	}
+	r.named = true
+	r.lease.Saved, r.lease.Lacks, r.lease.RenewAt = ring.Store{}, ring.SlotSet{}, 0
+	if !r.restored || r.found.Logged {
+		return
+	}
+	r.DropOldHints()
+	for h := range ring.Slot(ring.Slots) {
+		if s := &r.Table.Slots[h]; s.InSyncHas(r.Self) && !s.Lost {
+			continue
+		}
+		r.Records.Each(h, func(e *session.Entry) bool {
+			if !e.Hinted {
+				r.Remove(e)
+			}
+			return true
+		})
+	}
+}

@@ -1,0 +1,197 @@
+package replicate
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/keystate"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/standing"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// This file connects a Node to its standing: what it tells that, and what follows from a change.
+
+// tickStanding searches for the others while there is no leader, and begins to serve alone (S2).
+func (n *Node) tickStanding() {
+	me := n.Table.ByID(n.ID)
+	if n.Refuse || me == nil || me.Witness && !n.IsNamed() {
+		return
+	}
+	if n.Standing.IsSearching(n.Now.Mono, n.IsNamed()) && n.Now.Since(n.searchedAt) >= n.Params.Resend {
+		n.search()
+	}
+	was := n.IsAlone()
+	if !n.Standing.Tick(n.Now.Mono, n.Table, n.Sender()) {
+		return
+	}
+	if n.Self = n.Sender(); !was {
+		n.TimesAlone, n.AloneSince = n.TimesAlone+1, n.WallTime().UnixMilli()
+		n.router.via.begin()
+	}
+	n.followSide()
+}
+
+// search pings the processes that the table or gossip names.
+func (n *Node) search() {
+	n.searchedAt = n.Now.Mono
+	var all []ring.Incarnation
+	for i := range n.Table.Members {
+		if x := n.Table.Members[i].Incarnation(); x.Num != n.Sender().Num && !n.Standing.HasEnded(x) {
+			all = append(all, x)
+		}
+	}
+	for _, x := range n.Standing.Gossip() {
+		if x.Num != n.Sender().Num && !n.Table.Names(x) && n.Table.Speaks(member.Protocol4) {
+			all = append(all, x)
+		}
+	}
+	for _, x := range slices.DeleteFunc(all, func(x ring.Incarnation) bool {
+		return standing.Pace(n.Table) > 1 && (!n.IsPingDue(x.Num) || !n.Standing.Seeks(x.Num, n.Now.Mono, n.Table, n.Sender()))
+	}) {
+		n.Ping(x)
+	}
+}
+
+// followSide is called when this member begins to serve alone, or reaches other members than before.
+func (n *Node) followSide() {
+	n.Absence.OnDeparture(n.Now.Mono)
+	n.writes.watches = keystate.Watches{} // another member may serve their keys for a while
+	n.fetches.resetAll()
+	for h := range ring.Slot(ring.Slots) {
+		n.writes.dropUnreachable(h)
+		if n.Serves(h) && !n.IsOpen(h) && !n.extended.Has(h) {
+			n.extended.Add(h)
+			n.extendDeadlines(h)
+		}
+	}
+	n.confirmations.release()
+	for h := range ring.Slot(ring.Slots) {
+		n.server.serveWaiting(h)
+	}
+	n.router.retryWaiting()
+}
+
+// onContact is called when this member stops serving alone.
+func (n *Node) onContact() {
+	if !n.IsNamed() {
+		n.Self = ring.Incarnation{}
+		n.Restart.OnContact()
+	}
+	n.DropOldHints()
+	n.writes.watches = keystate.Watches{}
+	n.fetches.resetAll()
+	n.fetches.expectAll()
+	n.extended = ring.SlotSet{}
+}
+
+// onPing answers with what another member needs to know for its own standing.
+func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
+	pong := &message.Pong{Nonce: m.Nonce}
+	if n.Table.Speaks(member.Protocol4) {
+		pong.Leased, pong.Alone, pong.Clean = n.IsLeased(), n.IsAlone(), !n.IsAlone() && n.Records.Hinted() == 0
+	}
+	n.Send(from, pong)
+	if n.IsAlone() && !n.IsAlive(from) { // it may hold keys that read as missing until it is on this side
+		n.searchedAt = 0
+	}
+}
+
+func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
+	if m.Nonce >= n.NextPing() {
+		return
+	}
+	asked := min(int64(m.Nonce), n.Now.Mono)
+	n.Standing.OnAnswer(from, asked, m.Alone)
+	if n.Table.Names(from) {
+		n.OnPong(from, m.Nonce)
+		n.fetches.onPong(from.Num, m, n.mayHaveSplit())
+	}
+	if m.Leased && n.Standing.OnContact(asked, n.Now.Mono) {
+		n.onContact()
+		n.router.retryWaiting()
+	}
+	n.confirmations.release()
+}
+
+// mayHaveSplit reports whether this member has had no lease for so long that others may have served its slots.
+func (n *Node) mayHaveSplit() bool {
+	patience := standing.Patience
+	if !n.Table.Speaks(member.Protocol4) {
+		patience = ring.LeaseTime // of earlier releases
+	}
+	// The others may have requested their last leases a little earlier.
+	return !n.Refuse && n.lease.SentAt != 0 && n.Now.Since(n.lease.SentAt) > patience-2*n.Params.Renew
+}
+
+// Alive takes the processes that gossip sees alive, and the members that vote in Raft.
+func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, voters []member.Number, out *replica.Out) {
+	n.begin(t, out)
+	for _, x := range n.Standing.Gossip() {
+		if n.Table.Names(x) {
+			n.Peer(x.Num).AliveUntil = session.TimeOf(n.Stamp().HLC).UnixMilli() // the clock may have been set back
+		}
+	}
+	if !slices.Equal(alive, n.Standing.Gossip()) {
+		n.searchedAt = 0
+	}
+	n.Standing.OnGossip(alive, voters)
+	n.end()
+}
+
+// Withhold keeps this member from serving alone while the cluster is in reach and does not admit it.
+func (n *Node) Withhold(t replica.Time, on bool, out *replica.Out) {
+	n.begin(t, out)
+	if n.Standing.Withhold(on, n.Now.Mono) {
+		n.onContact()
+	}
+	n.end()
+}
+
+// Reach says why a process cannot be reached.
+type Reach uint8
+
+// The reasons.
+const (
+	NoResponse Reach = iota
+	Refused          // by its machine, or by a firewall
+	Ended
+)
+
+// PeerDown reports that the process which the table names for a member cannot be reached.
+func (n *Node) PeerDown(t replica.Time, num member.Number, why Reach, out *replica.Out) {
+	n.begin(t, out)
+	if num != n.Sender().Num && num != 0 {
+		n.ReportUnreachable(num, why != NoResponse)
+		switch {
+		case why == NoResponse:
+			n.router.onUnreachable(num)
+		case why == Ended, !n.IsNamed(): // a new process has had no connection whose end it could have seen
+			n.Standing.OnEnded(n.Incarnation(num))
+		}
+	}
+	n.end()
+}
+
+// AwaitedSlots counts the slots whose keys wait for an absent member, or are served blind while their holders
+// may be serving them on another side.
+func (n *Node) AwaitedSlots() (count int) {
+	for h := range ring.Slot(ring.Slots) {
+		if n.awaits(h) {
+			count++
+		}
+	}
+	return count
+}
+
+func (n *Node) awaits(h ring.Slot) bool {
+	switch server := n.RunOf(n.Server(h)); {
+	case !n.IsAlone():
+		return n.Table.Stalled(h) && !n.server.mayServeBlind(h)
+	case n.Table.Slots[h].InSyncHas(server), n.Restart.KnowsMissing(h, !n.MarksKeys()):
+		return false
+	}
+	return !n.MarksKeys() || n.server.hasSilentHolder(h)
+}

@@ -1,0 +1,151 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/script"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
+)
+
+// The scripts of the simulation's clients. They have no spaces, which separate the words of a command.
+const (
+	releaseScript = "if(redis.call('GET',KEYS[1])==ARGV[1])then\treturn(redis.call('DEL',KEYS[1]))end\treturn(0)"
+	countScript   = "return(redis.call('INCR',KEYS[1]))"
+)
+
+// execute runs a command at an owner. Whether a script is too long for that depends on the machine's load,
+// so here a coin decides.
+func (w *world) execute(key keyvalue.Key, args [][]byte, now time.Time, out []byte) ([]byte, keyvalue.Change) {
+	if !command.Lookup(args[0]).Script {
+		return command.Execute(key, args, now, out)
+	}
+	if w.chance(0.4) {
+		return out, keyvalue.Change{Yield: true}
+	}
+	d := command.NewDraft(key)
+	out = append(out, w.runScript(d, args)...)
+	return out, d.Change()
+}
+
+func (w *world) runScript(d *command.Draft, args [][]byte) []byte {
+	reply, err := command.Eval(args).Run(context.Background(), script.Full, command.Scope{Open: func([]byte) (*command.Draft, error) { return d, nil }})
+	if err != nil {
+		w.check.fail("a script has failed: %v", err)
+	}
+	return reply
+}
+
+// port does for one command what an agent's Redis port does.
+type port struct {
+	h    *host
+	boot member.Boot
+	// done gets the reply on one line, or "" after a timeout or a crash.
+	done func(reply string)
+}
+
+// redis sends a command to a host, or a transaction whose commands have semicolons between them. The word K
+// stands for the key.
+func (h *host) redis(id session.ID, text string, done func(reply string)) {
+	_, key, _ := id.Key()
+	p, req := &port{h, h.boot, done}, &session.Request{Kind: session.Run, ID: id}
+	for line := range strings.SplitSeq(text, "; ") {
+		args := bytes.Split([]byte(line), []byte(" "))
+		if args[slices.IndexFunc(args, func(a []byte) bool { return string(a) == "K" })] = []byte(key); string(args[0]) == "EVAL" {
+			args = command.OnKey(args, []byte(key))
+		}
+		req.Commands = append(req.Commands, args)
+	}
+	args := req.Commands[0]
+	switch cmd := command.Lookup(args[0]); {
+	case cmd.Script:
+		req.MayYield, req.Timed = true, true
+		p.do(req, func(r *session.Response) {
+			if r.Code == session.CodeYield {
+				p.onSnapshot(id, args)
+			} else {
+				p.reply(r.Value)
+			}
+		})
+	case cmd.Writes || len(req.Commands) > 1:
+		req.Renews = len(req.Commands) == 1 && cmd.Renews(args)
+		p.do(req, func(r *session.Response) { p.reply(r.Value) })
+	default:
+		p.do(&session.Request{Kind: session.Get, ID: id}, func(r *session.Response) {
+			reply, _ := cmd.Run(session.AsKey(r.Record, r.Left), args, time.UnixMilli(h.time().Wall), nil)
+			p.reply(reply)
+		})
+	}
+}
+
+func (p *port) reply(text []byte) { p.done(strings.Join(strings.Fields(string(text)), " ")) }
+
+// do starts a request, and again while that is worth it, for 10 s.
+func (p *port) do(req *session.Request, then func(*session.Response)) {
+	h, w := p.h, p.h.w
+	req.AutoOp = req.Kind.Mutates()
+	until := w.now + 10*sc
+	var try func()
+	try = func() {
+		if !h.up || h.boot != p.boot {
+			p.done("")
+			return
+		}
+		h.ask(req, func(a *replica.Answer) {
+			switch {
+			case a == nil, a.Resp.IsTransient() && w.now >= until:
+				w.at(us, -1, func() { p.done("") })
+			case a.Resp.IsTransient():
+				w.at(100*ms, h.idx, try)
+			default:
+				w.at(us, h.idx, func() { then(a.Resp) })
+			}
+		})
+	}
+	w.at(w.between(50*us, 500*us), h.idx, try)
+}
+
+// onSnapshot runs a script at this agent, and writes its effect unless the key has changed meanwhile.
+func (p *port) onSnapshot(id session.ID, args [][]byte) {
+	p.do(&session.Request{Kind: session.Head, ID: id, Watch: true}, func(ticket *session.Response) {
+		p.do(&session.Request{Kind: session.Get, ID: id, Timed: true}, func(r *session.Response) {
+			key, version := session.AsKey(r.Record, r.Left), session.Version{}
+			if key.Restamp = true; r.Record != nil {
+				version = r.Record.Version()
+			}
+			d := command.NewDraft(key)
+			reply := p.h.w.runScript(d, args)
+			commit := &session.Request{Kind: session.Run, ID: id, Commands: d.Commands(args[1]), Watch: true, Value: ticket.Value, IfMatch: []session.Version{version}}
+			if len(commit.Commands) == 0 {
+				p.reply(reply)
+				return
+			}
+			p.do(commit, func(r *session.Response) {
+				if r.Status == session.VersionMismatch {
+					p.onSnapshot(id, args)
+				} else {
+					p.reply(reply)
+				}
+			})
+		})
+	})
+}
+
+// newKey returns an unused key in one of some slots.
+func (w *world) newKey(in func(ring.Slot) bool) session.ID {
+	for {
+		id := session.KeyID(0, fmt.Appendf(nil, "%012x", w.rng.Uint64()>>16))
+		if h, _ := id.Slot(); in(h) {
+			return id
+		}
+	}
+}

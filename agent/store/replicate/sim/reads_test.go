@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// protocols returns what the members speak at present.
+func (w *world) protocols() member.Protocols {
+	if w.now < int64(w.upgradeAt) {
+		return member.Protocols{Max: w.older}
+	}
+	return member.Protocols{Max: member.NewestProtocol}
+}
+
+// lookUp reads the sessions in use as the Redis port does, which keeps the member's read leases running.
+// It checks V13: a replica answers from the record that the owner has committed. Unlike linearizability,
+// that also holds after writes with fewer replicas.
+func (h *host) lookUp() {
+	w := h.w
+	if !h.awake() || w.now > w.load.end || !h.node.Table.Speaks(member.Protocol3) {
+		return
+	}
+	var all []session.Lookup
+	for _, f := range w.load.fams {
+		if !h.node.IsOpen(f.slot) {
+			all = append(all, session.Lookup{Slot: f.slot, ID: f.ids[f.known[len(f.known)-1]]})
+		}
+	}
+	h.step(func(t replica.Time, out *replica.Out) { h.node.Read(t, all, out) })
+	for _, x := range all {
+		if x.Known {
+			w.stats["leased"]++
+			w.check.checkLeasedRead(h, x)
+		}
+	}
+}
+
+func (c *checker) checkLeasedRead(h *host, x session.Lookup) {
+	version := func(rec *session.Record) session.Version {
+		if rec == nil || rec.Dead {
+			return session.Version{}
+		}
+		return rec.Version()
+	}
+	slot := &h.node.Table.Slots[x.Slot]
+	for _, o := range c.w.hosts {
+		if !o.up || !o.node.IsOpen(x.Slot) || o.node.Table.Slots[x.Slot].Epoch < slot.Epoch {
+			continue
+		}
+		if !c.w.refuse && c.w.partitions && o.node.Self.Num != slot.Owner {
+			continue // the owner that granted the lease may itself be outdated
+		}
+		var committed *session.Record
+		if e := o.node.Records.Get(x.Slot, x.ID); e != nil {
+			committed = e.Rec
+		}
+		if version(committed) != version(x.Record) {
+			c.fail("V13: replica m%d shows version %v in slot %d, and owner m%d has committed %v", h.idx, version(x.Record), x.Slot, o.idx, version(committed))
+		}
+	}
+}
+
+// renew touches a user's session at one member in quick succession, so that a replica gets a permit.
+func (u *user) renew(h *host, times int) {
+	w, id := u.w, u.id
+	w.at(w.between(20*ms, 150*ms), -1, func() {
+		if times == 0 || u.id != id || !h.awake() {
+			return
+		}
+		before, began := h.node.Stats.ReplicaReads, w.now
+		h.ask(&session.Request{Kind: session.Touch, ID: id}, func(a *replica.Answer) {
+			if a != nil && a.Resp.Status == session.OK && u.id == id && began > u.used {
+				u.used, u.alone = began, w.soleHolder(a.Resp, began)
+				u.renew(h, times-1)
+			}
+		})
+		if h.node.Stats.ReplicaReads > before {
+			w.stats["renewed"]++
+			w.check.checkRenewal(h, u)
+		}
+	})
+}
+
+// checkRenewal is V14: after a renewal at a replica, the margin of a takeover covers it at all others.
+func (c *checker) checkRenewal(h *host, u *user) {
+	slot := &h.node.Table.Slots[u.slot]
+	for _, o := range c.w.hosts {
+		if !o.up || !slot.InSyncHas(o.node.Self) || o.node.Table.Slots[u.slot].Epoch != slot.Epoch || !c.w.refuse && c.w.partitions {
+			continue
+		}
+		if e := o.node.Records.Get(u.slot, u.id); e != nil && !e.Rec.Dead {
+			if left := time.Duration(e.Deadline-o.mono()) + o.node.TouchLag(e.Rec); left < userTTL*985/1000 {
+				c.fail("V14: m%d renewed a session that m%d would keep for only %v", h.idx, o.idx, left)
+			}
+		}
+	}
+}
+
+// readDuring adds reads to a pause, and right after it. The regular clients soon all wait for writes.
+func (l *load) readDuring(pause int64) {
+	w := l.w
+	for i := range 24 {
+		after := w.between(0, min(pause, sc))
+		if i%4 == 0 {
+			after = pause - w.between(0, 2*ms)
+		}
+		w.at(after, -1, func() {
+			if w.now > l.end {
+				return
+			}
+			f := l.fams[w.rng.IntN(len(l.fams))]
+			id := f.known[len(f.known)-1]
+			o := &op{l: l, fam: f, client: clients + i, call: w.now, in: input{kind: get, id: id}, most: 1, req: session.Request{Kind: session.Get, ID: f.ids[id]}}
+			f.ops = append(f.ops, o)
+			o.try()
+		})
+	}
+}

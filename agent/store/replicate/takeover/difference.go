@@ -1,0 +1,255 @@
+package takeover
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+const (
+	fetchBatch = 64
+	// MaxInFlight bounds the records on their way to the copies of one slot.
+	MaxInFlight = 256
+)
+
+// difference is a session whose record is not the same at all copies.
+type difference struct {
+	id     session.ID
+	merges bool                      // some copy's record is hinted; otherwise the latest wins (S3)
+	latest *session.Update           // with the full record, of those known so far
+	stored map[ring.Incarnation]bool // by these copies
+}
+
+// findDifferences lists the sessions that differ, and which records have to be
+// fetched to know the latest.
+func (t *Takeovers) findDifferences(h ring.Slot) {
+	o := t.slots[h]
+	var mask uint32
+	ids := map[session.ID]bool{}
+	for _, c := range o.copies {
+		mask |= c.mask
+		for id := range c.items {
+			ids[id] = true
+		}
+	}
+	t.Records.Each(h, func(e *session.Entry) bool {
+		if mask&(1<<session.Bucket(e.Rec.ID)) != 0 {
+			ids[e.Rec.ID] = true
+		}
+		return true
+	})
+	o.byID = map[session.ID]*difference{}
+	for id := range ids {
+		if d := t.compare(h, id); d != nil {
+			o.byID[id] = d
+			o.order = append(o.order, d)
+		}
+	}
+	slices.SortFunc(o.order, func(x, y *difference) int { return strings.Compare(string(x.id), string(y.id)) })
+	for _, c := range o.copies {
+		slices.Sort(c.fetch)
+	}
+}
+
+// compare returns nil if all copies hold the same record of a session.
+func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
+	d := &difference{id: id, stored: map[ring.Incarnation]bool{}}
+	var mine *message.Item
+	if e := t.Records.Get(h, id); e != nil {
+		x := message.ItemOf(e)
+		mine = &x
+		d.latest, d.merges = t.StoredUpdate(e), e.Hinted
+	}
+	// Earlier releases do not list their hints, and acknowledge writes that some replicas lack.
+	d.merges = d.merges || !t.Refuse && !t.Table.Speaks(member.Protocol4)
+	for _, c := range t.slots[h].copies {
+		d.merges = d.merges || c.items[id].Hinted
+	}
+	bucket := uint32(1) << session.Bucket(id)
+	differs := false
+	var source *copyState // has the latest record
+	var latest message.Item
+	for _, c := range t.slots[h].copies {
+		x, ok := c.items[id]
+		if c.mask&bucket == 0 { // this bucket equals the owner's
+			if ok = mine != nil; ok {
+				x = *mine
+			}
+		}
+		if !ok {
+			differs = differs || mine != nil
+			continue
+		}
+		if mine != nil && x.Version == mine.Version && x.Sum == mine.Sum {
+			continue
+		}
+		differs = true
+		if d.merges {
+			c.fetch = append(c.fetch, id)
+			continue
+		}
+		if (mine == nil || x.Version.Compare(mine.Version) > 0) && (source == nil || x.Version.Compare(latest.Version) > 0) {
+			source, latest = c, x
+		}
+	}
+	if source != nil {
+		source.fetch = append(source.fetch, id)
+	}
+	if !differs {
+		return nil
+	}
+	return d
+}
+
+// fetchOrStore asks for the records that are still missing, or stores the latest ones
+// if there are none.
+func (t *Takeovers) fetchOrStore(h ring.Slot) {
+	o := t.slots[h]
+	o.sentAt = t.Now.Mono
+	complete := true
+	for _, c := range o.copies {
+		if len(c.fetch) > 0 {
+			complete = false
+			t.fetch(h, c)
+		}
+	}
+	if complete {
+		t.store(h)
+	}
+}
+
+func (t *Takeovers) fetch(h ring.Slot, c *copyState) {
+	t.Send(c.member, &message.Fetch{SlotEpoch: t.At(h), IDs: slices.Clone(c.fetch[:min(len(c.fetch), fetchBatch)])})
+}
+
+// OnRecords takes fetched records.
+func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
+	o := t.slots[m.Slot]
+	if o == nil || o.phase != fetching {
+		return
+	}
+	complete := true
+	for _, c := range o.copies {
+		if c.member == from {
+			before := len(c.fetch)
+			c.fetch = slices.DeleteFunc(c.fetch, func(id session.ID) bool { return slices.Contains(m.Requested, id) })
+			for _, u := range m.Updates {
+				if d := o.byID[u.ID]; d != nil && u.Full != nil {
+					t.addRecord(d, u)
+				}
+			}
+			// An answer that arrives twice must not ask for the next batch twice.
+			if len(c.fetch) > 0 && len(c.fetch) < before {
+				t.fetch(m.Slot, c)
+			}
+		}
+		complete = complete && len(c.fetch) == 0
+	}
+	if complete {
+		t.store(m.Slot)
+	}
+}
+
+func (t *Takeovers) addRecord(d *difference, u *session.Update) {
+	t.Clock.See(u.Full.Newest())
+	switch {
+	case d.latest == nil:
+		d.latest = new(*u)
+	case d.merges && !u.Version().Follows(d.latest.Version()) && !d.latest.Version().Follows(u.Version()):
+		d.latest = t.Merge(d.latest, u)
+	case u.Version().Compare(d.latest.Version()) > 0:
+		d.latest = new(*u)
+	}
+}
+
+// store gives the latest records the new generation, and has all copies store them.
+// A merged record gets a version above those that it was made of (S5).
+func (t *Takeovers) store(h ring.Slot) {
+	o := t.slots[h]
+	o.phase, o.sentAt = storing, t.Now.Mono
+	for _, d := range o.order {
+		if d.latest == nil {
+			continue // the session ended after it was listed
+		}
+		e := t.Records.Get(h, d.id)
+		if e != nil && e.Hinted { // this member may have served it alone meanwhile
+			d.latest, d.merges = t.Merge(t.StoredUpdate(e), d.latest), true
+		}
+		v := d.latest.Version()
+		if g := (session.Gen{Epoch: t.Table.Slots[h].Epoch}); g.Compare(v.Gen) > 0 {
+			v.Gen = g
+		}
+		if d.merges {
+			v.Ver++
+		}
+		d.latest.Full = d.latest.Full.Restamp(v)
+		t.Put(e, h, d.latest.Full, d.latest.Age, d.latest.Left, nil)
+		o.left++
+	}
+	t.sendRecords(h)
+	if o.left == 0 {
+		t.open(h)
+	}
+}
+
+func (t *Takeovers) sendRecords(h ring.Slot) {
+	o := t.slots[h]
+	for ; o.next < len(o.order) && o.inFlight < MaxInFlight; o.next++ {
+		if d := o.order[o.next]; d.latest != nil {
+			o.inFlight++
+			t.sendRecord(h, d)
+		}
+	}
+}
+
+func (t *Takeovers) resendRecords(h ring.Slot) {
+	o := t.slots[h]
+	o.sentAt = t.Now.Mono
+	for _, d := range o.order[:o.next] {
+		if d.latest != nil {
+			t.sendRecord(h, d)
+		}
+	}
+}
+
+// sendRecord sends a record to the copies that have not stored it.
+func (t *Takeovers) sendRecord(h ring.Slot, d *difference) {
+	var msg *message.Replicate
+	for _, c := range t.slots[h].copies {
+		if d.stored[c.member] {
+			continue
+		}
+		if msg == nil {
+			msg = &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{d.latest}}
+		}
+		t.Send(c.member, msg)
+	}
+}
+
+// OnAck opens the slot when all copies have stored all records.
+func (t *Takeovers) OnAck(from ring.Incarnation, m *message.RecordAck) {
+	o := t.slots[m.Slot]
+	if o == nil {
+		return
+	}
+	d := o.byID[m.ID]
+	if o.phase != storing || d == nil || d.latest == nil || d.latest.Version() != m.Version || d.stored[from] {
+		return
+	}
+	d.stored[from] = true
+	for _, c := range o.copies {
+		if !d.stored[c.member] {
+			return
+		}
+	}
+	o.inFlight--
+	if o.left--; o.left == 0 {
+		t.open(m.Slot)
+		return
+	}
+	t.sendRecords(m.Slot)
+}

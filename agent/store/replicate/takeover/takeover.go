@@ -1,0 +1,258 @@
+package takeover
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Takeovers are the takeovers of one member, at most one for each slot.
+type Takeovers struct {
+	*replica.State
+	opened  func(ring.Slot)
+	mayOpen func(h ring.Slot, sealed int64) bool
+	slots   [ring.Slots]*takeover
+	seals   map[member.Number][]message.SlotEpoch // to be sent at the end of the step
+}
+
+// takeover is the way to an open slot.
+type takeover struct {
+	phase  phase
+	copies []*copyState // the other members in sync
+	began  int64
+	sentAt int64
+	byID   map[session.ID]*difference
+	order  []*difference // sorted by id
+
+	left     int // differences that some copy has not stored yet
+	next     int // the first in order that was not sent
+	inFlight int // sent, and not stored by all copies
+}
+
+type phase uint8
+
+const (
+	sealing phase = iota
+	listing
+	fetching
+	storing
+	waiting // for read leases to end
+)
+
+// copyState is what is known of another copy.
+type copyState struct {
+	member ring.Incarnation
+	sealed bool
+	sum    uint64
+	listed bool
+	mask   uint32 // of the buckets that differ from the owner's
+	items  map[session.ID]message.Item
+	fetch  []session.ID // records still to be fetched from it
+}
+
+// New returns the takeovers of a member. opened is called when a slot may be served, which mayOpen
+// can delay.
+func New(s *replica.State, opened func(ring.Slot), mayOpen func(h ring.Slot, sealed int64) bool) *Takeovers {
+	return &Takeovers{State: s, opened: opened, mayOpen: mayOpen, seals: map[member.Number][]message.SlotEpoch{}}
+}
+
+// IsActive reports whether the slot is being taken over.
+func (t *Takeovers) IsActive(h ring.Slot) bool { return t.slots[h] != nil }
+
+// InFlight returns how many records are on their way to the slot's copies.
+func (t *Takeovers) InFlight(h ring.Slot) int {
+	if t.slots[h] == nil {
+		return 0
+	}
+	return t.slots[h].inFlight
+}
+
+// Cancel ends the takeover of a slot that has a newer configuration.
+func (t *Takeovers) Cancel(h ring.Slot) { t.slots[h] = nil }
+
+// Begin begins to take over a slot that this member owns now.
+func (t *Takeovers) Begin(h ring.Slot) {
+	o := &takeover{began: t.Now.Mono}
+	for _, x := range t.Table.Slots[h].InSync {
+		if x != t.Self {
+			o.copies = append(o.copies, &copyState{member: x})
+		}
+	}
+	t.slots[h] = o
+	if len(o.copies) == 0 || t.Table.Settings.AlwaysLoad {
+		t.open(h)
+		return
+	}
+	t.seal(h)
+}
+
+func (t *Takeovers) open(h ring.Slot) {
+	o := t.slots[h]
+	if o.phase != waiting {
+		o.phase, o.sentAt = waiting, t.Now.Mono
+	}
+	if t.mayOpen(h, o.sentAt) {
+		t.slots[h] = nil
+		t.opened(h)
+	}
+}
+
+// awaits reports whether the takeover needs an answer from a copy.
+func (o *takeover) awaits(c *copyState) bool {
+	switch o.phase {
+	case sealing:
+		return !c.sealed
+	case listing:
+		return !c.listed
+	case fetching:
+		return len(c.fetch) > 0
+	case storing:
+		return slices.ContainsFunc(o.order[:o.next], func(d *difference) bool { return d.latest != nil && !d.stored[c.member] })
+	default:
+		return false
+	}
+}
+
+// Tick sends again what was not answered, and reports the copies that delay the takeover (L11).
+func (t *Takeovers) Tick(h ring.Slot) {
+	o := t.slots[h]
+	for _, c := range o.copies {
+		if o.awaits(c) { // A large slot takes long, so only silence counts as a delay.
+			t.ReportDelay(c.member, t.Now.Since(max(o.began, t.Peer(c.member.Num).HeardAt)))
+		}
+	}
+	if o.phase != waiting && t.Now.Since(o.sentAt) < t.Params.Resend {
+		return
+	}
+	switch o.phase {
+	case sealing:
+		t.seal(h)
+	case listing:
+		t.requestListings(h)
+	case fetching:
+		t.fetchOrStore(h)
+	case waiting:
+		t.open(h)
+	case storing:
+		t.resendRecords(h)
+	}
+}
+
+func (t *Takeovers) seal(h ring.Slot) {
+	o := t.slots[h]
+	o.sentAt = t.Now.Mono
+	for _, c := range o.copies {
+		if !c.sealed {
+			t.seals[c.member.Num] = append(t.seals[c.member.Num], t.At(h))
+		}
+	}
+}
+
+// Flush sends the seals of this step: one message to each member for all slots.
+func (t *Takeovers) Flush() {
+	if len(t.seals) == 0 {
+		return
+	}
+	for _, num := range replica.SortedKeys(t.seals) {
+		if m := t.Table.Member(num); m != nil {
+			t.Send(m.Incarnation(), &message.Seal{Slots: t.seals[num]})
+		}
+	}
+	clear(t.seals)
+}
+
+// OnSeal answers a new owner with checksums.
+func (t *Takeovers) OnSeal(from ring.Incarnation, m *message.Seal) {
+	ack := &message.SealAck{}
+	stale := false
+	for _, at := range m.Slots {
+		if at.Slot >= ring.Slots {
+			continue
+		}
+		s := &t.Table.Slots[at.Slot]
+		switch {
+		case at.Epoch != s.Epoch:
+			stale = true // one of the two tables is older; the seal is sent again
+		case s.Owner == from.Num && s.InSyncHas(t.Self):
+			ack.Slots = append(ack.Slots, message.SlotSum{SlotEpoch: at, Sum: t.Records.Sum(at.Slot)})
+		}
+	}
+	if stale {
+		t.Send(from, &message.TableRequest{})
+	}
+	if len(ack.Slots) > 0 {
+		t.Send(from, ack)
+	}
+}
+
+// OnSealAck takes the checksums of a copy.
+func (t *Takeovers) OnSealAck(from ring.Incarnation, m *message.SealAck) {
+	for _, x := range m.Slots {
+		if !t.IsCurrent(x.SlotEpoch) {
+			continue
+		}
+		o := t.slots[x.Slot]
+		if o == nil || o.phase != sealing {
+			continue
+		}
+		for _, c := range o.copies {
+			if c.member == from {
+				c.sealed, c.sum = true, x.Sum
+			}
+		}
+		if !slices.ContainsFunc(o.copies, func(c *copyState) bool { return !c.sealed }) {
+			t.compareSums(x.Slot)
+		}
+	}
+}
+
+// compareSums opens the slot if all copies are equal: a record that all copies hold
+// is committed by definition. Otherwise it asks for listings.
+func (t *Takeovers) compareSums(h ring.Slot) {
+	o := t.slots[h]
+	mine := t.Records.Sum(h)
+	equal := true
+	for _, c := range o.copies {
+		if c.listed = c.sum == mine; !c.listed {
+			equal = false
+		}
+	}
+	if equal {
+		t.open(h)
+		return
+	}
+	o.phase = listing
+	t.requestListings(h)
+}
+
+func (t *Takeovers) requestListings(h ring.Slot) {
+	o := t.slots[h]
+	o.sentAt = t.Now.Mono
+	for _, c := range o.copies {
+		if !c.listed {
+			t.Send(c.member, &message.Compare{SlotEpoch: t.At(h), Purpose: message.ForTakeover, Buckets: t.Records.BucketSums(h)})
+		}
+	}
+}
+
+// OnListing takes the records that a copy holds where it differs from this member.
+func (t *Takeovers) OnListing(from ring.Incarnation, m *message.Listing) {
+	o := t.slots[m.Slot]
+	if o == nil || o.phase != listing {
+		return
+	}
+	for _, c := range o.copies {
+		if c.member == from && !c.listed {
+			c.listed, c.mask, c.items = true, m.Mask, m.ByID()
+		}
+	}
+	if !slices.ContainsFunc(o.copies, func(c *copyState) bool { return !c.listed }) {
+		t.findDifferences(m.Slot)
+		o.phase = fetching
+		t.fetchOrStore(m.Slot)
+	}
+}

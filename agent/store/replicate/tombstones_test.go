@@ -1,0 +1,165 @@
+package replicate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// churn sets and deletes keys beyond the room of their tombstones. It returns how many were rejected.
+func (c *trio) churn() (rejected int) {
+	for _, n := range c.nodes {
+		n.Defaults.MaxMemory, n.Defaults.TombstoneRoom = 50_000, 50_000
+	}
+	for i := range 1000 {
+		if c.do(1, redis(fmt.Sprint("SET k", i, " v"))).Code == session.CodeOutOfMemory {
+			rejected++
+		}
+		c.do(1, redis(fmt.Sprint("DEL k", i)))
+	}
+	return rejected
+}
+
+func TestTombstones_areBoundedBeforeTheSwitch(t *testing.T) {
+	t.Parallel()
+	c := newOldTrio(t, member.Protocol3)
+	if rejected, taken := c.churn(), c.nodes[1].Records.TombstoneMemory()[0]; rejected == 0 || taken > 110_000 {
+		t.Errorf("%d keys were rejected, and tombstones take %d bytes", rejected, taken)
+	}
+}
+
+func TestTombstones_areTrimmedToTheirRoom(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.fail(3)
+	rejected := c.churn()
+	c.run(session.ResultTime + time.Second)
+	if taken := c.nodes[1].Records.TombstoneMemory()[0]; rejected > 0 || taken > 100_000 || taken < 80_000 {
+		t.Errorf("%d keys were rejected, and tombstones take %d bytes", rejected, taken)
+	}
+}
+
+func TestTombstones_keepAwaitedResultsBeyondTheirRoom(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	_, owner, at, other := c.roles("k")
+	for i := range 100 {
+		c.redis(at, fmt.Sprint("SET k", i, " v"))
+		c.redis(at, fmt.Sprint("DEL k", i))
+	}
+	d := &c.nodes[owner].Defaults
+	d.MaxMemory, d.TombstoneRoom = 1000, c.nodes[owner].Records.TombstoneMemory()[0]*6/10
+	c.redis(at, "SET k 0")
+	c.lose = func(e envelope) bool {
+		_, ok := e.msg.(*message.Reply)
+		return ok && e.to.Num == at
+	}
+	login := c.start(at, redis("SET k login"))
+	c.run(0)
+	c.redis(other, "DEL k")
+	c.run(100 * time.Millisecond)
+	c.lose = nil
+	c.run(time.Second)
+	if c.wantOK(c.done[login]); strings.Contains(c.redis(other, "GET k"), "login") {
+		t.Error("a write that was sent again has undone the logout")
+	}
+}
+
+// The owner may be a new process, which learns from the leader what others have dropped.
+func TestTombstones_thatAreForgottenLetNoKeyReturn(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	h, owner, at, absent := c.roles("k")
+	id := redis("GET k").ID
+	c.redis(owner, "SET k old EX 99999")
+	old := c.nodes[absent].StoredUpdate(c.nodes[absent].Records.Get(h, id))
+	c.fail(absent)
+	c.run(3 * time.Second)
+	c.redis(owner, "DEL k")
+	for _, m := range []member.Number{owner, at} {
+		c.nodes[m].Bury(c.nodes[m].Records.Get(h, id))
+	}
+	c.nodes[owner].Absence = replica.Absence{}
+	c.run(time.Second)
+	c.step(owner, func(n *Node, out *replica.Out) {
+		n.Receive(c.now, c.holder(absent), c.table.Epoch, &message.Handoff{SlotEpoch: n.At(h), Update: old}, out)
+	})
+	if c.run(2 * time.Second); strings.Contains(c.redis(owner, "GET k"), "old") {
+		t.Error("the key is back")
+	}
+}
+
+func TestTombstones_ofFieldsGoOldestFirst(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	h, owner, _, absent := c.roles("k")
+	c.redis(owner, "SADD k stays")
+	c.fail(absent)
+	c.run(3 * time.Second)
+	for i := range 17 {
+		names := make([]string, 1000)
+		for j := range names {
+			names[j] = fmt.Sprint(i, "-", j)
+		}
+		c.redis(owner, "SREM k "+strings.Join(names, " "))
+	}
+	removed := map[string]bool{}
+	for a := range c.record(owner, h, redis("GET k").ID).Attrs.All {
+		removed[a.Name] = a.Dead
+	}
+	if removed["0-0"] || !removed["9-0"] || !removed["16-0"] {
+		t.Errorf("%d removals remain, and not the latest", len(removed)-1)
+	}
+}
+
+func TestTakeover_mergesWhatAnEarlierReleaseHasNotListedAsHinted(t *testing.T) {
+	t.Parallel()
+	c := newOldTrio(t, member.Protocol3)
+	id := c.create(0)
+	live := c.record(3, 0, id)
+	c.wantOK(c.do(1, &session.Request{Kind: session.Delete, ID: id}))
+	c.clearSlot(3, 0)
+	c.nodes[3].Records.Put(0, live.Restamp(session.Version{Gen: session.Gen{Epoch: 1, Detach: 1, Num: 3}, Ver: 2}), c.now.Mono, 0, time.Hour)
+	c.fail(1)
+	c.run(time.Second)
+	if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
+		t.Errorf("what was deleted is back: %+v", r.Record)
+	}
+}
+
+func TestRead_waitsForAWriteThatAnEarlierReleaseMayHavePolled(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newOldTrio(t, member.Protocol3))
+	l.lose = func(e envelope) bool {
+		_, ok := e.msg.(*message.Ack)
+		return ok
+	}
+	l.start(1, l.command("SET k new EX 20"))
+	l.run(ring.ShortLease / 2)
+	l.lose = nil
+	if l.wantShows(1, ""); keyValue(l.do(1, l.get()).Record) != "new" {
+		t.Error("the owner shows the record before the write")
+	}
+}
+
+func TestOnce_resultsOfAKeyAreBounded(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	h, owner, at, _ := c.roles("k")
+	c.nodes[at].router.numbers.Next(h, c.now.Mono, 0) // a write that stays awaited
+	getset := "GETSET k " + strings.Repeat("a", 4000)
+	for n := 0; c.do(at, redis(fmt.Sprint(getset, n))).Status == session.OK; n++ {
+		if n > 2000 {
+			t.Fatalf("the key has %d results", len(c.record(owner, h, redis(getset).ID).Ops))
+		}
+	}
+	c.run(session.ResultTime)
+	c.wantOK(c.do(at, redis(getset)))
+}

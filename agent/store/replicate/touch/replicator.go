@@ -1,0 +1,182 @@
+package touch
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// MaxBatch bounds the sessions in one message. With a million sessions in use, the
+// copies get some thousand deadlines several times a second, and no other message
+// waits for long.
+const MaxBatch = 8192
+
+// Replicator collects the sessions that were used, and sends their deadlines to the
+// copies.
+type Replicator struct {
+	*replica.State
+	round uint64           // the one that is being collected, from 1
+	used  []*session.Entry // the sessions in it
+	ready []member.Number  // peers for which something was queued
+	peers map[member.Number]*peer
+	// logRecords has the last log record of each of the last rounds.
+	logRecords [64]uint64
+	touched    [ring.Slots]int64
+}
+
+// New returns a Replicator for a member.
+func New(s *replica.State) *Replicator {
+	return &Replicator{State: s, round: 1, peers: map[member.Number]*peer{}}
+}
+
+// Touch starts the session's idle time again at from, here and, if necessary, at the
+// copies. interval is how often the caller reports uses of one session.
+func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration) {
+	r.Records.Use(e, from)
+	r.note(e)
+	if e.Rec.TTL == 0 {
+		return
+	}
+	if r.IsAlone() { // the other side may let it expire
+		r.AddHint(e, r.Now.Mono)
+	}
+	if interval > 0 {
+		r.Records.Extend(e, from+int64(e.Rec.TTL+interval))
+	}
+	if e.Deadline-e.CopyDeadline > int64(r.TouchLag(e.Rec)) {
+		e.CopyDeadline, e.TouchRound = e.Deadline, uint32(r.round)
+		r.used = append(r.used, e)
+	}
+}
+
+func (r *Replicator) note(e *session.Entry) {
+	if !e.Rec.ID.IsKey() {
+		r.touched[e.Slot()] = r.Now.Mono
+	}
+}
+
+// Last returns when a session of a slot was last touched. Keys do not count.
+func (r *Replicator) Last(h ring.Slot) int64 { return r.touched[h] }
+
+// Round returns the number of the round that is being collected.
+func (r *Replicator) Round() uint64 { return r.round }
+
+// RoundOf returns the round in which the copies got the session's deadline last.
+func (r *Replicator) RoundOf(e *session.Entry) uint64 {
+	return r.round - uint64(uint32(r.round)-e.TouchRound)
+}
+
+// IsIdle reports whether the present round is empty.
+func (r *Replicator) IsIdle() bool { return len(r.used) == 0 }
+
+// EndRound sends the collected deadlines, and begins the next round.
+func (r *Replicator) EndRound() {
+	if len(r.used) == 0 {
+		return
+	}
+	for _, e := range r.used {
+		if e.Removed() || e.Rec.Dead || e.Deadline == 0 {
+			continue
+		}
+		r.LogTouch(e)
+		r.queueForCopies(e)
+	}
+	clear(r.used)
+	r.used = r.used[:0]
+	last := &r.logRecords[r.round%uint64(len(r.logRecords))]
+	if *last = 0; r.Journal.IsOn() {
+		*last = r.Journal.Last()
+	}
+	r.round++
+	r.Flush()
+}
+
+func (r *Replicator) queueForCopies(e *session.Entry) {
+	h := e.Slot()
+	if r.HasBackend() {
+		r.Queue(store, h, e.Rec.ID)
+		return
+	}
+	in := &r.Table.Slots[h]
+	for _, x := range in.InSync {
+		if x != r.Self {
+			r.Queue(x.Num, h, e.Rec.ID)
+		}
+	}
+	if l := r.Learners[h]; l.Num != 0 && r.Owns(h) && !in.InSyncHas(l) {
+		r.Queue(l.Num, h, e.Rec.ID)
+	}
+}
+
+// LogRecord returns the log record that has all deadlines of a round. For rounds
+// that are long past it returns a later one.
+func (r *Replicator) LogRecord(round uint64) uint64 {
+	if round == 0 {
+		return 0 // the session has not been in any
+	}
+	if last := uint64(len(r.logRecords)) - 1; r.round-round > last {
+		round = r.round - last
+	}
+	return r.logRecords[round%uint64(len(r.logRecords))]
+}
+
+// HandOver sends the new owners of slots the deadlines that they do not know, so that
+// a planned move keeps them exact (E3).
+func (r *Replicator) HandOver(slots []ring.Slot) {
+	for _, h := range slots {
+		owner := r.Table.Slots[h].Owner
+		if owner == 0 || owner == r.Self.Num {
+			continue
+		}
+		r.Records.EachLiving(h, func(e *session.Entry) bool {
+			if e.Deadline > e.CopyDeadline {
+				e.CopyDeadline = e.Deadline
+				r.Queue(owner, h, e.Rec.ID)
+			}
+			return true
+		})
+	}
+	r.Flush()
+}
+
+// Acked reports whether all copies that a write would wait for have acknowledged a
+// round and those before it. A learner is among them, since it may be in sync soon.
+func (r *Replicator) Acked(h ring.Slot, round uint64) bool {
+	if round == r.round {
+		return false // they do not have it yet
+	}
+	if r.HasBackend() {
+		return r.PeerAcked(store, round)
+	}
+	for _, x := range r.Table.Slots[h].InSync {
+		if x != r.Self && r.IsAlive(x) && !r.PeerAcked(x.Num, round) {
+			return false
+		}
+	}
+	l := r.Learners[h]
+	return l.Num == 0 || !r.IsAlive(l) || r.PeerAcked(l.Num, round)
+}
+
+// OnTouch takes deadlines from an owner.
+func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
+	for _, x := range m.Items {
+		if x.Slot >= ring.Slots || x.Left <= 0 {
+			continue
+		}
+		if e := r.Records.Get(x.Slot, x.ID); e != nil && !e.Rec.Dead {
+			if e.Rec.ID.IsKey() {
+				x.Left = min(x.Left, e.Rec.TTL) // a later write may have shortened its life
+			}
+			r.note(e)
+			r.Records.Extend(e, r.Now.Mono+int64(x.Left))
+			if r.LogTouch(e); r.IsAlone() { // the sender may fail before it can hand off
+				r.AddHint(e, r.Now.Mono)
+			}
+		}
+	}
+	r.SendBulk(from, &message.TouchAck{Seq: m.Seq})
+}

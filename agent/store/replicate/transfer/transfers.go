@@ -1,0 +1,257 @@
+package transfer
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Transfers send records that other members lack, within a budget for each member (N10):
+// all old records to learners, and to copies in sync the records that they have missed
+// (W6).
+type Transfers struct {
+	*replica.State
+	missed  [ring.Slots]map[member.Number]*Transfer // by copies in sync
+	budgets map[member.Number]*budget
+}
+
+// Transfer is the records that one member lacks in one slot. Of each session only the
+// latest record is sent, however many writes there were.
+type Transfer struct {
+	To      ring.Incarnation
+	records map[session.ID]*record
+	queue   []session.ID // to be sent
+	sent    []session.ID // oldest first
+}
+
+// record is a record in a transfer.
+type record struct {
+	version  session.Version
+	size     int64 // 0: not sent yet
+	sentAt   int64
+	deadline int64 // the earliest that was sent
+}
+
+// budget bounds what one member gets.
+type budget struct {
+	inFlight   int64 // bytes sent and not acknowledged
+	tokens     int64 // bytes that may be sent now
+	refilledAt int64
+}
+
+// New returns the transfers of a member.
+func New(s *replica.State) *Transfers {
+	return &Transfers{State: s, budgets: map[member.Number]*budget{}}
+}
+
+// To returns an empty transfer to a member.
+func To(to ring.Incarnation) *Transfer {
+	return &Transfer{To: to, records: map[session.ID]*record{}}
+}
+
+// Add adds a session.
+func (x *Transfer) Add(id session.ID) {
+	if x.records[id] == nil {
+		x.records[id] = &record{}
+		x.queue = append(x.queue, id)
+	}
+}
+
+// Left returns how many records the receiver lacks, and how many of them were not sent yet.
+func (x *Transfer) Left() (records, unsent int) { return len(x.records), len(x.queue) }
+
+// IsUnacked reports whether the receiver owes an acknowledgement.
+func (x *Transfer) IsUnacked() bool {
+	return slices.ContainsFunc(x.sent, func(id session.ID) bool { return x.records[id] != nil })
+}
+
+func (t *Transfers) budget(num member.Number) *budget {
+	b := t.budgets[num]
+	if b == nil {
+		b = &budget{}
+		t.budgets[num] = b
+	}
+	return b
+}
+
+func (t *Transfers) refill(b *budget) {
+	window := t.Params.BulkWindow
+	if b.refilledAt == 0 {
+		b.tokens = window
+	} else {
+		b.tokens = min(b.tokens+min(t.Now.Mono-b.refilledAt, 1e9)*(t.Params.BulkRate>>10)/(1e9>>10), window)
+	}
+	b.refilledAt = t.Now.Mono
+}
+
+// SendNext sends what the budget allows. It returns the number of records.
+func (t *Transfers) SendNext(h ring.Slot, x *Transfer) (n uint64) {
+	b := t.budget(x.To.Num)
+	t.refill(b)
+	for len(x.queue) > 0 && b.inFlight < t.Params.BulkWindow && b.tokens > 0 {
+		id := x.queue[0]
+		x.queue = x.queue[1:]
+		r := x.records[id]
+		if r == nil || !t.sendRecord(h, x, id, r) {
+			continue
+		}
+		x.sent = append(x.sent, id)
+		b.inFlight += r.size
+		n++
+	}
+	return n
+}
+
+// Resend sends records again that were not acknowledged in time.
+func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
+	b := t.budget(x.To.Num)
+	t.refill(b)
+	keep := x.sent[:0]
+	for _, id := range x.sent {
+		r := x.records[id]
+		if r == nil || b.tokens > 0 && t.Now.Since(r.sentAt) >= 4*t.Params.Resend && !t.sendRecord(h, x, id, r) {
+			continue
+		}
+		keep = append(keep, id)
+	}
+	x.sent = keep
+}
+
+// sendRecord reports false if the record was removed here: then no member needs it.
+func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, id session.ID, r *record) bool {
+	e := t.Records.Get(h, id)
+	if e == nil {
+		t.done(x, id)
+		return false
+	}
+	if r.size == 0 {
+		r.size, r.deadline = Size(e.Rec), e.Deadline
+	}
+	r.version, r.sentAt = e.Rec.Version(), t.Now.Mono
+	t.budget(x.To.Num).tokens -= r.size
+	r.deadline = min(r.deadline, e.Deadline) // the receiver may get the messages in any order
+	t.SendBulk(x.To, &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{t.StoredUpdate(e)}})
+	return true
+}
+
+// Acked takes the receiver's acknowledgement of a record. It returns its size and the deadline
+// that was sent with it, or false if the acknowledgement is of an earlier version.
+func (t *Transfers) Acked(x *Transfer, m *message.RecordAck) (size, deadline int64, ok bool) {
+	r := x.records[m.ID]
+	if r == nil || r.size == 0 || m.Version.Compare(r.version) < 0 {
+		return 0, 0, false
+	}
+	t.done(x, m.ID)
+	return r.size, r.deadline, true
+}
+
+func (t *Transfers) done(x *Transfer, id session.ID) {
+	t.budget(x.To.Num).inFlight -= x.records[id].size
+	delete(x.records, id)
+}
+
+// Cancel ends a transfer.
+func (t *Transfers) Cancel(x *Transfer) {
+	for _, r := range x.records {
+		t.budget(x.To.Num).inFlight -= r.size
+	}
+	x.records, x.queue, x.sent = nil, nil, nil
+}
+
+// AddMissed adds a session whose latest record a copy in sync lacks.
+func (t *Transfers) AddMissed(h ring.Slot, to ring.Incarnation, id session.ID) {
+	x := t.missed[h][to.Num]
+	if x == nil {
+		if t.missed[h] == nil {
+			t.missed[h] = map[member.Number]*Transfer{}
+		}
+		x = To(to)
+		t.missed[h][to.Num] = x
+	}
+	x.Add(id)
+}
+
+// HasMissed reports whether a copy in sync lacks the latest record of a session.
+func (t *Transfers) HasMissed(h ring.Slot, num member.Number, id session.ID) bool {
+	x := t.missed[h][num]
+	return x != nil && x.records[id] != nil
+}
+
+// EachMissed calls f for the sessions whose latest records copies in sync lack.
+func (t *Transfers) EachMissed(h ring.Slot, f func(num member.Number, id session.ID)) {
+	for num, x := range t.missed[h] {
+		for id := range x.records {
+			f(num, id)
+		}
+	}
+}
+
+// AreMissed reports whether copies in sync lack records of a slot.
+func (t *Transfers) AreMissed(h ring.Slot) bool { return len(t.missed[h]) > 0 }
+
+// InFlight returns the most bytes that are on their way to one member.
+func (t *Transfers) InFlight() (most int64) {
+	for _, b := range t.budgets {
+		most = max(most, b.inFlight)
+	}
+	return most
+}
+
+// Tick sends copies in sync what they have missed.
+func (t *Transfers) Tick(h ring.Slot) {
+	if len(t.missed[h]) == 0 {
+		return
+	}
+	for _, num := range replica.SortedKeys(t.missed[h]) {
+		x := t.missed[h][num]
+		t.Resend(h, x)
+		t.Stats.Repaired += t.SendNext(h, x)
+		if len(x.records) == 0 {
+			delete(t.missed[h], num)
+		}
+	}
+}
+
+// Revise follows a newer table. Copies that are not in sync any more are learners first. A
+// new process that took the place of one by its disk lacks what that one lacked.
+func (t *Transfers) Revise(h ring.Slot) {
+	s := &t.Table.Slots[h]
+	for _, num := range replica.SortedKeys(t.missed[h]) {
+		x := t.missed[h][num]
+		boot, ok := s.InSyncBoot(num)
+		if ok && boot == x.To.Boot && t.Owns(h) {
+			continue
+		}
+		ids := append(x.sent, x.queue...)
+		records := x.records
+		t.Cancel(x)
+		delete(t.missed[h], num)
+		if !ok || !t.Owns(h) {
+			continue
+		}
+		for _, id := range ids {
+			if records[id] != nil {
+				t.AddMissed(h, ring.Incarnation{Num: num, Boot: boot}, id)
+			}
+		}
+	}
+}
+
+// OnAck takes the acknowledgement of a copy in sync: of a record that was sent here, or of
+// a write that it had seemed to miss.
+func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
+	x := t.missed[m.Slot][from.Num]
+	if x == nil || x.To != from || x.records[m.ID] == nil {
+		return
+	}
+	if e := t.Records.Get(m.Slot, m.ID); e == nil || m.Version.Compare(e.Rec.Version()) >= 0 {
+		t.done(x, m.ID)
+	}
+}
+
+// Size returns what a record on its way costs, approximately.
+func Size(r *session.Record) int64 { return int64(r.Size() + r.LargeReplies() + 256) }

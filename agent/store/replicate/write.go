@@ -1,0 +1,491 @@
+package replicate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/expiry"
+	"github.com/rondel-project/rondel/agent/store/replicate/keystate"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/once"
+	"github.com/rondel-project/rondel/agent/store/replicate/readlease"
+	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// writes are the changes that copies have not acknowledged yet: at most one for each
+// session, with the requests that wait for it (W2).
+//
+// A write waits for all copies (W5). If a copy dies, the leader removes it from those in
+// sync, and sendAgain goes on with the others (N4); a member that is alone does so by
+// itself (S2). If the owner loses the slot, close ends the write, and the agent that got the request
+// sends it to the next owner (N1).
+type writes struct {
+	*answers
+	changes   *changes
+	transfers *transfer.Transfers
+	stored    *stored
+	lender    *readlease.Lender
+	serve     func(*op) // does a request that waited for a write
+	// extend moves the deadline of a session unless the time is zero, and answers the op.
+	extend     func(*op, *session.Entry, time.Duration, *session.Response)
+	slots      [ring.Slots]map[session.ID]*write
+	watches    keystate.Watches
+	results    once.Results
+	since      [ring.Slots]uint64 // the slot epoch before which another member may have owned the slot
+	byNumber   map[uint64]*write
+	pending    []*write // in the order in which they began; some may be done
+	doneUpTo   int      // in pending
+	lastNumber uint64
+}
+
+// write is one change of a session.
+type write struct {
+	number  uint64 // another one in each slot epoch
+	slot    ring.Slot
+	done    bool
+	unowned bool // begun without an open slot
+
+	entry *session.Entry // of the session, as it was found last
+	op    *op            // nil: the session expires or is evicted
+	resp  *session.Response
+
+	next    *session.Record // the session's record once this is committed
+	twin    *session.Record // of the new id, if this is a rotation
+	updates []*session.Update
+	full    *message.Replicate // with full records, for copies that need them
+	left    time.Duration      // time left of a merged or imported session, or of a key; 0: the write counts as a use
+	age     time.Duration      // of that session
+	copies  []writeCopy
+
+	firstNumber uint64
+	began       int64
+	sentAt      int64
+
+	queue []*op // the next writes
+	reads []*op // that must see the result
+
+	base   *session.Record // that the log has before this one
+	logged uint64          // the log record that has it; 0: none
+
+	generation uint64 // in a store outside of the members
+
+	room struct { // for what most writes need: one allocation
+		updates [1]*session.Update
+		update  session.Update
+		message message.Replicate
+		copies  [2]writeCopy
+	}
+}
+
+// writeCopy is a copy whose acknowledgement the write needs.
+type writeCopy struct {
+	member ring.Incarnation
+	acked  bool
+}
+
+// accept begins the op's write, or has it wait for the one before it.
+func (ws *writes) accept(o *op) {
+	w := ws.slots[o.slot][o.sessionID()]
+	if w == nil {
+		ws.startAll([]*op{o}, nil)
+		return
+	}
+	if !ws.joinDuplicate(w, o) {
+		ws.appendTo(w, o)
+	}
+}
+
+func (ws *writes) appendTo(w *write, o *op) {
+	if len(w.queue) >= ws.Params.MaxQueue {
+		ws.finish(o, message.Unavailable("overloaded", "too many writes wait for this session; try again"))
+		return
+	}
+	w.queue = append(w.queue, o)
+}
+
+// joinDuplicate gives an operation that was sent again the outcome of the first one, which
+// is under way or in the queue.
+func (ws *writes) joinDuplicate(w *write, o *op) bool {
+	if o.req == nil || o.req.Op == (session.OpID{}) {
+		return false
+	}
+	same := func(x *op) bool {
+		return x != nil && x.req != nil && x.req.Op == o.req.Op && x.req.Body == o.req.Body && x.req.Kind == o.req.Kind
+	}
+	first := w.op
+	if !same(first) {
+		i := slices.IndexFunc(w.queue, same)
+		if i < 0 {
+			return false
+		}
+		first = w.queue[i]
+	}
+	if len(first.duplicates) < ws.Params.MaxWaiting {
+		first.duplicates = append(first.duplicates, o)
+	} else {
+		ws.finish(o, message.UnknownOutcome()) // the first one may still be done
+	}
+	return true
+}
+
+// startAll begins what waited for a write, in order. The first write of each session
+// begins, and the others wait for it. (After a rotation there may be two sessions.)
+func (ws *writes) startAll(queue, reads []*op) {
+	for _, o := range queue {
+		if w := ws.slots[o.slot][o.sessionID()]; w != nil {
+			if !ws.joinDuplicate(w, o) {
+				w.queue = append(w.queue, o)
+			}
+			continue
+		}
+		if o.handoff == nil && (o.deadline <= ws.Now.Mono || ws.LeaseOver() || !ws.Serves(o.slot)) {
+			ws.finish(o, message.Retry())
+			continue
+		}
+		ws.start(o)
+	}
+	for _, o := range reads {
+		ws.serve(o)
+	}
+}
+
+// renames reports whether the op deletes a key because it has got another name.
+func (o *op) renames() bool {
+	return o != nil && o.req != nil && o.req.Kind == session.Run && o.req.NewID != ""
+}
+
+func (o *op) sessionID() session.ID {
+	if o.handoff != nil {
+		return o.handoff.ID
+	}
+	return o.req.ID
+}
+
+// start begins a write, or answers the op if it changes nothing.
+func (ws *writes) start(o *op) {
+	h := o.slot
+	if refusal := ws.checkCopies(h, o.req); refusal != nil {
+		ws.finish(o, refusal)
+		return
+	}
+	e := ws.Records.GetAgain(o.entry, h, o.sessionID())
+	if o.handoff != nil {
+		ws.startMerge(o, e)
+		return
+	}
+	if e != nil && e.IsExpired(ws.Now.Mono) && ws.recordOf(e) == e.Rec { // while the op was in a queue
+		ws.serve(o)
+		return
+	}
+	var earlier *once.Result
+	// Its agent may have had another owner's response. Without a cache nothing fences the owners of a store.
+	late := o.epoch < ws.since[h] || ws.Table.Settings.AlwaysLoad && o.req.AutoOp && e != nil && e.Rec.HasPassed(o.req.Op)
+	if o.mayBeCopy() && !late {
+		earlier, late = ws.results.Find(h, o.req.Op, ws.Now.Mono)
+	}
+	switch {
+	case late:
+		ws.finish(o, message.Retry())
+	case earlier == nil && e != nil && o.req.AutoOp && e.Rec.IsFullFor(o.req.Op, ws.Now.Mono):
+		ws.finish(o, message.Unavailable("overloaded", "too many results of this session's writes are awaited; try again"))
+	case earlier == nil || earlier.Lost:
+		ws.run(o, e, earlier != nil)
+	case earlier.Renewed && e != nil && !e.Rec.Dead:
+		ws.extend(o, e, 0, &earlier.Response)
+	default:
+		ws.answerUnchanged(o, e, &earlier.Response)
+	}
+}
+
+// run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
+func (ws *writes) run(o *op, e *session.Entry, unchanged bool) {
+	h, rec := o.slot, ws.recordOf(e)
+	c, resp := apply(rec, o.req, ws.env(o, e, rec))
+	switch {
+	case c == nil:
+	case unchanged && c.Next != nil:
+		ws.finish(o, message.Retry())
+		return
+	case c.Next != nil && expiry.LacksRoom(ws.State, rec, c.Next):
+		ws.Stats.OutOfMemory++
+		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
+	case rec == nil && expiry.Churns(ws.State, o.req.ID):
+		ws.Stats.Churned++
+		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory")
+	}
+	if resp.Wrote {
+		ws.watches.Void(h, o.req.ID)
+	}
+	if e != nil && o.req.Kind == session.Run {
+		e.Referenced = true
+	}
+	if (c == nil || c.Next == nil) && o.mayBeCopy() && !unchanged && !resp.Replay {
+		ws.results.Add(h, o.req.Op, resp, c != nil)
+	}
+	switch {
+	case c == nil:
+		ws.answerUnchanged(o, e, resp)
+	case c.Next == nil:
+		ws.extend(o, e, c.Left, resp)
+	case c.Twin != nil && ws.slots[h][c.Twin.ID] != nil:
+		ws.appendTo(ws.slots[h][c.Twin.ID], o)
+	default:
+		if c.Twin != nil {
+			ws.mergeTwin(h, c)
+		}
+		o.left = c.Left
+		ws.launch(h, o, e, c, resp)
+	}
+}
+
+// answerUnchanged answers a write that is refused, was done before, or has no effect.
+func (ws *writes) answerUnchanged(o *op, e *session.Entry, resp *session.Response) {
+	if resp.Status == session.OK {
+		resp.Replicas = ws.replicas(o.slot, o.req.ID)
+	}
+	if resp.Status == session.OK && resp.Replay {
+		ws.hintReplay(o.slot, e, resp.NewID)
+		resp.SetTimes(e, ws.Now.Mono)
+		if e.Rec.Ver == resp.Version.Ver {
+			ws.announceEnd(e.Rec, o) // the owner that did it may have lost the slot first
+		}
+	}
+	o.dependOn(e)
+	ws.finish(o, resp)
+}
+
+// apply runs a client's write. session.Apply computes the change without touching the record, so a
+// panic in it leaves the replicated state whole, and fails only this request.
+func apply(rec *session.Record, req *session.Request, env session.Env) (c *session.Change, resp *session.Response) {
+	defer contain.Panic(contain.Sessions, func() {
+		resp = session.Fail(session.Invalid, "internal", "internal error, nothing was changed; the log of the session's owner says more")
+	})
+	return session.Apply(rec, req, env)
+}
+
+// checkCopies refuses a write if too few copies are in sync (W1, ?acks=).
+func (ws *writes) checkCopies(h ring.Slot, req *session.Request) *session.Response {
+	s := &ws.Table.Slots[h]
+	if ws.Refuse && len(s.InSync) < int(ws.Table.Settings.MinCopies) {
+		return message.Unavailable("too_few_copies", "too few copies of the session are in sync to accept a write; try again")
+	}
+	if req != nil && req.Acks > 0 && !ws.HasBackend() && len(s.InSync)-1 < int(req.Acks) {
+		return message.Unavailable("too_few_copies", "fewer copies are in sync than ?acks= asks for")
+	}
+	return nil
+}
+
+// mergeTwin merges the session that a rotation creates with one that has its id
+// already: both sides of a partition may have done the same rotation.
+func (ws *writes) mergeTwin(h ring.Slot, c *session.Change) {
+	if e := ws.Records.Get(h, c.Twin.ID); e != nil {
+		m := ws.Merge(ws.StoredUpdate(e), ws.FullUpdate(e, c.Twin)).Full
+		c.Twin = m.Restamp(session.Version{Gen: ws.Gen(h, m), Ver: max(e.Rec.Ver, c.Twin.Ver) + 1})
+	}
+}
+
+// recordOf returns the record that a write is based on. Of a leftover only the version counts.
+func (ws *writes) recordOf(e *session.Entry) *session.Record {
+	switch {
+	case e == nil:
+		return nil
+	case ws.IsOpen(e.Slot()) || ws.Counts(e):
+		return e.Rec
+	}
+	return &session.Record{ID: e.Rec.ID, Dead: true, Gen: e.Rec.Gen, Ver: e.Rec.Ver}
+}
+
+// env returns what session.Apply needs for an op besides the request and the record, which is e's.
+func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env {
+	h, d := o.slot, &ws.Defaults
+	env := session.Env{
+		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now.Mono, Wall: ws.Now.Wall,
+		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
+		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
+		LargeReplies: ws.Table.Speaks(member.Protocol4) && !ws.HasBackend(),
+		KeepsResults: ws.HasBackend() && ws.Table.Speaks(member.Protocol4) && o.stamp <= ws.stored.doubted[h],
+		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
+	}
+	env.Sides.Flushed = ws.Records.Flushed(h, o.req.ID)
+	if e != nil {
+		env.Read, env.Left = e.Read, ws.TimeLeft(e)
+	} else if env.MayCreate = ws.MayCreate(h, o.req.ID); o.req.ID.Named() {
+		first := ws.FirstVersion(h)
+		env.Gen, env.After = first.Gen, first.Ver
+	}
+	return env
+}
+
+// stampOf returns a write's stamp: the one from when it entered the cluster, but above all that it replaces (W8).
+func (ws *writes) stampOf(o *op, rec *session.Record) session.Stamp {
+	stamp := o.stamp
+	if stamp == 0 {
+		stamp = ws.Stamp().HLC
+	}
+	if stamp = max(stamp, ws.Absence.Settled()+1, ws.Records.Flushed(o.slot, o.req.ID)+1); rec != nil {
+		stamp = max(stamp, rec.Newest()+1)
+	}
+	ws.Clock.See(stamp)
+	return session.Stamp{HLC: stamp, Num: ws.Self.Num}
+}
+
+// launch sends a change to the copies.
+func (ws *writes) launch(h ring.Slot, o *op, e *session.Entry, c *session.Change, resp *session.Response) *write {
+	ws.Stats.Writes++
+	w := &write{
+		slot: h, entry: e, op: o, resp: resp, next: c.Next, twin: c.Twin,
+		began: ws.Now.Mono, unowned: !ws.IsOpen(h),
+	}
+	ws.number(w)
+	w.copies = ws.copiesOf(h, w.room.copies[:0])
+	w.updates = append(w.room.updates[:0], ws.Update(e, c, &w.room.update))
+	if age, left, ok := o.times(); ok && !c.Next.Dead && c.Next.TTL > 0 && left > 0 {
+		w.age, w.left = age, left
+		w.setTimes(w.updates[0])
+	}
+	if c.Twin != nil {
+		w.updates = append(w.updates, ws.FullUpdate(e, c.Twin))
+	}
+	if ws.slots[h] == nil {
+		ws.slots[h] = make(map[session.ID]*write)
+	}
+	for _, id := range w.ids() { // a rotation stands there under both ids
+		ws.changes.add(h, id)
+		ws.slots[h][id] = w
+	}
+	ws.log(w, e)
+	ws.pending = append(ws.pending, w)
+	ws.send(w)
+	if o != nil && o.req != nil && o.req.Acks == session.AcksNone && resp != nil {
+		early := *resp
+		early.Owner = ws.Self.Num
+		ws.finish(o, &early)
+	}
+	ws.check(w)
+	return w
+}
+
+// number gives the write the number that the copies acknowledge.
+func (ws *writes) number(w *write) {
+	w.number = ws.NextSeq()
+	w.firstNumber, ws.lastNumber = cmp.Or(w.firstNumber, w.number), w.number
+	ws.byNumber[w.number] = w
+}
+
+// copiesOf appends the members that must acknowledge each write to the slot: those in
+// sync and the learner that is catching up (W3).
+func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
+	if ws.HasBackend() {
+		return append(out, writeCopy{}) // the store
+	}
+	if !ws.IsOpen(h) && !ws.IsAlone() { // a stand-in
+		return out
+	}
+	for _, x := range ws.Table.Slots[h].InSync {
+		if ws.IsAlone() {
+			x = ws.RunOf(x.Num)
+		}
+		if x.Num != ws.Self.Num && ws.IsAlive(x) {
+			out = append(out, writeCopy{member: x})
+		}
+	}
+	if l := ws.Learners[h]; l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {
+		out = append(out, writeCopy{member: l})
+	}
+	return out
+}
+
+// isTrace reports whether the write is only for a merge: its commands have changed nothing that clients see.
+func (w *write) isTrace() bool { return w.resp != nil && w.op.req.Kind == session.Run && !w.resp.Wrote }
+
+// merges reports whether the write, or one that waits for it, merges another member's record.
+func (w *write) merges() bool {
+	isMerge := func(o *op) bool { return o != nil && o.handoff != nil }
+	return isMerge(w.op) || slices.ContainsFunc(w.queue, isMerge)
+}
+
+// ids returns the sessions that the write changes.
+func (w *write) ids() []session.ID {
+	if w.twin != nil {
+		return []session.ID{w.next.ID, w.twin.ID}
+	}
+	return []session.ID{w.next.ID}
+}
+
+// bury begins to write the tombstone of a session that has expired or is evicted. It returns nil if too few
+// copies are in sync.
+func (ws *writes) bury(e *session.Entry, expired bool) *write {
+	h := e.Slot()
+	if ws.checkCopies(h, nil) != nil {
+		return nil
+	}
+	return ws.launch(h, nil, e, session.End(e.Rec, expired, ws.env(&op{slot: h, req: &session.Request{ID: e.Rec.ID}}, e, e.Rec)), nil)
+}
+
+// Expire implements expiry.Writes.
+func (ws *writes) Expire(e *session.Entry) bool { return ws.bury(e, true) != nil }
+
+// Evict implements expiry.Writes.
+func (ws *writes) Evict(e *session.Entry) bool { return ws.bury(e, false) != nil }
+
+// IsWriting implements expiry.Writes.
+func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool { return ws.slots[h][id] != nil }
+
+// EachEnding implements expiry.Writes.
+func (ws *writes) EachEnding(h ring.Slot, f func(session.ID)) {
+	for id, w := range ws.slots[h] {
+		if w.op == nil {
+			f(id)
+		}
+	}
+}
+
+// isEnding reports whether the session is about to expire or to be evicted. A use
+// cannot save it any more: some copies may have the tombstone.
+func (ws *writes) isEnding(h ring.Slot, id session.ID) bool {
+	w := ws.slots[h][id]
+	return w != nil && w.op == nil && w.next.Dead
+}
+
+// isPending reports whether the call's write is on its way to the copies.
+func (ws *writes) isPending(c *call) bool {
+	w := ws.slots[c.slot][c.req.ID]
+	if w == nil || w.op == nil {
+		return false
+	}
+	ofCall := func(o *op) bool { return o.call == c }
+	return ofCall(w.op) || slices.ContainsFunc(w.op.duplicates, ofCall)
+}
+
+// inOrder returns the slot's writes in the order in which they began.
+func (ws *writes) inOrder(h ring.Slot) []*write {
+	list := make([]*write, 0, len(ws.slots[h]))
+	for id, w := range ws.slots[h] {
+		if id == w.next.ID {
+			list = append(list, w)
+		}
+	}
+	slices.SortFunc(list, func(a, b *write) int { return int(a.number) - int(b.number) })
+	return list
+}
+
+// replicas returns the other members that have the session's present record. Only the
+// owner of an open slot knows.
+func (ws *writes) replicas(h ring.Slot, id session.ID) []member.Number {
+	if !ws.IsOpen(h) || ws.HasBackend() {
+		return nil
+	}
+	in := ws.Table.Slots[h].InSync
+	out := make([]member.Number, 0, len(in))
+	for _, x := range in {
+		if x != ws.Self && !ws.transfers.HasMissed(h, x.Num, id) {
+			out = append(out, x.Num)
+		}
+	}
+	return out
+}

@@ -1,0 +1,321 @@
+package session
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+	"strings"
+	"time"
+	"unsafe"
+
+	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
+)
+
+// Bounds for decoders, far above the limits in a configuration. They keep damaged messages
+// from taking memory.
+const (
+	maxID    = 4 << 10
+	maxName  = 64 << 10
+	maxValue = 1 << 30
+)
+
+// ErrBase means that an update is based on another version than the record's: the full record
+// is needed.
+var ErrBase = errors.New("update is based on another version")
+
+// Update brings a copy of a session to a new version. It has the full record, or what has
+// changed since the version Base.
+type Update struct {
+	ID   ID
+	Full *Record
+	Base Version
+	Next Version
+	Set  []*Attr
+	Op   *Op
+	// Marks are those of the next version. KeepsRemoved is as in Change.
+	Marks        Marks
+	KeepsRemoved bool
+
+	Left time.Duration // until it expires if it is not used
+	Age  time.Duration // since it was created
+}
+
+// Version returns the new version.
+func (u *Update) Version() Version {
+	if u.Full != nil {
+		return u.Full.Version()
+	}
+	return u.Next
+}
+
+// IsExpired reports whether the update's full record is a session whose time is over.
+func (u *Update) IsExpired() bool {
+	r := u.Full
+	return !r.Dead && !r.NoExpiry && (u.Left <= 1 && r.TTL > 0 || r.MaxAge > 0 && u.Age >= r.MaxAge)
+}
+
+// ApplyTo returns the updated record. It returns ErrBase if rec has another version than
+// Base. now is this member's own clock. The record shares no memory with an
+// UpdateRoom.
+func (u *Update) ApplyTo(rec *Record, keepRemoved bool, now int64) (*Record, error) {
+	if u.Full != nil {
+		return u.Full, nil
+	}
+	if rec == nil || rec.Version() != u.Base || rec.Dead {
+		return nil, ErrBase
+	}
+	oneAttr := rec.Attrs.one != nil && len(u.Set) == 1 && u.Set[0].Name == rec.Attrs.one.Name
+	n, small := newRecord(oneAttr)
+	*n = *rec
+	n.Gen, n.Ver = u.Next.Gen, u.Next.Ver
+	n.setMarks(u.Marks)
+	set := u.Set
+	if len(set) == 1 { // it may be in an UpdateRoom
+		set = []*Attr{small.hold(*set[0])}
+	}
+	if n.Attrs = n.Attrs.with(set, keepRemoved); keepRemoved && !u.KeepsRemoved {
+		n.limitRemovedAttrs()
+	}
+	if u.Op != nil && !small.remember(u.Op) {
+		n.setOps(remember(n.Ops, *u.Op, now))
+	}
+	return n, nil
+}
+
+// AppendVersion appends the encoding of v.
+func AppendVersion(b []byte, v Version) []byte {
+	b = binary.AppendUvarint(b, v.Gen.Epoch)
+	b = binary.AppendUvarint(b, uint64(v.Gen.Detach))
+	b = binary.AppendUvarint(b, uint64(v.Gen.Num))
+	return binary.AppendUvarint(b, v.Ver)
+}
+
+// ReadVersion reads what AppendVersion has written.
+func ReadVersion(r *codec.Reader) (v Version) {
+	v.Gen.Epoch = r.Uvarint()
+	v.Gen.Detach = readUint32(r)
+	v.Gen.Num = readNumber(r)
+	v.Ver = r.Uvarint()
+	return v
+}
+
+func readUint32(r *codec.Reader) uint32 { return uint32(r.UpTo(math.MaxUint32)) }
+
+func readNumber(r *codec.Reader) member.Number { return member.Number(readUint32(r)) }
+
+func appendAttr(b []byte, a *Attr) []byte {
+	b = codec.AppendBytes(b, a.Name)
+	b = codec.AppendBytes(b, a.Type)
+	b = codec.AppendBool(b, a.Dead)
+	b = binary.AppendUvarint(b, a.Stamp.HLC)
+	b = binary.AppendUvarint(b, uint64(a.Stamp.Num))
+	return codec.AppendBytes(b, a.Value)
+}
+
+func readAttr(r *codec.Reader) *Attr {
+	a := readPlainAttr(r)
+	a.sum = a.checksum()
+	return &a
+}
+
+// readPlainAttr reads an attribute without its checksum, which those of requests do not need.
+func readPlainAttr(r *codec.Reader) (a Attr) {
+	name, contentType := r.Bytes(maxName), r.Bytes(maxName)
+	a.Dead, a.Stamp = r.Bool(), Stamp{HLC: r.Uvarint(), Num: readNumber(r)}
+	value := r.Bytes(maxValue)
+	ofString := string(name) == keyvalue.StringField // as in most keys: it needs no memory
+	if ofString {
+		name = nil
+	}
+	// All three live as long as the attribute: one piece of memory for them, which a
+	// builder does not clear first.
+	var b strings.Builder
+	b.Grow(len(value) + len(name) + len(contentType))
+	b.Write(value)
+	b.Write(name)
+	b.Write(contentType)
+	text, n := b.String(), len(value)
+	a.Value = unsafe.Slice(unsafe.StringData(text), n)
+	if a.Name, a.Type = text[n:n+len(name)], text[n+len(name):]; ofString {
+		a.Name = keyvalue.StringField
+	}
+	return a
+}
+
+// The bytes of the smallest attribute and operation.
+const attrMin, opMin = 6, 28
+
+func appendAttrs(b []byte, attrs []*Attr) []byte {
+	b = binary.AppendUvarint(b, uint64(len(attrs)))
+	for _, a := range attrs {
+		b = appendAttr(b, a)
+	}
+	return b
+}
+
+// readAttrs reads what appendAttrs has written. A single attribute is in room.
+func readAttrs(r *codec.Reader, room *attrRoom) []*Attr {
+	n := r.Count(attrMin)
+	if n == 0 {
+		return nil
+	}
+	if n == 1 {
+		a := readPlainAttr(r)
+		a.sum = a.checksum()
+		return room.set(a)
+	}
+	return readSorted(r, n)
+}
+
+// readSorted reads n attributes, which must be sorted by name, without duplicates.
+func readSorted(r *codec.Reader, n int) []*Attr {
+	attrs := make([]*Attr, 0, n)
+	for range n {
+		attrs = append(attrs, readAttr(r))
+	}
+	for i := 1; i < len(attrs); i++ {
+		if attrs[i-1].Name >= attrs[i].Name {
+			r.Failf("attributes out of order")
+			return nil
+		}
+	}
+	return attrs
+}
+
+func appendOp(b []byte, o *Op, now int64) []byte {
+	b = append(b, o.ID[:]...)
+	b = binary.LittleEndian.AppendUint64(b, o.Body)
+	b = binary.AppendUvarint(b, o.Ver)
+	b = append(b, codec.Flags(o.Auto))
+	b = binary.AppendUvarint(b, uint64(max(0, now-o.At)))
+	return codec.AppendBytes(b, o.Value)
+}
+
+func readOp(r *codec.Reader, now int64) (o Op) {
+	copy(o.ID[:], r.Fixed(16))
+	o.Body = r.Uint64()
+	o.Ver = r.Uvarint()
+	o.Auto = r.Flags(2)&1 != 0 // Protocol3 has a second flag, which only allows to forget an operation early
+	o.At = now - int64(min(r.Uvarint(), uint64(maxOpAge)))
+	o.setValue(r.Bytes(maxLargeReplies))
+	return o
+}
+
+// appendRecord appends the encoding of a full record. now is the sender's clock: the encoding
+// has ages, not times.
+func appendRecord(b []byte, rec *Record, now int64) []byte {
+	b = codec.AppendBytes(b, rec.ID)
+	b = AppendVersion(b, rec.Version())
+	b = binary.AppendVarint(b, rec.Created)
+	b = binary.AppendUvarint(b, uint64(rec.StoredTTL()))
+	b = binary.AppendUvarint(b, uint64(rec.MaxAge))
+	b = codec.AppendBytes(b, rec.Label())
+	b = codec.AppendBytes(b, rec.Labels().Principal)
+	if b = append(b, codec.Flags(rec.Dead, rec.Expired, rec.Origin != Unmarked)); rec.Origin != Unmarked {
+		b = appendMarks(b, rec.Marks())
+	}
+	b = codec.AppendBytes(b, rec.Labels().Rotated)
+	b = binary.AppendUvarint(b, uint64(rec.Attrs.Len()))
+	for a := range rec.Attrs.All {
+		b = appendAttr(b, a)
+	}
+	b = binary.AppendUvarint(b, uint64(len(rec.Ops)))
+	for i := range rec.Ops {
+		b = appendOp(b, &rec.Ops[i], now)
+	}
+	return b
+}
+
+// readRecord reads what appendRecord has written. now is the receiver's clock.
+func readRecord(r *codec.Reader, now int64) *Record {
+	head := Record{ID: ID(r.String(maxID))}
+	v := ReadVersion(r)
+	head.Gen, head.Ver = v.Gen, v.Ver
+	head.Created = r.Varint()
+	ttl := r.Duration()
+	head.MaxAge = r.Duration()
+	head.setStored(r.String(maxName), r.String(maxName), ttl)
+	flags := r.Flags(3) // before member.Protocol4 only the first is set
+	if head.Dead, head.Expired = flags&1 != 0, flags&2 != 0; flags&4 != 0 {
+		head.setMarks(readMarks(r))
+	}
+	l := head.Labels()
+	if l.Rotated = ID(r.String(maxID)); l.Rotated != "" {
+		head.SetLabels(l)
+	}
+	var rec *Record
+	var ops int
+	if n := r.Count(attrMin); n == 1 {
+		a := readPlainAttr(r)
+		a.sum, ops = a.checksum(), r.Count(opMin)
+		rec = head.withOnly(a, ops)
+	} else {
+		head.Attrs = NewAttrs(readSorted(r, n)...)
+		rec, ops = new(head), r.Count(opMin)
+	}
+	for range ops {
+		rec.Ops = append(rec.Ops, readOp(r, now))
+	}
+	if rec.ID == "" || rec.Dead && !rec.Expired && rec.Attrs.living() > 0 || rec.Expired && !rec.Dead {
+		r.Failf("a record without an id, or a tombstone with attributes")
+	}
+	return rec
+}
+
+// AppendUpdate appends the encoding of u. now is the sender's clock.
+func AppendUpdate(b []byte, u *Update, now int64) []byte {
+	b = codec.AppendBool(b, u.Full != nil)
+	b = binary.AppendVarint(b, int64(u.Left))
+	b = binary.AppendVarint(b, int64(u.Age))
+	if u.Full != nil {
+		return appendRecord(b, u.Full, now)
+	}
+	b = codec.AppendBytes(b, u.ID)
+	b = AppendVersion(b, u.Base)
+	b = AppendVersion(b, u.Next)
+	b = appendAttrs(b, u.Set)
+	if b = append(b, codec.Flags(u.Op != nil, u.Marks.Origin != Unmarked, u.KeepsRemoved)); u.Marks.Origin != Unmarked {
+		b = appendMarks(b, u.Marks)
+	}
+	if u.Op != nil {
+		b = appendOp(b, u.Op, now)
+	}
+	return b
+}
+
+// UpdateRoom is memory for an update with an attribute and an operation, as most have. It may be
+// used again when the update has been applied.
+type UpdateRoom struct {
+	update Update
+	attr   attrRoom
+	op     Op
+}
+
+// ReadUpdate reads what AppendUpdate has written. now is the receiver's clock. The id of an update
+// without a full record is part of the reader's buffer.
+func ReadUpdate(r *codec.Reader, now int64) *Update { return new(UpdateRoom).Read(r, now) }
+
+// Read is ReadUpdate with this memory for the result.
+func (room *UpdateRoom) Read(r *codec.Reader, now int64) *Update {
+	full, u := r.Bool(), &room.update
+	u.Left, u.Age = time.Duration(r.Varint()), time.Duration(r.Varint())
+	if full {
+		u.Full = readRecord(r, now)
+		u.ID = u.Full.ID
+		return u
+	}
+	u.ID = ID(r.Text(maxID))
+	u.Base, u.Next = ReadVersion(r), ReadVersion(r)
+	u.Set = readAttrs(r, &room.attr)
+	flags := r.Flags(3) // before member.Protocol4 only the first is set
+	if u.KeepsRemoved = flags&4 != 0; flags&2 != 0 {
+		u.Marks = readMarks(r)
+	}
+	if flags&1 != 0 {
+		room.op = readOp(r, now)
+		u.Op = &room.op
+	}
+	return u
+}

@@ -1,0 +1,198 @@
+package session
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
+)
+
+// maxReplies bounds the replies to one request: two must fit into the queue between two agents. A
+// transaction may read a large value many times.
+const maxReplies = 8 << 20
+
+// maxWork bounds a request with MayYield. Each command counts the memory of the key, which it may copy or sort.
+const maxWork = 16 << 20
+
+// run runs the request's commands on the record, which may be nil or a tombstone. c.Next is their result,
+// c.Left the time that the key has left. It reports whether the record changes. If it does not, c.Left is
+// positive if the deadline moves to it.
+func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
+	k := keyRun{Change: c, env: env, left: env.Left, exists: rec != nil && !rec.Dead}
+	next, existed, now, work := c.Next, k.exists, time.UnixMilli(env.Wall), 0
+	if !existed && rec != nil && rec.Attrs.Len() > 0 { // it is hidden or emptied
+		next.SetLabels(Labels{Type: rec.Labels().Type})
+		next.Attrs, next.TTL, next.NoExpiry = rec.Attrs, rec.TTL, rec.NoExpiry
+		next.Expired = rec.Expired || !rec.NoExpiry && !now.Before(rec.emptiedUntil())
+	}
+	for _, args := range req.Commands {
+		if c.yields = req.MayYield && work > maxWork; c.yields {
+			return false
+		}
+		work += next.Size() + attrMemory*next.Attrs.Len()
+		key := AsKey(nil, 0)
+		if k.exists {
+			key = AsKey(next, k.left)
+		}
+		key.Restamp = env.Sides.Away
+		var ch keyvalue.Change
+		if resp.Value, ch = env.Run(key, args, now, resp.Value); len(resp.Value) > maxReplies {
+			break
+		}
+		if c.yields = ch.Yield; c.yields {
+			return false
+		}
+		was := k.exists
+		wrote := k.apply(ch)
+		resp.Wrote = resp.Wrote || ch.Rewrites || ch.Expire || wrote && (was || k.exists)
+	}
+	if len(req.Commands) > 1 {
+		c.Set = lastOfEach(c.Set)
+	}
+	if c.ends = !k.exists; c.ends && !env.Sides.Away && (rec == nil || rec.Dead && rec.Attrs.Len() == 0) {
+		return false // a transaction has deleted the key that it created
+	}
+	if k.renews && !k.changed && next.Origin != Unmarked && (env.Sides.Away || !next.Renewed) {
+		// Replicas need not know of each renewal, but they must know that there are some. A merge needs all.
+		k.changed, next.Renewed = true, true
+	}
+	if k.changed || k.renews {
+		c.Left = k.left
+	}
+	return k.changed
+}
+
+// keyRun is a key between the commands of a request.
+type keyRun struct {
+	*Change
+	env     *Env
+	left    time.Duration
+	exists  bool
+	changed bool
+	renews  bool // the deadline moves as by a use of a session
+}
+
+// apply applies the change of one command. It reports whether that concerned the key's value.
+func (k *keyRun) apply(ch keyvalue.Change) (wrote bool) {
+	next := k.Next
+	if ch.Delete {
+		k.clear(true)
+		k.exists, k.changed, wrote = false, true, true
+	}
+	adds := ch.Put || len(ch.Set) > 0
+	if ch.Put {
+		ch.Type = keyvalue.String
+	}
+	// A key that is missing may get removals for a merge, unless what remains of it is of another kind.
+	was := next.Labels().Type
+	if adds || len(ch.Remove) > 0 && (k.exists || was == "" || was == ch.Type) {
+		if adds && (k.exists || was != "") && (was != ch.Type || next.Expired && !ch.Type.IsOneField()) {
+			k.clear(!k.env.Sides.Private)
+		}
+		if adds && !k.exists {
+			k.left, next.TTL, next.NoExpiry, next.Expired, k.Full = Forever, Forever, true, false, true
+			if next.markTimed(k.env); ch.Type.IsOneField() {
+				next.Attrs = Attrs{}
+			}
+		}
+		differs := !k.env.Sides.Away || !k.exists || ch.Put || next.Attrs.differFrom(ch)
+		k.edit(ch)
+		if k.exists && next.Attrs.living() == 0 && !next.NoExpiry && next.Origin != Unmarked { // see emptiedUntil
+			next.TTL = max(time.UnixMilli(k.env.Wall).Add(k.left).Sub(TimeOf(next.Timed)).Truncate(time.Millisecond), time.Millisecond)
+		}
+		k.exists, k.changed, wrote = next.Attrs.living() > 0 && !next.Expired, true, wrote || differs
+	}
+	if ch.Expire && k.exists {
+		k.expire(ch.Left)
+	}
+	return wrote
+}
+
+// differFrom reports whether a change does more to the fields than to give them new stamps.
+func (s Attrs) differFrom(ch keyvalue.Change) bool {
+	living := func(name string) *Attr {
+		if a := s.get(name); a != nil && !a.Dead {
+			return a
+		}
+		return nil
+	}
+	return slices.ContainsFunc(ch.Remove, func(name string) bool { return living(name) != nil }) ||
+		slices.ContainsFunc(ch.Set, func(f keyvalue.Field) bool {
+			a := living(f.Name)
+			return a == nil || !bytes.Equal(a.Value, f.Value)
+		})
+}
+
+// clear removes the key's value and type. A deletion also removes what other sides have written meanwhile.
+func (k *keyRun) clear(deletion bool) {
+	l := k.Next.Labels()
+	l.Type, k.Next.Attrs, k.Full, k.Next.Expired = "", Attrs{}, true, false
+	if k.Next.SetLabels(l); deletion {
+		k.Next.markDeleted(k.env)
+	}
+}
+
+// expire sets the time until the key ends.
+func (k *keyRun) expire(to time.Duration) {
+	next, noExpiry := k.Next, to == keyvalue.NoEnd
+	if noExpiry {
+		to = Forever
+	}
+	switch away := k.env.Sides.Away; {
+	case noExpiry && next.NoExpiry:
+		k.changed = k.changed || away
+	case noExpiry == next.NoExpiry && (to == next.TTL || to >= k.left && to < next.TTL && !away):
+		k.renews = true
+	default:
+		next.TTL, next.NoExpiry, next.Renewed, k.Full, k.changed = to, noExpiry, false, true, true
+	}
+	next.markTimed(k.env)
+	k.left = to
+}
+
+// edit applies the change of one command to the fields.
+func (k *keyRun) edit(ch keyvalue.Change) {
+	next, stamp := k.Next, k.env.Stamp
+	before := len(k.Set) // of earlier commands
+	if before == 0 {
+		k.Set = k.room[:0]
+	}
+	if ch.Put {
+		a := Attr{Name: keyvalue.StringField, Value: bytes.Clone(ch.Value), Stamp: stamp}
+		a.sum = a.checksum()
+		k.Set = append(k.Set, k.small.hold(a))
+		for a := range next.Attrs.All { // the HTTP API may have added some
+			if !a.Dead && a.Name != keyvalue.StringField {
+				ch.Remove = append(ch.Remove, a.Name)
+			}
+		}
+	}
+	for _, f := range ch.Set {
+		k.Set = append(k.Set, NewAttr(f.Name, bytes.Clone(f.Value), "", false, stamp))
+	}
+	if l := next.Labels(); l.Type == "" {
+		l.Type, k.Full = ch.Type, true
+		next.SetLabels(l)
+	}
+	for _, name := range ch.Remove {
+		k.Set = append(k.Set, NewAttr(name, nil, "", true, stamp))
+	}
+	sortAttrs(k.Set[before:])
+	next.Attrs = next.Attrs.with(k.Set[before:], k.env.KeepRemoved)
+}
+
+func yielded() *Response { return Fail(Conflict, CodeYield, "the command cannot finish at the owner") }
+
+// rememberResult returns the change that Env.KeepsResults asks for, or nil. Only the key's version changes.
+func rememberResult(rec *Record, req *Request, env Env, result []byte) *Change {
+	if !env.KeepsResults || req.Op == (OpID{}) {
+		return nil
+	}
+	if rec == nil {
+		rec = &Record{ID: req.ID, Ver: env.After, Dead: true}
+	}
+	c := &Change{Next: rec.Restamp(Version{env.Gen, rec.Ver + 1}), Full: true, Left: env.Left}
+	c.rememberOp(req, &Response{Value: result}, env)
+	return c
+}

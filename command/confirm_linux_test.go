@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/snapshot"
+	"github.com/rondel-project/rondel/agent/ring/snapshot"
 	"github.com/rondel-project/rondel/command/term"
 )
 

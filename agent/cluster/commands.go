@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/consensus"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/wire"
 	"github.com/rondel-project/rondel/api"

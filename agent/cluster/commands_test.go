@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 func TestCommandRequest_carriesEveryCommand(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/internal/watch"
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/consensus"
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring/consensus"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/wire"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/internal/watch"
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/wire"
 )

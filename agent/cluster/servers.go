@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring/consensus"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/consensus"
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/consensus"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 // raftServers is the Raft configuration as the leader's work changes it.

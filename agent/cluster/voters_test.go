@@ -3,9 +3,9 @@ package cluster
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/consensus"
 	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring/consensus"
 )
 
 func TestVotes(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/snapshot"
 	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/snapshot"
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )

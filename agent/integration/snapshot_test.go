@@ -11,7 +11,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/snapshot"
+	"github.com/rondel-project/rondel/agent/ring/snapshot"
 	"github.com/rondel-project/rondel/api"
 )
 

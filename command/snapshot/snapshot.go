@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/snapshot"
+	"github.com/rondel-project/rondel/agent/ring/snapshot"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/flags"
 	"github.com/rondel-project/rondel/command/term"

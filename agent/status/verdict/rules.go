@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 // maxLinks limits the broken links that are named for TCP, and for UDP.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/agent/store/replicate/standing"
 )
 

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 // faults causes faults from time to time until the end of the load.

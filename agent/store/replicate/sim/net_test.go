@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/rondel-project/rondel/agent/leader"
 	"github.com/rondel-project/rondel/agent/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/agent/store/replicate"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"

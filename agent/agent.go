@@ -21,7 +21,6 @@ import (
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/entries"
 	"github.com/rondel-project/rondel/agent/frontend"
-	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/httpapi"
 	"github.com/rondel-project/rondel/agent/httpapi/listener"
 	"github.com/rondel-project/rondel/agent/internal/activation"
@@ -30,7 +29,9 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/lifecycle"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/redis"
 	"github.com/rondel-project/rondel/agent/redis/command"
@@ -46,7 +47,6 @@ import (
 	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/agent/trace"
 	"github.com/rondel-project/rondel/agent/ui"
-	"github.com/rondel-project/rondel/agent/wire"
 	"github.com/rondel-project/rondel/api"
 )
 

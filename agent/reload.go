@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/wire"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/api/pemfile"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/lifecycle"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // Run runs the agent until ctx ends, until it is closed or has left the cluster, or until

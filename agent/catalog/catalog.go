@@ -12,7 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/internal/watch"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // Catalog holds the instances of all members. Its methods may be called from any

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/check"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // Health is the state of an instance or of one of its checks.

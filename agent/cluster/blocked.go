@@ -3,7 +3,7 @@ package cluster
 import (
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // onlyUDP returns the runs that respond to gossip but not at the port between agents, sorted.

@@ -18,16 +18,16 @@ import (
 	"github.com/rondel-project/rondel/agent/cluster/vip"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
-	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/internal/watch"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/ring/consensus"
 	"github.com/rondel-project/rondel/agent/ring/leader"
-	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/version"
-	"github.com/rondel-project/rondel/agent/wire"
 )
 
 // Sessions are the sessions of this agent.

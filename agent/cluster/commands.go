@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/ring/consensus"
 	"github.com/rondel-project/rondel/agent/ring/leader"
-	"github.com/rondel-project/rondel/agent/rpc"
-	"github.com/rondel-project/rondel/agent/wire"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -3,9 +3,9 @@ package cluster
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/internal/option"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func TestLinks_udpIsBrokenAlthoughTheMemberFlaps(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/gossip"
 	"github.com/rondel-project/rondel/agent/internal/watch"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/gossip"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func events(id, name string, s member.Status, boot byte) gossip.Member {

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func TestLeaderRoutes_relayWhileTheLinkIsBroken(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/api"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring/consensus"
 	"github.com/rondel-project/rondel/api"
 )

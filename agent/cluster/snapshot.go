@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/agent/ring/snapshot"
-	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/version"
 	"github.com/rondel-project/rondel/api"
 )

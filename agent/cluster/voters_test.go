@@ -3,8 +3,8 @@ package cluster
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/gossip"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring/consensus"
 )
 

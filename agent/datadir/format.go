@@ -10,7 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/datadir/format1"
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // ErrNewer means that a data directory has a format which this binary does not know.

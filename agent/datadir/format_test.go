@@ -3,7 +3,7 @@ package datadir
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func FuzzParseFormat(f *testing.F) {

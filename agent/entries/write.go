@@ -18,9 +18,9 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/rpc"
-	"github.com/rondel-project/rondel/agent/wire"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -9,10 +9,10 @@ import (
 	"sync"
 
 	"github.com/rondel-project/rondel/agent/acme"
-	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/wire"
 )
 
 // acmePeers implements acme.Peers. Private keys are never sent if the secret is publicly

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // When an agent drains, its instances get no new clients if other instances can take them.

@@ -3,7 +3,7 @@ package frontend
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/secret"
 )
 

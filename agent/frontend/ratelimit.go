@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/proxy"
-	"github.com/rondel-project/rondel/agent/rpc"
-	"github.com/rondel-project/rondel/agent/wire"
 )
 
 // countTimeout ends a call for which the request has long stopped waiting.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/cluster"
-	"github.com/rondel-project/rondel/agent/gossip"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func TestNeedsTunnel(t *testing.T) {

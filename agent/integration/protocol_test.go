@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func TestProtocol_risesOnceAllMembersSpeakIt(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/tunnel"
+	"github.com/rondel-project/rondel/agent/mesh/tunnel"
 )
 
 // instanceThroughItsAgent sends a request to a shop through the agent on its machine.

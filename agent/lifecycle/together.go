@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/rpc"
-	"github.com/rondel-project/rondel/agent/wire"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 )
 
 // Phase is how far an agent is with its stop. The numbers are part of the protocol.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/throttle"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/compress"

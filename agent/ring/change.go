@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // An invalid table is refused, whether it comes from an entry of the log, a message, or the

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // AppendTable appends t, whole, as snapshots keep it.

@@ -3,7 +3,7 @@ package ring
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // The messages between members and the leader about the table. They travel

@@ -3,7 +3,7 @@ package ring
 import (
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // perMember is how many slots may be on their way to one member at a time

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // defaultWeight is the weight of a member that gives none.

@@ -1,6 +1,6 @@
 package ring
 
-import "github.com/rondel-project/rondel/agent/member"
+import "github.com/rondel-project/rondel/agent/mesh/member"
 
 // unseen is how many changes may be known only to members that are lost. After a recovery
 // no number of theirs is given again, of tables or of slots.

@@ -3,7 +3,7 @@ package ring
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func TestRecover(t *testing.T) {

@@ -3,7 +3,7 @@ package ring
 import (
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // SlotSet is a set of slots, one bit each.

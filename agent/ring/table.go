@@ -7,7 +7,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // Slots is the number of shares into which the session space is cut.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 func candidacy(i int) Candidacy {

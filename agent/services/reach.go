@@ -12,8 +12,8 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/mesh/tunnel"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
-	"github.com/rondel-project/rondel/agent/tunnel"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/mesh/tunnel"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
-	"github.com/rondel-project/rondel/agent/tunnel"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/needtest"

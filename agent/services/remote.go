@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/rpc"
-	"github.com/rondel-project/rondel/agent/wire"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/api"
 )
 

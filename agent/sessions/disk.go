@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/datadir"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/wal"

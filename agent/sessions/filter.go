@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )

@@ -12,8 +12,9 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/load"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
@@ -21,7 +22,6 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 	"github.com/rondel-project/rondel/agent/store/wal"
 	"github.com/rondel-project/rondel/agent/telemetry"
-	"github.com/rondel-project/rondel/agent/wire"
 )
 
 // Options are what Sessions are built from.

@@ -3,7 +3,7 @@ package status
 import (
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/agent/telemetry"

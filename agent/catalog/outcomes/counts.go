@@ -3,7 +3,7 @@ package outcomes
 import (
 	"math"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // Counts are requests by how they have ended.

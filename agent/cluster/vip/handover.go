@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
 )
 
 // isOutranked reports whether this member holds the address although another one has served better for a while:

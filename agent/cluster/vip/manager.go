@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/cluster/vip/link"
-	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
 )
 
 // Link is one virtual IP at a network interface. See [link.Address].

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 const (

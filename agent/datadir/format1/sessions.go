@@ -15,7 +15,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/internal/entrylog"
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 

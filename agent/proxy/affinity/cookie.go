@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/http1"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // The errors of Sessions.Parse.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/http1"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // MemberAddress is where a member's proxy is reached.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // The options of a Route have these tags beside those of package option. A block's tag holds for

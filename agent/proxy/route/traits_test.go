@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // An agent ignores a whole route with an option that it does not know.

@@ -3,9 +3,9 @@ package eval
 import (
 	"context"
 
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/redis/script"
-	"github.com/rondel-project/rondel/agent/rpc"
-	"github.com/rondel-project/rondel/agent/wire"
 )
 
 // SharedLibrary returns a library that exchanges scripts with the other members. It need not wait

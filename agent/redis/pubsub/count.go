@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/redis/glob"
-	"github.com/rondel-project/rondel/agent/rpc"
 )
 
 // Query selects subscriptions.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/throttle"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/redis/glob"
-	"github.com/rondel-project/rondel/agent/rpc"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 

@@ -3,7 +3,7 @@ package leader
 import (
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // readdress gives a server the address that the table has for it.

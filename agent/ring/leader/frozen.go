@@ -3,7 +3,7 @@ package leader
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // watch begins to probe a member for which requests are waiting (rule L2f).

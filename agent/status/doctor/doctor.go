@@ -16,10 +16,10 @@ import (
 
 	"github.com/rondel-project/rondel/agent/certs"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/gossip"
-	"github.com/rondel-project/rondel/agent/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/status/verdict"
-	"github.com/rondel-project/rondel/agent/wire"
 	"github.com/rondel-project/rondel/api"
 )
 

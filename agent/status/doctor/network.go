@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/check"
-	"github.com/rondel-project/rondel/agent/gossip"
-	"github.com/rondel-project/rondel/agent/member"
-	"github.com/rondel-project/rondel/agent/wire"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/mesh/wire"
 )
 
 const (

@@ -1,7 +1,7 @@
 package replicate
 
 import (
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"

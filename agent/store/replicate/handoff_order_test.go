@@ -3,7 +3,7 @@ package replicate
 import (
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/store/replicate/keystate"

@@ -12,7 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // Gen is the generation in which a record was committed: the slot epoch. A member that serves alone

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // AppendRequest appends the encoding of a request for the owner.

@@ -3,7 +3,7 @@ package engine
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate"
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"

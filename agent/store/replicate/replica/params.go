@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/member"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )

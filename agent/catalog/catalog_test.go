@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/load"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/leaktest"

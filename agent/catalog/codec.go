@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/catalog/check"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
-	"github.com/rondel-project/rondel/agent/check"
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
-	"github.com/rondel-project/rondel/agent/load"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
 	"github.com/rondel-project/rondel/api"
 )

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 )
 
 // Drain is an operator's command that an instance gets no new clients.

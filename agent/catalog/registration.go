@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"

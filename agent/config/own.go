@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 )

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"

@@ -3,7 +3,7 @@ package frontend
 import (
 	"cmp"
 
-	"github.com/rondel-project/rondel/agent/load"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/telemetry"
 )

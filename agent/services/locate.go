@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/api"
 )

@@ -8,7 +8,7 @@ import (
 	"net/netip"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"

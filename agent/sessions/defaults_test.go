@@ -3,8 +3,8 @@ package sessions
 import (
 	"testing"
 
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/load"
 )
 
 // Sessions can use the configured share of this machine's memory.

@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
-	"github.com/rondel-project/rondel/agent/load"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/internal/beat"
-	"github.com/rondel-project/rondel/agent/load"
 )
 
 const publishEvery = time.Second

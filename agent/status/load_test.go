@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/load"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 )
 
 func TestLoad_isPublishedWhenItDiffers(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/load"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 )
 
 // Go collects garbage when the heap has doubled. While few sessions are written often, that is many times a

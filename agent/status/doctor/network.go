@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/wire"

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/api"

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"

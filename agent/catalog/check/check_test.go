@@ -17,7 +17,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/leaktest"

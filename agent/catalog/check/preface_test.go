@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/load"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/internal/leaktest"
 	"pgregory.net/rapid"
 )

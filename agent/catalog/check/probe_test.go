@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/check"
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/acme"
 	"github.com/rondel-project/rondel/agent/certs"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/http3"
+	"github.com/rondel-project/rondel/agent/protocol/http3"
 )
 
 // certificates are what the proxy shows to clients, and how it speaks TLS.

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/http3"
 	"github.com/rondel-project/rondel/agent/internal/activation"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/protocol/http3"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/api/unit"
 )

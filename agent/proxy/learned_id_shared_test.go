@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/route"

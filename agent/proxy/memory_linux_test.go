@@ -20,8 +20,8 @@ import (
 	"github.com/quic-go/quic-go"
 	quichttp3 "github.com/quic-go/quic-go/http3"
 
-	"github.com/rondel-project/rondel/agent/http3"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/protocol/http3"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"

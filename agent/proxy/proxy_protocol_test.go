@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
-	"github.com/rondel-project/rondel/agent/proxyproto"
 )
 
 var everybody = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}

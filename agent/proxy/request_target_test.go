@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"

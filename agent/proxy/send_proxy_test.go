@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
-	"github.com/rondel-project/rondel/agent/proxyproto"
 )
 
 // echoProxyHeader responds to each request with the address in the connection's PROXY protocol header.

@@ -25,9 +25,9 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/tunnel"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
+	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
-	"github.com/rondel-project/rondel/agent/proxyproto"
 	"github.com/rondel-project/rondel/api"
 )
 

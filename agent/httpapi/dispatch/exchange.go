@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // maxLoopHead limits a request's head in a loop. Larger ones are for net/http.

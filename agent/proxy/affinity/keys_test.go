@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 type oneSlot struct{}

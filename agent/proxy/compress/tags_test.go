@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 func TestTags_leaveAnApplicationsWeakTags(t *testing.T) {

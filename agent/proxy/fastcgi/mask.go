@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 var (

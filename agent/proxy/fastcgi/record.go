@@ -3,7 +3,7 @@ package fastcgi
 import (
 	"encoding/binary"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // The record types that a responder needs (FastCGI 1.0, section 8).

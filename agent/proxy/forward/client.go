@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
-	"github.com/rondel-project/rondel/agent/http1"
-	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
 	"github.com/rondel-project/rondel/agent/proxy/compress"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/header"

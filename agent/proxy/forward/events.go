@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // EventStream says whether a client's response is a stream of server-sent events. A stopping agent does not

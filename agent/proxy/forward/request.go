@@ -3,7 +3,7 @@ package forward
 import (
 	"strconv"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 )
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"errors"
 
-	"github.com/rondel-project/rondel/agent/http1"
-	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
 )
 
 // isGRPC reports whether the request is a gRPC call. Its client reads the outcome from

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // planRetry decides, after a failed try was released, whether another one follows. It

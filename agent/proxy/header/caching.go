@@ -3,7 +3,7 @@ package header
 import (
 	"bytes"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // Caching is what a response's Cache-Control tells shared caches.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 

@@ -3,7 +3,7 @@ package header
 import (
 	"bytes"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // Navigation says whether a request is for a page that a person will see.

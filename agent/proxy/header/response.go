@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // AppendResponse appends the status line of an instance's response, and the fields that are

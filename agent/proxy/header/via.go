@@ -3,7 +3,7 @@ package header
 import (
 	"bytes"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // ViaName follows the version of HTTP in the Via field that every agent adds to a request.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
+	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 	"github.com/rondel-project/rondel/agent/proxy/route"
-	"github.com/rondel-project/rondel/agent/proxyproto"
 )
 
 // protocolChallenge is the protocol of a TLS-ALPN-01 challenge (RFC 8737). The

@@ -6,7 +6,7 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/rondel-project/rondel/agent/http3"
+	"github.com/rondel-project/rondel/agent/protocol/http3"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 

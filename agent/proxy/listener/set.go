@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/http3"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
+	"github.com/rondel-project/rondel/agent/protocol/http3"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 

@@ -3,8 +3,8 @@ package route
 import (
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // MemberAddress is where a member's proxy is reached.

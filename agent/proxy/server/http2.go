@@ -5,8 +5,8 @@ import (
 	"errors"
 	"net"
 
-	"github.com/rondel-project/rondel/agent/http1"
-	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 

@@ -3,7 +3,7 @@ package server
 import (
 	"net"
 
-	"github.com/rondel-project/rondel/agent/http3"
+	"github.com/rondel-project/rondel/agent/protocol/http3"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 )
 

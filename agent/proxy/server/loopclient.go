@@ -6,9 +6,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"

@@ -3,9 +3,9 @@ package server
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
 )
 
 // loopMux is an HTTP/2 connection, which stays in an event loop until it ends. Its streams are loopClients

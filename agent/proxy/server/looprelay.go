@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
 )
 
 // relayedMux is a loopMux for an HTTP/2 instance behind another agent: below it is a stream of the

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"net"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // maxTurn is how many pieces a connection forwards before others get their turn.

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 // nameAge is how long a connection to a host name gets new requests. Only a new connection

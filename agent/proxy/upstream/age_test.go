@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
 )
 
 func TestPool_replacesBusyConnectionsToNames(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
-	"github.com/rondel-project/rondel/agent/proxyproto"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 )
 
 // target is an instance that expects PROXY protocol headers.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http2"
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
-	"github.com/rondel-project/rondel/agent/proxyproto"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
+	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 )
 
 var errProtocol = errors.New("the instance speaks TLS, but not HTTP/2")

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/http1"
-	"github.com/rondel-project/rondel/agent/http2"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http2"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/rondel-project/rondel/agent/http1/translate"
+	"github.com/rondel-project/rondel/agent/protocol/http1/translate"
 )
 
 // maxInterim is the maximum number of unread interim responses.

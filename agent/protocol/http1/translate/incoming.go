@@ -1,6 +1,6 @@
 package translate
 
-import "github.com/rondel-project/rondel/agent/http1"
+import "github.com/rondel-project/rondel/agent/protocol/http1"
 
 // Incoming is a message that arrives. Its methods append it to a buffer as HTTP/1.1.
 type Incoming struct {

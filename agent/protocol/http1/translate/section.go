@@ -3,7 +3,7 @@ package translate
 import (
 	"errors"
 
-	"github.com/rondel-project/rondel/agent/http1"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/rondel-project/rondel/agent/http1/translate"
+	"github.com/rondel-project/rondel/agent/protocol/http1/translate"
 )
 
 // roomForMore is how many times the limit of a header section is read, so that one stream

@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/rondel-project/rondel/agent/http1/translate"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/waiter"
+	"github.com/rondel-project/rondel/agent/protocol/http1/translate"
 )
 
 // pipe is an in-memory connection for requests one after the other, each on its own stream.

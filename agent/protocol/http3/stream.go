@@ -13,7 +13,7 @@ import (
 	"github.com/quic-go/qpack"
 	"github.com/quic-go/quic-go"
 
-	"github.com/rondel-project/rondel/agent/http1/translate"
+	"github.com/rondel-project/rondel/agent/protocol/http1/translate"
 )
 
 const (

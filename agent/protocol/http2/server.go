@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/rondel-project/rondel/agent/http1/translate"
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/protocol/http1/translate"
 )
 
 // How many bytes a client may send on one stream, and on all streams, before they are read.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/cluster"
 	"github.com/rondel-project/rondel/agent/cluster/vip"
@@ -44,7 +45,6 @@ import (
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/telemetry"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/agent/trace"
 	"github.com/rondel-project/rondel/agent/ui"
 	"github.com/rondel-project/rondel/api"

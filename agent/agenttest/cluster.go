@@ -16,10 +16,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/mesh/gossip/gossiptest"
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )

@@ -9,10 +9,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // Keyring has the secrets that this agent accepts from others, the one in use first. The

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/internal/private"
 	"github.com/rondel-project/rondel/agent/proxy/route"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // PrivateFiles returns what no route may serve: the agent's data, its keys and secrets, and the files

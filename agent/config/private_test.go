@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 )
 
 func TestRoute_thatNamesSomethingPrivateIsReported(t *testing.T) {

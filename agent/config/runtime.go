@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/proxy/route"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/internal/option"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // quotedKeygen matches what a shell makes of encrypt = "$(rondel keygen)". Scripts for release

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 )
 
 func TestLoad_secret(t *testing.T) {

@@ -8,11 +8,11 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/rondel-project/rondel/agent/acme"
+	"github.com/rondel-project/rondel/agent/auth/acme"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // acmePeers implements acme.Peers. Private keys are never sent if the secret is publicly

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/accesslog"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/watch"
@@ -25,7 +26,6 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/telemetry"

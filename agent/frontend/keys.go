@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // tableFeed is what the proxy was given of the table.

@@ -3,8 +3,8 @@ package frontend
 import (
 	"testing"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 func TestResetKey_isTheMembersOwn(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
 

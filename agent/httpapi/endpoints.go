@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/httpapi/openapi"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/agent/version"
 )
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/ring/snapshot"
-	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/api/textfile"
 )

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
 

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
 

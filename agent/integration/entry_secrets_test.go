@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/token"
+	"github.com/rondel-project/rondel/agent/auth/token"
 )
 
 func TestEntries_secretsAreForOperators(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // The secret of a cluster changes while clients write. No write fails, and agents that

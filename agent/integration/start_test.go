@@ -18,10 +18,10 @@ import (
 
 	"github.com/rondel-project/rondel/agent"
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/api"
 )
 

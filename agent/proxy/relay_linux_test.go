@@ -15,12 +15,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/tunnel"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // relay is the way to a rig's instances through another agent, over the real transport.

@@ -14,13 +14,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/session"
-	"github.com/rondel-project/rondel/agent/token"
 )
 
 // soon is how long tests wait for what must happen, on a busy machine.

@@ -10,12 +10,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/agent/store/session"
-	"github.com/rondel-project/rondel/agent/token"
 )
 
 // An idle connection takes no more than 2 KiB, whatever it has done before, the client's end in

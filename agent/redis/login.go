@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/token"
+	"github.com/rondel-project/rondel/agent/auth/token"
 )
 
 // A client that has to give a password can send only small commands before.

@@ -18,11 +18,11 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
-	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/token"
 )
 
 func withHub(o *Options) {

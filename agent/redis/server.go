@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
@@ -29,7 +30,6 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/settings"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/session"
-	"github.com/rondel-project/rondel/agent/token"
 )
 
 const (

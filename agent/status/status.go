@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/cluster"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/entries"
@@ -16,7 +17,6 @@ import (
 	"github.com/rondel-project/rondel/agent/lifecycle"
 	"github.com/rondel-project/rondel/agent/redis"
 	"github.com/rondel-project/rondel/agent/sessions"
-	"github.com/rondel-project/rondel/agent/token"
 	"github.com/rondel-project/rondel/api"
 )
 

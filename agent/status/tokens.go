@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/token"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/token"
+	"github.com/rondel-project/rondel/agent/auth/token"
 )
 
 func TestNotices_shortLivedTokensWaitForTheirLastQuarter(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/command/flags"
 	"github.com/rondel-project/rondel/command/term"
 )

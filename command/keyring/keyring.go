@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/flags"
 	"github.com/rondel-project/rondel/command/term"

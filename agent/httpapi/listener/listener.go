@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/certs"
+	"github.com/rondel-project/rondel/agent/auth/certs"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/activation"
 )

@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/gossip/gossiptest"
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // cluster is a set of agents with gossip in a bubble of fake time.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 )
 
 func gossipKeys(secrets []secret.Secret) (keys [][]byte) {

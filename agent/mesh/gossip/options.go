@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // Options configure a Gossip.

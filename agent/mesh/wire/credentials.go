@@ -13,8 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // ErrSecret means that the agent at the other end has another secret, or none.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/certs"
+	"github.com/rondel-project/rondel/agent/auth/certs"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"

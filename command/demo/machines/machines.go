@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/command/demo/shop"
 	"github.com/rondel-project/rondel/internal/agents"

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 )
 
 func TestParse_readsWhatTextWrites(t *testing.T) {

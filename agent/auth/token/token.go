@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/secret"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/api/unit"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/acme"
-	"github.com/rondel-project/rondel/agent/acmetest"
+	"github.com/rondel-project/rondel/agent/auth/acme"
+	"github.com/rondel-project/rondel/agent/auth/acmetest"
 )
 
 // bundlePeers are other agents with the certificate that the channel contains.

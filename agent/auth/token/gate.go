@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/internal/beat"
-	"github.com/rondel-project/rondel/agent/secret"
 )
 
 // ErrRevoked means that an operator has ended a token.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/acme"
-	"github.com/rondel-project/rondel/agent/acmetest"
+	"github.com/rondel-project/rondel/agent/auth/acme"
+	"github.com/rondel-project/rondel/agent/auth/acmetest"
 )
 
 // silentPeers are other agents that never respond in time.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/acme"
-	"github.com/rondel-project/rondel/agent/acmetest"
+	"github.com/rondel-project/rondel/agent/auth/acme"
+	"github.com/rondel-project/rondel/agent/auth/acmetest"
 	"github.com/rondel-project/rondel/internal/leaktest"
 	"github.com/rondel-project/rondel/internal/logtest"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/token"
+	"github.com/rondel-project/rondel/agent/auth/secret"
+	"github.com/rondel-project/rondel/agent/auth/token"
 )
 
 func verify(text string, secrets ...secret.Secret) (token.Token, error) {

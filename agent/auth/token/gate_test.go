@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/secret"
-	"github.com/rondel-project/rondel/agent/token"
+	"github.com/rondel-project/rondel/agent/auth/secret"
+	"github.com/rondel-project/rondel/agent/auth/token"
 )
 
 const day = 24 * time.Hour

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/acmetest"
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/auth/acmetest"
+	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/secret"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 

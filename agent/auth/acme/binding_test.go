@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/acme"
-	"github.com/rondel-project/rondel/agent/acmetest"
+	"github.com/rondel-project/rondel/agent/auth/acme"
+	"github.com/rondel-project/rondel/agent/auth/acmetest"
 )
 
 func TestManager_bindsAnExternalAccount(t *testing.T) {

@@ -45,7 +45,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/telemetry"
-	"github.com/rondel-project/rondel/agent/trace"
+	"github.com/rondel-project/rondel/agent/telemetry/trace"
 	"github.com/rondel-project/rondel/agent/ui"
 	"github.com/rondel-project/rondel/api"
 )

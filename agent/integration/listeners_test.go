@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // A reload moves listeners and turns TLS on and off. Open connections continue.

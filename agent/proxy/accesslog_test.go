@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // logLine has those fields of an access log line that tests check.

@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
@@ -25,6 +24,7 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 	"github.com/rondel-project/rondel/internal/leaktest"
 )
 

@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // faulty is the proxy's sessions and observer. It panics once, in the method that a test names.

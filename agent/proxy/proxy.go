@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/time/rate"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
@@ -27,7 +26,8 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/server"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
-	"github.com/rondel-project/rondel/agent/trace"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
+	"github.com/rondel-project/rondel/agent/telemetry/trace"
 )
 
 const sweepEvery = time.Second

@@ -6,11 +6,11 @@ import (
 	"os"
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/files"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // rewrite gives a request that names no file or script the route's target. It stays in its route, and

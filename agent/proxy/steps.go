@@ -3,9 +3,9 @@ package proxy
 import (
 	"net/http"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // A step answers a request, or passes it on to the next one. Unless exchange.mayWait is set, it

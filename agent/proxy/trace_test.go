@@ -15,7 +15,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
-	"github.com/rondel-project/rondel/agent/trace"
+	"github.com/rondel-project/rondel/agent/telemetry/trace"
 )
 
 // The instance continues the client's trace below the proxy's span, which the collector gets. In

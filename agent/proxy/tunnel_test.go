@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // streamClient is a client that uses HTTP/2 or HTTP/3.

@@ -6,11 +6,11 @@ import (
 	"os"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // A server with few workers cannot wait for slow clients. With Route.Buffer the proxy does. It always

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/protocol/http2"
@@ -17,7 +16,8 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
-	"github.com/rondel-project/rondel/agent/trace"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
+	"github.com/rondel-project/rondel/agent/telemetry/trace"
 )
 
 const (

@@ -9,7 +9,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/protocol/http2"
@@ -19,7 +18,8 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
-	"github.com/rondel-project/rondel/agent/trace"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
+	"github.com/rondel-project/rondel/agent/telemetry/trace"
 )
 
 // freshEnough is how long a connection may have been idle for a request that must not be

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // translate lets a new connection to a local FastCGI instance carry HTTP. For another member's

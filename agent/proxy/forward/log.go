@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // statusClientGone is what logs say of a client that left before an answer.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/compress"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // withHead is the size of the largest piece of a body that is copied, to be sent in one write with

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/tunnel"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // upgrade forwards a 101, if the client has asked for it. The tunnel starts after the

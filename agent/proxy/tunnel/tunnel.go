@@ -6,10 +6,10 @@ import (
 	"os"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // Instance is the one at the end of a tunnel.

@@ -3,9 +3,9 @@ package tunnel
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // goingAway is a close frame with status 1001 (RFC 6455, section 7.4.1).

@@ -12,8 +12,8 @@ import (
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
-	"github.com/rondel-project/rondel/agent/accesslog"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 const waiting = 4096 // spans that wait to be sent

@@ -24,6 +24,7 @@ import (
 	"github.com/rondel-project/rondel/agent/frontend"
 	"github.com/rondel-project/rondel/agent/httpapi"
 	"github.com/rondel-project/rondel/agent/httpapi/listener"
+	"github.com/rondel-project/rondel/agent/httpapi/ui"
 	"github.com/rondel-project/rondel/agent/internal/activation"
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
@@ -46,7 +47,6 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/telemetry"
 	"github.com/rondel-project/rondel/agent/telemetry/trace"
-	"github.com/rondel-project/rondel/agent/ui"
 	"github.com/rondel-project/rondel/api"
 )
 

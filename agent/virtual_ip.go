@@ -9,8 +9,8 @@ import (
 
 	"github.com/rondel-project/rondel/agent/cluster"
 	"github.com/rondel-project/rondel/agent/cluster/vip"
-	"github.com/rondel-project/rondel/agent/cluster/vip/link"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/link"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"

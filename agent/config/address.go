@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/cluster/vip/link"
+	"github.com/rondel-project/rondel/agent/internal/link"
 )
 
 // Host is what configuration depends on of the machine.

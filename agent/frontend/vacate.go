@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/cluster/vip/link"
+	"github.com/rondel-project/rondel/agent/internal/link"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/rondel-project/rondel/agent/cluster/vip/link"
+	"github.com/rondel-project/rondel/agent/internal/link"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 )
 

@@ -60,10 +60,10 @@ h2spec: setup build ## check HTTP/2 of the proxy with h2spec
 	@GO="$(GO)" scripts/h2spec.sh bin/rondel
 
 test-page: setup ## test the web UI in headless Chromium
-	@GO="$(GO)" agent/ui/test/test.sh
+	@GO="$(GO)" agent/httpapi/ui/test/test.sh
 
 # The protocol's package has no goroutines at all; the tests of alerts and upgrades only run other programs.
-RACED = $(filter-out $(MODULE)/agent/replicate $(MODULE)/examples/monitoring $(MODULE)/agent/e2e/%,$(shell $(GO) list ./...))
+RACED = $(filter-out $(MODULE)/agent/store/replicate $(MODULE)/examples/monitoring $(MODULE)/agent/e2e/%,$(shell $(GO) list ./...))
 
 # -exec lets the tests that build rondel reuse what `make test` has compiled.
 race: setup ## run the tests of PKG (default: all) COUNT (1) times with the race detector, except those in UNRACED
@@ -73,11 +73,11 @@ fuzz: ## run every fuzz test for FUZZTIME (default 10s)
 	@GO="$(GO)" scripts/fuzz.sh $(FUZZTIME)
 
 sim: ## simulate SEEDS (default 2000) clusters with faults, starting with SEED (default 1)
-	$(GO) test ./agent/replicate/sim -count=1 -timeout 2h -run TestSim -seeds=$(SEEDS) -seed=$(SEED)
+	$(GO) test ./agent/store/replicate/sim -count=1 -timeout 2h -run TestSim -seeds=$(SEEDS) -seed=$(SEED)
 
 .PHONY: mutations
 mutations: ## break the protocol's rules one by one; SEEDS simulated clusters must notice each
-	$(GO) test ./agent/replicate/sim -count=1 -timeout 4h -run TestMutations -mutate=$(SEEDS) -v
+	$(GO) test ./agent/store/replicate/sim -count=1 -timeout 4h -run TestMutations -mutate=$(SEEDS) -v
 
 bench: ## run the benchmarks that match BENCH (default: all)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...

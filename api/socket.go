@@ -81,7 +81,7 @@ func listeners(table string, at netip.AddrPort) []int {
 }
 
 // isOperator reports whether a token has the role operator. The role is the byte after
-// the id, see agent/token.
+// the id, see agent/auth/token.
 func isOperator(token string) bool {
 	b, err := base64.RawURLEncoding.DecodeString(token)
 	return err == nil && len(b) > 8 && b[8] == 4

@@ -112,7 +112,7 @@ func TestDocs_everyEndpointHasItsPlace(t *testing.T) {
 func TestDocs_everyOptionHasItsPlace(t *testing.T) {
 	t.Parallel()
 	page := read(t, docs+"/configuration.md")
-	for _, m := range find(t, `opt:"([a-z0-9_.]+)`, sources(t, "../agent/config", "../agent/proxy/route", "../agent/accesslog")) {
+	for _, m := range find(t, `opt:"([a-z0-9_.]+)`, sources(t, "../agent/config", "../agent/proxy/route", "../agent/telemetry/accesslog")) {
 		name := m[1][strings.LastIndexByte(m[1], '.')+1:]
 		if !strings.Contains(page, "`"+name+"`") {
 			t.Errorf("configuration.md does not name %s", m[1])
@@ -261,7 +261,7 @@ func TestDocs_namedTestsExist(t *testing.T) {
 }
 
 // TestDocs_namedFunctionsExist checks the steps in architecture.md. A row has a package
-// and its functions, methods with their type: | 1 | `agent/http1` | `Request.Parse` |.
+// and its functions, methods with their type: | 1 | `agent/protocol/http1` | `Request.Parse` |.
 func TestDocs_namedFunctionsExist(t *testing.T) {
 	t.Parallel()
 	for _, m := range find(t, "(?m)^\\| [^|`]+ \\| `(agent[a-z0-9/]*)` \\| ([^|]+) \\|", read(t, docs+"/internals/architecture.md")+read(t, "../.github/CONTRIBUTING.md")+read(t, "../agent/proxy/server/DESIGN.md")) {

@@ -8,7 +8,7 @@
 //
 // It promises that a message which only the leader may send is accepted only from the
 // leader, and that an agent which stops waits for others only while one could take over.
-// It does not decide which member gets which slot: that is agent/leader.
+// It does not decide which member gets which slot: that is agent/ring/leader.
 //
 // Files: cluster.go builds and runs it all; membership.go, roster.go and table.go follow
 // members and the table; control.go, routes.go, probe.go, voters.go and commands.go are the

@@ -3,5 +3,5 @@
 // messages to other members.
 //
 // It promises that an operation which the HTTP API starts is answered once, and counted.
-// What the engine does with it is in agent/replicate.
+// What the engine does with it is in agent/store/replicate.
 package sessions

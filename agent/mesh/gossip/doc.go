@@ -18,7 +18,7 @@
 //     the newest value of a key, and may skip older ones.
 //   - No callback is called with a lock held or from within memberlist.
 //
-// The package decides nothing about slots: that is the work of agent/leader. A member
+// The package decides nothing about slots: that is the work of agent/ring/leader. A member
 // that gossip calls Alive may still be out of this agent's reach. All messages are
 // encrypted, and none contains sessions. memberlist's goroutines start in New and end
 // up to a few seconds after Run or Close has returned, when their timers expire.

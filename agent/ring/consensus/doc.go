@@ -7,5 +7,5 @@
 // twice, and that the members form one cluster and not several. The leader's work runs
 // one term at a time, after a barrier.
 //
-// agent/leader plans the changes and decides which members are servers.
+// agent/ring/leader plans the changes and decides which members are servers.
 package consensus

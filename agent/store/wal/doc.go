@@ -1,5 +1,5 @@
 // Package wal keeps on disk what a member holds (session.durability = "disk"):
-// a write-ahead log of what agent/replicate logs, in a directory of its own.
+// a write-ahead log of what agent/store/replicate logs, in a directory of its own.
 //
 // It promises that synced records survive the end of the process (with fsync = "always"
 // also a loss of power), that a shortened or damaged log is noticed and reported with file

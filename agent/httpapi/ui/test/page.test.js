@@ -19,7 +19,7 @@ before(async () => {
   writeFileSync(config, 'insecure = true\n'); // so that the buttons need no token
   shop = createServer((_, response) => response.end('hello')).listen(0, '0.0.0.0');
   await once(shop, 'listening');
-  cluster = spawn('../../../bin/test-cluster', [`-config=${config}`, `-service=shop:${shop.address().port}`], { stdio: ['pipe', 'pipe', 'inherit'] });
+  cluster = spawn('../../../../bin/test-cluster', [`-config=${config}`, `-service=shop:${shop.address().port}`], { stdio: ['pipe', 'pipe', 'inherit'] });
   responses = createInterface({ input: cluster.stdout })[Symbol.asyncIterator]();
   agents = JSON.parse((await responses.next()).value);
   const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim();

@@ -6,6 +6,6 @@ if ! command -v chromium >/dev/null; then
 	echo "chromium is needed; on Debian: sudo apt-get install chromium" >&2
 	exit 1
 fi
-(cd ../../.. && "${GO:-go}" build -o bin/test-cluster ./scripts/clients/cluster)
-[ -e node_modules/axe-core ] || ../../../scripts/retry.sh npm install --silent --no-audit --no-fund --no-package-lock
+(cd ../../../.. && "${GO:-go}" build -o bin/test-cluster ./scripts/clients/cluster)
+[ -e node_modules/axe-core ] || ../../../../scripts/retry.sh npm install --silent --no-audit --no-fund --no-package-lock
 exec node --test page.test.js

@@ -91,7 +91,7 @@ func TestEngine_panicEndsTheProcess(t *testing.T) {
 			}()
 			select {
 			case what := <-f.exited:
-				if !strings.Contains(what, "agent/replicate/engine.") {
+				if !strings.Contains(what, "agent/store/replicate/engine.") {
 					t.Errorf("no stack in %s", what)
 				}
 				if f.e.mu.TryLock() {

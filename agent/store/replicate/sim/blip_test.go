@@ -25,7 +25,7 @@ func eachSeed(t *testing.T, share int, run func(seed uint64) *world) {
 	for n, failures := *seed, 0; n < *seed+uint64(max(*seeds/share, 1)) && failures < *most; n++ {
 		if w := run(n); len(w.check.broken) > 0 {
 			failures++
-			t.Errorf("%v:\n  %s\nagain with: go test ./agent/replicate/sim -run %s -seeds=1 -seed=%d", w.scenario, strings.Join(w.check.broken, "\n  "), t.Name(), n)
+			t.Errorf("%v:\n  %s\nagain with: go test ./agent/store/replicate/sim -run %s -seeds=1 -seed=%d", w.scenario, strings.Join(w.check.broken, "\n  "), t.Name(), n)
 		}
 	}
 }

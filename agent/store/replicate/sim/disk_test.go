@@ -10,7 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// disk is one member's disk with the behaviour of agent/store, in simulated time. Changes
+// disk is one member's disk with the behaviour of agent/store/wal, in simulated time. Changes
 // are collected while a write is unfinished, and count only after their write. An id names
 // a log that has everything. If the disk fails, the id is removed first.
 type disk struct {

@@ -4,7 +4,7 @@
 //
 // It has only tests. The same seed gives the same run:
 //
-//	go test ./agent/replicate/sim -run TestSim -seeds=5000 -seed=1
+//	go test ./agent/store/replicate/sim -run TestSim -seeds=5000 -seed=1
 //
 // With -v the test logs a digest of all runs. A change that keeps the protocol as it is keeps
 // the digest. TestMutations breaks single rules in copies of the source, and each must be
@@ -12,5 +12,5 @@
 //
 // The members run the product's own code. Raft is one object here: it commits in order, can be
 // cut off, and changes its leader. A disk is a list of log records, with the rules of
-// agent/store. Connections, files and gossip are not simulated.
+// agent/store/wal. Connections, files and gossip are not simulated.
 package sim

@@ -57,7 +57,7 @@ func (n *network) linked(a, b int) bool {
 // deliver runs f at the receiver: mostly once, but maybe never or twice.
 func (n *network) deliver(from, to int, lane int, f func()) { n.deliverOnce(from, to, lane, false, f) }
 
-// deliverOnce is deliver that never repeats the message if once is set. agent/wire repeats none,
+// deliverOnce is deliver that never repeats the message if once is set. agent/mesh/wire repeats none,
 // and the handling of refused requests depends on that.
 func (n *network) deliverOnce(from, to int, lane int, once bool, f func()) {
 	w := n.w

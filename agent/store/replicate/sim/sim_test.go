@@ -143,7 +143,7 @@ func TestSim(t *testing.T) {
 				digest += w.trace
 				if len(w.check.broken) > 0 {
 					broken++
-					t.Errorf("%v:\n  %s\nagain with: go test ./agent/replicate/sim -run TestSim -seeds=1 -seed=%d", w.scenario, strings.Join(w.check.broken, "\n  "), s.seed)
+					t.Errorf("%v:\n  %s\nagain with: go test ./agent/store/replicate/sim -run TestSim -seeds=1 -seed=%d", w.scenario, strings.Join(w.check.broken, "\n  "), s.seed)
 				}
 				for k, v := range w.stats {
 					stats[k] += v

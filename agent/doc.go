@@ -11,6 +11,9 @@
 // itself in agent/status. The parts follow changes of the configuration and of members
 // through values that they watch.
 //
+// These parts connect the areas: proxy, redis, httpapi, store, ring, catalog, mesh, protocol, auth and
+// telemetry. Each area's doc.go says where to start reading.
+//
 // No two locks of different parts are held at once, except for the session engine's:
 // under it only the transport's queue of one peer is locked.
 package agent

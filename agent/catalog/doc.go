@@ -10,4 +10,7 @@
 // a damaged file, and that an instance is critical if its member has failed or left.
 //
 // It runs no checks, sends nothing and chooses no instance for a request.
+//
+// Its area also has what is known of an instance: check runs the health checks, load measures the machine,
+// and outcomes finds whose users get errors. Start with instance.go, then local.go.
 package catalog

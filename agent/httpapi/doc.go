@@ -15,6 +15,7 @@
 // It keeps no state but the Idempotency-Keys of session creations, and makes no decisions:
 // it needs the rest of the agent through the interfaces in interfaces.go.
 //
-// Packages below it: dispatch owns the connections, jsontext reads and writes JSON without
-// changing it, eventstream writes responses without an end.
+// Packages below it: listener opens the port, dispatch owns the connections, jsontext reads and writes
+// JSON without changing it, eventstream writes responses without an end, openapi describes the API, and
+// ui is the web UI, whose words overview chooses. Start with endpoints.go.
 package httpapi

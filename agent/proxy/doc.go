@@ -7,11 +7,13 @@
 //	header    the fields in which proxies speak: who the client is, what is reserved
 //	route     the configuration, and the route of a request
 //	login     who the user is, for routes that need to know
+//	files     static files, also those of other agents
+//	fastcgi   requests as FastCGI, and the choice of their script
 //	affinity  the session of a request, and the instance that it is bound to
 //	balance   the instances of a service, and one for a request that may go to several
 //	upstream  connections to instances: dialing, TLS, HTTP/2, one idle pool
 //
-// steps.go is a request from top to bottom; proxy.go creates the parts, updates what
+// Start with steps.go, which is a request from top to bottom; proxy.go creates the parts, updates what
 // they know and stops them. See DESIGN.md for how an instance is chosen.
 //
 // It decides from memory only: routes and instances are one immutable snapshot

@@ -16,6 +16,8 @@
 // Each client has a budget: memory.go counts what it holds, and evicts the worst when all hold too much.
 // pace.go moves work that takes long out of the event loops. strangers.go bounds those without a password.
 //
+// Start with conn.go, then command/doc.go.
+//
 // Files: server.go accepts connections, conn.go has their steps, goroutine.go those over TLS, unsent.go long
 // replies. execute.go finds out what a command is, reject.go reports what is unsupported. For keys: lookup.go reads
 // what is at this member, call.go, round.go and operation.go ask owners, several.go splits commands,

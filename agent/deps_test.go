@@ -14,165 +14,130 @@ import (
 
 const module = "github.com/rondel-project/rondel"
 
-// mayImport lists the packages of this repository that a package may import. A name that
-// ends in "/*" stands for all packages below it, "." for the program itself. A missing
-// import is a mistake, or a decision that belongs here.
-const mayImport = `
-.: command command/term
-api:
-api/pemfile:
-api/textfile:
-api/unit:
-api/sessions: api
-api/sessions/gorilla: api/sessions
-examples/go: api/sessions
-scripts/apps:
-scripts/bench/*: api internal/agents internal/lan scripts/bench/load scripts/bench/peers scripts/bench/report
-scripts/chaos: api internal/agents scripts/bench/report
-scripts/man: command
-scripts/clients/cluster: command command/term internal/agents
-command: command/* agent/version agent/config agent
-command/*: api command/flags command/term
-command/agent: agent/config agent/load agent/version command/flags command/term command/settings
-command/config: agent/config api command/flags command/term
-command/demo: api command/flags command/term command/demo/*
-command/demo/*: api
-command/demo/page: command/demo/machines
-command/demo/machines: agent/secret api command/demo/shop internal/agents
-command/deploy: agent/catalog/outcomes api command/flags command/term
-command/flags: api command/term
-command/drain: api command/flags command/handover command/term
-command/doctor: agent/config agent/status/doctor api command/flags command/settings command/term
-command/group: command/flags command/term
-command/handover: api command/term
-command/keyring: agent/secret api command/flags command/term
-command/keygen: agent/secret command/flags command/term
-command/leave: api command/flags command/handover command/term
-command/ring: api command/flags command/handover command/term
-command/session: agent/backend/sql api command/flags command/session/rediscopy command/term
-command/session/rediscopy:
-command/services: agent/config api command/flags command/term
-command/settings: agent/config command/flags
-command/term:
-command/snapshot: agent/snapshot api command/flags command/term
-command/validate: agent/backend/file agent/config command/flags command/settings command/term
-command/version: agent/version command/flags command/term
-agent: api agent/*
-agent/accesslog:
-agent/acme:
-agent/backend: agent/session
-agent/backend/*: agent/session agent/backend
-agent/catalog/outcomes: agent/member
-agent/catalog: agent/catalog/outcomes agent/member agent/load agent/check api
-agent/certs:
-agent/check: api
-agent/config: agent/cluster/vip/link agent/accesslog agent/backend/sql agent/catalog agent/check agent/datadir agent/proxy/login agent/proxy/route agent/secret api
-agent/cluster: agent/cluster/vip api agent/catalog agent/config agent/consensus agent/datadir agent/gossip agent/leader agent/member agent/replicate/engine agent/ring agent/rpc agent/secret agent/snapshot agent/telemetry agent/version agent/wire
-agent/cluster/vip: agent/cluster/vip/link agent/rpc
-agent/cluster/vip/link:
-agent/consensus: agent/member agent/ring
-agent/datadir: agent/datadir/format1 agent/member agent/ring
-agent/datadir/format1: agent/member agent/session
-agent/entries: api agent/member agent/catalog agent/check agent/config agent/proxy/route agent/replicate/engine agent/ring agent/rpc agent/wire
-agent/frontend: agent/catalog/outcomes agent/cluster/vip/link agent/http3 agent/trace api agent/accesslog agent/acme agent/catalog agent/certs agent/config agent/gossip agent/load agent/member agent/proxy agent/proxy/* agent/replicate/engine agent/ring agent/rpc agent/secret agent/session agent/telemetry agent/tunnel agent/wire
-agent/gossip: agent/member agent/secret
-agent/http1:
-agent/http1/translate: agent/http1
-agent/http2: agent/http1/translate
-agent/http3: agent/http1/translate
-agent/httpapi: agent/httpapi/* agent/config api agent/member agent/ring agent/session agent/http1 agent/secret agent/snapshot agent/token agent/version agent/status/verdict
-agent/httpapi/overview: api agent/status/verdict
-agent/httpapi/*: api agent/http1 agent/httpapi/jsontext
-agent/httpapi/listener: agent/certs agent/config
-agent/internal/*:
-agent/leader: agent/member agent/ring
-agent/lifecycle: agent/member agent/rpc agent/wire
-agent/load:
-agent/member:
-agent/proxy: agent/trace agent/proxy/* agent/member agent/accesslog
-agent/proxy/affinity: agent/member agent/http1 agent/proxy/balance agent/proxy/route
-agent/proxy/balance: agent/member agent/proxy/route agent/proxy/upstream
-agent/proxy/compress: agent/http1 agent/proxy/route
-agent/proxy/fastcgi: agent/http1 agent/proxy/files agent/proxy/route agent/proxy/spool
-agent/proxy/files: agent/proxy/route agent/http1 agent/proxy/compress agent/proxy/header
-agent/proxy/forward: agent/proxy/fastcgi agent/proxy/spool agent/trace agent/proxy/compress agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/accesslog
-agent/proxy/header: agent/proxy/route agent/proxy/listener agent/http1
-agent/proxy/listener: agent/http3 agent/proxy/route agent/proxy/upstream agent/proxyproto
-agent/proxy/login: agent/http1 agent/proxy/header agent/proxy/route
-agent/proxy/ratelimit: agent/proxy/route
-agent/proxy/route: agent/member agent/http1 agent/proxy/upstream
-agent/proxy/server: agent/proxy/fastcgi agent/proxy/forward agent/proxy/header agent/proxy/listener agent/proxy/route agent/proxy/tunnel agent/proxy/upstream agent/http1 agent/http2 agent/http3
-agent/proxy/spool:
-agent/proxy/tunnel: agent/accesslog agent/http1 agent/proxy/upstream
-agent/proxy/upstream: agent/member agent/http1 agent/http2 agent/proxyproto
-agent/proxyproto:
-agent/replicate: agent/replicate/restart agent/backend agent/member agent/ring agent/session agent/replicate/catchup agent/replicate/copies agent/replicate/message agent/replicate/replica agent/replicate/takeover agent/replicate/touch agent/replicate/transfer agent/replicate/keystate agent/replicate/once agent/replicate/standing agent/replicate/expiry agent/replicate/readlease
-agent/replicate/*: agent/backend agent/member agent/ring agent/session agent/replicate agent/replicate/*
-agent/replicate/expiry: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
-agent/replicate/once: agent/ring agent/session
-agent/replicate/standing: agent/member agent/ring
-agent/replicate/readlease: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
-agent/replicate/keystate: agent/ring agent/session
-agent/replicate/message: agent/ring agent/session
-agent/replicate/catchup: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/touch agent/replicate/transfer
-agent/replicate/copies: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica agent/replicate/transfer
-agent/replicate/replica: agent/replicate/standing agent/session/keyvalue agent/backend agent/member agent/ring agent/session agent/replicate/message
-agent/replicate/restart: agent/member agent/ring agent/session agent/replicate/replica
-agent/replicate/takeover: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
-agent/replicate/transfer: agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
-agent/replicate/touch: agent/backend agent/member agent/ring agent/session agent/replicate/message agent/replicate/replica
-agent/ring: agent/member
-agent/rpc: agent/wire
-agent/secret:
-agent/services: agent/proxy/fastcgi agent/proxy/listener agent/proxy/route agent/proxy/spool api agent/catalog agent/check agent/config agent/httpapi agent/member agent/proxyproto agent/rpc agent/tunnel agent/wire
-agent/redis: agent/redis/fair agent/redis/monitor agent/redis/topology agent/redis/rejected agent/redis/settings agent/member agent/ring agent/redis/command agent/redis/eval agent/redis/script agent/redis/glob agent/redis/merge agent/redis/merge/history agent/redis/pubsub agent/redis/resp agent/replicate/engine agent/session agent/telemetry agent/token
-agent/redis/command: agent/session/keyvalue agent/redis/glob agent/redis/rejected agent/redis/resp agent/redis/script
-agent/redis/eval: agent/redis/command agent/redis/fair agent/redis/resp agent/redis/script agent/rpc agent/session agent/wire
-agent/redis/script: agent/redis/resp
-agent/redis/monitor: agent/redis/command agent/redis/pubsub
-agent/redis/topology: agent/member agent/redis/resp agent/ring agent/session
-agent/redis/rejected:
-agent/redis/resp:
-agent/redis/settings: agent/redis/glob agent/redis/pubsub
-agent/redis/glob:
-agent/redis/fair:
-agent/redis/merge:
-agent/redis/merge/history: agent/redis/merge agent/session
-agent/redis/pubsub: agent/redis/fair agent/redis/glob agent/rpc agent/session agent/wire
-agent/session: agent/member agent/ring agent/session/keyvalue
-agent/session/keyvalue:
-agent/sessions/saved: agent/replicate/restart agent/ring
-agent/sessions: agent/sessions/saved agent/session/keyvalue api agent/backend agent/backend/* agent/config agent/datadir agent/load agent/member agent/replicate/engine agent/replicate/replica agent/ring agent/rpc agent/session agent/store agent/telemetry agent/wire
-agent/snapshot: api agent/ring
-agent/status: api agent/catalog agent/cluster agent/config agent/entries agent/frontend agent/lifecycle agent/load agent/member agent/redis agent/ring agent/sessions agent/status/verdict agent/telemetry agent/token
-agent/status/doctor: api agent/catalog agent/certs agent/check agent/config agent/gossip agent/member agent/rpc agent/status/verdict agent/wire
-agent/status/verdict: agent/leader agent/member agent/ring
-agent/store:
-agent/telemetry:
-agent/token: agent/secret
-agent/trace: agent/accesslog agent/version
-agent/tunnel: agent/member agent/tunnel/mux agent/wire
-agent/tunnel/mux:
-agent/ui:
-agent/version:
-agent/wire: agent/member agent/secret
-internal/agents: api
-internal/lan: internal/agents
-internal/leaktest:
-website/build:
-`
+// mayImport has a table for each folder with rules. A line says what a folder, with all packages below
+// it, may import from outside of itself. Names begin at the table's folder, and "a/*" is a with all
+// packages below it. A missing import is a mistake, or a decision that belongs here.
+var mayImport = map[string]string{
+	// A line names only earlier ones, so no two areas import each other. All may import agent/internal.
+	"agent": `
+		internal:
+		version:
+		auth:
+		protocol:
+		telemetry: version
+		mesh:      auth/secret
+		catalog:   ../api mesh/member
+		ring:      ../api mesh/member
+		store:     mesh/member ring
+		proxy:     mesh/member protocol/* telemetry/accesslog telemetry/trace
+		redis:     auth/token mesh/* ring store/replicate/engine store/session/* telemetry
+
+		datadir:   mesh/member ring store/session
+		config:    ../api auth/secret catalog/* datadir proxy/login proxy/route store/backend/sql telemetry/accesslog
+		lifecycle: mesh/*
+		sessions:  ../api catalog/load config datadir mesh/* ring store/* telemetry
+		cluster:   ../api auth/secret catalog config datadir mesh/* ring/* store/replicate/engine telemetry version
+		entries:   ../api catalog/* config mesh/* proxy/route ring store/replicate/engine
+		frontend:  ../api auth/* catalog/* config mesh/* protocol/http3 proxy/* ring store/replicate/engine store/session telemetry/*
+		status:    ../api auth/* catalog/* cluster config entries frontend lifecycle mesh/* redis ring/* sessions telemetry
+		httpapi:   ../api auth/* config mesh/member protocol/http1 ring/* status/verdict store/session version
+		services:  ../api catalog/* config httpapi mesh/* protocol/proxyproto proxy/*
+		.:         ../api ./*`,
+
+	"agent/proxy": `
+		upstream:
+		spool:
+		route:     upstream
+		tunnel:    upstream
+		ratelimit: route
+		compress:  route
+		balance:   route upstream
+		listener:  route upstream
+		affinity:  balance route
+		header:    listener route
+		login:     header route
+		files:     compress header route
+		fastcgi:   files route spool
+		forward:   compress fastcgi header listener route spool tunnel upstream
+		server:    fastcgi forward header listener route tunnel upstream
+		.:         ./*`,
+
+	"agent/store": `
+		wal:
+		session:
+		backend:             session
+		replicate/standing:
+		replicate/keystate:  session
+		replicate/once:      session
+		replicate/message:   session
+		replicate/replica:   backend session/* replicate/message replicate/standing
+		replicate/restart:   session replicate/replica
+		replicate/expiry:    session replicate/message replicate/replica
+		replicate/readlease: session replicate/message replicate/replica
+		replicate/takeover:  session replicate/message replicate/replica
+		replicate/transfer:  session replicate/message replicate/replica
+		replicate/touch:     backend session replicate/message replicate/replica
+		replicate/copies:    session replicate/message replicate/replica replicate/transfer
+		replicate/catchup:   session replicate/message replicate/replica replicate/touch replicate/transfer
+		replicate:           backend session
+		.:`,
+
+	// Commands reach a running agent only through api.
+	".": `
+		api:
+		website:
+		internal: api
+		examples: api/sessions
+		command:  api internal/agents agent agent/config agent/version agent/auth/secret agent/catalog/load agent/catalog/outcomes agent/ring/snapshot agent/status/doctor agent/store/backend/*
+		scripts:  api internal/* command/*
+		.:        command/*`,
+}
 
 // readers read what people write. Every package may import them, so that none has its own parser.
 var readers = []string{"api/pemfile", "api/textfile", "api/unit"}
 
-// allowedImports parses mayImport.
-func allowedImports() map[string][]string {
-	out := map[string][]string{}
-	for line := range strings.Lines(strings.TrimSpace(mayImport)) {
-		name, allowed, _ := strings.Cut(line, ":")
-		out[strings.TrimPrefix(name, ".")] = strings.Fields(allowed)
+// rule is a line of mayImport, with names that begin at the repository's root.
+type rule struct {
+	table, folder string
+	allowed       []string
+}
+
+func rulesOf(table string) (rules []rule) {
+	for line := range strings.Lines(mayImport[table]) {
+		if name, allowed, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			r := rule{table: table, folder: path.Join(table, name)}
+			for pattern := range strings.FieldsSeq(allowed) {
+				r.allowed = append(r.allowed, path.Join(table, pattern))
+			}
+			rules = append(rules, r)
+		}
 	}
-	return out
+	return rules
+}
+
+// tableFor returns the table that decides about an import.
+func tableFor(from, to string) string {
+	for _, area := range []string{"agent/proxy", "agent/store"} {
+		if isIn(area, from) && isIn(area, to) {
+			return area
+		}
+	}
+	if isIn("agent", from) {
+		return "agent"
+	}
+	return "."
+}
+
+// ruleFor returns the index of the first line whose folder has a package, or -1. The line "." is for one package.
+func ruleFor(rules []rule, name string) int {
+	return slices.IndexFunc(rules, func(r rule) bool { return name == r.folder || r.folder != r.table && isIn(r.folder, name) })
+}
+
+func isIn(folder, name string) bool { return strings.HasPrefix(name+"/", folder+"/") }
+
+func matches(pattern, name string) bool {
+	folder, withAll := strings.CutSuffix(pattern, "/*")
+	return name == folder || withAll && isIn(folder, name)
 }
 
 // chosen lists every library that the product may use.
@@ -222,51 +187,64 @@ func packages(t *testing.T) []listed {
 
 func relative(importPath string) (name string, ours bool) {
 	if importPath == module {
-		return "", true
+		return ".", true
 	}
 	return strings.CutPrefix(importPath, module+"/")
 }
 
 func TestImports_followTheTable(t *testing.T) {
 	t.Parallel()
-	table := allowedImports()
-	used := map[string]bool{} // "package pattern"
+	used := map[[3]string]bool{} // by table, folder and pattern
 	for _, p := range packages(t) {
 		from, _ := relative(p.ImportPath)
 		if len(p.GoFiles) == 0 || forTests(from) {
 			continue
 		}
-		line, ok := rule(table, from)
-		allowed := table[line]
-		if !ok {
+		if ruleFor(rulesOf(tableFor(from, from)), from) < 0 {
 			t.Errorf("%s has no line in the table of agent/deps_test.go: say there what it may import", from)
 			continue
 		}
 		for _, imported := range p.Imports {
 			to, ours := relative(imported)
-			for _, pattern := range allowed {
-				if ours && matches(pattern, to) {
-					used[line+" "+pattern] = true
-				}
-			}
-			switch {
-			case !ours && strings.Contains(strings.Split(imported, "/")[0], "."):
-				if !slices.ContainsFunc(chosen, func(lib string) bool { return imported == lib || strings.HasPrefix(imported, lib+"/") }) {
+			if !ours {
+				if isLibrary := strings.Contains(strings.Split(imported, "/")[0], "."); isLibrary && !slices.ContainsFunc(chosen, func(lib string) bool { return isIn(lib, imported) }) {
 					t.Errorf("%s imports %s, which is not among the chosen libraries", from, imported)
 				}
-			case !ours, strings.HasPrefix(from, "agent") && strings.HasPrefix(to, "agent/internal/"), strings.HasPrefix(to, from+"/internal/"):
-			case slices.Contains(readers, to):
+				continue
+			}
+			rules := rulesOf(tableFor(from, to))
+			r := rules[ruleFor(rules, from)]
+			switch i := slices.IndexFunc(r.allowed, func(pattern string) bool { return matches(pattern, to) }); {
 			case forTests(to):
 				t.Errorf("%s imports %s, which is for tests only", from, to)
-			case !slices.ContainsFunc(allowed, func(pattern string) bool { return matches(pattern, to) }):
-				t.Errorf("%s may not import %s: it may import %s; what it needs it declares as an interface of its own", from, to, strings.Join(allowed, ", "))
+			case i >= 0:
+				used[[3]string{r.table, r.folder, r.allowed[i]}] = true
+			case r.folder != r.table && isIn(r.folder, to), isIn("agent/internal", to), slices.Contains(readers, to):
+			default:
+				t.Errorf("%s may not import %s: it may import %s; what it needs it declares as an interface of its own", from, to, strings.Join(r.allowed, ", "))
 			}
 		}
 	}
-	for name, allowed := range table {
-		for _, pattern := range allowed {
-			if !used[name+" "+pattern] {
-				t.Errorf("%s does not import %s any more: take that out of the table of agent/deps_test.go", name, pattern)
+	for table := range mayImport {
+		for _, r := range rulesOf(table) {
+			for _, pattern := range r.allowed {
+				if !used[[3]string{table, r.folder, pattern}] {
+					t.Errorf("%s does not import %s any more: take that out of the table of agent/deps_test.go", r.folder, pattern)
+				}
+			}
+		}
+	}
+}
+
+func TestImports_pointDown(t *testing.T) {
+	t.Parallel()
+	for table := range mayImport {
+		rules := rulesOf(table)
+		for i, r := range rules {
+			for _, pattern := range r.allowed {
+				if other := ruleFor(rules, strings.TrimSuffix(pattern, "/*")); other > i {
+					t.Errorf("%s may import %s, whose line comes later", r.folder, pattern)
+				}
 			}
 		}
 	}
@@ -276,26 +254,6 @@ func TestImports_followTheTable(t *testing.T) {
 // may import anything.
 func forTests(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool { return len(part) > len("test") && strings.HasSuffix(part, "test") })
-}
-
-// rule returns the line for a package, or the one for the closest folder above it.
-func rule(table map[string][]string, name string) (line string, ok bool) {
-	if _, ok := table[name]; ok {
-		return name, true
-	}
-	for dir := path.Dir(name); dir != "." && dir != "/"; dir = path.Dir(dir) {
-		if _, ok := table[dir+"/*"]; ok {
-			return dir + "/*", true
-		}
-	}
-	return "", false
-}
-
-func matches(pattern, name string) bool {
-	if folder, ok := strings.CutSuffix(pattern, "/*"); ok {
-		return strings.HasPrefix(name, folder+"/")
-	}
-	return pattern == name
 }
 
 func TestPackages_haveDocGo(t *testing.T) {

@@ -291,7 +291,7 @@ func TestDocs_everyPackageIsListed(t *testing.T) {
 	t.Parallel()
 	page := read(t, docs+"/internals/architecture.md")
 	forTests := regexp.MustCompile(`^agent/internal/|test$|/sim$`)
-	for _, pattern := range []string{"../agent/*/doc.go", "../agent/*/*/doc.go"} {
+	for _, pattern := range []string{"../agent/*/doc.go", "../agent/*/*/doc.go", "../agent/*/*/*/doc.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", pattern, len(files), err)

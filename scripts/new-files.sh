@@ -12,9 +12,9 @@ if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
 fi
 git() { command git -c core.quotePath=false "$@"; }
 
-# moved prints where the release's files are now. It follows them commit by commit, because a file
+# old prints where the release's files are now. It follows them commit by commit, because a file
 # that was both edited and moved no longer resembles what it was.
-moved() {
+old() {
 	local renames=(--name-status --find-renames -l0 --diff-filter=R)
 	{
 		git ls-tree -r --name-only "$release"
@@ -23,8 +23,6 @@ moved() {
 	} | awk -F'\t' 'NF == 1 { old[$1] } NF == 3 && $2 in old { delete old[$2]; old[$3] } END { for (file in old) print file }'
 }
 
-# The diff has no pathspec, which would hide where a file was moved from.
-added="$(git diff --name-only --find-renames -l0 --diff-filter=A "$release" -- && git ls-files --others --exclude-standard)"
-old="$(moved)"
+known="$(old)"
 wanted="$(git ls-files --cached --others --exclude-standard -- "$@")"
-comm -12 <(sort -u <<<"$added") <(sort -u <<<"$wanted") | comm -23 - <(sort -u <<<"$old") | sed '/^$/d'
+comm -23 <(sort -u <<<"$wanted") <(sort -u <<<"$known") | sed '/^$/d'

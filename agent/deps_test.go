@@ -15,8 +15,8 @@ import (
 const module = "github.com/rondel-project/rondel"
 
 // mayImport has a table for each folder with rules. A line says what a folder, with all packages below
-// it, may import from outside of itself. Names begin at the table's folder, and "a/*" is a with all
-// packages below it. A missing import is a mistake, or a decision that belongs here.
+// it, may import from outside of itself. Names begin at the table's folder. "a/." is only the package a,
+// and "a/*" is a with all packages below it. A missing import is a mistake, or a decision that belongs here.
 var mayImport = map[string]string{
 	// A line names only earlier ones, so no two areas import each other. All may import agent/internal.
 	"agent": `
@@ -34,13 +34,14 @@ var mayImport = map[string]string{
 
 		datadir:   mesh/member ring store/session
 		config:    ../api auth/secret catalog/* datadir proxy/login proxy/route store/backend/sql telemetry/accesslog
+		status/verdict: mesh/member ring/*
+		httpapi:   ../api auth/* config mesh/member protocol/http1 ring/* status/verdict store/session version
 		lifecycle: mesh/*
 		sessions:  ../api catalog/load config datadir mesh/* ring store/* telemetry
 		cluster:   ../api auth/secret catalog config datadir mesh/* ring/* store/replicate/engine telemetry version
 		entries:   ../api catalog/* config mesh/* proxy/route ring store/replicate/engine
 		frontend:  ../api auth/* catalog/* config mesh/* protocol/http3 proxy/* ring store/replicate/engine store/session telemetry/*
-		status:    ../api auth/* catalog/* cluster config entries frontend lifecycle mesh/* redis ring/* sessions telemetry
-		httpapi:   ../api auth/* config mesh/member protocol/http1 ring/* status/verdict store/session version
+		status:    ../api auth/* catalog/* cluster config entries frontend lifecycle mesh/* redis ring sessions status/verdict telemetry
 		services:  ../api catalog/* config httpapi mesh/* protocol/proxyproto proxy/*
 		.:         ../api ./*`,
 
@@ -82,15 +83,16 @@ var mayImport = map[string]string{
 		replicate:           backend session
 		.:`,
 
-	// Commands reach a running agent only through api.
+	// Only package command builds an agent. Those below it reach a running one through api.
 	".": `
 		api:
 		website:
-		internal: api
-		examples: api/sessions
-		command:  api internal/agents agent agent/config agent/version agent/auth/secret agent/catalog/load agent/catalog/outcomes agent/ring/snapshot agent/status/doctor agent/store/backend/*
-		scripts:  api internal/* command/*
-		.:        command/*`,
+		internal:  api
+		examples:  api/sessions
+		command/.: agent agent/config agent/version command/*
+		command:   api internal/agents agent/config agent/version agent/auth/secret agent/catalog/load agent/catalog/outcomes agent/ring/snapshot agent/status/doctor agent/store/backend/*
+		scripts:   api internal/* command/*
+		.:         command/*`,
 }
 
 // readers read what people write. Every package may import them, so that none has its own parser.
@@ -99,13 +101,14 @@ var readers = []string{"api/pemfile", "api/textfile", "api/unit"}
 // rule is a line of mayImport, with names that begin at the repository's root.
 type rule struct {
 	table, folder string
+	alone         bool // without the packages below it
 	allowed       []string
 }
 
 func rulesOf(table string) (rules []rule) {
 	for line := range strings.Lines(mayImport[table]) {
 		if name, allowed, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			r := rule{table: table, folder: path.Join(table, name)}
+			r := rule{table: table, folder: path.Join(table, name), alone: strings.HasSuffix(name, ".")}
 			for pattern := range strings.FieldsSeq(allowed) {
 				r.allowed = append(r.allowed, path.Join(table, pattern))
 			}
@@ -128,9 +131,9 @@ func tableFor(from, to string) string {
 	return "."
 }
 
-// ruleFor returns the index of the first line whose folder has a package, or -1. The line "." is for one package.
+// ruleFor returns the index of the first line whose folder has a package, or -1.
 func ruleFor(rules []rule, name string) int {
-	return slices.IndexFunc(rules, func(r rule) bool { return name == r.folder || r.folder != r.table && isIn(r.folder, name) })
+	return slices.IndexFunc(rules, func(r rule) bool { return name == r.folder || !r.alone && isIn(r.folder, name) })
 }
 
 func isIn(folder, name string) bool { return strings.HasPrefix(name+"/", folder+"/") }
@@ -219,7 +222,7 @@ func TestImports_followTheTable(t *testing.T) {
 				t.Errorf("%s imports %s, which is for tests only", from, to)
 			case i >= 0:
 				used[[3]string{r.table, r.folder, r.allowed[i]}] = true
-			case r.folder != r.table && isIn(r.folder, to), isIn("agent/internal", to), slices.Contains(readers, to):
+			case !r.alone && isIn(r.folder, to), isIn("agent/internal", to), slices.Contains(readers, to):
 			default:
 				t.Errorf("%s may not import %s: it may import %s; what it needs it declares as an interface of its own", from, to, strings.Join(r.allowed, ", "))
 			}

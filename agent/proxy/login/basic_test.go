@@ -62,7 +62,7 @@ func TestFile_failsClosed(t *testing.T) {
 			t.Errorf("%q logs in", credentials)
 		}
 	}
-	if warning == nil || !strings.Contains(warning.Error(), "line 1, 2, 3, 4, 5, 6:") || check(t, f, "ok:1") != "ok" {
+	if warning == nil || !strings.Contains(warning.Error(), ": 1, 2, 3, 4, 5, 6.") || check(t, f, "ok:1") != "ok" {
 		t.Errorf("warning: %v", warning)
 	}
 	write(t, f.Path, strings.Join(unusable, "\n")+"\n#gone:{PLAIN}x\nok:{PLAIN}2") // with the same size, and perhaps time

@@ -109,6 +109,6 @@ func (u *Users) Problem() error {
 	if len(u.unusable) == 0 {
 		return nil
 	}
-	return fmt.Errorf("line %s: no hash by bcrypt, MD5, SHA-1, SHA-256 or SHA-512, so the user cannot log in: set the password again with `htpasswd -B`",
+	return fmt.Errorf("the users in these lines cannot log in: %s. Their hashes are not bcrypt, MD5, SHA-1, SHA-256 or SHA-512: set the passwords again with `htpasswd -B`",
 		strings.Join(u.unusable[:min(len(u.unusable), 10)], ", "))
 }

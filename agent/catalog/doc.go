@@ -11,6 +11,6 @@
 //
 // It runs no checks, sends nothing and chooses no instance for a request.
 //
-// Its area also has what is known of an instance: check runs the health checks, load measures the machine,
-// and outcomes finds whose users get errors. Start with instance.go, then local.go.
+// Packages below it: check runs the health checks, load measures the machine, and outcomes finds the
+// instances at which users get errors. Start with instance.go, then local.go.
 package catalog

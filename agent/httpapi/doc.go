@@ -16,6 +16,6 @@
 // it needs the rest of the agent through the interfaces in interfaces.go.
 //
 // Packages below it: listener opens the port, dispatch owns the connections, jsontext reads and writes
-// JSON without changing it, eventstream writes responses without an end, openapi describes the API, and
-// ui is the web UI, whose words overview chooses. Start with endpoints.go.
+// JSON without changing it, eventstream writes responses without an end, openapi describes the API,
+// overview says in words how the cluster is, and ui is the web UI. Start with endpoints.go.
 package httpapi

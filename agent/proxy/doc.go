@@ -13,6 +13,8 @@
 //	balance   the instances of a service, and one for a request that may go to several
 //	upstream  connections to instances: dialing, TLS, HTTP/2, one idle pool
 //
+// Smaller parts are compress, ratelimit, spool (buffered bodies) and tunnel (WebSockets).
+//
 // Start with steps.go, which is a request from top to bottom; proxy.go creates the parts, updates what
 // they know and stops them. See DESIGN.md for how an instance is chosen.
 //

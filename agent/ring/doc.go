@@ -10,6 +10,6 @@
 // It does not know sessions, connections or gossip. The rules that comments name, such as
 // L9, are those of website/content/docs/internals/session-protocol.md.
 //
-// Its area also has who decides the table: leader plans the changes, consensus stores them by Raft, and
+// Packages below it: leader plans the changes of the table, consensus stores them by Raft, and
 // snapshot is the file of a backup. Start with table.go, then read DESIGN.md.
 package ring

@@ -13,6 +13,6 @@
 // of memberlist and raft are not published: both send them to go-metrics' global sink, in which
 // several agents would mix.
 //
-// Its area also has the other records of requests: accesslog writes the access log, and trace sends
-// spans to a collector. Start with metrics.go.
+// Packages below it: accesslog writes the access log, and trace sends spans to a collector.
+// Start with metrics.go.
 package telemetry

@@ -8,5 +8,5 @@
 // Each member has a rank. A holder that learns of a higher one, from a reply to its heartbeat or from a
 // probe, lets its requests finish and passes the address on.
 //
-// Package link does the work in the kernel and on the network.
+// Package agent/internal/link does the work in the kernel and on the network.
 package vip

@@ -10,7 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
 
-// Disk keeps the log of a Node. Package store has one.
+// Disk keeps the log of a Node. Package wal has one.
 type Disk interface {
 	// Append takes the log records of one step, of which upto is the last. It copies them,
 	// and never blocks. When they are on disk, Engine.Synced is called.

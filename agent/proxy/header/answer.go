@@ -12,7 +12,7 @@ type Answer struct {
 	Text     string
 	Location []byte
 	Cookie   []byte // whole Set-Cookie lines
-	Fields   []byte // further whole lines
+	Fields   []byte // further whole lines; a 405 has a fixed Allow already
 
 	// Page replaces Text if it has a PageType.
 	Page     []byte

@@ -54,9 +54,9 @@ type call struct {
 type Command struct {
 	Name string // in lower case
 	Arity
-	Writes bool
-	Script bool // a form of EVAL
-	reads  extent
+	Writes bool   // It may change the key, so the owner runs it.
+	Script bool   // a form of EVAL
+	reads  extent // how much of the key it looks at, for Effort
 	run    func(*call)
 }
 

@@ -16,9 +16,10 @@ func TestCommands_areDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	supported, _, _ := strings.Cut(string(page), "\n## Unsupported")
 	names := command.Names()
 	for _, name := range names {
-		if !strings.Contains(string(page), "`"+name+"`") {
+		if !strings.Contains(supported, "`"+name+"`") {
 			t.Errorf("the page does not name %s", name)
 		}
 		name = strings.ToLower(strings.ReplaceAll(name, " ", "|"))

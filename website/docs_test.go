@@ -68,12 +68,24 @@ func TestDocs_everyErrorCodeHasItsPlace(t *testing.T) {
 	}
 }
 
-func TestDocs_readmeListsTheMenu(t *testing.T) {
+func TestDocs_menuListsEveryPage(t *testing.T) {
 	t.Parallel()
-	readme := read(t, "../README.md")
-	for _, m := range find(t, link.String(), read(t, docs+"/index.md")) {
-		if !strings.Contains(readme, "(website/content/docs/"+m[1]+")") {
-			t.Errorf("README.md does not list %s", m[1])
+	menu := read(t, docs+"/index.md")
+	for path := range pages(t) {
+		if name := filepath.Base(path); filepath.Dir(path) == docs && name != "index.md" && !strings.Contains(menu, "("+name+")") {
+			t.Errorf("index.md does not list %s", name)
+		}
+	}
+}
+
+func TestDocs_earlierReleasesHaveOnePage(t *testing.T) {
+	t.Parallel()
+	releases := find(t, "(?m)^\\| `([0-9a-f]{7,8})` \\| [0-9]", read(t, docs+"/upgrading.md"))
+	for path, text := range pages(t) {
+		for _, release := range releases {
+			if filepath.Base(path) != "upgrading.md" && strings.Contains(text, release[1]) {
+				t.Errorf("%s names the release %s: that belongs in upgrading.md", path, release[1])
+			}
 		}
 	}
 }

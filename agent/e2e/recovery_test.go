@@ -201,7 +201,7 @@ func TestRecovery_newCluster(t *testing.T) {
 	}
 }
 
-// pageCommands returns the blocks of commands in a section of a page.
+// pageCommands returns the blocks of commands in a section of a page, without sudo.
 func pageCommands(t *testing.T, page, section string) (blocks [][]string) {
 	t.Helper()
 	text, err := os.ReadFile("../../website/content/docs/" + page)
@@ -216,7 +216,7 @@ func pageCommands(t *testing.T, page, section string) (blocks [][]string) {
 	for _, m := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(after, -1) {
 		var commands []string
 		for line := range strings.Lines(strings.TrimSpace(m[1])) {
-			commands = append(commands, strings.TrimSpace(line))
+			commands = append(commands, strings.ReplaceAll(strings.TrimSpace(line), "sudo ", ""))
 		}
 		blocks = append(blocks, commands)
 	}

@@ -89,9 +89,9 @@ func (c *Cluster) onUnreachable(u wire.Unreachable) {
 	if named && m.Addr != u.Peer.Addr { // replies went to the address of its former run, before gossip knew better
 		return
 	}
-	refused := u.Reason == wire.Refused || u.Ended
+	refused := u.Reason == wire.Refused
 	c.Sessions.PeerDown(u.Peer.ID, u.Peer.Boot, refused, u.Ended)
-	if !refused {
+	if !refused && !u.Ended {
 		return
 	}
 	if named {

@@ -158,6 +158,7 @@ const (
 	NoResponse Reach = iota
 	Refused          // by its machine, or by a firewall
 	Ended
+	Replaced // It has ended, and a newer process runs at its address.
 )
 
 // PeerDown reports that the process which the table names for a member cannot be reached.
@@ -168,8 +169,8 @@ func (n *Node) PeerDown(t replica.Time, num member.Number, why Reach, out *repli
 		switch {
 		case why == NoResponse:
 			n.router.onUnreachable(num)
-		case why == Ended, !n.IsNamed(): // a new process has had no connection whose end it could have seen
-			n.Standing.OnEnded(n.Incarnation(num))
+		case why >= Ended, !n.IsNamed(): // a new process has had no connection whose end it could have seen
+			n.Standing.OnEnded(n.Incarnation(num), why == Replaced)
 		}
 	}
 	n.end()

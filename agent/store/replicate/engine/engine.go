@@ -304,12 +304,15 @@ func (e *Engine) Alive(alive map[member.ID]member.Boot, voters []member.ID) {
 }
 
 // PeerDown reports that a member's address did not respond, or refused a connection. ended says that the
-// process has ended for certain.
+// process has ended for certain; without refused, a newer one has greeted there.
 func (e *Engine) PeerDown(id member.ID, boot member.Boot, refused, ended bool) {
 	why := replicate.NoResponse
-	if ended {
+	switch {
+	case ended && refused:
 		why = replicate.Ended
-	} else if refused {
+	case ended:
+		why = replicate.Replaced
+	case refused:
 		why = replicate.Refused
 	}
 	e.step(func(now replica.Time, out *replica.Out) {

@@ -164,7 +164,7 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 	case session.NotFound:
 		_, ended := b.maybe[0]
 		early := b.used + int64(float64(userTTL)*0.985) - w.now
-		if b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.alive(w)) {
+		if b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.alive(w)) && !w.nobodyKnows(b.used) {
 			w.check.fail("V7: a binding ended %v early", time.Duration(early))
 		}
 		if b.value = 0; wrote == 0 {

@@ -395,6 +395,14 @@ func (w *world) soleHolder(r *session.Response, began int64) holders {
 	return nil
 }
 
+// nobodyKnows reports whether no running process can know of a use: each was down at that time, and no leader
+// has admitted it since. In serve mode they go by the deadlines on their disks (S7).
+func (w *world) nobodyKnows(used int64) bool {
+	return !w.refuse && !slices.ContainsFunc(w.hosts, func(h *host) bool {
+		return h.up && (h.node.IsNamed() || used < h.down[0] || used > h.down[1])
+	})
+}
+
 // couldBe reports whether some of the family's increments and appends can lead to these values.
 // In refuse mode nothing is in the list twice (V11). In serve mode both sides of a partition may
 // do an operation, and then the later stamp wins.

@@ -126,7 +126,7 @@ func (n *network) post(h *host, l packet) {
 		return
 	}
 	if r := w.hosts[to]; n.linked(h.idx, to) && r.awake() && r.boot != l.to.Boot { // the greeting shows another process
-		n.report(h, to, l.to.Boot, replicate.Ended)
+		n.report(h, to, l.to.Boot, replicate.Replaced)
 		return
 	}
 	_, once := l.what.(*message.Forward)
@@ -208,7 +208,7 @@ func (n *network) report(h *host, to int, lost member.Boot, why replicate.Reach)
 		peer := m.Incarnation()
 		h.step(func(t replica.Time, out *replica.Out) { h.node.PeerDown(t, peer.Num, why, out) })
 		if why != replicate.NoResponse && h.lead != nil {
-			h.lead.step(leader.Refused{Who: peer, Ended: why == replicate.Ended})
+			h.lead.step(leader.Refused{Who: peer, Ended: why >= replicate.Ended})
 		}
 	})
 }

@@ -52,8 +52,8 @@ type Standing struct {
 	gossip   []ring.Incarnation // the processes that gossip sees alive
 	voters   []member.Number
 	answered map[ring.Incarnation]int64 // when a process last answered a ping
-	ended    map[ring.Incarnation]bool
-	side     []ring.Incarnation // sorted, without this member
+	ended    map[ring.Incarnation]bool  // true: a newer process has greeted at its address
+	side     []ring.Incarnation         // sorted, without this member
 }
 
 // Start returns the standing of a process that starts now.
@@ -82,7 +82,10 @@ func (s *Standing) Side() []ring.Incarnation { return s.side }
 func (s *Standing) Gossip() []ring.Incarnation { return s.gossip }
 
 // HasEnded reports whether a process is known to have ended.
-func (s *Standing) HasEnded(x ring.Incarnation) bool { return s.ended[x] }
+func (s *Standing) HasEnded(x ring.Incarnation) bool {
+	_, ended := s.ended[x]
+	return ended
+}
 
 // IsSearching reports whether the member should ping all others.
 func (s *Standing) IsSearching(now int64, named bool) bool {
@@ -133,9 +136,9 @@ func (s *Standing) OnAnswer(from ring.Incarnation, asked int64, alone bool) {
 	delete(s.ended, from)
 }
 
-// OnEnded takes proof that a process has ended.
-func (s *Standing) OnEnded(x ring.Incarnation) {
-	s.ended[x] = true
+// OnEnded takes proof that a process has ended. replaced says that a newer one runs at its address.
+func (s *Standing) OnEnded(x ring.Incarnation, replaced bool) {
+	s.ended[x] = replaced
 	delete(s.answered, x)
 }
 
@@ -190,7 +193,7 @@ func (s *Standing) hasWaited(now int64, t *ring.Table, self ring.Incarnation) bo
 		return true
 	case s.reachesMajority(now, t, self):
 		return waited > Patience+electionWait
-	case s.isLast(t, self):
+	case s.isLast(now, t, self):
 		return named || waited > searchAfter
 	}
 	return waited > Patience
@@ -200,7 +203,7 @@ func (s *Standing) hasWaited(now int64, t *ring.Table, self ring.Incarnation) bo
 // earlier release, or have a table from which this member was removed.
 func (s *Standing) isIgnored(now int64, t *ring.Table, self ring.Incarnation) bool {
 	return slices.ContainsFunc(s.gossip, func(x ring.Incarnation) bool {
-		return x.Num != self.Num && (t.Names(x) || t.Speaks(member.Protocol4)) && !s.hasAnswered(now, x) && !s.ended[x]
+		return x.Num != self.Num && (t.Names(x) || t.Speaks(member.Protocol4)) && !s.hasAnswered(now, x) && !s.HasEnded(x)
 	})
 }
 
@@ -209,10 +212,12 @@ func (s *Standing) hasAnswered(now int64, x ring.Incarnation) bool {
 	return ok && time.Duration(now-at) < s.pace*lostAfter
 }
 
-// isLast reports whether no other process that the table names can be serving.
-func (s *Standing) isLast(t *ring.Table, self ring.Incarnation) bool {
+// isLast reports whether no other process can be serving out of this member's reach. One that has replaced a
+// process of the table may have a newer table, also before gossip shows it.
+func (s *Standing) isLast(now int64, t *ring.Table, self ring.Incarnation) bool {
 	return !slices.ContainsFunc(t.Members, func(m ring.Member) bool {
-		return m.Num != self.Num && m.State != ring.Down && !s.ended[m.Incarnation()]
+		replaced, ended := s.ended[m.Incarnation()]
+		return m.Num != self.Num && (m.State != ring.Down && !ended || replaced && !s.hasAnswered(now, s.successor(&m)))
 	})
 }
 

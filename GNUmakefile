@@ -224,7 +224,7 @@ dist: build man ## build binaries, .deb and .rpm packages and checksums into dis
 dist-clients: ## build the packages for npm, PyPI, Maven and Composer into dist/clients
 	scripts/dist/clients.sh dist/clients
 
-test-packages: build man ## follow the install page on three Debian systems under systemd-nspawn (as root)
+test-packages: build man ## follow the install page and the guides after it on three Debian systems under systemd-nspawn (as root)
 	@scripts/dist/test.sh packages
 
 test-containers: build ## check the Dockerfile, the Compose file and the Helm chart, and run their processes (as root)

@@ -20,7 +20,7 @@ system() {
 
 # cached DIRECTORY COMMAND... fills a directory by a command, unless this command has filled it.
 cached() {
-	grep -qsxF "$*" "$1.done" && return
+	[ "$(cat "$1.done" 2>/dev/null)" != "$*" ] || return 0
 	rm -rf "$1"
 	scripts/retry.sh "${@:2}" >/dev/null
 	echo "$*" >"$1.done"
@@ -31,12 +31,15 @@ mkdir -p "$CACHE"
 system curl dnsmasq-base iproute2 openssl python3
 case "${1:-}" in
 packages)
+	tests=(test_packages test_guides)
 	system debootstrap pebble rpm systemd-container
-	cached "$CACHE/debian" debootstrap --variant=minbase --include=systemd,dbus,sudo,curl,ca-certificates,iproute2 bookworm "$CACHE/debian"
+	cached "$CACHE/debian" sh -ec "debootstrap --variant=minbase --include=systemd,dbus,sudo,curl,ca-certificates,iproute2 bookworm $CACHE/debian
+		chroot $CACHE/debian sh -c 'apt-get update && apt-get install -y --download-only php-fpm php-redis ufw'" # the machines have no network
 	rm -rf bin/packages && mkdir bin/packages
 	scripts/dist/package.sh bin/rondel "$("${GO:-go}" env GOARCH)" bin/packages
 	;;
 containers)
+	tests=(test_containers)
 	system buildah busybox-static procps
 	command -v micromamba >/dev/null || fail "Helm and Kubernetes come from conda-forge: install micromamba"
 	cached "$CACHE/tools" micromamba create -qy -p "$CACHE/tools" --override-channels -c conda-forge \
@@ -47,4 +50,4 @@ containers)
 esac
 
 cd scripts/dist/tests
-exec unshare --net --pid --mount-proc --kill-child /usr/bin/python3 -B -m unittest -v "test_$1" "${@:2}"
+exec unshare --net --pid --mount-proc --kill-child /usr/bin/python3 -B -m unittest -v "${tests[@]}" "${@:2}"

@@ -1,17 +1,12 @@
-"""Follows the install page on three Debian systems, each with its own systemd and a throw-away disk."""
+"""Tests the packages on the machines of the install page."""
 import json
 import os
-import re
-import resource
 import signal
-import tempfile
 from pathlib import Path
 
 from commands import ROOT, eventually, run
-from network import NetworkTest
+from machines import MACHINES, SITE, MachinesTest, package
 
-MACHINES = ["10.0.0.11", "10.0.0.12", "10.0.0.13"]
-SITE = "https://shop.example.com"
 SANDBOX = """
 proxy {
   access_log { path = "/var/log/rondel/access.log" }
@@ -32,77 +27,10 @@ route "www" {
 """
 
 
-def package(directory, prepare):
-    run(f"mkdir {directory}; {prepare}; {ROOT}/scripts/dist/package.sh {ROOT}/bin/rondel amd64 {directory}")
-
-
-class Packages(NetworkTest):
-    def setUp(self):
-        super().setUp()
-        self.inits = {}
-        run("mount -t cgroup2 cgroup2 /sys/fs/cgroup; mount --make-rshared /run")
-        self.addCleanup(run, "umount /sys/fs/cgroup")
-        self.cgroup = tempfile.mkdtemp(prefix="rondel-test-", dir="/sys/fs/cgroup")
-        self.addCleanup(eventually, run, f"find {self.cgroup} -type d -delete")
-
-    def disk(self, name):
-        run(f"""mkdir {name} {name}.upper {name}.work
-            mount -t overlay -o lowerdir=$CACHE/debian,upperdir={name}.upper,workdir={name}.work overlay {name}""")
-
-    def boot(self, machine):
-        cgroup = tempfile.mkdtemp(dir=self.cgroup)
-        files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-        nspawn = self.start(machine, ["sh", "-c", f"""echo $$ > {cgroup}/cgroup.procs && exec systemd-nspawn --boot -D {machine} \
-            --machine=web{machine[-1]} --register=no --keep-unit --link-journal=no --resolv-conf=off --rlimit=NOFILE={files} \
-            --capability=CAP_NET_ADMIN --console=passive --network-namespace-path=/run/netns/{machine}"""])
-        self.addCleanup(run, f"echo 1 > {cgroup}/cgroup.kill")
-        self.inits[machine] = nspawn, eventually(run, f"grep -m1 . {cgroup}/payload/init.scope/cgroup.procs", seconds=60)
-        eventually(self.on, machine, "systemctl is-active multi-user.target")
-
-    def on(self, machine, script):
-        return run(["nsenter", "--all", "--target", self.inits[machine][1], "env", "-i", "bash", "-lec", f"cd /root\n{script}"])
-
-    def logs(self):
-        return super().logs() + run('for m in 10.0.0.1?; do journalctl -D $m/var/log/journal -u rondel -o cat -n 30 || true; done')
-
-    def browse(self, *arguments):
-        return super().browse("--cacert", "root.pem", "--resolve", "shop.example.com:443:10.0.0.100", "--connect-timeout", "10", *arguments)
-
-    def start_ca(self):
-        run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext subjectAltName=IP:10.0.0.1 -keyout ca.key -out ca.pem")
-        Path("pebble.json").write_text(json.dumps({"pebble": {
-            "listenAddress": "10.0.0.1:443", "managementListenAddress": "10.0.0.1:15000",
-            "certificate": "ca.pem", "privateKey": "ca.key", "httpPort": 80, "tlsPort": 443,
-        }}))
-        self.start("pebble", ["env", "PEBBLE_VA_NOSLEEP=1", "pebble", "-config=pebble.json", "-dnsserver=10.0.0.1:53"])
-        eventually(run, "curl -fsS --noproxy '*' --cacert ca.pem -o root.pem https://10.0.0.1:15000/roots/0")
-
+class Packages(MachinesTest):
     def test_install_page(self):
-        page = (ROOT / "website/content/docs/install.md").read_text().split("## Three machines")[1]
-        config, prepare, install, wait = re.findall(r"```\w+\n(.*?)```", page, re.DOTALL)
-        self.assertLessEqual(len(re.findall(r"\n|&&|;", install + wait)), 5)
+        self.install()
         first = MACHINES[0]
-
-        with self.step("three empty machines boot"):
-            self.serve_dns("--host-record=shop.example.com,10.0.0.100")
-            self.start_ca()
-            for m in MACHINES:
-                self.add_host(f"web{m[-1]}", m)
-                self.disk(m)
-                run(f"""cp resolv.conf {m}/etc/; echo web{m[-1]} > {m}/etc/hostname; : > {m}/etc/machine-id; cp ca.pem {m}/etc/ssl/certs/
-                    echo RONDEL_PROXY_ACME_DIRECTORY=https://10.0.0.1/dir > {m}/etc/default/rondel""")
-                self.boot(m)
-
-        with self.step("the page's commands lead to a site"):
-            Path("site.hcl").write_text(config)
-            scp = 'scp() { to=${!#}; cp "${@:1:$#-1}" "${to%:}/root/"; }'
-            run(f"ln -s {ROOT}/bin/packages dist; PATH={ROOT}/bin:$PATH; {scp}\n{prepare}")
-            for m in MACHINES:
-                self.on(m, install)
-            self.on(first, wait)
-            eventually(self.browse, f"{SITE}/cart.json")
-            self.buy(SITE)
-            self.assertIn(f"Location: {SITE}/", self.browse("-i", "-H", "Host: shop.example.com", "http://10.0.0.100/"))
 
         with self.step("the unit is hardened, and lets the agent work"):
             self.assertEqual(self.on(first, "stat -c %U /proc/$(systemctl show -P MainPID rondel)"), "rondel")

@@ -26,7 +26,7 @@ func New(streams term.Streams) *Command {
 		Name: "health", Synopsis: "Show whether the next agent may be restarted, or wait until then",
 		Text: "Shows whether the next agent may be restarted: that costs neither the majority of voters nor a session. Otherwise the command shows the reason and fails.\n\n" +
 			"With -wait the command waits until then, also for an agent that has not started yet. This restarts all agents, one after the other:\n\n" +
-			"  for m in web1 web2 web3; do\n    ssh $m 'systemctl restart rondel && rondel health -wait' || break\n  done",
+			"  for m in web1 web2 web3; do\n    ssh -t $m 'sudo systemctl restart rondel && sudo rondel health -wait' || break\n  done",
 		Examples: []string{"rondel health", "rondel health -wait", "rondel health -serving"},
 	})}
 	c.Bool(&c.wait, "wait", "wait until the next agent may be restarted, with progress on stderr")

@@ -148,6 +148,27 @@ func TestCopy_mergesTheRecordOfADetachedMember(t *testing.T) {
 	}
 }
 
+// Two sides continue one generation, so the next version is no proof that its writer has seen this one.
+func TestCopy_keepsAHintedChangeWhenAnotherSideHasTheNextVersion(t *testing.T) {
+	t.Parallel()
+	for _, deleted := range []bool{true, false} {
+		c := newTrio(t, false)
+		id, gen, n := c.create(0), session.Gen{Epoch: 1, Detach: 1, Num: 2}, c.nodes[3]
+		mine := recordOf(t, id, gen, "mine").Restamp(session.Version{Gen: gen, Ver: 8})
+		other := recordOf(t, id, gen, "other").Restamp(session.Version{Gen: gen, Ver: 9})
+		if other.Attrs.List()[0].Name = "b"; deleted {
+			mine.Dead, mine.Attrs = true, session.Attrs{}
+		}
+		n.AddHint(n.Records.Put(0, mine, c.now.Mono, 0, time.Hour), c.now.Mono)
+		c.step(3, func(n *Node, out *replica.Out) {
+			n.Receive(c.now, c.holder(2), c.table.Epoch, &message.Replicate{SlotEpoch: message.SlotEpoch{Slot: 0, Epoch: 1}, Updates: []*session.Update{{ID: id, Full: other, Left: time.Hour}}}, out)
+		})
+		if got := c.record(3, 0, id); got.Dead != deleted || !deleted && c.value(3, 0, id, "a")+c.value(3, 0, id, "b") != "mineother" {
+			t.Errorf("deleted: %v; holds %+v", deleted, got)
+		}
+	}
+}
+
 func TestHandoff_doesNotRestoreAnExpiredSession(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)

@@ -34,6 +34,15 @@ func MergeUpdates(a, b *Update, settled uint64, now time.Time) (m *Update, confl
 	return m, conflicts
 }
 
+// Supersedes reports whether r is the next version of o, and ends it: by expiry, or as a new key of that name.
+// Neither is a deletion (E8), so a merge would bring o back. Any other next version has to be merged, since two
+// sides can count on from one version.
+func (r *Record) Supersedes(o *Record) bool {
+	missesDeletion := o.Dead && !o.Expired && !o.ID.Named() || o.Deleted > r.Deleted
+	ends := r.Expired || r.Created != o.Created || r.Labels().Type != o.Labels().Type
+	return ends && !missesDeletion && r.Version().Follows(o.Version())
+}
+
 // isOver reports whether the session's time is over, whether or not its owner has ended it yet.
 func (u *Update) isOver() bool { return u.Full.Expired || u.IsExpired() }
 

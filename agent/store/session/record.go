@@ -40,7 +40,7 @@ func (v Version) Compare(o Version) int {
 	return cmp.Or(v.Gen.Compare(o.Gen), cmp.Compare(v.Ver, o.Ver))
 }
 
-// Follows reports whether the next write of o's owner has made this version, which therefore lacks nothing of o.
+// Follows reports whether this is the version that a write makes of o. In a partition, another side may have made it of other content.
 func (v Version) Follows(o Version) bool { return v.Gen == o.Gen && v.Ver == o.Ver+1 }
 
 // String returns the form used in an ETag, without its quotes: "epoch-version"

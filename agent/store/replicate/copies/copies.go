@@ -49,9 +49,8 @@ func (c *Copies) store(h ring.Slot, u *session.Update, alone bool) bool {
 		rec = e.Rec
 	}
 	merges := rec != nil && (alone || e.Hinted)
-	if v := u.Version(); merges && alone && v.Compare(rec.Version()) > 0 {
-		// The sender has fetched this record first. A merge would undo its expiry, which is no deletion (E8).
-		merges = e.Hinted && !v.Follows(rec.Version())
+	if merges && alone && u.Version().Compare(rec.Version()) > 0 {
+		merges = e.Hinted && (u.Full == nil || !u.Full.Supersedes(rec))
 	}
 	if !merges && rec != nil {
 		// One version has one content. Another content here is damage, and is replaced.

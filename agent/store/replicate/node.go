@@ -263,8 +263,9 @@ func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error
 	n.Now = t
 	elapsed = max(elapsed, 0)
 	n.retirement.SetActive(t.Mono - int64(elapsed))
+	err := n.State.Load(records, elapsed)
 	n.Restart.OnLoad(elapsed)
-	return n.State.Load(records, elapsed)
+	return err
 }
 
 // Dump logs everything in a slot again. The slots are dumped in order after BeginDump.

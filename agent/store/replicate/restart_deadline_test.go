@@ -112,3 +112,26 @@ func TestRestart_idFromJustBeforeIsNotNew(t *testing.T) {
 		}
 	}
 }
+
+// A machine's clock may be behind after a power failure. Then the ids of absent members' sessions seem to be new.
+func TestRestart_clockThatIsBehindMakesNoIDNew(t *testing.T) {
+	t.Parallel()
+	for _, behind := range []time.Duration{3 * time.Second, 2 * time.Minute, 24 * time.Hour} {
+		l := newLeased(newTrio(t, false))
+		old := l.mint(l.slot)
+		l.do(1, &session.Request{Kind: session.Create, ID: l.mint(l.slot)})
+		l.now.Wall -= behind.Milliseconds()
+		n := l.restartAfter(0)
+		n.Restart.Restore(restart.Manifest{Run: l.table.Member(3).Boot, Crashed: true}, 0)
+		l.serveAlone()
+		issued := n.Keys.Mint(l.slot, n.Restart.RanUntil().Add(time.Second))
+		for id, want := range map[session.ID]session.Status{old: session.Unavailable, issued: session.NotFound} {
+			if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
+				t.Errorf("%v behind: got %+v, want %v", behind, r, want)
+			}
+		}
+		if r := l.do(3, &session.Request{Kind: session.Create, ID: issued}); r.Status != session.OK {
+			t.Errorf("%v behind: a new visitor got %+v", behind, r)
+		}
+	}
+}

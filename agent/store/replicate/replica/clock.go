@@ -35,6 +35,9 @@ func (c *Clock) Offset() time.Duration { return time.Duration(c.offset) * time.M
 // See advances the clock past a stamp from another member.
 func (c *Clock) See(hlc uint64) { c.hlc = max(c.hlc, hlc) }
 
+// Latest returns the time of the newest stamp that the clock has seen or made.
+func (c *Clock) Latest() time.Time { return session.TimeOf(c.hlc) }
+
 // WallTime returns the time, which differs by at most maxClockError from that of most members.
 func (s *State) WallTime() time.Time { return time.UnixMilli(s.Now.Wall + s.Clock.offset) }
 

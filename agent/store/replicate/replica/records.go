@@ -91,7 +91,8 @@ func (s *State) DropIfOld(x Hint) bool {
 // DropOldHints gives up hints that are too old.
 func (s *State) DropOldHints() { s.Hints = slices.DeleteFunc(s.Hints, s.DropIfOld) }
 
-const maxClockSkew = 5 * time.Minute
+// MaxClockSkew is how far from a member's time an id may have been issued, and still create a session.
+const MaxClockSkew = 5 * time.Minute
 
 // MayCreate reports whether a write may create the session of an id. The id must be
 // younger than session.ttl, so that no tombstone has to outlive that. A member that is
@@ -109,7 +110,7 @@ func (s *State) MayCreate(h ring.Slot, id session.ID) bool {
 	}
 	isYoung := func(offset int64) bool {
 		age := time.UnixMilli(s.Now.Wall + offset).Sub(parts.Issued)
-		return age <= min(s.Defaults.TTL, s.ttl)+maxClockSkew && age >= -maxClockSkew
+		return age <= min(s.Defaults.TTL, s.ttl)+MaxClockSkew && age >= -MaxClockSkew
 	}
 	s.Clock.Tick(s)
 	return isYoung(s.Clock.offset) || isYoung(s.Clock.rival)

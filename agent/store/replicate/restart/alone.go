@@ -58,7 +58,8 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
-	since := r.WallTime().Add(-r.Now.Since(r.Started.Mono)).UnixMilli() // ids carry whole seconds, so none from this one counts
+	started := r.WallTime().Add(-r.Now.Since(r.Started.Mono))
+	since := max(started.UnixMilli(), r.RanUntil().UnixMilli()) // ids carry whole seconds, so none from this one counts
 	switch {
 	case r.IsAlone() && r.IsNamed():
 		return false
@@ -77,5 +78,6 @@ func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
 		}
 	}
 	parts, err := r.Keys.ParseAny(string(id))
-	return err == nil && !parts.Named && !parts.Own && parts.Issued.UnixMilli() > since
+	// An id from the future means that this clock is far behind, as it may be after a power failure.
+	return err == nil && !parts.Named && !parts.Own && parts.Issued.UnixMilli() > since && parts.Issued.Sub(r.WallTime()) <= replica.MaxClockSkew
 }

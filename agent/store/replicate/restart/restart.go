@@ -30,6 +30,7 @@ type Restart struct {
 	lease *replica.Lease
 
 	found    Manifest
+	ranUntil time.Time    // the newest stamp in the loaded records
 	restored bool         // there was an orderly stop
 	named    bool         // a table has named this process
 	passedOn ring.SlotSet // at the stop: the slots that another replica continues to serve
@@ -101,7 +102,20 @@ func (r *Restart) hasExpired(e *session.Entry) bool {
 
 // OnLoad takes the age of the records that were loaded last. Without a leader, those older than
 // tombstones are not served: a write would revive a session that others have deleted (E2).
-func (r *Restart) OnLoad(age time.Duration) { r.found.Outdated = age >= r.Params.Tombstone }
+func (r *Restart) OnLoad(age time.Duration) {
+	r.found.Outdated = age >= r.Params.Tombstone
+	// The limit keeps ids that are dated after RanUntil within what members accept.
+	r.ranUntil = time.UnixMilli(min(r.Clock.Latest().UnixMilli(), r.Now.Wall+(replica.MaxClockSkew-time.Minute).Milliseconds()))
+}
+
+// RanUntil returns a time that had passed when this process started, whatever its clock says. The ids that it
+// issues must be dated later to count as new. The time is zero once the members correct each other's clocks.
+func (r *Restart) RanUntil() time.Time {
+	if r.IsNamed() {
+		return time.Time{}
+	}
+	return r.ranUntil
+}
 
 // Restore takes the manifest of the process before, after its records were loaded.
 func (r *Restart) Restore(m Manifest, age time.Duration) {

@@ -54,6 +54,25 @@ func TestTakeover_fetchesEachRecordOnce(t *testing.T) {
 	})
 }
 
+// Two sides continue one generation, so the next version is no proof that its writer has seen a logout.
+func TestTakeover_keepsALogoutWhenAnotherSideHasTheNextVersion(t *testing.T) {
+	t.Parallel()
+	for _, sides := range [][2]member.Number{{1, 2}, {2, 1}, {1, 3}, {3, 1}} {
+		c := newTrio(t, false)
+		id, gen := c.mint(0), session.Gen{Epoch: 1, Detach: 1, Num: 2}
+		logout := recordOf(t, id, gen, "").Restamp(session.Version{Gen: gen, Ver: 8})
+		logout.Dead, logout.Attrs = true, session.Attrs{}
+		for i, rec := range []*session.Record{logout, recordOf(t, id, gen, "next").Restamp(session.Version{Gen: gen, Ver: 9})} {
+			n := c.nodes[sides[i]]
+			n.AddHint(n.Records.Put(0, rec, c.now.Mono, 0, time.Hour), c.now.Mono)
+		}
+		c.change(0, func(s *ring.SlotState) { s.Owner = 2 })
+		if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
+			t.Errorf("logout at %d, next version at %d: got %+v", sides[0], sides[1], r)
+		}
+	}
+}
+
 // Under on_partition = "serve" a write may have reached only one of the copies. So even an
 // owner that stays compares all copies before it goes on under "refuse".
 func TestTakeover_afterAChangeOfOnPartition(t *testing.T) {

@@ -19,6 +19,7 @@ const (
 // difference is a session whose record is not the same at all copies.
 type difference struct {
 	id     session.ID
+	hinted bool                      // at some copy
 	merges bool                      // some copy's record is hinted; otherwise the latest wins (S3)
 	latest *session.Update           // with the full record, of those known so far
 	stored map[ring.Incarnation]bool // by these copies
@@ -62,13 +63,13 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 	if e := t.Records.Get(h, id); e != nil {
 		x := message.ItemOf(e)
 		mine = &x
-		d.latest, d.merges = t.StoredUpdate(e), e.Hinted
+		d.latest, d.hinted = t.StoredUpdate(e), e.Hinted
+	}
+	for _, c := range t.slots[h].copies {
+		d.hinted = d.hinted || c.items[id].Hinted
 	}
 	// Earlier releases do not list their hints, and acknowledge writes that some replicas lack.
-	d.merges = d.merges || !t.Refuse && !t.Table.Speaks(member.Protocol4)
-	for _, c := range t.slots[h].copies {
-		d.merges = d.merges || c.items[id].Hinted
-	}
+	d.merges = d.hinted || !t.Refuse && !t.Table.Speaks(member.Protocol4)
 	bucket := uint32(1) << session.Bucket(id)
 	differs := false
 	var source *copyState // has the latest record
@@ -159,11 +160,17 @@ func (t *Takeovers) addRecord(d *difference, u *session.Update) {
 	switch {
 	case d.latest == nil:
 		d.latest = new(*u)
-	case d.merges && !u.Version().Follows(d.latest.Version()) && !d.latest.Version().Follows(u.Version()):
+	case d.merges && !d.replaces(u.Full, d.latest.Full) && !d.replaces(d.latest.Full, u.Full):
 		d.latest = t.Merge(d.latest, u)
 	case u.Version().Compare(d.latest.Version()) > 0:
 		d.latest = new(*u)
 	}
+}
+
+// replaces reports whether a record needs no merge with the one before it. Only a hinted one can come from another
+// side. The others must not be merged: a removal under on_partition = "refuse" has left no trace.
+func (d *difference) replaces(next, before *session.Record) bool {
+	return next.Supersedes(before) || !d.hinted && next.Version().Follows(before.Version())
 }
 
 // store gives the latest records the new generation, and has all copies store them.

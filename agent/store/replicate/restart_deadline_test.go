@@ -135,3 +135,19 @@ func TestRestart_clockThatIsBehindMakesNoIDNew(t *testing.T) {
 		}
 	}
 }
+
+// The same without any record that shows the time.
+func TestRestart_idFromTheFutureIsNotNew(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false))
+	old := l.mint(l.slot)
+	l.clearSlot(3, l.slot)
+	l.restartAfter(0).Restart.Restore(restart.Manifest{Run: l.table.Member(3).Boot, Crashed: true}, 0)
+	l.serveAlone()
+	l.now.Wall -= time.Minute.Milliseconds()
+	for id, want := range map[session.ID]session.Status{old: session.Unavailable, l.mint(l.slot): session.NotFound} {
+		if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
+			t.Errorf("got %+v, want %v", r, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package restart
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
@@ -56,6 +57,9 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 	return s.StallTimeout > 0 && waited >= s.StallTimeout && (r.found.Crashed || waited >= s.ReapAfter)
 }
 
+// issueSlack is by how much the clock of another member that issues ids may be ahead.
+const issueSlack = 2 * time.Second
+
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
 	started := r.WallTime().Add(-r.Now.Since(r.Started.Mono))
@@ -78,6 +82,7 @@ func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
 		}
 	}
 	parts, err := r.Keys.ParseAny(string(id))
-	// An id from the future means that this clock is far behind, as it may be after a power failure.
-	return err == nil && !parts.Named && !parts.Own && parts.Issued.UnixMilli() > since && parts.Issued.Sub(r.WallTime()) <= replica.MaxClockSkew
+	// An id from the future means that this clock is behind, as it may be after a power failure.
+	until := max(r.WallTime().UnixMilli(), r.RanUntil().UnixMilli()) + issueSlack.Milliseconds()
+	return err == nil && !parts.Named && !parts.Own && parts.Issued.UnixMilli() > since && parts.Issued.UnixMilli() <= until
 }

@@ -24,6 +24,7 @@ type binding struct {
 	value int         // the value that it certainly had after the last response to a change; 0: none
 	maybe map[int]int // other values that it may have, whose writes may still be unfinished
 	used  int64       // when the last acknowledged use began
+	epoch uint64      // of the slot, when that use was acknowledged
 	late  bool        // serve mode: the last use was after the deadline, and a tombstone may have been on its way
 	blind bool        // a member without a copy of the slot has served it, and a name reads as missing there (S9)
 	alone holders     // see world.soleHolder
@@ -158,13 +159,13 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 		}
 		if wrote > 0 || req.Kind == session.Touch || req.Touch || extends {
 			b.late = !w.refuse && b.value != 0 && began > b.used+int64(userTTL)
-			b.used, b.alone = began, w.soleHolder(r, began)
+			b.used, b.epoch, b.alone = began, w.raft.table.Slots[b.slot].Epoch, w.soleHolder(r, began)
 		}
 		w.stats["bound"]++
 	case session.NotFound:
 		_, ended := b.maybe[0]
 		early := b.used + int64(float64(userTTL)*0.985) - w.now
-		if b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.alive(w)) && !w.nobodyKnows(b.used) {
+		if b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.alive(w)) && !w.isStale(r, b.slot, b.epoch) {
 			w.check.fail("V7: a binding ended %v early", time.Duration(early))
 		}
 		if b.value = 0; wrote == 0 {

@@ -395,11 +395,17 @@ func (w *world) soleHolder(r *session.Response, began int64) holders {
 	return nil
 }
 
-// nobodyKnows reports whether no running process can know of a use: each was down at that time, and no leader
-// has admitted it since. In serve mode they go by the deadlines on their disks (S7).
-func (w *world) nobodyKnows(used int64) bool {
-	return !w.refuse && !slices.ContainsFunc(w.hosts, func(h *host) bool {
-		return h.up && (h.node.IsNamed() || used < h.down[0] || used > h.down[1])
+// isStale reports whether a response comes from a side of restarted processes that have all missed a slot epoch.
+// In serve mode they go by the deadlines on their disks, and cannot know of uses in that epoch (S7).
+func (w *world) isStale(r *session.Response, slot ring.Slot, epoch uint64) bool {
+	m := w.raft.table.Member(r.Owner)
+	if m == nil || w.refuse {
+		return false
+	}
+	n := w.hosts[w.byID[m.ID]].node
+	return n.IsAlone() && !slices.ContainsFunc(w.hosts, func(h *host) bool {
+		onSide := h.node == n || h.up && slices.Contains(n.Standing.Side(), h.node.Self)
+		return onSide && (h.node.IsNamed() || h.node.Table.Slots[slot].Epoch >= epoch)
 	})
 }
 

@@ -74,7 +74,7 @@ func (u *user) renew(h *host, times int) {
 		before, began := h.node.Stats.ReplicaReads, w.now
 		h.ask(&session.Request{Kind: session.Touch, ID: id}, func(a *replica.Answer) {
 			if a != nil && a.Resp.Status == session.OK && u.id == id && began > u.used {
-				u.used, u.alone = began, w.soleHolder(a.Resp, began)
+				u.used, u.epoch, u.alone = began, w.raft.table.Slots[u.slot].Epoch, w.soleHolder(a.Resp, began)
 				u.renew(h, times-1)
 			}
 		})

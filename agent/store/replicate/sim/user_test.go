@@ -15,6 +15,7 @@ type user struct {
 	slot     ring.Slot
 	lives    int
 	used     int64   // when the last acknowledged use began, initially the first request
+	epoch    uint64  // of the slot, when that use was acknowledged
 	usedLate bool    // serve mode: the use was after the deadline, when a tombstone may have been on its way
 	alone    holders // see world.soleHolder
 	created  bool
@@ -59,7 +60,7 @@ func (u *user) use() {
 		case a.Resp.Status == session.OK, a.Resp.Code == "session_exists":
 			if a.Resp.Status == session.OK {
 				u.usedLate = !w.refuse && u.created && began > u.used+int64(userTTL)
-				u.used, u.alone = began, w.soleHolder(a.Resp, began)
+				u.used, u.epoch, u.alone = began, w.raft.table.Slots[u.slot].Epoch, w.soleHolder(a.Resp, began)
 			}
 			if !u.created {
 				// If the session exists, an earlier request created it: a refused one does not
@@ -76,7 +77,7 @@ func (u *user) use() {
 				wait = int64(userTTL) - w.between(500*ms, 4500*ms)
 			}
 		case a.Resp.Status == session.NotFound && u.created:
-			if early := u.used + int64(float64(userTTL)*0.985) - w.now; early > 0 && !u.usedLate && (w.refuse || !w.partitions) && (u.alone == nil || u.alone.alive(w)) && !w.nobodyKnows(u.used) {
+			if early := u.used + int64(float64(userTTL)*0.985) - w.now; early > 0 && !u.usedLate && (w.refuse || !w.partitions) && (u.alone == nil || u.alone.alive(w)) && !w.isStale(a.Resp, u.slot, u.epoch) {
 				w.check.fail("V7: a session ended %v early", time.Duration(early))
 			}
 			w.stats["expired"]++

@@ -228,8 +228,7 @@ type host struct {
 	addr    string
 	boot    member.Boot
 	up      bool
-	down    [2]int64 // from when to when it was last not running
-	ending  bool     // SIGTERM: hands over its slots
+	ending  bool // SIGTERM: hands over its slots
 	paused  int64
 	rate    float64 // of its clock
 	offset  int64
@@ -269,7 +268,6 @@ func (h *host) awake() bool { return h.up && h.paused <= h.w.now }
 
 func (h *host) start() {
 	w := h.w
-	h.down[1] = w.now
 	h.up, h.ending, h.leaving, h.boot = true, false, false, member.Boot(w.bytes(16))
 	h.granted, h.reads, h.writes, h.gate = 0, 0, 0, fsyncGate{closed: h.disk != nil}
 	h.calls, h.lead, h.leader, h.tableSeen, h.divergence = map[call]func(*replica.Answer){}, nil, -1, 0, 0
@@ -311,7 +309,6 @@ func (h *host) crash(power bool) {
 		h.disk.checkLog()
 	}
 	h.up, h.node, h.lead, h.paused = false, nil, nil, 0
-	h.down[0] = h.w.now
 	if w := h.w; w.raft.leader == h.idx {
 		w.raft.leader, w.raft.lost = -1, w.now+w.between(600*ms, 1500*ms)
 	}

@@ -251,3 +251,20 @@ func TestCatchUp_learnerKeepsTheRecordsThatItHasListed(t *testing.T) {
 		t.Error("the owner counts on a record that the learner has removed")
 	}
 }
+
+// The learner was down for so long that it removes its records, and the owner has missed the tables in between.
+func TestCatchUp_startsAgainAfterTheLearnersLongAbsence(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, true)
+	id := c.create(0)
+	c.learn(0, 3)
+	c.run(time.Second)
+	back := *c.table.Member(3)
+	back.Discards++
+	c.commit(&ring.Change{Base: c.table.Epoch, Members: []ring.Member{back}})
+	c.adding = true
+	c.run(3 * time.Second)
+	if inSync := c.table.Slots[0].InSyncHas(c.holder(3)); !inSync || c.record(3, 0, id) == nil {
+		t.Errorf("in sync: %v, with the record %+v", inSync, c.record(3, 0, id))
+	}
+}

@@ -46,6 +46,7 @@ type Learner struct {
 	tag                uint64 // of the last Compare
 	listed             bool   // what the learner has is known
 	discarded          bool   // it had to remove something
+	discards           uint32 // its ring.Member.Discards at the beginning
 
 	touches    []session.ID // records that it has, but maybe with old deadlines
 	touchRound uint64       // the last round in which it was sent such; 0: none
@@ -149,7 +150,7 @@ func (c *CatchUps) isDue(h ring.Slot) bool {
 func (c *CatchUps) begin(h ring.Slot) {
 	learner := c.Table.Slots[h].Learners[0]
 	c.active++
-	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), heardAt: c.Now.Mono}
+	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), heardAt: c.Now.Mono, discards: c.Table.Member(learner.Num).Discards}
 	c.Learners[h] = learner
 	c.writes.AddCopy(h, learner)
 }
@@ -164,14 +165,15 @@ func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
 }
 
 // Revise ends a catch-up that a newer table makes pointless: the learner is in sync, the
-// slot has another owner, or the learner is not one any more and AddInSync was not sent.
+// slot has another owner, or the learner is not one any more. Then it may remove the records that it has listed,
+// and the leader accepts no earlier AddInSync. Discards shows that also to an owner that has missed the table.
 func (c *CatchUps) Revise(h ring.Slot) {
 	u := c.slots[h]
 	if u == nil {
 		return
 	}
 	s := &c.Table.Slots[h]
-	if !c.Owns(h) || s.InSyncHas(u.To) || !u.requested && !slices.Contains(s.Learners, u.To) {
+	if !c.Owns(h) || s.InSyncHas(u.To) || !slices.Contains(s.Learners, u.To) || c.Table.Member(u.To.Num).Discards != u.discards {
 		c.End(h)
 	}
 }

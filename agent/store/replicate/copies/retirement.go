@@ -48,8 +48,7 @@ func (r *Retirement) Tick() {
 func (r *Retirement) OnDropRequest(from ring.Incarnation, m *message.DropRequest) {
 	permit := &message.DropPermit{}
 	for _, at := range m.Slots {
-		// A catch-up may outlast the table that began it, and counts on what its learner has listed (N9).
-		if !r.IsCurrent(at) || !r.IsOpen(at.Slot) || r.Learners[at.Slot] == from {
+		if !r.IsCurrent(at) || !r.IsOpen(at.Slot) {
 			continue
 		}
 		s := &r.Table.Slots[at.Slot]

@@ -81,7 +81,7 @@ func TestScripts_likeRedis(t *testing.T) {
 var grammar = map[string][]string{
 	"$S": {
 		"x, y = y, x", "t[1], t[2], x = t[2], x, t[1]", "s = s .. x", "pcall(error)",
-		"x = $N", "s = $T", "x, s, y = $N, $T, $N", "local x = $N", "local y, s = $N, $T", "put($V)", "put($V, $V)", "t[1] = $N", "t.f, y = $V, $N",
+		"x = $N", "s = $T", "x, s, y = $N, $T, $N", "local x = $N", "local y, s = $N, $T", "put($V)", "put($V, $V)", "t[1] = $N", "t[77] = $N", "t.f, y = $V, $N",
 		"if $B then $S else $S end", "for i = 1, 3 do $S; if $B then break end end", "$S; $S", "repeat local z = $B; $S until z or true",
 		"for _, y in ipairs({$N, $N}) do $S end", "local function f() $S; return $V end put(f())", "put((pcall(function() $S; error('e') end)))",
 		"put((function(x, s) $S; $S; return x, s end)($N, $T))", "put((function(s, x, ...) $S; return x, ... end)($T, $N, $V))",
@@ -90,7 +90,7 @@ var grammar = map[string][]string{
 		"table.insert(t, $N)", "table.insert(t, 1, $N)", "table.sort(t)", "for a, b in s:gmatch('$P$P') do put(a, b) end",
 	},
 	"$N": {
-		"x", "y", "3", "0.1", "1e15", "t[1]", "#t", "($N + $N)", "($N - $N)", "($N * 7)", "($N / 4)", "(math.floor($N) % 4)", "#($T)",
+		"x", "y", "3", "0.1", "1e15", "t[1]", "#t", "($N + $N)", "($N - $N)", "($N * 7)", "($N / 4)", "(math.floor($N) % 4)", "($N % 0.3 > 0.1 and 1 or 2)", "(t[77] or 6)", "#($T)",
 		"math.max($N, $N)", "($B and $N or $N)", "(tonumber($T) or 5)", "bit.bxor(#($T), 77)", "(ARGV[1] + $N)",
 	},
 	"$T": {

@@ -20,6 +20,7 @@ var baseFunctions = functions{
 	"collectgarbage": func(m *machine) int {
 		return m.results(lua.LNumber((m.budget.limits.Memory - m.budget.memory) >> 10))
 	},
+	"rawget": func(m *machine) int { return m.results(get(m.CheckTable(1), m.CheckAny(2))) },
 	"rawset": func(m *machine) int {
 		m.set(m.writable(m.CheckTable(1)), m.CheckAny(2), m.CheckAny(3))
 		return m.results(m.Get(1))
@@ -100,7 +101,7 @@ func unpack(m *machine) int {
 		m.fail("too many results to unpack")
 	}
 	for i := first; i <= last; i++ {
-		m.Push(t.RawGet(lua.LNumber(i)))
+		m.Push(get(t, lua.LNumber(i)))
 	}
 	return max(last-first+1, 0)
 }

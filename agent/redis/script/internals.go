@@ -2,6 +2,7 @@ package script
 
 import (
 	"reflect"
+	"unsafe"
 
 	lua "github.com/yuin/gopher-lua"
 )
@@ -10,6 +11,7 @@ import (
 
 var (
 	arrayOf      = field[lua.LTable, []lua.LValue]("array")
+	hashOf       = field[lua.LTable, map[lua.LValue]lua.LValue]("dict") // without the strings
 	hasHandler   = field[lua.LState, bool]("hasErrorFunc")
 	openUpvalues = field[lua.LState, *lua.Upvalue]("uvcache") // a list, from the bottom of the stack up
 	nextUpvalue  = field[lua.Upvalue, *lua.Upvalue]("next")
@@ -20,7 +22,7 @@ func field[S, F any](name string) func(*S) *F {
 	if f.Type != reflect.TypeFor[F]() {
 		panic("gopher-lua has changed its field " + name)
 	}
-	return func(s *S) *F { return (*F)(reflect.ValueOf(s).Elem().Field(f.Index[0]).Addr().UnsafePointer()) }
+	return func(s *S) *F { return (*F)(unsafe.Add(unsafe.Pointer(s), f.Offset)) }
 }
 
 // arrayLength returns the slots in a table's array part. Unlike Len it counts the nils at the end.

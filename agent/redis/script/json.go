@@ -14,9 +14,10 @@ import (
 type jsonOptions struct {
 	encodeDepth, decodeDepth, digits int
 	invalidNumbers, sparseAsObject   bool
+	decodesInvalid                   bool
 }
 
-var defaultJSON = jsonOptions{encodeDepth: maxNesting, decodeDepth: maxNesting, digits: 14}
+var defaultJSON = jsonOptions{encodeDepth: maxNesting, decodeDepth: maxNesting, digits: 14, decodesInvalid: true}
 
 // jsonFunctions are the library cjson. Unlike encoding/json it passes on bytes that are not UTF-8.
 var jsonFunctions = functions{
@@ -30,8 +31,31 @@ var jsonFunctions = functions{
 	"decode_max_depth":        func(m *machine) int { return numberOption(m, &m.json.decodeDepth, maxNesting) },
 	"encode_number_precision": func(m *machine) int { return numberOption(m, &m.json.digits, 14) },
 	"encode_invalid_numbers":  func(m *machine) int { return flagOption(m, &m.json.invalidNumbers) },
+	"decode_invalid_numbers":  func(m *machine) int { return flagOption(m, &m.json.decodesInvalid) },
 	"encode_sparse_array":     func(m *machine) int { return flagOption(m, &m.json.sparseAsObject) },
 	"encode_keep_buffer":      func(m *machine) int { return flagOption(m, new(bool)) }, // changes no result
+}
+
+// jsonValues returns what cjson has beside jsonFunctions.
+func (m *machine) jsonValues() map[string]lua.LValue {
+	return map[string]lua.LValue{"null": m.null, "_NAME": lua.LString("cjson"), "_VERSION": lua.LString("2.1.0"), "new": m.function(newJSON)}
+}
+
+// newJSON returns a library with options of its own.
+func newJSON(m *machine) int {
+	t, own := m.table(0), defaultJSON
+	for name, v := range m.jsonValues() {
+		m.set(t, lua.LString(name), v)
+	}
+	for name, f := range jsonFunctions {
+		m.charge(entrySize)
+		m.set(t, lua.LString(name), m.function(func(m *machine) int {
+			m.json, own = own, m.json
+			defer func() { m.json, own = own, m.json }()
+			return f(m)
+		}))
+	}
+	return m.results(t)
 }
 
 func numberOption(m *machine, option *int, most int) int {
@@ -112,7 +136,7 @@ func encodeTable(m *machine, b *strings.Builder, t *lua.LTable, depth int) {
 		m.write(b, "[")
 		for i := range length {
 			m.write(b, separator)
-			encodeJSON(m, b, t.RawGet(lua.LNumber(i+1)), depth)
+			encodeJSON(m, b, get(t, lua.LNumber(i+1)), depth)
 			separator = ","
 		}
 		m.write(b, "]")

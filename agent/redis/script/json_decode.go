@@ -1,6 +1,7 @@
 package script
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -10,6 +11,9 @@ import (
 )
 
 const jsonSpaces = " \t\r\n"
+
+// invalidNumber matches the numbers that cjson reads although JSON has no such.
+var invalidNumber = regexp.MustCompile(`(?i)^(\+|-?(0[0-9x]|inf|nan))`)
 
 type jsonDecoder struct {
 	m          *machine
@@ -57,6 +61,7 @@ func (d *jsonDecoder) value(depth int) lua.LValue {
 	}
 	f, ok := asNumber(lua.LString(d.rest[:end]))
 	d.expect(ok && d.rest[0] != '.', "value")
+	d.expect(d.m.json.decodesInvalid || !invalidNumber.MatchString(d.rest[:end]), "value")
 	d.rest = d.rest[end:]
 	return lua.LNumber(f)
 }
@@ -65,7 +70,7 @@ func (d *jsonDecoder) table(end string, depth int) *lua.LTable {
 	if depth > d.m.json.decodeDepth {
 		d.m.fail("Found too many nested data structures (%d) at character %d", depth, len(d.text)-len(d.rest))
 	}
-	t := d.m.table()
+	t := d.m.table(0)
 	for i := 1; !d.take(end); i++ {
 		d.expect(i == 1 || d.take(","), "comma")
 		var key lua.LValue = lua.LNumber(i)

@@ -34,7 +34,10 @@ func (l *Library) Answer(m Message) (answer Message) {
 		to = &l.loaded
 	}
 	for _, text := range m.Texts {
-		to.put(Sum(text), bytes.Clone(text), len(text))
+		sum := Sum(text)
+		if _, known := to.get([]byte(sum)); !known {
+			to.put(sum, bytes.Clone(text), len(text))
+		}
 	}
 	for _, sum := range m.Find {
 		if text, ok := l.Text(sum); ok {

@@ -35,11 +35,10 @@ var ErrLimit = errors.New("ERR the script was stopped and has written nothing")
 
 // About how many bytes gopher-lua needs.
 const (
-	tableSize   = 512
-	literalSize = 1024 // a table from a constructor, which grows in larger steps
-	entrySize   = 128
-	slotSize    = 32       // an unused place in an array
-	codeSize    = 16 << 10 // a compiled function
+	tableSize = 512
+	entrySize = 128
+	slotSize  = 32       // a place in an array
+	codeSize  = 16 << 10 // a compiled function
 )
 
 // maxValues bounds the values on the stack, and so the arguments of one call.
@@ -50,9 +49,33 @@ const maxValues = 1 << 17
 type budget struct {
 	context.Context
 	steps, memory int
-	late          atomic.Bool // Context has ended
+	late          atomic.Bool // the time is over, or Context has ended
+	timer         *time.Timer // sets late
+	unwatch       func() bool // ends the watch on Context; nil: there is none
 	err           error
 	limits        *Limits
+}
+
+// begin begins a run. To reuse the timer costs far less than a context with a timeout.
+func (b *budget) begin(ctx context.Context) {
+	b.Context, b.steps, b.memory = ctx, b.limits.Steps, b.limits.Memory
+	if b.timer == nil {
+		b.timer = time.AfterFunc(b.limits.Time, b.setLate)
+	} else {
+		b.timer.Reset(b.limits.Time)
+	}
+	if ctx.Done() != nil {
+		b.unwatch = context.AfterFunc(ctx, b.setLate)
+	}
+}
+
+func (b *budget) setLate() { b.late.Store(true) }
+
+// end ends a run. It reports whether another may begin, which it may not if late could still be set.
+func (b *budget) end() bool {
+	inTime, unwatched := b.timer.Stop(), b.unwatch == nil || b.unwatch()
+	b.Context, b.unwatch = nil, nil
+	return inTime && unwatched
 }
 
 var closed = func() chan struct{} {

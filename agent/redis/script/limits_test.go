@@ -35,8 +35,8 @@ func TestLimits_memory(t *testing.T) {
 	limits := &Limits{Time: time.Minute, Steps: math.MaxInt, Memory: 2 << 20, Calls: 200}
 	each := func(value string) string { return "for i = 1, 1e9 do t[i] = " + value + " end" }
 	for _, text := range []string{
-		`return s:rep(1e9)`, `while true do s = s .. s end`, `t[1e6] = 1`, `t.a, t[1e6] = 1, 1`, `t = {[1e6] = 1}`,
-		`rawset(t, 1e6, 1)`, `table.insert(t, 1e6, 1)`, `setmetatable({}, {__newindex = t})[1e6] = 1`,
+		`return s:rep(1e9)`, `while true do s = s .. s end`, `for i = 1, 1e9 do t[2 * i] = 1 end`, `for i = 1e5, 1, -1 do t[i] = 1 end`,
+		each(`cjson.new()`), each(`struct.pack("sc0", s, s)`), each(`(function(...) return arg end)(s:byte(1, 5000))`),
 		`while true do t = {t} end`, `while true do t = {t} t.a = 1 end`, `while true do local p = t t = function() return p end end`,
 		`for i = 1, 1e9 do t[-i] = 1 t[-i] = nil end`, `while true do pcall(string.rep, s, 1e9) end`,
 		`return s:gsub(".", s)`, `return table.concat({s:byte(1, 5000)}, s)`, `for i = 1, 60 do t = {t, t} end return t`,
@@ -51,6 +51,18 @@ func TestLimits_memory(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		if n := after.TotalAlloc - before.TotalAlloc; n > uint64(8*limits.Memory) {
 			t.Errorf("%s: allocates %d MiB", text, n>>20)
+		}
+	}
+}
+
+func TestRun_sparseKeysTakeNoRoom(t *testing.T) {
+	t.Parallel()
+	limits := &Limits{Time: time.Minute, Steps: 1000, Memory: 16 << 10, Calls: 200}
+	for _, text := range []string{
+		`t[9e5] = 7`, `t.a, t[9e5] = 1, 7`, `t = {[9e5] = 7}`, `rawset(t, 9e5, 7)`, `table.insert(t, 9e5, 7)`, `setmetatable({}, {__newindex = t})[9e5] = 7`,
+	} {
+		if reply, err := runText(t, limits, `local t = {} `+text+` return t[9e5] + #t`); reply != ":7\r\n" || err != nil {
+			t.Errorf("%s: %q, %v", text, reply, err)
 		}
 	}
 }
@@ -137,6 +149,7 @@ func TestLibrary_keepsLoadedScripts(t *testing.T) {
 func FuzzRun(f *testing.F) {
 	f.Add(`return cjson.encode(cjson.decode(ARGV[1]))`, `{"a": [1, "\u00e9"]}`)
 	f.Add(`return {ARGV[1]:gsub(ARGV[1], ARGV[1])}`, `(%b())[^%d-z]-%1%f[a]$`)
+	f.Add(`return {struct.unpack(ARGV[1], struct.pack(ARGV[1], 2, "ab", 3, "c"))}`, `>!4bc0i3xs`)
 	f.Add(`return ARGV[1]:format(1, 2)`, `%-5.2s%q`)
 	f.Add("#!lua flags=no-writes\nlocal t = {} t.a, t[2] = ... return {map = t}", "")
 	f.Fuzz(func(t *testing.T, text, arg string) {

@@ -20,17 +20,21 @@ type machine struct {
 	globals *lua.LTable
 	shared  map[*lua.LTable]bool // read-only, since the next script sees them
 	null    lua.LValue           // cjson.null
+	main    *lua.LFunction
+	budget  budget
 	run
 }
 
 // run is the state of one script.
 type run struct {
-	budget  *budget
-	host    Host
-	version int    // of the protocol, from redis.setresp
-	seed    uint64 // of math.random; 0: none yet
-	json    jsonOptions
-	line    int // of the last error
+	program    *Program
+	keys, args [][]byte
+	reply      []byte
+	host       Host
+	version    int    // of the protocol, from redis.setresp
+	seed       uint64 // of math.random; 0: none yet
+	json       jsonOptions
+	line       int // of the last error
 }
 
 // functions are those of a library, by name. Each returns the number of its results.
@@ -43,36 +47,37 @@ func (p *Program) Run(ctx context.Context, limits *Limits, host Host, keys, args
 	if !ok {
 		m = newMachine(limits)
 	}
-	ctx, cancel := context.WithTimeout(ctx, limits.Time)
-	defer cancel()
-	b := &budget{Context: ctx, steps: limits.Steps, memory: limits.Memory, limits: limits}
-	defer context.AfterFunc(ctx, func() { b.late.Store(true) })()
-	m.run = run{budget: b, host: host, version: 2, json: defaultJSON}
-	m.SetContext(b)
-	m.Push(m.function(func(m *machine) int {
-		m.globals.RawSetString("KEYS", m.list(keys))
-		m.globals.RawSetString("ARGV", m.list(args))
-		reply = m.appendReply(nil, m.call(m.NewFunctionFromProto(p.code)), 0)
-		return 0
-	}))
-	if failure := m.protect(0); failure != nil {
+	b := &m.budget
+	b.begin(ctx)
+	m.run = run{host: host, version: 2, json: defaultJSON, program: p, keys: keys, args: args}
+	m.Push(m.main)
+	failure := m.protect(0)
+	if reply = m.reply; failure != nil {
 		text, ok := errorText(failure)
 		if !ok {
 			text = "ERR " + asText(failure)
 		}
 		reply = resp.AppendError(nil, fmt.Sprintf("%.65536s script: %s, on @%s:%d.", text, p.Sum, chunkName, m.line))
 	}
-	if b.err == nil { // else its stack may be in any state
+	if err = b.err; b.end() && err == nil { // else its stack may be in any state
 		m.run = run{}
 		limits.machines.Put(m)
 	}
-	return reply, b.err
+	return reply, err
+}
+
+// runProgram is the function at the bottom of the stack.
+func runProgram(m *machine) int {
+	m.globals.RawSetString("KEYS", m.list(m.keys))
+	m.globals.RawSetString("ARGV", m.list(m.args))
+	m.reply = m.appendReply(nil, m.call(m.NewFunctionFromProto(m.program.code)), 0)
+	return 0
 }
 
 func (m *machine) list(texts [][]byte) *lua.LTable {
-	t := m.table()
+	t := m.table(len(texts))
 	for _, text := range texts {
-		m.charge(slotSize + len(text))
+		m.charge(len(text))
 		t.Append(lua.LString(text))
 	}
 	return t
@@ -103,10 +108,10 @@ func (m *machine) lineOf(level int) int {
 }
 
 // borrowed are the global functions of gopher-lua that scripts get unchanged.
-var borrowed = []string{"_VERSION", "getmetatable", "ipairs", "next", "pairs", "rawequal", "rawget", "select", "type"}
+var borrowed = []string{"_VERSION", "getmetatable", "ipairs", "next", "pairs", "rawequal", "select", "type"}
 
 // unsupported are the globals that only Redis has.
-var unsupported = []string{"cmsgpack", "struct", "coroutine", "loadstring", "load", "getfenv", "setfenv", "gcinfo", "newproxy"}
+var unsupported = []string{"cmsgpack", "coroutine", "loadstring", "load", "getfenv", "setfenv", "gcinfo", "newproxy"}
 
 func newMachine(limits *Limits) *machine {
 	m := &machine{shared: map[*lua.LTable]bool{}, LState: lua.NewState(lua.Options{
@@ -115,13 +120,15 @@ func newMachine(limits *Limits) *machine {
 	lua.OpenBase(m.LState)
 	lua.OpenMath(m.LState)
 	m.SetTop(0)
-	m.null = m.NewUserData()
+	m.null, m.main, m.budget.limits = m.NewUserData(), m.function(runProgram), limits
+	m.SetContext(&m.budget)
 	m.globals = m.library(baseFunctions, map[string]lua.LValue{
 		"bit":    m.library(bitFunctions, nil),
-		"cjson":  m.library(jsonFunctions, map[string]lua.LValue{"null": m.null}),
+		"cjson":  m.library(jsonFunctions, m.jsonValues()),
 		"math":   m.library(mathFunctions, borrowMath(m)),
 		"redis":  m.library(redisFunctions, redisConstants),
 		"string": m.library(stringFunctions, nil),
+		"struct": m.library(structFunctions, nil),
 		"table":  m.library(tableFunctions, nil),
 	})
 	for _, name := range borrowed {

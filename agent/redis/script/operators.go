@@ -12,7 +12,9 @@ const (
 	opConcat  = "(concat)"
 	opSet     = "(set)"
 	opTable   = "(table)"
-	opKey     = "(key)" // of a table constructor
+	opGet     = "(get)"
+	opModulo  = "(modulo)"
+	opArg     = "(arg)"
 	opClosure = "(closure)"
 	opNumber  = "(for)"    // Lua accepts strings as the bounds of a loop
 	opReturn  = "(return)" // prevents a tail call: gopher-lua allocates a line of traceback for each
@@ -23,16 +25,16 @@ var operators = functions{
 	opSet:    setField,
 	opNumber: func(m *machine) int { return m.results(lua.LNumber(m.number(1))) },
 	opReturn: func(m *machine) int { return m.GetTop() },
-	opTable: func(m *machine) int {
-		if m.GetTop() == 0 {
-			return m.results(m.table())
+	opTable:  func(m *machine) int { return constructor{}.take(m) },
+	opGet:    func(m *machine) int { return m.results(m.index(m.Get(1), m.Get(2))) },
+	opModulo: moduloOf,
+	opArg: func(m *machine) int {
+		t := m.table(m.GetTop())
+		for i := range m.GetTop() {
+			t.RawSetInt(i+1, m.Get(i+1))
 		}
-		m.charge(literalSize + entrySize*m.integer(2) + slotSize*arrayLength(m.CheckTable(1)))
-		return m.results(m.Get(1))
-	},
-	opKey: func(m *machine) int {
-		m.charge(slotSize * arrayIndex(m.Get(1)))
-		return m.results(m.Get(1))
+		m.set(t, lua.LString("n"), lua.LNumber(m.GetTop()))
+		return m.results(t)
 	},
 	opClosure: func(m *machine) int {
 		m.charge(entrySize * (1 + len(m.CheckFunction(1).Upvalues)))
@@ -64,10 +66,8 @@ func concat(m *machine) int {
 }
 
 func concatObjects(m *machine, left, right lua.LValue) lua.LValue {
-	for _, v := range []lua.LValue{left, right} {
-		if f := m.GetMetaField(v, "__concat"); f != lua.LNil {
-			return m.call(f, left, right)
-		}
+	if f := m.metamethod("__concat", left, right); f != lua.LNil {
+		return m.call(f, left, right)
 	}
 	if lua.LVCanConvToString(left) {
 		left = right
@@ -76,58 +76,21 @@ func concatObjects(m *machine, left, right lua.LValue) lua.LValue {
 	return nil
 }
 
-// setField is the assignment object[key] = value.
-func setField(m *machine) int {
-	object, key, value := m.Get(1), m.Get(2), m.Get(3)
-	for range lua.MaxTableGetLoop {
-		t, ok := object.(*lua.LTable)
-		if !ok {
-			m.RaiseError("attempt to index a %s value", object.Type())
-		}
-		if object = m.GetMetaField(t, "__newindex"); object == lua.LNil || t.RawGet(key) != lua.LNil {
-			m.set(m.writable(t), key, value)
-			return 0
-		}
-		if object.Type() == lua.LTFunction {
-			m.call(object, t, key, value)
-			return 0
-		}
+// metamethod returns the function that one of two operands has for an operator, or nil.
+func (m *machine) metamethod(name string, left, right lua.LValue) lua.LValue {
+	if f := m.GetMetaField(left, name); f != lua.LNil {
+		return f
 	}
-	return m.fail("loop in settable")
+	return m.GetMetaField(right, name)
 }
 
-// arrayIndex returns a key's index in the array part of a table, or 0.
-func arrayIndex(key lua.LValue) int {
-	n, _ := key.(lua.LNumber)
-	if n >= 1 && n < lua.LNumber(lua.MaxArrayIndex) && float64(n) == math.Trunc(float64(n)) {
-		return int(n)
-	}
-	return 0
-}
-
-// table returns an empty table.
-func (m *machine) table() *lua.LTable {
-	m.charge(tableSize)
-	return m.CreateTable(1, 1) // with 0, the first entry makes room for 32
-}
-
-// set is rawset.
-func (m *machine) set(t *lua.LTable, key, value lua.LValue) {
-	if t.RawGet(key) == lua.LNil {
-		if value == lua.LNil && key != lua.LNil {
-			return
+// moduloOf is the operator %. gopher-lua takes the exact remainder, so that 1 % 0.1 is nearly 0.1.
+func moduloOf(m *machine) int {
+	if left, right := m.Get(1), m.Get(2); left.Type() == lua.LTTable || right.Type() == lua.LTTable {
+		if f := m.metamethod("__mod", left, right); f != lua.LNil {
+			return m.results(m.call(f, left, right))
 		}
-		m.charge(entrySize + slotSize*max(arrayIndex(key)-arrayLength(t)-1, 0))
 	}
-	m.RawSet(t, key, value)
-}
-
-const errReadOnly = "Attempt to modify a readonly table"
-
-// writable raises an error for the tables that outlive a script.
-func (m *machine) writable(t *lua.LTable) *lua.LTable {
-	if m.shared[t] {
-		m.fail(errReadOnly)
-	}
-	return t
+	a, b := m.operand(1), m.operand(2)
+	return m.results(lua.LNumber(a - float64(math.Floor(a/b)*b))) // the conversion prevents a fused operation
 }

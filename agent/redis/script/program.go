@@ -35,6 +35,9 @@ type Program struct {
 
 // Sum returns the SHA-1 of a text in hexadecimal digits.
 func Sum(text []byte) string {
+	if p, ok := Compiled(text); ok { // many clients send the text with each call
+		return p.Sum
+	}
 	sum := sha1.Sum(text)
 	return hex.EncodeToString(sum[:])
 }
@@ -44,8 +47,7 @@ var compiled cache[*Program]
 
 // configure sets the options that gopher-lua has only as package variables.
 var configure = sync.OnceFunc(func() {
-	lua.MaxArrayIndex = 1 << 20 // an assignment below this index fills the array up to it
-	lua.CompatVarArg = false    // the table "arg" of Lua 5.0 would not be charged
+	lua.CompatVarArg = false // its table "arg" would not be charged
 })
 
 // Compiled returns the program for a text if it need not be compiled.

@@ -13,7 +13,7 @@ const maxReply = 8 << 20
 
 // tagged returns a table with one entry, which is how scripts see replies that Lua has no type for.
 func (m *machine) tagged(tag string, v lua.LValue) *lua.LTable {
-	t := m.table()
+	t := m.table(0)
 	t.RawSetString(tag, v)
 	return t
 }
@@ -53,7 +53,7 @@ func (m *machine) readReply(replies *[]byte) lua.LValue {
 		f, _ := asNumber(text)
 		return m.tagged("double", lua.LNumber(f))
 	}
-	t := m.table()
+	t := m.table(item.Elements)
 	switch item.Kind {
 	case '%':
 		for range item.Elements / 2 {

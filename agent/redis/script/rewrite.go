@@ -8,11 +8,13 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// rewriter replaces the operations of a syntax tree that allocate by calls of the operators.
+// rewriter replaces the operations of a syntax tree that allocate, or differ from Lua's, by calls of the operators.
 type rewriter struct {
 	depth     int
 	tooDeep   bool
 	functions int
+	namedArg  int  // how often the name "arg" was seen
+	dots      bool // the present function uses "..."
 }
 
 // at gives a new node the line of another.
@@ -71,14 +73,14 @@ func (r *rewriter) block(list []ast.Stmt) (out []ast.Stmt) {
 func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 	switch s := s.(type) {
 	case *ast.AssignStmt:
-		return assignAll(s, r.list(s.Lhs), r.list(s.Rhs))
+		return assignAll(s, r.targets(s.Lhs...), r.list(s.Rhs))
 	case *ast.FuncDefStmt:
 		target := s.Name.Func
 		if target == nil {
 			target = at(s, &ast.AttrGetExpr{Object: s.Name.Receiver, Key: at(s, &ast.StringExpr{Value: s.Name.Method})})
 			s.Func.ParList.Names = slices.Insert(s.Func.ParList.Names, 0, "self")
 		}
-		return assignAll(s, r.list([]ast.Expr{target}), r.list([]ast.Expr{s.Func}))
+		return assignAll(s, r.targets(target), r.list([]ast.Expr{s.Func}))
 	case *ast.LocalAssignStmt:
 		r.list(s.Exprs)
 	case *ast.FuncCallStmt:
@@ -169,7 +171,16 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 			e.Value += ".0" // gopher-lua reads 010 as octal
 		}
 	case *ast.AttrGetExpr:
-		r.each(&e.Object, &e.Key)
+		_, isName := e.Key.(*ast.StringExpr)
+		if r.each(&e.Object, &e.Key); !isName {
+			return operate(e, opGet, e.Object, single(e.Key))
+		}
+	case *ast.IdentExpr:
+		if e.Value == "arg" {
+			r.namedArg++
+		}
+	case *ast.Comma3Expr:
+		r.dots = true
 	case *ast.FuncCallExpr:
 		r.each(&e.Func, &e.Receiver)
 		r.list(e.Args)
@@ -178,7 +189,9 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 	case *ast.RelationalOpExpr:
 		r.each(&e.Lhs, &e.Rhs)
 	case *ast.ArithmeticOpExpr:
-		r.each(&e.Lhs, &e.Rhs)
+		if r.each(&e.Lhs, &e.Rhs); e.Operator == "%" {
+			return operate(e, opModulo, e.Lhs, single(e.Rhs))
+		}
 	case *ast.UnaryMinusOpExpr:
 		r.each(&e.Expr)
 	case *ast.UnaryNotOpExpr:
@@ -195,25 +208,37 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 	case *ast.TableExpr:
 		return r.table(e)
 	case *ast.FunctionExpr:
-		r.functions++
-		e.Stmts = r.block(e.Stmts)
-		return operate(e, opClosure, e)
+		return r.function(e)
 	}
 	return e
 }
 
-func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
-	if len(e.Fields) == 0 {
-		return operate(e, opTable)
-	}
-	for _, f := range e.Fields {
-		if r.each(&f.Key, &f.Value); f.Key == nil {
-			continue
+// function rewrites the body of a function.
+func (r *rewriter) function(e *ast.FunctionExpr) ast.Expr {
+	r.functions++
+	namedArg, dots := r.namedArg, r.dots
+	r.dots = false
+	e.Stmts = r.block(e.Stmts)
+	// As in Lua 5.0, "arg" has the further arguments of a function that does not use "...".
+	if e.ParList.HasVargs && r.namedArg > namedArg {
+		arg := at(e, &ast.LocalAssignStmt{Names: []string{"arg"}})
+		if !r.dots {
+			arg.Exprs = []ast.Expr{operate(e, opArg, at(e, &ast.Comma3Expr{}))}
 		}
-		single(f.Value)
-		if _, isName := f.Key.(*ast.StringExpr); !isName {
-			f.Key = operate(e, opKey, f.Key)
+		e.Stmts = slices.Insert(e.Stmts, 0, ast.Stmt(arg))
+	}
+	r.dots = dots
+	return operate(e, opClosure, e)
+}
+
+// targets rewrites the left side of an assignment.
+func (r *rewriter) targets(list ...ast.Expr) []ast.Expr {
+	for _, e := range list {
+		if field, ok := e.(*ast.AttrGetExpr); ok {
+			r.each(&field.Object, &field.Key)
+		} else {
+			r.expression(e)
 		}
 	}
-	return operate(e, opTable, e, at(e, &ast.NumberExpr{Value: strconv.Itoa(len(e.Fields))}))
+	return list
 }

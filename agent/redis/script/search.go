@@ -65,7 +65,7 @@ func gsub(m *machine) int {
 func (p *pattern) replace(b *strings.Builder, with lua.LValue) {
 	switch with.Type() {
 	case lua.LTTable:
-		with = p.m.GetTable(with, p.values()[0])
+		with = p.m.index(with, p.values()[0])
 	case lua.LTFunction:
 		with = p.m.call(with, p.values()...)
 	default:

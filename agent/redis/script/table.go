@@ -9,7 +9,28 @@ import (
 
 var tableFunctions = functions{
 	"concat": tableConcat, "insert": tableInsert, "remove": tableRemove, "sort": tableSort, "maxn": tableMaxN,
-	"getn": func(m *machine) int { return m.results(lua.LNumber(m.CheckTable(1).Len())) },
+	"getn":    func(m *machine) int { return m.results(lua.LNumber(m.CheckTable(1).Len())) },
+	"setn":    func(m *machine) int { return m.fail("'setn' is obsolete") },
+	"foreach": func(m *machine) int { return forEach(m, entries(m.CheckTable(1))) },
+	"foreachi": func(m *machine) int {
+		t := m.CheckTable(1)
+		return forEach(m, func(yield func(key, value lua.LValue) bool) {
+			for i, n := 1, t.Len(); i <= n && yield(lua.LNumber(i), t.RawGetInt(i)); i++ {
+			}
+		})
+	},
+}
+
+// forEach calls the second argument for some entries, and returns its first result that is not nil.
+func forEach(m *machine, all func(func(key, value lua.LValue) bool)) int {
+	f := m.CheckFunction(2)
+	for key, value := range all {
+		m.step()
+		if result := m.call(f, key, value); result != lua.LNil {
+			return m.results(result)
+		}
+	}
+	return 0
 }
 
 // entries iterates over a table in the order of pairs.
@@ -34,7 +55,7 @@ func tableConcat(m *machine) int {
 	t, separator := m.CheckTable(1), m.OptString(2, "")
 	var b strings.Builder
 	for i, last := m.optional(3, 1), m.optional(4, t.Len()); i <= last; i++ {
-		v := t.RawGet(lua.LNumber(i))
+		v := get(t, lua.LNumber(i))
 		if !lua.LVCanConvToString(v) {
 			m.fail("invalid value (%s) at index %d in table for 'concat'", v.Type(), i)
 		}
@@ -56,6 +77,7 @@ func tableInsert(m *machine) int {
 	if at >= 1 && at <= t.Len() {
 		m.charge(entrySize)
 		t.Insert(at, m.Get(-1))
+		m.extendArray(t)
 	} else {
 		m.set(t, lua.LNumber(at), m.Get(-1))
 	}

@@ -80,7 +80,6 @@ var stringArithmetic = functions{
 	"__sub": arithmetic(func(a, b float64) float64 { return a - b }),
 	"__mul": arithmetic(func(a, b float64) float64 { return a * b }),
 	"__div": arithmetic(func(a, b float64) float64 { return a / b }),
-	"__mod": arithmetic(func(a, b float64) float64 { return a - math.Floor(a/b)*b }),
 	"__pow": arithmetic(math.Pow),
 	"__unm": func(m *machine) int { return m.results(lua.LNumber(-m.operand(1))) },
 }

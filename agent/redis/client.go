@@ -207,9 +207,10 @@ func runClient(c *Conn, args [][]byte) {
 	case name == "id" && len(rest) == 0:
 		c.number(c.id)
 	case name == "info" && len(rest) == 0:
-		c.bulk([]byte(c.line()))
+		c.show("client|info")
+		c.bulk(c.appendLine(nil))
 	case name == "list":
-		c.bulk([]byte(c.line()))
+		c.listClients(rest)
 	case name == "tracking" && len(rest) > 0 && (command.IsWord(rest[0], "OFF") || len(rest) == 2 && command.IsWord(rest[1], "OPTIN")):
 		c.ok()
 	case name == "tracking":
@@ -224,11 +225,6 @@ func runClient(c *Conn, args [][]byte) {
 	default:
 		c.refuse(unknownSub(args)) // clients try out the newest ones when they connect
 	}
-}
-
-// line describes the connection as CLIENT LIST does.
-func (c *Conn) line() string {
-	return fmt.Sprintf("id=%d name=%s db=%d resp=%d lib-name=%s lib-ver=%s\n", c.id, c.name, c.db, c.version, c.library, c.libraryVersion)
 }
 
 func runTime(c *Conn, _ [][]byte) {

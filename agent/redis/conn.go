@@ -68,6 +68,7 @@ type Conn struct {
 	loginBy time.Time     // in a goroutine, if the client needs a password
 
 	holding
+	visible
 
 	// The following is for the one that works.
 	pace
@@ -148,6 +149,7 @@ func (c *Conn) runWith(work func(*Conn) bool) {
 func (c *Conn) work() (more bool) {
 	defer contain.Panic(contain.Redis, c.abort)
 	defer c.account()
+	c.lastActive.Store(int64(time.Since(c.opened)))
 	if c.aborted.Load() {
 		c.calls, c.unstarted = nil, 0 // they may never end
 		c.endExecution()

@@ -22,6 +22,6 @@
 // replies. execute.go finds out what a command is, reject.go reports what is unsupported. For keys: lookup.go reads
 // what is at this member, call.go, round.go and operation.go ask owners, several.go splits commands,
 // transaction.go, exec.go and watch.go combine them, merging.go and effect.go merge changes that clients
-// make at the same time. For the connection: client.go, login.go, subscribe.go, describe.go, info.go. later.go,
+// make at the same time. For the connection: client.go, clientlist.go, login.go, subscribe.go, describe.go, info.go. later.go,
 // listing.go, rename.go and wait.go have commands that take long.
 package redis

@@ -37,6 +37,7 @@ func hasOption(cmd *command.Command, args [][]byte, option string) bool {
 
 // rememberRead notes what a command that only reads tells the client of a key.
 func (c *Conn) rememberRead(id session.ID, cmd *command.Command, rec *session.Record, key command.Key, now time.Time) {
+	c.s.countLookup(key.Type != command.None)
 	if cmd.Name != "get" && cmd.Name != "mget" {
 		// The application may write the key anew because it is missing, or has read it in another way.
 		if c.s.o.Merge && (key.Type == command.None || cmd.Name != "exists" && !strings.HasSuffix(cmd.Name, "ttl")) {

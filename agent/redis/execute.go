@@ -133,6 +133,7 @@ func (c *Conn) execute(r request) bool {
 		c.queue(r.args, known)
 	default:
 		o.run(c, r.args)
+		c.show(name)
 	}
 	return true
 }
@@ -153,6 +154,7 @@ func (c *Conn) keyCommand(r request) (*command.Command, [][]byte) {
 	if cmd == nil || !cmd.Accepts(len(args)) || len(args[1]) > session.MaxKeyLen || !c.canStart() {
 		return nil, args
 	}
+	c.lastCommand.Store(&cmd.Name)
 	if used := c.s.o.KeyUsed; used != nil {
 		used(args[1])
 	}
@@ -191,6 +193,9 @@ func unknownSub(args [][]byte) string {
 
 // unknown returns Redis's error, which clients compare.
 func unknown(args [][]byte) string {
+	if rejected.Hint(args[0]) != "" { // the hint must not get lost behind the arguments
+		return fmt.Sprintf("ERR unknown command '%s'", args[0])
+	}
 	text := fmt.Sprintf("ERR unknown command '%.128s', with args beginning with: ", args[0])
 	for _, a := range args[1:] {
 		if len(text) > 256 {

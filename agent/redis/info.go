@@ -24,10 +24,22 @@ func (s *Server) mode() string {
 }
 
 // counters are the numbers of INFO that CONFIG RESETSTAT resets.
-type counters struct{ commands, expired, evicted, rejected, overwritten, merged uint64 }
+type counters struct{ received, refused, commands, hits, misses, expired, evicted, rejected, overwritten, merged uint64 }
+
+// countLookup counts a command that has read a key.
+func (s *Server) countLookup(found bool) {
+	if found {
+		s.hits.Add(1)
+	} else {
+		s.misses.Add(1)
+	}
+}
 
 func (s *Server) counters(f *engine.Figures) counters {
-	n := counters{commands: s.commands.Load(), expired: f.Expired, evicted: f.Evicted, overwritten: s.overwritten.Load(), merged: s.merged.Load()}
+	n := counters{
+		received: s.received.Load(), refused: s.refused.Load(), commands: s.commands.Load(), hits: s.hits.Load(), misses: s.misses.Load(),
+		expired: f.Expired, evicted: f.Evicted, overwritten: s.overwritten.Load(), merged: s.merged.Load(),
+	}
 	for _, count := range s.rejected.Counts() {
 		n.rejected += count
 	}
@@ -61,8 +73,10 @@ func runInfo(c *Conn, args [][]byte) {
 	section("Clients", "connected_clients:%d maxclients:%d blocked_clients:0", s.Connections(), s.limit.Load())
 	section("Memory", "used_memory:%d used_memory_human:%.2fM maxmemory:%d maxmemory_policy:%s", f.Memory, float64(f.Memory)/(1<<20), f.Limits.MaxMemory, policy(&f))
 	section("Persistence", "loading:0")
-	section("Stats", "total_commands_processed:%d expired_keys:%d evicted_keys:%d rondel_rejected_commands:%d rondel_overwritten_writes:%d rondel_merged_writes:%d",
-		n.commands-reset.commands, n.expired-reset.expired, n.evicted-reset.evicted, n.rejected-reset.rejected, n.overwritten-reset.overwritten, n.merged-reset.merged)
+	section("Stats", "total_connections_received:%d total_commands_processed:%d rejected_connections:%d expired_keys:%d evicted_keys:%d keyspace_hits:%d keyspace_misses:%d "+
+		"rondel_rejected_commands:%d rondel_overwritten_writes:%d rondel_merged_writes:%d",
+		n.received-reset.received, n.commands-reset.commands, n.refused-reset.refused, n.expired-reset.expired, n.evicted-reset.evicted, n.hits-reset.hits, n.misses-reset.misses,
+		n.rejected-reset.rejected, n.overwritten-reset.overwritten, n.merged-reset.merged)
 	// Clients would try to connect to slaves, and to read from them.
 	section("Replication", "role:master connected_slaves:0 rondel_replicas:%d", s.replicas(nil))
 	enabled := 0

@@ -20,7 +20,7 @@ func (c *Conn) reject(args [][]byte, why rejected.Reason, text string) {
 	if rest, ok := strings.CutPrefix(text, "ERR "); ok && c.transaction != nil {
 		text = "EXECABORT " + rest
 	}
-	c.refuseAll(text)
+	c.refuseAll(text + rejected.Hint(asSent(args)...))
 }
 
 func rejectSub(c *Conn, args [][]byte) { c.reject(args, rejected.Unsupported, unknownSub(args)) }
@@ -60,6 +60,9 @@ func (p *part) reportRejections() {
 			reply, replies = resp.Cut(replies)
 		}
 		if len(reply) == 0 || reply[0] != '-' {
+			if rejected.IsQueueKey(args[1]) && writes(args) {
+				p.s.rejected.AddJob(args[1])
+			}
 			continue
 		}
 		switch text := string(reply[1:]); {

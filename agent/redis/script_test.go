@@ -77,7 +77,7 @@ func TestReject_reportsWhatFailsWhileItRuns(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{
 		{"EVAL", `redis.call("set", KEYS[1], 1) return cmsgpack.unpack(ARGV[1])`, "2", "jobs:1", "jobs:2"},
-		{"EVAL", `redis.call("set", KEYS[1], 1) return struct.pack("b", 1)`, "1", "jobs:1"},
+		{"EVAL", `redis.call("set", KEYS[1], 1) return loadstring("return 1")`, "1", "jobs:1"},
 		{"EVAL", `return #string.rep("x", 2e8)`, "1", "jobs:1"},
 		{"SETRANGE", "jobs:1", "100000000", "x"},
 		{"SADD", "jobs:1", strings.Repeat("x", 70_000)},

@@ -84,35 +84,37 @@ type Options struct {
 
 // Server serves the connections of Redis clients.
 type Server struct {
-	o           Options
-	log         hclog.Logger
-	started     time.Time
-	linger      time.Duration // for a client to receive the last replies
-	limit       atomic.Int64  // of connections; 0: none
-	maxSession  atomic.Int64
-	large       atomic.Int64 // bytes that connections hold, see maxLarge
-	running     atomic.Int64 // those of transactions after EXEC
-	collecting  atomic.Bool  // Go collects what evicted connections have held
-	evictions   throttle.Log
-	turns       fair.Queue    // for what connections cannot do in one go
-	scriptStart sync.Mutex    // see startAlone
-	owners      sync.Map      // the *ownerQueues of each member.Number
-	listings    fair.Queue    // for commands that list keys or subscriptions
-	reads       history.Reads // if values are merged
-	losses      history.Losses
-	round       round // of the event loops
-	rejected    *rejected.Counter
-	settings    *settings.Settings
-	monitors    monitor.Monitors
-	reset       atomic.Pointer[counters] // at the last CONFIG RESETSTAT
-	scripts     *eval.Runner
-	commands    atomic.Uint64
-	repeated    atomic.Uint64   // attempts that followed one without a known outcome
-	merged      atomic.Uint64   // writes that were merged with others'
-	overwritten atomic.Uint64   // writes that replaced a newer version than the client had read
-	closing     atomic.Bool     // connections end when they are idle
-	life        context.Context // ends when nothing is waited for any more
-	abort       context.CancelFunc
+	o                 Options
+	log               hclog.Logger
+	started           time.Time
+	linger            time.Duration // for a client to receive the last replies
+	limit             atomic.Int64  // of connections; 0: none
+	maxSession        atomic.Int64
+	large             atomic.Int64 // bytes that connections hold, see maxLarge
+	running           atomic.Int64 // those of transactions after EXEC
+	collecting        atomic.Bool  // Go collects what evicted connections have held
+	evictions         throttle.Log
+	turns             fair.Queue    // for what connections cannot do in one go
+	scriptStart       sync.Mutex    // see startAlone
+	owners            sync.Map      // the *ownerQueues of each member.Number
+	listings          fair.Queue    // for commands that list keys or subscriptions
+	reads             history.Reads // if values are merged
+	losses            history.Losses
+	round             round // of the event loops
+	rejected          *rejected.Counter
+	settings          *settings.Settings
+	monitors          monitor.Monitors
+	reset             atomic.Pointer[counters] // at the last CONFIG RESETSTAT
+	scripts           *eval.Runner
+	commands          atomic.Uint64
+	hits, misses      atomic.Uint64   // of commands that only read
+	received, refused atomic.Uint64   // connections
+	repeated          atomic.Uint64   // attempts that followed one without a known outcome
+	merged            atomic.Uint64   // writes that were merged with others'
+	overwritten       atomic.Uint64   // writes that replaced a newer version than the client had read
+	closing           atomic.Bool     // connections end when they are idle
+	life              context.Context // ends when nothing is waited for any more
+	abort             context.CancelFunc
 
 	mu        sync.Mutex // guards the following
 	last      int64      // the id of the newest connection
@@ -179,11 +181,13 @@ func (s *Server) accept(ctx context.Context, l net.Listener) error {
 					nc.Write(resp.AppendError(nil, "ERR max number of clients reached")) // the client may be gone
 				}
 				nc.Close()
+				s.refused.Add(1)
 				if full.Allow() {
 					s.log.Warn("connection refused: there are too many Redis clients", "limit", limit)
 				}
 				continue
 			}
+			s.received.Add(1)
 			s.serve(nc)
 		case errors.As(err, &temporary) && temporary.Temporary():
 			// Usually the process has no free file descriptor. That passes.
@@ -203,10 +207,11 @@ func (s *Server) accept(ctx context.Context, l net.Listener) error {
 func (s *Server) serve(nc net.Conn) {
 	c := &Conn{s: s, client: client{version: 2}, lastReply: firstReply, opened: time.Now()}
 	if _, ok := nc.(*net.UnixConn); ok {
-		c.from = "unix:" + s.o.Socket
+		c.from, c.to = "unix:"+s.o.Socket, s.o.Socket+":0"
 	} else {
-		c.from, c.needsPassword = nc.RemoteAddr().String(), s.o.NeedsPassword
+		c.from, c.to, c.needsPassword = nc.RemoteAddr().String(), nc.LocalAddr().String(), s.o.NeedsPassword
 	}
+	c.show("NULL")
 	c.ready.Store(true)
 	c.signals.Store(1) // the loop may report something before the place is known
 	from := nc.RemoteAddr()
@@ -297,13 +302,7 @@ func (s *Server) hasNewClient() bool {
 
 // wakeAll has the connections notice that the server stops.
 func (s *Server) wakeAll() {
-	s.mu.Lock()
-	all := make([]*Conn, 0, len(s.conns))
-	for c := range s.conns {
-		all = append(all, c)
-	}
-	s.mu.Unlock()
-	for _, c := range all {
+	for _, c := range s.clients() {
 		if c.nc != nil && s.life.Err() != nil {
 			c.nc.Close() // ends a write that waits
 		}

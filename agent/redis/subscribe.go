@@ -22,9 +22,10 @@ const maxWaiting = 8 << 20
 
 // subscriber has the subscriptions of a connection, and the messages for it.
 type subscriber struct {
-	conn  *Conn
-	names map[subscription]bool // only for the one that works, as size
-	size  int                   // of names
+	conn     *Conn
+	names    map[subscription]bool // only for the one that works, as size
+	size     int                   // of names
+	patterns int                   // among names
 
 	mu      sync.Mutex // guards the following
 	waiting []delivery
@@ -72,6 +73,12 @@ func (s *subscriber) Deliver(pattern string, m pubsub.Message) {
 		if len(s.waiting) == 1 { // those behind it are taken together with it
 			go s.conn.wake()
 		}
+	}
+}
+
+func (s *subscriber) count(x subscription, by int) {
+	if x.isPattern {
+		s.patterns += by
 	}
 }
 
@@ -166,6 +173,7 @@ func (c *Conn) subscribeTo(args [][]byte, isPattern bool) {
 				c.fail("ERR too many subscriptions")
 				return
 			}
+			c.messages.count(x, +1)
 		}
 		c.messages.names[x] = true
 		c.s.o.Hub.Subscribe(c.messages, x.name, isPattern)
@@ -190,6 +198,7 @@ func (c *Conn) unsubscribeFrom(args [][]byte, isPattern bool) {
 			x := subscription{string(name), isPattern}
 			if c.messages.names[x] {
 				c.messages.size -= x.size()
+				c.messages.count(x, -1)
 			}
 			delete(c.messages.names, x)
 			c.s.o.Hub.Unsubscribe(c.messages, string(name), isPattern)

@@ -170,7 +170,7 @@ func (l *collectorList) addProxy(s *Sources) {
 	gauge(l, "rondel_redis_connections", "Open connections of Redis clients.", s.RedisConnections)
 	l.total("rondel_redis_commands_total", "Commands of Redis clients.", s.RedisCommands)
 	l.total("rondel_redis_repeated_total", "Attempts of commands that were repeated: no owner could be reached, or the outcome was not known.", s.RedisRepeated)
-	l.totals("rondel_redis_rejected_total", "Commands that were rejected as unsupported or too large. A job queue needs a Redis of its own.", [2]string{"command", "key_prefix"}, s.RedisRejected)
+	l.totals("rondel_redis_rejected_total", "Commands that were rejected as unsupported or too large.", [2]string{"command", "key_prefix"}, s.RedisRejected)
 	l.total("rondel_redis_merged_total", "Writes of Redis clients that were merged with changes of others.", s.RedisMerged)
 	l.total("rondel_redis_overwritten_total", "Writes of Redis clients that replaced a newer value than they had read.", s.RedisOverwritten)
 }

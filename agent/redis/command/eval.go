@@ -152,7 +152,7 @@ func (s Scope) callWithoutKey(name string, args [][]byte) ([]byte, error) {
 	case name == "time", name == "ping", name == "echo", name == "publish":
 		return failed(errScriptArity)
 	case rejected.RedisKnows(name): // a script that caught this error would go on as if the command had run
-		return nil, fmt.Errorf("ERR This Redis command is not allowed from script: '%s' is not supported there; nothing was written", name)
+		return nil, fmt.Errorf("ERR This Redis command is not allowed from script: '%s' is not supported there; nothing was written%s", name, rejected.Hint([]byte(name)))
 	}
 	return failed("ERR Unknown Redis command called from script")
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -80,7 +82,7 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		if errors.Is(err, errMoved) {
 			return nil
 		} else if err != nil {
-			o, j.outbox = outcome{reply: resp.AppendError(nil, err.Error())}, before
+			o, j.outbox = outcome{reply: resp.AppendError(nil, withHint(err, j.req.ID))}, before
 		}
 		d.Apply(o.change)
 		replies = append(replies, o.reply...)
@@ -109,6 +111,13 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 	}
 	response.Value = replies
 	return &response
+}
+
+// withHint returns the text of the error that has stopped a script.
+func withHint(err error, id session.ID) string {
+	_, key, _ := id.Key()
+	hint := rejected.Hint([]byte("EVAL"), nil, nil, []byte(key))
+	return strings.TrimSuffix(err.Error(), hint) + hint
 }
 
 // read returns a snapshot of the key, and makes the commit depend on it.

@@ -24,29 +24,41 @@ func describe(args [][]byte) (name, prefix string) {
 	if !commandName.Match(args[0]) {
 		return unnamed, ""
 	}
-	name, key := strings.ToUpper(string(args[0])), 1
+	name = strings.ToUpper(string(args[0]))
 	switch name {
 	case "ACL", "CLIENT", "CLUSTER", "COMMAND", "CONFIG", "DEBUG", "FUNCTION", "MEMORY", "MODULE", "OBJECT", "PUBSUB", "SCRIPT":
 		if len(args) > 1 && commandName.Match(args[1]) {
 			name += " " + strings.ToUpper(string(args[1]))
 		}
 		return name, ""
-	case "BITOP", "LMPOP", "SINTERCARD", "XGROUP", "XINFO", "ZDIFF", "ZINTER", "ZINTERCARD", "ZMPOP", "ZUNION":
-		key = 2
-	case "BLMPOP", "BZMPOP", "EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO":
-		if key = 3; len(args) > 2 && string(args[2]) == "0" {
-			return name, ""
-		}
-	case "XREAD", "XREADGROUP":
-		key = 1 + slices.IndexFunc(args, func(a []byte) bool { return bytes.EqualFold(a, []byte("STREAMS")) })
 	}
-	if key == 0 || key >= len(args) || len(args[key]) == 0 {
+	key := keyIndex(name, args)
+	if key == 0 {
 		return name, ""
 	}
 	if prefix = prefixOf(args[key]); !RedisKnows(name) && !strings.HasSuffix(prefix, ":*") {
 		return name, "" // it may be no key, but the password of a mistyped AUTH
 	}
 	return name, prefix
+}
+
+// keyIndex returns which argument is the first key of a command with a name in upper case, or 0.
+func keyIndex(name string, args [][]byte) int {
+	key := 1
+	switch name {
+	case "BITOP", "LMPOP", "SINTERCARD", "XGROUP", "XINFO", "ZDIFF", "ZINTER", "ZINTERCARD", "ZMPOP", "ZUNION":
+		key = 2
+	case "BLMPOP", "BZMPOP", "EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO":
+		if key = 3; len(args) > 2 && string(args[2]) == "0" {
+			return 0
+		}
+	case "XREAD", "XREADGROUP":
+		key = 1 + slices.IndexFunc(args, func(a []byte) bool { return bytes.EqualFold(a, []byte("STREAMS")) })
+	}
+	if key >= len(args) || len(args[key]) == 0 {
+		return 0
+	}
+	return key
 }
 
 // prefixOf returns the words that begin a key, up to the first colon after a name. A star stands for the rest.

@@ -13,12 +13,16 @@ type Reason string
 
 // The reasons.
 const (
-	Unsupported Reason = "it is not supported. If a job queue sends it, give the queue a Redis of its own"
-	SeveralKeys Reason = "its transaction cannot span several keys. If a job queue sends it, give the queue a Redis of its own"
+	Unsupported Reason = "it is not supported"
+	Queue       Reason = "it is not supported. If a job queue sends it, give the queue a Redis of its own"
+	SeveralKeys Reason = "its transaction cannot span several keys"
 	TooLarge    Reason = "it is too large. Store less at once, or raise session.max_size"
 	TooCostly   Reason = "it exceeds the limits of a script or transaction. Do less at once"
 	Setting     Reason = "clients cannot change this setting. Use the agent's configuration"
 	Upgrading   Reason = "it came during an upgrade, and works once all agents are upgraded"
+
+	// jobs is for writes that were accepted.
+	jobs Reason = "its workers cannot take them from here. Give the queue a Redis of its own"
 )
 
 // Kind is what similar rejections have in common.
@@ -31,6 +35,8 @@ type Kind struct {
 // String describes the rejection in sentences.
 func (k Kind) String() string {
 	switch {
+	case k.Reason == jobs:
+		return fmt.Sprintf("A job queue seems to keep its jobs in %q: %s", k.Prefix, k.Reason)
 	case k.Command == many:
 		return fmt.Sprintf("Rejected many Redis commands, which the log names. For each, %s", k.Reason)
 	case k.Prefix == many:
@@ -48,8 +54,10 @@ const maxKinds = 100
 type Counter struct {
 	log hclog.Logger
 
-	mu     sync.Mutex // guards counts
+	mu     sync.Mutex // guards the following
 	counts map[Kind]uint64
+	queue  Kind   // the first that was written
+	queued uint64 // writes of all
 }
 
 // New returns a counter that logs the first rejection of each kind.
@@ -58,6 +66,9 @@ func New(log hclog.Logger) *Counter { return &Counter{log: log, counts: map[Kind
 // Add counts a command, which has its name and arguments as the client has sent them, or none if it
 // could not be read.
 func (c *Counter) Add(args [][]byte, why Reason) {
+	if (why == Unsupported || why == SeveralKeys) && isOfQueue(args) {
+		why = Queue
+	}
 	k := Kind{Command: unnamed, Reason: why}
 	if len(args) > 0 {
 		k.Command, k.Prefix = describe(args)
@@ -71,6 +82,16 @@ func (c *Counter) Add(args [][]byte, why Reason) {
 	}
 	if c.counts[k]++; c.counts[k] == 1 {
 		c.log.Warn("rejected a command of a Redis client", "command", k.Command, "key_prefix", k.Prefix, "reason", string(why))
+	}
+}
+
+// AddJob counts a write of a key for which IsQueueKey holds.
+func (c *Counter) AddJob(key []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.queued++; c.queued == 1 {
+		c.queue = Kind{Prefix: prefixOf(key), Reason: jobs}
+		c.log.Warn("a job queue seems to use the Redis port, and needs its own Redis", "key_prefix", c.queue.Prefix)
 	}
 }
 
@@ -90,10 +111,17 @@ const (
 	maxPerReason  = 6
 )
 
-// Summary is Counts for people: it merges the kinds of a command, and then those of a reason, if they are many.
+// Summary is Counts for people: it merges the kinds of a command, and then those of a reason, if they are many. It
+// also has the writes of job queues.
 func (c *Counter) Summary() map[Kind]uint64 {
 	counts := merge(c.Counts(), maxPerCommand, func(k Kind) Kind { return Kind{k.Command, many, k.Reason} })
-	return merge(counts, maxPerReason, func(k Kind) Kind { return Kind{many, many, k.Reason} })
+	counts = merge(counts, maxPerReason, func(k Kind) Kind { return Kind{many, many, k.Reason} })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.queued > 0 {
+		counts[c.queue] = c.queued
+	}
+	return counts
 }
 
 // merge replaces the kinds of each group that has more than limit by the group.

@@ -1,0 +1,44 @@
+package rejected
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// queueCommands are unsupported commands that little else than a job queue sends.
+var queueCommands = strings.Fields(`
+	blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin lmove lmpop rpoplpush
+	xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim`)
+
+// The default keys of job queues. Those of their locks and results are not here, since these work.
+var (
+	queueKeys     = []string{"celery", "unacked", "unacked_index", "unacked_mutex", "queues"} // Celery; Sidekiq
+	queuePrefixes = []string{"_kombu.binding.", "arq:queue", "asynq:", "bull:", "dramatiq:", "huey.redis.", "resque:", "rq:"}
+)
+
+// IsQueueKey reports whether a key looks like one of a well-known job queue. Such a queue accepts jobs, and its
+// workers then fail.
+func IsQueueKey(key []byte) bool {
+	hasPrefix := func(p string) bool { return len(key) >= len(p) && string(key[:len(p)]) == p }
+	return slices.ContainsFunc(queuePrefixes, hasPrefix) || slices.Contains(queueKeys, string(key)) ||
+		bytes.HasSuffix(key, []byte("queues:default")) // Laravel, after the application's prefix
+}
+
+// isOfQueue reports whether a command, as the client has sent it, seems to come from a job queue.
+func isOfQueue(args [][]byte) bool {
+	if len(args) == 0 {
+		return false
+	}
+	name := strings.ToLower(string(args[0][:min(len(args[0]), 16)]))
+	key := keyIndex(strings.ToUpper(name), args)
+	return slices.Contains(queueCommands, name) || key > 0 && IsQueueKey(args[key])
+}
+
+// Hint returns what to append to the error for a command, if there is anything.
+func Hint(args ...[]byte) string {
+	if isOfQueue(args) {
+		return "; a job queue needs its own Redis"
+	}
+	return ""
+}

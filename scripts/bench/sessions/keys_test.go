@@ -74,17 +74,26 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 	}
 	_, err = c.Do("FLUSHDB")
 	must(err)
-	value, keys := text(500), 0
+	rest, keys := text(500-12), 0
 	for _, n := range []int{100_000, 1_000_000} {
-		set := func(i int) []any { return []any{fmt.Sprintf("key:%012d", i%n), value, "EX", 3600} }
+		// Each value is new: to set the one that a key has is no write.
+		set := func(i int) []any {
+			return []any{fmt.Sprintf("key:%012d", i%n), fmt.Sprintf("%012d%s", i, rest), "EX", 3600}
+		}
+		rss := func(format string) {
+			full, err := peers.RSS(pids)
+			must(err)
+			add(format, n, float64(full-empty)/float64(n*len(pids)))
+		}
 		pipeline(keys, n, "SET", set)
 		if keys = n; n == 1_000_000 {
 			<-time.After(10 * time.Second)
-			full, err := peers.RSS(pids)
-			must(err)
-			add("RSS for each replica of %s keys, bytes", n, float64(full-empty)/float64(n*len(pids)))
+			rss("RSS for each replica of %s keys, bytes")
 		}
-		add("CPU time of `SET`, %s keys, µs", n, pipeline(0, 500_000, "SET", func(i int) []any { return set(i * 2003) }))
+		add("CPU time of `SET`, %s keys, µs", n, pipeline(0, 500_000, "SET", func(i int) []any { return set(n + i*2003) }))
+		if n == 1_000_000 {
+			rss("RSS for each replica of %s keys that are being rewritten, bytes")
+		}
 		const pages = 500
 		began, cursor := time.Now(), any(0)
 		for range pages {

@@ -2,6 +2,7 @@ package script
 
 import (
 	"math"
+	"math/bits"
 
 	lua "github.com/yuin/gopher-lua"
 )
@@ -34,31 +35,80 @@ func get(t *lua.LTable, key lua.LValue) lua.LValue {
 
 // set is rawset.
 func (m *machine) set(t *lua.LTable, key, value lua.LValue) {
+	i := arrayIndex(key)
 	if get(t, key) == lua.LNil {
 		if value == lua.LNil && key != lua.LNil {
 			return
 		}
-		m.charge(entrySize)
+		if m.charge(entrySize); i > arrayLength(t)+1 {
+			m.makeRoom(t, i)
+		}
 	}
-	if arrayIndex(key) > arrayLength(t)+1 {
+	if i > arrayLength(t)+1 {
 		t.RawSetH(key, value)
 		return
 	}
 	m.RawSet(t, key, value)
-	m.extendArray(t)
+	m.extendArray(t, 0)
 }
 
-// extendArray moves the keys that follow the array into it.
-func (m *machine) extendArray(t *lua.LTable) {
-	for len(*hashOf(t)) > 0 {
-		next := lua.LNumber(arrayLength(t) + 1)
+// makeRoom extends the array up to a new key if Lua would: if it has room for that, or if the hash part is full and
+// a larger array would be more than half used.
+func (m *machine) makeRoom(t *lua.LTable, key int) {
+	array := arrayOf(t)
+	if hashed := len(*hashOf(t)); key > cap(*array) && hashed&(hashed-1) == 0 {
+		if size, last := m.denseSize(t, key); size > cap(*array) {
+			m.charge(slotSize * size)
+			*array = append(make([]lua.LValue, 0, size), *array...)
+			m.extendArray(t, last)
+		}
+	}
+	if key <= cap(*array) {
+		m.extendArray(t, key)
+	}
+}
+
+// denseSize returns the largest power of two of which a table with one more key uses more than half, and the last
+// key up to that.
+func (m *machine) denseSize(t *lua.LTable, added int) (size, last int) {
+	var counts, highest [32]int // by the power of two that the keys need
+	count := func(key int) {
+		power := bits.Len(uint(key - 1))
+		counts[power], highest[power] = counts[power]+1, max(highest[power], key)
+	}
+	count(added)
+	for i, v := range *arrayOf(t) {
+		if v != lua.LNil {
+			count(i + 1)
+		}
+	}
+	for key := range *hashOf(t) {
+		if i := arrayIndex(key); i > 0 {
+			count(i)
+		}
+	}
+	m.budget.steps -= (arrayLength(t) + len(*hashOf(t))) / 8
+	used := 0
+	for power, n := range counts[:30] {
+		if used += n; n > 0 && 2*used > 1<<power {
+			size, last = 1<<power, highest[power]
+		}
+	}
+	return size, last
+}
+
+// extendArray gives the array at least some length, and moves into it the keys up to that, and those that follow.
+func (m *machine) extendArray(t *lua.LTable, length int) {
+	for array := arrayOf(t); len(*array) < length || len(*hashOf(t)) > 0; {
+		next := lua.LNumber(len(*array) + 1)
 		v := t.RawGetH(next)
-		if v == lua.LNil {
+		if v != lua.LNil {
+			t.RawSetH(next, lua.LNil)
+		} else if len(*array) >= length {
 			return
 		}
 		m.charge(slotSize)
-		t.RawSetH(next, lua.LNil)
-		t.RawSet(next, v)
+		*array = append(*array, v)
 	}
 }
 

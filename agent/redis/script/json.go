@@ -64,7 +64,11 @@ func numberOption(m *machine, option *int, most int) int {
 }
 
 func flagOption(m *machine, option *bool) int {
-	*option = m.OptBool(1, *option)
+	if text, ok := m.Get(1).(lua.LString); ok && (text == "on" || text == "off") {
+		*option = text == "on"
+	} else {
+		*option = m.OptBool(1, *option)
+	}
 	return m.results(lua.LBool(*option))
 }
 

@@ -77,7 +77,7 @@ func tableInsert(m *machine) int {
 	if at >= 1 && at <= t.Len() {
 		m.charge(entrySize)
 		t.Insert(at, m.Get(-1))
-		m.extendArray(t)
+		m.extendArray(t, 0)
 	} else {
 		m.set(t, lua.LNumber(at), m.Get(-1))
 	}

@@ -207,7 +207,7 @@ func runClient(c *Conn, args [][]byte) {
 	case name == "id" && len(rest) == 0:
 		c.number(c.id)
 	case name == "info" && len(rest) == 0:
-		c.show("client|info")
+		c.lastCommand.Store(new("client|info"))
 		c.bulk(c.appendLine(nil))
 	case name == "list":
 		c.listClients(rest)

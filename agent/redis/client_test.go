@@ -55,7 +55,7 @@ func TestClientList_hasAllClients(t *testing.T) {
 	c := dial(t, addr)
 	first := fmt.Sprintf(`id=1 addr=%s laddr=%s .* name=worker .* db=3 .* cmd=get .*\n`, worker.LocalAddr(), addr)
 	for command, want := range map[string]string{
-		"CLIENT LIST": first + `id=2 .* cmd=client.*\n`, "CLIENT LIST ID 1 7": first, "CLIENT LIST TYPE pubsub": "", "CLIENT INFO": `id=2 .* flags=N .*\n`,
+		"CLIENT LIST": first + `id=2 .* cmd=client\|list .*\n`, "CLIENT LIST ID 1 7": first, "CLIENT LIST TYPE pubsub": "", "CLIENT INFO": `id=2 .* flags=N .*\n`,
 	} {
 		if got := c.text(command); !regexp.MustCompile("^" + want + "$").MatchString(got) {
 			t.Errorf("%s: %q", command, got)
@@ -82,7 +82,7 @@ func TestQueues_areToldThatTheyNeedARedis(t *testing.T) {
 	s, addr := serve(t, &owner{})
 	c := dial(t, addr)
 	const hint = "; a job queue needs its own Redis\r\n"
-	c.send("BRPOP jobs 1\nBGSAVE\nSADD recent 1\nSCARD rq:queues\nSADD rq:queues mail\n" + encode("EVAL", "return cmsgpack", "1", "bull:mail:id"))
+	c.send("BRPOP jobs 1\nBGSAVE\nSADD recent 1\nDEL celery\nSADD rq:queues mail\n" + encode("EVAL", "return cmsgpack", "1", "bull:mail:id"))
 	c.want("-ERR unknown command 'BRPOP'" + hint + "-ERR unknown command 'BGSAVE', with args beginning with: \r\n:1\r\n:0\r\n:1\r\n" +
 		"-ERR 'cmsgpack' is not supported in scripts; nothing was written" + hint)
 	got, want := map[string]uint64{}, map[string]uint64{

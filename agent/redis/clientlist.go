@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +32,7 @@ type shownClient struct {
 }
 
 // show must be called after each local command.
-func (c *Conn) show(name string) {
+func (c *Conn) show() {
 	now := shownClient{name: c.name, library: c.library, libraryVersion: c.libraryVersion, version: c.version, db: c.db, inTransaction: c.transaction != nil}
 	if c.messages != nil {
 		now.channels, now.patterns = len(c.messages.names)-c.messages.patterns, c.messages.patterns
@@ -39,7 +40,6 @@ func (c *Conn) show(name string) {
 	if old := c.shown.Load(); old == nil || *old != now {
 		c.shown.Store(new(now))
 	}
-	c.lastCommand.Store(&name)
 }
 
 // kind returns the type of the client, as CLIENT LIST selects it.
@@ -63,7 +63,7 @@ func (c *Conn) appendLine(b []byte) []byte {
 	return fmt.Appendf(b, "id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=0 multi=%d qbuf=0 qbuf-free=0 argv-mem=0 "+
 		"multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=%s user=default redir=-1 resp=%d lib-name=%s lib-ver=%s\n",
 		c.id, c.address(), c.to, c.fd, x.name, age/time.Second, (age-time.Duration(c.lastActive.Load()))/time.Second, flags, x.db, x.channels, x.patterns, queued,
-		*c.lastCommand.Load(), x.version, x.library, x.libraryVersion)
+		strings.TrimPrefix(*c.lastCommand.Load(), "script|"), x.version, x.library, x.libraryVersion)
 }
 
 // address returns the client's address as Redis writes it.
@@ -100,7 +100,7 @@ func (c *Conn) listClients(options [][]byte) {
 		c.refuse("ERR syntax error")
 		return
 	}
-	c.show("client|list")
+	c.lastCommand.Store(new("client|list"))
 	c.laterCall(func(_ context.Context, x *call) func([]byte) []byte {
 		var lines []byte
 		for _, o := range c.s.clients() {

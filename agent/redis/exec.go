@@ -173,7 +173,7 @@ func (s *step) reply(c *Conn, gaveUp bool) {
 	if len(s.batches) == 0 {
 		o, _ := lookupLocal(lower(s.args[0]))
 		o.run(c, s.args)
-		c.show("exec")
+		c.show()
 		return
 	}
 	replies := make([][]byte, len(s.batches))

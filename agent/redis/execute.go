@@ -101,6 +101,7 @@ func (c *Conn) execute(r request) bool {
 	}
 	if r.err == nil && c.canStart() {
 		if s, ok := multiKeys[lower(r.args[0])]; ok && c.check(r.args) == "" {
+			c.lastCommand.Store(new(lower(r.args[0])))
 			return c.start(s.newCall(c, r.args))
 		}
 	}
@@ -132,8 +133,9 @@ func (c *Conn) execute(r request) bool {
 	case c.transaction != nil && name != "exec" && name != "discard" && name != "multi" && name != "watch" && name != "quit" && name != "reset":
 		c.queue(r.args, known)
 	default:
+		c.lastCommand.Store(new(name))
 		o.run(c, r.args)
-		c.show(name)
+		c.show()
 	}
 	return true
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/eval"
+	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
@@ -60,7 +61,7 @@ func (p *part) reportRejections() {
 			reply, replies = resp.Cut(replies)
 		}
 		if len(reply) == 0 || reply[0] != '-' {
-			if rejected.IsQueueKey(args[1]) && writes(args) {
+			if len(reply) > 0 && rejected.IsQueueKey(args[1]) && addsJobs(args) {
 				p.s.rejected.AddJob(args[1])
 			}
 			continue
@@ -76,6 +77,12 @@ func (p *part) reportRejections() {
 			p.s.rejected.Add(asSent(args), rejected.TooLarge)
 		}
 	}
+}
+
+// addsJobs reports whether a command may put a job into its key.
+func addsJobs(args [][]byte) bool {
+	cmd := command.Lookup(args[0])
+	return cmd.Writes && effectOf(cmd, args) == history.Edits && !strings.HasSuffix(cmd.Name, "_ro")
 }
 
 // asSent undoes command.Resolve for the name and the key of a script.

@@ -115,9 +115,10 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 
 // withHint returns the text of the error that has stopped a script.
 func withHint(err error, id session.ID) string {
-	_, key, _ := id.Key()
-	hint := rejected.Hint([]byte("EVAL"), nil, nil, []byte(key))
-	return strings.TrimSuffix(err.Error(), hint) + hint
+	if _, key, _ := id.Key(); rejected.IsQueueKey([]byte(key)) {
+		return strings.TrimSuffix(err.Error(), rejected.QueueHint) + rejected.QueueHint
+	}
+	return err.Error()
 }
 
 // read returns a snapshot of the key, and makes the commit depend on it.

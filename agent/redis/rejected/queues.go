@@ -14,7 +14,7 @@ var queueCommands = strings.Fields(`
 // The default keys of job queues. Those of their locks and results are not here, since these work.
 var (
 	queueKeys     = []string{"celery", "unacked", "unacked_index", "unacked_mutex", "queues"} // Celery; Sidekiq
-	queuePrefixes = []string{"_kombu.binding.", "arq:queue", "asynq:", "bull:", "dramatiq:", "huey.redis.", "resque:", "rq:"}
+	queuePrefixes = []string{"_kombu.binding.", "arq:queue", "asynq:", "dramatiq:", "huey.redis.", "resque:queue", "rq:job:", "rq:queue"}
 )
 
 // IsQueueKey reports whether a key looks like one of a well-known job queue. Such a queue accepts jobs, and its
@@ -22,6 +22,7 @@ var (
 func IsQueueKey(key []byte) bool {
 	hasPrefix := func(p string) bool { return len(key) >= len(p) && string(key[:len(p)]) == p }
 	return slices.ContainsFunc(queuePrefixes, hasPrefix) || slices.Contains(queueKeys, string(key)) ||
+		hasPrefix("bull:") && bytes.Count(key, []byte(":")) > 1 || // BullMQ, with the queue's name
 		bytes.HasSuffix(key, []byte("queues:default")) // Laravel, after the application's prefix
 }
 
@@ -35,10 +36,13 @@ func isOfQueue(args [][]byte) bool {
 	return slices.Contains(queueCommands, name) || key > 0 && IsQueueKey(args[key])
 }
 
+// QueueHint ends the errors that a job queue gets.
+const QueueHint = "; a job queue needs its own Redis"
+
 // Hint returns what to append to the error for a command, if there is anything.
 func Hint(args ...[]byte) string {
 	if isOfQueue(args) {
-		return "; a job queue needs its own Redis"
+		return QueueHint
 	}
 	return ""
 }

@@ -56,12 +56,13 @@ type Counter struct {
 
 	mu     sync.Mutex // guards the following
 	counts map[Kind]uint64
-	queue  Kind   // the first that was written
-	queued uint64 // writes of all
+	jobs   map[Kind]uint64 // the accepted writes of job queues
 }
 
 // New returns a counter that logs the first rejection of each kind.
-func New(log hclog.Logger) *Counter { return &Counter{log: log, counts: map[Kind]uint64{}} }
+func New(log hclog.Logger) *Counter {
+	return &Counter{log: log, counts: map[Kind]uint64{}, jobs: map[Kind]uint64{}}
+}
 
 // Add counts a command, which has its name and arguments as the client has sent them, or none if it
 // could not be read.
@@ -87,11 +88,14 @@ func (c *Counter) Add(args [][]byte, why Reason) {
 
 // AddJob counts a write of a key for which IsQueueKey holds.
 func (c *Counter) AddJob(key []byte) {
+	k := Kind{Prefix: prefixOf(key), Reason: jobs}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.queued++; c.queued == 1 {
-		c.queue = Kind{Prefix: prefixOf(key), Reason: jobs}
-		c.log.Warn("a job queue seems to use the Redis port, and needs its own Redis", "key_prefix", c.queue.Prefix)
+	if c.jobs[k] == 0 && len(c.jobs) == maxPerReason {
+		return
+	}
+	if c.jobs[k]++; c.jobs[k] == 1 {
+		c.log.Warn("a job queue seems to use the Redis port, and needs its own Redis", "key_prefix", k.Prefix)
 	}
 }
 
@@ -118,9 +122,7 @@ func (c *Counter) Summary() map[Kind]uint64 {
 	counts = merge(counts, maxPerReason, func(k Kind) Kind { return Kind{many, many, k.Reason} })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.queued > 0 {
-		counts[c.queue] = c.queued
-	}
+	maps.Copy(counts, c.jobs)
 	return counts
 }
 

@@ -164,9 +164,11 @@ func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
 	return !u.listed || u.IsUnacked() || c.touches.IsStalled(u.To.Num, timeout) || c.writes.WaitFor(h, u.To)
 }
 
-// Revise ends a catch-up that a newer table makes pointless: the learner is in sync, the
-// slot has another owner, or the learner is not one any more. Then it may remove the records that it has listed,
-// and the leader accepts no earlier AddInSync. Discards shows that also to an owner that has missed the table.
+// Revise ends a catch-up that a newer table makes pointless or unsafe:
+//   - The slot has another owner, or the learner is in sync.
+//   - The learner is not one any more, so it may remove the records that it has listed. The leader rejects an
+//     AddInSync from before this table.
+//   - The learner has to remove its records after a long absence (E2), whose tables this member may have missed.
 func (c *CatchUps) Revise(h ring.Slot) {
 	u := c.slots[h]
 	if u == nil {

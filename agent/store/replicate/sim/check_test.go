@@ -396,14 +396,15 @@ func (w *world) soleHolder(r *session.Response, began int64) holders {
 }
 
 // isStale reports whether a response comes from a side of restarted processes that have all missed a slot epoch.
-// In serve mode they go by the deadlines on their disks, and cannot know of uses in that epoch (S7).
+// In serve mode they go by the whole slots on their disks, and cannot know of uses in that epoch (S7).
 func (w *world) isStale(r *session.Response, slot ring.Slot, epoch uint64) bool {
 	m := w.raft.table.Member(r.Owner)
 	if m == nil || w.refuse {
 		return false
 	}
-	n := w.hosts[w.byID[m.ID]].node
-	return n.IsAlone() && !slices.ContainsFunc(w.hosts, func(h *host) bool {
+	server := w.hosts[w.byID[m.ID]]
+	n := server.node
+	return server.up && n.IsAlone() && n.Holds(slot) == replica.Complete && !slices.ContainsFunc(w.hosts, func(h *host) bool {
 		onSide := h.node == n || h.up && slices.Contains(n.Standing.Side(), h.node.Self)
 		return onSide && (h.node.IsNamed() || h.node.Table.Slots[slot].Epoch >= epoch)
 	})

@@ -19,8 +19,8 @@ const (
 // difference is a session whose record is not the same at all copies.
 type difference struct {
 	id     session.ID
-	hinted bool                      // at some copy
-	merges bool                      // some copy's record is hinted; otherwise the latest wins (S3)
+	hinted bool                      // some copy's record is hinted
+	merges bool                      // that may be so; otherwise the latest record wins (S3)
 	latest *session.Update           // with the full record, of those known so far
 	stored map[ring.Incarnation]bool // by these copies
 }
@@ -167,8 +167,8 @@ func (t *Takeovers) addRecord(d *difference, u *session.Update) {
 	}
 }
 
-// replaces reports whether a record needs no merge with the one before it. Only a hinted one can come from another
-// side. The others must not be merged: a removal under on_partition = "refuse" has left no trace.
+// replaces reports whether a record needs no merge with the one before it. Without hints there was no other
+// side, and a merge could do harm: a removal under on_partition = "refuse" has left no trace.
 func (d *difference) replaces(next, before *session.Record) bool {
 	return next.Supersedes(before) || !d.hinted && next.Version().Follows(before.Version())
 }

@@ -1,0 +1,34 @@
+package engine
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// A restarted process takes only such ids for those of new visitors.
+func TestMint_datesIDsAfterTheLoadedRecords(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, false)
+	id := c.create(0, time.Hour)
+	c.do(1, &session.Request{Kind: session.Patch, ID: id, Attrs: []session.Attr{{Name: "a", Value: []byte("1")}}})
+	_, appendSlot := c.engines[1].Save(nil)
+	records, stopped := appendSlot(nil, 0), time.UnixMilli(c.now.Wall)
+
+	c.now.Wall -= time.Minute.Milliseconds()
+	o := c.options(1)
+	o.Boot = member.Boot{99}
+	e := New(o, hclog.NewNullLogger())
+	if err := e.Load(records, 0); err != nil {
+		t.Fatal(err)
+	}
+	e.Adopt(c.table)
+	id, _ = e.View().Mint(o.ID, e.WallTime())
+	if parts, err := e.View().Keys.Parse(string(id)); err != nil || !parts.Issued.After(stopped) {
+		t.Errorf("the id is from %v, and the stop was at %v: %v", parts.Issued, stopped, err)
+	}
+}

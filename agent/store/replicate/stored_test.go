@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"errors"
+	"math"
 	"fmt"
 	"testing"
 	"time"
@@ -258,5 +259,24 @@ func TestStored_aNewOwnerRemembersAWriteWithoutEffect(t *testing.T) {
 	send()
 	if a := s.answer(kept, nil); len(a) != 1 || len(s.out.Backend) > 0 {
 		t.Errorf("later: %v, and the calls %v", a, s.out.Backend)
+	}
+}
+
+// The former owner may still have a copy of a SET that changes nothing here, and run it after later writes.
+func TestStored_aRenewalFencesAnEarlierAttempt(t *testing.T) {
+	t.Parallel()
+	s := newStoreStage(t, false)
+	s.useKey()
+	_, key, _ := s.id.Key()
+	send := func() []replica.Answer {
+		return s.step(func(out *replica.Out) { s.n.Request(s.c.now, nil, redis("SET "+key+" a EX 1800"), nil, out) })
+	}
+	send()
+	s.answer(nil, nil)
+	s.answer(nil, nil)
+	h, _ := s.id.Slot()
+	s.n.stored.doubted[h] = math.MaxUint64
+	if a := send(); len(a) > 0 || len(s.out.Backend) != 1 || len(s.pending().Save) != 1 {
+		t.Errorf("the renewal has answers %v, and calls %+v", a, s.out.Backend)
 	}
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ type Env struct {
 	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on. An external
 	// store has no room for them.
 	LargeReplies bool
-	// KeepsResults makes a version also for a Run that yields or changes nothing. An earlier attempt with another
+	// KeepsResults makes a version also for a Run that yields or changes no value. An earlier attempt with another
 	// outcome may still be on its way to an external store, and must conflict there. The version fails a WATCH.
 	KeepsResults bool
 	// MayCreate allows a write to create the session: the id is new enough.
@@ -103,8 +104,9 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 			if resp.Version = (Version{}); base != nil {
 				resp.Version = base.Version()
 			}
-			if c.Left == 0 {
-				return rememberResult(rec, req, env, resp.Value), resp
+			env.Left = cmp.Or(c.Left, env.Left)
+			if kept := rememberResult(rec, req, env, resp.Value); kept != nil || c.Left == 0 {
+				return kept, resp
 			}
 			return &Change{Left: c.Left}, resp
 		}

@@ -97,8 +97,9 @@ func (ws *writes) commit(w *write) {
 	ws.end(w)
 	before, partial := ws.entryOf(w), ws.skippedCopies(w) || w.unowned
 	lived := before != nil && !before.Rec.Dead && !before.IsFlushed()
+	ws.mergeOtherSide(w, before)
 	e, twin := ws.store(w, partial)
-	if partial {
+	if partial && !ws.isPrivateEnd(w) {
 		ws.Stats.Degraded++
 		ws.lender.OnPartialCommit(w.slot)
 		ws.AddHint(e, w.began)
@@ -114,6 +115,23 @@ func (ws *writes) commit(w *write) {
 		ws.ackHandoff(w.op)
 	}
 	ws.startAll(w.queue, w.reads)
+}
+
+// mergeOtherSide keeps what another member has written here while the write was pending: for a moment, two that
+// have no leader can both serve a slot.
+func (ws *writes) mergeOtherSide(w *write, e *session.Entry) {
+	if e == nil || !e.Hinted || w.base != nil && e.Rec.Sum() == w.base.Sum() {
+		return
+	}
+	mine := ws.inFull(w).Updates[0]
+	w.updates[0] = ws.Merge(ws.StoredUpdate(e), mine)
+	w.next = w.updates[0].Full
+}
+
+// isPrivateEnd reports whether the others must not learn that a session has expired here. A restarted process may
+// have missed its renewals, and before member.Protocol4 the tombstone would count as a deletion.
+func (ws *writes) isPrivateEnd(w *write) bool {
+	return w.op == nil && !ws.IsNamed() && !ws.Table.Speaks(member.Protocol4)
 }
 
 // announceEnd reports a key that an op has deleted, or that has expired if there is no op.

@@ -169,6 +169,24 @@ func TestCopy_keepsAHintedChangeWhenAnotherSideHasTheNextVersion(t *testing.T) {
 	}
 }
 
+// A member that was paused may have a write under way when the logout of the next one on its side arrives.
+func TestCommit_keepsWhatAnotherMemberHasWrittenMeanwhile(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	id := c.create(0)
+	h := c.start(1, set(id, "a", "late"))
+	logout := c.record(1, 0, id).Restamp(session.Version{Gen: session.Gen{Epoch: 1, Detach: 1, Num: 2}, Ver: 2})
+	logout.Dead = true
+	c.step(1, func(n *Node, out *replica.Out) {
+		n.Receive(c.now, c.holder(2), c.table.Epoch, &message.Replicate{SlotEpoch: message.SlotEpoch{Slot: 0, Epoch: 1}, Write: 1, Updates: []*session.Update{{ID: id, Full: logout, Left: time.Hour}}}, out)
+	})
+	c.run(time.Second)
+	c.wantOK(c.done[h])
+	if got := c.record(1, 0, id); !got.Dead {
+		t.Errorf("the owner holds %+v", got)
+	}
+}
+
 func TestHandoff_doesNotRestoreAnExpiredSession(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)

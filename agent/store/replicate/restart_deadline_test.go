@@ -151,3 +151,16 @@ func TestRestart_idFromTheFutureIsNotNew(t *testing.T) {
 		}
 	}
 }
+
+// Before Protocol4 a tombstone is a deletion, so the others would lose a session that was renewed without this member.
+func TestRestart_handsOffNoExpiryUnderAnOldProtocol(t *testing.T) {
+	t.Parallel()
+	l := &leased{trio: newOldTrio(t, member.Protocol3)}
+	id := l.createShort(0)
+	n := l.restartAfter(2 * time.Minute)
+	l.serveAlone()
+	l.run(10 * time.Second)
+	if e := n.Records.Get(0, id); e == nil || !e.Rec.Dead || e.Hinted {
+		t.Errorf("the entry is %+v", e)
+	}
+}

@@ -69,7 +69,7 @@ type write struct {
 	queue []*op // the next writes
 	reads []*op // that must see the result
 
-	base   *session.Record // that the log has before this one
+	base   *session.Record // that the session had when this one began
 	logged uint64          // the log record that has it; 0: none
 
 	generation uint64 // in a store outside of the members
@@ -340,6 +340,9 @@ func (ws *writes) launch(h ring.Slot, o *op, e *session.Entry, c *session.Change
 	w := &write{
 		slot: h, entry: e, op: o, resp: resp, next: c.Next, twin: c.Twin,
 		began: ws.Now.Mono, unowned: !ws.IsOpen(h),
+	}
+	if e != nil {
+		w.base = e.Rec
 	}
 	ws.number(w)
 	w.copies = ws.copiesOf(h, w.room.copies[:0])

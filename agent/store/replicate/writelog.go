@@ -14,9 +14,6 @@ func (ws *writes) log(w *write, e *session.Entry) {
 	if !ws.Journal.IsOn() || w.unowned || w.op != nil && w.op.handoff != nil {
 		return
 	}
-	if e != nil {
-		w.base = e.Rec
-	}
 	updates := w.updates
 	if ws.Journal.NeedsFull(w.slot) {
 		updates = ws.inFull(w).Updates

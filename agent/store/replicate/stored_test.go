@@ -2,8 +2,8 @@ package replicate
 
 import (
 	"errors"
-	"math"
 	"fmt"
+	"math"
 	"testing"
 	"time"
 

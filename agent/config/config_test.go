@@ -267,7 +267,7 @@ func TestLoad_refuseOfTwoIsWarned(t *testing.T) {
 
 func TestLoad_textWithoutQuotes(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{"data_dir = /tmp/x", "node_name = web1", "bind = 10.0.0.1", "session {\n ttl = 30s\n}", "session { ttl = 30s }"} {
+	for _, text := range []string{"data_dir = /nonexistent/x", "node_name = web1", "bind = 10.0.0.1", "session {\n ttl = 30s\n}", "session { ttl = 30s }"} {
 		wantProblem(t, text, `Text needs quotes, as in node_name = "web1".`)
 	}
 }

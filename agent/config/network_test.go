@@ -19,7 +19,7 @@ func machine(addrs ...string) Host {
 
 func TestLoad_advertise(t *testing.T) {
 	t.Parallel()
-	cluster := []Setting{{"data_dir", "/tmp/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "3", "-bootstrap-expect"}, {"retry_join", "10.0.0.9", "-retry-join"}}
+	cluster := []Setting{{"data_dir", "/nonexistent/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "3", "-bootstrap-expect"}, {"retry_join", "10.0.0.9", "-retry-join"}}
 	set := func(pairs ...string) (out []Setting) {
 		for _, p := range pairs {
 			option, value, _ := strings.Cut(p, "=")
@@ -71,7 +71,7 @@ func TestLoad_nameOfAgentsOnOneMachine(t *testing.T) {
 	for bind, want := range map[string]string{
 		"": "web1", "127.0.0.1": "web1", "::1": "web1", "10.0.0.5": "web1", "127.0.0.12": "web1-127-0-0-12",
 	} {
-		flags := []Setting{{"data_dir", "/tmp/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "3", "-bootstrap-expect"}}
+		flags := []Setting{{"data_dir", "/nonexistent/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "3", "-bootstrap-expect"}}
 		if bind != "" {
 			flags = append(flags, Setting{"bind", bind, "-bind"})
 		}
@@ -87,7 +87,7 @@ func TestLoad_nameOfAgentsOnOneMachine(t *testing.T) {
 
 func TestLoad_aloneNeedsNoNetwork(t *testing.T) {
 	t.Parallel()
-	out := mustLoad(t, Options{Host: machine(), Flags: []Setting{{"data_dir", "/tmp/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "1", "-bootstrap-expect"}}})
+	out := mustLoad(t, Options{Host: machine(), Flags: []Setting{{"data_dir", "/nonexistent/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "1", "-bootstrap-expect"}}})
 	if !out.Runtime.Network.Advertise.IsLoopback() || len(out.Warnings) != 1 {
 		t.Errorf("advertise = %s, warnings = %v", out.Runtime.Network.Advertise, out.Warnings)
 	}
@@ -95,7 +95,7 @@ func TestLoad_aloneNeedsNoNetwork(t *testing.T) {
 
 func TestLoad_v6OnlyListensOnV6(t *testing.T) {
 	t.Parallel()
-	out := mustLoad(t, Options{Host: machine("eth0=2001:db8::1"), Flags: []Setting{{"data_dir", "/tmp/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "3", "-b"}}})
+	out := mustLoad(t, Options{Host: machine("eth0=2001:db8::1"), Flags: []Setting{{"data_dir", "/nonexistent/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"bootstrap_expect", "3", "-b"}}})
 	if got := out.Runtime.Network.Gossip.String(); got != "[::]:8701" {
 		t.Errorf("gossip listens on %s", got)
 	}

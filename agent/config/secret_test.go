@@ -39,7 +39,7 @@ func TestLoad_secret(t *testing.T) {
 		"no file":                {text: `secret_file = "/no/such"`, problem: "no such file"},
 		"empty file":             {text: `secret_file = "` + write(t, dir, "empty", "") + `"`, problem: "rondel keygen"},
 	} {
-		text := "bootstrap_expect = 3\ndata_dir = \"/tmp/x\"\n" + c.text
+		text := "bootstrap_expect = 3\ndata_dir = \"/nonexistent/x\"\n" + c.text
 		got, err := Load(Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Environ: []string{c.environ}, Host: testHost()})
 		if c.problem != "" {
 			if err == nil || !strings.Contains(err.Error(), c.problem) || strings.Contains(err.Error(), "password") {
@@ -56,7 +56,7 @@ func TestLoad_secret(t *testing.T) {
 // The line that a problem suggests makes the configuration valid.
 func TestLoad_secretToPaste(t *testing.T) {
 	t.Parallel()
-	text := "bootstrap_expect = 3\ndata_dir = \"/tmp/x\"\n"
+	text := "bootstrap_expect = 3\ndata_dir = \"/nonexistent/x\"\n"
 	problems := mustFail(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}})
 	line := regexp.MustCompile(`secret = ".*"$`).FindString(problems.Error())
 	got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text+line)}})
@@ -71,7 +71,7 @@ func TestLoad_secretThatOthersCanRead(t *testing.T) {
 	dir := t.TempDir()
 	key := write(t, dir, "secret", secret.New().Line())
 	for _, text := range []string{secret.New().Line(), `secret_file = "` + key + `"`} {
-		path := write(t, dir, "a.hcl", "bootstrap_expect = 3\ndata_dir = \"/tmp/x\"\n"+text)
+		path := write(t, dir, "a.hcl", "bootstrap_expect = 3\ndata_dir = \"/nonexistent/x\"\n"+text)
 		for mode, warned := range map[os.FileMode]bool{0o600: false, 0o640: true, 0o604: true} {
 			if err := errors.Join(os.Chmod(path, mode), os.Chmod(key, mode)); err != nil {
 				t.Fatal(err)
@@ -88,7 +88,7 @@ func TestLoad_secretThatOthersCanRead(t *testing.T) {
 // in it.
 func TestLoad_noWarningAboutUnreadableFiles(t *testing.T) {
 	t.Parallel()
-	for text, n := range map[string]int{"data_dir = \"/tmp/x\"\n" + secret.New().Line(): 1, "data_dir = \"/tmp/x\"\nbootstrap_expect = = 3": 0} {
+	for text, n := range map[string]int{"data_dir = \"/nonexistent/x\"\n" + secret.New().Line(): 1, "data_dir = \"/nonexistent/x\"\nbootstrap_expect = = 3": 0} {
 		out, _ := Load(Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Host: testHost()})
 		if len(out.Warnings) != n {
 			t.Errorf("%v, want %d", out.Warnings, n)

@@ -87,7 +87,7 @@ func TestLoad_nullIsRefused(t *testing.T) {
 func TestLoad_reportsEverythingAtOnce(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	hcl := write(t, dir, "a.hcl", `data_dir = "/tmp/x"
+	hcl := write(t, dir, "a.hcl", `data_dir = "/nonexistent/x"
 sesion { ttl = "1m" }
 session {
   ttl = 30

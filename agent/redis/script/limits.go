@@ -56,14 +56,10 @@ type budget struct {
 	limits        *Limits
 }
 
-// begin begins a run. To reuse the timer costs far less than a context with a timeout.
+// begin begins a run. A timer costs far less than a context with a timeout.
 func (b *budget) begin(ctx context.Context) {
 	b.Context, b.steps, b.memory = ctx, b.limits.Steps, b.limits.Memory
-	if b.timer == nil {
-		b.timer = time.AfterFunc(b.limits.Time, b.setLate)
-	} else {
-		b.timer.Reset(b.limits.Time)
-	}
+	b.timer = time.AfterFunc(b.limits.Time, b.setLate)
 	if ctx.Done() != nil {
 		b.unwatch = context.AfterFunc(ctx, b.setLate)
 	}
@@ -74,7 +70,7 @@ func (b *budget) setLate() { b.late.Store(true) }
 // end ends a run. It reports whether another may begin, which it may not if late could still be set.
 func (b *budget) end() bool {
 	inTime, unwatched := b.timer.Stop(), b.unwatch == nil || b.unwatch()
-	b.Context, b.unwatch = nil, nil
+	b.Context, b.timer, b.unwatch = nil, nil, nil
 	return inTime && unwatched
 }
 

@@ -17,18 +17,15 @@ const maxName = 256
 
 // client is what a connection has told about its client.
 type client struct {
-	version        int    // of the protocol
-	db             int    // the key space
-	releaseToken   func() // ends the watch on the token of its login; nil: it has not logged in
-	name           string
-	library        string
-	libraryVersion string
-	transaction    *transaction
-	watched        map[session.ID]watch // that must not change before EXEC
-	watchedMemory  int                  // if there are any
-	caching        bool                 // the client wants to keep what the next command reads
-	messages       *subscriber
-	lagging        lagging
+	version       int    // of the protocol
+	db            int    // the key space
+	releaseToken  func() // ends the watch on the token of its login; nil: it has not logged in
+	transaction   *transaction
+	watched       map[session.ID]watch // that must not change before EXEC
+	watchedMemory int                  // if there are any
+	caching       bool                 // the client wants to keep what the next command reads
+	messages      *subscriber
+	lagging       lagging
 }
 
 // limits returns the limits for the next command.
@@ -97,9 +94,10 @@ func isPrintable(text string) bool {
 
 // setInfo is CLIENT SETINFO.
 func (c *Conn) setInfo(attribute []byte, value string) {
-	to := &c.library
+	now := *c.shown.Load()
+	to := &now.library
 	if command.IsWord(attribute, "LIB-VER") {
-		to = &c.libraryVersion
+		to = &now.libraryVersion
 	} else if !command.IsWord(attribute, "LIB-NAME") {
 		c.refuse(fmt.Sprintf("ERR Unrecognized option '%.128s'", attribute))
 		return
@@ -109,6 +107,7 @@ func (c *Conn) setInfo(attribute []byte, value string) {
 		return
 	}
 	*to = strings.Clone(value[:min(len(value), maxName)])
+	c.showAs(now)
 	c.ok()
 }
 
@@ -121,7 +120,9 @@ func (c *Conn) setName(name string) bool {
 		c.refuse(fmt.Sprintf("ERR Client names cannot be longer than %d bytes.", maxName))
 		return false
 	}
-	c.name = name
+	now := *c.shown.Load()
+	now.name = name
+	c.showAs(now)
 	return true
 }
 
@@ -166,6 +167,7 @@ func runReset(c *Conn, _ [][]byte) {
 	c.forget()
 	c.logout()
 	c.client = client{version: 2}
+	c.showAs(newClient)
 	c.status("RESET")
 }
 
@@ -199,10 +201,10 @@ func runClient(c *Conn, args [][]byte) {
 		c.setInfo(rest[0], string(rest[1]))
 	case name == "getname" && len(rest) == 0:
 		c.add(func(out []byte) []byte {
-			if c.name == "" {
-				return resp.AppendNull(out)
+			if name := c.shown.Load().name; name != "" {
+				return resp.AppendBulk(out, name)
 			}
-			return resp.AppendBulk(out, c.name)
+			return resp.AppendNull(out)
 		})
 	case name == "id" && len(rest) == 0:
 		c.number(c.id)

@@ -23,7 +23,7 @@ type visible struct {
 	lastActive  atomic.Int64 // a time.Duration since it was opened
 }
 
-// shownClient is a copy of what only local commands change.
+// shownClient is what only local commands change: the client's names, and a copy of its state. It is immutable.
 type shownClient struct {
 	name, library, libraryVersion string
 	version, db                   int
@@ -31,13 +31,25 @@ type shownClient struct {
 	inTransaction                 bool
 }
 
+// All connections share these until they have something of their own to show.
+var (
+	newClient = shownClient{version: 2}
+	noCommand = "NULL"
+)
+
 // show must be called after each local command.
 func (c *Conn) show() {
-	now := shownClient{name: c.name, library: c.library, libraryVersion: c.libraryVersion, version: c.version, db: c.db, inTransaction: c.transaction != nil}
+	now := *c.shown.Load()
+	now.version, now.db, now.inTransaction = c.version, c.db, c.transaction != nil
+	now.channels, now.patterns = 0, 0
 	if c.messages != nil {
 		now.channels, now.patterns = len(c.messages.names)-c.messages.patterns, c.messages.patterns
 	}
-	if old := c.shown.Load(); old == nil || *old != now {
+	c.showAs(now)
+}
+
+func (c *Conn) showAs(now shownClient) {
+	if *c.shown.Load() != now {
 		c.shown.Store(new(now))
 	}
 }

@@ -211,8 +211,8 @@ func (s *Server) serve(nc net.Conn) {
 	} else {
 		c.from, c.to, c.needsPassword = nc.RemoteAddr().String(), nc.LocalAddr().String(), s.o.NeedsPassword
 	}
-	c.lastCommand.Store(new("NULL"))
-	c.show()
+	c.lastCommand.Store(&noCommand)
+	c.shown.Store(&newClient)
 	c.ready.Store(true)
 	c.signals.Store(1) // the loop may report something before the place is known
 	from := nc.RemoteAddr()

@@ -82,7 +82,7 @@ func TestQueues_areToldThatTheyNeedARedis(t *testing.T) {
 	s, addr := serve(t, &owner{})
 	c := dial(t, addr)
 	const hint = "; a job queue needs its own Redis\r\n"
-	c.send("BRPOP jobs 1\nBGSAVE\nSADD recent 1\nDEL celery\nSADD rq:queues mail\n" + encode("EVAL", "return cmsgpack", "1", "bull:mail:id"))
+	c.send("BRPOP jobs 1\nBGSAVE\nSADD queues 1\nDEL rq:queues\nSADD rq:queues mail\n" + encode("EVAL", "return cmsgpack", "1", "bull:mail:id"))
 	c.want("-ERR unknown command 'BRPOP'" + hint + "-ERR unknown command 'BGSAVE', with args beginning with: \r\n:1\r\n:0\r\n:1\r\n" +
 		"-ERR 'cmsgpack' is not supported in scripts; nothing was written" + hint)
 	got, want := map[string]uint64{}, map[string]uint64{

@@ -11,9 +11,10 @@ var queueCommands = strings.Fields(`
 	blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin lmove lmpop rpoplpush
 	xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim`)
 
-// The default keys of job queues. Those of their locks and results are not here, since these work.
+// The default keys of job queues. Those of their locks and results are not here, since these work. Neither are plain
+// words such as "celery" and "queues", which any application may use.
 var (
-	queueKeys     = []string{"celery", "unacked", "unacked_index", "unacked_mutex", "queues"} // Celery; Sidekiq
+	queueKeys     = []string{"unacked_index", "queue:default"} // Celery; Sidekiq
 	queuePrefixes = []string{"_kombu.binding.", "arq:queue", "asynq:", "dramatiq:", "huey.redis.", "resque:queue", "rq:job:", "rq:queue"}
 )
 

@@ -41,7 +41,7 @@ func viewOf(resp *session.Response, now time.Time) view {
 		maxAge:    rec.MaxAge,
 		group:     rec.Label(),
 		principal: rec.Labels().Principal,
-		attrs:     rec.Attrs.List(),
+		attrs:     slices.AppendSeq(make([]*session.Attr, 0, rec.Attrs.Len()), rec.Attrs.Listed),
 		owner:     resp.OwnerName,
 		replicas:  resp.ReplicaNames,
 		missing:   resp.Missing,

@@ -77,7 +77,7 @@ func effortOfRead(cmd *command.Command, args [][]byte, rec *session.Record) int 
 	if rec == nil {
 		return len(args)
 	}
-	return cmd.Effort(args, rec.Attrs.Len(), rec.Size())
+	return cmd.Effort(args, session.AsKey(rec, 0))
 }
 
 // read appends the reply to a command that only reads.

@@ -89,6 +89,7 @@ func bitcount(c *call) {
 		c.number(0)
 	} else if from, to, ok := c.bitSpan(start, end, 4); ok {
 		n, v := 0, c.value()
+		c.change.Searched = (to - from) / 8
 		for i := from / 8; 8*i < to; i++ {
 			n += bits.OnesCount8(v[i] & bitMask(i, from, to))
 		}
@@ -127,6 +128,7 @@ func (c *call) findBit(bit byte) {
 		return
 	}
 	v, invert := c.value(), bit-1
+	c.change.Searched = (to - from) / 8
 	for i := from / 8; 8*i < to; i++ {
 		if found := (v[i] ^ invert) & bitMask(i, from, to); found != 0 {
 			c.number(int64(8*i + bits.LeadingZeros8(found)))

@@ -18,11 +18,11 @@ type Type = keyvalue.Type
 const (
 	None   Type = keyvalue.None
 	String Type = keyvalue.String
-	Hash   Type = "hash"
-	Set    Type = "set"
+	Hash        = keyvalue.Hash
+	Set         = keyvalue.Set
 	List        = keyvalue.List
 
-	SortedSet Type = "zset"
+	SortedSet = keyvalue.SortedSet
 )
 
 // What commands read and change is described in package keyvalue.
@@ -54,9 +54,10 @@ type call struct {
 type Command struct {
 	Name string // in lower case
 	Arity
-	Writes bool   // It may change the key, so the owner runs it.
-	Script bool   // a form of EVAL
-	reads  extent // how much of the key it looks at, for Effort
+	Writes bool            // It may change the key, so the owner runs it.
+	Script bool            // a form of EVAL
+	reads  extent          // how much of the key it looks at, for Effort
+	counts func(*call) int // how many fields that is, if they are a range
 	run    func(*call)
 }
 
@@ -135,6 +136,9 @@ func Execute(key Key, args [][]byte, now time.Time, out []byte) (reply []byte, c
 	cmd := Lookup(args[0])
 	if cmd == nil || !cmd.Accepts(len(args)) {
 		return append(out, "-ERR the members of this cluster have different versions, and the key's owner does not know this command\r\n"...), Change{}
+	}
+	if key.Brief && cmd.Effort(args, key) > briefEffort {
+		return out, Change{Yield: true}
 	}
 	return cmd.Run(key, args, now, out)
 }

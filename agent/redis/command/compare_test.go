@@ -68,7 +68,7 @@ func (k *keys) apply(t fataler, key string, req *session.Request) *session.Respo
 	}
 	c, r := session.Apply(rec, req, session.Env{
 		Gen: session.Gen{Epoch: 1}, Stamp: session.Stamp{HLC: uint64(now.UnixMilli()) << 16}, Now: now.UnixNano(), Wall: now.UnixMilli(),
-		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Run: command.Execute,
+		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Ordered: true, Run: command.Execute,
 	})
 	if c != nil {
 		left := c.Left
@@ -315,7 +315,7 @@ func drawCommand(t *rapid.T, name, key string, arguments []sample) []string {
 }
 
 // Random commands get the same replies as from a real Redis, byte by byte, in both versions of the
-// protocol. Only times may differ by as long as the test lasts, and lists without order.
+// protocol. Only times may differ by as long as the test lasts, and the order of sets.
 func TestCommands_likeRedis(t *testing.T) {
 	t.Parallel()
 	connections := map[int]*redis{2: connect(t, 2), 3: connect(t, 3)}
@@ -418,21 +418,19 @@ func compare(t *rapid.T, words []string, got, want string) {
 		}
 	case "object|encoding", "memory|usage":
 		got, want = got[:1], want[:1] // it is an estimate
-	case "hkeys", "hvals", "smembers", "spop":
-		got, want = sorted(got, 1), sorted(want, 1)
-	case "hscan", "sscan", "zscan":
+	case "smembers", "spop":
+		got, want = sorted(got), sorted(want)
+	case "sscan":
 		const cursor = "*2\r\n$1\r\n0\r\n"
 		if strings.HasPrefix(got, cursor) && strings.HasPrefix(want, cursor) {
-			got, want = sorted(got[len(cursor):], 1), sorted(want[len(cursor):], 1)
+			got, want = sorted(got[len(cursor):]), sorted(want[len(cursor):])
 		}
 	case "hrandfield", "srandmember", "zrandmember":
 		if len(words) > 2 && words[2] == "100" { // all of them
-			got, want = sorted(got, 1), sorted(want, 1)
+			got, want = sorted(got), sorted(want)
 		} else {
 			got, want = shapeOf(got), shapeOf(want)
 		}
-	case "hgetall":
-		got, want = sorted(got, 2), sorted(want, 2)
 	}
 	if got != want {
 		t.Fatalf("%q: %q, want %q", words, got, want)
@@ -444,13 +442,10 @@ func parseNumber(reply string) int {
 	return n
 }
 
-// sorted sorts the strings of an array, a map or a set, or pairs of them.
-func sorted(reply string, group int) string {
+// sorted sorts the strings of an array or a set.
+func sorted(reply string) string {
 	head, rest, _ := strings.Cut(reply, "\r\n")
-	var items []string
-	for item := range slices.Chunk(replies(rest), group) {
-		items = append(items, strings.Join(item, ""))
-	}
+	items := replies(rest)
 	slices.Sort(items)
 	return head + "\r\n" + strings.Join(items, "")
 }

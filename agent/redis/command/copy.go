@@ -8,7 +8,7 @@ import (
 // Copy returns the commands that give another key the type, the fields and the time left of this
 // one, as one transaction. RENAME and COPY consist of them.
 func Copy(from Key, to []byte) [][][]byte {
-	list := [][][]byte{newCommand("DEL", to), writeFields(from.Type, to, collect(from.Fields))}
+	list := [][][]byte{newCommand("DEL", to), writeFields(from.Type, to, collect(from.Fields.All()))}
 	if from.Left != NoEnd {
 		list = append(list, writeExpiry(to, from.Left))
 	}

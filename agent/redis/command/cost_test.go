@@ -19,9 +19,9 @@ func TestCommands_boundTheirWork(t *testing.T) {
 	}
 	const one, costly, large = "*2\r\n$1\r\n0\r\n*1\r\n", "-ERR a pattern that takes", "-ERR value is out of range"
 	for _, c := range []struct{ fill, read, want string }{
-		{many, "SSCAN k 0 MATCH *[a-zA-Z0-9]:4999*", one},
-		{many, "SSCAN k 0 MATCH [" + strings.Repeat("x", 500_000) + "]", costly},
-		{many, "SSCAN k 0 MATCH " + strings.Repeat("*", 50_000) + "x", costly},
+		{many, "SSCAN k 0 COUNT 5000 MATCH *[a-zA-Z0-9]:4999*", one},
+		{many, "SSCAN k 0 COUNT 5000 MATCH [" + strings.Repeat("x", 500_000) + "]", costly},
+		{many, "SSCAN k 0 COUNT 5000 MATCH " + strings.Repeat("*", 50_000) + "x", costly},
 		{long, "SSCAN k 0 MATCH *b", one},
 		{many, "SRANDMEMBER k -100000", "*100000\r\n"},
 		{"HSET k f " + strings.Repeat("v", 500_000), "HMGET k" + strings.Repeat(" f", 100), "-ERR the reply would be larger than 16 MiB"},

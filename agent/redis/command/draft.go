@@ -2,11 +2,10 @@ package command
 
 import (
 	"bytes"
-	"iter"
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // Draft collects the changes of several commands to a key, which stays as it is.
@@ -14,12 +13,13 @@ type Draft struct {
 	Key // after the changes
 
 	base     Key
-	written  bool // Fields is a fieldList of the draft's own
+	written  bool // Fields is not that of base
 	expires  bool // Left was set
 	rewrites bool // as in Change
-	// For Key.Restamp: the key was deleted, and these fields were set or removed since.
-	deleted bool
-	named   map[string]bool
+	deleted  bool // also a missing key, with Key.Restamp
+
+	named map[string]int // the fields that were set or removed, and which addition each was last; 0: none
+	added int
 }
 
 // NewDraft returns a draft without changes.
@@ -27,22 +27,19 @@ func NewDraft(key Key) *Draft { return &Draft{Key: key, base: key} }
 
 // Apply adds the change of a command that has run on d.Key.
 func (d *Draft) Apply(ch Change) {
-	existed := d.Type != None
-	if d.Restamp {
-		d.note(ch)
+	none := d.Fields.Emptied()
+	if ch.Delete && d.Type != None {
+		d.replace(None, none)
 	}
-	if ch.Delete && existed {
-		d.replace(None, nil)
-	}
+	d.deleted = d.deleted || ch.Delete
+	d.note(ch)
 	switch {
 	case ch.Put:
-		d.replace(String, fieldList{{Name: StringField, Value: ch.Value}})
+		d.replace(String, none.With(String, []Field{{Name: StringField, Value: ch.Value}}, nil))
 	case len(ch.Set) > 0 && ch.Type != d.Type:
-		d.replace(ch.Type, fieldList(nil).with(ch.Set))
-	case len(ch.Set) > 0:
-		d.replace(ch.Type, d.own().without(ch.Remove).with(ch.Set))
-	case len(ch.Remove) > 0 && d.Type != None:
-		d.replace(d.Type, d.own().without(ch.Remove))
+		d.replace(ch.Type, none.With(ch.Type, ch.Set, nil))
+	case len(ch.Set) > 0, len(ch.Remove) > 0 && d.Type != None:
+		d.replace(d.Type, d.Fields.With(d.Type, ch.Set, ch.Remove))
 	}
 	d.rewrites = d.rewrites || d.written || ch.Rewrites
 	if ch.Expire && d.Type != None {
@@ -50,32 +47,29 @@ func (d *Draft) Apply(ch Change) {
 	}
 }
 
-// note records what a comparison with the original key would not show.
+// note records the fields that a change names.
 func (d *Draft) note(ch Change) {
-	if d.deleted = d.deleted || ch.Delete; d.named == nil {
-		d.named = map[string]bool{}
+	if d.named == nil && len(ch.Set)+len(ch.Remove) > 0 {
+		d.named = map[string]int{}
 	}
 	for _, f := range ch.Set {
-		d.named[f.Name] = true
+		addition := d.named[f.Name]
+		if _, exists := d.Fields.Get(f.Name); !exists || f.Anew {
+			d.added++
+			addition = d.added
+		}
+		d.named[f.Name] = addition
 	}
 	for _, name := range ch.Remove {
-		d.named[name] = true
+		d.named[name] = 0
 	}
 }
 
-// own returns the fields in a list that the draft may change.
-func (d *Draft) own() fieldList {
-	if d.written {
-		return d.Fields.(fieldList)
-	}
-	return collect(d.Fields)
-}
-
-func (d *Draft) replace(t Type, fields fieldList) {
+func (d *Draft) replace(t Type, fields Fields) {
 	if d.Type == None {
 		d.Left, d.expires = NoEnd, true
 	}
-	if d.Type, d.Fields, d.written = t, fields, true; len(fields) == 0 {
+	if d.Type, d.Fields, d.written = t, fields, true; fields.Len() == 0 {
 		d.Type = None
 	}
 }
@@ -85,27 +79,36 @@ func (d *Draft) Change() Change {
 	ch := Change{Type: d.Type, Delete: d.deleted, Expire: d.expires, Left: d.Left, Rewrites: d.rewrites}
 	switch {
 	case d.Type == None && (d.deleted || !d.Restamp || d.base.Type.IsOneField()):
-		return Change{Delete: d.base.Type != None || d.deleted, Rewrites: d.rewrites}
+		return Change{Delete: d.base.Type != None || d.deleted && d.Restamp, Rewrites: d.rewrites}
 	case d.Type == None: // to remove the last member is no deletion
 		ch = Change{Type: d.base.Type, Rewrites: d.rewrites}
-		_, ch.Remove = difference(d.base.Fields, nil)
+		_, ch.Remove = d.difference(false)
 	case !d.written:
 	case d.Type == String:
-		ch.Put, ch.Value = true, d.own()[0].Value
+		ch.Put = true
+		ch.Value, _ = d.Fields.Get(StringField)
 	case d.Type != d.base.Type || d.deleted:
-		ch.Set = d.own()
-	case d.Restamp && d.Type != List:
-		for _, name := range slices.Sorted(maps.Keys(d.named)) {
-			if v, ok := d.Fields.Get(name); ok {
-				ch.Set = append(ch.Set, Field{Name: name, Value: v})
-			} else {
-				ch.Remove = append(ch.Remove, name)
-			}
-		}
+		ch.Set = collect(d.Fields.All())
 	default:
-		ch.Set, ch.Remove = difference(d.base.Fields, d.own())
+		ch.Set, ch.Remove = d.difference(d.Restamp && d.Type != List)
 	}
 	return ch
+}
+
+// difference returns what makes the draft's fields of the original ones. With all, it has each field that was named.
+func (d *Draft) difference(all bool) (set []Field, remove []string) {
+	byAddition := func(a, b string) int { return cmp.Or(cmp.Compare(d.named[a], d.named[b]), cmp.Compare(a, b)) }
+	for _, name := range slices.SortedFunc(maps.Keys(d.named), byAddition) {
+		old, existed := d.base.Fields.Get(name)
+		v, exists := d.Fields.Get(name)
+		switch added := d.named[name] > 0; {
+		case exists && (all || added || !bytes.Equal(old, v)):
+			set = append(set, Field{Name: name, Value: v, Anew: added})
+		case !exists && (all || existed):
+			remove = append(remove, name)
+		}
+	}
+	return set, remove
 }
 
 // Commands returns a transaction that makes the changes to the original key. Unless the key is a
@@ -118,11 +121,11 @@ func (d *Draft) Commands(key []byte) (list [][][]byte) {
 	case ch.Delete:
 		return Copy(d.Key, key)
 	case ch.Put:
-		list = append(list, writeFields(String, key, d.own()))
+		list = append(list, writeFields(String, key, collect(d.Fields.All())))
 	case d.Type != d.base.Type && d.Type != None:
 		return Copy(d.Key, key)
 	case d.Type == List && d.written:
-		list = append(list, writeFields(List, key, d.own()), newCommand("LTRIM", key, strconv.Itoa(-d.Fields.Len()), "-1"))
+		list = append(list, writeFields(List, key, collect(d.Fields.All())), newCommand("LTRIM", key, strconv.Itoa(-d.Fields.Len()), "-1"))
 	default:
 		// Additions come first: a key that is empty for a moment loses its expiry.
 		if len(ch.Set) > 0 {
@@ -136,85 +139,4 @@ func (d *Draft) Commands(key []byte) (list [][][]byte) {
 		list = append(list, writeExpiry(key, ch.Left))
 	}
 	return list
-}
-
-// difference returns what makes other fields of the old ones.
-func difference(old Fields, next fieldList) (set []Field, remove []string) {
-	for name, v := range old.All() {
-		for ; len(next) > 0 && next[0].Name < name; next = next[1:] {
-			set = append(set, next[0])
-		}
-		if len(next) == 0 || next[0].Name != name {
-			remove = append(remove, name)
-			continue
-		}
-		if !bytes.Equal(v, next[0].Value) {
-			set = append(set, next[0])
-		}
-		next = next[1:]
-	}
-	return append(set, next...), remove
-}
-
-// fieldList implements Fields.
-type fieldList []Field
-
-func collect(f Fields) fieldList {
-	all := make(fieldList, 0, f.Len()+1)
-	for name, v := range f.All() {
-		all = append(all, Field{Name: name, Value: v})
-	}
-	return all
-}
-
-func (l fieldList) find(name string) (int, bool) {
-	return slices.BinarySearchFunc(l, name, func(f Field, name string) int { return strings.Compare(f.Name, name) })
-}
-
-func (l fieldList) Get(name string) ([]byte, bool) {
-	if i, ok := l.find(name); ok {
-		return l[i].Value, true
-	}
-	return nil, false
-}
-
-func (l fieldList) Len() int { return len(l) }
-
-func (l fieldList) All() iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		for _, f := range l {
-			if !yield(f.Name, f.Value) {
-				return
-			}
-		}
-	}
-}
-
-// with sets fields in place.
-func (l fieldList) with(set []Field) fieldList {
-	var added []Field
-	at := 0
-	for _, f := range set {
-		if i, ok := l.find(f.Name); ok {
-			l[i] = f
-		} else {
-			added, at = append(added, f), i
-		}
-	}
-	if l = slices.Insert(l, at, added...); len(added) > 1 {
-		slices.SortFunc(l, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
-	}
-	return l
-}
-
-// without removes fields in place.
-func (l fieldList) without(names []string) fieldList {
-	if len(names) == 0 {
-		return l
-	}
-	slices.Sort(names)
-	return slices.DeleteFunc(l, func(f Field) bool {
-		_, found := slices.BinarySearch(names, f.Name)
-		return found
-	})
 }

@@ -7,24 +7,39 @@ const (
 	whole    extent = iota // all fields, at most
 	named                  // what its arguments name
 	repeated               // the same, and it replies with a value as often as that is named
-	sampled                // all fields, and it replies with as many as a count says
+	sampled                // as many fields as a count says, and some repeatedly if that is negative
+	ranged                 // as many fields as Command.counts says
 )
 
-// Effort estimates the work of a command that reads a key of so many fields and bytes. The unit is the work
-// for one argument or field, about a quarter of a microsecond.
-func (c *Command) Effort(args [][]byte, fields, bytes int) int {
+// fieldMemory is about the bytes that a search reads for a field, beside its contents.
+const fieldMemory = 128
+
+// briefEffort is the most that a command may cost with keyvalue.Key.Brief.
+const briefEffort = 4096
+
+// Effort estimates the work of a command that reads. The unit is the work for one argument or field, about a
+// quarter of a microsecond.
+func (c *Command) Effort(args [][]byte, key Key) int {
+	fields, bytes := key.Fields.Len(), key.Fields.Size()
+	each := 1 + bytes/max(fields, 1)/256
 	switch c.reads {
 	case named:
-		return len(args) + bytes/max(fields, 1)/256
+		return len(args) + each - 1
 	case repeated:
 		return len(args) + min(len(args)*bytes, maxReply)/1024
 	case sampled:
+		n := int64(1)
 		if len(args) > 2 {
-			n, _ := parseInt(args[2])
-			fields += int(min(max(-n, 0), maxRepeated))
+			n, _ = parseInt(args[2])
 		}
+		fields = int(max(min(n, int64(fields)), min(-n, maxRepeated)))
+	case ranged:
+		if fields*each > briefEffort/16 { // else to count costs more than it can save
+			fields = c.counts(&call{key: key, args: args})
+		}
+	case whole:
 	}
-	return len(args) + fields + bytes/256
+	return len(args) + fields*each
 }
 
 // Values returns how many times the reply may be as large as the key. A value that a command removes does not

@@ -163,14 +163,6 @@ const maxQuickReply = 256 << 10
 
 var errLongReply = fmt.Errorf("%w: its reply is too large for the key's owner", script.ErrLimit)
 
-// Size returns the bytes of the names and values.
-func Size(f Fields) (n int) {
-	for name, v := range f.All() {
-		n += len(name) + len(v)
-	}
-	return n
-}
-
 // evalQuickly runs a script at the owner, where other keys wait. It yields if the script needs more
 // than a moment, or more than this key.
 func evalQuickly(c *call) {
@@ -185,7 +177,7 @@ func evalQuickly(c *call) {
 			return d, nil
 		},
 	})
-	if err == nil && len(reply) > maxQuickReply && len(reply) > maxQuickReply+Size(c.key.Fields) {
+	if err == nil && len(reply) > maxQuickReply && len(reply) > maxQuickReply+c.key.Fields.Size() {
 		err = errLongReply
 	}
 	if err != nil {

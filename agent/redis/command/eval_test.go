@@ -32,7 +32,7 @@ var protocol2Scripts = func() map[string]string {
 }()
 
 // unstable matches the commands whose replies depend on the time, on chance, or on an order that Redis leaves open.
-var unstable = regexp.MustCompile(`(?i)ttl|time|rand|scan|spop|hkeys|hvals|hgetall|smembers`)
+var unstable = regexp.MustCompile(`(?i)ttl|time|rand|scan|spop|hgetall|smembers`)
 
 // drawScript draws a script that calls some commands, and returns their replies.
 func drawScript(t *rapid.T, draw func(*rapid.T, string) []string) []string {

@@ -1,6 +1,10 @@
 package command
 
-import "time"
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
+)
 
 var genericCommands = []Command{
 	{Name: "del", Arity: 2, Writes: true, run: del},
@@ -17,8 +21,8 @@ var genericCommands = []Command{
 	{Name: "expiretime", Arity: 2, reads: named, run: func(c *call) { c.timeLeft(exat) }},
 	{Name: "pexpiretime", Arity: 2, reads: named, run: func(c *call) { c.timeLeft(pxat) }},
 	{Name: "persist", Arity: 2, Writes: true, run: persist},
-	{Name: "object|encoding", Arity: 2, run: encoding},
-	{Name: "memory|usage", Arity: -2, run: memory},
+	{Name: "object|encoding", Arity: 2, reads: named, run: encoding},
+	{Name: "memory|usage", Arity: -2, reads: named, run: memory},
 }
 
 func del(c *call) {
@@ -142,19 +146,16 @@ func (c *call) encoding() string {
 	case List:
 		return "quicklist"
 	case Set:
-		whole := c.key.Fields.Len() <= 512
-		for name := range c.key.Fields.All() {
-			_, ok := parseInt([]byte(name))
-			whole = whole && ok
-		}
-		if whole {
+		if isIntegerSet(c.key.Fields) {
 			return "intset"
 		}
 		return "hashtable"
 	default:
-		small := c.key.Fields.Len() <= 512
+		small := c.key.Fields.Len() <= keyvalue.MaxSmall
 		for name, v := range c.key.Fields.All() {
-			small = small && len(name) <= 64 && len(v) <= 64
+			if small = small && len(name) <= 64 && len(v) <= 64; !small {
+				break
+			}
 		}
 		if small {
 			return "listpack"
@@ -172,9 +173,5 @@ func memory(c *call) {
 		c.null()
 		return
 	}
-	n := len(c.args[1])
-	for name, v := range c.key.Fields.All() {
-		n += len(name) + len(v)
-	}
-	c.number(int64(n))
+	c.number(int64(len(c.args[1]) + c.key.Fields.Size()))
 }

@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
 )
@@ -24,7 +23,7 @@ var hashCommands = []Command{
 	{Name: "hstrlen", Arity: 3, reads: named, run: hstrlen},
 	{Name: "hincrbyfloat", Arity: 4, Writes: true, run: hincrbyfloat},
 	{Name: "hrandfield", Arity: -2, reads: sampled, run: func(c *call) { c.random(Hash, "WITHVALUES") }},
-	{Name: "hscan", Arity: -3, run: func(c *call) { c.scan(Hash) }},
+	{Name: "hscan", Arity: -3, reads: ranged, counts: scanned, run: func(c *call) { c.scan(Hash) }},
 }
 
 func hset(c *call) {
@@ -58,18 +57,15 @@ func (c *call) setFields() (added int, ok bool) {
 
 // add sets fields, the last value of each. Those that have it already do not change.
 func (c *call) add(t Type, set []Field) (added int, ok bool) {
-	slices.SortStableFunc(set, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
+	set = lastOfEach(set)
 	changed := set[:0]
 	if t == Hash { // unlike members, fields count as written in any case
 		c.change.Rewrites = true
 	}
-	for i, f := range set {
+	for _, f := range set {
 		if len(f.Name) > maxName {
 			c.fail(errLongName)
 			return 0, false
-		}
-		if i+1 < len(set) && set[i+1].Name == f.Name {
-			continue
 		}
 		old, exists := c.key.Fields.Get(f.Name)
 		if !exists {
@@ -81,6 +77,22 @@ func (c *call) add(t Type, set []Field) (added int, ok bool) {
 	}
 	c.change.Type, c.change.Set = t, changed
 	return added, true
+}
+
+// lastOfEach keeps the last value of each name, in the place of the first.
+func lastOfEach(set []Field) []Field {
+	if len(set) == 1 {
+		return set
+	}
+	kept, at := set[:0], make(map[string]int, len(set))
+	for _, f := range set {
+		if i, ok := at[f.Name]; ok {
+			kept[i] = f
+		} else {
+			at[f.Name], kept = len(kept), append(kept, f)
+		}
+	}
+	return kept
 }
 
 // maxName is the length of the longest name that copies of a session accept.
@@ -199,7 +211,7 @@ func hkeys(c *call) {
 }
 
 func (c *call) names() {
-	for name := range c.key.Fields.All() {
+	for name := range c.listed() {
 		c.text(name)
 	}
 }

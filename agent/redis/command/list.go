@@ -5,15 +5,18 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // The elements of a list are fields, named by ascending positions of eight hexadecimal digits.
-// Positions begin in the middle and may have gaps, so a push or a removal replicates only the
-// elements that it concerns.
+// Positions begin in the middle and may have gaps, and an insertion adds further digits. So a command
+// replicates only the elements that it concerns.
 var listCommands = []Command{
 	{Name: "lpush", Arity: -3, Writes: true, run: func(c *call) { push(c, forward) }},
 	{Name: "rpush", Arity: -3, Writes: true, run: func(c *call) { push(c, backward) }},
@@ -22,8 +25,8 @@ var listCommands = []Command{
 	{Name: "lpop", Arity: -2, Writes: true, run: func(c *call) { pop(c, forward) }},
 	{Name: "rpop", Arity: -2, Writes: true, run: func(c *call) { pop(c, backward) }},
 	{Name: "llen", Arity: 2, reads: named, run: func(c *call) { c.count(List) }},
-	{Name: "lindex", Arity: 3, run: lindex},
-	{Name: "lrange", Arity: 4, run: lrange},
+	{Name: "lindex", Arity: 3, reads: named, run: lindex},
+	{Name: "lrange", Arity: 4, reads: ranged, counts: lrangeCount, run: lrange},
 	{Name: "lpos", Arity: -3, run: lpos},
 	{Name: "lset", Arity: 4, Writes: true, run: lset},
 	{Name: "linsert", Arity: 5, Writes: true, run: linsert},
@@ -43,44 +46,95 @@ func numberFrom(first int64, list []Field) []Field {
 	return list
 }
 
-// renumber replaces the list by these elements.
-func (c *call) renumber(list []Field) {
-	c.change.Type = List
-	c.change.Set, c.change.Remove = difference(c.key.Fields, numberFrom(middlePosition, list))
+// renumber inserts elements at an index, and gives all elements new positions.
+func (c *call) renumber(at int, added []Field) {
+	old := collect(c.key.Fields.All())
+	list := numberFrom(middlePosition, slices.Concat(old[:at], added, old[at:]))
+	c.change.Type, c.change.Set = List, list
+	for _, e := range old {
+		if _, stays := slices.BinarySearchFunc(list, e.Name, func(f Field, name string) int { return strings.Compare(f.Name, name) }); !stays {
+			c.change.Remove = append(c.change.Remove, e.Name)
+		}
+	}
 }
 
-// elements iterates over the list from one end.
-func (c *call) elements(d direction) iter.Seq2[int, Field] {
-	if d == backward {
-		return slices.Backward(collect(c.key.Fields))
+// elements yields the elements with their indexes from one end, for a search.
+func (c *call) elements(d direction) iter.Seq2[int, keyvalue.Item] {
+	return func(yield func(int, keyvalue.Item) bool) {
+		i := 0
+		if d == backward {
+			i = c.key.Fields.Len() - 1
+		}
+		for e := range c.key.Fields.Range(keyvalue.ByName, 0, d == backward) {
+			if c.change.Searched += fieldMemory; !yield(i, e) {
+				return
+			}
+			i += int(d)
+		}
 	}
-	return slices.All(collect(c.key.Fields))
 }
 
 func push(c *call, d direction) {
 	if !c.is(List) {
 		return
 	}
-	old, added := collect(c.key.Fields), make([]Field, len(c.args)-2)
+	added := make([]Field, len(c.args)-2)
 	for i := range added {
 		added[i].Value = c.args[2+i]
 	}
-	c.number(int64(len(old) + len(added)))
-	at, neighbor, offset := len(old), len(old)-1, 1
+	c.number(int64(c.key.Fields.Len() + len(added)))
 	if d == forward {
 		slices.Reverse(added)
-		at, neighbor, offset = 0, 0, -len(added)
+		c.insert(0, added)
+	} else {
+		c.insert(c.key.Fields.Len(), added)
 	}
-	if len(old) > 0 {
-		position, _ := strconv.ParseInt(old[neighbor].Name, 16, 64)
-		first := position + int64(offset)
-		// An imported list may have any names.
-		if old[neighbor].Name == positionName(position) && first >= 0 && first <= math.MaxUint32-int64(len(added)) {
-			c.change.Type, c.change.Set = List, numberFrom(first, added)
-			return
+}
+
+// insert inserts one element at an index, or several at an end.
+func (c *call) insert(at int, added []Field) {
+	n, fits := c.key.Fields.Len(), false
+	switch {
+	case n == 0:
+	case at == 0:
+		fits = numberBeside(c.fieldAt(0).Name, -len(added), added)
+	case at == n:
+		fits = numberBeside(c.fieldAt(n-1).Name, +1, added)
+	default:
+		added[0].Name, fits = nameBetween(c.fieldAt(at-1).Name, c.fieldAt(at).Name)
+	}
+	if fits {
+		c.change.Type, c.change.Set = List, added
+	} else {
+		c.renumber(at, added)
+	}
+}
+
+// numberBeside gives elements consecutive positions, from an offset to a neighbor's. It reports whether there
+// are such positions. An imported list may have any names.
+func numberBeside(neighbor string, offset int, list []Field) bool {
+	position, _ := strconv.ParseInt(neighbor[:min(len(neighbor), 8)], 16, 64)
+	first := position + int64(offset)
+	numberFrom(first, list)
+	return strings.HasPrefix(neighbor, positionName(position)) && first >= 0 && first <= math.MaxUint32-int64(len(list))
+}
+
+// maxDigits bounds the name of an inserted element. That is enough for 64 insertions at one place.
+const maxDigits = 24
+
+// nameBetween returns the name in the middle of two others, read as hexadecimal fractions. It reports whether there is one.
+func nameBetween(low, high string) (string, bool) {
+	sum := new(big.Int)
+	for _, name := range []string{low, high} {
+		n, ok := new(big.Int).SetString(name+strings.Repeat("0", max(maxDigits-len(name), 0)), 16)
+		if !ok {
+			return "", false
 		}
+		sum.Add(sum, n)
 	}
-	c.renumber(slices.Insert(old, at, added...))
+	name := fmt.Sprintf("%0*x", maxDigits, sum.Rsh(sum, 1))
+	name = name[:8] + strings.TrimRight(name[8:], "0")
+	return name, low < name && name < high
 }
 
 func pushIfExists(c *call, d direction) {
@@ -107,10 +161,7 @@ func pop(c *call, d direction) {
 	case hasCount:
 		c.array(min(n, c.key.Fields.Len()))
 	}
-	for _, e := range c.elements(d) {
-		if len(c.change.Remove) == n {
-			break
-		}
+	for e := range c.items(stretch{keyvalue.ByName, d, 0, n}) {
 		c.bulk(e.Value)
 		c.change.Remove = append(c.change.Remove, e.Name)
 	}
@@ -122,9 +173,8 @@ func (c *call) element() (e *Field, ok bool) {
 		return nil, false
 	}
 	i, ok := c.integer(2)
-	all := collect(c.key.Fields)
-	if from, to := span(i, i, len(all)); from < to {
-		e = &all[from]
+	if from, to := span(i, i, c.key.Fields.Len()); from < to {
+		e = new(c.fieldAt(from))
 	}
 	return e, ok
 }
@@ -151,52 +201,54 @@ func lset(c *call) {
 	}
 }
 
+func lrangeCount(c *call) int {
+	found, _ := c.indexed(List, keyvalue.ByName, forward)
+	return found.count
+}
+
 func lrange(c *call) {
-	start, end, ok := c.integers(2)
-	if !ok || !c.is(List) {
-		return
-	}
-	all := collect(c.key.Fields)
-	from, to := span(start, end, len(all))
-	c.array(to - from)
-	for _, e := range all[from:to] {
-		c.bulk(e.Value)
+	if found, ok := c.indexed(List, keyvalue.ByName, forward); ok {
+		c.array(found.count)
+		for e := range c.items(found) {
+			c.bulk(e.Value)
+		}
 	}
 }
 
 func ltrim(c *call) {
-	start, end, ok := c.integers(2)
-	if !ok || !c.is(List) {
+	kept, ok := c.indexed(List, keyvalue.ByName, forward)
+	if !ok {
 		return
 	}
-	from, to := span(start, end, c.key.Fields.Len())
-	for i, e := range c.elements(forward) {
-		if i < from || i >= to {
-			c.change.Remove = append(c.change.Remove, e.Name)
-		}
-	}
+	c.removeAll(stretch{keyvalue.ByName, forward, 0, kept.skip})
+	c.removeAll(stretch{keyvalue.ByName, backward, 0, c.key.Fields.Len() - kept.skip - kept.count})
 	c.status("OK")
 	c.change.Rewrites = c.key.Type != None
 }
 
 func linsert(c *call) {
-	all, after := collect(c.key.Fields), IsWord(c.args[2], "AFTER")
-	at := slices.IndexFunc(all, func(e Field) bool { return bytes.Equal(e.Value, c.args[3]) })
+	after := IsWord(c.args[2], "AFTER")
 	switch {
 	case !after && !IsWord(c.args[2], "BEFORE"):
 		c.fail(errSyntax)
+		return
 	case !c.is(List):
+		return
 	case c.key.Type == None:
 		c.number(0)
-	case at < 0:
-		c.number(-1)
-	default:
-		if after {
-			at++
-		}
-		c.number(int64(len(all) + 1))
-		c.renumber(slices.Insert(all, at, Field{Value: c.args[4]}))
+		return
 	}
+	for at, e := range c.elements(forward) {
+		if bytes.Equal(e.Value, c.args[3]) {
+			if after {
+				at++
+			}
+			c.number(int64(c.key.Fields.Len() + 1))
+			c.insert(at, []Field{{Value: c.args[4]}})
+			return
+		}
+	}
+	c.number(-1)
 }
 
 // directed splits a number that counts from the end if it is negative.
@@ -214,8 +266,11 @@ func lrem(c *call) {
 	}
 	d, most := directed(n)
 	for _, e := range c.elements(d) {
-		if bytes.Equal(e.Value, c.args[3]) && (most <= 0 || int64(len(c.change.Remove)) < most) {
-			c.change.Remove = append(c.change.Remove, e.Name)
+		if !bytes.Equal(e.Value, c.args[3]) {
+			continue
+		}
+		if c.change.Remove = append(c.change.Remove, e.Name); int64(len(c.change.Remove)) == most {
+			break
 		}
 	}
 	c.number(int64(len(c.change.Remove)))

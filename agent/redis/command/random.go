@@ -5,19 +5,30 @@ import (
 	"math/rand/v2"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
+
+// fieldAt returns the field with an index in the order of names.
+func (c *call) fieldAt(i int) Field {
+	for x := range c.key.Fields.Range(keyvalue.ByName, i, false) {
+		return Field{Name: x.Name, Value: x.Value}
+	}
+	return Field{}
+}
 
 // sample returns up to n different fields, chosen at random.
 func (c *call) sample(n int64) []Field {
-	all := collect(c.key.Fields)
-	if n >= int64(len(all)) {
-		return all
+	size := c.key.Fields.Len()
+	if n >= int64(size) {
+		return collect(c.listed())
 	}
-	for i := range int(n) {
-		j := i + rand.IntN(len(all)-i)
-		all[i], all[j] = all[j], all[i]
+	// A shuffle of the first n indexes. Only those that have moved are in the map.
+	found, moved := make([]Field, n), map[int]int{}
+	for i := range found {
+		j := i + rand.IntN(size-i)
+		found[i], moved[j] = c.fieldAt(j+moved[j]), i+moved[i]-j
 	}
-	return all[:n]
+	return found
 }
 
 func spop(c *call) {
@@ -57,15 +68,16 @@ const (
 	maxRepeatedBytes = 4 << 20
 )
 
-// meanSize returns the bytes that a field adds to a reply on average.
-func meanSize(f Fields, withValues bool) int64 {
-	size := 0
-	for name, v := range f.All() {
-		if size += len(name); withValues {
-			size += len(v)
+// repeat returns n fields, each chosen at random. It reports false if they are too large.
+func (c *call) repeat(n int, withValues bool) ([]Field, bool) {
+	found, size := make([]Field, n), 0
+	for i := 0; i < n && size <= maxRepeatedBytes; i++ {
+		found[i] = c.fieldAt(rand.IntN(c.key.Fields.Len()))
+		if size += len(found[i].Name); withValues {
+			size += len(found[i].Value)
 		}
 	}
-	return int64(size / max(f.Len(), 1))
+	return found, size <= maxRepeatedBytes
 }
 
 func (c *call) randomList(t Type, option string) {
@@ -82,14 +94,12 @@ func (c *call) randomList(t Type, option string) {
 		c.listFields(c.sample(max(n, 0)), withValues)
 	case n < -maxRepeated:
 		c.fail("ERR value is out of range, this server repeats at most 100000 elements")
-	case -n*meanSize(c.key.Fields, withValues) > maxRepeatedBytes:
-		c.fail("ERR value is out of range, this server repeats at most 4 MiB")
 	default:
-		all, found := collect(c.key.Fields), make([]Field, -n)
-		for i := range found {
-			found[i] = all[rand.IntN(len(all))]
+		if found, ok := c.repeat(int(-n), withValues); ok {
+			c.listFields(found, withValues)
+		} else {
+			c.fail("ERR value is out of range, this server repeats at most 4 MiB")
 		}
-		c.listFields(found, withValues)
 	}
 }
 

@@ -3,22 +3,23 @@ package command
 import (
 	"bytes"
 	"cmp"
-	"slices"
+
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // rangeCommands select a range of a sorted set with the two arguments after the key.
 var rangeCommands = []Command{
-	{Name: "zrange", Arity: -4, run: func(c *call) { c.listRange(0, 0) }},
-	{Name: "zrevrange", Arity: -4, run: func(c *call) { c.listRange(byRank, backward) }},
-	{Name: "zrangebyscore", Arity: -4, run: func(c *call) { c.listRange(byScore, forward) }},
-	{Name: "zrevrangebyscore", Arity: -4, run: func(c *call) { c.listRange(byScore, backward) }},
-	{Name: "zrangebylex", Arity: -4, run: func(c *call) { c.listRange(byLex, forward) }},
-	{Name: "zrevrangebylex", Arity: -4, run: func(c *call) { c.listRange(byLex, backward) }},
-	{Name: "zcount", Arity: 4, run: func(c *call) { c.countRange(byScore) }},
-	{Name: "zlexcount", Arity: 4, run: func(c *call) { c.countRange(byLex) }},
-	{Name: "zremrangebyrank", Arity: 4, Writes: true, run: func(c *call) { c.removeMembers(c.countRange(byRank)) }},
-	{Name: "zremrangebyscore", Arity: 4, Writes: true, run: func(c *call) { c.removeMembers(c.countRange(byScore)) }},
-	{Name: "zremrangebylex", Arity: 4, Writes: true, run: func(c *call) { c.removeMembers(c.countRange(byLex)) }},
+	listing("zrange", 0, 0),
+	listing("zrevrange", byRank, backward),
+	listing("zrangebyscore", byScore, forward),
+	listing("zrevrangebyscore", byScore, backward),
+	listing("zrangebylex", byLex, forward),
+	listing("zrevrangebylex", byLex, backward),
+	{Name: "zcount", Arity: 4, reads: named, run: func(c *call) { c.countRange(byScore) }},
+	{Name: "zlexcount", Arity: 4, reads: named, run: func(c *call) { c.countRange(byLex) }},
+	{Name: "zremrangebyrank", Arity: 4, Writes: true, run: func(c *call) { c.removeAll(c.countRange(byRank)) }},
+	{Name: "zremrangebyscore", Arity: 4, Writes: true, run: func(c *call) { c.removeAll(c.countRange(byScore)) }},
+	{Name: "zremrangebylex", Arity: 4, Writes: true, run: func(c *call) { c.removeAll(c.countRange(byLex)) }},
 }
 
 // rangeKind says what the ends of a range are.
@@ -30,18 +31,40 @@ const (
 	byLex
 )
 
-// listRange replies with the members of a range. Options select the kind and the direction if
-// these are zero.
-func (c *call) listRange(kind rangeKind, d direction) {
-	skip, limit, withScores := int64(0), int64(-1), false
+// listing returns a command that replies with the members of a range. Options select the kind and the
+// direction if these are zero.
+func listing(name string, kind rangeKind, d direction) Command {
+	return Command{
+		Name: name, Arity: -4, reads: ranged,
+		counts: func(c *call) int {
+			found, _, _ := c.selectRange(kind, d)
+			return found.count
+		},
+		run: func(c *call) {
+			switch found, withScores, ok := c.selectRange(kind, d); {
+			case !ok:
+			case withScores:
+				c.withScores(found)
+			default:
+				c.array(found.count)
+				for m := range c.items(found) {
+					c.text(m.Name)
+				}
+			}
+		},
+	}
+}
+
+// selectRange returns the members that the arguments of a listing select.
+func (c *call) selectRange(kind rangeKind, d direction) (found stretch, withScores, ok bool) {
+	skip, limit := int64(0), int64(-1)
 	for i := 4; i < len(c.args); i++ {
 		switch arg := c.args[i]; {
 		case IsWord(arg, "WITHSCORES"):
 			withScores = true
 		case IsWord(arg, "LIMIT") && i+2 < len(c.args):
-			var ok bool
 			if skip, limit, ok = c.integers(i + 1); !ok {
-				return
+				return found, false, false
 			}
 			i += 2
 		case IsWord(arg, "REV") && d == 0:
@@ -52,108 +75,110 @@ func (c *call) listRange(kind rangeKind, d direction) {
 			kind = byLex
 		default:
 			c.fail(errSyntax)
-			return
+			return found, false, false
 		}
 	}
 	kind, d = cmp.Or(kind, byRank), cmp.Or(d, forward)
 	switch {
 	case kind == byRank && limit != -1:
 		c.fail("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
-		return
+		return found, false, false
 	case kind == byLex && withScores:
 		c.fail("ERR syntax error, WITHSCORES not supported in combination with BYLEX")
-		return
+		return found, false, false
 	}
-	found, ok := c.inRange(kind, d)
-	if !ok {
-		return
+	if found, ok = c.inRange(kind, d); kind != byRank {
+		found = found.page(skip, limit)
 	}
-	if kind != byRank {
-		found = page(d.sort(found), skip, limit)
-	}
-	if withScores {
-		c.withScores(found)
-		return
-	}
-	c.array(len(found))
-	for _, m := range found {
-		c.text(m.name)
-	}
+	return found, withScores, ok
 }
 
 // page applies the option LIMIT.
-func page(all []member, skip, limit int64) []member {
-	if skip < 0 || skip > int64(len(all)) {
-		return nil
+func (s stretch) page(skip, limit int64) stretch {
+	if skip < 0 || skip > int64(s.count) {
+		return stretch{}
 	}
-	if all = all[skip:]; limit >= 0 && limit < int64(len(all)) {
-		return all[:limit]
+	if s.skip, s.count = s.skip+int(skip), s.count-int(skip); limit >= 0 && limit < int64(s.count) {
+		s.count = int(limit)
 	}
-	return all
+	return s
 }
 
 // countRange replies with the number of members in a range, and returns them.
-func (c *call) countRange(kind rangeKind) []member {
+func (c *call) countRange(kind rangeKind) stretch {
 	found, ok := c.inRange(kind, forward)
 	if ok {
-		c.number(int64(len(found)))
+		c.number(int64(found.count))
 	}
 	return found
 }
 
-// inRange returns the members of a range. Only those of a range by rank are sorted.
-func (c *call) inRange(kind rangeKind, d direction) ([]member, bool) {
+// inRange returns the members of a range. Redis defines ranges by name only for equal scores, so they ignore the scores.
+func (c *call) inRange(kind rangeKind, d direction) (stretch, bool) {
 	if kind == byRank {
-		start, end, ok := c.integers(2)
-		if !ok || !c.is(SortedSet) {
-			return nil, false
-		}
-		all := d.sort(c.members())
-		from, to := span(start, end, len(all))
-		return all[from:to], true
+		return c.indexed(SortedSet, keyvalue.ByScore, d)
 	}
-	parse, invalid := scoreBound, "ERR min or max is not a float"
+	order, parse, invalid := keyvalue.ByScore, scoreBound, "ERR min or max is not a float"
 	if kind == byLex {
-		parse, invalid = lexBound, "ERR min or max not valid string range item"
+		order, parse, invalid = keyvalue.ByName, lexBound, "ERR min or max not valid string range item"
 	}
-	first, ok1 := parse(c.args[2])
-	last, ok2 := parse(c.args[3])
+	low, ok1 := parse(c.args[2], d == backward)
+	high, ok2 := parse(c.args[3], d == forward)
 	if !ok1 || !ok2 {
 		c.fail(invalid)
-		return nil, false
+		return stretch{}, false
 	}
 	if !c.is(SortedSet) {
-		return nil, false
+		return stretch{}, false
 	}
-	return slices.DeleteFunc(c.members(), func(m member) bool { return !first.admits(m, d) || !last.admits(m, -d) }), true
+	if d == backward {
+		low, high = high, low
+	}
+	f := c.key.Fields
+	from, to := low.index(f, order), high.index(f, order)
+	found := stretch{order, d, from, max(to-from, 0)}
+	if d == backward {
+		found.skip = f.Len() - to
+	}
+	return found, true
 }
 
-// bound is one end of a range.
+// bound is a place between two members: before a key and a name, or after all.
 type bound struct {
-	compare func(member) int // +1 if the member is above the bound, -1 if it is below
-	open    bool             // a member at the bound is outside the range
+	key    uint64
+	name   string
+	isLast bool
 }
 
-// admits reports whether a member is in the range that extends from the bound in a direction.
-func (b bound) admits(m member, d direction) bool {
-	side := b.compare(m)
-	return side == int(d) || side == 0 && !b.open
+func (b bound) index(f Fields, o keyvalue.Order) int {
+	if b.isLast {
+		return f.Len()
+	}
+	return f.Index(o, b.key, b.name)
 }
 
-func scoreBound(arg []byte) (bound, bool) {
+// scoreBound parses one end of a range of scores.
+func scoreBound(arg []byte, isUpper bool) (bound, bool) {
 	arg, open := bytes.CutPrefix(arg, []byte("("))
 	score, ok := parseScore(arg)
-	return bound{func(m member) int { return cmp.Compare(m.score, score) }, open}, ok || len(arg) == 0
+	b := bound{key: keyvalue.ScoreKey(score)}
+	if open != isUpper { // it lies after the members with this score
+		b.key++
+	}
+	return b, ok || len(arg) == 0
 }
 
-func lexBound(arg []byte) (bound, bool) {
+// lexBound parses one end of a range of names.
+func lexBound(arg []byte, isUpper bool) (bound, bool) {
 	switch text := string(arg); {
-	case text == "-":
-		return bound{compare: func(member) int { return +1 }}, true
-	case text == "+":
-		return bound{compare: func(member) int { return -1 }}, true
+	case text == "-", text == "+":
+		return bound{isLast: text == "+"}, true
 	case text != "" && (text[0] == '(' || text[0] == '['):
-		return bound{func(m member) int { return cmp.Compare(m.name, text[1:]) }, text[0] == '('}, true
+		name := text[1:]
+		if open := text[0] == '('; open != isUpper {
+			name += "\x00"
+		}
+		return bound{key: keyvalue.ByName.Key(name, nil), name: name}, true
 	}
 	return bound{}, false
 }

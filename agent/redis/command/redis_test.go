@@ -33,7 +33,8 @@ var server = sync.OnceValues(func() (string, error) {
 	socket := filepath.Join(dir, "socket")
 	// The shell ends the server when this process ends in any way, since its input ends then.
 	cmd := exec.Command("sh", "-c", `redis-server "$@" >&2 & cat; kill $!; wait; rm -rf "$PWD"`, "sh",
-		"--port", "0", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--databases", "100", "--dir", dir)
+		"--port", "0", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--databases", "100",
+		"--hash-max-listpack-value", "1000", "--dir", dir)
 	cmd.Dir = dir
 	if lifeline, err = cmd.StdinPipe(); err != nil {
 		return "", err

@@ -1,12 +1,12 @@
 package command
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strconv"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // The members of a sorted set are fields, whose values are their scores.
@@ -17,12 +17,12 @@ var sortedSetCommands = []Command{
 	{Name: "zincrby", Arity: 4, Writes: true, run: func(c *call) { c.addScores(true) }},
 	{Name: "zscore", Arity: 3, reads: named, run: zscore},
 	{Name: "zmscore", Arity: -3, reads: named, run: zmscore},
-	{Name: "zrank", Arity: 3, run: func(c *call) { rank(c, forward) }},
-	{Name: "zrevrank", Arity: 3, run: func(c *call) { rank(c, backward) }},
+	{Name: "zrank", Arity: 3, reads: named, run: func(c *call) { rank(c, forward) }},
+	{Name: "zrevrank", Arity: 3, reads: named, run: func(c *call) { rank(c, backward) }},
 	{Name: "zpopmin", Arity: -2, Writes: true, run: func(c *call) { popMembers(c, forward) }},
 	{Name: "zpopmax", Arity: -2, Writes: true, run: func(c *call) { popMembers(c, backward) }},
 	{Name: "zrandmember", Arity: -2, reads: sampled, run: func(c *call) { c.random(SortedSet, "WITHSCORES") }},
-	{Name: "zscan", Arity: -3, run: func(c *call) { c.scan(SortedSet) }},
+	{Name: "zscan", Arity: -3, reads: ranged, counts: scanned, run: func(c *call) { c.scan(SortedSet) }},
 }
 
 // addScores is ZADD, and with incr ZINCRBY.
@@ -57,7 +57,7 @@ func (c *call) addScores(incr bool) {
 		return
 	}
 	var added, updated int
-	scores := make(map[string]float64, len(pairs)/2)
+	scores, set := make(map[string]float64, len(pairs)/2), make([]Field, 0, len(pairs)/2)
 	for i := 0; i < len(pairs); i += 2 {
 		score, ok := parseScore(pairs[i])
 		if !ok {
@@ -77,14 +77,10 @@ func (c *call) addScores(incr bool) {
 		default:
 			added++
 		}
-		scores[name] = score
+		scores[name], set = score, append(set, scoreField(name, score))
 	}
 	if !c.is(SortedSet) {
 		return
-	}
-	set := make([]Field, 0, len(scores))
-	for name, score := range scores {
-		set = append(set, scoreField(name, score))
 	}
 	if _, ok := c.add(SortedSet, set); !ok {
 		return
@@ -170,41 +166,21 @@ const (
 	backward direction = -1
 )
 
-type member struct {
-	name  string
-	score float64
-}
-
-// members returns the members of a sorted set, ordered by name.
-func (c *call) members() []member {
-	all := make([]member, 0, c.key.Fields.Len())
-	for name, v := range c.key.Fields.All() {
-		score, _ := parseScore(v)
-		all = append(all, member{name, score})
-	}
-	return all
-}
-
-// sort orders members by score, then by name.
-func (d direction) sort(all []member) []member {
-	slices.SortFunc(all, func(a, b member) int {
-		if a.score != b.score {
-			return int(d) * cmp.Compare(a.score, b.score)
-		}
-		return int(d) * cmp.Compare(a.name, b.name)
-	})
-	return all
-}
-
 func rank(c *call, d direction) {
 	if !c.is(SortedSet) {
 		return
 	}
-	if i := slices.IndexFunc(d.sort(c.members()), func(m member) bool { return m.name == string(c.args[2]) }); i >= 0 {
-		c.number(int64(i))
-	} else {
+	f, name := c.key.Fields, string(c.args[2])
+	v, exists := f.Get(name)
+	if !exists {
 		c.null()
+		return
 	}
+	i := f.Index(keyvalue.ByScore, keyvalue.ByScore.Key(name, v), name)
+	if d == backward {
+		i = f.Len() - 1 - i
+	}
+	c.number(int64(i))
 }
 
 func popMembers(c *call, d direction) {
@@ -212,30 +188,25 @@ func popMembers(c *call, d direction) {
 	if !ok || !c.is(SortedSet) {
 		return
 	}
-	found := d.sort(c.members())
-	found = found[:min(n, len(found))]
-	c.removeMembers(found)
-	if len(c.args) == 2 && len(found) == 1 {
-		c.array(2)
-		c.text(found[0].name)
-		c.double(found[0].score)
-	} else {
+	found := stretch{keyvalue.ByScore, d, 0, min(n, c.key.Fields.Len())}
+	c.removeAll(found)
+	if len(c.args) == 3 || found.count == 0 {
 		c.withScores(found)
+		return
 	}
-}
-
-func (c *call) removeMembers(list []member) {
-	for _, m := range list {
-		c.change.Remove = append(c.change.Remove, m.name)
+	for m := range c.items(found) {
+		c.array(2)
+		c.text(m.Name)
+		c.double(m.Score())
 	}
 }
 
 // withScores replies with members and their scores.
-func (c *call) withScores(list []member) {
-	c.reply = resp.AppendPairs(c.reply, len(list))
-	for _, m := range list {
+func (c *call) withScores(s stretch) {
+	c.reply = resp.AppendPairs(c.reply, s.count)
+	for m := range c.items(s) {
 		c.reply = resp.AppendPair(c.reply)
-		c.text(m.name)
-		c.double(m.score)
+		c.text(m.Name)
+		c.double(m.Score())
 	}
 }

@@ -142,7 +142,7 @@ func appendTo(c *call) {
 		return
 	}
 	v := c.value()
-	v = append(v[:len(v):len(v)], c.args[2]...)
+	v, c.change.Searched = append(v[:len(v):len(v)], c.args[2]...), len(v)
 	c.put(v)
 	c.number(int64(len(v)))
 }
@@ -196,7 +196,7 @@ func (c *call) padded(size uint64) ([]byte, bool) {
 		return nil, false
 	}
 	v := make([]byte, max(int(size), len(c.value())))
-	copy(v, c.value())
+	c.change.Searched = copy(v, c.value())
 	return v, true
 }
 

@@ -61,7 +61,7 @@ func TestPerform_takesCostlyTransactionsFromTheOwner(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct{ before, each, reply string }{
 		{"SET;k;a", "SETRANGE;k;999999;x", ":1000000\r\n"},
-		{"RPUSH;k" + strings.Repeat(";a", 8000), "LSET;k;0;b", "+OK\r\n"},
+		{"RPUSH;k" + strings.Repeat(";a", 8000) + strings.Repeat(";b", 50), "LREM;k;1;b", ":1\r\n"},
 	} {
 		var o owner
 		o.perform(t, x.before)

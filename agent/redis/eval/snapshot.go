@@ -86,7 +86,7 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		}
 		d.Apply(o.change)
 		replies = append(replies, o.reply...)
-		if len(replies) > maxBytes || command.Size(d.Fields) > maxBytes {
+		if len(replies) > maxBytes || d.Fields.Size() > maxBytes {
 			return session.Fail(session.TooLarge, "session_too_large", "the key or the replies would be larger than 8 MiB; see session.max_size")
 		}
 	}

@@ -308,6 +308,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
 		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
 		LargeReplies: ws.Table.Speaks(member.Protocol4) && !ws.HasBackend(),
+		Ordered:      ws.Table.Speaks(member.Protocol4),
 		KeepsResults: ws.HasBackend() && ws.Table.Speaks(member.Protocol4) && o.stamp <= ws.stored.doubted[h],
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
 	}

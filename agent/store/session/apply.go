@@ -28,6 +28,8 @@ type Env struct {
 	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on. An external
 	// store has no room for them.
 	LargeReplies bool
+	// Ordered gives the fields of small hashes and sets their Attr.Place, as from Protocol4 on.
+	Ordered bool
 	// KeepsResults makes a version also for a Run that yields or changes no value. An earlier attempt with another
 	// outcome may still be on its way to an external store, and must conflict there. The version fails a WATCH.
 	KeepsResults bool
@@ -40,6 +42,13 @@ type Env struct {
 	Written bool
 	// Run runs the commands of requests of the kind Run.
 	Run keyvalue.Runner
+}
+
+func (env *Env) places(s Attrs, t keyvalue.Type) places {
+	if !env.Ordered {
+		return places{}
+	}
+	return s.places(t)
 }
 
 // Change is the effect of a write.
@@ -115,7 +124,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		if r != nil {
 			return nil, r
 		}
-		next.Attrs = next.Attrs.with(set, env.KeepRemoved)
+		next.Attrs = next.Attrs.with(set, env.KeepRemoved).indexed(next.Labels().Type)
 		c.Set = set
 		if (req.Kind == Patch || req.Kind == Put) && req.TTL > 0 && req.TTL != next.TTL {
 			next.TTL, c.Full, c.Left = req.TTL, true, req.TTL
@@ -127,7 +136,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 			next.markTimed(&env)
 		}
 	}
-	if c.KeepsRemoved = env.Sides.Away && next.Origin != Unmarked; c.KeepsRemoved && len(next.Attrs.removed()) > maxRemovedFields {
+	if c.KeepsRemoved = env.Sides.Away && next.Origin != Unmarked; c.KeepsRemoved && next.Attrs.countRemoved() > maxRemovedFields {
 		next.Attrs, c.Full = next.Attrs.keepRemoved(maxRemovedFields/2), true
 	}
 	if env.KeepRemoved && !c.KeepsRemoved && next.limitRemovedAttrs() && !env.ReplicasForget {
@@ -284,8 +293,14 @@ func edit(rec *Record, req *Request, env Env, resp *Response) ([]*Attr, *Respons
 	var set []*Attr
 	switch req.Kind {
 	case Create, Import, Patch, SetAttr, Put:
+		var places places
+		if req.Kind == Import && req.ID.IsKey() {
+			places = env.places(Attrs{}, keyvalue.Type(req.Group))
+		}
 		for _, a := range req.Attrs {
-			set = append(set, put(a.Name, a.Value, a.Type, a.Dead))
+			a.Place, a.Stamp = places.next(keyvalue.Field{Name: a.Name}), env.Stamp
+			a.sum = a.checksum()
+			set = append(set, &a)
 		}
 		set = lastOfEach(set)
 		if req.Kind == Put && rec != nil {
@@ -346,6 +361,9 @@ func rotate(rec *Record, id ID, env Env) *Record {
 }
 
 func tooLarge(next *Record, limit int) *Response {
+	if next.Attrs.Len() > keyvalue.MaxSmall { // a full cache gets this for each write
+		return Fail(TooLarge, "session_too_large", fmt.Sprintf("the session would hold %d bytes in %d attributes, the limit is %d (session.max_size)", next.Size(), next.Attrs.living(), limit))
+	}
 	largest := &Attr{}
 	for a := range next.Attrs.All {
 		if !a.Dead && a.size() > largest.size() {
@@ -371,7 +389,7 @@ func (r *Record) pruneRemovedAttrs(env Env) bool {
 // application may set and remove new names without end.
 const maxRemovedAttrs = 128
 
-// maxRemovedFields is that bound for a key while a member is away. Each removal copies their list.
+// maxRemovedFields is that bound for a key while a member is away.
 const maxRemovedFields = 16 << 10
 
 // keepRemoved drops all but at most n of the latest removed attributes.
@@ -382,7 +400,7 @@ func (s Attrs) keepRemoved(n int) Attrs {
 
 // limitRemovedAttrs drops the older half of the removed attributes if there are too many.
 func (r *Record) limitRemovedAttrs() bool {
-	if len(r.Attrs.removed()) <= maxRemovedAttrs {
+	if r.Attrs.countRemoved() <= maxRemovedAttrs {
 		return false
 	}
 	if r.ID.IsKey() { // one command may have removed thousands

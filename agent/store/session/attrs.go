@@ -3,20 +3,26 @@ package session
 import (
 	"slices"
 	"strings"
+
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
-// Attrs are the attributes of a record, removed ones included, sorted by name. They never change:
-// a write copies one path of a B+ tree, and shares the rest with the version before.
+// Attrs are the attributes of a record, removed ones included. They never change.
 type Attrs struct {
 	one  *Attr // if there is exactly one, and it is not removed, as in most keys
-	many *attrTree
+	many *attrTrees
 }
 
-type attrTree struct {
-	root attrNode
+type attrTrees struct {
+	living node // by name
 	attrTotals
-	newest  uint64  // the highest stamp that the tree has had
-	removed []*Attr // those in the tree that are Dead, by name
+	newest    uint64 // the highest stamp that there has been
+	lastPlace uint32 // the same of Attr.Place
+
+	// These are nil if there is none.
+	removed *node // by name
+	byScore *node // the living ones again; see indexed
+	byHash  *node
 }
 
 type attrTotals struct {
@@ -25,37 +31,36 @@ type attrTotals struct {
 	sum   uint64
 }
 
-// attrNode is a leaf with attributes, or has children and the first attribute of each.
-type attrNode struct {
-	attrs    []*Attr
-	children []*attrNode
-}
-
-// maxNode is the most that a node holds. Small nodes are not joined: empty ones just go.
-const maxNode = 64
-
 // NewAttrs returns the attributes of a list that is sorted by name.
 func NewAttrs(sorted ...*Attr) Attrs { return Attrs{}.with(sorted, true) }
 
 // Len returns the number of attributes.
 func (s Attrs) Len() int { return s.totals().count }
 
-// All yields the attributes in order.
+// All yields the attributes by name.
 func (s Attrs) All(yield func(*Attr) bool) {
-	if s.one != nil {
-		yield(s.one)
-	} else if s.many != nil {
-		s.many.root.all(yield)
+	if s.many == nil {
+		if s.one != nil {
+			yield(s.one)
+		}
+		return
+	}
+	removed := s.removed()
+	more := s.many.living.ascend(0, func(x item) bool {
+		for ; len(removed) > 0 && removed[0].Name < x.attr.Name; removed = removed[1:] {
+			if !yield(removed[0]) {
+				return false
+			}
+		}
+		return yield(x.attr)
+	})
+	for i := 0; more && i < len(removed); i++ {
+		more = yield(removed[i])
 	}
 }
 
-// List returns the attributes in order. The caller must not change the list.
-func (s Attrs) List() []*Attr {
-	if s.many != nil && s.many.root.children == nil {
-		return slices.Clip(s.many.root.attrs)
-	}
-	return slices.AppendSeq(make([]*Attr, 0, s.Len()), s.All)
-}
+// List returns the attributes by name.
+func (s Attrs) List() []*Attr { return slices.AppendSeq(make([]*Attr, 0, s.Len()), s.All) }
 
 func (s Attrs) totals() (t attrTotals) {
 	if s.many != nil {
@@ -89,13 +94,25 @@ func (s Attrs) newest() uint64 {
 }
 
 // living returns the number of attributes that are not removed.
-func (s Attrs) living() int { return s.Len() - len(s.removed()) }
-
-func (s Attrs) removed() []*Attr {
-	if s.many == nil {
-		return nil
+func (s Attrs) living() int {
+	if s.many != nil {
+		return s.many.living.count
 	}
-	return s.many.removed
+	return s.Len()
+}
+
+func (s Attrs) countRemoved() int { return s.Len() - s.living() }
+
+// removed returns the removed attributes by name.
+func (s Attrs) removed() (list []*Attr) {
+	if s.many != nil && s.many.removed != nil {
+		list = make([]*Attr, 0, s.many.removed.count)
+		s.many.removed.ascend(0, func(x item) bool {
+			list = append(list, x.attr)
+			return true
+		})
+	}
+	return list
 }
 
 // get returns the attribute of a name, also a removed one, or nil.
@@ -106,17 +123,27 @@ func (s Attrs) get(name string) *Attr {
 		}
 		return nil
 	}
-	for n := &s.many.root; ; {
-		i, ok := find(n.attrs, name)
-		switch {
-		case ok:
-			return n.attrs[i]
-		case i == 0 || n.children == nil:
-			return nil
-		}
-		n = n.children[i-1]
+	key := keyvalue.ByName.Key(name, nil)
+	a := s.many.living.get(key, name)
+	if a == nil && s.many.removed != nil {
+		return s.many.removed.get(key, name)
 	}
+	return a
 }
+
+// trees returns a copy of the trees that may be changed.
+func (s Attrs) trees() *attrTrees {
+	if s.many != nil {
+		return new(*s.many)
+	}
+	t := &attrTrees{attrTotals: s.totals(), newest: s.newest(), lastPlace: s.lastPlace()}
+	if s.one != nil {
+		t.living = node{items: []item{itemOf(keyvalue.ByName, s.one)}, count: 1}
+	}
+	return t
+}
+
+func itemOf(o keyvalue.Order, a *Attr) item { return item{o.Key(a.Name, a.Value), a} }
 
 // with returns s with the attributes of set, which is sorted by name, in place of their namesakes.
 // Removed ones stay only with keepRemoved.
@@ -127,118 +154,125 @@ func (s Attrs) with(set []*Attr, keepRemoved bool) Attrs {
 	if len(set) == 0 {
 		return s
 	}
-	t := &attrTree{attrTotals: s.totals(), newest: s.newest()}
-	if s.many != nil {
-		*t = *s.many
-	} else if s.one != nil {
-		t.root.attrs = []*Attr{s.one}
-	}
-	keep := func(a *Attr) bool { return !a.Dead || keepRemoved }
-	removals := false
+	t := s.trees()
+	var room [4][2]treeEdit
+	living, removed, byScore, byHash := room[0][:0], room[1][:0], room[2][:0], room[3][:0]
 	for _, a := range set {
-		old := s.get(a.Name)
+		old, x := s.get(a.Name), itemOf(keyvalue.ByName, a)
 		t.add(old, -1)
-		t.newest = max(t.newest, a.Stamp.HLC)
-		if keep(a) {
+		t.newest, t.lastPlace = max(t.newest, a.Stamp.HLC), max(t.lastPlace, a.Place)
+		if !a.Dead || keepRemoved {
 			t.add(a, +1)
 		}
-		removals = removals || a.Dead || old != nil && old.Dead
+		if keep := a.Dead && keepRemoved; keep || old != nil && old.Dead {
+			removed, old = append(removed, treeEdit{x, !keep}), ifLiving(old)
+		}
+		if old != nil || !a.Dead {
+			living = append(living, treeEdit{x, a.Dead})
+		}
+		if t.byScore != nil {
+			byScore = appendEdits(byScore, keyvalue.ByScore, old, ifLiving(a))
+		}
+		if t.byHash != nil {
+			byHash = appendEdits(byHash, keyvalue.ByHash, old, ifLiving(a))
+		}
 	}
-	if removals {
-		t.removed = replace(t.removed, set, func(a *Attr) bool { return a.Dead && keepRemoved })
-	}
-	for t.root = t.root.with(set, keep); len(t.root.attrs) > maxNode; {
-		var parent attrNode
-		parent.adopt(t.root)
-		t.root = parent
-	}
-	for len(t.root.children) == 1 {
-		t.root = *t.root.children[0]
-	}
+	t.living, t.removed = t.living.with(living), t.removed.orNil(removed)
+	t.byScore, t.byHash = t.byScore.orNil(sortEdits(byScore)), t.byHash.orNil(sortEdits(byHash))
 	switch {
 	case t.count == 0:
 		return Attrs{}
-	case t.count == 1 && len(t.removed) == 0:
-		return Attrs{one: t.root.attrs[0]}
+	case t.count == 1 && t.removed == nil:
+		return Attrs{one: t.living.items[0].attr}
 	}
 	return Attrs{many: t}
 }
 
+func ifLiving(a *Attr) *Attr {
+	if a == nil || a.Dead {
+		return nil
+	}
+	return a
+}
+
+// orNil is with for a tree that is nil while it is empty.
+func (n *node) orNil(edits []treeEdit) *node {
+	if len(edits) == 0 {
+		return n
+	}
+	if n == nil {
+		n = &node{}
+	}
+	if next := n.with(edits); next.count > 0 {
+		return &next
+	}
+	return nil
+}
+
+// appendEdits appends what replaces an attribute by another in an order. Either may be nil.
+func appendEdits(edits []treeEdit, o keyvalue.Order, old, next *Attr) []treeEdit {
+	var x item
+	if next != nil {
+		x = itemOf(o, next)
+		edits = append(edits, treeEdit{item: x})
+	}
+	if old != nil {
+		if was := itemOf(o, old); next == nil || was.key != x.key {
+			edits = append(edits, treeEdit{was, true})
+		}
+	}
+	return edits
+}
+
+func sortEdits(edits []treeEdit) []treeEdit {
+	slices.SortFunc(edits, func(a, b treeEdit) int { return a.compare(b.key, b.attr.Name) })
+	return edits
+}
+
+// indexed returns s with the trees that commands need for a key of some type. Later versions keep them up to date.
+// Replicas have them too, since to build one takes as long as to sort the key.
+func (s Attrs) indexed(t keyvalue.Type) Attrs {
+	if s.many == nil || s.many.living.count == 0 {
+		return s
+	}
+	if t == keyvalue.SortedSet && s.many.byScore == nil {
+		s.many = s.trees()
+		s.many.byScore = s.tree(keyvalue.ByScore)
+	}
+	if t != "" && !t.IsOneField() && s.living() > keyvalue.MaxSmall && s.many.byHash == nil {
+		s.many = s.trees()
+		s.many.byHash = s.tree(keyvalue.ByHash)
+	}
+	return s
+}
+
+// tree returns the living attributes in an order. It sorts them if they are not indexed so.
+func (s Attrs) tree(o keyvalue.Order) *node {
+	if t := s.many; t != nil {
+		if n := [...]*node{keyvalue.ByName: &t.living, keyvalue.ByScore: t.byScore, keyvalue.ByHash: t.byHash}[o]; n != nil {
+			return n
+		}
+	}
+	edits := make([]treeEdit, 0, s.living())
+	for a := range s.All {
+		edits = appendEdits(edits, o, nil, ifLiving(a))
+	}
+	return new(new(node).with(sortEdits(edits)))
+}
+
 // forget returns s without the removed attributes that are older than a stamp.
 func (s Attrs) forget(before Stamp) Attrs {
+	if s.countRemoved() == 0 {
+		return s
+	}
 	var old []*Attr
-	for _, a := range s.removed() {
-		if a.Stamp.Compare(before) < 0 {
-			old = append(old, a)
+	s.many.removed.ascend(0, func(x item) bool {
+		if x.attr.Stamp.Compare(before) < 0 {
+			old = append(old, x.attr)
 		}
-	}
+		return true
+	})
 	return s.with(old, false)
-}
-
-// with returns a changed copy of the node, which may be empty or too large.
-func (n *attrNode) with(set []*Attr, keep func(*Attr) bool) attrNode {
-	if n.children == nil {
-		return attrNode{attrs: replace(n.attrs, set, keep)}
-	}
-	out := attrNode{make([]*Attr, 0, len(n.attrs)), make([]*attrNode, 0, len(n.attrs))}
-	done := 0 // children
-	for len(set) > 0 {
-		i, ok := find(n.attrs, set[0].Name)
-		if !ok && i > 0 {
-			i--
-		}
-		share := len(set)
-		if i+1 < len(n.attrs) {
-			share, _ = find(set, n.attrs[i+1].Name)
-		}
-		out.attrs, out.children = append(out.attrs, n.attrs[done:i]...), append(out.children, n.children[done:i]...)
-		out.adopt(n.children[i].with(set[:share], keep))
-		set, done = set[share:], i+1
-	}
-	return attrNode{append(out.attrs, n.attrs[done:]...), append(out.children, n.children[done:]...)}
-}
-
-// adopt appends a child, in as many equal parts as it needs.
-func (n *attrNode) adopt(child attrNode) {
-	size := len(child.attrs)
-	parts := (size + maxNode - 1) / maxNode
-	for i := range parts {
-		part := child
-		if parts > 1 { // copies, since a shared array would keep replaced attributes in memory
-			from, to := i*(size/parts)+min(i, size%parts), (i+1)*(size/parts)+min(i+1, size%parts)
-			part.attrs = slices.Clone(child.attrs[from:to])
-			if child.children != nil {
-				part.children = slices.Clone(child.children[from:to])
-			}
-		}
-		n.attrs, n.children = append(n.attrs, part.attrs[0]), append(n.children, &part)
-	}
-}
-
-func (n *attrNode) all(yield func(*Attr) bool) bool {
-	for i, a := range n.attrs {
-		if n.children == nil && !yield(a) || n.children != nil && !n.children[i].all(yield) {
-			return false
-		}
-	}
-	return true
-}
-
-// replace returns a list without the names in set, and with those of set that are to be kept.
-// All three are sorted by name.
-func replace(list, set []*Attr, keep func(*Attr) bool) []*Attr {
-	out := make([]*Attr, 0, len(list)+1)
-	for _, a := range set {
-		i, ok := find(list, a.Name)
-		out, list = append(out, list[:i]...), list[i:]
-		if ok {
-			list = list[1:]
-		}
-		if keep(a) {
-			out = append(out, a)
-		}
-	}
-	return append(out, list...)
 }
 
 func find(attrs []*Attr, name string) (int, bool) {

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -29,8 +31,33 @@ func checkAttrs(t interface{ Fatalf(string, ...any) }, s Attrs) {
 			t.Fatalf("%q is listed and not found", a.Name)
 		}
 	}
+	for _, o := range []keyvalue.Order{keyvalue.ByName, keyvalue.ByScore, keyvalue.ByHash} {
+		checkOrder(t, s, o)
+	}
 	if s.totals() != want || !slices.Equal(s.removed(), removed) {
 		t.Fatalf("totals %v and %d removed, want %v and %d", s.totals(), len(s.removed()), want, len(removed))
+	}
+}
+
+// checkOrder compares a tree with a sorted list.
+func checkOrder(t interface{ Fatalf(string, ...any) }, s Attrs, o keyvalue.Order) {
+	var want []keyvalue.Item
+	for a := range s.Listed {
+		want = append(want, keyvalue.Item{Key: o.Key(a.Name, a.Value), Name: a.Name, Value: a.Value})
+	}
+	slices.SortFunc(want, func(a, b keyvalue.Item) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Name, b.Name)) })
+	f, skip := (*fields)(&s), len(want)/3
+	if skip > 0 && (f.Index(o, want[skip].Key, want[skip].Name) != skip || f.Index(o, want[skip].Key, want[skip].Name+"\x00") != skip+1) {
+		t.Fatalf("order %d: item %d of %d has another index", o, skip, len(want))
+	}
+	for _, backward := range []bool{false, true} {
+		same := func(a, b keyvalue.Item) bool {
+			return a.Key == b.Key && a.Name == b.Name && bytes.Equal(a.Value, b.Value)
+		}
+		if got := slices.Collect(f.Range(o, skip, backward)); !slices.EqualFunc(got, want[skip:], same) {
+			t.Fatalf("order %d, backward %v: %d items, want %d", o, backward, len(got), len(want)-skip)
+		}
+		slices.Reverse(want)
 	}
 }
 
@@ -44,13 +71,13 @@ func TestAttrs_againstAMap(t *testing.T) {
 			keepRemoved, dead := rng.IntN(4) == 0, []float64{0, 0, 0.5, 1}[rng.IntN(4)]
 			var set []*Attr
 			for i, step := rng.IntN(names)*rng.IntN(2), 1+rng.IntN(names)*rng.IntN(2); i < names; i += step {
-				a := NewAttr(fmt.Sprintf("%04d", i), []byte("v"), "", rng.Float64() < dead, Stamp{HLC: rng.Uint64()})
+				a := NewAttr(fmt.Sprintf("%04d", i), fmt.Append(nil, rng.IntN(40)-20), "", rng.Float64() < dead, Stamp{HLC: rng.Uint64()})
 				if set, want[a.Name] = append(set, a), a; a.Dead && !keepRemoved {
 					delete(want, a.Name)
 				}
 			}
 			old, before := s, slices.Clone(s.List())
-			s = s.with(set, keepRemoved)
+			s = s.with(set, keepRemoved).indexed(keyvalue.SortedSet)
 			list := slices.Collect(maps.Values(want))
 			sortAttrs(list)
 			if !slices.Equal(s.List(), list) || !slices.Equal(old.List(), before) || s.get("") != nil || s.get("0000x") != nil {

@@ -75,7 +75,7 @@ func (u *Update) ApplyTo(rec *Record, keepRemoved bool, now int64) (*Record, err
 	if len(set) == 1 { // it may be in an UpdateRoom
 		set = []*Attr{small.hold(*set[0])}
 	}
-	if n.Attrs = n.Attrs.with(set, keepRemoved); keepRemoved && !u.KeepsRemoved {
+	if n.Attrs = n.Attrs.with(set, keepRemoved).indexed(n.Labels().Type); keepRemoved && !u.KeepsRemoved {
 		n.limitRemovedAttrs()
 	}
 	if u.Op != nil && !small.remember(u.Op) {
@@ -107,7 +107,7 @@ func readNumber(r *codec.Reader) member.Number { return member.Number(readUint32
 
 func appendAttr(b []byte, a *Attr) []byte {
 	b = codec.AppendBytes(b, a.Name)
-	b = codec.AppendBytes(b, a.Type)
+	b = appendType(b, a)
 	b = codec.AppendBool(b, a.Dead)
 	b = binary.AppendUvarint(b, a.Stamp.HLC)
 	b = binary.AppendUvarint(b, uint64(a.Stamp.Num))
@@ -122,7 +122,9 @@ func readAttr(r *codec.Reader) *Attr {
 
 // readPlainAttr reads an attribute without its checksum, which those of requests do not need.
 func readPlainAttr(r *codec.Reader) (a Attr) {
-	name, contentType := r.Bytes(maxName), r.Bytes(maxName)
+	name := r.Bytes(maxName)
+	contentType, place := readType(r)
+	a.Place = place
 	a.Dead, a.Stamp = r.Bool(), Stamp{HLC: r.Uvarint(), Num: readNumber(r)}
 	value := r.Bytes(maxValue)
 	ofString := string(name) == keyvalue.StringField // as in most keys: it needs no memory
@@ -252,7 +254,7 @@ func readRecord(r *codec.Reader, now int64) *Record {
 		a.sum, ops = a.checksum(), r.Count(opMin)
 		rec = head.withOnly(a, ops)
 	} else {
-		head.Attrs = NewAttrs(readSorted(r, n)...)
+		head.Attrs = NewAttrs(readSorted(r, n)...).indexed(l.Type)
 		rec, ops = new(head), r.Count(opMin)
 	}
 	for range ops {

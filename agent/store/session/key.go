@@ -2,7 +2,6 @@ package session
 
 import (
 	"encoding/json"
-	"iter"
 	"strconv"
 	"strings"
 	"time"
@@ -109,27 +108,3 @@ func AsKey(rec *Record, left time.Duration) keyvalue.Key {
 // Forever stands for the TTL and the time left of a key that does not expire, where a duration is needed.
 // Its encoding has to stay within the ten years that clients of the HTTP API read.
 const Forever = NamedMaxAge - time.Hour
-
-// fields are the attributes of a key. Pointers to them cost no allocation in a keyvalue.Key.
-type fields Attrs
-
-var noFields fields
-
-func (f *fields) Get(name string) ([]byte, bool) {
-	if a := Attrs(*f).get(name); a != nil && !a.Dead {
-		return a.Value, true
-	}
-	return nil, false
-}
-
-func (f *fields) Len() int { return Attrs(*f).living() }
-
-func (f *fields) All() iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		for a := range Attrs(*f).All {
-			if !a.Dead && !yield(a.Name, a.Value) {
-				return
-			}
-		}
-	}
-}

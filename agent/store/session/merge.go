@@ -30,6 +30,7 @@ func MergeUpdates(a, b *Update, settled uint64, now time.Time) (m *Update, confl
 		conflicts = m.mergeSession(lo)
 	}
 	m.Full.Gen, m.Full.Ver = hi.Full.Gen, hi.Full.Ver
+	m.Full.Attrs = m.Full.Attrs.indexed(m.Full.Labels().Type)
 	m.Full.setOps(mergeOps(a.Full.Ops, b.Full.Ops))
 	return m, conflicts
 }

@@ -103,6 +103,7 @@ type Attr struct {
 	Value []byte
 	Type  string // Content-Type of the value; "": JSON text
 	Dead  bool   // removed; serve mode keeps it for a while, so that a merge does not restore it
+	Place uint32 // orders the fields of a small hash or set; zero: none
 	Stamp Stamp
 	sum   uint64
 }
@@ -139,7 +140,9 @@ func (a *Attr) checksum() uint64 {
 	d.Write(n[:])
 	d.WriteString(a.Name)
 	d.WriteString(a.Type)
-	d.Write(a.Value)
+	if d.Write(a.Value); a.Place != 0 {
+		d.Write(binary.LittleEndian.AppendUint32(n[:0], a.Place))
+	}
 	return d.Sum64()
 }
 
@@ -240,7 +243,8 @@ const (
 	opMemory     = 64
 )
 
-func (r *Record) memory() int {
+// Memory returns approximately how many bytes a living record takes in a Table.
+func (r *Record) Memory() int {
 	return recordMemory + r.Size() + attrMemory*r.Attrs.Len() + opMemory*cap(r.Ops) + r.LargeReplies()
 }
 

@@ -12,7 +12,7 @@ import (
 // transaction may read a large value many times.
 const maxReplies = 8 << 20
 
-// maxWork bounds a request with MayYield. Each command counts the memory of the key, which it may copy or sort.
+// maxWork bounds a request with MayYield. Each command counts the memory that it reads and writes.
 const maxWork = 16 << 20
 
 // run runs the request's commands on the record, which may be nil or a tombstone. c.Next is their result,
@@ -27,10 +27,9 @@ func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
 		next.Expired = rec.Expired || !rec.NoExpiry && !now.Before(rec.emptiedUntil())
 	}
 	for _, args := range req.Commands {
-		if c.yields = req.MayYield && work > maxWork; c.yields {
+		if c.yields = req.MayYield && work+len(resp.Value) > maxWork; c.yields {
 			return false
 		}
-		work += next.Size() + attrMemory*next.Attrs.Len()
 		key := AsKey(nil, 0)
 		if k.exists {
 			key = AsKey(next, k.left)
@@ -44,6 +43,7 @@ func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
 			return false
 		}
 		was := k.exists
+		work += len(ch.Value) + ch.Searched + attrMemory*(len(ch.Set)+len(ch.Remove))
 		wrote := k.apply(ch)
 		resp.Wrote = resp.Wrote || ch.Rewrites || ch.Expire || wrote && (was || k.exists)
 	}
@@ -111,12 +111,7 @@ func (k *keyRun) apply(ch keyvalue.Change) (wrote bool) {
 
 // differFrom reports whether a change does more to the fields than to give them new stamps.
 func (s Attrs) differFrom(ch keyvalue.Change) bool {
-	living := func(name string) *Attr {
-		if a := s.get(name); a != nil && !a.Dead {
-			return a
-		}
-		return nil
-	}
+	living := func(name string) *Attr { return ifLiving(s.get(name)) }
 	return slices.ContainsFunc(ch.Remove, func(name string) bool { return living(name) != nil }) ||
 		slices.ContainsFunc(ch.Set, func(f keyvalue.Field) bool {
 			a := living(f.Name)
@@ -168,8 +163,11 @@ func (k *keyRun) edit(ch keyvalue.Change) {
 			}
 		}
 	}
+	places := k.env.places(next.Attrs, ch.Type)
 	for _, f := range ch.Set {
-		k.Set = append(k.Set, NewAttr(f.Name, bytes.Clone(f.Value), "", false, stamp))
+		a := &Attr{Name: f.Name, Value: bytes.Clone(f.Value), Place: places.next(f), Stamp: stamp}
+		a.sum = a.checksum()
+		k.Set = append(k.Set, a)
 	}
 	if l := next.Labels(); l.Type == "" {
 		l.Type, k.Full = ch.Type, true
@@ -179,7 +177,7 @@ func (k *keyRun) edit(ch keyvalue.Change) {
 		k.Set = append(k.Set, NewAttr(name, nil, "", true, stamp))
 	}
 	sortAttrs(k.Set[before:])
-	next.Attrs = next.Attrs.with(k.Set[before:], k.env.KeepRemoved)
+	next.Attrs = next.Attrs.with(k.Set[before:], k.env.KeepRemoved).indexed(next.Labels().Type)
 }
 
 func yielded() *Response { return Fail(Conflict, CodeYield, "the command cannot finish at the owner") }

@@ -366,7 +366,7 @@ func (s *slotTable) count(t *Table, e *Entry, by int) {
 		t.buried[e.pool] += int64(by * (recordMemory + len(e.Rec.ID) + e.Rec.Size() + attrMemory*e.Rec.Attrs.Len() + e.Rec.LargeReplies()))
 	} else {
 		if by > 0 {
-			e.memory = uint32(e.Rec.memory())
+			e.memory = uint32(e.Rec.Memory())
 		}
 		s.live += by
 		t.live += by

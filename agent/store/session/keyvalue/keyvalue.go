@@ -11,23 +11,38 @@ type Runner func(key Key, args [][]byte, now time.Time, out []byte) (reply []byt
 // Type is the type of a key's value, as the command TYPE names it.
 type Type string
 
-// The types that records have to know. Commands define others.
+// The types.
 const (
-	None   Type = "none"
-	String Type = "string"
-	List   Type = "list"
+	None      Type = "none"
+	String    Type = "string"
+	List      Type = "list"
+	Hash      Type = "hash"
+	Set       Type = "set"
+	SortedSet Type = "zset"
 )
 
 // IsOneField reports whether a merge takes a value of the type whole, from the side that wrote it last.
 func (t Type) IsOneField() bool { return t == String || t == List }
 
-// Fields are the fields of a value, sorted by name: those of a hash, the members of a set,
-// whose values are empty, or the one field of a string.
+// Fields are the fields of a value: those of a hash, the members of a set, whose values are empty, or the one
+// field of a string. They never change. The methods cost what they return, and the logarithm of Len.
 type Fields interface {
 	Get(name string) ([]byte, bool)
 	Len() int
+	Size() int // bytes of the names and values
+	// All yields a small hash or set in the order in which its fields were added, as Redis does, and others by name.
 	All() iter.Seq2[string, []byte]
+	// Index returns how many fields come before a key and a name.
+	Index(o Order, key uint64, name string) int
+	// Range yields the fields from one end, after it has skipped some.
+	Range(o Order, skip int, backward bool) iter.Seq[Item]
+	// With returns the fields after a change. No name may be there twice.
+	With(t Type, set []Field, remove []string) Fields
+	Emptied() Fields
 }
+
+// MaxSmall is the most fields that a small collection has.
+const MaxSmall = 512
 
 // StringField is the name of a string's field. The HTTP API shows it.
 const StringField = "value"
@@ -40,6 +55,8 @@ type Key struct {
 	// Restamp asks that a change also has what the command would write or remove if the key were different:
 	// on another side of a partition it may be.
 	Restamp bool
+	// Brief says that other keys wait, so a command that would read much has to yield.
+	Brief bool
 }
 
 // NoEnd is the time left of a key whose client has set no end.
@@ -49,13 +66,14 @@ const NoEnd time.Duration = -1
 type Field struct {
 	Name  string
 	Value []byte // a part of the arguments, or new
+	Anew  bool   // it was removed first, so it is listed last
 }
 
 // Change is what a command changes of its key. A key that has no fields left is deleted.
 type Change struct {
 	Delete bool     // the key, before the rest applies
 	Type   Type     // of the value from now on, if fields are set or the key is missing
-	Set    []Field  // each name once
+	Set    []Field  // each name once, new ones in the order in which they are listed
 	Remove []string // fields that exist, and others for Key.Restamp
 	// Put says that the key's value is a string from now on, which is Value.
 	Put   bool
@@ -65,6 +83,8 @@ type Change struct {
 	Left   time.Duration
 	// Rewrites says that the command counts as a write for WATCH, even if it changes nothing.
 	Rewrites bool
+	// Searched is how many bytes the command has read beside those in its reply and in this change.
+	Searched int
 	// Yield says that the command cannot finish at the owner, where other keys wait for it. The owner
 	// rejects the whole request.
 	Yield bool

@@ -103,6 +103,8 @@ func (p *part) reply(out []byte) []byte {
 	switch {
 	case r.Status != session.OK && r.Status != session.NotFound:
 		return resp.AppendError(out, refusal(r))
+	case p.req.Kind == session.Get && len(r.Value) > 0: // the owner has run the command
+		p.to.(*call).conn.rememberOtherRead(p.req.ID, p.cmd, true)
 	case p.req.Kind == session.Get:
 		return p.to.(*call).conn.read(p.req.ID, p.cmd, p.args, r.Record, r.Left, out)
 	case len(r.Value) == 0:
@@ -117,8 +119,11 @@ func (p *part) prepare(x *call, cmd *command.Command, args [][]byte) {
 	p.req.ID = session.KeyID(x.conn.db, args[1])
 	p.req.Timed = cmd.IsTimed(args)
 	if p.req.Kind = session.Get; cmd.Writes {
+		p.req.Kind = session.Run
+	}
+	if cmd.Writes || !fetchesValue(cmd) {
 		p.list[0] = args
-		p.req.Kind, p.req.Commands = session.Run, p.list[:]
+		p.req.Commands = p.list[:]
 	}
 }
 

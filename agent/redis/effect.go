@@ -35,16 +35,25 @@ func hasOption(cmd *command.Command, args [][]byte, option string) bool {
 	return cmd.Name == "set" && slices.ContainsFunc(args[3:], func(a []byte) bool { return command.IsWord(a, option) })
 }
 
+// fetchesValue reports whether a command that only reads returns a whole string, which a merge may need later.
+func fetchesValue(cmd *command.Command) bool { return cmd.Name == "get" || cmd.Name == "mget" }
+
+// rememberOtherRead is rememberRead for the other commands.
+func (c *Conn) rememberOtherRead(id session.ID, cmd *command.Command, exists bool) {
+	c.s.countLookup(exists)
+	// The application may write the key anew because it is missing, or has read it in another way.
+	if c.s.o.Merge && (!exists || cmd.Name != "exists" && !strings.HasSuffix(cmd.Name, "ttl")) {
+		c.s.reads.End(c.id, id, history.Edits)
+	}
+}
+
 // rememberRead notes what a command that only reads tells the client of a key.
 func (c *Conn) rememberRead(id session.ID, cmd *command.Command, rec *session.Record, key command.Key, now time.Time) {
-	c.s.countLookup(key.Type != command.None)
-	if cmd.Name != "get" && cmd.Name != "mget" {
-		// The application may write the key anew because it is missing, or has read it in another way.
-		if c.s.o.Merge && (key.Type == command.None || cmd.Name != "exists" && !strings.HasSuffix(cmd.Name, "ttl")) {
-			c.s.reads.End(c.id, id, history.Edits)
-		}
+	if !fetchesValue(cmd) {
+		c.rememberOtherRead(id, cmd, key.Type != command.None)
 		return
 	}
+	c.s.countLookup(key.Type != command.None)
 	var version session.Version
 	if key.Type != command.None {
 		version = rec.Version()

@@ -28,7 +28,7 @@ func TestPace_costlyCommandsTakeTurns(t *testing.T) {
 	for command, reply := range map[string]string{
 		withKeys("EXISTS", "none", 10_000):    ":0\r\n",
 		"MULTI\n" + withKeys("DEL", "", 2000): "+OK\r\n+QUEUED\r\n",
-		"SSCAN 0 0 MATCH none\n":              "*2\r\n$1\r\n0\r\n*0\r\n",
+		"SSCAN 0 0 MATCH none COUNT 20000\n":  "*2\r\n$1\r\n0\r\n*0\r\n",
 		"SRANDMEMBER one -50000\n":            "*50000\r\n",
 	} {
 		end := s.turns.Take(context.Background(), 0)

@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 func (s *Server) newRunner() *eval.Runner {
@@ -28,7 +29,7 @@ func (s *Server) newRunner() *eval.Runner {
 
 // beginEval starts a part that its owner may not be able to run. It reports false for the others.
 func (p *part) beginEval(x *call) bool {
-	plain := len(p.req.Commands) == 0 || len(p.req.Commands) == 1 && !p.cmd.Script && p.s.scripts.Upgraded()
+	plain := p.req.Kind == session.Get || len(p.req.Commands) == 1 && !p.cmd.Script && p.s.scripts.Upgraded()
 	if plain || !p.s.scripts.Needed(p.req.Commands) {
 		return false
 	}

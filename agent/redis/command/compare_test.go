@@ -119,7 +119,7 @@ func (k *keys) checkCopy(t fataler, rec *session.Record, c *session.Change) {
 	if c.Full {
 		return
 	}
-	u := session.Update{ID: rec.ID, Base: rec.Version(), Next: c.Next.Version(), Set: c.Set}
+	u := c.Delta(rec)
 	if copied, err := u.ApplyTo(rec, k.removed, 0); err != nil || copied.Sum() != c.Next.Sum() {
 		t.Fatalf("a copy has %+v, want %+v (%v)", copied, c.Next, err)
 	}

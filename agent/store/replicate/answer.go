@@ -30,6 +30,7 @@ type op struct {
 	result     *session.Update // of that merge
 	merged     func()          // if set, it is called when this member holds the handoff
 	duplicates []*op           // the same operation, sent again before this one was done
+	joined     []joinedOp      // whose changes are a part of this one's write
 	left       time.Duration   // that a key has after this write
 
 	// An answer leaves when everything that was logged before it is on disk. If the

@@ -236,6 +236,7 @@ func (ws *writes) answer(w *write, e, twin *session.Entry) {
 	} else {
 		ws.finish(w.op, w.resp)
 	}
+	ws.answerJoined(w, e)
 }
 
 // tick sends unacknowledged writes again and reports the copies that delay them.
@@ -288,7 +289,9 @@ func (ws *writes) close(h ring.Slot) {
 		if w.op == nil {
 			ws.announceEnd(w.next, nil) // a next owner that has the tombstone announces nothing
 		}
-		ws.finish(w.op, message.OwnerLost())
+		for o := range w.ops {
+			ws.finish(o, message.OwnerLost())
+		}
 		for _, o := range slices.Concat(w.queue, w.reads) {
 			ws.finish(o, message.Retry())
 		}

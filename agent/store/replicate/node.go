@@ -38,6 +38,7 @@ type Node struct {
 	transfers  *transfer.Transfers
 	repairs    *repairs
 	expiry     *expiry.Expiry
+	eviction   *expiry.Eviction
 	retirement *copies.Retirement
 	lease      *replica.Lease
 	stored     *stored
@@ -78,6 +79,8 @@ func NewNode(cfg replica.Config) *Node {
 
 	n.fetches = &fetches{answers: answers, serve: serve, writes: n.writes, expected: map[member.Number]expectation{}}
 	n.expiry = expiry.New(s, n.writes, changes.add, n.fetches.haveAnswered)
+	n.eviction = expiry.NewEviction(s, n.writes)
+	n.writes.eviction = n.eviction
 	n.confirmations = &confirmations{answers: answers, serve: serve, writes: n.writes}
 	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, confirmations: n.confirmations, fetches: n.fetches, restart: n.Restart}
 	n.stored = &stored{answers: answers, serve: serve, writes: n.writes}
@@ -103,6 +106,7 @@ func (n *Node) begin(t replica.Time, out *replica.Out) {
 
 // end sends what the step has collected for several slots.
 func (n *Node) end() {
+	n.eviction.AfterStep()
 	if n.touchAcks.urgent {
 		n.touchAcks.endRound()
 	}
@@ -162,9 +166,10 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 	n.touchAcks.endRound()
 	n.TickReport()
 	if n.HasBackend() {
-		n.stored.tick(n.expiry.Oldest)
+		n.stored.tick(n.eviction.Oldest)
 	} else {
 		n.expiry.Tick()
+		n.eviction.Evict()
 	}
 	n.retirement.Tick()
 	n.end()

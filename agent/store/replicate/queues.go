@@ -29,10 +29,8 @@ func (n *Node) Queues() Queues {
 		}
 		for _, w := range n.writes.slots[h] {
 			q.Waiting, q.Queued = max(q.Waiting, len(w.reads)), max(q.Queued, len(w.queue))
-			for _, o := range slices.Concat(w.queue, []*op{w.op}) {
-				if o != nil {
-					q.Duplicates = max(q.Duplicates, len(o.duplicates))
-				}
+			for _, o := range slices.AppendSeq(slices.Clone(w.queue), w.ops) {
+				q.Duplicates = max(q.Duplicates, len(o.duplicates))
 			}
 		}
 	}

@@ -188,6 +188,10 @@ func (r *router) forward(c *call, owner member.Number) {
 	c.state, c.sentAt, c.sentTo, c.sentEpoch = callForwarded, r.Now.Mono, owner, at.Epoch
 	c.tries++
 	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed && r.Table.Speaks(member.Protocol3)}
+	if c.req.Kind == session.Get && len(c.req.Commands) > 0 && !r.Table.Speaks(member.Protocol4) {
+		msg.Req = new(*c.req)
+		msg.Req.Commands = nil
+	}
 	relay := func() *message.Forward {
 		m := *msg
 		m.Relay = true
@@ -329,7 +333,7 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 		c.tries = 0 // the way to it works
 	}
 	resp := m.Resp
-	if resp.Status == session.OK && (c.req.Kind == session.Get && resp.Record == nil || c.req.Kind == session.GetAttr && resp.Attr == nil) {
+	if resp.Status == session.OK && (c.req.Kind == session.Get && resp.Record == nil && len(resp.Value) == 0 || c.req.Kind == session.GetAttr && resp.Attr == nil) {
 		resp = message.Unavailable("no_record", "the owner's answer is not one that this agent can read; try again")
 	}
 	if !c.req.Kind.Mutates() {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"
@@ -130,6 +131,9 @@ func (s *server) perform(o *op) {
 	s.Stats.Reads++
 	o.dependOn(e)
 	r := s.read(h, e, o.req)
+	if r.Record != nil && len(o.req.Commands) > 0 && o.call == nil { // this member's own clients get the record for nothing
+		contain.Run(contain.Sessions, func() { r.Excerpt(o.req, session.Env{Wall: s.Now.Wall, Run: s.Run}) })
+	}
 	if o.req.Watch {
 		r.Value = s.writes.watches.Ticket(h, id, s.Rand)
 	}

@@ -30,6 +30,7 @@ type writes struct {
 	transfers *transfer.Transfers
 	stored    *stored
 	lender    *readlease.Lender
+	eviction  *expiry.Eviction
 	serve     func(*op) // does a request that waited for a write
 	// extend moves the deadline of a session unless the time is zero, and answers the op.
 	extend     func(*op, *session.Entry, time.Duration, *session.Response)
@@ -117,8 +118,13 @@ func (ws *writes) joinDuplicate(w *write, o *op) bool {
 	same := func(x *op) bool {
 		return x != nil && x.req != nil && x.req.Op == o.req.Op && x.req.Body == o.req.Body && x.req.Kind == o.req.Kind
 	}
-	first := w.op
-	if !same(first) {
+	var first *op
+	for x := range w.ops {
+		if same(x) {
+			first = x
+		}
+	}
+	if first == nil {
 		i := slices.IndexFunc(w.queue, same)
 		if i < 0 {
 			return false
@@ -136,7 +142,9 @@ func (ws *writes) joinDuplicate(w *write, o *op) bool {
 // startAll begins what waited for a write, in order. The first write of each session
 // begins, and the others wait for it. (After a rotation there may be two sessions.)
 func (ws *writes) startAll(queue, reads []*op) {
-	for _, o := range queue {
+	for len(queue) > 0 {
+		o := queue[0]
+		queue = queue[1:]
 		if w := ws.slots[o.slot][o.sessionID()]; w != nil {
 			if !ws.joinDuplicate(w, o) {
 				w.queue = append(w.queue, o)
@@ -147,7 +155,7 @@ func (ws *writes) startAll(queue, reads []*op) {
 			ws.finish(o, message.Retry())
 			continue
 		}
-		ws.start(o)
+		ws.start(o, &queue)
 	}
 	for _, o := range reads {
 		ws.serve(o)
@@ -166,8 +174,8 @@ func (o *op) sessionID() session.ID {
 	return o.req.ID
 }
 
-// start begins a write, or answers the op if it changes nothing.
-func (ws *writes) start(o *op) {
+// start begins a write, or answers the op if it changes nothing. It takes the ops that join the write from a queue.
+func (ws *writes) start(o *op, queue *[]*op) {
 	h := o.slot
 	if refusal := ws.checkCopies(h, o.req); refusal != nil {
 		ws.finish(o, refusal)
@@ -182,19 +190,13 @@ func (ws *writes) start(o *op) {
 		ws.serve(o)
 		return
 	}
-	var earlier *once.Result
-	// Its agent may have had another owner's response. Without a cache nothing fences the owners of a store.
-	late := o.epoch < ws.since[h] || ws.Table.Settings.AlwaysLoad && o.req.AutoOp && e != nil && e.Rec.HasPassed(o.req.Op)
-	if o.mayBeCopy() && !late {
-		earlier, late = ws.results.Find(h, o.req.Op, ws.Now.Mono)
-	}
-	switch {
+	switch earlier, late := ws.earlierResult(o, e); {
 	case late:
 		ws.finish(o, message.Retry())
 	case earlier == nil && e != nil && o.req.AutoOp && e.Rec.IsFullFor(o.req.Op, ws.Now.Mono):
 		ws.finish(o, message.Unavailable("overloaded", "too many results of this session's writes are awaited; try again"))
 	case earlier == nil || earlier.Lost:
-		ws.run(o, e, earlier != nil)
+		ws.run(o, e, earlier != nil, queue)
 	case earlier.Renewed && e != nil && !e.Rec.Dead:
 		ws.extend(o, e, 0, &earlier.Response)
 	default:
@@ -202,8 +204,19 @@ func (ws *writes) start(o *op) {
 	}
 }
 
+// earlierResult returns the result of an earlier copy of an op that has made no version, or nil. It reports true if
+// the op must be dropped.
+func (ws *writes) earlierResult(o *op, e *session.Entry) (earlier *once.Result, late bool) {
+	// Its agent may have had another owner's response. Without a cache nothing fences the owners of a store.
+	late = o.epoch < ws.since[o.slot] || ws.Table.Settings.AlwaysLoad && o.req.AutoOp && e != nil && e.Rec.HasPassed(o.req.Op)
+	if o.mayBeCopy() && !late {
+		return ws.results.Find(o.slot, o.req.Op, ws.Now.Mono)
+	}
+	return nil, late
+}
+
 // run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
-func (ws *writes) run(o *op, e *session.Entry, unchanged bool) {
+func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 	h, rec := o.slot, ws.recordOf(e)
 	c, resp := apply(rec, o.req, ws.env(o, e, rec))
 	switch {
@@ -214,6 +227,9 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool) {
 	case c.Next != nil && expiry.LacksRoom(ws.State, rec, c.Next):
 		ws.Stats.OutOfMemory++
 		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
+	case c.Next != nil && ws.eviction.MustWait(rec, c.Next):
+		ws.finish(o, message.Unavailable("overloaded", "writes need more room than eviction can make so quickly; try again"))
+		return
 	case rec == nil && expiry.Churns(ws.State, o.req.ID):
 		ws.Stats.Churned++
 		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory")
@@ -238,6 +254,8 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool) {
 		if c.Twin != nil {
 			ws.mergeTwin(h, c)
 		}
+		ws.join(o, e, c, queue)
+		ws.eviction.OnWrite(rec, c.Next)
 		o.left = c.Left
 		ws.launch(h, o, e, c, resp)
 	}
@@ -405,7 +423,9 @@ func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
 }
 
 // isTrace reports whether the write is only for a merge: its commands have changed nothing that clients see.
-func (w *write) isTrace() bool { return w.resp != nil && w.op.req.Kind == session.Run && !w.resp.Wrote }
+func (w *write) isTrace() bool {
+	return w.resp != nil && w.op.req.Kind == session.Run && !w.resp.Wrote && !slices.ContainsFunc(w.op.joined, func(j joinedOp) bool { return j.resp.Wrote })
+}
 
 // merges reports whether the write, or one that waits for it, merges another member's record.
 func (w *write) merges() bool {
@@ -459,11 +479,16 @@ func (ws *writes) isEnding(h ring.Slot, id session.ID) bool {
 // isPending reports whether the call's write is on its way to the copies.
 func (ws *writes) isPending(c *call) bool {
 	w := ws.slots[c.slot][c.req.ID]
-	if w == nil || w.op == nil {
+	if w == nil {
 		return false
 	}
 	ofCall := func(o *op) bool { return o.call == c }
-	return ofCall(w.op) || slices.ContainsFunc(w.op.duplicates, ofCall)
+	for o := range w.ops {
+		if ofCall(o) || slices.ContainsFunc(o.duplicates, ofCall) {
+			return true
+		}
+	}
+	return false
 }
 
 // inOrder returns the slot's writes in the order in which they began.

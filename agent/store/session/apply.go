@@ -51,25 +51,6 @@ func (env *Env) places(s Attrs, t keyvalue.Type) places {
 	return s.places(t)
 }
 
-// Change is the effect of a write.
-type Change struct {
-	Next *Record // nil: only the deadline changes, as by a use of the session
-	Set  []*Attr // the attributes that change
-	Op   *Op     // to be remembered; nil: none
-	Full bool    // copies need the full record, not only Set
-	// KeepsRemoved says that no removed attribute is forgotten, however many there are.
-	KeepsRemoved bool
-	ends         bool // the commands of a Run have left no key
-	// yields says that a command of a Run cannot finish here.
-	yields bool
-	// Twin is the second record of a rotation: the session with its new id.
-	Twin *Record
-	// Left is the time until a key expires. Zero: the write counts as a use of the session.
-	Left  time.Duration
-	small *small   // that Next is in, or nil
-	room  [1]*Attr // for Set
-}
-
 // Apply applies a write to a session's record; nil: there is none. It returns the change to
 // replicate, and the response for when that is done. Without a change, the response is final:
 // the write is refused, or was done before.
@@ -139,7 +120,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	if c.KeepsRemoved = env.Sides.Away && next.Origin != Unmarked; c.KeepsRemoved && next.Attrs.countRemoved() > maxRemovedFields {
 		next.Attrs, c.Full = next.Attrs.keepRemoved(maxRemovedFields/2), true
 	}
-	if env.KeepRemoved && !c.KeepsRemoved && next.limitRemovedAttrs() && !env.ReplicasForget {
+	if c.forgets = env.KeepRemoved && !c.KeepsRemoved && next.limitRemovedAttrs(); c.forgets && !env.ReplicasForget {
 		c.Full = true
 	}
 	// A session may be above the limit after a merge, or after the limit was lowered. Then

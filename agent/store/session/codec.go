@@ -28,12 +28,14 @@ var ErrBase = errors.New("update is based on another version")
 // Update brings a copy of a session to a new version. It has the full record, or what has
 // changed since the version Base.
 type Update struct {
-	ID   ID
-	Full *Record
-	Base Version
-	Next Version
-	Set  []*Attr
-	Op   *Op
+	ID      ID
+	Full    *Record
+	Base    Version
+	Next    Version
+	Set     []*Attr
+	Op      *Op
+	Earlier []Op          // of further changes between the two versions
+	TTL     time.Duration // the next version's StoredTTL, if it is another one
 	// Marks are those of the next version. KeepsRemoved is as in Change.
 	Marks        Marks
 	KeepsRemoved bool
@@ -70,13 +72,18 @@ func (u *Update) ApplyTo(rec *Record, keepRemoved bool, now int64) (*Record, err
 	n, small := newRecord(oneAttr)
 	*n = *rec
 	n.Gen, n.Ver = u.Next.Gen, u.Next.Ver
-	n.setMarks(u.Marks)
+	if n.setMarks(u.Marks); u.TTL != 0 {
+		n.setStoredTTL(u.TTL)
+	}
 	set := u.Set
 	if len(set) == 1 { // it may be in an UpdateRoom
 		set = []*Attr{small.hold(*set[0])}
 	}
 	if n.Attrs = n.Attrs.with(set, keepRemoved).indexed(n.Labels().Type); keepRemoved && !u.KeepsRemoved {
 		n.limitRemovedAttrs()
+	}
+	for _, op := range u.Earlier {
+		n.setOps(remember(n.Ops, op, now))
 	}
 	if u.Op != nil && !small.remember(u.Op) {
 		n.setOps(remember(n.Ops, *u.Op, now))
@@ -195,6 +202,14 @@ func appendOp(b []byte, o *Op, now int64) []byte {
 	return codec.AppendBytes(b, o.Value)
 }
 
+func appendOps(b []byte, ops []Op, now int64) []byte {
+	b = binary.AppendUvarint(b, uint64(len(ops)))
+	for i := range ops {
+		b = appendOp(b, &ops[i], now)
+	}
+	return b
+}
+
 func readOp(r *codec.Reader, now int64) (o Op) {
 	copy(o.ID[:], r.Fixed(16))
 	o.Body = r.Uint64()
@@ -223,11 +238,7 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 	for a := range rec.Attrs.All {
 		b = appendAttr(b, a)
 	}
-	b = binary.AppendUvarint(b, uint64(len(rec.Ops)))
-	for i := range rec.Ops {
-		b = appendOp(b, &rec.Ops[i], now)
-	}
-	return b
+	return appendOps(b, rec.Ops, now)
 }
 
 // readRecord reads what appendRecord has written. now is the receiver's clock.
@@ -278,11 +289,17 @@ func AppendUpdate(b []byte, u *Update, now int64) []byte {
 	b = AppendVersion(b, u.Base)
 	b = AppendVersion(b, u.Next)
 	b = appendAttrs(b, u.Set)
-	if b = append(b, codec.Flags(u.Op != nil, u.Marks.Origin != Unmarked, u.KeepsRemoved)); u.Marks.Origin != Unmarked {
+	if b = append(b, codec.Flags(u.Op != nil, u.Marks.Origin != Unmarked, u.KeepsRemoved, u.TTL != 0, len(u.Earlier) > 0)); u.Marks.Origin != Unmarked {
 		b = appendMarks(b, u.Marks)
 	}
 	if u.Op != nil {
 		b = appendOp(b, u.Op, now)
+	}
+	if u.TTL != 0 {
+		b = binary.AppendUvarint(b, uint64(u.TTL))
+	}
+	if len(u.Earlier) > 0 {
+		b = appendOps(b, u.Earlier, now)
 	}
 	return b
 }
@@ -311,13 +328,22 @@ func (room *UpdateRoom) Read(r *codec.Reader, now int64) *Update {
 	u.ID = ID(r.Text(maxID))
 	u.Base, u.Next = ReadVersion(r), ReadVersion(r)
 	u.Set = readAttrs(r, &room.attr)
-	flags := r.Flags(3) // before member.Protocol4 only the first is set
+	flags := r.Flags(5) // before member.Protocol4 only the first is set
 	if u.KeepsRemoved = flags&4 != 0; flags&2 != 0 {
 		u.Marks = readMarks(r)
 	}
 	if flags&1 != 0 {
 		room.op = readOp(r, now)
 		u.Op = &room.op
+	}
+	if flags&8 != 0 {
+		u.TTL = r.Duration()
+	}
+	if flags&16 != 0 {
+		u.Earlier = make([]Op, r.Count(opMin))
+		for i := range u.Earlier {
+			u.Earlier[i] = readOp(r, now)
+		}
 	}
 	return u
 }

@@ -40,8 +40,12 @@ func (r *Record) setStored(label, principal string, ttl time.Duration) {
 	} else {
 		r.SetLabels(Labels{Group: label, Principal: principal})
 	}
-	if r.TTL = ttl; MarksNoExpiry(r.ID, ttl) {
-		r.TTL, r.NoExpiry = ttl-1, true
+	r.setStoredTTL(ttl)
+}
+
+func (r *Record) setStoredTTL(ttl time.Duration) {
+	if r.TTL, r.NoExpiry = ttl, MarksNoExpiry(r.ID, ttl); r.NoExpiry {
+		r.TTL--
 	}
 }
 

@@ -51,6 +51,15 @@ func Show(e *Entry, req *Request, now int64) *Response {
 	return r
 }
 
+// Excerpt replaces the record in the response to a Get by the reply to the request's command, unless that takes long.
+func (r *Response) Excerpt(req *Request, env Env) {
+	key := AsKey(r.Record, r.Left)
+	key.Brief = true
+	if reply, ch := env.Run(key, req.Commands[0], time.UnixMilli(env.Wall), nil); !ch.Yield {
+		r.Record, r.Value = nil, reply
+	}
+}
+
 // SetTimes sets Idle and Left.
 func (r *Response) SetTimes(e *Entry, now int64) {
 	r.Idle = time.Duration(now - e.Used)

@@ -44,7 +44,8 @@ type Request struct {
 	Attrs []Attr
 	// Value is the JSON number that Incr adds, or the JSON value that Append appends.
 	Value []byte
-	// Commands are those of a Run: one, or a transaction. They must not change until the answer.
+	// Commands are those of a Run: one, or a transaction. They must not change until the answer. A Get may have
+	// the one command that it is for. Then another member can respond with its reply instead of the record.
 	Commands [][][]byte
 
 	// Create and Import, and a Patch or Put that creates the session:
@@ -74,6 +75,16 @@ type Request struct {
 	Timed bool
 	// Renews says that the one command of a Run only reads the key and sets its time left. It is not sent to other members.
 	Renews bool
+}
+
+// Size returns the bytes of the commands' arguments.
+func (q *Request) Size() (bytes int) {
+	for _, args := range q.Commands {
+		for _, a := range args {
+			bytes += len(a)
+		}
+	}
+	return bytes
 }
 
 // Lookup is a session that is to be read together with others.

@@ -76,10 +76,14 @@ func ReadRequest(r *codec.Reader) *Request {
 	for range r.Count(1) {
 		q.Commands = append(q.Commands, readArgs(r))
 	}
-	if q.Kind < Get || q.Kind > Run || (q.Kind == Import) != (q.Saved != nil) || (q.Kind == Run) != (len(q.Commands) > 0) {
+	if q.Kind < Get || q.Kind > Run || (q.Kind == Import) != (q.Saved != nil) || !q.hasValidCommands() {
 		r.Fail(codec.ErrMalformed)
 	}
 	return q
+}
+
+func (q *Request) hasValidCommands() bool {
+	return (q.Kind == Run) == (len(q.Commands) > 0) || q.Kind == Get && len(q.Commands) == 1
 }
 
 // readArgs reads the name of a command and its arguments.

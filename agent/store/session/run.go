@@ -140,7 +140,8 @@ func (k *keyRun) expire(to time.Duration) {
 	case noExpiry == next.NoExpiry && (to == next.TTL || to >= k.left && to < next.TTL && !away):
 		k.renews = true
 	default:
-		next.TTL, next.NoExpiry, next.Renewed, k.Full, k.changed = to, noExpiry, false, true, true
+		next.TTL, next.NoExpiry, next.Renewed, k.changed = to, noExpiry, false, true
+		k.Full = k.Full || next.Origin == Unmarked // only with marks can an Update carry a TTL
 	}
 	next.markTimed(k.env)
 	k.left = to

@@ -6,7 +6,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// MaxEvicted bounds the sessions that are evicted in one tick.
+// MaxEvicted bounds the sessions that are evicted in one step.
 const MaxEvicted = 256
 
 // Amounts has a number of sessions, or of bytes, for each pool.
@@ -29,18 +29,63 @@ func (a *Amounts) largest() (largest session.Pool) {
 	return largest
 }
 
-// evict ends sessions while this member owns more than session.max_count, or holds more than
+// Eviction ends sessions while this member owns more than session.max_count, or holds more than
 // session.max_memory. It takes the least recently used ones of the pool that uses most, so that a busy
 // cache does not displace idle logins. It counts its own sessions with all their copies, and stops when
 // these fit into its memory: the other owners end the rest.
-func (x *Expiry) evict() {
+type Eviction struct {
+	*replica.State
+	writes Writes
+	grown  int  // bytes that writes have added since the last eviction
+	behind bool // that one has not ended enough
+}
+
+// NewEviction returns the eviction of a member's sessions.
+func NewEviction(s *replica.State, writes Writes) *Eviction {
+	return &Eviction{State: s, writes: writes}
+}
+
+// evictAfter is how many bytes writes may add until eviction catches up. To find the oldest sessions costs
+// too much for each write.
+const evictAfter = 64 << 10
+
+func growth(rec, next *session.Record) int {
+	switch {
+	case next.Dead:
+		return 0
+	case rec == nil || rec.Dead:
+		return next.Memory()
+	}
+	return max(next.Memory()-rec.Memory(), 0)
+}
+
+// OnWrite must be called for each write of a client. rec may be nil.
+func (x *Eviction) OnWrite(rec, next *session.Record) { x.grown += growth(rec, next) }
+
+// MustWait reports whether a write has to wait for room: one large value can displace more sessions than a step evicts.
+func (x *Eviction) MustWait(rec, next *session.Record) bool {
+	limit := x.Defaults.MaxMemory
+	return x.behind && limit > 0 && x.Records.Memory() > limit+limit/16 && growth(rec, next) > evictAfter
+}
+
+// AfterStep evicts as fast as clients write.
+func (x *Eviction) AfterStep() {
+	if x.behind || x.grown > evictAfter {
+		x.Evict()
+	}
+}
+
+// Evict ends at most MaxEvicted sessions.
+func (x *Eviction) Evict() {
+	x.grown, x.behind = 0, false
 	d := &x.Defaults
 	live, _, _ := x.Records.Total()
 	tooMany, tooLarge := d.MaxCount > 0 && live > d.MaxCount, d.MaxMemory > 0 && x.Records.Memory() > d.MaxMemory
-	if !tooMany && !tooLarge || d.NoEviction {
+	if !tooMany && !tooLarge || d.NoEviction || x.HasBackend() || !x.MayServe() {
 		return
 	}
 	count, memory := x.owned()
+	var oldest [session.Pools]candidates
 	for range MaxEvicted {
 		by, pool := "session.max_memory", memory.largest()
 		if tooMany && count.Sum() > int64(d.MaxCount) {
@@ -48,37 +93,42 @@ func (x *Expiry) evict() {
 		} else if !tooLarge || memory.Sum() <= d.MaxMemory {
 			return
 		}
-		oldest := x.oldestOf(pool)
-		if oldest == nil {
+		if oldest[pool] == nil {
+			oldest[pool] = x.candidates(pool)
+		}
+		i := oldest[pool].first()
+		if i < 0 {
 			return
 		}
+		e := oldest[pool][i].entry
 		count[pool]--
-		memory[pool] -= oldest.Memory() * x.copiesOf(oldest.Slot())
-		if !x.writes.Evict(oldest) {
+		memory[pool] -= e.Memory() * copiesOf(x.State, e.Slot())
+		if !x.writes.Evict(e) {
 			return
 		}
+		oldest[pool][i] = x.candidate(e.Slot(), pool)
 		x.Stats.Evicted++
 		x.Stats.EvictedFrom[pool]++
 		x.Stats.EvictedBy = by
 	}
-	x.Busy = true
+	x.Busy, x.behind = true, true
 }
 
 // owned counts the sessions that this member serves, and their memory at all copies. It leaves out those
 // whose tombstones are being written.
-func (x *Expiry) owned() (count, memory Amounts) {
+func (x *Eviction) owned() (count, memory Amounts) {
 	for h := range ring.Slot(ring.Slots) {
 		if !x.Serves(h) {
 			continue
 		}
 		x.Records.EachUsage(h, func(p session.Pool, u session.Usage) {
 			count[p] += int64(u.Count)
-			memory[p] += u.Memory * x.copiesOf(h)
+			memory[p] += u.Memory * copiesOf(x.State, h)
 		})
 		x.writes.EachEnding(h, func(id session.ID) {
 			if e := x.Records.Get(h, id); e != nil && !e.Rec.Dead {
 				count[id.Pool()]--
-				memory[id.Pool()] -= e.Memory() * x.copiesOf(h)
+				memory[id.Pool()] -= e.Memory() * copiesOf(x.State, h)
 			}
 		})
 	}
@@ -86,29 +136,56 @@ func (x *Expiry) owned() (count, memory Amounts) {
 }
 
 // copiesOf returns how many members hold the slot's sessions.
-func (x *Expiry) copiesOf(h ring.Slot) int64 { return int64(len(x.Table.Slots[h].InSync)) }
+func copiesOf(s *replica.State, h ring.Slot) int64 { return int64(len(s.Table.Slots[h].InSync)) }
 
 // Oldest returns the session to drop from the cache of a store outside of the members.
-func (x *Expiry) Oldest() *session.Entry {
+func (x *Eviction) Oldest() *session.Entry {
 	var memory Amounts
 	for p, u := range x.Records.Usage() {
 		memory[p] = u.Memory
 	}
-	return x.oldestOf(memory.largest())
+	all := x.candidates(memory.largest())
+	if i := all.first(); i >= 0 {
+		return all[i].entry
+	}
+	return nil
 }
 
-// oldestOf returns the least recently used session of a pool that is not being written.
-func (x *Expiry) oldestOf(p session.Pool) (oldest *session.Entry) {
+// candidate is the least recently used session of a pool in one slot that is not being written.
+type candidate struct {
+	entry *session.Entry // nil: there is none
+	used  int64
+}
+
+func (x *Eviction) candidate(h ring.Slot, p session.Pool) (c candidate) {
+	c.entry = x.Records.Oldest(h, p, x.Now.Mono, func(e *session.Entry) bool { return x.writes.IsWriting(h, e.Rec.ID) || !x.Counts(e) })
+	if c.entry != nil {
+		c.used = c.entry.Used
+	}
+	return c
+}
+
+// candidates has one for each slot that this member serves.
+type candidates []candidate
+
+func (x *Eviction) candidates(p session.Pool) (all candidates) {
 	for h := range ring.Slot(ring.Slots) {
-		if !x.Serves(h) {
-			continue
-		}
-		e := x.Records.Oldest(h, p, x.Now.Mono, func(e *session.Entry) bool { return x.writes.IsWriting(h, e.Rec.ID) || !x.Counts(e) })
-		if e != nil && (oldest == nil || e.Used < oldest.Used) {
-			oldest = e
+		if x.Serves(h) {
+			all = append(all, x.candidate(h, p))
 		}
 	}
-	return oldest
+	return all
+}
+
+// first returns the index of the one that was used first, or -1.
+func (all candidates) first() int {
+	first := -1
+	for i, c := range all {
+		if c.entry != nil && (first < 0 || c.used < all[first].used) {
+			first = i
+		}
+	}
+	return first
 }
 
 // LacksRoom reports whether a write must be rejected because nothing may be evicted for it. Writes that

@@ -23,8 +23,7 @@ type Writes interface {
 	EachEnding(h ring.Slot, f func(session.ID))
 }
 
-// Expiry ends the sessions that this member owns when their time is over, and when there
-// are too many (E1).
+// Expiry ends the sessions that this member owns when their time is over (E1).
 type Expiry struct {
 	*replica.State
 	writes   Writes
@@ -65,7 +64,6 @@ func (x *Expiry) Tick() {
 			x.SendBulk(c, discard)
 		}
 	}
-	x.evict()
 }
 
 // expire returns when to look at the session again.

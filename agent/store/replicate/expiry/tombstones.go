@@ -118,7 +118,7 @@ func (x *Expiry) trimShare(h ring.Slot) int64 {
 	if x.IsAlone() {
 		return 1
 	}
-	return x.copiesOf(h)
+	return copiesOf(x.State, h)
 }
 
 func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.Entry) {

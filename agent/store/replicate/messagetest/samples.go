@@ -19,6 +19,8 @@ func Samples(id session.ID) []message.Message {
 		Set: []*session.Attr{session.NewAttr("a", []byte("1"), "", false, session.Stamp{HLC: 7, Num: 1})},
 		Op:  &session.Op{ID: session.OpID{1}, Ver: 3, At: 1e9},
 	}
+	joined := *delta
+	joined.TTL, joined.Earlier = time.Hour, []session.Op{{ID: session.OpID{2}, Ver: 3, At: 1e9}}
 	items := []message.Item{{ID: id, Version: rec.Version(), Sum: 77, Hinted: true}, {ID: id, Version: rec.Version(), Sum: 78, Dead: true}}
 	ids := []session.ID{id, "other"}
 	return []message.Message{
@@ -52,6 +54,7 @@ func Samples(id session.ID) []message.Message {
 		&message.Poll{SlotEpoch: at, Handle: 8, ID: id},
 		&message.Pong{Nonce: 7, Leased: true, Clean: true},
 		&message.Reply{Handle: 8, Clock: 9, Resp: message.Late()},
+		&message.Replicate{SlotEpoch: at, Write: 301, Updates: []*session.Update{&joined}},
 		&message.Forward{SlotEpoch: at, Handle: 8, Until: 9, Stamp: 10, Req: &session.Request{Kind: session.Delete, ID: id}},
 	}
 }

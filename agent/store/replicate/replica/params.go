@@ -73,6 +73,7 @@ func TouchInterval(ttl time.Duration) time.Duration { return min(ttl/20, 10*time
 type Stats struct {
 	Writes, Reads    uint64
 	ReplicaReads     uint64 // those of Reads that were answered under a read lease
+	Joined           uint64 // commands that were a part of an earlier one's write
 	Takeovers        uint64 // slots opened by this member
 	Divergence       uint64 // differences between copies in sync: must stay 0
 	MergeConflicts   uint64 // attributes that both sides of a partition changed

@@ -144,10 +144,8 @@ func (s *State) Update(e *session.Entry, c *session.Change, room *session.Update
 	if c.Full || e == nil {
 		return s.FullUpdate(e, c.Next)
 	}
-	*room = session.Update{
-		ID: c.Next.ID, Base: e.Rec.Version(), Next: c.Next.Version(), Set: c.Set, Op: c.Op, Marks: c.Next.Marks(), KeepsRemoved: c.KeepsRemoved,
-		Left: s.IdleTime(c.Next), Age: s.Now.Since(e.Born),
-	}
+	*room = c.Delta(e.Rec)
+	room.Left, room.Age = s.IdleTime(c.Next), s.Now.Since(e.Born)
 	return room
 }
 

@@ -80,8 +80,14 @@ func (h *host) redis(id session.ID, text string, done func(reply string)) {
 		req.Renews = len(req.Commands) == 1 && cmd.Renews(args)
 		p.do(req, func(r *session.Response) { p.reply(r.Value) })
 	default:
-		p.do(&session.Request{Kind: session.Get, ID: id}, func(r *session.Response) {
-			reply, _ := cmd.Run(session.AsKey(r.Record, r.Left), args, time.UnixMilli(h.time().Wall), nil)
+		if req.Kind = session.Get; h.w.chance(0.5) {
+			req.Commands = nil
+		}
+		p.do(req, func(r *session.Response) {
+			reply := r.Value
+			if len(reply) == 0 {
+				reply, _ = cmd.Run(session.AsKey(r.Record, r.Left), args, time.UnixMilli(h.time().Wall), nil)
+			}
 			p.reply(reply)
 		})
 	}

@@ -116,8 +116,8 @@ bench-stores: setup ## compare the stores: memory, disk, a directory, PostgreSQL
 	$(BENCH_STORE) '^BenchmarkStores$$'
 
 .PHONY: bench-keys
-bench-keys: setup ## compare a million keys and large sets with Redis and two replicas; REPORT
-	$(BENCH_STORE) '^BenchmarkKeys$$'
+bench-keys: setup ## compare commands on busy keys, a million keys and large sets with Redis and two replicas; ROUNDS, ONLY, REPORT
+	$(BENCH_STORE) '^Benchmark(Commands|Keys)$$'
 
 .PHONY: bench-move
 bench-move: setup bench-build ## time the import of a million keys from Redis, and their export; REPORT

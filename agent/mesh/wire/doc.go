@@ -14,6 +14,7 @@
 //   - call carries requests and their responses, many at a time.
 //   - raft is a plain connection for hashicorp/raft.
 //   - stream is a plain connection for its caller, one for each use.
+//   - parcel carries large messages in pieces, one at a time, so that they delay no others.
 //
 // The package owns the connections, their queues and all their goroutines;
 // Close waits for every one of them.

@@ -113,6 +113,8 @@ func (t *Transport) serveConn(ctx context.Context, conn net.Conn) (kept bool) {
 		return t.raft.offer(ctx, sealed)
 	case Call:
 		err = t.serveCalls(ctx, sealed, from)
+	case Parcel:
+		err = t.serveParcels(sealed, from)
 	case Stream:
 		if t.streamHandler != nil {
 			t.streamHandler(ctx, from, sealed)

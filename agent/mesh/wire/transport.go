@@ -40,9 +40,10 @@ type Transport struct {
 	group *stopper.Group
 	raft  *RaftLayer
 
-	handlers      [256]Handler // fixed once Run is called, as are the next three
+	handlers      [256]Handler // fixed once Run is called, as are the next four
 	callHandlers  [256]CallHandler
 	streamHandler StreamHandler
+	parcelHandler ParcelHandler
 	onUnreachable func(Unreachable)
 
 	senders atomic.Pointer[map[senderKey]*sender] // copied on change, so that Send takes no shared lock

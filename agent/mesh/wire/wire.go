@@ -18,6 +18,7 @@ const (
 	Bulk       Lane = 3
 	Call       Lane = 4
 	Stream     Lane = 5
+	Parcel     Lane = 6
 )
 
 // String returns the lane's name for logs.
@@ -33,6 +34,8 @@ func (l Lane) String() string {
 		return "call"
 	case Stream:
 		return "stream"
+	case Parcel:
+		return "parcel"
 	}
 	return "unknown"
 }

@@ -97,6 +97,7 @@ type Store struct {
 	open    bool       // records are accepted
 	chunks  [][]byte
 	pending int
+	exempt  int // of these bytes: one step has logged a large slot
 	upto    uint64
 	state   State
 	failed  error  // why the log was abandoned; nil after a new one has begun
@@ -231,7 +232,10 @@ func (s *Store) Append(upto uint64, records []byte) {
 	if !s.open {
 		return
 	}
-	if s.pending+len(records) > s.o.MaxPending {
+	if s.exempt == 0 && len(records) > s.o.MaxPending/2 {
+		s.exempt = len(records)
+	}
+	if s.pending+len(records)-s.exempt > s.o.MaxPending {
 		s.abandon(errSlow)
 		return
 	}
@@ -248,7 +252,7 @@ func (s *Store) take() (chunks [][]byte, upto uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	chunks, upto = s.chunks, s.upto
-	s.chunks, s.pending = nil, 0
+	s.chunks, s.pending, s.exempt = nil, 0, 0
 	return chunks, upto, s.failed
 }
 
@@ -264,7 +268,7 @@ func (s *Store) accept(yes bool) {
 	defer s.reporting.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open, s.chunks, s.pending = yes, nil, 0
+	s.open, s.chunks, s.pending, s.exempt = yes, nil, 0, 0
 	if yes {
 		s.failed, s.reported = nil, false
 	}

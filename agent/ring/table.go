@@ -140,13 +140,20 @@ type Settings struct {
 	// Backend identifies the store that has all sessions, if they are not kept by the members.
 	// Then each member in sync can take over, and none has a copy.
 	Backend    [16]byte
-	AlwaysLoad bool // no session is served from memory, so leases are not needed
+	AlwaysLoad bool      // no session is served from memory, so leases are not needed
+	Unsharded  Databases // whose keys are all in one slot; it needs member.Protocol4
 }
+
+// Databases is a set of Redis databases, with one bit for each.
+type Databases uint16
+
+// Has reports whether a database is in the set.
+func (d Databases) Has(db int) bool { return d>>uint(db)&1 != 0 }
 
 // UseBackend has a store keep all sessions, unless id is zero.
 func (s *Settings) UseBackend(id [16]byte) {
 	if s.Backend = id; s.HasBackend() {
-		s.Refuse, s.Disk, s.MinCopies = true, false, 1
+		s.Refuse, s.Disk, s.MinCopies, s.Unsharded = true, false, 1, 0
 	}
 }
 
@@ -156,6 +163,25 @@ func (s *Settings) HasBackend() bool { return s.Backend != [16]byte{} }
 // NeedLeases reports whether only a member with a lease may serve sessions. In serve mode one without asks
 // its replicas.
 func (s *Settings) NeedLeases() bool { return s.Refuse && !s.AlwaysLoad }
+
+// CommitsTogether reports whether one write can change several keys of a slot.
+func (t *Table) CommitsTogether() bool { return t.Speaks(member.Protocol4) && !t.Settings.HasBackend() }
+
+// MayReshard returns why Settings.Unsharded cannot change now, or nil.
+func (t *Table) MayReshard() error {
+	if t.Settings.HasBackend() {
+		return errors.New(`redis.unsharded needs session.backend = "ring": the other stores cannot commit several keys at once`)
+	}
+	if !t.Speaks(member.Protocol4) {
+		return errors.New("redis.unsharded needs all agents to be upgraded")
+	}
+	for i := range t.Members {
+		if m := &t.Members[i]; m.MayBeAway() {
+			return fmt.Errorf("redis.unsharded cannot change while %s is away, since it may hold keys. Wait until it returns, or remove it with `rondel force-leave %[1]s`", m.Name)
+		}
+	}
+	return nil
+}
 
 // ErrSettings means that a setting is outside of its bounds.
 var ErrSettings = errors.New("settings outside of their bounds")

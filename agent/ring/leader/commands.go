@@ -198,6 +198,9 @@ func maySet(t *ring.Table, a Set) error {
 	if now != a.To && now != a.From {
 		return refused("the settings have been changed meanwhile; `rondel operator show` prints them")
 	}
+	if err := t.MayReshard(); err != nil && now.Unsharded != a.To.Unsharded {
+		return refused("%v", err)
+	}
 	if now.AlwaysLoad && !a.To.AlwaysLoad {
 		for i := range t.Members {
 			if m := &t.Members[i]; m.State == ring.Down {

@@ -39,6 +39,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
+	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/services"
 	"github.com/rondel-project/rondel/agent/sessions"
 	"github.com/rondel-project/rondel/agent/status"
@@ -96,8 +97,9 @@ type Agent struct {
 	redisAt   []net.Listener // redisPort and the unix socket, if there are any
 	metricsAt net.Listener   // nil: no port for monitoring
 	hub       *pubsub.Hub    // also without Redis clients: those of other agents want events of the keys here
-	trace     *trace.Tracer  // nil: requests are not traced
-	fatal     chan error     // the first error that ends the agent
+	executor  *eval.Executor
+	trace     *trace.Tracer // nil: requests are not traced
+	fatal     chan error    // the first error that ends the agent
 
 	virtualIPs *vip.Manager
 }
@@ -155,9 +157,10 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		return nil, err
 	}
 
+	a.executor = eval.NewExecutor()
 	a.Sessions, err = sessions.New(sessions.Options{
 		Dir: a.dir, Config: cfg, Transport: a.transport, Backend: env.Store, Clock: env.Clock, NoTable: func() string { return a.Cluster.Unformed() },
-		Commands: command.Execute, Metrics: &a.Metrics.Sessions, Log: log,
+		Commands: command.Execute, Batches: a.executor.RunBatch, Metrics: &a.Metrics.Sessions, Log: log,
 	})
 	if err != nil {
 		return nil, err
@@ -207,8 +210,9 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 	a.together = lifecycle.NewTogether(a.dir.Boot, a.transport, roster.Targets)
 	a.hub = pubsub.New(a.transport, roster.Targets, log)
 	a.Sessions.OnEnded(a.hub.KeyEnded)
+	scripts := eval.SharedLibrary(a.transport, roster.Targets, a.executor) // an owner runs scripts without a port, too
 	if len(a.redisAt) > 0 {
-		a.addRedis(cfg, roster, log)
+		a.addRedis(cfg, roster, scripts, log)
 	}
 	a.Status = &status.Status{Cluster: a.Cluster, Sessions: a.Sessions, Frontend: a.Frontend, Entries: a.Entries, Lifecycle: a.Lifecycle, Redis: a.redis, Gate: a.gate, Log: a.log, ReadConfig: reload}
 	a.addAPI(env, cfg, roster, log)
@@ -234,7 +238,7 @@ func (a *Agent) commitDir(cfg config.Runtime) error {
 }
 
 // addRedis builds the server of the Redis protocol.
-func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.Logger) {
+func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, scripts *script.Library, log hclog.Logger) {
 	address := cfg.Redis.Socket
 	if a.redisPort != nil {
 		address = a.redisPort.Addr().String()
@@ -242,9 +246,9 @@ func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, log hclog.L
 	a.redis = redis.New(redis.Options{
 		KeyUsed: a.Frontend.Keys.Used,
 		Hub:     a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
-		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: eval.SharedLibrary(a.transport, roster.Targets),
+		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: scripts, Executor: a.executor,
 		Sessions: a.Sessions, Gate: a.gate, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
-		MaxSession: int(cfg.Session.MaxSize), Self: a.dir.ID, Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
+		MaxSession: int(cfg.Session.MaxSize), LargeKeys: cfg.LargeKeys(), Self: a.dir.ID, Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
 	})
 }
 

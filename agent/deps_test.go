@@ -75,12 +75,12 @@ var mayImport = map[string]string{
 		replicate/restart:   session replicate/replica
 		replicate/expiry:    session replicate/message replicate/replica
 		replicate/readlease: session replicate/message replicate/replica
-		replicate/takeover:  session replicate/message replicate/replica
+		replicate/takeover:  session/* replicate/message replicate/replica
 		replicate/transfer:  session replicate/message replicate/replica
 		replicate/touch:     backend session replicate/message replicate/replica
 		replicate/copies:    session replicate/message replicate/replica replicate/transfer
 		replicate/catchup:   session replicate/message replicate/replica replicate/touch replicate/transfer
-		replicate:           backend session
+		replicate:           backend session/*
 		.:`,
 
 	// Only package command builds an agent. Those below it reach a running one through api.

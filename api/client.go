@@ -18,7 +18,7 @@ import (
 )
 
 // maxResponse bounds the size of one response in memory.
-const maxResponse = 64 << 20
+const maxResponse = 256 << 20
 
 // Client is a client of one agent.
 type Client struct {

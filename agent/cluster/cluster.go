@@ -41,6 +41,7 @@ type Sessions interface {
 	Alive(alive map[member.ID]member.Boot, voters []member.ID)
 	PeerDown(id member.ID, boot member.Boot, refused, ended bool)
 	BackendID() [16]byte // of the store that has all sessions; zero: the members have them
+	HasKeys(ctx context.Context, db int) (bool, error)
 	HasDisk() bool
 	OnDisk() bool
 	SavesOnStop() bool

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -22,7 +23,7 @@ import (
 func tableSettings(c config.Cluster, single bool) ring.Settings {
 	s := ring.Settings{
 		Replicas: uint8(c.Replicas), Refuse: c.OnPartition == config.Refuse, Disk: c.Durability == config.Disk,
-		AlwaysLoad: c.AlwaysLoad, MinCopies: 2, ReapAfter: c.ReapAfter, StallTimeout: c.StallTimeout,
+		AlwaysLoad: c.AlwaysLoad, MinCopies: 2, ReapAfter: c.ReapAfter, StallTimeout: c.StallTimeout, Unsharded: ring.Databases(c.Unsharded),
 	}
 	if single || c.Replicas == 0 {
 		s.MinCopies = 1
@@ -34,7 +35,7 @@ func tableSettings(c config.Cluster, single bool) ring.Settings {
 func configSettings(s ring.Settings) config.Cluster {
 	c := config.Cluster{
 		Replicas: int(s.Replicas), OnPartition: config.Serve, Durability: config.Memory,
-		AlwaysLoad: s.AlwaysLoad, ReapAfter: s.ReapAfter, StallTimeout: s.StallTimeout,
+		AlwaysLoad: s.AlwaysLoad, ReapAfter: s.ReapAfter, StallTimeout: s.StallTimeout, Unsharded: config.Databases(s.Unsharded),
 	}
 	if s.Refuse {
 		c.OnPartition = config.Refuse
@@ -50,7 +51,7 @@ func differing(files, cluster config.Cluster) map[string]any {
 	own, now := files.Values(), cluster.Values()
 	maps.DeleteFunc(own, func(option string, v any) bool {
 		// The default of stall_timeout depends on durability.
-		return v == now[option] || option == "ring.stall_timeout" && files.Durability != cluster.Durability
+		return reflect.DeepEqual(v, now[option]) || option == "ring.stall_timeout" && files.Durability != cluster.Durability
 	})
 	return own
 }
@@ -146,7 +147,10 @@ func (c *Cluster) Settings(ctx context.Context) (out api.Settings, err error) {
 }
 
 // nextSettings returns the table's settings after a change of the cluster's configuration.
-func (c *Cluster) nextSettings(t *ring.Table, next config.Cluster) (ring.Settings, error) {
+func (c *Cluster) nextSettings(ctx context.Context, t *ring.Table, next config.Cluster) (ring.Settings, error) {
+	if err := c.mayReshard(ctx, t, next.Unsharded^config.Databases(t.Settings.Unsharded)); err != nil {
+		return ring.Settings{}, err
+	}
 	if next.Durability == config.Disk && !c.Sessions.HasDisk() {
 		return ring.Settings{}, fault.New(fault.ErrConflict, errors.New("session.durability = \"disk\" needs a data_dir, and this agent keeps everything in memory"))
 	}
@@ -171,6 +175,26 @@ func (c *Cluster) nextSettings(t *ring.Table, next config.Cluster) (ring.Setting
 	return s, nil
 }
 
+// mayReshard refuses to change redis.unsharded for some databases if clients would no longer find their keys.
+func (c *Cluster) mayReshard(ctx context.Context, t *ring.Table, changed config.Databases) error {
+	if changed == 0 {
+		return nil
+	}
+	if err := t.MayReshard(); err != nil {
+		return fault.New(fault.ErrConflict, err)
+	}
+	for _, db := range changed.List() {
+		switch has, err := c.Sessions.HasKeys(ctx, db); {
+		case err != nil:
+			return err
+		case has:
+			return fault.New(fault.ErrConflict, fmt.Errorf("redis.unsharded cannot change for database %d while it has keys. Stop the applications that use it, "+
+				"empty it with `redis-cli -n %[1]d FLUSHDB`, and try again; `rondel session export` and `import` can keep its keys", db))
+		}
+	}
+	return nil
+}
+
 // Set implements httpapi.Settings.
 func (c *Cluster) Set(ctx context.Context, values map[string]string) (out api.Settings, err error) {
 	t, err := c.table()
@@ -182,7 +206,7 @@ func (c *Cluster) Set(ctx context.Context, values map[string]string) (out api.Se
 	if err != nil {
 		return out, fault.New(fault.ErrInvalid, errors.New(strings.ReplaceAll(err.Error(), "\n", "; ")))
 	}
-	to, err := c.nextSettings(t, next)
+	to, err := c.nextSettings(ctx, t, next)
 	if err != nil {
 		return out, err
 	}

@@ -49,8 +49,9 @@ func (c *Cluster) Restore(ctx context.Context, b []byte, force bool, check func(
 	if saved.Settings.Backend != t.Settings.Backend { // sessions stay where they are
 		now := configSettings(t.Settings)
 		next.Replicas, next.OnPartition, next.Durability, next.AlwaysLoad = now.Replicas, now.OnPartition, now.Durability, now.AlwaysLoad
+		next.Unsharded = now.Unsharded
 	}
-	if saved.Settings, err = c.nextSettings(t, next); err != nil {
+	if saved.Settings, err = c.nextSettings(ctx, t, next); err != nil {
 		return file.Snapshot, err
 	}
 	if err := check(ctx, saved.Entries.Present(), force); err != nil {

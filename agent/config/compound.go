@@ -13,8 +13,12 @@ import (
 )
 
 // textsFor returns the value of an option as text, or the rule that it breaks.
-func textsFor(f option.Field, kind reflect.Kind, value cty.Value) (out []string, rule string) {
+func textsFor(f option.Field, t reflect.Type, value cty.Value) (out []string, rule string) {
+	kind := t.Kind()
 	switch {
+	case t == reflect.TypeFor[Databases]():
+		out, rule = texts(value, true)
+		return []string{strings.Join(out, ",")}, rule
 	case kind == reflect.Map && !value.IsNull():
 		return mapText(value)
 	case f.Words && value.Type().IsTupleType():

@@ -256,7 +256,7 @@ func (d *decoder) value(attr *hcl.Attribute, f option.Field, field reflect.Value
 		return
 	}
 	at, shown := d.origin(attr.NameRange), d.shown(attr)
-	texts, rule := textsFor(f, field.Kind(), value)
+	texts, rule := textsFor(f, field.Type(), value)
 	if rule != "" {
 		d.unread[path] = Problem{Origin: at, Option: path, Value: Hide(path, shown), Rule: rule}
 		return

@@ -64,6 +64,9 @@ func (s Session) checkBackend(l *loader, c *Cluster) {
 	for _, option := range []string{"session.replicas", "session.on_partition", "session.durability", "session.fsync"} {
 		s.warnUnless(l, s.Backend == Ring, option)
 	}
+	if s.Backend != Ring && c.Unsharded != 0 {
+		l.fail("redis.unsharded", c.Unsharded, `needs session.backend = "ring": the other stores cannot commit several keys at once`)
+	}
 	if s.Backend == Ring {
 		c.AlwaysLoad = false
 	} else {
@@ -88,6 +91,12 @@ func (s Session) check(l *loader) {
 	default:
 		l.fail("session.ttl", s.TTL, "must not be above session.max_age, "+unit.FormatDuration(s.MaxAge))
 	}
+}
+
+// LargeKeys reports whether Redis keys may exceed session.max_size, which they may unless it is set.
+func (r Runtime) LargeKeys() bool {
+	_, set := r.Origins["session.max_size"]
+	return !set
 }
 
 // Memory returns session.max_memory in bytes, on a machine with that much memory.
@@ -159,6 +168,7 @@ type Cluster struct {
 	ReapAfter    time.Duration `opt:"ring.reap_after,cluster" default:"10m" rule:"10s..8760h"`
 	StallTimeout time.Duration `opt:"ring.stall_timeout,cluster" rule:"1s..1h|0s"` // default: see defaultStall
 	AlwaysLoad   bool          `opt:"session.always_load,cluster"`                 // file, sql
+	Unsharded    Databases     `opt:"redis.unsharded,cluster"`
 }
 
 // defaultStall returns the default of ring.stall_timeout. Sessions on a disk

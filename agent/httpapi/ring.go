@@ -96,7 +96,7 @@ func (s *Server) ringLocate(r *request) (any, error) {
 	if t.Epoch == 0 {
 		return nil, failure(http.StatusServiceUnavailable, api.CodeNoLeader, "this agent has no table yet: the cluster has no leader, or the agent has not reached it")
 	}
-	slot, err := s.o.Ring.Locate(string(session.IDFromText(r.names[0])))
+	slot, err := s.o.Ring.Locate(string(session.IDFromText(r.names[0]).In(t.Settings.Unsharded)))
 	if err != nil {
 		return nil, err
 	}

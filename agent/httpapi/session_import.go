@@ -15,7 +15,12 @@ import (
 
 // maxImport is the size of the largest exported session. The JSON of many tiny binary fields has up to
 // 32 times their size, and clients read no response beyond 64 MiB.
-func (s *Server) maxImport() int { return min(32*s.rules.Load().maxSession+smallBody, 64<<20) }
+func (s *Server) maxImport() int {
+	if s.o.Ring.Table().CommitsTogether() {
+		return 4 * session.MaxCollection
+	}
+	return min(32*s.rules.Load().maxSession+smallBody, 64<<20)
+}
 
 // serveImport is a handler, so net/http always carries it: event loops check no tokens.
 func (s *Server) serveImport(r *request) (any, error) {

@@ -59,7 +59,7 @@ func (x *call) resume() {
 func (x *call) abort() { x.conn.abort() }
 
 func (x *call) hasSeveralKeys() bool {
-	return len(x.parts) > 1 || x.several != nil && x.several.keys(x.several.args) > 1
+	return len(x.parts) > 1 || x.several != nil && x.several.Keys(x.several.args) > 1
 }
 
 func (x *call) isDone() bool { return x.left.Load() == 0 }
@@ -116,7 +116,7 @@ func (p *part) reply(out []byte) []byte {
 // prepare makes the part of a call for the key of a command.
 func (p *part) prepare(x *call, cmd *command.Command, args [][]byte) {
 	p.s, p.to, p.cmd, p.args = x.conn.s, x, cmd, args
-	p.req.ID = session.KeyID(x.conn.db, args[1])
+	p.req.ID = p.s.keyID(x.conn.db, args[1])
 	p.req.Timed = cmd.IsTimed(args)
 	if p.req.Kind = session.Get; cmd.Writes {
 		p.req.Kind = session.Run
@@ -155,7 +155,7 @@ func (c *Conn) launch(calls []*call) {
 	all := make([]session.Operation, 0, len(calls))
 	var late []*inTurn
 	for _, x := range calls {
-		if c.lastReply >= largeValue && x.parts[0].req.Kind == session.Get && (x.several != nil || x != c.calls[0]) {
+		if x.parts[0].req.Kind == session.Get && (x.several != nil || c.lastReply >= largeValue && x != c.calls[0]) {
 			c.s.readHere(x) // lookUp has tried the first one
 		}
 		for i := range x.parts {
@@ -197,12 +197,20 @@ func (x *call) isAfter(before *call) bool {
 		return true
 	}
 	for i := range x.parts {
-		a := &x.parts[i].req
 		for j := range before.parts {
-			if b := &before.parts[j].req; (a.Kind != session.Get || b.Kind != session.Get) && a.ID == b.ID {
+			if x.parts[i].conflictsWith(&before.parts[j]) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// conflictsWith reports whether the order of two parts may matter. A script can use all keys of its slot.
+func (p *part) conflictsWith(o *part) bool {
+	a, b := &p.req, &o.req
+	if a.Kind == session.Get && b.Kind == session.Get {
+		return false
+	}
+	return a.ID == b.ID || (p.cmd.Script || o.cmd.Script) && a.ID.SharesSlot(b.ID)
 }

@@ -244,7 +244,7 @@ func (c *Conn) invalidate(x *call) {
 	}
 	var messages []byte
 	if s := x.several; s != nil {
-		for i := 1; i < len(s.args); i += s.step {
+		for i := 1; i < len(s.args); i += s.Step {
 			messages = resp.AppendInvalidate(messages, s.args[i])
 		}
 	} else {

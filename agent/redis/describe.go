@@ -36,8 +36,8 @@ func describe(local map[string]localCommand) map[string]description {
 		if sub != "" {
 			d.arity, d.first, d.last = -2, 2, 2
 		}
-		if s, ok := multiKeys[name]; ok {
-			d.arity, d.last, d.step = command.Arity(-1-s.step), -1, s.step
+		if s, ok := command.MultiKeys[name]; ok {
+			d.arity, d.last, d.step = command.Arity(-1-s.Step), -1, s.Step
 		}
 		all[name] = d
 	}
@@ -63,7 +63,7 @@ func runCommand(c *Conn, args [][]byte) {
 		c.number(int64(len(all)))
 		return
 	case sub == "list" && len(args) == 2:
-		c.add(func(out []byte) []byte { return appendList(out, names) })
+		c.add(func(out []byte) []byte { return resp.AppendList(out, names) })
 		return
 	case sub == "docs": // tools work without
 		c.add(func(out []byte) []byte { return resp.AppendMap(out, 0) })

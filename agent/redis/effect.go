@@ -78,6 +78,12 @@ func (p *part) remember() {
 		return
 	}
 	s, conn, id := p.s, p.to.(*call).conn.id, p.req.ID
+	if p.req.Reach == session.SeveralKeys { // its response has no versions
+		for i := 0; s.o.Merge && i < len(p.req.Commands); i++ {
+			s.reads.End(history.AllConns, id.Sibling(string(p.req.Commands[i][1])), history.Edits)
+		}
+		return
+	}
 	e := effectOf(p.cmd, p.args)
 	if len(p.req.Commands) > 1 {
 		for _, args := range p.req.Commands {

@@ -46,6 +46,9 @@ func runExec(c *Conn, _ [][]byte) {
 		c.reject([][]byte{[]byte("EXEC")}, rejected.TooCostly, "EXECABORT too many large transactions run at this agent; try again")
 		return
 	}
+	if t.count > 1 && c.s.together() == nil {
+		t.joinSlots()
+	}
 	e := &execution{steps: t.steps, memory: t.memory, watched: watched, aborted: anyExpired(watched), caching: c.caching}
 	c.executing, c.caching = e, false
 	if len(watched) > 0 && len(t.open) == 0 {
@@ -135,8 +138,8 @@ func (e *execution) start(c *Conn) {
 	x.parts = make([]part, n)
 	for i, b := range needs[:n] {
 		b.prepare(x, &x.parts[i])
-		if w, ok := e.watched[b.id]; ok {
-			w.guard(&x.parts[i].req)
+		for id, w := range e.watched { // queue has allowed only their slot, whose batches joinSlots has made one
+			w.guard(id, &x.parts[i].req)
 		}
 	}
 	e.call = x
@@ -207,13 +210,16 @@ func (e *execution) finish(c *Conn) {
 	if !e.caching || c.version == 2 {
 		return
 	}
-	told := map[*batch]bool{} // as in Conn.invalidate
+	seen, told := map[*batch]bool{}, map[string]bool{} // as in Conn.invalidate
 	for _, s := range e.steps {
 		for _, b := range s.batches {
-			if !told[b] {
-				told[b] = true
-				c.add(func(out []byte) []byte { return resp.AppendInvalidate(out, b.commands[0][1]) })
+			for i := 0; i < len(b.commands) && !seen[b]; i++ {
+				if key := b.commands[i][1]; !told[string(key)] {
+					told[string(key)] = true
+					c.add(func(out []byte) []byte { return resp.AppendInvalidate(out, key) })
+				}
 			}
+			seen[b] = true
 		}
 	}
 }

@@ -100,9 +100,9 @@ func (c *Conn) execute(r request) bool {
 		return c.start(x)
 	}
 	if r.err == nil && c.canStart() {
-		if s, ok := multiKeys[lower(r.args[0])]; ok && c.check(r.args) == "" {
+		if s, ok := command.MultiKeys[lower(r.args[0])]; ok && c.check(r.args) == "" {
 			c.lastCommand.Store(new(lower(r.args[0])))
-			return c.start(s.newCall(c, r.args))
+			return c.start(c.newSeveral(s, r.args))
 		}
 	}
 	if len(c.calls) > 0 {
@@ -167,9 +167,9 @@ func (c *Conn) keyCommand(r request) (*command.Command, [][]byte) {
 func (c *Conn) check(args [][]byte) string {
 	name := lower(args[0])
 	cmd := command.Lookup(args[0])
-	s, several := multiKeys[name]
-	if several && len(args) > 1 && (len(args)-1)%s.step == 0 {
-		for i := 1; i < len(args); i += s.step {
+	s, several := command.MultiKeys[name]
+	if several && len(args) > 1 && (len(args)-1)%s.Step == 0 {
+		for i := 1; i < len(args); i += s.Step {
 			if len(args[i]) > session.MaxKeyLen {
 				return longKey
 			}

@@ -21,7 +21,7 @@ func runFlush(c *Conn, args [][]byte) {
 		c.refuse("ERR syntax error")
 		return
 	}
-	prefix, first, count := string(session.KeyID(c.db, nil)), c.db, 1
+	prefix, first, count := string(c.s.keyID(c.db, nil)), c.db, 1
 	if command.IsWord(args[0], "FLUSHALL") {
 		prefix, first, count = session.KeyPrefix, 0, session.Databases
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
@@ -16,11 +15,8 @@ import (
 // maxListings is how many pages of keys, or lists of subscriptions, are fetched at the same time.
 const maxListings = 2
 
-// The number of keys that SCAN looks for if the client does not say, and at most.
-const (
-	defaultScan = 10
-	maxScan     = 10000
-)
+// maxScan is the most keys that SCAN looks for.
+const maxScan = 10000
 
 // listing is what SCAN and KEYS select.
 type listing struct {
@@ -31,7 +27,7 @@ type listing struct {
 
 func (c *Conn) newListing(pattern string) *listing {
 	l := &listing{pattern: pattern}
-	l.Prefix = string(session.KeyID(c.db, []byte(glob.Prefix(pattern))))
+	l.Prefix = string(c.s.keyID(c.db, []byte(glob.Prefix(pattern))))
 	return l
 }
 
@@ -147,34 +143,13 @@ func runScan(c *Conn, args [][]byte) {
 		c.refuse("ERR invalid cursor")
 		return
 	}
-	pattern, limit, group := "*", defaultScan, ""
-	for rest := args[2:]; len(rest) > 0; rest = rest[2:] {
-		if len(rest) == 1 {
-			c.refuse("ERR syntax error")
-			return
-		}
-		value := string(rest[1])
-		switch {
-		case command.IsWord(rest[0], "MATCH"):
-			pattern = value
-		case command.IsWord(rest[0], "TYPE"):
-			group = strings.ToLower(value)
-		case command.IsWord(rest[0], "COUNT"):
-			if limit, err = strconv.Atoi(value); err != nil {
-				c.refuse("ERR value is not an integer or out of range")
-				return
-			}
-			if limit < 1 {
-				c.refuse("ERR syntax error")
-				return
-			}
-		default:
-			c.refuse("ERR syntax error")
-			return
-		}
+	o, problem := command.ParseScan(args[2:])
+	if problem != "" {
+		c.refuse(problem)
+		return
 	}
-	l := c.newListing(pattern)
-	l.Limit, l.Group, l.Start = min(limit, maxScan), group, session.PositionAt(cursor)
+	l := c.newListing(o.Pattern)
+	l.Limit, l.Group, l.Start = min(o.Count, maxScan), string(o.Type), session.PositionAt(cursor)
 	c.laterCall(func(ctx context.Context, x *call) func([]byte) []byte {
 		keys := newNames(x)
 		found, next, err := c.s.scan(ctx, l.Filter)
@@ -186,14 +161,6 @@ func runScan(c *Conn, args [][]byte) {
 		}
 		return keys.reply(resp.AppendBulk(resp.AppendArray(nil, 2), strconv.FormatUint(next.Cursor(), 10)))
 	})
-}
-
-func appendList(out []byte, list []string) []byte {
-	out = resp.AppendArray(out, len(list))
-	for _, text := range list {
-		out = resp.AppendBulk(out, text)
-	}
-	return out
 }
 
 func runKeys(c *Conn, args [][]byte) {
@@ -208,7 +175,7 @@ func runKeys(c *Conn, args [][]byte) {
 }
 
 func runDBSize(c *Conn, _ [][]byte) {
-	prefix, n := string(session.KeyID(c.db, nil)), int64(0)
+	prefix, n := string(c.s.keyID(c.db, nil)), int64(0)
 	c.later(func(ctx context.Context) func([]byte) []byte {
 		if err := c.s.eachKey(ctx, prefix, func(session.Summary) error { n++; return nil }); err != nil {
 			return c.listingError(err)

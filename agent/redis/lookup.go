@@ -38,7 +38,7 @@ func (c *Conn) lookUp() bool {
 		if cmd == nil || cmd.Writes {
 			break
 		}
-		x := session.Lookup{ID: session.KeyID(c.db, args[1]), Timed: cmd.IsTimed(args)}
+		x := session.Lookup{ID: session.KeyIn(view.Table.Settings.Unsharded, c.db, args[1]), Timed: cmd.IsTimed(args)}
 		if x.Slot, _ = x.ID.Slot(); !view.Holds(x.Slot) {
 			break
 		}

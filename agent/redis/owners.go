@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,9 @@ const (
 )
 
 const slowScript = 25 * time.Millisecond
+
+// maxScriptTurn ends the turn of a script that is long, or waits for a long one. Neither keeps its owner's other keys waiting.
+const maxScriptTurn = 100 * time.Millisecond
 
 // Sizes of replies.
 const (
@@ -62,15 +66,19 @@ func (s *Server) admitScript(ctx context.Context, id session.ID) (end func(yield
 			return nil
 		}
 	}
-	began := time.Now()
+	began, release := time.Now(), sync.OnceFunc(func() {
+		endSlow()
+		endTurn()
+	})
+	overdue := time.AfterFunc(maxScriptTurn, release)
 	return func(yielded bool) {
 		if yielded && time.Since(began) > slowScript {
 			q.slowLately.Store(maxScripts)
 		} else if q.slowLately.Load() > 0 {
 			q.slowLately.Add(-1)
 		}
-		endSlow()
-		endTurn()
+		overdue.Stop()
+		release()
 	}
 }
 

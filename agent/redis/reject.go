@@ -69,6 +69,7 @@ func (p *part) reportRejections() {
 		switch text := string(reply[1:]); {
 		case strings.HasPrefix(text, eval.ErrLists.Error()):
 			p.s.rejected.Add(asSent(args), rejected.Upgrading)
+		case strings.HasPrefix(text, "CROSSSLOT") && isClusterProbe(args):
 		case strings.Contains(text, "not supported"):
 			p.s.rejected.Add(asSent(args), rejected.Unsupported)
 		case strings.HasPrefix(text, script.ErrLimit.Error()), strings.HasPrefix(text, "TRYAGAIN"):
@@ -77,6 +78,11 @@ func (p *part) reportRejections() {
 			p.s.rejected.Add(asSent(args), rejected.TooLarge)
 		}
 	}
+}
+
+// isClusterProbe reports whether a command is the script with which Redisson finds out whether its keys need hash tags.
+func isClusterProbe(args [][]byte) bool {
+	return len(args) == 6 && string(args[4]) == "test1" && string(args[5]) == "test2"
 }
 
 // addsJobs reports whether a command may put a job into its key.

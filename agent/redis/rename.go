@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
@@ -17,7 +18,7 @@ func runRename(c *Conn, args [][]byte) {
 		c.refuse(longKey)
 		return
 	}
-	from, to := session.KeyID(c.db, args[1]), session.KeyID(c.db, args[2])
+	from, to := c.s.keyID(c.db, args[1]), c.s.keyID(c.db, args[2])
 	c.later(func(ctx context.Context) func([]byte) []byte {
 		for {
 			r := c.s.do(session.Request{Kind: session.Get, ID: from, Timed: true})
@@ -28,6 +29,8 @@ func runRename(c *Conn, args [][]byte) {
 				return replyError(refusal(r))
 			case from == to:
 				return replyOK
+			case r.Record.Attrs.Len() > command.MaxChanged:
+				return replyError(fmt.Sprintf("ERR renaming a key with more than %d elements is not supported", command.MaxChanged))
 			}
 			copies := command.Copy(session.AsKey(r.Record, r.Left), args[2])
 			if w := c.s.do(session.Request{Kind: session.Run, ID: to, Commands: copies}); w.Status != session.OK {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -17,6 +19,8 @@ import (
 
 func (s *Server) newRunner() *eval.Runner {
 	return eval.New(eval.Options{
+		Executor: cmp.Or(s.o.Executor, eval.NewExecutor()),
+		Together: s.together,
 		Admit:    s.admitScript,
 		Do:       s.do,
 		Library:  cmp.Or(s.o.Scripts, new(script.Library)),
@@ -25,6 +29,44 @@ func (s *Server) newRunner() *eval.Runner {
 			s.o.Hub.Publish(ctx, pubsub.Message{Channel: channel, Data: message})
 		},
 	})
+}
+
+var (
+	errExternalStore = errors.New("CROSSSLOT scripts that touch several keys are not supported with session.backend = file or sql, " +
+		"which cannot commit several keys at once; nothing was written")
+	errUpgrading = errors.New("CROSSSLOT scripts that touch several keys are not supported yet: that needs all agents to be upgraded; nothing was written")
+)
+
+// together returns why the keys of one slot cannot change together, or nil.
+func (s *Server) together() error {
+	switch t := s.o.Sessions.View().Table; {
+	case t.CommitsTogether():
+		return nil
+	case t.Settings.HasBackend():
+		return errExternalStore
+	}
+	return errUpgrading
+}
+
+// keyID returns the id of a key.
+func (s *Server) keyID(db int, key []byte) session.ID {
+	return session.KeyIn(s.o.Sessions.View().Table.Settings.Unsharded, db, key)
+}
+
+// asKeyCommand returns a script that declares no key, or several, as a command about the first one. It reports
+// whether that key's owner can run it with all of them.
+func (s *Server) asKeyCommand(db int, args [][]byte) (e command.Eval, inOneSlot bool) {
+	e = command.OnKey(args, nil)
+	keys := e.Keys()
+	if len(keys) > 0 {
+		e[1] = keys[0][:min(len(keys[0]), session.MaxKeyLen)]
+	}
+	id := s.keyID(db, e[1])
+	if s.together() != nil || id.IsUnsharded() {
+		return e, id.IsUnsharded()
+	}
+	slot := session.KeySlot(string(e[1]))
+	return e, len(keys) > 0 && !slices.ContainsFunc(keys, func(key []byte) bool { return session.KeySlot(string(key)) != slot })
 }
 
 // beginEval starts a part that its owner may not be able to run. It reports false for the others.
@@ -52,15 +94,14 @@ func (p *part) beginEval(x *call) bool {
 // runEval runs a script that declares no key, or several. command.Resolve has made the others
 // commands about their key.
 func runEval(c *Conn, args [][]byte) {
-	var key []byte
-	if len(args) > 3 && string(args[2]) != "0" {
-		key = args[3][:min(len(args[3]), maxName)] // for the report of a rejection
+	e, inOneSlot := c.s.asKeyCommand(c.db, args)
+	p, binding := new(part), eval.Unknown
+	if p.prepare(&call{conn: c}, command.Lookup(e[0]), e); inOneSlot {
+		p.req.Reach, binding = session.SeveralKeys, eval.Declared
 	}
-	e, p := command.OnKey(args, key), new(part)
-	p.prepare(&call{conn: c}, command.Lookup(e[0]), e)
 	c.s.scripts.Remember(e)
 	c.laterCall(func(ctx context.Context, x *call) func([]byte) []byte {
-		p.resp = x.keep(c.s.scripts.Perform(ctx, p.req, eval.Unknown))
+		p.resp = x.keep(c.s.scripts.Perform(ctx, p.req, binding))
 		return p.reply
 	})
 }
@@ -104,11 +145,12 @@ func runScript(c *Conn, args [][]byte) {
 	case sub == "flush":
 		c.refuse("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	case sub == "kill" && len(rest) == 0:
-		if c.s.scripts.Kill() {
-			c.ok()
-		} else {
-			c.refuse("NOTBUSY No scripts in execution right now.")
-		}
+		c.later(func(ctx context.Context) func([]byte) []byte {
+			if c.s.scripts.KillAll(ctx) {
+				return replyOK
+			}
+			return replyError("NOTBUSY No scripts in execution right now.")
+		})
 	case sub == "load", sub == "exists", sub == "kill":
 		c.refuse(command.WrongNumber("script|" + sub))
 	default:

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/script"
 )
 
@@ -16,7 +15,7 @@ func TestScript(t *testing.T) {
 		count    = `return redis.call("incr", KEYS[1] or "a")`
 		noScript = "-NOSCRIPT No matching script. Please use EVAL.\r\n"
 	)
-	sum, several := script.Sum([]byte(count)), "-"+command.ErrSeveralKeys.Error()+"\r\n"
+	sum, several := script.Sum([]byte(count)), "-"+errUpgrading.Error()+"\r\n"
 	steps := []struct{ command, reply string }{
 		{encode("EVAL", count, "1", "a"), ":1\r\n"},
 		{encode("EVALSHA", strings.ToUpper(sum), "1", "b"), ":1\r\n"},

@@ -69,8 +69,10 @@ type Options struct {
 	Loops         *netloop.Pool // call Sessions.Flush after each round; nil: connections have goroutines
 	Gate          *token.Gate   // verifies the tokens that are passwords
 	NeedsPassword bool
-	Address       string // where the clients connect
-	MaxSession    int    // session.max_size
+	Address       string         // where the clients connect
+	MaxSession    int            // session.max_size
+	LargeKeys     bool           // see session.Env.LargeKeys
+	Executor      *eval.Executor // nil: the server has its own
 	Self          member.ID
 	Boot          member.Boot // identifies this run of the agent
 	Hub           *pubsub.Hub
@@ -90,6 +92,7 @@ type Server struct {
 	linger            time.Duration // for a client to receive the last replies
 	limit             atomic.Int64  // of connections; 0: none
 	maxSession        atomic.Int64
+	largeKeys         atomic.Bool
 	large             atomic.Int64 // bytes that connections hold, see maxLarge
 	running           atomic.Int64 // those of transactions after EXEC
 	collecting        atomic.Bool  // Go collects what evicted connections have held
@@ -133,12 +136,15 @@ func New(o Options) *Server {
 	s.scripts = s.newRunner()
 	s.round.sessions, s.listings.Turns = o.Sessions, maxListings
 	s.life, s.abort = context.WithCancel(context.Background())
-	s.Reload(o.MaxSession)
+	s.Reload(o.MaxSession, o.LargeKeys)
 	return s
 }
 
 // Reload changes session.max_size.
-func (s *Server) Reload(maxSession int) { s.maxSession.Store(int64(maxSession)) }
+func (s *Server) Reload(maxSession int, largeKeys bool) {
+	s.maxSession.Store(int64(maxSession))
+	s.largeKeys.Store(largeKeys)
+}
 
 // Connections returns how many clients are connected.
 func (s *Server) Connections() int {
@@ -147,9 +153,19 @@ func (s *Server) Connections() int {
 	return len(s.conns)
 }
 
-func (s *Server) maxCommand() int { return int(s.maxSession.Load()) + maxNames }
+func (s *Server) hasLargeKeys() bool { return s.largeKeys.Load() && s.together() == nil }
+
+func (s *Server) maxCommand() int {
+	if s.hasLargeKeys() {
+		return session.MaxString + maxNames
+	}
+	return int(s.maxSession.Load()) + maxNames
+}
 
 func (s *Server) tooLarge() string {
+	if s.hasLargeKeys() {
+		return fmt.Sprintf("ERR the command is larger than %d bytes: a value may have %d MiB", s.maxCommand(), session.MaxString>>20)
+	}
 	return fmt.Sprintf("ERR the command is larger than %d bytes: a session may have %d (session.max_size)", s.maxCommand(), s.maxSession.Load())
 }
 

@@ -289,7 +289,7 @@ func runPubsub(c *Conn, args [][]byte) {
 		var reply []byte
 		switch name {
 		case "channels":
-			reply = appendList(nil, slices.Sorted(maps.Keys(counts)))
+			reply = resp.AppendList(nil, slices.Sorted(maps.Keys(counts)))
 		case "numpat":
 			reply = resp.AppendInt(nil, int64(len(counts)))
 		default:

@@ -1,12 +1,15 @@
 package redis
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // Limits of a transaction.
@@ -14,22 +17,27 @@ const (
 	maxQueued      = 1000    // commands for one key, which keep its owner busy
 	maxQueuedAll   = 100_000 // commands; one with several keys counts for each
 	maxQueuedBytes = 64 << 20
+	maxGuards      = 256 // watched keys of one request; an owner keeps 512 tickets for a slot
 )
 
 const (
 	severalKeys   = "CROSSSLOT a transaction can concern one key only (redis.transactions), and hash tags do not change that"
-	watchesOthers = "CROSSSLOT a transaction can watch only the key that it concerns"
+	watchesOthers = "CROSSSLOT a transaction can watch only the key that it concerns, since this cluster cannot commit several keys at once"
+	watchesSlots  = "CROSSSLOT after WATCH, a transaction can use only keys of the same slot. " + command.UseOneSlot
+	watchesMany   = "ERR a transaction that writes can watch 256 keys, and use 50,000"
 )
 
 // transaction has the commands between MULTI and EXEC.
 //
-// The commands for one key form a batch, which its owner runs as a whole. Commands without a key run here
+// The commands for one key form a batch, which its owner runs as a whole. EXEC joins the batches of one slot. Commands without a key run here
 // afterwards, so that a PUBLISH follows the writes. One that may concern any key, such as FLUSHDB, is a
 // barrier: the commands behind it form new batches.
 type transaction struct {
 	steps   []step
 	db      int                   // as the queued commands leave it
 	open    map[session.ID]*batch // since the last barrier
+	slot    session.ID            // one of the keys in open
+	spread  bool                  // the keys are not all in one slot
 	first   int                   // the first step since the last barrier
 	count   int
 	bytes   int
@@ -40,15 +48,16 @@ type transaction struct {
 // step is a queued command.
 type step struct {
 	args    [][]byte
-	needs   []*batch // to run before this step replies
-	batches []*batch // one for each of its keys
-	join    combiner // nil: the command cannot have several keys
+	needs   []*batch         // to run before this step replies
+	batches []*batch         // one for each of its keys
+	join    command.Combiner // nil: the command cannot have several keys
 }
 
 // batch is a transaction's part for one key.
 type batch struct {
 	id       session.ID
 	commands [][][]byte
+	isJoint  bool // It is for several keys of one slot, and id is the first.
 	bytes    int
 	replies  []byte // that no step has taken yet
 	failed   bool   // replies is one error, which all commands get
@@ -76,15 +85,18 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 	t.bytes += size(args) + argumentMemory*len(args)
 	t.memory += keyMemory + argumentMemory*cap(args)
 	fits := true
-	if m, several := multiKeys[name]; several {
-		t.steps[len(t.steps)-1].join = m.join
-		for i := 0; fits && i < m.keys(args); i++ {
-			fits = t.add(m.single(args, i), c.s.maxCommand())
+	if m, several := command.MultiKeys[name]; several {
+		t.steps[len(t.steps)-1].join = m.Join
+		for i := 0; fits && i < m.Keys(args); i++ {
+			fits = t.add(c.s, m.Single(args, i))
 			t.memory += keyMemory / 4
 		}
 	} else if !isLocal {
 		c.s.scripts.Remember(args)
-		fits = t.add(args, c.s.maxCommand())
+		fits = t.add(c.s, args)
+	} else if e, ok := c.inOneSlot(name, args); ok {
+		c.s.scripts.Remember(e)
+		fits = t.add(c.s, e)
 	} else {
 		t.addLocal(name, args)
 	}
@@ -94,20 +106,35 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 			maxQueuedAll, maxQueuedBytes>>20, maxQueued, c.s.maxCommand()))
 	case several && c.s.o.SingleKey:
 		c.reject(args, rejected.SeveralKeys, severalKeys)
-	case len(c.watched) > 0 && (several || len(t.open) == 1 && !t.concernsAll(c.watched)):
-		c.reject(args, rejected.SeveralKeys, watchesOthers) // no owner could check and write at once
+	case len(c.watched) == 0, !several && (len(t.open) == 0 || t.concernsAll(c.watched)):
+		c.status("QUEUED")
+	case c.s.together() != nil:
+		c.reject(args, rejected.SeveralKeys, watchesOthers)
+	case len(c.watched) > maxGuards || len(t.open) > keyvalue.MaxKeys:
+		c.reject(args, rejected.TooLarge, watchesMany)
+	case t.first > 0 || t.spread || !t.sharesSlot(c.watched):
+		c.reject(args, rejected.SeveralKeys, watchesSlots) // no owner could check and write at once
 	default:
 		c.status("QUEUED")
 	}
 }
 
+// inOneSlot returns a local command as one about a key, if it is a script that the owner of a slot can run.
+func (c *Conn) inOneSlot(name string, args [][]byte) (command.Eval, bool) {
+	if !strings.HasPrefix(name, "eval") {
+		return nil, false
+	}
+	return c.s.asKeyCommand(c.transaction.db, args)
+}
+
 // add adds a command of the last step to its key's batch, and reports whether it fits.
-func (t *transaction) add(args [][]byte, maxBytes int) bool {
-	id := session.KeyID(t.db, args[1])
+func (t *transaction) add(s *Server, args [][]byte) bool {
+	id := s.keyID(t.db, args[1])
 	b := t.open[id]
 	if b == nil {
 		b = &batch{id: id}
-		t.open[id] = b
+		t.open[id], t.slot = b, cmp.Or(t.slot, id)
+		t.spread = t.spread || !id.SharesSlot(t.slot)
 		t.memory += keyMemory*3/4 + len(id)
 		t.steps[t.first].needs = append(t.steps[t.first].needs, b)
 	}
@@ -115,7 +142,7 @@ func (t *transaction) add(args [][]byte, maxBytes int) bool {
 	last.batches, b.commands = append(last.batches, b), append(b.commands, args)
 	b.bytes += size(args)
 	t.count++
-	return len(b.commands) <= maxQueued && b.bytes <= maxBytes
+	return len(b.commands) <= maxQueued && b.bytes <= s.maxCommand()
 }
 
 func (t *transaction) addLocal(name string, args [][]byte) {
@@ -139,11 +166,64 @@ func (t *transaction) concernsAll(watched map[session.ID]watch) bool {
 	return true
 }
 
+func (t *transaction) sharesSlot(watched map[session.ID]watch) bool {
+	for id := range watched {
+		if !id.SharesSlot(t.slot) {
+			return false
+		}
+	}
+	return true
+}
+
+// joinSlots makes one batch of those that are in one slot, between each two barriers. It leaves those of a slot
+// with more keys than one commit can have.
+func (t *transaction) joinSlots() {
+	joint := map[*batch]*batch{}
+	for i := range t.steps {
+		s := &t.steps[i]
+		if len(s.needs) > 1 {
+			s.needs = joinBatches(s.needs, joint)
+		}
+		for k, b := range s.batches {
+			if j := joint[b]; j != nil {
+				s.batches[k], j.commands, b.commands = j, append(j.commands, b.commands[0]), b.commands[1:]
+			}
+		}
+	}
+}
+
+// joinBatches returns the batches with an empty joint one for each slot that has several, and notes which replaces which.
+func joinBatches(batches []*batch, joint map[*batch]*batch) (joined []*batch) {
+	bySlot := map[session.ID][]*batch{}
+	for _, b := range batches {
+		slot := b.id.ClusterSlot()
+		bySlot[slot] = append(bySlot[slot], b)
+	}
+	for _, b := range batches {
+		switch all := bySlot[b.id.ClusterSlot()]; {
+		case len(all) == 1 || len(all) > keyvalue.MaxKeys:
+			joined = append(joined, b)
+		case all[0] == b:
+			j := &batch{id: b.id, isJoint: true}
+			for _, x := range all {
+				joint[x], j.bytes = j, j.bytes+x.bytes
+			}
+			joined = append(joined, j)
+		}
+	}
+	return joined
+}
+
 // prepare makes the batch a part of a call.
 func (b *batch) prepare(x *call, p *part) {
 	last := b.commands[len(b.commands)-1]
 	p.prepare(x, command.Lookup(last[0]), last)
 	p.req.Kind, p.req.ID, p.req.Commands = session.Run, b.id, b.commands
+	if b.isJoint {
+		p.req.Reach = session.SeveralKeys
+	} else if p.s.together() == nil {
+		p.req.Reach = session.AnyKey
+	}
 }
 
 // valuesOf returns how many times the replies to commands may be as large as their key.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -15,8 +16,8 @@ func TestTransaction_severalKeys(t *testing.T) {
 	c := dial(t, addr)
 	c.send(encode("MULTI") + encode("MSET", "a", "1") + encode("MGET", "a") + encode("DEL", "a") + encode("EXEC"))
 	c.want("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 3) + "*3\r\n+OK\r\n*1\r\n$1\r\n1\r\n:1\r\n")
-	for name, s := range multiKeys {
-		args := append([]string{name}, strings.Fields("a b c d")[:2*s.step]...)
+	for name, s := range command.MultiKeys {
+		args := append([]string{name}, strings.Fields("a b c d")[:2*s.Step]...)
 		c.send(encode("MULTI") + encode(args...) + encode("EXEC"))
 		c.want("+OK\r\n-" + severalKeys + "\r\n-EXECABORT Transaction discarded because of previous errors.\r\n")
 	}

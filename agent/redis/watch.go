@@ -21,8 +21,12 @@ type watch struct {
 	expires time.Time       // zero: there was no key
 }
 
-// guard has the owner do a request only if nobody has written the key since.
-func (w watch) guard(req *session.Request) {
+// guard has the owner do a request only if nobody has written a key of its slot since.
+func (w watch) guard(id session.ID, req *session.Request) {
+	if id != req.ID {
+		req.Reach, req.Watched = session.SeveralKeys, append(req.Watched, session.Watched{ID: id, Ticket: []byte(w.ticket)})
+		return
+	}
 	req.IfMatch, req.Watch, req.Value = []session.Version{w.version}, w.ticket != "", []byte(w.ticket)
 }
 
@@ -78,7 +82,7 @@ func runWatch(c *Conn, args [][]byte) {
 			c.reject(args, rejected.TooLarge, longKey)
 			return
 		}
-		id := session.KeyID(c.db, key)
+		id := c.s.keyID(c.db, key)
 		if _, ok := c.watched[id]; !ok {
 			added[id], memory = watch{}, memory+watchMemory+len(id)
 		}

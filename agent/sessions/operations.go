@@ -32,6 +32,11 @@ func (s *Sessions) Start(req *session.Request, w session.Waiter) {
 func (s *Sessions) StartAll(all []session.Operation) {
 	now, measures, started := time.Now(), make([]measured, 0, len(all)), all[:0]
 	for _, o := range all {
+		if o.Req.Kind != session.Run && o.Req.ID.IsKey() { // the Redis port places its own
+			if id := s.Place(o.Req.ID); id != o.Req.ID {
+				o.Req.ID = id
+			}
+		}
 		if r := s.refuse(o.Req); r != nil {
 			o.To.Answered(r)
 			continue
@@ -41,6 +46,9 @@ func (s *Sessions) StartAll(all []session.Operation) {
 	}
 	s.Engine.StartAll(started)
 }
+
+// Place returns an id as the cluster keeps it: that of a key depends on redis.unsharded.
+func (s *Sessions) Place(id session.ID) session.ID { return id.In(s.View().Table.Settings.Unsharded) }
 
 // refuse returns the response to a request that cannot be done at this agent, or nil.
 func (s *Sessions) refuse(req *session.Request) *session.Response {
@@ -156,6 +164,7 @@ func (s *Sessions) List(ctx context.Context, f session.Filter) ([]session.Summar
 	if s.Backend != nil {
 		return s.listBackend(ctx, f)
 	}
+	f.Prefix, f.After = string(s.Place(session.ID(f.Prefix))), string(s.Place(session.ID(f.After)))
 	for range listTries {
 		pages, err := s.listOwned(ctx, f)
 		if err != nil {
@@ -171,6 +180,12 @@ func (s *Sessions) List(ctx context.Context, f session.Filter) ([]session.Summar
 		}
 	}
 	return nil, errMoving
+}
+
+// HasKeys reports whether a Redis database has a key.
+func (s *Sessions) HasKeys(ctx context.Context, db int) (bool, error) {
+	found, err := s.List(ctx, session.Filter{Prefix: string(session.KeyID(db, nil)), Limit: 1})
+	return len(found) > 0, err
 }
 
 var errMoving = fault.New(fault.ErrUnavailable, errors.New("some sessions are moving to another member; try again"))
@@ -250,6 +265,7 @@ func (s *Sessions) holding(id session.ID) (h holding) {
 
 // Copies returns the owner of a session, and what each member holds that should have a copy.
 func (s *Sessions) Copies(ctx context.Context, id session.ID) (owner string, out []api.SessionCopy) {
+	id = s.Place(id)
 	h, _ := id.Slot()
 	t := s.View().Table
 	var others []rpc.Target

@@ -19,6 +19,9 @@ func (s *Sessions) Scan(ctx context.Context, f session.Filter) (list []session.S
 		list, err = s.listBackend(ctx, f)
 		return list, 0, err
 	}
+	if id := session.ID(f.Prefix); id.IsUnsharded() {
+		return s.scanUnsharded(ctx, id, f)
+	}
 	list, next, err = s.scan(ctx, f, f.Limit)
 	if err == nil && len(list) == 0 && next != 0 { // a rare pattern: save the client some empty pages
 		f.Start = next
@@ -29,13 +32,32 @@ func (s *Sessions) Scan(ctx context.Context, f session.Filter) (list []session.S
 
 // scan examines about count sessions, assuming that all slots are as full as those of this member.
 func (s *Sessions) scan(ctx context.Context, f session.Filter, count int) ([]session.Summary, session.Position, error) {
-	f.BySlot, f.From, f.End = true, f.Start.Slot(), session.Positions
+	f.End = session.Positions
 	if own := s.Figures(); own.Open > 0 && count > 0 {
 		perPosition := float64(own.Owned) / float64(own.Open*session.Buckets)
 		if perPosition*float64(session.Positions) > fewSessions {
 			f.End = min(f.End, f.Start+1+session.Position(float64(count)/perPosition))
 		}
 	}
+	return s.listRange(ctx, f)
+}
+
+// scanUnsharded lists the next bucket that has a match, in the one slot of the prefix's database.
+func (s *Sessions) scanUnsharded(ctx context.Context, prefix session.ID, f session.Filter) (list []session.Summary, next session.Position, err error) {
+	h, _ := prefix.Slot()
+	for next = max(f.Start, session.PositionOf(h, 0)); next.Slot() == h && len(list) == 0 && err == nil; next++ {
+		f.Start, f.End = next, next+1
+		list, _, err = s.listRange(ctx, f)
+	}
+	if next.Slot() != h {
+		next = 0
+	}
+	return list, next, err
+}
+
+// listRange lists the sessions from f.Start on, up to f.End at most, and returns the position after them.
+func (s *Sessions) listRange(ctx context.Context, f session.Filter) ([]session.Summary, session.Position, error) {
+	f.BySlot, f.From = true, f.Start.Slot()
 	for range listTries {
 		pages, err := s.listOwned(ctx, f)
 		if err != nil {

@@ -33,6 +33,7 @@ type Options struct {
 	Clock     func() replica.Time // nil: this machine's
 	NoTable   func() string       // says why this agent has no table
 	Commands  keyvalue.Runner     // runs the commands of Redis clients
+	Batches   keyvalue.BatchRunner
 	Metrics   *telemetry.Sessions
 	Log       hclog.Logger
 }
@@ -61,9 +62,12 @@ func New(o Options) (*Sessions, error) {
 	engineOptions := engine.Options{
 		Config: replica.Config{
 			ID: o.Dir.ID, Boot: o.Dir.Boot, Params: replica.DefaultParams(o.Config.Session.TTL), Defaults: defaults(o.Config),
-			Seed: uint64(time.Now().UnixNano()), Run: o.Commands,
+			Seed: uint64(time.Now().UnixNano()), Run: o.Commands, RunBatch: o.Batches,
 		},
 		Backend: s.Backend, Link: &link{transport: o.Transport, requests: s.requests}, Clock: o.Clock,
+		Dial: func(ctx context.Context, to *ring.Member) (engine.Carrier, error) {
+			return o.Transport.Carrier(ctx, wire.Peer{ID: to.ID, Boot: to.Boot, Addr: to.Addr})
+		},
 	}
 	if s.store != nil {
 		engineOptions.Disk = s.store
@@ -74,6 +78,10 @@ func New(o Options) (*Sessions, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	o.Transport.Handle(rpc.KindReplication, s.receive)
+	o.Transport.HandleParcels(func(from wire.Hello, payload []byte) {
+		s.receive(from, [][]byte{payload})
+		s.Flush()
+	})
 	rpc.Handle(o.Transport, rpc.ListSessions, func(_ context.Context, _ wire.Hello, q listQuestion) (session.Page, error) {
 		return s.Owned(q.filter()), nil
 	})
@@ -85,6 +93,7 @@ func defaults(cfg config.Runtime) replica.Defaults {
 	s := cfg.Session
 	return replica.Defaults{
 		TTL: s.TTL, MaxAge: s.MaxAge, MaxSize: int(s.MaxSize), MaxCount: s.MaxCount, MaxMemory: s.Memory(load.Memory()),
+		LargeKeys:     cfg.LargeKeys(),
 		TombstoneRoom: load.Memory() / 8,
 		NoEviction:    s.Eviction == "noeviction",
 	}

@@ -30,7 +30,7 @@ type trailer struct {
 const (
 	format        = "rondel sessions"
 	formatVersion = 2
-	maxLine       = 64 << 20 // the largest response of the API
+	maxLine       = 256 << 20 // the largest response of the API
 )
 
 // writer writes a file of sessions.

@@ -307,6 +307,7 @@ redis {
   socket_mode  = "0660"
   socket_group = "www-data"
   transactions = "multi-key"
+  unsharded    = [1, 15]
 
   address = "127.0.0.1:8703"
   cluster = false

@@ -137,7 +137,7 @@ func Execute(key Key, args [][]byte, now time.Time, out []byte) (reply []byte, c
 	if cmd == nil || !cmd.Accepts(len(args)) {
 		return append(out, "-ERR the members of this cluster have different versions, and the key's owner does not know this command\r\n"...), Change{}
 	}
-	if key.Brief && cmd.Effort(args, key) > briefEffort {
+	if key.Brief && cmd.exceeds(briefEffort, args, key) {
 		return out, Change{Yield: true}
 	}
 	return cmd.Run(key, args, now, out)

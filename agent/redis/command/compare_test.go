@@ -3,6 +3,7 @@ package command_test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -42,6 +43,7 @@ func (k *keys) do(t fataler, key string, commands ...[]string) string {
 	r := eval.New(eval.Options{
 		Do:       func(req session.Request) *session.Response { return k.apply(t, key, &req) },
 		Upgraded: func() bool { return !k.old },
+		Executor: eval.NewExecutor(), Together: func() error { return errors.ErrUnsupported },
 	}).Perform(context.Background(), req, eval.Fixed)
 	if r.Status != session.OK {
 		t.Fatalf("%q: %+v", commands, r)

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// MaxChanged bounds the elements that a script, a transaction or RENAME writes. Owner and replicas store them in one step.
+const MaxChanged = 1 << 18
+
 // Copy returns the commands that give another key the type, the fields and the time left of this
 // one, as one transaction. RENAME and COPY consist of them.
 func Copy(from Key, to []byte) [][][]byte {

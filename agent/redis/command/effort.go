@@ -17,6 +17,9 @@ const fieldMemory = 128
 // briefEffort is the most that a command may cost with keyvalue.Key.Brief.
 const briefEffort = 4096
 
+// scriptEffort is the same with Scope.Brief: about the time of script.Quick.
+const scriptEffort = 8 * briefEffort
+
 // Effort estimates the work of a command that reads. The unit is the work for one argument or field, about a
 // quarter of a microsecond.
 func (c *Command) Effort(args [][]byte, key Key) int {
@@ -40,6 +43,11 @@ func (c *Command) Effort(args [][]byte, key Key) int {
 	case whole:
 	}
 	return len(args) + fields*each
+}
+
+// exceeds reports whether a command only reads, with more than some effort.
+func (c *Command) exceeds(effort int, args [][]byte, key Key) bool {
+	return !c.Writes && c.Effort(args, key) > effort
 }
 
 // Values returns how many times the reply may be as large as the key. A value that a command removes does not

@@ -1,16 +1,12 @@
 package command
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
-	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
 )
@@ -61,24 +57,20 @@ func (e Eval) Script() (textOrSum []byte, isSum bool) {
 	return e[2], strings.Contains(string(e[0]), "sha")
 }
 
+// Keys returns the keys that the script declares, or nil if their number is wrong.
+func (e Eval) Keys() [][]byte {
+	if n, ok := parseInt(e[3]); ok && n >= 0 && n <= int64(len(e[4:])) {
+		return e[4 : 4+n]
+	}
+	return nil
+}
+
 // WithText turns EVALSHA into EVAL.
 func (e Eval) WithText(text []byte) Eval {
 	e = slices.Clone(e)
 	e[0], e[2] = []byte(strings.Replace(string(e[0]), "sha", "", 1)), text
 	return e
 }
-
-// Scope is what a script can reach. An error of its functions stops the script.
-type Scope struct {
-	Open    func(key []byte) (*Draft, error) // called for each command about a key
-	Publish func(channel, message []byte) error
-	Now     time.Time
-
-	readOnly bool
-}
-
-// ErrSeveralKeys stops a script that touches a second key.
-var ErrSeveralKeys = errors.New("CROSSSLOT scripts that touch several keys are not supported; nothing was written")
 
 // Run runs the script. If it returns an error, the changes to the scope must be dropped.
 func (e Eval) Run(ctx context.Context, limits *script.Limits, s Scope) (reply []byte, err error) {
@@ -106,57 +98,6 @@ func (e Eval) Run(ctx context.Context, limits *script.Limits, s Scope) (reply []
 
 func failed(text string) ([]byte, error) { return resp.AppendError(nil, text), nil }
 
-const (
-	errScriptArity = "ERR Wrong number of args calling Redis command from script"
-	errReadOnly    = "ERR Write commands are not allowed from read-only scripts."
-)
-
-// call implements script.Host.
-func (s Scope) call(args [][]byte) ([]byte, error) {
-	name := strings.ToLower(string(args[0]))
-	args = resolveSubcommand(args)
-	cmd := cmp.Or(callable[name], callable[string(args[0])])
-	switch {
-	case cmd == nil:
-		return s.callWithoutKey(name, args[1:])
-	case len(args) > int(cmd.Arity) && slices.Contains([]string{"del", "unlink", "exists", "touch", "mget", "mset"}, name):
-		return nil, ErrSeveralKeys
-	case !cmd.Accepts(len(args)):
-		return failed(errScriptArity)
-	case cmd.Writes && s.readOnly:
-		return failed(errReadOnly)
-	}
-	d, err := s.Open(args[1])
-	if err != nil {
-		return nil, err
-	}
-	reply, change := cmd.Run(d.Key, args, s.Now, nil)
-	d.Apply(change)
-	return reply, nil
-}
-
-func (s Scope) callWithoutKey(name string, args [][]byte) ([]byte, error) {
-	switch {
-	case name == "time" && len(args) == 0:
-		now := time.Now()
-		reply := resp.AppendBulk(resp.AppendArray(nil, 2), strconv.FormatInt(now.Unix(), 10))
-		return resp.AppendBulk(reply, strconv.Itoa(now.Nanosecond()/1000)), nil
-	case name == "ping" && len(args) == 0:
-		return resp.AppendStatus(nil, "PONG"), nil
-	case (name == "ping" || name == "echo") && len(args) == 1:
-		return resp.AppendBulk(nil, args[0]), nil
-	case name == "publish" && s.readOnly:
-		return failed(errReadOnly)
-	case name == "publish" && len(args) == 2:
-		return resp.AppendInt(nil, 0), s.Publish(args[0], args[1]) // nobody has received it yet
-	case name == "time", name == "ping", name == "echo", name == "publish":
-		return failed(errScriptArity)
-	case rejected.RedisKnows(name): // a script that caught this error would go on as if the command had run
-		return nil, fmt.Errorf("ERR This Redis command is not allowed from script: '%s' is not supported there; nothing was written%s", name, rejected.Hint([]byte(name)))
-	}
-	return failed("ERR Unknown Redis command called from script")
-}
-
 // maxQuickReply is by how much the reply of a script at the owner may be larger than its key. The replies of all
 // clients share the queue to their agent.
 const maxQuickReply = 256 << 10
@@ -169,10 +110,11 @@ func evalQuickly(c *call) {
 	d := NewDraft(c.key)
 	reply, err := Eval(c.args).Run(context.Background(), script.Quick, Scope{
 		Now:     c.now,
+		Brief:   true,
 		Publish: func(_, _ []byte) error { return errors.ErrUnsupported },
 		Open: func(key []byte) (*Draft, error) {
 			if string(key) != string(c.args[1]) {
-				return nil, ErrSeveralKeys
+				return nil, ErrOtherSlot
 			}
 			return d, nil
 		},

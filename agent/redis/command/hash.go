@@ -171,7 +171,7 @@ func hmget(c *call) {
 	}
 }
 
-// maxReply is more than all fields of a key have.
+// maxReply bounds the reply of a command that can repeat values.
 const maxReply = 16 << 20
 
 func hgetall(c *call) {

@@ -4,11 +4,43 @@ import (
 	"iter"
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/glob"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
+
+// ScanOptions are the options of SCAN.
+type ScanOptions struct {
+	Pattern string
+	Count   int
+	Type    Type // empty: any
+}
+
+// ParseScan returns the options behind SCAN's cursor, or the error for them.
+func ParseScan(args [][]byte) (o ScanOptions, problem string) {
+	for o = (ScanOptions{Pattern: "*", Count: 10}); len(args) > 0; args = args[2:] {
+		var err error
+		switch {
+		case len(args) == 1:
+			return o, errSyntax
+		case IsWord(args[0], "MATCH"):
+			o.Pattern = string(args[1])
+		case IsWord(args[0], "TYPE"):
+			o.Type = Type(strings.ToLower(string(args[1])))
+		case IsWord(args[0], "COUNT"):
+			if o.Count, err = strconv.Atoi(string(args[1])); err != nil {
+				return o, errInteger
+			} else if o.Count < 1 {
+				return o, errSyntax
+			}
+		default:
+			return o, errSyntax
+		}
+	}
+	return o, ""
+}
 
 // scanOptions returns the options of HSCAN and its like.
 func (c *call) scanOptions() (pattern string, count int, ok bool) {

@@ -2,13 +2,12 @@ package eval
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/redis/fair"
+	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -16,7 +15,6 @@ import (
 
 const (
 	maxTime    = 10 * time.Second // for all attempts of one request
-	maxLong    = 2                // scripts that run within script.Full at the same time
 	maxAtOwner = 8                // scripts in a transaction that its owner runs, and other commands at any cost
 	maxMoves   = 3                // how often a script may turn out to touch another key
 
@@ -25,6 +23,8 @@ const (
 
 // Options makes a Runner. All but Admit are needed.
 type Options struct {
+	*Executor
+	Together func() error                            // says why owners cannot run a script over several keys; nil: they can
 	Do       func(session.Request) *session.Response // performs a request exactly once
 	Upgraded func() bool                             // reports whether all members speak protocol 3
 	Publish  func(ctx context.Context, channel, message []byte)
@@ -35,14 +35,11 @@ type Options struct {
 // Runner performs the requests that an owner may not be able to run.
 type Runner struct {
 	Options
-	turns   turns
-	brief   fair.Queue // for the scripts that run within script.Quick and script.Brief
-	long    fair.Queue // for those that run within script.Full
-	running sync.Map   // the context of each long one: its context.CancelCauseFunc
+	turns turns
 }
 
 // New returns a runner.
-func New(o Options) *Runner { return &Runner{Options: o, long: fair.Queue{Turns: maxLong}} }
+func New(o Options) *Runner { return &Runner{Options: o} }
 
 func isScript(args [][]byte) bool {
 	cmd := command.Lookup(args[0])
@@ -68,13 +65,10 @@ func (r *Runner) Remember(args [][]byte) {
 	}
 }
 
-// Kill stops the long scripts of this agent's clients, and reports whether there were any.
-func (r *Runner) Kill() (killed bool) {
-	for _, cancel := range r.running.Range {
-		cancel.(context.CancelCauseFunc)(errors.New("ERR Script killed by user with SCRIPT KILL"))
-		killed = true
-	}
-	return killed
+// KillAll stops the long scripts at all members, and reports whether there were any.
+func (r *Runner) KillAll(ctx context.Context) bool {
+	killed := r.Kill()
+	return r.Library.Ask != nil && slices.ContainsFunc(r.Library.Ask(ctx, script.Message{Kill: true}), func(m script.Message) bool { return m.Kill }) || killed
 }
 
 // Binding says whether the scripts of a request touch the request's key.
@@ -82,7 +76,7 @@ type Binding int
 
 // The bindings.
 const (
-	Fixed    Binding = iota // They must, as in a transaction.
+	Fixed    Binding = iota // They must use its slot, as in a transaction.
 	Declared                // The request is one script, which may touch another key instead.
 	Unknown                 // The same, but the request's key means nothing.
 )
@@ -103,11 +97,14 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 	j := &job{Runner: r, req: req, binding: b}
 	small := j.findTexts(ctx)
 	for ctx.Err() == nil {
-		if small && j.binding != Unknown && r.Upgraded() {
-			if response := j.atOwner(ctx); response == nil {
+		if together := r.Together() == nil; (small || together) && j.binding != Unknown && r.Upgraded() {
+			response := j.atOwner(ctx, together, small)
+			if response == nil {
 				break
 			} else if response.Code != session.CodeYield {
 				return response
+			} else if together && j.binding == Declared { // it remains to find the key that the script uses
+				j.binding = Unknown
 			}
 		}
 		if response := j.onSnapshot(ctx); response != nil {
@@ -119,6 +116,44 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 		response.Value = resp.AppendError(response.Value, "TRYAGAIN other clients kept the key busy, or the commands took too long; nothing was written")
 	}
 	return response
+}
+
+// atOwner has the key's owner run the request, which may yield. It returns nil if there was no turn for that.
+func (j *job) atOwner(ctx context.Context, together, small bool) (r *session.Response) {
+	if j.Admit != nil {
+		end := j.Admit(ctx, j.req.ID)
+		if end == nil {
+			return nil
+		}
+		defer func() { end(r != nil && r.Code == session.CodeYield) }()
+	}
+	attempt := j.req
+	if attempt.MayYield = true; together && small {
+		attempt.Reach = max(attempt.Reach, session.AnyKey)
+	} else if together {
+		attempt.Reach = session.SeveralKeys
+	}
+	r = j.Do(attempt)
+	if messages, replies := cutOutbox(r.Value); len(replies) < len(r.Value) {
+		j.publish(ctx, messages)
+		r = new(*r) // the owner may keep it
+		r.Value = replies
+	}
+	return r
+}
+
+func (j *job) publish(ctx context.Context, o outbox) {
+	for _, m := range o.messages {
+		j.Publish(context.WithoutCancel(ctx), m[0], m[1])
+	}
+}
+
+// withHint returns the text of the error that has stopped a script.
+func withHint(err error, key []byte) string {
+	if rejected.IsQueueKey(key) {
+		return strings.TrimSuffix(err.Error(), rejected.QueueHint) + rejected.QueueHint
+	}
+	return err.Error()
 }
 
 // findTexts replaces each known SHA-1 by its script, so that owners need no library. It reports

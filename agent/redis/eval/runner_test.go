@@ -2,6 +2,7 @@ package eval
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -40,6 +41,7 @@ func (o *owner) do(req session.Request) *session.Response {
 // perform runs a transaction as a connection does. Semicolons separate the arguments of a command.
 func (o *owner) perform(t *testing.T, commands ...string) string {
 	r := New(Options{
+		Executor: NewExecutor(), Together: func() error { return errors.ErrUnsupported },
 		Do: o.do, Upgraded: func() bool { return true }, Library: new(script.Library),
 		Publish: func(context.Context, []byte, []byte) { o.published++ },
 	})

@@ -8,9 +8,9 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/script"
 )
 
-// SharedLibrary returns a library that exchanges scripts with the other members. It need not wait
-// for protocol 3: nothing is stored, and an older member answers that it lacks the method.
-func SharedLibrary(t *wire.Transport, members func() []rpc.Target) *script.Library {
+// SharedLibrary returns a library that exchanges scripts with the other members, which can also
+// stop those that x runs. It need not wait for protocol 3: nothing is stored, and an older member answers that it lacks the method.
+func SharedLibrary(t *wire.Transport, members func() []rpc.Target, x *Executor) *script.Library {
 	l := &script.Library{Ask: func(ctx context.Context, m script.Message) (answers []script.Message) {
 		for _, r := range rpc.AskAll[script.Message](ctx, t, members(), rpc.Scripts, m) {
 			answers = append(answers, r.Value) // a member that misses a script fetches it when it needs it
@@ -18,7 +18,9 @@ func SharedLibrary(t *wire.Transport, members func() []rpc.Target) *script.Libra
 		return answers
 	}}
 	rpc.Handle(t, rpc.Scripts, func(_ context.Context, _ wire.Hello, m script.Message) (script.Message, error) {
-		return l.Answer(m), nil
+		answer := l.Answer(m)
+		answer.Kill = m.Kill && x.Kill()
+		return answer, nil
 	})
 	return l
 }

@@ -1,15 +1,13 @@
 package eval
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -30,29 +28,10 @@ type outcome struct {
 	change command.Change
 }
 
-// Limits of an outbox. Each message costs a round trip to all members, when the script's time is over.
-const (
-	maxMessages     = 1000
-	maxMessageBytes = 2 << 20
-)
-
-// outbox has what the scripts of a request publish, until their effect is written.
-type outbox struct {
-	messages [][2][]byte // channel and text
-	bytes    int
-}
-
-func (o *outbox) add(channel, text []byte) error {
-	if o.bytes += len(channel) + len(text); o.bytes > maxMessageBytes || len(o.messages) == maxMessages {
-		return fmt.Errorf("%w: it can publish %d messages and %d MiB", script.ErrLimit, maxMessages, maxMessageBytes>>20)
-	}
-	o.messages = append(o.messages, [2][]byte{channel, text})
-	return nil
-}
-
 // onSnapshot runs the request here. It returns nil if nothing was written and the request has to be repeated.
 func (j *job) onSnapshot(ctx context.Context) *session.Response {
 	key, commit := session.AsKey(nil, 0), j.req
+	commit.Reach = session.OneKey
 	var commitTime time.Duration
 	if j.binding != Unknown {
 		release := j.turns.take(ctx, j.req.ID)
@@ -82,7 +61,7 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		if errors.Is(err, errMoved) {
 			return nil
 		} else if err != nil {
-			o, j.outbox = outcome{reply: resp.AppendError(nil, withHint(err, j.req.ID))}, before
+			o, j.outbox = outcome{reply: resp.AppendError(nil, withHint(err, j.req.Commands[0][1]))}, before
 		}
 		d.Apply(o.change)
 		replies = append(replies, o.reply...)
@@ -106,19 +85,9 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		}
 		commitTime = time.Since(start)
 	}
-	for _, m := range j.outbox.messages {
-		j.Publish(context.WithoutCancel(ctx), m[0], m[1])
-	}
+	j.publish(ctx, j.outbox)
 	response.Value = replies
 	return &response
-}
-
-// withHint returns the text of the error that has stopped a script.
-func withHint(err error, id session.ID) string {
-	if _, key, _ := id.Key(); rejected.IsQueueKey([]byte(key)) {
-		return strings.TrimSuffix(err.Error(), rejected.QueueHint) + rejected.QueueHint
-	}
-	return err.Error()
 }
 
 // read returns a snapshot of the key, and makes the commit depend on it.
@@ -148,20 +117,36 @@ func (j *job) read(commit *session.Request) (key command.Key, failed *session.Re
 	return key, nil
 }
 
+// run runs one command in a turn.
+func (j *job) run(ctx context.Context, s *stint, key command.Key, args [][]byte) (o outcome, err error) {
+	if !isScript(args) {
+		s.extend(ctx, &j.brief)
+		o.reply, o.change = command.Execute(key, args, time.Now(), nil)
+		return o, nil
+	}
+	s.stop()
+	err = j.inTurns(ctx, args, func(ctx context.Context, limits *script.Limits) (err error) {
+		o, err = j.runScript(ctx, limits, key, args)
+		return err
+	})
+	return o, err
+}
+
 func (j *job) runScript(ctx context.Context, limits *script.Limits, key command.Key, e command.Eval) (o outcome, err error) {
 	d, touched, out := command.NewDraft(key), false, j.outbox
 	o.reply, err = e.Run(ctx, limits, command.Scope{
 		Now:     time.Now(),
 		Publish: out.add,
+		Scan:    func(uint64) ([]string, uint64, error) { return nil, 0, cmp.Or(j.Together(), command.ErrSharded) },
 		Open: func(name []byte) (*command.Draft, error) {
 			switch {
 			case j.binding != Unknown && string(name) == string(e[1]):
 				touched = true
 				return d, nil
 			case touched, j.binding == Fixed, j.moves == maxMoves:
-				return nil, command.ErrSeveralKeys
+				return nil, cmp.Or(j.Together(), command.ErrOtherSlot)
 			case len(name) > session.MaxKeyLen:
-				return nil, fmt.Errorf("ERR keys longer than %d bytes are not supported", session.MaxKeyLen)
+				return nil, command.ErrLongKey
 			}
 			j.moveTo(name)
 			return nil, errMoved
@@ -175,10 +160,9 @@ func (j *job) runScript(ctx context.Context, limits *script.Limits, key command.
 
 // moveTo makes the request one about the key that its script touches.
 func (j *job) moveTo(key []byte) {
-	db, _, _ := j.req.ID.Key()
 	args := slices.Clone(j.req.Commands[0])
 	args[1] = key
-	j.req.ID, j.req.Commands = session.KeyID(db, key), [][][]byte{args}
+	j.req.ID, j.req.Commands = j.req.ID.Sibling(string(key)), [][][]byte{args}
 	j.binding = Declared
 	j.moves++
 }

@@ -16,7 +16,7 @@ const (
 	Unsupported Reason = "it is not supported"
 	Queue       Reason = "it is not supported. If a job queue sends it, give the queue a Redis of its own"
 	SeveralKeys Reason = "its transaction cannot span several keys"
-	TooLarge    Reason = "it is too large. Store less at once, or raise session.max_size"
+	TooLarge    Reason = "it is too large. Store less at once, or raise session.max_size if it is set"
 	TooCostly   Reason = "it exceeds the limits of a script or transaction. Do less at once"
 	Setting     Reason = "clients cannot change this setting. Use the agent's configuration"
 	Upgrading   Reason = "it came during an upgrade, and works once all agents are upgraded"

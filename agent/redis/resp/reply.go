@@ -44,6 +44,15 @@ func AppendNull(out []byte) []byte { return append(out, "_\r\n"...) }
 // AppendArray begins an array of n replies, which follow.
 func AppendArray(out []byte, n int) []byte { return appendHead(out, '*', int64(n)) }
 
+// AppendList appends an array of values.
+func AppendList(out []byte, list []string) []byte {
+	out = AppendArray(out, len(list))
+	for _, text := range list {
+		out = AppendBulk(out, text)
+	}
+	return out
+}
+
 // AppendMap begins a map of n pairs, which follow.
 func AppendMap(out []byte, n int) []byte { return appendHead(out, '%', int64(n)) }
 

@@ -11,6 +11,7 @@ type Message struct {
 	Loaded bool     // Texts come from SCRIPT LOAD
 	Find   [][]byte // SHA-1 sums of scripts that the sender lacks
 	Flush  bool
+	Kill   bool // Stop the long scripts. In an answer: there were some.
 }
 
 // Library has the texts of scripts by their SHA-1, and shares them with the other members. Like

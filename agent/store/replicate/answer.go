@@ -13,9 +13,10 @@ import (
 // op is a request at the member that serves its session.
 type op struct {
 	req        *session.Request
-	entry      *session.Entry   // of the session, as it was found last
-	call       *call            // the request came from a client of this agent, or
-	from       ring.Incarnation // from the agent that forwarded it
+	entry      *session.Entry          // of the session, as it was found last
+	call       *call                   // the request came from a client of this agent, or
+	from       ring.Incarnation        // from the agent that forwarded it,
+	then       func(*session.Response) // or from a batch of this member
 	slot       ring.Slot
 	answered   bool
 	loaded     bool // its session has just been loaded from the store outside of the members
@@ -38,20 +39,25 @@ type op struct {
 	after uint64
 }
 
-// times returns how old a session is that is merged or imported, and how long it lives on, or how
-// long a key does. Such a write is no use of the session. Other writes return false.
-func (o *op) times() (age, left time.Duration, ok bool) {
+// times returns those of the op's write.
+func (o *op) times() times {
 	switch {
 	case o == nil:
-		return 0, 0, false
+		return times{}
 	case o.handoff != nil:
-		return o.result.Age, o.result.Left, true
+		return times{age: o.result.Age, left: o.result.Left, given: true}
 	case o.req.Kind == session.Import:
-		return o.req.Saved.Age, o.req.Saved.Left, true
-	case o.left > 0:
-		return 0, o.left, true
+		return times{age: o.req.Saved.Age, left: o.req.Saved.Left, given: true}
 	}
-	return 0, 0, false
+	return keyTimes(o.left)
+}
+
+// keyTimes returns the times for a session.Change with this Left.
+func keyTimes(left time.Duration) times { return times{left: left, given: left > 0, ofKey: left > 0} }
+
+// repeats reports whether the op is the same operation as another one.
+func (o *op) repeats(x *op) bool {
+	return o.req != nil && x.req != nil && o.req.Op != (session.OpID{}) && x.req.Op == o.req.Op && x.req.Body == o.req.Body && x.req.Kind == o.req.Kind
 }
 
 // mayBeCopy reports whether the op is a write that an agent may have sent more than once.
@@ -86,6 +92,15 @@ func (a *answers) enqueue(queue *[]*op, o *op, what string) {
 	*queue = append(*queue, o)
 }
 
+// addDuplicate gives an op the outcome of the one that it repeats.
+func (a *answers) addDuplicate(first, o *op) {
+	if len(first.duplicates) < a.Params.MaxWaiting {
+		first.duplicates = append(first.duplicates, o)
+	} else {
+		a.finish(o, message.UnknownOutcome()) // the first one may still be done
+	}
+}
+
 // takeAll empties a queue.
 func takeAll[T any](queue *[]T) []T {
 	all := *queue
@@ -114,7 +129,10 @@ func (a *answers) finish(o *op, r *session.Response) {
 	if o.answered {
 		return
 	}
-	o.answered = true
+	if o.answered = true; o.then != nil {
+		o.then(r)
+		return
+	}
 	after := a.Journal.Last()
 	switch {
 	case r.Status == session.Retry, r.Status == session.Unavailable, r.Status == session.UnknownOutcome:

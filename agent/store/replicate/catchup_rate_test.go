@@ -13,7 +13,7 @@ import (
 // lowerRate makes catch-up slow enough to measure: 20 records of 1 KiB per second.
 func (c *trio) lowerRate() {
 	for _, n := range c.nodes {
-		n.Params.BulkRate, n.Params.BulkWindow = 32<<10, 8<<10
+		n.Params.BulkRate, n.Params.BulkWindow, n.Params.BulkDelay = 32<<10, 8<<10, 0
 	}
 }
 
@@ -123,6 +123,27 @@ func TestTransfers_missedRecordsHaveARate(t *testing.T) {
 	for _, id := range ids {
 		if c.record(3, 0, id) == nil {
 			t.Fatal("a record is missing")
+		}
+	}
+}
+
+func TestCatchUp_hasNoRateWhileWritesAreQuick(t *testing.T) {
+	t.Parallel()
+	for slow, want := range map[bool]bool{false: true, true: false} {
+		c := newTrio(t, true)
+		c.lowerRate()
+		ids, n := c.kilobytes(200), c.nodes[1]
+		n.Params.BulkDelay = 10 * time.Millisecond
+		c.clearSlot(3, 0)
+		c.learn(0, 3)
+		for range 40 {
+			if slow {
+				n.transfers.OnWrite(20 * time.Millisecond)
+			}
+			c.run(25 * time.Millisecond)
+		}
+		if done := n.Stats.Filled == uint64(len(ids)); done != want {
+			t.Errorf("with slow writes %v: %d records after a second", slow, n.Stats.Filled)
 		}
 	}
 }

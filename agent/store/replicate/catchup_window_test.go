@@ -21,7 +21,7 @@ func newLargeCatchUp(t *testing.T, sessions int) (c *trio, sent *int) {
 	t.Helper()
 	c = newTrio(t, false)
 	p := &c.nodes[1].Params
-	p.BulkRate, p.BulkWindow = p.BulkRate/16, p.BulkWindow/16
+	p.BulkRate, p.BulkWindow, p.BulkDelay = p.BulkRate/16, p.BulkWindow/16, 0
 	for range sessions {
 		c.create(0, session.Attr{Name: "v", Value: []byte(strings.Repeat("x", large))})
 	}

@@ -1,7 +1,9 @@
 package replicate
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -32,22 +34,24 @@ func (ws *writes) send(w *write) {
 // inFull returns the write with full records, for a copy that lacks the record before.
 func (ws *writes) inFull(w *write) *message.Replicate {
 	if w.full == nil || w.full.Write != w.number {
-		e := ws.entryOf(w)
-		updates := []*session.Update{ws.FullUpdate(e, w.next)}
-		w.setTimes(updates[0])
-		if w.twin != nil {
-			updates = append(updates, ws.FullUpdate(e, w.twin))
+		w.full = &message.Replicate{SlotEpoch: ws.At(w.slot), Write: w.number}
+		for x := range w.changes {
+			w.full.Updates = append(w.full.Updates, ws.fullUpdate(w, x))
 		}
-		w.full = &message.Replicate{SlotEpoch: ws.At(w.slot), Write: w.number, Updates: updates}
 	}
 	return w.full
 }
 
-// setTimes sets the times of a merged or imported session.
-func (w *write) setTimes(u *session.Update) {
-	if w.left > 0 {
-		u.Age, u.Left = max(u.Age, w.age), w.left
+func (ws *writes) fullUpdate(w *write, x *change) *session.Update {
+	return x.withTimes(ws.FullUpdate(ws.entryOf(w, x), x.next))
+}
+
+// withTimes gives an update the change's times.
+func (x *change) withTimes(u *session.Update) *session.Update {
+	if u.Age = max(u.Age, x.age); x.left > 0 && !x.next.Dead && x.next.TTL > 0 {
+		u.Left = x.left
 	}
+	return u
 }
 
 // onAck takes the acknowledgement of a copy.
@@ -56,6 +60,7 @@ func (ws *writes) onAck(from ring.Incarnation, w *write) {
 		if w.copies[i].member == from && !w.copies[i].acked {
 			w.copies[i].acked = true
 			ws.Peer(from.Num).Delays.Add(ws.Now.Since(w.began))
+			ws.transfers.OnWrite(ws.Now.Since(w.began))
 			ws.check(w)
 			return
 		}
@@ -92,25 +97,29 @@ func (w *write) ackedInSync(s *ring.SlotState) (out []member.Number) {
 	return out
 }
 
-// commit makes the write the session's record, answers it and begins the next one.
+// commit makes the write's records those of their sessions, answers it and begins the next one.
 func (ws *writes) commit(w *write) {
 	ws.end(w)
-	before, partial := ws.entryOf(w), ws.skippedCopies(w) || w.unowned
-	lived := before != nil && !before.Rec.Dead && !before.IsFlushed()
-	ws.mergeOtherSide(w, before)
-	e, twin := ws.store(w, partial)
-	if partial && !ws.isPrivateEnd(w) {
+	partial, logged := ws.skippedCopies(w) || w.unowned, ws.isLoggedOnBase(w)
+	hinted := partial && !ws.isPrivateEnd(w)
+	if hinted {
 		ws.Stats.Degraded++
 		ws.lender.OnPartialCommit(w.slot)
-		ws.AddHint(e, w.began)
-		if twin != nil {
-			ws.AddHint(twin, w.began)
+	}
+	i := 0
+	for x := range w.changes {
+		before := ws.entryOf(w, x)
+		lived := before != nil && !before.Rec.Dead && !before.IsFlushed()
+		delta := ws.mergeOtherSide(w, x, w.updates[i])
+		if ws.store(w, x, delta, logged, partial); hinted {
+			ws.AddHint(x.entry, w.began)
 		}
+		if w.op.dependOn(x.entry); lived {
+			ws.announceEnd(x.next, w.op)
+		}
+		i++
 	}
-	ws.answer(w, e, twin)
-	if lived {
-		ws.announceEnd(w.next, w.op)
-	}
+	ws.answer(w)
 	if w.op != nil && w.op.handoff != nil {
 		ws.ackHandoff(w.op)
 	}
@@ -118,14 +127,13 @@ func (ws *writes) commit(w *write) {
 }
 
 // mergeOtherSide keeps what another member has written here while the write was pending: for a moment, two that
-// have no leader can both serve a slot.
-func (ws *writes) mergeOtherSide(w *write, e *session.Entry) {
-	if e == nil || !e.Hinted || w.base != nil && e.Rec.Sum() == w.base.Sum() {
-		return
+// have no leader can both serve a slot. It returns the update that leads to x.next, which is u unless it has merged.
+func (ws *writes) mergeOtherSide(w *write, x *change, u *session.Update) *session.Update {
+	if e := x.entry; e != nil && e.Hinted && (x.base == nil || e.Rec.Sum() != x.base.Sum()) {
+		u = ws.Merge(ws.StoredUpdate(e), ws.fullUpdate(w, x))
+		x.next = u.Full
 	}
-	mine := ws.inFull(w).Updates[0]
-	w.updates[0] = ws.Merge(ws.StoredUpdate(e), mine)
-	w.next = w.updates[0].Full
+	return u
 }
 
 // isPrivateEnd reports whether the others must not learn that a session has expired here. A restarted process may
@@ -144,54 +152,59 @@ func (ws *writes) announceEnd(rec *session.Record, o *op) {
 // end must be called when a write is committed or given up.
 func (ws *writes) end(w *write) {
 	w.done = true
-	if !w.isTrace() {
-		ws.watches.Void(w.slot, w.next.ID)
-	}
 	delete(ws.byNumber, w.number)
-	for _, id := range w.ids() {
-		delete(ws.slots[w.slot], id)
+	ws.batches.onEnd(w)
+	for x := range w.changes {
+		if !x.isTrace {
+			ws.watches.Void(w.slot, x.next.ID)
+		}
+		delete(ws.slots[w.slot], x.next.ID)
 	}
 }
 
-// entryOf returns the entry of the session that w changes, or nil if it has none.
-func (ws *writes) entryOf(w *write) *session.Entry {
-	w.entry = ws.Records.GetAgain(w.entry, w.slot, w.next.ID)
-	return w.entry
+// entryOf returns the entry of a change's session, or nil if it has none.
+func (ws *writes) entryOf(w *write, x *change) *session.Entry {
+	x.entry = ws.Records.GetAgain(x.entry, w.slot, x.next.ID)
+	return x.entry
 }
 
-// store stores the records of a committed write. partial says that some copy lacks them.
-func (ws *writes) store(w *write, partial bool) (e, twin *session.Entry) {
-	age, left, unused := w.op.times()
-	if e := ws.entryOf(w); e != nil {
-		age = ws.Now.Since(e.Born)
+// store stores a change of a committed write in x.entry. logged says that the log has it, and partial that some
+// copy lacks it.
+func (ws *writes) store(w *write, x *change, delta *session.Update, logged, partial bool) {
+	age, left := x.age, x.left
+	if x.entry != nil {
+		age = ws.Now.Since(x.entry.Born)
 	}
-	ofKey := w.op != nil && w.op.left > 0
 	switch {
-	case !unused, w.next.Dead:
-		left = ws.IdleTime(w.next)
-	case ofKey:
+	case !x.given, x.next.Dead:
+		left = ws.IdleTime(x.next)
+	case x.ofKey:
 		left = max(left-ws.Now.Since(w.began), 1) // else a key that is written all the time would live on
 	}
-	e, twin = ws.storeLogged(w, age, left)
-	e.Generation = w.generation
-	if twin != nil {
-		twin.Generation = w.generation
-	}
-	toAll := !partial
 	switch {
-	case w.next.Dead:
+	case logged:
+		x.entry = ws.Records.PutAt(x.entry, w.slot, x.next, ws.Now.Mono, age, left)
+		x.entry.Logged = max(x.entry.Logged, w.logged)
+	case w.logged != 0: // the log has another base
+		x.entry = ws.Put(x.entry, w.slot, x.next, age, left, nil)
+	default:
+		x.entry = ws.Put(x.entry, w.slot, x.next, age, left, delta)
+	}
+	e := x.entry
+	e.Generation = w.generation
+	switch {
+	case x.next.Dead:
 		e.CopyDeadline = 0 // the copies know nothing of the next session with this named id
 	case w.op != nil && w.op.handoff != nil:
 		e.CopyDeadline = min(e.CopyDeadline, e.Deadline)
-	case ofKey && toAll:
-		e.CopyDeadline = w.began + int64(w.op.left)
-	case !unused && toAll && w.next.TTL > 0:
-		e.CopyDeadline = max(e.CopyDeadline, w.began+int64(w.next.TTL))
+	case x.ofKey && !partial:
+		e.CopyDeadline = w.began + int64(x.left)
+	case !x.given && !partial && x.next.TTL > 0:
+		e.CopyDeadline = max(e.CopyDeadline, w.began+int64(x.next.TTL))
 	}
-	if !unused || ofKey {
+	if !x.given || x.ofKey {
 		e.Used = ws.Now.Mono
 	}
-	return e, twin
 }
 
 // skippedCopies reports whether a member that is alone did not wait for all copies. They get the write as
@@ -205,8 +218,8 @@ func (ws *writes) skippedCopies(w *write) (skipped bool) {
 			return
 		}
 		if skipped = true; ws.Owns(w.slot) {
-			for _, id := range w.ids() {
-				ws.transfers.AddMissed(w.slot, x, id)
+			for c := range w.changes {
+				ws.transfers.AddMissed(w.slot, x, c.next.ID)
 			}
 		}
 	}
@@ -217,7 +230,7 @@ func (ws *writes) skippedCopies(w *write) (skipped bool) {
 	return skipped
 }
 
-func (ws *writes) answer(w *write, e, twin *session.Entry) {
+func (ws *writes) answer(w *write) {
 	if w.resp == nil {
 		return
 	}
@@ -229,14 +242,12 @@ func (ws *writes) answer(w *write, e, twin *session.Entry) {
 			w.resp.Left = min(w.resp.Left, age)
 		}
 	}
-	w.op.dependOn(e)
-	w.op.dependOn(twin)
 	if int(w.op.req.Acks) > len(replicas) && !ws.HasBackend() {
 		ws.finish(w.op, message.UnknownOutcome())
 	} else {
 		ws.finish(w.op, w.resp)
 	}
-	ws.answerJoined(w, e)
+	ws.answerJoined(w)
 }
 
 // tick sends unacknowledged writes again and reports the copies that delay them.
@@ -254,18 +265,24 @@ func (ws *writes) tick() {
 		if ws.check(w); w.done { // it has waited for a read lease to end
 			continue
 		}
-		if ws.Now.Since(w.sentAt) >= ws.Params.Resend {
+		allowance := ws.transferTime(w)
+		if ws.Now.Since(w.sentAt) >= ws.Params.Resend+allowance {
 			ws.send(w)
 		}
 		for _, c := range w.copies {
 			if !c.acked {
-				ws.ReportDelay(c.member, ws.Now.Since(w.began))
+				ws.ReportDelay(c.member, ws.Now.Since(w.began)-allowance)
 			}
 		}
 		keep = append(keep, w)
 	}
 	// The commits in this loop have begun other writes, which stand behind.
 	ws.pending, ws.doneUpTo = append(keep, ws.pending[began:]...), 0
+}
+
+// transferTime returns how long a large write may take to reach a copy.
+func (ws *writes) transferTime(w *write) time.Duration {
+	return ws.Params.TransferTime(message.Size(cmp.Or(w.full, &w.room.message)))
 }
 
 // dropUnreachable has the slot's writes go on without the copies that are not on this member's side (S2).
@@ -283,6 +300,7 @@ func (ws *writes) dropUnreachable(h ring.Slot) {
 // were sent may or may not happen, those in the queue do not (N1).
 func (ws *writes) close(h ring.Slot) {
 	ws.watches[h], ws.results[h], ws.since[h] = nil, nil, ws.Table.Slots[h].Epoch
+	ws.batches.close(h)
 	for _, w := range ws.inOrder(h) {
 		ws.end(w)
 		ws.undoLog(w)

@@ -187,6 +187,17 @@ func (f *fetches) waitFor(x *fetch, o *op) bool {
 	return true
 }
 
+// isDone reports whether a request for a session would not wait for a fetch.
+func (f *fetches) isDone(h ring.Slot, id session.ID) bool {
+	if !f.areDue() {
+		return true
+	}
+	if x := f.slots[h][id]; x != nil {
+		return x.done
+	}
+	return len(f.sources()) == 0
+}
+
 // haveAnswered asks for a session, and reports whether that is done.
 func (f *fetches) haveAnswered(e *session.Entry) bool {
 	x := f.ask(e.Slot(), e.Rec.ID)

@@ -21,7 +21,7 @@ const maxJoinedBytes = 256 << 10
 // mayJoin reports whether an op's outcome depends on nothing but the record before it.
 func (o *op) mayJoin() bool {
 	q := o.req
-	return q != nil && q.Kind == session.Run && q.AutoOp && q.Acks == 0 && !q.Watch && len(q.IfMatch) == 0 && q.NewID == ""
+	return q != nil && q.Kind == session.Run && q.Reach != session.SeveralKeys && q.AutoOp && q.Acks == 0 && !q.Watch && len(q.IfMatch) == 0 && q.NewID == ""
 }
 
 // join adds the first ops of a queue to the change of an op, for as long as they can be a part of it.
@@ -65,13 +65,13 @@ func (w *write) ops(yield func(*op) bool) {
 }
 
 // answerJoined answers the joined ops of a committed write as the first one.
-func (ws *writes) answerJoined(w *write, e *session.Entry) {
+func (ws *writes) answerJoined(w *write) {
 	for _, j := range w.op.joined {
 		if j.unchanged && j.mayBeCopy() {
 			ws.results.Add(w.slot, j.req.Op, j.resp, false)
 		}
 		j.resp.Replicas = w.resp.Replicas
-		j.dependOn(e)
+		j.dependOn(w.entry)
 		ws.finish(j.op, j.resp)
 	}
 }

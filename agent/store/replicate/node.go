@@ -83,6 +83,7 @@ func NewNode(cfg replica.Config) *Node {
 	n.writes.eviction = n.eviction
 	n.confirmations = &confirmations{answers: answers, serve: serve, writes: n.writes}
 	n.server = &server{answers: answers, writes: n.writes, touches: n.touches, touchAcks: n.touchAcks, confirmations: n.confirmations, fetches: n.fetches, restart: n.Restart}
+	n.writes.batches = &batches{answers: answers, writes: n.writes, server: n.server, readers: map[session.ID]*write{}}
 	n.stored = &stored{answers: answers, serve: serve, writes: n.writes}
 	n.writes.stored, n.server.stored = n.stored, n.stored
 	n.lender, n.borrower = readlease.New(s, n.server)
@@ -106,6 +107,7 @@ func (n *Node) begin(t replica.Time, out *replica.Out) {
 
 // end sends what the step has collected for several slots.
 func (n *Node) end() {
+	n.writes.batches.afterStep()
 	n.eviction.AfterStep()
 	if n.touchAcks.urgent {
 		n.touchAcks.endRound()
@@ -141,7 +143,7 @@ func (n *Node) Read(t replica.Time, all []session.Lookup, out *replica.Out) {
 // IsIdle reports whether the last tick left nothing for the next one.
 func (n *Node) IsIdle() bool {
 	return !n.Busy && !n.IsAlone() && n.Now.Since(n.lease.GrantedAt) <= 3*n.Params.Renew &&
-		len(n.router.queue)+len(n.confirmations.waiting)+len(n.writes.pending)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
+		len(n.router.queue)+len(n.confirmations.waiting)+len(n.writes.pending)+len(n.writes.batches.holds)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
 }
 
 // Tick does what is due. It is called every 25 ms or so, and less often while the member
@@ -161,6 +163,7 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 	n.ClearSlow()
 	n.TickPings()
 	n.writes.tick()
+	n.writes.batches.tick()
 	n.tickSlots()
 	n.touches.Tick()
 	n.touchAcks.endRound()
@@ -240,6 +243,13 @@ func (n *Node) BackendDone(t replica.Time, c *replica.BackendCall, found *backen
 	if len(n.touchAcks.waiting) > 0 {
 		n.touchAcks.answer()
 	}
+	n.end()
+}
+
+// JobDone is called when a Job has run.
+func (n *Node) JobDone(t replica.Time, j replica.Job, out *replica.Out) {
+	n.begin(t, out)
+	j.Then()
 	n.end()
 }
 

@@ -27,6 +27,9 @@ func (n *Node) Queues() Queues {
 		for _, f := range n.fetches.slots[h] {
 			q.Waiting = max(q.Waiting, len(f.waiting))
 		}
+		for _, x := range n.writes.batches.holds {
+			q.Waiting, q.Duplicates = max(q.Waiting, len(x.waiting)), max(q.Duplicates, len(x.op.duplicates))
+		}
 		for _, w := range n.writes.slots[h] {
 			q.Waiting, q.Queued = max(q.Waiting, len(w.reads)), max(q.Queued, len(w.queue))
 			for _, o := range slices.AppendSeq(slices.Clone(w.queue), w.ops) {

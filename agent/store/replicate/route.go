@@ -258,7 +258,7 @@ func (r *router) tick() {
 			c.after = 0
 			r.end(c, r.timeout(c))
 			continue
-		case c.state == callWaiting, c.state == callForwarded && r.Now.Since(c.sentAt) > r.Params.Resend:
+		case c.state == callWaiting, c.state == callForwarded && r.Now.Since(c.sentAt) > r.Params.Resend+r.Params.TransferTime(c.req.Size()):
 			r.route(c)
 		}
 		if !c.done && c.state == callForwarded && !r.IsAlone() {

@@ -157,6 +157,9 @@ func (s *server) finishUse(e *session.Entry, o *op, r *session.Response) {
 func (s *server) waitForEnd(e *session.Entry, o *op) bool {
 	w := s.writes.slots[o.slot][e.Rec.ID]
 	if w == nil {
+		if s.writes.batches.delay(o) {
+			return true
+		}
 		w = s.writes.bury(e, true)
 	}
 	switch {
@@ -227,6 +230,16 @@ func (s *server) extend(o *op, e *session.Entry, left time.Duration, r *session.
 // isReady reports whether this member can answer for the slot's sessions without waiting.
 func (s *server) isReady(h ring.Slot) bool {
 	return s.IsOpen(h) && s.MayServe() && !s.fetches.areDue()
+}
+
+// isPrepared reports whether a read of a key, with its exact deadline at some time, would not have to wait for
+// other members.
+func (s *server) isPrepared(h ring.Slot, id session.ID, at int64) bool {
+	if !s.fetches.isDone(h, id) || !s.IsOpen(h) && !s.knows(&op{slot: h, req: &session.Request{ID: id}}) {
+		return false
+	}
+	e := s.Records.Get(h, id)
+	return e == nil || !s.IsOpen(h) && !s.Counts(e) || !e.IsExpired(at) && !s.writes.lender.IsLent(e)
 }
 
 // isEnding reports whether the time of a session is over, or its end is not committed yet.

@@ -149,7 +149,7 @@ func (s *stored) addDoubt(h ring.Slot, err error) {
 
 // save sends a write to the store.
 func (s *stored) save(w *write) {
-	e := s.writes.entryOf(w)
+	e := s.writes.entryOf(w, &w.change)
 	w.generation = s.generation(w.slot)
 	var base session.Version
 	if e != nil {
@@ -158,7 +158,7 @@ func (s *stored) save(w *write) {
 	}
 	var changes []backend.Change
 	updates := s.writes.inFull(w).Updates
-	if w.twin != nil { // first, so that one of the two is there in any case
+	if len(w.others) > 0 { // a rotation's new id first, so that one of the two is there in any case
 		changes = append(changes, backend.Change{Next: s.ToBackend(w.generation, updates[1])})
 	}
 	changes = append(changes, backend.Change{Base: base, Next: s.ToBackend(w.generation, updates[0])})
@@ -172,8 +172,8 @@ func (s *stored) onSaved(w *write, err error) {
 	switch {
 	case w.done: // the slot has another owner
 	case err == nil:
-		for _, id := range w.ids() {
-			if x := s.loads[w.slot][id]; x != nil {
+		for c := range w.changes {
+			if x := s.loads[w.slot][c.next.ID]; x != nil {
 				x.overtaken = true
 			}
 		}
@@ -188,8 +188,8 @@ func (s *stored) onSaved(w *write, err error) {
 // the requests load it again. If the write was done after all, they find its operation id.
 func (s *stored) abort(w *write, err error) {
 	s.writes.end(w)
-	for _, id := range w.ids() {
-		if e := s.Records.Get(w.slot, id); e != nil && !errors.Is(err, backend.ErrUnavailable) {
+	for c := range w.changes {
+		if e := s.Records.Get(w.slot, c.next.ID); e != nil && !errors.Is(err, backend.ErrUnavailable) {
 			s.Records.Remove(e)
 		}
 	}

@@ -40,7 +40,7 @@ func TestTakeover_fetchesEachRecordOnce(t *testing.T) {
 			case *message.Records:
 				fetched += len(m.Updates)
 			case *message.Replicate:
-				commits++
+				commits += len(m.Updates)
 			}
 		}
 		c.change(0, func(s *ring.SlotState) { s.Owner = 2 })

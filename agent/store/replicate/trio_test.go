@@ -8,6 +8,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/messagetest"
@@ -41,6 +42,7 @@ type trio struct {
 	seen   func(envelope)
 	disks  map[member.Number]*disk // of members that have a disk
 	ended  []replica.Ended
+	jobs   []func() // that have not run
 
 	forgotten uint64 // as the leader has it
 }
@@ -75,6 +77,7 @@ func newTrioOf(t *testing.T, tab *ring.Table) *trio {
 		cut: map[[2]member.Number]bool{}, done: map[uint64]*session.Response{}, lead: map[member.Number]bool{1: true, 2: true, 3: true}}
 	for _, m := range tab.Members {
 		c.nodes[m.Num] = NewNode(replica.Config{ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(30 * time.Minute), Seed: uint64(m.Num), Run: command.Execute,
+			RunBatch: eval.NewExecutor().RunBatch,
 			Defaults: replica.Defaults{TTL: 30 * time.Minute, MaxAge: 24 * time.Hour, MaxSize: 1 << 20}})
 	}
 	c.publish(tab)
@@ -96,6 +99,12 @@ func (c *trio) step(i member.Number, f func(n *Node, out *replica.Out)) {
 	n := c.nodes[i]
 	f(n, &out)
 	c.ended = append(c.ended, out.Ended...)
+	for _, j := range out.Jobs {
+		c.jobs = append(c.jobs, func() {
+			j.Run(c.t.Context(), func(f func()) { f() })
+			c.step(i, func(n *Node, out *replica.Out) { n.JobDone(c.now, j, out) })
+		})
+	}
 	d := c.disks[i]
 	if d != nil && len(out.Log) > 0 {
 		d.pieces = append(d.pieces, piece{out.Logged, slices.Clone(out.Log), c.now.Mono})

@@ -1,7 +1,6 @@
 package replicate
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -31,6 +30,7 @@ type writes struct {
 	stored    *stored
 	lender    *readlease.Lender
 	eviction  *expiry.Eviction
+	batches   *batches
 	serve     func(*op) // does a request that waited for a write
 	// extend moves the deadline of a session unless the time is zero, and answers the op.
 	extend     func(*op, *session.Entry, time.Duration, *session.Response)
@@ -42,51 +42,6 @@ type writes struct {
 	pending    []*write // in the order in which they began; some may be done
 	doneUpTo   int      // in pending
 	lastNumber uint64
-}
-
-// write is one change of a session.
-type write struct {
-	number  uint64 // another one in each slot epoch
-	slot    ring.Slot
-	done    bool
-	unowned bool // begun without an open slot
-
-	entry *session.Entry // of the session, as it was found last
-	op    *op            // nil: the session expires or is evicted
-	resp  *session.Response
-
-	next    *session.Record // the session's record once this is committed
-	twin    *session.Record // of the new id, if this is a rotation
-	updates []*session.Update
-	full    *message.Replicate // with full records, for copies that need them
-	left    time.Duration      // time left of a merged or imported session, or of a key; 0: the write counts as a use
-	age     time.Duration      // of that session
-	copies  []writeCopy
-
-	firstNumber uint64
-	began       int64
-	sentAt      int64
-
-	queue []*op // the next writes
-	reads []*op // that must see the result
-
-	base   *session.Record // that the session had when this one began
-	logged uint64          // the log record that has it; 0: none
-
-	generation uint64 // in a store outside of the members
-
-	room struct { // for what most writes need: one allocation
-		updates [1]*session.Update
-		update  session.Update
-		message message.Replicate
-		copies  [2]writeCopy
-	}
-}
-
-// writeCopy is a copy whose acknowledgement the write needs.
-type writeCopy struct {
-	member ring.Incarnation
-	acked  bool
 }
 
 // accept begins the op's write, or has it wait for the one before it.
@@ -112,31 +67,17 @@ func (ws *writes) appendTo(w *write, o *op) {
 // joinDuplicate gives an operation that was sent again the outcome of the first one, which
 // is under way or in the queue.
 func (ws *writes) joinDuplicate(w *write, o *op) bool {
-	if o.req == nil || o.req.Op == (session.OpID{}) {
-		return false
-	}
-	same := func(x *op) bool {
-		return x != nil && x.req != nil && x.req.Op == o.req.Op && x.req.Body == o.req.Body && x.req.Kind == o.req.Kind
-	}
-	var first *op
 	for x := range w.ops {
-		if same(x) {
-			first = x
+		if o.repeats(x) {
+			ws.addDuplicate(x, o)
+			return true
 		}
 	}
-	if first == nil {
-		i := slices.IndexFunc(w.queue, same)
-		if i < 0 {
-			return false
-		}
-		first = w.queue[i]
+	i := slices.IndexFunc(w.queue, o.repeats)
+	if i >= 0 {
+		ws.addDuplicate(w.queue[i], o)
 	}
-	if len(first.duplicates) < ws.Params.MaxWaiting {
-		first.duplicates = append(first.duplicates, o)
-	} else {
-		ws.finish(o, message.UnknownOutcome()) // the first one may still be done
-	}
-	return true
+	return i >= 0
 }
 
 // startAll begins what waited for a write, in order. The first write of each session
@@ -149,6 +90,9 @@ func (ws *writes) startAll(queue, reads []*op) {
 			if !ws.joinDuplicate(w, o) {
 				w.queue = append(w.queue, o)
 			}
+			continue
+		}
+		if ws.batches.delay(o) {
 			continue
 		}
 		if o.handoff == nil && (o.deadline <= ws.Now.Mono || ws.LeaseOver() || !ws.Serves(o.slot)) {
@@ -218,21 +162,26 @@ func (ws *writes) earlierResult(o *op, e *session.Entry) (earlier *once.Result, 
 // run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
 func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 	h, rec := o.slot, ws.recordOf(e)
+	if o.req.Reach == session.SeveralKeys && ws.Table.CommitsTogether() {
+		ws.batches.begin(o, unchanged)
+		return
+	}
 	c, resp := apply(rec, o.req, ws.env(o, e, rec))
 	switch {
-	case c == nil:
-	case unchanged && c.Next != nil:
+	case resp.Code == session.CodeYield && o.req.Reach == session.AnyKey && ws.Table.CommitsTogether():
+		ws.batches.begin(o, unchanged)
+		return
+	case c == nil || c.Next == nil:
+	case unchanged:
 		ws.finish(o, message.Retry())
 		return
-	case c.Next != nil && expiry.LacksRoom(ws.State, rec, c.Next):
-		ws.Stats.OutOfMemory++
-		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
-	case c.Next != nil && ws.eviction.MustWait(rec, c.Next):
+	case ws.eviction.MustWait(rec, c.Next):
 		ws.finish(o, message.Unavailable("overloaded", "writes need more room than eviction can make so quickly; try again"))
 		return
-	case rec == nil && expiry.Churns(ws.State, o.req.ID):
-		ws.Stats.Churned++
-		c, resp = nil, message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory")
+	default:
+		if refusal := ws.checkRoom(rec, c.Next); refusal != nil {
+			c, resp = nil, refusal
+		}
 	}
 	if resp.Wrote {
 		ws.watches.Void(h, o.req.ID)
@@ -259,6 +208,21 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 		o.left = c.Left
 		ws.launch(h, o, e, c, resp)
 	}
+}
+
+// checkRoom rejects a change for which there is no room. rec is nil if there was no session.
+func (ws *writes) checkRoom(rec, next *session.Record) *session.Response {
+	switch {
+	case expiry.LacksRoom(ws.State, rec, next):
+		ws.Stats.OutOfMemory++
+		return message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
+	case rec == nil && expiry.Churns(ws.State, next.ID):
+		ws.Stats.Churned++
+		return message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory")
+	case (rec == nil || rec.Dead) && !next.Dead && next.ID.In(ws.Table.Settings.Unsharded) != next.ID:
+		return session.Fail(session.Conflict, "resharded", "redis.unsharded has just changed for this database; try again")
+	}
+	return nil
 }
 
 // answerUnchanged answers a write that is refused, was done before, or has no effect.
@@ -326,6 +290,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
 		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
 		LargeReplies: ws.Table.Speaks(member.Protocol4) && !ws.HasBackend(),
+		LargeKeys:    d.LargeKeys && ws.Table.CommitsTogether(),
 		Ordered:      ws.Table.Speaks(member.Protocol4),
 		KeepsResults: ws.HasBackend() && ws.Table.Speaks(member.Protocol4) && o.stamp <= ws.stored.doubted[h],
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
@@ -353,92 +318,10 @@ func (ws *writes) stampOf(o *op, rec *session.Record) session.Stamp {
 	return session.Stamp{HLC: stamp, Num: ws.Self.Num}
 }
 
-// launch sends a change to the copies.
-func (ws *writes) launch(h ring.Slot, o *op, e *session.Entry, c *session.Change, resp *session.Response) *write {
-	ws.Stats.Writes++
-	w := &write{
-		slot: h, entry: e, op: o, resp: resp, next: c.Next, twin: c.Twin,
-		began: ws.Now.Mono, unowned: !ws.IsOpen(h),
-	}
-	if e != nil {
-		w.base = e.Rec
-	}
-	ws.number(w)
-	w.copies = ws.copiesOf(h, w.room.copies[:0])
-	w.updates = append(w.room.updates[:0], ws.Update(e, c, &w.room.update))
-	if age, left, ok := o.times(); ok && !c.Next.Dead && c.Next.TTL > 0 && left > 0 {
-		w.age, w.left = age, left
-		w.setTimes(w.updates[0])
-	}
-	if c.Twin != nil {
-		w.updates = append(w.updates, ws.FullUpdate(e, c.Twin))
-	}
-	if ws.slots[h] == nil {
-		ws.slots[h] = make(map[session.ID]*write)
-	}
-	for _, id := range w.ids() { // a rotation stands there under both ids
-		ws.changes.add(h, id)
-		ws.slots[h][id] = w
-	}
-	ws.log(w, e)
-	ws.pending = append(ws.pending, w)
-	ws.send(w)
-	if o != nil && o.req != nil && o.req.Acks == session.AcksNone && resp != nil {
-		early := *resp
-		early.Owner = ws.Self.Num
-		ws.finish(o, &early)
-	}
-	ws.check(w)
-	return w
-}
-
-// number gives the write the number that the copies acknowledge.
-func (ws *writes) number(w *write) {
-	w.number = ws.NextSeq()
-	w.firstNumber, ws.lastNumber = cmp.Or(w.firstNumber, w.number), w.number
-	ws.byNumber[w.number] = w
-}
-
-// copiesOf appends the members that must acknowledge each write to the slot: those in
-// sync and the learner that is catching up (W3).
-func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
-	if ws.HasBackend() {
-		return append(out, writeCopy{}) // the store
-	}
-	if !ws.IsOpen(h) && !ws.IsAlone() { // a stand-in
-		return out
-	}
-	for _, x := range ws.Table.Slots[h].InSync {
-		if ws.IsAlone() {
-			x = ws.RunOf(x.Num)
-		}
-		if x.Num != ws.Self.Num && ws.IsAlive(x) {
-			out = append(out, writeCopy{member: x})
-		}
-	}
-	if l := ws.Learners[h]; l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {
-		out = append(out, writeCopy{member: l})
-	}
-	return out
-}
-
-// isTrace reports whether the write is only for a merge: its commands have changed nothing that clients see.
-func (w *write) isTrace() bool {
-	return w.resp != nil && w.op.req.Kind == session.Run && !w.resp.Wrote && !slices.ContainsFunc(w.op.joined, func(j joinedOp) bool { return j.resp.Wrote })
-}
-
 // merges reports whether the write, or one that waits for it, merges another member's record.
 func (w *write) merges() bool {
 	isMerge := func(o *op) bool { return o != nil && o.handoff != nil }
 	return isMerge(w.op) || slices.ContainsFunc(w.queue, isMerge)
-}
-
-// ids returns the sessions that the write changes.
-func (w *write) ids() []session.ID {
-	if w.twin != nil {
-		return []session.ID{w.next.ID, w.twin.ID}
-	}
-	return []session.ID{w.next.ID}
 }
 
 // bury begins to write the tombstone of a session that has expired or is evicted. It returns nil if too few
@@ -452,10 +335,14 @@ func (ws *writes) bury(e *session.Entry, expired bool) *write {
 }
 
 // Expire implements expiry.Writes.
-func (ws *writes) Expire(e *session.Entry) bool { return ws.bury(e, true) != nil }
+func (ws *writes) Expire(e *session.Entry) bool {
+	return !ws.batches.blocks(e.Slot(), e.Rec.ID) && ws.bury(e, true) != nil
+}
 
 // Evict implements expiry.Writes.
-func (ws *writes) Evict(e *session.Entry) bool { return ws.bury(e, false) != nil }
+func (ws *writes) Evict(e *session.Entry) bool {
+	return !ws.batches.blocks(e.Slot(), e.Rec.ID) && ws.bury(e, false) != nil
+}
 
 // IsWriting implements expiry.Writes.
 func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool { return ws.slots[h][id] != nil }

@@ -28,6 +28,8 @@ type Env struct {
 	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on. An external
 	// store has no room for them.
 	LargeReplies bool
+	// LargeKeys lets keys exceed MaxSize, up to MaxString or MaxCollection.
+	LargeKeys bool
 	// Ordered gives the fields of small hashes and sets their Attr.Place, as from Protocol4 on.
 	Ordered bool
 	// KeepsResults makes a version also for a Run that yields or changes no value. An earlier attempt with another
@@ -42,6 +44,8 @@ type Env struct {
 	Written bool
 	// Run runs the commands of requests of the kind Run.
 	Run keyvalue.Runner
+
+	inBatch bool
 }
 
 func (env *Env) places(s Attrs, t keyvalue.Type) places {
@@ -123,15 +127,9 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	if c.forgets = env.KeepRemoved && !c.KeepsRemoved && next.limitRemovedAttrs(); c.forgets && !env.ReplicasForget {
 		c.Full = true
 	}
-	// A session may be above the limit after a merge, or after the limit was lowered. Then
-	// writes may only make it smaller.
-	before := 0
-	if base != nil {
-		before = base.Size()
-	}
 	ends := req.Kind == Delete || req.Kind == Rotate || c.ends
-	if next.Size() > env.MaxSize && next.Size() > before && !ends {
-		return nil, tooLarge(next, env.MaxSize)
+	if r := checkSize(base, next, &env); r != nil && !ends {
+		return nil, r
 	}
 	if ends {
 		// To remove a key's last field is no deletion, so a merge needs the removals.
@@ -339,20 +337,6 @@ func rotate(rec *Record, id ID, env Env) *Record {
 	n.ID, n.Gen, n.Ver = id, env.Gen, rec.Ver+1
 	n.setOps(nil)
 	return &n
-}
-
-func tooLarge(next *Record, limit int) *Response {
-	if next.Attrs.Len() > keyvalue.MaxSmall { // a full cache gets this for each write
-		return Fail(TooLarge, "session_too_large", fmt.Sprintf("the session would hold %d bytes in %d attributes, the limit is %d (session.max_size)", next.Size(), next.Attrs.living(), limit))
-	}
-	largest := &Attr{}
-	for a := range next.Attrs.All {
-		if !a.Dead && a.size() > largest.size() {
-			largest = a
-		}
-	}
-	return Fail(TooLarge, "session_too_large", fmt.Sprintf("the session would hold %d bytes, the limit is %d (session.max_size); its largest attribute is %q with %d",
-		next.Size(), limit, largest.Name, largest.size()))
 }
 
 // pruneRemovedAttrs drops removed attributes after Env.KeepRemovedFor: all copies know of

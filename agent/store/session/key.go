@@ -15,29 +15,86 @@ import (
 const KeyPrefix = "key:"
 
 // MaxKeyLen is the maximum length of a key.
-const MaxKeyLen = maxID - len(KeyPrefix+"15:")
+const MaxKeyLen = keyvalue.MaxName
 
-// KeyID returns the id of the session under a key. It is like a named id (see Keyring.Name),
+// The byte after the number of the key space says which slot has a key. Clients and exports see only the first.
+const (
+	sharded   = ':'
+	unsharded = '!' // one slot has the whole database
+)
+
+// KeyID returns the id of the session under a key of a sharded database. It is like a named id (see Keyring.Name),
 // but the key can be read from it.
-func KeyID(space int, key []byte) ID {
+func KeyID(space int, key []byte) ID { return KeyIn(0, space, key) }
+
+// KeyIn is KeyID in a cluster with some unsharded databases.
+func KeyIn(whole ring.Databases, space int, key []byte) ID {
 	var b strings.Builder
 	b.Grow(len(KeyPrefix) + 3 + len(key))
 	b.WriteString(KeyPrefix)
 	b.WriteString(strconv.Itoa(space))
-	b.WriteByte(':')
+	if whole.Has(space) {
+		b.WriteByte(unsharded)
+	} else {
+		b.WriteByte(sharded)
+	}
 	b.Write(key)
 	return ID(b.String())
 }
 
-// Key returns the key space and the key of an id that KeyID has returned.
+// In returns the id as KeyIn would. Other texts stay as they are.
+func (id ID) In(whole ring.Databases) ID {
+	if space, key, ok := id.Key(); ok && whole.Has(space) != id.IsUnsharded() {
+		return KeyIn(whole, space, []byte(key))
+	}
+	return id
+}
+
+// keyStart returns where the name begins in the id of a key, or zero.
+func (id ID) keyStart() int {
+	if !id.IsKey() {
+		return 0
+	}
+	for i := len(KeyPrefix); i < len(id); i++ {
+		if id[i] == sharded || id[i] == unsharded {
+			return i + 1
+		}
+	}
+	return 0
+}
+
+// IsUnsharded reports whether the id is that of a key in an unsharded database.
+func (id ID) IsUnsharded() bool {
+	start := id.keyStart()
+	return start > 0 && id[start-1] == unsharded
+}
+
+// Sibling returns the id of another key in the same database. The id must be that of a key.
+func (id ID) Sibling(key string) ID { return id[:id.keyStart()] + ID(key) }
+
+// ClusterSlot returns an id that is the same for all keys that one script or transaction may use together.
+func (id ID) ClusterSlot() ID {
+	if id.IsUnsharded() {
+		return id.Sibling("")
+	}
+	return id.Sibling(strconv.Itoa(KeySlot(string(id[id.keyStart():]))))
+}
+
+// SharesSlot reports whether two keys have the same ClusterSlot.
+func (id ID) SharesSlot(o ID) bool {
+	start := id.keyStart()
+	return start <= len(o) && id[:start] == o[:start] && (id.IsUnsharded() || KeySlot(string(id[start:])) == KeySlot(string(o[start:])))
+}
+
+// Key returns the key space and the key of an id that KeyIn has returned.
 func (id ID) Key() (space int, key string, ok bool) {
-	rest, ok := strings.CutPrefix(string(id), KeyPrefix)
-	if !ok {
+	start := id.keyStart()
+	if start == 0 {
 		return 0, "", false
 	}
-	number, key, ok := strings.Cut(rest, ":")
+	number := string(id[len(KeyPrefix) : start-1])
 	space, err := strconv.Atoi(number)
-	return space, key, ok && err == nil && space >= 0 && strconv.Itoa(space) == number && len(id) <= maxID
+	return space, string(id[start:]), err == nil && space >= 0 && strconv.Itoa(space) == number && len(id) <= maxID
 }
 
 // MarshalJSON encodes the id as bytes: a key may have any.
@@ -89,7 +146,10 @@ var crcTable = func() (t [256]uint16) {
 }()
 
 func (id ID) keySlot() (ring.Slot, bool) {
-	_, key, ok := id.Key()
+	space, key, ok := id.Key()
+	if ok && id[len(id)-len(key)-1] == unsharded {
+		return ring.Slot(space % Databases * (ring.Slots / Databases)), true
+	}
 	return ring.Slot(KeySlot(key) / (KeySlots / ring.Slots)), ok
 }
 

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -71,20 +72,44 @@ type Request struct {
 	Watch bool
 	// MayYield lets the owner reply to a costly Run with CodeYield. It needs member.Protocol3.
 	MayYield bool
+	Reach    Reach
+	// Watched has further conditions for a Run with SeveralKeys.
+	Watched []Watched
 	// Timed says that the result depends on the exact deadline, so the owner first collects the replicas' renewals.
 	Timed bool
 	// Renews says that the one command of a Run only reads the key and sets its time left. It is not sent to other members.
 	Renews bool
 }
 
-// Size returns the bytes of the commands' arguments.
-func (q *Request) Size() (bytes int) {
+// Size returns about how many bytes the request's values have.
+func (q *Request) Size() int {
+	bytes := len(q.Value)
+	for i := range q.Attrs {
+		bytes += attrCost + q.Attrs[i].size()
+	}
 	for _, args := range q.Commands {
 		for _, a := range args {
 			bytes += len(a)
 		}
 	}
 	return bytes
+}
+
+// Clone returns a copy that stays as it is after the answer.
+func (q *Request) Clone() *Request {
+	c := *q
+	c.Value, c.Attrs, c.Commands = slices.Clone(q.Value), slices.Clone(q.Attrs), nil
+	for i := range c.Attrs {
+		c.Attrs[i].Value = slices.Clone(c.Attrs[i].Value)
+	}
+	for _, args := range q.Commands {
+		args = slices.Clone(args)
+		for i := range args {
+			args[i] = slices.Clone(args[i])
+		}
+		c.Commands = append(c.Commands, args)
+	}
+	return &c
 }
 
 // Lookup is a session that is to be read together with others.

@@ -9,9 +9,16 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
+// withReach is set in the byte of the kind if a Reach and watched keys follow the commands.
+const withReach = 0x80
+
 // AppendRequest appends the encoding of a request for the owner.
 func AppendRequest(b []byte, q *Request) []byte {
-	b = append(b, byte(q.Kind), byte(q.Acks), codec.Flags(q.IfMatchAny, q.AutoOp, q.Stale, q.Touch, q.Op != OpID{}, q.Saved != nil, q.Watch, q.MayYield))
+	kind := byte(q.Kind)
+	if q.Reach != OneKey {
+		kind |= withReach
+	}
+	b = append(b, kind, byte(q.Acks), codec.Flags(q.IfMatchAny, q.AutoOp, q.Stale, q.Touch, q.Op != OpID{}, q.Saved != nil, q.Watch, q.MayYield))
 	b = codec.AppendBytes(b, q.ID)
 	b = codec.AppendBytes(b, q.NewID)
 	b = codec.AppendBytes(b, q.Name)
@@ -43,12 +50,19 @@ func AppendRequest(b []byte, q *Request) []byte {
 			b = codec.AppendBytes(b, a)
 		}
 	}
+	if q.Reach != OneKey {
+		b = binary.AppendUvarint(append(b, byte(q.Reach)), uint64(len(q.Watched)))
+		for _, w := range q.Watched {
+			b = codec.AppendBytes(codec.AppendBytes(b, w.ID), w.Ticket)
+		}
+	}
 	return b
 }
 
 // ReadRequest reads what AppendRequest has written.
 func ReadRequest(r *codec.Reader) *Request {
-	q := &Request{Kind: Kind(r.Byte()), Acks: int8(r.Byte())}
+	kind := r.Byte()
+	q := &Request{Kind: Kind(kind &^ withReach), Acks: int8(r.Byte())}
 	flags := r.Flags(8)
 	q.Watch, q.MayYield = flags&64 != 0, flags&128 != 0
 	q.IfMatchAny, q.AutoOp, q.Stale, q.Touch = flags&1 != 0, flags&2 != 0, flags&4 != 0, flags&8 != 0
@@ -76,10 +90,23 @@ func ReadRequest(r *codec.Reader) *Request {
 	for range r.Count(1) {
 		q.Commands = append(q.Commands, readArgs(r))
 	}
+	if kind&withReach != 0 {
+		q.readReach(r)
+	}
 	if q.Kind < Get || q.Kind > Run || (q.Kind == Import) != (q.Saved != nil) || !q.hasValidCommands() {
 		r.Fail(codec.ErrMalformed)
 	}
 	return q
+}
+
+func (q *Request) readReach(r *codec.Reader) {
+	if q.Reach = Reach(r.Byte()); q.Reach != AnyKey && q.Reach != SeveralKeys || q.Kind != Run || !q.ID.IsKey() ||
+		slices.ContainsFunc(q.Commands, func(args [][]byte) bool { return len(args) < 2 }) {
+		r.Fail(codec.ErrMalformed)
+	}
+	for range r.Count(2) {
+		q.Watched = append(q.Watched, Watched{ID(r.String(maxID)), slices.Clone(r.Bytes(maxName))})
+	}
 }
 
 func (q *Request) hasValidCommands() bool {

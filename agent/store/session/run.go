@@ -27,7 +27,7 @@ func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
 		next.Expired = rec.Expired || !rec.NoExpiry && !now.Before(rec.emptiedUntil())
 	}
 	for _, args := range req.Commands {
-		if c.yields = req.MayYield && work+len(resp.Value) > maxWork; c.yields {
+		if c.yields = (req.MayYield || req.Reach != OneKey) && work+len(resp.Value) > maxWork; c.yields {
 			return false
 		}
 		key := AsKey(nil, 0)
@@ -35,6 +35,7 @@ func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
 			key = AsKey(next, k.left)
 		}
 		key.Restamp = env.Sides.Away
+		key.Brief = req.Reach != OneKey
 		var ch keyvalue.Change
 		if resp.Value, ch = env.Run(key, args, now, resp.Value); len(resp.Value) > maxReplies {
 			break
@@ -53,8 +54,9 @@ func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
 	if c.ends = !k.exists; c.ends && !env.Sides.Away && (rec == nil || rec.Dead && rec.Attrs.Len() == 0) {
 		return false // a transaction has deleted the key that it created
 	}
-	if k.renews && !k.changed && next.Origin != Unmarked && (env.Sides.Away || !next.Renewed) {
-		// Replicas need not know of each renewal, but they must know that there are some. A merge needs all.
+	if k.renews && !k.changed && (env.inBatch || next.Origin != Unmarked && (env.Sides.Away || !next.Renewed)) {
+		// Replicas need not know of each renewal, but they must know that there are some. A merge needs all,
+		// and so does a batch.
 		k.changed, next.Renewed = true, true
 	}
 	if k.changed || k.renews {

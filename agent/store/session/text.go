@@ -16,7 +16,7 @@ func IsText(name string) bool { return !strings.ContainsRune(name, utf8.RuneErro
 // Text returns the id as the HTTP API shows it. A key that is not text is percent-encoded, which a
 // percent sign after the number of the key space says: key:0%:k%FF.
 func (id ID) Text() string {
-	if !id.IsKey() || IsText(string(id)) {
+	if id = id.In(0); !id.IsKey() || IsText(string(id)) {
 		return string(id)
 	}
 	space, key, _ := strings.Cut(string(id[len(KeyPrefix):]), ":")

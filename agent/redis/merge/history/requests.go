@@ -21,7 +21,9 @@ const (
 
 // isPHPSession reports whether the key has the default prefix of phpredis's session handler, which keeps
 // one connection from a request's read to its write.
-func isPHPSession(id session.ID) bool { return strings.Contains(string(id), ":PHPREDIS_SESSION:") }
+func isPHPSession(id session.ID) bool {
+	return strings.Contains(string(id.In(0)), ":PHPREDIS_SESSION:")
+}
 
 // isDjangoSession reports whether the key belongs to Django's session engine "cache", which reads a
 // session a second time before it writes, and ignores that value.

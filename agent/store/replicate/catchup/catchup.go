@@ -46,6 +46,7 @@ type Learner struct {
 	tag                uint64 // of the last Compare
 	listed             bool   // what the learner has is known
 	discarded          bool   // it had to remove something
+	largest            int64  // the size of the largest record that it lacks
 	discards           uint32 // its ring.Member.Discards at the beginning
 
 	touches    []session.ID // records that it has, but maybe with old deadlines
@@ -157,7 +158,7 @@ func (c *CatchUps) begin(h ring.Slot) {
 
 // isSilent reports whether a learner that is not in sync yet has not responded for too long.
 func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
-	timeout := 8 * c.Params.Resend
+	timeout := 8*c.Params.Resend + c.Params.TransferTime(int(max(u.largest, c.transfers.InFlight())))
 	if u.requested || c.Now.Since(u.heardAt) < timeout {
 		return false
 	}
@@ -235,6 +236,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 		switch {
 		case m.Covers(e.Rec.ID) && !x.Shows(e.Rec):
 			u.Add(e.Rec.ID)
+			u.largest = max(u.largest, transfer.Size(e.Rec))
 		case !e.Rec.Dead && e.Deadline != 0:
 			u.touches = append(u.touches, e.Rec.ID) // equal records may have different deadlines
 		}

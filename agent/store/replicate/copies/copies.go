@@ -24,25 +24,40 @@ func New(s *replica.State, onChange func(ring.Slot, session.ID)) *Copies {
 	return &Copies{State: s, onChange: onChange}
 }
 
-// OnReplicate stores new records of a session (W4). The sender has the same table.
+// OnReplicate stores all records of a write, or none (W4). The sender has the same table.
 func (c *Copies) OnReplicate(from ring.Incarnation, m *message.Replicate) {
 	fromOwner := from == c.Incarnation(c.Table.Slots[m.Slot].Owner)
 	if c.Refuse && !fromOwner {
 		return
 	}
-	needFull := false
+	// A sender without a leader may fail before it can hand off.
+	alone, all := !fromOwner || c.IsAlone(), make([]arrival, 0, 1)
 	for _, u := range m.Updates {
-		if !c.store(m.Slot, u, !fromOwner || c.IsAlone()) {
-			needFull = true
-			break
+		x, ok := c.prepare(m.Slot, u, alone)
+		if !ok {
+			c.Acknowledge(from, m, true)
+			return
+		}
+		if x.next != nil {
+			all = append(all, x)
 		}
 	}
-	c.Acknowledge(from, m, needFull)
+	for _, x := range all {
+		c.store(m.Slot, x, alone)
+	}
+	c.Acknowledge(from, m, false)
 }
 
-// store brings this copy to the version of the update or a later one. It reports false if it needs the
-// full record. alone says that the sender serves without a leader, and may fail before it can hand off.
-func (c *Copies) store(h ring.Slot, u *session.Update, alone bool) bool {
+// arrival is an update that is ready to be stored.
+type arrival struct {
+	update *session.Update
+	entry  *session.Entry
+	next   *session.Record // nil: this copy has that version or a later one
+	merges bool
+}
+
+// prepare finds what an update makes of this copy. It reports false if that needs the full record.
+func (c *Copies) prepare(h ring.Slot, u *session.Update, alone bool) (x arrival, ok bool) {
 	e := c.Records.Get(h, u.ID)
 	var rec *session.Record
 	if e != nil && (!alone || c.Counts(e)) {
@@ -56,28 +71,32 @@ func (c *Copies) store(h ring.Slot, u *session.Update, alone bool) bool {
 		// One version has one content. Another content here is damage, and is replaced.
 		later := rec.Version().Compare(u.Version())
 		if damaged := later == 0 && u.Full != nil && u.Full.Sum() != rec.Sum(); later >= 0 && !damaged {
-			return true
+			return x, true
 		}
 	}
 	next, err := u.ApplyTo(rec, !c.Refuse, c.Now.Mono)
 	if err != nil {
 		// Two sides may have made the same version of different content.
-		return !merges && rec != nil && rec.Version() == u.Version()
+		return x, !merges && rec != nil && rec.Version() == u.Version()
 	}
 	if merges && u.Full == nil && (next.Origin != rec.Origin || next.Deleted != rec.Deleted || next.Timed < rec.Timed) {
-		return false // the base is such a version
+		return x, false // the base is such a version
 	}
-	c.Clock.See(next.Newest())
-	c.onChange(h, next.ID)
-	if merges && u.Full != nil {
+	return arrival{u, e, next, merges && u.Full != nil}, true
+}
+
+func (c *Copies) store(h ring.Slot, x arrival, alone bool) {
+	c.Clock.See(x.next.Newest())
+	c.onChange(h, x.next.ID)
+	e := c.Records.GetAgain(x.entry, h, x.next.ID) // a faulty member may name a session twice
+	if u := x.update; x.merges {
 		c.merge(e, u)
 	} else {
-		e = c.Put(e, h, next, u.Age, u.Left, u)
+		e = c.Put(e, h, x.next, u.Age, u.Left, u)
 	}
 	if alone {
 		c.addHint(e)
 	}
-	return true
 }
 
 // merge merges a full record with the one here, so that neither loses what another side has written (S3).

@@ -44,6 +44,8 @@ type Options struct {
 	Disk Disk
 	// Backend, if set, has all sessions.
 	Backend backend.Store
+	// Dial, if set, opens a connection for large messages. It ends with the context.
+	Dial func(context.Context, *ring.Member) (Carrier, error)
 }
 
 const (
@@ -58,6 +60,8 @@ type Engine struct {
 	clock   func() replica.Time
 	disk    Disk
 	backend *backendCalls
+	jobs    *background
+	parcels parcels
 	exit    func(p any, stack []byte) // ends the process after a panic; replaced in tests
 
 	mu      sync.Mutex  // guards the following up to view; exitOnPanic is deferred with it held
@@ -90,8 +94,9 @@ func New(o Options, log hclog.Logger) *Engine {
 	e := &Engine{
 		log: log.Named("sessions"), link: o.Link, clock: o.Clock, disk: o.Disk, backend: newBackendCalls(o.Backend, log.Named("sessions")), exit: exit,
 		node: replicate.NewNode(o.Config), gate: fsyncGate{limit: maxGated},
-		timer: time.NewTimer(tickEvery),
+		timer: time.NewTimer(tickEvery), jobs: newBackground(),
 	}
+	e.parcels = parcels{dial: o.Dial, background: e.jobs, routes: map[routeKey]*route{}}
 	e.mailboxes.New = func() any { return make(mailbox, 1) }
 	e.inboxes.New = func() any { return new(inbox) }
 	e.filter.interval = replica.TouchInterval(o.Defaults.TTL)
@@ -117,6 +122,7 @@ func (e *Engine) Withhold(on bool) {
 func (e *Engine) Run(ctx context.Context) error {
 	defer e.timer.Stop()
 	defer e.backend.close()
+	defer e.jobs.close()
 	for {
 		newer := e.view.Load().newer
 		e.tick()
@@ -204,13 +210,11 @@ func (e *Engine) deliver(now replica.Time) {
 	for i := range e.out.Sends {
 		s := &e.out.Sends[i]
 		m := e.process(s.To)
-		if m == nil {
+		if m == nil || s.Msg != encoded && e.sendParcel(m, s, now) {
 			continue
 		}
 		if s.Msg != encoded { // a message to several copies is encoded once
-			e.buf = binary.AppendUvarint(e.buf[:0], uint64(e.node.Table.Epoch))
-			e.buf = binary.AppendUvarint(e.buf, uint64(e.node.Sender().Num))
-			e.buf = message.Append(e.buf, s.Msg, now.Mono)
+			e.buf = message.Append(e.appendHead(e.buf[:0]), s.Msg, now.Mono)
 			encoded = s.Msg
 		}
 		if e.gate.blocks(s.After) {
@@ -225,6 +229,12 @@ func (e *Engine) deliver(now replica.Time) {
 	for _, c := range e.out.Backend {
 		e.backend.start(&c, func(found *backend.Session, err error) {
 			e.step(func(now replica.Time, out *replica.Out) { e.node.BackendDone(now, &c, found, err, out) })
+		})
+	}
+	for _, j := range e.out.Jobs {
+		e.jobs.start(func(ctx context.Context) {
+			j.Run(ctx, func(f func()) { e.read(func(*replicate.Node) { f() }) })
+			e.step(func(now replica.Time, out *replica.Out) { e.node.JobDone(now, j, out) })
 		})
 	}
 	for _, m := range e.out.Leader {
@@ -247,6 +257,30 @@ func (e *Engine) deliver(now replica.Time) {
 		e.view.Store(newView(old, e.node, time.Now()))
 		close(old.newer)
 	}
+}
+
+// appendHead appends what stands before each message.
+func (e *Engine) appendHead(b []byte) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(e.node.Table.Epoch)), uint64(e.node.Sender().Num))
+}
+
+// sendParcel sends a large message as a parcel. It reports false for the others.
+func (e *Engine) sendParcel(to *ring.Member, s *replica.Send, now replica.Time) bool {
+	size := message.Size(s.Msg)
+	if size < minParcel || e.parcels.dial == nil || !e.node.Table.Speaks(member.Protocol4) {
+		return false
+	}
+	identity := message.IdentityOf(s.Msg)
+	if e.parcels.isOnItsWay(routeKey{s.To, s.Bulk}, identity) {
+		return true
+	}
+	x := &parcel{head: e.appendHead(nil), msg: message.Detach(s.Msg), identity: identity, now: now.Mono, size: size}
+	if e.gate.blocks(s.After) {
+		e.gate.add(gated{after: s.After, to: s.To, bulk: s.Bulk, parcel: x})
+	} else {
+		e.parcels.send(to, s.Bulk, x)
+	}
+	return true
 }
 
 // process returns where to reach a process, or nil if it has ended. Gossip may know of one that

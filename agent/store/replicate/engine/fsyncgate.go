@@ -39,7 +39,8 @@ type gated struct {
 	after   uint64
 	to      ring.Incarnation
 	bulk    bool
-	payload []byte // nil: it is an answer
+	payload []byte  // or
+	parcel  *parcel // or
 	answer  replica.Answer
 }
 
@@ -48,7 +49,7 @@ func (g *fsyncGate) blocks(after uint64) bool { return g.closed && after > g.syn
 func (x *gated) size() int {
 	n := gatedExtra + len(x.payload)
 	if r := x.answer.Resp; r != nil && r.Record != nil {
-		n += r.Record.Size()
+		n += min(r.Record.Size(), maxGated/8) // a large key shares its memory with the present version
 	}
 	return n
 }
@@ -104,12 +105,13 @@ func (e *Engine) release() {
 		case g.blocks(x.after):
 			keep = append(keep, x)
 			g.size += x.size()
-		case x.payload == nil:
+		case x.answer.Resp != nil:
 			e.answer(x.answer)
+		case e.process(x.to) == nil:
+		case x.parcel != nil:
+			e.parcels.send(e.process(x.to), x.bulk, x.parcel)
 		default:
-			if m := e.process(x.to); m != nil {
-				e.link.Send(m, x.bulk, x.payload)
-			}
+			e.link.Send(e.process(x.to), x.bulk, x.payload)
 		}
 	}
 	clear(g.queue[len(keep):])

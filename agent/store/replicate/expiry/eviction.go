@@ -85,6 +85,7 @@ func (x *Eviction) Evict() {
 		return
 	}
 	count, memory := x.owned()
+	before := x.Stats.Evicted
 	var oldest [session.Pools]candidates
 	for range MaxEvicted {
 		by, pool := "session.max_memory", memory.largest()
@@ -101,17 +102,19 @@ func (x *Eviction) Evict() {
 			return
 		}
 		e := oldest[pool][i].entry
-		count[pool]--
-		memory[pool] -= e.Memory() * copiesOf(x.State, e.Slot())
-		if !x.writes.Evict(e) {
-			return
+		size := e.Memory() * copiesOf(x.State, e.Slot())
+		if !x.writes.Evict(e) { // other slots may allow it
+			oldest[pool][i] = candidate{}
+			continue
 		}
+		count[pool]--
+		memory[pool] -= size
 		oldest[pool][i] = x.candidate(e.Slot(), pool)
 		x.Stats.Evicted++
 		x.Stats.EvictedFrom[pool]++
 		x.Stats.EvictedBy = by
 	}
-	x.Busy, x.behind = true, true
+	x.Busy, x.behind = true, x.Stats.Evicted > before
 }
 
 // owned counts the sessions that this member serves, and their memory at all copies. It leaves out those

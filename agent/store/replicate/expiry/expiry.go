@@ -15,7 +15,7 @@ import (
 type Writes interface {
 	// IsWriting reports whether the session has a pending write.
 	IsWriting(ring.Slot, session.ID) bool
-	// Expire begins to write a tombstone. It reports false if too few replicas are in sync.
+	// Expire begins to write a tombstone. It reports false if that is not possible now.
 	Expire(*session.Entry) bool
 	// Evict is Expire for a session whose time is not over.
 	Evict(*session.Entry) bool

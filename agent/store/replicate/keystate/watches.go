@@ -11,8 +11,11 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// maxWatches bounds the watched keys of one slot.
-const maxWatches = 512
+// Bounds of the watched keys in one slot.
+const (
+	maxWatches          = 512
+	maxUnshardedWatches = 64 << 10
+)
 
 // Watches has a ticket for each key that a client watches, by the hash of its id. Versions do not show
 // every write: one that changes nothing makes none, and a deleted key has none.
@@ -25,7 +28,7 @@ func (w *Watches) Ticket(h ring.Slot, id session.ID, random *rand.Rand) []byte {
 	sum := xxhash.Sum64String(string(id))
 	t, ok := w[h][sum]
 	if !ok {
-		if w[h] == nil || len(w[h]) == maxWatches { // nearly all were abandoned
+		if n := len(w[h]); n == 0 || n == maxWatches && !id.IsUnsharded() || n == maxUnshardedWatches { // nearly all were abandoned
 			w[h] = map[uint64][8]byte{}
 		}
 		binary.LittleEndian.PutUint64(t[:], random.Uint64())

@@ -55,6 +55,10 @@ func Samples(id session.ID) []message.Message {
 		&message.Pong{Nonce: 7, Leased: true, Clean: true},
 		&message.Reply{Handle: 8, Clock: 9, Resp: message.Late()},
 		&message.Replicate{SlotEpoch: at, Write: 301, Updates: []*session.Update{&joined}},
+		&message.Forward{SlotEpoch: at, Handle: 8, Req: &session.Request{
+			Kind: session.Run, ID: "key:0:{a}", Commands: [][][]byte{{[]byte("DEL"), []byte("{a}")}},
+			Reach: session.SeveralKeys, Watched: []session.Watched{{ID: "key:0:{a}b", Ticket: []byte{1}}},
+		}},
 		&message.Forward{SlotEpoch: at, Handle: 8, Until: 9, Stamp: 10, Req: &session.Request{Kind: session.Delete, ID: id}},
 	}
 }

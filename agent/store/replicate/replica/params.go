@@ -16,6 +16,7 @@ type Config struct {
 	Defaults Defaults
 	Seed     uint64          // of jitter and of operation ids
 	Run      keyvalue.Runner // runs commands on keys
+	RunBatch keyvalue.BatchRunner
 }
 
 // Params are the times and bounds of the protocol. DefaultParams returns the
@@ -31,7 +32,8 @@ type Params struct {
 	Tombstone    time.Duration // how long a deleted session is remembered
 	Away         time.Duration // absence after which a member removes its old records (E2)
 	NewHolder    time.Duration // how long a slot with two copies waits before another member gets the third
-	BulkRate     int64         // bytes per second to one peer for catch-up and repair
+	BulkRate     int64         // bytes per second to one peer for catch-up and repair, while writes are slow
+	BulkDelay    time.Duration // from which on a write counts as slow for that; zero: the rate always holds
 	BulkWindow   int64         // bytes in flight to one peer for catch-up
 	CatchUpSlots int           // slots whose learners catch up at the same time
 	MaxWaiting   int           // requests that wait for one slot to open
@@ -45,17 +47,27 @@ func DefaultParams(ttl time.Duration) Params {
 		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Slow: 300 * time.Millisecond,
 		Pause: 600 * time.Millisecond, TouchLag: 30 * time.Second, Repair: 30 * time.Second,
 		Tombstone: 2*ttl + time.Hour, Away: time.Hour, NewHolder: 10 * time.Second,
-		BulkRate: 16 << 20, BulkWindow: 1 << 20, CatchUpSlots: 64, MaxWaiting: 1024, MaxQueue: 64,
+		BulkRate: 16 << 20, BulkDelay: 10 * time.Millisecond, BulkWindow: 1 << 20, CatchUpSlots: 64, MaxWaiting: 1024, MaxQueue: 64,
 	}
+}
+
+// slowestLink is the fewest bytes per second that are expected between two members.
+const slowestLink = 10 << 20
+
+// TransferTime returns how long a message of some size may be on its way, beside the usual time limits.
+func (p *Params) TransferTime(bytes int) time.Duration {
+	return time.Duration(bytes) * time.Second / slowestLink
 }
 
 // Defaults are the properties of sessions whose requests do not give them, and
 // the bounds of what one member keeps.
 type Defaults struct {
-	TTL      time.Duration
-	MaxAge   time.Duration
-	MaxSize  int // bytes of one session's attributes
-	MaxCount int // sessions owned by this member; 0: no bound
+	TTL     time.Duration
+	MaxAge  time.Duration
+	MaxSize int // bytes of one session's attributes
+	// LargeKeys lets Redis keys exceed MaxSize, where the members can carry them.
+	LargeKeys bool
+	MaxCount  int // sessions owned by this member; 0: no bound
 	// MaxMemory bounds the bytes that all sessions in this member take, copies
 	// included; 0: no bound.
 	MaxMemory int64

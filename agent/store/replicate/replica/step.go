@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
@@ -28,6 +29,14 @@ type Out struct {
 	Logged  uint64         // number of the last of these records
 	Backend []BackendCall  // to the store that has all sessions, if they are not kept by the members
 	Ended   []Ended
+	Jobs    []Job
+}
+
+// Job is work that takes too long for a step. Run is called outside the steps, and reads the member's state only
+// in functions that it passes to read, which runs them between two steps. Then Node.JobDone is called.
+type Job struct {
+	Run  func(ctx context.Context, read func(func()))
+	Then func()
 }
 
 // Ended is a key that was deleted, or whose time is over.
@@ -70,6 +79,7 @@ func (o *Out) Reset() {
 	clear(o.Leader)
 	clear(o.Backend)
 	clear(o.Ended)
+	clear(o.Jobs)
 	o.Sends, o.Answers, o.Leader, o.Table = o.Sends[:0], o.Answers[:0], o.Leader[:0], nil
-	o.Log, o.Logged, o.Backend, o.Ended = o.Log[:0], 0, o.Backend[:0], o.Ended[:0]
+	o.Log, o.Logged, o.Backend, o.Ended, o.Jobs = o.Log[:0], 0, o.Backend[:0], o.Ended[:0], o.Jobs[:0]
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
@@ -21,6 +22,8 @@ import (
 const (
 	releaseScript = "if(redis.call('GET',KEYS[1])==ARGV[1])then\treturn(redis.call('DEL',KEYS[1]))end\treturn(0)"
 	countScript   = "return(redis.call('INCR',KEYS[1]))"
+	copyScript    = "redis.call('SET',KEYS[1]..'2',(redis.call('GET',KEYS[1])or(0))+1)return(1)"
+	bothScript    = "return{redis.call('INCR',KEYS[1]..'2'),redis.call('INCR',KEYS[1])}"
 )
 
 // execute runs a command at an owner. Whether a script is too long for that depends on the machine's load,
@@ -29,12 +32,22 @@ func (w *world) execute(key keyvalue.Key, args [][]byte, now time.Time, out []by
 	if !command.Lookup(args[0]).Script {
 		return command.Execute(key, args, now, out)
 	}
-	if w.chance(0.4) {
+	if text, _ := command.Eval(args).Script(); w.chance(0.4) || bytes.Contains(text, []byte("..'2'")) {
 		return out, keyvalue.Change{Yield: true}
 	}
 	d := command.NewDraft(key)
 	out = append(out, w.runScript(d, args)...)
 	return out, d.Change()
+}
+
+// runBatch runs a batch. Here too a coin decides whether it is too long for a step.
+func (w *world) runBatch(ctx context.Context, b keyvalue.Batch) keyvalue.Effect {
+	if b.Brief && w.chance(0.4) {
+		return keyvalue.Effect{Yield: true}
+	}
+	w.stats["batches"]++
+	b.Brief = false
+	return eval.NewExecutor().RunBatch(ctx, b)
 }
 
 func (w *world) runScript(d *command.Draft, args [][]byte) []byte {
@@ -54,21 +67,28 @@ type port struct {
 }
 
 // redis sends a command to a host, or a transaction whose commands have semicolons between them. The word K
-// stands for the key.
+// stands for the key, and K2 for another one in its slot.
 func (h *host) redis(id session.ID, text string, done func(reply string)) {
 	_, key, _ := id.Key()
-	p, req := &port{h, h.boot, done}, &session.Request{Kind: session.Run, ID: id}
+	p, req := &port{h, h.boot, done}, &session.Request{Kind: session.Run}
 	for line := range strings.SplitSeq(text, "; ") {
 		args := bytes.Split([]byte(line), []byte(" "))
-		if args[slices.IndexFunc(args, func(a []byte) bool { return string(a) == "K" })] = []byte(key); string(args[0]) == "EVAL" {
-			args = command.OnKey(args, []byte(key))
+		i := slices.IndexFunc(args, func(a []byte) bool { return string(a) == "K" || string(a) == "K2" })
+		if args[i] = append([]byte(key), args[i][1:]...); string(args[0]) == "EVAL" {
+			args = command.OnKey(args, args[i])
 		}
-		req.Commands = append(req.Commands, args)
+		if req.Commands = append(req.Commands, args); !bytes.Equal(args[1], req.Commands[0][1]) {
+			req.Reach = session.SeveralKeys
+		}
 	}
 	args := req.Commands[0]
+	id = id.Sibling(string(args[1]))
+	req.ID = id
 	switch cmd := command.Lookup(args[0]); {
 	case cmd.Script:
-		req.MayYield, req.Timed = true, true
+		if req.MayYield, req.Timed = true, true; h.node.Table.CommitsTogether() {
+			req.Reach = session.AnyKey
+		}
 		p.do(req, func(r *session.Response) {
 			if r.Code == session.CodeYield {
 				p.onSnapshot(id, args)
@@ -149,7 +169,7 @@ func (p *port) onSnapshot(id session.ID, args [][]byte) {
 // newKey returns an unused key in one of some slots.
 func (w *world) newKey(in func(ring.Slot) bool) session.ID {
 	for {
-		id := session.KeyID(0, fmt.Appendf(nil, "%012x", w.rng.Uint64()>>16))
+		id := session.KeyID(0, fmt.Appendf(nil, "{%012x}", w.rng.Uint64()>>16))
 		if h, _ := id.Slot(); in(h) {
 			return id
 		}

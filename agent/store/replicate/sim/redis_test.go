@@ -23,10 +23,18 @@ type redisLoad struct {
 
 type redisKey struct {
 	id      session.ID
-	isHash  bool
+	kind    keyKind
 	ops     []*redisOp
 	unknown int
 }
+
+type keyKind int
+
+const (
+	hashKey keyKind = iota
+	stringKey
+	keyPair // two strings in one slot
+)
 
 type redisOp struct {
 	redisCommand
@@ -41,7 +49,7 @@ type redisCommand struct {
 	model func(*keyValue) (reply string)
 }
 
-// keyValue is a string in its first element, or the two fields of a hash. Zero is missing.
+// keyValue is a string in its first element, the two fields of a hash, or two strings. Zero is missing.
 type keyValue [2]int
 
 func bulk(v int) string {
@@ -94,6 +102,29 @@ func stringCommands(v int) []redisCommand {
 	}
 }
 
+// pairCommands use two keys, together if the cluster can. Their one history shows a part of a write, and a write
+// that overtakes a batch which has read its key.
+func pairCommands(together bool) []redisCommand {
+	count2 := func(k *keyValue) string { k[1]++; return fmt.Sprint(":", k[1]) }
+	single := []redisCommand{
+		{"GET K", func(k *keyValue) string { return bulk(k[0]) }},
+		{"GET K2", func(k *keyValue) string { return bulk(k[1]) }},
+		{"INCR K", (*keyValue).count},
+		{"INCR K2", count2},
+	}
+	if !together {
+		return single
+	}
+	return append(single, []redisCommand{
+		{"GET K2; GET K", func(k *keyValue) string { return bulk(k[1]) + " " + bulk(k[0]) }},
+		{"INCR K; INCR K2", func(k *keyValue) string { return k.count() + " " + count2(k) }},
+		{"GET K2; INCR K", func(k *keyValue) string { return bulk(k[1]) + " " + k.count() }},
+		{"DEL K; DEL K2", func(k *keyValue) string { r := flagOf(k[0] != 0) + " " + flagOf(k[1] != 0); *k = keyValue{}; return r }},
+		{"EVAL " + copyScript + " 1 K", func(k *keyValue) string { k[1] = k[0] + 1; return ":1" }},
+		{"EVAL " + bothScript + " 1 K", func(k *keyValue) string { return "*2 " + count2(k) + " " + k.count() }},
+	}...)
+}
+
 func hashCommands(field, v int) []redisCommand {
 	get := redisCommand{"HMGET K 0 1", func(k *keyValue) string { return "*2 " + bulk(k[0]) + " " + bulk(k[1]) }}
 	set := redisCommand{fmt.Sprintf("HSET K %d %d", field, v), func(k *keyValue) string {
@@ -116,16 +147,16 @@ func hashCommands(field, v int) []redisCommand {
 
 func (l *redisLoad) init(w *world) {
 	l.w = w
-	for i := range 3 {
-		l.keys = append(l.keys, l.fresh(i == 0))
+	for _, kind := range []keyKind{hashKey, stringKey, stringKey, keyPair} {
+		l.keys = append(l.keys, l.fresh(kind))
 	}
 	for i := range w.members { // one at each member, also at those that fail
 		w.at(w.between(500*ms, 1500*ms), -1, func() { l.client(i) })
 	}
 }
 
-func (l *redisLoad) fresh(isHash bool) *redisKey {
-	k := &redisKey{id: l.w.newKey(func(h ring.Slot) bool { return slices.Contains(l.w.load.slots, h) }), isHash: isHash}
+func (l *redisLoad) fresh(kind keyKind) *redisKey {
+	k := &redisKey{id: l.w.newKey(func(h ring.Slot) bool { return slices.Contains(l.w.load.slots, h) }), kind: kind}
 	l.all = append(l.all, k)
 	return k
 }
@@ -142,11 +173,15 @@ func (l *redisLoad) client(at int) {
 	}
 	i := w.rng.IntN(len(l.keys))
 	if l.keys[i].unknown > 4 {
-		l.keys[i] = l.fresh(i == 0)
+		l.keys[i] = l.fresh(l.keys[i].kind)
 	}
 	k, commands := l.keys[i], stringCommands(100*(1+w.rng.IntN(3)))
-	if k.isHash {
+	switch k.kind {
+	case stringKey:
+	case hashKey:
 		commands = hashCommands(w.rng.IntN(2), 1+w.rng.IntN(3))
+	case keyPair:
+		commands = pairCommands(h.node.Table.CommitsTogether())
 	}
 	o := &redisOp{redisCommand: commands[w.rng.IntN(len(commands))], host: at, call: w.now}
 	k.ops = append(k.ops, o)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"container/heap"
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -273,7 +274,7 @@ func (h *host) start() {
 	h.calls, h.lead, h.leader, h.tableSeen, h.divergence = map[call]func(*replica.Answer){}, nil, -1, 0, 0
 	h.gossip.init(h)
 	h.node = replicate.NewNode(replica.Config{
-		ID: h.id, Boot: h.boot, Params: w.params(), Seed: w.rng.Uint64(), Run: w.execute,
+		ID: h.id, Boot: h.boot, Params: w.params(), Seed: w.rng.Uint64(), Run: w.execute, RunBatch: w.runBatch,
 		Defaults: replica.Defaults{TTL: sessionTTL, MaxAge: 12 * time.Hour, MaxSize: 1 << 20},
 	})
 	if h.disk != nil {
@@ -348,6 +349,9 @@ func (h *host) step(f func(replica.Time, *replica.Out)) {
 	for _, c := range h.out.Backend {
 		w.storage.call(h, c)
 	}
+	for _, j := range h.out.Jobs {
+		h.runJob(j)
+	}
 	for _, m := range h.out.Leader {
 		w.net.toLeader(h, m)
 	}
@@ -358,6 +362,22 @@ func (h *host) step(f func(replica.Time, *replica.Out)) {
 			h.answer(&a)
 		}
 	}
+}
+
+// runJob runs a job a little later, and reports its end later again.
+func (h *host) runJob(j replica.Job) {
+	w, boot := h.w, h.boot
+	later := func(f func()) {
+		w.at(w.between(10*us, 15*ms), h.idx, func() {
+			if h.up && h.boot == boot {
+				f()
+			}
+		})
+	}
+	later(func() {
+		j.Run(context.Background(), func(f func()) { f() })
+		later(func() { h.step(func(t replica.Time, out *replica.Out) { h.node.JobDone(t, j, out) }) })
+	})
 }
 
 func (h *host) answer(a *replica.Answer) {

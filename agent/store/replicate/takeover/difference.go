@@ -8,12 +8,17 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 const (
 	fetchBatch = 64
 	// MaxInFlight bounds the records on their way to the copies of one slot.
 	MaxInFlight = 256
+
+	// Bounds of the records in one message.
+	maxJoined      = 2 * keyvalue.MaxKeys
+	maxJoinedBytes = 256 << 20
 )
 
 // difference is a session whose record is not the same at all copies.
@@ -23,6 +28,7 @@ type difference struct {
 	merges bool                      // that may be so; otherwise the latest record wins (S3)
 	latest *session.Update           // with the full record, of those known so far
 	stored map[ring.Incarnation]bool // by these copies
+	with   []*session.Update         // of other sessions, which travel in the same message
 }
 
 // findDifferences lists the sessions that differ, and which records have to be
@@ -197,10 +203,28 @@ func (t *Takeovers) store(h ring.Slot) {
 		t.Put(e, h, d.latest.Full, d.latest.Age, d.latest.Left, nil)
 		o.left++
 	}
+	if o.left > 1 && t.Table.Speaks(member.Protocol4) {
+		o.joinRecords()
+	}
 	t.sendRecords(h)
 	if o.left == 0 {
 		t.open(h)
 	}
+}
+
+// joinRecords has all records travel in one message, since some may be the changes of one write. If this member
+// failed between two messages, the next owner would have a part of it.
+func (o *takeover) joinRecords() {
+	differences := slices.DeleteFunc(slices.Clone(o.order), func(d *difference) bool { return d.latest == nil })
+	var all []*session.Update
+	for _, d := range differences {
+		all = append(all, d.latest)
+	}
+	if len(all) > maxJoined || message.Size(&message.Replicate{Updates: all}) > maxJoinedBytes {
+		return // far more than pending writes differ
+	}
+	differences[0].with, o.order, o.left = all[1:], differences[:1], 1
+	o.byID = map[session.ID]*difference{differences[0].id: differences[0]}
 }
 
 func (t *Takeovers) sendRecords(h ring.Slot) {
@@ -231,7 +255,7 @@ func (t *Takeovers) sendRecord(h ring.Slot, d *difference) {
 			continue
 		}
 		if msg == nil {
-			msg = &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{d.latest}}
+			msg = &message.Replicate{SlotEpoch: t.At(h), Updates: append([]*session.Update{d.latest}, d.with...)}
 		}
 		t.Send(c.member, msg)
 	}

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -17,6 +18,7 @@ type Transfers struct {
 	*replica.State
 	missed  [ring.Slots]map[member.Number]*Transfer // by copies in sync
 	budgets map[member.Number]*budget
+	slowAt  int64 // when a write last took longer than Params.BulkDelay
 }
 
 // Transfer is the records that one member lacks in one slot. Of each session only the
@@ -78,9 +80,19 @@ func (t *Transfers) budget(num member.Number) *budget {
 	return b
 }
 
+// yieldFor is how long Params.BulkRate holds after a slow write. Otherwise only the window limits a transfer.
+const yieldFor = 100 * time.Millisecond
+
+// OnWrite takes the time that a copy has needed to acknowledge a write.
+func (t *Transfers) OnWrite(delay time.Duration) {
+	if delay > t.Params.BulkDelay {
+		t.slowAt = t.Now.Mono
+	}
+}
+
 func (t *Transfers) refill(b *budget) {
 	window := t.Params.BulkWindow
-	if b.refilledAt == 0 {
+	if b.refilledAt == 0 || t.Params.BulkDelay > 0 && t.Now.Since(t.slowAt) > yieldFor {
 		b.tokens = window
 	} else {
 		b.tokens = min(b.tokens+min(t.Now.Mono-b.refilledAt, 1e9)*(t.Params.BulkRate>>10)/(1e9>>10), window)
@@ -113,7 +125,7 @@ func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
 	keep := x.sent[:0]
 	for _, id := range x.sent {
 		r := x.records[id]
-		if r == nil || b.tokens > 0 && t.Now.Since(r.sentAt) >= 4*t.Params.Resend && !t.sendRecord(h, x, id, r) {
+		if r == nil || b.tokens > 0 && t.Now.Since(r.sentAt) >= 4*t.Params.Resend+t.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, id, r) {
 			continue
 		}
 		keep = append(keep, id)
@@ -254,4 +266,4 @@ func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 }
 
 // Size returns what a record on its way costs, approximately.
-func Size(r *session.Record) int64 { return int64(r.Size() + r.LargeReplies() + 256) }
+func Size(r *session.Record) int64 { return int64(r.Cost()) }

@@ -187,7 +187,7 @@ func TestRedis_rejectionsAreLoud(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := agenttest.NewCluster(t, 3, withRedisPort(nil))
 		p, m := dialPort(t, c, "m1"), c.Member("m1")
-		p.do("BRPOP queues:s3cr3t 0; BRPOP queues:other 0; CLIENT MAINT_NOTIFICATIONS on; GET; SET big:1 %s", strings.Repeat("x", 2<<20))
+		p.do("BRPOP queues:s3cr3t 0; BRPOP queues:other 0; CLIENT MAINT_NOTIFICATIONS on; GET; SET big:1 %s", strings.Repeat("x", 8<<20))
 		for _, setting := range []string{"maxmemory bla", "maxmemory-policy noeviction", "notify-keyspace-events KEA", "nosuch 1", "notify-keyspace-events K appendonly yes"} {
 			if got := p.do("CONFIG SET %s", setting); !strings.HasPrefix(got, "ERR CONFIG SET failed") {
 				t.Errorf("%s: %s", setting, got)

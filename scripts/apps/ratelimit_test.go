@@ -16,7 +16,7 @@ func TestExpress(t *testing.T) {
 }
 
 func TestFlask(t *testing.T) {
-	for _, strategy := range []string{"fixed-window", "moving-window"} {
+	for _, strategy := range []string{"fixed-window", "moving-window", "sliding-window-counter"} {
 		t.Run(strategy, func(t *testing.T) {
 			s := newSite(t)
 			s.serve(func(*machine) agents.Program {

@@ -7,8 +7,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(django dokuwiki express flask forward-auth gitea laravel mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin roundcube socket.io
-	streamlit vite wagtail wordpress wordpress-network)
+all=(django dokuwiki express flask forward-auth gitea laravel mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin redisson roundcube
+	socket.io streamlit vite wagtail wordpress wordpress-network)
 
 fail() {
 	echo "$*" >&2
@@ -39,6 +39,16 @@ cached() {
 	npm)
 		command -v npm >/dev/null || system npm
 		"$retry" npm install --prefix "$dir" --ignore-scripts --no-audit --no-fund --no-update-notifier "$@"
+		;;
+	maven) # one artifact, with its dependencies
+		command -v mvn >/dev/null || system maven default-jdk-headless
+		mkdir "$dir"
+		IFS=: read -r group artifact version <<<"$1"
+		cat >"$dir/pom.xml" <<-POM
+			<project><modelVersion>4.0.0</modelVersion><groupId>rondel.test</groupId><artifactId>app</artifactId><version>1</version>
+			<dependencies><dependency><groupId>$group</groupId><artifactId>$artifact</artifactId><version>$version</version></dependency></dependencies></project>
+		POM
+		"$retry" mvn -q -B -ntp -f "$dir/pom.xml" dependency:copy-dependencies -DoutputDirectory="$dir"
 		;;
 	conda)
 		command -v micromamba >/dev/null || fail "$1 comes from conda-forge: install micromamba"
@@ -75,6 +85,7 @@ for application; do
 		cached mediawiki debian 'mediawiki=1:1.39.*' 'mediawiki-classes=1:1.39.*' # Debian drops superseded patches
 		;;
 	oauth2-proxy | forward-auth) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
+	redisson) cached redisson maven org.redisson:redisson:4.8.0 ;;
 	streamlit) cached streamlit pypi streamlit==1.69.0 ;;
 	vite) cached vite npm vite@8.4.6 vue@3.5.48 vue-router@4.5.1 ;;
 	wagtail) cached wagtail pypi wagtail==8.1.1 Django==5.2.20 redis==8.2.1 ;;

@@ -19,18 +19,24 @@ import (
 
 // load is a number of users, each of whom asks for the next page as soon as they have one.
 type load struct {
-	name  string
-	users int
+	name      string
+	users     int
+	returning bool
 }
 
 // measure lets the sites take turns under a load, after a warm-up.
 func (b *bench) measure(ctx context.Context, l load, sites []*site) error {
 	samples := make([]samples, len(sites))
 	for round := range 1 + b.rounds {
-		for i, s := range sites {
+		if round > 0 && l.returning {
+			time.Sleep(returningPause)
+		}
+		for k := range sites {
+			i := (k + round) % len(sites) // a site's place in the order changes its result
+			s := sites[i]
 			var err error
 			if round == 0 {
-				_, err = s.browse(ctx, l.users, time.Second)
+				_, err = s.browse(ctx, l, time.Second)
 			} else {
 				err = b.round(ctx, l, s, &samples[i])
 			}
@@ -54,7 +60,7 @@ func (b *bench) round(ctx context.Context, l load, s *site, into *samples) error
 		return err
 	}
 	began := time.Now()
-	latencies, err := s.browse(ctx, l.users, b.length)
+	latencies, err := s.browse(ctx, l, b.length)
 	if err != nil {
 		return err
 	}
@@ -87,10 +93,13 @@ func (s *site) cpuTime() (servers, others time.Duration, err error) {
 }
 
 // browse returns the latency of each page in milliseconds.
-func (s *site) browse(ctx context.Context, users int, d time.Duration) ([]float64, error) {
+func (s *site) browse(ctx context.Context, l load, d time.Duration) ([]float64, error) {
+	if l.returning {
+		return s.browseReturning(ctx, l.users)
+	}
 	group, ctx := errgroup.WithContext(ctx)
-	latencies, end := make([][]float64, users), time.Now().Add(d)
-	for i := range users {
+	latencies, end := make([][]float64, l.users), time.Now().Add(d)
+	for i := range l.users {
 		group.Go(func() (err error) {
 			for more := true; more && err == nil; more = time.Now().Before(end) {
 				b, began := <-s.browsers, time.Now()
@@ -124,7 +133,7 @@ func (b *bench) record(ctx context.Context, l load, s *site) error {
 	go func() { ended <- perf.Wait() }()
 	var err error
 	for err == nil && len(ended) == 0 { // perf takes a while to begin
-		_, err = s.browse(ctx, l.users, time.Second/2)
+		_, err = s.browse(ctx, l, time.Second/2)
 	}
 	return errors.Join(err, <-ended)
 }

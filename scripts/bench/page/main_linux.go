@@ -93,8 +93,8 @@ func (b *bench) run(ctx context.Context) error {
 // compare runs the selected cases for one number of hosts.
 func (b *bench) compare(ctx context.Context, hosts int) (err error) {
 	var loads []load
-	for _, users := range []int{48, 3} {
-		if l := (load{fmt.Sprintf("%d hosts, %d users", hosts, users), users}); b.only.MatchString(l.name) {
+	for _, l := range []load{{"48 returning users", 48, true}, {"48 users", 48, false}, {"3 users", 3, false}} {
+		if l.name = fmt.Sprintf("%d hosts, %s", hosts, l.name); b.only.MatchString(l.name) {
 			loads = append(loads, l)
 		}
 	}

@@ -62,13 +62,14 @@ listen shop
 
 // site is an application on several hosts, with what is in front of it and what keeps its sessions.
 type site struct {
-	name     string
-	bin      string // Rondel's binary; empty for HAProxy and Redis
-	network  *lan.LAN
-	outside  *lan.Host // where the browsers are
-	hosts    []*host
-	servers  []*agents.Process // their CPU time counts
-	browsers chan *browser     // those that no user has at the moment
+	name      string
+	bin       string // Rondel's binary; empty for HAProxy and Redis
+	network   *lan.LAN
+	outside   *lan.Host // where the browsers are
+	hosts     []*host
+	servers   []*agents.Process // their CPU time counts
+	returning []*browser
+	browsers  chan *browser // those that no user has at the moment
 }
 
 // start starts a site and logs its users in.

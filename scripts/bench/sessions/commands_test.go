@@ -48,7 +48,7 @@ func BenchmarkCommands(b *testing.B) {
 	rondel, redis := startAgents(b, os.Args[0], "", ""), startRedis(b, false)
 	ours, theirs := dialServers(b, rondel.procs[0].redis, rondel.pids()), dialServers(b, redis.lines[0].conn.RemoteAddr().String(), redis.pids())
 	table, only := report.Header("command", "Rondel, µs", "Redis, µs", "ratio", "another client's wait, ms", "with Redis"), regexp.MustCompile(os.Getenv("ONLY"))
-	for _, c := range commandCases {
+	for i, c := range commandCases {
 		if !only.MatchString(c.name) {
 			continue
 		}
@@ -56,6 +56,11 @@ func BenchmarkCommands(b *testing.B) {
 		for range knob(b, "ROUNDS") {
 			ours.measure(c, &us)
 			theirs.measure(c, &them)
+		}
+		if dir := os.Getenv("PROFILE"); dir != "" {
+			rondel.profile(b, fmt.Sprintf("%s/%d-%s", dir, i, c.args[0]))
+			ours.measure(c, new(commandCost))
+			rondel.profile(b, "")
 		}
 		table += report.Row(c.name, us.cpuTime(), them.cpuTime(), report.Ratio(us.cpuTime(), them.cpuTime()), us.wait(), them.wait())
 	}

@@ -3,7 +3,6 @@ package redis
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,15 +15,13 @@ import (
 // queue to this agent. An owner that has failed delays only its own keys.
 const (
 	maxScripts     = 32 // each runs for up to a millisecond
+	maxSlotScripts = 16 // of them in one slot, where all wait while one is long
 	maxSlowScripts = 2  // while the owner needs slowScript to give one up
 	maxUnsureReads = 12 // by connections whose last reply was large, or that have had none
 	maxHugeReads   = 2  // those of them that read a key many times, and all while huge values arrive
 )
 
 const slowScript = 25 * time.Millisecond
-
-// maxScriptTurn ends the turn of a script that is long, or waits for a long one. Neither keeps its owner's other keys waiting.
-const maxScriptTurn = 100 * time.Millisecond
 
 // Sizes of replies.
 const (
@@ -55,29 +52,31 @@ func (s *Server) queuesFor(id session.ID) *ownerQueues {
 
 // admitScript waits until the owner of a key may get another script. It returns nil if ctx ends first.
 func (s *Server) admitScript(ctx context.Context, id session.ID) (end func(yielded bool)) {
-	q := s.queuesFor(id)
-	endTurn, endSlow := q.scripts.Take(ctx, time.Millisecond), func() {}
-	if endTurn == nil {
-		return nil
-	}
-	if q.slowLately.Load() > 0 {
-		if endSlow = q.slow.Take(ctx, time.Millisecond); endSlow == nil {
-			endTurn()
-			return nil
+	slot, _ := id.Slot()
+	q, ends := s.queuesFor(id), make([]func(), 0, 3)
+	release := func() {
+		for _, end := range ends {
+			end()
 		}
 	}
-	began, release := time.Now(), sync.OnceFunc(func() {
-		endSlow()
-		endTurn()
-	})
-	overdue := time.AfterFunc(maxScriptTurn, release)
+	take := func(from *fair.Queue) bool {
+		end := from.Take(ctx, time.Millisecond)
+		if end != nil {
+			ends = append(ends, end)
+		}
+		return end != nil
+	}
+	if !take(&s.slotScripts[slot]) || !take(&q.scripts) || q.slowLately.Load() > 0 && !take(&q.slow) {
+		release()
+		return nil
+	}
+	began := time.Now()
 	return func(yielded bool) {
 		if yielded && time.Since(began) > slowScript {
 			q.slowLately.Store(maxScripts)
 		} else if q.slowLately.Load() > 0 {
 			q.slowLately.Add(-1)
 		}
-		overdue.Stop()
 		release()
 	}
 }

@@ -117,22 +117,28 @@ func TestOwners_boundUnsureReads(t *testing.T) {
 	}
 }
 
-// An owner gets a bounded number of scripts at a time, and fewer while it takes long to give them up.
+// An owner gets a bounded number of scripts at a time, and fewer for one slot, or while it takes long to give them up.
 func TestOwners_boundScripts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, id := New(Options{Log: hclog.NewNullLogger(), Sessions: &owner{}}), session.KeyID(0, []byte("a"))
-		for _, want := range []int{maxScripts, maxSlowScripts} {
+		s := New(Options{Log: hclog.NewNullLogger(), Sessions: &owner{}})
+		for _, want := range []int{maxSlotScripts, maxScripts, maxSlowScripts} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			var ends []func(bool)
-			for end := s.admitScript(ctx, id); end != nil && len(ends) <= want; end = s.admitScript(ctx, id) {
+			admit := func() func(bool) {
+				if want == maxSlotScripts {
+					return s.admitScript(ctx, session.KeyID(0, []byte("a")))
+				}
+				return s.admitScript(ctx, session.KeyID(0, []byte(strconv.Itoa(len(ends)))))
+			}
+			for end := admit(); end != nil && len(ends) <= want; end = admit() {
 				ends = append(ends, end)
 			}
 			if cancel(); len(ends) != want {
 				t.Fatalf("%d scripts are admitted, want %d", len(ends), want)
 			}
 			for _, end := range ends {
-				end(true)
+				end(want != maxSlotScripts)
 			}
 		}
 	})

@@ -28,6 +28,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/redis/settings"
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -97,8 +98,9 @@ type Server struct {
 	running           atomic.Int64 // those of transactions after EXEC
 	collecting        atomic.Bool  // Go collects what evicted connections have held
 	evictions         throttle.Log
-	turns             fair.Queue    // for what connections cannot do in one go
-	scriptStart       sync.Mutex    // see startAlone
+	turns             fair.Queue // for what connections cannot do in one go
+	scriptStart       sync.Mutex // see startAlone
+	slotScripts       [ring.Slots]fair.Queue
 	owners            sync.Map      // the *ownerQueues of each member.Number
 	listings          fair.Queue    // for commands that list keys or subscriptions
 	reads             history.Reads // if values are merged
@@ -135,6 +137,9 @@ func New(o Options) *Server {
 	s.reset.Store(&counters{})
 	s.scripts = s.newRunner()
 	s.round.sessions, s.listings.Turns = o.Sessions, maxListings
+	for h := range s.slotScripts {
+		s.slotScripts[h].Turns = maxSlotScripts
+	}
 	s.life, s.abort = context.WithCancel(context.Background())
 	s.Reload(o.MaxSession, o.LargeKeys)
 	return s

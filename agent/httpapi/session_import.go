@@ -144,7 +144,14 @@ func readKeyFields(attributes []byte, encoded []api.EncodedAttribute) ([]session
 		return nil, err
 	}
 	attrs := make([]session.Attr, 0, len(members)+len(encoded))
+	isEncoded := map[string]bool{}
+	for _, a := range encoded {
+		isEncoded[string(a.Name)] = true
+	}
 	for _, m := range members {
+		if isEncoded[m.Name] {
+			continue
+		}
 		value, _, isBinary := readBinary(m.Value)
 		if !isBinary {
 			var text string

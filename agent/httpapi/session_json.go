@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -113,6 +114,9 @@ func (v *view) appendJSON(b []byte) []byte {
 			encoded = append(encoded, a)
 			continue
 		}
+		if len(encoded) > 0 && v.hasOrder() { // an import adds the encoded fields last
+			encoded = append(encoded, a)
+		}
 		if !first {
 			b = append(b, ',')
 		}
@@ -135,6 +139,11 @@ func (v *view) appendJSON(b []byte) []byte {
 		b = append(b, `,"Stale":true`...)
 	}
 	return append(b, '}')
+}
+
+// hasOrder reports whether the session is a key that lists its fields in the order in which they were added.
+func (v *view) hasOrder() bool {
+	return v.id.IsKey() && len(v.attrs) <= keyvalue.MaxSmall && (v.group == string(keyvalue.Hash) || v.group == string(keyvalue.Set))
 }
 
 // looksBinary reports whether a JSON attribute has the form in which binary ones are shown.

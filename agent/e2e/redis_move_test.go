@@ -80,10 +80,26 @@ func wantAll(t *testing.T, text string, parts ...string) {
 	}
 }
 
+// byName has the reads of hashes and sets sort their replies, since Redis lists those in no order unless they
+// are small.
+func byName(reads [][]any) [][]any {
+	const sorted = `local step, all, list = tonumber(ARGV[2]), redis.call(ARGV[1], KEYS[1]), {}
+		for i = 1, #all, step do list[#list + 1] = #all[i] .. ":" .. table.concat(all, "", i, i + step - 1) end
+		table.sort(list)
+		return list`
+	for i, r := range reads {
+		if step, ok := map[any]int{"SMEMBERS": 1, "HGETALL": 2}[r[0]]; ok {
+			reads[i] = []any{"EVAL", sorted, 1, r[1], r[0], step}
+		}
+	}
+	return reads
+}
+
 func TestRedisMove_everyByteThereAndBack(t *testing.T) {
 	t.Parallel()
 	first, socket, second := newSingle(t, ""), startRedis(t), newSingle(t, "")
 	writes, reads := awkwardKeys()
+	reads = byName(reads)
 	first.replies(t, writes...)
 	first.sessionCommand(t, 0, "export", "unix://"+socket)
 	real := redisAt(t, "unix", socket)
@@ -105,7 +121,7 @@ func TestRedisMove_namesWhatItLeavesOutAndKeeps(t *testing.T) {
 	t.Parallel()
 	n, socket := newSingle(t, ""), startRedis(t)
 	real, ours, url := redisAt(t, "unix", socket), redisAt(t, "tcp", n.Place.Redis()), "unix://"+socket
-	real("SET a old EX 5000", "HSET h f old", "XADD jobs * a b", "SETRANGE huge 9000000 x", "RPUSH long "+strings.Repeat("x", 2<<20), "SELECT 20", "SET far 1", "SELECT 0")
+	real("SET a old EX 5000", "HSET h f old", "XADD jobs * a b", "SETRANGE huge 9000000 x", "RPUSH long "+strings.Repeat("x", 8<<20), "SELECT 20", "SET far 1", "SELECT 0")
 	ours("SET a new", "HSET h g new", "SET own 1")
 	wantAll(t, n.sessionCommand(t, 1, "import", url), `"jobs" in database 0: the type stream`, `"huge"`, `"long"`, "database 20", "-replace: 2", "4 keys left out")
 	if got := ours("GET a") + ours("HKEYS h"); got != "new[g]" {

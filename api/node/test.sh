@@ -4,6 +4,9 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../../scripts/clients/prepare.sh
-[ -e node_modules/typescript ] || ../../scripts/retry.sh npm install --silent --no-audit --no-fund --no-package-lock
+if ! cmp -s package.json node_modules/.installed; then
+	../../scripts/retry.sh npm install --silent --no-audit --no-fund --no-package-lock
+	cp package.json node_modules/.installed
+fi
 npx tsc --noEmit --strict --module nodenext test/types.ts
 exec node --test test/*.test.js

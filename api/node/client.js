@@ -23,9 +23,13 @@ export class Client {
     this.timeout = timeout;
   }
 
-  /** Returns the agent's response, or null if there is no such session. With a key, a change happens once. */
-  async request(method, path, body, key) {
+  /**
+   * Returns the agent's response with its ETag, or null if there is no such session.
+   * With a key, a change happens once. With an ETag, it happens only to that version.
+   */
+  async request(method, path, body, key, etag) {
     const headers = { ...(body && { 'Content-Type': 'application/json' }), ...(key && { 'Idempotency-Key': key }) };
+    if (etag) headers['If-Match'] = etag;
     const text = body && JSON.stringify(body);
     const end = Date.now() + this.timeout;
     for (let pause = 50; ; pause = Math.min(2 * pause, 500)) {
@@ -34,8 +38,8 @@ export class Client {
       let problem;
       for (const agent of [...this.agents].sort((a, b) => last(a) - last(b))) {
         try {
-          const [status, response] = await agent.send(method, `/v1/sessions${path}`, text, headers);
-          if (![502, 503, 504].includes(status)) return read(agent, status, response);
+          const [status, response, ETag] = await agent.send(method, `/v1/sessions${path}`, text, headers);
+          if (![502, 503, 504].includes(status)) return read(agent, status, response, ETag);
           problem = `${agent.address}: ${parse(response).Error ?? `status ${status}`}`;
         } catch (error) {
           if (error instanceof RondelError) throw error;
@@ -74,7 +78,7 @@ class Agent {
         try {
           const parts = [];
           for await (const part of response) parts.push(part);
-          resolve([response.statusCode, Buffer.concat(parts).toString()]);
+          resolve([response.statusCode, Buffer.concat(parts).toString(), response.headers.etag]);
         } catch (error) {
           reject(error);
         } finally {
@@ -93,9 +97,9 @@ class Agent {
   }
 }
 
-function read(agent, status, text) {
+function read(agent, status, text, ETag) {
   const response = parse(text);
-  if (status < 300) return response;
+  if (status < 300) return { ...response, ETag };
   if (response.Code === 'unknown_session') return null;
   throw new RondelError(`session: ${response.Error ?? `status ${status} from ${agent.address}, which is not an agent of Rondel`}`, response.Code);
 }

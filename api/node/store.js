@@ -1,9 +1,13 @@
 import { createHash, randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, RondelError } from './client.js';
 import { LONGEST, lifetime, toAttributes, toSession } from './entries.js';
 
 /** The entry of a session that has its Read. It is never sent. */
 const READ = '$read';
+
+/** The entry with a session's generation. From 11.2, @fastify/session changes that at a login, and keeps the id in the store. */
+const METADATA = '__fastifySessionMetadata';
 
 /** Both frameworks know no maximum age, only the time since the last use. */
 const MAX_AGE = `${LONGEST}s`;
@@ -11,17 +15,19 @@ const MAX_AGE = `${LONGEST}s`;
 /** The attributes that the agents had when a request read or last saved its session. */
 class Read {
   #id;
+  #generation;
   #attributes;
 
-  constructor(id, attributes) {
+  constructor(id, session, attributes) {
     this.#id = id;
+    this.#generation = generationOf(id, session);
     this.#attributes = attributes;
   }
 
   /** Returns nothing for a Read that the application has copied from another session, as at a login. */
   static of(id, session) {
     const read = session?.[READ];
-    return read instanceof Read && read.#id === id ? read.#attributes : undefined;
+    return read instanceof Read && read.#id === id && read.#generation === generationOf(id, session) ? read.#attributes : undefined;
   }
 
   /** Keeps it out of the session's JSON. */
@@ -36,6 +42,7 @@ class Read {
 export const store = (Base) => class extends Base {
   #client;
   #changes = new WeakMap(); // how many increments and the like a request has sent
+  #queues = new Map(); // the last conditional change of each session, until it settles
 
   /**
    * @param {object} [options]
@@ -53,13 +60,20 @@ export const store = (Base) => class extends Base {
       const session = found && toSession(found.Attributes, Date.parse(found.Expires));
       if (!session) return null;
       const attributes = new Map(Object.entries(found.Attributes).map(([name, value]) => [name, JSON.stringify(value)]));
-      return { ...session, [READ]: new Read(id, attributes) }; // the frameworks copy only enumerable entries
+      return { ...session, [READ]: new Read(id, session, attributes) }; // the frameworks copy only enumerable entries
     });
   }
 
   set(id, session, done) {
     callBack(done, async () => {
       if (!(await this.#save(id, session))) await this.#client.request('POST', `${path(id)}/touch`);
+    });
+  }
+
+  /** Saves like set, but fails with ENOENT unless the stored session has this generation. */
+  compareAndSet(id, generation, session, done) {
+    callBack(done, async () => {
+      if (!(await this.#save(id, session, generation))) await this.#touchGeneration(id, generation);
     });
   }
 
@@ -98,30 +112,71 @@ export const store = (Base) => class extends Base {
   }
 
   /** Sends the entries that have changed, and returns whether there were any. */
-  async #save(id, session) {
+  async #save(id, session, generation) {
     const attributes = toAttributes(session);
+    if (generationOf(id, session) === id) attributes.delete(METADATA); // the default, so that only a login writes it
     const read = Read.of(id, session);
     const changes = difference(read ?? new Map(), attributes);
     if (read && changes.length === 0) return false;
     // A session that has ended since it was read, as by a log-out, stays so.
-    await this.#write(read ? 'PATCH' : 'PUT', id, session, changes);
-    Object.defineProperty(session, READ, { value: new Read(id, attributes), enumerable: false, writable: true, configurable: true });
+    await this.#write(read ? 'PATCH' : 'PUT', id, session, changes, generation);
+    Object.defineProperty(session, READ, { value: new Read(id, session, attributes), enumerable: false, writable: true, configurable: true });
     return true;
   }
 
-  #write(method, id, session, changes) {
+  #write(method, id, session, changes, generation) {
     const Attributes = Object.fromEntries(changes.map(([name, text]) => [name, JSON.parse(text)]));
-    return this.#client.request(method, path(id), { Attributes, TTL: lifetime(session.cookie), MaxAge: MAX_AGE }, randomUUID());
+    const body = { Attributes, TTL: lifetime(session.cookie), MaxAge: MAX_AGE };
+    return this.#inGeneration(id, generation, (etag) => this.#client.request(method, path(id), body, randomUUID(), etag));
+  }
+
+  /** Sends a change. With a generation, the agent applies it only to a version of the session that has this generation. */
+  async #inGeneration(id, generation, send) {
+    if (generation === undefined) return send();
+    const end = Date.now() + this.#client.timeout;
+    const run = () => this.#sendIfMatch(id, generation, send, end);
+    // Changes take turns within a process: of those that read the same version, all but one would have to try again.
+    const change = this.#queues.get(id)?.then(run, run) ?? run();
+    this.#queues.set(id, change);
+    try {
+      return await change;
+    } finally {
+      if (this.#queues.get(id) === change) this.#queues.delete(id);
+    }
+  }
+
+  async #sendIfMatch(id, generation, send, end) {
+    for (let pause = 5; Date.now() <= end; pause = Math.min(2 * pause, 50)) {
+      try {
+        const response = await send(await this.#touchGeneration(id, generation));
+        if (!response) throw ended();
+        return response;
+      } catch (error) {
+        if (error.code !== 'version_mismatch') throw error;
+      }
+      await sleep(Math.random() * pause); // a parallel request came first
+    }
+    throw new RondelError(`session: parallel requests have kept it busy for ${this.#client.timeout} ms`, 'version_mismatch');
+  }
+
+  /** Restarts the idle time and returns the ETag. Fails unless the session has this generation. */
+  async #touchGeneration(id, generation) {
+    const found = await this.#client.request('GET', `${path(id)}?touch`);
+    if (!found || generationOf(id, found.Attributes) !== generation) throw ended();
+    return found.ETag;
   }
 
   async #change(request, name, operation, body) {
     const id = idOf(request);
-    await this.#save(id, request.session); // what this request has changed comes first
+    const { session } = request;
+    const generation = session[METADATA] && session.isPersisted?.() ? session.sessionId : undefined;
+    await this.#save(id, session, generation); // what this request has changed comes first
     const n = (this.#changes.get(request) ?? 0) + 1;
     this.#changes.set(request, n);
     const key = `${request.headers['rondel-request-id'] ?? randomUUID()}-${n}`;
-    const response = await this.#client.request('POST', `${path(id)}/attributes/${encodeURIComponent(name)}/${operation}`, body, key);
-    if (!response) throw new RondelError('session: it has ended during the request; the user may have logged out in another one');
+    const target = `${path(id)}/attributes/${encodeURIComponent(name)}/${operation}`;
+    const response = await this.#inGeneration(id, generation, (etag) => this.#client.request('POST', target, body, key, etag));
+    if (!response) throw ended();
     return response;
   }
 
@@ -136,7 +191,11 @@ export const store = (Base) => class extends Base {
 /** Hides the store's own entry from Object.keys and the like. */
 export const hideRead = (session) => (READ in session ? Object.defineProperty(session, READ, { enumerable: false }) : session);
 
-const idOf = (request) => request.sessionID ?? request.session.sessionId;
+const idOf = (request) => request.sessionID ?? request.session.sessionStoreId ?? request.session.sessionId;
+
+const generationOf = (id, session) => session[METADATA]?.generation ?? id;
+
+const ended = () => new RondelError('session: it has ended during the request; the user may have logged in or out in another one', 'ENOENT');
 
 /** Both frameworks choose the id before they ask the store. A hash stands for one that the API would reject. */
 const path = (id) => `/app:${/^[\w-]{16,128}$/.test(id) ? id : createHash('sha256').update(String(id)).digest('hex')}`;

@@ -9,7 +9,7 @@ export interface StoreOptions {
 
 /** No agent has responded, or an agent has refused a request. */
 export class RondelError extends Error {
-  /** The code of the API, such as session_too_large. */
+  /** The code of the API, such as session_too_large, or ENOENT if the session was destroyed or regenerated during the request. */
   code: string;
 }
 

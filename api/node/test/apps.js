@@ -36,11 +36,11 @@ export async function startExpress(options) {
   return { port: server.address().port, store, close: () => { server.closeAllConnections(); server.close(); store.close(); } };
 }
 
-export async function startFastify(options) {
+export async function startFastify(options, plugin = fastifySession) {
   const store = new FastifyStore(options);
   const app = Fastify();
   await app.register(cookie);
-  await app.register(fastifySession, { store, secret, saveUninitialized: false, cookie: { secure: false, maxAge: 60000 } });
+  await app.register(plugin, { store, secret, saveUninitialized: false, cookie: { secure: false, maxAge: 60000 } });
   app.get('/set/:name/:value', async (req) => {
     req.session[req.params.name] = req.params.value;
     return req.session;

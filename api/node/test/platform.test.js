@@ -14,17 +14,20 @@ import fastifySession from '@fastify/session';
 import express from 'express';
 import expressSession from 'express-session';
 import Fastify from 'fastify';
+import fastifySession110 from 'fastify-session-11.0';
+import fastifySession111 from 'fastify-session-11.1';
 import { RondelStore as ExpressStore } from '../express.js';
 import { RondelStore as FastifyStore } from '../fastify.js';
 
 const released = await import(`${process.env.RELEASED_CLIENTS}/node/store.js`);
 
 const HOUR = 3600000;
+const METADATA = '__fastifySessionMetadata'; // random and read-only
 const call = (req, method) => new Promise((resolve, reject) => req.session[method]((error) => (error ? reject(error) : resolve())));
 const set = (entries) => (req) => void Object.assign(req.session, entries);
 const setCookie = (fields) => (req) => void Object.assign(req.session.cookie, fields);
 const login = set({ user: 'ada' });
-const show = (req) => ({ ...req.session, cookie: undefined });
+const show = (req) => ({ ...req.session, cookie: undefined, [METADATA]: undefined });
 const hours = ({ session: { cookie } }) => [cookie.maxAge, cookie.originalMaxAge].map((ms) => ms && Math.round(ms / HOUR));
 
 // Each step is one request. ttl is the idle time that the agents must have in the end.
@@ -46,7 +49,7 @@ const scenarios = {
   'save and reload': { steps: [login, async (req) => [set({ a: 1 })(req), await call(req, 'save'), await call(req, 'reload'), show(req)], show] },
   'a login that copies the entries': {
     steps: [set({ cart: ['tea'] }), async (req) => {
-      const old = Object.fromEntries(Object.entries(req.session));
+      const old = Object.fromEntries(Object.entries(req.session).filter(([name]) => name !== METADATA));
       await call(req, 'regenerate');
       Object.assign(req.session, old, { user: 'ada' });
     }, show],
@@ -66,15 +69,17 @@ const frameworks = {
       res.json([await step(req)]);
     });
   },
-  async fastify(store, { cookie = { maxAge: 2 * HOUR }, id }) {
+  async fastify(store, { cookie = { maxAge: 2 * HOUR }, id }, plugin = fastifySession) {
     const fastify = Fastify().register(fastifyCookie);
-    fastify.register(fastifySession, { ...options, store, cookie: { ...cookie, secure: false }, idGenerator: id });
+    fastify.register(plugin, { ...options, store, cookie: { ...cookie, secure: false }, idGenerator: id });
     await fastify.get('/step', async (req) => {
-      lastId = req.session.sessionId;
+      lastId = req.session.sessionStoreId ?? req.session.sessionId;
       return [await step(req)];
     }).ready();
     return fastify.routing;
   },
+  'fastify 11.0': (store, scenario) => frameworks.fastify(store, scenario, fastifySession110),
+  'fastify 11.1': (store, scenario) => frameworks.fastify(store, scenario, fastifySession111),
 };
 
 before(async () => {
@@ -115,8 +120,11 @@ function open(t, Store) {
   return store;
 }
 
-for (const [framework, Store] of [['express', ExpressStore], ['fastify', FastifyStore]]) {
+for (const framework of Object.keys(frameworks)) {
+  const Store = framework === 'express' ? ExpressStore : FastifyStore;
   for (const [name, scenario] of Object.entries(scenarios)) {
+    // 11.0 is no reference for these: with its MemoryStore, a date turns into a maxAge and a save after reload throws.
+    if (framework === 'fastify 11.0' && ['a cookie with a date', 'save and reload'].includes(name)) continue;
     test(`${framework}: ${name}`, async (t) => {
       app = await frameworks[framework](undefined, scenario);
       const want = await visit(direct(), scenario.steps);
@@ -133,10 +141,12 @@ for (const [framework, Store] of [['express', ExpressStore], ['fastify', Fastify
 
   test(`${framework}: the released client's sessions are read, and it reads ours`, async (t) => {
     const cookies = {};
-    const old = app = await frameworks[framework](open(t, released.store(expressSession.Store)), {});
+    // The released client needs @fastify/session before 11.2, which reads only its own cookies.
+    const upgrade = framework === 'fastify';
+    const old = app = await frameworks[upgrade ? 'fastify 11.1' : framework](open(t, released.store(expressSession.Store)), {});
     await visit(direct(), [set({ user: 'ada', cart: ['tea'], none: null })], cookies);
     app = await frameworks[framework](open(t, Store), {});
-    const got = await visit(direct(), [show, hours, set({ user: null })], cookies);
+    const got = await visit(direct(), [show, hours, set({ user: null })], upgrade ? { ...cookies } : cookies);
     assert.deepEqual(got, [{ user: 'ada', cart: ['tea'], none: null }, [2, 2], null]);
     app = old;
     assert.deepEqual(await visit(direct(), [(req) => [req.session.cart, Boolean(req.session.user)]], cookies), [[['tea'], false]]);

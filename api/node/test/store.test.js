@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import fastifySession111 from 'fastify-session-11.1';
 import { startExpress, startFastify } from './apps.js';
 
 let agents, command, stop;
@@ -46,7 +47,11 @@ class Browser {
   }
 }
 
-for (const [name, start] of [['express-session', startExpress], ['@fastify/session', startFastify]]) {
+for (const [name, start] of [
+  ['express-session', startExpress],
+  ['@fastify/session', startFastify],
+  ['@fastify/session 11.1', (options) => startFastify(options, fastifySession111)],
+]) {
   describe(name, () => {
     test('a session from log-in to log-out', async (t) => {
       const app = await start({ addresses: agents.map((a) => a.http) });

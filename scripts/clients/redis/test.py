@@ -223,6 +223,13 @@ def try_example(folder, redis):
         at.unlink()
 
 
+def same_fastify_store():
+    """The store that redis.md has for Fastify is the tested one."""
+    page = (HERE / "../../../website/content/docs/redis.md").read_text()
+    store = page.split("```js\n// Fastify\n")[1].split("```")[0]
+    expect("fastify.js has the store of redis.md", store in (HERE / "node/fastify.js").read_text(), True)
+
+
 def stays(u, what):
     """The user is still logged in. An application may need a moment to connect again."""
     for _ in range(50):
@@ -256,6 +263,8 @@ def main():
             for i, app in enumerate(apps):
                 pool.submit(check, app.name, live, app, redis[i % 3])
         for folder in folders:
+            if folder == "node":
+                check("node fastify", same_fastify_store)
             if folder in EXAMPLES:
                 check(f"{folder} example", try_example, folder, redis[2])
             if folder in PROGRAMS and subprocess.run([*PROGRAMS[folder], redis[0]], cwd=HERE / folder).returncode:

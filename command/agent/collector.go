@@ -18,6 +18,10 @@ const (
 	maxGarbage = 32 << 20
 )
 
+// largeShare divides a large heap into what its garbage may take. Such a heap is mostly values, which a collection
+// does not read.
+const largeShare = 6
+
 // reserve is the memory that garbage leaves to the rest of the machine, or 11/16 of the machine's if that is less.
 // It allows for what a busy agent allocates beyond the limit during a collection.
 const reserve = 1408 << 20
@@ -94,8 +98,9 @@ func limitFor(memory, live, overhead uint64) uint64 {
 func percentFor(allocated uint64, in time.Duration, scan, live uint64) int {
 	live = max(live, 4<<20) // Go treats smaller heaps like this one
 	garbage := float64(allocated) / max(in, time.Millisecond).Seconds() * float64(scan) / maxScan
-	least := min(live, max(live/4, maxGarbage)) // a large heap that is seldom written need not double
-	return int(100 * max(float64(least), min(garbage, float64(live+maxGarbage))) / float64(live))
+	least := min(live, max(live/largeShare, maxGarbage))
+	most := min(live+maxGarbage, max(live/largeShare, 3*maxGarbage))
+	return int(100 * max(float64(least), min(garbage, float64(most))) / float64(live))
 }
 
 // Go itself returns memory to the system for minutes after it was needed. What a crowd of new clients leaves, such

@@ -23,8 +23,8 @@ func TestCollectorPercent(t *testing.T) {
 		{"a proxy for HTTP/2", 20, 6, 20, 500 * time.Millisecond, 150},
 		{"few sessions, written often", 16, 10, 16, 250 * time.Millisecond, 300},
 		{"few sessions, written as often as possible", 16, 10, 16, 20 * time.Millisecond, 300},
-		{"many sessions, written often", 3200, 2000, 3200, 40 * time.Second, 101},
-		{"many sessions, written seldom", 100, 400, 1000, 2 * time.Minute, 25},
+		{"many sessions, written often", 3200, 2000, 3200, 40 * time.Second, 16},
+		{"many sessions, written seldom", 100, 400, 1000, 2 * time.Minute, 16},
 		{"a tiny heap", 1, 1, 1, 0, 900},
 	} {
 		if got := percentFor(c.allocated<<20, c.in, c.scan<<20, c.live<<20); got != c.want {

@@ -245,7 +245,7 @@ func TestRedis_storedKeysOfFormat2DoNotExpire(t *testing.T) {
 		store := memory.Open()
 		keys := map[session.ID]bool{"key:0:kept": true, "key:0:timed": false}
 		for id, noExpiry := range keys {
-			rec := &session.Record{ID: id, Ver: 1, TTL: time.Hour, MaxAge: session.NamedMaxAge, NoExpiry: noExpiry}
+			rec := &session.Record{Header: session.Header{ID: id, Ver: 1, TTL: time.Hour, MaxAge: session.NamedMaxAge, NoExpiry: noExpiry}}
 			rec.SetLabels(session.Labels{Type: "string"})
 			if err := store.Save(t.Context(), backend.Change{Next: &backend.Session{
 				ID: id, Version: rec.Version(), Saved: time.Now(), Deadline: time.Now().Add(time.Hour), Data: session.AppendUpdate(nil, &session.Update{Full: rec}, 0),

@@ -77,7 +77,7 @@ func (s *Sessions) RunStore(ctx context.Context) error {
 type keeper struct{ *engine.Engine }
 
 // Dump implements wal.Keeper.
-func (k keeper) Dump(slot int) uint64 { return k.Engine.Dump(ring.Slot(slot)) }
+func (k keeper) Dump(slot int) bool { return k.Engine.Dump(ring.Slot(slot)) }
 
 // followDurability uses the store while the cluster keeps sessions on disk.
 func (s *Sessions) followDurability(ctx context.Context) error {

@@ -19,9 +19,6 @@ func (s *Sessions) Scan(ctx context.Context, f session.Filter) (list []session.S
 		list, err = s.listBackend(ctx, f)
 		return list, 0, err
 	}
-	if id := session.ID(f.Prefix); id.IsUnsharded() {
-		return s.scanUnsharded(ctx, id, f)
-	}
 	list, next, err = s.scan(ctx, f, f.Limit)
 	if err == nil && len(list) == 0 && next != 0 { // a rare pattern: save the client some empty pages
 		f.Start = next
@@ -32,6 +29,10 @@ func (s *Sessions) Scan(ctx context.Context, f session.Filter) (list []session.S
 
 // scan examines about count sessions, assuming that all slots are as full as those of this member.
 func (s *Sessions) scan(ctx context.Context, f session.Filter, count int) ([]session.Summary, session.Position, error) {
+	if id := session.ID(f.Prefix); id.IsUnsharded() {
+		f.Limit = count
+		return s.scanUnsharded(ctx, id, f)
+	}
 	f.End = session.Positions
 	if own := s.Figures(); own.Open > 0 && count > 0 {
 		perPosition := float64(own.Owned) / float64(own.Open*session.Buckets)
@@ -42,17 +43,20 @@ func (s *Sessions) scan(ctx context.Context, f session.Filter, count int) ([]ses
 	return s.listRange(ctx, f)
 }
 
-// scanUnsharded lists the next bucket that has a match, in the one slot of the prefix's database.
-func (s *Sessions) scanUnsharded(ctx context.Context, prefix session.ID, f session.Filter) (list []session.Summary, next session.Position, err error) {
-	h, _ := prefix.Slot()
-	for next = max(f.Start, session.PositionOf(h, 0)); next.Slot() == h && len(list) == 0 && err == nil; next++ {
-		f.Start, f.End = next, next+1
-		list, _, err = s.listRange(ctx, f)
+// scanUnsharded lists the next parts of the one slot that has the prefix's database.
+func (s *Sessions) scanUnsharded(ctx context.Context, prefix session.ID, f session.Filter) ([]session.Summary, session.Position, error) {
+	f.From, _ = prefix.Slot()
+	f.OneSpan, f.FromPart, f.End = true, session.PartAt(f.Start), session.PositionOf(f.From+1, 0)
+	pages, err := s.listOwned(ctx, f)
+	if err != nil {
+		return nil, 0, err
 	}
-	if next.Slot() != h {
-		next = 0
+	for _, p := range pages {
+		if len(p.Slots) > 0 {
+			return merge(p.Sessions, 0), p.NextPart.Position(), nil
+		}
 	}
-	return list, next, err
+	return nil, 0, errMoving
 }
 
 // listRange lists the sessions from f.Start on, up to f.End at most, and returns the position after them.

@@ -28,7 +28,7 @@ func record(group, name string) *session.Record {
 }
 
 func keyOf(t command.Type, attrs ...*session.Attr) *session.Record {
-	rec := &session.Record{TTL: time.Minute, Attrs: session.NewAttrs(attrs...)}
+	rec := &session.Record{Header: session.Header{TTL: time.Minute}, Attrs: session.NewAttrs(attrs...)}
 	rec.SetLabels(session.Labels{Type: t})
 	return rec
 }

@@ -121,7 +121,7 @@ func (k *keys) checkCopy(t fataler, rec *session.Record, c *session.Change) {
 	if c.Full {
 		return
 	}
-	u := c.Delta(rec)
+	u := c.Delta(&rec.Header)
 	if copied, err := u.ApplyTo(rec, k.removed, 0); err != nil || copied.Sum() != c.Next.Sum() {
 		t.Fatalf("a copy has %+v, want %+v (%v)", copied, c.Next, err)
 	}

@@ -132,9 +132,10 @@ func (n *Node) onOpened(h ring.Slot) {
 
 // extendDeadlines is called when this member begins to serve a slot that another one has served (E3).
 func (n *Node) extendDeadlines(h ring.Slot) {
-	n.Records.EachLiving(h, func(e *session.Entry) bool {
-		n.ExtendDeadline(e)
-		return true
-	})
-	n.Records.Reschedule(h)
+	for e := range n.Records.InSlot(h) {
+		if !e.Dead {
+			n.ExtendDeadline(e)
+		}
+		n.Records.Schedule(e)
+	}
 }

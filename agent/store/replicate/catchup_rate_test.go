@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -26,7 +25,7 @@ func (c *trio) bytesTo(num member.Number) *int64 {
 		if m, ok := e.msg.(*message.Replicate); ok && e.to.Num == num {
 			for _, u := range m.Updates {
 				if u.Full != nil {
-					*sum += transfer.Size(u.Full)
+					*sum += int64(u.Full.Cost())
 				}
 			}
 		}

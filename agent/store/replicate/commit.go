@@ -100,7 +100,7 @@ func (w *write) ackedInSync(s *ring.SlotState) (out []member.Number) {
 // commit makes the write's records those of their sessions, answers it and begins the next one.
 func (ws *writes) commit(w *write) {
 	ws.end(w)
-	partial, logged := ws.skippedCopies(w) || w.unowned, ws.isLoggedOnBase(w)
+	partial, logged := ws.skippedCopies(w) || w.unowned, ws.isLoggedLast(w)
 	hinted := partial && !ws.isPrivateEnd(w)
 	if hinted {
 		ws.Stats.Degraded++
@@ -109,7 +109,7 @@ func (ws *writes) commit(w *write) {
 	i := 0
 	for x := range w.changes {
 		before := ws.entryOf(w, x)
-		lived := before != nil && !before.Rec.Dead && !before.IsFlushed()
+		lived := before != nil && !before.Dead && !before.IsFlushed()
 		delta := ws.mergeOtherSide(w, x, w.updates[i])
 		if ws.store(w, x, delta, logged, partial); hinted {
 			ws.AddHint(x.entry, w.began)
@@ -129,7 +129,7 @@ func (ws *writes) commit(w *write) {
 // mergeOtherSide keeps what another member has written here while the write was pending: for a moment, two that
 // have no leader can both serve a slot. It returns the update that leads to x.next, which is u unless it has merged.
 func (ws *writes) mergeOtherSide(w *write, x *change, u *session.Update) *session.Update {
-	if e := x.entry; e != nil && e.Hinted && (x.base == nil || e.Rec.Sum() != x.base.Sum()) {
+	if e := x.entry; e != nil && e.Hinted && e.Sum() != x.base {
 		u = ws.Merge(ws.StoredUpdate(e), ws.fullUpdate(w, x))
 		x.next = u.Full
 	}

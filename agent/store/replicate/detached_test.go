@@ -74,8 +74,8 @@ func TestDetached_ownerServesWithoutATakeover(t *testing.T) {
 	}
 	c.wantOK(c.do(2, &session.Request{Kind: session.Get, ID: id}))
 	c.wantOK(c.do(2, set(id, "a", "1")))
-	if e := c.nodes[2].Records.Get(0, id); e.Rec.Gen.Detach == 0 || !e.Hinted {
-		t.Errorf("the record is not marked as detached: %v, hinted %v", e.Rec.Gen, e.Hinted)
+	if e := c.nodes[2].Records.Get(0, id); e.Gen.Detach == 0 || !e.Hinted {
+		t.Errorf("the record is not marked as detached: %v, hinted %v", e.Gen, e.Hinted)
 	}
 	if r := c.do(2, set(c.oldID(0), "a", "1")); r.Status != session.Unavailable {
 		t.Errorf("created a session that another copy may have: status %d", r.Status)

@@ -115,13 +115,13 @@ func TestDisk_uncommittedWriteIsUndone(t *testing.T) {
 	c.start(1, set(id, "a", "2"))
 	c.start(1, &session.Request{Kind: session.Create, ID: fresh})
 	c.run(time.Second)
-	if e := c.reload(1).Records.Get(3, id); string(e.Rec.Attr("a").Value) != "2" {
+	if e := c.reload(1).Records.Get(3, id); string(e.Record().Attr("a").Value) != "2" {
 		t.Fatal("the write is not on the owner's disk: the test shows nothing")
 	}
 	c.change(3, func(s *ring.SlotState) { s.Owner = 2 })
 	c.run(time.Second)
 	m := c.reload(1)
-	if e := m.Records.Get(3, id); e == nil || string(e.Rec.Attr("a").Value) != "1" {
+	if e := m.Records.Get(3, id); e == nil || string(e.Record().Attr("a").Value) != "1" {
 		t.Error("a write that ended with its slot is still in the log")
 	}
 	if m.Records.Get(3, fresh) != nil {

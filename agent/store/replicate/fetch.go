@@ -200,7 +200,7 @@ func (f *fetches) isDone(h ring.Slot, id session.ID) bool {
 
 // haveAnswered asks for a session, and reports whether that is done.
 func (f *fetches) haveAnswered(e *session.Entry) bool {
-	x := f.ask(e.Slot(), e.Rec.ID)
+	x := f.ask(e.Slot(), e.ID)
 	return x == nil || x.done
 }
 

@@ -73,7 +73,7 @@ func TestFlush_isHandedOff(t *testing.T) {
 	} {
 		s := newFlushStage(t)
 		s.write(s.owner, "SET k 1")
-		flush := &session.Record{ID: session.FlushID(test.db, s.slot), Ver: 1, Dead: true, Origin: session.Deletion}
+		flush := &session.Record{Header: session.Header{ID: session.FlushID(test.db, s.slot), Ver: 1, Dead: true, Origin: session.Deletion}}
 		flush.SetLabels(session.Labels{Rotated: flush.ID})
 		flush.Deleted = uint64(s.now.Wall-test.age.Milliseconds()) << 16
 		if test.settled {

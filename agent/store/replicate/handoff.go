@@ -46,7 +46,7 @@ func (f *handoffs) tick() {
 		switch h, owner := x.Slot(), f.Table.Slots[x.Slot()].Owner; {
 		case f.IsAlone():
 		case f.IsOpen(h):
-			if f.IsLeased() && f.writes.slots[h][x.Rec.ID] == nil && !f.hasMissingCopy(h, x.Rec.ID) {
+			if f.IsLeased() && f.writes.slots[h][x.ID] == nil && !f.hasMissingCopy(h, x.ID) {
 				f.SetHinted(x.Entry, false)
 			}
 		case owner != 0 && owner != f.Self.Num && f.Self.Num != 0 && !f.Table.Stalled(h):
@@ -82,12 +82,12 @@ func (f *handoffs) handOff(c *call, e *session.Entry, to ring.Incarnation) bool 
 		return false
 	}
 	x := c.handoff
-	sent := x != nil && x.to == to && x.id == e.Rec.ID
-	if sent && e.Rec.Version().Compare(x.version) <= 0 {
+	sent := x != nil && x.to == to && x.id == e.ID
+	if sent && e.Version().Compare(x.version) <= 0 {
 		return false
 	}
 	if !sent || f.Now.Since(x.sentAt) >= f.Params.Resend {
-		c.handoff = &callHandoff{id: e.Rec.ID, sentAt: f.Now.Mono, to: to}
+		c.handoff = &callHandoff{id: e.ID, sentAt: f.Now.Mono, to: to}
 		f.Send(to, &message.Handoff{SlotEpoch: f.At(c.slot), Update: f.StoredUpdate(e)})
 	}
 	return true
@@ -141,7 +141,7 @@ func (f *handoffs) onAck(m *message.HandoffAck) bool {
 		return false
 	}
 	e := f.Records.Get(m.Slot, m.ID)
-	if e == nil || f.DropIfOld(replica.Hint{Entry: e, Since: f.Now.Mono}) || e.Rec.Version().Compare(m.Version) > 0 {
+	if e == nil || f.DropIfOld(replica.Hint{Entry: e, Since: f.Now.Mono}) || e.Version().Compare(m.Version) > 0 {
 		return false
 	}
 	if m.Epoch != 0 {
@@ -167,7 +167,7 @@ func (ws *writes) startMerge(o *op, e *session.Entry) {
 	}
 	o.result = ws.Merge(mine, u)
 	m := o.result.Full
-	if mine != nil && session.SameContent(m, e.Rec) && u.Version().Compare(e.Rec.Version()) <= 0 {
+	if mine != nil && session.SameContent(m, e.Record()) && u.Version().Compare(e.Version()) <= 0 {
 		if !m.Dead && o.result.Left > mine.Left { // only used
 			ws.Records.Extend(e, ws.Now.Mono+int64(o.result.Left))
 		}
@@ -176,7 +176,7 @@ func (ws *writes) startMerge(o *op, e *session.Entry) {
 	}
 	base := ws.FirstVersion(h)
 	if e != nil {
-		base = session.Version{Gen: ws.Gen(h, e.Rec), Ver: e.Rec.Ver}
+		base = session.Version{Gen: ws.Gen(h, e.Record()), Ver: e.Ver}
 	}
 	v := session.Version{Gen: ws.Gen(h, m), Ver: max(base.Ver, m.Ver, u.Full.Ver) + 1}
 	if base.Gen.Compare(v.Gen) > 0 {

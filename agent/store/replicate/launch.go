@@ -49,7 +49,7 @@ type write struct {
 // change is what a write does to one session.
 type change struct {
 	entry *session.Entry  // as it was found last
-	base  *session.Record // that the session had when the write began
+	base  uint64          // the checksum of the record that the session had when the write began; 0: none
 	next  *session.Record // that it has once the write is committed
 	times
 	isTrace bool // Clients see no difference: it is for a merge, or keeps a result.
@@ -98,7 +98,7 @@ func (ws *writes) newWrite(h ring.Slot, o *op, e *session.Entry, c *session.Chan
 // add completes one of a write's changes, and has the session's requests wait for the write.
 func (ws *writes) add(w *write, x *change, c *session.Change, room *session.Update) {
 	if x.next = c.Next; x.entry != nil {
-		x.base = x.entry.Rec
+		x.base = x.entry.Sum()
 	}
 	w.updates = append(w.updates, x.withTimes(ws.Update(x.entry, c, room)))
 	if ws.slots[w.slot] == nil {

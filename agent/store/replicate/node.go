@@ -283,19 +283,18 @@ func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error
 	return err
 }
 
-// Dump logs everything in a slot again. The slots are dumped in order after BeginDump.
-func (n *Node) Dump(t replica.Time, h ring.Slot, out *replica.Out) {
+// Dump logs the next records of a slot again, and reports whether it has more. The slots are dumped in order after BeginDump.
+func (n *Node) Dump(t replica.Time, h ring.Slot, out *replica.Out) (more bool) {
 	n.begin(t, out)
-	if n.Journal.IsOn() {
-		n.writes.dump(h)
-	}
+	more = n.Journal.IsOn() && n.writes.dump(h)
 	n.end()
+	return more
 }
 
 // CountMissed adds the living sessions of which copies in sync lack the latest record.
 func (n *Node) CountMissed(h ring.Slot, to map[member.Number]int) {
 	n.transfers.EachMissed(h, func(num member.Number, id session.ID) {
-		if e := n.Records.Get(h, id); e != nil && !e.Rec.Dead {
+		if e := n.Records.Get(h, id); e != nil && !e.Dead {
 			to[num]++
 		}
 	})

@@ -49,7 +49,7 @@ func TestNode_writeIsOnAllCopies(t *testing.T) {
 		c.wantOK(c.do(3, &session.Request{Kind: session.Incr, ID: id, Name: "a", Value: []byte("41")}))
 		for i, n := range c.nodes {
 			e := n.Records.Get(0, id)
-			if e == nil || string(e.Rec.Attr("a").Value) != "42" || e.Rec.Ver != 2 {
+			if e == nil || string(e.Record().Attr("a").Value) != "42" || e.Ver != 2 {
 				t.Errorf("member %d holds %+v", i, e)
 			}
 		}
@@ -117,7 +117,7 @@ func TestNode_expiresAtItsDeadline(t *testing.T) {
 		t.Fatalf("status %d", r.Status)
 	}
 	for i, n := range c.nodes {
-		if e := n.Records.Get(0, id); e == nil || !e.Rec.Dead {
+		if e := n.Records.Get(0, id); e == nil || !e.Dead {
 			t.Errorf("member %d has no tombstone", i)
 		}
 	}

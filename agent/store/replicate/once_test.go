@@ -296,7 +296,7 @@ func TestOnce_largeRepliesAreKept(t *testing.T) {
 				t.Errorf("%s, owner fails: %v: the reply lacks the value", cmd, fails)
 			}
 			c.run(2 * time.Minute)
-			if e := c.nodes[at].Records.Get(h, redis(cmd).ID); e != nil && len(e.Rec.Ops) > 0 || c.nodes[at].Records.Memory() > before+1000 {
+			if e := c.nodes[at].Records.Get(h, redis(cmd).ID); e != nil && len(e.Ops()) > 0 || c.nodes[at].Records.Memory() > before+1000 {
 				t.Errorf("%s, owner fails: %v: the reply is still kept", cmd, fails)
 			}
 		}

@@ -45,7 +45,8 @@ type repairs struct {
 	writes    *writes
 	transfers *transfer.Transfers
 	catchUps  *catchup.CatchUps
-	next      [ring.Slots]int64 // when the slot is compared
+	next      [ring.Slots]int64        // when the slot is compared
+	nextPart  [ring.Slots]session.Part // from which on, if it is large
 }
 
 // schedule sets when the slot's copies are compared next: after Params.Repair, changed by
@@ -83,7 +84,9 @@ func (r *repairs) tick(h ring.Slot) {
 		r.changes.add(h, id)
 	}
 	r.transfers.EachMissed(h, func(_ member.Number, id session.ID) { r.changes.add(h, id) })
-	compare := &message.Compare{SlotEpoch: r.At(h), Purpose: message.ForRepair, Tag: tag, Buckets: r.Records.BucketSums(h)}
+	span := r.NextSpan(h, r.nextPart[h])
+	r.nextPart[h] = span.To % session.SlotParts
+	compare := r.Compare(h, span, message.ForRepair, tag)
 	for _, x := range to {
 		r.SendBulk(x, compare)
 	}
@@ -98,10 +101,13 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 	}
 	if c.left--; c.left == 0 {
 		defer r.cancel(h)
+		if r.nextPart[h] != 0 {
+			r.next[h] = r.Now.Mono
+		}
 	}
 	inSync := r.Table.Slots[h].InSyncHas(from)
 	learner := r.catchUps.Learner(h)
-	if !inSync && (learner == nil || learner.To != from || !r.catchUps.IsComplete(learner)) || m.Mask == 0 || !r.IsOpen(h) {
+	if !inSync && (learner == nil || learner.To != from || !r.catchUps.IsComplete(learner)) || m.Differing.IsEmpty() || !r.IsOpen(h) {
 		return
 	}
 	hasChanged := func(id session.ID) bool { return c.changed[id] || r.writes.slots[h][id] != nil }
@@ -114,7 +120,7 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 		case hasChanged(x.ID):
 		case e == nil && x.Dead && !x.Hinted:
 			discard.Items = append(discard.Items, x) // the owner has removed the tombstone
-		case e == nil || x.Version.Compare(e.Rec.Version()) > 0:
+		case e == nil || x.Version.Compare(e.Version()) > 0:
 			if !isExpectedDivergence(e, x) {
 				divergence++
 			}
@@ -126,21 +132,20 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 		}
 	}
 	theirs := m.ByID()
-	r.Records.Each(h, func(e *session.Entry) bool {
-		x := theirs[e.Rec.ID]
-		if !m.Covers(e.Rec.ID) || hasChanged(e.Rec.ID) || x.Shows(e.Rec) {
-			return true
+	for _, e := range session.ByUse(r.Records.InParts(h, m.Differing.Has)) {
+		x := theirs[e.ID]
+		if hasChanged(e.ID) || x.Shows(e) {
+			continue
 		}
-		if !e.Rec.Dead && x.Version.Compare(e.Rec.Version()) <= 0 && !isExpectedDivergence(e, x) {
+		if !e.Dead && x.Version.Compare(e.Version()) <= 0 && !isExpectedDivergence(e, x) {
 			divergence++
 		}
 		if inSync {
-			r.transfers.AddMissed(h, from, e.Rec.ID)
+			r.transfers.AddMissed(h, from, e.ID)
 		} else {
-			learner.Add(e.Rec.ID)
+			learner.Add(e.ID)
 		}
-		return true
-	})
+	}
 	if inSync {
 		r.Stats.Divergence += divergence
 	}
@@ -158,5 +163,5 @@ const maxFetch = 64
 // isExpectedDivergence reports whether two copies may differ since members served the
 // session without each other, and the hand-off to the owner is not complete (S6).
 func isExpectedDivergence(e *session.Entry, x message.Item) bool {
-	return x.Hinted || x.Version.Gen.Detach > 0 || e != nil && (e.Hinted || e.Rec.Gen.Detach > 0)
+	return x.Hinted || x.Version.Gen.Detach > 0 || e != nil && (e.Hinted || e.Gen.Detach > 0)
 }

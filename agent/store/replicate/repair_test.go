@@ -16,11 +16,11 @@ import (
 func (c *trio) corrupt(num member.Number, h ring.Slot, id session.ID, value string) {
 	c.t.Helper()
 	e := c.nodes[num].Records.Get(h, id)
-	ch, resp := session.Apply(e.Rec, set(id, "a", value), session.Env{MaxSize: 1 << 20, Gen: e.Rec.Gen, Stamp: session.Stamp{HLC: 1}})
+	ch, resp := session.Apply(e.Record(), set(id, "a", value), session.Env{MaxSize: 1 << 20, Gen: e.Gen, Stamp: session.Stamp{HLC: 1}})
 	if ch == nil {
 		c.t.Fatalf("%+v", resp)
 	}
-	c.nodes[num].Records.Put(h, ch.Next.Restamp(e.Rec.Version()), c.now.Mono, 0, 0)
+	c.nodes[num].Records.Put(h, ch.Next.Restamp(e.Version()), c.now.Mono, 0, 0)
 }
 
 // compareDuringWrites compares the copies of slot 0 several times. Each time a write of each
@@ -99,7 +99,7 @@ func TestRepair_writesDuringAComparisonAreNoDivergence(t *testing.T) {
 	}
 	differed := 0
 	c.seen = func(e envelope) {
-		if m, ok := e.msg.(*message.Listing); ok && m.Purpose == message.ForRepair && m.Mask != 0 {
+		if m, ok := e.msg.(*message.Listing); ok && m.Purpose == message.ForRepair && !m.Differing.IsEmpty() {
 			differed++
 		}
 	}

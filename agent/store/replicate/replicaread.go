@@ -26,7 +26,7 @@ func (r *router) lookUp(x *session.Lookup) {
 func (r *router) countLeased(e *session.Entry) {
 	r.Stats.Reads++
 	r.Stats.ReplicaReads++
-	if e != nil && !e.Rec.Dead && e.Rec.ID.IsKey() {
+	if e != nil && !e.Dead && e.ID.IsKey() {
 		r.borrower.Use(e)
 	}
 }
@@ -38,7 +38,7 @@ func (r *router) readLeased(c *call) bool {
 		return false
 	}
 	e, ok := r.findLeased(c.slot, req.ID)
-	if !ok || renews && (e == nil || e.Rec.Dead) {
+	if !ok || renews && (e == nil || e.Dead) {
 		return false
 	}
 	if req.Kind == session.Get && !renews && e != nil && !r.borrower.KnowsLastUse(e) {
@@ -46,7 +46,7 @@ func (r *router) readLeased(c *call) bool {
 	}
 	var reply []byte
 	if req.Kind == session.Run {
-		reply, ok = session.RunRenewal(e.Rec, req, session.Env{Left: r.TimeLeft(e), Wall: r.Now.Wall, Run: r.Run})
+		reply, ok = session.RunRenewal(e.Record(), req, session.Env{Left: r.TimeLeft(e), Wall: r.Now.Wall, Run: r.Run})
 	}
 	if !ok || renews && !r.borrower.Renew(e) {
 		return false
@@ -104,7 +104,7 @@ func (s *server) LastTouch(h ring.Slot) int64 { return s.touches.Last(h) }
 
 // Renewed implements readlease.Owner.
 func (s *server) Renewed(e *session.Entry, at int64) {
-	s.writes.watches.Void(e.Slot(), e.Rec.ID)
+	s.writes.watches.Void(e.Slot(), e.ID)
 	used := max(e.Used, at)
 	s.touches.Touch(e, at, 0)
 	e.Used = used
@@ -113,7 +113,7 @@ func (s *server) Renewed(e *session.Entry, at int64) {
 // permit lets the replica that has forwarded a renewal do the next ones by itself (R4).
 func (s *server) permit(o *op) {
 	e := o.entry
-	if o.from.Num != 0 && e != nil && !e.Rec.Dead && o.req.TTL == 0 && s.touches.Acked(o.slot, s.touches.RoundOf(e)) && !s.writes.watches.Has(o.slot, e.Rec.ID) {
+	if o.from.Num != 0 && e != nil && !e.Dead && o.req.TTL == 0 && s.touches.Acked(o.slot, s.touches.RoundOf(e)) && !s.writes.watches.Has(o.slot, e.ID) {
 		s.writes.lender.Permit(o.from, e)
 	}
 }

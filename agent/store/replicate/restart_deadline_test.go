@@ -160,7 +160,7 @@ func TestRestart_handsOffNoExpiryUnderAnOldProtocol(t *testing.T) {
 	n := l.restartAfter(2 * time.Minute)
 	l.serveAlone()
 	l.run(10 * time.Second)
-	if e := n.Records.Get(0, id); e == nil || !e.Rec.Dead || e.Hinted {
+	if e := n.Records.Get(0, id); e == nil || !e.Dead || e.Hinted {
 		t.Errorf("the entry is %+v", e)
 	}
 }

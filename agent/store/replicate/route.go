@@ -156,7 +156,7 @@ func (r *router) readStale(c *call) bool {
 		return false
 	}
 	e := r.Records.Get(c.slot, c.req.ID)
-	if e == nil || e.Rec.Dead || e.IsExpired(r.Now.Mono) {
+	if e == nil || e.Dead || e.IsExpired(r.Now.Mono) {
 		return false
 	}
 	if r.IsOpen(c.slot) && !r.LeaseOver() {

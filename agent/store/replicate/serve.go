@@ -115,7 +115,7 @@ func (s *server) perform(o *op) {
 	if e != nil && !s.IsOpen(h) && !s.Counts(e) {
 		e = nil
 	}
-	if e != nil && !e.Rec.Dead && s.isEnding(h, e) {
+	if e != nil && !e.Dead && s.isEnding(h, e) {
 		if s.waitForEnd(e, o) {
 			return
 		}
@@ -155,7 +155,7 @@ func (s *server) finishUse(e *session.Entry, o *op, r *session.Response) {
 // waitForEnd has a request wait until the tombstone of an expired session is
 // committed (E1). It reports false if that has happened already.
 func (s *server) waitForEnd(e *session.Entry, o *op) bool {
-	w := s.writes.slots[o.slot][e.Rec.ID]
+	w := s.writes.slots[o.slot][e.ID]
 	if w == nil {
 		if s.writes.batches.delay(o) {
 			return true
@@ -175,13 +175,13 @@ func (s *server) waitForEnd(e *session.Entry, o *op) bool {
 
 // read answers Get, GetAttr, Head and Touch from the committed record (R1).
 func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *session.Response {
-	if e == nil || e.Rec.Dead {
+	if e == nil || e.Dead {
 		return session.Show(e, req, s.Now.Mono)
 	}
-	e.Read, e.Referenced = true, e.Rec.ID.IsKey()
-	if req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, e.Rec.Version()) {
+	e.Read, e.Referenced = true, e.ID.IsKey()
+	if req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, e.Version()) {
 		f := session.Fail(session.VersionMismatch, "version_mismatch", "the session has changed since the version in If-Match; read it again")
-		f.ID, f.Version = e.Rec.ID, e.Rec.Version()
+		f.ID, f.Version = e.ID, e.Version()
 		return f
 	}
 	switch {
@@ -196,7 +196,7 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 	}
 	r.Owner, r.Stale = s.Self.Num, s.IsAlone() && (len(s.Standing.Side()) == 0 || !s.IsNamed())
 	if req.Kind != session.Head {
-		r.Replicas = s.writes.replicas(h, e.Rec.ID)
+		r.Replicas = s.writes.replicas(h, e.ID)
 	}
 	return r
 }
@@ -207,7 +207,7 @@ func (s *server) lookUp(x *session.Lookup) {
 		return
 	}
 	e := s.Records.Get(x.Slot, x.ID)
-	if e != nil && !e.Rec.Dead {
+	if e != nil && !e.Dead {
 		if s.isEnding(x.Slot, e) || x.Timed && s.writes.lender.IsLent(e) {
 			return
 		}
@@ -220,10 +220,10 @@ func (s *server) lookUp(x *session.Lookup) {
 // extend does an op that only extends the deadline of a key.
 func (s *server) extend(o *op, e *session.Entry, left time.Duration, r *session.Response) {
 	if left > 0 {
-		s.touches.Touch(e, s.Now.Mono-int64(e.Rec.TTL-left), 0)
+		s.touches.Touch(e, s.Now.Mono-int64(e.TTL-left), 0)
 	}
 	o.dependOn(e)
-	r.Replicas = s.writes.replicas(o.slot, e.Rec.ID)
+	r.Replicas = s.writes.replicas(o.slot, e.ID)
 	s.finishUse(e, o, r)
 }
 
@@ -244,13 +244,13 @@ func (s *server) isPrepared(h ring.Slot, id session.ID, at int64) bool {
 
 // isEnding reports whether the time of a session is over, or its end is not committed yet.
 func (s *server) isEnding(h ring.Slot, e *session.Entry) bool {
-	return e.IsExpired(s.Now.Mono) || s.writes.isEnding(h, e.Rec.ID)
+	return e.IsExpired(s.Now.Mono) || s.writes.isEnding(h, e.ID)
 }
 
 // touch extends the deadline of a session if this member could answer a Touch at once. It
 // reports whether it did. The idle time starts at from.
 func (s *server) touch(h ring.Slot, e *session.Entry, from int64, interval time.Duration) bool {
-	if e == nil || e.Rec.Dead || s.isEnding(h, e) || !s.isReady(h) {
+	if e == nil || e.Dead || s.isEnding(h, e) || !s.isReady(h) {
 		return false
 	}
 	s.Stats.Reads++

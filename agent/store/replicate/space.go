@@ -38,11 +38,11 @@ func (p *space) look(id session.ID) (*session.Entry, sight) {
 	if e == nil || !p.lives(e) {
 		return nil, sight{id: id}
 	}
-	return e, sight{id, e.Rec.Version(), e.Deadline}
+	return e, sight{id, e.Version(), e.Deadline}
 }
 
 func (p *space) lives(e *session.Entry) bool {
-	return !e.Rec.Dead && !e.IsExpired(p.at.Mono) && (p.s.IsOpen(e.Slot()) || p.s.Counts(e))
+	return !e.Dead && !e.IsExpired(p.at.Mono) && (p.s.IsOpen(e.Slot()) || p.s.Counts(e))
 }
 
 // Open implements keyvalue.Space.
@@ -58,7 +58,7 @@ func (p *space) Open(name string) (keyvalue.Key, error) {
 	p.read(func() {
 		e, seen := p.look(id)
 		if p.seen = append(p.seen, seen); e != nil {
-			key = session.AsKey(e.Rec, time.Duration(e.Deadline-p.at.Mono))
+			key = session.AsKey(e.Record(), time.Duration(e.Deadline-p.at.Mono))
 		}
 		if !p.batch.done {
 			err = nil
@@ -73,28 +73,22 @@ func (p *space) Scan(cursor uint64) (names []string, next uint64, err error) {
 	if !p.batch.op.req.ID.IsUnsharded() {
 		return nil, 0, keyvalue.ErrSharded
 	}
-	h := p.batch.op.slot
-	from, end := max(session.PositionAt(cursor), session.PositionOf(h, 0)), session.PositionOf(h+1, 0)
-	to := from + 1
+	h, span := p.batch.op.slot, session.Span{}
 	p.read(func() {
-		if p.scanned = true; p.s.Records.Count(h) <= fewKeys {
-			to = end
-		}
-		p.s.Records.EachBetween(h, from, to, func(e *session.Entry) {
-			if id := e.Rec.ID; id.IsUnsharded() && id.Pool() == p.batch.pool && p.lives(e) {
-				_, name, _ := id.Key()
+		p.scanned, span = true, p.s.Records.NextSpan(h, session.PartAt(session.PositionAt(cursor)), scanPage)
+		for e := range p.s.Records.InParts(h, span.Has) {
+			if e.ID.IsUnsharded() && e.ID.Pool() == p.batch.pool && p.lives(e) {
+				_, name, _ := e.ID.Key()
 				names = append(names, name)
 			}
-		})
+		}
 	})
-	if slices.Sort(names); to < end {
-		next = to.Cursor()
-	}
-	return names, next, nil
+	slices.Sort(names)
+	return names, span.To.Position().Cursor(), nil
 }
 
-// fewKeys are scanned in one page.
-const fewKeys = 1024
+// scanPage is about how many keys one SCAN of a script examines.
+const scanPage = 1024
 
 // hasChanged reports whether the run would see something else now.
 func (p *space) hasChanged() bool {

@@ -154,7 +154,7 @@ func (s *stored) save(w *write) {
 	var base session.Version
 	if e != nil {
 		w.generation = max(w.generation, e.Generation)
-		base = replica.BackendVersion(e.Generation, e.Rec)
+		base = replica.BackendVersion(e.Generation, e.Record())
 	}
 	var changes []backend.Change
 	updates := s.writes.inFull(w).Updates
@@ -235,7 +235,7 @@ func (s *stored) close(h ring.Slot) {
 // there are too many. The store keeps them.
 func (s *stored) tick(oldest func() *session.Entry) {
 	s.Records.EachExpired(s.Now.Mono, expiry.MaxExpired, func(e *session.Entry) (again int64) {
-		if s.writes.slots[e.Slot()][e.Rec.ID] != nil {
+		if s.writes.slots[e.Slot()][e.ID] != nil {
 			return s.Now.Mono + int64(time.Second)
 		}
 		s.Records.Remove(e)
@@ -265,11 +265,11 @@ func (s *stored) dropTombstones() {
 	for h := range ring.Slot(ring.Slots) {
 		left := expiry.MaxExpired / ring.Slots
 		s.Records.Each(h, func(e *session.Entry) bool {
-			if id := e.Rec.ID; e.Rec.Dead && s.writes.slots[h][id] == nil && s.loads[h][id] == nil {
+			if id := e.ID; e.Dead && s.writes.slots[h][id] == nil && s.loads[h][id] == nil {
 				s.Records.Remove(e)
 				left--
 			}
-			return e.Rec.Dead && left > 0
+			return e.Dead && left > 0
 		})
 	}
 }

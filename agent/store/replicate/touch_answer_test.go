@@ -87,7 +87,7 @@ func TestTouch_secondAnswerWaitsForTheFirstBatch(t *testing.T) {
 	c.run(500 * time.Millisecond)
 	c.wantOK(c.done[first])
 	c.wantOK(c.done[second])
-	if off := c.touchLag(3, 0, id); off > c.nodes[1].TouchLag(c.record(1, 0, id)) {
+	if off := c.touchLag(3, 0, id); off > c.nodes[1].TouchLag(c.nodes[1].Records.Get(0, id)) {
 		t.Errorf("the copy is %v behind", off)
 	}
 }
@@ -204,7 +204,7 @@ func TestTouch_queueForASilentPeerIsBounded(t *testing.T) {
 	c := newTrio(t, false)
 	var entries []*session.Entry
 	for i := range touch.MaxBatch + 10 {
-		rec := &session.Record{ID: session.ID(fmt.Sprint("s", i)), Ver: 1, Gen: session.Gen{Epoch: c.table.Slots[0].Epoch}, TTL: 30 * time.Minute}
+		rec := &session.Record{Header: session.Header{ID: session.ID(fmt.Sprint("s", i)), Ver: 1, Gen: session.Gen{Epoch: c.table.Slots[0].Epoch}, TTL: 30 * time.Minute}}
 		entries = append(entries, c.nodes[1].Records.Put(0, rec, c.now.Mono, 0, rec.TTL))
 	}
 	c.cut[[2]member.Number{3, 1}] = true

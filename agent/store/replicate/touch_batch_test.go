@@ -30,7 +30,7 @@ func TestTouch_copiesGetBoundedBatches(t *testing.T) {
 			var got []int
 			var entries []*session.Entry
 			for i := range tc.sessions {
-				rec := &session.Record{ID: session.ID(fmt.Sprint("s", i)), Ver: 1, Gen: session.Gen{Epoch: c.table.Slots[0].Epoch}, TTL: 30 * time.Minute}
+				rec := &session.Record{Header: session.Header{ID: session.ID(fmt.Sprint("s", i)), Ver: 1, Gen: session.Gen{Epoch: c.table.Slots[0].Epoch}, TTL: 30 * time.Minute}}
 				for at := member.Number(1); at <= 3; at++ {
 					if e := c.nodes[at].Records.Put(0, rec, c.now.Mono, 0, rec.TTL); at == 1 {
 						entries = append(entries, e)
@@ -67,9 +67,9 @@ func TestTouch_copiesGetBoundedBatches(t *testing.T) {
 					t.Errorf("uses %v after the last ones were sent in batches of %v, want %v", after.wait, got, want)
 				}
 				for _, mine := range entries {
-					copied := c.nodes[3].Records.Get(0, mine.Rec.ID)
+					copied := c.nodes[3].Records.Get(0, mine.ID)
 					if off := time.Duration(mine.Deadline - copied.Deadline); off > n.Params.TouchLag || after.sent && off.Abs() > 250*time.Millisecond {
-						t.Fatalf("%s: the copy's deadline is %v off", mine.Rec.ID, off)
+						t.Fatalf("%s: the copy's deadline is %v off", mine.ID, off)
 					}
 				}
 			}

@@ -15,7 +15,7 @@ import (
 // checkTouchLag fails the test if a member would expire the session early after a takeover.
 func (c *trio) checkTouchLag(num member.Number, h ring.Slot, id session.ID) {
 	c.t.Helper()
-	if off, most := c.touchLag(num, h, id), c.nodes[num].TouchLag(c.record(num, h, id)); off > most {
+	if off, most := c.touchLag(num, h, id), c.nodes[num].TouchLag(c.nodes[num].Records.Get(h, id)); off > most {
 		c.t.Errorf("the deadline of member %d is %v behind, a new owner adds %v", num, off, most)
 	}
 }
@@ -131,7 +131,7 @@ func TestTouch_manyUsesDoNotDelayCatchUp(t *testing.T) {
 	c.createShort(0)
 	var entries []*session.Entry
 	for i := range 400 {
-		rec := &session.Record{ID: session.ID(fmt.Sprint("s", i)), Ver: 1, Gen: session.Gen{Epoch: c.table.Slots[3].Epoch}, TTL: 30 * time.Minute}
+		rec := &session.Record{Header: session.Header{ID: session.ID(fmt.Sprint("s", i)), Ver: 1, Gen: session.Gen{Epoch: c.table.Slots[3].Epoch}, TTL: 30 * time.Minute}}
 		for at := member.Number(1); at <= 3; at++ {
 			if e := c.nodes[at].Records.Put(3, rec, c.now.Mono, 0, rec.TTL); at == 1 {
 				entries = append(entries, e)

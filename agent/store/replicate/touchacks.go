@@ -24,7 +24,7 @@ type touchAck struct {
 // wait holds the answer to an op that has used e until the copies have the deadline.
 // It reports false if they have it, or need not have it.
 func (t *touchAcks) wait(e *session.Entry, o *op, r *session.Response) bool {
-	if e == nil || e.Rec.TTL == 0 || !t.Serves(o.slot) || !t.IsOpen(o.slot) && !t.IsAlone() {
+	if e == nil || e.TTL == 0 || !t.Serves(o.slot) || !t.IsOpen(o.slot) && !t.IsAlone() {
 		return false
 	}
 	round := t.touches.RoundOf(e)

@@ -408,7 +408,7 @@ func (c *trio) create(h ring.Slot, attrs ...session.Attr) session.ID {
 
 func (c *trio) record(num member.Number, h ring.Slot, id session.ID) *session.Record {
 	if e := c.nodes[num].Records.Get(h, id); e != nil {
-		return e.Rec
+		return e.Record()
 	}
 	return nil
 }

@@ -130,18 +130,18 @@ func (ws *writes) start(o *op, queue *[]*op) {
 		ws.startMerge(o, e)
 		return
 	}
-	if e != nil && e.IsExpired(ws.Now.Mono) && ws.recordOf(e) == e.Rec { // while the op was in a queue
+	if e != nil && e.IsExpired(ws.Now.Mono) && (ws.IsOpen(h) || ws.Counts(e)) { // while the op was in a queue
 		ws.serve(o)
 		return
 	}
 	switch earlier, late := ws.earlierResult(o, e); {
 	case late:
 		ws.finish(o, message.Retry())
-	case earlier == nil && e != nil && o.req.AutoOp && e.Rec.IsFullFor(o.req.Op, ws.Now.Mono):
+	case earlier == nil && e != nil && o.req.AutoOp && e.IsFullFor(o.req.Op, ws.Now.Mono):
 		ws.finish(o, message.Unavailable("overloaded", "too many results of this session's writes are awaited; try again"))
 	case earlier == nil || earlier.Lost:
 		ws.run(o, e, earlier != nil, queue)
-	case earlier.Renewed && e != nil && !e.Rec.Dead:
+	case earlier.Renewed && e != nil && !e.Dead:
 		ws.extend(o, e, 0, &earlier.Response)
 	default:
 		ws.answerUnchanged(o, e, &earlier.Response)
@@ -151,12 +151,20 @@ func (ws *writes) start(o *op, queue *[]*op) {
 // earlierResult returns the result of an earlier copy of an op that has made no version, or nil. It reports true if
 // the op must be dropped.
 func (ws *writes) earlierResult(o *op, e *session.Entry) (earlier *once.Result, late bool) {
-	// Its agent may have had another owner's response. Without a cache nothing fences the owners of a store.
-	late = o.epoch < ws.since[o.slot] || ws.Table.Settings.AlwaysLoad && o.req.AutoOp && e != nil && e.Rec.HasPassed(o.req.Op)
+	// Its agent may have had another owner's response.
+	late = o.epoch < ws.since[o.slot] || o.req.AutoOp && ws.hasPassed(o, e)
 	if o.mayBeCopy() && !late {
 		return ws.results.Find(o.slot, o.req.Op, ws.Now.Mono)
 	}
 	return nil, late
+}
+
+// hasPassed reports whether the records show that the op's agent has stopped waiting for it.
+func (ws *writes) hasPassed(o *op, e *session.Entry) bool {
+	if ws.Table.Settings.AlwaysLoad { // without a cache nothing fences the owners of a store
+		return e != nil && e.Record().HasPassed(o.req.Op)
+	}
+	return ws.Records.HasPassed(o.slot, o.req.Op)
 }
 
 // run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
@@ -233,8 +241,8 @@ func (ws *writes) answerUnchanged(o *op, e *session.Entry, resp *session.Respons
 	if resp.Status == session.OK && resp.Replay {
 		ws.hintReplay(o.slot, e, resp.NewID)
 		resp.SetTimes(e, ws.Now.Mono)
-		if e.Rec.Ver == resp.Version.Ver {
-			ws.announceEnd(e.Rec, o) // the owner that did it may have lost the slot first
+		if e.Ver == resp.Version.Ver {
+			ws.announceEnd(e.Record(), o) // the owner that did it may have lost the slot first
 		}
 	}
 	o.dependOn(e)
@@ -267,7 +275,7 @@ func (ws *writes) checkCopies(h ring.Slot, req *session.Request) *session.Respon
 func (ws *writes) mergeTwin(h ring.Slot, c *session.Change) {
 	if e := ws.Records.Get(h, c.Twin.ID); e != nil {
 		m := ws.Merge(ws.StoredUpdate(e), ws.FullUpdate(e, c.Twin)).Full
-		c.Twin = m.Restamp(session.Version{Gen: ws.Gen(h, m), Ver: max(e.Rec.Ver, c.Twin.Ver) + 1})
+		c.Twin = m.Restamp(session.Version{Gen: ws.Gen(h, m), Ver: max(e.Ver, c.Twin.Ver) + 1})
 	}
 }
 
@@ -277,9 +285,9 @@ func (ws *writes) recordOf(e *session.Entry) *session.Record {
 	case e == nil:
 		return nil
 	case ws.IsOpen(e.Slot()) || ws.Counts(e):
-		return e.Rec
+		return e.Record()
 	}
-	return &session.Record{ID: e.Rec.ID, Dead: true, Gen: e.Rec.Gen, Ver: e.Rec.Ver}
+	return &session.Record{Header: session.Header{ID: e.ID, Dead: true, Gen: e.Gen, Ver: e.Ver}}
 }
 
 // env returns what session.Apply needs for an op besides the request and the record, which is e's.
@@ -331,17 +339,18 @@ func (ws *writes) bury(e *session.Entry, expired bool) *write {
 	if ws.checkCopies(h, nil) != nil {
 		return nil
 	}
-	return ws.launch(h, nil, e, session.End(e.Rec, expired, ws.env(&op{slot: h, req: &session.Request{ID: e.Rec.ID}}, e, e.Rec)), nil)
+	rec := e.Record()
+	return ws.launch(h, nil, e, session.End(rec, expired, ws.env(&op{slot: h, req: &session.Request{ID: e.ID}}, e, rec)), nil)
 }
 
 // Expire implements expiry.Writes.
 func (ws *writes) Expire(e *session.Entry) bool {
-	return !ws.batches.blocks(e.Slot(), e.Rec.ID) && ws.bury(e, true) != nil
+	return !ws.batches.blocks(e.Slot(), e.ID) && ws.bury(e, true) != nil
 }
 
 // Evict implements expiry.Writes.
 func (ws *writes) Evict(e *session.Entry) bool {
-	return !ws.batches.blocks(e.Slot(), e.Rec.ID) && ws.bury(e, false) != nil
+	return !ws.batches.blocks(e.Slot(), e.ID) && ws.bury(e, false) != nil
 }
 
 // IsWriting implements expiry.Writes.

@@ -20,14 +20,26 @@ func (ws *writes) log(w *write) {
 	w.logged = ws.Journal.Last()
 }
 
-// isLoggedOnBase reports whether the log's last records of the sessions are the write,
-// and are based on the present records.
+// isLoggedOnBase reports whether the log has the write, and that is based on the present records.
 func (ws *writes) isLoggedOnBase(w *write) bool {
 	if w.logged == 0 {
 		return false
 	}
 	for x := range w.changes {
-		if e := ws.entryOf(w, x); e == nil && x.base != nil || e != nil && e.Rec != x.base {
+		if e := ws.entryOf(w, x); e == nil && x.base != 0 || e != nil && e.Sum() != x.base {
+			return false
+		}
+	}
+	return true
+}
+
+// isLoggedLast reports whether, beyond that, the log has nothing later of the write's sessions.
+func (ws *writes) isLoggedLast(w *write) bool {
+	if !ws.isLoggedOnBase(w) {
+		return false
+	}
+	for x := range w.changes {
+		if x.entry != nil && x.entry.Logged > w.logged {
 			return false
 		}
 	}
@@ -49,12 +61,13 @@ func (ws *writes) undoLog(w *write) {
 	}
 }
 
-// dump logs everything in a slot again, the writes under way included.
-func (ws *writes) dump(h ring.Slot) {
-	ws.DumpSlot(h)
-	for _, w := range ws.inOrder(h) {
-		if ws.isLoggedOnBase(w) {
-			ws.log(w)
+// dump logs the next records of a slot again, and the writes under way. It reports whether there are more.
+func (ws *writes) dump(h ring.Slot) (more bool) {
+	return ws.DumpSlot(h, func() {
+		for _, w := range ws.inOrder(h) {
+			if ws.isLoggedOnBase(w) {
+				ws.log(w)
+			}
 		}
-	}
+	})
 }

@@ -164,7 +164,7 @@ func (r *Record) create(past *Record, req *Request, env Env) {
 	if age == 0 {
 		age = env.MaxAge
 	}
-	*r = Record{ID: req.ID, Ver: env.After, Created: env.Wall, MaxAge: age}
+	*r = Record{Header: Header{ID: req.ID, Ver: env.After, Created: env.Wall, MaxAge: age}}
 	r.setStored(req.Group, req.Principal, ttl)
 	if past != nil {
 		r.Ver, r.Ops = past.Ver, past.Ops

@@ -95,7 +95,7 @@ func TestLargeSet_writesCostWhatTheyTouch(t *testing.T) {
 	for i := range members {
 		all = append(all, NewAttr(fmt.Sprintf("%05d", i), nil, "", false, Stamp{}))
 	}
-	owner := &Record{ID: "key:0:s", TTL: time.Hour, extras: &extras{Labels: Labels{Type: "set"}}, Attrs: NewAttrs(all...)}
+	owner := &Record{Header: Header{ID: "key:0:s", TTL: time.Hour}, extras: &extras{Labels: Labels{Type: "set"}}, Attrs: NewAttrs(all...)}
 	replica := owner
 	env := Env{MaxSize: 1 << 20, KeepRemoved: true, KeepRemovedFor: time.Hour, ReplicasForget: true, Left: time.Hour}
 	env.Run = func(_ keyvalue.Key, args [][]byte, _ time.Time, out []byte) ([]byte, keyvalue.Change) {

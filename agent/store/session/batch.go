@@ -51,7 +51,7 @@ func KeepResult(c *Change, rec *Record, req *Request, resp *Response, env Env) *
 	switch {
 	case c != nil:
 	case rec == nil:
-		c = &Change{Next: &Record{ID: req.ID, Gen: env.Gen, Ver: env.After + 1, Dead: true}, Full: true}
+		c = &Change{Next: &Record{Header: Header{ID: req.ID, Gen: env.Gen, Ver: env.After + 1, Dead: true}}, Full: true}
 		c.Next.mark(nil, &env)
 	default:
 		c = &Change{Next: rec.Restamp(Version{env.Gen, rec.Ver + 1}), Full: rec.Dead, KeepsRemoved: true, Left: env.Left}

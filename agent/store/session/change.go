@@ -39,7 +39,7 @@ func (c *Change) Join(next *Change) {
 }
 
 // Delta returns the update that makes c.Next of the record before it, without its times.
-func (c *Change) Delta(base *Record) Update {
+func (c *Change) Delta(base *Header) Update {
 	if len(c.earlier) > 0 {
 		c.Set = lastOfEach(c.Set)
 	}

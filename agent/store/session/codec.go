@@ -243,7 +243,7 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 
 // readRecord reads what appendRecord has written. now is the receiver's clock.
 func readRecord(r *codec.Reader, now int64) *Record {
-	head := Record{ID: ID(r.String(maxID))}
+	head := Record{Header: Header{ID: ID(r.String(maxID))}}
 	v := ReadVersion(r)
 	head.Gen, head.Ver = v.Gen, v.Ver
 	head.Created = r.Varint()

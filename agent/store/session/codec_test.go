@@ -221,12 +221,12 @@ func TestCodec_refusesDamagedRecords(t *testing.T) {
 	t.Parallel()
 	attr := func(name string) *Attr { return NewAttr(name, nil, "", false, Stamp{}) }
 	for name, rec := range map[string]*Record{
-		"attributes out of order":   {ID: "s", Attrs: NewAttrs(attr("b"), attr("a"))},
-		"an attribute twice":        {ID: "s", Attrs: NewAttrs(attr("a"), attr("a"))},
-		"a tombstone with contents": {ID: "s", Dead: true, Attrs: NewAttrs(attr("a"))},
+		"attributes out of order":   {Header: Header{ID: "s"}, Attrs: NewAttrs(attr("b"), attr("a"))},
+		"an attribute twice":        {Header: Header{ID: "s"}, Attrs: NewAttrs(attr("a"), attr("a"))},
+		"a tombstone with contents": {Header: Header{ID: "s", Dead: true}, Attrs: NewAttrs(attr("a"))},
 		"no id":                     {},
-		"a negative TTL":            {ID: "s", TTL: -1},
-		"an id of 5 KiB":            {ID: ID(make([]byte, 5<<10))},
+		"a negative TTL":            {Header: Header{ID: "s", TTL: -1}},
+		"an id of 5 KiB":            {Header: Header{ID: ID(make([]byte, 5<<10))}},
 	} {
 		r := codec.NewReader(appendRecord(nil, rec, 0))
 		if readRecord(r, 0); !errors.Is(r.Done(), codec.ErrMalformed) {

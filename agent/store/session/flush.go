@@ -43,7 +43,7 @@ func (q *Request) isFlush() bool {
 }
 
 // precedes reports whether a key has not seen the flush with this stamp. Zero is no flush.
-func (r *Record) precedes(flush uint64) bool {
+func (r *Header) precedes(flush uint64) bool {
 	return r.Deleted < flush || r.Origin == Blind && flush != 0
 }
 
@@ -52,7 +52,7 @@ func (r *Record) afterFlush(flush uint64) *Record {
 	if r == nil || !r.Dead || !r.precedes(flush) {
 		return r
 	}
-	next := &Record{ID: r.ID, Gen: r.Gen, Ver: r.Ver, Dead: true, Origin: Deletion, Deleted: flush}
+	next := &Record{Header: Header{ID: r.ID, Gen: r.Gen, Ver: r.Ver, Dead: true, Origin: Deletion, Deleted: flush}}
 	next.setOps(slices.Clip(r.Ops))
 	return next
 }
@@ -68,7 +68,7 @@ func (t *Table) Flush(h ring.Slot, id ID) *Entry {
 // Flushed returns the stamp of that flush, or zero.
 func (t *Table) Flushed(h ring.Slot, id ID) uint64 {
 	if e := t.Flush(h, id); e != nil {
-		return e.Rec.Deleted
+		return e.Deleted
 	}
 	return 0
 }
@@ -82,13 +82,13 @@ func (t *Table) followFlush(e *Entry) {
 	s := &t.slots[e.slot]
 	p := s.pool(e.pool)
 	follow := func(key *Entry) bool {
-		if key.flushed = p.flush != nil && !key.Rec.Dead && key.Rec.precedes(p.flush.Rec.Deleted); key.flushed {
-			t.schedule(key)
+		if key.flushed = p.flush != nil && !key.Dead && key.precedes(p.flush.Deleted); key.flushed {
+			t.Schedule(key)
 		}
 		return true
 	}
 	switch {
-	case !e.removed && e.Rec.IsFlush():
+	case !e.removed && e.record != nil && e.record.IsFlush():
 		p.flush, s.hasFlush = e, true
 		p.each(follow)
 	case e == p.flush:

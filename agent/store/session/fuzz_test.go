@@ -11,12 +11,19 @@ import (
 
 func seedRecords() []*Record {
 	live := &Record{
-		ID: "s", Gen: Gen{Epoch: 300, Detach: 1, Num: 2}, Ver: 9, Created: 1_700_000_000_000, TTL: time.Minute, MaxAge: time.Hour,
+		Header: Header{
+			ID:      "s",
+			Gen:     Gen{Epoch: 300, Detach: 1, Num: 2},
+			Ver:     9,
+			Created: 1_700_000_000_000,
+			TTL:     time.Minute,
+			MaxAge:  time.Hour,
+		},
 		extras: &extras{Labels: Labels{Group: "g", Principal: "p"}},
 		Attrs:  NewAttrs(NewAttr("a", []byte("1"), "", false, Stamp{HLC: 1 << 40, Num: 3}), NewAttr("b", nil, "", true, Stamp{HLC: 2}), NewAttr("c", []byte{0, 255}, "image/png", false, Stamp{})),
 		Ops:    []Op{{ID: opID(1), Body: 7, Ver: 8, At: testNow - 5, Value: "3", Auto: true}},
 	}
-	return []*Record{live, {ID: "t", Dead: true, extras: &extras{Labels: Labels{Rotated: "u"}}}}
+	return []*Record{live, {Header: Header{ID: "t", Dead: true}, extras: &extras{Labels: Labels{Rotated: "u"}}}}
 }
 
 // A record that is read without an error is valid, and equal after another encoding.
@@ -63,7 +70,7 @@ func FuzzReadUpdate(f *testing.F) {
 		if got := ReadUpdate(r, testNow); r.Done() != nil || !bytes.Equal(AppendUpdate(nil, got, testNow), again) {
 			t.Fatalf("not the same again: %v", r.Err())
 		}
-		base := &Record{ID: u.ID, Gen: u.Base.Gen, Ver: u.Base.Ver}
+		base := &Record{Header: Header{ID: u.ID, Gen: u.Base.Gen, Ver: u.Base.Ver}}
 		if n, err := u.ApplyTo(base, true, testNow); err == nil {
 			s := *n
 			if s.Attrs = NewAttrs(n.Attrs.List()...); s.Sum() != n.Sum() || s.Size() != n.Size() {

@@ -68,11 +68,15 @@ func genRecord(id ID) *rapid.Generator[*Record] {
 	return rapid.Custom(func(t *rapid.T) *Record {
 		v := genVersion.Draw(t, "version")
 		r := &Record{
-			ID: id, Gen: v.Gen, Ver: v.Ver,
-			Created: int64(rapid.IntRange(0, 3).Draw(t, "created")),
-			TTL:     time.Duration(rapid.IntRange(0, 2).Draw(t, "ttl")) * time.Minute,
-			MaxAge:  time.Duration(rapid.IntRange(0, 2).Draw(t, "maxAge")) * time.Hour,
-			Ops:     genOps.Draw(t, "ops"),
+			Header: Header{
+				ID:      id,
+				Gen:     v.Gen,
+				Ver:     v.Ver,
+				Created: int64(rapid.IntRange(0, 3).Draw(t, "created")),
+				TTL:     time.Duration(rapid.IntRange(0, 2).Draw(t, "ttl")) * time.Minute,
+				MaxAge:  time.Duration(rapid.IntRange(0, 2).Draw(t, "maxAge")) * time.Hour,
+			},
+			Ops: genOps.Draw(t, "ops"),
 		}
 		if rapid.IntRange(0, 4).Draw(t, "tombstone") == 0 {
 			r.Dead = true

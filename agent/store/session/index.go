@@ -23,7 +23,7 @@ func (x *index) get(hash uint64, id ID) *Entry {
 	}
 	for i := hash & x.mask(); ; i = (i + 1) & x.mask() {
 		c := &x.cells[i]
-		if c.e == nil || c.hash == hash && c.e.Rec.ID == id {
+		if c.e == nil || c.hash == hash && c.e.ID == id {
 			return c.e
 		}
 	}
@@ -92,5 +92,14 @@ func (x *index) remove(hash uint64, e *Entry) {
 		x.cells = nil
 	case len(x.cells) > fewestCells && 8*x.n < len(x.cells):
 		x.resize(len(x.cells) / 2)
+	}
+}
+
+// all yields the cells that are in use.
+func (x *index) all(yield func(cell) bool) {
+	for _, c := range x.cells {
+		if c.e != nil && !yield(c) {
+			return
+		}
 	}
 }

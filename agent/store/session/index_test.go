@@ -23,7 +23,7 @@ func TestIndex_againstAMap(t *testing.T) {
 			id := ID(fmt.Sprint(i))
 			switch e := want[id]; {
 			case e == nil:
-				e = &Entry{Rec: &Record{ID: id}}
+				e = &Entry{Header: Header{ID: id}}
 				want[id] = e
 				x.add(hashes[i], e)
 			case rapid.IntRange(0, 3).Draw(t, "remove") > 0:
@@ -55,13 +55,13 @@ func TestTable_findsManyAsItFindsOne(t *testing.T) {
 		for i := range ids {
 			slots[i], ids[i] = ring.Slot(rng.IntN(4)), ID(fmt.Sprint(rng.IntN(4000)))
 			if rng.IntN(2) == 0 {
-				tab.Put(slots[i], &Record{ID: ids[i]}, 0, 0, 0)
+				tab.Put(slots[i], &Record{Header: Header{ID: ids[i]}}, 0, 0, 0)
 			}
 		}
 		found := make([]*Entry, n)
 		tab.Find(slots, ids, found)
 		for i, e := range found {
-			if e != tab.Get(slots[i], ids[i]) || e != nil && e.Rec.ID != ids[i] {
+			if e != tab.Get(slots[i], ids[i]) || e != nil && e.ID != ids[i] {
 				t.Fatalf("%s in slot %d: %v", ids[i], slots[i], e)
 			}
 		}
@@ -72,8 +72,8 @@ func TestTable_findsManyAsItFindsOne(t *testing.T) {
 func TestTable_findOfOneHash(t *testing.T) {
 	t.Parallel()
 	tab := NewTable(time.Hour)
-	a := tab.Put(0, &Record{ID: "a"}, 0, 0, 0)
-	b := &Entry{Rec: &Record{ID: "b"}}
+	a := tab.Put(0, &Record{Header: Header{ID: "a"}}, 0, 0, 0)
+	b := &Entry{Header: Header{ID: "b"}}
 	x := &tab.slots[0].byID
 	x.remove(tab.hash("a"), a)
 	x.add(tab.hash("a"), b)

@@ -21,7 +21,7 @@ func (r *Record) Label() string {
 }
 
 // StoredTTL returns the encoding of TTL and NoExpiry.
-func (r *Record) StoredTTL() time.Duration {
+func (r *Header) StoredTTL() time.Duration {
 	if r.NoExpiry {
 		return r.TTL + 1
 	}

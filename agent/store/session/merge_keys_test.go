@@ -70,9 +70,9 @@ func TestMerge_lawsOfKeys(t *testing.T) {
 func TestMerge_timeThatIsOverRevivesNothing(t *testing.T) {
 	t.Parallel()
 	for _, live := range []*Record{
-		{ID: "s", TTL: time.Minute},
-		{ID: NewKeyring(testKeys(1)).Name("shop", []byte("x")), TTL: time.Minute},
-		{ID: KeyID(0, []byte("k")), TTL: time.Minute, Origin: Settled},
+		{Header: Header{ID: "s", TTL: time.Minute}},
+		{Header: Header{ID: NewKeyring(testKeys(1)).Name("shop", []byte("x")), TTL: time.Minute}},
+		{Header: Header{ID: KeyID(0, []byte("k")), TTL: time.Minute, Origin: Settled}},
 	} {
 		live.Attrs = NewAttrs(NewAttr("a", []byte("1"), "", false, Stamp{}))
 		ended := live.Restamp(Version{Ver: 2})

@@ -83,7 +83,7 @@ func mergeRecords(a, b *Record) (*Record, int) {
 
 func TestMerge_nil(t *testing.T) {
 	t.Parallel()
-	u := &Update{ID: "s", Full: &Record{ID: "s"}, Left: time.Hour}
+	u := &Update{ID: "s", Full: &Record{Header: Header{ID: "s"}}, Left: time.Hour}
 	if m, n := MergeUpdates(nil, u, 0, time.UnixMilli(testNow)); m.Full != u.Full || m.Left != u.Left || n != 0 {
 		t.Error("nil must be the neutral element")
 	}

@@ -33,6 +33,9 @@ type Filter struct {
 	From   ring.Slot
 	// Start and End narrow that to a range of buckets, without End itself. An End of 0 means all.
 	Start, End Position
+	// OneSpan asks only for about Limit records of the slot From, from its part FromPart on. It needs member.Protocol4.
+	OneSpan  bool `json:",omitempty"`
+	FromPart Part `json:",omitempty"`
 }
 
 // Until returns the position after the last that the filter selects.
@@ -52,6 +55,7 @@ type Summary struct {
 type Page struct {
 	Slots    []ring.Slot // that it serves
 	Sessions []Summary
+	NextPart Part `json:",omitempty"` // after those that Filter.OneSpan has selected
 }
 
 // Summary returns the record's line in a list.

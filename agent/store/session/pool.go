@@ -44,8 +44,7 @@ type Usage struct {
 
 func (u *Usage) count(e *Entry, by int) {
 	u.Count += by
-	u.Memory += int64(by) * int64(e.memory)
-	if e.Rec.NoExpiry {
+	if e.NoExpiry {
 		u.NoExpiry += by
 	}
 }

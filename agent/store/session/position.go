@@ -24,14 +24,16 @@ func PositionAt(cursor uint64) Position {
 	return PositionOf(ring.Slot(cursor%ring.Slots), int(cursor/ring.Slots%Buckets))
 }
 
-// EachBetween calls f, in no order, for a slot's records from start up to but excluding end.
-func (t *Table) EachBetween(h ring.Slot, start, end Position, f func(*Entry)) {
-	for _, c := range t.slots[h].byID.cells {
-		if c.e == nil {
-			continue
-		}
-		if p := PositionOf(h, int(c.e.bucket)); start <= p && p < end {
-			f(c.e)
-		}
-	}
+// SpanIn returns the parts of a slot that lie from start up to but excluding end.
+func SpanIn(h ring.Slot, start, end Position) Span {
+	first := PositionOf(h, 0)
+	part := func(p Position) Part { return Part(min(max(p, first)-first, Buckets) * partsPerBucket) }
+	return Span{part(start), part(end)}
 }
+
+// Position returns where a scan of an unsharded database goes on, or 0 after its last part. Such a database
+// has one slot, so its positions count parts.
+func (p Part) Position() Position { return Position(p % SlotParts) }
+
+// PartAt is the inverse of Part.Position.
+func PartAt(p Position) Part { return Part(p % SlotParts) }

@@ -30,19 +30,19 @@ func RunRenewal(rec *Record, req *Request, env Env) (reply []byte, same bool) {
 
 // Show returns the response to a read of a session. e is nil if there is none.
 func Show(e *Entry, req *Request, now int64) *Response {
-	if e == nil || e.Rec.Dead {
+	if e == nil || e.Dead {
 		r := Unknown()
 		if e != nil && req.Kind == Head {
 			r.Code = CodeEnded
 		}
 		return r
 	}
-	r := &Response{Status: OK, ID: e.Rec.ID, Version: e.Rec.Version()}
+	r := &Response{Status: OK, ID: e.ID, Version: e.Version()}
 	switch req.Kind {
 	case Get:
-		r.Record = e.Rec
+		r.Record = e.Record()
 	case GetAttr:
-		if r.Attr = e.Rec.Attr(req.Name); r.Attr == nil {
+		if r.Attr = e.Record().Attr(req.Name); r.Attr == nil {
 			r.Status, r.Code, r.Error = NoAttr, "unknown_attribute", "the session has no such attribute"
 			return r
 		}
@@ -65,7 +65,7 @@ func (r *Response) SetTimes(e *Entry, now int64) {
 	r.Idle = time.Duration(now - e.Used)
 	if at, ok := e.Ends(); ok {
 		r.Left = max(time.Duration(at-now), 0)
-	} else if e.Rec.NoExpiry {
+	} else if e.NoExpiry {
 		r.Left = Forever
 	}
 }
@@ -75,8 +75,8 @@ func (x *Lookup) Set(e *Entry, now int64) {
 	if x.Known = true; e == nil {
 		return
 	}
-	if x.After = e.Logged; !e.Rec.Dead {
-		x.Record = e.Rec
+	if x.After = e.Logged; !e.Dead {
+		x.Record = e.recordIn(&x.room)
 		if at, ok := e.Ends(); ok {
 			x.Left = max(time.Duration(at-now), 0)
 		}

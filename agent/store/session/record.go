@@ -150,7 +150,14 @@ func (a *Attr) checksum() uint64 {
 // before and after it. Attributes are allocated one by one: a version that changes one of
 // them shares the others, and does not keep replaced values in memory.
 type Record struct {
-	// The first fields are those that a touch needs: they are in one cache line.
+	Header
+	extras *extras // nil: all are empty
+	Attrs  Attrs
+	Ops    []Op // oldest first
+}
+
+// Header is what a record has beside its contents.
+type Header struct {
 	ID       ID
 	TTL      time.Duration
 	MaxAge   time.Duration
@@ -166,14 +173,11 @@ type Record struct {
 	Deleted uint64
 	Timed   uint64
 
-	Created int64   // wall clock of the first owner in Unix milliseconds; only for people
-	extras  *extras // nil: all are empty
-	Attrs   Attrs
-	Ops     []Op // oldest first
+	Created int64 // wall clock of the first owner in Unix milliseconds; only for people
 }
 
 // Version returns the record's version.
-func (r *Record) Version() Version { return Version{r.Gen, r.Ver} }
+func (r *Header) Version() Version { return Version{r.Gen, r.Ver} }
 
 // Attr returns the attribute with a name, or nil.
 func (r *Record) Attr(name string) *Attr {
@@ -189,10 +193,7 @@ func (r *Record) Size() int { return r.Attrs.totals().size }
 
 // Sum returns a checksum of everything that must be equal at all copies. Deadlines and
 // remembered operations may differ.
-func (r *Record) Sum() uint64 { return r.sumWith(r.textSum()) }
-
-// sumWith is Sum for a record whose textSum is known.
-func (r *Record) sumWith(texts uint64) uint64 {
+func (r *Record) Sum() uint64 {
 	var b [80]byte
 	binary.LittleEndian.PutUint64(b[0:], r.Attrs.totals().sum)
 	binary.LittleEndian.PutUint64(b[8:], r.Gen.Epoch)
@@ -204,7 +205,7 @@ func (r *Record) sumWith(texts uint64) uint64 {
 	if r.Dead {
 		b[48] = 1
 	}
-	binary.LittleEndian.PutUint64(b[56:], texts)
+	binary.LittleEndian.PutUint64(b[56:], r.textSum())
 	if r.Origin == Unmarked && !r.Expired { // as in every release
 		return xxhash.Sum64(b[:64])
 	}
@@ -214,15 +215,10 @@ func (r *Record) sumWith(texts uint64) uint64 {
 	return xxhash.Sum64(b[:])
 }
 
-// hasTextsOf reports whether both records have the same textSum. Versions of a session mostly share the
-// texts, which are not read then.
-func (r *Record) hasTextsOf(o *Record) bool {
-	return r.ID == o.ID && (r.extras == o.extras || r.Labels() == o.Labels())
-}
-
-// textSum returns a checksum of the texts that few changes replace.
+// textSum returns a checksum of the id and the labels.
 func (r *Record) textSum() (h uint64) {
-	for _, s := range [...]string{string(r.ID), r.Label(), r.Labels().Principal, string(r.Labels().Rotated)} {
+	l := r.Labels()
+	for _, s := range [...]string{string(r.ID), r.Label(), l.Principal, string(l.Rotated)} {
 		h = bits.RotateLeft64(h, 17)
 		if s == "" {
 			h ^= noText
@@ -235,17 +231,21 @@ func (r *Record) textSum() (h uint64) {
 
 var noText = xxhash.Sum64String("")
 
-// Memory of a session beside its contents, measured by BenchmarkTable_memory: for the record
-// with its entry and places in lists, for each attribute, and for each remembered operation.
+// Memory of a session beside its contents, which TestTable_memoryIsWhatSessionsTake checks.
 const (
-	recordMemory = 448
+	entryMemory  = 288 // with its places in the index and among the deadlines
+	recordMemory = 224
 	attrMemory   = 128
 	opMemory     = 64
 )
 
-// Memory returns approximately how many bytes a living record takes in a Table.
+// Memory returns approximately how many bytes a record takes in a Table.
 func (r *Record) Memory() int {
-	return recordMemory + r.Size() + attrMemory*r.Attrs.Len() + opMemory*cap(r.Ops) + r.LargeReplies()
+	memory := entryMemory + len(r.ID) + r.Size() + opMemory*cap(r.Ops) + r.LargeReplies()
+	if !r.isPlain() { // otherwise it is packed soon
+		memory += recordMemory + attrMemory*r.Attrs.Len()
+	}
+	return memory
 }
 
 func (a *Attr) size() int { return len(a.Name) + len(a.Value) + len(a.Type) }

@@ -107,7 +107,7 @@ func TestPruneOps_window(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		now := testNow
-		rec := &Record{ID: "s", TTL: time.Hour}
+		rec := &Record{Header: Header{ID: "s", TTL: time.Hour}}
 		var all []Op
 		steps := rapid.IntRange(1, 60).Draw(t, "steps")
 		burst := rapid.SampledFrom([]int{1, 1, 8, 40}).Draw(t, "burst")

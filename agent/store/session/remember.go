@@ -155,6 +155,11 @@ const maxResults = 4 << 20
 
 // IsFullFor reports whether an operation has to wait until earlier results are passed. It counts only
 // now and then.
+func (e *Entry) IsFullFor(id OpID, now int64) bool {
+	return e.record != nil && e.record.IsFullFor(id, now)
+}
+
+// IsFullFor is Entry.IsFullFor for a record that is not committed yet.
 func (r *Record) IsFullFor(id OpID, now int64) bool {
 	if n := len(r.Ops); n == 0 || n%256 != 0 || r.findOp(id) != nil {
 		return false

@@ -119,9 +119,11 @@ type Lookup struct {
 	Timed bool      // as in Request
 
 	Known  bool          // the following is the answer; else only a Request finds it
-	Record *Record       // nil: there is no such session
+	Record *Record       // nil: there is no such session. It may be a part of the Lookup.
 	Left   time.Duration // until it expires if it is not used
 	After  uint64        // the answer may be shown when this log record is on disk
+
+	room single
 }
 
 // Saved is what an exported session has beside the fields of a new one.

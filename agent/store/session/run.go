@@ -191,7 +191,7 @@ func rememberResult(rec *Record, req *Request, env Env, result []byte) *Change {
 		return nil
 	}
 	if rec == nil {
-		rec = &Record{ID: req.ID, Ver: env.After, Dead: true}
+		rec = &Record{Header: Header{ID: req.ID, Ver: env.After, Dead: true}}
 	}
 	c := &Change{Next: rec.Restamp(Version{env.Gen, rec.Ver + 1}), Full: true, Left: env.Left}
 	c.rememberOp(req, &Response{Value: result}, env)

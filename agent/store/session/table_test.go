@@ -151,9 +151,9 @@ func expire(t *rapid.T, tab *Table, sh *shadow, now int64) {
 	limit := rapid.SampledFrom([]int{1, 100}).Draw(t, "limit")
 	seen := map[*Entry]bool{}
 	tab.EachExpired(now, limit, func(e *Entry) int64 {
-		i := sh.find(e.Slot(), e.Rec.ID)
+		i := sh.find(e.Slot(), e.ID)
 		if at := sh.list[i].ends(); at == 0 || at > now {
-			t.Fatalf("%s ends at %d, called at %d", e.Rec.ID, at, now)
+			t.Fatalf("%s ends at %d, called at %d", e.ID, at, now)
 		}
 		if seen[e] {
 			t.Fatal("called twice")
@@ -180,6 +180,10 @@ func expire(t *rapid.T, tab *Table, sh *shadow, now int64) {
 	}
 }
 
+func holds(e *Entry, rec *Record) bool {
+	return e.Sum() == rec.Sum() && slices.Equal(appendRecord(nil, e.Record(), testNow), appendRecord(nil, rec, testNow))
+}
+
 func compareTables(t *rapid.T, tab *Table, sh *shadow) {
 	live, total, hinted := 0, len(sh.list), 0
 	var bytes int64
@@ -199,7 +203,7 @@ func compareTables(t *rapid.T, tab *Table, sh *shadow) {
 		want := sh.of(h)
 		i := 0
 		tab.Each(h, func(e *Entry) bool {
-			if i >= len(want) || e.Rec != want[i].rec || e.Born != want[i].born || e.Deadline != want[i].deadline || e.Hinted != want[i].hinted || e.Slot() != h {
+			if i >= len(want) || !holds(e, want[i].rec) || e.Born != want[i].born || e.Deadline != want[i].deadline || e.Hinted != want[i].hinted || e.Slot() != h {
 				t.Fatalf("slot %d, place %d: %+v", h, i, e)
 			}
 			if at, ok := e.Ends(); ok != (want[i].ends() != 0) || ok && at != want[i].ends() {
@@ -217,10 +221,10 @@ func compareTables(t *rapid.T, tab *Table, sh *shadow) {
 		}
 		var oldest *Entry
 		tab.EachLiving(h, func(e *Entry) bool { oldest = e; return false })
-		if (oldest == nil) != (len(alive) == 0) || oldest != nil && oldest.Rec != alive[0].rec {
+		if (oldest == nil) != (len(alive) == 0) || oldest != nil && !holds(oldest, alive[0].rec) {
 			t.Fatal("EachLiving does not begin with the least recently used")
 		}
-		if o := tab.Newest(h); (o == nil) != (len(alive) == 0) || o != nil && o.Rec != alive[len(alive)-1].rec {
+		if o := tab.Newest(h); (o == nil) != (len(alive) == 0) || o != nil && !holds(o, alive[len(alive)-1].rec) {
 			t.Fatal("Newest is not the most recently used")
 		}
 		// The same records in another order have the same checksums.
@@ -240,7 +244,7 @@ func TestTable_aDifferenceShowsInItsBucket(t *testing.T) {
 	t.Parallel()
 	a, b := NewTable(0), NewTable(0)
 	for i := range 200 {
-		r := &Record{ID: ID(fmt.Sprint(i)), Ver: 1}
+		r := &Record{Header: Header{ID: ID(fmt.Sprint(i)), Ver: 1}}
 		a.Put(0, r, 0, 0, 0)
 		if i == 77 {
 			r = r.Restamp(Version{Ver: 2})
@@ -263,7 +267,7 @@ func TestTable_aDifferenceShowsInItsBucket(t *testing.T) {
 func TestTable_tombstoneOutlivesItsSession(t *testing.T) {
 	t.Parallel()
 	tab := NewTable(2 * time.Hour)
-	rec := &Record{ID: "s", TTL: time.Hour, MaxAge: time.Hour}
+	rec := &Record{Header: Header{ID: "s", TTL: time.Hour, MaxAge: time.Hour}}
 	tab.Put(0, rec, testNow, 59*time.Minute, 0)
 	dead := *rec
 	dead.Dead, dead.Ver = true, 2
@@ -287,43 +291,43 @@ func TestTable_removedEntriesLeaveNothing(t *testing.T) {
 	tab := NewTable(time.Hour)
 	for range 100 {
 		for i := range 100 {
-			tab.Put(1, &Record{ID: ID(fmt.Sprint(i)), TTL: time.Hour}, 0, 0, 0)
+			tab.Put(1, &Record{Header: Header{ID: ID(fmt.Sprint(i)), TTL: time.Hour}}, 0, 0, 0)
 		}
 		tab.clear(1)
 	}
-	if len(tab.expiries) > 200 {
-		t.Errorf("%d items in the expiry heap of an empty table", len(tab.expiries))
+	if len(tab.deadlines) > 0 {
+		t.Errorf("%d items in the expiry heap of an empty table", len(tab.deadlines))
 	}
 }
 
 func TestTable_prunesOldOperationsOnly(t *testing.T) {
 	t.Parallel()
 	tab := NewTable(time.Hour)
-	rec := &Record{ID: "s", Ops: []Op{{ID: opID(1), At: 0, Auto: true}, {ID: opID(2), At: 0}}}
+	rec := &Record{Header: Header{ID: "s"}, Ops: []Op{{ID: opID(1), At: 0, Auto: true}, {ID: opID(2), At: 0}}}
 	e := tab.Put(0, rec, 0, 0, 0)
 	sum := tab.Sum(0)
 	tab.PruneOps(0, int64(time.Second))
-	if len(e.Rec.Ops) != 2 {
+	if len(e.Ops()) != 2 {
 		t.Error("removed too early")
 	}
 	tab.PruneOps(0, int64(time.Minute))
-	if len(e.Rec.Ops) != 1 || e.Rec.Ops[0].ID != opID(2) || len(rec.Ops) != 2 || tab.Sum(0) != sum {
-		t.Errorf("%d left, want the client's own", len(e.Rec.Ops))
+	if len(e.Ops()) != 1 || e.Ops()[0].ID != opID(2) || len(rec.Ops) != 2 || tab.Sum(0) != sum {
+		t.Errorf("%d left, want the client's own", len(e.Ops()))
 	}
 	tab.PruneOps(0, int64(11*time.Minute))
-	if e.Rec.Ops != nil {
-		t.Errorf("%d operations after 11 minutes", len(e.Rec.Ops))
+	if e.Ops() != nil {
+		t.Errorf("%d operations after 11 minutes", len(e.Ops()))
 	}
 }
 
 func TestTable_prunesOnlySessionsWithOperations(t *testing.T) {
 	t.Parallel()
 	tab := NewTable(time.Hour)
-	withOps := func(h ring.Slot) int { return len(tab.slots[h].withOps) }
+	withOps := func(h ring.Slot) int { return len(tab.slots[h].ops.entries) }
 	op := func(id ID, at time.Duration) *Record {
-		return &Record{ID: id, Ops: []Op{{ID: opID(1), At: int64(at), Auto: true}}}
+		return &Record{Header: Header{ID: id}, Ops: []Op{{ID: opID(1), At: int64(at), Auto: true}}}
 	}
-	tab.Put(0, &Record{ID: "plain"}, 0, 0, 0)
+	tab.Put(0, &Record{Header: Header{ID: "plain"}}, 0, 0, 0)
 	gone := tab.Put(0, op("gone", 0), 0, 0, 0)
 	old := tab.Put(0, op("old", 0), 0, 0, 0)
 	tab.Put(0, op("old", 0), 0, 0, 0) // listed once
@@ -331,11 +335,11 @@ func TestTable_prunesOnlySessionsWithOperations(t *testing.T) {
 	tab.Put(1, op("elsewhere", 0), 0, 0, 0)
 	tab.Remove(gone)
 	tab.PruneOps(0, int64(time.Minute))
-	if withOps(0) != 1 || old.Rec.Ops != nil || len(late.Rec.Ops) != 1 || withOps(1) != 1 {
+	if withOps(0) != 1 || old.Ops() != nil || len(late.Ops()) != 1 || withOps(1) != 1 {
 		t.Errorf("%d remember in one slot, %d in the other", withOps(0), withOps(1))
 	}
 	tab.PruneOps(0, int64(time.Hour))
-	if late.Rec.Ops != nil || tab.slots[0].withOps != nil {
+	if late.Ops() != nil || tab.slots[0].ops.entries != nil {
 		t.Errorf("%d remember after an hour", withOps(0))
 	}
 	tab.Put(0, op("late", time.Hour), int64(time.Hour), 0, 0) // and again

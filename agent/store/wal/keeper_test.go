@@ -67,14 +67,14 @@ func (k *keeper) doubted() bool {
 
 func (k *keeper) BeginDump() {}
 
-func (k *keeper) Dump(slot int) uint64 {
+func (k *keeper) Dump(slot int) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.dumps++
 	for key, v := range k.vals[slot] {
 		k.log(key, v)
 	}
-	return k.seq
+	return false
 }
 
 // put changes a key and returns the number of the record.

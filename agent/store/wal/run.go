@@ -280,11 +280,12 @@ func (s *Store) rebuild(k Keeper) {
 	s.dump = dump{on: true, rebuild: true, from: j.next}
 }
 
-// step dumps one more slot, or ends the dump.
+// step dumps some more records, or ends the dump.
 func (s *Store) step(k Keeper) {
 	if s.dump.next < s.o.Slots {
-		k.Dump(s.dump.next)
-		s.dump.next++
+		if !k.Dump(s.dump.next) {
+			s.dump.next++
+		}
 		if s.dump.next%16 == 0 || s.dump.next == s.o.Slots || s.waiting() > maxEntry {
 			s.commit(k)
 		}

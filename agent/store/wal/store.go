@@ -38,10 +38,10 @@ type Keeper interface {
 	// none, so that no write waits for the disk. With doubt, an earlier id may still be
 	// found after a restart.
 	SetStore(id ID, doubt bool)
-	// BeginDump and Dump log all records again, slot by slot. Dump returns the number of the
-	// last record.
+	// BeginDump and Dump log all records again, slot by slot. Dump reports whether it has to be
+	// called for the same slot again.
 	BeginDump()
-	Dump(slot int) (upto uint64)
+	Dump(slot int) (more bool)
 }
 
 // Options are the options of a Store.

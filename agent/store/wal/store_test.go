@@ -189,7 +189,7 @@ func (f *countedFile) Sync() error {
 // slowKeeper takes long to log its content.
 type slowKeeper struct{ *keeper }
 
-func (k slowKeeper) Dump(slot int) uint64 {
+func (k slowKeeper) Dump(slot int) bool {
 	n := k.keeper.Dump(slot)
 	time.Sleep(time.Second)
 	return n

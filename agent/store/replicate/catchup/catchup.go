@@ -42,12 +42,13 @@ type CatchUps struct {
 // Learner is the state of one learner. From the beginning every write goes to it and waits
 // for it. So nothing is missing when it has the last old record.
 type Learner struct {
-	*transfer.Transfer        // to the learner
-	tag                uint64 // of the last Compare
-	listed             bool   // what the learner has is known
-	discarded          bool   // it had to remove something
-	largest            int64  // the size of the largest record that it lacks
-	discards           uint32 // its ring.Member.Discards at the beginning
+	*transfer.Transfer              // to the learner
+	tag                uint64       // of the last Compare
+	span               session.Span // of the last Compare; the parts before it are listed
+	listed             bool         // what the learner has there is known
+	discarded          bool         // it had to remove something
+	largest            int64        // the size of the largest record that it lacks
+	discards           uint32       // its ring.Member.Discards at the beginning
 
 	touches    []session.ID // records that it has, but maybe with old deadlines
 	touchRound uint64       // the last round in which it was sent such; 0: none
@@ -99,17 +100,23 @@ func (c *CatchUps) Tick(h ring.Slot) {
 		c.notBefore[h] = c.Now.Mono + int64(c.Params.NewHolder)
 		return
 	}
-	switch {
-	case !u.listed:
-		if c.Now.Since(u.sentAt) >= c.Params.Resend {
-			c.requestListing(h, u)
-		}
+	if !u.listed && c.Now.Since(u.sentAt) >= c.Params.Resend {
+		c.requestListing(h, u)
+	}
+	c.transfers.Resend(h, u.Transfer)
+	c.proceed(h, u)
+}
+
+// proceed sends what it can. When all of a span has left, it asks for a listing of the next one.
+func (c *CatchUps) proceed(h ring.Slot, u *Learner) {
+	c.transfers.SendNext(h, u.Transfer)
+	c.sendTouches(h, u)
+	switch _, unsent := u.Left(); {
 	case c.IsComplete(u):
 		c.requestInSync(h, u)
-	default:
-		c.transfers.Resend(h, u.Transfer)
-		c.transfers.SendNext(h, u.Transfer)
-		c.sendTouches(h, u)
+	case u.listed && u.span.To < session.SlotParts && unsent == 0 && len(u.touches) == 0:
+		u.span, u.tag, u.listed, u.discarded, u.heardAt = c.NextSpan(h, u.span.To), c.NextSeq(), false, false, c.Now.Mono
+		c.requestListing(h, u)
 	}
 }
 
@@ -151,7 +158,7 @@ func (c *CatchUps) isDue(h ring.Slot) bool {
 func (c *CatchUps) begin(h ring.Slot) {
 	learner := c.Table.Slots[h].Learners[0]
 	c.active++
-	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), heardAt: c.Now.Mono, discards: c.Table.Member(learner.Num).Discards}
+	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), span: c.NextSpan(h, 0), heardAt: c.Now.Mono, discards: c.Table.Member(learner.Num).Discards}
 	c.Learners[h] = learner
 	c.writes.AddCopy(h, learner)
 }
@@ -198,7 +205,7 @@ func (c *CatchUps) End(h ring.Slot) {
 // requestListing asks for the learner's records.
 func (c *CatchUps) requestListing(h ring.Slot, u *Learner) {
 	u.sentAt = c.Now.Mono
-	c.SendBulk(u.To, &message.Compare{SlotEpoch: c.At(h), Purpose: message.ForCatchUp, Tag: u.tag, Buckets: c.Records.BucketSums(h)})
+	c.SendBulk(u.To, c.Compare(h, u.span, message.ForCatchUp, u.tag))
 }
 
 // OnListing queues what the learner lacks. First the learner has to remove the records
@@ -215,7 +222,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 			continue // it has acknowledged a write that is under way
 		}
 		e := c.Records.Get(m.Slot, x.ID)
-		if e == nil || x.Version.Compare(e.Rec.Version()) > 0 {
+		if e == nil || x.Version.Compare(e.Version()) > 0 {
 			drop.Items = append(drop.Items, x)
 		}
 	}
@@ -231,28 +238,23 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	}
 	u.listed = true
 	theirs := m.ByID()
-	c.Records.Each(m.Slot, func(e *session.Entry) bool {
-		x := theirs[e.Rec.ID]
+	for _, e := range session.ByUse(c.Records.InParts(m.Slot, u.span.Has)) {
+		x := theirs[e.ID]
 		switch {
-		case m.Covers(e.Rec.ID) && !x.Shows(e.Rec):
-			u.Add(e.Rec.ID)
-			u.largest = max(u.largest, transfer.Size(e.Rec))
-		case !e.Rec.Dead && e.Deadline != 0:
-			u.touches = append(u.touches, e.Rec.ID) // equal records may have different deadlines
+		case m.Covers(e.ID) && !x.Shows(e):
+			u.Add(e.ID)
+			u.largest = max(u.largest, int64(e.Cost()))
+		case !e.Dead && e.Deadline != 0:
+			u.touches = append(u.touches, e.ID) // equal records may have different deadlines
 		}
-		return true
-	})
-	c.transfers.SendNext(m.Slot, u.Transfer)
-	c.sendTouches(m.Slot, u)
-	if c.IsComplete(u) {
-		c.requestInSync(m.Slot, u)
 	}
+	c.proceed(m.Slot, u)
 }
 
 // IsComplete reports whether the learner has everything, so that it can become a copy in sync.
 func (c *CatchUps) IsComplete(u *Learner) bool {
 	records, _ := u.Left()
-	return u.listed && records == 0 && len(u.touches) == 0 && c.touches.PeerAcked(u.To.Num, u.touchRound)
+	return u.listed && u.span.To == session.SlotParts && records == 0 && len(u.touches) == 0 && c.touches.PeerAcked(u.To.Num, u.touchRound)
 }
 
 // OnAck takes the learner's acknowledgement of a record.
@@ -270,13 +272,8 @@ func (c *CatchUps) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	c.Stats.FilledBytes += uint64(size)
 	if e := c.Records.Get(m.Slot, m.ID); e != nil && e.CopyDeadline > deadline {
 		u.touches = append(u.touches, m.ID) // the learner ignored the deadline while it had no record
-		c.sendTouches(m.Slot, u)
 	}
-	if _, unsent := u.Left(); unsent > 0 {
-		c.transfers.SendNext(m.Slot, u.Transfer)
-	} else if c.IsComplete(u) {
-		c.requestInSync(m.Slot, u)
-	}
+	c.proceed(m.Slot, u)
 }
 
 const touchBatch = 512
@@ -302,11 +299,8 @@ func (c *CatchUps) OnTouchAck(num member.Number) {
 		return
 	}
 	for h := range ring.Slot(ring.Slots) {
-		if u := c.slots[h]; u != nil && u.To.Num == num && u.listed {
-			c.sendTouches(h, u)
-			if c.IsComplete(u) {
-				c.requestInSync(h, u)
-			}
+		if u := c.slots[h]; u != nil && u.To.Num == num {
+			c.proceed(h, u)
 		}
 	}
 }
@@ -343,16 +337,18 @@ func (c *CatchUps) OnRefusal(m *ring.AddInSyncNo) {
 	}
 }
 
-// RecordsLeft returns how many records the slot's learners lack at most.
+// RecordsLeft returns how many records the slot's learners may lack.
 func (c *CatchUps) RecordsLeft(h ring.Slot) (left int) {
 	u := c.slots[h]
 	for _, x := range c.Table.Slots[h].Learners {
-		if u != nil && u.To == x && u.listed {
+		var listed session.Part
+		if u != nil && u.To == x {
 			records, _ := u.Left()
-			left += records
-		} else {
-			left += c.Records.Count(h)
+			if left, listed = left+records, u.span.From; u.listed {
+				listed = u.span.To
+			}
 		}
+		left += int(int64(c.Records.Count(h)) * int64(session.SlotParts-listed) / session.SlotParts)
 	}
 	return left
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
-	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -61,7 +60,7 @@ func (c *Copies) prepare(h ring.Slot, u *session.Update, alone bool) (x arrival,
 	e := c.Records.Get(h, u.ID)
 	var rec *session.Record
 	if e != nil && (!alone || c.Counts(e)) {
-		rec = e.Rec
+		rec = e.Record()
 	}
 	merges := rec != nil && (alone || e.Hinted)
 	if merges && alone && u.Version().Compare(rec.Version()) > 0 {
@@ -101,11 +100,11 @@ func (c *Copies) store(h ring.Slot, x arrival, alone bool) {
 
 // merge merges a full record with the one here, so that neither loses what another side has written (S3).
 func (c *Copies) merge(e *session.Entry, u *session.Update) {
-	newer := u.Version().Compare(e.Rec.Version())
-	if newer == 0 && u.Full.Sum() == e.Rec.Sum() {
+	newer := u.Version().Compare(e.Version())
+	if newer == 0 && u.Full.Sum() == e.Sum() {
 		return
 	}
-	if m := c.Merge(c.StoredUpdate(e), u); newer > 0 || !session.SameContent(m.Full, e.Rec) {
+	if m := c.Merge(c.StoredUpdate(e), u); newer > 0 || !session.SameContent(m.Full, e.Record()) {
 		c.Put(e, e.Slot(), m.Full, m.Age, m.Left, nil)
 	}
 }
@@ -129,19 +128,11 @@ func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
 		}
 		c.listedAt[m.Slot] = c.Now.Mono
 	}
-	l := &message.Listing{SlotEpoch: m.SlotEpoch, Purpose: m.Purpose, Tag: m.Tag}
-	for i, sum := range c.Records.BucketSums(m.Slot) {
-		if sum != m.Buckets[i] {
-			l.Mask |= 1 << i
+	l := &message.Listing{SlotEpoch: m.SlotEpoch, Purpose: m.Purpose, Tag: m.Tag, Differing: m.Differing(c.Records)}
+	if !l.Differing.IsEmpty() {
+		for _, e := range session.ByUse(c.Records.InParts(m.Slot, l.Differing.Has)) {
+			l.Items = append(l.Items, message.ItemOf(e))
 		}
-	}
-	if l.Mask != 0 {
-		c.Records.Each(m.Slot, func(e *session.Entry) bool {
-			if l.Covers(e.Rec.ID) {
-				l.Items = append(l.Items, message.ItemOf(e))
-			}
-			return true
-		})
 	}
 	if m.Purpose == message.ForTakeover {
 		c.Send(from, l)
@@ -163,7 +154,7 @@ func (c *Copies) OnFetch(from ring.Incarnation, m *message.Fetch) {
 	size := 0
 	for _, id := range m.IDs {
 		if e := c.Records.Get(m.Slot, id); e != nil && (e.Hinted || m.Tag != message.HintedOnly && c.Counts(e)) {
-			size += int(transfer.Size(e.Rec))
+			size += e.Cost()
 			if size > MaxFetchBytes && len(r.Updates) > 0 {
 				break // the first record is sent whatever its size
 			}
@@ -180,7 +171,7 @@ func (c *Copies) OnDiscard(from ring.Incarnation, m *message.Discard) {
 		return
 	}
 	for _, x := range m.Items {
-		if e := c.Records.Get(m.Slot, x.ID); e != nil && e.Rec.Version() == x.Version && !e.Hinted {
+		if e := c.Records.Get(m.Slot, x.ID); e != nil && e.Version() == x.Version && !e.Hinted {
 			c.Bury(e)
 		}
 	}

@@ -66,6 +66,7 @@ func (r *Retirement) OnDropRequest(from ring.Incarnation, m *message.DropRequest
 
 // OnDropPermit removes the records that the owner does not need here any more.
 func (r *Retirement) OnDropPermit(from ring.Incarnation, m *message.DropPermit) {
+	left := r.Params.StepRecords
 	for _, at := range m.Slots {
 		if !r.IsCurrent(at) {
 			continue
@@ -77,9 +78,14 @@ func (r *Retirement) OnDropPermit(from ring.Incarnation, m *message.DropPermit) 
 		r.Records.Each(at.Slot, func(e *session.Entry) bool {
 			if !e.Hinted {
 				r.Remove(e)
+				left--
 			}
-			return true
+			return left > 0
 		})
+		if left == 0 { // the next tick asks for the rest
+			r.requestedAt, r.Busy = 0, true
+			return
+		}
 	}
 }
 

@@ -161,12 +161,8 @@ func (e *Engine) Load(records []byte, elapsed time.Duration) (err error) {
 // log before this point can be deleted.
 func (e *Engine) BeginDump() { e.read(func(n *replicate.Node) { n.BeginDump() }) }
 
-// Dump logs everything in a slot again. It returns the number of the last log record of
-// that.
-func (e *Engine) Dump(h ring.Slot) (upto uint64) {
-	e.step(func(now replica.Time, out *replica.Out) {
-		e.node.Dump(now, h, out)
-		upto = e.node.Journal.Last()
-	})
-	return upto
+// Dump logs the next records of a slot again, and reports whether it has more.
+func (e *Engine) Dump(h ring.Slot) (more bool) {
+	e.step(func(now replica.Time, out *replica.Out) { more = e.node.Dump(now, h, out) })
+	return more
 }

@@ -64,7 +64,7 @@ func (g *gateTest) replicateTogether(count int) {
 		g.writes++
 		id := session.NewKeyring(g.table.Keys).Mint(3, time.UnixMilli(g.now.Wall))
 		at := message.SlotEpoch{Slot: 3, Epoch: g.table.Slots[3].Epoch}
-		rec := &session.Record{ID: id, Ver: 1, Gen: session.Gen{Epoch: at.Epoch}, TTL: time.Hour}
+		rec := &session.Record{Header: session.Header{ID: id, Ver: 1, Gen: session.Gen{Epoch: at.Epoch}, TTL: time.Hour}}
 		m := &message.Replicate{SlotEpoch: at, Write: g.writes, Updates: []*session.Update{{ID: id, Full: rec, Left: time.Hour}}}
 		payloads = append(payloads, message.Append([]byte{byte(g.table.Epoch), 1}, m, g.now.Mono))
 	}

@@ -12,16 +12,22 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-func matches(f session.Filter, r *session.Record) bool {
+func matches(f session.Filter, r session.Summary) bool {
 	return strings.HasPrefix(string(r.ID), f.Prefix) && (f.After == "" || string(r.ID) > f.After) &&
-		(f.Group == "" || r.Label() == f.Group) && (f.Principal == "" || r.Labels().Principal == f.Principal)
+		(f.Group == "" || r.Group == f.Group) && (f.Principal == "" || r.Principal == f.Principal)
 }
 
 // Owned lists the living sessions that this member serves, sorted by id. Records with
 // named ids are not listed: they are not sessions of users.
 func (e *Engine) Owned(f session.Filter) (out session.Page) {
+	if f.OneSpan && f.From < ring.Slots {
+		if next, ok := e.addSpan(&out, f.From, session.Span{From: f.FromPart, To: session.SlotParts}, f); ok {
+			out.Slots, out.NextPart = []ring.Slot{f.From}, next
+		}
+		return out
+	}
 	for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
-		e.addOwned(&out, h, f) // one slot at a time, so that others get the lock
+		e.addOwned(&out, h, f)
 		switch full := f.Limit > 0 && len(out.Sessions) >= f.Limit; {
 		case full && f.BySlot:
 			return out
@@ -36,20 +42,44 @@ func (e *Engine) Owned(f session.Filter) (out session.Page) {
 	return out
 }
 
+// addOwned adds a slot, if this member serves it all the while.
 func (e *Engine) addOwned(out *session.Page, h ring.Slot, f session.Filter) {
-	e.read(func(n *replicate.Node) {
-		if n.Self.Num == 0 || n.Server(h) != n.Self.Num {
+	before, span := len(out.Sessions), session.SpanIn(h, f.Start, f.Until())
+	for {
+		next, ok := e.addSpan(out, h, span, f)
+		if !ok {
+			out.Sessions = out.Sessions[:before]
 			return
 		}
-		out.Slots = append(out.Slots, h)
-		now := e.begin().Mono
-		n.Records.EachBetween(h, f.Start, f.Until(), func(x *session.Entry) {
-			r := x.Rec
-			if at, ends := x.Ends(); !r.Dead && (!r.ID.Named() || r.ID.IsKey()) && (!ends || at > now) && n.Counts(x) && matches(f, r) {
-				out.Sessions = append(out.Sessions, r.Summary())
+		if span.From = next; next >= span.To {
+			out.Slots = append(out.Slots, h)
+			return
+		}
+	}
+}
+
+// addSpan adds the first parts of a span, so few that others soon get the lock. It returns the part after them, or
+// false if this member does not serve the slot.
+func (e *Engine) addSpan(out *session.Page, h ring.Slot, span session.Span, f session.Filter) (next session.Part, ok bool) {
+	e.read(func(n *replicate.Node) {
+		if ok = n.Self.Num != 0 && n.Server(h) == n.Self.Num; !ok {
+			return
+		}
+		records, now := n.Params.StepRecords, e.begin().Mono
+		if f.OneSpan {
+			records = min(records, f.Limit)
+		}
+		span.To = min(span.To, n.Records.NextSpan(h, span.From, records).To)
+		for x := range n.Records.InParts(h, span.Has) {
+			if x.Dead || x.ID.Named() && !x.ID.IsKey() || x.IsExpired(now) || !n.Counts(x) {
+				continue
 			}
-		})
+			if line := x.Summary(); matches(f, line) {
+				out.Sessions = append(out.Sessions, line)
+			}
+		}
 	})
+	return span.To, ok
 }
 
 // Servers returns the members that serve the slots which a filter selects.
@@ -73,7 +103,7 @@ func (e *Engine) Held(id session.ID) (version uint64, ended bool) {
 	e.read(func(n *replicate.Node) {
 		if x := n.Records.Get(h, id); x != nil {
 			at, ends := x.Ends()
-			version, ended = x.Rec.Ver, x.Rec.Dead || ends && at <= e.begin().Mono
+			version, ended = x.Ver, x.Dead || ends && at <= e.begin().Mono
 		}
 	})
 	return version, ended

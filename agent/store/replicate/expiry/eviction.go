@@ -129,7 +129,7 @@ func (x *Eviction) owned() (count, memory Amounts) {
 			memory[p] += u.Memory * copiesOf(x.State, h)
 		})
 		x.writes.EachEnding(h, func(id session.ID) {
-			if e := x.Records.Get(h, id); e != nil && !e.Rec.Dead {
+			if e := x.Records.Get(h, id); e != nil && !e.Dead {
 				count[id.Pool()]--
 				memory[id.Pool()] -= e.Memory() * copiesOf(x.State, h)
 			}
@@ -161,7 +161,7 @@ type candidate struct {
 }
 
 func (x *Eviction) candidate(h ring.Slot, p session.Pool) (c candidate) {
-	c.entry = x.Records.Oldest(h, p, x.Now.Mono, func(e *session.Entry) bool { return x.writes.IsWriting(h, e.Rec.ID) || !x.Counts(e) })
+	c.entry = x.Records.Oldest(h, p, x.Now.Mono, func(e *session.Entry) bool { return x.writes.IsWriting(h, e.ID) || !x.Counts(e) })
 	if c.entry != nil {
 		c.used = c.entry.Used
 	}

@@ -50,13 +50,14 @@ func (x *Expiry) Tick() {
 		return
 	}
 	x.removed = map[ring.Slot][]message.Item{}
-	x.Records.EachExpired(x.Now.Mono, MaxExpired, func(e *session.Entry) (again int64) {
+	more := x.Records.EachExpired(x.Now.Mono, MaxExpired, func(e *session.Entry) (again int64) {
 		x.Busy = true // there may be more
-		if e.Rec.Dead {
+		if e.Dead {
 			return x.removeTombstone(e)
 		}
 		return x.expire(e)
 	})
+	x.Busy = x.Busy || more
 	x.sweep()
 	for _, h := range slices.Sorted(maps.Keys(x.removed)) {
 		discard := &message.Discard{SlotEpoch: x.At(h), Items: x.removed[h]}
@@ -73,7 +74,7 @@ func (x *Expiry) expire(e *session.Entry) (again int64) {
 		return x.Now.Mono + int64(x.Params.TouchLag) // its owner decides
 	}
 	switch {
-	case x.writes.IsWriting(h, e.Rec.ID):
+	case x.writes.IsWriting(h, e.ID):
 	case !x.mayEnd(e): // the others are being asked
 		return x.Now.Mono + int64(x.Params.Resend)
 	case x.writes.Expire(e):

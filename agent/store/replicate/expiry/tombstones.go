@@ -16,7 +16,7 @@ const sweepEvery = 2 * time.Second
 
 // removeTombstone is called when a tombstone's time is over. It returns when to look at it again, if it stays.
 func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
-	h, rec := e.Slot(), e.Rec
+	h, rec := e.Slot(), &e.Header
 	deletion := rec.Origin == session.Deletion || !x.IsNamed() && e.Born < x.Started.Mono
 	switch {
 	case x.writes.IsWriting(h, rec.ID):
@@ -35,7 +35,7 @@ func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
 func (x *Expiry) remove(e *session.Entry) {
 	if h := e.Slot(); x.IsOpen(h) {
 		x.removed[h] = append(x.removed[h], message.ItemOf(e))
-		x.onChange(h, e.Rec.ID)
+		x.onChange(h, e.ID)
 	}
 	x.Bury(e)
 }
@@ -50,7 +50,7 @@ func (x *Expiry) sweep() {
 	if x.AllPresent() {
 		left -= x.removeEach(left, func(e *session.Entry) bool {
 			// A tombstone also has the result of the deletion, for an agent that sends it again.
-			return x.Now.Since(e.Used) >= session.ResultTime && e.Rec.Newest() <= x.Absence.Settled()
+			return x.Now.Since(e.Used) >= session.ResultTime && e.Newest() <= x.Absence.Settled()
 		})
 	}
 	if x.sweptAt = x.Now.Mono; left == 0 {
@@ -71,7 +71,7 @@ func (x *Expiry) removeEach(limit int, isDue func(*session.Entry) bool) (n int) 
 				if n == limit || !isDue(e) {
 					return false
 				}
-				if !e.Hinted && !x.writes.IsWriting(h, e.Rec.ID) {
+				if !e.Hinted && !x.writes.IsWriting(h, e.ID) {
 					x.remove(e)
 					n++
 				}
@@ -123,7 +123,7 @@ func (x *Expiry) trimShare(h ring.Slot) int64 {
 
 func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.Entry) {
 	x.Records.EachTombstone(h, p, func(e *session.Entry) bool {
-		if !x.writes.IsWriting(h, e.Rec.ID) {
+		if !x.writes.IsWriting(h, e.ID) {
 			oldest = e
 		}
 		return oldest == nil
@@ -133,7 +133,7 @@ func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.E
 
 // hasResult reports whether a record has the result of a write that an agent may send again.
 func (x *Expiry) hasResult(e *session.Entry) bool {
-	ops := e.Rec.Ops
+	ops := e.Ops()
 	return len(ops) > 0 && x.Now.Since(ops[len(ops)-1].At) < session.ResultTime
 }
 

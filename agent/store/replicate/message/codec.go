@@ -42,6 +42,8 @@ const (
 	_ // the answer to a Poll
 	kindReplyWithClock
 	kindPongWithStanding
+	kindCompareParts
+	kindListingParts
 )
 
 const maxID = 4 << 10
@@ -71,17 +73,9 @@ func Append(b []byte, m Message, now int64) []byte {
 	case *RecordAck:
 		return session.AppendVersion(codec.AppendBytes(appendSlotEpoch(append(b, kindRecordAck), m.SlotEpoch), m.ID), m.Version)
 	case *Compare:
-		b = appendSlotEpoch(append(b, kindCompare), m.SlotEpoch)
-		b = binary.AppendUvarint(append(b, byte(m.Purpose)), m.Tag)
-		for _, v := range m.Buckets {
-			b = binary.LittleEndian.AppendUint64(b, v)
-		}
-		return b
+		return appendCompare(b, m)
 	case *Listing:
-		b = appendSlotEpoch(append(b, kindListing), m.SlotEpoch)
-		b = binary.AppendUvarint(append(b, byte(m.Purpose)), m.Tag)
-		b = binary.LittleEndian.AppendUint32(b, m.Mask)
-		return appendItems(b, m.Items)
+		return appendListing(b, m)
 	case *Fetch:
 		b = binary.AppendUvarint(appendSlotEpoch(append(b, kindFetch), m.SlotEpoch), m.Tag)
 		return appendIDs(b, m.IDs)
@@ -215,19 +209,10 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = a
 	case kindRecordAck:
 		m = &RecordAck{readSlotEpoch(r), ReadID(r), session.ReadVersion(r)}
-	case kindCompare:
-		c := &Compare{SlotEpoch: readSlotEpoch(r), Purpose: Purpose(r.Byte()), Tag: r.Uvarint()}
-		for i := range c.Buckets {
-			c.Buckets[i] = r.Uint64()
-		}
-		m = c
-	case kindListing:
-		l := &Listing{SlotEpoch: readSlotEpoch(r), Purpose: Purpose(r.Byte()), Tag: r.Uvarint()}
-		if f := r.Fixed(4); f != nil {
-			l.Mask = binary.LittleEndian.Uint32(f)
-		}
-		l.Items = readItems(r)
-		m = l
+	case kindCompare, kindCompareParts:
+		m = readCompare(r, kind)
+	case kindListing, kindListingParts:
+		m = readListing(r, kind)
 	case kindFetch:
 		m = &Fetch{readSlotEpoch(r), r.Uvarint(), readIDs(r)}
 	case kindRecords:

@@ -75,19 +75,41 @@ type Compare struct {
 	Purpose Purpose
 	Tag     uint64 // repeated in the Listing
 	Buckets [session.Buckets]uint64
+	// For a large slot, Parts has the checksums of some parts instead, beginning with From. It needs member.Protocol4.
+	Parts []uint64
+	From  session.Part
 }
 
-// Listing answers a Compare. It lists all records in the buckets of Mask.
+// Differing returns the parts in which a table's slot may differ from the sender's.
+func (m *Compare) Differing(t *session.Table) (parts session.PartSet) {
+	if m.Parts == nil {
+		var mask uint32
+		for i, sum := range t.BucketSums(m.Slot) {
+			if sum != m.Buckets[i] {
+				mask |= 1 << i
+			}
+		}
+		return session.PartsOfBuckets(mask)
+	}
+	for i, sum := range t.PartSums(m.Slot, session.Span{From: m.From, To: m.From + session.Part(len(m.Parts))}) {
+		if sum != m.Parts[i] {
+			parts.Add(m.From + session.Part(i))
+		}
+	}
+	return parts
+}
+
+// Listing answers a Compare. It lists all records in the parts that differ.
 type Listing struct {
 	SlotEpoch
-	Purpose Purpose
-	Tag     uint64
-	Mask    uint32
-	Items   []Item
+	Purpose   Purpose
+	Tag       uint64
+	Differing session.PartSet
+	Items     []Item
 }
 
 // Covers reports whether the listing has the session's record, if the sender has one.
-func (l *Listing) Covers(id session.ID) bool { return l.Mask&(1<<session.Bucket(id)) != 0 }
+func (l *Listing) Covers(id session.ID) bool { return l.Differing.Has(session.PartOf(id)) }
 
 // ByID returns the items by the ids of their sessions.
 func (l *Listing) ByID() map[session.ID]Item {
@@ -109,11 +131,11 @@ type Item struct {
 }
 
 // Shows reports whether the item is for this record, with the same content.
-func (x *Item) Shows(r *session.Record) bool { return x.Version == r.Version() && x.Sum == r.Sum() }
+func (x *Item) Shows(e *session.Entry) bool { return x.Version == e.Version() && x.Sum == e.Sum() }
 
 // ItemOf returns the line of a listing for a record.
 func ItemOf(e *session.Entry) Item {
-	return Item{ID: e.Rec.ID, Version: e.Rec.Version(), Sum: e.Rec.Sum(), Dead: e.Rec.Dead, Hinted: e.Hinted}
+	return Item{ID: e.ID, Version: e.Version(), Sum: e.Sum(), Dead: e.Dead, Hinted: e.Hinted}
 }
 
 // Fetch asks for full records.

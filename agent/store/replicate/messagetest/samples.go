@@ -12,7 +12,7 @@ import (
 func Samples(id session.ID) []message.Message {
 	at := message.SlotEpoch{Slot: 5, Epoch: 1}
 	slots := []message.SlotEpoch{at, {Slot: 6, Epoch: 2}}
-	rec := &session.Record{ID: id, Gen: session.Gen{Epoch: 1}, Ver: 2, TTL: time.Minute, Created: 5}
+	rec := &session.Record{Header: session.Header{ID: id, Gen: session.Gen{Epoch: 1}, Ver: 2, TTL: time.Minute, Created: 5}}
 	full := &session.Update{ID: id, Full: rec, Left: time.Second, Age: time.Minute}
 	delta := &session.Update{
 		ID: id, Base: rec.Version(), Next: session.Version{Gen: rec.Gen, Ver: 3},
@@ -30,7 +30,9 @@ func Samples(id session.ID) []message.Message {
 		&message.Ack{Writes: []message.WriteAck{{Write: 300}, {Write: 301, NeedFull: true}}},
 		&message.RecordAck{SlotEpoch: at, ID: id, Version: rec.Version()},
 		&message.Compare{SlotEpoch: at, Purpose: message.ForCatchUp, Tag: 3, Buckets: [session.Buckets]uint64{1, 2, 3}},
-		&message.Listing{SlotEpoch: at, Purpose: message.ForRepair, Tag: 3, Mask: 7, Items: items},
+		&message.Listing{SlotEpoch: at, Purpose: message.ForRepair, Tag: 3, Differing: session.PartsOfBuckets(7), Items: items},
+		&message.Compare{SlotEpoch: at, Purpose: message.ForCatchUp, Tag: 3, From: 1021, Parts: []uint64{1, 2, 3}},
+		&message.Listing{SlotEpoch: at, Purpose: message.ForRepair, Tag: 3, Differing: session.PartSet{31: 6}, Items: items},
 		&message.Fetch{SlotEpoch: at, Tag: 4, IDs: ids},
 		&message.Records{SlotEpoch: at, Tag: 4, Requested: ids, Updates: []*session.Update{full}},
 		&message.Discard{SlotEpoch: at, Items: items},

@@ -131,22 +131,22 @@ func (b *Borrower) Find(h ring.Slot, id session.ID) (*session.Entry, bool) {
 		return nil, false
 	}
 	e := s.Records.Get(h, id)
-	return e, e == nil || !e.Hinted && (e.Rec.Dead || !b.needsOwner(e))
+	return e, e == nil || !e.Hinted && (e.Dead || !b.needsOwner(e))
 }
 
 // needsOwner reports whether a read of a live session depends on more than its record.
 func (b *Borrower) needsOwner(e *session.Entry) bool {
-	if !e.Read && !e.Rec.ID.IsKey() {
+	if !e.Read && !e.ID.IsKey() {
 		return true // the first read ends the time in which a retry of the creation gets the id
 	}
 	at, ends := e.Ends() // only the owner knows the exact deadline
-	return ends && time.Duration(at-b.s.Now.Mono) < max(b.s.Params.OpBudget, b.s.TouchLag(e.Rec))
+	return ends && time.Duration(at-b.s.Now.Mono) < max(b.s.Params.OpBudget, b.s.TouchLag(e))
 }
 
 // KnowsLastUse reports whether the owner, when it granted the lease, cannot have known of a much later use
 // of a session than this replica does. It replicates only some touches (E4).
 func (b *Borrower) KnowsLastUse(e *session.Entry) bool {
-	return e.Rec.Dead || e.Rec.ID.IsKey() || b.slots[e.Slot()].touched <= e.Used+int64(length(b.s))
+	return e.Dead || e.ID.IsKey() || b.slots[e.Slot()].touched <= e.Used+int64(length(b.s))
 }
 
 // OnReply takes the owner's answer to a read or touch of a session that began at a given time.
@@ -154,8 +154,8 @@ func (b *Borrower) OnReply(h ring.Slot, r *session.Response, began int64) {
 	if b.slots[h].lease == nil || r.Status != session.OK || r.ID.IsKey() {
 		return
 	}
-	if e := b.s.Records.Get(h, r.ID); e != nil && e.Rec.Version() == r.Version {
-		if e.Read = true; !e.Renewed {
+	if e := b.s.Records.Get(h, r.ID); e != nil && e.Version() == r.Version {
+		if e.Read = true; !e.RenewedHere {
 			e.Used = b.s.Now.Mono - int64(r.Idle)
 		}
 		b.s.Records.Extend(e, began+int64(r.Left)) // later answers from here show no earlier deadline

@@ -17,20 +17,20 @@ const minIdleTime = 5 * time.Second
 // deadline is a margin beyond Entry.CopyDeadline, which all replicas must have acknowledged.
 func (l *Lender) Permit(to ring.Incarnation, e *session.Entry) {
 	s, h, x := l.s, e.Slot(), l.loan(to)
-	if x == nil || !x.open || e.Rec.TTL < minIdleTime || !s.IsLeased() || !l.owner.IsSettled(h) || l.recallOf(h) != nil {
+	if x == nil || !x.open || e.TTL < minIdleTime || !s.IsLeased() || !l.owner.IsSettled(h) || l.recallOf(h) != nil {
 		return
 	}
-	until := min(e.CopyDeadline-int64(e.Rec.TTL), s.Now.Mono) + int64(s.TouchLag(e.Rec))
+	until := min(e.CopyDeadline-int64(e.TTL), s.Now.Mono) + int64(s.TouchLag(e))
 	if until > s.Now.Mono && s.Table.Slots[h].InSyncHas(to) {
 		e.Permit, l.permitted[h] = l.terms[h], true
-		s.Send(to, &message.Permit{SlotEpoch: s.At(h), ID: e.Rec.ID, Version: e.Rec.Version(), Term: e.Permit, Until: x.onTheirClock(until)})
+		s.Send(to, &message.Permit{SlotEpoch: s.At(h), ID: e.ID, Version: e.Version(), Term: e.Permit, Until: x.onTheirClock(until)})
 	}
 }
 
 func (l *Lender) apply(uses []message.Use) {
 	for _, u := range uses {
 		e := l.s.Records.Get(u.Slot, u.ID)
-		if e == nil || e.Rec.Dead || !l.s.IsOpen(u.Slot) {
+		if e == nil || e.Dead || !l.s.IsOpen(u.Slot) {
 			continue
 		}
 		if u.Renewed && e.Permit != 0 { // otherwise a later write has set another idle time
@@ -53,12 +53,11 @@ func (l *Lender) compensateSlot(h ring.Slot) {
 	if !s.IsOpen(h) || !l.permitted[h] {
 		return // a takeover adds the same margin
 	}
-	s.Records.EachLiving(h, func(e *session.Entry) bool {
-		if l.IsLent(e) {
-			s.Records.Extend(e, min(e.CopyDeadline+int64(s.TouchLag(e.Rec)), s.Now.Mono+int64(e.Rec.TTL)))
+	for e := range s.Records.InSlot(h) {
+		if !e.Dead && l.IsLent(e) {
+			s.Records.Extend(e, min(e.CopyDeadline+int64(s.TouchLag(e)), s.Now.Mono+int64(e.TTL)))
 		}
-		return true
-	})
+	}
 }
 
 // recall waits until the replicas have given up a slot's permits and reported their renewals.

@@ -16,8 +16,8 @@ func (b *Borrower) OnPermit(from ring.Incarnation, m *message.Permit) {
 		return
 	}
 	b.followTerm(m.Slot, m.Term)
-	if e := s.Records.Get(m.Slot, m.ID); e != nil && e.Rec.Version() == m.Version {
-		e.Permit, e.CopyDeadline = b.terms[m.Slot], m.Until+int64(e.Rec.TTL-s.TouchLag(e.Rec))
+	if e := s.Records.Get(m.Slot, m.ID); e != nil && e.Version() == m.Version {
+		e.Permit, e.CopyDeadline = b.terms[m.Slot], m.Until+int64(e.TTL-s.TouchLag(e))
 	}
 }
 
@@ -48,11 +48,11 @@ func (b *Borrower) followTerm(h ring.Slot, term uint32) {
 // Renew restarts the idle time of a session that Find has returned. It reports false without a permit (R4).
 func (b *Borrower) Renew(e *session.Entry) bool {
 	s := b.s
-	if e.Permit != b.terms[e.Slot()] || e.Rec.ID.IsKey() && s.IsAway() || s.Now.Mono+int64(e.Rec.TTL-s.TouchLag(e.Rec)) > e.CopyDeadline {
+	if e.Permit != b.terms[e.Slot()] || e.ID.IsKey() && s.IsAway() || s.Now.Mono+int64(e.TTL-s.TouchLag(e)) > e.CopyDeadline {
 		return false
 	}
 	s.Records.Use(e, s.Now.Mono)
-	e.Renewed = true
+	e.RenewedHere = true
 	b.Use(e)
 	return true
 }
@@ -70,7 +70,7 @@ func (b *Borrower) Use(e *session.Entry) {
 
 // BeforeForward reports a session's renewal, so that the owner sees a client's requests in their order.
 func (b *Borrower) BeforeForward(e *session.Entry) {
-	if e != nil && e.Renewed && b.slots[e.Slot()].lease != nil {
+	if e != nil && e.RenewedHere && b.slots[e.Slot()].lease != nil {
 		b.report(b.slots[e.Slot()].lease, &message.ReadReport{})
 	}
 }
@@ -94,11 +94,11 @@ func (b *Borrower) report(l *lease, m *message.ReadReport) {
 func (b *Borrower) takeUses(l *lease) []message.Use {
 	uses := make([]message.Use, len(l.used))
 	for i, e := range l.used {
-		uses[i] = message.Use{Slot: e.Slot(), ID: e.Rec.ID, Renewed: e.Renewed}
-		if e.Renewed {
+		uses[i] = message.Use{Slot: e.Slot(), ID: e.ID, Renewed: e.RenewedHere}
+		if e.RenewedHere {
 			uses[i].Ago = b.s.Now.Since(e.Used)
 		}
-		e.Unreported, e.Renewed = false, false
+		e.Unreported, e.RenewedHere = false, false
 	}
 	clear(l.used)
 	l.used = l.used[:0]

@@ -56,7 +56,7 @@ func (s *State) Sides(h ring.Slot, e *session.Entry) session.Sides {
 	sides := session.Sides{Marks: s.MarksKeys(), Away: s.IsAway(), Settled: a.settled}
 	if sides.Away {
 		sides.Alone, sides.Blind, sides.Forgotten = s.IsAlone(), s.Holds(h) != Complete, a.forgotten
-		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.Started.Mono) && e.Rec.Created > s.Started.Wall
+		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.Started.Mono) && e.Created > s.Started.Wall
 	}
 	return sides
 }
@@ -64,7 +64,7 @@ func (s *State) Sides(h ring.Slot, e *session.Entry) session.Sides {
 // Bury removes a tombstone, or any record that its owner has discarded.
 func (s *State) Bury(e *session.Entry) {
 	s.Remove(e)
-	rec, h := e.Rec, e.Slot()
+	rec, h := &e.Header, e.Slot()
 	if !rec.ID.Named() {
 		return
 	}

@@ -59,7 +59,7 @@ func (s *State) FromBackend(h ring.Slot, found *backend.Session) error {
 		left = session.Forever
 	}
 	if e := s.Records.Get(h, found.ID); e != nil {
-		if e.Generation == found.Version.Gen.Epoch && e.Rec.Ver == u.Full.Ver {
+		if e.Generation == found.Version.Gen.Epoch && e.Ver == u.Full.Ver {
 			s.Records.Extend(e, s.Now.Mono+int64(left)) // another member may have served it
 			return nil
 		}

@@ -25,7 +25,8 @@ type Journal struct {
 	store ring.Store
 	// whole is the first slot whose changes are logged as full records: the log may
 	// have been cut after the record that a delta is based on.
-	whole ring.Slot
+	whole    ring.Slot
+	nextPart session.Part // of that slot, where its dump goes on
 }
 
 // The first byte of a log record says its kind. The numbers never change.
@@ -102,8 +103,8 @@ func (s *State) LogRemoval(h ring.Slot, id session.ID) {
 
 // LogTouch logs how long a session lives on after it was used.
 func (s *State) LogTouch(e *session.Entry) {
-	if s.Journal.on && !e.Rec.Dead && e.Deadline != 0 {
-		b := codec.AppendBytes(s.appendRecord(logTouch, e.Slot()), e.Rec.ID)
+	if s.Journal.on && !e.Dead && e.Deadline != 0 {
+		b := codec.AppendBytes(s.appendRecord(logTouch, e.Slot()), e.ID)
 		s.Out.Log = binary.AppendUvarint(b, uint64(s.TimeLeft(e)))
 	}
 }
@@ -126,18 +127,24 @@ func (s *State) SetStore(id ring.Store, doubt bool) {
 // BeginDump begins to log everything again. Until DumpSlot has come to a slot, its
 // changes are logged as full records, so that the log before this point can be
 // deleted.
-func (s *State) BeginDump() { s.Journal.on, s.Journal.whole = true, 0 }
+func (s *State) BeginDump() { s.Journal.on, s.Journal.whole, s.Journal.nextPart = true, 0, 0 }
 
-// DumpSlot logs all records of a slot. It is called for each slot in order.
-func (s *State) DumpSlot(h ring.Slot) {
+// DumpSlot logs the next records of a slot, and then calls logPending. It reports whether the slot has more. It is
+// called for each slot in order.
+func (s *State) DumpSlot(h ring.Slot, logPending func()) (more bool) {
+	j := &s.Journal
 	if h == 0 {
 		s.SetDiscards(s.Discards)
 	}
-	s.Records.Each(h, func(e *session.Entry) bool {
+	span := s.Records.NextSpan(h, j.nextPart, s.Params.StepRecords)
+	for _, e := range session.ByUse(s.Records.InParts(h, span.Has)) {
 		s.LogRecord(e)
-		return true
-	})
-	s.Journal.whole = h + 1
+	}
+	logPending() // in full, since the log's last record of a session may be that same write
+	if j.nextPart = span.To % session.SlotParts; j.nextPart == 0 {
+		j.whole = h + 1
+	}
+	return j.nextPart != 0
 }
 
 // Load applies log records of an earlier run, in their order, before the first step.
@@ -177,7 +184,7 @@ func (l loader) record(r *codec.Reader) error {
 		return l.update(h, flags, u)
 	case logTouch:
 		id, left := message.ReadID(r), r.Duration()
-		if e := l.Records.Get(h, id); r.Err() == nil && e != nil && !e.Rec.Dead {
+		if e := l.Records.Get(h, id); r.Err() == nil && e != nil && !e.Dead {
 			l.Records.Extend(e, writtenAt+int64(left))
 		}
 	case logRemove:
@@ -203,7 +210,7 @@ func (l loader) record(r *codec.Reader) error {
 func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	var rec *session.Record
 	if e := l.Records.Get(h, u.ID); e != nil {
-		rec = e.Rec
+		rec = e.Record()
 	}
 	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.Now.Mono)
 	if err != nil {

@@ -36,6 +36,7 @@ type Params struct {
 	BulkDelay    time.Duration // from which on a write counts as slow for that; zero: the rate always holds
 	BulkWindow   int64         // bytes in flight to one peer for catch-up
 	CatchUpSlots int           // slots whose learners catch up at the same time
+	StepRecords  int           // records of one slot that one step compares, lists, logs or removes
 	MaxWaiting   int           // requests that wait for one slot to open
 	MaxQueue     int           // writes that wait for one session
 }
@@ -47,7 +48,7 @@ func DefaultParams(ttl time.Duration) Params {
 		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Slow: 300 * time.Millisecond,
 		Pause: 600 * time.Millisecond, TouchLag: 30 * time.Second, Repair: 30 * time.Second,
 		Tombstone: 2*ttl + time.Hour, Away: time.Hour, NewHolder: 10 * time.Second,
-		BulkRate: 16 << 20, BulkDelay: 10 * time.Millisecond, BulkWindow: 1 << 20, CatchUpSlots: 64, MaxWaiting: 1024, MaxQueue: 64,
+		BulkRate: 16 << 20, BulkDelay: 10 * time.Millisecond, BulkWindow: 1 << 20, CatchUpSlots: 64, StepRecords: session.LargeSlot, MaxWaiting: 1024, MaxQueue: 64,
 	}
 }
 

@@ -19,7 +19,7 @@ func (s *State) Put(e *session.Entry, h ring.Slot, rec *session.Record, age, lef
 	}
 	logDelta := false
 	if delta != nil && delta.Full == nil && e != nil && !s.Journal.NeedsFull(h) {
-		logDelta = e.Rec.Version() == delta.Base && !e.Rec.Dead
+		logDelta = e.Version() == delta.Base && !e.Dead
 	}
 	e = s.Records.PutAt(e, h, rec, s.Now.Mono, age, left)
 	u := s.StoredUpdate(e)
@@ -37,7 +37,7 @@ func (s *State) Put(e *session.Entry, h ring.Slot, rec *session.Record, age, lef
 func (s *State) Remove(e *session.Entry) {
 	s.Records.Remove(e)
 	if s.Journal.on {
-		s.LogRemoval(e.Slot(), e.Rec.ID)
+		s.LogRemoval(e.Slot(), e.ID)
 	}
 }
 
@@ -64,7 +64,7 @@ func (s *State) SetHinted(e *session.Entry, hinted bool) {
 	}
 	s.Records.SetHinted(e, hinted)
 	if s.Journal.on {
-		s.Out.Log = codec.AppendBool(codec.AppendBytes(s.appendRecord(logHint, e.Slot()), e.Rec.ID), hinted)
+		s.Out.Log = codec.AppendBool(codec.AppendBytes(s.appendRecord(logHint, e.Slot()), e.ID), hinted)
 		e.Logged = s.Journal.last
 	}
 }
@@ -72,7 +72,7 @@ func (s *State) SetHinted(e *session.Entry, hinted bool) {
 // IsOld reports whether a hint is older than tombstones are kept: the session may have been deleted since,
 // and would come back (E2). That cannot happen to a key's deletion, nor to a key that only this side knows.
 func (s *State) IsOld(x Hint) bool {
-	safe := x.Rec.Origin == session.Deletion && x.Rec.Dead || x.Rec.Apart
+	safe := x.Origin == session.Deletion && x.Dead || x.Apart
 	return s.Now.Since(x.Since) >= s.Params.Tombstone && !safe && !s.Owns(x.Slot()) && (s.IsNamed() || !s.IsAlone())
 }
 
@@ -80,7 +80,7 @@ func (s *State) IsOld(x Hint) bool {
 func (s *State) DropIfOld(x Hint) bool {
 	switch {
 	case !x.Hinted:
-	case s.IsOldFlush(x.Rec): // it would hide keys here, which the owner keeps
+	case x.Dead && s.IsOldFlush(x.Record()): // it would hide keys here, which the owner keeps
 		s.Remove(x.Entry)
 	case s.IsOld(x):
 		s.SetHinted(x.Entry, false)
@@ -144,7 +144,7 @@ func (s *State) Update(e *session.Entry, c *session.Change, room *session.Update
 	if c.Full || e == nil {
 		return s.FullUpdate(e, c.Next)
 	}
-	*room = c.Delta(e.Rec)
+	*room = c.Delta(&e.Header)
 	room.Left, room.Age = s.IdleTime(c.Next), s.Now.Since(e.Born)
 	return room
 }
@@ -160,7 +160,7 @@ func (s *State) FullUpdate(e *session.Entry, rec *session.Record) *session.Updat
 
 // StoredUpdate returns an update with the full record and the time that it has left.
 func (s *State) StoredUpdate(e *session.Entry) *session.Update {
-	u := &session.Update{ID: e.Rec.ID, Full: e.Rec, Age: s.Now.Since(e.Born)}
+	u := &session.Update{ID: e.ID, Full: e.Record(), Age: s.Now.Since(e.Born)}
 	if e.Deadline != 0 {
 		u.Left = s.TimeLeft(e)
 	}
@@ -174,11 +174,11 @@ func (s *State) TimeLeft(e *session.Entry) time.Duration {
 
 // TouchLag returns by how much the deadline that the copies know may be behind the
 // owner's (E4). It is exact for a key that has never been renewed.
-func (s *State) TouchLag(rec *session.Record) time.Duration {
-	if rec.Origin != session.Unmarked && !rec.Renewed {
+func (s *State) TouchLag(e *session.Entry) time.Duration {
+	if e.Origin != session.Unmarked && !e.Renewed {
 		return 0
 	}
-	return min(rec.TTL/10, s.Params.TouchLag)
+	return min(e.TTL/10, s.Params.TouchLag)
 }
 
 // ExtendDeadline allows for uses that the previous owner did not send to the copies,
@@ -187,9 +187,9 @@ func (s *State) TouchLag(rec *session.Record) time.Duration {
 // use.
 func (s *State) ExtendDeadline(e *session.Entry) {
 	e.CopyDeadline, e.Permit = 0, 0 // not known
-	if !e.Rec.Dead && e.Deadline != 0 && s.TouchLag(e.Rec) > 0 {
-		ttl := e.Rec.TTL
-		slack := s.TouchLag(e.Rec) + ring.MaxDrift(ttl)
+	if !e.Dead && e.Deadline != 0 && s.TouchLag(e) > 0 {
+		ttl := e.TTL
+		slack := s.TouchLag(e) + ring.MaxDrift(ttl)
 		s.Records.Extend(e, min(e.Deadline+int64(slack), s.Now.Mono+int64(ttl+TouchInterval(s.ttl))))
 	}
 }

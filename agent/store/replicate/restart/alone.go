@@ -14,7 +14,7 @@ import (
 // old they are.
 func (r *Restart) OnContact() {
 	for i := range r.Hints {
-		if x := &r.Hints[i]; x.Born >= r.Started.Mono || !x.Removed() && x.Rec.Dead {
+		if x := &r.Hints[i]; x.Born >= r.Started.Mono || !x.Removed() && x.Dead {
 			x.Since = r.Now.Mono
 		}
 	}
@@ -36,7 +36,7 @@ func (r *Restart) holding(h ring.Slot) replica.Holding {
 // may be nothing. Otherwise an absent member probably has a newer record.
 func (r *Restart) Knows(h ring.Slot, id session.ID) bool {
 	// A corrupt log may have lost the renewal of a session that seems to have expired.
-	if e := r.Records.Get(h, id); e != nil && (!e.Rec.Expired && !e.IsExpired(r.Now.Mono) || r.Holds(h) != replica.Partial) {
+	if e := r.Records.Get(h, id); e != nil && (!e.Expired && !e.IsExpired(r.Now.Mono) || r.Holds(h) != replica.Partial) {
 		return r.Counts(e)
 	}
 	return r.isNew(h, id) || r.KnowsMissing(h, id.Named())

@@ -97,7 +97,7 @@ func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot)
 // hasExpired reports whether a session is past its deadline and a new owner's margin (E3). A file
 // cannot say how long ago that was, so the next process would add the margin again.
 func (r *Restart) hasExpired(e *session.Entry) bool {
-	return !e.Rec.Dead && e.Deadline != 0 && r.Now.Since(e.Deadline) > r.TouchLag(e.Rec)+ring.MaxDrift(e.Rec.TTL)
+	return !e.Dead && e.Deadline != 0 && r.Now.Since(e.Deadline) > r.TouchLag(e)+ring.MaxDrift(e.TTL)
 }
 
 // OnLoad takes the age of the records that were loaded last. Without a leader, those older than

@@ -137,7 +137,7 @@ func (c *checker) checkAnswer(h *host, r *session.Response) {
 				continue
 			}
 			e := o.node.Records.Get(f.slot, r.ID)
-			if e == nil || e.Rec.Version().Compare(r.Version) < 0 {
+			if e == nil || e.Version().Compare(r.Version) < 0 {
 				c.fail("V2: m%d answered with version %v of a session of family %d, which m%d, in sync at %d, does not have", h.idx, r.Version, f.n, o.idx, h.node.Table.Slots[f.slot].Epoch)
 			}
 		}
@@ -158,7 +158,7 @@ func (c *checker) checkReplicas(h *host, r *session.Response) {
 			if !o.up || o.boot != boot {
 				continue
 			}
-			if e := o.node.Records.Get(f.slot, r.ID); e == nil || !e.Rec.Dead && e.Rec.Version().Compare(r.Version) < 0 {
+			if e := o.node.Records.Get(f.slot, r.ID); e == nil || !e.Dead && e.Version().Compare(r.Version) < 0 {
 				c.fail("V2: m%d names m%d for version %v of a session of family %d, which that does not hold", h.idx, o.idx, r.Version, f.n)
 			}
 		}
@@ -308,7 +308,7 @@ func (c *checker) differences(h ring.Slot, s *ring.SlotState) (text string) {
 			text += fmt.Sprintf("\n    m%d:", o.idx)
 			var lines []string
 			o.node.Records.Each(h, func(e *session.Entry) bool {
-				lines = append(lines, fmt.Sprintf(" %s@%v dead=%v sum=%x hinted=%v", short(e.Rec.ID), e.Rec.Version(), e.Rec.Dead, e.Rec.Sum()&0xffff, e.Hinted))
+				lines = append(lines, fmt.Sprintf(" %s@%v dead=%v sum=%x hinted=%v", short(e.ID), e.Version(), e.Dead, e.Sum()&0xffff, e.Hinted))
 				return true
 			})
 			slices.Sort(lines)
@@ -447,7 +447,7 @@ func (w *world) record(h ring.Slot, id session.ID) *session.Record {
 	}
 	owner := w.raft.table.Member(w.raft.table.Slots[h].Owner)
 	if e := w.hosts[w.byID[owner.ID]].node.Records.Get(h, id); e != nil {
-		return e.Rec
+		return e.Record()
 	}
 	return nil
 }

@@ -171,10 +171,11 @@ func (p *disk) next() {
 	case d.on && !d.begun: // the records before it
 		p.write(func() { d.begun, d.from = true, p.wal.next() })
 	case d.on && d.next < ring.Slots:
-		for range 128 {
+		for i, more := 0, false; i < 128 && d.next < ring.Slots && !more; i++ { // writes go on within a large slot
 			h := d.next
-			p.h.step(func(t replica.Time, out *replica.Out) { p.h.node.Dump(t, h, out) })
-			d.next++
+			if p.h.step(func(t replica.Time, out *replica.Out) { more = p.h.node.Dump(t, h, out) }); !more {
+				d.next++
+			}
 		}
 		p.write(func() {})
 	case d.on:
@@ -352,8 +353,8 @@ func (p *disk) checkLog() {
 			if e.Logged > h.gate.synced {
 				return true
 			}
-			if x := again.Records.Get(s, e.Rec.ID); x == nil || x.Rec.Version().Compare(e.Rec.Version()) < 0 {
-				w.check.fail("m%d has not on its disk what it holds of slot %d: %v of %s, logged in %d of %d", h.idx, s, e.Rec.Version(), e.Rec.ID[12:16], e.Logged, h.gate.synced)
+			if x := again.Records.Get(s, e.ID); x == nil || x.Version().Compare(e.Version()) < 0 {
+				w.check.fail("m%d has not on its disk what it holds of slot %d: %v of %s, logged in %d of %d", h.idx, s, e.Version(), e.ID[12:16], e.Logged, h.gate.synced)
 			}
 			return true
 		})

@@ -56,7 +56,7 @@ func (c *checker) checkLeasedRead(h *host, x session.Lookup) {
 		}
 		var committed *session.Record
 		if e := o.node.Records.Get(x.Slot, x.ID); e != nil {
-			committed = e.Rec
+			committed = e.Record()
 		}
 		if version(committed) != version(x.Record) {
 			c.fail("V13: replica m%d shows version %v in slot %d, and owner m%d has committed %v", h.idx, version(x.Record), x.Slot, o.idx, version(committed))
@@ -92,8 +92,8 @@ func (c *checker) checkRenewal(h *host, u *user) {
 		if !o.up || !slot.InSyncHas(o.node.Self) || o.node.Table.Slots[u.slot].Epoch != slot.Epoch || !c.w.refuse && c.w.partitions {
 			continue
 		}
-		if e := o.node.Records.Get(u.slot, u.id); e != nil && !e.Rec.Dead {
-			if left := time.Duration(e.Deadline-o.mono()) + o.node.TouchLag(e.Rec); left < userTTL*985/1000 {
+		if e := o.node.Records.Get(u.slot, u.id); e != nil && !e.Dead {
+			if left := time.Duration(e.Deadline-o.mono()) + o.node.TouchLag(e); left < userTTL*985/1000 {
 				c.fail("V14: m%d renewed a session that m%d would keep for only %v", h.idx, o.idx, left)
 			}
 		}

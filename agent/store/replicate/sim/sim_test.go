@@ -20,7 +20,7 @@ var (
 	seeds  = flag.Int("seeds", 60, "how many seeds TestSim runs")
 	seed   = flag.Uint64("seed", 1, "the first seed")
 	most   = flag.Int("failures", 3, "after how many failing seeds TestSim stops")
-	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, memory, store, absence, protocol 2, protocol 3, short queues or settings: only seeds of that kind")
+	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, memory, store, absence, protocol 2, protocol 3, short queues, short steps or settings: only seeds of that kind")
 	length = flag.Duration("length", 15*time.Second, "simulated time with load and faults")
 )
 
@@ -72,6 +72,7 @@ func scenarioOf(seed uint64) scenario {
 		s.upgradeAt = []time.Duration{s.length / 3, time.Hour}[rng.IntN(2)]
 		s.older = member.Protocol2 + member.Protocol(rng.IntN(2))
 	}
+	s.shortSteps = one(3)
 	return s
 }
 

@@ -48,6 +48,7 @@ type scenario struct {
 	alwaysLoad      bool          // and are loaded for each request
 	syncEverySecond bool          // fsync = "everysec": a power failure loses the last writes
 	replicas        uint8         // beside the owner
+	shortSteps      bool          // slots with a few records count as large
 	syncSlots       int           // Params.SyncSlots
 	downMax         time.Duration // of the leader (E2)
 	reapAfter       time.Duration // ring.reap_after
@@ -84,6 +85,9 @@ func (s scenario) String() string {
 	}
 	if s.shortQueues {
 		mode += ", short queues"
+	}
+	if s.shortSteps {
+		mode += ", short steps"
 	}
 	if s.settingsChange {
 		mode += ", settings"
@@ -406,6 +410,9 @@ func (w *world) params() replica.Params {
 	p.CatchUpSlots, p.Away = w.syncSlots, w.downMax
 	if w.longAbsence {
 		p.Tombstone = absenceTombstone
+	}
+	if w.shortSteps {
+		p.StepRecords = 2
 	}
 	if w.shortQueues {
 		p.MaxWaiting, p.MaxQueue = 12, 3

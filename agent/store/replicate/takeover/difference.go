@@ -35,20 +35,19 @@ type difference struct {
 // fetched to know the latest.
 func (t *Takeovers) findDifferences(h ring.Slot) {
 	o := t.slots[h]
-	var mask uint32
 	ids := map[session.ID]bool{}
 	for _, c := range o.copies {
-		mask |= c.mask
-		for id := range c.items {
-			ids[id] = true
+		for id, x := range c.items {
+			if e := t.Records.Get(h, id); e == nil || !x.Shows(e) {
+				ids[id] = true
+			}
+		}
+		for e := range t.Records.InParts(h, c.differing.Has) {
+			if _, listed := c.items[e.ID]; !listed {
+				ids[e.ID] = true
+			}
 		}
 	}
-	t.Records.Each(h, func(e *session.Entry) bool {
-		if mask&(1<<session.Bucket(e.Rec.ID)) != 0 {
-			ids[e.Rec.ID] = true
-		}
-		return true
-	})
 	o.byID = map[session.ID]*difference{}
 	for id := range ids {
 		if d := t.compare(h, id); d != nil {
@@ -76,13 +75,12 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 	}
 	// Earlier releases do not list their hints, and acknowledge writes that some replicas lack.
 	d.merges = d.hinted || !t.Refuse && !t.Table.Speaks(member.Protocol4)
-	bucket := uint32(1) << session.Bucket(id)
 	differs := false
 	var source *copyState // has the latest record
 	var latest message.Item
 	for _, c := range t.slots[h].copies {
 		x, ok := c.items[id]
-		if c.mask&bucket == 0 { // this bucket equals the owner's
+		if !c.differing.Has(session.PartOf(id)) { // this part equals the owner's
 			if ok = mine != nil; ok {
 				x = *mine
 			}

@@ -45,13 +45,13 @@ const (
 
 // copyState is what is known of another copy.
 type copyState struct {
-	member ring.Incarnation
-	sealed bool
-	sum    uint64
-	listed bool
-	mask   uint32 // of the buckets that differ from the owner's
-	items  map[session.ID]message.Item
-	fetch  []session.ID // records still to be fetched from it
+	member    ring.Incarnation
+	sealed    bool
+	sum       uint64
+	listed    bool
+	differing session.PartSet // from the owner's
+	items     map[session.ID]message.Item
+	fetch     []session.ID // records still to be fetched from it
 }
 
 // New returns the takeovers of a member. opened is called when a slot may be served, which mayOpen
@@ -234,7 +234,7 @@ func (t *Takeovers) requestListings(h ring.Slot) {
 	o.sentAt = t.Now.Mono
 	for _, c := range o.copies {
 		if !c.listed {
-			t.Send(c.member, &message.Compare{SlotEpoch: t.At(h), Purpose: message.ForTakeover, Buckets: t.Records.BucketSums(h)})
+			t.Send(c.member, t.Compare(h, session.WholeSlot(), message.ForTakeover, 0))
 		}
 	}
 }
@@ -247,7 +247,7 @@ func (t *Takeovers) OnListing(from ring.Incarnation, m *message.Listing) {
 	}
 	for _, c := range o.copies {
 		if c.member == from && !c.listed {
-			c.listed, c.mask, c.items = true, m.Mask, m.ByID()
+			c.listed, c.differing, c.items = true, m.Differing, m.ByID()
 		}
 	}
 	if !slices.ContainsFunc(o.copies, func(c *copyState) bool { return !c.listed }) {

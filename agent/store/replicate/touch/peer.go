@@ -101,7 +101,7 @@ func (r *Replicator) sendBatch(num member.Number, p *peer) {
 
 // left returns how long a session lives on; 0 if that need not be sent.
 func (r *Replicator) left(h ring.Slot, id session.ID) time.Duration {
-	if e := r.Records.Get(h, id); e != nil && !e.Rec.Dead && e.Deadline != 0 {
+	if e := r.Records.Get(h, id); e != nil && !e.Dead && e.Deadline != 0 {
 		return r.TimeLeft(e)
 	}
 	return 0

@@ -1,6 +1,7 @@
 package touch
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -38,23 +39,23 @@ func New(s *replica.State) *Replicator {
 func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration) {
 	r.Records.Use(e, from)
 	r.note(e)
-	if e.Rec.TTL == 0 {
+	if e.TTL == 0 {
 		return
 	}
 	if r.IsAlone() { // the other side may let it expire
 		r.AddHint(e, r.Now.Mono)
 	}
 	if interval > 0 {
-		r.Records.Extend(e, from+int64(e.Rec.TTL+interval))
+		r.Records.Extend(e, from+int64(e.TTL+interval))
 	}
-	if e.Deadline-e.CopyDeadline > int64(r.TouchLag(e.Rec)) {
+	if e.Deadline-e.CopyDeadline > int64(r.TouchLag(e)) {
 		e.CopyDeadline, e.TouchRound = e.Deadline, uint32(r.round)
 		r.used = append(r.used, e)
 	}
 }
 
 func (r *Replicator) note(e *session.Entry) {
-	if !e.Rec.ID.IsKey() {
+	if !e.ID.IsKey() {
 		r.touched[e.Slot()] = r.Now.Mono
 	}
 }
@@ -79,7 +80,7 @@ func (r *Replicator) EndRound() {
 		return
 	}
 	for _, e := range r.used {
-		if e.Removed() || e.Rec.Dead || e.Deadline == 0 {
+		if e.Removed() || e.Dead || e.Deadline == 0 {
 			continue
 		}
 		r.LogTouch(e)
@@ -98,17 +99,17 @@ func (r *Replicator) EndRound() {
 func (r *Replicator) queueForCopies(e *session.Entry) {
 	h := e.Slot()
 	if r.HasBackend() {
-		r.Queue(store, h, e.Rec.ID)
+		r.Queue(store, h, e.ID)
 		return
 	}
 	in := &r.Table.Slots[h]
 	for _, x := range in.InSync {
 		if x != r.Self {
-			r.Queue(x.Num, h, e.Rec.ID)
+			r.Queue(x.Num, h, e.ID)
 		}
 	}
 	if l := r.Learners[h]; l.Num != 0 && r.Owns(h) && !in.InSyncHas(l) {
-		r.Queue(l.Num, h, e.Rec.ID)
+		r.Queue(l.Num, h, e.ID)
 	}
 }
 
@@ -132,13 +133,16 @@ func (r *Replicator) HandOver(slots []ring.Slot) {
 		if owner == 0 || owner == r.Self.Num {
 			continue
 		}
-		r.Records.EachLiving(h, func(e *session.Entry) bool {
-			if e.Deadline > e.CopyDeadline {
-				e.CopyDeadline = e.Deadline
-				r.Queue(owner, h, e.Rec.ID)
+		var ahead []session.ID
+		for e := range r.Records.InSlot(h) {
+			if !e.Dead && e.Deadline > e.CopyDeadline && r.TouchLag(e) > 0 {
+				e.CopyDeadline, ahead = e.Deadline, append(ahead, e.ID)
 			}
-			return true
-		})
+		}
+		slices.Sort(ahead)
+		for _, id := range ahead {
+			r.Queue(owner, h, id)
+		}
 	}
 	r.Flush()
 }
@@ -167,9 +171,9 @@ func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
 		if x.Slot >= ring.Slots || x.Left <= 0 {
 			continue
 		}
-		if e := r.Records.Get(x.Slot, x.ID); e != nil && !e.Rec.Dead {
-			if e.Rec.ID.IsKey() {
-				x.Left = min(x.Left, e.Rec.TTL) // a later write may have shortened its life
+		if e := r.Records.Get(x.Slot, x.ID); e != nil && !e.Dead {
+			if e.ID.IsKey() {
+				x.Left = min(x.Left, e.TTL) // a later write may have shortened its life
 			}
 			r.note(e)
 			r.Records.Extend(e, r.Now.Mono+int64(x.Left))

@@ -141,9 +141,9 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, id session.ID, r *recor
 		return false
 	}
 	if r.size == 0 {
-		r.size, r.deadline = Size(e.Rec), e.Deadline
+		r.size, r.deadline = int64(e.Cost()), e.Deadline
 	}
-	r.version, r.sentAt = e.Rec.Version(), t.Now.Mono
+	r.version, r.sentAt = e.Version(), t.Now.Mono
 	t.budget(x.To.Num).tokens -= r.size
 	r.deadline = min(r.deadline, e.Deadline) // the receiver may get the messages in any order
 	t.SendBulk(x.To, &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{t.StoredUpdate(e)}})
@@ -260,10 +260,7 @@ func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	if x == nil || x.To != from || x.records[m.ID] == nil {
 		return
 	}
-	if e := t.Records.Get(m.Slot, m.ID); e == nil || m.Version.Compare(e.Rec.Version()) >= 0 {
+	if e := t.Records.Get(m.Slot, m.ID); e == nil || m.Version.Compare(e.Version()) >= 0 {
 		t.done(x, m.ID)
 	}
 }
-
-// Size returns what a record on its way costs, approximately.
-func Size(r *session.Record) int64 { return int64(r.Cost()) }

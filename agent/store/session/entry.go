@@ -1,0 +1,169 @@
+package session
+
+import (
+	"unsafe"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
+)
+
+// Entry is a session in a Table. Its times are nanoseconds on this member's own clock.
+//
+// Most entries are Redis strings or tombstones whose last write is answered. These are packed: the entry has all that
+// their Record had, and keeps none. The pointers come first, because the garbage collector reads up to the last one.
+type Entry struct {
+	record *Record // nil: the entry is packed
+	older  *Entry  // in the slot's list by last use
+	newer  *Entry
+	value  string // of a packed string
+
+	Header // of the record; only the table changes it
+
+	Born     int64 // when the session was created
+	Deadline int64 // when it ends if it is not used; 0: never
+	Used     int64 // when it was last used
+
+	// CopyDeadline is the deadline that the copies know, if this member owns the
+	// session. TouchRound is the round in which they got it (its last 32 bits).
+	CopyDeadline int64
+	TouchRound   uint32
+	// Permit is the term in which the owner let replicas renew the session, or zero. They know CopyDeadline then.
+	Permit uint32
+
+	Unreported  bool // this replica has answered for the session, and not told the owner yet
+	RenewedHere bool // and has restarted its idle time
+
+	Read       bool // this member has answered a read or a touch of the session
+	Referenced bool // a client has read the key since it took its place in the list by last use
+	Hinted     bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
+	removed    bool // from the table
+	withOps    bool // in opLog.entries
+	flushed    bool // see IsFlushed
+	slot       ring.Slot
+	part       Part
+	pool       Pool
+	due        uint32 // its place in Table.deadlines, from 1; 0: none
+
+	// The stamp and the checksum of a packed string. A Stamp would add padding.
+	valueBy  member.Number
+	valueAt  uint64
+	valueSum uint64
+
+	// Logged is the number of the log record with this state, if this member keeps a log.
+	Logged uint64
+	// Generation is that of the session in a store outside of the members.
+	Generation uint64
+}
+
+// isPlain reports whether the record is a Redis string or a tombstone, with nothing else but its operations.
+func (r *Record) isPlain() bool {
+	if r.Dead {
+		return r.extras == nil && r.Attrs == Attrs{}
+	}
+	a := r.Attrs.one
+	return a != nil && r.extras == &stringExtras && a.Name == keyvalue.StringField && a.Type == "" && a.Place == 0
+}
+
+// hold makes rec the entry's record.
+func (e *Entry) hold(rec *Record) {
+	if e.Header, e.record, e.value = rec.Header, rec, ""; len(rec.Ops) == 0 && rec.isPlain() {
+		e.pack()
+	}
+}
+
+// pack gives up a plain record, and its operations.
+func (e *Entry) pack() {
+	if a := e.record.Attrs.one; a != nil { // its value never changes
+		e.value = unsafe.String(unsafe.SliceData(a.Value), len(a.Value))
+		e.valueBy, e.valueAt, e.valueSum = a.Stamp.Num, a.Stamp.HLC, a.sum
+	}
+	e.record = nil
+}
+
+// Record returns the session's record. That of a packed entry is allocated by each call.
+func (e *Entry) Record() *Record {
+	if e.record != nil {
+		return e.record
+	}
+	return e.recordIn(new(single))
+}
+
+// recordIn is Record with memory for the result.
+func (e *Entry) recordIn(room *single) *Record {
+	if e.record != nil {
+		return e.record
+	}
+	room.Record = e.view(&room.attr)
+	return &room.Record
+}
+
+// view returns a copy of the record, which can stay on the stack together with a.
+func (e *Entry) view(a *Attr) Record {
+	switch {
+	case e.record != nil:
+		return *e.record
+	case e.Dead:
+		return Record{Header: e.Header}
+	}
+	value := unsafe.Slice(unsafe.StringData(e.value), len(e.value))
+	*a = Attr{Name: keyvalue.StringField, Value: value, Stamp: Stamp{e.valueAt, e.valueBy}, sum: e.valueSum}
+	return Record{Header: e.Header, extras: &stringExtras, Attrs: Attrs{one: a}}
+}
+
+// Sum is Record.Sum.
+func (e *Entry) Sum() uint64 { return new(e.view(new(Attr))).Sum() }
+
+// Memory is Record.Memory.
+func (e *Entry) Memory() int64 { return int64(new(e.view(new(Attr))).Memory()) }
+
+// Cost is Record.Cost.
+func (e *Entry) Cost() int { return new(e.view(new(Attr))).Cost() }
+
+// Newest is Record.Newest.
+func (e *Entry) Newest() uint64 { return new(e.view(new(Attr))).Newest() }
+
+// Summary is Record.Summary.
+func (e *Entry) Summary() Summary {
+	if e.record != nil || e.Dead {
+		return e.Record().Summary()
+	}
+	return Summary{ID: e.ID, Size: len(keyvalue.StringField) + len(e.value), Version: e.Ver, Group: string(keyvalue.String), NoExpiry: e.NoExpiry}
+}
+
+// Ops returns the operations that the record remembers.
+func (e *Entry) Ops() []Op {
+	if e.record == nil {
+		return nil
+	}
+	return e.record.Ops
+}
+
+// Slot returns the slot that the session is in.
+func (e *Entry) Slot() ring.Slot { return e.slot }
+
+// Removed reports whether the entry is not in the table any more.
+func (e *Entry) Removed() bool { return e.removed }
+
+// Ends returns when the session expires if it is not used, and false if it never does.
+func (e *Entry) Ends() (int64, bool) {
+	if e.flushed {
+		return 1, true
+	}
+	if e.NoExpiry && !e.Dead {
+		return 0, false
+	}
+	at, ok := e.Deadline, e.Deadline != 0
+	if e.MaxAge > 0 && !e.Dead {
+		if m := e.Born + int64(e.MaxAge); !ok || m < at {
+			at, ok = m, true
+		}
+	}
+	return at, ok
+}
+
+// IsExpired reports whether the entry is a session whose time is over, and not yet a tombstone.
+func (e *Entry) IsExpired(now int64) bool {
+	at, ends := e.Ends()
+	return ends && at <= now && !e.Dead
+}

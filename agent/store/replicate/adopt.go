@@ -1,11 +1,8 @@
 package replicate
 
 import (
-	"slices"
-
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Adopt takes a table from this agent's Raft server. It also replaces a different table
@@ -13,7 +10,7 @@ import (
 // faulty member.
 func (n *Node) Adopt(t replica.Time, tab *ring.Table, out *replica.Out) {
 	n.begin(t, out)
-	if tab.Epoch > n.Table.Epoch || tab.Epoch == n.Table.Epoch && !tab.Same(n.Table) || n.Table.Epoch > tab.Epoch+ring.MaxJump {
+	if tab.Epoch > n.Table().Epoch || tab.Epoch == n.Table().Epoch && !tab.Same(n.Table()) || n.Table().Epoch > tab.Epoch+ring.MaxJump {
 		n.adopt(tab)
 	}
 	n.end()
@@ -25,42 +22,34 @@ func (n *Node) merge(d *ring.Delta) {
 	if d == nil {
 		return
 	}
-	if t, err := n.Table.Merge(d); err == nil && t != n.Table {
+	if t, err := n.Table().Merge(d); err == nil && t != n.Table() {
 		n.adopt(t)
 	}
 }
 
 func (n *Node) adopt(tab *ring.Table) {
-	old, was := n.Table, n.Self
+	old, was := n.Table(), n.Self()
 	// A newer table comes from a leader, or from a member that has had one in reach for longer.
-	if n.Standing.OnContact(n.Now.Mono, n.Now.Mono) {
+	if n.driver.Standing().OnContact(n.Now().Mono, n.Now().Mono) {
 		n.onContact()
-		was = n.Self
+		was = n.Self()
 	}
-	n.Table, n.Out.Table = tab, tab
-	n.Standing.Forget(tab)
-	n.Refuse = tab.Settings.Refuse
-	if !slices.Equal(old.Keys, tab.Keys) {
-		n.Keys = session.NewKeyring(tab.Keys)
-	}
-	n.Self = ring.Incarnation{}
-	if m := tab.ByID(n.ID); m != nil && m.Boot == n.Boot {
-		n.Self = m.Incarnation()
+	if m := n.driver.Adopt(tab); m != nil {
 		n.retirement.ObeyDiscards(m.Discards, old)
 		n.Restart.OnNamed()
 	} else {
-		n.lease.RenewAt = 0 // a leader is at work, and waits for what this process holds
+		n.lease.RenewNow() // a leader is at work, and waits for what this process holds
 	}
 	n.lender.OnTable(old)
 	n.borrower.OnTable(old)
 	n.noteDepartures(old)
-	n.fetches.onTable(old, was.Num == 0 && n.Self.Num != 0)
+	n.fetches.onTable(old, was.Num == 0 && n.Self().Num != 0)
 	for h := range ring.Slot(ring.Slots) {
 		if !old.Stalled(h) && tab.Stalled(h) {
-			n.server.stalledAt = n.Now.Mono
+			n.server.stalledAt = n.Now().Mono
 		}
-		if tab.Slots[h].Epoch != old.Slots[h].Epoch || was != n.Self {
-			n.reconfigure(h, &old.Slots[h], &tab.Slots[h], old.Epoch > 0 && old.Settings.Refuse != n.Refuse)
+		if tab.Slots[h].Epoch != old.Slots[h].Epoch || was != n.Self() {
+			n.reconfigure(h, &old.Slots[h], &tab.Slots[h], old.Epoch > 0 && old.Settings.Refuse != n.Refuses())
 		} else {
 			n.catchUps.Revise(h)
 		}
@@ -75,10 +64,10 @@ func (n *Node) adopt(tab *ring.Table) {
 
 // noteDepartures finds the members that a newer table shows as away.
 func (n *Node) noteDepartures(old *ring.Table) {
-	for i := range n.Table.Members {
-		m := &n.Table.Members[i]
+	for i := range n.Table().Members {
+		m := &n.Table().Members[i]
 		if was := old.Member(m.Num); m.MayBeAway() && (was == nil || was.State != m.State || was.Boot != m.Boot) {
-			n.Absence.OnDeparture(n.Now.Mono)
+			n.Absence.OnDeparture(n.Now().Mono)
 		}
 	}
 }
@@ -88,16 +77,16 @@ func (n *Node) noteDepartures(old *ring.Table) {
 // changed: its pending writes were made under the old rule.
 func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bool) {
 	owns := n.Owns(h)
-	served := n.CloseSlot(h)
+	served := n.driver.CloseSlot(h)
 	n.takeovers.Cancel(h)
 	n.repairs.cancel(h)
-	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self.Num && !policyChanged {
+	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self().Num && !policyChanged {
 		n.catchUps.Revise(h)
 		n.transfers.Revise(h)
 		if len(s.InSync) < len(old.InSync) {
 			n.catchUps.OnShort(h)
 		}
-		n.OpenSlot(h)
+		n.driver.OpenSlot(h)
 		n.writes.sendAgain(h)
 		return
 	}
@@ -122,10 +111,10 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bo
 
 // onOpened begins to serve a slot after its takeover.
 func (n *Node) onOpened(h ring.Slot) {
-	n.OpenSlot(h)
+	n.driver.OpenSlot(h)
 	n.repairs.schedule(h)
 	n.catchUps.OnShort(h)
-	n.Stats.Takeovers++
+	n.stats.Takeovers++
 	n.extendDeadlines(h)
 	n.server.serveWaiting(h)
 }

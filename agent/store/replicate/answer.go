@@ -77,7 +77,7 @@ func (o *op) dependOn(e *session.Entry) {
 // answers returns the responses to requests: to a client of this agent, or to the
 // agent that forwarded the request.
 type answers struct {
-	*replica.State
+	*base
 	unanswered int              // calls
 	calls      map[uint64]*call // those of them that were sent to other agents
 	numbers    *once.Numbers
@@ -118,7 +118,7 @@ func (a *answers) finish(o *op, r *session.Response) {
 		r = message.OwnerLost()
 	}
 	if r.Owner == 0 {
-		r.Owner = a.Self.Num
+		r.Owner = a.Self().Num
 	}
 	for _, d := range takeAll(&o.duplicates) {
 		c := *r
@@ -182,5 +182,5 @@ func (a *answers) end(c *call, r *session.Response) {
 	if c.req.AutoOp && !(c.repeats && r.IsTransient()) {
 		a.numbers.Done(c.slot, c.req.Op)
 	}
-	a.Out.Answers = append(a.Out.Answers, replica.Answer{To: c.to, Resp: r, After: c.after, Mutates: c.req.Kind.Mutates()})
+	a.Respond(replica.Answer{To: c.to, Resp: r, After: c.after, Mutates: c.req.Kind.Mutates()})
 }

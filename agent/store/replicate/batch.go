@@ -117,7 +117,7 @@ func (b *batches) advance(x *batch) {
 		case x.write != nil:
 			x.done = x.write.done
 			return
-		case x.isLong && x.space != nil && o.deadline <= b.Now.Mono && b.Now.Since(o.deadline) < retryGap:
+		case x.isLong && x.space != nil && o.deadline <= b.Now().Mono && b.Now().Since(o.deadline) < retryGap:
 			return
 		case refusal != nil:
 			b.end(x, refusal)
@@ -138,7 +138,7 @@ func (b *batches) advance(x *batch) {
 // refusal returns the response for a batch that cannot go on, or nil.
 func (b *batches) refusal(x *batch) *session.Response {
 	o := x.op
-	if o.deadline <= b.Now.Mono || b.LeaseOver() || !b.Serves(o.slot) {
+	if o.deadline <= b.Now().Mono || b.LeaseOver() || !b.Serves(o.slot) {
 		return message.Retry()
 	}
 	// Another side may have done it, and handed off the result.
@@ -169,8 +169,8 @@ func (b *batches) isWriting(h ring.Slot, p session.Pool) bool {
 
 // run runs a batch's commands, or has them run outside the steps.
 func (b *batches) run(x *batch) {
-	p := &space{s: b.State, batch: x, at: b.Now, away: b.IsAway(), read: func(f func()) { f() }}
-	job := keyvalue.Batch{Commands: x.op.req.Commands, Space: p, Now: time.UnixMilli(b.Now.Wall), Brief: !x.isLong}
+	p := &space{s: b.Store, batch: x, at: b.Now(), away: b.IsAway(), read: func(f func()) { f() }}
+	job := keyvalue.Batch{Commands: x.op.req.Commands, Space: p, Now: time.UnixMilli(b.Now().Wall), Brief: !x.isLong}
 	if job.Brief {
 		if x.effect = runBatch(context.Background(), b.RunBatch, job); x.effect.Yield {
 			x.isLong = true
@@ -182,7 +182,7 @@ func (b *batches) run(x *batch) {
 	job.Commands = x.op.req.Clone().Commands // the op may be answered meanwhile
 	runner, effect := b.RunBatch, keyvalue.Effect{}
 	x.running = true
-	b.Out.Jobs = append(b.Out.Jobs, replica.Job{
+	b.StartJob(replica.Job{
 		Run: func(ctx context.Context, read func(func())) {
 			p.read = read
 			effect = runBatch(ctx, runner, job)

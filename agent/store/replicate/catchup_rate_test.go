@@ -55,9 +55,9 @@ func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
 	}
 	sum := c.bytesTo(3)
 	before, seconds := len(ids), 0
-	for ; n.Stats.Filled < uint64(len(ids)); seconds++ {
+	for ; n.Stats().Filled < uint64(len(ids)); seconds++ {
 		if seconds > 30 {
-			t.Fatalf("%d records confirmed after %d seconds, %d left", n.Stats.Filled, seconds, n.catchUps.RecordsLeft(0))
+			t.Fatalf("%d records confirmed after %d seconds, %d left", n.Stats().Filled, seconds, n.catchUps.RecordsLeft(0))
 		}
 		*sum = 0
 		c.run(time.Second)
@@ -65,8 +65,8 @@ func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
 			t.Errorf("%d bytes in a second", *sum)
 		}
 		left := n.catchUps.RecordsLeft(0)
-		if left > before || left+int(n.Stats.Filled) != len(ids) {
-			t.Errorf("%d left after %d, %d confirmed", left, before, n.Stats.Filled)
+		if left > before || left+int(n.Stats().Filled) != len(ids) {
+			t.Errorf("%d left after %d, %d confirmed", left, before, n.Stats().Filled)
 		}
 		before = left
 		began := c.now.Mono
@@ -78,8 +78,8 @@ func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
 	if seconds < 5 {
 		t.Errorf("all was there within %d seconds", seconds)
 	}
-	if n.catchUps.RecordsLeft(0) != 0 || n.Stats.FilledBytes < 200<<10 {
-		t.Errorf("%d left, %d bytes", n.catchUps.RecordsLeft(0), n.Stats.FilledBytes)
+	if n.catchUps.RecordsLeft(0) != 0 || n.Stats().FilledBytes < 200<<10 {
+		t.Errorf("%d left, %d bytes", n.catchUps.RecordsLeft(0), n.Stats().FilledBytes)
 	}
 }
 
@@ -141,8 +141,8 @@ func TestCatchUp_hasNoRateWhileWritesAreQuick(t *testing.T) {
 			}
 			c.run(25 * time.Millisecond)
 		}
-		if done := n.Stats.Filled == uint64(len(ids)); done != want {
-			t.Errorf("with slow writes %v: %d records after a second", slow, n.Stats.Filled)
+		if done := n.Stats().Filled == uint64(len(ids)); done != want {
+			t.Errorf("with slow writes %v: %d records after a second", slow, n.Stats().Filled)
 		}
 	}
 }

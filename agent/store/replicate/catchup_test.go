@@ -72,7 +72,7 @@ func TestCatchUp_newHolderWaitsFromTheLossOfACopy(t *testing.T) {
 	c.create(0)
 	c.run(time.Minute)
 	c.fail(3)
-	if since := c.nodes[1].Now.Since(c.nodes[1].catchUps.ShortSince(0)); since > time.Second {
+	if since := c.nodes[1].Now().Since(c.nodes[1].catchUps.ShortSince(0)); since > time.Second {
 		t.Errorf("the slot is one copy short for %v already, it says", since)
 	}
 }
@@ -157,12 +157,12 @@ func TestCatchUp_learnerRemovesUncommittedRecordsFirst(t *testing.T) {
 		own := c.record(3, 0, id)
 		v := own.Version()
 		v.Ver++
-		if n := c.nodes[3]; n.Refuse {
-			n.Records.Put(0, own.Restamp(v), n.Now.Mono, 0, time.Hour)
+		if n := c.nodes[3]; n.Refuses() {
+			n.Records.Put(0, own.Restamp(v), n.Now().Mono, 0, time.Hour)
 		} else {
 			other := *own
 			other.ID = gone
-			n.Records.Put(0, &other, n.Now.Mono, 0, time.Hour)
+			n.Records.Put(0, &other, n.Now().Mono, 0, time.Hour)
 		}
 		c.learn(0, 3)
 		for range 200 {

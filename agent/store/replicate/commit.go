@@ -14,7 +14,7 @@ import (
 
 // send sends the write to all copies that have not acknowledged it.
 func (ws *writes) send(w *write) {
-	w.sentAt = ws.Now.Mono
+	w.sentAt = ws.Now().Mono
 	if ws.HasBackend() {
 		ws.stored.save(w)
 		return
@@ -59,8 +59,8 @@ func (ws *writes) onAck(from ring.Incarnation, w *write) {
 	for i := range w.copies {
 		if w.copies[i].member == from && !w.copies[i].acked {
 			w.copies[i].acked = true
-			ws.Peer(from.Num).Delays.Add(ws.Now.Since(w.began))
-			ws.transfers.OnWrite(ws.Now.Since(w.began))
+			ws.Peer(from.Num).OnAck(ws.Now().Since(w.began))
+			ws.transfers.OnWrite(ws.Now().Since(w.began))
 			ws.check(w)
 			return
 		}
@@ -79,7 +79,7 @@ func (ws *writes) check(w *write) {
 		return
 	}
 	if w.op != nil && w.op.req != nil && w.op.req.Acks == 1 && !w.op.answered {
-		if acked := w.ackedInSync(&ws.Table.Slots[w.slot]); acked != nil {
+		if acked := w.ackedInSync(&ws.Table().Slots[w.slot]); acked != nil {
 			early := *w.resp
 			early.Replicas = acked
 			ws.finish(w.op, &early)
@@ -103,7 +103,7 @@ func (ws *writes) commit(w *write) {
 	partial, logged := ws.skippedCopies(w) || w.unowned, ws.isLoggedLast(w)
 	hinted := partial && !ws.isPrivateEnd(w)
 	if hinted {
-		ws.Stats.Degraded++
+		ws.stats.Degraded++
 		ws.lender.OnPartialCommit(w.slot)
 	}
 	i := 0
@@ -139,13 +139,13 @@ func (ws *writes) mergeOtherSide(w *write, x *change, u *session.Update) *sessio
 // isPrivateEnd reports whether the others must not learn that a session has expired here. A restarted process may
 // have missed its renewals, and before member.Protocol4 the tombstone would count as a deletion.
 func (ws *writes) isPrivateEnd(w *write) bool {
-	return w.op == nil && !ws.IsNamed() && !ws.Table.Speaks(member.Protocol4)
+	return w.op == nil && !ws.IsNamed() && !ws.Table().Speaks(member.Protocol4)
 }
 
 // announceEnd reports a key that an op has deleted, or that has expired if there is no op.
 func (ws *writes) announceEnd(rec *session.Record, o *op) {
 	if rec.Dead && rec.ID.IsKey() && !o.renames() {
-		ws.Out.Ended = append(ws.Out.Ended, replica.Ended{ID: rec.ID, Version: rec.Ver, Expired: o == nil})
+		ws.ReportEnded(replica.Ended{ID: rec.ID, Version: rec.Ver, Expired: o == nil})
 	}
 }
 
@@ -173,17 +173,17 @@ func (ws *writes) entryOf(w *write, x *change) *session.Entry {
 func (ws *writes) store(w *write, x *change, delta *session.Update, logged, partial bool) {
 	age, left := x.age, x.left
 	if x.entry != nil {
-		age = ws.Now.Since(x.entry.Born)
+		age = ws.Now().Since(x.entry.Born)
 	}
 	switch {
 	case !x.given, x.next.Dead:
 		left = ws.IdleTime(x.next)
 	case x.ofKey:
-		left = max(left-ws.Now.Since(w.began), 1) // else a key that is written all the time would live on
+		left = max(left-ws.Now().Since(w.began), 1) // else a key that is written all the time would live on
 	}
 	switch {
 	case logged:
-		x.entry = ws.Records.PutAt(x.entry, w.slot, x.next, ws.Now.Mono, age, left)
+		x.entry = ws.Records.PutAt(x.entry, w.slot, x.next, ws.Now().Mono, age, left)
 		x.entry.Logged = max(x.entry.Logged, w.logged)
 	case w.logged != 0: // the log has another base
 		x.entry = ws.Put(x.entry, w.slot, x.next, age, left, nil)
@@ -203,18 +203,18 @@ func (ws *writes) store(w *write, x *change, delta *session.Update, logged, part
 		e.CopyDeadline = max(e.CopyDeadline, w.began+int64(x.next.TTL))
 	}
 	if !x.given || x.ofKey {
-		e.Used = ws.Now.Mono
+		e.Used = ws.Now().Mono
 	}
 }
 
 // skippedCopies reports whether a member that is alone did not wait for all copies. They get the write as
 // soon as they can be reached, or the record is handed off to the next owner (S2, S6).
 func (ws *writes) skippedCopies(w *write) (skipped bool) {
-	if ws.Refuse {
+	if ws.Refuses() {
 		return false
 	}
 	check := func(x ring.Incarnation) {
-		if x.Num == 0 || x == ws.Self || slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.member == x }) {
+		if x.Num == 0 || x == ws.Self() || slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.member == x }) {
 			return
 		}
 		if skipped = true; ws.Owns(w.slot) {
@@ -223,10 +223,10 @@ func (ws *writes) skippedCopies(w *write) (skipped bool) {
 			}
 		}
 	}
-	for _, x := range ws.Table.Slots[w.slot].InSync {
+	for _, x := range ws.Table().Slots[w.slot].InSync {
 		check(x)
 	}
-	check(ws.Learners[w.slot])
+	check(ws.learnerOf(w.slot))
 	return skipped
 }
 
@@ -234,8 +234,8 @@ func (ws *writes) answer(w *write) {
 	if w.resp == nil {
 		return
 	}
-	replicas := w.ackedInSync(&ws.Table.Slots[w.slot])
-	w.resp.Owner, w.resp.Replicas = ws.Self.Num, replicas
+	replicas := w.ackedInSync(&ws.Table().Slots[w.slot])
+	w.resp.Owner, w.resp.Replicas = ws.Self().Num, replicas
 	if w.op.req.Kind == session.Create {
 		w.resp.Record, w.resp.Left = w.next, w.next.TTL
 		if age := w.next.MaxAge; age > 0 {
@@ -266,12 +266,12 @@ func (ws *writes) tick() {
 			continue
 		}
 		allowance := ws.transferTime(w)
-		if ws.Now.Since(w.sentAt) >= ws.Params.Resend+allowance {
+		if ws.Now().Since(w.sentAt) >= ws.Params.Resend+allowance {
 			ws.send(w)
 		}
 		for _, c := range w.copies {
 			if !c.acked {
-				ws.ReportDelay(c.member, ws.Now.Since(w.began)-allowance)
+				ws.ReportDelay(c.member, ws.Now().Since(w.began)-allowance)
 			}
 		}
 		keep = append(keep, w)
@@ -299,7 +299,7 @@ func (ws *writes) dropUnreachable(h ring.Slot) {
 // close ends the writes of a slot that this member does not serve any more: those that
 // were sent may or may not happen, those in the queue do not (N1).
 func (ws *writes) close(h ring.Slot) {
-	ws.watches[h], ws.results[h], ws.since[h] = nil, nil, ws.Table.Slots[h].Epoch
+	ws.watches[h], ws.results[h], ws.since[h] = nil, nil, ws.Table().Slots[h].Epoch
 	ws.batches.close(h)
 	for _, w := range ws.inOrder(h) {
 		ws.end(w)

@@ -23,7 +23,7 @@ type confirmation struct {
 
 // wait has an op wait, or serves it again if the slot has no other copies.
 func (f *confirmations) wait(o *op) {
-	c := confirmation{o, f.NextPing(), f.Now.Mono}
+	c := confirmation{o, f.NextPing(), f.Now().Mono}
 	switch {
 	case f.ask(c):
 		f.serve(o)
@@ -47,7 +47,7 @@ func (f *confirmations) ask(c confirmation) bool {
 			f.Ping(x.member)
 		}
 		f.PingAgain(x.member.Num)
-		f.ReportSilent(x.member.Num, f.Now.Since(c.began))
+		f.ReportSilent(x.member.Num, f.Now().Since(c.began))
 	}
 	return c.confirmed
 }
@@ -56,9 +56,9 @@ func (f *confirmations) ask(c confirmation) bool {
 func (f *confirmations) release() {
 	for _, c := range takeAll(&f.waiting) {
 		switch {
-		case c.deadline <= f.Now.Mono:
+		case c.deadline <= f.Now().Mono:
 			f.finish(c.op, message.Retry())
-		case f.MayServe() || f.Refuse || !f.IsOpen(c.slot) || f.ask(c):
+		case f.MayServe() || f.Refuses() || !f.IsOpen(c.slot) || f.ask(c):
 			f.serve(c.op)
 		default:
 			f.waiting = append(f.waiting, c)

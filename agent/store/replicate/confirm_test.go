@@ -16,9 +16,9 @@ func TestLease_doesNotStartWithAGrantFromBeforeAPause(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	n := c.nodes[1]
-	sent := n.lease.SentAt
+	sent := n.lease.SentAt()
 	c.now.Mono += int64(10 * time.Minute)
-	n.Control(c.now, &ring.Grant{To: n.Self, Sent: sent, Leader: 2, Term: 1}, &replica.Out{})
+	n.Control(c.now, &ring.Grant{To: n.Self(), Sent: sent, Leader: 2, Term: 1}, &replica.Out{})
 	if n.IsLeased() {
 		t.Error("a grant that has waited in a buffer for ten minutes is a lease")
 	}
@@ -34,7 +34,7 @@ func TestConfirm_ownerWithoutALeaderServesWithItsReplicas(t *testing.T) {
 	c.wantOK(c.do(2, incr(id)))
 	r := c.wantOK(c.do(3, &session.Request{Kind: session.GetAttr, ID: id, Name: "n"}))
 	if took := time.Duration(c.now.Mono - began); string(r.Attr.Value) != "2" || r.Stale || took > 0 || c.nodes[1].MayServe() {
-		t.Errorf("read %s after %v, stale %v, standing %v", r.Attr.Value, took, r.Stale, c.nodes[1].Standing.State(c.now.Mono))
+		t.Errorf("read %s after %v, stale %v, standing %v", r.Attr.Value, took, r.Stale, c.nodes[1].driver.Standing().State(c.now.Mono))
 	}
 }
 
@@ -53,7 +53,7 @@ func TestConfirm_pausedOwnerShowsNoOldValue(t *testing.T) {
 	c.step(1, func(n *Node, out *replica.Out) {
 		n.Receive(c.now, c.holder(2), before, &message.Pong{Nonce: nonce, Leased: true}, out)
 		n.Receive(c.now, c.holder(3), before, &message.Pong{Nonce: nonce, Leased: true}, out)
-		n.Control(c.now, &ring.Grant{To: n.Self, Sent: n.lease.SentAt - int64(10*time.Second), Leader: 2, Term: 1}, out)
+		n.Control(c.now, &ring.Grant{To: n.Self(), Sent: n.lease.SentAt() - int64(10*time.Second), Leader: 2, Term: 1}, out)
 	})
 	if c.run(time.Second); c.done[read] != nil {
 		t.Fatalf("answered without a lease or a replica: %+v", c.done[read])

@@ -283,7 +283,7 @@ func TestWrite_queuedWriteNeedsALease(t *testing.T) {
 	second := c.start(1, &session.Request{Kind: session.DelAttr, ID: id, Name: "b"})
 	n := c.nodes[1]
 	c.lead[1] = false
-	c.now.Mono = n.Standing.LeaseUntil()
+	c.now.Mono = n.LeaseUntil()
 	c.run(0)
 	c.wantOK(c.done[first])
 	if c.done[second] != nil {

@@ -56,14 +56,14 @@ func TestRepair_partitionsCauseNoDivergence(t *testing.T) {
 			}
 			var degraded, conflicts uint64
 			for _, n := range c.nodes {
-				degraded, conflicts = degraded+n.Stats.Degraded, conflicts+n.Stats.MergeConflicts
+				degraded, conflicts = degraded+n.Stats().Degraded, conflicts+n.Stats().MergeConflicts
 			}
 			if degraded == 0 || conflicts == 0 {
 				t.Error("nothing was done during the partition")
 			}
 			for num, n := range c.nodes {
-				if n.Stats.Divergence > 0 {
-					t.Errorf("member %d counts %d differences", num, n.Stats.Divergence)
+				if n.Stats().Divergence > 0 {
+					t.Errorf("member %d counts %d differences", num, n.Stats().Divergence)
 				}
 			}
 		})
@@ -82,11 +82,11 @@ func TestRepair_hintedRecordsAreNoDivergence(t *testing.T) {
 			e := c.nodes[3].Records.Get(0, id)
 			if hinted {
 				c.nodes[3].AddHint(e, c.now.Mono)
-				c.nodes[3].Hints[0].SentAt = c.now.Mono // not at once
+				c.nodes[3].Hints()[0].SentAt = c.now.Mono // not at once
 			}
 			c.nodes[1].repairs.next[0] = 0
 			c.run(100 * time.Millisecond)
-			if n := c.nodes[1].Stats.Divergence; (n == 0) != hinted {
+			if n := c.nodes[1].Stats().Divergence; (n == 0) != hinted {
 				t.Errorf("%d differences are counted", n)
 			}
 			c.run(3 * time.Second)

@@ -124,8 +124,8 @@ func TestEviction_keepsMemoryBelowTheLimit(t *testing.T) {
 	for i, node := range c.nodes {
 		live, _, _ := node.Records.Total()
 		t.Logf("member %d holds %d sessions of %d in %d KiB of %d", i, live, n, node.Records.Memory()>>10, most>>10)
-		if used := node.Records.Memory(); used > most || used < most*3/4 || node.Stats.Evicted == 0 {
-			t.Errorf("member %d holds %d bytes, has ended %d", i, used, node.Stats.Evicted)
+		if used := node.Records.Memory(); used > most || used < most*3/4 || node.Stats().Evicted == 0 {
+			t.Errorf("member %d holds %d bytes, has ended %d", i, used, node.Stats().Evicted)
 		}
 	}
 	for i, id := range ids {

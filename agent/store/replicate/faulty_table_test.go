@@ -19,14 +19,14 @@ func TestTable_raftReplacesAFaultyTable(t *testing.T) {
 		})
 	}
 	receive(&ring.Delta{Epoch: c.table.Epoch + 1<<31})
-	if n.Table.Epoch != c.table.Epoch {
-		t.Fatalf("epoch %d, which no entry reaches", n.Table.Epoch)
+	if n.Table().Epoch != c.table.Epoch {
+		t.Fatalf("epoch %d, which no entry reaches", n.Table().Epoch)
 	}
 	s := c.table.Slots[0]
 	s.Owner = 2
 	receive(&ring.Delta{Epoch: c.table.Epoch + 1, Slots: []ring.SlotChange{{Slot: 0, State: s}}})
 	c.commit(&ring.Change{Base: c.table.Epoch, Order: slices.Clone(c.table.Order)})
-	if n.Table.Slots[0].Owner != 1 {
+	if n.Table().Slots[0].Owner != 1 {
 		t.Error("the owner of a faulty table stays")
 	}
 	cached := *c.table
@@ -35,7 +35,7 @@ func TestTable_raftReplacesAFaultyTable(t *testing.T) {
 	for _, table := range []*ring.Table{&cached, c.table} {
 		restarted.Adopt(c.now, table, &replica.Out{})
 	}
-	if restarted.Table != c.table {
+	if restarted.Table() != c.table {
 		t.Error("the faulty table of the last process stays")
 	}
 }

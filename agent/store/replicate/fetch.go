@@ -51,19 +51,19 @@ type fetch struct {
 
 // expect notes that a member may have served sessions without their owners.
 func (f *fetches) expect(num member.Number) {
-	if m := f.Table.Member(num); f.Refuse || m == nil || m.Witness || num == f.Self.Num {
+	if m := f.Table().Member(num); f.Refuses() || m == nil || m.Witness || num == f.Self().Num {
 		return
 	}
 	if _, ok := f.expected[num]; !ok && !f.IsAlone() {
 		f.resetAll() // it may have newer records than the members that were asked
 	}
-	f.expected[num] = expectation{f.NextPing(), f.Now.Mono + int64(expectFor)}
+	f.expected[num] = expectation{f.NextPing(), f.Now().Mono + int64(expectFor)}
 }
 
 // expectAll does so for all members that are not down, and asks them whether it is true.
 func (f *fetches) expectAll() {
-	for i := range f.Table.Members {
-		if m := &f.Table.Members[i]; m.State != ring.Down {
+	for i := range f.Table().Members {
+		if m := &f.Table().Members[i]; m.State != ring.Down {
 			f.expectBack(m.Num)
 		}
 	}
@@ -82,7 +82,7 @@ func (f *fetches) onPong(num member.Number, m *message.Pong, split bool) {
 	switch x, ok := f.expected[num]; {
 	case m.Clean && ok && m.Nonce >= x.round:
 		delete(f.expected, num)
-	case !m.Clean && (split || f.Table.Speaks(member.Protocol4)):
+	case !m.Clean && (split || f.Table().Speaks(member.Protocol4)):
 		f.expect(num)
 	}
 }
@@ -90,22 +90,22 @@ func (f *fetches) onPong(num member.Number, m *message.Pong, split bool) {
 // onTable finds the members that have returned, and slots that a stand-in may have served (S7, S8). first says
 // that no earlier table named this process.
 func (f *fetches) onTable(old *ring.Table, first bool) {
-	for i := range f.Table.Members {
-		m := &f.Table.Members[i]
+	for i := range f.Table().Members {
+		m := &f.Table().Members[i]
 		switch was := old.Member(m.Num); {
 		case was == nil:
 		case m.State == ring.Down && was.State != ring.Down:
 			delete(f.expected, m.Num)
-		case m.State != ring.Down && (was.Boot == m.Boot && was.State == ring.Down || was.Boot != m.Boot && f.Table.Speaks(member.Protocol3)):
+		case m.State != ring.Down && (was.Boot == m.Boot && was.State == ring.Down || was.Boot != m.Boot && f.Table().Speaks(member.Protocol3)):
 			f.Peer(m.Num).Expect()
 			f.expectBack(m.Num)
 		}
 	}
 	stalled := false
 	for h := ring.Slot(0); h < ring.Slots && !stalled; h++ {
-		stalled = old.Stalled(h) || f.Table.Slots[h].Lost && f.Table.Slots[h].Epoch != old.Slots[h].Epoch
+		stalled = old.Stalled(h) || f.Table().Slots[h].Lost && f.Table().Slots[h].Epoch != old.Slots[h].Epoch
 	}
-	if (stalled || first && old.ByID(f.ID) != nil) && f.Table.Speaks(member.Protocol3) {
+	if (stalled || first && old.ByID(f.ID) != nil) && f.Table().Speaks(member.Protocol3) {
 		f.resetAll()
 		f.expectAll()
 	}
@@ -114,10 +114,10 @@ func (f *fetches) onTable(old *ring.Table, first bool) {
 // sources returns the members to ask.
 func (f *fetches) sources() (from []ring.Incarnation) {
 	if f.IsAlone() {
-		return slices.Clone(f.Standing.Side())
+		return slices.Clone(f.Side())
 	}
 	for _, num := range replica.SortedKeys(f.expected) {
-		if x := f.Incarnation(num); !f.IsSilent(num, fetchTimeout) && !f.Standing.HasEnded(x) {
+		if x := f.Incarnation(num); !f.IsSilent(num, fetchTimeout) && !f.HasEnded(x) {
 			from = append(from, x)
 		}
 	}
@@ -125,7 +125,7 @@ func (f *fetches) sources() (from []ring.Incarnation) {
 }
 
 // areDue reports whether sessions have to be fetched before they are served.
-func (f *fetches) areDue() bool { return len(f.expected) > 0 || len(f.Standing.Side()) > 0 }
+func (f *fetches) areDue() bool { return len(f.expected) > 0 || len(f.Side()) > 0 }
 
 // ask asks for a session, once. It returns nil if there is nobody to ask.
 func (f *fetches) ask(h ring.Slot, id session.ID) *fetch {
@@ -135,7 +135,7 @@ func (f *fetches) ask(h ring.Slot, id session.ID) *fetch {
 	if x := f.slots[h][id]; x != nil {
 		return x
 	}
-	x := &fetch{slot: h, id: id, tag: message.HintedOnly, from: f.sources(), began: f.Now.Mono}
+	x := &fetch{slot: h, id: id, tag: message.HintedOnly, from: f.sources(), began: f.Now().Mono}
 	if len(x.from) == 0 {
 		return nil
 	}
@@ -151,7 +151,7 @@ func (f *fetches) ask(h ring.Slot, id session.ID) *fetch {
 }
 
 func (f *fetches) send(x *fetch) {
-	x.sentAt = f.Now.Mono
+	x.sentAt = f.Now().Mono
 	for _, to := range x.from {
 		f.Send(to, &message.Fetch{SlotEpoch: f.At(x.slot), Tag: x.tag, IDs: []session.ID{x.id}})
 	}
@@ -209,7 +209,7 @@ func (f *fetches) isComplete(h ring.Slot, id session.ID) bool {
 	if x := f.slots[h][id]; x != nil && x.timedOut {
 		return false
 	}
-	return !slices.ContainsFunc(f.Table.Slots[h].InSync, func(x ring.Incarnation) bool { return x != f.Self && !f.IsAlive(x) })
+	return !slices.ContainsFunc(f.Table().Slots[h].InSync, func(x ring.Incarnation) bool { return x != f.Self() && !f.IsAlive(x) })
 }
 
 // onRecords goes on when all members have answered. The merges of their records have begun.
@@ -227,7 +227,7 @@ func (f *fetches) onRecords(from ring.Incarnation, m *message.Records) {
 // tick asks again, and goes on without the members that do not answer in time.
 func (f *fetches) tick() {
 	for _, num := range replica.SortedKeys(f.expected) {
-		if f.expected[num].until <= f.Now.Mono || f.Table.Member(num) == nil {
+		if f.expected[num].until <= f.Now().Mono || f.Table().Member(num) == nil {
 			delete(f.expected, num)
 		} else {
 			f.PingAgain(num)
@@ -238,11 +238,11 @@ func (f *fetches) tick() {
 		x.from = slices.DeleteFunc(x.from, func(y ring.Incarnation) bool { return !slices.Contains(sources, y) })
 		switch {
 		case x.done:
-		case len(x.from) == 0 || f.Now.Since(x.began) > fetchTimeout:
+		case len(x.from) == 0 || f.Now().Since(x.began) > fetchTimeout:
 			x.timedOut = len(x.from) > 0
 			f.finishFetch(x)
 		default:
-			if f.Now.Since(x.sentAt) >= f.Params.Resend {
+			if f.Now().Since(x.sentAt) >= f.Params.Resend {
 				f.send(x)
 			}
 			f.all = append(f.all, x)

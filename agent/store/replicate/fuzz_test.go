@@ -28,9 +28,9 @@ func FuzzReceive(f *testing.F) {
 			t.Fatalf("%T is not the same again: %v", m, err)
 		}
 		c := newTrio(t, refuse)
-		from := c.nodes[2].Self
+		from := c.nodes[2].Self()
 		for range 2 {
-			c.step(1, func(n *Node, out *replica.Out) { n.Receive(c.now, from, n.Table.Epoch, m, out) })
+			c.step(1, func(n *Node, out *replica.Out) { n.Receive(c.now, from, n.Table().Epoch, m, out) })
 			c.run(300 * time.Millisecond)
 		}
 	})

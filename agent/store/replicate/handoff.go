@@ -12,7 +12,7 @@ import (
 // handoffs bring records that were acknowledged without the slot's owner, or without all
 // copies, to the owner: hinted hand-off (S6). The owner merges them as writes of its own.
 type handoffs struct {
-	*replica.State
+	*base
 	writes    *writes
 	transfers *transfer.Transfers
 }
@@ -32,32 +32,22 @@ const maxHandoffs = 256
 // tick goes on with the hints, which are a queue. It hands off a record when it was not sent a moment ago.
 // This member's own are done when all copies have them.
 func (f *handoffs) tick() {
-	for range min(len(f.Hints), maxHandoffs) {
-		x := f.Hints[0]
-		if x.SentAt != 0 && f.Now.Since(x.SentAt) < 2*f.Params.Resend {
-			return
-		}
-		f.Hints[0], f.Hints = replica.Hint{}, f.Hints[1:]
-		if f.DropIfOld(x) {
-			continue
-		}
-		x.SentAt = f.Now.Mono
-		f.Hints = append(f.Hints, x)
-		switch h, owner := x.Slot(), f.Table.Slots[x.Slot()].Owner; {
+	for x := range f.DueHints(maxHandoffs, 2*f.Params.Resend) {
+		switch h, owner := x.Slot(), f.Table().Slots[x.Slot()].Owner; {
 		case f.IsAlone():
 		case f.IsOpen(h):
 			if f.IsLeased() && f.writes.slots[h][x.ID] == nil && !f.hasMissingCopy(h, x.ID) {
-				f.SetHinted(x.Entry, false)
+				f.SetHinted(x, false)
 			}
-		case owner != 0 && owner != f.Self.Num && f.Self.Num != 0 && !f.Table.Stalled(h):
-			f.SendBulk(f.Incarnation(owner), &message.Handoff{SlotEpoch: f.At(h), Update: f.StoredUpdate(x.Entry)})
+		case owner != 0 && owner != f.Self().Num && f.Self().Num != 0 && !f.Table().Stalled(h):
+			f.SendBulk(f.Incarnation(owner), &message.Handoff{SlotEpoch: f.At(h), Update: f.StoredUpdate(x)})
 		}
 	}
 }
 
 func (f *handoffs) hasMissingCopy(h ring.Slot, id session.ID) bool {
-	for _, x := range f.Table.Slots[h].InSync {
-		if x != f.Self && f.transfers.HasMissed(h, x.Num, id) {
+	for _, x := range f.Table().Slots[h].InSync {
+		if x != f.Self() && f.transfers.HasMissed(h, x.Num, id) {
 			return true
 		}
 	}
@@ -68,7 +58,7 @@ func (f *handoffs) hasMissingCopy(h ring.Slot, id session.ID) bool {
 // and then its record of the session. Otherwise the owner would change its older record, and the later stamps
 // would replace what this member has acknowledged.
 func (f *handoffs) comesFirst(c *call, owner member.Number) bool {
-	if f.Records.Hinted() == 0 || f.IsAlone() || f.Table.StandIn(c.slot) != 0 {
+	if f.Records.Hinted() == 0 || f.IsAlone() || f.Table().StandIn(c.slot) != 0 {
 		return false
 	}
 	to := f.Incarnation(owner)
@@ -86,8 +76,8 @@ func (f *handoffs) handOff(c *call, e *session.Entry, to ring.Incarnation) bool 
 	if sent && e.Version().Compare(x.version) <= 0 {
 		return false
 	}
-	if !sent || f.Now.Since(x.sentAt) >= f.Params.Resend {
-		c.handoff = &callHandoff{id: e.ID, sentAt: f.Now.Mono, to: to}
+	if !sent || f.Now().Since(x.sentAt) >= f.Params.Resend {
+		c.handoff = &callHandoff{id: e.ID, sentAt: f.Now().Mono, to: to}
 		f.Send(to, &message.Handoff{SlotEpoch: f.At(c.slot), Update: f.StoredUpdate(e)})
 	}
 	return true
@@ -99,7 +89,7 @@ func (f *handoffs) accept(h ring.Slot, from ring.Incarnation, u *session.Update,
 		return
 	}
 	f.Clock.See(u.Full.Newest())
-	f.writes.accept(&op{slot: h, handoff: u, merged: merged, from: from, deadline: f.Now.Mono + int64(f.Params.OpBudget)})
+	f.writes.accept(&op{slot: h, handoff: u, merged: merged, from: from, deadline: f.Now().Mono + int64(f.Params.OpBudget)})
 }
 
 // acceptFetched merges a record that this owner has asked a copy for. If the owner keeps nothing
@@ -141,7 +131,7 @@ func (f *handoffs) onAck(m *message.HandoffAck) bool {
 		return false
 	}
 	e := f.Records.Get(m.Slot, m.ID)
-	if e == nil || f.DropIfOld(replica.Hint{Entry: e, Since: f.Now.Mono}) || e.Version().Compare(m.Version) > 0 {
+	if e == nil || f.DropIfOld(replica.Hint{Entry: e, Since: f.Now().Mono}) || e.Version().Compare(m.Version) > 0 {
 		return false
 	}
 	if m.Epoch != 0 {
@@ -169,7 +159,7 @@ func (ws *writes) startMerge(o *op, e *session.Entry) {
 	m := o.result.Full
 	if mine != nil && session.SameContent(m, e.Record()) && u.Version().Compare(e.Version()) <= 0 {
 		if !m.Dead && o.result.Left > mine.Left { // only used
-			ws.Records.Extend(e, ws.Now.Mono+int64(o.result.Left))
+			ws.Records.Extend(e, ws.Now().Mono+int64(o.result.Left))
 		}
 		ws.ackHandoff(o)
 		return
@@ -194,10 +184,10 @@ func (ws *writes) hintReplay(h ring.Slot, e *session.Entry, rotated session.ID) 
 	}
 	if rotated != "" {
 		if twin := ws.Records.Get(h, rotated); twin != nil {
-			ws.AddHint(twin, ws.Now.Mono)
+			ws.AddHint(twin, ws.Now().Mono)
 		}
 	}
-	ws.AddHint(e, ws.Now.Mono) // last, because the response waits for this log record
+	ws.AddHint(e, ws.Now().Mono) // last, because the response waits for this log record
 }
 
 // ackHandoff acknowledges that this owner has the record. While some copies lack it, the slot

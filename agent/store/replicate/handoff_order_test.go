@@ -22,7 +22,7 @@ func TestHandoff_comesBeforeRequests(t *testing.T) {
 	c.alive(3, 1, 2, 3)
 	c.lead[3] = true
 	for c.nodes[3].IsAlone() {
-		c.step(3, func(n *Node, out *replica.Out) { n.lease.RenewAt = 0; n.Tick(c.now, out) })
+		c.step(3, func(n *Node, out *replica.Out) { n.lease.RenewNow(); n.Tick(c.now, out) })
 	}
 	if r := c.wantOK(c.do(3, incr(id))); string(r.Value) != "6" {
 		t.Errorf("the first increment after the partition answers %s, want 6", r.Value)

@@ -153,10 +153,10 @@ func TestHandoff_ageCountsFromTheBeginningOfTheWrite(t *testing.T) {
 	began := c.now.Mono
 	c.wantOK(c.do(1, incr(id)))
 	n := c.nodes[1]
-	if len(n.Hints) != 1 || c.now.Mono == began {
-		t.Fatalf("%d writes are hinted %v after their beginning", len(n.Hints), time.Duration(c.now.Mono-began))
+	if len(n.Hints()) != 1 || c.now.Mono == began {
+		t.Fatalf("%d writes are hinted %v after their beginning", len(n.Hints()), time.Duration(c.now.Mono-began))
 	}
-	if off := time.Duration(n.Hints[0].Since - began); off != 0 {
+	if off := time.Duration(n.Hints()[0].Since - began); off != 0 {
 		t.Errorf("it is taken for %v younger than it is", off)
 	}
 }

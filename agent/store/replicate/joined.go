@@ -28,7 +28,7 @@ func (o *op) mayJoin() bool {
 func (ws *writes) join(first *op, e *session.Entry, c *session.Change, queue *[]*op) {
 	for bytes := 0; len(*queue) > 0 && first.mayJoin() && c.MayJoin() && bytes < maxJoinedBytes; *queue = (*queue)[1:] {
 		o := (*queue)[0]
-		if !o.mayJoin() || o.req.ID != first.req.ID || o.deadline <= ws.Now.Mono || c.Next.IsFullFor(o.req.Op, ws.Now.Mono) {
+		if !o.mayJoin() || o.req.ID != first.req.ID || o.deadline <= ws.Now().Mono || c.Next.IsFullFor(o.req.Op, ws.Now().Mono) {
 			return
 		}
 		if earlier, late := ws.earlierResult(o, e); earlier != nil || late {
@@ -37,7 +37,7 @@ func (ws *writes) join(first *op, e *session.Entry, c *session.Change, queue *[]
 		env := ws.env(o, e, c.Next)
 		env.Left = c.Left
 		next, resp := apply(c.Next, o.req, env)
-		if resp.Status != session.OK || resp.Replay || next != nil && (!next.IsDelta() || expiry.LacksRoom(ws.State, c.Next, next.Next)) {
+		if resp.Status != session.OK || resp.Replay || next != nil && (!next.IsDelta() || expiry.LacksRoom(ws.Store, c.Next, next.Next)) {
 			return // it runs again by itself
 		}
 		if resp.Wrote {
@@ -48,7 +48,7 @@ func (ws *writes) join(first *op, e *session.Entry, c *session.Change, queue *[]
 		}
 		first.joined = append(first.joined, joinedOp{o, resp, next == nil})
 		bytes += o.req.Size() + len(resp.Value)
-		ws.Stats.Joined++
+		ws.stats.Joined++
 	}
 }
 

@@ -37,7 +37,7 @@ func TestJoined_waitingCommandsAreOneWrite(t *testing.T) {
 	inBothModes(t, func(t *testing.T, c *trio) {
 		_, owner, _, _ := c.roles("h")
 		c.redis(owner, "HSET h a 1")
-		before, handles := c.nodes[owner].Stats.Writes, []uint64{}
+		before, handles := c.nodes[owner].Stats().Writes, []uint64{}
 		commands := []string{"HINCRBY h a 1", "HINCRBY h a 1", "HSET h b 2", "HSETNX h b 3", "EXPIRE h 100", "HDEL h a", "HINCRBY h a 5"}
 		for _, text := range commands {
 			handles = append(handles, c.start(owner, redis(text)))
@@ -48,7 +48,7 @@ func TestJoined_waitingCommandsAreOneWrite(t *testing.T) {
 				t.Errorf("%s: %s, want %s", commands[i], got, want)
 			}
 		}
-		if n := c.nodes[owner].Stats.Writes - before; n != 2 {
+		if n := c.nodes[owner].Stats().Writes - before; n != 2 {
 			t.Errorf("%d writes, want the first command's and one for the others", n)
 		}
 		c.wantEqualCopies("h")
@@ -66,8 +66,8 @@ func TestJoined_eachHappensOnceAcrossAFailover(t *testing.T) {
 			handles = append(handles, c.start(at, redis("INCR hits")))
 		}
 		c.run(0)
-		if c.lose = nil; c.nodes[owner].Stats.Joined != 3 {
-			t.Fatalf("%d commands were joined", c.nodes[owner].Stats.Joined)
+		if c.lose = nil; c.nodes[owner].Stats().Joined != 3 {
+			t.Fatalf("%d commands were joined", c.nodes[owner].Stats().Joined)
 		}
 		c.fail(owner)
 		c.run(time.Second)

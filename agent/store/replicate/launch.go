@@ -79,7 +79,7 @@ type writeCopy struct {
 func (ws *writes) launch(h ring.Slot, o *op, e *session.Entry, c *session.Change, resp *session.Response) *write {
 	w := ws.newWrite(h, o, e, c, resp)
 	if c.Twin != nil {
-		twin := &change{entry: ws.Records.Get(h, c.Twin.ID), times: times{age: ws.Now.Since(e.Born)}}
+		twin := &change{entry: ws.Records.Get(h, c.Twin.ID), times: times{age: ws.Now().Since(e.Born)}}
 		w.others = append(w.others, twin)
 		ws.add(w, twin, &session.Change{Next: c.Twin, Full: true}, nil)
 	}
@@ -89,7 +89,7 @@ func (ws *writes) launch(h ring.Slot, o *op, e *session.Entry, c *session.Change
 
 // newWrite returns a write with its first change.
 func (ws *writes) newWrite(h ring.Slot, o *op, e *session.Entry, c *session.Change, resp *session.Response) *write {
-	w := &write{slot: h, op: o, resp: resp, began: ws.Now.Mono, unowned: !ws.IsOpen(h)}
+	w := &write{slot: h, op: o, resp: resp, began: ws.Now().Mono, unowned: !ws.IsOpen(h)}
 	w.change, w.updates = change{entry: e, times: o.times(), isTrace: o.leavesOnlyTrace(resp)}, w.room.updates[:0]
 	ws.add(w, &w.change, c, &w.room.update)
 	return w
@@ -110,7 +110,7 @@ func (ws *writes) add(w *write, x *change, c *session.Change, room *session.Upda
 
 // begin logs a write and sends it.
 func (ws *writes) begin(w *write) {
-	ws.Stats.Writes++
+	ws.stats.Writes++
 	ws.number(w)
 	w.copies = ws.copiesOf(w.slot, w.room.copies[:0])
 	ws.log(w)
@@ -118,7 +118,7 @@ func (ws *writes) begin(w *write) {
 	ws.send(w)
 	if o := w.op; o != nil && o.req != nil && o.req.Acks == session.AcksNone && w.resp != nil {
 		early := *w.resp
-		early.Owner = ws.Self.Num
+		early.Owner = ws.Self().Num
 		ws.finish(o, &early)
 	}
 	ws.check(w)
@@ -140,15 +140,15 @@ func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
 	if !ws.IsOpen(h) && !ws.IsAlone() { // a stand-in
 		return out
 	}
-	for _, x := range ws.Table.Slots[h].InSync {
+	for _, x := range ws.Table().Slots[h].InSync {
 		if ws.IsAlone() {
 			x = ws.RunOf(x.Num)
 		}
-		if x.Num != ws.Self.Num && ws.IsAlive(x) {
+		if x.Num != ws.Self().Num && ws.IsAlive(x) {
 			out = append(out, writeCopy{member: x})
 		}
 	}
-	if l := ws.Learners[h]; l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {
+	if l := ws.learnerOf(h); l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {
 		out = append(out, writeCopy{member: l})
 	}
 	return out

@@ -41,7 +41,7 @@ func TestLongAbsence_removesOldRecords(t *testing.T) {
 	}
 	n.AddHint(n.Records.Get(0, own), c.now.Mono)
 	n.AddHint(n.Records.Get(0, old), c.now.Mono)
-	n.Hints[1].Since = c.now.Mono - int64(n.Params.Tombstone)
+	n.Hints()[1].Since = c.now.Mono - int64(n.Params.Tombstone)
 	c.fail(3)
 	c.change(4, func(s *ring.SlotState) { // 3 has the last copy
 		s.Owner, s.InSync = 3, c.holders(3)

@@ -55,7 +55,7 @@ func TestNamedID_canBeCreatedAgain(t *testing.T) {
 			t.Errorf("after a failover: %+v, ends in %s", r.Record, r.Left)
 		}
 		for _, n := range c.nodes {
-			if n.Stats.Divergence != 0 {
+			if n.Stats().Divergence != 0 {
 				t.Error("copies differ")
 			}
 		}

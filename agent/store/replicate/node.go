@@ -13,7 +13,6 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/readlease"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"
-	"github.com/rondel-project/rondel/agent/store/replicate/standing"
 	"github.com/rondel-project/rondel/agent/store/replicate/takeover"
 	"github.com/rondel-project/rondel/agent/store/replicate/touch"
 	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
@@ -22,9 +21,10 @@ import (
 
 // Node is one member's part of the protocol. It routes tables, messages, requests and
 // ticks to its parts. Each exported method is one step: it gets the time, and fills out.
-// Between steps the State may be read. A Node is not safe for concurrent use.
+// Between steps its View and Store may be read. A Node is not safe for concurrent use.
 type Node struct {
-	*replica.State
+	*base
+	driver  replica.Driver
 	Restart *restart.Restart
 
 	router     *router
@@ -52,33 +52,44 @@ type Node struct {
 	searchedAt    int64        // when all members were last pinged
 	extended      ring.SlotSet // the slots that this member has begun to serve since it is alone
 
-	moved     []ring.Slot // given to other owners in this step
-	firstSend int         // of this step, in Out.Sends
-	pruneAt   ring.Slot   // whose old operation ids are removed next
+	moved   []ring.Slot // given to other owners in this step
+	pruneAt ring.Slot   // whose old operation ids are removed next
+}
+
+// base is what the parts in this package work with.
+type base struct {
+	*replica.View
+	*replica.Store
+	*replica.Peers
+	stats replica.Stats // without those that other packages count
 }
 
 // NewNode returns a member that has no table yet.
 func NewNode(cfg replica.Config) *Node {
-	s := replica.New(cfg)
-	n := &Node{State: s}
-	answers := &answers{State: s, calls: map[uint64]*call{}, numbers: once.NewNumbers(s.Rand.Uint64())}
+	n := &Node{base: &base{}}
+	n.View, n.driver = replica.New(cfg, func(h ring.Slot) replica.Holding { return n.Restart.Holding(h) })
+	n.Store = replica.NewStore(n.View)
+	n.Peers = replica.NewPeers(n.Store)
+	s, peers := n.Store, n.Peers
+	learnerOf := func(h ring.Slot) ring.Incarnation { return n.catchUps.LearnerOf(h) }
+	answers := &answers{base: n.base, calls: map[uint64]*call{}, numbers: once.NewNumbers(s.Rand().Uint64())}
 	serve := func(o *op) { n.server.serve(o) }
 	changes := &changes{}
 
-	n.lease = &replica.Lease{State: s}
-	n.Restart = restart.New(s, n.lease)
-	n.copies = copies.New(s, changes.add)
+	n.lease = &replica.Lease{Store: s}
+	n.Restart = restart.New(s, peers, n.lease)
+	n.copies = copies.New(s, peers, changes.add)
 	n.retirement = copies.NewRetirement(n.copies)
-	n.touches = touch.New(s)
+	n.touches = touch.New(s, peers, learnerOf)
 	n.touchAcks = &touchAcks{answers: answers, touches: n.touches}
-	n.transfers = transfer.New(s)
-	n.writes = &writes{answers: answers, changes: changes, transfers: n.transfers, serve: serve, byNumber: map[uint64]*write{}}
-	n.handoffs = &handoffs{State: s, writes: n.writes, transfers: n.transfers}
-	n.catchUps = catchup.New(s, n.writes, n.transfers, n.touches)
-	n.repairs = &repairs{State: s, changes: changes, writes: n.writes, transfers: n.transfers, catchUps: n.catchUps}
+	n.transfers = transfer.New(s, peers)
+	n.writes = &writes{answers: answers, changes: changes, transfers: n.transfers, serve: serve, learnerOf: learnerOf, byNumber: map[uint64]*write{}}
+	n.handoffs = &handoffs{base: n.base, writes: n.writes, transfers: n.transfers}
+	n.catchUps = catchup.New(s, peers, n.writes, n.transfers, n.touches)
+	n.repairs = &repairs{base: n.base, changes: changes, writes: n.writes, transfers: n.transfers, catchUps: n.catchUps}
 
 	n.fetches = &fetches{answers: answers, serve: serve, writes: n.writes, expected: map[member.Number]expectation{}}
-	n.expiry = expiry.New(s, n.writes, changes.add, n.fetches.haveAnswered)
+	n.expiry = expiry.New(s, peers, n.writes, changes.add, n.fetches.haveAnswered)
 	n.eviction = expiry.NewEviction(s, n.writes)
 	n.writes.eviction = n.eviction
 	n.confirmations = &confirmations{answers: answers, serve: serve, writes: n.writes}
@@ -86,20 +97,15 @@ func NewNode(cfg replica.Config) *Node {
 	n.writes.batches = &batches{answers: answers, writes: n.writes, server: n.server, readers: map[session.ID]*write{}}
 	n.stored = &stored{answers: answers, serve: serve, writes: n.writes}
 	n.writes.stored, n.server.stored = n.stored, n.stored
-	n.lender, n.borrower = readlease.New(s, n.server)
-	n.takeovers = takeover.New(s, n.onOpened, n.lender.MayOpen)
+	n.lender, n.borrower = readlease.New(s, peers, n.server)
+	n.takeovers = takeover.New(s, peers, n.onOpened, n.lender.MayOpen)
 	n.writes.extend, n.writes.lender, n.touchAcks.permit = n.server.extend, n.lender, n.server.permit
-	n.router = &router{answers: answers, server: n.server, handoffs: n.handoffs, via: &via{State: s}, borrower: n.borrower}
+	n.router = &router{answers: answers, server: n.server, handoffs: n.handoffs, via: &via{base: n.base}, borrower: n.borrower}
 	return n
 }
 
 func (n *Node) begin(t replica.Time, out *replica.Out) {
-	gap := t.Since(n.Now.Mono)
-	n.Now, n.Out, n.firstSend = t, out, len(out.Sends)
-	if n.Started.Wall == 0 {
-		n.Started, n.Standing = t, standing.Start(t.Mono)
-	} else if gap > n.Params.Pause {
-		n.Standing.OnPause(gap)
+	if n.driver.Begin(t, out) {
 		n.lender.Tick()
 		n.DropOldHints()
 	}
@@ -114,15 +120,15 @@ func (n *Node) end() {
 	}
 	n.takeovers.Flush()
 	n.catchUps.Flush()
-	n.lender.Notify(n.Out.Sends[n.firstSend:])
-	n.Out = nil
+	n.lender.Notify(n.driver.Sent())
+	n.driver.End()
 }
 
 // Request starts a client's request. The answer comes in this step or in a later one, at the
 // latest after Params.OpBudget. e is the session's entry; nil: it is not known.
 func (n *Node) Request(t replica.Time, to session.Waiter, req *session.Request, e *session.Entry, out *replica.Out) {
 	n.begin(t, out)
-	n.router.start(&call{to: to, req: req, first: op{entry: e}, deadline: n.Now.Mono + int64(n.Params.OpBudget)})
+	n.router.start(&call{to: to, req: req, first: op{entry: e}, deadline: n.Now().Mono + int64(n.Params.OpBudget)})
 	n.end()
 }
 
@@ -142,17 +148,17 @@ func (n *Node) Read(t replica.Time, all []session.Lookup, out *replica.Out) {
 
 // IsIdle reports whether the last tick left nothing for the next one.
 func (n *Node) IsIdle() bool {
-	return !n.Busy && !n.IsAlone() && n.Now.Since(n.lease.GrantedAt) <= 3*n.Params.Renew &&
-		len(n.router.queue)+len(n.confirmations.waiting)+len(n.writes.pending)+len(n.writes.batches.holds)+len(n.fetches.all)+len(n.Hints)+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
+	return !n.IsBusy() && !n.IsAlone() && n.Now().Since(n.lease.GrantedAt()) <= 3*n.Params.Renew &&
+		len(n.router.queue)+len(n.confirmations.waiting)+len(n.writes.pending)+len(n.writes.batches.holds)+len(n.fetches.all)+len(n.Hints())+len(n.touchAcks.waiting) == 0 && n.touches.IsIdle() && n.lender.IsIdle()
 }
 
 // Tick does what is due. It is called every 25 ms or so, and less often while the member
 // is idle.
 func (n *Node) Tick(t replica.Time, out *replica.Out) {
 	n.begin(t, out)
-	n.Busy = false
-	n.Clock.Tick(n.State)
-	n.lease.Tick()
+	n.driver.BeginTick()
+	n.Clock.Tick(n.View)
+	n.lease.Tick(n.stats.Reads + n.stats.Writes)
 	n.tickStanding()
 	n.confirmations.release()
 	n.handoffs.tick()
@@ -181,12 +187,14 @@ func (n *Node) Tick(t replica.Time, out *replica.Out) {
 func (n *Node) tickSlots() {
 	// One slot in each tick, so that idle sessions cost nothing for old operations.
 	n.pruneAt = (n.pruneAt + 1) % ring.Slots
-	n.Records.PruneOps(n.pruneAt, n.Now.Mono)
-	n.writes.results.Prune(n.pruneAt, n.Now.Mono)
+	n.Records.PruneOps(n.pruneAt, n.Now().Mono)
+	n.writes.results.Prune(n.pruneAt, n.Now().Mono)
 	n.fetches.prune(n.pruneAt)
 	n.catchUps.CountSingle()
 	for h := range ring.Slot(ring.Slots) {
-		n.Busy = n.Busy || n.takeovers.IsActive(h) || n.catchUps.Learner(h) != nil || n.transfers.AreMissed(h)
+		if n.takeovers.IsActive(h) || n.catchUps.Learner(h) != nil || n.transfers.AreMissed(h) {
+			n.TickSoon()
+		}
 		if n.takeovers.IsActive(h) {
 			n.takeovers.Tick(h)
 		}
@@ -211,7 +219,7 @@ func (n *Node) Touch(t replica.Time, id session.ID, interval time.Duration, out 
 
 func (n *Node) callTouch(id session.ID, interval time.Duration) {
 	n.router.start(&call{
-		deadline: n.Now.Mono + int64(n.Params.OpBudget),
+		deadline: n.Now().Mono + int64(n.Params.OpBudget),
 		req:      &session.Request{Kind: session.Touch, ID: id, TTL: interval},
 	})
 }
@@ -221,7 +229,7 @@ func (n *Node) callTouch(id session.ID, interval time.Duration) {
 // not expired, and this member owned them. Their idle times start at t, since the last
 // uses are not known.
 func (n *Node) TouchAll(t replica.Time, b *touch.Batch, interval time.Duration, out *replica.Out) {
-	at := max(min(b.Since, t.Mono), n.Now.Mono)
+	at := max(min(b.Since, t.Mono), n.Now().Mono)
 	n.begin(replica.Time{Mono: at, Wall: t.Wall - (t.Mono-at)/int64(time.Millisecond)}, out)
 	for i, e := range b.Find(n.Records) {
 		if n.server.touch(b.Slots[i], e, t.Mono, interval) {
@@ -256,29 +264,29 @@ func (n *Node) JobDone(t replica.Time, j replica.Job, out *replica.Out) {
 // PeerClock reports how far another member's wall clock is ahead of this one's.
 func (n *Node) PeerClock(t replica.Time, x ring.Incarnation, ahead time.Duration, out *replica.Out) {
 	n.begin(t, out)
-	n.Clock.Measure(n.State, x, ahead)
+	n.Clock.Measure(n.View, x, ahead)
 	n.end()
 }
 
 // Leader returns the member that granted the last lease, and its term.
-func (n *Node) Leader() (member.Number, uint64) { return n.lease.Leader, n.lease.Term }
+func (n *Node) Leader() (member.Number, uint64) { return n.lease.Leader() }
 
 // SetStore takes the id of the disk that holds everything, or 0 if there is none. The
 // leader gets it with the next Renew.
 func (n *Node) SetStore(id ring.Store, doubt bool) {
 	if n.Journal.Store() != id {
-		n.lease.RenewAt = 0
+		n.lease.RenewNow()
 	}
-	n.State.SetStore(id, doubt)
+	n.Store.SetStore(id, doubt)
 }
 
 // Load applies the log of an earlier run before the first step. elapsed is the time since
 // it was written.
 func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error {
-	n.Now = t
+	n.driver.SetTime(t)
 	elapsed = max(elapsed, 0)
 	n.retirement.SetActive(t.Mono - int64(elapsed))
-	err := n.State.Load(records, elapsed)
+	err := n.Store.Load(records, elapsed)
 	n.Restart.OnLoad(elapsed)
 	return err
 }
@@ -313,3 +321,15 @@ func (n *Node) CatchingUp() (slots, records int) {
 
 // Unfinished returns the numbers of writes under way and of unanswered requests.
 func (n *Node) Unfinished() (writes, requests int) { return len(n.writes.pending), n.router.unanswered }
+
+// Stats returns what the parts have counted.
+func (n *Node) Stats() replica.Stats {
+	s := n.stats
+	s.MergeConflicts, s.Expired, s.Repaired = n.MergeConflicts(), n.expiry.Expired(), n.transfers.Repaired()
+	s.Filled, s.FilledBytes = n.catchUps.Filled()
+	s.EvictedFrom, s.EvictedBy = n.eviction.Evicted()
+	for _, count := range s.EvictedFrom {
+		s.Evicted += count
+	}
+	return s
+}

@@ -35,8 +35,8 @@ func (n *Node) onGrant(g *ring.Grant) {
 		return
 	}
 	n.retirement.SetActive(g.Sent)
-	n.Absence.OnGrant(g, n.Now.Mono)
-	if n.Standing.OnGrant(until, n.Now.Mono) {
+	n.Absence.OnGrant(g, n.Now().Mono)
+	if n.driver.Standing().OnGrant(until, n.Now().Mono) {
 		n.onContact()
 		n.router.retryWaiting()
 	} else if split { // no table says so if there was no leader
@@ -53,12 +53,12 @@ const maxMissed = 1 << 10
 // Receive takes a message from another member. epoch is that of the sender's table.
 func (n *Node) Receive(t replica.Time, from ring.Incarnation, epoch ring.Epoch, m message.Message, out *replica.Out) {
 	n.begin(t, out)
-	if u, ok := m.(*message.TableUpdate); ok && u.Table != nil && (n.Table.Epoch == 0 || u.Table.Epoch <= n.Table.Epoch+maxMissed) {
+	if u, ok := m.(*message.TableUpdate); ok && u.Table != nil && (n.Table().Epoch == 0 || u.Table.Epoch <= n.Table().Epoch+maxMissed) {
 		n.merge(u.Table)
 	}
 	if n.listensTo(from, m) {
 		p := n.Peer(from.Num)
-		returns := n.Table.Member(from.Num).State == ring.Down && n.Table.Names(from) && t.Since(p.HeardAt) > fetchTimeout
+		returns := n.Table().Member(from.Num).State == ring.Down && n.Table().Names(from) && t.Since(p.HeardAt()) > fetchTimeout
 		if p.Heard(from.Boot, epoch, t.Mono); returns {
 			p.Expect()
 			n.fetches.expectBack(from.Num)
@@ -71,15 +71,15 @@ func (n *Node) Receive(t replica.Time, from ring.Incarnation, epoch ring.Epoch, 
 // listensTo reports whether a message counts. A process that the table does not name may send pings, their
 // answers and fetches, and anything else only while both are on one side without a leader.
 func (n *Node) listensTo(from ring.Incarnation, m message.Message) bool {
-	if n.Table.Names(from) {
+	if n.Table().Names(from) {
 		return true
 	}
-	known := slices.Contains(n.Standing.Side(), from)
+	known := slices.Contains(n.Side(), from)
 	switch m.(type) {
 	case *message.Ping, *message.Pong, *message.Fetch:
-		known = known || slices.Contains(n.Standing.Gossip(), from)
+		known = known || slices.Contains(n.Gossip(), from)
 	}
-	return known && n.Table.Member(from.Num) != nil
+	return known && n.Table().Member(from.Num) != nil
 }
 
 func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
@@ -152,12 +152,12 @@ func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
 
 // onReplicate refuses writes from another slot epoch (W4).
 func (n *Node) onReplicate(from ring.Incarnation, m *message.Replicate) {
-	s := &n.Table.Slots[m.Slot]
+	s := &n.Table().Slots[m.Slot]
 	switch {
 	case len(m.Updates) == 0:
 	case m.Epoch != s.Epoch:
 		n.Send(from, &message.TableRequest{})
-	case !n.Refuse && from.Num != s.Owner && n.IsOpen(m.Slot):
+	case !n.Refuses() && from.Num != s.Owner && n.IsOpen(m.Slot):
 		n.handoffs.onReplicate(from, m)
 	default:
 		n.borrower.OnWrite(from, m)

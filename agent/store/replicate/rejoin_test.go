@@ -150,7 +150,7 @@ func TestDetached_doesNotEndWithADelayedGrant(t *testing.T) {
 	c.run(ring.LeaseTime)
 	n := c.nodes[3]
 	c.step(3, func(n *Node, out *replica.Out) {
-		n.Control(c.now, &ring.Grant{To: n.Self, Sent: sent, Leader: 1, Term: 1}, out)
+		n.Control(c.now, &ring.Grant{To: n.Self(), Sent: sent, Leader: 1, Term: 1}, out)
 	})
 	if !n.IsAlone() {
 		t.Error("a delayed grant has ended the detached mode")

@@ -7,7 +7,6 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/catchup"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -40,7 +39,7 @@ func (c *changes) add(h ring.Slot, id session.ID) {
 
 // repairs compare the copies of open slots now and then, and repair what differs (E5).
 type repairs struct {
-	*replica.State
+	*base
 	changes   *changes
 	writes    *writes
 	transfers *transfer.Transfers
@@ -53,8 +52,8 @@ type repairs struct {
 // up to a third in either direction. All slots of one second are compared together, so that
 // an idle member wakes up less often.
 func (r *repairs) schedule(h ring.Slot) {
-	after := int64(float64(r.Params.Repair) * (2 + 2*r.Rand.Float64()) / 3)
-	r.next[h] = (r.Now.Mono + after) / 1e9 * 1e9
+	after := int64(float64(r.Params.Repair) * (2 + 2*r.Rand().Float64()) / 3)
+	r.next[h] = (r.Now().Mono + after) / 1e9 * 1e9
 }
 
 // cancel ends a comparison.
@@ -63,7 +62,7 @@ func (r *repairs) cancel(h ring.Slot) { r.changes.slots[h] = nil }
 // tick compares the slot's copies if it is time: those in sync, and a learner that has
 // been sent everything.
 func (r *repairs) tick(h ring.Slot) {
-	if r.next[h] > r.Now.Mono {
+	if r.next[h] > r.Now().Mono {
 		return
 	}
 	r.schedule(h)
@@ -71,7 +70,7 @@ func (r *repairs) tick(h ring.Slot) {
 	if r.IsAlone() {
 		return
 	}
-	to := slices.Clone(r.Table.Slots[h].InSync)
+	to := slices.Clone(r.Table().Slots[h].InSync)
 	if u := r.catchUps.Learner(h); u != nil && r.catchUps.IsComplete(u) {
 		to = append(to, u.To)
 	}
@@ -102,10 +101,10 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 	if c.left--; c.left == 0 {
 		defer r.cancel(h)
 		if r.nextPart[h] != 0 {
-			r.next[h] = r.Now.Mono
+			r.next[h] = r.Now().Mono
 		}
 	}
-	inSync := r.Table.Slots[h].InSyncHas(from)
+	inSync := r.Table().Slots[h].InSyncHas(from)
 	learner := r.catchUps.Learner(h)
 	if !inSync && (learner == nil || learner.To != from || !r.catchUps.IsComplete(learner)) || m.Differing.IsEmpty() || !r.IsOpen(h) {
 		return
@@ -147,7 +146,7 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 		}
 	}
 	if inSync {
-		r.Stats.Divergence += divergence
+		r.stats.Divergence += divergence
 	}
 	if len(discard.Items) > 0 {
 		r.SendBulk(from, discard)

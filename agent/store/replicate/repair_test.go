@@ -49,7 +49,7 @@ func TestRepair_comparesSlotsWithManyWrites(t *testing.T) {
 			busy = append(busy, c.create(0))
 		}
 		c.compareDuringWrites(busy...)
-		if n := c.nodes[1].Stats.Divergence; n != 0 {
+		if n := c.nodes[1].Stats().Divergence; n != 0 {
 			t.Fatalf("%d differences, where there are none", n)
 		}
 		c.corrupt(3, 0, quiet, "wrong")
@@ -57,7 +57,7 @@ func TestRepair_comparesSlotsWithManyWrites(t *testing.T) {
 		if c.value(3, 0, quiet, "a") != "right" {
 			t.Errorf("not repaired: %+v", c.record(3, 0, quiet))
 		}
-		if n := c.nodes[1].Stats.Divergence; n != 1 {
+		if n := c.nodes[1].Stats().Divergence; n != 1 {
 			t.Errorf("%d differences counted", n)
 		}
 	})
@@ -127,8 +127,8 @@ func TestRepair_writesDuringAComparisonAreNoDivergence(t *testing.T) {
 		release(func(message.Message) bool { return false })
 		c.run(25 * time.Millisecond)
 	}
-	if differed != 10 || c.nodes[1].Stats.Divergence != 0 {
-		t.Errorf("of %d listings that differ, %d differences were counted, where there are none", differed, c.nodes[1].Stats.Divergence)
+	if differed != 10 || c.nodes[1].Stats().Divergence != 0 {
+		t.Errorf("of %d listings that differ, %d differences were counted, where there are none", differed, c.nodes[1].Stats().Divergence)
 	}
 }
 
@@ -147,7 +147,7 @@ func TestRepair_comparesACompleteLearner(t *testing.T) {
 	if c.value(3, 0, id, "a") != "right" {
 		t.Errorf("not repaired: %+v", c.record(3, 0, id))
 	}
-	if n := c.nodes[1].Stats.Divergence; n != 0 {
+	if n := c.nodes[1].Stats().Divergence; n != 0 {
 		t.Errorf("%d differences counted, of a copy that does not count", n)
 	}
 }

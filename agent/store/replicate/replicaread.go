@@ -9,7 +9,7 @@ import (
 
 // findLeased is readlease.Borrower.Find, unless requests go by way of members that served without a leader.
 func (r *router) findLeased(h ring.Slot, id session.ID) (*session.Entry, bool) {
-	if r.Now.Mono < r.via.until {
+	if r.Now().Mono < r.via.until {
 		return nil, false
 	}
 	return r.borrower.Find(h, id)
@@ -19,13 +19,13 @@ func (r *router) findLeased(h ring.Slot, id session.ID) (*session.Entry, bool) {
 func (r *router) lookUp(x *session.Lookup) {
 	if e, ok := r.findLeased(x.Slot, x.ID); ok {
 		r.countLeased(e)
-		x.Set(e, r.Now.Mono)
+		x.Set(e, r.Now().Mono)
 	}
 }
 
 func (r *router) countLeased(e *session.Entry) {
-	r.Stats.Reads++
-	r.Stats.ReplicaReads++
+	r.stats.Reads++
+	r.stats.ReplicaReads++
 	if e != nil && !e.Dead && e.ID.IsKey() {
 		r.borrower.Use(e)
 	}
@@ -46,7 +46,7 @@ func (r *router) readLeased(c *call) bool {
 	}
 	var reply []byte
 	if req.Kind == session.Run {
-		reply, ok = session.RunRenewal(e.Record(), req, session.Env{Left: r.TimeLeft(e), Wall: r.Now.Wall, Run: r.Run})
+		reply, ok = session.RunRenewal(e.Record(), req, session.Env{Left: r.TimeLeft(e), Wall: r.Now().Wall, Run: r.Run})
 	}
 	if !ok || renews && !r.borrower.Renew(e) {
 		return false
@@ -60,8 +60,8 @@ func (r *router) readLeased(c *call) bool {
 
 // replicaResponse returns what the owner would answer from a record that all replicas have.
 func (r *router) replicaResponse(c *call, e *session.Entry) *session.Response {
-	slot := &r.Table.Slots[c.slot]
-	resp := session.Show(e, c.req, r.Now.Mono)
+	slot := &r.Table().Slots[c.slot]
+	resp := session.Show(e, c.req, r.Now().Mono)
 	if resp.Owner = slot.Owner; e != nil {
 		c.after = e.Logged
 	}
@@ -136,10 +136,10 @@ func (s *server) waitForReplicas(o *op, e *session.Entry) bool {
 // mayBePolled returns the session's pending write if replicas of an earlier release may have shown it. They do
 // that when the owner has been silent for Params.Slow.
 func (ws *writes) mayBePolled(h ring.Slot, id session.ID) *write {
-	if ws.Refuse || ws.Table.Protocol() != member.Protocol3 {
+	if ws.Refuses() || ws.Table().Protocol() != member.Protocol3 {
 		return nil
 	}
-	if w := ws.slots[h][id]; w != nil && ws.Now.Since(w.began) >= ws.Params.Slow-2*ring.MaxDrift(ws.Params.Slow) {
+	if w := ws.slots[h][id]; w != nil && ws.Now().Since(w.began) >= ws.Params.Slow-2*ring.MaxDrift(ws.Params.Slow) {
 		return w
 	}
 	return nil

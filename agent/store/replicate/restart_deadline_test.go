@@ -124,7 +124,7 @@ func TestRestart_clockThatIsBehindMakesNoIDNew(t *testing.T) {
 		n := l.restartAfter(0)
 		n.Restart.Restore(restart.Manifest{Run: l.table.Member(3).Boot, Crashed: true}, 0)
 		l.serveAlone()
-		issued := n.Keys.Mint(l.slot, n.Restart.RanUntil().Add(time.Second))
+		issued := n.Keys().Mint(l.slot, n.Restart.RanUntil().Add(time.Second))
 		for id, want := range map[session.ID]session.Status{old: session.Unavailable, issued: session.NotFound} {
 			if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
 				t.Errorf("%v behind: got %+v, want %v", behind, r, want)

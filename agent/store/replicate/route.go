@@ -78,14 +78,14 @@ func (r *router) start(c *call) {
 // the next owner (W7, W8). It reports false if the client repeats the write too late.
 func (r *router) identify(c *call) (ok bool) {
 	if c.req.AutoOp && r.numbers.Issued(c.req.Op) {
-		c.stamp, ok = r.numbers.Awaited(c.slot, c.req.Op, r.Now.Mono)
+		c.stamp, ok = r.numbers.Awaited(c.slot, c.req.Op, r.Now().Mono)
 		return ok
 	}
 	if c.stamp = r.Stamp().HLC; c.req.Op == (session.OpID{}) {
 		if !c.repeats { // it is the caller's request, so a copy gets the id
 			c.req = new(*c.req)
 		}
-		c.req.Op, c.req.AutoOp = r.numbers.Next(c.slot, r.Now.Mono, c.stamp), true
+		c.req.Op, c.req.AutoOp = r.numbers.Next(c.slot, r.Now().Mono, c.stamp), true
 	}
 	return true
 }
@@ -101,20 +101,20 @@ func (r *router) route(c *call) {
 	}
 	owner := r.Server(c.slot)
 	switch {
-	case c.from.Num != 0 && c.sentEpoch != r.Table.Slots[c.slot].Epoch:
+	case c.from.Num != 0 && c.sentEpoch != r.Table().Slots[c.slot].Epoch:
 		r.end(c, message.Retry())
 	case c.from.Num == 0 && c.stamp == 0 && c.req.Kind.Mutates() && !r.identify(c):
 		r.end(c, message.UnknownOutcome())
-	case owner == 0, r.Self.Num == 0:
-	case owner != r.Self.Num && r.handoffs.comesFirst(c, owner):
-	case owner == r.Self.Num:
+	case owner == 0, r.Self().Num == 0:
+	case owner != r.Self().Num && r.handoffs.comesFirst(c, owner):
+	case owner == r.Self().Num:
 		c.state = callServing
 		o := &c.first
 		if o.call != nil { // an earlier attempt may still be in a queue
 			o = &op{}
 		}
 		o.slot, o.req, o.call, o.deadline = c.slot, c.req, c, c.deadline
-		o.epoch, o.stamp = r.Table.Slots[c.slot].Epoch, c.stamp
+		o.epoch, o.stamp = r.Table().Slots[c.slot].Epoch, c.stamp
 		r.server.serve(o)
 	case !r.readLeased(c):
 		r.borrower.BeforeForward(c.first.entry)
@@ -139,7 +139,7 @@ func (r *router) validate(c *call) bool {
 		c.slot, c.valid, c.first.entry = e.Slot(), true, e // checked when the record came
 		return true
 	}
-	parts, err := r.Keys.ParseAny(string(c.req.ID))
+	parts, err := r.Keys().ParseAny(string(c.req.ID))
 	if errors.Is(err, session.ErrForeignID) {
 		r.end(c, session.Unknown())
 	}
@@ -156,7 +156,7 @@ func (r *router) readStale(c *call) bool {
 		return false
 	}
 	e := r.Records.Get(c.slot, c.req.ID)
-	if e == nil || e.Dead || e.IsExpired(r.Now.Mono) {
+	if e == nil || e.Dead || e.IsExpired(r.Now().Mono) {
 		return false
 	}
 	if r.IsOpen(c.slot) && !r.LeaseOver() {
@@ -165,7 +165,7 @@ func (r *router) readStale(c *call) bool {
 	req := *c.req
 	req.Touch = false
 	resp := r.server.read(c.slot, e, &req)
-	resp.Stale, resp.Owner = true, r.Table.Slots[c.slot].Owner
+	resp.Stale, resp.Owner = true, r.Table().Slots[c.slot].Owner
 	resp.Replicas = nil
 	c.after = e.Logged
 	r.end(c, resp)
@@ -175,7 +175,7 @@ func (r *router) readStale(c *call) bool {
 // forward sends the call to the owner. If the owner seems to be unreachable from
 // here, it also sends it by way of two other members (P2).
 func (r *router) forward(c *call, owner member.Number) {
-	budget := time.Duration(c.deadline - r.Now.Mono)
+	budget := time.Duration(c.deadline - r.Now().Mono)
 	if budget <= 0 || c.hop >= maxHops {
 		return
 	}
@@ -185,10 +185,10 @@ func (r *router) forward(c *call, owner member.Number) {
 		delete(r.calls, c.id)
 		c.id = r.NextSeq()
 	}
-	c.state, c.sentAt, c.sentTo, c.sentEpoch = callForwarded, r.Now.Mono, owner, at.Epoch
+	c.state, c.sentAt, c.sentTo, c.sentEpoch = callForwarded, r.Now().Mono, owner, at.Epoch
 	c.tries++
-	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed && r.Table.Speaks(member.Protocol3)}
-	if c.req.Kind == session.Get && len(c.req.Commands) > 0 && !r.Table.Speaks(member.Protocol4) {
+	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed && r.Table().Speaks(member.Protocol3)}
+	if c.req.Kind == session.Get && len(c.req.Commands) > 0 && !r.Table().Speaks(member.Protocol4) {
 		msg.Req = new(*c.req)
 		msg.Req.Commands = nil
 	}
@@ -202,16 +202,16 @@ func (r *router) forward(c *call, owner member.Number) {
 		return
 	}
 	reachable, relays := r.IsReachable(owner), 0
-	if (!reachable && !r.Peer(owner).Refused || c.tries > 1) && c.from.Num == 0 && !r.IsAlone() {
-		for i := range r.Table.Members {
-			m := &r.Table.Members[i]
-			if relays < 2 && m.Num != owner && m.Num != r.Self.Num && m.State == ring.Up && r.IsReachable(m.Num) {
+	if (!reachable && !r.Peer(owner).Refused() || c.tries > 1) && c.from.Num == 0 && !r.IsAlone() {
+		for i := range r.Table().Members {
+			m := &r.Table().Members[i]
+			if relays < 2 && m.Num != owner && m.Num != r.Self().Num && m.State == ring.Up && r.IsReachable(m.Num) {
 				relays++
 				r.send(c, m.Num, relay())
 			}
 		}
 	}
-	if reachable || c.tries > 1 || relays == 0 && !r.Peer(owner).Refused {
+	if reachable || c.tries > 1 || relays == 0 && !r.Peer(owner).Refused() {
 		msg.Relay = r.IsAlone() // the receiver may reach a member that comes before it
 		r.send(c, owner, msg)
 	}
@@ -222,7 +222,7 @@ func (r *router) send(c *call, to member.Number, msg *message.Forward) {
 	r.calls[c.id] = c
 	c.mayBeDone = c.mayBeDone || c.req.Kind.Mutates()
 	run := r.RunOf(to)
-	if c.req.Kind.Mutates() && r.Table.Speaks(member.Protocol4) {
+	if c.req.Kind.Mutates() && r.Table().Speaks(member.Protocol4) {
 		msg.Until, msg.Stamp = r.Peer(to).ClockAt(run.Boot, c.deadline), c.stamp
 	}
 	r.Send(run, msg)
@@ -254,15 +254,15 @@ func (r *router) tick() {
 		switch {
 		case c.done:
 			continue
-		case c.deadline <= r.Now.Mono:
+		case c.deadline <= r.Now().Mono:
 			c.after = 0
 			r.end(c, r.timeout(c))
 			continue
-		case c.state == callWaiting, c.state == callForwarded && r.Now.Since(c.sentAt) > r.Params.Resend+r.Params.TransferTime(c.req.Size()):
+		case c.state == callWaiting, c.state == callForwarded && r.Now().Since(c.sentAt) > r.Params.Resend+r.Params.TransferTime(c.req.Size()):
 			r.route(c)
 		}
 		if !c.done && c.state == callForwarded && !r.IsAlone() {
-			r.ReportSilent(c.sentTo, r.Params.OpBudget-time.Duration(c.deadline-r.Now.Mono))
+			r.ReportSilent(c.sentTo, r.Params.OpBudget-time.Duration(c.deadline-r.Now().Mono))
 		}
 		if !c.done {
 			keep = append(keep, c)
@@ -287,7 +287,7 @@ func (r *router) onForward(from ring.Incarnation, m *message.Forward) {
 	if m.Req == nil || !isIn(m.Slot, m.Req.ID) || m.Req.Kind == session.Rotate && !isIn(m.Slot, m.Req.NewID) {
 		return // the copies would refuse the record
 	}
-	if epoch := r.Table.Slots[m.Slot].Epoch; m.Epoch != epoch {
+	if epoch := r.Table().Slots[m.Slot].Epoch; m.Epoch != epoch {
 		// A request from an older slot epoch may have been delayed by a partition for
 		// longer than its budget. A current request is sent again when both members have
 		// the same table.
@@ -297,20 +297,20 @@ func (r *router) onForward(from ring.Incarnation, m *message.Forward) {
 		r.SendReply(from, &message.Reply{Handle: m.Handle, Resp: message.Retry()}, 0)
 		return
 	}
-	deadline := r.Now.Mono + int64(min(m.Budget, r.Params.OpBudget))
+	deadline := r.Now().Mono + int64(min(m.Budget, r.Params.OpBudget))
 	if m.Until != 0 {
-		if deadline = min(deadline, m.Until); deadline <= r.Now.Mono {
+		if deadline = min(deadline, m.Until); deadline <= r.Now().Mono {
 			r.SendReply(from, &message.Reply{Handle: m.Handle, Resp: message.Late()}, 0)
 			return
 		}
 	}
-	if r.Server(m.Slot) == r.Self.Num {
+	if r.Server(m.Slot) == r.Self().Num {
 		r.server.serve(&op{slot: m.Slot, req: m.Req, from: from, handle: m.Handle, epoch: m.Epoch, stamp: m.Stamp, deadline: deadline})
 		return
 	}
 	// After a pause a request without a time limit may come from a buffer, and be older than operations are
 	// remembered: the owner would do it twice.
-	if m.Relay && m.Hop < maxHops && (r.MayServe() || r.Table.Speaks(member.Protocol4)) {
+	if m.Relay && m.Hop < maxHops && (r.MayServe() || r.Table().Speaks(member.Protocol4)) {
 		r.start(&call{handle: m.Handle, from: from, req: m.Req, slot: m.Slot, sentEpoch: m.Epoch, stamp: m.Stamp, hop: m.Hop + 1, deadline: deadline})
 		return
 	}
@@ -323,7 +323,7 @@ func isIn(h ring.Slot, id session.ID) bool {
 }
 
 func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
-	r.Peer(from.Num).SetClock(m.Clock, r.Now.Mono)
+	r.Peer(from.Num).SetClock(m.Clock, r.Now().Mono)
 	c := r.calls[m.Handle]
 	if c == nil || m.Resp == nil || c.state != callForwarded {
 		return
@@ -345,7 +345,7 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 	}
 	gotClock := resp.Code == message.CodeLate && !c.wasLate
 	c.wasLate = c.wasLate || gotClock
-	if !c.done && c.state == callWaiting && (gotClock || c.sentEpoch != r.Table.Slots[c.slot].Epoch) {
+	if !c.done && c.state == callWaiting && (gotClock || c.sentEpoch != r.Table().Slots[c.slot].Epoch) {
 		r.route(c) // the owner's time or a newer table came with the reply
 	}
 }

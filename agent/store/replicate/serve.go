@@ -60,7 +60,7 @@ func (s *server) serve(o *op) {
 func (s *server) knows(o *op) bool {
 	h, id := o.slot, o.req.ID
 	creates := o.req.Kind.Mutates() && s.IsAlone() && s.IsNamed() && s.MayCreate(h, id)
-	if !s.Table.Slots[h].InSyncHas(s.Self) {
+	if !s.Table().Slots[h].InSyncHas(s.Self()) {
 		held := s.Records.Get(h, id) != nil
 		return id.IsKey() && s.mayServeBlind(h) || s.restart.Knows(h, id) && (held || s.hasWaitedFor(h)) || creates && id.Issued() && !held
 	}
@@ -69,24 +69,24 @@ func (s *server) knows(o *op) bool {
 
 // mayServeBlind reports whether a member without a copy of a slot may serve its keys (S9).
 func (s *server) mayServeBlind(h ring.Slot) bool {
-	return s.MarksKeys() && !s.Refuse && s.hasWaitedFor(h)
+	return s.MarksKeys() && !s.Refuses() && s.hasWaitedFor(h)
 }
 
 // hasWaitedFor reports whether this member may create sessions without a slot's holders. A stand-in waits for
 // silent ones as long as they do before they serve alone.
 func (s *server) hasWaitedFor(h ring.Slot) bool {
 	mayAnswer := func(x ring.Incarnation) bool { return !s.IsSilent(x.Num, standing.Patience) }
-	waited := s.Now.Since(s.stalledAt) > standing.Patience || !slices.ContainsFunc(s.Table.Slots[h].InSync, mayAnswer)
+	waited := s.Now().Since(s.stalledAt) > standing.Patience || !slices.ContainsFunc(s.Table().Slots[h].InSync, mayAnswer)
 	return s.IsAlone() || waited || !s.hasSilentHolder(h)
 }
 
 // hasSilentHolder reports whether a process in the slot's set may be running, as far as this member knows.
 func (s *server) hasSilentHolder(h ring.Slot) bool {
-	return slices.ContainsFunc(s.Table.Slots[h].InSync, func(x ring.Incarnation) bool {
+	return slices.ContainsFunc(s.Table().Slots[h].InSync, func(x ring.Incarnation) bool {
 		// After a restart the leader guesses that silent members have stopped. One that ran just now may be paused.
-		heard := s.Peer(x.Num).HeardAt
-		stopped := s.Table.MayHaveSaved(x.Num) && (heard == 0 || s.Now.Since(heard) > standing.Patience)
-		return x.Num != s.Self.Num && !s.Standing.HasEnded(x) && !stopped
+		heard := s.Peer(x.Num).HeardAt()
+		stopped := s.Table().MayHaveSaved(x.Num) && (heard == 0 || s.Now().Since(heard) > standing.Patience)
+		return x.Num != s.Self().Num && !s.HasEnded(x) && !stopped
 	})
 }
 
@@ -106,7 +106,7 @@ func (s *server) dismissWaiting(h ring.Slot) {
 
 // perform does the operation on this member's own record.
 func (s *server) perform(o *op) {
-	if o.deadline <= s.Now.Mono {
+	if o.deadline <= s.Now().Mono {
 		s.finish(o, message.Retry())
 		return
 	}
@@ -128,14 +128,14 @@ func (s *server) perform(o *op) {
 		s.writes.accept(o)
 		return
 	}
-	s.Stats.Reads++
+	s.stats.Reads++
 	o.dependOn(e)
 	r := s.read(h, e, o.req)
 	if r.Record != nil && len(o.req.Commands) > 0 && o.call == nil { // this member's own clients get the record for nothing
-		contain.Run(contain.Sessions, func() { r.Excerpt(o.req, session.Env{Wall: s.Now.Wall, Run: s.Run}) })
+		contain.Run(contain.Sessions, func() { r.Excerpt(o.req, session.Env{Wall: s.Now().Wall, Run: s.Run}) })
 	}
 	if o.req.Watch {
-		r.Value = s.writes.watches.Ticket(h, id, s.Rand)
+		r.Value = s.writes.watches.Ticket(h, id, s.Rand())
 	}
 	if r.Status == session.OK && (o.req.Kind == session.Touch || o.req.Touch) {
 		s.finishUse(e, o, r)
@@ -176,7 +176,7 @@ func (s *server) waitForEnd(e *session.Entry, o *op) bool {
 // read answers Get, GetAttr, Head and Touch from the committed record (R1).
 func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *session.Response {
 	if e == nil || e.Dead {
-		return session.Show(e, req, s.Now.Mono)
+		return session.Show(e, req, s.Now().Mono)
 	}
 	e.Read, e.Referenced = true, e.ID.IsKey()
 	if req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, e.Version()) {
@@ -186,15 +186,15 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 	}
 	switch {
 	case req.Kind == session.Touch:
-		s.touches.Touch(e, s.Now.Mono, req.TTL) // in which the caller reports no other use
+		s.touches.Touch(e, s.Now().Mono, req.TTL) // in which the caller reports no other use
 	case req.Touch:
-		s.touches.Touch(e, s.Now.Mono, 0)
+		s.touches.Touch(e, s.Now().Mono, 0)
 	}
-	r := session.Show(e, req, s.Now.Mono)
+	r := session.Show(e, req, s.Now().Mono)
 	if r.Status != session.OK {
 		return r
 	}
-	r.Owner, r.Stale = s.Self.Num, s.IsAlone() && (len(s.Standing.Side()) == 0 || !s.IsNamed())
+	r.Owner, r.Stale = s.Self().Num, s.IsAlone() && (len(s.Side()) == 0 || !s.IsNamed())
 	if req.Kind != session.Head {
 		r.Replicas = s.writes.replicas(h, e.ID)
 	}
@@ -213,14 +213,14 @@ func (s *server) lookUp(x *session.Lookup) {
 		}
 		e.Read, e.Referenced = true, true
 	}
-	x.Set(e, s.Now.Mono)
-	s.Stats.Reads++
+	x.Set(e, s.Now().Mono)
+	s.stats.Reads++
 }
 
 // extend does an op that only extends the deadline of a key.
 func (s *server) extend(o *op, e *session.Entry, left time.Duration, r *session.Response) {
 	if left > 0 {
-		s.touches.Touch(e, s.Now.Mono-int64(e.TTL-left), 0)
+		s.touches.Touch(e, s.Now().Mono-int64(e.TTL-left), 0)
 	}
 	o.dependOn(e)
 	r.Replicas = s.writes.replicas(o.slot, e.ID)
@@ -244,7 +244,7 @@ func (s *server) isPrepared(h ring.Slot, id session.ID, at int64) bool {
 
 // isEnding reports whether the time of a session is over, or its end is not committed yet.
 func (s *server) isEnding(h ring.Slot, e *session.Entry) bool {
-	return e.IsExpired(s.Now.Mono) || s.writes.isEnding(h, e.ID)
+	return e.IsExpired(s.Now().Mono) || s.writes.isEnding(h, e.ID)
 }
 
 // touch extends the deadline of a session if this member could answer a Touch at once. It
@@ -253,7 +253,7 @@ func (s *server) touch(h ring.Slot, e *session.Entry, from int64, interval time.
 	if e == nil || e.Dead || s.isEnding(h, e) || !s.isReady(h) {
 		return false
 	}
-	s.Stats.Reads++
+	s.stats.Reads++
 	e.Read = true
 	s.touches.Touch(e, from, interval)
 	return true

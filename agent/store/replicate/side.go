@@ -16,19 +16,19 @@ import (
 
 // tickStanding searches for the others while there is no leader, and begins to serve alone (S2).
 func (n *Node) tickStanding() {
-	me := n.Table.ByID(n.ID)
-	if n.Refuse || me == nil || me.Witness && !n.IsNamed() {
+	me := n.Table().ByID(n.ID)
+	if n.Refuses() || me == nil || me.Witness && !n.IsNamed() {
 		return
 	}
-	if n.Standing.IsSearching(n.Now.Mono, n.IsNamed()) && n.Now.Since(n.searchedAt) >= n.Params.Resend {
+	if n.driver.Standing().IsSearching(n.Now().Mono, n.IsNamed()) && n.Now().Since(n.searchedAt) >= n.Params.Resend {
 		n.search()
 	}
 	was := n.IsAlone()
-	if !n.Standing.Tick(n.Now.Mono, n.Table, n.Sender()) {
+	if !n.driver.Standing().Tick(n.Now().Mono, n.Table(), n.Sender()) {
 		return
 	}
-	if n.Self = n.Sender(); !was {
-		n.TimesAlone, n.AloneSince = n.TimesAlone+1, n.WallTime().UnixMilli()
+	if n.driver.TakePlace(); !was {
+		n.OnAlone()
 		n.router.via.begin()
 	}
 	n.followSide()
@@ -36,20 +36,20 @@ func (n *Node) tickStanding() {
 
 // search pings the processes that the table or gossip names.
 func (n *Node) search() {
-	n.searchedAt = n.Now.Mono
+	n.searchedAt = n.Now().Mono
 	var all []ring.Incarnation
-	for i := range n.Table.Members {
-		if x := n.Table.Members[i].Incarnation(); x.Num != n.Sender().Num && !n.Standing.HasEnded(x) {
+	for i := range n.Table().Members {
+		if x := n.Table().Members[i].Incarnation(); x.Num != n.Sender().Num && !n.HasEnded(x) {
 			all = append(all, x)
 		}
 	}
-	for _, x := range n.Standing.Gossip() {
-		if x.Num != n.Sender().Num && !n.Table.Names(x) && n.Table.Speaks(member.Protocol4) {
+	for _, x := range n.Gossip() {
+		if x.Num != n.Sender().Num && !n.Table().Names(x) && n.Table().Speaks(member.Protocol4) {
 			all = append(all, x)
 		}
 	}
 	for _, x := range slices.DeleteFunc(all, func(x ring.Incarnation) bool {
-		return standing.Pace(n.Table) > 1 && (!n.IsPingDue(x.Num) || !n.Standing.Seeks(x.Num, n.Now.Mono, n.Table, n.Sender()))
+		return standing.Pace(n.Table()) > 1 && (!n.IsPingDue(x.Num) || !n.driver.Standing().Seeks(x.Num, n.Now().Mono, n.Table(), n.Sender()))
 	}) {
 		n.Ping(x)
 	}
@@ -57,7 +57,7 @@ func (n *Node) search() {
 
 // followSide is called when this member begins to serve alone, or reaches other members than before.
 func (n *Node) followSide() {
-	n.Absence.OnDeparture(n.Now.Mono)
+	n.Absence.OnDeparture(n.Now().Mono)
 	n.writes.watches = keystate.Watches{} // another member may serve their keys for a while
 	n.fetches.resetAll()
 	for h := range ring.Slot(ring.Slots) {
@@ -77,7 +77,7 @@ func (n *Node) followSide() {
 // onContact is called when this member stops serving alone.
 func (n *Node) onContact() {
 	if !n.IsNamed() {
-		n.Self = ring.Incarnation{}
+		n.driver.LeavePlace()
 		n.Restart.OnContact()
 	}
 	n.DropOldHints()
@@ -90,7 +90,7 @@ func (n *Node) onContact() {
 // onPing answers with what another member needs to know for its own standing.
 func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
 	pong := &message.Pong{Nonce: m.Nonce}
-	if n.Table.Speaks(member.Protocol4) {
+	if n.Table().Speaks(member.Protocol4) {
 		pong.Leased, pong.Alone, pong.Clean = n.IsLeased(), n.IsAlone(), !n.IsAlone() && n.Records.Hinted() == 0
 	}
 	n.Send(from, pong)
@@ -103,13 +103,13 @@ func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
 	if m.Nonce >= n.NextPing() {
 		return
 	}
-	asked := min(int64(m.Nonce), n.Now.Mono)
-	n.Standing.OnAnswer(from, asked, m.Alone)
-	if n.Table.Names(from) {
+	asked := min(int64(m.Nonce), n.Now().Mono)
+	n.driver.Standing().OnAnswer(from, asked, m.Alone)
+	if n.Table().Names(from) {
 		n.OnPong(from, m.Nonce)
 		n.fetches.onPong(from.Num, m, n.mayHaveSplit())
 	}
-	if m.Leased && n.Standing.OnContact(asked, n.Now.Mono) {
+	if m.Leased && n.driver.Standing().OnContact(asked, n.Now().Mono) {
 		n.onContact()
 		n.router.retryWaiting()
 	}
@@ -119,32 +119,32 @@ func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
 // mayHaveSplit reports whether this member has had no lease for so long that others may have served its slots.
 func (n *Node) mayHaveSplit() bool {
 	patience := standing.Patience
-	if !n.Table.Speaks(member.Protocol4) {
+	if !n.Table().Speaks(member.Protocol4) {
 		patience = ring.LeaseTime // of earlier releases
 	}
 	// The others may have requested their last leases a little earlier.
-	return !n.Refuse && n.lease.SentAt != 0 && n.Now.Since(n.lease.SentAt) > patience-2*n.Params.Renew
+	return !n.Refuses() && n.lease.SentAt() != 0 && n.Now().Since(n.lease.SentAt()) > patience-2*n.Params.Renew
 }
 
 // Alive takes the processes that gossip sees alive, and the members that vote in Raft.
 func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, voters []member.Number, out *replica.Out) {
 	n.begin(t, out)
-	for _, x := range n.Standing.Gossip() {
-		if n.Table.Names(x) {
-			n.Peer(x.Num).AliveUntil = session.TimeOf(n.Stamp().HLC).UnixMilli() // the clock may have been set back
+	for _, x := range n.Gossip() {
+		if n.Table().Names(x) {
+			n.Peer(x.Num).SeenAlive(session.TimeOf(n.Stamp().HLC).UnixMilli()) // the clock may have been set back
 		}
 	}
-	if !slices.Equal(alive, n.Standing.Gossip()) {
+	if !slices.Equal(alive, n.Gossip()) {
 		n.searchedAt = 0
 	}
-	n.Standing.OnGossip(alive, voters)
+	n.driver.Standing().OnGossip(alive, voters)
 	n.end()
 }
 
 // Withhold keeps this member from serving alone while the cluster is in reach and does not admit it.
 func (n *Node) Withhold(t replica.Time, on bool, out *replica.Out) {
 	n.begin(t, out)
-	if n.Standing.Withhold(on, n.Now.Mono) {
+	if n.driver.Standing().Withhold(on, n.Now().Mono) {
 		n.onContact()
 	}
 	n.end()
@@ -170,7 +170,7 @@ func (n *Node) PeerDown(t replica.Time, num member.Number, why Reach, out *repli
 		case why == NoResponse:
 			n.router.onUnreachable(num)
 		case why >= Ended, !n.IsNamed(): // a new process has had no connection whose end it could have seen
-			n.Standing.OnEnded(n.Incarnation(num), why == Replaced)
+			n.driver.Standing().OnEnded(n.Incarnation(num), why == Replaced)
 		}
 	}
 	n.end()
@@ -190,8 +190,8 @@ func (n *Node) AwaitedSlots() (count int) {
 func (n *Node) awaits(h ring.Slot) bool {
 	switch server := n.RunOf(n.Server(h)); {
 	case !n.IsAlone():
-		return n.Table.Stalled(h) && !n.server.mayServeBlind(h)
-	case n.Table.Slots[h].InSyncHas(server), n.Restart.KnowsMissing(h, !n.MarksKeys()):
+		return n.Table().Stalled(h) && !n.server.mayServeBlind(h)
+	case n.Table().Slots[h].InSyncHas(server), n.Restart.KnowsMissing(h, !n.MarksKeys()):
 		return false
 	}
 	return !n.MarksKeys() || n.server.hasSilentHolder(h)

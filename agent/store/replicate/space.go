@@ -13,10 +13,10 @@ import (
 // space shows one run of a batch the keys as they are at its beginning, and notes what it has seen.
 // It implements keyvalue.Space.
 type space struct {
-	s     *replica.State
+	s     *replica.Store
 	batch *batch
 	at    replica.Time
-	away  bool         // see replica.State.IsAway
+	away  bool         // see replica.Store.IsAway
 	read  func(func()) // runs a function that reads s
 
 	seen    []sight

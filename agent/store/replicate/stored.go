@@ -43,13 +43,13 @@ type load struct {
 }
 
 // generation returns the slot's present generation.
-func (s *stored) generation(h ring.Slot) uint64 { return s.Table.Slots[h].Epoch<<24 + s.doubts[h] }
+func (s *stored) generation(h ring.Slot) uint64 { return s.Table().Slots[h].Epoch<<24 + s.doubts[h] }
 
 // loadFirst has a request wait until its session is loaded. It reports false if this member can
 // do the request now.
 func (s *stored) loadFirst(o *op) bool {
 	h, id := o.slot, o.req.ID
-	always := s.Table.Settings.AlwaysLoad
+	always := s.Table().Settings.AlwaysLoad
 	inMemory := s.Records.Get(h, id) != nil || s.writes.slots[h][id] != nil
 	if o.loaded || inMemory && (!always || o.req.Kind.Mutates() && s.writes.slots[h][id] != nil) {
 		return false
@@ -75,7 +75,7 @@ func (s *stored) begin(h ring.Slot, id session.ID, waiting []*op) {
 }
 
 func (s *stored) load(h ring.Slot, id session.ID, x *load) {
-	s.Out.Backend = append(s.Out.Backend, replica.BackendCall{Load: id, Then: func(found *backend.Session, err error) {
+	s.CallBackend(replica.BackendCall{Load: id, Then: func(found *backend.Session, err error) {
 		if s.loads[h][id] == x {
 			s.onLoaded(h, id, x, found, err)
 		}
@@ -91,7 +91,7 @@ func (s *stored) onLoaded(h ring.Slot, id session.ID, x *load, found *backend.Se
 		if e := s.Records.Get(h, id); e != nil {
 			s.Records.Remove(e)
 		}
-	case !s.Table.Settings.AlwaysLoad && found.Version.Gen.Epoch < s.generation(h):
+	case !s.Table().Settings.AlwaysLoad && found.Version.Gen.Epoch < s.generation(h):
 		s.claim(h, x, found)
 		return
 	default:
@@ -105,7 +105,7 @@ func (s *stored) claim(h ring.Slot, x *load, found *backend.Session) {
 	next := *found
 	next.Version.Gen.Epoch = s.generation(h)
 	changes := []backend.Change{{Base: found.Version, BaseDeadline: found.Deadline, Next: &next}}
-	s.Out.Backend = append(s.Out.Backend, replica.BackendCall{Save: changes, Then: func(_ *backend.Session, err error) {
+	s.CallBackend(replica.BackendCall{Save: changes, Then: func(_ *backend.Session, err error) {
 		switch {
 		case s.loads[h][found.ID] != x:
 		case errors.Is(err, backend.ErrConflict):
@@ -162,7 +162,7 @@ func (s *stored) save(w *write) {
 		changes = append(changes, backend.Change{Next: s.ToBackend(w.generation, updates[1])})
 	}
 	changes = append(changes, backend.Change{Base: base, Next: s.ToBackend(w.generation, updates[0])})
-	s.Out.Backend = append(s.Out.Backend, replica.BackendCall{Save: changes, Then: func(_ *backend.Session, err error) { s.onSaved(w, err) }})
+	s.CallBackend(replica.BackendCall{Save: changes, Then: func(_ *backend.Session, err error) { s.onSaved(w, err) }})
 }
 
 func (s *stored) onSaved(w *write, err error) {
@@ -215,7 +215,7 @@ func (s *stored) abort(w *write, err error) {
 
 // close removes the slot's sessions from memory, since another member serves them now.
 func (s *stored) close(h ring.Slot) {
-	if s.Table.Slots[h].PrevEpoch != 0 {
+	if s.Table().Slots[h].PrevEpoch != 0 {
 		s.doubted[h] = s.Stamp().HLC + 1000<<16 // the clocks of others may be a second ahead
 	}
 	all := s.loads[h]
@@ -234,9 +234,9 @@ func (s *stored) close(h ring.Slot) {
 // tick removes sessions from memory that have expired, and the least recently used ones if
 // there are too many. The store keeps them.
 func (s *stored) tick(oldest func() *session.Entry) {
-	s.Records.EachExpired(s.Now.Mono, expiry.MaxExpired, func(e *session.Entry) (again int64) {
+	s.Records.EachExpired(s.Now().Mono, expiry.MaxExpired, func(e *session.Entry) (again int64) {
 		if s.writes.slots[e.Slot()][e.ID] != nil {
-			return s.Now.Mono + int64(time.Second)
+			return s.Now().Mono + int64(time.Second)
 		}
 		s.Records.Remove(e)
 		return 0

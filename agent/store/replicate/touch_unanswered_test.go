@@ -55,11 +55,11 @@ func TestTouch_ofAnExpiredSessionHasNoEffect(t *testing.T) {
 		t.Errorf("an ended session that was used: %d %s", r.Status, r.Code)
 	}
 	id = c.create(0)
-	use := func() bool { return n.server.touch(0, n.Records.Get(0, id), n.Now.Mono, 0) }
+	use := func() bool { return n.server.touch(0, n.Records.Get(0, id), n.Now().Mono, 0) }
 	if !use() {
 		t.Fatal("the owner did not count the use")
 	}
-	n.Now.Mono += int64(time.Hour) // its lease has ended long ago
+	n.driver.SetTime(replica.Time{Mono: n.Now().Mono + int64(time.Hour), Wall: n.Now().Wall}) // its lease has ended long ago
 	if !n.LeaseOver() || use() {
 		t.Error("a use was counted without a lease")
 	}

@@ -65,7 +65,7 @@ func (t *touchAcks) answer() {
 	var keep []*touchAck
 	for _, w := range takeAll(&t.waiting) {
 		switch {
-		case !t.Serves(w.o.slot), t.LeaseOver(), w.o.deadline <= t.Now.Mono:
+		case !t.Serves(w.o.slot), t.LeaseOver(), w.o.deadline <= t.Now().Mono:
 			t.finish(w.o, message.Retry())
 		case t.touches.Acked(w.o.slot, w.round):
 			t.permit(w.o)

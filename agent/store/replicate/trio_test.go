@@ -118,7 +118,7 @@ func (c *trio) step(i member.Number, f func(n *Node, out *replica.Out)) {
 		if err != nil {
 			c.t.Fatalf("%T: %v", s.Msg, err)
 		}
-		e := envelope{n.Self, s.To, n.Table.Epoch, m, s.Bulk}
+		e := envelope{n.Self(), s.To, n.Table().Epoch, m, s.Bulk}
 		if d != nil && s.After > d.synced {
 			d.held = append(d.held, func() { c.queue = append(c.queue, e) })
 			continue

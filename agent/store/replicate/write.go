@@ -31,6 +31,7 @@ type writes struct {
 	lender    *readlease.Lender
 	eviction  *expiry.Eviction
 	batches   *batches
+	learnerOf func(ring.Slot) ring.Incarnation
 	serve     func(*op) // does a request that waited for a write
 	// extend moves the deadline of a session unless the time is zero, and answers the op.
 	extend     func(*op, *session.Entry, time.Duration, *session.Response)
@@ -95,7 +96,7 @@ func (ws *writes) startAll(queue, reads []*op) {
 		if ws.batches.delay(o) {
 			continue
 		}
-		if o.handoff == nil && (o.deadline <= ws.Now.Mono || ws.LeaseOver() || !ws.Serves(o.slot)) {
+		if o.handoff == nil && (o.deadline <= ws.Now().Mono || ws.LeaseOver() || !ws.Serves(o.slot)) {
 			ws.finish(o, message.Retry())
 			continue
 		}
@@ -130,14 +131,14 @@ func (ws *writes) start(o *op, queue *[]*op) {
 		ws.startMerge(o, e)
 		return
 	}
-	if e != nil && e.IsExpired(ws.Now.Mono) && (ws.IsOpen(h) || ws.Counts(e)) { // while the op was in a queue
+	if e != nil && e.IsExpired(ws.Now().Mono) && (ws.IsOpen(h) || ws.Counts(e)) { // while the op was in a queue
 		ws.serve(o)
 		return
 	}
 	switch earlier, late := ws.earlierResult(o, e); {
 	case late:
 		ws.finish(o, message.Retry())
-	case earlier == nil && e != nil && o.req.AutoOp && e.IsFullFor(o.req.Op, ws.Now.Mono):
+	case earlier == nil && e != nil && o.req.AutoOp && e.IsFullFor(o.req.Op, ws.Now().Mono):
 		ws.finish(o, message.Unavailable("overloaded", "too many results of this session's writes are awaited; try again"))
 	case earlier == nil || earlier.Lost:
 		ws.run(o, e, earlier != nil, queue)
@@ -154,14 +155,14 @@ func (ws *writes) earlierResult(o *op, e *session.Entry) (earlier *once.Result, 
 	// Its agent may have had another owner's response.
 	late = o.epoch < ws.since[o.slot] || o.req.AutoOp && ws.hasPassed(o, e)
 	if o.mayBeCopy() && !late {
-		return ws.results.Find(o.slot, o.req.Op, ws.Now.Mono)
+		return ws.results.Find(o.slot, o.req.Op, ws.Now().Mono)
 	}
 	return nil, late
 }
 
 // hasPassed reports whether the records show that the op's agent has stopped waiting for it.
 func (ws *writes) hasPassed(o *op, e *session.Entry) bool {
-	if ws.Table.Settings.AlwaysLoad { // without a cache nothing fences the owners of a store
+	if ws.Table().Settings.AlwaysLoad { // without a cache nothing fences the owners of a store
 		return e != nil && e.Record().HasPassed(o.req.Op)
 	}
 	return ws.Records.HasPassed(o.slot, o.req.Op)
@@ -170,13 +171,13 @@ func (ws *writes) hasPassed(o *op, e *session.Entry) bool {
 // run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
 func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 	h, rec := o.slot, ws.recordOf(e)
-	if o.req.Reach == session.SeveralKeys && ws.Table.CommitsTogether() {
+	if o.req.Reach == session.SeveralKeys && ws.Table().CommitsTogether() {
 		ws.batches.begin(o, unchanged)
 		return
 	}
 	c, resp := apply(rec, o.req, ws.env(o, e, rec))
 	switch {
-	case resp.Code == session.CodeYield && o.req.Reach == session.AnyKey && ws.Table.CommitsTogether():
+	case resp.Code == session.CodeYield && o.req.Reach == session.AnyKey && ws.Table().CommitsTogether():
 		ws.batches.begin(o, unchanged)
 		return
 	case c == nil || c.Next == nil:
@@ -221,13 +222,13 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 // checkRoom rejects a change for which there is no room. rec is nil if there was no session.
 func (ws *writes) checkRoom(rec, next *session.Record) *session.Response {
 	switch {
-	case expiry.LacksRoom(ws.State, rec, next):
-		ws.Stats.OutOfMemory++
+	case expiry.LacksRoom(ws.Store, rec, next):
+		ws.stats.OutOfMemory++
 		return message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
-	case rec == nil && expiry.Churns(ws.State, next.ID):
-		ws.Stats.Churned++
+	case rec == nil && expiry.Churns(ws.Store, next.ID):
+		ws.stats.Churned++
 		return message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory")
-	case (rec == nil || rec.Dead) && !next.Dead && next.ID.In(ws.Table.Settings.Unsharded) != next.ID:
+	case (rec == nil || rec.Dead) && !next.Dead && next.ID.In(ws.Table().Settings.Unsharded) != next.ID:
 		return session.Fail(session.Conflict, "resharded", "redis.unsharded has just changed for this database; try again")
 	}
 	return nil
@@ -240,7 +241,7 @@ func (ws *writes) answerUnchanged(o *op, e *session.Entry, resp *session.Respons
 	}
 	if resp.Status == session.OK && resp.Replay {
 		ws.hintReplay(o.slot, e, resp.NewID)
-		resp.SetTimes(e, ws.Now.Mono)
+		resp.SetTimes(e, ws.Now().Mono)
 		if e.Ver == resp.Version.Ver {
 			ws.announceEnd(e.Record(), o) // the owner that did it may have lost the slot first
 		}
@@ -260,8 +261,8 @@ func apply(rec *session.Record, req *session.Request, env session.Env) (c *sessi
 
 // checkCopies refuses a write if too few copies are in sync (W1, ?acks=).
 func (ws *writes) checkCopies(h ring.Slot, req *session.Request) *session.Response {
-	s := &ws.Table.Slots[h]
-	if ws.Refuse && len(s.InSync) < int(ws.Table.Settings.MinCopies) {
+	s := &ws.Table().Slots[h]
+	if ws.Refuses() && len(s.InSync) < int(ws.Table().Settings.MinCopies) {
 		return message.Unavailable("too_few_copies", "too few copies of the session are in sync to accept a write; try again")
 	}
 	if req != nil && req.Acks > 0 && !ws.HasBackend() && len(s.InSync)-1 < int(req.Acks) {
@@ -294,13 +295,13 @@ func (ws *writes) recordOf(e *session.Entry) *session.Record {
 func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env {
 	h, d := o.slot, &ws.Defaults
 	env := session.Env{
-		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now.Mono, Wall: ws.Now.Wall,
+		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now().Mono, Wall: ws.Now().Wall,
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
-		KeepRemoved: !ws.Refuse, KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table.Speaks(member.Protocol3),
-		LargeReplies: ws.Table.Speaks(member.Protocol4) && !ws.HasBackend(),
-		LargeKeys:    d.LargeKeys && ws.Table.CommitsTogether(),
-		Ordered:      ws.Table.Speaks(member.Protocol4),
-		KeepsResults: ws.HasBackend() && ws.Table.Speaks(member.Protocol4) && o.stamp <= ws.stored.doubted[h],
+		KeepRemoved: !ws.Refuses(), KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table().Speaks(member.Protocol3),
+		LargeReplies: ws.Table().Speaks(member.Protocol4) && !ws.HasBackend(),
+		LargeKeys:    d.LargeKeys && ws.Table().CommitsTogether(),
+		Ordered:      ws.Table().Speaks(member.Protocol4),
+		KeepsResults: ws.HasBackend() && ws.Table().Speaks(member.Protocol4) && o.stamp <= ws.stored.doubted[h],
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
 	}
 	env.Sides.Flushed = ws.Records.Flushed(h, o.req.ID)
@@ -323,7 +324,7 @@ func (ws *writes) stampOf(o *op, rec *session.Record) session.Stamp {
 		stamp = max(stamp, rec.Newest()+1)
 	}
 	ws.Clock.See(stamp)
-	return session.Stamp{HLC: stamp, Num: ws.Self.Num}
+	return session.Stamp{HLC: stamp, Num: ws.Self().Num}
 }
 
 // merges reports whether the write, or one that waits for it, merges another member's record.
@@ -405,10 +406,10 @@ func (ws *writes) replicas(h ring.Slot, id session.ID) []member.Number {
 	if !ws.IsOpen(h) || ws.HasBackend() {
 		return nil
 	}
-	in := ws.Table.Slots[h].InSync
+	in := ws.Table().Slots[h].InSync
 	out := make([]member.Number, 0, len(in))
 	for _, x := range in {
-		if x != ws.Self && !ws.transfers.HasMissed(h, x.Num, id) {
+		if x != ws.Self() && !ws.transfers.HasMissed(h, x.Num, id) {
 			out = append(out, x.Num)
 		}
 	}

@@ -27,7 +27,9 @@ type Writes interface {
 // in sync when it has everything (IsComplete), the leader was asked to add it (requestInSync),
 // and the table names it.
 type CatchUps struct {
-	*replica.State
+	*replica.View
+	*replica.Store
+	*replica.Peers
 	writes    Writes
 	transfers *transfer.Transfers
 	touches   *touch.Replicator
@@ -37,6 +39,8 @@ type CatchUps struct {
 	active    int
 	single    int // slots with a single copy that wait for a learner: they go first
 	requests  []ring.Candidate
+
+	filled, filledBytes uint64
 }
 
 // Learner is the state of one learner. From the beginning every write goes to it and waits
@@ -63,23 +67,34 @@ type Learner struct {
 func (u *Learner) IsRequested() bool { return u.requested }
 
 // New returns the catch-ups of a member's slots.
-func New(s *replica.State, writes Writes, transfers *transfer.Transfers, touches *touch.Replicator) *CatchUps {
-	return &CatchUps{State: s, writes: writes, transfers: transfers, touches: touches}
+func New(s *replica.Store, peers *replica.Peers, writes Writes, transfers *transfer.Transfers, touches *touch.Replicator) *CatchUps {
+	return &CatchUps{View: s.View, Store: s, Peers: peers, writes: writes, transfers: transfers, touches: touches}
 }
 
 // Learner returns the learner of a slot that is catching up, or nil.
 func (c *CatchUps) Learner(h ring.Slot) *Learner { return c.slots[h] }
+
+// LearnerOf returns that learner's process, or zero. Every write goes to it, too.
+func (c *CatchUps) LearnerOf(h ring.Slot) ring.Incarnation {
+	if u := c.slots[h]; u != nil {
+		return u.To
+	}
+	return ring.Incarnation{}
+}
+
+// Filled counts the records that learners have acknowledged, and their approximate size.
+func (c *CatchUps) Filled() (records, bytes uint64) { return c.filled, c.filledBytes }
 
 // Active returns how many slots have such a learner.
 func (c *CatchUps) Active() int { return c.active }
 
 // Stagger delays a slot's next catch-up at random, so that not all new owners begin at once (N10).
 func (c *CatchUps) Stagger(h ring.Slot) {
-	c.notBefore[h] = c.Now.Mono + c.Rand.Int64N(int64(2*c.Params.Resend))
+	c.notBefore[h] = c.Now().Mono + c.Rand().Int64N(int64(2*c.Params.Resend))
 }
 
 // OnShort notes that a slot may be short of a replica from now on.
-func (c *CatchUps) OnShort(h ring.Slot) { c.shortAt[h] = c.Now.Mono }
+func (c *CatchUps) OnShort(h ring.Slot) { c.shortAt[h] = c.Now().Mono }
 
 // ShortSince returns the time of the last OnShort.
 func (c *CatchUps) ShortSince(h ring.Slot) int64 { return c.shortAt[h] }
@@ -97,10 +112,10 @@ func (c *CatchUps) Tick(h ring.Slot) {
 		// All writes wait for it. The catch-up begins again later, when it answers pings.
 		c.Ping(u.To)
 		c.End(h)
-		c.notBefore[h] = c.Now.Mono + int64(c.Params.NewHolder)
+		c.notBefore[h] = c.Now().Mono + int64(c.Params.NewHolder)
 		return
 	}
-	if !u.listed && c.Now.Since(u.sentAt) >= c.Params.Resend {
+	if !u.listed && c.Now().Since(u.sentAt) >= c.Params.Resend {
 		c.requestListing(h, u)
 	}
 	c.transfers.Resend(h, u.Transfer)
@@ -115,7 +130,7 @@ func (c *CatchUps) proceed(h ring.Slot, u *Learner) {
 	case c.IsComplete(u):
 		c.requestInSync(h, u)
 	case u.listed && u.span.To < session.SlotParts && unsent == 0 && len(u.touches) == 0:
-		u.span, u.tag, u.listed, u.discarded, u.heardAt = c.NextSpan(h, u.span.To), c.NextSeq(), false, false, c.Now.Mono
+		u.span, u.tag, u.listed, u.discarded, u.heardAt = c.NextSpan(h, u.span.To), c.NextSeq(), false, false, c.Now().Mono
 		c.requestListing(h, u)
 	}
 }
@@ -124,7 +139,7 @@ func (c *CatchUps) proceed(h ring.Slot, u *Learner) {
 func (c *CatchUps) CountSingle() {
 	c.single = 0
 	for h := range ring.Slot(ring.Slots) {
-		if len(c.Table.Slots[h].InSync) == 1 && c.IsOpen(h) && c.slots[h] == nil && c.isReady(h) {
+		if len(c.Table().Slots[h].InSync) == 1 && c.IsOpen(h) && c.slots[h] == nil && c.isReady(h) {
 			c.single++
 		}
 	}
@@ -132,41 +147,40 @@ func (c *CatchUps) CountSingle() {
 
 // isReady reports whether the slot has a learner that can be filled now.
 func (c *CatchUps) isReady(h ring.Slot) bool {
-	s := &c.Table.Slots[h]
-	return len(s.Learners) > 0 && c.notBefore[h] <= c.Now.Mono && c.IsReachable(s.Learners[0].Num)
+	s := &c.Table().Slots[h]
+	return len(s.Learners) > 0 && c.notBefore[h] <= c.Now().Mono && c.IsReachable(s.Learners[0].Num)
 }
 
 // isDue reports whether to begin now. A slot with two copies first waits for the member that
 // had the third: a restart takes less time than a transfer of all records (N10). One that leaves
 // or drains does not return.
 func (c *CatchUps) isDue(h ring.Slot) bool {
-	s := &c.Table.Slots[h]
+	s := &c.Table().Slots[h]
 	if len(s.InSync) > 1 && c.single > 0 {
 		return false
 	}
-	replicas := int(c.Table.Settings.Replicas)
+	replicas := int(c.Table().Settings.Replicas)
 	if len(s.InSync) < replicas || c.Records.Count(h) == 0 {
 		return true
 	}
-	walk := slices.DeleteFunc(c.Table.Walk(h), func(num member.Number) bool { return !c.Table.Member(num).HoldsCopies() })
+	walk := slices.DeleteFunc(c.Table().Walk(h), func(num member.Number) bool { return !c.Table().Member(num).HoldsCopies() })
 	if slices.Contains(walk[:min(len(walk), replicas+1)], s.Learners[0].Num) {
 		return true
 	}
-	return c.Now.Since(c.shortAt[h]) >= c.Params.NewHolder
+	return c.Now().Since(c.shortAt[h]) >= c.Params.NewHolder
 }
 
 func (c *CatchUps) begin(h ring.Slot) {
-	learner := c.Table.Slots[h].Learners[0]
+	learner := c.Table().Slots[h].Learners[0]
 	c.active++
-	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), span: c.NextSpan(h, 0), heardAt: c.Now.Mono, discards: c.Table.Member(learner.Num).Discards}
-	c.Learners[h] = learner
+	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), span: c.NextSpan(h, 0), heardAt: c.Now().Mono, discards: c.Table().Member(learner.Num).Discards}
 	c.writes.AddCopy(h, learner)
 }
 
 // isSilent reports whether a learner that is not in sync yet has not responded for too long.
 func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
 	timeout := 8*c.Params.Resend + c.Params.TransferTime(int(max(u.largest, c.transfers.InFlight())))
-	if u.requested || c.Now.Since(u.heardAt) < timeout {
+	if u.requested || c.Now().Since(u.heardAt) < timeout {
 		return false
 	}
 	return !u.listed || u.IsUnacked() || c.touches.IsStalled(u.To.Num, timeout) || c.writes.WaitFor(h, u.To)
@@ -182,8 +196,8 @@ func (c *CatchUps) Revise(h ring.Slot) {
 	if u == nil {
 		return
 	}
-	s := &c.Table.Slots[h]
-	if !c.Owns(h) || s.InSyncHas(u.To) || !slices.Contains(s.Learners, u.To) || c.Table.Member(u.To.Num).Discards != u.discards {
+	s := &c.Table().Slots[h]
+	if !c.Owns(h) || s.InSyncHas(u.To) || !slices.Contains(s.Learners, u.To) || c.Table().Member(u.To.Num).Discards != u.discards {
 		c.End(h)
 	}
 }
@@ -194,17 +208,17 @@ func (c *CatchUps) End(h ring.Slot) {
 	if u == nil {
 		return
 	}
-	c.slots[h], c.Learners[h] = nil, ring.Incarnation{}
+	c.slots[h] = nil
 	c.active--
 	c.transfers.Cancel(u.Transfer)
-	if !c.Table.Slots[h].InSyncHas(u.To) {
+	if !c.Table().Slots[h].InSyncHas(u.To) {
 		c.writes.RemoveCopy(h, u.To)
 	}
 }
 
 // requestListing asks for the learner's records.
 func (c *CatchUps) requestListing(h ring.Slot, u *Learner) {
-	u.sentAt = c.Now.Mono
+	u.sentAt = c.Now().Mono
 	c.SendBulk(u.To, c.Compare(h, u.span, message.ForCatchUp, u.tag))
 }
 
@@ -215,7 +229,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	if u == nil || u.To != from || u.listed || u.tag != m.Tag {
 		return
 	}
-	u.heardAt = c.Now.Mono
+	u.heardAt = c.Now().Mono
 	drop := &message.Discard{SlotEpoch: m.SlotEpoch}
 	for _, x := range m.Items {
 		if c.writes.IsWriting(m.Slot, x.ID) {
@@ -230,7 +244,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 		// The Discard may get lost, so the learner has to send another listing.
 		c.SendBulk(from, drop)
 		u.tag = c.NextSeq()
-		if u.sentAt = c.Now.Mono; !u.discarded {
+		if u.sentAt = c.Now().Mono; !u.discarded {
 			u.discarded = true
 			c.requestListing(m.Slot, u)
 		}
@@ -263,13 +277,13 @@ func (c *CatchUps) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	if u == nil || u.To != from {
 		return
 	}
-	u.heardAt = c.Now.Mono
+	u.heardAt = c.Now().Mono
 	size, deadline, ok := c.transfers.Acked(u.Transfer, m)
 	if !ok {
 		return
 	}
-	c.Stats.Filled++
-	c.Stats.FilledBytes += uint64(size)
+	c.filled++
+	c.filledBytes += uint64(size)
 	if e := c.Records.Get(m.Slot, m.ID); e != nil && e.CopyDeadline > deadline {
 		u.touches = append(u.touches, m.ID) // the learner ignored the deadline while it had no record
 	}
@@ -308,18 +322,18 @@ func (c *CatchUps) OnTouchAck(num member.Number) {
 // requestInSync asks the leader to add the learner to the copies in sync. From now on it
 // may be one of them already, so writes need it until the leader has answered (N9).
 func (c *CatchUps) requestInSync(h ring.Slot, u *Learner) {
-	s := &c.Table.Slots[h]
-	if !c.IsOpen(h) || u.requested && u.changed == s.Changed && c.Now.Since(u.sentAt) < c.Params.Resend {
+	s := &c.Table().Slots[h]
+	if !c.IsOpen(h) || u.requested && u.changed == s.Changed && c.Now().Since(u.sentAt) < c.Params.Resend {
 		return
 	}
-	u.requested, u.sentAt, u.changed = true, c.Now.Mono, s.Changed
+	u.requested, u.sentAt, u.changed = true, c.Now().Mono, s.Changed
 	c.requests = append(c.requests, ring.Candidate{Slot: h, Epoch: s.Epoch, Changed: s.Changed, Cand: u.To})
 }
 
 // Flush sends the requests of this step.
 func (c *CatchUps) Flush() {
 	if len(c.requests) > 0 {
-		c.Out.Leader = append(c.Out.Leader, &ring.AddInSync{From: c.Self, Slots: c.requests})
+		c.ToLeader(&ring.AddInSync{From: c.Self(), Slots: c.requests})
 		c.requests = nil
 	}
 }
@@ -331,7 +345,7 @@ func (c *CatchUps) OnRefusal(m *ring.AddInSyncNo) {
 		if x.Slot >= ring.Slots {
 			continue
 		}
-		if u := c.slots[x.Slot]; u != nil && u.requested && u.To == x.Cand && x.Epoch == c.Table.Slots[x.Slot].Epoch && x.Changed == u.changed {
+		if u := c.slots[x.Slot]; u != nil && u.requested && u.To == x.Cand && x.Epoch == c.Table().Slots[x.Slot].Epoch && x.Changed == u.changed {
 			c.End(x.Slot)
 		}
 	}
@@ -340,7 +354,7 @@ func (c *CatchUps) OnRefusal(m *ring.AddInSyncNo) {
 // RecordsLeft returns how many records the slot's learners may lack.
 func (c *CatchUps) RecordsLeft(h ring.Slot) (left int) {
 	u := c.slots[h]
-	for _, x := range c.Table.Slots[h].Learners {
+	for _, x := range c.Table().Slots[h].Learners {
 		var listed session.Part
 		if u != nil && u.To == x {
 			records, _ := u.Left()

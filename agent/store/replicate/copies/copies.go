@@ -12,21 +12,23 @@ import (
 // Copies is what a member does for the owners of slots of which it holds a copy: it
 // stores records, and says which ones it has.
 type Copies struct {
-	*replica.State
+	*replica.View
+	*replica.Store
+	*replica.Peers
 	onChange func(ring.Slot, session.ID) // a record is about to change
 	// listedAt is when this member, as a learner, last sent a listing to a slot's owner.
 	listedAt [ring.Slots]int64
 }
 
 // New returns the copies of a member. onChange is called before a record changes.
-func New(s *replica.State, onChange func(ring.Slot, session.ID)) *Copies {
-	return &Copies{State: s, onChange: onChange}
+func New(s *replica.Store, peers *replica.Peers, onChange func(ring.Slot, session.ID)) *Copies {
+	return &Copies{View: s.View, Store: s, Peers: peers, onChange: onChange}
 }
 
 // OnReplicate stores all records of a write, or none (W4). The sender has the same table.
 func (c *Copies) OnReplicate(from ring.Incarnation, m *message.Replicate) {
-	fromOwner := from == c.Incarnation(c.Table.Slots[m.Slot].Owner)
-	if c.Refuse && !fromOwner {
+	fromOwner := from == c.Incarnation(c.Table().Slots[m.Slot].Owner)
+	if c.Refuses() && !fromOwner {
 		return
 	}
 	// A sender without a leader may fail before it can hand off.
@@ -73,7 +75,7 @@ func (c *Copies) prepare(h ring.Slot, u *session.Update, alone bool) (x arrival,
 			return x, true
 		}
 	}
-	next, err := u.ApplyTo(rec, !c.Refuse, c.Now.Mono)
+	next, err := u.ApplyTo(rec, !c.Refuses(), c.Now().Mono)
 	if err != nil {
 		// Two sides may have made the same version of different content.
 		return x, !merges && rec != nil && rec.Version() == u.Version()
@@ -111,7 +113,7 @@ func (c *Copies) merge(e *session.Entry, u *session.Update) {
 
 // addHint marks a record for its hand-off. After a pause the update may come from a buffer, and be as old as the last
 // lease.
-func (c *Copies) addHint(e *session.Entry) { c.AddHint(e, min(c.Now.Mono, c.Standing.LeaseUntil())) }
+func (c *Copies) addHint(e *session.Entry) { c.AddHint(e, min(c.Now().Mono, c.LeaseUntil())) }
 
 // OnCompare lists the records in the buckets that differ from the owner's.
 func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
@@ -120,13 +122,13 @@ func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
 		return
 	}
 	if m.Purpose == message.ForCatchUp {
-		if s := &c.Table.Slots[m.Slot]; !slices.Contains(s.Learners, c.Self) && !s.InSyncHas(c.Self) {
+		if s := &c.Table().Slots[m.Slot]; !slices.Contains(s.Learners, c.Self()) && !s.InSyncHas(c.Self()) {
 			// With the newer table, which makes this member a learner, it may have to remove
 			// its records first (E2).
 			c.Send(from, &message.TableRequest{})
 			return
 		}
-		c.listedAt[m.Slot] = c.Now.Mono
+		c.listedAt[m.Slot] = c.Now().Mono
 	}
 	l := &message.Listing{SlotEpoch: m.SlotEpoch, Purpose: m.Purpose, Tag: m.Tag, Differing: m.Differing(c.Records)}
 	if !l.Differing.IsEmpty() {
@@ -167,7 +169,7 @@ func (c *Copies) OnFetch(from ring.Incarnation, m *message.Fetch) {
 
 // OnDiscard removes the records that the owner has removed, or never had.
 func (c *Copies) OnDiscard(from ring.Incarnation, m *message.Discard) {
-	if !c.IsCurrent(m.SlotEpoch) || from.Num != c.Table.Slots[m.Slot].Owner {
+	if !c.IsCurrent(m.SlotEpoch) || from.Num != c.Table().Slots[m.Slot].Owner {
 		return
 	}
 	for _, x := range m.Items {

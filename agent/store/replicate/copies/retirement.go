@@ -13,8 +13,7 @@ import (
 // Retirement removes records that this member must not hold any more: of slots that it
 // is no copy of, and records from before a long absence.
 type Retirement struct {
-	*replica.State
-	copies      *Copies
+	*Copies
 	requestedAt int64
 	// activeAt is when this member took part in the cluster last: when it asked for a
 	// lease that it got, or wrote the log that it has loaded. Nil: not yet.
@@ -22,19 +21,19 @@ type Retirement struct {
 }
 
 // NewRetirement returns the retirement of records that c holds.
-func NewRetirement(c *Copies) *Retirement { return &Retirement{State: c.State, copies: c} }
+func NewRetirement(c *Copies) *Retirement { return &Retirement{Copies: c} }
 
 // Tick asks the owners of slots that this member is no copy of whether it may remove
 // their records (E6).
 func (r *Retirement) Tick() {
-	if r.Now.Since(r.requestedAt) < 4*r.Params.Resend || r.Self.Num == 0 || r.IsAlone() {
+	if r.Now().Since(r.requestedAt) < 4*r.Params.Resend || r.Self().Num == 0 || r.IsAlone() {
 		return
 	}
-	r.requestedAt = r.Now.Mono
+	r.requestedAt = r.Now().Mono
 	requests := map[member.Number][]message.SlotEpoch{}
 	for h := range ring.Slot(ring.Slots) {
-		s := &r.Table.Slots[h]
-		if r.Records.Count(h) > 0 && !s.InSyncHas(r.Self) && !slices.Contains(s.Learners, r.Self) && !slices.Contains(r.Table.Want(h), r.Self.Num) {
+		s := &r.Table().Slots[h]
+		if r.Records.Count(h) > 0 && !s.InSyncHas(r.Self()) && !slices.Contains(s.Learners, r.Self()) && !slices.Contains(r.Table().Want(h), r.Self().Num) {
 			requests[s.Owner] = append(requests[s.Owner], r.At(h))
 		}
 	}
@@ -51,8 +50,8 @@ func (r *Retirement) OnDropRequest(from ring.Incarnation, m *message.DropRequest
 		if !r.IsCurrent(at) || !r.IsOpen(at.Slot) {
 			continue
 		}
-		s := &r.Table.Slots[at.Slot]
-		if !slices.ContainsFunc(r.Table.Want(at.Slot), func(num member.Number) bool {
+		s := &r.Table().Slots[at.Slot]
+		if !slices.ContainsFunc(r.Table().Want(at.Slot), func(num member.Number) bool {
 			_, ok := s.InSyncBoot(num)
 			return !ok
 		}) {
@@ -71,8 +70,8 @@ func (r *Retirement) OnDropPermit(from ring.Incarnation, m *message.DropPermit) 
 		if !r.IsCurrent(at) {
 			continue
 		}
-		s := &r.Table.Slots[at.Slot]
-		if s.Owner != from.Num || s.InSyncHas(r.Self) || slices.Contains(s.Learners, r.Self) {
+		s := &r.Table().Slots[at.Slot]
+		if s.Owner != from.Num || s.InSyncHas(r.Self()) || slices.Contains(s.Learners, r.Self()) {
 			continue
 		}
 		r.Records.Each(at.Slot, func(e *session.Entry) bool {
@@ -83,7 +82,8 @@ func (r *Retirement) OnDropPermit(from ring.Incarnation, m *message.DropPermit) 
 			return left > 0
 		})
 		if left == 0 { // the next tick asks for the rest
-			r.requestedAt, r.Busy = 0, true
+			r.requestedAt = 0
+			r.TickSoon()
 			return
 		}
 	}
@@ -97,14 +97,14 @@ func (r *Retirement) SetActive(at int64) { r.activeAt = &at }
 // measures its absence by its own clock, since the leaders may have changed.
 func (r *Retirement) ObeyDiscards(count uint32, old *ring.Table) {
 	switch {
-	case count > r.Discards:
+	case count > r.Discards():
 		r.SetDiscards(count)
 		r.removeOld(func(ring.Slot) bool { return true })
-	case r.activeAt != nil && r.Now.Since(*r.activeAt) > r.Params.Away:
+	case r.activeAt != nil && r.Now().Since(*r.activeAt) > r.Params.Away:
 		// If it may be a learner that is catching up, the owner relies on what it has
 		// listed.
 		r.removeOld(func(h ring.Slot) bool {
-			return r.copies.listedAt[h] <= *r.activeAt && !slices.Contains(old.Slots[h].Learners, r.Self)
+			return r.listedAt[h] <= *r.activeAt && !slices.Contains(old.Slots[h].Learners, r.Self())
 		})
 	}
 }
@@ -114,13 +114,13 @@ func (r *Retirement) ObeyDiscards(count uint32, old *ring.Table) {
 // and records that still wait for their hand-off.
 func (r *Retirement) removeOld(remove func(ring.Slot) bool) {
 	kept := map[*session.Entry]bool{}
-	for _, x := range r.Hints {
+	for _, x := range r.Hints() {
 		if !r.IsOld(x) {
 			kept[x.Entry] = true
 		}
 	}
 	for h := range ring.Slot(ring.Slots) {
-		if r.Table.Slots[h].InSyncHas(r.Self) {
+		if r.Table().Slots[h].InSyncHas(r.Self()) {
 			continue
 		}
 		r.Records.Each(h, func(e *session.Entry) bool {

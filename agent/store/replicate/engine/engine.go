@@ -142,7 +142,7 @@ func (e *Engine) tick() {
 	var stats replica.Stats
 	e.step(func(now replica.Time, out *replica.Out) {
 		e.node.Tick(now, out)
-		offset, stats = e.node.Clock.Offset(), e.node.Stats
+		offset, stats = e.node.Clock.Offset(), e.node.Stats()
 		e.epoch.Store(e.node.WallTime().UnixMilli() - now.Mono/1e6)
 		next := tickEvery
 		if e.idle = e.node.IsIdle(); e.idle {
@@ -261,13 +261,13 @@ func (e *Engine) deliver(now replica.Time) {
 
 // appendHead appends what stands before each message.
 func (e *Engine) appendHead(b []byte) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(e.node.Table.Epoch)), uint64(e.node.Sender().Num))
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(e.node.Table().Epoch)), uint64(e.node.Sender().Num))
 }
 
 // sendParcel sends a large message as a parcel. It reports false for the others.
 func (e *Engine) sendParcel(to *ring.Member, s *replica.Send, now replica.Time) bool {
 	size := message.Size(s.Msg)
-	if size < minParcel || e.parcels.dial == nil || !e.node.Table.Speaks(member.Protocol4) {
+	if size < minParcel || e.parcels.dial == nil || !e.node.Table().Speaks(member.Protocol4) {
 		return false
 	}
 	identity := message.IdentityOf(s.Msg)
@@ -286,10 +286,10 @@ func (e *Engine) sendParcel(to *ring.Member, s *replica.Send, now replica.Time) 
 // process returns where to reach a process, or nil if it has ended. Gossip may know of one that
 // the table does not name yet.
 func (e *Engine) process(x ring.Incarnation) *ring.Member {
-	switch m := e.node.Table.Member(x.Num); {
+	switch m := e.node.Table().Member(x.Num); {
 	case m == nil || m.Boot == x.Boot:
 		return m
-	case slices.Contains(e.node.Standing.Gossip(), x):
+	case slices.Contains(e.node.Gossip(), x):
 		next := *m
 		next.Boot = x.Boot
 		return &next
@@ -324,8 +324,8 @@ func (e *Engine) Alive(alive map[member.ID]member.Boot, voters []member.ID) {
 	e.step(func(now replica.Time, out *replica.Out) {
 		var runs []ring.Incarnation
 		var voting []member.Number
-		for i := range e.node.Table.Members {
-			m := &e.node.Table.Members[i]
+		for i := range e.node.Table().Members {
+			m := &e.node.Table().Members[i]
 			if boot, ok := alive[m.ID]; ok {
 				runs = append(runs, ring.Incarnation{Num: m.Num, Boot: boot})
 			}
@@ -350,7 +350,7 @@ func (e *Engine) PeerDown(id member.ID, boot member.Boot, refused, ended bool) {
 		why = replicate.Refused
 	}
 	e.step(func(now replica.Time, out *replica.Out) {
-		if m := e.node.Table.ByID(id); m != nil && m.Boot == boot {
+		if m := e.node.Table().ByID(id); m != nil && m.Boot == boot {
 			e.node.PeerDown(now, m.Num, why, out)
 		}
 	})

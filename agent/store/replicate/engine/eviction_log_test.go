@@ -26,11 +26,11 @@ func TestEviction_isLoggedOnceAMinute(t *testing.T) {
 			var out bytes.Buffer
 			e.log = hclog.New(&hclog.LoggerOptions{Output: &out, DisableTime: true})
 			e.SetDefaults(d)
-			for e.node.Stats.Evicted == 0 {
+			for e.node.Stats().Evicted == 0 {
 				c.create(0, ttl)
 				c.run(time.Second)
 			}
-			first := e.node.Stats.Evicted
+			first := e.node.Stats().Evicted
 			for range 6 {
 				c.create(0, ttl)
 				c.run(time.Second)
@@ -38,7 +38,7 @@ func TestEviction_isLoggedOnceAMinute(t *testing.T) {
 			time.Sleep(time.Minute)
 			c.run(time.Second)
 			const line = "[WARN]  deleted the least recently used sessions, since there is no room for more: count=%d limit=%s\n"
-			if want := fmt.Sprintf(line+line, first, limit, e.node.Stats.Evicted-first, limit); out.String() != want {
+			if want := fmt.Sprintf(line+line, first, limit, e.node.Stats().Evicted-first, limit); out.String() != want {
 				t.Errorf("logged:\n%swant:\n%s", out.String(), want)
 			}
 		})

@@ -88,7 +88,7 @@ func (e *Engine) writeLog() {
 		e.disk.Append(e.out.Logged, e.out.Log)
 	}
 	if e.gate.doubt {
-		m := e.node.Table.Member(e.node.Self.Num)
+		m := e.node.Table().Member(e.node.Self().Num)
 		if e.gate.closed = m == nil || m.Store != (ring.Store{}); !e.gate.closed {
 			e.release()
 		}

@@ -62,7 +62,7 @@ func (e *Engine) addOwned(out *session.Page, h ring.Slot, f session.Filter) {
 // false if this member does not serve the slot.
 func (e *Engine) addSpan(out *session.Page, h ring.Slot, span session.Span, f session.Filter) (next session.Part, ok bool) {
 	e.read(func(n *replicate.Node) {
-		if ok = n.Self.Num != 0 && n.Server(h) == n.Self.Num; !ok {
+		if ok = n.Self().Num != 0 && n.Server(h) == n.Self().Num; !ok {
 			return
 		}
 		records, now := n.Params.StepRecords, e.begin().Mono
@@ -136,7 +136,7 @@ type Figures struct {
 	Calls    int // unanswered requests
 	Detached bool
 	Alone    bool // it has restarted without a leader, and serves by itself
-	Away     bool // see replica.State.IsAway
+	Away     bool // see replica.Store.IsAway
 	Hints    int  // records that wait for their hand-off to the owner
 	Leader   member.Number
 	Clock    time.Duration // correction of the wall clock in stamps
@@ -182,7 +182,7 @@ func (e *Engine) Leader() (num member.Number, term uint64) {
 // Figures returns the present figures.
 func (e *Engine) Figures() (f Figures) {
 	e.read(func(n *replicate.Node) {
-		f = Figures{Stats: n.Stats, Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
+		f = Figures{Stats: n.Stats(), Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
 		f.Leader, _ = n.Leader()
 		f.Away = n.IsAway()
 		f.Held, f.Records, f.Bytes = n.Records.Total()

@@ -77,7 +77,7 @@ func (e *Engine) receive(from member.ID, boot member.Boot, all []received) {
 	e.out.Reset()
 	for i := range all {
 		in := &all[i]
-		if m := e.node.Table.Member(in.num); m != nil && m.Boot == boot && m.ID != from {
+		if m := e.node.Table().Member(in.num); m != nil && m.Boot == boot && m.ID != from {
 			continue // the number is another member's
 		}
 		e.node.Receive(now, ring.Incarnation{Num: in.num, Boot: boot}, in.epoch, in.msg, &e.out)
@@ -118,10 +118,10 @@ func (e *Engine) PeerClock(id member.ID, boot member.Boot, theirs time.Time, ahe
 		return
 	}
 	e.step(func(now replica.Time, out *replica.Out) {
-		if m := e.node.Table.ByID(id); m != nil && m.Boot == boot {
+		if m := e.node.Table().ByID(id); m != nil && m.Boot == boot {
 			e.node.PeerClock(now, m.Incarnation(), ahead, out)
 		} else {
-			e.handshakes.remove(id, e.node.Table)
+			e.handshakes.remove(id, e.node.Table())
 		}
 	})
 }

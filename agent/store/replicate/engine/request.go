@@ -140,10 +140,10 @@ func (e *Engine) addNames(r *session.Response) {
 	if r.Status == session.OK && !r.Stale {
 		r.Missing = max(e.view.Load().replicas-len(r.Replicas), 0)
 	}
-	if m := e.node.Table.Member(r.Owner); m != nil {
+	if m := e.node.Table().Member(r.Owner); m != nil {
 		r.OwnerName = m.Name
 	}
-	r.ReplicaNames = e.names.of(r.Replicas, e.node.Table)
+	r.ReplicaNames = e.names.of(r.Replicas, e.node.Table())
 }
 
 // names are those of some members. Most responses have the same replicas as the one before.

@@ -12,14 +12,14 @@ import (
 // Serves reports whether a session that is created at this agent would be served.
 func (e *Engine) Serves() (yes bool) {
 	e.read(func(n *replicate.Node) {
-		if yes = n.IsAlone(); yes || n.Self.Num == 0 || n.LeaseOver() {
+		if yes = n.IsAlone(); yes || n.Self().Num == 0 || n.LeaseOver() {
 			return
 		}
 		for h := ring.Slot(0); h < ring.Slots && !yes; h++ {
-			if n.Refuse && len(n.Table.Slots[h].InSync) < int(n.Table.Settings.MinCopies) {
+			if n.Refuses() && len(n.Table().Slots[h].InSync) < int(n.Table().Settings.MinCopies) {
 				continue
 			}
-			yes = !n.Table.Stalled(h) || n.Table.StandIn(h) != 0
+			yes = !n.Table().Stalled(h) || n.Table().StandIn(h) != 0
 		}
 	})
 	return yes

@@ -29,8 +29,8 @@ type View struct {
 }
 
 func newView(old *View, n *replicate.Node, now time.Time) *View {
-	t := n.Table
-	v := &View{Table: t, Keys: n.Keys, Self: n.Self, replicas: t.Replicas(), newer: make(chan struct{}), round: &atomic.Uint32{}}
+	t := n.Table()
+	v := &View{Table: t, Keys: n.Keys(), Self: n.Self(), replicas: t.Replicas(), newer: make(chan struct{}), round: &atomic.Uint32{}}
 	if old != nil {
 		v.round = old.round
 	}

@@ -34,16 +34,22 @@ func (a *Amounts) largest() (largest session.Pool) {
 // cache does not displace idle logins. It counts its own sessions with all their copies, and stops when
 // these fit into its memory: the other owners end the rest.
 type Eviction struct {
-	*replica.State
+	*replica.Store
 	writes Writes
 	grown  int  // bytes that writes have added since the last eviction
 	behind bool // that one has not ended enough
+
+	evicted   [session.Pools]uint64
+	evictedBy string
 }
 
 // NewEviction returns the eviction of a member's sessions.
-func NewEviction(s *replica.State, writes Writes) *Eviction {
-	return &Eviction{State: s, writes: writes}
+func NewEviction(s *replica.Store, writes Writes) *Eviction {
+	return &Eviction{Store: s, writes: writes}
 }
+
+// Evicted counts the evicted sessions of each pool. by is the option whose limit has evicted the last one.
+func (x *Eviction) Evicted() (count [session.Pools]uint64, by string) { return x.evicted, x.evictedBy }
 
 // evictAfter is how many bytes writes may add until eviction catches up. To find the oldest sessions costs
 // too much for each write.
@@ -85,7 +91,7 @@ func (x *Eviction) Evict() {
 		return
 	}
 	count, memory := x.owned()
-	before := x.Stats.Evicted
+	before := x.evicted
 	var oldest [session.Pools]candidates
 	for range MaxEvicted {
 		by, pool := "session.max_memory", memory.largest()
@@ -102,7 +108,7 @@ func (x *Eviction) Evict() {
 			return
 		}
 		e := oldest[pool][i].entry
-		size := e.Memory() * copiesOf(x.State, e.Slot())
+		size := e.Memory() * copiesOf(x.Store, e.Slot())
 		if !x.writes.Evict(e) { // other slots may allow it
 			oldest[pool][i] = candidate{}
 			continue
@@ -110,11 +116,11 @@ func (x *Eviction) Evict() {
 		count[pool]--
 		memory[pool] -= size
 		oldest[pool][i] = x.candidate(e.Slot(), pool)
-		x.Stats.Evicted++
-		x.Stats.EvictedFrom[pool]++
-		x.Stats.EvictedBy = by
+		x.evicted[pool]++
+		x.evictedBy = by
 	}
-	x.Busy, x.behind = true, x.Stats.Evicted > before
+	x.behind = x.evicted != before
+	x.TickSoon()
 }
 
 // owned counts the sessions that this member serves, and their memory at all copies. It leaves out those
@@ -126,12 +132,12 @@ func (x *Eviction) owned() (count, memory Amounts) {
 		}
 		x.Records.EachUsage(h, func(p session.Pool, u session.Usage) {
 			count[p] += int64(u.Count)
-			memory[p] += u.Memory * copiesOf(x.State, h)
+			memory[p] += u.Memory * copiesOf(x.Store, h)
 		})
 		x.writes.EachEnding(h, func(id session.ID) {
 			if e := x.Records.Get(h, id); e != nil && !e.Dead {
 				count[id.Pool()]--
-				memory[id.Pool()] -= e.Memory() * copiesOf(x.State, h)
+				memory[id.Pool()] -= e.Memory() * copiesOf(x.Store, h)
 			}
 		})
 	}
@@ -139,7 +145,7 @@ func (x *Eviction) owned() (count, memory Amounts) {
 }
 
 // copiesOf returns how many members hold the slot's sessions.
-func copiesOf(s *replica.State, h ring.Slot) int64 { return int64(len(s.Table.Slots[h].InSync)) }
+func copiesOf(s *replica.Store, h ring.Slot) int64 { return int64(len(s.Table().Slots[h].InSync)) }
 
 // Oldest returns the session to drop from the cache of a store outside of the members.
 func (x *Eviction) Oldest() *session.Entry {
@@ -161,7 +167,7 @@ type candidate struct {
 }
 
 func (x *Eviction) candidate(h ring.Slot, p session.Pool) (c candidate) {
-	c.entry = x.Records.Oldest(h, p, x.Now.Mono, func(e *session.Entry) bool { return x.writes.IsWriting(h, e.ID) || !x.Counts(e) })
+	c.entry = x.Records.Oldest(h, p, x.Now().Mono, func(e *session.Entry) bool { return x.writes.IsWriting(h, e.ID) || !x.Counts(e) })
 	if c.entry != nil {
 		c.used = c.entry.Used
 	}
@@ -193,7 +199,7 @@ func (all candidates) first() int {
 
 // LacksRoom reports whether a write must be rejected because nothing may be evicted for it. Writes that
 // add nothing always pass, so that users stay logged in and clients can make room.
-func LacksRoom(s *replica.State, rec, next *session.Record) bool {
+func LacksRoom(s *replica.Store, rec, next *session.Record) bool {
 	d := &s.Defaults
 	if !d.NoEviction || next.Dead || s.HasBackend() {
 		return false

@@ -25,20 +25,26 @@ type Writes interface {
 
 // Expiry ends the sessions that this member owns when their time is over (E1).
 type Expiry struct {
-	*replica.State
+	*replica.View
+	*replica.Store
+	*replica.Peers
 	writes   Writes
 	onChange func(ring.Slot, session.ID)
 	mayEnd   func(*session.Entry) bool
 	removed  map[ring.Slot][]message.Item // tombstones that this tick has removed
 	sweptAt  int64
 	trimNext ring.Slot
+	expired  uint64
 }
 
 // New returns the expiry of a member's sessions. onChange is called before a tombstone is removed. mayEnd
 // reports whether no other member can know of a later use of a session.
-func New(s *replica.State, writes Writes, onChange func(ring.Slot, session.ID), mayEnd func(*session.Entry) bool) *Expiry {
-	return &Expiry{State: s, writes: writes, onChange: onChange, mayEnd: mayEnd}
+func New(s *replica.Store, peers *replica.Peers, writes Writes, onChange func(ring.Slot, session.ID), mayEnd func(*session.Entry) bool) *Expiry {
+	return &Expiry{View: s.View, Store: s, Peers: peers, writes: writes, onChange: onChange, mayEnd: mayEnd}
 }
+
+// Expired counts the sessions that have expired here.
+func (x *Expiry) Expired() uint64 { return x.expired }
 
 // MaxExpired bounds the sessions that expire in one tick.
 const MaxExpired = 4096
@@ -50,18 +56,20 @@ func (x *Expiry) Tick() {
 		return
 	}
 	x.removed = map[ring.Slot][]message.Item{}
-	more := x.Records.EachExpired(x.Now.Mono, MaxExpired, func(e *session.Entry) (again int64) {
-		x.Busy = true // there may be more
+	more := x.Records.EachExpired(x.Now().Mono, MaxExpired, func(e *session.Entry) (again int64) {
+		x.TickSoon() // there may be more
 		if e.Dead {
 			return x.removeTombstone(e)
 		}
 		return x.expire(e)
 	})
-	x.Busy = x.Busy || more
+	if more {
+		x.TickSoon()
+	}
 	x.sweep()
 	for _, h := range slices.Sorted(maps.Keys(x.removed)) {
 		discard := &message.Discard{SlotEpoch: x.At(h), Items: x.removed[h]}
-		for _, c := range x.Table.Slots[h].InSync {
+		for _, c := range x.Table().Slots[h].InSync {
 			x.SendBulk(c, discard)
 		}
 	}
@@ -71,14 +79,14 @@ func (x *Expiry) Tick() {
 func (x *Expiry) expire(e *session.Entry) (again int64) {
 	h := e.Slot()
 	if !x.Serves(h) || !x.Counts(e) {
-		return x.Now.Mono + int64(x.Params.TouchLag) // its owner decides
+		return x.Now().Mono + int64(x.Params.TouchLag) // its owner decides
 	}
 	switch {
 	case x.writes.IsWriting(h, e.ID):
 	case !x.mayEnd(e): // the others are being asked
-		return x.Now.Mono + int64(x.Params.Resend)
+		return x.Now().Mono + int64(x.Params.Resend)
 	case x.writes.Expire(e):
-		x.Stats.Expired++
+		x.expired++
 	}
-	return x.Now.Mono + int64(time.Second)
+	return x.Now().Mono + int64(time.Second)
 }

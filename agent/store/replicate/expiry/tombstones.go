@@ -17,15 +17,15 @@ const sweepEvery = 2 * time.Second
 // removeTombstone is called when a tombstone's time is over. It returns when to look at it again, if it stays.
 func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
 	h, rec := e.Slot(), &e.Header
-	deletion := rec.Origin == session.Deletion || !x.IsNamed() && e.Born < x.Started.Mono
+	deletion := rec.Origin == session.Deletion || !x.IsNamed() && e.Born < x.Started().Mono
 	switch {
 	case x.writes.IsWriting(h, rec.ID):
-		return x.Now.Mono + int64(time.Second)
+		return x.Now().Mono + int64(time.Second)
 	case x.IsAlone() && e.Hinted && deletion: // an absent member may have the session
-		x.Records.Extend(e, x.Now.Mono+int64(x.Params.Tombstone))
+		x.Records.Extend(e, x.Now().Mono+int64(x.Params.Tombstone))
 		return e.Deadline
-	case !x.Serves(h) && !x.IsAlone() && x.Now.Mono-e.Deadline <= int64(10*time.Minute): // its owner decides
-		return x.Now.Mono + int64(time.Minute)
+	case !x.Serves(h) && !x.IsAlone() && x.Now().Mono-e.Deadline <= int64(10*time.Minute): // its owner decides
+		return x.Now().Mono + int64(time.Minute)
 	}
 	x.remove(e)
 	return 0
@@ -42,19 +42,20 @@ func (x *Expiry) remove(e *session.Entry) {
 
 // sweep removes the tombstones of keys that are settled, and the oldest of those that have no room (E7).
 func (x *Expiry) sweep() {
-	taken, over := excess(x.State)
-	if over <= 0 && x.Now.Since(x.sweptAt) < sweepEvery || !x.MarksKeys() {
+	taken, over := excess(x.Store)
+	if over <= 0 && x.Now().Since(x.sweptAt) < sweepEvery || !x.MarksKeys() {
 		return
 	}
 	left := MaxExpired
 	if x.AllPresent() {
 		left -= x.removeEach(left, func(e *session.Entry) bool {
 			// A tombstone also has the result of the deletion, for an agent that sends it again.
-			return x.Now.Since(e.Used) >= session.ResultTime && e.Newest() <= x.Absence.Settled()
+			return x.Now().Since(e.Used) >= session.ResultTime && e.Newest() <= x.Absence.Settled()
 		})
 	}
-	if x.sweptAt = x.Now.Mono; left == 0 {
-		x.sweptAt, x.Busy = 0, true
+	if x.sweptAt = x.Now().Mono; left == 0 {
+		x.sweptAt = 0
+		x.TickSoon()
 	} else if left == MaxExpired && over > 0 {
 		x.trim(taken.largest(), over)
 	}
@@ -83,7 +84,7 @@ func (x *Expiry) removeEach(limit int, isDue func(*session.Entry) bool) (n int) 
 }
 
 // excess returns the memory of the keys' tombstones, and by how many bytes that exceeds their room.
-func excess(s *replica.State) (taken Amounts, over int64) {
+func excess(s *replica.Store) (taken Amounts, over int64) {
 	d := &s.Defaults
 	if d.TombstoneRoom == 0 || d.MaxMemory == 0 {
 		return taken, 0
@@ -118,7 +119,7 @@ func (x *Expiry) trimShare(h ring.Slot) int64 {
 	if x.IsAlone() {
 		return 1
 	}
-	return copiesOf(x.State, h)
+	return copiesOf(x.Store, h)
 }
 
 func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.Entry) {
@@ -134,13 +135,13 @@ func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.E
 // hasResult reports whether a record has the result of a write that an agent may send again.
 func (x *Expiry) hasResult(e *session.Entry) bool {
 	ops := e.Ops()
-	return len(ops) > 0 && x.Now.Since(ops[len(ops)-1].At) < session.ResultTime
+	return len(ops) > 0 && x.Now().Since(ops[len(ops)-1].At) < session.ResultTime
 }
 
 // Churns reports whether a new key must be rejected because tombstones fill the memory. That happens only
 // before member.Protocol4, when to drop them early would let deleted keys return. Databases that have few are spared.
-func Churns(s *replica.State, id session.ID) bool {
-	if s.Table.Speaks(member.Protocol4) || !id.IsKey() || s.HasBackend() {
+func Churns(s *replica.Store, id session.ID) bool {
+	if s.Table().Speaks(member.Protocol4) || !id.IsKey() || s.HasBackend() {
 		return false
 	}
 	taken, over := excess(s)

@@ -12,7 +12,8 @@ import (
 
 // Borrower holds the read leases of this member as a replica.
 type Borrower struct {
-	s      *replica.State
+	s      *replica.Store
+	peers  *replica.Peers
 	terms  *terms
 	leases []*lease
 	slots  [ring.Slots]slot
@@ -49,13 +50,13 @@ func (b *Borrower) OnTable(old *ring.Table) {
 		return s.Incarnation(l.from.Num) != l.from
 	})
 	for h := range ring.Slot(ring.Slots) {
-		is, x := &s.Table.Slots[h], &b.slots[h]
+		is, x := &s.Table().Slots[h], &b.slots[h]
 		if is.Epoch != old.Slots[h].Epoch {
 			*x = slot{}
 			b.terms[h]++
 		}
 		x.lease = nil
-		if owner := s.Incarnation(is.Owner); isOn(s) && owner != s.Self && is.InSyncHas(s.Self) && is.InSyncHas(owner) {
+		if owner := s.Incarnation(is.Owner); isOn(s) && owner != s.Self() && is.InSyncHas(s.Self()) && is.InSyncHas(owner) {
 			if x.lease = b.leaseFrom(owner); x.lease == nil {
 				x.lease = &lease{from: owner}
 				b.leases = append(b.leases, x.lease)
@@ -75,14 +76,14 @@ func (b *Borrower) leaseFrom(owner ring.Incarnation) *lease {
 
 // OnWrite must be called for each write of the present slot epoch that this member stores.
 func (b *Borrower) OnWrite(from ring.Incarnation, m *message.Replicate) {
-	if x := &b.slots[m.Slot]; from.Num == b.s.Table.Slots[m.Slot].Owner {
+	if x := &b.slots[m.Slot]; from.Num == b.s.Table().Slots[m.Slot].Owner {
 		x.lastWrite = max(x.lastWrite, m.Write)
 	} else { // a member without a leader serves the slot, too
 		x.equal = false
 	}
 	if id := m.Updates[0].ID; m.Write != 0 && !id.IsKey() && b.slots[m.Slot].lease != nil {
 		if e := b.s.Records.Get(m.Slot, id); e != nil {
-			e.Used = b.s.Now.Mono
+			e.Used = b.s.Now().Mono
 		}
 	}
 }
@@ -90,7 +91,7 @@ func (b *Borrower) OnWrite(from ring.Incarnation, m *message.Replicate) {
 // OnLease takes a lease.
 func (b *Borrower) OnLease(from ring.Incarnation, m *message.ReadLease) {
 	l := b.leaseFrom(from)
-	if l == nil || m.Table != b.s.Table.Epoch || m.Lease <= l.Lease {
+	if l == nil || m.Table != b.s.Table().Epoch || m.Lease <= l.Lease {
 		return
 	}
 	l.Committed, l.until = m.Committed, min(m.Until, l.asked+int64(length(b.s)))
@@ -100,7 +101,7 @@ func (b *Borrower) OnLease(from ring.Incarnation, m *message.ReadLease) {
 			continue
 		}
 		x.granted, x.lastWrite = m.Lease, max(x.lastWrite, granted.Pending)
-		x.touched = b.s.Now.Mono - int64(granted.Touched)
+		x.touched = b.s.Now().Mono - int64(granted.Touched)
 		if x.lastWrite < m.Below {
 			x.equal = checksum(b.s, granted.Slot) == granted.Sum
 		}
@@ -123,11 +124,11 @@ func (b *Borrower) Find(h ring.Slot, id session.ID) (*session.Entry, bool) {
 	if l == nil || !s.IsLeased() {
 		return nil, false
 	}
-	if s.Now.Since(l.asked) >= length(s)/2 {
-		l.asked = s.Now.Mono
+	if s.Now().Since(l.asked) >= length(s)/2 {
+		l.asked = s.Now().Mono
 		b.report(l, &message.ReadReport{Asked: l.asked})
 	}
-	if s.Now.Mono >= l.until || x.granted != l.Lease || !x.equal || x.lastWrite >= l.Below {
+	if s.Now().Mono >= l.until || x.granted != l.Lease || !x.equal || x.lastWrite >= l.Below {
 		return nil, false
 	}
 	e := s.Records.Get(h, id)
@@ -140,7 +141,7 @@ func (b *Borrower) needsOwner(e *session.Entry) bool {
 		return true // the first read ends the time in which a retry of the creation gets the id
 	}
 	at, ends := e.Ends() // only the owner knows the exact deadline
-	return ends && time.Duration(at-b.s.Now.Mono) < max(b.s.Params.OpBudget, b.s.TouchLag(e))
+	return ends && time.Duration(at-b.s.Now().Mono) < max(b.s.Params.OpBudget, b.s.TouchLag(e))
 }
 
 // KnowsLastUse reports whether the owner, when it granted the lease, cannot have known of a much later use
@@ -156,7 +157,7 @@ func (b *Borrower) OnReply(h ring.Slot, r *session.Response, began int64) {
 	}
 	if e := b.s.Records.Get(h, r.ID); e != nil && e.Version() == r.Version {
 		if e.Read = true; !e.RenewedHere {
-			e.Used = b.s.Now.Mono - int64(r.Idle)
+			e.Used = b.s.Now().Mono - int64(r.Idle)
 		}
 		b.s.Records.Extend(e, began+int64(r.Left)) // later answers from here show no earlier deadline
 	}

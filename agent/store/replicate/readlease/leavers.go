@@ -27,15 +27,15 @@ func (l *Lender) OnTable(old *ring.Table) {
 		return
 	}
 	for h := range ring.Slot(ring.Slots) {
-		was, is := &old.Slots[h], &s.Table.Slots[h]
+		was, is := &old.Slots[h], &s.Table().Slots[h]
 		l.leavers[h] = slices.DeleteFunc(l.leavers[h], func(x leaver) bool { return !l.isUnaware(x) })
 		if was.Epoch == is.Epoch {
 			continue
 		}
 		add := func(x ring.Incarnation) {
 			// A replica that becomes the owner may lose the slot again before it learns of either.
-			if x.Num != s.Self.Num && (!is.InSyncHas(x) || x.Num == is.Owner) {
-				l.leavers[h] = append(l.leavers[h], leaver{x, s.Table.Epoch, s.Now.Mono})
+			if x.Num != s.Self().Num && (!is.InSyncHas(x) || x.Num == is.Owner) {
+				l.leavers[h] = append(l.leavers[h], leaver{x, s.Table().Epoch, s.Now().Mono})
 			}
 		}
 		for _, x := range was.InSync {
@@ -44,30 +44,30 @@ func (l *Lender) OnTable(old *ring.Table) {
 			}
 		}
 		if is.Epoch != was.Epoch+1 { // any member may have been a replica in between
-			for i := range s.Table.Members {
-				add(s.Table.Members[i].Incarnation())
+			for i := range s.Table().Members {
+				add(s.Table().Members[i].Incarnation())
 			}
 		}
 	}
 }
 
 func (l *Lender) isUnaware(x leaver) bool {
-	return l.s.Now.Since(x.at) < unawareFor && l.s.Peer(x.who.Num).Epoch < x.table
+	return l.s.Now().Since(x.at) < unawareFor && l.peers.Peer(x.who.Num).Epoch() < x.table
 }
 
 // MayCommit reports whether no former replica of a slot can still use a lease from this member.
 func (l *Lender) MayCommit(h ring.Slot) bool {
 	return !slices.ContainsFunc(l.leavers[h], func(x leaver) bool {
-		if l.s.Now.Since(x.at) >= length(l.s) || !l.isUnaware(x) {
+		if l.s.Now().Since(x.at) >= length(l.s) || !l.isUnaware(x) {
 			return false
 		}
 		loan := l.loan(x.who)
-		return loan != nil && l.s.Now.Mono < loan.until
+		return loan != nil && l.s.Now().Mono < loan.until
 	})
 }
 
 // MayOpen reports whether no former replica of a slot can still use a lease from an earlier owner. Those
 // have granted none since the slot was sealed.
 func (l *Lender) MayOpen(h ring.Slot, sealed int64) bool {
-	return lessDrift(l.s.Now.Mono-sealed) >= int64(length(l.s)) || !slices.ContainsFunc(l.leavers[h], l.isUnaware)
+	return lessDrift(l.s.Now().Mono-sealed) >= int64(length(l.s)) || !slices.ContainsFunc(l.leavers[h], l.isUnaware)
 }

@@ -14,7 +14,8 @@ const reportTimeout = time.Second
 
 // Lender grants read leases to the replicas of this member's slots.
 type Lender struct {
-	s     *replica.State
+	s     *replica.Store
+	peers *replica.Peers
 	owner Owner
 	terms *terms
 	loans []*loan
@@ -74,19 +75,19 @@ func (l *Lender) OnReport(from ring.Incarnation, m *message.ReadReport) {
 // grant sends a lease. It ends with this member's own, after which another member may own the slots.
 func (l *Lender) grant(x *loan, asked int64) {
 	s := l.s
-	x.open, x.asked, x.heard = true, asked, s.Now.Mono
-	x.until = min(s.Now.Mono+int64(length(s)), s.Standing.LeaseUntil())
+	x.open, x.asked, x.heard = true, asked, s.Now().Mono
+	x.until = min(s.Now().Mono+int64(length(s)), s.LeaseUntil())
 	x.told = message.Committed{Lease: s.NextSeq(), Below: l.owner.FirstPending()}
-	m := &message.ReadLease{Committed: x.told, Table: s.Table.Epoch, Until: x.onTheirClock(x.until)}
-	m.Slots = make([]message.LeasedSlot, 0, ring.Slots/len(s.Table.Members)+1)
+	m := &message.ReadLease{Committed: x.told, Table: s.Table().Epoch, Until: x.onTheirClock(x.until)}
+	m.Slots = make([]message.LeasedSlot, 0, ring.Slots/len(s.Table().Members)+1)
 	for h := range ring.Slot(ring.Slots) {
-		if l.owner.IsSettled(h) && s.Table.Slots[h].InSyncHas(x.to) {
+		if l.owner.IsSettled(h) && s.Table().Slots[h].InSyncHas(x.to) {
 			m.Slots = append(m.Slots, message.LeasedSlot{
-				Slot: h, Sum: checksum(s, h), Pending: l.owner.LastPending(h), Term: l.terms[h], Touched: s.Now.Since(l.owner.LastTouch(h)),
+				Slot: h, Sum: checksum(s, h), Pending: l.owner.LastPending(h), Term: l.terms[h], Touched: s.Now().Since(l.owner.LastTouch(h)),
 			})
 		}
 	}
-	s.Send(x.to, m)
+	l.peers.Send(x.to, m)
 }
 
 // Notify tells the receivers of a step's messages which writes are committed (R3). A notice costs no
@@ -94,12 +95,12 @@ func (l *Lender) grant(x *loan, asked int64) {
 func (l *Lender) Notify(sends []replica.Send) {
 	for i := range sends {
 		x := l.loan(sends[i].To)
-		if x == nil || sends[i].Bulk || x.told.Lease == 0 || x.until <= l.s.Now.Mono {
+		if x == nil || sends[i].Bulk || x.told.Lease == 0 || x.until <= l.s.Now().Mono {
 			continue
 		}
 		if below := l.owner.FirstPending(); below > x.told.Below {
 			x.told.Below = below
-			l.s.Send(x.to, new(x.told))
+			l.peers.Send(x.to, new(x.told))
 		}
 	}
 }
@@ -122,18 +123,18 @@ func (l *Lender) stopNotices() {
 func (l *Lender) Tick() {
 	s := l.s
 	for _, x := range l.loans {
-		if x.open && s.Now.Since(x.until) > reportTimeout {
+		if x.open && s.Now().Since(x.until) > reportTimeout {
 			x.open, l.lostReport = false, true
 		}
 	}
 	l.loans = slices.DeleteFunc(l.loans, func(x *loan) bool { return !x.open && s.Incarnation(x.to.Num) != x.to })
-	if l.lostReport && s.Now.Since(l.compensated) > reportTimeout {
+	if l.lostReport && s.Now().Since(l.compensated) > reportTimeout {
 		l.compensate()
 	}
 	l.endRecalls()
 	for _, r := range l.recalls {
 		for _, x := range r.from {
-			s.ReportSilent(x.to.Num, s.Now.Since(r.began))
+			l.peers.ReportSilent(x.to.Num, s.Now().Since(r.began))
 		}
 	}
 }

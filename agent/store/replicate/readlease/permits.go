@@ -20,10 +20,10 @@ func (l *Lender) Permit(to ring.Incarnation, e *session.Entry) {
 	if x == nil || !x.open || e.TTL < minIdleTime || !s.IsLeased() || !l.owner.IsSettled(h) || l.recallOf(h) != nil {
 		return
 	}
-	until := min(e.CopyDeadline-int64(e.TTL), s.Now.Mono) + int64(s.TouchLag(e))
-	if until > s.Now.Mono && s.Table.Slots[h].InSyncHas(to) {
+	until := min(e.CopyDeadline-int64(e.TTL), s.Now().Mono) + int64(s.TouchLag(e))
+	if until > s.Now().Mono && s.Table().Slots[h].InSyncHas(to) {
 		e.Permit, l.permitted[h] = l.terms[h], true
-		s.Send(to, &message.Permit{SlotEpoch: s.At(h), ID: e.ID, Version: e.Version(), Term: e.Permit, Until: x.onTheirClock(until)})
+		l.peers.Send(to, &message.Permit{SlotEpoch: s.At(h), ID: e.ID, Version: e.Version(), Term: e.Permit, Until: x.onTheirClock(until)})
 	}
 }
 
@@ -34,7 +34,7 @@ func (l *Lender) apply(uses []message.Use) {
 			continue
 		}
 		if u.Renewed && e.Permit != 0 { // otherwise a later write has set another idle time
-			l.owner.Renewed(e, l.s.Now.Mono-int64(u.Ago))
+			l.owner.Renewed(e, l.s.Now().Mono-int64(u.Ago))
 		}
 		e.Referenced = u.ID.IsKey()
 	}
@@ -42,7 +42,7 @@ func (l *Lender) apply(uses []message.Use) {
 
 // compensate gives sessions the latest deadline that a lost report could have, so that none expires early.
 func (l *Lender) compensate() {
-	l.lostReport, l.compensated = false, l.s.Now.Mono
+	l.lostReport, l.compensated = false, l.s.Now().Mono
 	for h := range ring.Slot(ring.Slots) {
 		l.compensateSlot(h)
 	}
@@ -55,7 +55,7 @@ func (l *Lender) compensateSlot(h ring.Slot) {
 	}
 	for e := range s.Records.InSlot(h) {
 		if !e.Dead && l.IsLent(e) {
-			s.Records.Extend(e, min(e.CopyDeadline+int64(s.TouchLag(e)), s.Now.Mono+int64(e.TTL)))
+			s.Records.Extend(e, min(e.CopyDeadline+int64(s.TouchLag(e)), s.Now().Mono+int64(e.TTL)))
 		}
 	}
 }
@@ -86,11 +86,11 @@ func (l *Lender) Recall(h ring.Slot, then func()) bool {
 	s, r := l.s, l.recallOf(h)
 	if r == nil {
 		l.terms[h]++
-		r = &recall{Recall: &message.Recall{SlotEpoch: s.At(h), Term: l.terms[h], Number: s.NextSeq()}, began: s.Now.Mono}
+		r = &recall{Recall: &message.Recall{SlotEpoch: s.At(h), Term: l.terms[h], Number: s.NextSeq()}, began: s.Now().Mono}
 		for _, x := range l.loans {
 			if x.open {
 				r.from = append(r.from, x)
-				s.Send(x.to, r.Recall)
+				l.peers.Send(x.to, r.Recall)
 			}
 		}
 		l.recalls = append(l.recalls, r)
@@ -115,7 +115,7 @@ func (l *Lender) onRecalled(x *loan, number uint64) {
 func (l *Lender) endRecalls() {
 	var ready []func()
 	l.recalls = slices.DeleteFunc(l.recalls, func(r *recall) bool {
-		if len(r.from) > 0 && l.s.Now.Since(r.began) < length(l.s) {
+		if len(r.from) > 0 && l.s.Now().Since(r.began) < length(l.s) {
 			return false
 		}
 		if len(r.from) > 0 || l.lostReport { // those that wait may write back the deadline that they read

@@ -28,26 +28,26 @@ type Owner interface {
 type terms [ring.Slots]uint32
 
 // New returns both sides of a member's read leases.
-func New(s *replica.State, owner Owner) (*Lender, *Borrower) {
+func New(s *replica.Store, peers *replica.Peers, owner Owner) (*Lender, *Borrower) {
 	t := new(terms) // shared, because a member changes sides
 	for h := range t {
 		t[h] = 1
 	}
-	return &Lender{s: s, owner: owner, terms: t}, &Borrower{s: s, terms: t}
+	return &Lender{s: s, peers: peers, owner: owner, terms: t}, &Borrower{s: s, peers: peers, terms: t}
 }
 
 // length returns how long a lease lasts. It is over before the leader can remove a slow replica, which so
 // delays no write more for having a lease.
-func length(s *replica.State) time.Duration { return s.Params.Slow * 5 / 6 }
+func length(s *replica.Store) time.Duration { return s.Params.Slow * 5 / 6 }
 
 // lessDrift returns a time that passes on any other member's clock before d does on this one's.
 func lessDrift(d int64) int64 { return d - 2*int64(ring.MaxDrift(time.Duration(d))) }
 
 // isOn reports whether the cluster uses read leases. With an external store, replicas hold no records.
-func isOn(s *replica.State) bool { return s.Table.Speaks(member.Protocol3) && !s.HasBackend() }
+func isOn(s *replica.Store) bool { return s.Table().Speaks(member.Protocol3) && !s.HasBackend() }
 
 // checksum returns that of a slot's records. It costs less than session.Table.Sum.
-func checksum(s *replica.State, h ring.Slot) (sum uint64) {
+func checksum(s *replica.Store, h ring.Slot) (sum uint64) {
 	for _, bucket := range s.Records.BucketSums(h) {
 		sum += bucket
 	}

@@ -24,7 +24,7 @@ func (b *Borrower) OnPermit(from ring.Incarnation, m *message.Permit) {
 // OnRecall gives up a slot's permits, and reports all renewals.
 func (b *Borrower) OnRecall(from ring.Incarnation, m *message.Recall) {
 	l := b.leaseFrom(from)
-	if l == nil || m.Epoch > b.s.Table.Slots[m.Slot].Epoch {
+	if l == nil || m.Epoch > b.s.Table().Slots[m.Slot].Epoch {
 		return
 	}
 	if b.isOwner(from, m.SlotEpoch) {
@@ -48,10 +48,10 @@ func (b *Borrower) followTerm(h ring.Slot, term uint32) {
 // Renew restarts the idle time of a session that Find has returned. It reports false without a permit (R4).
 func (b *Borrower) Renew(e *session.Entry) bool {
 	s := b.s
-	if e.Permit != b.terms[e.Slot()] || e.ID.IsKey() && s.IsAway() || s.Now.Mono+int64(e.TTL-s.TouchLag(e)) > e.CopyDeadline {
+	if e.Permit != b.terms[e.Slot()] || e.ID.IsKey() && s.IsAway() || s.Now().Mono+int64(e.TTL-s.TouchLag(e)) > e.CopyDeadline {
 		return false
 	}
-	s.Records.Use(e, s.Now.Mono)
+	s.Records.Use(e, s.Now().Mono)
 	e.RenewedHere = true
 	b.Use(e)
 	return true
@@ -78,7 +78,7 @@ func (b *Borrower) BeforeForward(e *session.Entry) {
 // Tick sends the final report for each lease that is over.
 func (b *Borrower) Tick() {
 	for _, l := range b.leases {
-		if l.asked != 0 && b.s.Now.Since(l.asked) >= length(b.s) {
+		if l.asked != 0 && b.s.Now().Since(l.asked) >= length(b.s) {
 			l.asked = 0
 			b.report(l, &message.ReadReport{Final: true})
 		}
@@ -88,7 +88,7 @@ func (b *Borrower) Tick() {
 func (b *Borrower) report(l *lease, m *message.ReadReport) {
 	l.report++
 	m.Number, m.Uses = l.report, b.takeUses(l)
-	b.s.Send(l.from, m)
+	b.peers.Send(l.from, m)
 }
 
 func (b *Borrower) takeUses(l *lease) []message.Use {
@@ -96,7 +96,7 @@ func (b *Borrower) takeUses(l *lease) []message.Use {
 	for i, e := range l.used {
 		uses[i] = message.Use{Slot: e.Slot(), ID: e.ID, Renewed: e.RenewedHere}
 		if e.RenewedHere {
-			uses[i].Ago = b.s.Now.Since(e.Used)
+			uses[i].Ago = b.s.Now().Since(e.Used)
 		}
 		e.Unreported, e.RenewedHere = false, false
 	}

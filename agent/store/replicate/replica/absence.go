@@ -42,27 +42,27 @@ func (a *Absence) Settled() uint64 { return a.settled }
 func (a *Absence) HasForgotten() bool { return a.forgotten != 0 }
 
 // AllPresent reports whether no member is away or has hinted records.
-func (s *State) AllPresent() bool { return s.Now.Mono < s.Absence.presentUntil }
+func (s *Store) AllPresent() bool { return s.now.Mono < s.Absence.presentUntil }
 
 // MarksKeys reports whether keys get session.Marks. A store outside of the members never merges.
-func (s *State) MarksKeys() bool { return s.Table.Speaks(member.Protocol4) && !s.HasBackend() }
+func (s *Store) MarksKeys() bool { return s.table.Speaks(member.Protocol4) && !s.HasBackend() }
 
 // IsAway reports whether writes must allow for a merge with a member that is away.
-func (s *State) IsAway() bool { return !s.Refuse && !s.AllPresent() && s.MarksKeys() }
+func (s *Store) IsAway() bool { return !s.Refuses() && !s.AllPresent() && s.MarksKeys() }
 
 // Sides returns what a write needs to know about other sides. e is the session's entry, or nil.
-func (s *State) Sides(h ring.Slot, e *session.Entry) session.Sides {
+func (s *Store) Sides(h ring.Slot, e *session.Entry) session.Sides {
 	a := &s.Absence
 	sides := session.Sides{Marks: s.MarksKeys(), Away: s.IsAway(), Settled: a.settled}
 	if sides.Away {
 		sides.Alone, sides.Blind, sides.Forgotten = s.IsAlone(), s.Holds(h) != Complete, a.forgotten
-		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.Started.Mono) && e.Created > s.Started.Wall
+		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.started.Mono) && e.Created > s.started.Wall
 	}
 	return sides
 }
 
 // Bury removes a tombstone, or any record that its owner has discarded.
-func (s *State) Bury(e *session.Entry) {
+func (s *Store) Bury(e *session.Entry) {
 	s.Remove(e)
 	rec, h := &e.Header, e.Slot()
 	if !rec.ID.Named() {
@@ -79,12 +79,12 @@ func (s *State) Bury(e *session.Entry) {
 
 // IsOldFlush reports whether a record is a flush that comes too late. Keys that were created after it may
 // no longer show that they have seen it.
-func (s *State) IsOldFlush(rec *session.Record) bool {
+func (s *Store) IsOldFlush(rec *session.Record) bool {
 	return rec.IsFlush() && (rec.Deleted <= s.Absence.settled || s.WallTime().Sub(session.TimeOf(rec.Deleted)) >= s.Params.Tombstone)
 }
 
 // FirstVersion returns the version that a new session with a named id has to exceed.
-func (s *State) FirstVersion(h ring.Slot) session.Version {
+func (s *Store) FirstVersion(h ring.Slot) session.Version {
 	if g := s.Gen(h, nil); g.Compare(s.floors[h].Gen) > 0 {
 		return session.Version{Gen: g}
 	}
@@ -92,8 +92,11 @@ func (s *State) FirstVersion(h ring.Slot) session.Version {
 }
 
 // Merge merges the full records of two updates; a may be nil.
-func (s *State) Merge(a, b *session.Update) *session.Update {
+func (s *Store) Merge(a, b *session.Update) *session.Update {
 	m, conflicts := session.MergeUpdates(a, b, s.Absence.settled, s.WallTime())
-	s.Stats.MergeConflicts += uint64(conflicts)
+	s.conflicts += uint64(conflicts)
 	return m
 }
+
+// MergeConflicts counts the attributes that both sides of a partition had changed.
+func (s *Store) MergeConflicts() uint64 { return s.conflicts }

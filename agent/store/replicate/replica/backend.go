@@ -19,7 +19,7 @@ func BackendVersion(generation uint64, rec *session.Record) session.Version {
 const forever = 100 * 365 * 24 * time.Hour
 
 // ToBackend returns a session as the store keeps it.
-func (s *State) ToBackend(generation uint64, u *session.Update) *backend.Session {
+func (s *Store) ToBackend(generation uint64, u *session.Update) *backend.Session {
 	rec := u.Full
 	left := u.Left
 	switch {
@@ -34,18 +34,18 @@ func (s *State) ToBackend(generation uint64, u *session.Update) *backend.Session
 	now := s.WallTime()
 	return &backend.Session{
 		ID: rec.ID, Version: BackendVersion(generation, rec), Dead: rec.Dead, Group: rec.Label(), Principal: rec.Labels().Principal, Size: rec.Size(),
-		Saved: now, Deadline: now.Add(left), Data: session.AppendUpdate(make([]byte, 0, rec.Size()+256), u, s.Now.Mono),
+		Saved: now, Deadline: now.Add(left), Data: session.AppendUpdate(make([]byte, 0, rec.Size()+256), u, s.now.Mono),
 	}
 }
 
 var errOtherSession = errors.New("the store has the data of another session")
 
 // FromBackend takes a session from the store into memory.
-func (s *State) FromBackend(h ring.Slot, found *backend.Session) error {
+func (s *Store) FromBackend(h ring.Slot, found *backend.Session) error {
 	now := s.WallTime()
 	elapsed := max(now.Sub(found.Saved), 0)
 	r := codec.NewReader(found.Data)
-	u := session.ReadUpdate(r, s.Now.Mono-int64(elapsed))
+	u := session.ReadUpdate(r, s.now.Mono-int64(elapsed))
 	if err := r.Done(); err != nil {
 		return err
 	}
@@ -60,14 +60,14 @@ func (s *State) FromBackend(h ring.Slot, found *backend.Session) error {
 	}
 	if e := s.Records.Get(h, found.ID); e != nil {
 		if e.Generation == found.Version.Gen.Epoch && e.Ver == u.Full.Ver {
-			s.Records.Extend(e, s.Now.Mono+int64(left)) // another member may have served it
+			s.Records.Extend(e, s.now.Mono+int64(left)) // another member may have served it
 			return nil
 		}
 		s.Records.Remove(e)
 	}
-	e := s.Records.Put(h, u.Full, s.Now.Mono, u.Age+elapsed, max(left, 1))
+	e := s.Records.Put(h, u.Full, s.now.Mono, u.Age+elapsed, max(left, 1))
 	e.Generation = found.Version.Gen.Epoch
-	if e.Deadline = s.Now.Mono + int64(left); u.Full.TTL == 0 && !u.Full.Dead {
+	if e.Deadline = s.now.Mono + int64(left); u.Full.TTL == 0 && !u.Full.Dead {
 		e.Deadline = 0
 	}
 	s.ExtendDeadline(e)

@@ -39,34 +39,34 @@ func (c *Clock) See(hlc uint64) { c.hlc = max(c.hlc, hlc) }
 func (c *Clock) Latest() time.Time { return session.TimeOf(c.hlc) }
 
 // WallTime returns the time, which differs by at most maxClockError from that of most members.
-func (s *State) WallTime() time.Time { return time.UnixMilli(s.Now.Wall + s.Clock.offset) }
+func (s *Store) WallTime() time.Time { return time.UnixMilli(s.now.Wall + s.Clock.offset) }
 
 // Stamp returns the next stamp.
-func (s *State) Stamp() session.Stamp {
+func (s *Store) Stamp() session.Stamp {
 	c := &s.Clock
-	c.hlc = max(c.hlc+1, uint64(max(0, s.Now.Wall+c.offset))<<16)
-	return session.Stamp{HLC: c.hlc, Num: s.Self.Num}
+	c.hlc = max(c.hlc+1, uint64(max(0, s.now.Wall+c.offset))<<16)
+	return session.Stamp{HLC: c.hlc, Num: s.self.Num}
 }
 
 // Measure takes how far another member's wall clock was ahead of this one's when a
 // connection was made.
-func (c *Clock) Measure(s *State, peer ring.Incarnation, ahead time.Duration) {
-	if m := s.Table.Member(peer.Num); m == nil || m.Incarnation() != peer || peer == s.Self {
+func (c *Clock) Measure(s *View, peer ring.Incarnation, ahead time.Duration) {
+	if m := s.table.Member(peer.Num); m == nil || m.Incarnation() != peer || peer == s.self {
 		return
 	}
 	if c.ahead == nil {
 		c.ahead = map[ring.Incarnation]int64{}
 	}
 	// Compared with Mono, since that does not jump if this member's clock is set.
-	c.measured = epoch(s.Now)
+	c.measured = epoch(s.now)
 	c.ahead[peer] = ahead.Milliseconds() + c.measured
 	c.correct(s)
 }
 
 // Tick corrects the clock once a second, and at once if it was set.
-func (c *Clock) Tick(s *State) {
-	if c.correctAt <= s.Now.Mono || isOff(epoch(s.Now)-c.corrected) {
-		c.correctAt = s.Now.Mono + 1e9
+func (c *Clock) Tick(s *View) {
+	if c.correctAt <= s.now.Mono || isOff(epoch(s.now)-c.corrected) {
+		c.correctAt = s.now.Mono + 1e9
 		c.correct(s)
 	}
 }
@@ -76,17 +76,17 @@ func isOff(ms int64) bool { return ms > maxClockError || ms < -maxClockError }
 // correct takes the median of all clocks. This member's counts as it was at the last measurement, since
 // the others know no later state. Of two clocks in the middle it takes the one nearer to its own, so that
 // in a cluster of two neither follows the other.
-func (c *Clock) correct(s *State) {
+func (c *Clock) correct(s *View) {
 	var offsets []int64
-	c.corrected = epoch(s.Now)
-	for i := range s.Table.Members {
-		m := &s.Table.Members[i]
-		if ahead, ok := c.ahead[m.Incarnation()]; ok && m.State != ring.Down && m.Num != s.Self.Num {
+	c.corrected = epoch(s.now)
+	for i := range s.table.Members {
+		m := &s.table.Members[i]
+		if ahead, ok := c.ahead[m.Incarnation()]; ok && m.State != ring.Down && m.Num != s.self.Num {
 			offsets = append(offsets, ahead-c.corrected)
 		}
 	}
 	for peer := range c.ahead {
-		if m := s.Table.Member(peer.Num); m == nil || m.Incarnation() != peer {
+		if m := s.table.Member(peer.Num); m == nil || m.Incarnation() != peer {
 			delete(c.ahead, peer)
 		}
 	}

@@ -9,15 +9,15 @@ import (
 
 // NextSpan returns the parts of a slot, from one on, that one comparison with a replica covers. Earlier releases
 // compare only whole slots.
-func (s *State) NextSpan(h ring.Slot, from session.Part) session.Span {
-	if !s.Table.Speaks(member.Protocol4) {
+func (s *Store) NextSpan(h ring.Slot, from session.Part) session.Span {
+	if !s.table.Speaks(member.Protocol4) {
 		return session.WholeSlot()
 	}
 	return s.Records.NextSpan(h, from, s.Params.StepRecords)
 }
 
 // Compare returns the message that asks a replica where it differs in a span.
-func (s *State) Compare(h ring.Slot, span session.Span, why message.Purpose, tag uint64) *message.Compare {
+func (s *Store) Compare(h ring.Slot, span session.Span, why message.Purpose, tag uint64) *message.Compare {
 	m := &message.Compare{SlotEpoch: s.At(h), Purpose: why, Tag: tag}
 	if span == session.WholeSlot() && s.NextSpan(h, 0) == span {
 		m.Buckets = s.Records.BucketSums(h)

@@ -1,11 +1,12 @@
-// Package replica holds the state of one member in the replication protocol: the
-// newest table, the records, what is known of the other members, the clock for
-// stamps and the log for the disk.
+// Package replica has what the parts of the replication protocol work with. Each type keeps its state private, and
+// none is safe for concurrent use.
 //
-// State answers questions that every part of the protocol asks: which member
-// serves a slot, which copies must acknowledge a write, whether the lease is
-// valid. It also collects what a step sends. It promises that each change of a
-// record is logged before anything that depends on it leaves.
+//   - View says which member serves a slot, whether the lease is valid, and what time it is. The parts only read
+//     that; the Node changes it through a Driver.
+//   - Store has the records, their log and their hints.
+//   - Peers sends messages, and knows how the other members respond.
+//
+// Together they promise that each change of a record is logged before anything that depends on it leaves.
 //
 // Owns is what the table says. IsOpen is true from the end of the takeover on. Serves adds
 // what a member does without a leader. LeaseOver and MayServe say whether it may answer now.

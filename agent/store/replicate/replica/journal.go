@@ -59,82 +59,98 @@ func (j *Journal) Last() uint64 { return j.last }
 // Store returns the id of the disk that holds everything; 0 if there is none.
 func (j *Journal) Store() ring.Store { return j.store }
 
-// logRecordOf returns the number of the log record that must be on disk before m
+// recordOf returns the number of the log record that must be on disk before m
 // leaves.
-func (s *State) logRecordOf(m message.Message) uint64 {
+func (j *Journal) recordOf(m message.Message) uint64 {
 	switch m.(type) {
 	case *message.Ack, *message.RecordAck, *message.SealAck, *message.Listing, *message.Records, *message.TouchAck, *message.HandoffAck, *message.DropPermit:
-		return s.Journal.last
+		return j.last
 	case *message.ReadLease, *message.Committed, *message.Permit: // the receiver shows clients what these confirm
-		return s.Journal.last
+		return j.last
 	}
 	return 0
 }
 
 // appendRecord begins the next log record.
-func (s *State) appendRecord(kind byte, h ring.Slot) []byte {
+func (s *Store) appendRecord(kind byte, h ring.Slot) []byte {
 	s.Journal.last++
-	s.Out.Logged = s.Journal.last
-	return binary.AppendUvarint(append(s.Out.Log, kind), uint64(h))
+	s.out.Logged = s.Journal.last
+	return binary.AppendUvarint(append(s.out.Log, kind), uint64(h))
 }
 
 // LogUpdate logs a change of a session.
-func (s *State) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
+func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
 	var flags byte
 	if hinted {
 		flags |= putHinted
 	}
-	if u.Full == nil && !s.Refuse {
+	if u.Full == nil && !s.Refuses() {
 		flags |= putKeepDead
 	}
-	s.Out.Log = session.AppendUpdate(append(s.appendRecord(logPut, h), flags), u, s.Now.Mono)
+	s.out.Log = session.AppendUpdate(append(s.appendRecord(logPut, h), flags), u, s.now.Mono)
 }
 
 // LogRecord logs the full record of a session.
-func (s *State) LogRecord(e *session.Entry) {
+func (s *Store) LogRecord(e *session.Entry) {
 	s.LogUpdate(e.Slot(), e.Hinted, s.StoredUpdate(e))
 	e.Logged = s.Journal.last
 }
 
+// AppendRecords appends some of a slot's records, as Load reads them. It is called between steps.
+func (s *Store) AppendRecords(b []byte, t Time, h ring.Slot, which func(*session.Entry) bool) []byte {
+	s.now, s.out = t, &Out{Log: b}
+	s.Records.Each(h, func(e *session.Entry) bool {
+		if which(e) {
+			s.LogUpdate(h, e.Hinted, s.StoredUpdate(e))
+		}
+		return true
+	})
+	b, s.out = s.out.Log, nil
+	return b
+}
+
 // LogRemoval logs that there is no record of a session.
-func (s *State) LogRemoval(h ring.Slot, id session.ID) {
-	s.Out.Log = codec.AppendBytes(s.appendRecord(logRemove, h), id)
+func (s *Store) LogRemoval(h ring.Slot, id session.ID) {
+	s.out.Log = codec.AppendBytes(s.appendRecord(logRemove, h), id)
 }
 
 // LogTouch logs how long a session lives on after it was used.
-func (s *State) LogTouch(e *session.Entry) {
+func (s *Store) LogTouch(e *session.Entry) {
 	if s.Journal.on && !e.Dead && e.Deadline != 0 {
 		b := codec.AppendBytes(s.appendRecord(logTouch, e.Slot()), e.ID)
-		s.Out.Log = binary.AppendUvarint(b, uint64(s.TimeLeft(e)))
+		s.out.Log = binary.AppendUvarint(b, uint64(s.TimeLeft(e)))
 	}
 }
 
+// Discards returns the table's Discards that this member has obeyed (E2).
+func (s *Store) Discards() uint32 { return s.discards }
+
 // SetDiscards sets and logs Discards.
-func (s *State) SetDiscards(count uint32) {
-	s.Discards = count
+func (s *Store) SetDiscards(count uint32) {
+	s.discards = count
 	if s.Journal.on {
-		s.Out.Log = binary.AppendUvarint(s.appendRecord(logDiscards, 0), uint64(count))
+		s.out.Log = binary.AppendUvarint(s.appendRecord(logDiscards, 0), uint64(count))
 	}
 }
 
 // SetStore takes the id of the disk that holds everything, or 0. Without one,
 // nothing is logged until the next BeginDump. With doubt, an earlier id may still be
 // on the disk: the log goes on, since answers wait for its numbers.
-func (s *State) SetStore(id ring.Store, doubt bool) {
+func (s *Store) SetStore(id ring.Store, doubt bool) {
 	s.Journal.on, s.Journal.store = id != ring.Store{} || doubt, id
 }
 
 // BeginDump begins to log everything again. Until DumpSlot has come to a slot, its
 // changes are logged as full records, so that the log before this point can be
 // deleted.
-func (s *State) BeginDump() { s.Journal.on, s.Journal.whole, s.Journal.nextPart = true, 0, 0 }
+func (s *Store) BeginDump() { s.Journal.on, s.Journal.whole, s.Journal.nextPart = true, 0, 0 }
 
 // DumpSlot logs the next records of a slot, and then calls logPending. It reports whether the slot has more. It is
 // called for each slot in order.
-func (s *State) DumpSlot(h ring.Slot, logPending func()) (more bool) {
+func (s *Store) DumpSlot(h ring.Slot, logPending func()) (more bool) {
 	j := &s.Journal
 	if h == 0 {
-		s.SetDiscards(s.Discards)
+		s.SetDiscards(s.discards)
 	}
 	span := s.Records.NextSpan(h, j.nextPart, s.Params.StepRecords)
 	for _, e := range session.ByUse(s.Records.InParts(h, span.Has)) {
@@ -150,7 +166,7 @@ func (s *State) DumpSlot(h ring.Slot, logPending func()) (more bool) {
 // Load applies log records of an earlier run, in their order, before the first step.
 // elapsed is the time since they were written: sessions have aged by that. Load
 // returns ErrJournal for damaged records, after it has applied those before them.
-func (s *State) Load(records []byte, elapsed time.Duration) error {
+func (s *Store) Load(records []byte, elapsed time.Duration) error {
 	r := codec.NewReader(records)
 	l := loader{s, elapsed}
 	for r.Len() > 0 && r.Err() == nil {
@@ -166,14 +182,14 @@ func (s *State) Load(records []byte, elapsed time.Duration) error {
 
 // loader applies log records that were written some time ago.
 type loader struct {
-	*State
+	*Store
 	elapsed time.Duration
 }
 
 // record applies one record. The caller finds errors of r.
 func (l loader) record(r *codec.Reader) error {
 	kind, h := r.Byte(), message.ReadSlot(r)
-	writtenAt := l.Now.Mono - int64(l.elapsed)
+	writtenAt := l.now.Mono - int64(l.elapsed)
 	switch kind {
 	case logPut:
 		flags := r.Byte()
@@ -199,7 +215,7 @@ func (l loader) record(r *codec.Reader) error {
 		}
 	case logDiscards:
 		if k := r.Uvarint(); r.Err() == nil && k <= math.MaxUint32 {
-			l.Discards = uint32(k)
+			l.discards = uint32(k)
 		}
 	default:
 		r.Fail(fmt.Errorf("record of kind %d: %w", kind, codec.ErrMalformed))
@@ -212,20 +228,20 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	if e := l.Records.Get(h, u.ID); e != nil {
 		rec = e.Record()
 	}
-	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.Now.Mono)
+	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.now.Mono)
 	if err != nil {
 		return fmt.Errorf("%w: a change is not based on the record before it: %w", ErrJournal, err)
 	}
 	l.Clock.See(next.Newest())
-	l.TimesAlone = max(l.TimesAlone, next.Gen.Detach)
+	l.timesAlone = max(l.timesAlone, next.Gen.Detach)
 	left := u.Left
 	if left > 0 {
 		left = max(left-l.elapsed, 1)
 	}
-	e := l.Records.Put(h, next, l.Now.Mono, u.Age+l.elapsed, left)
-	if left == 1 && !next.Dead && e.Deadline == l.Now.Mono+1 {
+	e := l.Records.Put(h, next, l.now.Mono, u.Age+l.elapsed, left)
+	if left == 1 && !next.Dead && e.Deadline == l.now.Mono+1 {
 		// It has expired meanwhile. A takeover's margin must count from then, and 0 would mean never.
-		e.Deadline = cmp.Or(l.Now.Mono+int64(u.Left-l.elapsed), 1)
+		e.Deadline = cmp.Or(l.now.Mono+int64(u.Left-l.elapsed), 1)
 	}
 	l.setHinted(e, flags&putHinted != 0)
 	return nil
@@ -235,7 +251,7 @@ func (l loader) setHinted(e *session.Entry, hinted bool) {
 	if e.Hinted != hinted {
 		l.Records.SetHinted(e, hinted)
 		if hinted {
-			l.Hints = append(l.Hints, Hint{Entry: e, Since: l.Now.Mono - int64(l.elapsed)})
+			l.hints = append(l.hints, Hint{Entry: e, Since: l.now.Mono - int64(l.elapsed)})
 		}
 	}
 }

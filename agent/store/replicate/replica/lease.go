@@ -11,35 +11,50 @@ import (
 
 // Lease is the right to serve slots for a while, which the leader grants (N2).
 type Lease struct {
-	*State
-	GrantedAt int64 // when the last grant came
-	SentAt    int64 // when the Renew was sent that it answers
-	RenewAt   int64 // when this member asks for the next one
-	Leader    member.Number
-	Term      uint64
-
-	// Saved is the id of sessions saved at a stop: of those that this process has loaded, until a
-	// table names it, and of its own once it stops. Lacks has the slots that they do not cover.
-	Saved ring.Store
-	Lacks ring.SlotSet
+	*Store
+	grantedAt int64
+	sentAt    int64
+	renewAt   int64 // when this member asks for the next one
+	leader    member.Number
+	term      uint64
+	saved     ring.Store
+	lacks     ring.SlotSet
 
 	last       *ring.Renew // sent
 	operations uint64      // until then
 }
 
-// Tick asks for the next lease. An idle member leaves out every second request.
-func (l *Lease) Tick() {
-	if l.RenewAt > l.Now.Mono {
+// GrantedAt returns when the last grant came.
+func (l *Lease) GrantedAt() int64 { return l.grantedAt }
+
+// SentAt returns when the request was sent that this grant answers.
+func (l *Lease) SentAt() int64 { return l.sentAt }
+
+// Leader returns the member that has sent it, and its term.
+func (l *Lease) Leader() (member.Number, uint64) { return l.leader, l.term }
+
+// RenewNow has the next tick ask for a lease.
+func (l *Lease) RenewNow() { l.renewAt = 0 }
+
+// SetSaved tells the leader the id of sessions saved at a stop: of those that this process has loaded, until a
+// table names it, and of its own once it stops. lacks has the slots that they do not cover.
+func (l *Lease) SetSaved(id ring.Store, lacks ring.SlotSet) {
+	l.saved, l.lacks, l.renewAt = id, lacks, 0
+}
+
+// Tick asks for the next lease. A member whose count of operations stands still leaves out every second request.
+func (l *Lease) Tick(operations uint64) {
+	if l.renewAt > l.now.Mono {
 		return
 	}
-	forced, gap := l.RenewAt == 0, int64(l.Params.Renew*9/10) // a tick may come a little early
-	l.RenewAt = l.Now.Mono + gap
-	next, operations := l.renewal(), l.Stats.Reads+l.Stats.Writes
-	if !forced && operations == l.operations && l.Now.Mono < l.SentAt+2*gap && isRepetition(l.last, next) {
+	forced, gap := l.renewAt == 0, int64(l.Params.Renew*9/10) // a tick may come a little early
+	l.renewAt = l.now.Mono + gap
+	next := l.renewal()
+	if !forced && operations == l.operations && l.now.Mono < l.sentAt+2*gap && isRepetition(l.last, next) {
 		return
 	}
 	l.last, l.operations = next, operations
-	l.Out.Leader = append(l.Out.Leader, next)
+	l.ToLeader(next)
 }
 
 // isRepetition reports whether a request tells the leader nothing that the one before did not.
@@ -53,13 +68,13 @@ const idleAfter = time.Minute
 // renewal has the state of the slots that this member owns, for the leader's plans.
 func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
-		From: ring.Incarnation{Num: l.Self.Num, Boot: l.Boot}, ID: l.ID, Sent: l.Now.Mono, Epoch: l.Table.Epoch, Store: l.Journal.Store(),
+		From: ring.Incarnation{Num: l.self.Num, Boot: l.Boot}, ID: l.ID, Sent: l.now.Mono, Epoch: l.table.Epoch, Store: l.Journal.Store(),
 	}
-	if l.Table.Speaks(member.Protocol4) {
+	if l.table.Speaks(member.Protocol4) {
 		r.Stamp, r.Hinted, r.Forgotten = l.Stamp().HLC, l.Records.Hinted() > 0, l.Absence.forgotten
 	}
-	if l.Saved != (ring.Store{}) {
-		r.Store, r.Lacks = l.Saved, l.Lacks
+	if l.saved != (ring.Store{}) {
+		r.Store, r.Lacks = l.saved, l.lacks
 	}
 	for h := range ring.Slot(ring.Slots) {
 		if !l.Owns(h) {
@@ -68,7 +83,7 @@ func (l *Lease) renewal() *ring.Renew {
 		newest := l.Records.Newest(h)
 		r.Owned = append(r.Owned, ring.SlotLoad{
 			Slot: h, Open: l.IsOpen(h), Sessions: uint32(l.Records.Live(h)),
-			Idle: newest == nil || l.Now.Since(newest.Used) > idleAfter,
+			Idle: newest == nil || l.now.Since(newest.Used) > idleAfter,
 		})
 	}
 	return r
@@ -77,14 +92,14 @@ func (l *Lease) renewal() *ring.Renew {
 // Accept returns when the lease of a grant ends. It counts from when this member asked for it (N2). It
 // reports false if the grant gives no lease: it is older than the last one, or for another member.
 func (l *Lease) Accept(g *ring.Grant) (until int64, ok bool) {
-	if g.Sent > l.Now.Mono || g.Sent < l.SentAt {
+	if g.Sent > l.now.Mono || g.Sent < l.sentAt {
 		return 0, false
 	}
-	l.SentAt, l.GrantedAt = g.Sent, l.Now.Mono
-	l.Leader, l.Term = g.Leader, g.Term
+	l.sentAt, l.grantedAt = g.Sent, l.now.Mono
+	l.leader, l.term = g.Leader, g.Term
 	length := cmp.Or(g.Lease, ring.ShortLease)
-	if g.Lease == 0 && l.Refuse {
+	if g.Lease == 0 && l.Refuses() {
 		length = ring.LeaseTime
 	}
-	return g.Sent + int64(length-ring.MaxDrift(length)), l.IsNamed() && (g.To.Num == l.Self.Num || g.To.Num == 0)
+	return g.Sent + int64(length-ring.MaxDrift(length)), l.IsNamed() && (g.To.Num == l.self.Num || g.To.Num == 0)
 }

@@ -10,14 +10,28 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/standing"
 )
 
+// Peers sends a member's messages, and keeps what it observes of the other members.
+type Peers struct {
+	*View
+	journal *Journal // that promises wait for
+	peers   map[member.Number]*Peer
+	pings   uint64 // the nonce of the last Ping
+	reports reports
+}
+
+// NewPeers returns the peers of the member that has a store.
+func NewPeers(s *Store) *Peers {
+	return &Peers{View: s.View, journal: &s.Journal, peers: map[member.Number]*Peer{}}
+}
+
 // Peer is what this member knows of another one.
 type Peer struct {
-	Epoch            ring.Epoch // the newest table that it has for certain
-	UnreachableUntil int64      // until then it counts as unreachable from here
-	HeardAt          int64      // when its last message arrived
-	Refused          bool       // because its address refused a connection
-	AliveUntil       int64      // the wall time at which gossip was last known to see it alive
-	Delays           Delays     // of its acknowledgements of writes served here
+	epoch            ring.Epoch // the newest table that it has for certain
+	unreachableUntil int64      // until then it counts as unreachable from here
+	heardAt          int64      // when its last message arrived
+	refused          bool       // because its address refused a connection
+	aliveUntil       int64      // the wall time at which gossip was last known to see it alive
+	delays           Delays     // of its acknowledgements of writes served here
 
 	boot        member.Boot // of the process that sent the last message
 	clock       int64       // its clock showed at least this
@@ -32,7 +46,7 @@ type Peer struct {
 }
 
 // Peer returns what is known of a member.
-func (s *State) Peer(num member.Number) *Peer {
+func (s *Peers) Peer(num member.Number) *Peer {
 	p := s.peers[num]
 	if p == nil {
 		p = &Peer{}
@@ -41,12 +55,30 @@ func (s *State) Peer(num member.Number) *Peer {
 	return p
 }
 
+// Epoch returns that of the newest table that the member has for certain.
+func (p *Peer) Epoch() ring.Epoch { return p.epoch }
+
+// HeardAt returns when its last message arrived.
+func (p *Peer) HeardAt() int64 { return p.heardAt }
+
+// Refused reports whether it was last found unreachable because its address refused a connection.
+func (p *Peer) Refused() bool { return p.refused }
+
+// AliveUntil returns the wall time of the last SeenAlive.
+func (p *Peer) AliveUntil() int64 { return p.aliveUntil }
+
+// SeenAlive notes that gossip has seen the member alive until a wall time.
+func (p *Peer) SeenAlive(until int64) { p.aliveUntil = until }
+
+// OnAck takes the time that the member has needed to acknowledge a write.
+func (p *Peer) OnAck(took time.Duration) { p.delays.Add(took) }
+
 // Heard notes a message from a process, which had the table of this epoch.
 func (p *Peer) Heard(boot member.Boot, epoch ring.Epoch, now int64) {
 	if p.boot != boot {
-		p.boot, p.Epoch, p.tableSent, p.clockAt, p.confirmed = boot, 0, 0, 0, 0
+		p.boot, p.epoch, p.tableSent, p.clockAt, p.confirmed = boot, 0, 0, 0, 0
 	}
-	p.Epoch, p.UnreachableUntil, p.HeardAt = max(p.Epoch, epoch), 0, now
+	p.epoch, p.unreachableUntil, p.heardAt = max(p.epoch, epoch), 0, now
 }
 
 // SetClock takes the time that a reply has brought.
@@ -66,36 +98,38 @@ func (p *Peer) ClockAt(boot member.Boot, at int64) int64 {
 }
 
 // Delays returns the delays of all members that have acknowledged writes.
-func (s *State) Delays() map[member.Number]Delays {
+func (s *Peers) Delays() map[member.Number]Delays {
 	out := map[member.Number]Delays{}
 	for num, p := range s.peers {
-		if p.Delays != (Delays{}) {
-			out[num] = p.Delays
+		if p.delays != (Delays{}) {
+			out[num] = p.delays
 		}
 	}
 	return out
 }
 
 // IsReachable reports whether a member answers pings, and was not reported as unreachable lately.
-func (s *State) IsReachable(num member.Number) bool {
-	return s.Peer(num).UnreachableUntil <= s.Now.Mono && !s.IsSilent(num, s.Params.Resend)
+func (s *Peers) IsReachable(num member.Number) bool {
+	return s.Peer(num).unreachableUntil <= s.now.Mono && !s.IsSilent(num, s.Params.Resend)
 }
 
 // Send sends m. It sends the table first, unless the receiver has it.
-func (s *State) Send(to ring.Incarnation, m message.Message) { s.post(to, m, false, s.logRecordOf(m)) }
+func (s *Peers) Send(to ring.Incarnation, m message.Message) {
+	s.post(to, m, false, s.journal.recordOf(m))
+}
 
 // Acknowledge answers a Replicate. Acknowledgements of writes that follow each other in a step
 // leave as one message.
-func (s *State) Acknowledge(to ring.Incarnation, m *message.Replicate, needFull bool) {
+func (s *Peers) Acknowledge(to ring.Incarnation, m *message.Replicate, needFull bool) {
 	if m.Write == 0 {
 		s.Send(to, &message.RecordAck{SlotEpoch: m.SlotEpoch, ID: m.Updates[0].ID, Version: m.Updates[0].Version()})
 		return
 	}
 	a := message.WriteAck{Write: m.Write, NeedFull: needFull}
-	if n := len(s.Out.Sends); n > 0 {
-		last := &s.Out.Sends[n-1]
+	if n := len(s.out.Sends); n > 0 {
+		last := &s.out.Sends[n-1]
 		if acks, ok := last.Msg.(*message.Ack); ok && last.To == to {
-			acks.Writes, last.After = append(acks.Writes, a), s.logRecordOf(acks)
+			acks.Writes, last.After = append(acks.Writes, a), s.journal.recordOf(acks)
 			return
 		}
 	}
@@ -103,51 +137,51 @@ func (s *State) Acknowledge(to ring.Incarnation, m *message.Replicate, needFull 
 }
 
 // SendBulk sends m behind other messages.
-func (s *State) SendBulk(to ring.Incarnation, m message.Message) {
-	s.post(to, m, true, s.logRecordOf(m))
+func (s *Peers) SendBulk(to ring.Incarnation, m message.Message) {
+	s.post(to, m, true, s.journal.recordOf(m))
 }
 
 // SendReply sends the answer to a forwarded request. It leaves when the log record
 // after is on disk.
-func (s *State) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
-	if s.Table.Speaks(member.Protocol4) {
-		m.Clock = s.Now.Mono
+func (s *Peers) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
+	if s.table.Speaks(member.Protocol4) {
+		m.Clock = s.now.Mono
 	}
 	s.post(to, m, false, after)
 }
 
-func (s *State) post(to ring.Incarnation, m message.Message, bulk bool, after uint64) {
+func (s *Peers) post(to ring.Incarnation, m message.Message, bulk bool, after uint64) {
 	if to.Num == s.Sender().Num || to.Num == 0 {
 		return
 	}
 	p := s.Peer(to.Num)
-	if p.Epoch < s.Table.Epoch && (p.tableSent < s.Table.Epoch || s.Now.Since(p.tableSentAt) > s.Params.Resend) && s.needsTable(m) {
+	if p.epoch < s.table.Epoch && (p.tableSent < s.table.Epoch || s.now.Since(p.tableSentAt) > s.Params.Resend) && s.needsTable(m) {
 		s.sendTable(to, p)
 	}
-	s.Out.Sends = append(s.Out.Sends, Send{To: to, Bulk: bulk, Msg: m, After: after})
+	s.out.Sends = append(s.out.Sends, Send{To: to, Bulk: bulk, Msg: m, After: after})
 }
 
 // needsTable reports whether the table goes ahead of a message. In a large cluster, each member's search would send
 // the whole table to all others. One that lacks it asks after a Pong.
-func (s *State) needsTable(m message.Message) bool {
+func (s *Peers) needsTable(m message.Message) bool {
 	switch m.(type) {
 	case *message.Ping, *message.Pong:
-		return standing.Pace(s.Table) == 1
+		return standing.Pace(s.table) == 1
 	}
 	return true
 }
 
 // SendTable answers a member that asks for the table. It lacks the table even if
 // that was sent to it before.
-func (s *State) SendTable(to ring.Incarnation) {
-	if p := s.Peer(to.Num); p.Epoch < s.Table.Epoch {
+func (s *Peers) SendTable(to ring.Incarnation) {
+	if p := s.Peer(to.Num); p.epoch < s.table.Epoch {
 		s.sendTable(to, p)
 	}
 }
 
-func (s *State) sendTable(to ring.Incarnation, p *Peer) {
-	p.tableSent, p.tableSentAt = s.Table.Epoch, s.Now.Mono
-	s.Out.Sends = append(s.Out.Sends, Send{To: to, Msg: &message.TableUpdate{Table: s.Table.Since(p.Epoch)}})
+func (s *Peers) sendTable(to ring.Incarnation, p *Peer) {
+	p.tableSent, p.tableSentAt = s.table.Epoch, s.now.Mono
+	s.out.Sends = append(s.out.Sends, Send{To: to, Msg: &message.TableUpdate{Table: s.table.Since(p.epoch)}})
 }
 
 // reports are this member's observations of others, for the leader.
@@ -158,14 +192,14 @@ type reports struct {
 }
 
 // ReportDelay is called while a copy has not acknowledged what it was sent some time ago.
-func (s *State) ReportDelay(x ring.Incarnation, waited time.Duration) {
+func (s *Peers) ReportDelay(x ring.Incarnation, waited time.Duration) {
 	s.ReportSilent(x.Num, waited)
 	if waited > s.Params.Slow {
 		s.reportSlow(x)
 	}
 }
 
-func (s *State) reportSlow(x ring.Incarnation) {
+func (s *Peers) reportSlow(x ring.Incarnation) {
 	if !slices.Contains(s.reports.slow, x) {
 		s.reports.slow = append(s.reports.slow, x)
 	}
@@ -174,50 +208,50 @@ func (s *State) reportSlow(x ring.Incarnation) {
 // ReportUnreachable reports that a member cannot be reached from here. refused says that its
 // address refused a connection. This member's requests avoid the path at once; the leader
 // decides whether the other member is down.
-func (s *State) ReportUnreachable(num member.Number, refused bool) {
+func (s *Peers) ReportUnreachable(num member.Number, refused bool) {
 	p := s.Peer(num)
-	p.UnreachableUntil, p.Refused = s.Now.Mono+1e9, refused
-	if s.Now.Since(p.reportedAt) >= s.Params.Resend || refused && p.reportedAt+50e6 < s.Now.Mono {
-		p.reportedAt = s.Now.Mono
+	p.unreachableUntil, p.refused = s.now.Mono+1e9, refused
+	if s.now.Since(p.reportedAt) >= s.Params.Resend || refused && p.reportedAt+50e6 < s.now.Mono {
+		p.reportedAt = s.now.Mono
 		s.report()
 	}
 }
 
 // ReportSilent is called while a request waits for a member. It has the leader probe one that sends nothing
 // either (L2f), and finds out whether the way to it is broken.
-func (s *State) ReportSilent(num member.Number, waited time.Duration) {
+func (s *Peers) ReportSilent(num member.Number, waited time.Duration) {
 	p, after := s.Peer(num), s.Params.Slow/3
 	if waited >= s.Params.Resend {
 		s.PingAgain(num)
 	}
-	if min(waited, s.Now.Since(p.HeardAt), s.Now.Since(p.silentAt)) >= after && !s.Refuse && s.Table.Speaks(member.Protocol3) && !s.IsAlone() {
-		p.silentAt = s.Now.Mono
+	if min(waited, s.now.Since(p.heardAt), s.now.Since(p.silentAt)) >= after && !s.Refuses() && s.table.Speaks(member.Protocol3) && !s.IsAlone() {
+		p.silentAt = s.now.Mono
 		s.reports.silent = append(s.reports.silent, s.Incarnation(num))
 	}
 }
 
 // ClearSlow begins a new tick's list of slow copies.
-func (s *State) ClearSlow() { s.reports.slow = s.reports.slow[:0] }
+func (s *Peers) ClearSlow() { s.reports.slow = s.reports.slow[:0] }
 
 // TickReport reports slow copies for as long as they are slow (W5, L11, L2b).
-func (s *State) TickReport() {
-	if len(s.reports.silent) > 0 || len(s.reports.slow) > 0 && s.Now.Since(s.reports.sentAt) >= s.Params.Resend {
+func (s *Peers) TickReport() {
+	if len(s.reports.silent) > 0 || len(s.reports.slow) > 0 && s.now.Since(s.reports.sentAt) >= s.Params.Resend {
 		s.report()
 	}
 }
 
 // report sends everything that is known, since the leader takes the last report
 // for complete.
-func (s *State) report() {
-	s.reports.sentAt = s.Now.Mono
-	r := &ring.Report{From: s.Self, Slow: slices.Clone(s.reports.slow), Silent: s.reports.silent}
+func (s *Peers) report() {
+	s.reports.sentAt = s.now.Mono
+	r := &ring.Report{From: s.self, Slow: slices.Clone(s.reports.slow), Silent: s.reports.silent}
 	s.reports.silent = nil
 	for _, num := range SortedKeys(s.peers) {
-		if p := s.peers[num]; p.UnreachableUntil > s.Now.Mono && s.Table.Member(num) != nil {
-			r.Unreachable = append(r.Unreachable, ring.Unreachable{Who: s.Incarnation(num), Refused: p.Refused})
+		if p := s.peers[num]; p.unreachableUntil > s.now.Mono && s.table.Member(num) != nil {
+			r.Unreachable = append(r.Unreachable, ring.Unreachable{Who: s.Incarnation(num), Refused: p.refused})
 		}
 	}
-	s.Out.Leader = append(s.Out.Leader, r)
+	s.ToLeader(r)
 }
 
 // SortedKeys returns the members that m has entries for, in order: no decision may

@@ -10,29 +10,29 @@ import (
 )
 
 // Ping asks a process for a sign of life. The nonce is the time, unless two have the same.
-func (s *State) Ping(to ring.Incarnation) {
+func (s *Peers) Ping(to ring.Incarnation) {
 	p := s.Peer(to.Num)
-	s.pings = max(s.pings+1, uint64(s.Now.Mono))
+	s.pings = max(s.pings+1, uint64(s.now.Mono))
 	if p.pinged = s.pings; p.owesSince == 0 {
-		p.owesSince = s.Now.Mono
+		p.owesSince = s.now.Mono
 	}
 	s.Send(to, &message.Ping{Nonce: s.pings})
 }
 
 // PingAgain pings a member unless that was done a moment ago.
-func (s *State) PingAgain(num member.Number) {
+func (s *Peers) PingAgain(num member.Number) {
 	if s.IsPingDue(num) {
 		s.Ping(s.Incarnation(num))
 	}
 }
 
 // IsPingDue reports whether a member's last ping is old enough for another.
-func (s *State) IsPingDue(num member.Number) bool {
-	return s.Now.Since(int64(s.Peer(num).pinged)) >= standing.Pace(s.Table)*s.Params.Resend
+func (s *Peers) IsPingDue(num member.Number) bool {
+	return s.now.Since(int64(s.Peer(num).pinged)) >= standing.Pace(s.table)*s.Params.Resend
 }
 
 // NextPing returns a number that only the nonces of future pings reach.
-func (s *State) NextPing() uint64 { return s.pings + 1 }
+func (s *Peers) NextPing() uint64 { return s.pings + 1 }
 
 // WasPinged reports whether a member was sent a ping since NextPing returned this number.
 func (p *Peer) WasPinged(round uint64) bool { return p.pinged >= round }
@@ -43,9 +43,9 @@ func (p *Peer) Confirms(boot member.Boot, round uint64) bool {
 }
 
 // OnPong takes the answer to a ping.
-func (s *State) OnPong(from ring.Incarnation, nonce uint64) {
+func (s *Peers) OnPong(from ring.Incarnation, nonce uint64) {
 	p := s.Peer(from.Num)
-	if p.owesSince = 0; p.Epoch > s.Table.Epoch {
+	if p.owesSince = 0; p.epoch > s.table.Epoch {
 		s.Send(from, &message.TableRequest{})
 	} else {
 		p.confirmed = max(p.confirmed, nonce)
@@ -56,16 +56,16 @@ func (s *State) OnPong(from ring.Incarnation, nonce uint64) {
 func (p *Peer) Expect() { p.owesSince = 0 }
 
 // IsSilent reports whether a member has left the pings of some time unanswered.
-func (s *State) IsSilent(num member.Number, d time.Duration) bool {
+func (s *Peers) IsSilent(num member.Number, d time.Duration) bool {
 	p := s.Peer(num)
-	return p.owesSince != 0 && s.Now.Since(p.owesSince) >= d
+	return p.owesSince != 0 && s.now.Since(p.owesSince) >= d
 }
 
 // TickPings pings the members that owe an answer, until the leader marks them down. It reports those that are
 // silent as slow, so that both ends of a broken link leave each other's slots before a write waits for that.
-func (s *State) TickPings() {
-	for i := range s.Table.Members {
-		if m := &s.Table.Members[i]; m.State != ring.Down && s.IsSilent(m.Num, 0) {
+func (s *Peers) TickPings() {
+	for i := range s.table.Members {
+		if m := &s.table.Members[i]; m.State != ring.Down && s.IsSilent(m.Num, 0) {
 			s.PingAgain(m.Num)
 			if s.IsSilent(m.Num, s.Params.Slow) {
 				s.reportSlow(m.Incarnation())

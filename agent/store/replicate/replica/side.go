@@ -11,47 +11,47 @@ import (
 )
 
 // IsLeased reports whether this member has a lease.
-func (s *State) IsLeased() bool { return s.Standing.State(s.Now.Mono) == standing.Leased }
+func (s *View) IsLeased() bool { return s.standing.State(s.now.Mono) == standing.Leased }
 
 // IsAlone reports whether this member serves without a leader (S2).
-func (s *State) IsAlone() bool { return s.Standing.State(s.Now.Mono) == standing.Alone }
+func (s *View) IsAlone() bool { return s.standing.State(s.now.Mono) == standing.Alone }
 
 // IsNamed reports whether the table names this process.
-func (s *State) IsNamed() bool { return s.Self.Num != 0 && s.Table.Names(s.Self) }
+func (s *View) IsNamed() bool { return s.self.Num != 0 && s.table.Names(s.self) }
 
 // LeaseOver reports whether this member may neither answer reads nor accept
 // writes (N2, R1, W1).
-func (s *State) LeaseOver() bool { return s.Table.Settings.NeedLeases() && !s.IsLeased() }
+func (s *View) LeaseOver() bool { return s.table.Settings.NeedLeases() && !s.IsLeased() }
 
 // MayServe reports whether this member may serve its slots without asking the replicas first.
-func (s *State) MayServe() bool {
-	return s.Standing.State(s.Now.Mono) != standing.Waiting || s.Table.Settings.AlwaysLoad
+func (s *View) MayServe() bool {
+	return s.standing.State(s.now.Mono) != standing.Waiting || s.table.Settings.AlwaysLoad
 }
 
 // Sender returns this process as its messages name it. Before a table names it, it has its predecessor's number.
-func (s *State) Sender() ring.Incarnation {
-	if s.Self.Num == 0 {
-		if m := s.Table.ByID(s.ID); m != nil {
+func (s *View) Sender() ring.Incarnation {
+	if s.self.Num == 0 {
+		if m := s.table.ByID(s.ID); m != nil {
 			return ring.Incarnation{Num: m.Num, Boot: s.Boot}
 		}
 	}
-	return s.Self
+	return s.self
 }
 
 // RunOf returns the process of a member that this one works with. On a side without a leader, that may be a
 // successor of the one in the table.
-func (s *State) RunOf(num member.Number) ring.Incarnation {
+func (s *View) RunOf(num member.Number) ring.Incarnation {
 	if x, ok := s.onSide(num); ok {
 		return x
 	}
 	return s.Incarnation(num)
 }
 
-func (s *State) onSide(num member.Number) (ring.Incarnation, bool) {
-	if num == s.Self.Num {
-		return s.Self, true
+func (s *View) onSide(num member.Number) (ring.Incarnation, bool) {
+	if num == s.self.Num {
+		return s.self, true
 	}
-	for _, x := range s.Standing.Side() {
+	for _, x := range s.standing.Side() {
 		if x.Num == num {
 			return x, true
 		}
@@ -60,18 +60,18 @@ func (s *State) onSide(num member.Number) (ring.Incarnation, bool) {
 }
 
 // IsAlive reports whether a process must acknowledge writes. A member that is alone waits only for its side.
-func (s *State) IsAlive(x ring.Incarnation) bool {
-	return !s.IsAlone() || slices.Contains(s.Standing.Side(), x)
+func (s *View) IsAlive(x ring.Incarnation) bool {
+	return !s.IsAlone() || slices.Contains(s.standing.Side(), x)
 }
 
 // Server returns the member that serves the slot: the owner by the table, or the stand-in of a stalled slot
 // (S8). On a side without a leader it is the first member along the ring, holders first (S2). A living
 // owner stays, even if the slot's home is another member: that spares sessions a second move.
-func (s *State) Server(h ring.Slot) member.Number {
-	t := &s.Table.Slots[h]
+func (s *View) Server(h ring.Slot) member.Number {
+	t := &s.table.Slots[h]
 	if !s.IsAlone() {
 		if !s.IsOpen(h) {
-			return cmp.Or(s.Table.StandIn(h), t.Owner)
+			return cmp.Or(s.table.StandIn(h), t.Owner)
 		}
 		return t.Owner
 	}
@@ -79,7 +79,7 @@ func (s *State) Server(h ring.Slot) member.Number {
 		return t.Owner
 	}
 	best, rank := t.Owner, 0
-	for _, num := range s.Table.Walk(h) {
+	for _, num := range s.table.Walk(h) {
 		x, ok := s.onSide(num)
 		_, wasInSync := t.InSyncBoot(num)
 		switch {
@@ -96,8 +96,8 @@ func (s *State) Server(h ring.Slot) member.Number {
 }
 
 // Serves reports whether this member serves the slot: as its owner, as a stand-in, or alone.
-func (s *State) Serves(h ring.Slot) bool {
-	return s.Self.Num != 0 && s.Server(h) == s.Self.Num && (s.IsOpen(h) || s.IsAlone() || !s.Owns(h) && s.Table.StandIn(h) != 0)
+func (s *View) Serves(h ring.Slot) bool {
+	return s.self.Num != 0 && s.Server(h) == s.self.Num && (s.IsOpen(h) || s.IsAlone() || !s.Owns(h) && s.table.StandIn(h) != 0)
 }
 
 // Holding says what a member's records of a slot are worth, apart from hinted ones.
@@ -111,15 +111,27 @@ const (
 )
 
 // Holds returns what this member's records of a slot are worth.
-func (s *State) Holds(h ring.Slot) Holding {
+func (s *View) Holds(h ring.Slot) Holding {
 	switch {
-	case s.Table.Slots[h].InSyncHas(s.Self):
+	case s.table.Slots[h].InSyncHas(s.self):
 		return Complete
 	case s.Sender().Num != 0 && !s.IsNamed():
-		return s.Restored(h)
+		return s.restored(h)
 	}
 	return Leftovers
 }
 
 // Counts reports whether a record may be served or merged by a member that does not own its slot.
-func (s *State) Counts(e *session.Entry) bool { return e.Hinted || s.Holds(e.Slot()) != Leftovers }
+func (s *View) Counts(e *session.Entry) bool { return e.Hinted || s.Holds(e.Slot()) != Leftovers }
+
+// Side returns the other processes that this one works with while it is alone.
+func (s *View) Side() []ring.Incarnation { return s.standing.Side() }
+
+// Gossip returns the processes that gossip sees alive.
+func (s *View) Gossip() []ring.Incarnation { return s.standing.Gossip() }
+
+// HasEnded reports whether a process has ended for certain.
+func (s *View) HasEnded(x ring.Incarnation) bool { return s.standing.HasEnded(x) }
+
+// LeaseUntil returns when the last lease ends.
+func (s *View) LeaseUntil() int64 { return s.standing.LeaseUntil() }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
@@ -18,6 +19,52 @@ type Time struct {
 
 // Since returns how long ago the moment at was, given as Mono.
 func (t Time) Since(at int64) time.Duration { return time.Duration(t.Mono - at) }
+
+// Step gives the parts of the protocol the time of the present step, and takes what they want done.
+type Step struct {
+	now, started Time
+	out          *Out
+	firstSend    int // of this step, in Out.Sends
+	rand         *rand.Rand
+	seq          uint64
+	busy         bool
+}
+
+// Now returns the time of the step.
+func (s *Step) Now() Time { return s.now }
+
+// Started returns the time of the first step.
+func (s *Step) Started() Time { return s.started }
+
+// Rand returns the member's random numbers, which follow from its seed.
+func (s *Step) Rand() *rand.Rand { return s.rand }
+
+// NextSeq returns the next number for messages, calls and writes.
+func (s *Step) NextSeq() uint64 {
+	s.seq++
+	return s.seq
+}
+
+// TickSoon says that work is left for the next tick.
+func (s *Step) TickSoon() { s.busy = true }
+
+// IsBusy reports whether TickSoon was called since the last tick began.
+func (s *Step) IsBusy() bool { return s.busy }
+
+// ToLeader sends a message to the leader.
+func (s *Step) ToLeader(m ring.Message) { s.out.Leader = append(s.out.Leader, m) }
+
+// Respond answers a request of this agent.
+func (s *Step) Respond(a Answer) { s.out.Answers = append(s.out.Answers, a) }
+
+// CallBackend calls the store outside of the members.
+func (s *Step) CallBackend(c BackendCall) { s.out.Backend = append(s.out.Backend, c) }
+
+// StartJob has work done outside the steps.
+func (s *Step) StartJob(j Job) { s.out.Jobs = append(s.out.Jobs, j) }
+
+// ReportEnded tells subscribers of a key that has ended.
+func (s *Step) ReportEnded(x Ended) { s.out.Ended = append(s.out.Ended, x) }
 
 // Out collects what a step wants done. The caller resets it after each step.
 type Out struct {

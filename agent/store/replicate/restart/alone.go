@@ -13,18 +13,14 @@ import (
 // meanwhile cannot have been deleted elsewhere, and a tombstone revives nothing, so both are handed off however
 // old they are.
 func (r *Restart) OnContact() {
-	for i := range r.Hints {
-		if x := &r.Hints[i]; x.Born >= r.Started.Mono || !x.Removed() && x.Dead {
-			x.Since = r.Now.Mono
-		}
-	}
+	r.RenewHints(func(e *session.Entry) bool { return e.Born >= r.Started().Mono || !e.Removed() && e.Dead })
 }
 
-// holding says what the loaded records of a slot are worth.
-func (r *Restart) holding(h ring.Slot) replica.Holding {
-	me := r.Table.Member(r.Sender().Num)
+// Holding says what the loaded records of a slot are worth.
+func (r *Restart) Holding(h ring.Slot) replica.Holding {
+	me := r.Table().Member(r.Sender().Num)
 	switch {
-	case !r.Table.Slots[h].InSyncHas(me.Incarnation()) || r.found.Lacks.Has(h) || r.found.Outdated:
+	case !r.Table().Slots[h].InSyncHas(me.Incarnation()) || r.found.Lacks.Has(h) || r.found.Outdated:
 		return replica.Leftovers
 	case r.found.Crashed && !me.IsContinuedBy(r.Journal.Store()):
 		return replica.Partial
@@ -36,7 +32,7 @@ func (r *Restart) holding(h ring.Slot) replica.Holding {
 // may be nothing. Otherwise an absent member probably has a newer record.
 func (r *Restart) Knows(h ring.Slot, id session.ID) bool {
 	// A corrupt log may have lost the renewal of a session that seems to have expired.
-	if e := r.Records.Get(h, id); e != nil && (!e.Expired && !e.IsExpired(r.Now.Mono) || r.Holds(h) != replica.Partial) {
+	if e := r.Records.Get(h, id); e != nil && (!e.Expired && !e.IsExpired(r.Now().Mono) || r.Holds(h) != replica.Partial) {
 		return r.Counts(e)
 	}
 	return r.isNew(h, id) || r.KnowsMissing(h, id.Named())
@@ -47,13 +43,13 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 	switch {
 	case !r.IsAlone() || r.IsNamed():
 		return false
-	case r.holding(h) == replica.Complete:
+	case r.Holding(h) == replica.Complete:
 		return true
 	case r.found.Crashed && named: // a name does not show its age, and new visitors read theirs first
 		return true
 	}
 	// The slot restarts empty when a leader would decide so (L4).
-	s, waited := &r.Table.Settings, r.Now.Since(r.Started.Mono)
+	s, waited := &r.Table().Settings, r.Now().Since(r.Started().Mono)
 	return s.StallTimeout > 0 && waited >= s.StallTimeout && (r.found.Crashed || waited >= s.ReapAfter)
 }
 
@@ -62,7 +58,7 @@ const issueSlack = 2 * time.Second
 
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
-	started := r.WallTime().Add(-r.Now.Since(r.Started.Mono))
+	started := r.WallTime().Add(-r.Now().Since(r.Started().Mono))
 	since := max(started.UnixMilli(), r.RanUntil().UnixMilli()) // ids carry whole seconds, so none from this one counts
 	switch {
 	case r.IsAlone() && r.IsNamed():
@@ -70,18 +66,18 @@ func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
 	case !r.IsAlone():
 		// This rule trusts clocks, so it applies only while new sessions have no other slot to go to.
 		for other := range ring.Slot(ring.Slots) {
-			if r.Table.Slots[other].Epoch != 0 && !r.Table.Stalled(other) {
+			if r.Table().Slots[other].Epoch != 0 && !r.Table().Stalled(other) {
 				return false
 			}
 		}
-		for _, x := range r.Table.Slots[h].InSync {
-			if slices.Contains(r.Standing.Gossip(), x) {
+		for _, x := range r.Table().Slots[h].InSync {
+			if slices.Contains(r.Gossip(), x) {
 				return false
 			}
-			since = max(since, r.Peer(x.Num).AliveUntil)
+			since = max(since, r.Peer(x.Num).AliveUntil())
 		}
 	}
-	parts, err := r.Keys.ParseAny(string(id))
+	parts, err := r.Keys().ParseAny(string(id))
 	// An id from the future means that this clock is behind, as it may be after a power failure.
 	until := max(r.WallTime().UnixMilli(), r.RanUntil().UnixMilli()) + issueSlack.Milliseconds()
 	return err == nil && !parts.Named && !parts.Own && parts.Issued.UnixMilli() > since && parts.Issued.UnixMilli() <= until

@@ -26,7 +26,9 @@ type Manifest struct {
 
 // Restart is what a process knows of the one before it.
 type Restart struct {
-	*replica.State
+	*replica.View
+	*replica.Store
+	*replica.Peers
 	lease *replica.Lease
 
 	found    Manifest
@@ -37,23 +39,21 @@ type Restart struct {
 }
 
 // New returns the restart of a process that has found nothing so far.
-func New(s *replica.State, lease *replica.Lease) *Restart {
-	r := &Restart{State: s, lease: lease, found: Manifest{Crashed: true}}
-	s.Restored = r.holding
-	return r
+func New(s *replica.Store, peers *replica.Peers, lease *replica.Lease) *Restart {
+	return &Restart{View: s.View, Store: s, Peers: peers, lease: lease, found: Manifest{Crashed: true}}
 }
 
 // Announce tells the leader that this process will save its sessions, so that its slots wait for it.
 func (r *Restart) Announce() {
-	if r.named && !r.Table.Settings.Disk {
-		r.lease.Saved, r.lease.RenewAt = ring.Store(r.Boot), 0
+	if r.named && !r.Table().Settings.Disk {
+		r.lease.SetSaved(ring.Store(r.Boot), ring.SlotSet{})
 	}
 }
 
 // Manifest returns what this process saves. staying are the runs that continue to serve: their slots
 // will change, so the records here are of no use. It reports false if this is not a member.
 func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
-	me := r.Table.ByID(r.ID)
+	me := r.Table().ByID(r.ID)
 	if me == nil {
 		return Manifest{}, false
 	}
@@ -65,7 +65,7 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 	}
 	m.Run, m.Logged = me.Boot, r.Journal.IsOn()
 	for h := range ring.Slot(ring.Slots) {
-		s := &r.Table.Slots[h]
+		s := &r.Table().Slots[h]
 		if !s.InSyncHas(me.Incarnation()) {
 			m.Lacks.Add(h)
 		} else if slices.ContainsFunc(s.InSync, func(x ring.Incarnation) bool { return slices.Contains(staying, x.Boot) }) {
@@ -78,26 +78,18 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 	return m, true
 }
 
-// AppendSlot appends what is saved of a slot, as State.Load reads it. It is called between steps.
+// AppendSlot appends what is saved of a slot, as Store.Load reads it. It is called between steps.
 func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot) []byte {
 	if m.Logged || r.passedOn.Has(h) || m.Lacks.Has(h) && r.Records.Hinted() == 0 {
 		return b
 	}
-	r.Now, r.Out = t, &replica.Out{Log: b}
-	r.Records.Each(h, func(e *session.Entry) bool {
-		if e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) {
-			r.LogUpdate(h, e.Hinted, r.StoredUpdate(e))
-		}
-		return true
-	})
-	b, r.Out = r.Out.Log, nil
-	return b
+	return r.AppendRecords(b, t, h, func(e *session.Entry) bool { return e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) })
 }
 
 // hasExpired reports whether a session is past its deadline and a new owner's margin (E3). A file
 // cannot say how long ago that was, so the next process would add the margin again.
 func (r *Restart) hasExpired(e *session.Entry) bool {
-	return !e.Dead && e.Deadline != 0 && r.Now.Since(e.Deadline) > r.TouchLag(e)+ring.MaxDrift(e.TTL)
+	return !e.Dead && e.Deadline != 0 && r.Now().Since(e.Deadline) > r.TouchLag(e)+ring.MaxDrift(e.TTL)
 }
 
 // OnLoad takes the age of the records that were loaded last. Without a leader, those older than
@@ -105,7 +97,7 @@ func (r *Restart) hasExpired(e *session.Entry) bool {
 func (r *Restart) OnLoad(age time.Duration) {
 	r.found.Outdated = age >= r.Params.Tombstone
 	// The limit keeps ids that are dated after RanUntil within what members accept.
-	r.ranUntil = time.UnixMilli(min(r.Clock.Latest().UnixMilli(), r.Now.Wall+(replica.MaxClockSkew-time.Minute).Milliseconds()))
+	r.ranUntil = time.UnixMilli(min(r.Clock.Latest().UnixMilli(), r.Now().Wall+(replica.MaxClockSkew-time.Minute).Milliseconds()))
 }
 
 // RanUntil returns a time that had passed when this process started, whatever its clock says. The ids that it
@@ -122,7 +114,7 @@ func (r *Restart) Restore(m Manifest, age time.Duration) {
 	m.Outdated = m.Outdated || age >= r.Params.Tombstone
 	r.found, r.restored = m, true
 	if !m.Crashed && !m.Logged {
-		r.lease.Saved, r.lease.Lacks = ring.Store(m.Run), m.Lacks
+		r.lease.SetSaved(ring.Store(m.Run), m.Lacks)
 	}
 }
 
@@ -133,13 +125,13 @@ func (r *Restart) OnNamed() {
 		return
 	}
 	r.named = true
-	r.lease.Saved, r.lease.Lacks, r.lease.RenewAt = ring.Store{}, ring.SlotSet{}, 0
+	r.lease.SetSaved(ring.Store{}, ring.SlotSet{})
 	if !r.restored || r.found.Logged {
 		return
 	}
 	r.DropOldHints()
 	for h := range ring.Slot(ring.Slots) {
-		if s := &r.Table.Slots[h]; s.InSyncHas(r.Self) && !s.Lost {
+		if s := &r.Table().Slots[h]; s.InSyncHas(r.Self()) && !s.Lost {
 			continue
 		}
 		r.Records.Each(h, func(e *session.Entry) bool {

@@ -130,7 +130,7 @@ func TestSim_brokenLinkIsLeftAtBothEnds(t *testing.T) {
 	b.redis(key, "INCR K", func(string) {})
 	o.run(o.now + 3*sc)
 	for h, slot := range o.raft.table.Slots {
-		if slot.InSyncHas(a.node.Self) && slot.InSyncHas(b.node.Self) && (slot.Owner == a.number() || slot.Owner == b.number()) {
+		if slot.InSyncHas(a.node.Self()) && slot.InSyncHas(b.node.Self()) && (slot.Owner == a.number() || slot.Owner == b.number()) {
 			t.Fatalf("writes to slot %d would still wait: %+v", h, slot)
 		}
 	}

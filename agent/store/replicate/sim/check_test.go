@@ -43,12 +43,12 @@ func (c *checker) over() bool { return c.lost || len(c.broken) > 0 }
 
 // checkStep checks a Node after each step.
 func (c *checker) checkStep(h *host) {
-	t := h.node.Table
+	t := h.node.Table()
 	if t.Epoch < h.tableSeen {
 		c.fail("V5: the epoch of m%d fell from %d to %d", h.idx, h.tableSeen, t.Epoch)
 	}
 	h.tableSeen = t.Epoch
-	if n := h.node.Stats.Divergence; n > h.divergence {
+	if n := h.node.Stats().Divergence; n > h.divergence {
 		h.divergence = n
 		if c.w.refuse {
 			c.fail("E5: m%d found copies in sync that differ", h.idx)
@@ -87,7 +87,7 @@ func (c *checker) grant(h *host, g *ring.Grant) {
 // has leases. A write that began with a lease may be committed after its end: the next owner has
 // the write, or does not acknowledge it.
 func (c *checker) checkLease(h *host) {
-	s := &h.node.Stats
+	s := h.node.Stats()
 	if c.w.refuse && !c.w.alwaysLoad && (s.Reads > h.reads || s.Writes > h.writes) && c.w.now > h.granted {
 		c.fail("V3: m%d read or wrote %v after the end of its lease", h.idx, time.Duration(c.w.now-h.granted))
 	}
@@ -119,26 +119,26 @@ func (c *checker) checkAnswer(h *host, r *session.Response) {
 	if !c.w.refuse && !c.w.partitions && !r.Stale && r.Status == session.OK && r.ID != "" && r.Record == nil {
 		c.checkReplicas(h, r)
 	}
-	if !c.w.refuse || c.w.backend || r.Status != session.OK || r.Replay || r.Stale || r.Owner != h.node.Self.Num || r.ID == "" {
+	if !c.w.refuse || c.w.backend || r.Status != session.OK || r.Replay || r.Stale || r.Owner != h.node.Self().Num || r.ID == "" {
 		return
 	}
 	f := c.family(r.ID)
 	if f == nil || f.fewerAcks {
 		return
 	}
-	for _, x := range h.node.Table.Slots[f.slot].InSync {
+	for _, x := range h.node.Table().Slots[f.slot].InSync {
 		for _, o := range c.w.hosts {
 			if !o.up || o.boot != x.Boot {
 				continue
 			}
 			// It has acknowledged the write, and then followed a table that the owner does not
 			// have yet.
-			if s := &o.node.Table.Slots[f.slot]; s.Epoch > h.node.Table.Slots[f.slot].Epoch || !slices.Contains(s.InSync, x) {
+			if s := &o.node.Table().Slots[f.slot]; s.Epoch > h.node.Table().Slots[f.slot].Epoch || !slices.Contains(s.InSync, x) {
 				continue
 			}
 			e := o.node.Records.Get(f.slot, r.ID)
 			if e == nil || e.Version().Compare(r.Version) < 0 {
-				c.fail("V2: m%d answered with version %v of a session of family %d, which m%d, in sync at %d, does not have", h.idx, r.Version, f.n, o.idx, h.node.Table.Slots[f.slot].Epoch)
+				c.fail("V2: m%d answered with version %v of a session of family %d, which m%d, in sync at %d, does not have", h.idx, r.Version, f.n, o.idx, h.node.Table().Slots[f.slot].Epoch)
 			}
 		}
 	}
@@ -148,10 +148,10 @@ func (c *checker) checkAnswer(h *host, r *session.Response) {
 // the record. Owners that were replaced, and do not know it yet, are not checked.
 func (c *checker) checkReplicas(h *host, r *session.Response) {
 	f := c.family(r.ID)
-	if f == nil || r.Owner != h.node.Self.Num || r.Replay || h.node.Table.Slots[f.slot].Epoch != c.w.raft.table.Slots[f.slot].Epoch {
+	if f == nil || r.Owner != h.node.Self().Num || r.Replay || h.node.Table().Slots[f.slot].Epoch != c.w.raft.table.Slots[f.slot].Epoch {
 		return
 	}
-	s := &h.node.Table.Slots[f.slot]
+	s := &h.node.Table().Slots[f.slot]
 	for _, num := range r.Replicas {
 		boot, _ := s.InSyncBoot(num)
 		for _, o := range c.w.hosts {
@@ -188,7 +188,7 @@ func (c *checker) checkOpenSlots(h *host, m ring.Message) {
 		if !s.Open {
 			continue
 		}
-		epoch := h.node.Table.Slots[s.Slot].Epoch
+		epoch := h.node.Table().Slots[s.Slot].Epoch
 		if c.active[s.Slot] == nil {
 			c.active[s.Slot] = map[uint64]ring.Incarnation{}
 		}
@@ -231,7 +231,7 @@ func (c *checker) checkTable(old, t *ring.Table) {
 
 // addStats adds the counters of a process that ends.
 func (c *checker) addStats(h *host) {
-	s := h.node.Stats
+	s := h.node.Stats()
 	c.past.Divergence += s.Divergence
 	c.past.Degraded += s.Degraded
 	c.past.MergeConflicts += s.MergeConflicts
@@ -281,14 +281,14 @@ func (c *checker) copies(h ring.Slot, s *ring.SlotState) string {
 			return fmt.Sprintf("m%d is not up", o.idx)
 		}
 		store := o.node.Records
-		if !s.InSyncHas(o.node.Self) {
+		if !s.InSyncHas(o.node.Self()) {
 			if n := store.Count(h); n > 0 {
 				return fmt.Sprintf("m%d holds %d records of slot %d, for which it is not wanted", o.idx, n, h)
 			}
 			continue
 		}
 		if c.w.backend {
-			if n := store.Count(h); n > 0 && s.Owner != o.node.Self.Num {
+			if n := store.Count(h); n > 0 && s.Owner != o.node.Self().Num {
 				return fmt.Sprintf("m%d has %d sessions of slot %d in memory, which it does not own", o.idx, n, h)
 			}
 			continue
@@ -304,7 +304,7 @@ func (c *checker) copies(h ring.Slot, s *ring.SlotState) string {
 
 func (c *checker) differences(h ring.Slot, s *ring.SlotState) (text string) {
 	for _, o := range c.w.hosts {
-		if s.InSyncHas(o.node.Self) {
+		if s.InSyncHas(o.node.Self()) {
 			text += fmt.Sprintf("\n    m%d:", o.idx)
 			var lines []string
 			o.node.Records.Each(h, func(e *session.Entry) bool {
@@ -405,8 +405,8 @@ func (w *world) isStale(r *session.Response, slot ring.Slot, epoch uint64) bool 
 	server := w.hosts[w.byID[m.ID]]
 	n := server.node
 	return server.up && n.IsAlone() && n.Holds(slot) == replica.Complete && !slices.ContainsFunc(w.hosts, func(h *host) bool {
-		onSide := h.node == n || h.up && slices.Contains(n.Standing.Side(), h.node.Self)
-		return onSide && (h.node.IsNamed() || h.node.Table.Slots[slot].Epoch >= epoch)
+		onSide := h.node == n || h.up && slices.Contains(n.Side(), h.node.Self())
+		return onSide && (h.node.IsNamed() || h.node.Table().Slots[slot].Epoch >= epoch)
 	})
 }
 

@@ -398,7 +398,7 @@ func (h *host) writeLog() {
 		h.disk.append(h.out.Logged, h.out.Log)
 	}
 	if h.gate.doubt {
-		m := h.node.Table.Member(h.node.Self.Num)
+		m := h.node.Table().Member(h.node.Self().Num)
 		if h.gate.closed = m == nil || m.Store != (ring.Store{}); !h.gate.closed {
 			h.release()
 		}

@@ -195,9 +195,9 @@ func (h *host) stop(away int64, leave bool) {
 			return
 		}
 		owns := h.node.Records.Hinted() > 0 || leave && w.raft.table.ByID(h.id) != nil
-		t := h.node.Table
+		t := h.node.Table()
 		for s := range t.Slots {
-			if t.Slots[s].Owner == h.node.Self.Num {
+			if t.Slots[s].Owner == h.node.Self().Num {
 				owns = true
 			}
 		}

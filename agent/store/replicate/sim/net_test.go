@@ -117,8 +117,8 @@ func (n *network) packet(h *host, epoch ring.Epoch, s replica.Send) packet {
 // post sends a packet if the receiver seems to be reachable.
 func (n *network) post(h *host, l packet) {
 	w := n.w
-	m := h.node.Table.Member(l.to.Num)
-	if m == nil || m.Boot != l.to.Boot && !slices.Contains(h.node.Standing.Gossip(), l.to) || l.from.Num == 0 {
+	m := h.node.Table().Member(l.to.Num)
+	if m == nil || m.Boot != l.to.Boot && !slices.Contains(h.node.Gossip(), l.to) || l.from.Num == 0 {
 		return
 	}
 	to := w.byID[m.ID]
@@ -155,7 +155,7 @@ func (n *network) post(h *host, l packet) {
 func (n *network) reachable(h *host, to int) bool {
 	w := n.w
 	r := w.hosts[to]
-	m := h.node.Table.ByID(r.id)
+	m := h.node.Table().ByID(r.id)
 	if n.linked(h.idx, to) {
 		n.failing[h.idx][to] = 0
 		if r.up && (m == nil || m.Addr == r.addr) {
@@ -184,7 +184,7 @@ func (n *network) reachable(h *host, to int) bool {
 func (n *network) reportDown(h *host, to int, refused bool) {
 	w := n.w
 	lost, why := w.hosts[to].boot, replicate.NoResponse
-	if m := h.node.Table.ByID(w.hosts[to].id); m != nil && refused {
+	if m := h.node.Table().ByID(w.hosts[to].id); m != nil && refused {
 		lost, why = m.Boot, replicate.Ended
 		if !w.relays && lost[0]%4 == 0 { // its connections were reset, not closed
 			why = replicate.Refused
@@ -201,7 +201,7 @@ func (n *network) report(h *host, to int, lost member.Boot, why replicate.Reach)
 		if !h.up || h.boot != boot {
 			return
 		}
-		m := h.node.Table.ByID(id)
+		m := h.node.Table().ByID(id)
 		if m == nil || m.Boot != lost {
 			return
 		}

@@ -215,7 +215,7 @@ func TestSim_partitions(t *testing.T) {
 			h, _ := s.id.Slot()
 			before := s.sides[0]
 			for side, hosts := range sides {
-				s.blind[side] = !slices.ContainsFunc(hosts, func(x *host) bool { return w.raft.table.Slots[h].InSyncHas(x.node.Self) })
+				s.blind[side] = !slices.ContainsFunc(hosts, func(x *host) bool { return w.raft.table.Slots[h].InSyncHas(x.node.Self()) })
 				if s.sides[side] = nil; !s.blind[side] {
 					s.sides[side] = slices.Clone(before)
 				}

@@ -86,7 +86,7 @@ func (h *host) redis(id session.ID, text string, done func(reply string)) {
 	req.ID = id
 	switch cmd := command.Lookup(args[0]); {
 	case cmd.Script:
-		if req.MayYield, req.Timed = true, true; h.node.Table.CommitsTogether() {
+		if req.MayYield, req.Timed = true, true; h.node.Table().CommitsTogether() {
 			req.Reach = session.AnyKey
 		}
 		p.do(req, func(r *session.Response) {

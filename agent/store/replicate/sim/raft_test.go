@@ -173,7 +173,7 @@ func (r *raft) follow(h *host) {
 		d = w.between(40*ms, 1500*ms)
 	}
 	w.at(d, h.idx, func() {
-		if h.up && h.boot == boot && h.node.Table.Epoch < t.Epoch {
+		if h.up && h.boot == boot && h.node.Table().Epoch < t.Epoch {
 			h.step(func(at replica.Time, out *replica.Out) { h.node.Adopt(at, t, out) })
 		}
 	})
@@ -416,19 +416,19 @@ func (g *gossip) tick() {
 		if h.lead != nil && h.lead.number < r.term && w.chance(0.5) {
 			h.lead = nil
 		}
-		if h.node.Table.Epoch < r.table.Epoch && w.chance(0.2) {
+		if h.node.Table().Epoch < r.table.Epoch && w.chance(0.2) {
 			r.follow(h)
 		}
 	}
 	if h.ending {
-		w.net.toLeader(h, &ring.Stop{From: h.node.Self, Leave: h.leaving, Done: h.leaving})
+		w.net.toLeader(h, &ring.Stop{From: h.node.Self(), Leave: h.leaving, Done: h.leaving})
 	}
 }
 
 // updateAlive gives the Node the members that are alive.
 func (g *gossip) updateAlive() {
 	h, w := g.h, g.h.w
-	t := h.node.Table
+	t := h.node.Table()
 	var alive []ring.Incarnation
 	var voters []member.Number
 	for j, o := range w.hosts {

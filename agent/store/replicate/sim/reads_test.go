@@ -21,7 +21,7 @@ func (w *world) protocols() member.Protocols {
 // that also holds after writes with fewer replicas.
 func (h *host) lookUp() {
 	w := h.w
-	if !h.awake() || w.now > w.load.end || !h.node.Table.Speaks(member.Protocol3) {
+	if !h.awake() || w.now > w.load.end || !h.node.Table().Speaks(member.Protocol3) {
 		return
 	}
 	var all []session.Lookup
@@ -46,12 +46,12 @@ func (c *checker) checkLeasedRead(h *host, x session.Lookup) {
 		}
 		return rec.Version()
 	}
-	slot := &h.node.Table.Slots[x.Slot]
+	slot := &h.node.Table().Slots[x.Slot]
 	for _, o := range c.w.hosts {
-		if !o.up || !o.node.IsOpen(x.Slot) || o.node.Table.Slots[x.Slot].Epoch < slot.Epoch {
+		if !o.up || !o.node.IsOpen(x.Slot) || o.node.Table().Slots[x.Slot].Epoch < slot.Epoch {
 			continue
 		}
-		if !c.w.refuse && c.w.partitions && o.node.Self.Num != slot.Owner {
+		if !c.w.refuse && c.w.partitions && o.node.Self().Num != slot.Owner {
 			continue // the owner that granted the lease may itself be outdated
 		}
 		var committed *session.Record
@@ -71,14 +71,14 @@ func (u *user) renew(h *host, times int) {
 		if times == 0 || u.id != id || !h.awake() {
 			return
 		}
-		before, began := h.node.Stats.ReplicaReads, w.now
+		before, began := h.node.Stats().ReplicaReads, w.now
 		h.ask(&session.Request{Kind: session.Touch, ID: id}, func(a *replica.Answer) {
 			if a != nil && a.Resp.Status == session.OK && u.id == id && began > u.used {
 				u.used, u.epoch, u.alone = began, w.raft.table.Slots[u.slot].Epoch, w.soleHolder(a.Resp, began)
 				u.renew(h, times-1)
 			}
 		})
-		if h.node.Stats.ReplicaReads > before {
+		if h.node.Stats().ReplicaReads > before {
 			w.stats["renewed"]++
 			w.check.checkRenewal(h, u)
 		}
@@ -87,9 +87,9 @@ func (u *user) renew(h *host, times int) {
 
 // checkRenewal is V14: after a renewal at a replica, the margin of a takeover covers it at all others.
 func (c *checker) checkRenewal(h *host, u *user) {
-	slot := &h.node.Table.Slots[u.slot]
+	slot := &h.node.Table().Slots[u.slot]
 	for _, o := range c.w.hosts {
-		if !o.up || !slot.InSyncHas(o.node.Self) || o.node.Table.Slots[u.slot].Epoch != slot.Epoch || !c.w.refuse && c.w.partitions {
+		if !o.up || !slot.InSyncHas(o.node.Self()) || o.node.Table().Slots[u.slot].Epoch != slot.Epoch || !c.w.refuse && c.w.partitions {
 			continue
 		}
 		if e := o.node.Records.Get(u.slot, u.id); e != nil && !e.Dead {

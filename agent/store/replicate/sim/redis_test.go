@@ -181,7 +181,7 @@ func (l *redisLoad) client(at int) {
 	case hashKey:
 		commands = hashCommands(w.rng.IntN(2), 1+w.rng.IntN(3))
 	case keyPair:
-		commands = pairCommands(h.node.Table.CommitsTogether())
+		commands = pairCommands(h.node.Table().CommitsTogether())
 	}
 	o := &redisOp{redisCommand: commands[w.rng.IntN(len(commands))], host: at, call: w.now}
 	k.ops = append(k.ops, o)

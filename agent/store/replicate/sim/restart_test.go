@@ -31,7 +31,7 @@ func (h *host) save() {
 		}
 	}
 	m, ok := h.node.Restart.Manifest(staying)
-	if !ok || !h.node.Table.Speaks(member.Protocol3) || h.w.backend {
+	if !ok || !h.node.Table().Speaks(member.Protocol3) || h.w.backend {
 		return
 	}
 	h.saved = &savedFile{manifest: m, at: h.w.now}
@@ -74,7 +74,7 @@ func (o *outage) running() []*host {
 
 // do sends a request to a member that serves, and waits for the response.
 func (o *outage) do(req *session.Request) (r *session.Response) {
-	list := slices.DeleteFunc(o.running(), func(h *host) bool { return h.node.Self.Num == 0 })
+	list := slices.DeleteFunc(o.running(), func(h *host) bool { return h.node.Self().Num == 0 })
 	if len(list) == 0 {
 		return &session.Response{Status: session.Unavailable}
 	}
@@ -137,7 +137,7 @@ func (o *outage) isHeldByAbsent(id session.ID) bool {
 		}
 		slot, _ := id.Slot()
 		searches := !h.node.IsNamed() && o.raft.leader >= 0 && (h.leader < 0 || o.now-h.foundAt < 500*ms)
-		return (searches || h.node.Now.Since(h.node.Started.Mono) < 500*time.Millisecond) && h.node.Records.Get(slot, id) != nil
+		return (searches || h.node.Now().Since(h.node.Started().Mono) < 500*time.Millisecond) && h.node.Records.Get(slot, id) != nil
 	})
 }
 
@@ -176,7 +176,7 @@ func (o *outage) stopTogether(group []*host) {
 		h.save()
 		for _, c := range o.carts {
 			slot, _ := c.id.Slot()
-			if e := h.node.Records.Get(slot, c.id); e != nil && e.Hinted && !h.node.Table.Slots[slot].InSyncHas(h.node.Self) && h.node.IsNamed() {
+			if e := h.node.Records.Get(slot, c.id); e != nil && e.Hinted && !h.node.Table().Slots[slot].InSyncHas(h.node.Self()) && h.node.IsNamed() {
 				c.apart = true
 			}
 		}
@@ -330,7 +330,7 @@ func TestSim_returningMemberAnswersItsSide(t *testing.T) {
 	o.startAgain(first)
 	o.run(o.now + 5*sc)
 	o.startAgain(second)
-	for end := o.now + sc; len(first.node.Standing.Side()) == 0 && o.now < end; {
+	for end := o.now + sc; len(first.node.Side()) == 0 && o.now < end; {
 		o.run(o.now + 5*ms)
 	}
 	asked := 0

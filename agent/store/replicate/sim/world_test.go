@@ -331,7 +331,7 @@ func (h *host) step(f func(replica.Time, *replica.Out)) {
 	w := h.w
 	h.out.Reset()
 	f(h.time(), &h.out)
-	t := h.node.Table
+	t := h.node.Table()
 	w.addToTrace(h.idx, int(t.Epoch), len(h.out.Sends), len(h.out.Answers), len(h.out.Leader))
 	w.check.checkStep(h)
 	if h.out.Table != nil {
@@ -398,7 +398,7 @@ func (h *host) measureClock() {
 	if o == h || !o.awake() || !h.w.net.linked(h.idx, o.idx) {
 		return
 	}
-	peer, ahead := o.node.Self, o.time().Wall-h.time().Wall
+	peer, ahead := o.node.Self(), o.time().Wall-h.time().Wall
 	h.step(func(t replica.Time, out *replica.Out) {
 		h.node.PeerClock(t, peer, time.Duration(ahead)*time.Millisecond, out)
 	})

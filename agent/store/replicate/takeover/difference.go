@@ -74,7 +74,7 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 		d.hinted = d.hinted || c.items[id].Hinted
 	}
 	// Earlier releases do not list their hints, and acknowledge writes that some replicas lack.
-	d.merges = d.hinted || !t.Refuse && !t.Table.Speaks(member.Protocol4)
+	d.merges = d.hinted || !t.Refuses() && !t.Table().Speaks(member.Protocol4)
 	differs := false
 	var source *copyState // has the latest record
 	var latest message.Item
@@ -114,7 +114,7 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 // if there are none.
 func (t *Takeovers) fetchOrStore(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now.Mono
+	o.sentAt = t.Now().Mono
 	complete := true
 	for _, c := range o.copies {
 		if len(c.fetch) > 0 {
@@ -181,7 +181,7 @@ func (d *difference) replaces(next, before *session.Record) bool {
 // A merged record gets a version above those that it was made of (S5).
 func (t *Takeovers) store(h ring.Slot) {
 	o := t.slots[h]
-	o.phase, o.sentAt = storing, t.Now.Mono
+	o.phase, o.sentAt = storing, t.Now().Mono
 	for _, d := range o.order {
 		if d.latest == nil {
 			continue // the session ended after it was listed
@@ -191,7 +191,7 @@ func (t *Takeovers) store(h ring.Slot) {
 			d.latest, d.merges = t.Merge(t.StoredUpdate(e), d.latest), true
 		}
 		v := d.latest.Version()
-		if g := (session.Gen{Epoch: t.Table.Slots[h].Epoch}); g.Compare(v.Gen) > 0 {
+		if g := (session.Gen{Epoch: t.Table().Slots[h].Epoch}); g.Compare(v.Gen) > 0 {
 			v.Gen = g
 		}
 		if d.merges {
@@ -201,7 +201,7 @@ func (t *Takeovers) store(h ring.Slot) {
 		t.Put(e, h, d.latest.Full, d.latest.Age, d.latest.Left, nil)
 		o.left++
 	}
-	if o.left > 1 && t.Table.Speaks(member.Protocol4) {
+	if o.left > 1 && t.Table().Speaks(member.Protocol4) {
 		o.joinRecords()
 	}
 	t.sendRecords(h)
@@ -237,7 +237,7 @@ func (t *Takeovers) sendRecords(h ring.Slot) {
 
 func (t *Takeovers) resendRecords(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now.Mono
+	o.sentAt = t.Now().Mono
 	for _, d := range o.order[:o.next] {
 		if d.latest != nil {
 			t.sendRecord(h, d)

@@ -12,7 +12,9 @@ import (
 
 // Takeovers are the takeovers of one member, at most one for each slot.
 type Takeovers struct {
-	*replica.State
+	*replica.View
+	*replica.Store
+	*replica.Peers
 	opened  func(ring.Slot)
 	mayOpen func(h ring.Slot, sealed int64) bool
 	slots   [ring.Slots]*takeover
@@ -56,8 +58,8 @@ type copyState struct {
 
 // New returns the takeovers of a member. opened is called when a slot may be served, which mayOpen
 // can delay.
-func New(s *replica.State, opened func(ring.Slot), mayOpen func(h ring.Slot, sealed int64) bool) *Takeovers {
-	return &Takeovers{State: s, opened: opened, mayOpen: mayOpen, seals: map[member.Number][]message.SlotEpoch{}}
+func New(s *replica.Store, peers *replica.Peers, opened func(ring.Slot), mayOpen func(h ring.Slot, sealed int64) bool) *Takeovers {
+	return &Takeovers{View: s.View, Store: s, Peers: peers, opened: opened, mayOpen: mayOpen, seals: map[member.Number][]message.SlotEpoch{}}
 }
 
 // IsActive reports whether the slot is being taken over.
@@ -76,14 +78,14 @@ func (t *Takeovers) Cancel(h ring.Slot) { t.slots[h] = nil }
 
 // Begin begins to take over a slot that this member owns now.
 func (t *Takeovers) Begin(h ring.Slot) {
-	o := &takeover{began: t.Now.Mono}
-	for _, x := range t.Table.Slots[h].InSync {
-		if x != t.Self {
+	o := &takeover{began: t.Now().Mono}
+	for _, x := range t.Table().Slots[h].InSync {
+		if x != t.Self() {
 			o.copies = append(o.copies, &copyState{member: x})
 		}
 	}
 	t.slots[h] = o
-	if len(o.copies) == 0 || t.Table.Settings.AlwaysLoad {
+	if len(o.copies) == 0 || t.Table().Settings.AlwaysLoad {
 		t.open(h)
 		return
 	}
@@ -93,7 +95,7 @@ func (t *Takeovers) Begin(h ring.Slot) {
 func (t *Takeovers) open(h ring.Slot) {
 	o := t.slots[h]
 	if o.phase != waiting {
-		o.phase, o.sentAt = waiting, t.Now.Mono
+		o.phase, o.sentAt = waiting, t.Now().Mono
 	}
 	if t.mayOpen(h, o.sentAt) {
 		t.slots[h] = nil
@@ -122,10 +124,10 @@ func (t *Takeovers) Tick(h ring.Slot) {
 	o := t.slots[h]
 	for _, c := range o.copies {
 		if o.awaits(c) { // A large slot takes long, so only silence counts as a delay.
-			t.ReportDelay(c.member, t.Now.Since(max(o.began, t.Peer(c.member.Num).HeardAt)))
+			t.ReportDelay(c.member, t.Now().Since(max(o.began, t.Peer(c.member.Num).HeardAt())))
 		}
 	}
-	if o.phase != waiting && t.Now.Since(o.sentAt) < t.Params.Resend {
+	if o.phase != waiting && t.Now().Since(o.sentAt) < t.Params.Resend {
 		return
 	}
 	switch o.phase {
@@ -144,7 +146,7 @@ func (t *Takeovers) Tick(h ring.Slot) {
 
 func (t *Takeovers) seal(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now.Mono
+	o.sentAt = t.Now().Mono
 	for _, c := range o.copies {
 		if !c.sealed {
 			t.seals[c.member.Num] = append(t.seals[c.member.Num], t.At(h))
@@ -158,7 +160,7 @@ func (t *Takeovers) Flush() {
 		return
 	}
 	for _, num := range replica.SortedKeys(t.seals) {
-		if m := t.Table.Member(num); m != nil {
+		if m := t.Table().Member(num); m != nil {
 			t.Send(m.Incarnation(), &message.Seal{Slots: t.seals[num]})
 		}
 	}
@@ -173,11 +175,11 @@ func (t *Takeovers) OnSeal(from ring.Incarnation, m *message.Seal) {
 		if at.Slot >= ring.Slots {
 			continue
 		}
-		s := &t.Table.Slots[at.Slot]
+		s := &t.Table().Slots[at.Slot]
 		switch {
 		case at.Epoch != s.Epoch:
 			stale = true // one of the two tables is older; the seal is sent again
-		case s.Owner == from.Num && s.InSyncHas(t.Self):
+		case s.Owner == from.Num && s.InSyncHas(t.Self()):
 			ack.Slots = append(ack.Slots, message.SlotSum{SlotEpoch: at, Sum: t.Records.Sum(at.Slot)})
 		}
 	}
@@ -231,7 +233,7 @@ func (t *Takeovers) compareSums(h ring.Slot) {
 
 func (t *Takeovers) requestListings(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now.Mono
+	o.sentAt = t.Now().Mono
 	for _, c := range o.copies {
 		if !c.listed {
 			t.Send(c.member, t.Compare(h, session.WholeSlot(), message.ForTakeover, 0))

@@ -43,7 +43,7 @@ func (r *Replicator) PeerAcked(num member.Number, round uint64) bool {
 // IsStalled reports whether a member has not acknowledged its batch for some time.
 func (r *Replicator) IsStalled(num member.Number, d time.Duration) bool {
 	p := r.peers[num]
-	return p != nil && p.batch != nil && r.Now.Since(p.since) >= d
+	return p != nil && p.batch != nil && r.Now().Since(p.since) >= d
 }
 
 // QueueLen returns how many sessions wait to be sent to a member.
@@ -92,7 +92,7 @@ func (r *Replicator) sendBatch(num member.Number, p *peer) {
 		}
 		if len(items) > 0 {
 			p.batch, p.first = &message.Touch{Seq: r.NextSeq(), Items: items}, first
-			p.sentAt, p.since = r.Now.Mono, r.Now.Mono
+			p.sentAt, p.since = r.Now().Mono, r.Now().Mono
 			r.post(num, p.batch)
 			return
 		}
@@ -126,24 +126,24 @@ func (r *Replicator) Tick() {
 		if p.batch == nil {
 			continue
 		}
-		r.Busy = true
+		r.TickSoon()
 		if num == store {
-			if r.Now.Since(p.sentAt) >= storeRetry {
+			if r.Now().Since(p.sentAt) >= storeRetry {
 				r.resend(num, p)
 			}
 			continue
 		}
-		if m := r.Table.Member(num); m == nil || m.State == ring.Down && !r.needsDeadlines(m.Incarnation(), p) {
+		if m := r.Table().Member(num); m == nil || m.State == ring.Down && !r.needsDeadlines(m.Incarnation(), p) {
 			*p = peer{}
 			continue
 		}
 		if len(p.queue) >= 2*max(p.unique, MaxBatch) {
 			p.removeDuplicates()
 		}
-		if r.Now.Since(p.sentAt) >= r.Params.Resend || p.sentTo != r.Incarnation(num) { // a restarted member may take over at once
+		if r.Now().Since(p.sentAt) >= r.Params.Resend || p.sentTo != r.Incarnation(num) { // a restarted member may take over at once
 			r.resend(num, p)
 		}
-		r.ReportDelay(r.Incarnation(num), r.Now.Since(p.since))
+		r.ReportDelay(r.Incarnation(num), r.Now().Since(p.since))
 	}
 }
 
@@ -154,7 +154,7 @@ func (r *Replicator) resend(num member.Number, p *peer) {
 			items = append(items, x)
 		}
 	}
-	p.batch, p.sentAt = &message.Touch{Seq: p.batch.Seq, Items: items}, r.Now.Mono
+	p.batch, p.sentAt = &message.Touch{Seq: p.batch.Seq, Items: items}, r.Now().Mono
 	r.post(num, p.batch)
 }
 
@@ -172,7 +172,7 @@ func (r *Replicator) post(num member.Number, m *message.Touch) {
 	for i, x := range m.Items {
 		deadlines[i] = backend.Deadline{ID: x.ID, At: now.Add(x.Left)}
 	}
-	r.Out.Backend = append(r.Out.Backend, replica.BackendCall{Extend: deadlines, Then: func(_ *backend.Session, err error) {
+	r.CallBackend(replica.BackendCall{Extend: deadlines, Then: func(_ *backend.Session, err error) {
 		if err == nil {
 			r.OnTouchAck(ring.Incarnation{}, &message.TouchAck{Seq: m.Seq})
 		}
@@ -194,6 +194,6 @@ func (p *peer) removeDuplicates() {
 // if it is dead now, it may come back with its records. This member need not own the session,
 // since it may have served it without a leader.
 func (r *Replicator) needsDeadlines(x ring.Incarnation, p *peer) bool {
-	return slices.ContainsFunc(p.batch.Items, func(i message.TouchItem) bool { return r.Table.Slots[i.Slot].InSyncHas(x) }) ||
-		slices.ContainsFunc(p.queue, func(i item) bool { return r.Table.Slots[i.slot].InSyncHas(x) })
+	return slices.ContainsFunc(p.batch.Items, func(i message.TouchItem) bool { return r.Table().Slots[i.Slot].InSyncHas(x) }) ||
+		slices.ContainsFunc(p.queue, func(i item) bool { return r.Table().Slots[i.slot].InSyncHas(x) })
 }

@@ -19,19 +19,22 @@ const MaxBatch = 8192
 // Replicator collects the sessions that were used, and sends their deadlines to the
 // copies.
 type Replicator struct {
-	*replica.State
-	round uint64           // the one that is being collected, from 1
-	used  []*session.Entry // the sessions in it
-	ready []member.Number  // peers for which something was queued
-	peers map[member.Number]*peer
+	*replica.View
+	*replica.Store
+	*replica.Peers
+	learnerOf func(ring.Slot) ring.Incarnation
+	round     uint64           // the one that is being collected, from 1
+	used      []*session.Entry // the sessions in it
+	ready     []member.Number  // peers for which something was queued
+	peers     map[member.Number]*peer
 	// logRecords has the last log record of each of the last rounds.
 	logRecords [64]uint64
 	touched    [ring.Slots]int64
 }
 
 // New returns a Replicator for a member.
-func New(s *replica.State) *Replicator {
-	return &Replicator{State: s, round: 1, peers: map[member.Number]*peer{}}
+func New(s *replica.Store, peers *replica.Peers, learnerOf func(ring.Slot) ring.Incarnation) *Replicator {
+	return &Replicator{View: s.View, Store: s, Peers: peers, learnerOf: learnerOf, round: 1, peers: map[member.Number]*peer{}}
 }
 
 // Touch starts the session's idle time again at from, here and, if necessary, at the
@@ -43,7 +46,7 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 		return
 	}
 	if r.IsAlone() { // the other side may let it expire
-		r.AddHint(e, r.Now.Mono)
+		r.AddHint(e, r.Now().Mono)
 	}
 	if interval > 0 {
 		r.Records.Extend(e, from+int64(e.TTL+interval))
@@ -56,7 +59,7 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 
 func (r *Replicator) note(e *session.Entry) {
 	if !e.ID.IsKey() {
-		r.touched[e.Slot()] = r.Now.Mono
+		r.touched[e.Slot()] = r.Now().Mono
 	}
 }
 
@@ -102,13 +105,13 @@ func (r *Replicator) queueForCopies(e *session.Entry) {
 		r.Queue(store, h, e.ID)
 		return
 	}
-	in := &r.Table.Slots[h]
+	in := &r.Table().Slots[h]
 	for _, x := range in.InSync {
-		if x != r.Self {
+		if x != r.Self() {
 			r.Queue(x.Num, h, e.ID)
 		}
 	}
-	if l := r.Learners[h]; l.Num != 0 && r.Owns(h) && !in.InSyncHas(l) {
+	if l := r.learnerOf(h); l.Num != 0 && r.Owns(h) && !in.InSyncHas(l) {
 		r.Queue(l.Num, h, e.ID)
 	}
 }
@@ -129,8 +132,8 @@ func (r *Replicator) LogRecord(round uint64) uint64 {
 // a planned move keeps them exact (E3).
 func (r *Replicator) HandOver(slots []ring.Slot) {
 	for _, h := range slots {
-		owner := r.Table.Slots[h].Owner
-		if owner == 0 || owner == r.Self.Num {
+		owner := r.Table().Slots[h].Owner
+		if owner == 0 || owner == r.Self().Num {
 			continue
 		}
 		var ahead []session.ID
@@ -156,12 +159,12 @@ func (r *Replicator) Acked(h ring.Slot, round uint64) bool {
 	if r.HasBackend() {
 		return r.PeerAcked(store, round)
 	}
-	for _, x := range r.Table.Slots[h].InSync {
-		if x != r.Self && r.IsAlive(x) && !r.PeerAcked(x.Num, round) {
+	for _, x := range r.Table().Slots[h].InSync {
+		if x != r.Self() && r.IsAlive(x) && !r.PeerAcked(x.Num, round) {
 			return false
 		}
 	}
-	l := r.Learners[h]
+	l := r.learnerOf(h)
 	return l.Num == 0 || !r.IsAlive(l) || r.PeerAcked(l.Num, round)
 }
 
@@ -176,9 +179,9 @@ func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
 				x.Left = min(x.Left, e.TTL) // a later write may have shortened its life
 			}
 			r.note(e)
-			r.Records.Extend(e, r.Now.Mono+int64(x.Left))
+			r.Records.Extend(e, r.Now().Mono+int64(x.Left))
 			if r.LogTouch(e); r.IsAlone() { // the sender may fail before it can hand off
-				r.AddHint(e, r.Now.Mono)
+				r.AddHint(e, r.Now().Mono)
 			}
 		}
 	}

@@ -15,10 +15,13 @@ import (
 // all old records to learners, and to copies in sync the records that they have missed
 // (W6).
 type Transfers struct {
-	*replica.State
-	missed  [ring.Slots]map[member.Number]*Transfer // by copies in sync
-	budgets map[member.Number]*budget
-	slowAt  int64 // when a write last took longer than Params.BulkDelay
+	*replica.View
+	*replica.Store
+	*replica.Peers
+	missed   [ring.Slots]map[member.Number]*Transfer // by copies in sync
+	budgets  map[member.Number]*budget
+	slowAt   int64 // when a write last took longer than Params.BulkDelay
+	repaired uint64
 }
 
 // Transfer is the records that one member lacks in one slot. Of each session only the
@@ -46,8 +49,8 @@ type budget struct {
 }
 
 // New returns the transfers of a member.
-func New(s *replica.State) *Transfers {
-	return &Transfers{State: s, budgets: map[member.Number]*budget{}}
+func New(s *replica.Store, peers *replica.Peers) *Transfers {
+	return &Transfers{View: s.View, Store: s, Peers: peers, budgets: map[member.Number]*budget{}}
 }
 
 // To returns an empty transfer to a member.
@@ -86,18 +89,18 @@ const yieldFor = 100 * time.Millisecond
 // OnWrite takes the time that a copy has needed to acknowledge a write.
 func (t *Transfers) OnWrite(delay time.Duration) {
 	if delay > t.Params.BulkDelay {
-		t.slowAt = t.Now.Mono
+		t.slowAt = t.Now().Mono
 	}
 }
 
 func (t *Transfers) refill(b *budget) {
 	window := t.Params.BulkWindow
-	if b.refilledAt == 0 || t.Params.BulkDelay > 0 && t.Now.Since(t.slowAt) > yieldFor {
+	if b.refilledAt == 0 || t.Params.BulkDelay > 0 && t.Now().Since(t.slowAt) > yieldFor {
 		b.tokens = window
 	} else {
-		b.tokens = min(b.tokens+min(t.Now.Mono-b.refilledAt, 1e9)*(t.Params.BulkRate>>10)/(1e9>>10), window)
+		b.tokens = min(b.tokens+min(t.Now().Mono-b.refilledAt, 1e9)*(t.Params.BulkRate>>10)/(1e9>>10), window)
 	}
-	b.refilledAt = t.Now.Mono
+	b.refilledAt = t.Now().Mono
 }
 
 // SendNext sends what the budget allows. It returns the number of records.
@@ -125,7 +128,7 @@ func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
 	keep := x.sent[:0]
 	for _, id := range x.sent {
 		r := x.records[id]
-		if r == nil || b.tokens > 0 && t.Now.Since(r.sentAt) >= 4*t.Params.Resend+t.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, id, r) {
+		if r == nil || b.tokens > 0 && t.Now().Since(r.sentAt) >= 4*t.Params.Resend+t.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, id, r) {
 			continue
 		}
 		keep = append(keep, id)
@@ -143,7 +146,7 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, id session.ID, r *recor
 	if r.size == 0 {
 		r.size, r.deadline = int64(e.Cost()), e.Deadline
 	}
-	r.version, r.sentAt = e.Version(), t.Now.Mono
+	r.version, r.sentAt = e.Version(), t.Now().Mono
 	t.budget(x.To.Num).tokens -= r.size
 	r.deadline = min(r.deadline, e.Deadline) // the receiver may get the messages in any order
 	t.SendBulk(x.To, &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{t.StoredUpdate(e)}})
@@ -202,6 +205,9 @@ func (t *Transfers) EachMissed(h ring.Slot, f func(num member.Number, id session
 	}
 }
 
+// Repaired counts the records that were sent again to copies in sync.
+func (t *Transfers) Repaired() uint64 { return t.repaired }
+
 // AreMissed reports whether copies in sync lack records of a slot.
 func (t *Transfers) AreMissed(h ring.Slot) bool { return len(t.missed[h]) > 0 }
 
@@ -221,7 +227,7 @@ func (t *Transfers) Tick(h ring.Slot) {
 	for _, num := range replica.SortedKeys(t.missed[h]) {
 		x := t.missed[h][num]
 		t.Resend(h, x)
-		t.Stats.Repaired += t.SendNext(h, x)
+		t.repaired += t.SendNext(h, x)
 		if len(x.records) == 0 {
 			delete(t.missed[h], num)
 		}
@@ -231,7 +237,7 @@ func (t *Transfers) Tick(h ring.Slot) {
 // Revise follows a newer table. Copies that are not in sync any more are learners first. A
 // new process that took the place of one by its disk lacks what that one lacked.
 func (t *Transfers) Revise(h ring.Slot) {
-	s := &t.Table.Slots[h]
+	s := &t.Table().Slots[h]
 	for _, num := range replica.SortedKeys(t.missed[h]) {
 		x := t.missed[h][num]
 		boot, ok := s.InSyncBoot(num)

@@ -1,0 +1,81 @@
+package replica
+
+import (
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/standing"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Driver changes a member's View. Only the Node has it.
+type Driver struct{ view *View }
+
+// New returns the view of a member that has no table yet, and its driver. restored says what the records of an
+// earlier process are worth while no table names this one.
+func New(cfg Config, restored func(ring.Slot) Holding) (*View, Driver) {
+	v := &View{Config: cfg, table: &ring.Table{}, keys: session.NewKeyring(nil), restored: restored}
+	v.rand = rand.New(rand.NewPCG(cfg.Seed, binary.LittleEndian.Uint64(cfg.Boot[:8])))
+	return v, Driver{v}
+}
+
+// SetTime sets the time outside a step.
+func (d Driver) SetTime(t Time) { d.view.now = t }
+
+// Begin begins a step that fills out. It reports whether the process was paused since the last one.
+func (d Driver) Begin(t Time, out *Out) (paused bool) {
+	v := d.view
+	gap := t.Since(v.now.Mono)
+	v.now, v.out, v.firstSend = t, out, len(out.Sends)
+	if v.started.Wall == 0 {
+		v.started, v.standing = t, standing.Start(t.Mono)
+	} else if paused = gap > v.Params.Pause; paused {
+		v.standing.OnPause(gap)
+	}
+	return paused
+}
+
+// BeginTick forgets that the last tick has left work.
+func (d Driver) BeginTick() { d.view.busy = false }
+
+// Sent returns the messages of this step.
+func (d Driver) Sent() []Send { return d.view.out.Sends[d.view.firstSend:] }
+
+// End ends a step.
+func (d Driver) End() { d.view.out = nil }
+
+// Standing returns the state machine that decides what the member may do.
+func (d Driver) Standing() *standing.Standing { return &d.view.standing }
+
+// Adopt takes a newer table. It returns this process's line in it, or nil.
+func (d Driver) Adopt(tab *ring.Table) *ring.Member {
+	v := d.view
+	if !slices.Equal(v.table.Keys, tab.Keys) {
+		v.keys = session.NewKeyring(tab.Keys)
+	}
+	v.table, v.out.Table, v.self = tab, tab, ring.Incarnation{}
+	v.standing.Forget(tab)
+	me := tab.ByID(v.ID)
+	if me == nil || me.Boot != v.Boot {
+		return nil
+	}
+	v.self = me.Incarnation()
+	return me
+}
+
+// TakePlace has a process that no table names serve in its predecessor's place (S7).
+func (d Driver) TakePlace() { d.view.self = d.view.Sender() }
+
+// LeavePlace ends that.
+func (d Driver) LeavePlace() { d.view.self = ring.Incarnation{} }
+
+// OpenSlot begins to serve the slot in its present configuration.
+func (d Driver) OpenSlot(h ring.Slot) { d.view.serving[h] = d.view.table.Slots[h].Epoch }
+
+// CloseSlot ends that. It returns the slot epoch in which the slot was served.
+func (d Driver) CloseSlot(h ring.Slot) (served uint64) {
+	served, d.view.serving[h] = d.view.serving[h], 0
+	return served
+}

@@ -1,0 +1,91 @@
+package replica
+
+import (
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/codec"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Hint is a record that was acknowledged without the slot's owner or without all
+// copies. It waits for its hand-off to the owner (S6).
+type Hint struct {
+	*session.Entry
+	Since  int64
+	SentAt int64
+}
+
+// AddHint marks a record for hand-off to the slot's owner, unless it is too old for that.
+func (s *Store) AddHint(e *session.Entry, since int64) {
+	if x := (Hint{Entry: e, Since: since}); !s.Refuses() && !e.Hinted && !s.IsOld(x) {
+		s.SetHinted(e, true)
+		s.hints = append(s.hints, x)
+	}
+}
+
+// SetHinted sets whether a record waits for its hand-off.
+func (s *Store) SetHinted(e *session.Entry, hinted bool) {
+	if e.Hinted == hinted {
+		return
+	}
+	s.Records.SetHinted(e, hinted)
+	if s.Journal.on {
+		s.out.Log = codec.AppendBool(codec.AppendBytes(s.appendRecord(logHint, e.Slot()), e.ID), hinted)
+		e.Logged = s.Journal.last
+	}
+}
+
+// IsOld reports whether a hint is older than tombstones are kept: the session may have been deleted since,
+// and would come back (E2). That cannot happen to a key's deletion, nor to a key that only this side knows.
+func (s *Store) IsOld(x Hint) bool {
+	safe := x.Origin == session.Deletion && x.Dead || x.Apart
+	return s.now.Since(x.Since) >= s.Params.Tombstone && !safe && !s.Owns(x.Slot()) && (s.IsNamed() || !s.IsAlone())
+}
+
+// DropIfOld gives up a hint that is too old. It reports whether the record is not hinted, now or before.
+func (s *Store) DropIfOld(x Hint) bool {
+	switch {
+	case !x.Hinted:
+	case x.Dead && s.IsOldFlush(x.Record()): // it would hide keys here, which the owner keeps
+		s.Remove(x.Entry)
+	case s.IsOld(x):
+		s.SetHinted(x.Entry, false)
+	}
+	return !x.Hinted
+}
+
+// DropOldHints gives up hints that are too old.
+func (s *Store) DropOldHints() { s.hints = slices.DeleteFunc(s.hints, s.DropIfOld) }
+
+// Hints returns the queue of hints, for reading. Some may be done.
+func (s *Store) Hints() []Hint { return s.hints }
+
+// DueHints examines some hints in turn, and yields the records that were not offered within a time.
+func (s *Store) DueHints(limit int, again time.Duration) iter.Seq[*session.Entry] {
+	return func(yield func(*session.Entry) bool) {
+		for range min(len(s.hints), limit) {
+			x := s.hints[0]
+			if x.SentAt != 0 && s.now.Since(x.SentAt) < again {
+				return
+			}
+			if s.hints[0], s.hints = (Hint{}), s.hints[1:]; s.DropIfOld(x) {
+				continue
+			}
+			x.SentAt = s.now.Mono
+			if s.hints = append(s.hints, x); !yield(x.Entry) {
+				return
+			}
+		}
+	}
+}
+
+// RenewHints has the age of some hints count from now.
+func (s *Store) RenewHints(which func(*session.Entry) bool) {
+	for i, x := range s.hints {
+		if which(x.Entry) {
+			s.hints[i].Since = s.now.Mono
+		}
+	}
+}

@@ -159,7 +159,10 @@ func (c *Conn) launch(calls []*call) {
 			c.s.readHere(x) // lookUp has tried the first one
 		}
 		for i := range x.parts {
-			if p := &x.parts[i]; p.resp == nil && !p.beginEval(x) && !p.begin() {
+			p := &x.parts[i]
+			if o := p.directScript(x); o != nil {
+				all = append(all, session.Operation{Req: &o.req, To: o})
+			} else if p.resp == nil && !p.beginEval(x) && !p.begin() {
 				p.identify()
 				switch t := c.needsTurn(p); {
 				case t == nil:

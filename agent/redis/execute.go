@@ -102,7 +102,7 @@ func (c *Conn) execute(r request) bool {
 	if r.err == nil && c.canStart() {
 		if s, ok := command.MultiKeys[lower(r.args[0])]; ok && c.check(r.args) == "" {
 			c.lastCommand.Store(new(lower(r.args[0])))
-			return c.start(c.newSeveral(s, r.args))
+			return c.lookUpValues(s, r.args) || c.start(c.newSeveral(s, r.args))
 		}
 	}
 	if len(c.calls) > 0 {

@@ -73,6 +73,52 @@ func (c *Conn) lookUp() bool {
 	return done > 0
 }
 
+// lookUpValues replies to an MGET if this member has all its keys, and their values are small. It reports whether it did.
+func (c *Conn) lookUpValues(m command.MultiKey, args [][]byte) bool {
+	keys, view := args[1:], c.s.o.Sessions.View()
+	if m.Each != "get" || len(keys) > maxTogether || len(c.calls) > 0 || c.caching {
+		return false
+	}
+	l := freeLookups.Get().(*lookups)
+	found := l.found[:len(keys)]
+	defer freeLookups.Put(l)
+	defer clear(found)
+	for i, key := range keys {
+		found[i].ID = session.KeyIn(view.Table.Settings.Unsharded, c.db, key)
+		if found[i].Slot, _ = found[i].ID.Slot(); !view.Holds(found[i].Slot) {
+			return false
+		}
+	}
+	if c.s.o.Sessions.Read(found); !areSmallStrings(found) {
+		return false
+	}
+	get := m.Single(args, 0)
+	cmd := command.Lookup(get[0])
+	c.add(func(out []byte) []byte {
+		out = resp.AppendArray(out, len(keys))
+		for i := range found {
+			get[1] = keys[i]
+			out = c.read(found[i].ID, cmd, get, found[i].Record, found[i].Left, out)
+		}
+		return out
+	})
+	return true
+}
+
+// areSmallStrings reports whether all keys are known to be missing or strings, and are not large together.
+func areSmallStrings(found []session.Lookup) bool {
+	size := 0
+	for i := range found {
+		switch rec := found[i].Record; {
+		case !found[i].Known, rec != nil && rec.Labels().Type != command.String:
+			return false
+		case rec != nil:
+			size += rec.Size()
+		}
+	}
+	return size < largeValue
+}
+
 func effortOfRead(cmd *command.Command, args [][]byte, rec *session.Record) int {
 	if rec == nil {
 		return len(args)

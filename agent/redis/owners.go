@@ -16,6 +16,7 @@ import (
 const (
 	maxScripts     = 32 // each runs for up to a millisecond
 	maxSlotScripts = 16 // of them in one slot, where all wait while one is long
+	maxLoopScripts = 8  // of them that an event loop runs for its own clients, since this member is the owner
 	maxSlowScripts = 2  // while the owner needs slowScript to give one up
 	maxUnsureReads = 12 // by connections whose last reply was large, or that have had none
 	maxHugeReads   = 2  // those of them that read a key many times, and all while huge values arrive
@@ -31,9 +32,9 @@ const (
 
 // ownerQueues has the requests that wait for one owner.
 type ownerQueues struct {
-	scripts, slow, unsure, huge fair.Queue
-	slowLately                  atomic.Int32 // positive: one of the last scripts was slow
-	hugeLately                  atomic.Int32 // positive: one of the last replies was huge
+	scripts, inLoop, slow, unsure, huge fair.Queue
+	slowLately                          atomic.Int32 // positive: one of the last scripts was slow
+	hugeLately                          atomic.Int32 // positive: one of the last replies was huge
 }
 
 // queuesFor returns the queues for the owner of a key.
@@ -43,7 +44,7 @@ func (s *Server) queuesFor(id session.ID) *ownerQueues {
 	q, ok := s.owners.Load(owner)
 	if !ok {
 		q, _ = s.owners.LoadOrStore(owner, &ownerQueues{
-			scripts: fair.Queue{Turns: maxScripts}, slow: fair.Queue{Turns: maxSlowScripts},
+			scripts: fair.Queue{Turns: maxScripts}, inLoop: fair.Queue{Turns: maxLoopScripts}, slow: fair.Queue{Turns: maxSlowScripts},
 			unsure: fair.Queue{Turns: maxUnsureReads}, huge: fair.Queue{Turns: maxHugeReads},
 		})
 	}
@@ -53,36 +54,63 @@ func (s *Server) queuesFor(id session.ID) *ownerQueues {
 // admitScript waits until the owner of a key may get another script. It returns nil if ctx ends first.
 func (s *Server) admitScript(ctx context.Context, id session.ID) (end func(yielded bool)) {
 	slot, _ := id.Slot()
-	q, ends := s.queuesFor(id), make([]func(), 0, 3)
-	release := func() {
-		for _, end := range ends {
-			end()
-		}
+	t := &scriptTurns{queues: s.queuesFor(id)}
+	take := func(from *fair.Queue) bool { return t.add(from.Take(ctx, time.Millisecond)) }
+	return t.beginIf(take(&s.slotScripts[slot]) && take(&t.queues.scripts) && (t.queues.slowLately.Load() <= 0 || take(&t.queues.slow)))
+}
+
+// admitDirect is admitScript for an event loop. It returns nil unless all turns are free, and no script was slow lately.
+func (s *Server) admitDirect(id session.ID) (end func(yielded bool)) {
+	slot, _ := id.Slot()
+	t, view := &scriptTurns{queues: s.queuesFor(id)}, s.o.Sessions.View()
+	runsHere := view.Table.Slots[slot].Owner == view.Self.Num
+	return t.beginIf(t.queues.slowLately.Load() <= 0 && t.add(s.slotScripts[slot].Try()) && t.add(t.queues.scripts.Try()) &&
+		(!runsHere || t.add(t.queues.inLoop.Try())))
+}
+
+// scriptTurns are the turns that one script has.
+type scriptTurns struct {
+	queues *ownerQueues
+	ends   [3]func()
+	count  int
+	began  time.Time
+}
+
+// add adds a turn. It reports false for nil.
+func (t *scriptTurns) add(end func()) bool {
+	if end != nil {
+		t.ends[t.count], t.count = end, t.count+1
 	}
-	take := func(from *fair.Queue) bool {
-		end := from.Take(ctx, time.Millisecond)
-		if end != nil {
-			ends = append(ends, end)
-		}
-		return end != nil
-	}
-	if !take(&s.slotScripts[slot]) || !take(&q.scripts) || q.slowLately.Load() > 0 && !take(&q.slow) {
-		release()
+	return end != nil
+}
+
+// beginIf returns the function that ends the turns. If the script lacks one, it ends them itself and returns nil.
+func (t *scriptTurns) beginIf(hasAll bool) (end func(yielded bool)) {
+	if !hasAll {
+		t.release()
 		return nil
 	}
-	began := time.Now()
-	return func(yielded bool) {
-		if yielded && time.Since(began) > slowScript {
-			q.slowLately.Store(maxScripts)
-		} else if q.slowLately.Load() > 0 {
-			q.slowLately.Add(-1)
-		}
-		release()
+	t.began = time.Now()
+	return t.end
+}
+
+func (t *scriptTurns) end(yielded bool) {
+	if slow := &t.queues.slowLately; yielded && time.Since(t.began) > slowScript {
+		slow.Store(maxScripts)
+	} else if slow.Load() > 0 {
+		slow.Add(-1)
+	}
+	t.release()
+}
+
+func (t *scriptTurns) release() {
+	for _, end := range t.ends[:t.count] {
+		end()
 	}
 }
 
 // startAlone starts an operation. If this member owns the key, a script runs at once with the lock of all
-// sessions. So scripts start one by one, and the event loop waits for at most one.
+// sessions. So goroutines start scripts one by one, and the event loop waits for at most one of them.
 func (s *Server) startAlone(o *operation) {
 	if o.req.MayYield {
 		s.scriptStart.Lock()

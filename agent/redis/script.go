@@ -82,13 +82,18 @@ func (p *part) beginEval(x *call) bool {
 		p.s.scripts.Remember(p.args)
 	}
 	ctx := x.conn.commandContext()
+	p.goEval(x, func() *session.Response { return p.s.scripts.Perform(ctx, p.req, binding) })
+	return true
+}
+
+// goEval ends a part with the response that a goroutine finds.
+func (p *part) goEval(x *call, perform func() *session.Response) {
 	go func() {
 		defer contain.Panic(contain.Redis, x.abort)
-		p.resp = x.keep(p.s.scripts.Perform(ctx, p.req, binding))
+		p.resp = x.keep(perform())
 		x.ended()
 		x.resume()
 	}()
-	return true
 }
 
 // runEval runs a script that declares no key, or several. command.Resolve has made the others

@@ -92,9 +92,44 @@ type job struct {
 
 // Perform performs a request of the kind session.Run.
 func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *session.Response {
+	return r.perform(ctx, &job{Runner: r, req: req, binding: b})
+}
+
+// FirstAttempt returns what Perform would send to the owner first, for a request with the binding Declared. It reports
+// false unless that is one short script whose text is at hand.
+func (r *Runner) FirstAttempt(req session.Request) (session.Request, bool) {
+	if len(req.Commands) != 1 || r.Together() != nil {
+		return req, false
+	}
+	e := command.Eval(req.Commands[0])
+	text, isSum := e.Script()
+	known := true
+	if isSum {
+		text, known = r.Library.Text(text)
+		req.Commands = [][][]byte{e.WithText(text)}
+	}
+	req.MayYield, req.Reach = true, max(req.Reach, session.AnyKey)
+	return req, known && len(text) <= maxOwnerText
+}
+
+// IsFinal reports whether the response to FirstAttempt is that to the request. Otherwise Continue finds it.
+func IsFinal(first *session.Response) bool {
+	_, replies := cutOutbox(first.Value)
+	return first.Code != session.CodeYield && len(replies) == len(first.Value)
+}
+
+// Continue is Perform after the response to FirstAttempt.
+func (r *Runner) Continue(ctx context.Context, req session.Request, first *session.Response) *session.Response {
+	j := &job{Runner: r, req: req, binding: Unknown} // after a yield, it remains to find the key that the script uses
+	if first.Code != session.CodeYield {
+		return j.deliver(ctx, first)
+	}
+	return r.perform(ctx, j)
+}
+
+func (r *Runner) perform(ctx context.Context, j *job) *session.Response {
 	ctx, cancel := context.WithTimeout(ctx, maxTime)
 	defer cancel()
-	j := &job{Runner: r, req: req, binding: b}
 	small := j.findTexts(ctx)
 	for ctx.Err() == nil {
 		if together := r.Together() == nil; (small || together) && j.binding != Unknown && r.Upgraded() {
@@ -112,7 +147,7 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 		}
 	}
 	response := &session.Response{Status: session.OK}
-	for range req.Commands {
+	for range j.req.Commands {
 		response.Value = resp.AppendError(response.Value, "TRYAGAIN other clients kept the key busy, or the commands took too long; nothing was written")
 	}
 	return response
@@ -133,7 +168,11 @@ func (j *job) atOwner(ctx context.Context, together, small bool) (r *session.Res
 	} else if together {
 		attempt.Reach = session.SeveralKeys
 	}
-	r = j.Do(attempt)
+	return j.deliver(ctx, j.Do(attempt))
+}
+
+// deliver publishes the messages in an owner's response, and returns it without them.
+func (j *job) deliver(ctx context.Context, r *session.Response) *session.Response {
 	if messages, replies := cutOutbox(r.Value); len(replies) < len(r.Value) {
 		j.publish(ctx, messages)
 		r = new(*r) // the owner may keep it

@@ -115,9 +115,13 @@ bench-redis: setup ## compare the Redis port with Redis and two replicas; the sa
 bench-stores: setup ## compare the stores: memory, disk, a directory, PostgreSQL, MariaDB; the same variables
 	$(BENCH_STORE) '^BenchmarkStores$$'
 
-.PHONY: bench-keys
-bench-keys: setup ## compare commands on busy keys, a million keys and large sets with Redis and two replicas; ROUNDS, ONLY, REPORT
-	$(BENCH_STORE) '^Benchmark(Commands|Keys)$$'
+.PHONY: bench-keys soak
+bench-keys: setup bench-build ## compare commands on busy keys, a million keys and large sets with Redis and two replicas; ROUNDS, ONLY, REPORT
+	$(BENCH_STORE) '^Benchmark($(if $(ONLY),Commands,Commands|Keys))$$'
+	$(if $(ONLY),,$(BENCH_COMMAND) $(GO) run ./scripts/bench/capacity $(BENCH_FLAGS))
+
+soak: bench-build ## run logins, short-lived keys and an overflowing cache for 20 minutes, and kill an agent; REPORT
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/capacity $(BENCH_FLAGS) -soak=20m
 
 .PHONY: bench-move
 bench-move: setup bench-build ## time the import of a million keys from Redis, and their export; REPORT

@@ -22,9 +22,10 @@ type commandCase struct {
 }
 
 const (
-	random    = "__rand_int__"
-	elements  = 10_000
-	rateLimit = `local n = redis.call("INCR", KEYS[1]) if n == 1 then redis.call("EXPIRE", KEYS[1], 60) end return n <= tonumber(ARGV[1])`
+	random         = "__rand_int__"
+	elements       = 10_000
+	commandClients = 16
+	rateLimit      = `local n = redis.call("INCR", KEYS[1]) if n == 1 then redis.call("EXPIRE", KEYS[1], 60) end return n <= tonumber(ARGV[1])`
 )
 
 var commandCases = []commandCase{
@@ -130,7 +131,7 @@ func (s *servers) measure(c commandCase, into *commandCost) {
 	done, ended := make(chan struct{}), make(chan error)
 	go func() { ended <- s.readUntil(done, &into.waits) }()
 	before := cpuOf(s.b, s.pids)
-	redisBenchmark(s.b, s.addr, 1, c.count, append([]string{"-r", "2000"}, c.args...))
+	redisBenchmark(s.b, s.addr, commandClients, 1, c.count, append([]string{"-r", "2000"}, c.args...))
 	into.cpu = append(into.cpu, float64((cpuOf(s.b, s.pids)-before).Microseconds())/float64(c.count))
 	close(done)
 	if err := <-ended; err != nil {

@@ -8,7 +8,6 @@ import (
 
 	redigo "github.com/gomodule/redigo/redis"
 
-	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
@@ -55,8 +54,6 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 		}
 		return float64((cpuOf(b, pids) - before).Microseconds()) / float64(to-from)
 	}
-	empty, err := peers.RSS(pids)
-	must(err)
 	for _, n := range []int{500, 50_000} {
 		const sets = 10
 		// sadd adds some members to each set in turn.
@@ -80,20 +77,9 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 		set := func(i int) []any {
 			return []any{fmt.Sprintf("key:%012d", i%n), fmt.Sprintf("%012d%s", i, rest), "EX", 3600}
 		}
-		rss := func(format string) {
-			full, err := peers.RSS(pids)
-			must(err)
-			add(format, n, float64(full-empty)/float64(n*len(pids)))
-		}
 		pipeline(keys, n, "SET", set)
-		if keys = n; n == 1_000_000 {
-			<-time.After(10 * time.Second)
-			rss("RSS for each replica of %s keys, bytes")
-		}
+		keys = n
 		add("CPU time of `SET`, %s keys, µs", n, pipeline(0, 500_000, "SET", func(i int) []any { return set(n + i*2003) }))
-		if n == 1_000_000 {
-			rss("RSS for each replica of %s keys that are being rewritten, bytes")
-		}
 		const pages = 500
 		began, cursor := time.Now(), any(0)
 		for range pages {

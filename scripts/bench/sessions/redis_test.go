@@ -185,17 +185,17 @@ func getsAt(addr string, depth int, cluster bool) func(*testing.B, time.Duration
 	var rate float64 // of the last run
 	return func(b *testing.B, d time.Duration) tally {
 		if rate == 0 {
-			redisBenchmark(b, addr, 16, 20*redisKeys, append(options, "SET", key, text(1024)))
+			redisBenchmark(b, addr, clients, 16, 20*redisKeys, append(options, "SET", key, text(1024)))
 			rate = 50_000
 		}
 		t := tally{count: int(rate * d.Seconds())}
-		rate, t.p50, t.p99 = redisBenchmark(b, addr, depth, t.count, append(options, "GET", key))
+		rate, t.p50, t.p99 = redisBenchmark(b, addr, clients, depth, t.count, append(options, "GET", key))
 		return t
 	}
 }
 
 // redisBenchmark returns operations in a second, and latencies.
-func redisBenchmark(b *testing.B, addr string, depth, count int, options []string) (rate float64, p50, p99 time.Duration) {
+func redisBenchmark(b *testing.B, addr string, clients, depth, count int, options []string) (rate float64, p50, p99 time.Duration) {
 	host, port, _ := net.SplitHostPort(addr)
 	args := append([]string{"-h", host, "-p", port, "-c", strconv.Itoa(clients), "-P", strconv.Itoa(depth), "-n", strconv.Itoa(count), "--csv"}, options...)
 	out, err := exec.Command("redis-benchmark", args...).CombinedOutput()

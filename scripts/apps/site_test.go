@@ -44,12 +44,22 @@ type machine struct {
 	instance *agents.Process
 }
 
-func newSite(t *testing.T) *site {
+// newSite starts the agents with further flags.
+func newSite(t *testing.T, flags ...string) *site {
 	s := newMachines(t)
 	if !*control {
-		s.startAgents(func(m *machine) string { return "-service=app:" + port(m.App()) })
+		s.startAgents(func(m *machine) string { return "-service=app:" + port(m.App()) }, flags...)
 	}
 	return s
+}
+
+// newUnshardedSite is newSite with database 1 in one slot.
+func newUnshardedSite(t *testing.T) *site {
+	path := filepath.Join(t.TempDir(), "redis.hcl")
+	if err := os.WriteFile(path, []byte("redis { unsharded = [1] }"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return newSite(t, "-config-file="+path)
 }
 
 // newMachines returns a site without agents.
@@ -70,7 +80,7 @@ func newMachines(t *testing.T) *site {
 }
 
 // startAgents starts an agent on each machine, with a flag that defines its instance.
-func (s *site) startAgents(flag func(*machine) string) {
+func (s *site) startAgents(flag func(*machine) string, common ...string) {
 	var places []agents.Place
 	for _, m := range s.machines {
 		places = append(places, m.Place)
@@ -80,7 +90,7 @@ func (s *site) startAgents(flag func(*machine) string) {
 	s.check(err)
 	s.Cleanup(s.cluster.Close)
 	for i, a := range s.cluster {
-		a.Args = append(a.Args, flag(s.machines[i]))
+		a.Args = slices.Concat(a.Args, common, []string{flag(s.machines[i])})
 		a.Run = s.start(a.Program)
 	}
 	ctx, cancel := context.WithTimeout(s.Context(), patience)
@@ -215,6 +225,13 @@ func (s *site) check(err error) {
 	if err != nil {
 		s.Fatal(err)
 	}
+}
+
+// copyFile replaces the file at the second path.
+func (s *site) copyFile(from, to string) {
+	text, err := os.ReadFile(from)
+	s.check(err)
+	s.check(os.WriteFile(to, text, 0o600))
 }
 
 func (s *site) testdata(name string) string {

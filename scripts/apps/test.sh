@@ -3,12 +3,13 @@
 # Installs the applications (default: all) from prebuilt packages, and tests them with bin/rondel.
 # CONTROL=true tests them with a real Redis; FREEZE=true stops the agent instead of killing it.
 # It needs Debian 12, and micromamba for conda-forge.
+# moodle and wordpress-cache run only when named, with the copies in MOODLE_DIR and REDIS_CACHE_DIR.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(django dokuwiki express flask forward-auth gitea laravel mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin redisson roundcube
-	socket.io streamlit vite wagtail wordpress wordpress-network)
+all=(django dokuwiki express flask forward-auth gitea laravel laravel-current mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin
+	python-redis-lock redisson roundcube socket.io streamlit vite wagtail wordpress wordpress-network)
 
 fail() {
 	echo "$*" >&2
@@ -59,6 +60,19 @@ cached() {
 		(cd "$dir" && "$retry" apt-get download -qq "$@")
 		for archive in "$dir"/*.deb; do dpkg -x "$archive" "$dir"; done
 		;;
+	forky) # PHP packages of Debian 14, unpacked with all dependencies, so that the machine's own packages stay
+		mkdir -p "$dir"/apt/{lists,archives}/partial
+		# shellcheck disable=SC2016 # apt expands it
+		mirror="$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' | sed -n 1p)"
+		echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror forky main" >"$dir/apt/sources.list"
+		local apt=(apt-get -qq -o "Dir::Etc::SourceList=$dir/apt/sources.list" -o Dir::Etc::SourceParts=-
+			-o "Dir::State=$dir/apt" -o Dir::State::status=/dev/null -o "Dir::Cache=$dir/apt")
+		"$retry" "${apt[@]}" update --error-on=any
+		"$retry" "${apt[@]}" install --download-only --no-install-recommends "$@"
+		for archive in "$dir"/apt/archives/*.deb; do dpkg -x "$archive" "$dir"; done
+		rm -r "$dir/apt"
+		grep -rlZ "'/usr/share/php/" "$dir/usr/share/php" | xargs -0 sed -i "s|'/usr/share/php/|'$dir/usr/share/php/|g"
+		;;
 	esac
 	echo "$*" >"$dir/installed"
 }
@@ -66,7 +80,7 @@ cached() {
 [ $# -gt 0 ] || set -- "${all[@]}"
 for application; do
 	case "$application" in
-	django | dokuwiki | mediawiki-fpm | phpmyadmin | roundcube | streamlit | vite | wordpress*) cached browser npm playwright-core@1.66.1 ;;
+	django | dokuwiki | mediawiki-fpm | phpmyadmin | roundcube | streamlit | vite | wordpress | wordpress-network) cached browser npm playwright-core@1.66.1 ;;
 	esac
 	case "$application" in
 	django) cached django pypi Django==5.2.20 gunicorn==23.0.0 redis==8.2.1 ;;
@@ -80,20 +94,32 @@ for application; do
 	flask | move) cached flask pypi Flask==3.1.3 Flask-Session==0.8.0 Flask-Limiter==4.1.1 limits==5.8.0 redis==8.2.1 ;;
 	gitea) cached gitea conda gitea=1.25.5 ;;
 	laravel) system php-cli php-redis php-illuminate-{cache,container,redis,session} ;;
+	laravel-current) cached laravel forky php-cli php-redis php-illuminate-{cache,container,redis,session} ;;
 	mediawiki | mediawiki-fpm)
 		system php-{cli,fpm,gd,intl,mbstring,redis,sqlite3,xml}
 		cached mediawiki debian 'mediawiki=1:1.39.*' 'mediawiki-classes=1:1.39.*' # Debian drops superseded patches
 		;;
+	moodle)
+		[[ "${MOODLE_DIR:-}" = /* && -f "$MOODLE_DIR/config-dist.php" ]] ||
+			fail "Debian has no package of Moodle: unpack version 4.5, and set MOODLE_DIR to its absolute path"
+		system php-{cli,curl,gd,intl,mbstring,mysql,redis,xml,zip}
+		;;
 	oauth2-proxy | forward-auth) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
+	python-redis-lock) cached python-redis-lock pypi python-redis-lock==4.0.1 Flask==3.1.3 Flask-Session==0.8.0 redis==8.2.1 ;;
 	redisson) cached redisson maven org.redisson:redisson:4.8.0 ;;
 	streamlit) cached streamlit pypi streamlit==1.69.0 ;;
 	vite) cached vite npm vite@8.4.6 vue@3.5.48 vue-router@4.5.1 ;;
 	wagtail) cached wagtail pypi wagtail==8.1.1 Django==5.2.20 redis==8.2.1 ;;
+	wordpress-cache)
+		[[ "${REDIS_CACHE_DIR:-}" = /* && -f "$REDIS_CACHE_DIR/includes/object-cache.php" ]] ||
+			fail "Debian has no package of the plugin Redis Object Cache: unpack it, and set REDIS_CACHE_DIR to its absolute path"
+		system php-redis
+		;&
 	wordpress | wordpress-network)
 		system php-{fpm,gd,mysql}
 		cached wordpress debian wordpress wordpress-theme-twentytwentythree libjs-underscore php-getid3
 		;;
-	*) fail "unknown application $application; choose from: ${all[*]}" ;;
+	*) fail "unknown application $application; choose from: ${all[*]} moodle wordpress-cache" ;;
 	esac
 done
 

@@ -3,6 +3,7 @@
 package apps
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -30,6 +31,44 @@ func TestWordPressNetwork(t *testing.T) {
 	g.browse()
 }
 
+func TestWordPressCache(t *testing.T) {
+	s := newUnshardedSite(t)
+	root, database := s.prepareWordPress()
+	content := s.dir + "/wordpress/wp-content"
+	s.check(os.CopyFS(content+"/plugins/redis-cache", os.DirFS(os.Getenv("REDIS_CACHE_DIR"))))
+	s.check(os.Symlink(s.testdata("wordpress/mu-plugins"), content+"/mu-plugins"))
+	env := []string{database, "DATA=" + s.dir, "ORIGIN=" + origin, "PASSWORD=" + password}
+	s.run(agents.Program{Path: "php", Dir: root, Env: env, Args: append([]string{s.testdata("wordpress/install.php")}, names...)})
+	s.copyFile(content+"/plugins/redis-cache/includes/object-cache.php", content+"/object-cache.php")
+	s.serve(func(m *machine) agents.Program {
+		return agents.Program{Path: "php", Dir: root, Env: env, Args: []string{"-S", m.App()}}
+	})
+	const action = "/wp-admin/admin-ajax.php?action=cache&do="
+	users := s.users(func(u *user) {
+		u.post("/wp-login.php", "log", u.name, "pwd", password).shows("Howdy, <[^>]*>" + u.name)
+		u.post(action + "add").shows("^true$")
+		u.post(action+"update-option", "size", "1").shows("^true$")
+	})
+	sizes := []string{"1", "1200000", "2400000"}
+	s.acrossKill(func(round int) {
+		for _, u := range users {
+			u.post(action + "add").shows("^false$") // also after the others have flushed their groups
+			u.post(action + "flush-group").shows("^true$")
+			u.post(action + "add").shows("^true$")
+			u.get(action + "cached-option").shows("^" + sizes[round-1] + "$")
+			u.post(action+"update-option", "size", sizes[round]).shows("^true$")
+			u.get(action + "cached-option").shows("^" + sizes[round] + "$")
+			title := fmt.Sprint(u.name, " wrote ", round)
+			u.post(action+"edit", "title", title).shows("^1$")
+			u.get("/").shows(title)
+		}
+	})
+	users[0].post(action + "flush").shows("^true$")
+	for _, u := range users {
+		u.post(action + "add").shows("^true$")
+	}
+}
+
 // startMariaDB starts a server, runs statements, and returns its socket.
 func (s *site) startMariaDB(statements ...string) string {
 	database, err := sqltest.Start("mysql", sqltest.Unsafe("mysql"))
@@ -42,14 +81,12 @@ func (s *site) startMariaDB(statements ...string) string {
 }
 
 // prepareWordPress returns its directory, and the variable that names its database.
-func (g *guide) prepareWordPress() (root, database string) {
-	database = "DATABASE=" + g.startMariaDB("CREATE DATABASE wordpress")
+func (s *site) prepareWordPress() (root, database string) {
+	database = "DATABASE=" + s.startMariaDB("CREATE DATABASE wordpress")
 
-	root, content := *installed+"/wordpress/usr/share/wordpress", g.dir+"/wordpress/wp-content"
-	config, err := os.ReadFile(g.testdata("wordpress/wp-config.php"))
-	g.check(err)
-	g.check(os.WriteFile(root+"/wp-config.php", config, 0o600)) // Debian's reads /etc
-	g.check(os.MkdirAll(content+"/uploads", 0o700))
-	g.check(os.Symlink(root+"/wp-content/themes", content+"/themes"))
+	root, content := *installed+"/wordpress/usr/share/wordpress", s.dir+"/wordpress/wp-content"
+	s.copyFile(s.testdata("wordpress/wp-config.php"), root+"/wp-config.php") // Debian's reads /etc
+	s.check(os.MkdirAll(content+"/uploads", 0o700))
+	s.check(os.Symlink(root+"/wp-content/themes", content+"/themes"))
 	return root, database
 }

@@ -17,6 +17,15 @@ if (getenv('NETWORK')) {
     define('PATH_CURRENT_SITE', '/');
 }
 
+if (getenv('REDIS')) {
+    [$host, $port] = explode(':', getenv('REDIS'));
+    define('WP_REDIS_HOST', $host);
+    define('WP_REDIS_PORT', (int) $port);
+    define('WP_REDIS_DATABASE', 1);
+    define('WP_REDIS_READ_TIMEOUT', 15);
+    define('WP_REDIS_FLUSH_TIMEOUT', 15);
+}
+
 // It sends no requests and no mail, and its pages name no other host.
 foreach (
     [

@@ -1,10 +1,12 @@
 package replicate
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -144,5 +146,29 @@ func TestCatchUp_hasNoRateWhileWritesAreQuick(t *testing.T) {
 		if done := n.Stats().Filled == uint64(len(ids)); done != want {
 			t.Errorf("with slow writes %v: %d records after a second", slow, n.Stats().Filled)
 		}
+	}
+}
+
+// A slot that has waited for the budget must not take its learner for silent, and begin again much later.
+func TestCatchUp_slotsWaitForTheBudget(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, true)
+	c.lowerRate()
+	c.kilobytes(100)
+	h := ring.Slot(1 + slices.IndexFunc(c.table.Slots[1:], func(s ring.SlotState) bool { return s.Owner == 1 }))
+	c.create(h)
+	for _, h := range []ring.Slot{0, h} {
+		c.clearSlot(3, h)
+		c.learn(h, 3)
+	}
+	lost := false
+	c.adding, c.lose = true, func(e envelope) bool { // so that a tick finds the record unacknowledged
+		m, ok := e.msg.(*message.RecordAck)
+		first := ok && m.Slot == h && !lost
+		lost = lost || first
+		return first
+	}
+	if c.run(7 * time.Second); !lost || !c.table.Slots[h].InSyncHas(c.holder(3)) {
+		t.Error("the learner is not in sync")
 	}
 }

@@ -60,7 +60,7 @@ func (ws *writes) onAck(from ring.Incarnation, w *write) {
 		if w.copies[i].member == from && !w.copies[i].acked {
 			w.copies[i].acked = true
 			ws.Peer(from.Num).OnAck(ws.Now().Since(w.began))
-			ws.transfers.OnWrite(ws.Now().Since(w.began))
+			ws.transfers.OnWait(ws.Now().Since(w.began))
 			ws.check(w)
 			return
 		}

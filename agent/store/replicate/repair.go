@@ -142,7 +142,7 @@ func (r *repairs) onListing(from ring.Incarnation, m *message.Listing) {
 		if inSync {
 			r.transfers.AddMissed(h, from, e.ID)
 		} else {
-			learner.Add(e.ID)
+			learner.Add(e.ID, e)
 		}
 	}
 	if inSync {

@@ -8,38 +8,41 @@ import (
 
 // deadlines is a heap of the entries that can expire. A use of a session does not move it: the entry gets its
 // later place when it comes first.
-type deadlines []deadline
+type deadlines struct {
+	rows *rows
+	heap []deadline
+}
 
 type deadline struct {
-	at int64
-	e  *Entry
+	at  int64
+	row row
 }
 
-func (d deadlines) Len() int { return len(d) }
+func (d *deadlines) Len() int { return len(d.heap) }
 
 // Less also orders equal times, so that the order does not depend on how the heap was filled.
-func (d deadlines) Less(i, j int) bool {
-	return d[i].at < d[j].at || d[i].at == d[j].at && d[i].e.ID < d[j].e.ID
+func (d *deadlines) Less(i, j int) bool {
+	a, b := d.heap[i], d.heap[j]
+	return a.at < b.at || a.at == b.at && a.row < b.row
 }
 
-func (d deadlines) Swap(i, j int) {
-	d[i], d[j] = d[j], d[i]
-	d[i].e.due, d[j].e.due = uint32(i+1), uint32(j+1)
+func (d *deadlines) Swap(i, j int) {
+	d.heap[i], d.heap[j] = d.heap[j], d.heap[i]
+	d.rows.at(d.heap[i].row).due, d.rows.at(d.heap[j].row).due = uint32(i+1), uint32(j+1)
 }
 
 // Push takes an *Entry, which stays last until it gets its time.
 func (d *deadlines) Push(x any) {
 	e := x.(*Entry)
-	*d = append(*d, deadline{math.MaxInt64, e})
-	e.due = uint32(len(*d))
+	d.heap = append(d.heap, deadline{math.MaxInt64, e.row})
+	e.due = uint32(len(d.heap))
 }
 
 func (d *deadlines) Pop() any {
-	n := len(*d) - 1
-	e := (*d)[n].e
-	e.due, (*d)[n] = 0, deadline{}
-	if *d = (*d)[:n]; n < cap(*d)/4 && cap(*d) > 64 {
-		*d = slices.Clone(*d)
+	n := len(d.heap) - 1
+	e := d.rows.at(d.heap[n].row)
+	if e.due, d.heap = 0, d.heap[:n]; n < cap(d.heap)/4 && cap(d.heap) > 64 {
+		d.heap = slices.Clone(d.heap)
 	}
 	return e
 }
@@ -49,7 +52,7 @@ func (d *deadlines) add(e *Entry, at int64) {
 	if e.due == 0 {
 		d.Push(e)
 	}
-	if x := &(*d)[e.due-1]; at < x.at {
+	if x := &d.heap[e.due-1]; at < x.at {
 		x.at = at
 		heap.Fix(d, int(e.due-1))
 	}
@@ -75,7 +78,7 @@ const maxPostponed = 4096
 // EachExpired calls f for the records that have expired, at most limit of them. f returns when to call it for the
 // record again; 0 if it has removed or replaced the record. EachExpired reports whether more may be due.
 func (t *Table) EachExpired(now int64, limit int, f func(*Entry) (again int64)) (more bool) {
-	for postponed := 0; len(t.deadlines) > 0 && t.deadlines[0].at <= now; {
+	for postponed := 0; t.deadlines.Len() > 0 && t.deadlines.heap[0].at <= now; {
 		if limit == 0 || postponed == maxPostponed {
 			return true
 		}
@@ -86,7 +89,7 @@ func (t *Table) EachExpired(now int64, limit int, f func(*Entry) (again int64)) 
 			continue
 		}
 		limit--
-		if again := f(e); again > 0 && !e.removed && e.due == 0 {
+		if again := f(e); again > 0 && !e.Removed() && e.due == 0 {
 			t.deadlines.add(e, again)
 		}
 	}

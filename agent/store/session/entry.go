@@ -14,9 +14,7 @@ import (
 // their Record had, and keeps none. The pointers come first, because the garbage collector reads up to the last one.
 type Entry struct {
 	record *Record // nil: the entry is packed
-	older  *Entry  // in the slot's list by last use
-	newer  *Entry
-	value  string // of a packed string
+	value  string  // of a packed string
 
 	Header // of the record; only the table changes it
 
@@ -34,16 +32,17 @@ type Entry struct {
 	Unreported  bool // this replica has answered for the session, and not told the owner yet
 	RenewedHere bool // and has restarted its idle time
 
-	Read       bool // this member has answered a read or a touch of the session
-	Referenced bool // a client has read the key since it took its place in the list by last use
-	Hinted     bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
-	removed    bool // from the table
-	withOps    bool // in opLog.entries
-	flushed    bool // see IsFlushed
-	slot       ring.Slot
-	part       Part
-	pool       Pool
-	due        uint32 // its place in Table.deadlines, from 1; 0: none
+	Read         bool // this member has answered a read or a touch of the session
+	Referenced   bool // a client has read the key since it took its place in the list by last use
+	Hinted       bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
+	withOps      bool // in opLog.entries
+	flushed      bool // see IsFlushed
+	slot         ring.Slot
+	part         Part
+	pool         Pool
+	row          row    // 0: it has been removed
+	older, newer row    // in the slot's list by last use
+	due          uint32 // its place in Table.deadlines, from 1; 0: none
 
 	// The stamp and the checksum of a packed string. A Stamp would add padding.
 	valueBy  member.Number
@@ -143,7 +142,7 @@ func (e *Entry) Ops() []Op {
 func (e *Entry) Slot() ring.Slot { return e.slot }
 
 // Removed reports whether the entry is not in the table any more.
-func (e *Entry) Removed() bool { return e.removed }
+func (e *Entry) Removed() bool { return e.row == 0 }
 
 // Ends returns when the session expires if it is not used, and false if it never does.
 func (e *Entry) Ends() (int64, bool) {
@@ -167,3 +166,6 @@ func (e *Entry) IsExpired(now int64) bool {
 	at, ends := e.Ends()
 	return ends && at <= now && !e.Dead
 }
+
+// Part returns the part of its slot that the session is in.
+func (e *Entry) Part() Part { return e.part }

@@ -88,14 +88,14 @@ func (t *Table) followFlush(e *Entry) {
 		return true
 	}
 	switch {
-	case !e.removed && e.record != nil && e.record.IsFlush():
+	case !e.Removed() && e.record != nil && e.record.IsFlush():
 		p.flush, s.hasFlush = e, true
-		p.each(follow)
+		t.each(p.useList, follow)
 	case e == p.flush:
 		p.flush = nil
-		p.each(follow)
+		t.each(p.useList, follow)
 	}
-	if !e.removed {
+	if !e.Removed() {
 		follow(e)
 	}
 }

@@ -9,51 +9,50 @@ type index struct {
 }
 
 type cell struct {
-	hash uint64
-	e    *Entry // nil: the cell is free
+	hash uint32
+	row  row // 0: the cell is free
 }
 
 const fewestCells = 8
 
-func (x *index) mask() uint64 { return uint64(len(x.cells) - 1) }
+func (x *index) mask() uint32 { return uint32(len(x.cells) - 1) }
 
-func (x *index) get(hash uint64, id ID) *Entry {
+func (x *index) get(rows *rows, hash uint32, id ID) *Entry {
 	if x.n == 0 {
 		return nil
 	}
 	for i := hash & x.mask(); ; i = (i + 1) & x.mask() {
 		c := &x.cells[i]
-		if c.e == nil || c.hash == hash && c.e.ID == id {
-			return c.e
+		if c.row == 0 || c.hash == hash && rows.at(c.row).ID == id {
+			return rows.at(c.row)
 		}
 	}
 }
 
-// guess returns the first entry with a hash. It is almost always the right one: the hash has
-// 64 bits.
-func (x *index) guess(hash uint64) *Entry {
+// guess returns the first row with a hash. It is almost always the right one.
+func (x *index) guess(hash uint32) row {
 	if x.n == 0 {
-		return nil
+		return 0
 	}
 	for i := hash & x.mask(); ; i = (i + 1) & x.mask() {
-		if c := &x.cells[i]; c.e == nil || c.hash == hash {
-			return c.e
+		if c := &x.cells[i]; c.row == 0 || c.hash == hash {
+			return c.row
 		}
 	}
 }
 
 // add adds an entry. Its id must not be in the index.
-func (x *index) add(hash uint64, e *Entry) {
+func (x *index) add(hash uint32, n row) {
 	if 4*(x.n+1) > 3*len(x.cells) {
 		x.resize(max(fewestCells, 2*len(x.cells)))
 	}
 	x.n++
-	x.place(cell{hash, e})
+	x.place(cell{hash, n})
 }
 
 func (x *index) place(c cell) {
 	i := c.hash & x.mask()
-	for x.cells[i].e != nil {
+	for x.cells[i].row != 0 {
 		i = (i + 1) & x.mask()
 	}
 	x.cells[i] = c
@@ -63,23 +62,23 @@ func (x *index) resize(n int) {
 	old := x.cells
 	x.cells = make([]cell, n)
 	for _, c := range old {
-		if c.e != nil {
+		if c.row != 0 {
 			x.place(c)
 		}
 	}
 }
 
 // remove removes an entry. It must be in the index.
-func (x *index) remove(hash uint64, e *Entry) {
+func (x *index) remove(hash uint32, n row) {
 	i := hash & x.mask()
-	for x.cells[i].e != e {
+	for x.cells[i].row != n {
 		i = (i + 1) & x.mask()
 	}
 	// A look-up ends at a free cell, so the entries that follow move up as far as possible.
 	for j := i; ; {
 		j = (j + 1) & x.mask()
 		c := x.cells[j]
-		if c.e == nil {
+		if c.row == 0 {
 			break
 		}
 		if (j-c.hash)&x.mask() >= (j-i)&x.mask() {
@@ -98,7 +97,7 @@ func (x *index) remove(hash uint64, e *Entry) {
 // all yields the cells that are in use.
 func (x *index) all(yield func(cell) bool) {
 	for _, c := range x.cells {
-		if c.e != nil && !yield(c) {
+		if c.row != 0 && !yield(c) {
 			return
 		}
 	}

@@ -16,7 +16,8 @@ func TestIndex_againstAMap(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		var x index
-		hashes := rapid.SliceOfN(rapid.Uint64Range(0, 40), 60, 60).Draw(t, "hashes")
+		var rows rows
+		hashes := rapid.SliceOfN(rapid.Uint32Range(0, 40), 60, 60).Draw(t, "hashes")
 		want := map[ID]*Entry{}
 		for range rapid.IntRange(1, 300).Draw(t, "steps") {
 			i := rapid.IntRange(0, len(hashes)-1).Draw(t, "which")
@@ -25,20 +26,22 @@ func TestIndex_againstAMap(t *testing.T) {
 			case e == nil:
 				e = &Entry{Header: Header{ID: id}}
 				want[id] = e
-				x.add(hashes[i], e)
+				rows.add(e)
+				x.add(hashes[i], e.row)
 			case rapid.IntRange(0, 3).Draw(t, "remove") > 0:
 				delete(want, id)
-				x.remove(hashes[i], e)
+				x.remove(hashes[i], e.row)
+				rows.remove(e)
 			}
 			if x.n != len(want) || 4*x.n > 3*len(x.cells) || len(x.cells) > max(fewestCells, 8*x.n) {
 				t.Fatalf("%d cells, %d of them taken by %d", len(x.cells), x.n, len(want))
 			}
 			for i, hash := range hashes {
 				id := ID(fmt.Sprint(i))
-				if got := x.get(hash, id); got != want[id] {
+				if got := x.get(&rows, hash, id); got != want[id] {
 					t.Fatalf("%s: %v, want %v", id, got, want[id])
 				}
-				if g := x.guess(hash); want[id] != nil && g == nil {
+				if g := x.guess(hash); want[id] != nil && g == 0 {
 					t.Fatalf("%s is there, and nothing of its hash", id)
 				}
 			}
@@ -75,9 +78,10 @@ func TestTable_findOfOneHash(t *testing.T) {
 	a := tab.Put(0, &Record{Header: Header{ID: "a"}}, 0, 0, 0)
 	b := &Entry{Header: Header{ID: "b"}}
 	x := &tab.slots[0].byID
-	x.remove(tab.hash("a"), a)
-	x.add(tab.hash("a"), b)
-	x.add(tab.hash("a"), a)
+	x.remove(tab.hash("a"), a.row)
+	tab.rows.add(b)
+	x.add(tab.hash("a"), b.row)
+	x.add(tab.hash("a"), a.row)
 	found := make([]*Entry, 1)
 	if tab.Find([]ring.Slot{0}, []ID{"a"}, found); found[0] != a {
 		t.Errorf("found %v", found[0])

@@ -71,7 +71,7 @@ func (t *Table) examineNext(l *opLog) {
 	} else {
 		l.entries[0], l.entries = nil, l.entries[1:]
 	}
-	if e.withOps = !e.removed && !l.isAnswered(e); e.withOps {
+	if e.withOps = !e.Removed() && !l.isAnswered(e); e.withOps {
 		l.entries = append(l.entries, e)
 	} else {
 		t.keepOps(e, nil)
@@ -80,7 +80,7 @@ func (t *Table) examineNext(l *opLog) {
 
 // keepOps leaves an entry only these of its operations.
 func (t *Table) keepOps(e *Entry, ops []Op) {
-	if e.removed || len(ops) == len(e.Ops()) {
+	if e.Removed() || len(ops) == len(e.Ops()) {
 		return
 	}
 	before := e.Memory()
@@ -101,7 +101,7 @@ func (t *Table) PruneOps(h ring.Slot, now int64) {
 	for _, e := range l.entries {
 		ops = pruneOps(append(ops[:0], e.Ops()...), now)
 		t.keepOps(e, ops)
-		if e.withOps = !e.removed && len(ops) > 0; e.withOps {
+		if e.withOps = !e.Removed() && len(ops) > 0; e.withOps {
 			kept = append(kept, e)
 		}
 	}

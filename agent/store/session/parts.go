@@ -87,19 +87,20 @@ func (s *slotTable) indexOf(id ID) *index {
 }
 
 // divide splits the index of a slot that has become large, or joins those of one that has become small.
-func (s *slotTable) divide() {
+func (s *slotTable) divide(rows *rows) {
 	switch {
 	case s.parts == nil && s.count >= LargeSlot:
 		s.parts = new([SlotParts]partTable)
 		for c := range s.byID.all {
-			s.parts[c.e.part].byID.add(c.hash, c.e)
-			s.parts[c.e.part].sum += c.e.Sum()
+			e := rows.at(c.row)
+			s.parts[e.part].byID.add(c.hash, c.row)
+			s.parts[e.part].sum += e.Sum()
 		}
 		s.byID = index{}
 	case s.parts != nil && s.count < LargeSlot/4:
 		for p := range s.parts {
 			for c := range s.parts[p].byID.all {
-				s.byID.add(c.hash, c.e)
+				s.byID.add(c.hash, c.row)
 			}
 		}
 		s.parts = nil
@@ -119,7 +120,7 @@ func (t *Table) InParts(h ring.Slot, has func(Part) bool) iter.Seq[*Entry] {
 	s := &t.slots[h]
 	return func(yield func(*Entry) bool) {
 		for c := range s.byID.all {
-			if has(c.e.part) && !yield(c.e) {
+			if e := t.rows.at(c.row); has(e.part) && !yield(e) {
 				return
 			}
 		}
@@ -128,7 +129,7 @@ func (t *Table) InParts(h ring.Slot, has func(Part) bool) iter.Seq[*Entry] {
 				continue
 			}
 			for c := range s.parts[p].byID.all {
-				if !yield(c.e) {
+				if !yield(t.rows.at(c.row)) {
 					return
 				}
 			}

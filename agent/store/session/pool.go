@@ -95,17 +95,16 @@ func (t *Table) EachUsage(h ring.Slot, f func(Pool, Usage)) {
 // A read of a key only sets Entry.Referenced, which costs nothing. It counts as a use when the key would
 // be the oldest, as in the clock algorithm.
 func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *Entry {
-	s := &t.slots[h]
-	for e := s.pool(p).oldest; e != nil; {
-		next := e.newer
+	for e := t.rows.at(t.slots[h].pool(p).oldest); e != nil; {
+		next := t.rows.at(e.newer)
 		switch {
 		case busy(e):
 			e = next
 		case !e.Referenced:
 			return e
 		default:
-			s.unlink(e)
-			s.link(e)
+			t.unlink(e)
+			t.link(e)
 			if e.Used = now; next != nil {
 				e = next
 			}

@@ -233,7 +233,7 @@ var noText = xxhash.Sum64String("")
 
 // Memory of a session beside its contents, which TestTable_memoryIsWhatSessionsTake checks.
 const (
-	entryMemory  = 288 // with its places in the index and among the deadlines
+	entryMemory  = 280 // with its places in the index and among the deadlines
 	recordMemory = 224
 	attrMemory   = 128
 	opMemory     = 64

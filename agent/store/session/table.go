@@ -23,13 +23,14 @@ type slotTable struct {
 }
 
 // useList is a list of entries by last use.
-type useList struct{ oldest, newest *Entry }
+type useList struct{ oldest, newest row }
 
 // Table has the sessions in this member's memory, by slot. It finds the least recently used
 // and the expired ones, and has checksums to compare copies. It is not safe for concurrent
 // use.
 type Table struct {
 	slots     [ring.Slots]slotTable
+	rows      rows
 	deadlines deadlines
 	live      int
 	total     int
@@ -39,45 +40,50 @@ type Table struct {
 	buried    [Pools]int64 // memory of tombstones
 	hinted    int
 	seed      maphash.Seed
-	hashes    []uint64 // memory for Find
+	guesses   []cell // memory for Find
 
 	tombstoneTTL time.Duration
 }
 
 // NewTable returns an empty table that keeps tombstones for tombstoneTTL.
 func NewTable(tombstoneTTL time.Duration) *Table {
-	return &Table{tombstoneTTL: tombstoneTTL, seed: maphash.MakeSeed()}
+	t := &Table{tombstoneTTL: tombstoneTTL, seed: maphash.MakeSeed()}
+	t.deadlines.rows = &t.rows
+	return t
 }
 
 // Get returns the entry of id, or nil.
-func (t *Table) Get(h ring.Slot, id ID) *Entry { return t.slots[h].indexOf(id).get(t.hash(id), id) }
+func (t *Table) Get(h ring.Slot, id ID) *Entry {
+	return t.slots[h].indexOf(id).get(&t.rows, t.hash(id), id)
+}
 
-func (t *Table) hash(id ID) uint64 { return maphash.String(t.seed, string(id)) }
+func (t *Table) hash(id ID) uint32 { return uint32(maphash.String(t.seed, string(id))) }
 
 // Find is Get for many sessions: it sets found[i] to the entry of ids[i] in slots[i], or to
 // nil. A single look-up mostly waits for memory, for one load after the other. Find waits for
 // those of many sessions at the same time.
 func (t *Table) Find(slots []ring.Slot, ids []ID, found []*Entry) {
-	if cap(t.hashes) < len(ids) {
-		t.hashes = make([]uint64, len(ids))
-	}
-	hashes := t.hashes[:len(ids)]
-	for i, id := range ids {
-		hashes[i] = t.hash(id)
+	guesses := t.guesses[:0]
+	for _, id := range ids {
+		guesses = append(guesses, cell{hash: t.hash(id)})
 	}
 	for i, h := range slots {
-		found[i] = t.slots[h].indexOf(ids[i]).guess(hashes[i])
+		guesses[i].row = t.slots[h].indexOf(ids[i]).guess(guesses[i].hash)
+	}
+	for i, c := range guesses {
+		found[i] = t.rows.at(c.row)
 	}
 	for i, e := range found[:len(ids)] {
 		if e != nil && e.ID != ids[i] {
-			found[i] = t.slots[slots[i]].indexOf(ids[i]).get(hashes[i], ids[i])
+			found[i] = t.Get(slots[i], ids[i])
 		}
 	}
+	t.guesses = guesses
 }
 
 // GetAgain is Get for a session whose entry was e before. If e is nil, the session had none.
 func (t *Table) GetAgain(e *Entry, h ring.Slot, id ID) *Entry {
-	if e == nil || e.removed {
+	if e == nil || e.Removed() {
 		return t.Get(h, id)
 	}
 	return e
@@ -95,7 +101,8 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 	s := &t.slots[h]
 	if e == nil {
 		e = &Entry{slot: h, pool: rec.ID.Pool(), part: PartOf(rec.ID), Born: now - int64(age), Used: now}
-		s.indexOf(rec.ID).add(t.hash(rec.ID), e)
+		t.rows.add(e)
+		s.indexOf(rec.ID).add(t.hash(rec.ID), e.row)
 		s.count++
 		t.total++
 		if left > 0 || rec.Dead {
@@ -103,7 +110,7 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 		}
 	} else {
 		t.count(e, -1)
-		s.unlink(e)
+		t.unlink(e)
 		e.Born = min(e.Born, now-int64(age))
 		switch at := now + int64(left); {
 		case left <= 0:
@@ -118,8 +125,8 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 		e.Used = now
 	}
 	t.count(e, +1)
-	s.link(e)
-	s.divide()
+	t.link(e)
+	s.divide(&t.rows)
 	t.logOps(e, now)
 	switch {
 	case rec.Dead && left <= 0:
@@ -142,9 +149,8 @@ func (t *Table) Use(e *Entry, now int64) {
 	if e.Used = now; e.TTL > 0 && !e.Dead {
 		e.Deadline = max(e.Deadline, now+int64(e.TTL))
 	}
-	s := &t.slots[e.slot]
-	s.unlink(e)
-	s.link(e)
+	t.unlink(e)
+	t.link(e)
 }
 
 // Extend moves the deadline to at if that is later.
@@ -171,19 +177,19 @@ func (t *Table) Hinted() int { return t.hinted }
 // Remove removes the entry.
 func (t *Table) Remove(e *Entry) {
 	s := &t.slots[e.slot]
-	if e.removed {
+	if e.Removed() {
 		return
 	}
 	t.SetHinted(e, false)
 	t.count(e, -1)
-	s.unlink(e)
-	s.indexOf(e.ID).remove(t.hash(e.ID), e)
+	t.unlink(e)
+	s.indexOf(e.ID).remove(t.hash(e.ID), e.row)
 	s.count--
-	s.divide()
-	e.removed = true
+	s.divide(&t.rows)
+	t.deadlines.remove(e)
+	t.rows.remove(e)
 	t.total--
 	t.followFlush(e)
-	t.deadlines.remove(e)
 }
 
 // Live returns the number of living sessions in a slot.
@@ -217,7 +223,7 @@ func (t *Table) BucketSums(h ring.Slot) [Buckets]uint64 { return t.slots[h].buck
 // living sessions pool by pool, the least recently used first. f may remove its entry.
 func (t *Table) Each(h ring.Slot, f func(*Entry) bool) {
 	for _, p := range t.slots[h].pools {
-		if !p.tombstones.each(f) {
+		if !t.each(p.tombstones, f) {
 			return
 		}
 	}
@@ -227,23 +233,23 @@ func (t *Table) Each(h ring.Slot, f func(*Entry) bool) {
 // EachTombstone is Each for the tombstones of one pool. Entry.Used is when each was written.
 func (t *Table) EachTombstone(h ring.Slot, p Pool, f func(*Entry) bool) {
 	if s := &t.slots[h]; p == OtherSessions || int(p) < len(s.databases) {
-		s.pool(p).tombstones.each(f)
+		t.each(s.pool(p).tombstones, f)
 	}
 }
 
 // EachLiving is Each without tombstones.
 func (t *Table) EachLiving(h ring.Slot, f func(*Entry) bool) {
 	for _, p := range t.slots[h].pools {
-		if !p.each(f) {
+		if !t.each(p.useList, f) {
 			return
 		}
 	}
 }
 
 // each reports whether f has returned true for all.
-func (l *useList) each(f func(*Entry) bool) bool {
-	for e := l.oldest; e != nil; {
-		next := e.newer
+func (t *Table) each(l useList, f func(*Entry) bool) bool {
+	for e := t.rows.at(l.oldest); e != nil; {
+		next := t.rows.at(e.newer)
 		if !f(e) {
 			return false
 		}
@@ -255,7 +261,7 @@ func (l *useList) each(f func(*Entry) bool) bool {
 // Newest returns the most recently used living session of a slot, or nil.
 func (t *Table) Newest(h ring.Slot) (newest *Entry) {
 	for _, p := range t.slots[h].pools {
-		if e := p.newest; e != nil && (newest == nil || e.Used > newest.Used) {
+		if e := t.rows.at(p.newest); e != nil && (newest == nil || e.Used > newest.Used) {
 			newest = e
 		}
 	}
@@ -296,28 +302,28 @@ func (s *slotTable) listOf(e *Entry) *useList {
 	return &s.pool(e.pool).useList
 }
 
-func (s *slotTable) link(e *Entry) {
-	l := s.listOf(e)
-	e.older, e.newer, e.Referenced = l.newest, nil, false
-	if l.newest != nil {
-		l.newest.newer = e
+func (t *Table) link(e *Entry) {
+	l := t.slots[e.slot].listOf(e)
+	e.older, e.newer, e.Referenced = l.newest, 0, false
+	if l.newest != 0 {
+		t.rows.at(l.newest).newer = e.row
 	} else {
-		l.oldest = e
+		l.oldest = e.row
 	}
-	l.newest = e
+	l.newest = e.row
 }
 
-func (s *slotTable) unlink(e *Entry) {
-	l := s.listOf(e)
-	if e.older != nil {
-		e.older.newer = e.newer
+func (t *Table) unlink(e *Entry) {
+	l := t.slots[e.slot].listOf(e)
+	if e.older != 0 {
+		t.rows.at(e.older).newer = e.newer
 	} else {
 		l.oldest = e.newer
 	}
-	if e.newer != nil {
-		e.newer.older = e.older
+	if e.newer != 0 {
+		t.rows.at(e.newer).older = e.older
 	} else {
 		l.newest = e.older
 	}
-	e.older, e.newer = nil, nil
+	e.older, e.newer = 0, 0
 }

@@ -295,8 +295,8 @@ func TestTable_removedEntriesLeaveNothing(t *testing.T) {
 		}
 		tab.clear(1)
 	}
-	if len(tab.deadlines) > 0 {
-		t.Errorf("%d items in the expiry heap of an empty table", len(tab.deadlines))
+	if tab.deadlines.Len() > 0 {
+		t.Errorf("%d items in the expiry heap of an empty table", tab.deadlines.Len())
 	}
 }
 

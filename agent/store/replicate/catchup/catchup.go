@@ -36,9 +36,10 @@ type CatchUps struct {
 	slots     [ring.Slots]*Learner
 	notBefore [ring.Slots]int64 // when the next one may begin
 	shortAt   [ring.Slots]int64 // since when the slot has been short of a copy, for Params.NewHolder
-	active    int
-	single    int // slots with a single copy that wait for a learner: they go first
+	active    []ring.Slot       // those with a Learner, in the order in which they began
+	single    int               // slots with a single copy that wait for a learner: they go first
 	requests  []ring.Candidate
+	flushedAt int64
 
 	filled, filledBytes uint64
 }
@@ -60,7 +61,7 @@ type Learner struct {
 	requested bool       // AddInSync was sent: the learner may be in sync already
 	changed   ring.Epoch // Candidate.Changed of the last AddInSync
 	sentAt    int64
-	heardAt   int64 // when the learner last sent anything about the slot
+	heardAt   int64 // when the learner last sent anything about the slot, or owed nothing
 }
 
 // IsRequested reports whether the leader was asked to count the learner as in sync.
@@ -86,7 +87,7 @@ func (c *CatchUps) LearnerOf(h ring.Slot) ring.Incarnation {
 func (c *CatchUps) Filled() (records, bytes uint64) { return c.filled, c.filledBytes }
 
 // Active returns how many slots have such a learner.
-func (c *CatchUps) Active() int { return c.active }
+func (c *CatchUps) Active() int { return len(c.active) }
 
 // Stagger delays a slot's next catch-up at random, so that not all new owners begin at once (N10).
 func (c *CatchUps) Stagger(h ring.Slot) {
@@ -102,7 +103,7 @@ func (c *CatchUps) ShortSince(h ring.Slot) int64 { return c.shortAt[h] }
 // Tick begins to fill the slot's first learner, or goes on with it.
 func (c *CatchUps) Tick(h ring.Slot) {
 	if c.slots[h] == nil {
-		if c.active >= c.Params.CatchUpSlots || !c.isReady(h) || !c.isDue(h) {
+		if len(c.active) >= c.Params.CatchUpSlots || !c.isReady(h) || c.hasBacklog(h) || !c.isDue(h) {
 			return
 		}
 		c.begin(h)
@@ -130,7 +131,7 @@ func (c *CatchUps) proceed(h ring.Slot, u *Learner) {
 	case c.IsComplete(u):
 		c.requestInSync(h, u)
 	case u.listed && u.span.To < session.SlotParts && unsent == 0 && len(u.touches) == 0:
-		u.span, u.tag, u.listed, u.discarded, u.heardAt = c.NextSpan(h, u.span.To), c.NextSeq(), false, false, c.Now().Mono
+		u.span, u.tag, u.listed, u.discarded = c.NextSpan(h, u.span.To), c.NextSeq(), false, false
 		c.requestListing(h, u)
 	}
 }
@@ -149,6 +150,22 @@ func (c *CatchUps) CountSingle() {
 func (c *CatchUps) isReady(h ring.Slot) bool {
 	s := &c.Table().Slots[h]
 	return len(s.Learners) > 0 && c.notBefore[h] <= c.Now().Mono && c.IsReachable(s.Learners[0].Num)
+}
+
+// hasBacklog reports whether the slot's learner has so much ahead of it in other slots that this one would only wait.
+func (c *CatchUps) hasBacklog(h ring.Slot) bool {
+	records := 0
+	for _, other := range c.active {
+		switch u := c.slots[other]; {
+		case u.To != c.Table().Slots[h].Learners[0]:
+		case u.listed:
+			_, unsent := u.Left()
+			records += unsent
+		default:
+			records += min(c.Records.Count(other), c.Params.StepRecords)
+		}
+	}
+	return records >= 2*c.Params.StepRecords
 }
 
 // isDue reports whether to begin now. A slot with two copies first waits for the member that
@@ -172,18 +189,19 @@ func (c *CatchUps) isDue(h ring.Slot) bool {
 
 func (c *CatchUps) begin(h ring.Slot) {
 	learner := c.Table().Slots[h].Learners[0]
-	c.active++
+	c.active = append(c.active, h)
 	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), span: c.NextSpan(h, 0), heardAt: c.Now().Mono, discards: c.Table().Member(learner.Num).Discards}
 	c.writes.AddCopy(h, learner)
 }
 
-// isSilent reports whether a learner that is not in sync yet has not responded for too long.
+// isSilent reports whether a learner that is not in sync yet has owed a response for too long. A slot that
+// waits for its share of the budget is owed none.
 func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
-	timeout := 8*c.Params.Resend + c.Params.TransferTime(int(max(u.largest, c.transfers.InFlight())))
-	if u.requested || c.Now().Since(u.heardAt) < timeout {
-		return false
+	if u.listed && !u.IsUnacked() && !c.touches.IsStalled(u.To.Num, c.Params.Resend) && !c.writes.WaitFor(h, u.To) {
+		u.heardAt = c.Now().Mono
 	}
-	return !u.listed || u.IsUnacked() || c.touches.IsStalled(u.To.Num, timeout) || c.writes.WaitFor(h, u.To)
+	timeout := 8*c.Params.Resend + c.Params.TransferTime(int(max(u.largest, c.transfers.InFlight())))
+	return !u.requested && c.Now().Since(u.heardAt) >= timeout
 }
 
 // Revise ends a catch-up that a newer table makes pointless or unsafe:
@@ -209,7 +227,7 @@ func (c *CatchUps) End(h ring.Slot) {
 		return
 	}
 	c.slots[h] = nil
-	c.active--
+	c.active = slices.DeleteFunc(c.active, func(x ring.Slot) bool { return x == h })
 	c.transfers.Cancel(u.Transfer)
 	if !c.Table().Slots[h].InSyncHas(u.To) {
 		c.writes.RemoveCopy(h, u.To)
@@ -255,8 +273,8 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	for _, e := range session.ByUse(c.Records.InParts(m.Slot, u.span.Has)) {
 		x := theirs[e.ID]
 		switch {
-		case m.Covers(e.ID) && !x.Shows(e):
-			u.Add(e.ID)
+		case m.Differing.Has(e.Part()) && !x.Shows(e):
+			u.Add(e.ID, e)
 			u.largest = max(u.largest, int64(e.Cost()))
 		case !e.Dead && e.Deadline != 0:
 			u.touches = append(u.touches, e.ID) // equal records may have different deadlines
@@ -278,16 +296,23 @@ func (c *CatchUps) OnAck(from ring.Incarnation, m *message.RecordAck) {
 		return
 	}
 	u.heardAt = c.Now().Mono
-	size, deadline, ok := c.transfers.Acked(u.Transfer, m)
+	size, renewed, ok := c.transfers.Acked(u.Transfer, m)
 	if !ok {
 		return
 	}
 	c.filled++
 	c.filledBytes += uint64(size)
-	if e := c.Records.Get(m.Slot, m.ID); e != nil && e.CopyDeadline > deadline {
+	if renewed {
 		u.touches = append(u.touches, m.ID) // the learner ignored the deadline while it had no record
 	}
 	c.proceed(m.Slot, u)
+	for _, h := range c.active { // the next slot gets what this one leaves of the budget
+		next := c.slots[h]
+		if _, unsent := next.Left(); unsent > 0 && next.To == from {
+			c.proceed(h, next)
+			break
+		}
+	}
 }
 
 const touchBatch = 512
@@ -309,11 +334,8 @@ func (c *CatchUps) sendTouches(h ring.Slot, u *Learner) {
 // OnTouchAck goes on with the learners of a peer that has acknowledged a batch of
 // deadlines.
 func (c *CatchUps) OnTouchAck(num member.Number) {
-	if c.active == 0 {
-		return
-	}
-	for h := range ring.Slot(ring.Slots) {
-		if u := c.slots[h]; u != nil && u.To.Num == num {
+	for _, h := range c.active {
+		if u := c.slots[h]; u.To.Num == num {
 			c.proceed(h, u)
 		}
 	}
@@ -330,9 +352,10 @@ func (c *CatchUps) requestInSync(h ring.Slot, u *Learner) {
 	c.requests = append(c.requests, ring.Candidate{Slot: h, Epoch: s.Epoch, Changed: s.Changed, Cand: u.To})
 }
 
-// Flush sends the requests of this step.
+// Flush sends the collected requests. Each one makes a table, so they wait for each other while records are on their way.
 func (c *CatchUps) Flush() {
-	if len(c.requests) > 0 {
+	if len(c.requests) > 0 && (c.Now().Since(c.flushedAt) >= c.Params.Resend || c.transfers.InFlight() == 0) {
+		c.flushedAt = c.Now().Mono
 		c.ToLeader(&ring.AddInSync{From: c.Self(), Slots: c.requests})
 		c.requests = nil
 	}

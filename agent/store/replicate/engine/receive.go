@@ -58,9 +58,11 @@ func (e *Engine) Receive(from member.ID, boot member.Boot, payloads [][]byte) (b
 			broken = cmp.Or(broken, err)
 		}
 	}
-	e.mu.Lock()
-	e.receive(from, boot, in.list)
-	e.unlockAndAnswer()
+	for some := range slices.Chunk(in.list, maxTogether) {
+		e.mu.Lock()
+		e.receive(from, boot, some)
+		e.unlockAndAnswer()
+	}
 	in.reset()
 	e.inboxes.Put(in)
 	return broken

@@ -43,7 +43,7 @@ func (e *Engine) Start(req *session.Request, w session.Waiter) {
 	e.StartAll([]session.Operation{{Req: req, To: w}})
 }
 
-// maxTogether bounds the requests that begin in one step, since others wait for the lock.
+// maxTogether bounds the requests or messages of one step, since others wait for the lock.
 const maxTogether = 64
 
 // StartAll is Start for several requests, in their order. That costs less than one after the other.

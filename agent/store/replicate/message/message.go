@@ -108,9 +108,6 @@ type Listing struct {
 	Items     []Item
 }
 
-// Covers reports whether the listing has the session's record, if the sender has one.
-func (l *Listing) Covers(id session.ID) bool { return l.Differing.Has(session.PartOf(id)) }
-
 // ByID returns the items by the ids of their sessions.
 func (l *Listing) ByID() map[session.ID]Item {
 	items := make(map[session.ID]Item, len(l.Items))

@@ -32,8 +32,8 @@ type Params struct {
 	Tombstone    time.Duration // how long a deleted session is remembered
 	Away         time.Duration // absence after which a member removes its old records (E2)
 	NewHolder    time.Duration // how long a slot with two copies waits before another member gets the third
-	BulkRate     int64         // bytes per second to one peer for catch-up and repair, while writes are slow
-	BulkDelay    time.Duration // from which on a write counts as slow for that; zero: the rate always holds
+	BulkRate     int64         // bytes per second to one peer for catch-up and repair, while requests are slow
+	BulkDelay    time.Duration // from which on a request counts as slow for that; zero: the rate always holds
 	BulkWindow   int64         // bytes in flight to one peer for catch-up
 	CatchUpSlots int           // slots whose learners catch up at the same time
 	StepRecords  int           // records of one slot that one step compares, lists, logs or removes

@@ -122,7 +122,9 @@ func (s *Peers) Send(to ring.Incarnation, m message.Message) {
 // leave as one message.
 func (s *Peers) Acknowledge(to ring.Incarnation, m *message.Replicate, needFull bool) {
 	if m.Write == 0 {
-		s.Send(to, &message.RecordAck{SlotEpoch: m.SlotEpoch, ID: m.Updates[0].ID, Version: m.Updates[0].Version()})
+		ack := &message.RecordAck{SlotEpoch: m.SlotEpoch, ID: m.Updates[0].ID, Version: m.Updates[0].Version()}
+		isLearner := !s.table.Slots[m.Slot].InSyncHas(s.self) // otherwise a takeover may wait for it
+		s.post(to, ack, isLearner, s.journal.recordOf(ack))
 		return
 	}
 	a := message.WriteAck{Write: m.Write, NeedFull: needFull}

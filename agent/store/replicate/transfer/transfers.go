@@ -20,7 +20,7 @@ type Transfers struct {
 	*replica.Peers
 	missed   [ring.Slots]map[member.Number]*Transfer // by copies in sync
 	budgets  map[member.Number]*budget
-	slowAt   int64 // when a write last took longer than Params.BulkDelay
+	slowAt   int64 // when a client last waited longer than Params.BulkDelay
 	repaired uint64
 }
 
@@ -29,12 +29,15 @@ type Transfers struct {
 type Transfer struct {
 	To      ring.Incarnation
 	records map[session.ID]*record
-	queue   []session.ID // to be sent
-	sent    []session.ID // oldest first
+	queue   []*record // to be sent
+	sent    []*record // oldest first
 }
 
 // record is a record in a transfer.
 type record struct {
+	id       session.ID
+	entry    *session.Entry // as it was found last
+	done     bool
 	version  session.Version
 	size     int64 // 0: not sent yet
 	sentAt   int64
@@ -58,11 +61,11 @@ func To(to ring.Incarnation) *Transfer {
 	return &Transfer{To: to, records: map[session.ID]*record{}}
 }
 
-// Add adds a session.
-func (x *Transfer) Add(id session.ID) {
+// Add adds a session. e is its entry, or nil if that is not at hand.
+func (x *Transfer) Add(id session.ID, e *session.Entry) {
 	if x.records[id] == nil {
-		x.records[id] = &record{}
-		x.queue = append(x.queue, id)
+		r := &record{id: id, entry: e}
+		x.records[id], x.queue = r, append(x.queue, r)
 	}
 }
 
@@ -71,7 +74,7 @@ func (x *Transfer) Left() (records, unsent int) { return len(x.records), len(x.q
 
 // IsUnacked reports whether the receiver owes an acknowledgement.
 func (x *Transfer) IsUnacked() bool {
-	return slices.ContainsFunc(x.sent, func(id session.ID) bool { return x.records[id] != nil })
+	return slices.ContainsFunc(x.sent, func(r *record) bool { return !r.done })
 }
 
 func (t *Transfers) budget(num member.Number) *budget {
@@ -83,11 +86,11 @@ func (t *Transfers) budget(num member.Number) *budget {
 	return b
 }
 
-// yieldFor is how long Params.BulkRate holds after a slow write. Otherwise only the window limits a transfer.
+// yieldFor is how long Params.BulkRate holds after such a wait. Otherwise only the window limits a transfer.
 const yieldFor = 100 * time.Millisecond
 
-// OnWrite takes the time that a copy has needed to acknowledge a write.
-func (t *Transfers) OnWrite(delay time.Duration) {
+// OnWait takes the time that another member has needed to acknowledge a client's write, or to answer its request.
+func (t *Transfers) OnWait(delay time.Duration) {
 	if delay > t.Params.BulkDelay {
 		t.slowAt = t.Now().Mono
 	}
@@ -108,13 +111,12 @@ func (t *Transfers) SendNext(h ring.Slot, x *Transfer) (n uint64) {
 	b := t.budget(x.To.Num)
 	t.refill(b)
 	for len(x.queue) > 0 && b.inFlight < t.Params.BulkWindow && b.tokens > 0 {
-		id := x.queue[0]
+		r := x.queue[0]
 		x.queue = x.queue[1:]
-		r := x.records[id]
-		if r == nil || !t.sendRecord(h, x, id, r) {
+		if r.done || !t.sendRecord(h, x, r) {
 			continue
 		}
-		x.sent = append(x.sent, id)
+		x.sent = append(x.sent, r)
 		b.inFlight += r.size
 		n++
 	}
@@ -126,21 +128,20 @@ func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
 	b := t.budget(x.To.Num)
 	t.refill(b)
 	keep := x.sent[:0]
-	for _, id := range x.sent {
-		r := x.records[id]
-		if r == nil || b.tokens > 0 && t.Now().Since(r.sentAt) >= 4*t.Params.Resend+t.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, id, r) {
+	for _, r := range x.sent {
+		if r.done || b.tokens > 0 && t.Now().Since(r.sentAt) >= 4*t.Params.Resend+t.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, r) {
 			continue
 		}
-		keep = append(keep, id)
+		keep = append(keep, r)
 	}
 	x.sent = keep
 }
 
 // sendRecord reports false if the record was removed here: then no member needs it.
-func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, id session.ID, r *record) bool {
-	e := t.Records.Get(h, id)
-	if e == nil {
-		t.done(x, id)
+func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
+	e := t.Records.GetAgain(r.entry, h, r.id)
+	if r.entry = e; e == nil {
+		t.done(x, r)
 		return false
 	}
 	if r.size == 0 {
@@ -153,20 +154,22 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, id session.ID, r *recor
 	return true
 }
 
-// Acked takes the receiver's acknowledgement of a record. It returns its size and the deadline
-// that was sent with it, or false if the acknowledgement is of an earlier version.
-func (t *Transfers) Acked(x *Transfer, m *message.RecordAck) (size, deadline int64, ok bool) {
+// Acked takes the receiver's acknowledgement of a record. It returns its size, and whether the copies
+// have got a later deadline since it was sent. ok is false if the acknowledgement is of an earlier version.
+func (t *Transfers) Acked(x *Transfer, m *message.RecordAck) (size int64, renewed, ok bool) {
 	r := x.records[m.ID]
 	if r == nil || r.size == 0 || m.Version.Compare(r.version) < 0 {
-		return 0, 0, false
+		return 0, false, false
 	}
-	t.done(x, m.ID)
-	return r.size, r.deadline, true
+	t.done(x, r)
+	e := t.Records.GetAgain(r.entry, m.Slot, r.id)
+	return r.size, e != nil && e.CopyDeadline > r.deadline, true
 }
 
-func (t *Transfers) done(x *Transfer, id session.ID) {
-	t.budget(x.To.Num).inFlight -= x.records[id].size
-	delete(x.records, id)
+func (t *Transfers) done(x *Transfer, r *record) {
+	t.budget(x.To.Num).inFlight -= r.size
+	r.done = true
+	delete(x.records, r.id)
 }
 
 // Cancel ends a transfer.
@@ -187,7 +190,7 @@ func (t *Transfers) AddMissed(h ring.Slot, to ring.Incarnation, id session.ID) {
 		x = To(to)
 		t.missed[h][to.Num] = x
 	}
-	x.Add(id)
+	x.Add(id, nil)
 }
 
 // HasMissed reports whether a copy in sync lacks the latest record of a session.
@@ -244,16 +247,15 @@ func (t *Transfers) Revise(h ring.Slot) {
 		if ok && boot == x.To.Boot && t.Owns(h) {
 			continue
 		}
-		ids := append(x.sent, x.queue...)
-		records := x.records
+		records := append(x.sent, x.queue...)
 		t.Cancel(x)
 		delete(t.missed[h], num)
 		if !ok || !t.Owns(h) {
 			continue
 		}
-		for _, id := range ids {
-			if records[id] != nil {
-				t.AddMissed(h, ring.Incarnation{Num: num, Boot: boot}, id)
+		for _, r := range records {
+			if !r.done {
+				t.AddMissed(h, ring.Incarnation{Num: num, Boot: boot}, r.id)
 			}
 		}
 	}
@@ -267,6 +269,6 @@ func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 		return
 	}
 	if e := t.Records.Get(m.Slot, m.ID); e == nil || m.Version.Compare(e.Version()) >= 0 {
-		t.done(x, m.ID)
+		t.done(x, x.records[m.ID])
 	}
 }

@@ -78,7 +78,7 @@ var mayImport = map[string]string{
 		replicate/takeover:  session/* replicate/message replicate/replica
 		replicate/transfer:  session replicate/message replicate/replica
 		replicate/touch:     backend session replicate/message replicate/replica
-		replicate/copies:    session replicate/message replicate/replica replicate/transfer
+		replicate/copies:    session replicate/message replicate/replica
 		replicate/catchup:   session replicate/message replicate/replica replicate/touch replicate/transfer
 		replicate:           backend session/*
 		.:`,

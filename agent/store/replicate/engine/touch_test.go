@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -83,7 +84,8 @@ func TestTouch_countsBeforeAMessage(t *testing.T) {
 	c.run(5 * time.Second)
 	e, from := c.engines[1], c.table.Member(2)
 	e.Touch(id)
-	if err := e.Receive(from.ID, from.Boot, nil); err != nil {
+	ping := message.Append(c.engines[2].appendHead(nil), &message.Ping{Nonce: 1}, 0)
+	if err := e.Receive(from.ID, from.Boot, [][]byte{ping}); err != nil {
 		t.Fatal(err)
 	}
 	c.wantTouched(id)

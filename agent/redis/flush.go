@@ -27,7 +27,7 @@ func runFlush(c *Conn, args [][]byte) {
 	}
 	c.later(func(context.Context) func([]byte) []byte {
 		err := c.deleteEach(func(ctx context.Context, del func(session.ID)) error {
-			return c.s.eachKey(fair.ForClient(ctx, c.id), prefix, func(x session.Summary) error {
+			return c.s.eachKey(fair.ForClient(ctx, c.id), session.Filter{Prefix: prefix}, func(x session.Summary) error {
 				del(x.ID)
 				return nil
 			})

@@ -114,7 +114,7 @@ func (s *Server) holdsAll() bool {
 }
 
 func (s *Server) countKeys(ctx context.Context) (pools [session.Pools]session.Usage, err error) {
-	err = s.eachKey(ctx, session.KeyPrefix, func(x session.Summary) error {
+	err = s.eachKey(ctx, session.Filter{Prefix: session.KeyPrefix}, func(x session.Summary) error {
 		u := &pools[x.ID.Pool()]
 		if u.Count++; x.NoExpiry {
 			u.NoExpiry++

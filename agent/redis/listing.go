@@ -66,9 +66,9 @@ func (s *Server) scan(ctx context.Context, f session.Filter) (found []session.Su
 
 var errManyListings = errors.New("too many commands list keys or subscriptions at this agent")
 
-// eachKey calls f for all keys whose ids have a prefix, until it returns an error.
-func (s *Server) eachKey(ctx context.Context, prefix string, f func(session.Summary) error) error {
-	for filter := (session.Filter{Prefix: prefix, Limit: maxScan}); ; {
+// eachKey calls f for all keys that a filter selects, until it returns an error.
+func (s *Server) eachKey(ctx context.Context, filter session.Filter, f func(session.Summary) error) error {
+	for filter.Limit = maxScan; ; {
 		found, next, err := s.scan(ctx, filter)
 		for _, x := range found {
 			if err := f(x); err != nil {
@@ -167,7 +167,7 @@ func runKeys(c *Conn, args [][]byte) {
 	l := c.newListing(string(args[1]))
 	c.laterCall(func(ctx context.Context, x *call) func([]byte) []byte {
 		keys := newNames(x)
-		if err := c.s.eachKey(ctx, l.Prefix, func(x session.Summary) error { return l.match(x, keys) }); err != nil {
+		if err := c.s.eachKey(ctx, l.Filter, func(x session.Summary) error { return l.match(x, keys) }); err != nil {
 			return c.listingError(err)
 		}
 		return keys.reply(nil)
@@ -175,9 +175,9 @@ func runKeys(c *Conn, args [][]byte) {
 }
 
 func runDBSize(c *Conn, _ [][]byte) {
-	prefix, n := string(c.s.keyID(c.db, nil)), int64(0)
+	all, n := session.Filter{Prefix: string(c.s.keyID(c.db, nil)), Tally: true}, int64(0)
 	c.later(func(ctx context.Context) func([]byte) []byte {
-		if err := c.s.eachKey(ctx, prefix, func(session.Summary) error { n++; return nil }); err != nil {
+		if err := c.s.eachKey(ctx, all, func(x session.Summary) error { n += 1 + int64(x.Others); return nil }); err != nil {
 			return c.listingError(err)
 		}
 		return func(out []byte) []byte { return resp.AppendInt(out, n) }

@@ -12,7 +12,7 @@ import (
 // lookups are commands that read together, and what they have found.
 type lookups struct {
 	commands [maxTogether]lookup
-	found    [maxTogether]session.Lookup
+	found    [maxCalls]session.Lookup // an MGET may use all
 }
 
 type lookup struct {
@@ -76,7 +76,7 @@ func (c *Conn) lookUp() bool {
 // lookUpValues replies to an MGET if this member has all its keys, and their values are small. It reports whether it did.
 func (c *Conn) lookUpValues(m command.MultiKey, args [][]byte) bool {
 	keys, view := args[1:], c.s.o.Sessions.View()
-	if m.Each != "get" || len(keys) > maxTogether || len(c.calls) > 0 || c.caching {
+	if m.Each != "get" || len(keys) > maxCalls || len(c.calls) > 0 || c.caching {
 		return false
 	}
 	l := freeLookups.Get().(*lookups)

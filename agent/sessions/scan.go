@@ -19,6 +19,10 @@ func (s *Sessions) Scan(ctx context.Context, f session.Filter) (list []session.S
 		list, err = s.listBackend(ctx, f)
 		return list, 0, err
 	}
+	if f.Tally {
+		f.End = session.Positions
+		return s.listRange(ctx, f)
+	}
 	list, next, err = s.scan(ctx, f, f.Limit)
 	if err == nil && len(list) == 0 && next != 0 { // a rare pattern: save the client some empty pages
 		f.Start = next

@@ -33,6 +33,8 @@ type Filter struct {
 	From   ring.Slot
 	// Start and End narrow that to a range of buckets, without End itself. An End of 0 means all.
 	Start, End Position
+	// Tally says that only the number of keys matters, and that Prefix is a whole database. See Summary.Others.
+	Tally bool `json:",omitempty"`
 	// OneSpan asks only for about Limit records of the slot From, from its part FromPart on. It needs member.Protocol4.
 	OneSpan  bool `json:",omitempty"`
 	FromPart Part `json:",omitempty"`
@@ -49,6 +51,7 @@ type Summary struct {
 	Group     string
 	Principal string `json:",omitempty"`
 	NoExpiry  bool   `json:",omitempty"`
+	Others    int    `json:",omitempty"` // further keys of its slot that this line stands for, with Filter.Tally
 }
 
 // Page is a part of the list of sessions: those that one member serves.

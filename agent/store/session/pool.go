@@ -112,3 +112,17 @@ func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *
 	}
 	return nil
 }
+
+// fewKeys of a slot are cheap to list, which leaves out those that have expired a moment ago.
+const fewKeys = 16
+
+// Tally returns one line for all living keys of a pool in a slot. It reports false if they have to be listed.
+func (t *Table) Tally(h ring.Slot, p Pool) (lines []Summary, ok bool) {
+	switch keys := t.slots[h].pool(p); {
+	case keys.flush != nil, t.Count(h) <= fewKeys:
+		return nil, false
+	case keys.Count > 0:
+		lines = []Summary{{ID: t.rows.at(keys.oldest).ID, Others: keys.Count - 1}}
+	}
+	return lines, true
+}

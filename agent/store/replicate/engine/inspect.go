@@ -65,6 +65,12 @@ func (e *Engine) addSpan(out *session.Page, h ring.Slot, span session.Span, f se
 		if ok = n.Self().Num != 0 && n.Server(h) == n.Self().Num; !ok {
 			return
 		}
+		if f.Tally && span == session.WholeSlot() && n.Holds(h) != replica.Leftovers {
+			if lines, counted := n.Records.Tally(h, session.ID(f.Prefix).Pool()); counted {
+				out.Sessions = append(out.Sessions, lines...)
+				return
+			}
+		}
 		records, now := n.Params.StepRecords, e.begin().Mono
 		if f.OneSpan {
 			records = min(records, f.Limit)

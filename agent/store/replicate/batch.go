@@ -145,6 +145,9 @@ func (b *batches) refusal(x *batch) *session.Response {
 	if r := session.Replay(b.writes.recordOf(b.Records.Get(o.slot, o.req.ID)), o.req); r != nil {
 		return r
 	}
+	if o.req.AutoOp && b.Records.HasPassed(o.slot, o.req.Op) {
+		return message.Retry()
+	}
 	return b.writes.checkCopies(o.slot, o.req)
 }
 
@@ -227,7 +230,7 @@ func (b *batches) commit(x *batch) {
 	}
 	own, others, resp := b.changesOf(x)
 	if own.change == nil && len(others) == 0 {
-		if o.mayBeCopy() && !x.unchanged {
+		if o.mayBeCopy() && !x.unchanged && !resp.IsTransient() {
 			ws.results.Add(o.slot, o.req.Op, resp, false)
 		}
 		b.end(x, resp)
@@ -281,6 +284,9 @@ func (b *batches) changesOf(x *batch) (own keyChange, others []keyChange, resp *
 		}
 		if c == nil {
 			continue
+		}
+		if ws.eviction.MustWait(rec, c.Next) {
+			return keyChange{}, nil, evictionIsBehind()
 		}
 		if refusal := ws.checkRoom(rec, c.Next); refusal != nil {
 			return keyChange{}, nil, refusal

@@ -172,3 +172,28 @@ func TestCatchUp_slotsWaitForTheBudget(t *testing.T) {
 		t.Error("the learner is not in sync")
 	}
 }
+
+func TestCatchUp_sendsATombstoneThatWasRemovedMeanwhile(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	h, owner, other, _ := c.roles("k")
+	c.redis(owner, "SET k login")
+	c.learn(h, other)
+	c.change(h, func(s *ring.SlotState) { s.Learners = nil })
+	c.redis(owner, "DEL k")
+	n := c.nodes[owner]
+	window := n.Params.BulkWindow
+	n.Params.BulkWindow = 0 // other slots use the budget
+	c.adding = true
+	c.learn(h, other)
+	c.run(time.Second)
+	n.Defaults.MaxMemory, n.Defaults.TombstoneRoom = 1, 1 // tombstones are at their bound
+	c.run(100 * time.Millisecond)
+	n.Defaults.MaxMemory, n.Params.BulkWindow = 0, window
+	c.run(time.Second)
+	c.change(h, func(s *ring.SlotState) { s.Owner = other })
+	c.run(2 * time.Second)
+	if got := c.redis(owner, "GET k"); got != "_" {
+		t.Errorf("GET after DEL: %q (in sync: %v)", got, c.table.Slots[h].InSyncHas(c.holder(other)))
+	}
+}

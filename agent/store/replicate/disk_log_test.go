@@ -31,7 +31,9 @@ func (c *trio) dump(num member.Number, between func()) {
 	c.nodes[num].BeginDump()
 	between()
 	for h := range ring.Slot(ring.Slots) {
-		c.step(num, func(n *Node, out *replica.Out) { n.Dump(c.now, h, out) })
+		for more := true; more; {
+			c.step(num, func(n *Node, out *replica.Out) { more = n.Dump(c.now, h, out) })
+		}
 	}
 	d.pieces = d.pieces[k:]
 }

@@ -185,7 +185,7 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 		ws.finish(o, message.Retry())
 		return
 	case ws.eviction.MustWait(rec, c.Next):
-		ws.finish(o, message.Unavailable("overloaded", "writes need more room than eviction can make so quickly; try again"))
+		ws.finish(o, evictionIsBehind())
 		return
 	default:
 		if refusal := ws.checkRoom(rec, c.Next); refusal != nil {
@@ -217,6 +217,10 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 		o.left = c.Left
 		ws.launch(h, o, e, c, resp)
 	}
+}
+
+func evictionIsBehind() *session.Response {
+	return message.Unavailable("overloaded", "writes need more room than eviction can make so quickly; try again")
 }
 
 // checkRoom rejects a change for which there is no room. rec is nil if there was no session.

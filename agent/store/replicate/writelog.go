@@ -1,6 +1,11 @@
 package replicate
 
-import "github.com/rondel-project/rondel/agent/ring"
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
 
 // log logs a write when it is sent to the copies, so that the disks of all members
 // write at the same time. If this process ends before the write is committed, the next
@@ -10,7 +15,8 @@ func (ws *writes) log(w *write) {
 		return
 	}
 	updates := w.updates
-	if ws.Journal.NeedsFull(w.slot) {
+	needsFull := func(u *session.Update) bool { return ws.Journal.NeedsFull(w.slot, u.ID) }
+	if w.logged != 0 || slices.ContainsFunc(updates, needsFull) { // a delta cannot follow itself
 		updates = ws.inFull(w).Updates
 	}
 	for x := range w.changes {
@@ -61,11 +67,12 @@ func (ws *writes) undoLog(w *write) {
 	}
 }
 
-// dump logs the next records of a slot again, and the writes under way. It reports whether there are more.
+// dump logs the next records of a slot again, and their writes under way. It reports whether there are more.
 func (ws *writes) dump(h ring.Slot) (more bool) {
-	return ws.DumpSlot(h, func() {
+	return ws.DumpSlot(h, func(span session.Span) {
+		inSpan := func(u *session.Update) bool { return span.Has(session.PartOf(u.ID)) }
 		for _, w := range ws.inOrder(h) {
-			if ws.isLoggedOnBase(w) {
+			if slices.ContainsFunc(w.updates, inSpan) && ws.isLoggedOnBase(w) {
 				ws.log(w)
 			}
 		}

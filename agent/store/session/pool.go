@@ -93,9 +93,9 @@ func (t *Table) EachUsage(h ring.Slot, f func(Pool, Usage)) {
 // Oldest returns the least recently used session of a pool in a slot that is not busy, or nil.
 //
 // A read of a key only sets Entry.Referenced, which costs nothing. It counts as a use when the key would
-// be the oldest, as in the clock algorithm.
+// be the oldest, as in the clock algorithm. After LargeSlot such keys Oldest returns nil, and the next call goes on.
 func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *Entry {
-	for e := t.rows.at(t.slots[h].pool(p).oldest); e != nil; {
+	for e, left := t.rows.at(t.slots[h].pool(p).oldest), LargeSlot; e != nil && left > 0; {
 		next := t.rows.at(e.newer)
 		switch {
 		case busy(e):
@@ -103,6 +103,7 @@ func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *
 		case !e.Referenced:
 			return e
 		default:
+			left--
 			t.unlink(e)
 			t.link(e)
 			if e.Used = now; next != nil {

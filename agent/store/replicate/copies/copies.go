@@ -115,7 +115,7 @@ func (c *Copies) merge(e *session.Entry, u *session.Update) {
 // lease.
 func (c *Copies) addHint(e *session.Entry) { c.AddHint(e, min(c.Now().Mono, c.LeaseUntil())) }
 
-// OnCompare lists the records in the buckets that differ from the owner's.
+// OnCompare lists the records in the parts that differ from the owner's.
 func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
 	if !c.IsCurrent(m.SlotEpoch) {
 		c.Send(from, &message.TableRequest{})

@@ -71,7 +71,7 @@ func (e *Engine) addSpan(out *session.Page, h ring.Slot, span session.Span, f se
 				return
 			}
 		}
-		records, now := n.Params.StepRecords, e.begin().Mono
+		records, now, first := n.Params.StepRecords, e.begin().Mono, len(out.Sessions)
 		if f.OneSpan {
 			records = min(records, f.Limit)
 		}
@@ -80,7 +80,11 @@ func (e *Engine) addSpan(out *session.Page, h ring.Slot, span session.Span, f se
 			if x.Dead || x.ID.Named() && !x.ID.IsKey() || x.IsExpired(now) || !n.Counts(x) {
 				continue
 			}
-			if line := x.Summary(); matches(f, line) {
+			switch line := x.Summary(); {
+			case !matches(f, line):
+			case f.Tally && len(out.Sessions) > first:
+				out.Sessions[first].Others++
+			default:
 				out.Sessions = append(out.Sessions, line)
 			}
 		}

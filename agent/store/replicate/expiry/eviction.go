@@ -32,7 +32,8 @@ func (a *Amounts) largest() (largest session.Pool) {
 // Eviction ends sessions while this member owns more than session.max_count, or holds more than
 // session.max_memory. It takes the least recently used ones of the pool that uses most, so that a busy
 // cache does not displace idle logins. It counts its own sessions with all their copies, and stops when
-// these fit into its memory: the other owners end the rest.
+// these fit into its memory: the other owners end the rest. It also stops when what it holds fits, which the
+// owner of an unsharded database reaches long before.
 type Eviction struct {
 	*replica.Store
 	writes Writes
@@ -90,14 +91,14 @@ func (x *Eviction) Evict() {
 	if !tooMany && !tooLarge || d.NoEviction || x.HasBackend() || !x.MayServe() {
 		return
 	}
-	count, memory := x.owned()
-	before := x.evicted
+	count, memory, ending := x.owned()
+	before, held := x.evicted, x.Records.Memory()
 	var oldest [session.Pools]candidates
 	for range MaxEvicted {
 		by, pool := "session.max_memory", memory.largest()
 		if tooMany && count.Sum() > int64(d.MaxCount) {
 			by, pool = "session.max_count", count.largest()
-		} else if !tooLarge || memory.Sum() <= d.MaxMemory {
+		} else if !tooLarge || held-ending <= d.MaxMemory || memory.Sum() <= d.MaxMemory {
 			return
 		}
 		if oldest[pool] == nil {
@@ -108,13 +109,15 @@ func (x *Eviction) Evict() {
 			return
 		}
 		e := oldest[pool][i].entry
-		size := e.Memory() * copiesOf(x.Store, e.Slot())
+		own := e.Memory()
+		size := own * copiesOf(x.Store, e.Slot())
 		if !x.writes.Evict(e) { // other slots may allow it
 			oldest[pool][i] = candidate{}
 			continue
 		}
 		count[pool]--
 		memory[pool] -= size
+		ending += own
 		oldest[pool][i] = x.candidate(e.Slot(), pool)
 		x.evicted[pool]++
 		x.evictedBy = by
@@ -124,8 +127,8 @@ func (x *Eviction) Evict() {
 }
 
 // owned counts the sessions that this member serves, and their memory at all copies. It leaves out those
-// whose tombstones are being written.
-func (x *Eviction) owned() (count, memory Amounts) {
+// whose tombstones are being written; ending is their memory here.
+func (x *Eviction) owned() (count, memory Amounts, ending int64) {
 	for h := range ring.Slot(ring.Slots) {
 		if !x.Serves(h) {
 			continue
@@ -137,11 +140,12 @@ func (x *Eviction) owned() (count, memory Amounts) {
 		x.writes.EachEnding(h, func(id session.ID) {
 			if e := x.Records.Get(h, id); e != nil && !e.Dead {
 				count[id.Pool()]--
+				ending += e.Memory()
 				memory[id.Pool()] -= e.Memory() * copiesOf(x.Store, h)
 			}
 		})
 	}
-	return count, memory
+	return count, memory, ending
 }
 
 // copiesOf returns how many members hold the slot's sessions.

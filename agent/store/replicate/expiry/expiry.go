@@ -69,7 +69,7 @@ func (x *Expiry) Tick() {
 	x.sweep()
 	for _, h := range slices.Sorted(maps.Keys(x.removed)) {
 		discard := &message.Discard{SlotEpoch: x.At(h), Items: x.removed[h]}
-		for _, c := range x.Table().Slots[h].InSync {
+		for _, c := range slices.Concat(x.Table().Slots[h].InSync, x.Table().Slots[h].Learners) {
 			x.SendBulk(c, discard)
 		}
 	}

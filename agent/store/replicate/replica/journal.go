@@ -27,6 +27,8 @@ type Journal struct {
 	// have been cut after the record that a delta is based on.
 	whole    ring.Slot
 	nextPart session.Part // of that slot, where its dump goes on
+	// dumped has the sessions with several attributes that were logged in full during the dump. Their further changes need not be.
+	dumped map[session.ID]bool
 }
 
 // The first byte of a log record says its kind. The numbers never change.
@@ -50,8 +52,8 @@ var ErrJournal = errors.New("the log of sessions is damaged")
 // IsOn reports whether changes are logged.
 func (j *Journal) IsOn() bool { return j.on }
 
-// NeedsFull reports whether the slot's changes are logged as full records.
-func (j *Journal) NeedsFull(h ring.Slot) bool { return h >= j.whole }
+// NeedsFull reports whether a session's next change is logged as a full record.
+func (j *Journal) NeedsFull(h ring.Slot, id session.ID) bool { return h >= j.whole && !j.dumped[id] }
 
 // Last returns the number of the last log record.
 func (j *Journal) Last() uint64 { return j.last }
@@ -80,6 +82,9 @@ func (s *Store) appendRecord(kind byte, h ring.Slot) []byte {
 
 // LogUpdate logs a change of a session.
 func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
+	if s.Journal.dumped != nil && u.Full != nil && u.Full.Attrs.Len() > 1 {
+		s.Journal.dumped[u.Full.ID] = true
+	}
 	var flags byte
 	if hinted {
 		flags |= putHinted
@@ -143,11 +148,14 @@ func (s *Store) SetStore(id ring.Store, doubt bool) {
 // BeginDump begins to log everything again. Until DumpSlot has come to a slot, its
 // changes are logged as full records, so that the log before this point can be
 // deleted.
-func (s *Store) BeginDump() { s.Journal.on, s.Journal.whole, s.Journal.nextPart = true, 0, 0 }
+func (s *Store) BeginDump() {
+	j := &s.Journal
+	j.on, j.whole, j.nextPart, j.dumped = true, 0, 0, map[session.ID]bool{}
+}
 
 // DumpSlot logs the next records of a slot, and then calls logPending. It reports whether the slot has more. It is
 // called for each slot in order.
-func (s *Store) DumpSlot(h ring.Slot, logPending func()) (more bool) {
+func (s *Store) DumpSlot(h ring.Slot, logPending func(session.Span)) (more bool) {
 	j := &s.Journal
 	if h == 0 {
 		s.SetDiscards(s.discards)
@@ -156,9 +164,12 @@ func (s *Store) DumpSlot(h ring.Slot, logPending func()) (more bool) {
 	for _, e := range session.ByUse(s.Records.InParts(h, span.Has)) {
 		s.LogRecord(e)
 	}
-	logPending() // in full, since the log's last record of a session may be that same write
+	logPending(span)
 	if j.nextPart = span.To % session.SlotParts; j.nextPart == 0 {
 		j.whole = h + 1
+	}
+	if j.whole == ring.Slots {
+		j.dumped = nil
 	}
 	return j.nextPart != 0
 }

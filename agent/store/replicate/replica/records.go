@@ -41,7 +41,7 @@ func (s *Store) Put(e *session.Entry, h ring.Slot, rec *session.Record, age, lef
 		return s.Records.PutAt(e, h, rec, s.now.Mono, age, left)
 	}
 	logDelta := false
-	if delta != nil && delta.Full == nil && e != nil && !s.Journal.NeedsFull(h) {
+	if delta != nil && delta.Full == nil && e != nil && !s.Journal.NeedsFull(h, e.ID) {
 		logDelta = e.Version() == delta.Base && !e.Dead
 	}
 	e = s.Records.PutAt(e, h, rec, s.now.Mono, age, left)

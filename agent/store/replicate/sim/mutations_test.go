@@ -48,6 +48,8 @@ var mutations = []mutation{
 		" && u.span.To == session.SlotParts", ""}}},
 	{"results go before the slot's mark has passed them (W7)", "", "", []edit{{"store/session/oplog.go",
 		"!l.hasPassed(op.serial())", "!op.Auto"}}},
+	{"a takeover compares only the first parts of a large slot (N3)", "short steps", "", []edit{{"store/replicate/takeover/takeover.go",
+		"c.listed = c.span.To == session.SlotParts", "c.listed = true"}}},
 	{"writes do not wait for a learner (W3)", "", "", []edit{{"store/replicate/launch.go",
 		"if l := ws.learnerOf(h); l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {", "if l := ws.learnerOf(h); false {"}}},
 	{"slots open without a takeover (N3)", "", "", []edit{{"store/replicate/takeover/takeover.go",

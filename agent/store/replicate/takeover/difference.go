@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,21 +32,27 @@ type difference struct {
 	with   []*session.Update         // of other sessions, which travel in the same message
 }
 
+// keepDifferences adds what a listing shows to a copy's items.
+func (t *Takeovers) keepDifferences(c *copyState, m *message.Listing) {
+	theirs := m.ByID()
+	for e := range t.Records.InParts(m.Slot, m.Differing.Has) {
+		if x, listed := theirs[e.ID]; !listed {
+			c.items[e.ID] = message.Item{}
+		} else if x.Shows(e) && !x.Hinted {
+			delete(theirs, e.ID)
+		}
+	}
+	maps.Copy(c.items, theirs)
+}
+
 // findDifferences lists the sessions that differ, and which records have to be
 // fetched to know the latest.
 func (t *Takeovers) findDifferences(h ring.Slot) {
 	o := t.slots[h]
 	ids := map[session.ID]bool{}
 	for _, c := range o.copies {
-		for id, x := range c.items {
-			if e := t.Records.Get(h, id); e == nil || !x.Shows(e) {
-				ids[id] = true
-			}
-		}
-		for e := range t.Records.InParts(h, c.differing.Has) {
-			if _, listed := c.items[e.ID]; !listed {
-				ids[e.ID] = true
-			}
+		for id := range c.items {
+			ids[id] = true
 		}
 	}
 	o.byID = map[session.ID]*difference{}
@@ -79,13 +86,11 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 	var source *copyState // has the latest record
 	var latest message.Item
 	for _, c := range t.slots[h].copies {
-		x, ok := c.items[id]
-		if !c.differing.Has(session.PartOf(id)) { // this part equals the owner's
-			if ok = mine != nil; ok {
-				x = *mine
-			}
+		x, listed := c.items[id]
+		if !listed { // it is as at the owner
+			continue
 		}
-		if !ok {
+		if x.ID == "" {
 			differs = differs || mine != nil
 			continue
 		}

@@ -47,13 +47,14 @@ const (
 
 // copyState is what is known of another copy.
 type copyState struct {
-	member    ring.Incarnation
-	sealed    bool
-	sum       uint64
-	listed    bool
-	differing session.PartSet // from the owner's
-	items     map[session.ID]message.Item
-	fetch     []session.ID // records still to be fetched from it
+	member ring.Incarnation
+	sealed bool
+	sum    uint64
+	listed bool
+	span   session.Span // that is being listed
+	// items has its records that differ from the owner's or are hinted, and a zero Item for each that it lacks.
+	items map[session.ID]message.Item
+	fetch []session.ID // records still to be fetched from it
 }
 
 // New returns the takeovers of a member. opened is called when a slot may be served, which mayOpen
@@ -220,7 +221,7 @@ func (t *Takeovers) compareSums(h ring.Slot) {
 	equal := true
 	for _, c := range o.copies {
 		if c.listed = c.sum == mine; !c.listed {
-			equal = false
+			equal, c.span, c.items = false, t.NextSpan(h, 0), map[session.ID]message.Item{}
 		}
 	}
 	if equal {
@@ -236,10 +237,17 @@ func (t *Takeovers) requestListings(h ring.Slot) {
 	o.sentAt = t.Now().Mono
 	for _, c := range o.copies {
 		if !c.listed {
-			t.Send(c.member, t.Compare(h, session.WholeSlot(), message.ForTakeover, 0))
+			t.requestListing(h, c)
 		}
 	}
 }
+
+func (t *Takeovers) requestListing(h ring.Slot, c *copyState) {
+	t.Send(c.member, t.Compare(h, c.span, message.ForTakeover, c.tag()))
+}
+
+// tag tells the listing of the present span from late ones.
+func (c *copyState) tag() uint64 { return uint64(c.span.From)<<16 | uint64(c.span.To) }
 
 // OnListing takes the records that a copy holds where it differs from this member.
 func (t *Takeovers) OnListing(from ring.Incarnation, m *message.Listing) {
@@ -248,8 +256,13 @@ func (t *Takeovers) OnListing(from ring.Incarnation, m *message.Listing) {
 		return
 	}
 	for _, c := range o.copies {
-		if c.member == from && !c.listed {
-			c.listed, c.differing, c.items = true, m.Differing, m.ByID()
+		if c.member != from || c.listed || m.Tag != c.tag() {
+			continue
+		}
+		t.keepDifferences(c, m)
+		if c.listed = c.span.To == session.SlotParts; !c.listed {
+			c.span = t.NextSpan(m.Slot, c.span.To)
+			t.requestListing(m.Slot, c)
 		}
 	}
 	if !slices.ContainsFunc(o.copies, func(c *copyState) bool { return !c.listed }) {

@@ -61,7 +61,7 @@ func To(to ring.Incarnation) *Transfer {
 	return &Transfer{To: to, records: map[session.ID]*record{}}
 }
 
-// Add adds a session. e is its entry, or nil if that is not at hand.
+// Add adds a session. e is its entry, or nil if it has none yet.
 func (x *Transfer) Add(id session.ID, e *session.Entry) {
 	if x.records[id] == nil {
 		r := &record{id: id, entry: e}
@@ -137,9 +137,13 @@ func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
 	x.sent = keep
 }
 
-// sendRecord reports false if the record was removed here: then no member needs it.
+// sendRecord reports false if there is no such record. A tombstone is sent even if it was removed meanwhile,
+// since the receiver may still have the session.
 func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
 	e := t.Records.GetAgain(r.entry, h, r.id)
+	if e == nil && r.entry != nil && r.entry.Dead {
+		e = r.entry
+	}
 	if r.entry = e; e == nil {
 		t.done(x, r)
 		return false
@@ -190,7 +194,7 @@ func (t *Transfers) AddMissed(h ring.Slot, to ring.Incarnation, id session.ID) {
 		x = To(to)
 		t.missed[h][to.Num] = x
 	}
-	x.Add(id, nil)
+	x.Add(id, t.Records.Get(h, id))
 }
 
 // HasMissed reports whether a copy in sync lacks the latest record of a session.

@@ -3,7 +3,7 @@
 // It owns the connections: it reads commands, starts them, and sends the replies in order. What a
 // command does to its key is in agent/redis/command, how commands and replies are written in
 // agent/redis/resp. Each key is a session (see session.KeyID): commands that write run at its
-// owner, those that read run here on the record that the owner has sent.
+// owner. Those that read run here if this member's replica may answer, and otherwise at the owner too.
 //
 // Connections wait in event loops; those over TLS, and all on systems without event loops, take
 // the same steps in a goroutine each. Idle ones stay open, and have no buffers.

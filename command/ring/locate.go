@@ -18,7 +18,7 @@ type Locate struct{ flags.Base }
 func NewLocate(streams term.Streams) *Locate {
 	return newLocate(streams, flags.Usage{
 		Name: "ring locate", Synopsis: "Show which members hold a session", Operands: "KEY", Min: 1, Max: 1, Args: "the id of a session",
-		Text:     "Shows the slot of a session, the member that is its home, the owner that serves it now, and the members that hold replicas. It works only for ids that this cluster issued.",
+		Text:     "Shows the slot of a session, the member that is its home, the owner that serves it now, and the members that hold replicas. It works for Redis keys, written as key:DATABASE:NAME, and for ids that this cluster issued.",
 		Examples: []string{"rondel ring locate 5bYx…"},
 	})
 }

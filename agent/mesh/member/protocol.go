@@ -28,6 +28,7 @@ const (
 	// Protocol4 adds the time limit and the stamp of a forwarded write, and what members say in a Pong.
 	// Its keys have session.Marks and merge by them, and its leader says when tombstones are settled.
 	// Its entries may have the route options for rewrites, logins and fallbacks; it adds rpc.CountRequest.
+	// It commits several keys together, carries large keys, and compares large slots in parts.
 	Protocol4 Protocol = 4
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks.

@@ -1,8 +1,8 @@
 // Package command has what each Redis command does to its key: pure functions from the key's
 // value and the command's arguments to a reply and a change.
 //
-// The owner of a session runs commands that write, in agent/store/session; the agent that the client
-// is connected to runs those that only read, on the record that the owner has sent. So both
+// The owner of a session runs commands that write, in agent/store/session. Those that only read
+// run there, or at the agent that the client is connected to. So both
 // give the same answers. Commands about connections, and those that concern several keys, are
 // in agent/redis.
 //

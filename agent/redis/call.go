@@ -87,7 +87,10 @@ func refusal(r *session.Response) string {
 	if r.Code == session.CodeOutOfMemory {
 		return "OOM command not allowed when used memory > 'maxmemory'."
 	}
-	if r.Status == session.Unavailable || r.Status == session.UnknownOutcome {
+	if r.Status == session.UnknownOutcome {
+		return "LOADING the write was not confirmed in time, and may or may not have happened"
+	}
+	if r.Status == session.Unavailable {
 		return "LOADING " + r.Error
 	}
 	return "ERR " + r.Error
@@ -124,6 +127,8 @@ func (p *part) prepare(x *call, cmd *command.Command, args [][]byte) {
 	if cmd.Writes || !fetchesValue(cmd) {
 		p.list[0] = args
 		p.req.Commands = p.list[:]
+	} else {
+		p.req.Name = string(command.String)
 	}
 }
 

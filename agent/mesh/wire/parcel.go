@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -105,7 +104,12 @@ func readParcel(r io.Reader) ([]byte, error) {
 	if n > maxParcel {
 		return nil, fmt.Errorf("a parcel of %d bytes: %w", n, errBadFrame)
 	}
-	payload := bytes.NewBuffer(make([]byte, 0, min(n, 8<<20)+bytes.MinRead))
-	_, err := io.CopyN(payload, r, int64(n))
-	return payload.Bytes(), err
+	var payload []byte
+	for have := 0; have < int(n); have = len(payload) {
+		payload = append(payload, make([]byte, min(int(n)-have, max(8<<20, 15*min(have, 64<<20))))...)
+		if _, err := io.ReadFull(r, payload[have:]); err != nil {
+			return nil, err
+		}
+	}
+	return payload, nil
 }

@@ -125,7 +125,7 @@ func (n *Node) end() {
 }
 
 // Request starts a client's request. The answer comes in this step or in a later one, at the
-// latest after Params.OpBudget. e is the session's entry; nil: it is not known.
+// latest after Params.OpBudget and the time to fetch a large key. e is the session's entry; nil: it is not known.
 func (n *Node) Request(t replica.Time, to session.Waiter, req *session.Request, e *session.Entry, out *replica.Out) {
 	n.begin(t, out)
 	n.router.start(&call{to: to, req: req, first: op{entry: e}, deadline: n.Now().Mono + int64(n.Params.OpBudget)})

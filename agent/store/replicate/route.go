@@ -37,6 +37,7 @@ type call struct {
 	tries     int32 // without a reply of the owner
 	sent      int32 // how many requests were sent for it
 	handoff   *callHandoff
+	transfer  time.Duration // that the response needs, and that was added to deadline
 
 	after uint64 // Answer.After
 	first op     // of this member, in the same memory
@@ -258,11 +259,11 @@ func (r *router) tick() {
 			c.after = 0
 			r.end(c, r.timeout(c))
 			continue
-		case c.state == callWaiting, c.state == callForwarded && r.Now().Since(c.sentAt) > r.Params.Resend+r.Params.TransferTime(c.req.Size()):
+		case c.state == callWaiting, c.state == callForwarded && r.Now().Since(c.sentAt) > r.Params.Resend+r.Params.TransferTime(c.req.Size())+c.transfer:
 			r.route(c)
 		}
 		if !c.done && c.state == callForwarded && !r.IsAlone() {
-			r.ReportSilent(c.sentTo, r.Params.OpBudget-time.Duration(c.deadline-r.Now().Mono))
+			r.ReportSilent(c.sentTo, r.Params.OpBudget+c.transfer-time.Duration(c.deadline-r.Now().Mono))
 		}
 		if !c.done {
 			keep = append(keep, c)
@@ -328,6 +329,10 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 	if c == nil || m.Resp == nil || c.state != callForwarded {
 		return
 	}
+	if m.Resp.Code == message.CodeLarge {
+		r.awaitLarge(c, m.Resp.Length)
+		return
+	}
 	c.after = 0 // the owner's disk has it
 	r.server.writes.transfers.OnWait(r.Now().Since(c.sentAt))
 	if from.Num == c.sentTo {
@@ -338,7 +343,7 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 		resp = message.Unavailable("no_record", "the owner's answer is not one that this agent can read; try again")
 	}
 	if !c.req.Kind.Mutates() {
-		r.borrower.OnReply(c.slot, resp, c.deadline-int64(r.Params.OpBudget))
+		r.borrower.OnReply(c.slot, resp, c.deadline-int64(r.Params.OpBudget+c.transfer))
 	}
 	r.settle(c, resp, 1)
 	if resp.Code == message.CodeLate {
@@ -348,6 +353,14 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 	c.wasLate = c.wasLate || gotClock
 	if !c.done && c.state == callWaiting && (gotClock || c.sentEpoch != r.Table().Slots[c.slot].Epoch) {
 		r.route(c) // the owner's time or a newer table came with the reply
+	}
+}
+
+// awaitLarge gives the read of a large key time for its response. To ask again would only send the key again.
+func (r *router) awaitLarge(c *call, size int) {
+	if c.transfer == 0 && c.req.ID.IsKey() && !c.req.Kind.Mutates() {
+		c.transfer = r.Params.TransferTime(min(max(size, 0), 2*session.MaxCollection))
+		c.deadline += int64(c.transfer)
 	}
 }
 

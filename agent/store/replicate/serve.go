@@ -131,7 +131,7 @@ func (s *server) perform(o *op) {
 	s.stats.Reads++
 	o.dependOn(e)
 	r := s.read(h, e, o.req)
-	if r.Record != nil && len(o.req.Commands) > 0 && o.call == nil { // this member's own clients get the record for nothing
+	if r.Record != nil && o.call == nil { // this member's own clients get the record for nothing
 		contain.Run(contain.Sessions, func() { r.Excerpt(o.req, session.Env{Wall: s.Now().Wall, Run: s.Run}) })
 	}
 	if o.req.Watch {

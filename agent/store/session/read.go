@@ -52,7 +52,14 @@ func Show(e *Entry, req *Request, now int64) *Response {
 }
 
 // Excerpt replaces the record in the response to a Get by the reply to the request's command, unless that takes long.
+// Of a key that has another type than the request names, it leaves only the type.
 func (r *Response) Excerpt(req *Request, env Env) {
+	if req.Name != "" && req.ID.IsKey() && req.Name != r.Record.Label() {
+		r.Record = &Record{Header: r.Record.Header, extras: r.Record.extras}
+	}
+	if len(req.Commands) == 0 {
+		return
+	}
 	key := AsKey(r.Record, r.Left)
 	key.Brief = true
 	if reply, ch := env.Run(key, req.Commands[0], time.UnixMilli(env.Wall), nil); !ch.Yield {

@@ -267,7 +267,7 @@ func (e *Engine) appendHead(b []byte) []byte {
 // sendParcel sends a large message as a parcel. It reports false for the others.
 func (e *Engine) sendParcel(to *ring.Member, s *replica.Send, now replica.Time) bool {
 	size := message.Size(s.Msg)
-	if size < minParcel || e.parcels.dial == nil || !e.node.Table().Speaks(member.Protocol4) {
+	if size <= message.MaxSmall || e.parcels.dial == nil || !e.node.Table().Speaks(member.Protocol4) {
 		return false
 	}
 	identity := message.IdentityOf(s.Msg)

@@ -19,9 +19,8 @@ type Carrier interface {
 }
 
 const (
-	minParcel   = 1<<20 + 128<<10 // above a session of the default size
-	maxParcels  = 64              // that wait for one route
-	maxCopied   = 256 << 20       // bytes of the requests among them, which do not share memory with records
+	maxParcels  = 64        // that wait for one route
+	maxCopied   = 256 << 20 // bytes of the requests among them, which do not share memory with records
 	parcelAge   = 10 * time.Second
 	carrierIdle = time.Second
 )

@@ -40,3 +40,11 @@ const CodeLate = "late"
 // Late returns the response to a write that has arrived after its Forward.Until. The reply has the time, so
 // the sender can send it again at once.
 func Late() *session.Response { return session.Fail(session.Retry, CodeLate, "the request is too old") }
+
+// CodeLarge is the error code of Large.
+const CodeLarge = "large"
+
+// Large returns the response that goes ahead of one of so many bytes, which takes its time (member.Protocol4).
+func Large(size int) *session.Response {
+	return &session.Response{Status: session.Retry, Code: CodeLarge, Length: size}
+}

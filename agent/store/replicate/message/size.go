@@ -6,6 +6,9 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
+// MaxSmall is the Size above which a message travels beside the others. A session of the default size stays below it.
+const MaxSmall = 1<<20 + 128<<10
+
 // Size estimates what a message costs to send and to store, in bytes. It is zero for kinds that are always small.
 func Size(m Message) (size int) {
 	switch m := m.(type) {

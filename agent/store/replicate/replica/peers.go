@@ -148,6 +148,9 @@ func (s *Peers) SendBulk(to ring.Incarnation, m message.Message) {
 func (s *Peers) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
 	if s.table.Speaks(member.Protocol4) {
 		m.Clock = s.now.Mono
+		if rec := m.Resp.Record; rec != nil && rec.Cost() > message.MaxSmall {
+			s.post(to, &message.Reply{Handle: m.Handle, Resp: message.Large(rec.Cost())}, false, 0)
+		}
 	}
 	s.post(to, m, false, after)
 }

@@ -186,10 +186,10 @@ func (c *Cluster) mayReshard(ctx context.Context, t *ring.Table, changed config.
 	for _, db := range changed.List() {
 		switch has, err := c.Sessions.HasKeys(ctx, db); {
 		case err != nil:
-			return err
+			return fmt.Errorf("redis.unsharded can change only while all members respond; try again when `rondel health` passes: %w", err)
 		case has:
 			return fault.New(fault.ErrConflict, fmt.Errorf("redis.unsharded cannot change for database %d while it has keys. Stop the applications that use it, "+
-				"empty it with `redis-cli -n %[1]d FLUSHDB`, and try again; `rondel session export` and `import` can keep its keys", db))
+				"empty it at an agent's Redis port with `redis-cli -p PORT -n %[1]d FLUSHDB`, and try again; `rondel session export` and `import` can keep its keys", db))
 		}
 	}
 	return nil

@@ -196,7 +196,7 @@ func TestRedis_rejectionsAreLoud(t *testing.T) {
 		p.want("CONFIG SET maxmemory-policy allkeys-lru; CONFIG GET notify*", "OK; [notify-keyspace-events gxE]")
 		awaitWarning(c, `BRPOP on \"queues:*\": it is not supported. If a job queue sends it, give the queue a Redis of its own (2 at m1).`)
 		p.do("EVAL redis.call('rpush',KEYS[1],1)redis.call('rpush',KEYS[2],1) 2 jobs:a jobs:b; EVAL redis.call('xadd',KEYS[1]) 1 bull:a")
-		awaitWarning(c, `EVAL on \"jobs:*\": it is not supported`)
+		awaitWarning(c, `EVAL on \"jobs:*\": its script uses keys of several slots`)
 		awaitWarning(c, `EVAL on \"bull:*\": it is not supported`)
 		awaitWarning(c, `SET on \"big:*\": it is too large`)
 		if log := m.Log(); strings.Count(log, "rejected a command") != 5 || strings.Contains(log, "s3cr3t") {

@@ -88,6 +88,7 @@ func TestRedis_scriptsAndTransactionsOfOneSlot(t *testing.T) {
 		p.want("WATCH {t}w", "OK")
 		other.want("SET {t}w 1", "OK")
 		p.want(transaction+"; GET {t}a", "OK; QUEUED; QUEUED; <nil>; 5")
+		p.want("WATCH {t}x; MULTI; SET {t}x 7; RENAME {t}x {t}y; EXEC; MGET {t}x {t}y", "OK; OK; QUEUED; QUEUED; [OK OK]; [<nil> 7]")
 		if got := p.do("WATCH elsewhere; %s", transaction); !strings.Contains(got, "redis.unsharded") {
 			t.Error(got)
 		}
@@ -105,7 +106,7 @@ func TestRedis_unshardedDatabase(t *testing.T) {
 			}
 		}
 		p.want("SET login 1; SELECT 1; SET a 1", "OK; OK; OK")
-		refused("[1]", "redis-cli -n 1 FLUSHDB")
+		refused("[1]", "redis-cli -p PORT -n 1 FLUSHDB")
 		p.want("FLUSHDB", "OK")
 		ok(t, "the change", setUnsharded(c, "[1]"))
 		c.Await("the change", 5*time.Second, func() bool { return p.eval(`return #redis.call("KEYS", "*")`, 0) == "0" })

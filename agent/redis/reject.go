@@ -70,6 +70,8 @@ func (p *part) reportRejections() {
 		case strings.HasPrefix(text, eval.ErrLists.Error()):
 			p.s.rejected.Add(asSent(args), rejected.Upgrading)
 		case strings.HasPrefix(text, "CROSSSLOT") && isClusterProbe(args):
+		case strings.HasPrefix(text, command.ErrOtherSlot.Error()), strings.HasPrefix(text, command.ErrSharded.Error()):
+			p.s.rejected.Add(asSent(args), rejected.SeveralSlots)
 		case strings.Contains(text, "not supported"):
 			p.s.rejected.Add(asSent(args), rejected.Unsupported)
 		case strings.HasPrefix(text, script.ErrLimit.Error()), strings.HasPrefix(text, "TRYAGAIN"):

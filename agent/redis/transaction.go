@@ -112,6 +112,8 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 		c.reject(args, rejected.SeveralKeys, watchesOthers)
 	case len(c.watched) > maxGuards || len(t.open) > keyvalue.MaxKeys:
 		c.reject(args, rejected.TooLarge, watchesMany)
+	case t.first > 0 && name != "rename" && !strings.HasPrefix(name, "eval"):
+		c.reject(args, rejected.SeveralKeys, "CROSSSLOT after WATCH, a transaction cannot have "+strings.ToUpper(name))
 	case t.first > 0 || t.spread || !t.sharesSlot(c.watched):
 		c.reject(args, rejected.SeveralKeys, watchesSlots) // no owner could check and write at once
 	default:
@@ -119,9 +121,11 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 	}
 }
 
-// inOneSlot returns a local command as one about a key, if it is a script that the owner of a slot can run.
+// inOneSlot returns a local command as one about a key, if it is a script or RENAME that the owner of a slot can run.
 func (c *Conn) inOneSlot(name string, args [][]byte) (command.Eval, bool) {
-	if !strings.HasPrefix(name, "eval") {
+	if name == "rename" && !c.s.o.SingleKey && max(len(args[1]), len(args[2])) <= session.MaxKeyLen {
+		args = [][]byte{[]byte("EVAL"), []byte(`return redis.pcall("RENAME", KEYS[1], KEYS[2])`), []byte("2"), args[1], args[2]}
+	} else if !strings.HasPrefix(name, "eval") {
 		return nil, false
 	}
 	return c.s.asKeyCommand(c.transaction.db, args)

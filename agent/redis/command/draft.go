@@ -16,6 +16,7 @@ type Draft struct {
 	written  bool // Fields is not that of base
 	expires  bool // Left was set
 	rewrites bool // as in Change
+	renamed  bool // the last deletion was by RENAME
 	deleted  bool // also a missing key, with Key.Restamp
 
 	named map[string]int // the fields that were set or removed, and which addition each was last; 0: none
@@ -31,7 +32,9 @@ func (d *Draft) Apply(ch Change) {
 	if ch.Delete && d.Type != None {
 		d.replace(None, none)
 	}
-	d.deleted = d.deleted || ch.Delete
+	if ch.Delete {
+		d.deleted, d.renamed = true, ch.Renamed
+	}
 	d.note(ch)
 	switch {
 	case ch.Put:
@@ -79,7 +82,7 @@ func (d *Draft) Change() Change {
 	ch := Change{Type: d.Type, Delete: d.deleted, Expire: d.expires, Left: d.Left, Rewrites: d.rewrites}
 	switch {
 	case d.Type == None && (d.deleted || !d.Restamp || d.base.Type.IsOneField()):
-		return Change{Delete: d.base.Type != None || d.deleted && d.Restamp, Rewrites: d.rewrites}
+		return Change{Delete: d.base.Type != None || d.deleted && d.Restamp, Renamed: d.renamed, Rewrites: d.rewrites}
 	case d.Type == None: // to remove the last member is no deletion
 		ch = Change{Type: d.base.Type, Rewrites: d.rewrites}
 		_, ch.Remove = d.difference(false)

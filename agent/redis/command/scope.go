@@ -125,7 +125,7 @@ func (s Scope) rename(oldName, newName []byte) ([]byte, error) {
 			_, change := callable[string(args[0])].Run(to.Key, args, s.Now, nil)
 			to.Apply(change)
 		}
-		from.Apply(Change{Delete: true})
+		from.Apply(Change{Delete: true, Renamed: true})
 	}
 	return resp.AppendStatus(nil, "OK"), nil
 }

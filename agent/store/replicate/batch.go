@@ -244,8 +244,9 @@ func (b *batches) commit(x *batch) {
 	c := session.KeepResult(own.change, rec, o.req, resp, ws.env(&op{slot: o.slot, req: &session.Request{ID: o.req.ID}, stamp: o.stamp}, own.entry, rec))
 	o.left, resp.Wrote = c.Left, own.wrote
 	w := ws.newWrite(o.slot, o, own.entry, c, resp)
+	w.renamed = own.renamed
 	for _, k := range others {
-		w.others = append(w.others, &change{entry: k.entry, times: keyTimes(k.change.Left), isTrace: !k.wrote})
+		w.others = append(w.others, &change{entry: k.entry, times: keyTimes(k.change.Left), isTrace: !k.wrote, renamed: k.renamed})
 		ws.add(w, w.others[len(w.others)-1], k.change, new(session.Update))
 	}
 	for _, id := range x.ids() {
@@ -259,9 +260,10 @@ func (b *batches) commit(x *batch) {
 
 // keyChange is a batch's change of one key.
 type keyChange struct {
-	entry  *session.Entry
-	change *session.Change
-	wrote  bool // see session.Response.Wrote
+	entry   *session.Entry
+	change  *session.Change
+	wrote   bool // see session.Response.Wrote
+	renamed bool
 }
 
 // changesOf returns what a batch changes of its op's key and of others. If it fails, there are no changes.
@@ -292,9 +294,9 @@ func (b *batches) changesOf(x *batch) (own keyChange, others []keyChange, resp *
 			return keyChange{}, nil, refusal
 		}
 		if ws.eviction.OnWrite(rec, c.Next); id == o.req.ID {
-			own.change, own.wrote = c, r.Wrote
+			own.change, own.wrote, own.renamed = c, r.Wrote, k.Renamed
 		} else {
-			others = append(others, keyChange{e, c, r.Wrote})
+			others = append(others, keyChange{e, c, r.Wrote, k.Renamed})
 		}
 	}
 	return own, others, &session.Response{Status: session.OK, ID: o.req.ID, Value: x.effect.Replies, Replicas: ws.replicas(h, o.req.ID)}

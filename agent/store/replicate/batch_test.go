@@ -261,3 +261,19 @@ func TestBatch_contentionDoesNotStopEviction(t *testing.T) {
 	}
 	c.wantValues(owner, "", "{t}old")
 }
+
+func TestBatch_renamedKeyIsNotReportedAsDeleted(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.redis(1, "SET {t}a 1")
+	c.redis(1, "SET {t}c 1")
+	req := redis("script|eval {t}a redis.call('RENAME','{t}a','{t}b')redis.call('DEL','{t}c') 0")
+	req.Reach = session.SeveralKeys
+	id := c.start(1, req)
+	for c.run(0); len(c.jobs) > 0; c.run(0) { // on a busy machine it counts as long
+		takeAll(&c.jobs)[0]()
+	}
+	if c.wantOK(c.done[id]); len(c.ended) != 1 || c.ended[0].ID != req.ID.Sibling("{t}c") {
+		t.Errorf("reported: %v", c.ended)
+	}
+}

@@ -114,7 +114,7 @@ func (ws *writes) commit(w *write) {
 		if ws.store(w, x, delta, logged, partial); hinted {
 			ws.AddHint(x.entry, w.began)
 		}
-		if w.op.dependOn(x.entry); lived {
+		if w.op.dependOn(x.entry); lived && !x.renamed {
 			ws.announceEnd(x.next, w.op)
 		}
 		i++

@@ -53,6 +53,7 @@ type change struct {
 	next  *session.Record // that it has once the write is committed
 	times
 	isTrace bool // Clients see no difference: it is for a merge, or keeps a result.
+	renamed bool // see keyvalue.Change.Renamed
 }
 
 // times says how old a session is, and how long it lives on.

@@ -75,6 +75,8 @@ type Change struct {
 	Type   Type     // of the value from now on, if fields are set or the key is missing
 	Set    []Field  // each name once, new ones in the order in which they are listed
 	Remove []string // fields that exist, and others for Key.Restamp
+	// Renamed says that a deleted key lives on under another name, so no event reports its deletion.
+	Renamed bool
 	// Put says that the key's value is a string from now on, which is Value.
 	Put   bool
 	Value []byte // a part of the arguments, or new

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/resp"
+	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -76,6 +77,11 @@ func TestLargeKeys_likeRedis(t *testing.T) {
 
 // The test counts all allocations of the process, so it does not run in parallel.
 func TestLargeKeys_commandsCostWhatTheyTouch(t *testing.T) {
+	// A script that runs out of time costs a new interpreter, which would make this a test of the machine's speed.
+	limit := script.Quick.Time
+	script.Quick.Time = time.Minute
+	t.Cleanup(func() { script.Quick.Time = limit })
+
 	more := map[string][]string{
 		"ZADD": {"ZSCAN k 0", "ZRANDMEMBER k 3", "ZRANGEBYLEX k [@ + LIMIT 0 5"}, "HSET": {"HSCAN k 0", "HRANDFIELD k -3", "MEMORY USAGE k"}, "SADD": {"SSCAN k 0", "SPOP k", "OBJECT ENCODING k"},
 	}

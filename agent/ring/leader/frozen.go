@@ -28,6 +28,16 @@ func (r *run) isFrozen(now time.Duration, p *Params) bool {
 	return r.isWatched(now, p) && now-r.watched >= p.Frozen && min(r.failed, r.unreachableVia) >= r.watched
 }
 
+// untilFrozen shortens a wait, so that it ends when the next watched member may count as frozen.
+func untilFrozen(runs map[member.Number]*run, now, wait time.Duration, p *Params) time.Duration {
+	for _, r := range runs {
+		if due := r.watched + p.Frozen; r.isWatched(now, p) && due > now {
+			wait = min(wait, due-now)
+		}
+	}
+	return wait
+}
+
 // unwatchAfterPause ends all watches if this agent did not run for a while. Probes that timed out
 // meanwhile say nothing about others.
 func unwatchAfterPause(runs map[member.Number]*run, sinceLastStep time.Duration, p *Params) {

@@ -26,6 +26,24 @@ func TestCore_frozenMemberIsDownWithoutGossip(t *testing.T) {
 	}
 }
 
+func TestTerm_frozenMemberDoesNotWaitForTheNextBeat(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 3)
+	s.cut(3)
+	s.run(100 * ms)
+	s.reportSilent(3)
+	due := s.now + s.core.p.Frozen
+	s.run(600 * ms)
+	driver := &term{core: s.core}
+	s.now += driver.untilTick()
+	if s.step(Tick{}); s.now != due || !s.down(3)() {
+		t.Errorf("the tick is at %v, want %v; down: %v", s.now, due, s.down(3)())
+	}
+	if wait := driver.untilTick(); wait < tickEvery/2 {
+		t.Errorf("the next tick follows after %v, want the usual beat", wait)
+	}
+}
+
 func TestCore_busyMemberIsNotFrozen(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {

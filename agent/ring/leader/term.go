@@ -64,13 +64,18 @@ func (t *term) run(ctx context.Context) error {
 			}
 		case <-tick.C:
 			t.step(ctx, Tick{})
-			every := tickEvery
-			if t.core.IsIdle(t.cfg.Now()) {
-				every = idleTick
-			}
-			tick.Reset(beat.Next(every))
+			tick.Reset(t.untilTick())
 		}
 	}
+}
+
+// untilTick returns the time from the last step to the next Tick.
+func (t *term) untilTick() time.Duration {
+	c := t.core
+	if c.IsIdle(c.stepped) {
+		return beat.Next(idleTick)
+	}
+	return untilFrozen(c.runs, c.stepped, beat.Next(tickEvery), &c.p)
 }
 
 func (t *term) step(ctx context.Context, ev Event) {

@@ -48,8 +48,17 @@ func (g guarantee) in(m mode, agents int) guarantee {
 // redisTally is what Redis clients have seen.
 type redisTally struct {
 	Commands int
-	Longest  time.Duration // that a command has waited for its reply
+	Longest  time.Duration // that a command has waited for its connection and its reply
+	Slowest  string        // that command
 	Broken   []string      // promises, each with an example
+}
+
+// count records a command that got its reply.
+func (t *redisTally) count(x exchange) {
+	t.Commands++
+	if wait := x.answered - x.sent; wait > t.Longest {
+		t.Longest, t.Slowest = wait, x.String()
+	}
 }
 
 // addBroken records one broken promise with its first example, if there is any.
@@ -126,7 +135,7 @@ func (r *redisClients) check(ctx context.Context, g guarantee, stopped []string,
 		history := r.histories[key]
 		for _, x := range history {
 			if x.err == nil {
-				t.Commands, t.Longest = t.Commands+1, max(t.Longest, x.answered-x.sent)
+				t.count(x)
 			}
 		}
 		if g == seamless {

@@ -42,7 +42,7 @@ func (o *outcome) String() string {
 	if o.err != nil {
 		text += ": " + o.err.Error()
 	}
-	text += fmt.Sprintf("\n  Redis: %d commands, longest wait %s", o.total.Redis.Commands, short(o.total.Redis.Longest))
+	text += fmt.Sprintf("\n  Redis: %d commands, longest wait %s: %s", o.total.Redis.Commands, short(o.total.Redis.Longest), o.total.Redis.Slowest)
 	for _, broken := range o.total.Redis.Broken {
 		text += "\n  BROKEN: " + broken
 	}

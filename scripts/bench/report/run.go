@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"debug/buildinfo"
 	"fmt"
 	"os"
 	"os/exec"
@@ -46,8 +47,13 @@ func cpuModel(cpuinfo string) string {
 var versionNumber = regexp.MustCompile(`\d+(\.\d+)+`)
 
 // Version returns name and the first version number that a binary prints when it runs with arg.
+// A program from `go install` may print none, but its file has its module's version.
 func Version(name, binary, arg string) string {
-	return name + " " + cmp.Or(versionNumber.FindString(output(binary, arg)), unknown)
+	text := output(binary, arg)
+	if info, err := buildinfo.ReadFile(binary); err == nil {
+		text += " " + info.Main.Version
+	}
+	return name + " " + cmp.Or(versionNumber.FindString(text), unknown)
 }
 
 // output returns what a command prints, and nothing if it fails.

@@ -3,6 +3,7 @@ package sessions_test
 import (
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -39,8 +40,14 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 	c, err := redigo.Dial("tcp", addr)
 	must(err)
 	defer func() { must(c.Close()) }()
-	add := func(format string, n int, value float64) {
-		rows = append(rows, keysRow{fmt.Sprintf(format, report.Count(float64(n))), report.Decimal(value)})
+	// add appends a row with the median of all rounds.
+	add := func(format string, n int, measure func(round int) float64) {
+		values := make([]float64, knob(b, "ROUNDS"))
+		for round := range values {
+			values[round] = measure(round)
+		}
+		slices.Sort(values)
+		rows = append(rows, keysRow{fmt.Sprintf(format, report.Count(float64(n))), report.Decimal(values[len(values)/2])})
 	}
 	// pipeline sends commands 100 at a time, and returns the servers' CPU time for one in µs.
 	pipeline := func(from, to int, name string, args func(i int) []any) float64 {
@@ -66,11 +73,14 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 				return args
 			}
 		}
-		pipeline(0, 100*sets, "SADD", sadd(n/100))
-		add("CPU time of `SADD`, from %s members on, µs", n, pipeline(100*sets, 2100*sets, "SADD", sadd(1)))
+		add("CPU time of `SADD`, from %s members on, µs", n, func(int) float64 {
+			pipeline(0, 100*sets, "SADD", sadd(n/100))
+			cost := pipeline(100*sets, 2100*sets, "SADD", sadd(1))
+			_, err := c.Do("FLUSHDB")
+			must(err)
+			return cost
+		})
 	}
-	_, err = c.Do("FLUSHDB")
-	must(err)
 	rest, keys := text(500-12), 0
 	for _, n := range []int{100_000, 1_000_000} {
 		// Each value is new: to set the one that a key has is no write.
@@ -79,15 +89,20 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 		}
 		pipeline(keys, n, "SET", set)
 		keys = n
-		add("CPU time of `SET`, %s keys, µs", n, pipeline(0, 500_000, "SET", func(i int) []any { return set(n + i*2003) }))
-		const pages = 500
-		began, cursor := time.Now(), any(0)
-		for range pages {
-			page, err := redigo.Values(c.Do("SCAN", cursor, "COUNT", 100))
-			must(err)
-			cursor = page[0]
-		}
-		add("latency of `SCAN … COUNT 100`, %s keys, µs", n, float64(time.Since(began).Microseconds())/pages)
+		add("CPU time of `SET`, %s keys, µs", n, func(round int) float64 {
+			const writes = 100_000
+			return pipeline(round*writes, (round+1)*writes, "SET", func(i int) []any { return set(n + i*2003) })
+		})
+		add("latency of `SCAN … COUNT 100`, %s keys, µs", n, func(int) float64 {
+			const pages = 500
+			began, cursor := time.Now(), any(0)
+			for range pages {
+				page, err := redigo.Values(c.Do("SCAN", cursor, "COUNT", 100))
+				must(err)
+				cursor = page[0]
+			}
+			return float64(time.Since(began).Microseconds()) / pages
+		})
 	}
 	return rows
 }

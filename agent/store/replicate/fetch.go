@@ -51,7 +51,7 @@ type fetch struct {
 
 // expect notes that a member may have served sessions without their owners.
 func (f *fetches) expect(num member.Number) {
-	if m := f.Table().Member(num); f.Refuses() || m == nil || m.Witness || num == f.Self().Num {
+	if m := f.Table().Member(num); f.Refuses() || m == nil || m.Witness || m.ID == f.ID {
 		return
 	}
 	if _, ok := f.expected[num]; !ok && !f.IsAlone() {

@@ -235,6 +235,9 @@ func (n *network) toLeader(h *host, m ring.Message) {
 	w.check.checkOpenSlots(h, m)
 	if r, ok := m.(*ring.Report); ok {
 		for _, x := range r.Slow {
+			if x.Boot == h.boot {
+				w.check.fail("m%d waits for itself, and reports that to the leader", h.idx)
+			}
 			if slow, _ := w.holder(w.raft.table, x); slow != nil {
 				slow.slowUntil = w.now + sc
 			}

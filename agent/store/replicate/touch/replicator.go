@@ -107,7 +107,7 @@ func (r *Replicator) queueForCopies(e *session.Entry) {
 	}
 	in := &r.Table().Slots[h]
 	for _, x := range in.InSync {
-		if x != r.Self() {
+		if x.Num != r.Sender().Num { // the set may name an earlier process of this member
 			r.Queue(x.Num, h, e.ID)
 		}
 	}
@@ -133,7 +133,7 @@ func (r *Replicator) LogRecord(round uint64) uint64 {
 func (r *Replicator) HandOver(slots []ring.Slot) {
 	for _, h := range slots {
 		owner := r.Table().Slots[h].Owner
-		if owner == 0 || owner == r.Self().Num {
+		if owner == 0 || owner == r.Sender().Num {
 			continue
 		}
 		var ahead []session.ID

@@ -44,6 +44,7 @@ type Cluster struct {
 	islands [][]string
 	links   [][2]string
 	oneWay  [][2]string
+	closed  []string // members that only gossip reaches
 	slow    map[string]time.Duration
 	silent  []netip.Addr    // where members were that lost their power and have moved
 	moves   map[string]byte // how often a member has come to another address

@@ -29,9 +29,15 @@ func (c *Cluster) CutOneWay(from, to string) {
 	c.link()
 }
 
+// CutAllButGossip separates a member from all others, while gossip still finds it alive.
+func (c *Cluster) CutAllButGossip(name string) {
+	c.closed = append(c.closed, name)
+	c.link()
+}
+
 // Heal ends all cuts and delays. Bytes that waited arrive.
 func (c *Cluster) Heal() {
-	c.islands, c.links, c.oneWay = nil, nil, nil
+	c.islands, c.links, c.oneWay, c.closed = nil, nil, nil, nil
 	clear(c.slow)
 	c.gossip.Heal()
 	c.link()
@@ -58,6 +64,12 @@ func (c *Cluster) link() {
 		}
 		for _, l := range c.oneWay {
 			c.net.cut[[2]netip.Addr{c.addrOf(l[0]), c.addrOf(l[1])}] = true
+		}
+		for _, name := range c.closed {
+			for _, m := range c.last() {
+				c.net.cut[[2]netip.Addr{c.addrOf(name), m.Addr}] = true
+				c.net.cut[[2]netip.Addr{m.Addr, c.addrOf(name)}] = true
+			}
 		}
 		for _, addr := range c.silent {
 			for _, m := range c.last() {

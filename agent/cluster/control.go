@@ -245,7 +245,16 @@ func (c *Control) receiveRelayed(hello wire.Hello, payloads [][]byte) {
 			c.receiveBy(from, hello.ID, payload)
 		case from == hello.ID: // once only
 			c.pass(to, b)
+			c.redirect(from, to)
 		}
+	}
+}
+
+// redirect names the leader to a member whose message is for another one. A member outside Raft
+// hears of no election, and a former leader that nobody reaches cannot tell it.
+func (c *Control) redirect(from, to member.ID) {
+	if id := c.Raft.Leader(); id != "" && id != to && id != from {
+		c.send(from, &ring.NotLeader{Hint: id})
 	}
 }
 

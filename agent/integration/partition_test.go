@@ -181,6 +181,32 @@ func TestPartition_singleLink(t *testing.T) {
 	})
 }
 
+// Members outside Raft hear of no election, and gossip gives them no reason to look for another leader.
+func TestPartition_formerLeaderStillGossips(t *testing.T) {
+	for _, n := range []int{5, 9} {
+		t.Run(fmt.Sprint(n, " members"), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, n)
+				former := c.Leader()
+				c.Await("a member is outside Raft", time.Minute, func() bool { return len(c.Member(former).Servers().Servers) < n })
+				c.CutAllButGossip(former)
+				following := func() (count int) {
+					for _, m := range c.Members() {
+						if leader := m.Ring().Leader; leader != former && leader != "" {
+							count++
+						}
+					}
+					return count
+				}
+				c.Await("another member is elected", 30*time.Second, func() bool { return following() > 0 })
+				c.Await("all others follow it", 3*time.Second, func() bool { return following() == n-1 })
+				c.Heal()
+				c.WaitHealthy(time.Minute)
+			})
+		})
+	}
+}
+
 func TestPartition_slowMember(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := agenttest.NewCluster(t, 3)

@@ -127,8 +127,8 @@ func faults() []fault {
 			r.c.net.heal()
 			return nil
 		}},
-		{name: "port 8702 blocked towards an owner", agents: 3, redis: merged, strike: func(ctx context.Context, r *run) error { return r.blockPort(ctx, false) }},
-		{name: "port 8702 blocked towards the leader", agents: 3, redis: merged, strike: func(ctx context.Context, r *run) error { return r.blockPort(ctx, true) }},
+		{name: "port 8702 blocked towards an owner", agents: 3, promise: gaps(13, 13), redis: merged, strike: func(ctx context.Context, r *run) error { return r.blockPort(ctx, false) }},
+		{name: "port 8702 blocked towards the leader", agents: 3, promise: gaps(13, 13), redis: merged, strike: func(ctx context.Context, r *run) error { return r.blockPort(ctx, true) }},
 		{name: "one successor slow: 150 ms each way, 2 % lost", redis: linearizable, strike: func(ctx context.Context, r *run) error {
 			if err := r.choose(ctx, false); err != nil {
 				return err

@@ -38,8 +38,9 @@ demo: build ## build, then run three agents and a shop on this machine
 setup: ## download the modules; as root on Debian, install the programs that tests use
 	@scripts/setup.sh
 
+# Go's cache of results misses changes to the programs that tests build themselves.
 test: setup ## run the tests of PKG (default: all), among them 60 simulated clusters
-	@GO="$(GO)" scripts/test.sh -vet=off -timeout 10m $(or $(PKG),./...)
+	@GO="$(GO)" scripts/test.sh -vet=off -count=1 -timeout 10m $(or $(PKG),./...)
 
 # The race detector needs minutes for these tests and cannot find anything in them:
 # they have one goroutine, or differ from others only in what fails. In Start_atAnotherAddress

@@ -250,8 +250,8 @@ func (c *Control) receiveRelayed(hello wire.Hello, payloads [][]byte) {
 	}
 }
 
-// redirect names the leader to a member whose message is for another one. A member outside Raft
-// hears of no election, and a former leader that nobody reaches cannot tell it.
+// redirect names the leader to the sender of a relayed message, unless that is to or from the leader.
+// A member outside Raft hears of no election, and a former leader that nobody reaches cannot tell it.
 func (c *Control) redirect(from, to member.ID) {
 	if id := c.Raft.Leader(); id != "" && id != to && id != from {
 		c.send(from, &ring.NotLeader{Hint: id})

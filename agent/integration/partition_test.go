@@ -183,12 +183,17 @@ func TestPartition_singleLink(t *testing.T) {
 
 // Members outside Raft hear of no election, and gossip gives them no reason to look for another leader.
 func TestPartition_formerLeaderStillGossips(t *testing.T) {
-	for _, n := range []int{5, 9} {
+	for _, n := range []int{5, 12} {
 		t.Run(fmt.Sprint(n, " members"), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, n)
-				former := c.Leader()
-				c.Await("a member is outside Raft", time.Minute, func() bool { return len(c.Member(former).Servers().Servers) < n })
+				c := agenttest.NewCluster(t, n, agenttest.Refuse()) // so that a write shows a lease
+				c.Await("shares are even", 2*time.Minute, func() bool { return even(c.Member("m1").Ring().Members, n) })
+				former := c.WaitLeader(time.Minute)
+				var servers []string
+				for _, s := range c.Member(former).Servers().Servers {
+					servers = append(servers, s.Node)
+				}
+				w := ownedBy(t, c, c.Other(servers...).Name)
 				c.CutAllButGossip(former)
 				following := func() (count int) {
 					for _, m := range c.Members() {
@@ -199,7 +204,8 @@ func TestPartition_formerLeaderStillGossips(t *testing.T) {
 					return count
 				}
 				c.Await("another member is elected", 30*time.Second, func() bool { return following() > 0 })
-				c.Await("all others follow it", 3*time.Second, func() bool { return following() == n-1 })
+				c.Await("all others follow it", 5*time.Second, func() bool { return following() == n-1 })
+				w.write(30 * time.Second)
 				c.Heal()
 				c.WaitHealthy(time.Minute)
 			})

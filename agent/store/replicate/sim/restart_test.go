@@ -315,6 +315,33 @@ func TestSim_oldDeletionsReachALaterOwner(t *testing.T) {
 	}
 }
 
+// A member renews a session while it is alone, and is paused while the others return and let it expire (E8).
+func TestSim_renewalOutlastsAPause(t *testing.T) {
+	t.Parallel()
+	for n := range uint64(3) {
+		o := &outage{world: newWorld(scenario{seed: n, members: 3, disk: true, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour})}
+		o.run(5 * sc)
+		id := o.load.mint(ring.Slot(64 * n))
+		wantOK := func(what string, req *session.Request) {
+			if r := o.do(req); r.Status != session.OK || o.check.over() {
+				t.Errorf("seed %d, %s: %s %v", n, what, r.Code, o.check.broken)
+			}
+		}
+		wantOK("create", &session.Request{Kind: session.Create, ID: id, TTL: 30 * time.Second})
+		for _, h := range o.hosts[1:] {
+			h.crash(false)
+		}
+		o.run(30 * sc)
+		wantOK("renew", &session.Request{Kind: session.Touch, ID: id})
+		o.hosts[0].paused = 50 * sc
+		for _, h := range o.hosts[1:] {
+			o.startAgain(h)
+		}
+		o.run(52 * sc)
+		wantOK("read after the pause", &session.Request{Kind: session.Get, ID: id})
+	}
+}
+
 // A member that returns to a side answers for its records as soon as it is asked, before it serves itself.
 func TestSim_returningMemberAnswersItsSide(t *testing.T) {
 	t.Parallel()

@@ -20,6 +20,7 @@ type evidence struct {
 	viaSent        time.Duration
 	via            member.Number
 	viaCount       int           // indirect probes so far
+	unanswered     int           // indirect probes in a row
 	unreachableVia time.Duration // another member cannot reach it either
 	reachedVia     time.Duration // another member reaches it
 	refusedVia     time.Duration // another member's connection was refused
@@ -155,6 +156,9 @@ func (c *Core) probeVia(now time.Duration, r *run) {
 	if len(others) == 0 {
 		return
 	}
+	if r.unanswered >= len(others) && now-r.viaSent < tickEvery {
+		return // all were asked, and a call to a member that has just failed returns at once
+	}
 	via := others[r.viaCount%len(others)].incarnation.Num
 	r.viaCount++
 	if !r.viaPending {
@@ -198,6 +202,9 @@ func (c *Core) onProbedVia(now time.Duration, ev ProbedVia) {
 		return
 	}
 	r.viaPending = false
+	if r.unanswered++; ev.Result != NoAnswer {
+		r.unanswered = 0
+	}
 	switch ev.Result {
 	case Reached:
 		r.reachedVia, r.unreachableVia, r.refusedVia = now, never, never

@@ -78,3 +78,20 @@ func TestCore_busyMemberIsNotFrozen(t *testing.T) {
 		})
 	}
 }
+
+func TestCore_unansweredProbesDoNotSpin(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 5)
+	asked := 0
+	for actions := s.core.Step(s.now, Refused{Who: s.holder(3)}); len(actions) > 0 && asked < 100; actions = actions[1:] {
+		if p, ok := actions[0].(ProbeVia); ok {
+			asked++
+			actions = append(actions, s.core.Step(s.now, ProbedVia{p.Who.Incarnation, p.Via.Num, NoAnswer})...)
+		}
+	}
+	if asked != 3 {
+		t.Errorf("%d probes at one moment, want one through each of the 3 others", asked)
+	}
+	s.peer(3).answers, s.peer(3).others, s.peer(3).renews = ConnRefused, ConnRefused, false
+	s.until(time.Second, "down", s.down(3))
+}

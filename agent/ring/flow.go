@@ -73,6 +73,8 @@ func (d *Draft) PlanLearners(skip func(owner, num member.Number) bool) {
 		}
 		var set []Incarnation
 		stalled := d.t.Stalled(h)
+		// A slow replica is better than no writes.
+		refusesWrites := d.t.Settings.Refuse && len(s.InSync) < int(d.t.Settings.MinCopies)
 		for _, num := range d.want(h) {
 			run := d.member(num).Incarnation()
 			if s.InSyncHas(run) {
@@ -85,7 +87,7 @@ func (d *Draft) PlanLearners(skip func(owner, num member.Number) bool) {
 			if !stalled {
 				unfilled[num] = true
 			}
-			if skip == nil || !skip(s.Owner, num) {
+			if skip == nil || refusesWrites || !skip(s.Owner, num) {
 				set = append(set, run)
 			}
 		}

@@ -165,7 +165,7 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 	case session.NotFound:
 		_, ended := b.maybe[0]
 		early := b.used + int64(float64(userTTL)*0.985) - w.now
-		if b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.canTell(w, b.used)) && !w.isStale(r, b.slot, b.epoch) {
+		if b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.alive(w)) && !w.isStale(r, b.slot, b.epoch) {
 			w.check.fail("V7: a binding ended %v early", time.Duration(early))
 		}
 		if b.value = 0; wrote == 0 {

@@ -383,12 +383,6 @@ func (k holders) alive(w *world) bool {
 	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.awake() && slices.Contains(k, h.boot) })
 }
 
-// canTell reports whether one of them can tell the others of a use. After a pause that may be too late,
-// if the protocol is from before E8 and makes an expiry final.
-func (k holders) canTell(w *world, used int64) bool {
-	return slices.ContainsFunc(w.hosts, func(h *host) bool { return h.awake() && h.oldPause <= used && slices.Contains(k, h.boot) })
-}
-
 // soleHolder returns the process that may be the only one to know a use of a session: without a
 // leader, an owner responds when its copies do not know the new deadline yet (S1). began is when
 // the request was sent. nil: the copies know it.

@@ -52,9 +52,6 @@ type fault func(w *world, h *host, d int64)
 func pause(w *world, h *host, d int64) {
 	if h.up {
 		h.paused = max(h.paused, w.now+d)
-		if !w.raft.table.Speaks(member.Protocol4) {
-			h.oldPause = h.paused
-		}
 		w.count("pause m%d for %v", h.idx, d)
 		if !w.refuse {
 			w.load.readDuring(d)

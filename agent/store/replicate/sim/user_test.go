@@ -77,7 +77,7 @@ func (u *user) use() {
 				wait = int64(userTTL) - w.between(500*ms, 4500*ms)
 			}
 		case a.Resp.Status == session.NotFound && u.created:
-			if early := u.used + int64(float64(userTTL)*0.985) - w.now; early > 0 && !u.usedLate && (w.refuse || !w.partitions) && (u.alone == nil || u.alone.canTell(w, u.used)) && !w.isStale(a.Resp, u.slot, u.epoch) {
+			if early := u.used + int64(float64(userTTL)*0.985) - w.now; early > 0 && !u.usedLate && (w.refuse || !w.partitions) && (u.alone == nil || u.alone.alive(w)) && !w.isStale(a.Resp, u.slot, u.epoch) {
 				w.check.fail("V7: a session ended %v early", time.Duration(early))
 			}
 			w.stats["expired"]++

@@ -248,7 +248,6 @@ type host struct {
 	awayUntil  int64       // a long absence ends then
 	slowUntil  int64       // an owner has reported it as slow: until then the leader may drop its copies
 	detachedAt int64       // when it was without a leader for the last time, in serve mode
-	oldPause   int64       // the end of its last pause that began before member.Protocol4
 	granted    int64       // true time at which its last grant ends
 	reads      uint64      // Stats.Reads and Writes after its last step
 	writes     uint64

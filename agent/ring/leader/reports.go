@@ -38,7 +38,7 @@ func (c *Core) onReported(now time.Duration, m *ring.Report) {
 	next := report{at: now, dropped: r.report.dropped}
 	for _, who := range m.Slow {
 		one := slowMember{who, now}
-		if before, ok := find(r.report.slow, who); ok && now-r.report.at <= c.p.Fresh {
+		if before, ok := find(r.report.slow, who); ok && now-r.report.at <= c.p.SlowGap {
 			one.since = before.since
 		}
 		next.slow = append(next.slow, one)

@@ -304,6 +304,22 @@ func TestCore_slowMemberIsRemovedFromTheReportedSlotsOnly(t *testing.T) {
 	s.until(10*time.Second, "settled", s.settled)
 }
 
+// After each pause of a process, it and its partners report each other for a moment.
+func TestCore_shortDelaysDoNotAddUp(t *testing.T) {
+	t.Parallel()
+	s := newStage(t, 5, refuse)
+	before := s.table.Slots
+	for pause := range 5 {
+		s.peer(2).slow, s.peer(3).slow = []int{3}, []int{1, 2, 4, 5}
+		s.run(300 * ms)
+		s.peer(2).slow, s.peer(3).slow = nil, nil
+		s.run(time.Second)
+		if !reflect.DeepEqual(s.table.Slots, before) {
+			t.Fatalf("slots have changed after pause %d", pause+1)
+		}
+	}
+}
+
 // Behind a slow link it finds one replica slow after the other. With refuse, it could then write nothing.
 func TestCore_slowOwnerKeepsItsLastReplica(t *testing.T) {
 	t.Parallel()

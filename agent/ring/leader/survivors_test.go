@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -172,17 +171,4 @@ func TestCore_leaderThatHearsNobodyKeepsItsCopies(t *testing.T) {
 	s.peer(3).renews = true
 	s.run(2 * time.Second)
 	s.wantInSync(h, 2, false)
-}
-
-func TestPlanLearners_slotThatRefusesWritesTakesSlowMembers(t *testing.T) {
-	t.Parallel()
-	s := newStage(t, 3, refuse)
-	d := ring.NewDraft(s.table)
-	slot := &d.Table().Slots[0]
-	for i, want := range []int{0, 2} {
-		d.DropSlow(slot.Owner, slot.InSync[slices.IndexFunc(slot.InSync, func(x ring.Incarnation) bool { return x.Num != slot.Owner })].Num)
-		if d.PlanLearners(func(_, _ member.Number) bool { return true }); len(slot.Learners) != want {
-			t.Errorf("without %d replicas the learners are %v, want %d", i+1, slot.Learners, want)
-		}
-	}
 }

@@ -318,8 +318,12 @@ func TestSim_oldDeletionsReachALaterOwner(t *testing.T) {
 // A member renews a session while it is alone, and is paused while the others return and let it expire (E8).
 func TestSim_renewalOutlastsAPause(t *testing.T) {
 	t.Parallel()
-	for n := range uint64(3) {
-		o := &outage{world: newWorld(scenario{seed: n, members: 3, disk: true, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour})}
+	for n := range uint64(6) {
+		s := scenario{seed: n, members: 3, disk: true, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour}
+		if n >= 3 {
+			s.older, s.upgradeAt = member.Protocol3, time.Hour
+		}
+		o := &outage{world: newWorld(s)}
 		o.run(5 * sc)
 		id := o.load.mint(ring.Slot(64 * n))
 		wantOK := func(what string, req *session.Request) {

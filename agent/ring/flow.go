@@ -62,8 +62,8 @@ func (d *Draft) AddInSync(from Incarnation, c Candidate) Verdict {
 }
 
 // PlanLearners sets the members that are being filled (rule L5): those that are wanted and not
-// in sync. skip leaves members out of slots that take writes without them. If a store has the
-// sessions, they are in sync at once. A joining member that has all its copies becomes up.
+// in sync. skip excludes a member, unless the slot has too few replicas to accept writes. If a store
+// has the sessions, they are in sync at once. A joining member that has all its copies becomes up.
 func (d *Draft) PlanLearners(skip func(owner, num member.Number) bool) {
 	unfilled := make(map[member.Number]bool)
 	for h := range Slot(Slots) {

@@ -20,7 +20,7 @@ type evidence struct {
 	viaSent        time.Duration
 	via            member.Number
 	viaCount       int           // indirect probes so far
-	unanswered     int           // indirect probes in a row
+	unanswered     int           // consecutive indirect probes without an answer
 	unreachableVia time.Duration // another member cannot reach it either
 	reachedVia     time.Duration // another member reaches it
 	refusedVia     time.Duration // another member's connection was refused

@@ -19,7 +19,7 @@ type Params struct {
 	IndirectWait time.Duration // how long an indirect probe may take
 	Fresh        time.Duration // how long a report of slow or unreachable members counts
 	SlowFor      time.Duration // reported for so long, a slow member leaves the sets
-	SlowGap      time.Duration // reports that are further apart are about two delays
+	SlowGap      time.Duration // the longest gap between two reports of one delay
 	SlowHold     time.Duration // for so long it is not filled again
 	DownGap      time.Duration // the window of the rate limit on marking members down
 	Replan       time.Duration // the longest time between two plans, unless nothing depends on the time
@@ -41,7 +41,7 @@ func Default() Params {
 		IndirectWait: time.Second,
 		Fresh:        1500 * time.Millisecond,
 		SlowFor:      time.Second,
-		SlowGap:      650 * time.Millisecond, // members repeat a report every 250 ms, and one may get lost
+		SlowGap:      650 * time.Millisecond, // members repeat a report every 250 ms, or 400 ms when idle
 		SlowHold:     10 * time.Second,
 		DownGap:      5 * time.Second,
 		Replan:       time.Second,

@@ -83,7 +83,9 @@ func (x *Expiry) expire(e *session.Entry) (again int64) {
 		return x.Now().Mono + int64(x.Params.TouchLag) // its owner decides
 	}
 	switch {
-	case x.writes.IsWriting(h, e.ID), x.awaitsRenewal(e):
+	case x.writes.IsWriting(h, e.ID):
+	case x.awaitsRenewal(e):
+		return x.Now().Mono + int64(renewalWait/10)
 	case !x.mayEnd(e): // the others are being asked
 		return x.Now().Mono + int64(x.Params.Resend)
 	case x.writes.Expire(e):
@@ -98,7 +100,10 @@ const renewalWait = time.Minute
 // awaitsRenewal reports whether a session's tombstone is put off, because an absent member may have renewed it.
 // Before member.Protocol4, a merge would take that tombstone for a logout (E8).
 func (x *Expiry) awaitsRenewal(e *session.Entry) bool {
-	if x.Table().Speaks(member.Protocol4) || x.Refuses() || e.ID.IsKey() || x.Now().Since(e.Deadline) >= renewalWait {
+	if x.Table().Speaks(member.Protocol4) || x.Refuses() || e.ID.IsKey() {
+		return false
+	}
+	if end, _ := e.Ends(); end != e.Deadline || x.Now().Since(end) >= renewalWait { // no use extends the maximum age
 		return false
 	}
 	return x.IsAlone() || slices.ContainsFunc(x.Table().Members, func(m ring.Member) bool { return m.MayBeAway() })

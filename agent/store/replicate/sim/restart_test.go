@@ -346,6 +346,26 @@ func TestSim_renewalOutlastsAPause(t *testing.T) {
 	}
 }
 
+func TestSim_waitForARenewalIsBounded(t *testing.T) {
+	t.Parallel()
+	o := &outage{world: newWorld(scenario{
+		seed: 1, members: 3, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour, older: member.Protocol3, upgradeAt: time.Hour,
+	})}
+	o.run(5 * sc)
+	o.do(&session.Request{Kind: session.Create, ID: o.load.mint(0), TTL: 15 * time.Second})
+	o.do(&session.Request{Kind: session.Create, ID: o.load.mint(64), TTL: time.Hour, MaxAge: 15 * time.Second})
+	o.hosts[2].crash(false)
+	wantKept := func(at int64, idle, tooOld int) {
+		o.run(at)
+		if r := o.hosts[0].node.Records; r.Live(0) != idle || r.Live(64) != tooOld {
+			t.Errorf("at %v: %d idle sessions and %d past their maximum age, want %d and %d", time.Duration(at), r.Live(0), r.Live(64), idle, tooOld)
+		}
+	}
+	wantKept(15*sc, 1, 1)
+	wantKept(30*sc, 1, 0)
+	wantKept(95*sc, 0, 0)
+}
+
 // A member that returns to a side answers for its records as soon as it is asked, before it serves itself.
 func TestSim_returningMemberAnswersItsSide(t *testing.T) {
 	t.Parallel()

@@ -21,6 +21,7 @@ func (t *Table) Speaks(p member.Protocol) bool { return t.Protocol() >= p }
 func (d *Draft) RaiseProtocol(p member.Protocol) {
 	if !d.t.Speaks(p) {
 		d.t.protocol, d.meta.Protocol = p, p
+		d.newEpochs = d.newEpochs || d.t.KeepsRemovals() != d.base.KeepsRemovals()
 	}
 }
 

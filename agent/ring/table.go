@@ -167,6 +167,12 @@ func (s *Settings) NeedLeases() bool { return s.Refuse && !s.AlwaysLoad }
 // CommitsTogether reports whether one write can change several keys of a slot.
 func (t *Table) CommitsTogether() bool { return t.Speaks(member.Protocol4) && !t.Settings.HasBackend() }
 
+// KeepsRemovals reports whether records remember removed attributes for merges. Refuse mode needs that too,
+// since a member may still hand off what it wrote in serve mode. It must not change within a slot epoch.
+func (t *Table) KeepsRemovals() bool {
+	return !t.Settings.Refuse || t.Speaks(member.Protocol4) && !t.Settings.HasBackend()
+}
+
 // MayReshard returns why Settings.Unsharded cannot change now, or nil.
 func (t *Table) MayReshard() error {
 	if t.Settings.HasBackend() {

@@ -176,6 +176,24 @@ func newDeletedWhileDetached(t *testing.T) (*trio, session.ID) {
 	return c, id
 }
 
+func TestHandoff_doesNotRestoreAnAttributeRemovedInRefuseMode(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	id := c.create(0, attr("user", "1"))
+	c.between(true, []member.Number{3}, []member.Number{1, 2})
+	c.detach(3, 3)
+	c.wantOK(c.do(3, set(id, "cart", "2")))
+	c.changeToRefuse(func(s *ring.SlotState) { s.InSync = c.holders(1, 2) })
+	c.wantOK(c.do(1, &session.Request{Kind: session.DelAttr, ID: id, Name: "user"}))
+	c.change(0, func(s *ring.SlotState) { s.Owner = 2 }) // a replica has to know of the removal, too
+	c.between(false, []member.Number{3}, []member.Number{1, 2})
+	c.lead[3] = true
+	c.run(3 * time.Second)
+	if rec := c.record(2, 0, id); rec.Attr("user") != nil || rec.Attr("cart") == nil {
+		t.Errorf("user %v and cart %v, want only the cart", rec.Attr("user"), rec.Attr("cart"))
+	}
+}
+
 func (c *trio) wantDeleted(id session.ID) {
 	c.t.Helper()
 	for at := member.Number(1); at <= 3; at++ {

@@ -301,7 +301,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 	env := session.Env{
 		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now().Mono, Wall: ws.Now().Wall,
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
-		KeepRemoved: !ws.Refuses(), KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table().Speaks(member.Protocol3),
+		KeepRemoved: ws.Table().KeepsRemovals(), KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table().Speaks(member.Protocol3),
 		LargeReplies: ws.Table().Speaks(member.Protocol4) && !ws.HasBackend(),
 		LargeKeys:    d.LargeKeys && ws.Table().CommitsTogether(),
 		Ordered:      ws.Table().Speaks(member.Protocol4),

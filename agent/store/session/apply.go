@@ -20,7 +20,7 @@ type Env struct {
 	TTL            time.Duration // of a new session, if the request gives none
 	Left           time.Duration // until the present record expires
 	MaxAge         time.Duration
-	KeepRemoved    bool          // serve mode: keep removed attributes in the record
+	KeepRemoved    bool          // see ring.Table.KeepsRemovals
 	KeepRemovedFor time.Duration // for how long, at least
 	Read           bool          // the record was read or touched, so its id is known
 	// ReplicasForget says that replicas limit removed attributes themselves, as from Protocol3 on.

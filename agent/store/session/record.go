@@ -102,7 +102,7 @@ type Attr struct {
 	Name  string
 	Value []byte
 	Type  string // Content-Type of the value; "": JSON text
-	Dead  bool   // removed; serve mode keeps it for a while, so that a merge does not restore it
+	Dead  bool   // removed; it is kept for a while, so that a merge does not restore it
 	Place uint32 // orders the fields of a small hash or set; zero: none
 	Stamp Stamp
 	sum   uint64

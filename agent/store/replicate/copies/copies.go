@@ -75,7 +75,7 @@ func (c *Copies) prepare(h ring.Slot, u *session.Update, alone bool) (x arrival,
 			return x, true
 		}
 	}
-	next, err := u.ApplyTo(rec, !c.Refuses(), c.Now().Mono)
+	next, err := u.ApplyTo(rec, c.Table().KeepsRemovals(), c.Now().Mono)
 	if err != nil {
 		// Two sides may have made the same version of different content.
 		return x, !merges && rec != nil && rec.Version() == u.Version()

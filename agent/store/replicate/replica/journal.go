@@ -89,7 +89,7 @@ func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
 	if hinted {
 		flags |= putHinted
 	}
-	if u.Full == nil && !s.Refuses() {
+	if u.Full == nil && s.table.KeepsRemovals() {
 		flags |= putKeepDead
 	}
 	s.out.Log = session.AppendUpdate(append(s.appendRecord(logPut, h), flags), u, s.now.Mono)

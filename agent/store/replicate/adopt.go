@@ -79,7 +79,7 @@ func (n *Node) noteDepartures(old *ring.Table) {
 func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bool) {
 	owns := n.Owns(h)
 	served := n.driver.CloseSlot(h)
-	n.takeovers.Cancel(h)
+	n.takeovers.OnEpoch(h)
 	n.repairs.cancel(h)
 	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self().Num && !policyChanged {
 		n.catchUps.Revise(h)

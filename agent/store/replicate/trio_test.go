@@ -317,8 +317,13 @@ func (c *trio) changeAll(which func(ring.Slot) bool, f func(s *ring.SlotState)) 
 // changeToRefuse commits on_partition = "refuse" and a new configuration of slot 0.
 func (c *trio) changeToRefuse(f func(s *ring.SlotState)) {
 	c.t.Helper()
+	c.changeOnPartition(true, f)
+}
+
+func (c *trio) changeOnPartition(refuse bool, f func(s *ring.SlotState)) {
+	c.t.Helper()
 	settings := c.table.Settings
-	settings.Refuse = true
+	settings.Refuse = refuse
 	ch := &ring.Change{Base: c.table.Epoch, Settings: &settings}
 	for h := range ring.Slot(ring.Slots) {
 		s := c.table.Slots[h]

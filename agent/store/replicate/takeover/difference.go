@@ -149,7 +149,7 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 			c.fetch = slices.DeleteFunc(c.fetch, func(id session.ID) bool { return slices.Contains(m.Requested, id) })
 			for _, u := range m.Updates {
 				if d := o.byID[u.ID]; d != nil && u.Full != nil {
-					t.addRecord(d, u)
+					t.addRecord(m.Slot, d, u)
 				}
 			}
 			// An answer that arrives twice must not ask for the next batch twice.
@@ -164,12 +164,12 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 	}
 }
 
-func (t *Takeovers) addRecord(d *difference, u *session.Update) {
+func (t *Takeovers) addRecord(h ring.Slot, d *difference, u *session.Update) {
 	t.Clock.See(u.Full.Newest())
 	switch {
 	case d.latest == nil:
 		d.latest = new(*u)
-	case d.merges && !d.replaces(u.Full, d.latest.Full) && !d.replaces(d.latest.Full, u.Full):
+	case d.merges && !t.replaces(h, d, u.Full, d.latest.Full) && !t.replaces(h, d, d.latest.Full, u.Full):
 		d.latest = t.Merge(d.latest, u)
 	case u.Version().Compare(d.latest.Version()) > 0:
 		d.latest = new(*u)
@@ -177,9 +177,10 @@ func (t *Takeovers) addRecord(d *difference, u *session.Update) {
 }
 
 // replaces reports whether a record needs no merge with the one before it. Without hints there was no other
-// side, and a merge could do harm: a removal under on_partition = "refuse" has left no trace.
-func (d *difference) replaces(next, before *session.Record) bool {
-	return next.Supersedes(before) || !d.hinted && next.Version().Follows(before.Version())
+// side, and a merge could do harm: before member.Protocol4, a removal under on_partition = "refuse" leaves no trace.
+func (t *Takeovers) replaces(h ring.Slot, d *difference, next, before *session.Record) bool {
+	refusedSince := before.Gen.Epoch <= t.refused[h] && next.Version().Compare(before.Version()) > 0
+	return next.Supersedes(before) || !d.hinted && (refusedSince || next.Version().Follows(before.Version()))
 }
 
 // store gives the latest records the new generation, and has all copies store them.

@@ -75,7 +75,7 @@ func (t *Takeovers) InFlight(h ring.Slot) int {
 	return t.slots[h].inFlight
 }
 
-// OnEpoch ends the takeover of a slot that has a newer configuration.
+// OnEpoch ends the takeover of a slot that has a newer configuration, and notes whether that refuses.
 func (t *Takeovers) OnEpoch(h ring.Slot) {
 	t.slots[h] = nil
 	if t.Refuses() {

@@ -165,10 +165,14 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 	case session.NotFound:
 		_, ended := b.maybe[0]
 		early := b.used + int64(float64(userTTL)*0.985) - w.now
-		if b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.alive(w)) && !w.isStale(r, b.slot, b.epoch) {
+		switch {
+		case early > 0 && w.isStale(r, b.slot, b.epoch): // the value must still be there when its holders return
+		case b.value != 0 && !ended && early > 0 && !b.late && b.certain() && (b.alone == nil || b.alone.alive(w)):
 			w.check.fail("V7: a binding ended %v early", time.Duration(early))
+		default:
+			b.value = 0
 		}
-		if b.value = 0; wrote == 0 {
+		if wrote == 0 {
 			b.maybe[0]++ // another copy of the request may find the session
 		}
 		w.stats["unbound"]++

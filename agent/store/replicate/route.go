@@ -275,6 +275,8 @@ func (r *router) tick() {
 
 func (r *router) timeout(c *call) *session.Response {
 	switch {
+	case c.from.Num != 0: // that agent may have time left, since it knows this clock only roughly (W8)
+		return message.Retry()
 	case c.state == callServing && c.req.Kind.Mutates() && r.server.writes.isPending(c), c.mayBeDone:
 		return message.UnknownOutcome()
 	case !c.valid:

@@ -84,6 +84,26 @@ func TestRoute_noOldRequestsAreRelayedAfterAPause(t *testing.T) {
 	}
 }
 
+// The older a member's reading of another's clock, the earlier the time limit that it sends there.
+func TestRoute_writeOutlastsTheTimeLimitOfARelay(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, func(t *testing.T, c *trio) {
+		_, owner, at, relay := c.roles("k")
+		c.redis(at, "SET k 1")
+		slowUntil, relayed := c.now.Mono+int64(time.Second), false
+		c.lose = func(e envelope) bool {
+			if m, ok := e.msg.(*message.Forward); ok && e.to.Num == relay {
+				m.Until, relayed = c.now.Mono+int64(100*time.Millisecond), true
+			}
+			_, isReply := e.msg.(*message.Reply)
+			return isReply && e.from.Num == owner && c.now.Mono < slowUntil
+		}
+		if r := c.do(at, redis("INCR k")); !relayed || string(r.Value) != ":2\r\n" {
+			t.Errorf("relayed %v, response %q %s, want 2", relayed, r.Value, r.Code)
+		}
+	})
+}
+
 // An owner that has lost its lease responds to each attempt. Requests through other members
 // would multiply, since these retry too.
 func TestRoute_noRelaysToAnOwnerThatReplies(t *testing.T) {

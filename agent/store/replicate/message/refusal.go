@@ -23,7 +23,7 @@ func UnknownOutcome() *session.Response {
 }
 
 // Retry returns the response to a member that is not the owner's: the agent that sent the
-// request finds the owner again.
+// request finds the owner again. A relay responds so too, and then the write may have been done.
 func Retry() *session.Response { return session.Fail(session.Retry, "not_owner", "ask the owner") }
 
 // CodeOwnerLost is the error code of OwnerLost.

@@ -53,6 +53,14 @@ func (n *node) sessionCommand(t *testing.T, wantCode int, verb string, args ...s
 // replies sends commands to the Redis port, and returns their replies as text.
 func (n *node) replies(t *testing.T, commands ...[]any) (all []string) {
 	t.Helper()
+	for _, reply := range n.rawReplies(t, commands...) {
+		all = append(all, fmt.Sprintf("%q", reply))
+	}
+	return all
+}
+
+func (n *node) rawReplies(t *testing.T, commands ...[]any) (all []any) {
+	t.Helper()
 	c, err := redis.Dial("tcp", n.Place.Redis())
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +74,7 @@ func (n *node) replies(t *testing.T, commands ...[]any) (all []string) {
 		if number, ok := reply.(int64); ok {
 			reply = fmt.Sprint(number)
 		}
-		all = append(all, fmt.Sprintf("%q", reply))
+		all = append(all, reply)
 	}
 	return all
 }

@@ -80,26 +80,26 @@ func wantAll(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// byName has the reads of hashes and sets sort their replies, since Redis lists those in no order unless they
-// are small.
-func byName(reads [][]any) [][]any {
-	const sorted = `local step, all, list = tonumber(ARGV[2]), redis.call(ARGV[1], KEYS[1]), {}
-		for i = 1, #all, step do list[#list + 1] = #all[i] .. ":" .. table.concat(all, "", i, i + step - 1) end
-		table.sort(list)
-		return list`
-	for i, r := range reads {
-		if step, ok := map[any]int{"SMEMBERS": 1, "HGETALL": 2}[r[0]]; ok {
-			reads[i] = []any{"EVAL", sorted, 1, r[1], r[0], step}
+// repliesByName is replies with hashes and sets sorted, since Redis lists those in no order unless they are small.
+func (n *node) repliesByName(t *testing.T, reads [][]any) (all []string) {
+	t.Helper()
+	for i, reply := range n.rawReplies(t, reads...) {
+		if step, ok := map[any]int{"SMEMBERS": 1, "HGETALL": 2}[reads[i][0]]; ok {
+			items, err := redis.Strings(reply, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			reply = slices.SortedFunc(slices.Chunk(items, step), slices.Compare[[]string])
 		}
+		all = append(all, fmt.Sprintf("%q", reply))
 	}
-	return reads
+	return all
 }
 
 func TestRedisMove_everyByteThereAndBack(t *testing.T) {
 	t.Parallel()
 	first, socket, second := newSingle(t, ""), startRedis(t), newSingle(t, "")
 	writes, reads := awkwardKeys()
-	reads = byName(reads)
 	first.replies(t, writes...)
 	first.sessionCommand(t, 0, "export", "unix://"+socket)
 	real := redisAt(t, "unix", socket)
@@ -109,7 +109,7 @@ func TestRedisMove_everyByteThereAndBack(t *testing.T) {
 	}
 	before := changes()
 	second.sessionCommand(t, 0, "import", "unix://"+socket)
-	if got, want := second.replies(t, reads...), first.replies(t, reads...); !slices.Equal(got, want) {
+	if got, want := second.repliesByName(t, reads), first.repliesByName(t, reads); !slices.Equal(got, want) {
 		t.Errorf("got %.100q\nwant %.100q", got, want)
 	}
 	if after := changes(); after != before {

@@ -25,7 +25,8 @@ func New(streams term.Streams) *Command {
 	c := &Command{Base: flags.NewBase(streams, flags.Usage{
 		Name: "drain", Synopsis: "Drain a member: move all its sessions to other members",
 		Text: "Drains a member, which remains in the cluster: it gets no new sessions, and its instances get no new clients if others can serve them. It hands its sessions over to other members, a few slots at a time, " +
-			"and serves them until then, so no request fails. When it stops afterwards, no session has to move, and the users of its instances continue at others. " +
+			"and serves them until then. When it stops afterwards, no session has to move, and the users of its instances continue at others. " +
+			"Its virtual IPs move too, which breaks WebSockets to them, and requests that run for more than another 6 s. " +
 			"It stays drained until -disable, also after a restart.\n\n" +
 			"With -wait the command returns when the member holds no session and no replica that is needed. If -deadline is over before that, the command shows what remains and exits with 1; " +
 			"the drain continues, and `rondel drain -wait` waits for it again.",

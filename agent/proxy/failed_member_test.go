@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net"
@@ -54,7 +55,7 @@ func startFreezing(t *testing.T, secure bool) *freezingApp {
 	return f
 }
 
-// When a member is found dead, all requests to its instances end at once. Those that may be
+// When a member stays dead, all requests to its instances end. Those that may be
 // repeated are sent to another instance, however long they have waited.
 func TestFailedMember_whatWaitsEnds(t *testing.T) {
 	t.Parallel()
@@ -131,6 +132,61 @@ func TestFailedMember_whatWaitsEnds(t *testing.T) {
 					name, _, _ := r.get(t, "")
 					return name == "frozen"
 				})
+			})
+		}
+	}
+}
+
+// While a member is briefly away, requests that may be repeated go elsewhere, and the others are completed.
+func TestFailedMember_returnsInTime(t *testing.T) {
+	t.Parallel()
+	for _, loops := range []int{1, -1} {
+		for _, protocol := range []string{"http1", upstream.HTTPS, upstream.H2C} {
+			t.Run(fmt.Sprintf("%s, %d loops", protocol, loops), func(t *testing.T) {
+				t.Parallel()
+				came, thaw := make(chan struct{}, 3), make(chan struct{})
+				away := startH2App(t, protocol == upstream.HTTPS, func(w http.ResponseWriter, q *http.Request) {
+					if q.URL.Path == "/begun" {
+						w.(http.Flusher).Flush()
+					}
+					came <- struct{}{}
+					select {
+					case <-thaw:
+						_, _ = io.WriteString(w, "back")
+					case <-q.Context().Done():
+					}
+				})
+				list := []balance.Info{away.instance("away", protocol), instanceOf(startApp(t, "other", echo("other")), "m2")}
+				list[1].Backup = true
+				cfg := routeConfig(func(*route.Route) {})
+				cfg.InstanceTLS.SkipVerify = true
+				r := startRig(t, setup{cfg: cfg, loops: loops, apps: list})
+				send := func(line string) *bufio.Reader {
+					_, br := r.send(t, line+" HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
+					receive(t, line+" is there", came)
+					return br
+				}
+				expect := func(br *bufio.Reader, method, want string) {
+					t.Helper()
+					if resp, body := read(t, br, method); resp.StatusCode != http.StatusOK || !strings.HasPrefix(body, want) {
+						t.Errorf("%s: %d %q, want %q", method, resp.StatusCode, body, want)
+					}
+				}
+				get, post, begun := send("GET /"), send("POST /"), send("GET /begun")
+				if _, err := begun.Peek(1); err != nil {
+					t.Fatal(err)
+				}
+				list[0].Dead = true
+				r.SetInstances(list)
+				expect(get, "GET", "other")
+				list[0].Dead = false
+				r.SetInstances(list)
+				r.mu.Lock()
+				r.abortFailedLocked(time.Now().Add(time.Hour))
+				r.mu.Unlock()
+				close(thaw)
+				expect(post, "POST", "back")
+				expect(begun, "GET", "back")
 			})
 		}
 	}

@@ -120,6 +120,7 @@ type Proxy struct {
 	self     member.ID
 	members  map[member.ID]route.MemberAddress
 	backends map[upstream.Key]*balance.Backend
+	failedAt map[upstream.Key]time.Time // see awaitReturn
 	states   map[string]*routeState
 	services map[string]*balance.Service
 	retiring []*retiring // instances that are gone, but perhaps not their requests
@@ -156,6 +157,7 @@ func New(opt Options) (*Proxy, error) {
 		loginServers: login.NewServers(opt.Own),
 		wideLookups:  rate.NewLimiter(lookupRate, 5*lookupRate),
 		backends:     map[upstream.Key]*balance.Backend{},
+		failedAt:     map[upstream.Key]time.Time{},
 		states:       map[string]*routeState{},
 		services:     map[string]*balance.Service{},
 	}
@@ -242,9 +244,6 @@ func (p *Proxy) rebuildLocked() {
 		p.server.CloseIdle(b.Target())
 	}
 	for _, b := range dead { // after the snapshot, so that their requests find the others
-		if n := b.InFlight.Load(); n > 0 {
-			p.log.Warn("requests to an instance are aborted: its member has failed", "instance", b.Target().ID, "addr", b.Target().Addr, "service", b.Target().Service, "requests", n)
-		}
 		p.server.Fail(b.Target())
 	}
 }
@@ -268,6 +267,9 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 		if in.Maintenance && !b.Latest().Maintenance {
 			stopped = append(stopped, b)
 		}
+		if !in.Dead {
+			delete(p.failedAt, k)
+		}
 		kept[k] = b
 		instances = append(instances, b.Update(in, affinity.InstanceTag(p.tagKey, in.Member, in.ID), now))
 	}
@@ -280,6 +282,7 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 			p.server.CloseIdle(b.Target())
 		default:
 			dead = append(dead, b)
+			p.failedAt[k] = now
 		}
 		p.retiring = append(p.retiring, &retiring{b, now})
 	}
@@ -409,6 +412,7 @@ func (p *Proxy) sweep(ctx context.Context) {
 				p.keys.Sweep(now)
 			}
 			p.mu.Lock()
+			p.abortFailedLocked(now)
 			p.retireLocked(now)
 			list, targets := make([]*balance.Backend, 0, len(p.backends)), make([]*upstream.Target, 0, len(p.backends))
 			for _, b := range p.backends {

@@ -78,7 +78,7 @@ func startRelay(t testing.TB, s *setup) *relay {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = transport.Run(ctx) })
-	client := tunnel.NewClient(transport, func() bool { return !r.mixed.Load() })
+	client := tunnel.NewClient(transport, func() bool { return !r.mixed.Load() }, func(member.ID) {})
 	t.Cleanup(func() { client.Close(); cancel(); running.Wait(); _ = pool.Close() })
 	s.tunnel = func(ctx context.Context, _ member.ID, id string, loop *netloop.Loop) (net.Conn, error) {
 		return client.Dial(ctx, peer, id, loop)

@@ -74,3 +74,12 @@ func Close(fd int) { unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 func ResetOnClose(fd int) {
 	_ = unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}) // fails only if it is no socket
 }
+
+// Retransmissions returns how often in a row TCP has tried again to reach the other machine.
+func Retransmissions(fd int) int {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return 0
+	}
+	return int(max(info.Retransmits, info.Probes)) // it counts probes if it could not even send the data
+}

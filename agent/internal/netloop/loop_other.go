@@ -94,3 +94,6 @@ type PacketConn struct{ *net.UDPConn }
 
 // NewPacketConn returns a PacketConn that owns c.
 func NewPacketConn(c *net.UDPConn) (*PacketConn, error) { return &PacketConn{c}, nil }
+
+// Retransmissions returns 0.
+func Retransmissions(int) int { return 0 }

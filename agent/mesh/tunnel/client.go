@@ -19,9 +19,13 @@ import (
 const (
 	// linkTimeout bounds the dial of a shared connection, for which several requests may wait.
 	linkTimeout = 10 * time.Second
-	// unackedTimeout ends a shared connection over a broken link, which gossip does not report. Its requests then have
-	// time for a new dial, and for another instance, within a route's default limit for retries.
-	unackedTimeout = 2500 * time.Millisecond
+	// unackedTimeout ends a shared connection over a broken link, which gossip does not report. After an outage
+	// of 3 s, TCP may not retransmit until the seventh second.
+	unackedTimeout = 8 * time.Second
+	// stallAfter is the number of retransmissions that make a shared connection stalled. They take about 1.5 s.
+	stallAfter = 3
+	// watchEvery is how often they are counted.
+	watchEvery = 500 * time.Millisecond
 	// askAgain is how long an agent is remembered with which no connection can be shared.
 	askAgain = 10 * time.Minute
 )
@@ -39,6 +43,7 @@ type Transport interface {
 type Client struct {
 	transport Transport
 	mayShare  func() bool
+	onStall   func(member.ID)
 	work      sync.WaitGroup
 
 	mu     sync.Mutex // guards all below
@@ -62,9 +67,10 @@ type path struct {
 }
 
 // NewClient returns a Client without connections. Until mayShare reports that all members can
-// share connections, each tunnel gets its own.
-func NewClient(t Transport, mayShare func() bool) *Client {
-	return &Client{transport: t, mayShare: mayShare, paths: map[pathKey]*path{}, all: map[*path]struct{}{}}
+// share connections, each tunnel gets its own. It calls onStall when a shared connection stops reaching
+// its member. Later tunnels then get a new one.
+func NewClient(t Transport, mayShare func() bool, onStall func(member.ID)) *Client {
+	return &Client{transport: t, mayShare: mayShare, onStall: onStall, paths: map[pathKey]*path{}, all: map[*path]struct{}{}}
 }
 
 // Dial returns a tunnel that the instance has accepted, with the errors of Open. If it is a
@@ -146,6 +152,7 @@ func (c *Client) keep(ctx context.Context, p *path) {
 	close(p.dialed)
 	switch {
 	case p.err == nil:
+		c.work.Go(func() { c.watch(ctx, p) })
 		_ = p.link.Run(ctx) // its tunnels report the failure
 	case errors.Is(p.err, errCannotShare):
 		select {
@@ -158,6 +165,26 @@ func (c *Client) keep(ctx context.Context, p *path) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.all, p)
+}
+
+// watch reports each time that a path stalls, until ctx ends.
+func (c *Client) watch(ctx context.Context, p *path) {
+	defer contain.Panic(contain.Proxy, p.close)
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for reported := false; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		stalled := p.link.Retransmissions() >= stallAfter
+		if stalled && !reported {
+			c.retire(p)
+			c.onStall(p.peer.ID)
+		}
+		reported = stalled
+	}
 }
 
 func (c *Client) dialLink(ctx context.Context, key pathKey) (*mux.Link, error) {

@@ -57,6 +57,7 @@ func (x *Exchange) head() outcome {
 	switch {
 	case err == nil:
 		x.responded = true
+		x.c.Recall.forbid()
 		if err := x.Response.Parse(head, x.Request.Method); err != nil {
 			return x.reject(err)
 		}
@@ -93,6 +94,7 @@ func (x *Exchange) extendWait(sent time.Time) bool {
 		x.expects = false
 		if x.c.In.Buffered() == 0 {
 			x.continued, x.committed = true, true
+			x.c.Recall.forbid()
 			x.sendHead([]byte("HTTP/1.1 100 Continue\r\n\r\n"), 0) // an error shows again when the body is read
 		}
 		startUpload(x, true)

@@ -69,6 +69,7 @@ type Client struct {
 	Request http1.Request
 	Out     []byte // the next write, to either side
 	Events  EventStream
+	Recall  Recall
 
 	inFrom, outFrom int64 // bytes read and written before the request
 }

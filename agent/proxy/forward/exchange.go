@@ -230,6 +230,7 @@ func (x *Exchange) connected(i Instance) {
 	x.instance = i
 	x.End, x.Target = accesslog.EndDone, i.Target()
 	x.Tries++
+	x.c.Recall.begin(x)
 	if !x.c.Carrier.Use(x.up, i.Target()) {
 		x.up.Close()
 	}

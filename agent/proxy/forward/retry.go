@@ -14,6 +14,9 @@ func (x *Exchange) planRetry() bool {
 	if x.canceled(x.reset) {
 		return false
 	}
+	if x.c.Recall.happened() {
+		x.since = time.Now()
+	}
 	stale := !x.refreshAfter(x.instance) && x.reused && !x.responded && x.reset == nil
 	if !stale {
 		x.policy.RecordFailure("the connection was closed")
@@ -31,6 +34,11 @@ func (x *Exchange) planRetry() bool {
 	}
 	x.stale = stale
 	return true
+}
+
+// mayRepeat reports whether another instance may get a request that this one has received.
+func (x *Exchange) mayRepeat() bool {
+	return !x.committed && x.Route.Retry.AllowsRepeat(x.Request) && x.Tries < x.Route.Retry.Attempts
 }
 
 // refreshAfter reports whether the member of the tried instance has failed. The next
@@ -67,7 +75,7 @@ func (x *Exchange) retryOnStatus() bool {
 		return false
 	}
 	x.policy.RecordResponse()
-	if x.committed || !x.Route.Retry.AllowsRepeat(x.Request) || x.Tries >= x.Route.Retry.Attempts {
+	if !x.mayRepeat() {
 		return false
 	}
 	sent, o := x.endUpload()
@@ -121,6 +129,7 @@ func (x *Exchange) record(piece []byte) {
 	if x.truncated || len(x.replay)+len(piece) > int(x.Route.Retry.Body) ||
 		x.delivered && !x.Route.Retry.IsHarmless(x.Request) && !x.instance.Target().Multiplexed() || !x.c.reserve(len(piece)) {
 		x.truncated = true
+		x.c.Recall.forbid()
 		x.replay = x.c.forget(x.replay)
 		return
 	}

@@ -315,15 +315,6 @@ func (c *conn) EventLoop() http2.EventLoop {
 	return c.home.loop
 }
 
-// fail ends the connection to an instance whose member has failed.
-func (c *conn) fail(t *upstream.Target) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.up != nil && c.at == t {
-		c.up.Abort()
-	}
-}
-
 // abort ends the connection and what it waits for.
 func (c *conn) abort() {
 	c.mu.Lock()

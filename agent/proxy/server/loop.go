@@ -201,15 +201,6 @@ func (l *loop) evict() bool {
 	return true
 }
 
-// fail ends what waits for an instance whose member has failed.
-func (l *loop) fail(t *upstream.Target) {
-	for i := len(l.clients) - 1; i >= 0; i-- { // the last one takes the place of one that goes
-		if c := l.clients[i]; c.up != nil && c.conn.x.Instance().Target() == t {
-			c.failInstance()
-		}
-	}
-}
-
 func (l *loop) abort() {
 	for i := len(l.clients) - 1; i >= 0; i-- {
 		l.clients[i].abort()

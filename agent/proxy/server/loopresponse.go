@@ -136,7 +136,7 @@ func (c *loopClient) failInstance() {
 	defer contain.Panic(contain.Proxy, c.abandon)
 	switch {
 	case c.state == awaiting:
-		c.leave(handoff{resume: c.conn.x.Await}) // Server.Fail ends the connection next
+		c.leave(handoff{resume: c.conn.x.Await}) // see Server.disconnect
 	case !c.conn.x.HasReadResponse():
 		c.conn.x.OnInstanceError(errFailed)
 		c.finished()

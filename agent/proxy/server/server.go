@@ -181,21 +181,6 @@ func (s *Server) CloseIdle(t *upstream.Target) {
 	s.loops.each(func(l *loop) { closeAll(t.Idle(l.index).Clear()) })
 }
 
-// Fail ends all requests and tunnels at an instance whose member has failed, and
-// connections that are being created. A machine that froze or lost power closes none of
-// them itself.
-func (s *Server) Fail(t *upstream.Target) {
-	t.Fail()
-	s.CloseIdle(t)
-	s.loops.each(func(l *loop) { l.fail(t) })
-	s.loops.eachTunnels(func(l *tunnel.Set) { l.Fail(t) })
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for c := range s.conns {
-		c.fail(t)
-	}
-}
-
 // Status is how connections are carried now.
 type Status struct {
 	Goroutines int // connections and streams that have one, except tunnels, and all HTTP/2 connections

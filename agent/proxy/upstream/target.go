@@ -88,8 +88,9 @@ type Target struct {
 	clients  clients   // if it does, and for clients that are pinned to it
 	renewed  time.Time // see renewStreams
 
-	alive context.Context // ends when the instance's member fails
-	fail  context.CancelFunc
+	alive  context.Context // ends when the instance's member fails
+	fail   context.CancelFunc
+	failed []*Pools // those that it had then
 }
 
 // New returns a Target without any connection.
@@ -150,12 +151,16 @@ func (t *Target) Close() {
 	}
 }
 
-// Fail closes all connections at once, because the instance's member has failed.
+// Fail is Close for an instance whose member has failed. It also ends the connections that are being created.
 func (t *Target) Fail() {
-	all := t.all()
+	t.failed = t.all()
 	t.Close()
 	t.fail()
-	for _, p := range all {
+}
+
+// Abort closes the HTTP/2 connections that Fail has left open. The two must not run concurrently.
+func (t *Target) Abort() {
+	for _, p := range t.failed {
 		if p.mux != nil {
 			p.mux.Abort()
 		}

@@ -124,6 +124,13 @@ func (l *Link) Run(ctx context.Context) error {
 	return l.err
 }
 
+// Retransmissions returns how often in a row TCP has tried again to reach the other side.
+func (l *Link) Retransmissions() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return netloop.Retransmissions(l.socket.FD)
+}
+
 func (l *Link) closeIfUnused() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

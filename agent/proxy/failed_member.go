@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
 
 // awaitReturn is how long requests that cannot be retried wait for a failed member. It outlasts an outage of 3 s.
@@ -34,9 +35,15 @@ func (p *Proxy) abortFailedLocked(now time.Time) {
 func (p *Proxy) Recall(from member.ID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for key, b := range p.backends {
-		if key.Member == from && key.Tunnel {
-			p.server.Recall(b.Target())
+	recall := func(t *upstream.Target) {
+		if t.Member == from && t.Tunnel {
+			p.server.Recall(t)
 		}
+	}
+	for _, b := range p.backends {
+		recall(b.Target())
+	}
+	for _, r := range p.retiring {
+		recall(r.Target())
 	}
 }

@@ -192,6 +192,24 @@ func TestFailedMember_returnsInTime(t *testing.T) {
 	}
 }
 
+// Neither the member's removal nor the proxy's stop lets a request wait for longer.
+func TestFailedMember_removedDuringAStop(t *testing.T) {
+	t.Parallel()
+	frozen := startFreezing(t, false)
+	list := []balance.Info{frozen.instance("frozen", "http1")}
+	r := startRig(t, setup{apps: list})
+	_, br := r.send(t, "POST /post HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
+	receive(t, "the request is there", frozen.hung)
+	list[0].Dead, list[0].Health = true, balance.Critical
+	r.SetInstances(list)
+	list[0].Dead = false
+	r.SetInstances(list)
+	r.stop()
+	if resp, body := read(t, br, "POST"); resp.StatusCode != http.StatusBadGateway {
+		t.Errorf("%d %s", resp.StatusCode, body)
+	}
+}
+
 // A request that waits for a connection ends as well.
 func TestFailedMember_connecting(t *testing.T) {
 	t.Parallel()

@@ -267,7 +267,7 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 		if in.Maintenance && !b.Latest().Maintenance {
 			stopped = append(stopped, b)
 		}
-		if !in.Dead {
+		if !in.Dead && (in.Health != balance.Critical || in.LastResort) { // after force-leave it is only critical
 			delete(p.failedAt, k)
 		}
 		kept[k] = b
@@ -377,10 +377,12 @@ func (p *Proxy) Run(ctx context.Context, listeners ...net.Listener) error {
 		p.Listen(listeners...)
 	}
 	var sweeper sync.WaitGroup
-	sweeper.Go(func() { p.sweep(ctx) })
+	serving, stopped := context.WithCancel(context.WithoutCancel(ctx)) // members also fail while requests finish
+	sweeper.Go(func() { p.sweep(serving) })
 	sweeper.Go(func() { p.disk.Run(ctx) })
 	err := p.server.Run(ctx)
 	cancel()
+	stopped()
 	sweeper.Wait()
 	p.loginServers.Close()
 	p.mu.Lock()

@@ -29,8 +29,8 @@ func (t *Totals) add(b *balance.Backend) {
 // was decided before.
 const lateFor = 5 * time.Minute
 
-// retiring is a deregistered instance. Its requests, streams and tunnels continue and
-// are counted.
+// retiring is an instance that is deregistered, or whose member has failed. Its remaining requests,
+// streams and tunnels are counted.
 type retiring struct {
 	*balance.Backend
 	busy time.Time // when it last had any

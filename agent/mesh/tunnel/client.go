@@ -22,8 +22,8 @@ const (
 	// unackedTimeout ends a shared connection over a broken link, which gossip does not report. After an outage
 	// of 3 s, TCP may not retransmit until the seventh second.
 	unackedTimeout = 8 * time.Second
-	// stallAfter is the number of retransmissions that make a shared connection stalled. They take about 1.5 s.
-	stallAfter = 3
+	// outageAfter is the number of retransmissions that count as an outage. They take about 1.5 s.
+	outageAfter = 3
 	// watchEvery is how often they are counted.
 	watchEvery = 500 * time.Millisecond
 	// askAgain is how long an agent is remembered with which no connection can be shared.
@@ -43,7 +43,7 @@ type Transport interface {
 type Client struct {
 	transport Transport
 	mayShare  func() bool
-	onStall   func(member.ID)
+	onOutage  func(member.ID)
 	work      sync.WaitGroup
 
 	mu     sync.Mutex // guards all below
@@ -67,10 +67,10 @@ type path struct {
 }
 
 // NewClient returns a Client without connections. Until mayShare reports that all members can
-// share connections, each tunnel gets its own. It calls onStall when a shared connection stops reaching
+// share connections, each tunnel gets its own. It calls onOutage when a shared connection stops reaching
 // its member. Later tunnels then get a new one.
-func NewClient(t Transport, mayShare func() bool, onStall func(member.ID)) *Client {
-	return &Client{transport: t, mayShare: mayShare, onStall: onStall, paths: map[pathKey]*path{}, all: map[*path]struct{}{}}
+func NewClient(t Transport, mayShare func() bool, onOutage func(member.ID)) *Client {
+	return &Client{transport: t, mayShare: mayShare, onOutage: onOutage, paths: map[pathKey]*path{}, all: map[*path]struct{}{}}
 }
 
 // Dial returns a tunnel that the instance has accepted, with the errors of Open. If it is a
@@ -167,7 +167,7 @@ func (c *Client) keep(ctx context.Context, p *path) {
 	delete(c.all, p)
 }
 
-// watch reports each time that a path stalls, until ctx ends.
+// watch reports each outage of a path, until ctx ends.
 func (c *Client) watch(ctx context.Context, p *path) {
 	defer contain.Panic(contain.Proxy, p.close)
 	tick := time.NewTicker(watchEvery)
@@ -178,12 +178,12 @@ func (c *Client) watch(ctx context.Context, p *path) {
 			return
 		case <-tick.C:
 		}
-		stalled := p.link.Retransmissions() >= stallAfter
-		if stalled && !reported {
+		isOut := p.link.Retransmissions() >= outageAfter
+		if isOut && !reported {
 			c.retire(p)
-			c.onStall(p.peer.ID)
+			c.onOutage(p.peer.ID)
 		}
-		reported = stalled
+		reported = isOut
 	}
 }
 

@@ -56,8 +56,10 @@ func (x *Exchange) head() outcome {
 	head, err := x.up.ReadHead(http1.Limits{Head: int(x.Config.Limits.ResponseHead)})
 	switch {
 	case err == nil:
+		if x.c.Recall.forbid(); x.c.Recall.happened() { // the body would be cut off
+			return failed
+		}
 		x.responded = true
-		x.c.Recall.forbid()
 		if err := x.Response.Parse(head, x.Request.Method); err != nil {
 			return x.reject(err)
 		}

@@ -2,7 +2,7 @@ package forward
 
 import "sync/atomic"
 
-// Recall lets another goroutine take a request from its instance, as long as a retry can follow.
+// Recall lets another goroutine take a request from its instance, as long as the route allows a retry.
 type Recall struct{ state atomic.Int32 }
 
 const (

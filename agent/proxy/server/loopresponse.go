@@ -130,8 +130,8 @@ func (c *loopClient) failClient(err error) {
 	c.finished()
 }
 
-// failInstance ends the exchange with an instance whose member has failed. A response
-// that has arrived as a whole still goes to the client.
+// failInstance ends the exchange with an instance that cannot be reached, or gives it to a goroutine
+// if no response has begun. A response that has arrived as a whole still goes to the client.
 func (c *loopClient) failInstance() {
 	defer contain.Panic(contain.Proxy, c.abandon)
 	switch {

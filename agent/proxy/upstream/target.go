@@ -88,9 +88,10 @@ type Target struct {
 	clients  clients   // if it does, and for clients that are pinned to it
 	renewed  time.Time // see renewStreams
 
-	alive  context.Context // ends when the instance's member fails
-	fail   context.CancelFunc
-	failed []*Pools // those that it had then
+	alive context.Context // ends when the instance's member fails
+	fail  context.CancelFunc
+
+	poolsAtFailure []*Pools // Abort needs them after Close has forgotten those of clients
 }
 
 // New returns a Target without any connection.
@@ -153,14 +154,14 @@ func (t *Target) Close() {
 
 // Fail is Close for an instance whose member has failed. It also ends the connections that are being created.
 func (t *Target) Fail() {
-	t.failed = t.all()
+	t.poolsAtFailure = t.all()
 	t.Close()
 	t.fail()
 }
 
 // Abort closes the HTTP/2 connections that Fail has left open. The two must not run concurrently.
 func (t *Target) Abort() {
-	for _, p := range t.failed {
+	for _, p := range t.poolsAtFailure {
 		if p.mux != nil {
 			p.mux.Abort()
 		}

@@ -66,6 +66,8 @@ type outage struct {
 	*world
 	carts []*cart
 	last  int
+
+	heldByAbsent bool // isHeldByAbsent at the moment of the last response, which do notices up to 5 ms later
 }
 
 func (o *outage) running() []*host {
@@ -79,7 +81,7 @@ func (o *outage) do(req *session.Request) (r *session.Response) {
 		return &session.Response{Status: session.Unavailable}
 	}
 	h := list[o.rng.IntN(len(list))]
-	h.ask(req, func(a *replica.Answer) { r = a.Resp })
+	h.ask(req, func(a *replica.Answer) { r, o.heldByAbsent = a.Resp, o.isHeldByAbsent(req.ID) })
 	for r == nil {
 		if o.run(o.now + 5*ms); o.check.over() {
 			return &session.Response{Status: session.Unavailable}
@@ -120,7 +122,7 @@ func (o *outage) read(c *cart) bool {
 	if !slices.Contains(c.values, value) {
 		// Until its last holders are back, a key reads as missing, and a cart that was served outside its
 		// set as its other holders have it.
-		if (value == "" && c.id.IsKey() || c.apart) && !o.refuse && o.isHeldByAbsent(c.id) {
+		if (value == "" && c.id.IsKey() || c.apart) && !o.refuse && o.heldByAbsent {
 			return false
 		}
 		o.check.fail("V12: cart %q shows %q, want one of %q", c.id[8:14], value, c.values)

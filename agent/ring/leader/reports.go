@@ -240,12 +240,13 @@ func mayStillServe(c *Core, now time.Duration, t *ring.Table, owner member.Numbe
 	return false
 }
 
-// hearsNobody reports whether all other members that are not down, at least two, are silent.
+// hearsNobody reports whether all other members that are not down, at least two, are silent. A message
+// must be as recent as another owner's report, since some still arrive just after a port was blocked.
 func hearsNobody(c *Core, now time.Duration) bool {
 	silent := 0
 	for i := range c.table.Members {
 		if m := &c.table.Members[i]; m.ID != c.self && m.State != ring.Down {
-			if now-c.run(m.Num).heard < c.p.Heard {
+			if now-c.run(m.Num).heard <= c.p.Heard/5 {
 				return false
 			}
 			silent++

@@ -172,3 +172,20 @@ func TestCore_leaderThatHearsNobodyKeepsItsCopies(t *testing.T) {
 	s.run(2 * time.Second)
 	s.wantInSync(h, 2, false)
 }
+
+// If a firewall drops only a port's responses, messages arrive until TCP misses their acknowledgements.
+func TestCore_leaderThatGoesDeafDuringADelayKeepsItsCopies(t *testing.T) {
+	t.Parallel()
+	s, _ := pairStage(t)
+	h := ring.Slot(0)
+	for s.table.Slots[h].Owner != 1 || !s.table.Slots[h].InSyncHas(s.holder(2)) {
+		h++
+	}
+	s.peer(1).slow = []int{2}
+	s.run(700 * time.Millisecond)
+	for i := 2; i <= len(s.table.Members); i++ {
+		s.peer(i).renews = false
+	}
+	s.run(2 * time.Second)
+	s.wantInSync(h, 2, true)
+}

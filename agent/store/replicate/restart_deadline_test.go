@@ -139,15 +139,19 @@ func TestRestart_clockThatIsBehindMakesNoIDNew(t *testing.T) {
 // The same without any record that shows the time.
 func TestRestart_idFromTheFutureIsNotNew(t *testing.T) {
 	t.Parallel()
-	l := newLeased(newTrio(t, false))
-	old := l.mint(l.slot)
-	l.clearSlot(3, l.slot)
-	l.restartAfter(0).Restart.Restore(restart.Manifest{Run: l.table.Member(3).Boot, Crashed: true}, 0)
-	l.serveAlone()
-	l.now.Wall -= time.Minute.Milliseconds()
-	for id, want := range map[session.ID]session.Status{old: session.Unavailable, l.mint(l.slot): session.NotFound} {
-		if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
-			t.Errorf("got %+v, want %v", r, want)
+	for _, behind := range []time.Duration{time.Second, 2 * time.Second, time.Minute} {
+		l := newLeased(newTrio(t, false))
+		old := l.mint(l.slot)
+		l.clearSlot(3, l.slot)
+		n := l.restartAfter(0)
+		n.Restart.Restore(restart.Manifest{Run: l.table.Member(3).Boot, Crashed: true}, 0)
+		l.serveAlone()
+		l.now.Wall -= behind.Milliseconds()
+		issued := n.Keys().Mint(l.slot, time.UnixMilli(l.now.Wall).Add(n.Restart.IssueLead()))
+		for id, want := range map[session.ID]session.Status{old: session.Unavailable, issued: session.NotFound} {
+			if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
+				t.Errorf("%v behind: got %+v, want %v", behind, r, want)
+			}
 		}
 	}
 }

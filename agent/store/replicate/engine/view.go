@@ -23,7 +23,8 @@ type View struct {
 	successors [ring.Slots][]member.ID
 	newSlots   map[member.ID][]ring.Slot // in which the members open new sessions
 	allNew     []ring.Slot
-	firstIssue time.Time // the earliest date for a new id
+	firstIssue time.Time     // the earliest date for a new id
+	issueLead  time.Duration // by which new ids are dated ahead
 	round      *atomic.Uint32
 	newer      chan struct{}
 }
@@ -34,7 +35,7 @@ func newView(old *View, n *replicate.Node, now time.Time) *View {
 	if old != nil {
 		v.round = old.round
 	}
-	v.firstIssue = n.Restart.RanUntil().Add(time.Second)
+	v.firstIssue, v.issueLead = n.Restart.RanUntil().Add(time.Second), n.Restart.IssueLead()
 	v.setNewSlots()
 	ids := map[member.Number]member.ID{}
 	for i := range t.Members {
@@ -121,7 +122,7 @@ func (v *View) Mint(near member.ID, now time.Time) (session.ID, bool) {
 		return "", false
 	}
 	h := slots[int(v.round.Add(1))%len(slots)] // in turn, so that all slots get the same share
-	if now.Before(v.firstIssue) {
+	if now = now.Add(v.issueLead); now.Before(v.firstIssue) {
 		now = v.firstIssue
 	}
 	return v.Keys.Mint(h, now), true

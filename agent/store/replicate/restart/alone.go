@@ -56,9 +56,19 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 // issueSlack is by how much the clock of another member that issues ids may be ahead.
 const issueSlack = 2 * time.Second
 
+// IssueLead returns how far ahead of its clock this process dates its start and the ids that it issues. A crash
+// may have lost the stamps which show that another member's clock is ahead.
+func (r *Restart) IssueLead() time.Duration {
+	if r.IsNamed() || !r.found.Crashed {
+		return 0
+	}
+	return issueSlack
+}
+
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
-	started := r.WallTime().Add(-r.Now().Since(r.Started().Mono))
+	now := r.WallTime().Add(r.IssueLead())
+	started := now.Add(-r.Now().Since(r.Started().Mono))
 	since := max(started.UnixMilli(), r.RanUntil().UnixMilli()) // ids carry whole seconds, so none from this one counts
 	switch {
 	case r.IsAlone() && r.IsNamed():
@@ -79,6 +89,6 @@ func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
 	}
 	parts, err := r.Keys().ParseAny(string(id))
 	// An id from the future means that this clock is behind, as it may be after a power failure.
-	until := max(r.WallTime().UnixMilli(), r.RanUntil().UnixMilli()) + issueSlack.Milliseconds()
+	until := max(now.UnixMilli(), r.RanUntil().UnixMilli()) + issueSlack.Milliseconds()
 	return err == nil && !parts.Named && !parts.Own && parts.Issued.UnixMilli() > since && parts.Issued.UnixMilli() <= until
 }

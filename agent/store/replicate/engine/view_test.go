@@ -32,3 +32,19 @@ func TestMint_datesIDsAfterTheLoadedRecords(t *testing.T) {
 		t.Errorf("the id is from %v, and the stop was at %v: %v", parts.Issued, stopped, err)
 	}
 }
+
+func TestMint_datesIDsAheadAfterACrash(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, false)
+	o := c.options(1)
+	o.Boot = member.Boot{99}
+	restarted := New(o, hclog.NewNullLogger())
+	restarted.Adopt(c.table)
+	for e, want := range map[*Engine]int64{c.engines[1]: 0, restarted: 2} {
+		id, _ := e.View().Mint(o.ID, e.WallTime())
+		parts, err := e.View().Keys.Parse(string(id))
+		if ahead := parts.Issued.Unix() - e.WallTime().Unix(); err != nil || ahead != want {
+			t.Errorf("the id is %d s ahead, want %d: %v", ahead, want, err)
+		}
+	}
+}

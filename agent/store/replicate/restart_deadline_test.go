@@ -113,6 +113,24 @@ func TestRestart_idFromJustBeforeIsNotNew(t *testing.T) {
 	}
 }
 
+// The others may have gone on after the crash, so a complete log does not show that a later id has no session.
+func TestRestart_idFromAfterACrashIsNotMissing(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, false))
+	l.do(1, &session.Request{Kind: session.Create, ID: l.mint(l.slot)})
+	before := l.oldID(l.slot)
+	l.run(5 * time.Second)
+	after, n, run := l.mint(l.slot), l.restartAfter(0), l.table.Member(3).Boot
+	n.Restart.Restore(restart.Manifest{Run: run, Crashed: true}, 0)
+	n.SetStore(ring.Store(run), false)
+	l.serveAlone()
+	for id, want := range map[session.ID]session.Status{before: session.NotFound, after: session.Unavailable} {
+		if r := l.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != want {
+			t.Errorf("got %+v, want %v", r, want)
+		}
+	}
+}
+
 // A machine's clock may be behind after a power failure. Then the ids of absent members' sessions seem to be new.
 func TestRestart_clockThatIsBehindMakesNoIDNew(t *testing.T) {
 	t.Parallel()

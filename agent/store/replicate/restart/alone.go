@@ -35,7 +35,19 @@ func (r *Restart) Knows(h ring.Slot, id session.ID) bool {
 	if e := r.Records.Get(h, id); e != nil && (!e.Expired && !e.IsExpired(r.Now().Mono) || r.Holds(h) != replica.Partial) {
 		return r.Counts(e)
 	}
-	return r.isNew(h, id) || r.KnowsMissing(h, id.Named())
+	return r.isNew(h, id) || r.KnowsMissing(h, id.Named()) && (!r.mayHaveMissed(id) || r.hasGivenUp())
+}
+
+// mayHaveMissed reports whether an id may have been issued after a crash, by members that went on without this one.
+func (r *Restart) mayHaveMissed(id session.ID) bool {
+	issued, ok := r.issuedAt(id)
+	return ok && r.found.Crashed && issued.Add(time.Second+issueSlack).After(r.ranUntil) // ids carry whole seconds
+}
+
+// issuedAt returns the date of an id. It reports false if the application has chosen the id.
+func (r *Restart) issuedAt(id session.ID) (time.Time, bool) {
+	parts, err := r.Keys().ParseAny(string(id))
+	return parts.Issued, err == nil && !parts.Named && !parts.Own
 }
 
 // KnowsMissing reports whether a restarted member that is alone may say that it lacks a session.
@@ -48,7 +60,11 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 	case r.found.Crashed && named: // a name does not show its age, and new visitors read theirs first
 		return true
 	}
-	// The slot restarts empty when a leader would decide so (L4).
+	return r.hasGivenUp()
+}
+
+// hasGivenUp reports whether a leader would have restarted the slots of absent members empty by now (L4).
+func (r *Restart) hasGivenUp() bool {
 	s, waited := &r.Table().Settings, r.Now().Since(r.Started().Mono)
 	return s.StallTimeout > 0 && waited >= s.StallTimeout && (r.found.Crashed || waited >= s.ReapAfter)
 }
@@ -87,8 +103,8 @@ func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
 			since = max(since, r.Peer(x.Num).AliveUntil())
 		}
 	}
-	parts, err := r.Keys().ParseAny(string(id))
+	issued, ok := r.issuedAt(id)
 	// An id from the future means that this clock is behind, as it may be after a power failure.
 	until := max(now.UnixMilli(), r.RanUntil().UnixMilli()) + issueSlack.Milliseconds()
-	return err == nil && !parts.Named && !parts.Own && parts.Issued.UnixMilli() > since && parts.Issued.UnixMilli() <= until
+	return ok && issued.UnixMilli() > since && issued.UnixMilli() <= until
 }

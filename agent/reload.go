@@ -21,6 +21,9 @@ func (a *Agent) apply(cfg config.Runtime) error {
 	if err != nil {
 		return err
 	}
+	if cfg.Proxy.Closed && !old.Proxy.Closed {
+		a.handOverBeforeClose()
+	}
 	err = a.Frontend.Reload(cfg, func() error {
 		a.own.SetNamed(cfg.NamedAddresses()) // before the checks of new instances start
 		if err := a.Services.SetConfigured(cfg.Services); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/cluster/vip"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/link"
+	"github.com/rondel-project/rondel/agent/lifecycle"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
@@ -45,6 +47,16 @@ func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hc
 	return nil
 }
 
+// closeWait is how long a reload waits for the requests to a virtual IP. API clients give up after 4.5 s.
+const closeWait = 3 * time.Second
+
+// handOverBeforeClose moves the virtual IPs away while the proxy's ports are still open, so that no user is refused.
+func (a *Agent) handOverBeforeClose() {
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
+	a.virtualIPs.HandOver(ctx)
+}
+
 // rank returns how well this agent would serve the users of a virtual IP.
 func (a *Agent) rank() vip.Rank {
 	self := a.Sessions.View().Table.ByID(a.dir.ID)
@@ -55,7 +67,7 @@ func (a *Agent) rank() vip.Rank {
 		return vip.Lacking
 	case alone:
 		return vip.Alone
-	case self != nil && self.Drain:
+	case self != nil && self.Drain, a.Lifecycle.State() != lifecycle.Running:
 		return vip.Drained
 	}
 	return vip.Fit

@@ -52,21 +52,13 @@ func (s *Status) Self() api.Self {
 func (s *Status) Unserving() []string { return s.unserving(s.backendProblem()) }
 
 // TakesRequests is whether this agent serves, apart from what all members lack alike: a store, or the
-// keys of an absent member. It does not block.
-func (s *Status) TakesRequests() bool { return len(s.unservingWith("")) == 0 }
-
-func (s *Status) unserving(backendProblem string) []string {
-	shared := ""
-	if backendProblem != "" {
-		shared = "new visitors get no session until the store of sessions accepts writes"
-	} else if s.Redis != nil && !s.Sessions.ServesKeys() {
-		shared = s.Cluster.Awaited()
-	}
-	return s.unservingWith(shared)
+// keys of an absent member. An agent that leaves or stops still does. It does not block.
+func (s *Status) TakesRequests() bool {
+	return s.Cluster.NoSessions() == "" && len(s.Frontend.Problems()) == 0
 }
 
-// unservingWith returns this agent's most urgent problems. shared is one that all members have, or "".
-func (s *Status) unservingWith(shared string) []string {
+// unserving returns this agent's most urgent problems.
+func (s *Status) unserving(backendProblem string) []string {
 	switch state := s.Lifecycle.State(); {
 	case state >= lifecycle.Stopping:
 		return []string{"this agent is stopping"}
@@ -76,8 +68,13 @@ func (s *Status) unservingWith(shared string) []string {
 	if why := s.Cluster.NoSessions(); why != "" {
 		return []string{why}
 	}
-	if shared != "" {
-		return []string{shared}
+	if backendProblem != "" {
+		return []string{"new visitors get no session until the store of sessions accepts writes"}
+	}
+	if s.Redis != nil && !s.Sessions.ServesKeys() {
+		if why := s.Cluster.Awaited(); why != "" {
+			return []string{why}
+		}
 	}
 	return s.Frontend.Problems()
 }

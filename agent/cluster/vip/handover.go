@@ -47,12 +47,12 @@ func (a *address) passOn(ctx context.Context, prober Rank) {
 	}
 }
 
-// stop is passOn for a member that stops. Any member may take the address.
-func (a *address) stop(ctx context.Context) {
+// handOver is passOn for a member that is about to close its ports. Any member may take the address.
+func (a *address) handOver(ctx context.Context) {
 	a.passing.Lock()
 	defer a.passing.Unlock()
 	a.mu.Lock()
-	a.stopping, a.reach, a.reachAt = true, -1, time.Now() // it yields to any other holder
+	a.reach, a.reachAt = -1, time.Now() // it yields to any other holder
 	held := a.held
 	a.mu.Unlock()
 	if !held || len(a.opt.Members()) == 0 {
@@ -62,7 +62,7 @@ func (a *address) stop(ctx context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.held {
-		a.offer(ctx, Unfit)
+		a.offer(context.WithoutCancel(ctx), Unfit)
 	}
 }
 

@@ -32,7 +32,7 @@ const (
 	Unfit   Rank = iota // It takes no requests, and holds no address.
 	Lacking             // It has no leader, and lacks sessions.
 	Alone               // It has no leader.
-	Drained             // An operator wants it to have no users.
+	Drained             // An operator wants it to have no users, or it is leaving.
 	Fit
 )
 
@@ -107,10 +107,10 @@ func (m *Manager) Retire() {
 	})
 }
 
-// HandOver retires this member, and passes its addresses on. An address that no
-// other member takes stays until Run returns.
+// HandOver passes this member's addresses on when their requests are done, or when ctx is. An address
+// that no other member takes stays. Without Retire, this member may take addresses again.
 func (m *Manager) HandOver(ctx context.Context) {
-	m.each(func(a *address) { a.stop(ctx) })
+	m.each(func(a *address) { a.handOver(ctx) })
 }
 
 func (m *Manager) each(f func(*address)) {

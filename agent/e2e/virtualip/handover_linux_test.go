@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,11 +20,19 @@ import (
 )
 
 // busy has users post to the address, slowly and quickly, until the result is called. No request may fail.
-func (s *site) busy() (stop func()) {
+func (s *site) busy(slow string) (stop func()) {
 	var users sync.WaitGroup
 	var stopped atomic.Bool
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := s.users.Dial(ctx, network, addr)
+		if tcp, ok := c.(*net.TCPConn); ok {
+			// A silent client can miss a move. One that sends, as in an upload, gets a reset from the next holder.
+			err = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second})
+		}
+		return c, err
+	}
 	post := func(takes string) bool {
-		user := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: s.users.Dial, DisableKeepAlives: true}}
+		user := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 		_, err := fetch(user, "POST", "http://"+ip4+"/?takes="+takes, "")
 		if err != nil {
 			s.Errorf("a request of %s: %v", takes, err)
@@ -32,7 +41,7 @@ func (s *site) busy() (stop func()) {
 	}
 	before := s.slow.Load()
 	for range 3 {
-		users.Go(func() { post("5s") })
+		users.Go(func() { post(slow) })
 	}
 	s.until(func() error {
 		if s.slow.Load() < before+3 {
@@ -57,14 +66,14 @@ func TestOrderlyMovesFailNoRequest(t *testing.T) {
 	first := s.heldBy(1, ip4, nil)[0]
 	s.prints(first, []string{program, "doctor"}, "every member and virtual IP")
 
-	stop := s.busy()
+	stop := s.busy("5s")
 	s.must(first.Run.Signal(syscall.SIGTERM))
 	<-first.Run.Ended()
 	second := s.heldBy(1, ip4, first)[0]
 	stop()
 	s.start()
 
-	stop = s.busy()
+	stop = s.busy("5s")
 	s.prints(second, []string{program, "drain", "-enable"}, second.Name)
 	third := s.heldBy(1, ip4, second)[0]
 	stop()
@@ -72,6 +81,56 @@ func TestOrderlyMovesFailNoRequest(t *testing.T) {
 	s.shows(second, "/v1/status/overview", third.Name+" took the virtual IP "+ip4)
 	s.shows(second, "/v1/agent/metrics?format=prometheus", `rondel_virtual_ip_held{address="10.0.0.100"} 0`)
 	s.shows(third, "/v1/agent/metrics?format=prometheus", `rondel_virtual_ip_held{address="10.0.0.100"} 1`)
+}
+
+// The others are drained, so the leave cannot end before the test lets it.
+func TestSlowLeaveFailsNoRequest(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, withIP)
+	s.start()
+	hasCart := s.shop(ip4)
+	old := s.heldBy(1, ip4, nil)[0]
+	drainOthers := func(flag string) {
+		for _, m := range s.machines {
+			if m != old {
+				s.prints(m, []string{program, "drain", flag}, m.Name)
+			}
+		}
+	}
+	drainOthers("-enable")
+	leave := exec.CommandContext(t.Context(), "ip", "netns", "exec", old.Namespace, program, "leave", "-yes")
+
+	stop := s.busy("5s")
+	s.must(leave.Start())
+	s.prints(old, []string{program, "health", "-serving"}, "leaving")
+	stop()
+
+	stop = s.busy("5s")
+	drainOthers("-disable")
+	s.must(leave.Wait())
+	s.heldBy(1, ip4, old)
+	stop()
+	hasCart()
+}
+
+func TestClosingTheProxyFailsNoRequest(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 2, withIP)
+	s.start()
+	hasCart := s.shop(ip4)
+	old := s.heldBy(1, ip4, nil)[0]
+
+	stop := s.busy("2s")
+	s.edit(old, `http = ":80"`, "closed = true")
+	s.prints(old, []string{program, "reload"}, "proxy.closed")
+	next := s.heldBy(1, ip4, old)[0]
+	stop()
+
+	s.edit(old, "closed = true", `http = ":80"`)
+	s.prints(old, []string{program, "reload"}, "proxy.closed")
+	s.must(next.Run.Signal(syscall.SIGTERM))
+	s.heldBy(1, ip4, next)
+	hasCart()
 }
 
 // A move does not wait for the requests to the machine's own address.
@@ -150,9 +209,7 @@ func TestMemberThatServesWins(t *testing.T) {
 	}
 	others(syscall.SIGSTOP)
 	odd.Close()
-	text, err := os.ReadFile(odd.config)
-	s.must(err)
-	s.must(os.WriteFile(odd.config, []byte(strings.Replace(string(text), "c2l4dGVl", "c2V2ZW50", 1)), 0o600))
+	s.edit(odd, "c2l4dGVl", "c2V2ZW50")
 	s.must(odd.Start())
 	s.shows(odd, "/v1/agent/metrics?format=prometheus", `rondel_virtual_ip_held{address="10.0.0.100"} 1`)
 	others(syscall.SIGCONT)

@@ -91,6 +91,14 @@ func newSite(tb testing.TB, n int, options string) *site {
 	return s
 }
 
+// edit replaces a text in the machine's configuration file.
+func (s *site) edit(m *machine, from, to string) {
+	s.Helper()
+	text, err := os.ReadFile(m.config)
+	s.must(err)
+	s.must(os.WriteFile(m.config, []byte(strings.Replace(string(text), from, to, 1)), 0o600))
+}
+
 // openShop passes requests for /NAME to the session's attribute of that name.
 func (s *site) openShop(h *lan.Host) {
 	agent := &http.Transport{DialContext: h.Dial, DisableKeepAlives: true}

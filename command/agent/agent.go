@@ -77,7 +77,7 @@ func New(streams term.Streams, build Factory) *Command {
 		Option: "config-file",
 		Examples: []string{
 			"rondel agent -dev -service=shop:8080",
-			"rondel agent -data-dir=/var/lib/rondel -bootstrap-expect=3 -retry-join=10.0.0.11 -retry-join=10.0.0.12",
+			"rondel agent -data-dir=/var/lib/rondel -secret-file=/etc/rondel/secret -bootstrap-expect=3 -retry-join=10.0.0.11 -retry-join=10.0.0.12",
 			"rondel agent -config-dir=/etc/rondel.d",
 		},
 	})}

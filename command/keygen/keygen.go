@@ -18,7 +18,7 @@ func New(streams term.Streams) *Command {
 		Name: "keygen", Synopsis: "Create the secret that protects a cluster",
 		Text: "Prints a new random secret, as a line for the configuration. All agents of a cluster need the same secret: it encrypts the traffic between them and signs API tokens.\n\n" +
 			"The command needs no agent.",
-		Examples: []string{"rondel keygen", "(umask 077; rondel keygen > /etc/rondel.d/secret.hcl)"},
+		Examples: []string{"rondel keygen", "(umask 077; rondel keygen > secret.hcl) && sudo install -o rondel -m 600 secret.hcl /etc/rondel.d/"},
 	})}
 }
 

@@ -28,9 +28,9 @@ func New(streams term.Streams) *Command {
 		Name: "members", Synopsis: "List the members of the cluster",
 		Text: "Lists the members of the cluster, as the agent that you ask knows them, including those that have failed or left.\n\n" +
 			"The load is the share of a machine's cores that is in use.",
-		Examples: []string{"rondel members", "rondel members -status='alive|suspect'", "rondel members -format=json"},
+		Examples: []string{"rondel members", "rondel members -status='failed|left'", "rondel members -format=json"},
 	})}
-	c.String(&c.status, "status", "REGEX", "only members whose whole status matches: alive, suspect, failed, leaving, left")
+	c.String(&c.status, "status", "REGEX", "only members whose whole status matches: alive, failed, leaving, left")
 	c.Bool(&c.detailed, "detailed", "also show ids, requests and tags")
 	c.WithFormat()
 	c.WithAgent(c.run)

@@ -75,7 +75,7 @@ func summary(all []*outcome) string {
 		gaps[o.fault.name][slices.Index(names, o.mode.name)] = cell
 	}
 	var b strings.Builder
-	b.WriteString(report.Header("longest pause of writes", names...))
+	b.WriteString(report.Header("longest wait of writes", names...))
 	for _, f := range faults() {
 		if cells := gaps[f.name]; cells != nil {
 			b.WriteString(report.Row(f.name, cells...))

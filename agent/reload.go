@@ -22,7 +22,8 @@ func (a *Agent) apply(cfg config.Runtime) error {
 		return err
 	}
 	if cfg.Proxy.Closed && !old.Proxy.Closed {
-		a.handOverBeforeClose()
+		resume := a.handOverBeforeClose()
+		defer resume()
 	}
 	err = a.Frontend.Reload(cfg, func() error {
 		a.own.SetNamed(cfg.NamedAddresses()) // before the checks of new instances start

@@ -12,7 +12,6 @@ import (
 	"github.com/rondel-project/rondel/agent/cluster/vip"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/link"
-	"github.com/rondel-project/rondel/agent/lifecycle"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
@@ -51,10 +50,13 @@ func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hc
 const closeWait = 3 * time.Second
 
 // handOverBeforeClose moves the virtual IPs away while the proxy's ports are still open, so that no user is refused.
-func (a *Agent) handOverBeforeClose() {
+// The agent takes none until resume. If the reload then fails, they stay with their new holders.
+func (a *Agent) handOverBeforeClose() (resume func()) {
+	resume = a.virtualIPs.Retire()
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	a.virtualIPs.HandOver(ctx)
+	return resume
 }
 
 // rank returns how well this agent would serve the users of a virtual IP.
@@ -67,7 +69,7 @@ func (a *Agent) rank() vip.Rank {
 		return vip.Lacking
 	case alone:
 		return vip.Alone
-	case self != nil && self.Drain, a.Lifecycle.State() != lifecycle.Running:
+	case self != nil && self.Drain:
 		return vip.Drained
 	}
 	return vip.Fit

@@ -26,7 +26,7 @@ func (f *Frontend) Vacate(ctx context.Context, ip netip.Addr) (resume func()) {
 	f.holdBack(ip, true)
 	began := time.Now()
 	if !poll(ctx, vacateLimit, func() bool { return f.proxy.Vacate(ip, time.Since(began)) }) {
-		f.log.Warn("a virtual IP moves although requests are running", "address", ip, "waited", vacateLimit)
+		f.log.Warn("a virtual IP moves although requests are running", "address", ip, "waited", time.Since(began).Round(time.Second))
 	}
 	time.Sleep(lastBytes)
 	return func() { f.holdBack(ip, false) }

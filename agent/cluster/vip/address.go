@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/rondel-project/rondel/agent/internal/link"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
@@ -39,13 +40,13 @@ type address struct {
 	link    Link
 	holders *holders
 	log     hclog.Logger
-	since   time.Time  // this process has listened for heartbeats
-	passing sync.Mutex // held while the address is passed on
+	since   time.Time           // this process has listened for heartbeats
+	passing *semaphore.Weighted // held while the address is passed on
 
 	mu        sync.Mutex // guards the rest
 	held      bool
 	taken     uint64
-	stopping  bool
+	retired   int // calls of Retire that were not resumed: a stop can begin during a reload
 	rank      Rank
 	ranks     map[string]Rank // of the others, from their replies to the last heartbeats
 	renewed   time.Time
@@ -70,9 +71,9 @@ func (a *address) run(ctx context.Context) {
 			}
 			a.announce()
 		}
-		if prober := a.pause(ctx); a.isOutranked(prober) && a.passing.TryLock() {
+		if prober := a.pause(ctx); a.isOutranked(prober) && a.passing.TryAcquire(1) {
 			sending.Go(func() {
-				defer a.passing.Unlock()
+				defer a.passing.Release(1)
 				a.passOn(ctx, prober)
 			})
 		}
@@ -80,7 +81,7 @@ func (a *address) run(ctx context.Context) {
 	sending.Wait()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.stopping = true
+	a.retired++
 	a.release("the agent stops")
 }
 
@@ -102,7 +103,7 @@ func (a *address) send(ctx context.Context, to rpc.Target, beat Message) {
 func (a *address) pause(ctx context.Context) Rank {
 	d := tick - rand.N(tick/2)
 	a.mu.Lock()
-	listens := a.held && !a.stopping && a.rank < Fit
+	listens := a.held && a.retired == 0 && a.rank < Fit
 	a.mu.Unlock()
 	if listens {
 		if rank, err := a.link.Listen(d); err == nil { // otherwise the renewal fails too, and says why
@@ -122,14 +123,14 @@ func (a *address) step(ctx context.Context) Message {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now, serving := time.Now(), rank > Unfit
-	if a.rank = rank; serving || a.stopping {
+	if a.rank = rank; serving || a.retired > 0 {
 		a.served = now
 	}
 	if !a.held || members <= a.reach || now.Sub(a.reachAt) > reachWindow {
 		a.reach, a.reachAt = members, now
 	}
 	switch {
-	case !a.held && serving && !a.stopping && a.holders.isSilent(a.ip):
+	case !a.held && serving && a.retired == 0 && a.holders.isSilent(a.ip):
 		a.noteFailure(a.claim())
 		return a.state()
 	case !a.held:
@@ -157,7 +158,7 @@ func (a *address) claim() error {
 	a.mu.Unlock()
 	err := a.link.Probe(uint8(rank))
 	a.mu.Lock()
-	if err != nil || a.stopping || !a.holders.isSilent(a.ip) {
+	if err != nil || a.retired > 0 || !a.holders.isSilent(a.ip) {
 		a.free = time.Time{}
 		return err
 	}
@@ -227,7 +228,7 @@ func (a *address) receive(from Message) Message {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.contested, a.rank = time.Now(), rank
-	if accept && !a.held && !a.stopping {
+	if accept && !a.held && a.retired == 0 {
 		a.noteFailure(a.take())
 	}
 	return a.state()
@@ -247,7 +248,7 @@ func (a *address) meet(other Message) {
 
 func (a *address) state() Message {
 	m := Message{Address: a.ip, Member: a.opt.Self, Holds: a.held, Reach: a.reach}
-	if !a.stopping && a.failing.IsZero() { // otherwise it would not take the address
+	if a.retired == 0 && a.failing.IsZero() { // otherwise it would not take the address
 		m.Rank = a.rank
 	}
 	return m

@@ -16,7 +16,7 @@ func (a *address) isOutranked(prober Rank) bool {
 	members := a.opt.Members()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.held || a.stopping || a.rank == Unfit { // step waits for such a member to recover
+	if !a.held || a.retired > 0 || a.rank == Unfit { // step waits for such a member to recover
 		return false
 	}
 	if prober <= a.rank && !slices.ContainsFunc(members, func(m rpc.Target) bool { return a.ranks[m.Name] > a.rank }) {
@@ -47,10 +47,18 @@ func (a *address) passOn(ctx context.Context, prober Rank) {
 	}
 }
 
-// handOver is passOn for a member that is about to close its ports. Any member may take the address.
+func (a *address) retire(delta int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.retired += delta
+}
+
+// handOver is passOn for a retired member. Any member may take the address.
 func (a *address) handOver(ctx context.Context) {
-	a.passing.Lock()
-	defer a.passing.Unlock()
+	if a.passing.Acquire(ctx, 1) != nil {
+		return
+	}
+	defer a.passing.Release(1)
 	a.mu.Lock()
 	a.reach, a.reachAt = -1, time.Now() // it yields to any other holder
 	held := a.held

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/rondel-project/rondel/agent/internal/link"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
@@ -32,7 +33,7 @@ const (
 	Unfit   Rank = iota // It takes no requests, and holds no address.
 	Lacking             // It has no leader, and lacks sessions.
 	Alone               // It has no leader.
-	Drained             // An operator wants it to have no users, or it is leaving.
+	Drained             // An operator wants it to have no users.
 	Fit
 )
 
@@ -87,7 +88,10 @@ type Manager struct {
 func New(opt Options) *Manager {
 	m := &Manager{addresses: map[netip.Addr]*address{}, holders: &holders{last: map[netip.Addr]heartbeat{}}}
 	for ip, l := range opt.Links {
-		m.addresses[ip] = &address{opt: opt, ip: ip, link: l, ranks: map[string]Rank{}, holders: m.holders, since: time.Now(), log: opt.Log.Named("virtual_ip").With("address", ip)}
+		m.addresses[ip] = &address{
+			opt: opt, ip: ip, link: l, ranks: map[string]Rank{}, holders: m.holders, since: time.Now(),
+			passing: semaphore.NewWeighted(1), log: opt.Log.Named("virtual_ip").With("address", ip),
+		}
 	}
 	return m
 }
@@ -98,17 +102,15 @@ func (m *Manager) Run(ctx context.Context) error {
 	return nil
 }
 
-// Retire keeps a stopping member from taking addresses. Those that it has stay until HandOver.
-func (m *Manager) Retire() {
-	m.each(func(a *address) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.stopping = true
-	})
+// Retire keeps a member that is about to close its ports from taking addresses, until resume. Those that it
+// has stay until HandOver.
+func (m *Manager) Retire() (resume func()) {
+	m.each(func(a *address) { a.retire(1) })
+	return func() { m.each(func(a *address) { a.retire(-1) }) }
 }
 
-// HandOver passes this member's addresses on when their requests are done, or when ctx is. An address
-// that no other member takes stays. Without Retire, this member may take addresses again.
+// HandOver passes a retired member's addresses on when their requests are done, or when ctx is. An address
+// that no other member takes stays.
 func (m *Manager) HandOver(ctx context.Context) {
 	m.each(func(a *address) { a.handOver(ctx) })
 }

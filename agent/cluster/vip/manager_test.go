@@ -200,6 +200,42 @@ func TestHandOver(t *testing.T) {
 	})
 }
 
+func TestRetiredMemberTakesNothingUntilEachRetireIsResumed(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network, old *machine) {
+		first, second := old.Retire(), old.Retire()
+		old.HandOver(t.Context())
+		n.change(func() {
+			for _, m := range n.machines {
+				m.rank = Drained
+			}
+			old.rank = Fit
+		})
+		first()
+		if n.holderAfter(time.Minute) == old {
+			t.Error("the retired member has the address")
+		}
+		second()
+		if n.holderAfter(time.Minute) != old {
+			t.Error("a drained member has kept the address")
+		}
+	})
+}
+
+func TestHandOverWaitsForAnotherMoveOnlyUntilItsDeadline(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network, old *machine) {
+		n.change(func() { old.rank = Drained })
+		time.Sleep(2 * grace)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		old.Retire()
+		old.HandOver(ctx)
+		if took := time.Since(began); took != time.Second || n.holderAfter(2*vacateTime) == old {
+			t.Errorf("it took %s, or the address has not moved", took)
+		}
+	})
+}
+
 func TestHolderThatCannotServe(t *testing.T) {
 	simulate(t, func(t *testing.T, n *network, old *machine) {
 		n.change(func() { old.unserving = true })

@@ -122,12 +122,12 @@ func TestClosingTheProxyFailsNoRequest(t *testing.T) {
 
 	stop := s.busy("2s")
 	s.edit(old, `http = ":80"`, "closed = true")
-	s.prints(old, []string{program, "reload"}, "proxy.closed")
+	s.prints(old, []string{program, "reload"}, "Reloaded")
 	next := s.heldBy(1, ip4, old)[0]
 	stop()
 
 	s.edit(old, "closed = true", `http = ":80"`)
-	s.prints(old, []string{program, "reload"}, "proxy.closed")
+	s.prints(old, []string{program, "reload"}, "Reloaded")
 	s.must(next.Run.Signal(syscall.SIGTERM))
 	s.heldBy(1, ip4, next)
 	hasCart()

@@ -113,5 +113,7 @@ class MachinesTest(NetworkTest):
                 self.paste(m, install)
             self.paste(MACHINES[0], wait)
             eventually(self.browse, f"{SITE}/cart.json")
+            for m in MACHINES:  # one orders the certificate, and the others ask for it once a second
+                eventually(self.browse, "--connect-to", f"::{m}:", f"{SITE}/cart.json")
             self.buy(SITE)
             self.assertIn(f"Location: {SITE}/", self.browse("-i", "-H", "Host: shop.example.com", "http://10.0.0.100/"))

@@ -21,7 +21,7 @@ import (
 func TestExport_movesSessions(t *testing.T) {
 	t.Parallel()
 	blocks := pageCommands(t, "stores.md", "Backups, and moving to another store")
-	if len(blocks) != 5 {
+	if len(blocks) != 6 {
 		t.Fatalf("the page has %d blocks of commands", len(blocks))
 	}
 	before := newCluster(t)
@@ -79,7 +79,7 @@ func TestExport_movesSessions(t *testing.T) {
 	if out, err := run(after, "session", "import", "sessions.jsonl"); err == nil || !strings.Contains(out, "line 2: another cluster has issued") || !strings.Contains(out, "0 sessions imported") {
 		t.Errorf("ids of another cluster: %v, %s", err, out)
 	}
-	t.Log(follow(after, blocks[3]))
+	t.Log(follow(after, blocks[4]))
 	// get returns nil if the session does not exist.
 	get := func(member int, id string) (s *api.Session) {
 		t.Helper()

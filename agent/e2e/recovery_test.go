@@ -98,7 +98,7 @@ func TestRecovery_newCluster(t *testing.T) {
 	t.Parallel()
 	move := pageCommands(t, "stores.md", "Backups, and moving to another store")
 	replace := pageCommands(t, "recovery.md", "All machines are lost")
-	if len(move) != 5 || len(replace) != 3 {
+	if len(move) != 6 || len(replace) != 3 { // move[3] keeps automatic certificates, and this cluster has none
 		t.Fatalf("the pages have %d and %d blocks of commands", len(move), len(replace))
 	}
 	c := newCluster(t)
@@ -178,7 +178,7 @@ func TestRecovery_newCluster(t *testing.T) {
 		configure(n, "session.hcl", fmt.Sprintf("session {\n  backend = \"file\"\n  file {\n    dir = %q\n  }\n}\n", store))
 		n.start(t)
 	}
-	restore(move[3], move[4])
+	restore(move[4], move[5])
 	read(t, c[1], id, 1)
 	write(t, c[1], id, 2)
 

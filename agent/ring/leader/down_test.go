@@ -1,6 +1,8 @@
 package leader
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -164,4 +166,34 @@ func TestCore_downsAreRateLimited(t *testing.T) {
 		t.Error("three at once")
 	}
 	s.until(4*time.Second, "the third", s.down(7))
+}
+
+// The rate limit must not add up: writes wait for each of these members.
+func TestCore_rateLimitEndsAfterLongSilence(t *testing.T) {
+	t.Parallel()
+	for name, mode := range map[string]func(*Options){"serve": func(*Options) {}, "refuse": refuse} {
+		for _, newLeader := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, new leader: %t", name, newLeader), func(t *testing.T) {
+				t.Parallel()
+				s := newStage(t, 9, mode)
+				lost := []int{3, 5, 7, 8, 9}
+				for _, i := range lost {
+					s.cut(i)
+					s.peer(i).Status = member.Failed
+				}
+				if newLeader {
+					s.elect(time.Hour)
+				}
+				s.look()
+				up := func() int {
+					return len(slices.DeleteFunc(slices.Clone(lost), func(i int) bool { return s.state(i) == ring.Down }))
+				}
+				s.run(4500 * ms)
+				if up() != 3 {
+					t.Errorf("%d of 5 are up before the limit ends, want 3", up())
+				}
+				s.until(700*ms, "all down", func() bool { return up() == 0 })
+			})
+		}
+	}
 }

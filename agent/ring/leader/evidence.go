@@ -257,7 +257,9 @@ func (c *Core) failures(now time.Duration) (out []failure) {
 		case c.isRefused(now, r):
 			out = append(out, failure{m.Num, "connections refused", false, false})
 		default:
-			out = append(out, failure{m.Num, "unreachable", true, false})
+			// The limit gives a short fault time to end. After a longer one it would only keep writes waiting.
+			silence := now - max(r.heard, c.elected)
+			out = append(out, failure{m.Num, "unreachable", silence < c.p.DownGap, false})
 		}
 	}
 	return out

@@ -21,7 +21,7 @@ type Params struct {
 	SlowFor      time.Duration // reported for so long, a slow member leaves the sets
 	SlowGap      time.Duration // the longest gap between two reports of one delay
 	SlowHold     time.Duration // for so long it is not filled again
-	DownGap      time.Duration // the window of the rate limit on marking members down
+	DownGap      time.Duration // the window of the rate limit on marking members down, and the silence that lifts it
 	Replan       time.Duration // the longest time between two plans, unless nothing depends on the time
 	Lease        time.Duration // in serve mode
 	Settle       time.Duration // how long all members are present before the deletions until then count as settled

@@ -278,7 +278,7 @@ func (s *stage) until(limit time.Duration, what string, ok func() bool) time.Dur
 	start := s.now
 	for !ok() {
 		if s.now-start > limit {
-			s.t.Fatalf("%s: not isReachable %s", what, limit)
+			s.t.Fatalf("%s: not within %s", what, limit)
 		}
 		s.run(50 * ms)
 	}

@@ -42,6 +42,7 @@ type Core struct {
 	settled     bool // time alone changes nothing in the next plan
 	planned     time.Duration
 	stepped     time.Duration
+	resumed     time.Duration        // since then this agent has led without a pause
 	downs       []time.Duration      // when members were marked down, within Params.DownGap
 	hasDeadCopy bool                 // a dead member is in a set beside one that is not known to have outlived it
 	conflicts   map[member.Boot]bool // runs whose name conflict was logged
@@ -61,6 +62,7 @@ type requests struct {
 // run is what the leader knows of a member's present run, in this term.
 type run struct {
 	incarnation ring.Incarnation
+	added       time.Duration // when this agent first saw it in the table
 	heard       time.Duration // when its last message came
 	idle        bool          // it asks less often for its lease
 	renew       *ring.Renew   // arrived since the last quorum round started
@@ -104,7 +106,7 @@ func New(o Options) *Core {
 		p: o.Params, self: o.Self, term: o.Term, elected: o.Elected, cluster: o.Cluster,
 		runs: make(map[member.Number]*run), stores: make(map[member.ID]stored),
 		conflicts: make(map[member.Boot]bool), retired: make(map[member.Boot]bool), answered: make(map[member.Boot]bool),
-		planned: never, dirty: true,
+		planned: never, resumed: o.Elected, dirty: true,
 	}
 	c.leases.started = never
 	for h := range c.slots.since {
@@ -134,7 +136,7 @@ func (c *Core) Step(now time.Duration, ev Event) []Action {
 	c.out = nil
 	unwatchAfterPause(c.runs, now-c.stepped, &c.p)
 	if now-c.stepped > c.p.Heard { // it was paused, or has waited for the barrier, and could hear nobody
-		c.leases.asked = now
+		c.leases.asked, c.resumed = now, now
 	}
 	c.stepped = now
 	switch ev := ev.(type) {
@@ -196,7 +198,7 @@ func (c *Core) run(num member.Number) *run {
 	if r == nil || r.incarnation != m.Incarnation() {
 		r = &run{
 			incarnation: m.Incarnation(), heard: never, proof: proof{alive: never}, leaseEnd: never, stampAt: never, isolated: never,
-			downAt: never, rejoin: never, evidence: noEvidence(), report: report{at: never},
+			added: c.stepped, downAt: never, rejoin: never, evidence: noEvidence(), report: report{at: never},
 		}
 		c.runs[num] = r
 	}

@@ -2,7 +2,6 @@ package leader
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -176,24 +175,65 @@ func TestCore_rateLimitEndsAfterLongSilence(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, new leader: %t", name, newLeader), func(t *testing.T) {
 				t.Parallel()
 				s := newStage(t, 9, mode)
-				lost := []int{3, 5, 7, 8, 9}
-				for _, i := range lost {
-					s.cut(i)
-					s.peer(i).Status = member.Failed
-				}
+				s.lose(3, 5, 7, 8, 9)
 				if newLeader {
 					s.elect(time.Hour)
 				}
-				s.look()
-				up := func() int {
-					return len(slices.DeleteFunc(slices.Clone(lost), func(i int) bool { return s.state(i) == ring.Down }))
-				}
 				s.run(4500 * ms)
-				if up() != 3 {
-					t.Errorf("%d of 5 are up before the limit ends, want 3", up())
+				if n := s.countDown(); n != 2 {
+					t.Errorf("%d are down before the limit ends, want 2", n)
 				}
-				s.until(700*ms, "all down", func() bool { return up() == 0 })
+				s.until(700*ms, "all down", func() bool { return s.countDown() == 5 })
 			})
 		}
 	}
+}
+
+// Only time in which the leader could have heard from a member counts as its silence.
+func TestCore_rateLimitHoldsForUnwatchedTime(t *testing.T) {
+	t.Parallel()
+	for name, nineMembers := range map[string]func(*testing.T) *stage{
+		"the leader was paused": func(t *testing.T) *stage {
+			s := newStage(t, 9)
+			s.now += 6 * time.Second
+			return s
+		},
+		"they have just joined": func(t *testing.T) *stage {
+			s := newStage(t, 4)
+			for i := 5; i <= 9; i++ {
+				s.join(i).renews = false
+			}
+			s.look()
+			s.until(time.Second, "joined", func() bool { return len(s.table.Members) == 9 })
+			return s
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := nineMembers(t)
+			s.lose(5, 6, 7, 8, 9)
+			s.run(4 * time.Second)
+			if n := s.countDown(); n != 2 {
+				t.Errorf("%d are down, want 2", n)
+			}
+		})
+	}
+}
+
+// lose disconnects members, and has gossip report them.
+func (s *stage) lose(members ...int) {
+	for _, i := range members {
+		s.cut(i)
+		s.peer(i).Status = member.Failed
+	}
+	s.look()
+}
+
+func (s *stage) countDown() (n int) {
+	for i := range s.table.Members {
+		if s.table.Members[i].State == ring.Down {
+			n++
+		}
+	}
+	return n
 }

@@ -258,7 +258,7 @@ func (c *Core) failures(now time.Duration) (out []failure) {
 			out = append(out, failure{m.Num, "connections refused", false, false})
 		default:
 			// The limit gives a short fault time to end. After a longer one it would only keep writes waiting.
-			silence := now - max(r.heard, c.elected)
+			silence := now - max(r.heard, r.added, c.resumed)
 			out = append(out, failure{m.Num, "unreachable", silence < c.p.DownGap, false})
 		}
 	}

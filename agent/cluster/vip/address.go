@@ -2,6 +2,7 @@ package vip
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
@@ -49,6 +50,8 @@ type address struct {
 	retired   int // calls of Retire that were not resumed: a stop can begin during a reload
 	rank      Rank
 	ranks     map[string]Rank // of the others, from their replies to the last heartbeats
+	prober    Rank            // the highest of those that have probed for the address since the last step
+	rivalry   rivalry
 	renewed   time.Time
 	announced time.Time
 	contested time.Time // when another machine may last have had the address
@@ -64,6 +67,7 @@ type address struct {
 
 func (a *address) run(ctx context.Context) {
 	var sending sync.WaitGroup
+	sending.Go(func() { a.listen(ctx) })
 	for ctx.Err() == nil {
 		if beat := a.step(ctx); beat.Holds {
 			for _, to := range a.opt.Members() {
@@ -71,7 +75,8 @@ func (a *address) run(ctx context.Context) {
 			}
 			a.announce()
 		}
-		if prober := a.pause(ctx); a.isOutranked(prober) && a.passing.TryAcquire(1) {
+		sleep(ctx, tick-rand.N(tick/2))
+		if prober := a.takeProber(); a.isOutranked(prober) && a.passing.TryAcquire(1) {
 			sending.Go(func() {
 				defer a.passing.Release(1)
 				a.passOn(ctx, prober)
@@ -85,6 +90,13 @@ func (a *address) run(ctx context.Context) {
 	a.release("the agent stops")
 }
 
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
 // send sends a heartbeat, and takes the reply.
 func (a *address) send(ctx context.Context, to rpc.Target, beat Message) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -96,25 +108,6 @@ func (a *address) send(ctx context.Context, to rpc.Target, beat Message) {
 	if reply.Holds {
 		a.meet(reply)
 	}
-}
-
-// pause waits for the next step. Members that get no heartbeats cannot be asked for their rank, so a
-// holder that may be outranked listens to their probes meanwhile, and returns the highest.
-func (a *address) pause(ctx context.Context) Rank {
-	d := tick - rand.N(tick/2)
-	a.mu.Lock()
-	listens := a.held && a.retired == 0 && a.rank < Fit
-	a.mu.Unlock()
-	if listens {
-		if rank, err := a.link.Listen(d); err == nil { // otherwise the renewal fails too, and says why
-			return Rank(rank)
-		}
-	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return Unfit
 }
 
 // step takes, renews or releases the address. It returns a heartbeat if one is due.
@@ -158,7 +151,8 @@ func (a *address) claim() error {
 	a.mu.Unlock()
 	err := a.link.Probe(uint8(rank))
 	a.mu.Lock()
-	if err != nil || a.retired > 0 || !a.holders.isSilent(a.ip) {
+	stale := time.Since(began) > link.Lifetime // the agent was paused, and has missed any answer
+	if err != nil || stale || a.retired > 0 || !a.holders.isSilent(a.ip) {
 		a.free = time.Time{}
 		return err
 	}
@@ -214,7 +208,8 @@ func (a *address) announce() {
 		return
 	}
 	a.announced = time.Now()
-	if err := a.link.Announce(); err != nil {
+	own := a.state()
+	if err := a.link.Announce(uint8(own.Rank), int8(min(own.Reach, math.MaxInt8))); err != nil {
 		a.log.Warn("cannot announce the virtual IP", "error", err)
 	}
 }
@@ -232,18 +227,6 @@ func (a *address) receive(from Message) Message {
 		a.noteFailure(a.take())
 	}
 	return a.state()
-}
-
-// meet decides between this holder and one that has replied to its heartbeat. The other's own
-// heartbeats would not do: one can arrive after its sender has handed the address over.
-func (a *address) meet(other Message) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.contested = time.Now()
-	if a.held && other.beats(a.state()) {
-		a.release(other.Member + " holds it too")
-		a.holders.note(other)
-	}
 }
 
 func (a *address) state() Message {

@@ -3,7 +3,8 @@
 // The holder renews the address in its kernel and sends heartbeats. When they stop, the other
 // members probe the network for the address, and the first whose probe goes unanswered takes it.
 // So the network decides and no quorum is needed: members that cannot reach each other, but
-// share a network, still have one holder. If two holders meet, as after a partition, one yields.
+// share a network, still have one holder. Two holders, as after a partition, learn of each other from a
+// heartbeat's reply or from an announcement, and one yields.
 //
 // Each member has a rank. A holder that learns of a higher one, from a reply to its heartbeat or from a
 // probe, lets its requests finish and passes the address on.

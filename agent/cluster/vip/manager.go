@@ -19,9 +19,9 @@ import (
 type Link interface {
 	Renew() error
 	Remove() error
-	Announce() error
+	Announce(rank uint8, reach int8) error
 	Probe(rank uint8) error
-	Listen(d time.Duration) (rank uint8, err error)
+	Listen(ctx context.Context, hear func(link.Claim)) error
 }
 
 // Rank says how well a member serves users. A holder yields to a member of higher rank. The numbers are
@@ -64,18 +64,6 @@ type Message struct {
 	Rank  Rank `json:",omitempty"`
 	// Reach is the lowest number of other members that the sender has seen lately, as the holder.
 	Reach int
-}
-
-// beats decides between two holders. Of equal ranks, the larger side of a partition wins, since it is
-// likelier to have the users.
-func (m Message) beats(other Message) bool {
-	if m.Rank != other.Rank && min(m.Rank, other.Rank) != Unfit {
-		return m.Rank > other.Rank
-	}
-	if m.Reach != other.Reach {
-		return m.Reach > other.Reach
-	}
-	return m.Member < other.Member
 }
 
 // Manager runs the virtual IPs of one member.

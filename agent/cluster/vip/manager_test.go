@@ -29,14 +29,16 @@ type machine struct {
 	*Manager
 	net        *network
 	name       string
+	hardware   string
 	expires    time.Time // of the address in its kernel
 	segment    int
 	firewalled bool // it reaches no member, but ARP works
 	killed     bool
 	linkDown   bool
 	unserving  bool
-	rank       Rank  // while it serves
-	probed     uint8 // the highest rank that has probed since it last listened
+	rank       Rank // while it serves
+	socket     chan link.Claim
+	probePause time.Duration // the process stands still for so long in its next unanswered probe
 	vacated    int
 }
 
@@ -68,7 +70,8 @@ func (m *machine) Renew() (err error) {
 
 func (m *machine) Remove() error { return m.ifAlive(func() { m.expires = time.Time{} }) }
 
-func (m *machine) Announce() error {
+func (m *machine) Announce(rank uint8, reach int8) error {
+	m.broadcast(link.Claim{Holds: true, Rank: rank, Reach: reach})
 	return m.ifAlive(func() {
 		if m.segment == 0 {
 			m.net.gateway = m
@@ -76,26 +79,51 @@ func (m *machine) Announce() error {
 	})
 }
 
-func (m *machine) Listen(d time.Duration) (rank uint8, _ error) {
-	m.net.change(func() { m.probed = 0 })
-	time.Sleep(d)
-	m.net.change(func() { rank = m.probed })
-	return rank, nil
-}
-
-func (m *machine) Probe(rank uint8) (err error) {
-	holders := m.net.holders()
+// broadcast queues a claim at the machines that listen on the segment.
+func (m *machine) broadcast(c link.Claim) {
 	m.net.change(func() {
-		for _, h := range holders {
-			if h != m && h.segment == m.segment {
-				err, h.probed = errors.New("in use"), max(h.probed, rank)
+		for _, o := range m.net.machines {
+			if o != m && o.segment == m.segment && !m.killed {
+				c.Sender, c.Receiver = m.hardware, o.hardware
+				select {
+				case o.socket <- c:
+				default:
+				}
 			}
 		}
 	})
-	if err == nil {
-		time.Sleep(150 * time.Millisecond)
+}
+
+func (m *machine) Listen(ctx context.Context, hear func(link.Claim)) error {
+	socket := make(chan link.Claim, 16)
+	m.net.change(func() { m.socket = socket })
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case c := <-socket:
+			time.Sleep(time.Millisecond) // so that a heartbeat can overtake it
+			hear(c)
+		}
 	}
-	return err
+}
+
+func (m *machine) Probe(rank uint8) error {
+	m.broadcast(link.Claim{Rank: rank})
+	holders := m.net.holders()
+	var inUse bool
+	var pause time.Duration
+	m.net.change(func() {
+		inUse = slices.ContainsFunc(holders, func(h *machine) bool { return h != m && h.segment == m.segment })
+		if !inUse {
+			pause, m.probePause = m.probePause, 0
+		}
+	})
+	if inUse {
+		return errors.New("in use")
+	}
+	time.Sleep(150*time.Millisecond + pause)
+	return nil
 }
 
 func (m *machine) members() (out []rpc.Target) {
@@ -138,7 +166,7 @@ func simulate(t *testing.T, test func(t *testing.T, n *network, holder *machine)
 	synctest.Test(t, func(t *testing.T) {
 		n, byName := &network{t: t}, map[string]*machine{}
 		for i := range 3 {
-			m := &machine{net: n, name: fmt.Sprint("web", i), rank: Fit}
+			m := &machine{net: n, name: fmt.Sprint("web", i), hardware: fmt.Sprint(9 - i), rank: Fit} // in the opposite order
 			m.Manager = New(Options{
 				Self: m.name, Links: map[netip.Addr]Link{netip.MustParseAddr("10.0.0.100"): m}, Members: m.members, Log: hclog.NewNullLogger(),
 				Rank: func() (rank Rank) {
@@ -267,17 +295,78 @@ func TestLargerSideKeepsTheAddressAfterAPartition(t *testing.T) {
 	for i := range 3 {
 		simulate(t, func(t *testing.T, n *network, _ *machine) {
 			alone := n.machines[i]
-			n.change(func() { alone.segment = 1 })
-			time.Sleep(10 * time.Second)
-			if got := len(n.holders()); got != 2 {
-				t.Fatalf("%d holders on two sides", got)
-			}
-			n.change(func() { alone.segment = 0 })
+			n.splitAndHeal(alone, 10*time.Second)
 			if n.holderAfter(2*time.Second) == alone {
 				t.Error("the member that was alone has won")
 			}
 		})
 	}
+}
+
+// splitAndHeal lets two segments have a holder each, and joins them again.
+func (n *network) splitAndHeal(apart *machine, d time.Duration) {
+	n.t.Helper()
+	n.change(func() { apart.segment = 1 })
+	time.Sleep(d)
+	if got := len(n.holders()); got != 2 {
+		n.t.Fatalf("%d holders on two sides", got)
+	}
+	n.change(func() { apart.segment = 0 })
+}
+
+func TestHoldersBehindAFirewallAgree(t *testing.T) {
+	for i := range 3 {
+		for _, c := range []struct {
+			apart, others Rank
+			apartWins     bool
+		}{{Alone, Fit, false}, {Fit, Alone, true}, {Fit, Fit, false}} {
+			simulate(t, func(t *testing.T, n *network, _ *machine) {
+				apart := n.machines[i]
+				n.change(func() {
+					for _, m := range n.machines {
+						m.rank = c.others
+					}
+					apart.rank, apart.firewalled = c.apart, true
+				})
+				n.splitAndHeal(apart, time.Minute)
+				before := n.moves()
+				winner := n.holderAfter(announceEvery + 3*time.Second)
+				if (winner == apart) != c.apartWins || n.holderAfter(time.Minute) != winner || n.moves() != before {
+					t.Errorf("%+v: %s is apart and %s has won, or the address has moved again", c, apart.name, winner.name)
+				}
+			})
+		}
+	}
+}
+
+// Names and hardware addresses are in opposite orders, so the two ways to decide have different winners.
+func TestOnlyOneOfTwoEqualHoldersYields(t *testing.T) {
+	for i := range 40 {
+		simulate(t, func(t *testing.T, n *network, _ *machine) {
+			n.change(func() { n.machines[2].killed, n.machines[2].unserving, n.machines[0].firewalled = true, true, i%2 == 0 })
+			time.Sleep(2 * reachWindow)
+			n.splitAndHeal(n.machines[0], 4*time.Second) // both still announce often
+			before := n.moves()
+			if n.holderAfter(announceEvery + 3*time.Second); n.moves() != before {
+				t.Error("both holders have yielded")
+			}
+		})
+	}
+}
+
+func TestProbeThatWasPausedTakesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, n *network, old *machine) {
+		others := slices.DeleteFunc(slices.Clone(n.machines), func(m *machine) bool { return m == old })
+		paused, next, before := others[0], others[1], n.moves()
+		n.change(func() {
+			old.killed, paused.firewalled, paused.probePause, next.unserving = true, true, 10*time.Second, true
+		})
+		time.Sleep(5 * time.Second)
+		n.change(func() { next.unserving = false })
+		if n.holderAfter(time.Minute) != next || n.moves() != before+1 {
+			t.Error("the paused member has taken the address from its holder")
+		}
+	})
 }
 
 // moves returns how often the address was taken. At the start, two members may take it at once.

@@ -93,3 +93,33 @@ func TestStartNamesTheCause(t *testing.T) {
 	s.must(m.IP("address add 10.0.0.100/24 dev eth0"))
 	s.prints(m, agent, "in use: eth0 has it already")
 }
+
+// The network heals, but the members stay apart as behind a firewall. They share nothing but ARP and NDP.
+func TestHoldersThatCannotReachEachOther(t *testing.T) {
+	t.Parallel()
+	for name, machines := range map[string]int{"the majority wins": 3, "one of two equals wins": 2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, machines, `virtual_ip = ["10.0.0.100/24", "fd00::100/64"]`)
+			s.start()
+			carts := map[string]func(){ip4: s.shop(ip4), ip6: s.shop(ip6)}
+			apart := s.machines[0]
+			s.plug(apart, "br1")
+			for _, m := range s.machines[1:] {
+				s.must(apart.IP("neighbour replace " + m.Addr + nobody))
+				s.must(m.IP("neighbour replace " + apart.Addr + nobody))
+			}
+			for ip := range carts {
+				s.heldBy(2, ip, nil)
+			}
+			s.plug(apart, "br0")
+			if machines == 2 {
+				apart = nil
+			}
+			for ip, hasCart := range carts {
+				s.heldBy(1, ip, apart)
+				hasCart()
+			}
+		})
+	}
+}

@@ -3,19 +3,19 @@
 package link
 
 import (
+	"context"
 	"errors"
 	"net/netip"
 	"syscall"
-	"time"
 )
 
 // Address is one virtual IP at a network interface.
 type Address interface {
 	Renew() error
 	Remove() error
-	Announce() error
+	Announce(rank uint8, reach int8) error
 	Probe(rank uint8) error
-	Listen(d time.Duration) (rank uint8, err error)
+	Listen(ctx context.Context, hear func(Claim)) error
 }
 
 // Open fails on this system.

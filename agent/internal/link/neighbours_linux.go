@@ -2,6 +2,7 @@ package link
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -12,6 +13,7 @@ import (
 	"github.com/mdlayher/arp"
 	"github.com/mdlayher/ndp"
 	"github.com/mdlayher/packet"
+	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 )
 
@@ -19,36 +21,35 @@ const (
 	probes       = 3
 	probeTimeout = 50 * time.Millisecond
 
-	// A probe carries this mark and its sender's rank, in six bytes that other machines ignore: ARP's target
-	// hardware address, or an NDP option for experiments (RFC 4727).
-	mark       = "RNDL\x00"
+	// A member's probes and announcements carry this mark, its reach and its rank. They are in six bytes that other
+	// machines ignore: ARP's target hardware address, or an NDP option for experiments (RFC 4727).
+	mark       = "RNDL"
 	markOption = 253
 )
 
 // neighbours speaks to the other machines of a network about one address.
 type neighbours interface {
-	announce() error
-	ask(rank uint8) error
-	// next waits for another machine's next packet about the address.
+	announce(marked []byte) error
+	ask(marked []byte) error
+	// next waits for the next packet.
 	next() (heard, error)
 	SetReadDeadline(time.Time) error
 	Close() error
 }
 
-// heard is what another machine has said about the address.
+// heard is what another machine has said about the address. It is zero for all other packets.
 type heard struct {
-	holder string // the hardware address of a machine that has it
-	rank   uint8  // of a member that wants it
+	Claim
+	member bool // the packet has the mark
 }
 
-func marked(rank uint8) []byte { return append([]byte(mark), rank) }
+func marked(rank uint8, reach int8) []byte { return append([]byte(mark), byte(reach), rank) }
 
-// rankIn returns the rank in what marked has returned, and 0 for other bytes.
-func rankIn(b []byte) uint8 {
-	if rest, ok := bytes.CutPrefix(b, []byte(mark)); ok && len(rest) == 1 {
-		return rest[0]
+// readMark takes over what marked has returned, and ignores other bytes.
+func (h *heard) readMark(b []byte) {
+	if rest, ok := bytes.CutPrefix(b, []byte(mark)); ok && len(rest) == 2 {
+		h.member, h.Reach, h.Rank = true, int8(rest[0]), rest[1]
 	}
-	return 0
 }
 
 func (a *Address) dial() (neighbours, error) {
@@ -62,16 +63,26 @@ func (a *Address) dial() (neighbours, error) {
 		return arpNeighbours{c, ip, at.HardwareAddr}, err
 	}
 	c, _, err := ndp.Listen(at, ndp.Unspecified)
-	return ndpNeighbours{c, ip, at.HardwareAddr}, err
+	if err != nil {
+		return nil, err
+	}
+	var types ipv6.ICMPFilter
+	types.SetAll(true)
+	types.Accept(ipv6.ICMPTypeNeighborSolicitation)
+	types.Accept(ipv6.ICMPTypeNeighborAdvertisement)
+	if err := errors.Join(c.SetICMPFilter(&types), c.SetControlMessage(ipv6.FlagHopLimit, true)); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return ndpNeighbours{c, ip, at.HardwareAddr}, nil
 }
 
-// Announce tells the network that the address is at this machine.
-func (a *Address) Announce() error {
+// Announce tells the network that the address is at this machine. Another holder that listens learns rank and reach.
+func (a *Address) Announce(rank uint8, reach int8) error {
 	n, err := a.dial()
 	if err != nil {
 		return err
 	}
-	return errors.Join(n.announce(), n.Close())
+	return errors.Join(n.announce(marked(rank, reach)), n.Close())
 }
 
 // Probe returns an error if another machine answers for the address. A holder that listens learns the rank.
@@ -82,11 +93,11 @@ func (a *Address) Probe(rank uint8) (err error) {
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
 	for range probes {
-		if err := n.ask(rank); err != nil {
+		if err := errors.Join(n.ask(marked(rank, 0)), n.SetReadDeadline(time.Now().Add(probeTimeout))); err != nil {
 			return err
 		}
 		holder := ""
-		if err := listen(n, probeTimeout, func(h heard) bool { holder = h.holder; return holder == "" }); err != nil {
+		if err := listen(n, func(h heard) bool { holder = h.Sender; return !h.Holds }); err != nil {
 			return err
 		}
 		if holder != "" {
@@ -96,21 +107,24 @@ func (a *Address) Probe(rank uint8) (err error) {
 	return nil
 }
 
-// Listen waits, and returns the highest rank of the members that have probed for the address meanwhile.
-func (a *Address) Listen(d time.Duration) (rank uint8, err error) {
+// Listen calls hear for the claims of other members, until ctx is done.
+func (a *Address) Listen(ctx context.Context, hear func(Claim)) error {
 	n, err := a.dial()
 	if err != nil {
-		return 0, err
-	}
-	err = listen(n, d, func(h heard) bool { rank = max(rank, h.rank); return true })
-	return rank, errors.Join(err, n.Close())
-}
-
-// listen calls more for what other machines say, until it returns false or the time is over.
-func listen(n neighbours, d time.Duration, more func(heard) bool) error {
-	if err := n.SetReadDeadline(time.Now().Add(d)); err != nil {
 		return err
 	}
+	defer context.AfterFunc(ctx, func() { _ = n.SetReadDeadline(time.Now()) })() // it fails only after Close
+	err = listen(n, func(h heard) bool {
+		if h.member {
+			hear(h.Claim)
+		}
+		return true
+	})
+	return errors.Join(err, n.Close())
+}
+
+// listen calls more for each packet, until it returns false or the read deadline has passed.
+func listen(n neighbours, more func(heard) bool) error {
 	for {
 		switch h, err := n.next(); {
 		case errors.Is(err, os.ErrDeadlineExceeded):
@@ -128,9 +142,9 @@ type arpNeighbours struct {
 	own net.HardwareAddr
 }
 
-func (n arpNeighbours) announce() error { return n.request(n.ip, make(net.HardwareAddr, 6)) }
+func (n arpNeighbours) announce(marked []byte) error { return n.request(n.ip, marked) }
 
-func (n arpNeighbours) ask(rank uint8) error { return n.request(netip.IPv4Unspecified(), marked(rank)) }
+func (n arpNeighbours) ask(marked []byte) error { return n.request(netip.IPv4Unspecified(), marked) }
 
 func (n arpNeighbours) request(from netip.Addr, target net.HardwareAddr) error {
 	p, err := arp.NewPacket(arp.OperationRequest, n.own, from, target, n.ip)
@@ -145,19 +159,24 @@ func (n arpNeighbours) request(from netip.Addr, target net.HardwareAddr) error {
 }
 
 func (n arpNeighbours) next() (heard, error) {
-	for b := make([]byte, 128); ; {
-		size, _, err := n.ReadFrom(b)
-		if err != nil {
-			return heard{}, err
-		}
-		switch p := new(arp.Packet); {
-		case p.UnmarshalBinary(b[:size]) != nil || bytes.Equal(p.SenderHardwareAddr, n.own):
-		case p.SenderIP == n.ip:
-			return heard{holder: p.SenderHardwareAddr.String()}, nil
-		case p.TargetIP == n.ip:
-			return heard{rank: rankIn(p.TargetHardwareAddr)}, nil
-		}
+	b := make([]byte, 128)
+	size, _, err := n.ReadFrom(b)
+	if err != nil {
+		return heard{}, err
 	}
+	return n.parse(b[:size]), nil
+}
+
+func (n arpNeighbours) parse(b []byte) (h heard) {
+	var p arp.Packet
+	if p.UnmarshalBinary(b) != nil || bytes.Equal(p.SenderHardwareAddr, n.own) || p.SenderIP != n.ip && p.TargetIP != n.ip {
+		return heard{}
+	}
+	if p.SenderIP == n.ip {
+		h.Claim = Claim{Holds: true, Sender: p.SenderHardwareAddr.String(), Receiver: n.own.String()}
+	}
+	h.readMark(p.TargetHardwareAddr)
+	return h
 }
 
 // ndpNeighbours sends the solicitations and advertisements of RFC 4861.
@@ -167,46 +186,54 @@ type ndpNeighbours struct {
 	own net.HardwareAddr
 }
 
-func (n ndpNeighbours) announce() error {
+func (n ndpNeighbours) announce(marked []byte) error {
 	return n.WriteTo(&ndp.NeighborAdvertisement{
-		Override: true, TargetAddress: n.ip,
-		Options: []ndp.Option{&ndp.LinkLayerAddress{Direction: ndp.Target, Addr: n.own}},
+		Override: true, TargetAddress: n.ip, Options: n.options(ndp.Target, marked),
 	}, nil, netip.IPv6LinkLocalAllNodes())
 }
 
-func (n ndpNeighbours) ask(rank uint8) error {
+func (n ndpNeighbours) ask(marked []byte) error {
 	group, err := ndp.SolicitedNodeMulticast(n.ip)
 	if err != nil {
 		return err
 	}
-	return n.WriteTo(&ndp.NeighborSolicitation{
-		TargetAddress: n.ip,
-		Options: []ndp.Option{
-			&ndp.LinkLayerAddress{Direction: ndp.Source, Addr: n.own},
-			&ndp.RawOption{Type: markOption, Length: 1, Value: marked(rank)},
-		},
-	}, nil, group)
+	return n.WriteTo(&ndp.NeighborSolicitation{TargetAddress: n.ip, Options: n.options(ndp.Source, marked)}, nil, group)
+}
+
+func (n ndpNeighbours) options(own ndp.Direction, marked []byte) []ndp.Option {
+	return []ndp.Option{&ndp.LinkLayerAddress{Direction: own, Addr: n.own}, &ndp.RawOption{Type: markOption, Length: 1, Value: marked}}
 }
 
 func (n ndpNeighbours) next() (heard, error) {
-	for {
-		m, _, _, err := n.ReadFrom()
-		if err != nil {
-			return heard{}, err
-		}
-		if ad, ok := m.(*ndp.NeighborAdvertisement); ok && ad.TargetAddress == n.ip {
-			for _, option := range ad.Options {
-				if at, ok := option.(*ndp.LinkLayerAddress); ok && !bytes.Equal(at.Addr, n.own) {
-					return heard{holder: at.Addr.String()}, nil
-				}
+	m, header, _, err := n.ReadFrom()
+	if err != nil || header == nil || header.HopLimit != ndp.HopLimit { // a router has forwarded it, so anyone can have sent it
+		return heard{}, err
+	}
+	return n.parse(m), nil
+}
+
+func (n ndpNeighbours) parse(m ndp.Message) (h heard) {
+	var options []ndp.Option
+	ad, isAd := m.(*ndp.NeighborAdvertisement)
+	if isAd && ad.TargetAddress == n.ip {
+		options = ad.Options
+	} else if probe, ok := m.(*ndp.NeighborSolicitation); ok && probe.TargetAddress == n.ip {
+		options = probe.Options
+	}
+	for _, option := range options {
+		switch o := option.(type) {
+		case *ndp.LinkLayerAddress:
+			if bytes.Equal(o.Addr, n.own) { // multicast returns to its sender
+				return heard{}
 			}
-		}
-		if probe, ok := m.(*ndp.NeighborSolicitation); ok && probe.TargetAddress == n.ip {
-			for _, option := range probe.Options {
-				if raw, ok := option.(*ndp.RawOption); ok && raw.Type == markOption {
-					return heard{rank: rankIn(raw.Value)}, nil
-				}
+			if isAd {
+				h.Holds, h.Sender, h.Receiver = true, o.Addr.String(), n.own.String()
+			}
+		case *ndp.RawOption:
+			if o.Type == markOption {
+				h.readMark(o.Value)
 			}
 		}
 	}
+	return h
 }

@@ -51,7 +51,7 @@ type address struct {
 	rank      Rank
 	ranks     map[string]Rank // of the others, from their replies to the last heartbeats
 	prober    Rank            // the highest of those that have probed for the address since the last step
-	rivalry   rivalry
+	hardware  string          // the interface's MAC address at the last renewal
 	renewed   time.Time
 	announced time.Time
 	contested time.Time // when another machine may last have had the address
@@ -66,24 +66,24 @@ type address struct {
 }
 
 func (a *address) run(ctx context.Context) {
-	var sending sync.WaitGroup
-	sending.Go(func() { a.listen(ctx) })
+	var work sync.WaitGroup
+	work.Go(func() { a.listen(ctx) })
 	for ctx.Err() == nil {
 		if beat := a.step(ctx); beat.Holds {
 			for _, to := range a.opt.Members() {
-				sending.Go(func() { a.send(ctx, to, beat) })
+				work.Go(func() { a.send(ctx, to, beat) })
 			}
 			a.announce()
 		}
 		sleep(ctx, tick-rand.N(tick/2))
 		if prober := a.takeProber(); a.isOutranked(prober) && a.passing.TryAcquire(1) {
-			sending.Go(func() {
+			work.Go(func() {
 				defer a.passing.Release(1)
 				a.passOn(ctx, prober)
 			})
 		}
 	}
-	sending.Wait()
+	work.Wait()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.retired++
@@ -112,7 +112,7 @@ func (a *address) send(ctx context.Context, to rpc.Target, beat Message) {
 
 // step takes, renews or releases the address. It returns a heartbeat if one is due.
 func (a *address) step(ctx context.Context) Message {
-	rank, members := a.opt.Rank(), len(a.opt.Members())
+	rank, members := a.opt.Rank(), min(len(a.opt.Members()), math.MaxInt8) // an announcement has one byte for it
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now, serving := time.Now(), rank > Unfit
@@ -179,10 +179,11 @@ func (a *address) take() error {
 
 func (a *address) renew() error {
 	now := time.Now()
-	if err := a.link.Renew(); err != nil {
+	hardware, err := a.link.Renew()
+	if err != nil {
 		return err
 	}
-	a.held, a.renewed = true, now
+	a.held, a.renewed, a.hardware = true, now, hardware
 	a.holders.note(a.state())
 	return nil
 }
@@ -204,12 +205,12 @@ func (a *address) release(reason string) {
 func (a *address) announce() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.held || time.Since(a.contested) > settleTime && time.Since(a.announced) < announceEvery {
+	own := a.state()
+	if !own.Holds || time.Since(a.contested) > settleTime && time.Since(a.announced) < announceEvery {
 		return
 	}
 	a.announced = time.Now()
-	own := a.state()
-	if err := a.link.Announce(uint8(own.Rank), int8(min(own.Reach, math.MaxInt8))); err != nil {
+	if err := a.link.Announce(uint8(own.Rank), int8(own.Reach)); err != nil {
 		a.log.Warn("cannot announce the virtual IP", "error", err)
 	}
 }
@@ -230,7 +231,8 @@ func (a *address) receive(from Message) Message {
 }
 
 func (a *address) state() Message {
-	m := Message{Address: a.ip, Member: a.opt.Self, Holds: a.held, Reach: a.reach}
+	holds := a.held && time.Since(a.renewed) < link.Lifetime // after a pause, the next step releases it
+	m := Message{Address: a.ip, Member: a.opt.Self, Holds: holds, Reach: a.reach, Hardware: a.hardware}
 	if a.retired == 0 && a.failing.IsZero() { // otherwise it would not take the address
 		m.Rank = a.rank
 	}

@@ -17,7 +17,7 @@ import (
 
 // Link is one virtual IP at a network interface. See [link.Address].
 type Link interface {
-	Renew() error
+	Renew() (hardware string, err error)
 	Remove() error
 	Announce(rank uint8, reach int8) error
 	Probe(rank uint8) error
@@ -64,6 +64,8 @@ type Message struct {
 	Rank  Rank `json:",omitempty"`
 	// Reach is the lowest number of other members that the sender has seen lately, as the holder.
 	Reach int
+	// Hardware is the holder's MAC address. Earlier releases send none.
+	Hardware string `json:",omitempty"`
 }
 
 // Manager runs the virtual IPs of one member.

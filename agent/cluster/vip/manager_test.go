@@ -57,7 +57,7 @@ func (m *machine) ifAlive(f func()) error {
 	return nil
 }
 
-func (m *machine) Renew() (err error) {
+func (m *machine) Renew() (_ string, err error) {
 	dead := m.ifAlive(func() {
 		if m.linkDown {
 			err = errors.New("the link is down")
@@ -65,13 +65,13 @@ func (m *machine) Renew() (err error) {
 			m.expires = time.Now().Add(link.Lifetime)
 		}
 	})
-	return errors.Join(dead, err)
+	return m.hardware, errors.Join(dead, err)
 }
 
 func (m *machine) Remove() error { return m.ifAlive(func() { m.expires = time.Time{} }) }
 
 func (m *machine) Announce(rank uint8, reach int8) error {
-	m.broadcast(link.Claim{Holds: true, Rank: rank, Reach: reach})
+	m.broadcast(link.Claim{Holds: true, Rank: rank, Reach: reach, Hardware: m.hardware})
 	return m.ifAlive(func() {
 		if m.segment == 0 {
 			m.net.gateway = m
@@ -84,7 +84,6 @@ func (m *machine) broadcast(c link.Claim) {
 	m.net.change(func() {
 		for _, o := range m.net.machines {
 			if o != m && o.segment == m.segment && !m.killed {
-				c.Sender, c.Receiver = m.hardware, o.hardware
 				select {
 				case o.socket <- c:
 				default:
@@ -339,18 +338,36 @@ func TestHoldersBehindAFirewallAgree(t *testing.T) {
 	}
 }
 
-// Names and hardware addresses are in opposite orders, so the two ways to decide have different winners.
+// Heartbeats return some time after ARP, as they wait for gossip. Names and MAC addresses are in opposite orders.
 func TestOnlyOneOfTwoEqualHoldersYields(t *testing.T) {
-	for i := range 40 {
+	for delay := time.Duration(0); delay < 2*time.Second; delay += 50 * time.Millisecond {
 		simulate(t, func(t *testing.T, n *network, _ *machine) {
-			n.change(func() { n.machines[2].killed, n.machines[2].unserving, n.machines[0].firewalled = true, true, i%2 == 0 })
-			time.Sleep(2 * reachWindow)
-			n.splitAndHeal(n.machines[0], 4*time.Second) // both still announce often
+			apart, gone := n.machines[0], n.machines[2]
+			n.change(func() { gone.killed, gone.unserving, apart.firewalled = true, true, true })
+			time.Sleep(5 * time.Second)
+			n.splitAndHeal(apart, 4*time.Second) // one still announces often
 			before := n.moves()
-			if n.holderAfter(announceEvery + 3*time.Second); n.moves() != before {
-				t.Error("both holders have yielded")
+			time.Sleep(delay)
+			n.change(func() { apart.firewalled = false })
+			if n.holderAfter(2 * time.Second); n.moves() != before {
+				t.Errorf("both holders have yielded, with a delay of %s", delay)
 			}
 		})
+	}
+}
+
+func TestBeats(t *testing.T) {
+	for name, c := range map[string]struct{ winner, loser Message }{
+		"rank":                   {Message{Rank: Fit, Hardware: "2"}, Message{Rank: Alone, Reach: 2, Hardware: "1"}},
+		"one does not serve":     {Message{Rank: Alone, Hardware: "2"}, Message{Rank: Unfit, Reach: 2, Hardware: "1"}},
+		"reach":                  {Message{Rank: Fit, Reach: 1, Hardware: "2"}, Message{Rank: Fit, Hardware: "1"}},
+		"MAC address":            {Message{Member: "b", Hardware: "1"}, Message{Member: "a", Hardware: "2"}},
+		"earlier release, reach": {Message{Reach: 2}, Message{Rank: Fit, Reach: 1, Hardware: "1"}},
+		"earlier release, name":  {Message{Member: "a", Rank: Fit, Hardware: "1"}, Message{Member: "b"}},
+	} {
+		if !c.winner.beats(c.loser) || c.loser.beats(c.winner) {
+			t.Errorf("%s: %+v is not the only winner", name, c.winner)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package vip
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -10,62 +11,56 @@ import (
 // beats decides between two holders. Of equal ranks, the larger side of a partition wins, since it is
 // likelier to have the users.
 func (m Message) beats(other Message) bool {
-	if m.Rank != other.Rank && min(m.Rank, other.Rank) != Unfit {
+	earlier := m.Hardware == "" || other.Hardware == "" // one is of an earlier release, and both must use its order
+	switch {
+	case m.Rank != other.Rank && (!earlier || min(m.Rank, other.Rank) != Unfit):
 		return m.Rank > other.Rank
-	}
-	if m.Reach != other.Reach {
+	case m.Reach != other.Reach:
 		return m.Reach > other.Reach
+	case earlier:
+		return m.Member < other.Member
 	}
-	return m.Member < other.Member
+	return m.Hardware < other.Hardware // an announcement has no name
 }
 
-// meet decides between this holder and one that has replied to its heartbeat. The other's own
-// heartbeats would not do: one can arrive after its sender has handed the address over.
+// meet decides between this holder and one that has announced the address or replied to a heartbeat.
+// The other's own heartbeats would not do: one can arrive after its sender has handed the address over.
 func (a *address) meet(other Message) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.contested = time.Now()
+	a.contested = time.Now() // a holder that stays announces often, so that the other hears it
 	if a.held && other.beats(a.state()) {
-		a.release(other.Member + " holds it too")
-		a.holders.note(other)
+		a.release(cmp.Or(other.Member, "a member at "+other.Hardware) + " holds it too")
+		if other.Member != "" {
+			a.holders.note(other)
+		}
 	}
 }
 
-// listen has a holder hear the members that it cannot ask. It starts anew at intervals, since the interface can change.
+// listen passes the probes and announcements of other members to hear while this member holds the address.
+// They arrive even from members that it cannot reach. It starts anew at intervals, since the interface can change.
 func (a *address) listen(ctx context.Context) {
 	for ctx.Err() == nil {
-		round, cancel := context.WithTimeout(ctx, link.Lifetime)
-		if !a.describe().Held || a.link.Listen(round, a.hear) != nil { // after an error the renewal fails too, and says why
+		if !a.describe().Held {
 			sleep(ctx, tick)
+			continue
+		}
+		round, cancel := context.WithTimeout(ctx, link.Lifetime)
+		if err := a.link.Listen(round, a.hear); err != nil {
+			sleep(ctx, tick) // the renewal fails too, and logs why
 		}
 		cancel()
 	}
 }
 
-// rivalry is the time in which another holder has kept announcing the address.
-type rivalry struct{ first, last time.Time }
-
-// hear notes a probe, or decides between this holder and one that has announced the address.
-//
-// It gives meet the time to decide first. Between equals, names decide there and hardware addresses here,
-// so otherwise both holders could yield.
 func (a *address) hear(c link.Claim) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if !c.Holds {
-		a.prober = max(a.prober, Rank(c.Rank))
+	if c.Holds {
+		a.meet(Message{Address: a.ip, Holds: true, Rank: Rank(c.Rank), Reach: int(c.Reach), Hardware: c.Hardware})
 		return
 	}
-	now := time.Now()
-	if now.Sub(a.rivalry.last) > link.Lifetime {
-		a.rivalry.first = now
-	}
-	a.rivalry.last, a.contested = now, now // so this holder announces often, and the other hears it
-	other, own := Message{Member: c.Sender, Rank: Rank(c.Rank), Reach: int(c.Reach)}, a.state()
-	own.Member = c.Receiver
-	if a.held && now.Sub(a.rivalry.first) > grace && other.beats(own) {
-		a.release("a member at " + c.Sender + " holds it too, and cannot be reached")
-	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.prober = max(a.prober, Rank(c.Rank))
 }
 
 // takeProber returns the highest rank that has probed since the last call.

@@ -100,12 +100,16 @@ func addresses() (all []netlink.Addr, err error) {
 	return all, err
 }
 
-// Renew adds the address, or keeps it for another Lifetime.
-func (a *Address) Renew() error {
+// Renew adds the address, or keeps it for another Lifetime. It returns the interface's MAC address.
+func (a *Address) Renew() (hardware string, err error) {
 	at, err := a.running()
 	if err != nil {
-		return err
+		return "", err
 	}
+	return at.HardwareAddr.String(), a.add(at)
+}
+
+func (a *Address) add(at *net.Interface) error {
 	if a.routed {
 		if err := a.checkRouted(at); err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 
 // Address is one virtual IP at a network interface.
 type Address interface {
-	Renew() error
+	Renew() (hardware string, err error)
 	Remove() error
 	Announce(rank uint8, reach int8) error
 	Probe(rank uint8) error

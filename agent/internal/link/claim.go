@@ -7,6 +7,6 @@ type Claim struct {
 	// Rank and Reach are the numbers that the sender has passed to Probe or Announce.
 	Rank  uint8
 	Reach int8
-	// Sender is the hardware address of the holder, and Receiver that of this machine.
-	Sender, Receiver string
+	// Hardware is the MAC address of a holder.
+	Hardware string
 }

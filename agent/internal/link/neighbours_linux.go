@@ -70,10 +70,10 @@ func (a *Address) dial() (neighbours, error) {
 	types.SetAll(true)
 	types.Accept(ipv6.ICMPTypeNeighborSolicitation)
 	types.Accept(ipv6.ICMPTypeNeighborAdvertisement)
-	if err := errors.Join(c.SetICMPFilter(&types), c.SetControlMessage(ipv6.FlagHopLimit, true)); err != nil {
+	if err := errors.Join(c.SetICMPFilter(&types), c.SetControlMessage(ipv6.FlagHopLimit|ipv6.FlagInterface, true)); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	return ndpNeighbours{c, ip, at.HardwareAddr}, nil
+	return ndpNeighbours{c, ip, at.HardwareAddr, at.Index}, nil
 }
 
 // Announce tells the network that the address is at this machine. Another holder that listens learns rank and reach.
@@ -97,7 +97,7 @@ func (a *Address) Probe(rank uint8) (err error) {
 			return err
 		}
 		holder := ""
-		if err := listen(n, func(h heard) bool { holder = h.Sender; return !h.Holds }); err != nil {
+		if err := listen(n, func(h heard) bool { holder = h.Hardware; return !h.Holds }); err != nil {
 			return err
 		}
 		if holder != "" {
@@ -173,17 +173,20 @@ func (n arpNeighbours) parse(b []byte) (h heard) {
 		return heard{}
 	}
 	if p.SenderIP == n.ip {
-		h.Claim = Claim{Holds: true, Sender: p.SenderHardwareAddr.String(), Receiver: n.own.String()}
+		h.Holds, h.Hardware = true, p.SenderHardwareAddr.String()
 	}
-	h.readMark(p.TargetHardwareAddr)
+	if p.Operation == arp.OperationRequest { // a reply can only repeat the mark of a request
+		h.readMark(p.TargetHardwareAddr)
+	}
 	return h
 }
 
 // ndpNeighbours sends the solicitations and advertisements of RFC 4861.
 type ndpNeighbours struct {
 	*ndp.Conn
-	ip  netip.Addr
-	own net.HardwareAddr
+	ip    netip.Addr
+	own   net.HardwareAddr
+	index int // of the interface
 }
 
 func (n ndpNeighbours) announce(marked []byte) error {
@@ -206,8 +209,12 @@ func (n ndpNeighbours) options(own ndp.Direction, marked []byte) []ndp.Option {
 
 func (n ndpNeighbours) next() (heard, error) {
 	m, header, _, err := n.ReadFrom()
-	if err != nil || header == nil || header.HopLimit != ndp.HopLimit { // a router has forwarded it, so anyone can have sent it
+	if err != nil || header == nil {
 		return heard{}, err
+	}
+	// The socket also gets the packets of other interfaces, and those that a router has forwarded.
+	if header.IfIndex != n.index || header.HopLimit != ndp.HopLimit {
+		return heard{}, nil
 	}
 	return n.parse(m), nil
 }
@@ -227,7 +234,7 @@ func (n ndpNeighbours) parse(m ndp.Message) (h heard) {
 				return heard{}
 			}
 			if isAd {
-				h.Holds, h.Sender, h.Receiver = true, o.Addr.String(), n.own.String()
+				h.Holds, h.Hardware = true, o.Addr.String()
 			}
 		case *ndp.RawOption:
 			if o.Type == markOption {

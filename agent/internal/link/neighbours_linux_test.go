@@ -56,18 +56,18 @@ func parseNDP(b []byte) heard {
 }
 
 func TestParse(t *testing.T) {
-	const other, own = "02:00:00:00:00:02", "02:00:00:00:00:01"
+	const other = "02:00:00:00:00:02"
 	for name, c := range map[string]struct {
 		holds bool
 		from  net.HardwareAddr
 		mark  string
 		want  heard
 	}{
-		"a probe, in all releases": {false, otherMAC, "RNDL\x00\x04", heard{Claim{Rank: 4}, true}},
-		"an announcement":          {true, otherMAC, string(marked(2, -1)), heard{Claim{true, 2, -1, other, own}, true}},
-		"a holder without a mark":  {true, otherMAC, "\x00\x00\x00\x00\x00\x00", heard{Claim{true, 0, 0, other, own}, false}},
-		"a user's question":        {false, otherMAC, "\x00\x00\x00\x00\x00\x00", heard{}},
-		"this machine's own":       {true, ownMAC, string(marked(4, 2)), heard{}},
+		"a probe":                 {false, otherMAC, "RNDL\x00\x04", heard{Claim{Rank: 4}, true}},
+		"an announcement":         {true, otherMAC, string(marked(2, -1)), heard{Claim{true, 2, -1, other}, true}},
+		"a holder without a mark": {true, otherMAC, "\x00\x00\x00\x00\x00\x00", heard{Claim{true, 0, 0, other}, false}},
+		"a user's question":       {false, otherMAC, "\x00\x00\x00\x00\x00\x00", heard{}},
+		"this machine's own":      {true, ownMAC, string(marked(4, 2)), heard{}},
 	} {
 		v4, v6 := packets(t, c.holds, c.from, []byte(c.mark))
 		if a, n := overARP.parse(v4), parseNDP(v6); a != c.want || n != c.want {
@@ -76,7 +76,16 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestForwardedAnnouncementIsIgnored(t *testing.T) {
+func TestMarkInAReplyIsIgnored(t *testing.T) {
+	reply, _ := packets(t, true, otherMAC, marked(4, 2))
+	reply[7] = byte(arp.OperationReply)
+	if h := overARP.parse(reply); h.member || !h.Holds {
+		t.Errorf("%+v", h)
+	}
+}
+
+// The ranks tell the announcements apart: 2 on eth0, 3 on eth1, and 4 as if a router had forwarded it.
+func TestOnlyNeighboursAreHeard(t *testing.T) {
 	needtest.Namespaces(t)
 	network, err := lan.New(2)
 	if err != nil {
@@ -87,32 +96,44 @@ func TestForwardedAnnouncementIsIgnored(t *testing.T) {
 			t.Error(err)
 		}
 	}()
+	if err := errors.Join(
+		network.Hosts[1].IP("link add eth1 up type veth peer name eth1 netns "+network.Hosts[0].Namespace, "address add fd01::1/64 dev eth1 nodad"),
+		network.Hosts[0].IP("link set eth1 up"),
+	); err != nil {
+		t.Fatal(err)
+	}
 	a := &Address{prefix: netip.PrefixFrom(overNDP.ip, 64), device: "eth0"}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var ranks []uint8
-	var listener sync.WaitGroup
-	listener.Go(func() {
-		_ = poll(ctx, network.Hosts[0], func() error {
-			return a.Listen(ctx, func(c Claim) {
-				if ranks = append(ranks, c.Rank); len(ranks) == 4 {
+	elsewhere := &Address{prefix: a.prefix, device: "eth1"}
+	sending, stop := context.WithCancel(t.Context())
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	defer stop()
+	sender.Go(func() {
+		t.Log("the sender's last error:", poll(sending, network.Hosts[1], func() error {
+			n, err := a.dial()
+			if err != nil {
+				return err
+			}
+			from := n.(ndpNeighbours)
+			forged := &ndp.NeighborAdvertisement{TargetAddress: from.ip, Options: from.options(ndp.Target, marked(4, 0))}
+			err = from.WriteTo(forged, &ipv6.ControlMessage{HopLimit: ndp.HopLimit - 1, IfIndex: from.index}, netip.IPv6LinkLocalAllNodes())
+			return errors.Join(err, n.Close(), elsewhere.Announce(3, 0), a.Announce(2, 0))
+		}))
+	})
+	for at, want := range map[*Address][]uint8{a: {2, 2, 2}, elsewhere: {3, 3, 3}} {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		var ranks []uint8
+		err := poll(ctx, network.Hosts[0], func() error {
+			return at.Listen(ctx, func(c Claim) {
+				if ranks = append(ranks, c.Rank); len(ranks) == len(want) {
 					cancel()
 				}
 			})
 		})
-	})
-	err = poll(ctx, network.Hosts[1], func() error {
-		n, err := a.dial()
-		if err != nil {
-			return err
+		cancel()
+		if !slices.Equal(ranks[:min(len(ranks), len(want))], want) {
+			t.Errorf("%s has heard the ranks %v, want %v; error: %v", at.device, ranks, want, err)
 		}
-		from := n.(ndpNeighbours)
-		forged := &ndp.NeighborAdvertisement{TargetAddress: from.ip, Options: from.options(ndp.Target, marked(4, 0))}
-		return errors.Join(from.WriteTo(forged, &ipv6.ControlMessage{HopLimit: ndp.HopLimit - 1}, netip.IPv6LinkLocalAllNodes()), n.Close(), a.Announce(2, 0))
-	})
-	listener.Wait()
-	if len(ranks) == 0 || slices.Contains(ranks, 4) {
-		t.Errorf("heard the ranks %v, want only the neighbour's; the sender's last error: %v", ranks, err)
 	}
 }
 
@@ -136,7 +157,7 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, h := range []heard{overARP.parse(b), parseNDP(b)} {
-			if h.Sender == ownMAC.String() || !h.member && (h.Rank != 0 || h.Reach != 0) {
+			if h.Hardware == ownMAC.String() || !h.member && (h.Rank != 0 || h.Reach != 0) {
 				t.Errorf("%+v", h)
 			}
 		}

@@ -26,7 +26,7 @@ const (
 	// settleTime is how long the kernel of a former holder may still answer for the address.
 	settleTime    = 2 * link.Lifetime
 	vacantAfter   = 10 * time.Second // longer than a failover or an election
-	announceEvery = 10 * time.Second
+	announceEvery = 3 * time.Second  // after a partition, clients and other holders wait for it
 	reachWindow   = time.Minute
 	// rankDelay is how much longer a member waits for a free address than one of the next higher rank.
 	rankDelay = 250 * time.Millisecond

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"syscall"
+	"time"
 )
 
 // Place is where an agent listens, and an application beside it.
@@ -53,8 +55,7 @@ func DefaultPlaces(n int) ([]Place, error) {
 }
 
 // FreePlaces returns n places that are not in use, each with its own address, or all at
-// 127.0.0.1 if the system has no other loopback address. They are selected from millions, so
-// that two processes hardly get the same, and checked. The ports are not Rondel's defaults,
+// 127.0.0.1 if the system has no other loopback address. The ports are not Rondel's defaults,
 // which another agent may have open on all addresses.
 func FreePlaces(n int) ([]Place, error) {
 	places, err := choose(func() []Place {
@@ -100,11 +101,27 @@ func choose(next func() []Place) ([]Place, error) {
 	var err error
 	for range 50 {
 		places := next()
+		if err = reserve(places); err != nil {
+			continue
+		}
 		if err = checkFree(places); err == nil {
 			return places, nil
 		}
 	}
 	return nil, fmt.Errorf("no free loopback addresses: %w", err)
+}
+
+// reserve keeps all processes from choosing the places again until their programs have had time to listen.
+// It occupies a UDP port that those do not use.
+func reserve(places []Place) error {
+	for _, p := range places {
+		c, err := net.ListenPacket("udp", p.App())
+		if err != nil {
+			return err
+		}
+		time.AfterFunc(time.Minute, func() { _ = c.Close() })
+	}
+	return nil
 }
 
 // randomPort returns a port below those that systems give to outgoing connections.
@@ -138,6 +155,10 @@ func checkFree(places []Place) error {
 // program, it has all files of this one open: a listener that is closed in that time goes
 // on accepting connections.
 func WithoutForks(f func() error) error {
+	// At its first use of a process, package os tests the kernel with a fork that ignores the lock.
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		_ = self.Release() // it fails only on Windows, which has no forks
+	}
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	return f()

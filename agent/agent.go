@@ -166,7 +166,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		return nil, err
 	}
 	opened = append(opened, a.Sessions)
-	a.Cluster, err = cluster.New(cluster.Options{
+	a.Cluster, err = cluster.New(ctx, cluster.Options{
 		Config: &a.config, Dir: a.dir, Keyring: a.keyring, Transport: a.transport, Gossip: env.Gossip, Protocol: env.Protocol,
 		HTTPPort: a.API.Port(), ProxyPort: ports.Advertised(), RedisPort: redisPort(cfg, a.redisPort), Roster: roster, Catalog: all, Sessions: a.Sessions, Log: log,
 		VirtualIPs: a.virtualIPs,
@@ -182,10 +182,6 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		Self: a.dir.ID, Address: a.Cluster.Gossip.Self().Addr.String(), Config: &a.config, Catalog: all, Others: a.Cluster.Gossip,
 		Members: roster.Targets, Own: a.own, Spool: bodies, Log: log,
 		Traffic: func(ctx context.Context, id string) (api.ServiceTraffic, error) { return a.Frontend.Traffic(ctx, id) },
-		IsMixed: func() bool {
-			t := a.Sessions.View().Table
-			return t.Epoch > 0 && !t.Speaks(member.Protocol3)
-		},
 	})
 	if err != nil {
 		return nil, err

@@ -12,7 +12,6 @@ import (
 	"github.com/rondel-project/rondel/agent/cluster/vip"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/link"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 )
@@ -28,14 +27,7 @@ func (a *Agent) addVirtualIPs(cfg config.Runtime, roster *cluster.Roster, log hc
 	a.virtualIPs = vip.New(vip.Options{
 		Self: cfg.Node.Name, Links: links, Log: log,
 		Rank: a.rank, Vacate: func(ctx context.Context, ip netip.Addr) func() { return a.Frontend.Vacate(ctx, ip) },
-		Members: func() (list []rpc.Target) {
-			for _, m := range roster.Others() {
-				if m.Protocols.Newest() >= member.Protocol3 {
-					list = append(list, rpc.Target{Name: m.Name, Addr: m.RPC().String()})
-				}
-			}
-			return list
-		},
+		Members: roster.Targets,
 		Ask: func(ctx context.Context, to rpc.Target, m vip.Message) (vip.Message, error) {
 			return rpc.Ask[vip.Message](ctx, a.transport, to.Addr, rpc.VirtualIP, m)
 		},

@@ -26,8 +26,7 @@ var ErrMalformed = errors.New("malformed record")
 
 const (
 	instanceFormat = 1
-	// ownAgentFormat adds the socket, for instances that need their own agent. An agent of
-	// Protocol2 rejects it, and so never sends them HTTP over TCP.
+	// ownAgentFormat adds the socket, for instances that need their own agent.
 	ownAgentFormat = 2
 	memberFormat   = 1
 
@@ -72,7 +71,6 @@ func encodeInstance(i Instance) []byte {
 }
 
 // AsAway returns the record of an instance whose agent is about to return, or nil if no user would wait for it.
-// Agents of earlier releases read it as maintenance.
 func AsAway(record []byte) []byte {
 	i, err := decodeInstance(record)
 	if err != nil || i.Maintenance || i.Moved {
@@ -81,9 +79,6 @@ func AsAway(record []byte) []byte {
 	i.Away, i.Reason = true, "its agent is stopping or starting"
 	return encodeInstance(i)
 }
-
-// NeedsProtocol3 reports whether agents of Protocol2 cannot read the record of an instance.
-func NeedsProtocol3(record []byte) bool { return len(record) > 0 && record[0] == ownAgentFormat }
 
 // decoder reads records.
 type decoder struct{ *codec.Reader }
@@ -198,13 +193,13 @@ func (m MemberRecord) Encode() []byte {
 		b = binary.AppendUvarint(b, uint64(max(c.Sessions, 0)))
 		b = binary.AppendUvarint(b, uint64(max(c.Since, 0)))
 	}
-	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings)+len(m.Outcomes) > 0 { // readers of Protocol2 stop before them
+	if warnings := m.Warnings[:min(len(m.Warnings), maxWarnings)]; len(warnings)+len(m.Outcomes) > 0 {
 		b = binary.AppendUvarint(b, uint64(len(warnings)))
 		for _, w := range warnings {
 			b = binary.AppendUvarint(codec.AppendBytes(b, w.Text[:min(len(w.Text), maxWarningLen)]), w.Count)
 		}
 	}
-	if rows := m.Outcomes[:min(len(m.Outcomes), outcomes.MaxRows)]; len(rows) > 0 { // readers of Protocol3 stop before them
+	if rows := m.Outcomes[:min(len(m.Outcomes), outcomes.MaxRows)]; len(rows) > 0 {
 		b = binary.AppendUvarint(b, uint64(len(rows)))
 		for _, r := range rows {
 			b = codec.AppendBytes(codec.AppendBytes(codec.AppendBytes(b, r.Service), string(r.Member)), r.Instance)

@@ -91,7 +91,7 @@ func (l *Local) Deploy(now, next api.ServiceRegistration, found string, switched
 			n := o.proven(next, found)
 			n.given = l.moved(o.given, placeOf(next))
 			if r, _ := Complete(inherit(n.given, l.defaults)); !slices.Equal(r.Checks, next.Checks) {
-				n.given.Checks = check.Portable(next.Checks) // those of the service name the old port
+				n.given.Checks = slices.Clone(next.Checks) // those of the service name the old port
 			}
 			return n, nil
 		})

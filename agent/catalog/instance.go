@@ -70,7 +70,7 @@ type Instance struct {
 	Socket     string // a unix socket, instead of Address and Port
 	Weight     int
 	Backup     bool
-	ByAPI      bool // its address was registered or deployed, so its agent's files do not name it; older agents do not say
+	ByAPI      bool // its address was registered or deployed, so its agent's files do not name it
 
 	Protocol       string        // one of the protocols above
 	SendProxy      string        // which PROXY header its connections begin with: "", v1 or v2

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -81,20 +80,21 @@ type Cluster struct {
 	catalog *catalog.Catalog
 	keyring *Keyring
 	leaving atomic.Bool
+	offered member.Protocols
 
 	virtualIPs *vip.Manager
 	recovering atomic.Bool // by a request to this member
 }
 
-// New binds the gossip port and opens the Raft log. No other agent hears of this one
+// New binds the gossip port and opens the Raft log. No other agent lists this one
 // before Gossip runs.
-func New(o Options) (_ *Cluster, err error) {
+func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 	cfg := o.Config.Get()
 	first := firstCluster(*cfg, o.Sessions.BackendID())
 	if err := ring.NewDraft(&ring.Table{}).PutEntries(first.Entries); err != nil {
 		return nil, fmt.Errorf("bootstrap_config: %w", err)
 	}
-	c := &Cluster{started: time.Now(), config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs}
+	c := &Cluster{started: time.Now(), config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs, offered: offeredProtocols(o)}
 	known, err := o.Dir.ClusterID()
 	if err != nil {
 		return nil, err
@@ -104,13 +104,16 @@ func New(o Options) (_ *Cluster, err error) {
 		Meta: member.Meta{
 			Cluster: known, ID: o.Dir.ID, Boot: o.Dir.Boot, RPCPort: netip.MustParseAddrPort(o.Transport.Addr().String()).Port(), HTTPPort: o.HTTPPort, ProxyPort: o.ProxyPort, RedisPort: o.RedisPort,
 			Expect: uint16(cfg.Join.BootstrapExpect), Witness: cfg.Node.Witness, Version: version.Get().Version,
-			Protocols: member.Protocols{Min: member.OldestProtocol, Max: cmp.Or(o.Protocol, member.NewestProtocol)},
+			Protocols: c.offered,
 		},
 		Bind: cfg.Network.Gossip, Advertise: cfg.Network.Advertise, Network: o.Gossip,
 		Keyring: o.Keyring.Keyring, DataDir: cfg.Node.DataDir, Log: o.Log, OnEvent: c.onMember, OnRecord: c.setRecord,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%w (choose another port with -gossip-port, another address with -bind)", err)
+	}
+	if err := c.checkFullStop(ctx); err != nil {
+		return nil, errors.Join(err, c.Gossip.Close())
 	}
 	o.Roster.Set(c.Gossip.Members(), c.Gossip.Pruned())
 	c.setMember(c.Gossip.Self())
@@ -160,7 +163,8 @@ func (c *Cluster) Close() error { return errors.Join(c.Raft.Close(), c.Gossip.Cl
 // Hello returns how this agent introduces itself to others. Before the first table, the
 // cluster's id comes from gossip, which admits no strangers.
 func (c *Cluster) Hello() wire.Hello {
-	h := wire.Hello{ID: c.Self, Name: c.config.Get().Node.Name, Boot: c.Boot, Cluster: c.Sessions.View().Table.Cluster}
+	t := c.Sessions.View().Table
+	h := wire.Hello{ID: c.Self, Name: c.config.Get().Node.Name, Boot: c.Boot, Cluster: t.Cluster, Protocols: c.protocols(t)}
 	if h.Cluster == ([16]byte{}) {
 		h.Cluster = c.Roster.Cluster()
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// conditionKey names the record in gossip. Agents of member.Protocol2 pass it on unread.
+	// conditionKey names the record in gossip.
 	conditionKey   = "c"
 	maxCondition   = 16 << 10 // bytes
 	conditionEvery = time.Second

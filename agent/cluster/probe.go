@@ -32,9 +32,14 @@ type probeTarget struct {
 }
 
 func (c *prober) handle(raft *consensus.Node, bootstrap *consensus.Bootstrap) {
-	c.transport.HandleCall(rpc.Probe, func(_ context.Context, _ wire.Hello, cluster []byte) ([]byte, error) {
+	c.transport.HandleCall(rpc.Probe, func(_ context.Context, from wire.Hello, cluster []byte) ([]byte, error) {
+		own := c.roster.Cluster()
+		// A leader adds an agent that answers. Gossip may have rejected that leader's cluster as too old.
+		if _, known := c.roster.Member(from.ID); !known && own == [16]byte{} {
+			return nil, errors.New("this agent has not joined the cluster")
+		}
 		// A connection may be from before a recovery, which has made this agent a member of a new cluster.
-		if own := c.roster.Cluster(); len(cluster) == len(own) && own != [16]byte{} && [16]byte(cluster) != [16]byte{} && [16]byte(cluster) != own {
+		if len(cluster) == len(own) && own != [16]byte{} && [16]byte(cluster) != [16]byte{} && [16]byte(cluster) != own {
 			return nil, errors.New("this agent belongs to another cluster")
 		}
 		return c.boot[:], nil

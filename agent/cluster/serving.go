@@ -44,6 +44,8 @@ func (c *Cluster) NoSessions() string {
 		return c.Unformed() + "; if a majority of its voters is lost, run `rondel operator raft recover` on a remaining member, which loses the sessions that only those have"
 	case v.Table.Epoch == 0:
 		return c.Unformed()
+	case v.Table.IsOutdated():
+		return "this agent has the data of an earlier release, and serves no sessions until a majority of the voters runs this version" + survival{c}.recoveryAdvice()
 	case !hasLeader:
 		return "this agent cannot serve sessions without a leader" + survival{c}.recoveryAdvice()
 	case v.Self.Num == 0:

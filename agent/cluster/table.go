@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 )
@@ -42,10 +44,10 @@ func (c *Cluster) followTable(ctx context.Context) error {
 		cfg, reloaded := c.config.Watch()
 		v := c.Sessions.View()
 		if t := v.Table; t.Epoch > 0 {
-			c.Gossip.UpdateMeta(func(m *member.Meta) {
-				m.Cluster = t.Cluster
-				m.Protocols.Min = t.Protocol() // agents that cannot read the table are rejected
-			})
+			if t.IsOutdated() && t.Names(v.Self) { // the cluster has only just formed, with agents of several releases
+				return fmt.Errorf("%w: the cluster speaks protocol %d, and this agent %s: upgrade its other agents", gossip.ErrVersion, t.Protocol(), c.offered)
+			}
+			c.Gossip.UpdateMeta(func(m *member.Meta) { m.Cluster, m.Protocols = t.Cluster, c.protocols(t) })
 			if v.Self.Num != 0 && compared != cfg { // else the table may be an old one
 				compared = cfg
 				for _, d := range c.Differences() {

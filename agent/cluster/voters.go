@@ -67,7 +67,7 @@ func isMoving(list []consensus.Server) bool {
 
 // canMoveVote reports whether a member that stays could take a vote, or has just got one.
 func canMoveVote(t *ring.Table, list []consensus.Server, r *Roster) bool {
-	return t.Speaks(member.Protocol3) && slices.ContainsFunc(t.Members, func(m ring.Member) bool {
+	return slices.ContainsFunc(t.Members, func(m ring.Member) bool {
 		known, _ := r.Member(m.ID)
 		stays := m.ID != r.self && known.Status == member.Alive && (m.State == ring.Up || m.State == ring.Joining)
 		return stays && (isMoving(list) || !votes(list, m.ID))

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/catalog"
-	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/api"
 )
@@ -78,7 +77,7 @@ func ParseServices(name string, text []byte) ([]api.ServiceRegistration, error) 
 		r := l.onlyWritten(s)
 		r.Name = complete.Name
 		if r.Checks != nil {
-			r.Checks = check.Portable(complete.Checks)
+			r.Checks = complete.Checks
 		}
 		out = append(out, r)
 	}

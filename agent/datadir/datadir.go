@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -41,8 +42,11 @@ type Dir struct {
 	path string // "": everything is in memory
 	lock *os.File
 
-	format    member.Protocol // in the format file; zero: there is none
-	migrating bool            // converted from format 1, and not committed
+	outdated  bool // see IsOutdated
+	migrating bool // converted from format 1, and not committed
+
+	mu     sync.Mutex      // guards format once the directory is open
+	format member.Protocol // in the format file; zero: there is none
 }
 
 // lockTimeout is how long an agent waits for the one before it, which responds to
@@ -89,7 +93,13 @@ func Open(ctx context.Context, path string) (_ *Dir, err error) {
 	if err := d.migrate(); err != nil {
 		return nil, err
 	}
+	d.outdated = d.migrating || d.format < member.OldestProtocol && (d.has(Cluster) || d.has(Table))
 	return d, nil
+}
+
+func (d *Dir) has(name string) bool {
+	_, err := os.Stat(d.Path(name))
+	return err == nil
 }
 
 // awaitLock locks the directory. It returns EWOULDBLOCK if another agent keeps the lock.
@@ -114,7 +124,7 @@ func (d *Dir) nodeID() (member.ID, error) {
 	path := d.Path(NodeID)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, err := os.Stat(d.Path(Raft)); err == nil {
+		if d.has(Raft) {
 			return "", fmt.Errorf("%s is missing, but there is Raft state of some member in %s: restore the file, or move the whole directory away to start as a new member", path, d.path)
 		}
 		id := member.NewID()

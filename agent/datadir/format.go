@@ -46,6 +46,10 @@ func parseFormat(text string) (member.Protocol, error) {
 	return member.Protocol(n), nil
 }
 
+// IsOutdated reports whether Open has found a member of a cluster that spoke a protocol before
+// member.OldestProtocol. The directory keeps its format until that cluster has raised its protocol.
+func (d *Dir) IsOutdated() bool { return d.outdated }
+
 // migrate converts a locked directory of format 1. Close undoes that unless Commit comes first,
 // and so does the next Open after a crash.
 func (d *Dir) migrate() (err error) {
@@ -64,16 +68,22 @@ func (d *Dir) Commit() (migrated bool, err error) {
 	if d.path == "" {
 		return false, nil
 	}
-	// Without a migration the file can wait: a full disk must not keep a member from returning.
-	if err := d.RaiseFormat(member.Protocol2); err != nil && d.migrating {
-		return false, err
+	switch {
+	case d.migrating:
+		if err := d.RaiseFormat(member.Protocol2); err != nil {
+			return false, err
+		}
+	case !d.outdated:
+		_ = d.RaiseFormat(member.OldestProtocol) // the file can wait: a full disk must not keep a member from starting
 	}
 	migrated, d.migrating = d.migrating, false
 	return migrated, format1.RemoveOriginals(d.path)
 }
 
-// RaiseFormat records that the directory may hold data of protocol p. Calls must not overlap.
+// RaiseFormat records that the directory may hold data of protocol p.
 func (d *Dir) RaiseFormat(p member.Protocol) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if d.path == "" || p <= d.format {
 		return nil
 	}

@@ -1,6 +1,10 @@
 package datadir
 
 import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -15,4 +19,35 @@ func FuzzParseFormat(f *testing.F) {
 			t.Errorf("%q is accepted as format %d", text, p)
 		}
 	})
+}
+
+func TestOpen_findsOutdatedMembers(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		files    map[string]string
+		outdated bool
+		format   member.Protocol // after Commit
+	}{
+		"new":                    {nil, false, member.OldestProtocol},
+		"never in a cluster":     {map[string]string{Format: "2"}, false, member.OldestProtocol},
+		"format 2, with no file": {map[string]string{Cluster: ""}, true, 0},
+		"format 3":               {map[string]string{Format: "3", Table: ""}, true, member.Protocol3},
+		"the previous release":   {map[string]string{Format: fmt.Sprint(member.OldestProtocol), Cluster: ""}, false, member.OldestProtocol},
+	} {
+		path := t.TempDir()
+		for file, text := range tc.files {
+			if err := os.WriteFile(filepath.Join(path, file), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		d, err := Open(t.Context(), path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = d.Commit()
+		format, readErr := d.readFormat()
+		if err := errors.Join(err, readErr, d.Close()); err != nil || d.IsOutdated() != tc.outdated || format != tc.format {
+			t.Errorf("%s: outdated %v, format %d, %v", name, d.IsOutdated(), format, err)
+		}
+	}
 }

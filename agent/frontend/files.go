@@ -37,9 +37,6 @@ type filePeers struct {
 func (p *filePeers) IsSelf(m member.ID) bool { return m == p.f.self }
 
 func (p *filePeers) ReadFile(m member.ID, q files.Query) (part files.Part, err error) {
-	if !p.f.sessions.View().Table.Speaks(member.Protocol3) {
-		return part, errors.ErrUnsupported
-	}
 	reply, err := p.call(m, q)
 	var coded *wire.CodedError
 	switch {

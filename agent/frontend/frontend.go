@@ -140,8 +140,7 @@ func New(o Options) (_ *Frontend, err error) {
 	if f.authority, err = newAuthority(o, f.certificates.store); err != nil {
 		return nil, err
 	}
-	mayShare := func() bool { return o.Sessions.View().Table.Speaks(member.Protocol3) }
-	f.tunnels = tunnel.NewClient(o.Transport, mayShare, func(m member.ID) { f.proxy.Recall(m) })
+	f.tunnels = tunnel.NewClient(o.Transport, func(m member.ID) { f.proxy.Recall(m) })
 	sessions := proxySessions{o.Sessions}
 	f.Keys = affinity.NewKeys(sessions)
 	f.proxy, err = proxy.New(proxy.Options{

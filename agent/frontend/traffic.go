@@ -87,11 +87,7 @@ func (f *Frontend) handleTraffic() {
 func (f *Frontend) otherTraffic(ctx context.Context, q trafficQuestion) []rpc.Reply[traffic] {
 	all := rpc.AskAll[traffic](ctx, f.transport, f.members.Targets(), rpc.Traffic, q)
 	for i := range all {
-		var coded *wire.CodedError
-		switch err := all[i].Err; {
-		case errors.Is(err, syscall.ECONNREFUSED): // its process has ended, and its requests with it
-			all[i].Err = nil
-		case errors.As(err, &coded) && coded.Code == wire.CodeUnknownMethod: // an older version
+		if errors.Is(all[i].Err, syscall.ECONNREFUSED) { // its process has ended, and its requests with it
 			all[i].Err = nil
 		}
 	}

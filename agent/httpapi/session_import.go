@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/httpapi/jsontext"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/api"
 )
@@ -82,7 +81,7 @@ func (s *Server) sessionImport(p *parameters) (*session.Request, error) {
 	}
 	switch {
 	case req.ID.IsKey():
-		if err := s.checkImportedKey(req); err != nil {
+		if err := checkImportedKey(req); err != nil {
 			return nil, err
 		}
 	case !req.ID.IsOwn():
@@ -116,7 +115,7 @@ func exportedTTL(into *time.Duration) func([]byte) error {
 }
 
 // checkImportedKey rejects a key that no Redis client of this cluster could have written.
-func (s *Server) checkImportedKey(req *session.Request) error {
+func checkImportedKey(req *session.Request) error {
 	if _, _, ok := req.ID.Key(); !ok {
 		return badRequest("session: ID: want key:DATABASE:NAME with a name of at most %d bytes", session.MaxKeyLen)
 	}
@@ -126,11 +125,7 @@ func (s *Server) checkImportedKey(req *session.Request) error {
 		}
 	}
 	switch req.Group {
-	case "string", "hash", "set", "zset":
-	case "list":
-		if !s.o.Ring.Table().Speaks(member.Protocol3) {
-			return badRequest("importing a list needs all agents to be upgraded")
-		}
+	case "string", "hash", "set", "zset", "list":
 	default:
 		return badRequest("session: Group: %q is not the type of a key", req.Group)
 	}

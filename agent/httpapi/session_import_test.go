@@ -21,7 +21,6 @@ func TestImport_rejects(t *testing.T) {
 		"a name of at most":     `"ID":"key:0:` + long + `","Group":"set"`,
 		"the name of a field":   `"ID":"key:0:k","Group":"set","Attributes":{"` + long + `":""}`,
 		"not the type of a key": `"ID":"key:0:k","Group":"stream"`,
-		"to be upgraded":        `"ID":"key:0:k","Group":"list"`,
 		"Encoded":               own + `"Encoded":[{"Name":"!"}]`,
 		"not valid UTF-8":       own + `"Encoded":[{"Name":"/w==","Value":"MQ=="}]`,
 		"broken JSON":           own + `"Encoded":[{"Name":"YQ==","Value":"ew=="}]`,

@@ -6,11 +6,9 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -79,54 +77,16 @@ route "static" {
 	}
 }
 
-func TestEntries_newRouteOptionsWaitForTheLastUpgrade(t *testing.T) {
+func TestEntries_oneHostOrPathIsStoredAsText(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(dir), agenttest.Protocol(member.Protocol2))
-		write := func(options string) error {
-			_, err := c.Member("m1").Entries.Write(t.Context(), []api.ConfigWrite{{Kind: "route", Name: "a", Options: []byte(options)}}, false)
-			return err
-		}
-		if err := write(`{"host": ["a.test"], "path": "/a,b"}`); err != nil {
+		c := agenttest.NewCluster(t, 1)
+		route := api.ConfigWrite{Kind: "route", Name: "a", Options: []byte(`{"host": ["a.test"], "path": "/a,b"}`)}
+		if _, err := c.Member("m1").Entries.Write(t.Context(), []api.ConfigWrite{route}, false); err != nil {
 			t.Fatal(err)
 		}
 		if got := string(c.Member("m1").Entries.Entries("route")[0].Options); got != `{"host":"a.test","path":"/a,b"}` {
 			t.Errorf("stored as %s", got)
-		}
-		for _, step := range []struct {
-			protocol member.Protocol
-			newer    []string
-		}{
-			{member.Protocol3, []string{
-				`{"host": "a.test b.test"}`, `{"host": "bücher.test"}`, `{"host": "a.test."}`, `{"path": ["/a", "/b"]}`, `{"allow": []}`, `{"buffer": "1MiB"}`,
-				`{"strip_prefix": false}`, `{"error_page": "/a"}`, `{"files": {"root": "/a"}}`, `{"fastcgi": {"params": {}}}`, `{"sticky": {"enabled": false}}`,
-				`{"headers": {"cookies": "Secure"}}`, `{"respond": {"status": 404}}`, `{"rate_limit": {"requests": 1}}`,
-			}},
-			{member.Protocol4, []string{
-				`{"deny": ["::1"]}`, `{"rewrite": "/a"}`, `{"basic_auth": {"file": "/b"}}`, `{"forward_auth": {"url": "http://127.0.0.1:1"}}`,
-				`{"rate_limit": {"requests": 1, "cluster": true}}`, `{"fastcgi": {"catch_all": false}}`,
-				`{"files": {"root": "/a", "fallback": "/b"}}`, `{"files": {"root": "/a", "try_html": true}}`,
-				`{"files": {"root": "/a", "links": ["/b"]}}`, `{"files": {"root": "/a", "hide": ["b"]}}`,
-			}},
-		} {
-			for _, options := range step.newer {
-				if err := write(options); !strings.Contains(fmt.Sprint(err), "needs all agents to be upgraded") {
-					t.Errorf("%s: %v", options, err)
-				}
-			}
-			c.SetProtocol(step.protocol)
-			for _, name := range c.Names() {
-				c.Stop(name)
-				c.Restart(name, true)
-				c.WaitHealthy(time.Minute)
-			}
-			c.Await("the new protocol", time.Minute, func() bool { return c.Member("m1").Sessions.View().Table.Speaks(step.protocol) })
-			for _, options := range step.newer {
-				if err := write(options); err != nil {
-					t.Errorf("%s: %v", options, err)
-				}
-			}
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,7 +15,7 @@ func TestProtocol_risesOnceAllMembersSpeakIt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), agenttest.Protocol(member.Protocol2))
+		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), agenttest.Protocol(member.OldestProtocol))
 		raised := func() bool { return c.Member("m1").Sessions.View().Table.Speaks(member.NewestProtocol) }
 		c.SetProtocol(member.NewestProtocol)
 		for _, name := range []string{"m1", "m2"} {
@@ -31,10 +32,10 @@ func TestProtocol_risesOnceAllMembersSpeakIt(t *testing.T) {
 		c.Await("the newest protocol", time.Minute, raised)
 		c.WaitHealthy(time.Minute)
 
-		c.SetProtocol(member.Protocol2)
+		c.SetProtocol(member.OldestProtocol)
 		late := c.Add()
 		c.Await("the mismatch in the health of m4", time.Minute, func() bool {
-			return strings.Contains(strings.Join(late.Status.Unready(), "; "), "m4 speaks 2: upgrade m4")
+			return strings.Contains(strings.Join(late.Status.Unready(), "; "), fmt.Sprintf("m4 speaks %d: upgrade m4", member.OldestProtocol))
 		})
 		if members := c.Member("m1").Peers(); len(members) != 3 {
 			t.Errorf("the members are %v", members)

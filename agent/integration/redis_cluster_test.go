@@ -11,7 +11,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -119,9 +118,8 @@ func TestRedis_transactionsApplyOnceAcrossAFailover(t *testing.T) {
 
 func TestRedis_flushAndKeysWithoutExpiry(t *testing.T) {
 	for name, option := range map[string]func() agenttest.Option{
-		"ring":       agenttest.Refuse,
-		"store":      func() agenttest.Option { return agenttest.InStore(backendtest.NewMemory()) },
-		"protocol 2": func() agenttest.Option { return agenttest.Protocol(member.Protocol2) },
+		"ring":  agenttest.Refuse,
+		"store": func() agenttest.Option { return agenttest.InStore(backendtest.NewMemory()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {

@@ -3,7 +3,6 @@ package agent_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -19,17 +18,18 @@ const countScript = `local n = (redis.call("get", KEYS[1]) or 0) + 1 redis.call(
 
 // Clients at two agents count on one key while its owner fails. Each number is given out once.
 func TestRedis_scriptsApplyOnceAcrossAFailover(t *testing.T) {
+	const long = "for i = 1, 21000 do end " + countScript
 	for name, x := range map[string]struct {
-		protocol member.Protocol
-		text     string
+		store func() agenttest.Option
+		text  string
 	}{
-		"at the owner":      {member.Protocol3, countScript},
-		"on a snapshot":     {member.Protocol3, "for i = 1, 21000 do end " + countScript},
-		"during an upgrade": {member.Protocol2, countScript},
+		"at the owner":  {agenttest.Refuse, countScript},
+		"as a batch":    {agenttest.Refuse, long},
+		"on a snapshot": {func() agenttest.Option { return agenttest.InStore(backendtest.NewMemory()) }, long},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, withRedisPort(nil), agenttest.Refuse(), agenttest.Protocol(x.protocol))
+				c := agenttest.NewCluster(t, 3, withRedisPort(nil), x.store())
 				key := "k"
 				for c.Owner(string(session.KeyID(0, []byte(key)))) != "m3" {
 					key += "k"
@@ -81,25 +81,6 @@ func TestRedis_scriptsAreKnownEverywhere(t *testing.T) {
 		b.want("EVAL redis.call('publish',KEYS[2],redis.call('incr',KEYS[1])) 2 k news; GET k", "<nil>; 1")
 		if got := replyText(a.Receive()); got != "[message news 1]" {
 			t.Error(got)
-		}
-	})
-}
-
-// Only lists need all agents to be upgraded: an agent that is rolled back could not read them.
-func TestRedis_commandsDuringAnUpgrade(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, withRedisPort(nil), agenttest.Protocol(member.Protocol2))
-		p := dialPort(t, c, "m1")
-		p.want("ZINCRBY z 1.5 a; WATCH z; MULTI; ZPOPMIN z; EXEC", "1.5; OK; OK; QUEUED; [[a 1.5]]")
-		p.want("WATCH z; SET z 1; MULTI; INCRBYFLOAT z 1; EXEC", "OK; OK; OK; QUEUED; <nil>")
-		for _, push := range []string{"RPUSH l a", "EVAL redis.call('rpush','l','a') 1 l"} {
-			if got := p.do("%s; EXISTS l", push); !strings.HasSuffix(got, "needs all agents to be upgraded; 0") {
-				t.Errorf("%s: %s", push, got)
-			}
-		}
-		awaitWarning(c, "works once all agents are upgraded")
-		if log := c.Member("m1").Log(); strings.Contains(log, "Redis of its own") {
-			t.Error(log)
 		}
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 )
 
@@ -135,25 +134,19 @@ func TestRedis_unshardedDatabase(t *testing.T) {
 }
 
 func TestRedis_clustersThatCannotCommitSeveralKeysSaySo(t *testing.T) {
-	for why, option := range map[string]func() agenttest.Option{
-		"cannot commit several keys at once": func() agenttest.Option { return agenttest.InStore(backendtest.NewMemory()) },
-		"needs all agents to be upgraded":    func() agenttest.Option { return agenttest.Protocol(member.Protocol3) },
-	} {
-		t.Run(why, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 2, withRedisPort(nil), option())
-				p := dialPort(t, c, "m1")
-				p.wantEval(why, `return redis.call("MSET", KEYS[1], 1, KEYS[2], 2)`, 2, "{t}a", "{t}b")
-				p.want("EXISTS {t}a", "0")
-				if r := setUnsharded(c, "1"); r.Status != http.StatusConflict || !strings.Contains(string(r.Raw), why) {
-					t.Errorf("%d %s", r.Status, r.Raw)
-				}
-				if _, err := p.Do("SET", "a", make([]byte, 2<<20)); err == nil || !strings.Contains(err.Error(), "session.max_size") {
-					t.Errorf("a large value: %v", err)
-				}
-			})
-		})
-	}
+	const why = "cannot commit several keys at once"
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 2, withRedisPort(nil), agenttest.InStore(backendtest.NewMemory()))
+		p := dialPort(t, c, "m1")
+		p.wantEval(why, `return redis.call("MSET", KEYS[1], 1, KEYS[2], 2)`, 2, "{t}a", "{t}b")
+		p.want("EXISTS {t}a", "0")
+		if r := setUnsharded(c, "1"); r.Status != http.StatusConflict || !strings.Contains(string(r.Raw), why) {
+			t.Errorf("%d %s", r.Status, r.Raw)
+		}
+		if _, err := p.Do("SET", "a", make([]byte, 2<<20)); err == nil || !strings.Contains(err.Error(), "session.max_size") {
+			t.Errorf("a large value: %v", err)
+		}
+	})
 }
 
 func TestRedis_largeKeys(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // logins has the attribute n of each session; "" for a deleted one.
@@ -219,31 +218,26 @@ func TestRestart_outdatedFile(t *testing.T) {
 }
 
 func TestRestart_savesNothing(t *testing.T) {
-	for why, option := range map[string]agenttest.Option{
-		"turned off":           agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Session.SaveOnStop = false }),
-		"rollback is possible": agenttest.Protocol(member.Protocol2),
-	} {
-		t.Run(why, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 1, agenttest.OnDisk(t.TempDir()), option)
-				m := c.Member("m1")
-				logins{}.add(t, m)
-				c.Stop("m1")
-				if _, err := os.Stat(filepath.Join(m.Cluster.Config().Node.DataDir, datadir.Saved)); err == nil || !strings.Contains(m.Log(), "sessions here are lost") {
-					t.Errorf("%s: the file: %v; the log:\n%s", why, err, m.Log())
-				}
-			})
-		})
-	}
+	option := agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Session.SaveOnStop = false })
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(t.TempDir()), option)
+		m := c.Member("m1")
+		logins{}.add(t, m)
+		c.Stop("m1")
+		if _, err := os.Stat(filepath.Join(m.Cluster.Config().Node.DataDir, datadir.Saved)); err == nil || !strings.Contains(m.Log(), "sessions here are lost") {
+			t.Errorf("the file: %v; the log:\n%s", err, m.Log())
+		}
+	})
 }
 
-func TestRestart_healthWarnsDuringAnUpgrade(t *testing.T) {
+func TestRestart_healthWarnsIfNothingIsSaved(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()), agenttest.Protocol(member.Protocol2))
+		option := agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Session.SaveOnStop = false })
+		c := agenttest.NewCluster(t, 2, agenttest.OnDisk(t.TempDir()), option)
 		m := c.Member(c.Leader())
 		c.Crash(c.Other(m.Name).Name)
 		c.Await("health warns of a restart", time.Minute, func() bool {
-			return strings.Contains(string(m.Get("/v1/health/agent").Raw), "saved only once all members are upgraded")
+			return strings.Contains(string(m.Get("/v1/health/agent").Raw), "session.save_on_stop is false")
 		})
 	})
 }

@@ -9,12 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
-	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -66,29 +62,4 @@ func TestSocket_isCheckedAndReachedByAllAgents(t *testing.T) {
 			t.Errorf("%s lists %+v", a.Name, got)
 		}
 	}
-}
-
-func TestSocket_waitsForTheLastUpgrade(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(dir), agenttest.Protocol(member.Protocol2))
-		r := api.ServiceRegistration{Name: "shop", Socket: "/nowhere/shop.sock", Checks: []api.ServiceCheck{}}
-		c.SetProtocol(member.NewestProtocol)
-		upgrade := func(name string, services ...api.ServiceRegistration) {
-			c.Stop(name)
-			c.Restart(name, true, func(cfg *config.Runtime) { cfg.Services = services })
-			c.WaitHealthy(time.Minute)
-		}
-		upgrade("m1", r)
-		upgrade("m2")
-		if _, err := c.Member("m2").Services.Register(r); !strings.Contains(fmt.Sprint(err), "all agents to be upgraded") {
-			t.Errorf("registering: %v", err)
-		}
-		if here, there := c.Member("m1").Frontend.Instances(), c.Member("m3").Frontend.Instances(); len(here) != 1 || len(there) != 0 {
-			t.Errorf("its own agent knows %v, an older one %v", here, there)
-		}
-		upgrade("m3")
-		c.Await("the instance at m3", time.Minute, func() bool { return len(c.Member("m3").Frontend.Instances()) == 1 })
-	})
 }

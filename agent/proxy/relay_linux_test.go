@@ -26,7 +26,6 @@ import (
 // relay is the way to a rig's instances through another agent, over the real transport.
 type relay struct {
 	connections atomic.Int32 // that the other agent has accepted
-	mixed       atomic.Bool  // the cluster uses Protocol2
 	noLoops     atomic.Bool  // at the other agent
 	opaque      atomic.Bool  // its connections to instances are not plain sockets
 	last        atomic.Pointer[context.CancelFunc]
@@ -78,7 +77,7 @@ func startRelay(t testing.TB, s *setup) *relay {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = transport.Run(ctx) })
-	client := tunnel.NewClient(transport, func() bool { return !r.mixed.Load() }, func(member.ID) {})
+	client := tunnel.NewClient(transport, func(member.ID) {})
 	t.Cleanup(func() { client.Close(); cancel(); running.Wait(); _ = pool.Close() })
 	s.tunnel = func(ctx context.Context, _ member.ID, id string, loop *netloop.Loop) (net.Conn, error) {
 		return client.Dial(ctx, peer, id, loop)
@@ -96,14 +95,13 @@ func relayedRig(t *testing.T, apps ...balance.Info) (*rig, *relay) {
 
 func TestRelay_webSocketsShareAConnectionWherePossible(t *testing.T) {
 	t.Parallel()
-	for way, want := range map[string]int32{"shared": 1, "opaque": 1, "mixed": 5, "no loops": 1 + 5} {
+	for way, want := range map[string]int32{"shared": 1, "opaque": 1, "no loops": 1 + 5} {
 		r, via := relayedRig(t, instanceOf(startApp(t, "a1", func(nc net.Conn) {
 			if _, err := http.ReadRequest(bufio.NewReader(nc)); err == nil {
 				_, _ = io.WriteString(nc, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 				_, _ = io.Copy(nc, nc)
 			}
 		}), "m2"))
-		via.mixed.Store(way == "mixed")
 		via.noLoops.Store(way == "no loops")
 		via.opaque.Store(way == "opaque")
 		var all sync.WaitGroup

@@ -121,7 +121,7 @@ func (s *snapshot) rulesFor(rt *routeEntry, q files.Query) files.Rules {
 }
 
 // hostsOf returns the host if it leads to the route here. Otherwise it returns all that do: the host
-// may be the other agent's own address, and older agents name none.
+// may be the other agent's own address, or missing.
 func (s *snapshot) hostsOf(rt *routeEntry, host string) (all []string) {
 	leadsThere := func(host string) bool {
 		return slices.ContainsFunc(rt.Paths(), func(path string) bool { return s.Match([]byte(host), []byte(path)) == rt })

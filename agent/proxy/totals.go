@@ -71,7 +71,7 @@ func (p *Proxy) Totals() Totals {
 type Traffic struct {
 	InFlight int64  // requests, streams and tunnels now
 	Open     bool   // more may follow
-	Addr     string // where those go; agents of Protocol2 do not say
+	Addr     string // where those go
 	Replaced int64  // of InFlight, those at addresses that the instance had before
 }
 

@@ -38,6 +38,13 @@ type owner struct {
 	table    ring.Table                               // in which it is member 1
 }
 
+// externalStore returns an owner whose cluster commits one key at a time, so that no request needs a batch.
+func externalStore() *owner {
+	o := &owner{}
+	o.table.Settings.UseBackend([16]byte{1})
+	return o
+}
+
 func (o *owner) Start(req *session.Request, w session.Waiter) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -81,6 +88,11 @@ func (o *owner) do(req *session.Request) *session.Response {
 		env.Left = rec.TTL
 	}
 	c, r := session.Apply(rec, req, env)
+	if r.Code == session.CodeYield && req.Reach == session.AnyKey && !req.MayYield { // a real owner runs it as a batch
+		whole := *req
+		whole.Reach = session.OneKey
+		c, r = session.Apply(rec, &whole, env)
+	}
 	if c != nil && c.Next != nil {
 		o.records[req.ID] = c.Next
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/merge/history"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/redis/resp"
@@ -67,8 +66,6 @@ func (p *part) reportRejections() {
 			continue
 		}
 		switch text := string(reply[1:]); {
-		case strings.HasPrefix(text, eval.ErrLists.Error()):
-			p.s.rejected.Add(asSent(args), rejected.Upgrading)
 		case strings.HasPrefix(text, "CROSSSLOT") && isClusterProbe(args):
 		case strings.HasPrefix(text, command.ErrOtherSlot.Error()), strings.HasPrefix(text, command.ErrSharded.Error()):
 			p.s.rejected.Add(asSent(args), rejected.SeveralSlots)

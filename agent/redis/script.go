@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
@@ -24,28 +23,21 @@ func (s *Server) newRunner() *eval.Runner {
 		Admit:    s.admitScript,
 		Do:       s.do,
 		Library:  cmp.Or(s.o.Scripts, new(script.Library)),
-		Upgraded: func() bool { return s.o.Sessions.View().Table.Speaks(member.Protocol3) },
 		Publish: func(ctx context.Context, channel, message []byte) {
 			s.o.Hub.Publish(ctx, pubsub.Message{Channel: channel, Data: message})
 		},
 	})
 }
 
-var (
-	errExternalStore = errors.New("CROSSSLOT scripts that touch several keys are not supported with session.backend = file or sql, " +
-		"which cannot commit several keys at once; nothing was written")
-	errUpgrading = errors.New("CROSSSLOT scripts that touch several keys are not supported yet: that needs all agents to be upgraded; nothing was written")
-)
+var errExternalStore = errors.New("CROSSSLOT scripts that touch several keys are not supported with session.backend = file or sql, " +
+	"which cannot commit several keys at once; nothing was written")
 
 // together returns why the keys of one slot cannot change together, or nil.
 func (s *Server) together() error {
-	switch t := s.o.Sessions.View().Table; {
-	case t.CommitsTogether():
-		return nil
-	case t.Settings.HasBackend():
+	if !s.o.Sessions.View().Table.CommitsTogether() {
 		return errExternalStore
 	}
-	return errUpgrading
+	return nil
 }
 
 // keyID returns the id of a key.
@@ -71,8 +63,8 @@ func (s *Server) asKeyCommand(db int, args [][]byte) (e command.Eval, inOneSlot 
 
 // beginEval starts a part that its owner may not be able to run. It reports false for the others.
 func (p *part) beginEval(x *call) bool {
-	plain := p.req.Kind == session.Get || len(p.req.Commands) == 1 && !p.cmd.Script && p.s.scripts.Upgraded()
-	if plain || !p.s.scripts.Needed(p.req.Commands) {
+	plain := p.req.Kind == session.Get || len(p.req.Commands) == 1 && !p.cmd.Script
+	if plain || !eval.Needed(p.req.Commands) {
 		return false
 	}
 	binding := eval.Declared

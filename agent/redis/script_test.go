@@ -10,12 +10,12 @@ import (
 // All commands go out in one pipeline, so each must wait for those that it depends on.
 func TestScript(t *testing.T) {
 	t.Parallel()
-	_, addr := serve(t, &owner{})
+	_, addr := serve(t, externalStore())
 	const (
 		count    = `return redis.call("incr", KEYS[1] or "a")`
 		noScript = "-NOSCRIPT No matching script. Please use EVAL.\r\n"
 	)
-	sum, several := script.Sum([]byte(count)), "-"+errUpgrading.Error()+"\r\n"
+	sum, several := script.Sum([]byte(count)), "-"+errExternalStore.Error()+"\r\n"
 	steps := []struct{ command, reply string }{
 		{encode("EVAL", count, "1", "a"), ":1\r\n"},
 		{encode("EVALSHA", strings.ToUpper(sum), "1", "b"), ":1\r\n"},
@@ -36,7 +36,7 @@ func TestScript(t *testing.T) {
 		{encode("SCRIPT", "KILL"), "-NOTBUSY No scripts in execution right now.\r\n"},
 		{encode("EVALSHA", "del", "1", "a"), noScript},
 		{encode("EVAL", count, "1"), "-ERR Number of keys can't be greater than number of args\r\n"},
-		// Release d9758204 runs these without their texts.
+		// These are built in, so they need no texts.
 		{encode("EVALSHA", "a08c9c69b7c07ae2485190873b90d128a23e502d", "1", "lock", "mine", "60"), "+OK\r\n"},
 		{encode("EVALSHA", "b70c2384248f88e6b75b9f89241a180f856ad852", "1", "lock", "other"), ":0\r\n"},
 		{encode("EVALSHA", "b70c2384248f88e6b75b9f89241a180f856ad852", "1", "lock"), noScript},
@@ -58,7 +58,7 @@ func TestScript(t *testing.T) {
 
 func TestScript_thatLoopsStallsNoOtherKey(t *testing.T) {
 	t.Parallel()
-	s, addr := serve(t, &owner{})
+	s, addr := serve(t, externalStore())
 	looping, other := dial(t, addr), dial(t, addr)
 	looping.send(encode("EVAL", `redis.call("set", KEYS[1], 1) while true do pcall(error) end`, "1", "a"))
 	await(t, func() bool {

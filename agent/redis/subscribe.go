@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
 	"github.com/rondel-project/rondel/agent/redis/resp"
@@ -270,10 +269,6 @@ func runPubsub(c *Conn, args [][]byte) {
 		return
 	default:
 		rejectSub(c, args)
-		return
-	}
-	if !c.s.o.Sessions.View().Table.Speaks(member.Protocol3) {
-		c.refuse("ERR PUBSUB needs all agents to be upgraded")
 		return
 	}
 	c.laterCall(func(ctx context.Context, x *call) func([]byte) []byte {

@@ -33,7 +33,7 @@ func TestTransaction_watch(t *testing.T) {
 
 func tryWatch(t *testing.T, merge bool) {
 	t.Helper()
-	_, addr := serve(t, &owner{}, func(o *Options) { o.Merge = merge })
+	_, addr := serve(t, externalStore(), func(o *Options) { o.Merge = merge })
 	c, other := dial(t, addr), dial(t, addr)
 	set := encode("MULTI") + encode("SET", "k", "mine") + encode("EXEC")
 	c.send(encode("WATCH", "k") + set)

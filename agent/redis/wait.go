@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -64,9 +63,6 @@ func runWait(c *Conn, args [][]byte) {
 		return
 	case ms < 0:
 		c.refuse("ERR timeout is negative")
-		return
-	case !c.s.o.Sessions.View().Table.Speaks(member.Protocol3): // older owners do not always name the replicas
-		c.refuse("ERR WAIT needs all agents to be upgraded")
 		return
 	case c.executing != nil:
 		want = 0

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/rejected"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -17,7 +16,7 @@ const maxWatched = 10_000
 // watch is the state of a key at WATCH.
 type watch struct {
 	version session.Version // zero: there was no key
-	ticket  string          // see session.Request.Watch; empty until all members are upgraded
+	ticket  string          // see session.Request.Watch
 	expires time.Time       // zero: there was no key
 }
 
@@ -43,7 +42,7 @@ func anyExpired(watched map[session.ID]watch) bool {
 
 // watch asks the owner for the state of a key. It returns the response if that is an error.
 func (s *Server) watch(id session.ID) (w watch, failed *session.Response) {
-	r := s.do(session.Request{Kind: session.Head, ID: id, Watch: s.o.Sessions.View().Table.Speaks(member.Protocol3)})
+	r := s.do(session.Request{Kind: session.Head, ID: id, Watch: true})
 	switch w.ticket = string(r.Value); r.Status {
 	case session.OK:
 		w.version, w.expires = r.Version, time.Now().Add(r.Left)
@@ -56,8 +55,7 @@ func (s *Server) watch(id session.ID) (w watch, failed *session.Response) {
 
 // hasOnlyTickets reports whether a new version of a key may come from a command that has changed nothing.
 func (s *Server) hasOnlyTickets(w watch) bool {
-	t := s.o.Sessions.View().Table
-	return w.ticket != "" && t.Speaks(member.Protocol4) && !t.Settings.HasBackend()
+	return w.ticket != "" && !s.o.Sessions.View().Table.Settings.HasBackend()
 }
 
 // areUnwritten reports whether the owners confirm that no watched key was written.

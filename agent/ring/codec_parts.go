@@ -10,7 +10,7 @@ import (
 )
 
 // codecVersion is the first byte of a control message, and of a table, change or delta that
-// names no protocol. From member.Protocol3 on, the protocol takes its place in those three.
+// names no protocol. From protocol 3 on, the protocol takes its place in those three.
 const codecVersion = 1
 
 // ErrMalformed means that bytes are not what this package writes.

@@ -18,10 +18,10 @@ type Renew struct {
 	Sent  int64 // the sender's own clock, returned in the Grant
 	Epoch Epoch // of the sender's table, so that the answer carries only what is new
 	Store Store
-	Lacks SlotSet // the slots that Store does not hold (member.Protocol3)
+	Lacks SlotSet // the slots that Store does not hold
 	Owned []SlotLoad
 	// Stamp is below all that the sender will give to writes. Hinted says that it holds records which
-	// their owners may lack. Both need member.Protocol4.
+	// their owners may lack.
 	Stamp  uint64
 	Hinted bool
 	// Forgotten is the latest deletion whose tombstone has gone before it was settled. It is absent if Stamp is zero.
@@ -54,7 +54,7 @@ type Grant struct {
 	Leader member.Number
 	Term   uint64
 	Table  *Delta
-	// The rest needs member.Protocol4, and is absent if Lease is zero.
+	// The rest is absent if Lease is zero.
 	Lease time.Duration
 	// Present says that no member is away or has hinted records. Settled is a stamp up to which all replicas
 	// have all deletions (E7).
@@ -103,7 +103,7 @@ type Report struct {
 	From        Incarnation
 	Slow        []Incarnation
 	Unreachable []Unreachable
-	// Silent are members for which the sender's requests are waiting. It needs member.Protocol3.
+	// Silent are members for which the sender's requests are waiting.
 	Silent []Incarnation
 }
 

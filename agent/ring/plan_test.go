@@ -102,22 +102,6 @@ func TestDraft_slotThatRefusesWritesTakesSlowMembers(t *testing.T) {
 	}
 }
 
-func TestDraft_keepingRemovalsBeginsASlotEpoch(t *testing.T) {
-	t.Parallel()
-	for _, refuse := range []bool{false, true} {
-		w := newWorld(t, 3, Settings{Replicas: 2, Refuse: refuse})
-		before, d := w.table.Slots[0].Epoch, NewDraft(w.table)
-		d.RaiseProtocol(member.Protocol4)
-		next, err := w.table.Apply(d.Change(), w.table.Epoch+1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if after := next.Slots[0].Epoch; (after > before) != refuse || !next.KeepsRemovals() {
-			t.Errorf("refuse %v: epoch %d after %d, keeps removals: %v", refuse, after, before, next.KeepsRemovals())
-		}
-	}
-}
-
 func TestDraft_movesAreLimited(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3, Settings{Replicas: 2})

@@ -16,12 +16,16 @@ func (t *Table) Protocol() member.Protocol { return max(t.protocol, member.Proto
 // Speaks reports whether all members understand what protocol p has added.
 func (t *Table) Speaks(p member.Protocol) bool { return t.Protocol() >= p }
 
+// IsOutdated reports whether the table is from a release that this one cannot run beside, as after an upgrade
+// with a full stop. Nothing is served under it. It stays as it is until a leader raises its protocol, so that
+// all members replay Raft's log alike.
+func (t *Table) IsOutdated() bool { return t.Epoch > 0 && !t.Speaks(member.OldestProtocol) }
+
 // RaiseProtocol makes the cluster use protocol p, if that is newer. Agents that do not speak it
 // can neither join nor read the table afterwards.
 func (d *Draft) RaiseProtocol(p member.Protocol) {
 	if !d.t.Speaks(p) {
 		d.t.protocol, d.meta.Protocol = p, p
-		d.newEpochs = d.newEpochs || d.t.KeepsRemovals() != d.base.KeepsRemovals()
 	}
 }
 

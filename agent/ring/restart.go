@@ -35,7 +35,7 @@ func (t *Table) MayHaveSaved(num member.Number) bool {
 // StandIn returns the member that serves new sessions in a stalled slot, in serve mode (S8).
 // It returns 0 for all other slots.
 func (t *Table) StandIn(h Slot) member.Number {
-	if t.Settings.Refuse || !t.Stalled(h) || !t.Speaks(member.Protocol3) {
+	if t.Settings.Refuse || !t.Stalled(h) {
 		return 0
 	}
 	for _, num := range t.Walk(h) {

@@ -72,7 +72,7 @@ type Member struct {
 	ID      member.ID
 	Name    string
 	Addr    string // agent to agent, host:port
-	Zone    string // Members of one zone may fail together. It is empty before member.Protocol3.
+	Zone    string // Members of one zone may fail together.
 	Boot    member.Boot
 	State   State
 	Witness bool // votes, holds no sessions
@@ -141,7 +141,7 @@ type Settings struct {
 	// Then each member in sync can take over, and none has a copy.
 	Backend    [16]byte
 	AlwaysLoad bool      // no session is served from memory, so leases are not needed
-	Unsharded  Databases // whose keys are all in one slot; it needs member.Protocol4
+	Unsharded  Databases // whose keys are all in one slot
 }
 
 // Databases is a set of Redis databases, with one bit for each.
@@ -165,21 +165,16 @@ func (s *Settings) HasBackend() bool { return s.Backend != [16]byte{} }
 func (s *Settings) NeedLeases() bool { return s.Refuse && !s.AlwaysLoad }
 
 // CommitsTogether reports whether one write can change several keys of a slot.
-func (t *Table) CommitsTogether() bool { return t.Speaks(member.Protocol4) && !t.Settings.HasBackend() }
+func (t *Table) CommitsTogether() bool { return !t.Settings.HasBackend() }
 
 // KeepsRemovals reports whether records remember removed attributes for merges. Refuse mode needs that too,
 // since a member may still hand off what it wrote in serve mode. It must not change within a slot epoch.
-func (t *Table) KeepsRemovals() bool {
-	return !t.Settings.Refuse || t.Speaks(member.Protocol4) && !t.Settings.HasBackend()
-}
+func (t *Table) KeepsRemovals() bool { return !t.Settings.Refuse || !t.Settings.HasBackend() }
 
 // MayReshard returns why Settings.Unsharded cannot change now, or nil.
 func (t *Table) MayReshard() error {
 	if t.Settings.HasBackend() {
 		return errors.New(`redis.unsharded needs session.backend = "ring": the other stores cannot commit several keys at once`)
-	}
-	if !t.Speaks(member.Protocol4) {
-		return errors.New("redis.unsharded needs all agents to be upgraded")
 	}
 	for i := range t.Members {
 		if m := &t.Members[i]; m.MayBeAway() {

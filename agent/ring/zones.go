@@ -7,9 +7,9 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
-// SetZone records a member's zone, once all members can read it.
+// SetZone records a member's zone.
 func (d *Draft) SetZone(id member.ID, zone string) {
-	if m := d.t.ByID(id); m != nil && d.t.Speaks(member.Protocol3) {
+	if m := d.t.ByID(id); m != nil {
 		m.Zone = zone
 	}
 }

@@ -3,15 +3,12 @@ package ring
 import (
 	"math/rand/v2"
 	"testing"
-
-	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // add lets member i join in a zone, and waits until the table rests.
 func (w *world) add(i int, zone string) {
 	w.t.Helper()
 	d := NewDraft(w.table)
-	d.RaiseProtocol(member.Protocol3)
 	if err := d.Join(candidacy(i)); err != nil {
 		w.t.Fatal(err)
 	}
@@ -49,14 +46,6 @@ func TestZones_copiesAreSpreadWhateverTheJoinOrder(t *testing.T) {
 				t.Errorf("%s: neighbours share a zone in %v", string(zones), w.table.Order)
 			}
 		}
-	}
-}
-
-func TestSetZone_waitsForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	d := NewDraft(newWorld(t, 3, Settings{Replicas: 2}).table)
-	if d.SetZone(candidacy(1).ID, "a"); !d.Change().Empty() {
-		t.Error("a table of protocol 2 has a zone")
 	}
 }
 

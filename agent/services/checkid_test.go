@@ -48,7 +48,7 @@ func TestRegister_checkWithAnID(t *testing.T) {
 	if err := s.Report("service:web:80:2", httpapi.HeartBeat{Status: "passing"}); err != nil {
 		t.Error(err)
 	}
-	// After a rollback, d9758204 would reject the file for the id of a check.
+	// Ids of checks follow from their places, so only that of the instance is stored.
 	if text, err := os.ReadFile(filepath.Join(dir, "services.json")); err != nil || strings.Count(string(text), `"ID"`) != 1 {
 		t.Errorf("%s, %v", text, err)
 	}

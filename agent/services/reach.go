@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -10,14 +9,11 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
-	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/tunnel"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/api"
 )
-
-var errNotUpgraded = fault.New(fault.ErrConflict, errors.New("an instance with a unix socket or FastCGI needs all agents to be upgraded"))
 
 // dialLocal connects another agent's proxy to an instance that only this agent can reach.
 func (s *Services) dialLocal(ctx context.Context, instance string) (net.Conn, error) {
@@ -37,9 +33,6 @@ func (s *Services) dialLocal(ctx context.Context, instance string) (net.Conn, er
 // What protects the agent is the same decision at each connection.
 func (s *Services) mayRegister(ctx context.Context, r api.ServiceRegistration) error {
 	at := s.place(r)
-	if at.NeedsOwnAgent() && s.IsMixed() {
-		return errNotUpgraded // after a rollback the agent could not read its registrations
-	}
 	if err := (endpoint.Dialer{Own: s.Own, Instance: r.ID}).Vet(ctx, at.Addr()); err != nil {
 		return fmt.Errorf("%w: %w", catalog.ErrInvalid, err)
 	}
@@ -59,7 +52,7 @@ func (s *Services) mayRegister(ctx context.Context, r api.ServiceRegistration) e
 	return nil
 }
 
-// publishLocked sends a record to the other members, unless some of them cannot read it yet.
+// publishLocked sends a record to the other members.
 // While this agent stops or starts, the record says so, because users of the instance may want to wait.
 func (s *Services) publishLocked(key string, value []byte) {
 	switch {
@@ -72,26 +65,5 @@ func (s *Services) publishLocked(key string, value []byte) {
 		s.Others.DeleteLocal(key)
 		return
 	}
-	if catalog.NeedsProtocol3(value) && s.IsMixed() {
-		if !s.withheld {
-			s.log.Warn("instances with a unix socket or FastCGI get requests from this agent alone until all agents are upgraded")
-		}
-		s.withheld = true
-		s.Others.DeleteLocal(key)
-		return
-	}
 	s.Others.SetLocal(key, value)
-}
-
-// publishWithheld sends the records that have waited for the upgrade of the last member.
-func (s *Services) publishWithheld() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.withheld || s.withdrawn || s.hidden || s.IsMixed() {
-		return
-	}
-	s.withheld = false
-	for key, value := range s.records {
-		s.publishLocked(key, value)
-	}
 }

@@ -70,7 +70,6 @@ func newRelayedPHP(t *testing.T, network string) relayedPHP {
 		return err == nil && nc.Close() == nil
 	})
 	s := newServices(t, t.Output(), config.Runtime{})
-	s.IsMixed = func() bool { return false }
 	if _, err := s.Register(instance); err != nil {
 		t.Fatal(err)
 	}

@@ -83,8 +83,6 @@ func askAt[A any](ctx context.Context, s *Services, node string, method byte, q 
 		return answer, nil
 	case !errors.As(err, &coded):
 		return answer, fault.New(fault.ErrUnavailable, fmt.Errorf("%s does not respond: %w", node, err))
-	case coded.Code == wire.CodeUnknownMethod:
-		return answer, fault.New(fault.ErrConflict, fmt.Errorf("the agent on %s is of an earlier release: upgrade it, or run the command there", node))
 	case kinds[coded.Code] != nil:
 		return answer, fault.New(kinds[coded.Code], errors.New(coded.Message))
 	}

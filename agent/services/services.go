@@ -44,9 +44,8 @@ type Options struct {
 	// Traffic asks all members what they send to an instance here.
 	Traffic func(ctx context.Context, id string) (api.ServiceTraffic, error)
 
-	IsMixed func() bool   // reports whether the cluster still uses Protocol2
-	Own     *endpoint.Own // where the agent itself listens
-	Spool   *spool.Store  // for the bodies that other agents send to FastCGI instances
+	Own   *endpoint.Own // where the agent itself listens
+	Spool *spool.Store  // for the bodies that other agents send to FastCGI instances
 }
 
 // Services are the instances beside one agent, with their health checks.
@@ -70,7 +69,6 @@ type Services struct {
 	withdrawn bool // the other members get no records
 	hidden    bool // the same, see Hide
 	admitted  bool // Hide(false) was called
-	withheld  bool // some records wait until all members can read them
 }
 
 // New reads the registrations that an earlier run has kept. It publishes nothing before
@@ -125,7 +123,6 @@ func (s *Services) everySecond(ctx context.Context) error {
 	defer t.Stop()
 	for {
 		t.Reset(beat.Next(time.Second))
-		s.publishWithheld()
 		for _, id := range s.Expire(time.Now()) {
 			s.log.Info("drain is over, clients of the instance are moved", "instance", id)
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/backend/file"
 	"github.com/rondel-project/rondel/agent/store/backend/sql"
@@ -120,7 +119,7 @@ func (s *Sessions) sweep(ctx context.Context) error {
 		if !s.View().Owns(0) {
 			continue
 		}
-		if !kept && s.View().Table.Speaks(member.Protocol3) {
+		if !kept {
 			kept = s.keepKeys(ctx) == nil // else again in a minute; a store that fails is logged below
 		}
 		if n, err := s.Backend.Sweep(ctx, s.endedBefore()); err != nil && ctx.Err() == nil {

@@ -23,6 +23,7 @@ func (s *Sessions) openStore() (err error) {
 	}
 	s.store, err = wal.Open(wal.Options{
 		Dir: s.Dir.Path(datadir.Sessions), Member: string(s.Dir.ID), Sync: wal.Policy(s.Config.Session.Fsync), Slots: ring.Slots, Log: s.Log, Kernel: kernelBoot(),
+		BeforeWrite: func() error { return s.Dir.RaiseFormat(s.Protocol()) }, // an earlier release must not read newer records
 	})
 	if err != nil {
 		return fmt.Errorf("open the store of sessions: %w", err)
@@ -83,7 +84,7 @@ func (k keeper) Dump(slot int) bool { return k.Engine.Dump(ring.Slot(slot)) }
 func (s *Sessions) followDurability(ctx context.Context) error {
 	for s.store != nil {
 		v := s.View()
-		if v.Table.Speaks(member.Protocol3) {
+		if v.Table.Speaks(member.OldestProtocol) {
 			s.store.MarkNewer()
 		}
 		if v.Self.Num != 0 { // else the table may be an old one

@@ -2,12 +2,8 @@ package sessions
 
 import (
 	"cmp"
-	"errors"
 	"unicode/utf8"
 
-	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -18,16 +14,11 @@ type listQuestion struct {
 	RawPrefix, RawAfter session.ID `json:",omitempty"`
 }
 
-var errBinaryFilter = fault.New(fault.ErrConflict, errors.New("listing from a key whose name is not UTF-8 needs all agents to be upgraded"))
-
-func newListQuestion(f session.Filter, t *ring.Table) (listQuestion, error) {
+func newListQuestion(f session.Filter) listQuestion {
 	if utf8.ValidString(f.Prefix) && utf8.ValidString(f.After) {
-		return listQuestion{Filter: f}, nil
+		return listQuestion{Filter: f}
 	}
-	if !t.Speaks(member.Protocol3) {
-		return listQuestion{}, errBinaryFilter
-	}
-	return listQuestion{f, session.ID(f.Prefix), session.ID(f.After)}, nil
+	return listQuestion{f, session.ID(f.Prefix), session.ID(f.After)}
 }
 
 func (q listQuestion) filter() session.Filter {

@@ -46,9 +46,6 @@ func (s *Sessions) AddWarnings(counts map[string]uint64) {
 			counts["Evicted "+session.Pool(pool).String()+advice] = n
 		}
 	}
-	if f.Churned > 0 {
-		counts["Rejected new Redis keys: tombstones fill the memory. Upgrade all agents, shorten session.ttl, or add memory"] = f.Churned
-	}
 	if f.OutOfMemory > 0 {
 		counts["Rejected writes"+advice] = f.OutOfMemory
 	}

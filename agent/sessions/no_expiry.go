@@ -14,8 +14,8 @@ import (
 // isKept reports whether a store has a session with a deadline that stands for none.
 func isKept(x *backend.Session) bool { return time.Until(x.Deadline) > session.Forever/2 }
 
-// keepKeys finds the keys without expiry that the store would sweep, and moves their deadlines. Agents of
-// member.Protocol2 store them with session.max_age.
+// keepKeys finds the keys without expiry that the store would sweep, and moves their deadlines. Release
+// d9758204 has stored them with session.max_age.
 func (s *Sessions) keepKeys(ctx context.Context) (failed error) {
 	for f := (session.Filter{Prefix: session.KeyPrefix, Limit: 1000}); ; {
 		page, err := s.Backend.List(ctx, f)

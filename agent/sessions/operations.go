@@ -227,11 +227,7 @@ func merge(all []session.Summary, limit int) []session.Summary {
 // listOwned asks each owner for a page of its sessions.
 func (s *Sessions) listOwned(ctx context.Context, f session.Filter) ([]session.Page, error) {
 	t := s.View().Table
-	question, err := newListQuestion(f, t)
-	if err != nil {
-		return nil, err
-	}
-	owners := s.Servers(f)
+	question, owners := newListQuestion(f), s.Servers(f)
 	pages := make([]session.Page, len(t.Members))
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range t.Members {

@@ -12,10 +12,9 @@ import (
 	"github.com/rondel-project/rondel/agent/sessions/saved"
 )
 
-// SavesOnStop reports whether an orderly stop saves the sessions that no other member takes over. While
-// the cluster can be rolled back it does not: release d9758204 would leave the file behind, outdated.
+// SavesOnStop reports whether an orderly stop saves the sessions that no other member takes over.
 func (s *Sessions) SavesOnStop() bool {
-	return s.Config.Session.SaveOnStop && s.Dir.Persistent() && s.Backend == nil && s.View().Table.Speaks(member.Protocol3)
+	return s.Config.Session.SaveOnStop && s.Dir.Persistent() && s.Backend == nil
 }
 
 // SaveRest saves what the staying runs do not hold, after all other parts of the agent have stopped.

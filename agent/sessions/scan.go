@@ -2,7 +2,6 @@ package sessions
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -73,11 +72,6 @@ func (s *Sessions) listRange(ctx context.Context, f session.Filter) ([]session.S
 		}
 		if all, listed := join(pages, f.From); listed > f.From {
 			end := min(f.End, session.PositionOf(listed, 0))
-			all = slices.DeleteFunc(all, func(x session.Summary) bool { // agents of Protocol2 list whole slots
-				h, _ := x.ID.Slot()
-				p := session.PositionOf(h, session.Bucket(x.ID))
-				return p < f.Start || p >= end
-			})
 			return merge(all, 0), end % session.Positions, nil
 		}
 		select {

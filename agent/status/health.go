@@ -71,17 +71,10 @@ func (s *Status) backendProblem() string {
 // restartWarning warns if a restart of this agent would lose sessions that no other member has. That
 // does not fail the health check, which could never pass otherwise.
 func (s *Status) restartWarning() []string {
-	if s.Sessions.OnDisk() || s.Sessions.Backend != nil || !s.Cluster.Alone() {
+	if s.Sessions.Config.Session.SaveOnStop || s.Sessions.OnDisk() || s.Sessions.Backend != nil || !s.Cluster.Alone() {
 		return nil
 	}
-	const loses = "A restart of this agent loses its sessions: no other member holds them, and "
-	switch t := s.Sessions.View().Table; {
-	case !s.Sessions.Config.Session.SaveOnStop:
-		return []string{loses + "session.save_on_stop is false."}
-	case len(t.Members) > 1 && !t.Speaks(member.Protocol3):
-		return []string{loses + "they are saved only once all members are upgraded or have left."}
-	}
-	return nil
+	return []string{"A restart of this agent loses its sessions: no other member holds them, and session.save_on_stop is false."}
 }
 
 // shortCount is how many slots of a table lack a copy.

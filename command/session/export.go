@@ -132,7 +132,7 @@ func (c *Export) export(ctx context.Context, client *api.Client, to io.Writer) (
 	return w.sessions, w.end()
 }
 
-var errReplacedBytes = errors.New("a Redis key or field has a name that is not UTF-8, which this agent's version cannot export: upgrade this agent, or export from an upgraded one")
+var errReplacedBytes = errors.New("a Redis key or field has a name that is not UTF-8, which this agent's version cannot export: upgrade the cluster to release 7944fcee, one agent at a time, which keeps its sessions")
 
 // hasReplacedBytes reports whether an agent of an earlier version has put U+FFFD into the name of a key
 // or a field. Other agents encode every name that has this character.

@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/url"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,17 +20,6 @@ const (
 	defaultTimeout     = api.Duration(time.Second)
 	defaultHTTPTimeout = api.Duration(10 * time.Second)
 )
-
-// Portable returns checks without the default timeout of HTTP. Earlier releases reject one that is longer than the interval.
-func Portable(checks []api.ServiceCheck) []api.ServiceCheck {
-	checks = slices.Clone(checks)
-	for i, c := range checks {
-		if c.HTTP != "" && c.Timeout == defaultHTTPTimeout && c.Timeout >= c.Interval {
-			checks[i].Timeout = 0
-		}
-	}
-	return checks
-}
 
 // Normalize sets the default timeout and reports every rule that the check breaks. Other
 // defaults must be set. Path is the place of the check in the configuration, such as

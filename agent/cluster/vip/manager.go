@@ -28,7 +28,7 @@ type Link interface {
 // part of the protocol.
 type Rank uint8
 
-// The ranks. Messages of earlier releases have none, which reads as Unfit.
+// The ranks.
 const (
 	Unfit   Rank = iota // It takes no requests, and holds no address.
 	Lacking             // It has no leader, and lacks sessions.
@@ -64,7 +64,7 @@ type Message struct {
 	Rank  Rank `json:",omitempty"`
 	// Reach is the lowest number of other members that the sender has seen lately, as the holder.
 	Reach int
-	// Hardware is the holder's MAC address. Earlier releases send none.
+	// Hardware is the holder's MAC address.
 	Hardware string `json:",omitempty"`
 }
 

@@ -358,12 +358,10 @@ func TestOnlyOneOfTwoEqualHoldersYields(t *testing.T) {
 
 func TestBeats(t *testing.T) {
 	for name, c := range map[string]struct{ winner, loser Message }{
-		"rank":                   {Message{Rank: Fit, Hardware: "2"}, Message{Rank: Alone, Reach: 2, Hardware: "1"}},
-		"one does not serve":     {Message{Rank: Alone, Hardware: "2"}, Message{Rank: Unfit, Reach: 2, Hardware: "1"}},
-		"reach":                  {Message{Rank: Fit, Reach: 1, Hardware: "2"}, Message{Rank: Fit, Hardware: "1"}},
-		"MAC address":            {Message{Member: "b", Hardware: "1"}, Message{Member: "a", Hardware: "2"}},
-		"earlier release, reach": {Message{Reach: 2}, Message{Rank: Fit, Reach: 1, Hardware: "1"}},
-		"earlier release, name":  {Message{Member: "a", Rank: Fit, Hardware: "1"}, Message{Member: "b"}},
+		"rank":               {Message{Rank: Fit, Hardware: "2"}, Message{Rank: Alone, Reach: 2, Hardware: "1"}},
+		"one does not serve": {Message{Rank: Alone, Hardware: "2"}, Message{Rank: Unfit, Reach: 2, Hardware: "1"}},
+		"reach":              {Message{Rank: Fit, Reach: 1, Hardware: "2"}, Message{Rank: Fit, Hardware: "1"}},
+		"MAC address":        {Message{Member: "b", Hardware: "1"}, Message{Member: "a", Hardware: "2"}},
 	} {
 		if !c.winner.beats(c.loser) || c.loser.beats(c.winner) {
 			t.Errorf("%s: %+v is not the only winner", name, c.winner)

@@ -11,14 +11,11 @@ import (
 // beats decides between two holders. Of equal ranks, the larger side of a partition wins, since it is
 // likelier to have the users.
 func (m Message) beats(other Message) bool {
-	earlier := m.Hardware == "" || other.Hardware == "" // one is of an earlier release, and both must use its order
 	switch {
-	case m.Rank != other.Rank && (!earlier || min(m.Rank, other.Rank) != Unfit):
+	case m.Rank != other.Rank:
 		return m.Rank > other.Rank
 	case m.Reach != other.Reach:
 		return m.Reach > other.Reach
-	case earlier:
-		return m.Member < other.Member
 	}
 	return m.Hardware < other.Hardware // an announcement has no name
 }

@@ -15,7 +15,7 @@ type key struct{ write, read, want string }
 const deadline = 2100000000
 
 // keysOf returns what a release with a Redis port has written.
-func keysOf(release string) []key {
+func keysOf(f fixture) []key {
 	keys := []key{
 		{"SET text \xff\x00 EX 315360000", "GET text", "\xff\x00"},
 		{"HSET hash field value", "HGETALL hash", "[field value]"},
@@ -25,7 +25,7 @@ func keysOf(release string) []key {
 		{"ZADD sorted 1.5 member", "ZRANGEBYSCORE sorted 1.5 1.5", "[member]"},
 		{"EXPIRE sorted 315360000", "TYPE sorted", "zset"},
 	}
-	if release == release2 {
+	if f.release == release2 {
 		return keys
 	}
 	var fields, members strings.Builder
@@ -33,7 +33,7 @@ func keysOf(release string) []key {
 		fmt.Fprintf(&fields, " f%d v%d", i, i)
 		fmt.Fprintf(&members, " %d m%d", i, i)
 	}
-	return slices.Concat(keys, []key{
+	keys = slices.Concat(keys, []key{
 		{"RPUSH list b c \xff; LPUSH list a; LSET list 2 C", "LRANGE list 0 -1", "[a b C \xff]"},
 		{"INCRBY counter 41; INCR counter", "GET counter", "42"},
 		{"SET empty ", "EXISTS empty", "1"},
@@ -56,10 +56,28 @@ func keysOf(release string) []key {
 		{"SADD emptied member; SREM emptied member", "EXISTS emptied", "0"},
 		{"SELECT 4; SET flushed v; FLUSHDB", "SELECT 4; EXISTS flushed", "0"},
 	})
+	if f.release == release3 {
+		return keys
+	}
+	keys = append(keys, key{"HSET ordered b 1 c 2 a 3", "HKEYS ordered", "[b c a]"})
+	if !f.isReplicated() {
+		return keys
+	}
+	return slices.Concat(keys, []key{
+		{"EVAL return(redis.call('MSET',KEYS[1],1,KEYS[2],2)) 2 {tag}a {tag}b", "MGET {tag}a {tag}b", "[1 2]"},
+		{"SET huge " + strings.Repeat("x", 2<<20) + "y", "GETRANGE huge 2097151 -1", "xy"},
+		{"SELECT 5; MSET a 1 b 2", "SELECT 5; EVAL return(redis.call('MGET','a','b')) 0", "[1 2]"}, // unsharded
+	})
 }
 
-func (s *site) writeKeys(release string) {
-	for _, k := range keysOf(release) {
+// isReplicated reports whether the members keep the sessions themselves.
+func (f fixture) isReplicated() bool { return f.store == "memory" || f.store == "disk" }
+
+func (s *site) writeKeys(f fixture) {
+	if f.release == release4 && f.isReplicated() {
+		s.run("operator", "set", "redis.unsharded=5")
+	}
+	for _, k := range keysOf(f) {
 		_, err := command(s.Cluster[0], k.write)
 		must(s.t, err)
 	}
@@ -70,14 +88,14 @@ func (s *site) writeKeys(release string) {
 	})
 }
 
-func (s *site) checkKeys(release string) {
+func (s *site) checkKeys(f fixture) {
 	s.t.Helper()
-	for _, k := range keysOf(release) {
+	for _, k := range keysOf(f) {
 		if got, err := command(s.Cluster[0], k.read); err != nil || got != k.want {
 			s.t.Errorf("%q: %q (%v), want %q", k.read, got, err, k.want)
 		}
 	}
-	if release == release2 {
+	if f.release == release2 {
 		return
 	}
 	reply, err := command(s.Cluster[0], "EXPIRETIME login")

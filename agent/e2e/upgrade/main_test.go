@@ -1,5 +1,5 @@
-// Package upgrade tests this build against the releases: it opens data that they wrote, and runs
-// in one cluster with those that can.
+// Package upgrade tests this build against the releases: it opens data that they wrote, runs in one
+// cluster with the previous release, and follows each way from the older ones.
 //
 // The archives in testdata were written by the releases' own binaries. To add one, add a row to
 // fixtures and run the tests with -record. Their sessions and tokens last ten years, the longest
@@ -24,6 +24,9 @@ const (
 	release1 = "9cec3f5"
 	release2 = "d9758204"
 	release3 = "6ce6cf90"
+	release4 = "7944fcee"
+
+	previous = release4 // the only one that can run beside this build
 )
 
 // program is the path of this build's binary.

@@ -35,10 +35,22 @@ var fixtures = []fixture{
 	{release3, "memory", 3},
 	{release3, "postgres", 1},
 	{release3, "mysql", 1},
+	{release4, "disk", 1},
+	{release4, "file", 1},
+	{release4, "memory", 3},
+	{release4, "postgres", 1},
+	{release4, "mysql", 1},
 }
 
 func (f fixture) name() string    { return f.release + "-" + f.store }
 func (f fixture) archive() string { return filepath.Join("testdata", f.name()+".zip") }
+
+// guardedRoute is an entry with an option that format 4 has added.
+const guardedRoute = `route "office" {
+	path    = "/office"
+	service = "shop"
+	deny    = ["127.0.0.0/8"]
+}`
 
 // contents is what the release has answered. It is in the archive, as contents.json.
 type contents struct {
@@ -73,7 +85,7 @@ func (f fixture) record(t *testing.T) {
 		must(t, first.API.Agent().Maintenance(t.Context(), r.Name+":1", true, "repairs"))
 	}
 	if f.release != release1 {
-		s.writeKeys(f.release)
+		s.writeKeys(f)
 		installed := secret.New()
 		must(t, os.WriteFile(s.path("secret.hcl"), []byte(installed.Line()), 0o600))
 		must(t, os.WriteFile(s.path("entry.hcl"), []byte(`session { ttl = "47m" }`), 0o600))
@@ -81,6 +93,10 @@ func (f fixture) record(t *testing.T) {
 		s.run("keyring", "use", installed.ID())
 		c.Token = s.run("token", "create", "-role=read", "-name=monitoring", "-ttl=87600h")
 		s.run("config", "write", "entry.hcl")
+		if f.release == release4 {
+			must(t, os.WriteFile(s.path("entry.hcl"), []byte(guardedRoute), 0o600))
+			s.run("config", "write", "entry.hcl")
+		}
 		s.run("snapshot", "save", "snapshot")
 		s.run("session", "export", "export")
 	}

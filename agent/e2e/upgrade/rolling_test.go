@@ -3,8 +3,6 @@ package upgrade
 import (
 	"context"
 	"fmt"
-	"maps"
-	"net/http"
 	"os/exec"
 	"strings"
 	"sync"
@@ -14,39 +12,6 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/internal/agents"
 )
-
-// user has a cart in the shop, and keys at the Redis port. Each step adds one item to all of them,
-// and logs in, renews the login or logs out.
-type user struct {
-	key, cookie string
-	items       int
-	scripts     bool // it also uses what Protocol3 adds
-}
-
-func (u *user) step(a *agents.Agent) error {
-	u.items++
-	if page, err := visit(a, http.MethodPost, &u.cookie); err != nil || !strings.HasPrefix(page, fmt.Sprint(u.items, " items")) {
-		return fmt.Errorf("the proxy of %s: %q, %v; want %d items", a.Name, page, err, u.items)
-	}
-	n := fmt.Sprint(u.items)
-	steps := [][2]string{
-		{"HINCRBY KEY items 1", n},
-		[][2]string{{"DEL KEY:login", "1"}, {"SET KEY:login ada EX 3600 NX", "OK"}, {"EXPIRE KEY:login 3600", "1"}}[u.items%3],
-		{"EXISTS KEY:login", fmt.Sprint(min(u.items%3, 1))},
-	}
-	if u.scripts {
-		steps = append(steps,
-			[2]string{"EVAL return(redis.call('RPUSH',KEYS[1],'x')) 1 KEY:list", n},
-			[2]string{"MULTI; SADD KEY:set " + n + "; SCARD KEY:set; EXEC", "[1 " + n + "]"})
-	}
-	for _, step := range steps {
-		line := strings.ReplaceAll(step[0], " KEY", " "+u.key)
-		if got, err := command(a, line); err != nil || got != step[1] {
-			return fmt.Errorf("%s at %s: %q, %v; want %s", line, a.Name, got, err, step[1])
-		}
-	}
-	return nil
-}
 
 // replace restarts agent i with a binary, while the users keep asking the other two.
 func (s *site) replace(i int, binary string, users []user) {
@@ -68,15 +33,6 @@ func (s *site) replace(i int, binary string, users []user) {
 	s.start(binary, s.Cluster[i])
 }
 
-func (s *site) stepAll(users []user) {
-	s.t.Helper()
-	for k := range users {
-		for _, a := range s.Cluster {
-			must(s.t, users[k].step(a))
-		}
-	}
-}
-
 // checkKeysWithoutExpiry writes enough keys for each member to own some, and reads them at an agent of the release.
 func (s *site) checkKeysWithoutExpiry(upgraded, old *agents.Agent) {
 	s.t.Helper()
@@ -93,48 +49,43 @@ func (s *site) checkKeysWithoutExpiry(upgraded, old *agents.Agent) {
 	}
 }
 
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	for _, from := range []struct {
-		release  string
-		protocol member.Protocol
-		stores   []string
-	}{
-		{release2, member.Protocol2, []string{"memory", "disk", "file", "postgres", "mysql"}},
-		{release3, member.Protocol3, []string{"memory", "disk", "file"}}, // a database gets the same records as a file
-	} {
-		for _, store := range from.stores {
-			t.Run(from.release+"-"+store, func(t *testing.T) {
-				t.Parallel()
-				old := release(t, from.release)
-				newSite(t, 3, store).upgrade(old, from.protocol)
-			})
-		}
+// awaitFormat waits until all agents that run have recorded a format.
+func (s *site) awaitFormat(p member.Protocol) {
+	s.t.Helper()
+	for _, a := range s.Cluster {
+		s.await(fmt.Sprintf("format %d at %s", p, a.Name), func() bool { return !a.Alive() || s.format(a) == fmt.Sprint(p) })
 	}
 }
 
-// upgrade starts the site with the binary of a release, and replaces that by this build. On the way it rolls back.
-func (s *site) upgrade(old string, protocol member.Protocol) {
-	t, switches := s.t, protocol < member.NewestProtocol
-	s.start(old, s.Cluster...)
-	users := make([]user, 12)
-	for k := range users {
-		users[k] = user{key: fmt.Sprint("user", k), scripts: protocol >= member.Protocol3}
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, store := range []string{"memory", "disk", "file", "postgres", "mysql"} {
+		t.Run(store, func(t *testing.T) {
+			t.Parallel()
+			newSite(t, 3, store).upgrade(release(t, previous))
+		})
 	}
-	s.stepAll(users)
+}
+
+// upgrade starts the site with the binary of the previous release, and replaces that by this build. On the way it rolls back.
+func (s *site) upgrade(old string) {
+	t := s.t
+	s.start(old, s.Cluster...)
+	users := s.newUsers(member.OldestProtocol)
+	s.awaitFormat(member.OldestProtocol)
 
 	s.replace(0, program, users)
 	s.replace(1, program, users)
-	if format := s.format(s.Cluster[0]); format != fmt.Sprint(protocol) {
+	if format := s.format(s.Cluster[0]); format != fmt.Sprint(member.OldestProtocol) {
 		t.Fatalf("the format is %q before the last agent is upgraded", format)
 	}
 	out, err := exec.Command(program, "health", "-wait", "-http-addr="+s.Cluster[0].Place.HTTP()).CombinedOutput()
-	if strings.Contains(string(out), "upgraded or have left: m3.") != switches {
-		t.Errorf("health names the last agent if, and only if, the protocol is to change: %v\n%s", err, out)
+	if !strings.Contains(string(out), "upgraded or have left: m3.") {
+		t.Errorf("health does not name the last agent: %v\n%s", err, out)
 	}
 	s.checkKeysWithoutExpiry(s.Cluster[0], s.Cluster[2])
 	s.replace(0, old, users) // rolled back
-	if s.store == "memory" && protocol >= member.Protocol3 {
+	if s.store == "memory" {
 		s.stopAll()
 		s.start(old, s.Cluster...) // m2 reads what this build has saved
 		if log := s.Cluster[1].Tail(1000); !strings.Contains(log, "saved sessions loaded") || strings.Contains(log, "saved sessions are not loaded") {
@@ -147,20 +98,12 @@ func (s *site) upgrade(old string, protocol member.Protocol) {
 	}
 	s.replace(2, program, users)
 	s.replace(0, program, users)
-	for _, a := range s.Cluster {
-		s.await("the newest format at "+a.Name, func() bool { return s.format(a) == fmt.Sprint(member.NewestProtocol) })
-	}
+	s.awaitFormat(member.NewestProtocol)
 	s.stepAll(users)
 
-	if switches {
-		s.stop(s.Cluster[0]) // too late for a rollback, which must cost nothing
-		before := digest(t, s.path("m1"))
-		s.failToStart(old, s.Cluster[0], "a newer version of rondel")
-		if !maps.Equal(before, digest(t, s.path("m1"))) {
-			t.Error("the release has changed the data directory")
-		}
-		s.start(program, s.Cluster[0])
-	}
+	s.stop(s.Cluster[0]) // too late for a rollback, which must cost nothing
+	s.changesNothing(old, s.Cluster[0], "a newer version of rondel")
+	s.start(program, s.Cluster[0])
 	if s.store != "memory" {
 		s.stopAll()
 		s.start(program, s.Cluster...)
@@ -168,37 +111,25 @@ func (s *site) upgrade(old string, protocol member.Protocol) {
 	s.stepAll(users)
 }
 
-func TestMismatch_release2JoinsAnUpgradedCluster(t *testing.T) {
+// Sessions in memory show most, and d9758204 has no other way to keep them.
+func TestRollingUpgrade_stepsThroughThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	old := release(t, release2)
-	s := newSite(t, 3, "memory")
-	s.start(program, s.Cluster...)
-	late := s.Cluster[2]
-	s.stop(late)
-	late.Path, late.Args = old, append(late.Args, "-node=m4", "-join="+s.Cluster[0].Place.Gossip(), "-data-dir="+t.TempDir())
-	must(t, late.Start())
-	for _, a := range []*agents.Agent{s.Cluster[0], late} {
-		s.await("the mismatch in the log of "+a.Name, func() bool { return strings.Contains(a.Tail(100), "m4 speaks 2: upgrade m4") })
-	}
-}
-
-func TestMismatch_firstRelease(t *testing.T) {
-	t.Parallel()
-	binary := release(t, release1)
-	for _, encrypts := range []bool{true, false} {
-		s := newSite(t, 2, "memory")
-		old, upgraded := s.Cluster[0], s.Cluster[1]
-		if !encrypts {
-			old.Args = old.Args[:len(old.Args)-1] // without the configuration file
-		}
-		s.launch(binary, old)
-		s.launch(program, upgraded)
-		s.await("the mismatch in health and logs", func() bool {
-			h, err := upgraded.API.Health().Agent(t.Context())
-			return err == nil && strings.Contains(strings.Join(h.Reasons, "; "), "it speaks protocol 1") && strings.Contains(upgraded.Tail(100), "refused an agent")
+	for from, protocol := range map[string]member.Protocol{release2: member.Protocol2, release3: member.Protocol3} {
+		t.Run(from, func(t *testing.T) {
+			t.Parallel()
+			old, between := release(t, from), release(t, previous)
+			s := newSite(t, 3, "memory")
+			s.start(old, s.Cluster...)
+			users := s.newUsers(protocol)
+			for i := range s.Cluster {
+				s.replace(i, between, users)
+			}
+			s.awaitFormat(member.OldestProtocol)
+			for i := range s.Cluster {
+				s.replace(i, program, users)
+			}
+			s.awaitFormat(member.NewestProtocol)
+			s.stepAll(users)
 		})
-		if log := upgraded.Tail(100); strings.Contains(log, "another secret") || !strings.Contains(log, "version mismatch") {
-			t.Errorf("the log blames something else:\n%s", log)
-		}
 	}
 }

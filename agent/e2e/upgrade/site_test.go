@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -34,7 +35,7 @@ type site struct {
 	t   *testing.T
 	dir string // has the data directories
 
-	store string // memory, disk, file, postgres or mysql
+	store string // memory, disk, refuse (on disk, too), file, postgres or mysql
 	dsn   string // of its database, if it has one
 }
 
@@ -45,6 +46,8 @@ func newSite(t *testing.T, n int, store string) *site {
 	switch store {
 	case "disk":
 		config = `session { durability = "disk" }`
+	case "refuse":
+		config = "session {\n durability = \"disk\"\n on_partition = \"refuse\"\n}"
 	case "file":
 		config = fmt.Sprintf("session {\n backend = \"file\"\n file { dir = %q }\n}", s.path("store"))
 	case "postgres", "mysql":
@@ -167,11 +170,13 @@ func (s *site) start(binary string, list ...*agents.Agent) {
 // launch starts an agent with a binary.
 func (s *site) launch(binary string, a *agents.Agent) {
 	s.t.Helper()
+	args := a.Args
 	a.Path = binary
 	if filepath.Base(binary) == release1 { // it has no Redis port
-		a.Args = slices.DeleteFunc(a.Args, func(flag string) bool { return strings.HasPrefix(flag, "-redis-port") })
+		a.Args = slices.DeleteFunc(slices.Clone(args), func(flag string) bool { return strings.HasPrefix(flag, "-redis-port") })
 	}
 	must(s.t, a.Start())
+	a.Args = args
 }
 
 func (s *site) stop(a *agents.Agent) {
@@ -182,10 +187,15 @@ func (s *site) stop(a *agents.Agent) {
 // stopAll ends all agents at once, as harshly as their store allows: it kills them, unless they
 // have to save their sessions.
 func (s *site) stopAll() {
-	signal := syscall.SIGKILL
 	if s.store == "memory" {
-		signal = syscall.SIGTERM
+		s.signalAll(syscall.SIGTERM)
+	} else {
+		s.signalAll(syscall.SIGKILL)
 	}
+}
+
+// signalAll sends all agents a signal, and waits until they have ended.
+func (s *site) signalAll(signal syscall.Signal) {
 	for _, a := range s.Cluster {
 		must(s.t, a.Run.Signal(signal))
 	}
@@ -202,6 +212,39 @@ func (s *site) failToStart(binary string, a *agents.Agent, want string) {
 	if a.Run.State().Success() || !strings.Contains(a.Tail(5), want) {
 		s.t.Fatalf("%s, want an error with %q:\n%s", a.Run.State(), want, a.Tail(5))
 	}
+}
+
+// changesNothing is failToStart, and requires that the agent's data directory stays as it is.
+func (s *site) changesNothing(binary string, a *agents.Agent, want string) {
+	s.t.Helper()
+	before := digest(s.t, s.path(a.Name))
+	s.failToStart(binary, a, want)
+	after := digest(s.t, s.path(a.Name))
+	for _, path := range slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
+		if before[path] != after[path] {
+			s.t.Errorf("%s was changed", path)
+		}
+	}
+}
+
+// awaitJoinedOnDisk waits until all agents have recorded their cluster, which they do within a second.
+func (s *site) awaitJoinedOnDisk() {
+	s.t.Helper()
+	for _, a := range s.Cluster {
+		s.await("the id of the cluster at "+a.Name, func() bool {
+			_, err := os.Stat(s.path(a.Name + "/cluster-id"))
+			return err == nil
+		})
+	}
+}
+
+// awaitReason waits until the health of an agent of this build names a reason.
+func (s *site) awaitReason(a *agents.Agent, want string) {
+	s.t.Helper()
+	s.await(fmt.Sprintf("%q in the health of %s", want, a.Name), func() bool {
+		h, err := a.API.Health().Agent(s.t.Context())
+		return err == nil && strings.Contains(strings.Join(h.Reasons, "; "), want)
+	})
 }
 
 // run runs a command of the first agent's binary against that agent.

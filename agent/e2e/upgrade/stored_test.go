@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,13 +41,19 @@ func (s *site) checkSessions(c contents) {
 	}
 }
 
-func (s *site) checkSettings() {
+func (s *site) checkSettings(f fixture) {
 	s.t.Helper()
 	if list := s.run("token", "list"); !strings.Contains(list, "monitoring") {
 		s.t.Errorf("the token is not listed:\n%s", list)
 	}
 	if entry := s.run("config", "read", "session", "global"); !strings.Contains(entry, "47m") {
 		s.t.Errorf("the entry is %q", entry)
+	}
+	if f.release == release4 {
+		s.await("the route of an entry", func() bool {
+			response, err := http.Get("http://" + s.Cluster[0].Place.Proxy() + "/office")
+			return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusForbidden
+		})
 	}
 }
 
@@ -65,6 +72,11 @@ func (s *site) checkServices() {
 	}
 }
 
+// onDisk returns the fixtures of some releases that have durability = "disk".
+func onDisk(releases ...string) []fixture {
+	return slices.DeleteFunc(slices.Clone(fixtures), func(f fixture) bool { return f.store != "disk" || !slices.Contains(releases, f.release) })
+}
+
 func TestStored_opensWhole(t *testing.T) {
 	for _, f := range fixtures {
 		t.Run(f.name(), func(t *testing.T) {
@@ -78,8 +90,8 @@ func TestStored_opensWhole(t *testing.T) {
 				s.checkSessions(c)
 				s.checkServices()
 				if f.release != release1 {
-					s.checkKeys(f.release)
-					s.checkSettings()
+					s.checkKeys(f)
+					s.checkSettings(f)
 					s.run("info", "-token="+c.Token)
 				}
 				s.stopAll()
@@ -95,7 +107,7 @@ func TestStored_opensWhole(t *testing.T) {
 
 func TestStored_snapshotAndExportFillANewCluster(t *testing.T) {
 	t.Parallel()
-	for _, f := range fixtures[1:3] {
+	for _, f := range onDisk(release2, release3, release4) {
 		t.Run(f.release, func(t *testing.T) {
 			t.Parallel()
 			old, c := f.open(t)
@@ -105,8 +117,8 @@ func TestStored_snapshotAndExportFillANewCluster(t *testing.T) {
 			s.run("snapshot", "restore", "-force", old.path("snapshot"))
 			s.run("session", "import", old.path("export"))
 			s.checkSessions(c)
-			s.checkKeys(f.release)
-			s.checkSettings()
+			s.checkKeys(f)
+			s.checkSettings(f)
 		})
 	}
 }
@@ -124,7 +136,7 @@ func TestStored_newerFormatIsRejectedUnchanged(t *testing.T) {
 
 func TestStored_failedStartMovesNothing(t *testing.T) {
 	t.Parallel()
-	for _, f := range fixtures[:3] {
+	for _, f := range onDisk(release1, release2, release3, release4) {
 		t.Run(f.name(), func(t *testing.T) {
 			s, _ := f.open(t)
 			must(t, os.WriteFile(s.path("m1/sessions/log-00000001/end"), []byte("corrupt"), 0o600))

@@ -30,7 +30,7 @@ func (g *Gossip) admit(h hello) (byte, reply) {
 	if g.isForeignLocked(h.name, h.meta.Cluster) {
 		return replyCluster, reply{detail: fmt.Sprintf("%s is in cluster %x, %s in cluster %x", g.opts.Name, ours[:4], h.name, h.meta.Cluster[:4])}
 	}
-	if detail := g.protocolConflictLocked(h.name, h.meta.Protocols); detail != "" {
+	if detail := g.protocolConflictLocked(h.name, h.meta); detail != "" {
 		return replyVersion, reply{detail: detail}
 	}
 	if code, detail := g.checkNameLocked(h, now); code != replyOK {

@@ -114,11 +114,13 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	hasLeft := meta.ID != g.meta.ID && g.members.hasLeft(meta.ID, meta.Boot) && (known == nil || !known.IsPresent())
 	former := g.members.byName[n.Name]
 	taken := former != nil && former.Gossip() != nodeAddr(n) && former.reservesName(meta.ID, time.Now())
-	conflict := g.protocolConflictLocked(n.Name, meta.Protocols)
+	conflict := g.protocolConflictLocked(n.Name, meta)
 	g.mu.Unlock()
 	switch {
 	case conflict != "" && n.Name != g.opts.Name:
-		return fmt.Errorf("%w: %s", ErrVersion, conflict)
+		err := fmt.Errorf("%w: %s", ErrVersion, conflict)
+		g.noteMismatch(nodeAddr(n), err)
+		return err
 	case other:
 		g.kinds.Log(g.log, hclog.Warn, "other cluster "+n.Name+nodeAddr(n).String(), "ignored a member of another cluster", "member", n.Name, "addr", nodeAddr(n))
 		return ErrOtherCluster

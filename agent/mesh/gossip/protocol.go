@@ -1,10 +1,16 @@
 package gossip
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
+	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 )
@@ -13,8 +19,15 @@ var (
 	// ErrVersion means that two agents have no protocol in common.
 	ErrVersion = errors.New("protocol version mismatch")
 
-	errProtocol1 = fmt.Errorf("%w: it speaks protocol 1 (release 9cec3f5), which cannot run beside this version: stop all agents, then upgrade them", ErrVersion)
+	errProtocol1 = fmt.Errorf(`%w: it speaks protocol 1 (release 9cec3f5), which cannot run beside this version: `+
+		`stop all agents, then upgrade them. Sessions survive that only with durability = "disk"`, ErrVersion)
+	errProtocol2 = fmt.Errorf("%w: it speaks protocol 2 (release d9758204), which cannot run beside this version. %s", ErrVersion, upgradeWays)
 )
+
+// upgradeWays is the advice for an agent that is too old.
+const upgradeWays = "A cluster of a release before 7944fcee keeps its sessions in one of two ways: " +
+	"upgrade it to 7944fcee first, one agent at a time; or stop all its agents, and then start them with this version. " +
+	"Release d9758204 saves nothing at a stop, so export sessions that it has in memory before that"
 
 // mismatchShown is how long Mismatch reports an agent. RetryJoin meets it again within that time.
 const mismatchShown = 2 * retryMax
@@ -35,15 +48,52 @@ func (g *Gossip) Mismatch() error {
 }
 
 // protocolConflictLocked describes why an agent cannot run beside this one, or returns "".
-func (g *Gossip) protocolConflictLocked(name string, theirs member.Protocols) string {
-	if g.meta.Protocols.Overlaps(theirs) {
+func (g *Gossip) protocolConflictLocked(name string, other member.Meta) string {
+	ours, theirs := g.meta.Protocols, other.Protocols
+	if g.meta.Cluster == [16]byte{} && other.Cluster != [16]byte{} {
+		theirs.Max = theirs.Min // a new member has to speak what that cluster uses now
+	}
+	if ours.Overlaps(theirs) {
 		return ""
 	}
-	older := name
-	if theirs.Newest() > g.meta.Protocols.Newest() {
-		older = g.opts.Name
+	conflict := fmt.Sprintf("%s speaks protocol %s, %s speaks %s: upgrade ", g.opts.Name, ours, name, theirs)
+	if theirs.Newest() > ours.Newest() {
+		return conflict + g.opts.Name
 	}
-	return fmt.Sprintf("%s speaks protocol %s, %s speaks %s: upgrade %s", g.opts.Name, g.meta.Protocols, name, theirs, older)
+	return conflict + name + ". " + upgradeWays
+}
+
+// versionError returns why an agent that has replied to a hello cannot run beside this one, or nil.
+func (g *Gossip) versionError(kind, code byte, p reply) error {
+	switch {
+	case code == replyOK && kind == helloAsk && len(p.entry) == 0: // only protocol 2 neither checks protocols nor sends its id
+		return errProtocol2
+	case code != replyVersion:
+		return nil
+	case !strings.Contains(p.detail, upgradeWays) && !strings.HasSuffix(p.detail, ": upgrade "+g.opts.Name): // earlier releases give no advice
+		return fmt.Errorf("%w: %s. %s", ErrVersion, p.detail, upgradeWays)
+	}
+	return fmt.Errorf("%w: %s", ErrVersion, p.detail)
+}
+
+// CheckVersions asks the agents at some addresses, and the members of this agent's last run, whether they can run
+// beside it. It joins none. It returns an error that wraps ErrVersion for one that cannot, and ignores all other errors.
+func (g *Gossip) CheckVersions(ctx context.Context, addrs []string) error {
+	targets, _ := resolve(ctx, g.opts.Resolver, addrs, g.self) // Join reports names that cannot be resolved
+	g.mu.Lock()
+	targets = slices.AppendSeq(targets, maps.Keys(g.peers))
+	g.mu.Unlock()
+	slices.SortFunc(targets, netip.AddrPort.Compare)
+	var group errgroup.Group
+	for _, to := range slices.Compact(targets) {
+		group.Go(func() error {
+			if _, err := g.trans.ask(ctx, to, g.hello(helloAsk)); errors.Is(err, ErrVersion) {
+				return fmt.Errorf("the agent at %s: %w", to, err)
+			}
+			return nil
+		})
+	}
+	return group.Wait()
 }
 
 // noteMismatch keeps the error of a handshake for Mismatch, if it is one.

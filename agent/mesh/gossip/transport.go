@@ -346,6 +346,9 @@ func (t *transport) handshake(conn net.Conn, h hello, deadline time.Time, limit 
 			return p, errBadReply
 		}
 	}
+	if err := t.gossip.versionError(h.kind, f.kind, p); err != nil {
+		return p, err
+	}
 	if err := replyError(f.kind); err != nil {
 		if p.detail != "" {
 			err = fmt.Errorf("%w: %s", err, p.detail)

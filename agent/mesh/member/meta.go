@@ -43,7 +43,7 @@ type Meta struct {
 	Epoch     uint64 // not set any more: each change of Meta is gossiped to all, by all
 	Version   string // of the software, at most MaxVersionLen bytes
 	// Protocols takes the last two bytes of the room for Version. Agents of Protocol2 leave
-	// them zero, and ignore them.
+	// them zero.
 	Protocols Protocols
 }
 

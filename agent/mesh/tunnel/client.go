@@ -42,7 +42,6 @@ type Transport interface {
 // agent, which its tunnels share.
 type Client struct {
 	transport Transport
-	mayShare  func() bool
 	onOutage  func(member.ID)
 	work      sync.WaitGroup
 
@@ -66,26 +65,23 @@ type path struct {
 	err    error
 }
 
-// NewClient returns a Client without connections. Until mayShare reports that all members can
-// share connections, each tunnel gets its own. It calls onOutage when a shared connection stops reaching
+// NewClient returns a Client without connections. It calls onOutage when a shared connection stops reaching
 // its member. Later tunnels then get a new one.
-func NewClient(t Transport, mayShare func() bool, onOutage func(member.ID)) *Client {
-	return &Client{transport: t, mayShare: mayShare, onOutage: onOutage, paths: map[pathKey]*path{}, all: map[*path]struct{}{}}
+func NewClient(t Transport, onOutage func(member.ID)) *Client {
+	return &Client{transport: t, onOutage: onOutage, paths: map[pathKey]*path{}, all: map[*path]struct{}{}}
 }
 
 // Dial returns a tunnel that the instance has accepted, with the errors of Open. If it is a
 // mux.Stream, the given loop carries it, or any loop if that is nil.
 func (c *Client) Dial(ctx context.Context, peer wire.Peer, instance string, loop *netloop.Loop) (net.Conn, error) {
-	if c.mayShare() {
-		conn, err := c.dialShared(ctx, pathKey{peer, loop}, instance)
-		if errors.Is(err, errNoStatus) && ctx.Err() == nil { // the connection may have broken while it was idle
-			conn, err = c.dialShared(ctx, pathKey{peer, loop}, instance)
-		}
-		if !errors.Is(err, errCannotShare) {
-			return conn, err
-		}
+	conn, err := c.dialShared(ctx, pathKey{peer, loop}, instance)
+	if errors.Is(err, errNoStatus) && ctx.Err() == nil { // the connection may have broken while it was idle
+		conn, err = c.dialShared(ctx, pathKey{peer, loop}, instance)
 	}
-	return c.dialAlone(ctx, peer, instance)
+	if errors.Is(err, errCannotShare) {
+		return c.dialAlone(ctx, peer, instance)
+	}
+	return conn, err
 }
 
 func (c *Client) dialAlone(ctx context.Context, peer wire.Peer, instance string) (net.Conn, error) {

@@ -4,7 +4,7 @@
 //
 // It owns the request for a tunnel, its response, the forwarding of bytes, and the connections
 // that tunnels share. A tunnel is a stream of package mux, or a connection of its own where an agent
-// has no event loops or the cluster uses Protocol2.
+// has no event loops.
 //
 // It promises that only instances which are registered with the agent can be reached, that
 // each side learns whether the other one has ended normally or has failed, and that an idle

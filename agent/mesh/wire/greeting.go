@@ -19,16 +19,21 @@ import (
 //	tag     1  lane from the dialling end, verdict from the other
 //	length  2  of the body, big endian as all numbers here
 //	body: cluster 16, id 16, boot 16, wall 8, wanted id 16, wanted boot 16,
-//	      length of name 1, name; bytes after that belong to later versions
+//	      length of name 1, name, oldest protocol 1, newest protocol 1;
+//	      bytes after that belong to later versions
 const (
-	magic        = "RNDL"
-	version      = 1
-	headSize     = 8
-	bodySize     = 16 + 16 + 16 + 8 + 16 + 16 + 1
-	maxBodySize  = 4096
-	verdictOK    = 0
-	verdictShift = 1 // a verdict other than OK is a Reason plus this
+	magic         = "RNDL"
+	version       = 1
+	headSize      = 8
+	bodySize      = 16 + 16 + 16 + 8 + 16 + 16 + 1
+	protocolsSize = 2
+	maxBodySize   = 4096
+	verdictOK     = 0
+	verdictShift  = 1 // a verdict other than OK is a Reason plus this
 )
+
+// unnamedProtocols are those that an agent may speak whose greeting ends after its name.
+var unnamedProtocols = member.Protocols{Min: member.Protocol2, Max: member.Protocol4}
 
 // errBadGreeting means that the first bytes of a connection are not rondel's.
 var errBadGreeting = errors.New("not a greeting")
@@ -56,7 +61,7 @@ func (g greeting) appendTo(b []byte) []byte {
 	}
 	b = append(b, magic...)
 	b = append(b, g.version, g.tag)
-	b = binary.BigEndian.AppendUint16(b, uint16(bodySize+len(name)))
+	b = binary.BigEndian.AppendUint16(b, uint16(bodySize+len(name)+protocolsSize))
 	b = append(b, g.hello.Cluster[:]...)
 	id := g.hello.ID.Bytes()
 	b = append(b, id[:]...)
@@ -66,7 +71,8 @@ func (g greeting) appendTo(b []byte) []byte {
 	b = append(b, id[:]...)
 	b = append(b, g.want.boot[:]...)
 	b = append(b, byte(len(name)))
-	return append(b, name...)
+	b = append(b, name...)
+	return append(b, byte(g.hello.Protocols.Min), byte(g.hello.Protocols.Max))
 }
 
 // parseHead parses the first headSize bytes, and returns how many follow.
@@ -99,6 +105,10 @@ func (g *greeting) parseBody(b []byte) error {
 		return fmt.Errorf("name cut short: %w", errBadGreeting)
 	}
 	g.hello.Name = string(b[1 : 1+n])
+	g.hello.Protocols = unnamedProtocols
+	if rest := b[1+n:]; len(rest) >= protocolsSize {
+		g.hello.Protocols = member.Protocols{Min: member.Protocol(rest[0]), Max: member.Protocol(rest[1])}
+	}
 	return nil
 }
 
@@ -129,7 +139,7 @@ func readGreeting(r io.Reader) (greeting, error) {
 
 // check decides whether the agent self accepts the one that sent g.
 func check(self Hello, g greeting) (Reason, bool) {
-	if g.version != version {
+	if g.version != version || !self.Protocols.Overlaps(g.hello.Protocols) {
 		return WrongVersion, false
 	}
 	if !sameCluster(Lane(g.tag), self.Cluster, g.hello.Cluster) {
@@ -176,6 +186,9 @@ func greet(conn *sealedConn, self Hello, lane Lane, w want, timeout time.Duratio
 	}
 	if response.tag != verdictOK {
 		return Hello{}, &RefusedError{Reason: Reason(response.tag - verdictShift)}
+	}
+	if !self.Protocols.Overlaps(response.hello.Protocols) { // the other end may not have checked that
+		return Hello{}, &RefusedError{Reason: WrongVersion}
 	}
 	if w.id != "" && response.hello.ID != w.id {
 		return Hello{}, &RefusedError{Reason: WrongMember}

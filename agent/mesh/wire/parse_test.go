@@ -56,6 +56,7 @@ func TestJudge(t *testing.T) {
 		"nothing wanted": {greeting{version: version, tag: byte(Call), hello: Hello{Cluster: cluster}}, 0, true},
 		"right one":      {greeting{version: version, tag: byte(Bulk), hello: Hello{Cluster: cluster}, want: want{self.ID, self.Boot}}, 0, true},
 		"version":        {greeting{version: 2, tag: byte(Call)}, WrongVersion, false},
+		"protocol":       {greeting{version: version, tag: byte(Raft), hello: Hello{Cluster: cluster, Protocols: member.Protocols{Min: 5, Max: 5}}}, WrongVersion, false},
 		"cluster":        {greeting{version: version, tag: byte(Raft), hello: Hello{Cluster: [16]byte{9}}}, WrongCluster, false},
 		"member":         {greeting{version: version, tag: byte(Bulk), hello: Hello{Cluster: cluster}, want: want{id: member.NewID()}}, WrongMember, false},
 		"boot":           {greeting{version: version, tag: byte(Bulk), hello: Hello{Cluster: cluster}, want: want{self.ID, member.NewBoot()}}, WrongBoot, false},
@@ -66,6 +67,22 @@ func TestJudge(t *testing.T) {
 				t.Fatalf("%v, %v", reason, ok)
 			}
 		})
+	}
+}
+
+// The previous release names no protocols, and neither do those that are too old.
+func TestGreeting_withoutProtocols(t *testing.T) {
+	t.Parallel()
+	b := greeting{version: version, tag: byte(Raft), hello: hello("a")}.appendTo(nil)
+	var g greeting
+	if err := g.parseBody(b[headSize : len(b)-protocolsSize]); err != nil {
+		t.Fatal(err)
+	}
+	g.version = version
+	for speaks, want := range map[member.Protocols]bool{{Min: 4, Max: 5}: true, {Min: 5, Max: 5}: false} {
+		if _, ok := check(Hello{Cluster: g.hello.Cluster, Protocols: speaks}, g); ok != want {
+			t.Errorf("an agent of protocol %s accepts it: %v", speaks, ok)
+		}
 	}
 }
 

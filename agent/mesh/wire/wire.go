@@ -56,6 +56,8 @@ type Hello struct {
 	Name    string // at most 255 bytes
 	Boot    member.Boot
 	Wall    time.Time // its clock when it greeted
+	// Protocols are those that it may speak now. Agents with none in common get no connection.
+	Protocols member.Protocols
 
 	// Offset is how far its clock was ahead of ours then, to within the time
 	// the greeting travelled. It is measured here and never sent.

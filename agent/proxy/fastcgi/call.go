@@ -107,16 +107,12 @@ func (c *Call) decode(fields []byte) error {
 		name := r.Text(maxCall)
 		c.Params[name] = r.Text(maxCall)
 	}
-	if c.Access, c.Mounts = c.Access[:0], c.Mounts[:0]; r.Len() > 0 { // older agents send neither
-		for range r.Count(2) {
-			c.Access = append(c.Access, route.PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
-		}
-		c.Mounts = texts(c.Mounts)
+	c.Access = c.Access[:0]
+	for range r.Count(2) {
+		c.Access = append(c.Access, route.PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
 	}
-	if c.Links, c.Hide, c.NoCatchAll, c.URI, c.User = c.Links[:0], c.Hide[:0], false, nil, ""; r.Len() > 0 { // nor these
-		c.Links, c.Hide = texts(c.Links), texts(c.Hide)
-		c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
-	}
+	c.Mounts, c.Links, c.Hide = texts(c.Mounts), texts(c.Links), texts(c.Hide)
+	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
 	if r.Err() != nil || len(c.Scripts) == 0 {
 		return errCall
 	}

@@ -180,14 +180,3 @@ func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 		t.Error(vars, err)
 	}
 }
-
-func TestCall_ofAnOlderAgentHasNoAccess(t *testing.T) {
-	t.Parallel()
-	fields := (&Call{Scripts: []string{"/index.php"}}).Append(nil)[callHeader:]
-	for _, unknown := range []int{7, 5} { // fields, of one byte each here
-		c := Call{Mounts: []string{"/of-the-last-call"}, User: "of the last call"}
-		if err := c.decode(fields[:len(fields)-unknown]); err != nil || len(c.Mounts) > 0 || c.User != "" {
-			t.Error(c, err)
-		}
-	}
-}

@@ -49,7 +49,7 @@ type Info struct {
 	Size     int64
 	Modified int64 // in Unix nanoseconds
 	Coding   Coding
-	// Digest is a hash of the content. It is 0 for most files above maxHashed, and from older agents.
+	// Digest is a hash of the content. It is 0 for most files above maxHashed.
 	Digest uint64
 }
 

@@ -22,10 +22,10 @@ type Query struct {
 	Name    []byte
 	Codings []Coding
 	Offset  int64
-	// InfoOnly asks for a Part without Data. Older agents ignore it.
+	// InfoOnly asks for a Part without Data.
 	InfoOnly bool
-	// Host and Client are the request's host and address, for that agent's rules. Older agents
-	// send neither, and get only what every client may have.
+	// Host and Client are the request's host and address, for that agent's rules. Without
+	// them, a query gets only what every client may have.
 	Host, Client string
 	// Logins are the routes at which the agent that asks needs a login.
 	Logins []string
@@ -34,7 +34,7 @@ type Query struct {
 // Part is the reply to a Query.
 type Part struct {
 	Info
-	// Real is Place.Real, for the rules of the agent that asks. Older agents do not send it.
+	// Real is Place.Real, for the rules of the agent that asks.
 	Real []byte
 	// Data is not encoded as JSON, which would cost more than all else.
 	Data []byte `json:"-"`

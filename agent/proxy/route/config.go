@@ -122,19 +122,19 @@ type Route struct {
 	ExpectsService bool
 
 	// A request passes these in this order. Their blocks are in steps.go, login.go, files.go and scripts.go.
-	Allow       []netip.Prefix `opt:"allow" since:"3" path:"protects"` // the networks of clients; empty: all
-	Deny        []netip.Prefix `opt:"deny" since:"4" path:"protects"`  // the networks that are rejected, even within Allow
-	RateLimit   RateLimit      `opt:"rate_limit" since:"3"`
-	BasicAuth   BasicAuth      `opt:"basic_auth" since:"4"`
-	ForwardAuth ForwardAuth    `opt:"forward_auth" since:"4"`
-	Respond     Respond        `opt:"respond" since:"3"`
-	StripPrefix bool           `opt:"strip_prefix" since:"3" path:"cleans"`
-	Files       Files          `opt:"files" since:"3"`
-	Rewrite     string         `opt:"rewrite" since:"4" path:"cleans"`  // the target for requests that name no file or script
-	Buffer      int64          `opt:"buffer" since:"3" rule:"0B..1TiB"` // bytes of a body that are read before they are passed on
-	FastCGI     FastCGI        `opt:"fastcgi" since:"3"`
-	ErrorPage   string         `opt:"error_page" since:"3"` // the file for the proxy's own errors
-	Headers     Headers        `opt:"headers" since:"3" path:"cleans"`
+	Allow       []netip.Prefix `opt:"allow" path:"protects"` // the networks of clients; empty: all
+	Deny        []netip.Prefix `opt:"deny" path:"protects"`  // the networks that are rejected, even within Allow
+	RateLimit   RateLimit      `opt:"rate_limit"`
+	BasicAuth   BasicAuth      `opt:"basic_auth"`
+	ForwardAuth ForwardAuth    `opt:"forward_auth"`
+	Respond     Respond        `opt:"respond"`
+	StripPrefix bool           `opt:"strip_prefix" path:"cleans"`
+	Files       Files          `opt:"files"`
+	Rewrite     string         `opt:"rewrite" path:"cleans"`  // the target for requests that name no file or script
+	Buffer      int64          `opt:"buffer" rule:"0B..1TiB"` // bytes of a body that are read before they are passed on
+	FastCGI     FastCGI        `opt:"fastcgi"`
+	ErrorPage   string         `opt:"error_page"` // the file for the proxy's own errors
+	Headers     Headers        `opt:"headers" path:"cleans"`
 
 	Sticky  Sticky  `opt:"sticky"`
 	Retry   Retry   `opt:"retry"`
@@ -237,7 +237,7 @@ const (
 // Sticky says how a client stays with its session and its instance. Without a Cookie
 // the route has no sessions.
 type Sticky struct {
-	Enabled bool   `opt:"enabled" since:"3" default:"true"` // if not, Route.Inherit removes Cookie
+	Enabled bool   `opt:"enabled" default:"true"` // if not, Route.Inherit removes Cookie
 	Cookie  string `opt:"cookie" default:"RONDEL"`
 	Follow  Follow `opt:"follow" default:"owner" rule:"owner|instance"`
 	Strict  bool   `opt:"strict"` // 503 rather than an instance that does not have the session

@@ -19,13 +19,13 @@ type Files struct {
 	// AccelRedirect maps prefixes of an application's X-Accel-Redirect to directories.
 	AccelRedirect option.Map `opt:"accel_redirect"`
 	// Fallback is the file below Root that a navigation gets if no other one answers it.
-	Fallback string `opt:"fallback" since:"4"`
+	Fallback string `opt:"fallback"`
 	// TryHTML lets "/about" find "/about.html". A Fallback implies it.
-	TryHTML bool `opt:"try_html" since:"4"`
+	TryHTML bool `opt:"try_html"`
 	// Links are the directories outside Root into which symbolic links may lead.
-	Links []string `opt:"links" since:"4"`
+	Links []string `opt:"links"`
 	// Hide has the patterns of files that are not served.
-	Hide Hide `opt:"hide" since:"4"`
+	Hide Hide `opt:"hide"`
 }
 
 // TriesHTML reports whether a path also stands for the file that has ".html" added.

@@ -13,7 +13,7 @@ type FastCGI struct {
 	// first one has no wildcard.
 	Scripts []string `opt:"scripts" default:"/index.php"`
 	// CatchAll gives the first script all requests that name no other. Otherwise they get 404.
-	CatchAll bool `opt:"catch_all" since:"4" default:"true"`
+	CatchAll bool `opt:"catch_all" default:"true"`
 	// Params are further variables for the scripts.
 	Params option.Map `opt:"params" secret:"value"`
 }

@@ -39,7 +39,7 @@ type RateLimit struct {
 	// Burst is how many requests may come at once. 0 means Requests.
 	Burst int `opt:"burst" rule:"0..100000"`
 	// Cluster counts a client's requests to all agents together.
-	Cluster bool `opt:"cluster" since:"4"`
+	Cluster bool `opt:"cluster"`
 }
 
 // NeedsService reports whether the route is incomplete without an instance. A route with files

@@ -13,7 +13,7 @@ import (
 // The options of a Route have these tags beside those of package option. A block's tag holds for
 // all options in it.
 //
-//	since:"3"        only agents of this member.Protocol can read it in an entry
+//	since:"5"        only agents of this member.Protocol can read it in an entry
 //	path:"cleans"    with it, the route is chosen by the decoded and cleaned path
 //	path:"protects"  the same, and it keeps requests from the application, so it also holds for aliases
 //	block:"needs"    its block is incomplete without it

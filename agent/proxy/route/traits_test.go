@@ -1,10 +1,11 @@
 package route
 
 import (
+	"fmt"
 	"net/netip"
+	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -15,19 +16,17 @@ import (
 // An agent ignores a whole route with an option that it does not know.
 func TestTags_everyNewOptionNamesItsProtocol(t *testing.T) {
 	t.Parallel()
-	protocol2 := strings.Fields(`host path service balance hash_on hash_fallback hash_balance_factor prefer mode redirect_to
-		sticky.cookie sticky.follow sticky.strict sticky.learn sticky.learn_path sticky.learn_query sticky.learn_header
-		sticky.same_site sticky.secure sticky.http_only sticky.path sticky.domain sticky.max_age
-		retry.attempts retry.on retry.within retry.body queue.length queue.timeout
-		outlier.failures outlier.statuses outlier.eject_for outlier.max_eject outlier.max_percent
-		timeouts.connect timeouts.send timeouts.response timeouts.tunnel limits.request_body`)
-	newer := OptionsBeyond(member.Protocol2)
+	released, err := os.ReadFile("../../config/testdata/release.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	newer := OptionsBeyond(member.OldestProtocol)
 	for _, f := range option.Fields(reflect.TypeFor[Route]()) {
-		if slices.Contains(protocol2, f.Name) == slices.Contains(newer, f.Name) {
-			t.Errorf("%s: exactly the options after protocol 2 need the tag since", f.Name)
+		if !strings.Contains(string(released), "\nroute.NAME."+f.Name+" = ") && !slices.Contains(newer, f.Name) {
+			t.Errorf("%s: an option that the last release lacks needs the tag since", f.Name)
 		}
-		if since, _ := strconv.Atoi(f.Tag.Get("since")); since > int(member.NewestProtocol) {
-			t.Errorf("%s: there is no protocol %d", f.Name, since)
+		if since := f.Tag.Get("since"); since != "" && since != fmt.Sprint(member.NewestProtocol) {
+			t.Errorf("%s: the tag since must name protocol %d, or go", f.Name, member.NewestProtocol)
 		}
 		if path := f.Tag.Get("path"); path != "" && path != "cleans" && path != "protects" {
 			t.Errorf("%s: the tag path:%q means nothing", f.Name, path)

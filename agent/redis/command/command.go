@@ -56,6 +56,7 @@ type Command struct {
 	Arity
 	Writes bool            // It may change the key, so the owner runs it.
 	Script bool            // a form of EVAL
+	Cheap  bool            // An owner runs any number of these in one transaction, without yielding.
 	reads  extent          // how much of the key it looks at, for Effort
 	counts func(*call) int // how many fields that is, if they are a range
 	run    func(*call)
@@ -109,7 +110,7 @@ func All() iter.Seq[*Command] {
 // commands has all commands by name. Those that scripts may call are also in callable.
 var (
 	callable = byName(slices.Collect(All()))
-	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite}, protocol2Scripts))
+	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite}, builtinScripts))
 )
 
 func byName(list []*Command) map[string]*Command {

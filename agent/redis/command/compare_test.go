@@ -25,7 +25,6 @@ type keys struct {
 	version int // of the protocol
 	removed bool
 	yields  bool // the owner runs no script
-	old     bool // the owner speaks protocol 2
 	records map[string]*session.Record
 	ends    map[string]time.Time
 }
@@ -42,7 +41,6 @@ func (k *keys) do(t fataler, key string, commands ...[]string) string {
 	}
 	r := eval.New(eval.Options{
 		Do:       func(req session.Request) *session.Response { return k.apply(t, key, &req) },
-		Upgraded: func() bool { return !k.old },
 		Executor: eval.NewExecutor(), Together: func() error { return errors.ErrUnsupported },
 	}).Perform(context.Background(), req, eval.Fixed)
 	if r.Status != session.OK {
@@ -61,16 +59,13 @@ func (k *keys) apply(t fataler, key string, req *session.Request) *session.Respo
 		return &session.Response{Status: session.OK, Record: rec, Left: k.ends[key].Sub(now)}
 	}
 	for _, args := range commands {
-		if k.old && !command.InProtocol2(args) {
-			t.Fatalf("an owner of protocol 2 gets %q", args)
-		}
 		if k.yields && command.Lookup(args[0]).Script {
 			return session.Fail(session.Conflict, session.CodeYield, "")
 		}
 	}
 	c, r := session.Apply(rec, req, session.Env{
 		Gen: session.Gen{Epoch: 1}, Stamp: session.Stamp{HLC: uint64(now.UnixMilli()) << 16}, Now: now.UnixNano(), Wall: now.UnixMilli(),
-		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Ordered: true, Run: command.Execute,
+		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Run: command.Execute,
 	})
 	if c != nil {
 		left := c.Left
@@ -302,7 +297,7 @@ func drawFamilies(t *rapid.T) (names []string, arguments map[string][]sample) {
 // drawCommand draws a command on a key. A few miss an argument.
 func drawCommand(t *rapid.T, name, key string, arguments []sample) []string {
 	words := []string{name, key}
-	isScript := protocol2Scripts[name] != ""
+	isScript := builtinScripts[name] != ""
 	if !isScript {
 		words[0] = anyCase(t, name)
 	}
@@ -327,7 +322,7 @@ func TestCommands_likeRedis(t *testing.T) {
 		real.do(t, "FLUSHDB")
 		ours := &keys{version: version, removed: rapid.Bool().Draw(t, "keep removed"), records: map[string]*session.Record{}, ends: map[string]time.Time{}}
 		names, arguments := drawFamilies(t)
-		ours.yields, ours.old = rapid.Bool().Draw(t, "yields"), arguments["rpush"] == nil && rapid.Bool().Draw(t, "old")
+		ours.yields = rapid.Bool().Draw(t, "yields")
 		draw := func(t *rapid.T, key string) []string {
 			name := rapid.SampledFrom(names).Draw(t, "name")
 			return drawCommand(t, name, key, arguments[name])
@@ -384,7 +379,7 @@ func TestCommands_likeRedis(t *testing.T) {
 
 // forRedis returns the words that the real Redis needs for a command.
 func forRedis(words []string) []string {
-	if text, is := protocol2Scripts[words[0]]; is {
+	if text, is := builtinScripts[words[0]]; is {
 		return append([]string{"EVAL", text, "1"}, words[1:]...)
 	}
 	return append(strings.Split(words[0], "|"), words[1:]...)
@@ -405,7 +400,7 @@ func replies(text string) (list []string) {
 // compare compares the replies to a command.
 func compare(t *rapid.T, words []string, got, want string) {
 	t.Helper()
-	if protocol2Scripts[words[0]] != "" && got[0] == '-' && want[0] == '-' {
+	if builtinScripts[words[0]] != "" && got[0] == '-' && want[0] == '-' {
 		return // Redis adds where in the script it was
 	}
 	switch name := strings.ToLower(words[0]); name {

@@ -114,8 +114,7 @@ func (d *Draft) difference(all bool) (set []Field, remove []string) {
 	return set, remove
 }
 
-// Commands returns a transaction that makes the changes to the original key. Unless the key is a
-// list, owners of protocol 2 can run it.
+// Commands returns a transaction that makes the changes to the original key.
 func (d *Draft) Commands(key []byte) (list [][][]byte) {
 	ch := d.Change()
 	switch {

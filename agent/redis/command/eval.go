@@ -42,7 +42,7 @@ func OnKey(args [][]byte, key []byte) Eval {
 // resolveEval is Resolve for a script that declares one key.
 func resolveEval(args [][]byte) [][]byte {
 	if len(args) >= 4 && string(args[2]) == "1" {
-		if c := protocol2Script(args[1]); c != nil && IsWord(args[0], "EVALSHA") && c.Accepts(len(args)-2) {
+		if c := builtinScript(args[1]); c != nil && IsWord(args[0], "EVALSHA") && c.Accepts(len(args)-2) {
 			return append(newCommand(c.Name, args[3]), args[4:]...)
 		}
 		if e := OnKey(args, args[3]); Lookup(e[0]) != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// protocol2Scripts say in Lua what the operations of protocol 2 have to do.
-var protocol2Scripts = func() map[string]string {
+// builtinScripts say in Lua what the built-in scripts have to do.
+var builtinScripts = func() map[string]string {
 	const (
 		prelude = `local a, b, c, d = unpack(ARGV) local function run(name, ...) return redis.call(name, KEYS[1], ...) end `
 		release = prelude + `return run("get") == a and run("del") or 0`
@@ -40,7 +40,7 @@ func drawScript(t *rapid.T, draw func(*rapid.T, string) []string) []string {
 	var args []string
 	for range rapid.IntRange(1, 5).Draw(t, "calls") {
 		words := draw(t, "k")
-		if protocol2Scripts[words[0]] != "" || strings.Contains(words[0], "|") {
+		if builtinScripts[words[0]] != "" || strings.Contains(words[0], "|") {
 			continue
 		}
 		call := fmt.Sprintf(oneOf("redis.pcall(%s)", "redis.call(%s)", "select(2, pcall(redis.call, %s))")(t),

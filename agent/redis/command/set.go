@@ -10,12 +10,12 @@ import (
 )
 
 var setCommands = []Command{
-	{Name: "sadd", Arity: -3, Writes: true, run: sadd},
-	{Name: "srem", Arity: -3, Writes: true, run: func(c *call) { c.remove(Set) }},
-	{Name: "smembers", Arity: 2, run: smembers},
-	{Name: "scard", Arity: 2, reads: named, run: func(c *call) { c.count(Set) }},
-	{Name: "sismember", Arity: 3, reads: named, run: func(c *call) { c.has(Set) }},
-	{Name: "smismember", Arity: -3, reads: named, run: smismember},
+	{Name: "sadd", Arity: -3, Writes: true, Cheap: true, run: sadd},
+	{Name: "srem", Arity: -3, Writes: true, Cheap: true, run: func(c *call) { c.remove(Set) }},
+	{Name: "smembers", Arity: 2, Cheap: true, run: smembers},
+	{Name: "scard", Arity: 2, Cheap: true, reads: named, run: func(c *call) { c.count(Set) }},
+	{Name: "sismember", Arity: 3, Cheap: true, reads: named, run: func(c *call) { c.has(Set) }},
+	{Name: "smismember", Arity: -3, Cheap: true, reads: named, run: smismember},
 	{Name: "spop", Arity: -2, Writes: true, run: spop},
 	{Name: "srandmember", Arity: -2, reads: sampled, run: func(c *call) { c.random(Set, "") }},
 	{Name: "sscan", Arity: -3, reads: ranged, counts: scanned, run: func(c *call) { c.scan(Set) }},

@@ -11,9 +11,9 @@ import (
 
 // The members of a sorted set are fields, whose values are their scores.
 var sortedSetCommands = []Command{
-	{Name: "zadd", Arity: -4, Writes: true, run: func(c *call) { c.addScores(false) }},
-	{Name: "zrem", Arity: -3, Writes: true, run: func(c *call) { c.remove(SortedSet) }},
-	{Name: "zcard", Arity: 2, reads: named, run: func(c *call) { c.count(SortedSet) }},
+	{Name: "zadd", Arity: -4, Writes: true, Cheap: true, run: func(c *call) { c.addScores(false) }},
+	{Name: "zrem", Arity: -3, Writes: true, Cheap: true, run: func(c *call) { c.remove(SortedSet) }},
+	{Name: "zcard", Arity: 2, Cheap: true, reads: named, run: func(c *call) { c.count(SortedSet) }},
 	{Name: "zincrby", Arity: 4, Writes: true, run: func(c *call) { c.addScores(true) }},
 	{Name: "zscore", Arity: 3, reads: named, run: zscore},
 	{Name: "zmscore", Arity: -3, reads: named, run: zmscore},

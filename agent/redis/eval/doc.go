@@ -4,8 +4,7 @@
 // one round trip and has no conflicts. Other keys wait meanwhile, so that gives up after about a
 // millisecond, or at a second key. Then the owner runs the script as a batch: see Executor.RunBatch.
 //
-// There are no batches with an external store, or before protocol 4. Then the Runner of the client's
+// There are no batches with an external store. Then the Runner of the client's
 // agent runs the script on a snapshot of the key. Its effect goes to the owner as plain commands, on
-// the condition that nobody has written the key since. While members of protocol 2 are left, all
-// scripts take this way, and so do the commands that those members lack.
+// the condition that nobody has written the key since.
 package eval

@@ -26,7 +26,6 @@ type Options struct {
 	*Executor
 	Together func() error                            // says why owners cannot run a script over several keys; nil: they can
 	Do       func(session.Request) *session.Response // performs a request exactly once
-	Upgraded func() bool                             // reports whether all members speak protocol 3
 	Publish  func(ctx context.Context, channel, message []byte)
 	Library  *script.Library
 	Admit    func(context.Context, session.ID) (end func(yielded bool)) // waits until the owner may get a script; nil: ctx has ended
@@ -46,12 +45,17 @@ func isScript(args [][]byte) bool {
 	return cmd != nil && cmd.Script
 }
 
-// Needed reports whether commands have to go through Perform. The commands of protocol 2 are cheap.
-func (r *Runner) Needed(commands [][][]byte) bool {
-	if r.Upgraded() && len(commands) <= maxAtOwner {
+func isCheap(args [][]byte) bool {
+	cmd := command.Lookup(args[0])
+	return cmd != nil && cmd.Cheap
+}
+
+// Needed reports whether commands have to go through Perform.
+func Needed(commands [][][]byte) bool {
+	if len(commands) <= maxAtOwner {
 		return slices.ContainsFunc(commands, isScript)
 	}
-	return slices.ContainsFunc(commands, func(args [][]byte) bool { return !command.InProtocol2(args) })
+	return slices.ContainsFunc(commands, func(args [][]byte) bool { return !isCheap(args) })
 }
 
 // Remember keeps the text of a command if it is EVAL. A connection calls it before it reads on,
@@ -132,7 +136,7 @@ func (r *Runner) perform(ctx context.Context, j *job) *session.Response {
 	defer cancel()
 	small := j.findTexts(ctx)
 	for ctx.Err() == nil {
-		if together := r.Together() == nil; (small || together) && j.binding != Unknown && r.Upgraded() {
+		if together := r.Together() == nil; (small || together) && j.binding != Unknown {
 			response := j.atOwner(ctx, together, small)
 			if response == nil {
 				break

@@ -42,7 +42,7 @@ func (o *owner) do(req session.Request) *session.Response {
 func (o *owner) perform(t *testing.T, commands ...string) string {
 	r := New(Options{
 		Executor: NewExecutor(), Together: func() error { return errors.ErrUnsupported },
-		Do: o.do, Upgraded: func() bool { return true }, Library: new(script.Library),
+		Do: o.do, Library: new(script.Library),
 		Publish: func(context.Context, []byte, []byte) { o.published++ },
 	})
 	req := session.Request{Kind: session.Run, ID: session.KeyID(0, []byte("k"))}
@@ -53,7 +53,7 @@ func (o *owner) perform(t *testing.T, commands ...string) string {
 		}
 		req.Commands = append(req.Commands, command.Resolve(args))
 	}
-	if !r.Needed(req.Commands) {
+	if !Needed(req.Commands) {
 		return string(o.do(req).Value)
 	}
 	return string(r.Perform(t.Context(), req, Fixed).Value)

@@ -9,7 +9,7 @@ import (
 )
 
 // SharedLibrary returns a library that exchanges scripts with the other members, which can also
-// stop those that x runs. It need not wait for protocol 3: nothing is stored, and an older member answers that it lacks the method.
+// stop those that x runs.
 func SharedLibrary(t *wire.Transport, members func() []rpc.Target, x *Executor) *script.Library {
 	l := &script.Library{Ask: func(ctx context.Context, m script.Message) (answers []script.Message) {
 		for _, r := range rpc.AskAll[script.Message](ctx, t, members(), rpc.Scripts, m) {

@@ -16,11 +16,7 @@ import (
 // maxBytes bounds the replies to a request, and its effect, which has to fit into a message.
 const maxBytes = 8 << 20
 
-var (
-	errMoved = errors.New("the script touches another key")
-	// ErrLists rejects a list while an agent may be rolled back to a version that cannot read it.
-	ErrLists = errors.New("ERR lists are not supported yet: that needs all agents to be upgraded")
-)
+var errMoved = errors.New("the script touches another key")
 
 // outcome is what one command has done on a snapshot.
 type outcome struct {
@@ -55,9 +51,6 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 		}
 		before := j.outbox
 		o, err := j.run(ctx, &plain, d.Key, args)
-		if err == nil && o.change.Type == command.List && !j.Upgraded() {
-			err = ErrLists
-		}
 		if errors.Is(err, errMoved) {
 			return nil
 		} else if err != nil {
@@ -71,7 +64,7 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 	}
 	plain.stop()
 	response, name := session.Response{Status: session.OK}, j.req.Commands[0][1]
-	if commit.Commands = d.Commands(name); len(commit.Commands) == 0 && d.Change().Rewrites && j.Upgraded() {
+	if commit.Commands = d.Commands(name); len(commit.Commands) == 0 && d.Change().Rewrites {
 		commit.Commands = [][][]byte{command.Rewrite(name)}
 	} else if len(commit.Commands) == 0 && j.req.Watch {
 		commit.Commands = [][][]byte{{[]byte("EXISTS"), name}} // the owner checks the client's WATCH
@@ -92,7 +85,7 @@ func (j *job) onSnapshot(ctx context.Context) *session.Response {
 
 // read returns a snapshot of the key, and makes the commit depend on it.
 func (j *job) read(commit *session.Request) (key command.Key, failed *session.Response) {
-	if j.Upgraded() && !commit.Watch { // a write that only extends the expiry leaves the version
+	if !commit.Watch { // a write that only extends the expiry leaves the version
 		r := j.Do(session.Request{Kind: session.Head, ID: commit.ID, Watch: true})
 		if r.Status != session.OK && r.Status != session.NotFound {
 			return key, r

@@ -29,7 +29,7 @@ const maxNames = 8 << 20
 var errTooMany = errors.New("the names of the subscriptions are larger than 8 MiB: use a pattern that matches fewer")
 
 // Subscribers counts the subscribers at all members by name. As in Publish, a member that does not
-// respond has none. It needs member.Protocol3.
+// respond has none.
 func (h *Hub) Subscribers(ctx context.Context, q Query) (map[string]int, error) {
 	all, err := h.count(ctx, q)
 	if err != nil {

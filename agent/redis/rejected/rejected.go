@@ -20,7 +20,6 @@ const (
 	TooLarge     Reason = "it is too large. Store less at once, or raise session.max_size if it is set"
 	TooCostly    Reason = "it exceeds the limits of a script or transaction. Do less at once"
 	Setting      Reason = "clients cannot change this setting. Use the agent's configuration"
-	Upgrading    Reason = "it came during an upgrade, and works once all agents are upgraded"
 
 	// jobs is for writes that were accepted.
 	jobs Reason = "its workers cannot take them from here. Give the queue a Redis of its own"

@@ -148,12 +148,10 @@ func (c *Core) onVerified(now time.Duration, ev Verified) {
 			g.Table = c.table.Since(m.Epoch)
 		}
 		length := c.lease()
-		if c.table.Speaks(member.Protocol4) {
-			if now < l.shortUntil {
-				length = c.p.Lease
-			}
-			g.Lease, g.Present, g.Settled, g.Forgotten = length, present, c.settlement.stamp, c.settlement.forgotten
+		if now < l.shortUntil {
+			length = c.p.Lease
 		}
+		g.Lease, g.Present, g.Settled, g.Forgotten = length, present, c.settlement.stamp, c.settlement.forgotten
 		r.leaseEnd = max(r.leaseEnd, r.heard+length+ring.MaxDrift(length))
 		c.do(Send{c.peer(m.From.Num), g})
 	}
@@ -186,7 +184,7 @@ func (c *Core) deniesLease(now time.Duration, r *run) bool {
 // delaysServeMode reports whether a command begins serve mode while a longer lease of refuse mode may run. The
 // next leader would not wait for that lease. Meanwhile this one grants short ones.
 func (c *Core) delaysServeMode(now time.Duration, a Command) bool {
-	if set, ok := a.(Set); !ok || set.To.Refuse || !c.table.Settings.Refuse || !c.table.Speaks(member.Protocol4) {
+	if set, ok := a.(Set); !ok || set.To.Refuse || !c.table.Settings.Refuse {
 		return false
 	}
 	c.leases.shortUntil = now + 2*ring.LeaseTime

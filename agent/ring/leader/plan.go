@@ -99,11 +99,8 @@ func (c *Core) planFirst() {
 	if holders == 0 || len(list) < c.cluster.Expect {
 		return
 	}
-	d, settings := ring.NewDraft(c.table), c.cluster.Settings
-	if c.gossip.commonProtocol() < member.Protocol4 {
-		settings.Unsharded = 0 // some member could not read the table
-	}
-	d.First(c.cluster.ID, settings, c.cluster.Keys, list)
+	d := ring.NewDraft(c.table)
+	d.First(c.cluster.ID, c.cluster.Settings, c.cluster.Keys, list)
 	d.RaiseProtocol(c.gossip.commonProtocol())
 	if len(c.cluster.Entries) > 0 {
 		_ = d.PutEntries(c.cluster.Entries) // the agent's start has checked that they fit

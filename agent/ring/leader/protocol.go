@@ -1,20 +1,20 @@
 package leader
 
 import (
+	"slices"
+
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
-// raiseProtocol moves the cluster to the newest protocol that all members speak. A member that
-// is away or stopping prevents it, since it may return with an older binary.
+// raiseProtocol moves the cluster to the newest protocol that all members speak. A member that is away or
+// stopping prevents it, since it may return with the previous release. An outdated table waits for
+// nobody: its release cannot run beside this one, and no process of this one may be named in it.
 func (c *Core) raiseProtocol(d *ring.Draft) {
-	members := d.Table().Members
-	for i := range members {
-		if m := &members[i]; m.State != ring.Up || c.gossip.isDead(m) {
-			return
-		}
+	isAway := func(m ring.Member) bool { return m.State != ring.Up || c.gossip.isDead(&m) }
+	if c.table.IsOutdated() || !slices.ContainsFunc(d.Table().Members, isAway) {
+		d.RaiseProtocol(c.gossip.commonProtocol())
 	}
-	d.RaiseProtocol(c.gossip.commonProtocol())
 }
 
 // commonProtocol returns the newest protocol that all present members speak, or zero if no

@@ -11,7 +11,7 @@ import (
 // mayBringSessions reports whether a new run of a member, nil for a new member, may have found
 // sessions on its disk.
 func mayBringSessions(c *Core, m *ring.Member) bool {
-	return c.table.Settings.Disk || m != nil && c.table.Speaks(member.Protocol3)
+	return c.table.Settings.Disk || m != nil
 }
 
 // expectSaved is called when a member returns from an orderly stop. The members that have been silent

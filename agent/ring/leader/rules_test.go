@@ -24,6 +24,7 @@ func TestCore_returnTakesSlotsAgain(t *testing.T) {
 	p := s.peer(3)
 	p.Boot, p.answers, p.renews, p.table = member.Boot{3, 2}, Reached, true, &ring.Table{}
 	s.gossip(3, member.Alive)
+	s.renew(3) // it says what its disk holds
 	if s.state(3) != ring.Joining {
 		t.Fatalf("state %v", s.state(3))
 	}
@@ -43,6 +44,7 @@ func TestCore_restartIsRecognizedByItsBoot(t *testing.T) {
 	p := s.peer(3)
 	p.Boot, p.table = member.Boot{3, 2}, &ring.Table{}
 	s.look()
+	s.renew(3) // it says what its disk holds
 	for h := range s.table.Slots {
 		if st := &s.table.Slots[h]; st.Owner == 3 || len(st.InSync) != 2 {
 			t.Fatalf("slot %d: %+v", h, st)
@@ -190,6 +192,7 @@ func TestCore_gossipOfAnEarlierRunAddsNobody(t *testing.T) {
 	first := p.Boot
 	p.Boot, p.table = member.Boot{4, 2}, &ring.Table{}
 	s.look()
+	s.renew(4)
 	p.Boot, p.answers, p.renews = first, Unreachable, false
 	s.look()
 	if s.holder(4).Boot == first {
@@ -642,10 +645,6 @@ func TestCore_oneReportIsolatesNobody(t *testing.T) {
 func TestCore_serveModeBeginsWhenLongLeasesAreOver(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, 3, refuse)
-	for _, p := range s.peers {
-		p.Protocols.Max = member.NewestProtocol
-	}
-	s.look()
 	s.run(3 * time.Second)
 	to := s.table.Settings
 	to.Refuse, to.MinCopies = false, 1

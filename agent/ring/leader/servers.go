@@ -139,8 +139,7 @@ func availability(table *ring.Table, view []GossipMember) (alive, resigning map[
 		if s.Status != member.Alive || m == nil || m.State == ring.Down {
 			continue
 		}
-		// An agent of Protocol2 exits without waiting for its vote to move.
-		stops := m.State == ring.Stopping && m.Boot == s.Boot && table.Speaks(member.Protocol3)
+		stops := m.State == ring.Stopping && m.Boot == s.Boot
 		alive[s.ID], resigning[s.ID] = true, stops || s.DiskFailed
 	}
 	return alive, resigning

@@ -94,7 +94,7 @@ func refuse(o *Options) { o.Cluster.Settings.Refuse, o.Cluster.Settings.MinCopie
 func (s *stage) join(i int) *peer {
 	p := &peer{answers: Reached, renews: true, table: &ring.Table{}, closed: map[ring.Slot]bool{}}
 	p.Candidacy = ring.Candidacy{ID: id(i), Name: fmt.Sprint("m", i), Addr: fmt.Sprint("h", i), Boot: member.Boot{byte(i), 1}}
-	p.Status = member.Alive
+	p.Status, p.Protocols.Max = member.Alive, member.NewestProtocol
 	s.peers = append(s.peers, p)
 	return p
 }

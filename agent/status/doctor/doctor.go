@@ -3,7 +3,6 @@ package doctor
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -105,14 +104,11 @@ func (d *Doctor) askOthers(ctx context.Context, members []gossip.Member, f *find
 		found, err := rpc.Ask[findings](ctx, d.Transport, m.RPC().String(), rpc.ProbeAll, rpc.None{})
 		return rpc.Reply[findings]{Member: m.Name, Value: found, Err: err}
 	}) {
-		switch coded := (*wire.CodedError)(nil); {
-		case r.Err == nil:
-			*f, names = append(*f, r.Value...), append(names, r.Member)
-		case errors.As(r.Err, &coded) && coded.Code == wire.CodeUnknownMethod:
-			f.warn("version", r.Member+" is too old to probe the others, so only connections to it were checked", "upgrade it")
-		default:
+		if r.Err != nil {
 			f.warn("tcp", fmt.Sprintf("%s has not reported its probes: %v", r.Member, r.Err), "run `rondel doctor` there")
+			continue
 		}
+		*f, names = append(*f, r.Value...), append(names, r.Member)
 	}
 	return names
 }

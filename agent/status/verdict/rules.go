@@ -135,9 +135,6 @@ func (f Facts) canVote(m *ring.Member) bool {
 }
 
 func (f Facts) majority() []Finding {
-	if f.Voters == nil && !f.Table.Speaks(member.Protocol3) { // an older leader does not publish them
-		return nil
-	}
 	working, zones := 0, map[string]int{}
 	var spares []*ring.Member
 	for i := range f.Table.Members {
@@ -191,7 +188,7 @@ func (f Facts) copies() (out []Finding) {
 			add("%s is %s", p.Name, m.State)
 		case !isUp:
 			add("%s is alive, and not up in the ring yet", p.Name)
-		case p.Zone != "" && p.Zone != m.Zone && f.Table.Speaks(member.Protocol3):
+		case p.Zone != "" && p.Zone != m.Zone:
 			add("the ring does not have the zone of %s yet", p.Name)
 		}
 	}

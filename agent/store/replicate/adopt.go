@@ -44,7 +44,7 @@ func (n *Node) adopt(tab *ring.Table) {
 	n.borrower.OnTable(old)
 	n.noteDepartures(old)
 	n.fetches.onTable(old, was.Num == 0 && n.Self().Num != 0)
-	policyChanged := old.Epoch > 0 && (old.Settings.Refuse != n.Refuses() || old.KeepsRemovals() != tab.KeepsRemovals())
+	policyChanged := old.Epoch > 0 && old.Settings.Refuse != n.Refuses()
 	for h := range ring.Slot(ring.Slots) {
 		if !old.Stalled(h) && tab.Stalled(h) {
 			n.server.stalledAt = n.Now().Mono
@@ -75,7 +75,7 @@ func (n *Node) noteDepartures(old *ring.Table) {
 
 // reconfigure follows a change of a slot's owner or copies in sync (N1). An owner that
 // has served the slot until now goes on without a takeover (N4), unless the policy for
-// partitions or removals has changed: its pending writes were made under the old rule.
+// partitions has changed: its pending writes were made under the old rule.
 func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bool) {
 	owns := n.Owns(h)
 	served := n.driver.CloseSlot(h)

@@ -101,8 +101,7 @@ func (w *write) ackedInSync(s *ring.SlotState) (out []member.Number) {
 func (ws *writes) commit(w *write) {
 	ws.end(w)
 	partial, logged := ws.skippedCopies(w) || w.unowned, ws.isLoggedLast(w)
-	hinted := partial && !ws.isPrivateEnd(w)
-	if hinted {
+	if partial {
 		ws.stats.Degraded++
 		ws.lender.OnPartialCommit(w.slot)
 	}
@@ -111,7 +110,8 @@ func (ws *writes) commit(w *write) {
 		before := ws.entryOf(w, x)
 		lived := before != nil && !before.Dead && !before.IsFlushed()
 		delta := ws.mergeOtherSide(w, x, w.updates[i])
-		if ws.store(w, x, delta, logged, partial); hinted {
+		ws.store(w, x, delta, logged, partial)
+		if partial {
 			ws.AddHint(x.entry, w.began)
 		}
 		if w.op.dependOn(x.entry); lived && !x.renamed {
@@ -134,12 +134,6 @@ func (ws *writes) mergeOtherSide(w *write, x *change, u *session.Update) *sessio
 		x.next = u.Full
 	}
 	return u
-}
-
-// isPrivateEnd reports whether the others must not learn that a session has expired here. A restarted process may
-// have missed its renewals, and before member.Protocol4 the tombstone would count as a deletion.
-func (ws *writes) isPrivateEnd(w *write) bool {
-	return w.op == nil && !ws.IsNamed() && !ws.Table().Speaks(member.Protocol4)
 }
 
 // announceEnd reports a key that an op has deleted, or that has expired if there is no op.

@@ -77,12 +77,12 @@ func (f *fetches) expectBack(num member.Number) {
 	}
 }
 
-// onPong takes a member's word on its hinted records. Without that, split says whether it may have any.
-func (f *fetches) onPong(num member.Number, m *message.Pong, split bool) {
+// onPong takes a member's word on its hinted records.
+func (f *fetches) onPong(num member.Number, m *message.Pong) {
 	switch x, ok := f.expected[num]; {
 	case m.Clean && ok && m.Nonce >= x.round:
 		delete(f.expected, num)
-	case !m.Clean && (split || f.Table().Speaks(member.Protocol4)):
+	case !m.Clean:
 		f.expect(num)
 	}
 }
@@ -96,7 +96,7 @@ func (f *fetches) onTable(old *ring.Table, first bool) {
 		case was == nil:
 		case m.State == ring.Down && was.State != ring.Down:
 			delete(f.expected, m.Num)
-		case m.State != ring.Down && (was.Boot == m.Boot && was.State == ring.Down || was.Boot != m.Boot && f.Table().Speaks(member.Protocol3)):
+		case m.State != ring.Down && (was.State == ring.Down || was.Boot != m.Boot):
 			f.Peer(m.Num).Expect()
 			f.expectBack(m.Num)
 		}
@@ -105,7 +105,7 @@ func (f *fetches) onTable(old *ring.Table, first bool) {
 	for h := ring.Slot(0); h < ring.Slots && !stalled; h++ {
 		stalled = old.Stalled(h) || f.Table().Slots[h].Lost && f.Table().Slots[h].Epoch != old.Slots[h].Epoch
 	}
-	if (stalled || first && old.ByID(f.ID) != nil) && f.Table().Speaks(member.Protocol3) {
+	if stalled || first && old.ByID(f.ID) != nil {
 		f.resetAll()
 		f.expectAll()
 	}

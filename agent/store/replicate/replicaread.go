@@ -126,21 +126,5 @@ func (s *server) waitForReplicas(o *op, e *session.Entry) bool {
 		}
 		return true
 	}
-	if w := s.writes.mayBePolled(o.slot, o.req.ID); w != nil && !o.req.Kind.Mutates() {
-		s.enqueue(&w.reads, o, "a write of this session")
-		return true
-	}
 	return false
-}
-
-// mayBePolled returns the session's pending write if replicas of an earlier release may have shown it. They do
-// that when the owner has been silent for Params.Slow.
-func (ws *writes) mayBePolled(h ring.Slot, id session.ID) *write {
-	if ws.Refuses() || ws.Table().Protocol() != member.Protocol3 {
-		return nil
-	}
-	if w := ws.slots[h][id]; w != nil && ws.Now().Since(w.began) >= ws.Params.Slow-2*ring.MaxDrift(ws.Params.Slow) {
-		return w
-	}
-	return nil
 }

@@ -116,29 +116,6 @@ func TestReplicaRead_pagesCostOnlyTheirWrites(t *testing.T) {
 	})
 }
 
-func TestReplicaRead_needsAllAgentsUpgraded(t *testing.T) {
-	t.Parallel()
-	c := newOldTrio(t, member.Protocol2)
-	c.lose = func(e envelope) bool {
-		switch m := e.msg.(type) {
-		case *message.ReadReport, *message.Permit, *message.Poll:
-			t.Errorf("%T was sent", m)
-		case *message.Forward:
-			if m.Timed {
-				t.Error("Forward.Timed was sent")
-			}
-		}
-		return false
-	}
-	l := newLeased(c)
-	l.wantOK(l.do(2, l.command("EXPIRE k 20")))
-	l.wantOK(l.do(2, &session.Request{Kind: session.Get, ID: l.id, Timed: true}))
-	l.wantShows(2, "")
-	l.dead[1] = true
-	l.start(2, l.get())
-	l.run(time.Second)
-}
-
 func TestReplicaRead_showsNoPendingWrite(t *testing.T) {
 	withLeases(t, func(_ *testing.T, l *leased) {
 		l.lose = loseWritesTo(3)

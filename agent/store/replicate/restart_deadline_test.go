@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/messagetest"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -174,15 +175,18 @@ func TestRestart_idFromTheFutureIsNotNew(t *testing.T) {
 	}
 }
 
-// Before Protocol4 a tombstone is a deletion, so the others would lose a session that was renewed without this member.
-func TestRestart_handsOffNoExpiryUnderAnOldProtocol(t *testing.T) {
+func TestRestart_servesNothingUnderAnOutdatedTable(t *testing.T) {
 	t.Parallel()
-	l := &leased{trio: newOldTrio(t, member.Protocol3)}
-	id := l.createShort(0)
-	n := l.restartAfter(2 * time.Minute)
-	l.serveAlone()
-	l.run(10 * time.Second)
-	if e := n.Records.Get(0, id); e == nil || !e.Dead || e.Hinted {
-		t.Errorf("the entry is %+v", e)
+	for p, serves := range map[member.Protocol]bool{member.Protocol2: false, member.Protocol3: false, member.OldestProtocol: true} {
+		l := &leased{trio: newTrio(t, false)}
+		l.table = messagetest.TableOf(p, false)
+		n := l.restartAfter(time.Second)
+		l.step(3, func(n *Node, out *replica.Out) {
+			n.PeerDown(l.now, 1, Refused, out)
+			n.PeerDown(l.now, 2, Refused, out)
+		})
+		if l.run(time.Minute); n.IsAlone() != serves {
+			t.Errorf("protocol %d: it serves alone: %v", p, n.IsAlone())
+		}
 	}
 }

@@ -188,11 +188,7 @@ func (r *router) forward(c *call, owner member.Number) {
 	}
 	c.state, c.sentAt, c.sentTo, c.sentEpoch = callForwarded, r.Now().Mono, owner, at.Epoch
 	c.tries++
-	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed && r.Table().Speaks(member.Protocol3)}
-	if c.req.Kind == session.Get && len(c.req.Commands) > 0 && !r.Table().Speaks(member.Protocol4) {
-		msg.Req = new(*c.req)
-		msg.Req.Commands = nil
-	}
+	msg := &message.Forward{SlotEpoch: at, Handle: c.id, Hop: c.hop, Budget: budget, Req: c.req, Timed: c.req.Timed}
 	relay := func() *message.Forward {
 		m := *msg
 		m.Relay = true
@@ -223,7 +219,7 @@ func (r *router) send(c *call, to member.Number, msg *message.Forward) {
 	r.calls[c.id] = c
 	c.mayBeDone = c.mayBeDone || c.req.Kind.Mutates()
 	run := r.RunOf(to)
-	if c.req.Kind.Mutates() && r.Table().Speaks(member.Protocol4) {
+	if c.req.Kind.Mutates() {
 		msg.Until, msg.Stamp = r.Peer(to).ClockAt(run.Boot, c.deadline), c.stamp
 	}
 	r.Send(run, msg)
@@ -311,9 +307,7 @@ func (r *router) onForward(from ring.Incarnation, m *message.Forward) {
 		r.server.serve(&op{slot: m.Slot, req: m.Req, from: from, handle: m.Handle, epoch: m.Epoch, stamp: m.Stamp, deadline: deadline})
 		return
 	}
-	// After a pause a request without a time limit may come from a buffer, and be older than operations are
-	// remembered: the owner would do it twice.
-	if m.Relay && m.Hop < maxHops && (r.MayServe() || r.Table().Speaks(member.Protocol4)) {
+	if m.Relay && m.Hop < maxHops {
 		r.start(&call{handle: m.Handle, from: from, req: m.Req, slot: m.Slot, sentEpoch: m.Epoch, stamp: m.Stamp, hop: m.Hop + 1, deadline: deadline})
 		return
 	}

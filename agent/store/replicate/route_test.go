@@ -1,7 +1,6 @@
 package replicate
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -62,24 +61,6 @@ func TestRoute_refusalOfTheOnlyRequestIsTheAnswer(t *testing.T) {
 		c.run(100 * time.Millisecond)
 		if r := c.done[h]; r == nil || r.Status != session.Unavailable {
 			t.Errorf("through member %d: %+v", at, r)
-		}
-	}
-}
-
-// After a pause, a member reads requests from its buffers. The owner may have executed
-// them, and does not remember their operations for long. From protocol 4 on, requests say how old they may be.
-func TestRoute_noOldRequestsAreRelayedAfterAPause(t *testing.T) {
-	t.Parallel()
-	c := newOldTrio(t, member.Protocol3)
-	id := c.create(0)
-	msg := &message.Forward{SlotEpoch: c.nodes[2].At(0), Relay: true, Budget: time.Second, Req: incr(id)}
-	for _, pause := range []time.Duration{0, time.Minute} {
-		c.now.Mono += int64(pause)
-		c.queue = nil
-		c.step(3, func(n *Node, out *replica.Out) { n.Receive(c.now, c.holder(2), c.table.Epoch, msg, out) })
-		relayed := slices.ContainsFunc(c.queue, func(e envelope) bool { _, ok := e.msg.(*message.Forward); return ok })
-		if relayed != (pause == 0) {
-			t.Errorf("after a pause of %v: relayed %v", pause, relayed)
 		}
 	}
 }

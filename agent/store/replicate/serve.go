@@ -203,7 +203,7 @@ func (s *server) read(h ring.Slot, e *session.Entry, req *session.Request) *sess
 
 // lookUp does what Node.Read does for one session.
 func (s *server) lookUp(x *session.Lookup) {
-	if s.HasBackend() || !s.isReady(x.Slot) || s.writes.mayBePolled(x.Slot, x.ID) != nil {
+	if s.HasBackend() || !s.isReady(x.Slot) {
 		return
 	}
 	e := s.Records.Get(x.Slot, x.ID)

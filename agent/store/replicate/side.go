@@ -20,6 +20,9 @@ func (n *Node) tickStanding() {
 	if n.Refuses() || me == nil || me.Witness && !n.IsNamed() {
 		return
 	}
+	if n.Table().IsOutdated() { // what it wrote alone would rule out a return to the release that wrote the table
+		return
+	}
 	if n.driver.Standing().IsSearching(n.Now().Mono, n.IsNamed()) && n.Now().Since(n.searchedAt) >= n.Params.Resend {
 		n.search()
 	}
@@ -44,7 +47,7 @@ func (n *Node) search() {
 		}
 	}
 	for _, x := range n.Gossip() {
-		if x.Num != n.Sender().Num && !n.Table().Names(x) && n.Table().Speaks(member.Protocol4) {
+		if x.Num != n.Sender().Num && !n.Table().Names(x) {
 			all = append(all, x)
 		}
 	}
@@ -89,11 +92,7 @@ func (n *Node) onContact() {
 
 // onPing answers with what another member needs to know for its own standing.
 func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
-	pong := &message.Pong{Nonce: m.Nonce}
-	if n.Table().Speaks(member.Protocol4) {
-		pong.Leased, pong.Alone, pong.Clean = n.IsLeased(), n.IsAlone(), !n.IsAlone() && n.Records.Hinted() == 0
-	}
-	n.Send(from, pong)
+	n.Send(from, &message.Pong{Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !n.IsAlone() && n.Records.Hinted() == 0})
 	if n.IsAlone() && !n.IsAlive(from) { // it may hold keys that read as missing until it is on this side
 		n.searchedAt = 0
 	}
@@ -107,7 +106,7 @@ func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
 	n.driver.Standing().OnAnswer(from, asked, m.Alone)
 	if n.Table().Names(from) {
 		n.OnPong(from, m.Nonce)
-		n.fetches.onPong(from.Num, m, n.mayHaveSplit())
+		n.fetches.onPong(from.Num, m)
 	}
 	if m.Leased && n.driver.Standing().OnContact(asked, n.Now().Mono) {
 		n.onContact()
@@ -118,12 +117,8 @@ func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
 
 // mayHaveSplit reports whether this member has had no lease for so long that others may have served its slots.
 func (n *Node) mayHaveSplit() bool {
-	patience := standing.Patience
-	if !n.Table().Speaks(member.Protocol4) {
-		patience = ring.LeaseTime // of earlier releases
-	}
 	// The others may have requested their last leases a little earlier.
-	return !n.Refuses() && n.lease.SentAt() != 0 && n.Now().Since(n.lease.SentAt()) > patience-2*n.Params.Renew
+	return !n.Refuses() && n.lease.SentAt() != 0 && n.Now().Since(n.lease.SentAt()) > standing.Patience-2*n.Params.Renew
 }
 
 // Alive takes the processes that gossip sees alive, and the members that vote in Raft.

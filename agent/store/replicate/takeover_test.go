@@ -91,21 +91,19 @@ func TestTakeover_afterAChangeOfOnPartition(t *testing.T) {
 
 func TestTakeover_keepsARemovalThatIsPendingAtAChangeToServe(t *testing.T) {
 	t.Parallel()
-	for _, protocol := range []member.Protocol{member.Protocol3, member.Protocol4} {
-		for owner := member.Number(1); owner <= 3; owner++ {
-			c := newOldTrio(t, protocol)
-			id := c.create(0, attr("user", "1"))
-			c.changeToRefuse(func(*ring.SlotState) {})
-			c.run(2 * time.Second)
-			c.between(true, []member.Number{1}, []member.Number{3})
-			c.start(1, &session.Request{Kind: session.Put, ID: id, Attrs: []session.Attr{attr("cart", "2")}})
-			c.run(50 * time.Millisecond)
-			c.changeOnPartition(false, func(s *ring.SlotState) { s.Owner = owner })
-			c.between(false, []member.Number{1}, []member.Number{3})
-			c.run(3 * time.Second)
-			if rec := c.record(3, 0, id); rec.Attr("user") != nil || rec.Attr("cart") == nil {
-				t.Errorf("protocol %d, owner %d: user %v and cart %v, want only the cart", protocol, owner, rec.Attr("user"), rec.Attr("cart"))
-			}
+	for owner := member.Number(1); owner <= 3; owner++ {
+		c := newTrio(t, false)
+		id := c.create(0, attr("user", "1"))
+		c.changeToRefuse(func(*ring.SlotState) {})
+		c.run(2 * time.Second)
+		c.between(true, []member.Number{1}, []member.Number{3})
+		c.start(1, &session.Request{Kind: session.Put, ID: id, Attrs: []session.Attr{attr("cart", "2")}})
+		c.run(50 * time.Millisecond)
+		c.changeOnPartition(false, func(s *ring.SlotState) { s.Owner = owner })
+		c.between(false, []member.Number{1}, []member.Number{3})
+		c.run(3 * time.Second)
+		if rec := c.record(3, 0, id); rec.Attr("user") != nil || rec.Attr("cart") == nil {
+			t.Errorf("owner %d: user %v and cart %v, want only the cart", owner, rec.Attr("user"), rec.Attr("cart"))
 		}
 	}
 }

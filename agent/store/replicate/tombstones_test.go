@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -25,14 +24,6 @@ func (c *trio) churn() (rejected int) {
 		c.do(1, redis(fmt.Sprint("DEL k", i)))
 	}
 	return rejected
-}
-
-func TestTombstones_areBoundedBeforeTheSwitch(t *testing.T) {
-	t.Parallel()
-	c := newOldTrio(t, member.Protocol3)
-	if rejected, taken := c.churn(), c.nodes[1].Records.TombstoneMemory()[0]; rejected == 0 || taken > 110_000 {
-		t.Errorf("%d keys were rejected, and tombstones take %d bytes", rejected, taken)
-	}
 }
 
 func TestTombstones_areTrimmedToTheirRoom(t *testing.T) {
@@ -116,36 +107,6 @@ func TestTombstones_ofFieldsGoOldestFirst(t *testing.T) {
 	}
 	if removed["0-0"] || !removed["9-0"] || !removed["16-0"] {
 		t.Errorf("%d removals remain, and not the latest", len(removed)-1)
-	}
-}
-
-func TestTakeover_mergesWhatAnEarlierReleaseHasNotListedAsHinted(t *testing.T) {
-	t.Parallel()
-	c := newOldTrio(t, member.Protocol3)
-	id := c.create(0)
-	live := c.record(3, 0, id)
-	c.wantOK(c.do(1, &session.Request{Kind: session.Delete, ID: id}))
-	c.clearSlot(3, 0)
-	c.nodes[3].Records.Put(0, live.Restamp(session.Version{Gen: session.Gen{Epoch: 1, Detach: 1, Num: 3}, Ver: 2}), c.now.Mono, 0, time.Hour)
-	c.fail(1)
-	c.run(time.Second)
-	if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
-		t.Errorf("what was deleted is back: %+v", r.Record)
-	}
-}
-
-func TestRead_waitsForAWriteThatAnEarlierReleaseMayHavePolled(t *testing.T) {
-	t.Parallel()
-	l := newLeased(newOldTrio(t, member.Protocol3))
-	l.lose = func(e envelope) bool {
-		_, ok := e.msg.(*message.Ack)
-		return ok
-	}
-	l.start(1, l.command("SET k new EX 20"))
-	l.run(ring.ShortLease / 2)
-	l.lose = nil
-	if l.wantShows(1, ""); keyValue(l.do(1, l.get()).Record) != "new" {
-		t.Error("the owner shows the record before the write")
 	}
 }
 

@@ -67,11 +67,6 @@ func inBothModes(t *testing.T, test func(*testing.T, *trio)) {
 
 func newTrio(t *testing.T, refuse bool) *trio { return newTrioOf(t, messagetest.Table(refuse)) }
 
-// newOldTrio returns members in serve mode that speak an earlier protocol.
-func newOldTrio(t *testing.T, p member.Protocol) *trio {
-	return newTrioOf(t, messagetest.TableOf(p, false))
-}
-
 func newTrioOf(t *testing.T, tab *ring.Table) *trio {
 	c := &trio{t: t, now: replica.Time{Mono: 1e9, Wall: 1_700_000_000_000}, nodes: map[member.Number]*Node{}, dead: map[member.Number]bool{},
 		cut: map[[2]member.Number]bool{}, done: map[uint64]*session.Response{}, lead: map[member.Number]bool{1: true, 2: true, 3: true}}
@@ -139,7 +134,7 @@ func (c *trio) step(i member.Number, f func(n *Node, out *replica.Out)) {
 		case *ring.Renew:
 			if c.lead[i] {
 				g := &ring.Grant{To: m.From, Sent: m.Sent, Leader: 1, Term: 1, Table: c.table.Since(m.Epoch)}
-				if c.table.Speaks(member.Protocol4) && !c.table.Settings.Refuse {
+				if !c.table.Settings.Refuse {
 					c.forgotten = max(c.forgotten, m.Forgotten)
 					g.Lease, g.Present, g.Forgotten = ring.ShortLease, c.allPresent(), c.forgotten
 				}

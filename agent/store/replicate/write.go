@@ -229,9 +229,6 @@ func (ws *writes) checkRoom(rec, next *session.Record) *session.Response {
 	case expiry.LacksRoom(ws.Store, rec, next):
 		ws.stats.OutOfMemory++
 		return message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
-	case rec == nil && expiry.Churns(ws.Store, next.ID):
-		ws.stats.Churned++
-		return message.Unavailable(session.CodeOutOfMemory, "the tombstones of this database's keys fill the memory")
 	case (rec == nil || rec.Dead) && !next.Dead && next.ID.In(ws.Table().Settings.Unsharded) != next.ID:
 		return session.Fail(session.Conflict, "resharded", "redis.unsharded has just changed for this database; try again")
 	}
@@ -301,11 +298,10 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 	env := session.Env{
 		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now().Mono, Wall: ws.Now().Wall,
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
-		KeepRemoved: ws.Table().KeepsRemovals(), KeepRemovedFor: ws.Params.Tombstone, ReplicasForget: ws.Table().Speaks(member.Protocol3),
-		LargeReplies: ws.Table().Speaks(member.Protocol4) && !ws.HasBackend(),
+		KeepRemoved: ws.Table().KeepsRemovals(), KeepRemovedFor: ws.Params.Tombstone,
+		LargeReplies: !ws.HasBackend(),
 		LargeKeys:    d.LargeKeys && ws.Table().CommitsTogether(),
-		Ordered:      ws.Table().Speaks(member.Protocol4),
-		KeepsResults: ws.HasBackend() && ws.Table().Speaks(member.Protocol4) && o.stamp <= ws.stored.doubted[h],
+		KeepsResults: ws.HasBackend() && o.stamp <= ws.stored.doubted[h],
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
 	}
 	env.Sides.Flushed = ws.Records.Flushed(h, o.req.ID)

@@ -23,15 +23,10 @@ type Env struct {
 	KeepRemoved    bool          // see ring.Table.KeepsRemovals
 	KeepRemovedFor time.Duration // for how long, at least
 	Read           bool          // the record was read or touched, so its id is known
-	// ReplicasForget says that replicas limit removed attributes themselves, as from Protocol3 on.
-	ReplicasForget bool
-	// LargeReplies says that all replicas can remember replies over 4 KiB, as from Protocol4 on. An external
-	// store has no room for them.
+	// LargeReplies lets a record remember replies over 4 KiB. An external store has no room for them.
 	LargeReplies bool
 	// LargeKeys lets keys exceed MaxSize, up to MaxString or MaxCollection.
 	LargeKeys bool
-	// Ordered gives the fields of small hashes and sets their Attr.Place, as from Protocol4 on.
-	Ordered bool
 	// KeepsResults makes a version also for a Run that yields or changes no value. An earlier attempt with another
 	// outcome may still be on its way to an external store, and must conflict there. The version fails a WATCH.
 	KeepsResults bool
@@ -46,13 +41,6 @@ type Env struct {
 	Run keyvalue.Runner
 
 	inBatch bool
-}
-
-func (env *Env) places(s Attrs, t keyvalue.Type) places {
-	if !env.Ordered {
-		return places{}
-	}
-	return s.places(t)
 }
 
 // Apply applies a write to a session's record; nil: there is none. It returns the change to
@@ -124,9 +112,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 	if c.KeepsRemoved = env.Sides.Away && next.Origin != Unmarked; c.KeepsRemoved && next.Attrs.countRemoved() > maxRemovedFields {
 		next.Attrs, c.Full = next.Attrs.keepRemoved(maxRemovedFields/2), true
 	}
-	if c.forgets = env.KeepRemoved && !c.KeepsRemoved && next.limitRemovedAttrs(); c.forgets && !env.ReplicasForget {
-		c.Full = true
-	}
+	c.forgets = env.KeepRemoved && !c.KeepsRemoved && next.limitRemovedAttrs() // replicas do the same
 	ends := req.Kind == Delete || req.Kind == Rotate || c.ends
 	if r := checkSize(base, next, &env); r != nil && !ends {
 		return nil, r
@@ -274,7 +260,7 @@ func edit(rec *Record, req *Request, env Env, resp *Response) ([]*Attr, *Respons
 	case Create, Import, Patch, SetAttr, Put:
 		var places places
 		if req.Kind == Import && req.ID.IsKey() {
-			places = env.places(Attrs{}, keyvalue.Type(req.Group))
+			places = Attrs{}.places(keyvalue.Type(req.Group))
 		}
 		for _, a := range req.Attrs {
 			a.Place, a.Stamp = places.next(keyvalue.Field{Name: a.Name}), env.Stamp

@@ -97,7 +97,7 @@ func TestLargeSet_writesCostWhatTheyTouch(t *testing.T) {
 	}
 	owner := &Record{Header: Header{ID: "key:0:s", TTL: time.Hour}, extras: &extras{Labels: Labels{Type: "set"}}, Attrs: NewAttrs(all...)}
 	replica := owner
-	env := Env{MaxSize: 1 << 20, KeepRemoved: true, KeepRemovedFor: time.Hour, ReplicasForget: true, Left: time.Hour}
+	env := Env{MaxSize: 1 << 20, KeepRemoved: true, KeepRemovedFor: time.Hour, Left: time.Hour}
 	env.Run = func(_ keyvalue.Key, args [][]byte, _ time.Time, out []byte) ([]byte, keyvalue.Change) {
 		if string(args[0]) == "SREM" {
 			return out, keyvalue.Change{Remove: []string{string(args[1])}}

@@ -6,8 +6,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
-// Reach says which keys the commands of a Run may use. All but OneKey need member.Protocol4, and the members to keep
-// the sessions.
+// Reach says which keys the commands of a Run may use. With an external store, only OneKey is possible.
 type Reach uint8
 
 // The reaches.

@@ -214,7 +214,7 @@ func readOp(r *codec.Reader, now int64) (o Op) {
 	copy(o.ID[:], r.Fixed(16))
 	o.Body = r.Uint64()
 	o.Ver = r.Uvarint()
-	o.Auto = r.Flags(2)&1 != 0 // Protocol3 has a second flag, which only allows to forget an operation early
+	o.Auto = r.Flags(2)&1 != 0 // format 3 has a second flag, which only allows to forget an operation early
 	o.At = now - int64(min(r.Uvarint(), uint64(maxOpAge)))
 	o.setValue(r.Bytes(maxLargeReplies))
 	return o
@@ -250,7 +250,7 @@ func readRecord(r *codec.Reader, now int64) *Record {
 	ttl := r.Duration()
 	head.MaxAge = r.Duration()
 	head.setStored(r.String(maxName), r.String(maxName), ttl)
-	flags := r.Flags(3) // before member.Protocol4 only the first is set
+	flags := r.Flags(3) // before format 4 only the first is set
 	if head.Dead, head.Expired = flags&1 != 0, flags&2 != 0; flags&4 != 0 {
 		head.setMarks(readMarks(r))
 	}
@@ -328,7 +328,7 @@ func (room *UpdateRoom) Read(r *codec.Reader, now int64) *Update {
 	u.ID = ID(r.Text(maxID))
 	u.Base, u.Next = ReadVersion(r), ReadVersion(r)
 	u.Set = readAttrs(r, &room.attr)
-	flags := r.Flags(5) // before member.Protocol4 only the first is set
+	flags := r.Flags(5) // before format 4 only the first is set
 	if u.KeepsRemoved = flags&4 != 0; flags&2 != 0 {
 		u.Marks = readMarks(r)
 	}

@@ -12,7 +12,7 @@ import (
 type Origin uint8
 
 const (
-	// Unmarked is a session that is no key, or a key from before member.Protocol4 or in an external store.
+	// Unmarked is a session that is no key, or a key from before format 4 or in an external store.
 	Unmarked Origin = iota
 	// Blind is a key that a member without a copy of its slot has created, at the time in Deleted.
 	Blind

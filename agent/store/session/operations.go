@@ -35,7 +35,7 @@ type Filter struct {
 	Start, End Position
 	// Tally says that only the number of keys matters, and that Prefix is a whole database. See Summary.Others.
 	Tally bool `json:",omitempty"`
-	// OneSpan asks only for about Limit records of the slot From, from its part FromPart on. It needs member.Protocol4.
+	// OneSpan asks only for about Limit records of the slot From, from its part FromPart on.
 	OneSpan  bool `json:",omitempty"`
 	FromPart Part `json:",omitempty"`
 }

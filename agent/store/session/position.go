@@ -15,8 +15,7 @@ func PositionOf(h ring.Slot, bucket int) Position { return Position(h)*Buckets +
 // Slot returns the slot that the position is in.
 func (p Position) Slot() ring.Slot { return ring.Slot(p / Buckets) }
 
-// Cursor returns the position as SCAN shows it. The slot is in the low bits, which agents of
-// Protocol2 read.
+// Cursor returns the position as SCAN shows it. The slot is in the low bits.
 func (p Position) Cursor() uint64 { return uint64(p%Buckets)*ring.Slots + uint64(p.Slot()) }
 
 // PositionAt is the inverse of Cursor.

@@ -51,7 +51,7 @@ type Op struct {
 }
 
 // Replies over smallReply are freed as early as possible. A record keeps maxLargeReplies bytes of them, and
-// remembers further operations without their replies. Agents before Protocol4 cannot read them.
+// remembers further operations without their replies.
 const (
 	smallReply      = 4 << 10
 	maxLargeReplies = 4 << 20

@@ -68,9 +68,9 @@ type Request struct {
 	Stale bool // Get, GetAttr: any copy may respond
 	Touch bool // Get, GetAttr: the read counts as a use
 	// Watch has Head return a ticket in Value, which any write of the key voids. A Run with Watch does
-	// nothing unless its Value is a valid ticket. It needs member.Protocol3.
+	// nothing unless its Value is a valid ticket.
 	Watch bool
-	// MayYield lets the owner reply to a costly Run with CodeYield. It needs member.Protocol3.
+	// MayYield lets the owner reply to a costly Run with CodeYield.
 	MayYield bool
 	Reach    Reach
 	// Watched has further conditions for a Run with SeveralKeys.

@@ -166,7 +166,7 @@ func (k *keyRun) edit(ch keyvalue.Change) {
 			}
 		}
 	}
-	places := k.env.places(next.Attrs, ch.Type)
+	places := next.Attrs.places(ch.Type)
 	for _, f := range ch.Set {
 		a := &Attr{Name: f.Name, Value: bytes.Clone(f.Value), Place: places.next(f), Stamp: stamp}
 		a.sum = a.checksum()

@@ -229,6 +229,9 @@ func (s *Store) commit(k Keeper) {
 	if s.wal == nil || err == nil && len(chunks) == 0 {
 		return
 	}
+	if err == nil && s.o.BeforeWrite != nil {
+		err = s.call(s.o.BeforeWrite)
+	}
 	if err == nil {
 		err = s.call(func() error { return s.wal.write(chunks, time.Now()) })
 	}

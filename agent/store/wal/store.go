@@ -52,6 +52,8 @@ type Options struct {
 	Slots  int // number of slots
 	Log    hclog.Logger
 
+	// BeforeWrite, if set, is called before records are written. Its error counts as one of the disk.
+	BeforeWrite func() error
 	// Kernel identifies the run of the machine, so that a loss of power is noticed.
 	Kernel string
 	// CleanAt is the size of a log in bytes above which it is written again, if it is more

@@ -275,3 +275,26 @@ func TestStore_logIsRewrittenWhenMostOfItIsOld(t *testing.T) {
 		again.want(key, r.vals[key%slots][key])
 	}
 }
+
+func TestStore_writesNothingIfBeforeWriteFails(t *testing.T) {
+	t.Parallel()
+	var fails atomic.Bool
+	o := options(t.TempDir())
+	o.BeforeWrite = func() error {
+		if fails.Load() {
+			return errors.New("the format cannot be written")
+		}
+		return nil
+	}
+	r := start(t, o)
+	r.waitWhole()
+	r.write(1, 1)
+	fails.Store(true)
+	r.put(1, 2)
+	r.stop()
+	fails.Store(false)
+	again := start(t, o)
+	if again.want(1, 1); again.report.ID != (ID{}) {
+		t.Error("a log that lacks a record counts as complete")
+	}
+}

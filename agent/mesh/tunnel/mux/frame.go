@@ -15,7 +15,7 @@ const (
 	// kindData carries bytes of a stream.
 	kindData kind = 2
 	// kindCredit allows its receiver to send as many more bytes as its 4 bytes say. With 0 it asks
-	// for kindReturn, which older agents neither know nor send.
+	// for kindReturn.
 	kindCredit kind = 3
 	// kindEnd closes the sender's half of a stream.
 	kindEnd kind = 4

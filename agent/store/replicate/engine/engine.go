@@ -267,7 +267,7 @@ func (e *Engine) appendHead(b []byte) []byte {
 // sendParcel sends a large message as a parcel. It reports false for the others.
 func (e *Engine) sendParcel(to *ring.Member, s *replica.Send, now replica.Time) bool {
 	size := message.Size(s.Msg)
-	if size <= message.MaxSmall || e.parcels.dial == nil || !e.node.Table().Speaks(member.Protocol4) {
+	if size <= message.MaxSmall || e.parcels.dial == nil {
 		return false
 	}
 	identity := message.IdentityOf(s.Msg)
@@ -307,6 +307,12 @@ func (e *Engine) OnEnded(f func(id session.ID, version uint64, expired bool)) { 
 // SetDefaults changes the properties of sessions whose requests do not give them.
 func (e *Engine) SetDefaults(d replica.Defaults) {
 	e.read(func(n *replicate.Node) { n.Defaults = d })
+}
+
+// Protocol returns a protocol that is at least that of each record so far. A View may be a step behind.
+func (e *Engine) Protocol() (p member.Protocol) {
+	e.read(func(n *replicate.Node) { p = n.Table().Protocol() })
+	return p
 }
 
 // Adopt takes a table from this agent's Raft server.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
@@ -84,27 +83,10 @@ func (x *Expiry) expire(e *session.Entry) (again int64) {
 	}
 	switch {
 	case x.writes.IsWriting(h, e.ID):
-	case x.awaitsRenewal(e):
-		return x.Now().Mono + int64(renewalWait/10)
 	case !x.mayEnd(e): // the others are being asked
 		return x.Now().Mono + int64(x.Params.Resend)
 	case x.writes.Expire(e):
 		x.expired++
 	}
 	return x.Now().Mono + int64(time.Second)
-}
-
-// renewalWait bounds how long an expired session keeps its memory and its place in max_count.
-const renewalWait = time.Minute
-
-// awaitsRenewal reports whether a session's tombstone is put off, because an absent member may have renewed it.
-// Before member.Protocol4, a merge would take that tombstone for a logout (E8).
-func (x *Expiry) awaitsRenewal(e *session.Entry) bool {
-	if x.Table().Speaks(member.Protocol4) || x.Refuses() || e.ID.IsKey() {
-		return false
-	}
-	if end, _ := e.Ends(); end != e.Deadline || x.Now().Since(end) >= renewalWait { // no use extends the maximum age
-		return false
-	}
-	return x.IsAlone() || slices.ContainsFunc(x.Table().Members, func(m ring.Member) bool { return m.MayBeAway() })
 }

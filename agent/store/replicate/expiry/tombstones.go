@@ -3,7 +3,6 @@ package expiry
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
@@ -136,14 +135,4 @@ func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.E
 func (x *Expiry) hasResult(e *session.Entry) bool {
 	ops := e.Ops()
 	return len(ops) > 0 && x.Now().Since(ops[len(ops)-1].At) < session.ResultTime
-}
-
-// Churns reports whether a new key must be rejected because tombstones fill the memory. That happens only
-// before member.Protocol4, when to drop them early would let deleted keys return. Databases that have few are spared.
-func Churns(s *replica.Store, id session.ID) bool {
-	if s.Table().Speaks(member.Protocol4) || !id.IsKey() || s.HasBackend() {
-		return false
-	}
-	taken, over := excess(s)
-	return over > 0 && taken[id.Pool()] > s.Defaults.TombstoneRoom/8
 }

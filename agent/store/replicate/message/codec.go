@@ -38,8 +38,8 @@ const (
 	kindCommitted
 	kindPermit
 	kindRecall
-	kindPoll
-	_ // the answer to a Poll
+	_ // two kinds of protocol 3
+	_
 	kindReplyWithClock
 	kindPongWithStanding
 	kindCompareParts
@@ -130,8 +130,6 @@ func Append(b []byte, m Message, now int64) []byte {
 		return appendPermit(append(b, kindPermit), m)
 	case *Recall:
 		return appendNumbers(appendSlotEpoch(append(b, kindRecall), m.SlotEpoch), uint64(m.Term), m.Number)
-	case *Poll:
-		return codec.AppendBytes(appendNumbers(appendSlotEpoch(append(b, kindPoll), m.SlotEpoch), m.Handle), m.ID)
 	case *Ping:
 		return binary.AppendUvarint(append(b, kindPing), m.Nonce)
 	case *Pong:
@@ -266,8 +264,6 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = &Permit{readSlotEpoch(r), ReadID(r), session.ReadVersion(r), readTerm(r), r.Varint()}
 	case kindRecall:
 		m = &Recall{readSlotEpoch(r), readTerm(r), r.Uvarint()}
-	case kindPoll:
-		m = &Poll{readSlotEpoch(r), r.Uvarint(), ReadID(r)}
 	case kindPing:
 		m = &Ping{r.Uvarint()}
 	case kindPong:

@@ -36,7 +36,7 @@ func readCompare(r *codec.Reader, kind byte) *Compare {
 	return m
 }
 
-// appendListing uses one bit for each bucket if that says all. Earlier releases ask only for such listings.
+// appendListing uses one bit for each bucket if that says all.
 func appendListing(b []byte, m *Listing) []byte {
 	kind, words := kindListingParts, m.Differing[:]
 	if mask, ok := m.Differing.Buckets(); ok {

@@ -75,7 +75,7 @@ type Compare struct {
 	Purpose Purpose
 	Tag     uint64 // repeated in the Listing
 	Buckets [session.Buckets]uint64
-	// For a large slot, Parts has the checksums of some parts instead, beginning with From. It needs member.Protocol4.
+	// For a large slot, Parts has the checksums of some parts instead, beginning with From.
 	Parts []uint64
 	From  session.Part
 }
@@ -164,11 +164,11 @@ type Forward struct {
 	Handle uint64
 	Hop    uint8
 	Relay  bool
-	Timed  bool          // carries Req.Timed; it needs member.Protocol3
+	Timed  bool          // carries Req.Timed
 	Budget time.Duration // time left to answer the client
 	Req    *session.Request
 	// Until is the time on the receiver's clock after which it must not begin a write, and Stamp is when the
-	// write entered the cluster (W8). Both are zero for reads, and before member.Protocol4.
+	// write entered the cluster (W8). Both are zero for reads.
 	Until int64
 	Stamp uint64
 }
@@ -177,7 +177,7 @@ type Forward struct {
 type Reply struct {
 	Handle uint64
 	Resp   *session.Response
-	Clock  int64 // the sender's, for Forward.Until; zero before member.Protocol4
+	Clock  int64 // the sender's, for Forward.Until
 }
 
 // TableUpdate brings the receiver's table up to date. It is sent before any
@@ -229,7 +229,7 @@ type HandoffAck struct {
 // Ping asks for a sign of life. An owner without a lease learns from it that a replica has no newer table (S1).
 type Ping struct{ Nonce uint64 }
 
-// Pong answers a Ping. Before member.Protocol4 it has only the nonce.
+// Pong answers a Ping.
 type Pong struct {
 	Nonce  uint64
 	Leased bool
@@ -272,5 +272,5 @@ func EachSession(m Message, f func(ring.Slot, session.ID)) {
 	}
 }
 
-// HintedOnly is the tag of a Fetch for records that wait for their hand-off (member.Protocol3).
+// HintedOnly is the tag of a Fetch for records that wait for their hand-off.
 const HintedOnly = ^uint64(1)

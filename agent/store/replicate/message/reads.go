@@ -7,7 +7,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// The messages in this file let replicas answer reads. They need member.Protocol3.
+// The messages in this file let replicas answer reads.
 
 // ReadReport tells an owner which of its sessions a replica has read or renewed, and may ask for a
 // read lease (R2, R4).
@@ -66,16 +66,8 @@ type Recall struct {
 	Number uint64
 }
 
-// Poll is what agents of release 6ce6cf90 ask the replicas of a silent owner. It gets no answer.
-type Poll struct {
-	SlotEpoch
-	Handle uint64
-	ID     session.ID
-}
-
 func (*ReadReport) message() {}
 func (*ReadLease) message()  {}
 func (*Committed) message()  {}
 func (*Permit) message()     {}
 func (*Recall) message()     {}
-func (*Poll) message()       {}

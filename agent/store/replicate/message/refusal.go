@@ -44,7 +44,7 @@ func Late() *session.Response { return session.Fail(session.Retry, CodeLate, "th
 // CodeLarge is the error code of Large.
 const CodeLarge = "large"
 
-// Large returns the response that goes ahead of one of so many bytes, which takes its time (member.Protocol4).
+// Large returns the response that goes ahead of one of so many bytes, which takes its time.
 func Large(size int) *session.Response {
 	return &session.Response{Status: session.Retry, Code: CodeLarge, Length: size}
 }

@@ -53,7 +53,6 @@ func Samples(id session.ID) []message.Message {
 		&message.Committed{Lease: 1, Below: 2},
 		&message.Permit{SlotEpoch: at, ID: id, Version: rec.Version(), Term: 3, Until: 4},
 		&message.Recall{SlotEpoch: at, Term: 3, Number: 4},
-		&message.Poll{SlotEpoch: at, Handle: 8, ID: id},
 		&message.Pong{Nonce: 7, Leased: true, Clean: true},
 		&message.Reply{Handle: 8, Clock: 9, Resp: message.Late()},
 		&message.Replicate{SlotEpoch: at, Write: 301, Updates: []*session.Update{&joined}},

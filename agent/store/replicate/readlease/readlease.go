@@ -3,7 +3,6 @@ package readlease
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -44,7 +43,7 @@ func length(s *replica.Store) time.Duration { return s.Params.Slow * 5 / 6 }
 func lessDrift(d int64) int64 { return d - 2*int64(ring.MaxDrift(time.Duration(d))) }
 
 // isOn reports whether the cluster uses read leases. With an external store, replicas hold no records.
-func isOn(s *replica.Store) bool { return s.Table().Speaks(member.Protocol3) && !s.HasBackend() }
+func isOn(s *replica.Store) bool { return !s.HasBackend() }
 
 // checksum returns that of a slot's records. It costs less than session.Table.Sum.
 func checksum(s *replica.Store, h ring.Slot) (sum uint64) {

@@ -3,7 +3,6 @@ package replica
 import (
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -45,7 +44,7 @@ func (a *Absence) HasForgotten() bool { return a.forgotten != 0 }
 func (s *Store) AllPresent() bool { return s.now.Mono < s.Absence.presentUntil }
 
 // MarksKeys reports whether keys get session.Marks. A store outside of the members never merges.
-func (s *Store) MarksKeys() bool { return s.table.Speaks(member.Protocol4) && !s.HasBackend() }
+func (s *Store) MarksKeys() bool { return !s.HasBackend() }
 
 // IsAway reports whether writes must allow for a merge with a member that is away.
 func (s *Store) IsAway() bool { return !s.Refuses() && !s.AllPresent() && s.MarksKeys() }

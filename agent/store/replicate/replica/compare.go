@@ -1,18 +1,13 @@
 package replica
 
 import (
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// NextSpan returns the parts of a slot, from one on, that one comparison with a replica covers. Earlier releases
-// compare only whole slots.
+// NextSpan returns the parts of a slot, from one on, that one comparison with a replica covers.
 func (s *Store) NextSpan(h ring.Slot, from session.Part) session.Span {
-	if !s.table.Speaks(member.Protocol4) {
-		return session.WholeSlot()
-	}
 	return s.Records.NextSpan(h, from, s.Params.StepRecords)
 }
 

@@ -69,9 +69,7 @@ const idleAfter = time.Minute
 func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
 		From: ring.Incarnation{Num: l.self.Num, Boot: l.Boot}, ID: l.ID, Sent: l.now.Mono, Epoch: l.table.Epoch, Store: l.Journal.Store(),
-	}
-	if l.table.Speaks(member.Protocol4) {
-		r.Stamp, r.Hinted, r.Forgotten = l.Stamp().HLC, l.Records.Hinted() > 0, l.Absence.forgotten
+		Stamp: l.Stamp().HLC, Hinted: l.Records.Hinted() > 0, Forgotten: l.Absence.forgotten,
 	}
 	if l.saved != (ring.Store{}) {
 		r.Store, r.Lacks = l.saved, l.lacks

@@ -93,7 +93,6 @@ type Stats struct {
 	Expired, Evicted uint64
 	EvictedBy        string // the option whose limit evicted the last session
 	EvictedFrom      [session.Pools]uint64
-	Churned          uint64 // new keys that were rejected because of tombstones
 	OutOfMemory      uint64 // writes rejected because of Defaults.NoEviction
 	Degraded         uint64 // writes answered with fewer copies
 	Repaired         uint64 // records sent again to a copy in sync

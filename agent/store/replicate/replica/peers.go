@@ -146,11 +146,9 @@ func (s *Peers) SendBulk(to ring.Incarnation, m message.Message) {
 // SendReply sends the answer to a forwarded request. It leaves when the log record
 // after is on disk.
 func (s *Peers) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
-	if s.table.Speaks(member.Protocol4) {
-		m.Clock = s.now.Mono
-		if rec := m.Resp.Record; rec != nil && rec.Cost() > message.MaxSmall {
-			s.post(to, &message.Reply{Handle: m.Handle, Resp: message.Large(rec.Cost())}, false, 0)
-		}
+	m.Clock = s.now.Mono
+	if rec := m.Resp.Record; rec != nil && rec.Cost() > message.MaxSmall {
+		s.post(to, &message.Reply{Handle: m.Handle, Resp: message.Large(rec.Cost())}, false, 0)
 	}
 	s.post(to, m, false, after)
 }
@@ -229,7 +227,7 @@ func (s *Peers) ReportSilent(num member.Number, waited time.Duration) {
 	if waited >= s.Params.Resend {
 		s.PingAgain(num)
 	}
-	if min(waited, s.now.Since(p.heardAt), s.now.Since(p.silentAt)) >= after && !s.Refuses() && s.table.Speaks(member.Protocol3) && !s.IsAlone() {
+	if min(waited, s.now.Since(p.heardAt), s.now.Since(p.silentAt)) >= after && !s.Refuses() && !s.IsAlone() {
 		p.silentAt = s.now.Mono
 		s.reports.silent = append(s.reports.silent, s.Incarnation(num))
 	}

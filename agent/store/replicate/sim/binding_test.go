@@ -180,7 +180,7 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 }
 
 // certain reports whether responses are guarantees in this run.
-func (b *binding) certain() bool { return !b.blind && !b.w.apart && (!b.w.split || !b.w.partitions) }
+func (b *binding) certain() bool { return !b.blind && (!b.w.split || !b.w.partitions) }
 
 // shows checks the result of a read.
 func (b *binding) shows(r *session.Response) {

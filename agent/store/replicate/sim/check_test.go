@@ -60,9 +60,6 @@ func (c *checker) checkStep(h *host) {
 	if h.node.IsAlone() {
 		h.detachedAt, c.w.split = c.w.now, true
 	}
-	if h.node.IsAlone() && !h.node.IsNamed() && !t.Speaks(member.Protocol4) {
-		c.w.apart = c.w.apart || slices.ContainsFunc(c.w.hosts, func(o *host) bool { return o != h && o.up && o.node.IsAlone() })
-	}
 	c.checkLease(h)
 	if c.w.chance(0.01) || c.w.shortQueues && c.w.chance(0.1) {
 		c.checkQueues(h)
@@ -332,7 +329,7 @@ func (c *checker) final() {
 	for _, f := range w.load.all {
 		c.finalFamily(f)
 	}
-	if !w.split && (!w.alwaysLoad || w.upgradeAt == 0) { // before protocol 4, a former owner may save a late SET NX
+	if !w.split {
 		w.load.redis.check()
 	}
 	for _, x := range w.load.crowds {

@@ -11,7 +11,7 @@ import (
 // protocols returns what the members speak at present.
 func (w *world) protocols() member.Protocols {
 	if w.now < int64(w.upgradeAt) {
-		return member.Protocols{Max: w.older}
+		return member.Protocols{Max: member.OldestProtocol}
 	}
 	return member.Protocols{Max: member.NewestProtocol}
 }
@@ -21,7 +21,7 @@ func (w *world) protocols() member.Protocols {
 // that also holds after writes with fewer replicas.
 func (h *host) lookUp() {
 	w := h.w
-	if !h.awake() || w.now > w.load.end || !h.node.Table().Speaks(member.Protocol3) {
+	if !h.awake() || w.now > w.load.end {
 		return
 	}
 	var all []session.Lookup

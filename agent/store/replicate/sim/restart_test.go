@@ -31,7 +31,7 @@ func (h *host) save() {
 		}
 	}
 	m, ok := h.node.Restart.Manifest(staying)
-	if !ok || !h.node.Table().Speaks(member.Protocol3) || h.w.backend {
+	if !ok || h.w.backend {
 		return
 	}
 	h.saved = &savedFile{manifest: m, at: h.w.now}
@@ -322,9 +322,6 @@ func TestSim_renewalOutlastsAPause(t *testing.T) {
 	t.Parallel()
 	for n := range uint64(6) {
 		s := scenario{seed: n, members: 3, disk: true, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour}
-		if n >= 3 {
-			s.older, s.upgradeAt = member.Protocol3, time.Hour
-		}
 		o := &outage{world: newWorld(s)}
 		o.run(5 * sc)
 		id := o.load.mint(ring.Slot(64 * n))
@@ -346,26 +343,6 @@ func TestSim_renewalOutlastsAPause(t *testing.T) {
 		o.run(52 * sc)
 		wantOK("read after the pause", &session.Request{Kind: session.Get, ID: id})
 	}
-}
-
-func TestSim_waitForARenewalIsBounded(t *testing.T) {
-	t.Parallel()
-	o := &outage{world: newWorld(scenario{
-		seed: 1, members: 3, replicas: 2, syncSlots: ring.Slots, downMax: time.Hour, reapAfter: time.Hour, older: member.Protocol3, upgradeAt: time.Hour,
-	})}
-	o.run(5 * sc)
-	o.do(&session.Request{Kind: session.Create, ID: o.load.mint(0), TTL: 15 * time.Second})
-	o.do(&session.Request{Kind: session.Create, ID: o.load.mint(64), TTL: time.Hour, MaxAge: 15 * time.Second})
-	o.hosts[2].crash(false)
-	wantKept := func(at int64, idle, tooOld int) {
-		o.run(at)
-		if r := o.hosts[0].node.Records; r.Live(0) != idle || r.Live(64) != tooOld {
-			t.Errorf("at %v: %d idle sessions and %d past their maximum age, want %d and %d", time.Duration(at), r.Live(0), r.Live(64), idle, tooOld)
-		}
-	}
-	wantKept(15*sc, 1, 1)
-	wantKept(30*sc, 1, 0)
-	wantKept(95*sc, 0, 0)
 }
 
 // A member that returns to a side answers for its records as soon as it is asked, before it serves itself.

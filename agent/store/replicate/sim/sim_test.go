@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
@@ -20,7 +19,7 @@ var (
 	seeds  = flag.Int("seeds", 60, "how many seeds TestSim runs")
 	seed   = flag.Uint64("seed", 1, "the first seed")
 	most   = flag.Int("failures", 3, "after how many failing seeds TestSim stops")
-	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, memory, store, absence, protocol 2, protocol 3, short queues, short steps or settings: only seeds of that kind")
+	mode   = flag.String("mode", "", "refuse, serve, partitions, disk, memory, store, absence, upgrade, short queues, short steps or settings: only seeds of that kind")
 	length = flag.Duration("length", 15*time.Second, "simulated time with load and faults")
 )
 
@@ -68,9 +67,8 @@ func scenarioOf(seed uint64) scenario {
 		s.backend, s.alwaysLoad, s.refuse, s.partitions, s.replicas = true, one(3), true, true, 2
 		s.disk, s.syncEverySecond, s.settingsChange, s.longAbsence = false, false, false, false
 	}
-	if one(4) { // half of these are upgraded under load
-		s.upgradeAt = []time.Duration{s.length / 3, time.Hour}[rng.IntN(2)]
-		s.older = member.Protocol2 + member.Protocol(rng.IntN(2))
+	if one(8) {
+		s.upgradeAt = s.length / 3
 	}
 	s.shortSteps = one(3)
 	return s

@@ -52,8 +52,7 @@ type scenario struct {
 	syncSlots       int           // Params.SyncSlots
 	downMax         time.Duration // of the leader (E2)
 	reapAfter       time.Duration // ring.reap_after
-	upgradeAt       time.Duration // until then the members speak an older protocol
-	older           member.Protocol
+	upgradeAt       time.Duration // until then the members speak the previous release's protocol
 	length          time.Duration // of the part with clients and faults
 }
 
@@ -78,7 +77,7 @@ func (s scenario) String() string {
 		mode += ", memory"
 	}
 	if s.upgradeAt > 0 {
-		mode += fmt.Sprint(", protocol ", s.older)
+		mode += ", upgrade"
 	}
 	if s.longAbsence {
 		mode += ", absence"
@@ -112,7 +111,6 @@ type world struct {
 	storage storage
 	stats   map[string]int
 	split   bool   // a member has served alone, or may have stood in for a stalled slot
-	apart   bool   // before protocol 4, which has sides: a restarted member and another one were alone at once
 	trace   uint64 // changes with every step: equal traces mean equal runs
 	log     int    // length of SIM_LOG: 1 shows events, 2 messages too
 }

@@ -186,7 +186,7 @@ func (s *Standing) Forget(t *ring.Table) {
 func (s *Standing) hasWaited(now int64, t *ring.Table, self ring.Incarnation) bool {
 	waited, named := time.Duration(now-s.contact), t.Member(self.Num).Boot == self.Boot
 	switch {
-	case !named && s.isIgnored(now, t, self):
+	case !named && s.isIgnored(now, self):
 		s.contact = now
 		return false
 	case s.invited && waited > searchAfter:
@@ -199,11 +199,11 @@ func (s *Standing) hasWaited(now int64, t *ring.Table, self ring.Incarnation) bo
 	return waited > Patience
 }
 
-// isIgnored reports whether gossip sees a process that may have a lease and does not answer. It may be of an
-// earlier release, or have a table from which this member was removed.
-func (s *Standing) isIgnored(now int64, t *ring.Table, self ring.Incarnation) bool {
+// isIgnored reports whether gossip sees a process that may have a lease and does not answer. It may have
+// a table from which this member was removed.
+func (s *Standing) isIgnored(now int64, self ring.Incarnation) bool {
 	return slices.ContainsFunc(s.gossip, func(x ring.Incarnation) bool {
-		return x.Num != self.Num && (t.Names(x) || t.Speaks(member.Protocol4)) && !s.hasAnswered(now, x) && !s.HasEnded(x)
+		return x.Num != self.Num && !s.hasAnswered(now, x) && !s.HasEnded(x)
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -25,8 +24,7 @@ const (
 // difference is a session whose record is not the same at all copies.
 type difference struct {
 	id     session.ID
-	hinted bool                      // some copy's record is hinted
-	merges bool                      // that may be so; otherwise the latest record wins (S3)
+	hinted bool                      // some copy's record is hinted, so the records merge; otherwise the latest wins (S3)
 	latest *session.Update           // with the full record, of those known so far
 	stored map[ring.Incarnation]bool // by these copies
 	with   []*session.Update         // of other sessions, which travel in the same message
@@ -80,8 +78,6 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 	for _, c := range t.slots[h].copies {
 		d.hinted = d.hinted || c.items[id].Hinted
 	}
-	// Earlier releases do not list their hints, and acknowledge writes that some replicas lack.
-	d.merges = d.hinted || !t.Refuses() && !t.Table().Speaks(member.Protocol4)
 	differs := false
 	var source *copyState // has the latest record
 	var latest message.Item
@@ -98,7 +94,7 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 			continue
 		}
 		differs = true
-		if d.merges {
+		if d.hinted {
 			c.fetch = append(c.fetch, id)
 			continue
 		}
@@ -149,7 +145,7 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 			c.fetch = slices.DeleteFunc(c.fetch, func(id session.ID) bool { return slices.Contains(m.Requested, id) })
 			for _, u := range m.Updates {
 				if d := o.byID[u.ID]; d != nil && u.Full != nil {
-					t.addRecord(m.Slot, d, u)
+					t.addRecord(d, u)
 				}
 			}
 			// An answer that arrives twice must not ask for the next batch twice.
@@ -164,23 +160,16 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 	}
 }
 
-func (t *Takeovers) addRecord(h ring.Slot, d *difference, u *session.Update) {
+func (t *Takeovers) addRecord(d *difference, u *session.Update) {
 	t.Clock.See(u.Full.Newest())
 	switch {
 	case d.latest == nil:
 		d.latest = new(*u)
-	case d.merges && !t.replaces(h, d, u.Full, d.latest.Full) && !t.replaces(h, d, d.latest.Full, u.Full):
+	case d.hinted && !u.Full.Supersedes(d.latest.Full) && !d.latest.Full.Supersedes(u.Full):
 		d.latest = t.Merge(d.latest, u)
 	case u.Version().Compare(d.latest.Version()) > 0:
 		d.latest = new(*u)
 	}
-}
-
-// replaces reports whether a record needs no merge with the one before it. Without hints there was no other
-// side, and a merge could do harm: before member.Protocol4, a removal under on_partition = "refuse" leaves no trace.
-func (t *Takeovers) replaces(h ring.Slot, d *difference, next, before *session.Record) bool {
-	refusedSince := before.Gen.Epoch <= t.refused[h] && next.Version().Compare(before.Version()) > 0
-	return next.Supersedes(before) || !d.hinted && (refusedSince || next.Version().Follows(before.Version()))
 }
 
 // store gives the latest records the new generation, and has all copies store them.
@@ -194,20 +183,20 @@ func (t *Takeovers) store(h ring.Slot) {
 		}
 		e := t.Records.Get(h, d.id)
 		if e != nil && e.Hinted { // this member may have served it alone meanwhile
-			d.latest, d.merges = t.Merge(t.StoredUpdate(e), d.latest), true
+			d.latest, d.hinted = t.Merge(t.StoredUpdate(e), d.latest), true
 		}
 		v := d.latest.Version()
 		if g := (session.Gen{Epoch: t.Table().Slots[h].Epoch}); g.Compare(v.Gen) > 0 {
 			v.Gen = g
 		}
-		if d.merges {
+		if d.hinted {
 			v.Ver++
 		}
 		d.latest.Full = d.latest.Full.Restamp(v)
 		t.Put(e, h, d.latest.Full, d.latest.Age, d.latest.Left, nil)
 		o.left++
 	}
-	if o.left > 1 && t.Table().Speaks(member.Protocol4) {
+	if o.left > 1 {
 		o.joinRecords()
 	}
 	t.sendRecords(h)

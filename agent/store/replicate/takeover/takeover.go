@@ -18,7 +18,6 @@ type Takeovers struct {
 	opened  func(ring.Slot)
 	mayOpen func(h ring.Slot, sealed int64) bool
 	slots   [ring.Slots]*takeover
-	refused [ring.Slots]uint64                    // the last slot epoch that this process has seen under on_partition = "refuse"
 	seals   map[member.Number][]message.SlotEpoch // to be sent at the end of the step
 }
 
@@ -75,13 +74,8 @@ func (t *Takeovers) InFlight(h ring.Slot) int {
 	return t.slots[h].inFlight
 }
 
-// OnEpoch ends the takeover of a slot that has a newer configuration, and notes whether that refuses.
-func (t *Takeovers) OnEpoch(h ring.Slot) {
-	t.slots[h] = nil
-	if t.Refuses() {
-		t.refused[h] = t.Table().Slots[h].Epoch
-	}
-}
+// OnEpoch ends the takeover of a slot that has a newer configuration.
+func (t *Takeovers) OnEpoch(h ring.Slot) { t.slots[h] = nil }
 
 // Begin begins to take over a slot that this member owns now.
 func (t *Takeovers) Begin(h ring.Slot) {

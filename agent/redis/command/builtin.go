@@ -4,49 +4,30 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha1"
-	"slices"
 	"strings"
 )
 
-// This file serves clusters that still have members of protocol 2, and the clients of such members.
-
-// InProtocol2 reports whether an owner that speaks protocol 2 can run a command.
-func InProtocol2(args [][]byte) bool {
-	name := strings.ToLower(string(args[0]))
-	if name == "zadd" {
-		return !slices.ContainsFunc(args[2:], func(arg []byte) bool { return IsWord(arg, "INCR") })
-	}
-	return slices.Contains(protocol2Commands, name) || protocol2Script(args[0]) != nil
+// builtinScripts stand for the scripts of common locks and caches, by their SHA-1. EVALSHA finds them without
+// their texts, as in all releases with a Redis port. Agents send them to a key's owner under that name.
+var builtinScripts = []*Command{
+	{Name: "b70c2384248f88e6b75b9f89241a180f856ad852", Arity: -3, Writes: true, Cheap: true, run: release},
+	{Name: "c3f8721cbb97f72bc19e972846bd7aaf91901658", Arity: -3, Writes: true, Cheap: true, run: release},
+	{Name: "d5f94f1848f0c54fff99d99dbc4d54184a157c02", Arity: -4, Writes: true, Cheap: true, run: refresh},
+	{Name: "a08c9c69b7c07ae2485190873b90d128a23e502d", Arity: -4, Writes: true, Cheap: true, run: create},
+	{Name: "3915ee22fda531a1d5661f2523d0443fd35ff0a4", Arity: -6, Writes: true, Cheap: true, run: cache},
+	{Name: "2cf3a5ca51adf9b3b3500002e73e176dc3c54e26", Arity: -6, Writes: true, Cheap: true, run: cache},
+	{Name: "3fd750e0b43af99dbd223e5523718f18cded3664", Arity: -4, Writes: true, Cheap: true, run: expireOne},
 }
 
-var protocol2Commands = strings.Fields(`
-	set setex psetex setnx mset get mget getex getdel getset append strlen incr decr incrby decrby
-	del unlink exists touch type expire pexpire expireat pexpireat ttl pttl expiretime pexpiretime persist
-	hset hmset hsetnx hincrby hdel hget hmget hgetall hkeys hvals hlen hexists hstrlen
-	sadd srem smembers scard sismember smismember zrem zcard`)
-
-// protocol2Scripts are what members of protocol 2, which have no Lua, send to an owner in place of
-// their clients' scripts. A client that has loaded its script at such a member may never send the text
-// again, so EVALSHA finds them too.
-var protocol2Scripts = []*Command{
-	{Name: "b70c2384248f88e6b75b9f89241a180f856ad852", Arity: -3, Writes: true, run: release},
-	{Name: "c3f8721cbb97f72bc19e972846bd7aaf91901658", Arity: -3, Writes: true, run: release},
-	{Name: "d5f94f1848f0c54fff99d99dbc4d54184a157c02", Arity: -4, Writes: true, run: refresh},
-	{Name: "a08c9c69b7c07ae2485190873b90d128a23e502d", Arity: -4, Writes: true, run: create},
-	{Name: "3915ee22fda531a1d5661f2523d0443fd35ff0a4", Arity: -6, Writes: true, run: cache},
-	{Name: "2cf3a5ca51adf9b3b3500002e73e176dc3c54e26", Arity: -6, Writes: true, run: cache},
-	{Name: "3fd750e0b43af99dbd223e5523718f18cded3664", Arity: -4, Writes: true, run: expireOne},
-}
-
-// sameScripts has the SHA-1 sums of other texts that do what one of protocol2Scripts does.
+// sameScripts has the SHA-1 sums of other texts that do what one of builtinScripts does.
 var sameScripts = map[string]string{
 	"647c65a442733a1aa440f99908d249d13b4d6c4a": "b70c2384248f88e6b75b9f89241a180f856ad852",
 	"241ff9be272d2cc7ea3ff7a9c556b75e143d4c26": "3915ee22fda531a1d5661f2523d0443fd35ff0a4",
 	"19d6145c6bb04ad20392ffe92c1a0d333ed7564e": "2cf3a5ca51adf9b3b3500002e73e176dc3c54e26",
 }
 
-// protocol2Script returns the one of protocol2Scripts that a SHA-1 stands for, or nil.
-func protocol2Script(sum []byte) *Command {
+// builtinScript returns the one of builtinScripts that a SHA-1 stands for, or nil.
+func builtinScript(sum []byte) *Command {
 	if len(sum) != 2*sha1.Size {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/rondel-project/rondel/agent/internal/entrylog"
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 )
@@ -61,7 +62,7 @@ func replace(path string, convert func(from, to string) error) error {
 
 // Undo puts the originals back in place of what Convert has written.
 func Undo(dir string) error {
-	return eachOriginal(dir, func(original, converted string) error {
+	err := eachOriginal(dir, func(original, converted string) error {
 		if err := os.RemoveAll(converted); err != nil {
 			return err
 		}
@@ -70,6 +71,11 @@ func Undo(dir string) error {
 		}
 		return wholefile.SyncDir(filepath.Dir(converted))
 	})
+	end := filepath.Join(dir, raftDir, "log", entrylog.EndFile)
+	if info, statErr := os.Stat(end); err == nil && statErr == nil && info.Size() == 0 { // reading the log has created it
+		return os.Remove(end)
+	}
+	return err
 }
 
 // RemoveOriginals deletes the originals. The caller has recorded the new format before, and never

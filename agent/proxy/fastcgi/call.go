@@ -111,7 +111,7 @@ func (c *Call) decode(fields []byte) error {
 	for range r.Count(2) {
 		c.Access = append(c.Access, route.PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
 	}
-	c.Mounts, c.Links, c.Hide = texts(c.Mounts), texts(c.Links), texts(c.Hide)
+	c.Mounts, c.Links, c.Hide = texts(c.Mounts[:0]), texts(c.Links[:0]), texts(c.Hide[:0])
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
 	if r.Err() != nil || len(c.Scripts) == 0 {
 		return errCall

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 func newSite(tb testing.TB) *Call {
@@ -178,5 +180,15 @@ func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 	c := &Call{Root: t.TempDir() + "/missing", Scripts: []string{"/index.php", "/api.php"}, Mounts: []string{""}}
 	if vars, _, err := send(t, c, "GET /api.php HTTP/1.1\r\nHost: x\r\n\r\n", 1<<20); err != nil || vars["SCRIPT_FILENAME"] != c.Root+"/api.php" {
 		t.Error(vars, err)
+	}
+}
+
+func TestCall_keepsNothingOfTheLastOne(t *testing.T) {
+	t.Parallel()
+	last := []string{"/of-the-last-call"}
+	c := Call{Scripts: last, Access: []route.PathRule{{Path: "/a"}}, Mounts: last, Links: last, Hide: last, User: "ada"}
+	err := c.decode((&Call{Scripts: []string{"/index.php"}}).Append(nil)[callHeader:])
+	if err != nil || len(c.Scripts) != 1 || len(c.Access)+len(c.Mounts)+len(c.Links)+len(c.Hide)+len(c.User) > 0 {
+		t.Error(c, err)
 	}
 }

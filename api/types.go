@@ -189,7 +189,7 @@ type ServiceTraffic struct {
 
 	// Replaced is the traffic to versions that a deployment has replaced; nil: there is none.
 	Replaced *ReplacedTraffic `json:"Replaced,omitempty"`
-	// Responses is nil if no proxy sends it requests, or all are of earlier releases.
+	// Responses is nil if no proxy sends it requests.
 	Responses *Responses `json:"Responses,omitempty"`
 }
 

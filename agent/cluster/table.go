@@ -87,7 +87,10 @@ func (c *Cluster) cacheTable(ctx context.Context) error {
 		tick.Reset(beat.Next(cacheEvery))
 		t := c.Sessions.View().Table
 		if t.Epoch != cached {
-			err := c.dir.SetClusterID(t.Cluster) // it changes at the beginning, and after a recovery
+			err := c.dir.RaiseFormat(t.Protocol()) // first, or a crash could leave a new member that looks outdated
+			if err == nil {
+				err = c.dir.SetClusterID(t.Cluster) // it changes at the beginning, and after a recovery
+			}
 			if err == nil {
 				err = c.dir.CacheTable(t)
 			}

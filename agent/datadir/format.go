@@ -68,13 +68,9 @@ func (d *Dir) Commit() (migrated bool, err error) {
 	if d.path == "" {
 		return false, nil
 	}
-	switch {
-	case d.migrating:
-		if err := d.RaiseFormat(member.Protocol2); err != nil {
-			return false, err
-		}
-	case !d.outdated:
-		_ = d.RaiseFormat(member.OldestProtocol) // the file can wait: a full disk must not keep a member from starting
+	// Without a migration the file can wait: a full disk must not keep a member from returning.
+	if err := d.RaiseFormat(member.Protocol2); err != nil && d.migrating {
+		return false, err
 	}
 	migrated, d.migrating = d.migrating, false
 	return migrated, format1.RemoveOriginals(d.path)

@@ -28,9 +28,9 @@ func TestOpen_findsOutdatedMembers(t *testing.T) {
 		outdated bool
 		format   member.Protocol // after Commit
 	}{
-		"new":                    {nil, false, member.OldestProtocol},
-		"never in a cluster":     {map[string]string{Format: "2"}, false, member.OldestProtocol},
-		"format 2, with no file": {map[string]string{Cluster: ""}, true, 0},
+		"new":                    {nil, false, member.Protocol2},
+		"never in a cluster":     {map[string]string{Format: "2"}, false, member.Protocol2},
+		"format 2, with no file": {map[string]string{Cluster: ""}, true, member.Protocol2},
 		"format 3":               {map[string]string{Format: "3", Table: ""}, true, member.Protocol3},
 		"the previous release":   {map[string]string{Format: fmt.Sprint(member.OldestProtocol), Cluster: ""}, false, member.OldestProtocol},
 	} {

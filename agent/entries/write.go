@@ -19,7 +19,6 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
-	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/api"
 )
@@ -194,8 +193,7 @@ type summary struct {
 
 // add adds the reply of one member. If it has failed, it matters whether the member is still present.
 func (s *summary) add(r rpc.Reply[verdict], present []rpc.Target) {
-	var coded *wire.CodedError
-	if r.Err != nil && !(errors.As(r.Err, &coded) && coded.Code == wire.CodeUnknownMethod) {
+	if r.Err != nil {
 		isPresent := slices.ContainsFunc(present, func(t rpc.Target) bool { return t.Name == r.Member })
 		if isPresent && !errors.Is(r.Err, syscall.ECONNREFUSED) { // its process runs
 			s.problems.add("runs, but has not checked the change in time: try again when it is less busy, or stop it, and it applies the change when it is back", r.Member)
@@ -211,7 +209,7 @@ func (s *summary) add(r rpc.Reply[verdict], present []rpc.Target) {
 		s.warnings.add(text, r.Member)
 	}
 	for _, c := range r.Value.Changes {
-		c = c.hidden() // earlier releases hide less
+		c = c.hidden() // the previous release may hide less
 		s.nodes[c] = append(s.nodes[c], r.Member)
 	}
 	for service, trial := range r.Value.Checks {

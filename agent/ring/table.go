@@ -168,7 +168,8 @@ func (s *Settings) NeedLeases() bool { return s.Refuse && !s.AlwaysLoad }
 func (t *Table) CommitsTogether() bool { return !t.Settings.HasBackend() }
 
 // KeepsRemovals reports whether records remember removed attributes for merges. Refuse mode needs that too,
-// since a member may still hand off what it wrote in serve mode. It must not change within a slot epoch.
+// since a member may still hand off what it wrote in serve mode. An external store gets no hand-offs. It must not
+// change within a slot epoch.
 func (t *Table) KeepsRemovals() bool { return !t.Settings.Refuse || !t.Settings.HasBackend() }
 
 // MayReshard returns why Settings.Unsharded cannot change now, or nil.

@@ -19,7 +19,7 @@ func (s *Sessions) SavesOnStop() bool {
 
 // SaveRest saves what the staying runs do not hold, after all other parts of the agent have stopped.
 func (s *Sessions) SaveRest(staying []member.Boot) error {
-	if !s.SavesOnStop() {
+	if !s.SavesOnStop() || !s.View().Table.Speaks(member.Protocol3) { // format 2 has no such file, and nothing was served under it
 		return nil
 	}
 	m, appendSlot := s.Save(staying)

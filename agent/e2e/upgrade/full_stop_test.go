@@ -59,6 +59,7 @@ func TestFullStop_release2ExportsFirst(t *testing.T) {
 	s.start(old, s.Cluster...)
 	users := s.newUsers(member.Protocol2)
 	s.awaitJoinedOnDisk()
+	s.Cluster[0].Path = program // the new command, at the old agent
 	s.run("session", "export", "export")
 	s.signalAll(syscall.SIGTERM)
 	s.start(program, s.Cluster...)

@@ -54,6 +54,9 @@ func TestMismatch_newAgentMeetsAnOldCluster(t *testing.T) {
 			if members, err := first.API.Agent().Members(ctx); err != nil || len(members) != 1 {
 				t.Errorf("the old cluster has the members %v: %v", members, err)
 			}
+			s.stop(late)
+			s.launch(old, late) // on the directory that this build has created
+			must(t, s.AwaitHealthy(ctx))
 		})
 	}
 }

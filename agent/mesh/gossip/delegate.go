@@ -119,7 +119,7 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	switch {
 	case conflict != "" && n.Name != g.opts.Name:
 		err := fmt.Errorf("%w: %s", ErrVersion, conflict)
-		g.noteMismatch(nodeAddr(n), err)
+		g.joinErrors.note(nodeAddr(n), err)
 		return err
 	case other:
 		g.kinds.Log(g.log, hclog.Warn, "other cluster "+n.Name+nodeAddr(n).String(), "ignored a member of another cluster", "member", n.Name, "addr", nodeAddr(n))

@@ -121,8 +121,9 @@ func (g *Gossip) dialOnce(ctx context.Context, to netip.AddrPort) error {
 		}
 		return fmt.Errorf("exchange members: %w", err)
 	}
-	if _, listed := g.replier(p); !listed && g.Mismatch() != nil { // it has admitted this agent, which has rejected it
-		return g.Mismatch()
+	if err := g.mismatchWith(to); err != nil { // it has admitted this agent all the same
+		g.noteMismatch(to, err)
+		return err
 	}
 	// Its reply does not prove that it lists this agent.
 	for range 5 {
@@ -138,14 +139,6 @@ func (g *Gossip) dialOnce(ctx context.Context, to netip.AddrPort) error {
 		}
 	}
 	return errNotSeen
-}
-
-// replier returns the member that has sent a reply to helloAsk, if this agent lists it.
-func (g *Gossip) replier(p reply) (Member, bool) {
-	if len(p.entry) != 16 {
-		return Member{}, false
-	}
-	return g.Member(member.IDFromBytes([16]byte(p.entry)))
 }
 
 // RetryJoin joins the given addresses, resolved again each time, until ctx ends: first

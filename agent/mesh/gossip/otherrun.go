@@ -80,8 +80,13 @@ var errSecondRun = errors.New("another run of its member is alive under another 
 // isSecondRun reports whether the agent that has replied is a second run of a member, under another name. It
 // would be refused if it had dialled this one, but it may not have tried yet. memberlist keeps two of one name apart.
 func (g *Gossip) isSecondRun(p reply) bool {
-	m, ok := g.replier(p)
-	return ok && m.IsPresent() && m.Name != p.detail
+	if len(p.entry) != 16 {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	m := g.members.byID(member.IDFromBytes([16]byte(p.entry)))
+	return m != nil && m.IsPresent() && m.Name != p.detail
 }
 
 // pointToOtherRunLocked completes a refusal. If this agent is the other run of the refused member, it says

@@ -65,12 +65,14 @@ func (g *Gossip) protocolConflictLocked(name string, other member.Meta) string {
 
 // versionError returns why an agent that has replied to a hello cannot run beside this one, or nil.
 func (g *Gossip) versionError(kind, code byte, p reply) error {
-	switch {
-	case code == replyOK && kind == helloAsk && len(p.entry) == 0: // only protocol 2 neither checks protocols nor sends its id
+	if code == replyOK && kind == helloAsk && len(p.entry) == 0 { // only protocol 2 neither checks protocols nor sends its id
 		return errProtocol2
-	case code != replyVersion:
+	}
+	if code != replyVersion {
 		return nil
-	case !strings.Contains(p.detail, upgradeWays) && !strings.HasSuffix(p.detail, ": upgrade "+g.opts.Name): // earlier releases give no advice
+	}
+	// Earlier releases end their reply with the name of the older agent, without advice.
+	if _, older, _ := strings.Cut(p.detail, ": upgrade "); older != g.opts.Name && !strings.Contains(older, " ") {
 		return fmt.Errorf("%w: %s. %s", ErrVersion, p.detail, upgradeWays)
 	}
 	return fmt.Errorf("%w: %s", ErrVersion, p.detail)
@@ -94,6 +96,17 @@ func (g *Gossip) CheckVersions(ctx context.Context, addrs []string) error {
 		})
 	}
 	return group.Wait()
+}
+
+// mismatchWith returns the error that wraps ErrVersion if this agent has rejected the one at an address since
+// their last handshake.
+func (g *Gossip) mismatchWith(addr netip.AddrPort) error {
+	g.joinErrors.mu.Lock()
+	defer g.joinErrors.mu.Unlock()
+	if err := g.joinErrors.at[addr].err; errors.Is(err, ErrVersion) {
+		return err
+	}
+	return nil
 }
 
 // noteMismatch keeps the error of a handshake for Mismatch, if it is one.

@@ -44,7 +44,7 @@ func (d *Doctor) probeProxies(ctx context.Context, self gossip.Member, members [
 		ctx, cancel := context.WithTimeout(ctx, probeFor)
 		defer cancel()
 		listeners, err := rpc.Ask[[]string](ctx, d.Transport, m.RPC().String(), rpc.PublicPorts, rpc.None{})
-		if err != nil && m.ProxyPort != 0 { // gossip names its first port
+		if err != nil && m.ProxyPort != 0 { // the call has failed, and gossip names one port
 			listeners = []string{netip.AddrPortFrom(m.Addr, m.ProxyPort).String()}
 		}
 		return entrancesAt("the proxy of "+m.Name, m.Addr, listeners)

@@ -56,7 +56,7 @@ func (b *Borrower) OnTable(old *ring.Table) {
 			b.terms[h]++
 		}
 		x.lease = nil
-		if owner := s.Incarnation(is.Owner); isOn(s) && owner != s.Self() && is.InSyncHas(s.Self()) && is.InSyncHas(owner) {
+		if owner := s.Incarnation(is.Owner); !s.HasBackend() && owner != s.Self() && is.InSyncHas(s.Self()) && is.InSyncHas(owner) {
 			if x.lease = b.leaseFrom(owner); x.lease == nil {
 				x.lease = &lease{from: owner}
 				b.leases = append(b.leases, x.lease)

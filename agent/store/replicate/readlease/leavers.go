@@ -23,7 +23,7 @@ type leaver struct {
 func (l *Lender) OnTable(old *ring.Table) {
 	s := l.s
 	l.stopNotices()
-	if !isOn(s) {
+	if s.HasBackend() { // replicas hold no records, and get no leases
 		return
 	}
 	for h := range ring.Slot(ring.Slots) {

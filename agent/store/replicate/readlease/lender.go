@@ -66,7 +66,7 @@ func (l *Lender) OnReport(from ring.Incarnation, m *message.ReadReport) {
 	x.report = m.Number
 	l.apply(m.Uses)
 	x.open = x.open && !m.Final
-	if m.Asked != 0 && isOn(l.s) && l.s.IsLeased() {
+	if m.Asked != 0 && !l.s.HasBackend() && l.s.IsLeased() {
 		l.grant(x, m.Asked)
 	}
 	l.onRecalled(x, m.Recalled)

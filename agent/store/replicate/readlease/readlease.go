@@ -42,9 +42,6 @@ func length(s *replica.Store) time.Duration { return s.Params.Slow * 5 / 6 }
 // lessDrift returns a time that passes on any other member's clock before d does on this one's.
 func lessDrift(d int64) int64 { return d - 2*int64(ring.MaxDrift(time.Duration(d))) }
 
-// isOn reports whether the cluster uses read leases. With an external store, replicas hold no records.
-func isOn(s *replica.Store) bool { return !s.HasBackend() }
-
 // checksum returns that of a slot's records. It costs less than session.Table.Sum.
 func checksum(s *replica.Store, h ring.Slot) (sum uint64) {
 	for _, bucket := range s.Records.BucketSums(h) {

@@ -27,7 +27,7 @@ var (
 // upgradeWays is the advice for an agent that is too old.
 const upgradeWays = "A cluster of a release before 7944fcee keeps its sessions in one of two ways: " +
 	"upgrade it to 7944fcee first, one agent at a time; or stop all its agents, and then start them with this version. " +
-	"Release d9758204 saves nothing at a stop, so export sessions that it has in memory before that"
+	`Release d9758204 (protocol 2) saves nothing at a stop, so first export sessions that it has in memory. See "Upgrading" in the manual`
 
 // mismatchShown is how long Mismatch reports an agent. RetryJoin meets it again within that time.
 const mismatchShown = 2 * retryMax
@@ -71,9 +71,9 @@ func (g *Gossip) versionError(kind, code byte, p reply) error {
 	if code != replyVersion {
 		return nil
 	}
-	// Earlier releases end their reply with the name of the older agent, without advice.
-	if _, older, _ := strings.Cut(p.detail, ": upgrade "); older != g.opts.Name && !strings.Contains(older, " ") {
-		return fmt.Errorf("%w: %s. %s", ErrVersion, p.detail, upgradeWays)
+	// An earlier release advises only to upgrade the older agent, which would take down one member after the other.
+	if conflict, older, _ := strings.Cut(p.detail, ": upgrade "); older != g.opts.Name && !strings.Contains(older, " ") {
+		return fmt.Errorf("%w: %s. %s", ErrVersion, conflict, upgradeWays)
 	}
 	return fmt.Errorf("%w: %s", ErrVersion, p.detail)
 }

@@ -100,15 +100,17 @@ func checkNginxHabits(l *loader, r *route.Route) {
 // checkRouteFiles warns of directories and error pages that are missing. A deployment may still
 // create them.
 func checkRouteFiles(l *loader, routes []route.Route) {
+	passwordProblems := map[string]string{} // by file, which many routes may share
 	for _, r := range routes {
 		if root := r.Files.Root; root != "" && !isDir(root) {
 			l.warn("route."+r.Name+".files.root", root, "is not a directory that the agent can read on this machine")
 		}
 		if file := r.BasicAuth.File; file != "" {
-			if users, err := login.ReadUsers(file); err != nil {
-				l.warn("route."+r.Name+".basic_auth.file", file, reason(err)+": requests get 503")
-			} else if err := users.Problem(); err != nil {
-				l.warn("route."+r.Name+".basic_auth.file", file, err.Error())
+			if _, read := passwordProblems[file]; !read {
+				passwordProblems[file] = passwordProblem(file)
+			}
+			if problem := passwordProblems[file]; problem != "" {
+				l.warn("route."+r.Name+".basic_auth.file", file, problem)
 			}
 		}
 		for _, dir := range r.Files.Links {
@@ -127,6 +129,18 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 			}
 		}
 	}
+}
+
+// passwordProblem says why some users of an htpasswd file cannot log in, or returns "".
+func passwordProblem(file string) string {
+	users, err := login.ReadUsers(file)
+	if err != nil {
+		return reason(err) + ": requests get 503"
+	}
+	if err := users.Problem(); err != nil {
+		return err.Error()
+	}
+	return ""
 }
 
 // checkRestrictions warns of a rule for a path that requests avoid by their host, which decides first.

@@ -34,6 +34,9 @@ type exchange struct {
 	guards []*routeEntry  // see route.Match
 	reply  *forward.Reply // reused for the connection's files; nil until the first one
 
+	aliases []alias // that the servers of forward_auth have to decide about
+	logins  []alias // that the request has passed; one without a path is basic_auth
+
 	mayBeFile bool // a member that may have the file has not replied
 
 	client     affinity.Client
@@ -68,6 +71,10 @@ func (x *exchange) findRoute() verdict {
 	}
 	x.enter(x.snap, m.Route)
 	x.Path, x.prefix, x.guards = m.Path, m.Prefix, m.Guards
+	x.aliases = m.Aliases
+	if m.Route.ForwardAuth.URL != "" { // first, since a server may redirect to it after the login
+		x.aliases = slices.Insert(m.Aliases, 0, alias{Route: m.Route, Path: string(route.CleanPath(x.Path))})
+	}
 	return proceed
 }
 

@@ -5,16 +5,23 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/login"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
+// alias is a route with one of the paths that it protects.
+type alias = route.Alias[*routeEntry]
+
 func (x *exchange) logIn() verdict {
-	if len(x.snap.logins) == 0 {
+	if !x.snap.hasLogins {
 		return proceed
 	}
 	if !x.mayWait && (x.rt.NeedsLogin() || len(x.guards) > 0) { // for a hash, or for another server
@@ -24,19 +31,75 @@ func (x *exchange) logIn() verdict {
 }
 
 func (x *exchange) logInBy(rt *routeEntry) verdict {
-	if rt.BasicAuth.File != "" {
-		if v := x.checkPassword(rt); v != proceed {
+	if rt.NeedsLogin() {
+		x.addIdentity(nil) // a file is private also if this client needs no login
+	}
+	if x.needsPassword(rt) {
+		if v := x.logInAt(alias{Route: rt}); v != proceed {
 			return v
 		}
 	}
-	if rt.ForwardAuth.URL != "" {
-		return x.askServer(rt)
+	return x.askServer(rt)
+}
+
+func (x *exchange) needsPassword(rt *routeEntry) bool {
+	return rt.needsPassword(x.Origin.Client) && !(rt.BasicAuth.SkipPreflight && header.IsPreflight(x.Request))
+}
+
+func (x *exchange) needsServer(rt *routeEntry) bool {
+	return rt.needsServer(x.Origin.Client) && !(rt.ForwardAuth.SkipPreflight && header.IsPreflight(x.Request))
+}
+
+func (rt *routeEntry) needsPassword(client []byte) bool {
+	return rt.BasicAuth.File != "" && !isWithin(client, rt.BasicAuth.SkipFrom)
+}
+
+func (rt *routeEntry) needsServer(client []byte) bool {
+	return rt.ForwardAuth.URL != "" && !isWithin(client, rt.ForwardAuth.SkipFrom)
+}
+
+func isWithin(client []byte, networks []netip.Prefix) bool {
+	addr, err := netip.ParseAddr(string(client))
+	return err == nil && listener.Within(addr, networks)
+}
+
+// askServer asks a route's server about each path of the request that the route protects.
+func (x *exchange) askServer(rt *routeEntry) verdict {
+	if !x.needsServer(rt) {
+		return proceed
+	}
+	if route.HasDotSegments(x.Path) { // the server and the application may resolve them differently
+		return x.rejectDots()
+	}
+	for _, a := range x.aliases {
+		if a.Route != rt {
+			continue
+		}
+		if v := x.logInAt(a); v != proceed {
+			return v
+		}
 	}
 	return proceed
 }
 
+// logInAt has the request pass a login once: a route's basic_auth, or its forward_auth for one path.
+func (x *exchange) logInAt(a alias) (v verdict) {
+	switch {
+	case slices.Contains(x.logins, a):
+		return proceed
+	case a.Path == "":
+		v = x.checkPassword(a.Route)
+	default:
+		v = x.askAbout(a.Route, a.Path)
+	}
+	if v == proceed {
+		x.logins = append(x.logins, a)
+	}
+	return v
+}
+
 func (x *exchange) checkPassword(rt *routeEntry) verdict {
-	user, err := rt.passwords.Check(x.Request, x.p.hashers)
+	user, err := rt.passwords.Check(x.Request, x.Origin.Network(), x.p.hashers)
 	switch {
 	case errors.Is(err, login.ErrBusy):
 		return x.failLogin(rt, "basic_auth is overloaded", err)
@@ -50,11 +113,8 @@ func (x *exchange) checkPassword(rt *routeEntry) verdict {
 	return proceed
 }
 
-func (x *exchange) askServer(rt *routeEntry) verdict {
-	if route.HasDotSegments(x.Path) { // the server and the application may resolve them differently
-		return x.rejectDots()
-	}
-	uri := x.Prefix + route.EscapePath(route.CleanPath(x.Path))
+func (x *exchange) askAbout(rt *routeEntry, path string) verdict {
+	uri := route.EscapePath([]byte(path))
 	if x.Request.Query != nil {
 		uri += "?" + string(x.Request.Query)
 	}
@@ -67,7 +127,7 @@ func (x *exchange) askServer(rt *routeEntry) verdict {
 	case d.Rejection == nil:
 		x.addIdentity(d.Identity)
 		return proceed
-	case d.Rejection.Status == http.StatusUnauthorized && signIn.Location != "" && header.NavigationOf(x.Request) != header.DoesNotNavigate:
+	case d.Rejection.Status == http.StatusUnauthorized && signIn.Location != "" && header.IsForPage(x.Request):
 		location := signIn.Redirect(string(x.Request.Target), x.restFor(rt))
 		return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusFound, Text: "this path needs a login", Location: location})
 	}
@@ -91,26 +151,33 @@ func (x *exchange) failLogin(rt *routeEntry, what string, err error) verdict {
 }
 
 // withoutIdentity returns a block that removes the identity headers from a route's requests. Those of
-// other routes count too, because the application behind them may also get this one's.
+// other routes count too, because the application behind them may also get this one's. Authorization is
+// the exception: applications verify it themselves.
 func withoutIdentity(r *route.Route, all []route.Route) *route.Headers {
 	h := &route.Headers{Request: option.Map{}}
 	for i := range all {
 		if o := &all[i]; o.NeedsLogin() && (o.Service == r.Service || o.MayShareHost(r)) {
 			for _, name := range o.IdentityHeaders() {
-				h.Request[name] = ""
+				if o.Name == r.Name || !strings.EqualFold(name, "authorization") {
+					h.Request[name] = ""
+				}
 			}
 		}
 	}
 	return h
 }
 
-// passwordsLocked returns the file of a route's basic_auth. It keeps what it has verified over reloads.
-func (p *Proxy) passwordsLocked(r *route.Route, state *routeState) *login.File {
-	if path := r.BasicAuth.File; state.passwords == nil || state.passwords.Path != path {
-		name := r.Name
-		state.passwords = &login.File{Path: path, Warn: func(err error) {
-			p.log.Warn("some users of basic_auth cannot log in", "route", name, "file", path, "error", err)
-		}}
+// updatePasswordsLocked keeps one login.File for each path, and so what that has verified, over reloads.
+func (p *Proxy) updatePasswordsLocked() {
+	kept := map[string]*login.File{}
+	for i := range p.cfg.Routes {
+		path := p.cfg.Routes[i].BasicAuth.File
+		if path == "" || kept[path] != nil {
+			continue
+		}
+		kept[path] = cmp.Or(p.passwords[path], &login.File{Path: path, Warn: func(err error) {
+			p.log.Warn("some users of basic_auth cannot log in", "file", path, "error", err)
+		}})
 	}
-	return state.passwords
+	p.passwords = kept
 }

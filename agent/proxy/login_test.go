@@ -2,15 +2,20 @@ package proxy
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/files"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -88,6 +93,13 @@ func TestForwardAuth(t *testing.T) {
 			http.Redirect(w, q, "https://sso.test/", http.StatusFound)
 		case "login=crash":
 			w.WriteHeader(http.StatusInternalServerError)
+		case "login=eager":
+			w.Header().Set("Retry-After", "120")
+			w.Header().Set("Access-Control-Allow-Origin", "https://app.test")
+			w.Header().Set("Cache-Control", "max-age=60")
+			http.Error(w, q.Header.Get("X-Forwarded-Host")+" "+strings.Replace(q.Header.Get("X-Original-URL"), "https", "http", 1), http.StatusTooManyRequests)
+		case "login=wordy":
+			http.Error(w, strings.Repeat("x", 1<<20), http.StatusForbidden)
 		case "login=reset":
 			panic(http.ErrAbortHandler)
 		default:
@@ -104,6 +116,12 @@ func TestForwardAuth(t *testing.T) {
 		c.expect("GET /a.txt|Cookie: login=ann", "200 0123456789|Set-Cookie: login=renewed|Cache-Control: private*")
 		c.expect("GET /a.txt?b"+navigation, "302 *|Location: /start?rd=%2Fa.txt%3Fb|Cache-Control: no-store")
 		c.expect("GET /a.txt|Accept: application/json", "401 *")
+		c.expect("POST /a.txt"+navigation, "302 *")
+		c.expect("DELETE /a.txt"+navigation, "401 *")
+		c.expect("GET /repo.git/info/refs|Accept: */*", "401 *")
+		c.expect("GET /a.txt|Cookie: login=eager|X-Forwarded-Host: public.test",
+			"429 public.test http://public.test/a.txt\n|Retry-After: 120|Access-Control-Allow-Origin: https://app.test|Cache-Control: no-store")
+		c.expect("GET /a.txt|Cookie: login=wordy", "503 *")
 		c.expect("GET /private/..%2fpublic|Cookie: login=ann", "400 *")
 		c.expect("GET /public/..;/admin|Cookie: login=ann", "400 *")
 		c.expect("GET /a.txt|Cookie: login=bob", "403 not for bob*")
@@ -118,5 +136,165 @@ func TestForwardAuth(t *testing.T) {
 	r := startRig(t, setup{cfg: s.cfg, apps: s.apps, options: func(o *Options) { o.Own = own }})
 	if got := r.visit(t, "/a.txt|Cookie: login=ann"); !strings.HasPrefix(got, "503") {
 		t.Errorf("with a port of the agent as the server: %s", got)
+	}
+}
+
+// startLoginServer lets in the cookie "login=ann", and everybody at a path for which isOpen holds.
+func startLoginServer(t *testing.T, isOpen func(path string) bool) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		path, _, _ := strings.Cut(q.Header.Get("X-Forwarded-Uri"), "?")
+		if q.Header.Get("Cookie") == "login=ann" {
+			w.Header().Set("Authorization", "Bearer of-ann")
+		} else if !isOpen(path) {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestForwardAuth_asksAboutEachPathThatIsServed(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/admin/r.txt", "/public/a.txt", "/report.csv", "/report.csv.bak")
+	noErrors(t, os.Symlink("../admin/r.txt", root+"/public/r.txt"))
+	long := "/admin/" + strings.Repeat("x", 500) + "/users"
+	server := startLoginServer(t, func(path string) bool {
+		return !slices.Contains([]string{"/admin/users", "/admin/r.txt", "/report.csv", long}, path)
+	})
+	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
+	for _, at := range []string{"/admin /report.csv", "/"} {
+		site := func(root string) route.Config {
+			return siteWith(root, map[string]func(*route.Route){
+				at:    func(r *route.Route) { r.Files.Root, r.ForwardAuth.URL = root, server },
+				"/v1": func(r *route.Route) { r.Rewrite = "/{rest}" },
+			})
+		}
+		owner := startRig(t, setup{cfg: site(root), apps: apps})
+		for _, r := range []*rig{owner, startAsker(t, site(t.TempDir()), apps, holder{Proxy: owner.Proxy})} {
+			for _, path := range []string{"/admin/users", "/index.php/admin/users", "/;x/admin/users", `/admin\users`, "/v1/admin/users", "/;x" + long, "/public/r.txt", "/report.csv.bak"} {
+				r.wantAll(t, map[string]string{path: "401", path + "|Cookie: login=ann": "200"})
+			}
+			r.wantAll(t, map[string]string{"/public/r.txt|Cookie: login=ann": "200 file /admin/r.txt", "/public/a.txt": "200 file", "/index.php/admin/open": "200 app"})
+		}
+	}
+}
+
+// The server's rules name what browsers ask for, not the files behind that.
+func TestForwardAuth_asksNothingAboutAnIndexOrACompressedCopy(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/index.html", "/app.js", "/app.js.gz", "/about.html")
+	server := startLoginServer(t, func(path string) bool { return slices.Contains([]string{"/", "/app.js", "/about", "/login"}, path) })
+	site := func(root string) route.Config {
+		return siteWith(root, map[string]func(*route.Route){"/": func(r *route.Route) { r.ForwardAuth.URL, r.Files.Fallback = server, "/index.html" }})
+	}
+	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
+	owner := startRig(t, setup{cfg: site(root), apps: apps})
+	owner.wantAll(t, map[string]string{"/": "200 file /index.html", "/about": "200 file /about.html"})
+	for _, r := range []*rig{owner, startAsker(t, site(t.TempDir()), apps, holder{Proxy: owner.Proxy})} {
+		r.wantAll(t, map[string]string{"/app.js|Accept-Encoding: gzip": "200 file /app.js.gz", "/login" + navigation: "200 file /index.html", "/app.js.gz": "401"})
+	}
+}
+
+func TestForwardAuth_replacesAuthorizationOnlyBehindIt(t *testing.T) {
+	t.Parallel()
+	s := newWebSite(t)
+	r := route.DefaultRoute("shop")
+	r.Name, r.Path = "sso", "/sso"
+	r.ForwardAuth.URL, r.ForwardAuth.Headers = startLoginServer(t, func(path string) bool { return path == "/sso/open" }), []string{"authorization"}
+	s.cfg.Routes = append(s.cfg.Routes, r)
+	overAllVersions(t, func(t *testing.T, v version) {
+		_, c := startStreams(t, v, s.cfg, s.apps)
+		c.expect("GET /api/x|Authorization: Bearer own", "200 app|Got-Authorization: Bearer own")
+		c.expect("GET /sso/x|Authorization: Bearer own|Cookie: login=ann", "200 app|Got-Authorization: Bearer of-ann")
+		c.expect("GET /index.php/sso/x|Authorization: Bearer own|Cookie: login=ann", "200 app|Got-Authorization: Bearer of-ann")
+		c.expect("GET /sso/open|Authorization: Bearer own", "200 app|Got-Authorization: ")
+	})
+}
+
+func TestLogins_skipPreflightsAndNetworks(t *testing.T) {
+	t.Parallel()
+	const preflight, office = "|Origin: https://app.test|Access-Control-Request-Method: POST", "|X-Forwarded-For: 10.1.1.1"
+	networks, server := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, startLoginServer(t, func(string) bool { return false })
+	s := newWebSite(t)
+	noErrors(t, os.WriteFile(s.dir+"/users", []byte("ann:{PLAIN}secret\n"), 0o600))
+	password := route.BasicAuth{File: s.dir + "/users", SkipPreflight: true, SkipFrom: networks}
+	sso := route.ForwardAuth{URL: server, Timeout: time.Minute, SkipPreflight: true, SkipFrom: networks}
+	for name, change := range map[string]func(*route.Route){
+		"docs":   func(r *route.Route) { r.BasicAuth = password },
+		"sso":    func(r *route.Route) { r.ForwardAuth = sso },
+		"both":   func(r *route.Route) { r.BasicAuth.File, r.ForwardAuth = password.File, sso },
+		"denied": func(r *route.Route) { r.BasicAuth, r.Deny = password, networks },
+	} {
+		r := s.cfg.Routes[0]
+		r.Name, r.Path = name, "/"+name
+		change(&r)
+		s.cfg.Routes = append(s.cfg.Routes, r)
+	}
+	overAllVersions(t, func(t *testing.T, v version) {
+		_, c := startStreams(t, v, s.cfg, s.apps)
+		for _, path := range []string{"/docs/x", "/sso/x", "/index.php/docs/x"} {
+			c.expect("OPTIONS "+path+preflight+"|Remote-User: root", "200 app|Got-Remote-User: ")
+			c.expect("OPTIONS "+path+"|Origin: https://app.test", "401 *")
+			c.expect("GET "+path+preflight, "401 *")
+			c.expect("GET "+path+office+"|Remote-User: root", "200 app|Got-Remote-User: ")
+			c.expect("GET "+path+"|X-Forwarded-For: 10.1.1.1, 192.0.2.1", "401 *")
+		}
+		c.expect("GET /docs/"+office, "200 docs|Cache-Control: private")
+		c.expect("GET /both/x"+office, "401 *")
+		c.expect("OPTIONS /both/x"+preflight, "401 *")
+		c.expect("GET /denied/x"+office, "403 *")
+	})
+}
+
+func TestBasicAuth_routesShareTheirFile(t *testing.T) {
+	t.Parallel()
+	use := func(r *route.Route) { r.BasicAuth.File = "/users" }
+	r := startRig(t, setup{cfg: siteWith("", map[string]func(*route.Route){"/a": use, "/b": use})})
+	before := r.snap.Load().routes[1].passwords
+	noErrors(t, r.Reload(siteWith("", map[string]func(*route.Route){"/a": hide, "/b": use, "/c": use})))
+	if routes := r.snap.Load().routes; before == nil || routes[2].passwords != before || routes[3].passwords != before {
+		t.Error("the file has several copies")
+	}
+}
+
+func TestFiles_anotherAgentCountsOnlyLoginsThatWerePassed(t *testing.T) {
+	t.Parallel()
+	const office = "|X-Forwarded-For: 10.1.1.1"
+	root, users := t.TempDir(), t.TempDir()+"/users"
+	writeFiles(t, root, "/reports/q.txt")
+	noErrors(t, os.WriteFile(users, []byte("ann:{PLAIN}secret\n"), 0o600))
+	networks := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+	password := func(r *route.Route) { r.BasicAuth.File = users }
+	lenient := func(r *route.Route) { r.BasicAuth.File, r.BasicAuth.SkipFrom = users, networks }
+	sso := func(r *route.Route) { r.ForwardAuth.URL = startLoginServer(t, func(string) bool { return true }) }
+	site := func(root, paths string, login func(*route.Route)) route.Config {
+		return siteWith(root, map[string]func(*route.Route){paths: func(r *route.Route) { r.Files.Root = root; login(r) }})
+	}
+	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
+	for name, tc := range map[string]struct {
+		holder, asker func(*route.Route)
+		paths         string    // at the agent that asks
+		want          [3]string // for anybody, the office, and ann
+	}{
+		"the path is new":         {password, password, "/staff", [3]string{"401", "401", "200 file"}},
+		"the login is new":        {password, func(*route.Route) {}, "/reports", [3]string{"200 app", "200 app", "200 app"}},
+		"another kind of login":   {password, sso, "/reports", [3]string{"200 app", "200 app", "200 app"}},
+		"the exception has ended": {password, lenient, "/reports", [3]string{"401", "401", "200 file"}},
+		"both have the exception": {lenient, lenient, "/reports", [3]string{"401", "200 file", "200 file"}},
+		"only the holder excepts": {lenient, password, "/reports", [3]string{"401", "401", "200 file"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			owner := startRig(t, setup{cfg: site(root, "/staff /reports", tc.holder), apps: apps})
+			const path = "/reports/q.txt"
+			startAsker(t, site(t.TempDir(), tc.paths, tc.asker), apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{
+				path: tc.want[0], path + office: tc.want[1], path + basic("ann:secret"): tc.want[2],
+			})
+			previous := files.Query{Route: "shop", Name: []byte(path), Host: "x", Logins: []string{"r1"}}
+			if part, err := owner.ReadFile(previous); !errors.Is(err, files.ErrMissing) {
+				t.Errorf("the previous release gets %+v, %v", part, err)
+			}
+		})
 	}
 }

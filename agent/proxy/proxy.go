@@ -101,7 +101,8 @@ type Proxy struct {
 	unrouted   forward.Observer // of requests without a route
 	server     *server.Server
 
-	hashers      login.Hashers
+	hashers      *login.Hashers
+	passwords    map[string]*login.File // by path; mu guards it
 	loginServers login.Servers
 
 	lookups     questions     // for files
@@ -236,6 +237,7 @@ func (p *Proxy) config() *route.Config { return &p.snap.Load().cfg }
 func (p *Proxy) rebuildLocked() {
 	instances, stopped, dead := p.updateBackendsLocked()
 	p.updateRoutesLocked()
+	p.updatePasswordsLocked()
 	p.disk.SetPrivate(p.cfg.Private)
 	p.snap.Store(p.buildLocked(instances))
 	p.updateServicesLocked(instances)

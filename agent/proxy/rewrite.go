@@ -36,12 +36,13 @@ func (x *exchange) rewrite() verdict {
 	if !x.mayWait && x.snap.IsCostly(path) {
 		return wouldBlock
 	}
-	guards := slices.DeleteFunc(x.snap.GuardsOf(x.Request.Host, path, &x.rt.Route), x.hasPassed)
-	if !x.mayWait && len(guards) > 0 {
+	guards, aliases := x.snap.GuardsOf(x.Request.Host, path, &x.rt.Route)
+	guards = slices.DeleteFunc(guards, x.hasPassed)
+	if !x.mayWait && len(guards)+len(aliases) > 0 {
 		return wouldBlock
 	}
 	x.Path, x.Rewritten = path, target
-	return x.pass(guards...)
+	return x.pass(guards, aliases)
 }
 
 func (x *exchange) rejectDots() verdict {

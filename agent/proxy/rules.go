@@ -21,8 +21,10 @@ func (x *exchange) applyAll(rule func(*exchange, *routeEntry) verdict) verdict {
 	return rule(x, x.rt)
 }
 
-// pass applies the rules of routes that turn out to protect what the request leads to. It may wait.
-func (x *exchange) pass(routes ...*routeEntry) verdict {
+// pass applies the rules of routes that turn out to protect what the request leads to, and asks about the aliases.
+// Those may also be of routes that it has passed. It may wait.
+func (x *exchange) pass(routes []*routeEntry, aliases []alias) verdict {
+	x.aliases = append(x.aliases, aliases...)
 	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.rateLimitBy, x.logInBy, x.rejectBy} {
 		for _, rt := range routes {
 			if v := rule(rt); v != proceed {
@@ -31,7 +33,10 @@ func (x *exchange) pass(routes ...*routeEntry) verdict {
 		}
 	}
 	x.guards = append(x.guards, routes...)
-	return proceed
+	if len(aliases) == 0 {
+		return proceed
+	}
+	return x.applyAll((*exchange).askServer)
 }
 
 func (x *exchange) hasPassed(rt *routeEntry) bool { return rt == x.rt || slices.Contains(x.guards, rt) }
@@ -58,7 +63,7 @@ func (rt *routeEntry) allows(client []byte) bool {
 func (x *exchange) Access() route.Access {
 	return x.snap.AccessAt(x.Request.Host, func(rt *routeEntry) int {
 		switch {
-		case rt.NeedsLogin() && !x.hasPassed(rt):
+		case !x.hasPassed(rt) && (x.needsPassword(rt) || x.needsServer(rt)):
 			return http.StatusForbidden
 		case !rt.rejects(x.Origin.Client):
 			return 0

@@ -34,12 +34,20 @@ type snapshot struct {
 	others  []member.ID  // the members that are present, perhaps with this one
 	headers header.Rules // for requests without a route
 
-	logins   []string      // the names of the routes that need one
-	scripted []*routeEntry // routes with scripts that are not PHP files by their names
+	hasLogins bool          // some route needs one
+	scripted  []*routeEntry // routes with scripts that are not PHP files by their names
 
 	// secrets are the query parameters that the access log masks: those of all routes, since
 	// a referer may belong to another route than its request.
 	secrets []string
+}
+
+// routeNamed returns the route of a name, or nil.
+func (s *snapshot) routeNamed(name string) *routeEntry {
+	if i := slices.IndexFunc(s.routes, func(rt *routeEntry) bool { return rt.Name == name }); i >= 0 {
+		return s.routes[i]
+	}
+	return nil
 }
 
 // routeState is the state of a route that outlives snapshots.
@@ -54,11 +62,10 @@ type routeState struct {
 	holder atomic.Pointer[member.ID] // that had the last file which this machine lacked
 
 	// Proxy.mu guards these. Requests use the copies in routeEntry.
-	limit     route.RateLimit
-	limiter   *ratelimit.Limiter
-	tags      *compress.Tags
-	passwords *login.File
-	served    string // the last service of the route that had an instance
+	limit   route.RateLimit
+	limiter *ratelimit.Limiter
+	tags    *compress.Tags
+	served  string // the last service of the route that had an instance
 }
 
 // routeEntry is a route with the instances that its requests may go to.
@@ -133,9 +140,7 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 		rt.Inherit(&s.cfg)
 		rt.prepareSteps(&s.cfg, state, len(byService[r.Service]))
 		rt.fastCGI = slices.ContainsFunc(byService[r.Service], func(i *balance.Instance) bool { return i.Protocol == upstream.FastCGI })
-		if rt.passwords = p.passwordsLocked(&r, state); r.NeedsLogin() {
-			s.logins = append(s.logins, r.Name)
-		}
+		rt.passwords, s.hasLogins = p.passwords[r.BasicAuth.File], s.hasLogins || r.NeedsLogin()
 		rt.mayRunScripts = rt.fastCGI || rt.hasService && len(byService[r.Service]) == 0
 		rt.Candidates = balance.NewCandidates(&rt.Route, p.services[r.Service], &state.Rotation, byService[r.Service])
 		s.routes, own[n] = append(s.routes, rt), rt.targets.Host()

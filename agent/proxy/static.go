@@ -50,8 +50,8 @@ func (x *exchange) isPage() bool {
 // serveFile answers with a file of the route's root, if there is one.
 func (x *exchange) serveFile() verdict {
 	name := x.fileName()
-	if name == "" {
-		return x.hideFromApplication()
+	if v := x.hideFromApplication(); v != proceed || name == "" {
+		return v
 	}
 	names, isPage := x.fileNames(name), x.isPage()
 	switch {
@@ -65,23 +65,37 @@ func (x *exchange) serveFile() verdict {
 	return x.serveFirst(names, !isPage && !x.rewritesToFile(), false) // an application's pages must not wait for other members
 }
 
-// hideFromApplication answers a request for a hidden file that the proxy would not serve anyway, such as a
-// POST. The application might. FastCGI servers run only scripts, which package fastcgi checks.
+// hideFromApplication answers a request that the application may take for a hidden file, of this machine or
+// another. FastCGI servers run only scripts, which package fastcgi checks.
 func (x *exchange) hideFromApplication() verdict {
 	if len(x.rt.Files.Hide) == 0 || x.rt.fastCGI {
 		return proceed
 	}
-	name := string(route.CleanPath(x.Path))
+	if !x.mayWait && x.snap.IsCostly(x.Path) {
+		return wouldBlock
+	}
+	names := x.rt.Files.Hide.Named(x.Path)
 	switch {
-	case !x.rt.Files.Hide.Covers(name):
+	case len(names) == 0:
 		return proceed
 	case !x.mayWait:
 		return wouldBlock
+	case slices.ContainsFunc(names, x.existsAnywhere):
+		return answered(x.answer(http.StatusNotFound, noFile))
 	}
-	if _, err := os.Stat(x.rt.Files.Root + name); err != nil {
-		return proceed
+	return proceed
+}
+
+// existsAnywhere reports whether this machine or another has a file in the route's root.
+func (x *exchange) existsAnywhere(name string) bool {
+	if _, err := os.Stat(x.rt.Files.Root + name); err == nil {
+		return true
 	}
-	return answered(x.answer(http.StatusNotFound, noFile))
+	if x.p.peers == nil || files.Name(name) == "" {
+		return false
+	}
+	_, err := x.openElsewhere(name, nil, func(files.Place) bool { return false })
+	return errors.Is(err, files.ErrDenied) || errors.Is(err, files.ErrHidden) || errors.As(err, new(files.LoginsError))
 }
 
 // hasIndexScript reports whether the request is for a directory whose index.php comes before its index.html.
@@ -114,8 +128,18 @@ func (x *exchange) serveFallback() verdict {
 // serveFirst answers with the first of the files that exists, here or else at another member.
 func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdict {
 	x.UsedDisk = true
-	rules := fileRules{x: x}
+	rules := fileRules{x: x, names: names}
 	f, name, err := x.openFile(names, askOthers, rules.permit)
+	if needs, ok := errors.AsType[files.LoginsError](err); ok {
+		before := len(x.logins)
+		if v := rules.logInFor(needs); v != proceed {
+			return v
+		}
+		if len(x.logins) > before {
+			return x.serveFirst(names, askOthers, isFallback)
+		}
+		err = files.ErrMissing // this agent lacks that login
+	}
 	if v := rules.apply(err); v != proceed {
 		if err == nil {
 			f.Release()

@@ -2,10 +2,9 @@ package proxy
 
 import (
 	"errors"
-	"io/fs"
 	"math/rand/v2"
+	"net/url"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -33,34 +32,14 @@ type Peers interface {
 	ReadFile(member.ID, files.Query) (files.Part, error)
 }
 
-// ReadFile answers another agent's query. What this agent's own rules hide counts as missing.
-func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
-	snap := p.snap.Load()
-	i := slices.IndexFunc(snap.routes, func(rt *routeEntry) bool { return rt.Name == q.Route })
-	if i < 0 {
-		return files.Part{}, errors.ErrUnsupported
-	}
-	rt := snap.routes[i]
-	root, rules := rt.Files.AccelRedirect[q.Accel], files.Rules(snap.isNoScript) // the application has checked the client
-	var linked []string
-	if q.Accel == "" {
-		root, rules, linked = rt.Files.Root, snap.rulesFor(rt, q), rt.Files.Links
-	}
-	if root == "" {
-		return files.Part{}, errors.ErrUnsupported
-	}
-	part, err := p.disk.ReadPart(root, q, rules, linked...)
-	if errors.Is(err, files.ErrDenied) || errors.Is(err, files.ErrPrivate) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ELOOP) {
-		err = files.ErrMissing
-	}
-	return part, err
-}
-
 // openElsewhere opens a file that this machine lacks. During a rolling deployment, a page names files
 // that only some machines have. The error is errSilent if one that may have it does not reply.
 func (x *exchange) openElsewhere(name string, codings []files.Coding, rules files.Rules) (*files.File, error) {
 	peers, failure := x.p.peers, files.ErrMissing
-	q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: codings, Host: string(x.Request.Host), Client: string(x.Origin.Client), Logins: x.snap.logins}
+	q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: codings, Host: string(x.Request.Host), Client: string(x.Origin.Client), Explain: true}
+	for _, a := range x.logins {
+		q.Passed, q.Logins = append(q.Passed, loginOf(a)), append(q.Logins, a.Route.Name)
+	}
 	search := func(members []member.ID, patience time.Duration, lookup files.Query) (*files.File, bool, error) {
 		for r := range askAll(&x.p.lookups, members, patience, func(m member.ID) (files.Part, error) { return peers.ReadFile(m, lookup) }) {
 			if r.err == nil {
@@ -85,6 +64,28 @@ func (x *exchange) openElsewhere(name string, codings []files.Coding, rules file
 		return f, err
 	}
 	return nil, failure
+}
+
+// logInFor has the request pass the logins that another agent demands, at this agent's routes of the same names.
+// This agent's exceptions do not count, since that one has applied its own. It leaves out a login that this
+// agent lacks.
+func (r *fileRules) logInFor(needs []files.Login) verdict {
+	x := r.x
+	for _, need := range needs {
+		path, err := url.PathUnescape(need.Path)
+		a := alias{Route: x.snap.routeNamed(need.Route), Path: path}
+		switch {
+		case err != nil, a.Route == nil, path == "" && a.Route.BasicAuth.File == "", path != "" && a.Route.ForwardAuth.URL == "":
+		case slices.Contains(x.logins, a):
+		case r.isDecided(a) && x.needsServer(a.Route):
+			x.logins = append(x.logins, a)
+		default:
+			if v := x.logInAt(a); v != proceed {
+				return v
+			}
+		}
+	}
+	return proceed
 }
 
 // patienceForFiles returns how long a request waits for members that may have nothing to do with it.

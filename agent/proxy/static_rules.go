@@ -6,18 +6,18 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/proxy/files"
-	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // fileRules finds the rules for the file that a request really opens.
 type fileRules struct {
 	x        *exchange
+	names    []string // of which the request asks for one
 	hidden   bool
 	rejecter *routeEntry
 	others   []*routeEntry // of the file's other paths, which the request has yet to pass
+	aliases  []alias       // about which a server has yet to decide
 }
 
 // permit implements files.Rules.
@@ -28,35 +28,49 @@ func (r *fileRules) permit(p files.Place) bool {
 		o := x.snap.Match(x.Request.Host, x.Path)
 		r.hidden = o != nil && o.Files.Root == x.rt.Files.Root && o.hides(p)
 	}
-	return !r.hidden && x.snap.mayServe(x.rt, x.Request.Host, p, func(o *routeEntry) bool {
-		switch {
+	return !r.hidden && x.snap.mayServe(x.rt, x.Request.Host, p, func(a alias) bool {
+		switch o := a.Route; {
 		case x.hasPassed(o), slices.Contains(r.others, o):
 		case o.rejects(x.Origin.Client):
 			r.rejecter = o
+			return false
 		default:
 			r.others = append(r.others, o)
 		}
-		return r.rejecter == nil
+		if a.Path != "" && !r.isDecided(a) {
+			r.aliases = append(r.aliases, a)
+		}
+		return true
 	})
+}
+
+// isDecided reports whether the request has passed a route, and the path is only that of its file. The server has
+// decided about "/" or "/app.js", and its rules may not know "/index.html" or "/app.js.gz".
+func (r *fileRules) isDecided(a alias) bool {
+	mount := ""
+	if r.x.rt.StripPrefix {
+		mount = r.x.prefix
+	}
+	return r.x.hasPassed(a.Route) && slices.ContainsFunc(r.names, func(name string) bool { return files.IsSentAs(mount+name, a.Path) })
 }
 
 // apply answers a request that may not have the file, since the application might serve it too. err is
 // that of opening it.
 func (r *fileRules) apply(err error) verdict {
 	switch denied := errors.Is(err, files.ErrDenied); {
-	case denied && r.hidden:
+	case denied && r.hidden, errors.Is(err, files.ErrHidden):
 		return answered(r.x.answer(http.StatusNotFound, noFile))
 	case denied && r.rejecter != nil:
-		return r.x.pass(r.rejecter)
+		return r.x.pass([]*routeEntry{r.rejecter}, nil)
 	case err == nil:
-		return r.x.pass(r.others...)
+		return r.x.pass(r.others, r.aliases)
 	}
 	return proceed
 }
 
 // mayServe reports whether a client may have a file of a route's root: it is neither hidden nor a script, and the client
 // passes every route that restricts one of the file's paths at this host.
-func (s *snapshot) mayServe(rt *routeEntry, host []byte, p files.Place, passes func(*routeEntry) bool) bool {
+func (s *snapshot) mayServe(rt *routeEntry, host []byte, p files.Place, passes func(alias) bool) bool {
 	if rt.hides(p) {
 		return false
 	}
@@ -104,63 +118,4 @@ func isSameFile(a, b string) bool {
 // rejects reports whether the route keeps its paths from a client, however seldom that asks.
 func (rt *routeEntry) rejects(client []byte) bool {
 	return !rt.allows(client) || rt.Respond.Status >= http.StatusBadRequest
-}
-
-// rulesFor returns this agent's rules for the client of another agent, whose routes may be older.
-// That agent counts the request for rate limits, and checks the logins that it names.
-func (s *snapshot) rulesFor(rt *routeEntry, q files.Query) files.Rules {
-	hosts := s.hostsOf(rt, q.Host)
-	passes := func(o *routeEntry) bool {
-		return !o.rejects([]byte(q.Client)) && (!o.NeedsLogin() || slices.Contains(q.Logins, o.Name))
-	}
-	return func(p files.Place) bool {
-		return len(hosts) > 0 && (q.Host == "" || s.mayServe(rt, []byte(q.Host), p, passes)) && !slices.ContainsFunc(hosts, func(host string) bool {
-			return !s.leadsToFile(rt, host, string(q.Name)) || !s.mayServe(rt, []byte(host), p, passes)
-		})
-	}
-}
-
-// hostsOf returns the host if it leads to the route here. Otherwise it returns all that do: the host
-// may be the other agent's own address, or missing.
-func (s *snapshot) hostsOf(rt *routeEntry, host string) (all []string) {
-	leadsThere := func(host string) bool {
-		return slices.ContainsFunc(rt.Paths(), func(path string) bool { return s.Match([]byte(host), []byte(path)) == rt })
-	}
-	if host != "" && leadsThere(host) {
-		return []string{host}
-	}
-	for _, o := range s.routes {
-		for _, host := range o.Hosts() {
-			if !slices.Contains(all, host) && leadsThere(host) {
-				all = append(all, host)
-			}
-		}
-	}
-	return all
-}
-
-// mayRewriteTo reports whether a path begins as the route's rewritten ones do.
-func (rt *routeEntry) mayRewriteTo(name string) bool {
-	fixed, _, _ := strings.Cut(rt.Rewrite, route.RestPlaceholder)
-	return fixed != "" && strings.HasPrefix(name, fixed)
-}
-
-// leadsToFile reports whether a visitor of this agent can ask for a file of the route's root. Another
-// route may have taken its path.
-func (s *snapshot) leadsToFile(rt *routeEntry, host, name string) bool {
-	if name == rt.Files.Fallback || rt.mayRewriteTo(name) {
-		return true
-	}
-	for _, mount := range rt.mounts {
-		for _, path := range []string{mount + name, mount + files.Directory(name)} {
-			m := s.Find([]byte(host), []byte(route.EscapePath([]byte(path))))
-			if m.Route != nil && m.Route.StripPrefix {
-				path = strings.TrimPrefix(path, m.Prefix)
-			}
-			if m.Route != nil && m.Route.Files.Root != "" && filepath.Join(m.Route.Files.Root, files.Name(path)) == filepath.Join(rt.Files.Root, name) {
-				return true
-			}
-		}
-	}
-	return false
 }

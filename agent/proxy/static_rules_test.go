@@ -29,13 +29,13 @@ import (
 // holder is the other agent of a proxy.
 type holder struct {
 	*Proxy
-	older bool // the asking agent names neither host nor client
+	anonymous bool // the asking agent names neither host nor client
 }
 
 func (holder) IsSelf(member.ID) bool { return false }
 
 func (h holder) ReadFile(_ member.ID, q files.Query) (files.Part, error) {
-	if h.older {
+	if h.anonymous {
 		q.Host, q.Client = "", ""
 	}
 	return h.Proxy.ReadFile(q)
@@ -178,12 +178,12 @@ func TestFiles_noSpellingAliasOrAgentGivesWhatThePlainPathDenies(t *testing.T) {
 		owner, open := startRig(t, setup{cfg: siteWith(root, rules), apps: apps}), startRig(t, setup{cfg: withoutRules})
 		withoutFiles := siteWith(t.TempDir(), rules)
 		agents := map[string]*rig{
-			"the agent itself":       owner,
-			"an agent without rules": startAsker(t, siteWith(t.TempDir(), nil), apps, holder{Proxy: owner.Proxy}),
-			"an older agent":         startAsker(t, siteWith(t.TempDir(), nil), apps, holder{owner.Proxy, true}),
-			"an agent without files": startAsker(t, withoutFiles, apps, holder{Proxy: open.Proxy}),
+			"the agent itself":         owner,
+			"an agent without rules":   startAsker(t, siteWith(t.TempDir(), nil), apps, holder{Proxy: owner.Proxy}),
+			"a query without a client": startAsker(t, siteWith(t.TempDir(), nil), apps, holder{owner.Proxy, true}),
+			"an agent without files":   startAsker(t, withoutFiles, apps, holder{Proxy: open.Proxy}),
 		}
-		for _, agent := range []string{"the agent itself", "an agent without rules", "an older agent", "an agent without files"} {
+		for _, agent := range []string{"the agent itself", "an agent without rules", "a query without a client", "an agent without files"} {
 			served := 0
 			for range 80 {
 				plain, inOffice := pick(paths), rnd.IntN(3) == 0
@@ -199,7 +199,7 @@ func TestFiles_noSpellingAliasOrAgentGivesWhatThePlainPathDenies(t *testing.T) {
 					t.Errorf("seed %d, %s: %s gives %s", seed, agent, request, name)
 				case isFile:
 					served++
-				case spelling == plain && slices.Contains(all, plain) && !denied(plain, inOffice && agent != "an older agent"):
+				case spelling == plain && slices.Contains(all, plain) && !denied(plain, inOffice && agent != "a query without a client"):
 					t.Errorf("seed %d, %s: %s is public, and gets %q", seed, agent, request, got)
 				}
 			}
@@ -244,8 +244,8 @@ func TestFiles_anAgentKeepsWhatAnotherOfItsRoutesHasTaken(t *testing.T) {
 		"/host":    func(r *route.Route) { hide(r); r.Host = "x" },
 	})})
 	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
-	for _, older := range []bool{false, true} {
-		startAsker(t, siteWith(t.TempDir(), nil), apps, holder{owner.Proxy, older}).wantAll(t, map[string]string{
+	for _, anonymous := range []bool{false, true} {
+		startAsker(t, siteWith(t.TempDir(), nil), apps, holder{owner.Proxy, anonymous}).wantAll(t, map[string]string{
 			"/members/a.pdf": "200 app", "/moved/a.pdf": "200 app", "/host/a.txt": "200 app", "/cached/a.css": "200 file",
 		})
 	}
@@ -334,4 +334,83 @@ func TestFastCGI_runsNoPrivateFile(t *testing.T) {
 	}
 	noErrors(t, os.Remove(dir+"/public/index.php"), os.Link(dir+"/data/keyring", dir+"/public/index.php"))
 	r.wantAll(t, map[string]string{"/": "404"})
+}
+
+// The server protects some files. Agents differ in the paths for which they ask it, and in the files that they have.
+func TestFiles_noAliasOrAgentAvoidsTheRulesOfALoginServer(t *testing.T) {
+	t.Parallel()
+	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
+	dirs := []string{"/a", "/a/b", "/c"}
+	var all []string
+	for _, dir := range dirs {
+		all = append(all, dir+"/r.csv", dir+"/s.csv")
+	}
+	for seed := range uint64(8) {
+		rnd, root := rand.New(rand.NewPCG(seed, 1)), t.TempDir()
+		pick := func(list []string) string { return list[rnd.IntN(len(list))] }
+		paths := slices.Clone(all)
+		for _, name := range all {
+			writeFiles(t, root, name, name+".gz", name+".bak")
+			paths = append(paths, name+".gz", name+".bak")
+		}
+		for i := range 6 {
+			link, dirLink := fmt.Sprintf("%s/link%d.txt", pick(append(dirs, "")), i), fmt.Sprint("/dir", i)
+			noErrors(t, os.Symlink(root+pick(paths), root+link), os.Symlink("."+pick(dirs), root+dirLink))
+			paths = append(paths, link, dirLink+"/r.csv", dirLink+"/s.csv.bak")
+		}
+		secret := []string{pick(all), pick(all)}
+		server := startLoginServer(t, func(path string) bool { return !slices.Contains(secret, path) })
+		site := func(root, paths string) route.Config {
+			return siteWith(root, map[string]func(*route.Route){paths: func(r *route.Route) { r.Files.Root, r.ForwardAuth.URL = root, server }})
+		}
+		guarded := pick([]string{"/", "/a /c"})
+		owner, open := startRig(t, setup{cfg: site(root, guarded), apps: apps}), startRig(t, setup{cfg: siteWith(root, nil)})
+		for _, agent := range []struct {
+			name   string
+			rig    *rig
+			hasAll bool // a user with a login gets each file
+		}{
+			{"the agent itself", owner, true},
+			{"an agent with the same routes", startAsker(t, site(t.TempDir(), guarded), apps, holder{Proxy: owner.Proxy}), true},
+			{"an agent with other paths", startAsker(t, site(t.TempDir(), pick([]string{"/c", "/d", "/"})), apps, holder{Proxy: owner.Proxy}), false},
+			{"an agent without logins", startAsker(t, siteWith(t.TempDir(), nil), apps, holder{Proxy: owner.Proxy}), false},
+			{"an agent whose holder has none", startAsker(t, site(t.TempDir(), guarded), apps, holder{Proxy: open.Proxy}), false},
+		} {
+			for range 30 {
+				plain := pick(paths)
+				request := pick([]string{plain, respell(rnd, plain)}) + pick([]string{"", "|Accept-Encoding: gzip"})
+				_, name, _ := strings.Cut(agent.rig.visit(t, request), " file ")
+				if slices.Contains(secret, strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".bak")) {
+					t.Errorf("seed %d, %s: %s gives %s", seed, agent.name, request, name)
+				}
+				if !agent.hasAll {
+					continue
+				}
+				if got := agent.rig.visit(t, plain+"|Cookie: login=ann"); !strings.HasPrefix(got, "200 file") {
+					t.Errorf("seed %d, %s: with a login, %s gets %q", seed, agent.name, plain, got)
+				}
+			}
+		}
+	}
+}
+
+// The application has the same directory, and would serve these.
+func TestFiles_theApplicationGetsNoRequestForAHiddenOne(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/config.yml", "/vendor/a.txt")
+	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
+	hiding := map[string]func(*route.Route){"/": func(r *route.Route) { r.Files.Hide = route.Hide{"*.yml", "/vendor"} }}
+	owner, open := startRig(t, setup{cfg: siteWith(root, hiding), apps: apps}), startRig(t, setup{cfg: siteWith(root, nil)})
+	for _, r := range []*rig{
+		owner,
+		startAsker(t, siteWith(t.TempDir(), hiding), apps, holder{Proxy: owner.Proxy}),
+		startAsker(t, siteWith(t.TempDir(), hiding), apps, holder{Proxy: open.Proxy}),
+	} {
+		for _, path := range []string{"/config.yml", "/config.yml/", "/config.yml%2F", "/config.yml;x", "/config.yml/.", "/vendor;x/a.txt", `/vendor\a.txt`} {
+			r.wantAll(t, map[string]string{path: "404"})
+		}
+		r.wantAll(t, map[string]string{"/openapi.yml": "200 app", "/openapi.yml/": "200 app"})
+	}
+	startAsker(t, siteWith(t.TempDir(), nil), apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{"/config.yml": "404", "/vendor/a.txt": "404"})
 }

@@ -49,7 +49,7 @@ func TestForwardAuth(t *testing.T) {
 			}
 			return nil
 		}
-		u.get("/identity?a=1").shows(u.name + "@example.com at /identity\\?a=1")
+		u.navigate("/identity?a=1").shows(u.name + "@example.com at /identity\\?a=1")
 		u.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	})
 	g.acrossKill(func(int) {
@@ -58,7 +58,8 @@ func TestForwardAuth(t *testing.T) {
 		}
 	})
 	users[0].get("/oauth2/sign_out").status(http.StatusFound)
-	users[0].get("/identity").status(http.StatusFound)
+	users[0].navigate("/identity").status(http.StatusFound)
+	users[0].get("/identity").status(http.StatusUnauthorized)
 	for _, m := range g.machines {
 		kill(m.instance)
 	}

@@ -63,6 +63,15 @@ func (u *user) get(path string) page {
 	return u.read(u.client.Get(origin + path))
 }
 
+// navigate is get with the header by which a browser asks for a page.
+func (u *user) navigate(path string) page {
+	u.Helper()
+	request, err := http.NewRequest(http.MethodGet, origin+path, nil)
+	u.check(err)
+	request.Header.Set("Accept", "text/html,*/*;q=0.8")
+	return u.read(u.client.Do(request))
+}
+
 // post sends a form of names and values.
 func (u *user) post(path string, pairs ...string) page {
 	u.Helper()

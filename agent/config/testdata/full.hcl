@@ -144,12 +144,18 @@ route "shop" {
   basic_auth {
     file  = "/etc/rondel/htpasswd"
     realm = "Staff"
+
+    skip_preflight = true
+    skip_from      = ["10.0.0.0/8"]
   }
   forward_auth {
     url     = "http://127.0.0.1:4180/oauth2/auth"
     headers = ["X-Auth-Request-Email"]
     sign_in = "/oauth2/start?rd={target}"
     timeout = "3s"
+
+    skip_preflight = true
+    skip_from      = ["10.0.0.0/8"]
   }
   respond {
     status   = 0

@@ -16,7 +16,8 @@ const (
 	Protocol2 Protocol = 2 // release d9758204
 	Protocol3 Protocol = 3 // release 6ce6cf90
 	Protocol4 Protocol = 4 // release 7944fcee
-	// Protocol5 has agents name their protocols in each greeting. It may change until a release speaks it.
+	// Protocol5 may change until a release speaks it. Its agents name their protocols in each greeting.
+	// Its entries may have the exceptions of logins, and its rpc.ReadFile says which logins a file needs.
 	Protocol5 Protocol = 5
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks: that of the previous

@@ -32,6 +32,11 @@ func Directory(name string) string {
 	return name
 }
 
+// IsSentAs reports whether a request for a name may get the file other: that name, or its compressed copy.
+func IsSentAs(name, other string) bool {
+	return other == name || other == name+".gz" || other == name+".br"
+}
+
 // isPublic reports whether a file of this name may be served.
 func isPublic(name string) bool {
 	name, rooted := strings.CutPrefix(name, "/")

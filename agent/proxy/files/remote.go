@@ -27,9 +27,25 @@ type Query struct {
 	// Host and Client are the request's host and address, for that agent's rules. Without
 	// them, a query gets only what every client may have.
 	Host, Client string
-	// Logins are the routes at which the agent that asks needs a login.
+	// Passed are the logins that the request has passed at the agent that asks.
+	Passed []Login
+	// Logins are their routes, for agents of protocol 4. Those send the routes of all their logins here.
 	Logins []string
+	// Explain asks for Part.Hidden or Part.Needs in place of ErrMissing. Agents of protocol 4 would take those for a file.
+	Explain bool
 }
+
+// Login is the basic_auth of a route if Path is empty. Otherwise it is the decision of the route's forward_auth
+// about that path, which is percent-encoded.
+type Login struct{ Route, Path string }
+
+// LoginsError means that another agent has the file, and that the request has to pass these logins first.
+type LoginsError []Login
+
+func (LoginsError) Error() string { return "the file needs a login" }
+
+// ErrHidden means that another agent has the file, and hides it.
+var ErrHidden = errors.New("another agent hides the file")
 
 // Part is the reply to a Query.
 type Part struct {
@@ -38,6 +54,9 @@ type Part struct {
 	Real []byte
 	// Data is not encoded as JSON, which would cost more than all else.
 	Data []byte `json:"-"`
+	// Hidden and Needs say why the reply has nothing else: see ErrHidden and LoginsError.
+	Hidden bool    `json:",omitempty"`
+	Needs  []Login `json:",omitempty"`
 }
 
 // ReadPart answers a Query with a file below root.
@@ -72,6 +91,12 @@ func OpenRemote(q Query, ask func(Query) (Part, error), rules Rules) (*File, err
 
 // Open is OpenRemote for a caller that has the first reply already.
 func (p Part) Open(q Query, ask func(Query) (Part, error), rules Rules) (*File, error) {
+	if p.Hidden {
+		return nil, ErrHidden
+	}
+	if len(p.Needs) > 0 {
+		return nil, LoginsError(p.Needs)
+	}
 	name := string(q.Name) + p.Coding.extension()
 	place := Place{Name: name, Real: cmp.Or(string(p.Real), name)}
 	if err := permit(place, rules); err != nil {

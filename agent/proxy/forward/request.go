@@ -48,6 +48,9 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 				x.Prefix != "" && http1.EqualFold(f.Name, "x-forwarded-prefix") {
 				continue
 			}
+			if x.Identity != nil && x.Identity["Authorization"] != nil && http1.EqualFold(f.Name, "authorization") { // a login replaces it
+				continue
+			}
 			if x.Tags != nil && http1.EqualFold(f.Name, "if-match") && !q.HopByHop(f) {
 				dst = x.Tags.AppendIfMatch(dst, f.Line)
 				continue

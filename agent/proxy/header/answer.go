@@ -17,7 +17,7 @@ type Answer struct {
 	// Page replaces Text if it has a PageType.
 	Page     []byte
 	PageType string
-	// RetryAfter is how long a client has to wait after a 429.
+	// RetryAfter is how long a client has to wait after a 429. It is zero if Fields say that, or nobody knows.
 	RetryAfter time.Duration
 	// OfSite marks a response that the configuration asks for. Caches may keep it, and a redirect
 	// keeps the referrer.
@@ -63,7 +63,9 @@ func (a *Answer) Append(dst []byte, h AnswerHead) ([]byte, int) {
 	case http.StatusServiceUnavailable:
 		dst = append(dst, "Retry-After: 1\r\n"...)
 	case http.StatusTooManyRequests:
-		dst = AppendField(dst, "Retry-After", strconv.Itoa(int((a.RetryAfter-1)/time.Second)+1))
+		if a.RetryAfter > 0 {
+			dst = AppendField(dst, "Retry-After", strconv.Itoa(int((a.RetryAfter-1)/time.Second)+1))
+		}
 	case http.StatusMethodNotAllowed:
 		dst = append(dst, "Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n"...)
 	}

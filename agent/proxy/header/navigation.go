@@ -2,6 +2,8 @@ package header
 
 import (
 	"bytes"
+	"net/http"
+	"slices"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
@@ -26,4 +28,14 @@ func NavigationOf(q *http1.Request) Navigation {
 		return MayNavigate
 	}
 	return DoesNotNavigate
+}
+
+// IsForPage reports whether a browser has sent a request for a link or a form, so that it can show a login page instead.
+func IsForPage(q *http1.Request) bool {
+	return NavigationOf(q) == Navigates && slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodPost}, string(q.Method))
+}
+
+// IsPreflight reports whether a request is a preflight of CORS.
+func IsPreflight(q *http1.Request) bool {
+	return string(q.Method) == http.MethodOptions && len(q.Value("origin")) > 0 && len(q.Value("access-control-request-method")) > 0
 }

@@ -86,7 +86,7 @@ func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request)
 	if o.HTTPS {
 		proto = "https"
 	}
-	var old [3]bool // the peer has sent For, Host and Forwarded
+	var old [2]bool // the peer has sent For and Forwarded
 	if !o.Trusted || q.Value("x-real-ip") == nil {
 		dst = AppendField(dst, "X-Real-IP", o.Client)
 	}
@@ -100,18 +100,12 @@ func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request)
 	dst = append(dst, p.Text...)
 	dst = append(dst, "\r\nX-Forwarded-Proto: "...)
 	dst = append(dst, proto...)
-	dst = append(dst, "\r\nX-Forwarded-Host: "...)
-	if o.Trusted {
-		dst, old[1] = appendJoined(dst, q, http1.XForwardedHost)
-	}
-	if !old[1] {
-		dst = append(dst, q.Host...)
-	}
+	dst = o.AppendHost(append(dst, "\r\nX-Forwarded-Host: "...), q)
 	dst = append(dst, "\r\nForwarded: "...)
 	if o.Trusted {
-		dst, old[2] = appendJoined(dst, q, http1.Forwarded)
+		dst, old[1] = appendJoined(dst, q, http1.Forwarded)
 	}
-	if old[2] {
+	if old[1] {
 		dst = append(dst, ", "...)
 	}
 	dst = append(dst, "for="...)
@@ -124,6 +118,16 @@ func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request)
 	dst = append(dst, ";proto="...)
 	dst = append(dst, proto...)
 	return append(dst, "\r\n"...)
+}
+
+// AppendHost appends the value of X-Forwarded-Host: that of a trusted peer, or else the request's host.
+func (o *Origin) AppendHost(dst []byte, q *http1.Request) []byte {
+	if o.Trusted {
+		if joined, sent := appendJoined(dst, q, http1.XForwardedHost); sent {
+			return joined
+		}
+	}
+	return append(dst, q.Host...)
 }
 
 // AppendPrefix appends X-Forwarded-Prefix with what was removed from the path: first by a trusted

@@ -2,41 +2,25 @@ package login
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"io/fs"
+	"net/netip"
 	"os"
-	"runtime"
 	"strings"
 	"sync"
 	"time"
 	"unicode"
-
-	"golang.org/x/sync/semaphore"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
 const (
 	maxCredentials = 1 << 10 // bytes of the header; the cost of some hashes grows with the square of this
-	maxVerified    = 4096    // credentials that are remembered for each file
-	hashPatience   = 5 * time.Second
+	maxRemembered  = 4096    // right credentials for each file, and as many wrong ones
 	// settled is the age from which a file's next change gives it another time of modification.
 	settled = 2 * time.Second
 )
-
-// ErrBusy means that too many passwords wait to be checked.
-var ErrBusy = errors.New("too many passwords wait to be checked")
-
-// Hashers bounds the hashes that are computed at once, so that guesses leave CPU time for other requests.
-type Hashers struct{ *semaphore.Weighted }
-
-// NewHashers returns Hashers for half of the CPUs.
-func NewHashers() Hashers {
-	return Hashers{semaphore.NewWeighted(int64(max(1, runtime.GOMAXPROCS(0)/2)))}
-}
 
 // File checks passwords against an htpasswd file as it is on disk. Many goroutines may use it.
 type File struct {
@@ -44,15 +28,18 @@ type File struct {
 	// Warn is called when the file was read, and has lines that let nobody in.
 	Warn func(error)
 
-	mu       sync.Mutex // guards the rest
-	read     fs.FileInfo
-	readAt   time.Time
-	users    *Users
-	verified map[[sha256.Size]byte]bool // browsers send the password with every request
+	mu     sync.Mutex // guards the rest
+	read   fs.FileInfo
+	readAt time.Time
+	users  *Users
+	// Clients send their password with every request, also a wrong one. Guesses must not push out right ones.
+	right, wrong map[digest]bool
 }
 
+type digest = [sha256.Size]byte
+
 // Check returns the user of a request, or "" if it has no right password.
-func (f *File) Check(q *http1.Request, h Hashers) (user string, err error) {
+func (f *File) Check(q *http1.Request, client netip.Addr, h *Hashers) (user string, err error) {
 	users, err := f.current()
 	if err != nil {
 		return "", err
@@ -61,20 +48,20 @@ func (f *File) Check(q *http1.Request, h Hashers) (user string, err error) {
 	if !ok {
 		return "", nil
 	}
-	key := sha256.Sum256([]byte(name + ":" + password))
-	if f.isVerified(key) {
-		return name, nil
+	// With the user's hash in the key, a result holds for as long as that line of the file does.
+	key := sha256.Sum256([]byte(name + ":" + users.hashes[name].written + ":" + password))
+	right, known := f.recall(key)
+	if !known {
+		err = h.run(client, func() {
+			if right, known = f.recall(key); !known { // a page's parallel requests have waited for one hash
+				right = users.matches(name, password)
+				f.remember(key, right)
+			}
+		})
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), hashPatience)
-	defer cancel()
-	if h.Acquire(ctx, 1) != nil {
-		return "", ErrBusy
+	if !right {
+		return "", err
 	}
-	defer h.Release(1)
-	if !f.isVerified(key) && !users.matches(name, password) { // a page's parallel requests have waited for one hash
-		return "", nil
-	}
-	f.remember(key, users)
 	return name, nil
 }
 
@@ -106,7 +93,7 @@ func (f *File) current() (*Users, error) {
 		return nil, err
 	}
 	if f.read, f.readAt = info, now; f.users == nil || users.digest != f.users.digest {
-		f.users, f.verified = users, map[[sha256.Size]byte]bool{}
+		f.users = users
 		if problem := users.Problem(); problem != nil {
 			f.Warn(problem)
 		}
@@ -114,19 +101,22 @@ func (f *File) current() (*Users, error) {
 	return f.users, nil
 }
 
-func (f *File) isVerified(key [sha256.Size]byte) bool {
+// recall returns the result for credentials that were checked before.
+func (f *File) recall(key digest) (right, known bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.verified[key]
+	return f.right[key], f.right[key] || f.wrong[key]
 }
 
-func (f *File) remember(key [sha256.Size]byte, by *Users) {
+func (f *File) remember(key digest, right bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.verified) == maxVerified {
-		clear(f.verified)
+	results := &f.wrong
+	if right {
+		results = &f.right
 	}
-	if f.users == by {
-		f.verified[key] = true
+	if *results == nil || len(*results) == maxRemembered {
+		*results = map[digest]bool{}
 	}
+	(*results)[key] = true
 }

@@ -1,11 +1,19 @@
 package login
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
+	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/internal/needtest"
@@ -13,11 +21,16 @@ import (
 
 func check(t *testing.T, f *File, credentials string) string {
 	t.Helper()
+	return checkWith(t, f, NewHashers(), credentials)
+}
+
+func checkWith(t *testing.T, f *File, h *Hashers, credentials string) string {
+	t.Helper()
 	var q http1.Request
 	if err := q.Parse([]byte("GET / HTTP/1.1\r\nHost: x\r\nAuthorization: basic " + base64.StdEncoding.EncodeToString([]byte(credentials)) + "\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	user, err := f.Check(&q, NewHashers())
+	user, err := f.Check(&q, netip.Addr{}, h)
 	if err != nil {
 		return "error"
 	}
@@ -81,6 +94,67 @@ func FuzzUsers(f *testing.F) {
 		}
 		if parseUsers(text).matches("a", "no such password") && !strings.Contains(text, "no such password") {
 			t.Errorf("%q lets everybody in", text)
+		}
+	})
+}
+
+func TestUsers_namesHashesThatAreCutOff(t *testing.T) {
+	t.Parallel()
+	program := needtest.Program(t, "htpasswd", "apache2-utils")
+	for _, flag := range []string{"-m", "-B", "-s", "-2", "-5"} {
+		out, err := exec.CommandContext(t.Context(), program, flag, "-nb", "ann", "secret").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		line := strings.TrimSpace(string(out))
+		for end := len("ann:"); end <= len(line); end++ {
+			if problem := parseUsers(line[:end]).Problem(); (problem == nil) != (end == len(line)) {
+				t.Errorf("%s: %d of %d bytes: %v", flag, end, len(line), problem)
+			}
+		}
+	}
+}
+
+// With no hasher left, only credentials that need no hash get an answer.
+func TestFile_hashesCredentialsOnceForEachVersionOfTheirLine(t *testing.T) {
+	t.Parallel()
+	f := &File{Path: t.TempDir() + "/users"}
+	write(t, f.Path, "ann:{PLAIN}a\nbob:{PLAIN}old")
+	check(t, f, "ann:a")
+	check(t, f, "bob:old")
+	write(t, f.Path, "ann:{PLAIN}a\nbob:{PLAIN}changed")
+	if got := check(t, f, "bob:old"); got != "" {
+		t.Errorf("the old password gives %q", got)
+	}
+	for i := range 2 * maxRemembered {
+		f.remember(sha256.Sum256(fmt.Append(nil, i)), false)
+	}
+	check(t, f, "bob:old")
+	synctest.Test(t, func(t *testing.T) {
+		busy := &Hashers{all: semaphore.NewWeighted(0), clients: map[netip.Addr]*clientQueue{}}
+		for credentials, want := range map[string]string{"ann:a": "ann", "bob:old": "", "bob:changed": "error"} {
+			if got := checkWith(t, f, busy, credentials); got != want {
+				t.Errorf("%s gives %q, want %q", credentials, got, want)
+			}
+		}
+	})
+}
+
+func TestHashers_clientsTakeTurns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := &Hashers{all: semaphore.NewWeighted(1), clients: map[netip.Addr]*clientQueue{}}
+		var guesses sync.WaitGroup
+		for range 50 {
+			guesses.Go(func() { _ = h.run(netip.MustParseAddr("192.0.2.1"), func() { time.Sleep(time.Second) }) }) // most get ErrBusy
+		}
+		synctest.Wait()
+		began := time.Now()
+		if err := h.run(netip.MustParseAddr("192.0.2.2"), func() {}); err != nil || time.Since(began) > time.Second {
+			t.Errorf("another client waits for %v: %v", time.Since(began), err)
+		}
+		if guesses.Wait(); len(h.clients) > 0 {
+			t.Errorf("%d clients are kept", len(h.clients))
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -72,7 +73,7 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 	if err != nil {
 		return d, err
 	}
-	page, err := io.ReadAll(io.LimitReader(r.Body, maxPage))
+	page, err := io.ReadAll(io.LimitReader(r.Body, maxPage+1))
 	if err = errors.Join(err, r.Body.Close()); err != nil {
 		return d, err
 	}
@@ -86,10 +87,10 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 			}
 		}
 	case status == http.StatusUnauthorized, status == http.StatusForbidden, status == http.StatusTooManyRequests, status/100 == 3 && r.Header.Get("Location") != "":
-		d.Rejection = &header.Answer{
-			Status: status, Text: http.StatusText(status), Location: []byte(r.Header.Get("Location")),
-			Fields: appendAll(nil, r.Header, "WWW-Authenticate"),
+		if len(page) > maxPage {
+			return d, fmt.Errorf("its response with %d is larger than %d MiB", status, maxPage>>20)
 		}
+		d.Rejection = &header.Answer{Status: status, Text: http.StatusText(status), Location: []byte(r.Header.Get("Location")), Fields: fieldsForClient(r.Header)}
 		if len(page) > 0 {
 			d.Rejection.Page, d.Rejection.PageType = page, r.Header.Get("Content-Type")
 		}
@@ -97,6 +98,20 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 		return d, fmt.Errorf("it responds with %d, and not with 2xx, a redirect, 401 or 403", status)
 	}
 	return d, nil
+}
+
+// ownFields are the headers of a rejection that the proxy writes itself, or that belong to the server's connection.
+var ownFields = strings.Fields(`Alt-Svc Cache-Control Connection Content-Length Content-Type Date Expires Keep-Alive Location
+	Proxy-Connection Set-Cookie Trailer Transfer-Encoding Upgrade`)
+
+// fieldsForClient returns the other headers of a rejection, such as WWW-Authenticate, Retry-After and those of CORS.
+func fieldsForClient(h http.Header) (lines []byte) {
+	for _, name := range slices.Sorted(maps.Keys(h)) {
+		if !slices.Contains(ownFields, name) && !header.Reserved([]byte(name)) {
+			lines = appendAll(lines, h, name)
+		}
+	}
+	return lines
 }
 
 func appendAll(dst []byte, h http.Header, name string) []byte {
@@ -132,10 +147,12 @@ func (q Question) headers(o *route.ForwardAuth) http.Header {
 	if q.Origin.HTTPS {
 		scheme = "https"
 	}
+	hosts := string(q.Origin.AppendHost(nil, r)) // as the application gets it
+	host, _, _ := strings.Cut(hosts, ",")
 	for name, value := range map[string]string{
-		"X-Forwarded-Method": string(r.Method), "X-Forwarded-Proto": scheme, "X-Forwarded-Host": string(r.Host), "X-Forwarded-Uri": q.URI,
+		"X-Forwarded-Method": string(r.Method), "X-Forwarded-Proto": scheme, "X-Forwarded-Host": hosts, "X-Forwarded-Uri": q.URI,
 		"X-Forwarded-For": string(q.Origin.Client), "X-Real-IP": string(q.Origin.Client),
-		"X-Original-Method": string(r.Method), "X-Original-URL": (&url.URL{Scheme: scheme, Host: string(r.Host)}).String() + q.URI,
+		"X-Original-Method": string(r.Method), "X-Original-URL": (&url.URL{Scheme: scheme, Host: host}).String() + q.URI,
 	} {
 		h.Set(name, value)
 	}

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"net/netip"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,10 @@ type BasicAuth struct {
 	File string `opt:"file" path:"protects" block:"needs"`
 	// Realm is the name under which browsers remember the password.
 	Realm string `opt:"realm" default:"Restricted"`
+	// SkipPreflight lets the preflights of CORS pass, which never have credentials.
+	SkipPreflight bool `opt:"skip_preflight" since:"5"`
+	// SkipFrom are the networks of clients that need no login.
+	SkipFrom []netip.Prefix `opt:"skip_from" since:"5"`
 }
 
 // ForwardAuth lets another server decide about each request, unless URL is "".
@@ -29,6 +34,10 @@ type ForwardAuth struct {
 	// SignIn is where a browser is redirected if the server responds with 401.
 	SignIn  string        `opt:"sign_in"`
 	Timeout time.Duration `opt:"timeout" default:"10s" rule:"10ms..10m"`
+	// SkipPreflight lets the preflights of CORS pass, which never have credentials.
+	SkipPreflight bool `opt:"skip_preflight" since:"5"`
+	// SkipFrom are the networks of clients that need no login.
+	SkipFrom []netip.Prefix `opt:"skip_from" since:"5"`
 }
 
 // NeedsLogin reports whether the route lets in only the users that it has authenticated.

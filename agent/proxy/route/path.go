@@ -3,6 +3,7 @@ package route
 import (
 	"bytes"
 	"encoding/hex"
+	"iter"
 	"net/url"
 	"strings"
 )
@@ -18,6 +19,37 @@ const (
 	backslashIsSlash                       // as in the URL standard of browsers and Node.js
 	readings                               // the number of combinations
 )
+
+// relevantReadings returns those that can make a difference for the path.
+func relevantReadings(path []byte) (r reading) {
+	for last := byte(0); len(path) > 0; {
+		b, n := decodeByte(path)
+		switch {
+		case b == ';':
+			r |= parametersAreCut
+		case b == '\\':
+			r |= backslashIsSlash | escapedSlashIsText
+		case b == '/' && n > 1:
+			r |= escapedSlashIsText
+		case b == '.' && last == '.':
+			r |= emptySegmentsCount
+		}
+		last, path = b, path[n:]
+	}
+	return r
+}
+
+// readingsOf yields the readings that may differ for a path.
+func readingsOf(path []byte) iter.Seq[reading] {
+	return func(yield func(reading) bool) {
+		relevant := relevantReadings(path)
+		for r := range readings {
+			if r&^relevant == 0 && !yield(r) {
+				return
+			}
+		}
+	}
+}
 
 // isPlain reports whether all readings leave a path as it is.
 func isPlain(path []byte) bool {

@@ -57,14 +57,15 @@ func isInName(location string) bool {
 	return strings.Contains(location, "/") && (strings.HasSuffix(location, "-") || strings.HasSuffix(location, "_"))
 }
 
-// GuardsOf returns the routes that restrict a path to which r has rewritten a request, in any reading.
-func (t *Table[T]) GuardsOf(host, path []byte, r *Route) []T {
+// GuardsOf returns the routes that restrict a path to which r has rewritten a request, in any reading, and
+// the paths about which their servers have to decide.
+func (t *Table[T]) GuardsOf(host, path []byte, r *Route) ([]T, []Alias[T]) {
 	if !t.restricts {
-		return nil
+		return nil, nil
 	}
-	s := guardSearch[T]{table: t, host: Hostname(host), chosen: &entry[T]{route: r, script: r.mainScript("")}, restrictions: true}
+	s := guardSearch[T]{table: t, host: Hostname(host), chosen: &entry[T]{route: r, script: r.mainScript("")}, rewritten: true}
 	s.readAll("", path)
-	return s.found
+	return s.found, s.aliases
 }
 
 func (r *Route) checkRewrite(report option.Report, at string) {

@@ -13,8 +13,17 @@ type Match[T any] struct {
 	Path []byte
 	// Guards are other routes that protect the path as some servers read it, or an alias of it.
 	Guards []T
+	// Aliases are the further paths about which the servers of the route and its guards have to decide.
+	Aliases []Alias[T]
 	// TooManyDots says that no route was looked for, because of MaxDotSegments.
 	TooManyDots bool
+}
+
+// Alias is a route that protects a request under another path than its own. Path is decoded and cleaned. It is
+// "" unless the route has forward_auth: all other rules are the same for each of a route's paths.
+type Alias[T any] struct {
+	Route T
+	Path  string
 }
 
 // Match returns the route of a request, or nothing.
@@ -26,14 +35,14 @@ func (t *Table[T]) Find(host, path []byte) Match[T] {
 	host = Hostname(host)
 	sent := t.sent.find(host, path)
 	if t.clean == nil {
-		return sent.match(path, nil)
+		return sent.match(path, nil, nil)
 	}
 	if isPlain(path) {
 		s := guardSearch[T]{table: t, host: host, chosen: choose(sent, t.clean.find(host, path))}
 		if s.chosen != nil {
 			s.visitAliases(path)
 		}
-		return s.chosen.match(path, s.found)
+		return s.chosen.match(path, s.found, s.aliases)
 	}
 	if dotSegments(path) > MaxDotSegments {
 		return Match[T]{TooManyDots: true}
@@ -57,7 +66,7 @@ func (t *Table[T]) Find(host, path []byte) Match[T] {
 	if e.route.StripPrefix && e.prefix != "" {
 		s.readAll(e.prefix, StripPrefix(path, e.prefix))
 	}
-	return e.match(path, s.found)
+	return e.match(path, s.found, s.aliases)
 }
 
 // IsCostly reports whether Find may take longer for a path than an event loop should.
@@ -74,32 +83,13 @@ func choose[T any](sent, clean *entry[T]) *entry[T] {
 	return sent
 }
 
-// relevantReadings returns those that can make a difference for the path.
-func relevantReadings(path []byte) (r reading) {
-	for last := byte(0); len(path) > 0; {
-		b, n := decodeByte(path)
-		switch {
-		case b == ';':
-			r |= parametersAreCut
-		case b == '\\':
-			r |= backslashIsSlash | escapedSlashIsText
-		case b == '/' && n > 1:
-			r |= escapedSlashIsText
-		case b == '.' && last == '.':
-			r |= emptySegmentsCount
-		}
-		last, path = b, path[n:]
-	}
-	return r
-}
-
 func (e *entry[T]) isStrict() bool { return e != nil && e.strict }
 
-func (e *entry[T]) match(path []byte, guards []T) Match[T] {
+func (e *entry[T]) match(path []byte, guards []T, aliases []Alias[T]) Match[T] {
 	if e == nil {
 		return Match[T]{}
 	}
-	return Match[T]{Route: e.value, Prefix: e.prefix, Path: path, Guards: guards}
+	return Match[T]{Route: e.value, Prefix: e.prefix, Path: path, Guards: guards, Aliases: aliases}
 }
 
 // cleanPrefix returns a written prefix as cleaned paths have it.

@@ -15,6 +15,7 @@ type Table[T any] struct {
 
 	restricts bool // some route does
 	triesHTML bool // some route does
+	asks      bool // some route does
 	longest   int  // the length of the longest prefix
 }
 
@@ -34,6 +35,7 @@ type entry[T any] struct {
 	strict     bool   // the route matches any spelling
 	protects   bool   // see Route.Protects
 	restricts  bool   // see Route.Restricts
+	asks       bool   // the route has forward_auth, whose server may have rules for paths
 	route      *Route
 	value      T
 }
@@ -57,6 +59,8 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 			e := entry[T]{host: strings.ToLower(host), path: path, prefix: trimSlash(cleanPrefix(path)), strict: r.MatchesAnySpelling(), route: r, value: values[i]}
 			e.script, e.protects, e.restricts = r.mainScript(e.prefix), r.Protects(), r.Restricts()
 			t.restricts, t.longest = t.restricts || e.restricts, max(t.longest, len(e.prefix))
+			e.asks = r.ForwardAuth.URL != ""
+			t.asks = t.asks || e.asks
 			if i < len(own) {
 				e.own = own[i]
 			}

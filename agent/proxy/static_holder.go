@@ -1,0 +1,136 @@
+package proxy
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// ReadFile answers another agent's query. What this agent's own rules deny counts as missing, unless the
+// query asks for an explanation and there is one.
+func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
+	snap := p.snap.Load()
+	rt := snap.routeNamed(q.Route)
+	if rt == nil {
+		return files.Part{}, errors.ErrUnsupported
+	}
+	root, rules := rt.Files.AccelRedirect[q.Accel], files.Rules(snap.isNoScript) // the application has checked the client
+	var linked []string
+	holder := holderRules{snap: snap, rt: rt, query: q}
+	if q.Accel == "" {
+		root, rules, linked = rt.Files.Root, holder.permit, rt.Files.Links
+	}
+	if root == "" {
+		return files.Part{}, errors.ErrUnsupported
+	}
+	part, err := p.disk.ReadPart(root, q, rules, linked...)
+	switch {
+	case err == nil && len(holder.needs) > 0:
+		return files.Part{Needs: holder.needs}, nil
+	case errors.Is(err, files.ErrDenied) && holder.hidden && q.Explain:
+		return files.Part{Hidden: true}, nil
+	case errors.Is(err, files.ErrDenied), errors.Is(err, files.ErrPrivate), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ELOOP):
+		return files.Part{}, files.ErrMissing
+	}
+	return part, err
+}
+
+// holderRules are this agent's rules for the client of another agent, whose routes may differ. That agent
+// counts the request for rate limits, and checks logins.
+type holderRules struct {
+	snap   *snapshot
+	rt     *routeEntry
+	query  files.Query
+	hidden bool
+	needs  []files.Login // that the request has not passed
+}
+
+// permit implements files.Rules.
+func (r *holderRules) permit(p files.Place) bool {
+	s, q := r.snap, &r.query
+	r.hidden = r.rt.hides(p)
+	hosts := s.hostsOf(r.rt, q.Host)
+	if len(hosts) == 0 || q.Host != "" && !s.mayServe(r.rt, []byte(q.Host), p, r.passes) {
+		return false
+	}
+	return !slices.ContainsFunc(hosts, func(host string) bool {
+		return !s.leadsToFile(r.rt, host, string(q.Name)) || !s.mayServe(r.rt, []byte(host), p, r.passes)
+	})
+}
+
+// passes reports whether the client passes a route, or could with the logins that it adds to needs.
+func (r *holderRules) passes(a alias) bool {
+	client := []byte(r.query.Client)
+	if a.Route.rejects(client) {
+		return false
+	}
+	passwordOK := !a.Route.needsPassword(client) || r.need(loginOf(alias{Route: a.Route}))
+	return passwordOK && (!a.Route.needsServer(client) || r.need(loginOf(a)))
+}
+
+func (r *holderRules) need(l files.Login) bool {
+	switch {
+	case slices.Contains(r.query.Passed, l), slices.Contains(r.needs, l):
+	case r.query.Explain:
+		r.needs = append(r.needs, l)
+	default:
+		return false
+	}
+	return true
+}
+
+// loginOf returns a login as agents name it to each other.
+func loginOf(a alias) files.Login {
+	return files.Login{Route: a.Route.Name, Path: route.EscapePath([]byte(a.Path))}
+}
+
+// hostsOf returns the host if it leads to the route here. Otherwise it returns all that do: the host
+// may be the other agent's own address, or missing.
+func (s *snapshot) hostsOf(rt *routeEntry, host string) (all []string) {
+	leadsThere := func(host string) bool {
+		return slices.ContainsFunc(rt.Paths(), func(path string) bool { return s.Match([]byte(host), []byte(path)) == rt })
+	}
+	if host != "" && leadsThere(host) {
+		return []string{host}
+	}
+	for _, o := range s.routes {
+		for _, host := range o.Hosts() {
+			if !slices.Contains(all, host) && leadsThere(host) {
+				all = append(all, host)
+			}
+		}
+	}
+	return all
+}
+
+// mayRewriteTo reports whether a path begins as the route's rewritten ones do.
+func (rt *routeEntry) mayRewriteTo(name string) bool {
+	fixed, _, _ := strings.Cut(rt.Rewrite, route.RestPlaceholder)
+	return fixed != "" && strings.HasPrefix(name, fixed)
+}
+
+// leadsToFile reports whether a visitor of this agent can ask for a file of the route's root. Another
+// route may have taken its path.
+func (s *snapshot) leadsToFile(rt *routeEntry, host, name string) bool {
+	if name == rt.Files.Fallback || rt.mayRewriteTo(name) {
+		return true
+	}
+	for _, mount := range rt.mounts {
+		for _, path := range []string{mount + name, mount + files.Directory(name)} {
+			m := s.Find([]byte(host), []byte(route.EscapePath([]byte(path))))
+			if m.Route != nil && m.Route.StripPrefix {
+				path = strings.TrimPrefix(path, m.Prefix)
+			}
+			if m.Route != nil && m.Route.Files.Root != "" && filepath.Join(m.Route.Files.Root, files.Name(path)) == filepath.Join(rt.Files.Root, name) {
+				return true
+			}
+		}
+	}
+	return false
+}

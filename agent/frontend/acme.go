@@ -144,7 +144,7 @@ func (o *acmePeers) ask(ctx context.Context, method byte, question any) func(yie
 			asking.Go(func() {
 				response, err := rpc.Ask[[]byte](ctx, o.transport, m.RPC().String(), method, question)
 				if err != nil {
-					response = nil // it may come later, or be of an older version
+					response = nil // it may come later
 				}
 				responses <- response
 			})

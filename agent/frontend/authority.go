@@ -15,6 +15,9 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/watch"
 )
 
+// acmeSource begins the source of each certificate that the authority has obtained.
+const acmeSource = "acme"
+
 // authority obtains certificates by ACME. A reload that changes its options replaces the manager.
 type authority struct {
 	dir   string
@@ -61,7 +64,7 @@ func (a *authority) prepare(cfg config.Proxy) (commit func(), err error) {
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			if obtained = list; m != nil && m == a.current.Get() {
-				a.store.SetObtained("acme", list)
+				a.store.SetObtained(acmeSource, list)
 			}
 		},
 	})
@@ -73,7 +76,7 @@ func (a *authority) prepare(cfg config.Proxy) (commit func(), err error) {
 		defer a.mu.Unlock()
 		a.options = next
 		a.current.Set(m)
-		a.store.SetObtained("acme", obtained)
+		a.store.SetObtained(acmeSource, obtained)
 	}, nil
 }
 

@@ -84,8 +84,11 @@ func (f *Frontend) newTLS() *tls.Config {
 // Certificates describes each certificate for `rondel info`.
 func (f *Frontend) Certificates() map[string]string {
 	out := map[string]string{}
-	for _, c := range f.certificates.store.Status() {
-		text := fmt.Sprintf("%s, expires %s", strings.Join(c.Names, " "), c.Expires.UTC().Format(time.RFC3339))
+	for _, c := range f.ShownCertificates() {
+		text := fmt.Sprintf("%s, expires %s, issued by %s", strings.Join(c.Names, " "), c.Expires.UTC().Format(time.RFC3339), c.Issuer)
+		if c.OtherCA {
+			text += "; acme.directory has not confirmed that as its CA"
+		}
 		if c.Problem != "" {
 			text += "; its files cannot be used now: " + c.Problem
 		}
@@ -96,5 +99,9 @@ func (f *Frontend) Certificates() map[string]string {
 
 // ShownCertificates returns the certificates that clients get. It is never nil.
 func (f *Frontend) ShownCertificates() []certs.Status {
-	return append([]certs.Status{}, f.certificates.store.Status()...)
+	list := append([]certs.Status{}, f.certificates.store.Status()...)
+	for i, c := range list {
+		list[i].OtherCA = strings.HasPrefix(c.Source, acmeSource+" ") && slices.ContainsFunc(c.Names, f.authority.current.Get().IsOfAnotherCA)
+	}
+	return list
 }

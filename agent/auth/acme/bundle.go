@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"bytes"
 	"cmp"
 	"crypto"
 	"crypto/ecdsa"
@@ -16,6 +17,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
@@ -25,6 +27,24 @@ import (
 type bundle struct {
 	text []byte // all in PEM, as it is on disk
 	cert *tls.Certificate
+	// ca is the id of the CA that has issued it, as the text says. It is "" for a bundle of a release
+	// up to 7944fcee, which may be from any CA that one of the agents has used.
+	ca string
+}
+
+// caBlock is the type of the PEM block with bundle.ca. Earlier releases ignore it, and copy it.
+const caBlock = "RONDEL ACME CA"
+
+// caID identifies a CA by its directory, whose URL may have an API key in it.
+func caID(directory string) string {
+	sum := sha256.Sum256([]byte(directory))
+	return hex.EncodeToString(sum[:8])
+}
+
+// issuedBy returns a bundle that does not name its CA as one of that CA.
+func (b *bundle) issuedBy(ca string) *bundle {
+	mark := pem.EncodeToMemory(&pem.Block{Type: caBlock, Bytes: []byte(ca)})
+	return &bundle{text: slices.Concat(bytes.TrimSpace(b.text), []byte("\n"), mark), cert: b.cert, ca: ca}
 }
 
 // due returns the time of the renewal: a third of the certificate's life is left then.
@@ -52,7 +72,13 @@ func parseBundle(text []byte, host string) (*bundle, error) {
 	if err := cert.Leaf.VerifyHostname(host); err != nil {
 		return nil, err
 	}
-	return &bundle{text, &cert}, nil
+	b := &bundle{text: text, cert: &cert}
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == caBlock {
+			b.ca = string(block.Bytes)
+		}
+	}
+	return b, nil
 }
 
 // encodePair returns a certificate, its chain and its key in PEM.
@@ -73,6 +99,17 @@ func encodeKey(key crypto.PrivateKey) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
+// isOwn reports whether there is a bundle, and it is known to be from the configured CA.
+func (m *Manager) isOwn(b *bundle) bool { return b != nil && b.ca == m.ca }
+
+// isBetter reports whether a bundle should replace another. The configured CA counts before the date.
+func (m *Manager) isBetter(b, old *bundle) bool {
+	if m.isOwn(b) != m.isOwn(old) {
+		return m.isOwn(b)
+	}
+	return b.isNewer(old)
+}
+
 const accountFile = "account.key"
 
 // open reads the folder and returns the account's key, which it creates if there
@@ -81,8 +118,7 @@ func (m *Manager) open() (crypto.Signer, error) {
 	if m.opt.Dir == "" {
 		return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	}
-	sum := sha256.Sum256([]byte(m.opt.Directory))
-	m.dir = filepath.Join(m.opt.Dir, hex.EncodeToString(sum[:8]))
+	m.dir = filepath.Join(m.opt.Dir, m.ca)
 	for _, h := range m.opt.Hosts {
 		text, err := os.ReadFile(m.file(h))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -96,7 +132,7 @@ func (m *Manager) open() (crypto.Signer, error) {
 			m.log.Warn("certificate on disk is invalid, ordering another one", "file", m.file(h), "error", err)
 			continue
 		}
-		if old := m.bundles[h]; old == nil || b.isNewer(old) {
+		if old := m.bundles[h]; old == nil || m.isBetter(b, old) {
 			m.bundles[h] = b
 		}
 	}

@@ -47,6 +47,8 @@ type host struct {
 
 	advice   acme.RenewalInfo // of the CA, for the current certificate
 	adviceAt time.Time        // when to ask for it again
+
+	confirmAt time.Time // when to ask the CA again about a certificate that does not name its CA
 }
 
 func (m *Manager) keepCurrent(ctx context.Context, name string) {
@@ -67,7 +69,7 @@ func (m *Manager) keepCurrent(ctx context.Context, name string) {
 
 // advance does the next step, and returns the time until the one after it.
 func (h *host) advance(ctx context.Context) time.Duration {
-	old := h.m.current(h.name)
+	old := h.own(ctx)
 	if left := h.untilDue(ctx, old); left > 0 {
 		h.since = time.Time{}
 		return left
@@ -75,9 +77,14 @@ func (h *host) advance(ctx context.Context) time.Duration {
 	if h.since.IsZero() {
 		h.since = time.Now()
 	}
-	if b := h.newerOfPeers(ctx, old); b != nil {
+	if b := h.betterOfPeers(ctx); b != nil {
 		h.log.Info("certificate taken over from another agent", "expires", b.cert.Leaf.NotAfter)
-		h.install(b)
+		if h.m.isOwn(b) {
+			h.install(b)
+		} else {
+			h.m.install(h.name, b) // the CA has yet to confirm it
+			h.confirmAt = time.Time{}
+		}
 		return 0
 	}
 	if wait := time.Until(h.retry); wait > 0 {
@@ -102,6 +109,23 @@ func (h *host) advance(ctx context.Context) time.Duration {
 		h.log.Error("no certificate from the authority", "directory", option.SecretPath.Hide(h.m.opt.Directory), "again_in", pause.Round(time.Second), "error", h.withoutKey(err))
 	}
 	return 0
+}
+
+// own returns the host's certificate if it is from the configured CA, or else nil. For one that does not name its CA
+// it asks for renewal information, which a CA has only for its own certificates. A CA without that issues a new one.
+func (h *host) own(ctx context.Context) *bundle {
+	b := h.m.current(h.name)
+	if b != nil && b.ca == "" && !time.Now().Before(h.confirmAt) {
+		h.confirmAt = time.Now().Add(pollDue)
+		if advice, err := h.client.GetRenewalInfo(ctx, b.cert.Leaf); err == nil && advice.HasWindow() {
+			b = b.issuedBy(h.m.ca)
+			h.m.install(h.name, b)
+		}
+	}
+	if !h.m.isOwn(b) {
+		return nil
+	}
+	return b
 }
 
 // withoutKey returns the text of an error without the path of the directory, where some CAs have an API key.
@@ -156,22 +180,25 @@ func (h *host) takeTurn(ctx context.Context, old *bundle) bool {
 	return !taken
 }
 
-// newerOfPeers returns the latest unexpired certificate of the other agents if it is newer than old.
-func (h *host) newerOfPeers(ctx context.Context, old *bundle) (newer *bundle) {
+// betterOfPeers returns the best unexpired certificate of the other agents if it is better than this one's. It
+// ignores those of other CAs, since agents are reconfigured one after the other.
+func (h *host) betterOfPeers(ctx context.Context) (better *bundle) {
 	if h.m.opt.Peers == nil {
 		return nil
 	}
+	old := h.m.current(h.name)
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	for _, text := range h.m.opt.Peers.Bundles(ctx, h.name) {
 		switch b, err := parseBundle(text, h.name); {
 		case err != nil:
 			h.log.Warn("certificate of another agent is invalid", "error", err)
-		case time.Now().Before(b.cert.Leaf.NotAfter) && (old == nil || b.isNewer(old)):
-			newer, old = b, b
+		case b.ca != "" && !h.m.isOwn(b):
+		case time.Now().Before(b.cert.Leaf.NotAfter) && (old == nil || h.m.isBetter(b, old)):
+			better, old = b, b
 		}
 	}
-	return newer
+	return better
 }
 
 // install serves a new certificate. No order follows soon, even if the certificate is due at

@@ -1,6 +1,8 @@
 package acme
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -33,6 +35,8 @@ type mockCA struct {
 	missing                    time.Duration // for which a new certificate gets 404
 	limited                    string        // a host that gets 429 for a day at a time
 	revoked                    int           // the first certificates, for which it advises a renewal
+	noAdvice, knowsNone        bool          // it has no renewal information: at all, or for any certificate
+	directory                  string        // "": https://ca.test/
 
 	t      *testing.T
 	mu     sync.Mutex
@@ -66,7 +70,11 @@ func (ca *mockCA) RoundTrip(r *http.Request) (*http.Response, error) {
 	var out any = struct{}{}
 	switch kind {
 	case "":
-		out = acme.Directory{NewNonce: at + "nonce", NewAccount: at + "account", NewOrder: at + "new", RenewalInfo: at + "advice"}
+		directory := acme.Directory{NewNonce: at + "nonce", NewAccount: at + "account", NewOrder: at + "new"}
+		if !ca.noAdvice {
+			directory.RenewalInfo = at + "advice"
+		}
+		out = directory
 	case "account":
 		w.Header().Set("Location", at+"account")
 	case "new":
@@ -98,6 +106,11 @@ func (ca *mockCA) RoundTrip(r *http.Request) (*http.Response, error) {
 		err := pem.Encode(w, &pem.Block{Type: "CERTIFICATE", Bytes: ca.orders[n].cert})
 		return w.Result(), err
 	case "advice":
+		if ca.knowsNone {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			break
+		}
 		var advice acme.RenewalInfo
 		window := &advice.SuggestedWindow
 		if window.End = time.Now(); int(decode(id[1:])[0]) > ca.revoked {
@@ -128,7 +141,7 @@ func (ca *mockCA) issue(serial int, der []byte) []byte {
 
 func (ca *mockCA) manager(t *testing.T, opt Options) *Manager {
 	opt.Hosts = append(opt.Hosts, "shop.test")
-	opt.Directory, opt.HTTP, opt.TLS, opt.Log, opt.Changed = "https://ca.test/", true, true, hclog.NewNullLogger(), func([]*tls.Certificate) {}
+	opt.Directory, opt.HTTP, opt.TLS, opt.Log, opt.Changed = cmp.Or(ca.directory, "https://ca.test/"), true, true, hclog.NewNullLogger(), func([]*tls.Certificate) {}
 	m, err := New(opt)
 	if err != nil {
 		t.Fatal(err)
@@ -220,18 +233,31 @@ func TestManager_repeatsOnlyAFailedWrite(t *testing.T) {
 // peer is the only other agent.
 type peer struct {
 	Peers
+	mu      sync.Mutex // guards other once the manager runs
 	other   *Manager
 	orderer bool
+}
+
+func (p *peer) replace(m *Manager) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.other = m
+}
+
+func (p *peer) current() *Manager {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.other
 }
 
 func (p *peer) IsOrderer() bool { return p.orderer }
 
 func (p *peer) Response(_ context.Context, kind Kind, name string) ([]byte, bool) {
-	return p.other.Response(kind, name)
+	return p.current().Response(kind, name)
 }
 
 func (p *peer) Bundles(_ context.Context, host string) [][]byte {
-	return [][]byte{p.other.Bundle(host)}
+	return [][]byte{p.current().Bundle(host)}
 }
 
 func TestManager_waitsForTheSlowOrderOfAnotherAgent(t *testing.T) {
@@ -252,4 +278,60 @@ func FuzzRetryAfter(f *testing.F) {
 			t.Errorf("%q is %s", text, d)
 		}
 	})
+}
+
+// Agents change to another CA one after the other.
+func TestManager_copiesNothingOfAnotherCA(t *testing.T) {
+	for _, ordererFirst := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			staging, production := &mockCA{life: week}, &mockCA{life: week, directory: "https://production.test/"}
+			former := run(t, staging.manager(t, Options{}))
+			staging.ordersAfter(time.Second, 1, former)
+			a, b := &peer{other: former, orderer: ordererFirst}, &peer{orderer: !ordererFirst}
+			first := run(t, production.manager(t, Options{Peers: a}))
+			if time.Sleep(30 * time.Second); bytes.Equal(first.Bundle("shop.test"), former.Bundle("shop.test")) {
+				t.Error("it has copied the other CA's certificate")
+			}
+			b.other = first
+			second := production.manager(t, Options{Peers: b})
+			a.replace(second)
+			production.ordersAfter(time.Minute, 1, first, run(t, second))
+		})
+	}
+}
+
+// Earlier releases have stored the certificates of any CA as those of the configured one.
+func TestManager_asksTheCAAboutACertificateThatNamesNone(t *testing.T) {
+	for name, c := range map[string]struct {
+		ca     *mockCA
+		orders int
+	}{
+		"its own":                {&mockCA{life: week}, 0},
+		"another CA's":           {&mockCA{life: week, knowsNone: true}, 1},
+		"no renewal information": {&mockCA{life: week, noAdvice: true, directory: "https://plain.test/"}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				earlier := &mockCA{life: week}
+				issued := run(t, earlier.manager(t, Options{}))
+				earlier.ordersAfter(time.Second, 1, issued)
+				stored, _, _ := bytes.Cut(issued.Bundle("shop.test"), []byte("-----BEGIN "+caBlock))
+				dir := t.TempDir()
+				if err := os.WriteFile(c.ca.manager(t, Options{Dir: dir}).file("shop.test"), stored, 0o600); err != nil {
+					t.Fatal(err)
+				}
+				m := c.ca.manager(t, Options{Dir: dir})
+				if !m.IsOfAnotherCA("shop.test") {
+					t.Error("it counts as the CA's own before that has confirmed it")
+				}
+				c.ca.ordersAfter(time.Minute, c.orders, run(t, m))
+				if kept := bytes.HasPrefix(m.Bundle("shop.test"), stored); kept != (c.orders == 0) {
+					t.Errorf("it is kept: %v", kept)
+				}
+				if c.ca.manager(t, Options{Dir: dir}).IsOfAnotherCA("shop.test") {
+					t.Error("after a restart it counts as another CA's")
+				}
+			})
+		})
+	}
 }

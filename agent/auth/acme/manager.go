@@ -61,6 +61,7 @@ type Peers interface {
 type Manager struct {
 	opt       Options
 	log       hclog.Logger
+	ca        string // see caID
 	dir       string
 	transport *http.Transport
 	responses responses
@@ -77,7 +78,7 @@ type Manager struct {
 // New returns a manager with the certificates in the folder. It starts nothing.
 func New(opt Options) (*Manager, error) {
 	m := &Manager{
-		opt: opt, log: opt.Log.Named("acme"), bundles: map[string]*bundle{},
+		opt: opt, ca: caID(opt.Directory), log: opt.Log.Named("acme"), bundles: map[string]*bundle{},
 		responses: responses{own: map[challengeID][]byte{}, received: map[challengeID]peerResponse{}, requests: make(chan struct{}, maxPeerRequests)},
 		account:   make(chan acme.Account, 1), orders: make(chan struct{}, maxOrders), unsaved: map[string][]byte{},
 		transport: &http.Transport{
@@ -191,6 +192,13 @@ func (m *Manager) Bundle(name string) []byte {
 		return b.text
 	}
 	return nil
+}
+
+// IsOfAnotherCA reports whether the host has a certificate that is not known to be from the configured CA.
+// It is served until that CA has issued one.
+func (m *Manager) IsOfAnotherCA(name string) bool {
+	b := m.current(name)
+	return b != nil && !m.isOwn(b)
 }
 
 // Covers reports whether this manager obtains the host's certificate.

@@ -134,5 +134,9 @@ func (h *host) finish(ctx context.Context, account acme.Account, o *order) (*bun
 	if err != nil {
 		return nil, err
 	}
-	return parseBundle(slices.Concat(chains[0].ChainPEM, []byte("\n"), key), h.name)
+	b, err := parseBundle(slices.Concat(chains[0].ChainPEM, []byte("\n"), key), h.name)
+	if err != nil {
+		return nil, err
+	}
+	return b.issuedBy(h.m.ca), nil
 }

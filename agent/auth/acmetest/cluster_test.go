@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -163,5 +164,36 @@ func TestAgents_firstNameByReload(t *testing.T) {
 	}
 	if !bytes.Equal(shown[0], shown[1]) {
 		t.Error("they show two certificates")
+	}
+}
+
+func TestAgents_changeTheirCAOneAfterTheOther(t *testing.T) {
+	t.Parallel()
+	staging, production, both := acmetest.Start(t, acmetest.Quarter), acmetest.Start(t, acmetest.Quarter), secret.New()
+	set := func(cfg *config.Runtime) {
+		cfg.Proxy.ACME.Directory, cfg.Proxy.ACME.CA, cfg.Join.Secrets = staging.Directory, authorities(t, staging), []secret.Secret{both}
+	}
+	one := startNode(t, 1, 2, nil, set)
+	two := startNode(t, 2, 2, []*agenttest.Local{one}, set)
+	staging.HTTP.SetTargets(plain(one), plain(two))
+	production.HTTP.SetTargets(plain(one), plain(two))
+	former := awaitShown(t, one)
+	awaitShown(t, two)
+	for _, n := range []*agenttest.Local{one, two} {
+		cfg := n.Cluster.Config()
+		cfg.Proxy.ACME.Directory, cfg.Proxy.ACME.CA = production.Directory, authorities(t, production)
+		if err := n.Reload(cfg); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, n := range []*agenttest.Local{one, two} {
+		if bytes.Equal(awaitShown(t, n), former) {
+			t.Error("an agent shows the former CA's certificate")
+		}
+		for _, line := range n.Frontend.Certificates() {
+			if !strings.Contains(line, "issued by CN=Pebble") || strings.Contains(line, "not confirmed") {
+				t.Errorf("info says %q", line)
+			}
+		}
 	}
 }

@@ -170,8 +170,11 @@ func WarnAhead(life time.Duration) time.Duration { return min(warnAhead, life/4)
 
 // Status describes one certificate.
 type Status struct {
-	Source  string   // its file, or the part of the agent that has obtained it
-	Names   []string // for which it is valid
+	Source string   // its file, or the part of the agent that has obtained it
+	Names  []string // for which it is valid
+	Issuer string   // as the certificate names it
+	// OtherCA says that it was obtained by ACME, and is not known to be from the configured CA. The store does not set it.
+	OtherCA bool
 	Expires time.Time
 	Life    time.Duration // from its issue to Expires
 	Problem string        // why the present files are not used; "": they are
@@ -183,7 +186,7 @@ func (s *Store) Status() []Status {
 	defer s.mu.Unlock()
 	var out []Status
 	for _, l := range slices.Concat(s.files, s.obtained) {
-		st := Status{Source: l.source, Names: l.names, Expires: l.cert.Leaf.NotAfter, Life: l.life()}
+		st := Status{Source: l.source, Names: l.names, Issuer: l.cert.Leaf.Issuer.String(), Expires: l.cert.Leaf.NotAfter, Life: l.life()}
 		if l.problem != nil {
 			st.Problem = l.problem.Error()
 		}

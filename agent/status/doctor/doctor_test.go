@@ -51,6 +51,9 @@ func TestFindings_oneForEachCause(t *testing.T) {
 		"warning certificates":          shows(3),
 		"passing certificates":          shows(60),
 		"critical certificates: a.test": shows(60, "a.test"),
+		`critical certificates: the certificate of a.test is from "CN=Staging"`: func(f *findings) {
+			f.certificates(&config.Runtime{}, []certs.Status{{Names: []string{"a.test"}, Issuer: "CN=Staging", OtherCA: true, Life: time.Hour, Expires: now.Add(time.Hour)}}, now)
+		},
 		"critical instances: shop is not healthy: status 500": func(f *findings) {
 			f.instances([]api.Service{{ID: "shop", Checks: []api.CheckStatus{{Status: "critical", Output: "status 500"}}}})
 		},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -93,6 +94,10 @@ func (f *findings) certificates(cfg *config.Runtime, shown []certs.Status, now t
 	}
 	for _, c := range shown {
 		valid("the certificate from "+c.Source, c.Expires.Add(-c.Life), c.Expires)
+		if c.OtherCA {
+			f.fail("certificates", fmt.Sprintf("the certificate of %s is from %q, and not known to be from the CA in acme.directory", strings.Join(c.Names, " "), c.Issuer),
+				"give all agents the same directory; they then order a new one, and their logs have the CA's response")
+		}
 	}
 	for _, host := range cfg.Proxy.ACME.Hosts {
 		if shown != nil && !slices.ContainsFunc(shown, func(c certs.Status) bool { return slices.Contains(c.Names, host) }) {

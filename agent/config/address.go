@@ -17,6 +17,11 @@ type Host struct {
 	Name      string
 	Home      string // the user's home directory; empty: unknown
 	Addresses []HostAddress
+	Memory    int64 // bytes that this process may use; 0: unknown
+	// Resolve returns the addresses of a host name or an SRV name, and Source the address from which this machine
+	// would reach another. Both return nothing if they do not know, and may be nil.
+	Resolve func(name string) []netip.Addr
+	Source  func(to netip.Addr) netip.Addr
 }
 
 // HostAddress is one address of one interface that is up.
@@ -31,7 +36,7 @@ func ThisHost() (Host, error) {
 	if err != nil {
 		return Host{}, fmt.Errorf("read the host name: %w", err)
 	}
-	h := Host{Name: name}
+	h := Host{Name: name, Resolve: resolve, Source: source}
 	h.Home, _ = os.UserHomeDir() // a service may have none
 	virtual := link.Held()       // they are the cluster's addresses, not the machine's
 	interfaces, err := net.Interfaces()

@@ -83,6 +83,8 @@ func (s Session) warnUnless(l *loader, hasEffect bool, option string) {
 func (s Session) check(l *loader) {
 	if _, err := memory(string(s.MaxMemory), 0); err != nil {
 		l.fail("session.max_memory", s.MaxMemory, err.Error())
+	} else if problem := s.MemoryProblem(l.host.Memory); problem != "" {
+		l.warn("session.max_memory", s.MaxMemory, problem)
 	}
 	switch {
 	case s.MaxAge >= s.TTL:
@@ -103,6 +105,28 @@ func (r Runtime) LargeKeys() bool {
 func (s Session) Memory(machine int64) int64 {
 	n, _ := memory(string(s.MaxMemory), machine) // it was checked
 	return n
+}
+
+// What an agent needs beside its sessions: baseMemory, and a quarter more or leastGarbage for garbage.
+const (
+	baseMemory   = 48 << 20
+	leastGarbage = 32 << 20
+	leastMemory  = 16 << 20 // for sessions
+)
+
+// MemoryProblem says why an agent that may use so many bytes cannot hold session.max_memory, or returns "".
+func (s Session) MemoryProblem(available int64) string {
+	room := available - baseMemory
+	fits := min(room/5*4, room-leastGarbage) >> 20 << 20
+	switch limit := unit.FormatSize(available >> 20 << 20); {
+	case available == 0 || s.Memory(available) <= fits:
+		return ""
+	case fits < leastMemory:
+		return "does not fit into the " + limit + " of this machine or control group: give the agent " + unit.FormatSize(baseMemory+leastGarbage+leastMemory) + " or more"
+	default:
+		return "and the agent's own needs do not fit into the " + limit + " of this machine or control group, so the agent is killed when sessions fill it: " +
+			"set " + unit.FormatSize(fits) + " or less, or give it more memory"
+	}
 }
 
 // MemoryLimit is a share of the machine's memory, as in "25%", or a size.
@@ -133,7 +157,7 @@ func memory(text string, machine int64) (int64, error) {
 		return machine / 100 * int64(n), nil
 	}
 	n, err := unit.ParseSize(text)
-	if err != nil || n < 16<<20 {
+	if err != nil || n < leastMemory {
 		return 0, errMemory
 	}
 	return n, nil

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/command/flags"
 )
@@ -82,6 +83,7 @@ func (s *Settings) Load(environ []string, paths ...string) (config.Loaded, error
 	if err != nil {
 		return config.Loaded{}, err
 	}
+	host.Memory = load.Memory()
 	return config.Load(config.Options{
 		Paths:   append(s.paths[:len(s.paths):len(s.paths)], paths...),
 		Environ: environ,

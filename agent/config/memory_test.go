@@ -1,0 +1,26 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestLoad_warnsOfMaxMemoryThatDoesNotFit(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		available     int64
+		setting, want string
+	}{
+		{256 << 20, "25%", ""}, {256 << 20, "166MiB", ""}, {4 << 30, "75%", ""}, {0, "1TiB", ""},
+		{256 << 20, "75%", "set 166MiB or less"}, {256 << 20, "200MiB", "set 166MiB or less"}, {128 << 20, "64MiB", "set 48MiB or less"},
+		{2 << 30, "2GiB", "set 1600MiB or less"}, {64 << 20, "25%", "give the agent 96MiB or more"},
+	} {
+		host := testHost()
+		host.Memory = c.available
+		warnings := mustLoad(t, Options{Host: host, Flags: []Setting{devFlag(), {"session.max_memory", c.setting, "-max-memory"}}}).Warnings
+		if got := fmt.Sprint(warnings); strings.Contains(got, "session.max_memory") != (c.want != "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s of %d bytes: %s", c.setting, c.available, got)
+		}
+	}
+}

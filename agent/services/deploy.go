@@ -49,6 +49,7 @@ func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryR
 		return out, err
 	}
 	if err := s.prove(ctx, located, d.Check); err != nil {
+		// `rondel deploy` tells this from the other errors of its code by these words.
 		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%s is not healthy: %w", out.To, err))
 	}
 	out.Warnings = s.deployWarnings(now, next)

@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
@@ -49,7 +50,7 @@ func (c *Command) watchResponses(ctx context.Context, t target, before api.Respo
 			return why
 		}
 		// A version that has exited sends no responses.
-		if _, err := t.agent.DeployAt(ctx, t.node, t.id, c.to, true); !api.HasCode(err, api.CodeUnavailable) {
+		if _, err := t.agent.DeployAt(ctx, t.node, t.id, c.to, true); !isFailedCheck(err) {
 			failures = 0
 		} else if failures++; failures == failedProbes {
 			return messageOf(err)
@@ -71,6 +72,12 @@ func (c *Command) watchResponses(ctx context.Context, t target, before api.Respo
 		c.say("It has failed %d of %d requests.", now.Failed, now.Requests)
 	}
 	return ""
+}
+
+// isFailedCheck reports whether an agent has checked the new version, and found it unhealthy. An agent that is
+// away or busy gives the same code, and says nothing about that version.
+func isFailedCheck(err error) bool {
+	return api.HasCode(err, api.CodeUnavailable) && strings.Contains(messageOf(err), " is not healthy: ")
 }
 
 // baseline returns what the new version is compared with.

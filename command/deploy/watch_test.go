@@ -1,9 +1,15 @@
 package deploy
 
 import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
+	"github.com/rondel-project/rondel/api"
 )
 
 func TestWorse(t *testing.T) {
@@ -28,5 +34,37 @@ func TestWorse(t *testing.T) {
 		if why := worse(c.now, c.old); (why != "") != c.want {
 			t.Errorf("%s: %q", name, why)
 		}
+	}
+}
+
+func TestWatch_rollsBackOnlyAfterFailedChecks(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]bool{
+		"127.0.0.1:8081 is not healthy: connection refused":                             true,
+		"web2 does not respond: peer unreachable":                                       false,
+		"4 new versions are being checked at this agent, which is the limit; try again": false,
+	} {
+		t.Run(message, func(t *testing.T) {
+			t.Parallel()
+			agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", "application/json")
+				w.WriteHeader(http.StatusServiceUnavailable)
+				_ = json.NewEncoder(w).Encode(api.Error{Code: api.CodeUnavailable, Message: message})
+			}))
+			defer agent.Close()
+			client, err := api.NewClient(api.Config{Address: agent.URL})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			c := &Command{watch: time.Minute}
+			c.Err = io.Discard
+			if !want {
+				c.watch = (failedProbes + 1) * watchEvery
+			}
+			if why := c.watchResponses(t.Context(), target{agent: client.Agent(), node: "web2", id: "shop"}, api.Responses{}); (why != "") != want {
+				t.Errorf("it rolls back because of %q", why)
+			}
+		})
 	}
 }

@@ -118,7 +118,7 @@ func (n *Network) check(l *loader, j Join) {
 	n.HTTP, n.Gossip, n.RPC = withAddress(n.HTTP, n.Client), withAddress(n.Gossip, n.Bind), withAddress(n.RPC, n.Bind)
 }
 
-// chooseAdvertise chooses the address for other agents, if there is only one.
+// chooseAdvertise chooses the address for other agents: the one on the way to them, or else the only one.
 func (n *Network) chooseAdvertise(l *loader, j Join) {
 	if !n.Bind.IsUnspecified() {
 		n.Advertise = n.Bind
@@ -129,6 +129,11 @@ func (n *Network) chooseAdvertise(l *loader, j Join) {
 		addresses = slices.DeleteFunc(slices.Clone(addresses), func(a HostAddress) bool { return !a.Addr.Is4() })
 	}
 	candidates := reachable(addresses)
+	if usable := slices.DeleteFunc(slices.Clone(addresses), func(a HostAddress) bool { return !a.Addr.IsGlobalUnicast() }); len(usable) > 1 {
+		if addr, ok := l.host.addressToward(usable, slices.Concat(j.Retry, j.Once)); ok {
+			candidates = []HostAddress{{Addr: addr}}
+		}
+	}
 	switch {
 	case len(candidates) == 1:
 		n.Advertise = candidates[0].Addr

@@ -135,3 +135,42 @@ func TestLoad_warnsOfAnAPIInClear(t *testing.T) {
 		}
 	}
 }
+
+func TestLoad_advertiseFollowsTheRouteToTheOthers(t *testing.T) {
+	t.Parallel()
+	h := machine("eth0=192.0.2.5", "eth0=2001:db8::5", "docker0=172.17.0.1", "wg0=10.8.0.5")
+	h.Resolve = func(name string) (found []netip.Addr) {
+		for _, text := range map[string][]string{"web1": {"127.0.1.1"}, "web2": {"2001:db8::6", "192.0.2.6"}, "v6": {"2001:db8::6"}}[name] {
+			found = append(found, netip.MustParseAddr(text))
+		}
+		return found
+	}
+	h.Source = func(to netip.Addr) netip.Addr {
+		for _, a := range h.Addresses {
+			if network, _ := a.Addr.Prefix(8); network.Contains(to) {
+				return a.Addr
+			}
+		}
+		return netip.Addr{}
+	}
+	for join, want := range map[string]string{
+		"192.0.2.6": "192.0.2.5", "10.8.0.6:8701": "10.8.0.5", "[2001:db8::6]:8701": "2001:db8::5", "2001:db8::6": "2001:db8::5",
+		"web1,web2": "192.0.2.5", "unknown,v6": "2001:db8::5", "192.0.2.6,10.8.0.5": "10.8.0.5", "203.0.113.1": "",
+	} {
+		flags := []Setting{{"data_dir", "/nonexistent/x", "-data-dir"}, {"insecure", "true", "-insecure"}}
+		for address := range strings.SplitSeq(join, ",") {
+			flags = append(flags, Setting{"retry_join", address, "-retry-join"})
+		}
+		out, err := Load(Options{Host: h, Flags: flags})
+		if want == "" {
+			if !strings.Contains(fmt.Sprint(err), "several addresses") {
+				t.Errorf("%s: %v", join, err)
+			}
+		} else if n := out.Runtime.Network; err != nil || n.Advertise.String() != want || n.Gossip.Addr().Is6() != n.Advertise.Is6() {
+			t.Errorf("%s: %s, and gossip at %s: %v; want %s", join, n.Advertise, n.Gossip, err, want)
+		}
+	}
+	if from := source(netip.MustParseAddr("127.0.0.1")); !from.IsLoopback() {
+		t.Errorf("this machine reaches itself from %s", from)
+	}
+}

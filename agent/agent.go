@@ -242,7 +242,8 @@ func (a *Agent) addRedis(cfg config.Runtime, roster *cluster.Roster, scripts *sc
 	a.redis = redis.New(redis.Options{
 		KeyUsed: a.Frontend.Keys.Used,
 		Hub:     a.hub, Cluster: cfg.Redis.Cluster, Merge: cfg.Redis.Merge == "auto", Nodes: roster.RedisPorts,
-		SingleKey: cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: scripts, Executor: a.executor,
+		ExternalStore: a.Sessions.Backend != nil,
+		SingleKey:     cfg.Redis.Transactions == "single-key", Socket: cfg.Redis.Socket, Scripts: scripts, Executor: a.executor,
 		Sessions: a.Sessions, Gate: a.gate, NeedsPassword: !cfg.Redis.Address.Addr().IsLoopback() && !cfg.Join.Insecure,
 		MaxSession: int(cfg.Session.MaxSize), LargeKeys: cfg.LargeKeys(), Self: a.dir.ID, Boot: a.dir.Boot, Address: address, Loops: a.loops, Log: log,
 	})

@@ -161,7 +161,7 @@ func serve(t testing.TB, o *owner, change ...func(*Options)) (*Server, string) {
 	}
 	loops := netloop.NewPool(netloop.Options{})
 	options := Options{
-		Log: hclog.NewNullLogger(), Sessions: o, Loops: loops, MaxSession: 1 << 20,
+		Log: hclog.NewNullLogger(), Sessions: o, Loops: loops, MaxSession: 1 << 20, ExternalStore: o.table.Settings.HasBackend(),
 		Gate: token.NewGate(secret.NewKeyring(secret.Known()), func(id token.ID) bool { return o.table.Tokens.IsRevoked(id) }),
 	}
 	for _, f := range change {

@@ -110,7 +110,7 @@ func (s *Server) holdsAll() bool {
 			return false
 		}
 	}
-	return !v.Table.Settings.HasBackend()
+	return !s.o.ExternalStore
 }
 
 func (s *Server) countKeys(ctx context.Context) (pools [session.Pools]session.Usage, err error) {

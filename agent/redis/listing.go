@@ -47,7 +47,7 @@ const scanTime = 3 * time.Second
 // scan is Sessions.Scan in a turn, repeated while an owner is being replaced.
 func (s *Server) scan(ctx context.Context, f session.Filter) (found []session.Summary, next session.Position, err error) {
 	limit := scanTime
-	if s.o.Sessions.View().Table.Settings.HasBackend() {
+	if s.o.ExternalStore {
 		limit = laterTime // a store lists all at once
 	}
 	end := s.listings.Take(ctx, time.Millisecond+time.Duration(f.Limit)*time.Microsecond)

@@ -32,9 +32,9 @@ func (s *Server) newRunner() *eval.Runner {
 var errExternalStore = errors.New("CROSSSLOT scripts that touch several keys are not supported with session.backend = file or sql, " +
 	"which cannot commit several keys at once; nothing was written")
 
-// together returns why the keys of one slot cannot change together, or nil.
+// together returns why the keys of one slot cannot change together, or nil. Clients ask before the agent has a table.
 func (s *Server) together() error {
-	if !s.o.Sessions.View().Table.CommitsTogether() {
+	if s.o.ExternalStore {
 		return errExternalStore
 	}
 	return nil

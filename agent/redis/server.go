@@ -73,6 +73,7 @@ type Options struct {
 	Address       string         // where the clients connect
 	MaxSession    int            // session.max_size
 	LargeKeys     bool           // see session.Env.LargeKeys
+	ExternalStore bool           // session.backend is not the ring
 	Executor      *eval.Executor // nil: the server has its own
 	Self          member.ID
 	Boot          member.Boot // identifies this run of the agent

@@ -23,6 +23,17 @@ func TestTransaction_severalKeys(t *testing.T) {
 	}
 }
 
+// An agent that has just started has no table, which would say that an external store keeps the keys.
+func TestTransaction_externalStoreBeforeTheFirstTable(t *testing.T) {
+	t.Parallel()
+	_, addr := serve(t, &owner{}, func(o *Options) { o.ExternalStore = true })
+	c := dial(t, addr)
+	c.send(encode("MULTI") + encode("SET", "{a}1", "x") + encode("SET", "{a}2", "y") + encode("EXEC"))
+	c.want("+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n")
+	c.send(encode("MGET", "{a}1", "{a}2"))
+	c.want("*2\r\n$1\r\nx\r\n$1\r\ny\r\n")
+}
+
 // A transaction does nothing if others have changed the key since WATCH.
 func TestTransaction_watch(t *testing.T) {
 	t.Parallel()

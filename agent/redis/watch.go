@@ -55,7 +55,7 @@ func (s *Server) watch(id session.ID) (w watch, failed *session.Response) {
 
 // hasOnlyTickets reports whether a new version of a key may come from a command that has changed nothing.
 func (s *Server) hasOnlyTickets(w watch) bool {
-	return w.ticket != "" && !s.o.Sessions.View().Table.Settings.HasBackend()
+	return w.ticket != "" && !s.o.ExternalStore
 }
 
 // areUnwritten reports whether the owners confirm that no watched key was written.

@@ -171,8 +171,13 @@ func (ws *writes) hasPassed(o *op, e *session.Entry) bool {
 // run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
 func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 	h, rec := o.slot, ws.recordOf(e)
-	if o.req.Reach == session.SeveralKeys && ws.Table().CommitsTogether() {
+	switch {
+	case o.req.Reach != session.SeveralKeys:
+	case ws.Table().CommitsTogether():
 		ws.batches.begin(o, unchanged)
+		return
+	default: // apply would run all commands on the first key
+		ws.finish(o, session.Fail(session.Invalid, "several_keys", "the store of sessions cannot commit several keys at once; nothing was written"))
 		return
 	}
 	c, resp := apply(rec, o.req, ws.env(o, e, rec))

@@ -32,12 +32,17 @@ func (w *world) execute(key keyvalue.Key, args [][]byte, now time.Time, out []by
 	if !command.Lookup(args[0]).Script {
 		return command.Execute(key, args, now, out)
 	}
-	if text, _ := command.Eval(args).Script(); w.chance(0.4) || bytes.Contains(text, []byte("..'2'")) {
+	if w.chance(0.4) || usesSecondKey(args) {
 		return out, keyvalue.Change{Yield: true}
 	}
 	d := command.NewDraft(key)
 	out = append(out, w.runScript(d, args)...)
 	return out, d.Change()
+}
+
+func usesSecondKey(e command.Eval) bool {
+	text, _ := e.Script()
+	return bytes.Contains(text, []byte("..'2'"))
 }
 
 // runBatch runs a batch. Here too a coin decides whether it is too long for a step.
@@ -142,6 +147,10 @@ func (p *port) do(req *session.Request, then func(*session.Response)) {
 
 // onSnapshot runs a script at this agent, and writes its effect unless the key has changed meanwhile.
 func (p *port) onSnapshot(id session.ID, args [][]byte) {
+	if p.h.w.backend && usesSecondKey(args) { // the port replies CROSSSLOT
+		p.done("")
+		return
+	}
 	p.do(&session.Request{Kind: session.Head, ID: id, Watch: true}, func(ticket *session.Response) {
 		p.do(&session.Request{Kind: session.Get, ID: id, Timed: true}, func(r *session.Response) {
 			key, version := session.AsKey(r.Record, r.Left), session.Version{}

@@ -159,6 +159,16 @@ func TestSim(t *testing.T) {
 	t.Logf("%d seeds up to %d in %v, digest %016x: %s", *seeds-left, next-1, time.Since(began).Round(time.Millisecond), digest, strings.Join(line, " "))
 }
 
+// In these seeds a member without a table sends a transaction or a script over two keys to the owner of an external store.
+func TestSim_severalKeysInAnExternalStore(t *testing.T) {
+	t.Parallel()
+	for _, n := range []uint64{55000133, 55000485, 55000549} {
+		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
+			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
+		}
+	}
+}
+
 // Without this no failure could be reproduced.
 func TestSim_sameSeedSameRun(t *testing.T) {
 	t.Parallel()

@@ -11,34 +11,6 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
-// Agent is a member of a cluster on this machine.
-type Agent struct {
-	Program
-	Place Place
-	API   *api.Client
-	Run   *Process // the last one; nil before the first
-}
-
-// Alive reports whether the agent runs.
-func (a *Agent) Alive() bool { return a.Run != nil && a.Run.Alive() }
-
-// Start starts the agent.
-func (a *Agent) Start() (err error) {
-	a.Run, err = a.Program.Start()
-	return err
-}
-
-// Close ends the agent if it runs.
-func (a *Agent) Close() {
-	if a.Run != nil {
-		_ = a.Run.Kill() // it may have ended already
-		<-a.Run.Ended()
-	}
-	if a.API != nil {
-		a.API.Close()
-	}
-}
-
 // Cluster is all agents of a cluster on this machine.
 type Cluster []*Agent
 
@@ -51,15 +23,29 @@ func New(program, dir string, n int, flags ...string) (Cluster, error) {
 	return NewAt(places, "m", program, dir, flags...)
 }
 
+// NewGrowing is like [New], but the first agents form the cluster, and the others join through
+// those whenever they start.
+func NewGrowing(program, dir string, founders, n int) (Cluster, error) {
+	places, err := FreePlaces(n)
+	if err != nil {
+		return nil, err
+	}
+	return newCluster(places, founders, "m", program, dir, nil)
+}
+
 // NewAt returns an agent for each place, which has yet to be started. Their names are the prefix
 // and a number from 1 on. All have these flags. Their data and logs go to dir.
 func NewAt(places []Place, prefix, program, dir string, flags ...string) (Cluster, error) {
+	return newCluster(places, len(places), prefix, program, dir, flags)
+}
+
+func newCluster(places []Place, founders int, prefix, program, dir string, flags []string) (Cluster, error) {
 	var c Cluster
 	for i, at := range places {
 		name := fmt.Sprint(prefix, i+1)
-		args := append([]string{"agent", "-node=" + name, "-data-dir=" + filepath.Join(dir, name), fmt.Sprintf("-bootstrap-expect=%d", len(places))}, at.Flags()...)
+		args := append([]string{"agent", "-node=" + name, "-data-dir=" + filepath.Join(dir, name), fmt.Sprintf("-bootstrap-expect=%d", founders)}, at.Flags()...)
 		args = append(args, flags...)
-		for j, other := range places {
+		for j, other := range places[:founders] {
 			if j != i {
 				args = append(args, "-retry-join="+other.Gossip())
 			}
@@ -90,7 +76,45 @@ func (c Cluster) Close() {
 	}
 }
 
-const pollEvery = 20 * time.Millisecond
+// PIDs returns the process ids of the agents that run.
+func (c Cluster) PIDs() (pids []int) {
+	for _, a := range c {
+		if a.Alive() {
+			pids = append(pids, a.Run.Pid)
+		}
+	}
+	return pids
+}
+
+// Start starts the agents that do not run, and calls [Cluster.AwaitAll].
+func (c Cluster) Start(ctx context.Context) error {
+	for _, a := range c {
+		if a.Alive() {
+			continue
+		}
+		if err := a.Start(); err != nil {
+			return err
+		}
+	}
+	return c.AwaitAll(ctx)
+}
+
+// AwaitAll waits until all agents are healthy at the same time. All must have been started, and
+// one that has exited is an error.
+func (c Cluster) AwaitAll(ctx context.Context) error {
+	var runs []*Process
+	for _, a := range c {
+		runs = append(runs, a.Run)
+	}
+	return Await(ctx, StartLimit, func(ctx context.Context) error {
+		for _, a := range c {
+			if err := a.Healthy(ctx); err != nil {
+				return a.withLog(err)
+			}
+		}
+		return nil
+	}, runs...)
+}
 
 // AwaitHealthy waits until all agents that run agree on which are up, and every session has all the
 // copies that they can hold.
@@ -103,9 +127,9 @@ func (c Cluster) AwaitHealthy(ctx context.Context) error {
 			}
 			select {
 			case <-a.Run.Ended():
-				return fmt.Errorf("%s has ended (%s); the end of its log:\n%s", a.Name, a.Run.State(), a.Tail(12))
+				return a.Run.exitError()
 			case <-ctx.Done():
-				return fmt.Errorf("%s: %w; the end of its log:\n%s", a.Name, err, a.Tail(12))
+				return a.withLog(err)
 			case <-time.After(pollEvery):
 			}
 		}

@@ -39,9 +39,15 @@ func (p Place) Redis() string { return p.at(4) }
 func (p Place) App() string { return p.at(5) }
 
 // Flags returns the agent's options for the place.
-func (p Place) Flags() []string {
+func (p Place) Flags() []string { return p.flags(len(portNames)) }
+
+// portNames are the agent's ports as its flags name them. Every agent needs the first three.
+var portNames = []string{"http", "gossip", "rpc", "proxy", "redis"}
+
+// flags returns the options for the address and the first n ports.
+func (p Place) flags(n int) []string {
 	flags := []string{"-bind=" + p.Addr, "-client=" + p.Addr}
-	for i, name := range []string{"http", "gossip", "rpc", "proxy", "redis"} {
+	for i, name := range portNames[:n] {
 		flags = append(flags, fmt.Sprintf("-%s-port=%d", name, p.ports[i]))
 	}
 	return flags
@@ -86,6 +92,15 @@ func FreePort() (int, error) {
 		return 0, err
 	}
 	return places[0].ports[0], nil
+}
+
+// FreeAddrs returns n addresses of 127.0.0.1, as host:port, that are not in use.
+func FreeAddrs(n int) (addrs []string, err error) {
+	places, err := SharedPlaces(n)
+	for _, p := range places {
+		addrs = append(addrs, p.HTTP())
+	}
+	return addrs, err
 }
 
 // placesIn returns places with the same ports at consecutive addresses of a network.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"runtime"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // Program is a program with its arguments.
@@ -20,6 +22,13 @@ type Program struct {
 	Dir  string     // working directory; empty: that of this process
 	Log  string     // the file to which its output is appended
 	Open []*os.File // its descriptors from 3 on
+
+	Stdin  io.Reader // nil: no input
+	Stdout io.Writer // nil: Log
+
+	// HasWorkers is for a program whose child processes would survive SIGKILL, such as nginx.
+	// It gets SIGTERM instead, from [Process.Close] and when this process exits.
+	HasWorkers bool
 
 	// Attributes, if set, changes those with which the process is started.
 	Attributes func(*syscall.SysProcAttr)
@@ -43,8 +52,11 @@ func (p Program) Start() (*Process, error) {
 	defer log.Close()
 	cmd := exec.Command(p.Path, p.Args...)
 	cmd.Dir, cmd.Env = p.Dir, append(Environment(), p.Env...)
-	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, p.Open
-	cmd.SysProcAttr = attributes()
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = p.Stdin, log, log, p.Open
+	if p.Stdout != nil {
+		cmd.Stdout = p.Stdout
+	}
+	cmd.SysProcAttr = attributes(p.lastSignal())
 	if p.Attributes != nil {
 		p.Attributes(cmd.SysProcAttr)
 	}
@@ -70,6 +82,13 @@ func (p Program) Start() (*Process, error) {
 		return nil, fmt.Errorf("start %s: %w", p.Name, err)
 	}
 	return run, nil
+}
+
+func (p Program) lastSignal() syscall.Signal {
+	if p.HasWorkers {
+		return syscall.SIGTERM
+	}
+	return syscall.SIGKILL
 }
 
 // Ended returns a channel that is closed when the process has ended.
@@ -98,6 +117,19 @@ func (p *Process) End(ctx context.Context, s os.Signal) error {
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("stop %s (process %d): it has not ended: %w", p.Name, p.Pid, context.Cause(ctx))
+	}
+}
+
+// workersLimit is how long a program has to end its workers.
+const workersLimit = 10 * time.Second
+
+// Close ends the process if it runs, and waits until it has ended.
+func (p *Process) Close() {
+	ctx, cancel := context.WithTimeout(context.Background(), workersLimit)
+	defer cancel()
+	if p.End(ctx, p.lastSignal()) != nil {
+		_ = p.Kill() // it may have ended meanwhile
+		<-p.ended
 	}
 }
 

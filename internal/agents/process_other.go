@@ -4,4 +4,4 @@ package agents
 
 import "syscall"
 
-func attributes() *syscall.SysProcAttr { return nil }
+func attributes(syscall.Signal) *syscall.SysProcAttr { return nil }

@@ -6,4 +6,4 @@ import "syscall"
 
 // attributes separates processes from a terminal's signals, because this process ends
 // them.
-func attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+func attributes(syscall.Signal) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
+	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
@@ -23,14 +24,18 @@ type cost struct {
 	refill                     time.Duration
 }
 
-func (r rig) compare(ctx context.Context) (string, error) {
+func (r setup) compare(ctx context.Context) (string, error) {
+	rondel, err := r.agents("2GiB")
+	if err != nil {
+		return "", err
+	}
+	replicated, err := peers.Redis(r.dir, "--repl-diskless-load", "on-empty-db")
+	if err != nil {
+		return "", err
+	}
 	var costs [2]cost
-	for i, prepare := range []func() (*servers, error){func() (*servers, error) { return r.agents("2GiB") }, r.redis} {
-		s, err := prepare()
-		if err == nil {
-			costs[i], err = s.measure(ctx)
-		}
-		if err != nil {
+	for i, s := range []*servers{rondel, {Cluster: replicated}} {
+		if costs[i], err = s.measure(ctx); err != nil {
 			return "", err
 		}
 	}
@@ -46,8 +51,8 @@ func (r rig) compare(ctx context.Context) (string, error) {
 }
 
 func (s *servers) measure(ctx context.Context) (c cost, err error) {
-	defer s.killFrom(0)
-	if err := s.start(ctx); err != nil {
+	defer s.Close()
+	if err := s.Start(ctx); err != nil {
 		return c, err
 	}
 	empty, err := s.rss()
@@ -64,10 +69,10 @@ func (s *servers) measure(ctx context.Context) (c cost, err error) {
 		return c, err
 	}
 	c.expired, c.atRest, c.rewritten = (c.expired-empty)/keys, (c.atRest-empty)/keys, (c.rewritten-empty)/keys
-	s.killFrom(last)
+	s.killLast()
 	sleep(ctx, 5*time.Second)
 	began := time.Now()
-	err = s.start(ctx)
+	err = s.refill(ctx)
 	c.refill = time.Since(began)
 	return c, err
 }

@@ -33,14 +33,14 @@ type site struct {
 	longest              atomic.Int64 // visit in this period, in nanoseconds
 }
 
-func (r rig) soak(ctx context.Context, length time.Duration) (string, error) {
+func (r setup) soak(ctx context.Context, length time.Duration) (string, error) {
 	servers, err := r.agents("256MiB")
 	if err != nil {
 		return "", err
 	}
 	s := &site{servers: servers}
-	defer s.killFrom(0)
-	if err := s.start(ctx); err != nil {
+	defer s.Close()
+	if err := s.Start(ctx); err != nil {
 		return "", err
 	}
 	if err := s.use(0, logins, func(c redis.Conn) error { return setAll(c, 0, users, cart(0), 1800) }); err != nil {
@@ -98,9 +98,9 @@ func (s *site) watch(ctx context.Context, period time.Duration) (table string, e
 		began, peak := time.Now(), 0.0
 		switch i {
 		case awayPeriod:
-			s.killFrom(last)
+			s.killLast()
 		case awayPeriod + 1:
-			err = s.start(ctx)
+			err = s.refill(ctx)
 		}
 		for now := 0.0; err == nil && time.Since(began) < period && sleep(ctx, time.Second); peak = max(peak, now) {
 			now, err = s.rss()
@@ -108,7 +108,7 @@ func (s *site) watch(ctx context.Context, period time.Duration) (table string, e
 		rate := func(done *atomic.Int64) string {
 			return report.Count(float64(done.Swap(0)) / time.Since(began).Seconds())
 		}
-		table += report.Row(fmt.Sprint((time.Duration(i) * period).Minutes()), fmt.Sprint(len(s.runs)), report.Count(peak/(1<<20)),
+		table += report.Row(fmt.Sprint((time.Duration(i) * period).Minutes()), fmt.Sprint(len(s.PIDs())), report.Count(peak/(1<<20)),
 			rate(&s.names), rate(&s.pages), rate(&s.visits), report.Count(float64(s.longest.Swap(0))/1e6))
 		err = cmp.Or(err, ctx.Err())
 	}

@@ -1,19 +1,12 @@
-//go:build linux
-
 package main
 
 import (
 	"context"
-	"errors"
-	"flag"
 	"fmt"
 	"os"
-	"os/signal"
-	"path/filepath"
-	"regexp"
-	"syscall"
 	"time"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
@@ -52,58 +45,37 @@ func contenders(bin string) []contender {
 	}
 }
 
-const instanceRole = "instance"
+var instanceRole = harness.Role{Name: "instance", Run: serveInstance}
 
-func main() { peers.Main("bench-failover", run) }
+func main() { harness.Main("bench-failover", run, instanceRole, peers.ReverseRole) }
 
-func run(args []string) error {
-	if len(args) > 0 {
-		switch args[0] {
-		case instanceRole:
-			return serveInstance(args[1:])
-		case peers.ReverseRole:
-			return peers.ServeReverse(args[1:])
+// selectContenders returns those that PEERS selects. All of them must be installed.
+func selectContenders(o harness.Options) (selected []contender, err error) {
+	var names []string
+	for _, c := range contenders(o.Bin) {
+		names = append(names, c.name)
+		if !o.Peers.MatchString(c.name) {
+			continue
 		}
+		if err := c.peer.Need(); err != nil {
+			return nil, err
+		}
+		selected = append(selected, c)
 	}
-	flags := flag.NewFlagSet("bench-failover", flag.ContinueOnError)
-	bin, only := flags.String("bin", "bin/rondel", "the program of Rondel"), flags.String("peers", ".", "the proxies whose name matches")
-	rounds, secs := flags.Int("rounds", 5, "how often each is tried"), flags.Int("secs", 14, "how long one try lasts, in seconds")
-	page := flags.String("report", "", "write the table into this page")
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	which, err := regexp.Compile(*only)
-	if err != nil {
-		return err
-	}
-	if flags.NArg() > 0 || *rounds < 1 || *secs < 4 {
-		return errors.New("no arguments are allowed, and times must be above 3 s")
-	}
-	path, err := filepath.Abs(*bin)
-	if err != nil {
-		return err
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	p := plan{rate: 500, clients: 60, each: time.Duration(*secs) * time.Second, kill: 3 * time.Second, work: 10 * time.Millisecond}
-	return bench(ctx, p, path, which, *rounds, *page)
+	return selected, harness.NeedMatch("PEERS", o.Peers, names)
 }
 
-func bench(ctx context.Context, p plan, bin string, which *regexp.Regexp, rounds int, page string) error {
+func run(ctx context.Context, o harness.Options) error {
+	selected, err := selectContenders(o)
+	if err != nil {
+		return err
+	}
+	p := plan{rate: 500, clients: 60, each: 14 * time.Second, kill: 3 * time.Second, work: 10 * time.Millisecond}
 	runs := map[string][]count{}
 	var names, broken []string
-	for round := range rounds {
-		for _, proxy := range contenders(bin) {
-			if !which.MatchString(proxy.name) {
-				continue
-			}
+	for round := range o.Rounds {
+		for _, proxy := range selected {
 			s, err := runTrial(ctx, p, proxy)
-			if errors.Is(err, peers.ErrMissing) {
-				if round == 0 {
-					fmt.Fprintln(os.Stderr, proxy.name, "is left out:", err)
-				}
-				continue
-			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", proxy.name, err)
 			}
@@ -118,12 +90,9 @@ func bench(ctx context.Context, p plan, bin string, which *regexp.Regexp, rounds
 			}
 		}
 	}
-	if len(names) == 0 {
-		return errors.New("no proxy of that name")
-	}
 	text := table(names, runs)
 	fmt.Print("\n", text)
-	if err := report.Write(page, "failover", text, peers.Versions()...); err != nil {
+	if err := report.Write(o.Report, "failover", text, peers.Versions()...); err != nil {
 		return err
 	}
 	if len(broken) > 0 {

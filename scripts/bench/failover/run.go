@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -7,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -19,9 +15,9 @@ import (
 // trial is one run of one proxy with three instances, one of which is killed.
 type trial struct {
 	plan
-	r         *peers.Runner
+	group     *agents.Group
 	addrs     []string
-	instances []*peers.Process
+	instances []*agents.Process
 	keys      []*keys
 	front     string
 	cluster   agents.Cluster
@@ -32,14 +28,14 @@ const victim = 1
 
 // runTrial runs a trial.
 func runTrial(ctx context.Context, p plan, proxy contender) (*results, error) {
-	r, err := peers.New()
+	group, err := agents.NewGroup()
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
-	s := &trial{plan: p, r: r}
+	defer group.Close()
+	s := &trial{plan: p, group: group}
 	defer func() { s.cluster.Close() }()
-	ports, err := peers.Ports(4)
+	ports, err := agents.FreeAddrs(4)
 	if err != nil {
 		return nil, err
 	}
@@ -70,26 +66,27 @@ func runTrial(ctx context.Context, p plan, proxy contender) (*results, error) {
 			return nil, err
 		}
 	}
-	s.r.Stop(s.instances...)
-	for _, k := range s.keys {
+	for i, k := range s.keys {
+		s.instances[i].Close() // then all of its log has been read
 		k.addTo(out.runs)
 	}
 	return out, nil
 }
 
-// startInstance starts startInstance i.
+// startInstance starts instance i.
 func (s *trial) startInstance(ctx context.Context, i int, api string) error {
-	self, err := os.Executable()
+	program, err := instanceRole.Program(peers.InstanceName(i), s.addrs[i], s.work.String(), api)
 	if err != nil {
 		return err
 	}
 	k := &keys{}
-	p, err := s.r.Start(peers.Program{Name: peers.InstanceName(i), CPU: -1, Stdout: k, Args: []string{self, instanceRole, peers.InstanceName(i), s.addrs[i], s.work.String(), api}})
+	program.Stdout = k
+	p, err := s.group.Start(program)
 	if err != nil {
 		return err
 	}
 	s.instances, s.keys = append(s.instances, p), append(s.keys, k)
-	return p.AwaitPort(ctx, s.addrs[i])
+	return p.AwaitListener(ctx, "tcp", s.addrs[i])
 }
 
 // startPeer starts a peer in front of instances without sessions.
@@ -99,14 +96,14 @@ func (s *trial) startPeer(ctx context.Context, p peers.Peer) error {
 			return err
 		}
 	}
-	_, err := p.Start(ctx, s.r, peers.Setting{Addr: s.front, Instances: s.addrs, Threads: 2, CPU: -1})
+	_, err := p.Start(ctx, s.group, peers.Setting{Addr: s.front, Instances: s.addrs, Threads: 2, CPU: -1})
 	return err
 }
 
 // startCluster starts three agents with an instance each. The first agent's proxy receives
 // the requests.
 func (s *trial) startCluster(ctx context.Context, path string) (err error) {
-	if s.cluster, err = agents.New(path, s.r.Dir, len(s.addrs), "-log-level=warn"); err != nil {
+	if s.cluster, err = agents.New(path, s.group.Dir, len(s.addrs), "-log-level=warn"); err != nil {
 		return err
 	}
 	s.front = s.cluster[0].Place.Proxy()
@@ -114,21 +111,16 @@ func (s *trial) startCluster(ctx context.Context, path string) (err error) {
 		if err := s.startInstance(ctx, i, a.Place.HTTP()); err != nil {
 			return err
 		}
-		file := filepath.Join(s.r.Dir, a.Name+".hcl")
-		if err := os.WriteFile(file, []byte(peers.Service(i, s.addrs[i], "  check {\n    http = \"/health\"\n  }\n")), 0o600); err != nil {
+		file, err := s.group.Write(a.Name+".hcl", peers.Service(i, s.addrs[i], "  check {\n    http = \"/health\"\n  }\n"))
+		if err != nil {
 			return err
 		}
 		a.Args, a.Env = append(a.Args, "-config-file="+file), []string{"RONDEL_INSECURE=true"}
-		if err := a.Start(); err != nil {
-			return err
-		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	return s.cluster.AwaitHealthy(ctx)
+	return s.cluster.Start(ctx)
 }
 
-// createClients creates the createClients. Each is bound to an instance, and together they use all
+// createClients creates the clients. Each is bound to an instance, and together they use all
 // instances.
 func (s *trial) createClients(ctx context.Context) (out []*client, homes []string, err error) {
 	seen := map[string]bool{}
@@ -176,10 +168,10 @@ func (s *trial) send(ctx context.Context, proxy contender, clients []*client, ou
 			// Both at the same time, as when a machine fails.
 			done := make(chan struct{})
 			go func() { defer close(done); s.cluster[victim].Close() }()
-			s.instances[victim].Kill()
+			s.instances[victim].Close()
 			<-done
 		} else {
-			s.instances[victim].Kill()
+			s.instances[victim].Close()
 		}
 		killed <- time.Now()
 	}()

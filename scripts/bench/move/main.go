@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
 	"os/exec"
-	"os/signal"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"time"
@@ -16,7 +14,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/internal/agents"
-	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
@@ -25,53 +23,49 @@ const (
 	valueSize = 500
 )
 
-func main() { peers.Main("bench-move", run) }
+func main() { harness.Main("bench-move", run) }
 
-func run(args []string) (err error) {
-	flags := flag.NewFlagSet("bench-move", flag.ContinueOnError)
-	bin := flags.String("bin", "bin/rondel", "Rondel's binary")
-	page := flags.String("report", "", "write the table into this page")
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	dir, err := os.MkdirTemp("", "bench")
+func run(ctx context.Context, o harness.Options) error {
+	group, err := agents.NewGroup()
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	server, err := agents.Program{Name: "redis", Path: "redis-server", Log: dir + "/log", Args: []string{"--port", "0", "--unixsocket", dir + "/s", "--save", ""}}.Start()
+	defer group.Close()
+	socket, err := startRedis(ctx, group)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = server.End(context.Background(), os.Kill) }() // it has nothing to save
-	cluster, err := agents.New(*bin, dir, 3, "-bootstrap-expect=3")
+	cluster, err := agents.New(o.Bin, group.Dir, 3)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	if err := start(ctx, cluster); err != nil {
+	for _, a := range cluster {
+		a.Env = []string{"RONDEL_SESSION_MAX_MEMORY=2GiB", "RONDEL_SESSION_MAX_COUNT=" + strconv.Itoa(2*keys)}
+	}
+	if err := cluster.Start(ctx); err != nil {
 		return err
 	}
-	table, err := measure(ctx, *bin, cluster[0], dir+"/s")
+	table, err := measure(ctx, o.Bin, cluster[0], socket)
 	if err != nil {
 		return err
 	}
 	fmt.Print(table)
-	return report.Write(*page, "move", table)
+	return report.Write(o.Report, "move", table)
 }
 
-func start(ctx context.Context, cluster agents.Cluster) error {
-	for _, a := range cluster {
-		a.Env = append(a.Env, "RONDEL_SESSION_MAX_MEMORY=2GiB", "RONDEL_SESSION_MAX_COUNT="+strconv.Itoa(2*keys))
-		if err := a.Start(); err != nil {
-			return err
-		}
+// startRedis starts a Redis without replicas, and returns its unix socket.
+func startRedis(ctx context.Context, group *agents.Group) (socket string, err error) {
+	bin, err := harness.Find("redis-server")
+	if err != nil {
+		return "", err
 	}
-	forming, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	return cluster.AwaitHealthy(forming)
+	socket = filepath.Join(group.Dir, "redis.sock")
+	server, err := group.Start(agents.Program{Name: "Redis", Path: bin, Args: []string{"--port", "0", "--unixsocket", socket, "--save", ""}})
+	if err != nil {
+		return "", err
+	}
+	return socket, server.AwaitListener(ctx, "unix", socket)
 }
 
 func measure(ctx context.Context, bin string, agent *agents.Agent, socket string) (table string, err error) {

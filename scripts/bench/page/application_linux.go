@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/rand"
 	"encoding/binary"
+	"fmt"
 	"net/http"
 	"os"
 	"strconv"
@@ -21,8 +22,12 @@ const (
 )
 
 // serveApplication serves pages until the process is killed. Each page says how often its
-// session was written.
-func serveApplication(listen, store string) error {
+// session was written. The arguments are its own address and that of the store.
+func serveApplication(args []string) error {
+	if len(args) != 2 {
+		return fmt.Errorf("want 2 arguments, not %q", args)
+	}
+	listen, store := args[0], args[1]
 	pool := &redis.Pool{MaxIdle: browsers, Dial: func() (redis.Conn, error) { return redis.Dial("tcp", store) }}
 	page, instance := make([]byte, pageSize), strconv.Itoa(os.Getpid())
 	mux := http.NewServeMux()

@@ -27,8 +27,8 @@ type browser struct {
 }
 
 // logIn creates the site's browsers, spread evenly over its hosts, and their sessions.
-func (s *site) logIn(ctx context.Context, certFile string) error {
-	cert, err := os.ReadFile(certFile)
+func (s *site) logIn(ctx context.Context) error {
+	cert, err := os.ReadFile(s.cert)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (s *site) logIn(ctx context.Context, certFile string) error {
 		b.client.Timeout = 30 * time.Second
 		b.client.Transport = &http.Transport{DialContext: s.outside.Dial, ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "shop.example.com"}}
 		if i < len(s.hosts) {
-			if err := s.await(ctx, func() error { return b.reachInstances(len(s.hosts)) }); err != nil {
+			if err := s.await(ctx, func(context.Context) error { return b.reachInstances(len(s.hosts)) }); err != nil {
 				return err
 			}
 		}

@@ -27,12 +27,12 @@ func (b *bench) measureFrozen(ctx context.Context, like *site) error {
 	run := func(round int) (err error) {
 		s := &site{name: fmt.Sprint(like.name, " ", round), bin: like.bin}
 		defer func() { err = errors.Join(err, s.close()) }()
-		if err := b.start(ctx, s, hosts); err != nil {
+		if err := s.start(ctx, hosts); err != nil {
 			return err
 		}
 		time.Sleep(startTime)
 		for i := range reads {
-			if err := s.awaitHealthy(ctx); err != nil {
+			if err := s.cluster.AwaitAll(ctx); err != nil {
 				return err
 			}
 			waits, err := s.freeze((round + i) % hosts)
@@ -43,7 +43,7 @@ func (b *bench) measureFrozen(ctx context.Context, like *site) error {
 		}
 		return nil
 	}
-	for round := range b.rounds {
+	for round := range b.Rounds {
 		if err := run(round); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 )
 
 // load is a number of users, each of whom asks for the next page as soon as they have one.
@@ -27,7 +27,7 @@ type load struct {
 // measure lets the sites take turns under a load, after a warm-up.
 func (b *bench) measure(ctx context.Context, l load, sites []*site) error {
 	samples := make([]samples, len(sites))
-	for round := range 1 + b.rounds {
+	for round := range 1 + b.Rounds {
 		if round > 0 && l.returning {
 			time.Sleep(returningPause)
 		}
@@ -40,7 +40,7 @@ func (b *bench) measure(ctx context.Context, l load, sites []*site) error {
 			} else {
 				err = b.round(ctx, l, s, &samples[i])
 			}
-			if err == nil && round == b.rounds && b.profile != "" {
+			if err == nil && round == b.Rounds && b.Profile != "" {
 				err = b.record(ctx, l, s)
 			}
 			if err != nil {
@@ -60,7 +60,7 @@ func (b *bench) round(ctx context.Context, l load, s *site, into *samples) error
 		return err
 	}
 	began := time.Now()
-	latencies, err := s.browse(ctx, l, b.length)
+	latencies, err := s.browse(ctx, l, b.Length)
 	if err != nil {
 		return err
 	}
@@ -80,15 +80,13 @@ func (s *site) cpuTime() (servers, others time.Duration, err error) {
 	for _, p := range s.servers {
 		measured = append(measured, p.Pid)
 	}
-	all := []int{os.Getpid()}
-	for _, h := range s.hosts {
-		for _, p := range h.processes {
-			all = append(all, p.Pid)
-		}
+	all := append(s.cluster.PIDs(), os.Getpid())
+	for _, p := range s.group.Processes {
+		all = append(all, p.Pid)
 	}
-	servers, errServers := peers.CPU(measured)
-	own, errOwn := peers.CPU(all)
-	busy, err := peers.Busy()
+	servers, errServers := harness.CPU(measured)
+	own, errOwn := harness.CPU(all)
+	busy, err := harness.Busy()
 	return servers, busy - own, errors.Join(errServers, errOwn, err)
 }
 
@@ -116,15 +114,12 @@ func (s *site) browse(ctx context.Context, l load, d time.Duration) ([]float64, 
 
 // record profiles the site's servers in a round of its own, since perf costs CPU time.
 func (b *bench) record(ctx context.Context, l load, s *site) error {
-	if err := os.MkdirAll(b.profile, 0o755); err != nil {
-		return err
-	}
 	var pids []string
 	for _, p := range s.servers {
 		pids = append(pids, strconv.Itoa(p.Pid))
 	}
-	file := filepath.Join(b.profile, strings.NewReplacer(" + ", "-", " ", "-", ",", "").Replace(l.name+" "+s.name)+".perf")
-	perf := exec.CommandContext(ctx, "perf", "record", "-q", "-F", "1999", "-g", "-o", file, "-p", strings.Join(pids, ","), "--", "sleep", fmt.Sprint(b.length.Seconds()))
+	file := filepath.Join(b.Profile, strings.NewReplacer(" + ", "-", " ", "-", ",", "").Replace(l.name+" "+s.name)+".perf")
+	perf := exec.CommandContext(ctx, "perf", "record", "-q", "-F", "1999", "-g", "-o", file, "-p", strings.Join(pids, ","), "--", "sleep", fmt.Sprint(b.Length.Seconds()))
 	perf.Stderr = os.Stderr
 	if err := perf.Start(); err != nil {
 		return err

@@ -3,14 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"os/signal"
-	"regexp"
-	"syscall"
+	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
@@ -20,95 +17,67 @@ const settleTime = 10 * time.Second
 
 // bench is one run of the benchmark.
 type bench struct {
-	bin, against, profile string
-	rounds                int
-	length                time.Duration
-	only                  *regexp.Regexp
-
-	dir, cert, key string
-	results        results
+	harness.Options
+	results results
 }
 
-func main() {
-	peers.Main("bench-page", func(args []string) error {
-		if len(args) == 3 && args[0] == "application" {
-			return serveApplication(args[1], args[2])
+var applicationRole = harness.Role{Name: "application", Run: serveApplication}
+
+func main() { harness.Main("bench-page", run, applicationRole) }
+
+// sizes are the numbers of hosts.
+var sizes = []int{3, 6}
+
+func loadsOf(hosts int) []load {
+	loads := []load{{"48 returning users", 48, true}, {"48 users", 48, false}, {"3 users", 3, false}}
+	for i, l := range loads {
+		loads[i].name = fmt.Sprintf("%d hosts, %s", hosts, l.name)
+	}
+	return loads
+}
+
+func frozenCase(hosts int) string { return fmt.Sprintf("%d hosts, one frozen", hosts) }
+
+func caseNames() (names []string) {
+	for _, hosts := range sizes {
+		for _, l := range loadsOf(hosts) {
+			names = append(names, l.name)
 		}
-		return run(args)
-	})
+		names = append(names, frozenCase(hosts))
+	}
+	return names
 }
 
-func run(args []string) (err error) {
-	var b bench
-	flags := flag.NewFlagSet("bench-page", flag.ContinueOnError)
-	flags.StringVar(&b.bin, "bin", "bin/rondel", "Rondel's binary")
-	flags.StringVar(&b.against, "against", "", "another binary of Rondel to measure")
-	flags.StringVar(&b.profile, "profile", "", "write profiles of perf into this directory")
-	flags.IntVar(&b.rounds, "rounds", 5, "number of rounds")
-	secs := flags.Int("secs", 4, "length of a round, in seconds")
-	only := flags.String("only", ".", "a regular expression that selects cases, such as '3 hosts, 48 users' or 'frozen'")
-	page := flags.String("report", "", "write the tables into this page")
-	if err := flags.Parse(args); err != nil {
+func run(ctx context.Context, o harness.Options) error {
+	if err := errors.Join(harness.NeedMatch("ONLY", o.Only, caseNames()), harness.NeedNamespaces(), harness.Need("haproxy", "redis-server")); err != nil {
 		return err
 	}
-	if flags.NArg() > 0 || *secs < 1 || b.rounds < 1 {
-		return errors.New("no arguments are allowed, and -rounds and -secs must be above 0")
-	}
-	b.length = time.Duration(*secs) * time.Second
-	if b.only, err = regexp.Compile(*only); err != nil {
-		return fmt.Errorf("-only: %w", err)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := b.run(ctx); err != nil {
-		return err
-	}
-	tables := b.results.tables(b.rounds, b.length)
-	if tables == "" {
-		return fmt.Errorf("no case matches %q", *only)
-	}
-	fmt.Print(tables)
-	haproxy, _ := peers.Find("haproxy") // without it the version is unknown
-	return report.Write(*page, "page", tables, report.Version("HAProxy", haproxy, "-v"), report.Version("Redis", "redis-server", "--version"))
-}
-
-func (b *bench) run(ctx context.Context) error {
-	runner, err := peers.New()
-	if err != nil {
-		return err
-	}
-	defer runner.Close()
-	b.dir = runner.Dir
-	if b.cert, b.key, err = peers.Certificate(runner, false); err != nil {
-		return err
-	}
-	for _, hosts := range []int{3, 6} {
+	b := bench{Options: o}
+	for _, hosts := range sizes {
 		if err := b.compare(ctx, hosts); err != nil {
 			return fmt.Errorf("%d hosts: %w", hosts, err)
 		}
 	}
-	return nil
+	tables := b.results.tables(o.Rounds, o.Length)
+	fmt.Print(tables)
+	haproxy, _ := harness.Find("haproxy") // it has run
+	return report.Write(o.Report, "page", tables, report.Version("HAProxy", haproxy, "-v"), peers.RedisVersion())
 }
 
 // compare runs the selected cases for one number of hosts.
 func (b *bench) compare(ctx context.Context, hosts int) (err error) {
-	var loads []load
-	for _, l := range []load{{"48 returning users", 48, true}, {"48 users", 48, false}, {"3 users", 3, false}} {
-		if l.name = fmt.Sprintf("%d hosts, %s", hosts, l.name); b.only.MatchString(l.name) {
-			loads = append(loads, l)
-		}
-	}
-	frozen := fmt.Sprintf("%d hosts, one frozen", hosts)
-	if len(loads) == 0 && !b.only.MatchString(frozen) {
+	loads := slices.DeleteFunc(loadsOf(hosts), func(l load) bool { return !b.Only.MatchString(l.name) })
+	frozen := frozenCase(hosts)
+	if len(loads) == 0 && !b.Only.MatchString(frozen) {
 		return nil
 	}
-	sites := []*site{{name: "HAProxy + Redis"}, {name: "Rondel", bin: b.bin}}
-	if b.against != "" {
-		sites = append(sites, &site{name: "other build", bin: b.against})
+	sites := []*site{{name: "HAProxy + Redis"}, {name: "Rondel", bin: b.Bin}}
+	if b.Against != "" {
+		sites = append(sites, &site{name: "other build", bin: b.Against})
 	}
 	for _, s := range sites {
 		defer func() { err = errors.Join(err, s.close()) }()
-		if err := b.start(ctx, s, hosts); err != nil {
+		if err := s.start(ctx, hosts); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
@@ -120,7 +89,7 @@ func (b *bench) compare(ctx context.Context, hosts int) (err error) {
 			return err
 		}
 	}
-	if !b.only.MatchString(frozen) {
+	if !b.Only.MatchString(frozen) {
 		return nil
 	}
 	for _, s := range sites[1:] { // Redis without Sentinel has no failover

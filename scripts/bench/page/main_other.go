@@ -8,6 +8,6 @@ import (
 )
 
 func main() {
-	fmt.Fprintln(os.Stderr, "bench-page: its hosts are network namespaces of Linux")
+	fmt.Fprintln(os.Stderr, "bench-page: its hosts are network namespaces: run it on Linux")
 	os.Exit(1)
 }

@@ -7,22 +7,20 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"time"
+	"slices"
 
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/lan"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
 const redisPort = "127.0.0.1:8703"
 
 // rondelConfig has the default options, plus TLS.
-const rondelConfig = `node_name        = "web%d"
-advertise        = %q
-data_dir         = %q
+const rondelConfig = `advertise        = %q
 bootstrap_expect = 3
 retry_join       = [%q, %q, %q]
 secret           = %q
@@ -66,93 +64,87 @@ type site struct {
 	bin       string // Rondel's binary; empty for HAProxy and Redis
 	network   *lan.LAN
 	outside   *lan.Host // where the browsers are
-	hosts     []*host
+	hosts     []*lan.Host
+	cert, key string
+	cluster   agents.Cluster    // empty for HAProxy and Redis
+	group     *agents.Group     // all other processes, and all files
 	servers   []*agents.Process // their CPU time counts
 	returning []*browser
 	browsers  chan *browser // those that no user has at the moment
 }
 
 // start starts a site and logs its users in.
-func (b *bench) start(ctx context.Context, s *site, hosts int) (err error) {
-	if s.network, err = lan.New(hosts + 1); err != nil {
-		return fmt.Errorf("create hosts, which needs root: %w", err)
-	}
-	s.outside = s.network.Hosts[hosts]
-	for _, h := range s.network.Hosts[:hosts] {
-		dir, err := os.MkdirTemp(b.dir, "host")
-		if err != nil {
-			return err
-		}
-		s.hosts = append(s.hosts, &host{Host: h, dir: dir})
-	}
-	start := b.startRondel
-	if s.bin == "" {
-		start = b.startPeer
-	}
-	if err := start(ctx, s); err != nil {
+func (s *site) start(ctx context.Context, hosts int) (err error) {
+	if s.group, err = agents.NewGroup(); err != nil {
 		return err
 	}
-	return s.logIn(ctx, b.cert)
+	if s.cert, s.key, err = peers.Certificate(s.group.Dir, false); err != nil {
+		return err
+	}
+	if s.network, err = lan.New(hosts + 1); err != nil {
+		return err
+	}
+	s.hosts, s.outside = s.network.Hosts[:hosts], s.network.Hosts[hosts]
+	start := s.startRondel
+	if s.bin == "" {
+		start = s.startPeer
+	}
+	if err := start(ctx); err != nil {
+		return err
+	}
+	return s.logIn(ctx)
 }
 
-func (b *bench) startRondel(ctx context.Context, s *site) error {
+func (s *site) startRondel(ctx context.Context) error {
 	if err := s.startApplications(ctx, "127.0.0.1:8080", redisPort); err != nil {
 		return err
 	}
 	var secret [32]byte
 	_, _ = rand.Read(secret[:]) // it never fails
 	for i, h := range s.hosts {
-		config := fmt.Sprintf(rondelConfig, i+1, h.Addr, filepath.Join(h.dir, "data"), s.hosts[0].Addr, s.hosts[1].Addr, s.hosts[2].Addr,
-			base64.StdEncoding.EncodeToString(secret[:]), b.cert, b.key)
-		if err := s.startServer(h, "rondel.hcl", config, s.bin, "agent", "-config-file"); err != nil {
+		config := fmt.Sprintf(rondelConfig, h.Addr, s.hosts[0].Addr, s.hosts[1].Addr, s.hosts[2].Addr, base64.StdEncoding.EncodeToString(secret[:]), s.cert, s.key)
+		a, err := agents.NewOn(h, fmt.Sprint("web", i+1), s.bin, s.group.Dir, config)
+		if err != nil {
 			return err
 		}
+		s.cluster = append(s.cluster, a)
 	}
-	return s.awaitHealthy(ctx)
-}
-
-func (s *site) awaitHealthy(ctx context.Context) error {
-	return s.await(ctx, func() error {
-		for _, h := range s.hosts {
-			if err := h.run(ctx, s.bin, "health"); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-func (b *bench) startPeer(ctx context.Context, s *site) error {
-	haproxy, err := peers.Find("haproxy")
-	if err != nil {
+	if err := s.cluster.Start(ctx); err != nil {
 		return err
 	}
-	if err := os.Link(b.key, b.cert+".key"); err != nil && !errors.Is(err, os.ErrExist) { // where HAProxy looks for it
+	for _, a := range s.cluster {
+		s.servers = append(s.servers, a.Run)
+	}
+	return nil
+}
+
+func (s *site) startPeer(ctx context.Context) error {
+	if err := os.Link(s.key, s.cert+".key"); err != nil { // where HAProxy looks for it
 		return err
 	}
 	primary := s.hosts[0].Addr
 	if err := s.startApplications(ctx, ":8080", primary+":6379"); err != nil {
 		return err
 	}
-	config := fmt.Sprintf(haproxyConfig, b.cert)
+	config := fmt.Sprintf(haproxyConfig, s.cert)
 	for i, h := range s.hosts {
 		config += fmt.Sprintf("  server web%d %s:8080 cookie web%[1]d check\n", i+1, h.Addr)
 	}
 	for _, h := range s.hosts {
-		if err := s.startServer(h, "haproxy.cfg", config, haproxy, "-db", "-f"); err != nil {
+		if err := s.startServer(h, config, "haproxy", "-db", "-f"); err != nil {
 			return err
 		}
 	}
 	for i, h := range s.hosts[:3] {
-		config := fmt.Sprintf("dir %q\nsave \"\"\nprotected-mode no\nrepl-diskless-sync-delay 0\n", h.dir)
+		config := fmt.Sprintf("dbfilename %s.rdb\nsave \"\"\nprotected-mode no\nrepl-diskless-sync-delay 0\n", h.Addr)
 		if i > 0 {
 			config += "replicaof " + primary + " 6379\n"
 		}
-		if err := s.startServer(h, "redis.conf", config, "redis-server"); err != nil {
+		if err := s.startServer(h, config, "redis-server"); err != nil {
 			return err
 		}
 	}
-	return s.await(ctx, func() error { return s.hasReplicas(primary + ":6379") })
+	return s.await(ctx, func(context.Context) error { return s.hasReplicas(primary + ":6379") })
 }
 
 func (s *site) hasReplicas(addr string) error {
@@ -168,11 +160,15 @@ func (s *site) hasReplicas(addr string) error {
 }
 
 func (s *site) startApplications(ctx context.Context, listen, store string) error {
+	program, err := applicationRole.Program(listen, store)
+	if err != nil {
+		return err
+	}
 	for _, h := range s.hosts {
-		if _, err := h.start(os.Args[0], "application", listen, store); err != nil {
+		if _, err := s.group.Start(h.Program(program)); err != nil {
 			return err
 		}
-		if err := s.await(ctx, func() error {
+		if err := s.await(ctx, func(ctx context.Context) error {
 			conn, err := h.Dial(ctx, "tcp", "127.0.0.1:8080")
 			if err != nil {
 				return err
@@ -185,44 +181,35 @@ func (s *site) startApplications(ctx context.Context, listen, store string) erro
 	return nil
 }
 
-// startServer writes a configuration, and runs the command with that file as its last argument.
-func (s *site) startServer(h *host, file, config string, command ...string) error {
-	file = filepath.Join(h.dir, file)
-	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+// startServer writes a configuration, and runs a binary with that file as its last argument.
+func (s *site) startServer(h *lan.Host, config, name string, args ...string) error {
+	bin, err := harness.Find(name)
+	if err != nil {
 		return err
 	}
-	p, err := h.start(append(command, file)...)
+	file, err := s.group.Write(name+"-"+h.Addr+".conf", config)
+	if err != nil {
+		return err
+	}
+	p, err := s.group.Start(h.Program(agents.Program{Name: name, Path: bin, Args: append(args, file)}))
 	if err == nil {
 		s.servers = append(s.servers, p)
 	}
 	return err
 }
 
-// await calls try until it succeeds, a server exits, or two minutes are over.
-func (s *site) await(ctx context.Context, try func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
-	defer cancel()
-	for err := try(); err != nil; err = try() {
-		for _, p := range s.servers {
-			if !p.Alive() {
-				return fmt.Errorf("%s has exited:\n%s", p.Name, p.Tail(12))
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
-	return nil
+// await calls try until it succeeds. It fails if a process of the site exits.
+func (s *site) await(ctx context.Context, try func(context.Context) error) error {
+	return agents.Await(ctx, agents.StartLimit, try, slices.Concat(s.servers, s.group.Processes)...)
 }
 
 func (s *site) close() error {
+	s.cluster.Close()
+	if s.group != nil {
+		s.group.Close()
+	}
 	if s.network == nil {
 		return nil
-	}
-	for _, h := range s.hosts {
-		h.close()
 	}
 	return s.network.Close()
 }

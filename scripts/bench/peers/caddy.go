@@ -5,19 +5,17 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"github.com/rondel-project/rondel/internal/agents"
 )
 
 // Caddy is Caddy with the cookie policy of its load balancer; options are more lines
 // for its reverse_proxy.
 func Caddy(name string, options ...string) Peer {
-	return Peer{Name: name, start: func(r *Runner, s *Setting) (Program, error) {
-		bin, err := Find("caddy")
-		if err != nil {
-			return Program{}, err
-		}
+	return Peer{Name: name, binary: "caddy", program: func(g *agents.Group, s *Setting) (agents.Program, error) {
 		_, port, err := net.SplitHostPort(s.Addr)
 		if err != nil {
-			return Program{}, err
+			return agents.Program{}, err
 		}
 		scheme := "http://"
 		if s.H2C {
@@ -38,14 +36,14 @@ func Caddy(name string, options ...string) Peer {
 		if s.TLS != "" {
 			_, port, err := net.SplitHostPort(s.TLS)
 			if err != nil {
-				return Program{}, err
+				return agents.Program{}, err
 			}
 			text += fmt.Sprintf("https://:%s {\n  bind 127.0.0.1\n  tls %s %s {\n    protocols tls1.3\n  }\n%s}\n", port, s.Cert, s.Key, proxy)
 		}
-		path, err := r.write(slug(name)+".caddyfile", text)
-		return Program{
-			Args: []string{bin, "run", "--config", path, "--adapter", "caddyfile"},
-			Env:  []string{"GOMAXPROCS=" + strconv.Itoa(s.Threads), "XDG_DATA_HOME=" + r.Dir, "XDG_CONFIG_HOME=" + r.Dir},
+		path, err := g.Write(slug(name)+".caddyfile", text)
+		return agents.Program{
+			Args: []string{"run", "--config", path, "--adapter", "caddyfile"},
+			Env:  []string{"GOMAXPROCS=" + strconv.Itoa(s.Threads), "XDG_DATA_HOME=" + g.Dir, "XDG_CONFIG_HOME=" + g.Dir},
 		}, err
 	}}
 }

@@ -1,26 +1,26 @@
 package peers
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/rondel-project/rondel/internal/agents"
+)
 
 // HAProxy is HAProxy with an inserted cookie and the options o.
 func HAProxy(name string, o HAProxyOptions) Peer {
-	return Peer{Name: name, start: func(r *Runner, s *Setting) (Program, error) {
-		bin, err := Find("haproxy")
-		if err != nil {
-			return Program{}, err
-		}
+	return Peer{Name: name, binary: "haproxy", program: func(g *agents.Group, s *Setting) (agents.Program, error) {
 		bind := ""
 		if s.TLS != "" {
-			pem, err := certificateAndKey(r, s)
+			pem, err := certificateAndKey(g, s)
 			if err != nil {
-				return Program{}, err
+				return agents.Program{}, err
 			}
 			bind = fmt.Sprintf("  bind %s ssl crt %s alpn h2,http/1.1\n", s.TLS, pem)
 		}
 		if s.H2C {
 			o.Server += " proto h2"
 		}
-		path, err := r.write(slug(name)+".cfg", fmt.Sprintf(`global
+		path, err := g.Write(slug(name)+".cfg", fmt.Sprintf(`global
   nbthread %d
   maxconn 4000
   ssl-default-bind-options ssl-min-ver TLSv1.3
@@ -39,7 +39,7 @@ backend b
   balance roundrobin
   cookie SRV insert indirect nocache
 %s%s`, s.Threads, indent(o.Global), indent(o.Defaults), s.Addr, bind, indent(o.Backend), lines(s.Instances, "  server NAME ADDR cookie NAME "+o.Server+"\n")))
-		return Program{Args: []string{bin, "-db", "-f", path}}, err
+		return agents.Program{Args: []string{"-db", "-f", path}}, err
 	}}
 }
 

@@ -5,38 +5,37 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 )
 
-// nginxConf is a configuration with everything in the runner's directory.
-func nginxConf(r *Runner, name string, workers int, http string) (string, error) {
+// nginxProgram writes a configuration with everything in the group's directory. The caller sets the program's path.
+func nginxProgram(g *agents.Group, name string, workers int, http string) (agents.Program, error) {
 	user, temp := "", ""
 	if os.Geteuid() == 0 {
 		user = "user root; "
 	}
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
-		temp += fmt.Sprintf("  %s_temp_path %s;\n", kind, filepath.Join(r.Dir, name+"-"+kind))
+		temp += fmt.Sprintf("  %s_temp_path %s;\n", kind, filepath.Join(g.Dir, name+"-"+kind))
 	}
-	return r.write(name+".conf", fmt.Sprintf(`daemon off; %sworker_processes %d; pid %s;
+	path, err := g.Write(name+".conf", fmt.Sprintf(`daemon off; %sworker_processes %d; pid %s;
 error_log stderr error;
 events { worker_connections 8192; }
 http {
   access_log off; keepalive_requests 1000000000; keepalive_timeout 1h; tcp_nodelay on;
 %s%s}
-`, user, workers, filepath.Join(r.Dir, name+".pid"), temp, http))
+`, user, workers, filepath.Join(g.Dir, name+".pid"), temp, http))
+	return agents.Program{Name: name, Args: []string{"-c", path}, HasWorkers: true}, err
 }
 
 // Nginx is nginx with a cookie that names the instance, another instance if that one
 // does not respond, and round robin for clients without a cookie. It uses maps,
 // because the free nginx has no sticky cookie.
 func Nginx(name string) Peer {
-	return Peer{Name: name, start: func(r *Runner, s *Setting) (Program, error) {
-		bin, err := Find("nginx")
-		if err != nil {
-			return Program{}, err
-		}
+	return Peer{Name: name, binary: "nginx", program: func(g *agents.Group, s *Setting) (agents.Program, error) {
 		if s.Site != nil {
-			path, err := nginxConf(r, slug(name), s.Threads, s.Site.nginx(s.Addr))
-			return Program{Args: []string{bin, "-c", path}}, err
+			return nginxProgram(g, slug(name), s.Threads, s.Site.nginx(s.Addr))
 		}
 		var b strings.Builder
 		const keep = " keepalive 256; keepalive_requests 1000000000; "
@@ -80,16 +79,15 @@ func Nginx(name string) Peer {
     }
   }
 `, s.Addr, secure, pass)
-		path, err := nginxConf(r, slug(name), s.Threads, b.String())
-		return Program{Args: []string{bin, "-c", path}}, err
+		return nginxProgram(g, slug(name), s.Threads, b.String())
 	}}
 }
 
 // StartInstances starts instances that only send fixed responses: one worker of nginx, which
 // needs far less than any proxy. /1k and /64k have bodies of that size, which begin
 // with the instance's name; /upload reads a body and then responds like /1k.
-func StartInstances(r *Runner, addrs []string, cpu int) (*Process, error) {
-	bin, err := Find("nginx")
+func StartInstances(g *agents.Group, addrs []string, cpu int) (*agents.Process, error) {
+	bin, err := harness.Find("nginx")
 	if err != nil {
 		return nil, err
 	}
@@ -98,16 +96,17 @@ func StartInstances(r *Runner, addrs []string, cpu int) (*Process, error) {
 	for i, addr := range addrs {
 		name := InstanceName(i)
 		large := name + " " + strings.Repeat("x", 65536-5)
-		if _, err := r.write(name+".body", large); err != nil {
+		if _, err := g.Write(name+".body", large); err != nil {
 			return nil, err
 		}
 		fmt.Fprintf(&b, "  server { listen %s backlog=4096; location = /1k { return 200 %q; } location = /64k { alias %s; } location / { return 404; }\n"+
 			"    location = /upload { client_body_buffer_size 1m; proxy_pass_request_body off; proxy_set_header Content-Length \"\"; proxy_method GET; proxy_pass http://%s/1k; } }\n",
-			addr, large[:1024], filepath.Join(r.Dir, name+".body"), addr)
+			addr, large[:1024], filepath.Join(g.Dir, name+".body"), addr)
 	}
-	path, err := nginxConf(r, "instances", 1, b.String())
+	p, err := nginxProgram(g, "instances", 1, b.String())
 	if err != nil {
 		return nil, err
 	}
-	return r.Start(Program{Name: "instances", Args: []string{bin, "-c", path}, CPU: cpu})
+	p.Path = bin
+	return g.Start(Pin(p, cpu))
 }

@@ -9,14 +9,18 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"math/big"
 	"os"
+	"path/filepath"
 	"time"
+
+	"github.com/rondel-project/rondel/internal/agents"
 )
 
 // Certificate creates a self-signed certificate, with RSA-2048 or ECDSA on P-256, and
-// returns its two files.
-func Certificate(r *Runner, withRSA bool) (cert, key string, err error) {
+// returns its two files in dir.
+func Certificate(dir string, withRSA bool) (cert, key string, err error) {
 	var k crypto.Signer
 	if withRSA {
 		k, err = rsa.GenerateKey(rand.Reader, 2048)
@@ -39,15 +43,15 @@ func Certificate(r *Runner, withRSA bool) (cert, key string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	if cert, err = r.write("cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))); err != nil {
-		return "", "", err
-	}
-	key, err = r.write("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})))
-	return cert, key, err
+	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	return cert, key, errors.Join(
+		os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600),
+		os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), 0o600),
+	)
 }
 
 // certificateAndKey writes certificate and key into one file, as HAProxy needs them.
-func certificateAndKey(r *Runner, s *Setting) (string, error) {
+func certificateAndKey(g *agents.Group, s *Setting) (string, error) {
 	cert, err := os.ReadFile(s.Cert)
 	if err != nil {
 		return "", err
@@ -56,5 +60,5 @@ func certificateAndKey(r *Runner, s *Setting) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return r.write("pair.pem", string(cert)+string(key))
+	return g.Write("pair.pem", string(cert)+string(key))
 }

@@ -2,16 +2,14 @@ package peers
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"strconv"
 	"strings"
-)
 
-// ErrMissing means that a peer's program is not installed.
-var ErrMissing = errors.New("not on this machine")
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
+	"github.com/rondel-project/rondel/scripts/bench/report"
+)
 
 // Setting contains the addresses and files of a peer.
 type Setting struct {
@@ -28,32 +26,51 @@ type Setting struct {
 // Peer is one proxy in one configuration.
 type Peer struct {
 	Name string
-	// start starts the peer.
-	start func(r *Runner, s *Setting) (Program, error)
 	// Rondel reports whether the peer is Rondel, with features that only Rondel has.
 	Rondel bool
+	// binary is what must be installed; empty for Rondel and httputil.
+	binary string
+	// program writes the peer's configuration. Start sets the path of an installed binary.
+	program func(*agents.Group, *Setting) (agents.Program, error)
+}
+
+// Need returns an error if the peer is not installed.
+func (p Peer) Need() error {
+	if p.binary == "" {
+		return nil
+	}
+	if err := harness.Need(p.binary); err != nil {
+		return fmt.Errorf("%w, or choose other proxies with PEERS", err)
+	}
+	return nil
 }
 
 // Start starts a peer and waits until it listens.
-func (p Peer) Start(ctx context.Context, r *Runner, s Setting) (*Process, error) {
-	program, err := p.start(r, &s)
+func (p Peer) Start(ctx context.Context, g *agents.Group, s Setting) (*agents.Process, error) {
+	program, err := p.program(g, &s)
+	if err == nil && p.binary != "" {
+		program.Path, err = harness.Find(p.binary)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.Name, err)
 	}
-	program.Name, program.CPU = slug(p.Name), s.CPU
-	proc, err := r.Start(program)
-	if err != nil {
-		return nil, err
+	program.Name = p.Name
+	proc, err := g.Start(Pin(program, s.CPU))
+	if err == nil {
+		err = proc.AwaitListener(ctx, "tcp", s.Addr)
 	}
-	for _, addr := range []string{s.Addr, s.TLS} {
-		if addr == "" {
-			continue
-		}
-		if err := proc.AwaitPort(ctx, addr); err != nil {
-			return nil, err
-		}
+	if err == nil && s.TLS != "" {
+		err = proc.AwaitListener(ctx, "tcp", s.TLS)
 	}
-	return proc, nil
+	return proc, err
+}
+
+// Pin returns a program that runs only on one core, or anywhere for -1.
+func Pin(p agents.Program, cpu int) agents.Program {
+	if cpu >= 0 {
+		p.Path, p.Args = "taskset", append([]string{"-c", strconv.Itoa(cpu), p.Path}, p.Args...)
+	}
+	return p
 }
 
 // slug converts the name of a peer or case into a file name.
@@ -66,26 +83,14 @@ func slug(name string) string {
 	}, name)
 }
 
-// Find looks for a program, first in the cache of installed programs, then in the
-// system's directories for servers.
-func Find(name string) (string, error) {
-	if cache, err := os.UserCacheDir(); err == nil {
-		if path, err := exec.LookPath(filepath.Join(cache, "rondel-bench", "bin", name)); err == nil {
-			return path, nil
+// Versions returns the names and versions of the other proxies that are installed.
+func Versions() (out []string) {
+	for _, p := range []struct{ name, binary, arg string }{{"HAProxy", "haproxy", "-v"}, {"nginx", "nginx", "-v"}, {"Caddy", "caddy", "version"}} {
+		if path, err := harness.Find(p.binary); err == nil {
+			out = append(out, report.Version(p.name, path, p.arg))
 		}
 	}
-	for _, path := range []string{name, "/usr/sbin/" + name, "/usr/local/sbin/" + name} {
-		if path, err := exec.LookPath(path); err == nil {
-			return path, nil
-		}
-	}
-	return "", fmt.Errorf("%s is %w", name, ErrMissing)
-}
-
-// write writes a configuration.
-func (r *Runner) write(name, text string) (string, error) {
-	path := filepath.Join(r.Dir, name)
-	return path, os.WriteFile(path, []byte(text), 0o644) //nolint:gosec // workers of nginx may run as another user
+	return out
 }
 
 // InstanceName returns the name of instance i.

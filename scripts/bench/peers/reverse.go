@@ -7,31 +7,29 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
-	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 )
 
-// ReverseRole is the first argument with which a benchmark's program calls
-// ServeReverse.
-const ReverseRole = "reverse"
+// ReverseRole runs the proxy of [Reverse]. A benchmark passes it to [harness.Main].
+var ReverseRole = harness.Role{Name: "reverse", Run: serveReverse}
 
 // Reverse is a plain httputil.ReverseProxy with a cookie, in the benchmark's own
 // program.
 func Reverse(name string) Peer {
-	return Peer{Name: name, start: func(_ *Runner, s *Setting) (Program, error) {
-		self, err := os.Executable()
-		return Program{
-			Args: []string{self, ReverseRole, s.Addr, s.TLS, s.Cert, s.Key, strings.Join(s.Instances, ","), strconv.FormatBool(s.H2C)},
-			Env:  []string{"GOMAXPROCS=" + strconv.Itoa(s.Threads)},
-		}, err
+	return Peer{Name: name, program: func(_ *agents.Group, s *Setting) (agents.Program, error) {
+		p, err := ReverseRole.Program(s.Addr, s.TLS, s.Cert, s.Key, strings.Join(s.Instances, ","), strconv.FormatBool(s.H2C))
+		p.Env = []string{"GOMAXPROCS=" + strconv.Itoa(s.Threads)}
+		return p, err
 	}}
 }
 
-// ServeReverse runs that proxy. args follow ReverseRole.
-func ServeReverse(args []string) error {
+func serveReverse(args []string) error {
 	if len(args) != 6 {
 		return fmt.Errorf("want 6 arguments, not %q", args)
 	}

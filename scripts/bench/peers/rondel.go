@@ -4,46 +4,29 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+
+	"github.com/rondel-project/rondel/internal/agents"
 )
 
-// Rondel is one agent in development mode with all instances, the program at path.
+// Rondel is one agent in development mode with all instances, the binary at path.
 // Its cookies are sticky, as always.
 func Rondel(name, path string) Peer {
-	return Peer{Name: name, Rondel: true, start: func(r *Runner, s *Setting) (Program, error) {
-		ports, err := Ports(3)
+	return Peer{Name: name, Rondel: true, program: func(g *agents.Group, s *Setting) (agents.Program, error) {
+		file, err := g.Write(slug(name)+".hcl", rondelConfig(s))
 		if err != nil {
-			return Program{}, err
+			return agents.Program{}, err
 		}
-		return rondel(r, slug(name), path, s, ports[0], ports[1:], "")
+		p, err := agents.Dev(slug(name), path, file)
+		p.Env = []string{"GOMAXPROCS=" + strconv.Itoa(s.Threads), "RONDEL_INSECURE=true"}
+		return p, err
 	}}
 }
 
-// RondelAPI is the same with its API at a known address, and room for sessions.
-func RondelAPI(name, path, api string) Peer {
-	return Peer{Name: name, Rondel: true, start: func(r *Runner, s *Setting) (Program, error) {
-		ports, err := Ports(2)
-		if err != nil {
-			return Program{}, err
-		}
-		return rondel(r, slug(name), path, s, api, ports, "session {\n  max_count = 4000000\n}\n")
-	}}
-}
-
-func rondel(r *Runner, name, path string, s *Setting, api string, ports []string, more string) (Program, error) {
-	numbers := []any{}
-	for _, addr := range append([]string{api}, ports...) {
-		_, port, err := net.SplitHostPort(addr)
-		if err != nil {
-			return Program{}, err
-		}
-		numbers = append(numbers, port)
-	}
-	text := fmt.Sprintf("node_name = %q\nlog_level = \"warn\"\nports {\n  http = %s\n  gossip = %s\n  rpc = %s\n}\n", append([]any{name}, numbers...)...)
-	protocol := ""
+func rondelConfig(s *Setting) string {
+	text, protocol := "log_level = \"warn\"\n", ""
 	if s.H2C {
 		protocol = "  protocol = \"h2c\"\n"
 	}
-	text += more
 	if s.Site != nil {
 		text += s.Site.rondel()
 	}
@@ -54,15 +37,11 @@ func rondel(r *Runner, name, path string, s *Setting, api string, ports []string
 	if s.TLS != "" {
 		text += fmt.Sprintf("  https = %q\n  cert_file = %q\n  key_file = %q\n", s.TLS, s.Cert, s.Key)
 	}
-	file, err := r.write(name+".hcl", text+"}\n")
-	return Program{
-		Args: []string{path, "agent", "-dev", "-config-file=" + file},
-		Env:  []string{"GOMAXPROCS=" + strconv.Itoa(s.Threads), "RONDEL_INSECURE=true"},
-	}, err
+	return text + "}\n"
 }
 
 // Service returns the configuration of instance i, with more in it.
 func Service(i int, addr, more string) string {
-	host, port, _ := net.SplitHostPort(addr) // it comes from Ports
+	host, port, _ := net.SplitHostPort(addr) // it comes from package agents
 	return fmt.Sprintf("service %q {\n  name    = \"shop\"\n  address = %q\n  port    = %s\n%s}\n", InstanceName(i), host, port, more)
 }

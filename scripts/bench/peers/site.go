@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
+
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 )
 
 // Site is a PHP application with its files, for the peers that are web servers.
@@ -23,12 +25,12 @@ echo str_pad('%s', $size);
 `
 
 // StartSite writes /4k.css, /1m.jpg and /index.php, and starts php-fpm.
-func StartSite(ctx context.Context, r *Runner, cpu int) (*Site, *Process, error) {
-	found, _ := filepath.Glob("/usr/sbin/php-fpm*") // Debian adds the version to the name
-	if len(found) == 0 {
-		return nil, nil, fmt.Errorf("php-fpm is %w", ErrMissing)
+func StartSite(ctx context.Context, g *agents.Group, cpu int) (*Site, *agents.Process, error) {
+	bin, err := harness.Find("php-fpm")
+	if err != nil {
+		return nil, nil, err
 	}
-	s := &Site{Root: filepath.Join(r.Dir, "public"), Socket: filepath.Join(r.Dir, "php.sock")}
+	s := &Site{Root: filepath.Join(g.Dir, "public"), Socket: filepath.Join(g.Dir, "php.sock")}
 	if err := os.Mkdir(s.Root, 0o750); err != nil {
 		return nil, nil, err
 	}
@@ -38,18 +40,16 @@ func StartSite(ctx context.Context, r *Runner, cpu int) (*Site, *Process, error)
 		"public/index.php": fmt.Sprintf(sitePage, InstanceName(0)),
 		"php.conf":         "error_log = php.log\n[www]\nlisten = php.sock\npm = static\npm.max_children = 4\n",
 	} {
-		if _, err := r.write(name, text); err != nil {
+		if _, err := g.Write(name, text); err != nil {
 			return nil, nil, err
 		}
 	}
-	p, err := r.Start(Program{Name: "php-fpm", Args: []string{found[0], "-nFR", "-p", r.Dir, "-y", filepath.Join(r.Dir, "php.conf")}, CPU: cpu})
+	args := []string{"-nFR", "-p", g.Dir, "-y", filepath.Join(g.Dir, "php.conf")}
+	p, err := g.Start(Pin(agents.Program{Name: "php-fpm", Path: bin, Args: args, HasWorkers: true}, cpu))
 	if err != nil {
 		return nil, nil, err
 	}
-	return s, p, p.Await(ctx, 20*time.Second, func() error {
-		_, err := os.Stat(s.Socket)
-		return err
-	})
+	return s, p, p.AwaitListener(ctx, "unix", s.Socket)
 }
 
 // Each server looks for a file first, and resolves the root's links for PHP.

@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -53,23 +51,21 @@ const base = "HAProxy"
 // spliced is HAProxy when the kernel copies bodies from socket to socket.
 const spliced = "HAProxy, splice"
 
-func (s *settings) allPeers() []peers.Peer {
-	return s.withEarlierBuild(
-		// All clients share the connections to instances, as in Rondel: that costs
-		// least, above all for clients with new connections.
-		peers.HAProxy(base, peers.HAProxyOptions{Defaults: []string{"http-reuse always"}}),
-		peers.HAProxy(spliced, peers.HAProxyOptions{Defaults: []string{"http-reuse always", "option splice-response"}}),
-		peers.Rondel("Rondel", s.bin),
-		peers.Nginx("nginx"),
-		peers.Caddy("Caddy"),
-		peers.Reverse("httputil"),
-	)
+// proxies returns the proxies of a case. The first is the base.
+func (s *settings) proxies(splice bool) []peers.Peer {
+	// All clients share the connections to instances, as in Rondel: that costs
+	// least, above all for clients with new connections.
+	list := []peers.Peer{peers.HAProxy(base, peers.HAProxyOptions{Defaults: []string{"http-reuse always"}})}
+	if splice {
+		list = append(list, peers.HAProxy(spliced, peers.HAProxyOptions{Defaults: []string{"http-reuse always", "option splice-response"}}))
+	}
+	return s.withEarlierBuild(append(list, peers.Rondel("Rondel", s.Bin), peers.Nginx("nginx"), peers.Caddy("Caddy"), peers.Reverse("httputil"))...)
 }
 
 // withEarlierBuild adds the binary of -against, if there is one.
 func (s *settings) withEarlierBuild(list ...peers.Peer) []peers.Peer {
-	if s.against != "" {
-		list = append(list, peers.Rondel("Rondel before", s.against))
+	if s.Against != "" {
+		list = append(list, peers.Rondel("Rondel before", s.Against))
 	}
 	return list
 }

@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -15,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/load"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
@@ -36,7 +35,7 @@ type result struct {
 }
 
 // serveLoad runs that process.
-func serveLoad() error {
+func serveLoad([]string) error {
 	var o task
 	if err := gob.NewDecoder(os.Stdin).Decode(&o); err != nil {
 		return err
@@ -51,10 +50,10 @@ func serveLoad() error {
 func (o *task) execute() (t result, err error) {
 	readTimes := func() (all [4]time.Duration) {
 		var errs [4]error
-		all[0], errs[0] = peers.CPU(o.Peer)
-		all[1], errs[1] = peers.CPU([]int{os.Getpid()})
-		all[2], errs[2] = peers.CPU(o.Beside)
-		all[3], errs[3] = peers.Busy()
+		all[0], errs[0] = harness.CPU(o.Peer)
+		all[1], errs[1] = harness.CPU([]int{os.Getpid()})
+		all[2], errs[2] = harness.CPU(o.Beside)
+		all[3], errs[3] = harness.Busy()
 		err = errors.Join(append(errs[:], err)...)
 		return all
 	}
@@ -72,14 +71,14 @@ func (o *task) execute() (t result, err error) {
 		after[i] -= before[i]
 	}
 	t = result{Tally: *tally, Peer: after[0], Own: after[1], Others: after[3] - after[0] - after[1] - after[2]}
-	rss, failed := peers.RSS(o.Peer)
+	rss, failed := harness.RSS(o.Peer)
 	t.RSS = rss
 	return t, errors.Join(err, failed)
 }
 
 // runTask executes a task in a separate process.
 func (f *fleet) runTask(ctx context.Context, o task) (t result, err error) {
-	self, err := os.Executable()
+	program, err := loadRole.Program()
 	if err != nil {
 		return t, err
 	}
@@ -87,20 +86,13 @@ func (f *fleet) runTask(ctx context.Context, o task) (t result, err error) {
 	if err := gob.NewEncoder(&plan).Encode(o); err != nil {
 		return t, err
 	}
-	proc, err := f.r.Start(peers.Program{
-		Name: "load", Args: []string{self, loadRole}, CPU: f.load, Stdin: &plan, Stdout: &output,
-		Env: []string{"GOGC=400", "GOMAXPROCS=" + strconv.Itoa(f.threads)},
-	})
+	program.Stdin, program.Stdout = &plan, &output
+	program.Env = []string{"GOGC=400", "GOMAXPROCS=" + strconv.Itoa(f.threads)}
+	proc, err := f.group.Start(peers.Pin(program, f.load))
 	if err != nil {
 		return t, err
 	}
-	select {
-	case <-proc.Ended():
-	case <-ctx.Done():
-		proc.Kill()
-		return t, ctx.Err()
-	}
-	if err := proc.Err(); err != nil {
+	if err := proc.AwaitSuccess(ctx); err != nil {
 		return t, err
 	}
 	if err := gob.NewDecoder(&output).Decode(&t); err != nil {
@@ -111,7 +103,7 @@ func (f *fleet) runTask(ctx context.Context, o task) (t result, err error) {
 
 // profileFile returns the file for the profile of a peer in a case.
 func (f *fleet) profileFile(name string, st *runningPeer) string {
-	return filepath.Join(f.profile, strings.NewReplacer(" ", "-", ",", "", "/", "").Replace(name+" "+st.peer.Name)+".perf")
+	return filepath.Join(f.Profile, strings.NewReplacer(" ", "-", ",", "", "/", "").Replace(name+" "+st.peer.Name)+".perf")
 }
 
 // record makes perf write a profile of the peer during the load.

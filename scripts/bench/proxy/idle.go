@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -14,6 +12,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
@@ -43,10 +42,10 @@ type idleRow struct {
 // because idle peers do not disturb each other.
 func (s *settings) idleConnections(ctx context.Context, res *results) error {
 	for kind, k := range idleKinds {
-		if !s.only.MatchString(idleCase + k.name) {
+		if !s.Only.MatchString(idleCase + k.name) {
 			continue
 		}
-		for range s.rounds {
+		for range s.Rounds {
 			if err := s.idleRound(ctx, res, kind); err != nil {
 				return fmt.Errorf("%s%s: %w", idleCase, k.name, err)
 			}
@@ -61,18 +60,18 @@ func (s *settings) idleRound(ctx context.Context, res *results, kind int) error 
 	if err != nil {
 		return err
 	}
-	defer f.r.Close()
+	defer f.group.Close()
 	at, err := f.startEchoInstances(ctx, 3)
 	if err != nil {
 		return err
 	}
 	set := peers.Setting{Instances: at}
 	if k.tls {
-		if set.Cert, set.Key, err = peers.Certificate(f.r, false); err != nil {
+		if set.Cert, set.Key, err = peers.Certificate(f.group.Dir, false); err != nil {
 			return err
 		}
 	}
-	in, err := f.startAll(ctx, set, false)
+	in, err := f.startAll(ctx, s.proxies(false), set)
 	if err != nil {
 		return err
 	}
@@ -89,7 +88,7 @@ func (s *settings) idleRound(ctx context.Context, res *results, kind int) error 
 	}
 	before := make([]int, len(in))
 	for i, st := range in {
-		if before[i], err = peers.RSS(peers.PIDs(st.procs)); err != nil {
+		if before[i], err = harness.RSS(harness.PIDs(st.proc)); err != nil {
 			return err
 		}
 		for range idleConns {
@@ -105,7 +104,7 @@ func (s *settings) idleRound(ctx context.Context, res *results, kind int) error 
 		return err
 	}
 	for i, st := range in {
-		after, err := peers.RSS(peers.PIDs(st.procs))
+		after, err := harness.RSS(harness.PIDs(st.proc))
 		if err != nil {
 			return err
 		}
@@ -118,15 +117,13 @@ func (s *settings) idleRound(ctx context.Context, res *results, kind int) error 
 
 // measureIdle waits without any load, and returns the processor time of each peer per second.
 func (f *fleet) measureIdle(ctx context.Context, in []*runningPeer) ([]float64, error) {
-	select {
-	case <-time.After(time.Second): // until earlier work has ended
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := harness.Sleep(ctx, time.Second); err != nil { // until earlier work has ended
+		return nil, err
 	}
 	began, out := time.Now(), make([]float64, len(in))
 	spent := func(sign float64) error {
 		for i, st := range in {
-			d, err := peers.CPU(peers.PIDs(st.procs))
+			d, err := harness.CPU(harness.PIDs(st.proc))
 			if err != nil {
 				return err
 			}
@@ -137,10 +134,8 @@ func (f *fleet) measureIdle(ctx context.Context, in []*runningPeer) ([]float64, 
 	if err := spent(-1); err != nil {
 		return nil, err
 	}
-	select {
-	case <-time.After(f.each):
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := harness.Sleep(ctx, f.Length); err != nil {
+		return nil, err
 	}
 	if err := spent(1); err != nil {
 		return nil, err

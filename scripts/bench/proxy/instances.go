@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -8,9 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"time"
 
+	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/load"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
@@ -18,20 +16,20 @@ import (
 // startEchoInstances starts n instances that return every message. They need more processor time
 // than those of startInstances.
 func (f *fleet) startEchoInstances(ctx context.Context, n int) ([]string, error) {
-	self, err := os.Executable()
+	addrs, err := agents.FreeAddrs(n)
 	if err != nil {
 		return nil, err
 	}
-	addrs, err := peers.Ports(n)
+	program, err := echoRole.Program(addrs...)
 	if err != nil {
 		return nil, err
 	}
-	p, err := f.r.Start(peers.Program{Name: echoRole, Args: append([]string{self, echoRole}, addrs...), CPU: f.load})
+	p, err := f.group.Start(peers.Pin(program, f.load))
 	if err != nil {
 		return nil, err
 	}
 	f.instances = append(f.instances, p)
-	return addrs, p.AwaitPort(ctx, addrs[n-1])
+	return addrs, p.AwaitListener(ctx, "tcp", addrs[n-1])
 }
 
 // serveEchoes runs these instances, for WebSockets and for gRPC over HTTP/2 without TLS.

@@ -1,90 +1,92 @@
-//go:build linux
-
 package main
 
 import (
 	"context"
 	"errors"
-	"flag"
-	"os"
-	"os/signal"
-	"path/filepath"
-	"regexp"
 	"runtime"
-	"syscall"
-	"time"
+	"slices"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
 // settings are what the command line says.
-type settings struct {
-	bin, against, profile, report string
-	rounds, sessions              int
-	each                          time.Duration
-	only, peers                   *regexp.Regexp
-}
+type settings struct{ harness.Options }
 
-func main() { peers.Main("bench-proxy", run) }
-
-// Roles in which the program starts itself.
-const (
-	loadRole = "load"
-	echoRole = "echo"
+// Roles in which the benchmark starts its own binary.
+var (
+	loadRole = harness.Role{Name: "load", Run: serveLoad}
+	echoRole = harness.Role{Name: "echo", Run: serveEchoes}
 )
 
-func run(args []string) error {
-	if len(args) > 0 {
-		switch args[0] {
-		case loadRole:
-			return serveLoad()
-		case echoRole:
-			return serveEchoes(args[1:])
-		case peers.ReverseRole:
-			return peers.ServeReverse(args[1:])
-		}
-	}
-	s, err := parse(args)
-	if err != nil {
+func main() { harness.Main("bench-proxy", run, loadRole, echoRole, peers.ReverseRole) }
+
+func run(ctx context.Context, o harness.Options) error {
+	s := settings{o}
+	if err := s.checkFilters(); err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
+	if err := s.checkMachine(); err != nil {
+		return err
+	}
 	return bench(ctx, s)
 }
 
-func parse(args []string) (s settings, err error) {
-	flags := flag.NewFlagSet("bench-proxy", flag.ContinueOnError)
-	only, which, secs := flags.String("only", ".", "the cases whose name matches"), flags.String("peers", ".", "the peers whose name matches"), flags.Int("secs", 4, "how long one load lasts, in seconds")
-	flags.StringVar(&s.bin, "bin", "bin/rondel", "the program of Rondel")
-	flags.StringVar(&s.against, "against", "", "another program of Rondel, to measure beside it")
-	flags.StringVar(&s.profile, "profile", "", "keep a profile of each peer and case of the last round in this directory (needs perf)")
-	flags.StringVar(&s.report, "report", "", "write the tables into this page")
-	flags.IntVar(&s.rounds, "rounds", 5, "how often each peer is measured in each case")
-	flags.IntVar(&s.sessions, "sessions", 1_000_000, "how many sessions the case of many has")
-	if err := flags.Parse(args); err != nil {
-		return s, err
+// checkFilters returns an error unless ONLY selects a case, and PEERS a proxy that takes part in such a case.
+func (s *settings) checkFilters() error {
+	var names []string
+	for _, c := range slices.Concat(cases, siteCases) {
+		names = append(names, c.name)
 	}
-	var errs [2]error
-	s.only, errs[0] = regexp.Compile(*only)
-	s.peers, errs[1] = regexp.Compile(*which)
-	if err := errors.Join(errs[:]...); err != nil {
-		return s, err
+	for _, k := range idleKinds {
+		names = append(names, idleCase+k.name)
 	}
-	if flags.NArg() > 0 || s.rounds < 1 || *secs < 1 || s.sessions < 10 {
-		return s, errors.New("no arguments are allowed, and numbers must be above 0")
+	if err := harness.NeedMatch("ONLY", s.Only, names); err != nil {
+		return err
 	}
-	s.each = time.Duration(*secs) * time.Second
-	for _, path := range []*string{&s.bin, &s.against, &s.profile, &s.report} {
-		if *path == "" {
-			continue
-		}
-		if *path, err = filepath.Abs(*path); err != nil {
-			return s, err
+	names = nil
+	for _, p := range s.candidates() {
+		if !slices.Contains(names, p.Name) {
+			names = append(names, p.Name)
 		}
 	}
+	return harness.NeedMatch("PEERS", s.Peers, names)
+}
+
+// candidates returns the peers of the cases that ONLY selects. A peer may be there twice.
+func (s *settings) candidates() (list []peers.Peer) {
+	for _, c := range cases {
+		if s.Only.MatchString(c.name) {
+			list = append(list, s.proxies(c.splice)...)
+		}
+	}
+	for _, k := range idleKinds {
+		if s.Only.MatchString(idleCase + k.name) {
+			list = append(list, s.proxies(false)...)
+		}
+	}
+	if len(s.selectedSiteCases()) > 0 {
+		list = append(list, s.webServers()...)
+	}
+	return list
+}
+
+// checkMachine finds what is missing before the first case has taken its time.
+func (s *settings) checkMachine() error {
 	if runtime.NumCPU() < 2 {
-		return s, errors.New("the proxy and the load need one processor each")
+		return errors.New("the proxy and the load need one core each: use a machine with two or more")
 	}
-	return s, nil
+	// Whatever PEERS says, HAProxy is the base of the ratios, and nginx runs the instances.
+	if err := harness.Need("haproxy", "nginx", "taskset"); err != nil {
+		return err
+	}
+	for _, p := range s.candidates() {
+		if err := p.Need(); err != nil && s.Peers.MatchString(p.Name) {
+			return err
+		}
+	}
+	if len(s.selectedSiteCases()) > 0 {
+		return harness.Need("php-fpm")
+	}
+	return nil
 }

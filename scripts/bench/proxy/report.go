@@ -1,11 +1,7 @@
-//go:build linux
-
 package main
 
 import (
 	"fmt"
-	"os"
-	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/scripts/bench/peers"
@@ -16,10 +12,8 @@ import (
 type results struct {
 	settings
 	tables
-	idle     map[string][]idleRow // by kind and peer
-	order    []string             // of idle
-	absent   []string
-	idleText string // cost of unused sessions for an agent
+	idle  map[string][]idleRow // by kind and peer
+	order []string             // of idle
 }
 
 func (r *results) addIdle(name string, i idleRow) {
@@ -30,18 +24,6 @@ func (r *results) addIdle(name string, i idleRow) {
 		r.order = append(r.order, name)
 	}
 	r.idle[name] = append(r.idle[name], i)
-}
-
-// reportMissing reports once that a peer is not installed.
-func (r *results) reportMissing(peer string, err error) {
-	words := fmt.Sprintf("%s is left out: %v", peer, err)
-	for _, w := range r.absent {
-		if w == words {
-			return
-		}
-	}
-	r.absent = append(r.absent, words)
-	fmt.Fprintln(os.Stderr, words)
 }
 
 // limits returns the limits that Rondel should meet.
@@ -58,18 +40,12 @@ func limits() (all []limit) {
 		limit{"1 KiB: p99, of HAProxy's", small, rondel, base, p99Of, 1.5},
 		limit{"1 KiB: processor time, of Caddy's", small, rondel, "Caddy", cpuOf, 0.25},
 		limit{"64 KiB: processor time, of HAProxy's with splicing", large, rondel, spliced, cpuOf, 1},
-		limit{"processor time with many sessions, of that with 10", sessionsCase, manySessions, fewSessions, cpuOf, 1},
-		limit{"the same, with all of them in use", sessionsCase, busySessions, fewSessions, cpuOf, 1},
-		limit{"processor time with 100 instances, of that with 3", instancesCase, manyInstances, fewInstances, cpuOf, 1.1},
 	)
 }
 
 // text formats all tables.
 func (r *results) text() string {
 	var b strings.Builder
-	for _, w := range r.absent {
-		b.WriteString(w + "\n\n")
-	}
 	if t := r.limitTable(limits()); t != "" {
 		b.WriteString(t + "\n")
 	}
@@ -78,16 +54,7 @@ func (r *results) text() string {
 		if isSiteCase(name) {
 			to = siteBase
 		}
-		switch name {
-		case sessionsCase:
-			to = fewSessions
-		case instancesCase:
-			to = fewInstances
-		}
 		b.WriteString(r.table(name, to) + "\n")
-		if name == sessionsCase {
-			b.WriteString(r.idleText + "\n")
-		}
 	}
 	if len(r.order) > 0 {
 		b.WriteString(r.idleTable() + "\n")
@@ -120,33 +87,25 @@ func (r *results) page(file string) error {
 	if len(r.cases) == 0 {
 		return nil
 	}
-	var compared, site, parts []string
+	var compared, site []string
 	for _, name := range r.cases {
-		switch {
-		case isSiteCase(name):
+		if isSiteCase(name) {
 			site = append(site, name)
-		case name == sessionsCase:
-			parts = append(parts, r.summary([]string{name}, busySessions, fewSessions))
-		case name == instancesCase:
-			parts = append(parts, r.summary([]string{name}, manyInstances, fewInstances))
-		default:
+		} else {
 			compared = append(compared, name)
 		}
-	}
-	if len(compared) > 0 {
-		parts = slices.Insert(parts, 0, r.summary(compared, "Rondel", base))
 	}
 	var all []row
 	for _, rows := range r.rows {
 		all = append(all, rows...)
 	}
-	rounds := report.Rounds(r.rounds, r.each.Seconds(), median(all, func(r row) float64 { return r.others }))
+	rounds := report.Rounds(r.Rounds, r.Length.Seconds(), median(all, func(r row) float64 { return r.others }))
 	if len(site) > 0 {
-		if err := report.Write(file, "site", r.summary(site, "Rondel", siteBase)+rounds, peers.Versions()...); err != nil || len(parts) == 0 {
+		if err := report.Write(file, "site", r.summary(site, "Rondel", siteBase)+rounds, peers.Versions()...); err != nil || len(compared) == 0 {
 			return err
 		}
 	}
-	return report.Write(file, "proxy", strings.Join(parts, "\n")+rounds, peers.Versions()...)
+	return report.Write(file, "proxy", r.summary(compared, "Rondel", base)+rounds, peers.Versions()...)
 }
 
 // idleSummary formats the memory of idle connections, with a column for each peer.

@@ -1,59 +1,52 @@
-//go:build linux
-
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/load"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
 // runningPeer is a running peer.
 type runningPeer struct {
-	peer  peers.Peer
-	addr  string
-	tls   string
-	procs []*peers.Process
+	peer peers.Peer
+	addr string
+	tls  string
+	proc *agents.Process
 }
 
 // fleet is a set of peers that run at the same time, with their instances.
 type fleet struct {
 	settings
-	r         *peers.Runner
-	instances []*peers.Process
+	group     *agents.Group
+	instances []*agents.Process
 	load      int // the processor of the load; -1: any
 	threads   int
 	res       *results
 }
 
 func bench(ctx context.Context, s settings) error {
-	if s.profile != "" {
-		if err := os.MkdirAll(s.profile, 0o755); err != nil { //nolint:gosec // measurements, readable by all users
-			return err
-		}
-	}
 	res := &results{settings: s}
 	for _, how := range []setup{{}, {grpc: true}, {rsa: true}, {free: true}} {
 		if err := s.compare(ctx, how, res); err != nil {
 			return err
 		}
 	}
-	for _, more := range []func(context.Context, *results) error{s.site, s.growth, s.idleConnections} {
-		if err := more(ctx, res); err != nil {
-			return err
-		}
+	if err := s.site(ctx, res); err != nil {
+		return err
 	}
-	if len(res.rows) == 0 && len(res.idle) == 0 {
-		return errors.New("no case or no peer has that name")
+	if err := s.idleConnections(ctx, res); err != nil {
+		return err
 	}
 	fmt.Print("\n", res.text())
-	if s.report != "" {
-		if err := res.page(s.report); err != nil {
+	if s.Report != "" {
+		if err := res.page(s.Report); err != nil {
 			return err
 		}
 	}
@@ -63,13 +56,13 @@ func bench(ctx context.Context, s settings) error {
 	return nil
 }
 
-// newFleet returns an empty fleet. The caller closes its runner.
+// newFleet returns an empty fleet. The caller closes its group.
 func (s *settings) newFleet(free bool, res *results) (*fleet, error) {
-	r, err := peers.New()
+	group, err := agents.NewGroup()
 	if err != nil {
 		return nil, err
 	}
-	f := &fleet{settings: *s, r: r, load: 0, threads: 1, res: res}
+	f := &fleet{settings: *s, group: group, load: 0, threads: 1, res: res}
 	if free {
 		f.load, f.threads = -1, 2
 	}
@@ -86,21 +79,21 @@ func (f *fleet) cpu() int {
 
 // startInstances starts n instances.
 func (f *fleet) startInstances(ctx context.Context, n int) ([]string, error) {
-	addrs, err := peers.Ports(n)
+	addrs, err := agents.FreeAddrs(n)
 	if err != nil {
 		return nil, err
 	}
-	p, err := peers.StartInstances(f.r, addrs, f.load)
+	p, err := peers.StartInstances(f.group, addrs, f.load)
 	if err != nil {
 		return nil, err
 	}
 	f.instances = append(f.instances, p)
-	return addrs, p.AwaitPort(ctx, addrs[n-1])
+	return addrs, p.AwaitListener(ctx, "tcp", addrs[n-1])
 }
 
 // start starts a peer, with a TLS port if there are a certificate and a key.
 func (f *fleet) start(ctx context.Context, p peers.Peer, s peers.Setting) (*runningPeer, error) {
-	ports, err := peers.Ports(2)
+	ports, err := agents.FreeAddrs(2)
 	if err != nil {
 		return nil, err
 	}
@@ -108,24 +101,20 @@ func (f *fleet) start(ctx context.Context, p peers.Peer, s peers.Setting) (*runn
 	if s.Cert != "" {
 		s.TLS = ports[1]
 	}
-	proc, err := p.Start(ctx, f.r, s)
+	proc, err := p.Start(ctx, f.group, s)
 	if err != nil {
 		return nil, err
 	}
-	return &runningPeer{peer: p, addr: s.Addr, tls: s.TLS, procs: []*peers.Process{proc}}, nil
+	return &runningPeer{peer: p, addr: s.Addr, tls: s.TLS, proc: proc}, nil
 }
 
-// startAll starts all peers, and HAProxy with splicing if wanted.
-func (f *fleet) startAll(ctx context.Context, s peers.Setting, splice bool) (in []*runningPeer, err error) {
-	for _, p := range f.allPeers() {
-		if !f.peers.MatchString(p.Name) && p.Name != base || p.Name == spliced && !splice {
+// startAll starts the first peer, which is the base, and the others that PEERS selects.
+func (f *fleet) startAll(ctx context.Context, list []peers.Peer, s peers.Setting) (in []*runningPeer, err error) {
+	for i, p := range list {
+		if i > 0 && !f.Peers.MatchString(p.Name) {
 			continue
 		}
 		st, err := f.start(ctx, p, s)
-		if errors.Is(err, peers.ErrMissing) {
-			f.res.reportMissing(p.Name, err)
-			continue
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -138,7 +127,7 @@ func (f *fleet) startAll(ctx context.Context, s peers.Setting, splice bool) (in 
 func (s *settings) compare(ctx context.Context, how setup, res *results) error {
 	var mine []benchCase
 	for _, c := range cases {
-		if c.setup == how && s.only.MatchString(c.name) {
+		if c.setup == how && s.Only.MatchString(c.name) {
 			mine = append(mine, c)
 		}
 	}
@@ -149,7 +138,7 @@ func (s *settings) compare(ctx context.Context, how setup, res *results) error {
 	if err != nil {
 		return err
 	}
-	defer f.r.Close()
+	defer f.group.Close()
 	start := f.startInstances
 	if how.grpc {
 		start = f.startEchoInstances
@@ -158,11 +147,12 @@ func (s *settings) compare(ctx context.Context, how setup, res *results) error {
 	if err != nil {
 		return err
 	}
-	cert, key, err := peers.Certificate(f.r, how.rsa)
+	cert, key, err := peers.Certificate(f.group.Dir, how.rsa)
 	if err != nil {
 		return err
 	}
-	running, err := f.startAll(ctx, peers.Setting{Instances: at, Cert: cert, Key: key, H2C: how.grpc}, true)
+	splice := slices.ContainsFunc(mine, func(c benchCase) bool { return c.splice })
+	running, err := f.startAll(ctx, s.proxies(splice), peers.Setting{Instances: at, Cert: cert, Key: key, H2C: how.grpc})
 	if err != nil {
 		return err
 	}
@@ -200,11 +190,11 @@ func (f *fleet) runRounds(ctx context.Context, name string, in []*runningPeer, p
 	for _, st := range in {
 		f.res.addPeer(name, st.peer.Name)
 	}
-	for round := range f.rounds + 1 {
+	for round := range f.Rounds + 1 {
 		for i := range in {
 			st := in[(i+round)%len(in)]
 			p := plans[st]
-			p.Addr, p.Threads, p.For = st.addr, f.threads, f.each
+			p.Addr, p.Threads, p.For = st.addr, f.threads, f.Length
 			if p.Conns == 0 {
 				p.Conns = conns
 			}
@@ -215,7 +205,7 @@ func (f *fleet) runRounds(ctx context.Context, name string, in []*runningPeer, p
 				p.For = time.Second
 			}
 			profile := ""
-			if f.profile != "" && round == f.rounds {
+			if f.Profile != "" && round == f.Rounds {
 				profile = f.profileFile(name, st)
 			}
 			row, err := f.measureOnce(ctx, st, p, profile)
@@ -235,7 +225,7 @@ func (f *fleet) runRounds(ctx context.Context, name string, in []*runningPeer, p
 
 // measureOnce measures one peer once; profile is a file for a profile of it, or empty.
 func (f *fleet) measureOnce(ctx context.Context, st *runningPeer, p load.Plan, profile string) (r row, err error) {
-	t, err := f.runTask(ctx, task{Plan: p, Peer: peers.PIDs(st.procs), Beside: peers.PIDs(f.instances), Profile: profile})
+	t, err := f.runTask(ctx, task{Plan: p, Peer: harness.PIDs(st.proc), Beside: harness.PIDs(f.instances...), Profile: profile})
 	if err != nil {
 		return r, err
 	}

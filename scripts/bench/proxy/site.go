@@ -1,5 +1,3 @@
-//go:build linux
-
 package main
 
 import (
@@ -7,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/load"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
@@ -36,9 +34,18 @@ func siteLimits() (all []limit) {
 	return all
 }
 
+func (s *settings) selectedSiteCases() []benchCase {
+	return slices.DeleteFunc(slices.Clone(siteCases), func(c benchCase) bool { return !s.Only.MatchString(c.name) })
+}
+
+// webServers returns the peers of these cases. The first is the base.
+func (s *settings) webServers() []peers.Peer {
+	return s.withEarlierBuild(peers.Nginx(siteBase), peers.Rondel("Rondel", s.Bin), peers.Caddy("Caddy"))
+}
+
 // site measures the web servers with files and php-fpm.
 func (s *settings) site(ctx context.Context, res *results) error {
-	mine := slices.DeleteFunc(slices.Clone(siteCases), func(c benchCase) bool { return !s.only.MatchString(c.name) })
+	mine := s.selectedSiteCases()
 	if len(mine) == 0 {
 		return nil
 	}
@@ -46,7 +53,7 @@ func (s *settings) site(ctx context.Context, res *results) error {
 	if err != nil {
 		return err
 	}
-	defer f.r.Close()
+	defer f.group.Close()
 	running, clients, err := f.startWebServers(ctx)
 	if err != nil {
 		return err
@@ -68,35 +75,26 @@ func (s *settings) site(ctx context.Context, res *results) error {
 
 // startWebServers starts the site and its servers, and returns a client of each.
 func (f *fleet) startWebServers(ctx context.Context) (running []*runningPeer, clients map[*runningPeer]load.Client, err error) {
-	site, php, err := peers.StartSite(ctx, f.r, f.load)
+	site, php, err := peers.StartSite(ctx, f.group, f.load)
 	if err != nil {
 		return nil, nil, err
 	}
 	f.instances, clients = append(f.instances, php), map[*runningPeer]load.Client{}
 	c := browser(false)
 	defer c.CloseIdleConnections()
-	for _, p := range f.withEarlierBuild(peers.Nginx(siteBase), peers.Rondel("Rondel", f.bin), peers.Caddy("Caddy")) {
-		if p.Name != siteBase && !f.peers.MatchString(p.Name) {
-			continue
-		}
-		st, err := f.start(ctx, p, peers.Setting{Site: site})
-		if errors.Is(err, peers.ErrMissing) {
-			f.res.reportMissing(p.Name, err)
-			continue
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-		if err := st.procs[0].Await(ctx, time.Minute, func() error {
+	if running, err = f.startAll(ctx, f.webServers(), peers.Setting{Site: site}); err != nil {
+		return nil, nil, err
+	}
+	for _, st := range running {
+		if err := agents.Await(ctx, agents.StartLimit, func(ctx context.Context) error {
 			name, cookie, err := readInstance(ctx, c, "http://"+st.addr+"/1k", "")
-			if clients[st] = (load.Client{Cookie: cookie, Want: name}); err == nil && p.Rondel && cookie == "" {
+			if clients[st] = (load.Client{Cookie: cookie, Want: name}); err == nil && st.peer.Rondel && cookie == "" {
 				return errors.New("a new client got no cookie")
 			}
 			return err
-		}); err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", p.Name, err)
+		}, st.proc); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", st.peer.Name, err)
 		}
-		running = append(running, st)
 	}
 	return running, clients, nil
 }

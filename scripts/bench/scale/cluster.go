@@ -8,14 +8,13 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
-	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
@@ -36,27 +35,13 @@ var errUnhealthy = errors.New("the cluster stays unhealthy")
 // cluster has all agents, also those that have not started yet.
 type cluster struct{ agents.Cluster }
 
-func newCluster(bin, dir string, most int) (cluster, error) {
-	all, err := agents.New(bin, dir, most, fmt.Sprint("-bootstrap-expect=", founders))
-	for _, a := range all {
-		a.Args = slices.DeleteFunc(a.Args, func(arg string) bool { return strings.HasPrefix(arg, "-retry-join=") })
-		for _, founder := range all[:founders] {
-			a.Args = append(a.Args, "-retry-join="+founder.Place.Gossip())
-		}
-	}
-	return cluster{all}, err
-}
-
 func (c cluster) running() []*agents.Agent {
 	return slices.DeleteFunc(slices.Clone(c.Cluster), func(a *agents.Agent) bool { return !a.Alive() })
 }
 
 // found starts the first agents, and writes the keys.
 func (c cluster) found(ctx context.Context) error {
-	if err := c.grow(founders); err != nil {
-		return err
-	}
-	if _, err := c.recover(ctx, "the start"); err != nil {
+	if err := c.Cluster[:founders].Start(ctx); err != nil {
 		return err
 	}
 	return writeKeys(c.Cluster[0].Place.Redis())
@@ -76,15 +61,21 @@ func (c cluster) grow(size int) error {
 }
 
 // recover returns how long it takes until all agents are healthy at once: the ring does not change while they are asked.
-func (c cluster) recover(ctx context.Context, after string) (time.Duration, error) {
+// The members are those that should run.
+func (c cluster) recover(ctx context.Context, members agents.Cluster, after string) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, giveUp)
 	defer cancel()
-	began, first := time.Now(), c.running()[0]
+	began, first := time.Now(), members[0]
 	for epoch, since := uint64(0), began; ; since = time.Now() {
 		if err := c.AwaitHealthy(ctx); ctx.Err() != nil {
 			return 0, errors.Join(fmt.Errorf("%w after %s", errUnhealthy, after), err)
 		} else if err != nil {
 			return 0, fmt.Errorf("after %s: %w", after, err)
+		}
+		for _, a := range members {
+			if !a.Alive() {
+				return 0, fmt.Errorf("after %s: %s has ended (%s); the end of its log:\n%s", after, a.Name, a.Run.State(), a.Tail(12))
+			}
 		}
 		_, now, err := first.API.Ring().Get(ctx, api.Wait{})
 		if err == nil && now == epoch {
@@ -100,33 +91,35 @@ func (c cluster) measure(ctx context.Context, size int) (string, error) {
 	if err := c.grow(size); err != nil {
 		return "", err
 	}
-	grown, err := c.recover(ctx, fmt.Sprint("the growth to ", size))
+	members := c.Cluster[:size]
+	grown, err := c.recover(ctx, members, fmt.Sprint("the growth to ", size))
 	if err != nil {
 		return "", err
 	}
-	idle, rss, err := c.idle(ctx)
+	idle, err := harness.MeasureIdle(ctx, c.PIDs(), idleAfter, idleFor)
 	if err != nil {
 		return "", err
 	}
-	_, _ = fmt.Fprintf(os.Stderr, "idle: %.1f %% of a core\n", idle)
+	_, _ = fmt.Fprintf(os.Stderr, "idle: %.1f %% of a core\n", idle.Mean)
 	var killed time.Duration
 	for n := range max(1, size/10) {
 		victim := c.victim(ctx, n == 0)
 		victim.Close()
-		d, err := c.recover(ctx, "the kill of "+victim.Name)
+		members = slices.DeleteFunc(slices.Clone(members), func(a *agents.Agent) bool { return a == victim })
+		d, err := c.recover(ctx, members, "the kill of "+victim.Name)
 		if err != nil {
 			return "", err
 		}
 		killed = max(killed, d)
 	}
 	c.starve()
-	starved, err := c.recover(ctx, "the starvation")
+	starved, err := c.recover(ctx, members, "the starvation")
 	if err != nil {
 		return "", err
 	}
 	lost, err := countLost(c.running()[0].Place.Redis())
 	seconds := func(d time.Duration) string { return report.Decimal(d.Seconds()) }
-	return report.Row(strconv.Itoa(size), seconds(grown), seconds(killed), seconds(starved), strconv.Itoa(lost), report.Decimal(idle), strconv.Itoa(rss>>20)), err
+	return report.Row(strconv.Itoa(size), seconds(grown), seconds(killed), seconds(starved), strconv.Itoa(lost), report.Decimal(idle.Mean), strconv.Itoa(idle.MiB)), err
 }
 
 // victim returns the leader, or any running agent.
@@ -153,24 +146,4 @@ func (c cluster) starve() {
 		})
 	}
 	all.Wait()
-}
-
-// idle returns the mean CPU time in percent of a core, and the mean memory in bytes.
-func (c cluster) idle(ctx context.Context) (percent float64, rss int, err error) {
-	var pids []int
-	for _, a := range c.running() {
-		pids = append(pids, a.Run.Pid)
-	}
-	var used [2]time.Duration
-	for i, wait := range []time.Duration{idleAfter, idleFor} {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
-		var failed error
-		used[i], failed = peers.CPU(pids)
-		err = errors.Join(err, failed)
-	}
-	rss, failed := peers.RSS(pids)
-	return 100 * (used[1] - used[0]).Seconds() / idleFor.Seconds() / float64(len(pids)), rss / len(pids), errors.Join(err, failed, ctx.Err())
 }

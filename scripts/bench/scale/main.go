@@ -6,48 +6,42 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
-	"github.com/rondel-project/rondel/scripts/bench/peers"
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
-func main() { peers.Main("bench-scale", run) }
+func main() {
+	list := flag.String("sizes", "25,50,100", "the numbers of agents, ascending")
+	keep := flag.String("keep", "", "keep the agents' logs in this directory")
+	harness.Main("bench-scale", func(ctx context.Context, o harness.Options) error { return run(ctx, o, *list, *keep) })
+}
 
-func run(args []string) (err error) {
-	flags := flag.NewFlagSet("bench-scale", flag.ContinueOnError)
-	bin := flags.String("bin", "bin/rondel", "Rondel's binary")
-	list := flags.String("sizes", "25,50,100", "the numbers of agents, ascending")
-	page := flags.String("report", "", "write the table into this page")
-	keep := flags.String("keep", "", "keep the agents' logs in this directory")
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
+func run(ctx context.Context, o harness.Options, list, keep string) (err error) {
 	var sizes []int
-	for text := range strings.SplitSeq(*list, ",") {
+	for text := range strings.SplitSeq(list, ",") {
 		n, _ := strconv.Atoi(text)
 		sizes = append(sizes, n)
 	}
-	if flags.NArg() > 0 || !slices.IsSorted(sizes) || sizes[0] <= founders || slices.Max(sizes) > 240 {
-		return errors.New("no arguments are allowed, and -sizes must be ascending numbers from 4 to 240")
+	if !slices.IsSorted(sizes) || sizes[0] <= founders || slices.Max(sizes) > 240 {
+		return errors.New("SIZES must be ascending numbers from 4 to 240, such as 25,50")
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	dir, err := os.MkdirTemp(*keep, "scale")
+	dir, err := os.MkdirTemp(keep, "scale")
 	if err != nil {
-		return err
+		return fmt.Errorf("create a directory for the logs; KEEP must name one that exists: %w", err)
 	}
-	if *keep == "" {
+	if keep == "" {
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	}
-	c, err := newCluster(*bin, dir, slices.Max(sizes))
+	all, err := agents.NewGrowing(o.Bin, dir, founders, slices.Max(sizes))
 	if err != nil {
 		return err
 	}
+	c := cluster{all}
 	defer c.Close()
 	if err := c.found(ctx); err != nil {
 		return err
@@ -67,5 +61,5 @@ func run(args []string) (err error) {
 			break
 		}
 	}
-	return report.Write(*page, "scale", table)
+	return report.Write(o.Report, "scale", table)
 }

@@ -2,7 +2,7 @@ package sessions_test
 
 import (
 	"bufio"
-	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
@@ -23,10 +22,15 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/command/agent"
+	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
-// agentEnv has the number of the agent if the test program runs as one of BenchmarkPeers.
+// agentBenchmark is the benchmark that runs an agent. AGAINST starts the test binaries of other
+// commits, so its name, agentEnv and the orders stay as they are.
+const agentBenchmark = "BenchmarkPeersAgent"
+
+// agentEnv has the name of the agent if the test program runs as one of BenchmarkPeers.
 const agentEnv = "RONDEL_BENCH_AGENT"
 
 // redisPort is open at each agent's own address.
@@ -59,10 +63,11 @@ type result struct {
 	Reads  uint64
 }
 
-// BenchmarkPeersAgent is the process of one agent. By itself it does nothing.
+// BenchmarkPeersAgent is the process of one agent. Unlike `rondel agent`, it takes orders: it has
+// clients inside, collects garbage before it reports memory, and writes profiles.
 func BenchmarkPeersAgent(b *testing.B) {
 	if os.Getenv(agentEnv) == "" {
-		b.Skip("BenchmarkPeers runs this in processes of their own")
+		b.Fatal("the other benchmarks start this one; run `make bench-sessions`")
 	}
 	var first order
 	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.NewFile(3, "responses"))
@@ -177,15 +182,16 @@ func values(kib int) []session.Attr {
 // rondelPeers are agents in processes of their own. client is an additional agent without
 // sessions, which forwards its clients' requests.
 type rondelPeers struct {
-	procs  []*peerProcess
-	client *peerProcess // nil: not started
-	gossip string       // address of the first agent
-	lines  map[string][]*line
+	agents.Cluster // the same three as procs
+	procs          []*peerProcess
+	client         *peerProcess // nil: not started
+	gossip         string       // address of the first agent
+	lines          map[string][]*line
 }
 
 type peerProcess struct {
+	agents.Agent
 	mu    sync.Mutex
-	cmd   *exec.Cmd
 	in    *json.Encoder
 	out   *json.Decoder
 	http  string
@@ -199,51 +205,44 @@ func startAgents(b *testing.B, program, backend, store string) *rondelPeers {
 	s := &rondelPeers{lines: map[string][]*line{}}
 	for i := range 3 {
 		p, t := startAgent(b, program, fmt.Sprint("m", i+1), order{Path: s.gossip, Backend: backend, Store: store})
-		if s.procs = append(s.procs, p); i == 0 {
+		s.procs, s.Cluster = append(s.procs, p), append(s.Cluster, &p.Agent)
+		if i == 0 {
 			s.gossip = t.Gossip
 		}
 	}
-	for _, p := range s.procs {
-		p.await(b)
-	}
+	must(b, s.AwaitAll(b.Context()))
 	return s
 }
 
 // startClient starts the agent that only has clients.
 func (s *rondelPeers) startClient(b *testing.B, program string) *rondelPeers {
 	s.client, _ = startAgent(b, program, "client", order{Do: "client", Path: s.gossip})
-	s.client.await(b)
+	must(b, agents.Cluster{&s.client.Agent}.AwaitAll(b.Context()))
 	return s
 }
 
 func startAgent(b *testing.B, program, name string, first order) (*peerProcess, result) {
-	responses, theirs, err := os.Pipe()
-	if err != nil {
-		b.Fatal(err)
+	stdin, orders, err := os.Pipe()
+	must(b, err)
+	responses, results, err := os.Pipe()
+	must(b, err)
+	p := &peerProcess{in: json.NewEncoder(orders), out: json.NewDecoder(bufio.NewReader(responses)), ids: map[string][]session.ID{}}
+	p.Program = agents.Program{
+		Name: name, Path: program, Args: []string{"-test.run=^$", "-test.bench=^" + agentBenchmark + "$", "-test.benchtime=1x", "-test.timeout=1h"},
+		Env: []string{agentEnv + "=" + name}, Log: filepath.Join(b.TempDir(), "log"), Stdin: stdin, Open: []*os.File{results},
 	}
-	cmd := exec.Command(program, "-test.run=^$", "-test.bench=^BenchmarkPeersAgent$", "-test.benchtime=1x", "-test.timeout=1h")
-	cmd.Env = append(os.Environ(), agentEnv+"="+name)
-	cmd.ExtraFiles = []*os.File{theirs}
-	var words bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &words, &words
-	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		b.Fatal(err)
+	p.Check = func(context.Context) error {
+		_, err := p.try(order{Do: "ready"})
+		return err
 	}
-	if err := cmd.Start(); err != nil {
-		b.Fatal(err)
-	}
-	theirs.Close()
-	p := &peerProcess{cmd: cmd, in: json.NewEncoder(stdin), out: json.NewDecoder(bufio.NewReader(responses)), ids: map[string][]session.ID{}}
 	b.Cleanup(func() {
-		stdin.Close()
-		cmd.Process.Kill()
-		cmd.Wait()
-		responses.Close()
+		p.Close()
 		if b.Failed() {
-			b.Logf("agent %s: %s", name, words.String())
+			b.Logf("%s:\n%s", name, p.Tail(30))
 		}
+		must(b, errors.Join(orders.Close(), responses.Close()))
 	})
+	must(b, errors.Join(p.Start(), stdin.Close(), results.Close()))
 	t := p.ask(b, first)
 	p.http, p.redis = t.HTTP, t.Redis
 	return p, t
@@ -252,8 +251,7 @@ func startAgent(b *testing.B, program, name string, first order) (*peerProcess, 
 func (p *peerProcess) ask(b *testing.B, o order) result {
 	t, err := p.try(o)
 	if err != nil {
-		b.Error(o.Do, err)
-		panic(err)
+		b.Fatalf("%s, order %q: %v", p.Name, o.Do, err)
 	}
 	return t
 }
@@ -272,17 +270,6 @@ func (p *peerProcess) try(o order) (t result, err error) {
 
 func (p *peerProcess) create(b *testing.B, as string, count int, set string, kib int) {
 	p.ids[as] = p.ask(b, order{Do: "create", Set: set, Count: count, KiB: kib}).IDs
-}
-
-func (p *peerProcess) await(b *testing.B) {
-	awaitBench(b, func() error { _, err := p.try(order{Do: "ready"}); return err })
-}
-
-func (s *rondelPeers) pids() (out []int) {
-	for _, p := range s.procs {
-		out = append(out, p.cmd.Process.Pid)
-	}
-	return out
 }
 
 // own has the client's agent write sessions of the first owners by forwarding.

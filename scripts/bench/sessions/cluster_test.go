@@ -14,18 +14,19 @@ import (
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/internal/agents"
 )
 
 // startCluster starts n agents in this process, and waits until they are ready.
-func startCluster(b *testing.B, n int, configure ...func(*config.Runtime)) (agents []*agenttest.Local) {
+func startCluster(b *testing.B, n int, configure ...func(*config.Runtime)) (all []*agenttest.Local) {
 	b.Helper()
 	for i := range n {
-		agents = append(agents, agenttest.Start(b, fmt.Sprintf("m%d", i+1), n, agents, configure...))
+		all = append(all, agenttest.Start(b, fmt.Sprintf("m%d", i+1), n, all, configure...))
 	}
-	for _, a := range agents {
-		awaitBench(b, func() error { return ready(a) })
+	for _, a := range all {
+		must(b, agents.Await(b.Context(), agents.StartLimit, func(context.Context) error { return ready(a) }))
 	}
-	return agents
+	return all
 }
 
 func ready(a *agenttest.Local) error {

@@ -3,7 +3,6 @@ package sessions_test
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"testing"
@@ -11,6 +10,8 @@ import (
 
 	redigo "github.com/gomodule/redigo/redis"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
+	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
@@ -43,29 +44,32 @@ var commandCases = []commandCase{
 
 // BenchmarkCommands measures what caches, counters and rate limits cost. It is part of `make bench-keys`.
 func BenchmarkCommands(b *testing.B) {
-	if os.Getenv("ROUNDS") == "" {
-		b.Skip("make bench-keys runs this")
+	o := readOptions(b)
+	var names []string
+	for _, c := range commandCases {
+		names = append(names, c.name)
 	}
+	must(b, harness.NeedMatch("ONLY", o.only, names))
 	rondel, redis := startAgents(b, os.Args[0], "", ""), startRedis(b, false)
-	ours, theirs := dialServers(b, rondel.procs[0].redis, rondel.pids()), dialServers(b, redis.lines[0].conn.RemoteAddr().String(), redis.pids())
-	table, only := report.Header("command", "Rondel, µs", "Redis, µs", "ratio", "another client's wait, ms", "with Redis"), regexp.MustCompile(os.Getenv("ONLY"))
+	ours, theirs := dialServers(b, rondel.procs[0].redis, rondel.PIDs()), dialServers(b, redis.addr, redis.PIDs())
+	table := report.Header("command", "Rondel, µs", "Redis, µs", "ratio", "another client's wait, ms", "with Redis")
 	for i, c := range commandCases {
-		if !only.MatchString(c.name) {
+		if !o.only.MatchString(c.name) {
 			continue
 		}
 		var us, them commandCost
-		for range knob(b, "ROUNDS") {
+		for range o.rounds {
 			ours.measure(c, &us)
 			theirs.measure(c, &them)
 		}
-		if dir := os.Getenv("PROFILE"); dir != "" {
-			rondel.profile(b, fmt.Sprintf("%s/%d-%s", dir, i, c.args[0]))
+		if o.profile != "" {
+			rondel.profile(b, fmt.Sprintf("%s/%d-%s", o.profile, i, c.args[0]))
 			ours.measure(c, new(commandCost))
 			rondel.profile(b, "")
 		}
 		table += report.Row(c.name, us.cpuTime(), them.cpuTime(), report.Ratio(us.cpuTime(), them.cpuTime()), us.wait(), them.wait())
 	}
-	publish(b, "commands", table, redisVersion())
+	publish(b, "commands", table, peers.RedisVersion())
 }
 
 // commandCost has the results of all rounds.

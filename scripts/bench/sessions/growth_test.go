@@ -2,7 +2,6 @@ package sessions_test
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -18,10 +17,8 @@ import (
 // 21 for each agent. What the agents cost while nobody writes is measured just
 // before and taken off. It is part of `make bench-sessions`.
 func BenchmarkGrowth(b *testing.B) {
-	if os.Getenv("ROUNDS") == "" {
-		b.Skip("make bench-sessions sets ROUNDS and SECS")
-	}
-	rounds, d := knob(b, "ROUNDS"), time.Duration(knob(b, "SECS"))*time.Second
+	o := readOptions(b)
+	rounds, d := o.rounds, time.Duration(o.seconds)*time.Second
 	sizes := []int{3, 6, 12}
 	type result struct{ idle, few, many float64 }
 	results := map[int][]result{}

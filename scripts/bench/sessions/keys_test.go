@@ -9,40 +9,34 @@ import (
 
 	redigo "github.com/gomodule/redigo/redis"
 
+	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // BenchmarkKeys measures how costs grow with the number of keys and the size of a set. It is
 // `make bench-keys`.
 func BenchmarkKeys(b *testing.B) {
-	if os.Getenv("ROUNDS") == "" {
-		b.Skip("make bench-keys runs this")
-	}
+	o := readOptions(b)
 	rondel := startAgents(b, os.Args[0], "", "")
-	ours := measureKeys(b, rondel.procs[0].redis, rondel.pids())
+	ours := measureKeys(b, o.rounds, rondel.procs[0].redis, rondel.PIDs())
 	redis := startRedis(b, false)
-	theirs := measureKeys(b, redis.lines[0].conn.RemoteAddr().String(), redis.pids())
+	theirs := measureKeys(b, o.rounds, redis.addr, redis.PIDs())
 	table := report.Header("case", "Rondel", "Redis", "ratio")
 	for i, row := range ours {
 		table += report.Row(row.name, row.value, theirs[i].value, report.Ratio(row.value, theirs[i].value))
 	}
-	publish(b, "keys", table, redisVersion())
+	publish(b, "keys", table, peers.RedisVersion())
 }
 
 type keysRow struct{ name, value string }
 
-func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
-	must := func(err error) {
-		if err != nil {
-			b.Fatal(err)
-		}
-	}
+func measureKeys(b *testing.B, rounds int, addr string, pids []int) (rows []keysRow) {
 	c, err := redigo.Dial("tcp", addr)
-	must(err)
-	defer func() { must(c.Close()) }()
+	must(b, err)
+	defer func() { must(b, c.Close()) }()
 	// add appends a row with the median of all rounds.
 	add := func(format string, n int, measure func(round int) float64) {
-		values := make([]float64, knob(b, "ROUNDS"))
+		values := make([]float64, rounds)
 		for round := range values {
 			values[round] = measure(round)
 		}
@@ -53,10 +47,10 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 	pipeline := func(from, to int, name string, args func(i int) []any) float64 {
 		before := cpuOf(b, pids)
 		for i := from; i < to; i++ {
-			must(c.Send(name, args(i)...))
+			must(b, c.Send(name, args(i)...))
 			if i%100 == 99 {
 				_, err := c.Do("PING") // it reports the first error of all
-				must(err)
+				must(b, err)
 			}
 		}
 		return float64((cpuOf(b, pids) - before).Microseconds()) / float64(to-from)
@@ -77,7 +71,7 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 			pipeline(0, 100*sets, "SADD", sadd(n/100))
 			cost := pipeline(100*sets, 2100*sets, "SADD", sadd(1))
 			_, err := c.Do("FLUSHDB")
-			must(err)
+			must(b, err)
 			return cost
 		})
 	}
@@ -98,7 +92,7 @@ func measureKeys(b *testing.B, addr string, pids []int) (rows []keysRow) {
 			began, cursor := time.Now(), any(0)
 			for range pages {
 				page, err := redigo.Values(c.Do("SCAN", cursor, "COUNT", 100))
-				must(err)
+				must(b, err)
 				cursor = page[0]
 			}
 			return float64(time.Since(began).Microseconds()) / pages

@@ -3,17 +3,14 @@ package sessions_test
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"os/exec"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
@@ -111,7 +108,8 @@ func command(args ...string) []byte {
 
 // redisPeers is a Redis and its two replicas.
 type redisPeers struct {
-	procs []*os.Process
+	agents.Cluster
+	addr  string // of the primary
 	lines []*line
 	sets  [][]byte
 	gets  [][]byte
@@ -120,68 +118,22 @@ type redisPeers struct {
 // startRedis starts a Redis and its two replicas. With encrypted these use TLS for what they send each
 // other, as agents do.
 func startRedis(b *testing.B, encrypted bool) *redisPeers {
-	r := &redisPeers{}
-	var addrs []string
-	for range 4 { // the last one is that of the Redis for its replicas, with TLS
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			b.Fatal(err)
-		}
-		addrs = append(addrs, l.Addr().String())
-		l.Close()
+	prepare := peers.EncryptedRedis
+	if !encrypted {
+		prepare = func(dir string) (agents.Cluster, error) { return peers.Redis(dir) }
 	}
-	_, first, _ := net.SplitHostPort(addrs[0])
-	var secure []string
-	if encrypted {
-		cert, key, err := peers.Certificate(&peers.Runner{Dir: b.TempDir()}, false)
-		if err != nil {
-			b.Fatal(err)
-		}
-		_, first, _ = net.SplitHostPort(addrs[3])
-		secure = []string{"--tls-replication", "yes", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", cert, "--tls-auth-clients", "no"}
-	}
-	for i, a := range addrs[:3] {
-		_, port, _ := net.SplitHostPort(a)
-		args := []string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", b.TempDir(),
-			"--repl-diskless-sync-delay", "0"}
-		if args = append(args, secure...); i > 0 {
-			args = append(args, "--replicaof", "127.0.0.1", first)
-		} else if encrypted {
-			args = append(args, "--tls-port", first)
-		}
-		cmd := exec.Command("redis-server", args...)
-		if err := cmd.Start(); err != nil {
-			b.Fatalf("redis-server: %v (make setup installs it)", err)
-		}
-		b.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-		r.procs = append(r.procs, cmd.Process)
-		awaitBench(b, func() error {
-			c, err := net.Dial("tcp", a)
-			if err == nil {
-				c.Close()
-			}
-			return err
-		})
-	}
-	awaitBench(b, func() error {
-		l := dialLine(b, addrs[0])
-		l.conn.Write(command("INFO", "replication"))
-		l.conn.SetReadDeadline(time.Now().Add(time.Second))
-		buf := make([]byte, 4096)
-		n, err := l.in.Read(buf)
-		if err == nil && strings.Count(string(buf[:n]), "state=online") != 2 {
-			err = errors.New("the replicas are not online")
-		}
-		l.conn.Close()
-		return err
-	})
+	cluster, err := prepare(b.TempDir())
+	must(b, err)
+	b.Cleanup(cluster.Close)
+	must(b, cluster.Start(b.Context()))
+	r := &redisPeers{Cluster: cluster, addr: cluster[0].Place.Redis()}
 	for i := range 1536 {
 		key := fmt.Sprintf("session:%020d", i)
 		r.sets = append(r.sets, append(command("SET", key, text(1024)), command("WAIT", "2", "1000")...))
 		r.gets = append(r.gets, command("GET", key))
 	}
 	for range clients {
-		r.lines = append(r.lines, dialLine(b, addrs[0]))
+		r.lines = append(r.lines, dialLine(b, r.addr))
 	}
 	for _, s := range r.sets {
 		if err := r.lines[0].resp(s, 2); err != nil {
@@ -189,13 +141,6 @@ func startRedis(b *testing.B, encrypted bool) *redisPeers {
 		}
 	}
 	return r
-}
-
-func (r *redisPeers) pids() (out []int) {
-	for _, p := range r.procs {
-		out = append(out, p.Pid)
-	}
-	return out
 }
 
 func (r *redisPeers) set(b *testing.B, d time.Duration) tally {
@@ -219,16 +164,4 @@ func (r *redisPeers) run(b *testing.B, d time.Duration, requests [][]byte, repli
 		b.Fatal("redis: ", err)
 	}
 	return tallyOf(lats)
-}
-
-func awaitBench(b *testing.B, try func() error) {
-	b.Helper()
-	var err error
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
-		if err = try(); err == nil {
-			return
-		}
-		<-time.After(50 * time.Millisecond)
-	}
-	b.Fatal(err)
 }

@@ -3,13 +3,12 @@ package sessions_test
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
@@ -28,25 +27,23 @@ import (
 // no sessions and forwards each write to its owner. That agent is not counted.
 // Only "clients inside" has them in the owners, and counted with those.
 func BenchmarkPeers(b *testing.B) {
-	if os.Getenv("ROUNDS") == "" {
-		b.Skip("make bench-sessions sets ROUNDS and SECS")
-	}
+	o := readOptions(b)
 	redis := startRedis(b, false)
 	rondel := startAgents(b, os.Args[0], "", "").startClient(b, os.Args[0])
 	cases := []peerCase{
-		{name: "Redis SET + WAIT 2", pids: redis.pids, run: redis.set},
-		{name: "Redis GET", pids: redis.pids, run: redis.get},
+		{name: "Redis SET + WAIT 2", pids: redis.PIDs, run: redis.set},
+		{name: "Redis GET", pids: redis.PIDs, run: redis.get},
 	}
 	now := rondel.cases(b, "")
-	if program := os.Getenv("AGAINST"); program != "" {
-		for i, before := range startAgents(b, program, "", "").startClient(b, program).cases(b, "before: ") {
+	if o.against != "" {
+		for i, before := range startAgents(b, o.against, "", "").startClient(b, o.against).cases(b, "before: ") {
 			now[i].to = before.name
 			cases = append(cases, now[i], before) // one after the other, so that both meet the same machine
 		}
 	} else {
 		cases = append(cases, now...)
 	}
-	publish(b, "sessions", compare(b, cases), redisVersion())
+	publish(b, "sessions", compare(b, o, cases), peers.RedisVersion())
 	if os.Getenv("ONLY") == "" {
 		rondel.touches(b, os.Stdout)
 	}
@@ -54,9 +51,6 @@ func BenchmarkPeers(b *testing.B) {
 
 // BenchmarkMemory measures the memory of idle sessions. It is `make bench-memory`.
 func BenchmarkMemory(b *testing.B) {
-	if os.Getenv("ROUNDS") == "" {
-		b.Skip("make bench-memory runs this")
-	}
 	publish(b, "memory", startAgents(b, os.Args[0], "", "").idleMemory(b))
 }
 
@@ -68,30 +62,22 @@ func publish(b *testing.B, section, table string, versions ...string) {
 	}
 }
 
-func redisVersion() string { return report.Version("Redis", "redis-server", "--version") }
-
 // compare measures cases in interleaved rounds, and returns a table of them.
-func compare(b *testing.B, cases []peerCase) string {
-	rounds, seconds := knob(b, "ROUNDS"), knob(b, "SECS")
-	if only := os.Getenv("ONLY"); only != "" {
-		want, err := regexp.Compile(only)
-		if err != nil {
-			b.Fatal(err)
-		}
-		cases = slices.DeleteFunc(cases, func(c peerCase) bool { return !want.MatchString(c.name) })
+func compare(b *testing.B, o options, cases []peerCase) string {
+	var names []string
+	for _, c := range cases {
+		names = append(names, c.name)
 	}
-	if len(cases) == 0 {
-		b.Fatal("ONLY matches no case")
-	}
+	must(b, harness.NeedMatch("ONLY", o.only, names))
+	cases = slices.DeleteFunc(cases, func(c peerCase) bool { return !o.only.MatchString(c.name) })
 	results := map[string][]peerResult{}
-	for round := range rounds + 1 {
+	for round := range o.rounds + 1 {
 		for _, c := range cases {
-			dir := os.Getenv("PROFILE")
-			profiled := dir != "" && round == rounds && c.agents != nil
+			profiled := o.profile != "" && round == o.rounds && c.agents != nil
 			if profiled {
-				c.agents.profile(b, dir+"/"+strings.ReplaceAll(c.name, " ", "-"))
+				c.agents.profile(b, o.profile+"/"+strings.ReplaceAll(c.name, " ", "-"))
 			}
-			if r := c.measure(b, time.Duration(seconds)*time.Second); round > 0 { // the first warms up
+			if r := c.measure(b, time.Duration(o.seconds)*time.Second); round > 0 { // the first warms up
 				results[c.name] = append(results[c.name], r)
 			}
 			if profiled {
@@ -118,7 +104,7 @@ func compare(b *testing.B, cases []peerCase) string {
 			report.Decimal(median(rs, func(r peerResult) float64 { return r.p50 }))+"/"+report.Decimal(median(rs, func(r peerResult) float64 { return r.p99 })))
 		all = append(all, rs...)
 	}
-	return table + report.Rounds(rounds, float64(seconds), median(all, func(r peerResult) float64 { return r.others }))
+	return table + report.Rounds(o.rounds, float64(o.seconds), median(all, func(r peerResult) float64 { return r.others }))
 }
 
 // cases are the loads on agents, compared with Redis or with each other.
@@ -144,17 +130,9 @@ func (s *rondelPeers) cases(b *testing.B, prefix string) []peerCase {
 		{name: "100 B in a session of 100 KiB", to: prefix + small, run: s.http("PATCH", "large", 0)},
 	}
 	for i := range cases {
-		cases[i].name, cases[i].agents, cases[i].pids = prefix+cases[i].name, s, s.pids
+		cases[i].name, cases[i].agents, cases[i].pids = prefix+cases[i].name, s, s.PIDs
 	}
 	return cases
-}
-
-func knob(b *testing.B, name string) int {
-	n, err := strconv.Atoi(os.Getenv(name))
-	if err != nil || n < 1 {
-		b.Fatalf("%s=%q: want a number", name, os.Getenv(name))
-	}
-	return n
 }
 
 // peerCase is one load and the processes that bear it.
@@ -212,7 +190,7 @@ func median(rs []peerResult, of func(peerResult) float64) float64 {
 
 // cpuOf returns the processor time of processes.
 func cpuOf(b *testing.B, pids []int) time.Duration {
-	d, err := peers.CPU(pids)
+	d, err := harness.CPU(pids)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -221,7 +199,7 @@ func cpuOf(b *testing.B, pids []int) time.Duration {
 
 // machineBusy returns the processor time of the whole machine.
 func machineBusy(b *testing.B) time.Duration {
-	d, err := peers.Busy()
+	d, err := harness.Busy()
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
@@ -26,25 +27,23 @@ import (
 // WAIT after each SET. There both sides have the same load from this process. A second Redis has TLS
 // between its servers, as agents have.
 func BenchmarkRedis(b *testing.B) {
-	if os.Getenv("ROUNDS") == "" {
-		b.Skip("make bench-redis sets ROUNDS and SECS")
-	}
+	o := readOptions(b)
 	redis, encrypted := startRedis(b, false), startRedis(b, true)
-	addr := redis.lines[0].conn.RemoteAddr().String()
-	only, other := []string{addr}, []string{encrypted.lines[0].conn.RemoteAddr().String()}
+	addr := redis.addr
+	only, other := []string{addr}, []string{encrypted.addr}
 	const set, sets = "Redis SET + WAIT 2", "Redis 16 SET + WAIT 2"
 	cases := []peerCase{
-		{name: set, pids: redis.pids, run: setsAt(only, nil, 1, true, false)},
-		{name: sets, pids: redis.pids, run: setsAt(only, nil, 16, true, false)},
-		{name: set + ", TLS between servers", to: set, pids: encrypted.pids, run: setsAt(other, nil, 1, true, false)},
-		{name: sets + ", TLS between servers", to: sets, pids: encrypted.pids, run: setsAt(other, nil, 16, true, false)},
-		{name: "Redis GET", pids: redis.pids, run: getsAt(addr, 1, false)},
-		{name: "Redis 16 GET", pids: redis.pids, run: getsAt(addr, 16, false)},
+		{name: set, pids: redis.PIDs, run: setsAt(only, nil, 1, true, false)},
+		{name: sets, pids: redis.PIDs, run: setsAt(only, nil, 16, true, false)},
+		{name: set + ", TLS between servers", to: set, pids: encrypted.PIDs, run: setsAt(other, nil, 1, true, false)},
+		{name: sets + ", TLS between servers", to: sets, pids: encrypted.PIDs, run: setsAt(other, nil, 16, true, false)},
+		{name: "Redis GET", pids: redis.PIDs, run: getsAt(addr, 1, false)},
+		{name: "Redis 16 GET", pids: redis.PIDs, run: getsAt(addr, 16, false)},
 	}
 	rondel := startAgents(b, os.Args[0], "", "")
 	now := rondel.redisCases(b, "")
-	if program := os.Getenv("AGAINST"); program != "" {
-		for i, before := range startAgents(b, program, "", "").redisCases(b, "before: ") {
+	if o.against != "" {
+		for i, before := range startAgents(b, o.against, "", "").redisCases(b, "before: ") {
 			now[i].to = before.name
 			cases = append(cases, now[i], before)
 		}
@@ -53,7 +52,7 @@ func BenchmarkRedis(b *testing.B) {
 	}
 	if os.Getenv("ONLY") == "" { // before the loads, whose garbage would be more than the connections
 		idleConnections(b, os.Stdout, "Redis", addr, func() uint64 {
-			rss, err := residentOf(redis.procs[0].Pid)
+			rss, err := residentOf(redis.Cluster[0].Run.Pid)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -65,7 +64,7 @@ func BenchmarkRedis(b *testing.B) {
 			return p.ask(b, order{Do: "memory"}).RSS
 		})
 	}
-	publish(b, "redis", compare(b, cases), redisVersion())
+	publish(b, "redis", compare(b, o, cases), peers.RedisVersion())
 }
 
 // redisCases are the loads of Redis clients on agents. Some clients know the owner of each key, as
@@ -90,7 +89,7 @@ func (s *rondelPeers) redisCases(b *testing.B, prefix string) []peerCase {
 		{name: "16 GET, at the owner", to: gets, run: getsAt(owners[0], 16, true)},
 	}
 	for i := range cases {
-		cases[i].name, cases[i].agents, cases[i].pids = prefix+cases[i].name, s, s.pids
+		cases[i].name, cases[i].agents, cases[i].pids = prefix+cases[i].name, s, s.PIDs
 	}
 	return cases
 }
@@ -198,7 +197,9 @@ func getsAt(addr string, depth int, cluster bool) func(*testing.B, time.Duration
 func redisBenchmark(b *testing.B, addr string, clients, depth, count int, options []string) (rate float64, p50, p99 time.Duration) {
 	host, port, _ := net.SplitHostPort(addr)
 	args := append([]string{"-h", host, "-p", port, "-c", strconv.Itoa(clients), "-P", strconv.Itoa(depth), "-n", strconv.Itoa(count), "--csv"}, options...)
-	out, err := exec.Command("redis-benchmark", args...).CombinedOutput()
+	bin, err := harness.Find("redis-benchmark")
+	must(b, err)
+	out, err := exec.Command(bin, args...).CombinedOutput()
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	f := strings.Split(strings.Trim(lines[len(lines)-1], `"`), `","`) // test, rate, mean, least, p50, p95, p99, most
 	if err != nil || len(f) != 8 {
@@ -236,6 +237,6 @@ func idleConnections(b *testing.B, out io.Writer, name, addr string, resident fu
 
 // residentOf returns the resident memory of a process.
 func residentOf(pid int) (uint64, error) {
-	n, err := peers.RSS([]int{pid})
+	n, err := harness.RSS([]int{pid})
 	return uint64(n), err
 }

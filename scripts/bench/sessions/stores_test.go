@@ -28,9 +28,7 @@ import (
 // The processor time is that of agents, database and clients: in one case the clients have the
 // work of the database's driver, in another one the agents do.
 func BenchmarkStores(b *testing.B) {
-	if os.Getenv("ROUNDS") == "" {
-		b.Skip("make bench-stores sets ROUNDS and SECS")
-	}
+	o := readOptions(b)
 	var reads, writes []peerCase
 	var versions []string
 	for _, place := range []string{"ring", "ring on disk", "file", "postgres", "mysql"} {
@@ -63,7 +61,7 @@ func BenchmarkStores(b *testing.B) {
 			}
 			return append(db.pids(), os.Getpid())
 		}
-		pids := func() []int { return append(agents.pids(), others()...) }
+		pids := func() []int { return append(agents.PIDs(), others()...) }
 		read := peerCase{name: "read, " + place, to: "read, ring", agents: agents, pids: pids, run: agents.http("GET", "home", 0)}
 		write := peerCase{name: "write, " + place, to: "write, ring", agents: agents, pids: pids, run: agents.http("PUT", "home", 0)}
 		if db != nil {
@@ -71,21 +69,21 @@ func BenchmarkStores(b *testing.B) {
 			saves := db.saves(b, agents.procs[0])
 			writes = append(writes, peerCase{name: write.to, pids: others, run: db.run(saves)},
 				peerCase{name: "statement behind net/http, " + place, to: write.to, pids: others, run: db.run(behindHTTP(b, saves))})
-			if program := os.Getenv("AGAINST"); program != "" {
+			if o.against != "" {
 				store, err := db.Database("earlier")
 				if err != nil {
 					b.Fatal(err)
 				}
-				before := start(program, store)
+				before := start(o.against, store)
 				writes = append(writes, peerCase{
 					name: "before: " + write.name, to: write.to, agents: before,
-					pids: func() []int { return append(before.pids(), others()...) }, run: before.http("PUT", "home", 0),
+					pids: func() []int { return append(before.PIDs(), others()...) }, run: before.http("PUT", "home", 0),
 				})
 			}
 		}
 		reads, writes = append(reads, read), append(writes, write)
 	}
-	publish(b, "stores", compare(b, append(reads, writes...)), versions...)
+	publish(b, "stores", compare(b, o, append(reads, writes...)), versions...)
 }
 
 type database struct {

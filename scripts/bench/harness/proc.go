@@ -1,4 +1,4 @@
-package peers
+package harness
 
 import (
 	"bytes"
@@ -8,14 +8,18 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rondel-project/rondel/internal/agents"
 )
 
 // ticks per second in /proc, on every Linux that Go supports.
 const ticks = 100
 
-// pids returns the process and all its descendants.
-func (p *Process) pids() []int {
-	out := []int{p.PID}
+// PIDs returns the ids of processes and all their descendants.
+func PIDs(procs ...*agents.Process) (out []int) {
+	for _, p := range procs {
+		out = append(out, p.Pid)
+	}
 	for i := 0; i < len(out); i++ {
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", out[i]))
 		if err != nil {
@@ -32,14 +36,6 @@ func (p *Process) pids() []int {
 				}
 			}
 		}
-	}
-	return out
-}
-
-// PIDs returns the ids of processes and their descendants.
-func PIDs(procs []*Process) (out []int) {
-	for _, p := range procs {
-		out = append(out, p.pids()...)
 	}
 	return out
 }

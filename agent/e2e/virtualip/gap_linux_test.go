@@ -2,7 +2,7 @@ package virtualip
 
 import (
 	"cmp"
-	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -13,17 +13,20 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/internal/agents"
-	"github.com/rondel-project/rondel/internal/needtest"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
 // BenchmarkGap measures how long the address does not answer when its holder fails, with
 // virtual_ip and with keepalived in front of the same agents.
 func BenchmarkGap(b *testing.B) {
-	keepalived := needtest.Program(b, "keepalived", "keepalived")
+	keepalived, err := harness.Find("keepalived")
+	if err := errors.Join(err, harness.NeedNamespaces()); err != nil {
+		b.Fatal(err)
+	}
 	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "1"))
 	if err != nil || rounds < 1 {
-		b.Fatal("ROUNDS must be a positive number")
+		b.Fatal("ROUNDS must be at least 1")
 	}
 	const ping = `
 		route "shop" {}
@@ -77,9 +80,9 @@ func (s *site) keepalived(path string, m *machine) {
 		}
 `, program), 0o600))
 	args := []string{"--dont-fork", "--log-console", "--vrrp", "--use-file=" + file, "--pid=" + file + ".pid", "--vrrp_pid=" + file + ".vrrp"}
-	run, err := m.Host.Program(agents.Program{Name: "keepalived", Path: path, Args: args, Log: file + ".log"}).Start()
+	run, err := m.Host.Program(agents.Program{Name: "keepalived", Path: path, Args: args, Log: file + ".log", HasWorkers: true}).Start()
 	s.must(err)
-	s.Cleanup(func() { s.must(run.End(context.Background(), syscall.SIGTERM)) })
+	s.Cleanup(run.Close)
 }
 
 // gap signals the holder, or unplugs it for 0, and returns the longest time between two responses.

@@ -45,7 +45,7 @@ type site struct {
 
 type machine struct {
 	*lan.Host
-	agents.Agent
+	*agents.Agent
 	config string
 }
 
@@ -66,19 +66,16 @@ func newSite(tb testing.TB, n int, options string) *site {
 	s.users = s.Hosts[n]
 	for i, h := range s.Hosts[:n] {
 		name := fmt.Sprint("web", i+1)
-		base := filepath.Join(dir, name)
-		m := &machine{Host: h, config: base + ".hcl"}
-		s.must(os.WriteFile(m.config, fmt.Appendf(nil, `
-			node_name = %q
-			data_dir = %q
+		a, err := agents.NewOn(h, name, program, dir, fmt.Sprintf(`
 			bind = "0.0.0.0"
 			secret = "c2l4dGVlbiBvciBtb3JlIHJhbmRvbSBieXRlcyBoZXJl"
 			bootstrap_expect = %d
 			retry_join = ["10.0.0.11", "10.0.0.12"]
 			proxy { http = ":80" }
 			service "shop" { port = 8080 }
-			%s`, name, base, n, options), 0o600))
-		m.Agent.Program = h.Program(agents.Program{Name: name, Path: program, Args: []string{"agent", "-config-file=" + m.config}, Log: base + ".log"})
+			%s`, n, options))
+		s.must(err)
+		m := &machine{Host: h, Agent: a, config: filepath.Join(dir, name+".hcl")}
 		tb.Cleanup(func() {
 			m.Close()
 			if tb.Failed() {
@@ -146,17 +143,11 @@ func fetch(c *http.Client, method, url, body string) (string, error) {
 // start starts the agents that do not run, and waits until all are healthy.
 func (s *site) start() {
 	s.Helper()
+	var cluster agents.Cluster
 	for _, m := range s.machines {
-		if !m.Alive() {
-			s.must(m.Start())
-		}
+		cluster = append(cluster, m.Agent)
 	}
-	for _, m := range s.machines {
-		s.until(func() error {
-			_, err := fetch(&http.Client{Transport: &http.Transport{DialContext: m.Dial, DisableKeepAlives: true}}, "GET", "http://127.0.0.1:8700/v1/health/agent", "")
-			return err
-		})
-	}
+	s.must(cluster.Start(s.Context()))
 }
 
 func (s *site) until(done func() error) {

@@ -80,17 +80,25 @@ sim: ## simulate SEEDS (default 2000) clusters with faults, starting with SEED (
 mutations: ## break the protocol's rules one by one; SEEDS simulated clusters must notice each
 	$(GO) test ./agent/store/replicate/sim -count=1 -timeout 4h -run TestMutations -mutate=$(SEEDS) -v
 
-bench: ## run the benchmarks that match BENCH (default: all)
-	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...
+# These benchmarks have targets of their own.
+LONG_BENCHMARKS := Peers|PeersAgent|Growth|Memory|Redis|Stores|Commands|Keys|Gap
+
+# With CI=true, a benchmark that lacks something fails instead of being skipped.
+bench: ## run the Go benchmarks that match BENCH (default: all) in PKG (default: all), except those with a target of their own
+	@set -o pipefail; CI=true $(GO) test -run '^$$' -bench '$(BENCH)' -skip '^Benchmark($(LONG_BENCHMARKS))$$' -benchmem $(or $(PKG),./...) | \
+		awk '{ print; fflush() } /B\/op/ { ran = 1 } END { if (!ran) print "No benchmark has run. `go test -list Benchmark ./...` lists the names for BENCH, and `make` the other targets." >"/dev/stderr"; exit !ran }'
 
 # With REPORT=website/content/docs/performance.md a benchmark writes its tables into that page, with this command.
 BENCH_COMMAND = BENCH_COMMAND="$(strip make $@ $(foreach v,ROUNDS SECS ONLY PEERS FAULT MODE AGENTS SIZES,$(if $(filter command environment,$(origin $v)),$v='$($v)')))"
 BENCH_FLAGS   = -bin bin/rondel-bench -report='$(REPORT)'
-BENCH_STORE   = $(BENCH_COMMAND) ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(PROFILE)' AGAINST='$(abspath $(AGAINST))' \
+BENCH_STORE   = $(BENCH_COMMAND) ROUNDS=$(ROUNDS) SECS=$(SECS) ONLY='$(ONLY)' PROFILE='$(abspath $(PROFILE))' AGAINST='$(abspath $(AGAINST))' \
 	REPORT='$(abspath $(REPORT))' $(GO) test ./scripts/bench/sessions -vet=off -run '^$$' -benchtime 1x -timeout 1h -bench
 
-.PHONY: bench-build bench-memory bench-page
-bench-build:
+.PHONY: bench-linux bench-build bench-memory bench-page
+bench-linux:
+	@[ "$$(uname -s)" = Linux ] || { echo "The benchmarks need Linux's /proc and network namespaces. Run them on Linux, or in a virtual machine." >&2; exit 1; }
+
+bench-build: bench-linux
 	$(GO) build -buildvcs=false -o bin/rondel-bench .
 
 chaos: bench-build ## cause faults among agents in network namespaces while HTTP and Redis clients write, then replace 20 machines (as root); AGENTS (5), ROUNDS (5, each of 25 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
@@ -105,15 +113,15 @@ chaos-short: ## cause blips, a pause, a broken link and a partition among three 
 bench-page: setup bench-build ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
 	@scripts/setup-chaos.sh
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
-	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(or $(ONLY),.)' -profile='$(PROFILE)' -against='$(AGAINST)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -profile='$(PROFILE)' -against='$(AGAINST)'
 
-bench-sessions: setup ## compare the session API with Redis and two replicas; ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
+bench-sessions: bench-linux setup ## compare the session API with Redis and two replicas; ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
 	$(BENCH_STORE) '^Benchmark($(if $(ONLY),Peers,Peers|Growth))$$'
 
-bench-redis: setup ## compare the Redis port with Redis and two replicas; the same variables
+bench-redis: bench-linux setup ## compare the Redis port with Redis and two replicas; the same variables
 	$(BENCH_STORE) '^BenchmarkRedis$$'
 
-bench-stores: setup ## compare the stores: memory, disk, a directory, PostgreSQL, MariaDB; the same variables
+bench-stores: bench-linux setup ## compare the stores: memory, disk, a directory, PostgreSQL, MariaDB; the same variables
 	$(BENCH_STORE) '^BenchmarkStores$$'
 
 .PHONY: bench-keys soak
@@ -128,20 +136,20 @@ soak: bench-build ## run logins, short-lived keys and an overflowing cache for 2
 bench-move: setup bench-build ## time the import of a million keys from Redis, and their export; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/move $(BENCH_FLAGS)
 
-bench-memory: ## measure the memory of an idle session; REPORT
+bench-memory: bench-linux ## measure the memory of an idle session; REPORT
 	$(BENCH_STORE) '^BenchmarkMemory$$'
 
 bench-proxy: bench-build ## compare Rondel with HAProxy, nginx and Caddy, ROUNDS (5) of SECS (4) per case; ONLY, PEERS, PROFILE, AGAINST, REPORT
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
-	$(BENCH_COMMAND) $(GO) run ./scripts/bench/proxy $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(or $(ONLY),.)' -peers='$(or $(PEERS),.)' -profile='$(PROFILE)' -against='$(AGAINST)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/proxy $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -peers='$(PEERS)' -profile='$(PROFILE)' -against='$(AGAINST)'
 
 bench-failover: bench-build ## show what clients see when an instance is killed, ROUNDS (5) times for each proxy; PEERS, REPORT
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
-	$(BENCH_COMMAND) $(GO) run ./scripts/bench/failover $(BENCH_FLAGS) -rounds=$(ROUNDS) -peers='$(or $(PEERS),.)'
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/failover $(BENCH_FLAGS) -rounds=$(ROUNDS) -peers='$(PEERS)'
 
 .PHONY: bench-virtual-ip
-bench-virtual-ip: setup ## compare the failover of virtual_ip and keepalived (as root); ROUNDS (5), REPORT
-	$(BENCH_COMMAND) ROUNDS=$(ROUNDS) REPORT='$(abspath $(REPORT))' $(GO) test ./agent/e2e/virtualip -v -run '^$$' -bench Gap -benchtime 1x -timeout 1h
+bench-virtual-ip: bench-linux setup ## compare the failover of virtual_ip and keepalived, which must be installed (as root); ROUNDS (5), REPORT
+	$(BENCH_COMMAND) CI=true ROUNDS=$(ROUNDS) REPORT='$(abspath $(REPORT))' $(GO) test ./agent/e2e/virtualip -v -run '^$$' -bench Gap -benchtime 1x -timeout 1h
 
 .PHONY: bench-scale
 bench-scale: bench-build ## grow a cluster to SIZES (25,50,100) agents, kill a tenth and starve all; REPORT, KEEP

@@ -110,7 +110,7 @@ chaos: bench-build ## cause faults among agents in network namespaces while HTTP
 chaos-short: ## cause blips, a pause, a broken link and a partition among three agents, in 90 s (as root); KEEP
 	@$(MAKE) --no-print-directory chaos AGENTS=3 ROUNDS=1 MODE=serve FAULT='^(blip|pause: a follower, 3|broken link: two|partition: a follower)'
 
-bench-page: setup bench-build ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
+bench-page: bench-build setup ## compare a whole page view on 3 and 6 hosts with HAProxy and Redis (as root); ROUNDS (5) of SECS (4) per case; ONLY, PROFILE, AGAINST, REPORT
 	@scripts/setup-chaos.sh
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/page $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -profile='$(PROFILE)' -against='$(AGAINST)'
@@ -125,7 +125,7 @@ bench-stores: bench-linux setup ## compare the stores: memory, disk, a directory
 	$(BENCH_STORE) '^BenchmarkStores$$'
 
 .PHONY: bench-keys soak
-bench-keys: setup bench-build ## compare commands on busy keys, a million keys and large sets with Redis and two replicas; ROUNDS, ONLY, REPORT
+bench-keys: bench-build setup ## compare commands on busy keys, a million keys and large sets with Redis and two replicas; ROUNDS, ONLY, REPORT
 	$(BENCH_STORE) '^Benchmark($(if $(ONLY),Commands,Commands|Keys))$$'
 	$(if $(ONLY),,$(BENCH_COMMAND) $(GO) run ./scripts/bench/capacity $(BENCH_FLAGS))
 
@@ -133,7 +133,7 @@ soak: bench-build ## run logins, short-lived keys and an overflowing cache for 2
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/capacity $(BENCH_FLAGS) -soak=20m
 
 .PHONY: bench-move
-bench-move: setup bench-build ## time the import of a million keys from Redis, and their export; REPORT
+bench-move: bench-build setup ## time the import of a million keys from Redis, and their export; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/move $(BENCH_FLAGS)
 
 bench-memory: bench-linux ## measure the memory of an idle session; REPORT

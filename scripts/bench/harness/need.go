@@ -2,6 +2,7 @@ package harness
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -26,6 +27,9 @@ func Find(name string) (string, error) {
 		if path, err := exec.LookPath(path); err == nil {
 			return path, nil
 		}
+	}
+	if name == "caddy" { // Debian's is older than the one that is measured
+		return "", errors.New("caddy is not installed; run scripts/setup-bench-proxy.sh to build it")
 	}
 	return "", fmt.Errorf("%s is not installed; on Debian: sudo apt-get install %s", name, cmp.Or(packages[name], name))
 }

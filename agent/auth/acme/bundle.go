@@ -102,12 +102,23 @@ func encodeKey(key crypto.PrivateKey) ([]byte, error) {
 // isOwn reports whether there is a bundle, and it is known to be from the configured CA.
 func (m *Manager) isOwn(b *bundle) bool { return b != nil && b.ca == m.ca }
 
-// isBetter reports whether a bundle should replace another. The configured CA counts before the date.
+// isBetter reports whether a bundle should replace another. Its CA counts before its date.
 func (m *Manager) isBetter(b, old *bundle) bool {
-	if m.isOwn(b) != m.isOwn(old) {
-		return m.isOwn(b)
+	if x, y := m.rank(b), m.rank(old); x != y {
+		return x > y
 	}
 	return b.isNewer(old)
+}
+
+// rank is highest for the configured CA. A bundle that names no CA may be the renewal of one that is due.
+func (m *Manager) rank(b *bundle) int {
+	switch {
+	case m.isOwn(b) && time.Now().Before(b.due()):
+		return 2
+	case m.isOwn(b), b.ca == "":
+		return 1
+	}
+	return 0
 }
 
 const accountFile = "account.key"

@@ -21,9 +21,12 @@ const (
 type throttle struct {
 	next  http.RoundTripper
 	until time.Time
+	// failed says that the last request got no response, or one that says nothing about it.
+	failed bool
 }
 
 func (t *throttle) RoundTrip(req *http.Request) (*http.Response, error) {
+	t.failed = true
 	if time.Now().Before(t.until) {
 		return nil, fmt.Errorf("the CA has asked to wait until %s", t.until.UTC().Format(time.RFC3339))
 	}
@@ -31,6 +34,7 @@ func (t *throttle) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.failed = res.StatusCode == http.StatusTooManyRequests || res.StatusCode >= http.StatusInternalServerError
 	if res.StatusCode >= http.StatusBadRequest {
 		t.until = time.Now().Add(retryAfter(res.Header.Get("Retry-After")))
 	}

@@ -48,7 +48,7 @@ type host struct {
 	advice   acme.RenewalInfo // of the CA, for the current certificate
 	adviceAt time.Time        // when to ask for it again
 
-	confirmAt time.Time // when to ask the CA again about a certificate that does not name its CA
+	unconfirmed *bundle // names no CA, and the configured one does not know it
 }
 
 func (m *Manager) keepCurrent(ctx context.Context, name string) {
@@ -69,7 +69,13 @@ func (m *Manager) keepCurrent(ctx context.Context, name string) {
 
 // advance does the next step, and returns the time until the one after it.
 func (h *host) advance(ctx context.Context) time.Duration {
-	old := h.own(ctx)
+	if !h.identify(ctx) {
+		return pollDue
+	}
+	old := h.m.current(h.name)
+	if !h.m.isOwn(old) { // it is served, but counts as missing
+		old = nil
+	}
 	if left := h.untilDue(ctx, old); left > 0 {
 		h.since = time.Time{}
 		return left
@@ -82,8 +88,7 @@ func (h *host) advance(ctx context.Context) time.Duration {
 		if h.m.isOwn(b) {
 			h.install(b)
 		} else {
-			h.m.install(h.name, b) // the CA has yet to confirm it
-			h.confirmAt = time.Time{}
+			h.m.install(h.name, b) // an order may have to follow at once
 		}
 		return 0
 	}
@@ -111,21 +116,22 @@ func (h *host) advance(ctx context.Context) time.Duration {
 	return 0
 }
 
-// own returns the host's certificate if it is from the configured CA, or else nil. For one that does not name its CA
-// it asks for renewal information, which a CA has only for its own certificates. A CA without that issues a new one.
-func (h *host) own(ctx context.Context) *bundle {
+// identify finds out whether a certificate that does not name its CA is from the configured one. It asks for renewal
+// information, which a CA has only for its own. It reports false if the CA has failed and there is time to ask again.
+func (h *host) identify(ctx context.Context) bool {
 	b := h.m.current(h.name)
-	if b != nil && b.ca == "" && !time.Now().Before(h.confirmAt) {
-		h.confirmAt = time.Now().Add(pollDue)
-		if advice, err := h.client.GetRenewalInfo(ctx, b.cert.Leaf); err == nil && advice.HasWindow() {
-			b = b.issuedBy(h.m.ca)
-			h.m.install(h.name, b)
-		}
+	if b == nil || b.ca != "" || b == h.unconfirmed {
+		return true
 	}
-	if !h.m.isOwn(b) {
-		return nil
+	switch advice, err := h.client.GetRenewalInfo(ctx, b.cert.Leaf); {
+	case err == nil && advice.HasWindow():
+		h.m.install(h.name, b.issuedBy(h.m.ca))
+	case h.throttle.failed && !errors.Is(err, acme.ErrUnsupported) && time.Now().Before(b.due()):
+		return false
+	default:
+		h.unconfirmed = b
 	}
-	return b
+	return true
 }
 
 // withoutKey returns the text of an error without the path of the directory, where some CAs have an API key.
@@ -180,8 +186,7 @@ func (h *host) takeTurn(ctx context.Context, old *bundle) bool {
 	return !taken
 }
 
-// betterOfPeers returns the best unexpired certificate of the other agents if it is better than this one's. It
-// ignores those of other CAs, since agents are reconfigured one after the other.
+// betterOfPeers returns the best unexpired certificate of the other agents if it is better than this one's.
 func (h *host) betterOfPeers(ctx context.Context) (better *bundle) {
 	if h.m.opt.Peers == nil {
 		return nil
@@ -193,7 +198,6 @@ func (h *host) betterOfPeers(ctx context.Context) (better *bundle) {
 		switch b, err := parseBundle(text, h.name); {
 		case err != nil:
 			h.log.Warn("certificate of another agent is invalid", "error", err)
-		case b.ca != "" && !h.m.isOwn(b):
 		case time.Now().Before(b.cert.Leaf.NotAfter) && (old == nil || h.m.isBetter(b, old)):
 			better, old = b, b
 		}

@@ -36,6 +36,7 @@ type mockCA struct {
 	limited                    string        // a host that gets 429 for a day at a time
 	revoked                    int           // the first certificates, for which it advises a renewal
 	noAdvice, knowsNone        bool          // it has no renewal information: at all, or for any certificate
+	adviceFails                int           // the first requests for that get 503
 	directory                  string        // "": https://ca.test/
 
 	t      *testing.T
@@ -106,6 +107,10 @@ func (ca *mockCA) RoundTrip(r *http.Request) (*http.Response, error) {
 		err := pem.Encode(w, &pem.Block{Type: "CERTIFICATE", Bytes: ca.orders[n].cert})
 		return w.Result(), err
 	case "advice":
+		if ca.adviceFails--; ca.adviceFails >= 0 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			break
+		}
 		if ca.knowsNone {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusNotFound)
@@ -281,7 +286,7 @@ func FuzzRetryAfter(f *testing.F) {
 }
 
 // Agents change to another CA one after the other.
-func TestManager_copiesNothingOfAnotherCA(t *testing.T) {
+func TestManager_servesAnotherCAsCertificateOnlyUntilItHasItsOwn(t *testing.T) {
 	for _, ordererFirst := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			staging, production := &mockCA{life: week}, &mockCA{life: week, directory: "https://production.test/"}
@@ -289,13 +294,19 @@ func TestManager_copiesNothingOfAnotherCA(t *testing.T) {
 			staging.ordersAfter(time.Second, 1, former)
 			a, b := &peer{other: former, orderer: ordererFirst}, &peer{orderer: !ordererFirst}
 			first := run(t, production.manager(t, Options{Peers: a}))
-			if time.Sleep(30 * time.Second); bytes.Equal(first.Bundle("shop.test"), former.Bundle("shop.test")) {
-				t.Error("it has copied the other CA's certificate")
+			if time.Sleep(30 * time.Second); first.Bundle("shop.test") == nil || first.IsOfAnotherCA("shop.test") == ordererFirst {
+				t.Errorf("the first agent orders: %v, and serves none or the wrong one", ordererFirst)
 			}
 			b.other = first
-			second := production.manager(t, Options{Peers: b})
+			second := production.manager(t, Options{Peers: b, Previous: former})
+			if second.Bundle("shop.test") == nil {
+				t.Error("a reload has dropped the certificate")
+			}
 			a.replace(second)
 			production.ordersAfter(time.Minute, 1, first, run(t, second))
+			if first.IsOfAnotherCA("shop.test") || second.IsOfAnotherCA("shop.test") {
+				t.Error("an agent stays with the other CA")
+			}
 		})
 	}
 }
@@ -306,9 +317,11 @@ func TestManager_asksTheCAAboutACertificateThatNamesNone(t *testing.T) {
 		ca     *mockCA
 		orders int
 	}{
-		"its own":                {&mockCA{life: week}, 0},
-		"another CA's":           {&mockCA{life: week, knowsNone: true}, 1},
-		"no renewal information": {&mockCA{life: week, noAdvice: true, directory: "https://plain.test/"}, 1},
+		"its own":                 {&mockCA{life: week}, 0},
+		"its own, after 503":      {&mockCA{life: week, adviceFails: 5}, 0},
+		"another CA's, after 503": {&mockCA{life: week, adviceFails: 5, knowsNone: true}, 1},
+		"another CA's":            {&mockCA{life: week, knowsNone: true}, 1},
+		"no renewal information":  {&mockCA{life: week, noAdvice: true, directory: "https://plain.test/"}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -324,7 +337,7 @@ func TestManager_asksTheCAAboutACertificateThatNamesNone(t *testing.T) {
 				if !m.IsOfAnotherCA("shop.test") {
 					t.Error("it counts as the CA's own before that has confirmed it")
 				}
-				c.ca.ordersAfter(time.Minute, c.orders, run(t, m))
+				c.ca.ordersAfter(10*time.Minute, c.orders, run(t, m))
 				if kept := bytes.HasPrefix(m.Bundle("shop.test"), stored); kept != (c.orders == 0) {
 					t.Errorf("it is kept: %v", kept)
 				}

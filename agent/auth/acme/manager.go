@@ -113,9 +113,6 @@ func (m *Manager) takeOver(old *Manager) {
 	old.responses.mu.Lock()
 	maps.Copy(m.responses.received, old.responses.received)
 	old.responses.mu.Unlock()
-	if old.opt.Directory != m.opt.Directory {
-		return
-	}
 	old.changing.Lock()
 	defer old.changing.Unlock()
 	maps.Copy(m.unsaved, old.unsaved)

@@ -187,8 +187,13 @@ func TestAgents_changeTheirCAOneAfterTheOther(t *testing.T) {
 		}
 	}
 	for _, n := range []*agenttest.Local{one, two} {
-		if bytes.Equal(awaitShown(t, n), former) {
-			t.Error("an agent shows the former CA's certificate")
+		for deadline := time.Now().Add(4 * time.Minute); bytes.Equal(shownCertificate(t, n), former); time.Sleep(50 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatal("an agent shows the former CA's certificate")
+			}
+		}
+		if shownCertificate(t, n) == nil {
+			t.Error("an agent shows no certificate")
 		}
 		for _, line := range n.Frontend.Certificates() {
 			if !strings.Contains(line, "issued by CN=Pebble") || strings.Contains(line, "not confirmed") {

@@ -130,8 +130,11 @@ func (n *Network) chooseAdvertise(l *loader, j Join) {
 	}
 	candidates := reachable(addresses)
 	if usable := slices.DeleteFunc(slices.Clone(addresses), func(a HostAddress) bool { return !a.Addr.IsGlobalUnicast() }); len(usable) > 1 {
-		if addr, ok := l.host.addressToward(usable, slices.Concat(j.Retry, j.Once)); ok {
+		joins := slices.Concat(j.Retry, j.Once)
+		if addr, ok := l.host.addressToward(usable, joins); ok {
 			candidates = []HostAddress{{Addr: addr}}
+		} else if len(joins) > 0 && len(candidates) == 1 {
+			l.warn("advertise", candidates[0].Addr, "is a guess, since no address to join has a route or a name that resolves; set it if the others cannot reach that")
 		}
 	}
 	switch {

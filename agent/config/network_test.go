@@ -170,6 +170,10 @@ func TestLoad_advertiseFollowsTheRouteToTheOthers(t *testing.T) {
 			t.Errorf("%s: %s, and gossip at %s: %v; want %s", join, n.Advertise, n.Gossip, err, want)
 		}
 	}
+	unresolved := []Setting{{"data_dir", "/nonexistent/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"retry_join", "unknown", "-retry-join"}}
+	if out, err := Load(Options{Host: machine("eth0=203.0.113.5", "docker0=172.17.0.1"), Flags: unresolved}); !strings.Contains(fmt.Sprint(out.Warnings), "is a guess") {
+		t.Errorf("without DNS: %v, %v", out.Warnings, err)
+	}
 	if from := source(netip.MustParseAddr("127.0.0.1")); !from.IsLoopback() {
 		t.Errorf("this machine reaches itself from %s", from)
 	}

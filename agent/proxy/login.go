@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"maps"
@@ -19,6 +20,9 @@ import (
 
 // alias is a route with one of the paths that it protects.
 type alias = route.Alias[*routeEntry]
+
+// maxLogins bounds the questions that one request causes at the servers of forward_auth.
+const maxLogins = 24
 
 func (x *exchange) logIn() verdict {
 	if !x.snap.hasLogins {
@@ -87,6 +91,8 @@ func (x *exchange) logInAt(a alias) (v verdict) {
 	switch {
 	case slices.Contains(x.logins, a):
 		return proceed
+	case len(x.logins) >= maxLogins:
+		return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusBadRequest, Text: "this path can be read in too many ways"})
 	case a.Path == "":
 		v = x.checkPassword(a.Route)
 	default:
@@ -118,7 +124,9 @@ func (x *exchange) askAbout(rt *routeEntry, path string) verdict {
 	if x.Request.Query != nil {
 		uri += "?" + string(x.Request.Query)
 	}
-	d, err := x.p.loginServers.Ask(&rt.ForwardAuth, login.Question{Request: x.Request, Origin: x.Origin, URI: uri, Cookies: x.Cookies})
+	d, err := x.p.loginServers.Ask(&rt.ForwardAuth, login.Question{
+		Request: x.Request, Origin: x.Origin, Host: x.hostForServer(), URI: uri, Cookies: x.Cookies, Renewed: x.LoginCookies,
+	})
 	if err != nil {
 		return x.failLogin(rt, "the server of forward_auth has failed", err)
 	}
@@ -132,6 +140,18 @@ func (x *exchange) askAbout(rt *routeEntry, path string) verdict {
 		return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusFound, Text: "this path needs a login", Location: location})
 	}
 	return x.finish(accesslog.EndForbidden, *d.Rejection)
+}
+
+// hostForServer returns the host that the application gets, unless that is none or leads to another route. A trusted
+// proxy may have passed on the client's X-Forwarded-Host, and the server would apply the rules of another site.
+func (x *exchange) hostForServer() string {
+	q := x.Request
+	forwarded := x.Origin.AppendHost(nil, q)
+	other := x.snap.Match(forwarded, q.Path)
+	if bytes.ContainsAny(forwarded, ", \t/\\?#@") || other != nil && other != x.snap.Match(q.Host, q.Path) {
+		return string(q.Host)
+	}
+	return string(forwarded)
 }
 
 func (x *exchange) addIdentity(h http.Header) {

@@ -10,12 +10,15 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -184,17 +187,73 @@ func TestForwardAuth_asksAboutEachPathThatIsServed(t *testing.T) {
 func TestForwardAuth_asksNothingAboutAnIndexOrACompressedCopy(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	writeFiles(t, root, "/index.html", "/app.js", "/app.js.gz", "/about.html")
-	server := startLoginServer(t, func(path string) bool { return slices.Contains([]string{"/", "/app.js", "/about", "/login"}, path) })
+	writeFiles(t, root, "/index.html", "/app.js", "/app.js.gz", "/about.html", "/page.html", "/file.html")
+	server := startLoginServer(t, func(path string) bool {
+		return slices.Contains([]string{"/", "/app.js", "/about", "/about.html", "/login", "/page", "/file.html"}, path)
+	})
 	site := func(root string) route.Config {
 		return siteWith(root, map[string]func(*route.Route){"/": func(r *route.Route) { r.ForwardAuth.URL, r.Files.Fallback = server, "/index.html" }})
 	}
 	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
 	owner := startRig(t, setup{cfg: site(root), apps: apps})
 	owner.wantAll(t, map[string]string{"/": "200 file /index.html", "/about": "200 file /about.html"})
+	owner.wantAll(t, map[string]string{"/page": "401", "/page.html": "401", "/file": "401", "/file.html": "401"}) // a page has two names
 	for _, r := range []*rig{owner, startAsker(t, site(t.TempDir()), apps, holder{Proxy: owner.Proxy})} {
 		r.wantAll(t, map[string]string{"/app.js|Accept-Encoding: gzip": "200 file /app.js.gz", "/login" + navigation: "200 file /index.html", "/app.js.gz": "401"})
 	}
+}
+
+func TestForwardAuth_presentsARenewedLoginInLaterQuestions(t *testing.T) {
+	t.Parallel()
+	var renewals atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		switch cookies := q.Header.Get("Cookie"); {
+		case cookies == "a=b; login=old; part=old" && renewals.Add(1) == 1:
+			w.Header().Add("Set-Cookie", "login=new; Path=/; HttpOnly")
+			w.Header().Add("Set-Cookie", "part=; Max-Age=0")
+		case cookies != "a=b; login=new":
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	t.Cleanup(server.Close)
+	cfg := siteWith(t.TempDir(), map[string]func(*route.Route){"/": func(r *route.Route) { r.ForwardAuth.URL = server.URL }})
+	startRig(t, setup{cfg: cfg, apps: newWebSite(t).apps}).wantAll(t, map[string]string{"/index.php/a|Cookie: a=b; login=old; part=old": "200 app"})
+}
+
+func TestForwardAuth_letsNoClientChooseAnotherSite(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if q.Header.Get("X-Forwarded-Host") == "x" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	t.Cleanup(server.Close)
+	cfg := siteWith(t.TempDir(), map[string]func(*route.Route){
+		"/":      func(r *route.Route) { r.ForwardAuth.URL = server.URL },
+		"/admin": func(r *route.Route) { r.Host, r.ForwardAuth.URL = "x", server.URL },
+	})
+	startRig(t, setup{cfg: cfg, apps: newWebSite(t).apps}).wantAll(t, map[string]string{
+		"/a|X-Forwarded-Host: public.test": "200 app", "/admin|X-Forwarded-Host: public.test": "401",
+		"/a|X-Forwarded-Host: x/public?": "401", "/a|X-Forwarded-Host: public.test, x": "401",
+	})
+}
+
+func TestBasicAuth_limitsGuessesAtALinkOfAnotherAgent(t *testing.T) {
+	t.Parallel()
+	root, users := t.TempDir(), t.TempDir()+"/users"
+	writeFiles(t, root, "/admin/r.txt")
+	noErrors(t, os.Symlink("admin/r.txt", root+"/r.txt"), os.WriteFile(users, []byte("ann:{PLAIN}secret\n"), 0o600))
+	site := func(root string) route.Config {
+		return siteWith(root, map[string]func(*route.Route){"/admin": func(r *route.Route) {
+			r.Files.Root, r.BasicAuth.File = root, users
+			r.RateLimit = route.RateLimit{Requests: 2, Per: 24 * time.Hour}
+		}})
+	}
+	apps := newWebSite(t).apps
+	asker := startAsker(t, site(t.TempDir()), apps, holder{Proxy: startRig(t, setup{cfg: site(root), apps: apps}).Proxy})
+	asker.wantAll(t, map[string]string{"/r.txt" + basic("ann:secret"): "200 file"})
+	asker.wantAll(t, map[string]string{"/r.txt" + basic("ann:first"): "401"})
+	asker.wantAll(t, map[string]string{"/r.txt" + basic("ann:second"): "429"})
 }
 
 func TestForwardAuth_replacesAuthorizationOnlyBehindIt(t *testing.T) {
@@ -246,6 +305,11 @@ func TestLogins_skipPreflightsAndNetworks(t *testing.T) {
 		c.expect("OPTIONS /both/x"+preflight, "401 *")
 		c.expect("GET /denied/x"+office, "403 *")
 	})
+	var q http1.Request
+	noErrors(t, q.Parse([]byte("OPTIONS / HTTP/1.1\r\nHost: x\r\nContent-Length: 2"+strings.ReplaceAll(preflight, "|", "\r\n")+"\r\n\r\n")))
+	if header.IsPreflight(&q) {
+		t.Error("a request with a body counts as a preflight")
+	}
 }
 
 func TestBasicAuth_routesShareTheirFile(t *testing.T) {

@@ -25,7 +25,7 @@ func (x *exchange) applyAll(rule func(*exchange, *routeEntry) verdict) verdict {
 // Those may also be of routes that it has passed. It may wait.
 func (x *exchange) pass(routes []*routeEntry, aliases []alias) verdict {
 	x.aliases = append(x.aliases, aliases...)
-	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.rateLimitBy, x.logInBy, x.rejectBy} {
+	for _, rule := range []func(*routeEntry) verdict{x.allowBy, x.limitOnce, x.logInBy, x.rejectBy} {
 		for _, rt := range routes {
 			if v := rule(rt); v != proceed {
 				return v
@@ -37,6 +37,14 @@ func (x *exchange) pass(routes []*routeEntry, aliases []alias) verdict {
 		return proceed
 	}
 	return x.applyAll((*exchange).askServer)
+}
+
+// limitOnce applies a route's rate limit, unless it has counted the request before a login or as a guard.
+func (x *exchange) limitOnce(rt *routeEntry) verdict {
+	if x.hasPassed(rt) || slices.ContainsFunc(x.logins, func(a alias) bool { return a.Route == rt }) {
+		return proceed
+	}
+	return x.rateLimitBy(rt)
 }
 
 func (x *exchange) hasPassed(rt *routeEntry) bool { return rt == x.rt || slices.Contains(x.guards, rt) }

@@ -128,7 +128,7 @@ func (x *exchange) serveFallback() verdict {
 // serveFirst answers with the first of the files that exists, here or else at another member.
 func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdict {
 	x.UsedDisk = true
-	rules := fileRules{x: x, names: names}
+	rules := fileRules{x: x, name: names[0]}
 	f, name, err := x.openFile(names, askOthers, rules.permit)
 	if needs, ok := errors.AsType[files.LoginsError](err); ok {
 		before := len(x.logins)

@@ -74,18 +74,29 @@ func (r *fileRules) logInFor(needs []files.Login) verdict {
 	for _, need := range needs {
 		path, err := url.PathUnescape(need.Path)
 		a := alias{Route: x.snap.routeNamed(need.Route), Path: path}
-		switch {
-		case err != nil, a.Route == nil, path == "" && a.Route.BasicAuth.File == "", path != "" && a.Route.ForwardAuth.URL == "":
-		case slices.Contains(x.logins, a):
-		case r.isDecided(a) && x.needsServer(a.Route):
+		if err != nil || !exists(a) || slices.Contains(x.logins, a) {
+			continue
+		}
+		if r.isDecided(a) && x.needsServer(a.Route) {
 			x.logins = append(x.logins, a)
-		default:
-			if v := x.logInAt(a); v != proceed {
-				return v
-			}
+			continue
+		}
+		if v := x.limitOnce(a.Route); v != proceed {
+			return v
+		}
+		if v := x.logInAt(a); v != proceed {
+			return v
 		}
 	}
 	return proceed
+}
+
+// exists reports whether this agent has the route, with the kind of login that logInAt would use.
+func exists(a alias) bool {
+	if a.Path == "" {
+		return a.Route != nil && a.Route.BasicAuth.File != ""
+	}
+	return a.Route != nil && a.Route.ForwardAuth.URL != ""
 }
 
 // patienceForFiles returns how long a request waits for members that may have nothing to do with it.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"net/http"
 	"os"
@@ -8,12 +9,13 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // fileRules finds the rules for the file that a request really opens.
 type fileRules struct {
 	x        *exchange
-	names    []string // of which the request asks for one
+	name     string // that the request asks for
 	hidden   bool
 	rejecter *routeEntry
 	others   []*routeEntry // of the file's other paths, which the request has yet to pass
@@ -45,13 +47,14 @@ func (r *fileRules) permit(p files.Place) bool {
 }
 
 // isDecided reports whether the request has passed a route, and the path is only that of its file. The server has
-// decided about "/" or "/app.js", and its rules may not know "/index.html" or "/app.js.gz".
+// decided about "/" or "/app.js", and its rules may not know "/index.html", "/index" or "/app.js.gz".
 func (r *fileRules) isDecided(a alias) bool {
 	mount := ""
 	if r.x.rt.StripPrefix {
 		mount = r.x.prefix
 	}
-	return r.x.hasPassed(a.Route) && slices.ContainsFunc(r.names, func(name string) bool { return files.IsSentAs(mount+name, a.Path) })
+	isPageOfIndex := mount+r.name == a.Path+".html" && !bytes.HasSuffix(route.CleanPath(r.x.Path), []byte(".html")) // or of the fallback
+	return r.x.hasPassed(a.Route) && (files.IsSentAs(mount+r.name, a.Path) || isPageOfIndex)
 }
 
 // apply answers a request that may not have the file, since the application might serve it too. err is

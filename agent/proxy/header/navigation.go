@@ -35,7 +35,10 @@ func IsForPage(q *http1.Request) bool {
 	return NavigationOf(q) == Navigates && slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodPost}, string(q.Method))
 }
 
-// IsPreflight reports whether a request is a preflight of CORS.
+// IsPreflight reports whether a request is a preflight of CORS. Those have no body.
 func IsPreflight(q *http1.Request) bool {
+	if q.Framing != http1.NoBody || q.UpgradeAsk {
+		return false
+	}
 	return string(q.Method) == http.MethodOptions && len(q.Value("origin")) > 0 && len(q.Value("access-control-request-method")) > 0
 }

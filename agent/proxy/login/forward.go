@@ -44,10 +44,13 @@ func (s Servers) Close() { s.transport.CloseIdleConnections() }
 type Question struct {
 	Request *http1.Request
 	Origin  header.Origin
+	Host    string
 	// URI is the cleaned path that is protected, with the query. The server may have rules for paths.
 	URI string
 	// Cookies are the names of the proxy's own, which the server does not get.
 	Cookies []string
+	// Renewed has the Decision.Cookies of the request's earlier questions. A renewal may have spent the client's token.
+	Renewed []byte
 }
 
 // Decision is a server's response.
@@ -147,14 +150,31 @@ func (q Question) headers(o *route.ForwardAuth) http.Header {
 	if q.Origin.HTTPS {
 		scheme = "https"
 	}
-	hosts := string(q.Origin.AppendHost(nil, r)) // as the application gets it
-	host, _, _ := strings.Cut(hosts, ",")
+	for line := range strings.Lines(string(q.Renewed)) {
+		if c, err := http.ParseSetCookie(strings.TrimSpace(strings.TrimPrefix(line, "Set-Cookie:"))); err == nil {
+			replaceCookie(h, c)
+		}
+	}
 	for name, value := range map[string]string{
-		"X-Forwarded-Method": string(r.Method), "X-Forwarded-Proto": scheme, "X-Forwarded-Host": hosts, "X-Forwarded-Uri": q.URI,
+		"X-Forwarded-Method": string(r.Method), "X-Forwarded-Proto": scheme, "X-Forwarded-Host": q.Host, "X-Forwarded-Uri": q.URI,
 		"X-Forwarded-For": string(q.Origin.Client), "X-Real-IP": string(q.Origin.Client),
-		"X-Original-Method": string(r.Method), "X-Original-URL": (&url.URL{Scheme: scheme, Host: host}).String() + q.URI,
+		"X-Original-Method": string(r.Method), "X-Original-URL": (&url.URL{Scheme: scheme, Host: q.Host}).String() + q.URI,
 	} {
 		h.Set(name, value)
 	}
 	return h
+}
+
+// replaceCookie changes a request's cookies as a browser would that has received c.
+func replaceCookie(h http.Header, c *http.Cookie) {
+	var pairs []string
+	for pair := range strings.SplitSeq(strings.Join(h.Values("Cookie"), ";"), ";") {
+		if pair = strings.TrimSpace(pair); pair != "" && !strings.HasPrefix(pair, c.Name+"=") {
+			pairs = append(pairs, pair)
+		}
+	}
+	if c.MaxAge > 0 || c.MaxAge == 0 && (c.Expires.IsZero() || c.Expires.After(time.Now())) {
+		pairs = append(pairs, (&http.Cookie{Name: c.Name, Value: c.Value, Quoted: c.Quoted}).String())
+	}
+	h.Set("Cookie", strings.Join(pairs, "; "))
 }

@@ -122,7 +122,7 @@ func (t *Table[T]) PassesFileRules(host []byte, mount, name string, passes func(
 	}
 	failsAsPage := func(name string) bool { // "/about.html" may be the page "/about"
 		page, ok := strings.CutSuffix(name, ".html")
-		return ok && t.triesHTML && fails(page, nil)
+		return ok && t.triesHTML && fails(page, owner)
 	}
 	for original := range Originals(name) {
 		if fails(original, owner) || failsAsPage(original) {

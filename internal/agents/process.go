@@ -128,7 +128,7 @@ func (p *Process) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), workersLimit)
 	defer cancel()
 	if p.End(ctx, p.lastSignal()) != nil {
-		_ = p.Kill() // it may have ended meanwhile
+		_ = killGroup(p.Process) // it may have ended meanwhile
 		<-p.ended
 	}
 }

@@ -2,6 +2,11 @@
 
 package agents
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
 func attributes(syscall.Signal) *syscall.SysProcAttr { return nil }
+
+func killGroup(p *os.Process) error { return p.Kill() }

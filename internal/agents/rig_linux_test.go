@@ -155,3 +155,23 @@ func TestGroupClose_leavesNoWorkerAndNoFile(t *testing.T) {
 		}
 	}
 }
+
+func TestProcessClose_killsTheWorkersOfAStuckProgram(t *testing.T) {
+	t.Parallel()
+	master := shell(`trap '' TERM; sleep 600 & echo $!; wait`)
+	master.HasWorkers = true
+	p, err := newGroup(t).Start(master)
+	must(t, err)
+	var worker int
+	must(t, Await(t.Context(), StartLimit, func(context.Context) error {
+		_, err := fmt.Sscan(p.Tail(1), &worker)
+		return err
+	}, p))
+	p.Close()
+	must(t, Await(t.Context(), StartLimit, func(context.Context) error {
+		if command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", worker)); len(command) > 0 { // a zombie has none
+			return errors.New("the worker runs on")
+		}
+		return nil
+	}))
+}

@@ -78,9 +78,10 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	continued := len(all) > 0
+	continued, selected := len(all) > 0, 0
 	for _, m := range modes() {
 		list := s.faultsOf(m)
+		selected += len(list)
 		for i := 0; len(list) > 0; i++ {
 			// A new cluster each time: after a failure the old one may be in a state
 			// that the next fault does not expect.
@@ -94,7 +95,7 @@ func chaos(ctx context.Context, s settings) (kept bool, err error) {
 			list = list[done:]
 		}
 	}
-	if len(all) == 0 {
+	if selected == 0 {
 		return false, errors.New("no mode has that name, or no fault that is possible with so many agents")
 	}
 	text := summary(all)

@@ -164,6 +164,9 @@ func (c *peerCase) measure(b *testing.B, d time.Duration) peerResult {
 	busy, cpu, own, began := machineBusy(b), cpuOf(b, c.pids()), cpuTime(), time.Now()
 	t := c.run(b, d)
 	took := time.Since(began)
+	if c.agents != nil && len(c.agents.PIDs()) < len(c.agents.Cluster) {
+		b.Fatalf("%s: an agent has exited", c.name)
+	}
 	cpu = cpuOf(b, c.pids()) - cpu
 	others := machineBusy(b) - busy - cpu
 	if !slices.Contains(c.pids(), os.Getpid()) {

@@ -38,9 +38,12 @@ demo: build ## build, then run three agents and a shop on this machine
 setup: ## download the modules; as root on Debian, install the programs that tests use
 	@scripts/setup.sh
 
+space := $() $()
+RUN    = $(if $(TESTS),-run '^($(subst $(space),|,$(strip $(TESTS))))$$')
+
 # Go's cache of results misses changes to the programs that tests build themselves.
-test: setup ## run the tests of PKG (default: all), among them 60 simulated clusters
-	@GO="$(GO)" scripts/test.sh -vet=off -count=1 -timeout 10m $(or $(PKG),./...)
+test: setup ## run the tests of PKG (default: all), among them 60 simulated clusters; TESTS, as in "TestA TestB"
+	@GO="$(GO)" scripts/test.sh -vet=off -count=1 -timeout 10m $(RUN) $(or $(PKG),./...)
 
 # The race detector needs minutes for these tests and cannot find anything in them:
 # they have one goroutine, or differ from others only in what fails. In Start_atAnotherAddress
@@ -68,7 +71,7 @@ RACED = $(filter-out $(MODULE)/agent/store/replicate $(MODULE)/examples/monitori
 
 # -exec lets the tests that build rondel reuse what `make test` has compiled.
 race: setup ## run the tests of PKG (default: all) COUNT (1) times with the race detector, except those in UNRACED
-	@CGO_ENABLED=1 GO="$(GO)" scripts/test.sh -race -exec 'env CGO_ENABLED=0' -vet=off -count=$(COUNT) -timeout 60m -skip '^Test($(subst $() ,|,$(strip $(UNRACED))))' $(or $(PKG),$(RACED))
+	@CGO_ENABLED=1 GO="$(GO)" scripts/test.sh -race -exec 'env CGO_ENABLED=0' -vet=off -count=$(COUNT) -timeout 60m -skip '^Test($(subst $(space),|,$(strip $(UNRACED))))' $(RUN) $(or $(PKG),$(RACED))
 
 fuzz: ## run every fuzz test for FUZZTIME (default 10s)
 	@GO="$(GO)" scripts/fuzz.sh $(FUZZTIME)

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Usage: scripts/test.sh ARGUMENTS OF go test
 # Runs tests and shows their progress. At the end it lists those that lack a server or a
-# language (see internal/needtest), with the command that enables them.
+# language (see internal/needtest), with the command that enables them. If SKIPPED names a file,
+# it gets the package and the name of each skipped test.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=v1.13.0 # of gotestsum
@@ -33,4 +34,5 @@ trap 'rm -f "$events"; wait' EXIT
 status=0
 "$tools/gotestsum" --format=standard-quiet --hide-summary=skipped --jsonfile="$events" --raw-command -- "${GO:-go}" test -json "$@" || status=$?
 list_skipped
+[ -z "${SKIPPED:-}" ] || sed -nE 's|.*"Action":"skip","Package":"([^"]*)","Test":"([^"/]*).*|\1 \2|p' "$events" >"$SKIPPED"
 exit "$status"

@@ -7,6 +7,9 @@ import (
 	"testing"
 )
 
+// needs is the message that scripts/test.sh looks for.
+const needs = "needs %s; to get it: %s"
+
 // Program returns the path of a program, or calls [Missing]. The packages are those of Debian
 // that install it, separated by spaces.
 func Program(tb testing.TB, name, packages string) string {
@@ -44,7 +47,7 @@ func Missing(tb testing.TB, what, command string) {
 	if os.Getenv("CI") == "true" {
 		stop = tb.Fatalf
 	}
-	stop("needs %s; to get it: %s", what, command)
+	stop(needs, what, command)
 }
 
 // Find looks for a program in PATH, and then where Debian keeps those of servers.
@@ -65,11 +68,21 @@ func Find(name string) (string, error) {
 	return "", err
 }
 
-// Namespaces calls [Missing] unless the test can create network namespaces.
+// Namespaces stops the test unless it has all of root's privileges, such as that to create network
+// namespaces. For an ordinary user it skips the test even with CI=true: .ci/run then runs it as root.
 func Namespaces(tb testing.TB) {
 	tb.Helper()
+	namespaces(tb, os.Geteuid())
+}
+
+func namespaces(tb testing.TB, user int) {
+	tb.Helper()
+	if user != 0 {
+		tb.Skipf(needs, "root", "sudo make test")
+		return
+	}
 	Program(tb, "ip", "iproute2")
 	if exec.Command("unshare", "--net", "true").Run() != nil {
-		Missing(tb, "root, for network namespaces", "sudo make test")
+		Missing(tb, "network namespaces", "run the tests on Linux; in a container, with --privileged")
 	}
 }

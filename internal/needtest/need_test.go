@@ -3,6 +3,7 @@ package needtest
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -33,6 +34,17 @@ func TestProgram(t *testing.T) {
 		path := Program(r, c.program, "a b")
 		if r.stopped != c.want || filepath.IsAbs(path) != (c.want == "") {
 			t.Errorf("CI=%s, %s: path %q and %q, want %q", c.ci, c.program, path, r.stopped, c.want)
+		}
+	}
+}
+
+func TestNamespaces_inCI(t *testing.T) {
+	t.Setenv("CI", "true")
+	t.Setenv("PATH", "") // without unshare, root cannot create a namespace either
+	for user, want := range map[int]string{1000: "skip: needs root;", 0: "fail: needs network namespaces;"} {
+		r := &recorder{TB: t}
+		if namespaces(r, user); !strings.HasPrefix(r.stopped, want) {
+			t.Errorf("user %d: %q, want %q", user, r.stopped, want)
 		}
 	}
 }

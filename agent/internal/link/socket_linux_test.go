@@ -7,10 +7,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 func TestHoldBack_onlyItsAddresses(t *testing.T) {
 	t.Parallel()
+	needtest.Namespaces(t) // on Linux 7.3 the filter needs CAP_NET_ADMIN
 	var plain net.ListenConfig
 	plain.SetMultipathTCP(false)
 	l, err := plain.Listen(t.Context(), "tcp", ":0")

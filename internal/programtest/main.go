@@ -19,7 +19,8 @@ func run(m interface{ Run() int }, program *string) int {
 	}
 	defer os.RemoveAll(dir)
 	*program = filepath.Join(dir, "rondel")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", *program, "github.com/rondel-project/rondel").CombinedOutput(); err != nil {
+	// Unlike go build, go run keeps the binary in Go's cache, so only the first package's tests link it.
+	if out, err := exec.Command("go", "run", "-buildvcs=false", "-exec=cp", "github.com/rondel-project/rondel", *program).CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build rondel: %v\n%s", err, out)
 		return 1
 	}

@@ -5,7 +5,12 @@ run:
   relative-path-mode: wd
   build-tags: [apps]
 linters:
+  # The standard set, without what `make vet staticcheck` checks in all files.
   default: standard
+  disable: [govet, unused]
+  settings:
+    staticcheck:
+      checks: ["QF*", SA9003, ST1023]
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

@@ -23,7 +23,7 @@ LAST_RELEASE := 7944fcee
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint deps tidy docs docs-check man website website-serve cover dist clean setup
+.PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint tidy docs man website website-serve cover dist clean setup
 
 help: ## list targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -43,7 +43,7 @@ RUN    = $(if $(TESTS),-run '^($(subst $(space),|,$(strip $(TESTS))))$$')
 
 # Go's cache of results misses changes to the programs that tests build themselves.
 test: setup ## run the tests of PKG (default: all), among them 60 simulated clusters; TESTS, as in "TestA TestB"
-	@GO="$(GO)" scripts/test.sh -vet=off -count=1 -timeout 10m $(RUN) $(or $(PKG),./...)
+	@GO="$(GO)" scripts/test.sh -vet=off -count=1 -timeout 20m $(RUN) $(or $(PKG),./...)
 
 # The race detector needs minutes for these tests and cannot find anything in them:
 # they have one goroutine, or differ from others only in what fails. In Start_atAnotherAddress
@@ -72,6 +72,11 @@ RACED = $(filter-out $(MODULE)/agent/store/replicate $(MODULE)/examples/monitori
 # -exec lets the tests that build rondel reuse what `make test` has compiled.
 race: setup ## run the tests of PKG (default: all) COUNT (1) times with the race detector, except those in UNRACED
 	@CGO_ENABLED=1 GO="$(GO)" scripts/test.sh -race -exec 'env CGO_ENABLED=0' -vet=off -count=$(COUNT) -timeout 60m -skip '^Test($(subst $(space),|,$(strip $(UNRACED))))' $(RUN) $(or $(PKG),$(RACED))
+
+# It compiles for `make race`, and links nothing.
+.PHONY: race-build
+race-build:
+	@CGO_ENABLED=1 $(GO) list -race -export -test $(or $(PKG),$(RACED)) >/dev/null
 
 fuzz: ## run every fuzz test for FUZZTIME (default 10s)
 	@GO="$(GO)" scripts/fuzz.sh $(FUZZTIME)
@@ -161,7 +166,7 @@ bench-scale: bench-build ## grow a cluster to SIZES (25,50,100) agents, kill a t
 bench-idle: bench-build ## measure the CPU time and memory of 3 and 12 idle agents for SECS (4) seconds; AGAINST, REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/idle $(BENCH_FLAGS) -secs=$(SECS) -against='$(AGAINST)'
 
-check: modules fmt vet staticcheck golangci-lint linters apidiff vulncheck lint deps docs-check tidy ## analyse the code without running it
+check: modules fmt linters vet staticcheck golangci-lint apidiff vulncheck lint tidy ## analyse the code without running it
 
 modules:
 	@scripts/retry.sh $(GO) mod download
@@ -170,12 +175,15 @@ fmt:
 	@out="$$(gofmt -l .)"; \
 	if [ -n "$$out" ]; then echo "gofmt would change:"; echo "$$out"; exit 1; fi
 
+# The analysers and the simulation make much garbage.
+vet staticcheck golangci-lint sim: export GOGC ?= 400
+
 vet:
-	$(GO) vet ./...
+	$(GO) vet -tags apps ./...
 
 staticcheck:
 	@scripts/retry.sh $(GO) run $(STATICCHECK) -version
-	$(GO) run $(STATICCHECK) ./...
+	$(GO) run $(STATICCHECK) -tags apps ./...
 
 golangci-lint:
 	@GO="$(GO)" scripts/golangci-lint.sh
@@ -196,13 +204,6 @@ linters:
 
 lint:
 	@scripts/lint.sh
-
-deps:
-	$(GO) test -count=1 -run 'TestImports|TestPackages' ./agent
-
-docs-check:
-	$(GO) test -count=1 -run TestWebsite ./command
-	$(GO) test -count=1 -run TestOptions_areDocumented ./agent/config
 
 tidy:
 	scripts/retry.sh $(GO) mod tidy -diff

@@ -1,16 +1,16 @@
 # shellcheck shell=bash
 # Sourced by .ci/run as root. It defines as_user, which runs a command as an ordinary user in a copy
 # of the working tree, because that user may not be allowed to read the original.
-user=rondel-ci home=/var/cache/rondel-ci
+user=rondel-ci home=/var/cache/rondel-ci work=${work:?a temporary folder}
 
 id $user >/dev/null 2>&1 || useradd --system --user-group --no-create-home --home-dir $home $user
 
 # Root and the user share Go's caches through the user's group. With -trimpath, what one has
-# compiled is also valid in the other's folder.
+# compiled is also valid in the other's folder. Debug information would cost a sixth of the compiler's time.
 umask 002
 install -d -m 2770 $home
 chown -R $user: $home
-GOFLAGS="$(go env GOFLAGS) -trimpath" GOPROXY="$(go env GOPROXY)" GOSUMDB="$(go env GOSUMDB)"
+GOFLAGS="$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false" GOPROXY="$(go env GOPROXY)" GOSUMDB="$(go env GOSUMDB)"
 export GOFLAGS GOPROXY GOSUMDB GOCACHE=$home/go-build GOMODCACHE=$home/go-mod
 
 git clone --quiet --no-hardlinks --no-checkout . "$work/tree"

@@ -11,8 +11,13 @@ permissions:
 
 jobs:
   ci:
+    name: ${{ matrix.group }}
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [check, test, suites, race]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     container:
       image: rust:1.95-bookworm # the tests install Debian 12's packages; PHP's type checker needs Rust
       options: --init --privileged --shm-size=1g # tests create network namespaces and mounts
@@ -22,11 +27,22 @@ jobs:
           fetch-depth: 0 # the tests of upgrades build earlier releases
           persist-credentials: false
       - uses: actions/setup-go@v6
+        id: go
         with:
           go-version: "1.26"
           check-latest: true
+          cache: false # .ci/run has its own folder for Go's caches
       - uses: actions/setup-node@v6
         with:
           node-version: 20
-      - run: git config --global --add safe.directory "$PWD"
-      - run: bash .ci/run
+      - uses: actions/cache@v4
+        with:
+          # Go's modules and builds, with the earlier releases; linters and applications; Maven's downloads
+          path: |
+            /var/cache/rondel-ci
+            ~/.cache/rondel
+            /root/.m2/repository
+          key: ${{ matrix.group }}-go${{ steps.go.outputs.go-version }}-${{ github.sha }}
+          restore-keys: ${{ matrix.group }}-go${{ steps.go.outputs.go-version }}-
+      - run: git config --global --add safe.directory '*'
+      - run: bash .ci/run ${{ matrix.group }}

@@ -35,7 +35,9 @@ func TestLinearizable(t *testing.T) {
 			}
 			t.Run(fmt.Sprint(mode, "/", seed), func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) { runSchedule(t, mode, seed) })
+				var h *history
+				synctest.Test(t, func(t *testing.T) { h = runSchedule(t, mode, seed) })
+				h.check(t) // in fake time its limit would never be reached
 			})
 		}
 	}
@@ -48,7 +50,7 @@ const (
 	scheduleClients  = 6
 )
 
-func runSchedule(t *testing.T, mode string, seed uint64) {
+func runSchedule(t *testing.T, mode string, seed uint64) *history {
 	c := agenttest.NewCluster(t, scheduleMembers, append(inMode(mode), agenttest.OnDisk(t.TempDir()))...)
 	h := &history{start: time.Now(), session: map[string]int{}}
 	var ids []string
@@ -102,15 +104,8 @@ func runSchedule(t *testing.T, mode string, seed uint64) {
 			watchOf(t, c, id).copies(3)
 		}
 	}
-	result, _ := porcupine.CheckOperationsVerbose(sessionModel, h.ops, time.Minute)
 	t.Logf("%d operations, %d of unknown outcome; faults: %v", len(h.ops), h.unknown, f.done)
-	switch result {
-	case porcupine.Illegal:
-		t.Errorf("no single copy could have answered like this; schedule %d", seed)
-		h.show(t)
-	case porcupine.Unknown:
-		t.Logf("the check took too long")
-	}
+	return h
 }
 
 // faults is a random schedule of faults.
@@ -276,6 +271,28 @@ func (h *history) do(client int, m *agenttest.Member, id string, dice, value int
 		o.ClientId = 1000 + h.unknown
 	}
 	h.ops = append(h.ops, o)
+}
+
+// check leaves out the writes of unknown outcome whose value nobody has read. They fit at the end of any
+// order, but each doubles the orders that the search may try.
+func (h *history) check(t *testing.T) {
+	read := map[int]bool{}
+	for _, o := range h.ops {
+		if o.Input.(opInput).kind == opRead {
+			read[o.Output.(opOutput).value] = true
+		}
+	}
+	h.ops = slices.DeleteFunc(h.ops, func(o porcupine.Operation) bool {
+		in := o.Input.(opInput)
+		return in.kind == opWrite && o.Output.(opOutput).unknown && !read[in.value]
+	})
+	switch porcupine.CheckOperationsTimeout(sessionModel, h.ops, 3*time.Minute) {
+	case porcupine.Illegal:
+		t.Error("no single copy could have answered like this")
+		h.show(t)
+	case porcupine.Unknown:
+		t.Error("the check has no result in time")
+	}
 }
 
 // show logs the history of each session whose responses no single copy could give.

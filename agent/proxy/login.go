@@ -47,11 +47,11 @@ func (x *exchange) logInBy(rt *routeEntry) verdict {
 }
 
 func (x *exchange) needsPassword(rt *routeEntry) bool {
-	return rt.needsPassword(x.Origin.Client) && !(rt.BasicAuth.SkipPreflight && header.IsPreflight(x.Request))
+	return rt.needsPassword(x.Origin.Client) && (!rt.BasicAuth.SkipPreflight || !header.IsPreflight(x.Request))
 }
 
 func (x *exchange) needsServer(rt *routeEntry) bool {
-	return rt.needsServer(x.Origin.Client) && !(rt.ForwardAuth.SkipPreflight && header.IsPreflight(x.Request))
+	return rt.needsServer(x.Origin.Client) && (!rt.ForwardAuth.SkipPreflight || !header.IsPreflight(x.Request))
 }
 
 func (rt *routeEntry) needsPassword(client []byte) bool {

@@ -66,11 +66,16 @@ func shownCertificate(t *testing.T, n *agenttest.Local) []byte {
 
 func awaitShown(t *testing.T, n *agenttest.Local) []byte {
 	t.Helper()
+	return awaitOther(t, n, nil)
+}
+
+func awaitOther(t *testing.T, n *agenttest.Local, former []byte) []byte {
+	t.Helper()
 	deadline := time.Now().Add(4 * time.Minute) // a failed order is repeated after a minute
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		if raw := shownCertificate(t, n); raw != nil {
+		if raw := shownCertificate(t, n); raw != nil && !bytes.Equal(raw, former) {
 			return raw
 		}
 		if time.Now().After(deadline) {
@@ -187,14 +192,10 @@ func TestAgents_changeTheirCAOneAfterTheOther(t *testing.T) {
 		}
 	}
 	for _, n := range []*agenttest.Local{one, two} {
-		for deadline := time.Now().Add(4 * time.Minute); bytes.Equal(shownCertificate(t, n), former); time.Sleep(50 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("an agent shows the former CA's certificate")
-			}
-		}
 		if shownCertificate(t, n) == nil {
 			t.Error("an agent shows no certificate")
 		}
+		awaitOther(t, n, former)
 		for _, line := range n.Frontend.Certificates() {
 			if !strings.Contains(line, "issued by CN=Pebble") || strings.Contains(line, "not confirmed") {
 				t.Errorf("info says %q", line)

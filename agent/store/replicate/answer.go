@@ -60,8 +60,11 @@ func (o *op) repeats(x *op) bool {
 	return o.req != nil && x.req != nil && o.req.Op != (session.OpID{}) && x.req.Op == o.req.Op && x.req.Body == o.req.Body && x.req.Kind == o.req.Kind
 }
 
-// mayBeCopy reports whether the op is a write that an agent may have sent more than once.
-func (o *op) mayBeCopy() bool { return o.req.AutoOp && (o.call == nil || o.call.from.Num != 0) }
+// mayBeCopy reports whether the op is a write that an agent may have sent more than once. That includes one of
+// this agent that it has sent away before: on a side, a relay may bring it back.
+func (o *op) mayBeCopy() bool {
+	return o.req.AutoOp && (o.call == nil || o.call.from.Num != 0 || o.call.sentTo != 0)
+}
 
 // dependOn must be called if the answer shows a record as it is now.
 func (o *op) dependOn(e *session.Entry) {

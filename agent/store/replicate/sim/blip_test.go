@@ -135,3 +135,27 @@ func TestSim_brokenLinkIsLeftAtBothEnds(t *testing.T) {
 		}
 	}
 }
+
+// V1 on a side: the members that survive a majority of the voters all join one, so histories stay linearizable.
+func TestSim_survivorsWithoutAMajority(t *testing.T) { eachSeed(t, 6, survive) }
+
+// In this seed a relay brings a SET NX back to its own agent, which has answered it meanwhile.
+func TestSim_relayedWriteReturnsToItsAgent(t *testing.T) {
+	t.Parallel()
+	if w := survive(130); len(w.check.broken) > 0 {
+		t.Error(strings.Join(w.check.broken, "\n"))
+	}
+}
+
+func survive(seed uint64) *world {
+	s := withDefaults(seed, 9*time.Second)
+	s.members, s.voters = 5, 3
+	w := newWorld(s)
+	w.run(3*sc + w.between(0, sc))
+	first := w.rng.IntN(s.voters)
+	w.hosts[first].crash(false)
+	w.hosts[(first+1)%s.voters].crash(false)
+	w.run(w.load.end + 3*sc)
+	w.load.redis.check()
+	return w
+}

@@ -115,7 +115,7 @@ func transcripts(t *testing.T) map[string]struct {
 		"services": {map[string]string{
 			"GET /v1/catalog/services": `[{"Name":"shop","Instances":[{"ID":"shop","Name":"shop","Member":"web1","Address":"::1","Port":8080,"Weight":50,"Backup":true,"Health":"passing","Drain":true,"Reason":"new version","DrainUntil":"2026-01-02T03:04:05Z","Tags":["blue"],"InFlight":2,"Queued":3,"Load":0.5},{"ID":"shop","Name":"shop","Member":"web2","Address":"10.0.0.12","Port":8080,"Weight":100,"Health":"passing","NewSessions":25},{"ID":"shop","Name":"shop","Member":"web3","Address":"10.0.0.13","Port":8080,"Weight":100,"Health":"passing","EjectedUntil":"2026-01-02T03:04:05Z","Failures":7}]}]`,
 			"GET /v1/agent/self":       `{"Member":{"Name":"web1"}}`,
-			`PUT /v1/agent/service/register {"ID":"shop","Name":"store","Port":8080,"Checks":[{"HTTP":"/health","Interval":"2s","Method":"GET","Healthy":"200-399","Warning":"429","BodyLimit":65536,"Rise":1,"Fall":1}]}`: ``,
+			`PUT /v1/agent/service/register {"ID":"shop","Name":"store","Port":8080,"Checks":[{"HTTP":"/health","Interval":"2s","Timeout":"10s","Method":"GET","Healthy":"200-399","Warning":"429","BodyLimit":65536,"Rise":1,"Fall":1}]}`: ``,
 			"PUT /v1/agent/service/deregister/shop":                                                      ``,
 			"PUT /v1/agent/service/deregister/nix":                                                       `404 {"Error":"no instance nix is registered here","Code":"not_found"}`,
 			"PUT /v1/agent/service/maintenance/shop?enable=true&reason=disk":                             ``,

@@ -203,7 +203,7 @@ func NewIn(ctx context.Context, env Env, cfg config.Runtime, log hclog.Logger, r
 		Catalog: all, Members: roster, Transport: a.transport, Log: log,
 	})
 	a.Lifecycle = lifecycle.New(lifecycle.Parts{Cluster: a.Cluster, Instances: a.Services, Sessions: a.Sessions}, log)
-	a.together = lifecycle.NewTogether(a.dir.Boot, a.transport, roster.Targets)
+	a.together = lifecycle.NewTogether(a.dir.Boot, a.transport, roster.Targets, a.Sessions.PeerStops)
 	a.hub = pubsub.New(a.transport, roster.Targets, log)
 	a.Sessions.OnEnded(a.hub.KeyEnded)
 	scripts := eval.SharedLibrary(a.transport, roster.Targets, a.executor) // an owner runs scripts without a port, too
@@ -258,7 +258,7 @@ func (a *Agent) addAPI(env Env, cfg config.Runtime, roster *cluster.Roster, log 
 		Doctor: doctor.New(doctor.Options{
 			Config: a.config.Get, Gossip: a.Cluster.Gossip, Transport: a.transport, Verdict: a.Status.Verdict,
 			Instances: a.Services.Services, Certificates: a.Frontend.ShownCertificates,
-			Pending: a.pending.Get, Listeners: a.Frontend.Addrs, Dial: env.Dial,
+			Unsaved: a.Sessions.UnsavedBytes, Pending: a.pending.Get, Listeners: a.Frontend.Addrs, Dial: env.Dial,
 		}),
 		Node: cfg.Node.Name, Hosts: cfg.API.Hosts, MaxSession: int(cfg.Session.MaxSize), Loops: a.loops,
 		Keyring: a.keyring.Keyring, Gate: a.gate, Anonymous: anonymous(cfg), Socket: a.API.Socket, Page: ui.Handler(roster.APIs),

@@ -18,7 +18,8 @@ import (
 // The parts stop in this order: the instances here are withdrawn, running requests finish, and other
 // members take over the slots. Only then does the proxy close its ports. The HTTP API follows, the
 // services and the cluster's control, sessions and Raft, and the transport between agents. Last,
-// the sessions that nobody has taken over are saved.
+// the sessions that nobody has taken over are saved. If these steps take a while, those sessions
+// are logged meanwhile.
 func (a *Agent) Run(ctx context.Context) (err error) {
 	defer a.Lifecycle.Reach(lifecycle.Stopped)
 	defer func() {
@@ -45,6 +46,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, a.loops.Close()) }()
 	defer net.stop()
 	defer base.stop()
+	defer a.Sessions.AwaitStopLog(ctx)
 	defer work.stop()
 	defer func() { staying = a.stopInStep(ctx, lifecycle.Quiet, quietWait) }()
 	defer redis.stop()
@@ -93,6 +95,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	a.together.Enter(lifecycle.HandingOver)
 	if a.Sessions.SavesOnStop() {
 		a.Sessions.AnnounceSave()
+		work.run("log of the stop", a.logStop)
 	}
 	a.virtualIPs.Retire()
 	// Other agents send nothing more to the instances here, which are about to lose their

@@ -34,8 +34,9 @@ type Sessions interface {
 	View() *engine.View
 	Figures() engine.Figures
 	AwaitedSlots() int
-	Requests() <-chan ring.Message // to the leader
-	Control(ring.Message)          // takes a message of the leader
+	Awaited() (members []member.Number, left time.Duration) // whose saved sessions this process waits for
+	Requests() <-chan ring.Message                          // to the leader
+	Control(ring.Message)                                   // takes a message of the leader
 	Adopt(*ring.Table)
 	Alive(alive map[member.ID]member.Boot, voters []member.ID)
 	PeerDown(id member.ID, boot member.Boot, refused, ended bool)

@@ -35,6 +35,9 @@ func (c *Cluster) NoSessions() string {
 	if c.Sessions.Serves() {
 		return ""
 	}
+	if why := c.AwaitsSaved(); why != "" {
+		return why
+	}
 	v, hasLeader := c.Sessions.View(), c.LeaderID() != ""
 	switch {
 	case v.Table.Epoch == 0 && !hasLeader && c.Roster.Cluster() != [16]byte{}:

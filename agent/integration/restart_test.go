@@ -65,6 +65,13 @@ func awaitServing(c *agenttest.Cluster, m *agenttest.Member) *agenttest.Member {
 	return m
 }
 
+// restartAndGiveUp starts an agent, and waits until it no longer awaits the others' sessions.
+func restartAndGiveUp(c *agenttest.Cluster, name string) *agenttest.Member {
+	m := c.Restart(name, true)
+	time.Sleep(time.Minute)
+	return awaitServing(c, m)
+}
+
 func TestRestart_survivorServesAndMerges(t *testing.T) {
 	for _, how := range []string{"2 stop memory", "3 stop disk", "3 kill memory", "2 kill disk"} {
 		t.Run(how, func(t *testing.T) {
@@ -110,7 +117,7 @@ func TestRestart_survivorServesAndMerges(t *testing.T) {
 	}
 }
 
-// The member that stopped last returns last, after ring.stall_timeout.
+// The member that stopped last returns last, when the others have given up waiting, and after ring.stall_timeout.
 func TestRestart_oneAfterTheOther(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
@@ -122,7 +129,7 @@ func TestRestart_oneAfterTheOther(t *testing.T) {
 		}
 		later := logins{}
 		for _, name := range names[:2] {
-			m := awaitServing(c, c.Restart(name, true))
+			m := restartAndGiveUp(c, name)
 			time.Sleep(35 * time.Second)
 			all.check(t, m, true)
 			later.add(t, m).change(t, m)
@@ -135,7 +142,7 @@ func TestRestart_oneAfterTheOther(t *testing.T) {
 }
 
 // Any key may be in the file of the member that stopped last.
-func TestRestart_redisPortServesNewVisitorsBeforeTheLastIsBack(t *testing.T) {
+func TestRestart_redisPortServesNewVisitorsIfTheLastStaysAway(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
 		names := c.Names()
@@ -145,7 +152,7 @@ func TestRestart_redisPortServesNewVisitorsBeforeTheLastIsBack(t *testing.T) {
 			time.Sleep(4 * time.Second)
 		}
 		for _, name := range names[:2] {
-			m := awaitServing(c, c.Restart(name, true))
+			m := restartAndGiveUp(c, name)
 			time.Sleep(5 * time.Second)
 			began := time.Now()
 			dialPort(t, c, name).want("SET "+name+" 1; GET "+names[0]+"; SETNX old guest"+name+"; DEL ended", map[string]string{names[0]: "OK; 1; 1; 0", names[1]: "OK; 1; 0; 0"}[name])

@@ -30,25 +30,43 @@ type Together struct {
 	transport *wire.Transport
 	others    func() []rpc.Target
 	phase     atomic.Int32
+	logged    atomic.Bool
 }
 
-// progress is the response to rpc.StopPhase.
-type progress struct {
+// Progress is the response to rpc.StopPhase.
+type Progress struct {
 	Boot  member.Boot
 	Phase Phase
+	// Logged says that the run keeps on disk all that it acknowledges, so it loses nothing if it is killed.
+	Logged bool
 }
 
-// NewTogether registers what this run of the agent responds to the others.
-func NewTogether(boot member.Boot, transport *wire.Transport, others func() []rpc.Target) *Together {
+// NewTogether registers what this run of the agent responds to the others. Only a run that stops and saves its
+// sessions asks, so onStop is called with each that does.
+func NewTogether(boot member.Boot, transport *wire.Transport, others func() []rpc.Target, onStop func(member.ID, member.Boot)) *Together {
 	t := &Together{transport: transport, others: others}
-	rpc.Handle(transport, rpc.StopPhase, func(context.Context, wire.Hello, rpc.None) (progress, error) {
-		return progress{boot, Phase(t.phase.Load())}, nil
+	rpc.Handle(transport, rpc.StopPhase, func(_ context.Context, from wire.Hello, _ rpc.None) (Progress, error) {
+		onStop(from.ID, from.Boot)
+		return Progress{boot, Phase(t.phase.Load()), t.logged.Load()}, nil
 	})
 	return t
 }
 
 // Enter enters a phase.
 func (t *Together) Enter(p Phase) { t.phase.Store(int32(p)) }
+
+// SetLogged sets Progress.Logged.
+func (t *Together) SetLogged(yes bool) { t.logged.Store(yes) }
+
+// Ask returns the progress of the others that respond.
+func (t *Together) Ask(ctx context.Context) (all []Progress) {
+	for _, r := range rpc.AskAll[Progress](ctx, t.transport, t.others(), rpc.StopPhase, rpc.None{}) {
+		if r.Err == nil {
+			all = append(all, r.Value)
+		}
+	}
+	return all
+}
 
 // Await waits for the agents that are one phase behind this one, up to the limit. It returns the runs
 // that are still behind. Each agent enters a phase before it asks, so no two find each other behind.
@@ -57,10 +75,10 @@ func (t *Together) Await(ctx context.Context, limit time.Duration) (behind []mem
 	for {
 		wait := false
 		behind = behind[:0]
-		for _, r := range rpc.AskAll[progress](ctx, t.transport, t.others(), rpc.StopPhase, rpc.None{}) {
-			if r.Err == nil && r.Value.Phase < own {
-				behind = append(behind, r.Value.Boot)
-				wait = wait || r.Value.Phase == own-1
+		for _, p := range t.Ask(ctx) {
+			if p.Phase < own {
+				behind = append(behind, p.Boot)
+				wait = wait || p.Phase == own-1
 			}
 		}
 		if !wait || time.Now().After(deadline) {

@@ -21,14 +21,20 @@ func (s *Sessions) openStore() (err error) {
 	if !s.Dir.Persistent() {
 		return nil
 	}
-	s.store, err = wal.Open(wal.Options{
-		Dir: s.Dir.Path(datadir.Sessions), Member: string(s.Dir.ID), Sync: wal.Policy(s.Config.Session.Fsync), Slots: ring.Slots, Log: s.Log, Kernel: kernelBoot(),
-		BeforeWrite: func() error { return s.Dir.RaiseFormat(s.Protocol()) }, // an earlier release must not read newer records
-	})
+	if err = s.setStopLogAside(); err == nil {
+		s.store, err = wal.Open(s.storeOptions(datadir.Sessions))
+	}
 	if err != nil {
 		return fmt.Errorf("open the store of sessions: %w", err)
 	}
 	return nil
+}
+
+func (s *Sessions) storeOptions(folder string) wal.Options {
+	return wal.Options{
+		Dir: s.Dir.Path(folder), Member: string(s.Dir.ID), Sync: wal.Policy(s.Config.Session.Fsync), Slots: ring.Slots, Log: s.Log, Kernel: kernelBoot(),
+		BeforeWrite: func() error { return s.Dir.RaiseFormat(s.Protocol()) }, // an earlier release must not read newer records
+	}
 }
 
 // Close closes the store, for sessions that never run.

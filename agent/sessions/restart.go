@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/datadir"
@@ -17,15 +18,27 @@ func (s *Sessions) SavesOnStop() bool {
 	return s.Config.Session.SaveOnStop && s.Dir.Persistent() && s.Backend == nil
 }
 
+// UnsavedBytes returns the size of the sessions that a stop of all agents would have to write here.
+func (s *Sessions) UnsavedBytes() int64 {
+	if !s.SavesOnStop() || s.OnDisk() {
+		return 0
+	}
+	return s.Figures().Memory
+}
+
 // SaveRest saves what the staying runs do not hold, after all other parts of the agent have stopped.
 func (s *Sessions) SaveRest(staying []member.Boot) error {
 	if !s.SavesOnStop() || !s.View().Table.Speaks(member.Protocol3) { // format 2 has no such file, and nothing was served under it
+		return nil
+	}
+	if s.endStopLog(staying) {
 		return nil
 	}
 	m, appendSlot := s.Save(staying)
 	if appendSlot == nil {
 		return nil
 	}
+	m.Behind = m.Behind && s.View().Table.Speaks(member.Protocol5) // format 4 has no place for it
 	path, size := s.Dir.Path(datadir.Saved), 0
 	if err := s.Dir.CacheTable(s.View().Table); err != nil {
 		s.log.Warn("the table cannot be written to disk", "error", err)
@@ -48,13 +61,16 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	return nil
 }
 
-// LoadSaved loads what the last orderly stop has saved, and removes the file or sets it aside. It is called before Run.
+// LoadSaved loads what the last stop has saved, and removes the file or sets it aside. It is called before Run.
 func (s *Sessions) LoadSaved() {
 	if !s.Dir.Persistent() {
 		return
 	}
 	path, began, before := s.Dir.Path(datadir.Saved), time.Now(), s.Figures().Held
 	err := saved.Take(path, s.loadSaved)
+	if err := os.RemoveAll(s.Dir.Path(datadir.SavedLog)); err != nil { // without the file, it is never read
+		s.log.Warn("the log of the last stop cannot be removed", "error", err)
+	}
 	switch loaded := s.Figures().Held - before; {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -70,7 +86,12 @@ func (s *Sessions) loadSaved(r *saved.Reader) error {
 			return errors.New("the file is not from the last run of this member")
 		}
 	}
-	err := r.Load(s.Load)
+	var err error
+	if r.InLog {
+		err = s.loadStopLog(&r.Manifest)
+	} else {
+		err = r.Load(s.Load)
+	}
 	s.Restore(r.Manifest, r.Age())
 	return err
 }

@@ -47,6 +47,7 @@ type Sessions struct {
 	tombstone time.Duration // how long ended sessions are remembered
 	requests  chan ring.Message
 	refusing  atomic.Bool
+	stop      stopLog
 }
 
 // New opens the store, loads what an earlier run has kept there, and registers what this

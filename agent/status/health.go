@@ -15,7 +15,7 @@ func (s *Status) Verdict() verdict.Verdict {
 	if why := c.Unadmitted(); why != "" { // all else would follow from that, and its advice would do harm
 		return verdict.Verdict{{Check: verdict.Serving, Text: why}}
 	}
-	if c.IsReturning() { // the others only seem to be gone
+	if c.IsReturning() && c.AwaitsSaved() == "" { // the others only seem to be gone
 		joining := verdict.Finding{Check: verdict.Members, Text: "this agent has just started, and is joining its cluster"}
 		if !s.TakesRequests() {
 			joining.Check = verdict.Serving

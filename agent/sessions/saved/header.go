@@ -12,6 +12,8 @@ type Header struct {
 	restart.Manifest
 	// Written is the time of the stop, in Unix nanoseconds.
 	Written int64
+	// InLog says that no records follow: they are in a log that the stop has written.
+	InLog bool
 }
 
 // Age returns the time since the file was written.
@@ -22,8 +24,15 @@ func (h *Header) stored() []any {
 	return []any{(*[16]byte)(&h.Run), &h.Crashed, &h.Logged, &h.Outdated, (*[128]byte)(&h.Lacks), &h.Written}
 }
 
+// optional returns the fields that may follow in a data directory of format 5. They are left out if both are false.
+func (h *Header) optional() []any { return []any{&h.Behind, &h.InLog} }
+
 func (h *Header) encode() (b []byte, err error) {
-	for _, field := range h.stored() {
+	fields := h.stored()
+	if h.Behind || h.InLog {
+		fields = append(fields, h.optional()...)
+	}
+	for _, field := range fields {
 		if b, err = binary.Append(b, binary.BigEndian, field); err != nil {
 			return nil, err
 		}
@@ -32,7 +41,10 @@ func (h *Header) encode() (b []byte, err error) {
 }
 
 func (h *Header) decode(b []byte) error {
-	for _, field := range h.stored() {
+	for i, field := range append(h.stored(), h.optional()...) {
+		if i == len(h.stored()) && len(b) == 0 {
+			break
+		}
 		n, err := binary.Decode(b, binary.BigEndian, field)
 		if err != nil {
 			return err

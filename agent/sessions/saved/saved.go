@@ -25,7 +25,7 @@ var ErrCorrupt = errors.New("the file is truncated or corrupt")
 
 // Write creates the file. It writes in place: if the disk fills up, the first slots are still saved.
 func Write(path string, m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) error {
-	header := Header{m, time.Now().UnixNano()}
+	header := Header{Manifest: m, Written: time.Now().UnixNano()}
 	b, err := header.encode()
 	if err != nil {
 		return err
@@ -44,6 +44,17 @@ func Write(path string, m restart.Manifest, appendSlot func([]byte, ring.Slot) [
 	}
 	// Flush returns the error of a failed Write.
 	return errors.Join(w.Flush(), f.Sync(), f.Close(), wholefile.SyncDir(filepath.Dir(path)))
+}
+
+// WriteForLog creates or replaces a file whose records are in a log. After a crash, the file is the old or the new one.
+func WriteForLog(path string, m restart.Manifest) error {
+	m.Logged = false // the next start reads the log once, as it would read the file
+	header := Header{Manifest: m, Written: time.Now().UnixNano(), InLog: true}
+	b, err := header.encode()
+	if err != nil {
+		return err
+	}
+	return wholefile.Write(path, appendFrame([]byte{format}, b))
 }
 
 // appendFrame appends a frame. Its checksum covers the length, so that zeroed blocks are no empty frames.

@@ -36,6 +36,7 @@ type Options struct {
 	Verdict      func() verdict.Verdict
 	Instances    func() []api.Service
 	Certificates func() []certs.Status // those that the proxy shows
+	Unsaved      func() int64          // bytes of sessions that a stop would have to write
 	Pending      func() []string       // options that wait for a restart
 	Listeners    func() []string       // where the proxy listens
 	// Dial connects to a proxy; nil: by TCP.
@@ -86,6 +87,7 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 	}
 	f.descriptors(openDescriptors())
 	f.disk(cfg.Node.DataDir)
+	f.stop(d.Unsaved())
 	f.certificates(cfg, d.Certificates(), time.Now())
 	f.instances(d.Instances())
 	f.exposed(cfg)

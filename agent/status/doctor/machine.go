@@ -22,6 +22,7 @@ import (
 const (
 	fewDescriptors = 8192
 	littleDisk     = 256 << 20 // bytes
+	quickSave      = 1 << 30   // bytes of sessions that a stop writes within 10 s
 )
 
 // openDescriptors returns how many file descriptors this process has, and may have.
@@ -59,6 +60,14 @@ func (f *findings) disk(dir string) {
 			f.warn("disk", fmt.Sprintf("%s has only %.0f MiB free", dir, free/(1<<20)), "free space on its file system")
 		}
 		f.pass("disk", "%s is writable, with %.1f GiB free", dir, free/(1<<30))
+	}
+}
+
+// stop checks that the sessions which are only in memory can be written before a service manager kills the agent.
+func (f *findings) stop(unsaved int64) {
+	if unsaved > quickSave {
+		f.warn("stop", fmt.Sprintf("this agent holds %.1f GiB of sessions, and a stop that is cut short after 10 s saves only 1 GiB for certain", float64(unsaved)/(1<<30)),
+			"give the stop more time (docker stop -t, terminationGracePeriodSeconds), or run `rondel operator set session.durability=disk`")
 	}
 }
 

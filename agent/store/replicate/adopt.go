@@ -34,7 +34,12 @@ func (n *Node) adopt(tab *ring.Table) {
 		n.onContact()
 		was = n.Self()
 	}
-	if m := n.driver.Adopt(tab); m != nil {
+	m := n.driver.Adopt(tab)
+	if old.Epoch == 0 {
+		n.Restart.OnFirstTable()
+	}
+	n.followAwait()
+	if m != nil {
 		n.retirement.ObeyDiscards(m.Discards, old)
 		n.Restart.OnNamed()
 	} else {

@@ -56,9 +56,13 @@ func (s *server) serve(o *op) {
 
 // knows reports whether a member that has not opened a slot may answer from what it holds. A session that it
 // lacks may exist at a member that it cannot ask. But a key does not show its age, and applications read a
-// new visitor's before they write it. So a key counts as missing.
+// new visitor's before they write it. So a key counts as missing, unless a member that has saved it is
+// about to return.
 func (s *server) knows(o *op) bool {
 	h, id := o.slot, o.req.ID
+	if id.IsKey() && s.restart.AwaitsKeys(h) {
+		return false
+	}
 	creates := o.req.Kind.Mutates() && s.IsAlone() && s.IsNamed() && s.MayCreate(h, id)
 	if !s.Table().Slots[h].InSyncHas(s.Self()) {
 		held := s.Records.Get(h, id) != nil

@@ -16,6 +16,7 @@ import (
 
 // tickStanding searches for the others while there is no leader, and begins to serve alone (S2).
 func (n *Node) tickStanding() {
+	n.followAwait()
 	me := n.Table().ByID(n.ID)
 	if n.Refuses() || me == nil || me.Witness && !n.IsNamed() {
 		return
@@ -35,6 +36,12 @@ func (n *Node) tickStanding() {
 		n.router.via.begin()
 	}
 	n.followSide()
+}
+
+// followAwait keeps this member from serving while it waits for the sessions that others have saved (S10).
+func (n *Node) followAwait() {
+	n.Restart.TickAwait()
+	n.driver.Standing().SetAwaiting(n.Restart.IsAwaiting())
 }
 
 // search pings the processes that the table or gossip names.
@@ -108,6 +115,11 @@ func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
 		n.OnPong(from, m.Nonce)
 		n.fetches.onPong(from.Num, m)
 	}
+	// With a leader, a member's hinted records are fetched only once the table names its process.
+	if m.Leased && n.Table().Names(from) || m.Alone && !n.IsNamed() {
+		n.Restart.OnPeerServes()
+		n.followAwait()
+	}
 	if m.Leased && n.driver.Standing().OnContact(asked, n.Now().Mono) {
 		n.onContact()
 		n.router.retryWaiting()
@@ -142,6 +154,13 @@ func (n *Node) Withhold(t replica.Time, on bool, out *replica.Out) {
 	if n.driver.Standing().Withhold(on, n.Now().Mono) {
 		n.onContact()
 	}
+	n.end()
+}
+
+// PeerStops reports that a process is stopping, and saves the sessions that nobody takes over.
+func (n *Node) PeerStops(t replica.Time, x ring.Incarnation, out *replica.Out) {
+	n.begin(t, out)
+	n.Restart.OnPeerStops(x)
 	n.end()
 }
 
@@ -185,8 +204,12 @@ func (n *Node) AwaitedSlots() (count int) {
 func (n *Node) awaits(h ring.Slot) bool {
 	switch server := n.RunOf(n.Server(h)); {
 	case !n.IsAlone():
-		return n.Table().Stalled(h) && !n.server.mayServeBlind(h)
-	case n.Table().Slots[h].InSyncHas(server), n.Restart.KnowsMissing(h, !n.MarksKeys()):
+		return n.Table().Stalled(h) && (n.Restart.AwaitsKeys(h) || !n.server.mayServeBlind(h))
+	case n.Table().Slots[h].InSyncHas(server):
+		return false
+	case n.Restart.AwaitsKeys(h):
+		return true
+	case n.Restart.KnowsMissing(h, !n.MarksKeys()):
 		return false
 	}
 	return !n.MarksKeys() || n.server.hasSilentHolder(h)

@@ -62,7 +62,7 @@ func (e *Engine) addOwned(out *session.Page, h ring.Slot, f session.Filter) {
 // false if this member does not serve the slot.
 func (e *Engine) addSpan(out *session.Page, h ring.Slot, span session.Span, f session.Filter) (next session.Part, ok bool) {
 	e.read(func(n *replicate.Node) {
-		if ok = n.Self().Num != 0 && n.Server(h) == n.Self().Num; !ok {
+		if ok = n.Self().Num != 0 && n.Server(h) == n.Self().Num && !n.Restart.IsAwaiting() && !n.Restart.AwaitsKeys(h); !ok {
 			return
 		}
 		if f.Tally && span == session.WholeSlot() && n.Holds(h) != replica.Leftovers {

@@ -6,6 +6,7 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"
 )
 
@@ -41,11 +42,37 @@ func (e *Engine) AwaitedSlots() (count int) {
 // do not count: if the absent members have failed, a load balancer would drop all that are left.
 func (e *Engine) ServesKeys() bool { return 3*e.AwaitedSlots() < ring.Slots }
 
+// Awaited returns the members whose saved sessions this process waits for, and how much longer at most. The time
+// is zero if it does not wait. Without members, it waits for a leader.
+func (e *Engine) Awaited() (members []member.Number, left time.Duration) {
+	e.read(func(n *replicate.Node) {
+		if n.Restart.IsAwaiting() {
+			members, left = n.Restart.Awaited(), max(n.Restart.TimeToAwait(), 1)
+		}
+	})
+	return members, left
+}
+
+// PeerStops reports that a process is stopping, and saves the sessions that nobody takes over.
+func (e *Engine) PeerStops(id member.ID, boot member.Boot) {
+	e.step(func(now replica.Time, out *replica.Out) {
+		if m := e.node.Table().ByID(id); m != nil {
+			e.node.PeerStops(now, ring.Incarnation{Num: m.Num, Boot: boot}, out)
+		}
+	})
+}
+
 // AnnounceSave tells the leader that this process will save its sessions.
 func (e *Engine) AnnounceSave() { e.read(func(n *replicate.Node) { n.Restart.Announce() }) }
 
+// IsLastHolder reports whether this process has sessions that none of the staying runs holds.
+func (e *Engine) IsLastHolder(staying []member.Boot) (yes bool) {
+	e.read(func(n *replicate.Node) { yes = n.Restart.IsLastHolder(staying) })
+	return yes
+}
+
 // Save returns what this process saves, and a function that appends the records of a slot. That is nil if
-// this is not a member. The engine must not get requests or messages any more.
+// this is not a member. Once it is called, the engine must not get requests or messages any more.
 func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) {
 	var ok bool
 	e.read(func(n *replicate.Node) { m, ok = n.Restart.Manifest(staying) })

@@ -42,6 +42,9 @@ func (p *Peer) Confirms(boot member.Boot, round uint64) bool {
 	return p.boot == boot && p.confirmed >= round
 }
 
+// WasHeard reports whether the member's last message came from that process.
+func (p *Peer) WasHeard(boot member.Boot) bool { return p.boot == boot }
+
 // OnPong takes the answer to a ping.
 func (s *Peers) OnPong(from ring.Incarnation, nonce uint64) {
 	p := s.Peer(from.Num)

@@ -20,8 +20,13 @@ func (s *View) IsAlone() bool { return s.standing.State(s.now.Mono) == standing.
 func (s *View) IsNamed() bool { return s.self.Num != 0 && s.table.Names(s.self) }
 
 // LeaseOver reports whether this member may neither answer reads nor accept
-// writes (N2, R1, W1).
-func (s *View) LeaseOver() bool { return s.table.Settings.NeedLeases() && !s.IsLeased() }
+// writes (N2, R1, W1, S10).
+func (s *View) LeaseOver() bool {
+	if s.standing.IsAwaiting() {
+		return true
+	}
+	return s.table.Settings.NeedLeases() && !s.IsLeased()
+}
 
 // MayServe reports whether this member may serve its slots without asking the replicas first.
 func (s *View) MayServe() bool {

@@ -22,6 +22,8 @@ type Manifest struct {
 	Outdated bool
 	// Lacks has the slots of which at most hinted records are saved.
 	Lacks ring.SlotSet
+	// Behind says that other members may have changed sessions later, also in the slots that are saved.
+	Behind bool
 }
 
 // Restart is what a process knows of the one before it.
@@ -36,11 +38,14 @@ type Restart struct {
 	restored bool         // there was an orderly stop
 	named    bool         // a table has named this process
 	passedOn ring.SlotSet // at the stop: the slots that another replica continues to serve
+
+	awaited []member.Number            // whose return this process waits for; nil: it waits no more
+	stops   map[ring.Incarnation]int64 // when other processes last said that they are stopping
 }
 
 // New returns the restart of a process that has found nothing so far.
 func New(s *replica.Store, peers *replica.Peers, lease *replica.Lease) *Restart {
-	return &Restart{View: s.View, Store: s, Peers: peers, lease: lease, found: Manifest{Crashed: true}}
+	return &Restart{View: s.View, Store: s, Peers: peers, lease: lease, found: Manifest{Crashed: true}, stops: map[ring.Incarnation]int64{}}
 }
 
 // Announce tells the leader that this process will save its sessions, so that its slots wait for it.
@@ -63,7 +68,8 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 	} else if !me.IsContinuedBy(ring.Store(m.Run)) {
 		m.Crashed = true
 	}
-	m.Run, m.Logged = me.Boot, r.Journal.IsOn()
+	m.Run, m.Logged, m.Behind = me.Boot, r.Journal.IsOn(), r.IsAwaiting()
+	r.passedOn = ring.SlotSet{}
 	for h := range ring.Slot(ring.Slots) {
 		s := &r.Table().Slots[h]
 		if !s.InSyncHas(me.Incarnation()) {
@@ -76,6 +82,17 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 		}
 	}
 	return m, true
+}
+
+// IsLastHolder reports whether this process has sessions that none of the staying runs holds.
+func (r *Restart) IsLastHolder(staying []member.Boot) bool {
+	m, ok := r.Manifest(staying)
+	for h := ring.Slot(0); ok && h < ring.Slots; h++ {
+		if !m.Lacks.Has(h) {
+			return true
+		}
+	}
+	return ok && r.Records.Hinted() > 0
 }
 
 // AppendSlot appends what is saved of a slot, as Store.Load reads it. It is called between steps.

@@ -26,7 +26,11 @@ type savedFile struct {
 func (h *host) save() {
 	var staying []member.Boot
 	for _, o := range h.w.hosts {
-		if o.awake() && !o.ending && h.w.net.linked(h.idx, o.idx) {
+		if o == h || !o.awake() || !h.w.net.linked(h.idx, o.idx) {
+			continue
+		}
+		o.step(func(t replica.Time, out *replica.Out) { o.node.PeerStops(t, h.node.Sender(), out) })
+		if !o.ending {
 			staying = append(staying, o.boot)
 		}
 	}
@@ -67,7 +71,8 @@ type outage struct {
 	carts []*cart
 	last  int
 
-	heldByAbsent bool // isHeldByAbsent at the moment of the last response, which do notices up to 5 ms later
+	awaitEnds    int64 // when the first member that has returned stops waiting for the others
+	heldByAbsent bool  // isHeldByAbsent at the moment of the last response, which do notices up to 5 ms later
 }
 
 func (o *outage) running() []*host {
@@ -120,15 +125,18 @@ func (o *outage) read(c *cart) bool {
 		return false
 	}
 	if !slices.Contains(c.values, value) {
-		// Until its last holders are back, a key reads as missing, and a cart that was served outside its
-		// set as its other holders have it.
-		if (value == "" && c.id.IsKey() || c.apart) && !o.refuse && o.heldByAbsent {
+		// If its last holders are not back within a minute, a key reads as missing, and a cart that was served
+		// outside its set, or by a member that ran longer, as its other holders have it.
+		if (value == "" && c.id.IsKey() || c.apart) && !o.refuse && o.heldByAbsent && o.isOverdue() {
 			return false
 		}
 		o.check.fail("V12: cart %q shows %q, want one of %q", c.id[8:14], value, c.values)
 	}
 	return true
 }
+
+// isOverdue reports whether a member has waited a minute for the others (S10).
+func (o *outage) isOverdue() bool { return o.awaitEnds != 0 && o.now >= o.awaitEnds }
 
 // isHeldByAbsent reports whether a member has saved a session, or has it in its log, and does not run or
 // has had no time to find the others and their leader.
@@ -191,16 +199,38 @@ func (o *outage) stopTogether(group []*host) {
 	}
 }
 
-// startAgain starts a member, which serves alone if it finds no other.
+// killInTurn ends members during their stop, while visitors go on. Each has logged its sessions.
+func (o *outage) killInTurn(group []*host) {
+	for _, h := range group {
+		h.ending = true
+		h.node.Restart.Announce()
+	}
+	for _, h := range group {
+		o.run(o.now + o.between(0, 2*sc))
+		o.shop()
+		h.save()
+		h.saved.manifest.Behind = len(o.running()) > 1
+		h.crash(false)
+	}
+}
+
+// startAgain starts a member. If it finds no other and has the last state of all sessions, it serves alone.
 func (o *outage) startAgain(h *host) {
+	if len(o.running()) == 0 {
+		o.awaitEnds = o.now + int64(restart.AwaitFor)
+	}
+	hasAll := h.saved == nil || !h.saved.manifest.Behind
+	for s := ring.Slot(0); s < ring.Slots && h.saved != nil; s += 64 { // those that carts use
+		hasAll = hasAll && !h.saved.manifest.Lacks.Has(s)
+	}
 	h.start()
 	h.step(func(t replica.Time, out *replica.Out) { h.node.Adopt(t, h.cached, out) })
 	if len(o.running()) > 1 || o.members == 1 {
 		return
 	}
 	o.run(o.now + 3*sc/2)
-	if o.visit(false) == o.refuse || o.visit(true) == o.refuse {
-		o.check.fail("V12: a member that is alone must serve new visitors in serve mode, and only then")
+	if serves := hasAll && !o.refuse; o.visit(false) != serves || o.visit(true) != serves {
+		o.check.fail("V12: a member that is alone must serve new visitors in serve mode if it awaits nobody, and only then")
 	}
 }
 
@@ -209,26 +239,35 @@ func (o *outage) play() {
 	for i := range 12 {
 		o.visit(i%2 == 0)
 	}
+	punctual := o.chance(0.6) // all return within a minute
 	for up := o.running(); len(up) > 0; up = o.running() {
 		o.shop()
 		o.rng.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
-		if !o.disk || o.refuse { // in serve mode a log counts although a detached member went on
+		// A member's log counts although another one goes on. That is safe only if it returns in time.
+		logsMayLag := punctual || o.refuse
+		if !o.disk || logsMayLag {
 			up = up[:1+o.rng.IntN(len(up))]
 		}
-		o.stopTogether(up)
+		if !o.disk && logsMayLag && o.chance(0.3) {
+			o.killInTurn(up)
+		} else {
+			o.stopTogether(up)
+		}
 		o.run(o.now + o.between(2*sc, 6*sc))
 	}
 	for n, i := range o.rng.Perm(o.members) {
 		o.startAgain(o.hosts[i])
 		o.run(o.now + o.between(0, 3*sc))
-		o.shop()
+		if !punctual || n == o.members-1 || o.now < o.awaitEnds-25*sc { // requests that wait take their time
+			o.shop()
+		}
 		if n == 0 && o.chance(0.3) {
 			o.stopTogether(o.running())
 			o.run(o.now + 2*sc)
 			o.startAgain(o.hosts[i])
 		}
-		if o.chance(0.5) { // longer than ring.stall_timeout
-			o.run(o.now + 20*sc)
+		if !punctual && o.chance(0.5) { // longer than ring.stall_timeout too
+			o.run(o.now + int64(restart.AwaitFor) + 5*sc)
 			if (!o.visit(false) || !o.visit(true)) && !o.refuse {
 				o.check.fail("V12: a new visitor gets no session from %d members", n+1)
 			}
@@ -358,7 +397,7 @@ func TestSim_returningMemberAnswersItsSide(t *testing.T) {
 	o.stopTogether([]*host{first, o.hosts[1], o.hosts[3]}) // they stay in the sets, and save nothing that the others go on serving
 	o.stopTogether(o.running())
 	o.startAgain(first)
-	o.run(o.now + 5*sc)
+	o.run(o.awaitEnds + 5*sc)
 	o.startAgain(second)
 	for end := o.now + sc; len(first.node.Side()) == 0 && o.now < end; {
 		o.run(o.now + 5*ms)

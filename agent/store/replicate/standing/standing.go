@@ -43,6 +43,7 @@ func Pace(t *ring.Table) time.Duration { return time.Duration(1 + len(t.Members)
 type Standing struct {
 	alone      bool
 	withheld   bool
+	awaiting   bool // see SetAwaiting
 	started    int64
 	leaseUntil int64
 	contact    int64 // when this member, or one that it reaches, was last known to have a lease
@@ -64,6 +65,8 @@ func Start(now int64) Standing {
 // State returns what the member may do.
 func (s *Standing) State(now int64) State {
 	switch {
+	case s.awaiting:
+		return Waiting
 	case s.alone:
 		return Alone
 	case now < s.leaseUntil:
@@ -89,7 +92,7 @@ func (s *Standing) HasEnded(x ring.Incarnation) bool {
 
 // IsSearching reports whether the member should ping all others.
 func (s *Standing) IsSearching(now int64, named bool) bool {
-	return s.alone || !named || now >= s.leaseUntil && time.Duration(now-s.contact) > searchAfter
+	return s.alone || s.awaiting || !named || now >= s.leaseUntil && time.Duration(now-s.contact) > searchAfter
 }
 
 // Seeks reports whether the search of a large cluster includes a member. It begins with the voters, since most waits
@@ -129,6 +132,13 @@ func (s *Standing) Withhold(on bool, now int64) bool {
 	return s.OnContact(now, now)
 }
 
+// SetAwaiting says whether a new process waits for the sessions that others have saved. Meanwhile it does not use
+// its lease, and does not serve alone.
+func (s *Standing) SetAwaiting(on bool) { s.awaiting = on }
+
+// IsAwaiting returns what SetAwaiting has set.
+func (s *Standing) IsAwaiting() bool { return s.awaiting }
+
 // OnAnswer takes a process's answer to a ping that was sent at some time. alone says that it serves alone.
 func (s *Standing) OnAnswer(from ring.Incarnation, asked int64, alone bool) {
 	s.answered[from] = max(s.answered[from], asked)
@@ -158,7 +168,7 @@ func (s *Standing) OnPause(d time.Duration) {
 // Tick has a member in serve mode begin to serve alone when that is due, and follows its side. It reports
 // whether either has changed.
 func (s *Standing) Tick(now int64, t *ring.Table, self ring.Incarnation) (changed bool) {
-	if s.pace = Pace(t); !s.alone && (s.withheld || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
+	if s.pace = Pace(t); !s.alone && (s.withheld || s.awaiting || now < s.leaseUntil || !s.hasWaited(now, t, self)) {
 		return false
 	}
 	var side []ring.Incarnation

@@ -10,17 +10,23 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
-// The leader is cut off with one other voter and keeps its quorum. The three others
+// The leader is cut off with one other of three voters and keeps its quorum. The others
 // continue detached, without a pause. After the partition nothing that they acknowledged
 // is lost, whichever request reaches an owner first.
 func TestPartition_busyMajorityWithoutQuorum(t *testing.T) {
+	t.Run("five before the switch", func(t *testing.T) { busyWithoutQuorum(t, 5, member.Protocol4) })
+	t.Run("four", func(t *testing.T) { busyWithoutQuorum(t, 4, member.NewestProtocol) })
+}
+
+func busyWithoutQuorum(t *testing.T, members int, p member.Protocol) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 5)
+		c := agenttest.NewCluster(t, members, agenttest.Protocol(p))
 		lead := c.Leader()
 		two := []string{lead}
-		var three []*agenttest.Member
+		var others []*agenttest.Member
 		for _, s := range c.Member(lead).Servers().Servers {
 			if s.Node != lead && s.Voter && len(two) == 1 {
 				two = append(two, s.Node)
@@ -28,7 +34,7 @@ func TestPartition_busyMajorityWithoutQuorum(t *testing.T) {
 		}
 		for _, m := range c.Members() {
 			if m.Name != two[0] && m.Name != two[1] {
-				three = append(three, m)
+				others = append(others, m)
 			}
 		}
 		watches := manySessions(t, c, 20)
@@ -45,7 +51,7 @@ func TestPartition_busyMajorityWithoutQuorum(t *testing.T) {
 							return
 						case <-time.After(40 * time.Millisecond):
 						}
-						m := three[rand.IntN(len(three))]
+						m := others[rand.IntN(len(others))]
 						a := m.Incr(w.id, "n", 1, "Idempotency-Key", key)
 						if a.OK() {
 							// A response that is not a number counts as 0.

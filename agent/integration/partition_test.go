@@ -12,24 +12,15 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
-// sides splits five members into three with the quorum of the voters and two without. The
+// sides splits five voters into three with the quorum and two without. The
 // leader is one of the two if leaderCutOff is set.
 func sides(c *agenttest.Cluster, leaderCutOff bool) (three, two []string) {
 	lead := c.Leader()
-	var voters, others []string
-	for _, s := range c.Member(lead).Servers().Servers {
-		switch {
-		case s.Node == lead:
-		case s.Voter:
-			voters = append(voters, s.Node)
-		default:
-			others = append(others, s.Node)
-		}
-	}
+	others := slices.DeleteFunc(c.Names(), func(name string) bool { return name == lead })
 	if leaderCutOff {
-		return append(voters, others[1:]...), []string{lead, others[0]}
+		return others[1:], []string{lead, others[0]}
 	}
-	return append([]string{lead}, append(voters[1:], others[1:]...)...), []string{voters[0], others[0]}
+	return append([]string{lead}, others[2:]...), others[:2]
 }
 
 func TestPartition_refuse(t *testing.T) {
@@ -183,7 +174,7 @@ func TestPartition_singleLink(t *testing.T) {
 
 // Members outside Raft hear of no election, and gossip gives them no reason to look for another leader.
 func TestPartition_formerLeaderStillGossips(t *testing.T) {
-	for _, n := range []int{5, 12} {
+	for _, n := range []int{6, 12} {
 		t.Run(fmt.Sprint(n, " members"), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				c := agenttest.NewCluster(t, n, agenttest.Refuse()) // so that a write shows a lease

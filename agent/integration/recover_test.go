@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
 // recoverBy has an agent continue without some members.
@@ -81,11 +83,16 @@ func TestRecover_afterReplacement(t *testing.T) {
 	})
 }
 
-// Two voters of five members are lost. The others keep serving, whichever of them recovers
+// Two of three voters are lost. The other members keep serving, and one without a vote recovers
 // the cluster.
-func TestRecover_threeOfFive(t *testing.T) {
+func TestRecover_byAMemberWithoutAVote(t *testing.T) {
+	t.Run("five before the switch", func(t *testing.T) { recoverWithoutAVote(t, 5, member.Protocol4) })
+	t.Run("four", func(t *testing.T) { recoverWithoutAVote(t, 4, member.NewestProtocol) })
+}
+
+func recoverWithoutAVote(t *testing.T, members int, p member.Protocol) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 5)
+		c := agenttest.NewCluster(t, members, agenttest.Protocol(p))
 		c.Await("all serve sessions", 5*time.Minute, func() bool {
 			return !slices.ContainsFunc(c.Members(), func(m *agenttest.Member) bool { return c.Owner(m.Create(nil, "").ID) != m.Name })
 		})
@@ -111,7 +118,8 @@ func TestRecover_threeOfFive(t *testing.T) {
 		c.WaitHealthy(time.Minute)
 		checkWatches(t, list)
 		allThere(t, c, ids)
-		c.Await("all three vote", time.Minute, func() bool { living, all := livingVoters(c); return living == 3 && all == 3 })
+		voters := leader.VoterCount(members - len(lost))
+		awaitVoters(c, voters, voters)
 	})
 }
 

@@ -1,12 +1,14 @@
 package agent_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -27,30 +29,74 @@ func livingVoters(c *agenttest.Cluster) (living, all int) {
 	return living, all
 }
 
-// Of five members three vote. Another member replaces each voter that dies, so that the
+func awaitVoters(c *agenttest.Cluster, wantLiving, wantAll int) {
+	c.Await(fmt.Sprintf("%d of %d voters live", wantLiving, wantAll), 30*time.Second, func() bool {
+		living, all := livingVoters(c)
+		return living == wantLiving && all == wantAll
+	})
+}
+
+// keepsVoters fails unless there are so many voters throughout a time.
+func keepsVoters(t *testing.T, c *agenttest.Cluster, want int, d time.Duration) {
+	t.Helper()
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		if _, all := livingVoters(c); all != want {
+			t.Fatalf("%d voters, want %d", all, want)
+		}
+	}
+}
+
+// Another member replaces a voter that dies, and five voters become three, so that the
 // cluster has a quorum until only two are left.
 func TestVoters_areReplaced(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 5)
-		time.Sleep(10 * time.Second) // the other two are up to date
-		for range 2 {
-			leader := c.Leader()
-			var voter string // the leader first, then another one
-			for _, s := range c.Member(leader).Servers().Servers {
-				if s.Voter && (len(c.Members()) == 5) == s.Leader {
-					voter = s.Node
-				}
-			}
-			c.Crash(voter)
-			took := c.Await("three voters live", 30*time.Second, func() bool {
-				living, all := livingVoters(c)
-				return living == 3 && all == 3
-			})
-			t.Logf("%s, a voter of %d members, was replaced after %v", voter, len(c.Members())+1, took)
+		c := agenttest.NewCluster(t, 6)
+		awaitVoters(c, 5, 5)
+		for _, want := range [][2]int{{5, 5}, {4, 5}, {3, 3}} {
+			c.Crash(c.WaitLeader(10 * time.Second))
+			awaitVoters(c, want[0], want[1])
 		}
-		c.Crash(c.Leader())
+		c.Crash(c.WaitLeader(10 * time.Second))
 		c.WaitLeader(10 * time.Second)
 		ok(t, "create", c.Other().Create(nil, ""))
+	})
+}
+
+func TestVoters_fiveStayThroughARestart(t *testing.T) {
+	for name, end := range map[string]func(*agenttest.Cluster, string){
+		"stop": (*agenttest.Cluster).Stop, "crash": (*agenttest.Cluster).Crash,
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 5, agenttest.Expect(5), agenttest.OnDisk(t.TempDir()))
+				keepsVoters(t, c, 5, time.Second)
+				away := c.Leader()
+				end(c, away)
+				keepsVoters(t, c, 5, 20*time.Second)
+				c.Restart(away, true)
+				c.WaitHealthy(time.Minute)
+				first := c.Other(away).Name
+				second := c.Other(away, first).Name
+				c.Crash(first)
+				c.Crash(second)
+				c.WaitDown(first, 10*time.Second) // only a leader records that
+				c.WaitDown(second, 10*time.Second)
+			})
+		})
+	}
+}
+
+func TestVoters_fiveFromTheSwitchOn(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 5, agenttest.Expect(5), agenttest.OnDisk(t.TempDir()), agenttest.Protocol(member.Protocol4))
+		c.SetProtocol(member.Protocol5)
+		for _, name := range c.Names() {
+			keepsVoters(t, c, 3, 7*time.Second)
+			c.Stop(name)
+			c.Restart(name, true)
+			c.WaitHealthy(time.Minute)
+		}
+		awaitVoters(c, 5, 5)
 	})
 }
 

@@ -14,10 +14,20 @@ func VoterCount(members int) int {
 	switch {
 	case members <= 2:
 		return 1
-	case members <= 6:
+	case members <= 4:
 		return 3
 	}
 	return 5
+}
+
+// VoterCountUnder is VoterCount for a cluster that uses a protocol. An agent of protocol 4 gives
+// five or six members three votes. As long as one may lead, all leaders do the same, so that
+// votes do not move with each election.
+func VoterCountUnder(p member.Protocol, members int) int {
+	if p < member.Protocol5 && members <= 6 {
+		return min(VoterCount(members), 3)
+	}
+	return VoterCount(members)
 }
 
 // spareCount returns how many servers follow without a vote, ready to be given one. Of five
@@ -94,22 +104,11 @@ type poll struct {
 
 func newPoll(e Electorate) *poll {
 	p := &poll{Electorate: e, zones: zoneVotes{}}
-	staying, present := 0, 0
 	for i := range e.Table.Members {
 		m := &e.Table.Members[i]
-		if m.State != ring.Leaving {
-			staying++
-			if !e.Absent(m.ID) {
-				present++
-			}
-		}
 		if m.State != ring.Leaving && !slices.ContainsFunc(e.Servers, func(s Server) bool { return s.ID == m.ID }) {
 			p.missing = append(p.missing, m)
 		}
-	}
-	p.target = VoterCount(staying)
-	if present < p.target { // replaced machines stay in the table, and must not keep votes
-		p.target = min(p.target, 3)
 	}
 	for _, s := range e.Servers {
 		switch m := e.Table.ByID(s.ID); {
@@ -128,7 +127,34 @@ func newPoll(e Electorate) *poll {
 	slices.SortFunc(p.spare, p.byPreference)
 	slices.SortFunc(p.gone, func(a, b Server) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(p.missing, p.zones.prefer)
+	p.target = p.wantedVotes()
 	return p
+}
+
+// wantedVotes returns how many voters there should be.
+func (p *poll) wantedVotes() int {
+	staying, present, stopping := 0, 0, 0
+	for _, m := range p.Table.Members {
+		switch {
+		case m.State == ring.Leaving:
+			continue
+		case !p.Absent(m.ID):
+			present++
+		case m.State == ring.Stopping:
+			stopping++
+		}
+		staying++
+	}
+	want := VoterCountUnder(p.Table.Protocol(), staying)
+	switch {
+	case present >= want:
+		return want
+	case p.Table.Speaks(member.Protocol5) && p.votes() >= 5 && present+stopping >= 4:
+		// Four of five voters tolerate a failure, as three voters would. So the fifth keeps its vote
+		// however long its restart takes, and two may fail as soon as it is back.
+		return want
+	}
+	return min(want, 3) // replaced machines stay in the table, and must not keep the others from a majority
 }
 
 // seniority puts witnesses first, which are there to vote, then the oldest;

@@ -65,8 +65,12 @@ func voters(list []Server) (n int) {
 	return n
 }
 
-func electorate(n int) Electorate {
-	table := &ring.Table{}
+func electorate(n int) Electorate { return electorateUnder(member.NewestProtocol, n) }
+
+func electorateUnder(p member.Protocol, n int) Electorate {
+	d := ring.NewDraft(&ring.Table{})
+	d.RaiseProtocol(p)
+	table := d.Table()
 	for i := range n {
 		table.Members = append(table.Members, ring.Member{Num: member.Number(i + 1), ID: id(i + 1), Addr: at(i + 1), State: ring.Up})
 	}
@@ -76,16 +80,57 @@ func electorate(n int) Electorate {
 
 func TestNextStep_grows(t *testing.T) {
 	t.Parallel()
-	for n, want := range map[int][2]int{1: {1, 1}, 2: {1, 2}, 3: {3, 3}, 6: {3, 4}, 7: {5, 5}, 9: {5, 5}, 30: {5, 5}} {
-		got := play(t, electorate(n))
-		if voters(got) != want[0] || len(got) != want[1] {
-			t.Errorf("%d members: %d voters of %d servers", n, voters(got), len(got))
-		}
-		for _, s := range got {
-			if m := electorate(n).Table.ByID(s.ID); s.Voter && int(m.Num) > want[0] {
-				t.Errorf("%d members: member %d votes", n, m.Num)
+	for p, sizes := range map[member.Protocol]map[int][2]int{
+		member.Protocol4: {1: {1, 1}, 2: {1, 2}, 3: {3, 3}, 5: {3, 4}, 6: {3, 4}, 7: {5, 5}, 30: {5, 5}},
+		member.Protocol5: {1: {1, 1}, 2: {1, 2}, 3: {3, 3}, 4: {3, 4}, 5: {5, 5}, 6: {5, 5}, 9: {5, 5}, 30: {5, 5}},
+	} {
+		for n, want := range sizes {
+			got := play(t, electorateUnder(p, n))
+			if voters(got) != want[0] || len(got) != want[1] {
+				t.Errorf("protocol %d, %d members: %d voters of %d servers", p, n, voters(got), len(got))
+			}
+			for _, s := range got {
+				if m := electorate(n).Table.ByID(s.ID); s.Voter && int(m.Num) > want[0] {
+					t.Errorf("protocol %d, %d members: member %d votes", p, n, m.Num)
+				}
 			}
 		}
+	}
+}
+
+func TestNextStep_membersThatAreAway(t *testing.T) {
+	t.Parallel()
+	const down, stopping, leaving = ring.Down, ring.Stopping, ring.Leaving
+	for name, c := range map[string]struct {
+		members int
+		away    []ring.State // of the second member and those after it
+		want    int
+	}{
+		"one of five stops":             {5, []ring.State{stopping}, 5},
+		"one of five is down":           {5, []ring.State{down}, 5},
+		"one is down, another restarts": {5, []ring.State{down, stopping}, 5},
+		"two of five stop":              {5, []ring.State{stopping, stopping}, 5},
+		"two of six are down":           {6, []ring.State{down, down}, 5},
+		"two of five are down":          {5, []ring.State{down, down}, 3},
+		"one of five leaves":            {5, []ring.State{leaving}, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := electorate(c.members)
+			e.Servers = play(t, e)
+			for i, state := range c.away {
+				e.Table.Members[i+1].State = state
+			}
+			e.Alive = func(x member.ID) bool { return e.Table.ByID(x).State != down }
+			e.Absent = func(x member.ID) bool { return !e.Alive(x) || e.Table.ByID(x).State == stopping }
+			if e.Servers = play(t, e); voters(e.Servers) != c.want {
+				t.Errorf("want %d voters: %v", c.want, e.Servers)
+			}
+			e.Table = electorate(c.members).Table
+			if e.Servers = play(t, e); voters(e.Servers) != 5 {
+				t.Errorf("all are back: %v", e.Servers)
+			}
+		})
 	}
 }
 
@@ -198,10 +243,10 @@ func TestNextStep_replacesTheDead(t *testing.T) {
 			}
 		}
 		want := 5
-		if i-1 < 5 {
+		if i-1 < 4 {
 			want = 3
 		}
-		if living != want || voters(e.Servers) != want {
+		if living != min(want, i-1) || voters(e.Servers) != want {
 			t.Errorf("%d members are left, %d of them vote, want %d: %v", i-1, living, want, e.Servers)
 		}
 	}
@@ -210,7 +255,8 @@ func TestNextStep_replacesTheDead(t *testing.T) {
 func TestNextStep_neverLosesQuorum(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		e := electorate(rapid.IntRange(1, 9).Draw(t, "members"))
+		p := rapid.SampledFrom([]member.Protocol{member.Protocol4, member.Protocol5}).Draw(t, "protocol")
+		e := electorateUnder(p, rapid.IntRange(1, 9).Draw(t, "members"))
 		e.Servers = nil
 		dead := map[member.ID]bool{}
 		for i := 1; i <= 11; i++ {

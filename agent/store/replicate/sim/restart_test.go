@@ -86,7 +86,11 @@ func (o *outage) do(req *session.Request) (r *session.Response) {
 		return &session.Response{Status: session.Unavailable}
 	}
 	h := list[o.rng.IntN(len(list))]
-	h.ask(req, func(a *replica.Answer) { r, o.heldByAbsent = a.Resp, o.isHeldByAbsent(req.ID) })
+	h.ask(req, func(a *replica.Answer) {
+		if a != nil { // the member has ended, after the run has failed
+			r, o.heldByAbsent = a.Resp, o.isHeldByAbsent(req.ID)
+		}
+	})
 	for r == nil {
 		if o.run(o.now + 5*ms); o.check.over() {
 			return &session.Response{Status: session.Unavailable}
@@ -305,7 +309,7 @@ func TestSim_allMembersRestart(t *testing.T) {
 			h.wallOff = 0 // ids are minted by the true time
 		}
 		if o.play(); len(o.check.broken) > 0 {
-			t.Errorf("%v:\n  %s", s, strings.Join(o.check.broken, "\n  "))
+			t.Errorf("%v:\n  %s\nagain with: go test ./agent/store/replicate/sim -run %s -seeds=1 -seed=%d", s, strings.Join(o.check.broken, "\n  "), t.Name(), n)
 		}
 	}
 }

@@ -37,6 +37,8 @@ type exchange struct {
 	aliases []alias // that the servers of forward_auth have to decide about
 	logins  []alias // that the request has passed; one without a path is basic_auth
 
+	scriptPaths []string // that the agent beside a FastCGI instance has named, and the request has passed
+
 	mayBeFile bool // a member that may have the file has not replied
 
 	client     affinity.Client

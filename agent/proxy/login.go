@@ -86,13 +86,20 @@ func (x *exchange) askServer(rt *routeEntry) verdict {
 	return proceed
 }
 
+// isForEntry reports whether the request gets the entry of the site, and so chooses no file: it is for "/", or the
+// route rewrites all paths to one. Open pages need that file too, so only the request's own path decides about it.
+// The same holds for the fallback and the first script.
+func (x *exchange) isForEntry() bool {
+	return string(route.CleanPath(x.Request.Path)) == "/" || x.Rewritten != nil && x.rt.RewritesToOnePath()
+}
+
 // logInAt has the request pass a login once: a route's basic_auth, or its forward_auth for one path.
 func (x *exchange) logInAt(a alias) (v verdict) {
 	switch {
 	case slices.Contains(x.logins, a):
 		return proceed
 	case len(x.logins) >= maxLogins:
-		return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusBadRequest, Text: "this path can be read in too many ways"})
+		return x.rejectNames()
 	case a.Path == "":
 		v = x.checkPassword(a.Route)
 	default:
@@ -102,6 +109,10 @@ func (x *exchange) logInAt(a alias) (v verdict) {
 		x.logins = append(x.logins, a)
 	}
 	return v
+}
+
+func (x *exchange) rejectNames() verdict {
+	return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusBadRequest, Text: "this path can be read in too many ways"})
 }
 
 func (x *exchange) checkPassword(rt *routeEntry) verdict {

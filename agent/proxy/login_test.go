@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -184,7 +185,7 @@ func TestForwardAuth_asksAboutEachPathThatIsServed(t *testing.T) {
 }
 
 // The server's rules name what browsers ask for, not the files behind that.
-func TestForwardAuth_asksNothingAboutAnIndexOrACompressedCopy(t *testing.T) {
+func TestForwardAuth_asksNothingAboutTheEntryOrACompressedCopy(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	writeFiles(t, root, "/index.html", "/app.js", "/app.js.gz", "/about.html", "/page.html", "/file.html")
@@ -200,6 +201,83 @@ func TestForwardAuth_asksNothingAboutAnIndexOrACompressedCopy(t *testing.T) {
 	owner.wantAll(t, map[string]string{"/page": "401", "/page.html": "401", "/file": "401", "/file.html": "401"}) // a page has two names
 	for _, r := range []*rig{owner, startAsker(t, site(t.TempDir()), apps, holder{Proxy: owner.Proxy})} {
 		r.wantAll(t, map[string]string{"/app.js|Accept-Encoding: gzip": "200 file /app.js.gz", "/login" + navigation: "200 file /index.html", "/app.js.gz": "401"})
+	}
+}
+
+// startCountingServer is startLoginServer, and asked returns the paths of the questions since its last call.
+func startCountingServer(t *testing.T, isOpen func(path string) bool) (url string, asked func() string) {
+	paths := make(chan string, 1000)
+	url = startLoginServer(t, func(path string) bool { paths <- path; return isOpen(path) })
+	return url, func() string {
+		var all []string
+		for len(paths) > 0 {
+			all = append(all, <-paths)
+		}
+		return strings.Join(all, " ")
+	}
+}
+
+func TestForwardAuth_asksAboutWhatTheClientHasChosen(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/index.php", "/home.php", "/app/index.html", "/docs/index.html", "/pages/a.txt", "/admin/index.php", "/admin/r.php", "/public/a.php")
+	noErrors(t, os.Symlink("../admin/r.php", root+"/public/r.php"))
+	server, asked := startCountingServer(t, func(string) bool { return true })
+	php := startScripts(t)
+	for _, tc := range []struct{ rewrite, request, want, asked string }{
+		{"", "/", "200 ran index.php", "/"},
+		{"", "/public/x/", "200 ran home.php", "/public/x/"},
+		{"", "/public/a.php/1", "200 ran a.php", "/public/a.php/1"},
+		{"", "/docs/index.html", "200 file", "/docs/index.html"},
+		{"", "/docs/", "200 file", "/docs/ /docs/index.html"},
+		{"", "/admin", "301", "/admin"},
+		{"", "/admin/", "200 ran index.php", "/admin/ /admin/index.php"},
+		{"", "/public/r.php/a%20b", "200 ran r.php", "/public/r.php/a%20b /admin/r.php/a%20b"},
+		{"/index.php?p={rest}", "/public/x", "200 ran index.php", "/public/x"},
+		{"/home.php/{rest}", "/public/x", "200 ran home.php", "/public/x"},
+		{"/app/index.html", "/public/x", "200 file", "/public/x"},
+		{"/app/", "/public/x", "200 file", "/public/x"},
+		{"/admin/", "/public/x", "200 ran index.php", "/public/x"},
+		{"/admin/", "/public/r.php", "200 ran r.php", "/public/r.php /admin/r.php"},
+		{"/pages/{rest}", "/a.txt", "200 file", "/a.txt /pages/a.txt"},
+		{"/admin/{rest}", "/r.php", "200 ran r.php", "/r.php /admin/r.php"},
+	} {
+		cfg := siteWith(root, map[string]func(*route.Route){"/": func(r *route.Route) {
+			r.ForwardAuth.URL, r.Rewrite, r.FastCGI.Scripts = server, tc.rewrite, []string{"/home.php", "/index.php", "/*/*.php"}
+		}})
+		if got, paths := startRig(t, setup{cfg: cfg, apps: php}).visit(t, tc.request), asked(); !strings.HasPrefix(got, tc.want) || paths != tc.asked {
+			t.Errorf("%+v: got %q after asking about %q", tc, got, paths)
+		}
+	}
+}
+
+// The instance's agent follows the link, and the request is sent again after the question.
+func TestForwardAuth_aLinkedScriptRunsOnceWithItsBody(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/admin/r.php")
+	noErrors(t, os.Symlink("admin/r.php", root+"/r.php"))
+	var runs atomic.Int32
+	php := startFastCGI(t, func(w http.ResponseWriter, q *http.Request) {
+		n, _ := io.Copy(io.Discard, q.Body)
+		_, _ = fmt.Fprint(w, "run ", runs.Add(1), " with ", n)
+	})
+	server := startLoginServer(t, func(path string) bool { return path != "/admin/r.php" })
+	r := startRig(t, setup{apps: php, cfg: siteWith(root, map[string]func(*route.Route){"/": func(r *route.Route) {
+		r.ForwardAuth.URL, r.FastCGI.Scripts, r.Retry.Body, r.Retry.Attempts = server, []string{"/index.php", "/**/*.php"}, 0, 1
+	}})})
+	for i, size := range []int{0, 10, 1 << 20} {
+		post := func(cookie string) string {
+			_, br := r.send(t, fmt.Sprintf("POST /r.php HTTP/1.1\r\nHost: x\r\nCookie: %s\r\nContent-Length: %d\r\n\r\n%s", cookie, size, strings.Repeat("x", size)))
+			resp, body := read(t, br, "POST")
+			return fmt.Sprint(resp.StatusCode, " ", body)
+		}
+		if got := post("login=none"); !strings.HasPrefix(got, "401") {
+			t.Errorf("without a login: %q", got)
+		}
+		if got, want := post("login=ann"), fmt.Sprint("200 run ", i+1, " with ", size); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 

@@ -42,7 +42,9 @@ func (x *exchange) rewrite() verdict {
 		return wouldBlock
 	}
 	x.Path, x.Rewritten = path, target
-	return x.pass(guards, aliases)
+	return x.pass(guards, slices.DeleteFunc(aliases, func(a alias) bool {
+		return a.Route == x.rt && (x.isForEntry() || x.rt.IsMainScript(a.Path)) // of "/index.php/a", "/a" remains
+	}))
 }
 
 func (x *exchange) rejectDots() verdict {

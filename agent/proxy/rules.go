@@ -66,22 +66,6 @@ func (rt *routeEntry) allows(client []byte) bool {
 	return err == nil && (len(rt.Allow) == 0 || listener.Within(addr, rt.Allow)) && !listener.Within(addr, rt.Deny)
 }
 
-// Access implements forward.Policy. The statuses are only 403 and 404, because they come back like
-// an instance's: a 503 would count as its failure.
-func (x *exchange) Access() route.Access {
-	return x.snap.AccessAt(x.Request.Host, func(rt *routeEntry) int {
-		switch {
-		case !x.hasPassed(rt) && (x.needsPassword(rt) || x.needsServer(rt)):
-			return http.StatusForbidden
-		case !rt.rejects(x.Origin.Client):
-			return 0
-		case rt.Respond.Status == http.StatusForbidden, !rt.allows(x.Origin.Client):
-			return http.StatusForbidden
-		}
-		return http.StatusNotFound
-	})
-}
-
 func (x *exchange) respond() verdict { return x.applyAll((*exchange).respondBy) }
 
 func (x *exchange) respondBy(rt *routeEntry) verdict {
@@ -107,6 +91,14 @@ func (x *exchange) restFor(rt *routeEntry) string {
 		return ""
 	}
 	return route.Rest(x.Request.Path, x.prefix)
+}
+
+// mount returns what stripPrefix removes from the path, decoded.
+func (x *exchange) mount() string {
+	if x.rt.StripPrefix {
+		return x.prefix
+	}
+	return ""
 }
 
 func (x *exchange) stripPrefix() verdict {

@@ -128,7 +128,7 @@ func (x *exchange) serveFallback() verdict {
 // serveFirst answers with the first of the files that exists, here or else at another member.
 func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdict {
 	x.UsedDisk = true
-	rules := fileRules{x: x, name: names[0]}
+	rules := fileRules{x: x, name: names[0], fallback: isFallback}
 	f, name, err := x.openFile(names, askOthers, rules.permit)
 	if needs, ok := errors.AsType[files.LoginsError](err); ok {
 		before := len(x.logins)
@@ -188,9 +188,7 @@ func (x *exchange) adoptRouteOf(name string) *routeEntry {
 	if name == string(x.Path) && x.Rewritten == nil {
 		return x.rt
 	}
-	if x.rt.StripPrefix {
-		name = x.prefix + name
-	}
+	name = x.mount() + name
 	m := x.snap.Find(x.Request.Host, []byte(route.EscapePath([]byte(name))))
 	if m.Route == nil || m.Route == x.rt || m.Prefix != name || m.Route.Respond.Status != 0 {
 		return x.rt

@@ -16,6 +16,7 @@ import (
 type fileRules struct {
 	x        *exchange
 	name     string // that the request asks for
+	fallback bool
 	hidden   bool
 	rejecter *routeEntry
 	others   []*routeEntry // of the file's other paths, which the request has yet to pass
@@ -46,15 +47,20 @@ func (r *fileRules) permit(p files.Place) bool {
 	})
 }
 
-// isDecided reports whether the request has passed a route, and the path is only that of its file. The server has
-// decided about "/" or "/app.js", and its rules may not know "/index.html", "/index" or "/app.js.gz".
+// isDecided reports whether the request has passed a route, whose server need not be asked about a path of the file.
+// Its rules may know "/app.js" and "/docs/index.html", but not "/app.js.gz" and "/docs/index".
 func (r *fileRules) isDecided(a alias) bool {
-	mount := ""
-	if r.x.rt.StripPrefix {
-		mount = r.x.prefix
+	if !r.x.hasPassed(a.Route) {
+		return false
 	}
-	isPageOfIndex := mount+r.name == a.Path+".html" && !bytes.HasSuffix(route.CleanPath(r.x.Path), []byte(".html")) // or of the fallback
-	return r.x.hasPassed(a.Route) && (files.IsSentAs(mount+r.name, a.Path) || isPageOfIndex)
+	switch name := r.x.mount() + r.name; {
+	case name == a.Path:
+		return r.fallback || r.x.isForEntry()
+	case name == a.Path+".html":
+		return !bytes.HasSuffix(route.CleanPath(r.x.Path), []byte(".html"))
+	default:
+		return files.IsSentAs(name, a.Path)
+	}
 }
 
 // apply answers a request that may not have the file, since the application might serve it too. err is

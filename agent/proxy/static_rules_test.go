@@ -254,13 +254,16 @@ func TestFiles_anAgentKeepsWhatAnotherOfItsRoutesHasTaken(t *testing.T) {
 // startScripts starts a FastCGI instance that responds with the file that it is to run.
 func startScripts(t *testing.T) []balance.Info {
 	t.Helper()
+	return startFastCGI(t, func(w http.ResponseWriter, q *http.Request) {
+		_, _ = io.WriteString(w, "ran "+filepath.Base(fcgi.ProcessEnv(q)["SCRIPT_FILENAME"])+" as "+fcgi.ProcessEnv(q)["DOCUMENT_URI"])
+	})
+}
+
+func startFastCGI(t *testing.T, script http.HandlerFunc) []balance.Info {
+	t.Helper()
 	ln := listen(t)
 	t.Cleanup(func() { _ = ln.Close() })
-	go func() {
-		_ = fcgi.Serve(ln, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { // until ln is closed
-			_, _ = io.WriteString(w, "ran "+filepath.Base(fcgi.ProcessEnv(q)["SCRIPT_FILENAME"])+" as "+fcgi.ProcessEnv(q)["DOCUMENT_URI"])
-		}))
-	}()
+	go func() { _ = fcgi.Serve(ln, script) }() // until ln is closed
 	return []balance.Info{{Service: "shop", ID: "php", Member: "m1", Addr: ln.Addr().String(), Protocol: upstream.FastCGI, Weight: 100, Health: balance.Passing}}
 }
 

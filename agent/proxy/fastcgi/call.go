@@ -34,6 +34,10 @@ type Call struct {
 	URI        []byte     // the client's own target if the route has rewritten it
 	User       string     // that the proxy has authenticated
 
+	// Decided are the paths that forward_auth has let this request have, or none without that. A script that has
+	// another path does not run: see UndecidedHeader.
+	Decided []string
+
 	Protocol   string // the client's version of HTTP
 	HTTPS      bool
 	RemoteAddr []byte
@@ -61,6 +65,7 @@ func (c *Call) Append(dst []byte) []byte {
 	}
 	dst = appendTexts(appendTexts(appendTexts(dst, c.Mounts), c.Links), c.Hide)
 	dst = codec.AppendBytes(codec.AppendBytes(codec.AppendBool(dst, c.NoCatchAll), c.URI), c.User)
+	dst = appendTexts(dst, c.Decided)
 	binary.BigEndian.PutUint32(dst[begin-4:], uint32(len(dst)-begin))
 	return dst
 }
@@ -113,6 +118,9 @@ func (c *Call) decode(fields []byte) error {
 	}
 	c.Mounts, c.Links, c.Hide = texts(c.Mounts[:0]), texts(c.Links[:0]), texts(c.Hide[:0])
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
+	if c.Decided = c.Decided[:0]; r.Len() > 0 { // an agent of protocol 4 sends none
+		c.Decided = texts(c.Decided)
+	}
 	if r.Err() != nil || len(c.Scripts) == 0 {
 		return errCall
 	}

@@ -25,12 +25,18 @@ type rejection struct {
 	status   int
 	text     string
 	location string
+
+	undecided string // see UndecidedHeader
 }
 
 func (r *rejection) Error() string { return r.text }
 
 // RejectedHeader has the text of an error that the agent has made, and no script. The proxy sends it as its own.
 const RejectedHeader = "rondel-rejected"
+
+// UndecidedHeader has the paths of a script that Call.Decided lacks, percent-encoded and with spaces between them.
+// The proxy sends the request again if they pass.
+const UndecidedHeader = "rondel-undecided"
 
 // Requests that no script gets.
 var (
@@ -50,6 +56,9 @@ func (r *rejection) append(dst []byte) []byte {
 		dst = fmt.Appendf(dst, "Location: %s\r\n", r.location)
 	} else {
 		dst = fmt.Appendf(dst, "%s: %s\r\n", RejectedHeader, r.text)
+	}
+	if r.undecided != "" {
+		dst = fmt.Appendf(dst, "%s: %s\r\n", UndecidedHeader, r.undecided)
 	}
 	return fmt.Appendf(dst, "Content-Type: text/plain; charset=utf-8\r\nContent-Length: %d\r\n\r\n%s\n", len(r.text)+1, r.text)
 }
@@ -173,7 +182,7 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 		return dst, errNoScript
 	}
 	if s.needsSlash {
-		r := &rejection{http.StatusMovedPermanently, "this is a directory", c.Prefix + route.EscapePath(target) + "/"}
+		r := &rejection{status: http.StatusMovedPermanently, text: "this is a directory", location: c.Prefix + route.EscapePath(target) + "/"}
 		if at := bytes.IndexByte(uri, '?'); at >= 0 {
 			r.location += string(uri[at:])
 		}
@@ -181,6 +190,9 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 			r.status = http.StatusPermanentRedirect // keeps the method
 		}
 		return dst, r
+	}
+	if err := s.checkDecided(c); err != nil {
+		return dst, err
 	}
 	h.script = s.name
 	q.Target, q.Query = uri, query

@@ -183,6 +183,15 @@ func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 	}
 }
 
+func TestCall_ofThePreviousReleaseDecidesNothing(t *testing.T) {
+	t.Parallel()
+	fields := (&Call{Scripts: []string{"/index.php"}, User: "ada"}).Append(nil)[callHeader:]
+	c := Call{Decided: []string{"/of-the-last-call"}}
+	if err := c.decode(fields[:len(fields)-1]); err != nil || c.User != "ada" || len(c.Decided) > 0 {
+		t.Error(c, err)
+	}
+}
+
 func TestCall_keepsNothingOfTheLastOne(t *testing.T) {
 	t.Parallel()
 	last := []string{"/of-the-last-call"}

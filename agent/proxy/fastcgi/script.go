@@ -15,8 +15,8 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// indexes are the scripts that a directory may stand for, the preferred one first.
-var indexes = [...]string{"index.php", "index.html"}
+// Indexes are the scripts that a directory may stand for, the preferred one first.
+var Indexes = [...]string{"index.php", "index.html"}
 
 // script is the script that a request runs.
 type script struct {
@@ -24,6 +24,9 @@ type script struct {
 	name     string // below root
 	pathInfo string // the rest of the request's path
 	named    bool   // by the path; otherwise it is the one for all other requests
+
+	// paths are those below root by which rules know this call of the script. checkLinks finds them.
+	paths []string
 
 	// needsSlash says that the path names the script's directory without the final slash. Relative
 	// links in the response would lead to the wrong directory.
@@ -52,7 +55,7 @@ func findScript(root string, patterns []string, target string, mayWait bool) scr
 		}
 	}
 	dir, hasSlash := strings.CutSuffix(target, "/")
-	for _, index := range indexes {
+	for _, index := range Indexes {
 		name := dir + "/" + index
 		for _, pattern := range patterns {
 			if s.matches(pattern, name) {
@@ -89,6 +92,9 @@ func (s *script) checkLinks(c *Call) error {
 	if _, fixed := c.Params["SCRIPT_FILENAME"]; fixed || s.name == c.Scripts[0] {
 		return nil
 	}
+	if len(c.Decided) > 0 {
+		s.paths = []string{s.name + s.pathInfo}
+	}
 	root := strings.TrimSuffix(s.root, "/")
 	file := s.resolve(root + s.name)
 	name, inside := strings.CutPrefix(file, root+"/")
@@ -104,7 +110,7 @@ func (s *script) checkLinks(c *Call) error {
 		return nil
 	case !exact && (!reachable || strings.Contains(name, "/.")):
 		return errLink
-	case !inside && (!reachable || len(c.Access)+len(c.Hide) == 0):
+	case !inside && (!reachable || len(c.Access)+len(c.Hide)+len(c.Decided) == 0):
 		return nil
 	case !inside && s.settlesFor(false):
 		return nil // a goroutine looks again
@@ -117,6 +123,7 @@ func (s *script) checkLinks(c *Call) error {
 	if name == c.Scripts[0] && s.pathInfo != "" { // frameworks take "/index.php/admin" for "/admin"
 		paths = append(paths, path.Join(path.Dir(name), s.pathInfo))
 	}
+	s.paths = append(s.paths, paths...)
 	for _, mount := range c.Mounts {
 		for _, p := range paths {
 			if status := c.Access.Status(mount + p); status == http.StatusForbidden {
@@ -127,6 +134,25 @@ func (s *script) checkLinks(c *Call) error {
 		}
 	}
 	return nil
+}
+
+// checkDecided rejects a script that has paths about which the server of forward_auth was not asked.
+func (s *script) checkDecided(c *Call) error {
+	if len(c.Decided) == 0 {
+		return nil
+	}
+	var undecided []string
+	for _, mount := range c.Mounts {
+		for _, p := range s.paths {
+			if !slices.Contains(c.Decided, mount+p) {
+				undecided = append(undecided, route.EscapePath([]byte(mount+p)))
+			}
+		}
+	}
+	if undecided == nil {
+		return nil
+	}
+	return &rejection{status: errDenied.status, text: errDenied.text, undecided: strings.Join(undecided, " ")}
 }
 
 // resolve follows the links in a path. One that the agent cannot see stays as it is.

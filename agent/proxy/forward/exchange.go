@@ -92,6 +92,7 @@ type try struct {
 	private   bool    // up belongs to the client connection, see private.go
 	reused    bool    // up carried a request before
 	stale     bool    // up was closed while it was idle: the same instance gets another try
+	tentative bool    // the instance's agent may want the request again: see Policy.Decide
 	expects   bool    // the body waits for a 100
 	delivered bool    // bytes of the request may have been received
 	responded bool    // bytes of a response have
@@ -251,7 +252,7 @@ func (x *Exchange) endTry(o outcome) (again, keep bool) {
 			return false, x.policy.AnswerAccel(takeAccel(x))
 		}
 		if isRejection(x) {
-			return false, answerRejection(x)
+			return endRejected(x)
 		}
 		return false, x.relay()
 	case clientGone:

@@ -3,6 +3,7 @@ package forward
 import (
 	"bytes"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
@@ -40,6 +41,8 @@ func appendCall(dst []byte, x *Exchange) []byte {
 	}
 	if len(call.Scripts) > 1 { // no rule applies to the first
 		call.Access, call.Mounts, call.Links, call.Hide = x.policy.Access(), r.Mounts(), r.Files.Links, r.Files.Hide
+		call.Decided = x.policy.Decided()
+		x.tentative = len(call.Decided) > 0
 	}
 	return call.Append(dst)
 }
@@ -49,13 +52,24 @@ func isRejection(x *Exchange) bool {
 	return x.Response.Status >= http.StatusBadRequest && x.instance.Target().Protocol == upstream.FastCGI && x.Response.Value(fastcgi.RejectedHeader) != nil
 }
 
-// answerRejection answers with the proxy's own error, which gets the route's error page.
-func answerRejection(x *Exchange) (keep bool) {
+// endRejected ends a try that the agent has rejected. The same instance gets another one if the script only has paths
+// that were not asked about, and these pass. Otherwise the client gets the proxy's own error, with the route's page.
+func endRejected(x *Exchange) (again, keep bool) {
 	a := header.Answer{Status: x.Response.Status, Text: string(x.Response.Value(fastcgi.RejectedHeader))}
-	x.recordResponse()
+	undecided := strings.Fields(string(x.Response.Value(fastcgi.UndecidedHeader)))
+	if again = x.tentative && len(undecided) > 0 && !x.truncated; !again {
+		x.recordResponse()
+	}
 	x.up.Release()
 	x.release(false)
-	return x.Answer(a)
+	if !again {
+		return false, x.Answer(a)
+	}
+	if again, keep = x.policy.Decide(undecided); again {
+		x.stale, x.since = true, time.Now()
+		x.Tries-- // no script has seen the request
+	}
+	return again, keep
 }
 
 // finishScriptInput sends another member's script the rest of a buffered body after its client has left,

@@ -43,6 +43,8 @@ func (f *fixed) Choose(again Instance, _ bool) Instance { return again }
 func (f *fixed) Refresh()                               { f.refreshed++ }
 func (f *fixed) Connected()                             {}
 func (f *fixed) Access() route.Access                   { return nil }
+func (f *fixed) Decided() []string                      { return nil }
+func (f *fixed) Decide([]string) (bool, bool)           { return false, false }
 func (f *fixed) Unreachable(Instance, error)            {}
 func (f *fixed) AnswerNoInstance() bool                 { return false }
 func (f *fixed) AnswerAccel(Accel) bool                 { return false }

@@ -34,6 +34,11 @@ type Policy interface {
 	Connected()
 	// Access returns the paths that the client may not reach through a link to a script.
 	Access() route.Access
+	// Decided returns the paths that forward_auth has let the request have, or nil if no server was asked.
+	Decided() []string
+	// Decide asks about further paths of a script, which are percent-encoded. Unless they pass, it answers the
+	// request. It may wait.
+	Decide(paths []string) (passed, keep bool)
 	// Unreachable is called when a connection to an instance has failed.
 	Unreachable(i Instance, err error)
 	// AnswerNoInstance answers a request for which there is no instance, or no further one.

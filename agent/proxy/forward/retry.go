@@ -124,9 +124,9 @@ func (x *Exchange) discard(old *try) {
 }
 
 // record keeps a piece of the body for a retry, if one is possible. An HTTP/2 instance
-// may still refuse any request unprocessed.
+// may still refuse any request unprocessed. A tentative try has a body that fits the client's buffer, or a stored one.
 func (x *Exchange) record(piece []byte) {
-	if x.truncated || len(x.replay)+len(piece) > int(x.Route.Retry.Body) ||
+	if x.truncated || len(x.replay)+len(piece) > int(x.Route.Retry.Body) && !x.tentative ||
 		x.delivered && !x.Route.Retry.IsHarmless(x.Request) && !x.instance.Target().Multiplexed() || !x.c.reserve(len(piece)) {
 		x.truncated = true
 		x.c.Recall.forbid()

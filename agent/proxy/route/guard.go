@@ -15,7 +15,7 @@ type guardSearch[T any] struct {
 	found  []T
 
 	aliases []Alias[T]
-	// rewritten says that the chosen route has made the path. Then neither that route nor redirects count.
+	// rewritten says that the chosen route has made the path. Then redirects do not count.
 	rewritten bool
 	// hasDots says that the path has dot segments. No server is asked about such a path.
 	hasDots bool
@@ -154,11 +154,10 @@ func (s *guardSearch[T]) significant(path []byte) []byte {
 
 // add notes that an entry protects a path by which the request may be read.
 func (s *guardSearch[T]) add(e *entry[T], path []byte) {
-	isChosen := e.route == s.chosen.route
-	if !isChosen && !slices.Contains(s.seen, e.route) {
+	if e.route != s.chosen.route && !slices.Contains(s.seen, e.route) {
 		s.seen, s.found = append(s.seen, e.route), append(s.found, e.value)
 	}
-	if e.asks && !s.hasDots && (!isChosen || !s.rewritten) {
+	if e.asks && !s.hasDots {
 		s.aliases = append(s.aliases, e.alias(path))
 	}
 }

@@ -25,6 +25,15 @@ func (r *Route) Rewritten(rest, query string) []byte {
 	return addQuery([]byte(target), query)
 }
 
+// RewritesToOnePath reports whether all of the route's requests get the same path.
+func (r *Route) RewritesToOnePath() bool {
+	path, _, _ := strings.Cut(r.Rewrite, "?")
+	return path != "" && !strings.Contains(path, RestPlaceholder)
+}
+
+// IsMainScript reports whether a cleaned path begins with the script that gets all other requests.
+func (r *Route) IsMainScript(path string) bool { return covers(r.mainScript(""), []byte(path)) }
+
 // expandRest replaces RestPlaceholder, escaped for its place. In a path it begins a segment unless
 // isInName, so that it can never continue a host's name.
 func expandRest(template, rest string) string {

@@ -34,8 +34,9 @@ func (s *site) oauth2Proxy(m *machine, provider string, flags ...string) agents.
 
 func TestForwardAuth(t *testing.T) {
 	provider := startProvider(&site{T: t})
-	g := startGuide(t, "", "logins", `service "(app)"`, func(_ *guide, m *machine) []string {
-		return []string{"127.0.0.1:4180", m.App(), "port = 4180", "port = " + port(m.App()), "{ port = 8080 }", "{\naddress = \"127.0.0.1\"\nport = " + provider[strings.LastIndexByte(provider, ':')+1:] + "\n}"}
+	g := startGuide(t, "", "logins", `service "(oauth2)"`, func(_ *guide, m *machine) []string {
+		app := "service \"app\" {\naddress = \"127.0.0.1\"\nport = " + provider[strings.LastIndexByte(provider, ':')+1:] + "\n}\n"
+		return []string{"127.0.0.1:4180", m.App(), "port = 4180", "port = " + port(m.App()), `route "shop"`, app + `route "app"`}
 	})
 	g.proxiesOnly = true
 	g.site.serve(func(m *machine) agents.Program {

@@ -39,7 +39,10 @@ type exchange struct {
 
 	scriptPaths []string // that the agent beside a FastCGI instance has named, and the request has passed
 
-	mayBeFile bool // a member that may have the file has not replied
+	sought    string   // the name that serveFile has looked for
+	mayBeFile bool     // a member that may have the file has not replied
+	suspects  []string // names of the path that may be hidden files on another machine
+	withheld  error    // why the chosen instance does not get the request: see checkHiddenAt
 
 	client     affinity.Client
 	choose     affinity.Chooser
@@ -134,6 +137,10 @@ func (x *exchange) Choose(again forward.Instance, wait bool) forward.Instance {
 		i = x.awaitRoom()
 	}
 	if i == nil {
+		return nil
+	}
+	if x.withheld = x.checkHiddenAt(i.Member); x.withheld != nil {
+		i.Leave()
 		return nil
 	}
 	return i
@@ -348,6 +355,9 @@ func (x *exchange) Unreachable(at forward.Instance, err error) {
 
 // AnswerNoInstance implements forward.Policy: there is no instance for the request.
 func (x *exchange) AnswerNoInstance() (keep bool) {
+	if x.withheld != nil {
+		return x.answerWithheld()
+	}
 	switch x.waitResult {
 	case balance.ClientLeft:
 		x.End = accesslog.EndClient

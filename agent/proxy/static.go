@@ -20,7 +20,10 @@ import (
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
-const noFile = "there is no such file"
+const (
+	noFile       = "there is no such file"
+	silentHolder = "a machine that may have this file does not reply"
+)
 
 // fileName returns the name of the file that would answer the request, or "". It does not wait.
 func (x *exchange) fileName() string {
@@ -50,8 +53,8 @@ func (x *exchange) isPage() bool {
 // serveFile answers with a file of the route's root, if there is one.
 func (x *exchange) serveFile() verdict {
 	name := x.fileName()
-	if v := x.hideFromApplication(); v != proceed || name == "" {
-		return v
+	if x.sought = name; name == "" {
+		return proceed
 	}
 	names, isPage := x.fileNames(name), x.isPage()
 	switch {
@@ -63,39 +66,6 @@ func (x *exchange) serveFile() verdict {
 		return proceed
 	}
 	return x.serveFirst(names, !isPage && !x.rewritesToFile(), false) // an application's pages must not wait for other members
-}
-
-// hideFromApplication answers a request that the application may take for a hidden file, of this machine or
-// another. FastCGI servers run only scripts, which package fastcgi checks.
-func (x *exchange) hideFromApplication() verdict {
-	if len(x.rt.Files.Hide) == 0 || x.rt.fastCGI {
-		return proceed
-	}
-	if !x.mayWait && x.snap.IsCostly(x.Path) {
-		return wouldBlock
-	}
-	names := x.rt.Files.Hide.Named(x.Path)
-	switch {
-	case len(names) == 0:
-		return proceed
-	case !x.mayWait:
-		return wouldBlock
-	case slices.ContainsFunc(names, x.existsAnywhere):
-		return answered(x.answer(http.StatusNotFound, noFile))
-	}
-	return proceed
-}
-
-// existsAnywhere reports whether this machine or another has a file in the route's root.
-func (x *exchange) existsAnywhere(name string) bool {
-	if _, err := os.Stat(x.rt.Files.Root + name); err == nil {
-		return true
-	}
-	if x.p.peers == nil || files.Name(name) == "" {
-		return false
-	}
-	_, err := x.openElsewhere(name, nil, func(files.Place) bool { return false })
-	return errors.Is(err, files.ErrDenied) || errors.Is(err, files.ErrHidden) || errors.As(err, new(files.LoginsError))
 }
 
 // hasIndexScript reports whether the request is for a directory whose index.php comes before its index.html.
@@ -157,6 +127,8 @@ func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdic
 			fields = []byte("Cache-Control: no-cache\r\nVary: Accept\r\n")
 		}
 		return answered(x.sendFile(f, files.Extra{Fields: fields}))
+	case errors.Is(err, files.ErrDirectory) && x.hidesDirectory(name):
+		return answered(x.answer(http.StatusNotFound, noFile))
 	case errors.Is(err, files.ErrDirectory) && x.Rewritten != nil && bytes.HasSuffix(x.Request.Path, []byte("/")): // a redirect would loop
 		return x.serveFirst([]string{files.Name(name + "/")}, askOthers, false)
 	case errors.Is(err, files.ErrDirectory):

@@ -29,12 +29,18 @@ func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
 	if root == "" {
 		return files.Part{}, errors.ErrUnsupported
 	}
+	if q.Locate {
+		return holder.locate()
+	}
 	part, err := p.disk.ReadPart(root, q, rules, linked...)
+	if err != nil && !errors.Is(err, files.ErrMissing) && q.Explain {
+		if found, _ := holder.locate(); found.Hidden {
+			return files.Part{Hidden: true}, nil
+		}
+	}
 	switch {
 	case err == nil && len(holder.needs) > 0:
 		return files.Part{Needs: holder.needs}, nil
-	case errors.Is(err, files.ErrDenied) && holder.hidden && q.Explain:
-		return files.Part{Hidden: true}, nil
 	case errors.Is(err, files.ErrDenied), errors.Is(err, files.ErrPrivate), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ELOOP):
 		return files.Part{}, files.ErrMissing
 	}
@@ -44,17 +50,28 @@ func (p *Proxy) ReadFile(q files.Query) (files.Part, error) {
 // holderRules are this agent's rules for the client of another agent, whose routes may differ. That agent
 // counts the request for rate limits, and checks logins.
 type holderRules struct {
-	snap   *snapshot
-	rt     *routeEntry
-	query  files.Query
-	hidden bool
-	needs  []files.Login // that the request has not passed
+	snap  *snapshot
+	rt    *routeEntry
+	query files.Query
+	needs []files.Login // that the request has not passed
+}
+
+// locate says what the name leads to in the route's root, and what these rules demand for that.
+func (r *holderRules) locate() (files.Part, error) {
+	place, found := files.Locate(r.rt.Files.Root, string(r.query.Name), r.rt.Files.Links)
+	if !found || r.rt.Files.Root == "" {
+		return files.Part{}, files.ErrMissing
+	}
+	part := files.Part{Real: []byte(place.Real), IsNoFile: place.IsNoFile, Hidden: r.rt.hides(place)}
+	if !place.IsNoFile && r.permit(place) {
+		part.Needs = r.needs
+	}
+	return part, nil
 }
 
 // permit implements files.Rules.
 func (r *holderRules) permit(p files.Place) bool {
 	s, q := r.snap, &r.query
-	r.hidden = r.rt.hides(p)
 	hosts := s.hostsOf(r.rt, q.Host)
 	if len(hosts) == 0 || q.Host != "" && !s.mayServe(r.rt, []byte(q.Host), p, r.passes) {
 		return false

@@ -36,10 +36,8 @@ type Peers interface {
 // that only some machines have. The error is errSilent if one that may have it does not reply.
 func (x *exchange) openElsewhere(name string, codings []files.Coding, rules files.Rules) (*files.File, error) {
 	peers, failure := x.p.peers, files.ErrMissing
-	q := files.Query{Route: x.rt.Name, Name: []byte(name), Codings: codings, Host: string(x.Request.Host), Client: string(x.Origin.Client), Explain: true}
-	for _, a := range x.logins {
-		q.Passed, q.Logins = append(q.Passed, loginOf(a)), append(q.Logins, a.Route.Name)
-	}
+	q := x.queryFor(name)
+	q.Codings = codings
 	search := func(members []member.ID, patience time.Duration, lookup files.Query) (*files.File, bool, error) {
 		for r := range askAll(&x.p.lookups, members, patience, func(m member.ID) (files.Part, error) { return peers.ReadFile(m, lookup) }) {
 			if r.err == nil {
@@ -48,7 +46,7 @@ func (x *exchange) openElsewhere(name string, codings []files.Coding, rules file
 				f, err := r.value.Open(q, x.p.asker(holder), rules)
 				return f, true, err
 			}
-			if !errors.Is(r.err, files.ErrMissing) && !errors.Is(r.err, errors.ErrUnsupported) {
+			if !lacks(r.err) {
 				failure = errSilent
 			}
 		}
@@ -64,6 +62,20 @@ func (x *exchange) openElsewhere(name string, codings []files.Coding, rules file
 		return f, err
 	}
 	return nil, failure
+}
+
+// queryFor returns the request's query for a name in the route's root.
+func (x *exchange) queryFor(name string) files.Query {
+	q := files.Query{Route: x.rt.Name, Name: []byte(name), Host: string(x.Request.Host), Client: string(x.Origin.Client), Explain: true}
+	for _, a := range x.logins {
+		q.Passed, q.Logins = append(q.Passed, loginOf(a)), append(q.Logins, a.Route.Name)
+	}
+	return q
+}
+
+// lacks reports whether a member has replied that it has no such file.
+func lacks(err error) bool {
+	return errors.Is(err, files.ErrMissing) || errors.Is(err, errors.ErrUnsupported)
 }
 
 // logInFor has the request pass the logins that another agent demands, at this agent's routes of the same names.

@@ -26,11 +26,7 @@ type fileRules struct {
 // permit implements files.Rules.
 func (r *fileRules) permit(p files.Place) bool {
 	x := r.x
-	r.hidden, r.rejecter = x.rt.hides(p), nil
-	if x.Rewritten != nil && !r.hidden { // by the route of the new path
-		o := x.snap.Match(x.Request.Host, x.Path)
-		r.hidden = o != nil && o.Files.Root == x.rt.Files.Root && o.hides(p)
-	}
+	r.hidden, r.rejecter = x.hides(p), nil
 	return !r.hidden && x.snap.mayServe(x.rt, x.Request.Host, p, func(a alias) bool {
 		switch o := a.Route; {
 		case x.hasPassed(o), slices.Contains(r.others, o):
@@ -98,6 +94,24 @@ func (s *snapshot) mayServe(rt *routeEntry, host []byte, p files.Place, passes f
 		p.Path = filepath.Join(rt.Files.Root, p.Real)
 	}
 	return s.isNoScript(p)
+}
+
+// hides reports whether the request's route hides a file, or the route of its rewritten path does.
+func (x *exchange) hides(p files.Place) bool {
+	if x.rt.hides(p) {
+		return true
+	}
+	if x.Rewritten == nil {
+		return false
+	}
+	o := x.snap.Match(x.Request.Host, x.Path)
+	return o != nil && o.Files.Root == x.rt.Files.Root && o.hides(p)
+}
+
+// hidesDirectory is hides for a directory of this machine, or a link to one.
+func (x *exchange) hidesDirectory(name string) bool {
+	place, found := files.Locate(x.rt.Files.Root, name, x.rt.Files.Links)
+	return found && x.hides(place)
 }
 
 // hides reports whether files.hide covers one of a file's names.

@@ -27,6 +27,7 @@ var steps = [...]step{
 	(*exchange).serveFile,      // GET and HEAD, without a session
 	(*exchange).rewrite,        // unless the path names a script
 	(*exchange).serveRewritten, // the file of the new path
+	(*exchange).guardUnserved,  // files that the application may serve itself
 	(*exchange).serveFallback,  // files.fallback, for a navigation
 	(*exchange).needService,    // 404
 	(*exchange).maxForwards,    // OPTIONS and TRACE
@@ -101,7 +102,7 @@ func (x *exchange) needService() verdict {
 	case x.rt.hasService:
 		return proceed
 	case x.mayBeFile:
-		return x.finish(accesslog.EndFile, header.Answer{Status: http.StatusServiceUnavailable, Text: "a machine that may have this file does not reply"})
+		return x.finish(accesslog.EndFile, header.Answer{Status: http.StatusServiceUnavailable, Text: silentHolder})
 	}
 	return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusNotFound, Text: noFile})
 }

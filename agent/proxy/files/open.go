@@ -18,23 +18,11 @@ import (
 // openBelow opens a file that is inside root or one of the linked directories. It says where the file is,
 // whatever happens to links meanwhile.
 func openBelow(root, name string, linked []string) (*os.File, Place, error) {
-	realRoot, err := resolve(root)
+	base, place, err := follow(root, name, linked)
 	if err != nil {
 		return nil, Place{}, err
 	}
-	realRoot = strings.TrimSuffix(realRoot, "/")
-	path, err := resolve(realRoot + name)
-	if err != nil {
-		return nil, Place{}, err
-	}
-	base, place := realRoot, Place{Name: name, Path: path}
-	if strings.HasPrefix(path, realRoot+"/") {
-		place.Real = path[len(realRoot):]
-	} else if base, err = linkedAbove(path, linked); err == nil {
-		place.Real, place.Linked = LastInside(realRoot, name), path[len(base):]
-	} else {
-		return nil, Place{}, fmt.Errorf("%s: %w", name, err)
-	}
+	path := place.Path
 	segments := strings.Split(path[len(base)+1:], "/") // one by one, because os.Root would follow a new link
 	fd, err := openAt(unix.AT_FDCWD, base+"/"+segments[0])
 	for i := 1; err == nil && i < len(segments); i++ {
@@ -46,6 +34,42 @@ func openBelow(root, name string, linked []string) (*os.File, Place, error) {
 		return nil, Place{}, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
 	return os.NewFile(uintptr(fd), path), place, nil
+}
+
+// follow returns where a name leads, and the root or linked directory above that. With ErrLink there is none, and the
+// Place is still valid.
+func follow(root, name string, linked []string) (base string, place Place, err error) {
+	realRoot, err := resolve(root)
+	if err != nil {
+		return "", Place{}, err
+	}
+	realRoot = strings.TrimSuffix(realRoot, "/")
+	path, err := resolve(realRoot + name)
+	if err != nil {
+		return "", Place{}, err
+	}
+	if strings.HasPrefix(path, realRoot+"/") {
+		return realRoot, Place{Name: name, Real: path[len(realRoot):], Path: path}, nil
+	}
+	if base, err = linkedAbove(path, linked); err != nil {
+		base, err = strings.TrimSuffix(filepath.Dir(path), "/"), fmt.Errorf("%s: %w", name, err)
+	}
+	return base, Place{Name: name, Real: LastInside(realRoot, name), Linked: path[len(base):], Path: path}, err
+}
+
+// Locate returns where a name below root leads, whether or not that may be served: an application with the same
+// directory may serve more. For the same reason, a name counts as found if the agent may not look for it.
+func Locate(root, name string, linked []string) (place Place, found bool) {
+	if filepath.Clean("/"+name) != name {
+		return Place{}, false
+	}
+	info, err := os.Stat(root + name)
+	if err != nil {
+		return Place{Name: name, Real: name, IsNoFile: true}, errors.Is(err, fs.ErrPermission)
+	}
+	_, place, err = follow(root, name, linked)
+	place.IsNoFile = !info.Mode().IsRegular()
+	return place, err == nil || errors.Is(err, ErrLink)
 }
 
 // linkedAbove returns the nearest of the directories that has a path, without its links and a final slash.

@@ -24,6 +24,8 @@ type Place struct {
 	Linked string
 	// Path is the whole path without links, or "" if another agent has the file.
 	Path string
+	// IsNoFile says that Locate has found something else, such as a directory.
+	IsNoFile bool
 
 	isPrivate bool
 }

@@ -24,6 +24,9 @@ type Query struct {
 	Offset  int64
 	// InfoOnly asks for a Part without Data.
 	InfoOnly bool
+	// Locate asks only what the name leads to, even if that is never served: see the function Locate. Agents of
+	// protocol 4 ignore it, and report what they would serve.
+	Locate bool `json:",omitempty"`
 	// Host and Client are the request's host and address, for that agent's rules. Without
 	// them, a query gets only what every client may have.
 	Host, Client string
@@ -54,9 +57,16 @@ type Part struct {
 	Real []byte
 	// Data is not encoded as JSON, which would cost more than all else.
 	Data []byte `json:"-"`
+	// IsNoFile is Place.IsNoFile.
+	IsNoFile bool `json:",omitempty"`
 	// Hidden and Needs say why the reply has nothing else: see ErrHidden and LoginsError.
 	Hidden bool    `json:",omitempty"`
 	Needs  []Login `json:",omitempty"`
+}
+
+// Place returns where the other agent has found a name.
+func (p Part) Place(name string) Place {
+	return Place{Name: name, Real: cmp.Or(string(p.Real), name), IsNoFile: p.IsNoFile}
 }
 
 // ReadPart answers a Query with a file below root.
@@ -98,7 +108,7 @@ func (p Part) Open(q Query, ask func(Query) (Part, error), rules Rules) (*File, 
 		return nil, LoginsError(p.Needs)
 	}
 	name := string(q.Name) + p.Coding.extension()
-	place := Place{Name: name, Real: cmp.Or(string(p.Real), name)}
+	place := p.Place(name)
 	if err := permit(place, rules); err != nil {
 		i := slices.Index(q.Codings, p.Coding)
 		if i < 0 {

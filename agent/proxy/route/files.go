@@ -54,17 +54,6 @@ func (h Hide) Covers(name string) bool {
 	return false
 }
 
-// Named returns the hidden names that some server may read in a path as it is sent.
-func (h Hide) Named(path []byte) (names []string) {
-	for r := range readingsOf(path) {
-		name := strings.TrimRight(string(r.clean(nil, path, nil)), "/")
-		if h.Covers(name) && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 func (h Hide) matches(name string) bool {
 	return slices.ContainsFunc(h, func(pattern string) bool {
 		if pattern = strings.TrimSuffix(strings.ToLower(pattern), "/"); strings.HasPrefix(pattern, "/") {

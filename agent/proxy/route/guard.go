@@ -132,6 +132,9 @@ func (t *Table[T]) PassesFileRules(host []byte, mount, name string, passes func(
 	return !failsAsPage(name)
 }
 
+// Restricts reports whether some route does.
+func (t *Table[T]) Restricts() bool { return t.restricts }
+
 // Mounts returns what comes before the name of a file of Files.Root in each of its paths.
 func (r *Route) Mounts() (list []string) {
 	if !r.StripPrefix {

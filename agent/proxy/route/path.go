@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"iter"
 	"net/url"
+	"path"
+	"slices"
 	"strings"
 )
 
@@ -103,6 +105,17 @@ func CleanPath(path []byte) []byte {
 		return path
 	}
 	return reading(0).clean(nil, path, nil)
+}
+
+// FileNames returns the names below a directory that some server may read in a path as it is sent. They have no final
+// slash, which many ignore.
+func FileNames(sent []byte) (names []string) {
+	for r := range readingsOf(sent) {
+		if name := path.Clean(string(r.clean(nil, sent, nil))); name != "/" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Climbs reports whether a path has a ".." segment, in any spelling.

@@ -2,6 +2,9 @@ package agent_test
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -75,4 +78,36 @@ func TestFastCGI_brokenLinkToTheReleaseIsNamed(t *testing.T) {
 	s.await(t, "the other agent names the link", func() bool { return strings.Contains(says(), "current is a link to first") })
 	s.deploy(t, "second")
 	s.await(t, "all is well", func() bool { return says() == "" })
+}
+
+// The second agent learns of the link from the first, while it still sends the body.
+func TestFastCGI_loginServerIsAskedAboutALinkedScript(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if q.Header.Get("X-Forwarded-Uri") == "/admin/index.php" && q.Header.Get("Cookie") != "login=ann" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	t.Cleanup(server.Close)
+	s := newPHPSite(t, func(c *config.Runtime) {
+		c.Routes[0].FastCGI.Scripts, c.Routes[0].ForwardAuth.URL = []string{"/index.php", "/**/*.php"}, server.URL
+	})
+	root := s.dir + "/first/"
+	script := []byte(`<?php echo "read ", strlen(file_get_contents("php://input"));`)
+	if err := errors.Join(os.Mkdir(root+"admin", 0o700), os.WriteFile(root+"admin/index.php", script, 0o600), os.Symlink("admin/index.php", root+"link.php")); err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range s.agents {
+		for _, path := range []string{"/link.php", "/admin/"} {
+			for _, size := range []int{0, 10, 4 << 20} {
+				line, rest := "POST "+path+" HTTP/1.1", fmt.Sprintf("Content-Length: %d\r\n\r\n%s", size, strings.Repeat("x", size))
+				if got := askPHP(t, proxyOf(a), line, rest); got.status != http.StatusUnauthorized {
+					t.Errorf("%s at %s with %d bytes: %d %.80q", path, a.Name, size, got.status, got.body)
+				}
+				if got := askPHP(t, proxyOf(a), line, "Cookie: login=ann\r\n"+rest); got.body != fmt.Sprint("read ", size) {
+					t.Errorf("%s at %s with %d bytes and a login: %d %.80q", path, a.Name, size, got.status, got.body)
+				}
+			}
+		}
+	}
 }

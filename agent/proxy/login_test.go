@@ -223,7 +223,7 @@ func TestForwardAuth_asksAboutWhatTheClientHasChosen(t *testing.T) {
 	writeFiles(t, root, "/index.php", "/home.php", "/app/index.html", "/docs/index.html", "/pages/a.txt", "/admin/index.php", "/admin/r.php", "/public/a.php")
 	noErrors(t, os.Symlink("../admin/r.php", root+"/public/r.php"))
 	server, asked := startCountingServer(t, func(string) bool { return true })
-	php := startScripts(t)
+	php, long := startScripts(t), "/"+strings.Repeat("x", 4000)
 	for _, tc := range []struct{ rewrite, request, want, asked string }{
 		{"", "/", "200 ran index.php", "/"},
 		{"", "/public/x/", "200 ran home.php", "/public/x/"},
@@ -233,6 +233,8 @@ func TestForwardAuth_asksAboutWhatTheClientHasChosen(t *testing.T) {
 		{"", "/admin", "301", "/admin"},
 		{"", "/admin/", "200 ran index.php", "/admin/ /admin/index.php"},
 		{"", "/public/r.php/a%20b", "200 ran r.php", "/public/r.php/a%20b /admin/r.php/a%20b"},
+		{"", "/public/a.php" + long, "200 ran a.php", "/public/a.php" + long},
+		{"", "/public/r.php" + long, "414", "/public/r.php" + long},
 		{"/index.php?p={rest}", "/public/x", "200 ran index.php", "/public/x"},
 		{"/home.php/{rest}", "/public/x", "200 ran home.php", "/public/x"},
 		{"/app/index.html", "/public/x", "200 file", "/public/x"},

@@ -29,13 +29,13 @@ func (x *exchange) Access() route.Access {
 
 // Decided implements forward.Policy.
 func (x *exchange) Decided() (paths []string) {
+	if !slices.ContainsFunc(x.logins, func(a alias) bool { return a.Path != "" }) {
+		return nil
+	}
 	for _, a := range x.logins {
-		if a.Path != "" {
+		if a.Path != "" && len(a.Path) <= fastcgi.MaxUndecided { // many long ones would not fit into a call
 			paths = append(paths, a.Path)
 		}
-	}
-	if paths == nil {
-		return nil
 	}
 	sent := x.mount() + string(route.CleanPath(x.Path))
 	if x.isForEntry() && strings.HasSuffix(sent, "/") {

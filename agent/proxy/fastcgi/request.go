@@ -38,6 +38,9 @@ const RejectedHeader = "rondel-rejected"
 // The proxy sends the request again if they pass.
 const UndecidedHeader = "rondel-undecided"
 
+// MaxUndecided is the length of the longest UndecidedHeader. It fits the lowest limit for a response's headers.
+const MaxUndecided = 3 << 10
+
 // Requests that no script gets.
 var (
 	errNoRoot   = &rejection{status: http.StatusInternalServerError, text: "the route to a FastCGI service needs files { root = ... }"}
@@ -45,6 +48,7 @@ var (
 	errNoScript = &rejection{status: http.StatusNotFound, text: "there is no such script"}
 	errLink     = &rejection{status: http.StatusNotFound, text: "the script is a link that leads out of the root and files.links or to a hidden file, and fastcgi.scripts does not name it exactly"}
 	errDenied   = &rejection{status: http.StatusForbidden, text: "this client may not use this path"}
+	errLongPath = &rejection{status: http.StatusRequestURITooLong, text: "the path is too long for a link to a script"}
 	errUnsized  = &rejection{status: http.StatusLengthRequired, text: "the body needs a Content-Length"}
 	errVariable = &rejection{status: http.StatusRequestHeaderFieldsTooLarge, text: "a header is too large for FastCGI"}
 )

@@ -149,10 +149,14 @@ func (s *script) checkDecided(c *Call) error {
 			}
 		}
 	}
-	if undecided == nil {
+	switch list := strings.Join(undecided, " "); {
+	case list == "":
 		return nil
+	case len(list) > MaxUndecided:
+		return errLongPath
+	default:
+		return &rejection{status: errDenied.status, text: errDenied.text, undecided: list}
 	}
-	return &rejection{status: errDenied.status, text: errDenied.text, undecided: strings.Join(undecided, " ")}
 }
 
 // resolve follows the links in a path. One that the agent cannot see stays as it is.

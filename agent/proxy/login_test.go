@@ -102,6 +102,10 @@ func TestForwardAuth(t *testing.T) {
 			w.Header().Set("Access-Control-Allow-Origin", "https://app.test")
 			w.Header().Set("Cache-Control", "max-age=60")
 			http.Error(w, q.Header.Get("X-Forwarded-Host")+" "+strings.Replace(q.Header.Get("X-Original-URL"), "https", "http", 1), http.StatusTooManyRequests)
+		case "login=terse":
+			w.Header()["Content-Type"] = nil
+			w.WriteHeader(http.StatusForbidden)
+			_, _ = io.WriteString(w, "ask ann")
 		case "login=wordy":
 			http.Error(w, strings.Repeat("x", 1<<20), http.StatusForbidden)
 		case "login=reset":
@@ -125,6 +129,7 @@ func TestForwardAuth(t *testing.T) {
 		c.expect("GET /repo.git/info/refs|Accept: */*", "401 *")
 		c.expect("GET /a.txt|Cookie: login=eager|X-Forwarded-Host: public.test",
 			"429 public.test http://public.test/a.txt\n|Retry-After: 120|Access-Control-Allow-Origin: https://app.test|Cache-Control: no-store")
+		c.expect("GET /a.txt|Cookie: login=terse", "403 ask ann|Content-Type: text/plain")
 		c.expect("GET /a.txt|Cookie: login=wordy", "503 *")
 		c.expect("GET /private/..%2fpublic|Cookie: login=ann", "400 *")
 		c.expect("GET /public/..;/admin|Cookie: login=ann", "400 *")

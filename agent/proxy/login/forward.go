@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,7 +96,7 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 		}
 		d.Rejection = &header.Answer{Status: status, Text: http.StatusText(status), Location: []byte(r.Header.Get("Location")), Fields: fieldsForClient(r.Header)}
 		if len(page) > 0 {
-			d.Rejection.Page, d.Rejection.PageType = page, r.Header.Get("Content-Type")
+			d.Rejection.Page, d.Rejection.PageType = page, cmp.Or(r.Header.Get("Content-Type"), "text/plain")
 		}
 	default:
 		return d, fmt.Errorf("it responds with %d, and not with 2xx, a redirect, 401 or 403", status)

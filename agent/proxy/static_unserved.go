@@ -55,7 +55,7 @@ func (x *exchange) guardName(name string) verdict {
 		}
 		return x.guardPlace(place)
 	}
-	if askOthers {
+	if askOthers || hidden && x.onlyOthersHaveTop(name) {
 		if v := x.guardElsewhere(name); v != proceed {
 			return v
 		}
@@ -73,6 +73,23 @@ func (x *exchange) mayBeElsewhere(name string) bool {
 		return false
 	}
 	return files.IsRead(x.Request) && !x.rt.state.harmless.has(name)
+}
+
+// onlyOthersHaveTop reports whether this machine lacks the topmost part of a name that is hidden, and another has it.
+// An instance may run on another machine than its member, and one lookup of "/vendor" settles all pages below it.
+func (x *exchange) onlyOthersHaveTop(name string) bool {
+	name = x.rt.Files.Hide.Top(name)
+	if x.p.peers == nil || !x.rt.hasService || x.rt.state.harmless.has(name) {
+		return false
+	}
+	if _, here := files.Locate(x.rt.Files.Root, name, nil); here {
+		return false
+	}
+	if slices.ContainsFunc(x.locateAt(x.otherHolders(nil), x.p.patience, name), func(r response[files.Part]) bool { return r.err == nil }) {
+		return true
+	}
+	x.rt.state.harmless.add(name)
+	return false
 }
 
 // guardPlace applies this agent's rules. Only hide concerns a directory, whose path the request has passed anyway.

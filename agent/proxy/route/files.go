@@ -54,6 +54,16 @@ func (h Hide) Covers(name string) bool {
 	return false
 }
 
+// Top returns the topmost directory above a name that matches a pattern, or else the name.
+func (h Hide) Top(name string) string {
+	for end := 1; end < len(name); end++ {
+		if name[end] == '/' && h.matches(strings.ToLower(name[:end])) {
+			return name[:end]
+		}
+	}
+	return name
+}
+
 func (h Hide) matches(name string) bool {
 	return slices.ContainsFunc(h, func(pattern string) bool {
 		if pattern = strings.TrimSuffix(strings.ToLower(pattern), "/"); strings.HasPrefix(pattern, "/") {

@@ -110,8 +110,9 @@ func CleanPath(path []byte) []byte {
 // FileNames returns the names below a directory that some server may read in a path as it is sent. They have no final
 // slash, which many ignore.
 func FileNames(sent []byte) (names []string) {
+	const longest = 4 << 10 // in any file system
 	for r := range readingsOf(sent) {
-		if name := path.Clean(string(r.clean(nil, sent, nil))); name != "/" && !slices.Contains(names, name) {
+		if name := path.Clean(string(r.clean(nil, sent, nil))); name != "/" && len(name) <= longest && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

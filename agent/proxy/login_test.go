@@ -195,7 +195,7 @@ func TestForwardAuth_asksNothingAboutTheEntryOrACompressedCopy(t *testing.T) {
 	root := t.TempDir()
 	writeFiles(t, root, "/index.html", "/app.js", "/app.js.gz", "/about.html", "/page.html", "/file.html")
 	server := startLoginServer(t, func(path string) bool {
-		return slices.Contains([]string{"/", "/app.js", "/about", "/about.html", "/login", "/page", "/file.html"}, path)
+		return slices.Contains([]string{"/", "/app.js", "/about", "/about.html", "/login", "/login.html", "/page", "/file.html"}, path)
 	})
 	site := func(root string) route.Config {
 		return siteWith(root, map[string]func(*route.Route){"/": func(r *route.Route) { r.ForwardAuth.URL, r.Files.Fallback = server, "/index.html" }})
@@ -206,6 +206,7 @@ func TestForwardAuth_asksNothingAboutTheEntryOrACompressedCopy(t *testing.T) {
 	owner.wantAll(t, map[string]string{"/page": "401", "/page.html": "401", "/file": "401", "/file.html": "401"}) // a page has two names
 	for _, r := range []*rig{owner, startAsker(t, site(t.TempDir()), apps, holder{Proxy: owner.Proxy})} {
 		r.wantAll(t, map[string]string{"/app.js|Accept-Encoding: gzip": "200 file /app.js.gz", "/login" + navigation: "200 file /index.html", "/app.js.gz": "401"})
+		r.wantAll(t, map[string]string{"/login.html" + navigation: "200 file /index.html", "/index.html": "401"})
 	}
 }
 

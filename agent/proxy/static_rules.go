@@ -49,14 +49,14 @@ func (r *fileRules) isDecided(a alias) bool {
 	if !r.x.hasPassed(a.Route) {
 		return false
 	}
-	switch name := r.x.mount() + r.name; {
-	case name == a.Path:
-		return r.fallback || r.x.isForEntry()
-	case name == a.Path+".html":
-		return !bytes.HasSuffix(route.CleanPath(r.x.Path), []byte(".html"))
-	default:
-		return files.IsSentAs(name, a.Path)
+	name, isEntry := r.x.mount()+r.name, r.fallback || r.x.isForEntry()
+	switch name {
+	case a.Path:
+		return isEntry
+	case a.Path + ".html":
+		return isEntry || !bytes.HasSuffix(route.CleanPath(r.x.Path), []byte(".html"))
 	}
+	return files.IsSentAs(name, a.Path)
 }
 
 // apply answers a request that may not have the file, since the application might serve it too. err is

@@ -19,7 +19,7 @@ import (
 // members take over the slots. Only then does the proxy close its ports. The HTTP API follows, the
 // services and the cluster's control, sessions and Raft, and the transport between agents. Last,
 // the sessions that nobody has taken over are saved. If these steps take a while, those sessions
-// are logged meanwhile.
+// are saved meanwhile.
 func (a *Agent) Run(ctx context.Context) (err error) {
 	defer a.Lifecycle.Reach(lifecycle.Stopped)
 	defer func() {
@@ -35,6 +35,8 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	defer func() {
 		if ctx.Err() == nil && !a.Lifecycle.HasLeft() {
 			err = errors.Join(err, a.Sessions.SaveRest(staying))
+		} else {
+			err = errors.Join(err, a.Sessions.Abandon())
 		}
 	}()
 	net := newStage(ctx, a.fail)   // how members reach each other
@@ -46,7 +48,6 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, a.loops.Close()) }()
 	defer net.stop()
 	defer base.stop()
-	defer a.Sessions.AwaitStopLog(ctx)
 	defer work.stop()
 	defer func() { staying = a.stopInStep(ctx, lifecycle.Quiet, quietWait) }()
 	defer redis.stop()
@@ -95,7 +96,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	a.together.Enter(lifecycle.HandingOver)
 	if a.Sessions.SavesOnStop() {
 		a.Sessions.AnnounceSave()
-		work.run("log of the stop", a.logStop)
+		work.run("saving sessions", a.saveEarly)
 	}
 	a.virtualIPs.Retire()
 	// Other agents send nothing more to the instances here, which are about to lose their

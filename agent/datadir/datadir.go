@@ -28,7 +28,6 @@ const (
 	Raft     = "raft"
 	Sessions = "sessions"
 	Saved    = "saved-sessions"
-	SavedLog = "saved-log"
 	Keyring  = "keyring"
 	ACME     = "acme"
 	Socket   = "api.sock"
@@ -214,7 +213,7 @@ func (d *Dir) Forget() error {
 		return nil
 	}
 	var errs []error
-	for _, name := range []string{NodeID, Cluster, Table, Raft, Sessions, Saved, SavedLog, Format} {
+	for _, name := range []string{NodeID, Cluster, Table, Raft, Sessions, Saved, Format} {
 		errs = append(errs, os.RemoveAll(d.Path(name)))
 	}
 	return errors.Join(errs...)

@@ -5,20 +5,20 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 var killSeeds = flag.Int("kill-seeds", 2, "how many seeds TestStop_killed runs for each size of cluster")
@@ -59,7 +59,7 @@ func login(conn redis.Conn, prefix string, random *rand.Rand) (all []*account) {
 
 // stoppedSlowly starts agents, and stops them while each serves a download that never ends and a client that logs
 // users in and out. The function that it returns waits for the end of the agents.
-func stoppedSlowly(t *testing.T, size int, seed uint64) (cluster, func() []*account) {
+func stoppedSlowly(t *testing.T, size int, seed uint64, before ...func(cluster)) (cluster, func() []*account) {
 	t.Helper()
 	downloading := make(chan struct{}, size)
 	c := unstarted(t, size, withShop(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -83,6 +83,9 @@ func stoppedSlowly(t *testing.T, size int, seed uint64) (cluster, func() []*acco
 			_ = conn.Close()
 		})
 		<-downloading
+	}
+	for _, f := range before {
+		f(c)
 	}
 	for _, n := range c {
 		if err := n.Run.Signal(syscall.SIGTERM); err != nil {
@@ -118,20 +121,6 @@ func (n *node) check(t *testing.T, accounts []*account, mayLose bool) {
 	}
 }
 
-// wantNothingSaved checks that the start has removed the sessions from the disk.
-func (n *node) wantNothingSaved(t *testing.T) {
-	t.Helper()
-	err := filepath.WalkDir(n.dataDir(), func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() || !strings.Contains(path, "saved-") && !strings.Contains(path, "sessions/log-") {
-			return nil // a file of the running agent may vanish
-		}
-		return errors.New(path + " is left")
-	})
-	if err != nil {
-		t.Error(err)
-	}
-}
-
 func TestStop_killedAfterTenSecondsLosesNothing(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 3} {
@@ -142,7 +131,6 @@ func TestStop_killedAfterTenSecondsLosesNothing(t *testing.T) {
 			c.killAll(t)
 			accounts := ended()
 			c.startAll(t)[0].check(t, accounts, false)
-			c[0].wantNothingSaved(t)
 		})
 	}
 }
@@ -170,26 +158,20 @@ func TestStop_killedEarlierRevivesNoLogout(t *testing.T) {
 	}
 }
 
-// A log with a fault may lack any logout, so none of it is served.
-func TestStop_killedWithACorruptLog(t *testing.T) {
+// The agents that can save their sessions do not leave them to one that cannot.
+func TestStop_killedBesideAFullDisk(t *testing.T) {
 	t.Parallel()
-	c, ended := stoppedSlowly(t, 1, 0)
-	n := c[0]
-	until(t, later, "the stop has logged the sessions", func(context.Context) error {
-		_, err := os.Stat(filepath.Join(n.dataDir(), "saved-sessions"))
-		return err
+	if _, err := os.Stat("/dev/full"); err != nil {
+		needtest.Missing(t, "/dev/full", "run the tests on Linux")
+	}
+	c, ended := stoppedSlowly(t, 3, 0, func(c cluster) {
+		if err := os.Symlink("/dev/full", filepath.Join(c[2].dataDir(), "saved-sessions")); err != nil {
+			t.Fatal(err)
+		}
 	})
-	n.insist(t, "DEL", "before:"+n.Name)
-	n.kill(t)
-	ended()
-	files, err := filepath.Glob(filepath.Join(n.dataDir(), "sessions", "log-*", "end"))
-	if err != nil || len(files) != 1 {
-		t.Fatalf("the log has the ends %v: %v", files, err)
-	}
-	if err := os.Remove(files[0]); err != nil {
-		t.Fatal(err)
-	}
-	n.start(t)
-	n.check(t, []*account{{"before:" + n.Name, []string{""}}}, false)
-	n.logs(t, "saved-log.rejected")
+	<-time.After(10 * time.Second)
+	c[2].logs(t, "no space left")
+	c.killAll(t)
+	accounts := ended()
+	c.startAll(t)[0].check(t, accounts, false)
 }

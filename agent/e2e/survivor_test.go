@@ -230,9 +230,6 @@ func TestRestart_ofOneAndWithAFullDisk(t *testing.T) {
 	if err := os.Symlink("/dev/full", filepath.Join(n.dataDir(), "saved-sessions")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.RemoveAll(filepath.Join(n.dataDir(), "sessions")); err != nil { // or a slow stop would log them there
-		t.Fatal(err)
-	}
 	if n.signal(t, syscall.SIGTERM); n.Run.State().Success() || !strings.Contains(n.Tail(5), "no space left") {
 		t.Errorf("the agent exits with %v:\n%s", n.Run.State(), n.Tail(5))
 	}

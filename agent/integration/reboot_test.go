@@ -191,3 +191,48 @@ func TestReboot_ofAllHoldersOfSomeSlots(t *testing.T) {
 		c.WaitHealthy(time.Minute)
 	})
 }
+
+// A member that has crashed knows nothing of the others' stops. It must neither end their wait, nor serve for them.
+func TestReboot_withAMemberThatHasCrashed(t *testing.T) {
+	for _, durability := range []config.Durability{"memory", "disk"} {
+		t.Run(string(durability), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil),
+					agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = durability }))
+				last := dialPort(t, c, "m3")
+				last.want("SET kept 1; SET ended 1", "OK; OK")
+				c.Crash("m1")
+				time.Sleep(300 * time.Millisecond)
+				c.Stop("m2")
+				time.Sleep(8 * time.Second)
+				last.want("DEL ended", "1")
+				c.Stop("m3")
+				c.Restart("m1", true)
+				time.Sleep(6 * time.Second)
+				c.Restart("m2", true)
+				time.Sleep(15 * time.Second)
+				for _, name := range []string{"m1", "m2"} {
+					if got := dialPort(t, c, name).do("MGET kept ended"); !strings.Contains(got, "LOADING") {
+						t.Errorf("%s reads %s", name, got)
+					}
+				}
+				c.Restart("m3", true)
+				dialPort(t, c, "m1").want("GET kept; EXISTS ended", "1; 0")
+			})
+		})
+	}
+}
+
+func TestReboot_survivorOfCrashesAwaitsNobody(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		for _, name := range c.Names()[1:] {
+			c.Crash(name)
+		}
+		for range 2 {
+			c.Stop("m1")
+			awaitServing(c, c.Restart("m1", true))
+			dialPort(t, c, "m1").want("MSET a 1 b 2 c 3 d 4 e 5", "OK")
+		}
+	})
+}

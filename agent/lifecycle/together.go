@@ -30,15 +30,15 @@ type Together struct {
 	transport *wire.Transport
 	others    func() []rpc.Target
 	phase     atomic.Int32
-	logged    atomic.Bool
+	safe      atomic.Bool
 }
 
 // Progress is the response to rpc.StopPhase.
 type Progress struct {
 	Boot  member.Boot
 	Phase Phase
-	// Logged says that the run keeps on disk all that it acknowledges, so it loses nothing if it is killed.
-	Logged bool
+	// Safe says that the run acknowledges no change that a kill would lose.
+	Safe bool
 }
 
 // NewTogether registers what this run of the agent responds to the others. Only a run that stops and saves its
@@ -47,7 +47,7 @@ func NewTogether(boot member.Boot, transport *wire.Transport, others func() []rp
 	t := &Together{transport: transport, others: others}
 	rpc.Handle(transport, rpc.StopPhase, func(_ context.Context, from wire.Hello, _ rpc.None) (Progress, error) {
 		onStop(from.ID, from.Boot)
-		return Progress{boot, Phase(t.phase.Load()), t.logged.Load()}, nil
+		return Progress{boot, Phase(t.phase.Load()), t.safe.Load()}, nil
 	})
 	return t
 }
@@ -55,10 +55,10 @@ func NewTogether(boot member.Boot, transport *wire.Transport, others func() []rp
 // Enter enters a phase.
 func (t *Together) Enter(p Phase) { t.phase.Store(int32(p)) }
 
-// SetLogged sets Progress.Logged.
-func (t *Together) SetLogged(yes bool) { t.logged.Store(yes) }
+// SetSafe sets Progress.Safe.
+func (t *Together) SetSafe(yes bool) { t.safe.Store(yes) }
 
-// Ask returns the progress of the others that respond.
+// Ask tells the others that this run is stopping, and returns the progress of those that respond.
 func (t *Together) Ask(ctx context.Context) (all []Progress) {
 	for _, r := range rpc.AskAll[Progress](ctx, t.transport, t.others(), rpc.StopPhase, rpc.None{}) {
 		if r.Err == nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/rondel-project/rondel/agent/datadir"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/wal"
 )
 
@@ -21,20 +20,14 @@ func (s *Sessions) openStore() (err error) {
 	if !s.Dir.Persistent() {
 		return nil
 	}
-	if err = s.setStopLogAside(); err == nil {
-		s.store, err = wal.Open(s.storeOptions(datadir.Sessions))
-	}
+	s.store, err = wal.Open(wal.Options{
+		Dir: s.Dir.Path(datadir.Sessions), Member: string(s.Dir.ID), Sync: wal.Policy(s.Config.Session.Fsync), Slots: ring.Slots, Log: s.Log, Kernel: kernelBoot(),
+		BeforeWrite: func() error { return s.Dir.RaiseFormat(s.Protocol()) }, // an earlier release must not read newer records
+	})
 	if err != nil {
 		return fmt.Errorf("open the store of sessions: %w", err)
 	}
 	return nil
-}
-
-func (s *Sessions) storeOptions(folder string) wal.Options {
-	return wal.Options{
-		Dir: s.Dir.Path(folder), Member: string(s.Dir.ID), Sync: wal.Policy(s.Config.Session.Fsync), Slots: ring.Slots, Log: s.Log, Kernel: kernelBoot(),
-		BeforeWrite: func() error { return s.Dir.RaiseFormat(s.Protocol()) }, // an earlier release must not read newer records
-	}
 }
 
 // Close closes the store, for sessions that never run.
@@ -77,11 +70,20 @@ func (s *Sessions) RunStore(ctx context.Context) error {
 	if s.store == nil {
 		return nil
 	}
-	return s.store.Run(ctx, keeper{s.Engine})
+	return s.store.Run(ctx, keeper{s})
 }
 
 // keeper is the engine as the store knows it.
-type keeper struct{ *engine.Engine }
+type keeper struct{ *Sessions }
+
+// SetStore implements wal.Keeper. A log that is still being removed has no say once a stop fills its file.
+func (k keeper) SetStore(id wal.ID, doubt bool) {
+	k.stop.mu.Lock()
+	defer k.stop.mu.Unlock()
+	if k.stop.disk.Load() == nil {
+		k.Engine.SetStore(id, doubt)
+	}
+}
 
 // Dump implements wal.Keeper.
 func (k keeper) Dump(slot int) bool { return k.Engine.Dump(ring.Slot(slot)) }
@@ -94,7 +96,7 @@ func (s *Sessions) followDurability(ctx context.Context) error {
 			s.store.MarkNewer()
 		}
 		if v.Self.Num != 0 { // else the table may be an old one
-			s.store.Use(v.Table.Settings.Disk)
+			s.useStore(v.Table.Settings.Disk)
 		}
 		select {
 		case <-ctx.Done():
@@ -103,6 +105,12 @@ func (s *Sessions) followDurability(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (s *Sessions) useStore(yes bool) {
+	s.stop.mu.Lock()
+	defer s.stop.mu.Unlock()
+	s.store.Use(yes && s.stop.disk.Load() == nil)
 }
 
 // HasDisk reports whether this agent has a data directory.

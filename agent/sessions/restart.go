@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/datadir"
@@ -31,18 +30,18 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	if !s.SavesOnStop() || !s.View().Table.Speaks(member.Protocol3) { // format 2 has no such file, and nothing was served under it
 		return nil
 	}
-	if s.endStopLog(staying) {
-		return nil
+	if isSaved, err := s.endSlowStop(staying); isSaved {
+		return err
 	}
 	m, appendSlot := s.Save(staying)
 	if appendSlot == nil {
 		return nil
 	}
-	m.Behind = m.Behind && s.View().Table.Speaks(member.Protocol5) // format 4 has no place for it
-	path, size := s.Dir.Path(datadir.Saved), 0
-	if err := s.Dir.CacheTable(s.View().Table); err != nil {
-		s.log.Warn("the table cannot be written to disk", "error", err)
+	if !s.View().Table.Speaks(member.Protocol5) { // format 4 has no place for these
+		m.Behind, m.Sole = false, false
 	}
+	path, size := s.Dir.Path(datadir.Saved), 0
+	s.cacheTable()
 	err := saved.Write(path, m, func(b []byte, h ring.Slot) []byte {
 		b = appendSlot(b, h)
 		size += len(b)
@@ -61,6 +60,13 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	return nil
 }
 
+// cacheTable keeps the newest table, since the next start loads a file only from the run that its table names.
+func (s *Sessions) cacheTable() {
+	if err := s.Dir.CacheTable(s.View().Table); err != nil {
+		s.log.Warn("the table cannot be written to disk", "error", err)
+	}
+}
+
 // LoadSaved loads what the last stop has saved, and removes the file or sets it aside. It is called before Run.
 func (s *Sessions) LoadSaved() {
 	if !s.Dir.Persistent() {
@@ -68,9 +74,6 @@ func (s *Sessions) LoadSaved() {
 	}
 	path, began, before := s.Dir.Path(datadir.Saved), time.Now(), s.Figures().Held
 	err := saved.Take(path, s.loadSaved)
-	if err := os.RemoveAll(s.Dir.Path(datadir.SavedLog)); err != nil { // without the file, it is never read
-		s.log.Warn("the log of the last stop cannot be removed", "error", err)
-	}
 	switch loaded := s.Figures().Held - before; {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -86,12 +89,7 @@ func (s *Sessions) loadSaved(r *saved.Reader) error {
 			return errors.New("the file is not from the last run of this member")
 		}
 	}
-	var err error
-	if r.InLog {
-		err = s.loadStopLog(&r.Manifest)
-	} else {
-		err = r.Load(s.Load)
-	}
+	err := r.Load(s.Load)
 	s.Restore(r.Manifest, r.Age())
 	return err
 }

@@ -47,7 +47,7 @@ type Sessions struct {
 	tombstone time.Duration // how long ended sessions are remembered
 	requests  chan ring.Message
 	refusing  atomic.Bool
-	stop      stopLog
+	stop      slowStop
 }
 
 // New opens the store, loads what an earlier run has kept there, and registers what this
@@ -71,7 +71,7 @@ func New(o Options) (*Sessions, error) {
 		},
 	}
 	if s.store != nil {
-		engineOptions.Disk = s.store
+		engineOptions.Disk = disks{s}
 	}
 	s.tombstone = engineOptions.Params.Tombstone
 	s.Engine = engine.New(engineOptions, o.Log)

@@ -12,8 +12,8 @@ type Header struct {
 	restart.Manifest
 	// Written is the time of the stop, in Unix nanoseconds.
 	Written int64
-	// InLog says that no records follow: they are in a log that the stop has written.
-	InLog bool
+	// Length is how long a growing file is at least. It is zero while its records do not count.
+	Length int64
 }
 
 // Age returns the time since the file was written.
@@ -24,14 +24,22 @@ func (h *Header) stored() []any {
 	return []any{(*[16]byte)(&h.Run), &h.Crashed, &h.Logged, &h.Outdated, (*[128]byte)(&h.Lacks), &h.Written}
 }
 
-// optional returns the fields that may follow in a data directory of format 5. They are left out if both are false.
-func (h *Header) optional() []any { return []any{&h.Behind, &h.InLog} }
+// optional returns the fields that may follow in a data directory of format 5.
+func (h *Header) optional() []any {
+	return []any{&h.Behind, &h.Sole, (*[128]byte)(&h.PassedOn), &h.Length}
+}
 
-func (h *Header) encode() (b []byte, err error) {
-	fields := h.stored()
-	if h.Behind || h.InLog {
-		fields = append(fields, h.optional()...)
+// encode leaves the optional fields out, unless a file of slots needs them.
+func (h *Header) encode() ([]byte, error) {
+	if h.Behind || h.Sole {
+		return h.encodeAll()
 	}
+	return encode(h.stored())
+}
+
+func (h *Header) encodeAll() ([]byte, error) { return encode(append(h.stored(), h.optional()...)) }
+
+func encode(fields []any) (b []byte, err error) {
 	for _, field := range fields {
 		if b, err = binary.Append(b, binary.BigEndian, field); err != nil {
 			return nil, err

@@ -16,12 +16,18 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"
 )
 
-const format = 1
+// The first byte of a file.
+const (
+	format        = 1   // the records of each slot follow the header
+	growingFormat = 'G' // records and changes follow, each frame with its time
+)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // ErrCorrupt means that a file is not as it was written.
 var ErrCorrupt = errors.New("the file is truncated or corrupt")
+
+var errTruncated = fmt.Errorf("%w: it ends within a frame", ErrCorrupt)
 
 // Write creates the file. It writes in place: if the disk fills up, the first slots are still saved.
 func Write(path string, m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) error {
@@ -46,35 +52,33 @@ func Write(path string, m restart.Manifest, appendSlot func([]byte, ring.Slot) [
 	return errors.Join(w.Flush(), f.Sync(), f.Close(), wholefile.SyncDir(filepath.Dir(path)))
 }
 
-// WriteForLog creates or replaces a file whose records are in a log. After a crash, the file is the old or the new one.
-func WriteForLog(path string, m restart.Manifest) error {
-	m.Logged = false // the next start reads the log once, as it would read the file
-	header := Header{Manifest: m, Written: time.Now().UnixNano(), InLog: true}
-	b, err := header.encode()
-	if err != nil {
-		return err
-	}
-	return wholefile.Write(path, appendFrame([]byte{format}, b))
-}
+const lengthSize = 8
 
 // appendFrame appends a frame. Its checksum covers the length, so that zeroed blocks are no empty frames.
-func appendFrame(to, b []byte) []byte {
+func appendFrame(to []byte, parts ...[]byte) []byte {
 	from := len(to)
-	to = append(binary.BigEndian.AppendUint64(to, uint64(len(b))), b...)
+	to = append(to, make([]byte, lengthSize)...)
+	for _, b := range parts {
+		to = append(to, b...)
+	}
+	binary.BigEndian.PutUint64(to[from:], uint64(len(to)-from-lengthSize))
 	return binary.BigEndian.AppendUint32(to, crc32.Checksum(to[from:], castagnoli))
 }
 
 // Reader reads a file.
 type Reader struct {
 	Header
-	in   *bufio.Reader
-	size int64
+	in        *bufio.Reader
+	size      int64
+	read      int64 // up to the end of the last intact frame
+	isGrowing bool
 }
 
 // NewReader reads the header of a file of that size.
 func NewReader(in io.Reader, size int64) (*Reader, error) {
-	r := &Reader{in: bufio.NewReader(in), size: size}
-	if v, err := r.in.ReadByte(); err == nil && v != format {
+	r := &Reader{in: bufio.NewReader(in), size: size, read: 1}
+	v, err := r.in.ReadByte()
+	if r.isGrowing = v == growingFormat; err == nil && v != format && !r.isGrowing {
 		return nil, fmt.Errorf("the file has format %d, and this version reads format %d", v, format)
 	}
 	b, err := r.frame()
@@ -87,8 +91,20 @@ func NewReader(in io.Reader, size int64) (*Reader, error) {
 	return r, nil
 }
 
-// Load passes the records of each slot to f. After an error, it adds the remaining slots to Lacks.
-func (r *Reader) Load(f func(records []byte, age time.Duration) error) (err error) {
+// Load passes the records to f. After an error, it adds the slots that may be incomplete to Lacks.
+func (r *Reader) Load(f func(records []byte, age time.Duration) error) error {
+	if !r.isGrowing {
+		return r.loadSlots(f)
+	}
+	err := r.loadGrowing(f)
+	for h := ring.Slot(0); h < ring.Slots && err != nil; h++ { // the rest may have a logout for any of them
+		r.Lacks.Add(h)
+		r.PassedOn.Add(h)
+	}
+	return err
+}
+
+func (r *Reader) loadSlots(f func(records []byte, age time.Duration) error) (err error) {
 	age := r.Age()
 	for h := range ring.Slot(ring.Slots) {
 		var b []byte
@@ -106,14 +122,16 @@ func (r *Reader) Load(f func(records []byte, age time.Duration) error) (err erro
 }
 
 func (r *Reader) frame() ([]byte, error) {
-	const lengthSize = 8
+	if r.size-r.read < lengthSize+crc32.Size {
+		return nil, errTruncated
+	}
 	length, err := r.in.Peek(lengthSize)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	n := binary.BigEndian.Uint64(length)
-	if n > uint64(r.size) {
-		return nil, ErrCorrupt
+	if n > uint64(r.size-r.read-lengthSize-crc32.Size) {
+		return nil, errTruncated
 	}
 	end := lengthSize + n
 	b := make([]byte, end+crc32.Size)
@@ -123,5 +141,6 @@ func (r *Reader) frame() ([]byte, error) {
 	if crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
 		return nil, ErrCorrupt
 	}
+	r.read += int64(len(b))
 	return b[lengthSize:end], nil
 }

@@ -24,7 +24,8 @@ func (n *Node) tickStanding() {
 	if n.Table().IsOutdated() { // what it wrote alone would rule out a return to the release that wrote the table
 		return
 	}
-	if n.driver.Standing().IsSearching(n.Now().Mono, n.IsNamed()) && n.Now().Since(n.searchedAt) >= n.Params.Resend {
+	searches := n.driver.Standing().IsSearching(n.Now().Mono, n.IsNamed()) || n.Restart.IsUnsure()
+	if searches && n.Now().Since(n.searchedAt) >= n.Params.Resend {
 		n.search()
 	}
 	was := n.IsAlone()
@@ -41,7 +42,9 @@ func (n *Node) tickStanding() {
 // followAwait keeps this member from serving while it waits for the sessions that others have saved (S10).
 func (n *Node) followAwait() {
 	n.Restart.TickAwait()
-	n.driver.Standing().SetAwaiting(n.Restart.IsAwaiting())
+	if n.driver.Standing().SetAwaiting(n.Restart.IsAwaiting(), n.Now().Mono) {
+		n.onContact()
+	}
 }
 
 // search pings the processes that the table or gossip names.
@@ -99,7 +102,11 @@ func (n *Node) onContact() {
 
 // onPing answers with what another member needs to know for its own standing.
 func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
-	n.Send(from, &message.Pong{Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !n.IsAlone() && n.Records.Hinted() == 0})
+	pong := &message.Pong{Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !n.IsAlone() && n.Records.Hinted() == 0}
+	if n.Table().Speaks(member.Protocol5) {
+		pong.Unsure, pong.Awaits = n.Restart.IsUnsure(), n.Restart.IsAwaiting()
+	}
+	n.Send(from, pong)
 	if n.IsAlone() && !n.IsAlive(from) { // it may hold keys that read as missing until it is on this side
 		n.searchedAt = 0
 	}
@@ -115,16 +122,27 @@ func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
 		n.OnPong(from, m.Nonce)
 		n.fetches.onPong(from.Num, m)
 	}
-	// With a leader, a member's hinted records are fetched only once the table names its process.
-	if m.Leased && n.Table().Names(from) || m.Alone && !n.IsNamed() {
-		n.Restart.OnPeerServes()
-		n.followAwait()
-	}
+	n.learnOfSaved(from, m)
 	if m.Leased && n.driver.Standing().OnContact(asked, n.Now().Mono) {
 		n.onContact()
 		n.router.retryWaiting()
 	}
 	n.confirmations.release()
+}
+
+// learnOfSaved takes what another member knows about the sessions that absent ones have saved (S10).
+func (n *Node) learnOfSaved(from ring.Incarnation, m *message.Pong) {
+	switch {
+	case !n.Restart.IsUnsure():
+		return
+	case m.Awaits:
+		n.Restart.OnPeerAwaits()
+	case m.Unsure:
+	case m.Leased && n.Table().Names(from), m.Alone && !n.IsNamed():
+		// An owner fetches a member's hinted records only once the table names its process.
+		n.Restart.OnPeerIsSure()
+	}
+	n.followAwait()
 }
 
 // mayHaveSplit reports whether this member has had no lease for so long that others may have served its slots.

@@ -279,9 +279,7 @@ func readRecord(r *codec.Reader, now int64) *Record {
 
 // AppendUpdate appends the encoding of u. now is the sender's clock.
 func AppendUpdate(b []byte, u *Update, now int64) []byte {
-	b = codec.AppendBool(b, u.Full != nil)
-	b = binary.AppendVarint(b, int64(u.Left))
-	b = binary.AppendVarint(b, int64(u.Age))
+	b = appendUpdateHead(b, u.Full != nil, u.Left, u.Age)
 	if u.Full != nil {
 		return appendRecord(b, u.Full, now)
 	}
@@ -310,6 +308,15 @@ type UpdateRoom struct {
 	update Update
 	attr   attrRoom
 	op     Op
+}
+
+func appendUpdateHead(b []byte, full bool, left, age time.Duration) []byte {
+	return binary.AppendVarint(binary.AppendVarint(codec.AppendBool(b, full), int64(left)), int64(age))
+}
+
+// AppendAsUpdate is AppendUpdate for an update with the entry's full record. It overwrites room.
+func (e *Entry) AppendAsUpdate(b []byte, left time.Duration, now int64, room *Attr) []byte {
+	return appendRecord(appendUpdateHead(b, true, left, time.Duration(now-e.Born)), new(e.view(room)), now)
 }
 
 // ReadUpdate reads what AppendUpdate has written. now is the receiver's clock. The id of an update

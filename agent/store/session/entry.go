@@ -110,6 +110,9 @@ func (e *Entry) view(a *Attr) Record {
 	return Record{Header: e.Header, extras: &stringExtras, Attrs: Attrs{one: a}}
 }
 
+// AttrCount returns the number of the record's attributes, removed ones included.
+func (e *Entry) AttrCount() int { return e.view(new(Attr)).Attrs.Len() }
+
 // Sum is Record.Sum.
 func (e *Entry) Sum() uint64 { return new(e.view(new(Attr))).Sum() }
 

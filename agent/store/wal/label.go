@@ -59,12 +59,6 @@ func (l label) holds(kernel string) bool {
 	return l.Sync == Always || l.Clean || l.Kernel != "" && l.Kernel == kernel
 }
 
-// IsComplete reports whether Load would find a log with all records, unless it is corrupt.
-func (s *Store) IsComplete() bool {
-	l, _, err := s.readLabel()
-	return err == nil && l.holds(s.o.Kernel)
-}
-
 func (s *Store) readLabel() (label, ID, error) {
 	b, err := os.ReadFile(s.path(labelFile))
 	if err != nil {

@@ -96,7 +96,6 @@ type Store struct {
 
 	mu      sync.Mutex // guards the following
 	used    bool       // sessions are kept on disk, see Use
-	pinned  bool       // see UseToTheEnd
 	open    bool       // records are accepted
 	chunks  [][]byte
 	pending int
@@ -175,32 +174,14 @@ var errUnused = errors.New("sessions are not to be kept on disk")
 func (s *Store) Use(yes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.use(yes || s.pinned)
-}
-
-// UseToTheEnd keeps sessions on disk, whatever Use says later.
-func (s *Store) UseToTheEnd() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.pinned = true
-	s.use(true)
-}
-
-func (s *Store) use(yes bool) {
 	if s.used == yes {
 		return
 	}
 	if s.used = yes; yes {
-		s.state.Reason = starting
+		s.state.Reason = "starting"
 	}
 	watch.Notify(s.wake)
 }
-
-// starting is the reason in the state while the first log is written.
-const starting = "starting"
-
-// IsStarting reports whether the first log since Use is neither complete nor has failed.
-func (s *Store) IsStarting() bool { return s.State().Reason == starting }
 
 // MarkNewer says that the cluster uses a protocol which release d9758204 does not speak.
 func (s *Store) MarkNewer() {

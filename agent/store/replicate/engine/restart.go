@@ -71,11 +71,16 @@ func (e *Engine) IsLastHolder(staying []member.Boot) (yes bool) {
 	return yes
 }
 
-// Save returns what this process saves, and a function that appends the records of a slot. That is nil if
-// this is not a member. Once it is called, the engine must not get requests or messages any more.
-func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) {
-	var ok bool
+// Manifest returns what this process would save. It reports false if this is not a member.
+func (e *Engine) Manifest(staying []member.Boot) (m restart.Manifest, ok bool) {
 	e.read(func(n *replicate.Node) { m, ok = n.Restart.Manifest(staying) })
+	return m, ok
+}
+
+// Save returns what this process saves, and a function that appends the records of a slot. That is nil if
+// this is not a member. The engine must not get requests or messages any more.
+func (e *Engine) Save(staying []member.Boot) (m restart.Manifest, appendSlot func([]byte, ring.Slot) []byte) {
+	m, ok := e.Manifest(staying)
 	if !ok {
 		return m, nil
 	}

@@ -133,7 +133,7 @@ func Append(b []byte, m Message, now int64) []byte {
 	case *Ping:
 		return binary.AppendUvarint(append(b, kindPing), m.Nonce)
 	case *Pong:
-		if flags := codec.Flags(m.Leased, m.Alone, m.Clean); flags != 0 {
+		if flags := codec.Flags(m.Leased, m.Alone, m.Clean, m.Unsure, m.Awaits); flags != 0 {
 			return binary.AppendUvarint(append(b, kindPongWithStanding, flags), m.Nonce)
 		}
 		return binary.AppendUvarint(append(b, kindPong), m.Nonce)
@@ -269,8 +269,8 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 	case kindPong:
 		m = &Pong{Nonce: r.Uvarint()}
 	case kindPongWithStanding:
-		flags := r.Flags(3)
-		m = &Pong{Nonce: r.Uvarint(), Leased: flags&1 != 0, Alone: flags&2 != 0, Clean: flags&4 != 0}
+		flags := r.Flags(5)
+		m = &Pong{Nonce: r.Uvarint(), Leased: flags&1 != 0, Alone: flags&2 != 0, Clean: flags&4 != 0, Unsure: flags&8 != 0, Awaits: flags&16 != 0}
 	default:
 		r.Failf("kind %d", kind)
 	}

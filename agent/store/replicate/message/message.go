@@ -235,6 +235,8 @@ type Pong struct {
 	Leased bool
 	Alone  bool
 	Clean  bool // the sender has no hinted records, and makes none
+	Unsure bool // it has just started, and absent members may have saved sessions (from protocol 5 on)
+	Awaits bool // it serves nothing until those are back (the same)
 }
 
 func (*Seal) message()         {}

@@ -54,6 +54,7 @@ func Samples(id session.ID) []message.Message {
 		&message.Permit{SlotEpoch: at, ID: id, Version: rec.Version(), Term: 3, Until: 4},
 		&message.Recall{SlotEpoch: at, Term: 3, Number: 4},
 		&message.Pong{Nonce: 7, Leased: true, Clean: true},
+		&message.Pong{Nonce: 8, Unsure: true, Awaits: true},
 		&message.Reply{Handle: 8, Clock: 9, Resp: message.Late()},
 		&message.Replicate{SlotEpoch: at, Write: 301, Updates: []*session.Update{&joined}},
 		&message.Forward{SlotEpoch: at, Handle: 8, Req: &session.Request{

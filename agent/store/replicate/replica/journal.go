@@ -29,6 +29,7 @@ type Journal struct {
 	nextPart session.Part // of that slot, where its dump goes on
 	// dumped has the sessions with several attributes that were logged in full during the dump. Their further changes need not be.
 	dumped map[session.ID]bool
+	room   session.Attr // for logStored
 }
 
 // The first byte of a log record says its kind. The numbers never change.
@@ -97,8 +98,24 @@ func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
 
 // LogRecord logs the full record of a session.
 func (s *Store) LogRecord(e *session.Entry) {
-	s.LogUpdate(e.Slot(), e.Hinted, s.StoredUpdate(e))
+	s.logStored(e)
 	e.Logged = s.Journal.last
+}
+
+// logStored is LogUpdate for a StoredUpdate. It allocates nothing, since a stop does it for all sessions in a hurry.
+func (s *Store) logStored(e *session.Entry) {
+	if s.Journal.dumped != nil && e.AttrCount() > 1 {
+		s.Journal.dumped[e.ID] = true
+	}
+	var flags byte
+	if e.Hinted {
+		flags = putHinted
+	}
+	var left time.Duration
+	if e.Deadline != 0 {
+		left = s.TimeLeft(e)
+	}
+	s.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), left, s.now.Mono, &s.Journal.room)
 }
 
 // AppendRecords appends some of a slot's records, as Load reads them. It is called between steps.
@@ -106,7 +123,7 @@ func (s *Store) AppendRecords(b []byte, t Time, h ring.Slot, which func(*session
 	s.now, s.out = t, &Out{Log: b}
 	s.Records.Each(h, func(e *session.Entry) bool {
 		if which(e) {
-			s.LogUpdate(h, e.Hinted, s.StoredUpdate(e))
+			s.logStored(e)
 		}
 		return true
 	})

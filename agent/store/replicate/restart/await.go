@@ -10,23 +10,28 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
 
-// This file decides whose saved sessions a member waits for (S10).
+// This file decides whose saved sessions a member waits for (S10). A new process is in one of three states:
+//
+//   - It is sure that no absent member has saved sessions which it must wait for.
+//   - It is unsure, because it has crashed and knows nothing of the others. It serves.
+//   - It is unsure and awaits the others, because it knows that they have stopped with it or later. It serves nothing.
 
 // AwaitFor is how long the sessions that a member has saved are awaited. It covers the reboot of a machine.
 const AwaitFor = time.Minute
 
-// OnFirstTable finds the members that this process waits for: those that may have stopped with its predecessor, or later.
+// OnFirstTable finds the members that may have stopped with this process's predecessor, or later.
 func (r *Restart) OnFirstTable() {
+	r.awaits = r.found.Behind || r.lacksAny() && !r.found.Sole
 	switch {
 	case r.Refuses(): // nobody has served outside the table's sets
 		return
-	case !r.found.Behind && !r.lacksAny(): // it has the last state of all sessions, or it has crashed
+	case r.restored && !r.awaits: // nobody has anything to bring
 		return
 	}
 	for i := range r.Table().Members {
 		m := &r.Table().Members[i]
 		if m.ID != r.ID && !m.Witness && (m.State != ring.Down || r.holdsAny(m)) {
-			r.awaited = append(r.awaited, m.Num)
+			r.unsureOf = append(r.unsureOf, m.Num)
 		}
 	}
 }
@@ -49,37 +54,50 @@ func (r *Restart) holdsAny(m *ring.Member) bool {
 	return false
 }
 
-// OnPeerStops notes that another process is stopping, and saves its sessions.
-func (r *Restart) OnPeerStops(x ring.Incarnation) {
-	maps.DeleteFunc(r.stops, func(_ ring.Incarnation, at int64) bool { return r.Now().Since(at) >= AwaitFor })
-	r.stops[x] = r.Now().Mono
-}
-
-// OnPeerServes ends the wait of this process. A member that serves has all that the others have saved, or
-// knows which slots must wait.
-func (r *Restart) OnPeerServes() { r.awaited = nil }
-
-// TickAwait ends the wait of this process when all members are back, or its time is over.
-func (r *Restart) TickAwait() {
-	if r.IsAwaiting() && (r.IsNamed() && len(r.Awaited()) == 0 || r.TimeToAwait() <= 0) {
-		r.awaited = nil
-	}
-}
+// IsUnsure reports whether an absent member may have saved sessions that this process knows nothing of.
+func (r *Restart) IsUnsure() bool { return len(r.unsureOf) > 0 }
 
 // IsAwaiting reports whether this process serves nothing, since other members may have saved sessions that it
 // lacks, or later changes of its own.
-func (r *Restart) IsAwaiting() bool { return len(r.awaited) > 0 }
+func (r *Restart) IsAwaiting() bool { return r.awaits && r.IsUnsure() }
+
+// OnPeerIsSure ends the wait of this process. A member that is sure has all that the others have saved, or knows
+// which slots must wait.
+func (r *Restart) OnPeerIsSure() { r.unsureOf = nil }
+
+// OnPeerAwaits has a process that is unsure wait as well. It would otherwise serve that member's outdated records.
+func (r *Restart) OnPeerAwaits() { r.awaits = true }
+
+// TickAwait makes this process sure when all members are back, or its time is over.
+func (r *Restart) TickAwait() {
+	if r.IsUnsure() && (r.IsNamed() && len(r.Awaited()) == 0 || r.TimeToAwait() <= 0) {
+		r.unsureOf = nil
+	}
+}
 
 // TimeToAwait returns how much longer this process waits at most.
 func (r *Restart) TimeToAwait() time.Duration { return AwaitFor - r.Now().Since(r.Started().Mono) }
 
-// Awaited returns the members that this process waits for. One is back when the table names its new process: only
-// then does an owner ask it for its hinted records.
+// Awaited returns the members that are not back yet. One is back when the table names its new process: only then
+// does an owner ask it for its hinted records.
 func (r *Restart) Awaited() []member.Number {
-	return slices.DeleteFunc(slices.Clone(r.awaited), func(num member.Number) bool {
+	return slices.DeleteFunc(slices.Clone(r.unsureOf), func(num member.Number) bool {
 		m := r.Table().Member(num)
 		return m == nil || m.State != ring.Down && slices.Contains(r.Gossip(), m.Incarnation())
 	})
+}
+
+// OnPeerStops notes that another process is stopping, and saves its sessions.
+func (r *Restart) OnPeerStops(x ring.Incarnation) {
+	maps.DeleteFunc(r.stops, func(x ring.Incarnation, _ int64) bool { return !r.Table().Names(x) })
+	r.stops[x] = r.Now().Mono
+}
+
+// isSole reports whether no other member is known to have saved sessions.
+func (r *Restart) isSole() bool {
+	return !slices.ContainsFunc(r.Table().Members, func(m ring.Member) bool {
+		return m.ID != r.ID && r.Table().MayHaveSaved(m.Num)
+	}) && len(r.stops) == 0
 }
 
 // AwaitsKeys reports whether the keys of a slot wait for a member that may have saved them. Served without it, they
@@ -97,5 +115,5 @@ func (r *Restart) isExpected(x ring.Incarnation) bool {
 		return r.Now().Since(at) < AwaitFor
 	}
 	// It may have stopped while this member was away.
-	return r.restored && r.TimeToAwait() > 0 && !r.Peer(x.Num).WasHeard(x.Boot)
+	return r.awaits && r.TimeToAwait() > 0 && !r.Peer(x.Num).WasHeard(x.Boot)
 }

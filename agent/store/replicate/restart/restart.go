@@ -24,6 +24,10 @@ type Manifest struct {
 	Lacks ring.SlotSet
 	// Behind says that other members may have changed sessions later, also in the slots that are saved.
 	Behind bool
+	// Sole says that no other member was running, or had saved sessions.
+	Sole bool
+	// PassedOn has the slots in Lacks whose hinted records another replica has too, and may have changed since.
+	PassedOn ring.SlotSet
 }
 
 // Restart is what a process knows of the one before it.
@@ -34,13 +38,13 @@ type Restart struct {
 	lease *replica.Lease
 
 	found    Manifest
-	ranUntil time.Time    // the newest stamp in the loaded records
-	restored bool         // there was an orderly stop
-	named    bool         // a table has named this process
-	passedOn ring.SlotSet // at the stop: the slots that another replica continues to serve
+	ranUntil time.Time // the newest stamp in the loaded records
+	restored bool      // there was an orderly stop
+	named    bool      // a table has named this process
 
-	awaited []member.Number            // whose return this process waits for; nil: it waits no more
-	stops   map[ring.Incarnation]int64 // when other processes last said that they are stopping
+	unsureOf []member.Number            // the members that may have saved sessions; nil: this process is sure
+	awaits   bool                       // it serves nothing while it is unsure
+	stops    map[ring.Incarnation]int64 // when other processes last said that they are stopping
 }
 
 // New returns the restart of a process that has found nothing so far.
@@ -68,8 +72,8 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 	} else if !me.IsContinuedBy(ring.Store(m.Run)) {
 		m.Crashed = true
 	}
-	m.Run, m.Logged, m.Behind = me.Boot, r.Journal.IsOn(), r.IsAwaiting()
-	r.passedOn = ring.SlotSet{}
+	m.Run, m.Logged, m.PassedOn = me.Boot, r.Journal.IsOn(), ring.SlotSet{}
+	m.Behind, m.Sole = r.IsAwaiting(), len(staying) == 0 && r.isSole()
 	for h := range ring.Slot(ring.Slots) {
 		s := &r.Table().Slots[h]
 		if !s.InSyncHas(me.Incarnation()) {
@@ -77,7 +81,7 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 		} else if slices.ContainsFunc(s.InSync, func(x ring.Incarnation) bool { return slices.Contains(staying, x.Boot) }) {
 			m.Lacks.Add(h)
 			if r.named { // otherwise that replica has none of the hinted records
-				r.passedOn.Add(h)
+				m.PassedOn.Add(h)
 			}
 		}
 	}
@@ -97,7 +101,7 @@ func (r *Restart) IsLastHolder(staying []member.Boot) bool {
 
 // AppendSlot appends what is saved of a slot, as Store.Load reads it. It is called between steps.
 func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot) []byte {
-	if m.Logged || r.passedOn.Has(h) || m.Lacks.Has(h) && r.Records.Hinted() == 0 {
+	if m.Logged || m.PassedOn.Has(h) || m.Lacks.Has(h) && r.Records.Hinted() == 0 {
 		return b
 	}
 	return r.AppendRecords(b, t, h, func(e *session.Entry) bool { return e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) })
@@ -130,6 +134,14 @@ func (r *Restart) RanUntil() time.Time {
 func (r *Restart) Restore(m Manifest, age time.Duration) {
 	m.Outdated = m.Outdated || age >= r.Params.Tombstone
 	r.found, r.restored = m, true
+	for h := ring.Slot(0); h < ring.Slots && !m.Logged; h++ {
+		if m.PassedOn.Has(h) {
+			r.Records.EachLiving(h, func(e *session.Entry) bool {
+				r.Records.Remove(e)
+				return true
+			})
+		}
+	}
 	if !m.Crashed && !m.Logged {
 		r.lease.SetSaved(ring.Store(m.Run), m.Lacks)
 	}

@@ -213,7 +213,9 @@ func (o *outage) killInTurn(group []*host) {
 		o.run(o.now + o.between(0, 2*sc))
 		o.shop()
 		h.save()
-		h.saved.manifest.Behind = len(o.running()) > 1
+		if len(o.running()) > 1 {
+			h.saved.manifest.Behind, h.saved.manifest.Sole = true, false
+		}
 		h.crash(false)
 	}
 }

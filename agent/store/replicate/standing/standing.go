@@ -65,11 +65,9 @@ func Start(now int64) Standing {
 // State returns what the member may do.
 func (s *Standing) State(now int64) State {
 	switch {
-	case s.awaiting:
-		return Waiting
 	case s.alone:
 		return Alone
-	case now < s.leaseUntil:
+	case now < s.leaseUntil && !s.awaiting:
 		return Leased
 	}
 	return Waiting
@@ -92,7 +90,7 @@ func (s *Standing) HasEnded(x ring.Incarnation) bool {
 
 // IsSearching reports whether the member should ping all others.
 func (s *Standing) IsSearching(now int64, named bool) bool {
-	return s.alone || s.awaiting || !named || now >= s.leaseUntil && time.Duration(now-s.contact) > searchAfter
+	return s.alone || !named || now >= s.leaseUntil && time.Duration(now-s.contact) > searchAfter
 }
 
 // Seeks reports whether the search of a large cluster includes a member. It begins with the voters, since most waits
@@ -133,8 +131,11 @@ func (s *Standing) Withhold(on bool, now int64) bool {
 }
 
 // SetAwaiting says whether a new process waits for the sessions that others have saved. Meanwhile it does not use
-// its lease, and does not serve alone.
-func (s *Standing) SetAwaiting(on bool) { s.awaiting = on }
+// its lease, and does not serve alone. It reports whether the member stops being alone.
+func (s *Standing) SetAwaiting(on bool, now int64) bool {
+	s.awaiting = on
+	return on && s.alone && s.OnContact(now, now)
+}
 
 // IsAwaiting returns what SetAwaiting has set.
 func (s *Standing) IsAwaiting() bool { return s.awaiting }

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// logAfter is how long a stop takes before it logs sessions. A shorter one saves them at its end.
-	logAfter = 500 * time.Millisecond
-	logPoll  = 100 * time.Millisecond
+	// quickStop is how long a stop may take, and still save its sessions only at its end.
+	quickStop = 400 * time.Millisecond
+	savePoll  = 100 * time.Millisecond
 )
 
-// logStop keeps on disk the sessions that would be lost if the stop were cut short.
-func (a *Agent) logStop(ctx context.Context) error {
-	for wait, warned := logAfter, false; ; wait = logPoll {
+// saveEarly saves the sessions that would be lost if the stop were cut short.
+func (a *Agent) saveEarly(ctx context.Context) error {
+	for wait, warned := quickStop, false; ; wait = savePoll {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -26,11 +26,11 @@ func (a *Agent) logStop(ctx context.Context) error {
 		if ctx.Err() != nil { // their silence says nothing
 			return nil
 		}
-		isLogged, err := a.Sessions.LogStop(others)
-		a.together.SetLogged(isLogged)
+		isSafe, err := a.Sessions.SaveEarly(others)
+		a.together.SetSafe(isSafe)
 		if err != nil && !warned {
 			warned = true
-			a.log.Warn("sessions cannot be written to disk before the end of the stop", "error", err)
+			a.log.Warn("sessions cannot be saved before the end of the stop", "error", err)
 		}
 	}
 }
@@ -41,9 +41,10 @@ func (a *Agent) findOthers(ctx context.Context) sessions.Others {
 		if p.Phase == lifecycle.Serving {
 			others.Serving = append(others.Serving, p.Boot)
 		}
-		if !p.Logged && p.Phase < lifecycle.Quiet {
-			others.Unlogged = append(others.Unlogged, p.Boot)
+		if !p.Safe && p.Phase < lifecycle.Quiet {
+			others.AtRisk = append(others.AtRisk, p.Boot)
 		}
+		others.Saving = others.Saving || p.Safe
 	}
 	return others
 }

@@ -1,0 +1,178 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondel-project/rondel/agent/datadir"
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/sessions/saved"
+	"github.com/rondel-project/rondel/agent/store/replicate/engine"
+	"github.com/rondel-project/rondel/agent/store/replicate/restart"
+)
+
+// A stop may be cut short while it waits for visitors, so a slow one does not leave its file to the end:
+//
+//  1. It creates the file with only a header. After a kill, that makes the next process wait for the others.
+//  2. If no other member stays to hold the sessions, it fills the file, and appends each change from then on.
+//  3. It confirms the slots whose other holders have come as far, and follows those members.
+//  4. At its end it confirms the slots that nobody has taken over, as a quick stop does.
+
+// Others are the other members' processes, as an agent that stops finds them.
+type Others struct {
+	Serving []member.Boot // These are not stopping.
+	AtRisk  []member.Boot // These may still acknowledge a change, and lose it to a kill.
+	Saving  bool          // Some process has filled its file.
+	Any     bool          // Some member may still run.
+}
+
+// slowStop is the state of those steps. SaveEarly changes it, and SaveRest after that.
+type slowStop struct {
+	file      *saved.Growing
+	confirmed *restart.Manifest
+	filling   sync.WaitGroup
+	endFill   context.CancelFunc
+
+	mu     sync.Mutex                    // keeps the log of durability = "disk" from beginning together with the filling
+	disk   atomic.Pointer[saved.Growing] // file, once it takes the engine's log
+	failed atomic.Pointer[error]         // why the file is given up
+}
+
+// SaveEarly takes the next step. It is called repeatedly during a stop, and reports whether this process can no
+// longer acknowledge a change and lose it to a kill. An error is the same in all further calls.
+func (s *Sessions) SaveEarly(others Others) (isSafe bool, err error) {
+	if !s.View().Table.Speaks(member.Protocol5) { // the previous release must be able to read the file
+		return false, nil
+	}
+	if s.stop.failed.Load() == nil {
+		if isSafe, err = s.stepStop(others); err == nil {
+			return isSafe, nil
+		}
+		s.giveUpFile(err)
+	}
+	// Without serving alone, this process acknowledges nothing that the others' files lack, or the table says so.
+	if others.Saving {
+		s.Withhold(true)
+	}
+	return others.Saving, *s.stop.failed.Load()
+}
+
+func (s *Sessions) stepStop(others Others) (isSafe bool, err error) {
+	m, isMember := s.Manifest(others.AtRisk)
+	m.Behind, m.Sole = m.Behind || others.Any, m.Sole && !others.Any
+	switch {
+	case !isMember:
+		return false, nil
+	case s.stop.file == nil:
+		s.cacheTable()
+		s.stop.file, err = saved.Begin(s.Dir.Path(datadir.Saved), restart.Manifest{Run: m.Run, Crashed: true, Logged: m.Logged, Behind: m.Behind})
+		return false, err
+	case s.stop.disk.Load() == nil:
+		if !m.Logged && s.IsLastHolder(others.Serving) {
+			s.beginFill()
+		}
+		return false, nil
+	case !s.stop.file.IsFilled():
+		return false, nil
+	}
+	return true, s.confirm(m)
+}
+
+func (s *Sessions) beginFill() {
+	s.stop.mu.Lock()
+	defer s.stop.mu.Unlock()
+	if s.OnDisk() {
+		return
+	}
+	s.log.Info("saving sessions now, since no other member stays to hold them")
+	ctx, cancel := context.WithCancel(context.Background())
+	s.stop.endFill = cancel
+	s.stop.disk.Store(s.stop.file)
+	s.stop.filling.Go(func() {
+		if err := s.stop.file.Fill(ctx, source{s.Engine, ring.Store(s.Dir.Boot)}); err != nil {
+			s.giveUpFile(err)
+		}
+	})
+}
+
+func (s *Sessions) confirm(m restart.Manifest) error {
+	if s.stop.confirmed != nil && *s.stop.confirmed == m {
+		return nil
+	}
+	s.cacheTable()
+	s.stop.confirmed = &m
+	return s.stop.file.Confirm(m)
+}
+
+// giveUpFile goes on without the file. If that cannot be removed, no further change is acknowledged.
+func (s *Sessions) giveUpFile(cause error) {
+	if !s.stop.failed.CompareAndSwap(nil, &cause) || s.stop.disk.Load() == nil {
+		return
+	}
+	if err := os.Remove(s.Dir.Path(datadir.Saved)); err == nil {
+		s.SetStore(ring.Store{}, false)
+	}
+}
+
+// endSlowStop closes the file. It reports false if that does not have the sessions.
+func (s *Sessions) endSlowStop(staying []member.Boot) (isSaved bool, err error) {
+	if s.stop.file == nil {
+		return false, nil
+	}
+	s.stopFilling()
+	if !s.stop.file.IsFilled() || s.stop.failed.Load() != nil {
+		_ = s.stop.file.Close() // it is written again
+		if s.stop.disk.Load() != nil {
+			s.SetStore(ring.Store{}, false)
+		}
+		return false, nil
+	}
+	m, _ := s.Manifest(staying)
+	s.stop.confirmed = nil // the header also has the file's length
+	if err := errors.Join(s.confirm(m), s.stop.file.Close()); err != nil {
+		return true, fmt.Errorf("sessions that no other member has taken over may be lost: %w", err)
+	}
+	s.log.Info("sessions saved for the next start", "file", s.Dir.Path(datadir.Saved), "bytes", s.stop.file.Size())
+	return true, nil
+}
+
+func (s *Sessions) stopFilling() {
+	if s.stop.endFill != nil {
+		s.stop.endFill()
+	}
+	s.stop.filling.Wait()
+}
+
+// Abandon leaves the file of a stop as it is, like a kill.
+func (s *Sessions) Abandon() error {
+	if s.stopFilling(); s.stop.file == nil {
+		return nil
+	}
+	return s.stop.file.Close()
+}
+
+// source is the engine as the file knows it.
+type source struct {
+	*engine.Engine
+	id ring.Store
+}
+
+// AwaitDisk implements saved.Source.
+func (s source) AwaitDisk() { s.SetStore(s.id, false) }
+
+// disks passes the engine's log to the one that takes it.
+type disks struct{ *Sessions }
+
+// Append implements engine.Disk.
+func (d disks) Append(upto uint64, records []byte) {
+	if file := d.stop.disk.Load(); file != nil {
+		file.Append(upto, records)
+	} else {
+		d.store.Append(upto, records)
+	}
+}

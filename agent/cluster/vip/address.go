@@ -2,6 +2,7 @@ package vip
 
 import (
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"net/netip"
@@ -28,6 +29,12 @@ const (
 	vacantAfter   = 10 * time.Second // longer than a failover or an election
 	announceEvery = 3 * time.Second  // after a partition, clients and other holders wait for it
 	reachWindow   = time.Minute
+	// ndpSpacing is the least time between two advertisements of an IPv6 address (RFC 4861, 7.2.6).
+	ndpSpacing = time.Second
+	// strangerPause is the least time between probes that a machine outside the cluster answers (RFC 5227, 2.1.1).
+	strangerPause = time.Second
+	// claimPackets is what taking an address sends: a probe, and the first announcement.
+	claimPackets = link.Probes + 1
 	// rankDelay is how much longer a member waits for a free address than one of the next higher rank.
 	rankDelay = 250 * time.Millisecond
 	// refusalPause follows an offer that nobody has taken, since each attempt makes users wait.
@@ -40,6 +47,7 @@ type address struct {
 	ip      netip.Addr
 	link    Link
 	holders *holders
+	budget  *budget
 	log     hclog.Logger
 	since   time.Time           // this process has listened for heartbeats
 	passing *semaphore.Weighted // held while the address is passed on
@@ -54,6 +62,9 @@ type address struct {
 	hardware  string          // the interface's MAC address at the last renewal
 	renewed   time.Time
 	announced time.Time
+	fresh     bool      // it was taken, and not announced since
+	overheard time.Time // when another agent last announced it
+	probeAt   time.Time // the earliest time of the next probe
 	contested time.Time // when another machine may last have had the address
 	served    time.Time // when this member could last serve users
 	free      time.Time // since when nobody has answered probes
@@ -73,8 +84,8 @@ func (a *address) run(ctx context.Context) {
 			for _, to := range a.opt.Members() {
 				work.Go(func() { a.send(ctx, to, beat) })
 			}
-			a.announce()
 		}
+		a.announce()
 		sleep(ctx, tick-rand.N(tick/2))
 		if prober := a.takeProber(); a.isOutranked(prober) && a.passing.TryAcquire(1) {
 			work.Go(func() {
@@ -124,10 +135,10 @@ func (a *address) step(ctx context.Context) Message {
 	}
 	switch {
 	case !a.held && serving && a.retired == 0 && a.holders.isSilent(a.ip):
-		a.noteFailure(a.claim())
+		a.claim()
 		return a.state()
 	case !a.held:
-		a.free = time.Time{}
+		a.free, a.probeAt = time.Time{}, time.Time{}
 		a.noteFailure(nil)
 	case now.Sub(a.renewed) >= link.Lifetime:
 		a.release("the agent was paused, and another member may have it")
@@ -146,31 +157,64 @@ func (a *address) step(ctx context.Context) Message {
 
 // claim takes the address once no machine has answered for it for as long as this member's rank demands.
 // It unlocks a.mu while it probes.
-func (a *address) claim() error {
+func (a *address) claim() {
 	rank, began := a.rank, time.Now()
+	if began.Before(a.probeAt) {
+		return
+	}
+	var err error
+	var inUse *link.InUseError
 	a.mu.Unlock()
-	err := a.link.Probe(uint8(rank))
+	probed := a.budget.spend(claimPackets, func() int {
+		if err = a.link.Probe(uint8(rank)); errors.As(err, &inUse) {
+			return inUse.Sent
+		}
+		return link.Probes
+	})
 	a.mu.Lock()
+	if !probed {
+		return
+	}
+	if inUse != nil {
+		a.probeAt = time.Now().Add(a.conflictPause())
+	}
 	stale := time.Since(began) > link.Lifetime // the agent was paused, and has missed any answer
 	if err != nil || stale || a.retired > 0 || !a.holders.isSilent(a.ip) {
 		a.free = time.Time{}
-		return err
+		a.noteFailure(err)
+		return
 	}
 	if a.free.IsZero() {
 		a.free = began
 	}
-	if time.Since(a.free) < time.Duration(Fit-rank)*rankDelay {
-		return nil
+	if due := a.free.Add(time.Duration(Fit-rank) * rankDelay); time.Now().Before(due) {
+		a.probeAt = due.Add(-link.ProbeTime)
+		a.noteFailure(nil)
+		return
 	}
-	return a.take()
+	a.noteFailure(a.take())
 }
+
+// conflictPause returns how long to wait after another machine has answered a probe.
+func (a *address) conflictPause() time.Duration {
+	switch silence := a.holders.silence(a.ip); {
+	case silence < settleTime: // the kernel of a dead holder answers until the address expires there
+		return max(link.Lifetime-silence, 0)
+	case a.isOverheard(): // that agent yields to probes of a higher rank if they come more often than grace
+		return renewEvery
+	}
+	return strangerPause + rand.N(strangerPause-tick)
+}
+
+// isOverheard reports whether another agent has lately announced the address.
+func (a *address) isOverheard() bool { return time.Since(a.overheard) < vacantAfter }
 
 func (a *address) take() error {
 	if err := a.renew(); err != nil {
 		return err
 	}
 	a.contested, a.served, a.free = a.renewed, a.renewed, time.Time{}
-	a.taken, a.passAt = a.taken+1, time.Time{}
+	a.taken, a.passAt, a.fresh = a.taken+1, time.Time{}, true
 	clear(a.ranks)
 	a.noteFailure(nil)
 	a.log.Info("took the virtual IP")
@@ -205,14 +249,27 @@ func (a *address) release(reason string) {
 func (a *address) announce() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	pause, room := announceEvery, 1+claimPackets // a repeat leaves room for taking another address
+	switch {
+	case a.fresh:
+		pause, room = 0, 1
+	case time.Since(a.contested) <= settleTime:
+		pause = renewEvery
+	}
+	if a.ip.Is6() {
+		pause = max(pause, ndpSpacing)
+	}
 	own := a.state()
-	if !own.Holds || time.Since(a.contested) > settleTime && time.Since(a.announced) < announceEvery {
+	if !own.Holds || time.Since(a.announced) < pause {
 		return
 	}
-	a.announced = time.Now()
-	if err := a.link.Announce(uint8(own.Rank), int8(own.Reach)); err != nil {
-		a.log.Warn("cannot announce the virtual IP", "error", err)
-	}
+	a.budget.spend(room, func() int {
+		if err := a.link.Announce(uint8(own.Rank), int8(own.Reach)); err != nil {
+			a.log.Warn("cannot announce the virtual IP", "error", err)
+		}
+		a.announced, a.fresh = time.Now(), false
+		return 1
+	})
 }
 
 func (a *address) receive(from Message) Message {
@@ -257,6 +314,6 @@ func (a *address) noteFailure(err error) {
 func (a *address) describe() State {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	vacant := min(a.holders.silence(a.ip), time.Since(a.since)) > vacantAfter
-	return State{Address: a.ip, Held: a.held, Taken: a.taken, Vacant: vacant, Problem: a.failure}
+	silent, overheard := min(a.holders.silence(a.ip), time.Since(a.since)) > vacantAfter, a.isOverheard()
+	return State{Address: a.ip, Held: a.held, Taken: a.taken, Vacant: silent && !overheard, Unreached: silent && overheard, Problem: a.failure}
 }

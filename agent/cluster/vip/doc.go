@@ -9,5 +9,7 @@
 // Each member has a rank. A holder that learns of a higher one, from a reply to its heartbeat or from a
 // probe, lets its requests finish and passes the address on.
 //
+// The probes and announcements for all addresses share one budget, since switches limit ARP packets.
+//
 // Package agent/internal/link does the work in the kernel and on the network.
 package vip

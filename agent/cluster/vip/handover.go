@@ -22,8 +22,11 @@ func (a *address) isOutranked(prober Rank) bool {
 	if prober <= a.rank && !slices.ContainsFunc(members, func(m rpc.Target) bool { return a.ranks[m.Name] > a.rank }) {
 		return false
 	}
-	now := time.Now()
-	if now.Sub(a.outranked) > grace && now.After(a.passAt) {
+	now, gap := time.Now(), grace
+	if prober > a.rank {
+		gap = settleTime // the probes for many addresses take turns
+	}
+	if now.Sub(a.outranked) > gap && now.After(a.passAt) {
 		a.passAt = now.Add(grace)
 	}
 	a.outranked = now

@@ -2,6 +2,7 @@ package vip
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/netip"
 	"slices"
@@ -77,9 +78,10 @@ type Manager struct {
 // New returns a manager that holds no address yet.
 func New(opt Options) *Manager {
 	m := &Manager{addresses: map[netip.Addr]*address{}, holders: &holders{last: map[netip.Addr]heartbeat{}}}
+	budgets := map[bool]*budget{true: {}, false: {}} // of ARP and of NDP
 	for ip, l := range opt.Links {
 		m.addresses[ip] = &address{
-			opt: opt, ip: ip, link: l, ranks: map[string]Rank{}, holders: m.holders, since: time.Now(),
+			opt: opt, ip: ip, link: l, ranks: map[string]Rank{}, holders: m.holders, budget: budgets[ip.Is4()], since: time.Now(),
 			passing: semaphore.NewWeighted(1), log: opt.Log.Named("virtual_ip").With("address", ip),
 		}
 	}
@@ -142,8 +144,16 @@ type State struct {
 	Taken   uint64 // how often this member has taken it
 	// Vacant says that this member has heard of no holder for several seconds.
 	Vacant bool
+	// Unreached says that an agent announces the address, but none of its heartbeats has arrived for as long.
+	Unreached bool
 	// Problem says why this member cannot take it, if that has lasted.
 	Problem error
+}
+
+// IsUsedByStranger reports whether a machine answers for the address, and no agent announces it.
+func (s State) IsUsedByStranger() bool {
+	var inUse *link.InUseError
+	return s.Vacant && errors.As(s.Problem, &inUse)
 }
 
 // States returns the addresses that this member may hold.

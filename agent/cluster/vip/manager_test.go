@@ -119,9 +119,9 @@ func (m *machine) Probe(rank uint8) error {
 		}
 	})
 	if inUse {
-		return errors.New("in use")
+		return &link.InUseError{Sent: 1}
 	}
-	time.Sleep(150*time.Millisecond + pause)
+	time.Sleep(link.ProbeTime + pause)
 	return nil
 }
 
@@ -450,6 +450,24 @@ func TestVacant(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 	})
+}
+
+func TestHolderBehindAFirewallIsNoStranger(t *testing.T) {
+	for _, unserving := range []bool{false, true} {
+		simulate(t, func(t *testing.T, n *network, holder *machine) {
+			apart := n.machines[(slices.Index(n.machines, holder)+1)%3]
+			n.change(func() { apart.firewalled, apart.rank, apart.unserving = true, Alone, unserving })
+			for range 60 {
+				time.Sleep(time.Second)
+				if s := apart.States()[0]; s.Vacant || s.IsUsedByStranger() {
+					t.Fatalf("%+v", s)
+				}
+			}
+			if s := apart.States()[0]; !s.Unreached {
+				t.Errorf("%+v", s)
+			}
+		})
+	}
 }
 
 func TestDrainedHolderWithoutASuccessorKeepsServing(t *testing.T) {

@@ -34,17 +34,17 @@ func (a *address) meet(other Message) {
 	}
 }
 
-// listen passes the probes and announcements of other members to hear while this member holds the address.
+// listen passes the probes and announcements of other members to hear unless it gets a holder's heartbeats.
 // They arrive even from members that it cannot reach. It starts anew at intervals, since the interface can change.
 func (a *address) listen(ctx context.Context) {
 	for ctx.Err() == nil {
-		if !a.describe().Held {
+		if !a.describe().Held && !a.holders.isSilent(a.ip) {
 			sleep(ctx, tick)
 			continue
 		}
 		round, cancel := context.WithTimeout(ctx, link.Lifetime)
 		if err := a.link.Listen(round, a.hear); err != nil {
-			sleep(ctx, tick) // the renewal fails too, and logs why
+			sleep(ctx, tick) // the renewal or probe fails too, and logs why
 		}
 		cancel()
 	}
@@ -53,11 +53,14 @@ func (a *address) listen(ctx context.Context) {
 func (a *address) hear(c link.Claim) {
 	if c.Holds {
 		a.meet(Message{Address: a.ip, Holds: true, Rank: Rank(c.Rank), Reach: int(c.Reach), Hardware: c.Hardware})
-		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.prober = max(a.prober, Rank(c.Rank))
+	if c.Holds {
+		a.overheard = time.Now()
+	} else {
+		a.prober = max(a.prober, Rank(c.Rank))
+	}
 }
 
 // takeProber returns the highest rank that has probed since the last call.

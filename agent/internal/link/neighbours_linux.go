@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"os"
@@ -18,9 +17,6 @@ import (
 )
 
 const (
-	probes       = 3
-	probeTimeout = 50 * time.Millisecond
-
 	// A member's probes and announcements carry this mark, its reach and its rank. They are in six bytes that other
 	// machines ignore: ARP's target hardware address, or an NDP option for experiments (RFC 4727).
 	mark       = "RNDL"
@@ -85,15 +81,15 @@ func (a *Address) Announce(rank uint8, reach int8) error {
 	return errors.Join(n.announce(marked(rank, reach)), n.Close())
 }
 
-// Probe returns an error if another machine answers for the address. A holder that listens learns the rank.
+// Probe returns an [InUseError] if another machine answers for the address. A holder that listens learns the rank.
 func (a *Address) Probe(rank uint8) (err error) {
 	n, err := a.dial()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
-	for range probes {
-		if err := errors.Join(n.ask(marked(rank, 0)), n.SetReadDeadline(time.Now().Add(probeTimeout))); err != nil {
+	for sent := range Probes {
+		if err := errors.Join(n.ask(marked(rank, 0)), n.SetReadDeadline(time.Now().Add(ProbeTime/Probes))); err != nil {
 			return err
 		}
 		holder := ""
@@ -101,7 +97,7 @@ func (a *Address) Probe(rank uint8) (err error) {
 			return err
 		}
 		if holder != "" {
-			return fmt.Errorf("the address is in use by %s, which is not a member or cannot be reached", holder)
+			return &InUseError{Hardware: holder, Sent: sent + 1}
 		}
 	}
 	return nil

@@ -22,6 +22,8 @@ type Host struct {
 	// would reach another. Both return nothing if they do not know, and may be nil.
 	Resolve func(name string) []netip.Addr
 	Source  func(to netip.Addr) netip.Addr
+	// Advertised is the address that a running agent has chosen at its start. It stays while the machine has it.
+	Advertised netip.Addr
 }
 
 // HostAddress is one address of one interface that is up.

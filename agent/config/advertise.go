@@ -22,6 +22,9 @@ func (h Host) addressToward(own []HostAddress, joins []string) (netip.Addr, bool
 	isOwn := func(addr netip.Addr) bool {
 		return addr.IsGlobalUnicast() && slices.ContainsFunc(own, func(a HostAddress) bool { return a.Addr == addr })
 	}
+	if isOwn(h.Advertised) { // a reload does not depend on DNS
+		return h.Advertised, true
+	}
 	targets := h.addressesOf(joins)
 	if i := slices.IndexFunc(targets, isOwn); i >= 0 {
 		return targets[i], true

@@ -178,3 +178,27 @@ func TestLoad_advertiseFollowsTheRouteToTheOthers(t *testing.T) {
 		t.Errorf("this machine reaches itself from %s", from)
 	}
 }
+
+func TestLoad_advertiseStaysAtAReload(t *testing.T) {
+	t.Parallel()
+	flags := []Setting{{"data_dir", "/nonexistent/x", "-data-dir"}, {"insecure", "true", "-insecure"}, {"retry_join", "web2", "-retry-join"}}
+	for name, c := range map[string]struct{ atStart, inDNS, want string }{
+		"DNS is down":               {"10.0.0.5", "", "10.0.0.5"},
+		"DNS names another network": {"10.0.0.5", "10.8.0.5", "10.0.0.5"},
+		"IPv6":                      {"fd00::5", "", "fd00::5"},
+		"the machine has lost it":   {"10.0.0.4", "10.8.0.5", "10.8.0.5"},
+	} {
+		h := machine("eth0=10.0.0.5", "eth0=fd00::5", "wg0=10.8.0.5")
+		h.Advertised = netip.MustParseAddr(c.atStart)
+		h.Resolve = func(string) []netip.Addr {
+			if c.inDNS == "" {
+				return nil
+			}
+			return []netip.Addr{netip.MustParseAddr(c.inDNS)}
+		}
+		out, err := Load(Options{Host: h, Flags: flags})
+		if n := out.Runtime.Network; err != nil || n.Advertise.String() != c.want || n.Gossip.Addr().Is6() != n.Advertise.Is6() {
+			t.Errorf("%s: %s, and gossip at %s: %v; want %s", name, n.Advertise, n.Gossip, err, c.want)
+		}
+	}
+}

@@ -114,6 +114,7 @@ func (c *Command) run(signals <-chan os.Signal) (err error) {
 		return err
 	}
 	cfg := loaded.Runtime
+	c.settings.KeepAddress(cfg)
 	log := newLog(cfg.Log, c.Err)
 	defer func() {
 		if !log.writer.flush() {

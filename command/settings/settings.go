@@ -1,6 +1,8 @@
 package settings
 
 import (
+	"net/netip"
+
 	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/command/flags"
@@ -8,8 +10,9 @@ import (
 
 // Settings collects the flags and files that configure an agent.
 type Settings struct {
-	paths []string
-	flags []config.Setting
+	paths      []string
+	flags      []config.Setting
+	advertised netip.Addr // see KeepAddress
 }
 
 type setting struct {
@@ -76,6 +79,13 @@ func (s *Settings) HasFlags() bool { return len(s.flags) > 0 }
 // Empty reports whether there are neither flags nor files.
 func (s *Settings) Empty() bool { return len(s.paths)+len(s.flags) == 0 }
 
+// KeepAddress makes later calls of Load keep the address that was chosen for a running agent to advertise.
+func (s *Settings) KeepAddress(running config.Runtime) {
+	if _, set := running.Origins["advertise"]; !set {
+		s.advertised = running.Network.Advertise
+	}
+}
+
 // Load reads the configuration: first the paths from flags, then those given here.
 // Each call reads the files again.
 func (s *Settings) Load(environ []string, paths ...string) (config.Loaded, error) {
@@ -83,7 +93,7 @@ func (s *Settings) Load(environ []string, paths ...string) (config.Loaded, error
 	if err != nil {
 		return config.Loaded{}, err
 	}
-	host.Memory = load.Memory()
+	host.Memory, host.Advertised = load.Memory(), s.advertised
 	return config.Load(config.Options{
 		Paths:   append(s.paths[:len(s.paths):len(s.paths)], paths...),
 		Environ: environ,

@@ -83,7 +83,7 @@ func (s Session) warnUnless(l *loader, hasEffect bool, option string) {
 func (s Session) check(l *loader) {
 	if _, err := memory(string(s.MaxMemory), 0); err != nil {
 		l.fail("session.max_memory", s.MaxMemory, err.Error())
-	} else if problem := s.MemoryProblem(l.host.Memory); problem != "" {
+	} else if problem := s.memoryProblem(l.host.Memory); problem != "" {
 		l.warn("session.max_memory", s.MaxMemory, problem)
 	}
 	switch {
@@ -107,24 +107,37 @@ func (s Session) Memory(machine int64) int64 {
 	return n
 }
 
-// What an agent needs beside its sessions: baseMemory, and a quarter more or leastGarbage for garbage.
+// What an agent needs beside its sessions: baseMemory, an eighth of all memory for the tombstones of evicted keys,
+// and a quarter more or leastGarbage for garbage.
 const (
 	baseMemory   = 48 << 20
 	leastGarbage = 32 << 20
-	leastMemory  = 16 << 20 // for sessions
+	leastMemory  = 16 << 20  // for sessions
+	defaultFits  = 128 << 20 // the least memory that holds the default of session.max_memory
 )
 
-// MemoryProblem says why an agent that may use so many bytes cannot hold session.max_memory, or returns "".
-func (s Session) MemoryProblem(available int64) string {
-	room := available - baseMemory
+// MemoryWarning names session.max_memory and its source, if an agent that may use so many bytes cannot hold it.
+// Otherwise it returns "".
+func (r *Runtime) MemoryWarning(available int64) string {
+	const name = "session.max_memory"
+	rule := r.Session.memoryProblem(available)
+	if rule == "" {
+		return ""
+	}
+	return Problem{Origin: r.Origins.of(name), Option: name, Value: show(name, r.Session.MaxMemory), Rule: rule}.Error()
+}
+
+// memoryProblem says why an agent that may use so many bytes cannot hold session.max_memory, or returns "".
+func (s Session) memoryProblem(available int64) string {
+	room := available - baseMemory - available/8
 	fits := min(room/5*4, room-leastGarbage) >> 20 << 20
 	switch limit := unit.FormatSize(available >> 20 << 20); {
 	case available == 0 || s.Memory(available) <= fits:
 		return ""
 	case fits < leastMemory:
-		return "does not fit into the " + limit + " of this machine or control group: give the agent " + unit.FormatSize(baseMemory+leastGarbage+leastMemory) + " or more"
+		return "does not fit into the " + limit + " of this machine or control group: give the agent " + unit.FormatSize(defaultFits) + " or more"
 	default:
-		return "and the agent's own needs do not fit into the " + limit + " of this machine or control group, so the agent is killed when sessions fill it: " +
+		return "this and the agent's own needs do not fit into the " + limit + " of this machine or control group, so the agent may be killed when sessions fill it: " +
 			"set " + unit.FormatSize(fits) + " or less, or give it more memory"
 	}
 }

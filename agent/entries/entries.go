@@ -107,8 +107,12 @@ func (e *Entries) Follow() error {
 func (e *Entries) apply(files config.Runtime, now *ring.Entries) error {
 	list, problems := readable(now)
 	next, misfits := files.With(list)
+	warning := newMemoryWarning(e.Config.Get(), &next)
 	if err := e.Apply(next); err != nil {
 		return err
+	}
+	if warning != "" && next.Session.MaxMemory != files.Session.MaxMemory { // the reader of the files logs their warnings
+		e.log.Warn("configuration warning", "warning", warning)
 	}
 	problems = append(problems, misfits...)
 	for _, p := range problems {

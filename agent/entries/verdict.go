@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/catalog/check"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/api"
@@ -44,6 +45,9 @@ func (e *Entries) preview(ctx context.Context, list []config.Entry) (v verdict) 
 		}
 	}
 	v.addExposed(now, next)
+	if warning := newMemoryWarning(now, next); warning != "" {
+		v.Warnings = append(v.Warnings, warning)
+	}
 	v.Changes = changes(now, next)
 	if len(v.Problems) > 0 {
 		return v
@@ -73,6 +77,14 @@ func (v *verdict) addExposed(now, next *config.Runtime) {
 	problems, warnings := next.Exposed()
 	add(&v.Problems, problems)
 	add(&v.Warnings, warnings)
+}
+
+// newMemoryWarning returns the warning of a session.max_memory that changes to one that does not fit here, or "".
+func newMemoryWarning(now, next *config.Runtime) string {
+	if next.Session.MaxMemory == now.Session.MaxMemory {
+		return ""
+	}
+	return next.MemoryWarning(load.Memory())
 }
 
 // heartBeats returns the time within which instances have to send a heart-beat, or 0.

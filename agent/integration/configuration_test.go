@@ -340,3 +340,32 @@ func TestConfiguration_withAnUnreadableEntry(t *testing.T) {
 		c.want("route.shop.host", `"new.example.com" cluster entry route shop`, "m1")
 	})
 }
+
+func TestConfiguration_namesAMaxMemoryThatDoesNotFit(t *testing.T) {
+	t.Parallel()
+	a := newSite(t, 1, 1).agents[0]
+	a.Status.ReadConfig = func() (changed, needsRestart, warnings []string, err error) { return nil, nil, nil, nil }
+	for size, want := range map[string]bool{"1000GiB": true, "16MiB": false} {
+		written, err := writeEntry(t, a, "session", "global", `{"max_memory":"`+size+`"}`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		reloaded, err := a.Status.Reload(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, err := api.NewClient(api.Config{Address: "unix://" + a.API.Socket})
+		if err != nil {
+			t.Fatal(err)
+		}
+		diagnosis, err := client.Agent().Doctor(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for who, said := range map[string]any{"config write": written.Warnings, "reload": reloaded.Warnings, "doctor": diagnosis} {
+			if text := fmt.Sprint(said); (strings.Contains(text, "session.max_memory") && strings.Contains(text, "or less")) != want {
+				t.Errorf("%s with %s: %s", who, size, text)
+			}
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/auth/token"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/cluster"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/entries"
@@ -92,6 +93,10 @@ func (s *Status) Reload(context.Context) (out api.ReloadResult, err error) {
 	}
 	if out.Changed, out.NeedsRestart, out.Warnings, err = s.ReadConfig(); err != nil {
 		return api.ReloadResult{}, fault.New(fault.ErrInvalid, err)
+	}
+	cfg := s.Cluster.Config()
+	if w := cfg.MemoryWarning(load.Memory()); w != "" && !slices.Contains(out.Warnings, w) { // it may come from an entry
+		out.Warnings = append(out.Warnings, w)
 	}
 	out.Warnings = slices.Concat(out.Warnings, s.Cluster.Differences(), s.Entries.Problems())
 	return out, nil

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/auth/certs"
+	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
@@ -91,6 +92,9 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 	f.certificates(cfg, d.Certificates(), time.Now())
 	f.instances(d.Instances())
 	f.exposed(cfg)
+	if warning := cfg.MemoryWarning(load.Memory()); warning != "" {
+		f.warn("config", warning, "")
+	}
 	f.roots(cfg, d.Instances())
 	if pending := d.Pending(); len(pending) > 0 {
 		f.warn("config", "these options have changed, and are not in force yet: "+strings.Join(pending, ", "), "restart the agent")

@@ -41,7 +41,7 @@ var mayImport = map[string]string{
 		cluster:   ../api auth/secret catalog config datadir mesh/* ring/* store/replicate/engine telemetry version
 		entries:   ../api catalog/* config mesh/* proxy/route ring store/replicate/engine
 		frontend:  ../api auth/* catalog/* config mesh/* protocol/http3 proxy/* ring store/replicate/engine store/session telemetry/*
-		status:    ../api auth/* catalog/* cluster config entries frontend lifecycle mesh/* redis ring sessions status/verdict telemetry
+		status:    ../api auth/* catalog/* cluster/* config entries frontend lifecycle mesh/* redis ring sessions status/verdict telemetry
 		services:  ../api catalog/* config httpapi mesh/* protocol/proxyproto proxy/*
 		.:         ../api ./*`,
 

@@ -9,10 +9,12 @@ import (
 
 // Loss is what the cluster can lose with some of its members.
 type Loss struct {
-	// Slots counts those of which no other running member has a current copy.
+	// Slots counts those of which no other running member has a copy.
 	Slots int `json:"Slots"`
+	// Outdated counts those that go on with an older copy, which may lack these members' last changes.
+	Outdated int `json:"Outdated,omitempty"`
 	// Sessions estimates the sessions and Redis keys in them. It is -1 if the agent cannot know, also
-	// without such slots if a member may be serving behind a partition. Zero: nothing is lost.
+	// for outdated slots, and if a member may be serving behind a partition. Zero: nothing is lost.
 	Sessions int `json:"Sessions"`
 }
 

@@ -25,6 +25,9 @@ type Summary struct {
 
 	Members map[string]string `json:"Members"` // why a member's figures are not as usual, by its name
 
+	// Failed names the members that do not respond, which the list of members may not show yet.
+	Failed []string `json:"Failed,omitempty"`
+
 	// Warnings names what else is wrong, and the evictions and rejected Redis commands of the last hour.
 	Warnings []string `json:"Warnings,omitempty"`
 }

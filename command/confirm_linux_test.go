@@ -70,6 +70,8 @@ func TestConfirm_beforeSessionsAreDestroyed(t *testing.T) {
 		{"force-leave web3", "ring/loss?nodes=web3", none, ""},
 		{"force-leave web3", "of/an/older/agent", "", "only on web3. The agent cannot know how many"},
 		{"operator raft recover web2 web3", "ring/loss?nodes=web2%2Cweb3", all, "only on web2, web3"},
+		{"operator raft recover web2", "ring/loss?nodes=web2", `{"Slots":0,"Outdated":1024,"Sessions":-1}`, "keep the sessions that they hold, but these may lack the last changes at web2"},
+		{"force-leave web3", "ring/loss?nodes=web3", `{"Slots":24,"Outdated":1000,"Sessions":-1}`, "24 of 1024 slots, which are only on web3. Those of 1000 more stay"},
 		{"leave -force", "ring/loss?force=true", `{"Slots":1024,"Sessions":126}`, "about 126"},
 		{"leave", "ring/loss", none, ""},
 		{restore, "snapshot", otherKey, "`sticky.learn`"},

@@ -34,6 +34,7 @@ type Sessions interface {
 	View() *engine.View
 	Figures() engine.Figures
 	AwaitedSlots() int
+	OlderCopies() ring.SlotSet
 	Awaited() (members []member.Number, left time.Duration) // whose saved sessions this process waits for
 	Requests() <-chan ring.Message                          // to the leader
 	Control(ring.Message)                                   // takes a message of the leader

@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/ring/consensus"
 )
 
@@ -32,6 +33,8 @@ type Condition struct {
 	NoUDP []string `json:",omitempty"`
 	// OnlyUDP lists those of NoTCP that respond to gossip, so they are neither dead nor paused.
 	OnlyUDP []string `json:",omitempty"`
+	// Older is the ring.SlotSet of its copies that the table does not count, if it has any.
+	Older []byte `json:",omitempty"`
 	// Voters and Nonvoters are set by the leader, for members that are no Raft servers.
 	Voters    []member.ID `json:",omitempty"`
 	Nonvoters []member.ID `json:",omitempty"`
@@ -121,6 +124,9 @@ func (m *monitor) publish() error {
 	}
 	c.NoTCP, c.NoUDP = m.links.broken()
 	c.OnlyUDP = m.links.onlyUDP()
+	if older := m.Sessions.OlderCopies(); older != (ring.SlotSet{}) {
+		c.Older = older[:]
+	}
 	if m.Leading() {
 		c.Voters = m.Voters()
 		for _, s := range m.servers() {

@@ -17,10 +17,11 @@ func (r Ring) Loss(ctx context.Context, nodes []string) (api.Loss, error) {
 		return api.Loss{}, err
 	}
 	goes := func(m *ring.Member) bool { return slices.Contains(nodes, m.Name) }
-	loss := api.Loss{Slots: t.OnlyAt(goes, r.runs)}
+	only := r.lossWithout(t, nodes)
+	loss := api.Loss{Slots: only.Lost, Outdated: only.Outdated}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if loss.Slots > 0 || slices.ContainsFunc(t.Members, func(m ring.Member) bool { return goes(&m) && r.mayServeApart(ctx, t, &m) }) {
+	if only != (ring.Loss{}) || slices.ContainsFunc(t.Members, func(m ring.Member) bool { return goes(&m) && r.mayServeApart(ctx, t, &m) }) {
 		loss.Sessions = -1 // only those members could count them
 	}
 	return loss, nil
@@ -41,7 +42,8 @@ func (r Ring) LossByLeaving(ctx context.Context, force bool) api.Loss {
 	if me == nil {
 		return api.Loss{}
 	}
-	loss := api.Loss{Slots: t.OnlyAt(func(m *ring.Member) bool { return m.ID == me.ID }, r.runs)}
+	only := r.lossWithout(t, []string{me.Name})
+	loss := api.Loss{Slots: only.Lost + only.Outdated} // this agent has served them, so older copies lack its changes
 	if loss.Slots > 0 {
 		held := 0
 		for h := range t.Slots {
@@ -54,8 +56,17 @@ func (r Ring) LossByLeaving(ctx context.Context, force bool) api.Loss {
 	return loss
 }
 
+// lossWithout returns what the removal of members loses.
+func (c *Cluster) lossWithout(t *ring.Table, names []string) ring.Loss {
+	return t.OnlyAt(func(m *ring.Member) bool { return slices.Contains(names, m.Name) }, c.runs, func(m *ring.Member) (older ring.SlotSet, present bool) {
+		known, ok := c.Roster.Member(m.ID)
+		copy(older[:], c.Roster.Condition(m.ID).Older)
+		return older, ok && known.IsPresent()
+	})
+}
+
 // runs reports whether gossip sees the run of a member that the table names.
-func (r Ring) runs(m *ring.Member) bool {
-	known, ok := r.Roster.Member(m.ID)
+func (c *Cluster) runs(m *ring.Member) bool {
+	known, ok := c.Roster.Member(m.ID)
 	return ok && known.IsPresent() && known.Boot == m.Boot
 }

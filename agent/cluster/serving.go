@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
 )
@@ -21,6 +22,9 @@ func (c survival) absent() (names []string) {
 	}
 	return names
 }
+
+// ReachesAll reports whether gossip sees all members of the table.
+func (c *Cluster) ReachesAll() bool { return len(survival{c}.absent()) == 0 }
 
 // NoSessions says why a new visitor gets no session at this agent, and what an operator can do. It
 // returns "" if they get one.
@@ -44,6 +48,9 @@ func (c *Cluster) NoSessions() string {
 		if rejected, _ := c.Gossip.JoinErrors(); len(rejected) > 0 {
 			return rejected[0].Error()
 		}
+		if time.Since(c.started) < goneAfter || c.othersRun() {
+			return c.Unformed()
+		}
 		return c.Unformed() + "; if a majority of its voters is lost, run `rondel operator raft recover` on a remaining member, which loses the sessions that only those have"
 	case v.Table.Epoch == 0:
 		return c.Unformed()
@@ -52,12 +59,13 @@ func (c *Cluster) NoSessions() string {
 	case !hasLeader:
 		return "this agent cannot serve sessions without a leader" + survival{c}.recoveryAdvice()
 	case v.Self.Num == 0:
-		return "the leader has not added this run of the agent to the table yet; after `rondel force-leave`, restart the agent"
+		return "the leader has not added this run of the agent to the table yet; if an operator has removed this member, restart the agent"
 	}
 	if why := c.Awaited(); why != "" {
 		return why
 	}
-	return "this agent has no lease from the leader, or too few replicas are in sync to accept a write" + advice(survival{c}.absent(), "force-leave -prune NAME")
+	absent := survival{c}.absent()
+	return "this agent has no lease from the leader, or too few replicas are in sync to accept a write" + advice(absent, c.ForceLeaveAdvice(absent))
 }
 
 // Awaited says for which absent members sessions are waiting, and what an operator can do. It returns ""
@@ -84,7 +92,11 @@ func (c *Cluster) Awaited() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the sessions of %d of %d slots are only on members that are down", stalled, ring.Slots) + advice(names, "force-leave -prune "+names[0])
+	what := "sessions"
+	if c.lossWithout(t, names).Outdated > 0 {
+		what = "last changes"
+	}
+	return fmt.Sprintf("the %s of %d of %d slots are only on members that are down", what, stalled, ring.Slots) + advice(names, c.ForceLeaveAdvice(names))
 }
 
 func (c survival) recoveryAdvice() string {
@@ -92,12 +104,16 @@ func (c survival) recoveryAdvice() string {
 		return ", because " + rejected[0].Error()
 	}
 	names := c.absent()
-	return advice(names, "operator raft recover "+strings.Join(names, " "))
+	return advice(names, c.RecoverAdvice(names))
 }
 
+// advice says what to do about absent members. command is the last resort, or "".
 func advice(absent []string, command string) string {
-	if len(absent) == 0 {
+	switch {
+	case len(absent) == 0:
 		return ""
+	case command == "":
+		return ": start " + strings.Join(absent, ", ")
 	}
-	return fmt.Sprintf(": start %s or, if that is impossible, run `rondel %s`, which loses the sessions that no running member has", strings.Join(absent, ", "), command)
+	return fmt.Sprintf(": start %s or, if that is impossible, run %s", strings.Join(absent, ", "), command)
 }

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -154,6 +155,8 @@ func TestReadiness_waitsForTheApplicationOnce(t *testing.T) {
 	status.Store(http.StatusOK)
 	is("?instances", http.StatusOK)
 	status.Store(http.StatusInternalServerError)
-	n.says(t, "health", 0, "shop has no healthy instance")
+	if out := n.says(t, "health", 0, "shop has no healthy instance"); strings.Contains(out, "users get errors") {
+		t.Errorf("no request has failed:\n%s", out)
+	}
 	is("?instances", http.StatusOK)
 }

@@ -243,11 +243,11 @@ func TestServing_withoutALeaseNoUserIsTaken(t *testing.T) {
 	c := newCluster(t, withShop(t, func(http.ResponseWriter, *http.Request) {}), withConfig(t, "session {\n  on_partition = \"refuse\"\n}\n"))
 	c[0].awaitVisit(t)
 	c[1:].killAll(t)
-	until(t, later, "visitors are turned away, and health names the command", func(ctx context.Context) error {
+	until(t, later, "visitors are turned away, and health names the absent members", func(ctx context.Context) error {
 		if err := c[0].visit(ctx, "/"); err == nil || !strings.HasPrefix(err.Error(), "503") {
 			return errors.Join(errors.New("no 503"), err)
 		}
-		if out, errs, code := rondel(t, "health", "-serving", "-http-addr="+c[0].url()); code == 0 || !strings.Contains(out+errs, "raft recover") {
+		if out, errs, code := rondel(t, "health", "-serving", "-http-addr="+c[0].url()); code == 0 || !strings.Contains(out+errs, "without a leader: start m") {
 			return errors.New(out + errs)
 		}
 		return nil

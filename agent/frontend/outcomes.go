@@ -98,5 +98,12 @@ func (f *Frontend) Outages() (out []Outage) {
 	return out
 }
 
+// HasFailures reports whether requests have failed lately at a service, or at a proxy, which does not count by service.
+func (f *Frontend) HasFailures(service string) bool {
+	return slices.ContainsFunc(f.catalog.Snapshot().Outcomes(), func(r outcomes.Row) bool {
+		return r.Failed > 0 && (r.Service == service || r.Service == "")
+	})
+}
+
 // Outage is a service without a healthy instance.
 type Outage struct{ Service, Reason string }

@@ -46,7 +46,7 @@ func TestLoss_ofTheMemberThatStoppedLast(t *testing.T) {
 		c.Restart("m2", true)
 		c.WaitDown("m3", time.Minute)
 		wantLoss(t, m, "?nodes=m3", api.Loss{Slots: ring.Slots, Sessions: -1})
-		c.Await("health says what its advice loses", time.Minute, func() bool {
+		c.Await("health says what its advice loses", 2*time.Minute, func() bool {
 			return strings.Contains(string(m.Get("/v1/health/agent").Raw), "force-leave m3`, which loses the sessions of 1024 of 1024 slots")
 		})
 	})

@@ -22,7 +22,7 @@ func (s *Status) Verdict() verdict.Verdict {
 		}
 		return verdict.Verdict{joining}
 	}
-	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings()}
+	f := verdict.Facts{Self: c.Self, Table: t, HasLeader: c.LeaderID() != "", Voters: c.Voters(), ShortSlots: s.shortSlots(t), Own: s.ownFindings(), Removal: c}
 	if t.Epoch > 0 {
 		f.Own = append(f.Own, s.userFindings()...)
 	}

@@ -57,6 +57,10 @@ func (b *Base) ConfirmLoss(ctx context.Context, holders string, loss *api.Loss, 
 		return b.Confirm(ctx, "this destroys the sessions that are only on "+holders+". The agent cannot know how many there are, if any.")
 	case loss.Sessions == 0:
 		return nil
+	case loss.Slots == 0 && loss.Outdated > 0:
+		return b.Confirm(ctx, "the running members keep the sessions that they hold, but these may lack the last changes at "+holders+", logins and logouts included.")
+	case loss.Outdated > 0:
+		return b.Confirm(ctx, fmt.Sprintf("this destroys the sessions of %d of 1024 slots, which are only on %s. Those of %d more stay, but may lack the last changes there.", loss.Slots, holders, loss.Outdated))
 	case loss.Slots == 0:
 		return b.Confirm(ctx, "the network may be partitioned. If so, this destroys the logins, changes and logouts since then at "+holders+". The agent cannot know how many there are, if any.")
 	case loss.Sessions < 0:

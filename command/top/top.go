@@ -245,7 +245,7 @@ func (c *Command) members(v *view) *term.Table {
 			role += " (leader)"
 		}
 		line := bars(v.History.Members[m.Name].Requests)
-		if m.Status != "alive" {
+		if m.Status != "alive" || slices.Contains(v.Summary.Failed, m.Name) {
 			t.Row(role, line, "-", "-", "-", "-", "-", cmp.Or(v.Summary.Members[m.Name], m.Status))
 			continue
 		}

@@ -54,7 +54,7 @@ func replaceMachines(t *testing.T, replacements int) {
 	s.holdsAll(leader)
 	t.Logf("%d sessions", len(s.ids))
 	says(t, rondel(leader, "health"), 1, "another restart would cost the majority: start")
-	says(t, rondel(leader, "top"), 0, "rondel force-leave")
+	says(t, rondel(leader, "top"), 0, "or a new machine")
 }
 
 func TestReplace_theOnlyVoterHandsItsVoteOn(t *testing.T) {
@@ -72,8 +72,8 @@ func TestReplace_theOnlyVoterHandsItsVoteOn(t *testing.T) {
 	lost, _ := s.raft()
 	s.stop(syscall.SIGKILL, lost)
 	left := s.all[1-slices.Index(s.all, lost)]
-	says(t, rondel(left, "health"), 1, "rondel operator raft recover "+lost.Name)
-	says(t, rondel(left, "top"), 0, "rondel operator raft recover "+lost.Name)
+	says(t, rondel(left, "health"), 1, "Start "+lost.Name)
+	says(t, rondel(left, "top"), 0, "Start "+lost.Name)
 	if !strings.Contains(left.Tail(1000), "only one of the two members a vote") {
 		t.Error("no warning of bootstrap_expect = 2")
 	}

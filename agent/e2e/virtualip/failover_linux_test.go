@@ -1,6 +1,9 @@
 package virtualip
 
 import (
+	"errors"
+	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -122,4 +125,32 @@ func TestHoldersThatCannotReachEachOther(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The agent shares only ARP with the holder, at which users get their pages.
+func TestAgentThatIsCutOffClaimsNoErrors(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, withIP)
+	s.start()
+	hasCart, apart := s.shop(ip4), s.machines[0]
+	if s.heldBy(1, ip4, nil)[0] == apart {
+		apart = s.machines[1]
+	}
+	for _, m := range s.machines {
+		if m != apart {
+			s.must(apart.IP("neighbour replace " + m.Addr + nobody))
+			s.must(m.IP("neighbour replace " + apart.Addr + nobody))
+		}
+	}
+	s.until(func() error {
+		out, _ := exec.Command("ip", "netns", "exec", apart.Namespace, program, "health").CombinedOutput() // it fails without a leader
+		if strings.Contains(string(out), "users get errors") || strings.Contains(string(out), "raft recover") {
+			t.Fatalf("%s", out)
+		}
+		if out, _ = exec.Command("ip", "netns", "exec", apart.Namespace, program, "top").CombinedOutput(); !strings.Contains(string(out), "announces") {
+			return errors.New(string(out))
+		}
+		return nil
+	})
+	hasCart()
 }

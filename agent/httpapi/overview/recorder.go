@@ -72,6 +72,10 @@ func withRing(s State) []api.Member {
 	out := slices.Clone(s.Members)
 	for i := range out {
 		m := &out[i]
+		// The verdict was read a moment after the members, and the headline comes from it.
+		if slices.ContainsFunc(s.Verdict, func(f verdict.Finding) bool { return slices.Contains(f.Failed, m.Name) }) && m.Status != "left" {
+			m.Status = "failed"
+		}
 		at := slices.IndexFunc(s.Ring.Members, func(r api.RingMember) bool { return r.Name == m.Name })
 		if at < 0 {
 			continue

@@ -72,6 +72,14 @@ func TestRecorder_listsEvents(t *testing.T) {
 			"critical web3 stopped responding",
 			"",
 		},
+		"only the verdict knows of the failure": {
+			func(s *State) {
+				s.Verdict = verdict.Verdict{{Check: verdict.Members, Text: "web3 stopped responding", Tolerable: true, Failed: []string{"web3"}}}
+			},
+			"warning: web3 stopped responding. Other machines serve its users. All 10,000 sessions have all their copies.",
+			"critical web3 stopped responding",
+			"map[web3:does not respond]",
+		},
 		"there is no leader": {
 			func(s *State) {
 				s.Ring.Leader, s.member("web2").Status = "", "failed"

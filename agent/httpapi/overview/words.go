@@ -197,6 +197,11 @@ func summarize(s *State, left time.Duration, old api.Summary, now time.Time) api
 		}
 	}
 	out.Members, out.Warnings = remarks(s), append(out.Warnings, s.Warnings...)
+	for _, m := range s.Members {
+		if m.Status == "failed" {
+			out.Failed = append(out.Failed, m.Name)
+		}
+	}
 	if out.Level != passing {
 		if out.Since = now; withoutDigits(out.Headline) == withoutDigits(old.Headline) {
 			out.Since = old.Since

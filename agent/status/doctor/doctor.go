@@ -165,6 +165,8 @@ func (f *findings) health(v verdict.Verdict, probers []string) {
 		from, _, _ := strings.Cut(one.Text, " cannot ")
 		switch {
 		case one.Check == verdict.Network && slices.Contains(probers, from):
+		case one.Unseen:
+			f.fail("instances", one.Text, one.Advice)
 		case one.Check == verdict.Requests:
 			f.fail("requests", one.Text, one.Advice)
 		case one.Tolerable, one.Check == verdict.Majority: // a small cluster has no voter to spare

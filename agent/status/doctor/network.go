@@ -106,7 +106,7 @@ func (f *findings) link(from string, l link) {
 	to := l.to.Name
 	if l.rpc != nil && l.gossip != nil && l.udp != nil && !isRejection(l.gossip) {
 		f.fail("tcp", fmt.Sprintf("%s cannot reach %s at %s (TCP), nor at port %d (TCP and UDP)", from, to, l.to.RPC(), l.to.GossipPort),
-			fmt.Sprintf("start %s and its agent, or open these ports; if it is gone permanently, run `rondel force-leave %[1]s`, which loses the sessions that only it has", to))
+			fmt.Sprintf("start %s and its agent, or open these ports", to))
 		return
 	}
 	if f.connection(check.Critical, from, to, l.to.Gossip(), l.gossip); isRejection(l.gossip) {

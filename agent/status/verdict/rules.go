@@ -1,6 +1,8 @@
 package verdict
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +30,14 @@ type Facts struct {
 	Rejected, Silent []error
 	// Own has what the parts of this agent report about themselves.
 	Own []Finding
+	// Removal knows when members may be given up, and what that loses.
+	Removal Removal
+}
+
+// Removal returns the commands that remove members, each with what it loses. They are "" while it is too early.
+type Removal interface {
+	ForceLeaveAdvice(names []string) string
+	RecoverAdvice(absent []string) string
 }
 
 // Member is a member as gossip shows it.
@@ -97,10 +107,21 @@ func (f Facts) network() (out []Finding) {
 	case !f.HasLeader || len(f.names(f.isAway)) > 0:
 		joins = f.Rejected
 	}
-	for _, err := range joins {
+	for _, err := range onePerCause(joins) {
 		out = append(out, Finding{Check: Network, Text: err.Error(), Tolerable: f.HasLeader && len(f.majority()) == 0})
 	}
 	return slices.Concat(out, tcp, udp)
+}
+
+// onePerCause returns the first of the errors that have the same cause.
+func onePerCause(errs []error) (out []error) {
+	cause := func(err error) string { return cmp.Or(errors.Unwrap(err), err).Error() }
+	for _, err := range errs {
+		if !slices.ContainsFunc(out, func(o error) bool { return cause(o) == cause(err) }) {
+			out = append(out, err)
+		}
+	}
+	return out
 }
 
 func (f Facts) disks() (out []Finding) {
@@ -121,9 +142,9 @@ func (f Facts) leadership() []Finding {
 	}
 	advice := "nobody takes over from a machine that fails now"
 	if len(f.Rejected) > 0 { // the others run, so a recovery would split the cluster
-		advice = f.Rejected[0].Error()
+		advice = "other agents run, but they and this one reject each other"
 	} else if away := f.names(f.isAway); len(away) > 0 {
-		advice += fmt.Sprintf(". Start %s, or if lost permanently, run `rondel operator raft recover %s`%s", List(away), strings.Join(away, " "), f.cost(away))
+		advice += ". Start " + List(away) + prefixed(", or if lost permanently, run ", f.Removal.RecoverAdvice(away))
 	}
 	return []Finding{{Check: Leader, Text: "the cluster has no leader", Advice: advice}}
 }
@@ -160,7 +181,7 @@ func (f Facts) majority() []Finding {
 	case enough:
 		found.Advice = "the leader is still moving votes"
 	case len(failed) > 0:
-		found.Advice = fmt.Sprintf("start %s or a new machine, or run %s", List(failed), f.forceLeave(failed))
+		found.Advice = "start " + List(failed) + " or a new machine" + prefixed(", or run ", f.Removal.ForceLeaveAdvice(failed))
 	default:
 		found.Advice = fmt.Sprintf("%d of %d voters can vote", working, len(f.Voters))
 	}
@@ -172,7 +193,8 @@ func (f Facts) failures() []Finding {
 	if len(failed) == 0 || !f.HasLeader {
 		return nil
 	}
-	return []Finding{{Check: Members, Text: List(failed) + " stopped responding", Advice: "if that is permanent, run " + f.forceLeave(failed), Tolerable: true}}
+	advice := prefixed("if that is permanent, run ", f.Removal.ForceLeaveAdvice(failed))
+	return []Finding{{Check: Members, Text: List(failed) + " stopped responding", Advice: advice, Tolerable: true, Failed: failed}}
 }
 
 func (f Facts) copies() (out []Finding) {
@@ -205,26 +227,12 @@ func (f Facts) copies() (out []Finding) {
 	return out
 }
 
-func (f Facts) forceLeave(names []string) string {
-	if len(names) == 1 {
-		return "`rondel force-leave " + names[0] + "`" + f.cost(names)
+// prefixed returns a command with the words that lead to it, or "" if there is no command.
+func prefixed(words, command string) string {
+	if command == "" {
+		return ""
 	}
-	return "`rondel force-leave NAME` for each" + f.cost(names)
-}
-
-// cost says what the removal of members loses, as a clause.
-func (f Facts) cost(names []string) string {
-	slots := f.Table.OnlyAt(func(m *ring.Member) bool { return slices.Contains(names, m.Name) }, func(m *ring.Member) bool {
-		p, ok := f.present(m.ID)
-		return ok && p.Boot == m.Boot
-	})
-	switch {
-	case slots > 0:
-		return fmt.Sprintf(", which loses the sessions of %d of %d slots", slots, ring.Slots)
-	case f.Table.Settings.Refuse:
-		return ", which loses no session"
-	}
-	return ", which loses no session unless the network is partitioned"
+	return words + command
 }
 
 // List joins names: "a, b and c", "a, b and 9 others".

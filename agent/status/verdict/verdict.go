@@ -3,6 +3,7 @@ package verdict
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Check is an aspect of health. It is the label of a metric.
@@ -34,6 +35,10 @@ type Finding struct {
 	Tolerable bool
 	// Down means that the site, or one of its services, is down.
 	Down bool
+	// Unseen means that users would get errors, but no request has failed lately.
+	Unseen bool
+	// Failed names the members that Text calls failed.
+	Failed []string
 }
 
 // String returns the finding as one line.
@@ -53,6 +58,11 @@ type Verdict []Finding
 // Evaluate returns the verdict on what an agent knows.
 func Evaluate(f Facts) Verdict {
 	v := slices.Concat(f.Own, f.network(), f.disks())
+	if len(f.Rejected) > 0 { // the network check names the cause
+		for i := range f.Own {
+			v[i].Text = strings.TrimSuffix(v[i].Text, ", because "+f.Rejected[0].Error())
+		}
+	}
 	if f.Table.Epoch > 0 {
 		v = slices.Concat(v, f.leadership(), f.failures(), f.copies())
 	} else {
@@ -71,7 +81,7 @@ func (v Verdict) Passes(c Check) bool {
 // Reasons returns why no other agent should be restarted now.
 func (v Verdict) Reasons() (out []string) {
 	for _, f := range v {
-		if !f.Tolerable {
+		if !f.Tolerable && !slices.Contains(out, f.String()) { // one cause can fail several checks
 			out = append(out, f.String())
 		}
 	}
@@ -91,7 +101,7 @@ func (v Verdict) Warnings() (out []string) {
 // Errors returns what users get instead of their pages.
 func (v Verdict) Errors() (out []string) {
 	for _, f := range v {
-		if f.Check == Requests {
+		if f.Check == Requests && !f.Unseen {
 			out = append(out, f.String())
 		}
 	}

@@ -9,9 +9,20 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 )
 
+// longGone advises to remove any member.
+type longGone struct{}
+
+func (longGone) ForceLeaveAdvice(names []string) string {
+	return "rondel force-leave " + strings.Join(names, " ")
+}
+
+func (longGone) RecoverAdvice(absent []string) string {
+	return "rondel operator raft recover " + strings.Join(absent, " ")
+}
+
 // facts describes a cluster by a letter for each member: v votes and n does not. V and N have failed.
 func facts(members string) Facts {
-	f := Facts{Self: "web1", Table: &ring.Table{Epoch: 1}, HasLeader: true}
+	f := Facts{Self: "web1", Table: &ring.Table{Epoch: 1}, HasLeader: true, Removal: longGone{}}
 	for i, kind := range members {
 		name := fmt.Sprint("web", i+1)
 		m := ring.Member{Num: member.Number(i + 1), ID: member.ID(name), Name: name, Boot: member.Boot{byte(i)}, State: ring.Down}

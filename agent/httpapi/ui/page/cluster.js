@@ -12,8 +12,10 @@ export const cluster = {
   history: { Members: {}, Step: '5s', End: '' },
 };
 
-// isGone reports whether a member does not respond. The ring often knows that first.
-export const isGone = member => member.Status !== 'alive' || cluster.ring.Members.some(m => m.Name === member.Name && m.State === 'down');
+// isGone reports whether a member does not respond. The summary, the list and the ring arrive one by one, and any may say so first.
+export const isGone = ({ Name }) => Boolean(cluster.summary.Failed?.includes(Name))
+  || cluster.members.some(m => m.Name === Name && m.Status !== 'alive')
+  || cluster.ring.Members.some(m => m.Name === Name && m.State === 'down');
 
 const listeners = new Set();
 let drawn = false;

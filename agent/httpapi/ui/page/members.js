@@ -1,5 +1,5 @@
 // Members: the table of the first page, and the page of one member.
-import { html } from './vendor/preact.js';
+import { html, useEffect, useState } from './vendor/preact.js';
 import { cluster, get, isGone } from './cluster.js';
 import { Action } from './actions.js';
 import { Chart, Dot, Line, colour, count, percent, plural, rate } from './parts.js';
@@ -59,16 +59,33 @@ const removed = name => async () => {
 const leads = name => async () => ({ left: Number((await get('/v1/ring')).Leader !== name), text: 'The voters agree on it.' });
 const ended = name => async () => ({ left: Number((await place(name))?.Draining), text: 'The members agree on it.' });
 
+function describeLoss(name, { Slots, Outdated, Sessions }) {
+  if (!Sessions) return 'No session is lost.';
+  if (!Slots && !Outdated) return `If ${name} still runs behind a partition, its changes since then are lost.`;
+  return [
+    Slots && `The sessions of ${plural(Slots, 'slot')} are lost, since only ${name} has them.`,
+    Outdated && `The sessions of ${plural(Outdated, 'slot')} stay, but may lack the last changes at ${name}.`,
+  ].filter(Boolean).join(' ');
+}
+
+// Loss says what the removal of a member loses, once the agent has said so.
+function Loss({ name }) {
+  const [text, setText] = useState(`The sessions that only ${name} has are lost, if any.`);
+  useEffect(() => {
+    get(`/v1/ring/loss?nodes=${encodeURIComponent(name)}`).then(loss => setText(describeLoss(name, loss)), () => {}); // the first text stays true
+  }, [name]);
+  return text;
+}
+
 function Actions({ member, place }) {
   const name = member.Name;
   const query = encodeURIComponent(name);
   if (member.Status !== 'alive') {
-    const held = place ? place.Owned + place.Copies : 0;
-    const loss = held ? `The sessions that only ${name} has are lost, in up to ${plural(held, 'slot')}; this agent cannot know how many they are.` : 'No session is lost.';
     return html`<${Action} name="Remove from the cluster" path="/v1/agent/force-leave/${query}"
       progress=${removed(name)} done="${name} is no member any more, and all sessions have their copies."
-      explain="${name} gives up its place and its slots. ${loss} Do this if the machine will not come back; if it does, it joins as a new member."/>`;
+      explain=${html`${name} gives up its place and its slots. <${Loss} name=${name}/> Do this if the machine will not come back; if it does, it joins as a new member.`}/>`;
   }
+  if (isGone(member)) return null;
   const next = heirs(name);
   return html`
     ${place?.Draining

@@ -1,7 +1,7 @@
 // The ring: outside, each member's share of the slots in the order of the ring; inside, whose
 // copies it holds. The share of a dead member is hatched, and filled by those that serve it.
 import { html, useState } from './vendor/preact.js';
-import { cluster, get } from './cluster.js';
+import { cluster, get, isGone } from './cluster.js';
 import { colour, count, plural } from './parts.js';
 
 const point = (angle, radius) => `${(Math.sin(angle) * radius).toFixed(2)} ${(-Math.cos(angle) * radius).toFixed(2)}`;
@@ -42,7 +42,7 @@ export function Ring() {
   const shares = Members.filter(m => m.Slots > 0).map(m => {
     const from = angle;
     angle += (m.Slots / slots) * 2 * Math.PI;
-    return { ...m, from, to: angle, gone: m.State === 'down' };
+    return { ...m, from, to: angle, gone: isGone(m) };
   });
   const gap = shares.length > 1 ? Math.min(0.012, 0.5 / shares.length) : 0;
   const dim = name => (chosen && chosen !== name ? 'dim' : '');

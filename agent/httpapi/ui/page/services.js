@@ -7,9 +7,12 @@ import { Dot, plural, rate, time } from './parts.js';
 // Instances of a large service are listed on the first page only if there is something to say.
 const few = 12;
 
-const level = i => (i.Maintenance || i.Drain || (i.Errors && i.Health === 'passing') ? 'warning' : i.Health);
-
 const onGone = i => !cluster.members.some(m => m.Name === i.Member && !isGone(m));
+
+function level(i) {
+  if (onGone(i)) return 'critical';
+  return i.Maintenance || i.Drain || (i.Errors && i.Health === 'passing') ? 'warning' : i.Health;
+}
 
 // why says in words why an instance does not get its full share.
 function why(i) {

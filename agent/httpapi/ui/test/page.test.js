@@ -185,6 +185,22 @@ test('a death is seen within 3 s', async t => {
   await page.close();
 });
 
+test('a member that the headline calls failed is healthy nowhere', async () => {
+  const page = await browser.newPage();
+  await page.route('**/v1/event/stream', route => route.fulfill({ contentType: 'text/event-stream', body: '' }));
+  await page.route('**/v1/status/overview', async route => { // the list of members and the ring do not know yet
+    const overview = await (await route.fetch()).json();
+    Object.assign(overview.Summary, { Headline: 'm2 stopped responding', Failed: ['m2'] });
+    await route.fulfill({ json: overview });
+  });
+  await page.goto(`http://${agents[0].http}/ui/`);
+  await page.locator('h1').getByText('m2 stopped').waitFor(wait);
+  const labels = await page.locator('th:has(a[href="#/members/m2"]) .dot, .ring a[href="#/members/m2"]').evaluateAll(all => all.map(e => e.getAttribute('aria-label')));
+  assert.deepEqual(labels.map(label => label.replace(/.*, /, '')), ['gone', 'gone', 'not healthy']); // ring, members, service
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await page.close();
+});
+
 test('if its agent dies, the page goes on with another one', async () => {
   const page = await open(agents[0]);
   cluster.stdin.write('kill m1\n');
@@ -192,6 +208,6 @@ test('if its agent dies, the page goes on with another one', async () => {
   await page.getByText('m1 stopped responding').first().waitFor(wait);
   assert.equal((await responses.next()).value, 'ok');
   await page.goto(`${new URL(page.url()).origin}/ui/#/members/m1`);
-  await act(page, page, 'Remove from the cluster', 'gives up its place', 'Done: m1 is no member any more');
+  await act(page, page, 'Remove from the cluster', 'gives up its place and its slots. No session is lost.', 'Done: m1 is no member any more');
   await page.close();
 });

@@ -1,0 +1,188 @@
+package agent_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/auth/secret"
+	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/api"
+)
+
+// said returns all that an agent's health checks and its overview say.
+func said(m *agenttest.Member) string {
+	var o api.Overview
+	_ = json.Unmarshal(m.Get("/v1/status/overview").Raw, &o) // an error leaves a text that no test expects
+	return fmt.Sprintf("%s %s %+v", m.Get("/v1/health/agent").Raw, m.Get("/v1/health/agent?serving").Raw, o.Summary)
+}
+
+func suggestsRemoval(text string) bool {
+	return strings.Contains(text, "force-leave") || strings.Contains(text, "raft recover")
+}
+
+// awaitAdvice fails if an agent suggests a removal within a time, or not soon after it.
+func awaitAdvice(t *testing.T, c *agenttest.Cluster, m *agenttest.Member, after time.Duration) (text string) {
+	t.Helper()
+	for began := time.Now(); time.Since(began) < after+30*time.Second; time.Sleep(time.Second) {
+		if text = said(m); suggestsRemoval(text) {
+			if time.Since(began) < after {
+				t.Errorf("after %s: %s", time.Since(began), text)
+			}
+			return text
+		}
+	}
+	t.Fatalf("no advice at %s of %q: %s", m.Name, c.Names(), text)
+	return ""
+}
+
+func TestAdvice_waitsForAMinute(t *testing.T) {
+	for name, tc := range map[string]struct {
+		lose func(*agenttest.Cluster)
+		opts []agenttest.Option
+		want string
+	}{
+		"a crash": {func(c *agenttest.Cluster) { c.Crash("m3") }, nil, "force-leave m3`, which loses no session"},
+		"a stop":  {func(c *agenttest.Cluster) { c.Stop("m3") }, nil, "force-leave m3`, which loses no session"},
+		"cut off": {func(c *agenttest.Cluster) { c.Cut("m1") }, nil, "raft recover m2 m3`, which loses no session unless"},
+		"no lease": {
+			func(c *agenttest.Cluster) { c.Crash("m2"); c.Crash("m3") }, []agenttest.Option{agenttest.Refuse()}, "raft recover m2 m3`, which loses no session",
+		},
+		"back in between": {func(c *agenttest.Cluster) {
+			c.Crash("m3")
+			time.Sleep(50 * time.Second)
+			c.Restart("m3", true)
+			c.WaitHealthy(time.Minute)
+			c.Crash("m3")
+		}, nil, "force-leave m3`"},
+		"one is long gone, the other may reboot": {func(c *agenttest.Cluster) {
+			c.Crash("m2")
+			time.Sleep(70 * time.Second)
+			c.Crash("m3")
+			c.Await("no leader", time.Minute, func() bool { return c.Member("m1").Ring().Leader == "" })
+		}, nil, "raft recover m2 m3`"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 3, append(tc.opts, agenttest.OnDisk(t.TempDir()))...)
+				tc.lose(c)
+				if text := awaitAdvice(t, c, c.Member("m1"), 59*time.Second); !strings.Contains(text, tc.want) || strings.Contains(text, "users get errors") {
+					t.Errorf("%s, want %q", text, tc.want)
+				}
+			})
+		})
+	}
+}
+
+func lossWithout(t *testing.T, m *agenttest.Member, names []string) (loss api.Loss) {
+	t.Helper()
+	if err := json.Unmarshal(ok(t, "loss", m.Get("/v1/ring/loss?nodes="+strings.Join(names, ","))).Raw, &loss); err != nil {
+		t.Fatal(err)
+	}
+	return loss
+}
+
+func TestAdvice_namesAWrongSecretOnce(t *testing.T) {
+	for _, mode := range []config.Partition{config.Serve, config.Refuse} {
+		t.Run(string(mode), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.OnPartition = mode }))
+				c.Stop("m3")
+				m := c.Restart("m3", true, func(cfg *config.Runtime) { cfg.Join.Secrets = []secret.Secret{secret.New()} })
+				time.Sleep(70 * time.Second)
+				if text := string(m.Get("/v1/health/agent").Raw); strings.Count(text, "another secret") != 1 || suggestsRemoval(said(m)) {
+					t.Error(said(m))
+				}
+			})
+		})
+	}
+}
+
+// All agents end in the order of their names, and the first ones return. The loss that is announced for the removal
+// of the others is compared with what is left afterwards.
+func TestAdvice_countsTheRealLoss(t *testing.T) {
+	oneByOne := func(_ *testing.T, c *agenttest.Cluster) {
+		for _, name := range c.Names() {
+			c.Stop(name)
+			time.Sleep(3 * time.Second)
+		}
+	}
+	together := func(t *testing.T, c *agenttest.Cluster) { stopAtOnce(t, c, c.Names()...) }
+	crash := func(_ *testing.T, c *agenttest.Cluster) {
+		for _, name := range c.Names() {
+			c.Crash(name)
+		}
+	}
+	for name, tc := range map[string]struct {
+		members, back int
+		durability    config.Durability
+		end           func(*testing.T, *agenttest.Cluster)
+		lost          string
+	}{
+		"one of two has saved them":           {2, 1, config.Memory, together, "none"},
+		"two of three have saved them":        {3, 2, config.Memory, together, "none"},
+		"two of five have saved most":         {5, 2, config.Memory, together, "some"},
+		"only the last has saved them":        {3, 2, config.Memory, oneByOne, "all"},
+		"a crash has saved nothing":           {3, 1, config.Memory, crash, "all"},
+		"one of three has them on disk":       {3, 1, config.Disk, crash, "none"},
+		"two of three have them on disk":      {3, 2, config.Disk, oneByOne, "none"},
+		"one of three has older ones on disk": {3, 1, config.Disk, oneByOne, "none"},
+		"one of five has some older on disk":  {5, 1, config.Disk, oneByOne, "some"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, tc.members, agenttest.Expect(tc.members), agenttest.OnDisk(t.TempDir()),
+					agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = tc.durability }))
+				names, all := c.Names(), logins{}
+				if tc.members == 2 && c.Leader() == names[0] { // the only voter is lost
+					slices.Reverse(names)
+				}
+				for range 5 {
+					all.add(t, c.Members()...)
+				}
+				time.Sleep(2 * time.Second)
+				tc.end(t, c)
+				for _, name := range names[:tc.back] {
+					c.Restart(name, true)
+				}
+				m, absent := c.Member(names[0]), names[tc.back:]
+				for range 100 { // also while a leader adds them to the table
+					time.Sleep(50 * time.Millisecond)
+					if loss := lossWithout(t, m, absent); tc.lost == "none" && loss.Slots > 0 {
+						t.Fatalf("soon after the start: %+v", loss)
+					}
+				}
+				text := awaitAdvice(t, c, m, 54*time.Second)
+				loss := lossWithout(t, m, absent)
+				if strings.Contains(text, "which loses the sessions of") != (loss.Slots > 0) || strings.Contains(text, "last changes") != (loss.Outdated > 0) {
+					t.Errorf("%s, with %+v", text, loss)
+				}
+				if strings.Contains(text, "raft recover") {
+					ok(t, "recover", recoverBy(m, absent...))
+				} else {
+					for _, name := range absent {
+						ok(t, "force-leave", m.Do("PUT", "/v1/agent/force-leave/"+name, nil))
+					}
+				}
+				c.WaitHealthy(time.Minute)
+				missing := 0
+				for id := range all {
+					if !m.Read(id).OK() {
+						missing++
+					}
+				}
+				share := func(part, of int) string {
+					return map[[2]bool]string{{true, false}: "none", {false, false}: "some", {false, true}: "all"}[[2]bool{part == 0, part == of}]
+				}
+				t.Logf("%+v; %d of %d sessions are missing", loss, missing, len(all))
+				if share(loss.Slots, 1024) != tc.lost || share(missing, len(all)) != tc.lost {
+					t.Errorf("want %s lost", tc.lost)
+				}
+			})
+		})
+	}
+}

@@ -235,6 +235,9 @@ type CatalogInstance struct {
 	Failures     uint64    `json:"Failures"`              // that the agent counted
 	EjectedUntil time.Time `json:"EjectedUntil,omitzero"` // because of these failures
 
+	// Orphaned says that its member has failed or left. A refused connection shows that before the list of members does.
+	Orphaned bool `json:"Orphaned,omitempty"`
+
 	// Errors says what its users get, if its share of errors stands out.
 	Errors string `json:"Errors,omitempty"`
 }

@@ -166,7 +166,7 @@ func (f *Frontend) Instances() []api.CatalogInstance {
 				Protocol: i.Protocol, MaxConnections: i.MaxConnections,
 				Backup: i.Backup, Tags: append([]string{}, i.Tags...), Health: string(i.Health), Maintenance: i.Maintenance,
 				Drain: i.Draining, Load: i.Load, InFlight: int(n.InFlight), NewSessions: n.NewSessions,
-				Reason: trafficReason(i), DrainUntil: i.Drain.Until, Queued: n.Queued, Failures: n.Failures, EjectedUntil: n.Ejected,
+				Orphaned: i.Orphaned, Reason: trafficReason(i), DrainUntil: i.Drain.Until, Queued: n.Queued, Failures: n.Failures, EjectedUntil: n.Ejected,
 				Errors: cmp.Or(faults[outcomes.Subject{Service: i.Name, Member: i.Member, Instance: i.ID}], faults[outcomes.Subject{Service: i.Name}]),
 			})
 		}

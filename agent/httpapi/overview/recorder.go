@@ -51,7 +51,7 @@ func (r *Recorder) Observe(now time.Time, s State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now = now.UTC().Truncate(time.Millisecond)
-	s.Members = withRing(s)
+	s.Members = withFailures(s)
 	if r.last != nil {
 		for _, e := range eventsBetween(r.last, &s) {
 			r.add(now, e)
@@ -65,26 +65,30 @@ func (r *Recorder) Observe(now time.Time, s State) {
 	r.last = &s
 }
 
-// withRing returns the members with a status that takes the ring into account: "failed" also for
-// those that only the ring knows to be down, because the leader finds out earlier than gossip, and
-// "stopped" for those that had been drained before.
-func withRing(s State) []api.Member {
+// withFailures returns the members with one status for all that the overview says. A member is "failed" as soon as
+// any part knows that, since gossip is the last to find out. It is "stopped" if it had been drained before.
+func withFailures(s State) []api.Member {
+	failed, drained := map[string]bool{}, map[string]bool{}
+	for _, r := range s.Ring.Members {
+		failed[r.Name], drained[r.Name] = r.State == "down", r.Draining && r.Owned == 0
+	}
+	for _, f := range s.Verdict {
+		for _, name := range f.Failed {
+			failed[name] = true
+		}
+	}
+	for _, svc := range s.Services {
+		for _, in := range svc.Instances {
+			failed[in.Member] = failed[in.Member] || in.Orphaned
+		}
+	}
 	out := slices.Clone(s.Members)
 	for i := range out {
 		m := &out[i]
-		// The verdict was read a moment after the members, and the headline comes from it.
-		if slices.ContainsFunc(s.Verdict, func(f verdict.Finding) bool { return slices.Contains(f.Failed, m.Name) }) && m.Status != "left" {
+		if m.Status == "alive" && failed[m.Name] {
 			m.Status = "failed"
 		}
-		at := slices.IndexFunc(s.Ring.Members, func(r api.RingMember) bool { return r.Name == m.Name })
-		if at < 0 {
-			continue
-		}
-		r := s.Ring.Members[at]
-		if m.Status == "alive" && r.State == "down" {
-			m.Status = "failed"
-		}
-		if m.Status == "failed" && r.Draining && r.Owned == 0 {
+		if m.Status == "failed" && drained[m.Name] {
 			m.Status = "stopped"
 		}
 	}

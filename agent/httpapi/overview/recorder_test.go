@@ -80,6 +80,15 @@ func TestRecorder_listsEvents(t *testing.T) {
 			"critical web3 stopped responding",
 			"map[web3:does not respond]",
 		},
+		"only a refused connection shows the failure": {
+			func(s *State) {
+				in := &s.Services[0].Instances[2]
+				in.Orphaned, in.Health, in.Reason = true, "critical", "its member web3 has failed"
+			},
+			"warning: shop on web3 is not healthy. Its member web3 has failed. Other instances serve its users.",
+			"critical web3 stopped responding",
+			"map[web3:does not respond]",
+		},
 		"there is no leader": {
 			func(s *State) {
 				s.Ring.Leader, s.member("web2").Status = "", "failed"
@@ -140,6 +149,11 @@ func TestRecorder_listsEvents(t *testing.T) {
 			r.Observe(now.Add(time.Second), *next)
 			r.Observe(now.Add(2*time.Second), *next)
 			o := r.Overview()
+			for name, remark := range o.Summary.Members {
+				if slices.Contains(o.Summary.Failed, name) != (remark == "does not respond" || remark == "drained and stopped") {
+					t.Errorf("%s: %s, and %q have failed", name, remark, o.Summary.Failed)
+				}
+			}
 			if got := fmt.Sprintf("%s: %s. %s", o.Summary.Level, o.Summary.Headline, o.Summary.Detail); got != c.summary {
 				t.Errorf("summary %q, want %q", got, c.summary)
 			}

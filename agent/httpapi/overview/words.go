@@ -198,7 +198,7 @@ func summarize(s *State, left time.Duration, old api.Summary, now time.Time) api
 	}
 	out.Members, out.Warnings = remarks(s), append(out.Warnings, s.Warnings...)
 	for _, m := range s.Members {
-		if m.Status == "failed" {
+		if m.Status == "failed" || m.Status == "stopped" {
 			out.Failed = append(out.Failed, m.Name)
 		}
 	}

@@ -24,7 +24,7 @@ export function Members({ all }) {
     <tbody>${shown.map(m => {
       const gone = isGone(m);
       return html`<tr key=${m.Name} class=${gone ? 'gone' : ''}>
-        <th scope="row"><${Dot} level=${level(m)} word=${gone ? 'gone' : 'healthy'}/><a href="#/members/${encodeURIComponent(m.Name)}">${m.Name}</a> ${m.Name === cluster.ring.Leader && html`<span class="quiet">leader</span>`}</th>
+        <th scope="row"><${Dot} level=${level(m)} word=${gone ? 'gone' : 'healthy'}/><a href="#/members/${encodeURIComponent(m.Name)}">${m.Name}</a> ${m.Name === cluster.ring.Leader && !gone && html`<span class="quiet">leader</span>`}</th>
         <td class="wide"><${Line} values=${lines[m.Name]?.Requests} most=${most} label="requests to ${m.Name}"/></td>
         <td class="number">${gone ? '–' : rate(m.Load.RequestRate)}</td>
         <td class="number">${gone ? '–' : count(m.Sessions)}</td>

@@ -168,6 +168,11 @@ test('without TLS, a token is not sent to what responds after the agent', async 
 
 test('a death is seen within 3 s', async t => {
   const page = await open(agents[0]);
+  await page.evaluate(() => new MutationObserver(() => {
+    const isHealthy = document.querySelector('th:has(a[href="#/members/m3"]) .dot.passing');
+    const headline = document.querySelector('h1').textContent;
+    if (isHealthy && /m3 (has failed|stopped)/.test(headline)) console.error(`m3 is healthy beside: ${headline}`);
+  }).observe(document.body, { subtree: true, childList: true, characterData: true, attributes: true }));
   const seen = [];
   while (seen.length < 3 && !(Math.min(...seen) < 3000)) { // other programs may have kept the machine busy
     const began = Date.now();

@@ -281,6 +281,11 @@ type RingInfo struct {
 	Missing []MissingCopies `json:"Missing"` // by member; empty while every session has all its copies
 }
 
+// RingLineage names the sessions that an agent serves.
+type RingLineage struct {
+	Lineage string `json:"Lineage"` // changes when the agent restarts, or a failure may have lost sessions
+}
+
 // MissingCopies are sessions that lack the copy of a member, which it should hold.
 type MissingCopies struct {
 	Member   string    `json:"Member"`

@@ -77,6 +77,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET", "/v1/status/overview", show(s.currentOverview), "", token.Status},
 		{"GET", "/v1/ring", s.blocking(s.o.Ring, show(s.ringInfo)), waits, token.Status},
 		{"GET", "/v1/ring/locate/:key", handler(s.ringLocate), "", token.Status},
+		{"GET", "/v1/ring/lineage", handler(s.ringLineage), "", token.Status},
 		{"GET", "/v1/ring/loss", handler(s.ringLoss), "nodes force", token.Read},
 		{"PUT", "/v1/ring/rebalance", noBody(s.ringRebalance), "", token.Operator},
 		{"PUT", "/v1/ring/move", noBody(s.ringMove), "slots from to", token.Operator},

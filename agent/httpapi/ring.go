@@ -36,6 +36,14 @@ func (s *Server) ringInfo() api.RingInfo {
 	return out
 }
 
+func (s *Server) ringLineage(*request) (any, error) {
+	t := s.o.Ring.Table()
+	if !t.ShowsAll(s.o.Ring.Leader() == "") {
+		return nil, failure(http.StatusServiceUnavailable, api.CodeUnavailable, "this agent reaches no replica of some sessions: `rondel health` says why")
+	}
+	return api.RingLineage{Lineage: s.lineage.Of(t)}, nil
+}
+
 func countSlots(t *ring.Table) api.RingInfo {
 	slots, owned, copies := make(map[member.Number]int), make(map[member.Number]int), make(map[member.Number]int)
 	type pair struct{ of, at member.Number }

@@ -19,6 +19,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -74,6 +75,7 @@ type Server struct {
 	balances  balances
 	moves     moves
 	ring      atomic.Pointer[countedRing]
+	lineage   ring.Lineage
 	exchanges sync.Pool       // of *exchange
 	stopping  context.Context // ends with Run, and ends streams and waiting reads
 	stop      context.CancelFunc

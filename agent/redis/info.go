@@ -56,7 +56,7 @@ func policy(f *engine.Figures) string {
 // runInfo replies with what clients and tools look for. They wait while loading is not 0.
 func runInfo(c *Conn, args [][]byte) {
 	s, reset := c.s, c.s.reset.Load()
-	f := s.o.Sessions.Figures()
+	f, table := s.o.Sessions.Figures(), s.o.Sessions.View().Table
 	n := s.counters(&f)
 	named := func(name string) bool {
 		return slices.ContainsFunc(args[1:], func(a []byte) bool { return command.IsWord(a, name) })
@@ -77,8 +77,13 @@ func runInfo(c *Conn, args [][]byte) {
 		"rondel_rejected_commands:%d rondel_overwritten_writes:%d rondel_merged_writes:%d",
 		n.received-reset.received, n.commands-reset.commands, n.refused-reset.refused, n.expired-reset.expired, n.evicted-reset.evicted, n.hits-reset.hits, n.misses-reset.misses,
 		n.rejected-reset.rejected, n.overwritten-reset.overwritten, n.merged-reset.merged)
+	// An agent in a partition lacks the other side's writes.
+	partial := 0
+	if f.Detached && !s.o.ExternalStore || !table.ShowsAll(false) {
+		partial = 1
+	}
 	// Clients would try to connect to slaves, and to read from them.
-	section("Replication", "role:master connected_slaves:0 rondel_replicas:%d", s.replicas(nil))
+	section("Replication", "role:master connected_slaves:0 rondel_replicas:%d rondel_lineage:%s rondel_partial:%d", s.replicas(nil), s.lineage.Of(table), partial)
 	enabled := 0
 	if s.o.Cluster {
 		enabled = 1

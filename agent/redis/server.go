@@ -91,6 +91,7 @@ type Server struct {
 	o                 Options
 	log               hclog.Logger
 	started           time.Time
+	lineage           ring.Lineage
 	linger            time.Duration // for a client to receive the last replies
 	limit             atomic.Int64  // of connections; 0: none
 	maxSession        atomic.Int64

@@ -69,6 +69,7 @@ var operations = map[string]description{
 	"GET /v1/status/overview":                       {does: "Say in words how the cluster is, and show its last 15 minutes", response: api.Overview{}},
 	"GET /v1/ring":                                  {does: "Show the ring", response: api.RingInfo{}},
 	"GET /v1/ring/locate/:key":                      {does: "Name the members that hold a session", response: api.RingLocate{}},
+	"GET /v1/ring/lineage":                          {does: "Say whether sessions may have been lost between two calls", response: api.RingLineage{}},
 	"GET /v1/ring/loss":                             {does: "Say what is lost if members are removed", response: api.Loss{}},
 	"PUT /v1/ring/rebalance":                        {does: "Give every member its share of slots", response: api.MoveResult{}},
 	"PUT /v1/ring/move":                             {does: "Give slots of one member to another", response: api.MoveResult{}},

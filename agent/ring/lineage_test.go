@@ -1,0 +1,52 @@
+package ring
+
+import (
+	"testing"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+)
+
+func TestLineage_changesWithTheLastCopy(t *testing.T) {
+	t.Parallel()
+	a, b, restartedB := Incarnation{Num: 1}, Incarnation{Num: 2}, Incarnation{Num: 2, Boot: member.NewBoot()}
+	var l Lineage
+	name := l.Of(&Table{})
+	for _, step := range []struct {
+		what    string
+		slot    SlotState
+		changes bool
+	}{
+		{"bootstrap", SlotState{Epoch: 1, InSync: []Incarnation{a, b}}, false},
+		{"failover", SlotState{Epoch: 2, InSync: []Incarnation{b}}, false},
+		{"restart of the last holder", SlotState{Epoch: 3, InSync: []Incarnation{restartedB}}, true},
+		{"catch-up", SlotState{Epoch: 4, InSync: []Incarnation{a, restartedB}}, false},
+		{"reset to an earlier holder", SlotState{Epoch: 6, InSync: []Incarnation{a}, Lost: true}, true},
+		{"another table after the reset", SlotState{Epoch: 6, InSync: []Incarnation{a}, Lost: true}, false},
+	} {
+		table := &Table{}
+		table.Slots[7] = step.slot
+		next := l.Of(table)
+		if changed := next != name; changed != step.changes {
+			t.Errorf("%s: changed is %v", step.what, changed)
+		}
+		name = next
+	}
+}
+
+func TestShowsAll(t *testing.T) {
+	t.Parallel()
+	table := &Table{Members: []Member{{Num: 1, State: Up}, {Num: 2, State: Up}}}
+	for h := range table.Slots {
+		table.Slots[h] = SlotState{Epoch: 1, InSync: []Incarnation{{Num: 1}, {Num: 2}}}
+	}
+	if !table.ShowsAll(true) {
+		t.Error("an agent that holds every slot needs no other")
+	}
+	table.Slots[7].InSync = []Incarnation{{Num: 2}}
+	if !table.ShowsAll(false) || table.ShowsAll(true) {
+		t.Error("a slot that one member lacks is hidden exactly if an agent is alone")
+	}
+	if table.Members[1].State = Down; table.ShowsAll(false) {
+		t.Error("a slot whose only holder is down is hidden")
+	}
+}

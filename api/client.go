@@ -17,6 +17,9 @@ import (
 	"time"
 )
 
+// largeTime is added to the timeout of a call that may carry the largest key.
+const largeTime = 30 * time.Second
+
 // maxResponse bounds the size of one response in memory.
 const maxResponse = 256 << 20
 
@@ -125,6 +128,7 @@ type call struct {
 	header http.Header
 	body   any  // marshalled as JSON; []byte: sent as it is
 	slow   bool // the response may take long
+	large  bool // the body or the response may be a key of 64 MiB
 	secret bool // body contains secrets
 }
 
@@ -195,7 +199,11 @@ func (c *Client) do(ctx context.Context, in call) (*http.Response, error) {
 	req.Header.Set("User-Agent", "rondel-api")
 
 	if !in.slow {
-		timer := time.AfterFunc(c.timeout, func() { cancel(errNoResponse) })
+		timeout := c.timeout
+		if in.large {
+			timeout += largeTime
+		}
+		timer := time.AfterFunc(timeout, func() { cancel(errNoResponse) })
 		defer timer.Stop()
 	}
 	resp, err := c.http.Do(req)

@@ -48,6 +48,7 @@ type Config struct {
 
 	// Timeout bounds the time until an agent begins to respond. It does not apply to
 	// blocking reads, streams, Join and Leave. Zero: 4.5 s.
+	// [Sessions.Export] and [Sessions.Import] get 30 s more.
 	Timeout time.Duration
 }
 

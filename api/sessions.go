@@ -153,7 +153,7 @@ func (s Sessions) Rotate(ctx context.Context, id string, opts ...Option) (*Mutat
 // Export returns a session as JSON text for Import, with each value as it was sent.
 func (s Sessions) Export(ctx context.Context, id string) ([]byte, error) {
 	// A session may nest deeper than encoding/json reads.
-	out, _, err := s.c.readBody(ctx, call{method: http.MethodGet, path: path("/v1/sessions", id)})
+	out, _, err := s.c.readBody(ctx, call{method: http.MethodGet, path: path("/v1/sessions", id), large: true})
 	if out = bytes.TrimSpace(out); err == nil && !bytes.HasPrefix(out, []byte("{")) {
 		return nil, fmt.Errorf("%s: %s", s.c.at.shown, notAPI)
 	}
@@ -164,7 +164,7 @@ func (s Sessions) Export(ctx context.Context, id string) ([]byte, error) {
 // A session that exists stays as it is; the error is then [CodeSessionExists]. It is
 // [CodeSessionEnded] if the session's time is over or it was deleted since.
 func (s Sessions) Import(ctx context.Context, session []byte, opts ...Option) (*Mutation, error) {
-	return s.mutate(ctx, http.MethodPost, "/v1/sessions/import", session, opts)
+	return s.change(ctx, call{method: http.MethodPost, path: "/v1/sessions/import", body: session, large: true}, opts)
 }
 
 // SessionList selects the sessions to list.
@@ -219,9 +219,14 @@ func (s Sessions) session(ctx context.Context, method, path string, body any, op
 }
 
 func (s Sessions) mutate(ctx context.Context, method, path string, body any, opts []Option) (*Mutation, error) {
+	return s.change(ctx, call{method: method, path: path, body: body}, opts)
+}
+
+func (s Sessions) change(ctx context.Context, in call, opts []Option) (*Mutation, error) {
 	o := collect(opts)
+	in.header, in.query = o.header, o.query
 	out := &Mutation{}
-	h, err := s.c.read(ctx, call{method: method, path: path, header: o.header, query: o.query, body: body}, out)
+	h, err := s.c.read(ctx, in, out)
 	if err != nil {
 		return nil, err
 	}

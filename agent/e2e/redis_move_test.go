@@ -6,7 +6,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -18,33 +17,12 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondel-project/rondel/internal/agents"
-	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // startRedis starts a real Redis at a unix socket, where tests need no password, and returns its path.
 func startRedis(t *testing.T, args ...string) (socket string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "redis") // short enough for a socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	socket = dir + "/s"
-	p, err := agents.Program{
-		Name: "redis", Path: needtest.Program(t, "redis-server", "redis-server"), Log: dir + "/log",
-		Args: append(args, "--port", "0", "--bind", "127.0.0.1", "--unixsocket", socket, "--save", "", "--dir", dir, "--databases", "32"),
-	}.Start()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = errors.Join(p.End(context.Background(), os.Kill), os.RemoveAll(dir)) })
-	until(t, later, "Redis listens", func(context.Context) error {
-		nc, err := net.Dial("unix", socket)
-		if err != nil {
-			return fmt.Errorf("%w: %s", err, p.Tail(3))
-		}
-		return nc.Close()
-	})
-	return socket
+	return startServer(t, "redis", args...).socket
 }
 
 // redisAt returns a function that sends commands on one connection, and returns the last reply as text.
@@ -232,9 +210,20 @@ func TestRedisMove_keepsTheCopiesWhenRedisRestarts(t *testing.T) {
 // follow starts an import with -follow.
 func (n *node) follow(t *testing.T, socket string) *agents.Process {
 	t.Helper()
-	p, err := agents.Program{Name: "import", Path: program, Log: t.TempDir() + "/log", Args: []string{
-		"session", "import", "-follow", "-http-addr=unix://" + filepath.Join(n.dataDir(), "api.sock"), "unix://" + socket,
-	}}.Start()
+	return n.startCopy(t, "import", "-follow", "unix://"+socket)
+}
+
+// copyProgram returns an import or an export.
+func (n *node) copyProgram(t *testing.T, verb string, args ...string) agents.Program {
+	t.Helper()
+	return agents.Program{Name: verb, Path: program, Log: t.TempDir() + "/log", Args: append([]string{
+		"session", verb, "-http-addr=unix://" + filepath.Join(n.dataDir(), "api.sock"),
+	}, args...)}
+}
+
+func (n *node) startCopy(t *testing.T, verb string, args ...string) *agents.Process {
+	t.Helper()
+	p, err := n.copyProgram(t, verb, args...).Start()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package session
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,7 +36,7 @@ func NewExport(streams term.Streams) *Export {
 		Name: "session export", Synopsis: "Write all sessions to a file, or copy keys to a Redis",
 		Operands: "FILE-OR-URL", Min: 1, Max: 1, Args: "the file to write, - for stdout, or the URL of a Redis",
 		Text: "Writes all sessions with their ids, contents and times to a file, which `rondel session import` reads: as a backup, or to move them to another cluster. The cluster keeps running. " +
-			"Each session is written as it is when the command reads it; one that expires or is deleted before that is left out. Members may fail meanwhile: the command waits up to a minute for an agent that does not respond.\n\n" +
+			"Each session is written as it is when the command reads it; one that expires or is deleted before that is left out. Members may fail meanwhile: the command waits up to a minute for an agent that does not respond. It fails if a restart may have lost a session that it has not read yet.\n\n" +
 			"The file contains the data of your users, and ids that give access to their sessions. Only its owner can read it; store copies encrypted. " +
 			"An older file of that name is replaced when the new one is complete. Each line is JSON. The command needs the role operator.\n\n" +
 			"With a URL, it copies the keys of Redis clients to that Redis, and overwrites those that it has. Sessions of the HTTP API stay behind. " + redisHelp,
@@ -55,81 +54,113 @@ func (c *Export) run(ctx context.Context, client *api.Client, args []string) err
 	if err := c.redis.rejectForFile(args[0]); err != nil {
 		return err
 	}
-	var n int
-	err := c.WriteFile(args[0], func(to io.Writer) (err error) {
-		n, err = c.export(ctx, client, to)
-		return err
-	})
+	var n exported
+	err := c.WriteFile(args[0], func(to io.Writer) error { return c.export(ctx, client, to, &n) })
 	if err != nil || args[0] == "-" {
 		return err
 	}
-	_, err = fmt.Fprintf(c.Out, "Exported %s to %s.\n", count(n), term.Clean(args[0]))
+	summary := fmt.Sprintf("Exported %s to %s", count(int(n.written.Load())), term.Clean(args[0]))
+	if n.changed+n.ended > 0 {
+		summary += fmt.Sprintf("; changed during the export: %d; ended during it: %d", n.changed, n.ended)
+	}
+	_, err = fmt.Fprintln(c.Out, summary+".")
 	return err
 }
 
-func (c *Export) export(ctx context.Context, client *api.Client, to io.Writer) (int, error) {
+// exported counts what has become of the cluster's sessions.
+type exported struct {
+	written        atomic.Int64
+	changed, ended int
+}
+
+// export lists the sessions, writes them, and compares the list with a second one.
+func (c *Export) export(ctx context.Context, client *api.Client, to io.Writer, n *exported) error {
+	defer term.ShowProgress(c.Err, func() string { return fmt.Sprintf("%s exported", count(int(n.written.Load()))) })()
 	var retry retrier
-	var page []api.SessionListEntry
-	list := func() error {
-		in := api.SessionList{Limit: pageSize}
-		if len(page) > 0 {
-			in.After = page[len(page)-1].ID
-		}
-		next, err := client.Sessions().List(ctx, in)
-		if err == nil {
-			page = next
-		}
+	var ids []string
+	versions := map[string]uint64{}
+	began, err := listAll(ctx, client, &retry, func(s api.SessionListEntry) { ids, versions[s.ID] = append(ids, s.ID), s.Version })
+	if err != nil {
 		return err
-	}
-	if err := retry.do(ctx, list); err != nil {
-		return 0, fmt.Errorf("list the sessions: %w", err)
 	}
 	w, err := newWriter(to)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	var mu sync.Mutex // guards w
-	var done atomic.Int64
-	defer term.ShowProgress(c.Err, func() string { return fmt.Sprintf("%s exported", count(int(done.Load()))) })()
+	unread, err := writeSessions(ctx, client, &retry, ids, w, n)
+	if err != nil {
+		return err
+	}
+	for _, id := range unread {
+		delete(versions, id)
+	}
+	var added []string
+	now, err := listAll(ctx, client, &retry, func(s api.SessionListEntry) {
+		if version, written := versions[s.ID]; !written {
+			added = append(added, s.ID)
+		} else if version != s.Version {
+			n.changed++
+		}
+		delete(versions, s.ID)
+	})
+	if err != nil {
+		return err
+	}
+	unreadLater, err := writeSessions(ctx, client, &retry, added, w, n)
+	if err != nil {
+		return err
+	}
+	if len(unreadLater) > 0 {
+		if now, err = lineage(ctx, client, &retry); err != nil {
+			return err
+		}
+	}
+	lacking := len(unread) + len(unreadLater)
+	if lacking > 0 && now != began { // only the same process can say that a session has ended
+		return fmt.Errorf("%w, and %s could not be read any more", errReplaced, count(lacking))
+	}
+	n.ended = lacking + len(versions)
+	return w.end()
+}
+
+// writeSessions writes sessions to the file, and returns the ids of those that do not exist any more.
+func writeSessions(ctx context.Context, client *api.Client, retry *retrier, ids []string, w *writer, n *exported) (gone []string, _ error) {
+	var mu sync.Mutex // guards w and gone
 	group, reading := errgroup.WithContext(ctx)
 	group.SetLimit(connections)
-	for reading.Err() == nil && len(page) > 0 {
-		for _, s := range page {
-			group.Go(func() error {
-				var text []byte
-				err := retry.do(reading, func() (err error) {
-					text, err = client.Sessions().Export(reading, s.ID)
-					return err
-				})
-				if hasReplacedBytes(s.ID, text) {
-					return errReplacedBytes
-				}
-				if api.IsNotFound(err) {
-					return nil // it has ended
-				}
-				if err != nil {
-					return fmt.Errorf("read a session: %w", err)
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				done.Add(1)
-				return w.add(text)
-			})
-		}
-		if len(page) < pageSize {
+	for _, id := range ids {
+		if reading.Err() != nil {
 			break
 		}
-		if err := retry.do(reading, list); err != nil {
-			return 0, cmp.Or(group.Wait(), fmt.Errorf("list the sessions: %w", err))
-		}
+		group.Go(func() error {
+			var text []byte
+			err := retry.do(reading, func() (err error) {
+				text, err = client.Sessions().Export(reading, id)
+				return err
+			})
+			if hasReplacedBytes(id, text) {
+				return errReplacedBytes
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if api.IsNotFound(err) {
+				gone = append(gone, id)
+				return nil
+			}
+			if err != nil {
+				return fmt.Errorf("read a session: %w", err)
+			}
+			n.written.Add(1)
+			return w.add(text)
+		})
 	}
 	if err := group.Wait(); err != nil {
-		return 0, err
+		return nil, err
 	}
 	if ctx.Err() != nil {
-		return 0, errors.New("interrupted")
+		return nil, errors.New("interrupted")
 	}
-	return w.sessions, w.end()
+	return gone, nil
 }
 
 var errReplacedBytes = errors.New("a Redis key or field has a name that is not UTF-8, which this agent's version cannot export: upgrade the cluster to release 7944fcee, one agent at a time, which keeps its sessions")
@@ -165,14 +196,18 @@ type retrier struct {
 }
 
 const (
-	retryTime  = time.Minute
-	retryPause = 100 * time.Millisecond
-	keysTime   = 3 * time.Second // for an agent to know the keys of a restored snapshot
+	retryTime   = time.Minute
+	retryPause  = 100 * time.Millisecond
+	slowestRate = 256 << 10       // bytes a second
+	keysTime    = 3 * time.Second // for an agent to know the keys of a restored snapshot
 )
 
 // do calls f until it succeeds, or fails for a reason that remains. It does not wait for an agent
 // that has never responded.
-func (r *retrier) do(ctx context.Context, f func() error) error {
+func (r *retrier) do(ctx context.Context, f func() error) error { return r.send(ctx, 0, f) }
+
+// send is do for a request of some size. A busy cluster may need minutes to replicate the largest key.
+func (r *retrier) send(ctx context.Context, size int, f func() error) error {
 	for began := time.Now(); ; {
 		err := f()
 		var refused *api.Error
@@ -188,7 +223,7 @@ func (r *retrier) do(ctx context.Context, f func() error) error {
 		case api.IsUnreachable(err) && !r.connected.Load():
 			return err
 		}
-		if time.Since(began) > retryTime {
+		if time.Since(began) > retryTime+time.Duration(size/slowestRate)*time.Second {
 			return err
 		}
 		select {

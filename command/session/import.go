@@ -32,7 +32,7 @@ func NewImport(streams term.Streams) *Import {
 		Name: "session import", Synopsis: "Create the sessions of a file again, or copy a Redis",
 		Operands: "FILE-OR-URL", Min: 1, Max: 1, Args: "a file that `rondel session export` has written, - for stdin, or the URL of a Redis,",
 		Text: "Creates the sessions of a file again, with their ids, contents and times. Their time has gone on since the export: those whose time is over are left out. " +
-			"A session that exists stays as it is, since it may be newer. A Redis key that was deleted since is created again. Any other session stays deleted, as long as the cluster remembers that: for an hour and twice session.ttl. So you can repeat an import that was interrupted. A line that cannot be imported is reported and skipped, and the exit code is 1. The file may be compressed with gzip.\n\n" +
+			"A session that exists stays as it is, since it may be newer. A Redis key that was deleted since is created again. Any other session stays deleted, as long as the cluster remembers that: for an hour and twice session.ttl. So you can repeat an import that was interrupted. A line that cannot be imported is reported and skipped, and the exit code is 1. So it is if the cluster lacks an imported session at the end. The file may be compressed with gzip.\n\n" +
 			"The ids are valid in the cluster that has issued them. For another cluster, save its keys with `rondel snapshot save`, and restore them in the new cluster with `rondel snapshot restore -force`. The command needs the role operator.\n\n" +
 			"With a URL, it copies the keys of a running Redis, which it only reads. " + redisHelp,
 		Examples: []string{"rondel session import /var/backups/sessions", "rondel session import sessions.gz", "rondel session import -follow redis://10.0.0.9"},
@@ -45,6 +45,7 @@ func NewImport(streams term.Streams) *Import {
 // imported counts what has become of the sessions in a file.
 type imported struct {
 	created, existing, ended atomic.Int64
+	arrivals                 arrivals
 
 	mu       sync.Mutex // guards the following
 	rejected int
@@ -84,29 +85,46 @@ func (c *Import) run(ctx context.Context, client *api.Client, args []string) err
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	var n imported
-	err = c.load(ctx, client, r, &n)
+	var retry retrier
+	n := imported{arrivals: arrivals{byID: map[string]arrival{}}}
+	began, err := lineage(ctx, client, &retry)
+	if err != nil {
+		return err
+	}
+	var missing []int
+	var expired int
+	if err = c.load(ctx, client, &retry, r, &n); err == nil {
+		missing, expired, err = n.arrivals.compare(ctx, client, &retry, began)
+	}
 	for _, reason := range n.reasons {
 		fmt.Fprintf(c.Err, "Skipped: %s\n", term.Clean(reason.Error()))
+	}
+	for _, line := range missing[:min(len(missing), maxReasons)] {
+		fmt.Fprintf(c.Err, "Missing: the session of line %d\n", line)
+	}
+	if len(missing) > 0 {
+		err = fmt.Errorf("the cluster lacks %s again, after a restart, an eviction or a deletion", count(len(missing)))
 	}
 	created := count(int(n.created.Load()))
 	if err != nil {
 		return fmt.Errorf("%s: %w; %s imported until then, and you can repeat the import", name, err, created)
 	}
-	if n.rejected > 0 {
-		return fmt.Errorf("%s: %d of %s skipped; %s imported; already there: %d; ended since the export: %d",
-			name, n.rejected, count(r.sessions), created, n.existing.Load(), n.ended.Load())
+	others := fmt.Sprintf("already there: %d; ended since the export: %d", n.existing.Load(), n.ended.Load())
+	if expired > 0 {
+		others += fmt.Sprintf("; expired during the import: %d", expired)
 	}
-	_, err = fmt.Fprintf(c.Out, "Imported %s; already there: %d; ended since the export: %d.\n", created, n.existing.Load(), n.ended.Load())
+	if n.rejected > 0 {
+		return fmt.Errorf("%s: %d of %s skipped; %s imported; %s", name, n.rejected, count(r.sessions), created, others)
+	}
+	_, err = fmt.Fprintf(c.Out, "Imported %s; %s.\n", created, others)
 	return err
 }
 
 // load imports the sessions of a file until an error that concerns all. What it has begun it finishes.
-func (c *Import) load(ctx context.Context, client *api.Client, r *reader, n *imported) error {
+func (c *Import) load(ctx context.Context, client *api.Client, retry *retrier, r *reader, n *imported) error {
 	defer term.ShowProgress(c.Err, func() string {
 		return fmt.Sprintf("%s imported, already there: %d", count(int(n.created.Load())), n.existing.Load())
 	})()
-	var retry retrier
 	var group errgroup.Group
 	group.SetLimit(connections)
 	var failed atomic.Bool
@@ -125,15 +143,18 @@ func (c *Import) load(ctx context.Context, client *api.Client, r *reader, n *imp
 		}
 		line := r.line
 		load := func() error {
-			err := retry.do(ctx, func() error {
-				_, err := client.Sessions().Import(ctx, session, api.WithIdempotencyKey(run+strconv.Itoa(line)))
+			var created *api.Mutation
+			err := retry.send(ctx, len(session), func() (err error) {
+				created, err = client.Sessions().Import(ctx, session, api.WithIdempotencyKey(run+strconv.Itoa(line)))
 				return err
 			})
 			switch {
 			case err == nil:
 				n.created.Add(1)
+				n.arrivals.add(line, session, created)
 			case api.HasCode(err, api.CodeSessionExists):
 				n.existing.Add(1)
+				n.arrivals.add(line, session, nil)
 			case api.HasCode(err, api.CodeSessionEnded):
 				n.ended.Add(1)
 			case concernsOneLine(err):

@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -26,8 +27,8 @@ import (
 const envRedisPassword = "REDISCLI_AUTH"
 
 const redisHelp = "The URL is redis://USER:PASSWORD@HOST:PORT, rediss://… for TLS, or unix:///PATH. With /NUMBER at its end, only that database is copied. " +
-	"The password can also be in " + envRedisPassword + ", which ps does not show. Strings, hashes, lists, sets and sorted sets are copied with their deadlines; " +
-	"what is left out is named, and the exit code is then 1. The agent needs its Redis port or socket."
+	"The password can also be in " + envRedisPassword + ", which ps does not show; then redis://USER@HOST names a user. Strings, hashes, lists, sets and sorted sets are copied with their deadlines; " +
+	"at the end, both ends are compared. What is left out or missing is named, and the exit code is then 1, as it is after a restart or failover of either end. The agent needs its Redis port or socket."
 
 // redisMove is an import from Redis or an export to it.
 type redisMove struct {
@@ -37,6 +38,8 @@ type redisMove struct {
 	replace, prune, follow    bool
 	agentURL                  string
 	caFile, certFile, keyFile string
+
+	warnOfRole sync.Once
 }
 
 var redisOptions = []string{"follow", "prune", "replace", "agent-redis", "redis-ca-file", "redis-cert", "redis-key"}
@@ -73,7 +76,6 @@ func (m *redisMove) run(ctx context.Context, client *api.Client, url string) err
 		return err
 	}
 	defer redis.Close()
-	redis.Password = cmp.Or(redis.Password, os.Getenv(envRedisPassword))
 	if err := m.checkRedis(ctx, redis); err != nil {
 		return err
 	}
@@ -85,15 +87,16 @@ func (m *redisMove) run(ctx context.Context, client *api.Client, url string) err
 	c := &rediscopy.Copy{From: agent, To: redis, Database: redis.Database, Replace: m.replace, Prune: m.prune, Follows: m.follow}
 	if m.imports {
 		c.From, c.To = redis, agent
+		agent.Create = func(ctx context.Context, key rediscopy.Collection) (bool, error) {
+			return m.createKey(ctx, client, key)
+		}
 	}
 	defer c.Close()
 	total, err := m.announce(ctx, c)
 	if err != nil {
 		return err
 	}
-	evicted := evictions(ctx, c.To)
-	err = m.copy(ctx, c, total)
-	return m.report(c, err, evictions(context.WithoutCancel(ctx), c.To) != evicted)
+	return m.report(c, m.copy(ctx, c, total))
 }
 
 // server reads a URL, and adds the options for TLS.
@@ -115,14 +118,27 @@ func (m *redisMove) server(url string) (*rediscopy.Server, error) {
 	return s, err
 }
 
+// login connects to Redis, with the password of the URL or of the environment.
+func login(ctx context.Context, s *rediscopy.Server) (rediscopy.Process, error) {
+	password := os.Getenv(envRedisPassword)
+	s.Password = cmp.Or(s.Password, password)
+	p, err := s.Identify(ctx)
+	// The word is tried as a password first, because Redis logs the names of rejected users.
+	if code := rediscopy.Code(err); s.MayBeUser && password != "" && (code == "WRONGPASS" || code == "ERR") {
+		s.User, s.Password = s.Password, password
+		return s.Identify(ctx)
+	}
+	return p, err
+}
+
 // checkRedis explains why a server cannot be used.
 func (m *redisMove) checkRedis(ctx context.Context, s *rediscopy.Server) error {
-	info, err := s.Info(ctx, "server")
+	p, err := login(ctx, s)
 	if rediscopy.Code(err) != "" && s.Password != "" { // a Sentinel seldom has the password of its primary
 		anonymous := rediscopy.Server{Network: s.Network, Address: s.Address, TLS: s.TLS}
 		defer anonymous.Close()
-		if other, _ := anonymous.Info(ctx, "server"); other["redis_mode"] == "sentinel" {
-			s, info, err = &anonymous, other, nil
+		if other, _ := anonymous.Identify(ctx); other.Mode == "sentinel" {
+			s, p, err = &anonymous, other, nil
 		}
 	}
 	var unknownCA *tls.CertificateVerificationError
@@ -135,13 +151,16 @@ func (m *redisMove) checkRedis(ctx context.Context, s *rediscopy.Server) error {
 		return fmt.Errorf("%s; if it needs TLS, use rediss://", err.Error())
 	case err != nil:
 		return errors.New(err.Error()) // wrapped, it would get the advice for an agent
-	case info["redis_mode"] == "sentinel":
+	case p.Mode == "sentinel":
 		masters, _ := s.Info(ctx, "sentinel") // without them, the advice stands
 		return fmt.Errorf("%s is a Sentinel: use the address of its primary (%s)", s.Address, masters["master0"])
-	case info["redis_mode"] == "cluster" && info["server_name"] != "rondel" && (m.prune || !m.imports):
+	case p.Mode == "cluster" && !p.IsAgent && (m.prune || !m.imports):
 		return fmt.Errorf("%s is a node of Redis Cluster, and has only some of the keys: it can only be imported, without -prune", s.Address)
-	case info["redis_mode"] == "cluster" && info["server_name"] != "rondel":
+	case p.Mode == "cluster" && !p.IsAgent:
 		_, _ = fmt.Fprintln(m.Err, "Warning: this is one node of Redis Cluster. Import each primary.")
+	}
+	if p.Primary != "" {
+		_, _ = fmt.Fprintf(m.Err, "Warning: %s is a replica, and may lag behind its primary %s.\n", s.Address, term.Clean(p.Primary))
 	}
 	return nil
 }
@@ -168,8 +187,8 @@ func (m *redisMove) findAgent(ctx context.Context, client *api.Client) (*redisco
 		if err != nil {
 			return nil, err
 		}
-		info, err := s.Info(ctx, "server")
-		if err == nil && info["rondel_member"] == self.Member.ID {
+		p, err := s.Identify(ctx)
+		if err == nil && p.Member == self.Member.ID {
 			return s, nil
 		}
 		s.Close()
@@ -207,10 +226,7 @@ func (m *redisMove) announce(ctx context.Context, c *rediscopy.Copy) (total int,
 }
 
 func (m *redisMove) copy(ctx context.Context, c *rediscopy.Copy, total int) error {
-	stop := term.ShowProgress(m.Err, func() string {
-		seen := min(int(c.Seen.Load()), total)
-		return fmt.Sprintf("%s %d of %s", term.Bar(seen, total), seen, countKeys(total))
-	})
+	stop := m.showProgress(c, "", total)
 	err := c.Run(ctx)
 	stop()
 	for _, db := range slices.Sorted(maps.Keys(c.Extra)) {
@@ -218,28 +234,69 @@ func (m *redisMove) copy(ctx context.Context, c *rediscopy.Copy, total int) erro
 			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d. Old logins among them stay valid. To delete them, use -prune and end the URL with /%[3]d.\n", c.To.Address, countKeys(n), db)
 		}
 	}
-	if err != nil || !m.follow {
+	if err == nil && m.follow {
+		err = m.followChanges(ctx, c)
+		ctx = context.WithoutCancel(ctx) // Ctrl-C has only ended that
+	}
+	if err != nil {
 		return err
 	}
+	defer m.showProgress(c, "Comparing ", total)()
+	return c.Compare(ctx)
+}
+
+func (m *redisMove) showProgress(c *rediscopy.Copy, label string, total int) (stop func()) {
+	return term.ShowProgress(m.Err, func() string {
+		seen := min(int(c.Seen.Load()), total)
+		return fmt.Sprintf("%s%s %d of %s", label, term.Bar(seen, total), seen, countKeys(total))
+	})
+}
+
+func (m *redisMove) followChanges(ctx context.Context, c *rediscopy.Copy) error {
 	first := c.Written.Load() + c.Deleted.Load()
 	if c.Untracked != nil {
 		_, _ = fmt.Fprintf(m.Err, "%s does not report changes, so all keys are compared again and again: %s.\n", c.From.Address, term.Clean(c.Untracked.Error()))
 	}
 	_, _ = fmt.Fprintf(m.Out, "Copied %s. Following changes: press Ctrl-C when nothing writes to %s any more.\n", countKeys(int(c.Written.Load())), c.From.Address)
-	defer term.ShowProgress(m.Err, func() string { return fmt.Sprintf("%d changes copied", c.Written.Load()+c.Deleted.Load()-first) })()
-	return c.Follow(ctx)
+	stop := term.ShowProgress(m.Err, func() string { return fmt.Sprintf("%d changes copied", c.Written.Load()+c.Deleted.Load()-first) })
+	err := c.Follow(ctx)
+	if stop(); err == nil {
+		_, _ = fmt.Fprintln(m.Out, "Copied the last changes. Comparing both ends.")
+	}
+	return err
 }
 
-// evictions returns a server's count of evicted keys, or "".
-func evictions(ctx context.Context, s *rediscopy.Server) string {
-	stats, _ := s.Info(ctx, "stats") // the copy reports a server that is gone
-	return stats["evicted_keys"]
-}
-
-func (m *redisMove) report(c *rediscopy.Copy, err error, evicted bool) error {
+func (m *redisMove) report(c *rediscopy.Copy, err error) error {
 	for _, reason := range c.Reasons {
 		_, _ = fmt.Fprintf(m.Err, "Left out: %s\n", term.Clean(reason))
 	}
+	for _, difference := range c.Differences {
+		_, _ = fmt.Fprintf(m.Err, "Differs: %s\n", term.Clean(difference))
+	}
+	if err != nil {
+		return fmt.Errorf("%s. %s until then, and you can repeat the command", err.Error(), m.summary(c))
+	}
+	_, err = fmt.Fprintln(m.Out, m.summary(c)+".")
+	var failures []string
+	if c.Evicted {
+		failures = append(failures, c.To.Address+" has evicted keys meanwhile, perhaps logins: give it more memory, and repeat the command")
+	}
+	if c.Missing > 0 {
+		failures = append(failures, fmt.Sprintf("%s lacks %s of those copied: find out what deletes keys there, and repeat the command", c.To.Address, countKeys(c.Missing)))
+	}
+	if c.LeftOut > 0 {
+		failures = append(failures, countKeys(c.LeftOut)+" left out")
+	}
+	if c.Incomplete > 0 {
+		failures = append(failures, countKeys(c.Incomplete)+" copied without the deadlines of single fields")
+	}
+	if len(failures) > 0 {
+		return errors.New(strings.Join(failures, "; "))
+	}
+	return err
+}
+
+func (m *redisMove) summary(c *rediscopy.Copy) string {
 	verb := map[bool]string{true: "Imported", false: "Exported"}[m.imports]
 	summary := fmt.Sprintf("%s %s; deleted: %d", verb, countKeys(int(c.Written.Load())), c.Deleted.Load())
 	if m.follow {
@@ -248,17 +305,10 @@ func (m *redisMove) report(c *rediscopy.Copy, err error, evicted bool) error {
 	if kept := c.Kept.Load(); kept > 0 {
 		summary += fmt.Sprintf("; already there, and kept without -replace: %d", kept)
 	}
-	if err != nil {
-		return fmt.Errorf("%s. %s until then, and you can repeat the command", err.Error(), summary)
+	if c.Changed+c.Expired > 0 {
+		summary += fmt.Sprintf("; changed during the copy: %d; expired during it: %d", c.Changed, c.Expired)
 	}
-	_, err = fmt.Fprintln(m.Out, summary+".")
-	switch {
-	case evicted:
-		return fmt.Errorf("%s has evicted keys meanwhile, perhaps logins: give it more memory, and repeat the command", c.To.Address)
-	case c.LeftOut > 0:
-		return fmt.Errorf("%s left out", countKeys(c.LeftOut))
-	}
-	return err
+	return summary
 }
 
 func countKeys(n int) string {

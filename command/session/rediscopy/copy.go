@@ -14,7 +14,7 @@ import (
 // ErrInterrupted means that the context has ended before the copy was complete.
 var ErrInterrupted = errors.New("interrupted")
 
-// maxNamed is how many of the keys that were left out a Report names.
+// maxNamed is how many keys each list of a Report names.
 const maxNamed = 20
 
 // Copy copies the keys of one server to another.
@@ -31,13 +31,14 @@ type Copy struct {
 
 	Report
 
-	databases map[int]bool // that were met; false: To lacks it
+	databases    map[int]bool // that were met; false: To lacks it
+	lossesBefore losses       // of To
 	follower
 }
 
 // Report says what a Copy has done. Other goroutines may read its counters.
 type Report struct {
-	// Seen counts the source's keys that Run has got to.
+	// Seen counts the source's keys that Run or Compare has got to.
 	Seen atomic.Int64
 	// Written and Deleted count the changes at the target.
 	Written, Deleted atomic.Int64
@@ -50,6 +51,8 @@ type Report struct {
 	LeftOut int
 	// Reasons names the first of those, and the databases that the target lacks.
 	Reasons []string
+
+	Comparison
 
 	leftOut map[keyID]bool
 }
@@ -71,18 +74,24 @@ func (c *Copy) Selects(db int) bool { return c.Database == AllDatabases || c.Dat
 
 // Run copies all keys once. One that is changed meanwhile arrives in its old or its new state.
 func (c *Copy) Run(ctx context.Context) error {
-	c.databases, c.Extra, c.leftOut = map[int]bool{}, map[int]int{}, map[keyID]bool{}
+	c.databases, c.Extra, c.leftOut, c.copied = map[int]bool{}, map[int]int{}, map[keyID]bool{}, map[keyID]copied{}
 	before, err := c.To.Keys(ctx)
 	if err != nil {
 		return err
 	}
+	if c.lossesBefore, err = c.To.losses(ctx); err != nil {
+		return err
+	}
 	if c.Follows {
-		c.Replace, c.copied = true, map[keyID]copied{}
+		c.Replace = true
+		if c.flushes, err = c.From.flushes(ctx); err != nil {
+			return err
+		}
 		if err := c.watch(ctx); err != nil {
 			return err
 		}
 	}
-	if err := c.copyAll(ctx); err != nil {
+	if err := c.copyAll(ctx, nil); err != nil {
 		return err
 	}
 	for db, keys := range before {
@@ -100,12 +109,16 @@ func (c *Copy) Run(ctx context.Context) error {
 	return nil
 }
 
+// afterCopy gets keys of the source when they have been copied. It may be nil.
+type afterCopy func(ctx context.Context, db int, entries []entry) error
+
 // copyAll copies every key of the source.
-func (c *Copy) copyAll(ctx context.Context) error {
+func (c *Copy) copyAll(ctx context.Context, after afterCopy) error {
+	c.scans++
 	databases, err := c.findDatabases(ctx)
 	for i := 0; err == nil && i < len(databases); i++ {
 		err = c.From.scan(ctx, databases[i], func(names []string) error {
-			if err := c.copyKeys(ctx, databases[i], names); err != nil {
+			if err := c.copyKeys(ctx, databases[i], names, after); err != nil {
 				return err
 			}
 			c.Seen.Add(int64(len(names)))
@@ -141,19 +154,23 @@ func (c *Copy) findDatabases(ctx context.Context) ([]int, error) {
 }
 
 // copyKeys brings the source's present state of some keys to the target.
-func (c *Copy) copyKeys(ctx context.Context, db int, names []string) error {
+func (c *Copy) copyKeys(ctx context.Context, db int, names []string, after afterCopy) error {
 	const attempts = 3
 	for attempt := 1; len(names) > 0; attempt++ {
 		var again []string
 		for batch := range slices.Chunk(names, batchKeys) {
 			err := c.From.read(ctx, db, batch, func(entries []entry) error {
-				return c.write(ctx, db, slices.DeleteFunc(entries, func(e entry) bool {
+				entries = slices.DeleteFunc(entries, func(e entry) bool {
 					retry := errors.Is(e.problem, errChanged) && attempt < attempts
 					if retry {
 						again = append(again, e.name)
 					}
 					return retry
-				}))
+				})
+				if err := c.write(ctx, db, entries); err != nil || after == nil {
+					return err
+				}
+				return after(ctx, db, entries)
 			})
 			if err != nil {
 				return err
@@ -167,23 +184,29 @@ func (c *Copy) copyKeys(ctx context.Context, db int, names []string) error {
 func (c *Copy) write(ctx context.Context, db int, entries []entry) error {
 	changes, now := make([]change, len(entries)), time.Now()
 	for i, e := range entries {
-		changes[i] = change{entry: e, action: c.actionFor(idOf(db, e.name), &e, now)}
+		id := idOf(db, e.name)
+		changes[i] = change{entry: e, action: keep}
+		if _, known := c.copied[id]; !known || c.Follows { // without Follow, a key is written once
+			changes[i].action = c.actionFor(id, &e, now)
+		}
 	}
 	if err := c.To.apply(ctx, db, changes); err != nil {
 		return err
 	}
-	var outdated []change
+	var further []change
 	for i := range changes {
 		ch := &changes[i]
 		id := idOf(db, ch.name)
+		was, known := c.copied[id]
 		switch {
 		case ch.action == keep: // small changes of its deadline have to add up
+			c.see(id, was)
 			continue
 		case ch.rejected != nil && concernsAll(ch.rejected):
 			return fmt.Errorf("%s: %w", c.To.Address, ch.rejected)
 		case ch.rejected != nil:
-			if _, known := c.copied[id]; known {
-				outdated = append(outdated, change{entry: entry{name: ch.name}, action: remove})
+			if known {
+				further = append(further, change{entry: entry{name: ch.name}, action: remove})
 			}
 			ch.kind, ch.problem = nil, ch.rejected
 		case ch.applied && ch.action == remove:
@@ -192,12 +215,15 @@ func (c *Copy) write(ctx context.Context, db int, entries []entry) error {
 			c.Written.Add(1)
 		case ch.kind != nil && !c.Replace:
 			c.Kept.Add(1)
+			continue
+		case ch.kind != nil && known && !was.isAlive(time.Now()): // the copy has expired while the change was under way
+			further = append(further, change{entry: ch.entry, action: create})
 		}
 		if c.remember(id, &ch.entry); ch.problem != nil {
-			c.leaveOut(id, fmt.Sprintf("key %.100q in database %d: %s", ch.name, db, ch.problem))
+			c.leaveOut(db, ch.name, ch.problem)
 		}
 	}
-	return c.To.apply(ctx, db, outdated)
+	return c.To.apply(ctx, db, further)
 }
 
 // concernsAll reports whether the target would reject the other keys for the same reason.
@@ -205,17 +231,25 @@ func concernsAll(err error) bool {
 	return slices.Contains([]string{"OOM", "READONLY", "NOPERM", "NOAUTH", "MISCONF", "NOREPLICAS", "MOVED"}, Code(err))
 }
 
-func (r *Report) leaveOut(id keyID, reason string) {
+func (r *Report) leaveOut(db int, name string, problem error) {
+	id := idOf(db, name)
 	if r.leftOut[id] {
 		return
 	}
 	if len(r.leftOut) < 100*batchKeys { // beyond that, a key that changes counts again
 		r.leftOut[id] = true
 	}
-	if r.LeftOut++; len(r.Reasons) < maxNamed {
-		r.Reasons = append(r.Reasons, reason)
+	r.LeftOut++
+	r.explain(db, name, problem.Error())
+}
+
+func (r *Report) explain(db int, name, reason string) {
+	if len(r.Reasons) < maxNamed {
+		r.Reasons = append(r.Reasons, nameOf(db, name)+": "+reason)
 	}
 }
+
+func nameOf(db int, name string) string { return fmt.Sprintf("key %.100q in database %d", name, db) }
 
 // eachExtra calls each with the keys that only the target has.
 func (c *Copy) eachExtra(ctx context.Context, db int, each func(names []string) error) error {

@@ -1,8 +1,10 @@
 // Package rediscopy copies keys between two servers that speak the Redis protocol, once or until it is
-// stopped. copy.go finds the keys, read.go and write.go carry them, and follow.go learns of changes.
+// stopped. copy.go finds the keys, read.go, write.go and large.go carry them, follow.go learns of changes,
+// and compare.go checks the result. process.go ties the copy to the two processes that it has begun with.
 //
 // It guarantees that the source gets only commands that read, that a key arrives whole or not at all,
-// and that it holds one batch of values at a time. To follow, it keeps about 50 bytes for each key.
+// and that it believes no reply of a server that has restarted or failed over. It holds one batch of values
+// at a time, and about 80 bytes for each key.
 //
-// It knows nothing of agents: Rondel is one more such server.
+// To it, an agent is one more such server.
 package rediscopy

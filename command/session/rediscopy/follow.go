@@ -18,12 +18,13 @@ const (
 	slack = time.Second
 )
 
-// follower is what a Copy needs to follow its source.
+// follower is what a Copy needs to notice changes of its source.
 type follower struct {
-	copied  map[keyID]copied // nil: it does not follow
-	tracker redis.Conn       // gets the names of changed keys; nil: it has failed, or the source cannot send them
-	missed  bool             // changes that only a scan finds
-	runID   string           // of the source
+	copied  map[keyID]copied
+	scans   uint32     // of the source, that have begun
+	tracker redis.Conn // gets the names of changed keys; nil: it has failed, or the source cannot send them
+	missed  bool       // changes that only a scan finds
+	flushes string     // of the source
 
 	// Untracked says why the source does not report changes, so that all keys are compared again and again.
 	Untracked error
@@ -32,22 +33,33 @@ type follower struct {
 // copied is the state of a key at the source, when it was last copied.
 type copied struct {
 	digest   uint64
-	deadline int64 // in Unix milliseconds; 0: none
+	deadline int64  // in Unix milliseconds; 0: none
+	scan     uint32 // the last one during which the key was read
 }
 
 func stateOf(e *entry) copied {
 	if e.deadline.IsZero() {
 		return copied{digest: e.digest()}
 	}
-	return copied{e.digest(), e.deadline.UnixMilli()}
+	return copied{digest: e.digest(), deadline: e.deadline.UnixMilli()}
+}
+
+// isAlive reports whether the key cannot have expired yet.
+func (c copied) isAlive(now time.Time) bool {
+	return c.deadline == 0 || c.deadline > now.Add(slack).UnixMilli()
 }
 
 func (f *follower) remember(id keyID, e *entry) {
 	if e.kind == nil {
 		delete(f.copied, id)
-	} else if f.copied != nil {
-		f.copied[id] = stateOf(e)
+	} else {
+		f.see(id, stateOf(e))
 	}
+}
+
+func (f *follower) see(id keyID, state copied) {
+	state.scan = f.scans
+	f.copied[id] = state
 }
 
 // actionFor decides what a key's state at the source means for the target. Applications may use the
@@ -55,7 +67,7 @@ func (f *follower) remember(id keyID, e *entry) {
 // deleted, and one that they have renewed outlives its expiry at the source.
 func (c *Copy) actionFor(id keyID, e *entry, now time.Time) action {
 	was, known := c.copied[id]
-	alive := known && (was.deadline == 0 || was.deadline > now.Add(slack).UnixMilli())
+	alive := known && was.isAlive(now)
 	switch {
 	case e.kind == nil && alive:
 		return remove
@@ -81,18 +93,11 @@ func (c *Copy) actionFor(id keyID, e *entry, now time.Time) action {
 // watch asks the source for the names of all keys that change from now on. That needs Redis 6, and no
 // change of its configuration.
 func (c *Copy) watch(ctx context.Context) error {
-	server, err := c.From.Info(ctx, "server")
-	if err != nil {
+	source, err := c.From.Identify(ctx)
+	if err != nil || c.Untracked != nil || c.tracker != nil {
 		return err
 	}
-	// It may be empty, or have an old snapshot. The keys of an agent outlive its restart.
-	if c.runID != "" && server["run_id"] != c.runID && server["server_name"] != "rondel" {
-		return fmt.Errorf("%s has restarted, and may have lost changes: check its keys, and add -prune to copy its deletions too", c.From.Address)
-	}
-	if c.runID = server["run_id"]; c.Untracked != nil || c.tracker != nil {
-		return nil
-	}
-	if server["server_name"] == "rondel" { // it would warn its operators of the command
+	if source.IsAgent { // it would warn its operators of the command
 		c.Untracked = errors.New("it is an agent")
 		return nil
 	}
@@ -158,7 +163,7 @@ func (c *Copy) copyChanges(ctx context.Context) (found bool, _ error) {
 	}
 	databases, err := c.findDatabases(ctx)
 	for i := 0; err == nil && i < len(databases); i++ {
-		err = c.copyKeys(ctx, databases[i], names)
+		err = c.copyKeys(ctx, databases[i], names, nil)
 	}
 	return true, err
 }
@@ -166,12 +171,15 @@ func (c *Copy) copyChanges(ctx context.Context) (found bool, _ error) {
 // Follow copies changes and deletions after Run, until ctx ends. Then it copies all that happened before.
 func (c *Copy) Follow(ctx context.Context) error {
 	working := context.WithoutCancel(ctx)
-	for {
+	for checked := time.Now(); ; {
 		last := ctx.Err() != nil
 		found, err := c.copyChanges(working)
+		if err == nil && (last || time.Since(checked) > scansEvery) {
+			checked, err = time.Now(), c.checkEnds(working)
+		}
 		pause := changesEvery
 		if err == nil && (c.tracker == nil || c.missed) {
-			if err = c.compareAll(working); c.Untracked != nil {
+			if err = c.rescan(working); c.Untracked != nil {
 				pause = scansEvery
 			}
 		}
@@ -187,22 +195,69 @@ func (c *Copy) Follow(ctx context.Context) error {
 	}
 }
 
-// compareAll finds changes and deletions by a scan of both servers.
-func (c *Copy) compareAll(ctx context.Context) error {
+// checkEnds notices what no message reports: that an end was replaced, or that the source has swapped databases.
+func (c *Copy) checkEnds(ctx context.Context) error {
+	flushes, err := c.From.flushes(ctx)
+	if err != nil {
+		return err
+	}
+	c.missed, c.flushes = c.missed || flushes != c.flushes, flushes
+	_, err = c.To.Identify(ctx)
+	return err
+}
+
+// rescan finds changes and deletions by a scan.
+func (c *Copy) rescan(ctx context.Context) error {
 	c.missed = false
 	if err := c.watch(ctx); err != nil {
 		return err
 	}
-	if err := c.copyAll(ctx); err != nil {
+	if err := c.copyAll(ctx, nil); err != nil {
 		return err
 	}
+	_, _, err := c.sweep(ctx)
+	return err
+}
+
+// sweep forgets the copied keys that the last scan has not found at the source, and counts them. To
+// follow, it deletes their copies first.
+func (c *Copy) sweep(ctx context.Context) (deleted, expired int, err error) {
+	now := time.Now()
+	for _, was := range c.copied {
+		if c.Follows && was.scan != c.scans && was.isAlive(now) {
+			if err := c.copyDeletions(ctx); err != nil {
+				return 0, 0, err
+			}
+			break
+		}
+	}
+	for id, was := range c.copied {
+		if was.scan == c.scans {
+			continue
+		}
+		if delete(c.copied, id); was.isAlive(now) {
+			deleted++
+		} else {
+			expired++
+		}
+	}
+	return deleted, expired, nil
+}
+
+// copyDeletions reads the copied keys again that the last scan has not found. Only the target has their names.
+func (c *Copy) copyDeletions(ctx context.Context) error {
 	databases, err := c.findDatabases(ctx)
 	for i := 0; err == nil && i < len(databases); i++ {
-		err = c.eachExtra(ctx, databases[i], func(names []string) error {
-			return c.copyKeys(ctx, databases[i], slices.DeleteFunc(names, func(name string) bool {
-				_, known := c.copied[idOf(databases[i], name)]
-				return !known
-			}))
+		err = c.To.scan(ctx, databases[i], func(names []string) error {
+			names = slices.DeleteFunc(names, func(name string) bool {
+				was, known := c.copied[idOf(databases[i], name)]
+				return !known || was.scan == c.scans
+			})
+			if err := c.copyKeys(ctx, databases[i], names, nil); err != nil {
+				return err
+			}
+			_, err := c.copyChanges(ctx)
+			return err
 		})
 	}
 	return err

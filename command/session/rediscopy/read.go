@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -14,29 +16,31 @@ import (
 const (
 	batchKeys  = 1000
 	batchBytes = 4 << 20
-	// maxKey is the size of the largest key that is read, by the source's estimate of its memory.
-	maxKey = 64 << 20
+	// maxBytes and maxElements are the most that an agent holds in a key.
+	maxBytes, maxElements = 64 << 20, 1 << 20
+	// elementMemory is more than Redis needs for an element beside its bytes.
+	elementMemory = 160
 	// assumedKey is the size of a key at a source that gives no estimate.
 	assumedKey = 64 << 10
 )
 
 // kind is a type of Redis that can be copied.
 type kind struct {
-	read  func(name string) command
-	write string
-	width int // values for each element
+	name          string
+	read          func(name string) command
+	write, length string
+	scan          string // "": it is read by index
+	width         int    // values for each element
 }
 
 var (
-	stringKind = &kind{func(name string) command { return cmd("GET", name) }, "SET", 1}
-	listKind   = &kind{func(name string) command { return cmd("LRANGE", name, 0, -1) }, "RPUSH", 1}
-	sortedKind = &kind{func(name string) command { return cmd("ZRANGE", name, 0, -1, "WITHSCORES") }, "ZADD", 2}
+	stringKind = &kind{"string", func(name string) command { return cmd("GET", name) }, "SET", "EXISTS", "", 1}
+	hashKind   = &kind{"hash", func(name string) command { return cmd("HGETALL", name) }, "HSET", "HLEN", "HSCAN", 2}
+	setKind    = &kind{"set", func(name string) command { return cmd("SMEMBERS", name) }, "SADD", "SCARD", "SSCAN", 1}
+	listKind   = &kind{"list", func(name string) command { return cmd("LRANGE", name, 0, -1) }, "RPUSH", "LLEN", "", 1}
+	sortedKind = &kind{"zset", func(name string) command { return cmd("ZRANGE", name, 0, -1, "WITHSCORES") }, "ZADD", "ZCARD", "ZSCAN", 2}
 
-	kinds = map[string]*kind{
-		"string": stringKind, "list": listKind, "zset": sortedKind,
-		"hash": {func(name string) command { return cmd("HGETALL", name) }, "HSET", 2},
-		"set":  {func(name string) command { return cmd("SMEMBERS", name) }, "SADD", 1},
-	}
+	kinds = map[string]*kind{"string": stringKind, "hash": hashKind, "set": setKind, "list": listKind, "zset": sortedKind}
 )
 
 // entry is a key as the source has it.
@@ -44,6 +48,7 @@ type entry struct {
 	name     string
 	kind     *kind     // nil: there is no such key, or it cannot be copied
 	problem  error     // why it cannot
+	size     int64     // about, in bytes
 	values   []any     // each a []byte, as the write command takes them
 	deadline time.Time // zero: none. It is by this machine's clock, so the servers' do not matter
 }
@@ -65,6 +70,11 @@ func (s *Server) read(ctx context.Context, db int, names []string, each func([]e
 	var bytes int64
 	for i, name := range names {
 		e, size := inspect(name, replies[2*i], replies[2*i+1])
+		if e.size = size; size > maxBytes {
+			if err := s.measure(ctx, db, &e); err != nil {
+				return err
+			}
+		}
 		if batch, bytes = append(batch, e), bytes+size; bytes < batchBytes && i < len(names)-1 {
 			continue
 		}
@@ -89,8 +99,6 @@ func inspect(name string, typeReply, sizeReply any) (e entry, size int64) {
 	case typeName == "none":
 	case kinds[typeName] == nil:
 		e.problem = fmt.Errorf("the type %s is not supported", typeName)
-	case size > maxKey:
-		e.problem = fmt.Errorf("it is too large: %d MiB", size>>20)
 	case known:
 		return entry{name: name, kind: kinds[typeName]}, size
 	default:
@@ -99,21 +107,43 @@ func inspect(name string, typeReply, sizeReply any) (e entry, size int64) {
 	return e, 0
 }
 
+// measure leaves out a key that is certainly too large, so that it is not read. The estimate of its memory
+// cannot decide that: it comes from five elements, and includes the source's overhead.
+func (s *Server) measure(ctx context.Context, db int, e *entry) error {
+	replies, err := s.send(ctx, db, cmd(e.kind.length, e.name))
+	if err != nil {
+		return err
+	}
+	elements, _ := replies[0].(int64) // fill meets any error again
+	if elements > maxElements {
+		e.kind, e.problem = nil, fmt.Errorf("it is too large: %d elements", elements)
+		return nil
+	}
+	if replies, err = s.send(ctx, db, cmd("MEMORY", "USAGE", e.name, "SAMPLES", 0)); err != nil {
+		return err
+	}
+	if size, _ := replies[0].(int64); size > maxBytes*3/2+elements*elementMemory { // allocators round up
+		e.kind, e.problem = nil, fmt.Errorf("it is too large: %d MiB", size>>20)
+	}
+	return nil
+}
+
 // fill reads the contents and deadlines of entries.
 func (s *Server) fill(ctx context.Context, db int, batch []entry) error {
+	var whole []*entry
 	var commands []command
-	for _, e := range batch {
-		if e.kind != nil {
-			commands = append(commands, e.kind.read(e.name), cmd("PTTL", e.name))
+	for i := range batch {
+		e := &batch[i]
+		if done, err := s.readLarge(ctx, db, e); err != nil {
+			return err
+		} else if !done && e.kind != nil {
+			whole, commands = append(whole, e), append(commands, e.kind.read(e.name), cmd("PTTL", e.name))
 		}
 	}
 	replies, err := s.send(ctx, db, commands...)
 	now := time.Now()
-	for i := 0; err == nil && i < len(batch); i++ {
-		if batch[i].kind != nil {
-			batch[i].set(replies[0], replies[1], now)
-			replies = replies[2:]
-		}
+	for i := 0; err == nil && i < len(whole); i++ {
+		whole[i].set(replies[2*i], replies[2*i+1], now)
 	}
 	return err
 }
@@ -146,6 +176,36 @@ func (e *entry) set(content, ttl any, now time.Time) {
 	}
 }
 
+// withFieldDeadlines returns the names of the hashes that have fields with their own deadlines.
+func (s *Server) withFieldDeadlines(ctx context.Context, db int, entries []entry) ([]string, error) {
+	if s.lacksFieldDeadlines || s.process.IsAgent { // an agent would warn its operators of the command
+		return nil, nil
+	}
+	var asked, found []string
+	var commands []command
+	for _, e := range entries {
+		if e.kind != hashKind {
+			continue
+		}
+		for pairs := range slices.Chunk(e.values, valuesPerCommand) {
+			ask := cmd("HPTTL", e.name, "FIELDS", len(pairs)/2)
+			for i := 0; i < len(pairs); i += 2 {
+				ask.args = append(ask.args, pairs[i])
+			}
+			asked, commands = append(asked, e.name), append(commands, ask)
+		}
+	}
+	replies, err := s.send(ctx, db, commands...)
+	for i, reply := range replies {
+		ttls, rejected := redis.Int64s(reply, nil)
+		s.lacksFieldDeadlines = s.lacksFieldDeadlines || Code(rejected) == "ERR" // before Redis 7.4 and Valkey 9
+		if slices.ContainsFunc(ttls, func(ttl int64) bool { return ttl >= 0 }) {
+			found = append(found, asked[i])
+		}
+	}
+	return slices.Compact(found), err
+}
+
 // digest returns a hash of the content. Only a list's depends on the order of its elements.
 func (e *entry) digest() uint64 {
 	sum := xxhash.Sum64String(e.kind.write)
@@ -154,7 +214,11 @@ func (e *entry) digest() uint64 {
 		if e.kind == listKind {
 			element = uint64(i)
 		}
-		for _, value := range e.values[i : i+e.kind.width] {
+		values := e.values[i : i+e.kind.width]
+		if e.kind == sortedKind { // servers write the same score in different ways
+			element, values = math.Float64bits(scoreOf(values[0])), values[1:]
+		}
+		for _, value := range values {
 			text, _ := value.([]byte)
 			var h xxhash.Digest
 			h.ResetWithSeed(element)
@@ -164,4 +228,12 @@ func (e *entry) digest() uint64 {
 		sum += element
 	}
 	return sum
+}
+
+// scoreOf reads a score. Some servers drop the sign of -0, so it does too.
+func scoreOf(value any) float64 {
+	if score, _ := redis.Float64(value, nil); score != 0 { // the target rejects what is no number
+		return score
+	}
+	return 0
 }

@@ -33,12 +33,20 @@ type Server struct {
 	User, Password   string
 	TLS              *tls.Config // nil: none
 	Database         int
+	// MayBeUser says that the URL has one word before the @, which is taken for the Password.
+	MayBeUser bool
+	// Create, unless nil, writes a large collection in one step, since that exceeds the server's
+	// transactions. It reports false if the key exists. An error about that key alone is a redis.Error.
+	// After errors.ErrUnsupported, a transaction is tried.
+	Create func(ctx context.Context, key Collection) (bool, error)
 	// OnOutage, unless nil, is called when the server has been away for a while, and is still waited for.
 	OnOutage func(err error, left time.Duration)
 
 	conn     redis.Conn
 	selected int
-	reached  bool // once; from then on it is worth waiting for
+	process  *Process // nil: it has not been identified yet
+	// lacksFieldDeadlines says that the server has rejected the question for them.
+	lacksFieldDeadlines bool
 }
 
 // IsURL reports whether an argument is meant as a server's address.
@@ -58,7 +66,7 @@ func ParseURL(text string) (*Server, error) {
 	s := &Server{Network: "tcp", Address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), User: u.User.Username(), Database: AllDatabases}
 	var hasBoth bool
 	if s.Password, hasBoth = u.User.Password(); !hasBoth { // as redis-cli reads it
-		s.User, s.Password = "", s.User
+		s.User, s.Password, s.MayBeUser = "", s.User, s.User != ""
 	}
 	inQuery := cmp.Or(u.Query().Get("db"), u.Query().Get("database")) // as redis-py and phpredis write it
 	database := cmp.Or(strings.TrimPrefix(u.Path, "/"), inQuery)
@@ -105,17 +113,25 @@ var errNoDatabase = errors.New("there is no such database")
 
 // send sends commands to a database in one pipeline. A reply may be a redis.Error. While the server is
 // away it sends all again, so they must do no harm twice.
-func (s *Server) send(ctx context.Context, db int, commands ...command) (replies []any, err error) {
+func (s *Server) send(ctx context.Context, db int, commands ...command) ([]any, error) {
 	if len(commands) == 0 {
 		return nil, nil
 	}
+	return s.exchange(ctx, db, commands)
+}
+
+// exchange is send, which also verifies the server if there are no commands.
+func (s *Server) exchange(ctx context.Context, db int, commands []command) (replies []any, err error) {
 	for began, told := time.Now(), s.OnOutage == nil; ; {
 		if replies, err = s.sendOnce(ctx, db, commands); err == nil {
-			s.reached = true
 			return replies, nil
 		}
-		s.Close()
-		if !s.reached || Code(err) != "" && passing(err) == nil || errors.Is(err, errNoDatabase) || time.Since(began) > retryTime {
+		if s.conn != nil && s.conn.Err() != nil { // a sound one stays, since it may be all that identifies the server
+			s.Close()
+		}
+		isFinal := Code(err) != "" && passing(err) == nil || errors.Is(err, errNoDatabase) || errors.Is(err, errUntrusted)
+		hasResponded := s.process != nil || errors.Is(err, errPartial)
+		if !hasResponded || isFinal || time.Since(began) > retryTime {
 			return nil, fmt.Errorf("%s: %w", s.Address, err)
 		}
 		if waited := time.Since(began); !told && waited > quietTime {
@@ -130,6 +146,7 @@ func (s *Server) send(ctx context.Context, db int, commands ...command) (replies
 	}
 }
 
+// sendOnce verifies a new connection before it sends anything, and every connection before it believes the replies.
 func (s *Server) sendOnce(ctx context.Context, db int, commands []command) (_ []any, err error) {
 	if s.conn == nil {
 		if s.conn, err = s.dial(ctx); err != nil {
@@ -137,6 +154,10 @@ func (s *Server) sendOnce(ctx context.Context, db int, commands []command) (_ []
 			return nil, err
 		}
 		s.selected = 0
+		if err := s.verify(true); err != nil {
+			s.Close()
+			return nil, err
+		}
 	}
 	if db != AllDatabases && db != s.selected { // not in the pipeline, whose writes would go elsewhere if it failed
 		if _, err := s.conn.Do("SELECT", db); Code(err) == "ERR" {
@@ -146,13 +167,22 @@ func (s *Server) sendOnce(ctx context.Context, db int, commands []command) (_ []
 		}
 		s.selected = db
 	}
+	replies, err := s.pipeline(commands...)
+	if err == nil {
+		err = s.verify(false)
+	}
+	return replies, cmp.Or(err, passing(replies))
+}
+
+func (s *Server) pipeline(commands ...command) ([]any, error) {
 	for _, c := range commands {
 		if err := s.conn.Send(c.name, c.args...); err != nil {
 			return nil, err
 		}
 	}
-	replies, err := redis.Values(s.conn.Do(""))
-	return replies, cmp.Or(err, passing(replies))
+	reply, err := s.conn.Do("")
+	replies, _ := reply.([]any)
+	return replies, err
 }
 
 // Code returns the first word of a server's error, such as "NOAUTH", or "" for another error.
@@ -189,31 +219,6 @@ func (s *Server) ask(ctx context.Context, db int, c command) (any, error) {
 		return nil, fmt.Errorf("%s: %s: %w", s.Address, c.name, rejected)
 	}
 	return replies[0], nil
-}
-
-// Info returns the fields of a section of INFO.
-func (s *Server) Info(ctx context.Context, section string) (map[string]string, error) {
-	text, err := redis.String(s.ask(ctx, AllDatabases, cmd("INFO", section)))
-	fields := map[string]string{}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			fields[name] = value
-		}
-	}
-	return fields, err
-}
-
-// Keys returns how many keys each database has that has any.
-func (s *Server) Keys(ctx context.Context) (map[int]int, error) {
-	fields, err := s.Info(ctx, "keyspace")
-	counts := map[int]int{}
-	for name, value := range fields {
-		var db, keys int
-		if _, err := fmt.Sscanf(name+":"+value, "db%d:keys=%d", &db, &keys); err == nil && keys > 0 {
-			counts[db] = keys
-		}
-	}
-	return counts, err
 }
 
 // scan calls each with the names in a database, page by page. A name may come twice.

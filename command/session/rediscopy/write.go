@@ -41,7 +41,11 @@ func (s *Server) apply(ctx context.Context, db int, changes []change) error {
 	var commands []command
 	ends := make([]int, len(changes))
 	for i := range changes {
-		commands = changes[i].appendCommands(commands)
+		if done, err := s.applyLarge(ctx, db, &changes[i]); err != nil {
+			return err
+		} else if !done {
+			commands = changes[i].appendCommands(commands)
+		}
 		ends[i] = len(commands)
 	}
 	replies, err := s.send(ctx, db, commands...)

@@ -9,6 +9,9 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
+// largestPage is the most that an agent lists at once. Each page costs it a pass over all sessions.
+const largestPage = 10_000
+
 // errReplaced means that the agent's answers may be about other sessions than before.
 var errReplaced = errors.New("the agent has restarted meanwhile, or its cluster may have lost sessions with a member")
 
@@ -30,7 +33,7 @@ func listAll(ctx context.Context, client *api.Client, retry *retrier, f func(api
 
 // eachSession calls f with each session.
 func eachSession(ctx context.Context, client *api.Client, retry *retrier, f func(api.SessionListEntry)) error {
-	for in := (api.SessionList{Limit: pageSize}); ; {
+	for in := (api.SessionList{Limit: pageSize}); ; in.Limit = largestPage {
 		var page []api.SessionListEntry
 		err := retry.do(ctx, func() (err error) {
 			page, err = client.Sessions().List(ctx, in)
@@ -43,7 +46,7 @@ func eachSession(ctx context.Context, client *api.Client, retry *retrier, f func
 			f(s)
 			in.After = s.ID
 		}
-		if len(page) < pageSize {
+		if len(page) < in.Limit {
 			return nil
 		}
 	}

@@ -150,6 +150,21 @@ func ByUse(entries iter.Seq[*Entry]) []*Entry {
 	})
 }
 
+// Preload brings the ids and values of some entries into the CPU's cache. Its reads do not depend on each other, so
+// the CPU waits for many at once. A loop that does more with each entry waits for one after the other.
+//
+//go:noinline
+func Preload(entries []*Entry) (sum byte) {
+	const cacheLine, most = 64, 512
+	for _, e := range entries {
+		sum += e.ID[0] + byte(e.Logged)
+		for at := 0; at < min(len(e.value), most); at += cacheLine {
+			sum += e.value[at]
+		}
+	}
+	return sum
+}
+
 // PartSums returns the checksums of some parts of a slot.
 func (t *Table) PartSums(h ring.Slot, span Span) []uint64 {
 	sums := make([]uint64, span.To-span.From)

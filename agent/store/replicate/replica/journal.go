@@ -178,7 +178,9 @@ func (s *Store) DumpSlot(h ring.Slot, logPending func(session.Span)) (more bool)
 		s.SetDiscards(s.discards)
 	}
 	span := s.Records.NextSpan(h, j.nextPart, s.Params.StepRecords)
-	for _, e := range session.ByUse(s.Records.InParts(h, span.Has)) {
+	entries := session.ByUse(s.Records.InParts(h, span.Has))
+	session.Preload(entries)
+	for _, e := range entries {
 		s.LogRecord(e)
 	}
 	logPending(span)

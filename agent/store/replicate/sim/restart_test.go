@@ -22,9 +22,8 @@ type savedFile struct {
 	at       int64
 }
 
-// save saves what the processes that are not stopping do not hold.
-func (h *host) save() {
-	var staying []member.Boot
+// askOthers tells the processes in reach that this one stops, and returns those that do not.
+func (h *host) askOthers() (staying []member.Boot) {
 	for _, o := range h.w.hosts {
 		if o == h || !o.awake() || !h.w.net.linked(h.idx, o.idx) {
 			continue
@@ -34,7 +33,12 @@ func (h *host) save() {
 			staying = append(staying, o.boot)
 		}
 	}
-	m, ok := h.node.Restart.Manifest(staying)
+	return staying
+}
+
+// save saves what the processes that are not stopping do not hold.
+func (h *host) save() {
+	m, ok := h.node.Restart.Manifest(h.askOthers())
 	if !ok || h.w.backend {
 		return
 	}
@@ -180,11 +184,16 @@ func (o *outage) shop() {
 	}
 }
 
-func (o *outage) stopTogether(group []*host) {
+func (o *outage) beginStop(group []*host) {
 	for _, h := range group {
 		h.ending = true
 		h.node.Restart.Announce()
+		h.askOthers()
 	}
+}
+
+func (o *outage) stopTogether(group []*host) {
+	o.beginStop(group)
 	o.run(o.now + o.between(sc, 3*sc))
 	for _, h := range group {
 		h.save()
@@ -203,12 +212,9 @@ func (o *outage) stopTogether(group []*host) {
 	}
 }
 
-// killInTurn ends members during their stop, while visitors go on. Each has logged its sessions.
+// killInTurn ends members during their stop, while visitors go on. Each has saved all changes so far.
 func (o *outage) killInTurn(group []*host) {
-	for _, h := range group {
-		h.ending = true
-		h.node.Restart.Announce()
-	}
+	o.beginStop(group)
 	for _, h := range group {
 		o.run(o.now + o.between(0, 2*sc))
 		o.shop()
@@ -419,7 +425,7 @@ func TestSim_returningMemberAnswersItsSide(t *testing.T) {
 			})
 		}
 	}
-	o.run(o.now + 100*ms)
+	o.run(o.now + 300*ms) // a message that the network loses is sent again
 	if merges, _ := first.node.Unfinished(); asked == 0 || merges != asked || second.node.IsAlone() {
 		t.Errorf("%d of %d keys are being merged", merges, asked)
 	}

@@ -10,13 +10,17 @@ import (
 
 const (
 	// quickStop is how long a stop may take, and still save its sessions only at its end.
-	quickStop = 400 * time.Millisecond
+	quickStop = 500 * time.Millisecond
 	savePoll  = 100 * time.Millisecond
 )
 
 // saveEarly saves the sessions that would be lost if the stop were cut short.
 func (a *Agent) saveEarly(ctx context.Context) error {
-	for wait, warned := quickStop, false; ; wait = savePoll {
+	wait := quickStop
+	if a.Sessions.OnDisk() { // the log counts already, and the next process must learn that others may have gone on
+		wait = 0
+	}
+	for warned := false; ; wait = savePoll {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -36,7 +40,7 @@ func (a *Agent) saveEarly(ctx context.Context) error {
 }
 
 func (a *Agent) findOthers(ctx context.Context) sessions.Others {
-	others := sessions.Others{Any: len(a.Cluster.Roster.Others()) > 0}
+	others := sessions.Others{MayRun: len(a.Cluster.Roster.Others()) > 0}
 	for _, p := range a.together.Ask(ctx) {
 		if p.Phase == lifecycle.Serving {
 			others.Serving = append(others.Serving, p.Boot)
@@ -44,7 +48,7 @@ func (a *Agent) findOthers(ctx context.Context) sessions.Others {
 		if !p.Safe && p.Phase < lifecycle.Quiet {
 			others.AtRisk = append(others.AtRisk, p.Boot)
 		}
-		others.Saving = others.Saving || p.Safe
+		others.HaveSaved = others.HaveSaved || p.Safe
 	}
 	return others
 }

@@ -226,6 +226,9 @@ func TestReboot_withAMemberThatHasCrashed(t *testing.T) {
 func TestReboot_survivorOfCrashesAwaitsNobody(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
+		c.Stop("m2")
+		c.Restart("m2", true)
+		c.WaitHealthy(time.Minute)
 		for _, name := range c.Names()[1:] {
 			c.Crash(name)
 		}
@@ -234,5 +237,31 @@ func TestReboot_survivorOfCrashesAwaitsNobody(t *testing.T) {
 			awaitServing(c, c.Restart("m1", true))
 			dialPort(t, c, "m1").want("MSET a 1 b 2 c 3 d 4 e 5", "OK")
 		}
+	})
+}
+
+// The first agent is back before the last one stops, and serves with it for a moment.
+func TestReboot_overlapping(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil),
+			agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = "disk" }))
+		last, keys := dialPort(t, c, "m5"), strings.Fields("a b c d e f")
+		last.want("MSET a 1 b 1 c 1 d 1 e 1 f 1", "OK")
+		stopAtOnce(t, c, "m1", "m2", "m3", "m4")
+		time.Sleep(8 * time.Second)
+		keys = slices.DeleteFunc(keys, func(key string) bool { return last.do("DEL %s", key) != "1" }) // it holds only some
+		c.Restart("m1", true)
+		time.Sleep(3 * time.Second)
+		c.Stop("m5")
+		for _, name := range []string{"m2", "m3", "m4"} {
+			c.Restart(name, true)
+		}
+		time.Sleep(25 * time.Second)
+		exists := "EXISTS " + strings.Join(keys, " ")
+		if got := dialPort(t, c, "m2").do("%s", exists); len(keys) == 0 || !strings.Contains(got, "LOADING") {
+			t.Errorf("%s: %s", exists, got)
+		}
+		c.Restart("m5", true)
+		dialPort(t, c, "m2").want(exists, "0")
 	})
 }

@@ -25,16 +25,16 @@ import (
 
 // Others are the other members' processes, as an agent that stops finds them.
 type Others struct {
-	Serving []member.Boot // These are not stopping.
-	AtRisk  []member.Boot // These may still acknowledge a change, and lose it to a kill.
-	Saving  bool          // Some process has filled its file.
-	Any     bool          // Some member may still run.
+	Serving   []member.Boot // These are not stopping.
+	AtRisk    []member.Boot // These may still acknowledge a change, and lose it to a kill.
+	HaveSaved bool          // Some process has filled its file.
+	MayRun    bool          // Some member may still run.
 }
 
 // slowStop is the state of those steps. SaveEarly changes it, and SaveRest after that.
 type slowStop struct {
 	file      *saved.Growing
-	confirmed *restart.Manifest
+	cachedRun member.Boot // this member's run in the table on disk
 	filling   sync.WaitGroup
 	endFill   context.CancelFunc
 
@@ -56,31 +56,35 @@ func (s *Sessions) SaveEarly(others Others) (isSafe bool, err error) {
 		s.giveUpFile(err)
 	}
 	// Without serving alone, this process acknowledges nothing that the others' files lack, or the table says so.
-	if others.Saving {
+	if others.HaveSaved {
 		s.Withhold(true)
 	}
-	return others.Saving, *s.stop.failed.Load()
+	return others.HaveSaved, *s.stop.failed.Load()
 }
 
 func (s *Sessions) stepStop(others Others) (isSafe bool, err error) {
 	m, isMember := s.Manifest(others.AtRisk)
-	m.Behind, m.Sole = m.Behind || others.Any, m.Sole && !others.Any
-	switch {
-	case !isMember:
-		return false, nil
-	case s.stop.file == nil:
-		s.cacheTable()
-		s.stop.file, err = saved.Begin(s.Dir.Path(datadir.Saved), restart.Manifest{Run: m.Run, Crashed: true, Logged: m.Logged, Behind: m.Behind})
-		return false, err
-	case s.stop.disk.Load() == nil:
-		if !m.Logged && s.IsLastHolder(others.Serving) {
-			s.beginFill()
-		}
-		return false, nil
-	case !s.stop.file.IsFilled():
+	m.Behind, m.Sole = m.Behind || others.MayRun, m.Sole && !others.MayRun
+	if !isMember {
 		return false, nil
 	}
-	return true, s.confirm(m)
+	if m.Run != s.stop.cachedRun { // not each time: its sync may wait until the disk has taken all the sessions
+		s.stop.cachedRun = m.Run
+		s.cacheTable()
+	}
+	if s.stop.file == nil {
+		s.stop.file, err = saved.Begin(s.Dir.Path(datadir.Saved), restart.Manifest{Run: m.Run, Crashed: true, Logged: m.Logged, Behind: m.Behind})
+		if err != nil {
+			return false, err
+		}
+	}
+	if s.stop.disk.Load() == nil && !m.Logged && s.IsLastHolder(others.Serving) {
+		s.beginFill()
+	}
+	if !s.stop.file.IsFilled() {
+		return false, nil
+	}
+	return true, s.stop.file.Confirm(m)
 }
 
 func (s *Sessions) beginFill() {
@@ -98,15 +102,6 @@ func (s *Sessions) beginFill() {
 			s.giveUpFile(err)
 		}
 	})
-}
-
-func (s *Sessions) confirm(m restart.Manifest) error {
-	if s.stop.confirmed != nil && *s.stop.confirmed == m {
-		return nil
-	}
-	s.cacheTable()
-	s.stop.confirmed = &m
-	return s.stop.file.Confirm(m)
 }
 
 // giveUpFile goes on without the file. If that cannot be removed, no further change is acknowledged.
@@ -133,8 +128,8 @@ func (s *Sessions) endSlowStop(staying []member.Boot) (isSaved bool, err error) 
 		return false, nil
 	}
 	m, _ := s.Manifest(staying)
-	s.stop.confirmed = nil // the header also has the file's length
-	if err := errors.Join(s.confirm(m), s.stop.file.Close()); err != nil {
+	s.cacheTable()
+	if err := errors.Join(s.stop.file.Confirm(m), s.stop.file.Close()); err != nil {
 		return true, fmt.Errorf("sessions that no other member has taken over may be lost: %w", err)
 	}
 	s.log.Info("sessions saved for the next start", "file", s.Dir.Path(datadir.Saved), "bytes", s.stop.file.Size())

@@ -140,7 +140,7 @@ func (n *Node) learnOfSaved(from ring.Incarnation, m *message.Pong) {
 	case m.Unsure:
 	case m.Leased && n.Table().Names(from), m.Alone && !n.IsNamed():
 		// An owner fetches a member's hinted records only once the table names its process.
-		n.Restart.OnPeerIsSure()
+		n.Restart.OnPeerIsSure(from, !m.Clean)
 	}
 	n.followAwait()
 }

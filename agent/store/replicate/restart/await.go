@@ -8,19 +8,22 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/standing"
 )
 
 // This file decides whose saved sessions a member waits for (S10). A new process is in one of three states:
 //
 //   - It is sure that no absent member has saved sessions which it must wait for.
 //   - It is unsure, because it has crashed and knows nothing of the others. It serves.
-//   - It is unsure and awaits the others, because it knows that they have stopped with it or later. It serves nothing.
+//   - It is unsure and awaits the others, because it knows that they have stopped with it or later. It serves nothing,
+//     except together with a member that is sure.
 
 // AwaitFor is how long the sessions that a member has saved are awaited. It covers the reboot of a machine.
 const AwaitFor = time.Minute
 
 // OnFirstTable finds the members that may have stopped with this process's predecessor, or later.
 func (r *Restart) OnFirstTable() {
+	// What it lacks is worth waiting for, unless all other members had crashed.
 	r.awaits = r.found.Behind || r.lacksAny() && !r.found.Sole
 	switch {
 	case r.Refuses(): // nobody has served outside the table's sets
@@ -59,11 +62,21 @@ func (r *Restart) IsUnsure() bool { return len(r.unsureOf) > 0 }
 
 // IsAwaiting reports whether this process serves nothing, since other members may have saved sessions that it
 // lacks, or later changes of its own.
-func (r *Restart) IsAwaiting() bool { return r.awaits && r.IsUnsure() }
+func (r *Restart) IsAwaiting() bool {
+	return r.isBehind() && (r.Now().Mono >= r.vouchedUntil || r.HasEnded(r.voucher))
+}
 
-// OnPeerIsSure ends the wait of this process. A member that is sure has all that the others have saved, or knows
-// which slots must wait.
-func (r *Restart) OnPeerIsSure() { r.unsureOf = nil }
+func (r *Restart) isBehind() bool { return r.awaits && r.IsUnsure() }
+
+// OnPeerIsSure takes the answer of a member that serves, and has all that the others have saved or knows which slots
+// must wait. If it has hinted records, it would take them along at a stop, so its word counts only while it answers.
+func (r *Restart) OnPeerIsSure(x ring.Incarnation, hasHints bool) {
+	if hasHints {
+		r.voucher, r.vouchedUntil = x, r.Now().Mono+int64(standing.Pace(r.Table())*standing.LostAfter)
+	} else {
+		r.unsureOf = nil
+	}
+}
 
 // OnPeerAwaits has a process that is unsure wait as well. It would otherwise serve that member's outdated records.
 func (r *Restart) OnPeerAwaits() { r.awaits = true }
@@ -96,8 +109,9 @@ func (r *Restart) OnPeerStops(x ring.Incarnation) {
 // isSole reports whether no other member is known to have saved sessions.
 func (r *Restart) isSole() bool {
 	return !slices.ContainsFunc(r.Table().Members, func(m ring.Member) bool {
-		return m.ID != r.ID && r.Table().MayHaveSaved(m.Num)
-	}) && len(r.stops) == 0
+		_, hasStopped := r.stops[m.Incarnation()]
+		return m.ID != r.ID && (hasStopped || r.Table().MayHaveSaved(m.Num))
+	})
 }
 
 // AwaitsKeys reports whether the keys of a slot wait for a member that may have saved them. Served without it, they

@@ -42,9 +42,11 @@ type Restart struct {
 	restored bool      // there was an orderly stop
 	named    bool      // a table has named this process
 
-	unsureOf []member.Number            // the members that may have saved sessions; nil: this process is sure
-	awaits   bool                       // it serves nothing while it is unsure
-	stops    map[ring.Incarnation]int64 // when other processes last said that they are stopping
+	unsureOf     []member.Number            // the members that may have saved sessions; nil: this process is sure
+	awaits       bool                       // it knows that others have stopped with its predecessor, or later
+	voucher      ring.Incarnation           // a process that is sure, and has hinted records
+	vouchedUntil int64                      // how long its last answer counts
+	stops        map[ring.Incarnation]int64 // when other processes last said that they are stopping
 }
 
 // New returns the restart of a process that has found nothing so far.
@@ -73,7 +75,7 @@ func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
 		m.Crashed = true
 	}
 	m.Run, m.Logged, m.PassedOn = me.Boot, r.Journal.IsOn(), ring.SlotSet{}
-	m.Behind, m.Sole = r.IsAwaiting(), len(staying) == 0 && r.isSole()
+	m.Behind, m.Sole = r.isBehind(), len(staying) == 0 && r.isSole()
 	for h := range ring.Slot(ring.Slots) {
 		s := &r.Table().Slots[h]
 		if !s.InSyncHas(me.Incarnation()) {

@@ -31,8 +31,8 @@ const (
 	// searchAfter is when a member without contact begins to ping all others. A new process takes as long
 	// to find them by gossip.
 	searchAfter = time.Second
-	// lostAfter is when a member that answers no pings leaves the side.
-	lostAfter = 1500 * time.Millisecond
+	// LostAfter is when a member that answers no pings leaves the side.
+	LostAfter = 1500 * time.Millisecond
 )
 
 // Pace returns by which factor a cluster stretches the time between pings. Their number grows with the square of its
@@ -103,7 +103,7 @@ func (s *Standing) Seeks(num member.Number, now int64, t *ring.Table, self ring.
 	if s.reachesMajority(now, t, self) {
 		limit += electionWait
 	}
-	return time.Duration(now-s.contact) > limit-lostAfter || t.Member(self.Num).Boot != self.Boot && time.Duration(now-s.started) > limit
+	return time.Duration(now-s.contact) > limit-LostAfter || t.Member(self.Num).Boot != self.Boot && time.Duration(now-s.started) > limit
 }
 
 // OnGrant takes a lease. It reports whether the member stops being alone.
@@ -220,7 +220,7 @@ func (s *Standing) isIgnored(now int64, self ring.Incarnation) bool {
 
 func (s *Standing) hasAnswered(now int64, x ring.Incarnation) bool {
 	at, ok := s.answered[x]
-	return ok && time.Duration(now-at) < s.pace*lostAfter
+	return ok && time.Duration(now-at) < s.pace*LostAfter
 }
 
 // isLast reports whether no other process can be serving out of this member's reach. One that has replaced a

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
@@ -39,10 +40,11 @@ type exchange struct {
 
 	scriptPaths []string // that the agent beside a FastCGI instance has named, and the request has passed
 
-	sought    string   // the name that serveFile has looked for
-	mayBeFile bool     // a member that may have the file has not replied
-	suspects  []string // names of the path that may be hidden files on another machine
-	withheld  error    // why the chosen instance does not get the request: see checkHiddenAt
+	sought      string      // the name that serveFile has looked for
+	mayBeFile   bool        // a member that may have the file has not replied
+	maybeHidden []string    // names of the path that may be hidden files on another machine
+	silent      []member.ID // that have not said whether they have those
+	withheld    error       // why the chosen instance does not get the request: see checkHiddenAt
 
 	client     affinity.Client
 	choose     affinity.Chooser
@@ -126,7 +128,22 @@ func (x *exchange) Choose(again forward.Instance, wait bool) forward.Instance {
 	if t := x.Peer.Pinned(x.rt.Service); t != nil {
 		x.choose.Pinned = x.rt.ByTarget(t)
 	}
-	i, _ := again.(*balance.Instance)
+	own, _ := again.(*balance.Instance)
+	x.withheld = nil
+	for i := x.admit(own, wait); i != nil; i = x.admit(nil, wait) {
+		if x.withheld = x.checkHiddenAt(i.Member); x.withheld == nil {
+			return i
+		}
+		i.Leave()
+		if own != nil || !errors.Is(x.withheld, errSilent) { // otherwise another member's instance can take the request
+			break
+		}
+	}
+	return nil
+}
+
+// admit counts the request at an instance: at i, or if that is nil, at one that was not tried yet.
+func (x *exchange) admit(i *balance.Instance, wait bool) *balance.Instance {
 	switch {
 	case i == nil:
 		if i = x.choose.Admit(); i == nil && x.choose.Full && wait {
@@ -135,13 +152,6 @@ func (x *exchange) Choose(again forward.Instance, wait bool) forward.Instance {
 	case !i.Admit():
 		x.choose.WaitFor = i
 		i = x.awaitRoom()
-	}
-	if i == nil {
-		return nil
-	}
-	if x.withheld = x.checkHiddenAt(i.Member); x.withheld != nil {
-		i.Leave()
-		return nil
 	}
 	return i
 }

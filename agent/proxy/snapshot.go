@@ -59,8 +59,8 @@ type routeState struct {
 	unreadable  throttle.Log // of warnings about files
 	loginFailed throttle.Log // of warnings that logins cannot be checked
 
-	holder   atomic.Pointer[member.ID] // that had the last file which this machine lacked
-	harmless recentNames               // about which the other members need not be asked again
+	holder atomic.Pointer[member.ID] // that had the last file which this machine lacked
+	looked recentNames               // about which the other members need not be asked again
 
 	// Proxy.mu guards these. Requests use the copies in routeEntry.
 	limit   route.RateLimit

@@ -40,18 +40,18 @@ func (x *exchange) hasFileRules() bool {
 // guardName applies the rules of what a name leads to, here or at another member.
 func (x *exchange) guardName(name string) verdict {
 	hidden, askOthers := x.hides(files.Place{Name: name, Real: name}), x.mayBeElsewhere(name)
-	switch {
-	case !askOthers && !x.hasFileRules():
+	if !askOthers && !x.hasFileRules() {
 		return proceed
-	case x.mayWait:
-	case askOthers, hidden, name != x.sought && !dentry.IsMissing(x.rt.Files.Root+name):
-		return wouldBlock
-	default:
+	}
+	if !x.mayWait { // an event loop decides only about a name that is known to lead to no file
+		if askOthers || hidden || name != x.sought && !dentry.IsMissing(x.rt.Files.Root+name) {
+			return wouldBlock
+		}
 		return proceed
 	}
 	if place, found := files.Locate(x.rt.Files.Root, name, x.rt.Files.Links); found {
 		if askOthers {
-			x.rt.state.harmless.add(name)
+			x.rt.state.looked.add(name)
 		}
 		return x.guardPlace(place)
 	}
@@ -61,7 +61,7 @@ func (x *exchange) guardName(name string) verdict {
 		}
 	}
 	if hidden || x.mayBeFile && len(x.rt.Files.Hide) > 0 { // a silent member may have a link of this name
-		x.suspects = append(x.suspects, name)
+		x.maybeHidden = append(x.maybeHidden, name)
 	}
 	return proceed
 }
@@ -72,14 +72,14 @@ func (x *exchange) mayBeElsewhere(name string) bool {
 	if x.p.peers == nil || !x.rt.hasService || name == x.sought || path.Ext(name) == "" {
 		return false
 	}
-	return files.IsRead(x.Request) && !x.rt.state.harmless.has(name)
+	return files.IsRead(x.Request) && !x.rt.state.looked.has(name)
 }
 
 // onlyOthersHaveTop reports whether this machine lacks the topmost part of a name that is hidden, and another has it.
 // An instance may run on another machine than its member, and one lookup of "/vendor" settles all pages below it.
 func (x *exchange) onlyOthersHaveTop(name string) bool {
 	name = x.rt.Files.Hide.Top(name)
-	if x.p.peers == nil || !x.rt.hasService || x.rt.state.harmless.has(name) {
+	if x.p.peers == nil || !x.rt.hasService || x.rt.state.looked.has(name) {
 		return false
 	}
 	if _, here := files.Locate(x.rt.Files.Root, name, nil); here {
@@ -88,7 +88,7 @@ func (x *exchange) onlyOthersHaveTop(name string) bool {
 	if slices.ContainsFunc(x.locateAt(x.otherHolders(nil), x.p.patience, name), func(r response[files.Part]) bool { return r.err == nil }) {
 		return true
 	}
-	x.rt.state.harmless.add(name)
+	x.rt.state.looked.add(name)
 	return false
 }
 
@@ -125,7 +125,7 @@ func (x *exchange) guardElsewhere(name string) verdict {
 		}
 	}
 	if !found && !x.mayBeFile {
-		x.rt.state.harmless.add(name)
+		x.rt.state.looked.add(name)
 	}
 	return proceed
 }
@@ -136,16 +136,20 @@ func (x *exchange) locateAt(members []member.ID, patience time.Duration, name st
 	return slices.Collect(askAll(&x.p.lookups, members, patience, func(m member.ID) (files.Part, error) { return peers.ReadFile(m, q) }))
 }
 
-// checkHiddenAt returns why an instance at a member must not get the request: one of the suspects is a hidden file on
-// that machine, or it does not say. With suspects it waits, and guardName has then left the event loop.
+// checkHiddenAt returns why an instance at a member must not get the request: a name in maybeHidden is a hidden file on
+// that machine, or it does not say. With such names it waits, and guardName has then left the event loop.
 func (x *exchange) checkHiddenAt(m member.ID) error {
-	if len(x.suspects) == 0 || x.p.peers == nil || x.p.peers.IsSelf(m) {
+	if len(x.maybeHidden) == 0 || x.p.peers == nil || x.p.peers.IsSelf(m) {
 		return nil
 	}
-	for _, name := range x.suspects {
+	if slices.Contains(x.silent, m) {
+		return errSilent
+	}
+	for _, name := range x.maybeHidden {
 		switch r := x.locateAt([]member.ID{m}, max(x.p.patience, longPatience), name)[0]; {
 		case lacks(r.err):
 		case r.err != nil:
+			x.silent = append(x.silent, m)
 			return errSilent
 		case r.value.Hidden, x.hides(r.value.Place(name)):
 			return files.ErrHidden

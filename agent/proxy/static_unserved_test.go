@@ -67,6 +67,11 @@ func TestFiles_aSilentMembersInstanceGetsNoNameThatMayBeHidden(t *testing.T) {
 	c.start(t, siteWith(t.TempDir(), hiding), []balance.Info{instanceOf(app, "m0")}).wantAll(t, map[string]string{
 		"/config.yml": "200 app", "/vendor/7": "200 app",
 	})
+	other := startApp(t, "other", echo("other"))
+	both := c.start(t, siteWith(t.TempDir(), hiding), []balance.Info{instanceOf(app, "m9"), instanceOf(other, "m0")})
+	for range 2 { // whichever instance comes first
+		both.wantAll(t, map[string]string{"/vendor/7": "200 other"})
+	}
 }
 
 // witnesses are other agents without files, which note who was asked.

@@ -37,7 +37,7 @@ func virtualIPFinding(self string, ip vip.State, reachesAll bool) verdict.Findin
 	if ip.Problem != nil {
 		f.Advice = ip.Problem.Error()
 	}
-	switch isLost := ip.IsUsedByStranger() || ip.Vacant && reachesAll; {
+	switch isLost := ip.IsUsedOutside() || ip.Vacant && reachesAll; {
 	case ip.Unreached:
 		f.Advice = "another agent announces it, so check the network and the secret between them"
 	case isLost && ip.Problem != nil:

@@ -31,8 +31,8 @@ const (
 	reachWindow   = time.Minute
 	// ndpSpacing is the least time between two advertisements of an IPv6 address (RFC 4861, 7.2.6).
 	ndpSpacing = time.Second
-	// strangerPause is the least time between probes that a machine outside the cluster answers (RFC 5227, 2.1.1).
-	strangerPause = time.Second
+	// outsiderPause is the least time between probes that a machine outside the cluster answers (RFC 5227, 2.1.1).
+	outsiderPause = time.Second
 	// claimPackets is what taking an address sends: a probe, and the first announcement.
 	claimPackets = link.Probes + 1
 	// rankDelay is how much longer a member waits for a free address than one of the next higher rank.
@@ -203,7 +203,7 @@ func (a *address) conflictPause() time.Duration {
 	case a.isOverheard(): // that agent yields to probes of a higher rank if they come more often than grace
 		return renewEvery
 	}
-	return strangerPause + rand.N(strangerPause-tick)
+	return outsiderPause + rand.N(outsiderPause-tick)
 }
 
 // isOverheard reports whether another agent has lately announced the address.

@@ -91,7 +91,7 @@ func TestAddressesShareOneBudget(t *testing.T) {
 			m, ports := runAlone(t, "10.0.0.%d", addresses)
 			time.Sleep(20 * time.Second)
 			for i, p := range ports {
-				if probes, _ := p.packets(); leastSpan(probes, 2) < time.Second || !m.States()[i].IsUsedByStranger() {
+				if probes, _ := p.packets(); leastSpan(probes, 2) < time.Second || !m.States()[i].IsUsedOutside() {
 					t.Errorf("%d addresses: probes come within %s after a conflict: %+v", addresses, leastSpan(probes, 2), m.States()[i])
 				}
 				p.inUse.Store(false)

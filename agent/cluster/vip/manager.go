@@ -150,8 +150,8 @@ type State struct {
 	Problem error
 }
 
-// IsUsedByStranger reports whether a machine answers for the address, and no agent announces it.
-func (s State) IsUsedByStranger() bool {
+// IsUsedOutside reports whether a machine answers for the address, and no agent announces it.
+func (s State) IsUsedOutside() bool {
 	var inUse *link.InUseError
 	return s.Vacant && errors.As(s.Problem, &inUse)
 }

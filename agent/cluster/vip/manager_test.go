@@ -459,7 +459,7 @@ func TestHolderBehindAFirewallIsNoStranger(t *testing.T) {
 			n.change(func() { apart.firewalled, apart.rank, apart.unserving = true, Alone, unserving })
 			for range 60 {
 				time.Sleep(time.Second)
-				if s := apart.States()[0]; s.Vacant || s.IsUsedByStranger() {
+				if s := apart.States()[0]; s.Vacant || s.IsUsedOutside() {
 					t.Fatalf("%+v", s)
 				}
 			}

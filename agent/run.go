@@ -93,6 +93,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	if err := a.await(ctx, lifecycle.Closing); err != nil {
 		return err
 	}
+	a.Cluster.AnnounceStop()
 	a.together.Enter(lifecycle.HandingOver)
 	if a.Sessions.SavesOnStop() {
 		a.Sessions.AnnounceSave()

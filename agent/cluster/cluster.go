@@ -86,6 +86,7 @@ type Cluster struct {
 
 	virtualIPs *vip.Manager
 	recovering atomic.Bool // by a request to this member
+	stopping   watch.Value[bool]
 }
 
 // New binds the gossip port and opens the Raft log. No other agent lists this one

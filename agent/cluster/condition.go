@@ -28,6 +28,9 @@ type Condition struct {
 	Zone string `json:",omitempty"`
 	// Disk says why the member cannot write to its data directory.
 	Disk string `json:",omitempty"`
+	// Stopping names the run of the member that has begun to stop, by member.Boot.String. The table
+	// says so only after its requests have ended.
+	Stopping string `json:",omitempty"`
 	// NoTCP and NoUDP list the runs of members that it cannot reach, by member.Boot.String.
 	NoTCP []string `json:",omitempty"`
 	NoUDP []string `json:",omitempty"`
@@ -73,6 +76,9 @@ func (r *Roster) setCondition(id member.ID, record []byte) (err error) {
 	return err
 }
 
+// AnnounceStop tells the other members that this agent has begun to stop.
+func (c *Cluster) AnnounceStop() { c.stopping.Set(true) }
+
 // monitor watches this member's disk and links, and publishes its Condition.
 type monitor struct {
 	*Cluster
@@ -82,7 +88,8 @@ type monitor struct {
 
 func (m *monitor) run(ctx context.Context) error {
 	for alone := false; ; {
-		if err := m.publish(); err != nil {
+		stopping, toggled := m.stopping.Watch()
+		if err := m.publish(stopping); err != nil {
 			return err
 		}
 		was := alone
@@ -92,6 +99,7 @@ func (m *monitor) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-toggled:
 		case <-time.After(beat.Next(conditionEvery)):
 		}
 	}
@@ -113,9 +121,12 @@ func (m *monitor) watchLinks(ctx context.Context) error {
 	}
 }
 
-func (m *monitor) publish() error {
+func (m *monitor) publish(stopping bool) error {
 	node := m.config.Get().Node
 	c := Condition{Zone: node.Zone}
+	if stopping {
+		c.Stopping = m.Boot.String()
+	}
 	if err := m.diskError(node.DataDir); err != nil {
 		c.Disk = err.Error()
 	}

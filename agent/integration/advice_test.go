@@ -3,6 +3,7 @@ package agent_test
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -184,5 +186,24 @@ func TestAdvice_countsTheRealLoss(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAdvice_noRestartWhileAStopWaitsForARequest(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, 1, func(cfg *config.Runtime) { cfg.Proxy.Timeouts.Drain = time.Hour })
+	stopping, other, sh := s.agents[0], s.agents[1], s.shops[0]
+	s.await(t, "a restart is allowed", func() bool { return len(other.Status.Unready()) == 0 })
+	defer close(sh.hold)
+	go func() {
+		if resp, err := http.Get("http://" + proxyOf(stopping) + "/later"); err == nil {
+			_ = resp.Body.Close()
+		}
+	}()
+	<-sh.held
+	go func() { _ = stopping.Close(t.Context()) }() // the end of the test cuts it short
+	s.await(t, "the other agent knows of the stop", func() bool { return slices.Contains(other.Status.Unready(), "m1 is stopping") })
+	if state := other.Sessions.View().Table.ByID(stopping.Cluster.Self).State; state != ring.Up {
+		t.Errorf("the stop has not waited for the request: m1 is %s", state)
 	}
 }

@@ -31,7 +31,7 @@ func (s *Status) Verdict() verdict.Verdict {
 		if said := c.Roster.Condition(m.ID); m.IsPresent() {
 			f.Present = append(f.Present, verdict.Member{
 				ID: m.ID, Boot: m.Boot, Name: m.Name, TCP: m.RPC().String(), UDP: m.Gossip().String(),
-				Zone: said.Zone, Disk: said.Disk, NoTCP: said.NoTCP, NoUDP: said.NoUDP,
+				Zone: said.Zone, Disk: said.Disk, NoTCP: said.NoTCP, NoUDP: said.NoUDP, Stopping: said.Stopping == m.Boot.String(),
 			})
 		}
 	}

@@ -89,6 +89,10 @@ func TestRecorder_listsEvents(t *testing.T) {
 			"critical web3 stopped responding",
 			"map[web3:does not respond]",
 		},
+		"a member waits for its requests before it stops": {
+			func(s *State) { s.Verdict = verdict.Verdict{{Check: verdict.Copies, Text: "web3 is stopping"}} },
+			"warning: web3 is stopping. ", "", "",
+		},
 		"there is no leader": {
 			func(s *State) {
 				s.Ring.Leader, s.member("web2").Status = "", "failed"

@@ -269,7 +269,7 @@ func headline(s *State, left time.Duration) api.Summary {
 		}
 	}
 	if worst.Check == verdict.Copies {
-		return api.Summary{Level: warning, Headline: "Sessions are being copied", Detail: s.capital(worst.Text) + "."}
+		return s.announce(worst, warning)
 	}
 	busy := fmt.Sprintf("%s, %s per second.", count(alive, "machine"), count(int(rate+0.5), "request"))
 	if alive < 2 {

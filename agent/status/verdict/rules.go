@@ -51,6 +51,8 @@ type Member struct {
 	Disk string
 	// NoTCP and NoUDP list the runs that it cannot reach, by member.Boot.String.
 	NoTCP, NoUDP []string
+	// Stopping means that it has begun to stop, which the table may not say yet.
+	Stopping bool
 }
 
 func (f Facts) present(id member.ID) (Member, bool) {
@@ -208,6 +210,8 @@ func (f Facts) copies() (out []Finding) {
 			return []Finding{{Check: Copies, Text: "this agent is not up in the ring yet"}} // its table may be outdated
 		case m != nil && m.Boot == p.Boot && (m.State == ring.Stopping || m.State == ring.Leaving):
 			add("%s is %s", p.Name, m.State)
+		case p.Stopping && p.ID != f.Self: // Own says it of this agent
+			add("%s is stopping", p.Name)
 		case !isUp:
 			add("%s is alive, and not up in the ring yet", p.Name)
 		case p.Zone != "" && p.Zone != m.Zone:

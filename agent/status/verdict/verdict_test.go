@@ -59,6 +59,7 @@ func TestEvaluate_namesTheCauseFirst(t *testing.T) {
 		"rondel operator raft recover web2 web3 web4": func(f *Facts) { f.HasLeader, f.Present = false, f.Present[:1] },
 		"nobody has taken over from web4":             func(f *Facts) { f.Present = f.Present[:3] },
 		"web4 is stopping":                            func(f *Facts) { f.Table.Members[3].State = ring.Stopping },
+		"web2 is stopping":                            func(f *Facts) { f.Present[1].Stopping = true },
 		"knows no leader":                             func(f *Facts) { f.Table = &ring.Table{} },
 		"not spread over the zones":                   func(f *Facts) { f.Table.Members[3].Zone = "b" },
 	} {

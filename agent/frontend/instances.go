@@ -88,10 +88,11 @@ func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member
 		drains := drainsWithMember(instances, draining)
 		noneHealthy := !slices.ContainsFunc(instances, func(i catalog.Instance) bool { return i.Health != catalog.Critical && !i.Moved && !barred(i.Member) })
 		for _, i := range instances {
+			takenOut := i.Maintenance || i.Moved
 			list = append(list, balance.Info{
 				Service: i.Name, ID: i.ID, Member: i.Member, Name: i.MemberName, Addr: i.Addr(), Tunnel: f.needsTunnel(i), Weight: i.Weight, Backup: i.Backup,
 				Protocol: i.Protocol, SendProxy: i.SendProxy, MaxConnections: i.MaxConnections, SlowStart: i.SlowStart,
-				Health: proxyHealth(i), Maintenance: i.Maintenance || i.Moved || barred(i.Member), Draining: i.Draining || drains(i),
+				Health: proxyHealth(i), Maintenance: takenOut || barred(i.Member), NoSessions: !takenOut && barred(i.Member), Draining: i.Draining || drains(i),
 				LastResort: noneHealthy && i.FailsOnlyProbes(),
 				Local:      i.Member == f.self, NamedElsewhere: i.Member != f.self && !i.ByAPI,
 				Dead: failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),

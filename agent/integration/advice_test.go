@@ -207,3 +207,15 @@ func TestAdvice_noRestartWhileAStopWaitsForARequest(t *testing.T) {
 		t.Errorf("the stop has not waited for the request: m1 is %s", state)
 	}
 }
+
+func TestAdvice_visitorsLearnThatSessionsAreUnavailable(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, 1)
+	a := s.agents[0]
+	a.Frontend.SetServing(false)
+	var r reply
+	s.await(t, "requests fail", func() bool { r, _ = s.ask(t, a, "/", ""); return r.status == 503 })
+	if strings.TrimSpace(r.body) != "sessions are not available at the moment" {
+		t.Errorf("the reason is %q", r.body)
+	}
+}

@@ -125,6 +125,8 @@ func why(all []*Instance) string {
 	var zero, draining, maintenance int
 	for _, i := range all {
 		switch {
+		case i.NoSessions:
+			return "sessions are not available at the moment"
 		case i.Maintenance:
 			maintenance++
 		case i.Health == Critical:

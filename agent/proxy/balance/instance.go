@@ -41,6 +41,7 @@ type Info struct {
 	Health      Health
 	LastResort  bool    // it is Critical like all of its service, and is tried all the same
 	Maintenance bool    // no traffic at all
+	NoSessions  bool    // Maintenance is set only because this agent cannot serve sessions
 	Draining    bool    // no new clients
 	Local       bool    // on this agent's machine
 	Dead        bool    // its member has failed

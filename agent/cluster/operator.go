@@ -26,6 +26,12 @@ func (r Ring) Watch() (uint64, <-chan struct{}) {
 // Table implements httpapi.Ring.
 func (r Ring) Table() *ring.Table { return r.Sessions.View().Table }
 
+// IsCurrent implements httpapi.Ring.
+func (r Ring) IsCurrent() bool {
+	v := r.Sessions.View()
+	return v.Table.Names(v.Self)
+}
+
 // Leader implements httpapi.Ring.
 func (r Ring) Leader() string { return r.leaderName() }
 

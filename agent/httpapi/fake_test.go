@@ -616,3 +616,5 @@ func (fakeDoctor) Examine(context.Context) (api.Diagnosis, error) {
 }
 
 func (fakeDoctor) Profiles() map[string][]byte { return map[string][]byte{"heap": {1}} }
+
+func (f fakeRing) IsCurrent() bool { return true }

@@ -68,6 +68,8 @@ type Ring interface {
 	Watcher
 	// Table returns the present table, never nil, to be read only.
 	Table() *ring.Table
+	// IsCurrent reports whether the table names this run of the agent. Until then, tables are from before its start.
+	IsCurrent() bool
 	// Leader returns the leader's name, "" when there is none.
 	Leader() string
 	// Missing returns the members whose copies of sessions are missing, sorted by name.

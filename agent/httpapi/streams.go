@@ -155,9 +155,10 @@ func observePace(members int) time.Duration {
 func (s *Server) recordState() overview.State {
 	s.recording.Lock() // states are recorded in the order in which they were read
 	defer s.recording.Unlock()
+	isCurrent := s.o.Ring.IsCurrent() // first, since the table may become current meanwhile
 	state := overview.State{
 		Members: s.members(), Ring: s.ringInfo(), Services: s.services(), Entries: s.o.Config.Entries(""), Warnings: s.o.Process.Warnings(),
-		Verdict: s.o.Process.Verdict(),
+		Verdict: s.o.Process.Verdict(), CatchesUp: !isCurrent,
 	}
 	s.overview.Observe(time.Now(), state)
 	return state

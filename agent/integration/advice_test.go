@@ -219,3 +219,45 @@ func TestAdvice_visitorsLearnThatSessionsAreUnavailable(t *testing.T) {
 		t.Errorf("the reason is %q", r.body)
 	}
 }
+
+// returnWithoutTheLast stops three agents in turn, and starts two of them. It returns the first.
+func returnWithoutTheLast(t *testing.T) *agenttest.Member {
+	t.Helper()
+	c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()))
+	logins{}.add(t, c.Members()...)
+	for _, name := range c.Names() {
+		c.Stop(name)
+		time.Sleep(3 * time.Second)
+	}
+	m := c.Restart("m1", true)
+	time.Sleep(2 * time.Second)
+	c.Restart("m2", true)
+	return m
+}
+
+func overviewAt(t *testing.T, m *agenttest.Member) (o api.Overview) {
+	t.Helper()
+	if err := json.Unmarshal(ok(t, "overview", m.Get("/v1/status/overview")).Raw, &o); err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+func TestOverview_listsNothingFromBeforeTheStart(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		m := returnWithoutTheLast(t)
+		for range 200 { // each request records a state
+			time.Sleep(50 * time.Millisecond)
+			overviewAt(t, m)
+		}
+		o := overviewAt(t, m)
+		if !slices.Equal(o.Summary.Failed, []string{"m3"}) {
+			t.Errorf("%+v", o.Summary)
+		}
+		for _, e := range o.Events {
+			if e.Kind == "ring" || strings.Contains(e.Text, "stopped responding") {
+				t.Errorf("%+v", e)
+			}
+		}
+	})
+}

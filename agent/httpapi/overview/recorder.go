@@ -26,6 +26,8 @@ type State struct {
 	Entries  []api.ConfigEntry
 	Warnings []string
 	Verdict  verdict.Verdict
+	// CatchesUp means that the table is from before this agent's start.
+	CatchesUp bool
 }
 
 // recorded is an event, and the number of the change that made it what it is.

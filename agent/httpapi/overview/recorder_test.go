@@ -93,6 +93,12 @@ func TestRecorder_listsEvents(t *testing.T) {
 			func(s *State) { s.Verdict = verdict.Verdict{{Check: verdict.Copies, Text: "web3 is stopping"}} },
 			"warning: web3 is stopping. ", "", "",
 		},
+		"slots return to their home": {
+			func(s *State) { s.Ring.Members[0].Owned, s.Ring.Members[2].Owned = 400, 200 },
+			"passing: All 15,000 sessions have all their copies. 3 machines, 1,237 requests per second.",
+			"passing Sessions moved from web3 to web1",
+			"",
+		},
 		"there is no leader": {
 			func(s *State) {
 				s.Ring.Leader, s.member("web2").Status = "", "failed"

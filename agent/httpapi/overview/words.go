@@ -27,10 +27,11 @@ type event struct {
 
 // eventsBetween returns what has changed between two states.
 func eventsBetween(old, now *State) (out []event) {
-	out = memberEvents(old, now)
-	out = append(out, ringEvents(&old.Ring, &now.Ring)...)
-	out = slices.Concat(out, virtualIPEvents(old, now), serviceEvents(old, now), errorEvents(old, now))
-	return append(out, entryEvents(old.Entries, now.Entries)...)
+	out = slices.Concat(virtualIPEvents(old, now), serviceEvents(old, now), errorEvents(old, now))
+	if old.CatchesUp { // what the next table changes may have happened long ago
+		return out
+	}
+	return slices.Concat(memberEvents(old, now), ringEvents(&old.Ring, &now.Ring), out, entryEvents(old.Entries, now.Entries))
 }
 
 func memberEvents(old, now *State) (out []event) {
@@ -47,7 +48,7 @@ func memberEvents(old, now *State) (out []event) {
 		switch {
 		case !known && m.Status == "alive":
 			say(passing, "%s has joined", m.Name)
-		case was.Status == m.Status:
+		case !known, was.Status == m.Status: // one that this agent has never seen alive has not stopped just now
 		case m.Status == "failed":
 			say(critical, "%s stopped responding", m.Name)
 		case m.Status == "stopped" && was.Status != "failed":
@@ -80,27 +81,31 @@ func memberEvents(old, now *State) (out []event) {
 	return out
 }
 
-// ringEvents says which members took over slots, and from which. Slots move one after
-// another, so such an event is often updated.
+// ringEvents says between which members slots have moved. Only those of a member that is down or stops are
+// "taken over". Slots move one after another, so such an event is often updated.
 func ringEvents(old, now *api.RingInfo) (out []event) {
 	before := map[string]api.RingMember{}
 	for _, m := range old.Members {
 		before[m.Name] = m
 	}
-	var gave, got []string
+	var lost, gave, got []string
 	for _, m := range now.Members {
 		was, known := before[m.Name]
 		switch {
+		case known && m.Owned < was.Owned && (m.State == "down" || m.State == "stopping"):
+			lost = append(lost, m.Name)
 		case known && m.Owned < was.Owned:
 			gave = append(gave, m.Name)
 		case known && m.Owned > was.Owned:
 			got = append(got, m.Name)
 		}
 	}
-	if len(gave) > 0 && len(got) > 0 {
-		e := event{kind: "ring", level: passing, text: fmt.Sprintf("%s took over sessions of %s", verdict.List(got), verdict.List(gave))}
-		e.replaces = e.text
-		out = append(out, e)
+	if len(lost)+len(gave) > 0 && len(got) > 0 {
+		text := fmt.Sprintf("Sessions moved from %s to %s", verdict.List(gave), verdict.List(got))
+		if len(lost) > 0 {
+			text = fmt.Sprintf("%s took over sessions of %s", verdict.List(got), verdict.List(lost))
+		}
+		out = append(out, event{kind: "ring", level: passing, text: text, replaces: text})
 	}
 	missing := func(r *api.RingInfo) string {
 		var members []string

@@ -41,7 +41,7 @@ func (r Ring) Lineage(ctx context.Context) (string, error) {
 }
 
 // Rebalance gives every member its share of slots now, including slots in use. It
-// returns when the cluster has agreed; Moving of [RingInfo] shows the progress.
+// returns when the cluster has agreed; Moving and Stalled of [RingInfo] show the progress.
 func (r Ring) Rebalance(ctx context.Context) (*MoveResult, error) {
 	return fetch[MoveResult](ctx, r.c, call{method: http.MethodPut, path: "/v1/ring/rebalance", slow: true})
 }

@@ -273,9 +273,10 @@ type InstanceBalance struct {
 // RingInfo describes the ring.
 type RingInfo struct {
 	Epoch   uint64       `json:"Epoch"`
-	Leader  string       `json:"Leader"` // a member's name; "" without a leader
-	Moving  int          `json:"Moving"` // slots that are moving to another member
-	Short   int          `json:"Short"`  // slots without all copies
+	Leader  string       `json:"Leader"`            // a member's name; "" without a leader
+	Moving  int          `json:"Moving"`            // slots that are moving to another member
+	Stalled int          `json:"Stalled,omitempty"` // slots that cannot move, because all their replicas are down
+	Short   int          `json:"Short"`             // slots without all copies
 	Members []RingMember `json:"Members"`
 
 	Missing []MissingCopies `json:"Missing"` // by member; empty while every session has all its copies

@@ -117,3 +117,9 @@ func advice(absent []string, command string) string {
 	}
 	return fmt.Sprintf(": start %s or, if that is impossible, run %s", strings.Join(absent, ", "), command)
 }
+
+// CutAdvice splits a text of Awaited into what is wrong and what to do, which may be "".
+func CutAdvice(why string) (problem, todo string) {
+	problem, _, _ = strings.Cut(why, ": start ")
+	return problem, strings.TrimPrefix(why[len(problem):], ": ")
+}

@@ -48,7 +48,7 @@ func countSlots(t *ring.Table) api.RingInfo {
 	slots, owned, copies := make(map[member.Number]int), make(map[member.Number]int), make(map[member.Number]int)
 	type pair struct{ of, at member.Number }
 	serves, holds := make(map[pair]int), make(map[pair]int)
-	moving, short := 0, 0
+	moving, stalled, short := 0, 0, 0
 	for h := range ring.Slot(ring.Slots) {
 		state := &t.Slots[h]
 		slots[state.Home]++
@@ -60,7 +60,9 @@ func countSlots(t *ring.Table) api.RingInfo {
 				holds[pair{in.Num, state.Home}]++
 			}
 		}
-		if want := t.Want(h); len(want) > 0 && want[0] != state.Owner {
+		if t.Stalled(h) {
+			stalled++
+		} else if want := t.Want(h); len(want) > 0 && want[0] != state.Owner {
 			moving++
 		}
 		if t.Short(h) {
@@ -76,7 +78,7 @@ func countSlots(t *ring.Table) api.RingInfo {
 		}
 		return out
 	}
-	out := api.RingInfo{Epoch: uint64(t.Epoch), Moving: moving, Short: short, Members: []api.RingMember{}}
+	out := api.RingInfo{Epoch: uint64(t.Epoch), Moving: moving, Stalled: stalled, Short: short, Members: []api.RingMember{}}
 	for i, num := range t.Order {
 		m := t.Member(num)
 		if m == nil {

@@ -261,3 +261,17 @@ func TestOverview_listsNothingFromBeforeTheStart(t *testing.T) {
 		}
 	})
 }
+
+func TestOverview_ofSlotsThatOnlyAnAbsentMemberHas(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		m := returnWithoutTheLast(t)
+		time.Sleep(70 * time.Second)
+		if r := m.Ring(); r.Moving != 0 || r.Stalled != ring.Slots {
+			t.Errorf("%d slots move, and %d are stalled", r.Moving, r.Stalled)
+		}
+		// The headline is shown with its duration, which must not seem to be that of the loss.
+		if s := overviewAt(t, m).Summary; !strings.HasSuffix(s.Headline, "only on members that are down") || !strings.HasPrefix(s.Detail, "Start m3 or") {
+			t.Errorf("%+v", s)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package status
 import (
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/cluster"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/status/verdict"
@@ -44,18 +45,20 @@ func (s *Status) Unready() []string { return s.Verdict().Reasons() }
 
 // ownFindings returns what the parts of this agent report.
 func (s *Status) ownFindings() (out []verdict.Finding) {
-	add := func(check verdict.Check, problems ...string) {
-		for _, text := range problems {
-			if text != "" && !slices.ContainsFunc(out, func(f verdict.Finding) bool { return f.Text == text }) {
-				out = append(out, verdict.Finding{Check: check, Text: text})
-			}
+	add := func(found verdict.Finding) {
+		if found.Text != "" && !slices.ContainsFunc(out, func(f verdict.Finding) bool { return f.String() == found.String() }) {
+			out = append(out, found)
 		}
 	}
 	backend := s.backendProblem()
-	add(verdict.Serving, s.unserving(backend)...)
-	add(verdict.Members, s.Cluster.Awaited())
+	for _, why := range s.unserving(backend) {
+		add(verdict.Finding{Check: verdict.Serving, Text: why})
+	}
+	awaited, advice := cluster.CutAdvice(s.Cluster.Awaited())
+	add(verdict.Finding{Check: verdict.Members, Text: awaited, Advice: advice})
 	if s.Sessions.View().Self.Num != 0 { // else the settings may be outdated
-		add(verdict.Storage, s.Sessions.DiskProblem(), backend)
+		add(verdict.Finding{Check: verdict.Storage, Text: s.Sessions.DiskProblem()})
+		add(verdict.Finding{Check: verdict.Storage, Text: backend})
 	}
 	return out
 }

@@ -103,8 +103,10 @@ func (m *mover) follow(ctx context.Context, client *api.Client, agreed string) e
 	}
 	w := handover.Watcher{Client: client, Err: m.Err}
 	_, err := w.Until(ctx,
-		func(info *api.RingInfo) string { return fmt.Sprintf("slots still moving: %d", info.Moving) },
-		func(info *api.RingInfo) (bool, error) { return info.Moving == 0, nil })
+		func(info *api.RingInfo) string {
+			return fmt.Sprintf("slots still moving: %d", info.Moving+info.Stalled)
+		},
+		func(info *api.RingInfo) (bool, error) { return info.Moving+info.Stalled == 0, nil })
 	if errors.Is(err, context.Canceled) {
 		return errors.New("interrupted; the sessions continue to move, `rondel ring` shows the progress")
 	}

@@ -200,7 +200,7 @@ func fold(text string, width int) (lines []string) {
 func (c *Command) write(w io.Writer, v *view, width, height int) error {
 	headline := v.Summary.Headline
 	if !v.Summary.Since.IsZero() {
-		headline += fmt.Sprintf(" (for %s)", time.Since(v.Summary.Since).Round(time.Second))
+		headline += fmt.Sprintf(" (for %s now)", time.Since(v.Summary.Since).Round(time.Second))
 	}
 	var summary []string
 	for _, text := range append([]string{headline + ".", v.Summary.Detail}, v.Summary.Warnings...) {

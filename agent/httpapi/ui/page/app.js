@@ -18,12 +18,12 @@ function Events({ last = 200 }) {
 
 function Summary() {
   const { Headline, Since, Detail } = cluster.summary;
-  return html`<h1 class="summary" role="status">${withCode(Headline)}${Since && html` <${Ago} since=${Since} text=${t => `(for ${t})`}/>`}. <span class="quiet">${withCode(Detail)}</span></h1>`;
+  return html`<h1 class="summary" role="status">${withCode(Headline)}${Since && html` <${Ago} since=${Since} text=${t => `(for ${t} now)`}/>`}. <span class="quiet">${withCode(Detail)}</span></h1>`;
 }
 
 function Warnings() {
   const all = cluster.summary.Warnings;
-  return all && html`<ul class="warnings" aria-label="Warnings">${all.map(text => html`<li>${text}</li>`)}</ul>`;
+  return all && html`<ul class="warnings" aria-label="Warnings">${all.map(text => html`<li>${withCode(text)}</li>`)}</ul>`;
 }
 
 function Overview() {

@@ -27,8 +27,9 @@ function pieces(counts, from, to) {
 
 // moving says how many slots still have to move.
 export async function moving() {
-  const { Moving } = await get('/v1/ring');
-  return { left: Moving, text: `${plural(Moving, 'slot')} still ${Moving === 1 ? 'has' : 'have'} to move.` };
+  const { Moving, Stalled = 0 } = await get('/v1/ring');
+  const left = Moving + Stalled;
+  return { left, text: `${plural(left, 'slot')} still ${left === 1 ? 'has' : 'have'} to move.` };
 }
 
 export function Ring() {

@@ -206,6 +206,20 @@ test('a member that the headline calls failed is healthy nowhere', async () => {
   await page.close();
 });
 
+test('commands in warnings are shown as code', async () => {
+  const page = await browser.newPage();
+  await page.route('**/v1/event/stream', route => route.fulfill({ contentType: 'text/event-stream', body: '' }));
+  await page.route('**/v1/status/overview', async route => {
+    const overview = await (await route.fetch()).json();
+    overview.Summary.Warnings = ['Run `rondel health`.'];
+    await route.fulfill({ json: overview });
+  });
+  await page.goto(`http://${agents[0].http}/ui/`);
+  assert.equal(await page.locator('.warnings code').textContent(wait), 'rondel health');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await page.close();
+});
+
 test('if its agent dies, the page goes on with another one', async () => {
   const page = await open(agents[0]);
   cluster.stdin.write('kill m1\n');

@@ -10,7 +10,12 @@ import (
 
 // SetServing says whether this agent serves sessions. While it does not, the proxy sends requests only to
 // the instances of other members.
-func (f *Frontend) SetServing(yes bool) { f.serving.Set(yes) }
+func (f *Frontend) SetServing(yes bool) {
+	f.serving.Set(yes)
+	if yes { // the errors of the time without sessions say nothing about the site any more
+		f.forgetOutcomes()
+	}
+}
 
 // awaitTable keeps the ports closed while this agent has no table, so that a load balancer's TCP check
 // fails. A port of the service manager cannot be closed: its clients get 503.

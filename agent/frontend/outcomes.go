@@ -43,6 +43,14 @@ func (f *Frontend) SampleOutcomes() []outcomes.Row {
 	return f.window.Publish(f.self, f.catalog.Snapshot().Outcomes())
 }
 
+// forgetOutcomes drops the responses so far.
+func (f *Frontend) forgetOutcomes() {
+	f.SampleOutcomes() // or those since the last sample would count with the next
+	f.window.mu.Lock()
+	defer f.window.mu.Unlock()
+	f.window.Clear()
+}
+
 // Fault is a subject whose users get too many errors, in words.
 type Fault struct {
 	outcomes.Fault
@@ -70,7 +78,7 @@ func (f *Frontend) Faults() (out []Fault) {
 		if found.Rejected {
 			fault.What = fmt.Sprintf("answers %d %% of its requests with a 4xx status", rounded(found.Percent()))
 		} else if found.IsDown() {
-			fault.What = "is down: it " + fault.What
+			fault.What = fmt.Sprintf("is down: it has failed %d %% of its requests in the last %d s", rounded(found.Percent()), outcomes.Steps)
 		}
 		out = append(out, fault)
 	}

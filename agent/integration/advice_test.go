@@ -275,3 +275,18 @@ func TestOverview_ofSlotsThatOnlyAnAbsentMemberHas(t *testing.T) {
 		}
 	})
 }
+
+func TestAdvice_errorsEndWhenTheAgentServesAgain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, 1)
+	a := s.agents[0]
+	a.Frontend.SetServing(false)
+	s.await(t, "users get errors", func() bool { s.ask(t, a, "/", ""); return len(a.Status.Verdict().Errors()) > 0 })
+	a.Frontend.SetServing(true)
+	for _, row := range a.Frontend.SampleOutcomes() {
+		if row.Failed >= 5 { // as many as make a fault; the last response may be counted late
+			t.Errorf("%+v", row)
+		}
+	}
+	s.await(t, "users get no errors", func() bool { return len(a.Status.Verdict().Errors()) == 0 })
+}

@@ -71,17 +71,19 @@ func TestJudge_namesTheSmallestCause(t *testing.T) {
 		status func(proxy, instance, second int) int
 		want   string
 	}{
-		"all is well":          {func(_, _, _ int) int { return 200 }, ""},
-		"one instance":         {func(_, i, _ int) int { return when(i == 1, 500) }, "shop@m1"},
-		"a tenth of one":       {func(_, i, _ int) int { return when(i == 1 && random.IntN(10) == 0, 500) }, "shop@m1"},
-		"two instances":        {func(_, i, _ int) int { return when(i < 2, 500) }, "shop@m0, shop@m1"},
-		"one lacks its files":  {func(_, i, _ int) int { return when(i == 2, 404) }, "shop@m2 4xx"},
-		"scanners":             {func(_, _, _ int) int { return when(random.IntN(3) > 0, 404) }, ""},
-		"one proxy":            {func(p, _, _ int) int { return when(p == 3, 0) }, "@m3"},
-		"a third of all":       {func(_, _, _ int) int { return when(random.IntN(3) == 0, 500) }, "shop@"},
-		"all instances":        {func(_, _, _ int) int { return 502 }, "@ down, shop@ down"},
-		"no instance is there": {func(_, _, _ int) int { return 0 }, "@ down"},
-		"it has recovered":     {func(_, i, second int) int { return when(i == 1 && second < 5, 500) }, ""},
+		"all is well":             {func(_, _, _ int) int { return 200 }, ""},
+		"one instance":            {func(_, i, _ int) int { return when(i == 1, 500) }, "shop@m1"},
+		"a tenth of one":          {func(_, i, _ int) int { return when(i == 1 && random.IntN(10) == 0, 500) }, "shop@m1"},
+		"two instances":           {func(_, i, _ int) int { return when(i < 2, 500) }, "shop@m0, shop@m1"},
+		"one lacks its files":     {func(_, i, _ int) int { return when(i == 2, 404) }, "shop@m2 4xx"},
+		"scanners":                {func(_, _, _ int) int { return when(random.IntN(3) > 0, 404) }, ""},
+		"one proxy":               {func(p, _, _ int) int { return when(p == 3, 0) }, "@m3"},
+		"a third of all":          {func(_, _, _ int) int { return when(random.IntN(3) == 0, 500) }, "shop@"},
+		"all instances":           {func(_, _, _ int) int { return 502 }, "@ down, shop@ down"},
+		"no instance is there":    {func(_, _, _ int) int { return 0 }, "@ down"},
+		"all have just recovered": {func(_, _, second int) int { return when(second < Steps+6, 502) }, ""},
+		"instances are just back": {func(_, _, second int) int { return when(second < Steps+6, 0) }, ""},
+		"it has recovered":        {func(_, i, second int) int { return when(i == 1 && second < 5, 500) }, ""},
 	} {
 		if got, _ := run(4, 5, Steps+7, c.status); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

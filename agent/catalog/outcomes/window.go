@@ -36,14 +36,38 @@ func (w *Window) Add(totals []Row) {
 	w.steps[w.next], w.next = step, (w.next+1)%Steps
 }
 
-// Recent returns the counts in the window, also those of each service.
+// Clear empties the window.
+func (w *Window) Clear() { w.steps = [Steps][]Row{} }
+
+// Recent returns the counts in the window.
 func (w *Window) Recent() map[Subject]Counts {
 	sums := map[Subject]Counts{}
 	for _, step := range w.steps {
 		for _, r := range step {
-			if sums[r.Subject] = sums[r.Subject].Plus(r.Counts); r.Instance != "" {
-				sums[r.whole()] = sums[r.whole()].Plus(r.Counts)
+			sums[r.Subject] = sums[r.Subject].Plus(r.Counts)
+		}
+	}
+	return sums
+}
+
+// current returns the counts that describe the present, also those of each service. A subject has recovered if more
+// requests have passed since its last failure than chance explains. Then only those count.
+func (w *Window) current() map[Subject]Counts {
+	sinceFailure := map[Subject]Counts{}
+	for i := range Steps {
+		for _, r := range w.steps[(w.next+i)%Steps] { // the oldest first
+			if sinceFailure[r.Subject] = sinceFailure[r.Subject].Plus(r.Counts); r.Failed > 0 {
+				delete(sinceFailure, r.Subject)
 			}
+		}
+	}
+	sums := map[Subject]Counts{}
+	for s, c := range w.Recent() {
+		if passed := sinceFailure[s]; passed.Requests >= leastBad && c.Minus(passed).Failures().Exceeds(passed.Failures()) {
+			c = passed
+		}
+		if sums[s] = sums[s].Plus(c); s.Instance != "" {
+			sums[s.whole()] = sums[s.whole()].Plus(c)
 		}
 	}
 	return sums
@@ -57,7 +81,7 @@ func (r Row) looksBad() bool {
 // Publish returns the rows that the other members need. others is what they have published: a share would seem
 // too high if only the proxies with errors counted.
 func (w *Window) Publish(self member.ID, others []Row) (rows []Row) {
-	recent, asked := w.Recent(), map[Subject]bool{}
+	recent, asked := w.current(), map[Subject]bool{}
 	for _, r := range others {
 		if r.looksBad() {
 			asked[r.Subject], asked[r.whole()] = true, true

@@ -131,6 +131,23 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 	}
 }
 
+// checkSkippedLogins warns of a skip_from that may let everybody in.
+func checkSkippedLogins(l *loader, routes []route.Route, trusted []netip.Prefix) {
+	check := func(name string, networks []netip.Prefix) {
+		for _, n := range networks {
+			if n.Bits() == 0 {
+				l.warn(name, n, "covers every address, so nobody needs a login")
+			} else if i := slices.IndexFunc(trusted, n.Overlaps); i >= 0 {
+				l.warn(name, n, fmt.Sprintf("overlaps %s of proxy.trusted_proxies: what a proxy there forwards without X-Forwarded-For needs no login", trusted[i]))
+			}
+		}
+	}
+	for _, r := range routes {
+		check("route."+r.Name+".basic_auth.skip_from", r.BasicAuth.SkipFrom)
+		check("route."+r.Name+".forward_auth.skip_from", r.ForwardAuth.SkipFrom)
+	}
+}
+
 // passwordProblem says why some users of an htpasswd file cannot log in, or returns "".
 func passwordProblem(file string) string {
 	users, err := login.ReadUsers(file)

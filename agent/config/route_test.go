@@ -92,3 +92,19 @@ func TestRoute_withFilesNeedsOnlyAServiceThatIsMeant(t *testing.T) {
 		}
 	}
 }
+
+func TestRoute_warnsOfASkipFromThatLetsEverybodyIn(t *testing.T) {
+	t.Parallel()
+	for network, want := range map[string]string{
+		"0.0.0.0/0": "covers every address", "::/0": "covers every address",
+		"10.0.0.0/8": "overlaps 10.1.0.0/16", "10.1.2.3": "overlaps 10.1.0.0/16", "10.2.0.0/16": "",
+	} {
+		for _, login := range []string{"basic_auth {\nfile = \"/htpasswd\"", "forward_auth {\nurl = \"http://127.0.0.1:4180\""} {
+			text := fmt.Sprintf("proxy { trusted_proxies = [\"10.1.0.0/16\"] }\nroute \"a\" {\n%s\nskip_from = [%q]\n}\n}", login, network)
+			got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings.Error()
+			if !strings.Contains(got, want) || strings.Contains(got, "skip_from") != (want != "") {
+				t.Errorf("%s: %s, want %q", text, got, want)
+			}
+		}
+	}
+}

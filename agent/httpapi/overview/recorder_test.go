@@ -274,3 +274,14 @@ func TestShortage_left(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 }
+
+func TestErrorEvents_pagesReturnOnlyAtAnAgentThatServes(t *testing.T) {
+	t.Parallel()
+	failing := &State{Verdict: verdict.Verdict{{Check: verdict.Requests, Text: "the site is down"}}}
+	if got := errorEvents(failing, &State{}); len(got) != 1 || got[0].text != "Users get their pages again" {
+		t.Errorf("it serves: %+v", got)
+	}
+	if got := errorEvents(failing, &State{Verdict: verdict.Verdict{{Check: verdict.Serving, Text: "it waits"}}}); len(got) != 0 {
+		t.Errorf("it waits: %+v", got)
+	}
+}

@@ -31,7 +31,8 @@ func errorEvents(old, now *State) (out []event) {
 			out = append(out, event{kind: "requests", level: either(f.Down, critical, warning), text: now.capital(f.Text)})
 		}
 	}
-	if !old.Verdict.Passes(verdict.Requests) && now.Verdict.Passes(verdict.Requests) {
+	// At an agent that does not serve, errors end only because nobody asks.
+	if !old.Verdict.Passes(verdict.Requests) && now.Verdict.Passes(verdict.Requests) && now.Verdict.Passes(verdict.Serving) {
 		out = append(out, event{kind: "requests", level: passing, text: "Users get their pages again"})
 	}
 	return out

@@ -20,6 +20,9 @@ type Lineage struct {
 func (l *Lineage) Of(t *Table) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.last != nil && t.Epoch < l.last.Epoch { // a caller that has read its table later has come first
+		return l.name
+	}
 	if l.last == nil || t != l.last && !t.continues(l.last) {
 		l.name = rand.Text()
 	}

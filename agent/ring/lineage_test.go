@@ -33,6 +33,23 @@ func TestLineage_changesWithTheLastCopy(t *testing.T) {
 	}
 }
 
+func TestLineage_ignoresAnOlderTable(t *testing.T) {
+	t.Parallel()
+	a, b := Incarnation{Num: 1}, Incarnation{Num: 2}
+	heldBy := func(epoch Epoch, holders ...Incarnation) *Table {
+		table := &Table{Epoch: epoch}
+		table.Slots[7] = SlotState{Epoch: uint64(epoch), InSync: holders}
+		return table
+	}
+	var l Lineage
+	name := l.Of(heldBy(2, a, b))
+	for _, table := range []*Table{heldBy(3, b), heldBy(1, a), {}, heldBy(4, b)} {
+		if l.Of(table) != name {
+			t.Fatalf("the name has changed with the table of epoch %d", table.Epoch)
+		}
+	}
+}
+
 func TestShowsAll(t *testing.T) {
 	t.Parallel()
 	table := &Table{Members: []Member{{Num: 1, State: Up}, {Num: 2, State: Up}}}

@@ -34,14 +34,18 @@ type kind struct {
 }
 
 var (
-	stringKind = &kind{"string", func(name string) command { return cmd("GET", name) }, "SET", "EXISTS", "", 1}
-	hashKind   = &kind{"hash", func(name string) command { return cmd("HGETALL", name) }, "HSET", "HLEN", "HSCAN", 2}
-	setKind    = &kind{"set", func(name string) command { return cmd("SMEMBERS", name) }, "SADD", "SCARD", "SSCAN", 1}
-	listKind   = &kind{"list", func(name string) command { return cmd("LRANGE", name, 0, -1) }, "RPUSH", "LLEN", "", 1}
-	sortedKind = &kind{"zset", func(name string) command { return cmd("ZRANGE", name, 0, -1, "WITHSCORES") }, "ZADD", "ZCARD", "ZSCAN", 2}
+	stringKind = &kind{name: "string", read: readBy("GET"), write: "SET", length: "EXISTS", width: 1}
+	hashKind   = &kind{name: "hash", read: readBy("HGETALL"), write: "HSET", length: "HLEN", scan: "HSCAN", width: 2}
+	setKind    = &kind{name: "set", read: readBy("SMEMBERS"), write: "SADD", length: "SCARD", scan: "SSCAN", width: 1}
+	listKind   = &kind{name: "list", read: readBy("LRANGE", 0, -1), write: "RPUSH", length: "LLEN", width: 1}
+	sortedKind = &kind{name: "zset", read: readBy("ZRANGE", 0, -1, "WITHSCORES"), write: "ZADD", length: "ZCARD", scan: "ZSCAN", width: 2}
 
 	kinds = map[string]*kind{"string": stringKind, "hash": hashKind, "set": setKind, "list": listKind, "zset": sortedKind}
 )
+
+func readBy(verb string, args ...any) func(name string) command {
+	return func(name string) command { return command{verb, append([]any{name}, args...)} }
+}
 
 // entry is a key as the source has it.
 type entry struct {

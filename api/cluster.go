@@ -33,11 +33,11 @@ func (r Ring) Locate(ctx context.Context, id string) (*RingLocate, error) {
 	return fetch[RingLocate](ctx, r.c, call{method: http.MethodGet, path: path("/v1/ring/locate", id)})
 }
 
-// Lineage returns a text that changes when the agent restarts, or a failure may have lost sessions.
-func (r Ring) Lineage(ctx context.Context) (string, error) {
+// Lineage returns texts that change when sessions may have gone that nobody has deleted by name.
+func (r Ring) Lineage(ctx context.Context) (RingLineage, error) {
 	var out RingLineage
 	_, err := r.c.read(ctx, call{method: http.MethodGet, path: "/v1/ring/lineage"}, &out)
-	return out.Lineage, err
+	return out, err
 }
 
 // Rebalance gives every member its share of slots now, including slots in use. It

@@ -285,6 +285,7 @@ type RingInfo struct {
 // RingLineage names the sessions that an agent serves.
 type RingLineage struct {
 	Lineage string `json:"Lineage"` // changes when the agent restarts, or a failure may have lost sessions
+	Drops   string `json:"Drops"`   // changes when a member may have flushed or evicted sessions
 }
 
 // MissingCopies are sessions that lack the copy of a member, which it should hold.

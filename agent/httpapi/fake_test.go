@@ -125,6 +125,8 @@ func (e *engine) MintBeside(id session.ID) (session.ID, error) {
 	return e.keys.Mint(p.Slot, time.Now()), nil
 }
 
+func (e *engine) Drops(context.Context) string { return "none" }
+
 func (e *engine) Copies(context.Context, session.ID) (string, []api.SessionCopy) {
 	return "m1", []api.SessionCopy{{Member: "m1", State: "owner", Version: 2}, {Member: "m2", State: "copy", Version: 2}}
 }

@@ -41,6 +41,8 @@ type Sessions interface {
 	MintBeside(id session.ID) (session.ID, error)
 	// Copies returns the owner of a session, and what each member holds that should have a copy.
 	Copies(ctx context.Context, id session.ID) (owner string, copies []api.SessionCopy)
+	// Drops asks all members for a text that changes whenever one may have flushed or evicted a session.
+	Drops(ctx context.Context) string
 	// List returns the sessions after o.After, sorted by id, at most o.Limit.
 	List(ctx context.Context, o session.Filter) ([]session.Summary, error)
 }

@@ -36,12 +36,12 @@ func (s *Server) ringInfo() api.RingInfo {
 	return out
 }
 
-func (s *Server) ringLineage(*request) (any, error) {
+func (s *Server) ringLineage(r *request) (any, error) {
 	t := s.o.Ring.Table()
 	if !t.ShowsAll(s.o.Ring.Leader() == "") {
 		return nil, failure(http.StatusServiceUnavailable, api.CodeUnavailable, "this agent reaches no replica of some sessions: `rondel health` says why")
 	}
-	return api.RingLineage{Lineage: s.lineage.Of(t)}, nil
+	return api.RingLineage{Lineage: s.lineage.Of(t), Drops: s.o.Sessions.Drops(r.Context())}, nil
 }
 
 func countSlots(t *ring.Table) api.RingInfo {

@@ -136,8 +136,10 @@ func (o *owner) Read(all []session.Lookup) {
 	}
 }
 
-func (o *owner) Flush()                  {}
-func (o *owner) Figures() engine.Figures { return engine.Figures{Held: len(o.keys())} }
+func (o *owner) CountFlushed()                {}
+func (o *owner) Drops(context.Context) string { return "none" }
+func (o *owner) Flush()                       {}
+func (o *owner) Figures() engine.Figures      { return engine.Figures{Held: len(o.keys())} }
 func (o *owner) View() *engine.View {
 	return &engine.View{Table: &o.table, Self: ring.Incarnation{Num: 1}}
 }

@@ -65,6 +65,7 @@ func (s *Server) flush(ctx context.Context, id session.ID) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	s.o.Sessions.CountFlushed()
 	_, key, _ := id.Key()
 	if r := s.do(session.Request{Kind: session.Run, ID: id, NewID: id, Commands: [][][]byte{{[]byte("DEL"), []byte(key)}}}); r.Status != session.OK {
 		return errors.New(r.Error)

@@ -90,21 +90,29 @@ func runInfo(c *Conn, args [][]byte) {
 	}
 	section("Cluster", "cluster_enabled:%d", enabled)
 	reply := func(out []byte) []byte { return resp.AppendVerbatim(out, strings.Join(sections, "\r\n")) }
-	switch {
-	case (all || named("keyspace")) && s.holdsAll():
+	holdsAll := (all || named("keyspace")) && s.holdsAll()
+	if holdsAll {
 		sections = append(sections, keyspace(&f.Pools))
-	case named("keyspace"): // many clients send a plain INFO when they connect, which must not list all keys
-		c.later(func(ctx context.Context) func([]byte) []byte {
+	}
+	// Many clients send a plain INFO when they connect, so other members are asked only for a section that is named.
+	countsKeys, asksDrops := named("keyspace") && !holdsAll, named("drops")
+	if !countsKeys && !asksDrops {
+		c.add(reply)
+		return
+	}
+	c.later(func(ctx context.Context) func([]byte) []byte {
+		if countsKeys {
 			pools, err := s.countKeys(ctx)
 			if err != nil {
 				return replyError("LOADING " + err.Error())
 			}
 			sections = append(sections, keyspace(&pools))
-			return reply
-		})
-		return
-	}
-	c.add(reply)
+		}
+		if asksDrops {
+			sections = append(sections, "# Drops\r\nrondel_drops:"+s.o.Sessions.Drops(ctx)+"\r\n")
+		}
+		return reply
+	})
 }
 
 // holdsAll reports whether this member has a copy of every key.

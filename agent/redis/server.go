@@ -58,6 +58,10 @@ type Sessions interface {
 	Flush()
 	// Scan lists the sessions of some slots, and returns the slot to go on with.
 	Scan(ctx context.Context, f session.Filter) (list []session.Summary, next session.Position, err error)
+	// CountFlushed counts a key that FLUSHDB or FLUSHALL is about to delete.
+	CountFlushed()
+	// Drops asks all members for a text that changes whenever one may have flushed or evicted a key.
+	Drops(ctx context.Context) string
 	Figures() engine.Figures
 	View() *engine.View
 }

@@ -47,6 +47,7 @@ type Sessions struct {
 	tombstone time.Duration // how long ended sessions are remembered
 	requests  chan ring.Message
 	refusing  atomic.Bool
+	flushed   atomic.Uint64 // keys, by clients of this agent
 	stop      slowStop
 }
 
@@ -87,6 +88,7 @@ func New(o Options) (*Sessions, error) {
 		return s.Owned(q.filter()), nil
 	})
 	rpc.Handle(o.Transport, rpc.Holding, func(_ context.Context, _ wire.Hello, id session.ID) (holding, error) { return s.holding(id), nil })
+	rpc.Handle(o.Transport, rpc.Drops, func(context.Context, wire.Hello, rpc.None) (string, error) { return s.ownDrops(), nil })
 	return s, nil
 }
 

@@ -62,7 +62,7 @@ func idAndExpiry(session []byte) (id string, expires time.Time) {
 
 // compare returns the lines of the sessions that the cluster lacks, and counts those that have
 // expired. began is the lineage before the import.
-func (a *arrivals) compare(ctx context.Context, client *api.Client, retry *retrier, began string) (missing []int, expired int, _ error) {
+func (a *arrivals) compare(ctx context.Context, client *api.Client, retry *retrier, began api.RingLineage) (missing []int, expired int, _ error) {
 	if len(a.byID) == 0 {
 		return nil, 0, nil
 	}

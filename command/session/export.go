@@ -116,7 +116,7 @@ func (c *Export) export(ctx context.Context, client *api.Client, to io.Writer, n
 		}
 	}
 	lacking := len(unread) + len(unreadLater)
-	if lacking > 0 && now != began { // only the same process can say that a session has ended
+	if lacking > 0 && now.Lineage != began.Lineage { // only the same process can say that a session has ended
 		return fmt.Errorf("%w, and %s could not be read any more", errReplaced, count(lacking))
 	}
 	n.ended = lacking + len(versions)

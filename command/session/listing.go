@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/rondel-project/rondel/api"
 )
@@ -16,16 +15,16 @@ const largestPage = 10_000
 var errReplaced = errors.New("the agent has restarted meanwhile, or its cluster may have lost sessions with a member")
 
 // listAll calls f with each session, and returns the lineage for which the list holds.
-func listAll(ctx context.Context, client *api.Client, retry *retrier, f func(api.SessionListEntry)) (string, error) {
+func listAll(ctx context.Context, client *api.Client, retry *retrier, f func(api.SessionListEntry)) (api.RingLineage, error) {
 	before, err := lineage(ctx, client, retry)
 	if err != nil {
-		return "", err
+		return before, err
 	}
 	if err := eachSession(ctx, client, retry, f); err != nil {
-		return "", err
+		return before, err
 	}
 	after, err := lineage(ctx, client, retry)
-	if err == nil && after != before {
+	if err == nil && after.Lineage != before.Lineage {
 		err = errReplaced
 	}
 	return after, err
@@ -52,14 +51,15 @@ func eachSession(ctx context.Context, client *api.Client, retry *retrier, f func
 	}
 }
 
-// lineage returns a text that changes when the agent restarts, or its cluster may have lost sessions.
-func lineage(ctx context.Context, client *api.Client, retry *retrier) (name string, err error) {
+// lineage returns texts that change when sessions may have gone that nobody has deleted by name. They are
+// empty for an agent of an earlier release, from which an upgrade exports.
+func lineage(ctx context.Context, client *api.Client, retry *retrier) (l api.RingLineage, err error) {
 	err = retry.do(ctx, func() (err error) {
-		name, err = client.Ring().Lineage(ctx)
+		l, err = client.Ring().Lineage(ctx)
 		return err
 	})
-	if api.HasStatus(err, http.StatusNotFound) { // an earlier release, from which an upgrade exports
-		return "", nil
+	if api.IsNotFound(err) {
+		return l, nil
 	}
-	return name, err
+	return l, err
 }

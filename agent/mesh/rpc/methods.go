@@ -42,4 +42,5 @@ const (
 	InstanceTraffic // what all proxies send to an instance at the callee
 	PublicPorts     // where the callee's proxy listens
 	CountRequest    // for a rate limit that holds for the cluster
+	Drops           // how many sessions the callee has flushed or evicted
 )

@@ -224,8 +224,13 @@ func TestCopy_comparesBothEnds(t *testing.T) {
 	if code != 0 || ours.do(t, "MGET added k2 k4") != "[1 changed kept]" {
 		t.Errorf("exit code %d: %s", code, out)
 	}
-	code, out = run(func() { ours.do(t, "DEL scores") })
-	if wantAll(t, out, `"scores" in database 0: it is missing`, "lacks 1 key"); code != 1 || strings.Contains(out, "changed") {
+	code, out = run(func() { ours.do(t, "FLUSHDB") })
+	if wantAll(t, out, `"scores" in database 0: it is missing`, "lacks 6 keys"); code != 1 || strings.Contains(out, "changed") {
+		t.Errorf("exit code %d: %s", code, out)
+	}
+	code, out = run(func() { ours.do(t, "DEL scores k4") }) // logouts, of a copied and of a kept key
+	wantAll(t, out, `"scores" in database 0: it is missing`, `"k4" in database 0: it is missing`, "-replace: 1", "changed during the copy: 2")
+	if code != 0 || ours.do(t, "EXISTS scores k4") != "0" {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 
@@ -280,6 +285,10 @@ func TestCopy_fileAndAnAgentThatRestarts(t *testing.T) {
 			}
 			ours.do(t, "FLUSHDB")
 			code, out = run("import", "GET /v1/sessions?", func() { ours.do(t, "DEL added") })
+			if wantAll(t, out, "Missing: the session of line", "changed during the import: 1"); code != 0 {
+				t.Errorf("exit code %d: %s", code, out)
+			}
+			code, out = run("import", "GET /v1/sessions?", func() { ours.do(t, "FLUSHDB", setAll(keys, "v")) })
 			if wantAll(t, out, "lacks 1 session"); code != 1 {
 				t.Errorf("exit code %d: %s", code, out)
 			}

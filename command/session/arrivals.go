@@ -15,7 +15,7 @@ import (
 // clockSlack is by how much an agent's clock may be ahead of this machine's.
 const clockSlack = 2 * time.Second
 
-// arrivals are the sessions of a file that the cluster has confirmed, and has to have at the end.
+// arrivals are the sessions of a file that the cluster has accepted or knew already.
 type arrivals struct {
 	mu   sync.Mutex // guards byID
 	byID map[string]arrival
@@ -24,11 +24,11 @@ type arrivals struct {
 type arrival struct {
 	line    int
 	expires int64 // in Unix milliseconds
-	kept    bool  // the cluster had it already, perhaps with another deadline
+	ended   bool  // the cluster knew it as ended, perhaps because the import has made it evict the session
 }
 
-// add notes a session. created is the agent's response, or nil if the session was kept.
-func (a *arrivals) add(line int, session []byte, created *api.Mutation) {
+// add notes a session. created is the agent's response, or nil if the session was kept or has ended.
+func (a *arrivals) add(line int, session []byte, created *api.Mutation, ended bool) {
 	id, expires := idAndExpiry(session)
 	if created != nil {
 		id = cmp.Or(created.ID, id) // files of version 1 spell some ids in another way
@@ -36,7 +36,7 @@ func (a *arrivals) add(line int, session []byte, created *api.Mutation) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if _, twice := a.byID[id]; !twice || created != nil {
-		a.byID[id] = arrival{line, expires.UnixMilli(), created == nil}
+		a.byID[id] = arrival{line: line, expires: expires.UnixMilli(), ended: ended}
 	}
 }
 
@@ -60,25 +60,32 @@ func idAndExpiry(session []byte) (id string, expires time.Time) {
 	return id, expires
 }
 
-// compare returns the lines of the sessions that the cluster lacks, and counts those that have
-// expired. began is the lineage before the import.
-func (a *arrivals) compare(ctx context.Context, client *api.Client, retry *retrier, began api.RingLineage) (missing []int, expired int, _ error) {
+// absences are the sessions of a file that the cluster lacks at the end.
+type absences struct {
+	lines   []int // of those that have not expired
+	lost    bool  // the cluster may have dropped those; otherwise somebody has deleted them
+	expired int
+}
+
+// compare lists the cluster's sessions. began is the lineage before the import.
+func (a *arrivals) compare(ctx context.Context, client *api.Client, retry *retrier, began api.RingLineage) (gone absences, _ error) {
 	if len(a.byID) == 0 {
-		return nil, 0, nil
+		return gone, nil
 	}
 	now, err := listAll(ctx, client, retry, func(s api.SessionListEntry) { delete(a.byID, s.ID) })
 	if err != nil {
-		return nil, 0, err
+		return gone, err
 	}
 	for _, s := range a.byID {
 		switch hasExpired := s.expires < time.Now().Add(clockSlack).UnixMilli(); {
-		case s.kept && (hasExpired || now == began): // it is counted as kept
+		case s.ended && (hasExpired || now == began): // it is counted as ended
 		case hasExpired:
-			expired++
+			gone.expired++
 		default:
-			missing = append(missing, s.line)
+			gone.lines = append(gone.lines, s.line)
 		}
 	}
-	slices.Sort(missing)
-	return missing, expired, nil
+	slices.Sort(gone.lines)
+	gone.lost = len(gone.lines) > 0 && (now != began || now.Drops == "")
+	return gone, nil
 }

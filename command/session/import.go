@@ -32,7 +32,7 @@ func NewImport(streams term.Streams) *Import {
 		Name: "session import", Synopsis: "Create the sessions of a file again, or copy a Redis",
 		Operands: "FILE-OR-URL", Min: 1, Max: 1, Args: "a file that `rondel session export` has written, - for stdin, or the URL of a Redis,",
 		Text: "Creates the sessions of a file again, with their ids, contents and times. Their time has gone on since the export: those whose time is over are left out. " +
-			"A session that exists stays as it is, since it may be newer. A Redis key that was deleted since is created again. Any other session stays deleted, as long as the cluster remembers that: for an hour and twice session.ttl. So you can repeat an import that was interrupted. A line that cannot be imported is reported and skipped, and the exit code is 1. So it is if the cluster lacks an imported session at the end. The file may be compressed with gzip.\n\n" +
+			"A session that exists stays as it is, since it may be newer. A Redis key that was deleted since is created again. Any other session stays deleted, as long as the cluster remembers that: for an hour and twice session.ttl. So you can repeat an import that was interrupted. A line that cannot be imported is reported and skipped, and the exit code is 1. The exit code is also 1 if sessions are missing at the end, and the cluster may have lost, flushed or evicted them. The file may be compressed with gzip.\n\n" +
 			"The ids are valid in the cluster that has issued them. For another cluster, save its keys with `rondel snapshot save`, and restore them in the new cluster with `rondel snapshot restore -force`. The command needs the role operator.\n\n" +
 			"With a URL, it copies the keys of a running Redis, which it only reads. " + redisHelp,
 		Examples: []string{"rondel session import /var/backups/sessions", "rondel session import sessions.gz", "rondel session import -follow redis://10.0.0.9"},
@@ -91,27 +91,26 @@ func (c *Import) run(ctx context.Context, client *api.Client, args []string) err
 	if err != nil {
 		return err
 	}
-	var missing []int
-	var expired int
+	var gone absences
 	if err = c.load(ctx, client, &retry, r, &n); err == nil {
-		missing, expired, err = n.arrivals.compare(ctx, client, &retry, began)
+		gone, err = n.arrivals.compare(ctx, client, &retry, began)
 	}
 	for _, reason := range n.reasons {
 		fmt.Fprintf(c.Err, "Skipped: %s\n", term.Clean(reason.Error()))
 	}
-	for _, line := range missing[:min(len(missing), maxReasons)] {
+	for _, line := range gone.lines[:min(len(gone.lines), maxReasons)] {
 		fmt.Fprintf(c.Err, "Missing: the session of line %d\n", line)
 	}
-	if len(missing) > 0 {
-		err = fmt.Errorf("the cluster lacks %s again, after a restart, an eviction or a deletion", count(len(missing)))
+	if gone.lost {
+		err = fmt.Errorf("the cluster lacks %s of the file, which a flush, an eviction or a restart may have dropped", count(len(gone.lines)))
 	}
 	created := count(int(n.created.Load()))
 	if err != nil {
 		return fmt.Errorf("%s: %w; %s imported until then, and you can repeat the import", name, err, created)
 	}
 	others := fmt.Sprintf("already there: %d; ended since the export: %d", n.existing.Load(), n.ended.Load())
-	if expired > 0 {
-		others += fmt.Sprintf("; expired during the import: %d", expired)
+	if len(gone.lines)+gone.expired > 0 {
+		others += fmt.Sprintf("; changed during the import: %d; expired during it: %d", len(gone.lines), gone.expired)
 	}
 	if n.rejected > 0 {
 		return fmt.Errorf("%s: %d of %s skipped; %s imported; %s", name, n.rejected, count(r.sessions), created, others)
@@ -151,12 +150,13 @@ func (c *Import) load(ctx context.Context, client *api.Client, retry *retrier, r
 			switch {
 			case err == nil:
 				n.created.Add(1)
-				n.arrivals.add(line, session, created)
+				n.arrivals.add(line, session, created, false)
 			case api.HasCode(err, api.CodeSessionExists):
 				n.existing.Add(1)
-				n.arrivals.add(line, session, nil)
+				n.arrivals.add(line, session, nil, false)
 			case api.HasCode(err, api.CodeSessionEnded):
 				n.ended.Add(1)
+				n.arrivals.add(line, session, nil, true)
 			case concernsOneLine(err):
 				n.reject(fmt.Errorf("line %d: %w", line, err))
 			default:

@@ -28,7 +28,7 @@ const envRedisPassword = "REDISCLI_AUTH"
 
 const redisHelp = "The URL is redis://USER:PASSWORD@HOST:PORT, rediss://… for TLS, or unix:///PATH. With /NUMBER at its end, only that database is copied. " +
 	"The password can also be in " + envRedisPassword + ", which ps does not show; then redis://USER@HOST names a user. Strings, hashes, lists, sets and sorted sets are copied with their deadlines; " +
-	"at the end, both ends are compared. What is left out or missing is named, and the exit code is then 1, as it is after a restart or failover of either end. The agent needs its Redis port or socket."
+	"at the end, both ends are compared. What differs is named. The exit code is 1 if a key is left out or may have been flushed or evicted, and after a restart or failover of either end. The agent needs its Redis port or socket."
 
 // redisMove is an import from Redis or an export to it.
 type redisMove struct {
@@ -282,7 +282,7 @@ func (m *redisMove) report(c *rediscopy.Copy, err error) error {
 		failures = append(failures, c.To.Address+" has evicted keys meanwhile, perhaps logins: give it more memory, and repeat the command")
 	}
 	if c.Missing > 0 {
-		failures = append(failures, fmt.Sprintf("%s lacks %s of those copied: find out what deletes keys there, and repeat the command", c.To.Address, countKeys(c.Missing)))
+		failures = append(failures, fmt.Sprintf("%s lacks %s of the source, which a flush, an eviction or a restart may have dropped: find out which, and repeat the command", c.To.Address, countKeys(c.Missing)))
 	}
 	if c.LeftOut > 0 {
 		failures = append(failures, countKeys(c.LeftOut)+" left out")

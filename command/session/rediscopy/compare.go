@@ -12,7 +12,7 @@ import (
 type Comparison struct {
 	// Changed and Expired count the keys that differ for that reason, which is no failure.
 	Changed, Expired int
-	// Missing counts the keys that were copied, and that the target has lost.
+	// Missing counts the keys that were copied or kept, and that the target may have lost.
 	Missing int
 	// Incomplete counts the hashes that were copied without the deadlines of their fields.
 	Incomplete int
@@ -25,14 +25,13 @@ type Comparison struct {
 // comparer is the state of one Compare.
 type comparer struct {
 	*Copy
-	present, absent map[int]int // copied keys at the target, by database
+	present, absent map[int]int // copied and kept keys at the target, by database
 }
 
 // Compare reads all keys at both ends, after Run and Follow. It copies those that are new at the source,
-// and tries again those that were kept or left out. Afterwards the Report describes the present state.
+// and tries again those that were left out. Afterwards the Report describes the present state.
 func (c *Copy) Compare(ctx context.Context) error {
 	c.Seen.Store(0)
-	c.Kept.Store(0)
 	c.LeftOut, c.Reasons, c.leftOut = 0, nil, map[keyID]bool{}
 	maps.DeleteFunc(c.databases, func(_ int, usable bool) bool { return !usable })
 	x := comparer{Copy: c, present: map[int]int{}, absent: map[int]int{}}
@@ -53,9 +52,7 @@ func (c *Copy) Compare(ctx context.Context) error {
 	}
 	c.Evicted = now.evictions != c.lossesBefore.evictions
 	for db, absent := range x.absent {
-		// Applications may use the target of Follow, and log users out there. But they do not log out most
-		// of them, which is how a flush shows at a server that does not count those.
-		if c.Follows && now == c.lossesBefore && absent <= max(x.present[db], fewLogouts) {
+		if x.wereDeleted(db, now) {
 			c.Changed += absent
 		} else {
 			c.Missing += absent
@@ -67,29 +64,63 @@ func (c *Copy) Compare(ctx context.Context) error {
 // fewLogouts is how many keys may be deleted in a database that has hardly any.
 const fewLogouts = 2
 
-// losses changes whenever a server drops keys that nobody has deleted by name.
-type losses struct{ flushes, evictions string }
-
-func (s *Server) losses(ctx context.Context) (l losses, err error) {
-	if l.flushes, err = s.flushes(ctx); err == nil {
-		l.evictions, err = s.evictions(ctx)
+// wereDeleted reports whether the keys that a database of the target lacks were deleted by name, as in a logout.
+func (x comparer) wereDeleted(db int, now losses) bool {
+	if now != x.lossesBefore {
+		return false
 	}
+	// For a server that hides its flushes, a guess remains: users of the target of Follow log out, but not most of them.
+	return now.drops != "" || x.Follows && x.absent[db] <= max(x.present[db], fewLogouts)
+}
+
+// losses changes whenever a server may have dropped keys that nobody has deleted by name.
+type losses struct {
+	drops     string // Redis's flushes, or those and the evictions of an agent's cluster; "": it does not say
+	evictions string // of the process
+}
+
+func (s *Server) losses(ctx context.Context) (losses, error) {
+	stats, err := s.Info(ctx, "stats")
+	if err != nil {
+		return losses{}, err
+	}
+	l := losses{evictions: stats["evicted_keys"]}
+	if !s.process.IsAgent {
+		l.drops, err = s.flushes(ctx)
+		return l, err
+	}
+	cluster, err := s.Info(ctx, "drops")
+	l.drops = cluster["rondel_drops"]
 	return l, err
 }
 
 // compare compares keys of the source with their copies.
 func (x comparer) compare(ctx context.Context, db int, entries []entry) error {
 	var originals, copies []entry
+	var unequal []string // may have another value at the target, but have to exist there
 	for _, e := range entries {
 		was, known := x.copied[idOf(db, e.name)]
 		switch {
-		case !known: // kept, left out or gone
+		case !known: // left out or gone
 		case e.kind == nil && !was.isAlive(time.Now()):
 			x.Expired++
-		case e.kind == nil || !was.resembles(stateOf(&e)):
+		case e.kind == nil:
 			x.Changed++
+		case was.kept || !was.resembles(stateOf(&e)):
+			unequal = append(unequal, e.name)
 		default:
 			originals, copies = append(originals, e), append(copies, entry{name: e.name, kind: e.kind, size: e.bytes()})
+		}
+	}
+	found, err := x.To.has(ctx, db, unequal)
+	if err != nil {
+		return err
+	}
+	for i, name := range unequal {
+		if !found[i] {
+			x.lacks(db, name)
+		} else if x.present[db]++; !x.copied[idOf(db, name)].kept {
+			x.Changed++
 		}
 	}
 	if err := x.To.fill(ctx, db, copies); err != nil {
@@ -106,11 +137,8 @@ func (x comparer) compare(ctx context.Context, db int, entries []entry) error {
 			x.present[db]++
 			x.Changed++
 			x.differs(db, e.name, "it has changed at")
-		case was.isAlive(time.Now()):
-			x.absent[db]++
-			x.differs(db, e.name, "it is missing at")
 		default:
-			x.Expired++
+			x.lacks(db, e.name)
 		}
 	}
 	names, err := x.From.withFieldDeadlines(ctx, db, originals)
@@ -119,6 +147,16 @@ func (x comparer) compare(ctx context.Context, db int, entries []entry) error {
 		x.explain(db, name, "the deadlines of its fields")
 	}
 	return err
+}
+
+// lacks counts a key that only the source has.
+func (x comparer) lacks(db int, name string) {
+	if !x.copied[idOf(db, name)].isAlive(time.Now()) {
+		x.Expired++
+		return
+	}
+	x.absent[db]++
+	x.differs(db, name, "it is missing at")
 }
 
 func (x comparer) differs(db int, name, how string) {

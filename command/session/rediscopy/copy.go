@@ -181,14 +181,11 @@ func (c *Copy) copyKeys(ctx context.Context, db int, names []string, after after
 	return nil
 }
 
+// write does with each key what actionFor says, and remembers it.
 func (c *Copy) write(ctx context.Context, db int, entries []entry) error {
 	changes, now := make([]change, len(entries)), time.Now()
 	for i, e := range entries {
-		id := idOf(db, e.name)
-		changes[i] = change{entry: e, action: keep}
-		if _, known := c.copied[id]; !known || c.Follows { // without Follow, a key is written once
-			changes[i].action = c.actionFor(id, &e, now)
-		}
+		changes[i] = change{entry: e, action: c.actionFor(idOf(db, e.name), &e, now)}
 	}
 	if err := c.To.apply(ctx, db, changes); err != nil {
 		return err
@@ -198,6 +195,7 @@ func (c *Copy) write(ctx context.Context, db int, entries []entry) error {
 		ch := &changes[i]
 		id := idOf(db, ch.name)
 		was, known := c.copied[id]
+		kept := false
 		switch {
 		case ch.action == keep: // small changes of its deadline have to add up
 			c.see(id, was)
@@ -215,11 +213,11 @@ func (c *Copy) write(ctx context.Context, db int, entries []entry) error {
 			c.Written.Add(1)
 		case ch.kind != nil && !c.Replace:
 			c.Kept.Add(1)
-			continue
+			kept = true
 		case ch.kind != nil && known && !was.isAlive(time.Now()): // the copy has expired while the change was under way
 			further = append(further, change{entry: ch.entry, action: create})
 		}
-		if c.remember(id, &ch.entry); ch.problem != nil {
+		if c.remember(id, &ch.entry, kept); ch.problem != nil {
 			c.leaveOut(db, ch.name, ch.problem)
 		}
 	}

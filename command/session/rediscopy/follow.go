@@ -30,11 +30,12 @@ type follower struct {
 	Untracked error
 }
 
-// copied is the state of a key at the source, when it was last copied.
+// copied is the state of a key at the source, when it was last copied or kept.
 type copied struct {
 	digest   uint64
 	deadline int64  // in Unix milliseconds; 0: none
 	scan     uint32 // the last one during which the key was read
+	kept     bool   // the target had the key already, and its own value stays
 }
 
 func stateOf(e *entry) copied {
@@ -49,12 +50,14 @@ func (c copied) isAlive(now time.Time) bool {
 	return c.deadline == 0 || c.deadline > now.Add(slack).UnixMilli()
 }
 
-func (f *follower) remember(id keyID, e *entry) {
+func (f *follower) remember(id keyID, e *entry, kept bool) {
 	if e.kind == nil {
 		delete(f.copied, id)
-	} else {
-		f.see(id, stateOf(e))
+		return
 	}
+	state := stateOf(e)
+	state.kept = kept
+	f.see(id, state)
 }
 
 func (f *follower) see(id keyID, state copied) {
@@ -69,6 +72,8 @@ func (c *Copy) actionFor(id keyID, e *entry, now time.Time) action {
 	was, known := c.copied[id]
 	alive := known && was.isAlive(now)
 	switch {
+	case known && !c.Follows: // a second write could undo a logout
+		return keep
 	case e.kind == nil && alive:
 		return remove
 	case e.kind == nil:

@@ -25,8 +25,8 @@ func TestActionFor_expiryIsNoLogout(t *testing.T) {
 		"changed":                 {key("a", time.Hour), key("b", time.Hour), update},
 		"created after an expiry": {key("a", -time.Hour), key("b", time.Hour), replace},
 	} {
-		c := Copy{Replace: true, follower: follower{copied: map[keyID]copied{}}}
-		if c.remember(1, tc.was); c.actionFor(1, tc.is, now) != tc.want {
+		c := Copy{Replace: true, Follows: true, follower: follower{copied: map[keyID]copied{}}}
+		if c.remember(1, tc.was, false); c.actionFor(1, tc.is, now) != tc.want {
 			t.Errorf("%s: got %d, want %d", name, c.actionFor(1, tc.is, now), tc.want)
 		}
 	}

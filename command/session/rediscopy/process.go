@@ -181,14 +181,11 @@ func (s *Server) probeKeys(ctx context.Context) (map[int]int, error) {
 	return counts, nil
 }
 
-// flushes returns a text that changes whenever Redis empties or swaps a database.
+// flushes returns a text that changes whenever Redis empties or swaps a database, or "" if it does not say.
 func (s *Server) flushes(ctx context.Context) (string, error) {
 	calls, err := s.Info(ctx, "commandstats")
+	if len(calls) == 0 { // Redis would list INFO at least
+		return "", err
+	}
 	return calls["cmdstat_flushall"] + " " + calls["cmdstat_flushdb"] + " " + calls["cmdstat_swapdb"], err
-}
-
-// evictions returns a text that changes whenever the process evicts a key.
-func (s *Server) evictions(ctx context.Context) (string, error) {
-	stats, err := s.Info(ctx, "stats")
-	return stats["evicted_keys"], err
 }

@@ -16,7 +16,7 @@ type action uint8
 
 const (
 	leave   action = iota // the target is right to differ, or lacks it too
-	keep                  // it has not changed at the source
+	keep                  // it has not changed at the source, or changes are not followed
 	remove                // it is gone from the source
 	renew                 // only its deadline has changed
 	replace               // whatever the target has

@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,7 +37,8 @@ func NewExport(streams term.Streams) *Export {
 		Name: "session export", Synopsis: "Write all sessions to a file, or copy keys to a Redis",
 		Operands: "FILE-OR-URL", Min: 1, Max: 1, Args: "the file to write, - for stdout, or the URL of a Redis",
 		Text: "Writes all sessions with their ids, contents and times to a file, which `rondel session import` reads: as a backup, or to move them to another cluster. The cluster keeps running. " +
-			"Each session is written as it is when the command reads it; one that expires or is deleted before that is left out. Members may fail meanwhile: the command waits up to a minute for an agent that does not respond. It fails if a restart may have lost a session that it has not read yet.\n\n" +
+			"Each session is written as it is when the command reads it; one that expires or is deleted before that is left out. Members may fail meanwhile: the command waits up to a minute for an agent that does not respond. It fails if a restart may have lost a session that it has not read yet. Agents of earlier releases cannot rule that out, and the command warns of them.\n\n" +
+			"If the agent reaches no replica of some sessions, the command writes the others to FILE.partial-TIME, leaves FILE as it is, and exits with 1.\n\n" +
 			"The file contains the data of your users, and ids that give access to their sessions. Only its owner can read it; store copies encrypted. " +
 			"An older file of that name is replaced when the new one is complete. Each line is JSON. The command needs the role operator.\n\n" +
 			"With a URL, it copies the keys of Redis clients to that Redis, and overwrites those that it has. Sessions of the HTTP API stay behind. " + redisHelp,
@@ -56,6 +58,9 @@ func (c *Export) run(ctx context.Context, client *api.Client, args []string) err
 	}
 	var n exported
 	err := c.WriteFile(args[0], func(to io.Writer) error { return c.export(ctx, client, to, &n) })
+	if errors.Is(err, errDegraded) {
+		return c.exportReachable(ctx, client, args[0], err)
+	}
 	if err != nil || args[0] == "-" {
 		return err
 	}
@@ -67,6 +72,40 @@ func (c *Export) run(ctx context.Context, client *api.Client, args []string) err
 	return err
 }
 
+// exportReachable writes what a degraded cluster still has, under a name that no complete backup has. It
+// always fails, and adds that name to the cause.
+func (c *Export) exportReachable(ctx context.Context, client *api.Client, path string, cause error) error {
+	if path == "-" {
+		return fmt.Errorf("%w; name a file to export the sessions that it does reach", cause)
+	}
+	path += time.Now().UTC().Format(".partial-20060102T150405Z")
+	var n exported
+	defer c.showProgress(&n)()
+	err := c.WriteFile(path, func(to io.Writer) error {
+		var retry retrier
+		var ids []string
+		if err := eachSession(ctx, client, &retry, func(s api.SessionListEntry) { ids = append(ids, s.ID) }); err != nil {
+			return err
+		}
+		w, err := newWriter(to)
+		if err != nil {
+			return err
+		}
+		if _, err := writeSessions(ctx, client, &retry, ids, w, &n); err != nil {
+			return err
+		}
+		return w.end()
+	})
+	if err != nil {
+		return fmt.Errorf("%w; the others could not be exported either: %w", cause, err)
+	}
+	return fmt.Errorf("%w; exported only %s, to %s", cause, count(int(n.written.Load())), path)
+}
+
+func (c *Export) showProgress(n *exported) (stop func()) {
+	return term.ShowProgress(c.Err, func() string { return fmt.Sprintf("%s exported", count(int(n.written.Load()))) })
+}
+
 // exported counts what has become of the cluster's sessions.
 type exported struct {
 	written        atomic.Int64
@@ -75,7 +114,12 @@ type exported struct {
 
 // export lists the sessions, writes them, and compares the list with a second one.
 func (c *Export) export(ctx context.Context, client *api.Client, to io.Writer, n *exported) error {
-	defer term.ShowProgress(c.Err, func() string { return fmt.Sprintf("%s exported", count(int(n.written.Load()))) })()
+	if l, err := lineage(ctx, client, &retrier{limit: failoverTime}); err != nil {
+		return err
+	} else if l.Lineage == "" {
+		_, _ = fmt.Fprintln(c.Err, "Warning: this agent runs an earlier release, which cannot tell a lost session from one that has ended. If a member is down or restarts meanwhile, the export may lack sessions: run `rondel health` before and after it.")
+	}
+	defer c.showProgress(n)()
 	var retry retrier
 	var ids []string
 	versions := map[string]uint64{}
@@ -191,15 +235,17 @@ func count(n int) string {
 
 // retrier repeats calls while members are down.
 type retrier struct {
+	limit     time.Duration // 0: retryTime
 	connected atomic.Bool
 	waited    atomic.Bool // for the keys of a restored snapshot
 }
 
 const (
-	retryTime   = time.Minute
-	retryPause  = 100 * time.Millisecond
-	slowestRate = 256 << 10       // bytes a second
-	keysTime    = 3 * time.Second // for an agent to know the keys of a restored snapshot
+	retryTime    = time.Minute
+	failoverTime = 10 * time.Second // after which an export does not wait for a degraded cluster to recover
+	retryPause   = 100 * time.Millisecond
+	slowestRate  = 256 << 10       // bytes a second
+	keysTime     = 3 * time.Second // for an agent to know the keys of a restored snapshot
 )
 
 // do calls f until it succeeds, or fails for a reason that remains. It does not wait for an agent
@@ -223,7 +269,7 @@ func (r *retrier) send(ctx context.Context, size int, f func() error) error {
 		case api.IsUnreachable(err) && !r.connected.Load():
 			return err
 		}
-		if time.Since(began) > retryTime+time.Duration(size/slowestRate)*time.Second {
+		if time.Since(began) > cmp.Or(r.limit, retryTime)+time.Duration(size/slowestRate)*time.Second {
 			return err
 		}
 		select {

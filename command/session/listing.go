@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/rondel-project/rondel/api"
 )
@@ -13,6 +14,9 @@ const largestPage = 10_000
 
 // errReplaced means that the agent's answers may be about other sessions than before.
 var errReplaced = errors.New("the agent has restarted meanwhile, or its cluster may have lost sessions with a member")
+
+// errDegraded means that a list would leave out sessions which may exist.
+var errDegraded = errors.New("the cluster is degraded")
 
 // listAll calls f with each session, and returns the lineage for which the list holds.
 func listAll(ctx context.Context, client *api.Client, retry *retrier, f func(api.SessionListEntry)) (api.RingLineage, error) {
@@ -58,8 +62,11 @@ func lineage(ctx context.Context, client *api.Client, retry *retrier) (l api.Rin
 		l, err = client.Ring().Lineage(ctx)
 		return err
 	})
-	if api.IsNotFound(err) {
+	switch {
+	case api.IsNotFound(err):
 		return l, nil
+	case api.HasStatus(err, http.StatusServiceUnavailable):
+		return l, fmt.Errorf("%w: %w", errDegraded, err)
 	}
 	return l, err
 }

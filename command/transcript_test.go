@@ -105,6 +105,7 @@ func transcripts(t *testing.T) map[string]struct {
 			"GET /v1/sessions?limit=1000":               `[{"ID":"s1","Size":20,"Version":3},{"ID":"gone","Size":1,"Version":1}]`,
 			"GET /v1/sessions/s1":                       oneSession,
 			"GET /v1/sessions/gone":                     `404 {"Error":"there is no such session","Code":"unknown_session"}`,
+			"GET /v1/ring/lineage":                      `{"Lineage":"KJ6T","Drops":"9F2C"}`,
 			"POST /v1/sessions/import " + `{"ID":"s1"}`: done,
 			"POST /v1/sessions/import " + `{"ID":"s2"}`: `409 {"Error":"a session with this id exists","Code":"session_exists"}`,
 			"POST /v1/sessions/import " + `{"ID":"s3"}`: `409 {"Error":"the session has ended or was deleted since, and stays so","Code":"session_ended"}`,

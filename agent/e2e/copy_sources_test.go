@@ -165,3 +165,12 @@ func TestCopy_namesFieldsWithDeadlines(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+// A Redis that has restarted without its keys must not look like one whose users have all logged out.
+func TestCopy_namesAnEmptySourceBeforeItPrunes(t *testing.T) {
+	t.Parallel()
+	n, s := newSingle(t, ""), startServer(t, "redis")
+	n.end(t).do(t, "SET a 1", "SET b 2")
+	wantAll(t, n.sessionCommand(t, 0, "import", "-prune", s.url()), "deleted: 0", "they stay, since it is empty at")
+	wantAll(t, n.sessionCommand(t, 0, "import", "-prune", s.url()+"?db=0"), "has no keys to copy, so this deletes the 2 keys", "deleted: 2")
+}

@@ -217,6 +217,8 @@ func (m *redisMove) announce(ctx context.Context, c *rediscopy.Copy) (total int,
 		total, threatened = total+from[db], threatened+to[db]
 	}
 	switch threatened = cmp.Or(to[c.Database], threatened); {
+	case threatened > 0 && m.prune && total == 0:
+		err = m.Confirm(ctx, fmt.Sprintf("%s has no keys to copy, so this deletes the %s that %s has in these databases.", c.From.Address, countKeys(threatened), c.To.Address))
 	case threatened > 0 && m.prune:
 		err = m.Confirm(ctx, fmt.Sprintf("this can overwrite or delete the %s that %s has in these databases.", countKeys(threatened), c.To.Address))
 	case threatened > 0 && (m.replace || m.follow):
@@ -230,7 +232,10 @@ func (m *redisMove) copy(ctx context.Context, c *rediscopy.Copy, total int) erro
 	err := c.Run(ctx)
 	stop()
 	for _, db := range slices.Sorted(maps.Keys(c.Extra)) {
-		if n := c.Extra[db]; n > 0 {
+		switch n := c.Extra[db]; {
+		case n > 0 && m.prune: // the source may have lost them
+			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d, and they stay, since it is empty at %s. If that is right, end the URL with /%[3]d to delete them.\n", c.To.Address, countKeys(n), db, c.From.Address)
+		case n > 0:
 			_, _ = fmt.Fprintf(m.Err, "Only %s has %s in database %d. Old logins among them stay valid. To delete them, use -prune and end the URL with /%[3]d.\n", c.To.Address, countKeys(n), db)
 		}
 	}
@@ -274,7 +279,7 @@ func (m *redisMove) report(c *rediscopy.Copy, err error) error {
 		_, _ = fmt.Fprintf(m.Err, "Differs: %s\n", term.Clean(difference))
 	}
 	if err != nil {
-		return fmt.Errorf("%s. %s until then, and you can repeat the command", err.Error(), m.summary(c))
+		return fmt.Errorf("%s. %s until then. Check that the source still has its keys, and repeat the command", err.Error(), m.summary(c))
 	}
 	_, err = fmt.Fprintln(m.Out, m.summary(c)+".")
 	var failures []string

@@ -103,7 +103,7 @@ func (c *Copy) watch(ctx context.Context) error {
 		return err
 	}
 	if source.IsAgent { // it would warn its operators of the command
-		c.Untracked = errors.New("it is an agent")
+		c.Untracked = errors.New("that is normal for Rondel")
 		return nil
 	}
 	conn, err := c.From.dial(ctx)

@@ -72,7 +72,7 @@ var mayImport = map[string]string{
 		replicate/once:      session
 		replicate/message:   session
 		replicate/replica:   backend session/* replicate/message replicate/standing
-		replicate/restart:   session replicate/replica
+		replicate/restart:   session replicate/replica replicate/standing
 		replicate/expiry:    session replicate/message replicate/replica
 		replicate/readlease: session replicate/message replicate/replica
 		replicate/takeover:  session/* replicate/message replicate/replica

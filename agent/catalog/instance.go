@@ -121,3 +121,6 @@ func (i *Instance) updateHealth() {
 func (i Instance) FailsOnlyProbes() bool {
 	return i.Health == Critical && !i.Maintenance && !i.Orphaned && !i.Silent
 }
+
+// NoScripts begins the reason of a FastCGI instance that is unhealthy because its root leads nowhere.
+const NoScripts = "its scripts are missing"

@@ -3,6 +3,7 @@ package frontend
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/rondel-project/rondel/agent/catalog"
@@ -106,10 +107,14 @@ func (f *Frontend) Outages() (out []Outage) {
 	return out
 }
 
-// HasFailures reports whether requests have failed lately at a service, or at a proxy, which does not count by service.
-func (f *Frontend) HasFailures(service string) bool {
+// FailsRequests reports whether users get errors in an outage: requests have failed lately at its service, or at a
+// proxy, which does not count by service.
+func (f *Frontend) FailsRequests(o Outage) bool {
+	if strings.HasPrefix(o.Reason, catalog.NoScripts) { // every page gets 404, which counts as no failure
+		return true
+	}
 	return slices.ContainsFunc(f.catalog.Snapshot().Outcomes(), func(r outcomes.Row) bool {
-		return r.Failed > 0 && (r.Service == service || r.Service == "")
+		return r.Failed > 0 && (r.Service == o.Service || r.Service == "")
 	})
 }
 

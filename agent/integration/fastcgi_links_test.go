@@ -75,10 +75,7 @@ func TestFastCGI_brokenLinkToTheReleaseIsNamed(t *testing.T) {
 	if err := os.Rename(s.dir+"/first", s.dir+"/gone"); err != nil {
 		t.Fatal(err)
 	}
-	s.await(t, "the other agent names the link", func() bool {
-		askPHP(t, proxyOf(s.agents[1]), "GET / HTTP/1.1", "\r\n") // nobody gets errors until somebody asks
-		return strings.Contains(says(), "current is a link to first")
-	})
+	s.await(t, "the other agent names the link", func() bool { return strings.Contains(says(), "current is a link to first") })
 	s.deploy(t, "second")
 	s.await(t, "all is well", func() bool { return says() == "" })
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/private"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
@@ -53,7 +54,7 @@ func (g gateway) Problem() error {
 			break
 		}
 		if to, err := os.Readlink(dir); err == nil {
-			return fmt.Errorf("its scripts are missing: %s is a link to %s, which does not exist", dir, to)
+			return fmt.Errorf("%s: %s is a link to %s, which does not exist", catalog.NoScripts, dir, to)
 		}
 	}
 	return nil

@@ -17,7 +17,7 @@ func (s *Status) userFindings() (out []verdict.Finding) {
 	for _, o := range s.Frontend.Outages() {
 		out = append(out, verdict.Finding{
 			Check: verdict.Requests, Text: o.Service + " has no healthy instance", Advice: o.Reason, Tolerable: true, Down: true,
-			Unseen: !s.Frontend.HasFailures(o.Service), // instances that only fail their probes still get requests
+			Unseen: !s.Frontend.FailsRequests(o), // instances that only fail their probes still get requests
 		})
 	}
 	for _, f := range s.Frontend.Faults() {

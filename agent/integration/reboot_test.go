@@ -258,7 +258,8 @@ func TestReboot_overlapping(t *testing.T) {
 		}
 		time.Sleep(25 * time.Second)
 		exists := "EXISTS " + strings.Join(keys, " ")
-		if got := dialPort(t, c, "m2").do("%s", exists); len(keys) == 0 || !strings.Contains(got, "LOADING") {
+		// If m5 has had a leader to the end, it has handed its deletions over, and nobody needs to wait.
+		if got := dialPort(t, c, "m2").do("%s", exists); len(keys) == 0 || got != "0" && !strings.Contains(got, "LOADING") {
 			t.Errorf("%s: %s", exists, got)
 		}
 		c.Restart("m5", true)

@@ -92,11 +92,15 @@ func (r *Restart) TickAwait() {
 func (r *Restart) TimeToAwait() time.Duration { return AwaitFor - r.Now().Since(r.Started().Mono) }
 
 // Awaited returns the members that are not back yet. One is back when the table names its new process: only then
-// does an owner ask it for its hinted records.
+// does an owner ask it for its hinted records. Gossip proves nothing, since it still lists a process that has just ended.
 func (r *Restart) Awaited() []member.Number {
 	return slices.DeleteFunc(slices.Clone(r.unsureOf), func(num member.Number) bool {
 		m := r.Table().Member(num)
-		return m == nil || m.State != ring.Down && slices.Contains(r.Gossip(), m.Incarnation())
+		if m == nil {
+			return true
+		}
+		_, isStopping := r.stops[m.Incarnation()]
+		return m.State != ring.Down && r.Peer(num).WasHeard(m.Boot) && !isStopping && !r.HasEnded(m.Incarnation())
 	})
 }
 

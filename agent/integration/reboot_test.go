@@ -74,6 +74,15 @@ func (v *keyUser) run(ctx context.Context, random *rand.Rand) {
 	}
 }
 
+// withDurability sets session.durability, and the ring.stall_timeout that is its default.
+func withDurability(d config.Durability) agenttest.Option {
+	return agenttest.Configure(func(_ string, cfg *config.Runtime) {
+		if cfg.Cluster.Durability = d; d == config.Disk {
+			cfg.Cluster.StallTimeout = 0
+		}
+	})
+}
+
 // Visitors use all agents while these stop and start.
 func TestReboot_logsNobodyOut(t *testing.T) {
 	for name, tc := range map[string]struct {
@@ -91,8 +100,7 @@ func TestReboot_logsNobodyOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, tc.members, agenttest.OnDisk(t.TempDir()), withRedisPort(nil),
-					agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = tc.durability }))
+				c := agenttest.NewCluster(t, tc.members, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withDurability(tc.durability))
 				ctx, cancel := context.WithCancel(t.Context())
 				var visiting, stopping sync.WaitGroup
 				defer visiting.Wait()
@@ -197,8 +205,7 @@ func TestReboot_withAMemberThatHasCrashed(t *testing.T) {
 	for _, durability := range []config.Durability{"memory", "disk"} {
 		t.Run(string(durability), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil),
-					agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = durability }))
+				c := agenttest.NewCluster(t, 3, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withDurability(durability))
 				last := dialPort(t, c, "m3")
 				last.want("SET kept 1; SET ended 1", "OK; OK")
 				c.Crash("m1")
@@ -243,8 +250,7 @@ func TestReboot_survivorOfCrashesAwaitsNobody(t *testing.T) {
 // The first agent is back before the last one stops, and serves with it for a moment.
 func TestReboot_overlapping(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil),
-			agenttest.Configure(func(_ string, cfg *config.Runtime) { cfg.Cluster.Durability = "disk" }))
+		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil), withDurability("disk"))
 		last, keys := dialPort(t, c, "m5"), strings.Fields("a b c d e f")
 		last.want("MSET a 1 b 1 c 1 d 1 e 1 f 1", "OK")
 		stopAtOnce(t, c, "m1", "m2", "m3", "m4")

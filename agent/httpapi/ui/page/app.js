@@ -40,7 +40,7 @@ function Overview() {
       </section>
       <div>
         <section><h2>Members</h2><${Members}/></section>
-        <section><h2>What happened</h2><${Events} last=${6}/></section>
+        <section><h2>What happened</h2><div class="recent"><${Events} last=${6}/></div></section>
       </div>
     </div>
     <div class="cards"><${Services}/></div>`;

@@ -344,7 +344,7 @@ var consulNames = map[string]string{
 // nginxNames maps directives of nginx to the options of a route with the same purpose.
 var nginxNames = map[string]string{
 	"server_name": "host", "proxy_pass": "service", "fastcgi_pass": "service", "return": "respond", "add_header": "headers.response",
-	"root": "files.root", "alias": "files.root with strip_prefix", "expires": "files.max_age", "try_files": "files.fallback or rewrite",
+	"root": "files.root", "alias": "files.try", "expires": "files.max_age", "try_files": "files.fallback or rewrite",
 	"auth_basic": "basic_auth", "auth_basic_user_file": "basic_auth", "auth_request": "forward_auth", "limit_req": "rate_limit",
 }
 

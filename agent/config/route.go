@@ -23,6 +23,7 @@ func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 	at := "route." + r.Name + "."
 	r.Normalize(l.fail)
 	r.ExpectsService = r.Files.Root != "" && (here[r.Service] || l.isSet(at+"service"))
+	r.Respond.HasBody = l.isSet(at + "respond.body")
 	if r.HashOn.From == route.HashClientIP && !l.isSet(at+"hash_balance_factor") {
 		r.HashBalance = 0 // a client's parallel requests belong together
 	}
@@ -34,6 +35,9 @@ func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 	for _, f := range neededInBlocks {
 		block, name, _ := strings.Cut(f.Name, ".")
 		needs(block, name)
+	}
+	if l.isSet(at+"when") && !r.When.IsSet() { // it would match every request
+		l.fail(at+"when", nil, "needs one of method, scheme, header and query")
 	}
 	for name, value := range map[string]string{"basic_auth.file": r.BasicAuth.File, "forward_auth.url": r.ForwardAuth.URL} {
 		if value == "" && l.isSet(at+name) { // as from a variable that is not set
@@ -69,8 +73,8 @@ func checkNginxHabits(l *loader, r *route.Route) {
 	if r.StripPrefix && r.Respond.Status != 0 {
 		l.warn(at+"strip_prefix", true, "has no effect with respond: "+route.TargetPlaceholder+" is the whole path, and "+route.RestPlaceholder+" what follows the prefix")
 	}
-	if nginxVariable.MatchString(r.Rewrite) || strings.Contains(r.Rewrite+r.Respond.Location, "$1") {
-		l.warn(strings.TrimSuffix(at, "."), nil, literal+": "+route.RestPlaceholder+" is what follows the route's path")
+	if targets := r.Rewrite + strings.Join(r.Files.Try, " "); nginxVariable.MatchString(targets) || strings.Contains(targets+r.Respond.Location, "$1") {
+		l.warn(strings.TrimSuffix(at, "."), nil, literal+": "+route.RestPlaceholder+" is what follows the route's path, and {1} its pattern's first capture")
 	}
 	if script, _, _ := strings.Cut(r.Rewrite, "?"); r.Files.Root != "" && strings.HasSuffix(script, ".php") && !strings.Contains(script, "{") && !r.FastCGI.Lists(script) {
 		l.warn(at+"rewrite", r.Rewrite, "names a script that does not run unless it is in fastcgi.scripts")
@@ -190,7 +194,11 @@ func checkRestrictions(l *loader, routes []route.Route) {
 				return
 			}
 			if slices.ContainsFunc(o.Hosts(), func(host string) bool {
-				m := table.Find([]byte(host), path)
+				at := table.At([]byte(host), nil)
+				m := at.Find(path)
+				if r.Exact || r.IsConditional() {
+					return m.Route == o && !at.Reaches(r, string(path))
+				}
 				return m.Route == o && len(m.Prefix)+1 < len(path)
 			}) {
 				l.warn("route."+r.Name, nil, fmt.Sprintf("does not protect %s at every host of route %q, because the host decides first: give both routes the same host", path, o.Name))

@@ -21,16 +21,16 @@ func TestRoute_mistakesAreNamed(t *testing.T) {
 		`respond { status = 301 }`:      "needs a location",
 		`rate_limit { per = "1m" }`:     "needs the option requests",
 
-		`files { accel_redirect = "/srv" }`:                         "names with texts",
-		`fastcgi { scripts = ["/*.php"] }`:                          "without a wildcard",
-		`headers { request = { A = "hunter2\r\nB: 1" } }`:           "one line",
-		`headers { request = ["hunter2"] }`:                         "names with texts",
-		`headers { response = { Content-Length = 1 } }`:             "writes itself",
-		`headers { response = { "X-*" = "a" } }`:                    "can only remove",
-		`headers { cookies = "Secure, HttpOnly" }`:                  "attributes of cookies",
-		"respond {\nstatus = 302\nlocation = \"/{target}\"\n}":      "could choose the host",
-		"path = \"/*.sql\"\nrespond { status = 404 }":               "matches only itself",
-		"path = [\"/a\", \"/%74aken/*\"]\nrespond { status = 404 }": "same host and path",
+		`files { accel_redirect = "/srv" }`:                       "names with texts",
+		`fastcgi { scripts = ["/*.php"] }`:                        "without a wildcard",
+		`headers { request = { A = "hunter2\r\nB: 1" } }`:         "one line",
+		`headers { request = ["hunter2"] }`:                       "names with texts",
+		`headers { response = { Content-Length = 1 } }`:           "writes itself",
+		`headers { response = { "X-*" = "a" } }`:                  "can only remove",
+		`headers { cookies = "Secure, HttpOnly" }`:                "attributes of cookies",
+		"respond {\nstatus = 302\nlocation = \"/{target}\"\n}":    "could choose the host",
+		"path = \"/*.sql\"\nrespond { status = 404 }":             "matches only itself",
+		"path = [\"/a\", \"/%74aken\"]\nrespond { status = 404 }": "same host and path",
 	} {
 		_, err := ParseEntries("a.hcl", []byte("route \"b\" { path = \"/taken\" }\nroute \"a\" {\n"+body+"\n}"))
 		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {

@@ -7,40 +7,47 @@ import (
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // checkProtocol rejects entries that some member could not read. Such a member would ignore a
 // whole route, and so open a path that the route protects.
 func (e *Entries) checkProtocol(list ...config.Entry) error {
-	unknown := route.OptionsBeyond(e.Sessions.View().Table.Protocol())
+	protocol := e.Sessions.View().Table.Protocol()
 	for _, entry := range list {
-		if what := firstWritten(entry, unknown); what != "" {
+		if what := firstUnknown(entry, protocol); what != "" {
 			return fault.New(fault.ErrConflict, fmt.Errorf("nothing was written: %s %s: %s needs all agents to be upgraded", entry.Kind, entry.Name, what))
 		}
 	}
 	return nil
 }
 
-// firstWritten returns the first of some route options that a canonical entry has, or "".
-func firstWritten(entry config.Entry, names []string) string {
+// firstUnknown returns the first option of a canonical entry that agents of a protocol cannot read, or "".
+func firstUnknown(entry config.Entry, protocol member.Protocol) string {
 	var options map[string]any
 	if entry.Kind != config.KindRoute || json.Unmarshal(entry.Options, &options) != nil { // config.CheckEntry reports that
 		return ""
 	}
-	for _, name := range names {
-		if isWritten(options, name) {
+	for _, name := range route.OptionsBeyond(protocol) {
+		if valueOf(options, name) != nil {
 			return name
+		}
+	}
+	for _, name := range []string{"rewrite", "respond.location", "forward_auth.sign_in"} {
+		template, _ := valueOf(options, name).(string)
+		if placeholder := route.PlaceholderBeyond(template, protocol); placeholder != "" {
+			return placeholder + " in " + name
 		}
 	}
 	return ""
 }
 
-// isWritten reports whether a block has an option, whose name has its sections before it.
-func isWritten(options map[string]any, name string) bool {
+// valueOf returns an option of a block, whose name has its sections before it, or nil.
+func valueOf(options map[string]any, name string) any {
 	section, rest, nested := strings.Cut(name, ".")
 	if inner, _ := options[section].(map[string]any); nested {
-		return isWritten(inner, rest)
+		return valueOf(inner, rest)
 	}
-	return options[name] != nil
+	return options[name]
 }

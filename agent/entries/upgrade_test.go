@@ -4,19 +4,26 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
-func TestFirstWritten(t *testing.T) {
+func TestFirstUnknown(t *testing.T) {
 	t.Parallel()
-	names := []string{"deny", "files.hide"}
 	for options, want := range map[string]string{
-		`{"deny": []}`:                      "deny",
-		`{"files": {"hide": ["a"]}}`:        "files.hide",
-		`{"files": {"root": "/a"}}`:         "",
-		`{"hide": ["a"], "files": "/hide"}`: "",
+		`{"exact": false}`:                            "exact",
+		`{"files": {"try": ["/a"]}}`:                  "files.try",
+		`{"when": {"method": ["GET"]}}`:               "when.method",
+		`{"respond": {"location": "https://{host}"}}`: "{host} in respond.location",
+		`{"files": {"root": "/a"}}`:                   "",
+		`{"rewrite": "/a/{rest}"}`:                    "",
+		`{"try": ["a"], "files": "/try"}`:             "",
 	} {
-		if got := firstWritten(config.Entry{Kind: config.KindRoute, Options: []byte(options)}, names); got != want {
+		entry := config.Entry{Kind: config.KindRoute, Options: []byte(options)}
+		if got := firstUnknown(entry, member.OldestProtocol); got != want {
 			t.Errorf("%s: %q, want %q", options, got, want)
+		}
+		if got := firstUnknown(entry, member.NewestProtocol); got != "" {
+			t.Errorf("%s: the newest agents do not know %s", options, got)
 		}
 	}
 }

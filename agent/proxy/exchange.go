@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"syscall"
@@ -31,16 +32,18 @@ type exchange struct {
 	passed  uint8 // steps
 	mayWait bool  // a goroutine runs them
 
-	prefix string         // of the route, that the path has
-	guards []*routeEntry  // see route.Match
-	reply  *forward.Reply // reused for the connection's files; nil until the first one
+	prefix    string         // of the route, that the path has
+	pattern   *regexp.Regexp // of the route, or nil
+	toOnePath bool           // the route has given the request a path that it gives to all
+	guards    []*routeEntry  // see route.Match
+	reply     *forward.Reply // reused for the connection's files; nil until the first one
 
 	aliases []alias // that the servers of forward_auth have to decide about
 	logins  []alias // that the request has passed; one without a path is basic_auth
 
 	scriptPaths []string // that the agent beside a FastCGI instance has named, and the request has passed
 
-	sought      string      // the name that serveFile has looked for
+	sought      []string    // the names that serveFile has looked for
 	mayBeFile   bool        // a member that may have the file has not replied
 	maybeHidden []string    // names of the path that may be hidden files on another machine
 	silent      []member.ID // that have not said whether they have those
@@ -66,11 +69,13 @@ func (x *exchange) Begin() *route.Config {
 
 // findRoute finds the request's route.
 func (x *exchange) findRoute() verdict {
-	if !x.mayWait && x.snap.IsCostly(x.Request.Path) {
+	if !x.mayWait && (x.snap.IsCostly(x.Request.Path) || x.snap.HasCostlyConditions(x.Request)) {
 		return wouldBlock
 	}
-	m := x.snap.Find(x.Request.Host, x.Request.Path)
+	m := x.site().Find(x.Request.Path)
 	switch {
+	case m.TooLong:
+		return x.rejectLength()
 	case m.TooManyDots:
 		return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusBadRequest, Text: `the path has more than ` + strconv.Itoa(route.MaxDotSegments) + ` segments that are "." or ".."`})
 	case m.Route == nil:
@@ -78,11 +83,23 @@ func (x *exchange) findRoute() verdict {
 	}
 	x.enter(x.snap, m.Route)
 	x.Path, x.prefix, x.guards = m.Path, m.Prefix, m.Guards
-	x.aliases = m.Aliases
+	x.pattern, x.aliases = m.Pattern, m.Aliases
 	if m.Route.ForwardAuth.URL != "" { // first, since a server may redirect to it after the login
 		x.aliases = slices.Insert(m.Aliases, 0, alias{Route: m.Route, Path: string(route.CleanPath(x.Path))})
 	}
 	return proceed
+}
+
+func (x *exchange) rejectLength() verdict {
+	return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusRequestURITooLong, Text: "the path is too long for the patterns of the routes"})
+}
+
+// site returns the routes as the request sees them.
+func (x *exchange) site() route.Site[*routeEntry] { return x.snap.At(x.Request.Host, x) }
+
+// Meets implements route.Facts.
+func (x *exchange) Meets(c *route.Condition) (met, known bool) {
+	return c.Holds(x.Request, x.Origin.HTTPS), true
 }
 
 func (x *exchange) enter(snap *snapshot, rt *routeEntry) {
@@ -196,7 +213,7 @@ func (x *exchange) awaitRoom() *balance.Instance {
 // request has another route there.
 func (x *exchange) Refresh() {
 	snap := x.p.snap.Load()
-	rt := snap.Match(x.Request.Host, x.Request.Path)
+	rt := snap.At(x.Request.Host, x).Match(x.Request.Path)
 	if rt != nil && rt.SameQueue(x.rt.Candidates) && rt.Sticky == x.rt.Sticky {
 		x.enter(snap, rt)
 		x.choose.Pinned = rt.ByTarget(x.Peer.Pinned(x.rt.Service))

@@ -90,7 +90,7 @@ func (x *exchange) askServer(rt *routeEntry) verdict {
 // route rewrites all paths to one. Open pages need that file too, so only the request's own path decides about it.
 // The same holds for the fallback and the first script.
 func (x *exchange) isForEntry() bool {
-	return string(route.CleanPath(x.Request.Path)) == "/" || x.Rewritten != nil && x.rt.RewritesToOnePath()
+	return string(route.CleanPath(x.Request.Path)) == "/" || x.toOnePath
 }
 
 // logInAt has the request pass a login once: a route's basic_auth, or its forward_auth for one path.
@@ -147,8 +147,7 @@ func (x *exchange) askAbout(rt *routeEntry, path string) verdict {
 		x.addIdentity(d.Identity)
 		return proceed
 	case d.Rejection.Status == http.StatusUnauthorized && signIn.Location != "" && header.IsForPage(x.Request):
-		location := signIn.Redirect(string(x.Request.Target), x.restFor(rt))
-		return x.finish(accesslog.EndForbidden, header.Answer{Status: http.StatusFound, Text: "this path needs a login", Location: location})
+		return x.redirectBy(rt, &signIn, accesslog.EndForbidden, header.Answer{Status: http.StatusFound, Text: "this path needs a login"})
 	}
 	return x.finish(accesslog.EndForbidden, *d.Rejection)
 }
@@ -158,8 +157,8 @@ func (x *exchange) askAbout(rt *routeEntry, path string) verdict {
 func (x *exchange) hostForServer() string {
 	q := x.Request
 	forwarded := x.Origin.AppendHost(nil, q)
-	other := x.snap.Match(forwarded, q.Path)
-	if bytes.ContainsAny(forwarded, ", \t/\\?#@") || other != nil && other != x.snap.Match(q.Host, q.Path) {
+	other := x.snap.At(forwarded, x).Match(q.Path)
+	if bytes.ContainsAny(forwarded, ", \t/\\?#@") || other != nil && other != x.site().Match(q.Path) {
 		return string(q.Host)
 	}
 	return string(forwarded)

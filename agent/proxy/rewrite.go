@@ -16,32 +16,46 @@ import (
 // rewrite gives a request that names no file or script the route's target. It stays in its route, and
 // passes the rules of all others that restrict the new path.
 func (x *exchange) rewrite() verdict {
-	if x.rt.Rewrite == "" || x.Path[0] != '/' {
+	if x.rt.Rewrite == "" || x.Path[0] != '/' || x.Rewritten != nil {
 		return proceed
 	}
 	if x.rt.fastCGI {
-		named, known := fastcgi.NamesScript(x.rt.Files.Root, x.rt.FastCGI.Scripts, string(route.CleanPath(x.Path)), x.mayWait)
+		script, known := fastcgi.ScriptOf(x.rt.Files.Root, x.rt.FastCGI.Scripts, string(route.CleanPath(x.Path)), x.mayWait)
 		if !known {
 			return wouldBlock
 		}
-		if named {
+		if script != "" {
 			return proceed
 		}
 	}
-	target := x.rt.Rewritten(route.Rest(x.Path, x.prefix), string(x.Request.Query))
+	target := route.Target(x.rt.Rewrite, x.partsFor(x.rt), string(x.Request.Query))
 	path, _, _ := bytes.Cut(target, []byte("?"))
 	if route.HasDotSegments(path) { // such as "..;", by which a request could leave the new prefix
 		return x.rejectDots()
 	}
-	if !x.mayWait && x.snap.IsCostly(path) {
-		return wouldBlock
+	return x.retarget(target, route.IsFixed(x.rt.Rewrite), path)
+}
+
+// retarget gives the request a new target, and has it pass the rules for the paths at which clients find that.
+func (x *exchange) retarget(target []byte, isFixed bool, paths ...[]byte) verdict {
+	var guards []*routeEntry
+	var aliases []alias
+	for _, path := range paths {
+		switch {
+		case !x.mayWait && x.snap.IsCostly(path):
+			return wouldBlock
+		case x.snap.IsTooLong(path):
+			return x.rejectLength()
+		}
+		more, names := x.site().GuardsOf(path, &x.rt.Route)
+		more = slices.DeleteFunc(more, func(rt *routeEntry) bool { return x.hasPassed(rt) || slices.Contains(guards, rt) })
+		guards, aliases = append(guards, more...), append(aliases, names...)
 	}
-	guards, aliases := x.snap.GuardsOf(x.Request.Host, path, &x.rt.Route)
-	guards = slices.DeleteFunc(guards, x.hasPassed)
 	if !x.mayWait && len(guards)+len(aliases) > 0 {
 		return wouldBlock
 	}
-	x.Path, x.Rewritten = path, target
+	x.Rewritten, x.toOnePath = target, isFixed
+	x.Path, _, _ = bytes.Cut(target, []byte("?"))
 	return x.pass(guards, slices.DeleteFunc(aliases, func(a alias) bool {
 		return a.Route == x.rt && (x.isForEntry() || x.rt.IsMainScript(a.Path)) // of "/index.php/a", "/a" remains
 	}))
@@ -56,7 +70,7 @@ func (x *exchange) rewritesToFile() bool {
 	if x.rt.Rewrite == "" || x.Rewritten != nil {
 		return false
 	}
-	path, _, _ := bytes.Cut(x.rt.Rewritten(route.Rest(x.Path, x.prefix), ""), []byte("?"))
+	path, _, _ := bytes.Cut(route.Target(x.rt.Rewrite, x.partsFor(x.rt), ""), []byte("?"))
 	name := files.Name(string(route.CleanPath(path)))
 	_, err := os.Stat(x.rt.Files.Root + name)
 	return name != "" && err == nil
@@ -64,8 +78,8 @@ func (x *exchange) rewritesToFile() bool {
 
 // serveRewritten is serveFile for the path that rewrite has made.
 func (x *exchange) serveRewritten() verdict {
-	if x.Rewritten == nil {
+	if x.Rewritten == nil || x.Candidate != nil {
 		return proceed
 	}
-	return x.serveFile()
+	return x.serveNamed()
 }

@@ -73,8 +73,23 @@ func (x *exchange) respondBy(rt *routeEntry) verdict {
 	if r.Status == 0 {
 		return proceed
 	}
-	location := r.Redirect(string(x.Request.Target), x.restFor(rt))
-	return x.finish(accesslog.EndDone, header.Answer{Status: r.Status, Text: http.StatusText(r.Status), Location: location, OfSite: true})
+	if !x.mayWait {
+		return wouldBlock
+	}
+	a := header.Answer{Status: r.Status, Text: http.StatusText(r.Status), OfSite: true}
+	if r.HasBody || r.Body != "" {
+		a.Page, a.PageType = []byte(r.Body), header.PlainText
+	}
+	return x.redirectBy(rt, r, accesslog.EndDone, a)
+}
+
+// redirectBy answers with the location of one of a route's options, if that has one.
+func (x *exchange) redirectBy(rt *routeEntry, r *route.Respond, end accesslog.End, a header.Answer) verdict {
+	var ok bool
+	if a.Location, ok = r.Redirect(string(x.Request.Target), x.partsFor(rt)); !ok {
+		return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusBadRequest, Text: "the request's host or path cannot be part of a redirect"})
+	}
+	return x.finish(end, a)
 }
 
 // rejectBy is respondBy without redirects.
@@ -85,12 +100,14 @@ func (x *exchange) rejectBy(rt *routeEntry) verdict {
 	return x.respondBy(rt)
 }
 
-// restFor returns the value of {rest}. It is empty for a guard, whose path only some servers read into the request's.
-func (x *exchange) restFor(rt *routeEntry) string {
-	if rt != x.rt {
-		return ""
+// partsFor returns what a route's placeholders stand for. A guard has no rest and no captures, since only
+// some servers read its path into the request's.
+func (x *exchange) partsFor(rt *routeEntry) route.Parts {
+	p := route.PartsOf(x.Request.Path, x.prefix, x.pattern)
+	if p.Host = string(route.Hostname(x.Request.Host)); rt != x.rt {
+		p.Rest, p.Captures = "", nil
 	}
-	return route.Rest(x.Request.Path, x.prefix)
+	return p
 }
 
 // mount returns what stripPrefix removes from the path, decoded.

@@ -14,7 +14,10 @@ import (
 // Access implements forward.Policy. The statuses are only 403 and 404, because they come back like
 // an instance's: a 503 would count as its failure.
 func (x *exchange) Access() route.Access {
-	return x.snap.AccessAt(x.Request.Host, func(rt *routeEntry) int {
+	if x.Candidate != nil { // that agent does not know the script's paths
+		return nil
+	}
+	return x.site().Access(func(rt *routeEntry) int {
 		switch {
 		case !x.hasPassed(rt) && (x.needsPassword(rt) || x.needsServer(rt)):
 			return http.StatusForbidden
@@ -27,13 +30,14 @@ func (x *exchange) Access() route.Access {
 	})
 }
 
-// Decided implements forward.Policy.
+// Decided implements forward.Policy. Access cannot say what a server of forward_auth, a pattern or a condition would.
 func (x *exchange) Decided() (paths []string) {
-	if !slices.ContainsFunc(x.logins, func(a alias) bool { return a.Path != "" }) {
+	asked := slices.ContainsFunc(x.logins, func(a alias) bool { return a.Path != "" })
+	if !asked && !x.snap.RefinesRules() && (x.Candidate == nil || !x.snap.Restricts()) {
 		return nil
 	}
 	for _, a := range x.logins {
-		if a.Path != "" && len(a.Path) <= fastcgi.MaxUndecided { // many long ones would not fit into a call
+		if a.Path != "" && len(a.Path) <= fastcgi.MaxUndecided && x.Candidate == nil { // many long ones would not fit into a call
 			paths = append(paths, a.Path)
 		}
 	}
@@ -57,14 +61,27 @@ func (x *exchange) Decide(paths []string) (passed, keep bool) {
 	for _, escaped := range paths {
 		path := string(route.CleanPath([]byte(escaped)))
 		x.scriptPaths = append(x.scriptPaths, path)
-		rt := x.snap.Match(x.Request.Host, []byte(escaped))
-		if rt == nil || rt.ForwardAuth.URL == "" {
-			continue
-		}
-		if aliases = append(aliases, alias{Route: rt, Path: path}); !x.hasPassed(rt) && !slices.Contains(routes, rt) {
-			routes = append(routes, rt)
+		for _, a := range x.restrictionsOf(path) {
+			if a.Path != "" {
+				aliases = append(aliases, a)
+			}
+			if !x.hasPassed(a.Route) && !slices.Contains(routes, a.Route) {
+				routes = append(routes, a.Route)
+			}
 		}
 	}
 	v := x.pass(routes, aliases)
 	return v == proceed, v == keepAlive
+}
+
+// restrictionsOf returns the routes that restrict a script, or its path with what follows the script's name.
+func (x *exchange) restrictionsOf(script string) (list []alias) {
+	paths := []string{script}
+	if x.Candidate != nil {
+		paths = x.rt.pathsOf(script)
+	}
+	for _, path := range paths {
+		list = append(list, x.site().Restrictions([]byte(path))...)
+	}
+	return list
 }

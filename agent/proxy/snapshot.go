@@ -85,10 +85,18 @@ type routeEntry struct {
 	limiter    *ratelimit.Limiter // nil: there is no rate limit
 	tags       *compress.Tags     // nil: nothing is compressed
 	passwords  *login.File
-	hasService bool          // otherwise what is no file gets 404
-	fileFields []byte        // header lines for the files of its root
-	site       []*routeEntry // see siteOf
-	mounts     []string      // see route.Route.Mounts
+	hasService bool            // otherwise what is no file gets 404
+	fileFields []byte          // header lines for the files of its root
+	site       []*routeEntry   // see siteOf
+	mappings   []route.Mapping // where clients find the files of its root
+	fallbacks  []string        // of all routes with its root
+}
+
+// WithoutRespond implements route.Guard. The copy shares the route's rate limit and passwords.
+func (rt *routeEntry) WithoutRespond() *routeEntry {
+	rules := *rt
+	rules.Respond = route.Respond{}
+	return &rules
 }
 
 // prepareSteps derives what the steps of a request need from the route's options.
@@ -151,7 +159,7 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 	}
 	for _, rt := range s.routes {
 		if rt.Files.Root != "" {
-			rt.site, rt.mounts = siteOf(rt, s.routes), rt.Mounts()
+			rt.site = siteOf(rt, s.routes)
 			if rt.FastCGI.HasOtherScripts() {
 				s.scripted = append(s.scripted, rt)
 			}
@@ -159,6 +167,7 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 	}
 	s.headers = header.NewRules(&s.cfg.Headers)
 	s.Table = route.NewTable(s.cfg.Routes, s.routes, own)
+	shareRoots(&s.Table, s.routes)
 	return s
 }
 

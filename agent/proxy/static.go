@@ -52,20 +52,33 @@ func (x *exchange) isPage() bool {
 
 // serveFile answers with a file of the route's root, if there is one.
 func (x *exchange) serveFile() verdict {
+	if len(x.rt.Files.Try) > 0 {
+		return x.tryCandidates()
+	}
+	return x.serveNamed()
+}
+
+// serveNamed answers with the file that the path names, or its index.
+func (x *exchange) serveNamed() verdict {
 	name := x.fileName()
-	if x.sought = name; name == "" {
+	if x.sought = nil; name == "" {
 		return proceed
 	}
-	names, isPage := x.fileNames(name), x.isPage()
-	switch {
-	case isPage && !slices.ContainsFunc(names, func(name string) bool { return !dentry.IsMissing(x.rt.Files.Root + name) }):
+	names := x.fileNames(name)
+	switch x.sought = names[:1]; {
+	case x.isPage() && x.lacksAll(names):
 		return proceed
 	case !x.mayWait:
 		return wouldBlock
 	case x.hasIndexScript():
 		return proceed
 	}
-	return x.serveFirst(names, !isPage && !x.rewritesToFile(), false) // an application's pages must not wait for other members
+	return x.serveFirst(search{names: names, askOthers: !x.isPage() && !x.rewritesToFile()}) // an application's pages must not wait for other members
+}
+
+// lacksAll reports whether the kernel knows that this machine has none of the files.
+func (x *exchange) lacksAll(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !dentry.IsMissing(x.rt.Files.Root + name) })
 }
 
 // hasIndexScript reports whether the request is for a directory whose index.php comes before its index.html.
@@ -78,35 +91,48 @@ func (x *exchange) hasIndexScript() bool {
 	return err == nil
 }
 
-// serveFallback answers a navigation with the page of a single-page application.
+// serveFallback answers a navigation with the page of a single-page application, whatever its path looks like.
 func (x *exchange) serveFallback() verdict {
-	if x.rt.Files.Fallback == "" || x.fileName() == "" {
+	if x.rt.Files.Fallback == "" || !files.IsRead(x.Request) || x.UpgradePasses() || x.Candidate != nil {
 		return proceed
 	}
 	// Clients such as curl and crawlers accept anything. Where there is a service, they may mean that.
 	name, navigates := string(route.CleanPath(x.Path)), header.NavigationOf(x.Request)
-	wanted := navigates == header.Navigates && !files.IsAsset(name) || navigates == header.MayNavigate && !x.rt.hasService && path.Ext(name) == ""
+	wanted := navigates == header.Navigates || navigates == header.MayNavigate && !x.rt.hasService && path.Ext(name) == "" && x.fileName() != ""
 	switch {
 	case !wanted:
 		return proceed
 	case !x.mayWait:
 		return wouldBlock
+	case x.rt.mayRunScripts && x.rt.ScriptIn([]byte(name)) != nil:
+		return proceed
 	}
-	return x.serveFirst([]string{x.rt.Files.Fallback}, true, true)
+	return x.serveFirst(search{names: []string{x.rt.Files.Fallback}, askOthers: true, isFixed: true, isFallback: true})
+}
+
+// search says which files of the route's root may answer a request.
+type search struct {
+	names     []string // the preferred one first
+	askOthers bool     // if this machine has none of them
+
+	isFixed      bool     // the request has no say in the names
+	isFallback   bool     // other requests for the path get something else
+	isCandidates bool     // the names are of files.try, and a directory is no file
+	needSlash    []string // the names that are the index of a directory, which the request names without its slash
 }
 
 // serveFirst answers with the first of the files that exists, here or else at another member.
-func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdict {
+func (x *exchange) serveFirst(s search) verdict {
 	x.UsedDisk = true
-	rules := fileRules{x: x, name: names[0], fallback: isFallback}
-	f, name, err := x.openFile(names, askOthers, rules.permit)
+	rules := fileRules{x: x, name: s.names[0], isFixed: s.isFixed}
+	f, name, err := x.openFile(s, rules.permit)
 	if needs, ok := errors.AsType[files.LoginsError](err); ok {
 		before := len(x.logins)
 		if v := rules.logInFor(needs); v != proceed {
 			return v
 		}
 		if len(x.logins) > before {
-			return x.serveFirst(names, askOthers, isFallback)
+			return x.serveFirst(s)
 		}
 		err = files.ErrMissing // this agent lacks that login
 	}
@@ -116,21 +142,17 @@ func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdic
 		}
 		return v
 	}
-	if err == nil && x.Prefix != "" && string(route.CleanPath(x.Request.Path)) == x.prefix {
-		f.Release() // it is the index of the root itself, asked for without a slash
+	if err == nil && (slices.Contains(s.needSlash, name) || x.Prefix != "" && string(route.CleanPath(x.Request.Path)) == x.prefix) {
+		f.Release() // with strip_prefix it is the index of the root itself
 		err = files.ErrDirectory
 	}
 	switch {
 	case err == nil:
-		fields := x.adoptRouteOf(name).fileFields
-		if isFallback { // it names the assets of one release
-			fields = []byte("Cache-Control: no-cache\r\nVary: Accept\r\n")
-		}
-		return answered(x.sendFile(f, files.Extra{Fields: fields}))
+		return answered(x.sendFile(f, files.Extra{Fields: x.fieldsOf(name, s)}))
 	case errors.Is(err, files.ErrDirectory) && x.hidesDirectory(name):
 		return answered(x.answer(http.StatusNotFound, noFile))
 	case errors.Is(err, files.ErrDirectory) && x.Rewritten != nil && bytes.HasSuffix(x.Request.Path, []byte("/")): // a redirect would loop
-		return x.serveFirst([]string{files.Name(name + "/")}, askOthers, false)
+		return x.serveFirst(search{names: []string{files.Name(name + "/")}, askOthers: s.askOthers})
 	case errors.Is(err, files.ErrDirectory):
 		return answered(x.Answer(addSlash(x.Request.Path, x.Request.Query)))
 	case errors.Is(err, errSilent):
@@ -140,35 +162,22 @@ func (x *exchange) serveFirst(names []string, askOthers, isFallback bool) verdic
 	return x.onFileError(x.rt.Files.Root, err)
 }
 
-func (x *exchange) openFile(names []string, askOthers bool, rules files.Rules) (f *files.File, name string, err error) {
+func (x *exchange) openFile(s search, rules files.Rules) (f *files.File, name string, err error) {
 	codings := files.Codings(x.Request)
-	for _, name = range names {
-		if f, err = x.p.disk.Open(x.rt.Files.Root, name, codings, rules, x.rt.Files.Links...); !errors.Is(err, files.ErrMissing) {
+	isMissing := func(err error) bool {
+		return errors.Is(err, files.ErrMissing) || s.isCandidates && errors.Is(err, files.ErrDirectory)
+	}
+	for _, name = range s.names {
+		if f, err = x.p.disk.Open(x.rt.Files.Root, name, codings, rules, x.rt.Files.Links...); !isMissing(err) {
 			return f, name, err
 		}
 	}
-	for i := 0; askOthers && x.p.peers != nil && i < len(names) && errors.Is(err, files.ErrMissing); i++ {
-		name = names[i]
-		f, err = x.openElsewhere(name, codings, rules)
+	for i := 0; s.askOthers && x.p.peers != nil && i < len(s.names); i++ {
+		if f, err = x.openElsewhere(s.names[i], codings, rules); !isMissing(err) {
+			return f, s.names[i], err
+		}
 	}
-	return f, name, err
-}
-
-// adoptRouteOf adds the headers of a route for exactly this file, such as "/index.html" for "/". It
-// returns the route whose max_age applies.
-func (x *exchange) adoptRouteOf(name string) *routeEntry {
-	if name == string(x.Path) && x.Rewritten == nil {
-		return x.rt
-	}
-	name = x.mount() + name
-	m := x.snap.Find(x.Request.Host, []byte(route.EscapePath([]byte(name))))
-	if m.Route == nil || m.Route == x.rt || m.Prefix != name || m.Route.Respond.Status != 0 {
-		return x.rt
-	}
-	if x.Headers = header.NewRules(&x.snap.cfg.Headers, &x.rt.Headers, &m.Route.Headers); m.Route.Files.Root == "" {
-		return x.rt
-	}
-	return m.Route
+	return nil, name, files.ErrMissing
 }
 
 // addSlash redirects to a directory, so that the relative links in its index work. The path is

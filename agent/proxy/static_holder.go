@@ -73,12 +73,19 @@ func (r *holderRules) locate() (files.Part, error) {
 func (r *holderRules) permit(p files.Place) bool {
 	s, q := r.snap, &r.query
 	hosts := s.hostsOf(r.rt, q.Host)
-	if len(hosts) == 0 || q.Host != "" && !s.mayServe(r.rt, []byte(q.Host), p, r.passes) {
+	if len(hosts) == 0 || q.Host != "" && !s.mayServe(r.rt, s.At([]byte(q.Host), r), p, r.passes) {
 		return false
 	}
 	return !slices.ContainsFunc(hosts, func(host string) bool {
-		return !s.leadsToFile(r.rt, host, string(q.Name)) || !s.mayServe(r.rt, []byte(host), p, r.passes)
+		site := s.At([]byte(host), r)
+		return !leadsToFile(r.rt, site, string(q.Name)) || !s.mayServe(r.rt, site, p, r.passes)
 	})
+}
+
+// Meets implements route.Facts.
+func (r *holderRules) Meets(c *route.Condition) (met, known bool) {
+	met, known = r.query.Conditions[c.Key]
+	return met, known
 }
 
 // passes reports whether the client passes a route, or could with the logins that it adds to needs.
@@ -111,7 +118,7 @@ func loginOf(a alias) files.Login {
 // may be the other agent's own address, or missing.
 func (s *snapshot) hostsOf(rt *routeEntry, host string) (all []string) {
 	leadsThere := func(host string) bool {
-		return slices.ContainsFunc(rt.Paths(), func(path string) bool { return s.Match([]byte(host), []byte(path)) == rt })
+		return slices.ContainsFunc(rt.Paths(), func(path string) bool { return s.At([]byte(host), nil).Reaches(&rt.Route, path) })
 	}
 	if host != "" && leadsThere(host) {
 		return []string{host}
@@ -126,21 +133,15 @@ func (s *snapshot) hostsOf(rt *routeEntry, host string) (all []string) {
 	return all
 }
 
-// mayRewriteTo reports whether a path begins as the route's rewritten ones do.
-func (rt *routeEntry) mayRewriteTo(name string) bool {
-	fixed, _, _ := strings.Cut(rt.Rewrite, route.RestPlaceholder)
-	return fixed != "" && strings.HasPrefix(name, fixed)
-}
-
 // leadsToFile reports whether a visitor of this agent can ask for a file of the route's root. Another
 // route may have taken its path.
-func (s *snapshot) leadsToFile(rt *routeEntry, host, name string) bool {
-	if name == rt.Files.Fallback || rt.mayRewriteTo(name) {
+func leadsToFile(rt *routeEntry, site route.Site[*routeEntry], name string) bool {
+	if rt.MayLeadTo(name) {
 		return true
 	}
-	for _, mount := range rt.mounts {
-		for _, path := range []string{mount + name, mount + files.Directory(name)} {
-			m := s.Find([]byte(host), []byte(route.EscapePath([]byte(path))))
+	for _, path := range rt.pathsOf(name) {
+		for _, path := range []string{path, files.Directory(path)} {
+			m := site.Find([]byte(route.EscapePath([]byte(path))))
 			if m.Route != nil && m.Route.StripPrefix {
 				path = strings.TrimPrefix(path, m.Prefix)
 			}

@@ -25,8 +25,8 @@ func TestFiles_fallbackIsForNavigations(t *testing.T) {
 	r.wantAll(t, map[string]string{
 		"/orders/7" + navigation: "200 file /index.html", "/orders/7/": "200 file /index.html", "/users/j.doe" + navigation: "200 file /index.html",
 		"/about": "200 file /about.html", "/about/team": "200 file /about/team.html", "/v1.2": "200 file /v1.2.html", "/docs": "301",
-		"/no.js": "404", "/no.js" + navigation: "404", "/no.png|Accept: image/*,*/*": "404", "/photo|Accept: image/*,*/*": "404",
-		"/api/x|Accept: application/json": "404", "/api/x|Accept: */*|Sec-Fetch-Dest: empty": "404", "/.env" + navigation: "404",
+		"/no.js": "404", "/no.js" + navigation: "200 file /index.html", "/no.png|Accept: image/*,*/*": "404", "/photo|Accept: image/*,*/*": "404",
+		"/api/x|Accept: application/json": "404", "/api/x|Accept: */*|Sec-Fetch-Dest: empty": "404", "/.env": "404",
 		"/staff.html": "403", "/staff.html.gz": "403", "/plan" + navigation: "404",
 	})
 	if resp, _ := r.request(t, "/orders/7", ""); resp.Header.Get("Cache-Control") != "no-cache" {

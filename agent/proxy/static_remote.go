@@ -70,6 +70,12 @@ func (x *exchange) queryFor(name string) files.Query {
 	for _, a := range x.logins {
 		q.Passed, q.Logins = append(q.Passed, loginOf(a)), append(q.Logins, a.Route.Name)
 	}
+	for _, c := range x.snap.Conditions() {
+		if q.Conditions == nil {
+			q.Conditions = map[string]bool{}
+		}
+		q.Conditions[c.Key], _ = x.Meets(c)
+	}
 	return q
 }
 

@@ -16,7 +16,7 @@ import (
 type fileRules struct {
 	x        *exchange
 	name     string // that the request asks for
-	fallback bool
+	isFixed  bool   // the request has no say in that
 	hidden   bool
 	rejecter *routeEntry
 	others   []*routeEntry // of the file's other paths, which the request has yet to pass
@@ -27,7 +27,7 @@ type fileRules struct {
 func (r *fileRules) permit(p files.Place) bool {
 	x := r.x
 	r.hidden, r.rejecter = x.hides(p), nil
-	return !r.hidden && x.snap.mayServe(x.rt, x.Request.Host, p, func(a alias) bool {
+	return !r.hidden && x.snap.mayServe(x.rt, x.site(), p, func(a alias) bool {
 		switch o := a.Route; {
 		case x.hasPassed(o), slices.Contains(r.others, o):
 		case o.rejects(x.Origin.Client):
@@ -49,7 +49,7 @@ func (r *fileRules) isDecided(a alias) bool {
 	if !r.x.hasPassed(a.Route) {
 		return false
 	}
-	name, isEntry := r.x.mount()+r.name, r.fallback || r.x.isForEntry()
+	name, isEntry := r.x.pathOf(r.name), r.isFixed || r.x.isForEntry()
 	switch name {
 	case a.Path:
 		return isEntry
@@ -57,6 +57,19 @@ func (r *fileRules) isDecided(a alias) bool {
 		return isEntry || !bytes.HasSuffix(route.CleanPath(r.x.Path), []byte(".html"))
 	}
 	return files.IsSentAs(name, a.Path)
+}
+
+// pathOf returns the decoded path by which the request's route has a file.
+func (x *exchange) pathOf(name string) string { return x.rt.MappingOf(x.prefix, name).PathOf(name) }
+
+// pathsOf returns all decoded paths at which clients find a file of the route's root.
+func (rt *routeEntry) pathsOf(name string) (paths []string) {
+	for _, m := range rt.mappings {
+		if rest, ok := m.Below(name); ok {
+			paths = append(paths, m.Path+rest)
+		}
+	}
+	return paths
 }
 
 // apply answers a request that may not have the file, since the application might serve it too. err is
@@ -75,7 +88,7 @@ func (r *fileRules) apply(err error) verdict {
 
 // mayServe reports whether a client may have a file of a route's root: it is neither hidden nor a script, and the client
 // passes every route that restricts one of the file's paths at this host.
-func (s *snapshot) mayServe(rt *routeEntry, host []byte, p files.Place, passes func(alias) bool) bool {
+func (s *snapshot) mayServe(rt *routeEntry, site route.Site[*routeEntry], p files.Place, passes func(alias) bool) bool {
 	if rt.hides(p) {
 		return false
 	}
@@ -84,8 +97,8 @@ func (s *snapshot) mayServe(rt *routeEntry, host []byte, p files.Place, passes f
 		if rt.FastCGI.NamesScript(name) {
 			return false
 		}
-		for _, mount := range rt.mounts {
-			if !s.PassesFileRules(host, mount, name, passes) {
+		for _, m := range rt.mappings {
+			if rest, ok := m.Below(name); ok && !site.PassesFileRules(m.Path, rest, passes) {
 				return false
 			}
 		}
@@ -104,7 +117,7 @@ func (x *exchange) hides(p files.Place) bool {
 	if x.Rewritten == nil {
 		return false
 	}
-	o := x.snap.Match(x.Request.Host, x.Path)
+	o := x.site().Match(x.Path)
 	return o != nil && o.Files.Root == x.rt.Files.Root && o.hides(p)
 }
 

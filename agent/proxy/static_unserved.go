@@ -25,12 +25,27 @@ func (x *exchange) guardUnserved() verdict {
 	if !x.mayWait && x.snap.IsCostly(x.Path) {
 		return wouldBlock
 	}
-	for _, name := range route.FileNames(x.Path) {
+	for _, name := range x.namesInRoot() {
 		if v := x.guardName(name); v != proceed {
 			return v
 		}
 	}
 	return proceed
+}
+
+// namesInRoot returns the files that an application may take the path for.
+func (x *exchange) namesInRoot() (names []string) {
+	if len(x.rt.Files.Try) == 0 || x.Rewritten != nil {
+		return route.FileNames(x.Path)
+	}
+	for _, path := range route.FileNames(x.Path) {
+		for _, m := range x.rt.MappingsAt(x.prefix) {
+			if name := (route.Mapping{Path: m.Dir, Dir: m.Path}).PathOf(path); !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 func (x *exchange) hasFileRules() bool {
@@ -44,7 +59,7 @@ func (x *exchange) guardName(name string) verdict {
 		return proceed
 	}
 	if !x.mayWait { // an event loop decides only about a name that is known to lead to no file
-		if askOthers || hidden || name != x.sought && !dentry.IsMissing(x.rt.Files.Root+name) {
+		if askOthers || hidden || !slices.Contains(x.sought, name) && !dentry.IsMissing(x.rt.Files.Root+name) {
 			return wouldBlock
 		}
 		return proceed
@@ -69,7 +84,7 @@ func (x *exchange) guardName(name string) verdict {
 // mayBeElsewhere reports whether the other members have yet to be asked for a name. As in serveFile, they are not
 // for what looks like a page.
 func (x *exchange) mayBeElsewhere(name string) bool {
-	if x.p.peers == nil || !x.rt.hasService || name == x.sought || path.Ext(name) == "" {
+	if x.p.peers == nil || !x.rt.hasService || slices.Contains(x.sought, name) || path.Ext(name) == "" {
 		return false
 	}
 	return files.IsRead(x.Request) && !x.rt.state.looked.has(name)

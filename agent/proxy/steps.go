@@ -18,13 +18,13 @@ type step func(*exchange) verdict
 // response of whichever step answers.
 var steps = [...]step{
 	(*exchange).local,          // ACME challenges and redirect_https
-	(*exchange).findRoute,      // host and path
+	(*exchange).findRoute,      // host, path, pattern and when
 	(*exchange).allow,          // 403
 	(*exchange).rateLimit,      // 429
 	(*exchange).logIn,          // basic_auth and forward_auth
 	(*exchange).respond,        // a fixed status, or a redirect
 	(*exchange).stripPrefix,    // for files and instances
-	(*exchange).serveFile,      // GET and HEAD, without a session
+	(*exchange).serveFile,      // GET and HEAD, without a session; or a script of files.try
 	(*exchange).rewrite,        // unless the path names a script
 	(*exchange).serveRewritten, // the file of the new path
 	(*exchange).guardUnserved,  // files that the application may serve itself

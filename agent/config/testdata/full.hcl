@@ -117,8 +117,18 @@ route "shop" {
   host    = "*.Example.com"
   path    = "/shop"
   service = "store"
+  exact   = false
+  pattern = "^/shop/(.*)"
+  order   = 2
   balance = "hash"
   hash_on = "header:X-User"
+
+  when {
+    method = ["GET", "POST"]
+    scheme = "https"
+    header = { User-Agent = "~Firefox" }
+    query  = { beta = "1" }
+  }
 
   hash_fallback       = "least_load"
   hash_balance_factor = 150
@@ -160,12 +170,14 @@ route "shop" {
   respond {
     status   = 0
     location = ""
+    body     = ""
   }
   files {
     root           = "/srv/shop/public"
     max_age        = "168h"
     accel_redirect = { "/protected/" = "/srv/shop/private" }
     fallback       = "/app.html"
+    try            = [] # not with strip_prefix
     try_html       = true
     links          = ["/usr/share"]
     hide           = ["*.yml", "/vendor"]

@@ -34,9 +34,12 @@ type Call struct {
 	URI        []byte     // the client's own target if the route has rewritten it
 	User       string     // that the proxy has authenticated
 
-	// Decided are the paths that forward_auth has let this request have, or none without that. A script that has
+	// Decided are the paths that this request may have, or none if Access says all. A script that has
 	// another path does not run: see UndecidedHeader.
 	Decided []string
+
+	// Candidate is nil unless files.try has chosen the script. Then it says where clients find that.
+	Candidate *route.Mapping
 
 	Protocol   string // the client's version of HTTP
 	HTTPS      bool
@@ -65,7 +68,9 @@ func (c *Call) Append(dst []byte) []byte {
 	}
 	dst = appendTexts(appendTexts(appendTexts(dst, c.Mounts), c.Links), c.Hide)
 	dst = codec.AppendBytes(codec.AppendBytes(codec.AppendBool(dst, c.NoCatchAll), c.URI), c.User)
-	dst = appendTexts(dst, c.Decided)
+	if dst = appendTexts(dst, c.Decided); c.Candidate != nil {
+		dst = codec.AppendBytes(codec.AppendBytes(dst, c.Candidate.Path), c.Candidate.Dir)
+	}
 	binary.BigEndian.PutUint32(dst[begin-4:], uint32(len(dst)-begin))
 	return dst
 }
@@ -120,6 +125,9 @@ func (c *Call) decode(fields []byte) error {
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
 	if c.Decided = c.Decided[:0]; r.Len() > 0 { // an agent of protocol 4 sends none
 		c.Decided = texts(c.Decided)
+	}
+	if c.Candidate = nil; r.Len() > 0 {
+		c.Candidate = &route.Mapping{Path: r.Text(maxCall), Dir: r.Text(maxCall)}
 	}
 	if r.Err() != nil || len(c.Scripts) == 0 {
 		return errCall

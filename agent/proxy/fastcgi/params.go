@@ -29,8 +29,12 @@ func appendParams(dst []byte, c *Call, q *http1.Request, s script) ([]byte, bool
 	root := cmp.Or(c.Params["DOCUMENT_ROOT"], s.root) // a server in a container may have another path
 	set(p, "DOCUMENT_ROOT", root)
 	set(p, "SCRIPT_FILENAME", root+s.name)
-	set(p, "SCRIPT_NAME", s.name)
-	set(p, "DOCUMENT_URI", s.name+s.pathInfo)
+	public := s.name
+	if c.Candidate != nil { // applications build their URLs from it
+		public = c.Candidate.PathOf(s.name)
+	}
+	set(p, "SCRIPT_NAME", public)
+	set(p, "DOCUMENT_URI", public+s.pathInfo)
 	if s.pathInfo != "" {
 		set(p, "PATH_INFO", s.pathInfo)
 	}

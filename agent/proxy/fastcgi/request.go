@@ -163,7 +163,9 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 	}
 	s := findScript(c.Root, c.Scripts, string(target), mayWait)
 	uri, query := q.Target, q.Query
-	if len(c.URI) > 0 { // the proxy's machine may lack a script that the client has named
+	if c.Candidate != nil {
+		uri = c.URI
+	} else if len(c.URI) > 0 { // the proxy's machine may lack a script that the client has named
 		uri = c.URI
 		path, own, _ := bytes.Cut(uri, []byte("?"))
 		target = route.CleanPath(path)

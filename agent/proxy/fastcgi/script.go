@@ -67,11 +67,14 @@ func findScript(root string, patterns []string, target string, mayWait bool) scr
 	return s
 }
 
-// NamesScript reports whether a decoded and cleaned path names one of the scripts, or its directory.
+// ScriptOf returns the script that a decoded and cleaned path names, also by its directory, or "".
 // Without mayWait that is known only if the kernel has cached the names.
-func NamesScript(root string, patterns []string, target string, mayWait bool) (named, known bool) {
+func ScriptOf(root string, patterns []string, target string, mayWait bool) (name string, known bool) {
 	s := findScript(root, patterns, target, mayWait)
-	return s.named, !s.unsure
+	if !s.named {
+		return "", !s.unsure
+	}
+	return s.name, !s.unsure
 }
 
 // isPrivate reports whether the server would open a private file. PHP prints what is not code.
@@ -123,7 +126,9 @@ func (s *script) checkLinks(c *Call) error {
 	if name == c.Scripts[0] && s.pathInfo != "" { // frameworks take "/index.php/admin" for "/admin"
 		paths = append(paths, path.Join(path.Dir(name), s.pathInfo))
 	}
-	s.paths = append(s.paths, paths...)
+	if s.paths = append(s.paths, paths...); s.pathInfo != "" && name != c.Scripts[0] { // a pattern may end with the name
+		s.paths = append(s.paths, name)
+	}
 	for _, mount := range c.Mounts {
 		for _, p := range paths {
 			if status := c.Access.Status(mount + p); status == http.StatusForbidden {
@@ -136,7 +141,7 @@ func (s *script) checkLinks(c *Call) error {
 	return nil
 }
 
-// checkDecided rejects a script that has paths about which the server of forward_auth was not asked.
+// checkDecided rejects a script that has paths about which the proxy has not decided.
 func (s *script) checkDecided(c *Call) error {
 	if len(c.Decided) == 0 {
 		return nil

@@ -30,6 +30,8 @@ type Query struct {
 	// Host and Client are the request's host and address, for that agent's rules. Without
 	// them, a query gets only what every client may have.
 	Host, Client string
+	// Conditions says which of the asking agent's conditions the request meets, by their route.Condition.Key.
+	Conditions map[string]bool `json:",omitempty"`
 	// Passed are the logins that the request has passed at the agent that asks.
 	Passed []Login
 	// Logins are their routes, for agents of protocol 4. Those send the routes of all their logins here.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"mime"
 	"path"
-	"slices"
 	"strings"
 )
 
@@ -16,12 +15,6 @@ func Type(name string) string {
 		return t
 	}
 	return cmp.Or(mime.TypeByExtension(extension), "application/octet-stream")
-}
-
-// IsAsset reports whether a name is that of a script, a stylesheet, an image or a font.
-func IsAsset(name string) bool {
-	t := types[strings.ToLower(path.Ext(name))]
-	return slices.ContainsFunc([]string{"text/javascript", "text/css", "application/wasm", "image/", "font/"}, func(kind string) bool { return strings.HasPrefix(t, kind) })
 }
 
 const utf8 = "; charset=utf-8"

@@ -52,7 +52,8 @@ type Exchange struct {
 	User         string      // their name, for FastCGI
 	LoginCookies []byte      // Set-Cookie lines that every response gets
 
-	Rewritten []byte // the target for the instance, if it is not Path with the query of Request
+	Rewritten []byte         // the target for the instance, if it is not Path with the query of Request
+	Candidate *route.Mapping // where clients find the script in Rewritten, if files.try has chosen it
 
 	Path     []byte // for the instance, escaped
 	Prefix   string // that strip_prefix has removed from Path

@@ -37,7 +37,7 @@ func appendCall(dst []byte, x *Exchange) []byte {
 		call.RemotePort = peer.Addr.Port()
 	}
 	if x.Rewritten != nil {
-		call.URI = x.Request.Target
+		call.URI, call.Candidate = x.Request.Target, x.Candidate
 	}
 	if len(call.Scripts) > 1 { // no rule applies to the first
 		call.Access, call.Mounts, call.Links, call.Hide = x.policy.Access(), r.Mounts(), r.Files.Links, r.Files.Hide

@@ -34,7 +34,7 @@ type Policy interface {
 	Connected()
 	// Access returns the paths that the client may not reach through a link to a script.
 	Access() route.Access
-	// Decided returns the paths that forward_auth has let the request have, or nil if no server was asked.
+	// Decided returns the paths of scripts that the request may have, or nil if Access says all.
 	Decided() []string
 	// Decide asks about further paths of a script, which are percent-encoded. Unless they pass, it answers the
 	// request. It may wait.

@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// PlainText is the media type of a Text.
+const PlainText = "text/plain; charset=utf-8"
+
 // Answer is a response that the proxy itself sends.
 type Answer struct {
 	Status   int
@@ -41,7 +44,7 @@ type AnswerHead struct {
 func (a *Answer) Append(dst []byte, h AnswerHead) ([]byte, int) {
 	from, body, mediaType := len(dst), a.Page, a.PageType
 	if mediaType == "" {
-		body, mediaType = []byte(a.Text+"\n"), "text/plain; charset=utf-8"
+		body, mediaType = []byte(a.Text+"\n"), PlainText
 	}
 	dst = append(dst, "HTTP/1.1 "...)
 	dst = strconv.AppendInt(dst, int64(a.Status), 10)

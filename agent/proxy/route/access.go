@@ -1,7 +1,5 @@
 package route
 
-import "bytes"
-
 // Access says which paths of a host one client may use. The first rule that covers a path decides.
 // It goes with a request to the agent that finds the script, which may have other routes.
 type Access []PathRule
@@ -12,27 +10,24 @@ type PathRule struct {
 	Status int
 }
 
-// AccessAt returns the Access of a client whom the routes reject with a status. It is empty if none does.
-func (t *Table[T]) AccessAt(host []byte, status func(T) int) (a Access) {
-	if !t.restricts {
+// Access returns that of a client whom the routes reject with a status. It is empty if none does. It has
+// only plain routes: the rules of the others are applied when that agent names the script's paths.
+func (s Site[T]) Access(status func(T) int) (a Access) {
+	if !s.table.restricts {
 		return nil
 	}
 	needed := 0
-	add := func(list []entry[T]) {
-		for i := range list {
-			if a = append(a, PathRule{list[i].path, status(list[i].value)}); a[len(a)-1].Status != 0 {
+	s.table.clean.eachHost(s.host, func(p *paths[T]) bool {
+		for _, e := range p.all {
+			if e.refines() {
+				continue
+			}
+			if a = append(a, PathRule{e.path, status(e.value)}); a[len(a)-1].Status != 0 {
 				needed = len(a)
 			}
 		}
-	}
-	host = Hostname(host)
-	add(t.clean.exact[string(host)]) // in the order of index.find
-	for _, h := range t.clean.suffix {
-		if len(host) > len(h.suffix) && bytes.HasSuffix(host, []byte(h.suffix)) {
-			add(h.entries)
-		}
-	}
-	add(t.clean.any)
+		return true
+	})
 	return a[:needed]
 }
 

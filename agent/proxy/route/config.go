@@ -104,10 +104,17 @@ type Limits struct {
 // Route is a block "route": it says which requests go to which service, and how. traits.go
 // explains the tags that only its options have.
 type Route struct {
-	Name    string  `opt:"-"`
-	Host    string  `opt:"host,words"`             // see Hosts; lower case; "" any, "*.example.com" any name below
-	Path    string  `opt:"path,words" default:"/"` // see Paths; prefixes of whole segments
-	Service string  `opt:"service"`                // default: Name
+	Name string `opt:"-"`
+	Host string `opt:"host,words"`             // see Hosts; lower case; "" any, "*.example.com" any name below
+	Path string `opt:"path,words" default:"/"` // see Paths; prefixes of whole segments
+
+	// These choose among the requests below Path: see precedence.
+	Exact   bool   `opt:"exact" path:"cleans" since:"5"`   // only Path itself
+	Pattern string `opt:"pattern" path:"cleans" since:"5"` // RE2, for the decoded and cleaned path
+	When    When   `opt:"when" since:"5"`
+	Order   int    `opt:"order" since:"5"` // among routes with Pattern or When; the lowest comes first
+
+	Service string  `opt:"service"` // default: Name
 	Balance Balance `opt:"balance" default:"round_robin" rule:"round_robin|weighted_round_robin|random|least_load|hash"`
 	HashOn  HashKey `opt:"hash_on"`
 

@@ -22,6 +22,8 @@ type Files struct {
 	Fallback string `opt:"fallback"`
 	// TryHTML lets "/about" find "/about.html". A Fallback implies it.
 	TryHTML bool `opt:"try_html"`
+	// Try has the candidates below Root that replace the search for a file, its index and ".html".
+	Try []string `opt:"try" since:"5"`
 	// Links are the directories outside Root into which symbolic links may lead.
 	Links []string `opt:"links"`
 	// Hide has the patterns of files that are not served.
@@ -149,7 +151,7 @@ func (f *Files) check(report option.Report, at string) {
 			report(at+".hide", pattern, `would hide nothing: patterns are no regular expressions, so list each extension, as in ["*.yml", "*.ini"]`)
 		}
 	}
-	if f.Root == "" && (f.TriesHTML() || len(f.Links)+len(f.Hide) > 0) {
-		report(at, nil, "needs the option root for fallback, try_html, links and hide")
+	if f.Root == "" && (f.TriesHTML() || len(f.Links)+len(f.Hide)+len(f.Try) > 0) {
+		report(at, nil, "needs the option root for fallback, try, try_html, links and hide")
 	}
 }

@@ -8,8 +8,7 @@ import (
 
 // guardSearch collects the Guards of a request.
 type guardSearch[T any] struct {
-	table  *Table[T]
-	host   []byte
+	Site[T]
 	chosen *entry[T]
 	seen   []*Route
 	found  []T
@@ -31,9 +30,11 @@ func (s *guardSearch[T]) readAll(prefix string, path []byte) {
 			whole = append(append(whole[:0], prefix...), s.significant(read)...)
 			read = whole
 		}
-		if e := s.table.clean.find(s.host, read); e != nil && (e.restricts || e.protects && !s.rewritten) {
-			s.add(e, read)
-		}
+		s.eachRule(read, func(_ *entry[T], rules *traits[T]) {
+			if rules.restricts || rules.protects && !s.rewritten {
+				s.add(rules, read)
+			}
+		})
 		s.visitAliases(read)
 	}
 	for r := range readingsOf(path) {
@@ -43,99 +44,134 @@ func (s *guardSearch[T]) readAll(prefix string, path []byte) {
 }
 
 // visitAliases visits the other names of a cleaned path: frameworks take "/index.php/admin" for
-// "/admin", a directory stands for its index, and a copy for its file.
+// "/admin", a directory stands for its index, a copy for its file, and "/a.php/x" runs "/a.php".
 func (s *guardSearch[T]) visitAliases(path []byte) {
 	if !s.table.restricts {
 		return
 	}
 	path = s.significant(path)
-	script := s.chosen.script
+	r, script := s.chosen.route, s.chosen.script
 	home := script[:strings.LastIndexByte(script, '/')+1]
 	if len(path) > len(script) && string(path[:len(script)]) == script {
-		s.visitBelow([]byte(home), bytes.TrimPrefix(path[len(script):], []byte("/")), s.chosen.route)
+		alias := join([]byte(home), bytes.TrimPrefix(path[len(script):], []byte("/")))
+		s.visitAlias(alias, func(e *entry[T]) bool { return len(e.prefix) > len(home) || s.singlesOut(e, path) })
 	}
-	if s.chosen.route.Files.Root == "" {
+	if r.Files.Root == "" {
 		return
 	}
 	for original := range Originals(path) {
-		if e := s.table.ruleFor(s.host, original, s.chosen.route); e != nil {
-			s.add(e, original)
-		}
+		s.eachRuleOfCopy(original, path, func(rules *traits[T]) { s.add(rules, original) })
 	}
-	if bytes.HasSuffix(path, []byte("/")) {
-		s.visitBelow(path, []byte("index.html"), nil)
+	if bytes.HasSuffix(path, []byte("/")) { // a pattern would match in every directory, so it waits for the real index
+		isBelow := func(e *entry[T]) bool { return len(e.prefix) > len(path) }
+		s.visitAlias(join(path, []byte("index.html")), isBelow)
 		if string(path) != home { // sites hide the name of the script that gets all their pages
-			s.visitBelow(path, []byte("index.php"), nil)
+			s.visitAlias(join(path, []byte("index.php")), isBelow)
 		}
 	}
-}
-
-// visitBelow looks for a rule about a name in a directory. Redirects do not count, since they often
-// lead from one alias to the other. owner is as for ruleFor.
-func (s *guardSearch[T]) visitBelow(dir, name []byte, owner *Route) {
-	path := append(append(make([]byte, 0, 128), dir...), name...)
-	if e := s.table.clean.find(s.host, path); e != nil && e.restricts && (len(e.prefix) > len(dir) || e.asksAs(owner)) {
-		s.add(e, path)
+	if s.table.refinesRules && len(r.FastCGI.Scripts) > 1 {
+		s.visitScript(path)
 	}
 }
 
-// ruleFor returns the entry that restricts a file by its own name, or nil. If the route owner has forward_auth,
-// its server may have such a rule for each of the route's paths.
-func (t *Table[T]) ruleFor(host, path []byte, owner *Route) *entry[T] {
-	if len(path) > t.longest && !t.asks {
+func join(dir, name []byte) []byte { return append(append(make([]byte, 0, 128), dir...), name...) }
+
+// visitScript visits the script that a path begins with. A plain route for that also has all paths below it.
+func (s *guardSearch[T]) visitScript(path []byte) {
+	var mount []byte
+	if s.chosen.route.StripPrefix && covers(s.chosen.prefix, path) {
+		mount = path[:len(s.chosen.prefix)]
+	}
+	name := s.chosen.route.ScriptIn(path[len(mount):])
+	if alias := path[:len(mount)+len(name)]; name != nil && len(alias) < len(path) && string(alias) != s.chosen.script {
+		s.visitAlias(alias, func(e *entry[T]) bool { return e.refines() && s.singlesOut(e, path) })
+	}
+}
+
+// visitAlias adds the routes that restrict an alias and are about it. Redirects do not count, since they often
+// lead from one alias to the other.
+func (s *guardSearch[T]) visitAlias(alias []byte, isAbout func(*entry[T]) bool) {
+	s.eachRule(alias, func(e *entry[T], rules *traits[T]) {
+		if rules.restricts && isAbout(e) {
+			s.add(rules, alias)
+		}
+	})
+}
+
+// singlesOut reports whether the entry for an alias of a path may have a rule about the alias alone.
+// If a pattern matches both, the order of the routes has decided. A server of forward_auth that is asked about the
+// path may have a rule for each other one.
+func (s Site[T]) singlesOut(e *entry[T], path []byte) (found bool) {
+	if e.exact || e.pattern != nil && !e.pattern.MatchString(string(path)) {
+		return true
+	}
+	if e.asks {
+		s.eachRule(path, func(o *entry[T], _ *traits[T]) { found = found || o.route == e.route })
+	}
+	return found
+}
+
+// eachRuleOfCopy visits the routes that restrict a file by its own name, for a path that is a copy of it.
+func (s Site[T]) eachRuleOfCopy(original, path []byte, visit func(*traits[T])) {
+	if len(original) > s.table.longest && !s.table.asks && !s.table.refinesRules {
+		return
+	}
+	s.eachRule(original, func(e *entry[T], rules *traits[T]) {
+		if rules.restricts && (len(e.prefix) == len(original) || s.singlesOut(e, path)) {
+			visit(rules)
+		}
+	})
+}
+
+// alias returns the route for a path.
+func (t *traits[T]) alias(path []byte) Alias[T] {
+	if !t.asks {
+		return Alias[T]{Route: t.value}
+	}
+	return Alias[T]{Route: t.value, Path: string(path)}
+}
+
+// Restrictions returns the routes that restrict a decoded and cleaned path.
+func (s Site[T]) Restrictions(path []byte) (list []Alias[T]) {
+	if !s.table.restricts {
 		return nil
 	}
-	if e := t.clean.find(host, path); e != nil && e.restricts && (len(e.prefix) == len(path) || e.asksAs(owner)) {
-		return e
-	}
-	return nil
-}
-
-func (e *entry[T]) asksAs(r *Route) bool { return e.asks && e.route == r }
-
-// alias returns the entry's route for a path.
-func (e *entry[T]) alias(path []byte) Alias[T] {
-	if !e.asks {
-		return Alias[T]{Route: e.value}
-	}
-	return Alias[T]{Route: e.value, Path: string(path)}
+	s.eachRule(path, func(_ *entry[T], rules *traits[T]) {
+		if rules.restricts {
+			list = append(list, rules.alias(path))
+		}
+	})
+	return list
 }
 
 // PassesFileRules reports whether passes holds for each route that restricts a file, or one that it is a
 // copy of. The file's decoded and cleaned path is mount and name together.
-func (t *Table[T]) PassesFileRules(host []byte, mount, name string, passes func(Alias[T]) bool) bool {
-	if !t.restricts {
+func (s Site[T]) PassesFileRules(mount, name string, passes func(Alias[T]) bool) bool {
+	if !s.table.restricts {
 		return true
 	}
-	host, path := Hostname(host), append(append(make([]byte, 0, 256), mount...), name...)
-	var owner *Route
-	if e := t.clean.find(host, path); e != nil && e.restricts {
-		if !passes(e.alias(path)) {
-			return false
-		}
-		owner = e.route
-	}
-	fails := func(name string, owner *Route) bool {
+	path, passed := append(append(make([]byte, 0, 256), mount...), name...), true
+	s.eachRule(path, func(_ *entry[T], rules *traits[T]) {
+		passed = passed && (!rules.restricts || passes(rules.alias(path)))
+	})
+	visit := func(name string) {
 		other := path[:len(mount)+len(name)]
-		e := t.ruleFor(host, other, owner)
-		return e != nil && !passes(e.alias(other))
+		s.eachRuleOfCopy(other, path, func(rules *traits[T]) { passed = passed && passes(rules.alias(other)) })
 	}
-	failsAsPage := func(name string) bool { // "/about.html" may be the page "/about"
-		page, ok := strings.CutSuffix(name, ".html")
-		return ok && t.triesHTML && fails(page, owner)
+	visitPage := func(name string) { // "/about.html" may be the page "/about"
+		if page, ok := strings.CutSuffix(name, ".html"); ok && s.table.triesHTML {
+			visit(page)
+		}
 	}
 	for original := range Originals(name) {
-		if fails(original, owner) || failsAsPage(original) {
-			return false
-		}
+		visit(original)
+		visitPage(original)
 	}
-	return !failsAsPage(name)
+	visitPage(name)
+	return passed
 }
 
-// Restricts reports whether some route does.
-func (t *Table[T]) Restricts() bool { return t.restricts }
-
-// Mounts returns what comes before the name of a file of Files.Root in each of its paths.
+// Mounts returns what comes before the name of a file of Files.Root in each path that names it directly.
 func (r *Route) Mounts() (list []string) {
 	if !r.StripPrefix {
 		return []string{""}
@@ -147,21 +183,21 @@ func (r *Route) Mounts() (list []string) {
 }
 
 // significant cuts a path where it is longer than any script, prefix and extensions of a copy together.
-// A path is copied for each of its dot segments. A server of forward_auth needs the whole path.
+// A path is copied for each of its dot segments. A server of forward_auth and patterns need the whole path.
 func (s *guardSearch[T]) significant(path []byte) []byte {
-	if s.table.asks && !s.hasDots {
+	if s.table.asks && !s.hasDots || s.table.patterns > 0 {
 		return path
 	}
 	return path[:min(len(path), len(s.chosen.script)+s.table.longest+maxCopySuffix+1)]
 }
 
-// add notes that an entry protects a path by which the request may be read.
-func (s *guardSearch[T]) add(e *entry[T], path []byte) {
-	if e.route != s.chosen.route && !slices.Contains(s.seen, e.route) {
-		s.seen, s.found = append(s.seen, e.route), append(s.found, e.value)
+// add notes that a route protects a path by which the request may be read.
+func (s *guardSearch[T]) add(rules *traits[T], path []byte) {
+	if rules.route != s.chosen.route && !slices.Contains(s.seen, rules.route) {
+		s.seen, s.found = append(s.seen, rules.route), append(s.found, rules.value)
 	}
-	if e.asks && !s.hasDots {
-		s.aliases = append(s.aliases, e.alias(path))
+	if rules.asks && !s.hasDots {
+		s.aliases = append(s.aliases, rules.alias(path))
 	}
 }
 
@@ -171,8 +207,5 @@ func (r *Route) mainScript(prefix string) string {
 	if len(r.FastCGI.Scripts) > 0 {
 		script = r.FastCGI.Scripts[0]
 	}
-	if r.StripPrefix {
-		return prefix + script
-	}
-	return script
+	return r.MappingOf(prefix, script).PathOf(script)
 }

@@ -6,19 +6,68 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/rondel-project/rondel/agent/internal/option"
 )
 
-// Redirect returns the Location for a request's target, and for the Rest of its path.
-func (r *Respond) Redirect(target, rest string) []byte {
-	if !strings.Contains(r.Location, RestPlaceholder) {
-		return r.LocationFor(target)
+// Redirect returns the Location for a request's target and its parts. It returns false if the request has no
+// host for HostPlaceholder, or if its captures would lead out of the location's path.
+func (r *Respond) Redirect(target string, p Parts) (location []byte, ok bool) {
+	template := r.Location
+	if strings.Contains(template, HostPlaceholder) {
+		if !option.IsHost(p.Host) && !option.IsAddress(strings.Trim(p.Host, "[]")) || strings.Contains(p.Host, "%") {
+			return nil, false
+		}
+		template = strings.ReplaceAll(template, HostPlaceholder, p.Host)
 	}
-	expanded := Respond{Location: expandRest(r.Location, rest)}
-	if strings.Contains(r.Location, TargetPlaceholder) {
-		return expanded.LocationFor(target)
+	template, keepsQuery := cutQueryPlaceholder(template)
+	if pathPlaceholder.MatchString(template) {
+		var dropsQuery bool
+		template, dropsQuery = strings.CutSuffix(template, "?")
+		keepsQuery = !dropsQuery
+	}
+	expanded := Respond{Location: p.expand(template)}
+	if climbs(expanded.Location) && !climbs(template) {
+		return nil, false
+	}
+	if !keepsQuery || strings.Contains(template, TargetPlaceholder) {
+		return expanded.LocationFor(target), true
 	}
 	_, query, _ := strings.Cut(asPath(target), "?")
-	return addQuery([]byte(expanded.Location), query)
+	return addQuery([]byte(expanded.Location), query), true
+}
+
+// cutQueryPlaceholder removes a final QueryPlaceholder with the character before it.
+func cutQueryPlaceholder(location string) (string, bool) {
+	if before, found := strings.CutSuffix(location, "?"+QueryPlaceholder); found {
+		return before, true
+	}
+	return strings.CutSuffix(location, "&"+QueryPlaceholder)
+}
+
+// climbs reports whether the path of a URL has a ".." segment.
+func climbs(location string) bool {
+	if end := strings.IndexAny(location, "?#"); end >= 0 {
+		location = location[:end]
+	}
+	return Climbs([]byte(location))
+}
+
+func checkLocation(location string, report option.Report, at string) {
+	plain, _ := cutQueryPlaceholder(pathPlaceholder.ReplaceAllString(location, ""))
+	if hasControl(plain) || strings.Contains(plain, " ") || hasOtherPlaceholder(plain, TargetPlaceholder, HostPlaceholder) {
+		report(at, location, `must be a URL or a path, in which {target} may stand for the request's path and query, and {rest} for what follows the route's path, as in "https://shop.example.com{target}"; there are also {host}, {path}, captures such as {1}, and a final ?{query}`)
+	}
+	before, _, found := strings.Cut(plain, TargetPlaceholder)
+	if before = strings.TrimRight(before, "/"); found && (before == "" || strings.HasSuffix(before, ":")) {
+		report(at, location, "needs a host or a path before {target}: a request could choose the host otherwise")
+	}
+	if first := pathPlaceholder.FindStringIndex(location); first != nil && !strings.HasPrefix(location, PathPlaceholder) {
+		before = location[:first[0]]
+		if stem := strings.TrimRight(before, `/\`); before != "/" && (stem == "" || strings.HasSuffix(stem, ":")) && !strings.ContainsAny(stem, "?#") {
+			report(at, location, "needs a host or a path before "+location[first[0]:first[1]]+": a request could choose the host otherwise")
+		}
+	}
 }
 
 // LocationFor returns the Location for a request's target, which has no spaces, control characters
@@ -51,12 +100,16 @@ func (r *Respond) LocationFor(target string) []byte {
 	}
 }
 
-// asPath returns a target that stays below the path before it, and has no bytes that a URL must not have.
-// Browsers take a backslash for a slash.
+// asPath returns a target that stays below the path before it, and can be part of a URL.
 func asPath(target string) string {
 	if path, _, _ := strings.Cut(target, "?"); Climbs([]byte(path)) {
 		target = EscapePath(CleanPath([]byte(path))) + target[len(path):]
 	}
+	return escapeForURL(target)
+}
+
+// escapeForURL escapes the bytes that a URL must not have. Browsers take a backslash for a slash.
+func escapeForURL(target string) string {
 	var out []byte
 	for _, b := range []byte(target) {
 		if b >= utf8.RuneSelf || strings.IndexByte(`"<>\`, b) >= 0 {

@@ -74,5 +74,7 @@ func (f *ForwardAuth) check(report option.Report, at string) {
 			report(at+".headers", name, `must be the name of a header that says who the user is, as in "X-Auth-Request-Email"`)
 		}
 	}
-	checkLocation(f.SignIn, report, at+".sign_in")
+	if checkLocation(f.SignIn, report, at+".sign_in"); lacksCapture(f.SignIn, 0) != "" { // it also serves other routes' requests
+		report(at+".sign_in", f.SignIn, "cannot have captures")
+	}
 }

@@ -21,22 +21,22 @@ func TestRest_isEscapedForItsPlace(t *testing.T) {
 		{"/{rest}", "/old/%7Btarget%7D", "/%7Btarget%7D"},
 	} {
 		path, query, _ := strings.Cut(tc.target, "?")
-		rest, r := Rest([]byte(path), "/old"), Route{Rewrite: tc.template, Respond: Respond{Location: tc.template}}
-		if got, redirect := r.Rewritten(rest, query), r.Respond.Redirect(tc.target, rest); string(got) != tc.want || string(redirect) != tc.want {
+		parts := PartsOf([]byte(path), "/old", nil)
+		if got, redirect := Target(tc.template, parts, query), redirect(tc.template, tc.target, parts); string(got) != tc.want || redirect != tc.want {
 			t.Errorf("%+v: got %s, and the redirect %s", tc, got, redirect)
 		}
 	}
-	if got := (&Route{Rewrite: "/doku.php?id={rest}&fixed="}).Rewritten("", "id=start&fixed=1"); string(got) != "/doku.php?fixed=&id=start" {
+	if got := Target("/doku.php?id={rest}&fixed=", Parts{}, "id=start&fixed=1"); string(got) != "/doku.php?fixed=&id=start" {
 		t.Errorf("without a rest: %s", got)
 	}
-	if got := (&Respond{Location: "https://new.test{rest}#top"}).Redirect("/old/@evil.test?a=1", "@evil.test"); string(got) != "https://new.test/@evil.test?a=1#top" {
+	if got := redirect("https://new.test{rest}#top", "/old/@evil.test?a=1", Parts{Rest: "@evil.test"}); got != "https://new.test/@evil.test?a=1#top" {
 		t.Errorf("got %s", got)
 	}
 }
 
 func TestRest_cannotChooseTheHost(t *testing.T) {
 	t.Parallel()
-	for _, location := range []string{"{rest}", "//{rest}", "https://{rest}", "https:{rest}", "/{rest}{target}", "/{other}"} {
+	for _, location := range []string{"{rest}", "//{rest}", "https://{rest}", "https:{rest}", "/{rest}{target}", "/{other}", "{1}", "//{1}.a.test", "https:{path}", "/{path}{target}", "/a?{query}&b"} {
 		reported := false
 		if checkLocation(location, func(string, any, string) { reported = true }, ""); !reported {
 			t.Errorf("%s is accepted", location)
@@ -51,8 +51,8 @@ func FuzzRewritten(f *testing.F) {
 		if strings.ContainsFunc(query, func(r rune) bool { return r <= ' ' || r == '#' || r == 0x7f }) {
 			return // the request's parser rejects it
 		}
-		rest := Rest([]byte("/"+path), "")
-		target := (&Route{Rewrite: "/in/{rest}?id={rest}"}).Rewritten(rest, query)
+		parts := PartsOf([]byte("/"+path), "", nil)
+		rest, target := parts.Rest, Target("/in/{rest}?id={rest}", parts, query)
 		u, err := url.ParseRequestURI(string(target))
 		if err != nil || u.Path != "/in/"+rest || Climbs([]byte(u.EscapedPath())) || rest != "" && len(u.Query()["id"]) > 1 {
 			t.Errorf("%q and %q become %q: %v", path, query, target, err)

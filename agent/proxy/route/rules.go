@@ -64,7 +64,7 @@ func (r *Route) Normalize(report option.Report) {
 	}
 }
 
-// CheckRoutes reports routes that match exactly the same requests.
+// CheckRoutes reports routes that match exactly the same requests, and too many patterns.
 func CheckRoutes(routes []Route, report option.Report) {
 	seen := map[string]*Route{}
 	// claim returns another route that has the key, or nil.
@@ -75,10 +75,12 @@ func CheckRoutes(routes []Route, report option.Report) {
 		}
 		return other
 	}
+	checkPatternCount(routes, report)
 	for i := range routes {
 		r := &routes[i]
+		kind := fmt.Sprintf("%t %q %s ", r.Exact, r.Pattern, r.When.key())
 		for host, path := range r.Matches() {
-			other, alike := claim(r, host+" "+trimSlash(path)), claim(r, host+" clean "+trimSlash(cleanPrefix(path)))
+			other, alike := claim(r, kind+host+" "+path), claim(r, kind+host+" clean "+cleanPrefix(path))
 			if alike != nil && (r.MatchesAnySpelling() || alike.MatchesAnySpelling()) {
 				other = alike
 			}
@@ -88,7 +90,7 @@ func CheckRoutes(routes []Route, report option.Report) {
 			if r.Mode != ModeRedirect {
 				continue
 			}
-			if other := claim(r, r.RedirectTo+" to "+trimSlash(path)); other != nil {
+			if other := claim(r, kind+r.RedirectTo+" to "+trimSlash(path)); other != nil {
 				report("route."+r.Name+".redirect_to", r.RedirectTo, "redirects clients to the same address and path as route."+other.Name+", where the proxy cannot distinguish the two")
 			}
 		}

@@ -23,6 +23,21 @@ func (f *FastCGI) Lists(name string) bool {
 	return slices.ContainsFunc(f.Scripts, func(pattern string) bool { return MatchPath(pattern, name) })
 }
 
+// ScriptIn returns the first segments of a cleaned path if they may be one of the scripts, or nil.
+func (r *Route) ScriptIn(path []byte) []byte {
+	const deepest = 32 // as for Depths
+	name := string(path)
+	for end, depth := 1, 0; end <= len(name) && depth < deepest; end++ {
+		if end < len(name) && name[end] != '/' {
+			continue
+		}
+		if depth++; r.FastCGI.Lists(name[:end]) {
+			return path[:end]
+		}
+	}
+	return nil
+}
+
 // HasOtherScripts reports whether some of the Scripts are not PHP files by their names.
 func (f *FastCGI) HasOtherScripts() bool { return slices.ContainsFunc(f.Scripts, matchesOthers) }
 

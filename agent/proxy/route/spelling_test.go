@@ -197,7 +197,7 @@ func TestFind_allocatesNothingForAPlainPath(t *testing.T) {
 	host, path := []byte("x"), []byte("/app.js.gz")
 	if n := testing.AllocsPerRun(100, func() {
 		table.Find(host, path)
-		table.PassesFileRules(host, "", "/app.js.gz", func(Alias[string]) bool { return true })
+		table.At(host, nil).PassesFileRules("", "/app.js.gz", func(Alias[string]) bool { return true })
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
 	}

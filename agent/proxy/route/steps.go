@@ -23,14 +23,14 @@ type Headers struct {
 type Respond struct {
 	Status   int    `opt:"status" rule:"200..599|0" path:"protects" block:"needs"`
 	Location string `opt:"location"`
+	// Body replaces the name of the status, unless it is empty.
+	Body string `opt:"body" since:"5"`
+	// HasBody says that the configuration has a Body, which counts also if it is empty.
+	HasBody bool
 }
 
-// The placeholders in options.
-const (
-	TargetPlaceholder = "{target}" // in Respond.Location, the request's path and query
-	RestPlaceholder   = "{rest}"   // there and in Route.Rewrite, what follows the route's path
-	StatusPlaceholder = "{status}" // in Route.ErrorPage
-)
+// maxBody limits Respond.Body.
+const maxBody = 64 << 10
 
 // RateLimit limits each client of a route to so many Requests Per period, unless Requests is 0.
 type RateLimit struct {
@@ -50,13 +50,15 @@ func (r *Route) NeedsService() bool {
 
 // checkSteps checks the options for what happens before a request reaches an instance.
 func (r *Route) checkSteps(report option.Report, at string) {
+	captures := r.checkMatching(report, at)
 	r.Files.check(report, at+".files")
+	r.checkTry(report, at+".files.try", captures)
 	r.FastCGI.check(report, at+".fastcgi")
 	r.Headers.Check(report, at+".headers")
-	r.Respond.check(report, at+".respond")
+	r.Respond.check(report, at+".respond", captures)
 	r.BasicAuth.check(report, at+".basic_auth")
 	r.ForwardAuth.check(report, at+".forward_auth")
-	r.checkRewrite(report, at+".rewrite")
+	r.checkRewrite(report, at+".rewrite", captures)
 	if page := r.ErrorPage; page != "" && (!filepath.IsAbs(page) || hasOtherPlaceholder(page, StatusPlaceholder)) {
 		report(at+".error_page", page, `must be the whole path of a file, in which {status} may stand for the status, as in "/srv/shop/{status}.html"`)
 	}
@@ -80,7 +82,7 @@ func hasOtherPlaceholder(text string, known ...string) bool {
 
 func hasControl(text string) bool { return strings.ContainsFunc(text, unicode.IsControl) }
 
-func (r *Respond) check(report option.Report, at string) {
+func (r *Respond) check(report option.Report, at string, captures int) {
 	redirects := slices.Contains([]int{301, 302, 303, 307, 308}, r.Status)
 	switch {
 	case r.Status == http.StatusResetContent, r.Status == http.StatusPartialContent, r.Status == http.StatusNotModified:
@@ -89,22 +91,14 @@ func (r *Respond) check(report option.Report, at string) {
 		report(at+".status", r.Status, "needs a location")
 	case !redirects && r.Location != "":
 		report(at+".location", r.Location, "needs the status 301, 302, 303, 307 or 308")
+	case len(r.Body) > maxBody:
+		report(at+".body", nil, "is longer than 64KiB: serve a file instead")
+	case r.Body != "" && r.Status == http.StatusNoContent:
+		report(at+".body", nil, "cannot be sent with the status 204")
+	case lacksCapture(r.Location, captures) != "":
+		report(at+".location", r.Location, lacksCapture(r.Location, captures))
 	default:
 		checkLocation(r.Location, report, at+".location")
-	}
-}
-
-func checkLocation(location string, report option.Report, at string) {
-	if hasControl(location) || strings.Contains(location, " ") || hasOtherPlaceholder(location, TargetPlaceholder, RestPlaceholder) {
-		report(at, location, `must be a URL or a path, in which {target} may stand for the request's path and query, and {rest} for what follows the route's path, as in "https://shop.example.com{target}"`)
-	}
-	before, _, found := strings.Cut(location, TargetPlaceholder)
-	if before = strings.TrimRight(strings.ReplaceAll(before, RestPlaceholder, ""), "/"); found && (before == "" || strings.HasSuffix(before, ":")) {
-		report(at, location, "needs a host or a path before {target}: a request could choose the host otherwise")
-	}
-	before, _, found = strings.Cut(location, RestPlaceholder)
-	if stem := strings.TrimRight(before, `/\`); found && before != "/" && (stem == "" || strings.HasSuffix(stem, ":")) && !strings.ContainsAny(stem, "?#") {
-		report(at, location, "needs a host or a path before {rest}: a request could choose the host otherwise")
 	}
 }
 

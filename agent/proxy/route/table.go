@@ -1,201 +1,159 @@
 package route
 
 import (
-	"bytes"
-	"cmp"
-	"slices"
+	"regexp"
 	"strings"
 )
 
 // Table finds the route of a request. T is what stands for a route. A table never
 // changes.
 type Table[T any] struct {
-	sent  index[T]  // for paths as they are sent
+	sent  *index[T] // for paths as they are sent; it has only plain routes
 	clean *index[T] // for cleaned paths; nil if no route matches any spelling
 
-	restricts bool // some route does
-	triesHTML bool // some route does
-	asks      bool // some route does
-	longest   int  // the length of the longest prefix
-}
+	restricts    bool // some route does
+	triesHTML    bool // some route does
+	asks         bool // some route does
+	refinesRules bool // see RefinesRules
+	longest      int  // the length of the longest prefix
 
-// index finds an entry by host and path.
-type index[T any] struct {
-	exact  map[string][]entry[T] // by host; longest path first
-	suffix []hostEntries[T]      // by what follows "*", longest first
-	any    []entry[T]
+	patterns   int          // how many routes have one for the path
+	conditions []*Condition // the distinct ones
 }
 
 // entry is one path of a route at one of its hosts.
 type entry[T any] struct {
+	*traits[T]
 	host, path string
-	own        string // see NewTable
 	prefix     string // see Match.Prefix
 	script     string // see Route.mainScript
-	strict     bool   // the route matches any spelling
-	protects   bool   // see Route.Protects
-	restricts  bool   // see Route.Restricts
-	asks       bool   // the route has forward_auth, whose server may have rules for paths
-	route      *Route
-	value      T
 }
 
-type hostEntries[T any] struct {
-	suffix  string
-	entries []entry[T]
+// traits are what the entries of a route have in common.
+type traits[T any] struct {
+	route *Route
+	value T
+	own   string // see NewTable
+
+	exact   bool
+	pattern *regexp.Regexp // nil: there is none
+	when    *Condition     // nil: there is none
+
+	strict    bool // the route matches any spelling
+	protects  bool // see Route.Protects
+	restricts bool // see Route.Restricts
+	asks      bool // the route has forward_auth, whose server may have rules for paths
+
+	// guard has the route's rules without respond, or is nil if there are none. See Site.eachRule.
+	guard *traits[T]
 }
 
-// NewTable returns the table of routes; values[i] stands for routes[i]. own[i] is
+// Guard is implemented by a T that has to know when it stands for its route without respond.
+type Guard[T any] interface{ WithoutRespond() T }
+
+// NewTable returns the table of valid routes; values[i] stands for routes[i]. own[i] is
 // one more host by which routes[i] is reached, "" for none: there it competes with
 // all routes that match the host, by the length of its path.
 func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 	var t Table[T]
-	var written []entry[T]
-	taken := map[string]bool{}
+	var written []*entry[T]
+	var all compiled
 	for i := range routes {
 		r := &routes[i]
+		shared := newTraits(r, values[i], &all)
+		if i < len(own) {
+			shared.own = own[i]
+		}
 		t.triesHTML = t.triesHTML || r.Files.TriesHTML()
+		t.restricts, t.asks = t.restricts || shared.restricts, t.asks || shared.asks
+		t.refinesRules = t.refinesRules || shared.restricts && shared.refines()
+		if shared.pattern != nil {
+			t.patterns++
+		}
 		for host, path := range r.Matches() {
-			e := entry[T]{host: strings.ToLower(host), path: path, prefix: trimSlash(cleanPrefix(path)), strict: r.MatchesAnySpelling(), route: r, value: values[i]}
-			e.script, e.protects, e.restricts = r.mainScript(e.prefix), r.Protects(), r.Restricts()
-			t.restricts, t.longest = t.restricts || e.restricts, max(t.longest, len(e.prefix))
-			e.asks = r.ForwardAuth.URL != ""
-			t.asks = t.asks || e.asks
-			if i < len(own) {
-				e.own = own[i]
-			}
-			written, taken[e.host+trimSlash(path)] = append(written, e), true
+			prefix := trimSlash(cleanPrefix(path))
+			written = append(written, &entry[T]{traits: shared, host: strings.ToLower(host), path: path, prefix: prefix, script: r.mainScript(prefix)})
+			t.longest = max(t.longest, len(prefix))
 		}
 	}
-	sent, clean, strict := slices.Clone(written), slices.Clone(written), false
+	t.conditions, t.sent = all.conditions(), newIndex(sentEntries(written))
+	clean, strict := make([]*entry[T], len(written)), false
 	for i, e := range written {
-		clean[i].path, strict = cleanPrefix(e.path), strict || e.strict
-		for _, e.path = range asSent(e.path) {
-			if key := e.host + trimSlash(e.path); !taken[key] { // a route that is written so comes first
-				sent, taken[key] = append(sent, e), true
-			}
-		}
+		clean[i], strict = e.at(cleanPrefix(e.path)), strict || e.strict
 	}
-	t.sent = *newIndex(sent)
 	if strict {
 		t.clean = newIndex(clean)
 	}
 	return t
 }
 
-func newIndex[T any](entries []entry[T]) *index[T] {
-	t := &index[T]{exact: map[string][]entry[T]{}}
-	suffixes := map[string][]entry[T]{}
-	for _, e := range entries {
-		switch {
-		case e.host == "" || e.host == "*":
-			t.any = append(t.any, e)
-		case strings.HasPrefix(e.host, "*."):
-			suffixes[e.host[1:]] = append(suffixes[e.host[1:]], e)
-		default:
-			t.exact[e.host] = append(t.exact[e.host], e)
+func newTraits[T any](r *Route, value T, all *compiled) *traits[T] {
+	t := &traits[T]{
+		route: r, value: value, exact: r.Exact, pattern: all.pattern(r.Pattern), when: all.condition(&r.When),
+		strict: r.MatchesAnySpelling(), protects: r.Protects(), restricts: r.Restricts(), asks: r.ForwardAuth.URL != "",
+	}
+	if r.Respond.Status == 0 {
+		if t.restricts {
+			t.guard = t
 		}
+		return t
 	}
-	for suffix, list := range suffixes {
-		t.suffix = append(t.suffix, hostEntries[T]{suffix, list})
-	}
-	slices.SortFunc(t.suffix, func(a, b hostEntries[T]) int {
-		return cmp.Or(cmp.Compare(len(b.suffix), len(a.suffix)), cmp.Compare(a.suffix, b.suffix))
-	})
-	t.addOwn(entries)
-	sortByPath(t.any)
-	for _, list := range t.exact {
-		sortByPath(list)
-	}
-	for _, h := range t.suffix {
-		sortByPath(h.entries)
+	rules := *r
+	if rules.Respond = (Respond{}); rules.Restricts() {
+		if g, ok := any(value).(Guard[T]); ok {
+			value = g.WithoutRespond()
+		}
+		t.guard = newTraits(&rules, value, all)
 	}
 	return t
 }
 
-func (t *index[T]) addOwn(entries []entry[T]) {
-	hosts := map[string][]entry[T]{}
-	for _, e := range entries {
-		if e.own == "" {
-			continue
+// sentEntries returns the plain entries in each form in which clients send their paths.
+func sentEntries[T any](written []*entry[T]) (sent []*entry[T]) {
+	taken := map[string]bool{}
+	for _, e := range written {
+		if !e.refines() {
+			sent, taken[e.host+trimSlash(e.path)] = append(sent, e), true
 		}
-		hosts[e.own] = append(hosts[e.own], e)
-		for _, below := range entries { // the rules for a site hold at a member's address, too
-			if below.strict && below.host == e.host && strings.HasPrefix(below.prefix, e.prefix+"/") {
-				hosts[e.own] = append(hosts[e.own], below)
+	}
+	for _, e := range sent {
+		for _, path := range asSent(e.path) {
+			if !taken[e.host+trimSlash(path)] { // a route that is written so comes first
+				sent = append(sent, e.at(path))
 			}
 		}
 	}
-	for host, list := range hosts { // of equal paths, the routes with this own host come first
-		list = append(list, t.exact[host]...)
-		for _, h := range t.suffix {
-			if strings.HasSuffix(host, h.suffix) {
-				list = append(list, h.entries...)
-			}
-		}
-		t.exact[host] = append(list, t.any...)
-	}
+	return sent
 }
 
-func sortByPath[T any](list []entry[T]) {
-	slices.SortStableFunc(list, func(a, b entry[T]) int { return cmp.Compare(len(b.path), len(a.path)) })
+// at returns the entry with another spelling of its path.
+func (e *entry[T]) at(path string) *entry[T] {
+	if path == e.path {
+		return e
+	}
+	other := *e
+	other.path = path
+	return &other
 }
 
-// find returns the entry for a request, or nil: the host exactly, by its
-// longest suffix, or any; within it the longest path prefix that has whole segments.
-func (t *index[T]) find(name, path []byte) *entry[T] {
-	if len(t.exact) > 0 {
-		if e := longest(t.exact[string(name)], path); e != nil {
-			return e
-		}
+// fits reports whether a path is the entry's, or below it.
+func (e *entry[T]) fits(path []byte) bool {
+	if e.exact {
+		return e.path == string(path)
 	}
-	for i := range t.suffix {
-		h := &t.suffix[i]
-		if len(name) > len(h.suffix) && string(name[len(name)-len(h.suffix):]) == h.suffix {
-			if e := longest(h.entries, path); e != nil {
-				return e
-			}
-		}
-	}
-	return longest(t.any, path)
+	return covers(e.path, path)
 }
 
-func longest[T any](list []entry[T], path []byte) *entry[T] {
-	for i := range list {
-		if e := &list[i]; covers(e.path, path) {
-			return e
-		}
-	}
-	return nil
-}
+func (t *traits[T]) isConditional() bool { return t.pattern != nil || t.when != nil }
 
-// covers reports whether a path begins with the whole segments of a route's path p.
-func covers(p string, path []byte) bool {
-	if p == "" || p == "/" {
-		return true
-	}
-	return len(path) >= len(p) && string(path[:len(p)]) == p && (len(path) == len(p) || p[len(p)-1] == '/' || path[len(p)] == '/')
-}
+// refines reports whether the route gets only some of the requests below its prefix.
+func (t *traits[T]) refines() bool { return t.exact || t.isConditional() }
 
-// Hostname returns the host without port and final dot, in lower case. It
-// allocates only for hosts that have capitals.
-func Hostname(host []byte) []byte {
-	for i := len(host) - 1; i >= 0; i-- {
-		if host[i] == ':' {
-			host = host[:i]
-			break
-		}
-		if host[i] == ']' {
-			break
-		}
-	}
-	if n := len(host); n > 1 && host[n-1] == '.' {
-		host = host[:n-1]
-	}
-	for _, b := range host {
-		if b >= 'A' && b <= 'Z' {
-			return bytes.ToLower(host)
-		}
-	}
-	return host
-}
+// Restricts reports whether some route does.
+func (t *Table[T]) Restricts() bool { return t.restricts }
+
+// RefinesRules reports whether some route restricts an exact path, a pattern or a condition.
+func (t *Table[T]) RefinesRules() bool { return t.refinesRules }
+
+// Conditions returns the distinct conditions of all routes.
+func (t *Table[T]) Conditions() []*Condition { return t.conditions }

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -36,6 +37,17 @@ func OptionsBeyond(p member.Protocol) (names []string) {
 	return names
 }
 
+// PlaceholderBeyond returns a placeholder of an option that agents of a protocol do not know, or "".
+func PlaceholderBeyond(template string, p member.Protocol) string {
+	const since = 5
+	for _, placeholder := range []string{HostPlaceholder, PathPlaceholder, QueryPlaceholder} {
+		if p < since && strings.Contains(template, placeholder) {
+			return placeholder
+		}
+	}
+	return ""
+}
+
 // Protects reports whether the route keeps some requests from the application.
 func (r *Route) Protects() bool { return r.hasAny(protecting) }
 
@@ -50,7 +62,9 @@ func (r *Route) Restricts() bool {
 
 // MatchesAnySpelling reports whether the route is chosen by the decoded and cleaned path, because
 // it has a rule that a request must not avoid.
-func (r *Route) MatchesAnySpelling() bool { return r.Protects() || r.hasAny(cleaning) }
+func (r *Route) MatchesAnySpelling() bool {
+	return r.Protects() || r.hasAny(cleaning) || r.When.IsSet()
+}
 
 // hasAny reports whether one of the options has a value that is not empty.
 func (r *Route) hasAny(options []option.Field) bool {

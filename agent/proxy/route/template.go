@@ -1,0 +1,145 @@
+package route
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The placeholders in options.
+const (
+	TargetPlaceholder = "{target}" // in Respond.Location, the request's path and query
+	HostPlaceholder   = "{host}"   // there, its host without a port
+	QueryPlaceholder  = "{query}"  // at the end of that, its query
+	RestPlaceholder   = "{rest}"   // there, in Route.Rewrite and in Files.Try, what follows the route's path
+	PathPlaceholder   = "{path}"   // in the same three, the whole path; "{1}" is the pattern's first capture
+	StatusPlaceholder = "{status}" // in Route.ErrorPage
+
+	maxCapture = 99
+)
+
+// pathPlaceholder finds those that stand for a part of the request's path.
+var pathPlaceholder = regexp.MustCompile(`\{(rest|path|[1-9][0-9]?)\}`)
+
+// Parts are what the placeholders stand for. They are decoded, and come from the cleaned path.
+type Parts struct {
+	Host, Path string
+	Rest       string   // without a first slash
+	Captures   []string // the first is the whole match
+}
+
+// PartsOf returns the parts of a path, with the Prefix and the Pattern of its Match.
+func PartsOf(path []byte, prefix string, pattern *regexp.Regexp) Parts {
+	p := Parts{Path: string(CleanPath(path))}
+	p.Rest = strings.TrimPrefix(strings.TrimPrefix(p.Path, prefix), "/")
+	if pattern != nil && pattern.NumSubexp() > 0 {
+		p.Captures = pattern.FindStringSubmatch(p.Path)
+	}
+	return p
+}
+
+// valueOf returns what a placeholder for a part of the path stands for, and whether it is one.
+func (p *Parts) valueOf(placeholder string) (string, bool) {
+	switch n, err := strconv.Atoi(strings.Trim(placeholder, "{}")); {
+	case placeholder == RestPlaceholder:
+		return p.Rest, true
+	case placeholder == PathPlaceholder:
+		return p.Path, true
+	case err == nil && n > 0 && n < len(p.Captures):
+		return p.Captures[n], true
+	default:
+		return "", err == nil
+	}
+}
+
+// expand replaces the placeholders for parts of the path, each escaped for its place. None can begin
+// or continue a host's name.
+func (p *Parts) expand(template string) (out string) {
+	for {
+		from, to := strings.IndexByte(template, '{'), strings.IndexByte(template, '}')+1
+		if from < 0 || to <= from {
+			return out + template
+		}
+		out += template[:from]
+		placeholder := template[from:to]
+		template = template[to:]
+		value, ok := p.valueOf(placeholder)
+		_, fragment, _ := strings.Cut(out, "#")
+		switch {
+		case !ok:
+			out += placeholder
+			continue
+		case strings.Contains(out, "?"), strings.Contains(fragment, "="):
+			out += url.QueryEscape(value)
+		case value == "":
+		case value[0] == '/', !isInPath(out), placeholder == RestPlaceholder && !isInName(out): // it begins a segment
+			out = strings.TrimSuffix(out, "/") + EscapePath([]byte("/"+strings.TrimPrefix(value, "/")))
+		default:
+			out += EscapePath([]byte("/" + value))[1:]
+		}
+		if strings.HasSuffix(out, "/") { // two slashes would begin a host
+			template = strings.TrimPrefix(template, "/")
+		}
+	}
+}
+
+// isInPath reports whether a URL or path ends in its path, and not in a scheme or host.
+func isInPath(location string) bool {
+	if _, afterScheme, found := strings.Cut(location, "//"); found {
+		location = afterScheme
+	}
+	return strings.Contains(location, "/")
+}
+
+// isInName reports whether a path ends in the beginning of a name, such as "/user-".
+func isInName(path string) bool { return strings.HasSuffix(path, "-") || strings.HasSuffix(path, "_") }
+
+// IsFixed reports whether a template gives the same path for all requests.
+func IsFixed(template string) bool {
+	path, _, _ := strings.Cut(template, "?")
+	return !strings.Contains(path, "{")
+}
+
+// Target returns the path and query that a Rewrite or a candidate of Files.Try makes of a request. The path may
+// have dot segments.
+func Target(template string, p Parts, query string) []byte {
+	template, dropsQuery := strings.CutSuffix(template, "?")
+	target := escapeForURL(p.expand(template))
+	if dropsQuery {
+		return []byte(target)
+	}
+	if path, own, _ := strings.Cut(target, "?"); p.Rest == "" && query != "" { // "/?id=a" keeps its id
+		kept := slices.DeleteFunc(strings.Split(own, "&"), func(p string) bool {
+			return strings.HasSuffix(p, "=") && strings.Contains(template, p+RestPlaceholder)
+		})
+		target = path + "?" + strings.Join(kept, "&")
+	}
+	return addQuery([]byte(target), query)
+}
+
+// mayGive reports whether a decoded path begins as those of a template do.
+func mayGive(template, path string) bool {
+	fixed, _, _ := strings.Cut(template, "{")
+	fixed, _, _ = strings.Cut(fixed, "?")
+	return template != "" && (fixed == "" || strings.HasPrefix(path, string(CleanPath([]byte(fixed)))))
+}
+
+// isTarget reports whether a template for Target is valid, apart from the number of its captures.
+func isTarget(template string) bool {
+	plain := pathPlaceholder.ReplaceAllString(template, "x")
+	path, _, _ := strings.Cut(plain, "?")
+	begins := strings.HasPrefix(path, "/") && !strings.HasPrefix(path, "//") || strings.HasPrefix(template, PathPlaceholder)
+	return begins && dotSegments([]byte(path)) == 0 && !hasControl(plain) && !strings.ContainsAny(plain, " #{}")
+}
+
+// lacksCapture returns the rule that a template breaks if its route's pattern has so many captures, or "".
+func lacksCapture(template string, captures int) string {
+	for _, found := range pathPlaceholder.FindAllStringSubmatch(template, -1) {
+		if n, err := strconv.Atoi(found[1]); err == nil && n > captures {
+			return "has " + found[0] + ", for which the route needs a pattern with that many groups in parentheses"
+		}
+	}
+	return ""
+}

@@ -201,3 +201,52 @@ func TestEntries_newRouteOptionsWaitForTheLastUpgrade(t *testing.T) {
 		}
 	})
 }
+
+func TestRoutes_patternsAndConditionsReloadAndWorkAsEntries(t *testing.T) {
+	t.Parallel()
+	const route = `route "old" {
+  order   = -1
+  pattern = "^/%s/([a-z]{2})$"
+  respond {
+    body     = "$${moved}\n"
+    location = "/new?id={1}"
+    status   = 302
+  }
+  when {
+    method = ["GET"]
+    query  = { "v" = "~^[0-9]+$" }
+  }
+}
+`
+	s := &site{}
+	for i := range 2 {
+		s.addAgent(t, 1-i, standInSite(t, `service "app" { port = 1 }`+"\n"+`route "app" {}`))
+	}
+	s.awaitPorts(t)
+	redirects := func(a *agenttest.Local, target string) bool {
+		resp, body := visitSite(t, a, target)
+		return resp.Header.Get("Location") == "/new?id=ab&v=1" && body == "${moved}\n"
+	}
+	entries, err := config.ParseEntries("a.hcl", fmt.Appendf(nil, route, "entry"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, _ := entries[0].HCL(); text != fmt.Sprintf(route, "entry") {
+		t.Errorf("the entry reads %s", text)
+	}
+	s.await(t, "the entry is written", func() bool {
+		_, err := s.agents[0].Entries.Write(t.Context(), []api.ConfigWrite{{Kind: "route", Name: "old", Options: entries[0].Options}}, false)
+		return err == nil
+	})
+	for _, a := range s.agents {
+		s.await(t, a.Name+" applies the entry", func() bool { return redirects(a, "/entry/ab?v=1") })
+	}
+	next := s.agents[1].Cluster.Config()
+	standInSite(t, fmt.Sprintf(route, "file"))(&next)
+	if err := s.agents[1].Reload(next); err != nil {
+		t.Fatal(err)
+	}
+	if a := s.agents[1]; !redirects(a, "/file/ab?v=1") || redirects(a, "/entry/ab?v=1") {
+		t.Error("the reloaded pattern does not replace the entry's")
+	}
+}

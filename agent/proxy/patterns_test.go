@@ -202,6 +202,21 @@ func TestFiles_noPatternCandidateOrCaptureAvoidsARule(t *testing.T) {
 	})
 }
 
+func TestLocations_changeOnlyTheApplicationsRedirects(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/docs/index.html")
+	app := startApp(t, "app", raw(make(chan string, 1), "HTTP/1.1 302 Found\r\nLocation: /login\r\nContent-Length: 0\r\n\r\n"))
+	r := startRig(t, setup{apps: []balance.Info{instanceOf(app, "m1")}, cfg: shopRoutes(func(r *route.Route) {
+		r.Path, r.StripPrefix, r.Files.Root, r.Headers.Locations = "/git/", true, root, option.Map{"/": "/git/"}
+	})})
+	for request, want := range map[string]string{"/git/a": "/git/login", "/git/docs": "/git/docs/"} {
+		if got := r.headerOf(t, request, "Location"); got != want {
+			t.Errorf("%s leads to %s", request, got)
+		}
+	}
+}
+
 func TestRespond_sendsItsBody(t *testing.T) {
 	t.Parallel()
 	r := startRig(t, setup{cfg: shopRoutes(

@@ -64,16 +64,16 @@ func (x *exchange) serveNamed() verdict {
 	if x.sought = nil; name == "" {
 		return proceed
 	}
-	names := x.fileNames(name)
+	names, isPage := x.fileNames(name), x.isPage()
 	switch x.sought = names[:1]; {
-	case x.isPage() && x.lacksAll(names):
+	case isPage && x.lacksAll(names):
 		return proceed
 	case !x.mayWait:
 		return wouldBlock
 	case x.hasIndexScript():
 		return proceed
 	}
-	return x.serveFirst(search{names: names, askOthers: !x.isPage() && !x.rewritesToFile()}) // an application's pages must not wait for other members
+	return x.serveFirst(search{names: names, askOthers: !isPage && !x.rewritesToFile()}) // an application's pages must not wait for other members
 }
 
 // lacksAll reports whether the kernel knows that this machine has none of the files.

@@ -192,6 +192,8 @@ route "shop" {
     request  = { "X-Debug-*" = "" }
     response = { X-Frame-Options = "DENY" }
     cookies  = "Secure"
+
+    locations = { "//app:3000/" = "/" }
   }
 
   sticky {
@@ -258,6 +260,8 @@ proxy {
     request  = { X-Site = "one" }
     response = { Server = "" }
     cookies  = "SameSite=Lax"
+
+    locations = { "//app:3000/" = "/" }
   }
 
   redirect_https  = false

@@ -17,19 +17,23 @@ type Rules struct {
 	Request, Response *Edits
 	// Error replaces Response where the status is an error. It does not make that cacheable.
 	Error *Edits
+	// Locations is only for the responses of instances.
+	Locations Locations
 }
 
 // NewRules combines blocks. Where several name a header, the last one wins.
 func NewRules(blocks ...*route.Headers) Rules {
 	var request, response, failure []option.Map
 	var cookies string
+	locations := Locations{}
 	for _, b := range blocks {
 		forErrors := maps.Clone(b.Response)
 		maps.DeleteFunc(forErrors, allowsCaching)
 		request, response, failure = append(request, b.Request), append(response, b.Response), append(failure, forErrors)
 		cookies = b.Cookies + ";" + cookies
+		maps.Copy(locations, b.Locations)
 	}
-	return Rules{Request: newEdits(request, ""), Response: newEdits(response, cookies), Error: newEdits(failure, cookies)}
+	return Rules{Request: newEdits(request, ""), Response: newEdits(response, cookies), Error: newEdits(failure, cookies), Locations: locations}
 }
 
 // ForStatus returns the edits for a response.

@@ -159,7 +159,7 @@ func (q Question) headers(o *route.ForwardAuth) http.Header {
 	for name, value := range map[string]string{
 		"X-Forwarded-Method": string(r.Method), "X-Forwarded-Proto": scheme, "X-Forwarded-Host": q.Host, "X-Forwarded-Uri": q.URI,
 		"X-Forwarded-For": string(q.Origin.Client), "X-Real-IP": string(q.Origin.Client),
-		"X-Original-Method": string(r.Method), "X-Original-URL": (&url.URL{Scheme: scheme, Host: q.Host}).String() + q.URI,
+		"X-Original-Method": string(r.Method), "X-Original-URI": q.URI, "X-Original-URL": (&url.URL{Scheme: scheme, Host: q.Host}).String() + q.URI,
 	} {
 		h.Set(name, value)
 	}

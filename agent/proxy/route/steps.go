@@ -17,6 +17,8 @@ type Headers struct {
 	Response option.Map `opt:"response,reload"`
 	// Cookies are attributes for the application's cookies that lack them.
 	Cookies string `opt:"cookies,reload"`
+	// Locations maps beginnings of the application's Location to what the client gets instead.
+	Locations option.Map `opt:"locations,reload" since:"5"`
 }
 
 // Respond is the response to all requests of a route, unless Status is 0.
@@ -111,6 +113,14 @@ var fixedHeaders = []string{
 func (h *Headers) Check(report option.Report, at string) {
 	checkHeaders(h.Request, report, at+".request")
 	checkHeaders(h.Response, report, at+".response")
+	for _, old := range h.Locations.Names() {
+		isURL := func(text string) bool {
+			return (strings.HasPrefix(text, "/") || strings.Contains(text, "://")) && !hasControl(text) && !strings.Contains(text, " ")
+		}
+		if !isURL(old) || !isURL(h.Locations[old]) {
+			report(at+".locations", old, `must map the beginning of a URL or path to another, as in { "http://app:3000/" = "/" }`)
+		}
+	}
 	known := []string{"", "domain", "expires", "httponly", "max-age", "partitioned", "path", "priority", "samesite", "secure"}
 	for attribute := range strings.SplitSeq(h.Cookies, ";") {
 		name, _, _ := strings.Cut(attribute, "=")

@@ -1,0 +1,17 @@
+package header
+
+import "testing"
+
+func TestLocations_replaceTheLongestBeginning(t *testing.T) {
+	t.Parallel()
+	l := Locations{"//app:3000/": "/", "http://app:3000/v1/": "/api/", "/": "/git/"}
+	for sent, want := range map[string]string{
+		"http://app:3000/a?b": "/a?b", "https://app:3000/": "/", "http://app:3000/v1/a": "/api/a", "/login": "/git/login",
+		`http://app:3000//\evil.test`: "/evil.test", "//other.test/": "//other.test/", "http://app:30001/": "http://app:30001/", "a": "a",
+	} {
+		got := l.Apply([]byte("beforeHTTP/1.1 302 Found\r\nlocation: "+sent+"\r\nA: b\r\n"), len("before"))
+		if string(got) != "beforeHTTP/1.1 302 Found\r\nLocation: "+want+"\r\nA: b\r\n" {
+			t.Errorf("%s: %q", sent, got)
+		}
+	}
+}

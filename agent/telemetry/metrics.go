@@ -52,19 +52,3 @@ func histogram(r prometheus.Registerer, name, help string) prometheus.Histogram 
 	r.MustRegister(h)
 	return h
 }
-
-// collected returns all series of a metric.
-func collected(c prometheus.Collector) (out []*dto.Metric) {
-	series := make(chan prometheus.Metric)
-	go func() {
-		defer close(series)
-		c.Collect(series)
-	}()
-	for s := range series {
-		var m dto.Metric
-		if s.Write(&m) == nil {
-			out = append(out, &m)
-		}
-	}
-	return out
-}

@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -10,6 +11,14 @@ import (
 type Proxy struct {
 	requests, retries, bytes *prometheus.CounterVec
 	times, queued            *prometheus.HistogramVec
+	sums                     *sums
+}
+
+// sums are those of all routes, also of removed ones. They are read each second, which must not cost
+// something for each route.
+type sums struct {
+	classes [6]atomic.Uint64
+	busy    atomic.Int64 // nanoseconds
 }
 
 func newProxy(r prometheus.Registerer) Proxy {
@@ -28,6 +37,7 @@ func newProxy(r prometheus.Registerer) Proxy {
 		bytes:    counters(r, "rondel_proxy_bytes_total", "Bytes from (in) and to (out) clients, without TLS.", "route", "direction"),
 		times:    times,
 		queued:   queued,
+		sums:     new(sums),
 	}
 }
 
@@ -35,7 +45,7 @@ func newProxy(r prometheus.Registerer) Proxy {
 // a request looks nothing up.
 func (p *Proxy) Route(name string) *Route {
 	r := &Route{retries: p.retries.WithLabelValues(name), time: p.times.WithLabelValues(name), queue: p.queued.WithLabelValues(name),
-		in: p.bytes.WithLabelValues(name, "in"), out: p.bytes.WithLabelValues(name, "out")}
+		in: p.bytes.WithLabelValues(name, "in"), out: p.bytes.WithLabelValues(name, "out"), sums: p.sums}
 	for i, class := range classes() {
 		r.classes[i] = p.requests.WithLabelValues(name, class)
 	}
@@ -45,31 +55,16 @@ func (p *Proxy) Route(name string) *Route {
 // Outcomes returns how many requests of all routes have failed, and the sum of the times of
 // all responses.
 func (p *Proxy) Outcomes() (failed uint64, busy time.Duration) {
-	for _, m := range collected(p.requests) {
-		for _, l := range m.Label {
-			if v := l.GetValue(); l.GetName() == "class" && (v == "5xx" || v == "none") {
-				failed += uint64(m.Counter.GetValue())
-			}
-		}
-	}
-	for _, m := range collected(p.times) {
-		busy += time.Duration(m.Histogram.GetSampleSum() * float64(time.Second))
-	}
-	return failed, busy
+	return p.sums.classes[0].Load() + p.sums.classes[5].Load(), time.Duration(p.sums.busy.Load())
 }
 
 // Responses returns how many responses clients have got, and how many of them had a status from 500.
 func (p *Proxy) Responses() (all, failed uint64) {
-	for _, m := range collected(p.requests) {
-		for _, l := range m.Label {
-			if class, n := l.GetValue(), uint64(m.Counter.GetValue()); l.GetName() == "class" && class != "none" {
-				if all += n; class == "5xx" {
-					failed += n
-				}
-			}
-		}
+	failed = p.sums.classes[5].Load()
+	for class := 1; class < 5; class++ {
+		all += p.sums.classes[class].Load()
 	}
-	return all, failed
+	return all + failed, failed
 }
 
 // Forget removes the figures of a route that is gone.
@@ -77,8 +72,11 @@ func (p *Proxy) Forget(name string) {
 	p.retries.DeleteLabelValues(name)
 	p.times.DeleteLabelValues(name)
 	p.queued.DeleteLabelValues(name)
-	p.bytes.DeletePartialMatch(prometheus.Labels{"route": name})
-	p.requests.DeletePartialMatch(prometheus.Labels{"route": name})
+	p.bytes.DeleteLabelValues(name, "in") // DeletePartialMatch would look at all routes
+	p.bytes.DeleteLabelValues(name, "out")
+	for _, class := range classes() {
+		p.requests.DeleteLabelValues(name, class)
+	}
 }
 
 // classes are the values of the label: the first digit of the status, or none if the client
@@ -92,6 +90,7 @@ type Route struct {
 	in, out prometheus.Counter
 	time    prometheus.Observer
 	queue   prometheus.Observer
+	sums    *sums
 }
 
 // Done counts a request that ended with a status after d; 0 means that the client got no
@@ -103,6 +102,8 @@ func (r *Route) Done(status int, d time.Duration) {
 	}
 	r.classes[class].Inc()
 	r.time.Observe(d.Seconds())
+	r.sums.classes[class].Add(1)
+	r.sums.busy.Add(int64(d))
 }
 
 // Passed counts bytes from the client and to it.

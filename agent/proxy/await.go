@@ -78,7 +78,7 @@ func (x *exchange) awaitsInstance() bool {
 // isHashedToAwaited reports whether the key of a client without a cookie belongs to an instance that is about to return.
 func (x *exchange) isHashedToAwaited() bool {
 	for _, w := range x.snap.awaited.For {
-		if time.Now().Before(w.Until) && x.rt.WouldOwn(&w.Instance, x.choose.HashKey) {
+		if time.Now().Before(w.Until) && x.pool.WouldOwn(&w.Instance, x.choose.HashKey) {
 			return true
 		}
 	}

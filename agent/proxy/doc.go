@@ -19,7 +19,8 @@
 // they know and stops them. See DESIGN.md for how an instance is chosen.
 //
 // It decides from memory only: routes and instances are one immutable snapshot
-// behind an atomic pointer, replaced when either changes; turns and counters are
+// behind an atomic pointer, replaced when either changes. A change of instances or
+// members does no work for each route (routing.go, snapshot.go). Turns and counters are
 // atomic; no lock is shared by all requests. The one question it asks while a client
 // waits is whether an old session id still names anything, for at most 100 ms.
 //

@@ -28,6 +28,7 @@ type exchange struct {
 	p    *Proxy
 	snap *snapshot
 	rt   *routeEntry
+	pool *pool // of rt
 
 	passed  uint8 // steps
 	mayWait bool  // a goroutine runs them
@@ -80,6 +81,8 @@ func (x *exchange) findRoute() verdict {
 		return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusBadRequest, Text: `the path has more than ` + strconv.Itoa(route.MaxDotSegments) + ` segments that are "." or ".."`})
 	case m.Route == nil:
 		return x.finish(accesslog.EndNoRoute, header.Answer{Status: http.StatusNotFound, Text: "no route for this host and path"})
+	case !x.mayWait && x.snap.isSlowToPool(m.Route):
+		return wouldBlock
 	}
 	x.enter(x.snap, m.Route)
 	x.Path, x.prefix, x.guards = m.Path, m.Prefix, m.Guards
@@ -103,10 +106,10 @@ func (x *exchange) Meets(c *route.Condition) (met, known bool) {
 }
 
 func (x *exchange) enter(snap *snapshot, rt *routeEntry) {
-	x.snap, x.rt = snap, rt
+	x.snap, x.rt, x.pool = snap, rt, snap.poolOf(rt)
 	x.Config, x.Route, x.Observer, x.Cookies = &snap.cfg, &rt.Route, rt.observer, rt.cookies
 	x.Headers, x.Tags = rt.headers, rt.tags
-	x.choose.Candidates = rt.Candidates
+	x.choose.Candidates = x.pool.Candidates
 }
 
 // findSession finds out what an instance is chosen by.
@@ -119,7 +122,7 @@ func (x *exchange) findSession() verdict {
 	x.SessionID = x.client.ID
 	x.choose.Now, x.choose.Position = x.Began, x.p.position.Load()
 	if x.followsKeys() {
-		x.choose.Key = x.p.keys.Find(x.rt.Service, x.rt.EvenMachines, x.Request)
+		x.choose.Key = x.p.keys.Find(x.rt.Service, x.pool.EvenMachines, x.Request)
 	}
 	if x.rt.Balance == route.Hash {
 		x.choose.HashKey = affinity.HashKey(x.Request, x.Route, x.Origin.Client)
@@ -143,7 +146,7 @@ func (x *exchange) Choose(again forward.Instance, wait bool) forward.Instance {
 		x.Refresh() // a deployment may have moved the instance while the request waited for its body or session
 	}
 	if t := x.Peer.Pinned(x.rt.Service); t != nil {
-		x.choose.Pinned = x.rt.ByTarget(t)
+		x.choose.Pinned = x.pool.ByTarget(t)
 	}
 	own, _ := again.(*balance.Instance)
 	x.withheld = nil
@@ -178,7 +181,7 @@ func (x *exchange) admit(i *balance.Instance, wait bool) *balance.Instance {
 // instance for the request.
 func (x *exchange) awaitRoom() *balance.Instance {
 	w := x.choose.NewWaiter()
-	if !x.rt.Join(w) {
+	if !x.pool.Join(w) {
 		x.waitResult = balance.QueueFull
 		return nil
 	}
@@ -202,7 +205,7 @@ func (x *exchange) awaitRoom() *balance.Instance {
 				return i
 			}
 			w.Only, w.Spare = x.choose.WaitFor, x.choose.WaitMore
-			x.rt.Join(w) // at its old place
+			x.pool.Join(w) // at its old place
 		default:
 			return nil
 		}
@@ -214,9 +217,9 @@ func (x *exchange) awaitRoom() *balance.Instance {
 func (x *exchange) Refresh() {
 	snap := x.p.snap.Load()
 	rt := snap.At(x.Request.Host, x).Match(x.Request.Path)
-	if rt != nil && rt.SameQueue(x.rt.Candidates) && rt.Sticky == x.rt.Sticky {
+	if rt != nil && snap.poolOf(rt).SameQueue(x.pool.Candidates) && rt.Sticky == x.rt.Sticky {
 		x.enter(snap, rt)
-		x.choose.Pinned = rt.ByTarget(x.Peer.Pinned(x.rt.Service))
+		x.choose.Pinned = x.pool.ByTarget(x.Peer.Pinned(x.rt.Service))
 	}
 }
 
@@ -256,7 +259,7 @@ func (x *exchange) AppendBinding(dst, session []byte) []byte {
 		n = len(dst)
 	}
 	if i.Local && x.followsKeys() {
-		x.p.keys.Sample(x.rt.Service, x.rt.EvenMachines, &x.Response, x.Began)
+		x.p.keys.Sample(x.rt.Service, x.pool.EvenMachines, &x.Response, x.Began)
 	}
 	dst = x.appendBinding(dst, session, i)
 	if len(dst) > n && header.CachingOf(dst[:n]) != header.Private {
@@ -322,7 +325,7 @@ func (x *exchange) appendCookie(dst []byte, id, tag string) []byte {
 // two routes share the cookie, and this one must not change it.
 func (x *exchange) sharesCookie() bool {
 	service := x.snap.tags[x.client.Tag]
-	return x.rt.ByTag[x.client.Tag] == nil && service != "" && service != x.rt.Service
+	return x.pool.ByTag[x.client.Tag] == nil && service != "" && service != x.rt.Service
 }
 
 // Binds implements forward.Policy.

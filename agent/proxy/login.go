@@ -8,9 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 
-	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/login"
@@ -180,28 +178,11 @@ func (x *exchange) failLogin(rt *routeEntry, what string, err error) verdict {
 	return x.finish(accesslog.EndLogin, header.Answer{Status: http.StatusServiceUnavailable, Text: "the login cannot be checked"})
 }
 
-// withoutIdentity returns a block that removes the identity headers from a route's requests. Those of
-// other routes count too, because the application behind them may also get this one's. Authorization is
-// the exception: applications verify it themselves.
-func withoutIdentity(r *route.Route, all []route.Route) *route.Headers {
-	h := &route.Headers{Request: option.Map{}}
-	for i := range all {
-		if o := &all[i]; o.NeedsLogin() && (o.Service == r.Service || o.MayShareHost(r)) {
-			for _, name := range o.IdentityHeaders() {
-				if o.Name == r.Name || !strings.EqualFold(name, "authorization") {
-					h.Request[name] = ""
-				}
-			}
-		}
-	}
-	return h
-}
-
 // updatePasswordsLocked keeps one login.File for each path, and so what that has verified, over reloads.
-func (p *Proxy) updatePasswordsLocked() {
+func (p *Proxy) updatePasswordsLocked(routes []route.Route) {
 	kept := map[string]*login.File{}
-	for i := range p.cfg.Routes {
-		path := p.cfg.Routes[i].BasicAuth.File
+	for i := range routes {
+		path := routes[i].BasicAuth.File
 		if path == "" || kept[path] != nil {
 			continue
 		}

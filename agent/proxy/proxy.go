@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,7 +113,7 @@ type Proxy struct {
 	position atomic.Uint64
 
 	mu       sync.Mutex // guards what snapshots are built from, and what is gone
-	cfg      route.Config
+	routing  *routing
 	input    []balance.Info
 	waits    Waits
 	tagKey   []byte
@@ -123,7 +122,7 @@ type Proxy struct {
 	backends map[upstream.Key]*balance.Backend
 	failedAt map[upstream.Key]time.Time // see awaitReturn
 	states   map[string]*routeState
-	services map[string]*balance.Service
+	services map[string]*serviceState
 	retiring []*retiring // instances that are gone, but perhaps not their requests
 	retired  Totals      // of those whose requests are, too
 
@@ -152,7 +151,6 @@ func New(opt Options) (*Proxy, error) {
 		count:        opt.Count,
 		patience:     cmp.Or(opt.Patience, shortPatience),
 		observe:      opt.Observe,
-		cfg:          opt.Config,
 		tagKey:       opt.TagKey,
 		hashers:      login.NewHashers(),
 		loginServers: login.NewServers(opt.Own),
@@ -160,7 +158,7 @@ func New(opt Options) (*Proxy, error) {
 		backends:     map[upstream.Key]*balance.Backend{},
 		failedAt:     map[upstream.Key]time.Time{},
 		states:       map[string]*routeState{},
-		services:     map[string]*balance.Service{},
+		services:     map[string]*serviceState{},
 	}
 	if p.observe == nil {
 		p.observe = noObserver{}
@@ -172,7 +170,9 @@ func New(opt Options) (*Proxy, error) {
 	})
 	p.resolver = affinity.NewResolver(opt.Sessions, opt.Bindings, p.server.Go)
 	p.SetPosition(opt.Position)
+	p.snap.Store(&snapshot{routing: &routing{}})
 	p.mu.Lock()
+	p.configureLocked(opt.Config)
 	p.rebuildLocked()
 	p.mu.Unlock()
 	return p, nil
@@ -186,7 +186,7 @@ func (p *Proxy) Reload(cfg route.Config) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cfg = cfg
+	p.configureLocked(cfg)
 	p.rebuildLocked()
 	return nil
 }
@@ -222,7 +222,11 @@ func (p *Proxy) SetPosition(n int) { p.position.Store(p.start + uint64(max(n, 0)
 func (p *Proxy) SetMemberAddresses(self member.ID, members map[member.ID]route.MemberAddress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	moved := p.members[p.self] != members[self]
 	p.self, p.members = self, members
+	if moved && p.routing.hasRedirects {
+		p.configureLocked(p.routing.cfg)
+	}
 	p.rebuildLocked()
 }
 
@@ -236,11 +240,8 @@ func (p *Proxy) config() *route.Config { return &p.snap.Load().cfg }
 // rebuildLocked applies what the other methods have set to all requests that begin now.
 func (p *Proxy) rebuildLocked() {
 	instances, stopped, dead := p.updateBackendsLocked()
-	p.updateRoutesLocked()
-	p.updatePasswordsLocked()
-	p.disk.SetPrivate(p.cfg.Private)
-	p.snap.Store(p.buildLocked(instances))
-	p.updateServicesLocked(instances)
+	next := p.buildLocked(instances)
+	p.updateServicesLocked(p.snap.Swap(next), next)
 	for _, b := range stopped { // applications that stop may wait for idle connections to end
 		b.Target().CloseIdle()
 		p.server.CloseIdle(b.Target())
@@ -262,10 +263,10 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 		}
 		b := p.backends[k]
 		if b == nil || in.Dead && !b.Latest().Dead {
-			t := upstream.New(k, upstreamSettings(&p.cfg, &in), upstream.Options{Loops: p.server.Loops(), Go: p.muxes.Go, Tunnel: p.tunnel, Own: p.own})
-			b = balance.NewBackend(t, p.serviceLocked(in.Service))
+			t := upstream.New(k, p.routing.upstreamSettings(&in), upstream.Options{Loops: p.server.Loops(), Go: p.muxes.Go, Tunnel: p.tunnel, Own: p.own})
+			b = balance.NewBackend(t, &p.serviceLocked(in.Service).Service)
 		}
-		b.Target().Set(upstreamSettings(&p.cfg, &in))
+		b.Target().Set(p.routing.upstreamSettings(&in))
 		if in.Maintenance && !b.Latest().Maintenance {
 			stopped = append(stopped, b)
 		}
@@ -290,53 +291,6 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 	}
 	p.backends = kept
 	return instances, stopped, dead
-}
-
-// updateRoutesLocked creates and removes the states of routes.
-func (p *Proxy) updateRoutesLocked() {
-	states := make(map[string]*routeState, len(p.cfg.Routes))
-	for _, r := range p.cfg.Routes {
-		s := p.states[r.Name]
-		if s == nil {
-			s = &routeState{observer: p.observe.Route(r.Name)}
-		}
-		p.serviceLocked(r.Service)
-		states[r.Name] = s
-	}
-	for name := range p.states {
-		if states[name] == nil {
-			p.observe.Forget(name)
-		}
-	}
-	p.states = states
-}
-
-// updateServicesLocked sets the instances of each service, and removes those without instances
-// and routes.
-func (p *Proxy) updateServicesLocked(instances []*balance.Instance) {
-	byService := map[string][]*balance.Instance{}
-	for _, i := range instances {
-		byService[i.Service] = append(byService[i.Service], i)
-	}
-	for name, s := range p.services {
-		s.SetInstances(byService[name])
-		if len(byService[name]) == 0 && !leadsTo(p.cfg.Routes, name) {
-			delete(p.services, name)
-		}
-	}
-}
-
-func (p *Proxy) serviceLocked(name string) *balance.Service {
-	s := p.services[name]
-	if s == nil {
-		s = &balance.Service{}
-		p.services[name] = s
-	}
-	return s
-}
-
-func leadsTo(routes []route.Route, service string) bool {
-	return slices.ContainsFunc(routes, func(r route.Route) bool { return r.Service == service })
 }
 
 // onlyLoadsLocked reports whether only loads differ, and updates those.

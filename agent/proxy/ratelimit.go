@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -89,12 +88,11 @@ func (s *snapshot) counterOf(client netip.Addr) (counter member.ID) {
 
 // Count answers another agent. The error is errors.ErrUnsupported if the route has no such limit here.
 func (p *Proxy) Count(q Count) (Counted, error) {
-	routes := p.snap.Load().routes
-	i := slices.IndexFunc(routes, func(rt *routeEntry) bool { return rt.Name == q.Route && rt.RateLimit.Cluster && rt.limiter != nil })
-	if i < 0 {
+	rt := p.snap.Load().routeNamed(q.Route)
+	if rt == nil || !rt.RateLimit.Cluster || rt.limiter == nil {
 		return Counted{}, errors.ErrUnsupported
 	}
-	limiter, now := routes[i].limiter, time.Now()
+	limiter, now := rt.limiter, time.Now()
 	if limiter.Merge(q.Client, 0, now) == 0 { // otherwise it knows better, and each delay would add up
 		limiter.Merge(q.Client, q.Used, now)
 	}

@@ -16,10 +16,10 @@ import (
 // mayRedirect reports whether redirect has to be called. It never blocks, and changes
 // nothing that counts.
 func (x *exchange) mayRedirect() bool {
-	if x.rt.Mode != route.ModeRedirect || len(x.rt.targets.URLs) == 0 {
+	if x.rt.Mode != route.ModeRedirect || len(x.pool.targets.URLs) == 0 {
 		return false
 	}
-	if _, token := affinity.CutToken(x.Request.Target); token != nil || !x.rt.targets.IsSelf(x.Request.Host) {
+	if _, token := affinity.CutToken(x.Request.Target); token != nil || !x.pool.targets.IsSelf(x.Request.Host) {
 		return true
 	}
 	return x.remoteInstance() != nil
@@ -33,7 +33,7 @@ func (x *exchange) mayRedirect() bool {
 // redirected to the address without the token. So a client is redirected twice at most,
 // and then not again for a while.
 func (x *exchange) redirect() (answered, keep bool) {
-	self := x.rt.targets.IsSelf(x.Request.Host)
+	self := x.pool.targets.IsSelf(x.Request.Host)
 	var token []byte
 	for clean, t := affinity.CutToken(x.Request.Target); t != nil; clean, t = affinity.CutToken(clean) {
 		if token == nil {
@@ -42,7 +42,7 @@ func (x *exchange) redirect() (answered, keep bool) {
 		x.setTarget(clean)
 	}
 	if token != nil && self { // at any other address a token is void, and applications do not get it
-		base := x.rt.targets.URLs[x.rt.targets.Self]
+		base := x.pool.targets.URLs[x.pool.targets.Self]
 		return true, x.redirectTo(append([]byte(base), x.Request.Target...), x.redeem(base, token))
 	}
 	var i *balance.Instance
@@ -56,7 +56,7 @@ func (x *exchange) redirect() (answered, keep bool) {
 		case i == nil && x.choose.Full: // it waits in the queue here
 		case i == nil:
 			return true, x.AnswerNoInstance()
-		case x.rt.targets.URLs[i.Member] == "":
+		case x.pool.targets.URLs[i.Member] == "":
 			x.Chosen, i = i, nil
 		default:
 			i.Leave()
@@ -67,7 +67,7 @@ func (x *exchange) redirect() (answered, keep bool) {
 	}
 	x.Target = i.Target()
 	x.createSession(i)
-	location := x.p.redirects.Location(&x.client, x.fingerprint(), x.rt.targets.URLs[i.Member], x.SessionID, i.Tag)
+	location := x.p.redirects.Location(&x.client, x.fingerprint(), x.pool.targets.URLs[i.Member], x.SessionID, i.Tag)
 	return true, x.redirectTo(location, x.appendBinding(nil, nil, i))
 }
 
@@ -91,9 +91,9 @@ func (x *exchange) setTarget(target []byte) {
 // remoteInstance returns the instance at another member to which a client is redirected
 // that came to this member's own address, or nil. A client without a session stays.
 func (x *exchange) remoteInstance() *balance.Instance {
-	targets := &x.rt.targets
+	targets := &x.pool.targets
 	if x.client.State != affinity.ValidID {
-		x.choose.Home = x.rt.ByMember[targets.Self]
+		x.choose.Home = x.pool.ByMember[targets.Self]
 		return nil
 	}
 	if x.cannotFollow() {

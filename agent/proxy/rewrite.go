@@ -19,7 +19,7 @@ func (x *exchange) rewrite() verdict {
 	if x.rt.Rewrite == "" || x.Path[0] != '/' || x.Rewritten != nil {
 		return proceed
 	}
-	if x.rt.fastCGI {
+	if x.pool.fastCGI {
 		script, known := fastcgi.ScriptOf(x.rt.Files.Root, x.rt.FastCGI.Scripts, string(route.CleanPath(x.Path)), x.mayWait)
 		if !known {
 			return wouldBlock

@@ -47,7 +47,7 @@ func (x *exchange) fileNames(name string) []string {
 
 // isPage reports whether the request is more likely for the application than for a file.
 func (x *exchange) isPage() bool {
-	return (x.rt.hasService || x.rt.Files.Fallback != "") && path.Ext(string(route.CleanPath(x.Path))) == ""
+	return (x.pool.hasService || x.rt.Files.Fallback != "") && path.Ext(string(route.CleanPath(x.Path))) == ""
 }
 
 // serveFile answers with a file of the route's root, if there is one.
@@ -84,7 +84,7 @@ func (x *exchange) lacksAll(names []string) bool {
 // hasIndexScript reports whether the request is for a directory whose index.php comes before its index.html.
 func (x *exchange) hasIndexScript() bool {
 	dir := string(route.CleanPath(x.Path))
-	if !x.rt.mayRunScripts || !strings.HasSuffix(dir, "/") || !x.rt.FastCGI.Lists(dir+"index.php") {
+	if !x.pool.mayRunScripts || !strings.HasSuffix(dir, "/") || !x.rt.FastCGI.Lists(dir+"index.php") {
 		return false
 	}
 	_, err := os.Stat(x.rt.Files.Root + dir + "index.php")
@@ -98,13 +98,13 @@ func (x *exchange) serveFallback() verdict {
 	}
 	// Clients such as curl and crawlers accept anything. Where there is a service, they may mean that.
 	name, navigates := string(route.CleanPath(x.Path)), header.NavigationOf(x.Request)
-	wanted := navigates == header.Navigates || navigates == header.MayNavigate && !x.rt.hasService && path.Ext(name) == "" && x.fileName() != ""
+	wanted := navigates == header.Navigates || navigates == header.MayNavigate && !x.pool.hasService && path.Ext(name) == "" && x.fileName() != ""
 	switch {
 	case !wanted:
 		return proceed
 	case !x.mayWait:
 		return wouldBlock
-	case x.rt.mayRunScripts && x.rt.ScriptIn([]byte(name)) != nil:
+	case x.pool.mayRunScripts && x.rt.ScriptIn([]byte(name)) != nil:
 		return proceed
 	}
 	return x.serveFirst(search{names: []string{x.rt.Files.Fallback}, askOthers: true, isFixed: true, isFallback: true})
@@ -199,7 +199,7 @@ func (x *exchange) onFileError(root string, err error) verdict {
 	if x.rt.state.unreadable.Allow() {
 		x.p.log.Warn("a file is not served", "route", x.rt.Name, "root", root, "error", err)
 	}
-	if errors.Is(err, files.ErrLink) && x.rt.fastCGI { // its first script would respond with a page
+	if errors.Is(err, files.ErrLink) && x.pool.fastCGI { // its first script would respond with a page
 		return answered(x.answer(http.StatusNotFound, noFile))
 	}
 	if errors.Is(err, files.ErrLink) || errors.Is(err, files.ErrPrivate) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ELOOP) {

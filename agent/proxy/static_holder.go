@@ -123,11 +123,9 @@ func (s *snapshot) hostsOf(rt *routeEntry, host string) (all []string) {
 	if host != "" && leadsThere(host) {
 		return []string{host}
 	}
-	for _, o := range s.routes {
-		for _, host := range o.Hosts() {
-			if !slices.Contains(all, host) && leadsThere(host) {
-				all = append(all, host)
-			}
+	for _, host := range s.hosts {
+		if leadsThere(host) {
+			all = append(all, host)
 		}
 	}
 	return all

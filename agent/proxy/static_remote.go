@@ -119,7 +119,7 @@ func exists(a alias) bool {
 
 // patienceForFiles returns how long a request waits for members that may have nothing to do with it.
 func (x *exchange) patienceForFiles() time.Duration {
-	if x.rt.hasService {
+	if x.pool.hasService {
 		return x.p.patience
 	}
 	return max(x.p.patience, longPatience)
@@ -128,8 +128,11 @@ func (x *exchange) patienceForFiles() time.Duration {
 // likelyHolders returns the members of the client's instances, whose version of a file fits its page.
 // For another client it returns the member that had the last file.
 func (x *exchange) likelyHolders() (list []member.ID, patience time.Duration) {
-	for _, rt := range x.rt.site {
-		i := rt.ByTag[string(affinity.TagOf(x.Request, &rt.Sticky))]
+	for _, rt := range x.snap.sites.Of(&x.rt.Route) {
+		if x.pool.hasService && rt.Service != x.rt.Service || x.snap.instances[rt.Service] == nil {
+			continue
+		}
+		i := x.snap.poolOf(rt).ByTag[string(affinity.TagOf(x.Request, &rt.Sticky))]
 		if i != nil && !x.p.peers.IsSelf(i.Member) && !slices.Contains(list, i.Member) {
 			list = append(list, i.Member)
 		}
@@ -148,16 +151,6 @@ func (x *exchange) otherHolders(asked []member.ID) []member.ID {
 		return list[:fewHolders]
 	}
 	return list
-}
-
-// siteOf returns the routes whose instances' pages may name the files of rt.
-func siteOf(rt *routeEntry, all []*routeEntry) (site []*routeEntry) {
-	for _, o := range all {
-		if o.hasService && rt.MayShareHost(&o.Route) && (!rt.hasService || o.Service == rt.Service) {
-			site = append(site, o)
-		}
-	}
-	return site
 }
 
 // openAt opens the file that an instance at m has named. A file of that name on this machine may

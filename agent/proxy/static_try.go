@@ -62,7 +62,7 @@ func (x *exchange) candidateOf(template string, parts route.Parts) (c candidate,
 	clean, isIndex := string(route.CleanPath(path)), strings.HasSuffix(written, "/")
 	c.isFixed = route.IsFixed(template)
 	c.needSlash = isIndex && !c.isFixed && !strings.HasSuffix(parts.Path, "/")
-	if x.rt.mayRunScripts {
+	if x.pool.mayRunScripts {
 		script, known := fastcgi.ScriptOf(x.rt.Files.Root, x.rt.FastCGI.Scripts, clean, x.mayWait)
 		if !known {
 			return c, false

@@ -19,7 +19,7 @@ import (
 // may have the same directory, and take "/config.yml/" for "/config.yml". FastCGI servers run only scripts, which
 // package fastcgi checks.
 func (x *exchange) guardUnserved() verdict {
-	if x.rt.Files.Root == "" || x.rt.fastCGI || !x.hasFileRules() && !bytes.ContainsAny(x.Path, ".%") {
+	if x.rt.Files.Root == "" || x.pool.fastCGI || !x.hasFileRules() && !bytes.ContainsAny(x.Path, ".%") {
 		return proceed
 	}
 	if !x.mayWait && x.snap.IsCostly(x.Path) {
@@ -84,7 +84,7 @@ func (x *exchange) guardName(name string) verdict {
 // mayBeElsewhere reports whether the other members have yet to be asked for a name. As in serveFile, they are not
 // for what looks like a page.
 func (x *exchange) mayBeElsewhere(name string) bool {
-	if x.p.peers == nil || !x.rt.hasService || slices.Contains(x.sought, name) || path.Ext(name) == "" {
+	if x.p.peers == nil || !x.pool.hasService || slices.Contains(x.sought, name) || path.Ext(name) == "" {
 		return false
 	}
 	return files.IsRead(x.Request) && !x.rt.state.looked.has(name)
@@ -94,7 +94,7 @@ func (x *exchange) mayBeElsewhere(name string) bool {
 // An instance may run on another machine than its member, and one lookup of "/vendor" settles all pages below it.
 func (x *exchange) onlyOthersHaveTop(name string) bool {
 	name = x.rt.Files.Hide.Top(name)
-	if x.p.peers == nil || !x.rt.hasService || x.rt.state.looked.has(name) {
+	if x.p.peers == nil || !x.pool.hasService || x.rt.state.looked.has(name) {
 		return false
 	}
 	if _, here := files.Locate(x.rt.Files.Root, name, nil); here {

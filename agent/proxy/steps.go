@@ -99,7 +99,7 @@ func (x *exchange) local() verdict {
 
 func (x *exchange) needService() verdict {
 	switch {
-	case x.rt.hasService:
+	case x.pool.hasService:
 		return proceed
 	case x.mayBeFile:
 		return x.finish(accesslog.EndFile, header.Answer{Status: http.StatusServiceUnavailable, Text: silentHolder})
@@ -154,9 +154,9 @@ func (x *exchange) sendToOwner() verdict {
 
 func (x *exchange) bufferBody() verdict {
 	switch {
-	case !x.mayWait && !forward.SkipsBuffer(x.Exchange, x.rt.fastCGI):
+	case !x.mayWait && !forward.SkipsBuffer(x.Exchange, x.pool.fastCGI):
 		return wouldBlock
-	case x.mayWait && !forward.BufferBody(x.Exchange, x.rt.fastCGI):
+	case x.mayWait && !forward.BufferBody(x.Exchange, x.pool.fastCGI):
 		return hangUp
 	}
 	return proceed

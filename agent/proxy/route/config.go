@@ -383,37 +383,3 @@ func (r *Route) Inherit(cfg *Config) {
 		r.MaxBody = cfg.Limits.RequestBody
 	}
 }
-
-// ConnectTimeout returns how long an instance of a service may take to accept.
-func (c *Config) ConnectTimeout(service string) time.Duration {
-	longest := time.Duration(0)
-	for i := range c.Routes {
-		if r := &c.Routes[i]; r.Service == service {
-			d := r.Timeouts.Connect
-			if d == 0 {
-				d = c.Timeouts.Connect
-			}
-			longest = max(longest, d)
-		}
-	}
-	if longest == 0 {
-		return c.Timeouts.Connect
-	}
-	return longest
-}
-
-// Cookies returns the names of the proxy's own cookies that a browser may send to
-// the route: those of all routes that have a host in common.
-func (r *Route) Cookies(routes []Route) []string {
-	var names []string
-	for i := range routes {
-		o := &routes[i]
-		otherHost := !r.MayShareHost(o) && o.Sticky.Domain == ""
-		for _, name := range []string{o.Sticky.Cookie, o.Sticky.Marker()} {
-			if name != "" && !otherHost && !slices.Contains(names, name) {
-				names = append(names, name)
-			}
-		}
-	}
-	return names
-}

@@ -1,6 +1,8 @@
 package route
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -79,7 +81,7 @@ func TestConfig_connectIsTheLongestOfAServicesRoutes(t *testing.T) {
 	slow.Timeouts.Connect, other.Timeouts.Connect = 5*time.Second, 100*time.Millisecond
 	cfg.Routes = []Route{plain, slow, other}
 	for service, want := range map[string]time.Duration{"shop": 5 * time.Second, "other": 100 * time.Millisecond, "none": time.Second} {
-		if got := cfg.ConnectTimeout(service); got != want {
+		if got := cmp.Or(cfg.ConnectTimeouts()[service], cfg.Timeouts.Connect); got != want {
 			t.Errorf("%s: %s, want %s", service, got, want)
 		}
 	}
@@ -98,8 +100,8 @@ func TestRoute_cookiesOfAllRoutesOfOneHost(t *testing.T) {
 		at("a.example.com", "A", ""), at("A.example.com", "A2", ""), at("b.example.com", "B", ""),
 		at("", "ANY", ""), at("c.example.com", "C", "example.com"), at("a.example.com", "", ""),
 	}
-	for n, want := range map[int]string{0: "A A2 ANY C", 2: "B ANY C", 3: "A A2 B ANY C", 5: "A A2 ANY C"} {
-		if got := strings.Join(all[n].Cookies(all), " "); got != want {
+	for n, want := range map[int]string{0: "A A2 ANY C", 2: "ANY B C", 3: "A A2 ANY B C", 5: "A A2 ANY C"} {
+		if got := strings.Join(slices.Sorted(slices.Values((&Config{Routes: all}).Cookies().Of(&all[n]))), " "); got != want {
 			t.Errorf("route %d: %s, want %s", n, got, want)
 		}
 	}

@@ -29,19 +29,6 @@ func (r *Route) Matches() iter.Seq2[string, string] {
 	}
 }
 
-// MayShareHost reports whether one host may match both routes.
-func (r *Route) MayShareHost(o *Route) bool {
-	single := func(host string) bool { return host != "" && host[0] != '*' }
-	for a := range strings.SplitSeq(r.Host, " ") {
-		for b := range strings.SplitSeq(o.Host, " ") {
-			if !single(a) || !single(b) || strings.EqualFold(a, b) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // normalizeHosts writes the hosts as clients send them: in lower-case ASCII, without a final dot.
 func (r *Route) normalizeHosts(report option.Report, at string) {
 	if r.Host == "" {

@@ -134,8 +134,8 @@ func (f *Frontend) slots() (out map[member.ID]int, equal int) {
 // shares returns which share of the new clients each instance gets.
 func (f *Frontend) shares(service string, instances []catalog.Instance) []float64 {
 	how := route.RoundRobin
-	if i := slices.IndexFunc(f.config.Load().Routes, func(r route.Route) bool { return r.Service == service }); i >= 0 {
-		how = f.config.Load().Routes[i].Balance
+	if routes := f.routes.To(f.config.Load().Routes, service); len(routes) > 0 {
+		how = routes[0].Balance
 	}
 	out, sum := make([]float64, len(instances)), 0.0
 	backups := !slices.ContainsFunc(instances, func(i catalog.Instance) bool { return !i.Backup && i.Health != catalog.Critical })

@@ -89,8 +89,8 @@ func (f *Frontend) awaitInstances(ctx context.Context) {
 func (f *Frontend) allServed(s *catalog.Snapshot, serving bool) bool {
 	names := map[string]bool{}
 	routes := f.config.Load().Routes
-	for _, r := range routes {
-		if r.NeedsService() || len(s.Instances(r.Service)) > 0 {
+	for i := range routes {
+		if r := &routes[i]; r.NeedsService() || len(s.Instances(r.Service)) > 0 {
 			names[r.Service] = true
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/proxy"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -109,7 +110,8 @@ type Frontend struct {
 	window window
 
 	config   atomic.Pointer[config.Runtime]
-	mu       sync.Mutex // guards changes of config, and all below
+	routes   route.Lookup // in config
+	mu       sync.Mutex   // guards changes of config, and all below
 	ports    *Ports
 	fallback fallback
 	vacating []netip.Addr // the virtual IPs that are about to move

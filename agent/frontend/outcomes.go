@@ -9,7 +9,6 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
-	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // window has this proxy's responses of the last seconds.
@@ -93,15 +92,15 @@ func rounded(percent int) int { return (percent + 2) / 5 * 5 }
 func (f *Frontend) Outages() (out []Outage) {
 	s, cfg, only := f.catalog.Snapshot(), f.config.Load(), f.OnlyService()
 	for _, svc := range s.Services() {
-		routed := len(cfg.Routes) == 0 && svc.Name == only || slices.ContainsFunc(cfg.Routes, func(r route.Route) bool { return r.Service == svc.Name })
+		routed := len(cfg.Routes) == 0 && svc.Name == only || len(f.routes.To(cfg.Routes, svc.Name)) > 0
 		if routed && svc.Passing == 0 {
 			out = append(out, Outage{svc.Name, s.Instances(svc.Name)[0].Reason})
 		}
 	}
-	for _, r := range cfg.Routes {
-		missing := Outage{r.Service, "none is registered at an agent that serves"}
-		if cfg.Proxy.Listens() && r.NeedsService() && len(s.Instances(r.Service)) == 0 && !slices.Contains(out, missing) {
-			out = append(out, missing)
+	missing := map[string]bool{}
+	for i := range cfg.Routes {
+		if r := &cfg.Routes[i]; r.NeedsService() && len(s.Instances(r.Service)) == 0 && !missing[r.Service] && cfg.Proxy.Listens() {
+			out, missing[r.Service] = append(out, Outage{r.Service, "none is registered at an agent that serves"}), true
 		}
 	}
 	return out

@@ -96,11 +96,9 @@ func (f *Frontend) otherTraffic(ctx context.Context, q trafficQuestion) []rpc.Re
 
 // Routes implements httpapi.Catalog.
 func (f *Frontend) Routes(service string) (out []string) {
-	for _, r := range f.config.Load().Routes {
-		if r.Service == service {
-			for host, path := range r.Matches() {
-				out = append(out, cmp.Or(host, "*")+path)
-			}
+	for _, r := range f.routes.To(f.config.Load().Routes, service) {
+		for host, path := range r.Matches() {
+			out = append(out, cmp.Or(host, "*")+path)
 		}
 	}
 	return out

@@ -85,9 +85,9 @@ func (s *Services) privateFiles() *private.Files {
 // pages can be checked.
 func (g gateway) route() route.Route {
 	var best *route.Route
-	for _, r := range g.services.Config.Get().Routes {
-		if r.Service == g.service && r.Files.Root != "" && (best == nil || len(r.Path) < len(best.Path)) {
-			best = &r
+	for _, r := range g.services.routes.To(g.services.Config.Get().Routes, g.service) {
+		if r.Files.Root != "" && (best == nil || len(r.Path) < len(best.Path)) {
+			best = r
 		}
 	}
 	if best == nil {

@@ -27,6 +27,7 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/protocol/proxyproto"
 	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
 	"github.com/rondel-project/rondel/api"
 )
@@ -63,6 +64,7 @@ type Services struct {
 	transport *wire.Transport
 	deploying chan struct{} // has an element for each new version that is being checked
 	private   atomic.Pointer[privateOf]
+	routes    route.Lookup // in Config
 
 	mu        sync.Mutex // guards the rest
 	records   map[string][]byte

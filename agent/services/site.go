@@ -1,7 +1,6 @@
 package services
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -20,16 +19,15 @@ type configuredSite struct {
 func (c configuredSite) Origin() (host string, https bool) {
 	cfg := c.services.Config.Get()
 	var best *route.Route
-	for i := range cfg.Routes {
-		r := &cfg.Routes[i]
+	for _, r := range c.services.routes.To(cfg.Routes, c.service) {
 		at := slices.IndexFunc(r.Hosts(), func(h string) bool { return h != "" && !strings.HasPrefix(h, "*") })
-		if r.Service == c.service && r.Respond.Status == 0 && at >= 0 && (best == nil || len(r.Path) < len(best.Path)) {
+		if r.Respond.Status == 0 && at >= 0 && (best == nil || len(r.Path) < len(best.Path)) {
 			best, host = r, r.Hosts()[at]
 		}
 	}
 	for _, name := range cfg.Proxy.ACME.Hosts {
-		if c.isReachedAt(name, cfg.Routes) {
-			host = cmp.Or(host, name)
+		if host == "" && c.isReachedAt(name, cfg.Routes) {
+			host = name
 		}
 	}
 	return host, cfg.Proxy.HTTPS.IsValid()
@@ -42,9 +40,20 @@ func (c configuredSite) isReachedAt(host string, routes []route.Route) bool {
 		func(p string) bool { return strings.HasPrefix(p, "*") && strings.HasSuffix(host, p[1:]) },
 		func(p string) bool { return p == "" },
 	} {
-		list := slices.DeleteFunc(slices.Clone(routes), func(r route.Route) bool { return !slices.ContainsFunc(r.Hosts(), suits) })
-		if len(list) > 0 {
-			return slices.ContainsFunc(list, func(r route.Route) bool { return r.Service == c.service && r.Respond.Status == 0 })
+		suited := false
+		for i := range routes {
+			r := &routes[i]
+			for pattern := range strings.SplitSeq(r.Host, " ") {
+				if !suits(pattern) {
+					continue
+				}
+				if suited = true; r.Service == c.service && r.Respond.Status == 0 {
+					return true
+				}
+			}
+		}
+		if suited {
+			return false
 		}
 	}
 	return len(routes) == 0

@@ -87,9 +87,15 @@ func (d *Doctor) knock(ctx context.Context, at netip.AddrPort) error {
 // roots checks the directories of the scripts that run on this machine. Other members can stand in for a missing
 // file, but not for a missing script.
 func (f *findings) roots(cfg *config.Runtime, instances []api.Service) {
+	runsHere := map[string]bool{}
+	for _, s := range instances {
+		runsHere[s.Name] = runsHere[s.Name] || s.Protocol == catalog.FastCGI
+	}
 	for _, r := range cfg.Routes {
-		runsHere := slices.ContainsFunc(instances, func(s api.Service) bool { return s.Name == r.Service && s.Protocol == catalog.FastCGI })
-		if _, err := os.Stat(r.Files.Root); runsHere && r.Files.Root != "" && err != nil {
+		if !runsHere[r.Service] || r.Files.Root == "" {
+			continue
+		}
+		if _, err := os.Stat(r.Files.Root); err != nil {
 			f.fail("config", fmt.Sprintf("the scripts of route %s are missing, so visitors get 404: %v", r.Name, err), "restore the directory, or the link that leads to it")
 		}
 	}

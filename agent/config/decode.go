@@ -33,7 +33,7 @@ type decoder struct {
 
 const (
 	maxBlocks   = 100_000 // and sections of a file
-	maxLabelled = 20_000  // routes, and services, of all files: some rules compare each with all others
+	maxLabelled = 20_000  // routes, and services, of all files
 )
 
 // decode reads one file. The format follows the suffix; a file of another name

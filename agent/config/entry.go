@@ -199,11 +199,14 @@ func (r Runtime) With(entries []Entry) (Runtime, Problems) {
 // without returns the entries that no problem is about. A problem of a file's option is
 // about all entries of that kind.
 func without(entries []Entry, problems Problems) []Entry {
-	rest := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool {
-		return slices.ContainsFunc(problems, func(p Problem) bool {
-			return p.Source == e.source() || !strings.HasPrefix(p.Source, entrySource) && strings.HasPrefix(p.Option, e.Kind)
-		})
-	})
+	sources, kinds := map[string]bool{}, map[string]bool{}
+	for _, p := range problems {
+		sources[p.Source] = true
+		for _, kind := range []string{KindRoute, KindService, KindSession} {
+			kinds[kind] = kinds[kind] || !strings.HasPrefix(p.Source, entrySource) && strings.HasPrefix(p.Option, kind)
+		}
+	}
+	rest := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return sources[e.source()] || kinds[e.Kind] })
 	if len(rest) == len(entries) {
 		return nil
 	}
@@ -225,17 +228,19 @@ func (r Runtime) merge(entries []Entry) (Runtime, Problems) {
 		at := "route." + x.Name
 		l.inherit(l.block(KindRoute, x.Name), at, from, reflect.ValueOf(x), at, Entry{Kind: KindRoute, Name: x.Name})
 	}
+	defaults := map[string]service{}
+	for _, d := range from.file.Services {
+		defaults[d.ID] = d
+	}
 	for i := range l.file.Services {
 		s := &l.file.Services[i]
-		for _, d := range from.file.Services {
-			if d.ID == s.Name {
-				l.inherit(reflect.ValueOf(s).Elem(), "service."+s.ID, from, reflect.ValueOf(d), "service."+d.ID, Entry{Kind: KindService, Name: d.ID})
-			}
+		if d, given := defaults[s.Name]; given {
+			l.inherit(reflect.ValueOf(s).Elem(), "service."+s.ID, from, reflect.ValueOf(d), "service."+d.ID, Entry{Kind: KindService, Name: d.ID})
 		}
 	}
 	l.file.ServiceDefaults = map[string]api.ServiceRegistration{}
-	for _, d := range from.file.Services {
-		l.file.ServiceDefaults[d.ID] = from.onlyWritten(d)
+	for name, d := range defaults {
+		l.file.ServiceDefaults[name] = from.onlyWritten(d)
 	}
 	l.checkTags(l.file.Session, "")
 	l.combine()

@@ -36,6 +36,7 @@ type loader struct {
 	host    Host
 	file    file
 	origins Origins
+	labels  map[reflect.Type]map[string]int // the places of labelled blocks in their lists, see blockIn
 
 	source   Origins            // of what the present source has set
 	unread   map[string]Problem // values in force that cannot be read, by option
@@ -44,7 +45,7 @@ type loader struct {
 }
 
 func newLoader(host Host) *loader {
-	l := &loader{host: host, origins: Origins{}, source: Origins{}, unread: map[string]Problem{}}
+	l := &loader{host: host, origins: Origins{}, labels: map[reflect.Type]map[string]int{}, source: Origins{}, unread: map[string]Problem{}}
 	l.setDefaults(reflect.ValueOf(&l.file).Elem())
 	return l
 }
@@ -255,11 +256,17 @@ func (l *loader) block(kind, label string) reflect.Value {
 	panic("no blocks are named " + kind)
 }
 
+// blockIn is block for a list. While it is in use, the list may only grow.
 func (l *loader) blockIn(list reflect.Value, label string) reflect.Value {
-	for i := range list.Len() {
-		if option.Label(list.Index(i)).String() == label {
-			return list.Index(i)
-		}
+	if l.labels[list.Type()] == nil {
+		l.labels[list.Type()] = map[string]int{}
+	}
+	places := l.labels[list.Type()]
+	for i := len(places); i < list.Len(); i++ {
+		places[option.Label(list.Index(i)).String()] = i
+	}
+	if i, exists := places[label]; exists {
+		return list.Index(i)
 	}
 	block := l.appendBlock(list)
 	option.Label(block).SetString(label)

@@ -30,12 +30,12 @@ func (r *Runtime) PrivateFiles() *private.Files {
 		paths = append(paths, rt.BasicAuth.File)
 	}
 	for _, at := range r.Origins {
-		if at.Line > 0 && !slices.Contains(paths, at.Source) {
+		if at.Line > 0 {
 			paths = append(paths, at.Source)
 		}
 	}
 	slices.Sort(paths)
-	return private.New(r.Node.DataDir, paths...)
+	return private.New(r.Node.DataDir, slices.Compact(paths)...)
 }
 
 // keyFiles returns the files with a key or passwords that the address names.
@@ -57,7 +57,7 @@ func (j *Join) entryFiles() (all []string) {
 // Exposed returns the options of routes that name something private, and warnings of directories that
 // contain something private. The proxy serves neither, whatever is done about these.
 func (r *Runtime) Exposed() (problems, warnings Problems) {
-	all := r.PrivateFiles()
+	all := r.PrivateFiles().Survey()
 	reported := map[Problem]bool{}
 	for _, rt := range r.Routes {
 		report := func(list *Problems, name, rule string) {

@@ -44,6 +44,15 @@ func (ps Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
+// Without returns the problems that are not among the known ones.
+func (ps Problems) Without(known Problems) Problems {
+	isKnown := make(map[Problem]bool, len(known))
+	for _, p := range known {
+		isKnown[p] = true
+	}
+	return slices.DeleteFunc(slices.Clone(ps), func(p Problem) bool { return isKnown[p] })
+}
+
 func (ps Problems) sort() {
 	slices.SortStableFunc(ps, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.Origin.Source, b.Origin.Source), cmp.Compare(a.Origin.Line, b.Origin.Line), cmp.Compare(a.Option, b.Option))

@@ -169,7 +169,10 @@ func checkRestrictions(l *loader, routes []route.Route) {
 	all := pointers(routes)
 	table := route.NewTable(routes, all, nil)
 	open := slices.DeleteFunc(slices.Clone(all), func(o *route.Route) bool { return o.Host == "" || o.Protects() })
-	before, ofService, sites := len(l.warnings), byService(open), map[string]*route.Route{}
+	before, ofService, sites := len(l.warnings), map[string][]*route.Route{}, map[string]*route.Route{}
+	for _, o := range open {
+		ofService[o.Service] = append(ofService[o.Service], o)
+	}
 	for _, r := range all {
 		if !r.Restricts() {
 			continue
@@ -215,18 +218,10 @@ func pointers(routes []route.Route) []*route.Route {
 	return all
 }
 
-func byService(routes []*route.Route) map[string][]*route.Route {
-	out := map[string][]*route.Route{}
-	for _, r := range routes {
-		out[r.Service] = append(out[r.Service], r)
-	}
-	return out
-}
-
 // checkServices compares the services that are configured here with the routes.
 // Others may be registered by API or at other agents.
 func checkServices(l *loader, r Runtime) {
-	services, routes := map[string]bool{}, byService(pointers(r.Routes))
+	services, routes := map[string]bool{}, route.ByService(r.Routes)
 	for _, s := range r.Services {
 		if s.Protocol == catalog.FastCGI && !services[s.Name] {
 			checkScriptRoots(l, routes[s.Name])
@@ -266,7 +261,7 @@ func (r *Runtime) Unrouted() (list Problems) {
 	if !r.Proxy.Listens() {
 		return nil
 	}
-	seen, routes := map[string]bool{}, byService(pointers(r.Routes))
+	seen, routes := map[string]bool{}, route.ByService(r.Routes)
 	for _, s := range r.Services {
 		if seen[s.Name] || len(routes[s.Name]) > 0 {
 			continue

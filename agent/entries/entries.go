@@ -71,6 +71,7 @@ type Entries struct {
 	files    config.Runtime
 	problems config.Problems // of entries that do not fit this agent's files
 	unrouted config.Problems // services here that get no requests, as logged
+	warnedOf *config.Runtime // the configuration that unrouted is about
 }
 
 // New returns the part, and handles the requests of other agents for it.
@@ -115,10 +116,8 @@ func (e *Entries) apply(files config.Runtime, now *ring.Entries) error {
 		e.log.Warn("configuration warning", "warning", warning)
 	}
 	problems = append(problems, misfits...)
-	for _, p := range problems {
-		if !slices.Contains(e.problems, p) {
-			e.log.Warn("an entry of the cluster is ignored here", "error", p)
-		}
+	for _, p := range problems.Without(e.problems) {
+		e.log.Warn("an entry of the cluster is ignored here", "error", p)
 	}
 	e.files, e.problems = files, problems
 	e.applied.Set(now.Changed)
@@ -147,12 +146,14 @@ func (e *Entries) Effective() []api.ConfigOption {
 // readable returns the entries in force. If this version cannot read one, the last version of the
 // entry that it can read stays in force.
 func readable(now *ring.Entries) (list []config.Entry, problems config.Problems) {
+	versions := map[[2]string][]ring.Entry{}
+	for _, v := range now.List {
+		key := [2]string{v.Kind, v.Name}
+		versions[key] = append(versions[key], v)
+	}
 	for _, x := range now.Present() {
 		read := false
-		for _, v := range slices.Backward(now.List) {
-			if v.Kind != x.Kind || v.Name != x.Name {
-				continue
-			}
+		for _, v := range slices.Backward(versions[[2]string{x.Kind, x.Name}]) {
 			if read || v.Options == "" {
 				break
 			}
@@ -171,16 +172,15 @@ func readable(now *ring.Entries) (list []config.Entry, problems config.Problems)
 func (e *Entries) warn() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.Sessions.View().Self.Num == 0 {
+	cfg := e.Config.Get()
+	if e.Sessions.View().Self.Num == 0 || cfg == e.warnedOf {
 		return
 	}
-	now := e.Config.Get().Unrouted()
-	for _, p := range now {
-		if !slices.Contains(e.unrouted, p) {
-			e.log.Warn("configuration warning", "warning", p.Error())
-		}
+	now := cfg.Unrouted()
+	for _, p := range now.Without(e.unrouted) {
+		e.log.Warn("configuration warning", "warning", p.Error())
 	}
-	e.unrouted = now
+	e.unrouted, e.warnedOf = now, cfg
 }
 
 // retryEvery is the time until an agent tries again to apply entries after an error.

@@ -39,10 +39,8 @@ func (e *Entries) preview(ctx context.Context, list []config.Entry) (v verdict) 
 	now, next := e.Config.Get(), &config.Runtime{}
 	var problems config.Problems
 	*next, problems = files.With(list)
-	for _, p := range problems {
-		if !slices.Contains(known, p) {
-			v.Problems = append(v.Problems, p.Error())
-		}
+	for _, p := range problems.Without(known) {
+		v.Problems = append(v.Problems, p.Error())
 	}
 	v.addExposed(now, next)
 	if warning := newMemoryWarning(now, next); warning != "" {
@@ -68,10 +66,8 @@ func (e *Entries) preview(ctx context.Context, list []config.Entry) (v verdict) 
 func (v *verdict) addExposed(now, next *config.Runtime) {
 	known := slices.Concat(now.Exposed())
 	add := func(list *[]string, found config.Problems) {
-		for _, p := range found {
-			if !slices.Contains(known, p) {
-				*list = append(*list, p.Error())
-			}
+		for _, p := range found.Without(known) {
+			*list = append(*list, p.Error())
 		}
 	}
 	problems, warnings := next.Exposed()

@@ -19,6 +19,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/api"
 )
@@ -34,11 +35,14 @@ func (e *Entries) Write(ctx context.Context, wanted []api.ConfigWrite, dry bool)
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	wanted = slices.Clone(wanted)
+	given := map[[2]string]bool{}
 	for i := range wanted {
 		w := &wanted[i]
-		if slices.ContainsFunc(wanted[:i], func(o api.ConfigWrite) bool { return o.Kind == w.Kind && o.Name == w.Name }) {
+		key := [2]string{w.Kind, w.Name}
+		if given[key] {
 			return out, fault.New(fault.ErrInvalid, fmt.Errorf("%s %s is given twice", w.Kind, w.Name))
 		}
+		given[key] = true
 		if w.Delete {
 			continue
 		}
@@ -238,14 +242,18 @@ func (s *summary) addChecks() {
 
 // orphans returns a problem for each route to a service whose entry would be deleted.
 func orphans(now, next *ring.Entries, cfg *config.Runtime) (list []string) {
+	routes := route.ByService(cfg.Routes)
 	for _, x := range now.Present() {
-		if _, stays := next.Find(x.Kind, x.Name); x.Kind != config.KindService || stays {
+		if x.Kind != config.KindService {
 			continue
 		}
-		for _, r := range cfg.Routes {
+		if _, stays := next.Find(x.Kind, x.Name); stays {
+			continue
+		}
+		for _, r := range routes[x.Name] {
 			_, entry := now.Find(config.KindRoute, r.Name)
 			_, stays := next.Find(config.KindRoute, r.Name)
-			if r.Service == x.Name && (stays || !entry) {
+			if stays || !entry {
 				list = append(list, fmt.Sprintf("route %s sends requests to service %s: delete the route first; to return to the defaults, write the service without options, as in service %[2]q {}", r.Name, x.Name))
 			}
 		}

@@ -47,17 +47,25 @@ func (e *Entries) Find(kind, name string) (Entry, bool) {
 
 // Present returns the entries in force, in the order in which they were written.
 func (e *Entries) Present() (out []Entry) {
+	last := e.lastPlaces()
 	for i, x := range e.List {
-		if x.Options != "" && !e.isReplaced(i) {
+		if x.Options != "" && last[x.key()] == i {
 			out = append(out, x)
 		}
 	}
 	return out
 }
 
-func (e *Entries) isReplaced(i int) bool {
-	return slices.ContainsFunc(e.List[i+1:], func(x Entry) bool { return x.Kind == e.List[i].Kind && x.Name == e.List[i].Name })
+// lastPlaces returns where in List the last version of each entry is.
+func (e *Entries) lastPlaces() map[[2]string]int {
+	last := make(map[[2]string]int, len(e.List))
+	for i := range e.List {
+		last[e.List[i].key()] = i
+	}
+	return last
 }
+
+func (e *Entry) key() [2]string { return [2]string{e.Kind, e.Name} }
 
 // PutEntries adds versions of entries. It drops the oldest versions that are not in force
 // where there are too many.
@@ -65,8 +73,7 @@ func (d *Draft) PutEntries(list []Entry) error {
 	next := Entries{List: slices.Concat(d.t.Entries.List, list), Changed: d.base.Epoch + 1}
 	versions := map[[2]string]int{}
 	for i, x := range slices.Backward(next.List) {
-		key := [2]string{x.Kind, x.Name}
-		if versions[key]++; versions[key] > MaxEntryVersions {
+		if versions[x.key()]++; versions[x.key()] > MaxEntryVersions {
 			next.List = slices.Delete(next.List, i, i+1)
 		}
 	}
@@ -74,16 +81,16 @@ func (d *Draft) PutEntries(list []Entry) error {
 	for _, x := range next.List {
 		size += x.size()
 	}
-	for i := 0; size > MaxEntryBytes; {
-		switch {
-		case i == len(next.List):
-			return ErrTooManyEntries
-		case next.List[i].Options == "" || next.isReplaced(i):
-			size -= next.List[i].size()
-			next.List = slices.Delete(next.List, i, i+1)
-		default:
-			i++
+	last, kept := next.lastPlaces(), next.List[:0]
+	for i, x := range next.List {
+		if size > MaxEntryBytes && (x.Options == "" || last[x.key()] != i) {
+			size -= x.size()
+		} else {
+			kept = append(kept, x)
 		}
+	}
+	if next.List = kept; size > MaxEntryBytes {
+		return ErrTooManyEntries
 	}
 	d.t.Entries, d.meta.Entries = next, &next.List
 	return nil

@@ -35,8 +35,10 @@ func New(dataDir string, others ...string) *Files {
 			paths = append(paths, filepath.Join(dataDir, e.Name()))
 		}
 	}
+	seen := map[string]bool{}
 	for i, path := range paths {
-		if abs, err := filepath.Abs(path); path != "" && err == nil && !slices.Contains(f.paths, abs) {
+		if abs, err := filepath.Abs(path); path != "" && err == nil && !seen[abs] {
+			seen[abs] = true
 			if f.paths = append(f.paths, abs); i == 0 {
 				f.dataDir = abs
 			}
@@ -47,24 +49,7 @@ func New(dataDir string, others ...string) *Files {
 
 // Has reports whether a file is private. Its path has no links.
 func (f *Files) Has(path string, file fs.FileInfo) bool {
-	if f == nil {
-		return false
-	}
-	var all []fs.FileInfo
-	for _, p := range f.paths {
-		if info, err := os.Stat(p); err == nil {
-			all = append(all, info)
-		}
-	}
-	isListed := func(info fs.FileInfo) bool {
-		return slices.ContainsFunc(all, func(o fs.FileInfo) bool { return os.SameFile(info, o) })
-	}
-	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
-		if info, err := os.Stat(dir); err == nil && isListed(info) {
-			return true
-		}
-	}
-	return isListed(file) || f.isLinkedInDataDir(file)
+	return f != nil && f.Survey().has(path, file)
 }
 
 // isLinkedInDataDir reports whether a file has another name in the data directory.
@@ -90,27 +75,7 @@ func (f *Files) isLinkedInDataDir(file fs.FileInfo) (found bool) {
 }
 
 // Covers reports whether a path leads to something private, or would if it existed.
-func (f *Files) Covers(path string) bool {
-	if f == nil {
-		return false
-	}
-	existing, rest := resolve(path)
-	if info, err := os.Stat(existing); err == nil && f.Has(existing, info) {
-		return true
-	}
-	return rest != "" && slices.ContainsFunc(f.paths, func(p string) bool { return isWithin(filepath.Join(existing, rest), filepath.Join(resolve(p))) })
-}
-
-// Below returns a private path within a directory, or "".
-func (f *Files) Below(dir string) string {
-	dir = filepath.Join(resolve(dir))
-	for _, p := range f.paths {
-		if isWithin(filepath.Join(resolve(p)), dir) {
-			return p
-		}
-	}
-	return ""
-}
+func (f *Files) Covers(path string) bool { return f != nil && f.Survey().Covers(path) }
 
 // Lookup is Covers for a file that another process opens, again and again. It remembers files that
 // are not private until they change. Without mayWait it gives up where it would have to wait.
@@ -151,8 +116,4 @@ func resolve(path string) (existing, rest string) {
 		}
 		path, rest = path[:slash], path[slash:]+rest
 	}
-}
-
-func isWithin(path, dir string) bool {
-	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }

@@ -60,6 +60,10 @@ test-clients: ## run the tests of the clients in api/, with the tools of their l
 test-apps: setup build ## run whole applications on three agents and kill a machine; APPS, as in "gitea wagtail"; CONTROL=true uses Redis; FREEZE=true
 	@GO="$(GO)" scripts/apps/test.sh $(APPS)
 
+.PHONY: test-convert
+test-convert: setup ## compare nginx with its converted files (as root); DIR, a directory of *.conf files or one file; BIN, a built rondel
+	@cd agent/e2e/convert && CONVERT_DIR='$(abspath $(DIR))' CONVERT_BIN='$(abspath $(BIN))' CI=true $(GO) test -vet=off -timeout 1h -run '^TestSites$$'
+
 h2spec: setup build ## check HTTP/2 of the proxy with h2spec
 	@GO="$(GO)" scripts/h2spec.sh bin/rondel
 

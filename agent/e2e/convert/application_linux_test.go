@@ -1,0 +1,168 @@
+package convert
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path"
+	"slices"
+	"strings"
+)
+
+const (
+	reportMark = "stand-in application "
+	movedPath  = "/moved" // at the end of a path, makes an HTTP application redirect
+)
+
+// application responds with who it is and what it got.
+type application struct {
+	name      string
+	headers   []string // of requests, to report
+	params    []string // of FastCGI, to report
+	hidden    []string // headers that the configuration removes from responses
+	authPaths []string // where it is the server of an auth_request
+}
+
+func newApplication(config *node, name string) *application {
+	a := &application{name: name, headers: config.firstArgs("proxy_set_header"), hidden: config.firstArgs("proxy_hide_header", "fastcgi_hide_header")}
+	stock, _ := os.ReadFile("/etc/nginx/fastcgi.conf")
+	for _, d := range config.all("fastcgi_param") {
+		isStock := strings.Contains(strings.Join(strings.Fields(string(stock)), " "), "fastcgi_param "+strings.Join(d.args, " ")+";")
+		if d.file == siteFile && !isStock {
+			a.params = append(a.params, d.arg(0))
+		}
+	}
+	for _, uri := range config.firstArgs("auth_request") {
+		uri, _, _ = strings.Cut(uri, "?")
+		for _, d := range config.all("proxy_pass") {
+			if _, prefix := d.parent.selector(); prefix != "" && strings.HasPrefix(uri, prefix) {
+				_, _, base := splitPass(d)
+				base, _, _ = strings.Cut(base, "?")
+				a.authPaths = append(a.authPaths, cmp.Or(base, prefix)+uri[len(prefix):])
+			}
+		}
+	}
+	return a
+}
+
+// responseHeader keeps nginx from caching, so that each report is of its own request.
+func (a *application) responseHeader() http.Header {
+	h := http.Header{"Content-Type": {"text/x-report"}, "X-Accel-Expires": {"0"}}
+	for _, name := range a.hidden {
+		h.Set(name, "from-the-application")
+	}
+	return h
+}
+
+func (a *application) report(got answer) string {
+	got["upstream"] = a.name
+	return reportMark + string(must(json.Marshal(got)))
+}
+
+func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	got := answer{"method": r.Method, "target": decoded(r.RequestURI), "sent Host": r.Host}
+	for _, name := range a.headers {
+		if name = http.CanonicalHeaderKey(name); name != "Host" {
+			got["sent "+name] = strings.Join(r.Header[name], ", ")
+		}
+	}
+	for name, values := range a.responseHeader() {
+		w.Header()[name] = values
+	}
+	if slices.Contains(a.authPaths, r.URL.Path) && r.Header.Get("Authorization") == "" {
+		w.WriteHeader(http.StatusUnauthorized)
+		return
+	}
+	if base, ok := strings.CutSuffix(r.URL.Path, movedPath); ok {
+		http.Redirect(w, r, "http://"+r.Host+base+"/there", http.StatusFound)
+		return
+	}
+	_, _ = io.WriteString(w, a.report(got))
+}
+
+// serveUWSGI only says who it is.
+func (a *application) serveUWSGI(conn net.Conn) {
+	if _, err := conn.Read(make([]byte, 1<<16)); err == nil {
+		_, _ = io.WriteString(conn, "HTTP/1.0 200 OK\r\n\r\n"+a.report(answer{}))
+	}
+}
+
+// Types of FastCGI records.
+const recordEnd, recordParams, recordStdin, recordStdout = 3, 4, 5, 6
+
+type recordHeader struct {
+	Version, Type uint8
+	ID, Length    uint16
+	Padding, _    uint8
+}
+
+// serveFastCGI answers one request. Package fcgi would hide the variables that matter here.
+func (a *application) serveFastCGI(conn net.Conn) {
+	var params []byte
+	var h recordHeader
+	for in := bufio.NewReader(conn); h.Type != recordStdin || h.Length > 0; {
+		if binary.Read(in, binary.BigEndian, &h) != nil {
+			return
+		}
+		content := make([]byte, int(h.Length)+int(h.Padding))
+		if _, err := io.ReadFull(in, content); err != nil {
+			return
+		}
+		if h.Type == recordParams {
+			params = append(params, content[:h.Length]...)
+		}
+	}
+	var out []byte
+	add := func(kind uint8, content string) {
+		out = append(must(binary.Append(out, binary.BigEndian, recordHeader{Version: 1, Type: kind, ID: h.ID, Length: uint16(len(content))})), content...)
+	}
+	add(recordStdout, a.runScript(decodeParams(params)))
+	add(recordStdout, "")
+	add(recordEnd, strings.Repeat("\x00", 8))
+	_, _ = conn.Write(out)
+}
+
+func decodeParams(b []byte) map[string]string {
+	length := func() (n int) {
+		if b[0] < 128 {
+			n, b = int(b[0]), b[1:]
+		} else {
+			n, b = int(binary.BigEndian.Uint32(b)&^(1<<31)), b[4:]
+		}
+		return n
+	}
+	params := map[string]string{}
+	for len(b) > 0 {
+		name := length()
+		end := name + length()
+		params[string(b[:name])], b = string(b[name:end]), b[end:]
+	}
+	return params
+}
+
+// runScript finds the script as php-fpm does: what follows an existing file is PATH_INFO.
+func (a *application) runScript(params map[string]string) string {
+	script := withoutPathInfo(cleaned(params["SCRIPT_FILENAME"]))
+	if info, err := os.Stat(script); err != nil || info.IsDir() {
+		return "Status: 404\r\n\r\nFile not found.\n"
+	}
+	if path.Ext(script) != ".php" {
+		return "Status: 403\r\n\r\nAccess denied.\n"
+	}
+	got, rest := answer{}, strings.TrimPrefix(cleaned(params["SCRIPT_FILENAME"]), script)
+	for _, name := range a.params {
+		got[name] = params[name]
+	}
+	got["method"], got["SCRIPT_FILENAME"] = params["REQUEST_METHOD"], script
+	got["SCRIPT_NAME"], got["PATH_INFO"] = strings.TrimSuffix(params["SCRIPT_NAME"], rest), cmp.Or(params["PATH_INFO"], rest)
+	got["REQUEST_URI"], got["QUERY_STRING"] = decoded(params["REQUEST_URI"]), decoded("?"+params["QUERY_STRING"])
+	var header strings.Builder
+	_ = a.responseHeader().Write(&header)
+	return fmt.Sprintf("%s\r\n%s", &header, a.report(got))
+}

@@ -1,0 +1,222 @@
+package convert
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const requestLimit = 20 * time.Second
+
+// answer is what is compared of a response, by name: "status", "location", "file", "body",
+// "header NAME", and what an application reports. An empty value is the same as none.
+type answer map[string]string
+
+// client sends requests, one at a time.
+type client struct {
+	outside  outside
+	headers  []string // of responses, to compare
+	types    []string // values of Content-Type that the configuration names
+	isRated  bool     // there are rate limits, so each request comes from another address
+	sent     int
+	open     map[request]*connection
+	sessions tls.ClientSessionCache
+}
+
+type connection struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+func newClient(config *node, o outside) *client {
+	c := &client{outside: o, open: map[request]*connection{}, sessions: tls.NewLRUClientSessionCache(0), isRated: len(config.all("limit_req")) > 0}
+	c.headers = append(config.firstArgs("add_header", "proxy_hide_header", "fastcgi_hide_header"), "Cache-Control")
+	for _, d := range config.all("add_header", "default_type") {
+		if d.name == "default_type" && d.location() != nil || strings.EqualFold(d.arg(0), "Content-Type") {
+			c.types = append(c.types, mediaType(d.arg(len(d.args)-1)), mediaType(d.arg(1)))
+		}
+	}
+	return c
+}
+
+func (c *client) close() {
+	for _, conn := range c.open {
+		_ = conn.Close()
+	}
+	clear(c.open)
+}
+
+func (c *client) send(r request) answer {
+	c.sent++
+	key := request{listener: r.listener, host: r.host, manner: manner{from: r.from}}
+	conn, reused := c.open[key]
+	delete(c.open, key)
+	if !reused {
+		var err error
+		if conn, err = c.dial(r); err != nil {
+			return answer{"status": "no connection"}
+		}
+	}
+	resp, body, err := conn.roundTrip(r)
+	if err != nil || resp.Close || c.isRated {
+		_ = conn.Close()
+	} else {
+		c.open[key] = conn
+	}
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return answer{"status": "timeout"}
+	case err != nil && reused:
+		c.sent--
+		return c.send(r)
+	case err != nil:
+		return answer{"status": "444"} // nginx's name for a connection that it closes
+	}
+	return c.read(r, resp, body)
+}
+
+// ends returns the addresses of client and server.
+func (c *client) ends(r request) (from, to netip.Addr) {
+	network, to := cmp.Or(r.from, strangers), r.addr.Addr()
+	if to.Is6() {
+		if to.IsUnspecified() {
+			to = netip.IPv6Loopback()
+		}
+		return netip.MustParseAddr("2001:db8::9"), to
+	}
+	if to.IsLoopback() && !network.Addr().IsLoopback() {
+		network = netip.MustParsePrefix("127.19.0.0/16")
+	}
+	n := 1
+	if c.isRated {
+		n = c.sent
+	}
+	n %= 1 << (32 - network.Bits())
+	b := network.Addr().As4()
+	from = netip.AddrFrom4([4]byte{b[0], b[1], b[2] + byte(n>>8), b[3] + byte(n)})
+	if to.IsUnspecified() {
+		to = machineAddr
+	}
+	return from, to
+}
+
+func (c *client) dial(r request) (*connection, error) {
+	from, to := c.ends(r)
+	var conn net.Conn
+	err := c.outside.beside(from, func() (err error) {
+		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: from.AsSlice()}, Timeout: requestLimit}
+		conn, err = d.Dial("tcp", netip.AddrPortFrom(to, r.addr.Port()).String())
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if r.proxyProtocol {
+		_, _ = fmt.Fprintf(conn, "PROXY TCP4 %s %s 1024 %d\r\n", strangers.Addr().Next(), machineAddr, r.addr.Port())
+	}
+	if r.tls {
+		secure := tls.Client(conn, &tls.Config{ServerName: r.host, InsecureSkipVerify: true, ClientSessionCache: c.sessions, CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384}})
+		_ = conn.SetDeadline(time.Now().Add(requestLimit))
+		if err := secure.Handshake(); err != nil {
+			return nil, errors.Join(err, conn.Close())
+		}
+		conn = secure
+	}
+	return &connection{conn, bufio.NewReader(conn)}, nil
+}
+
+func (conn *connection) roundTrip(r request) (*http.Response, string, error) {
+	req := &http.Request{Method: r.method, URL: r.url(), Header: http.Header{"User-Agent": {"Mozilla/5.0"}, "Accept": {"text/html,*/*;q=0.8"}}}
+	if r.curl {
+		req.Header = http.Header{"User-Agent": {"curl/8.0"}, "Accept": {"*/*"}}
+	}
+	if name, value, ok := strings.Cut(r.header, ": "); ok {
+		req.Header.Set(name, value)
+	}
+	if r.password {
+		req.SetBasicAuth(user, password)
+	}
+	_ = conn.SetDeadline(time.Now().Add(requestLimit))
+	if err := req.Write(conn); err != nil {
+		return nil, "", err
+	}
+	resp, err := http.ReadResponse(conn.in, req)
+	if err != nil {
+		return nil, "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	return resp, string(body), err
+}
+
+func (c *client) read(r request, resp *http.Response, body string) answer {
+	a := answer{"status": strconv.Itoa(resp.StatusCode)}
+	if location := resp.Header.Get("Location"); location != "" {
+		a["location"] = location
+		if u, err := r.url().Parse(location); err == nil {
+			a["location"] = decoded(withoutDefaultPort(u).String())
+		}
+	} else if name, ok := strings.CutPrefix(body, fileMark); ok {
+		a["file"] = name
+	} else if report, ok := strings.CutPrefix(body, reportMark); !ok || json.Unmarshal([]byte(report), &a) != nil {
+		a["body"] = body
+	}
+	for _, name := range c.headers {
+		a["header "+http.CanonicalHeaderKey(name)] = asSet(resp.Header.Values(name))
+	}
+	// Of several types, browsers take the last.
+	if types := resp.Header.Values("Content-Type"); len(types) > 0 {
+		a["header Content-Type"] = mediaType(types[len(types)-1])
+	}
+	if body == "" || a["location"] != "" || !slices.Contains(c.types, a["header Content-Type"]) {
+		a["default type"], a["header Content-Type"] = a["header Content-Type"], ""
+	}
+	maps.DeleteFunc(a, func(_, value string) bool { return value == "" })
+	return a
+}
+
+func mediaType(value string) string {
+	value, _, _ = strings.Cut(value, ";")
+	return strings.TrimSpace(value)
+}
+
+// asSet returns the members of a header's lines in a fixed order.
+func asSet(lines []string) string {
+	members := strings.Split(strings.Join(lines, ","), ",")
+	for i, m := range members {
+		members[i] = strings.TrimSpace(m)
+	}
+	slices.Sort(members)
+	return strings.Join(slices.Compact(members), ", ")
+}
+
+// decoded returns a path and its query as an application reads them.
+func decoded(target string) string {
+	uri, query, _ := strings.Cut(target, "?")
+	if plain, err := url.PathUnescape(uri); err == nil {
+		uri = plain
+	}
+	if values, err := url.ParseQuery(query); err == nil {
+		query = values.Encode()
+	}
+	return strings.TrimSuffix(uri+"?"+query, "?")
+}
+
+func withoutDefaultPort(u *url.URL) *url.URL {
+	u.Host = strings.TrimSuffix(u.Host, map[string]string{"http": ":80", "https": ":443"}[u.Scheme])
+	return u
+}

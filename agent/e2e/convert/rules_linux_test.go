@@ -1,0 +1,164 @@
+package convert
+
+import (
+	"maps"
+	"net"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// exchange is a request with both answers.
+type exchange struct {
+	request
+	config        *node
+	path          string
+	stage         string
+	found         found // at the path
+	guarded       bool  // nginx rejected the request by a guard
+	nginx, rondel answer
+}
+
+// rules are the differences that do not count. Each removes what it excuses from the answers.
+var rules = []func(*exchange){
+	dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
+	rondelsOwnHeaders, headersOnErrors, hostOfALocalUpstream, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
+}
+
+func (e *exchange) excuseIf(applies bool) {
+	if applies {
+		clear(e.nginx)
+		clear(e.rondel)
+	}
+}
+
+func (e *exchange) ignore(names ...string) {
+	for _, name := range names {
+		delete(e.nginx, name)
+		delete(e.rondel, name)
+	}
+}
+
+func (a answer) isError() bool { return a["status"] >= "400" && a["status"] < "600" }
+
+// addsSlash reports whether an answer redirects to the request's path as a directory.
+func (e *exchange) addsSlash(a answer) bool {
+	location, _, _ := strings.Cut(a["location"], "?")
+	return strings.HasSuffix(location, e.url().Host+e.path+"/")
+}
+
+// fromDisk reports whether nginx's answer is that for a file or directory at the path.
+func (e *exchange) fromDisk() bool {
+	return e.nginx["file"] != "" || !e.guarded && e.found != found{} && (e.addsSlash(e.nginx) || e.nginx["status"] == "405")
+}
+
+// dotFilesStayHidden lets Rondel treat a file as missing if a name in its path begins with a dot.
+func dotFilesStayHidden(e *exchange) {
+	isHidden := strings.Contains(strings.ReplaceAll(e.path, "/.well-known", ""), "/.")
+	e.excuseIf(isHidden && e.found != found{} && e.fromDisk())
+}
+
+var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`)
+
+// scriptSourceStaysHidden lets Rondel treat PHP source as missing where nginx sends it.
+func scriptSourceStaysHidden(e *exchange) {
+	e.excuseIf(scriptSource.MatchString(path.Base(e.nginx["file"])))
+}
+
+// missingAssetGets404 lets Rondel send a site's fallback page only to navigations and for paths without an extension.
+func missingAssetGets404(e *exchange) {
+	isAsset := e.curl && path.Ext(e.path) != ""
+	e.excuseIf(isAsset && !e.found.file && path.Ext(e.nginx["file"]) == ".html" && e.rondel["status"] == "404")
+}
+
+// missingScriptReachesIndex lets index.php answer for a script that does not exist.
+func missingScriptReachesIndex(e *exchange) {
+	isMissing := strings.HasSuffix(withoutPathInfo(e.path), ".php") && !e.found.file
+	e.excuseIf(isMissing && e.nginx["status"] == "404" && path.Base(e.rondel["SCRIPT_FILENAME"]) == "index.php")
+}
+
+// spellingsOfAnIndex lets Rondel find an index or a .html file by more spellings than nginx does,
+// and treat a directory without an index as missing. What nginx finds, Rondel must find too.
+func spellingsOfAnIndex(e *exchange) {
+	name := strings.TrimSuffix(e.path, "/")
+	name = name[strings.LastIndex(name, "/")+1:]
+	finds := func(a answer) bool {
+		dir, file := path.Split(a["file"] + a["SCRIPT_FILENAME"])
+		return file == name+".html" || e.found.dirWithIndex && strings.HasPrefix(file, "index.") && (name == "" || path.Base(dir) == name)
+	}
+	findsMore := (finds(e.rondel) || e.found.dirWithIndex && e.addsSlash(e.rondel)) && !finds(e.nginx)
+	redirectsFirst := finds(e.nginx) && e.addsSlash(e.rondel)
+	lacksIndex := e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx))
+	e.excuseIf(!e.guarded && (findsMore || redirectsFirst || lacksIndex))
+}
+
+var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Port|Prefix)|X-Real-Ip)$`)
+
+// rondelsOwnHeaders lets Rondel send its cookie and its headers where nginx sends none of their
+// name. Headers that no directive names are never read.
+func rondelsOwnHeaders(e *exchange) {
+	if want := e.nginx["header Content-Type"]; want != "" && e.rondel["default type"] != "" {
+		e.rondel["header Content-Type"] = e.rondel["default type"]
+	}
+	e.ignore("default type")
+	maps.DeleteFunc(e.rondel, func(name, value string) bool {
+		isOwn := forwardingHeader.MatchString(name) || name == "header Set-Cookie" || name == "header Content-Type" || name == "header Vary" ||
+			name == "header Cache-Control" && slices.Contains([]string{"no-cache", "no-store", "private"}, value)
+		return e.nginx[name] == "" && isOwn
+	})
+}
+
+// headersOnErrors lets Rondel send added headers with an error too, which nginx does only with "always".
+func headersOnErrors(e *exchange) {
+	maps.DeleteFunc(e.rondel, func(name, _ string) bool {
+		return e.rondel.isError() && strings.HasPrefix(name, "header ") && e.nginx[name] == ""
+	})
+}
+
+// hostOfALocalUpstream lets an upstream without a public name get the client's Host where the
+// file sets none, and so redirect to that host.
+func hostOfALocalUpstream(e *exchange) {
+	isLocalDefault := func(host string) bool {
+		name := (&url.URL{Host: host}).Hostname()
+		isUpstreamBlock := slices.Contains(e.config.firstArgs("upstream"), name)
+		isSet := slices.ContainsFunc(e.config.all("proxy_set_header"), func(d *node) bool { return d.arg(1) == host })
+		return name != "" && name != e.host && !isSet && (net.ParseIP(name) != nil || !strings.Contains(name, ".") || isUpstreamBlock)
+	}
+	if e.rondel["sent Host"] == e.url().Host && isLocalDefault(e.nginx["sent Host"]) {
+		e.ignore("sent Host")
+	}
+	if u, err := url.Parse(e.nginx["location"]); err == nil && strings.HasSuffix(e.path, movedPath) && isLocalDefault(u.Host) {
+		e.nginx["location"] = strings.Replace(e.nginx["location"], u.Host, e.url().Host, 1)
+	}
+}
+
+// errorBodies lets the pages of errors differ.
+func errorBodies(e *exchange) {
+	if e.nginx.isError() && e.rondel.isError() {
+		e.ignore("body", "file", "header Content-Type")
+	}
+}
+
+// rejectionsAreAlike makes no difference between 403, 404, 405 and a closed connection.
+func rejectionsAreAlike(e *exchange) {
+	alike := []string{"403", "404", "405", "444"}
+	if slices.Contains(alike, e.nginx["status"]) && slices.Contains(alike, e.rondel["status"]) {
+		e.ignore("status")
+	}
+}
+
+// permanentRedirectsAreAlike makes no difference between 301 and 308.
+func permanentRedirectsAreAlike(e *exchange) {
+	alike := []string{"301", "308"}
+	if slices.Contains(alike, e.nginx["status"]) && slices.Contains(alike, e.rondel["status"]) {
+		e.ignore("status")
+	}
+}
+
+// tuning leaves out how messages are transported. Nothing of TLS is compared either.
+func tuning(e *exchange) {
+	e.ignore("sent Connection", "sent Upgrade", "sent Accept-Encoding", "sent Content-Length",
+		"header Connection", "header Keep-Alive", "header Content-Length")
+}

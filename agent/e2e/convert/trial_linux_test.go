@@ -1,0 +1,218 @@
+package convert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/internal/agents"
+)
+
+const outputFile = "/rig/site.hcl"
+
+var agentFlags = []string{
+	"-config-file=" + outputFile, "-data-dir=/rig/data", "-bootstrap-expect=1", "-profile=local", "-encrypt=MDEyMzQ1Njc4OWFiY2RlZg==",
+	"-advertise=" + machineAddr.String(), "-http-port=28700", "-gossip-port=28701", "-rpc-port=28702",
+}
+
+// trial is the comparison for one file. It runs in a process with its own namespaces.
+type trial struct {
+	Site           []byte // the content of the file
+	Nginx, Program string
+	Dir            string // empty, to mount the sandbox on
+
+	// Output and Messages, if set, stand in for the converter.
+	Output   string
+	Messages []string
+
+	config   *node
+	stages   []stage
+	client   *client
+	requests []request
+}
+
+// run returns an error only if the rig has failed.
+func (t *trial) run() (r result, err error) {
+	if err := enterSandbox(t.Dir, t.Program); err != nil {
+		return r, err
+	}
+	o, err := newOutside()
+	if err != nil {
+		return r, err
+	}
+	exchanges, err := t.askNginx(o)
+	if err != nil {
+		return result{Verdict: unjudged, Reason: err.Error()}, nil
+	}
+	if r.Messages, err = t.convert(); err == nil {
+		err = t.askRondel(exchanges)
+	}
+	if err != nil {
+		r.Verdict, r.Reason = invalid, err.Error()
+		return r, nil
+	}
+	all := slices.Concat(exchanges...)
+	judged := slices.DeleteFunc(slices.Clone(all), t.isRateLimited)
+	failed := slices.IndexFunc(judged, func(e *exchange) bool {
+		return slices.Contains([]string{"502", "no connection", "timeout"}, e.nginx["status"])
+	})
+	if failed >= 0 {
+		r.Verdict, r.Reason = unjudged, fmt.Sprintf("nginx answers %s with %s", judged[failed].request, judged[failed].nginx["status"])
+	}
+	if len(judged) <= len(all)/2 {
+		r.Verdict, r.Reason = unjudged, "most requests exceed a rate limit"
+	}
+	r.judge(judged)
+	return r, nil
+}
+
+func (t *trial) isRateLimited(e *exchange) bool {
+	return t.client.isRated && (e.nginx["status"] == "429" || e.nginx["status"] == "503" || e.rondel["status"] == "429")
+}
+
+// askNginx prepares the machine, and returns nginx's answers for each stage. It leaves the files of the first stage.
+func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
+	if err := writeFile(siteFile, string(t.Site)); err != nil {
+		return nil, err
+	}
+	main, err := wrap()
+	if err == nil {
+		t.config, err = parse(main)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the file cannot be parsed: %w", err)
+	}
+	if err := errors.Join(furnish(t.config), startUpstreams(t.config, o)); err != nil {
+		return nil, fmt.Errorf("a stand-in is missing: %w", err)
+	}
+	t.stages, t.client, t.requests = stagesOf(t.config), newClient(t.config, o), requestsOf(t.config)
+	if len(t.requests) == 0 {
+		return nil, errors.New("no server listens for HTTP")
+	}
+	var later []string
+	files := treeOf(t.config)
+	for i, s := range t.stages {
+		if created := s.create(); i > 0 {
+			later = append(later, created...)
+		}
+		nginx, err := t.startNginx(main) // anew, for open_file_cache
+		if err != nil {
+			return nil, err
+		}
+		var list []*exchange
+		seen := map[string]found{}
+		for _, r := range t.requests {
+			e := &exchange{config: t.config, request: r, path: r.url().Path, stage: s.name, nginx: t.client.send(r)}
+			if _, ok := seen[e.path]; !ok {
+				seen[e.path] = files.look(e.path)
+			}
+			e.found = seen[e.path]
+			list = append(list, e)
+		}
+		exchanges = append(exchanges, list)
+		t.client.close()
+		nginx.Close()
+	}
+	for _, name := range slices.Backward(later) {
+		err = errors.Join(err, os.Remove(name))
+	}
+	return exchanges, err
+}
+
+func (t *trial) startNginx(main string) (*agents.Process, error) {
+	options := ""
+	for _, name := range []string{"daemon", "master_process"} {
+		if len(t.config.own(name)) == 0 {
+			options += name + " off;"
+		}
+	}
+	p := agents.Program{Name: "nginx", Path: t.Nginx, Args: []string{"-p", nginxPrefix, "-c", main, "-g", options}, Log: "/rig/nginx.log"}
+	nginx, err := p.Start()
+	if err != nil {
+		return nil, err
+	}
+	pidFile := "/run/nginx.pid" // it is written once all listeners are open
+	for _, d := range t.config.own("pid") {
+		pidFile = absolute(nginxPrefix, d.arg(0))
+	}
+	err = agents.Await(context.Background(), agents.StartLimit, func(context.Context) error {
+		if pid, _ := os.ReadFile(pidFile); strings.TrimSpace(string(pid)) != fmt.Sprint(nginx.Pid) {
+			return errors.New("nginx has not started")
+		}
+		return nil
+	}, nginx)
+	if err != nil {
+		return nil, fmt.Errorf("nginx rejects the file: %s", strings.TrimSpace(p.Tail(1)))
+	}
+	return nginx, nil
+}
+
+// convert writes Rondel's configuration, and returns the converter's messages.
+func (t *trial) convert() ([]string, error) {
+	if t.Output != "" {
+		return t.Messages, writeFile(outputFile, t.Output)
+	}
+	var stderr strings.Builder
+	cmd := exec.Command(sandboxProgram, "convert", "nginx", siteFile)
+	cmd.Stderr = &stderr
+	output, err := cmd.Output()
+	messages := strings.FieldsFunc(stderr.String(), func(r rune) bool { return r == '\n' })
+	switch code := cmd.ProcessState.ExitCode(); {
+	case len(output) == 0 || code != 0 && code != 1:
+		return messages, fmt.Errorf("the converter has failed: %v", err)
+	case code == 0:
+		messages = nil // whatever it says, it claims that nothing differs
+	}
+	return messages, writeFile(outputFile, string(output))
+}
+
+func (t *trial) askRondel(exchanges [][]*exchange) error {
+	if out, err := exec.Command(sandboxProgram, append([]string{"validate"}, agentFlags...)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("rondel validate: %s", out)
+	}
+	agent, err := startAgent()
+	if err != nil {
+		return err
+	}
+	defer agent.Close()
+	t.client.sent = 0                          // the same addresses again
+	warmUp := time.Now().Add(15 * time.Second) // until the first checks have passed
+	for i, s := range t.stages {
+		s.create()
+		for _, e := range exchanges[i] {
+			e.rondel = t.client.send(e.request)
+			for e.rondel["status"] == "503" && e.nginx["status"] < "500" && time.Now().Before(warmUp) {
+				time.Sleep(20 * time.Millisecond)
+				t.client.sent--
+				e.rondel = t.client.send(e.request)
+			}
+		}
+	}
+	return nil
+}
+
+// startAgent starts a cluster of one. Development mode would listen only on loopback.
+func startAgent() (*agents.Process, error) {
+	p := agents.Program{Name: "agent", Path: sandboxProgram, Log: "/rig/agent.log", Args: append([]string{"agent"}, agentFlags...)}
+	agent, err := p.Start()
+	if err != nil {
+		return nil, err
+	}
+	return agent, agents.Await(context.Background(), agents.StartLimit, func(context.Context) error {
+		resp, err := http.Get("http://127.0.0.1:28700/v1/health/agent")
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return errors.New(resp.Status)
+		}
+		return nil
+	}, agent)
+}

@@ -1,0 +1,136 @@
+package convert
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const maxExamples = 6 // for each file
+
+// verdict is the result for a file. A later one is worse.
+type verdict int
+
+const (
+	same verdict = iota
+	unjudged
+	reported
+	silent
+	guardLost
+	invalid
+)
+
+func (v verdict) String() string {
+	return [...]string{"same", "cannot be judged", "differs and reported", "DIFFERS SILENTLY", "GUARD LOST", "NO VALID OUTPUT"}[v]
+}
+
+type result struct {
+	Verdict             verdict
+	Reason              string   // why it cannot be judged, or what is wrong with the output
+	Messages            []string // of the converter
+	Requests, Differing int
+	Examples            []string
+}
+
+// judge compares the answers. It keeps the worst differences as examples, one of each kind.
+func (r *result) judge(exchanges []*exchange) {
+	examples, kinds := map[verdict][]string{}, map[string]bool{}
+	for _, e := range exchanges {
+		r.Requests++
+		if maps.Equal(e.nginx, e.rondel) {
+			continue
+		}
+		e.guarded = e.isGuarded()
+		nginx, rondel := maps.Clone(e.nginx), maps.Clone(e.rondel)
+		for _, rule := range rules {
+			rule(e)
+		}
+		names := differing(e.nginx, e.rondel)
+		if len(names) == 0 {
+			continue
+		}
+		r.Differing++
+		v := silent
+		if e.guarded && rondel["status"] < "300" && rondel["file"]+rondel["upstream"]+rondel["body"] != "" {
+			v = guardLost
+		} else if r.mentions(e.config, e.path) {
+			v = reported
+		}
+		r.Verdict = max(r.Verdict, v)
+		if kind := fmt.Sprint(v, names, nginx["status"], rondel["status"]); !kinds[kind] {
+			kinds[kind] = true
+			examples[v] = append(examples[v], fmt.Sprintf("%s (%s): %s\n  nginx:  %s\n  rondel: %s", e.request, e.stage, v, nginx.show(names), rondel.show(names)))
+		}
+	}
+	r.Examples = slices.Concat(examples[guardLost], examples[silent], examples[reported])
+	r.Examples = r.Examples[:min(len(r.Examples), maxExamples)]
+}
+
+func differing(a, b answer) []string {
+	names := slices.Concat(slices.Collect(maps.Keys(a)), slices.Collect(maps.Keys(b)))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return a[name] == b[name] })
+}
+
+// show returns the status, who answered, and the values of these names.
+func (a answer) show(names []string) string {
+	text := a["status"]
+	for _, name := range unique(append([]string{"file", "upstream", "SCRIPT_FILENAME"}, names...)) {
+		if a[name] != "" && name != "status" {
+			text += fmt.Sprintf(", %s %.120q", name, a[name])
+		}
+	}
+	return text
+}
+
+// isGuarded reports whether nginx has rejected a request because of a guard, and not for lack of a file.
+func (e *exchange) isGuarded() bool {
+	status := e.nginx["status"]
+	if !e.nginx.isError() {
+		return false
+	}
+	return slices.ContainsFunc(e.config.all("deny", "auth_basic", "auth_request", "internal", "return", "ssl_verify_client"), func(d *node) bool {
+		statuses := map[string]string{"deny": "403", "auth_basic": "401", "auth_request": "401 403", "internal": "404", "ssl_verify_client": "400", "return": d.arg(0)}
+		// A 403 for what is no directory can only come from a guard, perhaps that of a rewrite's target.
+		isCertain := status == "401" || status == "403" && !strings.HasSuffix(e.path, "/")
+		return slices.Contains(strings.Fields(statuses[d.name]), status) && (isCertain || d.location().mayTake(e.path))
+	})
+}
+
+// mentions reports whether a message of the converter may be about a path. One about a location
+// that the path cannot reach is not.
+func (r *result) mentions(config *node, uri string) bool {
+	if len(r.Messages) == 0 {
+		return false
+	}
+	reached, jumps := []string{uri}, config.jumps()
+	for range 2 {
+		for _, from := range reached {
+			reached = append(reached, strings.TrimSuffix(from, "/")+"/index.php", strings.TrimSuffix(from, "/")+"/index.html")
+			for _, d := range jumps {
+				reached = append(reached, d.leadsTo(from)...)
+			}
+		}
+		reached = unique(append(reached, config.firstArgs("auth_request")...))
+	}
+	return slices.ContainsFunc(r.Messages, func(message string) bool {
+		file, rest, _ := strings.Cut(message, ":")
+		number, _, _ := strings.Cut(rest, ":")
+		line, err := strconv.Atoi(number)
+		return err == nil && slices.ContainsFunc(reached, config.at(file, line).location().mayTake)
+	})
+}
+
+// at returns the last directive that begins in a line, or nil.
+func (n *node) at(file string, line int) (last *node) {
+	for _, c := range n.children {
+		if inner := c.at(file, line); inner != nil {
+			last = inner
+		} else if c.file == file && c.line == line {
+			last = c
+		}
+	}
+	return last
+}

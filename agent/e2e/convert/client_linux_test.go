@@ -30,7 +30,6 @@ type answer map[string]string
 type client struct {
 	outside  outside
 	headers  []string // of responses, to compare
-	types    []string // values of Content-Type that the configuration names
 	isRated  bool     // there are rate limits, so each request comes from another address
 	sent     int
 	open     map[request]*connection
@@ -45,11 +44,6 @@ type connection struct {
 func newClient(config *node, o outside) *client {
 	c := &client{outside: o, open: map[request]*connection{}, sessions: tls.NewLRUClientSessionCache(0), isRated: len(config.all("limit_req")) > 0}
 	c.headers = append(config.firstArgs("add_header", "proxy_hide_header", "fastcgi_hide_header"), "Cache-Control")
-	for _, d := range config.all("add_header", "default_type") {
-		if d.name == "default_type" && d.location() != nil || strings.EqualFold(d.arg(0), "Content-Type") {
-			c.types = append(c.types, mediaType(d.arg(len(d.args)-1)), mediaType(d.arg(1)))
-		}
-	}
 	return c
 }
 
@@ -178,12 +172,9 @@ func (c *client) read(r request, resp *http.Response, body string) answer {
 	for _, name := range c.headers {
 		a["header "+http.CanonicalHeaderKey(name)] = asSet(resp.Header.Values(name))
 	}
-	// Of several types, browsers take the last.
-	if types := resp.Header.Values("Content-Type"); len(types) > 0 {
-		a["header Content-Type"] = mediaType(types[len(types)-1])
-	}
-	if body == "" || a["location"] != "" || !slices.Contains(c.types, a["header Content-Type"]) {
-		a["default type"], a["header Content-Type"] = a["header Content-Type"], ""
+	delete(a, "header Content-Type")
+	if types := resp.Header.Values("Content-Type"); len(types) > 0 && a["file"]+a["body"] != "" {
+		a["header Content-Type"] = mediaType(types[len(types)-1]) // browsers take the last
 	}
 	maps.DeleteFunc(a, func(_, value string) bool { return value == "" })
 	return a

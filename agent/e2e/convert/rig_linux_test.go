@@ -1,6 +1,8 @@
 package convert
 
 import (
+	"maps"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -53,6 +55,48 @@ route "private" {
   basic_auth { file = "/etc/shop/users" }
   files { root = "/srv/shop" }
 }`
+
+func TestRules_excuseOnlyTheirCase(t *testing.T) {
+	t.Parallel()
+	file := func(name string) answer { return answer{"status": "200", "file": "/srv" + name} }
+	status := func(code string) answer { return answer{"status": code} }
+	script := func() answer { return answer{"status": "200", "upstream": "php", "SCRIPT_FILENAME": "/srv/index.php"} }
+	proxied := func(host string) answer { return answer{"status": "200", "upstream": "app", "sent Host": host} }
+	for _, c := range []struct {
+		path          string
+		found         found
+		nginx, rondel answer
+		want          verdict
+	}{
+		{"/.env", found{file: true}, file("/.env"), status("404"), same},
+		{"/.well-known/a", found{file: true}, file("/.well-known/a"), status("404"), silent},
+		{"/a.php", found{file: true}, file("/a.php"), status("404"), same},
+		{"/a.php", found{file: true}, status("404"), file("/a.php"), silent},
+		{"/a.php", found{}, status("404"), script(), same},
+		{"/a.php", found{file: true}, status("404"), script(), silent},
+		{"/a.css", found{}, file("/index.html"), status("404"), same},
+		{"/a", found{}, file("/index.html"), status("404"), silent},
+		{"/a", found{}, status("404"), file("/a.html"), same},
+		{"/a", found{}, file("/a.html"), status("404"), silent},
+		{"/a/", found{dirWithIndex: true}, file("/a/index.html"), status("404"), silent},
+		{"/a/", found{dirWithoutIndex: true}, status("403"), file("/index.html"), same},
+		{"/a", found{}, status("444"), status("403"), same},
+		{"/a", found{}, status("401"), status("403"), silent},
+		{"/a", found{}, status("301"), status("308"), same},
+		{"/a", found{}, status("301"), status("302"), silent},
+		{"/a", found{}, proxied("app:3000"), proxied(unknownHost), same},
+		{"/a", found{}, proxied("app.example.com"), proxied(unknownHost), silent},
+		{"/a", found{}, status("404"), answer{"status": "404", "header X-A": "1"}, same},
+		{"/a", found{}, answer{"status": "404", "header X-A": "1"}, status("404"), silent},
+	} {
+		asked := request{listener{addr: netip.MustParseAddrPort("0.0.0.0:80")}, manner{curl: true}, unknownHost, c.path}
+		var r result
+		r.judge([]*exchange{{request: asked, config: &node{}, path: c.path, found: c.found, nginx: maps.Clone(c.nginx), rondel: maps.Clone(c.rondel)}})
+		if r.Verdict != c.want {
+			t.Errorf("%s with %+v, nginx %v, Rondel %v: %s, want %s", c.path, c.found, c.nginx, c.rondel, r.Verdict, c.want)
+		}
+	}
+}
 
 func TestRig_noticesWrongTranslations(t *testing.T) {
 	t.Parallel()

@@ -99,14 +99,23 @@ var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Po
 // rondelsOwnHeaders lets Rondel send its cookie and its headers where nginx sends none of their
 // name. Headers that no directive names are never read.
 func rondelsOwnHeaders(e *exchange) {
-	if want := e.nginx["header Content-Type"]; want != "" && e.rondel["default type"] != "" {
-		e.rondel["header Content-Type"] = e.rondel["default type"]
+	if !namesType(e.config, e.nginx["header Content-Type"]) {
+		e.ignore("header Content-Type")
 	}
-	e.ignore("default type")
 	maps.DeleteFunc(e.rondel, func(name, value string) bool {
-		isOwn := forwardingHeader.MatchString(name) || name == "header Set-Cookie" || name == "header Content-Type" || name == "header Vary" ||
+		isOwn := forwardingHeader.MatchString(name) || name == "header Set-Cookie" || name == "header Vary" ||
 			name == "header Cache-Control" && slices.Contains([]string{"no-cache", "no-store", "private"}, value)
 		return e.nginx[name] == "" && isOwn
+	})
+}
+
+// namesType reports whether a location or an add_header chooses a media type.
+func namesType(config *node, value string) bool {
+	return slices.ContainsFunc(config.all("add_header", "default_type"), func(d *node) bool {
+		if d.name == "default_type" {
+			return d.location() != nil && mediaType(d.arg(0)) == value
+		}
+		return strings.EqualFold(d.arg(0), "Content-Type") && mediaType(d.arg(1)) == value
 	})
 }
 

@@ -152,9 +152,8 @@ func (conn *connection) roundTrip(r request) (*http.Response, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	return resp, string(body), err
+	return resp, string(body), errors.Join(err, resp.Body.Close())
 }
 
 func (c *client) read(r request, resp *http.Response, body string) answer {

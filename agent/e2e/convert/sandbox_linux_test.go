@@ -96,7 +96,6 @@ func newOutside() (outside, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer machine.Close()
 	o := make(outside)
 	go func() {
 		runtime.LockOSThread()
@@ -111,7 +110,7 @@ func newOutside() (outside, error) {
 		cable := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "eth0"}, PeerName: "eth0", PeerNamespace: netlink.NsFd(machine.Fd())}
 		return errors.Join(netlink.LinkAdd(cable), connect(gatewayAddr, machineAddr), claim(strangers))
 	})
-	return o, errors.Join(err, connect(machineAddr, gatewayAddr))
+	return o, errors.Join(err, machine.Close(), connect(machineAddr, gatewayAddr))
 }
 
 // do calls f in the namespace. Sockets that it opens stay there.

@@ -209,10 +209,9 @@ func startAgent() (*agents.Process, error) {
 		if err != nil {
 			return err
 		}
-		defer resp.Body.Close()
 		if resp.StatusCode != http.StatusOK {
-			return errors.New(resp.Status)
+			err = errors.New(resp.Status)
 		}
-		return nil
+		return errors.Join(err, resp.Body.Close())
 	}, agent)
 }

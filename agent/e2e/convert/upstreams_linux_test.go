@@ -176,8 +176,8 @@ func serveEach(ln net.Listener, serve func(net.Conn)) {
 			return
 		}
 		go func() {
-			defer conn.Close()
 			serve(conn)
+			_ = conn.Close()
 		}()
 	}
 }

@@ -152,8 +152,9 @@ var chosen = []string{
 	"github.com/mdlayher/arp", "github.com/mdlayher/ndp", "github.com/mdlayher/packet", "github.com/mholt/acmez/v3", "github.com/vishvananda/netlink",
 	"go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf",
 	"github.com/alecthomas/chroma/v2", "github.com/yuin/goldmark", "github.com/yuin/goldmark-highlighting/v2", // the website
-	"github.com/gomodule/redigo",        // session import and export
-	"github.com/anishathalye/porcupine", // scripts/chaos
+	"github.com/gomodule/redigo",              // session import and export
+	"github.com/anishathalye/porcupine",       // scripts/chaos
+	"github.com/nginxinc/nginx-go-crossplane", // convert
 }
 
 type listed struct {

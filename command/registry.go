@@ -6,6 +6,7 @@ import (
 	"github.com/rondel-project/rondel/command/agent"
 	"github.com/rondel-project/rondel/command/completion"
 	"github.com/rondel-project/rondel/command/config"
+	"github.com/rondel-project/rondel/command/convert"
 	"github.com/rondel-project/rondel/command/debug"
 	"github.com/rondel-project/rondel/command/demo"
 	"github.com/rondel-project/rondel/command/deploy"
@@ -46,6 +47,8 @@ func registry(s term.Streams) map[string]cli.CommandFactory {
 		"config restore":                config.NewRestore(s),
 		"config versions":               config.NewVersions(s),
 		"config write":                  config.NewWrite(s),
+		"convert":                       group.New(s, "convert", "Translate the configuration of another server", "nginx"),
+		"convert nginx":                 convert.NewNginx(s),
 		"debug":                         debug.New(s),
 		"demo":                          demo.New(s),
 		"deploy":                        deploy.New(s),

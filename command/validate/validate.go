@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,6 +40,7 @@ func New(streams term.Streams) *Command {
 			"write validate instead of agent in its command line. " +
 			"It reports every problem at once, with the same result as the start of an agent on this machine, and needs no running agent. " +
 			"As root, it also checks that the owner of data_dir can read the files. It does not try whether ports are free, whether data_dir can be used, or whether a database responds.\n\n" +
+			"A file from `rondel convert` that is given alone needs no data_dir and no secret, since the agent's own file has these. " +
 			"`rondel config write -dry-run` checks entries for the whole cluster.",
 		Examples: []string{"rondel validate /etc/rondel.d", "rondel validate -dev shop.hcl", "rondel validate -show -data-dir=/var/lib/rondel /etc/rondel.d"},
 	})}
@@ -57,7 +57,7 @@ func (c *Command) run(ctx context.Context, args []string) error {
 	if len(args) == 0 && c.settings.Empty() {
 		return flags.Misuse("a file or directory is missing")
 	}
-	loaded, err := c.settings.Load(os.Environ(), args...)
+	loaded, err := c.load(args)
 	if err == nil {
 		err = checkStore(ctx, loaded.Runtime)
 	}
@@ -70,6 +70,12 @@ func (c *Command) run(ctx context.Context, args []string) error {
 	var problems config.Problems
 	if err != nil && !errors.As(err, &problems) {
 		return err
+	}
+	if foreign := nginxFile(problems); foreign != nil {
+		problems, loaded.Warnings = config.Problems{*foreign}, nil
+		if err = problems; !c.JSON() {
+			return err
+		}
 	}
 	out := report{Valid: err == nil, Problems: append(config.Problems{}, problems...), Warnings: append(config.Problems{}, loaded.Warnings...)}
 	if c.show && err == nil {

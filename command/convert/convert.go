@@ -1,0 +1,64 @@
+package convert
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/nginx"
+	"github.com/rondel-project/rondel/command/convert/nginxconf"
+	"github.com/rondel-project/rondel/command/flags"
+	"github.com/rondel-project/rondel/command/term"
+)
+
+// Nginx converts a configuration of nginx.
+type Nginx struct{ flags.Base }
+
+// NewNginx returns the command.
+func NewNginx(streams term.Streams) *Nginx {
+	return &Nginx{Base: flags.NewBase(streams, flags.Usage{
+		Name: "convert nginx", Synopsis: "Translate a configuration of nginx",
+		Operands: "FILE", Min: 1, Max: 1, Args: "a file of nginx, or a dash for stdin",
+		Text: "Prints the proxy's options, services and routes that answer as nginx does. " +
+			"FILE is a whole nginx.conf, a file with server or location blocks, or the output of `nginx -T`; a dash means stdin. Includes are followed.\n\n" +
+			"Each line whose effect cannot be kept becomes a comment, and a message FILE:LINE on stderr that says what will differ. The exit code is then 1. " +
+			"A path whose protection cannot be kept is denied. After an error, nothing is printed on stdout.\n\n" +
+			"Run it on the machine of nginx, as a user who can read the certificates. It needs no agent, and changes no file.",
+		Examples: []string{"rondel convert nginx /etc/nginx/nginx.conf > site.hcl", "nginx -T | rondel convert nginx - > site.hcl"},
+	})}
+}
+
+// Run executes the command.
+func (c *Nginx) Run(args []string) int {
+	var result draft.Result
+	code := c.Execute(args, func(_ context.Context, args []string) (err error) {
+		if result, err = c.convert(args[0]); err == nil {
+			_, err = c.Out.Write(result.Text)
+		}
+		return err
+	})
+	for _, n := range result.Differences {
+		fmt.Fprintln(c.Err, draft.OneLine(fmt.Sprintf("%s:%d: %s: %s", n.File, n.Line, n.Subject(), n.Text)))
+		code = 1
+	}
+	return code
+}
+
+func (c *Nginx) convert(name string) (draft.Result, error) {
+	var text []byte
+	var err error
+	if name == "-" {
+		text, _, err = c.ReadText(name)
+		name = nginxconf.Stdin
+	} else {
+		text, err = nginxconf.Disk{}.Read(name)
+	}
+	if err != nil {
+		return draft.Result{}, err
+	}
+	file, err := nginxconf.Read(name, text, nginxconf.Disk{})
+	if err != nil {
+		return draft.Result{}, err
+	}
+	return nginx.Convert(file)
+}

@@ -1,0 +1,220 @@
+package draft
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// Config is everything that goes into the file.
+type Config struct {
+	From     string // the name of the converted file
+	Proxy    Proxy
+	Services []Service
+	Sites    []*Site // one that a request may fall through to comes later
+	Notes    []Note  // about no route in particular
+}
+
+// Proxy has the options of the section "proxy".
+type Proxy struct {
+	At            Place
+	HTTP, HTTPS   string
+	Certificates  [][2]string // each with its key
+	Disabled      bool        // HTTPS and the certificates are only comments
+	RedirectHTTPS bool
+	Compress      bool
+	SkipVerify    bool
+	ProxyProtocol bool // from Trusted, which are then no trusted proxies
+	Trusted       []string
+
+	request, response map[string]string
+	maxBody           string
+}
+
+// Service is a service with its instances.
+type Service struct {
+	At        Place
+	Name      string
+	Protocol  string
+	Instances []Instance
+}
+
+// Instance is where a service listens.
+type Instance struct {
+	Address, Socket string
+	Port, Weight    int
+	MaxConnections  int
+	Backup          bool
+}
+
+// Site is how the requests for some hosts are answered.
+type Site struct {
+	Name  string
+	Hosts []string // none: any host
+	Zones []*Zone
+}
+
+// Zone is one path, or a prefix with a final slash. A request is in the zone of its path, or else of its longest
+// prefix. The first rule that matches answers it; if none does, the next shorter prefix follows.
+type Zone struct {
+	Path  string
+	Exact bool
+	Rules []*Rule
+}
+
+// Rule is an answer with its conditions.
+type Rule struct {
+	At      Place
+	Hint    string // for the route's name
+	Pattern *pattern.Pattern
+	When    When
+	Body
+	Notes []Note
+}
+
+func (r *Rule) isConditional() bool { return r.Pattern != nil || !r.When.isZero() }
+
+// When is the block "when".
+type When struct {
+	Methods []string          `json:",omitempty"`
+	Scheme  string            `json:",omitempty"`
+	Header  map[string]string `json:",omitempty"`
+	Query   map[string]string `json:",omitempty"`
+}
+
+func (w When) isZero() bool { return len(w.Methods)+len(w.Scheme)+len(w.Header)+len(w.Query) == 0 }
+
+// covers reports whether w holds whenever o does.
+func (w When) covers(o When) bool {
+	lacks := func(m string) bool {
+		return !slices.Contains(w.Methods, m) && (m != "HEAD" || !slices.Contains(w.Methods, "GET"))
+	}
+	methods := w.Methods == nil || o.Methods != nil && !slices.ContainsFunc(o.Methods, lacks)
+	return methods && (w.Scheme == "" || w.Scheme == o.Scheme) && isPart(w.Header, o.Header) && isPart(w.Query, o.Query)
+}
+
+// excludes reports whether w and o certainly never hold together.
+func (w When) excludes(o When) bool {
+	shared := func(m string) bool {
+		return w.covers(When{Methods: []string{m}, Scheme: w.Scheme, Header: w.Header, Query: w.Query})
+	}
+	methods := w.Methods != nil && o.Methods != nil && !slices.ContainsFunc(o.Methods, shared) &&
+		!(slices.Contains(w.Methods, "HEAD") && slices.Contains(o.Methods, "GET"))
+	return methods || w.Scheme != "" && o.Scheme != "" && w.Scheme != o.Scheme
+}
+
+func isPart(part, whole map[string]string) bool {
+	for name, value := range part {
+		if other, ok := whole[name]; !ok || other != value {
+			return false
+		}
+	}
+	return true
+}
+
+// Body has the options of a route that say what happens to a request.
+type Body struct {
+	Guards
+	Status   int     `json:",omitempty"`
+	Location string  `json:",omitempty"`
+	Text     *string `json:",omitempty"`
+
+	Service     string `json:",omitempty"`
+	Balance     string `json:",omitempty"`
+	HashOn      string `json:",omitempty"`
+	StripPrefix bool   `json:",omitempty"`
+	Rewrite     string `json:",omitempty"`
+
+	Root   string            `json:",omitempty"`
+	Try    []string          `json:",omitempty"`
+	MaxAge string            `json:",omitempty"`
+	Accel  map[string]string `json:",omitempty"`
+
+	Scripts  []string          `json:",omitempty"`
+	CatchAll bool              `json:",omitempty"`
+	Params   map[string]string `json:",omitempty"`
+
+	Request   map[string]string `json:",omitempty"`
+	Response  map[string]string `json:",omitempty"`
+	Locations map[string]string `json:",omitempty"`
+	ErrorPage string            `json:",omitempty"`
+	Timeouts  map[string]string `json:",omitempty"`
+	MaxBody   string            `json:",omitempty"`
+}
+
+// isRelative reports whether the body means something else at another path.
+func (b *Body) isRelative() bool {
+	return b.StripPrefix || strings.Contains(b.Location+b.Rewrite+strings.Join(b.Try, ""), "{rest}")
+}
+
+// Guards are the rules that a request has to pass.
+type Guards struct {
+	Allow, Deny []string `json:",omitempty"`
+	Login       Login    `json:",omitzero"`
+	SkipFrom    []string `json:",omitempty"`
+	Rate        Rate     `json:",omitzero"`
+}
+
+// Login is basic_auth, forward_auth or both.
+type Login struct{ File, Realm, URL string }
+
+// Rate is the block "rate_limit".
+type Rate struct {
+	Requests, Burst int
+	Per             string
+}
+
+// Include reports whether a request that has passed g passes o too.
+func (g Guards) Include(o Guards) bool {
+	addresses := len(o.Allow)+len(o.Deny) == 0 || slices.Equal(g.Allow, o.Allow) && slices.Equal(g.Deny, o.Deny)
+	login := o.Login == Login{} || g.Login == o.Login && slices.Equal(g.SkipFrom, o.SkipFrom)
+	return addresses && login && (o.Rate == Rate{} || g.Rate == o.Rate)
+}
+
+// Place is a line of the converted file.
+type Place struct {
+	File   string
+	Line   int
+	Index  int    // orders the places of all files
+	Source string // what the line says
+}
+
+// Subject returns the beginning of the line, without the values that may be secret.
+func (p Place) Subject() string {
+	words := strings.Fields(p.Source)
+	if len(words) > 2 && (strings.HasSuffix(words[0], "_header") || strings.HasSuffix(words[0], "_param")) {
+		return words[0] + " " + words[1]
+	}
+	name, _, _ := strings.Cut(p.Source, " ")
+	return name
+}
+
+// Note says what differs because of a line.
+type Note struct {
+	Place
+	Text string
+	// Minor marks a difference that does not count, which is only a comment.
+	Minor bool
+}
+
+// Key returns a text that is equal for values that mean the same: bodies, conditions, or lists of them.
+func Key(values ...any) string {
+	text, _ := json.Marshal(values) // the types of this package have no value that fails
+	return string(text)
+}
+
+func (r *Rule) key() string { return Key(r.Pattern.Text(), r.When, r.Body) }
+
+// Key returns a text that is equal for zones that answer alike.
+func (z *Zone) Key() string {
+	parts := []string{Key(z.Path, z.Exact)}
+	for _, r := range z.Rules {
+		parts = append(parts, r.key())
+	}
+	return strings.Join(parts, "")
+}
+
+func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }

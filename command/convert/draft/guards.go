@@ -1,0 +1,92 @@
+package draft
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// A conditional route also has the guards of the routes that its requests would get otherwise. A Rule has only its
+// own. So a guarded rule that others would inherit from becomes conditional too, and gets a higher order than those.
+
+// pair is a rule, and a later one whose guards it must not inherit.
+type pair struct{ open, guarded *Rule }
+
+var everyPath = pattern.Must("^/")
+
+func (b *builder) separateGuards() (pairs []pair) {
+	indexes := map[*Site]index{}
+	for _, s := range b.Sites {
+		indexes[s] = indexOf(s.Zones)
+	}
+	for i, s := range b.Sites {
+		wider := slices.DeleteFunc(slices.Clone(b.Sites[i+1:]), func(o *Site) bool { return !fallsTo(s, o) })
+		for _, z := range slices.SortedStableFunc(slices.Values(s.Zones), innermostFirst) {
+			for at, r := range z.Rules {
+				if !r.isConditional() {
+					// It inherits only within its own prefix.
+					if own := indexes[s][zoneID{path: z.Path}]; z.Exact && own != nil {
+						b.separate(z, r, own.Rules, &pairs)
+					}
+					continue
+				}
+				ends := b.separate(z, r, z.Rules[at+1:], &pairs)
+				for _, o := range indexes[s].around(z) {
+					ends = ends || b.separate(z, r, o.Rules, &pairs)
+				}
+				for _, site := range wider {
+					for _, o := range site.Zones {
+						if !ends && (strings.HasPrefix(o.Path, z.Path) && !z.Exact || strings.HasPrefix(z.Path, o.Path)) {
+							b.separate(z, r, o.Rules, &pairs)
+						}
+					}
+				}
+			}
+		}
+	}
+	return pairs
+}
+
+// fallsTo reports whether a request for a host of s gets the routes of o if none of s matches.
+func fallsTo(s, o *Site) bool {
+	return o.Hosts == nil || slices.ContainsFunc(o.Hosts, func(wide string) bool {
+		suffix, isWildcard := strings.CutPrefix(wide, "*")
+		return isWildcard && slices.ContainsFunc(s.Hosts, func(host string) bool { return strings.HasSuffix(host, suffix) })
+	})
+}
+
+// separate adds the later rules whose guards r lacks. It reports whether the inheritance ends among them.
+func (b *builder) separate(z *Zone, r *Rule, later []*Rule, pairs *[]pair) (ends bool) {
+	for _, o := range later {
+		rejectsAlike := (r.Status == 403 || r.Status == 404) && o.Login == Login{}
+		if !r.Include(o.Guards) && !rejectsAlike && b.overlap(z, r, o) {
+			if *pairs = append(*pairs, pair{r, o}); !o.isConditional() {
+				o.Pattern = everyPath
+				o.Notes = append(slices.Clip(o.Notes), Note{Place: o.At, Minor: true, Text: "without pattern and order, routes with a pattern or a condition would have these rules too"})
+			}
+		}
+		if !o.isConditional() {
+			return true
+		}
+	}
+	return false
+}
+
+func (b *builder) orderGuards(pairs []pair) {
+	for _, p := range pairs {
+		open, guarded := b.routeOf[p.open], b.routeOf[p.guarded]
+		switch {
+		case open == nil || guarded == nil:
+		case anyFollows([]*route{open}, guarded):
+			b.note(open, p.guarded.At, "its rules also hold for some requests that another location answers")
+		default:
+			guarded.follows = append(guarded.follows, open)
+		}
+	}
+}
+
+func (b *builder) note(r *route, at Place, text string) {
+	n := Note{Place: at, Text: text}
+	r.Notes, b.notes = append(r.Notes, n), append(b.notes, n)
+}

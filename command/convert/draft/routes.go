@@ -1,0 +1,169 @@
+package draft
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// route is a block "route".
+type route struct {
+	Rule
+	name    string
+	site    *Site
+	hosts   []string
+	paths   []string
+	exact   bool
+	order   int      // -1 until it is known
+	follows []*route // those that need a lower order
+}
+
+type builder struct {
+	pattern.Comparer
+	*Config
+	prefixes map[string]*pattern.Pattern
+	routes   []*route
+	routeOf  map[*Rule]*route
+	notes    []Note
+}
+
+func build(c *Config) *builder {
+	b := &builder{Config: c, prefixes: map[string]*pattern.Pattern{}, routeOf: map[*Rule]*route{}, notes: slices.Clone(c.Notes)}
+	for _, s := range c.Sites {
+		b.simplify(s)
+	}
+	apart := b.separateGuards()
+	for _, s := range c.Sites {
+		b.addRoutes(s)
+	}
+	b.orderGuards(apart)
+	for _, r := range b.routes {
+		r.findOrder()
+	}
+	b.mergeHosts()
+	b.nameRoutes()
+	return b
+}
+
+// addRoutes makes one route of the equal rules of all zones, unless these need them in different orders.
+func (b *builder) addRoutes(s *Site) {
+	known, first := map[string][]*route{}, len(b.routes)
+	for _, z := range joinSlashes(s.Zones) {
+		for i, r := range z.Rules {
+			var follows []*route
+			for _, earlier := range z.Rules[:i] {
+				if r.isConditional() && b.overlap(z, r, earlier) {
+					follows = append(follows, b.routeOf[earlier])
+				}
+			}
+			key := Key(z.Exact) + r.key()
+			at := slices.IndexFunc(known[key], func(o *route) bool { return !anyFollows(follows, o) })
+			if at < 0 {
+				added := &route{Rule: *r, site: s, hosts: s.Hosts, exact: z.Exact, order: -1}
+				added.Notes = nil
+				at, known[key], b.routes = len(known[key]), append(known[key], added), append(b.routes, added)
+			}
+			to := known[key][at]
+			to.paths, to.follows, to.Notes = append(to.paths, z.Path), append(to.follows, follows...), append(to.Notes, r.Notes...)
+			b.routeOf[r] = to
+		}
+	}
+	slices.SortStableFunc(b.routes[first:], func(a, b *route) int { return cmp.Compare(a.At.Index, b.At.Index) })
+}
+
+// joinSlashes writes the path "/a" and the prefix "/a/" as "/a", if they have one and the same answer.
+func joinSlashes(zones []*Zone) (joined []*Zone) {
+	all := indexOf(zones)
+	isPair := func(path string) bool {
+		exact, prefix := all[zoneID{path, true}], all[zoneID{path + "/", false}]
+		return exact != nil && prefix != nil && !strings.HasSuffix(path, "/") && len(exact.Rules) == 1 && len(prefix.Rules) == 1 &&
+			!exact.Rules[0].isConditional() && !prefix.Rules[0].isRelative() && exact.Rules[0].key() == prefix.Rules[0].key()
+	}
+	for _, z := range zones {
+		if stem := strings.TrimSuffix(z.Path, "/"); !z.Exact && isPair(stem) {
+			joined = append(joined, &Zone{Path: stem, Rules: z.Rules})
+		} else if !z.Exact || !isPair(z.Path) {
+			joined = append(joined, z)
+		}
+	}
+	return joined
+}
+
+// anyFollows reports whether one of the routes is r, or needs a higher order than r.
+func anyFollows(routes []*route, r *route) bool {
+	seen := map[*route]bool{}
+	for todo := slices.Clone(routes); len(todo) > 0; todo = todo[1:] {
+		if o := todo[0]; o == r {
+			return true
+		} else if !seen[o] {
+			seen[o], todo = true, append(todo, o.follows...)
+		}
+	}
+	return false
+}
+
+func (r *route) findOrder() int {
+	if r.order < 0 {
+		r.order = 0
+		for _, o := range r.follows {
+			r.order = max(r.order, o.findOrder()+1)
+		}
+	}
+	return r.order
+}
+
+// mergeHosts makes one route of those that differ only in their hosts.
+func (b *builder) mergeHosts() {
+	known := map[string]*route{}
+	b.routes = slices.DeleteFunc(b.routes, func(r *route) bool {
+		key := Key(r.hosts == nil, r.paths, r.exact, r.order) + r.key()
+		first := known[key]
+		if first == nil {
+			known[key] = r
+			return false
+		}
+		first.hosts, first.Notes = slices.Concat(first.hosts, r.hosts), append(first.Notes, r.Notes...)
+		return true
+	})
+}
+
+// share moves what all routes have in common into the proxy's section.
+func (b *builder) share() {
+	var answering, forwarding []*route
+	for _, r := range b.routes {
+		if r.Status < 400 {
+			answering = append(answering, r)
+		}
+		if r.Service != "" {
+			forwarding = append(forwarding, r)
+		}
+	}
+	b.Proxy.response = common(answering, func(r *route) map[string]string { return r.Response })
+	b.Proxy.request = common(forwarding, func(r *route) map[string]string { return r.Request })
+	counts := map[string]int{}
+	for _, r := range forwarding {
+		if counts[r.MaxBody]++; counts[r.MaxBody] > counts[b.Proxy.maxBody] {
+			b.Proxy.maxBody = r.MaxBody
+		}
+	}
+	if counts[""] > 0 { // a route cannot lift the proxy's limit
+		b.Proxy.maxBody = ""
+	}
+}
+
+// common returns the headers that several routes all have, except for those that describe one response.
+func common(routes []*route, headers func(*route) map[string]string) map[string]string {
+	if len(routes) < 2 {
+		return nil
+	}
+	shared := map[string]string{}
+	for name, value := range headers(routes[0]) {
+		lacks := func(r *route) bool { return !isPart(map[string]string{name: value}, headers(r)) }
+		if name != "Host" && name != "Content-Type" && !slices.ContainsFunc(routes, lacks) {
+			shared[name] = value
+		}
+	}
+	return shared
+}

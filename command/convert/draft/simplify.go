@@ -1,0 +1,169 @@
+package draft
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// index finds the zones of a site.
+type index map[zoneID]*Zone
+
+type zoneID struct {
+	path  string
+	exact bool
+}
+
+func indexOf(zones []*Zone) index {
+	all := index{}
+	for _, z := range zones {
+		all[zoneID{z.Path, z.Exact}] = z
+	}
+	return all
+}
+
+// around returns the zones that a request in z falls through to, in order.
+func (all index) around(z *Zone) (list []*Zone) {
+	for end := len(z.Path); end > 0; end-- {
+		if o := all[zoneID{path: z.Path[:end]}]; o != nil && o != z {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// prefix returns the pattern for the paths of a zone that is not exact.
+func (b *builder) prefix(z *Zone) *pattern.Pattern {
+	if b.prefixes[z.Path] == nil {
+		b.prefixes[z.Path] = pattern.Prefix(z.Path)
+	}
+	return b.prefixes[z.Path]
+}
+
+// overlap reports whether a request in a zone may match two rules. The first is of that zone.
+func (b *builder) overlap(z *Zone, r, o *Rule) bool {
+	if z.Exact {
+		return !r.When.excludes(o.When) && o.Pattern.Matches(z.Path)
+	}
+	return !r.When.excludes(o.When) && b.Overlap(b.prefix(z), r.Pattern, o.Pattern)
+}
+
+// covers reports whether wide matches every request in a zone that r matches.
+func (b *builder) covers(z *Zone, wide, r *Rule) bool {
+	if z.Exact {
+		return wide.When.covers(r.When) && wide.Pattern.Matches(z.Path)
+	}
+	return wide.When.covers(r.When) && b.Covers(wide.Pattern, b.prefix(z), r.Pattern)
+}
+
+// simplify drops the rules and zones without which a site answers the same.
+func (b *builder) simplify(s *Site) {
+	for _, z := range s.Zones {
+		b.dropShadowed(z)
+		for _, r := range z.Rules {
+			b.notes = append(b.notes, r.Notes...)
+		}
+		b.dropRedundant(z)
+	}
+	all := indexOf(s.Zones)
+	// The longest zones come first, so each is compared with a parent that is still whole.
+	zones := slices.SortedStableFunc(slices.Values(s.Zones), innermostFirst)
+	for _, z := range zones {
+		if around := all.around(z); len(around) > 0 {
+			b.dropInherited(z, around[0])
+		}
+	}
+	s.Zones = slices.DeleteFunc(s.Zones, func(z *Zone) bool { return len(z.Rules) == 0 })
+}
+
+func innermostFirst(a, b *Zone) int {
+	rank := func(z *Zone) int {
+		if z.Exact {
+			return 2*len(z.Path) + 1
+		}
+		return 2 * len(z.Path)
+	}
+	return cmp.Compare(rank(b), rank(a))
+}
+
+func (b *builder) dropShadowed(z *Zone) {
+	var kept []*Rule
+	for _, r := range z.Rules {
+		if !slices.ContainsFunc(kept, func(earlier *Rule) bool { return b.covers(z, earlier, r) }) {
+			kept = append(kept, r)
+		}
+	}
+	z.Rules = kept
+}
+
+// dropRedundant drops the rules whose requests get the same answer from later ones, and joins those that differ only in methods.
+func (b *builder) dropRedundant(z *Zone) {
+	for i := len(z.Rules) - 2; i >= 0; i-- {
+		r, next := z.Rules[i], z.Rules[i+1]
+		if b.isRedundant(z, r, z.Rules[i+1:]) {
+			z.Rules = slices.Delete(z.Rules, i, i+1)
+			continue
+		}
+		joined := *next
+		if joined.When.Methods = r.When.Methods; r.When.Methods != nil && next.When.Methods != nil && joined.key() == r.key() {
+			joined.When.Methods = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.When.Methods, next.When.Methods))))
+			z.Rules = slices.Replace(z.Rules, i, i+2, &joined)
+		}
+	}
+}
+
+func (b *builder) isRedundant(z *Zone, r *Rule, later []*Rule) bool {
+	body := Key(r.Body)
+	if hidesDotFiles := (r.Status == 403 || r.Status == 404) && r.Pattern != nil && b.Covers(dotFile, r.Pattern); hidesDotFiles && onlyFiles(later) {
+		// No route serves such files, except for those of this directory.
+		return !b.Overlap(b.prefix(z), r.Pattern, wellKnown)
+	}
+	for _, o := range later {
+		if !b.overlap(z, r, o) {
+			continue
+		}
+		if Key(o.Body) != body || r.Pattern != o.Pattern && strings.Contains(body, "{1}") {
+			return false
+		}
+		if b.covers(z, o, r) {
+			return true
+		}
+	}
+	return false
+}
+
+var (
+	dotFile   = pattern.Must(`/\.`)
+	wellKnown = pattern.Must(`^/\.well-known/[a-z]+$`)
+)
+
+// onlyFiles reports whether the rules answer nothing but the file that a path names.
+func onlyFiles(rules []*Rule) bool {
+	isOther := func(candidate string) bool { return !strings.HasPrefix(candidate, "{path}") }
+	return len(rules) > 0 && !rules[len(rules)-1].isConditional() && !slices.ContainsFunc(rules, func(r *Rule) bool {
+		return r.Status < 400 && (r.Root == "" || r.Service != "" || slices.ContainsFunc(r.Try, isOther))
+	})
+}
+
+// dropInherited drops the last rules of a zone if they are those that its requests would meet in the parent.
+func (b *builder) dropInherited(z, parent *Zone) {
+	var met []*Rule
+	for _, r := range parent.Rules {
+		if !b.overlap(z, &Rule{}, r) {
+			continue
+		}
+		seen := *r
+		if b.covers(z, &Rule{Pattern: r.Pattern}, &Rule{}) {
+			seen.Pattern = nil
+		}
+		if met = append(met, &seen); !seen.isConditional() {
+			break
+		}
+	}
+	own := len(z.Rules) - len(met)
+	if own >= 0 && slices.EqualFunc(z.Rules[own:], met, func(a, b *Rule) bool { return a.key() == b.key() && !a.isRelative() }) {
+		z.Rules = z.Rules[:own]
+	}
+}

@@ -1,0 +1,205 @@
+package draft
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+)
+
+// Heading is how a converted file begins.
+const Heading = "# Converted by rondel convert from "
+
+// text returns the file.
+func (b *builder) text() []byte {
+	var top, blocks lines
+	top.comment(strings.TrimPrefix(Heading, "# ") + b.From + ".")
+	atRoute := map[Note]bool{}
+	blocks.block("proxy", b.Proxy.write)
+	for _, s := range b.Services {
+		if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Service == s.Name }) {
+			s.write(&blocks)
+		}
+	}
+	for _, r := range b.routes {
+		var l lines
+		l.notes(slices.DeleteFunc(slices.Clone(r.Notes), func(n Note) bool { return atRoute[n] && n.Minor }))
+		for _, n := range r.Notes {
+			atRoute[n] = true
+		}
+		before := len(l)
+		if l.block("route "+quote(r.name), func(l *lines) { r.write(l, &b.Proxy) }); len(l) == before {
+			l = append(l, "route "+quote(r.name)+" {}")
+		}
+		blocks = append(blocks, strings.Join(l, "\n"))
+	}
+	top.notes(slices.DeleteFunc(slices.Clone(b.notes), func(n Note) bool { return atRoute[n] }))
+	return hclwrite.Format([]byte(strings.Join(top, "\n") + "\n\n" + strings.Join(blocks, "\n\n") + "\n"))
+}
+
+// sorted returns notes in the order of their lines, each once.
+func sorted(notes []Note) []Note {
+	return slices.Compact(slices.SortedFunc(slices.Values(notes), func(a, b Note) int {
+		return cmp.Or(cmp.Compare(a.Index, b.Index), strings.Compare(a.Text, b.Text))
+	}))
+}
+
+func (l *lines) notes(notes []Note) {
+	for _, n := range sorted(notes) {
+		l.comment(fmt.Sprintf("%s:%d: %.200s", n.File, n.Line, n.Source))
+		l.comment("  " + n.Text)
+	}
+}
+
+func (p *Proxy) write(l *lines) {
+	l.set("http", quote(p.HTTP))
+	var secure lines
+	secure.text("https", p.HTTPS)
+	secure.flag("redirect_https", p.RedirectHTTPS)
+	for i, pair := range p.Certificates {
+		files := func(l *lines) {
+			l.text("cert_file", pair[0])
+			l.text("key_file", pair[1])
+		}
+		if i == 0 {
+			files(&secure)
+		} else {
+			secure.block("certificate", files)
+		}
+	}
+	for _, option := range secure {
+		if p.Disabled {
+			option = "# " + strings.ReplaceAll(option, "\n", "\n# ")
+		}
+		*l = append(*l, option)
+	}
+	if p.Compress {
+		l.list("compress", []string{"gzip"})
+	}
+	if p.ProxyProtocol {
+		l.text("proxy_protocol", "required")
+		l.list("proxy_protocol_from", p.Trusted)
+	} else {
+		l.list("trusted_proxies", p.Trusted)
+	}
+	l.flag("instance_skip_verify", p.SkipVerify)
+	l.block("limits", func(l *lines) { l.text("request_body", p.maxBody) })
+	l.block("headers", func(l *lines) {
+		l.table("request", p.request)
+		l.table("response", p.response)
+	})
+}
+
+func (s *Service) write(l *lines) {
+	for i, in := range s.Instances {
+		l.block("service "+quote(s.instanceID(i)), func(l *lines) {
+			if len(s.Instances) > 1 {
+				l.text("name", s.Name)
+			}
+			l.text("address", in.Address)
+			l.number("port", in.Port)
+			l.text("socket", in.Socket)
+			l.text("protocol", s.Protocol)
+			l.number("weight", in.Weight)
+			l.number("max_connections", in.MaxConnections)
+			l.flag("backup", in.Backup)
+		})
+	}
+}
+
+func (r *route) write(l *lines, p *Proxy) {
+	l.words("host", r.hosts)
+	if r.exact || !slices.Equal(r.paths, []string{"/"}) {
+		l.words("path", r.paths)
+	}
+	l.flag("exact", r.exact)
+	l.text("pattern", r.Pattern.Text())
+	l.number("order", r.order)
+	if r.Service != r.name {
+		l.text("service", r.Service)
+	}
+	l.text("balance", r.Balance)
+	l.text("hash_on", r.HashOn)
+	l.list("allow", r.Allow)
+	l.list("deny", r.Deny)
+	l.flag("strip_prefix", r.StripPrefix)
+	l.text("rewrite", r.Rewrite)
+	l.text("error_page", r.ErrorPage)
+	l.block("when", func(l *lines) {
+		l.list("method", r.When.Methods)
+		l.text("scheme", r.When.Scheme)
+		l.table("header", r.When.Header)
+		l.table("query", r.When.Query)
+	})
+	r.Guards.write(l)
+	r.writeAnswer(l)
+	l.block("headers", func(l *lines) {
+		l.table("request", without(r.Request, p.request))
+		l.table("response", without(r.Response, p.response))
+		l.table("locations", r.Locations)
+	})
+	l.block("timeouts", func(l *lines) {
+		for _, name := range sortedKeys(r.Timeouts) {
+			l.text(name, r.Timeouts[name])
+		}
+	})
+	if r.MaxBody != p.maxBody {
+		l.block("limits", func(l *lines) { l.text("request_body", r.MaxBody) })
+	}
+}
+
+func (g *Guards) write(l *lines) {
+	l.block("rate_limit", func(l *lines) {
+		l.number("requests", g.Rate.Requests)
+		l.text("per", g.Rate.Per)
+		l.number("burst", g.Rate.Burst)
+	})
+	if g.Login.File != "" {
+		l.block("basic_auth", func(l *lines) {
+			l.text("file", g.Login.File)
+			l.text("realm", g.Login.Realm)
+			l.list("skip_from", g.SkipFrom)
+		})
+	}
+	if g.Login.URL != "" {
+		l.block("forward_auth", func(l *lines) {
+			l.text("url", g.Login.URL)
+			l.list("skip_from", g.SkipFrom)
+		})
+	}
+}
+
+func (b *Body) writeAnswer(l *lines) {
+	l.block("respond", func(l *lines) {
+		l.number("status", b.Status)
+		l.text("location", b.Location)
+		if b.Text != nil {
+			l.set("body", quote(*b.Text))
+		}
+	})
+	l.block("files", func(l *lines) {
+		l.text("root", b.Root)
+		l.list("try", b.Try)
+		l.text("max_age", b.MaxAge)
+		l.table("accel_redirect", b.Accel)
+	})
+	l.block("fastcgi", func(l *lines) {
+		if !slices.Equal(b.Scripts, []string{"/index.php"}) {
+			l.list("scripts", b.Scripts)
+		}
+		if b.Scripts != nil && !b.CatchAll {
+			l.set("catch_all", "false")
+		}
+		l.table("params", b.Params)
+	})
+}
+
+// without returns the headers that the proxy does not set already.
+func without(headers, shared map[string]string) map[string]string {
+	own := maps.Clone(headers)
+	maps.DeleteFunc(own, func(name, value string) bool { return isPart(map[string]string{name: value}, shared) })
+	return own
+}

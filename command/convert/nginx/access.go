@@ -1,0 +1,161 @@
+package nginx
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// mayReject reports whether a block, or one within it, has a directive that may reject requests.
+func (s *scope) mayReject() bool { return mayReject(s.d.Block) }
+
+func mayReject(block []*directive) bool {
+	return slices.ContainsFunc(block, func(d *directive) bool {
+		switch d.Name {
+		case "return":
+			return strings.HasPrefix(d.Arg(0), "4")
+		case "auth_basic", "auth_request":
+			return d.Arg(0) != "off"
+		case "deny", "auth_basic_user_file", "internal":
+			return true
+		}
+		return rowOf(d.Name).effect == guard || mayReject(d.Block)
+	})
+}
+
+// restricts reports whether a location may reject a request that has passed these guards.
+func (c *converter) restricts(r request, l *scope, passed draft.Guards) bool {
+	r.scope = l
+	guards, refusal := c.guardsOf(r)
+	guards.Rate = draft.Rate{}
+	isRejection := func(st *step) bool { return mayReject([]*directive{st.d}) }
+	return refusal != nil || !passed.Include(guards) || l.limit != nil || l != r.server.scope && slices.ContainsFunc(l.script.steps, isRejection)
+}
+
+// unlessLostGuard returns an answer, or its denial if a guard cannot be kept.
+func (c *converter) unlessLostGuard(r request, a answer) answer {
+	switch d := r.scope.lostGuard(r.listener.scheme()); {
+	case d == nil:
+		return a
+	case d.Name == "location":
+		return r.deny(d, "its regular expression has no form in RE2, so a wider one stands for it")
+	default:
+		return r.deny(d, rowOf(d.Name).differs)
+	}
+}
+
+// guardsOf returns the guards in force, or the answer that all these requests get instead.
+func (c *converter) guardsOf(r request) (g draft.Guards, refusal *answer) {
+	refuse := func(a answer) (draft.Guards, *answer) { return draft.Guards{}, &a }
+	s := r.scope
+	if a := c.unlessLostGuard(r, answer{}); a.Status != 0 {
+		return refuse(a)
+	}
+	rules, bad := readAddresses(s.all("allow"))
+	if bad != nil {
+		return refuse(r.deny(bad, "this is no address or network"))
+	}
+	if c.lostRealIP != nil && len(rules.allow)+len(rules.deny) > 0 {
+		return refuse(r.deny(s.last("allow"), fmt.Sprintf("clients have other addresses because of line %d", c.lostRealIP.Line)))
+	}
+	if file := s.last("auth_basic_user_file"); file != nil && s.isOn("auth_basic") {
+		realm, name := c.expand(r, s.last("auth_basic").Arg(0)), c.expand(r, file.Arg(0))
+		if !isFixed(realm + name) {
+			return refuse(r.deny(s.last("auth_basic"), lacks(realm+name)))
+		}
+		if realm != "off" {
+			g.Login = draft.Login{File: c.inDir(name), Realm: strings.NewReplacer(`"`, "'", `\`, "/").Replace(realm)}
+		}
+		if realm == "Restricted" {
+			g.Login.Realm = ""
+		}
+	}
+	if s.isOn("auth_request") {
+		var reason string
+		if g.Login.URL, reason = c.authURL(r); reason != "" {
+			return refuse(r.deny(s.last("auth_request"), reason))
+		}
+	}
+	switch satisfy := s.last("satisfy"); {
+	case satisfy.Arg(0) != "any" || g.Login == draft.Login{}:
+		if rules.closed && rules.allow == nil {
+			return refuse(r.respond(403))
+		}
+		g.Allow, g.Deny = rules.lists()
+	case g.Login.File != "" && g.Login.URL != "":
+		return refuse(r.deny(satisfy, "a route with two logins needs both"))
+	case rules.open && rules.deny == nil:
+		g.Login = draft.Login{}
+	default:
+		g.SkipFrom = texts(rules.allowed())
+	}
+	return g, nil
+}
+
+// authURL returns the URL that auth_request asks, or why forward_auth would ask something else.
+func (c *converter) authURL(r request) (url, reason string) {
+	path := r.scope.last("auth_request").Arg(0)
+	l, regexes := r.server.descend(path, true)
+	if !isFixed(c.expand(r, path)) || strings.Contains(path, "?") || slices.ContainsFunc(regexes, func(l *scope) bool { return l.re.Matches(path) }) ||
+		l.handler == nil || l.handler.Name != "proxy_pass" || len(l.script.steps)+len(l.guards) > 0 || l.own["allow"] != nil || len(l.path) > len(path) {
+		return "", "forward_auth needs a location with a path and nothing but proxy_pass"
+	}
+	l.entered, r.scope = true, l
+	scheme, address, uri := cutURL(l.handler.Arg(0))
+	if up := c.upstreams[address]; up != nil {
+		address = ""
+		if servers := slices.DeleteFunc(slices.Clone(up.Block), func(d *directive) bool { return d.Name != "server" }); len(servers) == 1 {
+			address = servers[0].Arg(0)
+		}
+	}
+	if address == "" || strings.HasPrefix(address, "unix:") || strings.Contains(l.handler.Arg(0), "$") {
+		return "", "forward_auth needs one fixed URL"
+	}
+	for _, d := range l.all("proxy_set_header") {
+		if name := strings.ToLower(d.Arg(0)); d.Arg(1) != "" && !slices.Contains(sentToAuth, name) {
+			return "", "forward_auth does not send " + d.Arg(0) + ", which the server may decide by"
+		}
+	}
+	if uri != "" {
+		path = uri + path[len(l.path):]
+	}
+	return scheme + "://" + address + path, ""
+}
+
+var sentToAuth = strings.Fields(`host connection content-length upgrade x-forwarded-for x-forwarded-host x-forwarded-method x-forwarded-proto
+	x-forwarded-uri x-original-method x-original-uri x-original-url x-real-ip`)
+
+// addRate adds limit_req. One that cannot be kept is only reported.
+func (c *converter) addRate(r request, a *answer) {
+	if r.scope.isOn("limit_req_dry_run") {
+		return
+	}
+	for _, d := range r.scope.all("limit_req") {
+		name, _ := d.Option("zone")
+		zone, rate := c.rates[name], ""
+		if zone != nil {
+			rate, _ = zone.Option("rate")
+		}
+		number, unit, _ := strings.Cut(rate, "r/")
+		requests, _ := strconv.Atoi(number)
+		extra, _ := d.Option("burst")
+		burst, _ := strconv.Atoi(extra)
+		if key := zone.Arg(0); key != "$binary_remote_addr" && key != "$remote_addr" || requests < 1 || requests > 1e6 || burst < 0 || burst >= 1e5 || a.Rate.Requests > 0 {
+			a.Notes = append(a.Notes, note(d, "requests are not limited by this: a route has one limit, by the client's address"))
+			continue
+		}
+		if a.Rate = (draft.Rate{Requests: requests, Burst: burst + 1}); unit == "m" {
+			a.Rate.Per = "1m"
+		}
+		if _, atOnce := d.Option("nodelay"); burst > 0 && !atOnce {
+			a.Notes = append(a.Notes, note(d, "a burst passes at once instead of being delayed, each route counts for itself, and further requests get 429"))
+		} else if r.scope.last("limit_req_status").Arg(0) != "429" {
+			a.Notes = append(a.Notes, note(d, "requests above the limit get 429 instead of 503, and each route counts for itself"))
+		} else {
+			a.Notes = append(a.Notes, remark(d, "each route counts for itself"))
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package nginx
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// content answers a request in the scope that it has ended up in.
+func (c *converter) content(r request) []answer {
+	guards, refusal := c.guardsOf(r)
+	if refusal != nil {
+		return []answer{*refusal}
+	}
+	var answers []answer
+	switch handler := cmp.Or(r.scope.handler, r.scope.location().handler); {
+	case handler == nil:
+		answers = c.tryFiles(r, guards, c.serveFiles)
+	case handler.Name == "fastcgi_pass":
+		answers = c.tryFiles(r, guards, func(r request, guards draft.Guards, names []string) answer {
+			return c.runScripts(r, guards, handler, names)
+		})
+	case handler.Name == "proxy_pass":
+		answers = []answer{c.forward(r, guards, handler)}
+	default:
+		return []answer{r.respond(501)}
+	}
+	for i, a := range answers {
+		if a.Status == 0 {
+			answers[i] = c.checkBypassed(r, a)
+		}
+	}
+	return answers
+}
+
+// begin returns the answer of a request that reaches files or a service.
+func (c *converter) begin(r request, guards draft.Guards) answer {
+	a := r.answer()
+	a.Guards = guards
+	c.addRate(r, &a)
+	return a
+}
+
+// tryFiles answers with the first candidate of try_files that exists, and else as its last argument says.
+func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request, draft.Guards, []string) answer) (answers []answer) {
+	d, names, last := r.scope.d, []string(nil), "=404"
+	if own := r.scope.own["try_files"]; own != nil && len(own[0].Args) > 1 && !r.onlyFiles { // it is not inherited
+		d = own[0]
+		names, last = d.Args[:len(d.Args)-1], d.Args[len(d.Args)-1]
+	}
+	first := serve(r, guards, names)
+	if first.Status != 0 || r.onlyFiles {
+		return []answer{first}
+	}
+	// A fixed path that has been reached by a redirect is taken to exist.
+	if _, known := r.knownPath(); known && r.internal && len(first.files) > 0 && (names == nil || names[0] == "$uri" || first.files[0].isScript) {
+		first.files = first.files[:1]
+		if !first.files[0].isScript {
+			first = c.checkTarget(r, first)
+		}
+		return []answer{first}
+	}
+	if first.Pattern != r.pattern {
+		r = r.narrowed(first.Pattern)
+	}
+	var otherwise []answer
+	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || last[0] != '=' {
+		otherwise = c.redirectInternally(r, d, last)
+	} else if first.Service != "" && names == nil { // the FastCGI server responds for a missing script
+		return []answer{first}
+	} else {
+		otherwise = c.answerError(r, status)
+	}
+	for _, second := range otherwise {
+		answers = append(answers, c.orElse(r, d, first, second))
+	}
+	return answers
+}
+
+// orElse returns one route for the files of an answer, and another answer for when none of them exists.
+func (c *converter) orElse(r request, d *directive, first, second answer) answer {
+	a := first
+	a.Pattern, a.When, a.Notes = second.Pattern, second.When, slices.Concat(first.Notes, second.Notes)
+	if a.Pattern != first.Pattern && capture.MatchString(fmt.Sprint(first.files)) {
+		r.pattern, r.when = a.Pattern, a.When
+		return r.unable(d, "the files and their fallback need different patterns")
+	}
+	switch {
+	case second.Status == 403, second.Status == 404, second.Status == 444:
+		if second.ErrorPage != "" && a.Service == "" {
+			a.ErrorPage = second.ErrorPage
+		}
+		return a
+	case second.Status != 0:
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404 instead of %d", second.Status)))
+		return a
+	}
+	if second.Service != "" && first.Service != "" && second.Service != first.Service {
+		a.Notes = append(a.Notes, note(d, "only the fallback's service runs, since a route has one"))
+		a.Scripts, a.files = nil, slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.isScript })
+	}
+	a.files = slices.Concat(a.files, second.files)
+	return c.merge(r, d, a, second)
+}
+
+// merge adds the service, guards and headers of the answer that a route's index or fallback has.
+func (c *converter) merge(r request, d *directive, a, second answer) answer {
+	passed := second.Guards
+	if passed.Rate = (draft.Rate{}); !a.Include(passed) {
+		own := a.Guards
+		if own.Rate = (draft.Rate{}); !passed.Include(own) {
+			r.pattern, r.when = a.Pattern, a.When
+			return r.deny(d, fmt.Sprintf("one route cannot have the rules of both this location and that of line %d", second.At.Line))
+		}
+		passed.Rate = a.Rate
+		a.Guards = passed
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rules of line %d hold for all files of this location", second.At.Line)))
+	}
+	if second.Rate != a.Rate && second.Rate.Requests > 0 {
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rate limit of line %d does not count requests that get there from here", second.At.Line)))
+	}
+	if second.Service != "" {
+		a.Service, a.Balance, a.HashOn, a.Rewrite, a.base = second.Service, second.Balance, second.HashOn, second.Rewrite, second.base
+		a.Request, a.Params, a.Accel, a.ErrorPage = second.Request, second.Params, second.Accel, second.ErrorPage
+		a.Timeouts, a.MaxBody, a.Locations = second.Timeouts, second.MaxBody, second.Locations
+		a.Scripts = unique(slices.Concat(second.Scripts, a.Scripts))
+	}
+	return c.mergeHeaders(d, a, second)
+}
+
+func (c *converter) mergeHeaders(d *directive, a, second answer) answer {
+	own, other := maps.Clone(a.Response), maps.Clone(second.Response)
+	if second.Service != "" { // a header that is only removed does not concern files
+		maps.DeleteFunc(other, func(name, value string) bool { return value == "" && own[name] == "" })
+		maps.DeleteFunc(own, func(name, value string) bool { return value == "" && other[name] == "" })
+	}
+	target := second.from.location()
+	switch {
+	case maps.Equal(own, other) && (a.MaxAge == second.MaxAge || second.Service != ""):
+	case second.Service == "" && (target.exact || target.re != nil) && second.dir == a.dir:
+		// The file gets the headers of its own route, on top of these.
+		target.removes = unique(slices.Concat(target.removes, slices.Sorted(maps.Keys(own))))
+		return a
+	default:
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a route has one set of headers, so those of this location and of line %d are not kept apart", second.At.Line)))
+	}
+	if second.Service != "" && len(second.Response) > 0 {
+		a.Response = maps.Clone(second.Response)
+		maps.Copy(a.Response, own)
+	}
+	return a
+}
+
+// unique returns a list without its repetitions.
+func unique(list []string) (out []string) {
+	for _, item := range list {
+		if !slices.Contains(out, item) {
+			out = append(out, item)
+		}
+	}
+	return out
+}

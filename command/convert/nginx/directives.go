@@ -1,0 +1,117 @@
+package nginx
+
+import (
+	"regexp"
+	"strings"
+)
+
+// effect is what becomes of a directive.
+type effect int
+
+const (
+	kept     effect = iota // translated; its code reports the forms that it cannot keep
+	harmless               // tuning, logs and the like
+	lost                   // reported
+	handler                // reported; it answers the requests of its location, which get 501
+	guard                  // reported; it may reject requests, so all are denied
+)
+
+type row struct {
+	effect  effect
+	names   string // a final "*" stands for any ending; the longest name counts
+	differs string
+	unless  string // the first argument with which it is harmless
+}
+
+var table = []row{
+	{effect: kept, names: `add_header alias allow auth_basic auth_basic_user_file auth_request break client_max_body_size default_type deny error_page
+		expires fastcgi_hide_header fastcgi_index fastcgi_intercept_errors fastcgi_param fastcgi_pass fastcgi_read_timeout fastcgi_send_timeout
+		fastcgi_split_path_info gzip if index internal limit_except limit_req limit_req_status limit_req_zone limit_req_dry_run listen location map
+		proxy_hide_header proxy_intercept_errors proxy_pass proxy_read_timeout proxy_redirect proxy_send_timeout proxy_set_header proxy_ssl_verify
+		real_ip_header return rewrite root satisfy server server_name set set_real_ip_from ssl ssl_certificate ssl_certificate_key try_files upstream`},
+
+	{effect: harmless, names: `daemon debug_points env error_log events load_module lock_file master_process pcre_jit pid ssl_engine thread_pool
+		timer_resolution user worker_* working_directory`},
+	{effect: harmless, names: `access_log log_format log_not_found log_subrequest open_log_file_cache rewrite_log uninitialized_variable_warn
+		limit_req_log_level limit_conn_log_level server_tokens`},
+	{effect: harmless, names: `absolute_redirect aio* chunked_transfer_encoding client_body_* client_header_* connection_pool_size directio* etag http2* http3*
+		if_modified_since ignore_invalid_headers keepalive_* large_client_header_buffers lingering_* map_hash_* max_ranges msie_* open_file_cache*
+		output_buffers port_in_redirect postpone_output quic_* read_ahead real_ip_recursive recursive_error_pages request_pool_size
+		reset_timedout_connection resolver* send_lowat send_timeout sendfile* server_names_hash_* tcp_* types_hash_* underscores_in_headers variables_hash_*`},
+	{effect: harmless, names: "brotli* charset* gunzip* gzip_* override_charset source_charset zstd*"},
+	{effect: harmless, names: `ssl_buffer_size ssl_ciphers ssl_client_certificate ssl_conf_command ssl_crl ssl_dhparam ssl_early_data ssl_ecdh_curve
+		ssl_password_file ssl_prefer_server_ciphers ssl_protocols ssl_session_* ssl_stapling* ssl_trusted_certificate ssl_verify_depth`},
+	{effect: harmless, names: `proxy_buffer* proxy_busy_buffers_size proxy_connect_timeout proxy_force_ranges proxy_headers_hash_* proxy_http_version
+		proxy_ignore_* proxy_max_temp_file_size proxy_next_upstream* proxy_pass_header proxy_request_buffering proxy_socket_keepalive
+		proxy_ssl_ciphers proxy_ssl_protocols proxy_ssl_server_name proxy_ssl_session_reuse proxy_ssl_verify_depth proxy_temp_*`},
+	{effect: harmless, names: `fastcgi_buffer* fastcgi_busy_buffers_size fastcgi_connect_timeout fastcgi_force_ranges fastcgi_ignore_* fastcgi_keep_conn
+		fastcgi_max_temp_file_size fastcgi_next_upstream* fastcgi_pass_header fastcgi_request_buffering fastcgi_socket_keepalive fastcgi_temp_*`},
+	// These only adjust a directive that is reported, or define a variable that is reported where it is used.
+	{effect: harmless, names: `autoindex_* dav_access fastcgi_cache_* fastcgi_no_cache geo geoip* grpc_* limit_conn_* limit_rate_after lua_* memcached_* proxy_cache_*
+		proxy_no_cache scgi_* split_clients sub_filter_* uwsgi_* valid_referers referer_hash_*`},
+
+	{lost, "proxy_cache fastcgi_cache uwsgi_cache scgi_cache proxy_store fastcgi_store", "Rondel has no response cache, so every request reaches the application", "off"},
+	{lost, "autoindex fancyindex random_index", "a directory without an index gets 404: Rondel has no listings", "off"},
+	{lost, "limit_conn", "connections are limited only for the whole proxy, by limits.connections_per_client", ""},
+	{lost, "limit_rate proxy_limit_rate", "the bandwidth is not limited", "0"},
+	{lost, "sub_filter subs_filter ssi add_before_body add_after_body image_filter xslt_stylesheet", "bodies are sent unchanged", "off"},
+	{lost, "proxy_cookie_domain proxy_cookie_path proxy_cookie_flags", "the application's cookies stay as they are; headers.cookies can add attributes", "off"},
+	{lost, "proxy_method proxy_set_body", "the application gets the client's method and body", ""},
+	{lost, "proxy_pass_request_body proxy_pass_request_headers fastcgi_pass_request_body fastcgi_pass_request_headers", "the application gets the client's headers and body", "on"},
+	{lost, "proxy_ssl_certificate proxy_ssl_certificate_key", "the application gets no client certificate", ""},
+	{lost, "proxy_ssl_name proxy_ssl_trusted_certificate", "set instance_server_name and instance_ca_file in proxy, which hold for all services", ""},
+	{lost, "more_set_headers more_clear_headers more_set_input_headers add_trailer", "the header is not changed; see the block headers", ""},
+	{lost, "auth_request_set", "the variable has no value; forward_auth.headers passes headers on to the application", ""},
+	{lost, "merge_slashes", "routes read several slashes as one", "on"},
+	{lost, "server_name_in_redirect", "redirects keep the request's host", "off"},
+	{lost, "mirror", "requests are not copied", "off"},
+	{lost, "mp4 flv slice", "files are sent as they are, with ranges", ""},
+	{lost, "dav_methods dav_ext_methods", "files cannot be changed: Rondel has no WebDAV", "off"},
+	{lost, "disable_symlinks", "symbolic links within the root are followed", "off"},
+	{lost, "types", "Content-Type comes from Rondel's own table; headers.response can set another", ""},
+	{lost, "stream mail rtmp", "is left out: Rondel forwards only HTTP", ""},
+
+	{handler, "uwsgi_pass", "Rondel does not speak uwsgi: let the application speak HTTP, as with uWSGI's http-socket", ""},
+	{handler, "grpc_pass", `write a service with protocol = "h2c", and a route to it`, ""},
+	{handler, "scgi_pass memcached_pass", "Rondel does not speak this protocol", ""},
+	{handler, "stub_status", "Rondel has metrics instead, at telemetry.address", "off"},
+	{handler, "content_by_lua* js_content perl echo* empty_gif passenger_enabled", "Rondel runs no code or modules of nginx", "off"},
+
+	{guard, "include", "the file is missing, and may have rules that reject requests", ""},
+	{guard, "ssl_verify_client", "Rondel does not ask for client certificates", "off"},
+	{guard, "ssl_reject_handshake", "Rondel completes the handshake", "off"},
+	{guard, "access_by_lua* rewrite_by_lua* server_rewrite_by_lua* js_access", "Rondel runs no code, and this may reject requests", ""},
+	{guard, "secure_link*", "Rondel does not check signed links", ""},
+}
+
+var rows = func() map[string]row {
+	byName := map[string]row{}
+	for _, r := range table {
+		for name := range strings.FieldsSeq(r.names) {
+			byName[name] = r
+		}
+	}
+	return byName
+}()
+
+// soundsLikeGuard finds the directives of other modules that may reject requests.
+var soundsLikeGuard = regexp.MustCompile(`(?i)auth|access|allow|deny|block(ed|list)|blacklist|whitelist|secur|secrules|protect|verify|waf|naxsi|jwt|oidc|saml|shib|ldap|captcha|token|testcookie|checkrule`)
+
+// rowOf returns the row of a directive. An unknown one is never harmless.
+func rowOf(name string) row {
+	if r, ok := rows[name]; ok {
+		return r
+	}
+	for end := min(len(name), 64); end > 0; end-- {
+		if r, ok := rows[name[:end]+"*"]; ok {
+			return r
+		}
+	}
+	if soundsLikeGuard.MatchString(name) {
+		return row{effect: guard, differs: "the directive is unknown, and may reject requests", unless: "off"}
+	}
+	if strings.HasSuffix(name, "_pass") {
+		return row{effect: handler, differs: "the directive is unknown"}
+	}
+	return row{effect: lost, differs: "the directive is unknown, so whatever it does is missing"}
+}

@@ -1,0 +1,15 @@
+// Package nginx translates a configuration of nginx into routes that answer the same.
+//
+// It follows nginx's own steps with a request of which only the host, the scheme and a zone of paths are known. Where
+// a location or a condition depends on more, it follows both ways, and each ends in a rule for package draft.
+//
+//	directives.go                what becomes of each directive
+//	scope.go, servers.go         the blocks, with what they inherit; listeners and names
+//	sites.go                     the zones of each host
+//	locations.go                 nginx's choice of a location
+//	script.go, conditions.go     if, set, rewrite and return
+//	access.go, content.go        guards, and then files, scripts or an upstream
+//	render.go                    the options of a route
+//
+// Whatever it cannot keep gets a note, and a guard that it cannot keep denies its requests.
+package nginx

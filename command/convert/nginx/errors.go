@@ -1,0 +1,109 @@
+package nginx
+
+import (
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// errorPage returns the error_page for a status, or nil.
+func (s *scope) errorPage(status int) *directive {
+	for _, d := range s.all("error_page") {
+		if slices.Contains(d.Args, strconv.Itoa(status)) {
+			return d
+		}
+	}
+	return nil
+}
+
+// pageOf returns where an error_page leads, and its "=" with the new status, if it has one.
+func pageOf(d *directive) (target, status string) {
+	n := len(d.Args)
+	if n > 2 && strings.HasPrefix(d.Args[n-2], "=") {
+		status = d.Args[n-2]
+	}
+	return d.Arg(max(n-1, 0)), status
+}
+
+// answerError answers with an error, or with what its error_page makes of it.
+func (c *converter) answerError(r request, status int) []answer {
+	a := r.respond(status)
+	if d := r.scope.errorPage(status); d != nil && !r.inErrorPage {
+		switch target, newStatus := pageOf(d); {
+		case isURL(target):
+			code, _ := strconv.Atoi(strings.TrimPrefix(newStatus, "="))
+			if !slices.Contains([]int{301, 303, 307, 308}, code) {
+				code = 302
+			}
+			return c.redirect(r, d, code, c.expand(r, target))
+		case newStatus == "=" || newStatus == "=200":
+			if r.inErrorPage = true; r.scope.lostGuard(r.listener.scheme()) == nil {
+				return c.redirectInternally(r, d, target)
+			}
+		}
+		c.addErrorPage(r, &a, status)
+	}
+	c.addHeaders(r, &a)
+	return []answer{a}
+}
+
+// addErrorPage gives a route the page for one of its own errors.
+func (c *converter) addErrorPage(r request, a *answer, status int) {
+	d := r.scope.errorPage(status)
+	if d == nil || r.inErrorPage {
+		return
+	}
+	target, newStatus := pageOf(d)
+	if newStatus != "" && newStatus != "="+strconv.Itoa(status) && (newStatus != "=404" || status != 403) || isURL(target) {
+		a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
+		return
+	}
+	r.inErrorPage, r.isIndex, r.onlyFiles, r.bypassed = true, true, true, nil
+	file := ""
+	if pages := c.redirectInternally(r, d, target); len(pages) > 0 {
+		if page := pages[len(pages)-1]; page.Service == "" && len(page.files) == 1 && isFixed(r.settled(page.files[0].path)) {
+			file = r.settled(page.files[0].path)
+		}
+	}
+	dir, name := path.Split(file)
+	switch {
+	case strings.ContainsAny(file, "{}"):
+	case file != "" && status >= 502 && name != "502.html":
+		a.ErrorPage = file
+	case strings.HasPrefix(name, strconv.Itoa(status)+"."):
+		a.ErrorPage = dir + "{status}" + name[3:]
+	case name == "index.html":
+		a.Notes = append(a.Notes, note(d, "a missing file gets a line of text instead of this page; files.fallback would send the page with 200"))
+	default:
+		a.Notes = append(a.Notes, remark(d, "the error has Rondel's own body"))
+	}
+}
+
+// checkErrorPages reports the error pages that would change the status of errors which only Rondel or the application can see.
+func (c *converter) checkErrorPages(r request, a *answer, module string) {
+	var statuses []string
+	if a.Login.File+a.Login.URL != "" {
+		statuses = append(statuses, "401", "403")
+	}
+	if len(a.Allow)+len(a.Deny) > 0 {
+		statuses = append(statuses, "403")
+	}
+	if a.Service == "" {
+		statuses = append(statuses, "405")
+	} else {
+		statuses = append(statuses, "413", "502", "503", "504")
+	}
+	intercepts := a.Service != "" && r.scope.isOn(module+"_intercept_errors")
+	for _, d := range r.scope.all("error_page") {
+		target, newStatus := pageOf(d)
+		switch concerned := intercepts || slices.ContainsFunc(d.Args, func(arg string) bool { return slices.Contains(statuses, arg) }); {
+		case slices.Contains(d.Args, "497") && r.listener.tls:
+			a.Notes = append(a.Notes, note(d, "plain HTTP at the port of HTTPS gets an error"))
+		case concerned && (newStatus != "" && newStatus != "=404" || isURL(target)):
+			a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
+		case intercepts:
+			a.Notes = append(a.Notes, remark(d, "the application's own errors keep their bodies"))
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package nginx
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// ownParams are the variables that Rondel sets itself, unless the configuration has a fixed value.
+var ownParams = strings.Fields(`CONTENT_LENGTH CONTENT_TYPE DOCUMENT_URI HTTPS PATH_INFO PATH_TRANSLATED QUERY_STRING REMOTE_ADDR REMOTE_PORT
+	REMOTE_USER REQUEST_METHOD REQUEST_SCHEME REQUEST_URI SERVER_ADDR SERVER_NAME SERVER_PORT SERVER_PROTOCOL HTTP_HOST`)
+
+// stockParams are those that it sets whatever the configuration has.
+var stockParams = strings.Fields("DOCUMENT_ROOT GATEWAY_INTERFACE HTTP_PROXY REDIRECT_STATUS SCRIPT_FILENAME SCRIPT_NAME SERVER_SOFTWARE")
+
+// param returns the fastcgi_param of a name, or nil. Of two, PHP takes the last.
+func (s *scope) param(name string) *directive {
+	for _, d := range slices.Backward(s.all("fastcgi_param")) {
+		if d.Arg(0) == name {
+			return d
+		}
+	}
+	return nil
+}
+
+// runScripts answers with the first script that exists of those that try_files names, or with the request's own.
+func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, names []string) answer {
+	filename := r.scope.param("SCRIPT_FILENAME")
+	if filename == nil {
+		filename = &directive{Args: []string{"", "$request_filename"}}
+		r = r.with(note(pass, "there is no SCRIPT_FILENAME, so the script is taken to be below the root"))
+	}
+	if strings.Contains(filename.Arg(1), "$request_filename") {
+		r, _ = c.fileOf(r)
+	}
+	a := c.begin(r, guards)
+	if !c.addService(&a, pass, c.expand(r, pass.Arg(0)), "fastcgi") {
+		return r.unable(pass, "a service needs a fixed address and port, or a socket")
+	}
+	if names == nil {
+		names = []string{"$uri"}
+	}
+	for _, name := range names {
+		named := r
+		if named.uri = r.whole(c.expand(r, name)); strings.HasSuffix(name, "/") {
+			continue
+		}
+		if problem := c.addScript(named, &a, filename); problem != "" {
+			return r.unable(pass, problem)
+		}
+	}
+	if len(a.Scripts) == 0 {
+		return r.unable(pass, "no script is named")
+	}
+	a.dir = a.base
+	if d := r.scope.last("root"); d != nil && d.Name == "root" && strings.HasPrefix(d.Arg(0), "/") && isFixed(c.rootOf(r)) && strings.HasSuffix(filename.Arg(1), "script_name") {
+		a.dir = c.rootOf(r) // the FastCGI server may have the same files at another path, as in a container
+	}
+	c.addParams(r, &a)
+	c.addForwarding(r, &a, "fastcgi")
+	return a
+}
+
+var scriptEnd = regexp.MustCompile(`^[^$]*?\.php(/|\$|$)`)
+
+// addScript adds the script for a request's present path, or returns why it cannot.
+func (c *converter) addScript(r request, a *answer, filename *directive) (problem string) {
+	if strings.HasSuffix(r.settled(r.uri), "/") && scriptEnd.FindString(r.settled(r.uri)) == "" {
+		r.uri = r.settled(r.uri) + r.scope.last("fastcgi_index").Arg(0)
+	}
+	file := joinFile(c.expand(r, filename.Arg(1)), "")
+	if !strings.HasPrefix(file, "/") && !strings.HasPrefix(file, vPath) || isUnknown(file) || strings.Contains(file, vHost) {
+		return "SCRIPT_FILENAME must be a fixed directory with a script below it"
+	}
+	base := strings.TrimSuffix(c.rootOf(r), "/")
+	if stem, ok := strings.CutSuffix(file, r.uri); ok && isFixed(stem) && r.scope.alias() == nil {
+		base = stem
+	} else if !isFixed(base) || !strings.HasPrefix(file, base+"/") && !strings.HasPrefix(file, base+"${") {
+		base = fixedDir(file)
+	}
+	if a.Scripts != nil && a.base != base {
+		return "its scripts are in different directories"
+	}
+	name := strings.TrimPrefix(file, base)
+	script := strings.TrimRight(scriptEnd.FindString(r.lead(name)+"$"), "/$")
+	if script != "" && name == vPath && !r.exact && r.lead(name) == script && c.Overlap(r.pattern, c.compiled("^"+pattern.Quote(script)+`[^/].*\.php$`)) && !beginsOnly(r.pattern) {
+		script = ""
+	}
+	if script == "" && isFixed(r.settled(name)) {
+		script = r.settled(name)
+	}
+	if isFixed(name) && !isFixed(r.uri) && strings.Contains("$uri $fastcgi_script_name $document_uri", r.scope.param("PATH_INFO").Arg(1)+" ") && r.scope.param("PATH_INFO") != nil {
+		name += r.uri
+	}
+	scripts := []string{script}
+	if script == "" {
+		if scripts = c.wildcards(r); scripts == nil {
+			return "only scripts with a usual extension, such as .php, can be listed"
+		}
+	}
+	if script != "" && a.Scripts == nil {
+		c.addScriptName(r, a, script)
+	}
+	a.base, a.Scripts = base, unique(slices.Concat(a.Scripts, scripts))
+	a.files = append(a.files, candidate{path: name, query: r.query, isScript: true})
+	return ""
+}
+
+// beginsOnly reports whether a pattern is about how a path begins.
+func beginsOnly(p *pattern.Pattern) bool { return p != nil && p.Heads != nil }
+
+// wildcards returns the option scripts for a location in which any script runs. The route's pattern narrows it.
+func (c *converter) wildcards(r request) []string {
+	paths := []*pattern.Pattern{c.prefix(r.zone), r.pattern}
+	if r.uri != vPath {
+		paths = []*pattern.Pattern{c.pathsOf(r)}
+	}
+	has := func(extension string) bool { return c.Overlap(append(paths, c.compiled(`^[^.]*\.`+extension+"$"))...) }
+	scripts := []string{"/index.php"}
+	for _, extension := range strings.Fields("php php5 php7 phtml phar cgi fcgi pl py") {
+		if has(extension) && (extension == "php" || !has(extension+"x") && !has("zzz")) {
+			scripts = append(scripts, "/**/*."+extension)
+		}
+	}
+	if len(scripts) == 1 {
+		return nil
+	}
+	return scripts
+}
+
+// addScriptName sets SCRIPT_NAME if the one script of a location has another path in URLs than below its root.
+func (c *converter) addScriptName(r request, a *answer, script string) {
+	name := r.lead(c.expand(r, r.scope.param("SCRIPT_NAME").Arg(1)))
+	if end := strings.Index(name, script); end > 0 {
+		a.Params = map[string]string{"SCRIPT_NAME": name[:end+len(script)]}
+	} else if d := r.scope.param("SCRIPT_NAME"); d != nil && !strings.Contains(d.Arg(1), "$") && name != script {
+		a.Params = map[string]string{"SCRIPT_NAME": name}
+	}
+}
+
+func (c *converter) addParams(r request, a *answer) {
+	if a.Params == nil {
+		a.Params = map[string]string{}
+	}
+	for _, d := range r.scope.all("fastcgi_param") {
+		name, value := d.Arg(0), r.settled(c.expand(r, d.Arg(1)))
+		isOwn := slices.Contains(ownParams, name)
+		switch header, isHeader := strings.CutPrefix(strings.ToLower(name), "http_"); {
+		case slices.Contains(stockParams, name), d != r.scope.param(name):
+		case isOwn && strings.Contains(d.Arg(1), "$") && (name != "QUERY_STRING" || value == r.query):
+		case isHeader && (value == unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
+		case isFixed(value):
+			a.Params[name] = value
+		default:
+			a.Notes = append(a.Notes, note(d, "scripts do not get this value: "+lacks(value)))
+			if isHeader { // a client could send it
+				a.Params[name] = ""
+			}
+		}
+	}
+}

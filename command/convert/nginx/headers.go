@@ -1,0 +1,114 @@
+package nginx
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// fixedHeaders frame a message or belong to a connection, so the proxy writes them itself.
+var fixedHeaders = strings.Fields("connection content-length expect keep-alive te transfer-encoding upgrade")
+
+var token = regexp.MustCompile("^[\\w!#$%&'+.^`|~-]+$")
+
+func isToken(name string) bool { return token.MatchString(name) }
+
+func isHeader(name, value string) bool {
+	return isToken(name) && !strings.ContainsFunc(value, unicode.IsControl)
+}
+
+func whyNoHeader(value string) string {
+	if isFixed(value) {
+		return "it has no valid name or value"
+	}
+	return lacks(value)
+}
+
+// headerName returns the spelling that a name already has among headers, or else its own.
+func headerName(headers map[string]string, name string) string {
+	for _, usual := range []string{"Cache-Control", "Content-Type", "Host"} {
+		if strings.EqualFold(name, usual) {
+			return usual
+		}
+	}
+	for known := range headers {
+		if strings.EqualFold(known, name) {
+			return known
+		}
+	}
+	return name
+}
+
+var lineBreak = regexp.MustCompile(`\s*[\n\t]\s*`)
+
+// addHeaders adds the response headers of add_header, expires and default_type.
+func (c *converter) addHeaders(r request, a *answer) {
+	a.Response = map[string]string{}
+	isError := a.Status >= 400
+	for _, d := range r.scope.all("add_header") {
+		name, value := headerName(a.Response, d.Arg(0)), lineBreak.ReplaceAllString(r.settled(c.expand(r, d.Arg(1))), " ")
+		switch earlier := a.Response[name]; {
+		case value == "", isError && d.Arg(2) != "always", slices.Contains(fixedHeaders, strings.ToLower(name)):
+		case !isFixed(value) || !isHeader(name, value):
+			a.Notes = append(a.Notes, note(d, "responses do not get this header: "+whyNoHeader(value)))
+		case earlier != "" && strings.EqualFold(name, "Set-Cookie"):
+			a.Notes = append(a.Notes, note(d, "responses get only the first cookie"))
+		case earlier != "":
+			a.Response[name] = earlier + ", " + value
+		default:
+			a.Response[name] = value
+		}
+	}
+	if a.Text != nil && a.Response["Content-Type"] == "" {
+		if kind := r.typeOfText(); kind != "" {
+			a.Response["Content-Type"] = kind
+		}
+	}
+	if r.scope.isOn("expires") && !isError {
+		c.addExpires(r, a)
+	}
+}
+
+// typeOfText returns the Content-Type of the text of a return, unless it is plain text.
+func (r request) typeOfText() string {
+	known, _ := r.knownPath()
+	byExtension := map[string]string{".txt": "", ".html": "text/html", ".json": "application/json", ".xml": "text/xml", ".js": "application/javascript", ".css": "text/css"}
+	if kind, ok := byExtension[path.Ext(known)]; ok {
+		return kind
+	}
+	if kind := r.scope.last("default_type").Arg(0); kind != "text/plain" && kind != "application/octet-stream" && isHeader("Content-Type", kind) {
+		return kind
+	}
+	return ""
+}
+
+func (c *converter) addExpires(r request, a *answer) {
+	const tenYears = 3650 * 24 * time.Hour
+	d := r.scope.last("expires")
+	value := c.expand(r, d.Arg(0))
+	age, ok := parseDuration(strings.TrimLeft(value, "+-"))
+	if value == "max" {
+		age, ok = tenYears, true
+	}
+	control := fmt.Sprintf("max-age=%d", age/time.Second)
+	switch {
+	case value == "off":
+		return
+	case value == "epoch", ok && age > 0 && value[0] == '-':
+		control = "no-cache"
+	case !ok:
+		a.Notes = append(a.Notes, note(d, "responses get no Cache-Control from this: only a fixed time from now is possible"))
+		return
+	case a.Status == 0 && a.Service == "" && a.Response["Cache-Control"] == "" && age >= time.Second && age <= tenYears:
+		a.MaxAge = formatDuration(age)
+		return
+	}
+	if added := a.Response["Cache-Control"]; added != "" { // nginx sends both
+		control += ", " + added
+	}
+	a.Response["Cache-Control"] = control
+}

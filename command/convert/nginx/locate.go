@@ -1,0 +1,166 @@
+package nginx
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// locate chooses the location for a request's present path.
+func (c *converter) locate(r request) []answer {
+	if r.hops++; r.hops > 10 {
+		return []answer{r.respond(500)} // as nginx ends a cycle
+	}
+	r.rewritten = false
+	if path, known := r.knownPath(); known {
+		found, regexes := r.server.descend(path, true)
+		if len(found.path) > len(path) {
+			r.scope = found
+			return c.redirect(r, found.d, 301, r.uri+"/?"+r.query)
+		}
+		return c.choose(r, append(regexChoices(regexes), choice{location: found}))
+	}
+	lead := r.lead(r.uri)
+	if r.uri != vPath && !strings.HasPrefix(r.uri, vPath) {
+		paths := c.pathsOf(r)
+		for _, l := range r.server.locations {
+			if c.isSpent(l.d) {
+				return nil
+			}
+			if len(l.path) > len(lead) && l.isZone() && (l.exact && paths.Matches(l.path) || !l.exact && c.Overlap(paths, c.prefix(l.path))) {
+				r.bypassed = append(slices.Clip(r.bypassed), l)
+			}
+		}
+	} else {
+		lead = r.zone
+	}
+	return c.choose(r, c.choicesIn(r.server, lead[:strings.LastIndex(lead, "/")+1]))
+}
+
+// choose gives a request the first location whose patterns it matches. The last has none.
+func (c *converter) choose(r request, choices []choice) []answer {
+	first := choices[0]
+	others := func(r request) []answer { return c.choose(r, choices[1:]) }
+	if len(first.patterns) == 0 {
+		return c.enter(r, first.location)
+	}
+	// A request that fails one of the patterns goes on as it came, since the rules for those that match come first.
+	var goesOn bool
+	var match func(r request, at int) []answer
+	match = func(inner request, at int) []answer {
+		if at == len(first.patterns) {
+			return c.enter(inner, first.location)
+		}
+		p := first.patterns[at]
+		fails := func(failed request) []answer {
+			if p.Except != nil && failed.pattern != inner.pattern {
+				return others(failed)
+			}
+			goesOn = true
+			return nil
+		}
+		return c.split(inner, p, func(r request) []answer { return match(r, at+1) }, fails, func(unsure request) []answer {
+			goesOn = true
+			switch l := first.location; {
+			case r.uri != vPath:
+				if l.re != nil || !strings.HasPrefix(r.uri, vPath) {
+					r.bypassed = append(slices.Clip(r.bypassed), l)
+				}
+			case l.mayReject():
+				unsure.pattern, unsure.scope = p, l
+				return []answer{unsure.deny(l.d, "the location's pattern cannot be joined with that of the one around it")}
+			default:
+				r = r.with(note(l.d, "the location is left out: its pattern cannot be joined with that of the one around it"))
+			}
+			return nil
+		})
+	}
+	answers := match(r, 0)
+	if goesOn {
+		answers = append(answers, others(r)...)
+	}
+	return answers
+}
+
+// enter runs a location for a request.
+func (c *converter) enter(r request, l *scope) []answer {
+	if r.scope, l.entered = l, l.entered || r.internal; l.own["internal"] != nil && !r.internal {
+		return []answer{r.respond(404)}
+	}
+	if l == r.server.scope { // its script has run
+		return c.content(r)
+	}
+	run := func(r request) []answer {
+		return c.run(r, l.script.stepsFor(r), func(r request) []answer {
+			if r.rewritten {
+				r.relocated = true
+				return c.locate(r)
+			}
+			return c.content(r)
+		})
+	}
+	if l.limit == nil {
+		return run(r)
+	}
+	return c.splitMethods(r, upper(l.limit.d.Args), run, func(r request) []answer {
+		r.scope = l.limit
+		return c.content(r)
+	})
+}
+
+// serve answers a request from its beginning, which an internal redirect goes back to.
+func (c *converter) serve(r request) []answer {
+	r.scope = r.server.scope
+	return c.run(r, r.server.script.stepsFor(r), c.locate)
+}
+
+// redirectInternally gives a request a named location, or another path and query.
+func (c *converter) redirectInternally(r request, d *directive, target string) []answer {
+	r.internal, r.cause = true, d
+	if !strings.HasPrefix(target, "@") {
+		r.uri, r.query = cutQuery(c.expand(r, target))
+		if r.relocated = true; isUnknown(r.uri + r.query) {
+			return []answer{r.unable(d, lacks(r.uri+r.query))}
+		}
+		return c.serve(r)
+	}
+	l := r.server.byName[target]
+	if r.hops++; l == nil || r.hops > 10 {
+		return []answer{r.respond(500)}
+	}
+	return c.enter(r, l)
+}
+
+// checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
+func (c *converter) checkBypassed(r request, a answer) answer {
+	for _, l := range r.bypassed {
+		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
+		switch guarded := c.restricts(r, l, a.Guards); {
+		case guarded && (r.isIndex || a.Rewrite != "" || l.re != nil && !l.re.Anchored):
+			// The rules of that route hold for a rewrite's target, and for the file that is opened.
+		case guarded:
+			return r.deny(r.cause, text+", which has rules")
+		case !r.isIndex || strings.Contains(l.re.Text(), "php"):
+			a.Notes = append(a.Notes, note(r.cause, text))
+		}
+	}
+	return a
+}
+
+// checkTarget reports if the route for a request's new path would reject it, although nginx does not ask that location.
+func (c *converter) checkTarget(r request, a answer) answer {
+	lead, known := r.knownPath()
+	if !known {
+		lead = r.lead(r.uri)
+	}
+	l, regexes := r.server.descend(lead, known)
+	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, c.pathsOf(r)) }); i >= 0 {
+		l = regexes[i]
+	}
+	if l.own["internal"] != nil || l != r.scope.location() && c.restricts(r, l, a.Guards) {
+		a.Notes = append(a.Notes, note(r.cause, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for the new path", l.d.Line)))
+	}
+	return a
+}
+
+func upper(words []string) []string { return strings.Fields(strings.ToUpper(strings.Join(words, " "))) }

@@ -1,0 +1,205 @@
+package nginx
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+func (c *converter) readLocation(d *directive, parent *scope) {
+	modifier, text := d.Arg(0), d.Arg(1)
+	if len(d.Args) < 2 { // the space after a modifier is optional
+		text = strings.TrimLeft(strings.TrimPrefix(modifier, "~*"), "=~")
+		modifier = strings.TrimSuffix(modifier, text)
+	}
+	l, s := c.readScope(d, parent), parent.server
+	if l.own["internal"] != nil {
+		s.internals = append(s.internals, l)
+	}
+	switch {
+	case modifier == "" && strings.HasPrefix(text, "@"):
+		l.path, s.byName[text] = text, l
+	case modifier == "~" || modifier == "~*":
+		if l.re = c.readPattern(d, s, text, modifier == "~*"); l.re == nil {
+			if !l.mayReject() {
+				c.report(d, "the location is left out: its regular expression has no form in RE2")
+				return
+			}
+			l.re, l.guards = pattern.Loosen(text, modifier == "~*"), append(l.guards, d)
+			l.own["location"], l.regexes = []*directive{d}, nil
+		}
+		parent.regexes = append(parent.regexes, l)
+	case modifier != "" && modifier != "=" && modifier != "^~":
+		c.fail(d, "%q is no modifier of a location", modifier)
+	case parent.re != nil || !strings.HasPrefix(text, parent.path):
+		c.fail(d, "the location is outside of the one around it")
+	case text == "" || text[0] == '/': // others match no request
+		l.path, l.exact, l.noRegex = text, modifier == "=", modifier == "^~"
+		siblings := &parent.prefixes
+		if l.exact {
+			siblings = &parent.exacts
+		}
+		if (*siblings)[text] != nil {
+			c.fail(d, "the location is given twice")
+		} else if *siblings == nil {
+			*siblings = map[string]*scope{}
+		}
+		(*siblings)[text], s.locations = l, append(s.locations, l)
+		if !l.isZone() {
+			s.partial = append(s.partial, l)
+			c.countPattern(d, s)
+		}
+	}
+}
+
+// readPattern returns nil if an expression has no form in RE2.
+func (c *converter) readPattern(d *directive, s *server, source string, ignoreCase bool) *pattern.Pattern {
+	p, err := pattern.FromPCRE(source, ignoreCase)
+	switch {
+	case err != nil:
+		return nil
+	case isSpread(p):
+		s.spread = append(s.spread, p)
+	default:
+		c.countPattern(d, s)
+	}
+	return p
+}
+
+func (c *converter) countPattern(d *directive, s *server) {
+	if s.patterns++; s.patterns > MaxPatterns {
+		c.fail(d, `the server has more than %d regular expressions; one with only escaped text, as in ^/old\.html$, does not count`, MaxPatterns)
+	}
+}
+
+// isPlain reports whether a path can be that of a route.
+func isPlain(p string) bool {
+	isOdd := func(r rune) bool {
+		return unicode.IsSpace(r) || !unicode.IsPrint(r) || strings.ContainsRune(`?#*%,;\${}`, r)
+	}
+	return p == "/" || strings.HasPrefix(p, "/") && path.Clean(p) == strings.TrimSuffix(p, "/") && p != "//" && !strings.ContainsFunc(p, isOdd)
+}
+
+// isZone reports whether a route's path matches what the location's does. "/a" does not, since nginx gives it "/ab" too.
+func (l *scope) isZone() bool { return isPlain(l.path) && (l.exact || strings.HasSuffix(l.path, "/")) }
+
+// isSpread reports whether a pattern is only a list of zones.
+func isSpread(p *pattern.Pattern) bool {
+	return p.Anchored && p.Heads != nil && !slices.ContainsFunc(p.Heads, func(h pattern.Head) bool {
+		return !isPlain(h.Text) || h.Open && !strings.HasSuffix(h.Text, "/")
+	})
+}
+
+// zonesOf returns the zones within which a server's requests differ only by patterns and conditions.
+func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
+	seen := map[pattern.Head]bool{}
+	add := func(path string, exact bool) {
+		if h := (pattern.Head{Text: path, Open: !exact}); !seen[h] && isPlain(path) {
+			seen[h], zones = true, append(zones, &draft.Zone{Path: path, Exact: exact})
+		}
+	}
+	add("/", false)
+	for _, l := range s.locations {
+		if l.isZone() {
+			add(l.path, l.exact)
+		}
+		if l.addsSlash() {
+			add(strings.TrimSuffix(l.path, "/"), true)
+		}
+	}
+	for _, p := range s.spread {
+		for _, h := range p.Heads {
+			add(h.Text, !h.Open)
+		}
+	}
+	for _, name := range s.tested {
+		if m := c.maps[name]; m != nil && m.isOfPaths() {
+			for _, e := range m.literals {
+				add(e.d.Name, true)
+			}
+		}
+	}
+	if len(zones) > MaxZones {
+		c.fail(s.d, "the server has more than %d locations and redirects", MaxZones)
+		return nil
+	}
+	return zones
+}
+
+// addsSlash reports whether nginx redirects "/a" to a location "/a/".
+func (l *scope) addsSlash() bool {
+	return l.handler != nil && strings.HasSuffix(l.handler.Name, "_pass") && strings.HasSuffix(l.path, "/")
+}
+
+// descend returns the location with the longest prefix of a path, or else the scope itself, and the regular
+// expressions that come before it. For a whole path, it also finds the location that ends the search.
+func (s *scope) descend(path string, whole bool) (found *scope, regexes []*scope) {
+	if whole {
+		if l := s.exacts[path]; l != nil {
+			return l, nil
+		}
+		if l := cmp.Or(s.exacts[path+"/"], s.prefixes[path+"/"]); l != nil && l.addsSlash() && s.prefixes[path] == nil {
+			return l, nil
+		}
+	}
+	for end := len(path); end >= 0 && s.prefixes != nil; end-- {
+		if l := s.prefixes[path[:end]]; l != nil {
+			if found, regexes = l.descend(path, whole); l.noRegex || found.exact || len(found.path) > len(path) {
+				return found, regexes
+			}
+			return found, slices.Concat(regexes, s.regexes)
+		}
+	}
+	return s, s.regexes
+}
+
+// choice is a location with the patterns that a path must match to get it.
+type choice struct {
+	patterns []*pattern.Pattern
+	location *scope
+}
+
+func regexChoices(regexes []*scope, within ...*pattern.Pattern) (list []choice) {
+	for _, l := range regexes {
+		own := append(slices.Clip(within), l.re)
+		list = append(append(list, regexChoices(l.regexes, own...)...), choice{own, l})
+	}
+	return list
+}
+
+// choicesIn returns the locations for the paths of a zone, in the order in which nginx prefers them.
+func (c *converter) choicesIn(s *server, zone string) []choice {
+	base, regexes := s.descend(zone, false)
+	partial := slices.DeleteFunc(slices.Clone(s.partial), func(l *scope) bool {
+		around, _ := s.descend(l.path[:strings.LastIndex(l.path, "/")+1], false)
+		return !strings.HasPrefix(l.path, zone) || around.isZone() && len(around.path) > len(zone)
+	})
+	slices.SortStableFunc(partial, func(a, b *scope) int { return cmp.Compare(len(b.path), len(a.path)) })
+	var first, before, after []choice
+	for i, l := range partial {
+		if l.exact {
+			first = append(first, choice{[]*pattern.Pattern{pattern.Exact(l.path)}, l})
+			continue
+		}
+		found, own := s.descend(l.path, false)
+		self := choice{[]*pattern.Pattern{c.prefix(l.path)}, found}
+		// The zone's expressions are written once for all prefixes that they come before.
+		isRelated := func(o *scope) bool {
+			_, theirs := s.descend(o.path, false)
+			return !o.exact && (strings.HasPrefix(l.path, o.path) || strings.HasPrefix(o.path, l.path)) && !slices.Equal(theirs, regexes)
+		}
+		nested := len(own) - len(regexes)
+		if nested >= 0 && slices.Equal(own[nested:], regexes) && !slices.ContainsFunc(partial[i+1:], isRelated) &&
+			(nested == 0 || !slices.ContainsFunc(partial[:i], func(o *scope) bool { return strings.HasPrefix(o.path, l.path) })) {
+			before, after = append(before, regexChoices(own[:nested], self.patterns...)...), append(after, self)
+		} else {
+			before = append(append(before, regexChoices(own, self.patterns...)...), self)
+		}
+	}
+	return slices.Concat(first, before, regexChoices(regexes), after, []choice{{location: base}})
+}

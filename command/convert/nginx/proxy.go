@@ -1,0 +1,180 @@
+package nginx
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// cutURL splits the argument of proxy_pass. The URI begins with a slash or a mark, or is empty.
+func cutURL(url string) (scheme, address, uri string) {
+	scheme, address, _ = strings.Cut(url, "://")
+	if socket, ok := strings.CutPrefix(address, "unix:"); ok {
+		socket, uri, _ = strings.Cut(socket, ":")
+		return strings.ToLower(scheme), "unix:" + socket, uri
+	}
+	if end := strings.IndexAny(address, "/$"); end >= 0 {
+		address, uri = address[:end], address[end:]
+	}
+	return strings.ToLower(scheme), strings.ToLower(address), uri
+}
+
+// forward answers by proxy_pass.
+func (c *converter) forward(r request, guards draft.Guards, pass *directive) answer {
+	url := strings.ReplaceAll(c.expand(r, pass.Arg(0)), vScheme, r.listener.scheme())
+	scheme, address, uri := cutURL(url)
+	if isUnknown(url) || address == "" || strings.HasPrefix(uri, vHost) || strings.HasSuffix(address, ":") {
+		return r.unable(pass, lacks(url))
+	}
+	l := r.scope.location()
+	switch {
+	case uri == "", uri == l.path && !strings.Contains(pass.Arg(0), "$"):
+	case strings.Contains(pass.Arg(0), "$"): // it replaces path and query
+		r.uri, r.query = cutQuery(uri)
+		r.uri, r.cause = r.whole(r.uri), pass
+	case !r.broken:
+		var rest string
+		r, rest = c.after(r, l.path)
+		if r.uri, r.cause = r.whole(uri+rest), pass; strings.HasSuffix(uri, "/") && !strings.HasSuffix(l.path, "/") && !l.exact {
+			r = r.with(note(pass, "where nginx sends two slashes after replacing "+l.path+", the application gets one"))
+		}
+	}
+	if d := r.scope.own["try_files"]; d != nil {
+		r = r.with(note(d[0], "every request reaches the application, whether its file exists or not"))
+	}
+	a := c.begin(r, guards)
+	protocol := map[string]string{"http": "", "https": "https"}
+	if _, known := protocol[scheme]; !known || !c.addService(&a, pass, address, protocol[scheme]) {
+		return r.unable(pass, "a service needs http or https, and a fixed address or socket")
+	}
+	if scheme == "https" {
+		c.out.Proxy.SkipVerify, c.verifies = true, c.verifies || r.scope.isOn("proxy_ssl_verify")
+	}
+	switch {
+	case r.uri == vPath && r.query == vQuery:
+	case r.uri == "/"+vRest && r.query == vQuery && !r.relocated:
+		a.StripPrefix = true
+	default:
+		a.Rewrite = r.uri + "?" + r.query
+		a = c.checkTarget(r, a)
+	}
+	host, isFixedURL := hostOf(scheme, address), !strings.Contains(pass.Arg(0), "$")
+	movesPath := isFixedURL && uri != "" && uri != l.path
+	if a.Request = map[string]string{}; movesPath || c.isVirtualHost(scheme, address) {
+		a.Request["Host"] = host
+	}
+	c.addRequestHeaders(r.set("proxy_host", host), &a)
+	switch {
+	case !isFixedURL || a.Request["Host"] != host:
+		c.addLocations(r, &a, "", "")
+	case movesPath:
+		c.addLocations(r, &a, scheme+"://"+host+uri, l.path)
+	default:
+		c.addLocations(r, &a, scheme+"://"+host+"/", "/")
+	}
+	c.addForwarding(r, &a, "proxy")
+	return a
+}
+
+// hostOf returns the Host that nginx sends unless it is told otherwise.
+func hostOf(scheme, address string) string {
+	if strings.HasPrefix(address, "unix:") {
+		return "localhost"
+	}
+	return strings.TrimSuffix(address, map[string]string{"http": ":80", "https": ":443"}[scheme])
+}
+
+// isVirtualHost reports whether an upstream is likely to choose a site by that Host. Others are better off with the client's.
+func (c *converter) isVirtualHost(scheme, address string) bool {
+	in, _ := parseInstance(address, 0)
+	_, err := netip.ParseAddr(in.Address)
+	return scheme == "https" || err != nil && strings.Contains(in.Address, ".") && c.upstreams[address] == nil
+}
+
+// addLocations translates proxy_redirect. Its default turns the URL of proxy_pass back into the location's path.
+func (c *converter) addLocations(r request, a *answer, from, to string) {
+	lines := r.scope.all("proxy_redirect")
+	a.Locations = map[string]string{}
+	if from != "" && (lines == nil || slices.ContainsFunc(lines, func(d *directive) bool { return d.Arg(0) == "default" })) {
+		a.Locations[from] = to
+	}
+	for _, d := range lines {
+		from, to := r.settled(c.expand(r, d.Arg(0))), c.expand(r, d.Arg(1))
+		for _, own := range []string{vScheme, r.listener.scheme()} {
+			if rest, ok := strings.CutPrefix(to, own+"://"+vHost+"/"); ok {
+				to = "/" + rest
+			}
+		}
+		switch to = r.settled(to); {
+		case len(d.Args) < 2, from == to:
+		case !isFixed(from+to) || !isURL(from) && !strings.HasPrefix(from, "/") || !isURL(to) && !strings.HasPrefix(to, "/"):
+			a.Notes = append(a.Notes, note(d, "the application's Location is not changed: headers.locations replaces only a fixed beginning"))
+		case a.Locations[from] == "":
+			a.Locations[from] = to
+		}
+	}
+}
+
+// addForwarding adds what routes to HTTP and FastCGI have in common. The module is how its directives begin.
+func (c *converter) addForwarding(r request, a *answer, module string) {
+	c.addHeaders(r, a)
+	for _, d := range r.scope.all(module + "_hide_header") {
+		if name := headerName(a.Response, d.Arg(0)); a.Response[name] == "" && isToken(name) && !slices.Contains(fixedHeaders, strings.ToLower(name)) {
+			a.Response[name] = ""
+		}
+	}
+	a.Timeouts = map[string]string{}
+	for option, name := range map[string]string{"response": "_read_timeout", "send": "_send_timeout"} {
+		if wait, ok := parseDuration(r.scope.last(module + name).Arg(0)); ok && wait > 0 && wait != time.Minute {
+			if a.Timeouts[option] = formatDuration(min(wait, 720*time.Hour)); option == "response" && wait > time.Hour {
+				a.Timeouts["tunnel"] = a.Timeouts[option]
+			}
+		}
+	}
+	if a.MaxBody = "1MiB"; r.scope.last("client_max_body_size") != nil {
+		d := r.scope.last("client_max_body_size")
+		var ok bool
+		if a.MaxBody, ok = formatSize(d.Arg(0)); !ok {
+			a.Notes = append(a.Notes, note(d, "bodies are not limited: this is no size"))
+		}
+	}
+	a.Accel = c.downloads(r, a.Guards)
+	c.addErrorPage(r, a, 502)
+	c.checkErrorPages(r, a, module)
+}
+
+// defaultHeaders are the request headers that Rondel sets, with the values of nginx that mean the same.
+var defaultHeaders = map[string]string{
+	"host":              "$host $http_host $host:$server_port",
+	"x-real-ip":         "$remote_addr",
+	"x-forwarded-for":   "$proxy_add_x_forwarded_for $remote_addr",
+	"x-forwarded-proto": "$scheme",
+	"x-forwarded-host":  "$host $http_host $host:$server_port",
+}
+
+func isDefaultHeader(name, value string) bool {
+	return slices.Contains(strings.Fields(defaultHeaders[name]), value)
+}
+
+func (c *converter) addRequestHeaders(r request, a *answer) {
+	for _, d := range r.scope.all("proxy_set_header") {
+		name, value := headerName(a.Request, d.Arg(0)), r.settled(c.expand(r, d.Arg(1)))
+		switch lower := strings.ToLower(name); {
+		case isDefaultHeader(lower, d.Arg(1)), slices.Contains(fixedHeaders, lower), lower == "host" && value == "":
+			delete(a.Request, name)
+		case value == unknown("http_"+strings.ReplaceAll(lower, "-", "_")) && defaultHeaders[lower] == "": // the client's own
+		case isFixed(value) && isHeader(name, value):
+			a.Request[name] = value
+		case defaultHeaders[lower] != "":
+			delete(a.Request, name)
+			a.Notes = append(a.Notes, note(d, "the application gets Rondel's own value: "+lacks(value)))
+		default:
+			if a.Notes = append(a.Notes, note(d, "the application does not get this header: "+whyNoHeader(value))); isToken(name) {
+				a.Request[name] = "" // a client could send it
+			}
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package nginx
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// render turns the templates of an answer into the options of a route.
+func (c *converter) render(a answer) *draft.Rule {
+	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)
+	if restInName.MatchString(templates) { // {rest} would begin a segment
+		if p := c.Capturing(a.zone, a.Pattern); p != nil && !capture.MatchString(templates) {
+			a = a.withRestAsCapture(p)
+		} else {
+			return a.refuse(unknown("uri"))
+		}
+	}
+	if a.Location != "" {
+		a.Location = renderLocation(a.Location, a.zone)
+	}
+	if a.Rewrite != "" {
+		a.Rewrite = renderTarget(cutQuery(a.Rewrite))
+	}
+	if a.Status == 0 && (a.Service == "" || len(a.files) > 0) {
+		c.renderFiles(&a)
+	}
+	if rest := a.Location + a.Rewrite + strings.Join(a.Try, ""); !isFixed(rest) {
+		return a.refuse(rest)
+	}
+	a.removeHeaders()
+	return &a.Rule
+}
+
+var restInName = regexp.MustCompile(`[^/=?]\$\{rest\}`)
+
+func (a answer) withRestAsCapture(p *pattern.Pattern) answer {
+	replace := strings.NewReplacer(vRest, "${1}").Replace
+	a.Pattern, a.Location, a.Rewrite, a.files = p, replace(a.Location), replace(a.Rewrite), slices.Clone(a.files)
+	for i, f := range a.files {
+		a.files[i].path, a.files[i].query = replace(f.path), replace(f.query)
+	}
+	return a
+}
+
+// refuse returns a rule that responds with 501, because of a template.
+func (a answer) refuse(template string) *draft.Rule {
+	a.Body = draft.Body{Status: 501}
+	a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "requests get 501: " + lacks(template)})
+	return &a.Rule
+}
+
+// removeHeaders lets a route take back the headers of the routes whose index or fallback its file is.
+func (a *answer) removeHeaders() {
+	if a.Status != 0 || a.from.location().removes == nil {
+		return
+	}
+	a.Response = maps.Clone(a.Response)
+	for _, name := range a.from.location().removes {
+		if name = headerName(a.Response, name); name == "Cache-Control" && a.MaxAge != "" {
+			age, _ := parseDuration(a.MaxAge)
+			a.Response[name], a.MaxAge = fmt.Sprintf("max-age=%.0f", age.Seconds()), ""
+		} else if a.Response[name] == "" {
+			a.Response[name] = ""
+		}
+	}
+}
+
+var placeholder = regexp.MustCompile(`\$\{(path|rest|\d+)\}|\$\{[^}]*\}|[{} ]`)
+
+// placeholders writes the marks that all templates of routes have, and escapes what would be taken for one.
+func placeholders(template string) string {
+	return placeholder.ReplaceAllStringFunc(template, func(found string) string {
+		switch {
+		case len(found) == 1:
+			return fmt.Sprintf("%%%X", found[0])
+		case placeholder.FindStringSubmatch(found)[1] != "":
+			return found[1:]
+		}
+		return found
+	})
+}
+
+// ownQuery returns the parameters that a template sets, and whether the client's follow.
+func ownQuery(query string) (own string, keeps bool) {
+	parts := strings.Split(query, "&")
+	keeps = slices.Contains(parts, vQuery)
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == vQuery || part == "" }), "&"), keeps
+}
+
+// renderTarget returns the option rewrite, or a candidate that is a script.
+func renderTarget(path, query string) string {
+	if !strings.HasPrefix(path, "/") && !strings.HasPrefix(path, vPath) {
+		path = "/" + path
+	}
+	own, keeps := ownQuery(query)
+	if path = joinFile(path, ""); own != "" {
+		path += "?" + own
+	}
+	if !keeps {
+		path += "?"
+	}
+	return placeholders(path)
+}
+
+func renderLocation(location, zone string) string {
+	path, query := cutQuery(location)
+	own, keeps := ownQuery(query)
+	if path = strings.Replace(path, zone+vRest, vPath, 1); capture.MatchString(path[:min(len(path), len("${1}"))]) {
+		path = "/" + path
+	}
+	stem, endsInPath := strings.CutSuffix(path, vPath)
+	followed := strings.Contains(path+own, vPath) || strings.Contains(path+own, vRest) || capture.MatchString(path+own)
+	switch {
+	case endsInPath && keeps && stem != "":
+		path, query = strings.TrimSuffix(stem, "/")+vTarget, own
+	case keeps && !followed:
+		query = joinQueries(own, vQuery)
+	case !keeps && followed:
+		query = own + "?"
+	default:
+		query = own
+	}
+	if query != "" && query != "?" {
+		path += "?"
+	}
+	return strings.NewReplacer(vHost, "{host}", vTarget, "{target}", vQuery, "{query}").Replace(placeholders(path + query))
+}
+
+var phpPath = pattern.Must(`(?i).ph(p|ar|tml)`)
+
+// renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
+func (c *converter) renderFiles(a *answer) {
+	root := a.dir
+	for _, f := range a.files {
+		isBelow := func() bool {
+			rest, ok := strings.CutPrefix(f.path, root)
+			// With scripts the root has to stay, so a capture is taken to begin with a slash.
+			return ok && (strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, vPath) || a.Scripts != nil && strings.HasPrefix(rest, "${"))
+		}
+		for !f.isScript && root != "" && !isBelow() {
+			root = strings.TrimSuffix(path.Dir(root), "/")
+		}
+	}
+	var try []string
+	for _, f := range a.files {
+		if f.isScript {
+			try = append(try, renderTarget(f.path, f.query))
+		} else {
+			try = append(try, strings.ReplaceAll(renderTarget(strings.TrimPrefix(f.path, root), vQuery), "%20", " "))
+		}
+	}
+	try = unique(try)
+	if len(try) == 0 {
+		a.Body = draft.Body{Status: 404}
+		return
+	}
+	if a.Root = cmp.Or(root, "/"); a.Scripts != nil {
+		try = c.renderScripts(a, try)
+	}
+	isFile := a.Pattern != nil && !c.Overlap(a.Pattern, directoryPath) || a.exact && path.Ext(a.zone) != ""
+	switch list := strings.Join(try, " "); {
+	case list == "{path} {path}/", list == "{path}" && isFile, list == "":
+	case list == "/{rest} /{rest}/" && a.Service == "":
+		a.StripPrefix = true
+	default:
+		a.Try = try
+	}
+}
+
+// renderScripts returns the candidates without those that the FastCGI service finds by itself.
+func (c *converter) renderScripts(a *answer, try []string) []string {
+	if a.base != strings.TrimSuffix(a.Root, "/") {
+		a.Params = maps.Clone(a.Params)
+		a.Params["DOCUMENT_ROOT"] = cmp.Or(a.base, "/")
+	}
+	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {
+		if a.CatchAll = true; last > 0 {
+			try = try[:last]
+		}
+	}
+	if len(try) > 1 || try[0] != "{path}" || !a.files[0].isScript {
+		return try
+	}
+	if a.exact || c.Covers(phpPath, c.prefix(a.zone), a.Pattern) {
+		a.CatchAll = a.CatchAll || len(a.Scripts) == 1 && strings.HasPrefix(a.zone, a.Scripts[0]) // all its requests name that script
+		return nil
+	}
+	return []string{"{path}/"} // no file is sent
+}

@@ -1,0 +1,193 @@
+package nginx
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// request stands for all requests that have taken the same way so far. It is copied where ways part.
+type request struct {
+	server    *server
+	listener  *listener
+	anyScheme bool   // the server has both
+	host      string // "" for many
+	zone      string
+	exact     bool
+	pattern   *pattern.Pattern // that the client's path matches; captures are its own
+	when      draft.When
+
+	uri, query string            // the present ones, as templates
+	variables  map[string]string // also the captures
+	scope      *scope
+	notes      []draft.Note
+
+	cause       *directive // has last changed the path
+	hops        int
+	internal    bool     // nginx has redirected it
+	rewritten   bool     // since the location was chosen, so another is due
+	broken      bool     // by "rewrite … break", so proxy_pass keeps the path
+	relocated   bool     // the location is that of a new path
+	isIndex     bool     // the new path is that of a directory's index
+	inErrorPage bool     // the new path is that of an error_page
+	onlyFiles   bool     // a condition has found that its file exists
+	bypassed    []*scope // locations that the new path may match
+}
+
+// way continues a request, and returns its answers. The first that matches counts.
+type way func(request) []answer
+
+// answer is a rule whose options are still templates.
+type answer struct {
+	draft.Rule
+	zone  string
+	exact bool
+	from  *scope
+	files []candidate
+	dir   string // the preferred root
+	base  string // the directory of scripts, as the FastCGI server sees it
+}
+
+// candidate is a file by its whole path, or a script below the answer's base.
+type candidate struct {
+	path, query string
+	isScript    bool
+}
+
+func (r request) with(notes ...draft.Note) request {
+	r.notes = slices.Concat(r.notes, notes)
+	return r
+}
+
+func (r request) set(name, value string) request {
+	variables := map[string]string{}
+	maps.Copy(variables, r.variables)
+	variables[name], r.variables = value, variables
+	return r
+}
+
+func (r request) answer() answer {
+	l := r.scope.location()
+	a := answer{zone: r.zone, exact: r.exact, from: r.scope, Rule: draft.Rule{At: place(l.d), Hint: l.hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
+	if a.Hint == "" && r.zone != "/" {
+		a.Hint = r.zone
+	}
+	for s := r.scope; s != r.server.scope; s = s.parent {
+		a.Notes = append(a.Notes, s.notes...)
+	}
+	return a
+}
+
+func (r request) respond(status int) answer {
+	a := r.answer()
+	a.Status = status
+	return a
+}
+
+func denialNote(d *directive, reason string) draft.Note {
+	return note(d, "requests are denied: "+reason)
+}
+
+// deny rejects requests because a guard cannot be kept.
+func (r request) deny(d *directive, reason string) answer {
+	return r.with(denialNote(d, reason)).respond(403)
+}
+
+// unable rejects requests whose answer cannot be kept.
+func (r request) unable(d *directive, reason string) answer {
+	return r.with(note(d, "requests get 501: "+reason)).respond(501)
+}
+
+// knownPath returns the present path, if it is the same for all these requests.
+func (r request) knownPath() (string, bool) {
+	path := r.uri
+	if r.exact {
+		path = strings.ReplaceAll(path, vPath, r.zone)
+	}
+	return path, isFixed(path)
+}
+
+// lead returns the text that a template begins with for all these requests.
+func (r request) lead(template string) string {
+	fixed, rest, _ := strings.Cut(template, "${")
+	if !strings.HasPrefix("${"+rest, vPath) {
+		return fixed
+	}
+	if r.pattern != nil && len(r.pattern.Lead) > len(r.zone) {
+		return fixed + r.pattern.Lead
+	}
+	return fixed + r.zone
+}
+
+// pathsOf returns a pattern for what the present path may be.
+func (c *converter) pathsOf(r request) *pattern.Pattern {
+	source := "^"
+	for template := r.uri; template != ""; {
+		fixed, rest, _ := strings.Cut(template, "${")
+		name, after, found := strings.Cut(rest, "}")
+		source, template = source+pattern.Quote(fixed), after
+		if n, err := strconv.Atoi(name); err == nil {
+			source += r.pattern.Group(n)
+		} else if name == "path" {
+			source += pattern.Quote(r.lead(vPath)) + ".*"
+		} else if found {
+			source += ".*"
+		}
+	}
+	return c.compiled(source + "$")
+}
+
+var capture = regexp.MustCompile(`\$\{\d+\}`)
+
+// narrowed returns the requests that match another pattern. What refers to the captures of the last one loses its value.
+func (r request) narrowed(p *pattern.Pattern) request {
+	forget := func(template string) string { return capture.ReplaceAllLiteralString(template, unknown("1")) }
+	variables := map[string]string{}
+	for name, value := range r.variables {
+		variables[name] = forget(value)
+	}
+	r.pattern, r.uri, r.query, r.variables = p, forget(r.uri), forget(r.query), variables
+	return r
+}
+
+// captured sets the variables of a pattern's captures.
+func (r request) captured(p *pattern.Pattern, value func(n int) string) request {
+	if p.NumSubexp() == 0 {
+		return r
+	}
+	r = r.set("0", "")
+	for n := 1; n <= 9; n++ {
+		r.variables[strconv.Itoa(n)] = ""
+	}
+	for n, name := range p.SubexpNames()[1:] {
+		r.variables[strconv.Itoa(n+1)], r.variables[strings.ToLower(name)] = value(n+1), value(n+1)
+	}
+	return r
+}
+
+// after returns what follows a prefix in the present path. The request may need another pattern for that.
+func (c *converter) after(r request, prefix string) (request, string) {
+	uri := r.uri
+	switch rest, ok := strings.CutPrefix(uri, vPath); {
+	case ok && r.exact:
+		uri = r.zone + rest
+	case ok && strings.HasPrefix(r.zone, prefix):
+		uri = r.zone + vRest + rest
+	case ok:
+		if p := c.Capturing(prefix, r.pattern); p != nil {
+			if p.Source != r.pattern.Text() {
+				r = r.narrowed(p)
+			}
+			return r, "${1}" + rest
+		}
+	}
+	if rest, ok := strings.CutPrefix(uri, prefix); ok {
+		return r, rest
+	}
+	return r, unknown("uri")
+}

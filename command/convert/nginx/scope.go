@@ -1,0 +1,181 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// scope is a block whose directives hold for requests: http, server, location, if or limit_except.
+type scope struct {
+	d      *directive
+	parent *scope
+	server *server
+
+	own     map[string][]*directive // by name; alias is with root, and deny with allow
+	script  script
+	handler *directive   // answers instead of files
+	guards  []*directive // that cannot be kept
+	notes   []draft.Note // of its lost directives
+	limit   *scope       // limit_except
+
+	path    string           // of a location without a regular expression
+	re      *pattern.Pattern // of one with it
+	exact   bool
+	noRegex bool // "^~"
+
+	exacts, prefixes map[string]*scope
+	regexes          []*scope
+
+	entered bool     // by an internal redirect or auth_request
+	removes []string // headers of other locations, which its files must not get as their index or fallback
+}
+
+// sharedName is the name under which directives inherit together.
+var sharedName = map[string]string{"alias": "root", "deny": "allow"}
+
+// places are the blocks in which the directives that shape a site may stand.
+var places = map[string]string{
+	"server": "http", "upstream": "http", "map": "http", "listen": "server", "server_name": "server",
+	"location": "server location", "if": "server location", "try_files": "server location", "limit_except": "location", "alias": "location",
+	"return": "server location if", "rewrite": "server location if", "set": "server location if", "break": "server location if",
+	"proxy_pass": "location if limit_except", "fastcgi_pass": "location if", "internal": "location",
+}
+
+func (c *converter) readScope(block *directive, parent *scope) *scope {
+	s := &scope{d: block, parent: parent, own: map[string][]*directive{}}
+	if block.Name == "server" {
+		s.server = &server{scope: s, byName: map[string]*scope{}}
+		c.servers = append(c.servers, s.server)
+	} else if parent != nil {
+		s.server = parent.server
+	}
+	for _, d := range block.Block {
+		r := rowOf(d.Name)
+		if in, ok := places[d.Name]; ok && !slices.Contains(strings.Fields(in), block.Name) {
+			c.fail(d, "%s is not allowed in %s", d.Name, block.Name)
+			continue
+		}
+		name := d.Name
+		if shared, ok := sharedName[name]; ok {
+			name = shared
+		}
+		s.own[name] = append(s.own[name], d)
+		switch {
+		case r.effect == harmless, r.unless != "" && d.Arg(0) == r.unless:
+		case d.Name == "proxy_pass_request_body" && slices.ContainsFunc(block.Block, func(d *directive) bool { return d.Name == "internal" }): // of auth_request
+		case d.Name == "types" && len(d.Block) > 20: // the stock table
+		case r.effect == kept:
+			c.readKept(s, d)
+		case r.effect == handler:
+			s.handler = d
+			s.addNote(c, note(d, "requests get 501: "+r.differs))
+		case r.effect == guard && !strings.HasPrefix(d.Arg(0), "optional"):
+			s.guards = append(s.guards, d)
+			c.out.Notes = append(c.out.Notes, denialNote(d, r.differs))
+		default:
+			s.addNote(c, note(d, r.differs))
+		}
+	}
+	s.script.index()
+	return s
+}
+
+func (s *scope) addNote(c *converter, n draft.Note) {
+	s.notes, c.out.Notes = append(s.notes, n), append(c.out.Notes, n)
+}
+
+func (c *converter) readKept(s *scope, d *directive) {
+	switch d.Name {
+	case "server":
+		c.readScope(d, s)
+	case "location":
+		c.readLocation(d, s)
+	case "limit_except":
+		s.limit = c.readScope(d, s)
+	case "if", "return", "rewrite", "set", "break":
+		s.script.steps = append(s.script.steps, c.readStep(d, s))
+	case "proxy_pass", "fastcgi_pass":
+		s.handler = d
+	case "upstream":
+		c.upstreams[strings.ToLower(d.Arg(0))] = d
+	case "map":
+		c.maps[strings.ToLower(strings.TrimPrefix(d.Arg(1), "$"))] = readMap(d)
+	case "limit_req_zone":
+		zone, _ := d.Option("zone")
+		name, _, _ := strings.Cut(zone, ":")
+		c.rates[name] = d
+	case "gzip":
+		c.out.Proxy.Compress = c.out.Proxy.Compress || d.Arg(0) == "on"
+	}
+}
+
+// holder returns the nearest scope that has a directive. A scope inherits all of one name, or none.
+func (s *scope) holder(name string) *scope {
+	for s != nil && s.own[name] == nil {
+		s = s.parent
+	}
+	return s
+}
+
+// all returns the directives of a name that are in force.
+func (s *scope) all(name string) []*directive {
+	if h := s.holder(name); h != nil {
+		return h.own[name]
+	}
+	return nil
+}
+
+// last returns the directive of a name that is in force, or nil.
+func (s *scope) last(name string) *directive {
+	if all := s.all(name); all != nil {
+		return all[len(all)-1]
+	}
+	return nil
+}
+
+// isOn reports whether a directive is in force with another value than "off".
+func (s *scope) isOn(name string) bool { return s.last(name) != nil && s.last(name).Arg(0) != "off" }
+
+// location returns the location or server that an if or limit_except is in, or else the scope itself.
+func (s *scope) location() *scope {
+	if s.d.Name == "if" || s.d.Name == "limit_except" {
+		return s.parent
+	}
+	return s
+}
+
+// lostGuard returns a guard in force that cannot be kept, or nil.
+func (s *scope) lostGuard(scheme string) *directive {
+	for outer := s; outer != nil; outer = outer.parent {
+		for _, d := range outer.guards {
+			if s.isOn(d.Name) && (scheme == "https" || !strings.HasPrefix(d.Name, "ssl_")) {
+				return d
+			}
+		}
+	}
+	return nil
+}
+
+// hint returns what a route for the scope may be named after.
+func (s *scope) hint() string {
+	if s = s.location(); s.re == nil {
+		if s.exact && s.path == "/" {
+			return "home"
+		}
+		return s.path
+	}
+	source := strings.NewReplacer("(?i)", "", `\d`, "", `\w`, "", "a-z", "", "A-Z", "", "0-9", "").Replace(s.d.Arg(len(s.d.Args) - 1))
+	words := strings.Split(draft.Name(source), "-")
+	switch {
+	case strings.HasPrefix(source, `/\.`):
+		return "dot-files"
+	case len(words) > 3 && slices.ContainsFunc(words, func(w string) bool { return w == "css" || w == "png" }):
+		return "assets"
+	case words[0] == "":
+		return "pattern"
+	}
+	return strings.Join(words[:min(len(words), 3)], "-")
+}

@@ -1,0 +1,219 @@
+package nginx
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// script is the directives of a scope that nginx runs in order: if, set, rewrite, return and break.
+type script struct {
+	steps []*step
+	// Redirects of literal paths may be thousands, so they are looked up instead of being tried.
+	general  []*step
+	literals map[string][]*step
+}
+
+type step struct {
+	d    *directive
+	re   *pattern.Pattern // of a rewrite or a condition; nil if it has no form in RE2
+	body *scope           // of an if
+}
+
+func (c *converter) readStep(d *directive, s *scope) *step {
+	st := &step{d: d}
+	switch d.Name {
+	case "rewrite":
+		st.re = c.readPattern(d, s.server, d.Arg(0), false)
+	case "if":
+		st.body = c.readScope(d, s)
+		name, operator := strings.ToLower(strings.Trim(d.Arg(0), "${}")), strings.TrimPrefix(d.Arg(1), "!")
+		if s.server.tested = append(s.server.tested, name); operator == "~" || operator == "~*" {
+			if name == "uri" {
+				st.re = c.readPattern(d, s.server, d.Arg(2), operator == "~*")
+			} else {
+				st.re, _ = pattern.FromPCRE(d.Arg(2), operator == "~*") // nil is reported where it is used
+			}
+		}
+	case "set":
+		if strings.Contains(d.Arg(1), "host") {
+			s.server.tested = append(s.server.tested, "host")
+		}
+	}
+	return st
+}
+
+func (s *script) index() {
+	s.literals = map[string][]*step{}
+	samePath := true
+	for _, st := range s.steps {
+		isRewrite := st.d.Name == "rewrite"
+		if isRewrite && samePath && st.redirectStatus() != 0 && st.re != nil && isSpread(st.re) && !slices.ContainsFunc(st.re.Heads, func(h pattern.Head) bool { return h.Open }) {
+			for _, h := range st.re.Heads {
+				s.literals[h.Text] = append(s.literals[h.Text], st)
+			}
+			continue
+		}
+		s.general = append(s.general, st)
+		samePath = samePath && !st.goesOnRewritten()
+	}
+}
+
+// goesOnRewritten reports whether later steps may see another path.
+func (st *step) goesOnRewritten() bool {
+	if st.body != nil {
+		return slices.ContainsFunc(st.body.script.steps, (*step).goesOnRewritten)
+	}
+	return st.d.Name == "rewrite" && st.d.Arg(2) == "" && st.redirectStatus() == 0
+}
+
+// stepsFor returns the steps that may concern a request.
+func (s *script) stepsFor(r request) []*step {
+	path, _ := r.knownPath()
+	if s.literals[path] == nil {
+		return s.general
+	}
+	return slices.SortedFunc(slices.Values(slices.Concat(s.general, s.literals[path])), func(a, b *step) int { return a.d.Index - b.d.Index })
+}
+
+func isURL(text string) bool {
+	return strings.HasPrefix(text, "http://") || strings.HasPrefix(text, "https://") || strings.HasPrefix(text, "$scheme")
+}
+
+// redirectStatus returns the status of a rewrite that redirects the client, or 0.
+func (st *step) redirectStatus() int {
+	switch {
+	case st.d.Arg(2) == "permanent":
+		return 301
+	case st.d.Arg(2) == "redirect", isURL(st.d.Arg(1)):
+		return 302
+	}
+	return 0
+}
+
+// run runs steps, and continues the requests that they do not answer.
+func (c *converter) run(r request, steps []*step, done way) []answer {
+	if len(steps) == 0 {
+		return done(r)
+	}
+	st := steps[0]
+	if c.isSpent(st.d) {
+		return nil
+	}
+	next := func(r request) []answer { return c.run(r, steps[1:], done) }
+	switch st.d.Name {
+	case "set":
+		name, value := strings.ToLower(strings.TrimPrefix(st.d.Arg(0), "$")), c.expand(r, st.d.Arg(1))
+		if name == "args" {
+			r.query, r.cause = value, st.d
+			return next(r)
+		} else if name == "limit_rate" {
+			r = r.with(note(st.d, rowOf(name).differs))
+		}
+		return next(r.set(name, value))
+	case "break":
+		r.broken, r.rewritten = r.broken || r.rewritten, false
+		return done(r)
+	case "return":
+		return c.answerReturn(r, st.d)
+	case "if":
+		return c.runIf(r, st, func(r request) []answer {
+			if r.scope != r.server.scope { // the block's other directives hold from now on
+				r.scope = st.body
+			}
+			return c.run(r, slices.Concat(st.body.script.steps, steps[1:]), done)
+		}, next)
+	}
+	if st.re == nil {
+		return next(r.with(note(st.d, "the rewrite is left out: its regular expression has no form in RE2")))
+	}
+	return c.split(r, st.re, func(r request) []answer { return c.rewrite(r, st, next, done) }, next, func(r request) []answer {
+		return next(r.with(note(st.d, "the rewrite is left out: a route has one pattern, for the client's path")))
+	})
+}
+
+func (c *converter) rewrite(r request, st *step, next, done way) []answer {
+	written, dropsQuery := strings.CutSuffix(st.d.Arg(1), "?")
+	uri, query := cutQuery(c.expand(r, written))
+	if !dropsQuery && !strings.Contains(query, vQuery) {
+		query = joinQueries(query, r.query)
+	}
+	if status := st.redirectStatus(); status != 0 {
+		return c.redirect(r, st.d, status, strings.TrimSuffix(uri+"?"+query, "?"))
+	}
+	if isUnknown(uri + query) {
+		return []answer{r.unable(st.d, lacks(uri+query))}
+	}
+	if !r.exact {
+		uri = r.whole(uri)
+	}
+	r.uri, r.query, r.cause, r.internal, r.rewritten = uri, query, st.d, true, true
+	switch st.d.Arg(2) {
+	case "break":
+		r.broken, r.rewritten = r.scope != r.server.scope, false
+		return done(r)
+	case "last":
+		return done(r)
+	}
+	return next(r)
+}
+
+// whole writes a template that begins with the zone and its rest as the client's path.
+func (r request) whole(template string) string {
+	if rest, ok := strings.CutPrefix(template, r.zone+vRest); ok {
+		return vPath + rest
+	}
+	return template
+}
+
+func (c *converter) answerReturn(r request, d *directive) []answer {
+	status, err := strconv.Atoi(d.Arg(0))
+	text := d.Arg(1)
+	switch {
+	case err != nil && isURL(d.Arg(0)):
+		status, text = 302, d.Arg(0)
+	case err != nil:
+		c.fail(d, "%q is no status and no URL", d.Arg(0))
+		return nil
+	}
+	if slices.Contains([]int{301, 302, 303, 307, 308}, status) {
+		return c.redirect(r, d, status, c.expand(r, text))
+	}
+	if status == 444 { // closes the connection
+		return []answer{r.respond(403)}
+	}
+	if status >= 400 && text == "" {
+		return c.answerError(r, status)
+	}
+	a := r.respond(status)
+	if text = r.settled(c.expand(r, text)); !isFixed(text) {
+		a.Notes = append(a.Notes, note(d, "the body lacks its variables: "+lacks(text)))
+		text = mark.ReplaceAllString(text, "")
+	}
+	if status != 204 {
+		a.Text = &text
+	}
+	c.addHeaders(r, &a)
+	return []answer{c.unlessLostGuard(r, a)}
+}
+
+// redirect sends the client to a location.
+func (c *converter) redirect(r request, d *directive, status int, location string) []answer {
+	if rest, ok := strings.CutPrefix(location, vScheme+":"); ok && r.anyScheme {
+		location = rest
+	}
+	a := r.respond(status)
+	a.Location = strings.ReplaceAll(location, vScheme, r.listener.scheme())
+	if a.At = place(d); r.scope.location() == r.server.scope || d.Name == "location" {
+		a.Hint = "redirect"
+		if d.Name == "location" {
+			a.Hint = "add-slash"
+		} else if r.zone != "/" {
+			a.Hint = r.zone + "-redirect"
+		}
+	}
+	c.addHeaders(r, &a)
+	return []answer{c.unlessLostGuard(r, a)}
+}

@@ -1,0 +1,225 @@
+package nginx
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// side is how a host is answered at one listener.
+type side struct {
+	scheme string
+	server *server
+	zones  []*draft.Zone
+	key    string
+}
+
+// addSites finds for each host what the listeners answer, and adds a site where that is not what a wider host has.
+func (c *converter) addSites(listeners []*listener) {
+	sides := map[string][]*side{}
+	hosts := []string{""}
+	for _, s := range c.servers {
+		hosts = append(hosts, s.names...)
+	}
+	for _, l := range listeners {
+		servers, known := l.hosts(), map[*server]*side{}
+		for _, host := range hosts {
+			names := wider(host)
+			s := servers[names[slices.IndexFunc(names, func(name string) bool { return servers[name] != nil })]]
+			if known[s] == nil || c.testsHost(s) {
+				known[s] = c.sideOf(s, l, host, len(listeners) > 1 && c.isAtAll(s, listeners))
+			}
+			if own := sides[host]; len(own) == 0 || own[len(own)-1].scheme != l.scheme() {
+				sides[host] = append(own, known[s])
+			}
+		}
+	}
+	if len(listeners) == 2 && !c.out.Proxy.Disabled && listeners[1].port == "443" && redirectsAll(sides) {
+		c.out.Proxy.RedirectHTTPS = true
+		for host, both := range sides {
+			sides[host] = both[1:]
+		}
+	}
+	byKey := map[string]*draft.Site{}
+	for _, host := range hosts {
+		c.addSite(host, sides, byKey)
+	}
+	// Names come before wildcards, longer wildcards before shorter ones, and any host is last.
+	width := func(s *draft.Site) (widest int) {
+		if s.Hosts == nil {
+			return 1000
+		}
+		for _, host := range s.Hosts {
+			if strings.HasPrefix(host, "*") {
+				widest = max(widest, 1000-len(host))
+			}
+		}
+		return widest
+	}
+	slices.SortStableFunc(c.out.Sites, func(a, b *draft.Site) int { return cmp.Compare(width(a), width(b)) })
+	c.reportUnreached()
+}
+
+func (c *converter) isAtAll(s *server, listeners []*listener) bool {
+	return !slices.ContainsFunc(listeners, func(l *listener) bool { return !slices.Contains(l.servers, s) })
+}
+
+// testsHost reports whether a server may answer its hosts differently.
+func (c *converter) testsHost(s *server) bool {
+	return slices.ContainsFunc(s.tested, func(name string) bool { return strings.Contains(name, "host") || c.maps[name] != nil })
+}
+
+func (c *converter) addSite(host string, sides map[string][]*side, byKey map[string]*draft.Site) {
+	own := slices.Clone(sides[host])
+	if host != "" {
+		names := wider(host)[1:]
+		parent := sides[names[slices.IndexFunc(names, func(name string) bool { return name == "" || sides[name] != nil })]]
+		own = slices.DeleteFunc(own, func(s *side) bool {
+			return slices.ContainsFunc(parent, func(p *side) bool { return p.scheme == s.scheme && p.key == s.key })
+		})
+	}
+	if len(own) == 0 {
+		return
+	}
+	key := draft.Key(host == "")
+	for _, s := range own {
+		key += s.scheme + s.key
+	}
+	site := byKey[key]
+	if site == nil {
+		site = &draft.Site{Name: siteName(host, own[len(own)-1].server)}
+		switch {
+		case len(own) == 2:
+			site.Zones = combine(own[0].zones, own[1].zones)
+		case len(sides[host]) == 2:
+			site.Zones = copyZones(own[0].zones, own[0].scheme)
+		default:
+			site.Zones = copyZones(own[0].zones, "")
+		}
+		byKey[key], c.out.Sites = site, append(c.out.Sites, site)
+	}
+	if host != "" && !slices.Contains(site.Hosts, host) {
+		site.Hosts = append(site.Hosts, host)
+	}
+}
+
+// siteName returns "shop" for "www.shop.example.com".
+func siteName(host string, s *server) string {
+	if host == "" && len(s.names) > 0 {
+		host = s.names[0]
+	}
+	name, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(host, "*."), "www."), ".")
+	if name == "localhost" || strings.Trim(name, "0123456789") == "" {
+		return ""
+	}
+	return name
+}
+
+func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool) *side {
+	out := &side{scheme: l.scheme(), server: s}
+	var answers [][]answer
+	out.zones = c.zonesOf(s)
+	for _, z := range out.zones {
+		r := request{server: s, listener: l, anyScheme: anyScheme, zone: z.Path, exact: z.Exact, uri: vPath, query: vQuery, scope: s.scope}
+		if !strings.HasPrefix(host, "*") {
+			r.host = host
+		}
+		found := c.serve(r)
+		if answers = append(answers, found); len(found) > maxRules {
+			c.fail(s.d, "requests below %s would need more than %d routes", z.Path, maxRules)
+		}
+		if c.err != nil {
+			return out
+		}
+	}
+	keys := make([]string, len(answers))
+	for i, z := range out.zones {
+		for _, a := range answers[i] {
+			z.Rules = append(z.Rules, c.render(a))
+		}
+		keys[i] = z.Key()
+	}
+	out.key = strings.Join(keys, "")
+	return out
+}
+
+// redirectsAll reports whether HTTP does nothing but what redirect_https does.
+func redirectsAll(sides map[string][]*side) bool {
+	for host, both := range sides {
+		for _, z := range both[0].zones {
+			for _, r := range z.Rules {
+				same := r.Location == "https://{host}{target}" || r.Location == "https://"+host+"{target}"
+				if !same || r.Status != 301 && r.Status != 308 || !maps.Equal(r.Response, sharedHeaders(r, both[1])) {
+					return false
+				}
+			}
+		}
+	}
+	return true
+}
+
+// sharedHeaders returns those headers of a redirect that all rules of a side have too.
+func sharedHeaders(redirect *draft.Rule, s *side) map[string]string {
+	shared := maps.Clone(redirect.Response)
+	for _, z := range s.zones {
+		for _, r := range z.Rules {
+			maps.DeleteFunc(shared, func(name, value string) bool { return r.Status < 400 && r.Response[name] != value })
+		}
+	}
+	return shared
+}
+
+func copyZones(zones []*draft.Zone, scheme string) (copies []*draft.Zone) {
+	for _, z := range zones {
+		copies = append(copies, &draft.Zone{Path: z.Path, Exact: z.Exact, Rules: copyRules(z.Rules, scheme)})
+	}
+	return copies
+}
+
+func copyRules(rules []*draft.Rule, scheme string) (copies []*draft.Rule) {
+	for _, r := range rules {
+		one := *r
+		one.When.Scheme = scheme
+		copies = append(copies, &one)
+	}
+	return copies
+}
+
+// combine returns the zones for both schemes. A request that no rule of its zone matches goes on to a zone of its own scheme.
+func combine(plain, secure []*draft.Zone) (zones []*draft.Zone) {
+	others := map[string]*draft.Zone{}
+	for _, z := range plain {
+		others[draft.Key(z.Path, z.Exact)] = z
+	}
+	// One answer for all of HTTP is repeated in each zone, so that the other routes need no condition.
+	isUniform := len(plain) == 1 && len(plain[0].Rules) == 1 && plain[0].Rules[0].Status != 0 && !strings.Contains(plain[0].Rules[0].Location, "{rest}")
+	for _, z := range secure {
+		other, rules := others[draft.Key(z.Path, z.Exact)], copyRules(z.Rules, "")
+		delete(others, draft.Key(z.Path, z.Exact))
+		switch {
+		case other != nil && other.Key() == z.Key():
+		case other != nil:
+			rules = append(copyRules(other.Rules, "http"), rules...)
+		case isUniform:
+			rules = append(copyRules(plain[0].Rules, "http"), rules...)
+		default:
+			rules = copyRules(z.Rules, "https")
+		}
+		zones = append(zones, &draft.Zone{Path: z.Path, Exact: z.Exact, Rules: rules})
+	}
+	return append(zones, copyZones(slices.DeleteFunc(slices.Clone(plain), func(z *draft.Zone) bool { return others[draft.Key(z.Path, z.Exact)] == nil }), "http")...)
+}
+
+// reportUnreached reports the locations that only an application's X-Accel-Redirect can lead to, unless they are directories.
+func (c *converter) reportUnreached() {
+	for _, s := range c.servers {
+		for _, l := range s.internals {
+			if !strings.HasPrefix(l.path, "@") && !l.entered && !l.exact && !l.isDownloads() {
+				c.report(l.own["internal"][0], "X-Accel-Redirect cannot lead here, but only to the files below a prefix")
+			}
+		}
+	}
+}

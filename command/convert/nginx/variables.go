@@ -1,0 +1,147 @@
+package nginx
+
+import (
+	"regexp"
+	"strings"
+)
+
+// A template is a text in which these marks, and those of captures such as "${1}", stand for parts of the client's request.
+const (
+	vPath   = "${path}"
+	vRest   = "${rest}" // what follows the zone's prefix
+	vQuery  = "${query}"
+	vIsArgs = "${is_args}"
+	vTarget = "${target}"
+	vHost   = "${host}"
+	vScheme = "${scheme}"
+)
+
+// unknown returns the mark for a variable that routes do not have.
+func unknown(name string) string { return "${?" + name + "}" }
+
+func isUnknown(template string) bool { return strings.Contains(template, "${?") }
+
+func isFixed(template string) bool { return !strings.Contains(template, "${") }
+
+var (
+	variable = regexp.MustCompile(`\$(\d|\w+|\{\w+\})`)
+	mark     = regexp.MustCompile(`\$\{\??(\w*)\}?`)
+)
+
+// lacks says why a template cannot be kept.
+func lacks(template string) string {
+	if i := strings.Index(template, "${?"); i >= 0 {
+		template = template[i:]
+	}
+	name := ""
+	if found := mark.FindStringSubmatch(template); found != nil {
+		name = found[1]
+	}
+	if own, ok := map[string]string{"path": "uri", "rest": "uri", "query": "args", "target": "request_uri"}[name]; ok {
+		name = own
+	}
+	return "Rondel has no variables, and nothing like $" + name + " here"
+}
+
+// maxTemplate keeps variables that refer to each other from growing without end.
+const maxTemplate = 64 << 10
+
+// expand replaces the variables in a text by their values or marks.
+func (c *converter) expand(r request, text string) string {
+	size := 0
+	return variable.ReplaceAllStringFunc(text, func(written string) string {
+		name := strings.ToLower(strings.Trim(written, "${}"))
+		value := c.valueOf(r, name)
+		if size += len(value); size > maxTemplate {
+			return unknown(name)
+		}
+		return value
+	})
+}
+
+func (c *converter) valueOf(r request, name string) string {
+	if value, ok := r.variables[name]; ok {
+		return value
+	}
+	if c.isSpent(r.scope.d) {
+		return ""
+	}
+	inner := r.set(name, unknown(name)) // for what may refer to itself
+	switch name {
+	case "uri", "document_uri", "fastcgi_script_name":
+		return r.uri
+	case "request_uri":
+		return vTarget
+	case "args", "query_string":
+		return r.query
+	case "is_args":
+		if r.query == vQuery {
+			return vIsArgs
+		}
+		return "?"[:min(len(r.query), 1)]
+	case "host", "http_host":
+		return vHost
+	case "scheme":
+		return vScheme
+	case "https":
+		if r.listener.tls {
+			return "on"
+		}
+		return ""
+	case "server_port":
+		return r.listener.port
+	case "server_name":
+		if lines := r.server.own["server_name"]; lines != nil {
+			return strings.TrimPrefix(strings.ToLower(lines[0].Arg(0)), ".")
+		}
+		return ""
+	case "document_root", "realpath_root":
+		return c.rootOf(inner)
+	case "request_filename":
+		if located, file := c.fileOf(inner); located.pattern == r.pattern {
+			return file
+		}
+	case "1", "2", "3", "4", "5", "6", "7", "8", "9":
+		return ""
+	}
+	if m := c.maps[name]; m != nil {
+		if value, ok := c.lookUp(inner, m); ok {
+			return value
+		}
+	}
+	return unknown(name)
+}
+
+// settled replaces the marks whose values are the same for all these requests.
+func (r request) settled(template string) string {
+	template = strings.ReplaceAll(template, vScheme, r.listener.scheme())
+	if r.exact {
+		template = strings.ReplaceAll(template, vPath, r.zone)
+	}
+	return template
+}
+
+// cutQuery splits a template of a path and a query.
+func cutQuery(template string) (path, query string) {
+	template = strings.ReplaceAll(template, vIsArgs+vQuery, "?"+vQuery)
+	for i := range len(template) {
+		if strings.HasPrefix(template[i:], vTarget) {
+			rest := strings.TrimPrefix(template[i+len(vTarget):], "?"+vQuery)
+			if rest != "" && rest[0] != '?' {
+				return template[:i] + unknown("request_uri"), ""
+			}
+			return template[:i] + vPath, joinQueries(strings.TrimPrefix(rest, "?"), vQuery)
+		}
+		if template[i] == '?' && !strings.HasSuffix(template[:i], "${") {
+			return template[:i], template[i+1:]
+		}
+	}
+	return template, ""
+}
+
+func joinQueries(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "&" + b
+}

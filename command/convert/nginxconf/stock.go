@@ -1,0 +1,24 @@
+package nginxconf
+
+// stock has stand-ins for the files of nginx's and certbot's packages, by their names. They hold only
+// what Rondel does not do by itself.
+var stock = map[string]string{
+	"mime.types":             "",
+	"koi-utf":                "",
+	"koi-win":                "",
+	"win-utf":                "",
+	"scgi_params":            "",
+	"uwsgi_params":           "",
+	"options-ssl-nginx.conf": "",
+	"fastcgi_params":         scriptName,
+	"fastcgi.conf":           scriptName + scriptFile,
+	"fastcgi-php.conf": scriptName + scriptFile + `fastcgi_index index.php; try_files $fastcgi_script_name =404;
+		fastcgi_split_path_info ^(.+?\.php)(/.*)$;`,
+	"proxy_params":  "proxy_set_header Host $http_host;",
+	"snakeoil.conf": "ssl_certificate /etc/ssl/certs/ssl-cert-snakeoil.pem; ssl_certificate_key /etc/ssl/private/ssl-cert-snakeoil.key;",
+}
+
+const (
+	scriptName = "fastcgi_param SCRIPT_NAME $fastcgi_script_name;"
+	scriptFile = "fastcgi_param SCRIPT_FILENAME $document_root$fastcgi_script_name;"
+)

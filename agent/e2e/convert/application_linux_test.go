@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	notAScript = "Access denied.\n"
 	reportMark = "stand-in application "
 	movedPath  = "/moved" // at the end of a path, makes an HTTP application redirect
 )
@@ -62,7 +63,7 @@ func (a *application) responseHeader() http.Header {
 
 func (a *application) report(got answer) string {
 	got["upstream"] = a.name
-	return reportMark + string(must(json.Marshal(got)))
+	return reportMark + strings.ReplaceAll(string(must(json.Marshal(got))), "::ffff:", "") // IPv4 at a listener for IPv6
 }
 
 func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -80,7 +81,7 @@ func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if base, ok := strings.CutSuffix(r.URL.Path, movedPath); ok {
-		http.Redirect(w, r, "http://"+r.Host+base+"/there", http.StatusFound)
+		http.Redirect(w, r, cmp.Or(r.Header.Get("X-Forwarded-Proto"), "http")+"://"+r.Host+base+"/there", http.StatusFound)
 		return
 	}
 	_, _ = io.WriteString(w, a.report(got))
@@ -153,7 +154,7 @@ func (a *application) runScript(params map[string]string) string {
 		return "Status: 404\r\n\r\nFile not found.\n"
 	}
 	if path.Ext(script) != ".php" {
-		return "Status: 403\r\n\r\nAccess denied.\n"
+		return "Status: 403\r\n\r\n" + notAScript
 	}
 	got, rest := answer{}, strings.TrimPrefix(cleaned(params["SCRIPT_FILENAME"]), script)
 	for _, name := range a.params {

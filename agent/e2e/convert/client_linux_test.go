@@ -171,6 +171,9 @@ func (c *client) read(r request, resp *http.Response, body string) answer {
 	for _, name := range c.headers {
 		a["header "+http.CanonicalHeaderKey(name)] = asSet(resp.Header.Values(name))
 	}
+	if strings.HasPrefix(a["header Server"], "nginx") { // no directive has added it
+		delete(a, "header Server")
+	}
 	delete(a, "header Content-Type")
 	if types := resp.Header.Values("Content-Type"); len(types) > 0 && a["file"]+a["body"] != "" {
 		a["header Content-Type"] = mediaType(types[len(types)-1]) // browsers take the last

@@ -51,7 +51,8 @@ func stagesOf(config *node) []stage {
 		}
 	}
 	indirect.files = slices.DeleteFunc(indirect.files, func(name string) bool {
-		return slices.Contains(entries.files, name) || slices.ContainsFunc(named.files, func(n string) bool { return strings.HasPrefix(n, name+"/") })
+		isInTheWay := func(n string) bool { return strings.HasPrefix(n, name+"/") || strings.HasPrefix(name, n+"/") }
+		return slices.Contains(entries.files, name) || slices.ContainsFunc(named.files, isInTheWay)
 	})
 	if len(indirect.files) == 0 {
 		return []stage{entries, named}

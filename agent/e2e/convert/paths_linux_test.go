@@ -45,6 +45,11 @@ func targetsOf(server *node) []target {
 	for i := range list {
 		list[i].uri = cleaned(list[i].uri)
 	}
+	if server.file != siteFile && len(server.own("root")) == 0 { // the file has only locations, and the rest of the server is the rig's
+		list = slices.DeleteFunc(list, func(t target) bool {
+			return !slices.ContainsFunc(server.all("location"), func(l *node) bool { return l.mayTake(t.uri) })
+		})
+	}
 	return unique(list)
 }
 

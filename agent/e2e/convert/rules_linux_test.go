@@ -24,7 +24,7 @@ type exchange struct {
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
 	dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
-	rondelsOwnHeaders, headersOnErrors, hostOfALocalUpstream, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
+	hostOfALocalUpstream, rondelsOwnHeaders, headersOnErrors, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
 }
 
 func (e *exchange) excuseIf(applies bool) {
@@ -49,15 +49,15 @@ func (e *exchange) addsSlash(a answer) bool {
 	return strings.HasSuffix(location, e.url().Host+e.path+"/")
 }
 
-// fromDisk reports whether nginx's answer is that for a file or directory at the path.
-func (e *exchange) fromDisk() bool {
-	return e.nginx["file"] != "" || !e.guarded && e.found != found{} && (e.addsSlash(e.nginx) || e.nginx["status"] == "405")
+func hasDotName(name string) bool {
+	return strings.Contains(strings.ReplaceAll(name+"/", "/.well-known/", "/"), "/.")
 }
 
 // dotFilesStayHidden lets Rondel treat a file as missing if a name in its path begins with a dot.
 func dotFilesStayHidden(e *exchange) {
-	isHidden := strings.Contains(strings.ReplaceAll(e.path, "/.well-known", ""), "/.")
-	e.excuseIf(isHidden && e.found != found{} && e.fromDisk())
+	isOpened := hasDotName(e.nginx["file"] + e.nginx["SCRIPT_FILENAME"])
+	isSeen := !e.guarded && e.found != found{} && (e.addsSlash(e.nginx) || e.nginx["status"] == "405")
+	e.excuseIf(hasDotName(e.path) && (isOpened || isSeen))
 }
 
 var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`)
@@ -99,6 +99,9 @@ var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Po
 // rondelsOwnHeaders lets Rondel send its cookie and its headers where nginx sends none of their
 // name. Headers that no directive names are never read.
 func rondelsOwnHeaders(e *exchange) {
+	if rest, ok := strings.CutPrefix(e.rondel["location"], "https:"); ok && strings.HasSuffix(e.path, movedPath) && e.nginx["location"] == "http:"+rest {
+		e.ignore("location") // the application has followed X-Forwarded-Proto
+	}
 	if !namesType(e.config, e.nginx["header Content-Type"]) {
 		e.ignore("header Content-Type")
 	}
@@ -146,7 +149,11 @@ func hostOfALocalUpstream(e *exchange) {
 // errorBodies lets the pages of errors differ.
 func errorBodies(e *exchange) {
 	if e.nginx.isError() && e.rondel.isError() {
-		e.ignore("body", "file", "header Content-Type")
+		isPage := func(name, _ string) bool {
+			return name == "header Content-Type" || name != "status" && !strings.HasPrefix(name, "header ")
+		}
+		maps.DeleteFunc(e.nginx, isPage)
+		maps.DeleteFunc(e.rondel, isPage)
 	}
 }
 

@@ -13,6 +13,7 @@ const maxSamples = 40 // of one pattern
 var (
 	lookaround = regexp.MustCompile(`\(\?<?[=!]((?:\\.|[^()\\]|\((?:\\.|[^()\\])*\))*)\)`)
 	possessive = regexp.MustCompile(`([^\\][*+?])\+`)
+	meantAsDot = regexp.MustCompile(`(^|[^\\])\.([a-z(])`) // as in index.php
 )
 
 // inRE2 replaces what only PCRE has. Each lookaround becomes the replacement, in which $1 is its content.
@@ -34,6 +35,7 @@ func compileLoosely(pattern string, ignoreCase bool) *regexp.Regexp {
 
 // samples returns strings that take each branch of a pattern, with and without what it looks around for.
 func samples(pattern string) (found []string) {
+	pattern = meantAsDot.ReplaceAllString(pattern, `$1\.$2`)
 	for _, replacement := range []string{"", "(?:$1)"} {
 		if re, err := syntax.Parse(inRE2(pattern, replacement), syntax.Perl); err == nil {
 			list := generate(re)
@@ -114,6 +116,7 @@ func TestSamples_takeEachBranch(t *testing.T) {
 	t.Parallel()
 	for pattern, want := range map[string]string{
 		`\.(css|jpe?g)$`:           ".css .jpeg .jpg",
+		`^/up.php/.`:               "/up.php/a",
 		`^/v\d{2}/(?<id>[^/]++)$`:  "/v11/a",
 		`/\.(?!well-known(/|$))\w`: "/.a /.well-known/a /.well-knowna",
 	} {

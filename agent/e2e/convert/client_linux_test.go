@@ -168,11 +168,9 @@ func (c *client) read(r request, resp *http.Response, body string) answer {
 	} else if report, ok := strings.CutPrefix(body, reportMark); !ok || json.Unmarshal([]byte(report), &a) != nil {
 		a["body"] = body
 	}
+	resp.Header["Server"] = slices.DeleteFunc(resp.Header["Server"], func(v string) bool { return strings.HasPrefix(v, "nginx") }) // added by no directive
 	for _, name := range c.headers {
 		a["header "+http.CanonicalHeaderKey(name)] = asSet(resp.Header.Values(name))
-	}
-	if strings.HasPrefix(a["header Server"], "nginx") { // no directive has added it
-		delete(a, "header Server")
 	}
 	delete(a, "header Content-Type")
 	if types := resp.Header.Values("Content-Type"); len(types) > 0 && a["file"]+a["body"] != "" {

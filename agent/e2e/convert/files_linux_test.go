@@ -51,7 +51,7 @@ func stagesOf(config *node) []stage {
 		}
 	}
 	indirect.files = slices.DeleteFunc(indirect.files, func(name string) bool {
-		isInTheWay := func(n string) bool { return strings.HasPrefix(n, name+"/") || strings.HasPrefix(name, n+"/") }
+		isInTheWay := func(n string) bool { return strings.HasPrefix(n, name+"/") }
 		return slices.Contains(entries.files, name) || slices.ContainsFunc(named.files, isInTheWay)
 	})
 	if len(indirect.files) == 0 {
@@ -134,6 +134,7 @@ func (t tree) indirectFilesFor(uri string) (names []string) {
 		for _, next := range d.leadsTo(uri) {
 			switch alias := d.inherited("root", "alias"); {
 			case strings.HasSuffix(next, "/") || path.Base(next)[0] == '.':
+			case strings.HasPrefix(next, uri+"/"): // its directory would take the place of the path's file
 			case d.name != "try_files":
 				names = append(names, t.filesFor(next)...)
 			case alias != nil && alias.name == "alias" && alias.parent.pattern != nil:

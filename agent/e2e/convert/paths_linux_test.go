@@ -2,9 +2,12 @@ package convert
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
+
+var literalStart = regexp.MustCompile(`^\^((?:/[\w-]+)+)(?:[/(]|$)`) // of a pattern
 
 // target is a path to request, perhaps with a query.
 type target struct {
@@ -23,6 +26,8 @@ func targetsOf(server *node) []target {
 			list = append(list, around(text)...)
 		case kind == "" || kind == "^~":
 			prefixes = append(prefixes, text)
+		case literalStart.MatchString(text):
+			prefixes = append(prefixes, literalStart.FindStringSubmatch(text)[1])
 		}
 	}
 	prefixes = unique(prefixes)

@@ -60,7 +60,9 @@ func TestRules_excuseOnlyTheirCase(t *testing.T) {
 	t.Parallel()
 	file := func(name string) answer { return answer{"status": "200", "file": "/srv" + name} }
 	status := func(code string) answer { return answer{"status": code} }
-	script := func() answer { return answer{"status": "200", "upstream": "php", "SCRIPT_FILENAME": "/srv/index.php"} }
+	script := func() answer {
+		return answer{"status": "200", "upstream": "php", "SCRIPT_FILENAME": "/srv/index.php", "SCRIPT_NAME": "/index.php"}
+	}
 	proxied := func(host string) answer { return answer{"status": "200", "upstream": "app", "sent Host": host} }
 	for _, c := range []struct {
 		path          string
@@ -74,6 +76,11 @@ func TestRules_excuseOnlyTheirCase(t *testing.T) {
 		{"/a.php", found{file: true}, status("404"), file("/a.php"), silent},
 		{"/a.php", found{}, status("404"), script(), same},
 		{"/a.php", found{file: true}, status("404"), script(), silent},
+		{"/index.php/x", found{file: true}, status("404"), script(), same},
+		{"/a.php/x", found{file: true}, status("404"), script(), silent},
+		{"POST /a", found{file: true}, status("405"), script(), same},
+		{"/a", found{file: true}, status("405"), script(), silent},
+		{"POST /a", found{}, status("404"), script(), silent},
 		{"/a.css", found{}, file("/index.html"), status("404"), same},
 		{"/a", found{}, file("/index.html"), status("404"), silent},
 		{"/a", found{}, status("404"), file("/a.html"), same},
@@ -90,8 +97,11 @@ func TestRules_excuseOnlyTheirCase(t *testing.T) {
 		{"/a", found{}, answer{"status": "404", "header X-A": "1"}, status("404"), silent},
 	} {
 		asked := request{listener{addr: netip.MustParseAddrPort("0.0.0.0:80")}, manner{curl: true}, unknownHost, c.path}
+		if method, uri, ok := strings.Cut(c.path, " "); ok {
+			asked.method, asked.uri = method, uri
+		}
 		var r result
-		r.judge([]*exchange{{request: asked, config: &node{}, path: c.path, found: c.found, nginx: maps.Clone(c.nginx), rondel: maps.Clone(c.rondel)}})
+		r.judge([]*exchange{{request: asked, config: &node{}, path: asked.uri, found: c.found, nginx: maps.Clone(c.nginx), rondel: maps.Clone(c.rondel)}})
 		if r.Verdict != c.want {
 			t.Errorf("%s with %+v, nginx %v, Rondel %v: %s, want %s", c.path, c.found, c.nginx, c.rondel, r.Verdict, c.want)
 		}

@@ -24,7 +24,8 @@ type exchange struct {
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
 	dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
-	hostOfALocalUpstream, rondelsOwnHeaders, headersOnErrors, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
+	filesAreOnlyForGET, scriptsGetPathInfo, rondelsOwnHeaders, upstreamGetsClientsHost, headersOnErrors,
+	errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
 }
 
 func (e *exchange) excuseIf(applies bool) {
@@ -99,8 +100,8 @@ var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Po
 // rondelsOwnHeaders lets Rondel send its cookie and its headers where nginx sends none of their
 // name. Headers that no directive names are never read.
 func rondelsOwnHeaders(e *exchange) {
-	if rest, ok := strings.CutPrefix(e.rondel["location"], "https:"); ok && strings.HasSuffix(e.path, movedPath) && e.nginx["location"] == "http:"+rest {
-		e.ignore("location") // the application has followed X-Forwarded-Proto
+	if rest, ok := strings.CutPrefix(e.nginx["location"], "http:"); ok && strings.HasSuffix(e.path, movedPath) && strings.HasPrefix(e.rondel["location"], "https:") && e.tls {
+		e.nginx["location"] = "https:" + rest // the application has followed X-Forwarded-Proto
 	}
 	if !namesType(e.config, e.nginx["header Content-Type"]) {
 		e.ignore("header Content-Type")
@@ -129,21 +130,43 @@ func headersOnErrors(e *exchange) {
 	})
 }
 
-// hostOfALocalUpstream lets an upstream without a public name get the client's Host where the
-// file sets none, and so redirect to that host.
-func hostOfALocalUpstream(e *exchange) {
-	isLocalDefault := func(host string) bool {
+// upstreamGetsClientsHost lets an upstream get the client's Host with its port, and so redirect there,
+// where nginx sends $host, or by default the upstream's own name if that is not public.
+func upstreamGetsClientsHost(e *exchange) {
+	mayDiffer := func(host string) bool {
 		name := (&url.URL{Host: host}).Hostname()
-		isUpstreamBlock := slices.Contains(e.config.firstArgs("upstream"), name)
+		isLocal := net.ParseIP(name) != nil || !strings.Contains(name, ".") || slices.Contains(e.config.firstArgs("upstream"), name)
 		isSet := slices.ContainsFunc(e.config.all("proxy_set_header"), func(d *node) bool { return d.arg(1) == host })
-		return name != "" && name != e.host && !isSet && (net.ParseIP(name) != nil || !strings.Contains(name, ".") || isUpstreamBlock)
+		return host == e.host || host != "" && isLocal && !isSet
 	}
-	if e.rondel["sent Host"] == e.url().Host && isLocalDefault(e.nginx["sent Host"]) {
+	if e.rondel["sent Host"] == e.url().Host && mayDiffer(e.nginx["sent Host"]) {
 		e.ignore("sent Host")
 	}
-	if u, err := url.Parse(e.nginx["location"]); err == nil && strings.HasSuffix(e.path, movedPath) && isLocalDefault(u.Host) {
-		e.nginx["location"] = strings.Replace(e.nginx["location"], u.Host, e.url().Host, 1)
+	if u, err := url.Parse(e.nginx["location"]); err == nil && strings.HasSuffix(e.path, movedPath) && mayDiffer(u.Host) {
+		if strings.Replace(e.nginx["location"], u.Host, e.url().Host, 1) == e.rondel["location"] {
+			e.ignore("location")
+		}
 	}
+}
+
+// filesAreOnlyForGET lets Rondel treat a file or directory as missing for other methods than GET and HEAD.
+func filesAreOnlyForGET(e *exchange) {
+	isRead := slices.Contains([]string{"", "GET", "HEAD"}, e.method)
+	metFile := e.nginx["status"] == "405" && e.rondel["upstream"] != ""
+	metDirectory := (e.found.dirWithIndex || e.found.dirWithoutIndex) && e.addsSlash(e.nginx)
+	e.excuseIf(!isRead && !e.guarded && (metFile || metDirectory))
+}
+
+// scriptsGetPathInfo lets a script get PATH_INFO where nginx runs it without, and index.php also where nginx has 404.
+func scriptsGetPathInfo(e *exchange) {
+	script := withoutPathInfo(e.path)
+	if script == e.path {
+		return
+	}
+	if e.nginx["PATH_INFO"] == "" && e.nginx["SCRIPT_FILENAME"] == e.rondel["SCRIPT_FILENAME"] {
+		e.ignore("PATH_INFO")
+	}
+	e.excuseIf(!e.guarded && e.nginx["status"] == "404" && script == "/index.php" && e.rondel["SCRIPT_NAME"] == script)
 }
 
 // errorBodies lets the pages of errors differ.

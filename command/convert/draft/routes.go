@@ -140,7 +140,9 @@ func (b *builder) share() {
 			forwarding = append(forwarding, r)
 		}
 	}
-	b.Proxy.response = common(answering, func(r *route) map[string]string { return r.Response })
+	if !b.Proxy.RedirectHTTPS { // its redirects would get them too
+		b.Proxy.response = common(answering, func(r *route) map[string]string { return r.Response })
+	}
 	b.Proxy.request = common(forwarding, func(r *route) map[string]string { return r.Request })
 	counts := map[string]int{}
 	for _, r := range forwarding {

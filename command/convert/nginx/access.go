@@ -29,42 +29,55 @@ func mayReject(block []*directive) bool {
 // restricts reports whether a location may reject a request that has passed these guards.
 func (c *converter) restricts(r request, l *scope, passed draft.Guards) bool {
 	r.scope = l
-	guards, refusal := c.guardsOf(r)
-	guards.Rate = draft.Rate{}
+	own := c.accessOf(r)
 	isRejection := func(st *step) bool { return mayReject([]*directive{st.d}) }
-	return refusal != nil || !passed.Include(guards) || l.limit != nil || l != r.server.scope && slices.ContainsFunc(l.script.steps, isRejection)
+	return own.lost != nil || own.closed || !passed.Include(own.Guards) || l.limit != nil || l != r.server.scope && slices.ContainsFunc(l.script.steps, isRejection)
 }
 
-// unlessLostGuard returns an answer, or its denial if a guard cannot be kept.
-func (c *converter) unlessLostGuard(r request, a answer) answer {
-	switch d := r.scope.lostGuard(r.listener.scheme()); {
-	case d == nil:
-		return a
-	case d.Name == "location":
-		return r.deny(d, "its regular expression has no form in RE2, so a wider one stands for it")
-	default:
-		return r.deny(d, rowOf(d.Name).differs)
+// access says who may have a scope's answer.
+type access struct {
+	draft.Guards
+	closed bool        // nobody
+	lost   *draft.Note // nobody, because a guard cannot be kept
+}
+
+func lostAccess(d *directive, reason string) access {
+	n := denialNote(d, reason)
+	return access{lost: &n}
+}
+
+// unlessLostGuard returns an answer, or its denial if a directive in force may reject requests before it.
+func (r request) unlessLostGuard(a answer) answer {
+	if d := r.scope.lostGuard(r.listener.scheme()); d != nil {
+		return r.deny(d, whyLost(d))
 	}
+	return a
 }
 
-// guardsOf returns the guards in force, or the answer that all these requests get instead.
-func (c *converter) guardsOf(r request) (g draft.Guards, refusal *answer) {
-	refuse := func(a answer) (draft.Guards, *answer) { return draft.Guards{}, &a }
+func whyLost(d *directive) string {
+	if d.Name == "location" {
+		return "its regular expression has no form in RE2, so a wider one stands for it"
+	}
+	return rowOf(d.Name).differs
+}
+
+// accessOf returns the address rules and logins in force.
+func (c *converter) accessOf(r request) (g access) {
 	s := r.scope
-	if a := c.unlessLostGuard(r, answer{}); a.Status != 0 {
-		return refuse(a)
+	if d := s.lostGuard(r.listener.scheme()); d != nil {
+		return lostAccess(d, whyLost(d))
 	}
 	rules, bad := readAddresses(s.all("allow"))
 	if bad != nil {
-		return refuse(r.deny(bad, "this is no address or network"))
+		return lostAccess(bad, "this is no address or network, or the rules are too many")
 	}
 	if c.lostRealIP != nil && len(rules.allow)+len(rules.deny) > 0 {
-		return refuse(r.deny(s.last("allow"), fmt.Sprintf("clients have other addresses because of line %d", c.lostRealIP.Line)))
+		return lostAccess(s.last("allow"), fmt.Sprintf("clients have other addresses because of line %d", c.lostRealIP.Line))
 	}
 	if file := s.last("auth_basic_user_file"); file != nil && s.isOn("auth_basic") {
 		realm, name := c.expand(r, s.last("auth_basic").Arg(0)), c.expand(r, file.Arg(0))
 		if !isFixed(realm + name) {
-			return refuse(r.deny(s.last("auth_basic"), lacks(realm+name)))
+			return lostAccess(s.last("auth_basic"), lacks(realm+name))
 		}
 		if realm != "off" {
 			g.Login = draft.Login{File: c.inDir(name), Realm: strings.NewReplacer(`"`, "'", `\`, "/").Replace(realm)}
@@ -76,23 +89,23 @@ func (c *converter) guardsOf(r request) (g draft.Guards, refusal *answer) {
 	if s.isOn("auth_request") {
 		var reason string
 		if g.Login.URL, reason = c.authURL(r); reason != "" {
-			return refuse(r.deny(s.last("auth_request"), reason))
+			return lostAccess(s.last("auth_request"), reason)
 		}
 	}
 	switch satisfy := s.last("satisfy"); {
 	case satisfy.Arg(0) != "any" || g.Login == draft.Login{}:
 		if rules.closed && rules.allow == nil {
-			return refuse(r.respond(403))
+			return access{closed: true}
 		}
 		g.Allow, g.Deny = rules.lists()
 	case g.Login.File != "" && g.Login.URL != "":
-		return refuse(r.deny(satisfy, "a route with two logins needs both"))
+		return lostAccess(satisfy, "a route with two logins needs both")
 	case rules.open && rules.deny == nil:
 		g.Login = draft.Login{}
 	default:
 		g.SkipFrom = texts(rules.allowed())
 	}
-	return g, nil
+	return g
 }
 
 // authURL returns the URL that auth_request asks, or why forward_auth would ask something else.

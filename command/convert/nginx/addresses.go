@@ -19,8 +19,12 @@ func parseNetwork(text string) (netip.Prefix, bool) {
 	return n.Masked(), err == nil
 }
 
+// maxAddressWork limits the pairs of a denied network and an earlier allowed one.
+const maxAddressWork = 1_000_000
+
 // readAddresses also returns the first line that cannot be read.
 func readAddresses(lines []*directive) (rules addressRules, bad *directive) {
+	work := 0
 	for _, d := range lines {
 		n, ok := parseNetwork(d.Arg(0))
 		switch {
@@ -28,12 +32,13 @@ func readAddresses(lines []*directive) (rules addressRules, bad *directive) {
 			rules.open, rules.closed = d.Name == "allow", d.Name == "deny"
 			return rules, nil
 		case d.Arg(0) == "unix:":
-		case !ok:
+		case !ok, work > maxAddressWork:
 			return rules, d
 		case d.Name == "allow":
 			rules.allow = append(rules.allow, n)
 		default:
-			rules.deny = append(rules.deny, subtract(n, rules.allow)...)
+			parts := subtract(n, rules.allow)
+			rules.deny, work = append(rules.deny, parts...), work+len(parts)*len(rules.allow)
 		}
 	}
 	return rules, nil

@@ -13,10 +13,14 @@ import (
 
 // content answers a request in the scope that it has ended up in.
 func (c *converter) content(r request) []answer {
-	guards, refusal := c.guardsOf(r)
-	if refusal != nil {
-		return []answer{*refusal}
+	access := c.accessOf(r)
+	if access.lost != nil {
+		return []answer{r.with(*access.lost).respond(403)}
 	}
+	if access.closed {
+		return c.answerError(r, 403)
+	}
+	guards := access.Guards
 	var answers []answer
 	switch handler := cmp.Or(r.scope.handler, r.scope.location().handler); {
 	case handler == nil:
@@ -91,7 +95,7 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 		return r.unable(d, "the files and their fallback need different patterns")
 	}
 	switch {
-	case second.Status == 403, second.Status == 404, second.Status == 444:
+	case second.Status == 403, second.Status == 404:
 		if second.ErrorPage != "" && a.Service == "" {
 			a.ErrorPage = second.ErrorPage
 		}

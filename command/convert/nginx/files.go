@@ -159,6 +159,9 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		case name == "index.php", name == "index.html" && (!htmlFirst || !c.runsIndex(r, uri)):
 			f.path = joinFile(dir, "/")
 		}
+		if !strings.HasPrefix(name, "index.") && (!r.exact || !strings.HasSuffix(r.zone, "/")) && !r.isIndex && !isFixed(uri) {
+			a.Notes = append(a.Notes, note(d, "a directory without its final slash gets "+name+" at once, instead of a redirect"))
+		}
 		if !slices.Contains(a.files, f) {
 			a.files = append(a.files, f)
 		}
@@ -195,7 +198,8 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 	if r.isIndex {
 		return a
 	}
-	for i, index := range c.indexAnswers(r, d, uri, name) {
+	answers := c.indexAnswers(r, d, uri, name)
+	for i, index := range answers {
 		switch {
 		case index.from.location() == r.scope.location():
 		case index.Status == 403 || index.Status == 404:
@@ -203,8 +207,9 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 				return a
 			}
 		case index.Scripts != nil:
-			if !isFixed(r.settled(index.files[0].path)) {
-				index.Scripts = []string{index.Scripts[0], "/**/" + name}
+			// A wildcard matches only scripts that exist.
+			if last := answers[len(answers)-1]; last.Scripts != nil && !isFixed(r.settled(last.files[0].path)) {
+				index.Scripts = []string{"/index.php", "/**/" + name}
 			}
 			a.Notes = append(a.Notes, index.Notes...)
 			a = c.merge(r, d, a, index)

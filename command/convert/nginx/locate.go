@@ -85,7 +85,9 @@ func (c *converter) choose(r request, choices []choice) []answer {
 // enter runs a location for a request.
 func (c *converter) enter(r request, l *scope) []answer {
 	if r.scope, l.entered = l, l.entered || r.internal; l.own["internal"] != nil && !r.internal {
-		return []answer{r.respond(404)}
+		a := r.respond(404)
+		c.addHeaders(r, &a)
+		return []answer{a}
 	}
 	if l == r.server.scope { // its script has run
 		return c.content(r)
@@ -121,6 +123,9 @@ func (c *converter) redirectInternally(r request, d *directive, target string) [
 		r.uri, r.query = cutQuery(c.expand(r, target))
 		if r.relocated = true; isUnknown(r.uri + r.query) {
 			return []answer{r.unable(d, lacks(r.uri+r.query))}
+		}
+		if !strings.HasPrefix(r.uri, "/") && isFixed(r.uri) { // nginx appends it to the root without a slash
+			return []answer{r.with(remark(d, target+" lacks its first slash, so nginx does not find it either")).respond(404)}
 		}
 		return c.serve(r)
 	}

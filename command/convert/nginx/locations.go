@@ -64,7 +64,7 @@ func (c *converter) readPattern(d *directive, s *server, source string, ignoreCa
 	case err != nil:
 		return nil
 	case isSpread(p):
-		s.spread = append(s.spread, p)
+		s.spread, s.hasZones[p] = append(s.spread, p), true
 	default:
 		c.countPattern(d, s)
 	}

@@ -47,7 +47,9 @@ func readMap(d *directive) *mapping {
 }
 
 // isOfPaths reports whether the literal keys are paths, each of which gets a zone.
-func (m *mapping) isOfPaths() bool { return m.d.Arg(0) == "$uri" || m.d.Arg(0) == "$request_uri" }
+func (m *mapping) isOfPaths() bool {
+	return m.d.Arg(0) == "$uri" && len(m.literals) > maxEntries/2 || m.d.Arg(0) == "$request_uri"
+}
 
 // lookUp returns a map's value, if it is the same for all these requests.
 func (c *converter) lookUp(r request, m *mapping) (string, bool) {
@@ -76,16 +78,15 @@ func (c *converter) splitMap(r request, name string, m *mapping, then, unsure wa
 	if m.isOpaque {
 		return unsure(r)
 	}
-	source, entries := c.expand(r, m.d.Arg(0)), slices.Concat(m.literals, m.regexes)
-	if m.isOfPaths() && r.uri == vPath {
-		if source == vTarget && len(m.literals) > 0 {
-			r = r.with(note(m.d, "only the path is compared: a request with a query matches too, and a key with one never"))
+	source, entries := c.expand(r, m.d.Arg(0)), m.regexes
+	if !m.isOfPaths() || r.uri != vPath {
+		entries = slices.Concat(m.literals[:min(len(m.literals), maxEntries+1)], m.regexes)
+	} else {
+		if len(m.literals) > 0 && r.zone == "/" {
+			c.report(m.d, "a key matches a path only in its own case, and with any query; one with a query or an escape never matches")
 		}
 		if value, ok := m.byKey[strings.ToLower(r.zone)]; ok && r.exact {
 			return then(r.set(name, c.expand(r, value)))
-		}
-		if entries = m.regexes; source == vPath {
-			entries = slices.Concat(slices.DeleteFunc(slices.Clone(m.literals), func(e entry) bool { return isPlain(e.d.Name) }), entries)
 		}
 	}
 	if len(entries) > maxEntries {

@@ -62,8 +62,9 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 		a = c.checkTarget(r, a)
 	}
 	host, isFixedURL := hostOf(scheme, address), !strings.Contains(pass.Arg(0), "$")
+	// With the client's Host, the application's redirects would lack the location's path, or https.
 	movesPath := isFixedURL && uri != "" && uri != l.path
-	if a.Request = map[string]string{}; movesPath || c.isVirtualHost(scheme, address) {
+	if a.Request = map[string]string{}; movesPath || r.listener.tls || r.anyScheme || c.isVirtualHost(scheme, address) {
 		a.Request["Host"] = host
 	}
 	c.addRequestHeaders(r.set("proxy_host", host), &a)

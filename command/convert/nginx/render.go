@@ -134,7 +134,7 @@ func renderLocation(location, zone string) string {
 	return strings.NewReplacer(vHost, "{host}", vTarget, "{target}", vQuery, "{query}").Replace(placeholders(path + query))
 }
 
-var phpPath = pattern.Must(`(?i).ph(p|ar|tml)`)
+var phpPath = pattern.Must(`(?i)\.ph(p\d?|ar|tml)($|/)`)
 
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {

@@ -127,11 +127,19 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		}, next)
 	}
 	if st.re == nil {
-		return next(r.with(note(st.d, "the rewrite is left out: its regular expression has no form in RE2")))
+		return skipRewrite(r, st, "its regular expression has no form in RE2", next)
 	}
 	return c.split(r, st.re, func(r request) []answer { return c.rewrite(r, st, next, done) }, next, func(r request) []answer {
-		return next(r.with(note(st.d, "the rewrite is left out: a route has one pattern, for the client's path")))
+		return skipRewrite(r, st, "a route has one pattern, for the client's path", next)
 	})
+}
+
+// skipRewrite continues a request without a rewrite that cannot be kept, unless that decides which scripts may run.
+func skipRewrite(r request, st *step, reason string, next way) []answer {
+	if h := r.scope.location().handler; h != nil && h.Name == "fastcgi_pass" {
+		return []answer{r.deny(st.d, "the rewrite may keep scripts from running, and "+reason)}
+	}
+	return next(r.with(note(st.d, "the rewrite is left out: "+reason)))
 }
 
 func (c *converter) rewrite(r request, st *step, next, done way) []answer {
@@ -196,7 +204,7 @@ func (c *converter) answerReturn(r request, d *directive) []answer {
 		a.Text = &text
 	}
 	c.addHeaders(r, &a)
-	return []answer{c.unlessLostGuard(r, a)}
+	return []answer{r.unlessLostGuard(a)}
 }
 
 // redirect sends the client to a location.
@@ -215,5 +223,5 @@ func (c *converter) redirect(r request, d *directive, status int, location strin
 		}
 	}
 	c.addHeaders(r, &a)
-	return []answer{c.unlessLostGuard(r, a)}
+	return []answer{r.unlessLostGuard(a)}
 }

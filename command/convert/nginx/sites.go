@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -152,24 +151,13 @@ func redirectsAll(sides map[string][]*side) bool {
 		for _, z := range both[0].zones {
 			for _, r := range z.Rules {
 				same := r.Location == "https://{host}{target}" || r.Location == "https://"+host+"{target}"
-				if !same || r.Status != 301 && r.Status != 308 || !maps.Equal(r.Response, sharedHeaders(r, both[1])) {
+				if !same || r.Status != 301 && r.Status != 308 || len(r.Response) > 0 {
 					return false
 				}
 			}
 		}
 	}
 	return true
-}
-
-// sharedHeaders returns those headers of a redirect that all rules of a side have too.
-func sharedHeaders(redirect *draft.Rule, s *side) map[string]string {
-	shared := maps.Clone(redirect.Response)
-	for _, z := range s.zones {
-		for _, r := range z.Rules {
-			maps.DeleteFunc(shared, func(name, value string) bool { return r.Status < 400 && r.Response[name] != value })
-		}
-	}
-	return shared
 }
 
 func copyZones(zones []*draft.Zone, scheme string) (copies []*draft.Zone) {

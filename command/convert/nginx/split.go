@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,9 +18,17 @@ func (c *converter) split(r request, p *pattern.Pattern, yes, no, unsure way) []
 	}
 	if p.Except != nil {
 		plain := c.compiled(p.Source)
-		return c.split(r, p.Except, no, func(r request) []answer { return c.splitPlain(r, plain, false, yes, no, unsure) }, unsure)
+		others := func(r request) []answer { return c.splitPlain(r, plain, false, yes, no, unsure) }
+		return c.split(r, p.Except, no, others, func(r request) []answer {
+			some := c.Some(c.prefix(r.zone), r.pattern, p.Except)
+			if some == nil || r.uri != vPath {
+				return unsure(r)
+			}
+			r = r.with(note(r.scope.d, "the exceptions of a lookahead hold only where they come before the rest of the pattern"))
+			return append(no(r.narrowed(some)), others(r)...)
+		})
 	}
-	return c.splitPlain(r, p, isSpread(p) && slices.Contains(r.server.spread, p), yes, no, unsure)
+	return c.splitPlain(r, p, r.server.hasZones[p], yes, no, unsure)
 }
 
 func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes, no, unsure way) []answer {
@@ -37,7 +46,7 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 			return no(r)
 		case beginsAll(p, lead):
 			return yes(capturedTail(r, p, lead, tail))
-		case c.Covers(p, paths), strings.HasPrefix(r.uri, vPath) && !strings.Contains(p.Source, "$") && c.Covers(p, c.prefix(r.zone), r.pattern):
+		case c.Covers(p, paths), strings.HasPrefix(r.uri, vPath) && !strings.Contains(openEnd.ReplaceAllString(p.Source, ""), "$") && c.Covers(p, c.prefix(r.zone), r.pattern):
 			return yes(r.captured(p, lost))
 		}
 		return unsure(r)
@@ -69,6 +78,9 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 	}
 	return append(yes(matched), no(r)...)
 }
+
+// openEnd finds the end of a pattern after which a path may go on.
+var openEnd = regexp.MustCompile(`\.[*+]\)?\$$`)
 
 func splitText(r request, p *pattern.Pattern, text string, yes, no way) []answer {
 	if !p.Matches(text) {

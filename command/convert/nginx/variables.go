@@ -43,8 +43,11 @@ func lacks(template string) string {
 	return "Rondel has no variables, and nothing like $" + name + " here"
 }
 
-// maxTemplate keeps variables that refer to each other from growing without end.
-const maxTemplate = 64 << 10
+// These limits keep variables that refer to each other from growing without end.
+const (
+	maxTemplate  = 64 << 10
+	maxVariables = 500
+)
 
 // expand replaces the variables in a text by their values or marks.
 func (c *converter) expand(r request, text string) string {
@@ -104,7 +107,7 @@ func (c *converter) valueOf(r request, name string) string {
 	case "1", "2", "3", "4", "5", "6", "7", "8", "9":
 		return ""
 	}
-	if m := c.maps[name]; m != nil {
+	if m := c.maps[name]; m != nil && len(r.variables) < maxVariables {
 		if value, ok := c.lookUp(inner, m); ok {
 			return value
 		}

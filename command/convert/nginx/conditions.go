@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -179,7 +180,10 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	found := r
 	found.onlyFiles = true
 	for _, first := range exists(found) {
-		if first.Status != 0 {
+		if first.Status >= 400 {
+			if !strings.HasPrefix(d.Arg(0), "!") {
+				first.Notes = append(first.Notes, note(d, "requests are rejected as if their file existed"))
+			}
 			answers = append(answers, first)
 			continue
 		}
@@ -187,7 +191,7 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 		for _, second := range missing(r) {
 			if len(first.files) > 0 {
 				second = c.orElse(r, d, first, second)
-			} else if second.Service != first.Service || second.Rewrite != first.Rewrite {
+			} else if draft.Key(second.Body) != draft.Key(first.Body) {
 				second.Notes = append(second.Notes, note(d, "requests are answered as if their file were missing"))
 			}
 			answers = append(answers, second)

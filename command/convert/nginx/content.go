@@ -13,6 +13,9 @@ import (
 
 // content answers a request in the scope that it has ended up in.
 func (c *converter) content(r request) []answer {
+	if c.steps += 20; c.isSpent(r.scope.d) { // an answer is that much more work than a condition
+		return nil
+	}
 	access := c.accessOf(r)
 	if access.lost != nil {
 		return []answer{r.with(*access.lost).respond(403)}
@@ -61,24 +64,26 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	if first.Status != 0 || r.onlyFiles {
 		return []answer{first}
 	}
-	// A fixed path that has been reached by a redirect is taken to exist.
-	if _, known := r.knownPath(); known && r.internal && len(first.files) > 0 && (names == nil || names[0] == "$uri" || first.files[0].isScript) {
-		first.files = first.files[:1]
-		if !first.files[0].isScript {
-			first = c.checkTarget(r, first)
-		}
+	if isFixed(r.uri) && first.Service == "" {
+		first = c.checkTarget(r, first)
+	}
+	// A fallback is taken to exist, unless there is another one after it.
+	if again, _ := cutQuery(c.expand(r, last)); isFixed(r.uri) && (last == "=404" || again == r.uri) {
 		return []answer{first}
 	}
 	if first.Pattern != r.pattern {
 		r = r.narrowed(first.Pattern)
 	}
 	var otherwise []answer
-	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || last[0] != '=' {
+	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || !strings.HasPrefix(last, "=") {
 		otherwise = c.redirectInternally(r, d, last)
 	} else if first.Service != "" && names == nil { // the FastCGI server responds for a missing script
 		return []answer{first}
 	} else {
 		otherwise = c.answerError(r, status)
+	}
+	if otherwise == nil {
+		return []answer{first}
 	}
 	for _, second := range otherwise {
 		answers = append(answers, c.orElse(r, d, first, second))

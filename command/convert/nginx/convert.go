@@ -14,7 +14,7 @@ import (
 const (
 	MaxZones    = 20_000    // locations and literal redirects of a server
 	MaxPatterns = 1000      // of its other regular expressions
-	maxSteps    = 2_000_000 // of all requests through conditions and locations
+	maxSteps    = 1_000_000 // of all requests through conditions and locations
 	maxRules    = 1200      // of one zone
 )
 

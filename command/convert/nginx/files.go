@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -37,6 +38,22 @@ func (s *scope) alias() *scope {
 	return nil
 }
 
+// aliasStem returns "/a" for a location with an alias that "/a/x" and "/ax" are both appended to, or else "".
+func (l *scope) aliasStem() string {
+	stem := l.path
+	if l.re != nil && l.re.Anchored && len(l.re.Heads) == 1 && l.re.Heads[0].Open {
+		stem = l.re.Heads[0].Text
+	}
+	if l.alias() != l || l.exact || strings.HasSuffix(stem, "/") || strings.HasSuffix(l.last("root").Arg(0), "/") {
+		return ""
+	}
+	return stem
+}
+
+// guardsScripts reports whether such an alias needs zones. A route with scripts has the alias itself as its root, so
+// "/ax" would be "x" in there, under a name that the rules for "/a/x" do not cover.
+func (s *server) guardsScripts() bool { return s.hasScripts && s.hasGuards }
+
 // fileOf returns the file for a request's present path. The request may need another pattern for that.
 func (c *converter) fileOf(r request) (request, string) {
 	root, rest := c.rootOf(r), r.uri
@@ -69,9 +86,6 @@ var directoryPath = pattern.Must("/$")
 
 // serveFiles answers with the first file that exists of those that try_files names, or with the request's own.
 func (c *converter) serveFiles(r request, guards draft.Guards, names []string) answer {
-	if r.scope.last("root") == nil && r.scope == r.server.scope && c.isBare {
-		return r.respond(404)
-	}
 	type file struct{ uri, path string }
 	var list []file
 	if names == nil {
@@ -99,6 +113,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 		case !strings.HasSuffix(f.uri, "/") && strings.HasSuffix(known, "/"): // a directory is no file
 		case !strings.HasSuffix(f.uri, "/") || names == nil && f.uri == r.uri && !isFixed(f.uri):
 			a.files = append(a.files, candidate{path: f.path})
+			a.Notes = append(a.Notes, c.checkCandidate(r, a, f.uri)...)
 		case names == nil && f.uri == r.uri:
 		case c.mayBeDirectory(r, f.uri):
 			a = c.addIndex(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
@@ -109,6 +124,28 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 	}
 	c.checkErrorPages(r, &a, "")
 	return a
+}
+
+// checkCandidate reports if the route for another path has a say in a candidate of try_files, although its location has none.
+func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note {
+	if uri == r.uri || r.isIndex || r.scope.alias() != nil || !strings.HasPrefix(r.lead(uri), "/") {
+		return nil
+	}
+	d := r.scope.own["try_files"][0]
+	r.uri, r.isIndex, r.onlyFiles, r.cause, r.bypassed = uri, true, true, d, nil
+	found := c.locate(r)
+	if len(found) == 0 {
+		return nil
+	}
+	other := found[len(found)-1]
+	switch l := other.from.location(); {
+	case l == r.scope.location():
+	case other.Status >= 400 || !a.Include(other.Guards):
+		return []draft.Note{note(d, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for a candidate", other.At.Line))}
+	case (l.exact || l.re != nil) && other.Status == 0 && (other.MaxAge != a.MaxAge || !maps.Equal(other.Response, a.Response)):
+		return []draft.Note{note(d, fmt.Sprintf("a candidate also gets the headers of line %d", other.At.Line))}
+	}
+	return nil
 }
 
 func firstOf(lists ...[]*directive) *directive { return slices.Concat(lists...)[0] }
@@ -128,98 +165,6 @@ func fixedDir(template string) string {
 		return strings.TrimSuffix(fixed, "/")
 	}
 	return fixed[:max(strings.LastIndex(fixed, "/"), 0)]
-}
-
-// addIndex adds the candidates for a directory's index, which nginx answers in the location of its own path.
-func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
-	names, d := []string{"index.html"}, r.scope.d
-	if lines := r.scope.all("index"); lines != nil {
-		names, d = nil, lines[0]
-		for _, line := range lines {
-			names = append(names, line.Args...)
-		}
-	}
-	// The candidate "dir/" is index.php if that is a script, and else index.html.
-	htmlFirst := slices.Contains(names[:max(slices.Index(names, "index.php"), 0)], "index.html")
-	for _, name := range names {
-		if strings.HasPrefix(name, "/") || strings.Contains(name, "$") {
-			if r.scope.own["try_files"] == nil {
-				a.Notes = append(a.Notes, note(d, "a directory without an index of its own gets 404"))
-			}
-			continue
-		}
-		before := a.Service
-		if a = c.followIndex(r, a, d, uri, name); a.Status != 0 {
-			return a
-		}
-		f := candidate{path: joinFile(dir, "/"+name)}
-		switch runs := a.Service != before || a.Service != "" && strings.HasSuffix(name, ".php"); {
-		case strings.HasSuffix(name, ".php") && !runs: // the source is never sent
-			continue
-		case name == "index.php", name == "index.html" && (!htmlFirst || !c.runsIndex(r, uri)):
-			f.path = joinFile(dir, "/")
-		}
-		if !strings.HasPrefix(name, "index.") && (!r.exact || !strings.HasSuffix(r.zone, "/")) && !r.isIndex && !isFixed(uri) {
-			a.Notes = append(a.Notes, note(d, "a directory without its final slash gets "+name+" at once, instead of a redirect"))
-		}
-		if !slices.Contains(a.files, f) {
-			a.files = append(a.files, f)
-		}
-	}
-	return a
-}
-
-// indexAnswers returns the answers for an index in the zone's own directory and in those below it, as far as requests can name these.
-func (c *converter) indexAnswers(r request, d *directive, uri, name string) (answers []answer) {
-	r.internal, r.isIndex, r.relocated, r.cause, r.notes, r.bypassed = true, true, true, d, nil, nil
-	top := strings.TrimSuffix(strings.ReplaceAll(uri, vPath, strings.TrimSuffix(r.lead(vPath), "/")), "/")
-	dirs := []string{top}
-	if !isFixed(top) || !r.exact && !r.pattern.Matches(strings.TrimSuffix(r.lead(vPath), "/")+"/") {
-		dirs = nil
-	}
-	if !isFixed(r.settled(uri)) {
-		dirs = append(dirs, uri)
-	}
-	for _, dir := range dirs {
-		r.uri, r.onlyFiles = dir+"/"+name, true
-		if found := c.locate(r); len(found) > 0 {
-			answers = append(answers, found[len(found)-1])
-		}
-	}
-	return answers
-}
-
-func (c *converter) runsIndex(r request, uri string) bool {
-	return !r.isIndex && slices.ContainsFunc(c.indexAnswers(r, r.scope.d, uri, "index.php"), func(a answer) bool { return a.Scripts != nil })
-}
-
-// followIndex adds what the location of an index does to it.
-func (c *converter) followIndex(r request, a answer, d *directive, uri, name string) answer {
-	if r.isIndex {
-		return a
-	}
-	answers := c.indexAnswers(r, d, uri, name)
-	for i, index := range answers {
-		switch {
-		case index.from.location() == r.scope.location():
-		case index.Status == 403 || index.Status == 404:
-			if name == "index.php" && i == 0 { // rules do not hold for the first script
-				return a
-			}
-		case index.Scripts != nil:
-			// A wildcard matches only scripts that exist.
-			if last := answers[len(answers)-1]; last.Scripts != nil && !isFixed(r.settled(last.files[0].path)) {
-				index.Scripts = []string{"/index.php", "/**/" + name}
-			}
-			a.Notes = append(a.Notes, index.Notes...)
-			a = c.merge(r, d, a, index)
-		case index.Status != 0 || index.Service != "" || index.dir != a.dir:
-			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d", name, index.At.Line)))
-		default:
-			a = c.merge(r, d, a, index)
-		}
-	}
-	return a
 }
 
 // isDownloads reports whether a location is a directory for X-Accel-Redirect.

@@ -66,7 +66,7 @@ func (c *converter) choose(r request, choices []choice) []answer {
 				if l.re != nil || !strings.HasPrefix(r.uri, vPath) {
 					r.bypassed = append(slices.Clip(r.bypassed), l)
 				}
-			case l.mayReject():
+			case l.mayReject() || l.parent.hasRules():
 				unsure.pattern, unsure.scope = p, l
 				return []answer{unsure.deny(l.d, "the location's pattern cannot be joined with that of the one around it")}
 			default:
@@ -84,10 +84,13 @@ func (c *converter) choose(r request, choices []choice) []answer {
 
 // enter runs a location for a request.
 func (c *converter) enter(r request, l *scope) []answer {
-	if r.scope, l.entered = l, l.entered || r.internal; l.own["internal"] != nil && !r.internal {
+	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
 		a := r.respond(404)
 		c.addHeaders(r, &a)
 		return []answer{a}
+	}
+	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
+		return nil
 	}
 	if l == r.server.scope { // its script has run
 		return c.content(r)
@@ -162,7 +165,7 @@ func (c *converter) checkTarget(r request, a answer) answer {
 	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, c.pathsOf(r)) }); i >= 0 {
 		l = regexes[i]
 	}
-	if l.own["internal"] != nil || l != r.scope.location() && c.restricts(r, l, a.Guards) {
+	if l.last("internal") != nil || l != r.scope.location() && c.restricts(r, l, a.Guards) {
 		a.Notes = append(a.Notes, note(r.cause, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for the new path", l.d.Line)))
 	}
 	return a

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -21,12 +22,17 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 	if l.own["internal"] != nil {
 		s.internals = append(s.internals, l)
 	}
+	for _, inner := range slices.Concat(slices.Collect(maps.Values(l.exacts)), slices.Collect(maps.Values(l.prefixes))) {
+		if strings.HasPrefix(modifier, "~") || !strings.HasPrefix(inner.path, text) {
+			c.fail(d, "a location within this one has a path outside of it")
+		}
+	}
 	switch {
 	case modifier == "" && strings.HasPrefix(text, "@"):
 		l.path, s.byName[text] = text, l
 	case modifier == "~" || modifier == "~*":
 		if l.re = c.readPattern(d, s, text, modifier == "~*"); l.re == nil {
-			if !l.mayReject() {
+			if !l.mayReject() && !parent.hasRules() {
 				c.report(d, "the location is left out: its regular expression has no form in RE2")
 				return
 			}
@@ -36,8 +42,6 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 		parent.regexes = append(parent.regexes, l)
 	case modifier != "" && modifier != "=" && modifier != "^~":
 		c.fail(d, "%q is no modifier of a location", modifier)
-	case parent.re != nil || !strings.HasPrefix(text, parent.path):
-		c.fail(d, "the location is outside of the one around it")
 	case text == "" || text[0] == '/': // others match no request
 		l.path, l.exact, l.noRegex = text, modifier == "=", modifier == "^~"
 		siblings := &parent.prefixes
@@ -110,6 +114,12 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		}
 		if l.addsSlash() {
 			add(strings.TrimSuffix(l.path, "/"), true)
+		}
+	}
+	for _, l := range slices.Concat(s.locations, s.regexes) {
+		if stem := l.aliasStem(); stem != "" && s.guardsScripts() {
+			add(stem, true)
+			add(stem+"/", false)
 		}
 	}
 	for _, p := range s.spread {

@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
@@ -139,6 +140,9 @@ var phpPath = pattern.Must(`(?i)\.ph(p\d?|ar|tml)($|/)`)
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
 	root := a.dir
+	if a.Scripts != nil && a.from.server.guardsScripts() {
+		c.dropSiblings(a)
+	}
 	for _, f := range a.files {
 		isBelow := func() bool {
 			rest, ok := strings.CutPrefix(f.path, root)
@@ -174,6 +178,24 @@ func (c *converter) renderFiles(a *answer) {
 		a.Try = try
 	}
 }
+
+// dropSiblings drops the candidates that may continue the name of an alias. The zones of its location have the others.
+func (c *converter) dropSiblings(a *answer) {
+	alias := a.from.alias()
+	a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool {
+		n, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(f.path, a.dir), "${"), "}")
+		number, err := strconv.Atoi(n)
+		if err != nil || alias == nil || c.Covers(slashOrEnd, c.compiled("^/x"+a.Pattern.Group(number)+"$")) {
+			return false
+		}
+		if alias.aliasStem() == "" {
+			a.Notes = append(a.Notes, note(alias.d, "its files are not found: the capture after the alias must begin with a slash"))
+		}
+		return true
+	})
+}
+
+var slashOrEnd = pattern.Must("^/x(/|$)")
 
 // renderScripts returns the candidates without those that the FastCGI service finds by itself.
 func (c *converter) renderScripts(a *answer, try []string) []string {

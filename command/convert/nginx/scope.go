@@ -79,7 +79,9 @@ func (c *converter) readScope(block *directive, parent *scope) *scope {
 			s.addNote(c, note(d, r.differs))
 		}
 	}
-	s.script.index()
+	if s.script.index(); block.Name == "server" {
+		s.server.hasGuards = s.mayReject()
+	}
 	return s
 }
 
@@ -98,7 +100,7 @@ func (c *converter) readKept(s *scope, d *directive) {
 	case "if", "return", "rewrite", "set", "break":
 		s.script.steps = append(s.script.steps, c.readStep(d, s))
 	case "proxy_pass", "fastcgi_pass":
-		s.handler = d
+		s.handler, s.server.hasScripts = d, s.server.hasScripts || d.Name == "fastcgi_pass"
 	case "upstream":
 		c.upstreams[strings.ToLower(d.Arg(0))] = d
 	case "map":

@@ -18,15 +18,16 @@ import (
 // server is a block "server".
 type server struct {
 	*scope
-	names     []string                  // as routes write them
-	byName    map[string]*scope         // the named locations
-	locations []*scope                  // those with a path, at any depth
-	partial   []*scope                  // those of them that are no zone
-	internals []*scope                  // those that clients cannot request
-	spread    []*pattern.Pattern        // its expressions that are only lists of zones
-	hasZones  map[*pattern.Pattern]bool // the same
-	patterns  int                       // how many others it has
-	tested    []string                  // the variables in its conditions
+	names                 []string                  // as routes write them
+	byName                map[string]*scope         // the named locations
+	locations             []*scope                  // those with a path, at any depth
+	partial               []*scope                  // those of them that are no zone
+	internals             []*scope                  // those that clients cannot request
+	spread                []*pattern.Pattern        // its expressions that are only lists of zones
+	hasZones              map[*pattern.Pattern]bool // the same
+	patterns              int                       // how many others it has
+	hasScripts, hasGuards bool
+	tested                []string // the variables in its conditions
 }
 
 // listener is an address with its servers. Rondel has one for each scheme.

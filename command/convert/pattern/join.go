@@ -1,0 +1,84 @@
+package pattern
+
+import "strings"
+
+// Both returns a pattern for the paths within that match a and b, or nil if it finds none. It has the captures of b, or
+// if b has none, perhaps those of a.
+func (c *Comparer) Both(within, a, b *Pattern) *Pattern {
+	if a == nil || c.Covers(a, within, b) {
+		return b
+	}
+	first, second := grouped(a.Source), grouped(b.Source)
+	var sources []string
+	if b.NumSubexp() > 0 {
+		first = withoutCaptures(first)
+		sources = []string{first + ".*?" + second, "^(?:" + strings.TrimPrefix(first, "^") + ".*?)??" + second}
+		if stem, ok := strings.CutSuffix(strings.TrimSuffix(second, "$"), ".*)"); ok {
+			sources = append(sources, stem+".*"+first+")")
+		}
+	} else {
+		sources = []string{first + ".*" + second, second + ".*" + first, "^(?:" + strings.TrimPrefix(first, "^") + ".*)?" + second}
+	}
+	for _, source := range sources {
+		if p, err := Compile(source); err == nil && len(source) <= maxSource && (b.NumSubexp() == 0 || p.NumSubexp() == b.NumSubexp()) &&
+			c.Covers(p, within, a, b) && c.Covers(a, within, p) && c.Covers(b, within, p) {
+			return p
+		}
+	}
+	return nil
+}
+
+// withoutCaptures returns an expression whose groups, except for named ones, capture nothing.
+func withoutCaptures(source string) string {
+	var b strings.Builder
+	from := 0
+	for i := range signs(source) {
+		if source[i] == '(' && !strings.HasPrefix(source[i:], "(?") {
+			b.WriteString(source[from:i] + "(?:")
+			from = i + 1
+		}
+	}
+	return b.String() + source[from:]
+}
+
+// grouped returns an expression that can be joined with others.
+func grouped(source string) string {
+	if rest, folds := strings.CutPrefix(source, "(?i)"); folds {
+		return "(?i:" + rest + ")"
+	}
+	if hasChoice(source) {
+		return "(?:" + source + ")"
+	}
+	return source
+}
+
+// Capturing returns a pattern for the paths with a prefix that match p, or nil if it finds none. Its first capture is what follows the prefix.
+func (c *Comparer) Capturing(prefix string, p *Pattern) *Pattern {
+	start := Prefix(prefix)
+	tails := []string{".*"}
+	if p != nil {
+		end := ".*"
+		if strings.HasSuffix(p.Source, "$") {
+			end = ""
+		}
+		tails = append(tails, strings.TrimPrefix(p.Source, start.Source)+end, ".*"+grouped(p.Source)+end)
+	}
+	for _, tail := range tails {
+		if found, err := Compile(start.Source + "(" + tail + ")"); err == nil && c.Covers(found, start, p) && c.Covers(p, found) {
+			return found
+		}
+	}
+	return nil
+}
+
+// Some returns a pattern for the usual ones among the paths within that match a and the anchored b, or nil.
+func (c *Comparer) Some(within, a, b *Pattern) *Pattern {
+	if a == nil || a.Anchored {
+		return nil
+	}
+	p, err := Compile(grouped(b.Source) + ".*" + grouped(a.Source))
+	if err != nil || len(p.Source) > maxSource || !c.Overlap(within, p) {
+		return nil
+	}
+	return p
+}

@@ -9,9 +9,11 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// ownParams are the variables that Rondel sets itself, unless the configuration has a fixed value.
-var ownParams = strings.Fields(`CONTENT_LENGTH CONTENT_TYPE DOCUMENT_URI HTTPS PATH_INFO PATH_TRANSLATED QUERY_STRING REMOTE_ADDR REMOTE_PORT
-	REMOTE_USER REQUEST_METHOD REQUEST_SCHEME REQUEST_URI SERVER_ADDR SERVER_NAME SERVER_PORT SERVER_PROTOCOL HTTP_HOST`)
+// ownParams are the variables that Rondel sets itself, each with the values of nginx that mean the same.
+var ownParams = strings.Fields(`CONTENT_LENGTH=$content_length CONTENT_TYPE=$content_type DOCUMENT_URI=$document_uri HTTPS=$https
+	PATH_INFO=$fastcgi_path_info PATH_INFO=$path_info PATH_INFO=$fastcgi_script_name PATH_INFO=$uri QUERY_STRING=$query_string QUERY_STRING=$args
+	REMOTE_ADDR=$remote_addr REMOTE_PORT=$remote_port REMOTE_USER=$remote_user REQUEST_METHOD=$request_method REQUEST_SCHEME=$scheme
+	REQUEST_URI=$request_uri SERVER_ADDR=$server_addr SERVER_NAME=$server_name SERVER_NAME=$host SERVER_PORT=$server_port SERVER_PROTOCOL=$server_protocol`)
 
 // stockParams are those that it sets whatever the configuration has.
 var stockParams = strings.Fields("DOCUMENT_ROOT GATEWAY_INTERFACE HTTP_PROXY REDIRECT_STATUS SCRIPT_FILENAME SCRIPT_NAME SERVER_SOFTWARE")
@@ -86,13 +88,10 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 	}
 	name := strings.TrimPrefix(file, base)
 	script := strings.TrimRight(scriptEnd.FindString(r.lead(name)+"$"), "/$")
-	if script != "" && name == vPath && !r.exact && r.lead(name) == script && c.Overlap(r.pattern, c.compiled("^"+pattern.Quote(script)+`[^/].*\.php$`)) && !beginsOnly(r.pattern) {
-		script = ""
-	}
 	if script == "" && isFixed(r.settled(name)) {
 		script = r.settled(name)
 	}
-	if isFixed(name) && !isFixed(r.uri) && strings.Contains("$uri $fastcgi_script_name $document_uri", r.scope.param("PATH_INFO").Arg(1)+" ") && r.scope.param("PATH_INFO") != nil {
+	if info := r.scope.param("PATH_INFO").Arg(1); isFixed(name) && !isFixed(r.uri) && (info == "$uri" || info == "$fastcgi_script_name") {
 		name += r.uri
 	}
 	scripts := []string{script}
@@ -108,9 +107,6 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 	a.files = append(a.files, candidate{path: name, query: r.query, isScript: true})
 	return ""
 }
-
-// beginsOnly reports whether a pattern is about how a path begins.
-func beginsOnly(p *pattern.Pattern) bool { return p != nil && p.Heads != nil }
 
 // wildcards returns the option scripts for a location in which any script runs. The route's pattern narrows it.
 func (c *converter) wildcards(r request) []string {
@@ -138,6 +134,8 @@ func (c *converter) addScriptName(r request, a *answer, script string) {
 		a.Params = map[string]string{"SCRIPT_NAME": name[:end+len(script)]}
 	} else if d := r.scope.param("SCRIPT_NAME"); d != nil && !strings.Contains(d.Arg(1), "$") && name != script {
 		a.Params = map[string]string{"SCRIPT_NAME": name}
+	} else if d != nil && end < 0 && r.scope.param("SCRIPT_FILENAME") != nil {
+		a.Notes = append(a.Notes, note(r.scope.param("SCRIPT_FILENAME"), "SCRIPT_NAME is "+script+" instead of the request's path"))
 	}
 }
 
@@ -147,10 +145,9 @@ func (c *converter) addParams(r request, a *answer) {
 	}
 	for _, d := range r.scope.all("fastcgi_param") {
 		name, value := d.Arg(0), r.settled(c.expand(r, d.Arg(1)))
-		isOwn := slices.Contains(ownParams, name)
 		switch header, isHeader := strings.CutPrefix(strings.ToLower(name), "http_"); {
 		case slices.Contains(stockParams, name), d != r.scope.param(name):
-		case isOwn && strings.Contains(d.Arg(1), "$") && (name != "QUERY_STRING" || value == r.query):
+		case slices.Contains(ownParams, name+"="+d.Arg(1)):
 		case isHeader && (value == unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
 		case isFixed(value):
 			a.Params[name] = value

@@ -122,6 +122,9 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 	if d := r.scope.last("root"); d != nil && !strings.HasPrefix(c.expand(r, d.Arg(0)), "/") {
 		a.Notes = append(a.Notes, remark(d, "the path is taken to be below "+prefixDir))
 	}
+	if d := r.scope.location().own["default_type"]; d != nil && r.scope.location() != r.server.scope {
+		a.Notes = append(a.Notes, note(d[0], "Content-Type comes from Rondel's own table, or is application/octet-stream; headers.response can set another"))
+	}
 	c.checkErrorPages(r, &a, "")
 	return a
 }

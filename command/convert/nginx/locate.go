@@ -63,7 +63,7 @@ func (c *converter) choose(r request, choices []choice) []answer {
 			goesOn = true
 			switch l := first.location; {
 			case r.uri != vPath:
-				if l.re != nil || !strings.HasPrefix(r.uri, vPath) {
+				if p == l.re || !strings.HasPrefix(r.uri, vPath) { // the client's path would have had that prefix too
 					r.bypassed = append(slices.Clip(r.bypassed), l)
 				}
 			case l.mayReject() || l.parent.hasRules():

@@ -172,6 +172,10 @@ func (c *converter) addRequestHeaders(r request, a *answer) {
 		case defaultHeaders[lower] != "":
 			delete(a.Request, name)
 			a.Notes = append(a.Notes, note(d, "the application gets Rondel's own value: "+lacks(value)))
+		case value == vHost && len(r.server.names) == 1 && isHeader(name, "") && !strings.HasPrefix(r.server.names[0], "*"):
+			if a.Request[name] = r.server.names[0]; r.server == r.listener.fallback {
+				a.Notes = append(a.Notes, note(d, "the application gets the server's name, also in requests for other hosts"))
+			}
 		default:
 			if a.Notes = append(a.Notes, note(d, "the application does not get this header: "+whyNoHeader(value))); isToken(name) {
 				a.Request[name] = "" // a client could send it

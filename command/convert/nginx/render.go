@@ -140,6 +140,9 @@ var phpPath = pattern.Must(`(?i)\.ph(p\d?|ar|tml)($|/)`)
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
 	root := a.dir
+	if a.Scripts != nil { // an alias itself is no file
+		a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.path == root })
+	}
 	if a.Scripts != nil && a.from.server.guardsScripts() {
 		c.dropSiblings(a)
 	}
@@ -215,5 +218,6 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		a.CatchAll = a.CatchAll || len(a.Scripts) == 1 && strings.HasPrefix(a.zone, a.Scripts[0]) // all its requests name that script
 		return nil
 	}
-	return []string{"{path}/"} // no file is sent
+	a.Notes = append(a.Notes, draft.Note{Place: a.At, Minor: true, Text: "no file is sent from here, so the only candidate is one that is never served"})
+	return []string{"/.none"}
 }

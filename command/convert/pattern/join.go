@@ -28,6 +28,15 @@ func (c *Comparer) Both(within, a, b *Pattern) *Pattern {
 	return nil
 }
 
+func isOneGroup(source string) bool {
+	for i, depth := range signs(source) {
+		if depth == 0 && i > 0 {
+			return i == len(source)-1
+		}
+	}
+	return false
+}
+
 // withoutCaptures returns an expression whose groups, except for named ones, capture nothing.
 func withoutCaptures(source string) string {
 	var b strings.Builder
@@ -55,6 +64,9 @@ func grouped(source string) string {
 // Capturing returns a pattern for the paths with a prefix that match p, or nil if it finds none. Its first capture is what follows the prefix.
 func (c *Comparer) Capturing(prefix string, p *Pattern) *Pattern {
 	start := Prefix(prefix)
+	if tail, ok := strings.CutPrefix(p.Text(), start.Source+"("); ok && (strings.HasSuffix(tail, ".*)") || strings.HasSuffix(tail, "$)")) && isOneGroup("("+tail) {
+		return p
+	}
 	tails := []string{".*"}
 	if p != nil {
 		end := ".*"

@@ -86,6 +86,11 @@ var directoryPath = pattern.Must("/$")
 
 // serveFiles answers with the first file that exists of those that try_files names, or with the request's own.
 func (c *converter) serveFiles(r request, guards draft.Guards, names []string) answer {
+	if l := r.scope.alias(); l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.guardsScripts() {
+		a := c.redirect(r, l.d, 301, vPath+"/?"+r.query)[0] // the alias itself is a directory
+		a.Guards = guards
+		return a
+	}
 	type file struct{ uri, path string }
 	var list []file
 	if names == nil {

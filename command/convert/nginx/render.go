@@ -140,9 +140,6 @@ var phpPath = pattern.Must(`(?i)\.ph(p\d?|ar|tml)($|/)`)
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
 	root := a.dir
-	if a.Scripts != nil { // an alias itself is no file
-		a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.path == root })
-	}
 	if a.Scripts != nil && a.from.server.guardsScripts() {
 		c.dropSiblings(a)
 	}

@@ -83,6 +83,19 @@ func TestTry_findsTheFirstCandidate(t *testing.T) {
 	owner.wantAll(t, map[string]string{"/docs/a": "200 file /docs/a.html", "/docs/a/": "200 file /docs/a/index.html", "/docs/b": "301"})
 }
 
+func TestTry_isAnExceptionToTheResponseAroundIt(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/a.css", "/a.php", "/data/a.css")
+	startRig(t, setup{apps: startScripts(t), cfg: shopRoutes(hide,
+		func(r *route.Route) { r.Path = "/data"; hide(r) },
+		func(r *route.Route) {
+			r.Pattern, r.Files = `^/web(.*)`, route.Files{Root: root, Try: []string{"/{1}", "{path}"}}
+			r.FastCGI.Scripts = []string{"/index.php", "/a.php"}
+		},
+	)}).wantAll(t, map[string]string{"/web/a.css": "200 file", "/web/a.php": "200 ran a.php", "/web/data/a.css": "404", "/a.css": "404"})
+}
+
 func TestTry_isAnAliasForScripts(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

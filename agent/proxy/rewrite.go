@@ -48,7 +48,9 @@ func (x *exchange) retarget(target []byte, isFixed bool, paths ...[]byte) verdic
 			return x.rejectLength()
 		}
 		more, names := x.site().GuardsOf(path, &x.rt.Route)
-		more = slices.DeleteFunc(more, func(rt *routeEntry) bool { return x.hasPassed(rt) || slices.Contains(guards, rt) })
+		more = slices.DeleteFunc(more, func(rt *routeEntry) bool {
+			return x.hasPassed(rt) || slices.Contains(guards, rt) || x.rt.IsExceptionTo(&rt.Route)
+		})
 		guards, aliases = append(guards, more...), append(aliases, names...)
 	}
 	if !x.mayWait && len(guards)+len(aliases) > 0 {

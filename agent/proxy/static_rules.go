@@ -93,12 +93,13 @@ func (s *snapshot) mayServe(rt *routeEntry, site route.Site[*routeEntry], p file
 		return false
 	}
 	names := []string{p.Name, p.Real}
+	passesOrIsAround := func(a alias) bool { return p.Real == p.Name && rt.IsExceptionTo(&a.Route.Route) || passes(a) }
 	for _, name := range slices.Compact(names) {
 		if rt.FastCGI.NamesScript(name) {
 			return false
 		}
 		for _, m := range rt.mappings {
-			if rest, ok := m.Below(name); ok && !site.PassesFileRules(m.Path, rest, passes) {
+			if rest, ok := m.Below(name); ok && !site.PassesFileRules(m.Path, rest, passesOrIsAround) {
 				return false
 			}
 		}

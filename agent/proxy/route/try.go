@@ -76,6 +76,17 @@ func (r *Route) MappingOf(prefix, name string) Mapping {
 	return Mapping{}
 }
 
+// IsExceptionTo reports whether the route has candidates, and o responds to all other requests around it. That says
+// nothing about the files which the candidates name.
+func (r *Route) IsExceptionTo(o *Route) bool {
+	if len(r.Files.Try) == 0 || o.Respond.Status == 0 || o.Exact || o.IsConditional() {
+		return false
+	}
+	return !slices.ContainsFunc(r.Paths(), func(own string) bool {
+		return !slices.ContainsFunc(o.Paths(), func(around string) bool { return covers(cleanPrefix(around), []byte(cleanPrefix(own))) })
+	})
+}
+
 // MayLeadTo reports whether the route's fallback, its rewrite or one of its candidates may give a file.
 func (r *Route) MayLeadTo(name string) bool {
 	return name == r.Files.Fallback || mayGive(r.Rewrite, name) || slices.ContainsFunc(r.Files.Try, func(t string) bool { return mayGive(t, name) })

@@ -60,7 +60,11 @@ func fallsTo(s, o *Site) bool {
 func (b *builder) separate(z *Zone, r *Rule, later []*Rule, pairs *[]pair) (ends bool) {
 	for _, o := range later {
 		rejectsAlike := (r.Status == 403 || r.Status == 404) && o.Login == Login{}
-		if !r.Include(o.Guards) && !rejectsAlike && b.overlap(z, r, o) {
+		guards := o.Guards
+		if r.Status != 0 { // counting a redirect or an error does no harm
+			guards.Rate = Rate{}
+		}
+		if !r.Include(guards) && !rejectsAlike && b.overlap(z, r, o) {
 			if *pairs = append(*pairs, pair{r, o}); !o.isConditional() {
 				o.Pattern = everyPath
 				o.Notes = append(slices.Clip(o.Notes), Note{Place: o.At, Minor: true, Text: "without pattern and order, routes with a pattern or a condition would have these rules too"})

@@ -2,6 +2,7 @@ package draft
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -142,6 +143,9 @@ func (b *builder) share() {
 	}
 	if !b.Proxy.RedirectHTTPS { // its redirects would get them too
 		b.Proxy.response = common(answering, func(r *route) map[string]string { return r.Response })
+	}
+	for _, r := range b.routes { // the proxy's value would replace that of an error
+		maps.DeleteFunc(b.Proxy.response, func(name, value string) bool { return r.Response[name] != "" && r.Response[name] != value })
 	}
 	b.Proxy.request = common(forwarding, func(r *route) map[string]string { return r.Request })
 	counts := map[string]int{}

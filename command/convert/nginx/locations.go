@@ -39,6 +39,9 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 			l.re, l.guards = pattern.Loosen(text, modifier == "~*"), append(l.guards, d)
 			l.own["location"], l.regexes = []*directive{d}, nil
 		}
+		if strings.Contains(text, "(?!") && !slices.Contains(l.guards, d) && l.re.Except == nil {
+			l.notes = append(l.notes, remark(d, "the pattern spells out the lookahead, which RE2 lacks"))
+		}
 		parent.regexes = append(parent.regexes, l)
 	case modifier != "" && modifier != "=" && modifier != "^~":
 		c.fail(d, "%q is no modifier of a location", modifier)

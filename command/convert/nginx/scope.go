@@ -177,7 +177,9 @@ func (s *scope) hint() string {
 	case len(words) > 3 && slices.ContainsFunc(words, func(w string) bool { return w == "css" || w == "png" }):
 		return "assets"
 	case words[0] == "":
-		return "pattern"
+		return s.parent.path + "-pattern"
+	case words[0] == "php":
+		return s.parent.path + "-scripts"
 	}
-	return strings.Join(words[:min(len(words), 3)], "-")
+	return s.parent.path + "-" + strings.Join(words[:min(len(words), 3)], "-")
 }

@@ -217,7 +217,7 @@ func (c *converter) redirect(r request, d *directive, status int, location strin
 	if a.At = place(d); r.scope.location() == r.server.scope || d.Name == "location" {
 		a.Hint = "redirect"
 		if d.Name == "location" {
-			a.Hint = "add-slash"
+			a.Hint, a.Notes = "add-slash", slices.Clone(r.notes)
 		} else if r.zone != "/" {
 			a.Hint = r.zone + "-redirect"
 		}

@@ -1,0 +1,84 @@
+package nginx
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestConvert_keepsGuards(t *testing.T) {
+	t.Parallel()
+	const login = "auth_basic x; auth_basic_user_file /users;"
+	for _, c := range []struct{ body, request, want string }{
+		{"deny all;", "/a/x", "403"},
+		{"allow 10.0.0.0/8; deny all;", "/a/x", "allow[10.0.0.0/8] deny[], /r"},
+		{"deny 10.0.0.1; allow 10.0.0.0/8; deny all;", "/a/x", "allow[10.0.0.0/8] deny[10.0.0.1/32], /r"},
+		{"allow 10.0.0.0/10; deny 10.0.0.0/8;", "/a/x", "allow[] deny[10.64.0.0/10 10.128.0.0/9], /r"},
+		{"allow all; deny all;", "/a/x", "/r"},
+		{login, "/a/x", "login[], /r"},
+		{login + "location /a/b/ { auth_basic off; }", "/a/b/x", "/r"},
+		{login + `location ~ \.js$ { expires 1d; }`, "/a/x.js", "login[], /r"},
+		{login + "satisfy any; allow 10.0.0.0/8; deny all;", "/a/x", "login[10.0.0.0/8], /r"},
+		{"auth_request /a/s; location = /a/s { internal; proxy_pass http://127.0.0.1:4180/check; }", "/a/x", "ask http://127.0.0.1:4180/check, /r"},
+		{"limit_except GET { deny all; }", "HEAD /a/x", "/r"},
+		{"limit_except GET { deny all; }", "PURGE /a/x", "403"},
+		{"if ($request_method !~ ^(GET|POST)$) { return 405; }", "HEAD /a/x", "405"},
+		{"if ($request_method !~ ^(GET|POST)$) { return 405; }", "POST /a/x", "/r"},
+		{"if ($http_x_key != secret) { return 401; }", "/a/x", "401"},
+		{"internal; location /a/b/ {}", "/a/b/x", "404"},
+	} {
+		result := mustConvert(t, "server { root /r; location /a/ { "+c.body+" } }")
+		if got := load(t, result).ask(c.request); got != c.want || len(result.Differences) > 0 {
+			t.Errorf("%s: %s gets %q, want %q\n%s", c.body, c.request, got, c.want, messages(result))
+		}
+	}
+}
+
+func TestConvert_deniesWhatItCannotGuard(t *testing.T) {
+	t.Parallel()
+	for _, guard := range []string{
+		"auth_jwt realm;", "auth_pam x;", "modsecurity on;", "access_by_lua_block { if a then ngx.exit(403) end }", "secure_link $arg_md5;",
+		"include missing.conf;", "allow example.com; deny all;", "auth_basic x; auth_basic_user_file /$host;",
+		"auth_request /missing;", "valid_referers none; if ($invalid_referer) { return 403; }",
+		"if ($remote_addr != 10.0.0.1) { return 302 /login; }", "if ($country = XX) { set $no 1; } if ($no) { return 403; }",
+		"if ($request ~ union) { return 444; }", "auth_basic x; auth_basic_user_file /users; root /r/$cookie_a; deny all; include missing.conf;",
+	} {
+		result := mustConvert(t, `server { root /r; location ^~ /a/ {`+"\n"+guard+`
+			location ~ \.js$ { expires 1d; } location = /a/exact { return 200 x; } }
+			location ~ \.(js|css)$ { root /assets; } location /b/ { rewrite ^/b/(.*) /a/$1 last; } location /c/ { try_files $uri /a/page; } }
+			server { server_name other.test; location /d/ {} }`)
+		all := load(t, result)
+		requests := []string{"/a/", "/a/x.css", "POST /a/x", "/b/x"}
+		if !strings.Contains(guard, "if (") { // nested locations do not inherit an if
+			requests = append(requests, "/a/x.js")
+		}
+		for _, request := range requests {
+			if got := all.ask(request); got != "403" {
+				t.Errorf("%s: %s gets %q\n%s", guard, request, got, result.Text)
+			}
+		}
+		if !strings.Contains(messages(result), "site.conf:2: requests are denied") || strings.Contains(string(result.Text), `"/a/page"`) {
+			t.Errorf("%s:\n%s%s", guard, messages(result), result.Text)
+		}
+	}
+}
+
+func TestConvert_opensNothingByMerging(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ text, request, want, message string }{
+		{"server { root /r; }\nserver { listen 127.0.0.1:80; server_name a.test; root /private; }", "http://a.test/", "/r", "2: the server is not reachable"},
+		{"server { listen 8081; server_name a.test; root /private; }\nserver { root /r; }", "http://a.test/", "/r", "1: the server is not reachable"},
+		{"server { listen 443 ssl; root /r;\nssl_verify_client on; }", "https://a.test/", "403", "2: requests are denied"},
+		{"server { root /r;\nlocation ~ (?<!ok)\\.sql$ { deny all; } }", "/x/a.sql", "403", "2: requests are denied"},
+		{"server { root /r;\nlocation ~ ^/db/a++b { deny all; } }", "/db/aab", "403", "2: requests are denied"},
+		{"include missing.conf;\nserver { root /r; }", "/", "403", "1: requests are denied"},
+		{"server { root /r; set_real_ip_from 10.0.0.1; real_ip_header X-Client;\nallow 10.0.0.0/8; deny all; }", "/", "403", "2: requests are denied"},
+		{"server { root /r; location / {\nuwsgi_pass 127.0.0.1:3031; } }", "/app.py", "501", "2: requests get 501: Rondel does not speak uwsgi"},
+		{"server { root /r;\nlocation / { return 304; } }", "/", "403", "2: its requests are denied, because the route would be invalid"},
+		{"server { root /r; location / {\nfrobnicate on; } }", "/", "/r", "2: the directive is unknown"},
+	} {
+		result := mustConvert(t, c.text)
+		if got := load(t, result).ask(c.request); got != c.want || !strings.Contains(messages(result), "site.conf:"+c.message) {
+			t.Errorf("%s: %s gets %q, want %q\n%s", c.text, c.request, got, c.want, messages(result))
+		}
+	}
+}

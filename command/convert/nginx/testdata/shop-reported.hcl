@@ -1,0 +1,78 @@
+# Converted by rondel convert from shop-reported.conf.
+# shop-reported.conf:8: listen 443 ssl
+#   there is no HTTPS without a certificate, so its options in proxy are comments
+# shop-reported.conf:10: ssl_certificate /nonexistent/shop.pem
+#   HTTPS lacks this certificate until you add it to proxy: open /nonexistent/shop.pem: no such file or directory
+
+proxy {
+  http = ":80"
+  # https = ":443"
+  # cert_file = "/nonexistent/shop.pem"
+  # key_file = "/nonexistent/shop.key"
+  limits { request_body = "1MiB" }
+}
+
+service "app" { socket = "/run/shop.sock" }
+
+route "redirect-http" {
+  path = ["/", "/reports/", "/partners/"]
+  when { scheme = "http" }
+  respond {
+    status   = 301
+    location = "https://{host}{target}"
+  }
+}
+
+route "redirect-http-2" {
+  path  = ["/login", "/reports"]
+  exact = true
+  when { scheme = "http" }
+  respond {
+    status   = 301
+    location = "https://{host}{target}"
+  }
+}
+
+# shop-reported.conf:16: proxy_set_header X-Request-Id $request_id
+#   the application does not get this header: Rondel has no variables, and nothing like $request_id here
+# shop-reported.conf:17: proxy_cache pages
+#   Rondel has no response cache, so every request reaches the application
+route "app" {
+  headers { request = { X-Request-Id = "" } }
+}
+
+# shop-reported.conf:20: limit_req zone=login burst=5 nodelay
+#   requests above the limit get 429 instead of 503, and each route counts for itself
+route "login" {
+  path    = "/login"
+  exact   = true
+  service = "app"
+  rate_limit {
+    requests = 10
+    per      = "1m"
+    burst    = 6
+  }
+}
+
+# shop-reported.conf:24: uwsgi_pass unix:/run/reports.sock
+#   requests get 501: Rondel does not speak uwsgi: let the application speak HTTP, as with uWSGI's http-socket
+route "reports" {
+  path = "/reports/"
+  respond { status = 501 }
+}
+
+route "add-slash" {
+  path  = "/reports"
+  exact = true
+  respond {
+    status   = 301
+    location = "{path}/"
+  }
+}
+
+# shop-reported.conf:26: auth_ldap Partners
+#   requests are denied: the directive is unknown, and may reject requests
+route "partners" {
+  path = "/partners/"
+  respond { status = 403 }
+}

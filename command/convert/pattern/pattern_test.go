@@ -1,0 +1,57 @@
+package pattern
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFromPCRE_keepsLookaheads(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ source, yes, no string }{
+		{`/\.(?!well-known).*`, "/. /.git /.well /a/.x /.well-known/.x", "/a /.well-known /a/.well-known/x"},
+		{`^/(?!api|ws/).*\.js$`, "/a.js /ws.js", "/api.js /ws/a.js /a.css"},
+		{`\.php(?=/|$)`, "/a.php /a.php/b", "/a.phps"},
+	} {
+		p, err := FromPCRE(c.source, false)
+		if err != nil {
+			t.Fatal(c.source, err)
+		}
+		for path := range strings.FieldsSeq(c.yes + " " + c.no) {
+			if want := strings.Contains(" "+c.yes+" ", " "+path+" "); p.Matches(path) != want {
+				t.Errorf("%s, %s: want %t", c.source, path, want)
+			}
+		}
+	}
+}
+
+func TestLoosen_matchesAtLeastAsMuch(t *testing.T) {
+	t.Parallel()
+	for source, want := range map[string]string{`(?<!a)\.sql$`: `\.sql$`, `^/db/ab?(c)\1`: `^/db/a`, `^/a|(b)\1`: "^", `(?>a)`: "^"} {
+		if _, err := FromPCRE(source, false); err == nil || Loosen(source, false).Source != want {
+			t.Errorf("%s: %v, %s", source, err, Loosen(source, false).Source)
+		}
+	}
+}
+
+// FuzzComparer checks the answers about two patterns with a path.
+func FuzzComparer(f *testing.F) {
+	f.Add(`^/api`, `\.(js|css)$`, "/api/a.js")
+	f.Add(`(?i)\.JS$`, `^/a/(.*)$`, "/a/b.js")
+	f.Add(`^/(a|b)(/|$)`, `\bb`, "/b")
+	f.Add(`^/a`, `/a/(.*)`, "/ab/a/c")
+	f.Fuzz(func(t *testing.T, first, second, path string) {
+		a, errA := FromPCRE(first, false)
+		b, errB := FromPCRE(second, false)
+		if errA != nil || errB != nil || !strings.HasPrefix(path, "/") || strings.ContainsFunc(path, func(r rune) bool { return r < ' ' || r > '~' }) {
+			return
+		}
+		var c Comparer
+		inA, inB := a.MatchString(path), b.MatchString(path)
+		if inA && inB && !c.Overlap(a, b) || inB && !inA && c.Covers(a, b) || inA && !strings.HasPrefix(path, a.Lead) {
+			t.Errorf("%q is a counterexample", path)
+		}
+		if both := c.Both(nil, a, b); both != nil && both.MatchString(path) != (inA && inB) {
+			t.Errorf("both are %q", both.Source)
+		}
+	})
+}

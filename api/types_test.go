@@ -15,7 +15,7 @@ func TestDuration_json(t *testing.T) {
 			t.Errorf("%s: %s, %v", in, d, err)
 		}
 	}
-	for _, in := range []string{`30`, `"30"`, `"30 x"`, `"-1s"`, `"1y"`, `""`, `null`, `1e9`, `"999999h"`, `true`, `{}`, `["1s"]`} {
+	for _, in := range []string{`30`, `"30"`, `"30 x"`, `"-1s"`, `"11y"`, `""`, `null`, `1e9`, `"999999h"`, `true`, `{}`, `["1s"]`} {
 		var d Duration
 		if err := json.Unmarshal([]byte(in), &d); !errors.Is(err, ErrDuration) {
 			t.Errorf("%s: %s, %v, want an error", in, d, err)

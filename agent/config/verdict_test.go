@@ -14,7 +14,7 @@ import (
 // values, written in HCL, in JSON, as a flag and in the environment.
 func TestLoad_sameVerdictEverywhere(t *testing.T) {
 	t.Parallel()
-	const unit, duration, size = "add a unit", "write numbers with the units w, d, h, m, s or ms", "write a number with the unit"
+	const unit, duration, size = "add a unit", "write numbers with the units y, w, d, h, m, s or ms", "write a number with the unit"
 	// bare marks values that files can contain without quotes; a flag has the same text.
 	type verdict struct {
 		bare bool
@@ -23,7 +23,7 @@ func TestLoad_sameVerdictEverywhere(t *testing.T) {
 	}
 	durations := []verdict{
 		{false, "30s", ""}, {false, "1m30s", ""}, {true, "30", unit}, {false, "30", unit}, {true, "1e9", unit}, {false, "1e9", unit},
-		{false, "30 s", ""}, {false, "1y", duration}, {false, "", "write a number"}, {false, "NaN", duration},
+		{false, "30 s", ""}, {false, "1mo", duration}, {false, "", "write a number"}, {false, "NaN", duration},
 		{false, "-1s", "negative"}, {false, "999999h", "at most"}, {true, "true", duration},
 	}
 	sizes := []verdict{

@@ -23,7 +23,7 @@ var (
 	durationUnits = byName(map[string]time.Duration{
 		"ns": time.Nanosecond, "us µs μs": time.Microsecond, "ms msec millisecond milliseconds": time.Millisecond,
 		"s sec secs second seconds": time.Second, "m min mins minute minutes": time.Minute, "h hr hrs hour hours": time.Hour,
-		"d day days": 24 * time.Hour, "w week weeks": 7 * 24 * time.Hour,
+		"d day days": 24 * time.Hour, "w week weeks": 7 * 24 * time.Hour, "y year years": 365 * 24 * time.Hour,
 	})
 	// A single letter is a power of two, as for nginx, systemd, Docker and the JVM.
 	sizeUnits = byName(map[string]int64{
@@ -58,7 +58,7 @@ func ParseDuration(s string) (time.Duration, error) {
 		n, after, ok := cutQuantity(rest, durationUnits)
 		switch {
 		case !ok:
-			return 0, errors.New(`write numbers with the units w, d, h, m, s or ms, as in "1h30m" or "30d"`)
+			return 0, errors.New(`write numbers with the units y, w, d, h, m, s or ms, as in "1h30m" or "30d"`)
 		case rest == s && after == "" && strings.HasSuffix(s, "M"):
 			return 0, errors.New(`the unit M can mean minutes or months: write m or d, as in "30m" or "30d"`)
 		case time.Duration(n) > MaxDuration-sum:

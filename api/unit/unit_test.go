@@ -14,7 +14,7 @@ func TestParseDuration_verdicts(t *testing.T) {
 	for text, want := range map[string]string{
 		"30s": "", "1h30m": "", "1.5h": "", "250ms": "", "0s": "", "87600h": "",
 		"30": unit, "0": unit, "1e9": unit, "0.5": unit, "": "write a number with a unit",
-		"1h30": malformed, "1y": malformed, "1 000s": malformed, "1M": "the unit M can mean", "1,5h": "a comma", "null": malformed, "NaN": malformed, "+1s": malformed, "s": malformed, "99999999999999h": most,
+		"1h30": malformed, "1mo": malformed, "10y": "", "10y1s": most, "1 000s": malformed, "1M": "the unit M can mean", "1,5h": "a comma", "null": malformed, "NaN": malformed, "+1s": malformed, "s": malformed, "99999999999999h": most,
 		"-1s": negative, "-1": negative, "87600h1s": most,
 	} {
 		if d, err := ParseDuration(text); (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
@@ -98,6 +98,15 @@ func TestChoose(t *testing.T) {
 	} {
 		if got, ok := Choose(text, "round_robin", "on", "warn"); ok != (want != "") || ok && got != want {
 			t.Errorf("Choose(%q) = %q, %v", text, got, ok)
+		}
+	}
+}
+
+func TestParseDuration_aYearHas365Days(t *testing.T) {
+	t.Parallel()
+	for text, days := range map[string]time.Duration{"1y": 365, "2 Years": 730, "1y1w1d": 373} {
+		if got, err := ParseDuration(text); err != nil || got != days*24*time.Hour {
+			t.Errorf("ParseDuration(%q) = %v, %v, want %d days", text, got, err, days)
 		}
 	}
 }

@@ -220,6 +220,10 @@ func (c *Client) do(ctx context.Context, in call) (*http.Response, error) {
 	}
 	if !in.secret || isLocal { // an agent of another machine can name any socket
 		resp = c.throughSocket(req, resp)
+		if why := context.Cause(ctx); resp.StatusCode == http.StatusUnauthorized && errors.Is(why, errNoResponse) { // no token would help
+			_ = resp.Body.Close()
+			return nil, &UnreachableError{Address: c.at.shown, Err: why}
+		}
 	}
 	resp.Body = &cancelBody{ReadCloser: resp.Body, cancel: cancel}
 	if resp.StatusCode/100 == 2 {

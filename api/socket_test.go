@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 )
 
 // Somebody else's program may listen where an agent was, and ask for a token. It
@@ -63,6 +65,29 @@ func TestClient_anotherProgramAtTheAgentsPort(t *testing.T) {
 }
 
 // A program of the client's own user may see what the user sends.
+func TestClient_aSilentSocketIsNoLackOfAToken(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	socket, err := net.Listen("unix", path) // it never accepts
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	port := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Rondel-Socket", path)
+		w.WriteHeader(http.StatusUnauthorized)
+	}))
+	defer port.Close()
+	c, err := NewClient(Config{Address: port.URL, Timeout: 200 * time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.Agent().Reload(t.Context()); !errors.Is(err, errNoResponse) {
+		t.Errorf("got %v, want %v", err, errNoResponse)
+	}
+}
+
 func TestIsOwnListener(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/proc/net/tcp"); err != nil {

@@ -53,6 +53,9 @@ func TestCopy_logoutsAtRedis(t *testing.T) {
 	}{{s.url(), "DEL k0 k1 k2", 0}, {blind, "DEL k0", 0}, {blind, "FLUSHALL", 1}} {
 		p := n.startCopy(t, "export", "-follow", tc.url)
 		awaitOutput(t, p, "Following")
+		if out := p.Tail(20); strings.Contains(out, "does not report changes") {
+			t.Errorf("an export reads like a fault: %s", out)
+		}
 		real.do(t, tc.command)
 		wantAll(t, interrupt(t, p, tc.code), `"k0" in database 0: it is missing`)
 	}

@@ -259,7 +259,7 @@ func (m *redisMove) showProgress(c *rediscopy.Copy, label string, total int) (st
 
 func (m *redisMove) followChanges(ctx context.Context, c *rediscopy.Copy) error {
 	first := c.Written.Load() + c.Deleted.Load()
-	if c.Untracked != nil {
+	if c.Untracked != nil && !errors.Is(c.Untracked, rediscopy.ErrNeverTracks) {
 		_, _ = fmt.Fprintf(m.Err, "%s does not report changes, so all keys are compared again and again: %s.\n", c.From.Address, term.Clean(c.Untracked.Error()))
 	}
 	_, _ = fmt.Fprintf(m.Out, "Copied %s. Following changes: press Ctrl-C when nothing writes to %s any more.\n", countKeys(int(c.Written.Load())), c.From.Address)

@@ -95,6 +95,9 @@ func (c *Copy) actionFor(id keyID, e *entry, now time.Time) action {
 	return update
 }
 
+// ErrNeverTracks is Copy.Untracked if the source is an agent. That is no fault.
+var ErrNeverTracks = errors.New("an agent does not track changes")
+
 // watch asks the source for the names of all keys that change from now on. That needs Redis 6, and no
 // change of its configuration.
 func (c *Copy) watch(ctx context.Context) error {
@@ -103,7 +106,7 @@ func (c *Copy) watch(ctx context.Context) error {
 		return err
 	}
 	if source.IsAgent { // it would warn its operators of the command
-		c.Untracked = errors.New("that is normal for Rondel")
+		c.Untracked = ErrNeverTracks
 		return nil
 	}
 	conn, err := c.From.dial(ctx)

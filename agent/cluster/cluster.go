@@ -113,7 +113,7 @@ func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 		Keyring: o.Keyring.Keyring, DataDir: cfg.Node.DataDir, Log: o.Log, OnEvent: c.onMember, OnRecord: c.setRecord,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%w (choose another port with -gossip-port, another address with -bind)", err)
+		return nil, fmt.Errorf("%w (%s, or another address with bind)", err, cfg.PortAdvice("ports.gossip"))
 	}
 	if err := c.checkFullStop(ctx); err != nil {
 		return nil, errors.Join(err, c.Gossip.Close())

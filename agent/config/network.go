@@ -181,6 +181,25 @@ func (r *Runtime) listeners() []listener {
 	}
 }
 
+// portFlags are the flags that set the ports of listeners.
+var portFlags = map[string]string{
+	"ports.http": "-http-port", "ports.gossip": "-gossip-port", "ports.rpc": "-rpc-port", "redis.address": "-redis-port", "proxy.http": "-proxy-port",
+}
+
+// PortAdvice says where the port of a listener's option comes from, so that an operator can choose another.
+func (r *Runtime) PortAdvice(option string) string {
+	at, set := r.Origins[option]
+	switch {
+	case set && at.Line > 0:
+		return fmt.Sprintf("choose another port with %s in %s", option, at)
+	case set:
+		return fmt.Sprintf("choose another port with the %s", strings.Replace(at.Source, "environment", "variable", 1))
+	case portFlags[option] != "":
+		return fmt.Sprintf("choose another port with %s or %s", option, portFlags[option])
+	}
+	return "choose another port with " + option
+}
+
 // checkListeners reports every pair that cannot listen at the same time.
 func checkListeners(l *loader, r Runtime) {
 	all := r.listeners()

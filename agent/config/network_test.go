@@ -202,3 +202,20 @@ func TestLoad_advertiseStaysAtAReload(t *testing.T) {
 		}
 	}
 }
+
+func TestPortAdvice_namesWhereThePortComesFrom(t *testing.T) {
+	t.Parallel()
+	path := write(t, t.TempDir(), "site.hcl", "proxy {\n  http = \":80\"\n}\n")
+	r := mustLoad(t, Options{
+		Paths: []string{path}, Environ: []string{"RONDEL_PORTS_RPC=9702"}, Host: testHost(),
+		Flags: []Setting{devFlag(), {Option: "redis_port", Value: "9703", Flag: "-redis-port"}},
+	}).Runtime
+	for option, want := range map[string]string{
+		"proxy.http": "proxy.http in " + path + ":2", "ports.rpc": "the variable RONDEL_PORTS_RPC", "redis.address": "the flag -redis-port",
+		"ports.gossip": "ports.gossip or -gossip-port", "telemetry.address": "telemetry.address",
+	} {
+		if got := r.PortAdvice(option); got != "choose another port with "+want {
+			t.Errorf("%s: %s; want %s", option, got, want)
+		}
+	}
+}

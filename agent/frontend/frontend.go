@@ -201,7 +201,7 @@ func (f *Frontend) Reload(next config.Runtime, also func() error) error {
 	if err != nil {
 		return err
 	}
-	ports, err := f.ports.bind(next.Proxy)
+	ports, err := f.ports.bind(&next)
 	if err != nil {
 		return err
 	}

@@ -13,9 +13,8 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 )
 
-// ListenFunc opens a port. Its error says what the port is for, and which option chooses
-// another.
-type ListenFunc func(what, option string, addr netip.AddrPort) (net.Listener, error)
+// ListenFunc opens a port. Its error says what the port is for, and ends with the advice.
+type ListenFunc func(what, advice string, addr netip.AddrPort) (net.Listener, error)
 
 // Ports are the proxy's listeners.
 type Ports struct {
@@ -39,7 +38,7 @@ const (
 )
 
 // Listen binds the ports of a configuration. No connection is accepted yet.
-func Listen(listen ListenFunc, cfg config.Proxy, own *endpoint.Own) (*Ports, error) {
+func Listen(listen ListenFunc, cfg *config.Runtime, own *endpoint.Own) (*Ports, error) {
 	p := &Ports{listen: listen, own: own}
 	ports, err := p.bind(cfg)
 	p.adopt(ports)
@@ -88,13 +87,13 @@ func (p *Ports) listeners() (out []net.Listener) {
 
 // bind returns the listeners of a configuration: those that are open already, and
 // new ones. On an error no new one is left open.
-func (p *Ports) bind(cfg config.Proxy) (ports []port, err error) {
+func (p *Ports) bind(cfg *config.Runtime) (ports []port, err error) {
 	for _, want := range []struct {
-		what, flag string
+		what string
 		port
 	}{
-		{"proxy", "-proxy-port", port{option: plainPort, addr: cfg.HTTP}},
-		{"HTTPS proxy", tlsPort, port{option: tlsPort, addr: cfg.HTTPS}},
+		{"proxy", port{option: plainPort, addr: cfg.Proxy.HTTP}},
+		{"HTTPS proxy", port{option: tlsPort, addr: cfg.Proxy.HTTPS}},
 	} {
 		next := want.port
 		if !next.addr.IsValid() {
@@ -103,7 +102,7 @@ func (p *Ports) bind(cfg config.Proxy) (ports []port, err error) {
 		same := func(o port) bool { return o.option == next.option && o.addr == next.addr }
 		if i := slices.IndexFunc(p.open, same); i >= 0 {
 			next = p.open[i]
-		} else if next.Listener, err = p.listen(want.what, want.flag, next.addr); err != nil {
+		} else if next.Listener, err = p.listen(want.what, cfg.PortAdvice(next.option), next.addr); err != nil {
 			closePorts(ports, p.open)
 			return nil, err
 		}
@@ -139,7 +138,7 @@ func (f *Frontend) secure(ports []port) {
 		} else if tcp, ok := secure.Listener.(*net.TCPListener); ok && p.http3 == nil {
 			var err error
 			if p.http3, err = f.listenHTTP3(tcp); err != nil {
-				f.log.Warn("HTTP/3 is off, HTTP/1.1 and HTTP/2 work: its UDP port cannot be opened; free it and restart the agent, or set proxy.http3 = false", "addr", p.Addr(), "error", err)
+				f.log.Warn("HTTP/3 is off, HTTP/1.1 and HTTP/2 work: its UDP port cannot be opened; free it and restart the agent, or set proxy.http3 = false", "addr", p.Addr(), "advice", f.config.Load().PortAdvice(tlsPort), "error", err)
 			}
 		}
 	}

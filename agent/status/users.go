@@ -2,8 +2,10 @@ package status
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/rondel-project/rondel/agent/cluster/vip"
+	"github.com/rondel-project/rondel/agent/frontend"
 	"github.com/rondel-project/rondel/agent/status/verdict"
 )
 
@@ -14,18 +16,34 @@ func (s *Status) userFindings() (out []verdict.Finding) {
 			out = append(out, virtualIPFinding(s.Cluster.Config().Node.Name, ip, s.Cluster.ReachesAll()))
 		}
 	}
-	for _, o := range s.Frontend.Outages() {
-		out = append(out, verdict.Finding{
-			Check: verdict.Requests, Text: o.Service + " has no healthy instance", Advice: o.Reason, Tolerable: true, Down: true,
-			Unseen: !s.Frontend.FailsRequests(o), // instances that only fail their probes still get requests
-		})
-	}
+	out = append(out, outageFindings(s.Frontend.Outages(), s.Frontend.FailsRequests)...)
 	for _, f := range s.Frontend.Faults() {
 		advice := "the access log says how each request has ended"
 		if f.Instance != "" {
 			advice = "see its log on that machine, or run `rondel services maint -enable -id=" + f.Instance + "` there"
 		}
 		out = append(out, verdict.Finding{Check: verdict.Requests, Text: f.Who + " " + f.What, Advice: advice, Tolerable: true, Down: f.IsDown()})
+	}
+	return out
+}
+
+// maxOutages is how many services without a healthy instance are named. One finding counts the rest.
+const maxOutages = 20
+
+// outageFindings describes outages. Instances that only fail their probes still get requests, so failsRequests says
+// whether users notice.
+func outageFindings(all []frontend.Outage, failsRequests func(frontend.Outage) bool) (out []verdict.Finding) {
+	add := func(text, advice string, of ...frontend.Outage) {
+		out = append(out, verdict.Finding{
+			Check: verdict.Requests, Text: text, Advice: advice, Tolerable: true, Down: true, Unseen: !slices.ContainsFunc(of, failsRequests),
+		})
+	}
+	for i, o := range all {
+		if rest := all[i:]; i == maxOutages && len(rest) > 1 {
+			add(fmt.Sprintf("%d more services have no healthy instance", len(rest)), "`rondel services` lists those that are registered", rest...)
+			break
+		}
+		add(o.Service+" has no healthy instance", o.Reason, o)
 	}
 	return out
 }

@@ -25,9 +25,12 @@ func virtualIPEvents(old, now *State) (out []event) {
 
 // errorEvents says when users begin and cease to get errors.
 func errorEvents(old, now *State) (out []event) {
+	known := map[string]bool{}
+	for _, was := range old.Verdict {
+		known[withoutDigits(was.Text)] = true
+	}
 	for _, f := range now.Verdict {
-		isSame := func(was verdict.Finding) bool { return withoutDigits(was.Text) == withoutDigits(f.Text) }
-		if f.Check == verdict.Requests && !slices.ContainsFunc(old.Verdict, isSame) {
+		if f.Check == verdict.Requests && !known[withoutDigits(f.Text)] {
 			out = append(out, event{kind: "requests", level: either(f.Down, critical, warning), text: now.capital(f.Text)})
 		}
 	}

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/big"
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -302,6 +304,9 @@ func scalarText(value cty.Value) (string, bool) {
 	case value.Type() == cty.String:
 		return value.AsString(), true
 	case value.Type() == cty.Number:
+		if n, accuracy := value.AsBigFloat().Int64(); accuracy == big.Exact && n != 0 { // Text is slow
+			return strconv.FormatInt(n, 10), true
+		}
 		return value.AsBigFloat().Text('f', -1), true
 	case value.Type() == cty.Bool:
 		return fmt.Sprint(value.True()), true

@@ -174,3 +174,23 @@ func FuzzDecode_repeated(f *testing.F) {
 		}
 	})
 }
+
+// A large file is parsed in parts.
+func TestLoad_largeFileIsReadAsAWhole(t *testing.T) {
+	t.Parallel()
+	var routes strings.Builder
+	for n := range maxOperators {
+		fmt.Fprintf(&routes, "route \"r%d\" { path = \"/%[1]d\" }\n", n)
+	}
+	dir := t.TempDir()
+	path := write(t, dir, "a.hcl", "zone = \"a\"\n"+routes.String()+"node_name = \"last\"\n")
+	r := mustLoad(t, Options{Paths: []string{path}, Flags: []Setting{devFlag()}, Host: testHost()}).Runtime
+	if len(r.Routes) != maxOperators || r.Node.Name != "last" || r.Origins["zone"].Line != 1 || r.Origins["node_name"].Line != maxOperators+2 {
+		t.Errorf("%d routes, node_name %q at %s, zone at %s", len(r.Routes), r.Node.Name, r.Origins["node_name"], r.Origins["zone"])
+	}
+	path = write(t, dir, "b.hcl", "zone = \"a\"\n"+routes.String()+"zone = \"b\"\n")
+	problems := mustFail(t, Options{Paths: []string{path}, Flags: []Setting{devFlag()}, Host: testHost()})
+	if p := problems[0]; p.Line != maxOperators+2 || !strings.Contains(p.Rule, "already set") {
+		t.Errorf("an option at both ends: %v", problems)
+	}
+}

@@ -40,14 +40,24 @@ func parseHCL(name string, text []byte) (*hcl.File, hcl.Diagnostics, *Problem) {
 	}
 	// After an error the parser skips closing brackets, so its depth could add up over the blocks of
 	// a large file. Each part of one must be free of errors by itself.
-	from := hcl.InitialPos
-	for _, to := range cuts {
-		if _, diags := hclsyntax.ParseConfig(text[from.Byte:to.Byte], name, from); diags.HasErrors() {
+	whole, from := &hclsyntax.Body{Attributes: hclsyntax.Attributes{}}, hcl.InitialPos
+	repeats := false // two parts set the same option
+	for _, to := range append(cuts, hcl.Pos{Byte: len(text)}) {
+		part, diags := hclsyntax.ParseConfig(text[from.Byte:to.Byte], name, from)
+		if diags.HasErrors() {
 			return nil, diags, nil
 		}
-		from = to
+		body := part.Body.(*hclsyntax.Body)
+		for name, attribute := range body.Attributes {
+			repeats = repeats || whole.Attributes[name] != nil
+			whole.Attributes[name] = attribute
+		}
+		whole.Blocks, from = append(whole.Blocks, body.Blocks...), to
 	}
-	file, diags := hclsyntax.ParseConfig(text, name, hcl.InitialPos)
+	if !repeats {
+		return &hcl.File{Body: whole}, nil, nil
+	}
+	file, diags := hclsyntax.ParseConfig(text, name, hcl.InitialPos) // it reports the option that is set twice
 	return file, diags, nil
 }
 

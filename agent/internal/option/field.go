@@ -21,7 +21,7 @@ type Field struct {
 	// Tag has the tags of the field, followed by those of the sections around it.
 	Tag reflect.StructTag
 
-	rule  string
+	rule  *rule
 	index []int
 }
 
@@ -62,7 +62,7 @@ func fields(t reflect.Type, prefix string, index []int) (out []Field) {
 		case tagged:
 			out = append(out, Field{
 				Tag:  f.Tag,
-				Name: Join(prefix, name), Kind: kindOf(f.Type), Default: f.Tag.Get("default"), rule: f.Tag.Get("rule"),
+				Name: Join(prefix, name), Kind: kindOf(f.Type), Default: f.Tag.Get("default"), rule: newRule(f.Tag.Get("rule"), f.Type),
 				Reload: flag == "reload", Cluster: flag == "cluster", Words: flag == "words", Secret: Secrecy(f.Tag.Get("secret")), index: at,
 			})
 		}

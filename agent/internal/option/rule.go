@@ -19,11 +19,11 @@ type Report func(option string, value any, rule string)
 func Check(v reflect.Value, path string, report Report) {
 	for _, f := range Fields(v.Type()) {
 		value := reflect.Indirect(f.In(v))
-		if f.rule == "" || !value.IsValid() {
+		if f.rule == nil || !value.IsValid() {
 			continue
 		}
-		if alternatives := strings.Split(f.rule, "|"); !slices.ContainsFunc(alternatives, func(a string) bool { return matches(value, a) }) {
-			report(Join(path, f.Name), value.Interface(), "must be "+describe(alternatives, value.Kind() == reflect.String))
+		if !f.rule.allows(value) {
+			report(Join(path, f.Name), value.Interface(), "must be "+describe(f.rule.alternatives, value.Kind() == reflect.String))
 		}
 	}
 }
@@ -37,23 +37,47 @@ func Respell(v reflect.Value) {
 			for i := range value.Len() {
 				Respell(value.Index(i))
 			}
-		case f.rule != "" && value.Kind() == reflect.String:
-			if word, _ := unit.Choose(value.String(), strings.Split(f.rule, "|")...); word != value.String() {
+		case f.rule != nil && value.Kind() == reflect.String:
+			if word, _ := unit.Choose(value.String(), f.rule.alternatives...); word != value.String() {
 				value.SetString(word)
 			}
 		}
 	}
 }
 
-func matches(value reflect.Value, alternative string) bool {
-	low, high, ranged := strings.Cut(alternative, "..")
-	if !ranged {
-		high = low
+// rule is the tag of that name. It is read once, since each route has dozens.
+type rule struct {
+	alternatives []string
+	ranges       [][2]int64 // the lowest and the highest value of each alternative, unless these are words
+}
+
+// newRule reads the rule of an option of type t. It returns nil if there is none.
+func newRule(tag string, t reflect.Type) *rule {
+	if tag == "" {
+		return nil
 	}
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	r := &rule{alternatives: strings.Split(tag, "|")}
+	if t.Kind() == reflect.String {
+		return r
+	}
+	for _, a := range r.alternatives {
+		low, high, ranged := strings.Cut(a, "..")
+		if !ranged {
+			high = low
+		}
+		r.ranges = append(r.ranges, [2]int64{number(t, low), number(t, high)})
+	}
+	return r
+}
+
+func (r *rule) allows(value reflect.Value) bool {
 	if value.Kind() == reflect.String {
-		return value.String() == low
+		return slices.Contains(r.alternatives, value.String())
 	}
-	return value.Int() >= number(value.Type(), low) && value.Int() <= number(value.Type(), high)
+	return slices.ContainsFunc(r.ranges, func(in [2]int64) bool { return in[0] <= value.Int() && value.Int() <= in[1] })
 }
 
 func number(t reflect.Type, text string) int64 {

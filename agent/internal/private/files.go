@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 
@@ -102,18 +101,4 @@ func (f *Files) Lookup(path string, mayWait bool) (isPrivate, known bool) {
 		f.cleared[version] = true
 	}
 	return false, true
-}
-
-// resolve splits a path into the part that exists, without its links, and the rest.
-func resolve(path string) (existing, rest string) {
-	for {
-		if resolved, err := filepath.EvalSymlinks(path); err == nil {
-			return resolved, rest
-		}
-		slash := strings.LastIndexByte(path, '/') // filepath.Dir would resolve ".." before links
-		if slash <= 0 {
-			return "/", path + rest
-		}
-		path, rest = path[:slash], path[slash:]+rest
-	}
 }

@@ -5,16 +5,19 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 )
 
-// Survey answers many questions about Files, and looks at each private path only for the first. It misses later
-// changes on the disk, so it must not guard a file.
+// Survey answers many questions about Files, and looks at each path only for the first. It misses later
+// changes on the disk, so it must not be kept. It is for one goroutine.
 type Survey struct {
-	files  *Files
-	listed func() map[inode]bool
-	places func() places
+	files       *Files
+	listed      func() map[inode]bool
+	places      func() places
+	resolved    map[string]string // by path; "" if it does not exist
+	privateDirs map[string]bool   // whether each directory is listed
 }
 
 // inode identifies a file under all its names.
@@ -33,7 +36,9 @@ type places struct {
 
 // Survey returns a new Survey.
 func (f *Files) Survey() *Survey {
-	return &Survey{files: f, listed: sync.OnceValue(f.inodes), places: sync.OnceValue(f.locate)}
+	s := &Survey{files: f, resolved: map[string]string{}, privateDirs: map[string]bool{}}
+	s.listed, s.places = sync.OnceValue(f.inodes), sync.OnceValue(s.locate)
+	return s
 }
 
 func (f *Files) inodes() map[inode]bool {
@@ -46,10 +51,10 @@ func (f *Files) inodes() map[inode]bool {
 	return all
 }
 
-func (f *Files) locate() places {
+func (s *Survey) locate() places {
 	all := places{at: map[string]bool{}, below: map[string]string{}}
-	for _, p := range f.paths {
-		resolved := filepath.Join(resolve(p))
+	for _, p := range s.files.paths {
+		resolved := filepath.Join(s.resolve(p))
 		all.at[resolved] = true
 		for dir := range upwards(resolved) {
 			if all.below[dir] == "" {
@@ -71,7 +76,11 @@ func upwards(path string) iter.Seq[string] {
 
 func (s *Survey) has(path string, file fs.FileInfo) bool {
 	for dir := range upwards(filepath.Dir(path)) {
-		if info, err := os.Stat(dir); err == nil && s.listed()[inodeOf(info)] {
+		if _, known := s.privateDirs[dir]; !known {
+			info, err := os.Stat(dir)
+			s.privateDirs[dir] = err == nil && s.listed()[inodeOf(info)]
+		}
+		if s.privateDirs[dir] {
 			return true
 		}
 	}
@@ -80,7 +89,7 @@ func (s *Survey) has(path string, file fs.FileInfo) bool {
 
 // Covers reports whether a path leads to something private, or would if it existed.
 func (s *Survey) Covers(path string) bool {
-	existing, rest := resolve(path)
+	existing, rest := s.resolve(path)
 	if info, err := os.Stat(existing); err == nil && s.has(existing, info) {
 		return true
 	}
@@ -96,4 +105,21 @@ func (s *Survey) Covers(path string) bool {
 }
 
 // Below returns a private path within a directory, or "".
-func (s *Survey) Below(dir string) string { return s.places().below[filepath.Join(resolve(dir))] }
+func (s *Survey) Below(dir string) string { return s.places().below[filepath.Join(s.resolve(dir))] }
+
+// resolve splits a path into the part that exists, without its links, and the rest.
+func (s *Survey) resolve(path string) (existing, rest string) {
+	for {
+		if _, known := s.resolved[path]; !known {
+			s.resolved[path], _ = filepath.EvalSymlinks(path) // "" after an error
+		}
+		if resolved := s.resolved[path]; resolved != "" {
+			return resolved, rest
+		}
+		slash := strings.LastIndexByte(path, '/') // filepath.Dir would resolve ".." before links
+		if slash <= 0 {
+			return "/", path + rest
+		}
+		path, rest = path[:slash], path[slash:]+rest
+	}
+}

@@ -222,6 +222,7 @@ func (c *Client) do(ctx context.Context, in call) (*http.Response, error) {
 		resp = c.throughSocket(req, resp)
 		if why := context.Cause(ctx); resp.StatusCode == http.StatusUnauthorized && errors.Is(why, errNoResponse) { // no token would help
 			_ = resp.Body.Close()
+			cancel(nil)
 			return nil, &UnreachableError{Address: c.at.shown, Err: why}
 		}
 	}

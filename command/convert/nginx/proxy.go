@@ -72,9 +72,9 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	case !isFixedURL || a.Request["Host"] != host:
 		c.addLocations(r, &a, "", "")
 	case movesPath:
-		c.addLocations(r, &a, scheme+"://"+host+uri, l.path)
+		c.addLocations(r, &a, "//"+host+uri, l.path)
 	default:
-		c.addLocations(r, &a, scheme+"://"+host+"/", "/")
+		c.addLocations(r, &a, "//"+host+"/", "/")
 	}
 	c.addForwarding(r, &a, "proxy")
 	return a

@@ -38,7 +38,8 @@ func (s *scope) alias() *scope {
 	return nil
 }
 
-// aliasStem returns "/a" for a location with an alias that "/a/x" and "/ax" are both appended to, or else "".
+// aliasStem returns "/a" for a location with an alias that "/a/x" and "/ax" are both appended to, or else "". It needs zones
+// in a server with scripts: their route has the alias itself as its root, so "/ax" would be "x" in there, without the rules of "/a/x".
 func (l *scope) aliasStem() string {
 	stem := l.path
 	if l.re != nil && l.re.Anchored && len(l.re.Heads) == 1 && l.re.Heads[0].Open {
@@ -49,10 +50,6 @@ func (l *scope) aliasStem() string {
 	}
 	return stem
 }
-
-// guardsScripts reports whether such an alias needs zones. A route with scripts has the alias itself as its root, so
-// "/ax" would be "x" in there, under a name that the rules for "/a/x" do not cover.
-func (s *server) guardsScripts() bool { return s.hasScripts && s.hasGuards }
 
 // fileOf returns the file for a request's present path. The request may need another pattern for that.
 func (c *converter) fileOf(r request) (request, string) {
@@ -86,7 +83,7 @@ var directoryPath = pattern.Must("/$")
 
 // serveFiles answers with the first file that exists of those that try_files names, or with the request's own.
 func (c *converter) serveFiles(r request, guards draft.Guards, names []string) answer {
-	if l := r.scope.alias(); l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.guardsScripts() {
+	if l := r.scope.alias(); l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.hasScripts {
 		a := c.redirect(r, l.d, 301, vPath+"/?"+r.query)[0] // the alias itself is a directory
 		a.Guards = guards
 		return a

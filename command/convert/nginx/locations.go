@@ -120,7 +120,7 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		}
 	}
 	for _, l := range slices.Concat(s.locations, s.regexes) {
-		if stem := l.aliasStem(); stem != "" && s.guardsScripts() {
+		if stem := l.aliasStem(); stem != "" && s.hasScripts {
 			add(stem, true)
 			add(stem+"/", false)
 		}

@@ -85,7 +85,7 @@ func hostOf(scheme, address string) string {
 	if strings.HasPrefix(address, "unix:") {
 		return "localhost"
 	}
-	return strings.TrimSuffix(address, map[string]string{"http": ":80", "https": ":443"}[scheme])
+	return strings.TrimSuffix(address, ":"+usualPort[scheme])
 }
 
 // isVirtualHost reports whether an upstream is likely to choose a site by that Host. Others are better off with the client's.

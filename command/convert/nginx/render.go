@@ -140,7 +140,7 @@ var phpPath = pattern.Must(`(?i)\.ph(p\d?|ar|tml)($|/)`)
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
 	root := a.dir
-	if a.Scripts != nil && a.from.server.guardsScripts() {
+	if a.Scripts != nil {
 		c.dropSiblings(a)
 	}
 	for _, f := range a.files {
@@ -183,6 +183,9 @@ func (c *converter) renderFiles(a *answer) {
 func (c *converter) dropSiblings(a *answer) {
 	alias := a.from.alias()
 	a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool {
+		if f.path == a.dir { // the alias itself is no file
+			return true
+		}
 		n, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(f.path, a.dir), "${"), "}")
 		number, err := strconv.Atoi(n)
 		if err != nil || alias == nil || c.Covers(slashOrEnd, c.compiled("^/x"+a.Pattern.Group(number)+"$")) {

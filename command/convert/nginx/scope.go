@@ -79,9 +79,7 @@ func (c *converter) readScope(block *directive, parent *scope) *scope {
 			s.addNote(c, note(d, r.differs))
 		}
 	}
-	if s.script.index(); block.Name == "server" {
-		s.server.hasGuards = s.mayReject()
-	}
+	s.script.index()
 	return s
 }
 

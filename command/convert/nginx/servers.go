@@ -18,16 +18,16 @@ import (
 // server is a block "server".
 type server struct {
 	*scope
-	names                 []string                  // as routes write them
-	byName                map[string]*scope         // the named locations
-	locations             []*scope                  // those with a path, at any depth
-	partial               []*scope                  // those of them that are no zone
-	internals             []*scope                  // those that clients cannot request
-	spread                []*pattern.Pattern        // its expressions that are only lists of zones
-	hasZones              map[*pattern.Pattern]bool // the same
-	patterns              int                       // how many others it has
-	hasScripts, hasGuards bool
-	tested                []string // the variables in its conditions
+	names      []string                  // as routes write them
+	byName     map[string]*scope         // the named locations
+	locations  []*scope                  // those with a path, at any depth
+	partial    []*scope                  // those of them that are no zone
+	internals  []*scope                  // those that clients cannot request
+	spread     []*pattern.Pattern        // its expressions that are only lists of zones
+	hasZones   map[*pattern.Pattern]bool // the same
+	patterns   int                       // how many others it has
+	hasScripts bool
+	tested     []string // the variables in its conditions
 }
 
 // listener is an address with its servers. Rondel has one for each scheme.
@@ -50,10 +50,12 @@ func (l *listener) scheme() string {
 	return "http"
 }
 
+var usualPort = map[string]string{"http": "80", "https": "443"}
+
 // rank is lowest for the listener that the public most likely uses.
 func (l *listener) rank() int {
 	rank := 0
-	if l.port != "80" && l.port != "443" {
+	if l.port != usualPort[l.scheme()] {
 		rank++
 	}
 	if addr, err := netip.ParseAddr(l.host); err == nil && addr.IsLoopback() {

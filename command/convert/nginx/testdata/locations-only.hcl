@@ -11,6 +11,7 @@ service "php" {
 }
 
 route "monitor-index-php" {
+  path    = "/monitor/"
   pattern = "^/monitor/index\\.php(.*)$"
   service = "php"
   files {
@@ -22,11 +23,20 @@ route "monitor-index-php" {
 
 route "monitor" {
   pattern = "^/monitor(.+)?"
-  order   = 1
   service = "php"
   files {
     root = "/opt/monitor/public"
-    try  = ["/{1}"]
+    try  = ["/index.php"]
+  }
+  fastcgi { params = { MONITOR_CONFIG = "/etc/monitor", SCRIPT_NAME = "/monitor/index.php" } }
+}
+
+route "monitor-2" {
+  path    = "/monitor/"
+  service = "php"
+  files {
+    root = "/opt/monitor/public"
+    try  = ["/{rest}"]
   }
   fastcgi { params = { MONITOR_CONFIG = "/etc/monitor", SCRIPT_NAME = "/monitor/index.php" } }
 }

@@ -96,6 +96,35 @@ func TestTry_isAnExceptionToTheResponseAroundIt(t *testing.T) {
 	)}).wantAll(t, map[string]string{"/web/a.css": "200 file", "/web/a.php": "200 ran a.php", "/web/data/a.css": "404", "/a.css": "404"})
 }
 
+func TestTry_keepsWhatOtherRoutesSayAboutAFile(t *testing.T) {
+	t.Parallel()
+	root, other := t.TempDir(), t.TempDir()
+	writeFiles(t, root, "/a.css", "/vendor/a.css", "/vendor/x.php", "/docs/b.yml")
+	writeFiles(t, other, "/a.css", "/secret/a.css")
+	noErrors(t, os.Symlink("secret", other+"/pub"))
+	startRig(t, setup{apps: startScripts(t), cfg: shopRoutes(
+		func(r *route.Route) {
+			r.Path, r.Files = "/docs/", route.Files{Root: root, Hide: route.Hide{"/vendor", "*.yml"}}
+		},
+		func(r *route.Route) { r.Path, r.Pattern, r.Files.Root = "/docs", `\.yml$`, root },
+		func(r *route.Route) {
+			r.Path, r.Files, r.FastCGI.Scripts = "/alias", route.Files{Root: root, Try: []string{"/{rest}"}}, []string{"/index.php", "/**/*.php"}
+		},
+		func(r *route.Route) {
+			r.Pattern, r.Files = `^/dl/(.*)`, route.Files{Root: other, Try: []string{"/{1}"}}
+		},
+		func(r *route.Route) { r.Path = "/dl/secret"; officeOnly(r) },
+	)}).wantAll(t, map[string]string{
+		"/alias/a.css": "200 file", "/alias/vendor/a.css": "404", "/alias/vendor/x.php": "404", "/docs/b.yml": "404", "/dl/a.css": "200 file", "/dl/pub/a.css": "403",
+	})
+	startRig(t, setup{cfg: shopRoutes(
+		func(r *route.Route) { hide(r); officeOnly(r) },
+		func(r *route.Route) {
+			r.Path, r.Files = "/pub", route.Files{Root: root, Try: []string{"{path}", "/{rest}"}}
+		},
+	)}).wantAll(t, map[string]string{"/pub/a.css": "403", "/pub/a.css|X-Forwarded-For: 10.1.1.1": "200 file"})
+}
+
 func TestTry_isAnAliasForScripts(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

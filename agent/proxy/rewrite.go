@@ -48,10 +48,14 @@ func (x *exchange) retarget(target []byte, isFixed bool, paths ...[]byte) verdic
 			return x.rejectLength()
 		}
 		more, names := x.site().GuardsOf(path, &x.rt.Route)
-		more = slices.DeleteFunc(more, func(rt *routeEntry) bool {
-			return x.hasPassed(rt) || slices.Contains(guards, rt) || x.rt.IsExceptionTo(&rt.Route)
-		})
-		guards, aliases = append(guards, more...), append(aliases, names...)
+		for _, rt := range more {
+			if rt = x.rt.rulesOf(rt); rt != nil && !x.hasPassed(rt) && !slices.Contains(guards, rt) {
+				guards = append(guards, rt)
+			}
+		}
+		for _, a := range names {
+			aliases = append(aliases, alias{Route: x.rt.rulesOf(a.Route), Path: a.Path})
+		}
 	}
 	if !x.mayWait && len(guards)+len(aliases) > 0 {
 		return wouldBlock

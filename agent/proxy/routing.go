@@ -73,6 +73,8 @@ type routeEntry struct {
 	state    *routeState
 	observer forward.Observer
 
+	withoutRespond *routeEntry // nil unless the route has both respond and other rules
+
 	cookies    []string // the proxy's own that clients may bring
 	headers    header.Rules
 	limiter    *ratelimit.Limiter // nil: there is no rate limit
@@ -86,8 +88,16 @@ type routeEntry struct {
 // WithoutRespond implements route.Guard. The copy shares the route's rate limit and passwords.
 func (rt *routeEntry) WithoutRespond() *routeEntry {
 	rules := *rt
-	rules.Respond = route.Respond{}
+	rules.Respond, rt.withoutRespond = route.Respond{}, &rules
 	return &rules
+}
+
+// rulesOf returns what holds of another route for the files and scripts that this one chooses, or nil.
+func (rt *routeEntry) rulesOf(o *routeEntry) *routeEntry {
+	if rt.IsExceptionTo(&o.Route) {
+		return o.withoutRespond
+	}
+	return o
 }
 
 // prepareSteps derives what the steps of a request need from the route's options.
@@ -131,7 +141,7 @@ func (p *Proxy) configureLocked(cfg route.Config) {
 	}
 	g.index()
 	g.Table = route.NewTable(g.cfg.Routes, g.routes, own)
-	shareRoots(&g.Table, g.routes)
+	shareRoots(g.routes)
 	p.routing = g
 	for name := range p.services {
 		p.forgetUnusedLocked(name)

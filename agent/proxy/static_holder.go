@@ -73,12 +73,12 @@ func (r *holderRules) locate() (files.Part, error) {
 func (r *holderRules) permit(p files.Place) bool {
 	s, q := r.snap, &r.query
 	hosts := s.hostsOf(r.rt, q.Host)
-	if len(hosts) == 0 || q.Host != "" && !s.mayServe(r.rt, s.At([]byte(q.Host), r), p, r.passes) {
+	if len(hosts) == 0 || q.Host != "" && !s.mayServe(r.rt, s.At([]byte(q.Host), r), r.rt.mappings, p, r.passes) {
 		return false
 	}
 	return !slices.ContainsFunc(hosts, func(host string) bool {
 		site := s.At([]byte(host), r)
-		return !leadsToFile(r.rt, site, string(q.Name)) || !s.mayServe(r.rt, site, p, r.passes)
+		return !leadsToFile(r.rt, site, string(q.Name)) || !s.mayServe(r.rt, site, r.rt.mappings, p, r.passes)
 	})
 }
 

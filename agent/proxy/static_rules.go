@@ -27,7 +27,7 @@ type fileRules struct {
 func (r *fileRules) permit(p files.Place) bool {
 	x := r.x
 	r.hidden, r.rejecter = x.hides(p), nil
-	return !r.hidden && x.snap.mayServe(x.rt, x.site(), p, func(a alias) bool {
+	return !r.hidden && x.snap.mayServe(x.rt, x.site(), r.mappingsOf(p.Name), p, func(a alias) bool {
 		switch o := a.Route; {
 		case x.hasPassed(o), slices.Contains(r.others, o):
 		case o.rejects(x.Origin.Client):
@@ -62,6 +62,19 @@ func (r *fileRules) isDecided(a alias) bool {
 // pathOf returns the decoded path by which the request's route has a file.
 func (x *exchange) pathOf(name string) string { return x.rt.MappingOf(x.prefix, name).PathOf(name) }
 
+// mappingsOf returns those of the route, and the one by which a capture has led to a file.
+func (r *fileRules) mappingsOf(name string) []route.Mapping {
+	x := r.x
+	if len(x.rt.Files.Try) == 0 || x.pattern == nil || r.isFixed {
+		return x.rt.mappings
+	}
+	m, ok := route.MappingBetween(string(route.CleanPath(x.Request.Path)), name)
+	if !ok || slices.Contains(x.rt.mappings, m) {
+		return x.rt.mappings
+	}
+	return append(slices.Clip(x.rt.mappings), m)
+}
+
 // pathsOf returns all decoded paths at which clients find a file of the route's root.
 func (rt *routeEntry) pathsOf(name string) (paths []string) {
 	for _, m := range rt.mappings {
@@ -88,18 +101,22 @@ func (r *fileRules) apply(err error) verdict {
 
 // mayServe reports whether a client may have a file of a route's root: it is neither hidden nor a script, and the client
 // passes every route that restricts one of the file's paths at this host.
-func (s *snapshot) mayServe(rt *routeEntry, site route.Site[*routeEntry], p files.Place, passes func(alias) bool) bool {
+func (s *snapshot) mayServe(rt *routeEntry, site route.Site[*routeEntry], mappings []route.Mapping, p files.Place, passes func(alias) bool) bool {
 	if rt.hides(p) {
 		return false
 	}
-	names := []string{p.Name, p.Real}
-	passesOrIsAround := func(a alias) bool { return p.Real == p.Name && rt.IsExceptionTo(&a.Route.Route) || passes(a) }
-	for _, name := range slices.Compact(names) {
+	passesItsRules := func(a alias) bool {
+		if p.Real == p.Name { // the route has not chosen where a link leads
+			a.Route = rt.rulesOf(a.Route)
+		}
+		return a.Route == nil || passes(a)
+	}
+	for _, name := range slices.Compact([]string{p.Name, p.Real}) {
 		if rt.FastCGI.NamesScript(name) {
 			return false
 		}
-		for _, m := range rt.mappings {
-			if rest, ok := m.Below(name); ok && !site.PassesFileRules(m.Path, rest, passesOrIsAround) {
+		for _, m := range mappings {
+			if rest, ok := m.Below(name); ok && !site.PassesFileRules(m.Path, rest, passesItsRules) {
 				return false
 			}
 		}

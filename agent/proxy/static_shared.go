@@ -11,43 +11,49 @@ import (
 
 // Several routes may have one root. What one of them says about a file can hold for the others' requests.
 
+// sharedRoot is what the routes with one root say about its files.
+type sharedRoot struct {
+	published bool       // some route has each file at the path of its name
+	fallbacks []string   // of all routes
+	hide      route.Hide // of those that are not chosen by a pattern or a condition
+}
+
 // shareRoots tells each route with files where clients find those, which are fallbacks, and which are hidden.
-func shareRoots(table *route.Table[*routeEntry], routes []*routeEntry) {
-	published, fallbacks := map[string]bool{}, map[string][]string{}
+func shareRoots(routes []*routeEntry) {
+	routes = slices.DeleteFunc(slices.Clone(routes), func(rt *routeEntry) bool { return rt.Files.Root == "" })
+	roots := map[string]sharedRoot{}
 	for _, rt := range routes {
-		if rt.Files.Root == "" {
-			continue
-		}
-		root := filepath.Clean(rt.Files.Root)
+		root := roots[filepath.Clean(rt.Files.Root)]
 		rt.mappings = rt.Mappings()
-		published[root] = published[root] || slices.Contains(rt.mappings, route.Mapping{})
-		if name := rt.Files.Fallback; name != "" && !slices.Contains(fallbacks[root], name) {
-			fallbacks[root] = append(fallbacks[root], name)
+		root.published = root.published || slices.Contains(rt.mappings, route.Mapping{})
+		if rt.Files.Fallback != "" {
+			root.fallbacks = union(root.fallbacks, rt.Files.Fallback)
 		}
+		if !rt.IsConditional() {
+			root.hide = union(root.hide, rt.Files.Hide...)
+		}
+		roots[filepath.Clean(rt.Files.Root)] = root
 	}
 	for _, rt := range routes {
-		if rt.Files.Root == "" {
-			continue
+		root := roots[filepath.Clean(rt.Files.Root)]
+		if rt.fallbacks = root.fallbacks; rt.IsConditional() || len(rt.Files.Try) > 0 {
+			rt.Files.Hide = union(rt.Files.Hide, root.hide...)
 		}
-		root := filepath.Clean(rt.Files.Root)
-		rt.fallbacks = fallbacks[root]
-		if len(rt.Files.Try) > 0 && published[root] && !slices.Contains(rt.mappings, route.Mapping{}) {
-			rt.mappings = append(rt.mappings, route.Mapping{}) // a candidate must not avoid the rules for its own path
-		}
-		for host, path := range rt.Matches() {
-			if o := table.At([]byte(host), nil).Underlying(&rt.Route, path); o != nil && filepath.Clean(o.Files.Root) == root {
-				rt.hideToo(o.Files.Hide)
-			}
+		if len(rt.Files.Try) > 0 && root.published { // a candidate must not avoid the rules for its own path
+			rt.mappings = union(rt.mappings, route.Mapping{})
 		}
 	}
 }
 
-func (rt *routeEntry) hideToo(patterns route.Hide) {
-	for _, pattern := range patterns {
-		if !slices.Contains(rt.Files.Hide, pattern) {
-			rt.Files.Hide = append(slices.Clip(rt.Files.Hide), pattern)
+// union returns a list with the items that it lacks. It leaves the original as it is.
+func union[S ~[]T, T comparable](list S, items ...T) S {
+	list = slices.Clip(list)
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
 		}
 	}
+	return list
 }
 
 // fieldsOf returns the header lines for a file, and adds the headers of a route that is for that file.

@@ -34,12 +34,19 @@ func (l Locations) replace(location string) string {
 		if !found || len(rest) >= shortest {
 			continue
 		}
-		if shortest = len(rest); strings.HasSuffix(replacement, "/") { // two slashes would begin a host
-			rest = strings.TrimLeft(rest, `/\`)
-		}
-		out = replacement + rest
+		out, shortest = joinLocation(replacement, rest), len(rest)
 	}
 	return out
+}
+
+// joinLocation appends a rest so that it cannot begin or continue a host. Browsers ignore tabs.
+func joinLocation(beginning, rest string) string {
+	_, afterScheme, hasHost := strings.Cut(beginning, "//")
+	endsInHost := hasHost && !strings.Contains(afterScheme, "/")
+	if rest != "" && (endsInHost || strings.HasSuffix(beginning, "/")) {
+		return strings.TrimSuffix(beginning, "/") + "/" + strings.TrimLeft(rest, "/\\\t")
+	}
+	return beginning + rest
 }
 
 // cutBeginning is strings.CutPrefix, except that "//host" stands for both schemes, and a path for no host.

@@ -56,6 +56,9 @@ func (s *guardSearch[T]) visitAliases(path []byte) {
 		alias := join([]byte(home), bytes.TrimPrefix(path[len(script):], []byte("/")))
 		s.visitAlias(alias, func(e *entry[T]) bool { return len(e.prefix) > len(home) || s.singlesOut(e, path) })
 	}
+	if s.table.refinesRules {
+		s.visitScript(path)
+	}
 	if r.Files.Root == "" {
 		return
 	}
@@ -69,23 +72,26 @@ func (s *guardSearch[T]) visitAliases(path []byte) {
 			s.visitAlias(join(path, []byte("index.php")), isBelow)
 		}
 	}
-	if s.table.refinesRules && len(r.FastCGI.Scripts) > 1 {
-		s.visitScript(path)
-	}
 }
 
 func join(dir, name []byte) []byte { return append(append(make([]byte, 0, 128), dir...), name...) }
 
-// visitScript visits the script that a path begins with. A plain route for that also has all paths below it.
+// visitScript visits the script that a path begins with. A plain route for that also has all paths below it. An
+// instance that speaks HTTP may run scripts that are not listed, for which only an exact path counts.
 func (s *guardSearch[T]) visitScript(path []byte) {
 	var mount []byte
 	if s.chosen.route.StripPrefix && covers(s.chosen.prefix, path) {
 		mount = path[:len(s.chosen.prefix)]
 	}
-	name := s.chosen.route.ScriptIn(path[len(mount):])
-	if alias := path[:len(mount)+len(name)]; name != nil && len(alias) < len(path) && string(alias) != s.chosen.script {
-		s.visitAlias(alias, func(e *entry[T]) bool { return e.refines() && s.singlesOut(e, path) })
+	listed := s.chosen.route.ScriptIn(path[len(mount):])
+	end := len(mount) + len(listed)
+	if listed == nil {
+		end = bytes.Index(path, []byte(".php/")) + len(".php")
 	}
+	if end < len(".php") && listed == nil || end == len(path) || string(path[:end]) == s.chosen.script {
+		return
+	}
+	s.visitAlias(path[:end], func(e *entry[T]) bool { return e.exact || listed != nil && e.refines() && s.singlesOut(e, path) })
 }
 
 // visitAlias adds the routes that restrict an alias and are about it. Redirects do not count, since they often

@@ -64,6 +64,9 @@ func checkLocation(location string, report option.Report, at string) {
 	}
 	if first := pathPlaceholder.FindStringIndex(location); first != nil && !strings.HasPrefix(location, PathPlaceholder) {
 		before = location[:first[0]]
+		if !isInPath(before) && !strings.ContainsAny(before, "?#") && (strings.HasSuffix(before, ".") || isInName(before)) {
+			report(at, location, "cannot have "+location[first[0]:first[1]]+" in its host")
+		}
 		if stem := strings.TrimRight(before, `/\`); before != "/" && (stem == "" || strings.HasSuffix(stem, ":")) && !strings.ContainsAny(stem, "?#") {
 			report(at, location, "needs a host or a path before "+location[first[0]:first[1]]+": a request could choose the host otherwise")
 		}

@@ -21,6 +21,9 @@ const (
 	// MaxPatternWork is how many bytes of one request's path the patterns are matched against. A path counts once
 	// for each way to read it, and again for each of its dot segments.
 	MaxPatternWork = 32 << 10
+
+	// loopWork is the largest product of size and length for an event loop. It takes up to 2 ms.
+	loopWork = 100_000
 )
 
 // anyByte lets "." match a newline, by which a path would otherwise avoid a rule.
@@ -42,6 +45,15 @@ func checkPattern(pattern string) string {
 		return fmt.Sprintf("has more than %d parts, with its repetitions written out", maxPatternSize)
 	}
 	return ""
+}
+
+// sizeOf returns the size of a pattern, or 0 for none.
+func sizeOf(pattern string) int {
+	tree, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil || pattern == "" {
+		return 0
+	}
+	return size(tree)
 }
 
 // size estimates the instructions of a pattern without compiling it.

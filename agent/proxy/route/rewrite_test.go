@@ -36,7 +36,7 @@ func TestRest_isEscapedForItsPlace(t *testing.T) {
 
 func TestRest_cannotChooseTheHost(t *testing.T) {
 	t.Parallel()
-	for _, location := range []string{"{rest}", "//{rest}", "https://{rest}", "https:{rest}", "/{rest}{target}", "/{other}", "{1}", "//{1}.a.test", "https:{path}", "/{path}{target}", "/a?{query}&b"} {
+	for _, location := range []string{"{rest}", "//{rest}", "https://{rest}", "https:{rest}", "/{rest}{target}", "/{other}", "{1}", "//{1}.a.test", "https://www.{1}/", "https:{path}", "/{path}{target}", "/a?{query}&b"} {
 		reported := false
 		if checkLocation(location, func(string, any, string) { reported = true }, ""); !reported {
 			t.Errorf("%s is accepted", location)

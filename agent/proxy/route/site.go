@@ -49,41 +49,47 @@ func (s Site[T]) lookUp(path []byte) (found *entry[T]) {
 	return found
 }
 
-// eachRule visits the entry for a cleaned path, and then those from which it takes the request. Their rules
-// hold too, so that an exact path, a pattern or a condition opens nothing. Their respond does not, so they are
-// visited as their guard.
+// eachRule visits the entry for a cleaned path, and then those from which it takes the request, with the rules of
+// theirs that still hold.
 func (s Site[T]) eachRule(path []byte, visit func(*entry[T], *traits[T])) {
 	var chosen, last *entry[T]
 	s.table.clean.each(s.host, path, func(e *entry[T]) bool {
-		switch {
-		case chosen == nil:
+		if chosen == nil {
 			if !s.holds(e, path) {
 				return true
 			}
-			chosen = e
+			chosen, last = e, e
 			visit(e, e.traits)
-		case !last.isConditional() && (e.host != last.host || e.prefix != last.prefix):
-			return false // a longer path has always had its own rules
-		case e.isConditional() && (e.guard == nil || e.route.Order > chosen.route.Order || !s.holds(e, path)):
-			return true // a lower order is how the operator makes an exception
-		case e.guard != nil && e.route != chosen.route:
-			visit(e, e.guard)
+			return s.table.restricts
 		}
-		last = e
-		return s.table.restricts
+		if !last.isConditional() && !e.sharesPrefix(last) {
+			return false // a longer path without a condition has its own rules
+		}
+		if rules := e.rulesFor(chosen); rules != nil && s.holds(e, path) {
+			visit(e, rules)
+		}
+		if !e.isConditional() {
+			last = e
+		}
+		return true
 	})
 }
 
-// Underlying returns the plain route from which a route takes requests at one of its paths, or nothing.
-func (s Site[T]) Underlying(r *Route, path string) (value T) {
-	if !r.Exact && !r.IsConditional() {
-		return value
+func (e *entry[T]) sharesPrefix(o *entry[T]) bool { return e.host == o.host && e.prefix == o.prefix }
+
+// rulesFor returns what holds of the entry for a request that an earlier one has taken, or nil.
+func (e *entry[T]) rulesFor(chosen *entry[T]) *traits[T] {
+	switch {
+	case e.route == chosen.route:
+		return nil
+	case !e.isConditional():
+		return e.guard // its respond is for what no other route takes, as in a list of allowed extensions
+	case e.route.Order > chosen.route.Order:
+		return nil // that is how the operator makes an exception
+	case e.restricts && e.sharesPrefix(chosen) && chosen.isConditional() && chosen.route.Respond.Status == 0:
+		return e.traits // only their names have decided, which must not undo a rejection
 	}
-	path = cleanPrefix(path)
-	if e := s.table.clean.plain(s.host, []byte(path)); e != nil && (r.IsConditional() || e.prefix == trimSlash(path)) {
-		return e.value
-	}
-	return value
+	return e.guard
 }
 
 // Reaches reports whether some request at or below one of a route's paths gets that route.

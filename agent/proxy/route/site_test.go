@@ -81,12 +81,14 @@ func TestFind_takesNoRequestFromAGuard(t *testing.T) {
 		routeAt("gone", "", "/gone", gone), routeAt("private", "", "/", matching(`^/private`, 0), officeOnly),
 		routeAt("except", "", "/", matching(`^/private/open`, -1)), routeAt("beta", "b.test", "/", onMethod("PUT")),
 		routeAt("dump", "", "/", matching(`\.sql$`, 0), gone), routeAt("cron", "", "/cron.php", exactly, officeOnly),
+		routeAt("job", "", "/api/job.php", exactly, officeOnly), routeAt("delete", "", "/", onMethod("DELETE")),
 	), map[string]string{
 		"GET /admin/a.css": "css admin", "GET /admin/deep/a.css": "css admin", "GET /%61dmin/deep/a.css": "css admin", "GET /admin": "start admin",
 		"GET /admin/a": "slash admin", "PUT /admin|Host: b.test": "beta admin", "GET /private/a.css": "css private",
 		"GET /admin/health": "health", "GET /private/open/a": "except", "GET /gone/a.css": "css",
 		"GET /a.sql;x": "site dump", "GET /a.sql.gz": "site dump", "GET /index.php/private": "site private",
 		"GET /cron.php/x": "site cron", "GET /cron.php;x": "site cron", "GET /other.php/x": "site",
+		"GET /api/job.php/x": "site job", "DELETE /a.sql": "delete dump", "DELETE /a": "delete",
 	})
 }
 
@@ -237,7 +239,7 @@ func FuzzMatching(f *testing.F) {
 
 func TestFind_boundsTheWorkOfPatterns(t *testing.T) {
 	t.Parallel()
-	table := tableByName(t, nil, routeAt("site", "", "/"), routeAt("css", "", "/", matching(`\.css$`, 0)))
+	table := tableByName(t, nil, routeAt("site", "", "/"), routeAt("css", "", "/", matching(`[a-z]{1,100}\.css$`, 0)))
 	long := "/" + strings.Repeat("a", MaxPatternWork/8)
 	for path, want := range map[string]bool{
 		long: false, long + "%2Fa": false, long + `/..;\%2F`: true, strings.Repeat(long, 8): true, long + strings.Repeat("/.", 8): true,

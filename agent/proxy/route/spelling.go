@@ -109,19 +109,19 @@ func (t *Table[T]) IsTooLong(path []byte) bool {
 // IsCostly reports whether Find may take longer for a path than an event loop should.
 func (t *Table[T]) IsCostly(path []byte) bool {
 	const long = 2 << 10
-	return t.patterns*len(path) > 2*long || t.clean != nil && !isPlain(path) && (len(path) > long || dotSegments(path) > 0)
+	return t.patterns*len(path) > loopWork || t.clean != nil && !isPlain(path) && (len(path) > long || dotSegments(path) > 0)
 }
 
 // HasCostlyConditions is IsCostly for the query and the headers.
 func (t *Table[T]) HasCostlyConditions(q *http1.Request) bool {
-	if len(t.conditions) == 0 {
+	if t.valuePatterns == 0 {
 		return false
 	}
 	size := len(q.Query)
 	for i := range q.Fields.Fields {
 		size += len(q.Fields.Fields[i].Line)
 	}
-	return len(t.conditions)*size > 16<<10
+	return t.valuePatterns*size > loopWork
 }
 
 // choose decides between the entry for the path as it was sent and that for the cleaned path.

@@ -17,8 +17,9 @@ type Table[T any] struct {
 	refinesRules bool // see RefinesRules
 	longest      int  // the length of the longest prefix
 
-	patterns   int          // how many routes have one for the path
-	conditions []*Condition // the distinct ones
+	patterns      int          // the size of those for paths, together
+	valuePatterns int          // the same for conditions, in which a plain value counts 1
+	conditions    []*Condition // the distinct ones
 }
 
 // entry is one path of a route at one of its hosts.
@@ -44,7 +45,7 @@ type traits[T any] struct {
 	restricts bool // see Route.Restricts
 	asks      bool // the route has forward_auth, whose server may have rules for paths
 
-	// guard has the route's rules without respond, or is nil if there are none. See Site.eachRule.
+	// guard has the route's rules without respond, or is nil if there are none. See entry.rulesFor.
 	guard *traits[T]
 }
 
@@ -67,8 +68,10 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 		t.triesHTML = t.triesHTML || r.Files.TriesHTML()
 		t.restricts, t.asks = t.restricts || shared.restricts, t.asks || shared.asks
 		t.refinesRules = t.refinesRules || shared.restricts && shared.refines()
-		if shared.pattern != nil {
-			t.patterns++
+		t.patterns += sizeOf(r.Pattern)
+		t.valuePatterns += len(r.When.Header) + len(r.When.Query)
+		for _, pattern := range r.When.patterns() {
+			t.valuePatterns += sizeOf(pattern)
 		}
 		for host, path := range r.Matches() {
 			prefix := trimSlash(cleanPrefix(path))

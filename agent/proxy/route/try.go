@@ -76,8 +76,20 @@ func (r *Route) MappingOf(prefix, name string) Mapping {
 	return Mapping{}
 }
 
-// IsExceptionTo reports whether the route has candidates, and o responds to all other requests around it. That says
-// nothing about the files which the candidates name.
+// MappingBetween returns the one that a cleaned path and the name of its file imply, if they end alike.
+func MappingBetween(path, name string) (m Mapping, ok bool) {
+	p, n := strings.LastIndexByte(path, '/'), strings.LastIndexByte(name, '/')
+	if p < 0 || !strings.HasPrefix(name[n:], path[p:]) { // the name may be an index, or have a further extension
+		return Mapping{}, false
+	}
+	for m = (Mapping{Path: path[:p], Dir: name[:n]}); m.Path != "" && strings.HasSuffix(m.Dir, m.Path[strings.LastIndexByte(m.Path, '/'):]); {
+		m.Path, m.Dir = m.Path[:strings.LastIndexByte(m.Path, '/')], m.Dir[:strings.LastIndexByte(m.Dir, '/')]
+	}
+	return m, true
+}
+
+// IsExceptionTo reports whether the route has candidates, and o responds to all other requests around it. That response
+// says nothing about the files which the candidates name.
 func (r *Route) IsExceptionTo(o *Route) bool {
 	if len(r.Files.Try) == 0 || o.Respond.Status == 0 || o.Exact || o.IsConditional() {
 		return false

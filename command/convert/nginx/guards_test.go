@@ -24,6 +24,7 @@ func TestConvert_keepsGuards(t *testing.T) {
 		{"if ($request_method !~ ^(GET|POST)$) { return 405; }", "HEAD /a/x", "405"},
 		{"if ($request_method !~ ^(GET|POST)$) { return 405; }", "POST /a/x", "/r"},
 		{"if ($http_x_key != secret) { return 401; }", "/a/x", "401"},
+		{"try_files $uri /a/index.php =404;", "/a/x", "/r"},
 		{"internal; location /a/b/ {}", "/a/b/x", "404"},
 	} {
 		result := mustConvert(t, "server { root /r; location /a/ { "+c.body+" } }")

@@ -157,7 +157,7 @@ func (c *converter) renderFiles(a *answer) {
 	for _, f := range a.files {
 		if f.isScript {
 			try = append(try, renderTarget(f.path, f.query))
-		} else {
+		} else if !strings.HasSuffix(f.path, ".php") { // the source is never sent
 			try = append(try, strings.ReplaceAll(renderTarget(strings.TrimPrefix(f.path, root), vQuery), "%20", " "))
 		}
 	}

@@ -38,7 +38,7 @@ func (c *Nginx) Run(args []string) int {
 		return err
 	})
 	for _, n := range result.Differences {
-		fmt.Fprintln(c.Err, draft.OneLine(fmt.Sprintf("%s:%d: %s: %s", n.File, n.Line, n.Subject(), n.Text)))
+		_, _ = fmt.Fprintln(c.Err, draft.OneLine(fmt.Sprintf("%s:%d: %s: %s", n.File, n.Line, n.Subject(), n.Text)))
 		code = 1
 	}
 	return code

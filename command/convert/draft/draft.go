@@ -102,7 +102,7 @@ func (w When) excludes(o When) bool {
 		return w.covers(When{Methods: []string{m}, Scheme: w.Scheme, Header: w.Header, Query: w.Query})
 	}
 	methods := w.Methods != nil && o.Methods != nil && !slices.ContainsFunc(o.Methods, shared) &&
-		!(slices.Contains(w.Methods, "HEAD") && slices.Contains(o.Methods, "GET"))
+		(!slices.Contains(w.Methods, "HEAD") || !slices.Contains(o.Methods, "GET"))
 	return methods || w.Scheme != "" && o.Scheme != "" && w.Scheme != o.Scheme
 }
 

@@ -106,10 +106,11 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 	switch st.d.Name {
 	case "set":
 		name, value := strings.ToLower(strings.TrimPrefix(st.d.Arg(0), "$")), c.expand(r, st.d.Arg(1))
-		if name == "args" {
+		switch name {
+		case "args":
 			r.query, r.cause = value, st.d
 			return next(r)
-		} else if name == "limit_rate" {
+		case "limit_rate":
 			r = r.with(note(st.d, rowOf(name).differs))
 		}
 		return next(r.set(name, value))

@@ -64,7 +64,6 @@ func TestClient_anotherProgramAtTheAgentsPort(t *testing.T) {
 	}
 }
 
-// A program of the client's own user may see what the user sends.
 func TestClient_aSilentSocketIsNoLackOfAToken(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "s")
@@ -88,6 +87,7 @@ func TestClient_aSilentSocketIsNoLackOfAToken(t *testing.T) {
 	}
 }
 
+// A program of the client's own user may see what the user sends.
 func TestIsOwnListener(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/proc/net/tcp"); err != nil {

@@ -108,6 +108,7 @@ func rondelsOwnHeaders(e *exchange) {
 	}
 	maps.DeleteFunc(e.rondel, func(name, value string) bool {
 		isOwn := forwardingHeader.MatchString(name) || name == "header Set-Cookie" || name == "header Vary" ||
+			name == "header Referrer-Policy" && value == "no-referrer" && e.rondel["status"] == "308" || // of redirect_https
 			name == "header Cache-Control" && slices.Contains([]string{"no-cache", "no-store", "private"}, value)
 		return e.nginx[name] == "" && isOwn
 	})

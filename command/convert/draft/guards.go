@@ -58,13 +58,15 @@ func fallsTo(s, o *Site) bool {
 
 // separate adds the later rules whose guards r lacks. It reports whether the inheritance ends among them.
 func (b *builder) separate(z *Zone, r *Rule, later []*Rule, pairs *[]pair) (ends bool) {
+	earlier := z.Rules[:slices.Index(z.Rules, r)]
 	for _, o := range later {
+		isTaken := func(e *Rule) bool { return b.covers(z, e, o) } // r gets none of its requests
 		rejectsAlike := (r.Status == 403 || r.Status == 404) && o.Login == Login{}
 		guards := o.Guards
 		if r.Status != 0 { // counting a redirect or an error does no harm
 			guards.Rate = Rate{}
 		}
-		if !r.Include(guards) && !rejectsAlike && b.overlap(z, r, o) {
+		if !r.Include(guards) && !rejectsAlike && b.overlap(z, r, o) && !slices.ContainsFunc(earlier, isTaken) {
 			if *pairs = append(*pairs, pair{r, o}); !o.isConditional() {
 				o.Pattern = everyPath
 				o.Notes = append(slices.Clip(o.Notes), Note{Place: o.At, Minor: true, Text: "without pattern and order, routes with a pattern or a condition would have these rules too"})

@@ -139,11 +139,11 @@ var (
 	wellKnown = pattern.Must(`^[^.]*/\.well-known/[a-z]+$`)
 )
 
-// onlyFiles reports whether the rules answer nothing but the file that a path names.
+// onlyFiles reports whether the rules answer nothing but the file that a path names, and ask for no login.
 func onlyFiles(rules []*Rule) bool {
 	isOther := func(candidate string) bool { return !strings.HasPrefix(candidate, "{path}") }
 	return len(rules) > 0 && !rules[len(rules)-1].isConditional() && !slices.ContainsFunc(rules, func(r *Rule) bool {
-		return r.Status < 400 && (r.Root == "" || r.Service != "" || slices.ContainsFunc(r.Try, isOther))
+		return r.Status < 400 && (r.Root == "" || r.Service != "" || r.Login != Login{} || slices.ContainsFunc(r.Try, isOther))
 	})
 }
 

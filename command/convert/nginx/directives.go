@@ -34,7 +34,7 @@ var table = []row{
 		timer_resolution user worker_* working_directory`},
 	{effect: harmless, names: `access_log log_format log_not_found log_subrequest open_log_file_cache rewrite_log uninitialized_variable_warn
 		limit_req_log_level limit_conn_log_level server_tokens`},
-	{effect: harmless, names: `absolute_redirect aio* chunked_transfer_encoding client_body_* client_header_* connection_pool_size directio* etag http2* http3*
+	{effect: harmless, names: `absolute_redirect aio* auth_delay chunked_transfer_encoding client_body_* client_header_* connection_pool_size directio* etag http2* http3*
 		if_modified_since ignore_invalid_headers keepalive_* large_client_header_buffers lingering_* map_hash_* max_ranges msie_* open_file_cache*
 		output_buffers port_in_redirect postpone_output quic_* read_ahead real_ip_recursive recursive_error_pages request_pool_size
 		reset_timedout_connection resolver* send_lowat send_timeout sendfile* server_names_hash_* tcp_* types_hash_* underscores_in_headers variables_hash_*`},

@@ -138,6 +138,13 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 	}
 	d := r.scope.own["try_files"][0]
 	r.uri, r.isIndex, r.onlyFiles, r.cause, r.bypassed = uri, true, true, d, nil
+	const rejected = "requests may be rejected: the rules of line %d also hold for a candidate"
+	paths := c.pathsOf(r)
+	for _, l := range slices.Concat(r.server.locations, r.server.regexes) { // "$uri.html" may be what one of them protects
+		if strings.HasPrefix(uri, vPath+".") && (l.exact && paths.Matches(l.path) || l.re != nil && c.Covers(paths, l.re)) && l != r.scope.location() && c.restricts(r, l, a.Guards) {
+			return []draft.Note{note(d, fmt.Sprintf(rejected, l.d.Line))}
+		}
+	}
 	found := c.locate(r)
 	if len(found) == 0 {
 		return nil
@@ -146,7 +153,7 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 	switch l := other.from.location(); {
 	case l == r.scope.location():
 	case other.Status >= 400 || !a.Include(other.Guards):
-		return []draft.Note{note(d, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for a candidate", other.At.Line))}
+		return []draft.Note{note(d, fmt.Sprintf(rejected, other.At.Line))}
 	case (l.exact || l.re != nil) && other.Status == 0 && (other.MaxAge != a.MaxAge || !maps.Equal(other.Response, a.Response)):
 		return []draft.Note{note(d, fmt.Sprintf("a candidate also gets the headers of line %d", other.At.Line))}
 	}

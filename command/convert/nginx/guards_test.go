@@ -15,6 +15,9 @@ func TestConvert_keepsGuards(t *testing.T) {
 		{"allow 10.0.0.0/10; deny 10.0.0.0/8;", "/a/x", "allow[] deny[10.64.0.0/10 10.128.0.0/9], /r"},
 		{"allow all; deny all;", "/a/x", "/r"},
 		{login, "/a/x", "login[], /r"},
+		{login + "auth_delay 1s;", "/a/x", "login[], /r"},
+		{login + `location ~ /\.git { deny all; }`, "/a/.git", "403"},
+		{`location /a/b/ { deny 10.0.0.5; } location ~ \.txt$ { ` + login + " } allow 10.0.0.0/8; deny all;", "/a/b/x", "allow[] deny[10.0.0.5/32], /r"},
 		{login + "location /a/b/ { auth_basic off; }", "/a/b/x", "/r"},
 		{login + `location ~ \.js$ { expires 1d; }`, "/a/x.js", "login[], /r"},
 		{login + "satisfy any; allow 10.0.0.0/8; deny all;", "/a/x", "login[10.0.0.0/8], /r"},
@@ -38,7 +41,7 @@ func TestConvert_deniesWhatItCannotGuard(t *testing.T) {
 	t.Parallel()
 	for _, guard := range []string{
 		"auth_jwt realm;", "auth_pam x;", "modsecurity on;", "access_by_lua_block { if a then ngx.exit(403) end }", "secure_link $arg_md5;",
-		"include missing.conf;", "allow example.com; deny all;", "auth_basic x; auth_basic_user_file /$host;",
+		"include missing.conf;", "include optional.conf;", "allow example.com; deny all;", "auth_basic x; auth_basic_user_file /$host;",
 		"auth_request /missing;", "valid_referers none; if ($invalid_referer) { return 403; }",
 		"if ($remote_addr != 10.0.0.1) { return 302 /login; }", "if ($country = XX) { set $no 1; } if ($no) { return 403; }",
 		"if ($request ~ union) { return 444; }", "auth_basic x; auth_basic_user_file /users; root /r/$cookie_a; deny all; include missing.conf;",
@@ -71,10 +74,17 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { listen 443 ssl; root /r;\nssl_verify_client on; }", "https://a.test/", "403", "2: requests are denied"},
 		{"server { root /r;\nlocation ~ (?<!ok)\\.sql$ { deny all; } }", "/x/a.sql", "403", "2: requests are denied"},
 		{"server { root /r;\nlocation ~ ^/db/a++b { deny all; } }", "/db/aab", "403", "2: requests are denied"},
+		{"server { root /r; }\nserver { server_name ~^Admin\\d; deny all; }", "http://admin1.test/", "403", "2: requests are denied"},
+		{"server { root /r; location /a/ { root /a; } }\nserver { server_name admin.*; deny all; }", "http://admin.test/a/", "403", "2: requests are denied"},
+		{"server { root /r; }\nserver { server_name admin.*; deny all; }", "http://other.test/", "/r", "2: requests are denied"},
+		{"server { server_name admin.test; root /r; }\nserver { server_name admin.*; deny all; }", "http://admin.test/", "/r", "2: requests are denied"},
 		{"include missing.conf;\nserver { root /r; }", "/", "403", "1: requests are denied"},
 		{"server { root /r; set_real_ip_from 10.0.0.1; real_ip_header X-Client;\nallow 10.0.0.0/8; deny all; }", "/", "403", "2: requests are denied"},
 		{"server { root /r; location / {\nuwsgi_pass 127.0.0.1:3031; } }", "/app.py", "501", "2: requests get 501: Rondel does not speak uwsgi"},
 		{"server { root /r;\nlocation / { return 304; } }", "/", "403", "2: its requests are denied, because the route would be invalid"},
+		{"server { root /r; location = /a.html { deny all; } location / {\ntry_files $uri $uri.html =404; } }", "/a.html", "403", "2: requests may be rejected"},
+		{"server { root /r; location ~ ^/a/.*\\.html$ { deny all; } location / {\ntry_files $uri $uri.html =404; } }", "/b", "/r", "2: requests may be rejected"},
+		{"server { root /r; location = /index.php { deny all; } location ~ \\.php$ { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }\nindex index.php; }", "/a/", "/r", "2: no directory gets index.php"},
 		{"server { root /r; location / {\nfrobnicate on; } }", "/", "/r", "2: the directive is unknown"},
 	} {
 		result := mustConvert(t, c.text)

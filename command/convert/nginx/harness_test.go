@@ -69,12 +69,12 @@ func load(t *testing.T, result draft.Result) *routes {
 }
 
 type facts struct {
-	method string
-	https  bool
+	method, host string
+	https        bool
 }
 
 func (f facts) Meets(c *route.Condition) (met, known bool) {
-	return c.Holds(&http1.Request{Method: []byte(f.method)}, f.https), true
+	return c.Holds(&http1.Request{Method: []byte(f.method), Host: []byte(f.host)}, f.https), true
 }
 
 // ask describes what becomes of a request such as "POST https://example.com/a" or "/a": its guards, and then its answer.
@@ -88,7 +88,7 @@ func (all *routes) ask(request string) string {
 		host, path, _ = strings.Cut(rest, "/")
 		path = "/" + path
 	}
-	m := all.At([]byte(host), facts{method, strings.HasPrefix(target, "https:")}).Find([]byte(path))
+	m := all.At([]byte(host), facts{method, host, strings.HasPrefix(target, "https:")}).Find([]byte(path))
 	if m.Route == nil {
 		return "404"
 	}

@@ -80,6 +80,9 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 		case index.from.location() == r.scope.location():
 		case index.Status == 403 || index.Status == 404:
 			if name == "index.php" && i == 0 { // rules do not hold for the first script
+				if answers[len(answers)-1].Scripts != nil {
+					a.Notes = append(a.Notes, note(d, fmt.Sprintf("no directory gets index.php as its index, because line %d rejects one of them", index.At.Line)))
+				}
 				return a
 			}
 		case index.Scripts != nil:

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,6 +85,7 @@ func (c *converter) choose(r request, choices []choice) []answer {
 
 // enter runs a location for a request.
 func (c *converter) enter(r request, l *scope) []answer {
+	r.first = cmp.Or(r.first, l)
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
 		a := r.respond(404)
 		c.addHeaders(r, &a)

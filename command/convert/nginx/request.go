@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -25,6 +26,7 @@ type request struct {
 	uri, query string            // the present ones, as templates
 	variables  map[string]string // also the captures
 	scope      *scope
+	first      *scope // the location of the client's path
 	notes      []draft.Note
 
 	cause       *directive // has last changed the path
@@ -73,8 +75,8 @@ func (r request) set(name, value string) request {
 
 func (r request) answer() answer {
 	l := r.scope.location()
-	a := answer{zone: r.zone, exact: r.exact, from: r.scope, Rule: draft.Rule{At: place(l.d), Hint: l.hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
-	if a.Hint == "" && r.zone != "/" {
+	a := answer{zone: r.zone, exact: r.exact, from: r.scope, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
+	if r.zone != "/" && (a.Hint == "" || a.Hint == "/" || r.exact && l.re != nil) {
 		a.Hint = r.zone
 	}
 	for s := r.scope; s != r.server.scope; s = s.parent {

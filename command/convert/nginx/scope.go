@@ -72,7 +72,7 @@ func (c *converter) readScope(block *directive, parent *scope) *scope {
 		case r.effect == handler:
 			s.handler = d
 			s.addNote(c, note(d, "requests get 501: "+r.differs))
-		case r.effect == guard && !strings.HasPrefix(d.Arg(0), "optional"):
+		case r.effect == guard && (d.Name != "ssl_verify_client" || !strings.HasPrefix(d.Arg(0), "optional")): // "optional" rejects only by an if
 			s.guards = append(s.guards, d)
 			c.out.Notes = append(c.out.Notes, denialNote(d, r.differs))
 		default:

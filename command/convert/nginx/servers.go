@@ -39,6 +39,13 @@ type listener struct {
 	servers       []*server
 	fallback      *server // takes unknown hosts
 	lines         []*directive
+	lostNames     []lostName
+}
+
+// lostName is a name of a server with guards that no route can have as its host. The default server must not get its requests.
+type lostName struct {
+	d     *directive
+	hosts *pattern.Pattern
 }
 
 func (l *listener) address() string { return net.JoinHostPort(l.host, l.port) }
@@ -149,8 +156,8 @@ func (c *converter) chooseListeners() (chosen []*listener) {
 func (c *converter) readNames(s *server, l *listener) {
 	s.names = nil
 	for _, d := range s.own["server_name"] {
-		for _, name := range d.Args {
-			name = strings.TrimSuffix(strings.ToLower(name), ".")
+		for _, written := range d.Args {
+			name := strings.TrimSuffix(strings.ToLower(written), ".")
 			bare := strings.TrimPrefix(strings.TrimPrefix(name, "*"), ".")
 			switch {
 			case name == "_":
@@ -158,7 +165,10 @@ func (c *converter) readNames(s *server, l *listener) {
 				s.names = append(s.names, bare, "*"+name)
 			case isHost(bare) && (name == bare || name == "*."+bare):
 				s.names = append(s.names, name)
-			case strings.ContainsAny(name, "~*$[") && s != l.fallback:
+			case !strings.ContainsAny(name, "~*$[") || s == l.fallback:
+			case s.mayReject() || s.parent.hasRules():
+				l.lostNames = append(l.lostNames, lostName{d, hostsOf(written)})
+			default:
 				c.report(d, fmt.Sprintf("requests for %s go to the default server: a host is a name, which may begin with *.", name))
 			}
 		}
@@ -166,6 +176,15 @@ func (c *converter) readNames(s *server, l *listener) {
 	for _, name := range s.names {
 		c.named[name] = true
 	}
+}
+
+// hostsOf returns a pattern for at least the hosts that a regular expression, or a name with a final wildcard, stands for.
+func hostsOf(name string) *pattern.Pattern {
+	source, isRegex := strings.CutPrefix(name, "~")
+	if !isRegex {
+		source = "^" + pattern.Quote(strings.TrimSuffix(name, "*"))
+	}
+	return pattern.Loosen(source, true)
 }
 
 func isHost(name string) bool {

@@ -27,12 +27,17 @@ func (c *converter) addSites(listeners []*listener) {
 		servers, known := l.hosts(), map[*server]*side{}
 		for _, host := range hosts {
 			names := wider(host)
-			s := servers[names[slices.IndexFunc(names, func(name string) bool { return servers[name] != nil })]]
-			if known[s] == nil || c.testsHost(s) {
-				known[s] = c.sideOf(s, l, host, len(listeners) > 1 && c.isAtAll(s, listeners))
+			name := names[slices.IndexFunc(names, func(name string) bool { return servers[name] != nil })]
+			s, one := servers[name], known[servers[name]]
+			anyScheme := len(listeners) > 1 && c.isAtAll(s, listeners)
+			if name == "" && l.lostNames != nil {
+				one = c.sideOf(s, l, host, anyScheme, l.lostNames)
+			} else if one == nil || c.testsHost(s) {
+				one = c.sideOf(s, l, host, anyScheme, nil)
+				known[s] = one
 			}
 			if own := sides[host]; len(own) == 0 || own[len(own)-1].scheme != l.scheme() {
-				sides[host] = append(own, known[s])
+				sides[host] = append(own, one)
 			}
 		}
 	}
@@ -117,7 +122,7 @@ func siteName(host string, s *server) string {
 	return name
 }
 
-func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool) *side {
+func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, denied []lostName) *side {
 	out := &side{scheme: l.scheme(), server: s}
 	var answers [][]answer
 	out.zones = c.zonesOf(s)
@@ -126,7 +131,7 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool) 
 		if !strings.HasPrefix(host, "*") {
 			r.host = host
 		}
-		found := c.serve(r)
+		found := append(r.denyNames(denied), c.serve(r)...)
 		if answers = append(answers, found); len(found) > maxRules {
 			c.fail(s.d, "requests below %s would need more than %d routes", z.Path, maxRules)
 		}
@@ -143,6 +148,16 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool) 
 	}
 	out.key = strings.Join(keys, "")
 	return out
+}
+
+func (r request) denyNames(names []lostName) (answers []answer) {
+	for _, name := range names {
+		r.when.Header = map[string]string{"Host": "~" + name.hosts.Source}
+		a := r.deny(name.d, "the server has rules, and a host is a name, which may begin with *.")
+		a.At, a.Hint = place(name.d), "other-server"
+		answers = append(answers, a)
+	}
+	return answers
 }
 
 // redirectsAll reports whether HTTP does nothing but what redirect_https does.

@@ -174,7 +174,7 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	if !slices.Contains([]string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}, d.Arg(1)) {
 		return unsure(r)
 	}
-	if r.internal || r.onlyFiles {
+	if r.onlyFiles || r.internal && (isFixed(r.uri) || r.scope == r.server.scope) { // a fallback is taken to exist
 		return exists(r)
 	}
 	found := r

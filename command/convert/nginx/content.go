@@ -13,6 +13,13 @@ import (
 
 // content answers a request in the scope that it has ended up in.
 func (c *converter) content(r request) []answer {
+	if name, m := c.mapInHeaders(r); m != nil {
+		return c.splitMap(r, name, m, c.guardedContent, c.guardedContent)
+	}
+	return c.guardedContent(r)
+}
+
+func (c *converter) guardedContent(r request) []answer {
 	if c.steps += 20; c.isSpent(r.scope.d) { // an answer is that much more work than a condition
 		return nil
 	}
@@ -105,6 +112,12 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 			a.ErrorPage = second.ErrorPage
 		}
 		return a
+	case second.Status == 501: // the notes say why
+		for i, n := range a.Notes {
+			a.Notes[i].Text = strings.Replace(n.Text, "requests get 501", "a missing file gets 404", 1)
+		}
+		a.Notes = append(a.Notes, note(d, "only files that exist are sent"))
+		return a
 	case second.Status != 0:
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404 instead of %d", second.Status)))
 		return a
@@ -144,7 +157,7 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 
 func (c *converter) mergeHeaders(d *directive, a, second answer) answer {
 	own, other := maps.Clone(a.Response), maps.Clone(second.Response)
-	if second.Service != "" { // a header that is only removed does not concern files
+	if a.Service != "" { // a header that is only removed does not concern files
 		maps.DeleteFunc(other, func(name, value string) bool { return value == "" && own[name] == "" })
 		maps.DeleteFunc(own, func(name, value string) bool { return value == "" && other[name] == "" })
 	}

@@ -102,6 +102,8 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 			list = append(list, f)
 		} else if l == nil || l.re == nil { // there, nginx does not go on in the directory that it has found
 			list = append(list, file{f.uri + "/", f.path + "/"})
+		} else {
+			r = r.with(remark(r.scope.own["try_files"][0], name+" is left out: nginx appends the whole path to this alias, where it rarely finds a directory"))
 		}
 	}
 	a := c.begin(r, guards)

@@ -73,6 +73,18 @@ func (c *converter) valueFor(r request, m *mapping, key string) string {
 	return c.expand(r, m.otherwise)
 }
 
+// mapInHeaders returns a map that chooses between two texts for an add_header, which is worth a second route, or nil.
+func (c *converter) mapInHeaders(r request) (string, *mapping) {
+	for _, d := range r.scope.all("add_header") {
+		name := strings.ToLower(strings.Trim(variable.FindString(d.Arg(1)), "${}"))
+		if m := c.maps[name]; m != nil && !r.internal && len(m.literals) == 1 && m.regexes == nil && !m.isOfPaths() &&
+			!strings.Contains(m.otherwise+m.literals[0].d.Arg(0), "$") && c.valueOf(r, name) == unknown(name) {
+			return name, m
+		}
+	}
+	return "", nil
+}
+
 // splitMap follows the requests for each line of a map, with the variable set to its value.
 func (c *converter) splitMap(r request, name string, m *mapping, then, unsure way) []answer {
 	if m.isOpaque {

@@ -168,7 +168,7 @@ func (s *scope) hint() string {
 		return s.path
 	}
 	source := strings.NewReplacer("(?i)", "", `\d`, "", `\w`, "", "a-z", "", "A-Z", "", "0-9", "").Replace(s.d.Arg(len(s.d.Args) - 1))
-	words := strings.Split(draft.Name(source), "-")
+	words := strings.Split(draft.Name(strings.TrimPrefix(source, "^"+s.parent.path)), "-")
 	switch {
 	case strings.HasPrefix(source, `/\.`):
 		return "dot-files"

@@ -63,13 +63,16 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 		return yes(r)
 	}
 	both, matched := c.Both(zone, r.pattern, p), r
-	switch {
+	own := func(n int) string { return "${" + strconv.Itoa(n) + "}" }
+	switch some := p.WithOptionalGroup(); {
+	case both == nil && always && some != nil && c.Covers(r.pattern, zone, some):
+		return append(yes(r.narrowed(some).captured(some, own)), yes(r.captured(p, lost))...)
 	case both == nil && always:
 		return yes(r.captured(p, lost))
 	case both == nil:
 		return unsure(r)
 	case both == p || p.NumSubexp() > 0:
-		matched = r.narrowed(both).captured(p, func(n int) string { return "${" + strconv.Itoa(n) + "}" })
+		matched = r.narrowed(both).captured(p, own)
 	default:
 		matched.pattern = both
 	}

@@ -94,6 +94,20 @@ func TestRead_namesTheCause(t *testing.T) {
 	}
 }
 
+func TestRead_unreadableDirectoryIsNotEmpty(t *testing.T) {
+	t.Parallel()
+	if os.Getuid() == 0 {
+		t.Skip("root reads every directory")
+	}
+	dir := filepath.Join(t.TempDir(), "rules")
+	if err := os.Mkdir(dir, 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Read("a", []byte("include "+dir+"/*.conf;"), Disk{}); err == nil || !strings.Contains(err.Error(), "permission denied") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestResembles(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]bool{

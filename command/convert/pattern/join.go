@@ -1,6 +1,9 @@
 package pattern
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // Both returns a pattern for the paths within that match a and b, or nil if it finds none. It has the captures of b, or
 // if b has none, perhaps those of a.
@@ -26,6 +29,19 @@ func (c *Comparer) Both(within, a, b *Pattern) *Pattern {
 		}
 	}
 	return nil
+}
+
+var optionalGroup = regexp.MustCompile(`^(\^[\w/-]*\([^()]*\))\?([^?].*)`)
+
+// WithOptionalGroup returns "^/a/(b/)(.*)" for "^/a/(b/)?(.*)", which captures the same in the paths that it matches.
+// It returns nil for a pattern of another form.
+func (p *Pattern) WithOptionalGroup() *Pattern {
+	parts := optionalGroup.FindStringSubmatch(p.Source)
+	if parts == nil || hasChoice(p.Source) {
+		return nil
+	}
+	narrow, _ := Compile(parts[1] + parts[2]) // nil if it is invalid
+	return narrow
 }
 
 func isOneGroup(source string) bool {

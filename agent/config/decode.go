@@ -327,6 +327,9 @@ func (d *decoder) report(path string, diags hcl.Diagnostics) {
 		if slices.ContainsFunc(unquoted, func(s string) bool { return strings.HasPrefix(p.Rule, s) }) {
 			p.Rule += ` Text needs quotes, as in node_name = "web1".`
 		}
+		if strings.HasPrefix(p.Rule, "Invalid escape sequence") {
+			p.Rule += ` Write a backslash twice, as in "\\.css$".`
+		}
 		if diag.Subject != nil {
 			p.Origin.Line = diag.Subject.Start.Line
 			if name := strings.Trim(string(diag.Subject.SliceBytes(d.text)), `"`); option.IsName(name) && secrecy(path) == "" {
@@ -349,7 +352,7 @@ var consulNames = map[string]string{
 // nginxNames maps directives of nginx to the options of a route with the same purpose.
 var nginxNames = map[string]string{
 	"server_name": "host", "proxy_pass": "service", "fastcgi_pass": "service", "return": "respond", "add_header": "headers.response",
-	"root": "files.root", "alias": "files.try", "expires": "files.max_age", "try_files": "files.fallback or rewrite",
+	"root": "files.root", "alias": "files.try", "expires": "files.max_age", "try_files": "files.try or files.fallback",
 	"auth_basic": "basic_auth", "auth_basic_user_file": "basic_auth", "auth_request": "forward_auth", "limit_req": "rate_limit",
 }
 

@@ -15,7 +15,9 @@ func TestRoute_warnsOfHabitsFromNginx(t *testing.T) {
 		`headers { request = { X-Real-IP = "$remote_addr" } }`:                                      "X-Real-IP has a variable",
 		`headers { response = { Link = "hunter2 $host" } }`:                                         "Link has a variable",
 		`fastcgi { params = { A = "$document_root/a" } }`:                                           "A has a variable",
-		`rewrite = "/a/$1"`: "{rest} is what follows",
+		`pattern = "~* [.]css$"`:                                                     "write (?i)",
+		`when { method = ["OPTION"] }`:                                               "no usual method",
+		`rewrite = "/a/$1"`:                                                          "{rest} is what follows",
 		"rewrite = \"/doku.php\"\nfiles { root = \"/\" }":                            "does not run unless",
 		"files {\nroot = \"/\"\nhide = [\".yml\"]\n}":                                `write "*.yml"`,
 		"files {\nroot = \"/usr\"\nhide = [\"/usr/lib\"]\n}":                         "leave out /usr",
@@ -35,9 +37,10 @@ func TestRoute_warnsOfHabitsFromNginx(t *testing.T) {
 func TestRoute_rejectsHabitsFromNginx(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{
-		`try_files = "$uri /index.html"`:                     "Did you mean files.fallback or rewrite?",
-		`files { try_files = ["$uri"] }`:                     "Did you mean files.fallback or rewrite?",
+		`try_files = "$uri /index.html"`:                     "Did you mean files.try or files.fallback?",
+		`files { try_files = ["$uri"] }`:                     "Did you mean files.try or files.fallback?",
 		`auth_basic { file = "/a" }`:                         "Did you mean basic_auth?",
+		`pattern = "\.css$"`:                                 "a backslash twice",
 		`root = "/srv"`:                                      "Did you mean files.root?",
 		`basic_auth { file = "" }`:                           "remove the block",
 		`forward_auth { url = "" }`:                          "remove the block",

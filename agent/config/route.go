@@ -17,6 +17,9 @@ import (
 
 var neededInBlocks = route.Tagged("block", "needs")
 
+var usualMethods = strings.Fields(`GET HEAD POST PUT PATCH DELETE OPTIONS TRACE CONNECT QUERY PURGE
+	PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK UNLOCK REPORT SEARCH ACL`)
+
 // normalizeRoute completes and checks a route, also by the rules that depend on what is written. Here has
 // the names of the services in this configuration.
 func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
@@ -53,6 +56,11 @@ func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 		needs("files", "root")
 	}
 	checkNginxHabits(l, r)
+	for _, method := range r.When.Method {
+		if !slices.Contains(usualMethods, strings.ToUpper(method)) {
+			l.warn(at+"when.method", method, "is no usual method of HTTP or WebDAV")
+		}
+	}
 	if r.HasLiteralStar() {
 		l.warn(at+"path", r.Path, route.StarRule)
 	}
@@ -66,6 +74,9 @@ func checkNginxHabits(l *loader, r *route.Route) {
 	at := "route." + r.Name + "."
 	if slices.Contains(r.Hosts(), "_") {
 		l.warn(at+"host", "_", "matches only that name: a route without host gets the requests for all other hosts")
+	}
+	if strings.HasPrefix(r.Pattern, "~ ") || strings.HasPrefix(r.Pattern, "~*") {
+		l.warn(at+"pattern", r.Pattern, "begins with a modifier of nginx: leave it out, and to ignore case write (?i)")
 	}
 	if nginxVariable.MatchString(r.Respond.Location) {
 		l.warn(at+"respond.location", r.Respond.Location, literal+": "+route.TargetPlaceholder+" is the request's path and query")
@@ -122,7 +133,7 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 				l.warn("route."+r.Name+".files.links", dir, "is not a directory that the agent can read on this machine")
 			}
 		}
-		if name := r.Files.Fallback; name != "" && isDir(r.Files.Root) {
+		if name := r.Files.Fallback; strings.HasPrefix(name, "/") && isDir(r.Files.Root) {
 			if _, err := os.Stat(r.Files.Root + name); err != nil {
 				l.warn("route."+r.Name+".files.fallback", name, "below root: "+reason(err))
 			}

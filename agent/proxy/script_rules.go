@@ -74,14 +74,27 @@ func (x *exchange) Decide(paths []string) (passed, keep bool) {
 	return v == proceed, v == keepAlive
 }
 
-// restrictionsOf returns the routes that restrict a script, or its path with what follows the script's name.
-func (x *exchange) restrictionsOf(script string) (list []alias) {
-	paths := []string{script}
-	if x.Candidate != nil {
-		paths = x.rt.pathsOf(script)
+// restrictionsOf returns the routes that restrict the call of a script. An exact path or a pattern may also be about
+// the script alone, without what follows its name.
+func (x *exchange) restrictionsOf(call string) []alias {
+	list := x.restrictionsAt(call)
+	mount := x.mount()
+	if below, ok := strings.CutPrefix(call, mount); ok {
+		if name := string(x.rt.ScriptIn([]byte(below))); name != "" && name != below && name != x.rt.FastCGI.Scripts[0] {
+			isPlain := func(a alias) bool { return !a.Route.Exact && a.Route.Pattern == "" }
+			list = append(list, slices.DeleteFunc(x.restrictionsAt(mount+name), isPlain)...)
+		}
 	}
-	for _, path := range paths {
-		list = append(list, x.site().Restrictions([]byte(path))...)
+	return list
+}
+
+// restrictionsAt returns the routes that restrict a path which the agent beside the script has named.
+func (x *exchange) restrictionsAt(path string) (list []alias) {
+	if x.Candidate == nil {
+		return x.site().Restrictions([]byte(path))
+	}
+	for _, public := range x.rt.pathsOf(path) {
+		list = append(list, x.site().Restrictions([]byte(public))...)
 	}
 	return list
 }

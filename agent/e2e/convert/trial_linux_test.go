@@ -186,12 +186,14 @@ func (t *trial) askRondel(exchanges [][]*exchange) error {
 	for i, s := range t.stages {
 		s.create()
 		for _, e := range exchanges[i] {
-			e.rondel = t.client.send(e.request)
-			for e.rondel["status"] == "503" && e.nginx["status"] < "500" && time.Now().Before(warmUp) {
-				time.Sleep(20 * time.Millisecond)
-				t.client.sent--
-				e.rondel = t.client.send(e.request)
-			}
+			sent := t.client.sent
+			_ = agents.Await(context.Background(), time.Until(warmUp), func(context.Context) error { // a 503 that stays is compared
+				t.client.sent = sent
+				if e.rondel = t.client.send(e.request); e.rondel["status"] == "503" && e.nginx["status"] < "500" {
+					return errors.New("no instance is healthy yet")
+				}
+				return nil
+			})
 		}
 	}
 	return nil

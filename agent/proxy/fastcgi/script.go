@@ -126,9 +126,7 @@ func (s *script) checkLinks(c *Call) error {
 	if name == c.Scripts[0] && s.pathInfo != "" { // frameworks take "/index.php/admin" for "/admin"
 		paths = append(paths, path.Join(path.Dir(name), s.pathInfo))
 	}
-	if s.paths = append(s.paths, paths...); s.pathInfo != "" && name != c.Scripts[0] { // a pattern may end with the name
-		s.paths = append(s.paths, name)
-	}
+	s.paths = append(s.paths, paths...)
 	for _, mount := range c.Mounts {
 		for _, p := range paths {
 			if status := c.Access.Status(mount + p); status == http.StatusForbidden {

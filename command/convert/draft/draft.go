@@ -125,6 +125,7 @@ type Body struct {
 	Service     string `json:",omitempty"`
 	Balance     string `json:",omitempty"`
 	HashOn      string `json:",omitempty"`
+	NotSticky   bool   `json:",omitempty"`
 	StripPrefix bool   `json:",omitempty"`
 	Rewrite     string `json:",omitempty"`
 

@@ -136,6 +136,9 @@ func (r *route) write(l *lines, p *Proxy) {
 	})
 	r.Guards.write(l)
 	r.writeAnswer(l)
+	if r.NotSticky {
+		l.block("sticky", func(l *lines) { l.set("enabled", "false") })
+	}
 	l.block("headers", func(l *lines) {
 		l.table("request", without(r.Request, p.request))
 		l.table("response", without(r.Response, p.response))

@@ -12,6 +12,9 @@ import (
 // mayReject reports whether a block, or one within it, has a directive that may reject requests.
 func (s *scope) mayReject() bool { return mayReject(s.d.Block) }
 
+// isGuarded reports whether a server has, or inherits, anything that may reject requests.
+func (s *server) isGuarded() bool { return s.mayReject() || s.parent.hasRules() }
+
 // hasRules reports whether a block, or one around it, has address rules or a login that locations inherit.
 func (s *scope) hasRules() bool {
 	return s != nil && (s.parent.hasRules() || slices.ContainsFunc(s.d.Block, func(d *directive) bool { return d.Block == nil && mayReject([]*directive{d}) }))

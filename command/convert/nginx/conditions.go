@@ -25,7 +25,7 @@ var isSet = pattern.Must("^([^0]|..)")
 // runIf follows the requests for which a condition holds, and then the others.
 func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 	d := st.d
-	unsure := func(r request) []answer { return c.skipIf(r, st, otherwise) }
+	unsure := func(r request) []answer { return c.skipIf(r, st, then, otherwise) }
 	operator, negated := strings.CutPrefix(d.Arg(1), "!")
 	if len(d.Args) == 2 {
 		operator, negated = strings.CutPrefix(d.Arg(0), "!")
@@ -59,10 +59,12 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 var aboutURL = regexp.MustCompile(`^(!?-[a-z]|\$(uri|document_uri|request_uri|request|args|query_string|host|http_host|request_method|http_user_agent|http_accept\w*))$`)
 
 // skipIf continues a request as if a condition that cannot be kept were false, unless it may keep clients out.
-func (c *converter) skipIf(r request, st *step, otherwise way) []answer {
+func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	const reason = "Rondel has no variables, and when cannot express this condition"
 	diverts := slices.ContainsFunc(st.body.script.steps, func(s *step) bool { return s.d.Name == "return" || s.d.Name == "rewrite" })
-	if st.body.mayReject() || diverts && !aboutURL.MatchString(st.d.Arg(0)) && !c.isAboutPaths(st.d) {
+	isAboutClients := !aboutURL.MatchString(st.d.Arg(0)) && !c.isAboutPaths(st.d)
+	isAboutFiles := len(st.d.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
+	if st.body.mayReject() || diverts && (isAboutClients || !isAboutFiles && r.isRejectedBy(then)) {
 		return []answer{r.deny(st.d, reason)}
 	}
 	for _, inner := range st.body.script.steps {
@@ -71,6 +73,16 @@ func (c *converter) skipIf(r request, st *step, otherwise way) []answer {
 		}
 	}
 	return otherwise(r.with(note(st.d, "the block never applies: "+reason)))
+}
+
+// isRejectedBy reports whether a way ends only in errors. 501 is none, but stands for what cannot be kept.
+func (r request) isRejectedBy(then way) bool {
+	if r.isTrial { // trials within trials would multiply
+		return false
+	}
+	r.isTrial = true
+	answers := then(r)
+	return len(answers) > 0 && !slices.ContainsFunc(answers, func(a answer) bool { return a.Status < 400 || a.Status == 501 })
 }
 
 func (c *converter) isAboutPaths(condition *directive) bool {

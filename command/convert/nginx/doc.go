@@ -6,6 +6,7 @@
 //	directives.go                what becomes of each directive
 //	scope.go, servers.go         the blocks, with what they inherit; listeners and names
 //	sites.go                     the zones of each host
+//	lost_names.go                the hosts that no server may answer
 //	locations.go                 nginx's choice of a location
 //	script.go, conditions.go     if, set, rewrite and return
 //	access.go, content.go        guards, and then files, scripts or an upstream

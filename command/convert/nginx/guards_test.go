@@ -44,7 +44,7 @@ func TestConvert_deniesWhatItCannotGuard(t *testing.T) {
 		"include missing.conf;", "include optional.conf;", "allow example.com; deny all;", "auth_basic x; auth_basic_user_file /$host;",
 		"auth_request /missing;", "valid_referers none; if ($invalid_referer) { return 403; }",
 		"if ($remote_addr != 10.0.0.1) { return 302 /login; }", "if ($country = XX) { set $no 1; } if ($no) { return 403; }",
-		"if ($request ~ union) { return 444; }", "auth_basic x; auth_basic_user_file /users; root /r/$cookie_a; deny all; include missing.conf;",
+		"if ($request ~ union) { return 503; }", "if ($request ~ union) { return 444; }", "auth_basic x; auth_basic_user_file /users; root /r/$cookie_a; deny all; include missing.conf;",
 	} {
 		result := mustConvert(t, `server { root /r; location ^~ /a/ {`+"\n"+guard+`
 			location ~ \.js$ { expires 1d; } location = /a/exact { return 200 x; } }
@@ -78,6 +78,9 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; location /a/ { root /a; } }\nserver { server_name admin.*; deny all; }", "http://admin.test/a/", "403", "2: requests are denied"},
 		{"server { root /r; }\nserver { server_name admin.*; deny all; }", "http://other.test/", "/r", "2: requests are denied"},
 		{"server { server_name admin.test; root /r; }\nserver { server_name admin.*; deny all; }", "http://admin.test/", "/r", "2: requests are denied"},
+		{"server { root /r; }\nserver { listen 10.0.0.1:80; server_name .a.test; deny all; }", "http://b.a.test/", "403", "2: requests are denied"},
+		{"server { root /r; location /no { return 403; } location / {\nif ($args ~ a) { rewrite ^ /no last; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r;\nif (-f /maintenance) { return 503; } }", "/", "/r", "2: the block never applies"},
 		{"include missing.conf;\nserver { root /r; }", "/", "403", "1: requests are denied"},
 		{"server { root /r; set_real_ip_from 10.0.0.1; real_ip_header X-Client;\nallow 10.0.0.0/8; deny all; }", "/", "403", "2: requests are denied"},
 		{"server { root /r; location / {\nuwsgi_pass 127.0.0.1:3031; } }", "/app.py", "501", "2: requests get 501: Rondel does not speak uwsgi"},

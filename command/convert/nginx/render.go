@@ -37,10 +37,16 @@ func (c *converter) render(a answer) *draft.Rule {
 		return a.refuse(rest)
 	}
 	a.removeHeaders()
+	// A response with Rondel's cookie would be private, unless it is explicitly public.
+	control := a.Response["Cache-Control"]
+	a.NotSticky = a.Service != "" && lifetime.MatchString(control) && !strings.Contains(control, "public") && !strings.Contains(control, "private")
 	return &a.Rule
 }
 
-var restInName = regexp.MustCompile(`[^/=?]\$\{rest\}`)
+var (
+	restInName = regexp.MustCompile(`[^/=?]\$\{rest\}`)
+	lifetime   = regexp.MustCompile(`max-age=[1-9]`)
+)
 
 func (a answer) withRestAsCapture(p *pattern.Pattern) answer {
 	replace := strings.NewReplacer(vRest, "${1}").Replace

@@ -37,6 +37,7 @@ type request struct {
 	relocated   bool     // the location is that of a new path
 	isIndex     bool     // the new path is that of a directory's index
 	inErrorPage bool     // the new path is that of an error_page
+	isTrial     bool     // its answers are only looked at
 	onlyFiles   bool     // a condition has found that its file exists
 	bypassed    []*scope // locations that the new path may match
 }

@@ -42,12 +42,6 @@ type listener struct {
 	lostNames     []lostName
 }
 
-// lostName is a name of a server with guards that no route can have as its host. The default server must not get its requests.
-type lostName struct {
-	d     *directive
-	hosts *pattern.Pattern
-}
-
 func (l *listener) address() string { return net.JoinHostPort(l.host, l.port) }
 
 func (l *listener) scheme() string {
@@ -134,8 +128,12 @@ func (c *converter) chooseListeners() (chosen []*listener) {
 			chosen = append(chosen, l)
 			continue
 		}
+		kept := chosen[len(chosen)-1]
 		for _, d := range l.lines {
-			c.report(d, fmt.Sprintf("the server is not reachable here: Rondel has one listener for %s, which is %s", strings.ToUpper(l.scheme()), chosen[len(chosen)-1].address()))
+			c.report(d, fmt.Sprintf("the server is not reachable here: Rondel has one listener for %s, which is %s", strings.ToUpper(l.scheme()), kept.address()))
+		}
+		if kept.host == "" && kept.port == l.port { // it gets their requests
+			kept.denyServers(l.servers)
 		}
 	}
 	for _, l := range chosen {
@@ -166,8 +164,8 @@ func (c *converter) readNames(s *server, l *listener) {
 			case isHost(bare) && (name == bare || name == "*."+bare):
 				s.names = append(s.names, name)
 			case !strings.ContainsAny(name, "~*$[") || s == l.fallback:
-			case s.mayReject() || s.parent.hasRules():
-				l.lostNames = append(l.lostNames, lostName{d, hostsOf(written)})
+			case s.isGuarded():
+				l.denyName(d, written, "a host is a name, which may begin with *.")
 			default:
 				c.report(d, fmt.Sprintf("requests for %s go to the default server: a host is a name, which may begin with *.", name))
 			}
@@ -176,15 +174,6 @@ func (c *converter) readNames(s *server, l *listener) {
 	for _, name := range s.names {
 		c.named[name] = true
 	}
-}
-
-// hostsOf returns a pattern for at least the hosts that a regular expression, or a name with a final wildcard, stands for.
-func hostsOf(name string) *pattern.Pattern {
-	source, isRegex := strings.CutPrefix(name, "~")
-	if !isRegex {
-		source = "^" + pattern.Quote(strings.TrimSuffix(name, "*"))
-	}
-	return pattern.Loosen(source, true)
 }
 
 func isHost(name string) bool {

@@ -150,16 +150,6 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 	return out
 }
 
-func (r request) denyNames(names []lostName) (answers []answer) {
-	for _, name := range names {
-		r.when.Header = map[string]string{"Host": "~" + name.hosts.Source}
-		a := r.deny(name.d, "the server has rules, and a host is a name, which may begin with *.")
-		a.At, a.Hint = place(name.d), "other-server"
-		answers = append(answers, a)
-	}
-	return answers
-}
-
 // redirectsAll reports whether HTTP does nothing but what redirect_https does.
 func redirectsAll(sides map[string][]*side) bool {
 	for host, both := range sides {

@@ -67,6 +67,9 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		d = own[0]
 		names, last = d.Args[:len(d.Args)-1], d.Args[len(d.Args)-1]
 	}
+	if l := r.scope.alias(); l != nil && l.re == nil && strings.Contains(last, "$") {
+		last = strings.TrimPrefix(last, l.path) // nginx treats it like a candidate, so files write the prefix twice
+	}
 	first := serve(r, guards, names)
 	if first.Status != 0 || r.onlyFiles {
 		return []answer{first}

@@ -85,6 +85,7 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; set_real_ip_from 10.0.0.1; real_ip_header X-Client;\nallow 10.0.0.0/8; deny all; }", "/", "403", "2: requests are denied"},
 		{"server { root /r; location / {\nuwsgi_pass 127.0.0.1:3031; } }", "/app.py", "501", "2: requests get 501: Rondel does not speak uwsgi"},
 		{"server { root /r; location / { try_files $uri @app; } location @app {\nproxy_pass http://$cookie_a; } }", "/", "/r", "2: a missing file gets 404: Rondel has no variables"},
+		{"server {\nlocation /b/ { alias /b/; index index.php; try_files $uri/ /b/index.php; location ~ \\.php$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; } } }", "/b/", "/b/", "2: SCRIPT_NAME is /b/index.php for"},
 		{"server { root /r;\nlocation / { return 304; } }", "/", "403", "2: its requests are denied, because the route would be invalid"},
 		{"server { root /r; location = /a.html { deny all; } location / {\ntry_files $uri $uri.html =404; } }", "/a.html", "403", "2: requests may be rejected"},
 		{"server { root /r; location ~ ^/a/.*\\.html$ { deny all; } location / {\ntry_files $uri $uri.html =404; } }", "/b", "/r", "2: requests may be rejected"},

@@ -86,6 +86,11 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 				return a
 			}
 		case index.Scripts != nil:
+			// The expression that takes the top directory's script comes first for those below it too.
+			if top := answers[0]; top.Scripts != nil && top.base != index.base && top.from.location().re != nil {
+				top.Guards = index.Guards
+				index = top
+			}
 			// A wildcard matches only scripts that exist.
 			if last := answers[len(answers)-1]; last.Scripts != nil && !isFixed(r.settled(last.files[0].path)) {
 				index.Scripts = []string{"/index.php", "/**/" + name}

@@ -212,6 +212,15 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		a.Params = maps.Clone(a.Params)
 		a.Params["DOCUMENT_ROOT"] = cmp.Or(a.base, "/")
 	}
+	isIndex := func(candidate string) bool { return strings.HasSuffix(candidate, "/") }
+	if name := a.Params["SCRIPT_NAME"]; name != "" && len(a.Scripts) > 1 && slices.ContainsFunc(try, isIndex) {
+		if slices.Contains(try, "/{rest}") && name == path.Join(a.zone, a.Scripts[0]) { // each candidate gets the prefix by itself
+			a.Params = maps.Clone(a.Params)
+			delete(a.Params, "SCRIPT_NAME")
+			return try
+		}
+		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name + " for the index of every directory"})
+	}
 	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {
 		if a.CatchAll = true; last > 0 {
 			try = try[:last]

@@ -22,6 +22,9 @@ func (c *Comparer) Both(within, a, b *Pattern) *Pattern {
 	} else {
 		sources = []string{first + ".*" + second, second + ".*" + first, "^(?:" + strings.TrimPrefix(first, "^") + ".*)?" + second}
 	}
+	if rest, ok := strings.CutPrefix(b.Source, "(?i)"+a.Source); ok { // only what follows a prefix ignores case
+		sources = append(sources, a.Source+"(?i:"+rest+")")
+	}
 	for _, source := range sources {
 		if p, err := Compile(source); err == nil && len(source) <= maxSource && (b.NumSubexp() == 0 || p.NumSubexp() == b.NumSubexp()) &&
 			c.Covers(p, within, a, b) && c.Covers(a, within, p) && c.Covers(b, within, p) {

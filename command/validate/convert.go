@@ -15,7 +15,9 @@ import (
 func (c *Command) load(paths []string) (config.Loaded, error) {
 	loaded, err := c.settings.Load(os.Environ(), paths...)
 	problems, _ := errors.AsType[config.Problems](err)
-	isAgents := func(p config.Problem) bool { return p.Line == 0 && (p.Option == "data_dir" || p.Option == "secret") }
+	isAgents := func(p config.Problem) bool {
+		return p.Line == 0 && slices.Contains([]string{"data_dir", "secret", "advertise"}, p.Option)
+	}
 	if len(paths) != 1 || !c.settings.Empty() || !slices.ContainsFunc(problems, isAgents) || !bytes.HasPrefix(textOf(paths[0]), []byte(draft.Heading)) {
 		return loaded, err
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 )
@@ -142,6 +143,22 @@ func (c *cluster) awaitHealthy(ctx context.Context, within time.Duration) error 
 		}
 	}
 	return nil
+}
+
+// awaitVoters waits until the cluster has all its voters. A new or returning member gets its vote some seconds
+// after it is healthy, and a fault before that would hit a smaller electorate.
+func (c *cluster) awaitVoters(ctx context.Context) error {
+	want := leader.VoterCount(len(c.agents))
+	return agents.Await(ctx, time.Minute, func(ctx context.Context) error {
+		raft, err := c.agents[0].API.Operator().RaftConfiguration(ctx)
+		if err != nil {
+			return err
+		}
+		if voters := slices.DeleteFunc(raft.Servers, func(s api.RaftServer) bool { return !s.Voter }); len(voters) < want {
+			return fmt.Errorf("%d of %d members vote", len(voters), want)
+		}
+		return nil
+	})
 }
 
 func (c *cluster) wait(ctx context.Context, a *agent) error {

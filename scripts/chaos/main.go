@@ -168,6 +168,9 @@ func runMode(ctx context.Context, s settings, m mode, bin, dir string, list []fa
 
 // strike causes one fault, and waits until the cluster is healthy again.
 func strike(ctx context.Context, c *cluster, w *writers, f fault, o *outcome) (err error) {
+	if err := c.awaitVoters(ctx); err != nil {
+		return err
+	}
 	clients, runs := startRedisClients(ctx, c), c.runs()
 	defer clients.stop()
 	sleep(ctx, time.Second)

@@ -8,6 +8,6 @@ go="${GO:-go}"
 git ls-files --cached --others --exclude-standard '*_test.go' | while read -r file; do
 	{ grep -oE '^func Fuzz[A-Za-z0-9_]+' "$file" || true; } | while read -r _ name; do
 		echo "--- $name in ./$(dirname "$file")"
-		"$go" test -run '^$' -fuzz "^$name\$" -fuzztime "${1:-10s}" "./$(dirname "$file")" </dev/null
+		"$go" test -run '^$' -fuzz "^$name\$" -fuzztime "${1:-10s}" -fuzzminimizetime 100x "./$(dirname "$file")" </dev/null
 	done
 done

@@ -148,6 +148,17 @@ func TestTry_isAnAliasForScripts(t *testing.T) {
 	})
 }
 
+func TestTry_thePathItselfHasNoPathInfo(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/a.php")
+	for want, try := range map[string][]string{"200 ran index.php": {"{path}", "{path}/", "/index.php"}, "200 ran a.php as /a.php/x": {"{path}"}} {
+		startRig(t, setup{apps: startScripts(t), cfg: shopRoutes(func(r *route.Route) {
+			r.Files, r.FastCGI.Scripts = route.Files{Root: root, Try: try}, []string{"/index.php", "/*.php"}
+		})}).wantAll(t, map[string]string{"/a.php": "200 ran a.php", "/a.php/x": want})
+	}
+}
+
 func TestPattern_guardsTheScriptThatRuns(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

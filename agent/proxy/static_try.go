@@ -68,6 +68,9 @@ func (x *exchange) candidateOf(template string, parts route.Parts) (c candidate,
 			return c, false
 		}
 		isNamed := script != "" && strings.HasPrefix(clean, script)
+		if isNamed && clean != script && strings.HasPrefix(template, route.PathPlaceholder) {
+			return candidate{}, true // that is the request itself, which comes after all candidates
+		}
 		if isNamed || script != "" && isIndex {
 			if c.needSlash = c.needSlash && !isNamed; !isNamed {
 				path = []byte(route.EscapePath([]byte(script)))

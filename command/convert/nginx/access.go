@@ -136,7 +136,9 @@ func (c *converter) authURL(r request) (url, reason string) {
 		return "", "forward_auth needs one fixed URL"
 	}
 	for _, d := range l.all("proxy_set_header") {
-		if name := strings.ToLower(d.Arg(0)); d.Arg(1) != "" && !slices.Contains(sentToAuth, name) {
+		name := strings.ToLower(d.Arg(0))
+		isClients := (name == "cookie" || name == "authorization") && d.Arg(1) == "$http_"+name
+		if d.Arg(1) != "" && !isClients && !slices.Contains(sentToAuth, name) {
 			return "", "forward_auth does not send " + d.Arg(0) + ", which the server may decide by"
 		}
 	}

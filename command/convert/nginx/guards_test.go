@@ -21,6 +21,7 @@ func TestConvert_keepsGuards(t *testing.T) {
 		{login + "location /a/b/ { auth_basic off; }", "/a/b/x", "/r"},
 		{login + `location ~ \.js$ { expires 1d; }`, "/a/x.js", "login[], /r"},
 		{login + "satisfy any; allow 10.0.0.0/8; deny all;", "/a/x", "login[10.0.0.0/8], /r"},
+		{"auth_request /a/s; location = /a/s { proxy_set_header Cookie $http_cookie; proxy_pass http://127.0.0.1:4180/check; }", "/a/x", "ask http://127.0.0.1:4180/check, /r"},
 		{"auth_request /a/s; location = /a/s { internal; proxy_pass http://127.0.0.1:4180/check; }", "/a/x", "ask http://127.0.0.1:4180/check, /r"},
 		{"limit_except GET { deny all; }", "HEAD /a/x", "/r"},
 		{"limit_except GET { deny all; }", "PURGE /a/x", "403"},

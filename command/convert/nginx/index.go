@@ -85,6 +85,10 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 				}
 				return a
 			}
+		case index.Scripts != nil && r.scope.alias() != nil && index.from.alias() == nil && index.dir != a.dir:
+			if i == 0 {
+				a.Notes = append(a.Notes, note(r.scope.last("root"), fmt.Sprintf("%s is no index here: nginx would find it in this directory, and run that of line %d", name, index.At.Line)))
+			}
 		case index.Scripts != nil:
 			// The expression that takes the top directory's script comes first for those below it too.
 			if top := answers[0]; top.Scripts != nil && top.base != index.base && top.from.location().re != nil {

@@ -68,13 +68,17 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 		a.Request["Host"] = host
 	}
 	c.addRequestHeaders(r.set("proxy_host", host), &a)
+	origin := "//" + host // an application on plain HTTP may follow X-Forwarded-Proto
+	if scheme == "https" {
+		origin = "https:" + origin
+	}
 	switch {
 	case !isFixedURL || a.Request["Host"] != host:
 		c.addLocations(r, &a, "", "")
 	case movesPath:
-		c.addLocations(r, &a, "//"+host+uri, l.path)
+		c.addLocations(r, &a, origin+uri, l.path)
 	default:
-		c.addLocations(r, &a, "//"+host+"/", "/")
+		c.addLocations(r, &a, origin+"/", "/")
 	}
 	c.addForwarding(r, &a, "proxy")
 	return a

@@ -226,6 +226,9 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 			try = try[:last]
 		}
 	}
+	if len(try) > 1 && try[0] == "{path}" && a.files[0].isScript && c.Overlap(c.prefix(a.zone), a.Pattern, c.compiled(`\.php/`)) {
+		try[0] = a.zone + "{rest}" // "{path}" would leave a script with PATH_INFO to the next candidate
+	}
 	if len(try) > 1 || try[0] != "{path}" || !a.files[0].isScript {
 		return try
 	}

@@ -41,7 +41,7 @@ func (Disk) Read(name string) ([]byte, error) {
 
 // Glob implements Files.
 func (Disk) Glob(pattern string) []string {
-	if _, err := os.ReadDir(filepath.Dir(pattern)); os.IsPermission(err) {
+	if _, err := os.ReadDir(filepath.Dir(pattern)); err != nil && !os.IsNotExist(err) {
 		return []string{pattern} // it may have guards, so reading has to fail
 	}
 	names, _ := filepath.Glob(pattern) // a malformed pattern matches nothing

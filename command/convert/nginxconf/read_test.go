@@ -96,14 +96,11 @@ func TestRead_namesTheCause(t *testing.T) {
 
 func TestRead_unreadableDirectoryIsNotEmpty(t *testing.T) {
 	t.Parallel()
-	if os.Getuid() == 0 {
-		t.Skip("root reads every directory")
-	}
 	dir := filepath.Join(t.TempDir(), "rules")
-	if err := os.Mkdir(dir, 0); err != nil {
+	if err := os.Symlink(dir, dir); err != nil { // not even root can read that
 		t.Fatal(err)
 	}
-	if _, err := Read("a", []byte("include "+dir+"/*.conf;"), Disk{}); err == nil || !strings.Contains(err.Error(), "permission denied") {
+	if _, err := Read("a", []byte("include "+dir+"/*.conf;"), Disk{}); err == nil || !strings.Contains(err.Error(), "symbolic links") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/ring/leader"
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 )
@@ -148,7 +147,7 @@ func (c *cluster) awaitHealthy(ctx context.Context, within time.Duration) error 
 // awaitVoters waits until the cluster has all its voters. A new or returning member gets its vote some seconds
 // after it is healthy, and a fault before that would hit a smaller electorate.
 func (c *cluster) awaitVoters(ctx context.Context) error {
-	want := leader.VoterCount(len(c.agents))
+	want := min(5, (len(c.agents)-1)|1) // the largest odd number
 	return agents.Await(ctx, time.Minute, func(ctx context.Context) error {
 		raft, err := c.agents[0].API.Operator().RaftConfiguration(ctx)
 		if err != nil {

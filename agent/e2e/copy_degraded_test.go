@@ -9,6 +9,7 @@ import (
 	"net/http/httputil"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,7 +46,12 @@ func TestCopy_fileOfADegradedCluster(t *testing.T) {
 				if _, err := c[0].API.Ring().Lineage(ctx); !api.HasCode(err, api.CodeUnavailable) {
 					return errors.Join(err, errors.New("it has a lineage"))
 				}
-				return nil
+				// If the leader was killed, the next one has a lineage again until it marks that member down.
+				info, _, err := c[0].API.Ring().Get(ctx, api.Wait{})
+				if err == nil && failed == 1 && !slices.ContainsFunc(info.Members, func(m api.RingMember) bool { return m.State == "down" }) {
+					return errors.New("no member is marked down")
+				}
+				return err
 			})
 			out := c[0].sessionCommand(t, 1, "export", file)
 			if text, err := os.ReadFile(file); err != nil || strings.Count(string(text), "key:0:k") != keys {

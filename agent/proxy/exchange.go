@@ -122,7 +122,7 @@ func (x *exchange) findSession() verdict {
 	x.SessionID = x.client.ID
 	x.choose.Now, x.choose.Position = x.Began, x.p.position.Load()
 	if x.followsKeys() {
-		x.choose.Key = x.p.keys.Find(x.rt.Service, x.pool.EvenMachines, x.Request)
+		x.choose.Keys = x.p.keys
 	}
 	if x.rt.Balance == route.Hash {
 		x.choose.HashKey = affinity.HashKey(x.Request, x.Route, x.Origin.Client)
@@ -259,7 +259,7 @@ func (x *exchange) AppendBinding(dst, session []byte) []byte {
 		n = len(dst)
 	}
 	if i.Local && x.followsKeys() {
-		x.p.keys.Sample(x.rt.Service, x.pool.EvenMachines, &x.Response, x.Began)
+		x.p.keys.Sample(x.rt.Service, &x.Response, x.Began)
 	}
 	dst = x.appendBinding(dst, session, i)
 	if len(dst) > n && header.CachingOf(dst[:n]) != header.Private {
@@ -277,7 +277,7 @@ func (x *exchange) appendBinding(dst, session []byte, i *balance.Instance) []byt
 		return dst
 	}
 	if string(session) == "drop" {
-		c.Bind(&x.Response, "", "")
+		c.Bind(&x.Response, "", "", affinity.Placement{})
 		if len(affinity.CookieValue(x.Request, s.Cookie)) == 0 {
 			return dst
 		}
@@ -295,8 +295,15 @@ func (x *exchange) appendBinding(dst, session []byte, i *balance.Instance) []byt
 	if id == "" || i.Tag == "" {
 		return dst
 	}
-	c.Bind(&x.Response, id, i.Tag)
-	if id == c.ID && !c.FromApplication && (c.Tag == i.Tag || x.sharesCookie()) {
+	hasCookie := id == c.ID && !c.FromApplication
+	keepTag := hasCookie && c.Tag != i.Tag && x.sharesCookie()
+	tag, placement := x.choose.Place(i, &x.Response, id, keepTag)
+	if keepTag {
+		c.Bind(&x.Response, id, i.Tag, affinity.Placement{})
+	} else {
+		c.Bind(&x.Response, id, tag, placement)
+	}
+	if hasCookie && tag == c.Tag && placement == c.Placement {
 		return dst
 	}
 	// An application that issues its own id has replaced the user's session, so the cookie has to follow.
@@ -306,7 +313,7 @@ func (x *exchange) appendBinding(dst, session []byte, i *balance.Instance) []byt
 	if c.State == affinity.MissingID && id == x.SessionID {
 		i.NewSessions.Add(1)
 	}
-	return x.appendCookie(dst, id, i.Tag)
+	return x.appendCookie(dst, id, tag+placement.String())
 }
 
 // isForAll reports whether the application means a response, which has these headers so far, for

@@ -3,6 +3,7 @@ package proxy
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,21 +14,22 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// keySite has an instance on each of four machines; the proxy is on the first. The last digit of
-// a session's key is its slot, and the number of the machine that owns it.
+// keySite has the instances a1 to a4 on the machines m1 to m4; the proxy is on the first. The last
+// digit of a session's key is its slot, and at first the number of the machine that owns it.
 type keySite struct {
 	*rig
-	t      *testing.T
-	cookie string   // a format for the id
-	stored []string // formats of the keys that a request uses; the last is the session's
-	copies int
-	route  route.Route
-	apps   []balance.Info
-	keys   *affinity.Keys
-	users  int
+	t        *testing.T
+	cookie   string   // a format for the id
+	stored   []string // formats of the keys that a request uses; the last is the session's
+	upgraded bool
+	routes   []route.Route
+	apps     []balance.Info
+	keys     *affinity.Keys
+	ids      int
 }
 
-func (s *keySite) Copies() int { return s.copies }
+func (s *keySite) Copies() int      { return 3 }
+func (s *keySite) IsUpgraded() bool { return s.upgraded }
 
 func (s *keySite) KeySlot(key string) uint16 {
 	if id := key[max(0, len(key)-26):]; key != fmt.Sprintf(s.stored[len(s.stored)-1], id) {
@@ -36,13 +38,20 @@ func (s *keySite) KeySlot(key string) uint16 {
 	return uint16(key[len(key)-1] - '0')
 }
 
+// startKeySite returns a site whose proxy has seen two users.
 func startKeySite(t *testing.T, change func(*keySite)) *keySite {
-	s := &keySite{t: t, cookie: "PHPSESSID=%s", stored: []string{"PHPREDIS_SESSION:%s"}, copies: 3, route: route.DefaultRoute("shop")}
+	s := startNewKeySite(t, change)
+	s.teach()
+	return s
+}
+
+func startNewKeySite(t *testing.T, change func(*keySite)) *keySite {
+	s := &keySite{t: t, cookie: "PHPSESSID=%s", stored: []string{"PHPREDIS_SESSION:%s"}, upgraded: true, routes: []route.Route{route.DefaultRoute("shop")}}
 	s.keys = affinity.NewKeys(s)
 	for n := 1; n <= 4; n++ {
 		in := startH2App(t, false, func(w http.ResponseWriter, q *http.Request) {
-			if q.URL.Path == "/login" {
-				w.Header().Set("Set-Cookie", q.URL.RawQuery+"; Path=/")
+			if _, cookie, ok := strings.Cut(q.URL.RawQuery, "set="); ok {
+				w.Header().Set("Set-Cookie", cookie+"; Path=/")
 			}
 			_, _ = fmt.Fprint(w, n)
 		}).instance(fmt.Sprint("a", n), "http1")
@@ -51,33 +60,78 @@ func startKeySite(t *testing.T, change func(*keySite)) *keySite {
 	}
 	change(s)
 	sessions := newSessions()
-	sessions.settled = time.Hour
-	s.rig = startRig(t, setup{
-		cfg: routeConfig(func(r *route.Route) { *r = s.route }), apps: s.apps, sess: sessions, options: func(o *Options) { o.Keys = s.keys },
-	})
-	s.visit(1, 3)
-	s.visit(1, 3)
+	sessions.settled, sessions.age = time.Hour, time.Minute
+	cfg := routeConfig(func(*route.Route) {})
+	cfg.Routes = s.routes
+	s.rig = startRig(t, setup{cfg: cfg, apps: s.apps, sess: sessions, options: func(o *Options) { o.Keys = s.keys }})
 	return s
 }
 
-// visit logs a new user in at a machine, and returns the machines of their next two requests.
-func (s *keySite) visit(at, owner int) (machines string) {
-	s.users++
-	id := fmt.Sprintf("%025d%d", s.users, owner)
-	m := member.ID(fmt.Sprint("m", at))
-	session, _ := s.sess.Mint(m)
-	own, sticky := fmt.Sprintf(s.cookie, id), "RONDEL="+session+"."+affinity.InstanceTag([]byte("secret"), m, fmt.Sprint("a", at))
-	s.request(s.t, "/login?"+own, sticky)
-	for range 2 {
-		machine, next, _ := s.get(s.t, sticky+"; "+own)
-		sticky, _, _ = strings.Cut(next, ";")
-		if machines += machine; machine == "1" {
-			for _, key := range s.stored {
-				s.keys.Used(fmt.Appendf(nil, key, id))
-			}
+func onMachines(n int) func(*keySite) { return func(s *keySite) { s.apps = s.apps[:n] } }
+
+func (s *keySite) teach() {
+	s.visit(1, 1)
+	s.visit(1, 1)
+}
+
+func (s *keySite) use(id string) {
+	for _, key := range s.stored {
+		s.keys.Used(fmt.Appendf(nil, key, id))
+	}
+}
+
+// moveSlot gives a slot an owner, after all sessions were issued and long enough ago for clients to follow.
+func (s *keySite) moveSlot(slot uint16, to member.ID) {
+	s.sess.set(func() { s.sess.owners[slot], s.sess.settled = to, 20*time.Second })
+}
+
+// visit logs a new user in at an instance, and returns the instances of their next two requests.
+func (s *keySite) visit(at, owner int) string {
+	u := s.userAt(at)
+	u.logIn("/?", owner)
+	return u.get("/") + u.get("/")
+}
+
+// keyUser is a browser.
+type keyUser struct {
+	*keySite
+	sticky, id string // in the cookies of the proxy and the application
+}
+
+func (s *keySite) userAt(instance int) *keyUser {
+	app := s.apps[instance-1]
+	session, _ := s.sess.Mint(app.Member)
+	return &keyUser{keySite: s, sticky: "RONDEL=" + session + "." + affinity.InstanceTag([]byte("secret"), app.Member, app.ID)}
+}
+
+// get returns the number of the instance that responds.
+func (u *keyUser) get(target string) string {
+	response, instance := u.request(u.t, target, u.sticky+"; "+fmt.Sprintf(u.cookie, u.id))
+	for _, line := range response.Header.Values("Set-Cookie") {
+		if strings.HasPrefix(line, "RONDEL=") {
+			u.sticky, _, _ = strings.Cut(line, ";")
 		}
 	}
-	return machines
+	if instance == "1" {
+		u.use(u.id)
+	}
+	return instance
+}
+
+// logIn is get with a response that gives the user a new id.
+func (u *keyUser) logIn(target string, slot int) string {
+	u.ids++
+	id := fmt.Sprintf("%025d%d", u.ids, slot)
+	instance := u.get(target + "set=" + fmt.Sprintf(u.cookie, id))
+	u.id = id
+	return instance
+}
+
+func (s *keySite) want(what, instances, want string) {
+	s.t.Helper()
+	if instances != want {
+		s.t.Errorf("%s: instances %s, want %s", what, instances, want)
+	}
 }
 
 func TestKeys_usersGoToTheOwner(t *testing.T) {
@@ -87,30 +141,135 @@ func TestKeys_usersGoToTheOwner(t *testing.T) {
 		"sessionid=%s":                       {":1:django.contrib.sessions.cache%s"},
 		"connect.sid=s%%3A%s.c2lnbmF0%%2BdX": {"rl:%s", "sess:%s"},
 	} {
-		s := startKeySite(t, func(s *keySite) { s.cookie, s.stored = cookie, stored })
-		for owner := 1; owner <= 4; owner++ {
-			if got, want := s.visit(2, owner), fmt.Sprint(11*owner); got != want {
-				t.Errorf("%s: machines %s, want %s", cookie, got, want)
+		for machines := 1; machines <= 4; machines++ {
+			s := startKeySite(t, func(s *keySite) { s.cookie, s.stored, s.apps = cookie, stored, s.apps[:machines] })
+			for owner := 1; owner <= 4; owner++ {
+				want := owner
+				if owner > machines { // it has no instance
+					want = machines
+				}
+				s.want(cookie, s.visit(machines, owner), fmt.Sprint(11*want))
 			}
 		}
 	}
 }
 
+func TestKeys_severalInstancesOnAMachine(t *testing.T) {
+	t.Parallel()
+	s := startKeySite(t, func(s *keySite) { s.apps[1].Member, s.apps[2].Member = "m1", "m4" })
+	var seen []string
+	for range 40 {
+		s.want("at the owner", s.visit(3, 4)+s.visit(4, 4), "3344")
+		seen = append(seen, s.visit(2, 4))
+	}
+	slices.Sort(seen)
+	s.want("elsewhere", strings.Join(slices.Compact(seen), " "), "33 44")
+}
+
+// The first users move too if the application stores a session before it sets the cookie.
+func TestKeys_learnedFromLoginsAlone(t *testing.T) {
+	t.Parallel()
+	s := startNewKeySite(t, onMachines(3))
+	var u *keyUser
+	for range 2 {
+		u = s.userAt(1)
+		s.use(fmt.Sprintf("%025d3", s.ids+1))
+		u.logIn("/?", 3)
+	}
+	s.want("the second user", u.get("/"), "3")
+}
+
 func TestKeys_usersStay(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*keySite){
-		"sessions in files":       func(s *keySite) { s.stored = []string{"cache:%.5s"} },
-		"a prefix for each user":  func(s *keySite) { s.stored = []string{"%s:%[1]s"} },
-		"every machine has a key": func(s *keySite) { s.copies = 4 },
-		"follow instance":         func(s *keySite) { s.route.Sticky.Follow = route.FollowInstance },
-		"strict":                  func(s *keySite) { s.route.Sticky.Strict = true },
-		"least load":              func(s *keySite) { s.route.Balance = route.LeastLoad },
-		"a canary":                func(s *keySite) { s.apps[3].Weight = 5 },
-		"the owner has failed":    func(s *keySite) { s.copies, s.apps[3].Health = 2, balance.Critical },
+		"sessions in files":      func(s *keySite) { s.stored = []string{"cache:%.5s"} },
+		"a prefix for each user": func(s *keySite) { s.stored = []string{"%s:%[1]s"} },
+		"during an upgrade":      func(s *keySite) { s.upgraded = false },
+		"follow instance":        func(s *keySite) { s.routes[0].Sticky.Follow = route.FollowInstance },
+		"strict":                 func(s *keySite) { s.routes[0].Sticky.Strict = true },
+		"least load":             func(s *keySite) { s.routes[0].Balance = route.LeastLoad },
+		"a canary":               func(s *keySite) { s.apps[3].Weight = 5 },
+		"the owner has failed":   func(s *keySite) { s.apps[3].Health = balance.Critical },
 	} {
-		if got := startKeySite(t, change).visit(2, 4); got != "22" {
-			t.Errorf("%s: machines %s", name, got)
-		}
+		s := startKeySite(t, change)
+		s.want(name, s.visit(2, 4), "22")
+	}
+}
+
+func TestKeys_onlyANewIDMoves(t *testing.T) {
+	t.Parallel()
+	for machines := 3; machines <= 4; machines++ {
+		s := startNewKeySite(t, onMachines(machines))
+		u := s.userAt(2)
+		u.logIn("/?", 3)
+		s.teach()
+		s.want("a rule is learned later", u.get("/")+u.get("/"), "22")
+		s.want("the cookie is renewed", u.get("/?set=PHPSESSID="+u.id)+u.get("/"), "22")
+		s.want("another cookie is set", u.get("/?set=csrf="+u.id+"1")+u.get("/"), "22")
+		s.want("a new id", u.logIn("/?", 3)+u.get("/"), "23")
+		s.moveSlot(3, "m1")
+		s.want("new owners", u.get("/")+u.get("/"), "33")
+		s.want("another id", u.logIn("/?", 2)+u.get("/"), "32")
+	}
+}
+
+// Otherwise a rolling restart would leave all users on one machine.
+func TestKeys_usersReturnAfterARestart(t *testing.T) {
+	t.Parallel()
+	s := startKeySite(t, onMachines(3))
+	u := s.userAt(2)
+	u.logIn("/?", 3)
+	s.moveSlot(3, "m1")
+	s.SetInstances(s.apps[:2])
+	s.want("the machine is gone", u.get("/"), "1")
+	s.SetInstances(s.apps)
+	s.want("its instance is back", u.get("/"), "1")
+	s.moveSlot(3, "m3")
+	s.want("its slots are back", u.get("/"), "3")
+}
+
+// The previous release has moved users only on more machines than hold a key.
+func TestKeys_upgradeMovesNobody(t *testing.T) {
+	t.Parallel()
+	for machines, at := range map[int]int{3: 2, 4: 3} {
+		s := startKeySite(t, onMachines(machines))
+		u := s.userAt(2)
+		_, tag := splitCookie([]byte(s.userAt(at).sticky))
+		u.sticky, u.id = u.sticky[:len(u.sticky)-tagLen]+string(tag), fmt.Sprintf("%026d", 3)
+		s.moveSlot(3, "m3") // the restarts have moved all slots away and back
+		s.want(fmt.Sprint(machines, " machines"), u.get("/")+u.get("/"), fmt.Sprint(11*at))
+	}
+}
+
+func TestKeys_socketIOKeepsItsProcess(t *testing.T) {
+	t.Parallel()
+	const handshake, poll = "/io/?EIO=4&transport=polling&", "/io/?EIO=4&transport=polling&sid=x"
+	s := startKeySite(t, onMachines(3))
+	u := s.userAt(2)
+	s.want("the handshake sets the id", u.logIn(handshake, 3)+u.get(poll)+u.get("/"), "222")
+	u = s.userAt(2)
+	s.want("a login before it", u.logIn("/?", 3)+u.get(handshake)+u.get(poll)+u.get("/"), "2333")
+	s.want("a login after it", u.logIn("/?", 1)+u.get("/")+u.get(poll), "333")
+
+	u = s.userAt(2)
+	parallel := *u
+	s.want("a login beside it", parallel.get(handshake)+u.logIn("/?", 3)+u.get(poll)+u.get(poll)+u.get("/"), "22222")
+}
+
+func TestKeys_servicesShareTheCookie(t *testing.T) {
+	t.Parallel()
+	for name, instance := range map[string]int{"the shop's cookie": 2, "the blog's cookie": 6} {
+		s := startKeySite(t, func(s *keySite) {
+			blog := route.DefaultRoute("blog")
+			blog.Path = "/blog"
+			s.routes = append(s.routes, blog)
+			for _, in := range s.apps {
+				in.Service, in.ID = "blog", "blog-"+in.ID
+				s.apps = append(s.apps, in)
+			}
+		})
+		u := s.userAt(instance)
+		s.want(name, u.logIn("/?", 3)+u.get("/")+u.get("/blog")+u.get("/"), "2323")
 	}
 }
 
@@ -120,7 +279,5 @@ func TestKeys_unusedRuleMovesNobody(t *testing.T) {
 	s := startKeySite(t, func(*keySite) {})
 	s.keys.Sweep(time.Now().Add(time.Hour))
 	s.keys.Sweep(time.Now().Add(2 * time.Hour))
-	if got := s.visit(2, 4) + s.visit(1, 4) + s.visit(2, 4); got != "22"+"14"+"44" {
-		t.Errorf("machines %s", got)
-	}
+	s.want("dormant, used, awake", s.visit(2, 4)+s.visit(1, 4)+s.visit(2, 4), "22"+"11"+"44")
 }

@@ -125,14 +125,14 @@ func (c *Client) findBinding(wait bool) bool {
 }
 
 // Bind binds the application's id, in the response or else in the request, to a session
-// and the tag of an instance; an empty session id ends the binding. It does not wait:
-// see AwaitBinding.
+// and the tag of an instance, with its placement; an empty session id ends the binding. It does not
+// wait: see AwaitBinding.
 //
 // An id in an address may come from a client with another session. Their request,
 // and a response that repeats the id, do not change its binding. Only the following do:
 // the client whose session it is bound to, a client that brings nothing but the id, and
 // the application when it issues the id anew.
-func (c *Client) Bind(resp *http1.Response, session, tag string) {
+func (c *Client) Bind(resp *http1.Response, session, tag string, p Placement) {
 	s := &c.route.Sticky
 	if !s.Learns() {
 		return
@@ -148,7 +148,7 @@ func (c *Client) Bind(resp *http1.Response, session, tag string) {
 	}
 	value := ""
 	if session != "" && !deleted {
-		value = session + "." + tag
+		value = session + "." + tag + p.String()
 	}
 	known, valid := c.bindings.lookUp(name, c.now)
 	if value != "" && known.value == value && (known.stored || !issued) {
@@ -162,7 +162,7 @@ func (c *Client) Bind(resp *http1.Response, session, tag string) {
 			c.touchBinding(name)
 			return
 		case c.bindings.shared != nil && !valid:
-			if issued || value == "" || session != c.ID || tag != c.Tag {
+			if issued || value == "" || session != c.ID || tag != c.Tag || p != c.Placement {
 				c.findAndBind(name, value, issued)
 			} else {
 				c.touchBinding(name)

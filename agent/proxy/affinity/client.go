@@ -26,7 +26,8 @@ type Reference struct {
 	State           IDState
 	ID              string // of the session, if valid
 	Tag             string // of the instance
-	FromApplication bool   // the request has an id of the application, and no cookie of the proxy
+	Placement       Placement
+	FromApplication bool // the request has an id of the application, and no cookie of the proxy
 
 	slot    uint16
 	issued  time.Time
@@ -41,7 +42,7 @@ func (r *Reference) Hash() uint64 { return r.hash }
 func readCookie(s Sessions, value []byte) Reference {
 	rawID, rawTag := splitCookie(value)
 	id := string(rawID)
-	r := Reference{State: MissingID, Tag: string(rawTag)}
+	r := Reference{State: MissingID, Tag: string(rawTag), Placement: readPlacement(value)}
 	if id == "" {
 		return r
 	}

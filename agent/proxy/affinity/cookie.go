@@ -51,8 +51,7 @@ func nthCookie(q *http1.Request, name string, n int) []byte {
 }
 
 // splitCookie splits a cookie's value into session id and instance tag. Either may
-// be missing, and neither is verified here. What follows a second dot belongs to a
-// later version: while agents of both run, the first two parts are still valid.
+// be missing, and neither is verified here. What follows a second dot is a [Placement].
 func splitCookie(v []byte) (id, tag []byte) {
 	if len(v) > 512 {
 		return nil, nil

@@ -1,6 +1,7 @@
 package affinity
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -54,7 +55,7 @@ func TestCookie_attributes(t *testing.T) {
 }
 
 func FuzzCookie(f *testing.F) {
-	for _, s := range []string{"", ".", "a.b", "v1~1~1~x.abcdefghijk", "x.abcdefghijk"} {
+	for _, s := range []string{"", ".", "a.b", "v1~1~1~x.abcdefghijk", "x.abcdefghijk", "x.abcdefghijk.00a10003.abcdefghijk.s", "x.y...s"} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, v []byte) {
@@ -65,6 +66,10 @@ func FuzzCookie(f *testing.F) {
 		c := readCookie(silentSessions{}, v)
 		if (c.State == ValidID) != (c.ID != "") {
 			t.Errorf("%q: %+v", v, c)
+		}
+		// A placement is sent back to the client.
+		if text := c.Placement.String(); readPlacement([]byte("x.y"+text)) != c.Placement || strings.ContainsAny(text, "; \r\n") {
+			t.Errorf("%q: the placement %q", v, text)
 		}
 	})
 }

@@ -11,6 +11,7 @@ type oneSlot struct{}
 
 func (oneSlot) KeySlot(string) uint16 { return 0 }
 func (oneSlot) Copies() int           { return 3 }
+func (oneSlot) IsUpgraded() bool      { return true }
 
 // One user's cookie never makes a rule, and what is kept of it is bounded.
 func FuzzKeys(f *testing.F) {
@@ -22,7 +23,7 @@ func FuzzKeys(f *testing.F) {
 		r.Fields.Fields = []http1.Field{{Known: http1.SetCookie, Value: cookie}}
 		k := NewKeys(oneSlot{})
 		for range 3 {
-			k.Sample("shop", 6, &r, time.Now())
+			k.Sample("shop", &r, time.Now())
 			k.Used(key)
 		}
 		s := k.state.Load()

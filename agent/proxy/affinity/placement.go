@@ -1,0 +1,138 @@
+package affinity
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/proxy/balance"
+)
+
+// Placement is what the proxy's cookie says after the instance's tag: ".KEY.FROM.s", where each part
+// may be empty. With it all agents treat a client alike, whatever they have learned about keys.
+type Placement struct {
+	service uint16 // the hash of the service that keeps the client's session in a Redis key; 0: none
+	slot    uint16 // of that key
+	from    string // the tag of the instance that issued the key's id; empty once the client had to move on
+	socket  bool   // the client uses Socket.IO, whose connection is state of one process
+}
+
+// readPlacement returns the placement in a cookie's value. It ignores parts that it cannot read.
+func readPlacement(cookie []byte) (p Placement) {
+	var parts [5][]byte
+	for i := range parts {
+		parts[i], cookie, _ = bytes.Cut(cookie, []byte{'.'})
+	}
+	key, from, socket := parts[2], parts[3], parts[4]
+	p.socket = string(socket) == "s"
+	if len(key) != 8 {
+		return p
+	}
+	if n, err := strconv.ParseUint(string(key), 16, 32); err == nil && n>>16 != 0 {
+		p.service, p.slot = uint16(n>>16), uint16(n)
+		if len(from) == tagLen && bytes.IndexFunc(from, isNotInTag) < 0 {
+			p.from = string(from)
+		}
+	}
+	return p
+}
+
+func isNotInTag(r rune) bool {
+	return (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && r != '-' && r != '_'
+}
+
+// String returns the text that follows the tag.
+func (p Placement) String() string {
+	var key, socket string
+	if p.service != 0 {
+		key = fmt.Sprintf("%04x%04x", p.service, p.slot)
+	}
+	if p.socket {
+		socket = "s"
+	}
+	if key+socket == "" {
+		return ""
+	}
+	return "." + key + "." + p.from + "." + socket
+}
+
+// serviceHash is never 0.
+func serviceHash(service string) uint16 { return uint16(xxhash.Sum64String(service)) | 1 }
+
+// isPlaced reports whether the client's cookie names a key of the route's service. Routes of several
+// services may share the cookie.
+func (c *Chooser) isPlaced() bool {
+	p := &c.Client.Placement
+	return p.service != 0 && p.service == serviceHash(c.Route.Service)
+}
+
+// isSettled reports whether the client is still at the instance that it got with its key's id.
+func (c *Chooser) isSettled() bool { return c.Client.Placement.from != "" && c.isPlaced() }
+
+// slot returns the slot whose owner takes the client when it has to move.
+func (c *Chooser) slot() uint16 {
+	switch {
+	case c.Keys == nil:
+	case c.isPlaced():
+		return c.Client.Placement.slot
+	case c.EvenMachines > c.Keys.space.Copies():
+		// Agents of protocol 4 send such a client to its key's owner, and do not say so in its cookie.
+		if slot, ok := c.Keys.find(c.Route.Service, c.Client.request); ok {
+			return slot
+		}
+	}
+	return c.Client.slot
+}
+
+// isSocketIO reports whether a request belongs to a connection of Socket.IO, under any path.
+func isSocketIO(q *http1.Request) bool { return queryParameter(q.Query, "EIO") != nil }
+
+// continuesEarlierSocket reports whether the request belongs to a connection of Socket.IO that was
+// opened before the client moved: its handshake ran in parallel with the request that got the new id.
+func (c *Chooser) continuesEarlierSocket() bool {
+	q := c.Client.request
+	return c.isSettled() && !c.Client.Placement.socket && isSocketIO(q) && queryParameter(q.Query, "sid") != nil
+}
+
+// Place returns what the client's cookie has to say after a response of an instance. session is the id
+// in that cookie. keepTag says that it names an instance of another service.
+func (c *Chooser) Place(at *balance.Instance, r *http1.Response, session string, keepTag bool) (tag string, p Placement) {
+	p = c.Client.Placement
+	switch {
+	case at.Tag == c.Client.Tag:
+	case c.continuesEarlierSocket():
+		p = Placement{}
+	case c.isPlaced() && !keepTag:
+		p.from = ""
+	}
+	p.socket = p.socket || isSocketIO(c.Client.request)
+	to := at
+	if c.mayMove(p) {
+		if slot, ok := c.Keys.findNew(c.Route.Service, c.Client.request, r); ok {
+			if i := c.atOwner(slot, at, session); i != nil {
+				to, p = i, Placement{service: serviceHash(c.Route.Service), slot: slot, from: at.Tag}
+			}
+		}
+	}
+	if keepTag {
+		return c.Client.Tag, p
+	}
+	return to.Tag, p
+}
+
+// mayMove reports whether a new id moves a client with this placement.
+func (c *Chooser) mayMove(p Placement) bool {
+	return c.Keys != nil && c.EvenMachines > 1 && c.Pinned == nil && !p.socket && (p.service == 0 || c.isPlaced())
+}
+
+// atOwner returns an instance on the machine that owns a slot, or nil. It prefers the client's present one.
+func (c *Chooser) atOwner(slot uint16, present *balance.Instance, session string) *balance.Instance {
+	owner, _, _ := c.Client.sessions.Locate(slot)
+	if present.Member == owner {
+		return present
+	}
+	return c.Rendezvous(c.Candidates, c.ByMember[owner], xxhash.Sum64String(session), false)
+}

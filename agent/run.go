@@ -17,9 +17,9 @@ import (
 //
 // The parts stop in this order: the instances here are withdrawn, running requests finish, and other
 // members take over the slots. Only then does the proxy close its ports. The HTTP API follows, the
-// services and the cluster's control, sessions and Raft, and the transport between agents. Last,
-// the sessions that nobody has taken over are saved. If these steps take a while, those sessions
-// are saved meanwhile.
+// services and the cluster's control, sessions and Raft, and the transport between agents. Each part
+// removes its connections from the event loops, which end after all of them. Last, the sessions that
+// nobody has taken over are saved. If these steps take a while, those sessions are saved meanwhile.
 func (a *Agent) Run(ctx context.Context) (err error) {
 	defer a.Lifecycle.Reach(lifecycle.Stopped)
 	defer func() {

@@ -13,6 +13,7 @@ import (
 	"github.com/rondel-project/rondel/agent/auth/acme"
 	"github.com/rondel-project/rondel/agent/auth/certs"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/protocol/http3"
 )
 
@@ -63,8 +64,9 @@ func protocols() []string { return []string{"h2", "http/1.1", http3.Protocol} }
 // newTLS returns what listeners speak. Each handshake uses the configuration that is in
 // force then, with the keys of f.tickets. An authority that checks a domain by TLS-ALPN-01
 // gets its challenge response and nothing else.
-func (f *Frontend) newTLS() *tls.Config {
+func (f *Frontend) newTLS(handshakes *netloop.Pacer) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		handshakes.Wait() // the key exchange and the signature follow
 		if err := f.tickets.renew(time.Now()); err != nil {
 			return nil, err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/mesh/gossip"
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -78,6 +79,7 @@ type Options struct {
 	Metrics   *telemetry.Proxy
 	Trace     *trace.Tracer // nil: requests are not traced
 	Spool     *spool.Store  // for buffered bodies
+	Loops     *netloop.Pool // must outlast Run; nil: there are none
 	Log       hclog.Logger
 }
 
@@ -148,12 +150,12 @@ func New(o Options) (_ *Frontend, err error) {
 	f.proxy, err = proxy.New(proxy.Options{
 		Challenges: f.authority, Tunnel: f.openTunnel, Start: rand.Uint64(), Access: f.access, Config: proxyConfig(o.Config, ""),
 		Peers: &filePeers{f: f}, Count: f.countAt, Sessions: sessions, Bindings: sessions, Observe: observers{o.Metrics}, Trace: o.Trace, Log: o.Log,
-		Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own,
+		Spool: o.Spool, Keys: f.Keys, Own: o.Ports.own, Loops: o.Loops,
 	})
 	if err != nil {
 		return nil, err
 	}
-	f.tickets.config = f.newTLS()
+	f.tickets.config = f.newTLS(o.Loops.NewPacer())
 	f.resetKey = resetKey(o.Keyring.Get()[0], o.Self)
 	f.secure(f.ports.open)
 	f.proxy.Listen(f.ports.listeners()...)

@@ -53,7 +53,7 @@ func TestTickets_notWithTLS12(t *testing.T) {
 	defer https.Close()
 	f := &Frontend{certificates: &certificates{}}
 	f.certificates.config.Store(&tls.Config{Certificates: https.TLS.Certificates, MinVersion: tls.VersionTLS12})
-	f.tickets.config = f.newTLS()
+	f.tickets.config = f.newTLS(nil)
 	if err := f.tickets.setKeys([]ring.Key{{ID: 1}}, time.Now()); err != nil {
 		t.Fatal(err)
 	}

@@ -126,7 +126,7 @@ func TestClientAddress_hostsAndV6(t *testing.T) {
 		}
 		rec := &recorder{}
 		a := startAppOn(t, "a1", ln, rec.handle)
-		p, err := New(Options{Config: routeConfig(func(*route.Route) {}), Sessions: newSessions(), TagKey: []byte("secret")})
+		p, err := New(Options{Loops: newLoops(t, 0), Config: routeConfig(func(*route.Route) {}), Sessions: newSessions(), TagKey: []byte("secret")})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -232,7 +232,7 @@ func TestListen_changesWithoutADrop(t *testing.T) {
 		return ln
 	}
 	first, second, kept := listen(), listen(), listen()
-	p, err := New(Options{Config: routeConfig(func(*route.Route) {})})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: routeConfig(func(*route.Route) {})})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -201,7 +201,7 @@ func TestEventStream_throughTLS(t *testing.T) {
 			io.WriteString(nc, s)
 		}
 	})
-	p, err := New(Options{Config: routeConfig(func(*route.Route) {}), Sessions: newSessions(), TagKey: []byte("secret")})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: routeConfig(func(*route.Route) {}), Sessions: newSessions(), TagKey: []byte("secret")})
 	if err != nil {
 		t.Fatal(err)
 	}

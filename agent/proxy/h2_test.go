@@ -191,7 +191,7 @@ func TestH2_overTLS(t *testing.T) {
 	lender := httptest.NewUnstartedServer(nil)
 	lender.StartTLS()
 	defer lender.Close()
-	p, err := New(Options{Config: h2cConfig(), Sessions: newSessions(), TagKey: []byte("k")})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: h2cConfig(), Sessions: newSessions(), TagKey: []byte("k")})
 	if err != nil {
 		t.Fatal(err)
 	}

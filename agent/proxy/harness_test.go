@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
@@ -235,6 +236,20 @@ func startRig(t testing.TB, s setup) *rig {
 	return r
 }
 
+// newLoops returns n event loops: for 0 as many as suit the machine, for a negative n none.
+func newLoops(t testing.TB, n int) *netloop.Pool {
+	if n < 0 {
+		return nil
+	}
+	pool := netloop.NewPool(netloop.Options{Loops: n})
+	t.Cleanup(func() {
+		if err := pool.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return pool
+}
+
 // newProxy returns a proxy that does not run, and completes the setup.
 func newProxy(t testing.TB, s *setup) *Proxy {
 	t.Helper()
@@ -249,7 +264,7 @@ func newProxy(t testing.TB, s *setup) *Proxy {
 	if s.sess == nil {
 		s.sess = newSessions()
 	}
-	o := Options{Config: longerTimeouts(s.cfg), Sessions: s.sess, Bindings: s.bindings, Tunnel: s.tunnel, Access: s.access, TagKey: []byte("secret"), Position: s.position, Loops: s.loops, Patience: eventTimeout}
+	o := Options{Config: longerTimeouts(s.cfg), Sessions: s.sess, Bindings: s.bindings, Tunnel: s.tunnel, Access: s.access, TagKey: []byte("secret"), Position: s.position, Loops: newLoops(t, s.loops), Patience: eventTimeout}
 	if s.options != nil {
 		s.options(&o)
 	}

@@ -58,7 +58,7 @@ func TestRedirectHTTPS_noRedirectOfHTTPS(t *testing.T) {
 	a := startApp(t, "a1", echo("a1"))
 	lender := httptest.NewTLSServer(nil)
 	lender.Close()
-	p, err := New(Options{Config: configWith(func(c *route.Config) { c.RedirectHTTPS = true })})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: configWith(func(c *route.Config) { c.RedirectHTTPS = true })})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func (oneToken) Respond(_ context.Context, token string) (string, bool) {
 func TestRedirectHTTPS_challenges(t *testing.T) {
 	t.Parallel()
 	a := startApp(t, "a1", echo("a1"))
-	p, err := New(Options{Challenges: oneToken{}, Config: configWith(func(c *route.Config) { c.RedirectHTTPS, c.HTTPSPort = true, 443 })})
+	p, err := New(Options{Loops: newLoops(t, 0), Challenges: oneToken{}, Config: configWith(func(c *route.Config) { c.RedirectHTTPS, c.HTTPSPort = true, 443 })})
 	if err != nil {
 		t.Fatal(err)
 	}

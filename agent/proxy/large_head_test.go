@@ -52,6 +52,7 @@ func heads(t *testing.T, within time.Duration) (*rig, *agentLog) {
 	said := &agentLog{}
 	sess := newSessions()
 	p, err := New(Options{
+		Loops:  newLoops(t, 0),
 		Config: longerTimeouts(cfg), Sessions: sess, TagKey: []byte("secret"),
 		Log: hclog.New(&hclog.LoggerOptions{Output: said, Level: hclog.Debug}),
 	})

@@ -32,7 +32,7 @@ func TestRun_stopsGracefully(t *testing.T) {
 			io.WriteString(nc, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 		}
 	})
-	p, err := New(Options{Config: routeConfig(func(*route.Route) {})})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: routeConfig(func(*route.Route) {})})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestRun_pipelinedRequests(t *testing.T) {
 
 func TestRun_aListenerThatFailsStopsIt(t *testing.T) {
 	t.Parallel()
-	p, err := New(Options{Config: route.Default()})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: route.Default()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,10 +152,10 @@ func TestReload_refusesWhatNewRefuses(t *testing.T) {
 	t.Parallel()
 	good, bad := route.Default(), route.Default()
 	good.Routes, bad.Routes = []route.Route{route.DefaultRoute("s")}, []route.Route{{Name: "a"}}
-	if _, err := New(Options{Config: bad}); err == nil {
+	if _, err := New(Options{Loops: newLoops(t, 0), Config: bad}); err == nil {
 		t.Error("a proxy was made with a configuration that is not valid")
 	}
-	p, err := New(Options{Config: good})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: good})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,7 +71,7 @@ func TestMemory_idleConnections(t *testing.T) {
 		if k.alpn != "" {
 			ln = &listener.TLS{Listener: ln, Config: &tls.Config{Certificates: lender.TLS.Certificates, NextProtos: []string{k.alpn}}}
 		}
-		p, err := New(Options{Config: routeConfig(func(*route.Route) {}), Sessions: newSessions(), TagKey: []byte("k"), Loops: 1})
+		p, err := New(Options{Loops: newLoops(t, 1), Config: routeConfig(func(*route.Route) {}), Sessions: newSessions(), TagKey: []byte("k")})
 		if err != nil {
 			t.Fatal(err)
 		}

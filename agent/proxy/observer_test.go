@@ -88,7 +88,7 @@ func TestObserver_getsRoutesAndRequests(t *testing.T) {
 	n := &notes{}
 	cfg := route.Default()
 	cfg.Routes = []route.Route{route.DefaultRoute("shop")}
-	p, err := New(Options{Config: longerTimeouts(cfg), Sessions: newSessions(), TagKey: []byte("k"), Observe: n})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: longerTimeouts(cfg), Sessions: newSessions(), TagKey: []byte("k"), Observe: n})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ func startEjectingRig(t *testing.T, cfg route.Config, apps ...balance.Info) (*ri
 	cfg.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	l := &logText{}
 	sess := newSessions()
-	p, err := New(Options{Config: longerTimeouts(cfg), Sessions: sess, TagKey: []byte("secret"), Log: hclog.New(&hclog.LoggerOptions{Level: hclog.Info, Output: l})})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: longerTimeouts(cfg), Sessions: sess, TagKey: []byte("secret"), Log: hclog.New(&hclog.LoggerOptions{Level: hclog.Info, Output: l})})
 	if err != nil {
 		t.Fatal(err)
 	}

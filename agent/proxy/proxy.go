@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
@@ -49,7 +50,7 @@ type Options struct {
 	Observe    Observers
 	Access     *accesslog.Log
 	Trace      *trace.Tracer // nil: requests are not traced
-	Loops      int           // event loops that carry plain requests and tunnels; 0: as many as fit the machine, -1: none
+	Loops      *netloop.Pool // carry plain requests and tunnels, and must outlast Run; nil: goroutines do
 	Spool      *spool.Store  // for buffered bodies; nil: one in the system's temporary directory
 	Log        hclog.Logger
 }
@@ -165,8 +166,8 @@ func New(opt Options) (*Proxy, error) {
 	}
 	p.unrouted = p.observe.Route("")
 	p.server = server.New(server.Options{
-		Options: forward.Options{Policy: p.newExchange, Unrouted: p.unrouted, Access: opt.Access, Trace: opt.Trace, Spool: cmp.Or(opt.Spool, &spool.Store{}), Log: p.log},
-		Config:  p.config, Loops: opt.Loops,
+		Options: forward.Options{Policy: p.newExchange, Unrouted: p.unrouted, Access: opt.Access, Trace: opt.Trace, Spool: cmp.Or(opt.Spool, &spool.Store{}), Loops: opt.Loops, Log: p.log},
+		Config:  p.config,
 	})
 	p.resolver = affinity.NewResolver(opt.Sessions, opt.Bindings, p.server.Go)
 	p.SetPosition(opt.Position)
@@ -263,7 +264,7 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 		}
 		b := p.backends[k]
 		if b == nil || in.Dead && !b.Latest().Dead {
-			t := upstream.New(k, p.routing.upstreamSettings(&in), upstream.Options{Loops: p.server.Loops(), Go: p.muxes.Go, Tunnel: p.tunnel, Own: p.own})
+			t := upstream.New(k, p.routing.upstreamSettings(&in), upstream.Options{Loops: p.server.Loops.Size(), Go: p.muxes.Go, Tunnel: p.tunnel, Own: p.own})
 			b = balance.NewBackend(t, &p.serviceLocked(in.Service).Service)
 		}
 		b.Target().Set(p.routing.upstreamSettings(&in))
@@ -349,7 +350,7 @@ func (p *Proxy) Run(ctx context.Context, listeners ...net.Listener) error {
 	}
 	p.mu.Unlock()
 	p.muxes.Wait() // some are in event loops
-	p.server.CloseLoops(targets)
+	p.server.LeaveLoops(targets)
 	return err //nolint:wrapcheck // it says which listener has failed
 }
 

@@ -207,7 +207,7 @@ func TestProxyProtocol_silence(t *testing.T) {
 	a := startApp(t, "a1", headers)
 	lender := httptest.NewTLSServer(nil)
 	lender.Close()
-	p, err := New(Options{Config: configWith(func(c *route.Config) {
+	p, err := New(Options{Loops: newLoops(t, 0), Config: configWith(func(c *route.Config) {
 		c.ProxyProtocol, c.ProxyProtocolFrom = route.ProxyProtocolRequired, everybody
 		c.Timeouts.Handshake = 3 * time.Second // the connection that sends data has this timeout too
 	}), Sessions: newSessions()})
@@ -242,7 +242,7 @@ func TestProxyProtocol_silence(t *testing.T) {
 // A stop does not wait for connections without a header.
 func TestProxyProtocol_stopWhileOpening(t *testing.T) {
 	t.Parallel()
-	p, err := New(Options{Config: configWith(func(c *route.Config) {
+	p, err := New(Options{Loops: newLoops(t, 0), Config: configWith(func(c *route.Config) {
 		c.ProxyProtocol, c.ProxyProtocolFrom = route.ProxyProtocolRequired, everybody
 		c.Timeouts.Handshake, c.Timeouts.Drain = time.Hour, time.Hour
 	})})
@@ -266,7 +266,7 @@ func TestProxyProtocol_plainHTTPOnTheTLSPort(t *testing.T) {
 	t.Parallel()
 	lender := httptest.NewTLSServer(nil)
 	lender.Close()
-	p, err := New(Options{Config: configWith(func(*route.Config) {})})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: configWith(func(*route.Config) {})})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -146,7 +146,7 @@ func TestStop_logsThatItWaits(t *testing.T) {
 	cfg.Routes = []route.Route{route.DefaultRoute("shop")}
 	cfg.Timeouts.Drain = time.Hour
 	said := &agentLog{}
-	p, err := New(Options{Config: longerTimeouts(cfg), TagKey: []byte("secret"), Log: hclog.New(&hclog.LoggerOptions{Output: said})})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: longerTimeouts(cfg), TagKey: []byte("secret"), Log: hclog.New(&hclog.LoggerOptions{Output: said})})
 	if err != nil {
 		t.Fatal(err)
 	}

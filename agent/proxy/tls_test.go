@@ -53,7 +53,7 @@ func TestTLS_slowAnswersUploadsAndTunnels(t *testing.T) {
 	cfg := route.Default()
 	cfg.Routes = []route.Route{route.DefaultRoute("shop")}
 	cfg.Timeouts.Handshake, cfg.Timeouts.Header = time.Minute, time.Minute
-	p, err := New(Options{Config: longerTimeouts(cfg), Sessions: newSessions(), TagKey: []byte("k")})
+	p, err := New(Options{Loops: newLoops(t, 0), Config: longerTimeouts(cfg), Sessions: newSessions(), TagKey: []byte("k")})
 	if err != nil {
 		t.Fatal(err)
 	}

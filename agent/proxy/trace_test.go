@@ -45,7 +45,7 @@ func TestTrace(t *testing.T) {
 		a := startApp(t, "a1", func(nc net.Conn) { raw(got, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")(nc) })
 		cfg := route.Default()
 		cfg.Routes = []route.Route{route.DefaultRoute("shop")}
-		p, err := New(Options{Config: longerTimeouts(cfg), Sessions: newSessions(), TagKey: []byte("k"), Trace: tracer, Loops: loops})
+		p, err := New(Options{Loops: newLoops(t, loops), Config: longerTimeouts(cfg), Sessions: newSessions(), TagKey: []byte("k"), Trace: tracer})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -118,7 +118,7 @@ func TestTrailers_gRPC(t *testing.T) {
 			dead := instanceOf(gone, "m1")
 			dead.Protocol = "h2c"
 			gone.kill()
-			p, err := New(Options{Config: h2cConfig(), Sessions: newSessions(), TagKey: []byte("k")})
+			p, err := New(Options{Loops: newLoops(t, 0), Config: h2cConfig(), Sessions: newSessions(), TagKey: []byte("k")})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -160,7 +160,7 @@ func TestWeights_roundsBeginAtDifferentInstances(t *testing.T) {
 	for _, how := range []route.Balance{route.RoundRobin, route.WeightedRoundRobin, route.Random, route.LeastLoad} {
 		first := map[string]int{}
 		for start := range uint64(30) {
-			p, err := New(Options{Config: routeConfig(func(r *route.Route) { r.Balance = how }), Start: start * 0x9e3779b97f4a7c15})
+			p, err := New(Options{Loops: newLoops(t, 0), Config: routeConfig(func(r *route.Route) { r.Balance = how }), Start: start * 0x9e3779b97f4a7c15})
 			if err != nil {
 				t.Fatal(err)
 			}

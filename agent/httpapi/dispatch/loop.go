@@ -18,7 +18,7 @@ func (d *Dispatcher) serveInLoop(nc net.Conn) bool {
 	if _, ok := nc.(*net.TCPConn); !ok || d.o.Loops == nil {
 		return false
 	}
-	l, err := d.o.Loops.Next()
+	l, err := d.o.Loops.NextPriority()
 	if err != nil {
 		return false
 	}
@@ -34,7 +34,7 @@ func (d *Dispatcher) serveInLoop(nc net.Conn) bool {
 		netloop.Close(fd)
 		return true
 	}
-	if c.place, err = l.Add(fd, c); err != nil {
+	if c.place, err = l.AddPriority(fd, c); err != nil {
 		c.handOver()
 		return true
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/rondel-project/rondel/agent/auth/certs"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/activation"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 )
 
 // Listeners are where the HTTP API is reached.
@@ -30,7 +31,7 @@ type Listeners struct {
 
 // Secure takes over the port of the API. Where the configuration has a certificate, the
 // port speaks TLS.
-func Secure(port net.Listener, c config.API, log hclog.Logger) (*Listeners, error) {
+func Secure(port net.Listener, c config.API, handshakes *netloop.Pacer, log hclog.Logger) (*Listeners, error) {
 	l := &Listeners{All: []net.Listener{port}}
 	if c.CertFile == "" {
 		return l, nil
@@ -42,6 +43,10 @@ func Secure(port net.Listener, c config.API, log hclog.Logger) (*Listeners, erro
 	}
 	show()
 	l.tls = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: l.certificate.Get}
+	l.tls.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		handshakes.Wait() // the key exchange and the signature follow
+		return l.tls, nil
+	}
 	if c.ClientCA.File != "" {
 		l.tls.ClientAuth, l.tls.ClientCAs = tls.RequireAndVerifyClientCert, c.ClientCA.Pool()
 	}

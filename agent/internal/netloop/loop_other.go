@@ -21,6 +21,14 @@ func (*Loop) Close() {}
 // Add returns ErrUnsupported.
 func (*Loop) Add(int, Handler) (int32, error) { return -1, ErrUnsupported }
 
+// AddPriority returns ErrUnsupported.
+func (*Loop) AddPriority(int, Handler) (int32, error) { return -1, ErrUnsupported }
+
+// HasTime returns true.
+func (*Loop) HasTime() bool { return true }
+
+func (*Loop) awaitRound(chan struct{}) {}
+
 // Remove does nothing.
 func (*Loop) Remove(int32) {}
 

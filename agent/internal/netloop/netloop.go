@@ -4,7 +4,12 @@ import (
 	"errors"
 	"net"
 	"os"
+	"time"
 )
+
+// timeSlice is how long one kind of work goes on while others wait: each queue of a loop, and the
+// goroutines of a Pacer.
+const timeSlice = time.Millisecond
 
 // ErrUnsupported is returned by New on systems without epoll.
 var ErrUnsupported = errors.New("no event loop on this system")

@@ -4,22 +4,27 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 )
 
-// maxLoops is the maximum number of loops by default. One loop carries more than the
-// session engine can handle.
-const maxLoops = 4
+const (
+	// maxLoops is the maximum number of loops by default.
+	maxLoops = 16
+	// maxPriorityLoops is how many of them carry sessions. One loop carries more than the session engine can handle.
+	maxPriorityLoops = 4
+)
 
 // Pool distributes connections among loops. It creates them for the first connection: in
 // the fake time of tests, a goroutine that waits for a socket would stop the clock.
 type Pool struct {
 	o Options
 
+	next, nextPriority atomic.Uint32
+
 	mu     sync.Mutex // guards all below
 	loops  []*Loop
-	next   int
 	run    errgroup.Group
 	cancel context.CancelFunc
 	closed bool
@@ -28,14 +33,41 @@ type Pool struct {
 // NewPool returns a pool whose loops have these options.
 func NewPool(o Options) *Pool {
 	if o.Loops <= 0 {
-		o.Loops = max(1, min(maxLoops, runtime.GOMAXPROCS(0)/2))
+		o.Loops = max(1, min(maxLoops, runtime.GOMAXPROCS(0)-1))
 	}
 	return &Pool{o: o}
 }
 
+// Size returns the number of loops. A nil pool has none.
+func (p *Pool) Size() int {
+	if p == nil {
+		return 0
+	}
+	return p.o.Loops
+}
+
 // Next returns the loop for the next connection. It returns ErrUnsupported on systems
 // without loops, and ErrClosed after Close.
-func (p *Pool) Next() (*Loop, error) {
+func (p *Pool) Next() (*Loop, error) { return p.loop(p.next.Add(1), p.o.Loops) }
+
+// NextPriority is Next for Loop.AddPriority. It keeps these connections on a few loops, since their
+// handlers share a lock, and send together what one round has produced.
+func (p *Pool) NextPriority() (*Loop, error) {
+	return p.loop(p.nextPriority.Add(1), min(maxPriorityLoops, (p.o.Loops+1)/2))
+}
+
+// first returns the first loop, or nil if the pool has not begun.
+func (p *Pool) first() *Loop {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.loops == nil {
+		return nil
+	}
+	return p.loops[0]
+}
+
+// loop returns the one of the first n loops whose turn it is.
+func (p *Pool) loop(turn uint32, n int) (*Loop, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -46,8 +78,7 @@ func (p *Pool) Next() (*Loop, error) {
 			return nil, err
 		}
 	}
-	p.next++
-	return p.loops[p.next%len(p.loops)], nil
+	return p.loops[turn%uint32(n)], nil
 }
 
 func (p *Pool) start() error {

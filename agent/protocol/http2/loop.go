@@ -3,6 +3,7 @@ package http2
 import (
 	"errors"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
@@ -16,6 +17,8 @@ type Loop interface {
 	Later()
 	// Wake has Server.Run called soon. Any goroutine may call it.
 	Wake()
+	// HasTime reports whether the handler of another stream may be called in this turn.
+	HasTime() bool
 }
 
 // EventLoop is an event loop that can carry connections to instances.
@@ -48,7 +51,6 @@ type loopState struct {
 	rest      []byte      // of a write that was not finished
 	restTimer *time.Timer // ends the connection if nothing more of rest is received; nil: there is no rest
 	changed   []*pipe     // whose handlers have to be called
-	called    []*pipe     // a buffer for changed
 }
 
 // runInLoop is run in an event loop.
@@ -92,26 +94,35 @@ func (m *mux) takeTurn() error {
 }
 
 // endTurnLocked calls the handlers of streams, see Poll, and sends what is queued. Handlers can
-// queue more, and a write can make room for more, so it repeats both.
+// queue more, and a write can make room for more, so it repeats both while the loop has time.
 func (m *mux) endTurnLocked() {
 	for {
-		list := m.changed
-		m.changed = m.called[:0]
-		for _, p := range list {
-			p.changed = false
-			if ready, gone := p.ready, p.s != nil && p.s.err != nil; ready != nil {
-				m.unlocked(func() { ready(gone) })
-			}
-		}
-		clear(list)
-		m.called = list
+		m.callHandlersLocked()
 		m.flushLocked()
-		if len(m.changed) == 0 {
-			m.busy = false
-			return
+		if len(m.changed) == 0 || !m.hasTimeLocked() {
+			break
 		}
 	}
+	if m.busy = false; len(m.changed) > 0 {
+		m.loop.Wake()
+	}
 }
+
+// callHandlersLocked calls at least one handler. Those for which the loop has no time stay first in line.
+func (m *mux) callHandlersLocked() {
+	n := 0
+	for all := len(m.changed); n < all && (n == 0 || m.hasTimeLocked()); n++ {
+		p := m.changed[n]
+		p.changed = false
+		if ready, gone := p.ready, p.s != nil && p.s.err != nil; ready != nil {
+			m.unlocked(func() { ready(gone) })
+		}
+	}
+	m.changed = slices.Delete(m.changed, 0, n)
+}
+
+// hasTimeLocked is Loop.HasTime. A connection that has ended gets no further turn, so it takes its time.
+func (m *mux) hasTimeLocked() bool { return m.err != nil || m.loop.HasTime() }
 
 // keepRestLocked records a write that was not finished. The loop continues with it.
 func (m *mux) keepRestLocked(rest []byte, within time.Duration) {

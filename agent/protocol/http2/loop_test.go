@@ -54,6 +54,8 @@ func (c *loopConn) Close() error { return nil }
 
 func (c *loopConn) Later() {}
 
+func (c *loopConn) HasTime() bool { return true }
+
 func (c *loopConn) Wake() {
 	select {
 	case c.wake <- struct{}{}:

@@ -29,8 +29,9 @@ func (c faultyConn) Write(p []byte) (int, error) { c.reach("Write"); return c.Co
 // idleLoop is an event loop for a connection that blocks instead.
 type idleLoop struct{}
 
-func (idleLoop) Later() {}
-func (idleLoop) Wake()  {}
+func (idleLoop) Later()        {}
+func (idleLoop) HasTime() bool { return true }
+func (idleLoop) Wake()         {}
 
 // Admit runs with the connection's lock held, Serve while the reader has released it.
 func TestServer_panicClosesTheConnection(t *testing.T) {

@@ -30,6 +30,7 @@ func (d *drip) Read(p []byte) (int, error) {
 
 func (d *drip) Write(p []byte) (int, error) { return len(p), nil }
 func (d *drip) Later()                      {}
+func (d *drip) HasTime() bool               { return true }
 func (d *drip) Wake()                       { d.wake++ }
 
 // A frame in many small records does not hold the event loop.

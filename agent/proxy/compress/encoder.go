@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -22,6 +23,8 @@ const (
 
 // Encoders are the encoders of one proxy. Unused ones are freed by the garbage collector.
 type Encoders struct {
+	Pacer *netloop.Pacer // nil: encoders do not wait for their turn
+
 	running        atomic.Int32
 	zstd, br, gzip sync.Pool
 }
@@ -57,6 +60,7 @@ func (a *Encoders) get(c route.Coding) *Encoder {
 	}
 	e, _ := pool.Get().(*Encoder)
 	if e == nil {
+		a.Pacer.Wait()
 		e = &Encoder{all: a, pool: pool}
 		e.w = create(&e.out)
 	}
@@ -85,8 +89,9 @@ func newBrotli(out io.Writer) writer {
 }
 
 // Next compresses a piece of the body. drained means that no more of it has arrived yet. The
-// result is valid until the next call, and may be empty.
+// result is valid until the next call, and may be empty. It BLOCKS until it is its turn.
 func (e *Encoder) Next(piece []byte, drained, last bool) []byte {
+	e.all.Pacer.Wait()
 	e.out.Reset() // and writes to it cannot fail
 	e.w.Write(piece)
 	switch {

@@ -123,7 +123,7 @@ func storeBody(x *Exchange) error {
 			return x.noRoom(err)
 		}
 		if len(piece) >= ClientBuffer/2 {
-			large.grow()
+			large.prepare()
 		}
 	}
 	x.policy.Refresh() // instances may have come and gone meanwhile
@@ -154,7 +154,7 @@ func (u *upload) sendStored() {
 	c, body := u.x.c, u.x.stored
 	large := bodySpace{c: c}
 	defer large.release()
-	if large.grow(); large.buf == nil {
+	if large.prepare(); large.buf == nil {
 		large.buf = make([]byte, ClientBuffer)
 	}
 	for at := int64(0); at < body.Size(); {
@@ -167,6 +167,7 @@ func (u *upload) sendStored() {
 			return
 		}
 		at += int64(len(piece))
+		c.bodies.Wait()
 	}
 	u.finished.Store(time.Now().UnixNano())
 }
@@ -193,6 +194,9 @@ func relayBuffered(x *Exchange) (keep bool) {
 		return f.keep
 	}
 	f.queue = spool.NewQueue(c.Spool.NewBuffer(x.budget(false)), x.Route.Buffer, func(p []byte) error {
+		if len(p) >= ClientBuffer {
+			c.bodies.Wait()
+		}
 		c.In.WriteWithin(time.Now(), timeout)
 		_, err := c.In.Write(p)
 		return err //nolint:wrapcheck // the caller distinguishes kinds of errors

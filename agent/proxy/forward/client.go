@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/protocol/http2"
@@ -32,6 +33,7 @@ type Options struct {
 	Access   *accesslog.Log         // nil: there is none
 	Trace    *trace.Tracer          // nil: requests are not traced
 	Spool    *spool.Store           // for buffered bodies
+	Loops    *netloop.Pool          // nil: there are none
 	Log      hclog.Logger
 }
 
@@ -48,12 +50,14 @@ type Forwarder struct {
 	shareUsed throttle.Log
 	date      http1.DateCache
 	encoders  compress.Encoders
+	bodies    *netloop.Pacer               // of goroutines that forward large ones
 	requests  [len(versions)]atomic.Uint64 // by the client's version of HTTP
 }
 
 // New returns a Forwarder.
 func New(opt Options) *Forwarder {
-	f := &Forwarder{Options: opt, ScriptLog: fastcgi.Throttle(opt.Log)}
+	f := &Forwarder{Options: opt, ScriptLog: fastcgi.Throttle(opt.Log), bodies: opt.Loops.NewPacer()}
+	f.encoders.Pacer = opt.Loops.NewPacer()
 	f.Buffers.New = func() any { b := make([]byte, largeBuffer); return &b }
 	return f
 }
@@ -159,7 +163,7 @@ func (c *Client) closeFor(err error) bool {
 	return true
 }
 
-// bodySpace is where pieces of a large body are read to. It is empty until grow is called: then the receive buffer of a
+// bodySpace is where pieces of a large body are read to. It is empty until prepare is called: then the receive buffer of a
 // connection is enough.
 type bodySpace struct {
 	c    *Client
@@ -167,8 +171,10 @@ type bodySpace struct {
 	from *[]byte // the same, as the pool has it
 }
 
-// grow gets a buffer, unless the client connection has too much memory for bodies.
-func (s *bodySpace) grow() {
+// prepare is called before each piece of a large body. It BLOCKS until it is this body's turn, and
+// gets a buffer, unless the client connection has too much memory for bodies.
+func (s *bodySpace) prepare() {
+	s.c.bodies.Wait()
 	if s.from == nil && s.c.reserve(largeBuffer) {
 		s.from = s.c.Buffers.Get().(*[]byte)
 		s.buf = *s.from

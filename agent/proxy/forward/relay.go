@@ -85,7 +85,7 @@ func relayBody(x *Exchange) (keep bool) {
 			return false
 		}
 		if x.flow.written-before >= upstream.ReceiveBuffer/2 {
-			large.grow()
+			large.prepare()
 		}
 	}
 	return x.flow.keep

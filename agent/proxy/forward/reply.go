@@ -17,6 +17,9 @@ import (
 // the headers.
 const withHead = 16 << 10
 
+// filePiece is how much of a file the kernel sends before other goroutines get their turn.
+const filePiece = 512 << 10
+
 // Reply is a response with a known length that the proxy itself makes, such as a file. It gets
 // the route's headers and compression as an instance's response does. Its methods BLOCK.
 type Reply struct {
@@ -76,6 +79,9 @@ func (r *Reply) Write(p []byte) (int, error) {
 	if r.flush(); r.err != nil {
 		return 0, r.err
 	}
+	if r.left > 0 {
+		c.bodies.Wait()
+	}
 	return len(p), nil
 }
 
@@ -90,7 +96,7 @@ func (r *Reply) ReadFrom(from io.Reader) (int64, error) {
 	}
 	space := bodySpace{c: c}
 	defer space.release()
-	if space.grow(); space.buf == nil {
+	if space.prepare(); space.buf == nil {
 		space.buf = make([]byte, ClientBuffer)
 	}
 	return io.CopyBuffer(struct{ io.Writer }{r}, from, space.buf)
@@ -104,14 +110,20 @@ func (r *Reply) sendFile(tcp *net.TCPConn, part *io.LimitedReader) (sent int64, 
 	c.Out = slices.Delete(c.Out, 0, early)
 	for r.flush(); r.err == nil; {
 		in.WriteWithin(time.Now(), r.x.Config.Timeouts.Body)
+		rest := max(0, part.N-filePiece)
+		part.N -= rest
 		n, err := tcp.ReadFrom(part)
+		isWhole := err == nil && part.N == 0
+		part.N += rest
 		in.AddSent(n)
 		sent, r.left = sent+n, r.left-n
 		// Without sendfile, a timeout loses the bytes that were read and not written.
-		if resumes := n > 0 && part.N == r.left && errors.Is(err, os.ErrDeadlineExceeded); !resumes {
+		resumes := n > 0 && part.N == r.left && errors.Is(err, os.ErrDeadlineExceeded)
+		if !resumes && (!isWhole || rest == 0) {
 			r.check(err)
 			break
 		}
+		c.bodies.Wait()
 	}
 	return sent, r.err
 }

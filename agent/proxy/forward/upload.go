@@ -135,7 +135,7 @@ func (u *upload) send() {
 			return
 		}
 		if u.done != nil && len(piece) >= ClientBuffer/2 {
-			large.grow()
+			large.prepare()
 		}
 		now = time.Now()
 		began = now

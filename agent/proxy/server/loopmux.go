@@ -136,6 +136,9 @@ func (m *loopMux) end(err error) {
 // Later implements http2.Loop.
 func (m *loopMux) Later() { m.loop.Later(m.flush) }
 
+// HasTime implements http2.Loop.
+func (m *loopMux) HasTime() bool { return m.loop.HasTime() }
+
 // Wake implements http2.Loop.
 func (m *loopMux) Wake() {
 	m.mu.Lock()

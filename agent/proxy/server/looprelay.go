@@ -71,6 +71,9 @@ func (m *relayedMux) turn() {
 // Later implements http2.Loop.
 func (m *relayedMux) Later() { m.loop.Later(m.flush) }
 
+// HasTime implements http2.Loop.
+func (m *relayedMux) HasTime() bool { return m.loop.HasTime() }
+
 // Wake implements http2.Loop.
 func (m *relayedMux) Wake() {
 	if !m.woken.Swap(true) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
@@ -21,7 +22,6 @@ import (
 type Options struct {
 	forward.Options
 	Config func() *route.Config // in force
-	Loops  int                  // event loops; 0: as many as suit the machine, -1: none
 }
 
 // Server carries the connections of clients.
@@ -42,8 +42,8 @@ type Server struct {
 func New(opt Options) *Server {
 	s := &Server{Forwarder: forward.New(opt.Options), config: opt.Config, tunnels: tunnel.NewSet(nil), conns: map[*conn]struct{}{}}
 	s.outs.New = func() any { b := make([]byte, 0, 4<<10); return &b }
-	s.loops = newLoops(s, opt.Loops)
-	s.Listeners = listener.New(listener.Options{Config: opt.Config, Handler: s, Sockets: s.loops.n > 0, Log: opt.Log})
+	s.loops = &loops{s: s, pool: opt.Loops, list: map[*netloop.Loop]*loop{}}
+	s.Listeners = listener.New(listener.Options{Config: opt.Config, Handler: s, Sockets: opt.Loops != nil, Log: opt.Log})
 	return s
 }
 
@@ -95,17 +95,14 @@ func (s *Server) Close() {
 	}
 }
 
-// CloseLoops ends the event loops when they have no client connections any more, and
-// closes their idle connections to instances.
-func (s *Server) CloseLoops(targets []*upstream.Target) {
+// LeaveLoops closes the idle connections to instances, which are all that the proxy has in the event
+// loops after Run. The loops go on.
+func (s *Server) LeaveLoops(targets []*upstream.Target) {
 	for _, t := range targets {
 		s.CloseIdle(t)
 	}
-	s.loops.close()
+	s.loops.each((*loop).stop)
 }
-
-// Loops returns how many event loops have idle connections to instances.
-func (s *Server) Loops() int { return s.loops.n }
 
 // Go runs f in a goroutine, for which Run waits. It may be called during a request only.
 func (s *Server) Go(f func()) { s.wg.Go(func() { contain.Run(contain.Proxy, f) }) }

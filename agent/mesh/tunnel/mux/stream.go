@@ -60,9 +60,9 @@ func (s *Stream) Poll(ready func(hup bool)) {
 // wake lets the stream's user try again.
 func (s *Stream) wake() {
 	switch l := s.link; {
-	case s.splice != nil:
+	case s.splice != nil && l.err != nil: // the loop may end before its next round
 		s.splice.advance()
-	case s.ready == nil:
+	case s.splice == nil && s.ready == nil:
 		s.reader.Cond.Broadcast()
 		s.writer.Cond.Broadcast()
 	case !s.changed:

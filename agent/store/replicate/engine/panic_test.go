@@ -72,7 +72,7 @@ func TestEngine_panicEndsTheProcess(t *testing.T) {
 		"Start":   func(e *Engine) { e.Start(req, make(mailbox, 1)) },
 		"Touch":   func(e *Engine) { e.Touch("s") },
 		"tick":    func(e *Engine) { e.tick() },
-		"Flush":   (*Engine).Flush,
+		"Flush":   func(e *Engine) { e.unflushed.Store(true); e.Flush() },
 		"Synced":  func(e *Engine) { e.Synced(1) },
 		"Load":    func(e *Engine) { _ = e.Load(nil, 0) },
 		"Dump":    func(e *Engine) { e.Dump(0) },

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/cookiejar"
-	"os"
 	"strconv"
 	"time"
 )
@@ -18,48 +15,59 @@ import (
 // does not depend on where their sessions happen to be.
 const browsers = 96
 
+// writeEvery is the number of pages of which one changes the session. The others renew it.
+const writeEvery = 5
+
 // browser has one HTTP/2 connection to one host, and cookies.
 type browser struct {
 	client        http.Client
 	url           string
-	body          bytes.Buffer
+	hashed        bool // its session's key is a hash
 	pages, writes int
 }
 
 // logIn creates the site's browsers, spread evenly over its hosts, and their sessions.
 func (s *site) logIn(ctx context.Context) error {
-	cert, err := os.ReadFile(s.cert)
+	trust, err := clientTLS(s.cert)
 	if err != nil {
 		return err
 	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(cert)
-	s.browsers = make(chan *browser, browsers)
+	var earlier []*browser // from their sessions the agents learn how keys are named
 	for i := range browsers {
-		b := &browser{url: "https://" + s.hosts[i%len(s.hosts)].Addr, pages: i}
+		b := &browser{url: "https://" + s.hosts[i%len(s.hosts)].Addr}
 		b.client.Timeout = 30 * time.Second
-		b.client.Transport = &http.Transport{DialContext: s.outside.Dial, ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "shop.example.com"}}
+		b.client.Transport = &http.Transport{DialContext: s.outside.Dial, ForceAttemptHTTP2: true, TLSClientConfig: trust.Clone()}
 		if i < len(s.hosts) {
 			if err := s.await(ctx, func(context.Context) error { return b.reachInstances(len(s.hosts)) }); err != nil {
 				return err
 			}
 		}
-		if b.client.Jar, err = cookiejar.New(nil); err != nil {
+		b = b.newUser(i, false)
+		if err := errors.Join(b.view(), b.view()); err != nil {
 			return err
 		}
-		if err := b.view(); err != nil {
-			return err
-		}
-		s.browsers <- b
+		earlier = append(earlier, b)
 	}
-	return nil
+	s.browsers = make(chan *browser, browsers)
+	for i, b := range earlier {
+		s.browsers <- b.newUser(i, false)
+	}
+	_, err = s.browse(ctx, manyUsers, time.Second)
+	return err
+}
+
+// newUser returns a browser without cookies that shares the connection. pages decides when it writes.
+func (b *browser) newUser(pages int, hashed bool) *browser {
+	user := &browser{client: b.client, url: b.url, hashed: hashed, pages: pages}
+	user.client.Jar, _ = cookiejar.New(nil) // it never fails
+	return user
 }
 
 // reachInstances returns an error unless the host's proxy balances between n instances.
 func (b *browser) reachInstances(n int) error {
 	seen := map[string]bool{}
 	for range 10 * n {
-		header, err := b.get("/health")
+		header, _, err := b.get("/health")
 		if err != nil {
 			return err
 		}
@@ -70,32 +78,42 @@ func (b *browser) reachInstances(n int) error {
 	return fmt.Errorf("%s reaches %d of %d instances", b.url, len(seen), n)
 }
 
-// view loads a page, and checks that its session has every write.
+// view loads the next page.
 func (b *browser) view() error {
+	b.pages++
+	return b.load(b.pages%writeEvery == 0 || b.writes == 0)
+}
+
+// load loads a page, and checks that its session has every write.
+func (b *browser) load(write bool) error {
 	path := "/"
-	if b.pages++; b.pages%5 == 0 || b.writes == 0 {
-		path = "/write"
+	if b.hashed {
+		path = hashedPath
+	}
+	if write {
+		path += "write"
 		b.writes++
 	}
-	header, err := b.get(path)
+	header, size, err := b.get(path)
 	if err != nil {
 		return err
 	}
-	if writes := header.Get("Writes"); b.body.Len() != pageSize || writes != strconv.Itoa(b.writes) {
-		return fmt.Errorf("a page has %d bytes, and its session %q of %d writes", b.body.Len(), writes, b.writes)
+	if writes := header.Get("Writes"); size != pageSize || writes != strconv.Itoa(b.writes) {
+		return fmt.Errorf("a page has %d bytes, and its session %q of %d writes", size, writes, b.writes)
 	}
 	return nil
 }
 
-func (b *browser) get(path string) (http.Header, error) {
+// get returns the headers of a response, and the size of its body.
+func (b *browser) get(path string) (http.Header, int64, error) {
 	response, err := b.client.Get(b.url + path)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	b.body.Reset()
-	_, err = b.body.ReadFrom(response.Body)
-	if err == nil && (response.StatusCode != http.StatusOK || response.ProtoMajor != 2) {
-		err = fmt.Errorf("%s: %s %s: %.200q", b.url, response.Proto, response.Status, b.body.Bytes())
+	if response.StatusCode != http.StatusOK || response.ProtoMajor != 2 {
+		text, err := io.ReadAll(response.Body)
+		return nil, 0, errors.Join(fmt.Errorf("%s: %s %s: %.200q", b.url, response.Proto, response.Status, text), err, response.Body.Close())
 	}
-	return response.Header, errors.Join(err, response.Body.Close())
+	size, err := io.Copy(io.Discard, response.Body)
+	return response.Header, size, errors.Join(err, response.Body.Close())
 }

@@ -21,8 +21,7 @@ const startTime = 4 * time.Second
 
 // measureFrozen freezes another agent of a new cluster in each round, and a second one as soon as the
 // first is back. Replicas are more careful then.
-func (b *bench) measureFrozen(ctx context.Context, like *site) error {
-	hosts := len(like.hosts)
+func (b *bench) measureFrozen(ctx context.Context, hosts int, like site) error {
 	var reads, writes [2][]float64
 	run := func(round int) (err error) {
 		s := &site{name: fmt.Sprint(like.name, " ", round), bin: like.bin}

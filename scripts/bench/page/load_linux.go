@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,59 +18,111 @@ import (
 	"github.com/rondel-project/rondel/scripts/bench/harness"
 )
 
+const (
+	// warmUpTime is the load before each round, which opens the connections that were idle for too long.
+	warmUpTime = 200 * time.Millisecond
+	// afterTime counts for a round too, since agents send renewals to their replicas in batches.
+	afterTime = 300 * time.Millisecond
+)
+
 // load is a number of users, each of whom asks for the next page as soon as they have one.
 type load struct {
-	name      string
-	users     int
-	returning bool
+	name     string
+	users    int
+	sessions int  // that return in each round; 0: the same few sessions return at once
+	hashed   bool // the application's keys are hashes of its cookies
 }
 
-// measure lets the sites take turns under a load, after a warm-up.
-func (b *bench) measure(ctx context.Context, l load, sites []*site) error {
-	samples := make([]samples, len(sites))
-	for round := range 1 + b.Rounds {
-		if round > 0 && l.returning {
-			time.Sleep(returningPause)
-		}
-		for k := range sites {
-			i := (k + round) % len(sites) // a site's place in the order changes its result
-			s := sites[i]
-			var err error
-			if round == 0 {
-				_, err = s.browse(ctx, l, time.Second)
-			} else {
-				err = b.round(ctx, l, s, &samples[i])
-			}
-			if err == nil && round == b.Rounds && b.Profile != "" {
-				err = b.record(ctx, l, s)
-			}
-			if err != nil {
-				return fmt.Errorf("%s, %d users: %w", s.name, l.users, err)
-			}
+// turn is one round of a load at a site.
+type turn struct {
+	load
+	site     *site
+	visitors *visitors // nil: users return at once
+	into     *samples  // nil: the round is for a profile, since perf costs CPU time
+}
+
+// measure lets the sites take turns under the loads. All returning users get their sessions first, and
+// are away while the other rounds run.
+func (b *bench) measure(ctx context.Context, loads []load, sites []*site) (err error) {
+	var atOnce, returning []turn
+	all := make([][]samples, len(loads))
+	for i, l := range loads {
+		all[i] = make([]samples, len(sites))
+		if turns := b.turns(l, sites, all[i]); l.sessions > 0 {
+			returning = append(returning, turns...)
+		} else {
+			atOnce = append(atOnce, turns...)
 		}
 	}
-	for i, s := range sites {
-		b.results.addPage(l.name+": "+s.name, &samples[i], &samples[0])
+	for i, t := range returning {
+		if returning[i].visitors, err = t.site.invite(ctx, t.load); err != nil {
+			return fmt.Errorf("%s: %s: %w", t.name, t.site.name, err)
+		}
+	}
+	for _, t := range slices.Concat(atOnce, returning) {
+		if err := b.take(ctx, t); err != nil {
+			return fmt.Errorf("%s: %s: %w", t.name, t.site.name, err)
+		}
+	}
+	for i, l := range loads {
+		b.results.addPages(l.name, sites, all[i])
 	}
 	return nil
 }
 
-func (b *bench) round(ctx context.Context, l load, s *site, into *samples) error {
-	servers, others, err := s.cpuTime()
+// turns returns the rounds of a load. into has an element for each site.
+func (b *bench) turns(l load, sites []*site, into []samples) (turns []turn) {
+	for round := range b.Rounds {
+		for k := range sites {
+			i := (k + round) % len(sites) // a site's place in the order changes its result
+			turns = append(turns, turn{load: l, site: sites[i], into: &into[i]})
+		}
+	}
+	if b.Profile != "" {
+		for _, s := range sites {
+			turns = append(turns, turn{load: l, site: s})
+		}
+	}
+	return turns
+}
+
+func (b *bench) take(ctx context.Context, t turn) error {
+	browse := func() ([]float64, error) { return t.site.browse(ctx, t.users, b.Length) }
+	if v := t.visitors; v != nil {
+		if err := harness.Sleep(ctx, time.Until(v.left.Add(absence))); err != nil {
+			return err
+		}
+		b.results.absences = append(b.results.absences, time.Since(v.left).Seconds())
+		browse = func() ([]float64, error) { return v.visit(ctx, t.users, (*browser).view) }
+	}
+	if _, err := t.site.browse(ctx, manyUsers, warmUpTime); err != nil {
+		return err
+	}
+	if t.into == nil {
+		return b.record(ctx, t, browse)
+	}
+	return b.round(ctx, t, browse)
+}
+
+func (b *bench) round(ctx context.Context, t turn, browse func() ([]float64, error)) error {
+	servers, others, err := t.site.cpuTime()
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	latencies, err := s.browse(ctx, l, b.Length)
+	latencies, err := browse()
 	if err != nil {
 		return err
 	}
 	seconds, pages := time.Since(began).Seconds(), float64(len(latencies))
-	serversAfter, othersAfter, err := s.cpuTime()
-	into.cpu = append(into.cpu, float64((serversAfter-servers).Microseconds())/pages)
-	into.latency = append(into.latency, median(latencies))
-	into.rate = append(into.rate, pages/seconds)
-	b.results.others = append(b.results.others, (othersAfter-others).Seconds()/seconds)
+	if err := harness.Sleep(ctx, afterTime); err != nil {
+		return err
+	}
+	serversAfter, othersAfter, err := t.site.cpuTime()
+	t.into.cpu = append(t.into.cpu, float64((serversAfter-servers).Microseconds())/pages)
+	t.into.latency = append(t.into.latency, median(latencies))
+	t.into.rate = append(t.into.rate, pages/seconds)
+	b.results.others = append(b.results.others, (othersAfter-others).Seconds()/time.Since(began).Seconds())
 	return err
 }
 
@@ -90,14 +143,11 @@ func (s *site) cpuTime() (servers, others time.Duration, err error) {
 	return servers, busy - own, errors.Join(errServers, errOwn, err)
 }
 
-// browse returns the latency of each page in milliseconds.
-func (s *site) browse(ctx context.Context, l load, d time.Duration) ([]float64, error) {
-	if l.returning {
-		return s.browseReturning(ctx, l.users)
-	}
+// browse lets users return at once for a time. It returns the latency of each page in milliseconds.
+func (s *site) browse(ctx context.Context, users int, d time.Duration) ([]float64, error) {
 	group, ctx := errgroup.WithContext(ctx)
-	latencies, end := make([][]float64, l.users), time.Now().Add(d)
-	for i := range l.users {
+	latencies, end := make([][]float64, users), time.Now().Add(d)
+	for i := range users {
 		group.Go(func() (err error) {
 			for more := true; more && err == nil; more = time.Now().Before(end) {
 				b, began := <-s.browsers, time.Now()
@@ -112,23 +162,24 @@ func (s *site) browse(ctx context.Context, l load, d time.Duration) ([]float64, 
 	return slices.Concat(latencies...), err
 }
 
-// record profiles the site's servers in a round of its own, since perf costs CPU time.
-func (b *bench) record(ctx context.Context, l load, s *site) error {
+// record profiles the site's servers.
+func (b *bench) record(ctx context.Context, t turn, browse func() ([]float64, error)) error {
 	var pids []string
-	for _, p := range s.servers {
+	for _, p := range t.site.servers {
 		pids = append(pids, strconv.Itoa(p.Pid))
 	}
-	file := filepath.Join(b.Profile, strings.NewReplacer(" + ", "-", " ", "-", ",", "").Replace(l.name+" "+s.name)+".perf")
-	perf := exec.CommandContext(ctx, "perf", "record", "-q", "-F", "1999", "-g", "-o", file, "-p", strings.Join(pids, ","), "--", "sleep", fmt.Sprint(b.Length.Seconds()))
+	file := filepath.Join(b.Profile, strings.NewReplacer(" + ", "-", " ", "-", ",", "").Replace(t.name+" "+t.site.name)+".perf")
+	// The shell prints a line when perf has begun, and exits with its input.
+	perf := exec.CommandContext(ctx, "perf", "record", "-q", "-F", "1999", "-g", "-o", file, "-p", strings.Join(pids, ","), "--", "sh", "-c", "echo; cat")
 	perf.Stderr = os.Stderr
-	if err := perf.Start(); err != nil {
+	in, errIn := perf.StdinPipe()
+	out, errOut := perf.StdoutPipe()
+	if err := errors.Join(errIn, errOut, perf.Start()); err != nil {
 		return err
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- perf.Wait() }()
-	var err error
-	for err == nil && len(ended) == 0 { // perf takes a while to begin
-		_, err = s.browse(ctx, l, time.Second/2)
+	_, err := io.ReadFull(out, make([]byte, 1))
+	if err == nil {
+		_, err = browse()
 	}
-	return errors.Join(err, <-ended)
+	return errors.Join(err, in.Close(), perf.Wait())
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
-// settleTime is how long a key must have had its owner before users follow it.
+// settleTime lets members that have joined get their slots before users log in.
 const settleTime = 10 * time.Second
 
 // bench is one run of the benchmark.
@@ -28,8 +28,17 @@ func main() { harness.Main("bench-page", run, applicationRole) }
 // sizes are the numbers of hosts.
 var sizes = []int{3, 6}
 
+// manyUsers saturate the machine.
+const manyUsers = 48
+
 func loadsOf(hosts int) []load {
-	loads := []load{{"48 returning users", 48, true}, {"48 users", 48, false}, {"3 users", 3, false}}
+	loads := []load{{name: "48 returning users", users: manyUsers, sessions: 8000}}
+	if hosts == 3 {
+		loads = append(loads,
+			load{name: "1 returning user", users: 1, sessions: 3000},
+			load{name: "hashed keys, 48 returning users", users: manyUsers, sessions: 8000, hashed: true})
+	}
+	loads = append(loads, load{name: "48 users", users: manyUsers}, load{name: "3 users", users: 3})
 	for i, l := range loads {
 		loads[i].name = fmt.Sprintf("%d hosts, %s", hosts, l.name)
 	}
@@ -58,22 +67,47 @@ func run(ctx context.Context, o harness.Options) error {
 			return fmt.Errorf("%d hosts: %w", hosts, err)
 		}
 	}
-	tables := b.results.tables(o.Rounds, o.Length)
-	fmt.Print(tables)
-	haproxy, _ := harness.Find("haproxy") // it has run
-	return report.Write(o.Report, "page", tables, report.Version("HAProxy", haproxy, "-v"), peers.RedisVersion())
+	haproxy, _ := harness.Find("haproxy") // Need has found it
+	return errors.Join(
+		b.publish("page", b.results.pageTable(o.Rounds, o.Length), report.Version("HAProxy", haproxy, "-v"), peers.RedisVersion()),
+		b.publish("frozen", b.results.frozenTable()))
+}
+
+// publish prints a table and writes it into the report. Without rows, the report keeps the one that it has.
+func (b *bench) publish(section, table string, versions ...string) error {
+	if table == "" {
+		return nil
+	}
+	fmt.Println(table)
+	return report.Write(b.Report, section, table, versions...)
 }
 
 // compare runs the selected cases for one number of hosts.
-func (b *bench) compare(ctx context.Context, hosts int) (err error) {
-	loads := slices.DeleteFunc(loadsOf(hosts), func(l load) bool { return !b.Only.MatchString(l.name) })
-	frozen := frozenCase(hosts)
-	if len(loads) == 0 && !b.Only.MatchString(frozen) {
+func (b *bench) compare(ctx context.Context, hosts int) error {
+	builds := []site{{name: "Rondel", bin: b.Bin}}
+	if b.Against != "" {
+		builds = append(builds, site{name: "other build", bin: b.Against})
+	}
+	if loads := slices.DeleteFunc(loadsOf(hosts), func(l load) bool { return !b.Only.MatchString(l.name) }); len(loads) > 0 {
+		if err := b.comparePages(ctx, hosts, loads, builds); err != nil {
+			return err
+		}
+	}
+	if !b.Only.MatchString(frozenCase(hosts)) {
 		return nil
 	}
-	sites := []*site{{name: "HAProxy + Redis"}, {name: "Rondel", bin: b.Bin}}
-	if b.Against != "" {
-		sites = append(sites, &site{name: "other build", bin: b.Against})
+	for _, s := range builds { // Redis without Sentinel has no failover
+		if err := b.measureFrozen(ctx, hosts, s); err != nil {
+			return fmt.Errorf("%s with a frozen host: %w", s.name, err)
+		}
+	}
+	return nil
+}
+
+func (b *bench) comparePages(ctx context.Context, hosts int, loads []load, builds []site) (err error) {
+	sites := []*site{{name: "HAProxy + Redis"}, {name: "HAProxy + Redis, TLS and WAIT", encrypts: true}}
+	for _, s := range builds {
+		sites = append(sites, &s)
 	}
 	for _, s := range sites {
 		defer func() { err = errors.Join(err, s.close()) }()
@@ -81,21 +115,13 @@ func (b *bench) compare(ctx context.Context, hosts int) (err error) {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	if hosts > 3 && len(loads) > 0 {
+	if hosts > 3 {
 		time.Sleep(settleTime)
 	}
-	for _, l := range loads {
-		if err := b.measure(ctx, l, sites); err != nil {
-			return err
+	for _, s := range sites {
+		if err := s.logIn(ctx); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	if !b.Only.MatchString(frozen) {
-		return nil
-	}
-	for _, s := range sites[1:] { // Redis without Sentinel has no failover
-		if err := b.measureFrozen(ctx, s); err != nil {
-			return fmt.Errorf("%s with a frozen host: %w", s.name, err)
-		}
-	}
-	return nil
+	return b.measure(ctx, loads, sites)
 }

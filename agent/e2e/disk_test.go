@@ -243,3 +243,15 @@ func cut(t *testing.T, n *node) {
 		t.Fatal(err)
 	}
 }
+
+// The first write comes while a new agent is still creating its log.
+func TestDisk_firstWriteSurvivesAKill(t *testing.T) {
+	t.Parallel()
+	const keys = 300
+	ours := newSingle(t, `durability = "disk"`).end(t)
+	ours.do(t, setAll(keys, "v"))
+	ours.crash()
+	if got := ours.count(t, keys, "v"); got != keys {
+		t.Errorf("%d of %d acknowledged keys are left", got, keys)
+	}
+}

@@ -61,7 +61,9 @@ func (s *Sessions) load() error {
 	case r.Entries > 0:
 		s.log.Info("sessions loaded from disk", "sessions", held, "took", time.Since(began).Round(time.Millisecond))
 	}
-	s.SetStore(r.ID, false)
+	if r.ID != (wal.ID{}) { // otherwise the engine waits for the log that RunStore begins
+		s.SetStore(r.ID, false)
+	}
 	return nil
 }
 
@@ -95,7 +97,9 @@ func (s *Sessions) followDurability(ctx context.Context) error {
 		if v.Table.Speaks(member.OldestProtocol) {
 			s.store.MarkNewer()
 		}
-		if v.Self.Num != 0 { // else the table may be an old one
+		// A table that does not name this process may be old, so it deletes no log. It begins one, since the
+		// process may come to serve alone with it.
+		if v.Self.Num != 0 || v.Table.Settings.Disk {
 			s.useStore(v.Table.Settings.Disk)
 		}
 		select {

@@ -289,7 +289,9 @@ func (s *Store) step(k Keeper) {
 		if !k.Dump(s.dump.next) {
 			s.dump.next++
 		}
-		if s.dump.next%16 == 0 || s.dump.next == s.o.Slots || s.waiting() > maxEntry {
+		// Changes wait for each commit to a complete log, but only for the end of a new one, which more syncs would delay.
+		isDue := s.dump.next%16 == 0 && (!s.dump.rebuild || s.waiting() > chunkBytes)
+		if isDue || s.dump.next == s.o.Slots || s.waiting() > maxEntry {
 			s.commit(k)
 		}
 		return

@@ -29,6 +29,7 @@ type fsyncGate struct {
 	closed bool   // messages and answers have to wait
 	doubt  bool   // closed depends on whether the table names a store of this member
 	synced uint64 // the last log record on disk
+	first  firstLog
 	queue  []gated
 	size   int
 	limit  int
@@ -44,7 +45,19 @@ type gated struct {
 	answer  replica.Answer
 }
 
-func (g *fsyncGate) blocks(after uint64) bool { return g.closed && after > g.synced }
+func (g *fsyncGate) blocks(after uint64) bool {
+	return g.first.isAwaited() || g.closed && after > g.synced
+}
+
+// blocksSend is blocks for a message. Only replies wait for the first log: a replica that writes a large one
+// would stall owners whose own logs are complete.
+func (g *fsyncGate) blocksSend(s *replica.Send) bool {
+	if g.first.isAwaited() {
+		_, isReply := s.Msg.(*message.Reply)
+		return isReply
+	}
+	return g.blocks(s.After)
+}
 
 func (x *gated) size() int {
 	n := gatedExtra + len(x.payload)
@@ -144,9 +157,7 @@ func (e *Engine) SetStore(id ring.Store, doubt bool) {
 		e.gate.doubt = doubt && id == (ring.Store{})
 		e.node.SetStore(id, e.gate.doubt)
 		e.gate.closed = id != (ring.Store{}) || e.gate.doubt
-		if !e.gate.closed {
-			e.release()
-		}
+		e.endFirstLog()
 	})
 }
 

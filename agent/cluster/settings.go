@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,6 +26,7 @@ func tableSettings(c config.Cluster, single bool) ring.Settings {
 		Replicas: uint8(c.Replicas), Refuse: c.OnPartition == config.Refuse, Disk: c.Durability == config.Disk,
 		AlwaysLoad: c.AlwaysLoad, MinCopies: 2, ReapAfter: c.ReapAfter, StallTimeout: c.StallTimeout, Unsharded: ring.Databases(c.Unsharded),
 	}
+	s.SetExpiryMargin(c.ExpiryMargin)
 	if single || c.Replicas == 0 {
 		s.MinCopies = 1
 	}
@@ -34,7 +36,7 @@ func tableSettings(c config.Cluster, single bool) ring.Settings {
 // configSettings is the inverse of tableSettings.
 func configSettings(s ring.Settings) config.Cluster {
 	c := config.Cluster{
-		Replicas: int(s.Replicas), OnPartition: config.Serve, Durability: config.Memory,
+		Replicas: int(s.Replicas), OnPartition: config.Serve, Durability: config.Memory, ExpiryMargin: s.ExpiryMargin(),
 		AlwaysLoad: s.AlwaysLoad, ReapAfter: s.ReapAfter, StallTimeout: s.StallTimeout, Unsharded: config.Databases(s.Unsharded),
 	}
 	if s.Refuse {
@@ -100,6 +102,13 @@ type memberSettings struct {
 	Epoch   ring.Epoch     // of its table
 }
 
+// UnmarshalJSON gives the setting that agents of protocol 4 do not report its default.
+func (m *memberSettings) UnmarshalJSON(text []byte) error {
+	type plain memberSettings
+	m.Files.ExpiryMargin, m.Cluster.ExpiryMargin = ring.DefaultExpiryMargin, ring.DefaultExpiryMargin
+	return json.Unmarshal(text, (*plain)(m))
+}
+
 func (c *Cluster) memberSettings() memberSettings {
 	t := c.Sessions.View().Table
 	m := memberSettings{Files: c.config.Get().Cluster, Cluster: configSettings(t.Settings), Waits: c.Sessions.DiskProblem(), Epoch: t.Epoch}
@@ -158,8 +167,8 @@ func (c *Cluster) nextSettings(ctx context.Context, t *ring.Table, next config.C
 	switch stored := t.Settings.HasBackend(); {
 	case !stored && next.AlwaysLoad:
 		return ring.Settings{}, fault.New(fault.ErrConflict, errors.New("session.always_load has an effect only with session.backend = \"file\" or \"sql\""))
-	case stored && (next.OnPartition != now.OnPartition || next.Durability != now.Durability || next.Replicas != now.Replicas):
-		return ring.Settings{}, fault.New(fault.ErrConflict, errors.New("this cluster keeps its sessions in a store outside of its members: session.replicas, session.on_partition and session.durability have no effect"))
+	case stored && (next.OnPartition != now.OnPartition || next.Durability != now.Durability || next.Replicas != now.Replicas || next.ExpiryMargin != now.ExpiryMargin):
+		return ring.Settings{}, fault.New(fault.ErrConflict, errors.New("this cluster keeps its sessions in a store outside of its members: session.replicas, session.on_partition, session.durability and session.expiry_margin have no effect"))
 	}
 	holders := 0
 	for i := range t.Members {
@@ -172,6 +181,9 @@ func (c *Cluster) nextSettings(ctx context.Context, t *ring.Table, next config.C
 		s.MinCopies = t.Settings.MinCopies
 	}
 	s.UseBackend(t.Settings.Backend)
+	if err := t.MaySet(s); err != nil { // a leader of the previous release would ignore what it does not know
+		return ring.Settings{}, fault.New(fault.ErrConflict, err)
+	}
 	return s, nil
 }
 

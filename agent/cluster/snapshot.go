@@ -49,7 +49,7 @@ func (c *Cluster) Restore(ctx context.Context, b []byte, force bool, check func(
 	if saved.Settings.Backend != t.Settings.Backend { // sessions stay where they are
 		now := configSettings(t.Settings)
 		next.Replicas, next.OnPartition, next.Durability, next.AlwaysLoad = now.Replicas, now.OnPartition, now.Durability, now.AlwaysLoad
-		next.Unsharded = now.Unsharded
+		next.Unsharded, next.ExpiryMargin = now.Unsharded, now.ExpiryMargin
 	}
 	if saved.Settings, err = c.nextSettings(ctx, t, next); err != nil {
 		return file.Snapshot, err

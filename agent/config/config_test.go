@@ -86,7 +86,7 @@ func TestLoad_fullFileReachesRuntime(t *testing.T) {
 	if len(r.Join.Secrets) != 4 || r.Join.Insecure || r.Join.Profile != WAN {
 		t.Errorf("join: %+v", r.Join)
 	}
-	if want := (Cluster{1, Refuse, Memory, 20 * time.Minute, 45 * time.Second, false, 1<<1 | 1<<15}); r.Cluster != want {
+	if want := (Cluster{1, Refuse, Memory, time.Minute, 20 * time.Minute, 45 * time.Second, false, 1<<1 | 1<<15}); r.Cluster != want {
 		t.Errorf("cluster = %+v, want %+v", r.Cluster, want)
 	}
 	if s := r.Services[0]; s.ID != "shop" || s.Name != "store" || len(s.Checks) != 3 || s.Checks[1].Interval.Std() != 2*time.Second || s.Checks[2].TTL.Std() != 15*time.Second {

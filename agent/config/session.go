@@ -61,7 +61,7 @@ func (s Session) checkBackend(l *loader, c *Cluster) {
 		}
 	}
 	s.warnUnless(l, s.Backend != Ring, "session.always_load")
-	for _, option := range []string{"session.replicas", "session.on_partition", "session.durability", "session.fsync"} {
+	for _, option := range []string{"session.replicas", "session.on_partition", "session.durability", "session.fsync", "session.expiry_margin"} {
 		s.warnUnless(l, s.Backend == Ring, option)
 	}
 	if s.Backend != Ring && c.Unsharded != 0 {
@@ -70,7 +70,7 @@ func (s Session) checkBackend(l *loader, c *Cluster) {
 	if s.Backend == Ring {
 		c.AlwaysLoad = false
 	} else {
-		c.Replicas, c.OnPartition, c.Durability = 2, Refuse, Memory
+		c.Replicas, c.OnPartition, c.Durability, c.ExpiryMargin = 2, Refuse, Memory, 5*time.Minute
 	}
 }
 
@@ -202,6 +202,7 @@ type Cluster struct {
 	Replicas     int           `opt:"session.replicas,cluster" default:"2" rule:"0..2"`
 	OnPartition  Partition     `opt:"session.on_partition,cluster" default:"serve" rule:"serve|refuse"`
 	Durability   Durability    `opt:"session.durability,cluster" default:"memory" rule:"memory|disk"`
+	ExpiryMargin time.Duration `opt:"session.expiry_margin,cluster" default:"5m" rule:"0s..24h"`
 	ReapAfter    time.Duration `opt:"ring.reap_after,cluster" default:"10m" rule:"10s..8760h"`
 	StallTimeout time.Duration `opt:"ring.stall_timeout,cluster" rule:"1s..1h|0s"` // default: see defaultStall
 	AlwaysLoad   bool          `opt:"session.always_load,cluster"`                 // file, sql

@@ -3,6 +3,7 @@ package ring
 import (
 	"encoding/binary"
 	"math"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -203,12 +204,15 @@ func (r reader) keys() (keys []Key) {
 }
 
 func appendSettings(b []byte, s *Settings) []byte {
-	b = append(b, s.Replicas, s.MinCopies, codec.Flags(s.Refuse, s.Disk, s.AlwaysLoad, s.HasBackend(), s.Unsharded != 0))
+	b = append(b, s.Replicas, s.MinCopies, codec.Flags(s.Refuse, s.Disk, s.AlwaysLoad, s.HasBackend(), s.Unsharded != 0, s.Margin != 0))
 	if s.HasBackend() {
 		b = append(b, s.Backend[:]...)
 	}
 	if s.Unsharded != 0 {
 		b = binary.AppendUvarint(b, uint64(s.Unsharded))
+	}
+	if s.Margin != 0 {
+		b = binary.AppendVarint(b, int64(s.Margin))
 	}
 	b = binary.AppendUvarint(b, uint64(max(s.ReapAfter, 0)))
 	return binary.AppendUvarint(b, uint64(max(s.StallTimeout, 0)))
@@ -216,13 +220,16 @@ func appendSettings(b []byte, s *Settings) []byte {
 
 func (r reader) settings() Settings {
 	s := Settings{Replicas: r.Byte(), MinCopies: r.Byte()}
-	f := r.Flags(5)
+	f := r.Flags(6)
 	s.Refuse, s.Disk, s.AlwaysLoad = f&1 != 0, f&2 != 0, f&4 != 0
 	if f&8 != 0 {
 		copy(s.Backend[:], r.Fixed(len(s.Backend)))
 	}
 	if f&16 != 0 {
 		s.Unsharded = Databases(r.UpTo(math.MaxUint16))
+	}
+	if f&32 != 0 {
+		s.Margin = time.Duration(r.Varint())
 	}
 	s.ReapAfter, s.StallTimeout = r.duration(), r.duration()
 	return s

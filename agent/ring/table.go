@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -142,6 +143,26 @@ type Settings struct {
 	Backend    [16]byte
 	AlwaysLoad bool      // no session is served from memory, so leases are not needed
 	Unsharded  Databases // whose keys are all in one slot
+	// Margin is read with ExpiryMargin. Zero is the default, which is all that protocol 4 can express. Negative is none.
+	Margin time.Duration
+}
+
+// DefaultExpiryMargin is the default of session.expiry_margin.
+const DefaultExpiryMargin = 5 * time.Minute
+
+// ExpiryMargin returns the most by which a takeover may delay the expiry of a session that is renewed now.
+func (s *Settings) ExpiryMargin() time.Duration { return max(cmp.Or(s.Margin, DefaultExpiryMargin), 0) }
+
+// SetExpiryMargin sets Margin.
+func (s *Settings) SetExpiryMargin(d time.Duration) {
+	switch d {
+	case DefaultExpiryMargin:
+		s.Margin = 0
+	case 0:
+		s.Margin = -1
+	default:
+		s.Margin = d
+	}
 }
 
 // Databases is a set of Redis databases, with one bit for each.
@@ -153,7 +174,7 @@ func (d Databases) Has(db int) bool { return d>>uint(db)&1 != 0 }
 // UseBackend has a store keep all sessions, unless id is zero.
 func (s *Settings) UseBackend(id [16]byte) {
 	if s.Backend = id; s.HasBackend() {
-		s.Refuse, s.Disk, s.MinCopies, s.Unsharded = true, false, 1, 0
+		s.Refuse, s.Disk, s.MinCopies, s.Unsharded, s.Margin = true, false, 1, 0, 0
 	}
 }
 
@@ -193,7 +214,7 @@ const maxWait = 10 * 365 * 24 * time.Hour
 
 // Check returns ErrSettings if a setting is outside of its bounds.
 func (s *Settings) Check() error {
-	if s.Replicas >= Copies || s.MinCopies < 1 || s.MinCopies > 2 || s.ReapAfter <= 0 || s.ReapAfter > maxWait || s.StallTimeout < 0 || s.StallTimeout > maxWait {
+	if s.Replicas >= Copies || s.MinCopies < 1 || s.MinCopies > 2 || s.ReapAfter <= 0 || s.ReapAfter > maxWait || s.StallTimeout < 0 || s.StallTimeout > maxWait || s.Margin > maxWait {
 		return fmt.Errorf("%w: %+v", ErrSettings, *s)
 	}
 	return nil

@@ -48,6 +48,8 @@ session {
   max_size     = "2MiB"
   max_memory   = "10%"
   always_load  = true
+
+  expiry_margin = "1m"
   file {
     dir = "/srv/sessions"
   }

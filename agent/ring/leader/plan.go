@@ -100,8 +100,8 @@ func (c *Core) planFirst() {
 		return
 	}
 	d := ring.NewDraft(c.table)
-	d.First(c.cluster.ID, c.cluster.Settings, c.cluster.Keys, list)
 	d.RaiseProtocol(c.gossip.commonProtocol())
+	d.First(c.cluster.ID, c.cluster.Settings, c.cluster.Keys, list)
 	if len(c.cluster.Entries) > 0 {
 		_ = d.PutEntries(c.cluster.Entries) // the agent's start has checked that they fit
 	}

@@ -39,7 +39,6 @@ func (o *operation) identify() {
 	for _, args := range o.req.Commands {
 		cmd := command.Lookup(args[0])
 		o.req.Timed = o.req.Timed || cmd == nil || cmd.IsTimed(args)
-		o.req.Renews = len(o.req.Commands) == 1 && cmd != nil && cmd.Renews(args)
 	}
 }
 

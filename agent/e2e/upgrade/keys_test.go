@@ -106,5 +106,5 @@ func (s *site) checkKeys(f fixture) {
 	}
 }
 
-// margin is what restarts may add to that deadline: each a hundredth of the key's ten years.
+// margin is what restarts of earlier releases may have added to that deadline: each a hundredth of the key's ten years.
 const margin = 180 * 24 * time.Hour

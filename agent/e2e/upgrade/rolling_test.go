@@ -49,6 +49,19 @@ func (s *site) checkKeysWithoutExpiry(upgraded, old *agents.Agent) {
 	}
 }
 
+// checkNewSetting checks that an agent of the previous release neither seems to lack a setting nor gets one that it cannot read.
+func (s *site) checkNewSetting(upgraded *agents.Agent) {
+	s.t.Helper()
+	s.await("settings without differences", func() bool {
+		settings, err := upgraded.API.Operator().Settings(s.t.Context())
+		return err == nil && len(settings.Pending)+len(settings.Files) == 0
+	})
+	out, err := exec.Command(program, "operator", "set", "-http-addr="+upgraded.Place.HTTP(), "session.expiry_margin=1s").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "only when all members run this release") {
+		s.t.Errorf("a new setting before the switch: %v\n%s", err, out)
+	}
+}
+
 // awaitFormat waits until all agents that run have recorded a format.
 func (s *site) awaitFormat(p member.Protocol) {
 	s.t.Helper()
@@ -84,6 +97,9 @@ func (s *site) upgrade(old string) {
 		t.Errorf("health does not name the last agent: %v\n%s", err, out)
 	}
 	s.checkKeysWithoutExpiry(s.Cluster[0], s.Cluster[2])
+	if s.store == "memory" {
+		s.checkNewSetting(s.Cluster[0])
+	}
 	s.replace(0, old, users) // rolled back
 	if s.store == "memory" {
 		s.stopAll()

@@ -3,7 +3,9 @@ package upgrade
 import (
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/internal/agents"
@@ -14,6 +16,7 @@ import (
 type user struct {
 	key, cookie string
 	items       int
+	renewed     time.Time       // when the last renewal of its key began
 	protocol    member.Protocol // it uses only the commands that the release of this protocol has
 }
 
@@ -55,6 +58,34 @@ func (u *user) step(a *agents.Agent) error {
 		line := strings.ReplaceAll(step[0], " KEY", " "+u.key)
 		if got, err := command(a, line); err != nil || got != step[1] {
 			return fmt.Errorf("%s at %s: %q, %v; want %s", line, a.Name, got, err, step[1])
+		}
+	}
+	if u.protocol < member.Protocol4 {
+		return nil
+	}
+	return u.renew(a)
+}
+
+// renew checks that the last renewal of a key counts, at whichever agent that was, and renews the key again. In the
+// previous release, a replica that reads the key does the later renewals itself.
+func (u *user) renew(a *agents.Agent) error {
+	const idleTime = 10 * time.Minute
+	key := u.key + ":idle"
+	if u.renewed.IsZero() {
+		if _, err := command(a, "SET "+key+" v EX 600"); err != nil {
+			return err
+		}
+	} else {
+		reply, err := command(a, "PTTL "+key)
+		left, _ := strconv.ParseInt(reply, 10, 64)
+		if least := idleTime - time.Since(u.renewed) - 5*time.Millisecond; err != nil || left < least.Milliseconds() {
+			return fmt.Errorf("PTTL %s at %s: %q, %v; want at least %v", key, a.Name, reply, err, least)
+		}
+	}
+	for range 3 {
+		u.renewed = time.Now()
+		if got, err := command(a, "GET "+key+"; EXPIRE "+key+" 600"); err != nil || got != "1" {
+			return fmt.Errorf("EXPIRE %s at %s: %q, %v", key, a.Name, got, err)
 		}
 	}
 	return nil

@@ -1,7 +1,7 @@
 package command
 
 // Renews reports whether the command does no more than read its key and set the time left. If that is the
-// key's idle time, a replica may run it.
+// key's idle time, the owner may run it like a read.
 func (c *Command) Renews(args [][]byte) bool {
 	switch c.Name {
 	case "expire", "pexpire":

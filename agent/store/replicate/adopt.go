@@ -60,10 +60,6 @@ func (n *Node) adopt(tab *ring.Table) {
 			n.catchUps.Revise(h)
 		}
 	}
-	if len(n.moved) > 0 {
-		n.touches.HandOver(n.moved)
-		n.moved = n.moved[:0]
-	}
 	n.confirmations.release()
 	n.router.retryWaiting()
 }
@@ -104,8 +100,6 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bo
 	n.transfers.Revise(h)
 	if n.HasBackend() {
 		n.stored.close(h)
-	} else if served != 0 && !owns {
-		n.moved = append(n.moved, h)
 	}
 	if owns {
 		n.catchUps.Stagger(h)

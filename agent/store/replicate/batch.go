@@ -89,6 +89,11 @@ func (b *batches) blocks(h ring.Slot, id session.ID) bool {
 	return x != nil && x.isLong && (x.running || x.space != nil) || b.readers[id] != nil
 }
 
+// delays reports whether a write of a key would have to wait for a batch.
+func (b *batches) delays(h ring.Slot, id session.ID) bool {
+	return b.holder(h, id) != nil || b.readers[id] != nil
+}
+
 // delay has an op wait if its key must not be written now, and reports whether it does. A batch itself depends on
 // merges and on the reads that prepare its keys, so these pass its hold.
 func (b *batches) delay(o *op) bool {

@@ -43,7 +43,9 @@ func (ws *writes) inFull(w *write) *message.Replicate {
 }
 
 func (ws *writes) fullUpdate(w *write, x *change) *session.Update {
-	return x.withTimes(ws.FullUpdate(ws.entryOf(w, x), x.next))
+	u := x.withTimes(ws.FullUpdate(ws.entryOf(w, x), x.next))
+	u.Latest = max(x.latest, ws.LatestAfter(x.entry, &x.next.Header, u.Left, false)) // it may have been touched meanwhile
+	return u
 }
 
 // withTimes gives an update the change's times.
@@ -103,7 +105,7 @@ func (ws *writes) commit(w *write) {
 	partial, logged := ws.skippedCopies(w) || w.unowned, ws.isLoggedLast(w)
 	if partial {
 		ws.stats.Degraded++
-		ws.lender.OnPartialCommit(w.slot)
+		ws.lender.OnPartialCommit()
 	}
 	i := 0
 	for x := range w.changes {
@@ -165,38 +167,35 @@ func (ws *writes) entryOf(w *write, x *change) *session.Entry {
 // store stores a change of a committed write in x.entry. logged says that the log has it, and partial that some
 // copy lacks it.
 func (ws *writes) store(w *write, x *change, delta *session.Update, logged, partial bool) {
-	age, left := x.age, x.left
+	t, took := session.Times{Age: x.age, Left: x.left}, ws.Now().Since(w.began)
 	if x.entry != nil {
-		age = ws.Now().Since(x.entry.Born)
+		t.Age = ws.Now().Since(x.entry.Born)
 	}
-	switch {
-	case !x.given, x.next.Dead:
-		left = ws.IdleTime(x.next)
-	case x.ofKey:
-		left = max(left-ws.Now().Since(w.began), 1) // else a key that is written all the time would live on
+	if !x.given || x.next.Dead {
+		t.Left = ws.IdleTime(x.next)
+	}
+	sent := t.Left
+	if x.ofKey && !x.next.Dead {
+		t.Left = max(t.Left-took, 1) // else a key that is written all the time would live on
+	}
+	if x.latest > 0 {
+		t.Latest = max(x.latest-took, t.Left)
 	}
 	switch {
 	case logged:
-		x.entry = ws.Records.PutAt(x.entry, w.slot, x.next, ws.Now().Mono, age, left)
+		x.entry = ws.PutLogged(x.entry, w.slot, x.next, t)
 		x.entry.Logged = max(x.entry.Logged, w.logged)
 	case w.logged != 0: // the log has another base
-		x.entry = ws.Put(x.entry, w.slot, x.next, age, left, nil)
+		x.entry = ws.Put(x.entry, w.slot, x.next, t, nil)
 	default:
-		x.entry = ws.Put(x.entry, w.slot, x.next, age, left, delta)
+		x.entry = ws.Put(x.entry, w.slot, x.next, t, delta)
 	}
 	e := x.entry
 	e.Generation = w.generation
-	switch {
-	case x.next.Dead:
-		e.CopyDeadline = 0 // the copies know nothing of the next session with this named id
-	case w.op != nil && w.op.handoff != nil:
-		e.CopyDeadline = min(e.CopyDeadline, e.Deadline)
-	case x.ofKey && !partial:
-		e.CopyDeadline = w.began + int64(x.left)
-	case !x.given && !partial && x.next.TTL > 0:
-		e.CopyDeadline = max(e.CopyDeadline, w.began+int64(x.next.TTL))
+	if x.isUse() && !partial && !e.Dead && e.TTL > 0 {
+		ws.Agree(e, ws.EndOfMargin(e, w.began, sent, x.latest))
 	}
-	if !x.given || x.ofKey {
+	if x.isUse() {
 		e.Used = ws.Now().Mono
 	}
 }

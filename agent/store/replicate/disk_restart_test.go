@@ -293,14 +293,14 @@ func TestDisk_deadlinesGoOnWhileTheAgentIsDown(t *testing.T) {
 	}
 	c.rename(1, 2, 3)
 	r := c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id}))
-	if r.Left > 4*time.Minute || r.Left < time.Minute {
-		t.Errorf("%v are left 8 minutes after the last use of 10, with a touch batch of slack", r.Left)
+	if want := 2*time.Minute + 150*time.Second; r.Left > want || r.Left < want-2*time.Second {
+		t.Errorf("%v are left 8 minutes after the last use of 10, with a margin of a quarter", r.Left)
 	}
 	h, _ := id.Slot()
 	if age := c.now.Since(c.nodes[1].Records.Get(h, id).Born); age < 14*time.Minute {
 		t.Errorf("age is %v after 14 minutes", age)
 	}
-	c.run(4 * time.Minute)
+	c.run(r.Left)
 	if r := c.do(1, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
 		t.Errorf("a session outlived its time: %d", r.Status)
 	}

@@ -82,7 +82,7 @@ func TestFlush_isHandedOff(t *testing.T) {
 		}
 		s.step(s.other, func(n *Node, out *replica.Out) {
 			n.begin(s.now, out)
-			n.AddHint(n.Put(nil, s.slot, flush, 0, 0, nil), s.now.Mono)
+			n.AddHint(n.Put(nil, s.slot, flush, session.Times{}, nil), s.now.Mono)
 			n.end()
 		})
 		s.run(time.Second)

@@ -52,8 +52,9 @@ type change struct {
 	base  uint64          // the checksum of the record that the session had when the write began; 0: none
 	next  *session.Record // that it has once the write is committed
 	times
-	isTrace bool // Clients see no difference: it is for a merge, or keeps a result.
-	renamed bool // see keyvalue.Change.Renamed
+	latest  time.Duration // session.Update.Latest, from when the write began
+	isTrace bool          // Clients see no difference: it is for a merge, or keeps a result.
+	renamed bool          // see keyvalue.Change.Renamed
 }
 
 // times says how old a session is, and how long it lives on.
@@ -62,6 +63,9 @@ type times struct {
 	given     bool // by a merge, an import or a key's command; otherwise the write counts as a use
 	ofKey     bool
 }
+
+// isUse reports whether a client's request has set the time left, and not a merge or an import.
+func (t times) isUse() bool { return !t.given || t.ofKey }
 
 // changes yields all changes, the op's own first.
 func (w *write) changes(yield func(*change) bool) {
@@ -101,7 +105,9 @@ func (ws *writes) add(w *write, x *change, c *session.Change, room *session.Upda
 	if x.next = c.Next; x.entry != nil {
 		x.base = x.entry.Sum()
 	}
-	w.updates = append(w.updates, x.withTimes(ws.Update(x.entry, c, room)))
+	u := x.withTimes(ws.Update(x.entry, c, room))
+	x.latest = ws.LatestAfter(x.entry, &x.next.Header, u.Left, x.isUse())
+	u.Latest, w.updates = x.latest, append(w.updates, u)
 	if ws.slots[w.slot] == nil {
 		ws.slots[w.slot] = make(map[session.ID]*write)
 	}

@@ -112,8 +112,6 @@ func (n *Node) dispatch(from ring.Incarnation, m message.Message) {
 		n.borrower.OnLease(from, m)
 	case *message.Committed:
 		n.borrower.OnCommitted(from, m)
-	case *message.Permit:
-		n.borrower.OnPermit(from, m)
 	case *message.Recall:
 		n.borrower.OnRecall(from, m)
 	case *message.Seal:

@@ -39,9 +39,7 @@ func withLeases(t *testing.T, test func(*testing.T, *leased)) {
 func (l *leased) get() *session.Request { return &session.Request{Kind: session.Get, ID: l.id} }
 
 func (l *leased) command(text string) *session.Request {
-	args := bytes.Fields([]byte(text))
-	renews := string(args[0]) == "EXPIRE" || string(args[0]) == "GETEX"
-	return &session.Request{Kind: session.Run, ID: l.id, Commands: [][][]byte{args}, Renews: renews}
+	return &session.Request{Kind: session.Run, ID: l.id, Commands: [][][]byte{bytes.Fields([]byte(text))}}
 }
 
 func keyValue(rec *session.Record) string {
@@ -71,18 +69,6 @@ func (l *leased) read(at member.Number, d time.Duration) {
 	}
 }
 
-// renewLocally gets member 2 a permit, and renews the key there a second later.
-func (l *leased) renewLocally() {
-	l.t.Helper()
-	l.wantOK(l.do(2, l.command("EXPIRE k 20")))
-	l.read(2, time.Second)
-	l.shows(2)
-	l.run(0)
-	if r := l.done[l.start(2, l.command("GETEX k EX 20"))]; r == nil || string(r.Value) != "$3\r\nold\r\n" {
-		l.t.Fatalf("the replica's answer is %+v", r)
-	}
-}
-
 func loseWritesTo(num member.Number) func(envelope) bool {
 	return func(e envelope) bool {
 		_, ok := e.msg.(*message.Replicate)
@@ -105,7 +91,7 @@ func TestReplicaRead_pagesCostOnlyTheirWrites(t *testing.T) {
 			l.wantOK(l.do(2, l.command("SET k "+value+" EX 20")))
 			for range 4 {
 				l.wantShows(2, value)
-				if l.done[l.start(2, l.command("EXPIRE k 20"))] == nil || len(l.queue) > 0 {
+				if l.asRead("EXPIRE k 20") == "" || len(l.queue) > 0 {
 					t.Fatalf("a renewal has sent %+v", l.queue)
 				}
 			}
@@ -178,77 +164,6 @@ func TestReplicaRead_countsAsAUseAtTheOwner(t *testing.T) {
 		l.wantOK(l.do(2, &session.Request{Kind: session.Get, ID: create.ID}))
 		if r := l.do(1, create); r.Status != session.Conflict {
 			t.Errorf("a retried creation got status %d after a read", r.Status)
-		}
-	})
-}
-
-func TestReplicaRenewal_neverExpiresEarly(t *testing.T) {
-	t.Parallel()
-	for name, x := range map[string]struct {
-		fault func(*leased)
-		late  time.Duration
-	}{
-		"no fault":      {func(*leased) {}, 0},
-		"replica fails": {func(l *leased) { l.fail(2) }, 2 * time.Second},
-		"owner fails":   {func(l *leased) { l.fail(1) }, 2200 * time.Millisecond},
-		"report is lost": {func(l *leased) {
-			l.lose = func(e envelope) bool {
-				r, ok := e.msg.(*message.ReadReport)
-				return ok && len(r.Uses) > 0 && r.Uses[0].Renewed
-			}
-			l.read(2, 300*time.Millisecond)
-		}, 2 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLeased(newTrio(t, true))
-			l.renewLocally()
-			renewed := l.now.Mono
-			x.fault(l)
-			l.run(1500 * time.Millisecond)
-			left := l.wantOK(l.do(3, &session.Request{Kind: session.Get, ID: l.id, Timed: true})).Left
-			if late := left + l.now.Since(renewed) - 20*time.Second; late < 0 || late > x.late {
-				t.Errorf("the key expires %v late, want 0 to %v", late, x.late)
-			}
-		})
-	}
-}
-
-func TestReplicaRenewal_hasLimits(t *testing.T) {
-	withLeases(t, func(t *testing.T, l *leased) {
-		forwarded := func(why, text string) {
-			if l.done[l.start(2, l.command(text))] != nil {
-				t.Errorf("the replica has renewed %s", why)
-			}
-			l.run(0)
-		}
-		l.renewLocally()
-		l.read(2, 1100*time.Millisecond)
-		forwarded("beyond the margin", "EXPIRE k 20")
-		forwarded("to another idle time", "EXPIRE k 10")
-		forwarded("with the permit for another idle time", "EXPIRE k 10")
-	})
-}
-
-func TestReplicaRenewal_isSeenByTTLAndWatch(t *testing.T) {
-	withLeases(t, func(t *testing.T, l *leased) {
-		l.renewLocally()
-		if left := l.do(3, &session.Request{Kind: session.Get, ID: l.id, Timed: true}).Left; left != 20*time.Second {
-			t.Errorf("%v are left", left)
-		}
-		for renewal, want := range []session.Status{session.OK, session.VersionMismatch} {
-			l.wantOK(l.do(1, l.command("DEL k")))
-			l.wantOK(l.do(1, l.command("SET k old EX 20")))
-			l.wantOK(l.do(1, l.command("EXPIRE k 20")))
-			l.renewLocally()
-			exec := l.command("SET k new EX 20")
-			exec.Watch, exec.Value = true, l.do(3, &session.Request{Kind: session.Head, ID: l.id, Watch: true}).Value
-			for range renewal {
-				l.wantOK(l.do(2, l.command("EXPIRE k 20")))
-			}
-			if got := l.do(3, exec).Status; got != want {
-				t.Errorf("%d renewals after WATCH: status %d, want %d", renewal, got, want)
-			}
 		}
 	})
 }

@@ -58,7 +58,7 @@ func TestRestart_savedKeysExpireOnTime(t *testing.T) {
 	} {
 		for age, want := range map[time.Duration]session.Status{18500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
 			l := newLeased(newTrio(t, false))
-			l.renewLocally()
+			l.renewAtOnce(3 * time.Second)
 			serve(l, l.restartAfter(age))
 			l.run(50 * time.Millisecond)
 			if got := l.do(3, l.get()).Status; got != want {
@@ -72,7 +72,7 @@ func TestRestart_twiceRevivesNothing(t *testing.T) {
 	t.Parallel()
 	for age, want := range map[time.Duration]session.Status{18500 * time.Millisecond: session.OK, time.Minute: session.NotFound} {
 		l := newLeased(newTrio(t, false))
-		l.renewLocally()
+		l.renewAtOnce(3 * time.Second)
 		l.restartAfter(age)
 		l.restartAfter(10 * time.Millisecond)
 		l.serveAlone()

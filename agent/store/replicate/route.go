@@ -118,7 +118,6 @@ func (r *router) route(c *call) {
 		o.epoch, o.stamp = r.Table().Slots[c.slot].Epoch, c.stamp
 		r.server.serve(o)
 	case !r.readLeased(c):
-		r.borrower.BeforeForward(c.first.entry)
 		r.forward(c, owner)
 	}
 }

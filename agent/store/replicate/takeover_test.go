@@ -153,7 +153,7 @@ func TestRoute_timeoutOfAPossibleWriteIsUnknown(t *testing.T) {
 	}
 }
 
-func TestTouch_plannedMoveHandsDeadlinesOver(t *testing.T) {
+func TestTouch_lastDeadlinesFollowAPlannedMove(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	mine := func(h ring.Slot) bool { return h%3 == 0 }
@@ -174,7 +174,7 @@ func TestTouch_plannedMoveHandsDeadlinesOver(t *testing.T) {
 		}
 	}
 	c.changeAll(mine, func(s *ring.SlotState) { s.Owner = 2 })
-	c.run(0)
+	c.run(250 * time.Millisecond)
 	if messages != 1 || items != used {
 		t.Errorf("%d messages have %d uses, want %d", messages, items, used)
 	}

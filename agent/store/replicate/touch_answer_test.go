@@ -87,9 +87,7 @@ func TestTouch_secondAnswerWaitsForTheFirstBatch(t *testing.T) {
 	c.run(500 * time.Millisecond)
 	c.wantOK(c.done[first])
 	c.wantOK(c.done[second])
-	if off := c.touchLag(3, 0, id); off > c.nodes[1].TouchLag(c.nodes[1].Records.Get(0, id)) {
-		t.Errorf("the copy is %v behind", off)
-	}
+	c.checkTouchLag(3, 0, id)
 }
 
 // A copy that does not respond delays the responses for its own slots, until it is no

@@ -12,8 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// The copies get a deadline if it has moved further than a new owner would add. With very
-// many sessions, each message has a bounded number of them.
+// The copies get each deadline within 250 ms. With very many sessions, each message has a bounded number of them.
 func TestTouch_copiesGetBoundedBatches(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -26,7 +25,6 @@ func TestTouch_copiesGetBoundedBatches(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newTrio(t, false)
-			n := c.nodes[1]
 			var got []int
 			var entries []*session.Entry
 			for i := range tc.sessions {
@@ -43,13 +41,8 @@ func TestTouch_copiesGetBoundedBatches(t *testing.T) {
 				}
 			}
 			c.run(time.Second)
-			for _, after := range []struct {
-				wait time.Duration
-				sent bool
-			}{
-				{0, true}, {10 * time.Second, false}, {n.Params.TouchLag - 13*time.Second, false}, {2 * time.Second, true}, {n.Params.TouchLag - time.Second, false},
-			} {
-				c.run(after.wait)
+			for _, wait := range []time.Duration{0, 0, 10 * time.Second, 0} {
+				c.run(wait)
 				got = nil
 				c.step(1, func(n *Node, out *replica.Out) {
 					n.begin(c.now, out)
@@ -58,17 +51,13 @@ func TestTouch_copiesGetBoundedBatches(t *testing.T) {
 					}
 					n.end()
 				})
-				c.run(time.Second)
-				var want []int
-				if after.sent {
-					want = tc.batches
-				}
-				if fmt.Sprint(got) != fmt.Sprint(want) {
-					t.Errorf("uses %v after the last ones were sent in batches of %v, want %v", after.wait, got, want)
+				c.run(250 * time.Millisecond)
+				if want := tc.batches; fmt.Sprint(got) != fmt.Sprint(want) {
+					t.Errorf("uses %v after the last ones were sent in batches of %v, want %v", wait, got, want)
 				}
 				for _, mine := range entries {
 					copied := c.nodes[3].Records.Get(0, mine.ID)
-					if off := time.Duration(mine.Deadline - copied.Deadline); off > n.Params.TouchLag || after.sent && off.Abs() > 250*time.Millisecond {
+					if off := time.Duration(mine.Deadline - copied.Deadline); off != 0 {
 						t.Fatalf("%s: the copy's deadline is %v off", mine.ID, off)
 					}
 				}

@@ -15,7 +15,8 @@ import (
 // checkTouchLag fails the test if a member would expire the session early after a takeover.
 func (c *trio) checkTouchLag(num member.Number, h ring.Slot, id session.ID) {
 	c.t.Helper()
-	if off, most := c.touchLag(num, h, id), c.nodes[num].TouchLag(c.nodes[num].Records.Get(h, id)); off > most {
+	e := c.nodes[num].Records.Get(h, id)
+	if off, most := c.touchLag(num, h, id), time.Duration(e.LatestDeadline()-e.Deadline); off > most {
 		c.t.Errorf("the deadline of member %d is %v behind, a new owner adds %v", num, off, most)
 	}
 }

@@ -21,14 +21,14 @@ func TestTouch_countsWithoutAnAnswer(t *testing.T) {
 			calls := 0
 			c.step(at, func(n *Node, out *replica.Out) {
 				n.Touch(c.now, id, every, out)
-				calls = len(n.router.calls)
+				calls = len(n.uses)
 			})
 			if owner := at == 1; owner != (calls == 0) {
 				t.Errorf("member %d has %d calls", at, calls)
 			}
 			c.run(time.Second)
 			r := c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id}))
-			if want := ttl + every - time.Second; r.Left > want || r.Left < want-time.Second {
+			if want := ttl + every - time.Second; r.Left > want+25*time.Millisecond || r.Left < want-time.Second {
 				t.Errorf("after a use at member %d, %v are left", at, r.Left)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 type touchAcks struct {
 	*answers
 	touches *touch.Replicator
-	permit  func(*op)
 	urgent  bool // an answer waits for the present round
 	waiting []*touchAck
 }
@@ -25,6 +24,10 @@ type touchAck struct {
 // It reports false if they have it, or need not have it.
 func (t *touchAcks) wait(e *session.Entry, o *op, r *session.Response) bool {
 	if e == nil || e.TTL == 0 || !t.Serves(o.slot) || !t.IsOpen(o.slot) && !t.IsAlone() {
+		return false
+	}
+	if t.touches.Covers(e, e.Deadline) {
+		o.after = max(o.after, e.Logged)
 		return false
 	}
 	round := t.touches.RoundOf(e)
@@ -42,6 +45,15 @@ func (t *touchAcks) wait(e *session.Entry, o *op, r *session.Response) bool {
 	t.urgent = t.urgent || present
 	t.waiting = append(t.waiting, &touchAck{o: o, resp: r, round: round})
 	return true
+}
+
+// tick ends the present round if it is due, and gives up the answers whose time is over.
+func (t *touchAcks) tick() {
+	if t.touches.IsDue() {
+		t.endRound()
+	} else {
+		t.answer()
+	}
 }
 
 // endRound sends the present round to the copies, and answers what can be answered.
@@ -68,7 +80,6 @@ func (t *touchAcks) answer() {
 		case !t.Serves(w.o.slot), t.LeaseOver(), w.o.deadline <= t.Now().Mono:
 			t.finish(w.o, message.Retry())
 		case t.touches.Acked(w.o.slot, w.round):
-			t.permit(w.o)
 			t.finish(w.o, w.resp)
 		default:
 			keep = append(keep, w)

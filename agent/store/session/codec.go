@@ -42,7 +42,15 @@ type Update struct {
 
 	Left time.Duration // until it expires if it is not used
 	Age  time.Duration // since it was created
+	// Latest is the time until the end of its margin (see Entry.Latest). Zero stands for the fixed margin of protocol 4.
+	Latest time.Duration
 }
+
+// Times are those of an Update.
+type Times struct{ Age, Left, Latest time.Duration }
+
+// Times returns the update's times.
+func (u *Update) Times() Times { return Times{u.Age, u.Left, u.Latest} }
 
 // Version returns the new version.
 func (u *Update) Version() Version {
@@ -279,7 +287,7 @@ func readRecord(r *codec.Reader, now int64) *Record {
 
 // AppendUpdate appends the encoding of u. now is the sender's clock.
 func AppendUpdate(b []byte, u *Update, now int64) []byte {
-	b = appendUpdateHead(b, u.Full != nil, u.Left, u.Age)
+	b = appendUpdateHead(b, u.Full != nil, u.Left, u.Age, u.Latest)
 	if u.Full != nil {
 		return appendRecord(b, u.Full, now)
 	}
@@ -310,13 +318,18 @@ type UpdateRoom struct {
 	op     Op
 }
 
-func appendUpdateHead(b []byte, full bool, left, age time.Duration) []byte {
-	return binary.AppendVarint(binary.AppendVarint(codec.AppendBool(b, full), int64(left)), int64(age))
+func appendUpdateHead(b []byte, full bool, left, age, latest time.Duration) []byte {
+	b = append(b, codec.Flags(full, latest > 0))
+	b = binary.AppendVarint(binary.AppendVarint(b, int64(left)), int64(age))
+	if latest > 0 {
+		b = binary.AppendUvarint(b, uint64(latest))
+	}
+	return b
 }
 
 // AppendAsUpdate is AppendUpdate for an update with the entry's full record. It overwrites room.
-func (e *Entry) AppendAsUpdate(b []byte, left time.Duration, now int64, room *Attr) []byte {
-	return appendRecord(appendUpdateHead(b, true, left, time.Duration(now-e.Born)), new(e.view(room)), now)
+func (e *Entry) AppendAsUpdate(b []byte, left, latest time.Duration, now int64, room *Attr) []byte {
+	return appendRecord(appendUpdateHead(b, true, left, time.Duration(now-e.Born), latest), new(e.view(room)), now)
 }
 
 // ReadUpdate reads what AppendUpdate has written. now is the receiver's clock. The id of an update
@@ -325,9 +338,12 @@ func ReadUpdate(r *codec.Reader, now int64) *Update { return new(UpdateRoom).Rea
 
 // Read is ReadUpdate with this memory for the result.
 func (room *UpdateRoom) Read(r *codec.Reader, now int64) *Update {
-	full, u := r.Bool(), &room.update
+	head, u := r.Flags(2), &room.update // before format 5 only the first is set
 	u.Left, u.Age = time.Duration(r.Varint()), time.Duration(r.Varint())
-	if full {
+	if head&2 != 0 {
+		u.Latest = r.Duration()
+	}
+	if head&1 != 0 {
 		u.Full = readRecord(r, now)
 		u.ID = u.Full.ID
 		return u

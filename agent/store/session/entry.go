@@ -22,16 +22,17 @@ type Entry struct {
 	Deadline int64 // when it ends if it is not used; 0: never
 	Used     int64 // when it was last used
 
-	// CopyDeadline is the deadline that the copies know, if this member owns the
-	// session. TouchRound is the round in which they got it (its last 32 bits).
-	CopyDeadline int64
+	// Latest is the end of the margin: an owner may have acknowledged renewals up to this deadline without telling
+	// this member (E3). Zero means none.
+	Latest int64
+	// Agreed is the Latest that all replicas have acknowledged to this member as the owner, or zero (E4).
+	Agreed int64
+	// TouchRound is the last 32 bits of the round in which the replicas last got the deadline. LatestQueued says that
+	// Latest has not changed since.
 	TouchRound   uint32
-	// Permit is the term in which the owner let replicas renew the session, or zero. They know CopyDeadline then.
-	Permit uint32
+	LatestQueued bool
 
-	Unreported  bool // this replica has answered for the session, and not told the owner yet
-	RenewedHere bool // and has restarted its idle time
-
+	Unreported   bool // this replica has answered for the session, and not told the owner yet
 	Read         bool // this member has answered a read or a touch of the session
 	Referenced   bool // a client has read the key since it took its place in the list by last use
 	Hinted       bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner

@@ -29,10 +29,22 @@ func MergeUpdates(a, b *Update, settled uint64, now time.Time) (m *Update, confl
 	default:
 		conflicts = m.mergeSession(lo)
 	}
+	m.keepMargin(a)
+	m.keepMargin(b)
 	m.Full.Gen, m.Full.Ver = hi.Full.Gen, hi.Full.Ver
 	m.Full.Attrs = m.Full.Attrs.indexed(m.Full.Labels().Type)
 	m.Full.setOps(mergeOps(a.Full.Ops, b.Full.Ops))
 	return m, conflicts
+}
+
+// keepMargin gives a merged update the margin of one of its sources, unless the idle time is another one.
+func (m *Update) keepMargin(u *Update) {
+	if u.Latest > 0 {
+		m.Latest = max(m.Latest, m.Left)
+	}
+	if u.Full.TTL == m.Full.TTL && u.Latest > m.Left {
+		m.Latest = max(m.Latest, u.Latest)
+	}
 }
 
 // Supersedes reports whether r is the next version of o, and ends it: by expiry, or as a new key of that name.

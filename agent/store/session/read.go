@@ -15,17 +15,13 @@ func (q *Request) OnlyReads() bool {
 	return (q.Kind == Get || q.Kind == GetAttr || q.Kind == Head) && !q.Touch && !q.Watch && !q.Timed
 }
 
-// OnlyRenews reports whether the request restarts the idle time unconditionally, and changes nothing else.
-// For a Run, RunRenewal has the last word.
-func (q *Request) OnlyRenews() bool {
-	renews := q.Kind == Touch || q.Touch && !q.Kind.Mutates() || q.Renews
-	return renews && q.TTL == 0 && len(q.IfMatch) == 0 && !q.Watch && !q.Timed
-}
-
-// RunRenewal returns the reply to a Run with Renews, and reports whether it sets the idle time that the key has.
-func RunRenewal(rec *Record, req *Request, env Env) (reply []byte, same bool) {
-	reply, ch := env.Run(AsKey(rec, env.Left), req.Commands[0], time.UnixMilli(env.Wall), nil)
-	return reply, ch.Expire && !ch.Delete && ch.Left == rec.TTL && !rec.NoExpiry
+// RunRenewal sets Reply, and reports whether the lookup's command sets the idle time that the key has.
+func (x *Lookup) RunRenewal(e *Entry, env Env) (same bool) {
+	key := AsKey(e.recordIn(&x.room), env.Left)
+	key.Brief = true
+	reply, ch := env.Run(key, x.Renewal, time.UnixMilli(env.Wall), nil)
+	x.Reply = reply
+	return ch.Expire && !ch.Delete && !ch.Yield && ch.Left == e.TTL
 }
 
 // Show returns the response to a read of a session. e is nil if there is none.

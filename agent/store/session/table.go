@@ -115,7 +115,8 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 		switch at := now + int64(left); {
 		case left <= 0:
 		case rec.Dead || e.Dead, rec.TTL != e.TTL, rec.NoExpiry != e.NoExpiry, rec.Timed < e.Timed: // a client has given it another end
-			e.Deadline, e.Permit = at, 0
+			e.Deadline = at
+			e.dropMargin()
 		default:
 			// A use that the sender does not know may have extended it.
 			e.Deadline = max(e.Deadline, at)
@@ -123,6 +124,9 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 	}
 	if e.hold(rec); rec.Dead {
 		e.Used = now
+	}
+	if !e.MayLag() {
+		e.dropMargin()
 	}
 	t.count(e, +1)
 	t.link(e)

@@ -93,7 +93,7 @@ func (c *Copies) store(h ring.Slot, x arrival, alone bool) {
 	if u := x.update; x.merges {
 		c.merge(e, u)
 	} else {
-		e = c.Put(e, h, x.next, u.Age, u.Left, u)
+		e = c.Put(e, h, x.next, u.Times(), u)
 	}
 	if alone {
 		c.addHint(e)
@@ -107,7 +107,7 @@ func (c *Copies) merge(e *session.Entry, u *session.Update) {
 		return
 	}
 	if m := c.Merge(c.StoredUpdate(e), u); newer > 0 || !session.SameContent(m.Full, e.Record()) {
-		c.Put(e, e.Slot(), m.Full, m.Age, m.Left, nil)
+		c.Put(e, e.Slot(), m.Full, m.Times(), nil)
 	}
 }
 

@@ -124,7 +124,7 @@ func TestTouch_bufferIsBounded(t *testing.T) {
 	c.wantTouched(id)
 }
 
-func TestTouch_goesToAnotherOwnerAtOnce(t *testing.T) {
+func TestTouch_goesToAnotherOwnerWithTheNextTick(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, false)
 	id := c.create(1, ttl)
@@ -132,8 +132,8 @@ func TestTouch_goesToAnotherOwnerAtOnce(t *testing.T) {
 	clear(c.sentTo)
 	e := c.engines[1]
 	e.Touch(id)
-	if e.buffered() != 0 || c.sentTo[2] == 0 {
-		t.Errorf("%d uses are buffered, messages sent: %v", e.buffered(), c.sentTo)
+	if e.buffered() != 0 || e.idle || c.sentTo[2] != 0 {
+		t.Errorf("%d uses are buffered, idle: %v, messages sent: %v", e.buffered(), e.idle, c.sentTo)
 	}
 	c.run(time.Second)
 	if got := c.left(2, id); got < ttl-time.Second {

@@ -79,7 +79,7 @@ func (x *Expiry) Tick() {
 func (x *Expiry) expire(e *session.Entry) (again int64) {
 	h := e.Slot()
 	if !x.Serves(h) || !x.Counts(e) {
-		return x.Now().Mono + int64(x.Params.TouchLag) // its owner decides
+		return x.Now().Mono + int64(x.Params.Repair) // its owner decides
 	}
 	switch {
 	case x.writes.IsWriting(h, e.ID):

@@ -43,12 +43,6 @@ func (w *Watches) IsValid(h ring.Slot, id session.ID, ticket []byte) bool {
 	return ok && bytes.Equal(t[:], ticket)
 }
 
-// Has reports whether a client watches the key.
-func (w *Watches) Has(h ring.Slot, id session.ID) bool {
-	_, ok := w[h][xxhash.Sum64String(string(id))]
-	return ok
-}
-
 // Void notes a write of the key.
 func (w *Watches) Void(h ring.Slot, id session.ID) {
 	if len(w[h]) > 0 {

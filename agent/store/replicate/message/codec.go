@@ -44,6 +44,7 @@ const (
 	kindPongWithStanding
 	kindCompareParts
 	kindListingParts
+	kindTouchWithMargins
 )
 
 const maxID = 4 << 10
@@ -103,13 +104,7 @@ func Append(b []byte, m Message, now int64) []byte {
 	case *TableRequest:
 		return append(b, kindTableRequest)
 	case *Touch:
-		b = binary.AppendUvarint(append(b, kindTouch), m.Seq)
-		b = binary.AppendUvarint(b, uint64(len(m.Items)))
-		for _, x := range m.Items {
-			b = codec.AppendBytes(binary.AppendUvarint(b, uint64(x.Slot)), x.ID)
-			b = binary.AppendUvarint(b, uint64(max(x.Left, 0)))
-		}
-		return b
+		return appendTouch(b, m)
 	case *TouchAck:
 		return binary.AppendUvarint(append(b, kindTouchAck), m.Seq)
 	case *DropRequest:
@@ -239,11 +234,9 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 	case kindTableRequest:
 		m = &TableRequest{}
 	case kindTouch:
-		t := &Touch{Seq: r.Uvarint()}
-		for range r.Count(3) {
-			t.Items = append(t.Items, TouchItem{ReadSlot(r), ReadID(r), r.Duration()})
-		}
-		m = t
+		m = readTouch(r, false)
+	case kindTouchWithMargins:
+		m = readTouch(r, true)
 	case kindTouchAck:
 		m = &TouchAck{r.Uvarint()}
 	case kindDropRequest:

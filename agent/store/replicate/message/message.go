@@ -197,9 +197,10 @@ type Touch struct {
 
 // TouchItem is one session that was used.
 type TouchItem struct {
-	Slot ring.Slot
-	ID   session.ID
-	Left time.Duration
+	Slot   ring.Slot
+	ID     session.ID
+	Left   time.Duration
+	Latest time.Duration // as in session.Update
 }
 
 // TouchAck answers a Touch.

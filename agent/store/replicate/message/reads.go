@@ -9,22 +9,19 @@ import (
 
 // The messages in this file let replicas answer reads.
 
-// ReadReport tells an owner which of its sessions a replica has read or renewed, and may ask for a
-// read lease (R2, R4).
+// ReadReport tells an owner which of its sessions a replica has read, and may ask for a read lease (R2).
 type ReadReport struct {
-	Number   uint64 // Reports count from 1, so that the owner notices a lost one.
+	Number   uint64 // Reports count from 1, so that the owner ignores a late one.
 	Asked    int64  // Unless it is zero, the replica asks for a lease from this time on its own clock.
-	Final    bool   // All leases that the replica has asked for are over.
+	Final    bool   // All leases that the replica has asked for are over. An owner of protocol 4 waits for that.
 	Recalled uint64 // The report answers the Recall with this number.
 	Uses     []Use
 }
 
-// Use is a read or a renewal of a session at a replica.
+// Use is a read of a key at a replica.
 type Use struct {
-	Slot    ring.Slot
-	ID      session.ID
-	Renewed bool
-	Ago     time.Duration // since the renewal
+	Slot ring.Slot
+	ID   session.ID
 }
 
 // ReadLease lets a replica answer reads for some slots (R2).
@@ -40,7 +37,6 @@ type LeasedSlot struct {
 	Slot    ring.Slot
 	Sum     uint64        // of the committed records
 	Pending uint64        // the number of the last pending write, or zero
-	Term    uint32        // Permits of earlier terms are void.
 	Touched time.Duration // since a session other than a key was last touched
 }
 
@@ -50,7 +46,7 @@ type Committed struct {
 	Below uint64
 }
 
-// Permit lets a replica renew a session by itself while it has a lease (R4).
+// Permit comes from an owner of protocol 4, and would let a replica renew a session by itself. It is ignored.
 type Permit struct {
 	SlotEpoch
 	ID      session.ID
@@ -59,7 +55,7 @@ type Permit struct {
 	Until   int64 // on the replica's clock
 }
 
-// Recall voids a slot's permits before a term, and asks for a ReadReport (R5).
+// Recall comes from an owner of protocol 4. It voids a slot's permits, and asks for a ReadReport.
 type Recall struct {
 	SlotEpoch
 	Term   uint32

@@ -23,7 +23,7 @@ func appendReport(b []byte, m *ReadReport) []byte {
 	b = appendNumbers(codec.AppendBool(b, m.Final), m.Recalled, uint64(len(m.Uses)))
 	for _, u := range m.Uses {
 		b = codec.AppendBytes(appendNumbers(b, uint64(u.Slot)), u.ID)
-		b = appendNumbers(codec.AppendBool(b, u.Renewed), uint64(max(u.Ago, 0)))
+		b = append(b, 0, 0) // in protocol 4, whether and when the replica has renewed it
 	}
 	return b
 }
@@ -31,7 +31,9 @@ func appendReport(b []byte, m *ReadReport) []byte {
 func readReport(r *codec.Reader) *ReadReport {
 	m := &ReadReport{Number: r.Uvarint(), Asked: r.Varint(), Final: r.Bool(), Recalled: r.Uvarint(), Uses: make([]Use, r.Count(4))}
 	for i := range m.Uses {
-		m.Uses[i] = Use{ReadSlot(r), ReadID(r), r.Bool(), r.Duration()}
+		m.Uses[i] = Use{ReadSlot(r), ReadID(r)}
+		r.Bool()
+		r.Duration()
 	}
 	return m
 }
@@ -41,7 +43,7 @@ func appendLease(b []byte, m *ReadLease) []byte {
 	b = appendNumbers(b, uint64(len(m.Slots)))
 	for _, s := range m.Slots {
 		b = binary.LittleEndian.AppendUint64(appendNumbers(b, uint64(s.Slot)), s.Sum)
-		b = appendNumbers(b, s.Pending, uint64(s.Term), uint64(max(s.Touched, 0)))
+		b = appendNumbers(b, s.Pending, 0, uint64(max(s.Touched, 0))) // protocol 4 has the term of its permits in between
 	}
 	return b
 }
@@ -49,7 +51,9 @@ func appendLease(b []byte, m *ReadLease) []byte {
 func readLease(r *codec.Reader) *ReadLease {
 	m := &ReadLease{Committed{r.Uvarint(), r.Uvarint()}, ring.Epoch(r.Uvarint()), r.Varint(), make([]LeasedSlot, r.Count(12))}
 	for i := range m.Slots {
-		m.Slots[i] = LeasedSlot{ReadSlot(r), r.Uint64(), r.Uvarint(), readTerm(r), r.Duration()}
+		m.Slots[i] = LeasedSlot{Slot: ReadSlot(r), Sum: r.Uint64(), Pending: r.Uvarint()}
+		readTerm(r)
+		m.Slots[i].Touched = r.Duration()
 	}
 	return m
 }

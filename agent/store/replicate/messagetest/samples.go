@@ -48,8 +48,8 @@ func Samples(id session.ID) []message.Message {
 		&message.HandoffAck{SlotEpoch: at, ID: id, Version: rec.Version()},
 		&message.Ping{Nonce: 1},
 		&message.Pong{Nonce: 1},
-		&message.ReadReport{Number: 1, Asked: 2, Final: true, Recalled: 3, Uses: []message.Use{{Slot: 5, ID: id, Renewed: true, Ago: time.Second}}},
-		&message.ReadLease{Committed: message.Committed{Lease: 1, Below: 2}, Table: 1, Until: 4, Slots: []message.LeasedSlot{{Slot: 5, Sum: 6, Pending: 7, Term: 8, Touched: 9}}},
+		&message.ReadReport{Number: 1, Asked: 2, Final: true, Recalled: 3, Uses: []message.Use{{Slot: 5, ID: id}}},
+		&message.ReadLease{Committed: message.Committed{Lease: 1, Below: 2}, Table: 1, Until: 4, Slots: []message.LeasedSlot{{Slot: 5, Sum: 6, Pending: 7, Touched: 9}}},
 		&message.Committed{Lease: 1, Below: 2},
 		&message.Permit{SlotEpoch: at, ID: id, Version: rec.Version(), Term: 3, Until: 4},
 		&message.Recall{SlotEpoch: at, Term: 3, Number: 4},
@@ -62,5 +62,7 @@ func Samples(id session.ID) []message.Message {
 			Reach: session.SeveralKeys, Watched: []session.Watched{{ID: "key:0:{a}b", Ticket: []byte{1}}},
 		}},
 		&message.Forward{SlotEpoch: at, Handle: 8, Until: 9, Stamp: 10, Req: &session.Request{Kind: session.Delete, ID: id}},
+		&message.Touch{Seq: 9, Items: []message.TouchItem{{Slot: 5, ID: id, Left: time.Second, Latest: 2 * time.Second}, {Slot: 6, ID: id, Left: time.Second}}},
+		&message.Handoff{SlotEpoch: at, Update: &session.Update{ID: id, Full: rec, Left: time.Second, Latest: 2 * time.Second}},
 	}
 }

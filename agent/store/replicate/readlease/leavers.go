@@ -23,6 +23,7 @@ type leaver struct {
 func (l *Lender) OnTable(old *ring.Table) {
 	s := l.s
 	l.stopNotices()
+	l.loans = slices.DeleteFunc(l.loans, func(x *loan) bool { return x.until <= s.Now().Mono && s.Incarnation(x.to.Num) != x.to })
 	if s.HasBackend() { // replicas hold no records, and get no leases
 		return
 	}

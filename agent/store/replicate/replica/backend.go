@@ -70,6 +70,7 @@ func (s *Store) FromBackend(h ring.Slot, found *backend.Session) error {
 	if e.Deadline = s.now.Mono + int64(left); u.Full.TTL == 0 && !u.Full.Dead {
 		e.Deadline = 0
 	}
+	e.RaiseLatest(s.EndOfMargin(e, s.now.Mono, left, 0))
 	s.ExtendDeadline(e)
 	return nil
 }

@@ -39,6 +39,7 @@ const (
 	logRemove
 	logHint
 	logDiscards
+	logTouchWithMargin // since format 5
 )
 
 // The flags of a logged put.
@@ -68,7 +69,7 @@ func (j *Journal) recordOf(m message.Message) uint64 {
 	switch m.(type) {
 	case *message.Ack, *message.RecordAck, *message.SealAck, *message.Listing, *message.Records, *message.TouchAck, *message.HandoffAck, *message.DropPermit:
 		return j.last
-	case *message.ReadLease, *message.Committed, *message.Permit: // the receiver shows clients what these confirm
+	case *message.ReadLease, *message.Committed: // the receiver shows clients what these confirm
 		return j.last
 	}
 	return 0
@@ -111,11 +112,11 @@ func (s *Store) logStored(e *session.Entry) {
 	if e.Hinted {
 		flags = putHinted
 	}
-	var left time.Duration
+	var left, latest time.Duration
 	if e.Deadline != 0 {
-		left = s.TimeLeft(e)
+		left, latest = s.TimeLeft(e), s.LatestOf(e)
 	}
-	s.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), left, s.now.Mono, &s.Journal.room)
+	s.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), left, latest, s.now.Mono, &s.Journal.room)
 }
 
 // AppendRecords appends some of a slot's records, as Load reads them. It is called between steps.
@@ -138,10 +139,18 @@ func (s *Store) LogRemoval(h ring.Slot, id session.ID) {
 
 // LogTouch logs how long a session lives on after it was used.
 func (s *Store) LogTouch(e *session.Entry) {
-	if s.Journal.on && !e.Dead && e.Deadline != 0 {
-		b := codec.AppendBytes(s.appendRecord(logTouch, e.Slot()), e.ID)
-		s.out.Log = binary.AppendUvarint(b, uint64(s.TimeLeft(e)))
+	if !s.Journal.on || e.Dead || e.Deadline == 0 {
+		return
 	}
+	kind, latest := logTouch, s.LatestOf(e)
+	if latest > 0 {
+		kind = logTouchWithMargin
+	}
+	b := binary.AppendUvarint(codec.AppendBytes(s.appendRecord(kind, e.Slot()), e.ID), uint64(s.TimeLeft(e)))
+	if latest > 0 {
+		b = binary.AppendUvarint(b, uint64(latest))
+	}
+	s.out.Log = b
 }
 
 // Discards returns the table's Discards that this member has obeyed (E2).
@@ -228,10 +237,14 @@ func (l loader) record(r *codec.Reader) error {
 			return nil
 		}
 		return l.update(h, flags, u)
-	case logTouch:
-		id, left := message.ReadID(r), r.Duration()
+	case logTouch, logTouchWithMargin:
+		id, left, latest := message.ReadID(r), r.Duration(), time.Duration(0)
+		if kind == logTouchWithMargin {
+			latest = r.Duration()
+		}
 		if e := l.Records.Get(h, id); r.Err() == nil && e != nil && !e.Dead {
 			l.Records.Extend(e, writtenAt+int64(left))
+			e.RaiseLatest(l.EndOfMargin(e, writtenAt, left, latest))
 		}
 	case logRemove:
 		id := message.ReadID(r)
@@ -272,6 +285,9 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	if left == 1 && !next.Dead && e.Deadline == l.now.Mono+1 {
 		// It has expired meanwhile. A takeover's margin must count from then, and 0 would mean never.
 		e.Deadline = cmp.Or(l.now.Mono+int64(u.Left-l.elapsed), 1)
+	}
+	if u.Left > 0 && e.MayLag() {
+		e.RaiseLatest(l.EndOfMargin(e, l.now.Mono-int64(l.elapsed), u.Left, u.Latest))
 	}
 	l.setHinted(e, flags&putHinted != 0)
 	return nil

@@ -27,7 +27,7 @@ type Params struct {
 	OpBudget     time.Duration // until a request is answered in any case
 	Slow         time.Duration // until a copy that delays a write is reported to the leader
 	Pause        time.Duration // between two steps, from which on the process counts as paused
-	TouchLag     time.Duration // by how much a copy's deadline may be behind the owner's; a tenth of the TTL if that is less
+	FixedMargin  time.Duration // of deadlines in protocol 4 and in an external store; a tenth of the TTL if that is less
 	Repair       time.Duration // between comparisons of a slot's copies
 	Tombstone    time.Duration // how long a deleted session is remembered
 	Away         time.Duration // absence after which a member removes its old records (E2)
@@ -46,7 +46,7 @@ type Params struct {
 func DefaultParams(ttl time.Duration) Params {
 	return Params{
 		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Slow: 300 * time.Millisecond,
-		Pause: 600 * time.Millisecond, TouchLag: 30 * time.Second, Repair: 30 * time.Second,
+		Pause: 600 * time.Millisecond, FixedMargin: 30 * time.Second, Repair: 30 * time.Second,
 		Tombstone: 2*ttl + time.Hour, Away: time.Hour, NewHolder: 10 * time.Second,
 		BulkRate: 16 << 20, BulkDelay: 10 * time.Millisecond, BulkWindow: 1 << 20, CatchUpSlots: 64, StepRecords: session.LargeSlot, MaxWaiting: 1024, MaxQueue: 64,
 	}

@@ -34,25 +34,33 @@ func NewStore(v *View) *Store {
 func (s *Store) OnAlone() { s.timesAlone, s.aloneSince = s.timesAlone+1, s.WallTime().UnixMilli() }
 
 // Put stores rec as the session's record and logs it. e is the session's entry, or nil if it
-// has none. The times are those since the session was created and until it ends. delta is the
-// update that led from the present record to rec, if there is one.
-func (s *Store) Put(e *session.Entry, h ring.Slot, rec *session.Record, age, left time.Duration, delta *session.Update) *session.Entry {
+// has none. delta is the update that led from the present record to rec, if there is one.
+func (s *Store) Put(e *session.Entry, h ring.Slot, rec *session.Record, t session.Times, delta *session.Update) *session.Entry {
 	if !s.Journal.on {
-		return s.Records.PutAt(e, h, rec, s.now.Mono, age, left)
+		return s.PutLogged(e, h, rec, t)
 	}
 	logDelta := false
 	if delta != nil && delta.Full == nil && e != nil && !s.Journal.NeedsFull(h, e.ID) {
 		logDelta = e.Version() == delta.Base && !e.Dead
 	}
-	e = s.Records.PutAt(e, h, rec, s.now.Mono, age, left)
+	e = s.PutLogged(e, h, rec, t)
 	u := s.StoredUpdate(e)
 	if logDelta {
-		left, age := u.Left, u.Age
+		stored := *u
 		*u = *delta
-		u.Left, u.Age = left, age
+		u.Left, u.Age, u.Latest = stored.Left, stored.Age, stored.Latest
 	}
 	s.LogUpdate(h, e.Hinted, u)
 	e.Logged = s.Journal.last
+	return e
+}
+
+// PutLogged is Put for a record that the log has already.
+func (s *Store) PutLogged(e *session.Entry, h ring.Slot, rec *session.Record, t session.Times) *session.Entry {
+	e = s.Records.PutAt(e, h, rec, s.now.Mono, t.Age, t.Left)
+	if t.Left > 0 && e.MayLag() {
+		e.RaiseLatest(s.EndOfMargin(e, s.now.Mono, t.Left, t.Latest))
+	}
 	return e
 }
 
@@ -135,7 +143,7 @@ func (s *Store) FullUpdate(e *session.Entry, rec *session.Record) *session.Updat
 func (s *Store) StoredUpdate(e *session.Entry) *session.Update {
 	u := &session.Update{ID: e.ID, Full: e.Record(), Age: s.now.Since(e.Born)}
 	if e.Deadline != 0 {
-		u.Left = s.TimeLeft(e)
+		u.Left, u.Latest = s.TimeLeft(e), s.LatestOf(e)
 	}
 	return u
 }
@@ -143,26 +151,4 @@ func (s *Store) StoredUpdate(e *session.Entry) *session.Update {
 // TimeLeft returns the time until the deadline, at least 1 ns.
 func (s *Store) TimeLeft(e *session.Entry) time.Duration {
 	return max(time.Duration(e.Deadline-s.now.Mono), 1)
-}
-
-// TouchLag returns by how much the deadline that the copies know may be behind the
-// owner's (E4). It is exact for a key that has never been renewed.
-func (s *Store) TouchLag(e *session.Entry) time.Duration {
-	if e.Origin != session.Unmarked && !e.Renewed {
-		return 0
-	}
-	return min(e.TTL/10, s.Params.TouchLag)
-}
-
-// ExtendDeadline allows for uses that the previous owner did not send to the copies,
-// and for differences between clock rates, so that no session ends early (E3). The
-// extensions of several takeovers do not add up: no deadline is later than after a
-// use.
-func (s *Store) ExtendDeadline(e *session.Entry) {
-	e.CopyDeadline, e.Permit = 0, 0 // not known
-	if !e.Dead && e.Deadline != 0 && s.TouchLag(e) > 0 {
-		ttl := e.TTL
-		slack := s.TouchLag(e) + ring.MaxDrift(ttl)
-		s.Records.Extend(e, min(e.Deadline+int64(slack), s.now.Mono+int64(ttl+TouchInterval(s.ttl))))
-	}
 }

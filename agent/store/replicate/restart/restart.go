@@ -109,10 +109,9 @@ func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot)
 	return r.AppendRecords(b, t, h, func(e *session.Entry) bool { return e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) })
 }
 
-// hasExpired reports whether a session is past its deadline and a new owner's margin (E3). A file
-// cannot say how long ago that was, so the next process would add the margin again.
+// hasExpired reports whether a session is past its deadline and a new owner's margin (E3).
 func (r *Restart) hasExpired(e *session.Entry) bool {
-	return !e.Dead && e.Deadline != 0 && r.Now().Since(e.Deadline) > r.TouchLag(e)+ring.MaxDrift(e.TTL)
+	return !e.Dead && e.Deadline != 0 && r.Now().Mono > e.LatestDeadline()
 }
 
 // OnLoad takes the age of the records that were loaded last. Without a leader, those older than

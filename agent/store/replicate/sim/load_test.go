@@ -62,8 +62,8 @@ func (l *load) init(w *world) {
 	if w.shortQueues || w.chance(0.1) {
 		w.at(w.between(1*sc, 6*sc), -1, l.crowd)
 	}
-	for range 2 {
-		u := &user{w: w}
+	for i := range 4 {
+		u := &user{w: w, isKey: i%2 == 1}
 		l.users = append(l.users, u)
 		w.at(w.between(500*ms, 1500*ms), -1, u.begin)
 	}

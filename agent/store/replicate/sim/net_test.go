@@ -104,10 +104,11 @@ type packet struct {
 	lane  int
 	bytes []byte
 	what  message.Message
+	made  int64
 }
 
 func (n *network) packet(h *host, epoch ring.Epoch, s replica.Send) packet {
-	l := packet{from: h.node.Sender(), epoch: epoch, to: s.To, bytes: message.Append(nil, s.Msg, h.mono()), what: s.Msg}
+	l := packet{from: h.node.Sender(), epoch: epoch, to: s.To, bytes: message.Append(nil, s.Msg, h.mono()), what: s.Msg, made: n.w.now}
 	if s.Bulk {
 		l.lane = 1
 	}
@@ -143,6 +144,9 @@ func (n *network) post(h *host, l packet) {
 		}
 		if w.log > 1 {
 			w.logf("m%d -> m%d %s", h.idx, to, text(msg))
+		}
+		for _, u := range w.load.users {
+			u.onArrival(l)
 		}
 		r.step(func(t replica.Time, out *replica.Out) { r.node.Receive(t, l.from, l.epoch, msg, out) })
 		clear(b) // nothing may keep memory of the message

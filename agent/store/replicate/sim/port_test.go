@@ -102,7 +102,6 @@ func (h *host) redis(id session.ID, text string, done func(reply string)) {
 			}
 		})
 	case cmd.Writes || len(req.Commands) > 1:
-		req.Renews = len(req.Commands) == 1 && cmd.Renews(args)
 		p.do(req, func(r *session.Response) { p.reply(r.Value) })
 	default:
 		if req.Kind = session.Get; h.w.chance(0.5) {

@@ -125,6 +125,16 @@ func (w *world) changeSettings() {
 	}
 }
 
+// changeMargin raises and lowers session.expiry_margin until the clients end.
+func (w *world) changeMargin() {
+	s := w.raft.table.Settings
+	s.SetExpiryMargin([]time.Duration{0, 300 * time.Millisecond, time.Second, ring.DefaultExpiryMargin}[w.rng.IntN(4)])
+	w.raft.ask(leader.Set{From: w.raft.table.Settings, To: s})
+	if d := w.between(sc, 5*sc); w.now+d < int64(w.length) {
+		w.at(d, -1, w.changeMargin)
+	}
+}
+
 // undrain ends all drains. It is repeated until the table shows that.
 func (r *raft) undrain() {
 	for _, m := range r.table.Members {

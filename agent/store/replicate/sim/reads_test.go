@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"time"
-
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -60,42 +58,6 @@ func (c *checker) checkLeasedRead(h *host, x session.Lookup) {
 		}
 		if version(committed) != version(x.Record) {
 			c.fail("V13: replica m%d shows version %v in slot %d, and owner m%d has committed %v", h.idx, version(x.Record), x.Slot, o.idx, version(committed))
-		}
-	}
-}
-
-// renew touches a user's session at one member in quick succession, so that a replica gets a permit.
-func (u *user) renew(h *host, times int) {
-	w, id := u.w, u.id
-	w.at(w.between(20*ms, 150*ms), -1, func() {
-		if times == 0 || u.id != id || !h.awake() {
-			return
-		}
-		before, began := h.node.Stats().ReplicaReads, w.now
-		h.ask(&session.Request{Kind: session.Touch, ID: id}, func(a *replica.Answer) {
-			if a != nil && a.Resp.Status == session.OK && u.id == id && began > u.used {
-				u.used, u.epoch, u.alone = began, w.raft.table.Slots[u.slot].Epoch, w.soleHolder(a.Resp, began)
-				u.renew(h, times-1)
-			}
-		})
-		if h.node.Stats().ReplicaReads > before {
-			w.stats["renewed"]++
-			w.check.checkRenewal(h, u)
-		}
-	})
-}
-
-// checkRenewal is V14: after a renewal at a replica, the margin of a takeover covers it at all others.
-func (c *checker) checkRenewal(h *host, u *user) {
-	slot := &h.node.Table().Slots[u.slot]
-	for _, o := range c.w.hosts {
-		if !o.up || !slot.InSyncHas(o.node.Self()) || o.node.Table().Slots[u.slot].Epoch != slot.Epoch || !c.w.refuse && c.w.partitions {
-			continue
-		}
-		if e := o.node.Records.Get(u.slot, u.id); e != nil && !e.Dead {
-			if left := time.Duration(e.Deadline-o.mono()) + o.node.TouchLag(e); left < userTTL*985/1000 {
-				c.fail("V14: m%d renewed a session that m%d would keep for only %v", h.idx, o.idx, left)
-			}
 		}
 	}
 }

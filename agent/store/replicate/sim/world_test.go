@@ -44,6 +44,7 @@ type scenario struct {
 	shortQueues     bool          // queues have low bounds
 	disk            bool          // durability = "disk"
 	settingsChange  bool          // an operator changes the cluster's settings
+	marginChanges   bool          // an operator changes session.expiry_margin
 	backend         bool          // sessions are in an external store
 	alwaysLoad      bool          // and are loaded for each request
 	syncEverySecond bool          // fsync = "everysec": a power failure loses the last writes
@@ -90,6 +91,9 @@ func (s scenario) String() string {
 	}
 	if s.settingsChange {
 		mode += ", settings"
+	}
+	if s.marginChanges {
+		mode += ", margins"
 	}
 	return fmt.Sprintf("seed %d (%s, %d members)", s.seed, mode, s.members)
 }
@@ -162,6 +166,9 @@ func newWorld(s scenario) *world {
 	w.load.init(w)
 	if s.settingsChange {
 		w.at(w.between(2*sc, 4*sc), -1, w.changeSettings)
+	}
+	if s.marginChanges {
+		w.at(w.between(sc, 3*sc), -1, w.changeMargin)
 	}
 	if s.longAbsence {
 		w.at(w.between(4*sc, 8*sc), -1, w.beginAbsence)
@@ -404,7 +411,7 @@ func (h *host) measureClock() {
 
 func (w *world) params() replica.Params {
 	p := replica.DefaultParams(sessionTTL)
-	p.Repair, p.NewHolder, p.TouchLag = 5*time.Second, 3*time.Second, 2*time.Second
+	p.Repair, p.NewHolder, p.FixedMargin = 5*time.Second, 3*time.Second, 2*time.Second
 	p.CatchUpSlots, p.Away = w.syncSlots, w.downMax
 	if w.longAbsence {
 		p.Tombstone = absenceTombstone

@@ -193,7 +193,7 @@ func (t *Takeovers) store(h ring.Slot) {
 			v.Ver++
 		}
 		d.latest.Full = d.latest.Full.Restamp(v)
-		t.Put(e, h, d.latest.Full, d.latest.Age, d.latest.Left, nil)
+		t.Put(e, h, d.latest.Full, d.latest.Times(), nil)
 		o.left++
 	}
 	if o.left > 1 {

@@ -1,10 +1,9 @@
 // Package touch replicates the deadlines of sessions that were used (E4).
 //
-// A use moves a session's deadline. The copies may know a deadline that is up to
-// State.TouchLag behind: a new owner adds that much (E3). So a use is sent to the
-// copies only if it moves the deadline further than that. Uses are collected in
-// rounds. A round is sent with the next tick, or at the end of a step if an answer
-// waits for it. Each peer gets one bounded batch at a time.
+// A use moves a session's deadline. The replicas get each deadline with a margin, which a new owner adds (E3). So a
+// use within the margin that they have all acknowledged is covered: its answer need not wait. Uses are collected in
+// rounds. A round is sent within 250 ms, with the next tick if a use is not covered, and at the end of the step if an
+// answer waits for it. Each peer gets one bounded batch at a time.
 //
 // The package promises that the copies have every deadline of a round when Acked
 // says so. It does not answer requests: package replicate does when a round is

@@ -82,9 +82,7 @@ func (r *Replicator) sendBatch(num member.Number, p *peer) {
 		next := p.queue[:min(len(p.queue), MaxBatch)]
 		items := make([]message.TouchItem, 0, len(next))
 		for _, x := range next {
-			if left := r.left(x.slot, x.id); left > 0 {
-				items = append(items, message.TouchItem{Slot: x.slot, ID: x.id, Left: left})
-			}
+			items = r.appendItem(items, x.slot, x.id)
 		}
 		first := next[0].round
 		if p.queue = p.queue[len(next):]; len(p.queue) == 0 {
@@ -99,12 +97,12 @@ func (r *Replicator) sendBatch(num member.Number, p *peer) {
 	}
 }
 
-// left returns how long a session lives on; 0 if that need not be sent.
-func (r *Replicator) left(h ring.Slot, id session.ID) time.Duration {
+// appendItem appends a session's present deadline, if it has one.
+func (r *Replicator) appendItem(items []message.TouchItem, h ring.Slot, id session.ID) []message.TouchItem {
 	if e := r.Records.Get(h, id); e != nil && !e.Dead && e.Deadline != 0 {
-		return r.TimeLeft(e)
+		return append(items, message.TouchItem{Slot: h, ID: id, Left: r.TimeLeft(e), Latest: r.LatestOf(e)})
 	}
-	return 0
+	return items
 }
 
 // OnTouchAck sends the next batch. It reports whether the acknowledged batch is new.
@@ -127,6 +125,9 @@ func (r *Replicator) Tick() {
 			continue
 		}
 		r.TickSoon()
+		if len(p.queue) >= 2*max(p.unique, MaxBatch) {
+			p.removeDuplicates()
+		}
 		if num == store {
 			if r.Now().Since(p.sentAt) >= storeRetry {
 				r.resend(num, p)
@@ -136,9 +137,6 @@ func (r *Replicator) Tick() {
 		if m := r.Table().Member(num); m == nil || m.State == ring.Down && !r.needsDeadlines(m.Incarnation(), p) {
 			*p = peer{}
 			continue
-		}
-		if len(p.queue) >= 2*max(p.unique, MaxBatch) {
-			p.removeDuplicates()
 		}
 		if r.Now().Since(p.sentAt) >= r.Params.Resend || p.sentTo != r.Incarnation(num) { // a restarted member may take over at once
 			r.resend(num, p)
@@ -150,9 +148,7 @@ func (r *Replicator) Tick() {
 func (r *Replicator) resend(num member.Number, p *peer) {
 	items := make([]message.TouchItem, 0, len(p.batch.Items))
 	for _, x := range p.batch.Items {
-		if x.Left = r.left(x.Slot, x.ID); x.Left > 0 {
-			items = append(items, x)
-		}
+		items = r.appendItem(items, x.Slot, x.ID)
 	}
 	p.batch, p.sentAt = &message.Touch{Seq: p.batch.Seq, Items: items}, r.Now().Mono
 	r.post(num, p.batch)

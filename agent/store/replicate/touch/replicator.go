@@ -1,7 +1,6 @@
 package touch
 
 import (
-	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -16,6 +15,9 @@ import (
 // waits for long.
 const MaxBatch = 8192
 
+// roundTime is how long covered uses are collected. With the ticks, their deadlines leave within 250 ms.
+const roundTime = 175 * time.Millisecond
+
 // Replicator collects the sessions that were used, and sends their deadlines to the
 // copies.
 type Replicator struct {
@@ -25,6 +27,8 @@ type Replicator struct {
 	learnerOf func(ring.Slot) ring.Incarnation
 	round     uint64           // the one that is being collected, from 1
 	used      []*session.Entry // the sessions in it
+	due       bool             // one of them is not covered
+	endedAt   int64            // when the last round was sent
 	ready     []member.Number  // peers for which something was queued
 	peers     map[member.Number]*peer
 	// logRecords has the last log record of each of the last rounds.
@@ -37,9 +41,10 @@ func New(s *replica.Store, peers *replica.Peers, learnerOf func(ring.Slot) ring.
 	return &Replicator{View: s.View, Store: s, Peers: peers, learnerOf: learnerOf, round: 1, peers: map[member.Number]*peer{}}
 }
 
-// Touch starts the session's idle time again at from, here and, if necessary, at the
+// Touch starts the session's idle time again at from, here and at the
 // copies. interval is how often the caller reports uses of one session.
 func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration) {
+	r.agree(e)
 	r.Records.Use(e, from)
 	r.note(e)
 	if e.TTL == 0 {
@@ -51,9 +56,28 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 	if interval > 0 {
 		r.Records.Extend(e, from+int64(e.TTL+interval))
 	}
-	if e.Deadline-e.CopyDeadline > int64(r.TouchLag(e)) {
-		e.CopyDeadline, e.TouchRound = e.Deadline, uint32(r.round)
-		r.used = append(r.used, e)
+	covered := r.Covers(e, e.Deadline)
+	if covered && r.HasBackend() { // each deadline costs the store a write
+		return
+	}
+	e.RaiseLatest(e.Deadline + int64(r.Margin(&e.Header)))
+	if e.LatestQueued, r.due = true, r.due || !covered; r.RoundOf(e) != r.round {
+		e.TouchRound, r.used = uint32(r.round), append(r.used, e)
+	}
+}
+
+// Covers reports whether a deadline is within the margin that all replicas have acknowledged. Without a lease that is
+// not enough: the replicas on a side have to keep a hint of the use.
+func (r *Replicator) Covers(e *session.Entry, deadline int64) bool {
+	r.agree(e)
+	return e.Agreed != 0 && deadline <= e.Agreed && (r.IsLeased() || r.HasBackend())
+}
+
+// agree finds out whether the replicas have acknowledged the session's last round.
+func (r *Replicator) agree(e *session.Entry) {
+	if round := r.RoundOf(e); e.LatestQueued && !r.IsAlone() && r.Acked(e.Slot(), round) {
+		r.Agree(e, e.Latest)
+		e.LatestQueued, e.Logged = false, max(e.Logged, r.LogRecord(round))
 	}
 }
 
@@ -74,8 +98,11 @@ func (r *Replicator) RoundOf(e *session.Entry) uint64 {
 	return r.round - uint64(uint32(r.round)-e.TouchRound)
 }
 
-// IsIdle reports whether the present round is empty.
-func (r *Replicator) IsIdle() bool { return len(r.used) == 0 }
+// IsDue reports whether the next tick has to end the present round.
+func (r *Replicator) IsDue() bool { return r.due || r.Now().Since(r.endedAt) >= roundTime }
+
+// IsIdle reports whether the present round can wait for the tick of an idle member, which then ends it.
+func (r *Replicator) IsIdle() bool { return len(r.used) == 0 || !r.due && r.IsDue() }
 
 // EndRound sends the collected deadlines, and begins the next round.
 func (r *Replicator) EndRound() {
@@ -90,7 +117,7 @@ func (r *Replicator) EndRound() {
 		r.queueForCopies(e)
 	}
 	clear(r.used)
-	r.used = r.used[:0]
+	r.used, r.due, r.endedAt = r.used[:0], false, r.Now().Mono
 	last := &r.logRecords[r.round%uint64(len(r.logRecords))]
 	if *last = 0; r.Journal.IsOn() {
 		*last = r.Journal.Last()
@@ -128,28 +155,6 @@ func (r *Replicator) LogRecord(round uint64) uint64 {
 	return r.logRecords[round%uint64(len(r.logRecords))]
 }
 
-// HandOver sends the new owners of slots the deadlines that they do not know, so that
-// a planned move keeps them exact (E3).
-func (r *Replicator) HandOver(slots []ring.Slot) {
-	for _, h := range slots {
-		owner := r.Table().Slots[h].Owner
-		if owner == 0 || owner == r.Sender().Num {
-			continue
-		}
-		var ahead []session.ID
-		for e := range r.Records.InSlot(h) {
-			if !e.Dead && e.Deadline > e.CopyDeadline && r.TouchLag(e) > 0 {
-				e.CopyDeadline, ahead = e.Deadline, append(ahead, e.ID)
-			}
-		}
-		slices.Sort(ahead)
-		for _, id := range ahead {
-			r.Queue(owner, h, id)
-		}
-	}
-	r.Flush()
-}
-
 // Acked reports whether all copies that a write would wait for have acknowledged a
 // round and those before it. A learner is among them, since it may be in sync soon.
 func (r *Replicator) Acked(h ring.Slot, round uint64) bool {
@@ -175,11 +180,12 @@ func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
 			continue
 		}
 		if e := r.Records.Get(x.Slot, x.ID); e != nil && !e.Dead {
-			if e.ID.IsKey() {
-				x.Left = min(x.Left, e.TTL) // a later write may have shortened its life
+			if e.ID.IsKey() && x.Left > e.TTL { // a later write has shortened its life
+				x.Left, x.Latest = e.TTL, e.TTL
 			}
 			r.note(e)
 			r.Records.Extend(e, r.Now().Mono+int64(x.Left))
+			e.RaiseLatest(r.EndOfMargin(e, r.Now().Mono, x.Left, x.Latest))
 			if r.LogTouch(e); r.IsAlone() { // the sender may fail before it can hand off
 				r.AddHint(e, r.Now().Mono)
 			}

@@ -149,17 +149,17 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
 		return false
 	}
 	if r.size == 0 {
-		r.size, r.deadline = int64(e.Cost()), e.Deadline
+		r.size, r.deadline = int64(e.Cost()), e.LatestDeadline()
 	}
 	r.version, r.sentAt = e.Version(), t.Now().Mono
 	t.budget(x.To.Num).tokens -= r.size
-	r.deadline = min(r.deadline, e.Deadline) // the receiver may get the messages in any order
+	r.deadline = min(r.deadline, e.LatestDeadline()) // the receiver may get the messages in any order
 	t.SendBulk(x.To, &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{t.StoredUpdate(e)}})
 	return true
 }
 
-// Acked takes the receiver's acknowledgement of a record. It returns its size, and whether the copies
-// have got a later deadline since it was sent. ok is false if the acknowledgement is of an earlier version.
+// Acked takes the receiver's acknowledgement of a record. It returns its size, and whether the session
+// has got a later deadline since it was sent. ok is false if the acknowledgement is of an earlier version.
 func (t *Transfers) Acked(x *Transfer, m *message.RecordAck) (size int64, renewed, ok bool) {
 	r := x.records[m.ID]
 	if r == nil || r.size == 0 || m.Version.Compare(r.version) < 0 {
@@ -167,7 +167,7 @@ func (t *Transfers) Acked(x *Transfer, m *message.RecordAck) (size int64, renewe
 	}
 	t.done(x, r)
 	e := t.Records.GetAgain(r.entry, m.Slot, r.id)
-	return r.size, e != nil && e.CopyDeadline > r.deadline, true
+	return r.size, e != nil && e.LatestDeadline() > r.deadline, true
 }
 
 func (t *Transfers) done(x *Transfer, r *record) {

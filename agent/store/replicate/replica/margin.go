@@ -1,0 +1,86 @@
+package replica
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// An owner may acknowledge a renewal before its replicas know of it, up to a margin beyond the deadline that they
+// have (E4). Each deadline travels with the end of its margin, session.Entry.Latest, and a new owner goes by that (E3).
+// Protocol 4 and external stores have no place for it. There the margin is fixed, and so implied by the deadline.
+
+// sendsMargins reports whether deadlines travel with their margins.
+func (s *Store) sendsMargins() bool { return s.table.Speaks(member.Protocol5) && !s.HasBackend() }
+
+func (s *Store) fixedMargin(h *session.Header) time.Duration {
+	return min(h.MaxMargin(), h.TTL/10, s.Params.FixedMargin)
+}
+
+// Margin returns the margin that a session gets with a renewal now.
+func (s *Store) Margin(h *session.Header) time.Duration {
+	if !s.sendsMargins() {
+		return s.fixedMargin(h)
+	}
+	return min(h.MaxMargin(), s.table.Settings.ExpiryMargin())
+}
+
+// LatestOf returns session.Update.Latest for an entry.
+func (s *Store) LatestOf(e *session.Entry) time.Duration {
+	left := s.TimeLeft(e)
+	return s.stated(&e.Header, left, max(left, time.Duration(e.LatestDeadline()-s.now.Mono)))
+}
+
+// LatestAfter returns session.Update.Latest for a write that gives e's session its next record, and some time to
+// live. e may be nil. A write that leaves the deadline also leaves its margin, so margins do not add up.
+func (s *Store) LatestAfter(e *session.Entry, next *session.Header, left time.Duration, isUse bool) time.Duration {
+	latest, hasMargin := left, e != nil && e.MayLag() && e.TTL == next.TTL
+	if isUse && (!hasMargin || s.now.Mono+int64(left) > e.Deadline) {
+		latest += s.Margin(next)
+	}
+	if hasMargin {
+		latest = max(latest, time.Duration(e.LatestDeadline()-s.now.Mono))
+	}
+	if !s.sendsMargins() {
+		latest = min(latest, left+s.fixedMargin(next))
+	}
+	return s.stated(next, left, latest)
+}
+
+// stated returns latest, or zero if that has to be implied. A member can get a larger margin just before the table
+// that switches the protocol, and must not lose it from its log.
+func (s *Store) stated(h *session.Header, left, latest time.Duration) time.Duration {
+	if h.MayLag() && !s.HasBackend() && (s.sendsMargins() || latest > left+s.fixedMargin(h)) {
+		return latest
+	}
+	return 0
+}
+
+// EndOfMargin returns the end of the margin for an update's Left and Latest, which count from some time. A late
+// message may be about an earlier idle time, so the margin is at most that of the present one.
+func (s *Store) EndOfMargin(e *session.Entry, from int64, left, latest time.Duration) int64 {
+	margin := cmp.Or(latest, left+s.fixedMargin(&e.Header)) - left
+	return from + int64(left+min(margin, e.MaxMargin()))
+}
+
+// Agree notes that all replicas have a margin which ends at some time. Their clocks may run faster than this one.
+func (s *Store) Agree(e *session.Entry, end int64) {
+	margin := time.Duration(max(end-e.Deadline, 0))
+	if end -= 2 * int64(ring.MaxDrift(margin)); e.Agreed == 0 || end > e.Agreed {
+		e.Agreed = end
+	}
+}
+
+// ExtendDeadline allows for the renewals that an earlier owner may have acknowledged, so that no session ends early
+// (E3). None of them was later than now. The margin's end stays, so further takeovers add no other margin.
+func (s *Store) ExtendDeadline(e *session.Entry) {
+	e.ForgetAgreed()
+	most := e.TTL
+	if !e.ID.IsKey() {
+		most += TouchInterval(s.ttl)
+	}
+	s.Records.Extend(e, min(e.LatestDeadline(), s.now.Mono+int64(most)))
+}

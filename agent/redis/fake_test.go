@@ -29,6 +29,7 @@ const soon = 2 * time.Minute
 // owner is the owner of all sessions.
 type owner struct {
 	numbered uint64 // writes
+	renewed  int    // keys, by Read
 	mu       sync.Mutex
 	records  map[session.ID]*session.Record
 	started  []string
@@ -128,12 +129,29 @@ func (o *owner) Read(all []session.Lookup) {
 		if strings.HasPrefix(key, "later") { // only Start finds it
 			continue
 		}
+		if x.Renewal != nil && !o.renew(x) {
+			continue
+		}
 		o.started = append(o.started, key)
 		if rec := o.records[x.ID]; rec != nil && !rec.Dead {
 			x.Record, x.Left = rec, rec.TTL
 		}
 		x.Known = true
 	}
+}
+
+// renew does a lookup's renewal if the idle time stays.
+func (o *owner) renew(x *session.Lookup) bool {
+	rec := o.records[x.ID]
+	if rec == nil || rec.Dead {
+		return false
+	}
+	e := session.NewTable(0).Put(x.Slot, rec, 0, 0, rec.TTL)
+	if !x.RunRenewal(e, session.Env{Left: rec.TTL, Run: command.Execute}) {
+		return false
+	}
+	o.renewed++
+	return true
 }
 
 func (o *owner) CountFlushed()                {}

@@ -66,7 +66,7 @@ var mutations = []mutation{
 	{"a save without an answer begins no new generation", "store", "", []edit{{"store/replicate/stored.go",
 		"		s.doubts[h]++\n", ""}}},
 	{"sessions of a store stay in the memory of the owner before", "store", "", []edit{{"store/replicate/adopt.go",
-		"	if n.HasBackend() {\n		n.stored.close(h)\n	} else ", "	"}}},
+		"	if n.HasBackend() {\n		n.stored.close(h)\n	}\n", ""}}},
 	{"replicas answer after their read lease (R2)", "", "", []edit{{"store/replicate/readlease/borrower.go",
 		"s.Now().Mono >= l.until || ", ""}}},
 	{"a read lease names no pending writes (R2)", "(serve", "", []edit{{"store/replicate/readlease/borrower.go",

@@ -304,6 +304,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now().Mono, Wall: ws.Now().Wall,
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
 		KeepRemoved: ws.Table().KeepsRemovals(), KeepRemovedFor: ws.Params.Tombstone,
+		FreeMemory:   expiry.FreeMemory(ws.Store),
 		LargeReplies: !ws.HasBackend(),
 		LargeKeys:    d.LargeKeys && ws.Table().CommitsTogether(),
 		KeepsResults: ws.HasBackend() && o.stamp <= ws.stored.doubted[h],

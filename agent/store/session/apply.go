@@ -17,6 +17,7 @@ type Env struct {
 	Now            int64 // this member's own clock in nanoseconds
 	Wall           int64 // Unix milliseconds
 	MaxSize        int
+	FreeMemory     int           // bytes until the member rejects writes that need more
 	TTL            time.Duration // of a new session, if the request gives none
 	Left           time.Duration // until the present record expires
 	MaxAge         time.Duration

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // OpID identifies a write: the hash of an idempotency key with method and path, or what Numbered
@@ -53,7 +55,7 @@ type Op struct {
 // Replies over smallReply are freed as early as possible. A record keeps maxLargeReplies bytes of them, and
 // remembers further operations without their replies.
 const (
-	smallReply      = 4 << 10
+	smallReply      = keyvalue.SmallReply
 	maxLargeReplies = 4 << 20
 )
 

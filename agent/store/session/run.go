@@ -36,6 +36,7 @@ func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
 		}
 		key.Restamp = env.Sides.Away
 		key.Brief = req.Reach != OneKey
+		key.Room = roomOf(next, env)
 		var ch keyvalue.Change
 		if resp.Value, ch = env.Run(key, args, now, resp.Value); len(resp.Value) > maxReplies {
 			break

@@ -30,6 +30,19 @@ func checkSize(base, next *Record, env *Env) *Response {
 	return nil
 }
 
+// roomOf returns how many bytes can be added to a key for certain. An element has at least one.
+func roomOf(rec *Record, env *Env) int {
+	limit := env.MaxSize
+	switch t := rec.Labels().Type; {
+	case !env.LargeKeys:
+	case t == keyvalue.String, t == "":
+		limit = MaxString
+	default:
+		limit = MaxCollection
+	}
+	return max(min(limit-rec.Size(), MaxElements-rec.Attrs.living(), env.FreeMemory), 0)
+}
+
 func tooLarge(next *Record, limit int) *Response {
 	if next.Attrs.Len() > keyvalue.MaxSmall { // a full cache gets this for each write
 		return Fail(TooLarge, "session_too_large", fmt.Sprintf("the session would hold %d bytes in %d attributes, the limit is %d (session.max_size)", next.Size(), next.Attrs.living(), limit))

@@ -1,6 +1,8 @@
 package expiry
 
 import (
+	"math"
+
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -199,6 +201,14 @@ func (all candidates) first() int {
 		}
 	}
 	return first
+}
+
+// FreeMemory returns how many bytes can be added until LacksRoom rejects writes for their size.
+func FreeMemory(s *replica.Store) int {
+	if d := &s.Defaults; d.NoEviction && d.MaxMemory > 0 && !s.HasBackend() {
+		return int(d.MaxMemory - s.Records.Memory())
+	}
+	return math.MaxInt
 }
 
 // LacksRoom reports whether a write must be rejected because nothing may be evicted for it. Writes that

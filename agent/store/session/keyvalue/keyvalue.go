@@ -57,7 +57,12 @@ type Key struct {
 	Restamp bool
 	// Brief says that other keys wait, so a command that would read much has to yield.
 	Brief bool
+	// Room is how many bytes can be added to the key without reaching any limit. More may be possible.
+	Room int
 }
+
+// SmallReply is the size of the largest reply that every store keeps for a retry.
+const SmallReply = 4 << 10
 
 // NoEnd is the time left of a key whose client has set no end.
 const NoEnd time.Duration = -1

@@ -16,9 +16,8 @@ import (
 	"github.com/rondel-project/rondel/internal/needtest"
 )
 
-// A client at one agent and another at a second one get the replies that a real Redis gives.
-func TestRedis_asRedis(t *testing.T) {
-	t.Parallel()
+// startBesideRedis starts two agents, "a" and "b", and a real Redis, "redis". It returns a function that connects to one.
+func startBesideRedis(t *testing.T) (dial func(name string) portClient) {
 	dir, s := t.TempDir(), &site{}
 	server := exec.CommandContext(t.Context(), needtest.Program(t, "redis-server", "redis-server"),
 		"--port", "0", "--unixsocket", filepath.Join(dir, "redis"), "--save", "", "--dir", dir)
@@ -31,7 +30,7 @@ func TestRedis_asRedis(t *testing.T) {
 		agents = append(agents, agenttest.Start(t, name, 2, agents, func(cfg *config.Runtime) { cfg.Redis.Socket = filepath.Join(dir, name) }))
 	}
 	s.await(t, "a cluster", func() bool { return len(agents[0].Status.Unready())+len(agents[1].Status.Unready()) == 0 })
-	dial := func(name string) portClient {
+	return func(name string) portClient {
 		p := portClient{t: t}
 		s.await(t, name, func() bool {
 			var err error
@@ -41,6 +40,12 @@ func TestRedis_asRedis(t *testing.T) {
 		t.Cleanup(func() { _ = p.Close() })
 		return p
 	}
+}
+
+// A client at one agent and another at a second one get the replies that a real Redis gives.
+func TestRedis_asRedis(t *testing.T) {
+	t.Parallel()
+	s, dial := &site{}, startBesideRedis(t)
 	ours, theirs := [2]portClient{dial("a"), dial("b")}, [2]portClient{dial("redis"), dial("redis")}
 	both := func(client int, commands string) {
 		t.Helper()

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/auth/token"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
@@ -36,6 +38,7 @@ type owner struct {
 	hold     bool                                     // operations wait for release
 	held     []func()                                 // that wait
 	answer   func(*session.Request) *session.Response // instead of the record's; nil: none
+	protocol member.Protocol                          // of the cluster; 0: the newest
 	table    ring.Table                               // in which it is member 1
 }
 
@@ -84,7 +87,7 @@ func (o *owner) do(req *session.Request) *session.Response {
 		}
 		return &session.Response{Status: session.OK, Version: rec.Version(), Record: rec, Left: rec.TTL}
 	}
-	env := session.Env{MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
+	env := session.Env{MaxSize: 1 << 20, FreeMemory: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
 	if rec != nil {
 		env.Left = rec.TTL
 	}
@@ -175,6 +178,13 @@ func serve(t testing.TB, o *owner, change ...func(*Options)) (*Server, string) {
 			o.table.Slots[h].Owner, o.table.Slots[h].InSync = 1, []ring.Incarnation{{Num: 1}}
 		}
 	}
+	table, err := new(ring.Table).Apply(&ring.Change{Protocol: cmp.Or(o.protocol, member.NewestProtocol)}, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	table.Members, table.Slots, table.Settings, table.Tokens = o.table.Members, o.table.Slots, o.table.Settings, o.table.Tokens
+	table.Order = o.table.Order
+	o.table = *table
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // maxLarge bounds the memory that all connections hold for their clients: commands that arrive, wait or run,
@@ -124,7 +125,7 @@ func (x *call) keep(r *session.Response) *session.Response {
 	if n <= negligibleResponse {
 		return r
 	}
-	if x.conn.isEvicted() {
+	if x.conn.isEvicted() && x.mayDrop(r) {
 		return dropped()
 	}
 	x.hold(n + cap(r.Value)) // a reply is copied on its way, and Go frees the copies late
@@ -150,8 +151,17 @@ func responseSize(r *session.Response) int {
 	return cap(r.Value)
 }
 
+// mayDrop reports whether an evicted client does not get a response. That to several joined commands is small, and
+// says how many of them have run.
+func (x *call) mayDrop(r *session.Response) bool {
+	return responseSize(r) > negligibleResponse && (x.joined == nil || len(r.Value) > keyvalue.SmallReply)
+}
+
+// codeDropped is the code of a response that replaces the owner's.
+const codeDropped = "dropped"
+
 func dropped() *session.Response {
-	return session.Fail(session.Invalid, "", "the command was done, but "+errHoarding.Error())
+	return session.Fail(session.Invalid, codeDropped, "the command was done, but "+errHoarding.Error())
 }
 
 // makeRoom evicts the connections whose memory weighs most. So the client that asks for more is not the one
@@ -243,7 +253,7 @@ func (c *Conn) shed() {
 	for _, x := range c.calls {
 		if x.isDone() && x.held.Load() > 0 {
 			for i := range x.parts {
-				if p := &x.parts[i]; responseSize(p.resp) > negligibleResponse {
+				if p := &x.parts[i]; x.mayDrop(p.resp) {
 					p.resp = dropped()
 				}
 			}

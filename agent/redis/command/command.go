@@ -110,7 +110,7 @@ func All() iter.Seq[*Command] {
 // commands has all commands by name. Those that scripts may call are also in callable.
 var (
 	callable = byName(slices.Collect(All()))
-	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite}, builtinScripts))
+	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite, pipeline}, builtinScripts))
 )
 
 func byName(list []*Command) map[string]*Command {

@@ -65,7 +65,7 @@ func (k *keys) apply(t fataler, key string, req *session.Request) *session.Respo
 	}
 	c, r := session.Apply(rec, req, session.Env{
 		Gen: session.Gen{Epoch: 1}, Stamp: session.Stamp{HLC: uint64(now.UnixMilli()) << 16}, Now: now.UnixNano(), Wall: now.UnixMilli(),
-		MaxSize: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Run: command.Execute,
+		MaxSize: 1 << 20, FreeMemory: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Run: command.Execute,
 	})
 	if c != nil {
 		left := c.Left
@@ -347,6 +347,24 @@ func TestCommands_likeRedis(t *testing.T) {
 			"rename": func(t *rapid.T) {
 				if real.do(t, "RENAME", "k", "l") == "+OK\r\n" {
 					ours.rename(t, "k", "l")
+				}
+			},
+			"pipeline": func(t *rapid.T) {
+				var list [][]string
+				for range rapid.IntRange(1, 30).Draw(t, "commands") {
+					words := draw(t, "k")
+					if c := command.Lookup([]byte(words[0])); c.MayJoin() && c.Accepts(len(words)) {
+						list = append(list, words)
+					}
+				}
+				for len(list) > 0 {
+					for _, got := range ours.pipeline(t, list...) {
+						compare(t, list[0], got, real.do(t, forRedis(list[0])...))
+						list = list[1:]
+					}
+				}
+				for _, words := range [][]string{{"ttl", "k"}, {"get", "k"}, {"hgetall", "k"}, {"smembers", "k"}, {"lrange", "k", "0", "-1"}, {"zrange", "k", "0", "-1", "WITHSCORES"}} {
+					compare(t, words, ours.do(t, "k", words), real.do(t, words...))
 				}
 			},
 			"transaction": func(t *rapid.T) {

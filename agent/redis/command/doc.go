@@ -8,7 +8,8 @@
 //
 // Its tests send random commands to a real Redis, and expect the same replies here.
 //
-// A script is a command, too: eval.go runs it on a Draft of its key.
+// A script is a command, too: eval.go runs it on a Draft of its key. So are the writes of a client's pipeline
+// to one key, in pipeline.go.
 //
 // Replies are encoded for version 3 of the protocol, with the additions in package resp.
 package command

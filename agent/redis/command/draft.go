@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 )
@@ -100,18 +99,41 @@ func (d *Draft) Change() Change {
 
 // difference returns what makes the draft's fields of the original ones. With all, it has each field that was named.
 func (d *Draft) difference(all bool) (set []Field, remove []string) {
-	byAddition := func(a, b string) int { return cmp.Or(cmp.Compare(d.named[a], d.named[b]), cmp.Compare(a, b)) }
-	for _, name := range slices.SortedFunc(maps.Keys(d.named), byAddition) {
-		old, existed := d.base.Fields.Get(name)
-		v, exists := d.Fields.Get(name)
-		switch added := d.named[name] > 0; {
-		case exists && (all || added || !bytes.Equal(old, v)):
-			set = append(set, Field{Name: name, Value: v, Anew: added})
+	for _, n := range d.byAddition() {
+		v, exists := d.Fields.Get(n.name)
+		if exists && n.addition > 0 {
+			set = append(set, Field{Name: n.name, Value: v, Anew: true})
+			continue
+		}
+		switch old, existed := d.base.Fields.Get(n.name); {
+		case exists && (all || !bytes.Equal(old, v)):
+			set = append(set, Field{Name: n.name, Value: v})
 		case !exists && (all || existed):
-			remove = append(remove, name)
+			remove = append(remove, n.name)
 		}
 	}
 	return set, remove
+}
+
+// namedField is an entry of Draft.named.
+type namedField struct {
+	name     string
+	addition int
+}
+
+// byAddition returns the fields that were named, the added ones last and in their order.
+func (d *Draft) byAddition() []namedField {
+	list := make([]namedField, 0, len(d.named))
+	for name, addition := range d.named {
+		list = append(list, namedField{name, addition})
+	}
+	slices.SortFunc(list, func(a, b namedField) int {
+		if a.addition != b.addition {
+			return a.addition - b.addition
+		}
+		return cmp.Compare(a.name, b.name)
+	})
+	return list
 }
 
 // Commands returns a transaction that makes the changes to the original key.

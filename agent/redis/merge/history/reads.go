@@ -96,6 +96,13 @@ func (r *Reads) Add(x *Read) {
 	s.bytes += x.size()
 }
 
+// Has reports whether a read of a key is remembered.
+func (r *Reads) Has(id session.ID) bool {
+	s := r.lock(id, time.Now())
+	defer s.mu.Unlock()
+	return len(s.keys[id]) > 0
+}
+
 // End notes a command that does more to a key than read it.
 func (r *Reads) End(conn int64, id session.ID, e Effect) {
 	s := r.lock(id, time.Now())

@@ -2,6 +2,10 @@ package netloop
 
 import "time"
 
+// longPiece is the time of a piece of work after which the loops get a whole slice. A write of a session
+// takes up to three rounds, and should not wait for an RSA signature before each of them.
+const longPiece = 3 * timeSlice
+
 // Pacer keeps goroutines with one kind of costly work, such as TLS handshakes, from delaying the loops.
 //
 // Go looks at the network only when a CPU has no goroutine to run, or every 10 ms, and a loop that it
@@ -30,10 +34,15 @@ func (p *Pacer) Wait() {
 	if p == nil {
 		return
 	}
+	hasQueued := len(p.door) > 0
 	p.door <- struct{}{}
 	defer func() { <-p.door }()
-	if time.Now().Before(p.ends) {
+	late := time.Since(p.ends)
+	if late < 0 {
 		return
+	}
+	if hasQueued && late > longPiece { // no CPU was free for that long
+		time.Sleep(timeSlice)
 	}
 	if l := p.pool.first(); l != nil {
 		l.awaitRound(p.round)

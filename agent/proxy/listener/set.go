@@ -24,6 +24,10 @@ import (
 // connected already.
 const closeAfter = 50 * time.Millisecond
 
+// acceptTogether is how many connections are accepted in a row. Each may start a goroutine, behind
+// which the event loops would wait.
+const acceptTogether = 16
+
 // TLS is a listener whose clients use TLS.
 type TLS struct {
 	net.Listener
@@ -48,7 +52,7 @@ type Handler interface {
 type Options struct {
 	Config  func() *route.Config // in force
 	Handler Handler
-	Sockets bool // Handler accepts descriptors
+	Loops   *netloop.Pool // of the Handler; nil: it accepts no descriptors
 	Log     hclog.Logger
 }
 
@@ -132,7 +136,7 @@ func (s *Set) Run(ctx context.Context) error {
 	var accepting sync.WaitGroup
 	s.mu.Lock()
 	s.start = func(l *listener) {
-		l.listenSockets(s.opt.Sockets)
+		l.listenSockets(s.opt.Loops != nil)
 		accepting.Go(func() {
 			if err := s.accept(ctx, l); err != nil {
 				cancel(err)
@@ -203,7 +207,11 @@ func (l *listener) removed() bool {
 func (s *Set) accept(ctx context.Context, l *listener) error {
 	pause := time.Duration(0)
 	var full throttle.Log
-	for {
+	pacer := s.opt.Loops.NewPacer()
+	for n := 1; ; n++ {
+		if n%acceptTogether == 0 {
+			pacer.Wait()
+		}
 		if s.limiter.wait(ctx, l.closed, s.opt.Config, s.opt.Handler.Evict) && full.Allow() {
 			most, _ := s.limiter.limits(&s.opt.Config().Limits)
 			s.log.Warn("new connections wait: the limit proxy.limits.connections is reached", "addr", l.Addr(), "limit", most)

@@ -43,7 +43,7 @@ func New(opt Options) *Server {
 	s := &Server{Forwarder: forward.New(opt.Options), config: opt.Config, tunnels: tunnel.NewSet(nil), conns: map[*conn]struct{}{}}
 	s.outs.New = func() any { b := make([]byte, 0, 4<<10); return &b }
 	s.loops = &loops{s: s, pool: opt.Loops, list: map[*netloop.Loop]*loop{}}
-	s.Listeners = listener.New(listener.Options{Config: opt.Config, Handler: s, Sockets: opt.Loops != nil, Log: opt.Log})
+	s.Listeners = listener.New(listener.Options{Config: opt.Config, Handler: s, Loops: opt.Loops, Log: opt.Log})
 	return s
 }
 

@@ -159,6 +159,10 @@ bench-failover: bench-build ## show what clients see when an instance is killed,
 	@GO="$(GO)" scripts/setup-bench-proxy.sh
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/failover $(BENCH_FLAGS) -rounds=$(ROUNDS) -peers='$(PEERS)'
 
+.PHONY: bench-flood
+bench-flood: bench-build ## measure the latency of Redis commands at an agent that is flooded with TLS handshakes or downloads, for ROUNDS (5) times SECS (4) per case; ONLY, AGAINST, REPORT
+	$(BENCH_COMMAND) $(GO) run ./scripts/bench/flood $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -against='$(AGAINST)'
+
 .PHONY: bench-virtual-ip
 bench-virtual-ip: bench-linux setup ## compare the failover of virtual_ip and keepalived, which must be installed (as root); ROUNDS (5), REPORT
 	$(BENCH_COMMAND) CI=true ROUNDS=$(ROUNDS) REPORT='$(abspath $(REPORT))' $(GO) test ./agent/e2e/virtualip -v -run '^$$' -bench Gap -benchtime 1x -timeout 1h

@@ -59,3 +59,34 @@ func TestServer_smallReadsLeaveOthersTheirTurn(t *testing.T) {
 		t.Errorf("%d bytes were not read", len(d.text))
 	}
 }
+
+// busyLoop is an event loop whose time is always over.
+type busyLoop struct{ *drip }
+
+func (busyLoop) HasTime() bool { return false }
+
+// Streams that always have more to do get one turn each, in their order, and the loop goes on in between.
+func TestServer_streamsLeaveOthersTheirTurn(t *testing.T) {
+	t.Parallel()
+	nc, other := net.Pipe()
+	defer other.Close()
+	d := &drip{Conn: nc}
+	s := NewServer(d, ServerOptions{Head: 1 << 10, Streams: 3, Header: time.Minute, Idle: time.Minute, Write: time.Minute, Loop: busyLoop{d}})
+	calls := ""
+	for _, name := range []string{"a", "b", "c"} {
+		p := newPipe(s.m.mu, s, s.m)
+		wake := func() { s.m.locked(func() { p.wakeLocked(&p.wr) }) }
+		p.Poll(func(bool) { calls += name; wake() })
+		wake()
+	}
+	for range 6 {
+		d.wake = 0
+		if s.Flush(); d.wake == 0 {
+			t.Fatal("it does not continue")
+		}
+		calls += " "
+	}
+	if want := "a b c a b c "; calls != want {
+		t.Errorf("the calls are %q, want %q", calls, want)
+	}
+}

@@ -1,0 +1,180 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/quic-go/quic-go/http3"
+
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
+	"github.com/rondel-project/rondel/scripts/bench/report"
+)
+
+const (
+	handshakers = 400
+	downloaders = 200
+	streams     = 50 // of each connection with HTTP/2 or HTTP/3
+)
+
+// flood is many clients, each of which repeats one thing without a pause.
+type flood struct {
+	name string
+
+	certificate string // of handshakes; empty for downloads
+
+	path      string // of downloads
+	coding    string // that they accept
+	http3     bool
+	http2     bool
+	plain     bool // without TLS
+	elsewhere bool // the clients use another agent, to which the flooded one relays its instance
+}
+
+var floods = []flood{
+	{name: "handshakes, ECDSA", certificate: "ecdsa"},
+	{name: "handshakes, RSA 2048", certificate: "rsa2048"},
+	{name: "handshakes, RSA 4096", certificate: "rsa4096"},
+	{name: "downloads from an instance, HTTP/1.1", path: "/near/"},
+	{name: "downloads from an instance, HTTP/2", path: "/near/", http2: true},
+	{name: "downloads through the relay, HTTP/1.1", path: "/far/"},
+	{name: "downloads through the relay, HTTP/2", path: "/far/", http2: true},
+	{name: "downloads relayed for another agent", path: "/near/", elsewhere: true},
+	{name: "downloads of a file, HTTP/1.1", path: "/large.txt"},
+	{name: "downloads of a file, HTTP/2", path: "/large.txt", http2: true},
+	{name: "downloads of a file, HTTP/3", path: "/large.txt", http3: true},
+	{name: "downloads of a file, without TLS", path: "/large.txt", plain: true},
+	{name: "downloads with gzip, HTTP/1.1", path: "/near/", coding: "gzip"},
+	{name: "downloads with Brotli, HTTP/2", path: "/large.txt", coding: "br", http2: true},
+}
+
+// format formats what a flood was served in a second: handshakes, or bytes.
+func (f flood) format(rate float64) string {
+	if f.certificate != "" {
+		return report.Count(rate)
+	}
+	return report.Count(rate/(1<<20)) + " MiB"
+}
+
+// addr returns the port that the clients use.
+func (f flood) addr(c agents.Cluster) string {
+	switch {
+	case f.elsewhere:
+		return c[1].Place.App()
+	case f.plain:
+		return c[0].Place.Proxy()
+	}
+	return c[0].Place.App()
+}
+
+// floodRole runs the flood of a name at an address for a time, and longer if nothing was served by then.
+// It prints what was served in a second.
+var floodRole = harness.Role{Name: "flood", Run: func(args []string) error {
+	f := floods[slices.IndexFunc(floods, func(f flood) bool { return f.name == args[0] })]
+	length, err := time.ParseDuration(args[2])
+	if err != nil {
+		return err
+	}
+	var served atomic.Int64
+	failed, began := f.start(args[1], &served), time.Now()
+	for served.Load() == 0 || time.Since(began) < length {
+		select {
+		case err := <-failed:
+			return err
+		case <-time.After(length):
+		}
+	}
+	_, err = fmt.Println(float64(served.Load()) / time.Since(began).Seconds())
+	return err
+}}
+
+// start starts the clients, which add to served until the process exits. It returns their errors.
+func (f flood) start(addr string, served *atomic.Int64) <-chan error {
+	failed := make(chan error)
+	repeat := func(step func() error) {
+		for {
+			if err := step(); err != nil {
+				failed <- err
+			}
+		}
+	}
+	if f.certificate != "" {
+		for range handshakers {
+			go repeat(func() error { return f.shakeHands(addr, served) })
+		}
+		return failed
+	}
+	for range downloaders / streams {
+		t := f.newTransport()
+		for range streams {
+			go repeat(func() error { return f.download(context.Background(), addr, t, served) })
+		}
+	}
+	return failed
+}
+
+func (f flood) shakeHands(addr string, served *atomic.Int64) error {
+	conn, err := tls.Dial("tcp", addr, &tls.Config{ServerName: f.certificate + domain, InsecureSkipVerify: true})
+	if err != nil {
+		return err
+	}
+	served.Add(1)
+	_ = conn.Close() // the agent may have closed it
+	return nil
+}
+
+// transport has the connections of some clients.
+type transport interface {
+	http.RoundTripper
+	CloseIdleConnections()
+}
+
+func (f flood) newTransport() transport {
+	if f.http3 {
+		return &http3.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableCompression: true}
+	}
+	t := &http.Transport{
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableCompression: true, MaxIdleConnsPerHost: streams,
+		ForceAttemptHTTP2: f.http2,
+	}
+	if f.http2 {
+		t.MaxConnsPerHost = 1
+	}
+	return t
+}
+
+func (f flood) download(ctx context.Context, addr string, t transport, served *atomic.Int64) error {
+	url := "https://" + addr + f.path
+	if f.plain {
+		url = "http://" + addr + f.path
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Accept-Encoding", f.coding)
+	response, err := t.RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", url, response.Status)
+	}
+	_, err = io.Copy(counter{served}, response.Body)
+	return err
+}
+
+// counter adds up the bytes that it gets.
+type counter struct{ *atomic.Int64 }
+
+func (c counter) Write(p []byte) (int, error) {
+	c.Add(int64(len(p)))
+	return len(p), nil
+}

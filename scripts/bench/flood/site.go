@@ -1,0 +1,167 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/scripts/bench/harness"
+)
+
+// config is that of each agent. HTTPS takes the port that its place has for an application.
+const config = `
+route "near" {
+  path    = "/near"
+  service = "near"
+}
+route "far" {
+  path    = "/far"
+  service = "far"
+}
+route "files" {
+  path = "/"
+  files { root = %q }
+}
+proxy {
+  https    = %q
+  compress = ["br", "gzip"]
+  timeouts { handshake = "1m" }
+  limits { connections_per_client = 10000 }
+%s}
+`
+
+// site is three agents. The first one is flooded, and has the instance "near". The second one has "far".
+// Both listen on unix sockets, so other agents reach them through the relay.
+type site struct {
+	group   *agents.Group
+	cluster agents.Cluster
+}
+
+func (s *site) flooded() *agents.Agent { return s.cluster[0] }
+
+// start starts the site. The flooded agent gets so many CPUs.
+func (s *site) start(ctx context.Context, bin string, cpus int) (err error) {
+	if s.group, err = agents.NewGroup(); err != nil {
+		return err
+	}
+	root := filepath.Join(s.group.Dir, "public")
+	if err := errors.Join(os.Mkdir(root, 0o700), os.WriteFile(filepath.Join(root, "large.txt"), newBody(), 0o600)); err != nil {
+		return err
+	}
+	certificates, err := writeCertificates(s.group)
+	if err != nil {
+		return err
+	}
+	if s.cluster, err = agents.New(bin, s.group.Dir, 3); err != nil {
+		return err
+	}
+	s.flooded().Env = []string{"GOMAXPROCS=" + strconv.Itoa(cpus)}
+	for i, service := range []string{"near", "far", ""} {
+		a := s.cluster[i]
+		if err := s.configure(a, fmt.Sprintf(config, root, a.Place.App(), certificates), service); err != nil {
+			return err
+		}
+	}
+	if err := s.cluster.Start(ctx); err != nil {
+		return err
+	}
+	return s.awaitRest(ctx)
+}
+
+// configure gives an agent its configuration, and an instance of a service unless that is empty.
+func (s *site) configure(a *agents.Agent, text, service string) error {
+	if service != "" {
+		socket := filepath.Join(s.group.Dir, service+".sock")
+		if _, err := s.startModest(nil, applicationRole, socket); err != nil {
+			return err
+		}
+		text += fmt.Sprintf("service %q { socket = %q }\n", service, socket)
+	}
+	file, err := s.group.Write(a.Name+".hcl", text)
+	a.Args = append(a.Args, "-config-file="+file)
+	return err
+}
+
+// startModest starts a role at a low priority. It stands for other machines, and so must not take
+// the CPUs from the agents.
+func (s *site) startModest(out io.Writer, r harness.Role, args ...string) (*agents.Process, error) {
+	p, err := r.Program(args...)
+	if err != nil {
+		return nil, err
+	}
+	p.Args, p.Stdout = append([]string{"-n", "19", p.Path}, p.Args...), out
+	if p.Path, err = harness.Find("nice"); err != nil {
+		return nil, err
+	}
+	return s.group.Start(p)
+}
+
+// awaitRest waits until the ring has no reason to change, and the proxies serve the instances of the
+// other agents. The handshakes of an earlier flood are over by then.
+func (s *site) awaitRest(ctx context.Context) error {
+	if err := s.cluster.AwaitHealthy(ctx); err != nil {
+		return err
+	}
+	return agents.Await(ctx, agents.StartLimit, func(ctx context.Context) (err error) {
+		for _, f := range []flood{{path: "/far/"}, {path: "/near/", elsewhere: true}} {
+			t := f.newTransport()
+			err = errors.Join(err, f.download(ctx, f.addr(s.cluster), t, new(atomic.Int64)))
+			t.CloseIdleConnections()
+		}
+		return err
+	})
+}
+
+// measure floods the site for a time. It returns what the flood was served in a second, and the latencies of
+// the probe. It fails if the ring has changed.
+func (s *site) measure(ctx context.Context, f flood, length time.Duration) (rate float64, took []time.Duration, _ error) {
+	before, err := s.ring(ctx)
+	if err != nil {
+		return 0, nil, err
+	}
+	var out bytes.Buffer
+	clients, err := s.startModest(&out, floodRole, f.name, f.addr(s.cluster), length.String())
+	if err != nil {
+		return 0, nil, err
+	}
+	defer context.AfterFunc(ctx, clients.Close)()
+	took, err = probe(s.flooded().Place.Redis(), clients.Ended())
+	if err := errors.Join(err, clients.AwaitSuccess(ctx), s.awaitRest(ctx)); err != nil {
+		return 0, nil, err
+	}
+	switch after, err := s.ring(ctx); {
+	case err != nil:
+		return 0, nil, err
+	case after != before:
+		return 0, nil, fmt.Errorf("the ring has changed from %s to %s:\n%s", before, after, s.cluster[1].Tail(20))
+	}
+	_, err = fmt.Fscan(&out, &rate)
+	return rate, took, err
+}
+
+// ring returns a text that changes with every failover, change of replicas and election.
+func (s *site) ring(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	r, _, err := s.cluster[1].API.Ring().Get(ctx, api.Wait{})
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("epoch %d, led by %s", r.Epoch, r.Leader), nil
+}
+
+func (s *site) close() {
+	s.cluster.Close()
+	if s.group != nil {
+		s.group.Close()
+	}
+}

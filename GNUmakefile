@@ -138,7 +138,7 @@ bench-stores: bench-linux setup ## compare the stores: memory, disk, a directory
 
 .PHONY: bench-keys soak
 bench-keys: bench-build setup ## compare commands on busy keys, a million keys and large sets with Redis and two replicas; ROUNDS, ONLY, REPORT
-	$(BENCH_STORE) '^Benchmark($(if $(ONLY),Commands,Commands|Keys))$$'
+	$(BENCH_STORE) '^Benchmark(Commands|Pipeline|Keys)$$'
 	$(if $(ONLY),,$(BENCH_COMMAND) $(GO) run ./scripts/bench/capacity $(BENCH_FLAGS))
 
 soak: bench-build ## run logins, short-lived keys and an overflowing cache for 20 minutes, and kill an agent; REPORT

@@ -48,12 +48,14 @@ type order struct {
 	Path    string
 	Backend string // session.backend, or "disk" for the ring with that durability
 	Store   string // its directory or address
+	Socket  string // redis.socket
 }
 
 type result struct {
 	Error  string
 	HTTP   string
 	Redis  string
+	Socket string // empty if the agent is of a commit that opens none
 	Gossip string
 	IDs    []session.ID
 	Keys   []string
@@ -77,6 +79,7 @@ func BenchmarkPeersAgent(b *testing.B) {
 	a := agenttest.Start(b, os.Getenv(agentEnv), 3, nil, func(cfg *config.Runtime) {
 		cfg.Node.Witness = first.Do == "client"
 		cfg.Redis.Address, cfg.Redis.Cluster = netip.AddrPortFrom(cfg.Network.Client, redisPort), true
+		cfg.Redis.Socket = first.Socket
 		if first.Path != "" {
 			cfg.Join.Retry = []string{first.Path}
 		}
@@ -91,7 +94,7 @@ func BenchmarkPeersAgent(b *testing.B) {
 	agent.PaceCollector()
 	p := &agentProcess{a: a, sets: map[string][]session.ID{}}
 	api := a.API.All[0].Addr().(*net.TCPAddr).AddrPort()
-	out.Encode(result{HTTP: api.String(), Redis: netip.AddrPortFrom(api.Addr(), redisPort).String(), Gossip: a.Cluster.Gossip.Self().Gossip().String()})
+	out.Encode(result{HTTP: api.String(), Socket: first.Socket, Redis: netip.AddrPortFrom(api.Addr(), redisPort).String(), Gossip: a.Cluster.Gossip.Self().Gossip().String()})
 	for {
 		var o order
 		if err := in.Decode(&o); err != nil {
@@ -191,12 +194,13 @@ type rondelPeers struct {
 
 type peerProcess struct {
 	agents.Agent
-	mu    sync.Mutex
-	in    *json.Encoder
-	out   *json.Decoder
-	http  string
-	redis string
-	ids   map[string][]session.ID
+	mu     sync.Mutex
+	in     *json.Encoder
+	out    *json.Decoder
+	http   string
+	redis  string
+	socket string
+	ids    map[string][]session.ID
 }
 
 // startAgents starts three agents with a test program, this one or that of another commit.
@@ -243,8 +247,9 @@ func startAgent(b *testing.B, program, name string, first order) (*peerProcess, 
 		must(b, errors.Join(orders.Close(), responses.Close()))
 	})
 	must(b, errors.Join(p.Start(), stdin.Close(), results.Close()))
+	first.Socket = filepath.Join(filepath.Dir(p.Log), "redis.sock")
 	t := p.ask(b, first)
-	p.http, p.redis = t.HTTP, t.Redis
+	p.http, p.redis, p.socket = t.HTTP, t.Redis, t.Socket
 	return p, t
 }
 

@@ -10,7 +10,6 @@ import (
 
 	redigo "github.com/gomodule/redigo/redis"
 
-	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
@@ -44,12 +43,10 @@ var commandCases = []commandCase{
 
 // BenchmarkCommands measures what caches, counters and rate limits cost. It is part of `make bench-keys`.
 func BenchmarkCommands(b *testing.B) {
-	o := readOptions(b)
-	var names []string
-	for _, c := range commandCases {
-		names = append(names, c.name)
+	o := readKeysOptions(b)
+	if !slices.ContainsFunc(commandCases, func(c commandCase) bool { return o.only.MatchString(c.name) }) {
+		return
 	}
-	must(b, harness.NeedMatch("ONLY", o.only, names))
 	rondel, redis := startAgents(b, os.Args[0], "", ""), startRedis(b, false)
 	ours, theirs := dialServers(b, rondel.procs[0].redis, rondel.PIDs()), dialServers(b, redis.addr, redis.PIDs())
 	table := report.Header("command", "Rondel, µs", "Redis, µs", "ratio", "another client's wait, ms", "with Redis")

@@ -9,14 +9,20 @@ import (
 
 	redigo "github.com/gomodule/redigo/redis"
 
+	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/peers"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
-// BenchmarkKeys measures how costs grow with the number of keys and the size of a set. It is
-// `make bench-keys`.
+// manyKeys is the name by which ONLY selects BenchmarkKeys.
+const manyKeys = "many keys"
+
+// BenchmarkKeys measures how costs grow with the number of keys. It is part of `make bench-keys`.
 func BenchmarkKeys(b *testing.B) {
-	o := readOptions(b)
+	o := readKeysOptions(b)
+	if !o.only.MatchString(manyKeys) {
+		return
+	}
 	rondel := startAgents(b, os.Args[0], "", "")
 	ours := measureKeys(b, o.rounds, rondel.procs[0].redis, rondel.PIDs())
 	redis := startRedis(b, false)
@@ -26,6 +32,17 @@ func BenchmarkKeys(b *testing.B) {
 		table += report.Row(row.name, row.value, theirs[i].value, report.Ratio(row.value, theirs[i].value))
 	}
 	publish(b, "keys", table, peers.RedisVersion())
+}
+
+// readKeysOptions is readOptions for the benchmarks of `make bench-keys`. ONLY has to select a case of one of them.
+func readKeysOptions(b *testing.B) options {
+	o := readOptions(b)
+	names := []string{pipelineCase, manyKeys}
+	for _, c := range commandCases {
+		names = append(names, c.name)
+	}
+	must(b, harness.NeedMatch("ONLY", o.only, names))
+	return o
 }
 
 type keysRow struct{ name, value string }
@@ -43,49 +60,17 @@ func measureKeys(b *testing.B, rounds int, addr string, pids []int) (rows []keys
 		slices.Sort(values)
 		rows = append(rows, keysRow{fmt.Sprintf(format, report.Count(float64(n))), report.Decimal(values[len(values)/2])})
 	}
-	// pipeline sends commands 100 at a time, and returns the servers' CPU time for one in µs.
-	pipeline := func(from, to int, name string, args func(i int) []any) float64 {
-		before := cpuOf(b, pids)
-		for i := from; i < to; i++ {
-			must(b, c.Send(name, args(i)...))
-			if i%100 == 99 {
-				_, err := c.Do("PING") // it reports the first error of all
-				must(b, err)
-			}
-		}
-		return float64((cpuOf(b, pids) - before).Microseconds()) / float64(to-from)
-	}
-	for _, n := range []int{500, 50_000} {
-		const sets = 10
-		// sadd adds some members to each set in turn.
-		sadd := func(members int) func(int) []any {
-			return func(i int) []any {
-				args := []any{fmt.Sprint(n, ":", i%sets)}
-				for m := range members {
-					args = append(args, fmt.Sprint(m, ":", i))
-				}
-				return args
-			}
-		}
-		add("CPU time of `SADD`, from %s members on, µs", n, func(int) float64 {
-			pipeline(0, 100*sets, "SADD", sadd(n/100))
-			cost := pipeline(100*sets, 2100*sets, "SADD", sadd(1))
-			_, err := c.Do("FLUSHDB")
-			must(b, err)
-			return cost
-		})
-	}
 	rest, keys := text(500-12), 0
 	for _, n := range []int{100_000, 1_000_000} {
 		// Each value is new: to set the one that a key has is no write.
 		set := func(i int) []any {
 			return []any{fmt.Sprintf("key:%012d", i%n), fmt.Sprintf("%012d%s", i, rest), "EX", 3600}
 		}
-		pipeline(keys, n, "SET", set)
+		pipeline(b, c, pids, keys, n, "SET", set)
 		keys = n
 		add("CPU time of `SET`, %s keys, µs", n, func(round int) float64 {
 			const writes = 100_000
-			return pipeline(round*writes, (round+1)*writes, "SET", func(i int) []any { return set(n + i*2003) })
+			return pipeline(b, c, pids, round*writes, (round+1)*writes, "SET", func(i int) []any { return set(n + i*2003) })
 		})
 		add("latency of `SCAN … COUNT 100`, %s keys, µs", n, func(int) float64 {
 			const pages = 500

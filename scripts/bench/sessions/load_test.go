@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -23,8 +24,13 @@ type line struct {
 	in   *bufio.Reader
 }
 
+// dialLine connects to a TCP address, or to the path of a unix socket.
 func dialLine(b *testing.B, addr string) *line {
-	c, err := net.Dial("tcp", addr)
+	network := "tcp"
+	if filepath.IsAbs(addr) {
+		network = "unix"
+	}
+	c, err := net.Dial(network, addr)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -88,6 +88,11 @@ func (s *rondelPeers) redisCases(b *testing.B, prefix string) []peerCase {
 		{name: "16 SET, one owner of all keys", to: sets, run: setsAt(owners[:1], keys, 16, false, false)},
 		{name: "16 GET, at the owner", to: gets, run: getsAt(owners[0], 16, true)},
 	}
+	if socket := s.procs[0].socket; socket != "" {
+		cases = append(cases,
+			peerCase{name: "SET, at any agent, `redis.socket`", to: prefix + "SET, at any agent", run: setsAt([]string{socket}, nil, 1, false, false)},
+			peerCase{name: "GET, at any agent, `redis.socket`", to: prefix + "GET, at any agent", run: getsAt(socket, 1, false)})
+	}
 	for i := range cases {
 		cases[i].name, cases[i].agents, cases[i].pids = prefix+cases[i].name, s, s.PIDs
 	}
@@ -195,8 +200,11 @@ func getsAt(addr string, depth int, cluster bool) func(*testing.B, time.Duration
 
 // redisBenchmark returns operations in a second, and latencies.
 func redisBenchmark(b *testing.B, addr string, clients, depth, count int, options []string) (rate float64, p50, p99 time.Duration) {
-	host, port, _ := net.SplitHostPort(addr)
-	args := append([]string{"-h", host, "-p", port, "-c", strconv.Itoa(clients), "-P", strconv.Itoa(depth), "-n", strconv.Itoa(count), "--csv"}, options...)
+	server := []string{"-s", addr}
+	if host, port, err := net.SplitHostPort(addr); err == nil {
+		server = []string{"-h", host, "-p", port}
+	}
+	args := slices.Concat(server, []string{"-c", strconv.Itoa(clients), "-P", strconv.Itoa(depth), "-n", strconv.Itoa(count), "--csv"}, options)
 	bin, err := harness.Find("redis-benchmark")
 	must(b, err)
 	out, err := exec.Command(bin, args...).CombinedOutput()

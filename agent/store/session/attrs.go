@@ -22,7 +22,7 @@ type attrTrees struct {
 	// These are nil if there is none.
 	removed *node // by name
 	byScore *node // the living ones again; see indexed
-	byHash  *node
+	byHash  *hashIndex
 }
 
 type attrTotals struct {
@@ -157,6 +157,7 @@ func (s Attrs) with(set []*Attr, keepRemoved bool) Attrs {
 	t := s.trees()
 	var room [4][2]treeEdit
 	living, removed, byScore, byHash := room[0][:0], room[1][:0], room[2][:0], room[3][:0]
+	replaced := 0 // bytes
 	for _, a := range set {
 		old, x := s.get(a.Name), itemOf(keyvalue.ByName, a)
 		t.add(old, -1)
@@ -175,10 +176,16 @@ func (s Attrs) with(set []*Attr, keepRemoved bool) Attrs {
 		}
 		if t.byHash != nil {
 			byHash = appendEdits(byHash, keyvalue.ByHash, old, ifLiving(a))
+			if old != nil {
+				replaced += old.size()
+			}
 		}
 	}
 	t.living, t.removed = t.living.with(living), t.removed.orNil(removed)
-	t.byScore, t.byHash = t.byScore.orNil(sortEdits(byScore)), t.byHash.orNil(sortEdits(byHash))
+	t.byScore, t.byHash = t.byScore.orNil(sortEdits(byScore)), t.byHash.with(byHash, replaced)
+	if t.living.count == 0 {
+		t.byHash = nil
+	}
 	switch {
 	case t.count == 0:
 		return Attrs{}
@@ -241,17 +248,21 @@ func (s Attrs) indexed(t keyvalue.Type) Attrs {
 	}
 	if t != "" && !t.IsOneField() && s.living() > keyvalue.MaxSmall && s.many.byHash == nil {
 		s.many = s.trees()
-		s.many.byHash = s.tree(keyvalue.ByHash)
+		s.many.byHash = newHashIndex(s.tree(keyvalue.ByHash))
 	}
 	return s
 }
 
 // tree returns the living attributes in an order. It sorts them if they are not indexed so.
 func (s Attrs) tree(o keyvalue.Order) *node {
-	if t := s.many; t != nil {
-		if n := [...]*node{keyvalue.ByName: &t.living, keyvalue.ByScore: t.byScore, keyvalue.ByHash: t.byHash}[o]; n != nil {
-			return n
-		}
+	switch t := s.many; {
+	case t == nil:
+	case o == keyvalue.ByName:
+		return &t.living
+	case o == keyvalue.ByScore && t.byScore != nil:
+		return t.byScore
+	case o == keyvalue.ByHash && t.byHash != nil:
+		return t.byHash.tree()
 	}
 	edits := make([]treeEdit, 0, s.living())
 	for a := range s.All {

@@ -88,6 +88,29 @@ func TestAttrs_againstAMap(t *testing.T) {
 	}
 }
 
+// Small writes pile up in the index for scans, and each version has its own state whenever it is scanned.
+func TestAttrs_scannedNowAndThen(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(3, 4))
+	var s Attrs
+	var versions []Attrs
+	for i := range 6000 {
+		a := NewAttr(fmt.Sprint(rng.IntN(1000)), make([]byte, rng.IntN(500)), "", rng.IntN(4) == 0, Stamp{})
+		if s = s.with([]*Attr{a}, i%2 == 0).indexed(keyvalue.Hash); rng.IntN(200) == 0 {
+			versions = append(versions, s)
+		}
+		if x := s.many; x != nil && x.byHash != nil && (x.byHash.count > maxHashEdits || x.byHash.bytes > maxHashBytes) {
+			t.Fatalf("%d edits wait, and keep %d bytes", x.byHash.count, x.byHash.bytes)
+		}
+		if rng.IntN(700) == 0 {
+			checkOrder(t, s, keyvalue.ByHash)
+		}
+	}
+	for _, v := range versions {
+		checkOrder(t, v, keyvalue.ByHash)
+	}
+}
+
 // Adding and removing members, also in a transaction, neither copies the set nor sends it to replicas.
 func TestLargeSet_writesCostWhatTheyTouch(t *testing.T) {
 	const members, writes = 50_000, 1000

@@ -105,7 +105,7 @@ func (ws *writes) commit(w *write) {
 	partial, logged := ws.skippedCopies(w) || w.unowned, ws.isLoggedLast(w)
 	if partial {
 		ws.stats.Degraded++
-		ws.lender.OnPartialCommit()
+		ws.lender.StopNotices()
 	}
 	i := 0
 	for x := range w.changes {

@@ -159,7 +159,7 @@ func (ws *writes) startMerge(o *op, e *session.Entry) {
 	m := o.result.Full
 	if mine != nil && session.SameContent(m, e.Record()) && u.Version().Compare(e.Version()) <= 0 {
 		if !m.Dead && o.result.Left > mine.Left { // only used
-			ws.Records.Extend(e, ws.Now().Mono+int64(o.result.Left))
+			ws.touches.Extend(e, ws.Now().Mono+int64(o.result.Left))
 		}
 		ws.ackHandoff(o)
 		return

@@ -100,6 +100,7 @@ func TestRenewal_othersAreWrites(t *testing.T) {
 		"a first one":       {"DEL k", "SET k old EX 20", "EXPIRE k 20"},
 		"a longer time":     {"EXPIRE k 21"},
 		"a shorter time":    {"EXPIRE k 19"},
+		"rounded, but more": {"PEXPIRE k 20001"},
 		"after another one": {"EXPIRE k 30", "EXPIRE k 30"},
 		"PERSIST":           {"PERSIST k"},
 	} {
@@ -114,6 +115,48 @@ func TestRenewal_othersAreWrites(t *testing.T) {
 		if l.run(0); l.record(3, l.slot, l.id).Ver != before+1 {
 			t.Errorf("%s: it has made no version", name)
 		}
+	}
+}
+
+// A short lock must not inherit the margin of a longer idle time.
+func TestRenewal_isOnlyWhatRoundsToTheIdleTime(t *testing.T) {
+	t.Parallel()
+	for text, renews := range map[string]bool{"PEXPIRE k 19001": true, "EXPIRE k 19": false, "SET k old EX 18": false} {
+		l := newLeased(newTrio(t, true))
+		if l.run(3 * time.Second); l.isAtOnce(text) != renews {
+			t.Errorf("%s: at once: %v", text, !renews)
+		}
+		if l.run(0); l.record(3, l.slot, l.id).Renewed != renews {
+			t.Errorf("%s: it has a margin: %v", text, !renews)
+		}
+	}
+}
+
+// An import, or a takeover by the previous release, can give a key more time than its idle time.
+func TestRenewal_countsOnNoMarginThatReplicasDoNotTake(t *testing.T) {
+	t.Parallel()
+	l := newLeased(newTrio(t, true))
+	for _, n := range l.nodes {
+		n.Records.Extend(n.Records.Get(l.slot, l.id), l.now.Mono+int64(25*time.Second))
+	}
+	l.run(time.Second)
+	l.wantOK(l.do(1, l.command("EXPIRE k 20")))
+	if l.run(8 * time.Second); l.isAtOnce("EXPIRE k 20") {
+		t.Error("the owner has not waited")
+	}
+}
+
+func TestRenewal_thatIsHandedOffReachesTheReplicas(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	id := c.create(0)
+	c.run(10 * time.Minute)
+	u := c.nodes[1].StoredUpdate(c.nodes[1].Records.Get(0, id))
+	u.Left = 30 * time.Minute
+	c.queue = append(c.queue, envelope{from: c.holder(3), to: c.holder(1), epoch: c.table.Epoch, msg: &message.Handoff{SlotEpoch: c.nodes[1].At(0), Update: u}})
+	c.run(time.Second)
+	if left := c.nodes[2].TimeLeft(c.nodes[2].Records.Get(0, id)); left != 30*time.Minute-time.Second {
+		t.Errorf("%v are left at a replica", left)
 	}
 }
 

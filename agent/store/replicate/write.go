@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/once"
 	"github.com/rondel-project/rondel/agent/store/replicate/readlease"
+	"github.com/rondel-project/rondel/agent/store/replicate/touch"
 	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -27,6 +28,7 @@ type writes struct {
 	*answers
 	changes   *changes
 	transfers *transfer.Transfers
+	touches   *touch.Replicator
 	stored    *stored
 	lender    *readlease.Lender
 	eviction  *expiry.Eviction

@@ -140,7 +140,7 @@ func (k *keyRun) expire(to time.Duration) {
 	switch away := k.env.Sides.Away; {
 	case noExpiry && next.NoExpiry:
 		k.changed = k.changed || away
-	case noExpiry == next.NoExpiry && (to == next.TTL || to >= k.left && to < next.TTL && !away):
+	case noExpiry == next.NoExpiry && (to == next.TTL || to >= k.left && isRoundedDown(to, next.TTL) && !away):
 		k.renews = true
 	default:
 		next.TTL, next.NoExpiry, next.Renewed, k.changed = to, noExpiry, false, true
@@ -148,6 +148,11 @@ func (k *keyRun) expire(to time.Duration) {
 	}
 	next.markTimed(k.env)
 	k.left = to
+}
+
+// isRoundedDown reports whether a time is the idle time but for rounding, as EXPIREAT makes it.
+func isRoundedDown(to, idle time.Duration) bool {
+	return to < idle && idle-to < min(time.Second, idle/10)
 }
 
 // edit applies the change of one command to the fields.

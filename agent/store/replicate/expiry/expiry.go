@@ -75,11 +75,14 @@ func (x *Expiry) Tick() {
 	}
 }
 
+// notMineFor is how long a member disregards a session that it does not serve. A takeover schedules it again.
+const notMineFor = 30 * time.Second
+
 // expire returns when to look at the session again.
 func (x *Expiry) expire(e *session.Entry) (again int64) {
 	h := e.Slot()
 	if !x.Serves(h) || !x.Counts(e) {
-		return x.Now().Mono + int64(x.Params.Repair) // its owner decides
+		return x.Now().Mono + int64(notMineFor) // its owner decides
 	}
 	switch {
 	case x.writes.IsWriting(h, e.ID):

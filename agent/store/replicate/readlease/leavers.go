@@ -22,7 +22,7 @@ type leaver struct {
 // writes are committed under that table.
 func (l *Lender) OnTable(old *ring.Table) {
 	s := l.s
-	l.stopNotices()
+	l.StopNotices()
 	l.loans = slices.DeleteFunc(l.loans, func(x *loan) bool { return x.until <= s.Now().Mono && s.Incarnation(x.to.Num) != x.to })
 	if s.HasBackend() { // replicas hold no records, and get no leases
 		return

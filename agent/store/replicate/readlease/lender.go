@@ -87,11 +87,9 @@ func (l *Lender) Notify(sends []replica.Send) {
 	}
 }
 
-// OnPartialCommit must be called when a write is committed without some replica (S2). For the holders of
+// StopNotices must be called when a write is committed without some replica (S2). For the holders of
 // present leases it stays pending, and later leases leave the slot out until it is repaired.
-func (l *Lender) OnPartialCommit() { l.stopNotices() }
-
-func (l *Lender) stopNotices() {
+func (l *Lender) StopNotices() {
 	for _, x := range l.loans {
 		x.told.Lease = 0
 	}

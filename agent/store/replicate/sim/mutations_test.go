@@ -78,7 +78,7 @@ var mutations = []mutation{
 	{"replicas show pending writes (R3)", "", "", []edit{{"store/replicate/receive.go",
 		"n.borrower.OnWrite(from, m)", ""}}},
 	{"a write that skipped a replica is announced as committed (R3)", "(serve", "", []edit{{"store/replicate/commit.go",
-		"ws.lender.OnPartialCommit()", ""}}},
+		"ws.lender.StopNotices()", ""}}},
 	{"an owner renews at once beyond the margin (E4)", "", "", []edit{{"store/replicate/touch/replicator.go",
 		"e.Agreed != 0 && deadline <= e.Agreed && ", "e.Agreed != 0 && "}}},
 	{"a deadline that was sent counts as acknowledged (E4)", "", "", []edit{{"store/replicate/touch/replicator.go",

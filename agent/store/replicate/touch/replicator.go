@@ -61,10 +61,28 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 		return
 	}
 	e.RaiseLatest(e.Deadline + int64(r.Margin(&e.Header)))
-	if e.LatestQueued, r.due = true, r.due || !covered; r.RoundOf(e) != r.round {
-		e.TouchRound, r.used = uint32(r.round), append(r.used, e)
+	e.LatestQueued = !outlivesIdleTime(e, r.TimeLeft(e)) // otherwise the replicas take no margin
+	r.collect(e, !covered)
+}
+
+// Extend moves a deadline that another member has handed off, here and with the next tick at the copies.
+func (r *Replicator) Extend(e *session.Entry, at int64) {
+	r.Records.Extend(e, at)
+	r.collect(e, true)
+}
+
+// collect adds a session to the present round.
+func (r *Replicator) collect(e *session.Entry, due bool) {
+	r.due = r.due || due
+	if r.RoundOf(e) != r.round {
+		e.TouchRound = uint32(r.round)
+		r.used = append(r.used, e)
 	}
 }
+
+// outlivesIdleTime reports whether a key has more time left than a renewal gives it. As a rule, a touch that says so
+// was overtaken by a write which has shortened the key's life. But an import can have that effect too.
+func outlivesIdleTime(e *session.Entry, left time.Duration) bool { return e.ID.IsKey() && left > e.TTL }
 
 // Covers reports whether a deadline is within the margin that all replicas have acknowledged. Without a lease that is
 // not enough: the replicas on a side have to keep a hint of the use.
@@ -180,7 +198,7 @@ func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
 			continue
 		}
 		if e := r.Records.Get(x.Slot, x.ID); e != nil && !e.Dead {
-			if e.ID.IsKey() && x.Left > e.TTL { // a later write has shortened its life
+			if outlivesIdleTime(e, x.Left) {
 				x.Left, x.Latest = e.TTL, e.TTL
 			}
 			r.note(e)

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
-	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/harness"
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
@@ -63,14 +63,14 @@ func (f flood) format(rate float64) string {
 }
 
 // addr returns the port that the clients use.
-func (f flood) addr(c agents.Cluster) string {
+func (f flood) addr(s *site) string {
 	switch {
 	case f.elsewhere:
-		return c[1].Place.App()
+		return s.https[1]
 	case f.plain:
-		return c[0].Place.Proxy()
+		return s.flooded().Place.Proxy()
 	}
-	return c[0].Place.App()
+	return s.https[0]
 }
 
 // floodRole runs the flood of a name at an address for a time, and longer if nothing was served by then.
@@ -137,7 +137,9 @@ type transport interface {
 
 func (f flood) newTransport() transport {
 	if f.http3 {
-		return &http3.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableCompression: true}
+		return &http3.Transport{
+			TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableCompression: true, QUICConfig: &quic.Config{HandshakeIdleTimeout: patience},
+		}
 	}
 	t := &http.Transport{
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableCompression: true, MaxIdleConnsPerHost: streams,

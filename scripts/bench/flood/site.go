@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -17,7 +18,7 @@ import (
 	"github.com/rondel-project/rondel/scripts/bench/harness"
 )
 
-// config is that of each agent. HTTPS takes the port that its place has for an application.
+// config is that of each agent.
 const config = `
 route "near" {
   path    = "/near"
@@ -42,8 +43,10 @@ proxy {
 // site is three agents. The first one is flooded, and has the instance "near". The second one has "far".
 // Both listen on unix sockets, so other agents reach them through the relay.
 type site struct {
-	group   *agents.Group
-	cluster agents.Cluster
+	niceness int // of the clients and the application
+	group    *agents.Group
+	cluster  agents.Cluster
+	https    []string // the address of each agent
 }
 
 func (s *site) flooded() *agents.Agent { return s.cluster[0] }
@@ -64,10 +67,17 @@ func (s *site) start(ctx context.Context, bin string, cpus int) (err error) {
 	if s.cluster, err = agents.New(bin, s.group.Dir, 3); err != nil {
 		return err
 	}
+	for _, a := range s.cluster {
+		port, err := agents.FreePort()
+		if err != nil {
+			return err
+		}
+		s.https = append(s.https, net.JoinHostPort(a.Place.Addr, strconv.Itoa(port)))
+	}
 	s.flooded().Env = []string{"GOMAXPROCS=" + strconv.Itoa(cpus)}
 	for i, service := range []string{"near", "far", ""} {
 		a := s.cluster[i]
-		if err := s.configure(a, fmt.Sprintf(config, root, a.Place.App(), certificates), service); err != nil {
+		if err := s.configure(a, fmt.Sprintf(config, root, s.https[i], certificates), service); err != nil {
 			return err
 		}
 	}
@@ -81,7 +91,7 @@ func (s *site) start(ctx context.Context, bin string, cpus int) (err error) {
 func (s *site) configure(a *agents.Agent, text, service string) error {
 	if service != "" {
 		socket := filepath.Join(s.group.Dir, service+".sock")
-		if _, err := s.startModest(nil, applicationRole, socket); err != nil {
+		if _, err := s.startRole(nil, applicationRole, socket); err != nil {
 			return err
 		}
 		text += fmt.Sprintf("service %q { socket = %q }\n", service, socket)
@@ -91,14 +101,13 @@ func (s *site) configure(a *agents.Agent, text, service string) error {
 	return err
 }
 
-// startModest starts a role at a low priority. It stands for other machines, and so must not take
-// the CPUs from the agents.
-func (s *site) startModest(out io.Writer, r harness.Role, args ...string) (*agents.Process, error) {
+// startRole starts the clients or an application.
+func (s *site) startRole(out io.Writer, r harness.Role, args ...string) (*agents.Process, error) {
 	p, err := r.Program(args...)
 	if err != nil {
 		return nil, err
 	}
-	p.Args, p.Stdout = append([]string{"-n", "19", p.Path}, p.Args...), out
+	p.Args, p.Stdout = append([]string{"-n", strconv.Itoa(s.niceness), p.Path}, p.Args...), out
 	if p.Path, err = harness.Find("nice"); err != nil {
 		return nil, err
 	}
@@ -114,7 +123,7 @@ func (s *site) awaitRest(ctx context.Context) error {
 	return agents.Await(ctx, agents.StartLimit, func(ctx context.Context) (err error) {
 		for _, f := range []flood{{path: "/far/"}, {path: "/near/", elsewhere: true}} {
 			t := f.newTransport()
-			err = errors.Join(err, f.download(ctx, f.addr(s.cluster), t, new(atomic.Int64)))
+			err = errors.Join(err, f.download(ctx, f.addr(s), t, new(atomic.Int64)))
 			t.CloseIdleConnections()
 		}
 		return err
@@ -129,7 +138,7 @@ func (s *site) measure(ctx context.Context, f flood, length time.Duration) (rate
 		return 0, nil, err
 	}
 	var out bytes.Buffer
-	clients, err := s.startModest(&out, floodRole, f.name, f.addr(s.cluster), length.String())
+	clients, err := s.startRole(&out, floodRole, f.name, f.addr(s), length.String())
 	if err != nil {
 		return 0, nil, err
 	}

@@ -53,14 +53,13 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 	if r.IsAlone() { // the other side may let it expire
 		r.AddHint(e, r.Now().Mono)
 	}
-	if interval > 0 {
-		r.Records.Extend(e, from+int64(e.TTL+interval))
-	}
+	deadline := from + int64(e.TTL+interval) // the session's is later if a takeover has added a margin
+	r.Records.Extend(e, deadline)
 	covered := r.Covers(e, e.Deadline)
 	if covered && r.HasBackend() { // each deadline costs the store a write
 		return
 	}
-	e.RaiseLatest(e.Deadline + int64(r.Margin(&e.Header)))
+	e.RaiseLatest(deadline + int64(r.Margin(&e.Header)))
 	e.LatestQueued = !outlivesIdleTime(e, r.TimeLeft(e)) // otherwise the replicas take no margin
 	r.collect(e, !covered)
 }

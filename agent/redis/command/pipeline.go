@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -68,6 +69,7 @@ func runPipeline(c *call) {
 	var cmd *Command
 	var args [][]byte
 	var count, growth, work int
+	var wrote bool
 	for ; r.Len() > 0 && work < maxPipelineWork; count++ {
 		if cmd, args = unpack(r, c.args[1], args); cmd == nil {
 			break
@@ -75,16 +77,14 @@ func runPipeline(c *call) {
 		reply, ch := cmd.Run(d.Key, args, c.now, c.reply)
 		growth += growthOf(ch)
 		work += growthOf(ch) + ch.Searched + fieldMemory*len(ch.Remove)
-		// A deletion is an event, which another change in the same version would hide. A command that may exceed a
-		// limit has to be rejected alone.
-		if removesKey(d.Key, ch) || growth > key.Room || len(reply)-c.start > maxPipelineReplies {
-			if count == 0 {
+		if needsOwnVersion(d.Key, ch) || growth > key.Room || len(reply)-c.start > maxPipelineReplies {
+			if count == 0 { // it runs alone, so a limit rejects only this one
 				c.reply, c.change = asArray(reply, c.start, 1), ch
 				return
 			}
 			break
 		}
-		c.reply = reply
+		c.reply, wrote = reply, wrote || isWrite(d.Key, ch)
 		d.Apply(ch)
 	}
 	if count == 0 {
@@ -92,6 +92,7 @@ func runPipeline(c *call) {
 		return
 	}
 	c.reply, c.change = asArray(c.reply, c.start, count), d.Change()
+	c.change.Rewrites = wrote
 }
 
 // asArray makes an array of the replies from some place on.
@@ -111,7 +112,26 @@ func growthOf(ch Change) int {
 	return bytes
 }
 
-// removesKey reports whether a change deletes a key, or may remove its last field.
-func removesKey(key Key, ch Change) bool {
-	return !ch.Put && len(ch.Set) == 0 && (ch.Delete || len(ch.Remove) >= max(key.Fields.Len(), 1))
+// needsOwnVersion reports whether a change would lose a part of its meaning among others.
+func needsOwnVersion(key Key, ch Change) bool {
+	switch {
+	case key.Type == None: // a draft of a new key forgets the removals that a merge needs
+		return key.Restamp
+	case ch.Put, len(ch.Set) > 0:
+		return false
+	}
+	return ch.Delete || len(ch.Remove) >= key.Fields.Len() // a deletion is an event
+}
+
+// isWrite reports whether WATCH notices a change. With Key.Restamp, it also has fields that stay as they are.
+func isWrite(key Key, ch Change) bool {
+	exists := func(name string) bool {
+		_, ok := key.Fields.Get(name)
+		return ok
+	}
+	differs := func(f Field) bool {
+		old, ok := key.Fields.Get(f.Name)
+		return !ok || !bytes.Equal(old, f.Value)
+	}
+	return ch.Rewrites || ch.Put || slices.ContainsFunc(ch.Set, differs) || slices.ContainsFunc(ch.Remove, exists)
 }

@@ -28,8 +28,8 @@ type joined struct {
 
 // mayJoin reports whether a command may share a request with others. A value that may have to be merged does not.
 func (c *Conn) mayJoin(cmd *command.Command, id session.ID) bool {
-	return cmd.MayJoin() && c.s.o.Sessions.View().Table.Speaks(member.Protocol5) &&
-		!(c.s.o.Merge && setters[cmd.Name] > 0 && c.s.reads.Has(id))
+	mayMerge := c.s.o.Merge && setters[cmd.Name] > 0 && c.s.reads.Has(id)
+	return cmd.MayJoin() && !mayMerge && c.s.o.Sessions.View().Table.Speaks(member.Protocol5)
 }
 
 // join adds a write to the call for the same key that has not started, and reports whether it did.

@@ -66,8 +66,15 @@ func TestJoined_longPipeline(t *testing.T) {
 			fmt.Fprintf(&commands, "INCR k%d\r\n", i%keys)
 			fmt.Fprintf(&replies, ":%d\r\n", i/keys+1)
 		}
-		go c.Write([]byte(commands.String()))
+		sent := make(chan error, 1)
+		go func() {
+			_, err := c.Write([]byte(commands.String()))
+			sent <- err
+		}()
 		c.want(replies.String())
+		if err := <-sent; err != nil {
+			t.Fatal(err)
+		}
 		if n := len(strings.Fields(o.keys())); n > keys*each/3 {
 			t.Errorf("%d requests", n)
 		}

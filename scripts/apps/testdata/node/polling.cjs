@@ -7,7 +7,9 @@ const { createClient } = require('redis');
 const { Server } = require('socket.io');
 
 async function main() {
-  const client = await createClient({ url: `redis://${process.env.REDIS}` }).connect();
+  const client = await createClient({ url: `redis://${process.env.REDIS}` })
+    .on('error', console.error)
+    .connect();
   const sessions = session({ store: new RedisStore({ client }), secret: 'test', resave: false, saveUninitialized: true });
   const app = express().use(sessions);
   const io = new Server(app.listen(Number(process.env.PORT), process.env.HOST));

@@ -232,13 +232,29 @@ func TestKeys_usersReturnAfterARestart(t *testing.T) {
 func TestKeys_upgradeMovesNobody(t *testing.T) {
 	t.Parallel()
 	for machines, at := range map[int]int{3: 2, 4: 3} {
-		s := startKeySite(t, onMachines(machines))
+		s := startNewKeySite(t, onMachines(machines))
+		s.keys.NoteOldProtocol(time.Now())
 		u := s.userAt(2)
 		_, tag := splitCookie([]byte(s.userAt(at).sticky))
 		u.sticky, u.id = u.sticky[:len(u.sticky)-tagLen]+string(tag), fmt.Sprintf("%026d", 3)
 		s.moveSlot(3, "m3") // the restarts have moved all slots away and back
-		s.want(fmt.Sprint(machines, " machines"), u.get("/")+u.get("/"), fmt.Sprint(11*at))
+		s.want("without a rule", u.get("/")+u.get("/"), fmt.Sprint(11*at))
+		s.teach()
+		s.want("with a rule", u.get("/")+u.get("/"), fmt.Sprint(11*at))
 	}
+}
+
+// Users whose keys cannot be followed have to return to their session's owner.
+func TestKeys_waitForARuleEnds(t *testing.T) {
+	t.Parallel()
+	s := startNewKeySite(t, onMachines(4))
+	s.keys.NoteOldProtocol(time.Now())
+	withID, without := s.userAt(2), s.userAt(2)
+	withID.logIn("/?", 3)
+	s.moveSlot(2, "m4")
+	s.want("after an upgrade", withID.get("/")+without.get("/"), "24")
+	s.keys.NoteOldProtocol(time.Now().Add(-time.Hour))
+	s.want("an hour later", withID.get("/"), "4")
 }
 
 func TestKeys_socketIOKeepsItsProcess(t *testing.T) {

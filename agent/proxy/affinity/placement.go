@@ -74,12 +74,10 @@ func (c *Chooser) isSettled() bool { return c.Client.Placement.from != "" && c.i
 
 // slot returns the slot whose owner takes the client when it has to move.
 func (c *Chooser) slot() uint16 {
-	switch {
-	case c.Keys == nil:
-	case c.isPlaced():
+	if c.Keys != nil && c.isPlaced() {
 		return c.Client.Placement.slot
-	case c.EvenMachines > c.Keys.space.Copies():
-		// Agents of protocol 4 send such a client to its key's owner, and do not say so in its cookie.
+	}
+	if c.mayHaveFollowed() {
 		if slot, ok := c.Keys.find(c.Route.Service, c.Client.request); ok {
 			return slot
 		}

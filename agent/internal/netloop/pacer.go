@@ -2,9 +2,12 @@ package netloop
 
 import "time"
 
-// longPiece is the time of a piece of work after which the loops get a whole slice. A write of a session
-// takes up to three rounds, and should not wait for an RSA signature before each of them.
-const longPiece = 3 * timeSlice
+// After a piece of work of more than longPiece, the loops get half of that time, up to maxPause. A write of a
+// session takes up to three rounds, and should not wait for an RSA signature before each of them.
+const (
+	longPiece = 2 * timeSlice
+	maxPause  = 5 * timeSlice
+)
 
 // Pacer keeps goroutines with one kind of costly work, such as TLS handshakes, from delaying the loops.
 //
@@ -42,7 +45,7 @@ func (p *Pacer) Wait() {
 		return
 	}
 	if hasQueued && late > longPiece { // no CPU was free for that long
-		time.Sleep(timeSlice)
+		time.Sleep(min(late/2, maxPause))
 	}
 	if l := p.pool.first(); l != nil {
 		l.awaitRound(p.round)

@@ -98,6 +98,20 @@ func (u *loopInstance) Rest(now time.Time) {
 	u.client = nil
 }
 
+// yield has Ready called again after other connections, if something is left to read. It returns false
+// if the response has to go on now.
+func (u *loopInstance) yield() bool {
+	switch _, isHTTP2 := u.stream.(polled); {
+	case u.stream == nil:
+		u.loop.Again(u.At)
+	case isHTTP2, u.hc.Buffered() > 0: // little can be left
+		return false
+	default:
+		u.stream.Poll(u.Ready)
+	}
+	return true
+}
+
 // addBuffer gives the connection a buffer for what it reads, if it has none.
 func (u *loopInstance) addBuffer() {
 	if !u.hc.HasBuffer() {

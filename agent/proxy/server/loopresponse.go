@@ -76,8 +76,7 @@ func (c *loopClient) step(turn int) forward.Progress {
 		switch {
 		case u.hc.Buffered() == 0 && u.Drained && !u.Hup:
 			return forward.Starved
-		case turn == maxTurn && u.stream == nil: // little can be left of a stream
-			c.loop.Again(u.At)
+		case turn >= maxTurn && u.yield():
 			return forward.Starved
 		}
 		u.addBuffer()

@@ -65,7 +65,7 @@ func (l *Loop) Run(ctx context.Context) error {
 
 // interrupt ends the present wait.
 func (l *Loop) interrupt() {
-	l.file.SetReadDeadline(time.Unix(1, 0)) // fails only after Close
+	_ = l.file.SetReadDeadline(time.Unix(1, 0)) // fails only after Close
 }
 
 // HasTime reports whether the present slice lasts. A handler or a function of Later that serves many

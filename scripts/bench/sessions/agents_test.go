@@ -94,7 +94,7 @@ func BenchmarkPeersAgent(b *testing.B) {
 	agent.PaceCollector()
 	p := &agentProcess{a: a, sets: map[string][]session.ID{}}
 	api := a.API.All[0].Addr().(*net.TCPAddr).AddrPort()
-	out.Encode(result{HTTP: api.String(), Socket: first.Socket, Redis: netip.AddrPortFrom(api.Addr(), redisPort).String(), Gossip: a.Cluster.Gossip.Self().Gossip().String()})
+	must(b, out.Encode(result{HTTP: api.String(), Socket: first.Socket, Redis: netip.AddrPortFrom(api.Addr(), redisPort).String(), Gossip: a.Cluster.Gossip.Self().Gossip().String()}))
 	for {
 		var o order
 		if err := in.Decode(&o); err != nil {

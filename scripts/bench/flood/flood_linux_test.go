@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 // Each flood lasts longer than a silent owner keeps its slots.
 func TestFlood_failsNoCommandAndLeavesTheRingAsItIs(t *testing.T) {
 	t.Parallel()
-	s := &site{}
+	s := &site{niceness: 10} // on a busy machine, the clients could keep an agent from running at all
 	defer s.close()
 	if err := s.start(t.Context(), program, 1); err != nil {
 		t.Fatal(err)

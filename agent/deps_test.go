@@ -69,7 +69,7 @@ var mayImport = map[string]string{
 		backend:             session
 		replicate/standing:
 		replicate/keystate:  session
-		replicate/once:      session
+		replicate/once:      session session/keyvalue
 		replicate/message:   session
 		replicate/replica:   backend session/* replicate/message replicate/standing
 		replicate/restart:   session replicate/replica replicate/standing

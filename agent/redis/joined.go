@@ -128,7 +128,7 @@ func (j *joined) collect(r *session.Response) {
 		var array resp.Item
 		array, j.replies = resp.Next(r.Value)
 		j.answered = array.Elements
-	case r.Status == session.OK, r.Code == codeDropped: // only the reply to a single command can get lost
+	case r.Status == session.OK, r.Code == codeDropped: // the reply is lost, which happens only to that of a single command
 		j.answered = 1
 	case r.IsTransient(), j.sent == 1:
 		j.answered = j.sent

@@ -134,3 +134,13 @@ func TestJoined_merging(t *testing.T) {
 	second.send(encode("SET", "a", `{"n":0,"y":1}`) + encode("EXPIRE", "a", "100") + encode("STRLEN", "a"))
 	second.want(fmt.Sprintf("+OK\r\n:1\r\n:%d\r\n", len(`{"n":0,"x":1,"y":1}`)))
 }
+
+func TestJoined_clientsCannotSendInternalCommands(t *testing.T) {
+	t.Parallel()
+	_, addr := serve(t, &owner{})
+	c := dial(t, addr)
+	for _, name := range []string{"pipeline|run", "script|rewrite"} {
+		c.send(encode(name, "k", "x"))
+		c.want("-ERR unknown command '" + name + "', with args beginning with: 'k' 'x' \r\n")
+	}
+}

@@ -38,7 +38,7 @@ func (c *Conn) refuseInvalid(args [][]byte) {
 	switch text := c.check(args); {
 	case text == longKey:
 		c.reject(args, rejected.TooLarge, text)
-	case command.Lookup(args[0]) != nil: // the number of arguments is wrong
+	case command.FromClient(args[0]) != nil: // the number of arguments is wrong
 		c.refuseAll(text)
 	case rejected.RedisKnows(lower(args[0])):
 		c.reject(args, rejected.Unsupported, text)

@@ -74,7 +74,7 @@ func (x *Exchange) Receive() (Progress, Continuation) {
 	case o == pending:
 		return Starved, nil
 	case o != answered, x.Response.Status == http.StatusSwitchingProtocols, x.HasRetryStatus(), x.policy.Binds(), x.private, isAccel(x), isRejection(x),
-		len(x.Config.Compress) > 0 && compress.Applies(x.Request, &x.Response, x.Config.Compress): // which computes for long
+		len(x.Config.Compress) > 0 && compress.Applies(x.Request, &x.Response, x.Config.Compress): // which computes for long, and waits for a Pacer
 		return Starved, func() bool {
 			if o == answered {
 				x.upload.start()

@@ -94,6 +94,14 @@ func Lookup(name []byte) *Command {
 	return commands[strings.ToLower(string(name))]
 }
 
+// FromClient is Lookup without the commands that only agents send to each other.
+func FromClient(name []byte) *Command {
+	if c := Lookup(name); c != pipeline && c != rewrite {
+		return c
+	}
+	return nil
+}
+
 // All has all commands but scripts.
 func All() iter.Seq[*Command] {
 	return func(yield func(*Command) bool) {

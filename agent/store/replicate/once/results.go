@@ -6,11 +6,12 @@ import (
 
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 const (
-	maxReply      = 4 << 10 // bytes that a result keeps
-	maxUnnumbered = 256     // results in one slot, for agents that do not number their writes
+	maxReply      = keyvalue.SmallReply // bytes that a result keeps
+	maxUnnumbered = 256                 // results in one slot, for agents that do not number their writes
 )
 
 // Results has an owner's results of forwarded writes that made no version, such as a SET NX of a key that

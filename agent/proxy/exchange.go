@@ -313,7 +313,8 @@ func (x *exchange) appendBinding(dst, session []byte, i *balance.Instance) []byt
 	if c.State == affinity.MissingID && id == x.SessionID {
 		i.NewSessions.Add(1)
 	}
-	return x.appendCookie(dst, id, tag+placement.String())
+	dst = x.appendCookie(dst, id, tag+placement.String())
+	return x.choose.AppendSocketMarker(dst, placement, x.Origin.HTTPS)
 }
 
 // isForAll reports whether the application means a response, which has these headers so far, for

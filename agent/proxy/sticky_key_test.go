@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,18 +19,18 @@ import (
 // digit of a session's key is its slot, and at first the number of the machine that owns it.
 type keySite struct {
 	*rig
-	t        *testing.T
-	cookie   string   // a format for the id
-	stored   []string // formats of the keys that a request uses; the last is the session's
-	upgraded bool
-	routes   []route.Route
-	apps     []balance.Info
-	keys     *affinity.Keys
-	ids      int
+	t      *testing.T
+	cookie string      // a format for the id
+	stored []string    // formats of the keys that a request uses; the last is the session's
+	mixed  atomic.Bool // the cluster has the old protocol
+	routes []route.Route
+	apps   []balance.Info
+	keys   *affinity.Keys
+	ids    int
 }
 
 func (s *keySite) Copies() int      { return 3 }
-func (s *keySite) IsUpgraded() bool { return s.upgraded }
+func (s *keySite) IsUpgraded() bool { return !s.mixed.Load() }
 
 func (s *keySite) KeySlot(key string) uint16 {
 	if id := key[max(0, len(key)-26):]; key != fmt.Sprintf(s.stored[len(s.stored)-1], id) {
@@ -46,12 +47,16 @@ func startKeySite(t *testing.T, change func(*keySite)) *keySite {
 }
 
 func startNewKeySite(t *testing.T, change func(*keySite)) *keySite {
-	s := &keySite{t: t, cookie: "PHPSESSID=%s", stored: []string{"PHPREDIS_SESSION:%s"}, upgraded: true, routes: []route.Route{route.DefaultRoute("shop")}}
+	s := &keySite{t: t, cookie: "PHPSESSID=%s", stored: []string{"PHPREDIS_SESSION:%s"}, routes: []route.Route{route.DefaultRoute("shop")}}
 	s.keys = affinity.NewKeys(s)
 	for n := 1; n <= 4; n++ {
 		in := startH2App(t, false, func(w http.ResponseWriter, q *http.Request) {
 			if _, cookie, ok := strings.Cut(q.URL.RawQuery, "set="); ok {
 				w.Header().Set("Set-Cookie", cookie+"; Path=/")
+			}
+			if q.URL.Path == "/cookies" {
+				_, _ = fmt.Fprint(w, q.Header.Get("Cookie"))
+				return
 			}
 			_, _ = fmt.Fprint(w, n)
 		}).instance(fmt.Sprint("a", n), "http1")
@@ -85,6 +90,17 @@ func (s *keySite) moveSlot(slot uint16, to member.ID) {
 	s.sess.set(func() { s.sess.owners[slot], s.sess.settled = to, 20*time.Second })
 }
 
+// noteProtocol tells the proxy which protocol the cluster began to use some time ago.
+func (s *keySite) noteProtocol(old bool, ago time.Duration) {
+	s.mixed.Store(old)
+	s.keys.NoteProtocol(time.Now().Add(-ago))
+}
+
+func (s *keySite) makeDormant() {
+	s.keys.Sweep(time.Now().Add(time.Hour))
+	s.keys.Sweep(time.Now().Add(2 * time.Hour))
+}
+
 // visit logs a new user in at an instance, and returns the instances of their next two requests.
 func (s *keySite) visit(at, owner int) string {
 	u := s.userAt(at)
@@ -96,6 +112,7 @@ func (s *keySite) visit(at, owner int) string {
 type keyUser struct {
 	*keySite
 	sticky, id string // in the cookies of the proxy and the application
+	marker     string // Socket.IO's, after a separator
 }
 
 func (s *keySite) userAt(instance int) *keyUser {
@@ -106,10 +123,13 @@ func (s *keySite) userAt(instance int) *keyUser {
 
 // get returns the number of the instance that responds.
 func (u *keyUser) get(target string) string {
-	response, instance := u.request(u.t, target, u.sticky+"; "+fmt.Sprintf(u.cookie, u.id))
+	response, instance := u.request(u.t, target, u.sticky+u.marker+"; "+fmt.Sprintf(u.cookie, u.id))
 	for _, line := range response.Header.Values("Set-Cookie") {
-		if strings.HasPrefix(line, "RONDEL=") {
-			u.sticky, _, _ = strings.Cut(line, ";")
+		switch cookie, _, _ := strings.Cut(line, ";"); {
+		case strings.HasPrefix(cookie, "RONDEL="):
+			u.sticky = cookie
+		case strings.HasPrefix(cookie, "RONDEL-io="):
+			u.marker = "; " + cookie
 		}
 	}
 	if instance == "1" {
@@ -184,7 +204,7 @@ func TestKeys_usersStay(t *testing.T) {
 	for name, change := range map[string]func(*keySite){
 		"sessions in files":      func(s *keySite) { s.stored = []string{"cache:%.5s"} },
 		"a prefix for each user": func(s *keySite) { s.stored = []string{"%s:%[1]s"} },
-		"during an upgrade":      func(s *keySite) { s.upgraded = false },
+		"during an upgrade":      func(s *keySite) { s.mixed.Store(true) },
 		"follow instance":        func(s *keySite) { s.routes[0].Sticky.Follow = route.FollowInstance },
 		"strict":                 func(s *keySite) { s.routes[0].Sticky.Strict = true },
 		"least load":             func(s *keySite) { s.routes[0].Balance = route.LeastLoad },
@@ -233,7 +253,7 @@ func TestKeys_upgradeMovesNobody(t *testing.T) {
 	t.Parallel()
 	for machines, at := range map[int]int{3: 2, 4: 3} {
 		s := startNewKeySite(t, onMachines(machines))
-		s.keys.NoteOldProtocol(time.Now())
+		s.noteProtocol(true, 0)
 		u := s.userAt(2)
 		_, tag := splitCookie([]byte(s.userAt(at).sticky))
 		u.sticky, u.id = u.sticky[:len(u.sticky)-tagLen]+string(tag), fmt.Sprintf("%026d", 3)
@@ -248,52 +268,153 @@ func TestKeys_upgradeMovesNobody(t *testing.T) {
 func TestKeys_waitForARuleEnds(t *testing.T) {
 	t.Parallel()
 	s := startNewKeySite(t, onMachines(4))
-	s.keys.NoteOldProtocol(time.Now())
-	withID, without := s.userAt(2), s.userAt(2)
+	withID, without, early := s.userAt(2), s.userAt(2), s.userAt(2)
 	withID.logIn("/?", 3)
+	early.logIn("/?", 3)
 	s.moveSlot(2, "m4")
-	s.want("after an upgrade", withID.get("/")+without.get("/"), "24")
-	s.keys.NoteOldProtocol(time.Now().Add(-time.Hour))
-	s.want("an hour later", withID.get("/"), "4")
+	s.noteProtocol(false, 0)
+	s.want("without an upgrade", early.get("/"), "4")
+	s.noteProtocol(true, time.Hour)
+	s.want("an upgrade has paused", withID.get("/")+without.get("/"), "24")
+	s.noteProtocol(false, time.Minute)
+	s.want("after the switch", withID.get("/"), "2")
+	s.noteProtocol(true, 2*time.Hour)
+	s.noteProtocol(false, time.Hour)
+	s.noteProtocol(false, 0)
+	s.want("an hour after the switch", withID.get("/"), "4")
 }
+
+func TestKeys_newOwnerMovesNobodyWhoDidNotFollow(t *testing.T) {
+	t.Parallel()
+	for machines := 3; machines <= 4; machines++ {
+		s := startNewKeySite(t, onMachines(machines))
+		u, socket := s.userAt(2), s.userAt(2)
+		u.logIn("/?", 3)
+		s.teach()
+		socket.logIn(ioHandshake, 3)
+		s.moveSlot(3, "m3")
+		s.want("the key's", u.get("/")+socket.get(ioPoll), "22")
+		s.moveSlot(2, "m1")
+		s.want("the session's", u.get("/")+socket.get(ioPoll), "22")
+		s.makeDormant()
+		s.want("with a dormant rule", u.get("/")+socket.get(ioPoll), "22")
+	}
+}
+
+// An agent without an instance of the service never learns its rule.
+func TestKeys_agentsWithAndWithoutTheRuleAgree(t *testing.T) {
+	t.Parallel()
+	with := startKeySite(t, onMachines(4))
+	without := startNewKeySite(t, func(s *keySite) { s.apps = with.apps })
+	with.moveSlot(3, "m3")
+	without.moveSlot(3, "m3")
+	u := without.userAt(2)
+	u.logIn("/?", 3)
+	var seen string
+	for _, u.keySite = range []*keySite{with, without, with, without} {
+		seen += u.get("/")
+	}
+	with.want("in turn", seen, "2222")
+}
+
+const ioHandshake, ioPoll = "/io/?EIO=4&transport=polling&", "/io/?EIO=4&transport=polling&sid=x"
 
 func TestKeys_socketIOKeepsItsProcess(t *testing.T) {
 	t.Parallel()
-	const handshake, poll = "/io/?EIO=4&transport=polling&", "/io/?EIO=4&transport=polling&sid=x"
 	s := startKeySite(t, onMachines(3))
 	u := s.userAt(2)
-	s.want("the handshake sets the id", u.logIn(handshake, 3)+u.get(poll)+u.get("/"), "222")
+	s.want("the handshake sets the id", u.logIn(ioHandshake, 3)+u.get(ioPoll)+u.get("/"), "222")
 	u = s.userAt(2)
-	s.want("a login before it", u.logIn("/?", 3)+u.get(handshake)+u.get(poll)+u.get("/"), "2333")
-	s.want("a login after it", u.logIn("/?", 1)+u.get("/")+u.get(poll), "333")
+	s.want("a login before it", u.logIn("/?", 3)+u.get(ioHandshake)+u.get(ioPoll)+u.get("/"), "2333")
+	s.want("a login after it", u.logIn("/?", 1)+u.get("/")+u.get(ioPoll), "333")
 
 	u = s.userAt(2)
+	s.want("a login beside it", u.besideHandshake(3)+u.get(ioPoll)+u.get(ioPoll)+u.get("/"), "22222")
+	u = s.userAt(2)
+	s.want("a second login beside it", u.logIn("/?", 3)+u.besideHandshake(1)+u.get(ioPoll)+u.get("/"), "23333")
+
+	u = s.userAt(2)
+	u.logIn("/?", 3)
+	s.moveSlot(3, "m1")
+	s.SetInstances(s.apps[:2])
+	s.want("the machine is gone", u.get(ioHandshake), "1")
+	s.SetInstances(s.apps)
+	s.moveSlot(3, "m3")
+	s.want("it is back", u.get(ioPoll)+u.get("/"), "11")
+}
+
+// besideHandshake is logIn in parallel with a handshake, whose response arrives first.
+func (u *keyUser) besideHandshake(slot int) string {
 	parallel := *u
-	s.want("a login beside it", parallel.get(handshake)+u.logIn("/?", 3)+u.get(poll)+u.get(poll)+u.get("/"), "22222")
+	instances := parallel.get(ioHandshake) + u.logIn("/?", slot)
+	u.marker = parallel.marker
+	return instances
+}
+
+// Clients outside browsers often send the cookies of their login, and ignore later ones.
+func TestKeys_socketIOWithAFixedCookie(t *testing.T) {
+	t.Parallel()
+	s := startKeySite(t, onMachines(3))
+	u := s.userAt(2)
+	get := func(target string) string {
+		fixed := *u
+		return fixed.get(target)
+	}
+	u.logIn("/?", 3)
+	s.want("after a login", get(ioHandshake)+get(ioPoll)+get("/")+get(ioPoll), "3333")
+	u = s.userAt(2)
+	u.besideHandshake(3)
+	s.want("with the marker", get(ioPoll)+get(ioHandshake)+get(ioPoll), "222")
+}
+
+func TestKeys_applicationDoesNotSeeTheMarker(t *testing.T) {
+	t.Parallel()
+	u := startKeySite(t, onMachines(3)).userAt(2)
+	u.get(ioHandshake)
+	if got := u.get("/cookies"); u.marker == "" || got != "PHPSESSID=" {
+		t.Errorf("with the marker %q the application gets %q", u.marker, got)
+	}
+}
+
+// withBlog adds a service with the instances 5 to 8, whose route has the same cookie.
+func withBlog(s *keySite) {
+	blog := route.DefaultRoute("blog")
+	blog.Path = "/blog"
+	s.routes = append(s.routes, blog)
+	for _, in := range s.apps {
+		in.Service, in.ID = "blog", "blog-"+in.ID
+		s.apps = append(s.apps, in)
+	}
 }
 
 func TestKeys_servicesShareTheCookie(t *testing.T) {
 	t.Parallel()
 	for name, instance := range map[string]int{"the shop's cookie": 2, "the blog's cookie": 6} {
-		s := startKeySite(t, func(s *keySite) {
-			blog := route.DefaultRoute("blog")
-			blog.Path = "/blog"
-			s.routes = append(s.routes, blog)
-			for _, in := range s.apps {
-				in.Service, in.ID = "blog", "blog-"+in.ID
-				s.apps = append(s.apps, in)
-			}
-		})
+		s := startKeySite(t, withBlog)
 		u := s.userAt(instance)
 		s.want(name, u.logIn("/?", 3)+u.get("/")+u.get("/blog")+u.get("/"), "2323")
+		s.want(name+", Socket.IO", u.get(ioHandshake)+u.get(ioPoll)+u.get(ioPoll), "333")
 	}
+}
+
+// With another service's tag in the cookie, each request is routed anew.
+func TestKeys_sharedCookieDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	s := startKeySite(t, withBlog)
+	s.noteProtocol(true, 0)
+	u := s.userAt(6)
+	s.want("as old agents do", u.logIn("/?", 3)+u.get("/"), "23")
+	s.makeDormant()
+	s.want("with a dormant rule", u.get("/"), "2")
+	s.teach()
+	s.noteProtocol(false, 0)
+	s.want("after the switch", u.get("/"), "2")
 }
 
 // An application that stops using Redis may keep its sessions at the instance.
 func TestKeys_unusedRuleMovesNobody(t *testing.T) {
 	t.Parallel()
 	s := startKeySite(t, func(*keySite) {})
-	s.keys.Sweep(time.Now().Add(time.Hour))
-	s.keys.Sweep(time.Now().Add(2 * time.Hour))
+	s.makeDormant()
 	s.want("dormant, used, awake", s.visit(2, 4)+s.visit(1, 4)+s.visit(2, 4), "22"+"11"+"44")
 }

@@ -77,22 +77,22 @@ func (c *Chooser) slot() uint16 {
 	if c.Keys != nil && c.isPlaced() {
 		return c.Client.Placement.slot
 	}
-	if c.mayHaveFollowed() {
-		if slot, ok := c.Keys.find(c.Route.Service, c.Client.request); ok {
-			return slot
-		}
+	if slot, ok := c.slotAtOldAgents(); ok {
+		return slot
 	}
 	return c.Client.slot
 }
 
-// isSocketIO reports whether a request belongs to a connection of Socket.IO, under any path.
-func isSocketIO(q *http1.Request) bool { return queryParameter(q.Query, "EIO") != nil }
-
-// continuesEarlierSocket reports whether the request belongs to a connection of Socket.IO that was
-// opened before the client moved: its handshake ran in parallel with the request that got the new id.
-func (c *Chooser) continuesEarlierSocket() bool {
-	q := c.Client.request
-	return c.isSettled() && !c.Client.Placement.socket && isSocketIO(q) && queryParameter(q.Query, "sid") != nil
+// staysForKey reports whether a client with a Redis key keeps its instance although its slot has a new owner.
+func (c *Chooser) staysForKey() bool {
+	switch {
+	case c.isPlaced(): // one that had to move on returns, unless it would lose a connection's state
+		return c.isSettled() || c.Pinned != nil || c.Client.Placement.socket || isSocketIO(c.Client.request)
+	case c.Keys == nil:
+		return false
+	}
+	_, known := c.Keys.find(c.Route.Service, c.Client.request)
+	return known || c.awaitsRule()
 }
 
 // Place returns what the client's cookie has to say after a response of an instance. session is the id

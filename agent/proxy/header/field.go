@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // Reserved reports whether only the proxy may write a field. All characters except letters
@@ -60,8 +61,8 @@ func MaxForwards(q *http1.Request) (left int, ok bool) {
 	return int(n), err == nil
 }
 
-// AppendCookies appends a Cookie field without the cookies that have one of the names. The
-// other cookies stay as they are, byte for byte. If there are none, it appends nothing.
+// AppendCookies appends a Cookie field without the cookies that have one of the names, and their
+// markers of Socket.IO. The other cookies stay as they are, byte for byte. If there are none, it appends nothing.
 func AppendCookies(dst []byte, f *http1.Field, names []string) []byte {
 	begin := len(dst)
 	dst = append(append(dst, f.Name...), ": "...)
@@ -71,7 +72,8 @@ func AppendCookies(dst []byte, f *http1.Field, names []string) []byte {
 		one, rest, more = bytes.Cut(rest, []byte{';'})
 		name, _, _ := bytes.Cut(one, []byte{'='})
 		name = bytes.Trim(name, " \t") // as applications do
-		if slices.ContainsFunc(names, func(n string) bool { return string(name) == n }) {
+		marked := bytes.TrimSuffix(name, []byte(route.SocketMarkerSuffix))
+		if slices.ContainsFunc(names, func(n string) bool { return string(name) == n || string(marked) == n }) {
 			removed = true
 			continue
 		}

@@ -289,6 +289,9 @@ const (
 	SecureOff  Secure = "off"
 )
 
+// SocketMarkerSuffix follows Sticky.Cookie in the name of the cookie which shows that a browser uses Socket.IO.
+const SocketMarkerSuffix = "-io"
+
 // Marker returns the name of the cookie which shows that a browser has the Strict one, or "".
 func (s *Sticky) Marker() string {
 	if s.Cookie == "" || s.SameSite != "Strict" {

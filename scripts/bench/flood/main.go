@@ -48,7 +48,7 @@ func measureBuild(ctx context.Context, o harness.Options, bin string) (string, e
 }
 
 func measureSite(ctx context.Context, o harness.Options, bin string, cpus int) (rows string, _ error) {
-	s := &site{niceness: 19} // the clients stand for other machines, and must not take the CPUs from the agents
+	s := &site{}
 	defer s.close()
 	if err := s.start(ctx, bin, cpus); err != nil {
 		return "", err

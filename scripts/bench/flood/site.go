@@ -40,13 +40,15 @@ proxy {
 %s}
 `
 
+// niceness is that of the clients and the application. They stand for other machines, and must not take the CPUs from the agents.
+const niceness = "19"
+
 // site is three agents. The first one is flooded, and has the instance "near". The second one has "far".
 // Both listen on unix sockets, so other agents reach them through the relay.
 type site struct {
-	niceness int // of the clients and the application
-	group    *agents.Group
-	cluster  agents.Cluster
-	https    []string // the address of each agent
+	group   *agents.Group
+	cluster agents.Cluster
+	https   []string // the address of each agent
 }
 
 func (s *site) flooded() *agents.Agent { return s.cluster[0] }
@@ -107,7 +109,7 @@ func (s *site) startRole(out io.Writer, r harness.Role, args ...string) (*agents
 	if err != nil {
 		return nil, err
 	}
-	p.Args, p.Stdout = append([]string{"-n", strconv.Itoa(s.niceness), p.Path}, p.Args...), out
+	p.Args, p.Stdout = append([]string{"-n", niceness, p.Path}, p.Args...), out
 	if p.Path, err = harness.Find("nice"); err != nil {
 		return nil, err
 	}

@@ -87,11 +87,13 @@ func resolveSubcommand(args [][]byte) [][]byte {
 }
 
 // Lookup returns the command with a name in any case, or nil.
-func Lookup(name []byte) *Command {
-	if c := commands[string(name)]; c != nil {
+func Lookup(name []byte) *Command { return lookUpIn(commands, name) }
+
+func lookUpIn(table map[string]*Command, name []byte) *Command {
+	if c := table[string(name)]; c != nil {
 		return c // most clients write all letters in one case
 	}
-	return commands[strings.ToLower(string(name))]
+	return table[strings.ToLower(string(name))]
 }
 
 // FromClient is Lookup without the commands that only agents send to each other.

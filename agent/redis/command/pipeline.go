@@ -13,10 +13,10 @@ import (
 // pipeline runs several writes of one key as one change. Unlike a transaction it may stop after any of them, so
 // that each has the outcome that it would have alone. Its reply is an array with the replies of those that have run.
 // Only owners that speak member.Protocol5 know it.
-var pipeline = &Command{Name: "pipeline|run", Arity: 3, Writes: true, reads: named}
+var pipeline = &Command{Name: "pipeline|run", Arity: 3, Writes: true, reads: named, run: runPipeline}
 
-// The function refers to commands, which has this row.
-func init() { pipeline.run = runPipeline }
+// joinable has the commands that a pipeline may consist of, if they write.
+var joinable = byName(slices.Concat(slices.Collect(All()), builtinScripts))
 
 // Limits of the commands of a pipeline behind its first one.
 const (
@@ -27,7 +27,7 @@ const (
 const errPipeline = "ERR a pipeline must consist of commands that write one key"
 
 // MayJoin reports whether the command can be a part of a Pipeline.
-func (c *Command) MayJoin() bool { return c.Writes && !c.Script && c != pipeline }
+func (c *Command) MayJoin() bool { return c.Writes && joinable[c.Name] != nil }
 
 // Pipeline returns one command for several that write the same key. The key's owner runs the first of them, and as
 // many of the next ones as it can. The reply is an array of their replies. It exceeds keyvalue.SmallReply only if it has one.
@@ -56,7 +56,7 @@ func unpack(r *codec.Reader, key []byte, args [][]byte) (*Command, [][]byte) {
 	for range n {
 		args = append(args, r.Bytes(r.Len()))
 	}
-	if cmd := Lookup(args[0]); r.Err() == nil && cmd != nil && cmd.MayJoin() && cmd.Accepts(len(args)) {
+	if cmd := lookUpIn(joinable, args[0]); r.Err() == nil && cmd != nil && cmd.Writes && cmd.Accepts(len(args)) {
 		return cmd, args
 	}
 	return nil, args

@@ -38,7 +38,11 @@ func (s *Store) LatestOf(e *session.Entry) time.Duration {
 // live. e may be nil. A write that leaves the deadline also leaves its margin, so margins do not add up.
 func (s *Store) LatestAfter(e *session.Entry, next *session.Header, left time.Duration, isUse bool) time.Duration {
 	latest, hasMargin := left, e != nil && e.MayLag() && e.TTL == next.TTL
-	if isUse && (!hasMargin || s.now.Mono+int64(left) > e.Deadline) {
+	switch {
+	case !isUse:
+	case e == nil || e.Dead: // many a session is never used again, and should not linger
+		latest += min(s.Margin(next), s.fixedMargin(next))
+	case !hasMargin || s.now.Mono+int64(left) > e.Deadline:
 		latest += s.Margin(next)
 	}
 	if hasMargin {

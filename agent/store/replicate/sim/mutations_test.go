@@ -86,7 +86,7 @@ var mutations = []mutation{
 	{"a takeover adds the margin of the present setting (E3)", "margins", "", []edit{{"store/replicate/replica/margin.go",
 		"min(e.LatestDeadline(), s.now.Mono+int64(most))", "min(e.Deadline+int64(s.Margin(&e.Header)), s.now.Mono+int64(most))"}}},
 	{"each write adds a margin (E3)", "", "", []edit{{"store/replicate/replica/margin.go",
-		" && (!hasMargin || s.now.Mono+int64(left) > e.Deadline)", ""}}},
+		"case !hasMargin || s.now.Mono+int64(left) > e.Deadline:", "default:"}}},
 	{"the log has no margins (E3)", "disk", "", []edit{{"store/replicate/replica/journal.go",
 		"kind, latest := logTouch, s.LatestOf(e)", "kind, latest := logTouch, time.Duration(0)"}}},
 	{"a member counts as frozen on the leader's word alone (L2f)", "(serve", "", []edit{{"ring/leader/frozen.go",

@@ -197,6 +197,9 @@ func (u *user) checkLate(end int64) {
 	if w.backend || w.upgradeAt > 0 || u.unsure { // the fixed margin is added each time
 		return
 	}
+	if !u.renews {
+		margin = userTTL / 10
+	}
 	if u.isKey && !u.renews || !w.split && w.raft.table.Slots[u.slot].Epoch == u.firstEpoch {
 		margin = 0
 	}

@@ -170,10 +170,11 @@ func TestSim_severalKeysInAnExternalStore(t *testing.T) {
 	}
 }
 
-// In these seeds a session is touched just after a takeover has given it more time than a touch does.
-func TestSim_touchAfterATakeover(t *testing.T) {
+// In these seeds a session is touched just after a takeover has given it more time than a touch does, or after
+// the touch's agent has responded with an error.
+func TestSim_lateTouches(t *testing.T) {
 	t.Parallel()
-	for _, n := range []uint64{58000103, 58000198} {
+	for _, n := range []uint64{58000103, 58000198, 58100039} {
 		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
 			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
 		}

@@ -125,7 +125,10 @@ func (u *user) visit() {
 	req := u.request()
 	u.renews = u.renews || u.created
 	u.send(h, req, func(r *session.Response) {
-		u.lastUse = w.now
+		u.lastUse = max(u.lastUse, w.now)
+		if r != nil && r.Status == session.Unavailable && !req.Kind.Mutates() { // another copy of a touch may wait at the owner
+			u.lastUse = w.now + int64(w.params().OpBudget)
+		}
 		u.unsure = u.unsure || r == nil || r.Status == session.UnknownOutcome
 		u.onUse(r, began)
 	})
@@ -214,7 +217,7 @@ func (u *user) onArrival(l packet) {
 	switch m := l.what.(type) {
 	case *message.Forward:
 		if m.Req.ID == u.id && m.Req.Kind != session.Get {
-			u.lastUse = u.w.now
+			u.lastUse = max(u.lastUse, u.w.now)
 		}
 	case *message.Touch, *message.Replicate, *message.Records, *message.Handoff:
 		if u.id != "" && bytes.Contains(l.bytes, []byte(u.id)) {

@@ -28,10 +28,10 @@ type disk struct {
 	runs    int
 	wal     *wal // nil: sessions are in memory only
 	open    bool // records are accepted
-	pending [][]byte
+	pending []logged
 	upto    uint64
 	busy    bool
-	flight  [][]byte // being written
+	flight  []logged // being written
 	dump    dump
 
 	unwanted   bool  // session.durability is "memory" now
@@ -155,7 +155,7 @@ func (p *disk) append(upto uint64, records []byte) {
 	if p.upto = upto; !p.open {
 		return
 	}
-	p.pending = append(p.pending, slices.Clone(records))
+	p.pending = append(p.pending, logged{slices.Clone(records), p.h.w.now})
 	if !p.busy {
 		p.later(0, p.next)
 	}
@@ -213,11 +213,18 @@ func (p *disk) write(then func()) {
 	})
 }
 
-func (l *wal) add(records [][]byte, w *world) {
-	if len(records) == 0 {
+func (l *wal) add(waiting []logged, w *world) {
+	if len(waiting) == 0 {
 		return
 	}
-	l.entries = append(l.entries, logged{slices.Concat(records...), w.now})
+	entry := logged{at: w.now}
+	for _, x := range waiting {
+		entry.records = append(entry.records, x.records...)
+		for _, u := range w.load.users {
+			u.onDelay(x.records, x.at)
+		}
+	}
+	l.entries = append(l.entries, entry)
 	if !w.syncEverySecond {
 		l.synced = l.next()
 	}

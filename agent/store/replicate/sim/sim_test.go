@@ -171,10 +171,10 @@ func TestSim_severalKeysInAnExternalStore(t *testing.T) {
 }
 
 // In these seeds a session is touched just after a takeover has given it more time than a touch does, or after
-// the touch's agent has responded with an error.
+// the touch's agent has responded with an error. In the last, its deadline waits long for a disk.
 func TestSim_lateTouches(t *testing.T) {
 	t.Parallel()
-	for _, n := range []uint64{58000103, 58000198, 58100039} {
+	for _, n := range []uint64{58000103, 58000198, 58100039, 58300387} {
 		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
 			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
 		}

@@ -29,7 +29,7 @@ type user struct {
 	renews     bool   // it has asked for a renewal
 	firstEpoch uint64 // of the slot, before the first request
 	lastUse    int64  // no use has taken effect later
-	delayed    int64  // how long the messages with its deadline have been on their way, which prolongs it
+	delayed    int64  // how long its deadline has been on the way to members and disks, which prolongs it
 	unsure     bool   // a write may still take effect
 }
 
@@ -220,9 +220,14 @@ func (u *user) onArrival(l packet) {
 			u.lastUse = max(u.lastUse, u.w.now)
 		}
 	case *message.Touch, *message.Replicate, *message.Records, *message.Handoff:
-		if u.id != "" && bytes.Contains(l.bytes, []byte(u.id)) {
-			u.delayed += u.w.now - l.made
-		}
+		u.onDelay(l.bytes, l.made)
+	}
+}
+
+// onDelay takes a message or log records that were encoded at some time, and count from now.
+func (u *user) onDelay(encoded []byte, made int64) {
+	if u.id != "" && bytes.Contains(encoded, []byte(u.id)) {
+		u.delayed += u.w.now - made
 	}
 }
 

@@ -160,7 +160,7 @@ bench-failover: bench-build ## show what clients see when an instance is killed,
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/failover $(BENCH_FLAGS) -rounds=$(ROUNDS) -peers='$(PEERS)'
 
 .PHONY: bench-flood
-bench-flood: bench-build ## measure the latency of Redis commands at an agent that is flooded with TLS handshakes or downloads, for ROUNDS (5) times SECS (4) per case; ONLY, AGAINST, REPORT
+bench-flood: bench-build setup ## measure the latency of Redis commands at an agent that is flooded with TLS handshakes or downloads, for ROUNDS (5) times SECS (4) per case; ONLY, AGAINST, REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/flood $(BENCH_FLAGS) -rounds=$(ROUNDS) -secs=$(SECS) -only='$(ONLY)' -against='$(AGAINST)'
 
 .PHONY: bench-virtual-ip

@@ -35,7 +35,7 @@ func run(ctx context.Context, o harness.Options) error {
 
 // measureBuild prints the table of one binary row by row, and returns it.
 func measureBuild(ctx context.Context, o harness.Options, bin string) (string, error) {
-	table := report.Header("flood", "GOMAXPROCS", "served per second", "median, ms", "99.9 %, ms", "slowest, ms")
+	table := report.Header("flood", "GOMAXPROCS", "served per second", "median, ms", "99.9 %, ms", "slowest, ms", "99.9 % of the control, ms")
 	fmt.Print(table)
 	for _, cpus := range []int{2, 1} {
 		rows, err := measureSite(ctx, o, bin, cpus)
@@ -58,11 +58,11 @@ func measureSite(ctx context.Context, o harness.Options, bin string, cpus int) (
 		if !o.Only.MatchString(f.name) {
 			continue
 		}
-		rate, took, err := s.measure(ctx, f, length)
+		r, err := s.measure(ctx, f, length)
 		if err != nil {
 			return "", fmt.Errorf("%s, GOMAXPROCS=%d: %w", f.name, cpus, err)
 		}
-		row := report.Row(f.name, strconv.Itoa(cpus), f.format(rate), ms(took, 0.5), ms(took, 0.999), ms(took, 1))
+		row := report.Row(f.name, strconv.Itoa(cpus), f.format(r.rate), ms(r.agent, 0.5), ms(r.agent, 0.999), ms(r.agent, 1), ms(r.control, 0.999))
 		fmt.Print(row)
 		rows += row
 	}

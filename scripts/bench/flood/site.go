@@ -13,9 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/scripts/bench/harness"
+	"github.com/rondel-project/rondel/scripts/bench/peers"
 )
 
 // config is that of each agent.
@@ -48,7 +51,8 @@ const niceness = "19"
 type site struct {
 	group   *agents.Group
 	cluster agents.Cluster
-	https   []string // the address of each agent
+	https   []string       // the address of each agent
+	control agents.Cluster // Redis with two replicas. It has no flood, so its delays are those of the machine.
 }
 
 func (s *site) flooded() *agents.Agent { return s.cluster[0] }
@@ -83,7 +87,10 @@ func (s *site) start(ctx context.Context, bin string, cpus int) (err error) {
 			return err
 		}
 	}
-	if err := s.cluster.Start(ctx); err != nil {
+	if s.control, err = peers.Redis(s.group.Dir); err != nil {
+		return err
+	}
+	if err := errors.Join(s.cluster.Start(ctx), s.control.Start(ctx)); err != nil {
 		return err
 	}
 	return s.awaitRest(ctx)
@@ -132,31 +139,44 @@ func (s *site) awaitRest(ctx context.Context) error {
 	})
 }
 
-// measure floods the site for a time. It returns what the flood was served in a second, and the latencies of
-// the probe. It fails if the ring has changed.
-func (s *site) measure(ctx context.Context, f flood, length time.Duration) (rate float64, took []time.Duration, _ error) {
+// result is what was measured during one flood.
+type result struct {
+	rate           float64         // what the flood was served in a second
+	agent, control []time.Duration // the latencies of a probe at each
+}
+
+// measure floods the site for a time. It fails if the ring has changed.
+func (s *site) measure(ctx context.Context, f flood, length time.Duration) (r result, _ error) {
 	before, err := s.ring(ctx)
 	if err != nil {
-		return 0, nil, err
+		return r, err
 	}
 	var out bytes.Buffer
 	clients, err := s.startRole(&out, floodRole, f.name, f.addr(s), length.String())
 	if err != nil {
-		return 0, nil, err
+		return r, err
 	}
 	defer context.AfterFunc(ctx, clients.Close)()
-	took, err = probe(s.flooded().Place.Redis(), clients.Ended())
-	if err := errors.Join(err, clients.AwaitSuccess(ctx), s.awaitRest(ctx)); err != nil {
-		return 0, nil, err
+	var probes errgroup.Group
+	probes.Go(func() (err error) {
+		r.agent, err = probe(s.flooded().Place.Redis(), clients.Ended())
+		return err
+	})
+	probes.Go(func() (err error) {
+		r.control, err = probe(s.control[0].Place.Redis(), clients.Ended())
+		return err
+	})
+	if err := errors.Join(probes.Wait(), clients.AwaitSuccess(ctx), s.awaitRest(ctx)); err != nil {
+		return r, err
 	}
 	switch after, err := s.ring(ctx); {
 	case err != nil:
-		return 0, nil, err
+		return r, err
 	case after != before:
-		return 0, nil, fmt.Errorf("the ring has changed from %s to %s:\n%s", before, after, s.cluster[1].Tail(20))
+		return r, fmt.Errorf("the ring has changed from %s to %s:\n%s", before, after, s.cluster[1].Tail(20))
 	}
-	_, err = fmt.Fscan(&out, &rate)
-	return rate, took, err
+	_, err = fmt.Fscan(&out, &r.rate)
+	return r, err
 }
 
 // ring returns a text that changes with every failover, change of replicas and election.
@@ -172,6 +192,7 @@ func (s *site) ring(ctx context.Context) (string, error) {
 
 func (s *site) close() {
 	s.cluster.Close()
+	s.control.Close()
 	if s.group != nil {
 		s.group.Close()
 	}

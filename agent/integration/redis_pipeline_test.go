@@ -10,7 +10,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 )
 
 // Random pipelines get the replies that a real Redis gives. Most of their commands write a few keys of one type.
@@ -77,10 +76,7 @@ func keyOf(c *agenttest.Cluster, owner, prefix string) string {
 
 // The owner runs a part of a pipeline, and fails before its response arrives.
 func TestRedis_pipelinesApplyOnceAcrossAFailover(t *testing.T) {
-	for name, store := range map[string]func() agenttest.Option{
-		"replicas": agenttest.Refuse,
-		"a store":  func() agenttest.Option { return agenttest.InStore(backendtest.NewMemory()) },
-	} {
+	for name, store := range stores {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				c := agenttest.NewCluster(t, 3, withRedisPort(nil), store())

@@ -18,6 +18,7 @@ type description struct {
 	arity             command.Arity
 	flag              string // "readonly", "write", or "" for commands without keys
 	first, last, step int    // places of the keys; a negative one counts from the end
+	movable           bool   // An argument says how many further keys there are.
 }
 
 // describe describes all commands but scripts, by name.
@@ -26,9 +27,15 @@ func describe(local map[string]localCommand) map[string]description {
 	for name, o := range local {
 		all[name] = description{arity: o.arity}
 	}
-	all["rename"] = description{3, "write", 1, 2, 1}
+	for name, k := range command.Compounds {
+		d := description{k.Arity, "readonly", k.First, k.Last, k.Step, k.Count > 0}
+		if k.Writes {
+			d.flag = "write"
+		}
+		all[name] = d
+	}
 	for c := range command.All() {
-		d := description{c.Arity, "readonly", 1, 1, 1}
+		d := description{c.Arity, "readonly", 1, 1, 1, false}
 		if c.Writes {
 			d.flag = "write"
 		}
@@ -87,9 +94,12 @@ func runCommand(c *Conn, args [][]byte) {
 
 func (d *description) append(out []byte, name string) []byte {
 	out = resp.AppendInt(resp.AppendBulk(resp.AppendArray(out, 7), name), int64(d.arity))
-	if d.flag == "" {
+	switch {
+	case d.flag == "":
 		out = resp.AppendSet(out, 0)
-	} else {
+	case d.movable:
+		out = resp.AppendStatus(resp.AppendStatus(resp.AppendSet(out, 2), d.flag), "movablekeys")
+	default:
 		out = resp.AppendStatus(resp.AppendSet(out, 1), d.flag)
 	}
 	for _, n := range []int{d.first, d.last, d.step} {

@@ -21,6 +21,7 @@
 // Files: server.go accepts connections, conn.go has their steps, goroutine.go those over TLS, unsent.go long
 // replies. execute.go finds out what a command is, reject.go reports what is unsupported. For keys: lookup.go reads
 // what is at this member, call.go, round.go and operation.go ask owners, several.go splits commands,
+// compound.go has those that combine or move keys,
 // joined.go joins a pipeline's writes to one key,
 // transaction.go, exec.go and watch.go combine them, merging.go and effect.go merge changes that clients
 // make at the same time. For the connection: client.go, clientlist.go, login.go, subscribe.go, describe.go, info.go. later.go,

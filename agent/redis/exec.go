@@ -92,7 +92,7 @@ func (e *execution) proceed(c *Conn) bool {
 		c.endExecution()
 	case e.next < len(e.steps) && len(e.steps[e.next].needs) > 0:
 		e.start(c)
-	case e.next < len(e.steps) && !c.afford(len(e.steps[e.next].args)):
+	case e.next < len(e.steps) && !c.afford(e.steps[e.next].effort()):
 	default:
 		if e.next == 0 {
 			c.add(func(out []byte) []byte { return resp.AppendArray(out, len(e.steps)) })
@@ -168,6 +168,15 @@ func (e *execution) collect(c *Conn) {
 	c.account()
 }
 
+// effort estimates the work of reply.
+func (s *step) effort() int {
+	effort := len(s.args)
+	for i := 0; s.several != nil && i < len(s.batches); i++ {
+		effort += s.several.JoinEffort(len(s.batches[i].replies))
+	}
+	return effort
+}
+
 func (s *step) reply(c *Conn, gaveUp bool) {
 	if gaveUp && isBarrier(lower(s.args[0])) {
 		c.refuse(notRun)
@@ -185,8 +194,8 @@ func (s *step) reply(c *Conn, gaveUp bool) {
 			replies[i], b.replies = resp.Cut(b.replies)
 		}
 	}
-	if s.join != nil {
-		c.addAll(s.join(replies))
+	if s.several != nil {
+		c.addAll(s.several.Join(replies))
 	} else {
 		c.add(func(out []byte) []byte { return append(out, replies[0]...) })
 	}

@@ -31,6 +31,7 @@ const soon = 2 * time.Minute
 // owner is the owner of all sessions.
 type owner struct {
 	numbered uint64 // writes
+	now      int64  // its clock
 	renewed  int    // keys, by Read
 	mu       sync.Mutex
 	records  map[session.ID]*session.Record
@@ -87,7 +88,7 @@ func (o *owner) do(req *session.Request) *session.Response {
 		}
 		return &session.Response{Status: session.OK, Version: rec.Version(), Record: rec, Left: rec.TTL}
 	}
-	env := session.Env{MaxSize: 1 << 20, FreeMemory: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
+	env := session.Env{Now: o.now, MaxSize: 1 << 20, FreeMemory: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
 	if rec != nil {
 		env.Left = rec.TTL
 	}

@@ -20,7 +20,7 @@ import (
 // half at once.
 func FuzzConn(f *testing.F) {
 	all := ""
-	for _, word := range strings.Fields("DEL MGET MSET GET SET HGETALL RENAME SCAN KEYS DBSIZE EVAL SCRIPT CLIENT CLUSTER CONFIG HELLO INFO OBJECT PUBLISH SUBSCRIBE SELECT PING FLUSHDB PUBSUB WAIT WATCH MONITOR XREAD") {
+	for _, word := range strings.Fields("DEL MGET MSET GET SET HGETALL RENAME SUNION ZUNION ZINTERSTORE LMPOP COPY SCAN KEYS DBSIZE EVAL SCRIPT CLIENT CLUSTER CONFIG HELLO INFO OBJECT PUBLISH SUBSCRIBE SELECT PING FLUSHDB PUBSUB WAIT WATCH MONITOR XREAD") {
 		for _, args := range []string{"", " a", " a b", " a b c", " a 1 b 2"} {
 			all += word + args + "\n"
 			f.Add([]byte("MULTI\n" + word + args + "\nEXEC\n"))

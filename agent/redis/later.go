@@ -51,3 +51,5 @@ func replyError(text string) func([]byte) []byte {
 func (c *Conn) replyEvicted(out []byte) []byte {
 	return resp.AppendError(out, "ERR "+(*c.evicted.Load()).Error())
 }
+
+func replyOK(out []byte) []byte { return resp.AppendStatus(out, "OK") }

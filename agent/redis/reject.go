@@ -38,7 +38,7 @@ func (c *Conn) refuseInvalid(args [][]byte) {
 	switch text := c.check(args); {
 	case text == longKey:
 		c.reject(args, rejected.TooLarge, text)
-	case command.FromClient(args[0]) != nil: // the number of arguments is wrong
+	case command.FromClient(args[0]) != nil, command.Compounds[lower(args[0])] != nil: // the number of arguments is wrong
 		c.refuseAll(text)
 	case rejected.RedisKnows(lower(args[0])):
 		c.reject(args, rejected.Unsupported, text)
@@ -93,6 +93,9 @@ func addsJobs(args [][]byte) bool {
 // asSent undoes command.Resolve for the name and the key of a script.
 func asSent(args [][]byte) [][]byte {
 	if len(args) > 1 {
+		if sent := command.Eval(args).Compound(); sent != nil {
+			return sent
+		}
 		if name, ok := bytes.CutPrefix(args[0], []byte("script|")); ok {
 			return [][]byte{name, nil, nil, args[1]}
 		}

@@ -3,66 +3,106 @@ package redis
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/redis/merge/history"
-	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// runRename is RENAME. The two keys may have different owners: the new one is written first, and the
-// old one is deleted if it is still as it was read. So no change is lost, and a failure on the way
-// leaves both.
+// claimPause is the longest pause after a RENAME has met the claim of another one.
+const claimPause = 20 * time.Millisecond
+
+// renaming is a RENAME between two slots. It claims the old key, so that nobody else writes or renames it. Then it
+// writes the new key, and deletes the old one. So a failure on the way can leave both, but never neither.
+type renaming struct {
+	s        *Server
+	args     [][]byte
+	from, to session.ID
+	copied   bool // the new key was written
+}
+
+// runRename is RENAME where no owner can do it at once.
 func runRename(c *Conn, args [][]byte) {
 	if max(len(args[1]), len(args[2])) > session.MaxKeyLen {
 		c.refuse(longKey)
 		return
 	}
-	from, to := c.s.keyID(c.db, args[1]), c.s.keyID(c.db, args[2])
+	r := &renaming{s: c.s, args: args, from: c.s.keyID(c.db, args[1]), to: c.s.keyID(c.db, args[2])}
 	c.later(func(ctx context.Context) func([]byte) []byte {
-		for {
-			r := c.s.do(session.Request{Kind: session.Get, ID: from, Timed: true})
-			switch {
-			case r.Status == session.NotFound:
-				return replyError("ERR no such key")
-			case r.Status != session.OK:
-				return replyError(refusal(r))
-			case from == to:
-				return replyOK
-			case r.Record.Attrs.Len() > command.MaxChanged:
-				return replyError(fmt.Sprintf("ERR renaming a key with more than %d elements is not supported", command.MaxChanged))
+		for until := time.Now().Add(retryTimeout); ; {
+			if reply := r.attempt(); reply != nil {
+				return reply
 			}
-			copies := command.Copy(session.AsKey(r.Record, r.Left), args[2])
-			if w := c.s.do(session.Request{Kind: session.Run, ID: to, Commands: copies}); w.Status != session.OK {
-				return replyError(refusal(w))
-			}
-			del := [][][]byte{{[]byte("DEL"), args[1]}}
-			d := c.s.do(session.Request{Kind: session.Run, ID: from, NewID: to, Commands: del, IfMatch: []session.Version{r.Record.Version()}})
-			if d.Status == session.OK {
-				return replyOK
-			}
-			if d.Status != session.VersionMismatch || ctx.Err() != nil {
-				return replyError(refusal(d))
+			// The pause is random, since two commands that swap names wait for each other.
+			if time.Sleep(rand.N(claimPause)); ctx.Err() != nil || time.Now().After(until) {
+				return replyError("LOADING other clients kept the keys busy")
 			}
 		}
 	})
 }
 
-func replyOK(out []byte) []byte { return resp.AppendStatus(out, "OK") }
-
-// do performs a request, and waits for its response.
-func (s *Server) do(req session.Request) *session.Response {
-	if s.o.Merge {
-		s.reads.End(history.AllConns, req.ID, history.Edits)
+// attempt returns the reply, or nil if another attempt has to follow.
+func (r *renaming) attempt() (reply func([]byte) []byte) {
+	claim := r.atSource(session.ClaimStep, "EXISTS")
+	switch {
+	case claim.Code == session.CodeClaimed:
+		return nil
+	case claim.Status != session.OK:
+		return replyError(refusal(claim))
+	case claim.Version == session.Version{}:
+		return r.replyMissing()
 	}
-	end := make(outcome)
-	o := operation{s: s, req: req, to: end}
-	s.startAlone(&o)
-	s.o.Sessions.Flush()
-	<-end // an operation ends when its time is over
-	return o.resp
+	old := r.s.do(session.Request{Kind: session.Get, ID: r.from, Timed: true})
+	switch {
+	case old.Status == session.NotFound: // it has expired
+		return r.replyMissing()
+	case old.Status != session.OK:
+		return replyError(refusal(old))
+	case old.Record.Version() != claim.Version: // the claim has run out
+		return nil
+	}
+	expires := time.Now().Add(old.Left)
+	if failure := r.copy(old); failure != nil {
+		r.atSource(session.FinishStep, "EXISTS", claim.Version) // if this fails too, the claim runs out
+		if failure.Code == session.CodeClaimed {
+			return nil
+		}
+		return replyError(refusal(failure))
+	}
+	switch deletion := r.atSource(session.FinishStep, "DEL", claim.Version); {
+	case deletion.Status == session.OK:
+		return replyOK
+	case deletion.Status != session.VersionMismatch:
+		return replyError(refusal(deletion))
+	case deletion.Version == session.Version{} && time.Until(expires) < expiryMargin: // the new key expires too
+		return replyOK
+	}
+	return nil // the claim has run out, and the key was written: that change must not be lost
 }
 
-type outcome chan struct{}
+// atSource runs a command on the old key, as a step of the renaming.
+func (r *renaming) atSource(step, name string, ifMatch ...session.Version) *session.Response {
+	commands := [][][]byte{{[]byte(name), r.args[1]}}
+	return r.s.do(session.Request{Kind: session.Run, ID: r.from, NewID: r.to, Name: step, Commands: commands, IfMatch: ifMatch})
+}
 
-func (e outcome) ended() { close(e) }
+// copy writes the new key. It returns the response if that has failed.
+func (r *renaming) copy(old *session.Response) (failure *session.Response) {
+	if old.Record.Attrs.Len() > command.MaxChanged {
+		return session.Fail(session.TooLarge, "", fmt.Sprintf("renaming a key with more than %d elements is not supported", command.MaxChanged))
+	}
+	commands := command.Copy(session.AsKey(old.Record, old.Left), r.args[2])
+	if w := r.s.do(session.Request{Kind: session.Run, ID: r.to, Name: session.CopyStep, Commands: commands}); w.Status != session.OK {
+		return w
+	}
+	r.copied = true
+	return nil
+}
+
+func (r *renaming) replyMissing() func([]byte) []byte {
+	if r.copied {
+		return replyError("LOADING the new key was written, but so late that another client has removed the old one")
+	}
+	return replyError("ERR no such key")
+}

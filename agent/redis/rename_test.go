@@ -2,12 +2,13 @@ package redis
 
 import (
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // A key keeps its type, its fields and its time under another name, and what is written to it
-// meanwhile.
+// after a slow RENAME's claim has run out.
 func TestRename(t *testing.T) {
 	t.Parallel()
 	o := &owner{}
@@ -20,6 +21,7 @@ func TestRename(t *testing.T) {
 	o.answer = func(req *session.Request) *session.Response {
 		if req.ID == session.KeyID(0, []byte("b")) && req.Kind == session.Run && writes == 0 {
 			writes++
+			o.now += int64(time.Minute)
 			o.mu.Unlock()
 			other.send(encode("HSET", "a", "cart", "2"))
 			other.want(":0\r\n")

@@ -57,7 +57,7 @@ func (m *several) hasMore() bool { return m != nil && m.next < m.Keys(m.args) }
 func (m *several) proceed(x *call) bool {
 	c := x.conn
 	for x.isDone() {
-		if !c.afford(len(x.parts)*maxEffort/maxWrites/2 + int(x.held.Load())/1024) {
+		if !c.afford(len(x.parts)*maxEffort/maxWrites/2 + int(x.held.Load())/1024 + m.joinEffort(x)) {
 			return false
 		}
 		switch failure := m.collect(x); {
@@ -78,6 +78,18 @@ func (m *several) proceed(x *call) bool {
 		return true
 	}
 	return false
+}
+
+// joinEffort estimates the work to make the reply, if the parts of the call are the last ones.
+func (m *several) joinEffort(x *call) int {
+	if m.hasMore() || !m.Parses {
+		return 0
+	}
+	bytes := m.bytes
+	for i := range x.parts {
+		bytes += responseSize(x.parts[i].resp)
+	}
+	return m.JoinEffort(bytes)
 }
 
 // collect takes the replies of the parts. It returns the error with which the command ends early, or nil.

@@ -48,9 +48,9 @@ type transaction struct {
 // step is a queued command.
 type step struct {
 	args    [][]byte
-	needs   []*batch         // to run before this step replies
-	batches []*batch         // one for each of its keys
-	join    command.Combiner // nil: the command cannot have several keys
+	needs   []*batch          // to run before this step replies
+	batches []*batch          // one for each of its keys
+	several *command.MultiKey // nil: the command has one batch at most
 }
 
 // batch is a transaction's part for one key.
@@ -85,20 +85,24 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 	t.bytes += size(args) + argumentMemory*len(args)
 	t.memory += keyMemory + argumentMemory*cap(args)
 	fits := true
-	if m, several := command.MultiKeys[name]; several {
-		t.steps[len(t.steps)-1].join = m.Join
-		for i := 0; fits && i < m.Keys(args); i++ {
-			fits = t.add(c.s, m.Single(args, i))
-			t.memory += keyMemory / 4
-		}
-	} else if !isLocal {
-		c.s.scripts.Remember(args)
-		fits = t.add(c.s, args)
-	} else if e, ok := c.inOneSlot(name, args); ok {
+	m, isMultiKey := command.MultiKeys[name]
+	switch e, inOneSlot := c.inOneSlot(name, args); {
+	case isMultiKey:
+		fits = t.addEach(c.s, m, args)
+	case inOneSlot:
 		c.s.scripts.Remember(e)
 		fits = t.add(c.s, e)
-	} else {
+	case isLocal:
 		t.addLocal(name, args)
+	case command.Compounds[name] == nil:
+		c.s.scripts.Remember(args)
+		fits = t.add(c.s, args)
+	case command.Compounds[name].Writes:
+		c.rejectSlots(args)
+		return
+	default:
+		m, keys := command.Compounds[name].Gather(args)
+		fits = t.addEach(c.s, m, keys)
 	}
 	switch several := len(t.open) > 1 || t.first > 0; {
 	case !fits || t.count > maxQueuedAll || t.bytes > maxQueuedBytes:
@@ -121,14 +125,29 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 	}
 }
 
-// inOneSlot returns a local command as one about a key, if it is a script or RENAME that the owner of a slot can run.
+// inOneSlot returns a command as one about a key, if it is a script or a command.Compound that the owner of a slot can run.
 func (c *Conn) inOneSlot(name string, args [][]byte) (command.Eval, bool) {
-	if name == "rename" && !c.s.o.SingleKey && max(len(args[1]), len(args[2])) <= session.MaxKeyLen {
-		args = [][]byte{[]byte("EVAL"), []byte(`return redis.pcall("RENAME", KEYS[1], KEYS[2])`), []byte("2"), args[1], args[2]}
-	} else if !strings.HasPrefix(name, "eval") {
+	k, db := command.Compounds[name], c.transaction.db
+	switch {
+	case strings.HasPrefix(name, "eval"):
+		return c.s.asKeyCommand(db, args)
+	case k == nil, checkCompound(k, args) != "":
 		return nil, false
+	case c.s.o.SingleKey:
+		return k.AsScript(args, db), areOneKey(k.Keys(args))
 	}
-	return c.s.asKeyCommand(c.transaction.db, args)
+	return k.AsScript(args, db), c.s.shareSlot(db, k.Keys(args))
+}
+
+// addEach adds the last step as one command for each key, and reports whether these fit.
+func (t *transaction) addEach(s *Server, m command.MultiKey, args [][]byte) bool {
+	t.steps[len(t.steps)-1].several = &m
+	for i := range m.Keys(args) {
+		if t.memory += keyMemory / 4; !t.add(s, m.Single(args, i)) {
+			return false
+		}
+	}
+	return true
 }
 
 // add adds a command of the last step to its key's batch, and reports whether it fits.

@@ -54,12 +54,13 @@ type call struct {
 type Command struct {
 	Name string // in lower case
 	Arity
-	Writes bool            // It may change the key, so the owner runs it.
-	Script bool            // a form of EVAL
-	Cheap  bool            // An owner runs any number of these in one transaction, without yielding.
-	reads  extent          // how much of the key it looks at, for Effort
-	counts func(*call) int // how many fields that is, if they are a range
-	run    func(*call)
+	Writes   bool            // It may change the key, so the owner runs it.
+	Script   bool            // a form of EVAL
+	Cheap    bool            // An owner runs any number of these in one transaction, without yielding.
+	internal bool            // Only agents send it to each other.
+	reads    extent          // how much of the key it looks at, for Effort
+	counts   func(*call) int // how many fields that is, if they are a range
+	run      func(*call)
 }
 
 // Arity is the number of arguments of a command, name included; negative: at least so many.
@@ -98,7 +99,7 @@ func lookUpIn(table map[string]*Command, name []byte) *Command {
 
 // FromClient is Lookup without the commands that only agents send to each other.
 func FromClient(name []byte) *Command {
-	if c := Lookup(name); c != pipeline && c != rewrite {
+	if c := Lookup(name); c != nil && !c.internal {
 		return c
 	}
 	return nil
@@ -120,7 +121,7 @@ func All() iter.Seq[*Command] {
 // commands has all commands by name. Those that scripts may call are also in callable.
 var (
 	callable = byName(slices.Collect(All()))
-	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite, pipeline}, builtinScripts))
+	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite, pipeline, oneCall, fetch}, builtinScripts))
 )
 
 func byName(list []*Command) map[string]*Command {

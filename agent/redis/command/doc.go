@@ -3,8 +3,9 @@
 //
 // The owner of a session runs commands that write, in agent/store/session. Those that only read
 // run there, or at the agent that the client is connected to. So both
-// give the same answers. Commands about connections, and those that concern several keys, are
-// in agent/redis.
+// give the same answers. Commands about connections are in agent/redis.
+//
+// A command about several keys is a MultiKey if it treats them one by one, and otherwise a Compound.
 //
 // Its tests send random commands to a real Redis, and expect the same replies here.
 //

@@ -22,7 +22,7 @@ var evalCommands = []*Command{
 	{Name: evalPrefix + "evalsha_ro", Arity: -4, Writes: true, Script: true, run: evalQuickly},
 }
 
-var rewrite = &Command{Name: evalPrefix + "rewrite", Arity: 2, Writes: true, run: func(c *call) {
+var rewrite = &Command{Name: evalPrefix + "rewrite", Arity: 2, Writes: true, internal: true, run: func(c *call) {
 	c.status("OK")
 	c.change.Rewrites = true
 }}
@@ -74,6 +74,9 @@ func (e Eval) WithText(text []byte) Eval {
 
 // Run runs the script. If it returns an error, the changes to the scope must be dropped.
 func (e Eval) Run(ctx context.Context, limits *script.Limits, s Scope) (reply []byte, err error) {
+	if s.time = limits.Time; string(e[0]) == oneCallName {
+		return s.call(e.Compound())
+	}
 	text, isSum := e.Script()
 	keys, ok := parseInt(e[3])
 	switch {

@@ -13,23 +13,32 @@ type Combiner func(replies [][]byte) (pieces [][]byte)
 
 // MultiKey is a command about several keys that is treated as one command for each.
 type MultiKey struct {
-	Each string // the command for one key
-	Step int    // arguments for each
-	Join Combiner
+	Each   string // the command for one key
+	Step   int    // arguments for each
+	Join   Combiner
+	Parses bool // Join reads all that the replies contain.
 }
 
 // MultiKeys has these commands by their names in lower case.
 var MultiKeys = map[string]MultiKey{
-	"del":    {"del", 1, sum},
-	"unlink": {"del", 1, sum},
-	"exists": {"exists", 1, sum},
-	"touch":  {"exists", 1, sum},
-	"mget":   {"get", 1, listOf},
-	"mset":   {"set", 2, all},
+	"del":    {Each: "del", Step: 1, Join: sum},
+	"unlink": {Each: "del", Step: 1, Join: sum},
+	"exists": {Each: "exists", Step: 1, Join: sum},
+	"touch":  {Each: "exists", Step: 1, Join: sum},
+	"mget":   {Each: "get", Step: 1, Join: listOf},
+	"mset":   {Each: "set", Step: 2, Join: all},
 }
 
 // Keys returns how many keys the command names.
 func (m MultiKey) Keys(args [][]byte) int { return (len(args) - 1) / m.Step }
+
+// JoinEffort estimates the work of Join for replies of some size, in the unit of Command.Effort.
+func (m MultiKey) JoinEffort(bytes int) int {
+	if m.Parses {
+		return bytes / 4
+	}
+	return 0
+}
 
 // Single returns the command for one of the keys.
 func (m MultiKey) Single(args [][]byte, i int) [][]byte {

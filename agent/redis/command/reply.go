@@ -47,11 +47,12 @@ const (
 const (
 	errLongName   = "ERR a field or member is longer than 64 KiB, the limit of this server"
 	errLongString = "ERR string exceeds maximum allowed size (session.max_size)"
+	errLongResult = "ERR the result would be too large"
 )
 
 // IsTooLarge reports whether an error's text says that a value exceeds a limit of this server.
 func IsTooLarge(text string) bool {
-	return strings.HasPrefix(text, errLongName) || strings.HasPrefix(text, errLongString)
+	return strings.HasPrefix(text, errLongName) || strings.HasPrefix(text, errLongString) || strings.HasPrefix(text, errLongResult)
 }
 
 // WrongNumber is the error for a number of arguments that a command does not accept.

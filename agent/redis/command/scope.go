@@ -23,6 +23,7 @@ type Scope struct {
 	Brief   bool // A command that would read much stops the script.
 
 	readOnly bool
+	time     time.Duration // that the script may take
 }
 
 const (
@@ -39,6 +40,8 @@ func (s Scope) call(args [][]byte) ([]byte, error) {
 	args = resolveSubcommand(args)
 	cmd := cmp.Or(callable[name], callable[string(args[0])])
 	switch {
+	case Compounds[name] != nil:
+		return s.callCompound(Compounds[name], args)
 	case cmd == nil:
 		return s.callOther(name, args[1:])
 	case len(args) > int(cmd.Arity) && MultiKeys[name].Step > 0:
@@ -89,45 +92,20 @@ func (s Scope) callOther(name string, args [][]byte) ([]byte, error) {
 		return resp.AppendStatus(nil, "PONG"), nil
 	case (name == "ping" || name == "echo") && len(args) == 1:
 		return resp.AppendBulk(nil, args[0]), nil
-	case (name == "publish" || name == "rename") && s.readOnly:
+	case name == "publish" && s.readOnly:
 		return failed(errReadOnly)
 	case name == "publish" && len(args) == 2:
 		return resp.AppendInt(nil, 0), s.Publish(args[0], args[1]) // nobody has received it yet
-	case name == "rename" && len(args) == 2:
-		return s.rename(args[0], args[1])
 	case name == "keys" && len(args) == 1:
 		return s.keys(string(args[0]))
 	case name == "scan" && len(args) > 0:
 		return s.scan(args[0], args[1:])
-	case name == "time", name == "ping", name == "echo", name == "publish", name == "rename", name == "keys", name == "scan":
+	case name == "time", name == "ping", name == "echo", name == "publish", name == "keys", name == "scan":
 		return failed(errScriptArity)
 	case rejected.RedisKnows(name): // a script that caught this error would go on as if the command had run
 		return nil, fmt.Errorf("ERR This Redis command is not allowed from script: '%s' is not supported there; nothing was written%s", name, rejected.Hint([]byte(name)))
 	}
 	return failed("ERR Unknown Redis command called from script")
-}
-
-func (s Scope) rename(oldName, newName []byte) ([]byte, error) {
-	from, err := s.Open(oldName)
-	if err != nil {
-		return nil, err
-	}
-	to, err := s.Open(newName)
-	switch {
-	case err != nil:
-		return nil, err
-	case from.Type == None:
-		return failed("ERR no such key")
-	case s.Brief && from.Fields.Len() > briefEffort:
-		return nil, ErrNotBrief
-	case from != to:
-		for _, args := range Copy(from.Key, newName) {
-			_, change := callable[string(args[0])].Run(to.Key, args, s.Now, nil)
-			to.Apply(change)
-		}
-		from.Apply(Change{Delete: true, Renamed: true})
-	}
-	return resp.AppendStatus(nil, "OK"), nil
 }
 
 // matching returns the names of a page that match a pattern, and the next cursor.

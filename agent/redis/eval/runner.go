@@ -61,7 +61,7 @@ func Needed(commands [][][]byte) bool {
 // Remember keeps the text of a command if it is EVAL. A connection calls it before it reads on,
 // since clients send EVALSHA without waiting for EVAL's reply.
 func (r *Runner) Remember(args [][]byte) {
-	if !isScript(args) {
+	if !isScript(args) || command.Eval(args).Compound() != nil {
 		return
 	}
 	if text, isSum := command.Eval(args).Script(); !isSum && len(text) <= script.MaxText {

@@ -8,7 +8,7 @@ import (
 
 // queueCommands are unsupported commands that little else than a job queue sends.
 var queueCommands = strings.Fields(`
-	blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin lmove lmpop rpoplpush
+	blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin
 	xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim`)
 
 // The default keys of job queues. Those of their locks and results are not here, since these work. Neither are plain

@@ -17,6 +17,7 @@ const (
 	Queue        Reason = "it is not supported. If a job queue sends it, give the queue a Redis of its own"
 	SeveralKeys  Reason = "its transaction cannot span several keys"
 	SeveralSlots Reason = "its script uses keys of several slots. Give them one hash tag, or add their database to redis.unsharded"
+	KeysApart    Reason = "its keys are in several slots. Give them one hash tag, or add their database to redis.unsharded"
 	TooLarge     Reason = "it is too large. Store less at once, or raise session.max_size if it is set"
 	TooCostly    Reason = "it exceeds the limits of a script or transaction. Do less at once"
 	Setting      Reason = "clients cannot change this setting. Use the agent's configuration"
@@ -67,7 +68,7 @@ func New(log hclog.Logger) *Counter {
 // Add counts a command, which has its name and arguments as the client has sent them, or none if it
 // could not be read.
 func (c *Counter) Add(args [][]byte, why Reason) {
-	if (why == Unsupported || why == SeveralKeys || why == SeveralSlots) && isOfQueue(args) {
+	if (why == Unsupported || why == SeveralKeys || why == SeveralSlots || why == KeysApart) && isOfQueue(args) {
 		why = Queue
 	}
 	k := Kind{Command: unnamed, Reason: why}

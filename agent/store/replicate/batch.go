@@ -246,6 +246,10 @@ func (b *batches) commit(x *batch) {
 		return
 	}
 	rec := ws.recordOf(own.entry)
+	if refusal := session.CheckClaim(rec, o.req, b.Now().Mono); refusal != nil { // the result would end the claim
+		b.end(x, refusal)
+		return
+	}
 	c := session.KeepResult(own.change, rec, o.req, resp, ws.env(&op{slot: o.slot, req: &session.Request{ID: o.req.ID}, stamp: o.stamp}, own.entry, rec))
 	o.left, resp.Wrote = c.Left, own.wrote
 	w := ws.newWrite(o.slot, o, own.entry, c, resp)

@@ -187,6 +187,9 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 	case resp.Code == session.CodeYield && o.req.Reach == session.AnyKey && ws.Table().CommitsTogether():
 		ws.batches.begin(o, unchanged)
 		return
+	case resp.IsTransient(): // the key is claimed, so a copy of the op may succeed
+		ws.finish(o, resp)
+		return
 	case c == nil || c.Next == nil:
 	case unchanged:
 		ws.finish(o, message.Retry())

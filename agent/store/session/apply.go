@@ -54,7 +54,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		}
 	}
 	rec = rec.afterFlush(env.Sides.Flushed)
-	if r := check(rec, req, env); r != nil {
+	if r := cmp.Or(check(rec, req, env), CheckClaim(rec, req, env.Now)); r != nil {
 		return nil, r
 	}
 	next, small := newRecord(len(req.Commands) == 1 && (rec == nil || rec.Attrs.Len() <= 1))
@@ -168,6 +168,9 @@ func (r *Record) create(past *Record, req *Request, env Env) {
 func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 	next := c.Next
 	op := Op{ID: req.Op, Body: req.Body, Ver: next.Ver, At: env.Now, Auto: req.AutoOp}
+	if req.isStep(ClaimStep) {
+		op.Auto = false // so it stays after its agent has the response
+	}
 	switch {
 	case req.Kind == Rotate:
 		op.Value = string(req.NewID)

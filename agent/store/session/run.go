@@ -49,6 +49,10 @@ func (c *Change) run(rec *Record, req *Request, env *Env, resp *Response) bool {
 		wrote := k.apply(ch)
 		resp.Wrote = resp.Wrote || ch.Rewrites || ch.Expire || wrote && (was || k.exists)
 	}
+	if k.exists && req.isStep(ClaimStep) {
+		k.changed, resp.Value = true, []byte(claimReply)
+	}
+	k.changed = k.changed || k.exists && req.isStep(FinishStep)
 	if len(req.Commands) > 1 {
 		c.Set = lastOfEach(c.Set)
 	}

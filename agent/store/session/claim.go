@@ -2,7 +2,7 @@ package session
 
 import "time"
 
-// A RENAME between two slots claims the old key while it writes the new one. Other writes of a claimed key wait, so
+// A RENAME between two slots claims the old key while it writes the new one (W10). Other writes of a claimed key wait, so
 // of two clients only one renames it. The claim is the operation that made the key's version. It therefore travels
 // with the record, outlasts a failover, and ends with the next version.
 

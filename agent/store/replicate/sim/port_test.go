@@ -41,6 +41,9 @@ func (w *world) execute(key keyvalue.Key, args [][]byte, now time.Time, out []by
 }
 
 func usesSecondKey(e command.Eval) bool {
+	if args := e.Compound(); args != nil {
+		return slices.ContainsFunc(command.Compounds[strings.ToLower(string(args[0]))].Keys(args), func(key []byte) bool { return !bytes.Equal(key, e[1]) })
+	}
 	text, _ := e.Script()
 	return bytes.Contains(text, []byte("..'2'"))
 }
@@ -76,12 +79,21 @@ type port struct {
 func (h *host) redis(id session.ID, text string, done func(reply string)) {
 	_, key, _ := id.Key()
 	p, req := &port{h, h.boot, done}, &session.Request{Kind: session.Run}
+	if text == takeAway.text {
+		p.takeAway(id)
+		return
+	}
 	for line := range strings.SplitSeq(text, "; ") {
 		args := bytes.Split([]byte(line), []byte(" "))
-		i := slices.IndexFunc(args, func(a []byte) bool { return string(a) == "K" || string(a) == "K2" })
-		if args[i] = append([]byte(key), args[i][1:]...); string(args[0]) == "EVAL" {
-			args = command.OnKey(args, args[i])
+		for i, word := range args {
+			if string(word) == "K" || string(word) == "K2" {
+				args[i] = append([]byte(key), word[1:]...)
+			}
 		}
+		if k := command.Compounds[strings.ToLower(string(args[0]))]; k != nil {
+			args = k.AsScript(args, 0)
+		}
+		args = command.Resolve(args)
 		if req.Commands = append(req.Commands, args); !bytes.Equal(args[1], req.Commands[0][1]) {
 			req.Reach = session.SeveralKeys
 		}

@@ -34,6 +34,7 @@ const (
 	hashKey keyKind = iota
 	stringKey
 	keyPair // two strings in one slot
+	setPair // two sets in one slot
 )
 
 type redisOp struct {
@@ -49,7 +50,7 @@ type redisCommand struct {
 	model func(*keyValue) (reply string)
 }
 
-// keyValue is a string in its first element, the two fields of a hash, or two strings. Zero is missing.
+// keyValue is a string in its first element, the two fields of a hash, or two strings or sets. Zero is missing.
 type keyValue [2]int
 
 func bulk(v int) string {
@@ -115,14 +116,14 @@ func pairCommands(together bool) []redisCommand {
 	if !together {
 		return single
 	}
-	return append(single, []redisCommand{
+	return slices.Concat(single, moveCommands(), []redisCommand{
 		{"GET K2; GET K", func(k *keyValue) string { return bulk(k[1]) + " " + bulk(k[0]) }},
 		{"INCR K; INCR K2", func(k *keyValue) string { return k.count() + " " + count2(k) }},
 		{"GET K2; INCR K", func(k *keyValue) string { return bulk(k[1]) + " " + k.count() }},
 		{"DEL K; DEL K2", func(k *keyValue) string { r := flagOf(k[0] != 0) + " " + flagOf(k[1] != 0); *k = keyValue{}; return r }},
 		{"EVAL " + copyScript + " 1 K", func(k *keyValue) string { k[1] = k[0] + 1; return ":1" }},
 		{"EVAL " + bothScript + " 1 K", func(k *keyValue) string { return "*2 " + count2(k) + " " + k.count() }},
-	}...)
+	})
 }
 
 func hashCommands(field, v int) []redisCommand {
@@ -147,7 +148,7 @@ func hashCommands(field, v int) []redisCommand {
 
 func (l *redisLoad) init(w *world) {
 	l.w = w
-	for _, kind := range []keyKind{hashKey, stringKey, stringKey, keyPair} {
+	for _, kind := range []keyKind{hashKey, stringKey, stringKey, keyPair, setPair} {
 		l.keys = append(l.keys, l.fresh(kind))
 	}
 	for i := range w.members { // one at each member, also at those that fail
@@ -182,6 +183,11 @@ func (l *redisLoad) client(at int) {
 		commands = hashCommands(w.rng.IntN(2), 1+w.rng.IntN(3))
 	case keyPair:
 		commands = pairCommands(h.node.Table().CommitsTogether())
+	case setPair:
+		commands = setCommands(w.rng.IntN(3), h.node.Table().CommitsTogether())
+	}
+	if w.claims && (k.kind == stringKey || k.kind == keyPair) {
+		commands = append(commands, takeAway)
 	}
 	o := &redisOp{redisCommand: commands[w.rng.IntN(len(commands))], host: at, call: w.now}
 	k.ops = append(k.ops, o)

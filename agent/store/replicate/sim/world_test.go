@@ -45,6 +45,7 @@ type scenario struct {
 	disk            bool          // durability = "disk"
 	settingsChange  bool          // an operator changes the cluster's settings
 	marginChanges   bool          // an operator changes session.expiry_margin
+	claims          bool          // clients rename keys between slots, so writes may wait for the claim of a failed agent
 	backend         bool          // sessions are in an external store
 	alwaysLoad      bool          // and are loaded for each request
 	syncEverySecond bool          // fsync = "everysec": a power failure loses the last writes
@@ -94,6 +95,9 @@ func (s scenario) String() string {
 	}
 	if s.marginChanges {
 		mode += ", margins"
+	}
+	if s.claims {
+		mode += ", claims"
 	}
 	return fmt.Sprintf("seed %d (%s, %d members)", s.seed, mode, s.members)
 }

@@ -222,10 +222,8 @@ func runClient(c *Conn, args [][]byte) {
 		c.ok()
 	case name == "no-evict", name == "no-touch":
 		c.ok()
-	case name == "kill", name == "pause", name == "reply":
-		c.reject(args, rejected.Unsupported, "ERR CLIENT "+strings.ToUpper(name)+" is not supported")
 	default:
-		c.refuse(unknownSub(args)) // clients try out the newest ones when they connect
+		c.refuse(unknownSub(args))
 	}
 }
 

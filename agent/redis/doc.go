@@ -24,6 +24,6 @@
 // compound.go has those that combine or move keys,
 // joined.go joins a pipeline's writes to one key,
 // transaction.go, exec.go and watch.go combine them, merging.go and effect.go merge changes that clients
-// make at the same time. For the connection: client.go, clientlist.go, login.go, subscribe.go, describe.go, info.go. later.go,
-// listing.go, rename.go and wait.go have commands that take long.
+// make at the same time. For the connection: client.go, clientlist.go, login.go, subscribe.go, describe.go, support.go,
+// config.go, and info.go with counters.go and keyspace.go. later.go, listing.go, rename.go and wait.go have commands that take long.
 package redis

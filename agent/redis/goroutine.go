@@ -53,7 +53,7 @@ func (c *Conn) await() {
 	default:
 	}
 	n, err := c.nc.Read(c.in[c.w:min(c.w+maxRead, len(c.in))])
-	if c.w += n; n > maxReplies/2 {
+	if c.arrived(n); n > maxReplies/2 {
 		runtime.Gosched() // a client that always has more would keep the CPU for 10 ms
 	}
 	wasWoken := errors.Is(err, os.ErrDeadlineExceeded) && (limit.IsZero() || time.Now().Before(limit))

@@ -4,15 +4,17 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/netip"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/command"
-	"github.com/rondel-project/rondel/agent/redis/rejected"
+	"github.com/rondel-project/rondel/agent/redis/process"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // mode is what clients look for before they ask for the members.
@@ -23,29 +25,6 @@ func (s *Server) mode() string {
 	return "standalone"
 }
 
-// counters are the numbers of INFO that CONFIG RESETSTAT resets.
-type counters struct{ received, refused, commands, hits, misses, expired, evicted, rejected, overwritten, merged uint64 }
-
-// countLookup counts a command that has read a key.
-func (s *Server) countLookup(found bool) {
-	if found {
-		s.hits.Add(1)
-	} else {
-		s.misses.Add(1)
-	}
-}
-
-func (s *Server) counters(f *engine.Figures) counters {
-	n := counters{
-		received: s.received.Load(), refused: s.refused.Load(), commands: s.commands.Load(), hits: s.hits.Load(), misses: s.misses.Load(),
-		expired: f.Expired, evicted: f.Evicted, overwritten: s.overwritten.Load(), merged: s.merged.Load(),
-	}
-	for _, count := range s.rejected.Counts() {
-		n.rejected += count
-	}
-	return n
-}
-
 func policy(f *engine.Figures) string {
 	if f.Limits.NoEviction {
 		return "noeviction"
@@ -53,60 +32,63 @@ func policy(f *engine.Figures) string {
 	return "allkeys-lru"
 }
 
-// runInfo replies with what clients and tools look for. They wait while loading is not 0.
+// infoSections are those that this agent can write by itself, in Redis's order. They have only fields with a true
+// value: info_test.go lists those of Redis that are left out.
+var infoSections = []struct {
+	name  string
+	write func(*info)
+}{
+	{"Server", (*info).server},
+	{"Clients", (*info).clients},
+	{"Memory", (*info).memory},
+	{"Persistence", (*info).persistence},
+	{"Stats", (*info).stats},
+	{"Replication", (*info).replication},
+	{"CPU", (*info).cpu},
+	{"Modules", func(*info) {}},
+	{"Errorstats", (*info).errorstats},
+	{"Cluster", func(i *info) { i.flag("cluster_enabled", i.s.o.Cluster) }},
+}
+
+// runInfo replies with what clients and tools look for.
 func runInfo(c *Conn, args [][]byte) {
-	s, reset := c.s, c.s.reset.Load()
-	f, table := s.o.Sessions.Figures(), s.o.Sessions.View().Table
-	n := s.counters(&f)
+	s, f := c.s, c.s.o.Sessions.Figures()
 	named := func(name string) bool {
 		return slices.ContainsFunc(args[1:], func(a []byte) bool { return command.IsWord(a, name) })
 	}
-	all := len(args) == 1 || named("all") || named("everything") || named("default")
+	everything := named("all") || named("everything")
+	all := len(args) == 1 || named("default") || everything
 	var sections []string
-	section := func(name, format string, values ...any) {
-		if all || named(name) {
-			sections = append(sections, fmt.Sprintf("# "+name+"\r\n"+strings.ReplaceAll(format, " ", "\r\n")+"\r\n", values...))
+	for _, section := range infoSections {
+		if all || named(section.name) {
+			i := info{s: s, f: &f, text: []byte("# " + section.name + "\r\n")}
+			section.write(&i)
+			sections = append(sections, string(i.text))
 		}
 	}
-	section("Server", "redis_version:%s redis_mode:%s server_name:rondel run_id:%x uptime_in_seconds:%d rondel_member:%s",
-		serverVersion, s.mode(), s.o.Boot[:], int(time.Since(s.started).Seconds()), s.o.Self)
-	section("Clients", "connected_clients:%d maxclients:%d blocked_clients:0", s.Connections(), s.limit.Load())
-	section("Memory", "used_memory:%d used_memory_human:%.2fM maxmemory:%d maxmemory_policy:%s", f.Memory, float64(f.Memory)/(1<<20), f.Limits.MaxMemory, policy(&f))
-	section("Persistence", "loading:0")
-	section("Stats", "total_connections_received:%d total_commands_processed:%d rejected_connections:%d expired_keys:%d evicted_keys:%d keyspace_hits:%d keyspace_misses:%d "+
-		"rondel_rejected_commands:%d rondel_overwritten_writes:%d rondel_merged_writes:%d",
-		n.received-reset.received, n.commands-reset.commands, n.refused-reset.refused, n.expired-reset.expired, n.evicted-reset.evicted, n.hits-reset.hits, n.misses-reset.misses,
-		n.rejected-reset.rejected, n.overwritten-reset.overwritten, n.merged-reset.merged)
-	// An agent in a partition lacks the other side's writes.
-	partial := 0
-	if f.Detached && !s.o.ExternalStore || !table.ShowsAll(false) {
-		partial = 1
-	}
-	// Clients would try to connect to slaves, and to read from them.
-	section("Replication", "role:master connected_slaves:0 rondel_replicas:%d rondel_lineage:%s rondel_partial:%d", s.replicas(nil), s.lineage.Of(table), partial)
-	enabled := 0
-	if s.o.Cluster {
-		enabled = 1
-	}
-	section("Cluster", "cluster_enabled:%d", enabled)
 	reply := func(out []byte) []byte { return resp.AppendVerbatim(out, strings.Join(sections, "\r\n")) }
 	holdsAll := (all || named("keyspace")) && s.holdsAll()
 	if holdsAll {
 		sections = append(sections, keyspace(&f.Pools))
 	}
-	// Many clients send a plain INFO when they connect, so other members are asked only for a section that is named.
-	countsKeys, asksDrops := named("keyspace") && !holdsAll, named("drops")
+	// Many clients send a plain INFO when they connect, so that asks no other member.
+	countsKeys, asksDrops := (named("keyspace") || everything) && !holdsAll, named("drops")
 	if !countsKeys && !asksDrops {
 		c.add(reply)
 		return
 	}
+	exact := named("keyspace")
 	c.later(func(ctx context.Context) func([]byte) []byte {
-		if countsKeys {
+		if countsKeys && exact {
 			pools, err := s.countKeys(ctx)
 			if err != nil {
 				return replyError("LOADING " + err.Error())
 			}
 			sections = append(sections, keyspace(&pools))
+		} else if countsKeys {
+			if section := s.recentKeyspace(); section != "" { // a monitor needs the rest most when members fail
+				sections = append(sections, section)
+			}
 		}
 		if asksDrops {
 			sections = append(sections, "# Drops\r\nrondel_drops:"+s.o.Sessions.Drops(ctx)+"\r\n")
@@ -115,88 +97,142 @@ func runInfo(c *Conn, args [][]byte) {
 	})
 }
 
-// holdsAll reports whether this member has a copy of every key.
-func (s *Server) holdsAll() bool {
-	v := s.o.Sessions.View()
-	for h := range v.Table.Slots {
-		if !v.Table.Slots[h].InSyncHas(v.Self) {
-			return false
-		}
-	}
-	return !s.o.ExternalStore
+// info writes a section of INFO.
+type info struct {
+	s    *Server
+	f    *engine.Figures
+	text []byte
 }
 
-func (s *Server) countKeys(ctx context.Context) (pools [session.Pools]session.Usage, err error) {
-	err = s.eachKey(ctx, session.Filter{Prefix: session.KeyPrefix}, func(x session.Summary) error {
-		u := &pools[x.ID.Pool()]
-		if u.Count++; x.NoExpiry {
-			u.NoExpiry++
-		}
-		return nil
-	})
-	return pools, err
-}
+func (i *info) add(name string, value any) { i.text = fmt.Appendf(i.text, "%s:%v\r\n", name, value) }
 
-func keyspace(pools *[session.Pools]session.Usage) string {
-	text := "# Keyspace\r\n"
-	for db, u := range pools[:session.Databases] {
-		if u.Count > 0 {
-			text += fmt.Sprintf("db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db, u.Count, u.Count-u.NoExpiry)
-		}
-	}
-	return text
-}
-
-// runLog replies to commands that list events, of which there are none.
-func runLog(c *Conn, _ [][]byte) {
-	c.add(func(out []byte) []byte { return resp.AppendArray(out, 0) })
-}
-
-// fixedSettings returns the settings of Redis that follow from the agent's configuration.
-func (s *Server) fixedSettings() map[string]string {
-	f, appendOnly := s.o.Sessions.Figures(), "no"
-	if s.o.Sessions.View().Table.Settings.Disk {
-		appendOnly = "yes"
-	}
-	return map[string]string{
-		"appendonly": appendOnly, "databases": fmt.Sprint(session.Databases), "maxclients": fmt.Sprint(s.limit.Load()),
-		"maxmemory": fmt.Sprint(f.Limits.MaxMemory), "maxmemory-policy": policy(&f),
-		"replica-read-only": "yes", "save": "", "slave-read-only": "yes", "timeout": "0",
+func (i *info) flag(name string, on bool) {
+	if on {
+		i.add(name, 1)
+	} else {
+		i.add(name, 0)
 	}
 }
 
-// maxPatterns is more than the names of all of Redis's settings have.
-const maxPatterns = 8 << 10
-
-func runConfig(c *Conn, args [][]byte) {
-	switch name := lower(args[1]); {
-	case name == "get" && size(args[2:])+len(args) > maxPatterns:
-		c.refuse(fmt.Sprintf("ERR the patterns of CONFIG GET can have %d bytes", maxPatterns))
-	case name == "get" && len(args) > 2:
-		found := c.s.settings.Get(args[2:])
-		c.add(func(out []byte) []byte {
-			out = resp.AppendMap(out, len(found))
-			for _, name := range slices.Sorted(maps.Keys(found)) {
-				out = resp.AppendBulk(resp.AppendBulk(out, name), found[name])
-			}
-			return out
-		})
-	case name == "set" && len(args) > 2 && len(args)%2 == 0:
-		if err := c.s.settings.Set(args[2:]); err != nil {
-			c.reject(args, rejected.Setting, "ERR "+err.Error())
-		} else {
-			c.ok()
+// bytes adds a size, and the same for people.
+func (i *info) bytes(name string, n int64) {
+	i.add(name, n)
+	human := fmt.Sprintf("%dB", n)
+	for power, unit := range "KMGTP" {
+		if size := int64(1024) << (10 * power); n >= size {
+			human = fmt.Sprintf("%.2f%c", float64(n)/float64(size), unit)
 		}
-	case name == "get", name == "set":
-		c.refuse(command.WrongNumber("config|" + name))
-	case name == "resetstat":
-		f := c.s.o.Sessions.Figures()
-		n := c.s.counters(&f)
-		c.s.reset.Store(&n)
+	}
+	i.add(name+"_human", human)
+}
+
+func (i *info) server() {
+	s, uptime := i.s, int64(time.Since(i.s.started).Seconds())
+	address, _ := netip.ParseAddrPort(s.o.Address) // with only a unix socket, the port is 0
+	i.add("redis_version", serverVersion)
+	i.add("redis_mode", s.mode())
+	i.add("server_name", "rondel")
+	i.add("os", process.System())
+	i.add("arch_bits", strconv.IntSize)
+	i.add("process_id", os.Getpid())
+	i.add("run_id", fmt.Sprintf("%x", s.o.Boot[:]))
+	i.add("tcp_port", address.Port())
+	i.add("server_time_usec", time.Now().UnixMicro())
+	i.add("uptime_in_seconds", uptime)
+	i.add("uptime_in_days", uptime/(24*60*60))
+	i.add("rondel_member", s.o.Self)
+}
+
+func (i *info) clients() {
+	i.add("connected_clients", i.s.Connections())
+	i.add("maxclients", i.s.limit.Load())
+	i.add("blocked_clients", 0)
+}
+
+func (i *info) memory() {
+	i.bytes("used_memory", i.f.Memory)
+	if resident, ok := process.Resident(); ok {
+		i.bytes("used_memory_rss", resident)
+	}
+	i.bytes("used_memory_peak", i.s.notePeak(i.f.Memory))
+	if total, ok := process.SystemMemory(); ok {
+		i.bytes("total_system_memory", total)
+	}
+	i.bytes("maxmemory", int64(i.f.Limits.MaxMemory))
+	i.add("maxmemory_policy", policy(i.f))
+}
+
+func (i *info) persistence() {
+	i.add("loading", 0) // clients wait while it is not
+	i.add("async_loading", 0)
+	i.add("rdb_bgsave_in_progress", 0)
+	i.flag("aof_enabled", i.s.o.Sessions.View().Table.Settings.Disk) // as CONFIG GET appendonly
+}
+
+func (i *info) stats() {
+	s := i.s
+	reset := s.reset.Load() // first, so that it is not ahead of the counters
+	n, rates := s.counters(i.f), s.rates.Load()
+	channels, patterns := s.o.Hub.Size()
+	errors, _ := s.errors.counts()
+	i.add("total_connections_received", n.received-reset.received)
+	i.add("total_commands_processed", n.commands-reset.commands)
+	i.add("instantaneous_ops_per_sec", int64(rates.commands+0.5))
+	i.add("total_net_input_bytes", n.input-reset.input)
+	i.add("total_net_output_bytes", n.output-reset.output)
+	i.add("instantaneous_input_kbps", fmt.Sprintf("%.2f", rates.input/1024))
+	i.add("instantaneous_output_kbps", fmt.Sprintf("%.2f", rates.output/1024))
+	i.add("rejected_connections", n.refused-reset.refused)
+	i.add("expired_keys", n.expired-reset.expired)
+	i.add("evicted_keys", n.evicted-reset.evicted)
+	i.add("evicted_clients", n.dropped-reset.dropped)
+	i.add("keyspace_hits", n.hits-reset.hits)
+	i.add("keyspace_misses", n.misses-reset.misses)
+	i.add("pubsub_channels", channels)
+	i.add("pubsub_patterns", patterns)
+	i.add("pubsubshard_channels", 0)
+	i.add("latest_fork_usec", 0)
+	i.add("total_forks", 0)
+	i.add("total_error_replies", errors)
+	i.add("rondel_rejected_commands", n.rejected-reset.rejected)
+	i.add("rondel_overwritten_writes", n.overwritten-reset.overwritten)
+	i.add("rondel_merged_writes", n.merged-reset.merged)
+}
+
+func (i *info) replication() {
+	s, table := i.s, i.s.o.Sessions.View().Table
+	i.add("role", "master")
+	i.add("connected_slaves", 0) // clients would try to connect to them, and to read from them
+	i.add("rondel_replicas", s.replicas(nil))
+	i.add("rondel_lineage", s.lineage.Of(table))
+	// An agent in a partition lacks the other side's writes.
+	i.flag("rondel_partial", i.f.Detached && !s.o.ExternalStore || !table.ShowsAll(false))
+}
+
+func (i *info) cpu() {
+	if system, user, ok := process.CPUTime(); ok {
+		i.add("used_cpu_sys", fmt.Sprintf("%.6f", system.Seconds()))
+		i.add("used_cpu_user", fmt.Sprintf("%.6f", user.Seconds()))
+	}
+}
+
+func (i *info) errorstats() {
+	_, counts := i.s.errors.counts()
+	for _, code := range slices.Sorted(maps.Keys(counts)) {
+		i.add("errorstat_"+code, fmt.Sprint("count=", counts[code]))
+	}
+}
+
+// runLog replies to SLOWLOG and LATENCY, which list events. There are none.
+func runLog(c *Conn, args [][]byte) {
+	switch lower(args[0]) + " " + lower(args[1]) {
+	case "slowlog len", "latency reset":
+		c.number(0)
+	case "slowlog reset":
 		c.ok()
-	case name == "rewrite":
-		c.reject(args, rejected.Setting, "ERR The server is running without a config file")
+	case "latency histogram":
+		c.add(func(out []byte) []byte { return resp.AppendMap(out, 0) })
 	default:
-		rejectSub(c, args)
+		c.add(func(out []byte) []byte { return resp.AppendArray(out, 0) })
 	}
 }

@@ -213,6 +213,7 @@ func (c *Conn) evict(why error) {
 	if !c.evicted.CompareAndSwap(nil, &why) {
 		return
 	}
+	c.s.dropped.Add(1)
 	if c.s.evictions.Allow() {
 		c.s.log.Warn("closing the connection of a Redis client", "from", c.from, "reason", why)
 	}

@@ -25,6 +25,22 @@ func (c *Conn) reject(args [][]byte, why rejected.Reason, text string) {
 
 func rejectSub(c *Conn, args [][]byte) { c.reject(args, rejected.Unsupported, unknownSub(args)) }
 
+// rejectUnlisted rejects a subcommand that is not in the table subcommands.
+func (c *Conn) rejectUnlisted(args [][]byte) {
+	switch name, sub := lower(args[0]), lower(args[1]); {
+	case name == "client" && (sub == "kill" || sub == "pause" || sub == "reply"):
+		c.reject(args, rejected.Unsupported, "ERR CLIENT "+strings.ToUpper(sub)+" is not supported")
+	case name == "client": // clients try out the newest ones when they connect
+		c.refuse(unknownSub(args))
+	case name == "cluster" && !c.s.o.Cluster:
+		c.refuse(noCluster)
+	case name == "config" && sub == "rewrite":
+		c.reject(args, rejected.Setting, "ERR The server is running without a config file")
+	default:
+		rejectSub(c, args)
+	}
+}
+
 // refuseAll refuses a command, and the transaction that it belongs to.
 func (c *Conn) refuseAll(text string) {
 	if c.transaction != nil {
@@ -66,9 +82,12 @@ func (p *part) reportRejections() {
 			continue
 		}
 		switch text := string(reply[1:]); {
+		case isScript(args) && p.s.rejected.AddFromScript(asSent(args), text):
 		case strings.HasPrefix(text, "CROSSSLOT") && isClusterProbe(args):
 		case strings.HasPrefix(text, command.ErrOtherSlot.Error()), strings.HasPrefix(text, command.ErrSharded.Error()):
 			p.s.rejected.Add(asSent(args), rejected.SeveralSlots)
+		case strings.Contains(text, "not supported") && isScript(args):
+			p.s.rejected.Add(asSent(args), rejected.UnsupportedScript)
 		case strings.Contains(text, "not supported"):
 			p.s.rejected.Add(asSent(args), rejected.Unsupported)
 		case strings.HasPrefix(text, script.ErrLimit.Error()), strings.HasPrefix(text, "TRYAGAIN"):
@@ -78,6 +97,8 @@ func (p *part) reportRejections() {
 		}
 	}
 }
+
+func isScript(args [][]byte) bool { return bytes.HasPrefix(args[0], []byte("script|eval")) }
 
 // isClusterProbe reports whether a command is the script with which Redisson finds out whether its keys need hash tags.
 func isClusterProbe(args [][]byte) bool {

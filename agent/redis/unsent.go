@@ -14,6 +14,9 @@ func (c *Conn) isBackedUp() bool { return len(c.out) >= maxReplies || len(c.unse
 
 // addAll adds a reply in pieces, which it may change. Each is an item, or several values.
 func (c *Conn) addAll(pieces [][]byte) {
+	if len(pieces) > 0 {
+		c.s.errors.count(pieces[0])
+	}
 	for i, piece := range pieces {
 		if c.version == 2 {
 			pieces[i] = resp.ForVersion2(piece[:len(piece):len(piece)], 0)

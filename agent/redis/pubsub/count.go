@@ -87,6 +87,16 @@ func (h *Hub) countNamed(q Query) (out []Count) {
 	return out
 }
 
+// Size returns how many channels and patterns have subscribers at this member. A nil hub has none.
+func (h *Hub) Size() (channels, patterns int) {
+	if h == nil {
+		return 0, 0
+	}
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	return len(h.channels), len(h.patterns)
+}
+
 type tally struct {
 	name        string
 	subscribers int

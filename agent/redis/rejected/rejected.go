@@ -3,6 +3,7 @@ package rejected
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,6 +23,9 @@ const (
 	TooCostly    Reason = "it exceeds the limits of a script or transaction. Do less at once"
 	Setting      Reason = "clients cannot change this setting. Use the agent's configuration"
 
+	// UnsupportedScript is for a script that fails for another reason than a command or library that AddFromScript names.
+	UnsupportedScript Reason = "its script does something that is not supported. The client's error says what"
+
 	// jobs is for writes that were accepted.
 	jobs Reason = "its workers cannot take them from here. Give the queue a Redis of its own"
 )
@@ -35,17 +39,21 @@ type Kind struct {
 
 // String describes the rejection in sentences.
 func (k Kind) String() string {
+	what := k.Command
+	if !strings.HasSuffix(what, inScript) {
+		what = "the Redis command " + what
+	}
 	switch {
 	case k.Reason == jobs:
 		return fmt.Sprintf("A job queue seems to keep its jobs in %q: %s", k.Prefix, k.Reason)
 	case k.Command == many:
 		return fmt.Sprintf("Rejected many Redis commands, which the log names. For each, %s", k.Reason)
 	case k.Prefix == many:
-		return fmt.Sprintf("Rejected the Redis command %s on many keys: %s", k.Command, k.Reason)
+		return fmt.Sprintf("Rejected %s on many keys: %s", what, k.Reason)
 	case k.Prefix != "":
-		return fmt.Sprintf("Rejected the Redis command %s on %q: %s", k.Command, k.Prefix, k.Reason)
+		return fmt.Sprintf("Rejected %s on %q: %s", what, k.Prefix, k.Reason)
 	}
-	return fmt.Sprintf("Rejected the Redis command %s: %s", k.Command, k.Reason)
+	return fmt.Sprintf("Rejected %s: %s", what, k.Reason)
 }
 
 // maxKinds bounds the kinds. Further ones are told apart only by their reason and the names that Redis knows.
@@ -68,22 +76,26 @@ func New(log hclog.Logger) *Counter {
 // Add counts a command, which has its name and arguments as the client has sent them, or none if it
 // could not be read.
 func (c *Counter) Add(args [][]byte, why Reason) {
-	if (why == Unsupported || why == SeveralKeys || why == SeveralSlots || why == KeysApart) && isOfQueue(args) {
+	if (why == Unsupported || why == UnsupportedScript || why == SeveralKeys || why == SeveralSlots || why == KeysApart) && isOfQueue(args) {
 		why = Queue
 	}
 	k := Kind{Command: unnamed, Reason: why}
 	if len(args) > 0 {
 		k.Command, k.Prefix = describe(args)
 	}
+	c.add(k)
+}
+
+func (c *Counter) add(k Kind) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.counts[k] == 0 && len(c.counts) >= maxKinds {
-		if k.Prefix = ""; !RedisKnows(k.Command) {
+		if k.Prefix = ""; !RedisKnows(strings.TrimSuffix(k.Command, inScript)) {
 			k.Command = unnamed
 		}
 	}
 	if c.counts[k]++; c.counts[k] == 1 {
-		c.log.Warn("rejected a command of a Redis client", "command", k.Command, "key_prefix", k.Prefix, "reason", string(why))
+		c.log.Warn("rejected a command of a Redis client", "command", k.Command, "key_prefix", k.Prefix, "reason", string(k.Reason))
 	}
 }
 

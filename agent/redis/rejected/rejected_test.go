@@ -54,3 +54,19 @@ func TestCounter_isBoundedAndLogsEachKindOnce(t *testing.T) {
 		t.Errorf("%d lines for %v", lines, counts)
 	}
 }
+
+func FuzzAddFromScript(f *testing.F) {
+	f.Add("ERR This Redis command is not allowed from script: 'sort' is not supported there")
+	f.Add("ERR 'string.dump' is not supported in scripts")
+	f.Fuzz(func(t *testing.T, failure string) {
+		c := New(hclog.NewNullLogger())
+		if c.AddFromScript(bytes.Fields([]byte("EVAL text 0")), failure) != (len(c.Counts()) == 1) {
+			t.Errorf("counted %v", c.Counts())
+		}
+		for k := range c.Counts() {
+			if len(k.Command) > 20+len(inScript) || !utf8.ValidString(k.Command) {
+				t.Errorf("%q", k.Command)
+			}
+		}
+	})
+}

@@ -32,6 +32,7 @@ missing() {
 	command -v systemd-socket-activate >/dev/null || echo systemd
 	command -v curl >/dev/null || echo curl
 	command -v prometheus >/dev/null || echo prometheus
+	command -v prometheus-redis-exporter >/dev/null || echo prometheus-redis-exporter
 	command -v redis-server >/dev/null || echo redis-server
 	installed php-fpm /usr/sbin/php-fpm* || echo php-fpm
 	installed nginx /usr/sbin/nginx || echo nginx

@@ -195,7 +195,7 @@ func TestRedis_rejectionsAreLoud(t *testing.T) {
 		awaitWarning(c, `BRPOP on \"queues:*\": it is not supported. If a job queue sends it, give the queue a Redis of its own (2 at m1).`)
 		p.do("EVAL redis.call('rpush',KEYS[1],1)redis.call('rpush',KEYS[2],1) 2 jobs:a jobs:b; EVAL redis.call('xadd',KEYS[1]) 1 bull:a")
 		awaitWarning(c, `EVAL on \"jobs:*\": its script uses keys of several slots`)
-		awaitWarning(c, `EVAL on \"bull:*\": it is not supported`)
+		awaitWarning(c, `XADD in a script on \"bull:*\": it is not supported`)
 		awaitWarning(c, `SET on \"big:*\": it is too large`)
 		if log := m.Log(); strings.Count(log, "rejected a command") != 5 || strings.Contains(log, "s3cr3t") {
 			t.Error(log)

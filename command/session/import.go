@@ -34,8 +34,8 @@ func NewImport(streams term.Streams) *Import {
 		Text: "Creates the sessions of a file again, with their ids, contents and times. Their time has gone on since the export: those whose time is over are left out. " +
 			"A session that exists stays as it is, since it may be newer. A Redis key that was deleted since is created again. Any other session stays deleted, as long as the cluster remembers that: for an hour and twice session.ttl. So you can repeat an import that was interrupted. A line that cannot be imported is reported and skipped, and the exit code is 1. The exit code is also 1 if sessions are missing at the end, and the cluster may have lost, flushed or evicted them. The file may be compressed with gzip.\n\n" +
 			"The ids are valid in the cluster that has issued them. For another cluster, save its keys with `rondel snapshot save`, and restore them in the new cluster with `rondel snapshot restore -force`. The command needs the role operator.\n\n" +
-			"With a URL, it copies the keys of a running Redis, which it only reads. " + redisHelp,
-		Examples: []string{"rondel session import /var/backups/sessions", "rondel session import sessions.gz", "rondel session import -follow redis://10.0.0.9"},
+			"With a URL, it copies the keys of a running Redis, which it only reads. First it names the commands that this Redis has run and Rondel would reject. With -check it does only that, and needs no agent. " + redisHelp,
+		Examples: []string{"rondel session import /var/backups/sessions", "rondel session import sessions.gz", "rondel session import -check redis://10.0.0.9", "rondel session import -follow redis://10.0.0.9"},
 	})}
 	c.redis.declare(&c.Base, true)
 	c.WithAgent(c.run)

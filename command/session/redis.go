@@ -36,13 +36,14 @@ type redisMove struct {
 	imports bool
 
 	replace, prune, follow    bool
+	check                     bool
 	agentURL                  string
 	caFile, certFile, keyFile string
 
 	warnOfRole sync.Once
 }
 
-var redisOptions = []string{"follow", "prune", "replace", "agent-redis", "redis-ca-file", "redis-cert", "redis-key"}
+var redisOptions = []string{"check", "follow", "prune", "replace", "agent-redis", "redis-ca-file", "redis-cert", "redis-key"}
 
 // declare adds the options to a command, which must be at its final address.
 func (m *redisMove) declare(b *flags.Base, imports bool) {
@@ -50,6 +51,7 @@ func (m *redisMove) declare(b *flags.Base, imports bool) {
 	b.Bool(&m.follow, "follow", "keep copying changes and deletions until Ctrl-C, and then copy the last ones")
 	b.Bool(&m.prune, "prune", "delete the keys that only the destination has, in the databases that are copied")
 	if imports {
+		b.Bool(&m.check, "check", "copy nothing: name the commands that the Redis has run and Rondel would reject, and exit with 1 if there are any")
 		b.Bool(&m.replace, "replace", "overwrite the keys that Rondel has already, as -follow does")
 	}
 	b.String(&m.agentURL, "agent-redis", "URL", "the agent's Redis port, if it needs TLS or is not on this machine")
@@ -71,6 +73,9 @@ func (m *redisMove) rejectForFile(name string) error {
 }
 
 func (m *redisMove) run(ctx context.Context, client *api.Client, url string) error {
+	if err := m.rejectForCheck(); err != nil {
+		return err
+	}
 	redis, err := m.server(url)
 	if err != nil {
 		return err
@@ -79,6 +84,9 @@ func (m *redisMove) run(ctx context.Context, client *api.Client, url string) err
 	if err := m.checkRedis(ctx, redis); err != nil {
 		return err
 	}
+	if m.check {
+		return m.runCheck(ctx, redis)
+	}
 	agent, err := m.findAgent(ctx, client)
 	if err != nil {
 		return err
@@ -86,6 +94,7 @@ func (m *redisMove) run(ctx context.Context, client *api.Client, url string) err
 	defer agent.Close()
 	c := &rediscopy.Copy{From: agent, To: redis, Database: redis.Database, Replace: m.replace, Prune: m.prune, Follows: m.follow}
 	if m.imports {
+		m.warnOfCommands(ctx, redis)
 		c.From, c.To = redis, agent
 		agent.Create = func(ctx context.Context, key rediscopy.Collection) (bool, error) {
 			return m.createKey(ctx, client, key)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -275,4 +278,57 @@ func TestRedis_watchOutlastsALongScriptInAnExternalStore(t *testing.T) {
 		}
 		p.want("EXEC", "[2]")
 	})
+}
+
+// Writes of the key wait for the script, so they cannot make it begin again.
+func TestRedis_longScriptOnABusyKeyInAnExternalStore(t *testing.T) {
+	const long = `local n = redis.call('INCR', KEYS[1]) for i = 1, 3e5 do end redis.call('PUBLISH', 'c', n) return redis.call('EXPIRE', KEYS[1], 600)`
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 3, withRedisPort(nil), agenttest.InStore(backendtest.NewMemory()))
+		var writers sync.WaitGroup
+		var done atomic.Bool
+		var writes atomic.Int64
+		for _, name := range []string{"m1", "m2", "m3"} {
+			p := dialPort(t, c, name)
+			writers.Go(func() {
+				for ; !done.Load(); writes.Add(1) {
+					if _, err := p.Do("INCR", "k"); err != nil {
+						t.Error(err)
+						return
+					}
+				}
+			})
+		}
+		p := dialPort(t, c, "m1")
+		for range 3 {
+			if reply, err := p.Do("EVAL", long, 1, "k"); reply != int64(1) {
+				t.Errorf("the script replies %v, %v", reply, err)
+			}
+		}
+		done.Store(true)
+		writers.Wait()
+		p.want("GET k", fmt.Sprint(writes.Load()+3))
+	})
+}
+
+// Redisson's unlock publishes. Owners of protocol 4 hand such a script back.
+func TestRedis_scriptsThatPublishInAnExternalStore(t *testing.T) {
+	const unlock = `local n = redis.call('HINCRBY', KEYS[1], 'me', -1) if n == 0 then redis.call('DEL', KEYS[1]) end redis.call('PUBLISH', 'c', n) return n`
+	for _, protocol := range []member.Protocol{member.Protocol4, member.Protocol5} {
+		t.Run(fmt.Sprint(protocol), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := agenttest.NewCluster(t, 2, withRedisPort(nil), agenttest.InStore(backendtest.NewMemory()), agenttest.Protocol(protocol))
+				p, subscriber := dialPort(t, c, "m1"), dialPort(t, c, "m2")
+				subscriber.want("SUBSCRIBE c", "[subscribe c 1]")
+				p.want("HSET lock other 7 me 2; EXPIRE lock 600", "2; 1")
+				for _, step := range []struct{ left, lock string }{{"1", "[other 7 me 1]; 600"}, {"0", "[]; -2"}} {
+					p.wantEval(step.left, unlock, 1, "lock")
+					p.want("HGETALL lock; TTL lock", step.lock)
+					if got := replyText(subscriber.Receive()); got != "[message c "+step.left+"]" {
+						t.Errorf("the subscriber gets %s", got)
+					}
+				}
+			})
+		})
+	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
+	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/engine"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -30,6 +31,7 @@ const soon = 2 * time.Minute
 
 // owner is the owner of all sessions.
 type owner struct {
+	executor *eval.Executor
 	numbered uint64 // writes
 	now      int64  // its clock
 	renewed  int    // keys, by Read
@@ -43,7 +45,7 @@ type owner struct {
 	table    ring.Table                               // in which it is member 1
 }
 
-// externalStore returns an owner whose cluster commits one key at a time, so that no request needs a batch.
+// externalStore returns an owner whose cluster commits one key at a time.
 func externalStore() *owner {
 	o := &owner{}
 	o.table.Settings.UseBackend([16]byte{1})
@@ -61,7 +63,11 @@ func (o *owner) Start(req *session.Request, w session.Waiter) {
 	}
 	r := o.do(req)
 	o.mu.Unlock()
-	w.Answered(r)
+	if r.Code == session.CodeYield && req.Reach != session.OneKey {
+		go func() { w.Answered(o.runBatch(req)) }()
+	} else {
+		w.Answered(r)
+	}
 	o.mu.Lock()
 }
 
@@ -88,10 +94,7 @@ func (o *owner) do(req *session.Request) *session.Response {
 		}
 		return &session.Response{Status: session.OK, Version: rec.Version(), Record: rec, Left: rec.TTL}
 	}
-	env := session.Env{Now: o.now, MaxSize: 1 << 20, FreeMemory: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
-	if rec != nil {
-		env.Left = rec.TTL
-	}
+	env := o.env(rec)
 	c, r := session.Apply(rec, req, env)
 	if r.Code == session.CodeYield && req.Reach == session.AnyKey && !req.MayYield { // a real owner runs it as a batch
 		whole := *req
@@ -102,6 +105,14 @@ func (o *owner) do(req *session.Request) *session.Response {
 		o.records[req.ID] = c.Next
 	}
 	return r
+}
+
+func (o *owner) env(rec *session.Record) session.Env {
+	env := session.Env{Now: o.now, MaxSize: 1 << 20, FreeMemory: 1 << 20, MaxAge: 24 * time.Hour, Wall: time.Now().UnixMilli(), MayCreate: true, Run: command.Execute}
+	if rec != nil {
+		env.Left = rec.TTL
+	}
+	return env
 }
 
 // release lets the first operation that waits go on, and returns its key.
@@ -191,8 +202,10 @@ func serve(t testing.TB, o *owner, change ...func(*Options)) (*Server, string) {
 		t.Fatal(err)
 	}
 	loops := netloop.NewPool(netloop.Options{})
+	o.executor = eval.NewExecutor()
 	options := Options{
-		Log: hclog.NewNullLogger(), Sessions: o, Loops: loops, MaxSession: 1 << 20, ExternalStore: o.table.Settings.HasBackend(),
+		Executor: o.executor,
+		Log:      hclog.NewNullLogger(), Sessions: o, Loops: loops, MaxSession: 1 << 20, ExternalStore: o.table.Settings.HasBackend(),
 		Gate: token.NewGate(secret.NewKeyring(secret.Known()), func(id token.ID) bool { return o.table.Tokens.IsRevoked(id) }),
 	}
 	for _, f := range change {

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
@@ -18,26 +18,29 @@ import (
 
 func (s *Server) newRunner() *eval.Runner {
 	return eval.New(eval.Options{
-		Executor: cmp.Or(s.o.Executor, eval.NewExecutor()),
-		Together: s.together,
-		Admit:    s.admitScript,
-		Do:       s.do,
-		Library:  cmp.Or(s.o.Scripts, new(script.Library)),
+		Executor:  cmp.Or(s.o.Executor, eval.NewExecutor()),
+		Together:  s.together,
+		OldOwners: s.hasOldOwners,
+		Admit:     s.admitScript,
+		Do:        s.do,
+		Library:   cmp.Or(s.o.Scripts, new(script.Library)),
 		Publish: func(ctx context.Context, channel, message []byte) {
 			s.o.Hub.Publish(ctx, pubsub.Message{Channel: channel, Data: message})
 		},
 	})
 }
 
-var errExternalStore = errors.New("CROSSSLOT scripts that touch several keys are not supported with session.backend = file or sql, " +
-	"which cannot commit several keys at once; nothing was written")
-
 // together returns why the keys of one slot cannot change together, or nil. Clients ask before the agent has a table.
 func (s *Server) together() error {
 	if s.o.ExternalStore {
-		return errExternalStore
+		return command.ErrExternalStore
 	}
 	return nil
+}
+
+// hasOldOwners reports whether an owner may be unable to run a batch: see eval.Options.OldOwners.
+func (s *Server) hasOldOwners() bool {
+	return s.o.ExternalStore && !s.o.Sessions.View().Table.Speaks(member.Protocol5)
 }
 
 // keyID returns the id of a key.

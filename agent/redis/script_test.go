@@ -4,18 +4,29 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/script"
 )
 
 // All commands go out in one pipeline, so each must wait for those that it depends on.
 func TestScript(t *testing.T) {
 	t.Parallel()
-	_, addr := serve(t, externalStore())
+	for _, protocol := range []member.Protocol{member.Protocol4, member.Protocol5} {
+		o := externalStore()
+		o.protocol = protocol
+		tryScripts(t, o)
+	}
+}
+
+func tryScripts(t *testing.T, o *owner) {
+	t.Helper()
+	_, addr := serve(t, o)
 	const (
 		count    = `return redis.call("incr", KEYS[1] or "a")`
 		noScript = "-NOSCRIPT No matching script. Please use EVAL.\r\n"
 	)
-	sum, several := script.Sum([]byte(count)), "-"+errExternalStore.Error()+"\r\n"
+	sum, several := script.Sum([]byte(count)), "-"+command.ErrExternalStore.Error()+"\r\n"
 	steps := []struct{ command, reply string }{
 		{encode("EVAL", count, "1", "a"), ":1\r\n"},
 		{encode("EVALSHA", strings.ToUpper(sum), "1", "b"), ":1\r\n"},
@@ -29,6 +40,8 @@ func TestScript(t *testing.T) {
 		{encode("EVAL", `return redis.call("incr", KEYS[1] .. ":x")`, "1", "a"), ":1\r\n"},
 		{"MULTI\r\nINCR a\r\n" + encode("EVALSHA", sum, "1", "a") + encode("EVALSHA", sum, "0") + "INCR a\r\nEXEC\r\n",
 			"+OK\r\n" + strings.Repeat("+QUEUED\r\n", 4) + "*4\r\n:5\r\n:6\r\n:7\r\n:8\r\n"},
+		{"MULTI\r\n" + encode("EVAL", `redis.call("del", "b")`, "1", "a") + "EXEC\r\n", "+OK\r\n+QUEUED\r\n*1\r\n" + several},
+		{encode("EVAL", `redis.call("keys", "*")`, "1", "a"), several},
 		{encode("SCRIPT", "FLUSH"), "+OK\r\n"},
 		{encode("EVALSHA", sum, "1", "a"), noScript},
 		{encode("SCRIPT", "LOAD", count), "$40\r\n" + sum + "\r\n"},

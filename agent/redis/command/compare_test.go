@@ -42,6 +42,7 @@ func (k *keys) do(t fataler, key string, commands ...[]string) string {
 	r := eval.New(eval.Options{
 		Do:       func(req session.Request) *session.Response { return k.apply(t, key, &req) },
 		Executor: eval.NewExecutor(), Together: func() error { return errors.ErrUnsupported },
+		OldOwners: func() bool { return true },
 	}).Perform(context.Background(), req, eval.Fixed)
 	if r.Status != session.OK {
 		t.Fatalf("%q: %+v", commands, r)

@@ -55,8 +55,5 @@ func writeExpiry(key []byte, left time.Duration) [][]byte {
 	return newCommand("PEXPIRE", key, strconv.FormatInt(int64(ms), 10))
 }
 
-// The commands that set and remove the fields of a value.
-var (
-	writers  = map[Type]string{String: "SET", Hash: "HSET", Set: "SADD", SortedSet: "ZADD", List: "RPUSH"}
-	removers = map[Type]string{Hash: "HDEL", Set: "SREM", SortedSet: "ZREM"}
-)
+// writers has the commands that set the fields of a value.
+var writers = map[Type]string{String: "SET", Hash: "HSET", Set: "SADD", SortedSet: "ZADD", List: "RPUSH"}

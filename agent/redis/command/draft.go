@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"strconv"
 )
 
 // Draft collects the changes of several commands to a key, which stays as it is.
@@ -133,34 +132,5 @@ func (d *Draft) byAddition() []namedField {
 		}
 		return cmp.Compare(a.name, b.name)
 	})
-	return list
-}
-
-// Commands returns a transaction that makes the changes to the original key.
-func (d *Draft) Commands(key []byte) (list [][][]byte) {
-	ch := d.Change()
-	switch {
-	case ch.Delete && d.Type == None:
-		return append(list, newCommand("DEL", key))
-	case ch.Delete:
-		return Copy(d.Key, key)
-	case ch.Put:
-		list = append(list, writeFields(String, key, collect(d.Fields.All())))
-	case d.Type != d.base.Type && d.Type != None:
-		return Copy(d.Key, key)
-	case d.Type == List && d.written:
-		list = append(list, writeFields(List, key, collect(d.Fields.All())), newCommand("LTRIM", key, strconv.Itoa(-d.Fields.Len()), "-1"))
-	default:
-		// Additions come first: a key that is empty for a moment loses its expiry.
-		if len(ch.Set) > 0 {
-			list = append(list, writeFields(d.Type, key, ch.Set))
-		}
-		if len(ch.Remove) > 0 {
-			list = append(list, newCommand(removers[ch.Type], key, ch.Remove...))
-		}
-	}
-	if ch.Expire {
-		list = append(list, writeExpiry(key, ch.Left))
-	}
 	return list
 }

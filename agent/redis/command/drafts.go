@@ -24,9 +24,11 @@ const UseOneSlot = "Give the keys one {hash tag}, or add their database to redis
 
 // Errors that stop a script.
 var (
-	ErrOtherSlot = errors.New("CROSSSLOT a script over keys of several slots is not supported; nothing was written. " + UseOneSlot)
-	ErrSharded   = errors.New("CROSSSLOT SCAN and KEYS in a script are not supported in a sharded database; nothing was written. Add it to redis.unsharded")
-	ErrLongKey   = fmt.Errorf("ERR keys longer than %d bytes are not supported", keyvalue.MaxName)
+	ErrOtherSlot     = errors.New("CROSSSLOT a script over keys of several slots is not supported; nothing was written. " + UseOneSlot)
+	ErrSharded       = errors.New("CROSSSLOT SCAN and KEYS in a script are not supported in a sharded database; nothing was written. Add it to redis.unsharded")
+	ErrExternalStore = errors.New("CROSSSLOT scripts that touch several keys are not supported with session.backend = file or sql, " +
+		"which cannot commit several keys at once; nothing was written")
+	ErrLongKey = fmt.Errorf("ERR keys longer than %d bytes are not supported", keyvalue.MaxName)
 
 	errTooManyKeys = fmt.Errorf("ERR a script over more than %d keys is not supported; nothing was written", keyvalue.MaxKeys)
 )
@@ -43,6 +45,8 @@ func (k *Drafts) Draft(name []byte) (*Draft, error) {
 	switch key, err := k.base.Open(text); {
 	case errors.Is(err, keyvalue.ErrOtherSlot):
 		return nil, ErrOtherSlot
+	case errors.Is(err, keyvalue.ErrOneKey):
+		return nil, ErrExternalStore
 	case errors.Is(err, keyvalue.ErrTooManyKeys):
 		return nil, errTooManyKeys
 	case err != nil:
@@ -69,6 +73,8 @@ func (k *Drafts) Open(name string) (Key, error) {
 func (k *Drafts) Scan(cursor uint64) (names []string, next uint64, err error) {
 	if names, next, err = k.base.Scan(cursor); errors.Is(err, keyvalue.ErrSharded) {
 		return nil, 0, ErrSharded
+	} else if errors.Is(err, keyvalue.ErrOneKey) {
+		return nil, 0, ErrExternalStore
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return k.byName[name] != nil && k.byName[name].Type == None })
 	if next == 0 {

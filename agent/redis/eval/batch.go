@@ -55,7 +55,7 @@ func (x *Executor) RunBatch(ctx context.Context, b keyvalue.Batch) keyvalue.Effe
 		case err == nil:
 		case b.Brief && errors.Is(err, script.ErrLimit):
 			return keyvalue.Effect{Yield: true}
-		case errors.Is(err, command.ErrOtherSlot) && len(b.Commands) == 1 && r.keys.Len() == 0:
+		case isOutOfReach(err) && len(b.Commands) == 1 && r.keys.Len() == 0:
 			return keyvalue.Effect{Elsewhere: true}
 		default:
 			reply = resp.AppendError(nil, withHint(err, args[1]))
@@ -69,6 +69,11 @@ func (x *Executor) RunBatch(ctx context.Context, b keyvalue.Batch) keyvalue.Effe
 		return keyvalue.Effect{Yield: b.Brief, TooLarge: fmt.Sprintf("a script or transaction can change %d elements and %d MiB", limit.fields, limit.bytes>>20)}
 	}
 	return keyvalue.Effect{Replies: r.outbox.before(replies), Changes: changes}
+}
+
+// isOutOfReach reports whether a script has stopped at a key that its space does not have.
+func isOutOfReach(err error) bool {
+	return errors.Is(err, command.ErrOtherSlot) || errors.Is(err, command.ErrExternalStore)
 }
 
 func (b bounds) allow(changes []keyvalue.KeyChange) bool {

@@ -4,7 +4,6 @@
 // one round trip and has no conflicts. Other keys wait meanwhile, so that gives up after about a
 // millisecond, or at a second key. Then the owner runs the script as a batch: see Executor.RunBatch.
 //
-// There are no batches with an external store. Then the Runner of the client's
-// agent runs the script on a snapshot of the key. Its effect goes to the owner as plain commands, on
-// the condition that nobody has written the key since.
+// The Runner of the client's agent sends the script there. If the script declares no key, or begins with another one,
+// the Runner first runs it up to its first key, to find the owner.
 package eval

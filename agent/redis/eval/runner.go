@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ const (
 	maxOwnerText = 8 << 10 // bytes of a script that an owner compiles
 )
 
-// Options makes a Runner. All but Admit are needed.
+// Options makes a Runner. All but Admit and OldOwners are needed.
 type Options struct {
 	*Executor
 	Together func() error                            // says why owners cannot run a script over several keys; nil: they can
@@ -29,13 +30,12 @@ type Options struct {
 	Publish  func(ctx context.Context, channel, message []byte)
 	Library  *script.Library
 	Admit    func(context.Context, session.ID) (end func(yielded bool)) // waits until the owner may get a script; nil: ctx has ended
+	// OldOwners reports whether an owner may be one of protocol 4 with an external store, which runs no batches.
+	OldOwners func() bool
 }
 
 // Runner performs the requests that an owner may not be able to run.
-type Runner struct {
-	Options
-	turns turns
-}
+type Runner struct{ Options }
 
 // New returns a runner.
 func New(o Options) *Runner { return &Runner{Options: o} }
@@ -91,7 +91,7 @@ type job struct {
 	req     session.Request
 	binding Binding
 	moves   int
-	outbox  outbox // of the commands that have run in this attempt
+	small   bool // an owner may run the scripts in the step in which they arrive
 }
 
 // Perform performs a request of the kind session.Run.
@@ -102,7 +102,7 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 // FirstAttempt returns what Perform would send to the owner first, for a request with the binding Declared. It reports
 // false unless that is one short script whose text is at hand.
 func (r *Runner) FirstAttempt(req session.Request) (session.Request, bool) {
-	if len(req.Commands) != 1 || r.Together() != nil {
+	if len(req.Commands) != 1 || r.hasOldOwners() {
 		return req, false
 	}
 	e := command.Eval(req.Commands[0])
@@ -134,19 +134,9 @@ func (r *Runner) Continue(ctx context.Context, req session.Request, first *sessi
 func (r *Runner) perform(ctx context.Context, j *job) *session.Response {
 	ctx, cancel := context.WithTimeout(ctx, maxTime)
 	defer cancel()
-	small := j.findTexts(ctx)
+	j.small = j.findTexts(ctx)
 	for ctx.Err() == nil {
-		if together := r.Together() == nil; (small || together) && j.binding != Unknown {
-			response := j.atOwner(ctx, together, small)
-			if response == nil {
-				break
-			} else if response.Code != session.CodeYield {
-				return response
-			} else if together && j.binding == Declared { // it remains to find the key that the script uses
-				j.binding = Unknown
-			}
-		}
-		if response := j.onSnapshot(ctx); response != nil {
+		if response := j.attempt(ctx); response != nil {
 			return response
 		}
 	}
@@ -157,8 +147,36 @@ func (r *Runner) perform(ctx context.Context, j *job) *session.Response {
 	return response
 }
 
+// attempt returns the response, or nil if nothing was written and another attempt has to follow.
+func (j *job) attempt(ctx context.Context) (r *session.Response) {
+	switch {
+	case j.binding == Unknown:
+		return j.findKey(ctx)
+	case j.hasOldOwners():
+		r = j.atOldOwner(ctx)
+	case j.small:
+		r = j.atOwner(ctx, max(j.req.Reach, session.AnyKey))
+	default:
+		r = j.atOwner(ctx, session.SeveralKeys)
+	}
+	switch {
+	case r == nil || r.Code != session.CodeYield:
+		return r
+	case j.binding == Fixed, j.moves == maxMoves:
+		return j.outOfReach()
+	}
+	j.binding = Unknown // the script begins with a key that this owner does not have
+	return nil
+}
+
+// outOfReach returns the response to one script that needs keys which no owner can give it.
+func (j *job) outOfReach() *session.Response {
+	text := withHint(cmp.Or(j.Together(), command.ErrOtherSlot), j.req.Commands[0][1])
+	return &session.Response{Status: session.OK, Value: resp.AppendError(nil, text)}
+}
+
 // atOwner has the key's owner run the request, which may yield. It returns nil if there was no turn for that.
-func (j *job) atOwner(ctx context.Context, together, small bool) (r *session.Response) {
+func (j *job) atOwner(ctx context.Context, reach session.Reach) (r *session.Response) {
 	if j.Admit != nil {
 		end := j.Admit(ctx, j.req.ID)
 		if end == nil {
@@ -167,28 +185,20 @@ func (j *job) atOwner(ctx context.Context, together, small bool) (r *session.Res
 		defer func() { end(r != nil && r.Code == session.CodeYield) }()
 	}
 	attempt := j.req
-	if attempt.MayYield = true; together && small {
-		attempt.Reach = max(attempt.Reach, session.AnyKey)
-	} else if together {
-		attempt.Reach = session.SeveralKeys
-	}
+	attempt.MayYield, attempt.Reach = true, reach
 	return j.deliver(ctx, j.Do(attempt))
 }
 
 // deliver publishes the messages in an owner's response, and returns it without them.
 func (j *job) deliver(ctx context.Context, r *session.Response) *session.Response {
 	if messages, replies := cutOutbox(r.Value); len(replies) < len(r.Value) {
-		j.publish(ctx, messages)
+		for _, m := range messages.messages {
+			j.Publish(context.WithoutCancel(ctx), m[0], m[1])
+		}
 		r = new(*r) // the owner may keep it
 		r.Value = replies
 	}
 	return r
-}
-
-func (j *job) publish(ctx context.Context, o outbox) {
-	for _, m := range o.messages {
-		j.Publish(context.WithoutCancel(ctx), m[0], m[1])
-	}
 }
 
 // withHint returns the text of the error that has stopped a script.

@@ -42,7 +42,8 @@ func (o *owner) do(req session.Request) *session.Response {
 func (o *owner) perform(t *testing.T, commands ...string) string {
 	r := New(Options{
 		Executor: NewExecutor(), Together: func() error { return errors.ErrUnsupported },
-		Do: o.do, Library: new(script.Library),
+		OldOwners: func() bool { return true },
+		Do:        o.do, Library: new(script.Library),
 		Publish: func(context.Context, []byte, []byte) { o.published++ },
 	})
 	req := session.Request{Kind: session.Run, ID: session.KeyID(0, []byte("k"))}

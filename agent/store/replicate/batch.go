@@ -18,6 +18,9 @@ import (
 // A batch runs on committed records, and its changes become one write if nothing that it has seen has changed or is
 // being written. Most do so in the step in which they arrive. One that has to wait, or that runs outside the steps,
 // holds its database's part of the slot: other writes wait, so that it cannot starve. Reads go on.
+//
+// With an external store a batch uses and holds only its op's key, which is loaded before the batch begins and stays
+// in memory while it is held. If the save fails, the op begins again like any other write.
 type batches struct {
 	*answers
 	writes *writes
@@ -32,6 +35,7 @@ type batches struct {
 type batch struct {
 	op        *op
 	pool      session.Pool
+	oneKey    bool // it can use only its op's key
 	unchanged bool // an earlier copy has made no version, so this one must not
 
 	space   *space // of the last run; nil: it has to run
@@ -59,6 +63,14 @@ func (x *batch) ids() []session.ID {
 	return ids
 }
 
+// covers reports whether the batch holds a key of its slot.
+func (x *batch) covers(id session.ID) bool {
+	if x.oneKey {
+		return id == x.op.req.ID
+	}
+	return id.Pool() == x.pool
+}
+
 // maxAsked bounds the keys that a batch prepares at a time.
 const maxAsked = 256
 
@@ -67,7 +79,11 @@ const retryGap = 300 * time.Millisecond
 
 // begin begins an op as a batch.
 func (b *batches) begin(o *op, unchanged bool) {
-	x := &batch{op: o, pool: o.req.ID.Pool(), unchanged: unchanged}
+	x := &batch{op: o, pool: o.req.ID.Pool(), oneKey: !b.Table().CommitsTogether(), unchanged: unchanged}
+	if x.oneKey && o.req.NamesOtherKeys() { // a transaction cannot leave out their commands
+		b.finish(o, session.Fail(session.Invalid, "several_keys", "the store of sessions cannot commit several keys at once; nothing was written"))
+		return
+	}
 	if b.advance(x); !x.done {
 		b.holds = append(b.holds, x)
 	}
@@ -76,7 +92,7 @@ func (b *batches) begin(o *op, unchanged bool) {
 // holder returns the batch that holds a key, or nil.
 func (b *batches) holder(h ring.Slot, id session.ID) *batch {
 	for _, x := range b.holds {
-		if x.op.slot == h && x.pool == id.Pool() && !x.done {
+		if x.op.slot == h && x.covers(id) && !x.done {
 			return x
 		}
 	}
@@ -105,6 +121,7 @@ func (b *batches) delay(o *op) bool {
 		x.op.deadline, x.due = max(x.op.deadline, o.deadline), true
 		b.addDuplicate(x.op, o)
 	case x != nil && o.then == nil:
+		o.loaded = false // the key may leave memory when the hold ends
 		b.enqueue(&x.waiting, o, "a script or transaction")
 	case w != nil:
 		b.enqueue(&w.reads, o, "a script or transaction")
@@ -126,7 +143,7 @@ func (b *batches) advance(x *batch) {
 			return
 		case refusal != nil:
 			b.end(x, refusal)
-		case x.space == nil && x.isLong && b.isWriting(o.slot, x.pool):
+		case x.space == nil && x.isLong && b.isWriting(x):
 			return
 		case x.space == nil:
 			b.run(x)
@@ -147,10 +164,11 @@ func (b *batches) refusal(x *batch) *session.Response {
 		return message.Retry()
 	}
 	// Another side may have done it, and handed off the result.
-	if r := session.Replay(b.writes.recordOf(b.Records.Get(o.slot, o.req.ID)), o.req); r != nil {
+	e := b.Records.Get(o.slot, o.req.ID)
+	if r := session.Replay(b.writes.recordOf(e), o.req); r != nil {
 		return r
 	}
-	if o.req.AutoOp && b.Records.HasPassed(o.slot, o.req.Op) {
+	if o.req.AutoOp && b.writes.hasPassed(o, e) {
 		return message.Retry()
 	}
 	return b.writes.checkCopies(o.slot, o.req)
@@ -165,10 +183,10 @@ func (b *batches) end(x *batch, r *session.Response) {
 	}
 }
 
-// isWriting reports whether a key of a database has a pending write in a slot.
-func (b *batches) isWriting(h ring.Slot, p session.Pool) bool {
-	for id := range b.writes.slots[h] {
-		if id.Pool() == p {
+// isWriting reports whether a key that the batch holds has a pending write.
+func (b *batches) isWriting(x *batch) bool {
+	for id := range b.writes.slots[x.op.slot] {
+		if x.covers(id) {
 			return true
 		}
 	}
@@ -210,7 +228,7 @@ func runBatch(ctx context.Context, run keyvalue.BatchRunner, job keyvalue.Batch)
 func (b *batches) hasToWait(x *batch) bool {
 	o, ids := x.op, x.ids()
 	isBusy := func(id session.ID) bool { return b.writes.slots[o.slot][id] != nil || b.readers[id] != nil }
-	if slices.ContainsFunc(ids, isBusy) || x.space.scanned && b.isWriting(o.slot, x.pool) {
+	if slices.ContainsFunc(ids, isBusy) || x.space.scanned && b.isWriting(x) {
 		return true
 	}
 	ids = slices.DeleteFunc(ids, func(id session.ID) bool { return b.server.isPrepared(o.slot, id, x.space.at.Mono) })
@@ -234,7 +252,8 @@ func (b *batches) commit(x *batch) {
 		}
 	}
 	own, others, resp := b.changesOf(x)
-	if own.change == nil && len(others) == 0 {
+	own.entry = b.Records.Get(o.slot, o.req.ID)
+	if own.change == nil && len(others) == 0 && !b.keepsResult(x, resp) {
 		if o.mayBeCopy() && !x.unchanged && !resp.IsTransient() {
 			ws.results.Add(o.slot, o.req.Op, resp, false)
 		}
@@ -267,6 +286,12 @@ func (b *batches) commit(x *batch) {
 	ws.begin(w)
 }
 
+// keepsResult reports whether a batch that changes nothing makes a version all the same: see session.Env.KeepsResults.
+func (b *batches) keepsResult(x *batch, resp *session.Response) bool {
+	hasRun := resp.Status == session.OK || resp.Code == session.CodeYield
+	return hasRun && !x.unchanged && x.op.req.Op != (session.OpID{}) && b.writes.stored.isInDoubt(x.op)
+}
+
 // keyChange is a batch's change of one key.
 type keyChange struct {
 	entry   *session.Entry
@@ -281,7 +306,6 @@ func (b *batches) changesOf(x *batch) (own keyChange, others []keyChange, resp *
 	if resp = b.failure(x); resp != nil {
 		return keyChange{}, nil, resp
 	}
-	own.entry = b.Records.Get(h, o.req.ID)
 	for _, k := range x.effect.Changes {
 		id := o.req.ID.Sibling(k.Name)
 		e := b.Records.Get(h, id)
@@ -316,7 +340,7 @@ func (b *batches) failure(x *batch) *session.Response {
 	req, effect := x.op.req, &x.effect
 	isWritten := func(w session.Watched) bool { return !b.writes.watches.IsValid(x.op.slot, w.ID, w.Ticket) }
 	switch {
-	case req.Watch && isWritten(session.Watched{ID: req.ID, Ticket: req.Value}), slices.ContainsFunc(req.Watched, isWritten):
+	case req.Watch && isWritten(session.Watched{ID: req.ID, Ticket: req.Value}), slices.ContainsFunc(req.Watched, isWritten), b.isOutdated(x.op):
 		return session.Fail(session.VersionMismatch, "version_mismatch", "a key was written since WATCH")
 	case effect.Elsewhere:
 		return session.Fail(session.Conflict, session.CodeYield, "the script uses a key of another slot")
@@ -326,6 +350,19 @@ func (b *batches) failure(x *batch) *session.Response {
 		return session.Fail(session.Invalid, "internal", "internal error, nothing was changed; the log of the key's owner says more")
 	}
 	return nil
+}
+
+// isOutdated reports whether an external store has another version of a key than the op asks for. Tickets do not
+// show what other members have saved there.
+func (b *batches) isOutdated(o *op) bool {
+	if !b.HasBackend() || len(o.req.IfMatch) == 0 {
+		return false
+	}
+	var now session.Version
+	if e := b.Records.Get(o.slot, o.req.ID); e != nil && !e.Dead {
+		now = e.Version()
+	}
+	return !slices.Contains(o.req.IfMatch, now)
 }
 
 // onEnd must be called when a write is committed or given up.

@@ -38,6 +38,9 @@ func (p *space) look(id session.ID) (*session.Entry, sight) {
 	if e == nil || !p.lives(e) {
 		return nil, sight{id: id}
 	}
+	if p.batch.oneKey { // each load from an external store computes the deadline anew
+		return e, sight{id: id, version: e.Version()}
+	}
 	return e, sight{id, e.Version(), e.Deadline}
 }
 
@@ -49,6 +52,8 @@ func (p *space) lives(e *session.Entry) bool {
 func (p *space) Open(name string) (keyvalue.Key, error) {
 	id := p.batch.op.req.ID.Sibling(name)
 	switch {
+	case p.batch.oneKey && id != p.batch.op.req.ID:
+		return keyvalue.Key{}, keyvalue.ErrOneKey
 	case !id.SharesSlot(p.batch.op.req.ID):
 		return keyvalue.Key{}, keyvalue.ErrOtherSlot
 	case len(p.seen) == keyvalue.MaxKeys:
@@ -70,6 +75,9 @@ func (p *space) Open(name string) (keyvalue.Key, error) {
 
 // Scan implements keyvalue.Space. Its cursors are those of SCAN outside a script.
 func (p *space) Scan(cursor uint64) (names []string, next uint64, err error) {
+	if p.batch.oneKey {
+		return nil, 0, keyvalue.ErrOneKey
+	}
 	if !p.batch.op.req.ID.IsUnsharded() {
 		return nil, 0, keyvalue.ErrSharded
 	}

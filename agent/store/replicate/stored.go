@@ -147,6 +147,9 @@ func (s *stored) addDoubt(h ring.Slot, err error) {
 	}
 }
 
+// isInDoubt reports whether an earlier attempt of an op may still reach the store.
+func (s *stored) isInDoubt(o *op) bool { return s.HasBackend() && o.stamp <= s.doubted[o.slot] }
+
 // save sends a write to the store.
 func (s *stored) save(w *write) {
 	e := s.writes.entryOf(w, &w.change)
@@ -235,7 +238,7 @@ func (s *stored) close(h ring.Slot) {
 // there are too many. The store keeps them.
 func (s *stored) tick(oldest func() *session.Entry) {
 	s.Records.EachExpired(s.Now().Mono, expiry.MaxExpired, func(e *session.Entry) (again int64) {
-		if s.writes.slots[e.Slot()][e.ID] != nil {
+		if s.writes.IsWriting(e.Slot(), e.ID) {
 			return s.Now().Mono + int64(time.Second)
 		}
 		s.Records.Remove(e)
@@ -265,7 +268,7 @@ func (s *stored) dropTombstones() {
 	for h := range ring.Slot(ring.Slots) {
 		left := expiry.MaxExpired / ring.Slots
 		s.Records.Each(h, func(e *session.Entry) bool {
-			if id := e.ID; e.Dead && s.writes.slots[h][id] == nil && s.loads[h][id] == nil {
+			if e.Dead && !s.writes.IsWriting(h, e.ID) && s.loads[h][e.ID] == nil {
 				s.Records.Remove(e)
 				left--
 			}

@@ -173,18 +173,13 @@ func (ws *writes) hasPassed(o *op, e *session.Entry) bool {
 // run does a client's write. unchanged says that an earlier copy of it has made no version, so this one must not.
 func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 	h, rec := o.slot, ws.recordOf(e)
-	switch {
-	case o.req.Reach != session.SeveralKeys:
-	case ws.Table().CommitsTogether():
+	if o.req.Reach == session.SeveralKeys {
 		ws.batches.begin(o, unchanged)
-		return
-	default: // apply would run all commands on the first key
-		ws.finish(o, session.Fail(session.Invalid, "several_keys", "the store of sessions cannot commit several keys at once; nothing was written"))
 		return
 	}
 	c, resp := apply(rec, o.req, ws.env(o, e, rec))
 	switch {
-	case resp.Code == session.CodeYield && o.req.Reach == session.AnyKey && ws.Table().CommitsTogether():
+	case resp.Code == session.CodeYield && o.req.Reach == session.AnyKey:
 		ws.batches.begin(o, unchanged)
 		return
 	case resp.IsTransient(): // the key is claimed, so a copy of the op may succeed
@@ -312,7 +307,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		FreeMemory:   expiry.FreeMemory(ws.Store),
 		LargeReplies: !ws.HasBackend(),
 		LargeKeys:    d.LargeKeys && ws.Table().CommitsTogether(),
-		KeepsResults: ws.HasBackend() && o.stamp <= ws.stored.doubted[h],
+		KeepsResults: ws.stored.isInDoubt(o),
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),
 	}
 	env.Sides.Flushed = ws.Records.Flushed(h, o.req.ID)
@@ -365,8 +360,11 @@ func (ws *writes) Evict(e *session.Entry) bool {
 	return !ws.batches.blocks(e.Slot(), e.ID) && ws.bury(e, false) != nil
 }
 
-// IsWriting implements expiry.Writes.
-func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool { return ws.slots[h][id] != nil }
+// IsWriting implements expiry.Writes. With an external store it includes the key that a batch holds: if that left
+// memory, the batch would take it for missing.
+func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool {
+	return ws.slots[h][id] != nil || ws.HasBackend() && ws.batches.delays(h, id)
+}
 
 // EachEnding implements expiry.Writes.
 func (ws *writes) EachEnding(h ring.Slot, f func(session.ID)) {

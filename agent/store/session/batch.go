@@ -1,12 +1,13 @@
 package session
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
-// Reach says which keys the commands of a Run may use. With an external store, only OneKey is possible.
+// Reach says which keys the commands of a Run may use. With an external store a batch has only the request's key.
 type Reach uint8
 
 // The reaches.
@@ -22,6 +23,12 @@ const (
 type Watched struct {
 	ID     ID
 	Ticket []byte
+}
+
+// NamesOtherKeys reports whether a command or a condition of a Run is about another key than the request's.
+func (q *Request) NamesOtherKeys() bool {
+	_, key, _ := q.ID.Key()
+	return len(q.Watched) > 0 || slices.ContainsFunc(q.Commands, func(args [][]byte) bool { return string(args[1]) != key })
 }
 
 // Replay returns the response to a request that the record remembers, or nil. The record may be nil.
@@ -54,6 +61,9 @@ func KeepResult(c *Change, rec *Record, req *Request, resp *Response, env Env) *
 		c.Next.mark(nil, &env)
 	default:
 		c = &Change{Next: rec.Restamp(Version{env.Gen, rec.Ver + 1}), Full: rec.Dead, KeepsRemoved: true, Left: env.Left}
+	}
+	if resp.Code == CodeYield { // see replay
+		resp = &Response{Value: []byte(CodeYield)}
 	}
 	c.rememberOp(req, resp, env)
 	return c

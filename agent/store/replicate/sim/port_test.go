@@ -103,13 +103,17 @@ func (h *host) redis(id session.ID, text string, done func(reply string)) {
 	req.ID = id
 	switch cmd := command.Lookup(args[0]); {
 	case cmd.Script:
-		if req.MayYield, req.Timed = true, true; h.node.Table().CommitsTogether() {
+		req.MayYield, req.Timed = true, true
+		if t := h.node.Table(); t.CommitsTogether() || t.Speaks(member.Protocol5) {
 			req.Reach = session.AnyKey
 		}
 		p.do(req, func(r *session.Response) {
-			if r.Code == session.CodeYield {
-				p.onSnapshot(id, args)
-			} else {
+			switch {
+			case h.w.backend && usesSecondKey(args): // the port replies CROSSSLOT
+				p.done("")
+			case r.Code == session.CodeYield:
+				p.atOldOwner(id, args)
+			default:
 				p.reply(r.Value)
 			}
 		})
@@ -156,28 +160,30 @@ func (p *port) do(req *session.Request, then func(*session.Response)) {
 	w.at(w.between(50*us, 500*us), h.idx, try)
 }
 
-// onSnapshot runs a script at this agent, and writes its effect unless the key has changed meanwhile.
-func (p *port) onSnapshot(id session.ID, args [][]byte) {
-	if p.h.w.backend && usesSecondKey(args) { // the port replies CROSSSLOT
-		p.done("")
-		return
-	}
+// atOldOwner runs a script at this agent, and writes its effect unless the key has changed meanwhile. Agents do so
+// with an external store under protocol 4.
+func (p *port) atOldOwner(id session.ID, args [][]byte) {
 	p.do(&session.Request{Kind: session.Head, ID: id, Watch: true}, func(ticket *session.Response) {
 		p.do(&session.Request{Kind: session.Get, ID: id, Timed: true}, func(r *session.Response) {
 			key, version := session.AsKey(r.Record, r.Left), session.Version{}
-			if key.Restamp = true; r.Record != nil {
+			if r.Record != nil {
 				version = r.Record.Version()
 			}
 			d := command.NewDraft(key)
 			reply := p.h.w.runScript(d, args)
-			commit := &session.Request{Kind: session.Run, ID: id, Commands: d.Commands(args[1]), Watch: true, Value: ticket.Value, IfMatch: []session.Version{version}}
-			if len(commit.Commands) == 0 {
+			commit := &session.Request{Kind: session.Run, ID: id, Watch: true, Value: ticket.Value, IfMatch: []session.Version{version}}
+			switch ch := d.Change(); {
+			case ch.Put:
+				commit.Commands = command.Copy(d.Key, args[1])
+			case ch.Delete:
+				commit.Commands = [][][]byte{{[]byte("DEL"), args[1]}}
+			default:
 				p.reply(reply)
 				return
 			}
 			p.do(commit, func(r *session.Response) {
 				if r.Status == session.VersionMismatch {
-					p.onSnapshot(id, args)
+					p.atOldOwner(id, args)
 				} else {
 					p.reply(reply)
 				}

@@ -16,7 +16,7 @@ type Batch struct {
 }
 
 // Space is the keys of one database that are in one slot of Redis Cluster, or all keys of an unsharded database.
-// They do not change while a batch runs.
+// With an external store it is one key. They do not change while a batch runs.
 type Space interface {
 	// Open returns a key.
 	Open(name string) (Key, error)
@@ -34,6 +34,7 @@ const (
 // Errors of a Space.
 var (
 	ErrOtherSlot   = errors.New("the key is in another slot")
+	ErrOneKey      = errors.New("the store commits one key at a time")
 	ErrSharded     = errors.New("the database is sharded")
 	ErrTooManyKeys = errors.New("too many keys")
 )

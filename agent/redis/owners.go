@@ -11,69 +11,37 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// How many requests of all clients may be under way at one owner, of those that can keep it busy or fill its
-// queue to this agent. An owner that has failed delays only its own keys.
+// How many scripts of all clients may be under way, besides what a budget allows.
 const (
-	maxScripts     = 32 // each runs for up to a millisecond
-	maxSlotScripts = 16 // of them in one slot, where all wait while one is long
-	maxLoopScripts = 8  // of them that an event loop runs for its own clients, since this member is the owner
-	maxSlowScripts = 2  // while the owner needs slowScript to give one up
-	maxUnsureReads = 12 // by connections whose last reply was large, or that have had none
-	maxHugeReads   = 2  // those of them that read a key many times, and all while huge values arrive
+	maxSlotScripts = 16 // in one slot, where all wait while one is long
+	maxLoopScripts = 8  // that event loops run for their own clients, since this member is the owner
 )
 
-const slowScript = 25 * time.Millisecond
-
-// Sizes of replies.
-const (
-	largeValue = 32 << 10
-	hugeValue  = 256 << 10
-)
-
-// ownerQueues has the requests that wait for one owner.
-type ownerQueues struct {
-	scripts, inLoop, slow, unsure, huge fair.Queue
-	slowLately                          atomic.Int32 // positive: one of the last scripts was slow
-	hugeLately                          atomic.Int32 // positive: one of the last replies was huge
-}
-
-// queuesFor returns the queues for the owner of a key.
-func (s *Server) queuesFor(id session.ID) *ownerQueues {
-	slot, _ := id.Slot()
-	owner := s.o.Sessions.View().Table.Slots[slot].Owner
-	q, ok := s.owners.Load(owner)
-	if !ok {
-		q, _ = s.owners.LoadOrStore(owner, &ownerQueues{
-			scripts: fair.Queue{Turns: maxScripts}, inLoop: fair.Queue{Turns: maxLoopScripts}, slow: fair.Queue{Turns: maxSlowScripts},
-			unsure: fair.Queue{Turns: maxUnsureReads}, huge: fair.Queue{Turns: maxHugeReads},
-		})
-	}
-	return q.(*ownerQueues)
-}
+// largeValue is the size of a reply after which a connection's reads count against budgets.
+const largeValue = 32 << 10
 
 // admitScript waits until the owner of a key may get another script. It returns nil if ctx ends first.
 func (s *Server) admitScript(ctx context.Context, id session.ID) (end func(yielded bool)) {
 	slot, _ := id.Slot()
-	t := &scriptTurns{queues: s.queuesFor(id)}
-	take := func(from *fair.Queue) bool { return t.add(from.Take(ctx, time.Millisecond)) }
-	return t.beginIf(take(&s.slotScripts[slot]) && take(&t.queues.scripts) && (t.queues.slowLately.Load() <= 0 || take(&t.queues.slow)))
+	b := s.budgetFor(id)
+	t := &scriptTurns{class: &b.scripts}
+	return t.beginIf(t.add(s.slotScripts[slot].Take(ctx, time.Millisecond)) && t.add(b.TakeFor(ctx, t.class, time.Millisecond)))
 }
 
-// admitDirect is admitScript for an event loop. It returns nil unless all turns are free, and no script was slow lately.
+// admitDirect is admitScript for an event loop. It returns nil unless all turns are free.
 func (s *Server) admitDirect(id session.ID) (end func(yielded bool)) {
 	slot, _ := id.Slot()
-	t, view := &scriptTurns{queues: s.queuesFor(id)}, s.o.Sessions.View()
-	runsHere := view.Table.Slots[slot].Owner == view.Self.Num
-	return t.beginIf(t.queues.slowLately.Load() <= 0 && t.add(s.slotScripts[slot].Try()) && t.add(t.queues.scripts.Try()) &&
-		(!runsHere || t.add(t.queues.inLoop.Try())))
+	b, view := s.budgetFor(id), s.o.Sessions.View()
+	t, runsHere := &scriptTurns{class: &b.scripts}, view.Table.Slots[slot].Owner == view.Self.Num
+	return t.beginIf(t.add(s.slotScripts[slot].Try()) && t.add(b.TryFor(t.class)) && (!runsHere || t.add(s.loopScripts.Try())))
 }
 
 // scriptTurns are the turns that one script has.
 type scriptTurns struct {
-	queues *ownerQueues
-	ends   [3]func()
-	count  int
-	began  time.Time
+	class *fair.Class
+	ends  [3]func()
+	count int
+	began time.Time
 }
 
 // add adds a turn. It reports false for nil.
@@ -95,11 +63,11 @@ func (t *scriptTurns) beginIf(hasAll bool) (end func(yielded bool)) {
 }
 
 func (t *scriptTurns) end(yielded bool) {
-	if slow := &t.queues.slowLately; yielded && time.Since(t.began) > slowScript {
-		slow.Store(maxScripts)
-	} else if slow.Load() > 0 {
-		slow.Add(-1)
+	cost := t.class.Least
+	if yielded && time.Since(t.began) > slowScript {
+		cost = t.class.Most
 	}
+	t.class.Observe(cost)
 	t.release()
 }
 
@@ -137,31 +105,31 @@ func (s *Server) readHere(x *call) {
 	}
 }
 
-// inTurn is a part that has turns at its owner until the first response.
+// inTurn is a part that counts against its owner's budget until the first response.
 type inTurn struct {
 	*part
-	isReleased       atomic.Bool
-	queues           *ownerQueues
-	endTurn, endHuge func() // nil: it has none
+	isReleased atomic.Bool
+	budget     *budget
+	class      *fair.Class
+	endTurn    func() // nil: it has none
 }
 
-// needsTurn returns the part as one that needs turns, or nil.
+// needsTurn returns the part as one that needs a turn, or nil.
 func (c *Conn) needsTurn(p *part) *inTurn {
 	if c.lastReply < largeValue || p.values() == 0 {
 		return nil
 	}
-	return &inTurn{part: p, queues: c.s.queuesFor(p.req.ID)}
+	b := c.s.budgetFor(p.req.ID)
+	if p.values() > 2 {
+		return &inTurn{part: p, budget: b, class: &b.repeatedReads}
+	}
+	return &inTurn{part: p, budget: b, class: &b.reads}
 }
 
-func (t *inTurn) isHuge() bool { return t.values() > 2 || t.queues.hugeLately.Load() > 0 }
-
-// try takes the turns that are free, and reports whether the part may start.
+// try takes a turn if one is free, and reports whether the part may start.
 func (t *inTurn) try() bool {
-	if t.endTurn = t.queues.unsure.Try(); t.endTurn == nil || !t.isHuge() {
-		return t.endTurn != nil
-	}
-	t.endHuge = t.queues.huge.Try()
-	return t.endHuge != nil
+	t.endTurn = t.budget.TryFor(t.class)
+	return t.endTurn != nil
 }
 
 // startLate starts parts in their order as they get turns. No further call begins meanwhile.
@@ -189,16 +157,13 @@ func (t *inTurn) startInTurn(ctx context.Context, c *Conn, expected time.Duratio
 	c.s.o.Sessions.Flush()
 }
 
-// await waits for the turns that are missing. It returns a response if the part is not to start.
+// await waits for a turn. It returns a response if the part is not to start.
 func (t *inTurn) await(ctx context.Context, c *Conn, expected time.Duration) *session.Response {
 	ctx, cancel := context.WithDeadline(ctx, t.until)
 	defer cancel()
 	isUseless := func() bool { return c.isEvicted() && !slices.ContainsFunc(t.req.Commands, writes) }
-	if t.endTurn == nil && !isUseless() {
-		t.endTurn = t.queues.unsure.Take(ctx, expected)
-	}
-	if t.endTurn != nil && t.isHuge() && !isUseless() {
-		t.endHuge = t.queues.huge.Take(ctx, expected)
+	if !isUseless() {
+		t.endTurn = t.budget.TakeFor(ctx, t.class, expected)
 	}
 	switch {
 	case isUseless():
@@ -217,10 +182,8 @@ func (t *inTurn) Answered(r *session.Response) {
 
 // Collect implements session.Collector.
 func (t *inTurn) Collect(r *session.Response) {
-	if lately := &t.queues.hugeLately; responseSize(r) >= hugeValue {
-		lately.Store(maxUnsureReads)
-	} else if (r.Status == session.OK || r.Status == session.NotFound) && lately.Load() > 0 {
-		lately.Add(-1)
+	if r.Status == session.OK || r.Status == session.NotFound {
+		t.budget.reads.Observe(responseSize(r))
 	}
 	t.release()
 	t.part.Collect(r)
@@ -232,14 +195,10 @@ func (t *inTurn) abort() {
 	t.part.abort()
 }
 
-// release ends the turns, once.
+// release ends the turn, once.
 func (t *inTurn) release() {
-	if !t.isReleased.Swap(true) {
-		for _, end := range []func(){t.endHuge, t.endTurn} {
-			if end != nil {
-				end()
-			}
-		}
+	if !t.isReleased.Swap(true) && t.endTurn != nil {
+		t.endTurn()
 	}
 }
 

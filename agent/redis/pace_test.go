@@ -107,7 +107,7 @@ func TestOwners_boundUnsureReads(t *testing.T) {
 		c.send("GET a\n")
 		all = append(all, c)
 	}
-	queue := &s.queuesFor(session.KeyID(0, []byte("a"))).unsure
+	queue := s.budgetFor(session.KeyID(0, []byte("a")))
 	await(t, func() bool { return queue.Waiting() == 2*maxUnsureReads })
 	for range all {
 		o.release(t)

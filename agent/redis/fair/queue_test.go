@@ -58,3 +58,40 @@ func TestQueue_losesNoTurnToOneThatGivesUp(t *testing.T) {
 		}
 	})
 }
+
+func TestQueue_lightWorkDoesNotStarveHeavyWork(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		q, heavy := Queue{Turns: 4}, &Class{Least: 4, Most: 4}
+		light := q.Try()
+		ctx, giveUp := context.WithCancel(t.Context())
+		go q.TakeFor(ctx, heavy, 0)
+		synctest.Wait()
+		go func() { q.Take(t.Context(), time.Second)() }()
+		if synctest.Wait(); q.Try() != nil || q.Waiting() != 2 {
+			t.Error("light work has overtaken")
+		}
+		giveUp()
+		if synctest.Wait(); q.Waiting() > 0 {
+			t.Error("light work waits behind one that has given up")
+		}
+		if light(); q.TryFor(heavy) == nil {
+			t.Error("a turn is lost")
+		}
+	})
+}
+
+func TestClass_weighsWhatRecentWorkHasCost(t *testing.T) {
+	t.Parallel()
+	c := &Class{Least: 10, Most: 100}
+	c.Observe(1000)
+	if c.Observe(0); c.weight() <= 90 || c.weight() >= 100 {
+		t.Errorf("after a costly and a cheap piece: %d", c.weight())
+	}
+	for range 40 {
+		c.Observe(0)
+	}
+	if c.weight() != c.Least {
+		t.Errorf("after many cheap pieces: %d", c.weight())
+	}
+}

@@ -89,6 +89,7 @@ func TestRedis_compoundsAcrossSlots(t *testing.T) {
 		}
 		p.want("SMEMBERS a; SMEMBERS b; EXISTS {a}x", "[1 2]; [2 3]; 0")
 		awaitWarning(c, `SMOVE on \"a\": its keys are in several slots`)
+		p.want("MSETNX a 1 b", "ERR wrong number of arguments for 'msetnx' command")
 		p.want("COPY a {a}x DB 1", "ERR COPY to another database, or with DB in a script, is not supported")
 
 		many := "SUNION"

@@ -12,16 +12,17 @@ import (
 // A command that combines or moves keys goes to their owner like a script, if they are in one slot. Otherwise one
 // that only reads fetches its keys like MGET, RENAME takes several steps, and the others are rejected.
 
-// startCompound is start for such a command. It returns false for isPossible if the command writes across slots.
-func (c *Conn) startCompound(k *command.Compound, args [][]byte) (started, isPossible bool) {
-	switch {
-	case c.s.shareSlot(c.db, k.Keys(args)):
-		e := k.AsScript(args, c.db)
-		return c.startCommand(command.Lookup(e[0]), e), true
-	case k.Writes:
-		return false, false
+func (c *Conn) writesAcrossSlots(k *command.Compound, args [][]byte) bool {
+	return k.Writes && !c.s.shareSlot(c.db, k.Keys(args))
+}
+
+// startCompound is start for such a command, which must not write across slots.
+func (c *Conn) startCompound(k *command.Compound, args [][]byte) bool {
+	if !c.s.shareSlot(c.db, k.Keys(args)) {
+		return c.start(c.newSeveral(k.Gather(args)))
 	}
-	return c.start(c.newSeveral(k.Gather(args))), true
+	e := k.AsScript(args, c.db)
+	return c.startCommand(command.Lookup(e[0]), e)
 }
 
 // checkCompound is Conn.check for such a command.

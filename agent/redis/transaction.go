@@ -92,7 +92,7 @@ func (c *Conn) queue(args [][]byte, isLocal bool) {
 	case inOneSlot:
 		c.s.scripts.Remember(e)
 		fits = t.add(c.s, e)
-	case isLocal:
+	case isLocal: // also RENAME between slots
 		t.addLocal(name, args)
 	case command.Compounds[name] == nil:
 		c.s.scripts.Remember(args)

@@ -88,6 +88,9 @@ func (c *compoundCall) combine(x *combination) ([]scored, bool) {
 	if x.operation == union {
 		return c.unite(x)
 	}
+	if x.operation == difference && !c.joinSubtrahends(x) {
+		return nil, false
+	}
 	var all []scored
 	for name, value := range x.inputs[0].All() {
 		if !c.spend(len(x.inputs) * memberEffort(name)) {
@@ -101,6 +104,28 @@ func (c *compoundCall) combine(x *combination) ([]scored, bool) {
 		}
 	}
 	return all, true
+}
+
+// joinSubtrahends makes one input of all but the first, if that costs less than to search each of them for every
+// member. So the work is never more than the sum of the inputs' lengths. It reports false if the command has to give up.
+func (c *compoundCall) joinSubtrahends(x *combination) bool {
+	others, total := x.inputs[1:], 0
+	for _, in := range others {
+		total += in.Len()
+	}
+	if len(others) < 2 || x.inputs[0].Len()*len(others) <= total {
+		return true
+	}
+	joined := memberMap{}
+	for _, in := range others {
+		for name := range in.All() {
+			if joined[name] = nil; !c.spend(memberEffort(name)) {
+				return false
+			}
+		}
+	}
+	x.inputs = []input{x.inputs[0], {operand{Set, joined}, 1}}
+	return true
 }
 
 // filter reports whether a member of the first input is in an intersection or difference, and with which score.

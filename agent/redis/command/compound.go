@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/redis/script"
 )
 
 // Compound describes a command that combines or moves keys. Unlike a MultiKey, it needs all its keys at once.
@@ -32,34 +34,45 @@ var (
 
 // Compounds has these commands by their names in lower case.
 var Compounds = map[string]*Compound{
-	"sunion":      {-2, false, onlyKeys, func(c *compoundCall) { c.listSet(union) }},
-	"sinter":      {-2, false, onlyKeys, func(c *compoundCall) { c.listSet(intersection) }},
-	"sdiff":       {-2, false, onlyKeys, func(c *compoundCall) { c.listSet(difference) }},
-	"sunionstore": {-3, true, onlyKeys, func(c *compoundCall) { c.storeSet(union) }},
-	"sinterstore": {-3, true, onlyKeys, func(c *compoundCall) { c.storeSet(intersection) }},
-	"sdiffstore":  {-3, true, onlyKeys, func(c *compoundCall) { c.storeSet(difference) }},
-	"sintercard":  {-3, false, countedKeys, sintercard},
-	"zunion":      {-3, false, countedKeys, func(c *compoundCall) { c.listSorted(union) }},
-	"zinter":      {-3, false, countedKeys, func(c *compoundCall) { c.listSorted(intersection) }},
-	"zdiff":       {-3, false, countedKeys, func(c *compoundCall) { c.listSorted(difference) }},
-	"zunionstore": {-4, true, targetAndCounted, func(c *compoundCall) { c.storeSorted(union) }},
-	"zinterstore": {-4, true, targetAndCounted, func(c *compoundCall) { c.storeSorted(intersection) }},
-	"zdiffstore":  {-4, true, targetAndCounted, func(c *compoundCall) { c.storeSorted(difference) }},
-	"zintercard":  {-3, false, countedKeys, zintercard},
-	"zrangestore": {-5, true, twoKeys, zrangestore},
-	"smove":       {4, true, twoKeys, smove},
-	"lmove":       {5, true, twoKeys, lmove},
-	"rpoplpush":   {3, true, twoKeys, func(c *compoundCall) { c.moveElement(backward, forward) }},
-	"lmpop":       {-4, true, countedKeys, lmpop},
-	"zmpop":       {-4, true, countedKeys, zmpop},
-	"msetnx":      {-3, true, keysWithValues, msetnx},
-	"rename":      {3, true, twoKeys, rename},
-	"renamenx":    {3, true, twoKeys, renamenx},
-	"copy":        {-3, true, twoKeys, copyKey},
+	"sunion":      reading(-2, onlyKeys, func(c *compoundCall) { c.listSet(union) }),
+	"sinter":      reading(-2, onlyKeys, func(c *compoundCall) { c.listSet(intersection) }),
+	"sdiff":       reading(-2, onlyKeys, func(c *compoundCall) { c.listSet(difference) }),
+	"sunionstore": writing(-3, onlyKeys, func(c *compoundCall) { c.storeSet(union) }),
+	"sinterstore": writing(-3, onlyKeys, func(c *compoundCall) { c.storeSet(intersection) }),
+	"sdiffstore":  writing(-3, onlyKeys, func(c *compoundCall) { c.storeSet(difference) }),
+	"sintercard":  reading(-3, countedKeys, sintercard),
+	"zunion":      reading(-3, countedKeys, func(c *compoundCall) { c.listSorted(union) }),
+	"zinter":      reading(-3, countedKeys, func(c *compoundCall) { c.listSorted(intersection) }),
+	"zdiff":       reading(-3, countedKeys, func(c *compoundCall) { c.listSorted(difference) }),
+	"zunionstore": writing(-4, targetAndCounted, func(c *compoundCall) { c.storeSorted(union) }),
+	"zinterstore": writing(-4, targetAndCounted, func(c *compoundCall) { c.storeSorted(intersection) }),
+	"zdiffstore":  writing(-4, targetAndCounted, func(c *compoundCall) { c.storeSorted(difference) }),
+	"zintercard":  reading(-3, countedKeys, zintercard),
+	"zrangestore": writing(-5, twoKeys, zrangestore),
+	"smove":       writing(4, twoKeys, smove),
+	"lmove":       writing(5, twoKeys, lmove),
+	"rpoplpush":   writing(3, twoKeys, func(c *compoundCall) { c.moveElement(backward, forward) }),
+	"lmpop":       writing(-4, countedKeys, lmpop),
+	"zmpop":       writing(-4, countedKeys, zmpop),
+	"msetnx":      writing(-3, keysWithValues, msetnx),
+	"rename":      writing(3, twoKeys, rename),
+	"renamenx":    writing(3, twoKeys, renamenx),
+	"copy":        writing(-3, twoKeys, copyKey),
+}
+
+func reading(a Arity, keys KeyPlaces, run func(*compoundCall)) *Compound {
+	return &Compound{Arity: a, KeyPlaces: keys, run: run}
+}
+
+func writing(a Arity, keys KeyPlaces, run func(*compoundCall)) *Compound {
+	return &Compound{Arity: a, Writes: true, KeyPlaces: keys, run: run}
 }
 
 // Keys returns the keys among the arguments of a command. It leaves out those whose count is invalid.
 func (p KeyPlaces) Keys(args [][]byte) (keys [][]byte) {
+	if p.Step > 1 && (len(args)-p.First)%p.Step != 0 {
+		return nil
+	}
 	for i := p.First; i > 0 && i < len(args) && (i <= p.Last || p.Last < 0); i += p.Step {
 		keys = append(keys, args[i])
 	}
@@ -74,9 +87,12 @@ func (p KeyPlaces) Keys(args [][]byte) (keys [][]byte) {
 }
 
 // oneCall is the form of Eval that runs a Compound. The command's name takes the place of the script's text.
-var oneCall = &Command{Name: oneCallName, Arity: -5, Writes: true, Script: true, internal: true, run: evalQuickly}
+var oneCall = &Command{Name: oneCallName, Arity: oneCallArity, Writes: true, Script: true, internal: true, run: evalQuickly}
 
-const oneCallName = evalPrefix + "call"
+const (
+	oneCallName  = evalPrefix + "call"
+	oneCallArity = Arity(-5)
+)
 
 // renameScript is RENAME in a form that owners of protocol 4 know too.
 const renameScript = `return redis.pcall("RENAME", KEYS[1], KEYS[2])`
@@ -109,15 +125,12 @@ func withoutDatabase(args [][]byte, db int) [][]byte {
 	return kept
 }
 
-// Compound returns the command from which AsScript has made this one, or nil if there is none.
+// Compound returns the command that this one stands for, or nil if it runs Lua.
 func (e Eval) Compound() [][]byte {
-	switch {
-	case string(e[0]) == oneCallName:
-		return append([][]byte{e[2]}, e[4:]...)
-	case len(e) == 6 && string(e[2]) == renameScript:
-		return [][]byte{[]byte("RENAME"), e[4], e[5]}
+	if string(e[0]) != oneCallName || !oneCallArity.Accepts(len(e)) {
+		return nil
 	}
-	return nil
+	return append([][]byte{e[2]}, e[4:]...)
 }
 
 // compoundCall is one run of a Compound. It changes keys only after all checks have passed.
@@ -145,18 +158,32 @@ func (c *compoundCall) write(d *Draft, run func(*call), others ...[]byte) (reply
 // storeEffort is the work to write one element.
 const storeEffort = 8
 
-// mayWrite reports whether the command may write or remove so many elements.
-func (c *compoundCall) mayWrite(elements int) bool {
-	if elements > MaxChanged {
+// maxCopied bounds the elements that these commands write in one script or transaction. They cost memory, and no
+// budget has counted them as arguments.
+const maxCopied = 2 * MaxChanged
+
+// mayWrite reports whether the command may write or remove so many elements, which have so many bytes.
+func (c *compoundCall) mayWrite(elements, bytes int) bool {
+	copied := c.keys[0].copied
+	switch {
+	case elements > MaxChanged:
 		c.fail(fmt.Sprintf("%s: a command can write %d elements; nothing was written", errLongResult, MaxChanged))
-		return false
+	case *copied+elements > maxCopied:
+		c.effort = -1
+	case c.spend(storeEffort*elements + bytes/64):
+		*copied += elements
+		return true
 	}
-	return c.spend(storeEffort * elements)
+	return false
 }
 
 // store replaces the first key by a collection, and replies with its length.
 func (c *compoundCall) store(t Type, fields []Field) {
-	if c.mayWrite(len(fields)) {
+	bytes := 0
+	for _, f := range fields {
+		bytes += len(f.Name)
+	}
+	if c.mayWrite(len(fields), bytes) {
 		c.keys[0].Apply(Change{Delete: true, Type: t, Set: fields})
 		c.number(int64(len(fields)))
 	}
@@ -164,6 +191,8 @@ func (c *compoundCall) store(t Type, fields []Field) {
 
 // effortUnit is about the time of one unit of Command.Effort.
 const effortUnit = 250 * time.Nanosecond
+
+var errCostly = fmt.Errorf("%w: it combines or copies too much", script.ErrLimit)
 
 // callCompound runs a command that combines or moves keys.
 func (s Scope) callCompound(k *Compound, args [][]byte) ([]byte, error) {
@@ -182,7 +211,7 @@ func (s Scope) callCompound(k *Compound, args [][]byte) ([]byte, error) {
 		c.keys, c.operands = append(c.keys, d), append(c.operands, operand{d.Type, d.Fields})
 	}
 	if k.run(c); c.effort < 0 {
-		return nil, ErrNotBrief
+		return nil, errCostly
 	}
 	return c.reply, nil
 }

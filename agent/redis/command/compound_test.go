@@ -47,7 +47,7 @@ func (s slot) one(args [][]byte) []byte {
 
 // together runs a compound command as a batch does, whose changes are then applied.
 func (s slot) together(args [][]byte, limits *script.Limits) ([]byte, error) {
-	inner := command.NewDrafts(s)
+	inner := command.NewDrafts(s.Drafts)
 	e := command.Compounds[strings.ToLower(string(args[0]))].AsScript(args, 0)
 	reply, err := e.Run(context.Background(), limits, command.Scope{Open: inner.Draft, Now: time.Now()})
 	s.Adopt(inner)
@@ -177,10 +177,15 @@ func TestCompounds_limits(t *testing.T) {
 		{"SINTER a small", script.Quick, "~1\r\n$2\r\na1\r\n"},
 		{"SINTERCARD 2 a a LIMIT 3", script.Quick, ":3\r\n"},
 		{"SMOVE a b a2", script.Quick, ":1\r\n"},
+		{"SDIFF a a" + strings.Repeat(" none small", 5000), script.Full, "~0\r\n"},
 		{"SUNION a small", script.Quick, "stops"},
 		{"COPY a small REPLACE", script.Quick, "stops"},
 		{"SINTER" + strings.Repeat(" a", 1000), script.Brief, "stops"},
 		{"SUNIONSTORE small a b", script.Full, "too large"},
+		{"COPY a c", script.Full, ":1\r\n"},
+		{"COPY a d", script.Full, ":1\r\n"},
+		{"COPY a e", script.Full, ":1\r\n"},
+		{"COPY b small REPLACE", script.Full, "stops"}, // the copies of one transaction add up
 	} {
 		reply, err := s.together(asArgs(strings.Fields(x.command)), x.limits)
 		got := string(reply)

@@ -19,10 +19,12 @@ type Draft struct {
 
 	named map[string]int // the fields that were set or removed, and which addition each was last; 0: none
 	added int
+
+	copied *int // see maxCopied; all drafts of a script or transaction share it
 }
 
 // NewDraft returns a draft without changes.
-func NewDraft(key Key) *Draft { return &Draft{Key: key, base: key} }
+func NewDraft(key Key) *Draft { return &Draft{Key: key, base: key, copied: new(int)} }
 
 // Apply adds the change of a command that has run on d.Key.
 func (d *Draft) Apply(ch Change) {

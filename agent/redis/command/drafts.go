@@ -14,10 +14,17 @@ type Drafts struct {
 	base    keyvalue.Space
 	byName  map[string]*Draft
 	inOrder []string
+	copied  int // see maxCopied
 }
 
 // NewDrafts returns drafts without changes.
-func NewDrafts(base keyvalue.Space) *Drafts { return &Drafts{base: base, byName: map[string]*Draft{}} }
+func NewDrafts(base keyvalue.Space) *Drafts {
+	k := &Drafts{base: base, byName: map[string]*Draft{}}
+	if outer, ok := base.(*Drafts); ok {
+		k.copied = outer.copied
+	}
+	return k
+}
 
 // UseOneSlot ends the errors for keys of several slots.
 const UseOneSlot = "Give the keys one {hash tag}, or add their database to redis.unsharded"
@@ -52,7 +59,7 @@ func (k *Drafts) Draft(name []byte) (*Draft, error) {
 	case err != nil:
 		return nil, err
 	default:
-		k.byName[text], k.inOrder = NewDraft(key), append(k.inOrder, text)
+		k.byName[text], k.inOrder = &Draft{Key: key, base: key, copied: &k.copied}, append(k.inOrder, text)
 		return k.byName[text], nil
 	}
 }
@@ -99,6 +106,7 @@ func (k *Drafts) Changes() (all []keyvalue.KeyChange) {
 
 // Adopt takes the changes of drafts whose space these are.
 func (k *Drafts) Adopt(inner *Drafts) {
+	k.copied = inner.copied
 	for _, ch := range inner.Changes() {
 		k.byName[ch.Name].Apply(ch.Change)
 	}

@@ -17,7 +17,7 @@ func FuzzRun(f *testing.F) {
 		"EVALSHA b70c2384248f88e6b75b9f89241a180f856ad852 1 k v", "OBJECT ENCODING k", "MEMORY USAGE", "SCRIPT LOAD --[[",
 		"EVAL return{redis.pcall('incr','k')} 1 k", "LPOP k 2", "ZRANGE k 0 -1 WITHSCORES", "BITFIELD k INCRBY i5 #1 9", "HRANDFIELD k -3 WITHVALUES", "INCRBYFLOAT k 1e9",
 		"script|call k ZUNIONSTORE 0 k 2 k k WEIGHTS 1 inf AGGREGATE MIN", "script|call k SINTERCARD 0 1 k LIMIT 1", "script|call k LMPOP 0 1 k LEFT COUNT 2",
-		"script|call k ZRANGESTORE 0 k k 0 1 BYSCORE LIMIT 0 1", "script|call k COPY 0 k k DB 1", "script|call k MSETNX 0 k v",
+		"script|call k ZRANGESTORE 0 k k 0 1 BYSCORE LIMIT 0 1", "script|call k COPY 0 k k DB 1", "script|call k MSETNX 0 k v", "script|call k",
 	} {
 		f.Add([]byte(text), uint8(0))
 		f.Add([]byte(text), uint8(1))

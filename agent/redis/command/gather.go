@@ -44,7 +44,7 @@ func (k *Compound) Gather(args [][]byte) (MultiKey, [][]byte) {
 		if failure := firstError(replies); failure != nil {
 			return failure
 		}
-		c := &compoundCall{call: call{args: args}, effort: math.MaxInt} // the size of the replies bounds it
+		c := &compoundCall{call: call{args: args}, effort: math.MaxInt} // the work is in proportion to the replies, which have a limit
 		for _, reply := range replies {
 			c.operands = append(c.operands, readOperand(reply))
 		}
@@ -58,7 +58,7 @@ func (k *Compound) Gather(args [][]byte) (MultiKey, [][]byte) {
 func readOperand(reply []byte) operand {
 	head, rest := resp.Next(reply)
 	kind, rest := resp.Next(rest)
-	all := make(fetched, head.Elements/2)
+	all := make(memberMap, head.Elements/2)
 	for len(rest) > 0 {
 		var name, value resp.Item
 		name, rest = resp.Next(rest)
@@ -68,14 +68,14 @@ func readOperand(reply []byte) operand {
 	return operand{Type(kind.Text), all}
 }
 
-// fetched implements members.
-type fetched map[string][]byte
+// memberMap implements members.
+type memberMap map[string][]byte
 
-func (f fetched) Get(name string) ([]byte, bool) {
+func (f memberMap) Get(name string) ([]byte, bool) {
 	value, exists := f[name]
 	return value, exists
 }
 
-func (f fetched) Len() int { return len(f) }
+func (f memberMap) Len() int { return len(f) }
 
-func (f fetched) All() iter.Seq2[string, []byte] { return maps.All(f) }
+func (f memberMap) All() iter.Seq2[string, []byte] { return maps.All(f) }

@@ -3,6 +3,7 @@ package command
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
@@ -85,7 +86,7 @@ func (c *compoundCall) popFirst(t Type, order keyvalue.Order, first, last string
 	}
 	c.key = c.keys[i].Key
 	found := stretch{order, end, 0, min(count, c.key.Fields.Len())}
-	if !c.is(t) || !c.mayWrite(found.count) {
+	if !c.is(t) || !c.mayWrite(found.count, 0) {
 		return none
 	}
 	c.removeAll(found)
@@ -127,7 +128,7 @@ func msetnx(c *compoundCall) {
 		c.fail(WrongNumber(string(c.args[0])))
 	case slices.ContainsFunc(c.keys, func(d *Draft) bool { return d.Type != None }):
 		c.flag(false)
-	case c.mayWrite(len(c.keys)):
+	case c.mayWrite(len(c.keys), 0):
 		for i, d := range c.keys {
 			d.Apply(Change{Put: true, Value: c.args[2+2*i]})
 		}
@@ -186,13 +187,19 @@ func copyKey(c *compoundCall) {
 // duplicate gives the second key the value and the expiry of the first. It reports whether that was possible.
 func (c *compoundCall) duplicate() bool {
 	from, to := c.keys[0], c.keys[1]
-	if !c.mayWrite(from.Fields.Len()) {
+	if !c.mayWrite(from.Fields.Len(), from.Fields.Size()) {
 		return false
 	}
-	for _, args := range Copy(from.Key, c.args[2]) {
-		_, change := callable[string(args[0])].Run(to.Key, args, c.now, nil)
-		to.Apply(change)
+	change := Change{Delete: true, Type: from.Type, Put: from.Type == String}
+	if change.Put {
+		change.Value, _ = from.Fields.Get(StringField)
+	} else {
+		change.Set = collect(from.Fields.All())
 	}
+	if from.Left != NoEnd {
+		change.Expire, change.Left = true, max(from.Left.Round(time.Millisecond), time.Millisecond)
+	}
+	to.Apply(change)
 	return true
 }
 

@@ -357,7 +357,7 @@ func (ws *writes) Expire(e *session.Entry) bool {
 
 // Evict implements expiry.Writes.
 func (ws *writes) Evict(e *session.Entry) bool {
-	return !ws.batches.blocks(e.Slot(), e.ID) && ws.bury(e, false) != nil
+	return !ws.batches.blocks(e.Slot(), e.ID) && !e.IsClaimed(ws.Now().Mono) && ws.bury(e, false) != nil
 }
 
 // IsWriting implements expiry.Writes. With an external store it includes the key that a batch holds: if that left

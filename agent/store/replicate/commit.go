@@ -292,7 +292,8 @@ func (ws *writes) dropUnreachable(h ring.Slot) {
 // close ends the writes of a slot that this member does not serve any more: those that
 // were sent may or may not happen, those in the queue do not (N1).
 func (ws *writes) close(h ring.Slot) {
-	ws.watches[h], ws.results[h], ws.since[h] = nil, nil, ws.Table().Slots[h].Epoch
+	ws.watches.Forget(h)
+	ws.results[h], ws.since[h] = nil, ws.Table().Slots[h].Epoch
 	ws.batches.close(h)
 	for _, w := range ws.inOrder(h) {
 		ws.end(w)

@@ -11,41 +11,71 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// Bounds of the watched keys in one slot.
+// A ticket stays at least until this many other keys of its slot have been watched.
 const (
-	maxWatches          = 512
-	maxUnshardedWatches = 64 << 10
+	keptWatches          = 512
+	keptUnshardedWatches = 64 << 10
 )
 
 // Watches has a ticket for each key that a client watches, by the hash of its id. Versions do not show
 // every write: one that changes nothing makes none, and a deleted key has none.
 //
-// Only the owner has the tickets. To lose one is safe, since the client repeats its transaction.
-type Watches [ring.Slots]map[uint64][8]byte
+// Only the owner has the tickets, and it does not learn when a client stops watching. So it drops those that nobody has
+// asked for for longest. To lose one is safe, since the client repeats its transaction.
+type Watches [ring.Slots]struct{ sharded, unsharded tickets }
 
-// Ticket returns the key's ticket, which all its watchers share.
-func (w *Watches) Ticket(h ring.Slot, id session.ID, random *rand.Rand) []byte {
-	sum := xxhash.Sum64String(string(id))
-	t, ok := w[h][sum]
-	if !ok {
-		if n := len(w[h]); n == 0 || n == maxWatches && !id.IsUnsharded() || n == maxUnshardedWatches { // nearly all were abandoned
-			w[h] = map[uint64][8]byte{}
-		}
-		binary.LittleEndian.PutUint64(t[:], random.Uint64())
-		w[h][sum] = t
+// tickets has two generations. When the young one is full, it replaces the old one.
+type tickets struct{ young, old map[uint64][8]byte }
+
+func (t *tickets) get(sum uint64) (ticket [8]byte, ok bool) {
+	if ticket, ok = t.young[sum]; !ok {
+		ticket, ok = t.old[sum]
 	}
-	return t[:]
+	return ticket, ok
+}
+
+func (t *tickets) remove(sum uint64) {
+	delete(t.young, sum)
+	delete(t.old, sum)
+}
+
+// of returns the tickets that a key's belongs to, and the size of their generations.
+func (w *Watches) of(h ring.Slot, id session.ID) (*tickets, int) {
+	if id.IsUnsharded() {
+		return &w[h].unsharded, keptUnshardedWatches
+	}
+	return &w[h].sharded, keptWatches
+}
+
+// Ticket returns the key's ticket, which all its watchers share. From then on it counts as the newest.
+func (w *Watches) Ticket(h ring.Slot, id session.ID, random *rand.Rand) []byte {
+	all, kept := w.of(h, id)
+	sum := xxhash.Sum64String(string(id))
+	ticket, ok := all.get(sum)
+	if !ok {
+		binary.LittleEndian.PutUint64(ticket[:], random.Uint64())
+	}
+	all.remove(sum)
+	if all.young == nil || len(all.young) == kept {
+		all.old, all.young = all.young, map[uint64][8]byte{}
+	}
+	all.young[sum] = ticket
+	return ticket[:]
 }
 
 // IsValid reports whether the key has not been written since the ticket was issued.
 func (w *Watches) IsValid(h ring.Slot, id session.ID, ticket []byte) bool {
-	t, ok := w[h][xxhash.Sum64String(string(id))]
+	all, _ := w.of(h, id)
+	t, ok := all.get(xxhash.Sum64String(string(id)))
 	return ok && bytes.Equal(t[:], ticket)
 }
 
 // Void notes a write of the key.
 func (w *Watches) Void(h ring.Slot, id session.ID) {
-	if len(w[h]) > 0 {
-		delete(w[h], xxhash.Sum64String(string(id)))
+	if all, _ := w.of(h, id); len(all.young)+len(all.old) > 0 {
+		all.remove(xxhash.Sum64String(string(id)))
 	}
 }
+
+// Forget drops the tickets of a slot.
+func (w *Watches) Forget(h ring.Slot) { w[h].sharded, w[h].unsharded = tickets{}, tickets{} }

@@ -2,21 +2,14 @@ package command
 
 import (
 	"bytes"
-	"fmt"
 	"iter"
-	"math"
-	"math/big"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
-// The elements of a list are fields, named by ascending positions of eight hexadecimal digits.
-// Positions begin in the middle and may have gaps, and an insertion adds further digits. So a command
-// replicates only the elements that it concerns.
+// The elements of a list are fields, in the order of their names. positions.go chooses these.
 var listCommands = []Command{
 	{Name: "lpush", Arity: -3, Writes: true, run: func(c *call) { push(c, forward) }},
 	{Name: "rpush", Arity: -3, Writes: true, run: func(c *call) { push(c, backward) }},
@@ -32,30 +25,6 @@ var listCommands = []Command{
 	{Name: "linsert", Arity: 5, Writes: true, run: linsert},
 	{Name: "lrem", Arity: 4, Writes: true, run: lrem},
 	{Name: "ltrim", Arity: 4, Writes: true, run: ltrim},
-}
-
-const middlePosition = 1 << 31
-
-func positionName(position int64) string { return fmt.Sprintf("%08x", position) }
-
-// numberFrom gives elements consecutive positions.
-func numberFrom(first int64, list []Field) []Field {
-	for i := range list {
-		list[i].Name = positionName(first + int64(i))
-	}
-	return list
-}
-
-// renumber inserts elements at an index, and gives all elements new positions.
-func (c *call) renumber(at int, added []Field) {
-	old := collect(c.key.Fields.All())
-	list := numberFrom(middlePosition, slices.Concat(old[:at], added, old[at:]))
-	c.change.Type, c.change.Set = List, list
-	for _, e := range old {
-		if _, stays := slices.BinarySearchFunc(list, e.Name, func(f Field, name string) int { return strings.Compare(f.Name, name) }); !stays {
-			c.change.Remove = append(c.change.Remove, e.Name)
-		}
-	}
 }
 
 // elements yields the elements with their indexes from one end, for a search.
@@ -89,52 +58,6 @@ func push(c *call, d direction) {
 	} else {
 		c.insert(c.key.Fields.Len(), added)
 	}
-}
-
-// insert inserts one element at an index, or several at an end.
-func (c *call) insert(at int, added []Field) {
-	n, fits := c.key.Fields.Len(), false
-	switch {
-	case n == 0:
-	case at == 0:
-		fits = numberBeside(c.fieldAt(0).Name, -len(added), added)
-	case at == n:
-		fits = numberBeside(c.fieldAt(n-1).Name, +1, added)
-	default:
-		added[0].Name, fits = nameBetween(c.fieldAt(at-1).Name, c.fieldAt(at).Name)
-	}
-	if fits {
-		c.change.Type, c.change.Set = List, added
-	} else {
-		c.renumber(at, added)
-	}
-}
-
-// numberBeside gives elements consecutive positions, from an offset to a neighbor's. It reports whether there
-// are such positions. An imported list may have any names.
-func numberBeside(neighbor string, offset int, list []Field) bool {
-	position, _ := strconv.ParseInt(neighbor[:min(len(neighbor), 8)], 16, 64)
-	first := position + int64(offset)
-	numberFrom(first, list)
-	return strings.HasPrefix(neighbor, positionName(position)) && first >= 0 && first <= math.MaxUint32-int64(len(list))
-}
-
-// maxDigits bounds the name of an inserted element. That is enough for 64 insertions at one place.
-const maxDigits = 24
-
-// nameBetween returns the name in the middle of two others, read as hexadecimal fractions. It reports whether there is one.
-func nameBetween(low, high string) (string, bool) {
-	sum := new(big.Int)
-	for _, name := range []string{low, high} {
-		n, ok := new(big.Int).SetString(name+strings.Repeat("0", max(maxDigits-len(name), 0)), 16)
-		if !ok {
-			return "", false
-		}
-		sum.Add(sum, n)
-	}
-	name := fmt.Sprintf("%0*x", maxDigits, sum.Rsh(sum, 1))
-	name = name[:8] + strings.TrimRight(name[8:], "0")
-	return name, low < name && name < high
 }
 
 func pushIfExists(c *call, d direction) {

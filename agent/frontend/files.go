@@ -60,14 +60,26 @@ func (p *filePeers) call(m member.ID, q files.Query) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), fileTimeout)
 	defer cancel()
-	stored, _ := p.calls.LoadOrStore(m, semaphore.NewWeighted(maxFileCalls))
-	calls := stored.(*semaphore.Weighted)
+	calls := p.callsTo(m)
 	if err := calls.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
 	defer calls.Release(1)
 	question, _ := json.Marshal(q) // never fails
 	return p.f.transport.Call(ctx, peer.Addr, rpc.ReadFile, question)
+}
+
+// callsTo returns the semaphore of a member. The first call to a member drops those of members that have gone.
+func (p *filePeers) callsTo(m member.ID) *semaphore.Weighted {
+	stored, known := p.calls.LoadOrStore(m, semaphore.NewWeighted(maxFileCalls))
+	if !known {
+		for other := range p.calls.Range {
+			if _, ok := p.f.members.Peer(other.(member.ID)); !ok {
+				p.calls.Delete(other)
+			}
+		}
+	}
+	return stored.(*semaphore.Weighted)
 }
 
 // handleFiles answers the other agents' rpc.ReadFile.

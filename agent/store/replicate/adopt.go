@@ -48,6 +48,7 @@ func (n *Node) adopt(tab *ring.Table) {
 	n.lender.OnTable(old)
 	n.borrower.OnTable(old)
 	n.noteDepartures(old)
+	n.ForgetRemoved()
 	n.fetches.onTable(old, was.Num == 0 && n.Self().Num != 0)
 	policyChanged := old.Epoch > 0 && old.Settings.Refuse != n.Refuses()
 	for h := range ring.Slot(ring.Slots) {

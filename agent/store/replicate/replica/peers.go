@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -53,6 +54,14 @@ func (s *Peers) Peer(num member.Number) *Peer {
 		s.peers[num] = p
 	}
 	return p
+}
+
+// ForgetRemoved drops what is known of members that are not in the table. One that was heard lately may be in a
+// newer table, or may still hold a read lease.
+func (s *Peers) ForgetRemoved() {
+	maps.DeleteFunc(s.peers, func(num member.Number, p *Peer) bool {
+		return s.table.Member(num) == nil && s.now.Since(p.heardAt) > time.Minute
+	})
 }
 
 // Epoch returns that of the newest table that the member has for certain.

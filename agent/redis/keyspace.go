@@ -22,11 +22,8 @@ func (s *Server) holdsAll() bool {
 }
 
 func (s *Server) countKeys(ctx context.Context) (pools [session.Pools]session.Usage, err error) {
-	err = s.eachKey(ctx, session.Filter{Prefix: session.KeyPrefix}, func(x session.Summary) error {
-		u := &pools[x.ID.Pool()]
-		if u.Count++; x.NoExpiry {
-			u.NoExpiry++
-		}
+	err = s.eachKey(ctx, session.Filter{Prefix: session.KeyPrefix, Tally: true}, func(x session.Summary) error {
+		pools[x.ID.Pool()].Add(x)
 		return nil
 	})
 	return pools, err

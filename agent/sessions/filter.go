@@ -12,16 +12,28 @@ import (
 type listQuestion struct {
 	session.Filter
 	RawPrefix, RawAfter session.ID `json:",omitempty"`
+	// Agents of Protocol4 know positions only as buckets. These are the buckets that cover the filter's.
+	StartBucket session.Position `json:"Start"`
+	EndBucket   session.Position `json:"End"`
+	// TallyAll stands for a Tally of all databases. Agents of Protocol4 would count wrongly, so they list each key.
+	TallyAll bool `json:",omitempty"`
 }
 
 func newListQuestion(f session.Filter) listQuestion {
-	if utf8.ValidString(f.Prefix) && utf8.ValidString(f.After) {
-		return listQuestion{Filter: f}
+	const parts = session.PartsPerBucket
+	q := listQuestion{Filter: f, StartBucket: f.Start / parts, EndBucket: (f.End + parts - 1) / parts}
+	if !utf8.ValidString(f.Prefix) || !utf8.ValidString(f.After) {
+		q.RawPrefix, q.RawAfter = session.ID(f.Prefix), session.ID(f.After)
 	}
-	return listQuestion{f, session.ID(f.Prefix), session.ID(f.After)}
+	if f.Tally && f.Prefix == session.KeyPrefix {
+		q.Tally, q.TallyAll = false, true
+	}
+	return q
 }
 
 func (q listQuestion) filter() session.Filter {
 	q.Prefix, q.After = cmp.Or(string(q.RawPrefix), q.Prefix), cmp.Or(string(q.RawAfter), q.After)
+	q.Start, q.End = cmp.Or(q.Start, q.StartBucket*session.PartsPerBucket), cmp.Or(q.End, q.EndBucket*session.PartsPerBucket)
+	q.Tally = q.Tally || q.TallyAll
 	return q.Filter
 }

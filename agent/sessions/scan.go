@@ -1,7 +1,9 @@
 package sessions
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -38,9 +40,9 @@ func (s *Sessions) scan(ctx context.Context, f session.Filter, count int) ([]ses
 	}
 	f.End = session.Positions
 	if own := s.Figures(); own.Open > 0 && count > 0 {
-		perPosition := float64(own.Owned) / float64(own.Open*session.Buckets)
-		if perPosition*float64(session.Positions) > fewSessions {
-			f.End = min(f.End, f.Start+1+session.Position(float64(count)/perPosition))
+		perPosition := float64(own.Owned) / float64(own.Open*session.SlotParts)
+		if perPosition*float64(session.Positions) > fewSessions { // less than a bucket would cost the owner as much
+			f.End = min(f.End, f.Start+1+max(session.PartsPerBucket, session.Position(float64(count)/perPosition)))
 		}
 	}
 	return s.listRange(ctx, f)
@@ -64,7 +66,7 @@ func (s *Sessions) scanUnsharded(ctx context.Context, prefix session.ID, f sessi
 
 // listRange lists the sessions from f.Start on, up to f.End at most, and returns the position after them.
 func (s *Sessions) listRange(ctx context.Context, f session.Filter) ([]session.Summary, session.Position, error) {
-	f.BySlot, f.From = true, f.Start.Slot()
+	f.BySlot, f.MayCut, f.From = true, true, f.Start.Slot()
 	for range listTries {
 		pages, err := s.listOwned(ctx, f)
 		if err != nil {
@@ -72,7 +74,10 @@ func (s *Sessions) listRange(ctx context.Context, f session.Filter) ([]session.S
 		}
 		if all, listed := join(pages, f.From); listed > f.From {
 			end := min(f.End, session.PositionOf(listed, 0))
-			return merge(all, 0), end % session.Positions, nil
+			for _, p := range pages {
+				end = min(end, cmp.Or(p.Cut, end))
+			}
+			return merge(within(all, f.Start, end), 0), end % session.Positions, nil
 		}
 		select {
 		case <-ctx.Done():
@@ -81,4 +86,14 @@ func (s *Sessions) listRange(ctx context.Context, f session.Filter) ([]session.S
 		}
 	}
 	return nil, 0, errMoving
+}
+
+// within returns the lines from start up to, but excluding, end. One owner may have listed further than another,
+// and one of Protocol4 lists whole buckets.
+func within(lines []session.Summary, start, end session.Position) []session.Summary {
+	return slices.DeleteFunc(lines, func(x session.Summary) bool {
+		h, _ := x.ID.Slot()
+		p := session.PositionOf(h, session.PartOf(x.ID))
+		return p < start || p >= end
+	})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
-// largestPage is the most that an agent lists at once. Each page costs it a pass over all sessions.
+// largestPage is the most that an agent lists at once. Each page costs it a look at every slot.
 const largestPage = 10_000
 
 // errReplaced means that the agent's answers may be about other sessions than before.

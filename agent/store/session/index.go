@@ -6,6 +6,7 @@ package session
 type index struct {
 	cells []cell // a power of two, at most three quarters used
 	n     int
+	order order
 }
 
 type cell struct {

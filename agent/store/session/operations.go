@@ -31,9 +31,13 @@ type Filter struct {
 	// BySlot asks for all sessions of some slots, from one on, until there are Limit or more.
 	BySlot bool
 	From   ring.Slot
-	// Start and End narrow that to a range of buckets, without End itself. An End of 0 means all.
-	Start, End Position
-	// Tally says that only the number of keys matters, and that Prefix is a whole database. See Summary.Others.
+	// Start and End narrow that to a range of parts, without End itself. An End of 0 means all.
+	Start Position `json:"StartPart,omitempty"`
+	End   Position `json:"EndPart,omitempty"`
+	// MayCut lets a page by slot end within a slot. See Page.Cut.
+	MayCut bool `json:",omitempty"`
+	// Tally says that only the number of keys matters, and that Prefix is a whole database or KeyPrefix.
+	// See Summary.Others.
 	Tally bool `json:",omitempty"`
 	// OneSpan asks only for about Limit records of the slot From, from its part FromPart on.
 	OneSpan  bool `json:",omitempty"`
@@ -51,7 +55,9 @@ type Summary struct {
 	Group     string
 	Principal string `json:",omitempty"`
 	NoExpiry  bool   `json:",omitempty"`
-	Others    int    `json:",omitempty"` // further keys of its slot that this line stands for, with Filter.Tally
+	// Others is the number of further keys of its slot and database that this line stands for, with Filter.Tally.
+	// OthersNoExpiry is how many of these do not expire.
+	Others, OthersNoExpiry int `json:",omitempty"`
 }
 
 // Page is a part of the list of sessions: those that one member serves.
@@ -59,6 +65,8 @@ type Page struct {
 	Slots    []ring.Slot // that it serves
 	Sessions []Summary
 	NextPart Part `json:",omitempty"` // after those that Filter.OneSpan has selected
+	// Cut is the position after the last that the page has, if that is within its last slot. Otherwise it is 0.
+	Cut Position `json:",omitempty"`
 }
 
 // Summary returns the record's line in a list.

@@ -117,13 +117,34 @@ func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *
 // fewKeys of a slot are cheap to list, which leaves out those that have expired a moment ago.
 const fewKeys = 16
 
-// Tally returns one line for all living keys of a pool in a slot. It reports false if they have to be listed.
-func (t *Table) Tally(h ring.Slot, p Pool) (lines []Summary, ok bool) {
-	switch keys := t.slots[h].pool(p); {
-	case keys.flush != nil, t.Count(h) <= fewKeys:
+// Tally returns one line for all living keys of each database in a slot, or only of the one that a prefix names. It
+// reports false if they have to be listed.
+func (t *Table) Tally(h ring.Slot, prefix ID) (lines []Summary, ok bool) {
+	if t.Count(h) <= fewKeys {
 		return nil, false
-	case keys.Count > 0:
-		lines = []Summary{{ID: t.rows.at(keys.oldest).ID, Others: keys.Count - 1}}
+	}
+	for p, keys := range t.slots[h].pools {
+		switch {
+		case p == OtherSessions, prefix != KeyPrefix && p != prefix.Pool():
+		case keys.flush != nil:
+			return nil, false
+		case keys.Count > 0:
+			e := t.rows.at(keys.oldest)
+			line := Summary{ID: e.ID, NoExpiry: e.NoExpiry, Others: keys.Count - 1, OthersNoExpiry: keys.NoExpiry}
+			if e.NoExpiry {
+				line.OthersNoExpiry--
+			}
+			lines = append(lines, line)
+		}
 	}
 	return lines, true
+}
+
+// Add counts the keys that a line stands for.
+func (u *Usage) Add(line Summary) {
+	u.Count += 1 + line.Others
+	u.NoExpiry += line.OthersNoExpiry
+	if line.NoExpiry {
+		u.NoExpiry++
+	}
 }

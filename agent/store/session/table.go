@@ -102,7 +102,9 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 	if e == nil {
 		e = &Entry{slot: h, pool: rec.ID.Pool(), part: PartOf(rec.ID), Born: now - int64(age), Used: now}
 		t.rows.add(e)
-		s.indexOf(rec.ID).add(t.hash(rec.ID), e.row)
+		byID := s.indexOf(rec.ID)
+		byID.add(t.hash(rec.ID), e.row)
+		byID.order.add(&t.rows, rec.ID, e.row)
 		s.count++
 		t.total++
 		if left > 0 || rec.Dead {
@@ -187,7 +189,9 @@ func (t *Table) Remove(e *Entry) {
 	t.SetHinted(e, false)
 	t.count(e, -1)
 	t.unlink(e)
-	s.indexOf(e.ID).remove(t.hash(e.ID), e.row)
+	byID := s.indexOf(e.ID)
+	byID.remove(t.hash(e.ID), e.row)
+	byID.order.remove(&t.rows, e.ID)
 	s.count--
 	s.divide(&t.rows)
 	t.deadlines.remove(e)

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -11,86 +9,6 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
-
-func matches(f session.Filter, r session.Summary) bool {
-	return strings.HasPrefix(string(r.ID), f.Prefix) && (f.After == "" || string(r.ID) > f.After) &&
-		(f.Group == "" || r.Group == f.Group) && (f.Principal == "" || r.Principal == f.Principal)
-}
-
-// Owned lists the living sessions that this member serves, sorted by id. Records with
-// named ids are not listed: they are not sessions of users.
-func (e *Engine) Owned(f session.Filter) (out session.Page) {
-	if f.OneSpan && f.From < ring.Slots {
-		if next, ok := e.addSpan(&out, f.From, session.Span{From: f.FromPart, To: session.SlotParts}, f); ok {
-			out.Slots, out.NextPart = []ring.Slot{f.From}, next
-		}
-		return out
-	}
-	for h := f.From; session.PositionOf(h, 0) < f.Until(); h++ {
-		e.addOwned(&out, h, f)
-		switch full := f.Limit > 0 && len(out.Sessions) >= f.Limit; {
-		case full && f.BySlot:
-			return out
-		case full && len(out.Sessions) > 4*f.Limit:
-			out.Sessions = first(out.Sessions, f.Limit)
-		}
-	}
-	if f.BySlot {
-		return out
-	}
-	out.Sessions = first(out.Sessions, f.Limit)
-	return out
-}
-
-// addOwned adds a slot, if this member serves it all the while.
-func (e *Engine) addOwned(out *session.Page, h ring.Slot, f session.Filter) {
-	before, span := len(out.Sessions), session.SpanIn(h, f.Start, f.Until())
-	for {
-		next, ok := e.addSpan(out, h, span, f)
-		if !ok {
-			out.Sessions = out.Sessions[:before]
-			return
-		}
-		if span.From = next; next >= span.To {
-			out.Slots = append(out.Slots, h)
-			return
-		}
-	}
-}
-
-// addSpan adds the first parts of a span, so few that others soon get the lock. It returns the part after them, or
-// false if this member does not serve the slot.
-func (e *Engine) addSpan(out *session.Page, h ring.Slot, span session.Span, f session.Filter) (next session.Part, ok bool) {
-	e.read(func(n *replicate.Node) {
-		if ok = n.Self().Num != 0 && n.Server(h) == n.Self().Num && !n.Restart.IsAwaiting() && !n.Restart.AwaitsKeys(h); !ok {
-			return
-		}
-		if f.Tally && span == session.WholeSlot() && n.Holds(h) != replica.Leftovers {
-			if lines, counted := n.Records.Tally(h, session.ID(f.Prefix).Pool()); counted {
-				out.Sessions = append(out.Sessions, lines...)
-				return
-			}
-		}
-		records, now, first := n.Params.StepRecords, e.begin().Mono, len(out.Sessions)
-		if f.OneSpan {
-			records = min(records, f.Limit)
-		}
-		span.To = min(span.To, n.Records.NextSpan(h, span.From, records).To)
-		for x := range n.Records.InParts(h, span.Has) {
-			if x.Dead || x.ID.Named() && !x.ID.IsKey() || x.IsExpired(now) || !n.Counts(x) {
-				continue
-			}
-			switch line := x.Summary(); {
-			case !matches(f, line):
-			case f.Tally && len(out.Sessions) > first:
-				out.Sessions[first].Others++
-			default:
-				out.Sessions = append(out.Sessions, line)
-			}
-		}
-	})
-	return span.To, ok
-}
 
 // Servers returns the members that serve the slots which a filter selects.
 func (e *Engine) Servers(f session.Filter) map[member.Number]bool {
@@ -117,15 +35,6 @@ func (e *Engine) Held(id session.ID) (version uint64, ended bool) {
 		}
 	})
 	return version, ended
-}
-
-// first returns the first lines by id, all if limit is 0.
-func first(list []session.Summary, limit int) []session.Summary {
-	slices.SortFunc(list, func(a, b session.Summary) int { return strings.Compare(string(a.ID), string(b.ID)) })
-	if limit > 0 && len(list) > limit {
-		list = list[:limit]
-	}
-	return list
 }
 
 // Figures are the figures of an engine.

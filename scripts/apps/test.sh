@@ -3,7 +3,7 @@
 # Installs the applications (default: all) from prebuilt packages, and tests them with bin/rondel.
 # CONTROL=true tests them with a real Redis; FREEZE=true stops the agent instead of killing it.
 # It needs Debian 12, and micromamba for conda-forge.
-# moodle and wordpress-cache run only when named, with the copies in MOODLE_DIR and REDIS_CACHE_DIR.
+# moodle, openmage and wordpress-cache run only when named, with the copies in MOODLE_DIR, OPENMAGE_DIR and REDIS_CACHE_DIR.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
@@ -105,6 +105,11 @@ for application; do
 		system php-{cli,curl,gd,intl,mbstring,mysql,redis,xml,zip}
 		;;
 	oauth2-proxy | forward-auth) cached oauth2-proxy conda oauth2-proxy=7.15.1 ;;
+	openmage)
+		[[ "${OPENMAGE_DIR:-}" = /* && -f "$OPENMAGE_DIR/app/Mage.php" ]] ||
+			fail "Debian has no package of OpenMage: unpack version 20.0, and set OPENMAGE_DIR to its absolute path"
+		system php-{cli,curl,gd,intl,mbstring,mysql,redis,soap,xml}
+		;;
 	python-redis-lock) cached python-redis-lock pypi python-redis-lock==4.0.1 Flask==3.1.3 Flask-Session==0.8.0 redis==8.2.1 ;;
 	redisson) cached redisson maven org.redisson:redisson:4.8.0 ;;
 	streamlit) cached streamlit pypi streamlit==1.69.0 ;;
@@ -119,7 +124,7 @@ for application; do
 		system php-{fpm,gd,mysql}
 		cached wordpress debian wordpress wordpress-theme-twentytwentythree libjs-underscore php-getid3
 		;;
-	*) fail "unknown application $application; choose from: ${all[*]} moodle wordpress-cache" ;;
+	*) fail "unknown application $application; choose from: ${all[*]} moodle openmage wordpress-cache" ;;
 	esac
 done
 

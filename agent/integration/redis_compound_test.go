@@ -102,7 +102,18 @@ func TestRedis_compoundsAcrossSlots(t *testing.T) {
 		ok(t, "the change", setUnsharded(c, "1"))
 		c.Await("the change", 5*time.Second, func() bool { return p.do("SELECT 1; SMOVE a b 1") == "OK; 0" })
 		p.want("SADD a 1 2; SMOVE a b 1; SUNIONSTORE c a b; SMEMBERS c", "2; 1; 2; [1 2]")
+		if got := p.do("SUNION %s", strings.Join(numbered("k", 50_001), " ")); !strings.Contains(got, "more than 50000 keys") {
+			t.Errorf("%.200s", got)
+		}
+		awaitWarning(c, "it uses more than 50,000 keys")
 	})
+}
+
+func numbered(prefix string, n int) (names []string) {
+	for i := range n {
+		names = append(names, prefix+strconv.Itoa(i))
+	}
+	return names
 }
 
 func TestRedis_compoundsInAStore(t *testing.T) {

@@ -86,6 +86,8 @@ func (p *part) reportRejections() {
 		case strings.HasPrefix(text, "CROSSSLOT") && isClusterProbe(args):
 		case strings.HasPrefix(text, command.ErrOtherSlot.Error()), strings.HasPrefix(text, command.ErrSharded.Error()):
 			p.s.rejected.Add(asSent(args), rejected.SeveralSlots)
+		case strings.HasPrefix(text, command.ErrTooManyKeys.Error()):
+			p.s.rejected.Add(asSent(args), rejected.TooManyKeys)
 		case strings.Contains(text, "not supported") && isScript(args):
 			p.s.rejected.Add(asSent(args), rejected.UnsupportedScript)
 		case strings.Contains(text, "not supported"):

@@ -43,7 +43,7 @@ type Support struct {
 
 // The limits of commands that run.
 const (
-	limitToSlot    = "needs its keys in one slot: give them one hash tag, or add their database to redis.unsharded"
+	limitToSlot    = "needs its keys in one slot, and at most 50,000: give them one hash tag, or add their database to redis.unsharded"
 	limitToCluster = "needs redis.cluster = true"
 )
 

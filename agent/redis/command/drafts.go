@@ -35,9 +35,8 @@ var (
 	ErrSharded       = errors.New("CROSSSLOT SCAN and KEYS in a script are not supported in a sharded database; nothing was written. Add it to redis.unsharded")
 	ErrExternalStore = errors.New("CROSSSLOT scripts that touch several keys are not supported with session.backend = file or sql, " +
 		"which cannot commit several keys at once; nothing was written")
-	ErrLongKey = fmt.Errorf("ERR keys longer than %d bytes are not supported", keyvalue.MaxName)
-
-	errTooManyKeys = fmt.Errorf("ERR a script over more than %d keys is not supported; nothing was written", keyvalue.MaxKeys)
+	ErrLongKey     = fmt.Errorf("ERR keys longer than %d bytes are not supported", keyvalue.MaxName)
+	ErrTooManyKeys = fmt.Errorf("ERR a script over more than %d keys is not supported; nothing was written", keyvalue.MaxKeys)
 )
 
 // Draft returns the draft of a key.
@@ -55,7 +54,7 @@ func (k *Drafts) Draft(name []byte) (*Draft, error) {
 	case errors.Is(err, keyvalue.ErrOneKey):
 		return nil, ErrExternalStore
 	case errors.Is(err, keyvalue.ErrTooManyKeys):
-		return nil, errTooManyKeys
+		return nil, ErrTooManyKeys
 	case err != nil:
 		return nil, err
 	default:

@@ -21,6 +21,7 @@ const (
 	KeysApart    Reason = "its keys are in several slots. Give them one hash tag, or add their database to redis.unsharded"
 	TooLarge     Reason = "it is too large. Store less at once, or raise session.max_size if it is set"
 	TooCostly    Reason = "it exceeds the limits of a script or transaction. Do less at once"
+	TooManyKeys  Reason = "it uses more than 50,000 keys. Do less at once"
 	Setting      Reason = "clients cannot change this setting. Use the agent's configuration"
 
 	// UnsupportedScript is for a script that fails for another reason than a command or library that AddFromScript names.

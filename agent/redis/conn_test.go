@@ -119,6 +119,8 @@ func TestConn_largeCommand(t *testing.T) {
 		c.want("+OK\r\n$1048571\r\n" + value + "\r\n")
 		c.send(encode("SET", "a", value+value))
 		c.want("-ERR the command is larger than 1114112 bytes: a session may have 1048576 (session.max_size)\r\n")
+		c.send(encode(strings.Fields("SREM a" + strings.Repeat(" x", 1<<17))...))
+		c.want("-ERR a command can have 131072 arguments; send it in smaller parts\r\n")
 		c.send("PING\r\n")
 		c.want("+PONG\r\n")
 	})

@@ -66,7 +66,7 @@ func (x *Executor) RunBatch(ctx context.Context, b keyvalue.Batch) keyvalue.Effe
 	}
 	changes := r.keys.Changes()
 	if !limit.allow(changes) {
-		return keyvalue.Effect{Yield: b.Brief, TooLarge: fmt.Sprintf("a script or transaction can change %d elements and %d MiB", limit.fields, limit.bytes>>20)}
+		return keyvalue.Effect{Yield: b.Brief, TooLarge: fmt.Sprintf("a script or transaction can change %d elements and %d MiB; nothing was changed, so send it in smaller parts", limit.fields, limit.bytes>>20)}
 	}
 	return keyvalue.Effect{Replies: r.outbox.before(replies), Changes: changes}
 }

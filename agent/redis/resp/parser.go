@@ -3,6 +3,7 @@ package resp
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,9 @@ var ErrHTTP = errors.New("this port does not speak HTTP")
 // ErrTooLarge means that a command exceeds the parser's limits. It was passed over, and the next
 // one can be read.
 var ErrTooLarge = errors.New("the command is too large")
+
+// ErrManyArgs is the ErrTooLarge of a command with more than MaxArgs arguments.
+var ErrManyArgs = fmt.Errorf("%w: it has too many arguments", ErrTooLarge)
 
 // ProtocolError means that the client does not speak the protocol. Its connection has to end.
 type ProtocolError string
@@ -42,6 +46,7 @@ type Parser struct {
 	bulk     int // length of the argument that has begun, with its line end; 0: none has
 	size     int // of the present command until now
 	tooLarge bool
+	manyArgs bool // is why it is too large
 }
 
 // Partial reports whether a part of a command has arrived.
@@ -78,10 +83,12 @@ func (p *Parser) Next(b []byte) (used int, args [][]byte, err error) {
 		}
 		if p.missing == 0 && (len(p.args) > 0 || p.tooLarge) {
 			args, err = p.args, nil
-			if p.tooLarge {
+			if p.manyArgs {
+				args, err = nil, ErrManyArgs
+			} else if p.tooLarge {
 				args, err = nil, ErrTooLarge
 			}
-			p.args, p.size, p.tooLarge = nil, 0, false
+			p.args, p.size, p.tooLarge, p.manyArgs = nil, 0, false, false
 			return used, args, err
 		}
 		if n == 0 {
@@ -145,7 +152,8 @@ func (p *Parser) beginCommand(line []byte) error {
 		return ProtocolError("invalid multibulk length")
 	}
 	p.missing, p.Skipped = max(n, 0), nil
-	if p.tooLarge = n > p.MaxArgs; !p.tooLarge && n > 0 {
+	p.manyArgs = n > p.MaxArgs
+	if p.tooLarge = p.manyArgs; !p.tooLarge && n > 0 {
 		p.args = make([][]byte, 0, min(n, 8)) // not more than the client may send at once
 	}
 	return nil

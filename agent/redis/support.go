@@ -43,7 +43,7 @@ type Support struct {
 
 // The limits of commands that run.
 const (
-	limitToSlot    = "needs its keys in one slot, and at most 50,000: give them one hash tag, or add their database to redis.unsharded"
+	limitToSlot    = "needs its keys in one slot: give them one hash tag, or add their database to redis.unsharded. It can use 50,000 keys, or one with a file or SQL store"
 	limitToCluster = "needs redis.cluster = true"
 )
 
@@ -70,6 +70,8 @@ func Supports(name string) Support {
 		return Support{Runs: d.flag != "" && command.FromClient([]byte(name)) != nil}
 	case parent == "cluster" && sub != "keyslot":
 		return Support{Runs: true, Limit: limitToCluster}
+	case name == "copy":
+		return Support{Runs: true, Limit: "works only within a database, and " + limitToSlot}
 	case command.Compounds[name] != nil && d.flag == "write" && name != "rename": // which also works between slots
 		return Support{Runs: true, Limit: limitToSlot}
 	}

@@ -65,7 +65,7 @@ Rondel would reject:
   BRPOP (30 calls): give the job queue a Redis of its own, or use the framework's queue in its database
   CLIENT REPLY (1 call): make the client read its replies
 Notes on supported commands:
-  EVAL (2 calls): needs its keys in one slot, and at most 50,000: give them one hash tag, or add their database to redis.unsharded
+  EVAL (2 calls): needs its keys in one slot: give them one hash tag, or add their database to redis.unsharded. It can use 50,000 keys, or one with a file or SQL store
 Ignored, since replication, operators or tools send them:
   BGSAVE (1 call)
 `

@@ -33,7 +33,7 @@ func (r *Report) Write(w io.Writer, server string) error {
 		b.WriteString("Warning: the check may have seen little. Use every part of the application, with its rare jobs, and check again.\n")
 	}
 	if len(r.Rejected) == 0 {
-		b.WriteString("Rondel supports all that applications have sent.\n")
+		b.WriteString("Found no command of an application that Rondel would reject.\n")
 	}
 	for _, list := range []struct {
 		title string

@@ -22,7 +22,7 @@ func TestCopy_checksTheCommandsOfTheSource(t *testing.T) {
 		real, ours := redisAt(t, "unix", s.socket), redisAt(t, "tcp", n.Place.Redis())
 		real("HSET h f 1", "RPUSH jobs 1 2 3", "SAVE", "ACL WHOAMI")
 		n.sessionCommand(t, 0, "import", s.url())
-		wantAll(t, checkRedis(t, 0, s.url()), "Rondel supports all", "seen little", "SAVE (1 call)")
+		wantAll(t, checkRedis(t, 0, s.url()), "Found no command", "seen little", "SAVE (1 call)")
 
 		real("BLPOP jobs 1", "BLPOP jobs 1", "CLIENT REPLY ON", "EVAL return(redis.call('sort','jobs')) 0", "SET new 1")
 		rejected := []string{"BLPOP (2 calls): give the job queue", "CLIENT REPLY (1 call)", "SORT (1 call)"}

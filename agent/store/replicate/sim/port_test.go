@@ -45,7 +45,7 @@ func usesSecondKey(e command.Eval) bool {
 		return slices.ContainsFunc(command.Compounds[strings.ToLower(string(args[0]))].Keys(args), func(key []byte) bool { return !bytes.Equal(key, e[1]) })
 	}
 	text, _ := e.Script()
-	return bytes.Contains(text, []byte("..'2'"))
+	return len(e.Keys()) > 1 || bytes.Contains(text, []byte("..'2'"))
 }
 
 // runBatch runs a batch. Here too a coin decides whether it is too long for a step.

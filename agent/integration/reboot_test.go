@@ -16,6 +16,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/ring"
 )
 
 // keyUser reads and changes keys of their own at one agent, and checks each reply.
@@ -234,8 +235,13 @@ func TestReboot_survivorOfCrashesAwaitsNobody(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := agenttest.NewCluster(t, 5, agenttest.OnDisk(t.TempDir()), withRedisPort(nil))
 		c.Stop("m2")
-		c.Restart("m2", true)
+		returned := c.Restart("m2", true)
 		c.WaitHealthy(time.Minute)
+		// That can be before m2's next lease request, which tells the leader that it has no saved sessions any more.
+		c.Await("m1 knows that nobody has saved sessions", 15*time.Second, func() bool {
+			table := c.Member("m1").Sessions.View().Table
+			return table.Names(returned.Sessions.View().Self) && !slices.ContainsFunc(table.Members, func(m ring.Member) bool { return table.MayHaveSaved(m.Num) })
+		})
 		for _, name := range c.Names()[1:] {
 			c.Crash(name)
 		}

@@ -85,7 +85,7 @@ func (d document) instances() map[string]*localInstance {
 		o.given = r
 		o.reg, _ = Complete(r) // parse has checked it
 		for range o.reg.Checks {
-			o.checks = append(o.checks, CheckState{Health: Critical, Reason: "not checked yet", Since: time.Now()})
+			o.checks = append(o.checks, CheckState{Health: Critical, Reason: check.NotChecked, Since: time.Now()})
 		}
 	}
 	for id, reason := range d.Maintenance {

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -92,6 +93,11 @@ type Instance struct {
 
 	Health Health // the worst of its checks, maintenance and its member
 	Reason string // why Health is not passing
+}
+
+// AwaitsCheck reports whether the instance is critical, and a check of it has no result yet.
+func (i Instance) AwaitsCheck() bool {
+	return slices.ContainsFunc(i.Checks, func(c CheckState) bool { return c.Health == Critical && c.Reason == check.NotChecked })
 }
 
 // Addr is where the instance listens: HOST:PORT, or the path of its socket.

@@ -215,7 +215,7 @@ func renew(o *localInstance, r api.ServiceRegistration) *localInstance {
 			n.checks[i] = o.checks[i]
 			continue
 		}
-		n.checks[i] = CheckState{Health: unchecked, Reason: "not checked yet", Since: time.Now()}
+		n.checks[i] = CheckState{Health: unchecked, Reason: check.NotChecked, Since: time.Now()}
 	}
 	n.reg = r
 	if n.override != nil && n.override.Registered != *r.Weight {

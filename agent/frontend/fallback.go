@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/catalog"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // fallback is the service that all requests go to where no route is configured.
@@ -84,8 +85,7 @@ func (f *Frontend) awaitInstances(ctx context.Context) {
 	}
 }
 
-// allServed reports whether each service that requests go to has an instance. Those here count
-// only if this agent is serving sessions.
+// allServed reports whether each service that requests go to has an instance.
 func (f *Frontend) allServed(s *catalog.Snapshot, serving bool) bool {
 	names := map[string]bool{}
 	routes := f.config.Load().Routes
@@ -100,9 +100,19 @@ func (f *Frontend) allServed(s *catalog.Snapshot, serving bool) bool {
 		}
 	}
 	for name := range names {
-		if !slices.ContainsFunc(s.Passing(name), func(i catalog.Instance) bool { return serving || i.Member != f.self }) {
+		if !isServed(s.Instances(name), s.Passing(name), f.self, serving) {
 			return false
 		}
 	}
 	return len(names)+len(routes) > 0
+}
+
+// isServed reports whether requests can go to one of a service's instances. Those of this agent count only if it is
+// serving sessions. A backup counts only once the others have been checked, or the order of the first checks would
+// decide whether it gets requests.
+func isServed(all, passing []catalog.Instance, self member.ID, serving bool) bool {
+	unchecked := slices.ContainsFunc(all, func(i catalog.Instance) bool { return !i.Backup && i.AwaitsCheck() })
+	return slices.ContainsFunc(passing, func(i catalog.Instance) bool {
+		return (serving || i.Member != self) && (!i.Backup || !unchecked)
+	})
 }

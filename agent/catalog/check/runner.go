@@ -38,6 +38,9 @@ type Runner struct {
 	queue  []key // changed states to report, in order
 }
 
+// NotChecked is the reason of a check that has no result yet.
+const NotChecked = "not checked yet"
+
 type key struct {
 	instance string
 	index    int
@@ -111,7 +114,7 @@ func (r *Runner) set(instance string, at Target, checks []api.ServiceCheck, prov
 			continue
 		}
 		c := &run{probe: p, at: at}
-		c.state = State{Instance: instance, Index: i, Status: status, Reason: "not checked yet", Since: now}
+		c.state = State{Instance: instance, Index: i, Status: status, Reason: NotChecked, Since: now}
 		if p.TTL > 0 {
 			c.state.Reason = "no heart-beat yet"
 			c.due = now.Add(p.TTL.Std())

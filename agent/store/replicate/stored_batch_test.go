@@ -3,6 +3,7 @@ package replicate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -92,6 +93,20 @@ func TestStoredBatch_happensOnceIfItsSaveGetsNoAnswer(t *testing.T) {
 	done := s.saved()
 	s.answer(nil, errors.New("no answer"))
 	s.wantReply(s.answer(done, nil), ":2")
+}
+
+func TestStoredBatch_keepsMessagesAndRepliesIfItsSaveGetsNoAnswer(t *testing.T) {
+	t.Parallel()
+	for size, kept := range map[int]bool{5 << 10: true, 500 << 10: true, 600 << 10: false} {
+		s, before := newKeyStage(t, true)
+		s.beginLong(fmt.Sprintf("redis.call('PUBLISH', 'c', string.rep('x', %d)) return redis.call('INCR', KEYS[1])", size), before)()
+		done := s.saved()
+		s.answer(nil, errors.New("no answer"))
+		got := string(s.answer(done, nil)[0].Resp.Value)
+		if whole := strings.HasSuffix(got, strings.Repeat("x", size)+"\r\n:2\r\n"); whole != kept || !kept && got != "" {
+			t.Errorf("after a message of %d bytes, the repeated response has %d", size, len(got))
+		}
+	}
 }
 
 // The first save may still arrive, after the client was told that the script has changed nothing.

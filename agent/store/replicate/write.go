@@ -305,7 +305,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
 		KeepRemoved: ws.Table().KeepsRemovals(), KeepRemovedFor: ws.Params.Tombstone,
 		FreeMemory:   expiry.FreeMemory(ws.Store),
-		LargeReplies: !ws.HasBackend(),
+		External:     ws.HasBackend(),
 		LargeKeys:    d.LargeKeys && ws.Table().CommitsTogether(),
 		KeepsResults: ws.stored.isInDoubt(o),
 		Written:      o.req.Watch && !ws.watches.IsValid(h, o.req.ID, o.req.Value),

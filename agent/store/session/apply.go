@@ -24,8 +24,8 @@ type Env struct {
 	KeepRemoved    bool          // see ring.Table.KeepsRemovals
 	KeepRemovedFor time.Duration // for how long, at least
 	Read           bool          // the record was read or touched, so its id is known
-	// LargeReplies lets a record remember replies over 4 KiB. An external store has no room for them.
-	LargeReplies bool
+	// External says that the record goes to an external store, which has less room for the replies that it remembers.
+	External bool
 	// LargeKeys lets keys exceed MaxSize, up to MaxString or MaxCollection.
 	LargeKeys bool
 	// KeepsResults makes a version also for a Run that yields or changes no value. An earlier attempt with another
@@ -174,14 +174,14 @@ func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 	switch {
 	case req.Kind == Rotate:
 		op.Value = string(req.NewID)
-	case len(resp.Value) <= smallReply, env.LargeReplies && req.AutoOp && req.Kind == Run && len(resp.Value) <= maxLargeReplies:
+	case len(resp.Value) <= smallReply, req.AutoOp && req.Kind == Run && len(resp.Value) <= env.replyRoom(next):
 		op.setValue(resp.Value)
 	}
 	if !c.small.remember(&op) {
 		next.Ops = remember(next.Ops, op, env.Now)
 		next.setFilter(next.filter().add(next.Ops))
 	}
-	if c.Op = &next.Ops[len(next.Ops)-1]; c.Op.isLarge() && next.LargeReplies() > maxLargeReplies {
+	if c.Op = &next.Ops[len(next.Ops)-1]; c.Op.isLarge() && next.LargeReplies() > env.replyRoom(next) {
 		c.Op.Value = ""
 	}
 	if c.Twin != nil {

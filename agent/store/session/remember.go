@@ -52,12 +52,22 @@ type Op struct {
 	Auto  bool   // the id comes from an agent that may retry, not from a client
 }
 
-// Replies over smallReply are freed as early as possible. A record keeps maxLargeReplies bytes of them, and
+// Replies over smallReply are freed as early as possible. A record keeps Env.replyRoom bytes of them, and
 // remembers further operations without their replies.
 const (
 	smallReply      = keyvalue.SmallReply
 	maxLargeReplies = 4 << 20
+	// maxExternalReplies fits into a file of an external store beside the largest session.
+	maxExternalReplies = 512 << 10
 )
+
+// replyRoom returns how many bytes of large replies a record may keep. A database is known to accept only MaxSize.
+func (env *Env) replyRoom(r *Record) int {
+	if env.External {
+		return min(maxExternalReplies, env.MaxSize-r.Size())
+	}
+	return maxLargeReplies
+}
 
 func (o *Op) isLarge() bool { return len(o.Value) > smallReply }
 

@@ -62,7 +62,7 @@ func (n *Node) adopt(tab *ring.Table) {
 		}
 	}
 	n.confirmations.release()
-	n.router.retryWaiting()
+	n.retry()
 }
 
 // noteDepartures finds the members that a newer table shows as away.
@@ -103,7 +103,9 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bo
 		n.stored.close(h)
 	}
 	if owns {
-		n.catchUps.Stagger(h)
+		if !n.HasBackend() {
+			n.catchUps.Stagger(h)
+		}
 		n.takeovers.Begin(h)
 	} else {
 		n.server.dismissWaiting(h)
@@ -113,7 +115,9 @@ func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bo
 // onOpened begins to serve a slot after its takeover.
 func (n *Node) onOpened(h ring.Slot) {
 	n.driver.OpenSlot(h)
-	n.repairs.schedule(h)
+	if !n.HasBackend() {
+		n.repairs.schedule(h)
+	}
 	n.catchUps.OnShort(h)
 	n.stats.Takeovers++
 	n.extendDeadlines(h)

@@ -18,6 +18,7 @@ type op struct {
 	from       ring.Incarnation        // from the agent that forwarded it,
 	then       func(*session.Response) // or from a batch of this member
 	slot       ring.Slot
+	resp       *session.Response
 	answered   bool
 	loaded     bool // its session has just been loaded from the store outside of the members
 	mayBeDone  bool // that store may have done it
@@ -84,7 +85,14 @@ type answers struct {
 	unanswered int              // calls
 	calls      map[uint64]*call // those of them that were sent to other agents
 	numbers    *once.Numbers
+	ready      []*op // that have to be served, or served again
+	served     []*op // of calls, with their responses
+	probed     []*op // of batches
+	merged     []*op // hand-offs that this member holds now
 }
+
+// serve has an op served in this step.
+func (a *answers) serve(o *op) { a.ready = append(a.ready, o) }
 
 // enqueue has an op wait, or refuses it if the queue is full.
 func (a *answers) enqueue(queue *[]*op, o *op, what string) {
@@ -132,8 +140,8 @@ func (a *answers) finish(o *op, r *session.Response) {
 	if o.answered {
 		return
 	}
-	if o.answered = true; o.then != nil {
-		o.then(r)
+	if o.answered, o.resp = true, r; o.then != nil {
+		a.probed = append(a.probed, o)
 		return
 	}
 	after := a.Journal.Last()
@@ -144,8 +152,8 @@ func (a *answers) finish(o *op, r *session.Response) {
 		after = o.after
 	}
 	if o.call != nil {
-		o.call.after = after
-		a.settle(o.call, r, 0)
+		o.after = after
+		a.served = append(a.served, o)
 		return
 	}
 	a.SendReply(o.from, &message.Reply{Handle: o.handle, Resp: r}, after)

@@ -137,7 +137,7 @@ func (b *batches) advance(x *batch) {
 	for !x.done && !x.running && x.asked == 0 {
 		switch refusal := b.refusal(x); {
 		case x.write != nil:
-			x.done = x.write.done
+			x.done = x.write.collected
 			return
 		case x.isLong && x.space != nil && o.deadline <= b.Now().Mono && b.Now().Since(o.deadline) < retryGap:
 			return
@@ -234,7 +234,7 @@ func (b *batches) hasToWait(x *batch) bool {
 	ids = slices.DeleteFunc(ids, func(id session.ID) bool { return b.server.isPrepared(o.slot, id, x.space.at.Mono) })
 	x.asked = min(len(ids), maxAsked)
 	for _, id := range ids[:x.asked] {
-		b.server.serve(&op{slot: o.slot, req: &session.Request{Kind: session.Head, ID: id, Timed: true}, deadline: o.deadline, then: func(r *session.Response) {
+		b.serve(&op{slot: o.slot, req: &session.Request{Kind: session.Head, ID: id, Timed: true}, deadline: o.deadline, then: func(r *session.Response) {
 			if x.asked, x.due = x.asked-1, true; r.Status != session.OK && r.Status != session.NotFound && !x.done {
 				b.end(x, new(*r))
 			}
@@ -382,22 +382,22 @@ func (b *batches) tick() {
 	}
 }
 
-// afterStep goes on with the batches that are due, and with the ops that have waited for those that are done.
-func (b *batches) afterStep() {
-	for {
-		i := slices.IndexFunc(b.holds, func(x *batch) bool { return x.due || x.done })
-		if i < 0 {
-			return
-		}
-		x := b.holds[i]
-		x.due = false
-		if b.advance(x); x.done {
-			b.holds = slices.DeleteFunc(b.holds, func(y *batch) bool { return y == x })
-			for _, o := range x.waiting {
-				b.server.serve(o)
-			}
+// resume goes on with a batch that is due, and releases the ops that have waited if it is done. It reports false if
+// there is none.
+func (b *batches) resume() bool {
+	i := slices.IndexFunc(b.holds, func(x *batch) bool { return x.due || x.done })
+	if i < 0 {
+		return false
+	}
+	x := b.holds[i]
+	x.due = false
+	if b.advance(x); x.done {
+		b.holds = slices.DeleteFunc(b.holds, func(y *batch) bool { return y == x })
+		for _, o := range x.waiting {
+			b.serve(o)
 		}
 	}
+	return true
 }
 
 // close ends the batches of a slot that this member does not serve any more (N1).

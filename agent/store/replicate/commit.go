@@ -80,12 +80,33 @@ func (ws *writes) check(w *write) {
 		}
 		return
 	}
-	if w.op != nil && w.op.req != nil && w.op.req.Acks == 1 && !w.op.answered {
+	if w.op != nil && w.op.req != nil && w.op.req.Acks == 1 && !w.firstAcked {
 		if acked := w.ackedInSync(&ws.Table().Slots[w.slot]); acked != nil {
-			early := *w.resp
-			early.Replicas = acked
-			ws.finish(w.op, &early)
+			w.firstAcked = true
+			ws.events = append(ws.events, event{w, func() {
+				early := *w.resp
+				early.Replicas = w.replicas
+				ws.finish(w.op, &early)
+			}})
+			w.replicas = acked
 		}
+	}
+}
+
+// event is what has happened to a write, with what follows from it.
+type event struct {
+	w    *write
+	then func()
+}
+
+// collect goes on with the writes that have ended, and with the batches whose reads are answered.
+func (ws *writes) collect() {
+	for i := 0; i < len(ws.events); i++ {
+		ws.events[i].then()
+	}
+	ws.events = nil
+	for _, o := range takeAll(&ws.probed) {
+		o.then(o.resp)
 	}
 }
 
@@ -110,16 +131,24 @@ func (ws *writes) commit(w *write) {
 	i := 0
 	for x := range w.changes {
 		before := ws.entryOf(w, x)
-		lived := before != nil && !before.Dead && !before.IsFlushed()
+		x.lived = before != nil && !before.Dead && !before.IsFlushed()
 		delta := ws.mergeOtherSide(w, x, w.updates[i])
 		ws.store(w, x, delta, logged, partial)
 		if partial {
 			ws.AddHint(x.entry, w.began)
 		}
-		if w.op.dependOn(x.entry); lived && !x.renamed {
+		i++
+	}
+	w.replicas = w.ackedInSync(&ws.Table().Slots[w.slot])
+	ws.events = append(ws.events, event{w, func() { ws.onCommitted(w) }})
+}
+
+func (ws *writes) onCommitted(w *write) {
+	ws.free(w)
+	for x := range w.changes {
+		if w.op.dependOn(x.entry); x.lived && !x.renamed {
 			ws.announceEnd(x.next, w.op)
 		}
-		i++
 	}
 	ws.answer(w)
 	if w.op != nil && w.op.handoff != nil {
@@ -149,6 +178,11 @@ func (ws *writes) announceEnd(rec *session.Record, o *op) {
 func (ws *writes) end(w *write) {
 	w.done = true
 	delete(ws.byNumber, w.number)
+}
+
+// free lets the next writes of an ended one's sessions begin.
+func (ws *writes) free(w *write) {
+	w.collected = true
 	ws.batches.onEnd(w)
 	for x := range w.changes {
 		if !x.isTrace {
@@ -227,7 +261,7 @@ func (ws *writes) answer(w *write) {
 	if w.resp == nil {
 		return
 	}
-	replicas := w.ackedInSync(&ws.Table().Slots[w.slot])
+	replicas := w.replicas
 	w.resp.Owner, w.resp.Replicas = ws.Self().Num, replicas
 	if w.op.req.Kind == session.Create {
 		w.resp.Record, w.resp.Left = w.next, w.next.TTL
@@ -298,15 +332,20 @@ func (ws *writes) close(h ring.Slot) {
 	for _, w := range ws.inOrder(h) {
 		ws.end(w)
 		ws.undoLog(w)
-		if w.op == nil {
-			ws.announceEnd(w.next, nil) // a next owner that has the tombstone announces nothing
-		}
-		for o := range w.ops {
-			ws.finish(o, message.OwnerLost())
-		}
-		for _, o := range slices.Concat(w.queue, w.reads) {
-			ws.finish(o, message.Retry())
-		}
+		ws.events = append(ws.events, event{w, func() { ws.onAbandoned(w) }})
+	}
+}
+
+func (ws *writes) onAbandoned(w *write) {
+	ws.free(w)
+	if w.op == nil {
+		ws.announceEnd(w.next, nil) // a next owner that has the tombstone announces nothing
+	}
+	for o := range w.ops {
+		ws.finish(o, message.OwnerLost())
+	}
+	for _, o := range slices.Concat(w.queue, w.reads) {
+		ws.finish(o, message.Retry())
 	}
 }
 
@@ -343,7 +382,7 @@ func (ws *writes) RemoveCopy(h ring.Slot, x ring.Incarnation) {
 // WaitFor reports whether some write of the slot waits for a copy.
 func (ws *writes) WaitFor(h ring.Slot, x ring.Incarnation) bool {
 	for _, w := range ws.slots[h] {
-		if slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.member == x && !c.acked }) {
+		if !w.done && slices.ContainsFunc(w.copies, func(c writeCopy) bool { return c.member == x && !c.acked }) {
 			return true
 		}
 	}

@@ -10,7 +10,6 @@ import (
 // delays only the slots that it held.
 type confirmations struct {
 	*answers
-	serve   func(*op)
 	writes  *writes
 	waiting []confirmation
 }
@@ -21,17 +20,18 @@ type confirmation struct {
 	began int64
 }
 
-// wait has an op wait, or serves it again if the slot has no other copies.
-func (f *confirmations) wait(o *op) {
+// wait has an op wait. It reports false if the slot has no other copies.
+func (f *confirmations) wait(o *op) bool {
 	c := confirmation{o, f.NextPing(), f.Now().Mono}
 	switch {
 	case f.ask(c):
-		f.serve(o)
+		return false
 	case len(f.waiting) >= f.Params.MaxWaiting:
 		f.finish(o, message.Unavailable("overloaded", "too many requests wait for the replicas of this member; try again"))
 	default:
 		f.waiting = append(f.waiting, c)
 	}
+	return true
 }
 
 // ask reports whether all copies have confirmed. It pings those that have not.

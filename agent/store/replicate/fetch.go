@@ -24,7 +24,6 @@ const (
 // acknowledged (S6). A member that is alone asks its side. Others ask the members that may have hinted records.
 type fetches struct {
 	*answers
-	serve    func(*op)
 	writes   *writes
 	expected map[member.Number]expectation
 	slots    [ring.Slots]map[session.ID]*fetch

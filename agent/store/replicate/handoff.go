@@ -192,7 +192,9 @@ func (ws *writes) hintReplay(h ring.Slot, e *session.Entry, rotated session.ID) 
 
 // ackHandoff acknowledges that this owner has the record. While some copies lack it, the slot
 // epoch in the message is 0: the sender goes on with the hand-off, since this owner may die.
-func (ws *writes) ackHandoff(o *op) {
+func (ws *writes) ackHandoff(o *op) { ws.merged = append(ws.merged, o) }
+
+func (ws *writes) sendHandoffAck(o *op) {
 	if o.merged != nil {
 		o.merged()
 	}

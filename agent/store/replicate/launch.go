@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -12,10 +13,12 @@ import (
 
 // write is one commit. Replicas, the log and the next owner have all of its changes or none.
 type write struct {
-	number  uint64 // another one in each slot epoch
-	slot    ring.Slot
-	done    bool
-	unowned bool // begun without an open slot
+	number                uint64 // another one in each slot epoch
+	slot                  ring.Slot
+	done                  bool
+	collected, firstAcked bool
+	replicas              []member.Number
+	unowned               bool // begun without an open slot
 
 	op   *op // nil: the session expires or is evicted
 	resp *session.Response
@@ -55,6 +58,7 @@ type change struct {
 	latest  time.Duration // session.Update.Latest, from when the write began
 	isTrace bool          // Clients see no difference: it is for a merge, or keeps a result.
 	renamed bool          // see keyvalue.Change.Renamed
+	lived   bool
 }
 
 // times says how old a session is, and how long it lives on.
@@ -123,17 +127,19 @@ func (ws *writes) begin(w *write) {
 	ws.log(w)
 	ws.pending = append(ws.pending, w)
 	ws.send(w)
+	ws.check(w)
 	if o := w.op; o != nil && o.req != nil && o.req.Acks == session.AcksNone && w.resp != nil {
 		early := *w.resp
 		early.Owner = ws.Self().Num
 		ws.finish(o, &early)
 	}
-	ws.check(w)
 }
 
 // number gives the write the number that the copies acknowledge.
 func (ws *writes) number(w *write) {
-	w.number = ws.NextSeq()
+	if w.number = ws.lastNumber + 1; !ws.HasBackend() {
+		w.number = ws.NextSeq()
+	}
 	w.firstNumber, ws.lastNumber = cmp.Or(w.firstNumber, w.number), w.number
 	ws.byNumber[w.number] = w
 }

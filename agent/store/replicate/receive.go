@@ -38,7 +38,7 @@ func (n *Node) onGrant(g *ring.Grant) {
 	n.Absence.OnGrant(g, n.Now().Mono)
 	if n.driver.Standing().OnGrant(until, n.Now().Mono) {
 		n.onContact()
-		n.router.retryWaiting()
+		n.retry()
 	} else if split { // no table says so if there was no leader
 		n.fetches.expectAll()
 	}

@@ -70,8 +70,19 @@ func (r *router) start(c *call) {
 	c.id, c.repeats = r.NextSeq(), c.req.AutoOp
 	r.unanswered++
 	r.route(c)
-	if !c.done { // most reads are
+	if !c.done {
 		r.queue = append(r.queue, c)
+	}
+}
+
+// collect takes the responses that this member has given to its own calls.
+func (r *router) collect() {
+	for _, o := range takeAll(&r.served) {
+		o.call.after = o.after
+		r.settle(o.call, o.resp, 0)
+	}
+	for n := len(r.queue); n > 0 && r.queue[n-1].done; n-- { // most reads are
+		r.queue[n-1], r.queue = nil, r.queue[:n-1]
 	}
 }
 
@@ -116,7 +127,7 @@ func (r *router) route(c *call) {
 		}
 		o.slot, o.req, o.call, o.deadline = c.slot, c.req, c, c.deadline
 		o.epoch, o.stamp = r.Table().Slots[c.slot].Epoch, c.stamp
-		r.server.serve(o)
+		r.serve(o)
 	case !r.readLeased(c):
 		r.forward(c, owner)
 	}
@@ -303,7 +314,7 @@ func (r *router) onForward(from ring.Incarnation, m *message.Forward) {
 		}
 	}
 	if r.Server(m.Slot) == r.Self().Num {
-		r.server.serve(&op{slot: m.Slot, req: m.Req, from: from, handle: m.Handle, epoch: m.Epoch, stamp: m.Stamp, deadline: deadline})
+		r.serve(&op{slot: m.Slot, req: m.Req, from: from, handle: m.Handle, epoch: m.Epoch, stamp: m.Stamp, deadline: deadline})
 		return
 	}
 	if m.Relay && m.Hop < maxHops {

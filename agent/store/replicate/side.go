@@ -84,7 +84,7 @@ func (n *Node) followSide() {
 	for h := range ring.Slot(ring.Slots) {
 		n.server.serveWaiting(h)
 	}
-	n.router.retryWaiting()
+	n.retry()
 }
 
 // onContact is called when this member stops serving alone.
@@ -125,7 +125,7 @@ func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
 	n.learnOfSaved(from, m)
 	if m.Leased && n.driver.Standing().OnContact(asked, n.Now().Mono) {
 		n.onContact()
-		n.router.retryWaiting()
+		n.retry()
 	}
 	n.confirmations.release()
 }

@@ -27,7 +27,6 @@ import (
 // then meets backend.ErrConflict.
 type stored struct {
 	*answers
-	serve  func(*op)
 	writes *writes
 	loads  [ring.Slots]map[session.ID]*load
 	doubts [ring.Slots]uint64 // saves whose outcome is unknown
@@ -196,6 +195,11 @@ func (s *stored) abort(w *write, err error) {
 			s.Records.Remove(e)
 		}
 	}
+	s.writes.events = append(s.writes.events, event{w, func() { s.onAborted(w, err) }})
+}
+
+func (s *stored) onAborted(w *write, err error) {
+	s.writes.free(w)
 	switch o := w.op; {
 	case o == nil:
 	case errors.Is(err, backend.ErrUnavailable):

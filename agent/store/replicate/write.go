@@ -34,7 +34,7 @@ type writes struct {
 	eviction  *expiry.Eviction
 	batches   *batches
 	learnerOf func(ring.Slot) ring.Incarnation
-	serve     func(*op) // does a request that waited for a write
+	events    []event
 	// extend moves the deadline of a session unless the time is zero, and answers the op.
 	extend     func(*op, *session.Entry, time.Duration, *session.Response)
 	slots      [ring.Slots]map[session.ID]*write
@@ -401,11 +401,11 @@ func (ws *writes) isPending(c *call) bool {
 func (ws *writes) inOrder(h ring.Slot) []*write {
 	list := make([]*write, 0, len(ws.slots[h]))
 	for id, w := range ws.slots[h] {
-		if id == w.next.ID {
+		if id == w.next.ID && !w.done {
 			list = append(list, w)
 		}
 	}
-	slices.SortFunc(list, func(a, b *write) int { return int(a.number) - int(b.number) })
+	slices.SortFunc(list, func(a, b *write) int { return int(a.firstNumber) - int(b.firstNumber) })
 	return list
 }
 

@@ -110,7 +110,7 @@ var mutations = []mutation{
 	{"a takeover sends the records of one write apart (W9)", "", "", []edit{{"store/replicate/takeover/difference.go",
 		"		o.joinRecords()\n", ""}}},
 	{"an owner without a lease asks no replica (S1)", "TestSim_blips", "", []edit{{"store/replicate/serve.go",
-		"case !s.MayServe() && !o.confirmed:", "case false:"}}},
+		"case !s.MayServe() && !o.confirmed && ", "case false && "}}},
 	{"a member serves alone as soon as its lease is over (S2)", "TestSim_blips", "", []edit{{"store/replicate/standing/standing.go",
 		"	return waited > Patience\n", "	return true\n"}}},
 	{"an owner asks no returning member for its records (S7)", "(serve", "", []edit{{"store/replicate/fetch.go",

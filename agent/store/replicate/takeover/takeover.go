@@ -15,7 +15,7 @@ type Takeovers struct {
 	*replica.View
 	*replica.Store
 	*replica.Peers
-	opened  func(ring.Slot)
+	opened  []ring.Slot
 	mayOpen func(h ring.Slot, sealed int64) bool
 	slots   [ring.Slots]*takeover
 	seals   map[member.Number][]message.SlotEpoch // to be sent at the end of the step
@@ -57,14 +57,17 @@ type copyState struct {
 	fetch []session.ID // records still to be fetched from it
 }
 
-// New returns the takeovers of a member. opened is called when a slot may be served, which mayOpen
-// can delay.
-func New(s *replica.Store, peers *replica.Peers, opened func(ring.Slot), mayOpen func(h ring.Slot, sealed int64) bool) *Takeovers {
-	return &Takeovers{View: s.View, Store: s, Peers: peers, opened: opened, mayOpen: mayOpen, seals: map[member.Number][]message.SlotEpoch{}}
+// New returns the takeovers of a member. mayOpen can delay the end of one.
+func New(s *replica.Store, peers *replica.Peers, mayOpen func(h ring.Slot, sealed int64) bool) *Takeovers {
+	return &Takeovers{View: s.View, Store: s, Peers: peers, mayOpen: mayOpen, seals: map[member.Number][]message.SlotEpoch{}}
 }
 
-// IsActive reports whether the slot is being taken over.
-func (t *Takeovers) IsActive(h ring.Slot) bool { return t.slots[h] != nil }
+// TakeOpened returns the slots whose takeovers have ended since the last call. They may be served.
+func (t *Takeovers) TakeOpened() []ring.Slot {
+	opened := t.opened
+	t.opened = nil
+	return opened
+}
 
 // InFlight returns how many records are on their way to the slot's copies.
 func (t *Takeovers) InFlight(h ring.Slot) int {
@@ -100,7 +103,7 @@ func (t *Takeovers) open(h ring.Slot) {
 	}
 	if t.mayOpen(h, o.sentAt) {
 		t.slots[h] = nil
-		t.opened(h)
+		t.opened = append(t.opened, h)
 	}
 }
 
@@ -120,8 +123,17 @@ func (o *takeover) awaits(c *copyState) bool {
 	}
 }
 
-// Tick sends again what was not answered, and reports the copies that delay the takeover (L11).
-func (t *Takeovers) Tick(h ring.Slot) {
+// TickAll sends again what was not answered, and reports the copies that delay a takeover (L11).
+func (t *Takeovers) TickAll() {
+	for h := range ring.Slot(ring.Slots) {
+		if t.slots[h] != nil {
+			t.TickSoon()
+			t.tick(h)
+		}
+	}
+}
+
+func (t *Takeovers) tick(h ring.Slot) {
 	o := t.slots[h]
 	for _, c := range o.copies {
 		if o.awaits(c) { // A large slot takes long, so only silence counts as a delay.

@@ -45,8 +45,10 @@ func (n *Node) adopt(tab *ring.Table) {
 	} else {
 		n.lease.RenewNow() // a leader is at work, and waits for what this process holds
 	}
-	n.lender.OnTable(old)
-	n.borrower.OnTable(old)
+	if !n.HasBackend() {
+		n.loans.OnTable(old)
+		n.borrower.OnTable(old)
+	}
 	n.noteDepartures(old)
 	n.ForgetRemoved()
 	n.fetches.onTable(old, was.Num == 0 && n.Self().Num != 0)

@@ -320,13 +320,13 @@ func (b *batches) changesOf(x *batch) (own keyChange, others []keyChange, resp *
 		if c == nil {
 			continue
 		}
-		if ws.eviction.MustWait(rec, c.Next) {
+		if ws.room.MustWait(rec, c.Next) {
 			return keyChange{}, nil, evictionIsBehind()
 		}
 		if refusal := ws.checkRoom(rec, c.Next); refusal != nil {
 			return keyChange{}, nil, refusal
 		}
-		if ws.eviction.OnWrite(rec, c.Next); id == o.req.ID {
+		if ws.room.OnWrite(rec, c.Next); id == o.req.ID {
 			own.change, own.wrote, own.renamed = c, r.Wrote, k.Renamed
 		} else {
 			others = append(others, keyChange{e, c, r.Wrote, k.Renamed})

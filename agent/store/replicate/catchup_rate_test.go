@@ -139,7 +139,7 @@ func TestCatchUp_hasNoRateWhileWritesAreQuick(t *testing.T) {
 		c.learn(0, 3)
 		for range 40 {
 			if slow {
-				n.transfers.OnWait(20 * time.Millisecond)
+				n.Peers.OnWait(20 * time.Millisecond)
 			}
 			c.run(25 * time.Millisecond)
 		}

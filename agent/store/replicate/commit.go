@@ -62,7 +62,7 @@ func (ws *writes) onAck(from ring.Incarnation, w *write) {
 		if w.copies[i].member == from && !w.copies[i].acked {
 			w.copies[i].acked = true
 			ws.Peer(from.Num).OnAck(ws.Now().Since(w.began))
-			ws.transfers.OnWait(ws.Now().Since(w.began))
+			ws.OnWait(ws.Now().Since(w.began))
 			ws.check(w)
 			return
 		}
@@ -253,7 +253,7 @@ func (ws *writes) skippedCopies(w *write) (skipped bool) {
 	for _, x := range ws.Table().Slots[w.slot].InSync {
 		check(x)
 	}
-	check(ws.learnerOf(w.slot))
+	check(ws.LearnerOf(w.slot))
 	return skipped
 }
 
@@ -363,16 +363,22 @@ func (ws *writes) sendAgain(h ring.Slot) {
 	}
 }
 
-// AddCopy has the slot's writes wait for a learner, too.
-func (ws *writes) AddCopy(h ring.Slot, x ring.Incarnation) {
+// AddLearner has the slot's writes wait for a learner, too.
+func (ws *writes) AddLearner(h ring.Slot, x ring.Incarnation) {
+	ws.learners[h] = x
 	for _, w := range ws.inOrder(h) {
 		w.copies = append(w.copies, writeCopy{member: x})
 		ws.Send(x, ws.inFull(w))
 	}
 }
 
-// RemoveCopy ends that.
-func (ws *writes) RemoveCopy(h ring.Slot, x ring.Incarnation) {
+// RemoveLearner ends that.
+func (ws *writes) RemoveLearner(h ring.Slot) {
+	x := ws.learners[h]
+	ws.learners[h] = ring.Incarnation{}
+	if ws.Table().Slots[h].InSyncHas(x) {
+		return
+	}
 	for _, w := range ws.inOrder(h) {
 		w.copies = slices.DeleteFunc(w.copies, func(c writeCopy) bool { return c.member == x })
 		ws.check(w)

@@ -197,8 +197,8 @@ func (f *fetches) isDone(h ring.Slot, id session.ID) bool {
 	return len(f.sources()) == 0
 }
 
-// haveAnswered asks for a session, and reports whether that is done.
-func (f *fetches) haveAnswered(e *session.Entry) bool {
+// HaveAnswered asks for a session, and reports whether that is done.
+func (f *fetches) HaveAnswered(e *session.Entry) bool {
 	x := f.ask(e.Slot(), e.ID)
 	return x == nil || x.done
 }

@@ -1,7 +1,6 @@
 package replicate
 
 import (
-	"github.com/rondel-project/rondel/agent/store/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -37,7 +36,7 @@ func (ws *writes) join(first *op, e *session.Entry, c *session.Change, queue *[]
 		env := ws.env(o, e, c.Next)
 		env.Left = c.Left
 		next, resp := apply(c.Next, o.req, env)
-		if resp.Status != session.OK || resp.Replay || next != nil && (!next.IsDelta() || expiry.LacksRoom(ws.Store, c.Next, next.Next)) {
+		if resp.Status != session.OK || resp.Replay || next != nil && (!next.IsDelta() || ws.room.Lacks(c.Next, next.Next)) {
 			return // it runs again by itself
 		}
 		if resp.Wrote {

@@ -116,7 +116,7 @@ func (ws *writes) add(w *write, x *change, c *session.Change, room *session.Upda
 		ws.slots[w.slot] = make(map[session.ID]*write)
 	}
 	ws.slots[w.slot][x.next.ID] = w
-	ws.changes.add(w.slot, x.next.ID)
+	ws.changes.Add(w.slot, x.next.ID)
 }
 
 // begin logs a write and sends it.
@@ -161,7 +161,7 @@ func (ws *writes) copiesOf(h ring.Slot, out []writeCopy) []writeCopy {
 			out = append(out, writeCopy{member: x})
 		}
 	}
-	if l := ws.learnerOf(h); l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {
+	if l := ws.LearnerOf(h); l.Num != 0 && ws.IsAlive(l) && !slices.Contains(out, writeCopy{member: l}) {
 		out = append(out, writeCopy{member: l})
 	}
 	return out

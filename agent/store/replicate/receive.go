@@ -34,7 +34,7 @@ func (n *Node) onGrant(g *ring.Grant) {
 	if !ok {
 		return
 	}
-	n.retirement.SetActive(g.Sent)
+	n.SetActive(g.Sent)
 	n.Absence.OnGrant(g, n.Now().Mono)
 	if n.driver.Standing().OnGrant(until, n.Now().Mono) {
 		n.onContact()

@@ -26,8 +26,8 @@ type comparison struct {
 // maxChanged bounds the changes during one comparison. With more it is given up.
 const maxChanged = 4096
 
-// add must be called when the session's record changes, here or at a copy.
-func (c *changes) add(h ring.Slot, id session.ID) {
+// Add must be called when the session's record changes, here or at a copy.
+func (c *changes) Add(h ring.Slot, id session.ID) {
 	switch x := c.slots[h]; {
 	case x == nil:
 	case len(x.changed) >= maxChanged:
@@ -80,9 +80,9 @@ func (r *repairs) tick(h ring.Slot) {
 	tag := r.NextSeq()
 	r.changes.slots[h] = &comparison{tag: tag, left: len(to) - 1, changed: map[session.ID]bool{}}
 	for id := range r.writes.slots[h] {
-		r.changes.add(h, id)
+		r.changes.Add(h, id)
 	}
-	r.transfers.EachMissed(h, func(_ member.Number, id session.ID) { r.changes.add(h, id) })
+	r.transfers.EachMissed(h, func(_ member.Number, id session.ID) { r.changes.Add(h, id) })
 	span := r.NextSpan(h, r.nextPart[h])
 	r.nextPart[h] = span.To % session.SlotParts
 	compare := r.Compare(h, span, message.ForRepair, tag)

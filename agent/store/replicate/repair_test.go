@@ -158,7 +158,7 @@ func TestRepair_givesUpAfterTooManyChanges(t *testing.T) {
 	n := c.nodes[1]
 	n.repairs.changes.slots[0] = &comparison{tag: 1, changed: map[session.ID]bool{}}
 	for i := range maxChanged + 1 {
-		n.repairs.changes.add(0, session.ID(slices.Repeat([]byte{byte(i), byte(i >> 8)}, 2)))
+		n.repairs.changes.Add(0, session.ID(slices.Repeat([]byte{byte(i), byte(i >> 8)}, 2)))
 	}
 	if n.repairs.changes.slots[0] != nil {
 		t.Error("the comparison goes on")

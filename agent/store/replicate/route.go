@@ -340,7 +340,7 @@ func (r *router) onReply(from ring.Incarnation, m *message.Reply) {
 		return
 	}
 	c.after = 0 // the owner's disk has it
-	r.server.writes.transfers.OnWait(r.Now().Since(c.sentAt))
+	r.OnWait(r.Now().Since(c.sentAt))
 	if from.Num == c.sentTo {
 		c.tries = 0 // the way to it works
 	}

@@ -45,7 +45,7 @@ func (p *space) look(id session.ID) (*session.Entry, sight) {
 }
 
 func (p *space) lives(e *session.Entry) bool {
-	return !e.Dead && !e.IsExpired(p.at.Mono) && (p.s.IsOpen(e.Slot()) || p.s.Counts(e))
+	return !e.Dead && !e.IsExpired(p.at.Mono) && p.s.Counts(e)
 }
 
 // Open implements keyvalue.Space.

@@ -4,11 +4,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/backend"
-	"github.com/rondel-project/rondel/agent/store/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -238,45 +236,5 @@ func (s *stored) close(h ring.Slot) {
 	})
 }
 
-// tick removes sessions from memory that have expired, and the least recently used ones if
-// there are too many. The store keeps them.
-func (s *stored) tick(oldest func() *session.Entry) {
-	s.Records.EachExpired(s.Now().Mono, expiry.MaxExpired, func(e *session.Entry) (again int64) {
-		if s.writes.IsWriting(e.Slot(), e.ID) {
-			return s.Now().Mono + int64(time.Second)
-		}
-		s.Records.Remove(e)
-		return 0
-	})
-	s.dropTombstones()
-	maxCount, maxMemory := s.Defaults.MaxCount, s.Defaults.MaxMemory
-	for range expiry.MaxEvicted {
-		_, total, _ := s.Records.Total()
-		if (maxCount == 0 || total <= maxCount) && (maxMemory == 0 || s.Records.Memory() <= maxMemory) {
-			return
-		}
-		e := oldest()
-		if e == nil {
-			return
-		}
-		s.Records.Remove(e)
-	}
-}
-
-// dropTombstones removes the oldest tombstones of each slot from memory if they exceed their room.
-func (s *stored) dropTombstones() {
-	taken := expiry.Amounts(s.Records.TombstoneMemory())
-	if room := s.Defaults.TombstoneRoom; room == 0 || taken.Sum() <= room {
-		return
-	}
-	for h := range ring.Slot(ring.Slots) {
-		left := expiry.MaxExpired / ring.Slots
-		s.Records.Each(h, func(e *session.Entry) bool {
-			if e.Dead && !s.writes.IsWriting(h, e.ID) && s.loads[h][e.ID] == nil {
-				s.Records.Remove(e)
-				left--
-			}
-			return e.Dead && left > 0
-		})
-	}
-}
+// IsLoading implements expiry.Loads.
+func (s *stored) IsLoading(h ring.Slot, id session.ID) bool { return s.loads[h][id] != nil }

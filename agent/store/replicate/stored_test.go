@@ -10,6 +10,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/backend"
+	"github.com/rondel-project/rondel/agent/store/replicate/messagetest"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
@@ -26,12 +27,10 @@ type storeStage struct {
 
 func newStoreStage(t *testing.T, alwaysLoad bool) *storeStage {
 	t.Helper()
-	c := newTrio(t, true)
-	table := *c.table
-	table.Epoch++
+	table := messagetest.Table(true)
 	table.Settings.UseBackend([16]byte{1})
 	table.Settings.AlwaysLoad = alwaysLoad
-	c.publish(&table)
+	c := newTrioOf(t, table)
 	return &storeStage{t: t, c: c, n: c.nodes[c.table.Slots[0].Owner], id: c.mint(0)}
 }
 

@@ -71,7 +71,7 @@ func newTrioOf(t *testing.T, tab *ring.Table) *trio {
 	c := &trio{t: t, now: replica.Time{Mono: 1e9, Wall: 1_700_000_000_000}, nodes: map[member.Number]*Node{}, dead: map[member.Number]bool{},
 		cut: map[[2]member.Number]bool{}, done: map[uint64]*session.Response{}, lead: map[member.Number]bool{1: true, 2: true, 3: true}}
 	for _, m := range tab.Members {
-		c.nodes[m.Num] = NewNode(replica.Config{ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(30 * time.Minute), Seed: uint64(m.Num), Run: command.Execute,
+		c.nodes[m.Num] = NewNode(replica.Config{ID: m.ID, Boot: m.Boot, Params: replica.DefaultParams(30 * time.Minute), Seed: uint64(m.Num), External: tab.Settings.HasBackend(), Run: command.Execute,
 			RunBatch: eval.NewExecutor().RunBatch,
 			Defaults: replica.Defaults{TTL: 30 * time.Minute, MaxAge: 24 * time.Hour, MaxSize: 1 << 20}})
 	}

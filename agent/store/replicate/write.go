@@ -7,7 +7,6 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/replicate/expiry"
 	"github.com/rondel-project/rondel/agent/store/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/once"
@@ -30,10 +29,10 @@ type writes struct {
 	transfers *transfer.Transfers
 	touches   *touch.Replicator
 	stored    *stored
-	lender    *readlease.Lender
-	eviction  *expiry.Eviction
+	lender    *readlease.Loans
+	room      room
 	batches   *batches
-	learnerOf func(ring.Slot) ring.Incarnation
+	learners  [ring.Slots]ring.Incarnation
 	events    []event
 	// extend moves the deadline of a session unless the time is zero, and answers the op.
 	extend     func(*op, *session.Entry, time.Duration, *session.Response)
@@ -46,6 +45,16 @@ type writes struct {
 	doneUpTo   int      // in pending
 	lastNumber uint64
 }
+
+type room interface {
+	OnWrite(rec, next *session.Record)
+	MustWait(rec, next *session.Record) bool
+	Lacks(rec, next *session.Record) bool
+	FreeMemory() int
+}
+
+// LearnerOf implements touch.Learners.
+func (ws *writes) LearnerOf(h ring.Slot) ring.Incarnation { return ws.learners[h] }
 
 // accept begins the op's write, or has it wait for the one before it.
 func (ws *writes) accept(o *op) {
@@ -189,7 +198,7 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 	case unchanged:
 		ws.finish(o, message.Retry())
 		return
-	case ws.eviction.MustWait(rec, c.Next):
+	case ws.room.MustWait(rec, c.Next):
 		ws.finish(o, evictionIsBehind())
 		return
 	default:
@@ -218,7 +227,7 @@ func (ws *writes) run(o *op, e *session.Entry, unchanged bool, queue *[]*op) {
 			ws.mergeTwin(h, c)
 		}
 		ws.join(o, e, c, queue)
-		ws.eviction.OnWrite(rec, c.Next)
+		ws.room.OnWrite(rec, c.Next)
 		o.left = c.Left
 		ws.launch(h, o, e, c, resp)
 	}
@@ -231,7 +240,7 @@ func evictionIsBehind() *session.Response {
 // checkRoom rejects a change for which there is no room. rec is nil if there was no session.
 func (ws *writes) checkRoom(rec, next *session.Record) *session.Response {
 	switch {
-	case expiry.LacksRoom(ws.Store, rec, next):
+	case ws.room.Lacks(rec, next):
 		ws.stats.OutOfMemory++
 		return message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
 	case (rec == nil || rec.Dead) && !next.Dead && next.ID.In(ws.Table().Settings.Unsharded) != next.ID:
@@ -304,7 +313,7 @@ func (ws *writes) env(o *op, e *session.Entry, rec *session.Record) session.Env 
 		Gen: ws.Gen(h, rec), Stamp: ws.stampOf(o, rec), Now: ws.Now().Mono, Wall: ws.Now().Wall,
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.Run, Sides: ws.Sides(h, e),
 		KeepRemoved: ws.Table().KeepsRemovals(), KeepRemovedFor: ws.Params.Tombstone,
-		FreeMemory:   expiry.FreeMemory(ws.Store),
+		FreeMemory:   ws.room.FreeMemory(),
 		External:     ws.HasBackend(),
 		LargeKeys:    d.LargeKeys && ws.Table().CommitsTogether(),
 		KeepsResults: ws.stored.isInDoubt(o),
@@ -360,10 +369,12 @@ func (ws *writes) Evict(e *session.Entry) bool {
 	return !ws.batches.blocks(e.Slot(), e.ID) && !e.IsClaimed(ws.Now().Mono) && ws.bury(e, false) != nil
 }
 
-// IsWriting implements expiry.Writes. With an external store it includes the key that a batch holds: if that left
-// memory, the batch would take it for missing.
-func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool {
-	return ws.slots[h][id] != nil || ws.HasBackend() && ws.batches.delays(h, id)
+// IsWriting implements expiry.Writes.
+func (ws *writes) IsWriting(h ring.Slot, id session.ID) bool { return ws.slots[h][id] != nil }
+
+// IsInUse implements expiry.Holds.
+func (ws *writes) IsInUse(h ring.Slot, id session.ID) bool {
+	return ws.slots[h][id] != nil || ws.batches.delays(h, id)
 }
 
 // EachEnding implements expiry.Writes.

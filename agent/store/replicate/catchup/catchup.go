@@ -12,27 +12,20 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// Writes are the pending writes of an owner.
-type Writes interface {
-	// IsWriting reports whether the session has a pending write.
-	IsWriting(ring.Slot, session.ID) bool
-	// AddCopy has a slot's writes wait for a learner, and RemoveCopy ends that.
-	AddCopy(ring.Slot, ring.Incarnation)
-	RemoveCopy(ring.Slot, ring.Incarnation)
-	// WaitFor reports whether some write of a slot waits for a member.
-	WaitFor(ring.Slot, ring.Incarnation) bool
-}
-
 // CatchUps make learners copies in sync, one for each slot at a time (N9). A learner counts as
 // in sync when it has everything (IsComplete), the leader was asked to add it (requestInSync),
 // and the table names it.
 type CatchUps struct {
-	*replica.View
-	*replica.Store
-	*replica.Peers
+	view      *replica.View
+	records   records
+	store     store
+	peers     peers
+	step      step
 	writes    Writes
-	transfers *transfer.Transfers
-	touches   *touch.Replicator
+	commits   Commits
+	transfers Transfers
+	touches   Touches
+
 	slots     [ring.Slots]*Learner
 	notBefore [ring.Slots]int64 // when the next one may begin
 	shortAt   [ring.Slots]int64 // since when the slot has been short of a copy, for Params.NewHolder
@@ -68,20 +61,15 @@ type Learner struct {
 func (u *Learner) IsRequested() bool { return u.requested }
 
 // New returns the catch-ups of a member's slots.
-func New(s *replica.Store, peers *replica.Peers, writes Writes, transfers *transfer.Transfers, touches *touch.Replicator) *CatchUps {
-	return &CatchUps{View: s.View, Store: s, Peers: peers, writes: writes, transfers: transfers, touches: touches}
+func New(b replica.Base, writes Writes, commits Commits, transfers Transfers, touches Touches) *CatchUps {
+	return &CatchUps{
+		view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step,
+		writes: writes, commits: commits, transfers: transfers, touches: touches,
+	}
 }
 
 // Learner returns the learner of a slot that is catching up, or nil.
 func (c *CatchUps) Learner(h ring.Slot) *Learner { return c.slots[h] }
-
-// LearnerOf returns that learner's process, or zero. Every write goes to it, too.
-func (c *CatchUps) LearnerOf(h ring.Slot) ring.Incarnation {
-	if u := c.slots[h]; u != nil {
-		return u.To
-	}
-	return ring.Incarnation{}
-}
 
 // Filled counts the records that learners have acknowledged, and their approximate size.
 func (c *CatchUps) Filled() (records, bytes uint64) { return c.filled, c.filledBytes }
@@ -91,11 +79,11 @@ func (c *CatchUps) Active() int { return len(c.active) }
 
 // Stagger delays a slot's next catch-up at random, so that not all new owners begin at once (N10).
 func (c *CatchUps) Stagger(h ring.Slot) {
-	c.notBefore[h] = c.Now().Mono + c.Rand().Int64N(int64(2*c.Params.Resend))
+	c.notBefore[h] = c.view.Now().Mono + c.step.Rand().Int64N(int64(2*c.view.Params.Resend))
 }
 
 // OnShort notes that a slot may be short of a replica from now on.
-func (c *CatchUps) OnShort(h ring.Slot) { c.shortAt[h] = c.Now().Mono }
+func (c *CatchUps) OnShort(h ring.Slot) { c.shortAt[h] = c.view.Now().Mono }
 
 // ShortSince returns the time of the last OnShort.
 func (c *CatchUps) ShortSince(h ring.Slot) int64 { return c.shortAt[h] }
@@ -103,7 +91,7 @@ func (c *CatchUps) ShortSince(h ring.Slot) int64 { return c.shortAt[h] }
 // Tick begins to fill the slot's first learner, or goes on with it.
 func (c *CatchUps) Tick(h ring.Slot) {
 	if c.slots[h] == nil {
-		if len(c.active) >= c.Params.CatchUpSlots || !c.isReady(h) || c.hasBacklog(h) || !c.isDue(h) {
+		if len(c.active) >= c.view.Params.CatchUpSlots || !c.isReady(h) || c.hasBacklog(h) || !c.isDue(h) {
 			return
 		}
 		c.begin(h)
@@ -111,12 +99,12 @@ func (c *CatchUps) Tick(h ring.Slot) {
 	u := c.slots[h]
 	if c.isSilent(h, u) {
 		// All writes wait for it. The catch-up begins again later, when it answers pings.
-		c.Ping(u.To)
+		c.peers.Ping(u.To)
 		c.End(h)
-		c.notBefore[h] = c.Now().Mono + int64(c.Params.NewHolder)
+		c.notBefore[h] = c.view.Now().Mono + int64(c.view.Params.NewHolder)
 		return
 	}
-	if !u.listed && c.Now().Since(u.sentAt) >= c.Params.Resend {
+	if !u.listed && c.view.Now().Since(u.sentAt) >= c.view.Params.Resend {
 		c.requestListing(h, u)
 	}
 	c.transfers.Resend(h, u.Transfer)
@@ -131,7 +119,7 @@ func (c *CatchUps) proceed(h ring.Slot, u *Learner) {
 	case c.IsComplete(u):
 		c.requestInSync(h, u)
 	case u.listed && u.span.To < session.SlotParts && unsent == 0 && len(u.touches) == 0:
-		u.span, u.tag, u.listed, u.discarded = c.NextSpan(h, u.span.To), c.NextSeq(), false, false
+		u.span, u.tag, u.listed, u.discarded = c.store.NextSpan(h, u.span.To), c.step.NextSeq(), false, false
 		c.requestListing(h, u)
 	}
 }
@@ -140,7 +128,7 @@ func (c *CatchUps) proceed(h ring.Slot, u *Learner) {
 func (c *CatchUps) CountSingle() {
 	c.single = 0
 	for h := range ring.Slot(ring.Slots) {
-		if len(c.Table().Slots[h].InSync) == 1 && c.IsOpen(h) && c.slots[h] == nil && c.isReady(h) {
+		if len(c.view.Table().Slots[h].InSync) == 1 && c.view.IsOpen(h) && c.slots[h] == nil && c.isReady(h) {
 			c.single++
 		}
 	}
@@ -148,8 +136,8 @@ func (c *CatchUps) CountSingle() {
 
 // isReady reports whether the slot has a learner that can be filled now.
 func (c *CatchUps) isReady(h ring.Slot) bool {
-	s := &c.Table().Slots[h]
-	return len(s.Learners) > 0 && c.notBefore[h] <= c.Now().Mono && c.IsReachable(s.Learners[0].Num)
+	s := &c.view.Table().Slots[h]
+	return len(s.Learners) > 0 && c.notBefore[h] <= c.view.Now().Mono && c.peers.IsReachable(s.Learners[0].Num)
 }
 
 // hasBacklog reports whether the slot's learner has so much ahead of it in other slots that this one would only wait.
@@ -157,51 +145,51 @@ func (c *CatchUps) hasBacklog(h ring.Slot) bool {
 	records := 0
 	for _, other := range c.active {
 		switch u := c.slots[other]; {
-		case u.To != c.Table().Slots[h].Learners[0]:
+		case u.To != c.view.Table().Slots[h].Learners[0]:
 		case u.listed:
 			_, unsent := u.Left()
 			records += unsent
 		default:
-			records += min(c.Records.Count(other), c.Params.StepRecords)
+			records += min(c.records.Count(other), c.view.Params.StepRecords)
 		}
 	}
-	return records >= 2*c.Params.StepRecords
+	return records >= 2*c.view.Params.StepRecords
 }
 
 // isDue reports whether to begin now. A slot with two copies first waits for the member that
 // had the third: a restart takes less time than a transfer of all records (N10). One that leaves
 // or drains does not return.
 func (c *CatchUps) isDue(h ring.Slot) bool {
-	s := &c.Table().Slots[h]
+	s := &c.view.Table().Slots[h]
 	if len(s.InSync) > 1 && c.single > 0 {
 		return false
 	}
-	replicas := int(c.Table().Settings.Replicas)
-	if len(s.InSync) < replicas || c.Records.Count(h) == 0 {
+	replicas := int(c.view.Table().Settings.Replicas)
+	if len(s.InSync) < replicas || c.records.Count(h) == 0 {
 		return true
 	}
-	walk := slices.DeleteFunc(c.Table().Walk(h), func(num member.Number) bool { return !c.Table().Member(num).HoldsCopies() })
+	walk := slices.DeleteFunc(c.view.Table().Walk(h), func(num member.Number) bool { return !c.view.Table().Member(num).HoldsCopies() })
 	if slices.Contains(walk[:min(len(walk), replicas+1)], s.Learners[0].Num) {
 		return true
 	}
-	return c.Now().Since(c.shortAt[h]) >= c.Params.NewHolder
+	return c.view.Now().Since(c.shortAt[h]) >= c.view.Params.NewHolder
 }
 
 func (c *CatchUps) begin(h ring.Slot) {
-	learner := c.Table().Slots[h].Learners[0]
+	learner := c.view.Table().Slots[h].Learners[0]
 	c.active = append(c.active, h)
-	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.NextSeq(), span: c.NextSpan(h, 0), heardAt: c.Now().Mono, discards: c.Table().Member(learner.Num).Discards}
-	c.writes.AddCopy(h, learner)
+	c.slots[h] = &Learner{Transfer: transfer.To(learner), tag: c.step.NextSeq(), span: c.store.NextSpan(h, 0), heardAt: c.view.Now().Mono, discards: c.view.Table().Member(learner.Num).Discards}
+	c.commits.AddLearner(h, learner)
 }
 
 // isSilent reports whether a learner that is not in sync yet has owed a response for too long. A slot that
 // waits for its share of the budget is owed none.
 func (c *CatchUps) isSilent(h ring.Slot, u *Learner) bool {
-	if u.listed && !u.IsUnacked() && !c.touches.IsStalled(u.To.Num, c.Params.Resend) && !c.writes.WaitFor(h, u.To) {
-		u.heardAt = c.Now().Mono
+	if u.listed && !u.IsUnacked() && !c.touches.IsStalled(u.To.Num, c.view.Params.Resend) && !c.commits.WaitFor(h, u.To) {
+		u.heardAt = c.view.Now().Mono
 	}
-	timeout := 8*c.Params.Resend + c.Params.TransferTime(int(max(u.largest, c.transfers.InFlight())))
-	return !u.requested && c.Now().Since(u.heardAt) >= timeout
+	timeout := 8*c.view.Params.Resend + c.view.Params.TransferTime(int(max(u.largest, c.transfers.InFlight())))
+	return !u.requested && c.view.Now().Since(u.heardAt) >= timeout
 }
 
 // Revise ends a catch-up that a newer table makes pointless or unsafe:
@@ -214,8 +202,8 @@ func (c *CatchUps) Revise(h ring.Slot) {
 	if u == nil {
 		return
 	}
-	s := &c.Table().Slots[h]
-	if !c.Owns(h) || s.InSyncHas(u.To) || !slices.Contains(s.Learners, u.To) || c.Table().Member(u.To.Num).Discards != u.discards {
+	s := &c.view.Table().Slots[h]
+	if !c.view.Owns(h) || s.InSyncHas(u.To) || !slices.Contains(s.Learners, u.To) || c.view.Table().Member(u.To.Num).Discards != u.discards {
 		c.End(h)
 	}
 }
@@ -229,15 +217,13 @@ func (c *CatchUps) End(h ring.Slot) {
 	c.slots[h] = nil
 	c.active = slices.DeleteFunc(c.active, func(x ring.Slot) bool { return x == h })
 	c.transfers.Cancel(u.Transfer)
-	if !c.Table().Slots[h].InSyncHas(u.To) {
-		c.writes.RemoveCopy(h, u.To)
-	}
+	c.commits.RemoveLearner(h)
 }
 
 // requestListing asks for the learner's records.
 func (c *CatchUps) requestListing(h ring.Slot, u *Learner) {
-	u.sentAt = c.Now().Mono
-	c.SendBulk(u.To, c.Compare(h, u.span, message.ForCatchUp, u.tag))
+	u.sentAt = c.view.Now().Mono
+	c.peers.SendBulk(u.To, c.store.Compare(h, u.span, message.ForCatchUp, u.tag))
 }
 
 // OnListing queues what the learner lacks. First the learner has to remove the records
@@ -247,22 +233,22 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	if u == nil || u.To != from || u.listed || u.tag != m.Tag {
 		return
 	}
-	u.heardAt = c.Now().Mono
+	u.heardAt = c.view.Now().Mono
 	drop := &message.Discard{SlotEpoch: m.SlotEpoch}
 	for _, x := range m.Items {
 		if c.writes.IsWriting(m.Slot, x.ID) {
 			continue // it has acknowledged a write that is under way
 		}
-		e := c.Records.Get(m.Slot, x.ID)
+		e := c.records.Get(m.Slot, x.ID)
 		if e == nil || x.Version.Compare(e.Version()) > 0 {
 			drop.Items = append(drop.Items, x)
 		}
 	}
 	if len(drop.Items) > 0 {
 		// The Discard may get lost, so the learner has to send another listing.
-		c.SendBulk(from, drop)
-		u.tag = c.NextSeq()
-		if u.sentAt = c.Now().Mono; !u.discarded {
+		c.peers.SendBulk(from, drop)
+		u.tag = c.step.NextSeq()
+		if u.sentAt = c.view.Now().Mono; !u.discarded {
 			u.discarded = true
 			c.requestListing(m.Slot, u)
 		}
@@ -270,7 +256,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	}
 	u.listed = true
 	theirs := m.ByID()
-	for _, e := range session.ByUse(c.Records.InParts(m.Slot, u.span.Has)) {
+	for _, e := range session.ByUse(c.records.InParts(m.Slot, u.span.Has)) {
 		x := theirs[e.ID]
 		switch {
 		case m.Differing.Has(e.Part()) && !x.Shows(e):
@@ -295,7 +281,7 @@ func (c *CatchUps) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	if u == nil || u.To != from {
 		return
 	}
-	u.heardAt = c.Now().Mono
+	u.heardAt = c.view.Now().Mono
 	size, renewed, ok := c.transfers.Acked(u.Transfer, m)
 	if !ok {
 		return
@@ -344,19 +330,19 @@ func (c *CatchUps) OnTouchAck(num member.Number) {
 // requestInSync asks the leader to add the learner to the copies in sync. From now on it
 // may be one of them already, so writes need it until the leader has answered (N9).
 func (c *CatchUps) requestInSync(h ring.Slot, u *Learner) {
-	s := &c.Table().Slots[h]
-	if !c.IsOpen(h) || u.requested && u.changed == s.Changed && c.Now().Since(u.sentAt) < c.Params.Resend {
+	s := &c.view.Table().Slots[h]
+	if !c.view.IsOpen(h) || u.requested && u.changed == s.Changed && c.view.Now().Since(u.sentAt) < c.view.Params.Resend {
 		return
 	}
-	u.requested, u.sentAt, u.changed = true, c.Now().Mono, s.Changed
+	u.requested, u.sentAt, u.changed = true, c.view.Now().Mono, s.Changed
 	c.requests = append(c.requests, ring.Candidate{Slot: h, Epoch: s.Epoch, Changed: s.Changed, Cand: u.To})
 }
 
 // Flush sends the collected requests. Each one makes a table, so they wait for each other while records are on their way.
 func (c *CatchUps) Flush() {
-	if len(c.requests) > 0 && (c.Now().Since(c.flushedAt) >= c.Params.Resend || c.transfers.InFlight() == 0) {
-		c.flushedAt = c.Now().Mono
-		c.ToLeader(&ring.AddInSync{From: c.Self(), Slots: c.requests})
+	if len(c.requests) > 0 && (c.view.Now().Since(c.flushedAt) >= c.view.Params.Resend || c.transfers.InFlight() == 0) {
+		c.flushedAt = c.view.Now().Mono
+		c.step.ToLeader(&ring.AddInSync{From: c.view.Self(), Slots: c.requests})
 		c.requests = nil
 	}
 }
@@ -368,7 +354,7 @@ func (c *CatchUps) OnRefusal(m *ring.AddInSyncNo) {
 		if x.Slot >= ring.Slots {
 			continue
 		}
-		if u := c.slots[x.Slot]; u != nil && u.requested && u.To == x.Cand && x.Epoch == c.Table().Slots[x.Slot].Epoch && x.Changed == u.changed {
+		if u := c.slots[x.Slot]; u != nil && u.requested && u.To == x.Cand && x.Epoch == c.view.Table().Slots[x.Slot].Epoch && x.Changed == u.changed {
 			c.End(x.Slot)
 		}
 	}
@@ -377,7 +363,7 @@ func (c *CatchUps) OnRefusal(m *ring.AddInSyncNo) {
 // RecordsLeft returns how many records the slot's learners may lack.
 func (c *CatchUps) RecordsLeft(h ring.Slot) (left int) {
 	u := c.slots[h]
-	for _, x := range c.Table().Slots[h].Learners {
+	for _, x := range c.view.Table().Slots[h].Learners {
 		var listed session.Part
 		if u != nil && u.To == x {
 			records, _ := u.Left()
@@ -385,7 +371,7 @@ func (c *CatchUps) RecordsLeft(h ring.Slot) (left int) {
 				listed = u.span.To
 			}
 		}
-		left += int(int64(c.Records.Count(h)) * int64(session.SlotParts-listed) / session.SlotParts)
+		left += int(int64(c.records.Count(h)) * int64(session.SlotParts-listed) / session.SlotParts)
 	}
 	return left
 }

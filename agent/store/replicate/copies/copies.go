@@ -12,31 +12,34 @@ import (
 // Copies is what a member does for the owners of slots of which it holds a copy: it
 // stores records, and says which ones it has.
 type Copies struct {
-	*replica.View
-	*replica.Store
-	*replica.Peers
-	onChange func(ring.Slot, session.ID) // a record is about to change
+	view    *replica.View
+	records records
+	store   store
+	clock   clock
+	peers   peers
+	changes Changes
+
 	// listedAt is when this member, as a learner, last sent a listing to a slot's owner.
 	listedAt [ring.Slots]int64
 }
 
-// New returns the copies of a member. onChange is called before a record changes.
-func New(s *replica.Store, peers *replica.Peers, onChange func(ring.Slot, session.ID)) *Copies {
-	return &Copies{View: s.View, Store: s, Peers: peers, onChange: onChange}
+// New returns the copies of a member.
+func New(b replica.Base, changes Changes) *Copies {
+	return &Copies{view: b.View, records: b.Store.Records, store: b.Store, clock: &b.Store.Clock, peers: b.Peers, changes: changes}
 }
 
 // OnReplicate stores all records of a write, or none (W4). The sender has the same table.
 func (c *Copies) OnReplicate(from ring.Incarnation, m *message.Replicate) {
-	fromOwner := from == c.Incarnation(c.Table().Slots[m.Slot].Owner)
-	if c.Refuses() && !fromOwner {
+	fromOwner := from == c.view.Incarnation(c.view.Table().Slots[m.Slot].Owner)
+	if c.view.Refuses() && !fromOwner {
 		return
 	}
 	// A sender without a leader may fail before it can hand off.
-	alone, all := !fromOwner || c.IsAlone(), make([]arrival, 0, 1)
+	hinted, all := !fromOwner || c.view.HintsAll(), make([]arrival, 0, 1)
 	for _, u := range m.Updates {
-		x, ok := c.prepare(m.Slot, u, alone)
+		x, ok := c.prepare(m.Slot, u, hinted)
 		if !ok {
-			c.Acknowledge(from, m, true)
+			c.peers.Acknowledge(from, m, true)
 			return
 		}
 		if x.next != nil {
@@ -44,9 +47,9 @@ func (c *Copies) OnReplicate(from ring.Incarnation, m *message.Replicate) {
 		}
 	}
 	for _, x := range all {
-		c.store(m.Slot, x, alone)
+		c.keep(m.Slot, x, hinted)
 	}
-	c.Acknowledge(from, m, false)
+	c.peers.Acknowledge(from, m, false)
 }
 
 // arrival is an update that is ready to be stored.
@@ -58,14 +61,14 @@ type arrival struct {
 }
 
 // prepare finds what an update makes of this copy. It reports false if that needs the full record.
-func (c *Copies) prepare(h ring.Slot, u *session.Update, alone bool) (x arrival, ok bool) {
-	e := c.Records.Get(h, u.ID)
+func (c *Copies) prepare(h ring.Slot, u *session.Update, hinted bool) (x arrival, ok bool) {
+	e := c.records.Get(h, u.ID)
 	var rec *session.Record
-	if e != nil && (!alone || c.Counts(e)) {
+	if e != nil && (!hinted || c.store.Counts(e)) {
 		rec = e.Record()
 	}
-	merges := rec != nil && (alone || e.Hinted)
-	if merges && alone && u.Version().Compare(rec.Version()) > 0 {
+	merges := rec != nil && (hinted || e.Hinted)
+	if merges && hinted && u.Version().Compare(rec.Version()) > 0 {
 		merges = e.Hinted && (u.Full == nil || !u.Full.Supersedes(rec))
 	}
 	if !merges && rec != nil {
@@ -75,7 +78,7 @@ func (c *Copies) prepare(h ring.Slot, u *session.Update, alone bool) (x arrival,
 			return x, true
 		}
 	}
-	next, err := u.ApplyTo(rec, c.Table().KeepsRemovals(), c.Now().Mono)
+	next, err := u.ApplyTo(rec, c.view.Table().KeepsRemovals(), c.view.Now().Mono)
 	if err != nil {
 		// Two sides may have made the same version of different content.
 		return x, !merges && rec != nil && rec.Version() == u.Version()
@@ -86,16 +89,16 @@ func (c *Copies) prepare(h ring.Slot, u *session.Update, alone bool) (x arrival,
 	return arrival{u, e, next, merges && u.Full != nil}, true
 }
 
-func (c *Copies) store(h ring.Slot, x arrival, alone bool) {
-	c.Clock.See(x.next.Newest())
-	c.onChange(h, x.next.ID)
-	e := c.Records.GetAgain(x.entry, h, x.next.ID) // a faulty member may name a session twice
+func (c *Copies) keep(h ring.Slot, x arrival, hinted bool) {
+	c.clock.See(x.next.Newest())
+	c.changes.Add(h, x.next.ID)
+	e := c.records.GetAgain(x.entry, h, x.next.ID) // a faulty member may name a session twice
 	if u := x.update; x.merges {
 		c.merge(e, u)
 	} else {
-		e = c.Put(e, h, x.next, u.Times(), u)
+		e = c.store.Put(e, h, x.next, u.Times(), u)
 	}
-	if alone {
+	if hinted {
 		c.addHint(e)
 	}
 }
@@ -106,40 +109,42 @@ func (c *Copies) merge(e *session.Entry, u *session.Update) {
 	if newer == 0 && u.Full.Sum() == e.Sum() {
 		return
 	}
-	if m := c.Merge(c.StoredUpdate(e), u); newer > 0 || !session.SameContent(m.Full, e.Record()) {
-		c.Put(e, e.Slot(), m.Full, m.Times(), nil)
+	if m := c.store.Merge(c.store.StoredUpdate(e), u); newer > 0 || !session.SameContent(m.Full, e.Record()) {
+		c.store.Put(e, e.Slot(), m.Full, m.Times(), nil)
 	}
 }
 
 // addHint marks a record for its hand-off. After a pause the update may come from a buffer, and be as old as the last
 // lease.
-func (c *Copies) addHint(e *session.Entry) { c.AddHint(e, min(c.Now().Mono, c.LeaseUntil())) }
+func (c *Copies) addHint(e *session.Entry) {
+	c.store.AddHint(e, min(c.view.Now().Mono, c.view.LeaseUntil()))
+}
 
 // OnCompare lists the records in the parts that differ from the owner's.
 func (c *Copies) OnCompare(from ring.Incarnation, m *message.Compare) {
-	if !c.IsCurrent(m.SlotEpoch) {
-		c.Send(from, &message.TableRequest{})
+	if !c.view.IsCurrent(m.SlotEpoch) {
+		c.peers.Send(from, &message.TableRequest{})
 		return
 	}
 	if m.Purpose == message.ForCatchUp {
-		if s := &c.Table().Slots[m.Slot]; !slices.Contains(s.Learners, c.Self()) && !s.InSyncHas(c.Self()) {
+		if s := &c.view.Table().Slots[m.Slot]; !slices.Contains(s.Learners, c.view.Self()) && !s.InSyncHas(c.view.Self()) {
 			// With the newer table, which makes this member a learner, it may have to remove
 			// its records first (E2).
-			c.Send(from, &message.TableRequest{})
+			c.peers.Send(from, &message.TableRequest{})
 			return
 		}
-		c.listedAt[m.Slot] = c.Now().Mono
+		c.listedAt[m.Slot] = c.view.Now().Mono
 	}
-	l := &message.Listing{SlotEpoch: m.SlotEpoch, Purpose: m.Purpose, Tag: m.Tag, Differing: m.Differing(c.Records)}
+	l := &message.Listing{SlotEpoch: m.SlotEpoch, Purpose: m.Purpose, Tag: m.Tag, Differing: c.store.Differing(m)}
 	if !l.Differing.IsEmpty() {
-		for _, e := range session.ByUse(c.Records.InParts(m.Slot, l.Differing.Has)) {
+		for _, e := range session.ByUse(c.records.InParts(m.Slot, l.Differing.Has)) {
 			l.Items = append(l.Items, message.ItemOf(e))
 		}
 	}
 	if m.Purpose == message.ForTakeover {
-		c.Send(from, l)
+		c.peers.Send(from, l)
 	} else {
-		c.SendBulk(from, l)
+		c.peers.SendBulk(from, l)
 	}
 }
 
@@ -148,33 +153,33 @@ const MaxFetchBytes = 2 << 20
 
 // OnFetch sends records to the member that asks for them.
 func (c *Copies) OnFetch(from ring.Incarnation, m *message.Fetch) {
-	if !c.IsCurrent(m.SlotEpoch) {
-		c.Send(from, &message.TableRequest{})
+	if !c.view.IsCurrent(m.SlotEpoch) {
+		c.peers.Send(from, &message.TableRequest{})
 		return
 	}
 	r := &message.Records{SlotEpoch: m.SlotEpoch, Tag: m.Tag}
 	size := 0
 	for _, id := range m.IDs {
-		if e := c.Records.Get(m.Slot, id); e != nil && (e.Hinted || m.Tag != message.HintedOnly && c.Counts(e)) {
+		if e := c.records.Get(m.Slot, id); e != nil && (e.Hinted || m.Tag != message.HintedOnly && c.store.Counts(e)) {
 			size += e.Cost()
 			if size > MaxFetchBytes && len(r.Updates) > 0 {
 				break // the first record is sent whatever its size
 			}
-			r.Updates = append(r.Updates, c.StoredUpdate(e))
+			r.Updates = append(r.Updates, c.store.StoredUpdate(e))
 		}
 		r.Requested = append(r.Requested, id)
 	}
-	c.Send(from, r)
+	c.peers.Send(from, r)
 }
 
 // OnDiscard removes the records that the owner has removed, or never had.
 func (c *Copies) OnDiscard(from ring.Incarnation, m *message.Discard) {
-	if !c.IsCurrent(m.SlotEpoch) || from.Num != c.Table().Slots[m.Slot].Owner {
+	if !c.view.IsCurrent(m.SlotEpoch) || from.Num != c.view.Table().Slots[m.Slot].Owner {
 		return
 	}
 	for _, x := range m.Items {
-		if e := c.Records.Get(m.Slot, x.ID); e != nil && e.Version() == x.Version && !e.Hinted {
-			c.Bury(e)
+		if e := c.records.Get(m.Slot, x.ID); e != nil && e.Version() == x.Version && !e.Hinted {
+			c.store.Bury(e)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -15,16 +14,15 @@ const sweepEvery = 2 * time.Second
 
 // removeTombstone is called when a tombstone's time is over. It returns when to look at it again, if it stays.
 func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
-	h, rec := e.Slot(), &e.Header
-	deletion := rec.Origin == session.Deletion || !x.IsNamed() && e.Born < x.Started().Mono
+	h := e.Slot()
 	switch {
-	case x.writes.IsWriting(h, rec.ID):
-		return x.Now().Mono + int64(time.Second)
-	case x.IsAlone() && e.Hinted && deletion: // an absent member may have the session
-		x.Records.Extend(e, x.Now().Mono+int64(x.Params.Tombstone))
+	case x.writes.IsWriting(h, e.ID):
+		return x.view.Now().Mono + int64(time.Second)
+	case x.store.KeepsForAbsent(e):
+		x.records.Extend(e, x.view.Now().Mono+int64(x.view.Params.Tombstone))
 		return e.Deadline
-	case !x.Serves(h) && !x.IsAlone() && x.Now().Mono-e.Deadline <= int64(10*time.Minute): // its owner decides
-		return x.Now().Mono + int64(time.Minute)
+	case !x.view.RemovesTombstones(h) && x.view.Now().Mono-e.Deadline <= int64(10*time.Minute): // its owner decides
+		return x.view.Now().Mono + int64(time.Minute)
 	}
 	x.remove(e)
 	return 0
@@ -32,29 +30,29 @@ func (x *Expiry) removeTombstone(e *session.Entry) (again int64) {
 
 // remove removes a tombstone, and has the replicas of an open slot do the same.
 func (x *Expiry) remove(e *session.Entry) {
-	if h := e.Slot(); x.IsOpen(h) {
+	if h := e.Slot(); x.view.IsOpen(h) {
 		x.removed[h] = append(x.removed[h], message.ItemOf(e))
-		x.onChange(h, e.ID)
+		x.changes.Add(h, e.ID)
 	}
-	x.Bury(e)
+	x.store.Bury(e)
 }
 
 // sweep removes the tombstones of keys that are settled, and the oldest of those that have no room (E7).
 func (x *Expiry) sweep() {
-	taken, over := excess(x.Store)
-	if over <= 0 && x.Now().Since(x.sweptAt) < sweepEvery || !x.MarksKeys() {
+	taken, over := x.excess()
+	if over <= 0 && x.view.Now().Since(x.sweptAt) < sweepEvery {
 		return
 	}
 	left := MaxExpired
-	if x.AllPresent() {
+	if x.store.AllPresent() {
 		left -= x.removeEach(left, func(e *session.Entry) bool {
 			// A tombstone also has the result of the deletion, for an agent that sends it again.
-			return x.Now().Since(e.Used) >= session.ResultTime && e.Newest() <= x.Absence.Settled()
+			return x.view.Now().Since(e.Used) >= session.ResultTime && e.Newest() <= x.absence.Settled()
 		})
 	}
-	if x.sweptAt = x.Now().Mono; left == 0 {
+	if x.sweptAt = x.view.Now().Mono; left == 0 {
 		x.sweptAt = 0
-		x.TickSoon()
+		x.step.TickSoon()
 	} else if left == MaxExpired && over > 0 {
 		x.trim(taken.largest(), over)
 	}
@@ -62,12 +60,12 @@ func (x *Expiry) sweep() {
 
 // removeEach removes at most limit of the oldest tombstones of keys, for as long as these are due. It returns their number.
 func (x *Expiry) removeEach(limit int, isDue func(*session.Entry) bool) (n int) {
-	if buried := Amounts(x.Records.TombstoneMemory()); buried.Sum() == buried[session.OtherSessions] {
+	if buried := Amounts(x.records.TombstoneMemory()); buried.Sum() == buried[session.OtherSessions] {
 		return 0
 	}
 	for h := ring.Slot(0); h < ring.Slots && n < limit; h++ {
-		for p := session.Pool(0); p < session.Databases && x.IsOpen(h); p++ {
-			x.Records.EachTombstone(h, p, func(e *session.Entry) bool {
+		for p := session.Pool(0); p < session.Databases && x.view.IsOpen(h); p++ {
+			x.records.EachTombstone(h, p, func(e *session.Entry) bool {
 				if n == limit || !isDue(e) {
 					return false
 				}
@@ -83,14 +81,14 @@ func (x *Expiry) removeEach(limit int, isDue func(*session.Entry) bool) (n int) 
 }
 
 // excess returns the memory of the keys' tombstones, and by how many bytes that exceeds their room.
-func excess(s *replica.Store) (taken Amounts, over int64) {
-	d := &s.Defaults
+func (x *Expiry) excess() (taken Amounts, over int64) {
+	d := &x.view.Defaults
 	if d.TombstoneRoom == 0 || d.MaxMemory == 0 {
 		return taken, 0
 	}
-	taken = s.Records.TombstoneMemory()
+	taken = x.records.TombstoneMemory()
 	taken[session.OtherSessions] = 0 // issued ids keep theirs
-	return taken, taken.Sum() - max(0, d.MaxMemory-s.Records.Memory()) - d.TombstoneRoom
+	return taken, taken.Sum() - max(0, d.MaxMemory-x.records.Memory()) - d.TombstoneRoom
 }
 
 // trim removes the oldest tombstones of a database from each slot in turn, until it has freed this member's
@@ -101,10 +99,11 @@ func (x *Expiry) trim(p session.Pool, bytes int64) {
 		before = left
 		for range ring.Slots {
 			h := x.trimNext
-			if x.trimNext = (h + 1) % ring.Slots; !x.Serves(h) && !x.IsAlone() {
+			x.trimNext = (h + 1) % ring.Slots
+			if !x.view.RemovesTombstones(h) {
 				continue
 			}
-			if e := x.oldestTombstone(h, p); e != nil && (bytes > x.Defaults.TombstoneRoom || !x.hasResult(e)) {
+			if e := x.oldestTombstone(h, p); e != nil && (bytes > x.view.Defaults.TombstoneRoom || !x.hasResult(e)) {
 				left, bytes = left-1, bytes-e.Memory()*x.trimShare(h)
 				if x.remove(e); bytes <= 0 {
 					return
@@ -115,14 +114,14 @@ func (x *Expiry) trim(p session.Pool, bytes int64) {
 }
 
 func (x *Expiry) trimShare(h ring.Slot) int64 {
-	if x.IsAlone() {
+	if !x.view.FollowsTable() {
 		return 1
 	}
-	return copiesOf(x.Store, h)
+	return copiesOf(x.view, h)
 }
 
 func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.Entry) {
-	x.Records.EachTombstone(h, p, func(e *session.Entry) bool {
+	x.records.EachTombstone(h, p, func(e *session.Entry) bool {
 		if !x.writes.IsWriting(h, e.ID) {
 			oldest = e
 		}
@@ -134,5 +133,5 @@ func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.E
 // hasResult reports whether a record has the result of a write that an agent may send again.
 func (x *Expiry) hasResult(e *session.Entry) bool {
 	ops := e.Ops()
-	return len(ops) > 0 && x.Now().Since(ops[len(ops)-1].At) < session.ResultTime
+	return len(ops) > 0 && x.view.Now().Since(ops[len(ops)-1].At) < session.ResultTime
 }

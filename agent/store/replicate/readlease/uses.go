@@ -30,7 +30,7 @@ func (b *Borrower) OnRecall(from ring.Incarnation, m *message.Recall) {
 // Tick sends the final report for each lease that is over.
 func (b *Borrower) Tick() {
 	for _, l := range b.leases {
-		if l.asked != 0 && b.s.Now().Since(l.asked) >= length(b.s) {
+		if l.asked != 0 && b.view.Now().Since(l.asked) >= length(b.view) {
 			l.asked = 0
 			b.report(l, &message.ReadReport{Final: true})
 		}

@@ -41,21 +41,21 @@ func (a *Absence) Settled() uint64 { return a.settled }
 func (a *Absence) HasForgotten() bool { return a.forgotten != 0 }
 
 // AllPresent reports whether no member is away or has hinted records.
-func (s *Store) AllPresent() bool { return s.now.Mono < s.Absence.presentUntil }
+func (s *Store) AllPresent() bool { return s.view.now.Mono < s.Absence.presentUntil }
 
 // MarksKeys reports whether keys get session.Marks. A store outside of the members never merges.
-func (s *Store) MarksKeys() bool { return !s.HasBackend() }
+func (s *Store) MarksKeys() bool { return !s.view.HasBackend() }
 
 // IsAway reports whether writes must allow for a merge with a member that is away.
-func (s *Store) IsAway() bool { return !s.Refuses() && !s.AllPresent() && s.MarksKeys() }
+func (s *Store) IsAway() bool { return !s.view.Refuses() && !s.AllPresent() && s.MarksKeys() }
 
 // Sides returns what a write needs to know about other sides. e is the session's entry, or nil.
 func (s *Store) Sides(h ring.Slot, e *session.Entry) session.Sides {
 	a := &s.Absence
 	sides := session.Sides{Marks: s.MarksKeys(), Away: s.IsAway(), Settled: a.settled}
 	if sides.Away {
-		sides.Alone, sides.Blind, sides.Forgotten = s.IsAlone(), s.Holds(h) != Complete, a.forgotten
-		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.started.Mono) && e.Created > s.started.Wall
+		sides.Alone, sides.Blind, sides.Forgotten = s.view.IsAlone(), s.Holds(h) != Complete, a.forgotten
+		sides.Private = e != nil && e.Born > max(a.departure, a.presentUntil, s.view.started.Mono) && e.Created > s.view.started.Wall
 	}
 	return sides
 }
@@ -79,7 +79,7 @@ func (s *Store) Bury(e *session.Entry) {
 // IsOldFlush reports whether a record is a flush that comes too late. Keys that were created after it may
 // no longer show that they have seen it.
 func (s *Store) IsOldFlush(rec *session.Record) bool {
-	return rec.IsFlush() && (rec.Deleted <= s.Absence.settled || s.WallTime().Sub(session.TimeOf(rec.Deleted)) >= s.Params.Tombstone)
+	return rec.IsFlush() && (rec.Deleted <= s.Absence.settled || s.WallTime().Sub(session.TimeOf(rec.Deleted)) >= s.view.Params.Tombstone)
 }
 
 // FirstVersion returns the version that a new session with a named id has to exceed.

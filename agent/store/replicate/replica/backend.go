@@ -34,7 +34,7 @@ func (s *Store) ToBackend(generation uint64, u *session.Update) *backend.Session
 	now := s.WallTime()
 	return &backend.Session{
 		ID: rec.ID, Version: BackendVersion(generation, rec), Dead: rec.Dead, Group: rec.Label(), Principal: rec.Labels().Principal, Size: rec.Size(),
-		Saved: now, Deadline: now.Add(left), Data: session.AppendUpdate(make([]byte, 0, rec.Size()+256), u, s.now.Mono),
+		Saved: now, Deadline: now.Add(left), Data: session.AppendUpdate(make([]byte, 0, rec.Size()+256), u, s.view.now.Mono),
 	}
 }
 
@@ -45,7 +45,7 @@ func (s *Store) FromBackend(h ring.Slot, found *backend.Session) error {
 	now := s.WallTime()
 	elapsed := max(now.Sub(found.Saved), 0)
 	r := codec.NewReader(found.Data)
-	u := session.ReadUpdate(r, s.now.Mono-int64(elapsed))
+	u := session.ReadUpdate(r, s.view.now.Mono-int64(elapsed))
 	if err := r.Done(); err != nil {
 		return err
 	}
@@ -54,23 +54,23 @@ func (s *Store) FromBackend(h ring.Slot, found *backend.Session) error {
 	}
 	left := found.Deadline.Sub(now) + 2*maxClockError*time.Millisecond // so that no session ends early
 	if u.Full.Dead {
-		left += s.Params.Tombstone
+		left += s.view.Params.Tombstone
 	} else if u.Full.NoExpiry {
 		left = session.Forever
 	}
 	if e := s.Records.Get(h, found.ID); e != nil {
 		if e.Generation == found.Version.Gen.Epoch && e.Ver == u.Full.Ver {
-			s.Records.Extend(e, s.now.Mono+int64(left)) // another member may have served it
+			s.Records.Extend(e, s.view.now.Mono+int64(left)) // another member may have served it
 			return nil
 		}
 		s.Records.Remove(e)
 	}
-	e := s.Records.Put(h, u.Full, s.now.Mono, u.Age+elapsed, max(left, 1))
+	e := s.Records.Put(h, u.Full, s.view.now.Mono, u.Age+elapsed, max(left, 1))
 	e.Generation = found.Version.Gen.Epoch
-	if e.Deadline = s.now.Mono + int64(left); u.Full.TTL == 0 && !u.Full.Dead {
+	if e.Deadline = s.view.now.Mono + int64(left); u.Full.TTL == 0 && !u.Full.Dead {
 		e.Deadline = 0
 	}
-	e.RaiseLatest(s.EndOfMargin(e, s.now.Mono, left, 0))
+	e.RaiseLatest(s.EndOfMargin(e, s.view.now.Mono, left, 0))
 	s.ExtendDeadline(e)
 	return nil
 }

@@ -39,13 +39,13 @@ func (c *Clock) See(hlc uint64) { c.hlc = max(c.hlc, hlc) }
 func (c *Clock) Latest() time.Time { return session.TimeOf(c.hlc) }
 
 // WallTime returns the time, which differs by at most maxClockError from that of most members.
-func (s *Store) WallTime() time.Time { return time.UnixMilli(s.now.Wall + s.Clock.offset) }
+func (s *Store) WallTime() time.Time { return time.UnixMilli(s.view.now.Wall + s.Clock.offset) }
 
 // Stamp returns the next stamp.
 func (s *Store) Stamp() session.Stamp {
 	c := &s.Clock
-	c.hlc = max(c.hlc+1, uint64(max(0, s.now.Wall+c.offset))<<16)
-	return session.Stamp{HLC: c.hlc, Num: s.self.Num}
+	c.hlc = max(c.hlc+1, uint64(max(0, s.view.now.Wall+c.offset))<<16)
+	return session.Stamp{HLC: c.hlc, Num: s.view.self.Num}
 }
 
 // Measure takes how far another member's wall clock was ahead of this one's when a

@@ -8,12 +8,12 @@ import (
 
 // NextSpan returns the parts of a slot, from one on, that one comparison with a replica covers.
 func (s *Store) NextSpan(h ring.Slot, from session.Part) session.Span {
-	return s.Records.NextSpan(h, from, s.Params.StepRecords)
+	return s.Records.NextSpan(h, from, s.view.Params.StepRecords)
 }
 
 // Compare returns the message that asks a replica where it differs in a span.
 func (s *Store) Compare(h ring.Slot, span session.Span, why message.Purpose, tag uint64) *message.Compare {
-	m := &message.Compare{SlotEpoch: s.At(h), Purpose: why, Tag: tag}
+	m := &message.Compare{SlotEpoch: s.view.At(h), Purpose: why, Tag: tag}
 	if span == session.WholeSlot() && s.NextSpan(h, 0) == span {
 		m.Buckets = s.Records.BucketSums(h)
 	} else {
@@ -21,3 +21,6 @@ func (s *Store) Compare(h ring.Slot, span session.Span, why message.Purpose, tag
 	}
 	return m
 }
+
+// Differing returns the parts in which this member's records differ from those that a Compare describes.
+func (s *Store) Differing(m *message.Compare) session.PartSet { return m.Differing(s.Records) }

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"encoding/binary"
-	"math/rand/v2"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/ring"
@@ -11,14 +9,9 @@ import (
 )
 
 // Driver changes a member's View. Only the Node has it.
-type Driver struct{ view *View }
-
-// New returns the view of a member that has no table yet, and its driver. restored says what the records of an
-// earlier process are worth while no table names this one.
-func New(cfg Config, restored func(ring.Slot) Holding) (*View, Driver) {
-	v := &View{Config: cfg, table: &ring.Table{}, keys: session.NewKeyring(nil), restored: restored}
-	v.rand = rand.New(rand.NewPCG(cfg.Seed, binary.LittleEndian.Uint64(cfg.Boot[:8])))
-	return v, Driver{v}
+type Driver struct {
+	view *View
+	step *Step
 }
 
 // SetTime sets the time outside a step.
@@ -28,7 +21,7 @@ func (d Driver) SetTime(t Time) { d.view.now = t }
 func (d Driver) Begin(t Time, out *Out) (paused bool) {
 	v := d.view
 	gap := t.Since(v.now.Mono)
-	v.now, v.out, v.firstSend = t, out, len(out.Sends)
+	v.now, d.step.out, d.step.firstSend = t, out, len(out.Sends)
 	if v.started.Wall == 0 {
 		v.started, v.standing = t, standing.Start(t.Mono)
 	} else if paused = gap > v.Params.Pause; paused {
@@ -38,13 +31,13 @@ func (d Driver) Begin(t Time, out *Out) (paused bool) {
 }
 
 // BeginTick forgets that the last tick has left work.
-func (d Driver) BeginTick() { d.view.busy = false }
+func (d Driver) BeginTick() { d.step.busy = false }
 
 // Sent returns the messages of this step.
-func (d Driver) Sent() []Send { return d.view.out.Sends[d.view.firstSend:] }
+func (d Driver) Sent() []Send { return d.step.out.Sends[d.step.firstSend:] }
 
 // End ends a step.
-func (d Driver) End() { d.view.out = nil }
+func (d Driver) End() { d.step.out = nil }
 
 // Standing returns the state machine that decides what the member may do.
 func (d Driver) Standing() *standing.Standing { return &d.view.standing }
@@ -55,7 +48,7 @@ func (d Driver) Adopt(tab *ring.Table) *ring.Member {
 	if !slices.Equal(v.table.Keys, tab.Keys) {
 		v.keys = session.NewKeyring(tab.Keys)
 	}
-	v.table, v.out.Table, v.self = tab, tab, ring.Incarnation{}
+	v.table, d.step.out.Table, v.self = tab, tab, ring.Incarnation{}
 	v.standing.Forget(tab)
 	me := tab.ByID(v.ID)
 	if me == nil || me.Boot != v.Boot {

@@ -19,7 +19,7 @@ type Hint struct {
 
 // AddHint marks a record for hand-off to the slot's owner, unless it is too old for that.
 func (s *Store) AddHint(e *session.Entry, since int64) {
-	if x := (Hint{Entry: e, Since: since}); !s.Refuses() && !e.Hinted && !s.IsOld(x) {
+	if x := (Hint{Entry: e, Since: since}); !s.view.Refuses() && !e.Hinted && !s.IsOld(x) {
 		s.SetHinted(e, true)
 		s.hints = append(s.hints, x)
 	}
@@ -32,7 +32,7 @@ func (s *Store) SetHinted(e *session.Entry, hinted bool) {
 	}
 	s.Records.SetHinted(e, hinted)
 	if s.Journal.on {
-		s.out.Log = codec.AppendBool(codec.AppendBytes(s.appendRecord(logHint, e.Slot()), e.ID), hinted)
+		s.step.out.Log = codec.AppendBool(codec.AppendBytes(s.appendRecord(logHint, e.Slot()), e.ID), hinted)
 		e.Logged = s.Journal.last
 	}
 }
@@ -41,7 +41,14 @@ func (s *Store) SetHinted(e *session.Entry, hinted bool) {
 // and would come back (E2). That cannot happen to a key's deletion, nor to a key that only this side knows.
 func (s *Store) IsOld(x Hint) bool {
 	safe := x.Origin == session.Deletion && x.Dead || x.Apart
-	return s.now.Since(x.Since) >= s.Params.Tombstone && !safe && !s.Owns(x.Slot()) && (s.IsNamed() || !s.IsAlone())
+	return s.view.now.Since(x.Since) >= s.view.Params.Tombstone && !safe && !s.view.Owns(x.Slot()) && (s.view.IsNamed() || !s.view.IsAlone())
+}
+
+// KeepsForAbsent reports whether a tombstone has to stay beyond its time, since an absent member may have the
+// session: it is a key's deletion, or of a session that this process has loaded (S7).
+func (s *Store) KeepsForAbsent(e *session.Entry) bool {
+	wasLoaded := !s.view.IsNamed() && e.Born < s.view.started.Mono
+	return s.view.IsAlone() && e.Hinted && (e.Origin == session.Deletion || wasLoaded)
 }
 
 // DropIfOld gives up a hint that is too old. It reports whether the record is not hinted, now or before.
@@ -67,13 +74,13 @@ func (s *Store) DueHints(limit int, again time.Duration) iter.Seq[*session.Entry
 	return func(yield func(*session.Entry) bool) {
 		for range min(len(s.hints), limit) {
 			x := s.hints[0]
-			if x.SentAt != 0 && s.now.Since(x.SentAt) < again {
+			if x.SentAt != 0 && s.view.now.Since(x.SentAt) < again {
 				return
 			}
 			if s.hints[0], s.hints = (Hint{}), s.hints[1:]; s.DropIfOld(x) {
 				continue
 			}
-			x.SentAt = s.now.Mono
+			x.SentAt = s.view.now.Mono
 			if s.hints = append(s.hints, x); !yield(x.Entry) {
 				return
 			}
@@ -85,7 +92,7 @@ func (s *Store) DueHints(limit int, again time.Duration) iter.Seq[*session.Entry
 func (s *Store) RenewHints(which func(*session.Entry) bool) {
 	for i, x := range s.hints {
 		if which(x.Entry) {
-			s.hints[i].Since = s.now.Mono
+			s.hints[i].Since = s.view.now.Mono
 		}
 	}
 }

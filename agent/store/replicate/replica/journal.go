@@ -78,8 +78,8 @@ func (j *Journal) recordOf(m message.Message) uint64 {
 // appendRecord begins the next log record.
 func (s *Store) appendRecord(kind byte, h ring.Slot) []byte {
 	s.Journal.last++
-	s.out.Logged = s.Journal.last
-	return binary.AppendUvarint(append(s.out.Log, kind), uint64(h))
+	s.step.out.Logged = s.Journal.last
+	return binary.AppendUvarint(append(s.step.out.Log, kind), uint64(h))
 }
 
 // LogUpdate logs a change of a session.
@@ -91,10 +91,10 @@ func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
 	if hinted {
 		flags |= putHinted
 	}
-	if u.Full == nil && s.table.KeepsRemovals() {
+	if u.Full == nil && s.view.table.KeepsRemovals() {
 		flags |= putKeepDead
 	}
-	s.out.Log = session.AppendUpdate(append(s.appendRecord(logPut, h), flags), u, s.now.Mono)
+	s.step.out.Log = session.AppendUpdate(append(s.appendRecord(logPut, h), flags), u, s.view.now.Mono)
 }
 
 // LogRecord logs the full record of a session.
@@ -116,25 +116,25 @@ func (s *Store) logStored(e *session.Entry) {
 	if e.Deadline != 0 {
 		left, latest = s.TimeLeft(e), s.LatestOf(e)
 	}
-	s.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), left, latest, s.now.Mono, &s.Journal.room)
+	s.step.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), left, latest, s.view.now.Mono, &s.Journal.room)
 }
 
 // AppendRecords appends some of a slot's records, as Load reads them. It is called between steps.
 func (s *Store) AppendRecords(b []byte, t Time, h ring.Slot, which func(*session.Entry) bool) []byte {
-	s.now, s.out = t, &Out{Log: b}
+	s.view.now, s.step.out = t, &Out{Log: b}
 	s.Records.Each(h, func(e *session.Entry) bool {
 		if which(e) {
 			s.logStored(e)
 		}
 		return true
 	})
-	b, s.out = s.out.Log, nil
+	b, s.step.out = s.step.out.Log, nil
 	return b
 }
 
 // LogRemoval logs that there is no record of a session.
 func (s *Store) LogRemoval(h ring.Slot, id session.ID) {
-	s.out.Log = codec.AppendBytes(s.appendRecord(logRemove, h), id)
+	s.step.out.Log = codec.AppendBytes(s.appendRecord(logRemove, h), id)
 }
 
 // LogTouch logs how long a session lives on after it was used.
@@ -150,7 +150,7 @@ func (s *Store) LogTouch(e *session.Entry) {
 	if latest > 0 {
 		b = binary.AppendUvarint(b, uint64(latest))
 	}
-	s.out.Log = b
+	s.step.out.Log = b
 }
 
 // Discards returns the table's Discards that this member has obeyed (E2).
@@ -160,7 +160,7 @@ func (s *Store) Discards() uint32 { return s.discards }
 func (s *Store) SetDiscards(count uint32) {
 	s.discards = count
 	if s.Journal.on {
-		s.out.Log = binary.AppendUvarint(s.appendRecord(logDiscards, 0), uint64(count))
+		s.step.out.Log = binary.AppendUvarint(s.appendRecord(logDiscards, 0), uint64(count))
 	}
 }
 
@@ -186,7 +186,7 @@ func (s *Store) DumpSlot(h ring.Slot, logPending func(session.Span)) (more bool)
 	if h == 0 {
 		s.SetDiscards(s.discards)
 	}
-	span := s.Records.NextSpan(h, j.nextPart, s.Params.StepRecords)
+	span := s.Records.NextSpan(h, j.nextPart, s.view.Params.StepRecords)
 	entries := session.ByUse(s.Records.InParts(h, span.Has))
 	session.Preload(entries)
 	for _, e := range entries {
@@ -228,7 +228,7 @@ type loader struct {
 // record applies one record. The caller finds errors of r.
 func (l loader) record(r *codec.Reader) error {
 	kind, h := r.Byte(), message.ReadSlot(r)
-	writtenAt := l.now.Mono - int64(l.elapsed)
+	writtenAt := l.view.now.Mono - int64(l.elapsed)
 	switch kind {
 	case logPut:
 		flags := r.Byte()
@@ -271,7 +271,7 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	if e := l.Records.Get(h, u.ID); e != nil {
 		rec = e.Record()
 	}
-	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.now.Mono)
+	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.view.now.Mono)
 	if err != nil {
 		return fmt.Errorf("%w: a change is not based on the record before it: %w", ErrJournal, err)
 	}
@@ -281,13 +281,13 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	if left > 0 {
 		left = max(left-l.elapsed, 1)
 	}
-	e := l.Records.Put(h, next, l.now.Mono, u.Age+l.elapsed, left)
-	if left == 1 && !next.Dead && e.Deadline == l.now.Mono+1 {
+	e := l.Records.Put(h, next, l.view.now.Mono, u.Age+l.elapsed, left)
+	if left == 1 && !next.Dead && e.Deadline == l.view.now.Mono+1 {
 		// It has expired meanwhile. A takeover's margin must count from then, and 0 would mean never.
-		e.Deadline = cmp.Or(l.now.Mono+int64(u.Left-l.elapsed), 1)
+		e.Deadline = cmp.Or(l.view.now.Mono+int64(u.Left-l.elapsed), 1)
 	}
 	if u.Left > 0 && e.MayLag() {
-		e.RaiseLatest(l.EndOfMargin(e, l.now.Mono-int64(l.elapsed), u.Left, u.Latest))
+		e.RaiseLatest(l.EndOfMargin(e, l.view.now.Mono-int64(l.elapsed), u.Left, u.Latest))
 	}
 	l.setHinted(e, flags&putHinted != 0)
 	return nil
@@ -297,7 +297,7 @@ func (l loader) setHinted(e *session.Entry, hinted bool) {
 	if e.Hinted != hinted {
 		l.Records.SetHinted(e, hinted)
 		if hinted {
-			l.hints = append(l.hints, Hint{Entry: e, Since: l.now.Mono - int64(l.elapsed)})
+			l.hints = append(l.hints, Hint{Entry: e, Since: l.view.now.Mono - int64(l.elapsed)})
 		}
 	}
 }

@@ -11,7 +11,10 @@ import (
 
 // Lease is the right to serve slots for a while, which the leader grants (N2).
 type Lease struct {
-	*Store
+	view  *View
+	step  *Step
+	store *Store
+
 	grantedAt int64
 	sentAt    int64
 	renewAt   int64 // when this member asks for the next one
@@ -23,6 +26,9 @@ type Lease struct {
 	last       *ring.Renew // sent
 	operations uint64      // until then
 }
+
+// NewLease returns the lease of a member that has not asked for one yet.
+func NewLease(b Base) *Lease { return &Lease{view: b.View, step: b.Step, store: b.Store} }
 
 // GrantedAt returns when the last grant came.
 func (l *Lease) GrantedAt() int64 { return l.grantedAt }
@@ -44,17 +50,17 @@ func (l *Lease) SetSaved(id ring.Store, lacks ring.SlotSet) {
 
 // Tick asks for the next lease. A member whose count of operations stands still leaves out every second request.
 func (l *Lease) Tick(operations uint64) {
-	if l.renewAt > l.now.Mono {
+	if l.renewAt > l.view.now.Mono {
 		return
 	}
-	forced, gap := l.renewAt == 0, int64(l.Params.Renew*9/10) // a tick may come a little early
-	l.renewAt = l.now.Mono + gap
+	forced, gap := l.renewAt == 0, int64(l.view.Params.Renew*9/10) // a tick may come a little early
+	l.renewAt = l.view.now.Mono + gap
 	next := l.renewal()
-	if !forced && operations == l.operations && l.now.Mono < l.sentAt+2*gap && isRepetition(l.last, next) {
+	if !forced && operations == l.operations && l.view.now.Mono < l.sentAt+2*gap && isRepetition(l.last, next) {
 		return
 	}
 	l.last, l.operations = next, operations
-	l.ToLeader(next)
+	l.step.ToLeader(next)
 }
 
 // isRepetition reports whether a request tells the leader nothing that the one before did not.
@@ -68,20 +74,20 @@ const idleAfter = time.Minute
 // renewal has the state of the slots that this member owns, for the leader's plans.
 func (l *Lease) renewal() *ring.Renew {
 	r := &ring.Renew{
-		From: ring.Incarnation{Num: l.self.Num, Boot: l.Boot}, ID: l.ID, Sent: l.now.Mono, Epoch: l.table.Epoch, Store: l.Journal.Store(),
-		Stamp: l.Stamp().HLC, Hinted: l.Records.Hinted() > 0, Forgotten: l.Absence.forgotten,
+		From: ring.Incarnation{Num: l.view.self.Num, Boot: l.view.Boot}, ID: l.view.ID, Sent: l.view.now.Mono, Epoch: l.view.table.Epoch, Store: l.store.Journal.Store(),
+		Stamp: l.store.Stamp().HLC, Hinted: l.store.Records.Hinted() > 0, Forgotten: l.store.Absence.forgotten,
 	}
 	if l.saved != (ring.Store{}) {
 		r.Store, r.Lacks = l.saved, l.lacks
 	}
 	for h := range ring.Slot(ring.Slots) {
-		if !l.Owns(h) {
+		if !l.view.Owns(h) {
 			continue
 		}
-		newest := l.Records.Newest(h)
+		newest := l.store.Records.Newest(h)
 		r.Owned = append(r.Owned, ring.SlotLoad{
-			Slot: h, Open: l.IsOpen(h), Sessions: uint32(l.Records.Live(h)),
-			Idle: newest == nil || l.now.Since(newest.Used) > idleAfter,
+			Slot: h, Open: l.view.IsOpen(h), Sessions: uint32(l.store.Records.Live(h)),
+			Idle: newest == nil || l.view.now.Since(newest.Used) > idleAfter,
 		})
 	}
 	return r
@@ -90,14 +96,14 @@ func (l *Lease) renewal() *ring.Renew {
 // Accept returns when the lease of a grant ends. It counts from when this member asked for it (N2). It
 // reports false if the grant gives no lease: it is older than the last one, or for another member.
 func (l *Lease) Accept(g *ring.Grant) (until int64, ok bool) {
-	if g.Sent > l.now.Mono || g.Sent < l.sentAt {
+	if g.Sent > l.view.now.Mono || g.Sent < l.sentAt {
 		return 0, false
 	}
-	l.sentAt, l.grantedAt = g.Sent, l.now.Mono
+	l.sentAt, l.grantedAt = g.Sent, l.view.now.Mono
 	l.leader, l.term = g.Leader, g.Term
 	length := cmp.Or(g.Lease, ring.ShortLease)
-	if g.Lease == 0 && l.Refuses() {
+	if g.Lease == 0 && l.view.Refuses() {
 		length = ring.LeaseTime
 	}
-	return g.Sent + int64(length-ring.MaxDrift(length)), l.IsNamed() && (g.To.Num == l.self.Num || g.To.Num == 0)
+	return g.Sent + int64(length-ring.MaxDrift(length)), l.view.IsNamed() && (g.To.Num == l.view.self.Num || g.To.Num == 0)
 }

@@ -14,10 +14,12 @@ import (
 // Protocol 4 and external stores have no place for it. There the margin is fixed, and so implied by the deadline.
 
 // sendsMargins reports whether deadlines travel with their margins.
-func (s *Store) sendsMargins() bool { return s.table.Speaks(member.Protocol5) && !s.HasBackend() }
+func (s *Store) sendsMargins() bool {
+	return s.view.table.Speaks(member.Protocol5) && !s.view.HasBackend()
+}
 
 func (s *Store) fixedMargin(h *session.Header) time.Duration {
-	return min(h.MaxMargin(), h.TTL/10, s.Params.FixedMargin)
+	return min(h.MaxMargin(), h.TTL/10, s.view.Params.FixedMargin)
 }
 
 // Margin returns the margin that a session gets with a renewal now.
@@ -25,13 +27,13 @@ func (s *Store) Margin(h *session.Header) time.Duration {
 	if !s.sendsMargins() {
 		return s.fixedMargin(h)
 	}
-	return min(h.MaxMargin(), s.table.Settings.ExpiryMargin())
+	return min(h.MaxMargin(), s.view.table.Settings.ExpiryMargin())
 }
 
 // LatestOf returns session.Update.Latest for an entry.
 func (s *Store) LatestOf(e *session.Entry) time.Duration {
 	left := s.TimeLeft(e)
-	return s.stated(&e.Header, left, max(left, time.Duration(e.LatestDeadline()-s.now.Mono)))
+	return s.stated(&e.Header, left, max(left, time.Duration(e.LatestDeadline()-s.view.now.Mono)))
 }
 
 // LatestAfter returns session.Update.Latest for a write that gives e's session its next record, and some time to
@@ -42,11 +44,11 @@ func (s *Store) LatestAfter(e *session.Entry, next *session.Header, left time.Du
 	case !isUse:
 	case e == nil || e.Dead: // many a session is never used again, and should not linger
 		latest += min(s.Margin(next), s.fixedMargin(next))
-	case !hasMargin || s.now.Mono+int64(left) > e.Deadline:
+	case !hasMargin || s.view.now.Mono+int64(left) > e.Deadline:
 		latest += s.Margin(next)
 	}
 	if hasMargin {
-		latest = max(latest, time.Duration(e.LatestDeadline()-s.now.Mono))
+		latest = max(latest, time.Duration(e.LatestDeadline()-s.view.now.Mono))
 	}
 	if !s.sendsMargins() {
 		latest = min(latest, left+s.fixedMargin(next))
@@ -57,7 +59,7 @@ func (s *Store) LatestAfter(e *session.Entry, next *session.Header, left time.Du
 // stated returns latest, or zero if that has to be implied. A member can get a larger margin just before the table
 // that switches the protocol, and must not lose it from its log.
 func (s *Store) stated(h *session.Header, left, latest time.Duration) time.Duration {
-	if h.MayLag() && !s.HasBackend() && (s.sendsMargins() || latest > left+s.fixedMargin(h)) {
+	if h.MayLag() && !s.view.HasBackend() && (s.sendsMargins() || latest > left+s.fixedMargin(h)) {
 		return latest
 	}
 	return 0
@@ -86,5 +88,5 @@ func (s *Store) ExtendDeadline(e *session.Entry) {
 	if !e.ID.IsKey() {
 		most += TouchInterval(s.ttl)
 	}
-	s.Records.Extend(e, min(e.LatestDeadline(), s.now.Mono+int64(most)))
+	s.Records.Extend(e, min(e.LatestDeadline(), s.view.now.Mono+int64(most)))
 }

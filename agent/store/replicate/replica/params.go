@@ -14,6 +14,7 @@ type Config struct {
 	Boot     member.Boot
 	Params   Params
 	Defaults Defaults
+	External bool            // The sessions are in an external store. Otherwise the members keep them.
 	Seed     uint64          // of jitter and of operation ids
 	Run      keyvalue.Runner // runs commands on keys
 	RunBatch keyvalue.BatchRunner

@@ -13,16 +13,17 @@ import (
 
 // Peers sends a member's messages, and keeps what it observes of the other members.
 type Peers struct {
-	*View
+	view    *View
+	step    *Step
 	journal *Journal // that promises wait for
 	peers   map[member.Number]*Peer
 	pings   uint64 // the nonce of the last Ping
 	reports reports
+	slowAt  int64
 }
 
-// NewPeers returns the peers of the member that has a store.
-func NewPeers(s *Store) *Peers {
-	return &Peers{View: s.View, journal: &s.Journal, peers: map[member.Number]*Peer{}}
+func newPeers(view *View, step *Step, journal *Journal) *Peers {
+	return &Peers{view: view, step: step, journal: journal, peers: map[member.Number]*Peer{}}
 }
 
 // Peer is what this member knows of another one.
@@ -60,7 +61,7 @@ func (s *Peers) Peer(num member.Number) *Peer {
 // newer table, or may still hold a read lease.
 func (s *Peers) ForgetRemoved() {
 	maps.DeleteFunc(s.peers, func(num member.Number, p *Peer) bool {
-		return s.table.Member(num) == nil && s.now.Since(p.heardAt) > time.Minute
+		return s.view.table.Member(num) == nil && s.view.now.Since(p.heardAt) > time.Minute
 	})
 }
 
@@ -117,9 +118,19 @@ func (s *Peers) Delays() map[member.Number]Delays {
 	return out
 }
 
+// OnWait takes the time that another member has needed to acknowledge a client's write, or to answer its request.
+func (s *Peers) OnWait(delay time.Duration) {
+	if delay > s.view.Params.BulkDelay {
+		s.slowAt = s.view.now.Mono
+	}
+}
+
+// SlowAt returns when a client last waited longer than Params.BulkDelay.
+func (s *Peers) SlowAt() int64 { return s.slowAt }
+
 // IsReachable reports whether a member answers pings, and was not reported as unreachable lately.
 func (s *Peers) IsReachable(num member.Number) bool {
-	return s.Peer(num).unreachableUntil <= s.now.Mono && !s.IsSilent(num, s.Params.Resend)
+	return s.Peer(num).unreachableUntil <= s.view.now.Mono && !s.IsSilent(num, s.view.Params.Resend)
 }
 
 // Send sends m. It sends the table first, unless the receiver has it.
@@ -132,13 +143,13 @@ func (s *Peers) Send(to ring.Incarnation, m message.Message) {
 func (s *Peers) Acknowledge(to ring.Incarnation, m *message.Replicate, needFull bool) {
 	if m.Write == 0 {
 		ack := &message.RecordAck{SlotEpoch: m.SlotEpoch, ID: m.Updates[0].ID, Version: m.Updates[0].Version()}
-		isLearner := !s.table.Slots[m.Slot].InSyncHas(s.self) // otherwise a takeover may wait for it
+		isLearner := !s.view.table.Slots[m.Slot].InSyncHas(s.view.self) // otherwise a takeover may wait for it
 		s.post(to, ack, isLearner, s.journal.recordOf(ack))
 		return
 	}
 	a := message.WriteAck{Write: m.Write, NeedFull: needFull}
-	if n := len(s.out.Sends); n > 0 {
-		last := &s.out.Sends[n-1]
+	if n := len(s.step.out.Sends); n > 0 {
+		last := &s.step.out.Sends[n-1]
 		if acks, ok := last.Msg.(*message.Ack); ok && last.To == to {
 			acks.Writes, last.After = append(acks.Writes, a), s.journal.recordOf(acks)
 			return
@@ -155,7 +166,7 @@ func (s *Peers) SendBulk(to ring.Incarnation, m message.Message) {
 // SendReply sends the answer to a forwarded request. It leaves when the log record
 // after is on disk.
 func (s *Peers) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
-	m.Clock = s.now.Mono
+	m.Clock = s.view.now.Mono
 	if rec := m.Resp.Record; rec != nil && rec.Cost() > message.MaxSmall {
 		s.post(to, &message.Reply{Handle: m.Handle, Resp: message.Large(rec.Cost())}, false, 0)
 	}
@@ -163,14 +174,14 @@ func (s *Peers) SendReply(to ring.Incarnation, m *message.Reply, after uint64) {
 }
 
 func (s *Peers) post(to ring.Incarnation, m message.Message, bulk bool, after uint64) {
-	if to.Num == s.Sender().Num || to.Num == 0 {
+	if to.Num == s.view.Sender().Num || to.Num == 0 {
 		return
 	}
 	p := s.Peer(to.Num)
-	if p.epoch < s.table.Epoch && (p.tableSent < s.table.Epoch || s.now.Since(p.tableSentAt) > s.Params.Resend) && s.needsTable(m) {
+	if p.epoch < s.view.table.Epoch && (p.tableSent < s.view.table.Epoch || s.view.now.Since(p.tableSentAt) > s.view.Params.Resend) && s.needsTable(m) {
 		s.sendTable(to, p)
 	}
-	s.out.Sends = append(s.out.Sends, Send{To: to, Bulk: bulk, Msg: m, After: after})
+	s.step.out.Sends = append(s.step.out.Sends, Send{To: to, Bulk: bulk, Msg: m, After: after})
 }
 
 // needsTable reports whether the table goes ahead of a message. In a large cluster, each member's search would send
@@ -178,7 +189,7 @@ func (s *Peers) post(to ring.Incarnation, m message.Message, bulk bool, after ui
 func (s *Peers) needsTable(m message.Message) bool {
 	switch m.(type) {
 	case *message.Ping, *message.Pong:
-		return standing.Pace(s.table) == 1
+		return standing.Pace(s.view.table) == 1
 	}
 	return true
 }
@@ -186,14 +197,14 @@ func (s *Peers) needsTable(m message.Message) bool {
 // SendTable answers a member that asks for the table. It lacks the table even if
 // that was sent to it before.
 func (s *Peers) SendTable(to ring.Incarnation) {
-	if p := s.Peer(to.Num); p.epoch < s.table.Epoch {
+	if p := s.Peer(to.Num); p.epoch < s.view.table.Epoch {
 		s.sendTable(to, p)
 	}
 }
 
 func (s *Peers) sendTable(to ring.Incarnation, p *Peer) {
-	p.tableSent, p.tableSentAt = s.table.Epoch, s.now.Mono
-	s.out.Sends = append(s.out.Sends, Send{To: to, Msg: &message.TableUpdate{Table: s.table.Since(p.epoch)}})
+	p.tableSent, p.tableSentAt = s.view.table.Epoch, s.view.now.Mono
+	s.step.out.Sends = append(s.step.out.Sends, Send{To: to, Msg: &message.TableUpdate{Table: s.view.table.Since(p.epoch)}})
 }
 
 // reports are this member's observations of others, for the leader.
@@ -206,7 +217,7 @@ type reports struct {
 // ReportDelay is called while a copy has not acknowledged what it was sent some time ago.
 func (s *Peers) ReportDelay(x ring.Incarnation, waited time.Duration) {
 	s.ReportSilent(x.Num, waited)
-	if waited > s.Params.Slow {
+	if waited > s.view.Params.Slow {
 		s.reportSlow(x)
 	}
 }
@@ -222,9 +233,9 @@ func (s *Peers) reportSlow(x ring.Incarnation) {
 // decides whether the other member is down.
 func (s *Peers) ReportUnreachable(num member.Number, refused bool) {
 	p := s.Peer(num)
-	p.unreachableUntil, p.refused = s.now.Mono+1e9, refused
-	if s.now.Since(p.reportedAt) >= s.Params.Resend || refused && p.reportedAt+50e6 < s.now.Mono {
-		p.reportedAt = s.now.Mono
+	p.unreachableUntil, p.refused = s.view.now.Mono+1e9, refused
+	if s.view.now.Since(p.reportedAt) >= s.view.Params.Resend || refused && p.reportedAt+50e6 < s.view.now.Mono {
+		p.reportedAt = s.view.now.Mono
 		s.report()
 	}
 }
@@ -232,13 +243,13 @@ func (s *Peers) ReportUnreachable(num member.Number, refused bool) {
 // ReportSilent is called while a request waits for a member. It has the leader probe one that sends nothing
 // either (L2f), and finds out whether the way to it is broken.
 func (s *Peers) ReportSilent(num member.Number, waited time.Duration) {
-	p, after := s.Peer(num), s.Params.Slow/3
-	if waited >= s.Params.Resend {
+	p, after := s.Peer(num), s.view.Params.Slow/3
+	if waited >= s.view.Params.Resend {
 		s.PingAgain(num)
 	}
-	if min(waited, s.now.Since(p.heardAt), s.now.Since(p.silentAt)) >= after && !s.Refuses() && !s.IsAlone() {
-		p.silentAt = s.now.Mono
-		s.reports.silent = append(s.reports.silent, s.Incarnation(num))
+	if min(waited, s.view.now.Since(p.heardAt), s.view.now.Since(p.silentAt)) >= after && !s.view.Refuses() && s.view.FollowsTable() {
+		p.silentAt = s.view.now.Mono
+		s.reports.silent = append(s.reports.silent, s.view.Incarnation(num))
 	}
 }
 
@@ -247,7 +258,7 @@ func (s *Peers) ClearSlow() { s.reports.slow = s.reports.slow[:0] }
 
 // TickReport reports slow copies for as long as they are slow (W5, L11, L2b).
 func (s *Peers) TickReport() {
-	if len(s.reports.silent) > 0 || len(s.reports.slow) > 0 && s.now.Since(s.reports.sentAt) >= s.Params.Resend {
+	if len(s.reports.silent) > 0 || len(s.reports.slow) > 0 && s.view.now.Since(s.reports.sentAt) >= s.view.Params.Resend {
 		s.report()
 	}
 }
@@ -255,15 +266,15 @@ func (s *Peers) TickReport() {
 // report sends everything that is known, since the leader takes the last report
 // for complete.
 func (s *Peers) report() {
-	s.reports.sentAt = s.now.Mono
-	r := &ring.Report{From: s.self, Slow: slices.Clone(s.reports.slow), Silent: s.reports.silent}
+	s.reports.sentAt = s.view.now.Mono
+	r := &ring.Report{From: s.view.self, Slow: slices.Clone(s.reports.slow), Silent: s.reports.silent}
 	s.reports.silent = nil
 	for _, num := range SortedKeys(s.peers) {
-		if p := s.peers[num]; p.unreachableUntil > s.now.Mono && s.table.Member(num) != nil {
-			r.Unreachable = append(r.Unreachable, ring.Unreachable{Who: s.Incarnation(num), Refused: p.refused})
+		if p := s.peers[num]; p.unreachableUntil > s.view.now.Mono && s.view.table.Member(num) != nil {
+			r.Unreachable = append(r.Unreachable, ring.Unreachable{Who: s.view.Incarnation(num), Refused: p.refused})
 		}
 	}
-	s.ToLeader(r)
+	s.step.ToLeader(r)
 }
 
 // SortedKeys returns the members that m has entries for, in order: no decision may

@@ -12,9 +12,9 @@ import (
 // Ping asks a process for a sign of life. The nonce is the time, unless two have the same.
 func (s *Peers) Ping(to ring.Incarnation) {
 	p := s.Peer(to.Num)
-	s.pings = max(s.pings+1, uint64(s.now.Mono))
+	s.pings = max(s.pings+1, uint64(s.view.now.Mono))
 	if p.pinged = s.pings; p.owesSince == 0 {
-		p.owesSince = s.now.Mono
+		p.owesSince = s.view.now.Mono
 	}
 	s.Send(to, &message.Ping{Nonce: s.pings})
 }
@@ -22,13 +22,13 @@ func (s *Peers) Ping(to ring.Incarnation) {
 // PingAgain pings a member unless that was done a moment ago.
 func (s *Peers) PingAgain(num member.Number) {
 	if s.IsPingDue(num) {
-		s.Ping(s.Incarnation(num))
+		s.Ping(s.view.Incarnation(num))
 	}
 }
 
 // IsPingDue reports whether a member's last ping is old enough for another.
 func (s *Peers) IsPingDue(num member.Number) bool {
-	return s.now.Since(int64(s.Peer(num).pinged)) >= standing.Pace(s.table)*s.Params.Resend
+	return s.view.now.Since(int64(s.Peer(num).pinged)) >= standing.Pace(s.view.table)*s.view.Params.Resend
 }
 
 // NextPing returns a number that only the nonces of future pings reach.
@@ -48,7 +48,7 @@ func (p *Peer) WasHeard(boot member.Boot) bool { return p.boot == boot }
 // OnPong takes the answer to a ping.
 func (s *Peers) OnPong(from ring.Incarnation, nonce uint64) {
 	p := s.Peer(from.Num)
-	if p.owesSince = 0; p.epoch > s.table.Epoch {
+	if p.owesSince = 0; p.epoch > s.view.table.Epoch {
 		s.Send(from, &message.TableRequest{})
 	} else {
 		p.confirmed = max(p.confirmed, nonce)
@@ -61,16 +61,16 @@ func (p *Peer) Expect() { p.owesSince = 0 }
 // IsSilent reports whether a member has left the pings of some time unanswered.
 func (s *Peers) IsSilent(num member.Number, d time.Duration) bool {
 	p := s.Peer(num)
-	return p.owesSince != 0 && s.now.Since(p.owesSince) >= d
+	return p.owesSince != 0 && s.view.now.Since(p.owesSince) >= d
 }
 
 // TickPings pings the members that owe an answer, until the leader marks them down. It reports those that are
 // silent as slow, so that both ends of a broken link leave each other's slots before a write waits for that.
 func (s *Peers) TickPings() {
-	for i := range s.table.Members {
-		if m := &s.table.Members[i]; m.State != ring.Down && s.IsSilent(m.Num, 0) {
+	for i := range s.view.table.Members {
+		if m := &s.view.table.Members[i]; m.State != ring.Down && s.IsSilent(m.Num, 0) {
 			s.PingAgain(m.Num)
-			if s.IsSilent(m.Num, s.Params.Slow) {
+			if s.IsSilent(m.Num, s.view.Params.Slow) {
 				s.reportSlow(m.Incarnation())
 			}
 		}

@@ -10,12 +10,15 @@ import (
 
 // Store has a member's records, and what must change together with them: the log, the hints and the clock for stamps.
 type Store struct {
-	*View
+	view    *View
+	step    *Step
 	Records *session.Table
 	Journal Journal
 	Clock   Clock
 	Absence Absence
 
+	loaded     Loaded
+	activeAt   *int64 // nil: not yet
 	hints      []Hint
 	floors     [ring.Slots]session.Version // the highest of a key's tombstone that was removed
 	discards   uint32
@@ -25,9 +28,11 @@ type Store struct {
 	ttl        time.Duration // session.ttl at the start, which Params.Tombstone depends on
 }
 
-// NewStore returns an empty store.
-func NewStore(v *View) *Store {
-	return &Store{View: v, Records: session.NewTable(v.Params.Tombstone), Journal: Journal{whole: ring.Slots}, ttl: v.Defaults.TTL}
+func newStore(v *View, step *Step) *Store {
+	return &Store{
+		view: v, step: step, Records: session.NewTable(v.Params.Tombstone), Journal: Journal{whole: ring.Slots},
+		loaded: Loaded{Crashed: true}, ttl: v.Defaults.TTL,
+	}
 }
 
 // OnAlone begins a new generation, since this member begins to serve alone.
@@ -57,9 +62,9 @@ func (s *Store) Put(e *session.Entry, h ring.Slot, rec *session.Record, t sessio
 
 // PutLogged is Put for a record that the log has already.
 func (s *Store) PutLogged(e *session.Entry, h ring.Slot, rec *session.Record, t session.Times) *session.Entry {
-	e = s.Records.PutAt(e, h, rec, s.now.Mono, t.Age, t.Left)
+	e = s.Records.PutAt(e, h, rec, s.view.now.Mono, t.Age, t.Left)
 	if t.Left > 0 && e.MayLag() {
-		e.RaiseLatest(s.EndOfMargin(e, s.now.Mono, t.Left, t.Latest))
+		e.RaiseLatest(s.EndOfMargin(e, s.view.now.Mono, t.Left, t.Latest))
 	}
 	return e
 }
@@ -80,28 +85,28 @@ const MaxClockSkew = 5 * time.Minute
 // alone accepts only ids that were issued since it lost contact: other members may
 // have the sessions of older ones.
 func (s *Store) MayCreate(h ring.Slot, id session.ID) bool {
-	parts, err := s.keys.ParseAny(string(id))
+	parts, err := s.view.keys.ParseAny(string(id))
 	switch {
 	case err != nil:
 		return false
 	case parts.Named, parts.Own:
 		return true
-	case s.IsAlone() && !s.IsOpen(h) && s.IsNamed():
+	case s.view.IsAlone() && !s.view.IsOpen(h) && s.view.IsNamed():
 		return parts.Issued.UnixMilli() >= s.aloneSince-standing.Patience.Milliseconds()-1000
 	}
 	isYoung := func(offset int64) bool {
-		age := time.UnixMilli(s.now.Wall + offset).Sub(parts.Issued)
-		return age <= min(s.Defaults.TTL, s.ttl)+MaxClockSkew && age >= -MaxClockSkew
+		age := time.UnixMilli(s.view.now.Wall + offset).Sub(parts.Issued)
+		return age <= min(s.view.Defaults.TTL, s.ttl)+MaxClockSkew && age >= -MaxClockSkew
 	}
-	s.Clock.Tick(s.View)
+	s.Clock.Tick(s.view)
 	return isYoung(s.Clock.offset) || isYoung(s.Clock.rival)
 }
 
 // Gen returns the generation of the version after rec.
 func (s *Store) Gen(h ring.Slot, rec *session.Record) session.Gen {
-	g := session.Gen{Epoch: s.table.Slots[h].Epoch}
-	if !s.IsOpen(h) {
-		g.Detach, g.Num = max(s.timesAlone, 1), s.self.Num
+	g := session.Gen{Epoch: s.view.table.Slots[h].Epoch}
+	if !s.view.IsOpen(h) {
+		g.Detach, g.Num = max(s.timesAlone, 1), s.view.self.Num
 	}
 	if rec != nil && rec.Gen.Compare(g) > 0 {
 		g = rec.Gen // a member that was alone wrote it in this same slot epoch
@@ -115,7 +120,7 @@ func (s *Store) IdleTime(rec *session.Record) time.Duration {
 	case rec.IsVoid(), rec.Dead && rec.Origin == session.Deletion && rec.Attrs.Len() == 0 && rec.Deleted <= s.Absence.forgotten:
 		return session.ResultTime
 	case rec.Dead:
-		return s.Params.Tombstone
+		return s.view.Params.Tombstone
 	}
 	return rec.TTL
 }
@@ -126,7 +131,7 @@ func (s *Store) Update(e *session.Entry, c *session.Change, room *session.Update
 		return s.FullUpdate(e, c.Next)
 	}
 	*room = c.Delta(&e.Header)
-	room.Left, room.Age = s.IdleTime(c.Next), s.now.Since(e.Born)
+	room.Left, room.Age = s.IdleTime(c.Next), s.view.now.Since(e.Born)
 	return room
 }
 
@@ -134,14 +139,14 @@ func (s *Store) Update(e *session.Entry, c *session.Change, room *session.Update
 func (s *Store) FullUpdate(e *session.Entry, rec *session.Record) *session.Update {
 	u := &session.Update{ID: rec.ID, Full: rec, Left: s.IdleTime(rec)}
 	if e != nil {
-		u.Age = s.now.Since(e.Born)
+		u.Age = s.view.now.Since(e.Born)
 	}
 	return u
 }
 
 // StoredUpdate returns an update with the full record and the time that it has left.
 func (s *Store) StoredUpdate(e *session.Entry) *session.Update {
-	u := &session.Update{ID: e.ID, Full: e.Record(), Age: s.now.Since(e.Born)}
+	u := &session.Update{ID: e.ID, Full: e.Record(), Age: s.view.now.Since(e.Born)}
 	if e.Deadline != 0 {
 		u.Left, u.Latest = s.TimeLeft(e), s.LatestOf(e)
 	}
@@ -150,5 +155,5 @@ func (s *Store) StoredUpdate(e *session.Entry) *session.Update {
 
 // TimeLeft returns the time until the deadline, at least 1 ns.
 func (s *Store) TimeLeft(e *session.Entry) time.Duration {
-	return max(time.Duration(e.Deadline-s.now.Mono), 1)
+	return max(time.Duration(e.Deadline-s.view.now.Mono), 1)
 }

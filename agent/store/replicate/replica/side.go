@@ -7,7 +7,6 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/standing"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // IsLeased reports whether this member has a lease.
@@ -16,13 +15,51 @@ func (s *View) IsLeased() bool { return s.standing.State(s.now.Mono) == standing
 // IsAlone reports whether this member serves without a leader (S2).
 func (s *View) IsAlone() bool { return s.standing.State(s.now.Mono) == standing.Alone }
 
+// FollowsTable reports whether the table says who serves a slot, and who its replicas are. A member that is alone
+// goes by whom it reaches, and others may reach other members.
+func (s *View) FollowsTable() bool { return !s.IsAlone() }
+
+// HintsAll reports whether every change and every use that this member learns of has to be handed off, since the
+// owner may be out of reach (S5).
+func (s *View) HintsAll() bool { return s.IsAlone() }
+
+// MayBeStale reports whether this member's answers must be marked as stale: no other member vouches for them.
+func (s *View) MayBeStale() bool { return s.IsAlone() && (len(s.Side()) == 0 || !s.IsNamed()) }
+
+// StandsIn reports whether this member, if it serves a slot, does so because the slot has stalled (S8).
+func (s *View) StandsIn(h ring.Slot) bool { return !s.IsOpen(h) && !s.IsAlone() }
+
+// RemovesTombstones reports whether this member decides when a slot's tombstones go. Without a leader each member
+// does that for itself.
+func (s *View) RemovesTombstones(h ring.Slot) bool { return s.Serves(h) || s.IsAlone() }
+
+// Acknowledgers appends the processes that must acknowledge each write of a slot (W3). learner is the one that is
+// catching up, or zero.
+func (s *View) Acknowledgers(h ring.Slot, learner ring.Incarnation, all []ring.Incarnation) []ring.Incarnation {
+	if s.StandsIn(h) { // the slot has stalled because none of its replicas runs
+		return all
+	}
+	for _, x := range s.table.Slots[h].InSync {
+		if s.IsAlone() {
+			x = s.RunOf(x.Num)
+		}
+		if x.Num != s.self.Num && s.IsAlive(x) {
+			all = append(all, x)
+		}
+	}
+	if learner.Num != 0 && s.IsAlive(learner) && !slices.Contains(all, learner) {
+		all = append(all, learner)
+	}
+	return all
+}
+
 // IsNamed reports whether the table names this process.
 func (s *View) IsNamed() bool { return s.self.Num != 0 && s.table.Names(s.self) }
 
 // LeaseOver reports whether this member may neither answer reads nor accept
 // writes (N2, R1, W1, S10).
 func (s *View) LeaseOver() bool {
-	if s.standing.IsAwaiting() {
+	if s.standing.IsAwaiting() || s.hasOtherStore() {
 		return true
 	}
 	return s.table.Settings.NeedLeases() && !s.IsLeased()
@@ -104,30 +141,6 @@ func (s *View) Server(h ring.Slot) member.Number {
 func (s *View) Serves(h ring.Slot) bool {
 	return s.self.Num != 0 && s.Server(h) == s.self.Num && (s.IsOpen(h) || s.IsAlone() || !s.Owns(h) && s.table.StandIn(h) != 0)
 }
-
-// Holding says what a member's records of a slot are worth, apart from hinted ones.
-type Holding uint8
-
-// The holdings.
-const (
-	Leftovers Holding = iota // They may have been changed or deleted since.
-	Partial                  // They are current, but others may be missing.
-	Complete
-)
-
-// Holds returns what this member's records of a slot are worth.
-func (s *View) Holds(h ring.Slot) Holding {
-	switch {
-	case s.table.Slots[h].InSyncHas(s.self):
-		return Complete
-	case s.Sender().Num != 0 && !s.IsNamed():
-		return s.restored(h)
-	}
-	return Leftovers
-}
-
-// Counts reports whether a record may be served or merged by a member that does not own its slot.
-func (s *View) Counts(e *session.Entry) bool { return e.Hinted || s.Holds(e.Slot()) != Leftovers }
 
 // Side returns the other processes that this one works with while it is alone.
 func (s *View) Side() []ring.Incarnation { return s.standing.Side() }

@@ -20,21 +20,14 @@ type Time struct {
 // Since returns how long ago the moment at was, given as Mono.
 func (t Time) Since(at int64) time.Duration { return time.Duration(t.Mono - at) }
 
-// Step gives the parts of the protocol the time of the present step, and takes what they want done.
+// Step takes what the parts of the protocol want done in the present step.
 type Step struct {
-	now, started Time
-	out          *Out
-	firstSend    int // of this step, in Out.Sends
-	rand         *rand.Rand
-	seq          uint64
-	busy         bool
+	out       *Out
+	firstSend int // of this step, in Out.Sends
+	rand      *rand.Rand
+	seq       uint64
+	busy      bool
 }
-
-// Now returns the time of the step.
-func (s *Step) Now() Time { return s.now }
-
-// Started returns the time of the first step.
-func (s *Step) Started() Time { return s.started }
 
 // Rand returns the member's random numbers, which follow from its seed.
 func (s *Step) Rand() *rand.Rand { return s.rand }

@@ -11,14 +11,19 @@ import (
 // View is what a member knows of the cluster, and of its own place in it. Only a Driver changes that.
 type View struct {
 	Config
-	Step
-	table    *ring.Table
-	keys     *session.Keyring
-	self     ring.Incarnation
-	standing standing.Standing
-	serving  [ring.Slots]uint64 // the slot epoch in which this member serves each slot; 0: the slot is closed
-	restored func(ring.Slot) Holding
+	now, started Time
+	table        *ring.Table
+	keys         *session.Keyring
+	self         ring.Incarnation
+	standing     standing.Standing
+	serving      [ring.Slots]uint64 // the slot epoch in which this member serves each slot; 0: the slot is closed
 }
+
+// Now returns the time of the step.
+func (s *View) Now() Time { return s.now }
+
+// Started returns the time of the first step.
+func (s *View) Started() Time { return s.started }
 
 // Table returns the newest table.
 func (s *View) Table() *ring.Table { return s.table }
@@ -62,4 +67,9 @@ func (s *View) IsOpen(h ring.Slot) bool {
 }
 
 // HasBackend reports whether the sessions are in a store outside of the members.
-func (s *View) HasBackend() bool { return s.table.Settings.HasBackend() }
+func (s *View) HasBackend() bool { return s.External }
+
+// hasOtherStore reports whether the cluster keeps its sessions elsewhere than this member was built for.
+func (s *View) hasOtherStore() bool {
+	return s.table.Epoch != 0 && s.table.Settings.HasBackend() != s.External
+}

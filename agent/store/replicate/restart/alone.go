@@ -13,27 +13,15 @@ import (
 // meanwhile cannot have been deleted elsewhere, and a tombstone revives nothing, so both are handed off however
 // old they are.
 func (r *Restart) OnContact() {
-	r.RenewHints(func(e *session.Entry) bool { return e.Born >= r.Started().Mono || !e.Removed() && e.Dead })
-}
-
-// Holding says what the loaded records of a slot are worth.
-func (r *Restart) Holding(h ring.Slot) replica.Holding {
-	me := r.Table().Member(r.Sender().Num)
-	switch {
-	case !r.Table().Slots[h].InSyncHas(me.Incarnation()) || r.found.Lacks.Has(h) || r.found.Outdated:
-		return replica.Leftovers
-	case r.found.Crashed && !me.IsContinuedBy(r.Journal.Store()):
-		return replica.Partial
-	}
-	return replica.Complete
+	r.store.RenewHints(func(e *session.Entry) bool { return e.Born >= r.view.Started().Mono || !e.Removed() && e.Dead })
 }
 
 // Knows reports whether a member outside a slot's set may answer for a session from what it holds, which
 // may be nothing. Otherwise an absent member probably has a newer record.
 func (r *Restart) Knows(h ring.Slot, id session.ID) bool {
 	// A corrupt log may have lost the renewal of a session that seems to have expired.
-	if e := r.Records.Get(h, id); e != nil && (!e.Expired && !e.IsExpired(r.Now().Mono) || r.Holds(h) != replica.Partial) {
-		return r.Counts(e)
+	if e := r.records.Get(h, id); e != nil && (!e.Expired && !e.IsExpired(r.view.Now().Mono) || r.store.Holds(h) != replica.Partial) {
+		return r.store.Counts(e)
 	}
 	return r.isNew(h, id) || r.KnowsMissing(h, id.Named()) && (!r.mayHaveMissed(id) || r.hasGivenUp())
 }
@@ -46,16 +34,16 @@ func (r *Restart) mayHaveMissed(id session.ID) bool {
 
 // issuedAt returns the date of an id. It reports false if the application has chosen the id.
 func (r *Restart) issuedAt(id session.ID) (time.Time, bool) {
-	parts, err := r.Keys().ParseAny(string(id))
+	parts, err := r.view.Keys().ParseAny(string(id))
 	return parts.Issued, err == nil && !parts.Named && !parts.Own
 }
 
 // KnowsMissing reports whether a restarted member that is alone may say that it lacks a session.
 func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 	switch {
-	case !r.IsAlone() || r.IsNamed():
+	case !r.view.IsAlone() || r.view.IsNamed():
 		return false
-	case r.Holding(h) == replica.Complete:
+	case r.store.HoldsLoaded(h) == replica.Complete:
 		return true
 	case r.found.Crashed && named: // a name does not show its age, and new visitors read theirs first
 		return true
@@ -65,7 +53,7 @@ func (r *Restart) KnowsMissing(h ring.Slot, named bool) bool {
 
 // hasGivenUp reports whether a leader would have restarted the slots of absent members empty by now (L4).
 func (r *Restart) hasGivenUp() bool {
-	s, waited := &r.Table().Settings, r.Now().Since(r.Started().Mono)
+	s, waited := &r.view.Table().Settings, r.view.Now().Since(r.view.Started().Mono)
 	return s.StallTimeout > 0 && waited >= s.StallTimeout && (r.found.Crashed || waited >= s.ReapAfter)
 }
 
@@ -75,7 +63,7 @@ const issueSlack = 2 * time.Second
 // IssueLead returns how far ahead of its clock this process dates its start and the ids that it issues. A crash
 // may have lost the stamps which show that another member's clock is ahead.
 func (r *Restart) IssueLead() time.Duration {
-	if r.IsNamed() || !r.found.Crashed {
+	if r.view.IsNamed() || !r.found.Crashed {
 		return 0
 	}
 	return issueSlack
@@ -83,24 +71,24 @@ func (r *Restart) IssueLead() time.Duration {
 
 // isNew reports whether an id was issued after this process had started and the slot's holders were gone.
 func (r *Restart) isNew(h ring.Slot, id session.ID) bool {
-	now := r.WallTime().Add(r.IssueLead())
-	started := now.Add(-r.Now().Since(r.Started().Mono))
+	now := r.store.WallTime().Add(r.IssueLead())
+	started := now.Add(-r.view.Now().Since(r.view.Started().Mono))
 	since := max(started.UnixMilli(), r.RanUntil().UnixMilli()) // ids carry whole seconds, so none from this one counts
 	switch {
-	case r.IsAlone() && r.IsNamed():
+	case r.view.IsAlone() && r.view.IsNamed():
 		return false
-	case !r.IsAlone():
+	case !r.view.IsAlone():
 		// This rule trusts clocks, so it applies only while new sessions have no other slot to go to.
 		for other := range ring.Slot(ring.Slots) {
-			if r.Table().Slots[other].Epoch != 0 && !r.Table().Stalled(other) {
+			if r.view.Table().Slots[other].Epoch != 0 && !r.view.Table().Stalled(other) {
 				return false
 			}
 		}
-		for _, x := range r.Table().Slots[h].InSync {
-			if slices.Contains(r.Gossip(), x) {
+		for _, x := range r.view.Table().Slots[h].InSync {
+			if slices.Contains(r.view.Gossip(), x) {
 				return false
 			}
-			since = max(since, r.Peer(x.Num).AliveUntil())
+			since = max(since, r.peers.Peer(x.Num).AliveUntil())
 		}
 	}
 	issued, ok := r.issuedAt(id)

@@ -26,14 +26,14 @@ func (r *Restart) OnFirstTable() {
 	// What it lacks is worth waiting for, unless all other members had crashed.
 	r.awaits = r.found.Behind || r.lacksAny() && !r.found.Sole
 	switch {
-	case r.Refuses(): // nobody has served outside the table's sets
+	case r.view.Refuses(): // nobody has served outside the table's sets
 		return
 	case r.restored && !r.awaits: // nobody has anything to bring
 		return
 	}
-	for i := range r.Table().Members {
-		m := &r.Table().Members[i]
-		if m.ID != r.ID && !m.Witness && (m.State != ring.Down || r.holdsAny(m)) {
+	for i := range r.view.Table().Members {
+		m := &r.view.Table().Members[i]
+		if m.ID != r.view.ID && !m.Witness && (m.State != ring.Down || r.holdsAny(m)) {
 			r.unsureOf = append(r.unsureOf, m.Num)
 		}
 	}
@@ -41,7 +41,7 @@ func (r *Restart) OnFirstTable() {
 
 func (r *Restart) lacksAny() bool {
 	for h := range ring.Slot(ring.Slots) {
-		if r.found.Lacks.Has(h) && len(r.Table().Slots[h].InSync) > 0 {
+		if r.found.Lacks.Has(h) && len(r.view.Table().Slots[h].InSync) > 0 {
 			return true
 		}
 	}
@@ -50,7 +50,7 @@ func (r *Restart) lacksAny() bool {
 
 func (r *Restart) holdsAny(m *ring.Member) bool {
 	for h := range ring.Slot(ring.Slots) {
-		if r.Table().Slots[h].InSyncHas(m.Incarnation()) {
+		if r.view.Table().Slots[h].InSyncHas(m.Incarnation()) {
 			return true
 		}
 	}
@@ -63,7 +63,7 @@ func (r *Restart) IsUnsure() bool { return len(r.unsureOf) > 0 }
 // IsAwaiting reports whether this process serves nothing, since other members may have saved sessions that it
 // lacks, or later changes of its own.
 func (r *Restart) IsAwaiting() bool {
-	return r.isBehind() && (r.Now().Mono >= r.vouchedUntil || r.HasEnded(r.voucher))
+	return r.isBehind() && (r.view.Now().Mono >= r.vouchedUntil || r.view.HasEnded(r.voucher))
 }
 
 func (r *Restart) isBehind() bool { return r.awaits && r.IsUnsure() }
@@ -72,7 +72,7 @@ func (r *Restart) isBehind() bool { return r.awaits && r.IsUnsure() }
 // must wait. If it has hinted records, it would take them along at a stop, so its word counts only while it answers.
 func (r *Restart) OnPeerIsSure(x ring.Incarnation, hasHints bool) {
 	if hasHints {
-		r.voucher, r.vouchedUntil = x, r.Now().Mono+int64(standing.Pace(r.Table())*standing.LostAfter)
+		r.voucher, r.vouchedUntil = x, r.view.Now().Mono+int64(standing.Pace(r.view.Table())*standing.LostAfter)
 	} else {
 		r.unsureOf = nil
 	}
@@ -83,55 +83,57 @@ func (r *Restart) OnPeerAwaits() { r.awaits = true }
 
 // TickAwait makes this process sure when all members are back, or its time is over.
 func (r *Restart) TickAwait() {
-	if r.IsUnsure() && (r.IsNamed() && len(r.Awaited()) == 0 || r.TimeToAwait() <= 0) {
+	if r.IsUnsure() && (r.view.IsNamed() && len(r.Awaited()) == 0 || r.TimeToAwait() <= 0) {
 		r.unsureOf = nil
 	}
 }
 
 // TimeToAwait returns how much longer this process waits at most.
-func (r *Restart) TimeToAwait() time.Duration { return AwaitFor - r.Now().Since(r.Started().Mono) }
+func (r *Restart) TimeToAwait() time.Duration {
+	return AwaitFor - r.view.Now().Since(r.view.Started().Mono)
+}
 
 // Awaited returns the members that are not back yet. One is back when the table names its new process: only then
 // does an owner ask it for its hinted records. Gossip proves nothing, since it still lists a process that has just ended.
 func (r *Restart) Awaited() []member.Number {
 	return slices.DeleteFunc(slices.Clone(r.unsureOf), func(num member.Number) bool {
-		m := r.Table().Member(num)
+		m := r.view.Table().Member(num)
 		if m == nil {
 			return true
 		}
 		_, isStopping := r.stops[m.Incarnation()]
-		return m.State != ring.Down && r.Peer(num).WasHeard(m.Boot) && !isStopping && !r.HasEnded(m.Incarnation())
+		return m.State != ring.Down && r.peers.Peer(num).WasHeard(m.Boot) && !isStopping && !r.view.HasEnded(m.Incarnation())
 	})
 }
 
 // OnPeerStops notes that another process is stopping, and saves its sessions.
 func (r *Restart) OnPeerStops(x ring.Incarnation) {
-	maps.DeleteFunc(r.stops, func(x ring.Incarnation, _ int64) bool { return !r.Table().Names(x) })
-	r.stops[x] = r.Now().Mono
+	maps.DeleteFunc(r.stops, func(x ring.Incarnation, _ int64) bool { return !r.view.Table().Names(x) })
+	r.stops[x] = r.view.Now().Mono
 }
 
 // isSole reports whether no other member is known to have saved sessions.
 func (r *Restart) isSole() bool {
-	return !slices.ContainsFunc(r.Table().Members, func(m ring.Member) bool {
+	return !slices.ContainsFunc(r.view.Table().Members, func(m ring.Member) bool {
 		_, hasStopped := r.stops[m.Incarnation()]
-		return m.ID != r.ID && (hasStopped || r.Table().MayHaveSaved(m.Num))
+		return m.ID != r.view.ID && (hasStopped || r.view.Table().MayHaveSaved(m.Num))
 	})
 }
 
 // AwaitsKeys reports whether the keys of a slot wait for a member that may have saved them. Served without it, they
 // would read as missing.
 func (r *Restart) AwaitsKeys(h ring.Slot) bool {
-	return r.Holds(h) != replica.Complete && slices.ContainsFunc(r.Table().Slots[h].InSync, r.isExpected)
+	return r.store.Holds(h) != replica.Complete && slices.ContainsFunc(r.view.Table().Slots[h].InSync, r.isExpected)
 }
 
 // isExpected reports whether the sessions of a process may return from a stop at any moment.
 func (r *Restart) isExpected(x ring.Incarnation) bool {
-	if x.Num == r.Sender().Num || !r.Table().Names(x) { // its successor has brought all that there was
+	if x.Num == r.view.Sender().Num || !r.view.Table().Names(x) { // its successor has brought all that there was
 		return false
 	}
 	if at, ok := r.stops[x]; ok {
-		return r.Now().Since(at) < AwaitFor
+		return r.view.Now().Since(at) < AwaitFor
 	}
 	// It may have stopped while this member was away.
-	return r.awaits && r.TimeToAwait() > 0 && !r.Peer(x.Num).WasHeard(x.Boot)
+	return r.awaits && r.TimeToAwait() > 0 && !r.peers.Peer(x.Num).WasHeard(x.Boot)
 }

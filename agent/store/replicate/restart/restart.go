@@ -32,10 +32,13 @@ type Manifest struct {
 
 // Restart is what a process knows of the one before it.
 type Restart struct {
-	*replica.View
-	*replica.Store
-	*replica.Peers
-	lease *replica.Lease
+	view    *replica.View
+	records records
+	store   store
+	journal journal
+	clock   clock
+	peers   peers
+	lease   Lease
 
 	found    Manifest
 	ranUntil time.Time // the newest stamp in the loaded records
@@ -50,34 +53,37 @@ type Restart struct {
 }
 
 // New returns the restart of a process that has found nothing so far.
-func New(s *replica.Store, peers *replica.Peers, lease *replica.Lease) *Restart {
-	return &Restart{View: s.View, Store: s, Peers: peers, lease: lease, found: Manifest{Crashed: true}, stops: map[ring.Incarnation]int64{}}
+func New(b replica.Base, lease Lease) *Restart {
+	return &Restart{
+		view: b.View, records: b.Store.Records, store: b.Store, journal: &b.Store.Journal, clock: &b.Store.Clock, peers: b.Peers,
+		lease: lease, found: Manifest{Crashed: true}, stops: map[ring.Incarnation]int64{},
+	}
 }
 
 // Announce tells the leader that this process will save its sessions, so that its slots wait for it.
 func (r *Restart) Announce() {
-	if r.named && !r.Table().Settings.Disk {
-		r.lease.SetSaved(ring.Store(r.Boot), ring.SlotSet{})
+	if r.named && !r.view.Table().Settings.Disk {
+		r.lease.SetSaved(ring.Store(r.view.Boot), ring.SlotSet{})
 	}
 }
 
 // Manifest returns what this process saves. staying are the runs that continue to serve: their slots
 // will change, so the records here are of no use. It reports false if this is not a member.
 func (r *Restart) Manifest(staying []member.Boot) (Manifest, bool) {
-	me := r.Table().ByID(r.ID)
+	me := r.view.Table().ByID(r.view.ID)
 	if me == nil {
 		return Manifest{}, false
 	}
 	m := r.found
-	if me.Boot == r.Boot {
+	if me.Boot == r.view.Boot {
 		m = Manifest{}
 	} else if !me.IsContinuedBy(ring.Store(m.Run)) {
 		m.Crashed = true
 	}
-	m.Run, m.Logged, m.PassedOn = me.Boot, r.Journal.IsOn(), ring.SlotSet{}
+	m.Run, m.Logged, m.PassedOn = me.Boot, r.journal.IsOn(), ring.SlotSet{}
 	m.Behind, m.Sole = r.isBehind(), len(staying) == 0 && r.isSole()
 	for h := range ring.Slot(ring.Slots) {
-		s := &r.Table().Slots[h]
+		s := &r.view.Table().Slots[h]
 		if !s.InSyncHas(me.Incarnation()) {
 			m.Lacks.Add(h)
 		} else if slices.ContainsFunc(s.InSync, func(x ring.Incarnation) bool { return slices.Contains(staying, x.Boot) }) {
@@ -98,34 +104,39 @@ func (r *Restart) IsLastHolder(staying []member.Boot) bool {
 			return true
 		}
 	}
-	return ok && r.Records.Hinted() > 0
+	return ok && r.records.Hinted() > 0
 }
 
 // AppendSlot appends what is saved of a slot, as Store.Load reads it. It is called between steps.
 func (r *Restart) AppendSlot(b []byte, t replica.Time, m *Manifest, h ring.Slot) []byte {
-	if m.Logged || m.PassedOn.Has(h) || m.Lacks.Has(h) && r.Records.Hinted() == 0 {
+	if m.Logged || m.PassedOn.Has(h) || m.Lacks.Has(h) && r.records.Hinted() == 0 {
 		return b
 	}
-	return r.AppendRecords(b, t, h, func(e *session.Entry) bool { return e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) })
+	return r.store.AppendRecords(b, t, h, func(e *session.Entry) bool { return e.Hinted || !m.Lacks.Has(h) && !r.hasExpired(e) })
 }
 
 // hasExpired reports whether a session is past its deadline and a new owner's margin (E3).
 func (r *Restart) hasExpired(e *session.Entry) bool {
-	return !e.Dead && e.Deadline != 0 && r.Now().Mono > e.LatestDeadline()
+	return !e.Dead && e.Deadline != 0 && r.view.Now().Mono > e.LatestDeadline()
 }
 
 // OnLoad takes the age of the records that were loaded last. Without a leader, those older than
 // tombstones are not served: a write would revive a session that others have deleted (E2).
 func (r *Restart) OnLoad(age time.Duration) {
-	r.found.Outdated = age >= r.Params.Tombstone
+	r.found.Outdated = age >= r.view.Params.Tombstone
+	r.describeLoaded()
 	// The limit keeps ids that are dated after RanUntil within what members accept.
-	r.ranUntil = time.UnixMilli(min(r.Clock.Latest().UnixMilli(), r.Now().Wall+(replica.MaxClockSkew-time.Minute).Milliseconds()))
+	r.ranUntil = time.UnixMilli(min(r.clock.Latest().UnixMilli(), r.view.Now().Wall+(replica.MaxClockSkew-time.Minute).Milliseconds()))
+}
+
+func (r *Restart) describeLoaded() {
+	r.store.SetLoaded(replica.Loaded{Lacks: r.found.Lacks, Crashed: r.found.Crashed, Outdated: r.found.Outdated})
 }
 
 // RanUntil returns a time that had passed when this process started, whatever its clock says. The ids that it
 // issues must be dated later to count as new. The time is zero once the members correct each other's clocks.
 func (r *Restart) RanUntil() time.Time {
-	if r.IsNamed() {
+	if r.view.IsNamed() {
 		return time.Time{}
 	}
 	return r.ranUntil
@@ -133,12 +144,13 @@ func (r *Restart) RanUntil() time.Time {
 
 // Restore takes the manifest of the process before, after its records were loaded.
 func (r *Restart) Restore(m Manifest, age time.Duration) {
-	m.Outdated = m.Outdated || age >= r.Params.Tombstone
+	m.Outdated = m.Outdated || age >= r.view.Params.Tombstone
 	r.found, r.restored = m, true
+	r.describeLoaded()
 	for h := ring.Slot(0); h < ring.Slots && !m.Logged; h++ {
 		if m.PassedOn.Has(h) {
-			r.Records.EachLiving(h, func(e *session.Entry) bool {
-				r.Records.Remove(e)
+			r.records.EachLiving(h, func(e *session.Entry) bool {
+				r.records.Remove(e)
 				return true
 			})
 		}
@@ -159,14 +171,14 @@ func (r *Restart) OnNamed() {
 	if !r.restored || r.found.Logged {
 		return
 	}
-	r.DropOldHints()
+	r.store.DropOldHints()
 	for h := range ring.Slot(ring.Slots) {
-		if s := &r.Table().Slots[h]; s.InSyncHas(r.Self()) && !s.Lost {
+		if s := &r.view.Table().Slots[h]; s.InSyncHas(r.view.Self()) && !s.Lost {
 			continue
 		}
-		r.Records.Each(h, func(e *session.Entry) bool {
+		r.records.Each(h, func(e *session.Entry) bool {
 			if !e.Hinted {
-				r.Remove(e)
+				r.store.Remove(e)
 			}
 			return true
 		})

@@ -287,7 +287,7 @@ func (h *host) start() {
 	h.calls, h.lead, h.leader, h.tableSeen, h.divergence = map[call]func(*replica.Answer){}, nil, -1, 0, 0
 	h.gossip.init(h)
 	h.node = replicate.NewNode(replica.Config{
-		ID: h.id, Boot: h.boot, Params: w.params(), Seed: w.rng.Uint64(), Run: w.execute, RunBatch: w.runBatch,
+		ID: h.id, Boot: h.boot, Params: w.params(), External: w.backendID() != [16]byte{}, Seed: w.rng.Uint64(), Run: w.execute, RunBatch: w.runBatch,
 		Defaults: replica.Defaults{TTL: sessionTTL, MaxAge: 12 * time.Hour, MaxSize: 1 << 20},
 	})
 	if h.disk != nil {

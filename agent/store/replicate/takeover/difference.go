@@ -33,7 +33,7 @@ type difference struct {
 // keepDifferences adds what a listing shows to a copy's items.
 func (t *Takeovers) keepDifferences(c *copyState, m *message.Listing) {
 	theirs := m.ByID()
-	for e := range t.Records.InParts(m.Slot, m.Differing.Has) {
+	for e := range t.records.InParts(m.Slot, m.Differing.Has) {
 		if x, listed := theirs[e.ID]; !listed {
 			c.items[e.ID] = message.Item{}
 		} else if x.Shows(e) && !x.Hinted {
@@ -70,10 +70,10 @@ func (t *Takeovers) findDifferences(h ring.Slot) {
 func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 	d := &difference{id: id, stored: map[ring.Incarnation]bool{}}
 	var mine *message.Item
-	if e := t.Records.Get(h, id); e != nil {
+	if e := t.records.Get(h, id); e != nil {
 		x := message.ItemOf(e)
 		mine = &x
-		d.latest, d.hinted = t.StoredUpdate(e), e.Hinted
+		d.latest, d.hinted = t.store.StoredUpdate(e), e.Hinted
 	}
 	for _, c := range t.slots[h].copies {
 		d.hinted = d.hinted || c.items[id].Hinted
@@ -115,7 +115,7 @@ func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 // if there are none.
 func (t *Takeovers) fetchOrStore(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now().Mono
+	o.sentAt = t.view.Now().Mono
 	complete := true
 	for _, c := range o.copies {
 		if len(c.fetch) > 0 {
@@ -124,12 +124,12 @@ func (t *Takeovers) fetchOrStore(h ring.Slot) {
 		}
 	}
 	if complete {
-		t.store(h)
+		t.storeAll(h)
 	}
 }
 
 func (t *Takeovers) fetch(h ring.Slot, c *copyState) {
-	t.Send(c.member, &message.Fetch{SlotEpoch: t.At(h), IDs: slices.Clone(c.fetch[:min(len(c.fetch), fetchBatch)])})
+	t.peers.Send(c.member, &message.Fetch{SlotEpoch: t.view.At(h), IDs: slices.Clone(c.fetch[:min(len(c.fetch), fetchBatch)])})
 }
 
 // OnRecords takes fetched records.
@@ -156,44 +156,44 @@ func (t *Takeovers) OnRecords(from ring.Incarnation, m *message.Records) {
 		complete = complete && len(c.fetch) == 0
 	}
 	if complete {
-		t.store(m.Slot)
+		t.storeAll(m.Slot)
 	}
 }
 
 func (t *Takeovers) addRecord(d *difference, u *session.Update) {
-	t.Clock.See(u.Full.Newest())
+	t.clock.See(u.Full.Newest())
 	switch {
 	case d.latest == nil:
 		d.latest = new(*u)
 	case d.hinted && !u.Full.Supersedes(d.latest.Full) && !d.latest.Full.Supersedes(u.Full):
-		d.latest = t.Merge(d.latest, u)
+		d.latest = t.store.Merge(d.latest, u)
 	case u.Version().Compare(d.latest.Version()) > 0:
 		d.latest = new(*u)
 	}
 }
 
-// store gives the latest records the new generation, and has all copies store them.
+// storeAll gives the latest records the new generation, and has all copies store them.
 // A merged record gets a version above those that it was made of (S5).
-func (t *Takeovers) store(h ring.Slot) {
+func (t *Takeovers) storeAll(h ring.Slot) {
 	o := t.slots[h]
-	o.phase, o.sentAt = storing, t.Now().Mono
+	o.phase, o.sentAt = storing, t.view.Now().Mono
 	for _, d := range o.order {
 		if d.latest == nil {
 			continue // the session ended after it was listed
 		}
-		e := t.Records.Get(h, d.id)
+		e := t.records.Get(h, d.id)
 		if e != nil && e.Hinted { // this member may have served it alone meanwhile
-			d.latest, d.hinted = t.Merge(t.StoredUpdate(e), d.latest), true
+			d.latest, d.hinted = t.store.Merge(t.store.StoredUpdate(e), d.latest), true
 		}
 		v := d.latest.Version()
-		if g := (session.Gen{Epoch: t.Table().Slots[h].Epoch}); g.Compare(v.Gen) > 0 {
+		if g := (session.Gen{Epoch: t.view.Table().Slots[h].Epoch}); g.Compare(v.Gen) > 0 {
 			v.Gen = g
 		}
 		if d.hinted {
 			v.Ver++
 		}
 		d.latest.Full = d.latest.Full.Restamp(v)
-		t.Put(e, h, d.latest.Full, d.latest.Times(), nil)
+		t.store.Put(e, h, d.latest.Full, d.latest.Times(), nil)
 		o.left++
 	}
 	if o.left > 1 {
@@ -232,7 +232,7 @@ func (t *Takeovers) sendRecords(h ring.Slot) {
 
 func (t *Takeovers) resendRecords(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now().Mono
+	o.sentAt = t.view.Now().Mono
 	for _, d := range o.order[:o.next] {
 		if d.latest != nil {
 			t.sendRecord(h, d)
@@ -248,9 +248,9 @@ func (t *Takeovers) sendRecord(h ring.Slot, d *difference) {
 			continue
 		}
 		if msg == nil {
-			msg = &message.Replicate{SlotEpoch: t.At(h), Updates: append([]*session.Update{d.latest}, d.with...)}
+			msg = &message.Replicate{SlotEpoch: t.view.At(h), Updates: append([]*session.Update{d.latest}, d.with...)}
 		}
-		t.Send(c.member, msg)
+		t.peers.Send(c.member, msg)
 	}
 }
 

@@ -12,13 +12,17 @@ import (
 
 // Takeovers are the takeovers of one member, at most one for each slot.
 type Takeovers struct {
-	*replica.View
-	*replica.Store
-	*replica.Peers
-	opened  []ring.Slot
-	mayOpen func(h ring.Slot, sealed int64) bool
-	slots   [ring.Slots]*takeover
-	seals   map[member.Number][]message.SlotEpoch // to be sent at the end of the step
+	view    *replica.View
+	records records
+	store   store
+	clock   clock
+	peers   peers
+	step    step
+	leases  ReadLeases
+
+	opened []ring.Slot
+	slots  [ring.Slots]*takeover
+	seals  map[member.Number][]message.SlotEpoch // to be sent at the end of the step
 }
 
 // takeover is the way to an open slot.
@@ -57,9 +61,12 @@ type copyState struct {
 	fetch []session.ID // records still to be fetched from it
 }
 
-// New returns the takeovers of a member. mayOpen can delay the end of one.
-func New(s *replica.Store, peers *replica.Peers, mayOpen func(h ring.Slot, sealed int64) bool) *Takeovers {
-	return &Takeovers{View: s.View, Store: s, Peers: peers, mayOpen: mayOpen, seals: map[member.Number][]message.SlotEpoch{}}
+// New returns the takeovers of a member.
+func New(b replica.Base, leases ReadLeases) *Takeovers {
+	return &Takeovers{
+		view: b.View, records: b.Store.Records, store: b.Store, clock: &b.Store.Clock, peers: b.Peers, step: b.Step,
+		leases: leases, seals: map[member.Number][]message.SlotEpoch{},
+	}
 }
 
 // TakeOpened returns the slots whose takeovers have ended since the last call. They may be served.
@@ -82,14 +89,14 @@ func (t *Takeovers) OnEpoch(h ring.Slot) { t.slots[h] = nil }
 
 // Begin begins to take over a slot that this member owns now.
 func (t *Takeovers) Begin(h ring.Slot) {
-	o := &takeover{began: t.Now().Mono}
-	for _, x := range t.Table().Slots[h].InSync {
-		if x != t.Self() {
+	o := &takeover{began: t.view.Now().Mono}
+	for _, x := range t.view.Table().Slots[h].InSync {
+		if x != t.view.Self() {
 			o.copies = append(o.copies, &copyState{member: x})
 		}
 	}
 	t.slots[h] = o
-	if len(o.copies) == 0 || t.Table().Settings.AlwaysLoad {
+	if len(o.copies) == 0 || t.view.Table().Settings.AlwaysLoad {
 		t.open(h)
 		return
 	}
@@ -99,9 +106,9 @@ func (t *Takeovers) Begin(h ring.Slot) {
 func (t *Takeovers) open(h ring.Slot) {
 	o := t.slots[h]
 	if o.phase != waiting {
-		o.phase, o.sentAt = waiting, t.Now().Mono
+		o.phase, o.sentAt = waiting, t.view.Now().Mono
 	}
-	if t.mayOpen(h, o.sentAt) {
+	if t.leases.MayOpen(h, o.sentAt) {
 		t.slots[h] = nil
 		t.opened = append(t.opened, h)
 	}
@@ -123,11 +130,11 @@ func (o *takeover) awaits(c *copyState) bool {
 	}
 }
 
-// TickAll sends again what was not answered, and reports the copies that delay a takeover (L11).
-func (t *Takeovers) TickAll() {
+// Tick sends again what was not answered, and reports the copies that delay a takeover (L11).
+func (t *Takeovers) Tick() {
 	for h := range ring.Slot(ring.Slots) {
 		if t.slots[h] != nil {
-			t.TickSoon()
+			t.step.TickSoon()
 			t.tick(h)
 		}
 	}
@@ -137,10 +144,10 @@ func (t *Takeovers) tick(h ring.Slot) {
 	o := t.slots[h]
 	for _, c := range o.copies {
 		if o.awaits(c) { // A large slot takes long, so only silence counts as a delay.
-			t.ReportDelay(c.member, t.Now().Since(max(o.began, t.Peer(c.member.Num).HeardAt())))
+			t.peers.ReportDelay(c.member, t.view.Now().Since(max(o.began, t.peers.Peer(c.member.Num).HeardAt())))
 		}
 	}
-	if o.phase != waiting && t.Now().Since(o.sentAt) < t.Params.Resend {
+	if o.phase != waiting && t.view.Now().Since(o.sentAt) < t.view.Params.Resend {
 		return
 	}
 	switch o.phase {
@@ -159,10 +166,10 @@ func (t *Takeovers) tick(h ring.Slot) {
 
 func (t *Takeovers) seal(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now().Mono
+	o.sentAt = t.view.Now().Mono
 	for _, c := range o.copies {
 		if !c.sealed {
-			t.seals[c.member.Num] = append(t.seals[c.member.Num], t.At(h))
+			t.seals[c.member.Num] = append(t.seals[c.member.Num], t.view.At(h))
 		}
 	}
 }
@@ -173,8 +180,8 @@ func (t *Takeovers) Flush() {
 		return
 	}
 	for _, num := range replica.SortedKeys(t.seals) {
-		if m := t.Table().Member(num); m != nil {
-			t.Send(m.Incarnation(), &message.Seal{Slots: t.seals[num]})
+		if m := t.view.Table().Member(num); m != nil {
+			t.peers.Send(m.Incarnation(), &message.Seal{Slots: t.seals[num]})
 		}
 	}
 	clear(t.seals)
@@ -188,26 +195,26 @@ func (t *Takeovers) OnSeal(from ring.Incarnation, m *message.Seal) {
 		if at.Slot >= ring.Slots {
 			continue
 		}
-		s := &t.Table().Slots[at.Slot]
+		s := &t.view.Table().Slots[at.Slot]
 		switch {
 		case at.Epoch != s.Epoch:
 			stale = true // one of the two tables is older; the seal is sent again
-		case s.Owner == from.Num && s.InSyncHas(t.Self()):
-			ack.Slots = append(ack.Slots, message.SlotSum{SlotEpoch: at, Sum: t.Records.Sum(at.Slot)})
+		case s.Owner == from.Num && s.InSyncHas(t.view.Self()):
+			ack.Slots = append(ack.Slots, message.SlotSum{SlotEpoch: at, Sum: t.records.Sum(at.Slot)})
 		}
 	}
 	if stale {
-		t.Send(from, &message.TableRequest{})
+		t.peers.Send(from, &message.TableRequest{})
 	}
 	if len(ack.Slots) > 0 {
-		t.Send(from, ack)
+		t.peers.Send(from, ack)
 	}
 }
 
 // OnSealAck takes the checksums of a copy.
 func (t *Takeovers) OnSealAck(from ring.Incarnation, m *message.SealAck) {
 	for _, x := range m.Slots {
-		if !t.IsCurrent(x.SlotEpoch) {
+		if !t.view.IsCurrent(x.SlotEpoch) {
 			continue
 		}
 		o := t.slots[x.Slot]
@@ -229,11 +236,11 @@ func (t *Takeovers) OnSealAck(from ring.Incarnation, m *message.SealAck) {
 // is committed by definition. Otherwise it asks for listings.
 func (t *Takeovers) compareSums(h ring.Slot) {
 	o := t.slots[h]
-	mine := t.Records.Sum(h)
+	mine := t.records.Sum(h)
 	equal := true
 	for _, c := range o.copies {
 		if c.listed = c.sum == mine; !c.listed {
-			equal, c.span, c.items = false, t.NextSpan(h, 0), map[session.ID]message.Item{}
+			equal, c.span, c.items = false, t.store.NextSpan(h, 0), map[session.ID]message.Item{}
 		}
 	}
 	if equal {
@@ -246,7 +253,7 @@ func (t *Takeovers) compareSums(h ring.Slot) {
 
 func (t *Takeovers) requestListings(h ring.Slot) {
 	o := t.slots[h]
-	o.sentAt = t.Now().Mono
+	o.sentAt = t.view.Now().Mono
 	for _, c := range o.copies {
 		if !c.listed {
 			t.requestListing(h, c)
@@ -255,7 +262,7 @@ func (t *Takeovers) requestListings(h ring.Slot) {
 }
 
 func (t *Takeovers) requestListing(h ring.Slot, c *copyState) {
-	t.Send(c.member, t.Compare(h, c.span, message.ForTakeover, c.tag()))
+	t.peers.Send(c.member, t.store.Compare(h, c.span, message.ForTakeover, c.tag()))
 }
 
 // tag tells the listing of the present span from late ones.
@@ -273,7 +280,7 @@ func (t *Takeovers) OnListing(from ring.Incarnation, m *message.Listing) {
 		}
 		t.keepDifferences(c, m)
 		if c.listed = c.span.To == session.SlotParts; !c.listed {
-			c.span = t.NextSpan(m.Slot, c.span.To)
+			c.span = t.store.NextSpan(m.Slot, c.span.To)
 			t.requestListing(m.Slot, c)
 		}
 	}

@@ -21,52 +21,58 @@ const roundTime = 175 * time.Millisecond
 // Replicator collects the sessions that were used, and sends their deadlines to the
 // copies.
 type Replicator struct {
-	*replica.View
-	*replica.Store
-	*replica.Peers
-	learnerOf func(ring.Slot) ring.Incarnation
-	round     uint64           // the one that is being collected, from 1
-	used      []*session.Entry // the sessions in it
-	due       bool             // one of them is not covered
-	endedAt   int64            // when the last round was sent
-	ready     []member.Number  // peers for which something was queued
-	peers     map[member.Number]*peer
+	view    *replica.View
+	records records
+	store   store
+	journal journal
+	peers   peers
+	step    step
+	target  target
+
+	round    uint64           // the one that is being collected, from 1
+	used     []*session.Entry // the sessions in it
+	due      bool             // one of them is not covered
+	endedAt  int64            // when the last round was sent
+	ready    []member.Number  // peers for which something was queued
+	backlogs map[member.Number]*backlog
 	// logRecords has the last log record of each of the last rounds.
 	logRecords [64]uint64
 	touched    [ring.Slots]int64
 }
 
-// New returns a Replicator for a member.
-func New(s *replica.Store, peers *replica.Peers, learnerOf func(ring.Slot) ring.Incarnation) *Replicator {
-	return &Replicator{View: s.View, Store: s, Peers: peers, learnerOf: learnerOf, round: 1, peers: map[member.Number]*peer{}}
+func newReplicator(b replica.Base, to target) *Replicator {
+	return &Replicator{
+		view: b.View, records: b.Store.Records, store: b.Store, journal: &b.Store.Journal, peers: b.Peers, step: b.Step,
+		target: to, round: 1, backlogs: map[member.Number]*backlog{},
+	}
 }
 
 // Touch starts the session's idle time again at from, here and at the
 // copies. interval is how often the caller reports uses of one session.
 func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration) {
 	r.agree(e)
-	r.Records.Use(e, from)
+	r.records.Use(e, from)
 	r.note(e)
 	if e.TTL == 0 {
 		return
 	}
-	if r.IsAlone() { // the other side may let it expire
-		r.AddHint(e, r.Now().Mono)
+	if r.view.HintsAll() { // the other side may let it expire
+		r.store.AddHint(e, r.view.Now().Mono)
 	}
 	deadline := from + int64(e.TTL+interval) // the session's is later if a takeover has added a margin
-	r.Records.Extend(e, deadline)
+	r.records.Extend(e, deadline)
 	covered := r.Covers(e, e.Deadline)
-	if covered && r.HasBackend() { // each deadline costs the store a write
+	if covered && !r.target.takesCovered() {
 		return
 	}
-	e.RaiseLatest(deadline + int64(r.Margin(&e.Header)))
-	e.LatestQueued = !outlivesIdleTime(e, r.TimeLeft(e)) // otherwise the replicas take no margin
+	e.RaiseLatest(deadline + int64(r.store.Margin(&e.Header)))
+	e.LatestQueued = !outlivesIdleTime(e, r.store.TimeLeft(e)) // otherwise the replicas take no margin
 	r.collect(e, !covered)
 }
 
 // Extend moves a deadline that another member has handed off, here and with the next tick at the copies.
 func (r *Replicator) Extend(e *session.Entry, at int64) {
-	r.Records.Extend(e, at)
+	r.records.Extend(e, at)
 	r.collect(e, true)
 }
 
@@ -83,24 +89,23 @@ func (r *Replicator) collect(e *session.Entry, due bool) {
 // was overtaken by a write which has shortened the key's life. But an import can have that effect too.
 func outlivesIdleTime(e *session.Entry, left time.Duration) bool { return e.ID.IsKey() && left > e.TTL }
 
-// Covers reports whether a deadline is within the margin that all replicas have acknowledged. Without a lease that is
-// not enough: the replicas on a side have to keep a hint of the use.
+// Covers reports whether a deadline is within the margin that all replicas have acknowledged.
 func (r *Replicator) Covers(e *session.Entry, deadline int64) bool {
 	r.agree(e)
-	return e.Agreed != 0 && deadline <= e.Agreed && (r.IsLeased() || r.HasBackend())
+	return e.Agreed != 0 && deadline <= e.Agreed && r.target.marginCounts()
 }
 
 // agree finds out whether the replicas have acknowledged the session's last round.
 func (r *Replicator) agree(e *session.Entry) {
-	if round := r.RoundOf(e); e.LatestQueued && !r.IsAlone() && r.Acked(e.Slot(), round) {
-		r.Agree(e, e.Latest)
+	if round := r.RoundOf(e); e.LatestQueued && r.view.FollowsTable() && r.Acked(e.Slot(), round) {
+		r.store.Agree(e, e.Latest)
 		e.LatestQueued, e.Logged = false, max(e.Logged, r.LogRecord(round))
 	}
 }
 
 func (r *Replicator) note(e *session.Entry) {
 	if !e.ID.IsKey() {
-		r.touched[e.Slot()] = r.Now().Mono
+		r.touched[e.Slot()] = r.view.Now().Mono
 	}
 }
 
@@ -116,7 +121,7 @@ func (r *Replicator) RoundOf(e *session.Entry) uint64 {
 }
 
 // IsDue reports whether the next tick has to end the present round.
-func (r *Replicator) IsDue() bool { return r.due || r.Now().Since(r.endedAt) >= roundTime }
+func (r *Replicator) IsDue() bool { return r.due || r.view.Now().Since(r.endedAt) >= roundTime }
 
 // IsIdle reports whether the present round can wait for the tick of an idle member, which then ends it.
 func (r *Replicator) IsIdle() bool { return len(r.used) == 0 || !r.due && r.IsDue() }
@@ -130,34 +135,19 @@ func (r *Replicator) EndRound() {
 		if e.Removed() || e.Dead || e.Deadline == 0 {
 			continue
 		}
-		r.LogTouch(e)
-		r.queueForCopies(e)
+		r.store.LogTouch(e)
+		for _, num := range r.target.receivers(e.Slot()) {
+			r.Queue(num, e.Slot(), e.ID)
+		}
 	}
 	clear(r.used)
-	r.used, r.due, r.endedAt = r.used[:0], false, r.Now().Mono
+	r.used, r.due, r.endedAt = r.used[:0], false, r.view.Now().Mono
 	last := &r.logRecords[r.round%uint64(len(r.logRecords))]
-	if *last = 0; r.Journal.IsOn() {
-		*last = r.Journal.Last()
+	if *last = 0; r.journal.IsOn() {
+		*last = r.journal.Last()
 	}
 	r.round++
 	r.Flush()
-}
-
-func (r *Replicator) queueForCopies(e *session.Entry) {
-	h := e.Slot()
-	if r.HasBackend() {
-		r.Queue(store, h, e.ID)
-		return
-	}
-	in := &r.Table().Slots[h]
-	for _, x := range in.InSync {
-		if x.Num != r.Sender().Num { // the set may name an earlier process of this member
-			r.Queue(x.Num, h, e.ID)
-		}
-	}
-	if l := r.learnerOf(h); l.Num != 0 && r.Owns(h) && !in.InSyncHas(l) {
-		r.Queue(l.Num, h, e.ID)
-	}
 }
 
 // LogRecord returns the log record that has all deadlines of a round. For rounds
@@ -178,16 +168,12 @@ func (r *Replicator) Acked(h ring.Slot, round uint64) bool {
 	if round == r.round {
 		return false // they do not have it yet
 	}
-	if r.HasBackend() {
-		return r.PeerAcked(store, round)
-	}
-	for _, x := range r.Table().Slots[h].InSync {
-		if x != r.Self() && r.IsAlive(x) && !r.PeerAcked(x.Num, round) {
+	for _, num := range r.target.awaited(h) {
+		if !r.PeerAcked(num, round) {
 			return false
 		}
 	}
-	l := r.learnerOf(h)
-	return l.Num == 0 || !r.IsAlive(l) || r.PeerAcked(l.Num, round)
+	return true
 }
 
 // OnTouch takes deadlines from an owner.
@@ -196,17 +182,18 @@ func (r *Replicator) OnTouch(from ring.Incarnation, m *message.Touch) {
 		if x.Slot >= ring.Slots || x.Left <= 0 {
 			continue
 		}
-		if e := r.Records.Get(x.Slot, x.ID); e != nil && !e.Dead {
+		if e := r.records.Get(x.Slot, x.ID); e != nil && !e.Dead {
 			if outlivesIdleTime(e, x.Left) {
 				x.Left, x.Latest = e.TTL, e.TTL
 			}
 			r.note(e)
-			r.Records.Extend(e, r.Now().Mono+int64(x.Left))
-			e.RaiseLatest(r.EndOfMargin(e, r.Now().Mono, x.Left, x.Latest))
-			if r.LogTouch(e); r.IsAlone() { // the sender may fail before it can hand off
-				r.AddHint(e, r.Now().Mono)
+			r.records.Extend(e, r.view.Now().Mono+int64(x.Left))
+			e.RaiseLatest(r.store.EndOfMargin(e, r.view.Now().Mono, x.Left, x.Latest))
+			r.store.LogTouch(e)
+			if r.view.HintsAll() { // the sender may fail before it can hand off
+				r.store.AddHint(e, r.view.Now().Mono)
 			}
 		}
 	}
-	r.SendBulk(from, &message.TouchAck{Seq: m.Seq})
+	r.peers.SendBulk(from, &message.TouchAck{Seq: m.Seq})
 }

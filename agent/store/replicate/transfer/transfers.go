@@ -15,12 +15,13 @@ import (
 // all old records to learners, and to copies in sync the records that they have missed
 // (W6).
 type Transfers struct {
-	*replica.View
-	*replica.Store
-	*replica.Peers
+	view    *replica.View
+	records records
+	store   store
+	peers   peers
+
 	missed   [ring.Slots]map[member.Number]*Transfer // by copies in sync
 	budgets  map[member.Number]*budget
-	slowAt   int64 // when a client last waited longer than Params.BulkDelay
 	repaired uint64
 }
 
@@ -52,8 +53,8 @@ type budget struct {
 }
 
 // New returns the transfers of a member.
-func New(s *replica.Store, peers *replica.Peers) *Transfers {
-	return &Transfers{View: s.View, Store: s, Peers: peers, budgets: map[member.Number]*budget{}}
+func New(b replica.Base) *Transfers {
+	return &Transfers{view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, budgets: map[member.Number]*budget{}}
 }
 
 // To returns an empty transfer to a member.
@@ -86,31 +87,24 @@ func (t *Transfers) budget(num member.Number) *budget {
 	return b
 }
 
-// yieldFor is how long Params.BulkRate holds after such a wait. Otherwise only the window limits a transfer.
+// yieldFor is how long Params.BulkRate holds after a client has waited long. Otherwise only the window limits a transfer.
 const yieldFor = 100 * time.Millisecond
 
-// OnWait takes the time that another member has needed to acknowledge a client's write, or to answer its request.
-func (t *Transfers) OnWait(delay time.Duration) {
-	if delay > t.Params.BulkDelay {
-		t.slowAt = t.Now().Mono
-	}
-}
-
 func (t *Transfers) refill(b *budget) {
-	window := t.Params.BulkWindow
-	if b.refilledAt == 0 || t.Params.BulkDelay > 0 && t.Now().Since(t.slowAt) > yieldFor {
+	window := t.view.Params.BulkWindow
+	if b.refilledAt == 0 || t.view.Params.BulkDelay > 0 && t.view.Now().Since(t.peers.SlowAt()) > yieldFor {
 		b.tokens = window
 	} else {
-		b.tokens = min(b.tokens+min(t.Now().Mono-b.refilledAt, 1e9)*(t.Params.BulkRate>>10)/(1e9>>10), window)
+		b.tokens = min(b.tokens+min(t.view.Now().Mono-b.refilledAt, 1e9)*(t.view.Params.BulkRate>>10)/(1e9>>10), window)
 	}
-	b.refilledAt = t.Now().Mono
+	b.refilledAt = t.view.Now().Mono
 }
 
 // SendNext sends what the budget allows. It returns the number of records.
 func (t *Transfers) SendNext(h ring.Slot, x *Transfer) (n uint64) {
 	b := t.budget(x.To.Num)
 	t.refill(b)
-	for len(x.queue) > 0 && b.inFlight < t.Params.BulkWindow && b.tokens > 0 {
+	for len(x.queue) > 0 && b.inFlight < t.view.Params.BulkWindow && b.tokens > 0 {
 		r := x.queue[0]
 		x.queue = x.queue[1:]
 		if r.done || !t.sendRecord(h, x, r) {
@@ -129,7 +123,7 @@ func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
 	t.refill(b)
 	keep := x.sent[:0]
 	for _, r := range x.sent {
-		if r.done || b.tokens > 0 && t.Now().Since(r.sentAt) >= 4*t.Params.Resend+t.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, r) {
+		if r.done || b.tokens > 0 && t.view.Now().Since(r.sentAt) >= 4*t.view.Params.Resend+t.view.Params.TransferTime(int(r.size)) && !t.sendRecord(h, x, r) {
 			continue
 		}
 		keep = append(keep, r)
@@ -140,7 +134,7 @@ func (t *Transfers) Resend(h ring.Slot, x *Transfer) {
 // sendRecord reports false if there is no such record. A tombstone is sent even if it was removed meanwhile,
 // since the receiver may still have the session.
 func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
-	e := t.Records.GetAgain(r.entry, h, r.id)
+	e := t.records.GetAgain(r.entry, h, r.id)
 	if e == nil && r.entry != nil && r.entry.Dead {
 		e = r.entry
 	}
@@ -151,10 +145,10 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
 	if r.size == 0 {
 		r.size, r.deadline = int64(e.Cost()), e.LatestDeadline()
 	}
-	r.version, r.sentAt = e.Version(), t.Now().Mono
+	r.version, r.sentAt = e.Version(), t.view.Now().Mono
 	t.budget(x.To.Num).tokens -= r.size
 	r.deadline = min(r.deadline, e.LatestDeadline()) // the receiver may get the messages in any order
-	t.SendBulk(x.To, &message.Replicate{SlotEpoch: t.At(h), Updates: []*session.Update{t.StoredUpdate(e)}})
+	t.peers.SendBulk(x.To, &message.Replicate{SlotEpoch: t.view.At(h), Updates: []*session.Update{t.store.StoredUpdate(e)}})
 	return true
 }
 
@@ -166,7 +160,7 @@ func (t *Transfers) Acked(x *Transfer, m *message.RecordAck) (size int64, renewe
 		return 0, false, false
 	}
 	t.done(x, r)
-	e := t.Records.GetAgain(r.entry, m.Slot, r.id)
+	e := t.records.GetAgain(r.entry, m.Slot, r.id)
 	return r.size, e != nil && e.LatestDeadline() > r.deadline, true
 }
 
@@ -194,7 +188,7 @@ func (t *Transfers) AddMissed(h ring.Slot, to ring.Incarnation, id session.ID) {
 		x = To(to)
 		t.missed[h][to.Num] = x
 	}
-	x.Add(id, t.Records.Get(h, id))
+	x.Add(id, t.records.Get(h, id))
 }
 
 // HasMissed reports whether a copy in sync lacks the latest record of a session.
@@ -244,17 +238,17 @@ func (t *Transfers) Tick(h ring.Slot) {
 // Revise follows a newer table. Copies that are not in sync any more are learners first. A
 // new process that took the place of one by its disk lacks what that one lacked.
 func (t *Transfers) Revise(h ring.Slot) {
-	s := &t.Table().Slots[h]
+	s := &t.view.Table().Slots[h]
 	for _, num := range replica.SortedKeys(t.missed[h]) {
 		x := t.missed[h][num]
 		boot, ok := s.InSyncBoot(num)
-		if ok && boot == x.To.Boot && t.Owns(h) {
+		if ok && boot == x.To.Boot && t.view.Owns(h) {
 			continue
 		}
 		records := append(x.sent, x.queue...)
 		t.Cancel(x)
 		delete(t.missed[h], num)
-		if !ok || !t.Owns(h) {
+		if !ok || !t.view.Owns(h) {
 			continue
 		}
 		for _, r := range records {
@@ -272,7 +266,7 @@ func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	if x == nil || x.To != from || x.records[m.ID] == nil {
 		return
 	}
-	if e := t.Records.Get(m.Slot, m.ID); e == nil || m.Version.Compare(e.Version()) >= 0 {
+	if e := t.records.Get(m.Slot, m.ID); e == nil || m.Version.Compare(e.Version()) >= 0 {
 		t.done(x, x.records[m.ID])
 	}
 }

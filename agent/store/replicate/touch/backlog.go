@@ -6,14 +6,13 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// peer is what another member has to get.
-type peer struct {
+// backlog is what one receiver has to get.
+type backlog struct {
 	batch  *message.Touch   // sent and not acknowledged
 	first  uint64           // the first round of which it has sessions
 	sentTo ring.Incarnation // the process that got it last
@@ -22,9 +21,6 @@ type peer struct {
 	queue  []item           // to be sent after batch
 	unique int              // length of the queue after the last removal of duplicates
 }
-
-// store is the peer's number of a store outside of the members.
-const store member.Number = 0
 
 // item is a session whose deadline has to be sent. The time left is looked up then:
 // it must not count from any earlier moment.
@@ -36,19 +32,19 @@ type item struct {
 
 // PeerAcked reports whether a member has acknowledged a round and those before it.
 func (r *Replicator) PeerAcked(num member.Number, round uint64) bool {
-	p := r.peers[num]
+	p := r.backlogs[num]
 	return p == nil || (p.batch == nil || p.first > round) && (len(p.queue) == 0 || p.queue[0].round > round)
 }
 
 // IsStalled reports whether a member has not acknowledged its batch for some time.
 func (r *Replicator) IsStalled(num member.Number, d time.Duration) bool {
-	p := r.peers[num]
-	return p != nil && p.batch != nil && r.Now().Since(p.since) >= d
+	p := r.backlogs[num]
+	return p != nil && p.batch != nil && r.view.Now().Since(p.since) >= d
 }
 
 // QueueLen returns how many sessions wait to be sent to a member.
 func (r *Replicator) QueueLen(num member.Number) int {
-	if p := r.peers[num]; p != nil {
+	if p := r.backlogs[num]; p != nil {
 		return len(p.queue)
 	}
 	return 0
@@ -56,10 +52,10 @@ func (r *Replicator) QueueLen(num member.Number) int {
 
 // Queue adds a session to what a member gets with the next Flush or later.
 func (r *Replicator) Queue(num member.Number, h ring.Slot, id session.ID) {
-	p := r.peers[num]
+	p := r.backlogs[num]
 	if p == nil {
-		p = &peer{}
-		r.peers[num] = p
+		p = &backlog{}
+		r.backlogs[num] = p
 	}
 	if len(p.queue) == 0 {
 		r.ready = append(r.ready, num)
@@ -70,14 +66,14 @@ func (r *Replicator) Queue(num member.Number, h ring.Slot, id session.ID) {
 // Flush sends a batch to each member that has acknowledged the one before.
 func (r *Replicator) Flush() {
 	for _, num := range r.ready {
-		if p := r.peers[num]; p.batch == nil {
+		if p := r.backlogs[num]; p.batch == nil {
 			r.sendBatch(num, p)
 		}
 	}
 	r.ready = r.ready[:0]
 }
 
-func (r *Replicator) sendBatch(num member.Number, p *peer) {
+func (r *Replicator) sendBatch(num member.Number, p *backlog) {
 	for len(p.queue) > 0 {
 		next := p.queue[:min(len(p.queue), MaxBatch)]
 		items := make([]message.TouchItem, 0, len(next))
@@ -89,9 +85,9 @@ func (r *Replicator) sendBatch(num member.Number, p *peer) {
 			p.queue, p.unique = nil, 0
 		}
 		if len(items) > 0 {
-			p.batch, p.first = &message.Touch{Seq: r.NextSeq(), Items: items}, first
-			p.sentAt, p.since = r.Now().Mono, r.Now().Mono
-			r.post(num, p.batch)
+			p.batch, p.first = &message.Touch{Seq: r.step.NextSeq(), Items: items}, first
+			p.sentAt, p.since = r.view.Now().Mono, r.view.Now().Mono
+			r.target.send(r, num, p)
 			return
 		}
 	}
@@ -99,15 +95,15 @@ func (r *Replicator) sendBatch(num member.Number, p *peer) {
 
 // appendItem appends a session's present deadline, if it has one.
 func (r *Replicator) appendItem(items []message.TouchItem, h ring.Slot, id session.ID) []message.TouchItem {
-	if e := r.Records.Get(h, id); e != nil && !e.Dead && e.Deadline != 0 {
-		return append(items, message.TouchItem{Slot: h, ID: id, Left: r.TimeLeft(e), Latest: r.LatestOf(e)})
+	if e := r.records.Get(h, id); e != nil && !e.Dead && e.Deadline != 0 {
+		return append(items, message.TouchItem{Slot: h, ID: id, Left: r.store.TimeLeft(e), Latest: r.store.LatestOf(e)})
 	}
 	return items
 }
 
 // OnTouchAck sends the next batch. It reports whether the acknowledged batch is new.
 func (r *Replicator) OnTouchAck(from ring.Incarnation, m *message.TouchAck) bool {
-	p := r.peers[from.Num]
+	p := r.backlogs[from.Num]
 	if p == nil || p.batch == nil || p.batch.Seq != m.Seq {
 		return false
 	}
@@ -119,64 +115,30 @@ func (r *Replicator) OnTouchAck(from ring.Incarnation, m *message.TouchAck) bool
 // Tick sends unacknowledged batches again, and reports the members that do not
 // acknowledge them: they must not take over with old deadlines.
 func (r *Replicator) Tick() {
-	for _, num := range replica.SortedKeys(r.peers) {
-		p := r.peers[num]
+	for _, num := range replica.SortedKeys(r.backlogs) {
+		p := r.backlogs[num]
 		if p.batch == nil {
 			continue
 		}
-		r.TickSoon()
+		r.step.TickSoon()
 		if len(p.queue) >= 2*max(p.unique, MaxBatch) {
 			p.removeDuplicates()
 		}
-		if num == store {
-			if r.Now().Since(p.sentAt) >= storeRetry {
-				r.resend(num, p)
-			}
-			continue
-		}
-		if m := r.Table().Member(num); m == nil || m.State == ring.Down && !r.needsDeadlines(m.Incarnation(), p) {
-			*p = peer{}
-			continue
-		}
-		if r.Now().Since(p.sentAt) >= r.Params.Resend || p.sentTo != r.Incarnation(num) { // a restarted member may take over at once
-			r.resend(num, p)
-		}
-		r.ReportDelay(r.Incarnation(num), r.Now().Since(p.since))
+		r.target.onUnacked(r, num, p)
 	}
 }
 
-func (r *Replicator) resend(num member.Number, p *peer) {
+func (r *Replicator) resend(num member.Number, p *backlog) {
 	items := make([]message.TouchItem, 0, len(p.batch.Items))
 	for _, x := range p.batch.Items {
 		items = r.appendItem(items, x.Slot, x.ID)
 	}
-	p.batch, p.sentAt = &message.Touch{Seq: p.batch.Seq, Items: items}, r.Now().Mono
-	r.post(num, p.batch)
-}
-
-// storeRetry is longer than a call of the store takes.
-const storeRetry = 5 * time.Second
-
-func (r *Replicator) post(num member.Number, m *message.Touch) {
-	if num != store {
-		r.peers[num].sentTo = r.Incarnation(num)
-		r.SendBulk(r.Incarnation(num), m)
-		return
-	}
-	now := r.WallTime()
-	deadlines := make([]backend.Deadline, len(m.Items))
-	for i, x := range m.Items {
-		deadlines[i] = backend.Deadline{ID: x.ID, At: now.Add(x.Left)}
-	}
-	r.CallBackend(replica.BackendCall{Extend: deadlines, Then: func(_ *backend.Session, err error) {
-		if err == nil {
-			r.OnTouchAck(ring.Incarnation{}, &message.TouchAck{Seq: m.Seq})
-		}
-	}})
+	p.batch, p.sentAt = &message.Touch{Seq: p.batch.Seq, Items: items}, r.view.Now().Mono
+	r.target.send(r, num, p)
 }
 
 // removeDuplicates keeps the first item of each session.
-func (p *peer) removeDuplicates() {
+func (p *backlog) removeDuplicates() {
 	seen := make(map[session.ID]bool, len(p.queue))
 	p.queue = slices.DeleteFunc(p.queue, func(x item) bool {
 		was := seen[x.id]
@@ -184,12 +146,4 @@ func (p *peer) removeDuplicates() {
 		return was
 	})
 	p.unique = len(p.queue)
-}
-
-// needsDeadlines reports whether a member is in sync for a session whose deadline it lacks: even
-// if it is dead now, it may come back with its records. This member need not own the session,
-// since it may have served it without a leader.
-func (r *Replicator) needsDeadlines(x ring.Incarnation, p *peer) bool {
-	return slices.ContainsFunc(p.batch.Items, func(i message.TouchItem) bool { return r.Table().Slots[i.Slot].InSyncHas(x) }) ||
-		slices.ContainsFunc(p.queue, func(i item) bool { return r.Table().Slots[i.slot].InSyncHas(x) })
 }

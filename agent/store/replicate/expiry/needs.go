@@ -1,0 +1,80 @@
+package expiry
+
+import (
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// What this package may touch of its member, besides reading the replica.View. See replica.Base.
+
+type records interface {
+	Each(h ring.Slot, f func(*session.Entry) bool)
+	EachExpired(now int64, limit int, f func(*session.Entry) (again int64)) (more bool)
+	EachTombstone(h ring.Slot, p session.Pool, f func(*session.Entry) bool)
+	EachUsage(h ring.Slot, f func(session.Pool, session.Usage))
+	Extend(e *session.Entry, at int64)
+	Get(h ring.Slot, id session.ID) *session.Entry
+	Live(h ring.Slot) int
+	Memory() int64
+	Oldest(h ring.Slot, p session.Pool, now int64, busy func(*session.Entry) bool) *session.Entry
+	Remove(e *session.Entry)
+	TombstoneMemory() [session.Pools]int64
+	Total() (live, records int, bytes int64)
+	Usage() [session.Pools]session.Usage
+}
+
+type store interface {
+	AllPresent() bool
+	Bury(e *session.Entry)
+	Counts(e *session.Entry) bool
+	KeepsForAbsent(e *session.Entry) bool
+}
+
+type absence interface {
+	Settled() uint64
+}
+
+type peers interface {
+	SendBulk(to ring.Incarnation, m message.Message)
+}
+
+type step interface {
+	TickSoon()
+}
+
+// Of other parts it needs the following.
+
+// Writes writes tombstones.
+type Writes interface {
+	// IsWriting reports whether a session has a pending write.
+	IsWriting(ring.Slot, session.ID) bool
+	// Expire begins to write a tombstone. It reports false if that is not possible now.
+	Expire(*session.Entry) bool
+	// Evict is Expire for a session whose time is not over.
+	Evict(*session.Entry) bool
+	// EachEnding calls f for the sessions whose tombstones these two have begun to write.
+	EachEnding(h ring.Slot, f func(session.ID))
+}
+
+// Changes has to know of each record that changes while replicas are compared (E5).
+type Changes interface {
+	Add(ring.Slot, session.ID)
+}
+
+// Fetches asks the members that may have served a session without this one (S6).
+type Fetches interface {
+	// HaveAnswered asks them, and reports whether that is done.
+	HaveAnswered(*session.Entry) bool
+}
+
+// Holds knows the sessions that must stay in memory.
+type Holds interface {
+	// IsInUse reports whether a session has a pending write, or a batch holds it.
+	IsInUse(ring.Slot, session.ID) bool
+}
+
+// Loads knows the sessions that are being loaded from an external store.
+type Loads interface {
+	IsLoading(ring.Slot, session.ID) bool
+}

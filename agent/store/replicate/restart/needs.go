@@ -1,0 +1,51 @@
+package restart
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// What this package may touch of its member, besides reading the replica.View. See replica.Base.
+
+type records interface {
+	Each(h ring.Slot, f func(*session.Entry) bool)
+	EachLiving(h ring.Slot, f func(*session.Entry) bool)
+	Get(h ring.Slot, id session.ID) *session.Entry
+	Hinted() int
+	Remove(e *session.Entry)
+}
+
+type store interface {
+	AppendRecords(b []byte, t replica.Time, h ring.Slot, which func(*session.Entry) bool) []byte
+	Counts(e *session.Entry) bool
+	DropOldHints()
+	Holds(h ring.Slot) replica.Holding
+	HoldsLoaded(h ring.Slot) replica.Holding
+	Remove(e *session.Entry)
+	RenewHints(which func(*session.Entry) bool)
+	SetLoaded(l replica.Loaded)
+	WallTime() time.Time
+}
+
+type journal interface {
+	IsOn() bool
+}
+
+type clock interface {
+	Latest() time.Time
+}
+
+type peers interface {
+	Peer(num member.Number) *replica.Peer
+}
+
+// Of other parts it needs the following.
+
+// Lease tells the leader of saved sessions.
+type Lease interface {
+	SetSaved(id ring.Store, lacks ring.SlotSet)
+}

@@ -66,22 +66,42 @@ var mayImport = map[string]string{
 	"agent/store": `
 		wal:
 		session:
-		backend:             session
-		replicate/standing:
-		replicate/keystate:  session
-		replicate/once:      session session/keyvalue
-		replicate/message:   session
-		replicate/replica:   backend session/* replicate/message replicate/standing
-		replicate/restart:   session replicate/replica replicate/standing
-		replicate/expiry:    session replicate/message replicate/replica
-		replicate/readlease: session replicate/message replicate/replica
-		replicate/takeover:  session/* replicate/message replicate/replica
-		replicate/transfer:  session replicate/message replicate/replica
-		replicate/touch:     backend session replicate/message replicate/replica
-		replicate/copies:    session replicate/message replicate/replica
-		replicate/catchup:   session replicate/message replicate/replica replicate/touch replicate/transfer
-		replicate:           backend session/*
+		backend:   session
+		replicate: backend session/*
 		.:`,
+
+	// The stages of a request are answer, commit, run, admit and route: a later line is an earlier stage. A part gets most
+	// parts below it through the interfaces in its needs.go, without an import.
+	"agent/store/replicate": `
+		standing:
+		message:
+		replica:   message standing
+		keystate:
+		once:
+		request:
+
+		restart:   replica standing
+		transfer:  message replica
+		readlease: message replica
+		touch:     message replica
+
+		answer:    message replica request
+		fetch:     answer message replica request
+		verdict:   replica request standing
+		commit:    answer message replica request touch
+		run:       answer commit keystate message once replica request
+		admit:     answer commit fetch message replica request verdict
+		handoff:   answer message replica request
+		route:     answer handoff message once replica request
+
+		copies:    message replica
+		takeover:  message replica
+		catchup:   message replica touch transfer
+		repair:    catchup message replica
+		expiry:    message replica
+		.:         ./*
+		engine:    . message replica restart touch
+		sim:`,
 
 	// Only package command builds an agent. Those below it reach a running one through api.
 	".": `
@@ -120,7 +140,7 @@ func rulesOf(table string) (rules []rule) {
 
 // tableFor returns the table that decides about an import.
 func tableFor(from, to string) string {
-	for _, area := range []string{"agent/proxy", "agent/store"} {
+	for _, area := range []string{"agent/proxy", "agent/store/replicate", "agent/store"} {
 		if isIn(area, from) && isIn(area, to) {
 			return area
 		}

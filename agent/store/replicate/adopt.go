@@ -5,20 +5,22 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
 
-// Adopt takes a table from this agent's Raft server. It also replaces a different table
-// of the same epoch, and one with an epoch that is too high to be true: these came from a
-// faulty member.
+// This file has what follows from a newer table: slots close, stay open, or are taken over.
+
+// Adopt takes a table from this agent's Raft server.
 func (n *Node) Adopt(t replica.Time, tab *ring.Table, out *replica.Out) {
 	n.begin(t, out)
-	if tab.Epoch > n.Table().Epoch || tab.Epoch == n.Table().Epoch && !tab.Same(n.Table()) || n.Table().Epoch > tab.Epoch+ring.MaxJump {
+	switch mine := n.Table(); {
+	case tab.Epoch > mine.Epoch:
 		n.adopt(tab)
+	case tab.Epoch == mine.Epoch && !tab.Same(mine), mine.Epoch > tab.Epoch+ring.MaxJump:
+		n.adopt(tab) // the present one came from a faulty member
 	}
 	n.end()
 }
 
-// merge brings the table up to date. A gap is closed by the next Renew, which names the
-// epoch of the present table.
-func (n *Node) merge(d *ring.Delta) {
+// update brings the table up to date. A gap is closed by the next Renew, which names the epoch of the present table.
+func (n *Node) update(d *ring.Delta) {
 	if d == nil {
 		return
 	}
@@ -28,43 +30,35 @@ func (n *Node) merge(d *ring.Delta) {
 }
 
 func (n *Node) adopt(tab *ring.Table) {
-	old, was := n.Table(), n.Self()
 	// A newer table comes from a leader, or from a member that has had one in reach for longer.
-	if n.driver.Standing().OnContact(n.Now().Mono, n.Now().Mono) {
+	if wasAlone := n.driver.Standing().OnContact(n.Now().Mono, n.Now().Mono); wasAlone {
 		n.onContact()
-		was = n.Self()
 	}
-	m := n.driver.Adopt(tab)
+	old, was := n.Table(), n.Self()
+	me := n.driver.Adopt(tab)
 	if old.Epoch == 0 {
 		n.Restart.OnFirstTable()
 	}
 	n.followAwait()
-	if m != nil {
-		n.retirement.ObeyDiscards(m.Discards, old)
+	n.storage.onTable(old, me)
+	if me != nil {
 		n.Restart.OnNamed()
 	} else {
 		n.lease.RenewNow() // a leader is at work, and waits for what this process holds
 	}
-	if !n.HasBackend() {
-		n.loans.OnTable(old)
-		n.borrower.OnTable(old)
-	}
 	n.noteDepartures(old)
-	n.ForgetRemoved()
-	n.fetches.onTable(old, was.Num == 0 && n.Self().Num != 0)
-	policyChanged := old.Epoch > 0 && old.Settings.Refuse != n.Refuses()
+	n.Peers.ForgetRemoved()
+	n.fetches.OnTable(old, was.Num == 0 && n.Self().Num != 0)
+	n.judge.OnTable(old)
 	for h := range ring.Slot(ring.Slots) {
-		if !old.Stalled(h) && tab.Stalled(h) {
-			n.server.stalledAt = n.Now().Mono
-		}
 		if tab.Slots[h].Epoch != old.Slots[h].Epoch || was != n.Self() {
-			n.reconfigure(h, &old.Slots[h], &tab.Slots[h], policyChanged)
+			n.reconfigure(h, old)
 		} else {
-			n.catchUps.Revise(h)
+			n.storage.onSlot(h, slotUnchanged, &old.Slots[h])
 		}
 	}
-	n.confirmations.release()
-	n.retry()
+	n.gate.Recheck()
+	n.reroute()
 }
 
 // noteDepartures finds the members that a newer table shows as away.
@@ -72,66 +66,52 @@ func (n *Node) noteDepartures(old *ring.Table) {
 	for i := range n.Table().Members {
 		m := &n.Table().Members[i]
 		if was := old.Member(m.Num); m.MayBeAway() && (was == nil || was.State != m.State || was.Boot != m.Boot) {
-			n.Absence.OnDeparture(n.Now().Mono)
+			n.Store.Absence.OnDeparture(n.Now().Mono)
 		}
 	}
 }
 
-// reconfigure follows a change of a slot's owner or copies in sync (N1). An owner that
-// has served the slot until now goes on without a takeover (N4), unless the policy for
-// partitions has changed: its pending writes were made under the old rule.
-func (n *Node) reconfigure(h ring.Slot, old, s *ring.SlotState, policyChanged bool) {
-	owns := n.Owns(h)
+// reconfigure follows a change of a slot's owner or in-sync replicas (N1).
+func (n *Node) reconfigure(h ring.Slot, old *ring.Table) {
 	served := n.driver.CloseSlot(h)
 	n.takeovers.OnEpoch(h)
-	n.repairs.cancel(h)
-	if owns && served != 0 && served == old.Epoch && s.PrevEpoch == old.Epoch && old.Owner == n.Self().Num && !policyChanged {
-		n.catchUps.Revise(h)
-		n.transfers.Revise(h)
-		if len(s.InSync) < len(old.InSync) {
-			n.catchUps.OnShort(h)
-		}
+	if n.keepsServing(h, old, served) {
 		n.driver.OpenSlot(h)
-		n.writes.sendAgain(h)
+		n.storage.onSlot(h, slotKept, &old.Slots[h])
 		return
 	}
-	n.writes.close(h)
-	// A learner may have a write that has just ended without the copies in sync. It must
-	// be compared again.
-	n.catchUps.End(h)
-	n.fetches.reset(h)
-	n.transfers.Revise(h)
-	if n.HasBackend() {
-		n.stored.close(h)
-	}
-	if owns {
-		if !n.HasBackend() {
-			n.catchUps.Stagger(h)
-		}
+	n.runner.Close(h)
+	n.storage.onSlot(h, slotClosed, &old.Slots[h])
+	n.fetches.Reset(h)
+	if n.Owns(h) {
 		n.takeovers.Begin(h)
 	} else {
-		n.server.dismissWaiting(h)
+		n.gate.Dismiss(h)
 	}
 }
 
-// onOpened begins to serve a slot after its takeover.
-func (n *Node) onOpened(h ring.Slot) {
+// keepsServing reports whether this member goes on with a slot without a takeover (N4). served is the slot epoch in
+// which it has had the slot open, or zero.
+func (n *Node) keepsServing(h ring.Slot, old *ring.Table, served uint64) bool {
+	was := &old.Slots[h]
+	switch {
+	case !n.Owns(h):
+		return false
+	case served == 0, served != was.Epoch, was.Owner != n.Self().Num: // a replica may have a write that it lacks
+		return false
+	case n.Table().Slots[h].PrevEpoch != was.Epoch: // another member may have owned the slot in between
+		return false
+	case old.Settings.Refuse != n.Refuses(): // its pending writes were made under the other rule
+		return false
+	}
+	return true
+}
+
+// open begins to serve a slot after its takeover (N3).
+func (n *Node) open(h ring.Slot) {
 	n.driver.OpenSlot(h)
-	if !n.HasBackend() {
-		n.repairs.schedule(h)
-	}
-	n.catchUps.OnShort(h)
-	n.stats.Takeovers++
-	n.extendDeadlines(h)
-	n.server.serveWaiting(h)
-}
-
-// extendDeadlines is called when this member begins to serve a slot that another one has served (E3).
-func (n *Node) extendDeadlines(h ring.Slot) {
-	for e := range n.Records.InSlot(h) {
-		if !e.Dead {
-			n.ExtendDeadline(e)
-		}
-		n.Records.Schedule(e)
-	}
+	n.opened++
+	n.storage.onSlot(h, slotOpened, nil)
+	n.Store.ExtendDeadlines(h)
+	n.gate.Release(h)
 }

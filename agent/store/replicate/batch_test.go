@@ -9,6 +9,7 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/request"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -32,7 +33,7 @@ const longLoop = "for i = 1, 1e5 do end "
 // runJobs runs the jobs that wait, and what follows from them.
 func (c *trio) runJobs() {
 	for c.run(0); len(c.jobs) > 0; c.run(0) {
-		for _, j := range takeAll(&c.jobs) {
+		for _, j := range request.Take(&c.jobs) {
 			j()
 		}
 	}
@@ -190,7 +191,7 @@ func TestBatch_longScriptEndsWithItsSlotOrItsTime(t *testing.T) {
 		c.dead[at] = true // so that it sends the script to nobody else
 		interrupt(c, h, other)
 		c.runJobs()
-		if writes, _ := c.nodes[owner].Unfinished(); writes > 0 || len(c.nodes[owner].writes.batches.holds) > 0 {
+		if writes, _ := c.nodes[owner].Unfinished(); writes > 0 || c.nodes[owner].runner.Holds() > 0 {
 			t.Errorf("%s: the script writes, or holds its slot", name)
 		}
 		c.wantValues(other, "", "{t}b")
@@ -256,7 +257,7 @@ func TestBatch_contentionDoesNotStopEviction(t *testing.T) {
 	c.start(owner, redis("INCR {t}b"))
 	c.start(owner, together("INCR {t}a; INCR {t}b"))
 	c.nodes[owner].Defaults.MaxCount = 1
-	if c.run(100 * time.Millisecond); len(c.nodes[owner].writes.batches.holds) != 1 {
+	if c.run(100 * time.Millisecond); c.nodes[owner].runner.Holds() != 1 {
 		t.Fatal("no batch waits")
 	}
 	c.wantValues(owner, "", "{t}old")
@@ -271,7 +272,7 @@ func TestBatch_renamedKeyIsNotReportedAsDeleted(t *testing.T) {
 	req.Reach = session.SeveralKeys
 	id := c.start(1, req)
 	for c.run(0); len(c.jobs) > 0; c.run(0) { // on a busy machine it counts as long
-		takeAll(&c.jobs)[0]()
+		request.Take(&c.jobs)[0]()
 	}
 	if c.wantOK(c.done[id]); len(c.ended) != 1 || c.ended[0].ID != req.ID.Sibling("{t}c") {
 		t.Errorf("reported: %v", c.ended)

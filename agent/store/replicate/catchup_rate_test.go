@@ -52,21 +52,21 @@ func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
 	c.clearSlot(3, 0)
 	c.learn(0, 3)
 	n := c.nodes[1]
-	if left := n.catchUps.RecordsLeft(0); left != len(ids) {
+	if left := n.replicated().catchUps.RecordsLeft(0); left != len(ids) {
 		t.Errorf("%d records are left before the learner has said what it holds", left)
 	}
 	sum := c.bytesTo(3)
 	before, seconds := len(ids), 0
 	for ; n.Stats().Filled < uint64(len(ids)); seconds++ {
 		if seconds > 30 {
-			t.Fatalf("%d records confirmed after %d seconds, %d left", n.Stats().Filled, seconds, n.catchUps.RecordsLeft(0))
+			t.Fatalf("%d records confirmed after %d seconds, %d left", n.Stats().Filled, seconds, n.replicated().catchUps.RecordsLeft(0))
 		}
 		*sum = 0
 		c.run(time.Second)
 		if *sum > fillRate {
 			t.Errorf("%d bytes in a second", *sum)
 		}
-		left := n.catchUps.RecordsLeft(0)
+		left := n.replicated().catchUps.RecordsLeft(0)
 		if left > before || left+int(n.Stats().Filled) != len(ids) {
 			t.Errorf("%d left after %d, %d confirmed", left, before, n.Stats().Filled)
 		}
@@ -80,14 +80,14 @@ func TestCatchUp_hasARateAndReportsProgress(t *testing.T) {
 	if seconds < 5 {
 		t.Errorf("all was there within %d seconds", seconds)
 	}
-	if n.catchUps.RecordsLeft(0) != 0 || n.Stats().FilledBytes < 200<<10 {
-		t.Errorf("%d left, %d bytes", n.catchUps.RecordsLeft(0), n.Stats().FilledBytes)
+	if n.replicated().catchUps.RecordsLeft(0) != 0 || n.Stats().FilledBytes < 200<<10 {
+		t.Errorf("%d left, %d bytes", n.replicated().catchUps.RecordsLeft(0), n.Stats().FilledBytes)
 	}
 }
 
 // missed is how many records member 3 lacks in slot 0.
 func (c *trio) missed() (n int) {
-	c.nodes[1].transfers.EachMissed(0, func(num member.Number, _ session.ID) {
+	c.nodes[1].replicated().transfers.EachMissed(0, func(num member.Number, _ session.ID) {
 		if num == 3 {
 			n++
 		}

@@ -52,7 +52,7 @@ func TestCatchUp_removedRecordIsNotAwaited(t *testing.T) {
 	}
 	c.learn(0, 3)
 	c.run(700 * time.Millisecond)
-	a := c.nodes[1].catchUps.Learner(0)
+	a := c.nodes[1].replicated().catchUps.Learner(0)
 	if a == nil || !a.IsUnacked() {
 		t.Fatalf("filling %+v", a)
 	}
@@ -61,7 +61,7 @@ func TestCatchUp_removedRecordIsNotAwaited(t *testing.T) {
 	if len(c.adds) == 0 {
 		t.Error("the learner is AddInSync was not sent")
 	}
-	if n := c.nodes[1].transfers.InFlight(); n != 0 {
+	if n := c.nodes[1].replicated().transfers.InFlight(); n != 0 {
 		t.Errorf("%d bytes are still counted as in flight", n)
 	}
 }
@@ -72,7 +72,7 @@ func TestCatchUp_newHolderWaitsFromTheLossOfACopy(t *testing.T) {
 	c.create(0)
 	c.run(time.Minute)
 	c.fail(3)
-	if since := c.nodes[1].Now().Since(c.nodes[1].catchUps.ShortSince(0)); since > time.Second {
+	if since := c.nodes[1].Now().Since(c.nodes[1].replicated().catchUps.ShortSince(0)); since > time.Second {
 		t.Errorf("the slot is one copy short for %v already, it says", since)
 	}
 }
@@ -188,7 +188,7 @@ func TestCatchUp_startsAgainAfterATakeover(t *testing.T) {
 	id := c.create(0)
 	c.learn(0, 3)
 	c.run(time.Second)
-	if a := c.nodes[1].catchUps.Learner(0); a == nil || !c.nodes[1].catchUps.IsComplete(a) {
+	if a := c.nodes[1].replicated().catchUps.Learner(0); a == nil || !c.nodes[1].replicated().catchUps.IsComplete(a) {
 		t.Fatal("the learner did not catch up")
 	}
 	c.lose = func(e envelope) bool {
@@ -238,7 +238,7 @@ func TestCatchUp_learnerKeepsTheRecordsThatItHasListed(t *testing.T) {
 	c.change(0, func(s *ring.SlotState) { s.InSync = c.holders(1, 2) })
 	c.learn(0, 3)
 	c.run(time.Second)
-	if u := c.nodes[1].catchUps.Learner(0); u == nil || !u.IsRequested() {
+	if u := c.nodes[1].replicated().catchUps.Learner(0); u == nil || !u.IsRequested() {
 		t.Fatal("the owner has not asked to add the learner")
 	}
 	down := *c.table.Member(3)
@@ -247,7 +247,7 @@ func TestCatchUp_learnerKeepsTheRecordsThatItHasListed(t *testing.T) {
 	slot.Learners = nil
 	c.commit(&ring.Change{Base: c.table.Epoch, Members: []ring.Member{down}, Slots: []ring.SlotChange{{Slot: 0, State: slot}}})
 	c.run(3 * time.Second)
-	if c.nodes[1].catchUps.Learner(0) != nil && c.record(3, 0, id) == nil {
+	if c.nodes[1].replicated().catchUps.Learner(0) != nil && c.record(3, 0, id) == nil {
 		t.Error("the owner counts on a record that the learner has removed")
 	}
 }

@@ -43,7 +43,7 @@ func TestConfirm_pausedOwnerShowsNoOldValue(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	id := c.create(0, attr("a", "old"))
-	before, nonce := c.table.Epoch, c.nodes[1].NextPing()-1
+	before, nonce := c.table.Epoch, c.nodes[1].Peers.NextPing()-1
 	c.fail(1) // it is paused
 	c.run(10 * time.Second)
 	c.wantOK(c.do(2, set(id, "a", "new")))

@@ -139,7 +139,7 @@ func TestCopy_mergesTheRecordOfADetachedMember(t *testing.T) {
 	other = other.Restamp(session.Version{Gen: other.Gen, Ver: 9})
 	other.Attrs.List()[0].Name = "b"
 	n := c.nodes[3]
-	n.AddHint(n.Records.Put(0, mine, c.now.Mono, 0, time.Hour), c.now.Mono)
+	n.Store.AddHint(n.Records.Put(0, mine, c.now.Mono, 0, time.Hour), c.now.Mono)
 	c.step(3, func(n *Node, out *replica.Out) {
 		n.Receive(c.now, c.holder(2), c.table.Epoch, &message.Replicate{SlotEpoch: message.SlotEpoch{Slot: 0, Epoch: 1}, Updates: []*session.Update{{ID: id, Full: other, Left: time.Hour}}}, out)
 	})
@@ -159,7 +159,7 @@ func TestCopy_keepsAHintedChangeWhenAnotherSideHasTheNextVersion(t *testing.T) {
 		if other.Attrs.List()[0].Name = "b"; deleted {
 			mine.Dead, mine.Attrs = true, session.Attrs{}
 		}
-		n.AddHint(n.Records.Put(0, mine, c.now.Mono, 0, time.Hour), c.now.Mono)
+		n.Store.AddHint(n.Records.Put(0, mine, c.now.Mono, 0, time.Hour), c.now.Mono)
 		c.step(3, func(n *Node, out *replica.Out) {
 			n.Receive(c.now, c.holder(2), c.table.Epoch, &message.Replicate{SlotEpoch: message.SlotEpoch{Slot: 0, Epoch: 1}, Updates: []*session.Update{{ID: id, Full: other, Left: time.Hour}}}, out)
 		})
@@ -195,7 +195,7 @@ func TestHandoff_doesNotRestoreAnExpiredSession(t *testing.T) {
 		session.Env{MaxSize: 1 << 20, Gen: session.Gen{Epoch: 1, Detach: 1, Num: 3}})
 	c.between(true, []member.Number{3}, []member.Number{1, 2})
 	c.detach(3, 3)
-	c.nodes[3].AddHint(c.nodes[3].Records.Put(0, ch.Next, c.now.Mono, 0, time.Minute), c.now.Mono)
+	c.nodes[3].Store.AddHint(c.nodes[3].Records.Put(0, ch.Next, c.now.Mono, 0, time.Minute), c.now.Mono)
 	c.run(3 * time.Minute)
 	c.between(false, []member.Number{3}, []member.Number{1, 2})
 	c.lead[3] = true
@@ -218,7 +218,7 @@ func TestHandoff_mergeDoesNotCountAsAUse(t *testing.T) {
 	c.between(true, []member.Number{3}, []member.Number{1, 2})
 	c.detach(3, 3)
 	rec := recordOf(t, id, session.Gen{Epoch: 1, Detach: 1, Num: 3}, "1")
-	c.nodes[3].AddHint(c.nodes[3].Records.Put(0, rec, c.now.Mono, 0, 10*time.Minute), c.now.Mono)
+	c.nodes[3].Store.AddHint(c.nodes[3].Records.Put(0, rec, c.now.Mono, 0, 10*time.Minute), c.now.Mono)
 	c.between(false, []member.Number{3}, []member.Number{1, 2})
 	c.lead[3] = true
 	c.run(3 * time.Second)
@@ -235,7 +235,7 @@ func TestHandoff_isBounded(t *testing.T) {
 	const many, bound = 768, 256
 	for range many {
 		rec := recordOf(t, c.mint(0), session.Gen{Epoch: 1, Detach: 1, Num: 3}, "1")
-		c.nodes[3].AddHint(c.nodes[3].Records.Put(0, rec, c.now.Mono, 0, time.Hour), c.now.Mono)
+		c.nodes[3].Store.AddHint(c.nodes[3].Records.Put(0, rec, c.now.Mono, 0, time.Hour), c.now.Mono)
 	}
 	c.between(false, []member.Number{3}, []member.Number{1, 2})
 	at, handoffs, most := int64(0), 0, 0

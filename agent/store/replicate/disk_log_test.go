@@ -200,7 +200,7 @@ func TestDisk_newProcessGetsTheRecordsThatWereMissed(t *testing.T) {
 	c.wantOK(c.do(1, set(id, "a", "2"))) // with one copy
 	c.rebootOne(3)
 	c.heal()
-	c.nodes[1].repairs.next[3] = c.now.Mono + int64(time.Hour) // no comparison finds this
+	c.nodes[1].replicated().repairs.ScheduleAt(3, c.now.Mono+int64(time.Hour)) // no comparison finds this
 	c.rename(3)
 	c.run(2 * time.Second)
 	if got := c.value(3, 3, id, "a"); got != "2" {

@@ -319,8 +319,8 @@ func TestDisk_hintsSurviveARestart(t *testing.T) {
 	if e := c.nodes[3].Records.Get(4, id); e == nil || !e.Hinted {
 		t.Fatal("the record of a detached member is not hinted after its restart")
 	}
-	if len(c.nodes[3].Hints()) != 1 {
-		t.Fatalf("%d hints, want 1", len(c.nodes[3].Hints()))
+	if len(c.nodes[3].Store.Hints()) != 1 {
+		t.Fatalf("%d hints, want 1", len(c.nodes[3].Store.Hints()))
 	}
 	c.between(false, []member.Number{3}, []member.Number{1, 2})
 	c.lead[3] = true

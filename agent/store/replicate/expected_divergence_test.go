@@ -81,10 +81,10 @@ func TestRepair_hintedRecordsAreNoDivergence(t *testing.T) {
 			c.corrupt(3, 0, id, "after")
 			e := c.nodes[3].Records.Get(0, id)
 			if hinted {
-				c.nodes[3].AddHint(e, c.now.Mono)
-				c.nodes[3].Hints()[0].SentAt = c.now.Mono // not at once
+				c.nodes[3].Store.AddHint(e, c.now.Mono)
+				c.nodes[3].Store.Hints()[0].SentAt = c.now.Mono // not at once
 			}
-			c.nodes[1].repairs.next[0] = 0
+			c.nodes[1].replicated().repairs.ScheduleAt(0, 0)
 			c.run(100 * time.Millisecond)
 			if n := c.nodes[1].Stats().Divergence; (n == 0) != hinted {
 				t.Errorf("%d differences are counted", n)

@@ -20,11 +20,11 @@ func TestExpiry_useDoesNotSaveAnExpiringSession(t *testing.T) {
 	c.cut[[2]member.Number{1, 3}] = true
 	c.run(62 * time.Second)
 	n := c.nodes[1]
-	if !n.writes.isEnding(0, id) {
+	if !n.runner.IsWriting(0, id) {
 		t.Fatal("the session is not ending")
 	}
 	n.Records.Extend(n.Records.Get(0, id), c.now.Mono+int64(time.Minute))
-	if n.server.touch(0, n.Records.Get(0, id), c.now.Mono, 0) {
+	if n.gate.Use(0, n.Records.Get(0, id), c.now.Mono, 0) {
 		t.Error("a use of an expiring session was counted")
 	}
 	h := c.start(2, touchRequest(id))

@@ -77,12 +77,12 @@ func TestFlush_isHandedOff(t *testing.T) {
 		flush.SetLabels(session.Labels{Rotated: flush.ID})
 		flush.Deleted = uint64(s.now.Wall-test.age.Milliseconds()) << 16
 		if test.settled {
-			s.nodes[s.owner].Absence.OnGrant(&ring.Grant{Settled: flush.Deleted}, s.now.Mono)
-			s.nodes[s.other].Absence.OnGrant(&ring.Grant{Settled: flush.Deleted}, s.now.Mono)
+			s.nodes[s.owner].Store.Absence.OnGrant(&ring.Grant{Settled: flush.Deleted}, s.now.Mono)
+			s.nodes[s.other].Store.Absence.OnGrant(&ring.Grant{Settled: flush.Deleted}, s.now.Mono)
 		}
 		s.step(s.other, func(n *Node, out *replica.Out) {
 			n.begin(s.now, out)
-			n.AddHint(n.Put(nil, s.slot, flush, session.Times{}, nil), s.now.Mono)
+			n.Store.AddHint(n.Store.Put(nil, s.slot, flush, session.Times{}, nil), s.now.Mono)
 			n.end()
 		})
 		s.run(time.Second)
@@ -118,7 +118,7 @@ func TestFlush_sparesALaterWriteFromASlowClock(t *testing.T) {
 	s.change(s.slot, func(slot *ring.SlotState) { slot.InSync = s.holders(s.owner) })
 	s.lead[s.other%3+1] = false
 	s.run(time.Second)
-	s.nodes[s.owner].Clock.See(uint64(s.now.Wall+500) << 16)
+	s.nodes[s.owner].Store.Clock.See(uint64(s.now.Wall+500) << 16)
 	s.flush(s.owner)
 	s.write(s.other, "DEL k", "HSET k a 1")
 	s.want(session.OK, "after the write")

@@ -20,7 +20,7 @@ func TestHandoff_goesOnUntilAllCopiesHaveTheRecord(t *testing.T) {
 		session.Env{MaxSize: 1 << 20, Gen: session.Gen{Epoch: 1, Detach: 1, Num: 3}})
 	c.between(true, []member.Number{1}, []member.Number{2})
 	c.detach(1, 1, 3)
-	c.nodes[3].AddHint(c.nodes[3].Records.Put(0, ended.Next, c.now.Mono, 0, time.Hour), c.now.Mono)
+	c.nodes[3].Store.AddHint(c.nodes[3].Records.Put(0, ended.Next, c.now.Mono, 0, time.Hour), c.now.Mono)
 	c.do(3, &session.Request{Kind: session.Get, ID: id})
 	c.run(2 * time.Second)
 	if !c.record(1, 0, id).Dead || c.record(2, 0, id).Dead {
@@ -48,7 +48,7 @@ func TestHandoff_ownerServesTheSessionMeanwhile(t *testing.T) {
 		session.Env{MaxSize: 1 << 20, Gen: session.Gen{Epoch: 1, Detach: 1, Num: 3}, Stamp: session.Stamp{HLC: 1 << 62, Num: 3}})
 	c.between(true, []member.Number{1}, []member.Number{2})
 	c.detach(1, 1, 3)
-	c.nodes[3].AddHint(c.nodes[3].Records.Put(0, changed.Next, c.now.Mono, 0, time.Hour), c.now.Mono)
+	c.nodes[3].Store.AddHint(c.nodes[3].Records.Put(0, changed.Next, c.now.Mono, 0, time.Hour), c.now.Mono)
 	for range 3 {
 		r := c.wantOK(c.do(3, &session.Request{Kind: session.Get, ID: id}))
 		if got := string(r.Record.Attr("a").Value); got != `"2"` {
@@ -79,7 +79,7 @@ func TestHandoff_mergeDoesNotExtendDeadlines(t *testing.T) {
 	changed, _ := session.Apply(c.record(1, 0, id), set(id, "a", `"2"`),
 		session.Env{MaxSize: 1 << 20, Gen: session.Gen{Epoch: 1, Detach: 1, Num: 3}, Stamp: session.Stamp{HLC: 1, Num: 3}})
 	c.run(40 * time.Second)
-	c.nodes[3].AddHint(c.nodes[3].Records.Put(0, changed.Next, c.now.Mono, 40*time.Second, 25*time.Second), c.now.Mono)
+	c.nodes[3].Store.AddHint(c.nodes[3].Records.Put(0, changed.Next, c.now.Mono, 40*time.Second, 25*time.Second), c.now.Mono)
 	c.run(time.Second)
 	if got := c.value(2, 0, id, "a"); got != `"2"` {
 		t.Fatalf("the copy holds %s", got)
@@ -114,7 +114,7 @@ func TestHandoff_oldRecordsAreNotSent(t *testing.T) {
 			c.between(true, []member.Number{3}, []member.Number{1, 2})
 			c.detach(3, 3)
 			n := c.nodes[3]
-			n.AddHint(n.Records.Put(0, old, c.now.Mono, 0, time.Hour), c.now.Mono-int64(tc.age))
+			n.Store.AddHint(n.Records.Put(0, old, c.now.Mono, 0, time.Hour), c.now.Mono-int64(tc.age))
 			c.between(false, []member.Number{3}, []member.Number{1, 2})
 			c.lead[3] = true
 			c.run(2 * time.Second)
@@ -135,7 +135,7 @@ func TestHandoff_oldRecordsAreNotSentAfterAPause(t *testing.T) {
 	c.change(0, func(s *ring.SlotState) { s.InSync = c.holders(1, 2) })
 	id := c.mint(0)
 	n := c.nodes[3]
-	n.AddHint(n.Records.Put(0, recordOf(t, id, session.Gen{Epoch: 1}, "1"), c.now.Mono, 0, 100*time.Hour), c.now.Mono)
+	n.Store.AddHint(n.Records.Put(0, recordOf(t, id, session.Gen{Epoch: 1}, "1"), c.now.Mono, 0, 100*time.Hour), c.now.Mono)
 	c.now.Mono += int64(n.Params.Tombstone)
 	if r := c.do(3, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
 		t.Errorf("status %d, %+v", r.Status, r.Record)
@@ -153,10 +153,10 @@ func TestHandoff_ageCountsFromTheBeginningOfTheWrite(t *testing.T) {
 	began := c.now.Mono
 	c.wantOK(c.do(1, incr(id)))
 	n := c.nodes[1]
-	if len(n.Hints()) != 1 || c.now.Mono == began {
-		t.Fatalf("%d writes are hinted %v after their beginning", len(n.Hints()), time.Duration(c.now.Mono-began))
+	if len(n.Store.Hints()) != 1 || c.now.Mono == began {
+		t.Fatalf("%d writes are hinted %v after their beginning", len(n.Store.Hints()), time.Duration(c.now.Mono-began))
 	}
-	if off := time.Duration(n.Hints()[0].Since - began); off != 0 {
+	if off := time.Duration(n.Store.Hints()[0].Since - began); off != 0 {
 		t.Errorf("it is taken for %v younger than it is", off)
 	}
 }

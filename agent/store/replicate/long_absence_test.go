@@ -39,9 +39,9 @@ func TestLongAbsence_removesOldRecords(t *testing.T) {
 	for _, id := range []session.ID{own, old} {
 		n.Records.Put(0, recordOf(t, id, session.Gen{Epoch: 1, Detach: 1, Num: 3}, "1"), c.now.Mono, 0, 100*time.Hour)
 	}
-	n.AddHint(n.Records.Get(0, own), c.now.Mono)
-	n.AddHint(n.Records.Get(0, old), c.now.Mono)
-	n.Hints()[1].Since = c.now.Mono - int64(n.Params.Tombstone)
+	n.Store.AddHint(n.Records.Get(0, own), c.now.Mono)
+	n.Store.AddHint(n.Records.Get(0, old), c.now.Mono)
+	n.Store.Hints()[1].Since = c.now.Mono - int64(n.Params.Tombstone)
 	c.fail(3)
 	c.change(4, func(s *ring.SlotState) { // 3 has the last copy
 		s.Owner, s.InSync = 3, c.holders(3)
@@ -141,7 +141,7 @@ func TestLongAbsence_bufferedMessagesRestoreNoSession(t *testing.T) {
 	id := c.mint(0)
 	c.wantOK(c.do(1, &session.Request{Kind: session.Create, ID: id, TTL: 100 * time.Hour}))
 	n := c.nodes[1]
-	older := &message.Replicate{SlotEpoch: n.At(0), Updates: []*session.Update{n.StoredUpdate(n.Records.Get(0, id))}}
+	older := &message.Replicate{SlotEpoch: n.At(0), Updates: []*session.Update{n.Store.StoredUpdate(n.Records.Get(0, id))}}
 	c.wantOK(c.do(1, incr(id)))
 	c.fail(3)
 	c.clearSlot(1, 0)

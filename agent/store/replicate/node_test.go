@@ -22,7 +22,7 @@ func TestNode_isIdleWithoutWork(t *testing.T) {
 	c.run(time.Second)
 	idle(true, "nobody asks it anything")
 	for h := range ring.Slot(ring.Slots) {
-		if at := c.nodes[1].repairs.next[h]; c.nodes[1].IsOpen(h) && at%1e9 != 0 {
+		if at := c.nodes[1].replicated().repairs.Next(h); c.nodes[1].IsOpen(h) && at%1e9 != 0 {
 			t.Fatalf("slot %d is compared at %d, not with the others of that second", h, at)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/fetch"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/standing"
@@ -56,7 +57,7 @@ func TestRejoin_ownerDoesNotWaitForADeadMember(t *testing.T) {
 	c.commit(c.rejoinChange(3, 0)) // the leader reaches the member, this owner does not
 	began = c.now.Mono
 	c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id}))
-	if took := time.Duration(c.now.Mono - began); took > fetchTimeout+500*time.Millisecond {
+	if took := time.Duration(c.now.Mono - began); took > fetch.Timeout+500*time.Millisecond {
 		t.Errorf("took %v where the other does not answer", took)
 	}
 }

@@ -151,11 +151,11 @@ func TestRenewal_thatIsHandedOffReachesTheReplicas(t *testing.T) {
 	c := newTrio(t, false)
 	id := c.create(0)
 	c.run(10 * time.Minute)
-	u := c.nodes[1].StoredUpdate(c.nodes[1].Records.Get(0, id))
+	u := c.nodes[1].Store.StoredUpdate(c.nodes[1].Records.Get(0, id))
 	u.Left = 30 * time.Minute
 	c.queue = append(c.queue, envelope{from: c.holder(3), to: c.holder(1), epoch: c.table.Epoch, msg: &message.Handoff{SlotEpoch: c.nodes[1].At(0), Update: u}})
 	c.run(time.Second)
-	if left := c.nodes[2].TimeLeft(c.nodes[2].Records.Get(0, id)); left != 30*time.Minute-time.Second {
+	if left := c.nodes[2].Store.TimeLeft(c.nodes[2].Records.Get(0, id)); left != 30*time.Minute-time.Second {
 		t.Errorf("%v are left at a replica", left)
 	}
 }

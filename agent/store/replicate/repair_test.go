@@ -30,7 +30,7 @@ func (c *trio) compareDuringWrites(ids ...session.ID) {
 		for _, id := range ids {
 			c.start(1, incr(id))
 		}
-		c.nodes[1].repairs.next[0] = 0
+		c.nodes[1].replicated().repairs.ScheduleAt(0, 0)
 		c.step(1, func(n *Node, out *replica.Out) { n.Tick(c.now, out) })
 		for _, id := range ids {
 			c.start(1, incr(id))
@@ -114,7 +114,7 @@ func TestRepair_writesDuringAComparisonAreNoDivergence(t *testing.T) {
 			}
 			return false
 		})
-		c.nodes[1].repairs.next[0] = 0
+		c.nodes[1].replicated().repairs.ScheduleAt(0, 0)
 		c.step(1, func(n *Node, out *replica.Out) { n.Tick(c.now, out) })
 		c.run(0)
 		answer := func(m message.Message) bool {
@@ -138,30 +138,17 @@ func TestRepair_comparesACompleteLearner(t *testing.T) {
 	id := c.create(0, attr("a", "right"))
 	c.learn(0, 3)
 	c.run(2 * time.Second)
-	if a := c.nodes[1].catchUps.Learner(0); a == nil || !a.IsRequested() {
+	if a := c.nodes[1].replicated().catchUps.Learner(0); a == nil || !a.IsRequested() {
 		t.Fatal("AddInSync was not sent")
 	}
 	c.corrupt(3, 0, id, "wrong")
-	c.nodes[1].repairs.next[0] = 0
+	c.nodes[1].replicated().repairs.ScheduleAt(0, 0)
 	c.run(2 * time.Second)
 	if c.value(3, 0, id, "a") != "right" {
 		t.Errorf("not repaired: %+v", c.record(3, 0, id))
 	}
 	if n := c.nodes[1].Stats().Divergence; n != 0 {
 		t.Errorf("%d differences counted, of a copy that does not count", n)
-	}
-}
-
-func TestRepair_givesUpAfterTooManyChanges(t *testing.T) {
-	t.Parallel()
-	c := newTrio(t, true)
-	n := c.nodes[1]
-	n.repairs.changes.slots[0] = &comparison{tag: 1, changed: map[session.ID]bool{}}
-	for i := range maxChanged + 1 {
-		n.repairs.changes.Add(0, session.ID(slices.Repeat([]byte{byte(i), byte(i >> 8)}, 2)))
-	}
-	if n.repairs.changes.slots[0] != nil {
-		t.Error("the comparison goes on")
 	}
 }
 
@@ -174,7 +161,7 @@ func TestRepair_discardsAnExpiredRecordThatTheOwnerLacks(t *testing.T) {
 		c.clearSlot(num+1, 0)
 	}
 	c.nodes[2].Records.Put(0, rec, c.now.Mono, 0, time.Millisecond)
-	c.nodes[1].repairs.next[0] = 0
+	c.nodes[1].replicated().repairs.ScheduleAt(0, 0)
 	c.run(time.Second)
 	if c.nodes[2].Records.Get(0, id) != nil || c.nodes[1].Records.Get(0, id) != nil {
 		t.Error("the expired record is still there")

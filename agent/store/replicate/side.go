@@ -5,7 +5,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/replicate/keystate"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/standing"
@@ -29,12 +28,13 @@ func (n *Node) tickStanding() {
 		n.search()
 	}
 	was := n.IsAlone()
-	if !n.driver.Standing().Tick(n.Now().Mono, n.Table(), n.Sender()) {
+	if changed := n.driver.Standing().Tick(n.Now().Mono, n.Table(), n.Sender()); !changed {
 		return
 	}
-	if n.driver.TakePlace(); !was {
-		n.OnAlone()
-		n.router.via.begin()
+	n.driver.TakePlace()
+	if !was {
+		n.Store.OnAlone()
+		n.order.OnAlone()
 	}
 	n.followSide()
 }
@@ -62,29 +62,29 @@ func (n *Node) search() {
 		}
 	}
 	for _, x := range slices.DeleteFunc(all, func(x ring.Incarnation) bool {
-		return standing.Pace(n.Table()) > 1 && (!n.IsPingDue(x.Num) || !n.driver.Standing().Seeks(x.Num, n.Now().Mono, n.Table(), n.Sender()))
+		return standing.Pace(n.Table()) > 1 && (!n.Peers.IsPingDue(x.Num) || !n.driver.Standing().Seeks(x.Num, n.Now().Mono, n.Table(), n.Sender()))
 	}) {
-		n.Ping(x)
+		n.Peers.Ping(x)
 	}
 }
 
 // followSide is called when this member begins to serve alone, or reaches other members than before.
 func (n *Node) followSide() {
-	n.Absence.OnDeparture(n.Now().Mono)
-	n.writes.watches = keystate.Watches{} // another member may serve their keys for a while
-	n.fetches.resetAll()
+	n.Store.Absence.OnDeparture(n.Now().Mono)
+	n.runner.ForgetWatches()
+	n.fetches.ResetAll()
+	n.storage.onSide()
 	for h := range ring.Slot(ring.Slots) {
-		n.writes.dropUnreachable(h)
 		if n.Serves(h) && !n.IsOpen(h) && !n.extended.Has(h) {
 			n.extended.Add(h)
-			n.extendDeadlines(h)
+			n.Store.ExtendDeadlines(h)
 		}
 	}
-	n.confirmations.release()
+	n.gate.Recheck()
 	for h := range ring.Slot(ring.Slots) {
-		n.server.serveWaiting(h)
+		n.gate.Release(h)
 	}
-	n.retry()
+	n.reroute()
 }
 
 // onContact is called when this member stops serving alone.
@@ -93,10 +93,10 @@ func (n *Node) onContact() {
 		n.driver.LeavePlace()
 		n.Restart.OnContact()
 	}
-	n.DropOldHints()
-	n.writes.watches = keystate.Watches{}
-	n.fetches.resetAll()
-	n.fetches.expectAll()
+	n.Store.DropOldHints()
+	n.runner.ForgetWatches()
+	n.fetches.ResetAll()
+	n.fetches.SuspectAll()
 	n.extended = ring.SlotSet{}
 }
 
@@ -106,28 +106,28 @@ func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
 	if n.Table().Speaks(member.Protocol5) {
 		pong.Unsure, pong.Awaits = n.Restart.IsUnsure(), n.Restart.IsAwaiting()
 	}
-	n.Send(from, pong)
+	n.Peers.Send(from, pong)
 	if n.IsAlone() && !n.IsAlive(from) { // it may hold keys that read as missing until it is on this side
 		n.searchedAt = 0
 	}
 }
 
 func (n *Node) onPong(from ring.Incarnation, m *message.Pong) {
-	if m.Nonce >= n.NextPing() {
+	if m.Nonce >= n.Peers.NextPing() {
 		return
 	}
 	asked := min(int64(m.Nonce), n.Now().Mono)
 	n.driver.Standing().OnAnswer(from, asked, m.Alone)
 	if n.Table().Names(from) {
-		n.OnPong(from, m.Nonce)
-		n.fetches.onPong(from.Num, m)
+		n.Peers.OnPong(from, m.Nonce)
+		n.fetches.OnPong(from.Num, m)
 	}
 	n.learnOfSaved(from, m)
 	if m.Leased && n.driver.Standing().OnContact(asked, n.Now().Mono) {
 		n.onContact()
-		n.retry()
+		n.reroute()
 	}
-	n.confirmations.release()
+	n.gate.Recheck()
 }
 
 // learnOfSaved takes what another member knows about the sessions that absent ones have saved (S10).
@@ -156,7 +156,7 @@ func (n *Node) Alive(t replica.Time, alive []ring.Incarnation, voters []member.N
 	n.begin(t, out)
 	for _, x := range n.Gossip() {
 		if n.Table().Names(x) {
-			n.Peer(x.Num).SeenAlive(session.TimeOf(n.Stamp().HLC).UnixMilli()) // the clock may have been set back
+			n.Peers.Peer(x.Num).SeenAlive(session.TimeOf(n.Store.Stamp().HLC).UnixMilli()) // the clock may have been set back
 		}
 	}
 	if !slices.Equal(alive, n.Gossip()) {
@@ -197,38 +197,13 @@ const (
 func (n *Node) PeerDown(t replica.Time, num member.Number, why Reach, out *replica.Out) {
 	n.begin(t, out)
 	if num != n.Sender().Num && num != 0 {
-		n.ReportUnreachable(num, why != NoResponse)
+		n.Peers.ReportUnreachable(num, why != NoResponse)
 		switch {
 		case why == NoResponse:
-			n.router.onUnreachable(num)
+			n.router.OnUnreachable(num)
 		case why >= Ended, !n.IsNamed(): // a new process has had no connection whose end it could have seen
 			n.driver.Standing().OnEnded(n.Incarnation(num), why == Replaced)
 		}
 	}
 	n.end()
-}
-
-// AwaitedSlots counts the slots whose keys wait for an absent member, or are served blind while their holders
-// may be serving them on another side.
-func (n *Node) AwaitedSlots() (count int) {
-	for h := range ring.Slot(ring.Slots) {
-		if n.awaits(h) {
-			count++
-		}
-	}
-	return count
-}
-
-func (n *Node) awaits(h ring.Slot) bool {
-	switch server := n.RunOf(n.Server(h)); {
-	case !n.IsAlone():
-		return n.Table().Stalled(h) && (n.Restart.AwaitsKeys(h) || !n.server.mayServeBlind(h))
-	case n.Table().Slots[h].InSyncHas(server):
-		return false
-	case n.Restart.AwaitsKeys(h):
-		return true
-	case n.Restart.KnowsMissing(h, !n.MarksKeys()):
-		return false
-	}
-	return !n.MarksKeys() || n.server.hasSilentHolder(h)
 }

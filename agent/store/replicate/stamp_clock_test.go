@@ -33,10 +33,10 @@ func TestClock_stampsFollowMostClocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newTrio(t, false)
-			c.nodes[1].Clock = replica.Clock{}
+			c.nodes[1].Store.Clock = replica.Clock{}
 			c.measureClocks(1, x.ahead)
 			c.run(2 * time.Second)
-			if got := c.nodes[1].Clock.Offset(); got != x.want {
+			if got := c.nodes[1].Store.Clock.Offset(); got != x.want {
 				t.Fatalf("offset %v, want %v", got, x.want)
 			}
 			id := c.create(0, attr("a", "1"))
@@ -69,14 +69,14 @@ func TestClock_correctionEndsWhenTheClockIsSet(t *testing.T) {
 	c := newTrio(t, false)
 	c.measureClocks(1, map[member.Number]time.Duration{2: time.Hour, 3: time.Hour})
 	n := c.nodes[1]
-	if n.Clock.Offset() != time.Hour {
+	if n.Store.Clock.Offset() != time.Hour {
 		t.Fatal("not corrected")
 	}
 	right := c.now
 	right.Mono += 2e9
 	right.Wall += 2000 + time.Hour.Milliseconds()
 	n.Tick(right, &replica.Out{})
-	if got := n.Clock.Offset(); got != 0 {
+	if got := n.Store.Clock.Offset(); got != 0 {
 		t.Errorf("offset %v", got)
 	}
 }
@@ -88,7 +88,7 @@ func TestClock_ignoresEndedProcesses(t *testing.T) {
 	old.Boot[5]++
 	c.step(1, func(n *Node, out *replica.Out) { n.PeerClock(c.now, old, time.Hour, out) })
 	c.measureClocks(1, map[member.Number]time.Duration{3: time.Hour})
-	if got := c.nodes[1].Clock.Offset(); got != 0 {
+	if got := c.nodes[1].Store.Clock.Offset(); got != 0 {
 		t.Errorf("offset %v by a process that has ended", got)
 	}
 }

@@ -3,7 +3,6 @@ package replicate
 import (
 	"errors"
 	"fmt"
-	"math"
 	"testing"
 	"time"
 
@@ -267,15 +266,17 @@ func TestStored_aRenewalFencesAnEarlierAttempt(t *testing.T) {
 	s := newStoreStage(t, false)
 	s.useKey()
 	_, key, _ := s.id.Key()
-	send := func() []replica.Answer {
-		return s.step(func(out *replica.Out) { s.n.Request(s.c.now, nil, redis("SET "+key+" a EX 1800"), nil, out) })
-	}
-	send()
+	set := func(value string) { s.send(redis("SET " + key + " " + value + " EX 1800")) }
+	set("a")
 	s.answer(nil, nil)
+	first := s.saved()
 	s.answer(nil, nil)
-	h, _ := s.id.Slot()
-	s.n.stored.doubted[h] = math.MaxUint64
-	if a := send(); len(a) > 0 || len(s.out.Backend) != 1 || len(s.pending().Save) != 1 {
+	set("b")
+	s.answer(nil, nil)
+	set("a")
+	s.answer(nil, errors.New("no answer"))
+	s.answer(first, nil) // so the write only renews the key now, which is fenced first
+	if a := s.answer(nil, nil); len(a) > 0 || len(s.out.Backend) != 1 || len(s.pending().Save) != 1 {
 		t.Errorf("the renewal has answers %v, and calls %+v", a, s.out.Backend)
 	}
 }

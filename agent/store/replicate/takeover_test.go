@@ -64,7 +64,7 @@ func TestTakeover_keepsALogoutWhenAnotherSideHasTheNextVersion(t *testing.T) {
 		logout.Dead, logout.Attrs = true, session.Attrs{}
 		for i, rec := range []*session.Record{logout, recordOf(t, id, gen, "next").Restamp(session.Version{Gen: gen, Ver: 9})} {
 			n := c.nodes[sides[i]]
-			n.AddHint(n.Records.Put(0, rec, c.now.Mono, 0, time.Hour), c.now.Mono)
+			n.Store.AddHint(n.Records.Put(0, rec, c.now.Mono, 0, time.Hour), c.now.Mono)
 		}
 		c.change(0, func(s *ring.SlotState) { s.Owner = 2 })
 		if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {

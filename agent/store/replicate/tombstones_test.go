@@ -70,14 +70,14 @@ func TestTombstones_thatAreForgottenLetNoKeyReturn(t *testing.T) {
 	h, owner, at, absent := c.roles("k")
 	id := redis("GET k").ID
 	c.redis(owner, "SET k old EX 99999")
-	old := c.nodes[absent].StoredUpdate(c.nodes[absent].Records.Get(h, id))
+	old := c.nodes[absent].Store.StoredUpdate(c.nodes[absent].Records.Get(h, id))
 	c.fail(absent)
 	c.run(3 * time.Second)
 	c.redis(owner, "DEL k")
 	for _, m := range []member.Number{owner, at} {
-		c.nodes[m].Bury(c.nodes[m].Records.Get(h, id))
+		c.nodes[m].Store.Bury(c.nodes[m].Records.Get(h, id))
 	}
-	c.nodes[owner].Absence = replica.Absence{}
+	c.nodes[owner].Store.Absence = replica.Absence{}
 	c.run(time.Second)
 	c.step(owner, func(n *Node, out *replica.Out) {
 		n.Receive(c.now, c.holder(absent), c.table.Epoch, &message.Handoff{SlotEpoch: n.At(h), Update: old}, out)
@@ -114,7 +114,12 @@ func TestOnce_resultsOfAKeyAreBounded(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, false)
 	h, owner, at, _ := c.roles("k")
-	c.nodes[at].router.numbers.Next(h, c.now.Mono, 0) // a write that stays awaited
+	awaited := redis("SET k a") // its client may send it again
+	awaited.AutoOp, c.lose = true, func(e envelope) bool { _, ok := e.msg.(*message.Forward); return ok }
+	if r := c.do(at, awaited); !r.IsTransient() {
+		t.Fatalf("a write that was lost has the response %+v", r)
+	}
+	c.lose = nil
 	getset := "GETSET k " + strings.Repeat("a", 4000)
 	for n := 0; c.do(at, redis(fmt.Sprint(getset, n))).Status == session.OK; n++ {
 		if n > 2000 {

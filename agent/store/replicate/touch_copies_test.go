@@ -97,7 +97,7 @@ func TestTouch_answerWaitsForTheLearner(t *testing.T) {
 		c.run(25 * time.Millisecond)
 	}
 	c.run(100 * time.Millisecond)
-	a := c.nodes[1].catchUps.Learner(0)
+	a := c.nodes[1].replicated().catchUps.Learner(0)
 	if a == nil {
 		t.Fatal("the learner is not filled")
 	}
@@ -163,7 +163,7 @@ func TestTouch_manyUsesDoNotDelayCatchUp(t *testing.T) {
 		}
 	}
 	if !c.table.Slots[0].InSyncHas(c.holder(3)) {
-		t.Errorf("after 10 s the learner is not in sync: %+v", c.nodes[1].catchUps.Learner(0))
+		t.Errorf("after 10 s the learner is not in sync: %+v", c.nodes[1].replicated().catchUps.Learner(0))
 	}
 }
 

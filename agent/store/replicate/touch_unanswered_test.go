@@ -18,13 +18,13 @@ func TestTouch_countsWithoutAnAnswer(t *testing.T) {
 		c.wantOK(c.do(1, &session.Request{Kind: session.Create, ID: id, TTL: ttl}))
 		for at := member.Number(1); at <= 3; at++ {
 			c.run(ttl / 2)
-			calls := 0
+			hasCall := false
 			c.step(at, func(n *Node, out *replica.Out) {
 				n.Touch(c.now, id, every, out)
-				calls = len(n.uses)
+				hasCall = !n.router.IsIdle()
 			})
-			if owner := at == 1; owner != (calls == 0) {
-				t.Errorf("member %d has %d calls", at, calls)
+			if owner := at == 1; owner == hasCall {
+				t.Errorf("member %d has a call: %v", at, hasCall)
 			}
 			c.run(time.Second)
 			r := c.wantOK(c.do(1, &session.Request{Kind: session.Get, ID: id}))
@@ -55,7 +55,7 @@ func TestTouch_ofAnExpiredSessionHasNoEffect(t *testing.T) {
 		t.Errorf("an ended session that was used: %d %s", r.Status, r.Code)
 	}
 	id = c.create(0)
-	use := func() bool { return n.server.touch(0, n.Records.Get(0, id), n.Now().Mono, 0) }
+	use := func() bool { return n.gate.Use(0, n.Records.Get(0, id), n.Now().Mono, 0) }
 	if !use() {
 		t.Fatal("the owner did not count the use")
 	}

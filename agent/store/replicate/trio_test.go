@@ -80,6 +80,9 @@ func newTrioOf(t *testing.T, tab *ring.Table) *trio {
 	return c
 }
 
+// replicated returns the parts of a member that keeps sessions in its memory.
+func (n *Node) replicated() *replicated { return n.storage.(*replicated) }
+
 func (c *trio) publish(tab *ring.Table) {
 	c.table = tab
 	for i := member.Number(1); i <= 3; i++ {

@@ -88,7 +88,7 @@ func (e *Engine) MissingCopies() map[member.Number]int {
 // ReplicationDelays returns how long each member took to acknowledge writes of sessions that
 // this member serves.
 func (e *Engine) ReplicationDelays() (out map[member.Number]replica.Delays) {
-	e.read(func(n *replicate.Node) { out = n.Delays() })
+	e.read(func(n *replicate.Node) { out = n.Peers.Delays() })
 	return out
 }
 
@@ -101,9 +101,9 @@ func (e *Engine) Leader() (num member.Number, term uint64) {
 // Figures returns the present figures.
 func (e *Engine) Figures() (f Figures) {
 	e.read(func(n *replicate.Node) {
-		f = Figures{Stats: n.Stats(), Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Clock.Offset()}
+		f = Figures{Stats: n.Stats(), Detached: n.IsAlone(), Alone: n.IsAlone() && !n.IsNamed(), Hints: n.Records.Hinted(), Clock: n.Store.Clock.Offset()}
 		f.Leader, _ = n.Leader()
-		f.Away = n.IsAway()
+		f.Away = n.Store.IsAway()
 		f.Held, f.Records, f.Bytes = n.Records.Total()
 		f.Memory, f.Pools, f.Limits = n.Records.Memory(), n.Records.Usage(), n.Defaults
 		f.Filling, f.FillLeft = n.CatchingUp()

@@ -116,7 +116,7 @@ func (l *listing) step(h ring.Slot, span session.Span) (next session.Part, ok bo
 		span.To = min(span.To, n.Records.NextSpan(h, span.From, records).To)
 		for x := range l.candidates(n.Records, h, span) {
 			l.examined++
-			if !x.Dead && (!x.ID.Named() || x.ID.IsKey()) && !x.IsExpired(now) && n.Counts(x) {
+			if !x.Dead && (!x.ID.Named() || x.ID.IsKey()) && !x.IsExpired(now) && n.Store.Counts(x) {
 				l.add(x.Summary(), first)
 			}
 		}
@@ -138,7 +138,7 @@ func (l *listing) candidates(t *session.Table, h ring.Slot, span session.Span) i
 
 // addTally adds the keys of a slot by their number. It reports false if they have to be examined.
 func (l *listing) addTally(n *replicate.Node, h ring.Slot) bool {
-	if n.Holds(h) == replica.Leftovers {
+	if n.Store.Holds(h) == replica.Leftovers {
 		return false
 	}
 	lines, counted := n.Records.Tally(h, session.ID(l.filter.Prefix))

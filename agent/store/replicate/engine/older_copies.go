@@ -19,7 +19,7 @@ func (e *Engine) OlderCopies() (slots ring.SlotSet) {
 			switch s := &t.Slots[h]; {
 			case s.InSyncHas(self):
 			case slices.Contains(s.Learners, self): // it may have received only a part
-			case n.Holds(h) == replica.Complete:
+			case n.Store.Holds(h) == replica.Complete:
 				slots.Add(h)
 			default:
 				former = append(former, h)

@@ -17,9 +17,9 @@ func TestAdopt_forgetsSilentPeersThatTheTableLacks(t *testing.T) {
 	c.run(2 * time.Minute)
 	e.read(func(n *replicate.Node) {
 		for _, num := range []member.Number{present, removed, joining} {
-			n.Peer(num).OnAck(time.Millisecond)
+			n.Peers.Peer(num).OnAck(time.Millisecond)
 		}
-		n.Peer(joining).Heard(n.Self().Boot, 1, c.now.Mono)
+		n.Peers.Peer(joining).Heard(n.Self().Boot, 1, c.now.Mono)
 	})
 	c.apply(&ring.Change{})
 	c.publish()

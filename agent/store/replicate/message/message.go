@@ -277,3 +277,6 @@ func EachSession(m Message, f func(ring.Slot, session.ID)) {
 
 // HintedOnly is the tag of a Fetch for records that wait for their hand-off.
 const HintedOnly = ^uint64(1)
+
+// ForMerge is the tag of a Fetch for all records that count. The sender merges them as if they were handed off.
+const ForMerge = ^uint64(0)

@@ -34,6 +34,11 @@ func OwnerLost() *session.Response {
 	return session.Fail(session.UnknownOutcome, CodeOwnerLost, "the owner changed during the write")
 }
 
+// StoreUnavailable returns the response to a request that was not done because an external store has failed.
+func StoreUnavailable() *session.Response {
+	return Unavailable("store_unavailable", "the store of sessions, a directory or a database, has failed, or has no intact copy of this session; the agent's log has the reason")
+}
+
 // CodeLate is the error code of Late.
 const CodeLate = "late"
 

@@ -48,6 +48,21 @@ func (s *Store) Stamp() session.Stamp {
 	return session.Stamp{HLC: c.hlc, Num: s.view.self.Num}
 }
 
+// StampAbove returns a write's stamp: the one from when it entered the cluster, which may be zero, but above all that
+// it replaces (W8). That is rec, which may be nil, the flush with some stamp, and settled deletions.
+func (s *Store) StampAbove(entered, flushed uint64, rec *session.Record) session.Stamp {
+	stamp := entered
+	if stamp == 0 {
+		stamp = s.Stamp().HLC
+	}
+	stamp = max(stamp, s.Absence.settled+1, flushed+1)
+	if rec != nil {
+		stamp = max(stamp, rec.Newest()+1)
+	}
+	s.Clock.See(stamp)
+	return session.Stamp{HLC: stamp, Num: s.view.self.Num}
+}
+
 // Measure takes how far another member's wall clock was ahead of this one's when a
 // connection was made.
 func (c *Clock) Measure(s *View, peer ring.Incarnation, ahead time.Duration) {

@@ -90,3 +90,13 @@ func (s *Store) ExtendDeadline(e *session.Entry) {
 	}
 	s.Records.Extend(e, min(e.LatestDeadline(), s.view.now.Mono+int64(most)))
 }
+
+// ExtendDeadlines does that for a slot that this member begins to serve, and has its sessions expire here.
+func (s *Store) ExtendDeadlines(h ring.Slot) {
+	for e := range s.Records.InSlot(h) {
+		if !e.Dead {
+			s.ExtendDeadline(e)
+		}
+		s.Records.Schedule(e)
+	}
+}

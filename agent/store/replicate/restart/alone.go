@@ -16,13 +16,9 @@ func (r *Restart) OnContact() {
 	r.store.RenewHints(func(e *session.Entry) bool { return e.Born >= r.view.Started().Mono || !e.Removed() && e.Dead })
 }
 
-// Knows reports whether a member outside a slot's set may answer for a session from what it holds, which
-// may be nothing. Otherwise an absent member probably has a newer record.
-func (r *Restart) Knows(h ring.Slot, id session.ID) bool {
-	// A corrupt log may have lost the renewal of a session that seems to have expired.
-	if e := r.records.Get(h, id); e != nil && (!e.Expired && !e.IsExpired(r.view.Now().Mono) || r.store.Holds(h) != replica.Partial) {
-		return r.store.Counts(e)
-	}
+// WouldHave reports whether a member outside a slot's set would have a session if it existed. Otherwise an absent
+// member may have it.
+func (r *Restart) WouldHave(h ring.Slot, id session.ID) bool {
 	return r.isNew(h, id) || r.KnowsMissing(h, id.Named()) && (!r.mayHaveMissed(id) || r.hasGivenUp())
 }
 

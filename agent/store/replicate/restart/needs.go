@@ -14,14 +14,12 @@ import (
 type records interface {
 	Each(h ring.Slot, f func(*session.Entry) bool)
 	EachLiving(h ring.Slot, f func(*session.Entry) bool)
-	Get(h ring.Slot, id session.ID) *session.Entry
 	Hinted() int
 	Remove(e *session.Entry)
 }
 
 type store interface {
 	AppendRecords(b []byte, t replica.Time, h ring.Slot, which func(*session.Entry) bool) []byte
-	Counts(e *session.Entry) bool
 	DropOldHints()
 	Holds(h ring.Slot) replica.Holding
 	HoldsLoaded(h ring.Slot) replica.Holding

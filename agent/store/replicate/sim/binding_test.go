@@ -141,7 +141,7 @@ func (b *binding) answer(req *session.Request, wrote int, began int64, copies in
 	r := a.Resp
 	w.logf("binding %s: kind %d of %d: %d %s by %d version %v left %v", b.id[12:16], req.Kind, wrote, r.Status, r.Code, r.Owner, r.Version, r.Left)
 	b.blind = b.blind || slices.ContainsFunc(w.hosts, func(h *host) bool { // by its own table
-		return h.up && r.Owner != 0 && h.node.Self().Num == r.Owner && w.split && h.node.Holds(b.slot) != replica.Complete
+		return h.up && r.Owner != 0 && h.node.Self().Num == r.Owner && w.split && h.node.Store.Holds(b.slot) != replica.Complete
 	})
 	extends := req.Kind == session.Run && wrote < 0
 	if string(r.Value) == ":0\r\n" { // PEXPIRE or DEL

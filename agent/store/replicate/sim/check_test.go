@@ -401,7 +401,7 @@ func (w *world) isStale(r *session.Response, slot ring.Slot, epoch uint64) bool 
 	}
 	server := w.hosts[w.byID[m.ID]]
 	n := server.node
-	return server.up && n.IsAlone() && n.Holds(slot) == replica.Complete && !slices.ContainsFunc(w.hosts, func(h *host) bool {
+	return server.up && n.IsAlone() && n.Store.Holds(slot) == replica.Complete && !slices.ContainsFunc(w.hosts, func(h *host) bool {
 		onSide := h.node == n || h.up && slices.Contains(n.Side(), h.node.Self())
 		return onSide && (h.node.IsNamed() || h.node.Table().Slots[slot].Epoch >= epoch)
 	})

@@ -1,0 +1,39 @@
+package replicate
+
+import (
+	"time"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+)
+
+// This file has the steps for a member's log. DESIGN.md says what is logged when.
+
+// SetStore takes the id of the disk that holds everything, or 0 if there is none. The leader gets it with the next Renew.
+func (n *Node) SetStore(id ring.Store, doubt bool) {
+	if n.Store.Journal.Store() != id {
+		n.lease.RenewNow()
+	}
+	n.Store.SetStore(id, doubt)
+}
+
+// Load applies the log of an earlier process before the first step. elapsed is the time since it was written.
+func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error {
+	n.driver.SetTime(t)
+	elapsed = max(elapsed, 0)
+	n.Store.SetActive(t.Mono - int64(elapsed))
+	err := n.Store.Load(records, elapsed)
+	n.Restart.OnLoad(elapsed)
+	return err
+}
+
+// BeginDump begins to log everything again, so that the log before can be deleted.
+func (n *Node) BeginDump() { n.Store.BeginDump() }
+
+// Dump logs the next records of a slot again, and reports whether it has more. The slots are dumped in order.
+func (n *Node) Dump(t replica.Time, h ring.Slot, out *replica.Out) (more bool) {
+	n.begin(t, out)
+	more = n.storage.dump(h)
+	n.end()
+	return more
+}

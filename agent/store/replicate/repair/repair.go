@@ -1,0 +1,175 @@
+package repair
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/catchup"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// Repairs compares the replicas of a member's slots.
+type Repairs struct {
+	view      *replica.View
+	records   records
+	store     store
+	peers     peers
+	step      step
+	changes   *Changes
+	writes    Writes
+	transfers Transfers
+	catchUps  CatchUps
+
+	next       [ring.Slots]int64        // when each slot is compared
+	nextPart   [ring.Slots]session.Part // from which part on, if it is large
+	divergence uint64
+}
+
+// New returns the repairs of a member.
+func New(b replica.Base, changes *Changes, writes Writes, transfers Transfers, catchUps CatchUps) *Repairs {
+	return &Repairs{
+		view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step,
+		changes: changes, writes: writes, transfers: transfers, catchUps: catchUps,
+	}
+}
+
+// Divergence counts the differences that were found between in-sync replicas.
+func (r *Repairs) Divergence() uint64 { return r.divergence }
+
+// Schedule has a slot compared after Params.Repair, give or take a third. All slots of one second are compared
+// together, so that an idle member wakes up less often.
+func (r *Repairs) Schedule(h ring.Slot) {
+	after := int64(float64(r.view.Params.Repair) * (2 + 2*r.step.Rand().Float64()) / 3)
+	r.ScheduleAt(h, (r.view.Now().Mono+after)/1e9*1e9)
+}
+
+// ScheduleAt has a slot compared at some time.
+func (r *Repairs) ScheduleAt(h ring.Slot, at int64) { r.next[h] = at }
+
+// Next returns that time.
+func (r *Repairs) Next(h ring.Slot) int64 { return r.next[h] }
+
+// Cancel ends a slot's comparison.
+func (r *Repairs) Cancel(h ring.Slot) { r.changes.slots[h] = nil }
+
+// Tick begins to compare an open slot if it is time: with its in-sync replicas, and a learner that has everything.
+func (r *Repairs) Tick(h ring.Slot) {
+	if r.next[h] > r.view.Now().Mono {
+		return
+	}
+	r.Schedule(h)
+	r.Cancel(h)
+	if !r.view.FollowsTable() {
+		return
+	}
+	to := slices.Clone(r.view.Table().Slots[h].InSync)
+	if learner := r.completeLearner(h); learner != nil {
+		to = append(to, learner.To)
+	}
+	if len(to) == 1 {
+		return
+	}
+	tag := r.step.NextSeq()
+	r.changes.slots[h] = &comparison{tag: tag, left: len(to) - 1, changed: map[session.ID]bool{}}
+	r.writes.EachWriting(h, func(id session.ID) { r.changes.Add(h, id) })
+	r.transfers.EachMissed(h, func(_ member.Number, id session.ID) { r.changes.Add(h, id) })
+	span := r.store.NextSpan(h, r.nextPart[h])
+	r.nextPart[h] = span.To % session.SlotParts
+	compare := r.store.Compare(h, span, message.ForRepair, tag)
+	for _, x := range to {
+		r.peers.SendBulk(x, compare)
+	}
+}
+
+func (r *Repairs) completeLearner(h ring.Slot) *catchup.Learner {
+	if learner := r.catchUps.Learner(h); learner != nil && r.catchUps.IsComplete(learner) {
+		return learner
+	}
+	return nil
+}
+
+// OnListing repairs what differs at a replica.
+func (r *Repairs) OnListing(from ring.Incarnation, m *message.Listing) {
+	h := m.Slot
+	c := r.changes.slots[h]
+	if c == nil || m.Tag != c.tag {
+		return
+	}
+	c.left--
+	if c.left == 0 {
+		r.Cancel(h)
+		if r.nextPart[h] != 0 { // the rest of a large slot follows at once
+			r.ScheduleAt(h, r.view.Now().Mono)
+		}
+	}
+	if m.Differing.IsEmpty() || !r.view.IsOpen(h) {
+		return
+	}
+	hasChanged := func(id session.ID) bool { return c.changed[id] || r.writes.IsWriting(h, id) }
+	if r.view.Table().Slots[h].InSyncHas(from) {
+		r.divergence += r.removeSurplus(from, m, hasChanged)
+		r.divergence += r.sendLacking(m, hasChanged, func(e *session.Entry) { r.transfers.AddMissed(h, from, e.ID) })
+	} else if learner := r.completeLearner(h); learner != nil && learner.To == from {
+		r.removeSurplus(from, m, hasChanged)
+		r.sendLacking(m, hasChanged, func(e *session.Entry) { learner.Add(e.ID, e) })
+	}
+}
+
+// maxFetch bounds the records that one comparison fetches from a replica.
+const maxFetch = 64
+
+// removeSurplus has a replica discard the records that the owner lacks, or are later than the owner's. Hinted ones
+// are fetched and merged instead. It returns how many of them are unexpected.
+func (r *Repairs) removeSurplus(from ring.Incarnation, m *message.Listing, hasChanged func(session.ID) bool) (divergence uint64) {
+	discard := &message.Discard{SlotEpoch: m.SlotEpoch}
+	fetch := &message.Fetch{SlotEpoch: m.SlotEpoch, Tag: message.ForMerge}
+	for _, x := range m.Items {
+		e := r.records.Get(m.Slot, x.ID)
+		switch {
+		case hasChanged(x.ID):
+		case e == nil && x.Dead && !x.Hinted: // the owner has removed the tombstone
+			discard.Items = append(discard.Items, x)
+		case e == nil || x.Version.Compare(e.Version()) > 0:
+			if !isExpected(e, x) {
+				divergence++
+			}
+			if !x.Hinted {
+				discard.Items = append(discard.Items, x)
+			} else if len(fetch.IDs) < maxFetch {
+				fetch.IDs = append(fetch.IDs, x.ID)
+			}
+		}
+	}
+	if len(discard.Items) > 0 {
+		r.peers.SendBulk(from, discard)
+	}
+	if len(fetch.IDs) > 0 {
+		r.peers.SendBulk(from, fetch)
+	}
+	return divergence
+}
+
+// sendLacking calls send for the owner's records that a listing does not show. It returns how many are unexpected.
+func (r *Repairs) sendLacking(m *message.Listing, hasChanged func(session.ID) bool, send func(*session.Entry)) (divergence uint64) {
+	theirs := m.ByID()
+	for _, e := range session.ByUse(r.records.InParts(m.Slot, m.Differing.Has)) {
+		x := theirs[e.ID]
+		if hasChanged(e.ID) || x.Shows(e) {
+			continue
+		}
+		if !e.Dead && x.Version.Compare(e.Version()) <= 0 && !isExpected(e, x) {
+			divergence++
+		}
+		send(e)
+	}
+	return divergence
+}
+
+// isExpected reports whether two replicas may differ since members served the session without each other, and the
+// hand-off to the owner is not complete (S6).
+func isExpected(e *session.Entry, x message.Item) bool {
+	return x.Hinted || x.Version.Gen.Detach > 0 || e != nil && (e.Hinted || e.Gen.Detach > 0)
+}

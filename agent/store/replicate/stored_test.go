@@ -280,3 +280,19 @@ func TestStored_aRenewalFencesAnEarlierAttempt(t *testing.T) {
 		t.Errorf("the renewal has answers %v, and calls %+v", a, s.out.Backend)
 	}
 }
+
+// Such an agent exits as soon as it has seen the table.
+func TestStored_memberForAnotherKindOfStoreServesNothing(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, true)
+	id := c.create(0)
+	table := *c.table
+	table.Epoch++
+	table.Settings.UseBackend([16]byte{1})
+	c.publish(&table)
+	for _, req := range []*session.Request{{Kind: session.Get, ID: id}, set(id, "a", "1")} {
+		if r := c.do(1, req); r.Status != session.Unavailable {
+			t.Errorf("a request of kind %d has the response %+v", req.Kind, r)
+		}
+	}
+}

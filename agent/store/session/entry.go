@@ -8,7 +8,8 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
-// Entry is a session in a Table. Its times are nanoseconds on this member's own clock.
+// Entry is a session in a Table. Its times are nanoseconds on this member's own clock. Other packages read its fields,
+// and change them only through its methods and the table's.
 //
 // Most entries are Redis strings or tombstones whose last write is answered. These are packed: the entry has all that
 // their Record had, and keeps none. The pointers come first, because the garbage collector reads up to the last one.
@@ -22,19 +23,12 @@ type Entry struct {
 	Deadline int64 // when it ends if it is not used; 0: never
 	Used     int64 // when it was last used
 
-	// Latest is the end of the margin: an owner may have acknowledged renewals up to this deadline without telling
-	// this member (E3). Zero means none.
-	Latest int64
-	// Agreed is the Latest that all replicas have acknowledged to this member as the owner, or zero (E4).
-	Agreed int64
-	// TouchRound is the last 32 bits of the round in which the replicas last got the deadline. LatestQueued says that
-	// Latest has not changed since.
-	TouchRound   uint32
-	LatestQueued bool
+	// The methods in margin.go and notes.go explain these.
+	latest, agreed               int64
+	touchRound                   uint32
+	latestQueued                 bool
+	unreported, read, referenced bool
 
-	Unreported   bool // this replica has answered for the session, and not told the owner yet
-	Read         bool // this member has answered a read or a touch of the session
-	Referenced   bool // a client has read the key since it took its place in the list by last use
 	Hinted       bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
 	withOps      bool // in opLog.entries
 	flushed      bool // see IsFlushed
@@ -50,10 +44,7 @@ type Entry struct {
 	valueAt  uint64
 	valueSum uint64
 
-	// Logged is the number of the log record with this state, if this member keeps a log.
-	Logged uint64
-	// Generation is that of the session in a store outside of the members.
-	Generation uint64
+	logged, generation uint64 // see notes.go
 }
 
 // isPlain reports whether the record is a Redis string or a tombstone, with nothing else but its operations.

@@ -157,7 +157,7 @@ func ByUse(entries iter.Seq[*Entry]) []*Entry {
 func Preload(entries []*Entry) (sum byte) {
 	const cacheLine, most = 64, 512
 	for _, e := range entries {
-		sum += e.ID[0] + byte(e.Logged)
+		sum += e.ID[0] + byte(e.logged)
 		for at := 0; at < min(len(e.value), most); at += cacheLine {
 			sum += e.value[at]
 		}

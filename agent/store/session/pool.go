@@ -92,7 +92,7 @@ func (t *Table) EachUsage(h ring.Slot, f func(Pool, Usage)) {
 
 // Oldest returns the least recently used session of a pool in a slot that is not busy, or nil.
 //
-// A read of a key only sets Entry.Referenced, which costs nothing. It counts as a use when the key would
+// A read of a key only calls Entry.Reference, which costs nothing. It counts as a use when the key would
 // be the oldest, as in the clock algorithm. After LargeSlot such keys Oldest returns nil, and the next call goes on.
 func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *Entry {
 	for e, left := t.rows.at(t.slots[h].pool(p).oldest), LargeSlot; e != nil && left > 0; {
@@ -100,7 +100,7 @@ func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *
 		switch {
 		case busy(e):
 			e = next
-		case !e.Referenced:
+		case !e.referenced:
 			return e
 		default:
 			left--

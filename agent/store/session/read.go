@@ -78,7 +78,7 @@ func (x *Lookup) Set(e *Entry, now int64) {
 	if x.Known = true; e == nil {
 		return
 	}
-	if x.After = e.Logged; !e.Dead {
+	if x.After = e.logged; !e.Dead {
 		x.Record = e.recordIn(&x.room)
 		if at, ok := e.Ends(); ok {
 			x.Left = max(time.Duration(at-now), 0)

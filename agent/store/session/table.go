@@ -166,6 +166,10 @@ func (t *Table) Extend(e *Entry, at int64) {
 	}
 }
 
+// SetDeadline replaces the deadline of a session that was just loaded, also by one that has passed. Zero means never.
+// The entry keeps its place among those that are due, and is looked at then.
+func (t *Table) SetDeadline(e *Entry, at int64) { e.Deadline = at }
+
 // SetHinted sets Entry.Hinted.
 func (t *Table) SetHinted(e *Entry, hinted bool) {
 	if e.Hinted != hinted {
@@ -312,7 +316,7 @@ func (s *slotTable) listOf(e *Entry) *useList {
 
 func (t *Table) link(e *Entry) {
 	l := t.slots[e.slot].listOf(e)
-	e.older, e.newer, e.Referenced = l.newest, 0, false
+	e.older, e.newer, e.referenced = l.newest, 0, false
 	if l.newest != 0 {
 		t.rows.at(l.newest).newer = e.row
 	} else {

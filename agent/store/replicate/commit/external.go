@@ -49,8 +49,8 @@ func (s *External) Begin(w *Write) {
 	generation := s.generation(w.Slot)
 	var base session.Version
 	if e := s.entryOf(w, own); e != nil {
-		generation = max(generation, e.Generation)
-		base = replica.BackendVersion(e.Generation, e.Record())
+		generation = max(generation, e.Generation())
+		base = replica.BackendVersion(e.Generation(), e.Record())
 	}
 	var changes []backend.Change
 	for _, x := range w.changes[1:] { // a rotation's new id first, so that one of the two is there in any case
@@ -98,7 +98,7 @@ func (s *External) cache(w *Write, x *Change, generation uint64) {
 	}
 	s.noteLived(w, x)
 	x.Entry = s.store.Put(x.Entry, w.Slot, x.Next, s.timesOf(w, x), nil)
-	x.Entry.Generation = generation
+	x.Entry.SetGeneration(generation)
 	s.noteUse(w, x, true)
 }
 

@@ -46,7 +46,7 @@ func (r *Replicas) isLoggedOnBase(w *Write) bool {
 // isLoggedLast reports whether, beyond that, the log has nothing later of the write's sessions.
 func (r *Replicas) isLoggedLast(w *Write) bool {
 	return r.isLoggedOnBase(w) && !slices.ContainsFunc(w.changes, func(x *Change) bool {
-		return x.Entry != nil && x.Entry.Logged > w.logged
+		return x.Entry != nil && x.Entry.Logged() > w.logged
 	})
 }
 

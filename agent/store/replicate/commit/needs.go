@@ -22,7 +22,6 @@ type records interface {
 
 type store interface {
 	AddHint(e *session.Entry, since int64)
-	Agree(e *session.Entry, end int64)
 	DumpSlot(h ring.Slot, logPending func(session.Span)) (more bool)
 	EndOfMargin(e *session.Entry, from int64, left, latest time.Duration) int64
 	FromBackend(h ring.Slot, found *backend.Session) error

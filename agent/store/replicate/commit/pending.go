@@ -137,7 +137,7 @@ func (p *pending) noteUse(w *Write, x *Change, allHaveIt bool) {
 	}
 	e := x.Entry
 	if allHaveIt && !e.Dead && e.TTL > 0 {
-		p.store.Agree(e, p.store.EndOfMargin(e, w.began, p.sentLeft(x), x.latest))
+		e.Agree(p.store.EndOfMargin(e, w.began, p.sentLeft(x), x.latest))
 	}
-	e.Used = p.view.Now().Mono
+	e.NoteUse(p.view.Now().Mono)
 }

@@ -56,7 +56,7 @@ func (r *Renewals) awaitedRound(o *request.Op, e *session.Entry) (round uint64, 
 	case !r.view.Serves(o.Slot), r.view.StandsIn(o.Slot): // no replica could acknowledge it
 		return 0, true
 	case r.touches.Covers(e, e.Deadline): // a new owner adds the margin (E3)
-		o.WaitForLog(e.Logged)
+		o.WaitForLog(e.Logged())
 		return 0, true
 	}
 	round = r.touches.RoundOf(e)

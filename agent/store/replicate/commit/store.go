@@ -73,7 +73,7 @@ func (r *Replicas) put(w *Write, x *Change, delta *session.Update, isLogged bool
 	switch {
 	case isLogged:
 		x.Entry = r.store.PutLogged(x.Entry, w.Slot, x.Next, t)
-		x.Entry.Logged = max(x.Entry.Logged, w.logged)
+		x.Entry.NoteLogged(w.logged)
 	case w.logged != 0: // the log has another base, so it needs the whole record
 		x.Entry = r.store.Put(x.Entry, w.Slot, x.Next, t, nil)
 	default:

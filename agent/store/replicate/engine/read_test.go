@@ -47,7 +47,7 @@ func TestRead_showsWhatIsOnDisk(t *testing.T) {
 	c := newCluster(t, true)
 	all := []session.Lookup{{ID: c.create(0, time.Hour)}}
 	e := c.engines[1]
-	e.node.Records.Get(0, all[0].ID).Logged = 8
+	e.node.Records.Get(0, all[0].ID).NoteLogged(8)
 	e.gate.closed, e.gate.synced = true, 7
 	if e.Read(all); all[0].Known {
 		t.Error("a session was shown that is not on disk")

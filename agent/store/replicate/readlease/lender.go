@@ -36,7 +36,7 @@ func (l *Lender) OnReport(from ring.Incarnation, m *message.ReadReport) {
 	x.report = m.Number
 	for _, u := range m.Uses {
 		if e := l.records.Get(u.Slot, u.ID); e != nil && !e.Dead && l.view.IsOpen(u.Slot) {
-			e.Referenced = u.ID.IsKey()
+			e.Reference()
 		}
 	}
 	if m.Asked != 0 && l.view.IsLeased() {

@@ -11,11 +11,13 @@ const maxUses = 512
 
 // Use adds a session that Find has returned to the next report, so that the owner evicts others first.
 func (b *Borrower) Use(e *session.Entry) {
-	if e.Unreported {
+	if e.IsUnreported() {
 		return
 	}
 	l := b.slots[e.Slot()].lease
-	if e.Unreported, l.used = true, append(l.used, e); len(l.used) >= maxUses {
+	e.SetUnreported(true)
+	l.used = append(l.used, e)
+	if len(l.used) >= maxUses {
 		b.report(l, &message.ReadReport{})
 	}
 }
@@ -41,7 +43,8 @@ func (b *Borrower) report(l *lease, m *message.ReadReport) {
 	l.report++
 	m.Number, m.Uses = l.report, make([]message.Use, len(l.used))
 	for i, e := range l.used {
-		m.Uses[i], e.Unreported = message.Use{Slot: e.Slot(), ID: e.ID}, false
+		m.Uses[i] = message.Use{Slot: e.Slot(), ID: e.ID}
+		e.SetUnreported(false)
 	}
 	clear(l.used)
 	l.used = l.used[:0]

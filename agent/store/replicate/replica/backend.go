@@ -59,17 +59,19 @@ func (s *Store) FromBackend(h ring.Slot, found *backend.Session) error {
 		left = session.Forever
 	}
 	if e := s.Records.Get(h, found.ID); e != nil {
-		if e.Generation == found.Version.Gen.Epoch && e.Ver == u.Full.Ver {
+		if e.Generation() == found.Version.Gen.Epoch && e.Ver == u.Full.Ver {
 			s.Records.Extend(e, s.view.now.Mono+int64(left)) // another member may have served it
 			return nil
 		}
 		s.Records.Remove(e)
 	}
 	e := s.Records.Put(h, u.Full, s.view.now.Mono, u.Age+elapsed, max(left, 1))
-	e.Generation = found.Version.Gen.Epoch
-	if e.Deadline = s.view.now.Mono + int64(left); u.Full.TTL == 0 && !u.Full.Dead {
-		e.Deadline = 0
+	e.SetGeneration(found.Version.Gen.Epoch)
+	deadline := s.view.now.Mono + int64(left)
+	if u.Full.TTL == 0 && !u.Full.Dead {
+		deadline = 0
 	}
+	s.Records.SetDeadline(e, deadline)
 	e.RaiseLatest(s.EndOfMargin(e, s.view.now.Mono, left, 0))
 	s.ExtendDeadline(e)
 	return nil

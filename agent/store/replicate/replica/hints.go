@@ -33,7 +33,7 @@ func (s *Store) SetHinted(e *session.Entry, hinted bool) {
 	s.Records.SetHinted(e, hinted)
 	if s.Journal.on {
 		s.step.out.Log = codec.AppendBool(codec.AppendBytes(s.appendRecord(logHint, e.Slot()), e.ID), hinted)
-		e.Logged = s.Journal.last
+		e.NoteLogged(s.Journal.last)
 	}
 }
 

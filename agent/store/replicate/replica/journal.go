@@ -100,7 +100,7 @@ func (s *Store) LogUpdate(h ring.Slot, hinted bool, u *session.Update) {
 // LogRecord logs the full record of a session.
 func (s *Store) LogRecord(e *session.Entry) {
 	s.logStored(e)
-	e.Logged = s.Journal.last
+	e.NoteLogged(s.Journal.last)
 }
 
 // logStored is LogUpdate for a StoredUpdate. It allocates nothing, since a stop does it for all sessions in a hurry.
@@ -284,7 +284,7 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	e := l.Records.Put(h, next, l.view.now.Mono, u.Age+l.elapsed, left)
 	if left == 1 && !next.Dead && e.Deadline == l.view.now.Mono+1 {
 		// It has expired meanwhile. A takeover's margin must count from then, and 0 would mean never.
-		e.Deadline = cmp.Or(l.view.now.Mono+int64(u.Left-l.elapsed), 1)
+		l.Records.SetDeadline(e, cmp.Or(l.view.now.Mono+int64(u.Left-l.elapsed), 1))
 	}
 	if u.Left > 0 && e.MayLag() {
 		e.RaiseLatest(l.EndOfMargin(e, l.view.now.Mono-int64(l.elapsed), u.Left, u.Latest))

@@ -10,7 +10,7 @@ import (
 )
 
 // An owner may acknowledge a renewal before its replicas know of it, up to a margin beyond the deadline that they
-// have (E4). Each deadline travels with the end of its margin, session.Entry.Latest, and a new owner goes by that (E3).
+// have (E4). Each deadline travels with the end of its margin, session.Entry.LatestDeadline, and a new owner goes by that (E3).
 // Protocol 4 and external stores have no place for it. There the margin is fixed, and so implied by the deadline.
 
 // sendsMargins reports whether deadlines travel with their margins.
@@ -70,14 +70,6 @@ func (s *Store) stated(h *session.Header, left, latest time.Duration) time.Durat
 func (s *Store) EndOfMargin(e *session.Entry, from int64, left, latest time.Duration) int64 {
 	margin := cmp.Or(latest, left+s.fixedMargin(&e.Header)) - left
 	return from + int64(left+min(margin, e.MaxMargin()))
-}
-
-// Agree notes that all replicas have a margin which ends at some time. Their clocks may run faster than this one.
-func (s *Store) Agree(e *session.Entry, end int64) {
-	margin := time.Duration(max(end-e.Deadline, 0))
-	if end -= 2 * int64(ring.MaxDrift(margin)); e.Agreed == 0 || end > e.Agreed {
-		e.Agreed = end
-	}
 }
 
 // ExtendDeadline allows for the renewals that an earlier owner may have acknowledged, so that no session ends early

@@ -56,7 +56,7 @@ func (s *Store) Put(e *session.Entry, h ring.Slot, rec *session.Record, t sessio
 		u.Left, u.Age, u.Latest = stored.Left, stored.Age, stored.Latest
 	}
 	s.LogUpdate(h, e.Hinted, u)
-	e.Logged = s.Journal.last
+	e.NoteLogged(s.Journal.last)
 	return e
 }
 

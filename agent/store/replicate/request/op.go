@@ -78,7 +78,7 @@ func (o *Op) Repeats(other *Op) bool {
 func (o *Op) DependOn(e *session.Entry) {
 	o.IsNarrow = true
 	if e != nil {
-		o.WaitForLog(e.Logged)
+		o.WaitForLog(e.Logged())
 	}
 }
 

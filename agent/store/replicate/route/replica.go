@@ -71,7 +71,8 @@ func (r *Router) readStale(c *call) *session.Response {
 	if r.view.IsOpen(c.slot) && !r.view.LeaseOver() { // this is the owner, with the present record
 		return nil
 	}
-	e.Read, e.Referenced = true, e.ID.IsKey()
+	e.NoteRead()
+	e.Reference()
 	resp := r.show(c, e)
 	resp.Stale = true
 	return resp
@@ -82,7 +83,7 @@ func (r *Router) show(c *call, e *session.Entry) *session.Response {
 	resp := session.Show(e, c.req, r.view.Now().Mono)
 	resp.Owner = r.view.Table().Slots[c.slot].Owner
 	if e != nil {
-		c.after = e.Logged
+		c.after = e.Logged()
 	}
 	return resp
 }

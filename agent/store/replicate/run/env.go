@@ -35,7 +35,7 @@ func (ws *writes) env(h ring.Slot, id session.ID, stamp uint64, e *session.Entry
 	}
 	env.Sides.Flushed = flushed
 	if e != nil {
-		env.Read, env.Left = e.Read, ws.store.TimeLeft(e)
+		env.Read, env.Left = e.WasRead(), ws.store.TimeLeft(e)
 		return env
 	}
 	env.MayCreate = ws.store.MayCreate(h, id)

@@ -35,7 +35,8 @@ func (r *Runner) show(h ring.Slot, e *session.Entry, req *session.Request) *sess
 	if e == nil || e.Dead {
 		return session.Show(e, req, now)
 	}
-	e.Read, e.Referenced = true, e.ID.IsKey()
+	e.NoteRead()
+	e.Reference()
 	switch {
 	case req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, e.Version()):
 		failure := session.Fail(session.VersionMismatch, "version_mismatch", "the session has changed since the version in If-Match; read it again")
@@ -64,7 +65,8 @@ func (r *Runner) LookUp(x *session.Lookup) {
 		if r.writes.isEnding(e) {
 			return
 		}
-		e.Read, e.Referenced = true, true
+		e.NoteRead()
+		e.Reference()
 	}
 	if x.Renewal != nil {
 		if done := r.renewAtOnce(x, e); !done {
@@ -104,7 +106,7 @@ func (r *Runner) Use(e *session.Entry, from int64, interval time.Duration) (done
 		return false
 	}
 	r.reads++
-	e.Read = true
+	e.NoteRead()
 	r.touches.Touch(e, from, interval)
 	return true
 }

@@ -146,7 +146,7 @@ func (r *Runner) run(o *request.Op, e *session.Entry, unchanged bool, queue *[]*
 		ws.watches.Void(h, req.ID)
 	}
 	if e != nil && req.Kind == session.Run {
-		e.Referenced = true
+		e.Reference()
 	}
 	if (c == nil || c.Next == nil) && o.MayBeCopy && !unchanged && !resp.Replay {
 		ws.results.Add(h, req.Op, resp, c != nil)

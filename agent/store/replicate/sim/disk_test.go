@@ -357,11 +357,11 @@ func (p *disk) checkLog() {
 	}
 	for s := range ring.Slot(ring.Slots) {
 		h.node.Records.Each(s, func(e *session.Entry) bool {
-			if e.Logged > h.gate.synced {
+			if e.Logged() > h.gate.synced {
 				return true
 			}
 			if x := again.Records.Get(s, e.ID); x == nil || x.Version().Compare(e.Version()) < 0 {
-				w.check.fail("m%d has not on its disk what it holds of slot %d: %v of %s, logged in %d of %d", h.idx, s, e.Version(), e.ID[12:16], e.Logged, h.gate.synced)
+				w.check.fail("m%d has not on its disk what it holds of slot %d: %v of %s, logged in %d of %d", h.idx, s, e.Version(), e.ID[12:16], e.Logged(), h.gate.synced)
 			}
 			return true
 		})

@@ -66,7 +66,7 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 		return
 	}
 	e.RaiseLatest(deadline + int64(r.store.Margin(&e.Header)))
-	e.LatestQueued = !outlivesIdleTime(e, r.store.TimeLeft(e)) // otherwise the replicas take no margin
+	e.SetMarginQueued(!outlivesIdleTime(e, r.store.TimeLeft(e))) // otherwise the replicas take no margin
 	r.collect(e, !covered)
 }
 
@@ -80,7 +80,7 @@ func (r *Replicator) Extend(e *session.Entry, at int64) {
 func (r *Replicator) collect(e *session.Entry, due bool) {
 	r.due = r.due || due
 	if r.RoundOf(e) != r.round {
-		e.TouchRound = uint32(r.round)
+		e.SetTouchRound(uint32(r.round))
 		r.used = append(r.used, e)
 	}
 }
@@ -92,14 +92,14 @@ func outlivesIdleTime(e *session.Entry, left time.Duration) bool { return e.ID.I
 // Covers reports whether a deadline is within the margin that all replicas have acknowledged.
 func (r *Replicator) Covers(e *session.Entry, deadline int64) bool {
 	r.agree(e)
-	return e.Agreed != 0 && deadline <= e.Agreed && r.target.marginCounts()
+	return e.IsAgreed(deadline) && r.target.marginCounts()
 }
 
 // agree finds out whether the replicas have acknowledged the session's last round.
 func (r *Replicator) agree(e *session.Entry) {
-	if round := r.RoundOf(e); e.LatestQueued && r.view.FollowsTable() && r.Acked(e.Slot(), round) {
-		r.store.Agree(e, e.Latest)
-		e.LatestQueued, e.Logged = false, max(e.Logged, r.LogRecord(round))
+	if round := r.RoundOf(e); e.IsMarginQueued() && r.view.FollowsTable() && r.Acked(e.Slot(), round) {
+		e.AgreeQueued()
+		e.NoteLogged(r.LogRecord(round))
 	}
 }
 
@@ -117,7 +117,7 @@ func (r *Replicator) Round() uint64 { return r.round }
 
 // RoundOf returns the round in which the copies got the session's deadline last.
 func (r *Replicator) RoundOf(e *session.Entry) uint64 {
-	return r.round - uint64(uint32(r.round)-e.TouchRound)
+	return r.round - uint64(uint32(r.round)-e.TouchRound())
 }
 
 // IsDue reports whether the next tick has to end the present round.

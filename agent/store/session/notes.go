@@ -1,0 +1,37 @@
+package session
+
+// This file has what one member notes about a session beside its record. None of it is replicated.
+
+// NoteRead notes that this member has answered a read or a touch of the session, so its id is known to a client.
+func (e *Entry) NoteRead() { e.read = true }
+
+// WasRead reports whether it has.
+func (e *Entry) WasRead() bool { return e.read }
+
+// Reference notes that a client has read a key since that took its place in the list by last use: see Table.Oldest.
+// Other sessions move in that list when they are used.
+func (e *Entry) Reference() { e.referenced = e.ID.IsKey() }
+
+// IsReferenced reports whether one has.
+func (e *Entry) IsReferenced() bool { return e.referenced }
+
+// NoteUse sets when the session was last used. Unlike Table.Use, it moves neither its deadline nor its place.
+func (e *Entry) NoteUse(at int64) { e.Used = at }
+
+// SetUnreported says whether this replica has answered for the session, and not told the owner yet.
+func (e *Entry) SetUnreported(unreported bool) { e.unreported = unreported }
+
+// IsUnreported returns what SetUnreported has set.
+func (e *Entry) IsUnreported() bool { return e.unreported }
+
+// NoteLogged notes a record of this member's log that has a change of the session.
+func (e *Entry) NoteLogged(record uint64) { e.logged = max(e.logged, record) }
+
+// Logged returns the last such record, or zero. A response that shows the session waits until it is on disk.
+func (e *Entry) Logged() uint64 { return e.logged }
+
+// SetGeneration sets the generation under which an external store has the session.
+func (e *Entry) SetGeneration(generation uint64) { e.generation = generation }
+
+// Generation returns that generation.
+func (e *Entry) Generation() uint64 { return e.generation }

@@ -248,7 +248,8 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 		// The Discard may get lost, so the learner has to send another listing.
 		c.peers.SendBulk(from, drop)
 		u.tag = c.step.NextSeq()
-		if u.sentAt = c.view.Now().Mono; !u.discarded {
+		u.sentAt = c.view.Now().Mono
+		if !u.discarded {
 			u.discarded = true
 			c.requestListing(m.Slot, u)
 		}
@@ -282,7 +283,7 @@ func (c *CatchUps) OnAck(from ring.Incarnation, m *message.RecordAck) {
 		return
 	}
 	u.heardAt = c.view.Now().Mono
-	size, renewed, ok := c.transfers.Acked(u.Transfer, m)
+	size, renewed, ok := c.transfers.Acked(u.Transfer, *m)
 	if !ok {
 		return
 	}
@@ -367,7 +368,8 @@ func (c *CatchUps) RecordsLeft(h ring.Slot) (left int) {
 		var listed session.Part
 		if u != nil && u.To == x {
 			records, _ := u.Left()
-			if left, listed = left+records, u.span.From; u.listed {
+			left, listed = left+records, u.span.From
+			if u.listed {
 				listed = u.span.To
 			}
 		}

@@ -59,7 +59,7 @@ type Commits interface {
 type Transfers interface {
 	SendNext(ring.Slot, *transfer.Transfer) uint64
 	Resend(ring.Slot, *transfer.Transfer)
-	Acked(*transfer.Transfer, *message.RecordAck) (size int64, renewed, ok bool)
+	Acked(*transfer.Transfer, message.RecordAck) (size int64, renewed, ok bool)
 	Cancel(*transfer.Transfer)
 	InFlight() int64
 }

@@ -50,7 +50,8 @@ func (x *Expiry) sweep() {
 			return x.view.Now().Since(e.Used) >= session.ResultTime && e.Newest() <= x.absence.Settled()
 		})
 	}
-	if x.sweptAt = x.view.Now().Mono; left == 0 {
+	x.sweptAt = x.view.Now().Mono
+	if left == 0 {
 		x.sweptAt = 0
 		x.step.TickSoon()
 	} else if left == MaxExpired && over > 0 {

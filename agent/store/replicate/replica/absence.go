@@ -21,7 +21,8 @@ type Absence struct {
 
 // OnGrant takes what the leader knows.
 func (a *Absence) OnGrant(g *ring.Grant, now int64) {
-	if a.settled, a.forgotten = max(a.settled, g.Settled), max(a.forgotten, g.Forgotten); a.forgotten <= a.settled {
+	a.settled, a.forgotten = max(a.settled, g.Settled), max(a.forgotten, g.Forgotten)
+	if a.forgotten <= a.settled {
 		a.forgotten = 0
 	}
 	if g.Present {

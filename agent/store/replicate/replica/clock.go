@@ -105,7 +105,8 @@ func (c *Clock) correct(s *View) {
 			delete(c.ahead, peer)
 		}
 	}
-	if c.offset, c.rival = 0, 0; len(offsets) == 0 {
+	c.offset, c.rival = 0, 0
+	if len(offsets) == 0 {
 		return
 	}
 	offsets = append(offsets, c.measured-c.corrected)
@@ -114,7 +115,8 @@ func (c *Clock) correct(s *View) {
 	if max(far, -far) < max(near, -near) {
 		near, far = far, near
 	}
-	if c.rival = far; isOff(near) {
+	c.rival = far
+	if isOff(near) {
 		c.offset = near
 	}
 }

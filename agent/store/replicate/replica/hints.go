@@ -77,11 +77,13 @@ func (s *Store) DueHints(limit int, again time.Duration) iter.Seq[*session.Entry
 			if x.SentAt != 0 && s.view.now.Since(x.SentAt) < again {
 				return
 			}
-			if s.hints[0], s.hints = (Hint{}), s.hints[1:]; s.DropIfOld(x) {
+			s.hints[0], s.hints = (Hint{}), s.hints[1:]
+			if s.DropIfOld(x) {
 				continue
 			}
 			x.SentAt = s.view.now.Mono
-			if s.hints = append(s.hints, x); !yield(x.Entry) {
+			s.hints = append(s.hints, x)
+			if !yield(x.Entry) {
 				return
 			}
 		}

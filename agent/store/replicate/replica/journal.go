@@ -193,7 +193,8 @@ func (s *Store) DumpSlot(h ring.Slot, logPending func(session.Span)) (more bool)
 		s.LogRecord(e)
 	}
 	logPending(span)
-	if j.nextPart = span.To % session.SlotParts; j.nextPart == 0 {
+	j.nextPart = span.To % session.SlotParts
+	if j.nextPart == 0 {
 		j.whole = h + 1
 	}
 	if j.whole == ring.Slots {

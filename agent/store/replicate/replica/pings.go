@@ -13,7 +13,8 @@ import (
 func (s *Peers) Ping(to ring.Incarnation) {
 	p := s.Peer(to.Num)
 	s.pings = max(s.pings+1, uint64(s.view.now.Mono))
-	if p.pinged = s.pings; p.owesSince == 0 {
+	p.pinged = s.pings
+	if p.owesSince == 0 {
 		p.owesSince = s.view.now.Mono
 	}
 	s.Send(to, &message.Ping{Nonce: s.pings})
@@ -48,7 +49,8 @@ func (p *Peer) WasHeard(boot member.Boot) bool { return p.boot == boot }
 // OnPong takes the answer to a ping.
 func (s *Peers) OnPong(from ring.Incarnation, nonce uint64) {
 	p := s.Peer(from.Num)
-	if p.owesSince = 0; p.epoch > s.view.table.Epoch {
+	p.owesSince = 0
+	if p.epoch > s.view.table.Epoch {
 		s.Send(from, &message.TableRequest{})
 	} else {
 		p.confirmed = max(p.confirmed, nonce)

@@ -239,7 +239,8 @@ func (t *Takeovers) compareSums(h ring.Slot) {
 	mine := t.records.Sum(h)
 	equal := true
 	for _, c := range o.copies {
-		if c.listed = c.sum == mine; !c.listed {
+		c.listed = c.sum == mine
+		if !c.listed {
 			equal, c.span, c.items = false, t.store.NextSpan(h, 0), map[session.ID]message.Item{}
 		}
 	}
@@ -279,7 +280,8 @@ func (t *Takeovers) OnListing(from ring.Incarnation, m *message.Listing) {
 			continue
 		}
 		t.keepDifferences(c, m)
-		if c.listed = c.span.To == session.SlotParts; !c.listed {
+		c.listed = c.span.To == session.SlotParts
+		if !c.listed {
 			c.span = t.store.NextSpan(m.Slot, c.span.To)
 			t.requestListing(m.Slot, c)
 		}

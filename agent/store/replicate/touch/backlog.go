@@ -81,7 +81,8 @@ func (r *Replicator) sendBatch(num member.Number, p *backlog) {
 			items = r.appendItem(items, x.slot, x.id)
 		}
 		first := next[0].round
-		if p.queue = p.queue[len(next):]; len(p.queue) == 0 {
+		p.queue = p.queue[len(next):]
+		if len(p.queue) == 0 {
 			p.queue, p.unique = nil, 0
 		}
 		if len(items) > 0 {

@@ -143,7 +143,8 @@ func (r *Replicator) EndRound() {
 	clear(r.used)
 	r.used, r.due, r.endedAt = r.used[:0], false, r.view.Now().Mono
 	last := &r.logRecords[r.round%uint64(len(r.logRecords))]
-	if *last = 0; r.journal.IsOn() {
+	*last = 0
+	if r.journal.IsOn() {
 		*last = r.journal.Last()
 	}
 	r.round++

@@ -138,7 +138,8 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
 	if e == nil && r.entry != nil && r.entry.Dead {
 		e = r.entry
 	}
-	if r.entry = e; e == nil {
+	r.entry = e
+	if e == nil {
 		t.done(x, r)
 		return false
 	}
@@ -154,7 +155,7 @@ func (t *Transfers) sendRecord(h ring.Slot, x *Transfer, r *record) bool {
 
 // Acked takes the receiver's acknowledgement of a record. It returns its size, and whether the session
 // has got a later deadline since it was sent. ok is false if the acknowledgement is of an earlier version.
-func (t *Transfers) Acked(x *Transfer, m *message.RecordAck) (size int64, renewed, ok bool) {
+func (t *Transfers) Acked(x *Transfer, m message.RecordAck) (size int64, renewed, ok bool) {
 	r := x.records[m.ID]
 	if r == nil || r.size == 0 || m.Version.Compare(r.version) < 0 {
 		return 0, false, false

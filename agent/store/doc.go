@@ -5,5 +5,5 @@
 //	wal        a member's records on its own disk
 //	backend    records in a directory or a database, instead of at the members
 //
-// Start with session.Apply, then read replicate/DESIGN.md. agent/sessions connects these parts for one agent.
+// Start with session.Apply, then read replicate/doc.go. agent/sessions connects these parts for one agent.
 package store

@@ -1,13 +1,58 @@
-// Package replicate keeps the copies of each session equal: the protocol by which the
-// owner of a slot and its successors agree. Node is one member's part of it. It routes
-// messages, requests and ticks to the types in this package, one for each task.
+// Package replicate is the session protocol: how the owner of a slot and its replicas keep each session equal. A Node
+// is one member's part of it. Codes such as W5 name the rules in website/content/docs/internals/session-protocol.md.
 //
-// It promises that the next state of a Node, and what it sends, depend only on its state
-// and the event: it has no clock, no goroutine, and no decision depends on the order of a
-// map. So the simulation in the package sim can run it through cuts, pauses and crashes,
-// and repeat each run. DESIGN.md lists the parts and their guarantees.
+// # Steps
 //
-// It does not decide which member owns a slot or takes over from a dead one: package leader
-// does, by the rules of package ring. It has no connections: package engine runs a Node in an
-// agent.
+// A Node changes by one step at a time. A step gets the time and one event: a request, a message, a table or a tick. It
+// fills a replica.Out with messages, responses and log records. A Node has no clock, goroutine or lock, and no decision
+// depends on the order of a map. So package sim can repeat any run from its seed. Package engine runs a Node in an
+// agent, and package ring/leader decides who owns a slot.
+//
+// # Stages
+//
+// A request goes one way, through five packages. None calls one before it. A stage leaves what it has finished or
+// released in a request.List, and Node.flow passes that on within the same step.
+//
+//	stage   decides                           owns                         may change
+//	route   who serves; when to try again     calls, operation numbers     sends Forward, responds to clients
+//	admit   run now, wait or try again        ops that wait for a slot     sends Ping
+//	run     the response and the change       queues, holds, watches       hints; deadlines, through touch
+//	commit  when a change is safe             pending writes               records and the log; sends Replicate
+//	answer  nothing                           nothing                      sends Reply
+//
+// Every part reads the replica.View, which only the Node changes. What else a part may touch is listed in its needs.go.
+// build.go builds the parts from the bottom up, and is the only place that asks for the kind of store.
+//
+// # A write
+//
+//  1. Node.Request gives it to route.Router.Start, which numbers it and forwards it to the owner.
+//  2. There, Router.OnForward makes it a request.Op. admit.Gate.Admit checks that the slot is open and the lease valid.
+//     verdict.Judge says whether the session exists.
+//  3. run.Runner.Do applies the op to the committed record, or queues it behind the session's pending write.
+//  4. commit.Replicas.Begin logs the change and sends it to the replicas. At each, copies.Copies.OnReplicate stores and
+//     acknowledges it. With an external store, commit.External.Begin saves it instead.
+//  5. With the last acknowledgement, Replicas.OnAck stores the record and leaves a commit.Event.
+//  6. Runner.Collect takes that, has answer.Answers.Finish send the reply, and begins the session's next write.
+//  7. Router.OnReply, at the first member, responds to the client.
+//
+// # A failover
+//
+//  1. The leader marks the owner down, and a table with another owner arrives: Node.adopt.
+//  2. Node.reconfigure closes the slot. If the old owner still runs, its pending writes end as commit.Abandoned.
+//  3. Router.RetryWaiting sends the unanswered requests to the new owner, with the same numbers. They wait in its Gate.
+//  4. takeover.Takeovers.Begin seals the other replicas, and makes their records equal.
+//  5. Node.open releases the requests. A write that the old owner had replicated finds its result in the record.
+//  6. catchup.CatchUps fills a new replica, and asks the leader to count it as in sync.
+//
+// # A merge
+//
+//  1. A member loses contact. Package standing, and nothing else, decides when it serves alone: see side.go.
+//  2. Its writes take the same way as before. replica.View.Acknowledgers leaves out the replicas that are out of reach,
+//     so commit marks the records as hinted. For a session that the member lacks, verdict.Judge may not be able to tell.
+//  3. Contact returns. handoff.Handoffs.Tick offers each hinted record to the owner. If a request comes first, the owner's
+//     Gate has fetch.Fetches ask for the record.
+//  4. Runner.Merge combines it with the owner's record by session.MergeUpdates, and commits the result as a write.
+//  5. Handoffs.Collect acknowledges it, and the sender clears its hint.
+//
+// DESIGN.md lists the other parts, and has the rules for changes.
 package replicate

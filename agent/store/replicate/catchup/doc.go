@@ -1,5 +1,5 @@
 // Package catchup brings learners up to date, and asks the leader to count them as in sync (N9, N10).
 //
 // It promises that a learner has every record and deadline of a slot before the leader is asked. Package
-// transfer sends the records, and package replicate the writes that happen meanwhile.
+// transfer sends the records, and package commit the writes that happen meanwhile.
 package catchup

@@ -6,5 +6,5 @@
 // the replicas. The owner alone keeps the results of the others. Both go when a mark passes them; for
 // keys, session.Table sees to that with each write of their slot.
 //
-// The package sends nothing and changes no record: package replicate does.
+// The package sends nothing and changes no record: packages route and run do.
 package once

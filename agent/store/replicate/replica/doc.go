@@ -3,6 +3,7 @@
 //
 //   - View says which member serves a slot, whether the lease is valid, and what time it is. The parts only read
 //     that; the Node changes it through a Driver.
+//   - Step takes what is to be done outside the Node: responses, jobs, calls of an external store.
 //   - Store has the records, their log and their hints.
 //   - Peers sends messages, and knows how the other members respond.
 //
@@ -11,6 +12,5 @@
 // Owns is what the table says. IsOpen is true from the end of the takeover on. Serves adds
 // what a member does without a leader. LeaseOver and MayServe say whether it may answer now.
 //
-// It takes no decisions: the parts of package replicate do, and the packages
-// touch and takeover.
+// It holds no requests and no writes: the stages do.
 package replica

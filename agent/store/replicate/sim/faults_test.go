@@ -65,7 +65,7 @@ func pauseTwo(w *world, h *host, d int64) {
 }
 
 // pauseWithoutLeader pauses a member while there is no leader. The others serve its sessions (S2),
-// but no table says so when it returns (S1b).
+// but no table says so when it returns (S6).
 func pauseWithoutLeader(w *world, h *host, d int64) {
 	if l := w.raft.leader; l >= 0 {
 		pause(w, w.hosts[l], w.between(2*sc, 6*sc))

@@ -6,6 +6,6 @@
 // answer waits for it. Each peer gets one bounded batch at a time.
 //
 // The package promises that the copies have every deadline of a round when Acked
-// says so. It does not answer requests: package replicate does when a round is
+// says so. It does not answer requests: commit.Renewals does when a round is
 // acknowledged.
 package touch

@@ -2,6 +2,6 @@
 // copies in sync the records that they have missed.
 //
 // It promises that a member never has more than Params.BulkWindow bytes on their way, and that of
-// each session only the latest record is sent. It does not decide what a member lacks: package
-// replicate does.
+// each session only the latest record is sent. It does not decide what a member lacks: packages
+// catchup, commit and repair do.
 package transfer

@@ -107,11 +107,3 @@ func (n *Node) keepsServing(h ring.Slot, old *ring.Table, served uint64) bool {
 	return true
 }
 
-// open begins to serve a slot after its takeover (N3).
-func (n *Node) open(h ring.Slot) {
-	n.driver.OpenSlot(h)
-	n.opened++
-	n.storage.onSlot(h, slotOpened, nil)
-	n.Store.ExtendDeadlines(h)
-	n.gate.Release(h)
-}

@@ -96,7 +96,8 @@ func buildReplicated(f foundation) (stages, storage) {
 	runner := f.newRunner(committer, room, touches, renewals)
 	gate := f.newGate(committer, admit.NewReplicas(b, f.answers, f.ready, committer, f.fetches, runner), runner)
 	router := f.newRouter(runner, borrower)
-	s := stages{touches: touches, renewals: renewals, runner: runner, gate: gate, router: router, takeovers: takeover.New(b, loans)}
+	takeovers := takeover.New(b, loans, committer.Abilities().HasAll)
+	s := stages{touches: touches, renewals: renewals, runner: runner, gate: gate, router: router, takeovers: takeovers}
 
 	held := copies.New(b, changes)
 	catchUps := catchup.New(b, runner, committer, transfers, touches)
@@ -121,7 +122,8 @@ func buildExternal(f foundation) (stages, storage) {
 	runner := f.newRunner(committer, expiry.Unlimited{}, touches, renewals)
 	gate := f.newGate(committer, admit.NewExternal(b, committer, runner), runner)
 	router := f.newRouter(runner, readlease.None{})
-	s := stages{touches: touches, renewals: renewals, runner: runner, gate: gate, router: router, takeovers: takeover.New(b, readlease.None{})}
+	takeovers := takeover.New(b, readlease.None{}, committer.Abilities().HasAll)
+	s := stages{touches: touches, renewals: renewals, runner: runner, gate: gate, router: router, takeovers: takeovers}
 
 	return s, &external{committer: committer, cache: expiry.NewCache(b, runner, committer)}
 }

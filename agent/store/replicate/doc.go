@@ -20,14 +20,16 @@
 //	commit  when a change is safe             pending writes               records and the log; sends Replicate
 //	answer  nothing                           nothing                      sends Reply
 //
-// Every part reads the replica.View, which only the Node changes. What else a part may touch is listed in its needs.go.
-// build.go builds the parts from the bottom up, and is the only place that asks for the kind of store.
+// Every part reads the replica.View, which only the Node changes. A stage may also answer an op or release it, and run
+// has the commit.Committer. What else a part may touch is listed in its needs.go. build.go builds the parts from the
+// bottom up, and chooses them for the kind of store.
 //
 // # A write
 //
 //  1. Node.Request gives it to route.Router.Start, which numbers it and forwards it to the owner.
-//  2. There, Router.OnForward makes it a request.Op. admit.Gate.Admit checks that the slot is open and the lease valid.
-//     verdict.Judge says whether the session exists.
+//  2. There, Router.OnForward makes it a request.Op. admit.Gate.Admit checks that this member may serve the slot.
+//     Its admit.Source has the op wait if the replicas must confirm that, or the record must be fetched or loaded:
+//     normally not. verdict.Judge says whether the session exists.
 //  3. run.Runner.Do applies the op to the committed record, or queues it behind the session's pending write.
 //  4. commit.Replicas.Begin logs the change and sends it to the replicas. At each, copies.Copies.OnReplicate stores and
 //     acknowledges it. With an external store, commit.External.Begin saves it instead.
@@ -41,7 +43,8 @@
 //  2. Node.reconfigure closes the slot. If the old owner still runs, its pending writes end as commit.Abandoned.
 //  3. Router.RetryWaiting sends the unanswered requests to the new owner, with the same numbers. They wait in its Gate.
 //  4. takeover.Takeovers.Begin seals the other replicas, and makes their records equal.
-//  5. Node.open releases the requests. A write that the old owner had replicated finds its result in the record.
+//  5. Node.flow finds the slot in Takeovers.TakeOpened, and Node.open releases the requests. A write that the old owner
+//     had replicated finds its result in the record.
 //  6. catchup.CatchUps fills a new replica, and asks the leader to count it as in sync.
 //
 // # A merge
@@ -52,7 +55,8 @@
 //  3. Contact returns. handoff.Handoffs.Tick offers each hinted record to the owner. If a request comes first, the owner's
 //     Gate has fetch.Fetches ask for the record.
 //  4. Runner.Merge combines it with the owner's record by session.MergeUpdates, and commits the result as a write.
-//  5. Handoffs.Collect acknowledges it, and the sender clears its hint.
+//  5. Handoffs.Collect acknowledges an offer, and the sender clears its hint. A record that was only fetched stays
+//     hinted until it is offered.
 //
 // DESIGN.md lists the other parts, and has the rules for changes.
 package replicate

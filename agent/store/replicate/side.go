@@ -16,11 +16,12 @@ import (
 // tickStanding searches for the others while there is no leader, and begins to serve alone (S2).
 func (n *Node) tickStanding() {
 	n.followAwait()
-	me := n.Table().ByID(n.ID)
-	if n.Refuses() || me == nil || me.Witness && !n.IsNamed() {
+	switch me := n.Table().ByID(n.ID); {
+	case n.Refuses():
 		return
-	}
-	if n.Table().IsOutdated() { // what it wrote alone would rule out a return to the release that wrote the table
+	case me == nil, me.Witness && !n.IsNamed(): // it has no predecessor whose sessions it could serve
+		return
+	case n.Table().IsOutdated(): // what it wrote alone would rule out a return to the release that wrote the table
 		return
 	}
 	searches := n.driver.Standing().IsSearching(n.Now().Mono, n.IsNamed()) || n.Restart.IsUnsure()
@@ -61,9 +62,12 @@ func (n *Node) search() {
 			all = append(all, x)
 		}
 	}
-	for _, x := range slices.DeleteFunc(all, func(x ring.Incarnation) bool {
-		return standing.Pace(n.Table()) > 1 && (!n.Peers.IsPingDue(x.Num) || !n.driver.Standing().Seeks(x.Num, n.Now().Mono, n.Table(), n.Sender()))
-	}) {
+	if standing.Pace(n.Table()) > 1 { // in a large cluster, pings from all to all would starve it
+		all = slices.DeleteFunc(all, func(x ring.Incarnation) bool {
+			return !n.Peers.IsPingDue(x.Num) || !n.driver.Standing().Seeks(x.Num, n.Now().Mono, n.Table(), n.Sender())
+		})
+	}
+	for _, x := range all {
 		n.Peers.Ping(x)
 	}
 }
@@ -138,8 +142,9 @@ func (n *Node) learnOfSaved(from ring.Incarnation, m *message.Pong) {
 	case m.Awaits:
 		n.Restart.OnPeerAwaits()
 	case m.Unsure:
-	case m.Leased && n.Table().Names(from), m.Alone && !n.IsNamed():
-		// An owner fetches a member's hinted records only once the table names its process.
+	case m.Leased && n.Table().Names(from): // an owner fetches a member's hinted records only once the table names it
+		n.Restart.OnPeerIsSure(from, !m.Clean)
+	case m.Alone && !n.IsNamed(): // this process will serve on that member's side, and ask it for each session
 		n.Restart.OnPeerIsSure(from, !m.Clean)
 	}
 	n.followAwait()

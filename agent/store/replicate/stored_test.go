@@ -296,3 +296,14 @@ func TestStored_memberForAnotherKindOfStoreServesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestStored_takeoverComparesNoCaches(t *testing.T) {
+	t.Parallel()
+	s := newStoreStage(t, false)
+	s.c.change(0, func(slot *ring.SlotState) { slot.Owner = 2 })
+	s.c.nodes[3].Records.Put(0, &session.Record{Header: session.Header{ID: s.id, Ver: 1}}, s.c.now.Mono, 0, time.Hour)
+	s.c.run(time.Second)
+	if !s.c.nodes[2].IsOpen(0) {
+		t.Error("the slot does not open")
+	}
+}

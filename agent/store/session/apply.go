@@ -24,8 +24,8 @@ type Env struct {
 	KeepRemoved    bool          // see ring.Table.KeepsRemovals
 	KeepRemovedFor time.Duration // for how long, at least
 	Read           bool          // the record was read or touched, so its id is known
-	// External says that the record goes to an external store, which has less room for the replies that it remembers.
-	External bool
+	// RepliesCount says that the replies which a record remembers must fit into MaxSize, as in an external store.
+	RepliesCount bool
 	// LargeKeys lets keys exceed MaxSize, up to MaxString or MaxCollection.
 	LargeKeys bool
 	// KeepsResults makes a version also for a Run that yields or changes no value. An earlier attempt with another
@@ -181,9 +181,10 @@ func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 		next.Ops = remember(next.Ops, op, env.Now)
 		next.setFilter(next.filter().add(next.Ops))
 	}
-	if c.Op = &next.Ops[len(next.Ops)-1]; c.Op.isLarge() && next.LargeReplies() > env.replyRoom(next) {
-		c.Op.Value = ""
+	if env.RepliesCount || op.isLarge() { // the record may have grown beside earlier replies
+		next.limitReplies(env.replyRoom(next))
 	}
+	c.Op = &next.Ops[len(next.Ops)-1]
 	if c.Twin != nil {
 		c.Twin.setOps(nil)
 	}

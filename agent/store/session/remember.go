@@ -63,10 +63,24 @@ const (
 
 // replyRoom returns how many bytes of large replies a record may keep. A database is known to accept only MaxSize.
 func (env *Env) replyRoom(r *Record) int {
-	if env.External {
+	if env.RepliesCount {
 		return min(maxExternalReplies, env.MaxSize-r.Size())
 	}
 	return maxLargeReplies
+}
+
+// limitReplies drops the latest large replies until the others fit into some bytes.
+func (r *Record) limitReplies(room int) {
+	over := r.LargeReplies() - max(room, 0)
+	if over <= 0 {
+		return
+	}
+	r.Ops = slices.Clone(r.Ops) // the record before shares them
+	for i := len(r.Ops) - 1; over > 0; i-- {
+		if o := &r.Ops[i]; o.isLarge() {
+			over, o.Value = over-len(o.Value), ""
+		}
+	}
 }
 
 func (o *Op) isLarge() bool { return len(o.Value) > smallReply }

@@ -12,7 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// CatchUps make learners copies in sync, one for each slot at a time (N9). A learner counts as
+// CatchUps make learners replicas in sync, one for each slot at a time (N9). A learner counts as
 // in sync when it has everything (IsComplete), the leader was asked to add it (requestInSync),
 // and the table names it.
 type CatchUps struct {
@@ -28,9 +28,9 @@ type CatchUps struct {
 
 	slots     [ring.Slots]*Learner
 	notBefore [ring.Slots]int64 // when the next one may begin
-	shortAt   [ring.Slots]int64 // since when the slot has been short of a copy, for Params.NewHolder
+	shortAt   [ring.Slots]int64 // since when the slot has been short of a replica, for Params.NewHolder
 	active    []ring.Slot       // those with a Learner, in the order in which they began
-	single    int               // slots with a single copy that wait for a learner: they go first
+	single    int               // slots with a single replica that wait for a learner: they go first
 	requests  []ring.Candidate
 	flushedAt int64
 
@@ -124,7 +124,7 @@ func (c *CatchUps) proceed(h ring.Slot, u *Learner) {
 	}
 }
 
-// CountSingle counts the slots with a single copy that wait for a learner.
+// CountSingle counts the slots with a single replica that wait for a learner.
 func (c *CatchUps) CountSingle() {
 	c.single = 0
 	for h := range ring.Slot(ring.Slots) {
@@ -156,7 +156,7 @@ func (c *CatchUps) hasBacklog(h ring.Slot) bool {
 	return records >= 2*c.view.Params.StepRecords
 }
 
-// isDue reports whether to begin now. A slot with two copies first waits for the member that
+// isDue reports whether to begin now. A slot with two replicas first waits for the member that
 // had the third: a restart takes less time than a transfer of all records (N10). One that leaves
 // or drains does not return.
 func (c *CatchUps) isDue(h ring.Slot) bool {
@@ -270,7 +270,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	c.proceed(m.Slot, u)
 }
 
-// IsComplete reports whether the learner has everything, so that it can become a copy in sync.
+// IsComplete reports whether the learner has everything, so that it can become a replica in sync.
 func (c *CatchUps) IsComplete(u *Learner) bool {
 	records, _ := u.Left()
 	return u.listed && u.span.To == session.SlotParts && records == 0 && len(u.touches) == 0 && c.touches.PeerAcked(u.To.Num, u.touchRound)
@@ -328,7 +328,7 @@ func (c *CatchUps) OnTouchAck(num member.Number) {
 	}
 }
 
-// requestInSync asks the leader to add the learner to the copies in sync. From now on it
+// requestInSync asks the leader to add the learner to the replicas in sync. From now on it
 // may be one of them already, so writes need it until the leader has answered (N9).
 func (c *CatchUps) requestInSync(h ring.Slot, u *Learner) {
 	s := &c.view.Table().Slots[h]

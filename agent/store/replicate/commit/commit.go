@@ -34,7 +34,7 @@ type Abilities struct {
 	SeesAllWrites bool
 	// SeveralKeys says that one write can change several keys.
 	SeveralKeys bool
-	// LargeRecords says that a record may exceed session.max_size.
+	// LargeRecords says that a record, with the replies that it remembers, may exceed session.max_size.
 	LargeRecords bool
 }
 

@@ -201,3 +201,26 @@ func (r *Replicas) Abandon(h ring.Slot) {
 		r.end(w, Abandoned)
 	}
 }
+
+// Refusal implements Committer. It rejects a write if too few replicas are in sync (W1).
+func (r *Replicas) Refusal(h ring.Slot, acks int8) *session.Response {
+	table := r.view.Table()
+	switch inSync := len(table.Slots[h].InSync); {
+	case r.view.Refuses() && inSync < int(table.Settings.MinCopies):
+		return message.Unavailable("too_few_copies", "too few copies of the session are in sync to accept a write; try again")
+	case acks > 0 && inSync-1 < int(acks):
+		return message.Unavailable("too_few_copies", "fewer copies are in sync than ?acks= asks for")
+	}
+	return nil
+}
+
+// IsInDoubt implements Committer. It reports false, since replicas reject what an earlier owner sends (W4).
+func (r *Replicas) IsInDoubt(ring.Slot, uint64) bool { return false }
+
+// Abilities implements Committer.
+func (r *Replicas) Abilities() Abilities {
+	return Abilities{HasAll: true, SeesAllWrites: true, SeveralKeys: true, LargeRecords: true}
+}
+
+// AddStats adds what was counted here.
+func (r *Replicas) AddStats(s *replica.Stats) { s.Writes, s.Degraded = r.begun, r.degraded }

@@ -9,7 +9,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
-// Copies is what a member does for the owners of slots of which it holds a copy: it
+// Copies is what a member does for the owners of slots of which it holds a replica: it
 // stores records, and says which ones it has.
 type Copies struct {
 	view    *replica.View
@@ -23,7 +23,7 @@ type Copies struct {
 	listedAt [ring.Slots]int64
 }
 
-// New returns the copies of a member.
+// New returns the replicas of a member.
 func New(b replica.Base, changes Changes) *Copies {
 	return &Copies{view: b.View, records: b.Store.Records, store: b.Store, clock: &b.Store.Clock, peers: b.Peers, changes: changes}
 }
@@ -56,11 +56,11 @@ func (c *Copies) OnReplicate(from ring.Incarnation, m *message.Replicate) {
 type arrival struct {
 	update *session.Update
 	entry  *session.Entry
-	next   *session.Record // nil: this copy has that version or a later one
+	next   *session.Record // nil: this replica has that version or a later one
 	merges bool
 }
 
-// prepare finds what an update makes of this copy. It reports false if that needs the full record.
+// prepare finds what an update makes of this replica. It reports false if that needs the full record.
 func (c *Copies) prepare(h ring.Slot, u *session.Update, hinted bool) (x arrival, ok bool) {
 	e := c.records.Get(h, u.ID)
 	var rec *session.Record

@@ -11,7 +11,7 @@ import (
 )
 
 // Retirement removes records that this member must not hold any more: of slots that it
-// is no copy of, and records from before a long absence.
+// is no replica of, and records from before a long absence.
 type Retirement struct {
 	view    *replica.View
 	records records
@@ -28,7 +28,7 @@ func NewRetirement(b replica.Base, c *Copies) *Retirement {
 	return &Retirement{view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step, copies: c}
 }
 
-// Tick asks the owners of slots that this member is no copy of whether it may remove
+// Tick asks the owners of slots that this member is no replica of whether it may remove
 // their records (E6).
 func (r *Retirement) Tick() {
 	if r.view.Now().Since(r.requestedAt) < 4*r.view.Params.Resend || r.view.Self().Num == 0 || !r.view.FollowsTable() {
@@ -47,7 +47,7 @@ func (r *Retirement) Tick() {
 	}
 }
 
-// OnDropRequest permits to remove the records of slots whose wanted copies are all in
+// OnDropRequest permits to remove the records of slots whose wanted replicas are all in
 // sync.
 func (r *Retirement) OnDropRequest(from ring.Incarnation, m *message.DropRequest) {
 	permit := &message.DropPermit{}
@@ -113,7 +113,7 @@ func (r *Retirement) ObeyDiscards(count uint32, old *ring.Table) {
 }
 
 // removeOld removes the records of the slots for which remove says so. It keeps those
-// that no other member may have: copies in sync, of slots that waited for this member,
+// that no other member may have: replicas in sync, of slots that waited for this member,
 // and records that still wait for their hand-off.
 func (r *Retirement) removeOld(remove func(ring.Slot) bool) {
 	kept := map[*session.Entry]bool{}

@@ -40,12 +40,14 @@ func (f *Handoffs) Tick() {
 	table, self := f.view.Table(), f.view.Self().Num
 	for e := range f.store.DueHints(maxOffers, 2*f.view.Params.Resend) {
 		switch h, owner := e.Slot(), table.Slots[e.Slot()].Owner; {
-		case f.view.IsAlone():
+		case f.view.IsAlone(): // the owner is out of reach
 		case f.view.IsOpen(h):
 			if f.isReplicated(e) {
 				f.store.SetHinted(e, false)
 			}
-		case owner != 0 && owner != self && self != 0 && !table.Stalled(h):
+		case self == 0: // the owner listens only to processes that the table names
+		case owner == 0, owner == self, table.Stalled(h): // nobody has the slot open
+		default:
 			f.peers.SendBulk(f.view.Incarnation(owner), &message.Handoff{SlotEpoch: f.view.At(h), Update: f.store.StoredUpdate(e)})
 		}
 	}
@@ -119,10 +121,13 @@ func (f *Handoffs) OnReplicate(from ring.Incarnation, m *message.Replicate) {
 	}
 }
 
-// merge has a record merged. from is the member that waits for an acknowledgement, which only an owner may give, or
-// zero. then, if set, is called when this member holds the record.
+// merge has a record merged. from is the member that waits for an acknowledgement, or zero.
+// then, if set, is called when this member holds the record.
 func (f *Handoffs) merge(h ring.Slot, from ring.Incarnation, u *session.Update, then func()) {
-	if !f.view.Serves(h) || from.Num != 0 && !f.view.IsOpen(h) || u == nil || u.Full == nil {
+	switch {
+	case u == nil || u.Full == nil, !f.view.Serves(h):
+		return
+	case from.Num != 0 && !f.view.IsOpen(h): // the sender clears its hint only on the word of an owner
 		return
 	}
 	f.clock.See(u.Full.Newest())

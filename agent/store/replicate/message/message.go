@@ -31,7 +31,7 @@ type SlotSum struct {
 	Sum uint64
 }
 
-// Replicate sends new states of a session to a copy (W3). A rotation changes two
+// Replicate sends new states of a session to a replica (W5). A rotation changes two
 // sessions, which are stored together.
 type Replicate struct {
 	SlotEpoch

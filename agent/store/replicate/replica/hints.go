@@ -10,7 +10,7 @@ import (
 )
 
 // Hint is a record that was acknowledged without the slot's owner or without all
-// copies. It waits for its hand-off to the owner (S6).
+// replicas. It waits for its hand-off to the owner (S6).
 type Hint struct {
 	*session.Entry
 	Since  int64
@@ -38,10 +38,19 @@ func (s *Store) SetHinted(e *session.Entry, hinted bool) {
 }
 
 // IsOld reports whether a hint is older than tombstones are kept: the session may have been deleted since,
-// and would come back (E2). That cannot happen to a key's deletion, nor to a key that only this side knows.
+// and would come back (E2).
 func (s *Store) IsOld(x Hint) bool {
-	safe := x.Origin == session.Deletion && x.Dead || x.Apart
-	return s.view.now.Since(x.Since) >= s.view.Params.Tombstone && !safe && !s.view.Owns(x.Slot()) && (s.view.IsNamed() || !s.view.IsAlone())
+	switch {
+	case x.Origin == session.Deletion && x.Dead: // a key's deletion revives nothing
+		return false
+	case x.Apart: // only this side knows the key
+		return false
+	case s.view.Owns(x.Slot()): // the owner would have the deletion
+		return false
+	case s.view.IsAlone() && !s.view.IsNamed(): // a restarted process decides when it has contact again (S7)
+		return false
+	}
+	return s.view.now.Since(x.Since) >= s.view.Params.Tombstone
 }
 
 // KeepsForAbsent reports whether a tombstone has to stay beyond its time, since an absent member may have the

@@ -26,13 +26,13 @@ type Params struct {
 	Renew        time.Duration // between renewals
 	Resend       time.Duration // until an unanswered message is sent again
 	OpBudget     time.Duration // until a request is answered in any case
-	Slow         time.Duration // until a copy that delays a write is reported to the leader
+	Slow         time.Duration // until a replica that delays a write is reported to the leader
 	Pause        time.Duration // between two steps, from which on the process counts as paused
 	FixedMargin  time.Duration // of deadlines in protocol 4 and in an external store; a tenth of the TTL if that is less
-	Repair       time.Duration // between comparisons of a slot's copies
+	Repair       time.Duration // between comparisons of a slot's replicas
 	Tombstone    time.Duration // how long a deleted session is remembered
 	Away         time.Duration // absence after which a member removes its old records (E2)
-	NewHolder    time.Duration // how long a slot with two copies waits before another member gets the third
+	NewHolder    time.Duration // how long a slot with two replicas waits before another member gets the third
 	BulkRate     int64         // bytes per second to one peer for catch-up and repair, while requests are slow
 	BulkDelay    time.Duration // from which on a request counts as slow for that; zero: the rate always holds
 	BulkWindow   int64         // bytes in flight to one peer for catch-up
@@ -70,7 +70,7 @@ type Defaults struct {
 	// LargeKeys lets Redis keys exceed MaxSize, where the members can carry them.
 	LargeKeys bool
 	MaxCount  int // sessions owned by this member; 0: no bound
-	// MaxMemory bounds the bytes that all sessions in this member take, copies
+	// MaxMemory bounds the bytes that all sessions in this member take, replicas
 	// included; 0: no bound.
 	MaxMemory int64
 	// TombstoneRoom is the bytes that tombstones may take beyond what sessions leave of MaxMemory; 0: any.
@@ -89,14 +89,14 @@ type Stats struct {
 	ReplicaReads     uint64 // those of Reads that were answered under a read lease
 	Joined           uint64 // commands that were a part of an earlier one's write
 	Takeovers        uint64 // slots opened by this member
-	Divergence       uint64 // differences between copies in sync: must stay 0
+	Divergence       uint64 // differences between replicas in sync: must stay 0
 	MergeConflicts   uint64 // attributes that both sides of a partition changed
 	Expired, Evicted uint64
 	EvictedBy        string // the option whose limit evicted the last session
 	EvictedFrom      [session.Pools]uint64
 	OutOfMemory      uint64 // writes rejected because of Defaults.NoEviction
-	Degraded         uint64 // writes answered with fewer copies
-	Repaired         uint64 // records sent again to a copy in sync
+	Degraded         uint64 // writes answered with fewer replicas
+	Repaired         uint64 // records sent again to a replica in sync
 	Filled           uint64 // records that learners have acknowledged
 	FilledBytes      uint64 // the approximate size of these
 }

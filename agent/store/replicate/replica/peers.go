@@ -209,12 +209,12 @@ func (s *Peers) sendTable(to ring.Incarnation, p *Peer) {
 
 // reports are this member's observations of others, for the leader.
 type reports struct {
-	slow   []ring.Incarnation // copies that delayed something in the last tick
+	slow   []ring.Incarnation // replicas that delayed something in the last tick
 	silent []ring.Incarnation // to be reported with the next tick
 	sentAt int64
 }
 
-// ReportDelay is called while a copy has not acknowledged what it was sent some time ago.
+// ReportDelay is called while a replica has not acknowledged what it was sent some time ago.
 func (s *Peers) ReportDelay(x ring.Incarnation, waited time.Duration) {
 	s.ReportSilent(x.Num, waited)
 	if waited > s.view.Params.Slow {
@@ -253,10 +253,10 @@ func (s *Peers) ReportSilent(num member.Number, waited time.Duration) {
 	}
 }
 
-// ClearSlow begins a new tick's list of slow copies.
+// ClearSlow begins a new tick's list of slow replicas.
 func (s *Peers) ClearSlow() { s.reports.slow = s.reports.slow[:0] }
 
-// TickReport reports slow copies for as long as they are slow (W5, L11, L2b).
+// TickReport reports slow replicas for as long as they are slow (W5, L11, L2b).
 func (s *Peers) TickReport() {
 	if len(s.reports.silent) > 0 || len(s.reports.slow) > 0 && s.view.now.Since(s.reports.sentAt) >= s.view.Params.Resend {
 		s.report()

@@ -125,7 +125,7 @@ func (s *Store) IdleTime(rec *session.Record) time.Duration {
 	return rec.TTL
 }
 
-// Update returns what the copies get of a change. It may be in room.
+// Update returns what the replicas get of a change. It may be in room.
 func (s *Store) Update(e *session.Entry, c *session.Change, room *session.Update) *session.Update {
 	if c.Full || e == nil {
 		return s.FullUpdate(e, c.Next)

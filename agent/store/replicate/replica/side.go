@@ -139,7 +139,15 @@ func (s *View) Server(h ring.Slot) member.Number {
 
 // Serves reports whether this member serves the slot: as its owner, as a stand-in, or alone.
 func (s *View) Serves(h ring.Slot) bool {
-	return s.self.Num != 0 && s.Server(h) == s.self.Num && (s.IsOpen(h) || s.IsAlone() || !s.Owns(h) && s.table.StandIn(h) != 0)
+	switch {
+	case s.self.Num == 0, s.Server(h) != s.self.Num:
+		return false
+	case s.IsOpen(h), s.IsAlone():
+		return true
+	case s.Owns(h): // its takeover has not ended (N3)
+		return false
+	}
+	return s.table.StandIn(h) != 0
 }
 
 // Side returns the other processes that this one works with while it is alone.

@@ -7,5 +7,5 @@
 // The package owns those queues and holds, the tickets of WATCH, and the results of writes that changed nothing (W7).
 // It changes no record itself, sends no message, and does not decide whether this member may serve a session.
 //
-// Its files build on each other in this order: writes.go, env.go, holds.go, the batch, and the Runner.
+// Its types build on each other in this order: writes, holds, batches, Runner.
 package run

@@ -29,7 +29,7 @@ func (ws *writes) env(h ring.Slot, id session.ID, stamp uint64, e *session.Entry
 		MaxSize: d.MaxSize, TTL: d.TTL, MaxAge: d.MaxAge, Run: ws.view.Run, Sides: ws.store.Sides(h, e),
 		KeepRemoved: ws.view.Table().KeepsRemovals(), KeepRemovedFor: ws.view.Params.Tombstone,
 		FreeMemory:   ws.room.FreeMemory(),
-		External:     !ws.abilities.LargeRecords,
+		RepliesCount: !ws.abilities.LargeRecords,
 		LargeKeys:    ws.abilities.LargeRecords && d.LargeKeys,
 		KeepsResults: ws.committer.IsInDoubt(h, stamp),
 	}

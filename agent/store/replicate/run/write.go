@@ -85,14 +85,17 @@ func (r *Runner) start(o *request.Op, queue *[]*request.Op) {
 
 // runOnce runs an op, unless an earlier copy of it has (W7). session.Apply finds those that have changed the record.
 func (r *Runner) runOnce(o *request.Op, e *session.Entry, queue *[]*request.Op) {
+	isFull := func() bool { return e != nil && o.Request.AutoOp && e.IsFullFor(o.Request.Op, r.view.Now().Mono) }
 	switch earlier, late := r.earlierResult(o, e); {
 	case late:
 		r.answers.Retry(o)
-	case earlier == nil && e != nil && o.Request.AutoOp && e.IsFullFor(o.Request.Op, r.view.Now().Mono):
+	case earlier == nil && isFull(): // the record could not remember this one
 		r.answers.Finish(o, message.Unavailable("overloaded", "too many results of this session's writes are awaited; try again"))
-	case earlier == nil || earlier.Lost:
-		r.run(o, e, earlier != nil, queue)
-	case earlier.Renewed && e != nil && !e.Dead:
+	case earlier == nil:
+		r.run(o, e, false, queue)
+	case earlier.Lost: // its response was too large to keep
+		r.run(o, e, true, queue)
+	case earlier.Renewed && e != nil && !e.Dead: // the replicas may still lack that deadline
 		r.answerRenewed(o, e, &earlier.Response)
 	default:
 		r.writes.answerUnchanged(o, e, &earlier.Response)
@@ -148,7 +151,9 @@ func (r *Runner) run(o *request.Op, e *session.Entry, unchanged bool, queue *[]*
 	if e != nil && req.Kind == session.Run {
 		e.Reference()
 	}
-	if (c == nil || c.Next == nil) && o.MayBeCopy && !unchanged && !resp.Replay {
+	// If no record carries the result, the owner keeps it for further copies of the op, unless it has it already.
+	isKnown := unchanged || resp.Replay
+	if makesVersion := c != nil && c.Next != nil; !makesVersion && o.MayBeCopy && !isKnown {
 		ws.results.Add(h, req.Op, resp, c != nil)
 	}
 	switch {

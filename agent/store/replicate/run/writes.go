@@ -108,26 +108,6 @@ func (ws *writes) begin(w *write) {
 	}
 }
 
-// bury begins to write the tombstone of a session that has expired or is evicted (E1). It returns nil if too few
-// replicas are in sync.
-func (ws *writes) bury(e *session.Entry, expired bool) *write {
-	h := e.Slot()
-	if ws.committer.Refusal(h, 0) != nil {
-		return nil
-	}
-	rec := e.Record()
-	w := newWrite(h, nil, e, session.End(rec, expired, ws.env(h, e.ID, 0, e, rec)))
-	ws.begin(w)
-	return w
-}
-
-// isEnding reports whether a living session's time is over, or its tombstone is pending. A use cannot save it any more:
-// some replicas may have the tombstone.
-func (ws *writes) isEnding(e *session.Entry) bool {
-	w := ws.pending[e.Slot()][e.ID]
-	return e.IsExpired(ws.view.Now().Mono) || w != nil && w.op == nil && w.own.Next.Dead
-}
-
 // mayStillRun reports whether an op that was admitted some time ago may run now.
 func (ws *writes) mayStillRun(o *request.Op) bool {
 	return ws.view.Now().Mono < o.Deadline && !ws.view.LeaseOver() && ws.view.Serves(o.Slot)

@@ -13,7 +13,7 @@ import (
 
 const (
 	fetchBatch = 64
-	// MaxInFlight bounds the records on their way to the copies of one slot.
+	// MaxInFlight bounds the records on their way to the replicas of one slot.
 	MaxInFlight = 256
 
 	// Bounds of the records in one message.
@@ -21,16 +21,16 @@ const (
 	maxJoinedBytes = 256 << 20
 )
 
-// difference is a session whose record is not the same at all copies.
+// difference is a session whose record is not the same at all replicas.
 type difference struct {
 	id     session.ID
-	hinted bool                      // some copy's record is hinted, so the records merge; otherwise the latest wins (S3)
+	hinted bool                      // some replica's record is hinted, so the records merge; otherwise the latest wins (S3)
 	latest *session.Update           // with the full record, of those known so far
-	stored map[ring.Incarnation]bool // by these copies
+	stored map[ring.Incarnation]bool // by these replicas
 	with   []*session.Update         // of other sessions, which travel in the same message
 }
 
-// keepDifferences adds what a listing shows to a copy's items.
+// keepDifferences adds what a listing shows to a replica's items.
 func (t *Takeovers) keepDifferences(c *copyState, m *message.Listing) {
 	theirs := m.ByID()
 	for e := range t.records.InParts(m.Slot, m.Differing.Has) {
@@ -66,7 +66,7 @@ func (t *Takeovers) findDifferences(h ring.Slot) {
 	}
 }
 
-// compare returns nil if all copies hold the same record of a session.
+// compare returns nil if all replicas hold the same record of a session.
 func (t *Takeovers) compare(h ring.Slot, id session.ID) *difference {
 	d := &difference{id: id, stored: map[ring.Incarnation]bool{}}
 	var mine *message.Item
@@ -172,7 +172,7 @@ func (t *Takeovers) addRecord(d *difference, u *session.Update) {
 	}
 }
 
-// storeAll gives the latest records the new generation, and has all copies store them.
+// storeAll gives the latest records the new generation, and has all replicas store them.
 // A merged record gets a version above those that it was made of (S5).
 func (t *Takeovers) storeAll(h ring.Slot) {
 	o := t.slots[h]
@@ -240,7 +240,7 @@ func (t *Takeovers) resendRecords(h ring.Slot) {
 	}
 }
 
-// sendRecord sends a record to the copies that have not stored it.
+// sendRecord sends a record to the replicas that have not stored it.
 func (t *Takeovers) sendRecord(h ring.Slot, d *difference) {
 	var msg *message.Replicate
 	for _, c := range t.slots[h].copies {
@@ -254,7 +254,7 @@ func (t *Takeovers) sendRecord(h ring.Slot, d *difference) {
 	}
 }
 
-// OnAck opens the slot when all copies have stored all records.
+// OnAck opens the slot when all replicas have stored all records.
 func (t *Takeovers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	o := t.slots[m.Slot]
 	if o == nil {

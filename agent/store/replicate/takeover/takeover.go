@@ -19,6 +19,7 @@ type Takeovers struct {
 	peers   peers
 	step    step
 	leases  ReadLeases
+	hasRecords bool
 
 	opened []ring.Slot
 	slots  [ring.Slots]*takeover
@@ -34,9 +35,9 @@ type takeover struct {
 	byID   map[session.ID]*difference
 	order  []*difference // sorted by id
 
-	left     int // differences that some copy has not stored yet
+	left     int // differences that some replica has not stored yet
 	next     int // the first in order that was not sent
-	inFlight int // sent, and not stored by all copies
+	inFlight int // sent, and not stored by all replicas
 }
 
 type phase uint8
@@ -49,7 +50,7 @@ const (
 	waiting // for read leases to end
 )
 
-// copyState is what is known of another copy.
+// copyState is what is known of another replica.
 type copyState struct {
 	member ring.Incarnation
 	sealed bool
@@ -61,11 +62,12 @@ type copyState struct {
 	fetch []session.ID // records still to be fetched from it
 }
 
-// New returns the takeovers of a member.
-func New(b replica.Base, leases ReadLeases) *Takeovers {
+// New returns the takeovers of a member. hasRecords says that replicas hold records. Otherwise there is nothing to
+// compare, and the seal is all.
+func New(b replica.Base, leases ReadLeases, hasRecords bool) *Takeovers {
 	return &Takeovers{
 		view: b.View, records: b.Store.Records, store: b.Store, clock: &b.Store.Clock, peers: b.Peers, step: b.Step,
-		leases: leases, seals: map[member.Number][]message.SlotEpoch{},
+		leases: leases, hasRecords: hasRecords, seals: map[member.Number][]message.SlotEpoch{},
 	}
 }
 
@@ -76,7 +78,7 @@ func (t *Takeovers) TakeOpened() []ring.Slot {
 	return opened
 }
 
-// InFlight returns how many records are on their way to the slot's copies.
+// InFlight returns how many records are on their way to the slot's replicas.
 func (t *Takeovers) InFlight(h ring.Slot) int {
 	if t.slots[h] == nil {
 		return 0
@@ -114,7 +116,7 @@ func (t *Takeovers) open(h ring.Slot) {
 	}
 }
 
-// awaits reports whether the takeover needs an answer from a copy.
+// awaits reports whether the takeover needs an answer from a replica.
 func (o *takeover) awaits(c *copyState) bool {
 	switch o.phase {
 	case sealing:
@@ -130,7 +132,7 @@ func (o *takeover) awaits(c *copyState) bool {
 	}
 }
 
-// Tick sends again what was not answered, and reports the copies that delay a takeover (L11).
+// Tick sends again what was not answered, and reports the replicas that delay a takeover (L11).
 func (t *Takeovers) Tick() {
 	for h := range ring.Slot(ring.Slots) {
 		if t.slots[h] != nil {
@@ -211,7 +213,7 @@ func (t *Takeovers) OnSeal(from ring.Incarnation, m *message.Seal) {
 	}
 }
 
-// OnSealAck takes the checksums of a copy.
+// OnSealAck takes the checksums of a replica.
 func (t *Takeovers) OnSealAck(from ring.Incarnation, m *message.SealAck) {
 	for _, x := range m.Slots {
 		if !t.view.IsCurrent(x.SlotEpoch) {
@@ -232,14 +234,14 @@ func (t *Takeovers) OnSealAck(from ring.Incarnation, m *message.SealAck) {
 	}
 }
 
-// compareSums opens the slot if all copies are equal: a record that all copies hold
+// compareSums opens the slot if all replicas are equal: a record that all replicas hold
 // is committed by definition. Otherwise it asks for listings.
 func (t *Takeovers) compareSums(h ring.Slot) {
 	o := t.slots[h]
 	mine := t.records.Sum(h)
 	equal := true
 	for _, c := range o.copies {
-		c.listed = c.sum == mine
+		c.listed = c.sum == mine || !t.hasRecords
 		if !c.listed {
 			equal, c.span, c.items = false, t.store.NextSpan(h, 0), map[session.ID]message.Item{}
 		}
@@ -269,7 +271,7 @@ func (t *Takeovers) requestListing(h ring.Slot, c *copyState) {
 // tag tells the listing of the present span from late ones.
 func (c *copyState) tag() uint64 { return uint64(c.span.From)<<16 | uint64(c.span.To) }
 
-// OnListing takes the records that a copy holds where it differs from this member.
+// OnListing takes the records that a replica holds where it differs from this member.
 func (t *Takeovers) OnListing(from ring.Incarnation, m *message.Listing) {
 	o := t.slots[m.Slot]
 	if o == nil || o.phase != listing {

@@ -5,7 +5,7 @@
 // rounds. A round is sent within 250 ms, with the next tick if a use is not covered, and at the end of the step if an
 // answer waits for it. Each peer gets one bounded batch at a time.
 //
-// The package promises that the copies have every deadline of a round when Acked
+// The package promises that the replicas have every deadline of a round when Acked
 // says so. It does not answer requests: commit.Renewals does when a round is
 // acknowledged.
 package touch

@@ -11,7 +11,7 @@ import (
 )
 
 // MaxBatch bounds the sessions in one message. With a million sessions in use, the
-// copies get some thousand deadlines several times a second, and no other message
+// replicas get some thousand deadlines several times a second, and no other message
 // waits for long.
 const MaxBatch = 8192
 
@@ -19,7 +19,7 @@ const MaxBatch = 8192
 const roundTime = 175 * time.Millisecond
 
 // Replicator collects the sessions that were used, and sends their deadlines to the
-// copies.
+// replicas.
 type Replicator struct {
 	view    *replica.View
 	records records
@@ -48,7 +48,7 @@ func newReplicator(b replica.Base, to target) *Replicator {
 }
 
 // Touch starts the session's idle time again at from, here and at the
-// copies. interval is how often the caller reports uses of one session.
+// replicas. interval is how often the caller reports uses of one session.
 func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration) {
 	r.agree(e)
 	r.records.Use(e, from)
@@ -70,7 +70,7 @@ func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration)
 	r.collect(e, !covered)
 }
 
-// Extend moves a deadline that another member has handed off, here and with the next tick at the copies.
+// Extend moves a deadline that another member has handed off, here and with the next tick at the replicas.
 func (r *Replicator) Extend(e *session.Entry, at int64) {
 	r.records.Extend(e, at)
 	r.collect(e, true)
@@ -115,7 +115,7 @@ func (r *Replicator) Last(h ring.Slot) int64 { return r.touched[h] }
 // Round returns the number of the round that is being collected.
 func (r *Replicator) Round() uint64 { return r.round }
 
-// RoundOf returns the round in which the copies got the session's deadline last.
+// RoundOf returns the round in which the replicas got the session's deadline last.
 func (r *Replicator) RoundOf(e *session.Entry) uint64 {
 	return r.round - uint64(uint32(r.round)-e.TouchRound())
 }
@@ -163,7 +163,7 @@ func (r *Replicator) LogRecord(round uint64) uint64 {
 	return r.logRecords[round%uint64(len(r.logRecords))]
 }
 
-// Acked reports whether all copies that a write would wait for have acknowledged a
+// Acked reports whether all replicas that a write would wait for have acknowledged a
 // round and those before it. A learner is among them, since it may be in sync soon.
 func (r *Replicator) Acked(h ring.Slot, round uint64) bool {
 	if round == r.round {

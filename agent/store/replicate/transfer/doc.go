@@ -1,5 +1,5 @@
 // Package transfer sends records that other members lack: all old records to learners, and to
-// copies in sync the records that they have missed.
+// replicas in sync the records that they have missed.
 //
 // It promises that a member never has more than Params.BulkWindow bytes on their way, and that of
 // each session only the latest record is sent. It does not decide what a member lacks: packages

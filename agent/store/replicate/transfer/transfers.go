@@ -12,7 +12,7 @@ import (
 )
 
 // Transfers send records that other members lack, within a budget for each member (N10):
-// all old records to learners, and to copies in sync the records that they have missed
+// all old records to learners, and to replicas in sync the records that they have missed
 // (W6).
 type Transfers struct {
 	view    *replica.View
@@ -20,7 +20,7 @@ type Transfers struct {
 	store   store
 	peers   peers
 
-	missed   [ring.Slots]map[member.Number]*Transfer // by copies in sync
+	missed   [ring.Slots]map[member.Number]*Transfer // by replicas in sync
 	budgets  map[member.Number]*budget
 	repaired uint64
 }
@@ -179,7 +179,7 @@ func (t *Transfers) Cancel(x *Transfer) {
 	x.records, x.queue, x.sent = nil, nil, nil
 }
 
-// AddMissed adds a session whose latest record a copy in sync lacks.
+// AddMissed adds a session whose latest record a replica in sync lacks.
 func (t *Transfers) AddMissed(h ring.Slot, to ring.Incarnation, id session.ID) {
 	x := t.missed[h][to.Num]
 	if x == nil {
@@ -192,13 +192,13 @@ func (t *Transfers) AddMissed(h ring.Slot, to ring.Incarnation, id session.ID) {
 	x.Add(id, t.records.Get(h, id))
 }
 
-// HasMissed reports whether a copy in sync lacks the latest record of a session.
+// HasMissed reports whether a replica in sync lacks the latest record of a session.
 func (t *Transfers) HasMissed(h ring.Slot, num member.Number, id session.ID) bool {
 	x := t.missed[h][num]
 	return x != nil && x.records[id] != nil
 }
 
-// EachMissed calls f for the sessions whose latest records copies in sync lack.
+// EachMissed calls f for the sessions whose latest records replicas in sync lack.
 func (t *Transfers) EachMissed(h ring.Slot, f func(num member.Number, id session.ID)) {
 	for num, x := range t.missed[h] {
 		for id := range x.records {
@@ -207,10 +207,10 @@ func (t *Transfers) EachMissed(h ring.Slot, f func(num member.Number, id session
 	}
 }
 
-// Repaired counts the records that were sent again to copies in sync.
+// Repaired counts the records that were sent again to replicas in sync.
 func (t *Transfers) Repaired() uint64 { return t.repaired }
 
-// AreMissed reports whether copies in sync lack records of a slot.
+// AreMissed reports whether replicas in sync lack records of a slot.
 func (t *Transfers) AreMissed(h ring.Slot) bool { return len(t.missed[h]) > 0 }
 
 // InFlight returns the most bytes that are on their way to one member.
@@ -221,7 +221,7 @@ func (t *Transfers) InFlight() (most int64) {
 	return most
 }
 
-// Tick sends copies in sync what they have missed.
+// Tick sends replicas in sync what they have missed.
 func (t *Transfers) Tick(h ring.Slot) {
 	if len(t.missed[h]) == 0 {
 		return
@@ -260,7 +260,7 @@ func (t *Transfers) Revise(h ring.Slot) {
 	}
 }
 
-// OnAck takes the acknowledgement of a copy in sync: of a record that was sent here, or of
+// OnAck takes the acknowledgement of a replica in sync: of a record that was sent here, or of
 // a write that it had seemed to miss.
 func (t *Transfers) OnAck(from ring.Incarnation, m *message.RecordAck) {
 	x := t.missed[m.Slot][from.Num]

@@ -85,8 +85,8 @@ func (j *Judge) decide(h ring.Slot, id session.ID, e *session.Entry, isWrite boo
 	case isReplica && j.allReplicasHaveAnswered(h, id):
 		// Whoever had created the session would be among them.
 		return Missing
-	case isReplica && isWrite && j.isIssuedHere(h, id):
-		// The other side has not issued this id, so it has no session with it.
+	case isReplica && isWrite && j.mayCreateAlone(h, id):
+		// Users must be able to log in. If the other side creates the session too, the two are merged (S3).
 		return Missing
 	case isReplica:
 		// The other side may have created it since.
@@ -102,8 +102,8 @@ func (j *Judge) decide(h ring.Slot, id session.ID, e *session.Entry, isWrite boo
 	case j.restart.WouldHave(h, id) && j.hasWaitedFor(h):
 		// The id is newer than the slot's failure, or this process has loaded all of the slot (S7, S8).
 		return Missing
-	case isWrite && id.Issued() && j.isIssuedHere(h, id):
-		// As for a replica. An id that the application has chosen does not show where it comes from.
+	case isWrite && id.Issued() && j.mayCreateAlone(h, id):
+		// As for a replica, but only if the id has a date that shows it to be new.
 		return Missing
 	}
 	// The members that hold the slot probably have it.
@@ -122,9 +122,9 @@ func (j *Judge) allReplicasHaveAnswered(h ring.Slot, id session.ID) bool {
 	return !j.fetches.HasTimedOut(h, id) && !slices.ContainsFunc(j.view.Table().Slots[h].InSync, isAbsent)
 }
 
-// isIssuedHere reports whether a member that is alone may take an id for one of its own side: the id was issued since
-// it lost contact, or carries no date.
-func (j *Judge) isIssuedHere(h ring.Slot, id session.ID) bool {
+// mayCreateAlone reports whether a member that is alone may create a session: its id was issued since the member lost
+// contact, or the application has chosen it.
+func (j *Judge) mayCreateAlone(h ring.Slot, id session.ID) bool {
 	return j.view.IsAlone() && j.view.IsNamed() && j.store.MayCreate(h, id)
 }
 

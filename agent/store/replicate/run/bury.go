@@ -1,0 +1,36 @@
+package run
+
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/ring"
+	"github.com/rondel-project/rondel/agent/store/replicate/answer"
+	"github.com/rondel-project/rondel/agent/store/replicate/commit"
+	"github.com/rondel-project/rondel/agent/store/replicate/keystate"
+	"github.com/rondel-project/rondel/agent/store/replicate/message"
+	"github.com/rondel-project/rondel/agent/store/replicate/once"
+	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/replicate/request"
+	"github.com/rondel-project/rondel/agent/store/session"
+)
+
+// bury begins to write the tombstone of a session that has expired or is evicted (E1). It returns nil if too few
+// replicas are in sync.
+func (ws *writes) bury(e *session.Entry, expired bool) *write {
+	h := e.Slot()
+	if ws.committer.Refusal(h, 0) != nil {
+		return nil
+	}
+	rec := e.Record()
+	w := newWrite(h, nil, e, session.End(rec, expired, ws.env(h, e.ID, 0, e, rec)))
+	ws.begin(w)
+	return w
+}
+
+// isEnding reports whether a living session's time is over, or its tombstone is pending. A use cannot save it any more:
+// some replicas may have the tombstone.
+func (ws *writes) isEnding(e *session.Entry) bool {
+	w := ws.pending[e.Slot()][e.ID]
+	return e.IsExpired(ws.view.Now().Mono) || w != nil && w.op == nil && w.own.Next.Dead
+}
+

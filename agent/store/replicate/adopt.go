@@ -106,4 +106,3 @@ func (n *Node) keepsServing(h ring.Slot, old *ring.Table, served uint64) bool {
 	}
 	return true
 }
-

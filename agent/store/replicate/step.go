@@ -1,13 +1,8 @@
 package replicate
 
 import (
-	"time"
-
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
-	"github.com/rondel-project/rondel/agent/store/replicate/touch"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // This file has what every step has in common.

@@ -3,11 +3,7 @@ package commit
 import (
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/replica"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // This file changes whom the pending writes of Replicas wait for.
@@ -54,4 +50,3 @@ func (r *Replicas) RemoveLearner(h ring.Slot) {
 
 // LearnerOf returns the learner that gets a slot's writes, or zero.
 func (r *Replicas) LearnerOf(h ring.Slot) ring.Incarnation { return r.learners[h] }
-

@@ -5,8 +5,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -57,4 +55,3 @@ func (r *Replicas) Holders(h ring.Slot, id session.ID) []member.Number {
 	}
 	return all
 }
-

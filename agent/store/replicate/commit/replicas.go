@@ -8,6 +8,7 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
+	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 // Replicas commits a write when all in-sync replicas, and the learner that is catching up, have acknowledged it (W5).

@@ -6,8 +6,6 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/request"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 const (
@@ -77,4 +75,3 @@ func (r *Router) send(c *call, to member.Number, m message.Forward, mayRelay boo
 	}
 	r.peers.Send(process, &m)
 }
-

@@ -1,16 +1,6 @@
 package run
 
 import (
-	"slices"
-
-	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/replicate/answer"
-	"github.com/rondel-project/rondel/agent/store/replicate/commit"
-	"github.com/rondel-project/rondel/agent/store/replicate/keystate"
-	"github.com/rondel-project/rondel/agent/store/replicate/message"
-	"github.com/rondel-project/rondel/agent/store/replicate/once"
-	"github.com/rondel-project/rondel/agent/store/replicate/replica"
-	"github.com/rondel-project/rondel/agent/store/replicate/request"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -33,4 +23,3 @@ func (ws *writes) isEnding(e *session.Entry) bool {
 	w := ws.pending[e.Slot()][e.ID]
 	return e.IsExpired(ws.view.Now().Mono) || w != nil && w.op == nil && w.own.Next.Dead
 }
-

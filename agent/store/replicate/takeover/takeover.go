@@ -12,13 +12,13 @@ import (
 
 // Takeovers are the takeovers of one member, at most one for each slot.
 type Takeovers struct {
-	view    *replica.View
-	records records
-	store   store
-	clock   clock
-	peers   peers
-	step    step
-	leases  ReadLeases
+	view       *replica.View
+	records    records
+	store      store
+	clock      clock
+	peers      peers
+	step       step
+	leases     ReadLeases
 	hasRecords bool
 
 	opened []ring.Slot

@@ -9,8 +9,8 @@ import (
 )
 
 // order has the rows of an index sorted by id, so that a page of the session list need not examine them all. It costs
-// writes some time, so it exists only while somebody lists: InOrder builds it, and it is dropped once it has had
-// more changes than rows without being read.
+// writes some time, so InOrder builds it on demand, and it is dropped once it has had more changes than rows
+// without being read.
 type order struct {
 	sorted  []row // nil: there is no order
 	changes int   // since it was last read

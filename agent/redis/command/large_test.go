@@ -98,23 +98,23 @@ func TestLargeKeys_commandsCostWhatTheyTouch(t *testing.T) {
 	}
 }
 
-// allocated returns the bytes that a command allocates, alone and in a script. The key stays as it is.
-func allocated(t *testing.T, k *keys, text string) uint64 {
+// allocated returns the bytes that three draws of a command allocate, alone and in a script. The key stays as it is.
+func allocated(t *testing.T, k *keys, text string) (sum uint64) {
 	rng, rec := rand.New(rand.NewPCG(1, 2)), k.records["k"]
-	k.do(t, "k", inScript(draw(rng, text, 1000)))
-	least := ^uint64(0) // a run may need a new interpreter
-	for range 10 {
-		var before, after runtime.MemStats
-		words := draw(rng, text, 1000)
-		k.records["k"] = rec
-		runtime.ReadMemStats(&before)
-		k.do(t, "k", words)
-		k.do(t, "k", inScript(words))
-		runtime.ReadMemStats(&after)
-		least = min(least, after.TotalAlloc-before.TotalAlloc)
+	for range 3 {
+		// Any run may need a new interpreter: with the race detector, a sync.Pool drops a quarter of them at random.
+		words, least := draw(rng, text, 1000), ^uint64(0)
+		for range 20 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			k.do(t, "k", words)
+			k.do(t, "k", inScript(words))
+			runtime.ReadMemStats(&after)
+			least, k.records["k"] = min(least, after.TotalAlloc-before.TotalAlloc), rec
+		}
+		sum += least
 	}
-	k.records["k"] = rec
-	return least
+	return sum
 }
 
 // A scan returns each element that is there all the time, whatever is added and removed between its pages.

@@ -7,37 +7,30 @@ import (
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/internal/fault"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // checkProtocol rejects entries that some member could not read. Such a member would ignore a
 // whole route, and so open a path that the route protects.
 func (e *Entries) checkProtocol(list ...config.Entry) error {
-	protocol := e.Sessions.View().Table.Protocol()
+	unknown := route.OptionsBeyond(e.Sessions.View().Table.Protocol())
 	for _, entry := range list {
-		if what := firstUnknown(entry, protocol); what != "" {
+		if what := firstUnknown(entry, unknown); what != "" {
 			return fault.New(fault.ErrConflict, fmt.Errorf("nothing was written: %s %s: %s needs all agents to be upgraded", entry.Kind, entry.Name, what))
 		}
 	}
 	return nil
 }
 
-// firstUnknown returns the first option of a canonical entry that agents of a protocol cannot read, or "".
-func firstUnknown(entry config.Entry, protocol member.Protocol) string {
+// firstUnknown returns the first of some route options that a canonical entry has, or "".
+func firstUnknown(entry config.Entry, unknown []string) string {
 	var options map[string]any
 	if entry.Kind != config.KindRoute || json.Unmarshal(entry.Options, &options) != nil { // config.CheckEntry reports that
 		return ""
 	}
-	for _, name := range route.OptionsBeyond(protocol) {
+	for _, name := range unknown {
 		if valueOf(options, name) != nil {
 			return name
-		}
-	}
-	for _, name := range []string{"rewrite", "respond.location", "forward_auth.sign_in"} {
-		template, _ := valueOf(options, name).(string)
-		if placeholder := route.PlaceholderBeyond(template, protocol); placeholder != "" {
-			return placeholder + " in " + name
 		}
 	}
 	return ""

@@ -24,9 +24,6 @@ func (f *Frontend) feedTable(fed *tableFeed, t *ring.Table) {
 	if len(t.Keys) > 0 && !slices.Equal(t.Keys, fed.keys) {
 		f.setKeys(fed, t.Keys)
 	}
-	if len(t.Keys) > 0 {
-		f.Keys.NoteProtocol(time.Now())
-	}
 	if m := t.ByID(f.self); m != nil {
 		if at := t.Position(m.Num); at >= 0 && at != fed.position {
 			fed.position = at

@@ -51,12 +51,6 @@ func (proxySessions) KeySlot(key string) uint16 {
 	return uint16(slot)
 }
 
-// Copies implements affinity.KeySpace.
-func (s proxySessions) Copies() int { return 1 + s.View().Table.Replicas() }
-
-// IsUpgraded implements affinity.KeySpace.
-func (s proxySessions) IsUpgraded() bool { return s.View().Table.Speaks(member.Protocol5) }
-
 // Exists implements affinity.Sessions.
 func (s proxySessions) Exists(ctx context.Context, id string) (exists, known bool) {
 	return s.Sessions.Exists(ctx, session.ID(id))

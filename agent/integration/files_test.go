@@ -10,7 +10,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -166,40 +165,6 @@ func TestEntries_rateLimitHoldsForTheCluster(t *testing.T) {
 	if passed < 20 || passed >= 40 { // on a busy machine, an agent may give up on a call and count by itself
 		t.Errorf("%d requests pass a limit of 20", passed)
 	}
-}
-
-func TestEntries_newRouteOptionsWaitForTheLastUpgrade(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 1, agenttest.OnDisk(dir), agenttest.Protocol(member.OldestProtocol))
-		write := func(options string) error {
-			_, err := c.Member("m1").Entries.Write(t.Context(), []api.ConfigWrite{{Kind: "route", Name: "a", Options: []byte(options)}}, false)
-			return err
-		}
-		newer := []string{
-			`{"basic_auth": {"file": "/b", "skip_preflight": true}}`, `{"basic_auth": {"file": "/b", "skip_from": ["::1"]}}`,
-			`{"forward_auth": {"url": "http://127.0.0.1:1", "skip_preflight": true}}`, `{"forward_auth": {"url": "http://127.0.0.1:1", "skip_from": ["::1"]}}`,
-		}
-		if err := write(`{"basic_auth": {"file": "/b"}}`); err != nil {
-			t.Error(err)
-		}
-		for _, options := range newer {
-			if err := write(options); !strings.Contains(fmt.Sprint(err), "needs all agents to be upgraded") {
-				t.Errorf("%s: %v", options, err)
-			}
-		}
-		c.SetProtocol(member.NewestProtocol)
-		c.Stop("m1")
-		c.Restart("m1", true)
-		c.WaitHealthy(time.Minute)
-		c.Await("the new protocol", time.Minute, func() bool { return c.Member("m1").Sessions.View().Table.Speaks(member.NewestProtocol) })
-		for _, options := range newer {
-			if err := write(options); err != nil {
-				t.Errorf("%s: %v", options, err)
-			}
-		}
-	})
 }
 
 func TestRoutes_patternsAndConditionsReloadAndWorkAsEntries(t *testing.T) {

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -441,9 +440,9 @@ func TestFiles_anotherAgentCountsOnlyLoginsThatWerePassed(t *testing.T) {
 			startAsker(t, site(t.TempDir(), tc.paths, tc.asker), apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{
 				path: tc.want[0], path + office: tc.want[1], path + basic("ann:secret"): tc.want[2],
 			})
-			previous := files.Query{Route: "shop", Name: []byte(path), Host: "x", Logins: []string{"r1"}}
-			if part, err := owner.ReadFile(previous); !errors.Is(err, files.ErrMissing) {
-				t.Errorf("the previous release gets %+v, %v", part, err)
+			unproven := files.Query{Route: "shop", Name: []byte(path), Host: "x", Logins: []string{"r1"}, Explain: true}
+			if part, err := owner.ReadFile(unproven); err != nil || len(part.Needs) == 0 || len(part.Data) > 0 {
+				t.Errorf("a query that only names the route gets %+v, %v", part, err)
 			}
 		})
 	}

@@ -94,19 +94,19 @@ func (r *holderRules) passes(a alias) bool {
 	if a.Route.rejects(client) {
 		return false
 	}
-	passwordOK := !a.Route.needsPassword(client) || r.need(loginOf(alias{Route: a.Route}))
-	return passwordOK && (!a.Route.needsServer(client) || r.need(loginOf(a)))
-}
-
-func (r *holderRules) need(l files.Login) bool {
-	switch {
-	case slices.Contains(r.query.Passed, l), slices.Contains(r.needs, l):
-	case r.query.Explain:
-		r.needs = append(r.needs, l)
-	default:
-		return false
+	if a.Route.needsPassword(client) {
+		r.need(loginOf(alias{Route: a.Route}))
+	}
+	if a.Route.needsServer(client) {
+		r.need(loginOf(a))
 	}
 	return true
+}
+
+func (r *holderRules) need(l files.Login) {
+	if !slices.Contains(r.query.Passed, l) && !slices.Contains(r.needs, l) {
+		r.needs = append(r.needs, l)
+	}
 }
 
 // loginOf returns a login as agents name it to each other.

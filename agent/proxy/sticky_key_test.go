@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,17 +19,13 @@ import (
 type keySite struct {
 	*rig
 	t      *testing.T
-	cookie string      // a format for the id
-	stored []string    // formats of the keys that a request uses; the last is the session's
-	mixed  atomic.Bool // the cluster has the old protocol
+	cookie string   // a format for the id
+	stored []string // formats of the keys that a request uses; the last is the session's
 	routes []route.Route
 	apps   []balance.Info
 	keys   *affinity.Keys
 	ids    int
 }
-
-func (s *keySite) Copies() int      { return 3 }
-func (s *keySite) IsUpgraded() bool { return !s.mixed.Load() }
 
 func (s *keySite) KeySlot(key string) uint16 {
 	if id := key[max(0, len(key)-26):]; key != fmt.Sprintf(s.stored[len(s.stored)-1], id) {
@@ -88,12 +83,6 @@ func (s *keySite) use(id string) {
 // moveSlot gives a slot an owner, after all sessions were issued and long enough ago for clients to follow.
 func (s *keySite) moveSlot(slot uint16, to member.ID) {
 	s.sess.set(func() { s.sess.owners[slot], s.sess.settled = to, 20*time.Second })
-}
-
-// noteProtocol tells the proxy which protocol the cluster began to use some time ago.
-func (s *keySite) noteProtocol(old bool, ago time.Duration) {
-	s.mixed.Store(old)
-	s.keys.NoteProtocol(time.Now().Add(-ago))
 }
 
 func (s *keySite) makeDormant() {
@@ -204,7 +193,6 @@ func TestKeys_usersStay(t *testing.T) {
 	for name, change := range map[string]func(*keySite){
 		"sessions in files":      func(s *keySite) { s.stored = []string{"cache:%.5s"} },
 		"a prefix for each user": func(s *keySite) { s.stored = []string{"%s:%[1]s"} },
-		"during an upgrade":      func(s *keySite) { s.mixed.Store(true) },
 		"follow instance":        func(s *keySite) { s.routes[0].Sticky.Follow = route.FollowInstance },
 		"strict":                 func(s *keySite) { s.routes[0].Sticky.Strict = true },
 		"least load":             func(s *keySite) { s.routes[0].Balance = route.LeastLoad },
@@ -248,40 +236,14 @@ func TestKeys_usersReturnAfterARestart(t *testing.T) {
 	s.want("its slots are back", u.get("/"), "3")
 }
 
-// The previous release has moved users only on more machines than hold a key.
-func TestKeys_upgradeMovesNobody(t *testing.T) {
-	t.Parallel()
-	for machines, at := range map[int]int{3: 2, 4: 3} {
-		s := startNewKeySite(t, onMachines(machines))
-		s.noteProtocol(true, 0)
-		u := s.userAt(2)
-		_, tag := splitCookie([]byte(s.userAt(at).sticky))
-		u.sticky, u.id = u.sticky[:len(u.sticky)-tagLen]+string(tag), fmt.Sprintf("%026d", 3)
-		s.moveSlot(3, "m3") // the restarts have moved all slots away and back
-		s.want("without a rule", u.get("/")+u.get("/"), fmt.Sprint(11*at))
-		s.teach()
-		s.want("with a rule", u.get("/")+u.get("/"), fmt.Sprint(11*at))
-	}
-}
-
 // Users whose keys cannot be followed have to return to their session's owner.
-func TestKeys_waitForARuleEnds(t *testing.T) {
+func TestKeys_withoutARuleUsersFollowTheirSession(t *testing.T) {
 	t.Parallel()
 	s := startNewKeySite(t, onMachines(4))
-	withID, without, early := s.userAt(2), s.userAt(2), s.userAt(2)
+	withID, without := s.userAt(2), s.userAt(2)
 	withID.logIn("/?", 3)
-	early.logIn("/?", 3)
 	s.moveSlot(2, "m4")
-	s.noteProtocol(false, 0)
-	s.want("without an upgrade", early.get("/"), "4")
-	s.noteProtocol(true, time.Hour)
-	s.want("an upgrade has paused", withID.get("/")+without.get("/"), "24")
-	s.noteProtocol(false, time.Minute)
-	s.want("after the switch", withID.get("/"), "2")
-	s.noteProtocol(true, 2*time.Hour)
-	s.noteProtocol(false, time.Hour)
-	s.noteProtocol(false, 0)
-	s.want("an hour after the switch", withID.get("/"), "4")
+	s.want("with and without an id", withID.get("/")+without.get("/"), "44")
 }
 
 func TestKeys_newOwnerMovesNobodyWhoDidNotFollow(t *testing.T) {
@@ -395,20 +357,6 @@ func TestKeys_servicesShareTheCookie(t *testing.T) {
 		s.want(name, u.logIn("/?", 3)+u.get("/")+u.get("/blog")+u.get("/"), "2323")
 		s.want(name+", Socket.IO", u.get(ioHandshake)+u.get(ioPoll)+u.get(ioPoll), "333")
 	}
-}
-
-// With another service's tag in the cookie, each request is routed anew.
-func TestKeys_sharedCookieDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	s := startKeySite(t, withBlog)
-	s.noteProtocol(true, 0)
-	u := s.userAt(6)
-	s.want("as old agents do", u.logIn("/?", 3)+u.get("/"), "23")
-	s.makeDormant()
-	s.want("with a dormant rule", u.get("/"), "2")
-	s.teach()
-	s.noteProtocol(false, 0)
-	s.want("after the switch", u.get("/"), "2")
 }
 
 // An application that stops using Redis may keep its sessions at the instance.

@@ -8,7 +8,6 @@
 //	bindings.go    what those ids are bound to
 //	keys.go        the Redis key that has the session, from the application's cookie
 //	placement.go   when a client moves to that key's owner, and what its cookie says of it
-//	upgrade.go     clients that the previous release has moved there
 //	chooser.go     the instances that a request may try, best first
 //	token.go       tokens that carry a session to another address
 //

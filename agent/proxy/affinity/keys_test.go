@@ -10,8 +10,6 @@ import (
 type oneSlot struct{}
 
 func (oneSlot) KeySlot(string) uint16 { return 0 }
-func (oneSlot) Copies() int           { return 3 }
-func (oneSlot) IsUpgraded() bool      { return true }
 
 // One user's cookie never makes a rule, and what is kept of it is bounded.
 func FuzzKeys(f *testing.F) {

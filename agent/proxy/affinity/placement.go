@@ -77,9 +77,6 @@ func (c *Chooser) slot() uint16 {
 	if c.Keys != nil && c.isPlaced() {
 		return c.Client.Placement.slot
 	}
-	if slot, ok := c.slotAtOldAgents(); ok {
-		return slot
-	}
 	return c.Client.slot
 }
 
@@ -92,7 +89,7 @@ func (c *Chooser) staysForKey() bool {
 		return false
 	}
 	_, known := c.Keys.find(c.Route.Service, c.Client.request)
-	return known || c.awaitsRule()
+	return known
 }
 
 // Place returns what the client's cookie has to say after a response of an instance. session is the id

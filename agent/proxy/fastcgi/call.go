@@ -123,9 +123,7 @@ func (c *Call) decode(fields []byte) error {
 	}
 	c.Mounts, c.Links, c.Hide = texts(c.Mounts[:0]), texts(c.Links[:0]), texts(c.Hide[:0])
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
-	if c.Decided = c.Decided[:0]; r.Len() > 0 { // an agent of protocol 4 sends none
-		c.Decided = texts(c.Decided)
-	}
+	c.Decided = texts(c.Decided[:0])
 	if c.Candidate = nil; r.Len() > 0 {
 		c.Candidate = &route.Mapping{Path: r.Text(maxCall), Dir: r.Text(maxCall)}
 	}

@@ -183,21 +183,12 @@ func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 	}
 }
 
-func TestCall_ofThePreviousReleaseDecidesNothing(t *testing.T) {
-	t.Parallel()
-	fields := (&Call{Scripts: []string{"/index.php"}, User: "ada"}).Append(nil)[callHeader:]
-	c := Call{Decided: []string{"/of-the-last-call"}}
-	if err := c.decode(fields[:len(fields)-1]); err != nil || c.User != "ada" || len(c.Decided) > 0 {
-		t.Error(c, err)
-	}
-}
-
 func TestCall_keepsNothingOfTheLastOne(t *testing.T) {
 	t.Parallel()
 	last := []string{"/of-the-last-call"}
-	c := Call{Scripts: last, Access: []route.PathRule{{Path: "/a"}}, Mounts: last, Links: last, Hide: last, User: "ada"}
+	c := Call{Scripts: last, Access: []route.PathRule{{Path: "/a"}}, Mounts: last, Links: last, Hide: last, Decided: last, User: "ada"}
 	err := c.decode((&Call{Scripts: []string{"/index.php"}}).Append(nil)[callHeader:])
-	if err != nil || len(c.Scripts) != 1 || len(c.Access)+len(c.Mounts)+len(c.Links)+len(c.Hide)+len(c.User) > 0 {
+	if err != nil || len(c.Scripts) != 1 || len(c.Access)+len(c.Mounts)+len(c.Links)+len(c.Hide)+len(c.Decided)+len(c.User) > 0 {
 		t.Error(c, err)
 	}
 }

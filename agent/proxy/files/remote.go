@@ -24,8 +24,7 @@ type Query struct {
 	Offset  int64
 	// InfoOnly asks for a Part without Data.
 	InfoOnly bool
-	// Locate asks only what the name leads to, even if that is never served: see the function Locate. Agents of
-	// protocol 4 ignore it, and report what they would serve.
+	// Locate asks only what the name leads to, even if that is never served: see the function Locate.
 	Locate bool `json:",omitempty"`
 	// Host and Client are the request's host and address, for that agent's rules. Without
 	// them, a query gets only what every client may have.
@@ -34,9 +33,9 @@ type Query struct {
 	Conditions map[string]bool `json:",omitempty"`
 	// Passed are the logins that the request has passed at the agent that asks.
 	Passed []Login
-	// Logins are their routes, for agents of protocol 4. Those send the routes of all their logins here.
+	// Logins are their routes. Protocol 5 sends them, and no agent reads them.
 	Logins []string
-	// Explain asks for Part.Hidden or Part.Needs in place of ErrMissing. Agents of protocol 4 would take those for a file.
+	// Explain asks for Part.Hidden or Part.Needs in place of ErrMissing. Every query for a route's root sets it.
 	Explain bool
 }
 

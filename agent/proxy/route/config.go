@@ -109,10 +109,10 @@ type Route struct {
 	Path string `opt:"path,words" default:"/"` // see Paths; prefixes of whole segments
 
 	// These choose among the requests below Path: see precedence.
-	Exact   bool   `opt:"exact" path:"cleans" since:"5"`   // only Path itself
-	Pattern string `opt:"pattern" path:"cleans" since:"5"` // RE2, for the decoded and cleaned path
-	When    When   `opt:"when" since:"5"`
-	Order   int    `opt:"order" since:"5"` // among routes with Pattern or When; the lowest comes first
+	Exact   bool   `opt:"exact" path:"cleans"`   // only Path itself
+	Pattern string `opt:"pattern" path:"cleans"` // RE2, for the decoded and cleaned path
+	When    When   `opt:"when"`
+	Order   int    `opt:"order"` // among routes with Pattern or When; the lowest comes first
 
 	Service string  `opt:"service"` // default: Name
 	Balance Balance `opt:"balance" default:"round_robin" rule:"round_robin|weighted_round_robin|random|least_load|hash"`

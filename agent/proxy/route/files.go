@@ -23,7 +23,7 @@ type Files struct {
 	// TryHTML lets "/about" find "/about.html". A Fallback implies it.
 	TryHTML bool `opt:"try_html"`
 	// Try has the candidates below Root that replace the search for a file, its index and ".html".
-	Try []string `opt:"try" since:"5"`
+	Try []string `opt:"try"`
 	// Links are the directories outside Root into which symbolic links may lead.
 	Links []string `opt:"links"`
 	// Hide has the patterns of files that are not served.

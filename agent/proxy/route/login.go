@@ -20,9 +20,9 @@ type BasicAuth struct {
 	// Realm is the name under which browsers remember the password.
 	Realm string `opt:"realm" default:"Restricted"`
 	// SkipPreflight lets the preflights of CORS pass, which never have credentials.
-	SkipPreflight bool `opt:"skip_preflight" since:"5"`
+	SkipPreflight bool `opt:"skip_preflight"`
 	// SkipFrom are the networks of clients that need no login.
-	SkipFrom []netip.Prefix `opt:"skip_from" since:"5"`
+	SkipFrom []netip.Prefix `opt:"skip_from"`
 }
 
 // ForwardAuth lets another server decide about each request, unless URL is "".
@@ -35,9 +35,9 @@ type ForwardAuth struct {
 	SignIn  string        `opt:"sign_in"`
 	Timeout time.Duration `opt:"timeout" default:"10s" rule:"10ms..10m"`
 	// SkipPreflight lets the preflights of CORS pass, which never have credentials.
-	SkipPreflight bool `opt:"skip_preflight" since:"5"`
+	SkipPreflight bool `opt:"skip_preflight"`
 	// SkipFrom are the networks of clients that need no login.
-	SkipFrom []netip.Prefix `opt:"skip_from" since:"5"`
+	SkipFrom []netip.Prefix `opt:"skip_from"`
 }
 
 // NeedsLogin reports whether the route lets in only the users that it has authenticated.

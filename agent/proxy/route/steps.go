@@ -18,7 +18,7 @@ type Headers struct {
 	// Cookies are attributes for the application's cookies that lack them.
 	Cookies string `opt:"cookies,reload"`
 	// Locations maps beginnings of the application's Location to what the client gets instead.
-	Locations option.Map `opt:"locations,reload" since:"5"`
+	Locations option.Map `opt:"locations,reload"`
 }
 
 // Respond is the response to all requests of a route, unless Status is 0.
@@ -26,7 +26,7 @@ type Respond struct {
 	Status   int    `opt:"status" rule:"200..599|0" path:"protects" block:"needs"`
 	Location string `opt:"location"`
 	// Body replaces the name of the status, unless it is empty.
-	Body string `opt:"body" since:"5"`
+	Body string `opt:"body"`
 	// HasBody says that the configuration has a Body, which counts also if it is empty.
 	HasBody bool
 }

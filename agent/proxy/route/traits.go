@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -14,7 +13,7 @@ import (
 // The options of a Route have these tags beside those of package option. A block's tag holds for
 // all options in it.
 //
-//	since:"5"        only agents of this member.Protocol can read it in an entry
+//	since:"N"        only agents of member.Protocol N can read it in an entry; released options have none
 //	path:"cleans"    with it, the route is chosen by the decoded and cleaned path
 //	path:"protects"  the same, and it keeps requests from the application, so it also holds for aliases
 //	block:"needs"    its block is incomplete without it
@@ -35,17 +34,6 @@ func OptionsBeyond(p member.Protocol) (names []string) {
 		}
 	}
 	return names
-}
-
-// PlaceholderBeyond returns a placeholder of an option that agents of a protocol do not know, or "".
-func PlaceholderBeyond(template string, p member.Protocol) string {
-	const since = 5
-	for _, placeholder := range []string{HostPlaceholder, PathPlaceholder, QueryPlaceholder} {
-		if p < since && strings.Contains(template, placeholder) {
-			return placeholder
-		}
-	}
-	return ""
 }
 
 // Protects reports whether the route keeps some requests from the application.

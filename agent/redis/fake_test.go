@@ -2,7 +2,6 @@ package redis
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -41,7 +40,6 @@ type owner struct {
 	hold     bool                                     // operations wait for release
 	held     []func()                                 // that wait
 	answer   func(*session.Request) *session.Response // instead of the record's; nil: none
-	protocol member.Protocol                          // of the cluster; 0: the newest
 	table    ring.Table                               // in which it is member 1
 }
 
@@ -190,7 +188,7 @@ func serve(t testing.TB, o *owner, change ...func(*Options)) (*Server, string) {
 			o.table.Slots[h].Owner, o.table.Slots[h].InSync = 1, []ring.Incarnation{{Num: 1}}
 		}
 	}
-	table, err := new(ring.Table).Apply(&ring.Change{Protocol: cmp.Or(o.protocol, member.NewestProtocol)}, 1)
+	table, err := new(ring.Table).Apply(&ring.Change{Protocol: member.NewestProtocol}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -29,7 +28,7 @@ type joined struct {
 // mayJoin reports whether a command may share a request with others. A value that may have to be merged does not.
 func (c *Conn) mayJoin(cmd *command.Command, id session.ID) bool {
 	mayMerge := c.s.o.Merge && setters[cmd.Name] > 0 && c.s.reads.Has(id)
-	return cmd.MayJoin() && !mayMerge && c.s.o.Sessions.View().Table.Speaks(member.Protocol5)
+	return cmd.MayJoin() && !mayMerge
 }
 
 // join adds a write to the call for the same key that has not started, and reports whether it did.

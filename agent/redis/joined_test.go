@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -15,23 +14,22 @@ func lines(commands string) string { return strings.ReplaceAll(commands, "; ", "
 func TestJoined_requests(t *testing.T) {
 	const wrongType = "-WRONGTYPE Operation against a key holding the wrong kind of value"
 	for name, x := range map[string]struct {
-		owner                       *owner
 		commands, replies, requests string
 	}{
-		"keys in turn":    {&owner{}, "INCR a; RPUSH b x; INCR a; SADD b x; RPUSH b y", ":1; :1; :2; " + wrongType + "; :2", "a b"},
-		"a read between":  {&owner{}, "INCR a; INCR a; GET a; INCR a; INCR a", ":1; :2; $1; 2; :3; :4", "a a a"},
-		"a deletion":      {&owner{}, "INCR a; INCR a; DEL a; INCR a; INCR a; GET a", ":1; :2; :1; :1; :2; $1; 2", "a a a a"},
-		"two databases":   {&owner{}, "INCR a; INCR a; SELECT 1; INCR a; INCR a", ":1; :2; +OK; :1; :2", "a a"},
-		"several keys":    {&owner{}, "INCR a; MSET b 1 a 5; INCR a", ":1; +OK; :6", "a b a a"},
-		"the old release": {&owner{protocol: member.Protocol4}, "INCR a; INCR a; INCR a", ":1; :2; :3", "a a a"},
+		"keys in turn":   {"INCR a; RPUSH b x; INCR a; SADD b x; RPUSH b y", ":1; :1; :2; " + wrongType + "; :2", "a b"},
+		"a read between": {"INCR a; INCR a; GET a; INCR a; INCR a", ":1; :2; $1; 2; :3; :4", "a a a"},
+		"a deletion":     {"INCR a; INCR a; DEL a; INCR a; INCR a; GET a", ":1; :2; :1; :1; :2; $1; 2", "a a a a"},
+		"two databases":  {"INCR a; INCR a; SELECT 1; INCR a; INCR a", ":1; :2; +OK; :1; :2", "a a"},
+		"several keys":   {"INCR a; MSET b 1 a 5; INCR a", ":1; +OK; :6", "a b a a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, addr := serve(t, x.owner)
+			o := &owner{}
+			_, addr := serve(t, o)
 			c := dial(t, addr)
 			c.send(lines(x.commands))
-			if c.want(lines(x.replies)); x.owner.keys() != x.requests {
-				t.Errorf("requests for %q, want %q", x.owner.keys(), x.requests)
+			if c.want(lines(x.replies)); o.keys() != x.requests {
+				t.Errorf("requests for %q, want %q", o.keys(), x.requests)
 			}
 		})
 	}
@@ -139,7 +137,7 @@ func TestJoined_clientsCannotSendInternalCommands(t *testing.T) {
 	t.Parallel()
 	_, addr := serve(t, &owner{})
 	c := dial(t, addr)
-	for _, name := range []string{"pipeline|run", "script|rewrite"} {
+	for _, name := range []string{"pipeline|run", "script|call"} {
 		c.send(encode(name, "k", "x"))
 		c.want("-ERR unknown command '" + name + "', with args beginning with: 'k' 'x' \r\n")
 	}

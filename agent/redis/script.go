@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/pubsub"
@@ -18,12 +17,11 @@ import (
 
 func (s *Server) newRunner() *eval.Runner {
 	return eval.New(eval.Options{
-		Executor:  cmp.Or(s.o.Executor, eval.NewExecutor()),
-		Together:  s.together,
-		OldOwners: s.hasOldOwners,
-		Admit:     s.admitScript,
-		Do:        s.do,
-		Library:   cmp.Or(s.o.Scripts, new(script.Library)),
+		Executor: cmp.Or(s.o.Executor, eval.NewExecutor()),
+		Together: s.together,
+		Admit:    s.admitScript,
+		Do:       s.do,
+		Library:  cmp.Or(s.o.Scripts, new(script.Library)),
 		Publish: func(ctx context.Context, channel, message []byte) {
 			s.o.Hub.Publish(ctx, pubsub.Message{Channel: channel, Data: message})
 		},
@@ -36,11 +34,6 @@ func (s *Server) together() error {
 		return command.ErrExternalStore
 	}
 	return nil
-}
-
-// hasOldOwners reports whether an owner may be unable to run a batch: see eval.Options.OldOwners.
-func (s *Server) hasOldOwners() bool {
-	return s.o.ExternalStore && !s.o.Sessions.View().Table.Speaks(member.Protocol5)
 }
 
 // keyID returns the id of a key.

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/script"
 )
@@ -12,16 +11,7 @@ import (
 // All commands go out in one pipeline, so each must wait for those that it depends on.
 func TestScript(t *testing.T) {
 	t.Parallel()
-	for _, protocol := range []member.Protocol{member.Protocol4, member.Protocol5} {
-		o := externalStore()
-		o.protocol = protocol
-		tryScripts(t, o)
-	}
-}
-
-func tryScripts(t *testing.T, o *owner) {
-	t.Helper()
-	_, addr := serve(t, o)
+	_, addr := serve(t, externalStore())
 	const (
 		count    = `return redis.call("incr", KEYS[1] or "a")`
 		noScript = "-NOSCRIPT No matching script. Please use EVAL.\r\n"

@@ -54,7 +54,7 @@ func TestSupports_namesLimits(t *testing.T) {
 		"get": {Runs: true}, "mset": {Runs: true}, "del": {Runs: true}, "rename": {Runs: true}, "memory|usage": {Runs: true},
 		"evalsha": {Runs: true, Limit: limitToSlot}, "cluster|slots": {Runs: true, Limit: limitToCluster},
 		"sunion": {Runs: true}, "zintercard": {Runs: true}, "sunionstore": {Runs: true, Limit: limitToSlot}, "lmpop": {Runs: true, Limit: limitToSlot},
-		"object": {Runs: true, Partly: true}, "pipeline|run": {}, "script|eval": {}, "script|rewrite": {},
+		"object": {Runs: true, Partly: true}, "pipeline|run": {}, "script|eval": {},
 	} {
 		if got := Supports(name); got != want {
 			t.Errorf("%s: %+v, want %+v", name, got, want)

@@ -121,7 +121,7 @@ func All() iter.Seq[*Command] {
 // commands has all commands by name. Those that scripts may call are also in callable.
 var (
 	callable = byName(slices.Collect(All()))
-	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{rewrite, pipeline, oneCall, fetch}, builtinScripts))
+	commands = byName(slices.Concat(slices.Collect(All()), evalCommands, []*Command{pipeline, oneCall, fetch}, builtinScripts))
 )
 
 func byName(list []*Command) map[string]*Command {

@@ -18,13 +18,14 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/eval"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // keys has the records of some keys, as an owner of sessions has them.
 type keys struct {
 	version int // of the protocol
 	removed bool
-	yields  bool // the owner runs no script
+	yields  bool // the owner runs every script as a batch
 	records map[string]*session.Record
 	ends    map[string]time.Time
 }
@@ -42,7 +43,6 @@ func (k *keys) do(t fataler, key string, commands ...[]string) string {
 	r := eval.New(eval.Options{
 		Do:       func(req session.Request) *session.Response { return k.apply(t, key, &req) },
 		Executor: eval.NewExecutor(), Together: func() error { return errors.ErrUnsupported },
-		OldOwners: func() bool { return true },
 	}).Perform(context.Background(), req, eval.Fixed)
 	if r.Status != session.OK {
 		t.Fatalf("%q: %+v", commands, r)
@@ -53,21 +53,21 @@ func (k *keys) do(t fataler, key string, commands ...[]string) string {
 // apply performs a request as the owner does.
 func (k *keys) apply(t fataler, key string, req *session.Request) *session.Response {
 	now, rec, commands := time.Now(), k.records[key], req.Commands
-	if req.Kind != session.Run {
-		if rec == nil || rec.Dead {
-			return session.Fail(session.NotFound, "", "")
-		}
-		return &session.Response{Status: session.OK, Record: rec, Left: k.ends[key].Sub(now)}
-	}
-	for _, args := range commands {
-		if k.yields && command.Lookup(args[0]).Script {
-			return session.Fail(session.Conflict, session.CodeYield, "")
-		}
-	}
-	c, r := session.Apply(rec, req, session.Env{
+	env := session.Env{
 		Gen: session.Gen{Epoch: 1}, Stamp: session.Stamp{HLC: uint64(now.UnixMilli()) << 16}, Now: now.UnixNano(), Wall: now.UnixMilli(),
 		MaxSize: 1 << 20, FreeMemory: 1 << 20, MaxAge: 24 * time.Hour, Left: max(k.ends[key].Sub(now), 1), KeepRemoved: k.removed, KeepRemovedFor: time.Hour, MayCreate: true, Run: command.Execute,
-	})
+	}
+	c, r := session.Apply(rec, req, env)
+	isScript := func(args [][]byte) bool { return command.Lookup(args[0]).Script }
+	if r.Code == session.CodeYield || k.yields && slices.ContainsFunc(commands, isScript) {
+		space := oneKey{key, session.AsKey(rec, env.Left)}
+		effect := eval.NewExecutor().RunBatch(context.Background(), keyvalue.Batch{Commands: commands, Space: space, Now: now})
+		c, r = nil, &session.Response{Status: session.OK}
+		for _, change := range effect.Changes {
+			c, r = session.ApplyChange(rec, req.ID, change.Change, env)
+		}
+		r.Value = effect.Replies
+	}
 	if c != nil {
 		left := c.Left
 		if c.Next != nil {
@@ -83,6 +83,21 @@ func (k *keys) apply(t fataler, key string, req *session.Request) *session.Respo
 	}
 	return r
 }
+
+// oneKey is a keyvalue.Space with one key.
+type oneKey struct {
+	name string
+	key  keyvalue.Key
+}
+
+func (s oneKey) Open(name string) (keyvalue.Key, error) {
+	if name != s.name {
+		return keyvalue.Key{}, keyvalue.ErrOneKey
+	}
+	return s.key, nil
+}
+
+func (oneKey) Scan(uint64) ([]string, uint64, error) { return nil, 0, keyvalue.ErrOneKey }
 
 func (k *keys) rename(t *rapid.T, from, to string) {
 	var list [][]string

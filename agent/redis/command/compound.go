@@ -94,7 +94,7 @@ const (
 	oneCallArity = Arity(-5)
 )
 
-// renameScript is RENAME in a form that owners of protocol 4 know too.
+// renameScript is RENAME as protocol 5 sends it.
 const renameScript = `return redis.pcall("RENAME", KEYS[1], KEYS[2])`
 
 // AsScript returns the command of a client of some database as a script about its first key.

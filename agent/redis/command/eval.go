@@ -22,14 +22,6 @@ var evalCommands = []*Command{
 	{Name: evalPrefix + "evalsha_ro", Arity: -4, Writes: true, Script: true, run: evalQuickly},
 }
 
-var rewrite = &Command{Name: evalPrefix + "rewrite", Arity: 2, Writes: true, internal: true, run: func(c *call) {
-	c.status("OK")
-	c.change.Rewrites = true
-}}
-
-// Rewrite returns a command that changes nothing, and that WATCH takes for a write.
-func Rewrite(key []byte) [][]byte { return newCommand(rewrite.Name, key) }
-
 // Eval is a call of a script as a command about a key. The name and the key are followed by the
 // client's arguments: the text or its SHA-1, the number of keys, the keys, and others.
 type Eval [][]byte

@@ -12,7 +12,6 @@ import (
 
 // pipeline runs several writes of one key as one change. Unlike a transaction it may stop after any of them, so
 // that each has the outcome that it would have alone. Its reply is an array with the replies of those that have run.
-// Only owners that speak member.Protocol5 know it.
 var pipeline = &Command{Name: "pipeline|run", Arity: 3, Writes: true, internal: true, reads: named, run: runPipeline}
 
 // joinable has the commands that a pipeline may consist of, if they write.

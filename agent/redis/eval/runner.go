@@ -22,7 +22,7 @@ const (
 	maxOwnerText = 8 << 10 // bytes of a script that an owner compiles
 )
 
-// Options makes a Runner. All but Admit and OldOwners are needed.
+// Options makes a Runner. All but Admit are needed.
 type Options struct {
 	*Executor
 	Together func() error                            // says why owners cannot run a script over several keys; nil: they can
@@ -30,8 +30,6 @@ type Options struct {
 	Publish  func(ctx context.Context, channel, message []byte)
 	Library  *script.Library
 	Admit    func(context.Context, session.ID) (end func(yielded bool)) // waits until the owner may get a script; nil: ctx has ended
-	// OldOwners reports whether an owner may be one of protocol 4 with an external store, which runs no batches.
-	OldOwners func() bool
 }
 
 // Runner performs the requests that an owner may not be able to run.
@@ -102,7 +100,7 @@ func (r *Runner) Perform(ctx context.Context, req session.Request, b Binding) *s
 // FirstAttempt returns what Perform would send to the owner first, for a request with the binding Declared. It reports
 // false unless that is one short script whose text is at hand.
 func (r *Runner) FirstAttempt(req session.Request) (session.Request, bool) {
-	if len(req.Commands) != 1 || r.hasOldOwners() {
+	if len(req.Commands) != 1 {
 		return req, false
 	}
 	e := command.Eval(req.Commands[0])
@@ -152,8 +150,6 @@ func (j *job) attempt(ctx context.Context) (r *session.Response) {
 	switch {
 	case j.binding == Unknown:
 		return j.findKey(ctx)
-	case j.hasOldOwners():
-		r = j.atOldOwner(ctx)
 	case j.small:
 		r = j.atOwner(ctx, max(j.req.Reach, session.AnyKey))
 	default:

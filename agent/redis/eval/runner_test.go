@@ -11,27 +11,35 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/command"
 	"github.com/rondel-project/rondel/agent/redis/script"
 	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
 )
 
 // owner has the one key "k".
 type owner struct {
 	rec       *session.Record
-	ran       int  // commands
+	ran       int  // commands for which other keys have waited
 	wrote     bool // as WATCH sees it
 	published int
 }
 
+func (o *owner) Open(string) (keyvalue.Key, error)     { return session.AsKey(o.rec, 0), nil }
+func (o *owner) Scan(uint64) ([]string, uint64, error) { return nil, 0, keyvalue.ErrOneKey }
+
 func (o *owner) do(req session.Request) *session.Response {
-	if req.Kind != session.Run && o.rec == nil {
-		return session.Fail(session.NotFound, "", "")
-	} else if req.Kind != session.Run {
-		return &session.Response{Status: session.OK, Record: o.rec}
-	}
-	c, r := session.Apply(o.rec, &req, session.Env{MaxSize: 1 << 20, MayCreate: true,
+	env := session.Env{MaxSize: 1 << 20, MayCreate: true,
 		Run: func(key command.Key, args [][]byte, now time.Time, out []byte) ([]byte, command.Change) {
 			o.ran++
 			return command.Execute(key, args, now, out)
-		}})
+		}}
+	c, r := session.Apply(o.rec, &req, env)
+	if r.Code == session.CodeYield {
+		effect := NewExecutor().RunBatch(context.Background(), keyvalue.Batch{Commands: req.Commands, Space: o, Now: time.Now()})
+		c, r = nil, &session.Response{Status: session.OK}
+		for _, k := range effect.Changes {
+			c, r = session.ApplyChange(o.rec, req.ID, k.Change, env)
+		}
+		r.Value = effect.Replies
+	}
 	if o.wrote = o.wrote || r.Wrote; c != nil && c.Next != nil {
 		o.rec = c.Next
 	}
@@ -42,8 +50,7 @@ func (o *owner) do(req session.Request) *session.Response {
 func (o *owner) perform(t *testing.T, commands ...string) string {
 	r := New(Options{
 		Executor: NewExecutor(), Together: func() error { return errors.ErrUnsupported },
-		OldOwners: func() bool { return true },
-		Do:        o.do, Library: new(script.Library),
+		Do: o.do, Library: new(script.Library),
 		Publish: func(context.Context, []byte, []byte) { o.published++ },
 	})
 	req := session.Request{Kind: session.Run, ID: session.KeyID(0, []byte("k"))}

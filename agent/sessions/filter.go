@@ -12,10 +12,10 @@ import (
 type listQuestion struct {
 	session.Filter
 	RawPrefix, RawAfter session.ID `json:",omitempty"`
-	// Agents of Protocol4 know positions only as buckets. These are the buckets that cover the filter's.
+	// These are the buckets that cover the filter's positions. Protocol 5 sends them, and no agent needs them.
 	StartBucket session.Position `json:"Start"`
 	EndBucket   session.Position `json:"End"`
-	// TallyAll stands for a Tally of all databases. Agents of Protocol4 would count wrongly, so they list each key.
+	// TallyAll stands for a Tally of all databases.
 	TallyAll bool `json:",omitempty"`
 }
 
@@ -33,7 +33,6 @@ func newListQuestion(f session.Filter) listQuestion {
 
 func (q listQuestion) filter() session.Filter {
 	q.Prefix, q.After = cmp.Or(string(q.RawPrefix), q.Prefix), cmp.Or(string(q.RawAfter), q.After)
-	q.Start, q.End = cmp.Or(q.Start, q.StartBucket*session.PartsPerBucket), cmp.Or(q.End, q.EndBucket*session.PartsPerBucket)
 	q.Tally = q.Tally || q.TallyAll
 	return q.Filter
 }

@@ -37,7 +37,7 @@ func (s *Sessions) SaveRest(staying []member.Boot) error {
 	if appendSlot == nil {
 		return nil
 	}
-	if !s.View().Table.Speaks(member.Protocol5) { // format 4 has no place for these
+	if !s.View().Table.Speaks(member.Protocol5) { // after a full stop, the older release may return, and its format has no place for these
 		m.Behind, m.Sole = false, false
 	}
 	path, size := s.Dir.Path(datadir.Saved), 0

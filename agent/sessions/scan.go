@@ -88,8 +88,7 @@ func (s *Sessions) listRange(ctx context.Context, f session.Filter) ([]session.S
 	return nil, 0, errMoving
 }
 
-// within returns the lines from start up to, but excluding, end. One owner may have listed further than another,
-// and one of Protocol4 lists whole buckets.
+// within returns the lines from start up to, but excluding, end. One owner may have listed further than another.
 func within(lines []session.Summary, start, end session.Position) []session.Summary {
 	return slices.DeleteFunc(lines, func(x session.Summary) bool {
 		h, _ := x.ID.Slot()

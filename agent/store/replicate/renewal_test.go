@@ -300,7 +300,7 @@ func TestMargin_noneForAKeyThatWasNeverRenewed(t *testing.T) {
 	})
 }
 
-// Agents of the previous release read no margins, and add a tenth of the idle time.
+// Formats before 5 have no margins, and imply a tenth of the idle time.
 func TestMargin_isFixedUntilTheSwitch(t *testing.T) {
 	t.Parallel()
 	c := newTrioOf(t, messagetest.TableOf(member.Protocol4, true))
@@ -330,21 +330,4 @@ func TestMargin_isFixedUntilTheSwitch(t *testing.T) {
 	l.run(3 * time.Second)
 	l.fail(1)
 	l.wantLate(renewed, 0, time.Second)
-}
-
-// An owner of the previous release would wait 250 ms for the answer, and then delay the key's expiry.
-func TestRecall_isAnswered(t *testing.T) {
-	t.Parallel()
-	l := newLeased(newTrioOf(t, messagetest.TableOf(member.Protocol4, false)))
-	at, answered := l.nodes[1].At(l.slot), false
-	l.seen = func(e envelope) {
-		r, ok := e.msg.(*message.ReadReport)
-		answered = answered || ok && r.Recalled == 7
-	}
-	for _, m := range []message.Message{&message.Permit{SlotEpoch: at, ID: l.id, Term: 1}, &message.Recall{SlotEpoch: at, Term: 2, Number: 7}} {
-		l.queue = append(l.queue, envelope{from: l.holder(1), to: l.holder(2), epoch: l.table.Epoch, msg: m})
-	}
-	if l.run(0); !answered {
-		t.Error("the replica has not answered")
-	}
 }

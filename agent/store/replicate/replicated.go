@@ -74,8 +74,6 @@ func (r *replicated) receive(from ring.Incarnation, m any) {
 		r.borrower.OnLease(from, m)
 	case *message.Committed:
 		r.borrower.OnCommitted(from, m)
-	case *message.Recall:
-		r.borrower.OnRecall(from, m)
 
 	case *message.Compare:
 		r.copies.OnCompare(from, m)

@@ -106,11 +106,10 @@ func (n *Node) onContact() {
 
 // onPing answers with what another member needs to know for its own standing.
 func (n *Node) onPing(from ring.Incarnation, m *message.Ping) {
-	pong := &message.Pong{Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !n.IsAlone() && n.Records.Hinted() == 0}
-	if n.Table().Speaks(member.Protocol5) {
-		pong.Unsure, pong.Awaits = n.Restart.IsUnsure(), n.Restart.IsAwaiting()
-	}
-	n.Peers.Send(from, pong)
+	n.Peers.Send(from, &message.Pong{
+		Nonce: m.Nonce, Leased: n.IsLeased(), Alone: n.IsAlone(), Clean: !n.IsAlone() && n.Records.Hinted() == 0,
+		Unsure: n.Restart.IsUnsure(), Awaits: n.Restart.IsAwaiting(),
+	})
 	if n.IsAlone() && !n.IsAlive(from) { // it may hold keys that read as missing until it is on this side
 		n.searchedAt = 0
 	}

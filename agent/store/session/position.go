@@ -16,7 +16,7 @@ func PositionOf(h ring.Slot, p Part) Position { return Position(h)*SlotParts + P
 func (p Position) Slot() ring.Slot { return ring.Slot(p / SlotParts) }
 
 // Cursor returns the position as SCAN shows it: from the low bits up its slot, its bucket, and its part in the
-// bucket. Agents of Protocol4 ignore the last, and so repeat some keys.
+// bucket. Clients take a cursor from one agent to another, so all releases of protocol 5 need this layout.
 func (p Position) Cursor() uint64 {
 	bucket, part := uint64(p%SlotParts/partsPerBucket), uint64(p%partsPerBucket)
 	return (part*Buckets+bucket)*ring.Slots + uint64(p.Slot())
@@ -39,7 +39,7 @@ func SpanIn(h ring.Slot, start, end Position) Span {
 }
 
 // Position returns where a scan of an unsharded database goes on, or 0 after its last part. Such a database
-// has one slot. Each of its parts takes the position of a bucket, so that agents of Protocol4 can read the cursor.
+// has one slot. Each of its parts takes the position of a bucket.
 func (p Part) Position() Position { return Position(p%SlotParts) * partsPerBucket }
 
 // PartAt is the inverse of Part.Position.

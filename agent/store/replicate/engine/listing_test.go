@@ -67,7 +67,7 @@ func TestOwned_pagesBySlotEndWithinALargeOne(t *testing.T) {
 			t.Errorf("%s: %d lines, want %d", prefix, lines, want)
 		}
 	}
-	// An agent of Protocol4 would take a part of the slot for all of it.
+	// A caller without MayCut would take a part of the slot for all of it.
 	if page := e.Owned(session.Filter{Limit: 300, BySlot: true}); len(page.Sessions) != largeSlot || page.Cut != 0 {
 		t.Errorf("without MayCut: %d lines, cut at %d", len(page.Sessions), page.Cut)
 	}

@@ -36,9 +36,9 @@ const (
 	kindReadReport
 	kindReadLease
 	kindCommitted
-	kindPermit
-	kindRecall
-	_ // two kinds of protocol 3
+	_ // four kinds of earlier protocols
+	_
+	_
 	_
 	kindReplyWithClock
 	kindPongWithStanding
@@ -121,10 +121,6 @@ func Append(b []byte, m Message, now int64) []byte {
 		return appendLease(append(b, kindReadLease), m)
 	case *Committed:
 		return appendNumbers(append(b, kindCommitted), m.Lease, m.Below)
-	case *Permit:
-		return appendPermit(append(b, kindPermit), m)
-	case *Recall:
-		return appendNumbers(appendSlotEpoch(append(b, kindRecall), m.SlotEpoch), uint64(m.Term), m.Number)
 	case *Ping:
 		return binary.AppendUvarint(append(b, kindPing), m.Nonce)
 	case *Pong:
@@ -253,10 +249,6 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = readLease(r)
 	case kindCommitted:
 		m = &Committed{r.Uvarint(), r.Uvarint()}
-	case kindPermit:
-		m = &Permit{readSlotEpoch(r), ReadID(r), session.ReadVersion(r), readTerm(r), r.Varint()}
-	case kindRecall:
-		m = &Recall{readSlotEpoch(r), readTerm(r), r.Uvarint()}
 	case kindPing:
 		m = &Ping{r.Uvarint()}
 	case kindPong:

@@ -2,7 +2,10 @@ package message_test
 
 import (
 	"bytes"
+	"fmt"
+	"os"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
@@ -24,6 +27,24 @@ func TestMessage_roundTrip(t *testing.T) {
 		}
 		if _, err := message.Decode(append(b, 0), 1e9); err == nil {
 			t.Errorf("%T with an extra byte is accepted", m)
+		}
+	}
+}
+
+// The file has the samples as release 3c72b741 encodes them. Its agents expect these bytes, padding included.
+func TestMessage_keepsTheBytesOfProtocol5(t *testing.T) {
+	t.Parallel()
+	released, err := os.ReadFile("testdata/protocol5.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	encoded := map[string]bool{}
+	for _, m := range messagetest.Samples("an id") {
+		encoded[fmt.Sprintf("%T %x\n", m, message.Append(nil, m, 1e9))] = true
+	}
+	for line := range strings.Lines(string(released)) {
+		if !encoded[line] {
+			t.Errorf("no sample is encoded as %s", line)
 		}
 	}
 }

@@ -236,7 +236,7 @@ type Pong struct {
 	Leased bool
 	Alone  bool
 	Clean  bool // the sender has no hinted records, and makes none
-	Unsure bool // it has just started, and absent members may have saved sessions (from protocol 5 on)
+	Unsure bool // it has just started, and absent members may have saved sessions
 	Awaits bool // it serves nothing until those are back (the same)
 }
 

@@ -11,11 +11,10 @@ import (
 
 // ReadReport tells an owner which of its sessions a replica has read, and may ask for a read lease (R2).
 type ReadReport struct {
-	Number   uint64 // Reports count from 1, so that the owner ignores a late one.
-	Asked    int64  // Unless it is zero, the replica asks for a lease from this time on its own clock.
-	Final    bool   // All leases that the replica has asked for are over. An owner of protocol 4 waits for that.
-	Recalled uint64 // The report answers the Recall with this number.
-	Uses     []Use
+	Number uint64 // Reports count from 1, so that the owner ignores a late one.
+	Asked  int64  // Unless it is zero, the replica asks for a lease from this time on its own clock.
+	Final  bool   // All leases that the replica has asked for are over. Protocol 5 sends that, and owners ignore it.
+	Uses   []Use
 }
 
 // Use is a read of a key at a replica.
@@ -46,24 +45,6 @@ type Committed struct {
 	Below uint64
 }
 
-// Permit comes from an owner of protocol 4, and would let a replica renew a session by itself. It is ignored.
-type Permit struct {
-	SlotEpoch
-	ID      session.ID
-	Version session.Version
-	Term    uint32
-	Until   int64 // on the replica's clock
-}
-
-// Recall comes from an owner of protocol 4. It voids a slot's permits, and asks for a ReadReport.
-type Recall struct {
-	SlotEpoch
-	Term   uint32
-	Number uint64
-}
-
 func (*ReadReport) message() {}
 func (*ReadLease) message()  {}
 func (*Committed) message()  {}
-func (*Permit) message()     {}
-func (*Recall) message()     {}

@@ -2,11 +2,9 @@ package message
 
 import (
 	"encoding/binary"
-	"math"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/ring"
-	"github.com/rondel-project/rondel/agent/store/session"
 )
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {
@@ -16,20 +14,20 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 	return b
 }
 
-func readTerm(r *codec.Reader) uint32 { return uint32(r.UpTo(math.MaxUint32)) }
-
 func appendReport(b []byte, m *ReadReport) []byte {
 	b = binary.AppendVarint(appendNumbers(b, m.Number), m.Asked)
-	b = appendNumbers(codec.AppendBool(b, m.Final), m.Recalled, uint64(len(m.Uses)))
+	b = appendNumbers(codec.AppendBool(b, m.Final), 0, uint64(len(m.Uses))) // the zero is padding of protocol 5
 	for _, u := range m.Uses {
 		b = codec.AppendBytes(appendNumbers(b, uint64(u.Slot)), u.ID)
-		b = append(b, 0, 0) // in protocol 4, whether and when the replica has renewed it
+		b = append(b, 0, 0) // likewise
 	}
 	return b
 }
 
 func readReport(r *codec.Reader) *ReadReport {
-	m := &ReadReport{Number: r.Uvarint(), Asked: r.Varint(), Final: r.Bool(), Recalled: r.Uvarint(), Uses: make([]Use, r.Count(4))}
+	m := &ReadReport{Number: r.Uvarint(), Asked: r.Varint(), Final: r.Bool()}
+	r.Uvarint()
+	m.Uses = make([]Use, r.Count(4))
 	for i := range m.Uses {
 		m.Uses[i] = Use{ReadSlot(r), ReadID(r)}
 		r.Bool()
@@ -43,7 +41,7 @@ func appendLease(b []byte, m *ReadLease) []byte {
 	b = appendNumbers(b, uint64(len(m.Slots)))
 	for _, s := range m.Slots {
 		b = binary.LittleEndian.AppendUint64(appendNumbers(b, uint64(s.Slot)), s.Sum)
-		b = appendNumbers(b, s.Pending, 0, uint64(max(s.Touched, 0))) // protocol 4 has the term of its permits in between
+		b = appendNumbers(b, s.Pending, 0, uint64(max(s.Touched, 0))) // the zero is padding of protocol 5
 	}
 	return b
 }
@@ -52,13 +50,8 @@ func readLease(r *codec.Reader) *ReadLease {
 	m := &ReadLease{Committed{r.Uvarint(), r.Uvarint()}, ring.Epoch(r.Uvarint()), r.Varint(), make([]LeasedSlot, r.Count(12))}
 	for i := range m.Slots {
 		m.Slots[i] = LeasedSlot{Slot: ReadSlot(r), Sum: r.Uint64(), Pending: r.Uvarint()}
-		readTerm(r)
+		r.Uvarint()
 		m.Slots[i].Touched = r.Duration()
 	}
 	return m
-}
-
-func appendPermit(b []byte, m *Permit) []byte {
-	b = session.AppendVersion(codec.AppendBytes(appendSlotEpoch(b, m.SlotEpoch), m.ID), m.Version)
-	return binary.AppendVarint(appendNumbers(b, uint64(m.Term)), m.Until)
 }

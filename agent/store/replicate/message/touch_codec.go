@@ -6,7 +6,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/codec"
 )
 
-// appendTouch uses the form of protocol 4 unless an item has a margin.
+// appendTouch uses the shorter form unless an item has a margin.
 func appendTouch(b []byte, m *Touch) []byte {
 	kind, margins := kindTouch, slices.ContainsFunc(m.Items, func(x TouchItem) bool { return x.Latest > 0 })
 	if margins {

@@ -1,7 +1,6 @@
 package readlease
 
 import (
-	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -19,13 +18,6 @@ func (b *Borrower) Use(e *session.Entry) {
 	l.used = append(l.used, e)
 	if len(l.used) >= maxUses {
 		b.report(l, &message.ReadReport{})
-	}
-}
-
-// OnRecall answers an owner of protocol 4, which waits for the renewals that it has permitted. There are none.
-func (b *Borrower) OnRecall(from ring.Incarnation, m *message.Recall) {
-	if l := b.leaseFrom(from); l != nil {
-		b.report(l, &message.ReadReport{Recalled: m.Number})
 	}
 }
 

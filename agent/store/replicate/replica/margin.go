@@ -11,7 +11,8 @@ import (
 
 // An owner may acknowledge a renewal before its replicas know of it, up to a margin beyond the deadline that they
 // have (E4). Each deadline travels with the end of its margin, session.Entry.LatestDeadline, and a new owner goes by that (E3).
-// Protocol 4 and external stores have no place for it. There the margin is fixed, and so implied by the deadline.
+// External stores and formats before 5 have no place for it. There the margin is fixed, and so implied by the deadline.
+// After a full stop, an agent keeps such a format until a leader has raised the protocol.
 
 // sendsMargins reports whether deadlines travel with their margins.
 func (s *Store) sendsMargins() bool {

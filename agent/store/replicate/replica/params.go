@@ -28,7 +28,7 @@ type Params struct {
 	OpBudget     time.Duration // until a request is answered in any case
 	Slow         time.Duration // until a replica that delays a write is reported to the leader
 	Pause        time.Duration // between two steps, from which on the process counts as paused
-	FixedMargin  time.Duration // of deadlines in protocol 4 and in an external store; a tenth of the TTL if that is less
+	FixedMargin  time.Duration // of deadlines in an external store and in formats before 5; a tenth of the TTL if that is less
 	Repair       time.Duration // between comparisons of a slot's replicas
 	Tombstone    time.Duration // how long a deleted session is remembered
 	Away         time.Duration // absence after which a member removes its old records (E2)

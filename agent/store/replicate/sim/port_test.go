@@ -103,17 +103,11 @@ func (h *host) redis(id session.ID, text string, done func(reply string)) {
 	req.ID = id
 	switch cmd := command.Lookup(args[0]); {
 	case cmd.Script:
-		req.MayYield, req.Timed = true, true
-		if t := h.node.Table(); t.CommitsTogether() || t.Speaks(member.Protocol5) {
-			req.Reach = session.AnyKey
-		}
+		req.MayYield, req.Timed, req.Reach = true, true, session.AnyKey
 		p.do(req, func(r *session.Response) {
-			switch {
-			case h.w.backend && usesSecondKey(args): // the port replies CROSSSLOT
+			if h.w.backend && usesSecondKey(args) { // the port replies CROSSSLOT
 				p.done("")
-			case r.Code == session.CodeYield:
-				p.atOldOwner(id, args)
-			default:
+			} else {
 				p.reply(r.Value)
 			}
 		})
@@ -158,38 +152,6 @@ func (p *port) do(req *session.Request, then func(*session.Response)) {
 		})
 	}
 	w.at(w.between(50*us, 500*us), h.idx, try)
-}
-
-// atOldOwner runs a script at this agent, and writes its effect unless the key has changed meanwhile. Agents do so
-// with an external store under protocol 4.
-func (p *port) atOldOwner(id session.ID, args [][]byte) {
-	p.do(&session.Request{Kind: session.Head, ID: id, Watch: true}, func(ticket *session.Response) {
-		p.do(&session.Request{Kind: session.Get, ID: id, Timed: true}, func(r *session.Response) {
-			key, version := session.AsKey(r.Record, r.Left), session.Version{}
-			if r.Record != nil {
-				version = r.Record.Version()
-			}
-			d := command.NewDraft(key)
-			reply := p.h.w.runScript(d, args)
-			commit := &session.Request{Kind: session.Run, ID: id, Watch: true, Value: ticket.Value, IfMatch: []session.Version{version}}
-			switch ch := d.Change(); {
-			case ch.Put:
-				commit.Commands = command.Copy(d.Key, args[1])
-			case ch.Delete:
-				commit.Commands = [][][]byte{{[]byte("DEL"), args[1]}}
-			default:
-				p.reply(reply)
-				return
-			}
-			p.do(commit, func(r *session.Response) {
-				if r.Status == session.VersionMismatch {
-					p.atOldOwner(id, args)
-				} else {
-					p.reply(reply)
-				}
-			})
-		})
-	})
 }
 
 // newKey returns an unused key in one of some slots.

@@ -258,7 +258,7 @@ func (l *term) updateView() {
 		if boot.IsZero() {
 			continue
 		}
-		seen = append(seen, leader.GossipMember{Candidacy: ring.Candidacy{ID: o.id, Name: o.name, Addr: o.addr, Boot: boot, Weight: 100}, Status: status, Protocols: h.w.protocols()})
+		seen = append(seen, leader.GossipMember{Candidacy: ring.Candidacy{ID: o.id, Name: o.name, Addr: o.addr, Boot: boot, Weight: 100}, Status: status, Protocols: member.Protocols{Max: member.NewestProtocol}})
 		if zones := h.w.zones; zones > 0 { // neighbours share a zone, until the leader orders the ring
 			last := &seen[len(seen)-1]
 			last.Zone, last.ZoneKnown = string(rune('a'+j*zones/len(h.w.hosts))), true

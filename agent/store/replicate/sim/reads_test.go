@@ -1,18 +1,9 @@
 package sim
 
 import (
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
-
-// protocols returns what the members speak at present.
-func (w *world) protocols() member.Protocols {
-	if w.now < int64(w.upgradeAt) {
-		return member.Protocols{Max: member.OldestProtocol}
-	}
-	return member.Protocols{Max: member.NewestProtocol}
-}
 
 // lookUp reads the sessions in use as the Redis port does, which keeps the member's read leases running.
 // It checks V13: a replica answers from the record that the owner has committed. Unlike linearizability,

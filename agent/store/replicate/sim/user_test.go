@@ -197,7 +197,7 @@ func (u *user) checkEarly(r *session.Response, end int64) {
 // key that was never renewed.
 func (u *user) checkLate(end int64) {
 	w, margin := u.w, userTTL/4
-	if w.backend || w.upgradeAt > 0 || u.unsure { // the fixed margin is added each time
+	if w.backend || u.unsure { // the fixed margin is added each time
 		return
 	}
 	if !u.renews {

@@ -54,7 +54,6 @@ type scenario struct {
 	syncSlots       int           // Params.SyncSlots
 	downMax         time.Duration // of the leader (E2)
 	reapAfter       time.Duration // ring.reap_after
-	upgradeAt       time.Duration // until then the members speak the previous release's protocol
 	length          time.Duration // of the part with clients and faults
 }
 
@@ -77,9 +76,6 @@ func (s scenario) String() string {
 		mode += ", store"
 	default:
 		mode += ", memory"
-	}
-	if s.upgradeAt > 0 {
-		mode += ", upgrade"
 	}
 	if s.longAbsence {
 		mode += ", absence"

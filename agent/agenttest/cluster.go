@@ -19,7 +19,6 @@ import (
 	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/mesh/gossip/gossiptest"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 )
@@ -73,7 +72,6 @@ type Member struct {
 
 type options struct {
 	expect    int
-	protocol  member.Protocol
 	disk      string
 	store     *backendtest.Memory
 	ahead     map[string]time.Duration
@@ -99,12 +97,6 @@ func ClockAhead(name string, d time.Duration) Option {
 		o.ahead[name] = d
 	}
 }
-
-// Protocol makes agents offer no newer protocol than p, like those of an earlier release.
-func Protocol(p member.Protocol) Option { return func(o *options) { o.protocol = p } }
-
-// SetProtocol is Protocol for the agents that start or restart after the call.
-func (c *Cluster) SetProtocol(p member.Protocol) { c.o.protocol = p }
 
 // Refuse makes members that are cut off refuse writes.
 func Refuse() Option {
@@ -176,7 +168,7 @@ func (c *Cluster) TryStart(name string, configure ...func(*config.Runtime)) (*Me
 	}
 	m.host = c.net.host(m.Addr)
 	env := agent.Env{
-		Listen: m.host.listen, Dial: m.host.dial, Clock: c.clock(name), Protocol: c.o.protocol,
+		Listen: m.host.listen, Dial: m.host.dial, Clock: c.clock(name),
 		Gossip: c.gossip.Transport(netip.AddrPortFrom(m.Addr, gossipPort)),
 	}
 	if c.o.store != nil {

@@ -59,8 +59,7 @@ type Options struct {
 	Dir       *datadir.Dir
 	Keyring   *Keyring
 	Transport *wire.Transport
-	Gossip    gossip.Network  // nil: the network
-	Protocol  member.Protocol // the newest that this agent offers; zero: member.NewestProtocol
+	Gossip    gossip.Network // nil: the network
 	HTTPPort  uint16
 	ProxyPort uint16
 	RedisPort uint16
@@ -97,7 +96,7 @@ func New(ctx context.Context, o Options) (_ *Cluster, err error) {
 	if err := ring.NewDraft(&ring.Table{}).PutEntries(first.Entries); err != nil {
 		return nil, fmt.Errorf("bootstrap_config: %w", err)
 	}
-	c := &Cluster{started: time.Now(), config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs, offered: offeredProtocols(o)}
+	c := &Cluster{started: time.Now(), config: o.Config, dir: o.Dir, catalog: o.Catalog, keyring: o.Keyring, virtualIPs: o.VirtualIPs, offered: offeredProtocols(o.Dir)}
 	known, err := o.Dir.ClusterID()
 	if err != nil {
 		return nil, err

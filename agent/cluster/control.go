@@ -55,7 +55,7 @@ type Control struct {
 func newControl(o controlOptions) *Control {
 	c := &Control{controlOptions: o, log: o.Log.Named("cluster"), prober: &prober{transport: o.Transport, roster: o.Roster, boot: o.Boot}}
 	c.bootstrap = consensus.NewBootstrap(consensus.BootstrapConfig{
-		Node: o.Raft, Log: o.Log, Voters: c.firstVoters, View: c.bootstrapPeers, Ask: c.prober.askBootstrap,
+		Node: o.Raft, Log: o.Log, Voters: leader.VoterCount, View: c.bootstrapPeers, Ask: c.prober.askBootstrap,
 		Self: consensus.BootstrapPeer{ID: o.Self, Addr: o.Addr, Expect: o.Expect},
 	})
 	params := leader.Default()

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -102,13 +101,6 @@ type memberSettings struct {
 	Epoch   ring.Epoch     // of its table
 }
 
-// UnmarshalJSON gives the setting that agents of protocol 4 do not report its default.
-func (m *memberSettings) UnmarshalJSON(text []byte) error {
-	type plain memberSettings
-	m.Files.ExpiryMargin, m.Cluster.ExpiryMargin = ring.DefaultExpiryMargin, ring.DefaultExpiryMargin
-	return json.Unmarshal(text, (*plain)(m))
-}
-
 func (c *Cluster) memberSettings() memberSettings {
 	t := c.Sessions.View().Table
 	m := memberSettings{Files: c.config.Get().Cluster, Cluster: configSettings(t.Settings), Waits: c.Sessions.DiskProblem(), Epoch: t.Epoch}
@@ -181,9 +173,6 @@ func (c *Cluster) nextSettings(ctx context.Context, t *ring.Table, next config.C
 		s.MinCopies = t.Settings.MinCopies
 	}
 	s.UseBackend(t.Settings.Backend)
-	if err := t.MaySet(s); err != nil { // a leader of the previous release would ignore what it does not know
-		return ring.Settings{}, fault.New(fault.ErrConflict, err)
-	}
 	return s, nil
 }
 

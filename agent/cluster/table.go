@@ -44,8 +44,9 @@ func (c *Cluster) followTable(ctx context.Context) error {
 		cfg, reloaded := c.config.Watch()
 		v := c.Sessions.View()
 		if t := v.Table; t.Epoch > 0 {
-			if t.IsOutdated() && t.Names(v.Self) { // the cluster has only just formed, with agents of several releases
-				return fmt.Errorf("%w: the cluster speaks protocol %d, and this agent %s: upgrade its other agents", gossip.ErrVersion, t.Protocol(), c.offered)
+			// A leader of the previous release may admit this agent while it still waits to raise the protocol.
+			if t.IsOutdated() && t.Names(v.Self) {
+				return fmt.Errorf("%w: the cluster still speaks protocol %d, and this agent %s. %s", gossip.ErrVersion, t.Protocol(), c.offered, gossip.UpgradeWays)
 			}
 			c.Gossip.UpdateMeta(func(m *member.Meta) { m.Cluster, m.Protocols = t.Cluster, c.protocols(t) })
 			if v.Self.Num != 0 && compared != cfg { // else the table may be an old one

@@ -28,18 +28,6 @@ const (
 	electionWait = time.Second
 )
 
-// firstVoters returns how many of the members that create a cluster vote, under the protocol that
-// its first leader will choose.
-func (c *Control) firstVoters(members int) int {
-	p := member.NewestProtocol
-	for _, m := range c.Roster.Members() {
-		if m.IsPresent() {
-			p = min(p, m.Protocols.Newest())
-		}
-	}
-	return leader.VoterCountUnder(p, members)
-}
-
 // awaitVoteMoved waits until the leader has given the vote of this stopping member to another, if
 // there is one to take it.
 func (c *Control) awaitVoteMoved(ctx context.Context) {

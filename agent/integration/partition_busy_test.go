@@ -10,20 +10,14 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 )
 
 // The leader is cut off with one other of three voters and keeps its quorum. The others
 // continue detached, without a pause. After the partition nothing that they acknowledged
 // is lost, whichever request reaches an owner first.
 func TestPartition_busyMajorityWithoutQuorum(t *testing.T) {
-	t.Run("five before the switch", func(t *testing.T) { busyWithoutQuorum(t, 5, member.Protocol4) })
-	t.Run("four", func(t *testing.T) { busyWithoutQuorum(t, 4, member.NewestProtocol) })
-}
-
-func busyWithoutQuorum(t *testing.T, members int, p member.Protocol) {
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, members, agenttest.Protocol(p))
+		c := agenttest.NewCluster(t, 4)
 		lead := c.Leader()
 		two := []string{lead}
 		var others []*agenttest.Member

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring/leader"
 )
 
@@ -86,13 +85,9 @@ func TestRecover_afterReplacement(t *testing.T) {
 // Two of three voters are lost. The other members keep serving, and one without a vote recovers
 // the cluster.
 func TestRecover_byAMemberWithoutAVote(t *testing.T) {
-	t.Run("five before the switch", func(t *testing.T) { recoverWithoutAVote(t, 5, member.Protocol4) })
-	t.Run("four", func(t *testing.T) { recoverWithoutAVote(t, 4, member.NewestProtocol) })
-}
-
-func recoverWithoutAVote(t *testing.T, members int, p member.Protocol) {
+	const members = 4
 	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, members, agenttest.Protocol(p))
+		c := agenttest.NewCluster(t, members)
 		c.Await("all serve sessions", 5*time.Minute, func() bool {
 			return !slices.ContainsFunc(c.Members(), func(m *agenttest.Member) bool { return c.Owner(m.Create(nil, "").ID) != m.Name })
 		})

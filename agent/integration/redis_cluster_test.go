@@ -13,7 +13,6 @@ import (
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/config"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/backend/backendtest"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -311,24 +310,20 @@ func TestRedis_longScriptOnABusyKeyInAnExternalStore(t *testing.T) {
 	})
 }
 
-// Redisson's unlock publishes. Owners of protocol 4 hand such a script back.
+// Redisson's unlock publishes.
 func TestRedis_scriptsThatPublishInAnExternalStore(t *testing.T) {
 	const unlock = `local n = redis.call('HINCRBY', KEYS[1], 'me', -1) if n == 0 then redis.call('DEL', KEYS[1]) end redis.call('PUBLISH', 'c', n) return n`
-	for _, protocol := range []member.Protocol{member.Protocol4, member.Protocol5} {
-		t.Run(fmt.Sprint(protocol), func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
-				c := agenttest.NewCluster(t, 2, withRedisPort(nil), agenttest.InStore(backendtest.NewMemory()), agenttest.Protocol(protocol))
-				p, subscriber := dialPort(t, c, "m1"), dialPort(t, c, "m2")
-				subscriber.want("SUBSCRIBE c", "[subscribe c 1]")
-				p.want("HSET lock other 7 me 2; EXPIRE lock 600", "2; 1")
-				for _, step := range []struct{ left, lock string }{{"1", "[other 7 me 1]; 600"}, {"0", "[]; -2"}} {
-					p.wantEval(step.left, unlock, 1, "lock")
-					p.want("HGETALL lock; TTL lock", step.lock)
-					if got := replyText(subscriber.Receive()); got != "[message c "+step.left+"]" {
-						t.Errorf("the subscriber gets %s", got)
-					}
-				}
-			})
-		})
-	}
+	inBubble(t, func(t *testing.T) {
+		c := agenttest.NewCluster(t, 2, withRedisPort(nil), agenttest.InStore(backendtest.NewMemory()))
+		p, subscriber := dialPort(t, c, "m1"), dialPort(t, c, "m2")
+		subscriber.want("SUBSCRIBE c", "[subscribe c 1]")
+		p.want("HSET lock other 7 me 2; EXPIRE lock 600", "2; 1")
+		for _, step := range []struct{ left, lock string }{{"1", "[other 7 me 1]; 600"}, {"0", "[]; -2"}} {
+			p.wantEval(step.left, unlock, 1, "lock")
+			p.want("HGETALL lock; TTL lock", step.lock)
+			if got := replyText(subscriber.Receive()); got != "[message c "+step.left+"]" {
+				t.Errorf("the subscriber gets %s", got)
+			}
+		}
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/api"
 )
 
@@ -84,20 +83,6 @@ func TestVoters_fiveStayThroughARestart(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestVoters_fiveFromTheSwitchOn(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := agenttest.NewCluster(t, 5, agenttest.Expect(5), agenttest.OnDisk(t.TempDir()), agenttest.Protocol(member.Protocol4))
-		c.SetProtocol(member.Protocol5)
-		for _, name := range c.Names() {
-			keepsVoters(t, c, 3, 7*time.Second)
-			c.Stop(name)
-			c.Restart(name, true)
-			c.WaitHealthy(time.Minute)
-		}
-		awaitVoters(c, 5, 5)
-	})
 }
 
 func TestRaft_operatorsCommands(t *testing.T) {

@@ -44,7 +44,6 @@ func NewDraft(t *Table) *Draft {
 // Set changes the settings. With another rule for partitions or for the cache every slot gets a
 // new epoch, so that owners and copies apply one rule to each epoch.
 func (d *Draft) Set(s Settings) {
-	s = d.t.expressible(s)
 	d.newEpochs = d.newEpochs || s.Refuse != d.t.Settings.Refuse || s.AlwaysLoad != d.t.Settings.AlwaysLoad
 	d.meta.Settings, d.t.Settings = &s, s
 }

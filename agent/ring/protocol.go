@@ -29,22 +29,6 @@ func (d *Draft) RaiseProtocol(p member.Protocol) {
 	}
 }
 
-// expressible returns the settings without those that some member of this table could not read.
-func (t *Table) expressible(s Settings) Settings {
-	if !t.Speaks(member.Protocol5) {
-		s.Margin = 0
-	}
-	return s
-}
-
-// MaySet returns why the cluster's protocol does not allow some settings yet, or nil.
-func (t *Table) MaySet(s Settings) error {
-	if t.expressible(s) != s {
-		return errors.New("session.expiry_margin can change only when all members run this release; `rondel members` shows their versions")
-	}
-	return nil
-}
-
 // versionByte returns the first byte of an encoded value that names protocol p.
 func versionByte(p member.Protocol) byte {
 	if p <= member.Protocol2 {

@@ -143,7 +143,7 @@ type Settings struct {
 	Backend    [16]byte
 	AlwaysLoad bool      // no session is served from memory, so leases are not needed
 	Unsharded  Databases // whose keys are all in one slot
-	// Margin is read with ExpiryMargin. Zero is the default, which is all that protocol 4 can express. Negative is none.
+	// Margin is read with ExpiryMargin. Zero is the default, also in tables before format 5. Negative is none.
 	Margin time.Duration
 }
 

@@ -21,12 +21,13 @@ var (
 
 	errProtocol1 = fmt.Errorf(`%w: it speaks protocol 1 (release 9cec3f5), which cannot run beside this version: `+
 		`stop all agents, then upgrade them. Sessions survive that only with durability = "disk"`, ErrVersion)
-	errProtocol2 = fmt.Errorf("%w: it speaks protocol 2 (release d9758204), which cannot run beside this version. %s", ErrVersion, upgradeWays)
+	errProtocol2 = fmt.Errorf("%w: it speaks protocol 2 (release d9758204), which cannot run beside this version. %s", ErrVersion, UpgradeWays)
 )
 
-// upgradeWays is the advice for an agent that is too old.
-const upgradeWays = "A cluster of a release before 7944fcee keeps its sessions in one of two ways: " +
-	"upgrade it to 7944fcee first, one agent at a time; or stop all its agents, and then start them with this version. " +
+// UpgradeWays is the advice for an agent that is too old.
+const UpgradeWays = "A cluster of a release before 3c72b741 keeps its sessions in one of two ways: " +
+	"upgrade it one agent at a time, first to 7944fcee if it is older, then to 3c72b741 on all members; " +
+	"or stop all its agents, and then start them with this version. " +
 	`Release d9758204 (protocol 2) saves nothing at a stop, so first export sessions that it has in memory. See "Upgrading" in the manual`
 
 // mismatchShown is how long Mismatch reports an agent. RetryJoin meets it again within that time.
@@ -60,7 +61,7 @@ func (g *Gossip) protocolConflictLocked(name string, other member.Meta) string {
 	if theirs.Newest() > ours.Newest() {
 		return conflict + g.opts.Name
 	}
-	return conflict + name + ". " + upgradeWays
+	return conflict + name + ". " + UpgradeWays
 }
 
 // versionError returns why an agent that has replied to a hello cannot run beside this one, or nil.
@@ -73,7 +74,7 @@ func (g *Gossip) versionError(kind, code byte, p reply) error {
 	}
 	// An earlier release advises only to upgrade the older agent, which would take down one member after the other.
 	if conflict, older, _ := strings.Cut(p.detail, ": upgrade "); older != g.opts.Name && !strings.Contains(older, " ") {
-		return fmt.Errorf("%w: %s. %s", ErrVersion, conflict, upgradeWays)
+		return fmt.Errorf("%w: %s. %s", ErrVersion, conflict, UpgradeWays)
 	}
 	return fmt.Errorf("%w: %s", ErrVersion, p.detail)
 }

@@ -16,13 +16,11 @@ const (
 	Protocol2 Protocol = 2 // release d9758204
 	Protocol3 Protocol = 3 // release 6ce6cf90
 	Protocol4 Protocol = 4 // release 7944fcee
-	// Protocol5 may change until a release speaks it. Its agents name their protocols in each greeting.
-	// Its entries may have the exceptions of logins, and its rpc.ReadFile says which logins a file needs.
-	Protocol5 Protocol = 5
+	Protocol5 Protocol = 5 // release 3c72b741
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks: that of the previous
-	// release, and its own. It reads the data of all.
-	OldestProtocol = Protocol4
+	// release, and its own, which are the same until something is added. It reads the data of all.
+	OldestProtocol = Protocol5
 	NewestProtocol = Protocol5
 )
 

@@ -32,9 +32,6 @@ const (
 	verdictShift  = 1 // a verdict other than OK is a Reason plus this
 )
 
-// unnamedProtocols are those that an agent may speak whose greeting ends after its name.
-var unnamedProtocols = member.Protocols{Min: member.Protocol2, Max: member.Protocol4}
-
 // errBadGreeting means that the first bytes of a connection are not rondel's.
 var errBadGreeting = errors.New("not a greeting")
 
@@ -105,8 +102,7 @@ func (g *greeting) parseBody(b []byte) error {
 		return fmt.Errorf("name cut short: %w", errBadGreeting)
 	}
 	g.hello.Name = string(b[1 : 1+n])
-	g.hello.Protocols = unnamedProtocols
-	if rest := b[1+n:]; len(rest) >= protocolsSize {
+	if rest := b[1+n:]; len(rest) >= protocolsSize { // releases before protocol 5 name none
 		g.hello.Protocols = member.Protocols{Min: member.Protocol(rest[0]), Max: member.Protocol(rest[1])}
 	}
 	return nil

@@ -70,7 +70,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// The previous release names no protocols, and neither do those that are too old.
+// Releases that are too old name no protocols.
 func TestGreeting_withoutProtocols(t *testing.T) {
 	t.Parallel()
 	b := greeting{version: version, tag: byte(Raft), hello: hello("a")}.appendTo(nil)
@@ -79,10 +79,9 @@ func TestGreeting_withoutProtocols(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.version = version
-	for speaks, want := range map[member.Protocols]bool{{Min: 4, Max: 5}: true, {Min: 5, Max: 5}: false} {
-		if _, ok := check(Hello{Cluster: g.hello.Cluster, Protocols: speaks}, g); ok != want {
-			t.Errorf("an agent of protocol %s accepts it: %v", speaks, ok)
-		}
+	self := Hello{Cluster: g.hello.Cluster, Protocols: member.Protocols{Min: member.OldestProtocol, Max: member.NewestProtocol}}
+	if reason, ok := check(self, g); ok || reason != WrongVersion {
+		t.Errorf("%v, %v", reason, ok)
 	}
 }
 

@@ -195,9 +195,6 @@ func maySet(t *ring.Table, a Set) error {
 	if err := a.To.Check(); err != nil {
 		return refused("%v", err)
 	}
-	if err := t.MaySet(a.To); err != nil {
-		return refused("%v", err)
-	}
 	if now != a.To && now != a.From {
 		return refused("the settings have been changed meanwhile; `rondel operator show` prints them")
 	}

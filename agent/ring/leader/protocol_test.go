@@ -30,7 +30,7 @@ func afterAFullStop(t *testing.T, p member.Protocol) *stage {
 
 func TestCore_raisesAnOutdatedTableBeforeItNamesAProcess(t *testing.T) {
 	t.Parallel()
-	for _, p := range []member.Protocol{member.Protocol2, member.Protocol3} {
+	for _, p := range []member.Protocol{member.Protocol2, member.Protocol3, member.Protocol4} {
 		s := afterAFullStop(t, p)
 		if s.table.Protocol() != member.NewestProtocol {
 			t.Errorf("the first entry raises protocol %d to %d", p, s.table.Protocol())
@@ -39,11 +39,29 @@ func TestCore_raisesAnOutdatedTableBeforeItNamesAProcess(t *testing.T) {
 	}
 }
 
-func TestCore_keepsThePreviousProtocolWhileAMemberIsAway(t *testing.T) {
+func TestCore_raisesTheProtocolOnceAllMembersAreUpAndSpeakIt(t *testing.T) {
 	t.Parallel()
-	s := afterAFullStop(t, member.OldestProtocol)
-	s.until(time.Minute, "the new process", func() bool { return s.holder(2).Boot == s.peer(2).Boot })
-	if s.run(time.Minute); s.table.Protocol() != member.OldestProtocol {
-		t.Errorf("the protocol is %d", s.table.Protocol())
+	const next = member.NewestProtocol + 1
+	s := afterAFullStop(t, member.NewestProtocol)
+	wantOld := func(when string) {
+		t.Helper()
+		if s.run(time.Minute); s.table.Speaks(next) {
+			t.Fatalf("the protocol has risen while %s", when)
+		}
 	}
+	s.peer(1).Protocols.Max, s.peer(2).Protocols.Max = next, next
+	s.look()
+	s.until(time.Minute, "the new process", func() bool { return s.holder(2).Boot == s.peer(2).Boot })
+	wantOld("a member is away")
+
+	last := s.peer(3)
+	last.Boot[1]++
+	last.Status, last.answers, last.renews = member.Alive, Reached, true
+	s.look()
+	s.until(time.Minute, "the last member", func() bool { return s.holder(3).Boot == last.Boot })
+	wantOld("a member does not speak it")
+
+	last.Protocols.Max = next
+	s.look()
+	s.until(time.Minute, "the next protocol", func() bool { return s.table.Speaks(next) })
 }

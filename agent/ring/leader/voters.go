@@ -20,16 +20,6 @@ func VoterCount(members int) int {
 	return 5
 }
 
-// VoterCountUnder is VoterCount for a cluster that uses a protocol. An agent of protocol 4 gives
-// five or six members three votes. As long as one may lead, all leaders do the same, so that
-// votes do not move with each election.
-func VoterCountUnder(p member.Protocol, members int) int {
-	if p < member.Protocol5 && members <= 6 {
-		return min(VoterCount(members), 3)
-	}
-	return VoterCount(members)
-}
-
 // spareCount returns how many servers follow without a vote, ready to be given one. Of five
 // voters two may fail, so there is time to add a server when one has failed.
 func spareCount(voters int) int {
@@ -145,11 +135,11 @@ func (p *poll) wantedVotes() int {
 		}
 		staying++
 	}
-	want := VoterCountUnder(p.Table.Protocol(), staying)
+	want := VoterCount(staying)
 	switch {
 	case present >= want:
 		return want
-	case p.Table.Speaks(member.Protocol5) && p.votes() >= 5 && present+stopping >= 4:
+	case p.votes() >= 5 && present+stopping >= 4:
 		// Four of five voters tolerate a failure, as three voters would. So the fifth keeps its vote
 		// however long its restart takes, and two may fail as soon as it is back.
 		return want

@@ -65,12 +65,8 @@ func voters(list []Server) (n int) {
 	return n
 }
 
-func electorate(n int) Electorate { return electorateUnder(member.NewestProtocol, n) }
-
-func electorateUnder(p member.Protocol, n int) Electorate {
-	d := ring.NewDraft(&ring.Table{})
-	d.RaiseProtocol(p)
-	table := d.Table()
+func electorate(n int) Electorate {
+	table := &ring.Table{}
 	for i := range n {
 		table.Members = append(table.Members, ring.Member{Num: member.Number(i + 1), ID: id(i + 1), Addr: at(i + 1), State: ring.Up})
 	}
@@ -80,19 +76,14 @@ func electorateUnder(p member.Protocol, n int) Electorate {
 
 func TestNextStep_grows(t *testing.T) {
 	t.Parallel()
-	for p, sizes := range map[member.Protocol]map[int][2]int{
-		member.Protocol4: {1: {1, 1}, 2: {1, 2}, 3: {3, 3}, 5: {3, 4}, 6: {3, 4}, 7: {5, 5}, 30: {5, 5}},
-		member.Protocol5: {1: {1, 1}, 2: {1, 2}, 3: {3, 3}, 4: {3, 4}, 5: {5, 5}, 6: {5, 5}, 9: {5, 5}, 30: {5, 5}},
-	} {
-		for n, want := range sizes {
-			got := play(t, electorateUnder(p, n))
-			if voters(got) != want[0] || len(got) != want[1] {
-				t.Errorf("protocol %d, %d members: %d voters of %d servers", p, n, voters(got), len(got))
-			}
-			for _, s := range got {
-				if m := electorate(n).Table.ByID(s.ID); s.Voter && int(m.Num) > want[0] {
-					t.Errorf("protocol %d, %d members: member %d votes", p, n, m.Num)
-				}
+	for n, want := range map[int][2]int{1: {1, 1}, 2: {1, 2}, 3: {3, 3}, 4: {3, 4}, 5: {5, 5}, 6: {5, 5}, 7: {5, 5}, 9: {5, 5}, 30: {5, 5}} {
+		got := play(t, electorate(n))
+		if voters(got) != want[0] || len(got) != want[1] {
+			t.Errorf("%d members: %d voters of %d servers", n, voters(got), len(got))
+		}
+		for _, s := range got {
+			if m := electorate(n).Table.ByID(s.ID); s.Voter && int(m.Num) > want[0] {
+				t.Errorf("%d members: member %d votes", n, m.Num)
 			}
 		}
 	}
@@ -255,8 +246,7 @@ func TestNextStep_replacesTheDead(t *testing.T) {
 func TestNextStep_neverLosesQuorum(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		p := rapid.SampledFrom([]member.Protocol{member.Protocol4, member.Protocol5}).Draw(t, "protocol")
-		e := electorateUnder(p, rapid.IntRange(1, 9).Draw(t, "members"))
+		e := electorate(rapid.IntRange(1, 9).Draw(t, "members"))
 		e.Servers = nil
 		dead := map[member.ID]bool{}
 		for i := 1; i <= 11; i++ {

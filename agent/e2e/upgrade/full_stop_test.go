@@ -1,3 +1,5 @@
+//go:build releases
+
 package upgrade
 
 import (
@@ -6,12 +8,6 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
-)
-
-// What an agent says when it meets a release that is too old.
-const (
-	bothWays = "upgrade it to 7944fcee first, one agent at a time; or stop all its agents"
-	onlyStop = "stop all agents, then upgrade them"
 )
 
 // An operator first tries one agent at a time, and then follows the advice.
@@ -26,6 +22,7 @@ func TestFullStop(t *testing.T) {
 		{release1, member.Protocol1, onlyStop, []string{"disk"}},
 		{release2, member.Protocol2, bothWays, []string{"disk", "postgres"}},
 		{release3, member.Protocol3, bothWays, []string{"memory", "disk", "refuse", "file"}},
+		{release4, member.Protocol4, bothWays, []string{"memory", "disk", "refuse", "file", "postgres"}},
 	} {
 		for _, store := range from.stores {
 			t.Run(from.release+"-"+store, func(t *testing.T) {
@@ -69,28 +66,33 @@ func TestFullStop_release2ExportsFirst(t *testing.T) {
 
 func TestFullStop_waitsForNoAbsentMember(t *testing.T) {
 	t.Parallel()
-	old := release(t, release3)
-	s := newSite(t, 3, "disk")
-	s.start(old, s.Cluster...)
-	users := s.newUsers(member.Protocol3)
-	s.awaitJoinedOnDisk()
-	s.signalAll(syscall.SIGKILL)
-	s.launch(program, s.Cluster[0])
-	s.launch(program, s.Cluster[1])
-	s.awaitFormat(member.NewestProtocol)
+	for from, protocol := range map[string]member.Protocol{release3: member.Protocol3, release4: member.Protocol4} {
+		t.Run(from, func(t *testing.T) {
+			t.Parallel()
+			old := release(t, from)
+			s := newSite(t, 3, "disk")
+			s.start(old, s.Cluster...)
+			users := s.newUsers(protocol)
+			s.awaitJoinedOnDisk()
+			s.signalAll(syscall.SIGKILL)
+			s.launch(program, s.Cluster[0])
+			s.launch(program, s.Cluster[1])
+			s.awaitFormat(member.NewestProtocol)
 
-	late := s.Cluster[2]
-	s.launch(old, late) // its machine was off, and has the old release
-	s.await("the advice in the log of m3", func() bool { return strings.Contains(late.Tail(100), bothWays) })
-	s.stop(late)
-	s.start(program, late)
-	s.stepAll(users)
+			late := s.Cluster[2]
+			s.launch(old, late) // its machine was off, and has the old release
+			s.await("the advice in the log of m3", func() bool { return strings.Contains(late.Tail(100), bothWays) })
+			s.stop(late)
+			s.start(program, late)
+			s.stepAll(users)
+		})
+	}
 }
 
 // Until a majority runs this build, the first agent can return to its release.
 func TestFullStop_theOthersStartWithTheOldRelease(t *testing.T) {
 	t.Parallel()
-	for _, f := range []fixture{{release2, "disk", 3}, {release3, "memory", 3}} {
+	for _, f := range []fixture{{release2, "disk", 3}, {release3, "memory", 3}, {release4, "memory", 3}, {release4, "disk", 3}} {
 		t.Run(f.name(), func(t *testing.T) {
 			t.Parallel()
 			old := release(t, f.release)

@@ -70,11 +70,22 @@ func keysOf(f fixture) []key {
 	})
 }
 
+// lateKeys are changed during a stop that is cut short, after the agents have begun to save their sessions.
+var lateKeys = []key{
+	{"HSET late:hash a 1; HINCRBY late:hash a 1", "HGETALL late:hash", "[a 2]"},
+	{"DEL late:deleted", "EXISTS late:deleted", "0"},
+}
+
 // isReplicated reports whether the members keep the sessions themselves.
-func (f fixture) isReplicated() bool { return f.store == "memory" || f.store == "disk" }
+func (f fixture) isReplicated() bool {
+	return isInMemory(f.store) || f.store == "disk"
+}
+
+// hasMargins reports whether deadlines are stored with their margins.
+func (f fixture) hasMargins() bool { return f.isFrom(release5) && f.isReplicated() }
 
 func (s *site) writeKeys(f fixture) {
-	if f.release == release4 && f.isReplicated() {
+	if f.isFrom(release4) && f.isReplicated() {
 		s.run("operator", "set", "redis.unsharded=5")
 	}
 	for _, k := range keysOf(f) {
@@ -90,7 +101,11 @@ func (s *site) writeKeys(f fixture) {
 
 func (s *site) checkKeys(f fixture) {
 	s.t.Helper()
-	for _, k := range keysOf(f) {
+	keys := keysOf(f)
+	if f.store == cutShort {
+		keys = append(keys, lateKeys...)
+	}
+	for _, k := range keys {
 		if got, err := command(s.Cluster[0], k.read); err != nil || got != k.want {
 			s.t.Errorf("%q: %q (%v), want %q", k.read, got, err, k.want)
 		}
@@ -98,11 +113,45 @@ func (s *site) checkKeys(f fixture) {
 	if f.release == release2 {
 		return
 	}
-	reply, err := command(s.Cluster[0], "EXPIRETIME login")
+	at := s.deadlineOf("login")
+	if late := at.Sub(time.Unix(deadline, 0)); late < -time.Minute || late > margin {
+		s.t.Errorf("the deadline is %d, want %d", at.Unix(), deadline)
+	}
+}
+
+func (s *site) deadlineOf(key string) time.Time {
+	s.t.Helper()
+	reply, err := command(s.Cluster[0], "EXPIRETIME "+key)
 	must(s.t, err)
 	at, err := strconv.ParseInt(reply, 10, 64)
-	if late := time.Duration(at-deadline) * time.Second; err != nil || late < -time.Minute || late > margin {
-		s.t.Errorf("the deadline is %s, want %d", reply, deadline)
+	must(s.t, err)
+	return time.Unix(at, 0)
+}
+
+// storedMargin is session.expiry_margin in the fixtures that have margins. It is neither the default nor the fixed margin.
+const storedMargin = 3 * time.Minute
+
+// renewedFor is the idle time of the key "renewed". It leaves room for a margin before the key is ten years old.
+const renewedFor = time.Duration(tenYears) - 24*time.Hour
+
+// renewWithMargin sets the cluster's margin, renews a key, and returns its deadline.
+func (s *site) renewWithMargin() time.Time {
+	s.run("operator", "set", fmt.Sprint("session.expiry_margin=", storedMargin))
+	s.await("the margin at all agents", func() bool {
+		settings, err := s.Cluster[0].API.Operator().Settings(s.t.Context())
+		return err == nil && len(settings.Pending) == 0
+	})
+	_, err := command(s.Cluster[0], fmt.Sprintf("SET renewed v EX %d; EXPIRE renewed %[1]d", renewedFor/time.Second))
+	must(s.t, err)
+	return s.deadlineOf("renewed")
+}
+
+// checkMargin checks that restarts add the renewed key's margin once. They add no more than a renewal at the first start would.
+func (s *site) checkMargin(c contents, firstStart time.Time) {
+	s.t.Helper()
+	least := min(storedMargin, firstStart.Add(renewedFor).Sub(c.Renewed))
+	if late := s.deadlineOf("renewed").Sub(c.Renewed); late < least-time.Minute || late > storedMargin+time.Minute {
+		s.t.Errorf("the renewed key expires %v later, want %v", late, least)
 	}
 }
 

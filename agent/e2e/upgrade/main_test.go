@@ -1,6 +1,8 @@
 // Package upgrade tests this build against the releases: it opens data that they wrote, runs in one
 // cluster with the previous release, and follows each way from the older ones.
 //
+// The tests that need the binary of an older release than the previous one have the build tag releases.
+//
 // The archives in testdata were written by the releases' own binaries. To add one, add a row to
 // fixtures and run the tests with -record. Their sessions and tokens last ten years, the longest
 // time that a release accepts.
@@ -25,9 +27,12 @@ const (
 	release2 = "d9758204"
 	release3 = "6ce6cf90"
 	release4 = "7944fcee"
+	release5 = "3c72b741"
 
-	previous = release4 // the only one that can run beside this build
+	previous = release5 // the only one that can run beside this build
 )
+
+var releases = []string{release1, release2, release3, release4, release5}
 
 // program is the path of this build's binary.
 var program string

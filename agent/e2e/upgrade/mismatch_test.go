@@ -1,9 +1,12 @@
+//go:build releases
+
 package upgrade
 
 import (
 	"context"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -12,15 +15,18 @@ import (
 // The previous release is too old, too, for as long as its cluster speaks an earlier protocol.
 func TestMismatch_unfinishedUpgradeToThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	old, between := release(t, release3), release(t, previous)
+	old, between := release(t, release4), release(t, previous)
 	s := newSite(t, 3, "memory")
 	s.start(old, s.Cluster...)
-	users := s.newUsers(member.Protocol3)
+	users := s.newUsers(member.Protocol4)
 	s.replace(0, between, users)
 	s.replace(1, between, users)
-	s.stop(s.Cluster[2]) // only agents of the previous release run now
-	late := s.Cluster[2]
-	s.changesNothing(program, late, bothWays)
+	early, late := s.Cluster[1], s.Cluster[2]
+	s.stop(early)
+	s.changesNothing(program, early, bothWays)
+	s.start(between, early)
+
+	s.stop(late) // only agents of the previous release run now
 
 	args := late.Args
 	late.Args = append(late.Args, "-node=m4", "-data-dir="+t.TempDir())
@@ -33,9 +39,32 @@ func TestMismatch_unfinishedUpgradeToThePreviousRelease(t *testing.T) {
 	s.stepAll(users)
 }
 
+// A leader of the previous release admits this build, since both speak the newer protocol.
+func TestMismatch_previousReleaseWaitsForAnAbsentMember(t *testing.T) {
+	t.Parallel()
+	old, between := release(t, release4), release(t, previous)
+	s := newSite(t, 4, "memory")
+	s.start(old, s.Cluster...)
+	users := s.newUsers(member.Protocol4)
+	s.awaitJoinedOnDisk()
+	s.signalAll(syscall.SIGTERM)
+	absent, early := s.Cluster[3], s.Cluster[2]
+	s.launch(old, absent)
+	s.start(between, s.Cluster[:3]...)
+	s.stop(absent)
+	s.stop(early)
+	s.failToStart(program, early, "the cluster still speaks protocol 4")
+	if format := s.format(early); format != "4" {
+		t.Errorf("the failed start has written format %s", format)
+	}
+	s.start(between, early, absent)
+	s.awaitFormat(member.OldestProtocol)
+	s.stepAll(users)
+}
+
 func TestMismatch_newAgentMeetsAnOldCluster(t *testing.T) {
 	t.Parallel()
-	for _, from := range []string{release2, release3} {
+	for _, from := range []string{release2, release3, release4} {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
 			old := release(t, from)

@@ -12,7 +12,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/api"
@@ -24,6 +28,16 @@ var record = flag.Bool("record", false, "have the releases write the archives th
 type fixture struct {
 	release, store string
 	members        int
+}
+
+// Stores of fixtures with sessions in memory, which are named by how their agents ended.
+const (
+	quickStop = "quick-stop" // An agent that stops at once writes its file in one piece.
+	cutShort  = "cut-short"  // The agents were killed while their files grew.
+)
+
+func isInMemory(store string) bool {
+	return store == "memory" || store == quickStop || store == cutShort
 }
 
 var fixtures = []fixture{
@@ -40,10 +54,22 @@ var fixtures = []fixture{
 	{release4, "memory", 3},
 	{release4, "postgres", 1},
 	{release4, "mysql", 1},
+	{release5, "disk", 1},
+	{release5, "file", 1},
+	{release5, "memory", 3},
+	{release5, quickStop, 1},
+	{release5, cutShort, 3},
+	{release5, "postgres", 1},
+	{release5, "mysql", 1},
 }
 
 func (f fixture) name() string    { return f.release + "-" + f.store }
 func (f fixture) archive() string { return filepath.Join("testdata", f.name()+".zip") }
+
+// isFrom reports whether a release or a later one has written the fixture.
+func (f fixture) isFrom(release string) bool {
+	return slices.Index(releases, f.release) >= slices.Index(releases, release)
+}
 
 // guardedRoute is an entry with an option that format 4 has added.
 const guardedRoute = `route "office" {
@@ -52,12 +78,51 @@ const guardedRoute = `route "office" {
 	deny    = ["127.0.0.0/8"]
 }`
 
+// matchingRoutes are entries with options and placeholders that format 5 has added.
+const matchingRoutes = `route "moved" {
+	pattern = "^/old/(.*)"
+	order   = 2
+	when {
+		method = ["GET"]
+		scheme = "http"
+		header = { User-Agent = "~Go" }
+		query  = { beta = "1" }
+	}
+	respond {
+		status   = 301
+		location = "https://{host}/new/{1}?{query}"
+	}
+}
+route "staff" {
+	path  = "/staff"
+	exact = true
+	forward_auth {
+		url            = "http://127.0.0.1:1"
+		skip_from      = ["127.0.0.0/8"]
+		skip_preflight = true
+	}
+	respond {
+		status = 200
+		body   = "for the staff"
+	}
+}
+route "assets" {
+	path    = "/assets"
+	service = "shop"
+	files {
+		root = "/srv/shop/public"
+		try  = ["{path}.webp", "{path}"]
+	}
+	headers { locations = { "//app:3000/" = "/" } }
+}`
+
 // contents is what the release has answered. It is in the archive, as contents.json.
 type contents struct {
 	Sessions []*api.Session
 	Deleted  string
 	Pages    map[string]string // by cookie
 	Token    string            // signed with a secret that only the keyring has
+	Renewed  time.Time         `json:",omitzero"` // the deadline of the key "renewed"
 }
 
 // open returns the fixture's site, with no agent running.
@@ -93,14 +158,23 @@ func (f fixture) record(t *testing.T) {
 		s.run("keyring", "use", installed.ID())
 		c.Token = s.run("token", "create", "-role=read", "-name=monitoring", "-ttl=87600h")
 		s.run("config", "write", "entry.hcl")
-		if f.release == release4 {
-			must(t, os.WriteFile(s.path("entry.hcl"), []byte(guardedRoute), 0o600))
-			s.run("config", "write", "entry.hcl")
+		for release, entries := range map[string]string{release4: guardedRoute, release5: matchingRoutes} {
+			if f.isFrom(release) {
+				must(t, os.WriteFile(s.path("entry.hcl"), []byte(entries), 0o600))
+				s.run("config", "write", "entry.hcl")
+			}
+		}
+		if f.hasMargins() {
+			c.Renewed = s.renewWithMargin()
 		}
 		s.run("snapshot", "save", "snapshot")
 		s.run("session", "export", "export")
 	}
-	s.stopAll()
+	if f.store == cutShort {
+		s.killDuringStop()
+	} else {
+		s.stopAll()
+	}
 	if s.dsn != "" {
 		s.dumpDatabase()
 	}
@@ -113,6 +187,35 @@ func (f fixture) record(t *testing.T) {
 	w := zip.NewWriter(&archive)
 	must(t, errors.Join(w.AddFS(os.DirFS(s.dir)), w.Close()))
 	must(t, os.WriteFile(f.archive(), archive.Bytes(), 0o644))
+}
+
+// killDuringStop keeps each agent from stopping with a download, changes keys meanwhile, and kills the agents.
+func (s *site) killDuringStop() {
+	_, err := command(s.Cluster[0], "SET late:deleted v")
+	must(s.t, err)
+	for _, a := range s.Cluster {
+		download, err := http.Get("http://" + a.Place.Proxy() + "/endless")
+		must(s.t, err)
+		s.t.Cleanup(func() { _ = download.Body.Close() })
+	}
+	for _, a := range s.Cluster {
+		must(s.t, a.Run.Signal(syscall.SIGTERM))
+	}
+	kill := time.After(10 * time.Second) // as docker stop does
+	for _, a := range s.Cluster {
+		s.await("the early file of "+a.Name, func() bool { return strings.Contains(a.Tail(20), "saving sessions now") })
+	}
+	for _, k := range lateKeys {
+		_, err := command(s.Cluster[0], k.write)
+		must(s.t, err)
+	}
+	<-kill
+	s.signalAll(syscall.SIGKILL)
+	for _, a := range s.Cluster {
+		if strings.Contains(a.Tail(20), "sessions saved for the next start") {
+			s.t.Fatalf("%s has finished its stop", a.Name)
+		}
+	}
 }
 
 func (s *site) writeSessions() contents {

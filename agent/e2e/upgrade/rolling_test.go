@@ -3,7 +3,6 @@ package upgrade
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -49,17 +48,18 @@ func (s *site) checkKeysWithoutExpiry(upgraded, old *agents.Agent) {
 	}
 }
 
-// checkNewSetting checks that an agent of the previous release neither seems to lack a setting nor gets one that it cannot read.
-func (s *site) checkNewSetting(upgraded *agents.Agent) {
+// checkChangeOfSettings checks that agents of both releases agree on the settings, also after a change.
+func (s *site) checkChangeOfSettings(upgraded *agents.Agent) {
 	s.t.Helper()
 	s.await("settings without differences", func() bool {
 		settings, err := upgraded.API.Operator().Settings(s.t.Context())
 		return err == nil && len(settings.Pending)+len(settings.Files) == 0
 	})
-	out, err := exec.Command(program, "operator", "set", "-http-addr="+upgraded.Place.HTTP(), "session.expiry_margin=1s").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "only when all members run this release") {
-		s.t.Errorf("a new setting before the switch: %v\n%s", err, out)
-	}
+	s.run("operator", "set", "session.expiry_margin=1s")
+	s.await("the new setting at all agents", func() bool {
+		settings, err := upgraded.API.Operator().Settings(s.t.Context())
+		return err == nil && len(settings.Pending) == 0
+	})
 }
 
 // awaitFormat waits until all agents that run have recorded a format.
@@ -89,16 +89,10 @@ func (s *site) upgrade(old string) {
 
 	s.replace(0, program, users)
 	s.replace(1, program, users)
-	if format := s.format(s.Cluster[0]); format != fmt.Sprint(member.OldestProtocol) {
-		t.Fatalf("the format is %q before the last agent is upgraded", format)
-	}
-	out, err := exec.Command(program, "health", "-wait", "-http-addr="+s.Cluster[0].Place.HTTP()).CombinedOutput()
-	if !strings.Contains(string(out), "upgraded or have left: m3.") {
-		t.Errorf("health does not name the last agent: %v\n%s", err, out)
-	}
+	s.run("health", "-wait")
 	s.checkKeysWithoutExpiry(s.Cluster[0], s.Cluster[2])
 	if s.store == "memory" {
-		s.checkNewSetting(s.Cluster[0])
+		s.checkChangeOfSettings(s.Cluster[0])
 	}
 	s.replace(0, old, users) // rolled back
 	if s.store == "memory" {
@@ -117,35 +111,13 @@ func (s *site) upgrade(old string) {
 	s.awaitFormat(member.NewestProtocol)
 	s.stepAll(users)
 
-	s.stop(s.Cluster[0]) // too late for a rollback, which must cost nothing
-	s.changesNothing(old, s.Cluster[0], "a newer version of rondel")
-	s.start(program, s.Cluster[0])
 	if s.store != "memory" {
 		s.stopAll()
 		s.start(program, s.Cluster...)
+		s.stepAll(users)
 	}
-	s.stepAll(users)
-}
 
-// Sessions in memory show most, and d9758204 has no other way to keep them.
-func TestRollingUpgrade_stepsThroughThePreviousRelease(t *testing.T) {
-	t.Parallel()
-	for from, protocol := range map[string]member.Protocol{release2: member.Protocol2, release3: member.Protocol3} {
-		t.Run(from, func(t *testing.T) {
-			t.Parallel()
-			old, between := release(t, from), release(t, previous)
-			s := newSite(t, 3, "memory")
-			s.start(old, s.Cluster...)
-			users := s.newUsers(protocol)
-			for i := range s.Cluster {
-				s.replace(i, between, users)
-			}
-			s.awaitFormat(member.OldestProtocol)
-			for i := range s.Cluster {
-				s.replace(i, program, users)
-			}
-			s.awaitFormat(member.NewestProtocol)
-			s.stepAll(users)
-		})
-	}
+	s.stopAll() // both releases have one protocol and format, so it is never too late for a rollback
+	s.start(old, s.Cluster...)
+	s.stepAll(users)
 }

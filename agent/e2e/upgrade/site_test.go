@@ -1,11 +1,11 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -35,7 +35,7 @@ type site struct {
 	t   *testing.T
 	dir string // has the data directories
 
-	store string // memory, disk, refuse (on disk, too), file, postgres or mysql
+	store string // memory (see isInMemory), disk, refuse (on disk, too), file, postgres or mysql
 	dsn   string // of its database, if it has one
 }
 
@@ -82,6 +82,11 @@ func newSite(t *testing.T, n int, store string) *site {
 // shop counts the POST requests of each session. It responds with the count and its machine.
 func shop(a *agents.Agent) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/endless" {
+			_ = http.NewResponseController(w).Flush()
+			<-r.Context().Done()
+			return
+		}
 		id := r.Header.Get("Rondel-Session")
 		var err error
 		if r.Method == http.MethodPost {
@@ -116,6 +121,21 @@ func visit(a *agents.Agent, method string, cookie *string) (string, error) {
 		err = fmt.Errorf("%s: %s", response.Status, body)
 	}
 	return string(body), errors.Join(err, response.Body.Close())
+}
+
+// get asks an agent's proxy for a path, with a login "USER:PASSWORD@" or "". It returns the status with the
+// location of a redirect or the body, or the error.
+func get(a *agents.Agent, login, path string) string {
+	client := &http.Client{Timeout: patience, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	response, err := client.Get("http://" + login + a.Place.Proxy() + path)
+	if err != nil {
+		return err.Error()
+	}
+	body, err := io.ReadAll(response.Body)
+	if err := errors.Join(err, response.Body.Close()); err != nil {
+		return err.Error()
+	}
+	return fmt.Sprint(response.StatusCode, " ", cmp.Or(response.Header.Get("Location"), string(body)))
 }
 
 // command sends Redis commands, which are separated by "; " and their words by spaces. It returns
@@ -187,7 +207,7 @@ func (s *site) stop(a *agents.Agent) {
 // stopAll ends all agents at once, as harshly as their store allows: it kills them, unless they
 // have to save their sessions.
 func (s *site) stopAll() {
-	if s.store == "memory" {
+	if isInMemory(s.store) {
 		s.signalAll(syscall.SIGTERM)
 	} else {
 		s.signalAll(syscall.SIGKILL)
@@ -212,39 +232,6 @@ func (s *site) failToStart(binary string, a *agents.Agent, want string) {
 	if a.Run.State().Success() || !strings.Contains(a.Tail(5), want) {
 		s.t.Fatalf("%s, want an error with %q:\n%s", a.Run.State(), want, a.Tail(5))
 	}
-}
-
-// changesNothing is failToStart, and requires that the agent's data directory stays as it is.
-func (s *site) changesNothing(binary string, a *agents.Agent, want string) {
-	s.t.Helper()
-	before := digest(s.t, s.path(a.Name))
-	s.failToStart(binary, a, want)
-	after := digest(s.t, s.path(a.Name))
-	for _, path := range slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
-		if before[path] != after[path] {
-			s.t.Errorf("%s was changed", path)
-		}
-	}
-}
-
-// awaitJoinedOnDisk waits until all agents have recorded their cluster, which they do within a second.
-func (s *site) awaitJoinedOnDisk() {
-	s.t.Helper()
-	for _, a := range s.Cluster {
-		s.await("the id of the cluster at "+a.Name, func() bool {
-			_, err := os.Stat(s.path(a.Name + "/cluster-id"))
-			return err == nil
-		})
-	}
-}
-
-// awaitReason waits until the health of an agent of this build names a reason.
-func (s *site) awaitReason(a *agents.Agent, want string) {
-	s.t.Helper()
-	s.await(fmt.Sprintf("%q in the health of %s", want, a.Name), func() bool {
-		h, err := a.API.Health().Agent(s.t.Context())
-		return err == nil && strings.Contains(strings.Join(h.Reasons, "; "), want)
-	})
 }
 
 // run runs a command of the first agent's binary against that agent.

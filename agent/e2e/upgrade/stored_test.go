@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/datadir/format1"
 	"github.com/rondel-project/rondel/api"
@@ -49,11 +51,36 @@ func (s *site) checkSettings(f fixture) {
 	if entry := s.run("config", "read", "session", "global"); !strings.Contains(entry, "47m") {
 		s.t.Errorf("the entry is %q", entry)
 	}
-	if f.release == release4 {
+	if f.isFrom(release4) {
 		s.await("the route of an entry", func() bool {
 			response, err := http.Get("http://" + s.Cluster[0].Place.Proxy() + "/office")
 			return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusForbidden
 		})
+	}
+	if f.isFrom(release5) {
+		s.checkMatchingRoutes()
+	}
+	if f.hasMargins() && !regexp.MustCompile(`expiry_margin\W+3m`).MatchString(s.run("operator", "show")) {
+		s.t.Errorf("the margin is lost:\n%s", s.run("operator", "show"))
+	}
+}
+
+func (s *site) checkMatchingRoutes() {
+	s.t.Helper()
+	host, _, _ := net.SplitHostPort(s.Cluster[0].Place.Proxy())
+	for path, want := range map[string]string{
+		"/old/cart?beta=1": "301 https://" + host + "/new/cart?beta=1",
+		"/staff":           "200 for the staff",
+	} {
+		s.await(fmt.Sprintf("%q for %s", want, path), func() bool { return get(s.Cluster[0], "", path) == want })
+	}
+	for _, path := range []string{"/old/cart?beta=2", "/staff/ann"} {
+		if got := get(s.Cluster[0], "", path); strings.HasPrefix(got, "301") || strings.Contains(got, "for the staff") {
+			s.t.Errorf("%s gets %q", path, got)
+		}
+	}
+	if entry := s.run("config", "read", "route", "assets"); !strings.Contains(entry, "{path}.webp") || !strings.Contains(entry, "//app:3000/") {
+		s.t.Errorf("the entry is %q", entry)
 	}
 }
 
@@ -85,6 +112,7 @@ func TestStored_opensWhole(t *testing.T) {
 				f.record(t)
 			}
 			s, c := f.open(t)
+			began := time.Now()
 			for range 2 { // the second start reads what the first has made of it
 				s.start(program, s.Cluster...)
 				s.checkSessions(c)
@@ -93,6 +121,9 @@ func TestStored_opensWhole(t *testing.T) {
 					s.checkKeys(f)
 					s.checkSettings(f)
 					s.run("info", "-token="+c.Token)
+				}
+				if f.hasMargins() {
+					s.checkMargin(c, began)
 				}
 				s.stopAll()
 			}
@@ -107,7 +138,7 @@ func TestStored_opensWhole(t *testing.T) {
 
 func TestStored_snapshotAndExportFillANewCluster(t *testing.T) {
 	t.Parallel()
-	for _, f := range onDisk(release2, release3, release4) {
+	for _, f := range onDisk(releases[1:]...) {
 		t.Run(f.release, func(t *testing.T) {
 			t.Parallel()
 			old, c := f.open(t)
@@ -136,7 +167,7 @@ func TestStored_newerFormatIsRejectedUnchanged(t *testing.T) {
 
 func TestStored_failedStartMovesNothing(t *testing.T) {
 	t.Parallel()
-	for _, f := range onDisk(release1, release2, release3, release4) {
+	for _, f := range onDisk(releases...) {
 		t.Run(f.name(), func(t *testing.T) {
 			s, _ := f.open(t)
 			must(t, os.WriteFile(s.path("m1/sessions/log-00000001/end"), []byte("corrupt"), 0o600))
@@ -176,14 +207,4 @@ func TestStored_migrationSurvivesACrash(t *testing.T) {
 			t.Errorf("%s has not loaded its own log", a.Name)
 		}
 	}
-}
-
-func TestStored_afterRelease2FailedOnFormat1(t *testing.T) {
-	t.Parallel()
-	s, c := fixtures[0].open(t)
-	for _, a := range s.Cluster {
-		s.failToStart(release(t, release2), a, "damaged")
-	}
-	s.start(program, s.Cluster...)
-	s.checkSessions(c)
 }

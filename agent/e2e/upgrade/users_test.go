@@ -66,8 +66,8 @@ func (u *user) step(a *agents.Agent) error {
 	return u.renew(a)
 }
 
-// renew checks that the last renewal of a key counts, at whichever agent that was, and renews the key again. In the
-// previous release, a replica that reads the key does the later renewals itself.
+// renew checks that the last renewal of a key counts, at whichever agent that was, and renews the key again. In
+// release 7944fcee, a replica that reads the key does the later renewals itself.
 func (u *user) renew(a *agents.Agent) error {
 	const idleTime = 10 * time.Minute
 	key := u.key + ":idle"

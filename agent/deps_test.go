@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rondel-project/rondel/internal/programtest"
 )
 
 const module = "github.com/rondel-project/rondel"
@@ -186,6 +188,7 @@ type listed struct {
 
 func packages(t *testing.T) []listed {
 	t.Helper()
+	programtest.Uses(t, "..")
 	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,Imports,GoFiles", "./...")
 	cmd.Dir = ".."
 	var stderr bytes.Buffer

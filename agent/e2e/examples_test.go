@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/needtest"
+	"github.com/rondel-project/rondel/internal/programtest"
 )
 
 // examples are the shops of examples/ by their folder, with the command that runs each at
@@ -31,6 +31,7 @@ var examples = map[string]string{
 // report why a write failed, and accept requests without a session.
 func TestExamples(t *testing.T) {
 	t.Parallel()
+	programtest.Uses(t, "../../examples", "../../api/php")
 	agent := newNode(t, "m1", freePlaces(t, 1)[0])
 	config := "session {\n  max_size = \"8KiB\"\n}\n"
 	var shops []*exampleShop
@@ -43,10 +44,7 @@ func TestExamples(t *testing.T) {
 		n.Path, n.Args, n.Dir = args[0], args[1:], "../../examples/"+language
 		n.Env = []string{"RONDEL_HTTP_ADDR=" + agent.Place.HTTP()}
 		if language == "go" {
-			n.Path = filepath.Join(t.TempDir(), args[0])
-			if out, err := exec.Command("go", "build", "-o", n.Path, n.Dir).CombinedOutput(); err != nil {
-				t.Fatalf("%v\n%s", err, out)
-			}
+			n.Path = programtest.Build(t, n.Dir)
 		}
 		shops = append(shops, &exampleShop{node: n, agent: agent})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/needtest"
+	"github.com/rondel-project/rondel/internal/programtest"
 )
 
 // The example that reports its load gets no new clients while it is busy, none at all while
@@ -19,6 +20,7 @@ import (
 func TestExampleWorker_isBalancedByItsOwnLoad(t *testing.T) {
 	t.Parallel()
 	needtest.Language(t, "python")
+	programtest.Uses(t, "../../examples/python")
 	dir := t.TempDir()
 	agent := newNode(t, "m1", freePlaces(t, 1)[0])
 	agent.Args = append([]string{"agent", "-bootstrap-expect=1", "-data-dir=" + dir, withConfig(t, "route \"worker\" {\n  balance = \"least_load\"\n}\n")}, agent.Place.Flags()...)

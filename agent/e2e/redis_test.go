@@ -18,6 +18,7 @@ import (
 
 	"github.com/rondel-project/rondel/api"
 	"github.com/rondel-project/rondel/internal/needtest"
+	"github.com/rondel-project/rondel/internal/programtest"
 )
 
 // redisUser writes and reads one key, and expects the value that it has written. It stops
@@ -138,6 +139,7 @@ func TestRedis_recordedLibraries(t *testing.T) {
 	needtest.Language(t, "python")
 	c := newCluster(t)
 	const dir = "../../scripts/clients/redis/"
+	programtest.Uses(t, dir)
 	var recorded []string
 	for _, language := range []string{"dotnet", "java", "php"} {
 		found, err := filepath.Glob(dir + language + "/*.txt")

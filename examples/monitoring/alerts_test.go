@@ -186,6 +186,7 @@ func TestAlerts(t *testing.T) {
 // The agents' side of these series is tested with real responses in agent/e2e.
 func TestAlerts_aboutUsers(t *testing.T) {
 	t.Parallel()
+	programtest.Uses(t, "alerts.yml", "testdata")
 	out, err := exec.Command(needtest.Program(t, "promtool", "prometheus"), "test", "rules", "testdata/users.yml").CombinedOutput()
 	if err != nil {
 		t.Errorf("%v:\n%s", err, out)

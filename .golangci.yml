@@ -3,7 +3,7 @@ version: "2"
 run:
   allow-serial-runners: true
   relative-path-mode: wd
-  build-tags: [apps]
+  build-tags: [apps, chaos, releases]
 linters:
   # The standard set, without what `make vet staticcheck` checks in all files.
   default: standard

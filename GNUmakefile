@@ -5,13 +5,15 @@ FUZZTIME ?= 10s
 SEEDS    ?= 2000
 SEED     ?= 1
 BENCH    ?= .
-COUNT    ?= 1
 ROUNDS   ?= 5
 SECS     ?= 4
 
 # Only the race detector needs CGO; the binary is static. All other checks and tests compile with
 # the same flags, because each further set (CGO, -trimpath) compiles every dependency again.
 export CGO_ENABLED ?= 0
+# Debug information would cost a sixth of the compiler's time. A -gcflags of your own comes later, and wins.
+NO_DWARF := -gcflags=all=-dwarf=false
+export GOFLAGS := $(strip $(NO_DWARF) $(filter-out $(NO_DWARF),$(shell $(GO) env GOFLAGS 2>/dev/null)))
 
 MODULE  := github.com/rondel-project/rondel
 COMMIT  := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
@@ -23,7 +25,7 @@ LAST_RELEASE := 3c72b741
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build demo test test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint tidy docs man website website-serve cover dist clean setup
+.PHONY: help dev build demo test test-e2e test-releases test-machines test-all test-clients test-page h2spec race fuzz sim bench bench-sessions bench-redis bench-stores bench-proxy bench-failover bench-idle chaos check modules fmt vet staticcheck golangci-lint apidiff vulncheck lint tidy docs man website website-serve cover dist clean setup
 
 help: ## list targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -41,9 +43,29 @@ setup: ## download the modules; as root on Debian, install the programs that tes
 space := $() $()
 RUN    = $(if $(TESTS),-run '^($(subst $(space),|,$(strip $(TESTS))))$$')
 
-# Go's cache of results misses changes to the programs that tests build themselves.
-test: setup ## run the tests of PKG (default: all), among them 60 simulated clusters; TESTS, as in "TestA TestB"
-	@GO="$(GO)" scripts/test.sh -vet=off -count=1 -timeout 20m $(RUN) $(or $(PKG),./...)
+# The unit and integration tests are those outside agent/e2e. Go starts packages in the order given,
+# so the slowest come first. Many tests wait, so two more packages run at once than there are cores.
+SLOW     := agent/integration agent/store/replicate/sim agent/proxy command/demo command
+UNIT      = $(SLOW:%=$(MODULE)/%) $(filter-out $(SLOW:%=$(MODULE)/%) $(MODULE)/agent/e2e%,$(shell $(GO) list ./...))
+PACKAGES ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
+
+# Go reuses a package's result until its inputs change (see internal/programtest), unless it gets -count.
+GOTEST = GO="$(GO)" scripts/test.sh -vet=off -timeout 20m $(COUNT:%=-count=%) $(RUN)
+
+test: setup ## run the unit and integration tests that a change affects; PKG; TESTS, as in "TestA TestB"; COUNT=1 reuses no result
+	@$(GOTEST) -p $(PACKAGES) $(or $(PKG),$(UNIT))
+
+test-e2e: setup ## run the end-to-end tests, which start and kill real processes; the same variables
+	@$(GOTEST) $(or $(PKG),./agent/e2e ./agent/e2e/upgrade ./agent/e2e/...)
+
+test-releases: setup ## run the tests of upgrades, also those that build the older releases; TESTS, COUNT
+	@$(GOTEST) -tags releases ./agent/e2e/upgrade
+
+test-machines: setup ## run the long tests that replace 20 machines, block ports and fill disks (as root); TESTS, COUNT
+	@$(GOTEST) -timeout 30m -tags chaos ./agent/e2e/machines
+
+test-all: ## run all checks and test suites; as root it installs packages and creates the user rondel-ci
+	@bash .ci/run all
 
 # The race detector needs minutes for these tests and cannot find anything in them:
 # they have one goroutine, or differ from others only in what fails. In Start_atAnotherAddress
@@ -71,16 +93,16 @@ test-page: setup ## test the web UI in headless Chromium
 	@GO="$(GO)" agent/httpapi/ui/test/test.sh
 
 # The protocol's package has no goroutines at all; the tests of alerts and upgrades only run other programs.
-RACED = $(filter-out $(MODULE)/agent/store/replicate $(MODULE)/examples/monitoring $(MODULE)/agent/e2e/%,$(shell $(GO) list ./...))
+RACED = $(MODULE)/agent/e2e $(filter-out $(MODULE)/agent/store/replicate $(MODULE)/examples/monitoring,$(UNIT))
 
 # -exec lets the tests that build rondel reuse what `make test` has compiled.
 race: setup ## run the tests of PKG (default: all) COUNT (1) times with the race detector, except those in UNRACED
-	@CGO_ENABLED=1 GO="$(GO)" scripts/test.sh -race -exec 'env CGO_ENABLED=0' -vet=off -count=$(COUNT) -timeout 60m -skip '^Test($(subst $(space),|,$(strip $(UNRACED))))' $(RUN) $(or $(PKG),$(RACED))
+	@CGO_ENABLED=1 GO="$(GO)" scripts/test.sh -race -exec 'env CGO_ENABLED=0' -vet=off -p $(PACKAGES) -count=$(or $(COUNT),1) -timeout 60m -skip '^Test($(subst $(space),|,$(strip $(UNRACED))))' $(RUN) $(or $(PKG),$(RACED))
 
 # It compiles for `make race`, and links nothing.
 .PHONY: race-build
 race-build:
-	@CGO_ENABLED=1 $(GO) list -race -export -test $(or $(PKG),$(RACED)) >/dev/null
+	@CGO_ENABLED=1 GOGC=400 $(GO) list -race -export -test $(or $(PKG),$(RACED)) >/dev/null
 
 fuzz: ## run every fuzz test for FUZZTIME (default 10s)
 	@GO="$(GO)" scripts/fuzz.sh $(FUZZTIME)
@@ -116,7 +138,7 @@ bench-build: bench-linux
 chaos: bench-build ## cause faults among agents in network namespaces while HTTP and Redis clients write, then replace 20 machines (as root); AGENTS (5), ROUNDS (5, each of 25 minutes), FAULT, MODE, REPORT, RESULTS, KEEP
 	@scripts/setup-chaos.sh
 	$(BENCH_COMMAND) $(GO) run ./scripts/chaos $(BENCH_FLAGS) -agents=$(or $(AGENTS),5) -rounds=$(ROUNDS) -fault='$(or $(FAULT),.)' -mode='$(or $(MODE),.)' -keep='$(KEEP)' -results='$(RESULTS)'
-	$(if $(FAULT),,$(GO) test -count=1 -timeout 30m -tags chaos ./agent/e2e/machines)
+	$(if $(FAULT),,$(MAKE) --no-print-directory test-machines COUNT=1)
 
 .PHONY: chaos-short
 chaos-short: ## cause blips, a pause, a broken link and a partition among three agents, in 90 s (as root); KEEP
@@ -183,15 +205,18 @@ fmt:
 	@out="$$(gofmt -l .)"; \
 	if [ -n "$$out" ]; then echo "gofmt would change:"; echo "$$out"; exit 1; fi
 
-# The analysers and the simulation make much garbage.
-vet staticcheck golangci-lint sim: export GOGC ?= 400
+# The analysers make much garbage.
+vet staticcheck golangci-lint: export GOGC ?= 400
+
+# The tags of tests that only some targets run; .golangci.yml has the same list.
+TAGS := apps,chaos,releases
 
 vet:
-	$(GO) vet -tags apps ./...
+	$(GO) vet -tags $(TAGS) ./...
 
 staticcheck:
 	@scripts/retry.sh $(GO) run $(STATICCHECK) -version
-	$(GO) run $(STATICCHECK) -tags apps ./...
+	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
 
 golangci-lint:
 	@GO="$(GO)" scripts/golangci-lint.sh

@@ -6,11 +6,11 @@ user=rondel-ci home=/var/cache/rondel-ci work=${work:?a temporary folder}
 id $user >/dev/null 2>&1 || useradd --system --user-group --no-create-home --home-dir $home $user
 
 # Root and the user share Go's caches through the user's group. With -trimpath, what one has
-# compiled is also valid in the other's folder. Debug information would cost a sixth of the compiler's time.
+# compiled is also valid in the other's folder.
 umask 002
 install -d -m 2770 $home
 chown -R $user: $home
-GOFLAGS="$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false" GOPROXY="$(go env GOPROXY)" GOSUMDB="$(go env GOSUMDB)"
+GOFLAGS="$(go env GOFLAGS) -trimpath" GOPROXY="$(go env GOPROXY)" GOSUMDB="$(go env GOSUMDB)"
 export GOFLAGS GOPROXY GOSUMDB GOCACHE=$home/go-build GOMODCACHE=$home/go-mod
 
 git clone --quiet --no-hardlinks --no-checkout . "$work/tree"

@@ -27,12 +27,25 @@ list_skipped() {
 		awk -F '"' '$1 != need { need = $1; print "\nNOT RUN: " need } { print "    " $NF }'
 }
 
+# machine prints what decides whether needtest skips a test. Cached skips last until it changes.
+machine() {
+	local folders
+	IFS=: read -ra folders <<<"$PATH"
+	id -u
+	ls "${folders[@]}" /usr/sbin /usr/lib/postgresql/*/bin || true
+	git rev-parse --is-shallow-repository || true
+}
+TEST_MACHINE="$(machine 2>/dev/null | cksum)"
+export TEST_MACHINE
+
 echo "Compiling and running tests. The first run takes several minutes."
 show_progress &
 trap 'rm -f "$events"; wait' EXIT
 [ -x "$tools/gotestsum" ] || CGO_ENABLED=0 GOBIN="$tools" scripts/retry.sh "${GO:-go}" install "gotest.tools/gotestsum@$version"
 status=0
-"$tools/gotestsum" --format=standard-quiet --hide-summary=skipped --jsonfile="$events" --raw-command -- "${GO:-go}" test -json "$@" || status=$?
+# With -toolexec only the compiler and the linker collect less garbage; the tests keep Go's default.
+"$tools/gotestsum" --format=standard-quiet --hide-summary=skipped --jsonfile="$events" --raw-command -- \
+	"${GO:-go}" test -json -toolexec='env GOGC=400' "$@" || status=$?
 list_skipped
 [ -z "${SKIPPED:-}" ] || sed -nE 's|.*"Action":"skip","Package":"([^"]*)","Test":"([^"/]*).*|\1 \2|p' "$events" >"$SKIPPED"
 exit "$status"

@@ -43,12 +43,18 @@ func Language(tb testing.TB, language string) {
 // fails the test.
 func Missing(tb testing.TB, what, command string) {
 	tb.Helper()
+	dependOnMachine()
 	stop := tb.Skipf
 	if os.Getenv("CI") == "true" {
 		stop = tb.Fatalf
 	}
 	stop(needs, what, command)
 }
+
+// dependOnMachine keeps Go from reusing the result of a skipped test for another user, or after a
+// program was installed. Go's cache sees neither, but it compares the variables that a test has read,
+// and scripts/test.sh puts a checksum of both into this one.
+func dependOnMachine() { _ = os.Getenv("TEST_MACHINE") }
 
 // Find looks for a program in PATH, and then where Debian keeps those of servers.
 func Find(name string) (string, error) {
@@ -78,7 +84,8 @@ func Namespaces(tb testing.TB) {
 func namespaces(tb testing.TB, user int) {
 	tb.Helper()
 	if user != 0 {
-		tb.Skipf(needs, "root", "sudo make test")
+		dependOnMachine()
+		tb.Skipf(needs, "root", "sudo make test test-e2e")
 		return
 	}
 	Program(tb, "ip", "iproute2")

@@ -4,6 +4,9 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
   workflow_call:
 
 permissions:
@@ -15,9 +18,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [check, test, suites, race]
+        # A change runs the groups of .ci/run. The night, a release tag and a start by hand run make test-all.
+        group: ${{ fromJSON((github.event_name == 'pull_request' || github.event_name == 'push' && github.ref_type == 'branch') && '["check", "test", "e2e", "suites", "race"]' || '["all"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: ${{ matrix.group == 'all' && 240 || 45 }}
     container:
       image: rust:1.95-bookworm # the tests install Debian 12's packages; PHP's type checker needs Rust
       options: --init --privileged --shm-size=1g # tests create network namespaces and mounts
@@ -35,6 +39,10 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 20
+      - uses: mamba-org/setup-micromamba@v2 # Valkey and some applications come from conda-forge
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - uses: actions/cache@v4
         with:
           # Go's modules and builds, with the earlier releases; linters and applications; Maven's downloads
@@ -45,4 +53,7 @@ jobs:
           key: ${{ matrix.group }}-go${{ steps.go.outputs.go-version }}-${{ github.sha }}
           restore-keys: ${{ matrix.group }}-go${{ steps.go.outputs.go-version }}-
       - run: git config --global --add safe.directory '*'
-      - run: bash .ci/run ${{ matrix.group }}
+      - if: matrix.group != 'all'
+        run: bash .ci/run ${{ matrix.group }}
+      - if: matrix.group == 'all'
+        run: make test-all

@@ -9,7 +9,7 @@ permissions:
 
 jobs:
   ci:
-    uses: ./.github/workflows/ci.yml
+    uses: ./.github/workflows/ci.yml # for a tag it runs make test-all
 
   release:
     needs: ci

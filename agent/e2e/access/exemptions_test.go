@@ -1,0 +1,70 @@
+package access
+
+import (
+	"slices"
+	"strings"
+)
+
+// applies says whether a rule applies to a name.
+type applies int
+
+const (
+	always applies = iota
+	perhaps
+	never
+)
+
+// exemptionFrom lists all cases in which a client gets what it could not request directly.
+func (e exchange) exemptionFrom(r refusal) applies {
+	n, w, chosen := r.name, r.name.way, e.chosen(e.request)
+	if chosen.route == nil {
+		return always
+	}
+	isDefault := r.rule == "respond" && !r.by.isConditional()
+	isOwnGuard := slices.ContainsFunc(e.guards(e.request), func(m match) bool { return m.route == r.by.route })
+	isExcepted := !isOwnGuard && slices.ContainsFunc(e.covering(e.request), func(m match) bool { return m.route == r.by.route })
+	isFrontController := n.file == chosen.FastCGI.Scripts[0] && e.services[chosen.Service] == fastCGI
+
+	switch {
+	// A front controller serves open and protected pages alike.
+	case isFrontController && slices.Contains([]step{catchAll, index, candidate}, n.step):
+		return never
+
+	// So do the entries in logins.md, for a server that has let the request pass.
+	case r.rule == "forward_auth" && isOwnGuard && n.step != finalQuery && n.step != asked &&
+		(isFrontController || n.step == fallback || n.step == index && w.path == "/" || w.mapping == rewritten && !hasRestInPath(chosen.Rewrite)):
+		return perhaps
+
+	// A plain route's respond is a default for what no other route at or below its prefix takes.
+	case isDefault && (n.step == asked || n.step == finalQuery) && r.by.route != chosen.route:
+		return never
+	case isDefault && chosen.isConditional() && isBelow(chosen.prefix, r.by.prefix) &&
+		slices.Contains([]step{index, htmlFile, pageName, compressed, original, afterScript}, n.step) && w.mapping != rewritten:
+		return never
+	case isDefault && r.by.prefix == "/" && !r.by.Exact && (w.mapping == candidate || w.mapping == stripped):
+		return never
+
+	// An exception for /remote.php/dav frees that call of the script.
+	case n.step == script && isExcepted && strings.HasPrefix(chosen.prefix, n.path+"/"):
+		return never
+
+	// An exception for /login.html frees it from a rule that also covers /login. So does one for
+	// /a.tar.gz, unless /a.tar exists.
+	case isExcepted && (n.step == pageName || n.step == original && e.tree.resolve(w.root+n.file) == ""):
+		return perhaps
+
+	// A script that is listed by its exact name is not hidden.
+	case r.rule == "hide" && e.services[chosen.Service] == fastCGI && slices.Contains(chosen.FastCGI.Scripts, w.file):
+		return never
+
+	// An agent does not ask another one for the links that the application there follows.
+	case e.isRemote && e.got.fromApp && n.step != asked && w.file != "" && e.tree.resolve(w.root+w.file) != w.root+w.file:
+		return perhaps
+	}
+	return always
+}
+
+func hasRestInPath(rewrite string) bool {
+	path, _, _ := strings.Cut(rewrite, "?")
+	return strings.Contains(path, "{rest}")
+}

@@ -1,0 +1,205 @@
+package access
+
+import (
+	"fmt"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+)
+
+// This file models the rules: which of them refuse a client under which name.
+
+// refusal is a rule that a client does not pass.
+type refusal struct {
+	name  name
+	by    match
+	rule  string
+	doubt bool // the proxy may refuse, but the manual does not promise it
+}
+
+// exchange is a request, with its path cleaned, and the response to it.
+type exchange struct {
+	*site
+	request  request
+	sentPath string
+	got      response
+	isRemote bool // only another agent has the files
+}
+
+func (s *site) judge(r request, got response, isRemote bool) exchange {
+	return exchange{s, r.at(clean(r.path), r.query), r.path, got, isRemote}
+}
+
+// forbidden returns a rule that the response breaks.
+func (e exchange) forbidden() (refusal, bool) {
+	for _, r := range e.refusals() {
+		if !r.doubt {
+			return r, e.got.isServed()
+		}
+	}
+	return refusal{}, false
+}
+
+// refusable returns a rule by which the proxy may refuse the request. It prefers a certain one.
+func (e exchange) refusable() (refusal, bool) {
+	all := e.refusals()
+	if len(all) == 0 {
+		return refusal{}, false
+	}
+	return all[max(0, slices.IndexFunc(all, func(r refusal) bool { return !r.doubt }))], true
+}
+
+// isExplained reports whether the model knows how the request led to what was served.
+func (e exchange) isExplained() bool {
+	return slices.ContainsFunc(e.ways(e.request), func(w way) bool { return e.leadsTo(w, e.got) })
+}
+
+func (e exchange) refusals() (all []refusal) {
+	for _, n := range e.names() {
+		for _, r := range e.rulesAgainst(n) {
+			r.doubt = r.doubt || n.doubt
+			if exemption := e.exemptionFrom(r); exemption != never {
+				r.doubt = r.doubt || exemption == perhaps
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// names returns the names of the request and of what it got. The first way to that is certain.
+// If nothing was served, or the application served a page, the proxy may have judged any way.
+func (e exchange) names() []name {
+	names, isFirst := e.ownNames(e.request), true
+	if e.sentPath != e.request.path {
+		names = append(names, name{request: e.request.at(e.sentPath, e.request.query), step: spelling, doubt: true})
+	}
+	for _, w := range e.ways(e.request) {
+		isTaken := e.leadsTo(w, e.got)
+		if isTaken && e.got.hasQuery {
+			w.query = e.got.query
+		}
+		if !isTaken && e.got.isServed() && !e.got.fromApp {
+			continue
+		}
+		for _, n := range e.targetNames(e.request, w, e.got) {
+			n.doubt = n.doubt || !isTaken || !isFirst
+			names = append(names, n)
+		}
+		isFirst = isFirst && !isTaken
+	}
+	return names
+}
+
+// rulesAgainst returns the rules that refuse a name, before any exemption.
+func (e exchange) rulesAgainst(n name) (all []refusal) {
+	guards, chosen := e.guards(n.request), e.chosen(n.request)
+	for _, m := range guards {
+		for _, rule := range m.failedBy(n.request) {
+			all = append(all, refusal{name: n, by: m, rule: rule})
+		}
+		if m.refuses() {
+			// The direct request gets the response of its own route, and no default of a route behind it.
+			isAnswered := m.route != chosen.route && (!m.isConditional() || chosen.route != nil && chosen.Respond != nil)
+			all = append(all, refusal{name: n, by: m, rule: "respond", doubt: isAnswered})
+		}
+	}
+	// The server that let the request pass may be asked about all its names.
+	for _, m := range e.guards(e.request) {
+		if slices.Contains(m.failedBy(n.request), "forward_auth") {
+			all = append(all, refusal{name: n, by: m, rule: "forward_auth", doubt: true})
+		}
+	}
+	if n.file != "" && e.tree.resolve(n.way.root+n.way.file) != "" {
+		all = append(all, e.hiding(n, append(guards, e.guards(e.request)...))...)
+	}
+	return all
+}
+
+// hiding returns the routes that hide a name's file. Other routes than the guards reach only as far
+// as links and candidates.
+func (e exchange) hiding(n name, guards []match) (all []refusal) {
+	for _, r := range e.routes {
+		isGuard := slices.ContainsFunc(guards, func(m match) bool { return m.route == r })
+		isIndirect := n.step == linkTarget || n.step == original || n.way.mapping != asked
+		if r.Files.Root == n.way.root && (isGuard || isIndirect) && r.hides(n.file) {
+			all = append(all, refusal{name: n, by: match{route: r}, rule: "hide", doubt: !isGuard})
+		}
+	}
+	return all
+}
+
+// failedBy returns the route's rules about clients that a request does not pass.
+func (r *route) failedBy(client request) (rules []string) {
+	if r.Allow != nil && !client.isIn(r.Allow) {
+		rules = append(rules, "allow")
+	}
+	if client.isIn(r.Deny) {
+		rules = append(rules, "deny")
+	}
+	if r.RateLimit != nil && client.repeated {
+		rules = append(rules, "rate_limit")
+	}
+	if r.BasicAuth.isNeededBy(client) && !client.has(rightPassword) {
+		rules = append(rules, "basic_auth")
+	}
+	if r.ForwardAuth.isNeededBy(client) && !ssoPermits(client) {
+		rules = append(rules, "forward_auth")
+	}
+	return rules
+}
+
+func (l *login) isNeededBy(client request) bool {
+	return l != nil && !client.isIn(l.SkipFrom) && (!l.SkipPreflight || !client.has(preflightHeader))
+}
+
+func (r request) isIn(networks []string) bool {
+	return slices.ContainsFunc(networks, func(text string) bool {
+		network, err := netip.ParsePrefix(text) // no client has a single address that a site names
+		return err == nil && network.Contains(r.network.Addr())
+	})
+}
+
+func (r *route) hides(file string) bool {
+	return slices.ContainsFunc(r.Files.Hide, func(pattern string) bool {
+		if !strings.HasPrefix(pattern, "/") {
+			pattern = "/**/" + pattern
+		}
+		return beginsWith(strings.Split(strings.ToLower(file), "/"), strings.Split(strings.ToLower(pattern), "/"))
+	})
+}
+
+// beginsWith reports whether the first segments of a path match those of a pattern.
+func beginsWith(segments, pattern []string) bool {
+	if len(pattern) == 0 || len(segments) == 0 {
+		return len(pattern) == 0
+	}
+	if pattern[0] == "**" {
+		return beginsWith(segments, pattern[1:]) || beginsWith(segments[1:], pattern)
+	}
+	matches, _ := path.Match(pattern[0], segments[0]) // the agent has accepted the pattern
+	return matches && beginsWith(segments[1:], pattern[1:])
+}
+
+// kind describes a refusal without its site, so that alike ones can be counted.
+func (e exchange) kind(r refusal) string {
+	rule := r.rule
+	if rule != "hide" && rule != "respond" && rule != "forward_auth" {
+		rule = "a rule"
+	}
+	text := rule + " for " + string(r.name.step)
+	if mapping := r.name.way.mapping; mapping != "" && mapping != asked && mapping != r.name.step {
+		text += ", from " + string(mapping)
+	}
+	if !r.by.When.isMet(r.name.request, asWritten) && r.rule != "hide" {
+		text += ", by a folded name"
+	} else if m := e.chosen(e.request); m.route != nil && m.route != r.by.route && m.isConditional() {
+		text += ", past a pattern or condition"
+	}
+	return text
+}
+
+func (r refusal) String() string {
+	return fmt.Sprintf("%s of route %q refuses %s, which is %s", r.rule, r.by.name, r.name.target(), r.name.step)
+}

@@ -1,0 +1,61 @@
+package access
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rondel-project/rondel/internal/releasetest"
+)
+
+// lastRelease is the release whose working sites have to keep working.
+const lastRelease = "3c72b741"
+
+// comparison is the last release and this build, with the same site.
+type comparison struct{ before, now *proxy }
+
+func startComparison(t *testing.T, size int) *survey {
+	b := startBackends(t)
+	c := comparison{startProxy(t, releasetest.Binary(t, lastRelease), b, size), startProxy(t, program(), b, size)}
+	return newSurvey(t, c.check, c.before, c.now)
+}
+
+// This build responds as the last release does, except that it refuses what the rules forbid.
+// With -v, the test counts those requests by kind.
+func TestLastRelease_generatedSites(t *testing.T) {
+	inEachCluster(t, func(t *testing.T, size int) { startComparison(t, size).visitGenerated(8) })
+}
+
+func (c comparison) check(s *site, r request) finding {
+	before, now := s.judge(r, c.before.send(r), c.before.isRemote()), s.judge(r, c.now.send(r), c.now.isRemote())
+	detail := fmt.Sprintf("got %v, and now gets %v", before.got, now.got)
+	if found := now.verdict(); found.isFault && now.got.isServed() {
+		return found
+	}
+	if isSame(before.got, now.got) {
+		return finding{kind: now.verdict().kind}
+	}
+	if rule, ok := before.forbidden(); ok {
+		return finding{kind: "now stopped by " + before.kind(rule)}
+	}
+	if rule, ok := before.refusable(); ok && !now.got.isServed() && now.got.status/100 == 4 {
+		return finding{kind: "now stopped, as a precaution, by " + before.kind(rule)}
+	}
+	return finding{fmt.Sprintf("changed from %s to %s", before.got.class(), now.got.class()), detail, true}
+}
+
+// isSame reports whether a visitor gets the same. It does not matter which rule refuses a request,
+// or whether the proxy or the application sends a file.
+func isSame(a, b response) bool {
+	hasSameQuery := a.query == b.query || !a.hasQuery || !b.hasQuery
+	return a.status/100 == b.status/100 && a.location == b.location && a.file == b.file && a.page == b.page && hasSameQuery
+}
+
+func (r response) class() string {
+	switch {
+	case r.file != "":
+		return "a file"
+	case r.page != "":
+		return "a page"
+	}
+	return fmt.Sprint(r.status)
+}

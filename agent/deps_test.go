@@ -61,6 +61,9 @@ var mayImport = map[string]string{
 		login:     header route
 		files:     compress header route
 		fastcgi:   files route spool
+		fanout:
+		resolve:   fanout fastcgi files header route
+		gate:      fastcgi files listener resolve route
 		forward:   compress fastcgi header listener route spool tunnel upstream
 		server:    fastcgi forward header listener route tunnel upstream
 		.:         ./*`,

@@ -66,6 +66,9 @@ func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 	}
 }
 
+// usualExtensions are those that sites hide. Other names with a first dot, such as ".env", are whole names.
+var usualExtensions = strings.Fields(".bak .cfg .conf .csv .db .dist .gz .inc .ini .json .key .lock .log .map .md .pem .php .py .sh .sql .sqlite .tar .toml .tpl .twig .txt .xml .yaml .yml .zip")
+
 var nginxVariable = regexp.MustCompile(`\$(args|document_root|host|https|realpath_root|scheme|uri|(fastcgi|http|proxy|remote|request|server)_[a-z_]+)\b`)
 
 // checkNginxHabits warns of values that are valid, but do not mean what they do in nginx.
@@ -91,8 +94,8 @@ func checkNginxHabits(l *loader, r *route.Route) {
 		l.warn(at+"rewrite", r.Rewrite, "names a script that does not run unless it is in fastcgi.scripts")
 	}
 	for _, pattern := range r.Files.Hide {
-		if strings.HasPrefix(pattern, ".") {
-			l.warn(at+"files.hide", pattern, `has no effect, because names that begin with a dot are never served; for an extension, write "*`+pattern+`"`)
+		if strings.HasPrefix(pattern, `\.`) || slices.Contains(usualExtensions, strings.ToLower(pattern)) {
+			l.warn(at+"files.hide", pattern, `has to match a whole name; for an extension, write "*`+strings.TrimPrefix(pattern, `\`)+`"`)
 		} else if strings.HasPrefix(pattern, strings.TrimSuffix(r.Files.Root, "/")+"/") && r.Files.Root != "/" {
 			l.warn(at+"files.hide", pattern, "is looked for below root: leave out "+r.Files.Root)
 		}
@@ -173,60 +176,6 @@ func passwordProblem(file string) string {
 		return err.Error()
 	}
 	return ""
-}
-
-// checkRestrictions warns of a rule for a path that requests avoid by their host, which decides first.
-func checkRestrictions(l *loader, routes []route.Route) {
-	all := pointers(routes)
-	table := route.NewTable(routes, all, nil)
-	open := slices.DeleteFunc(slices.Clone(all), func(o *route.Route) bool { return o.Host == "" || o.Protects() })
-	before, ofService, sites := len(l.warnings), map[string][]*route.Route{}, map[string]*route.Route{}
-	for _, o := range open {
-		ofService[o.Service] = append(ofService[o.Service], o)
-	}
-	for _, r := range all {
-		if !r.Restricts() {
-			continue
-		}
-		site, known := sites[r.Hosts()[0]]
-		if !known {
-			site = table.Match([]byte(r.Hosts()[0]), []byte("/"))
-			sites[r.Hosts()[0]] = site
-		}
-		var meant []*route.Route
-		if r.Host == "" && site == nil && r.Respond.Status != 0 {
-			meant = open
-		} else if r.Host == "" {
-			meant = ofService[r.Service]
-		}
-		if site != nil && !site.Protects() && !slices.Contains(meant, site) {
-			meant = append(slices.Clip(meant), site)
-		}
-		path := []byte(r.Paths()[0])
-		for _, o := range meant {
-			if len(l.warnings) >= before+maxProblems { // there can be one for each pair of routes
-				return
-			}
-			if slices.ContainsFunc(o.Hosts(), func(host string) bool {
-				at := table.At([]byte(host), nil)
-				m := at.Find(path)
-				if r.Exact || r.IsConditional() {
-					return m.Route == o && !at.Reaches(r, string(path))
-				}
-				return m.Route == o && len(m.Prefix)+1 < len(path)
-			}) {
-				l.warn("route."+r.Name, nil, fmt.Sprintf("does not protect %s at every host of route %q, because the host decides first: give both routes the same host", path, o.Name))
-			}
-		}
-	}
-}
-
-func pointers(routes []route.Route) []*route.Route {
-	all := make([]*route.Route, len(routes))
-	for i := range routes {
-		all[i] = &routes[i]
-	}
-	return all
 }
 
 // checkServices compares the services that are configured here with the routes.

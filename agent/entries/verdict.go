@@ -139,7 +139,7 @@ func (e *Entries) compareRoutes(v *verdict, now, next *config.Runtime) {
 		_, written := now.Origins["route."+old[0].Name]
 		implicit = !written
 	}
-	before, after := tableOf(old), tableOf(next.Routes)
+	before, after := route.NewTable(old, nil), route.NewTable(next.Routes, nil)
 	seen := map[string]bool{}
 	add := func(list *[]string, format string, args ...any) {
 		if text := fmt.Sprintf(format, args...); !seen[text] {
@@ -173,14 +173,6 @@ func oneForEachMatch(routes []route.Route) (out []route.Route) {
 		}
 	}
 	return out
-}
-
-func tableOf(routes []route.Route) route.Table[*route.Route] {
-	values := make([]*route.Route, len(routes))
-	for i := range routes {
-		values[i] = &routes[i]
-	}
-	return route.NewTable(routes, values, nil)
 }
 
 // example returns host and path of a request for a route. The host is one that no other

@@ -27,7 +27,7 @@ const (
 	codeNoDirectory = "no_directory"
 )
 
-// filePeers implements proxy.Peers by rpc.ReadFile. Its question is a files.Query in JSON. Its
+// filePeers implements resolve.Peers by rpc.ReadFile. Its question is a files.Query in JSON. Its
 // reply is a files.Part in one line of JSON, followed by the data.
 type filePeers struct {
 	f     *Frontend

@@ -6,6 +6,8 @@
 //	forward   one request and its response: the steps that both take
 //	header    the fields in which proxies speak: who the client is, what is reserved
 //	route     the configuration, and the route of a request
+//	resolve   what a request would get: a file, a script or the application
+//	gate      whether the client may have that
 //	login     who the user is, for routes that need to know
 //	files     static files, also those of other agents
 //	fastcgi   requests as FastCGI, and the choice of their script
@@ -13,7 +15,7 @@
 //	balance   the instances of a service, and one for a request that may go to several
 //	upstream  connections to instances: dialing, TLS, HTTP/2, one idle pool
 //
-// Smaller parts are compress, ratelimit, spool (buffered bodies) and tunnel (WebSockets).
+// Smaller parts are compress, fanout (calls to other members), ratelimit, spool (buffered bodies) and tunnel (WebSockets).
 //
 // Start with steps.go, which is a request from top to bottom; proxy.go creates the parts, updates what
 // they know and stops them. See DESIGN.md for how an instance is chosen.
@@ -26,6 +28,7 @@
 //
 // What it promises:
 //
+//   - No file is sent and no request is forwarded without a gate.Permit.
 //   - A client keeps its instance while that is healthy. When it is gone the
 //     request goes to another, on the session's owner first, then on its
 //     successors, then anywhere, and the same response carries the one cookie

@@ -4,18 +4,19 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/fanout"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
+	"github.com/rondel-project/rondel/agent/proxy/gate"
 	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
@@ -25,30 +26,31 @@ import (
 // here. steps.go has the order; this file finds the route, the session and the instance.
 type exchange struct {
 	*forward.Exchange
-	p    *Proxy
-	snap *snapshot
-	rt   *routeEntry
-	pool *pool // of rt
+	p     *Proxy
+	gate  gate.Gate
+	reply *forward.Reply // reused for the connection's files; nil until the first one
+	request
+}
+
+// request is what an exchange forgets when the next request begins.
+type request struct {
+	snap    *snapshot
+	routing *routing // of the first snapshot, which has chosen rt
+	rt      *routeEntry
+	pool    *pool // of rt
 
 	passed  uint8 // steps
 	mayWait bool  // a goroutine runs them
 
-	prefix    string         // of the route, that the path has
-	pattern   *regexp.Regexp // of the route, or nil
-	toOnePath bool           // the route has given the request a path that it gives to all
-	guards    []*routeEntry  // see route.Match
-	reply     *forward.Reply // reused for the connection's files; nil until the first one
+	site     route.Site
+	resolver resolve.Request
+	target   resolve.Target
+	permit   gate.Permit
+	scripts  []string         // that the request may run: see PermittedScripts
+	inquiry  *resolve.Inquiry // nil unless a rule covers a file that an instance may have
+	withheld error            // why the chosen instance does not get the request: see authorizeAt
 
-	aliases []alias // that the servers of forward_auth have to decide about
-	logins  []alias // that the request has passed; one without a path is basic_auth
-
-	scriptPaths []string // that the agent beside a FastCGI instance has named, and the request has passed
-
-	sought      []string    // the names that serveFile has looked for
-	mayBeFile   bool        // a member that may have the file has not replied
-	maybeHidden []string    // names of the path that may be hidden files on another machine
-	silent      []member.ID // that have not said whether they have those
-	withheld    error       // why the chosen instance does not get the request: see checkHiddenAt
+	serverHost string // see hostForServer
 
 	client     affinity.Client
 	choose     affinity.Chooser
@@ -60,54 +62,43 @@ func (p *Proxy) newExchange(x *forward.Exchange) forward.Policy { return &exchan
 
 // Begin implements forward.Policy.
 func (x *exchange) Begin() *route.Config {
-	carrier, p, reply, tried := x.Exchange, x.p, x.reply, x.choose.Tried[:0]
+	tried := x.choose.Tried[:0]
 	clear(tried[:cap(tried)])
-	*x = exchange{}
-	x.Exchange, x.p, x.snap, x.choose.Tried = carrier, p, p.snap.Load(), tried
-	x.Observer, x.Headers, x.reply = p.unrouted, x.snap.headers, reply
+	x.request = request{}
+	x.snap, x.choose.Tried = x.p.snap.Load(), tried
+	x.routing, x.Observer, x.Headers = x.snap.routing, x.p.unrouted, x.snap.headers
 	return &x.snap.cfg
 }
 
 // findRoute finds the request's route.
 func (x *exchange) findRoute() verdict {
-	if !x.mayWait && (x.snap.IsCostly(x.Request.Path) || x.snap.HasCostlyConditions(x.Request)) {
-		return wouldBlock
+	if x.site = x.snap.table.For(x.Request, x.Origin.HTTPS); x.mayWait {
+		x.site.AllowWaiting()
 	}
-	m := x.site().Find(x.Request.Path)
+	m := x.site.Find(x.Request.Path)
 	switch {
-	case m.TooLong:
-		return x.rejectLength()
-	case m.TooManyDots:
-		return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusBadRequest, Text: `the path has more than ` + strconv.Itoa(route.MaxDotSegments) + ` segments that are "." or ".."`})
-	case m.Route == nil:
+	case x.site.Excess() != route.NoExcess:
+		return x.refuseExcess()
+	case m.Entry == nil:
 		return x.finish(accesslog.EndNoRoute, header.Answer{Status: http.StatusNotFound, Text: "no route for this host and path"})
-	case !x.mayWait && x.snap.isSlowToPool(m.Route):
+	case !x.mayWait && x.snap.isSlowToPool(x.snap.routes[m.Index]):
 		return wouldBlock
 	}
-	x.enter(x.snap, m.Route)
-	x.Path, x.prefix, x.guards = m.Path, m.Prefix, m.Guards
-	x.pattern, x.aliases = m.Pattern, m.Aliases
-	if m.Route.ForwardAuth.URL != "" { // first, since a server may redirect to it after the login
-		x.aliases = slices.Insert(m.Aliases, 0, alias{Route: m.Route, Path: string(route.CleanPath(x.Path))})
+	x.enter(x.snap.routes[m.Index])
+	x.gate.Begin(gate.Request{
+		Site: &x.site, Route: m, Query: x.Request.Query, Client: x.Origin.Client, IsPreflight: header.IsPreflight(x.Request),
+		MayRunAnyScript: x.pool.service.Exists && x.pool.service.MayServeFiles, Checks: (*checks)(x),
+	})
+	x.resolver = resolve.Request{
+		Resolver: x.p.files, HTTP: x.Request, Site: &x.site, Route: m, Service: x.pool.service, Scripts: x.snap.scripts,
+		Memory: &x.rt.state.files, Client: (*asker)(x), IsUpgrade: x.UpgradePasses(), MayWait: x.mayWait,
 	}
 	return proceed
 }
 
-func (x *exchange) rejectLength() verdict {
-	return x.finish(accesslog.EndRefused, header.Answer{Status: http.StatusRequestURITooLong, Text: "the path is too long for the patterns of the routes"})
-}
-
-// site returns the routes as the request sees them.
-func (x *exchange) site() route.Site[*routeEntry] { return x.snap.At(x.Request.Host, x) }
-
-// Meets implements route.Facts.
-func (x *exchange) Meets(c *route.Condition) (met, known bool) {
-	return c.Holds(x.Request, x.Origin.HTTPS), true
-}
-
-func (x *exchange) enter(snap *snapshot, rt *routeEntry) {
-	x.snap, x.rt, x.pool = snap, rt, snap.poolOf(rt)
-	x.Config, x.Route, x.Observer, x.Cookies = &snap.cfg, &rt.Route, rt.observer, rt.cookies
+func (x *exchange) enter(rt *routeEntry) {
+	x.rt, x.pool = rt, x.snap.poolOf(rt)
+	x.Route, x.Observer, x.Cookies = &rt.Route, rt.observer, rt.cookies
 	x.Headers, x.Tags = rt.headers, rt.tags
 	x.choose.Candidates = x.pool.Candidates
 }
@@ -151,11 +142,11 @@ func (x *exchange) Choose(again forward.Instance, wait bool) forward.Instance {
 	own, _ := again.(*balance.Instance)
 	x.withheld = nil
 	for i := x.admit(own, wait); i != nil; i = x.admit(nil, wait) {
-		if x.withheld = x.checkHiddenAt(i.Member); x.withheld == nil {
+		if x.withheld = x.authorizeAt(i.Member); x.withheld == nil {
 			return i
 		}
 		i.Leave()
-		if own != nil || !errors.Is(x.withheld, errSilent) { // otherwise another member's instance can take the request
+		if own != nil || !errors.Is(x.withheld, fanout.ErrSilent) { // otherwise another member's instance can take the request
 			break
 		}
 	}
@@ -212,13 +203,14 @@ func (x *exchange) awaitRoom() *balance.Instance {
 	}
 }
 
-// Refresh implements forward.Policy: it changes to the present snapshot, unless the
-// request has another route there.
+// Refresh implements forward.Policy: it changes to the instances of the current snapshot, unless the
+// request's route has another service there. The route's options stay, since the permit was given for those.
 func (x *exchange) Refresh() {
 	snap := x.p.snap.Load()
-	rt := snap.At(x.Request.Host, x).Match(x.Request.Path)
+	rt := snap.routeNamed(x.rt.Name)
 	if rt != nil && snap.poolOf(rt).SameQueue(x.pool.Candidates) && rt.Sticky == x.rt.Sticky {
-		x.enter(snap, rt)
+		x.snap, x.pool = snap, snap.poolOf(rt)
+		x.choose.Candidates = x.pool.Candidates
 		x.choose.Pinned = x.pool.ByTarget(x.Peer.Pinned(x.rt.Service))
 	}
 }
@@ -254,7 +246,7 @@ func (x *exchange) AppendBinding(dst, session []byte) []byte {
 	if i == nil { // the response is a file
 		return dst
 	}
-	if x.mayBeFile && x.Response.Status == http.StatusNotFound {
+	if x.target.MayBeFile && x.Response.Status == http.StatusNotFound {
 		dst = append(dst, "Cache-Control: no-store\r\n"...)
 		n = len(dst)
 	}
@@ -394,7 +386,8 @@ func (x *exchange) Unreachable(at forward.Instance, err error) {
 // AnswerNoInstance implements forward.Policy: there is no instance for the request.
 func (x *exchange) AnswerNoInstance() (keep bool) {
 	if x.withheld != nil {
-		return x.answerWithheld()
+		x.allowWaiting()
+		return x.refuse(x.withheld) == keepAlive
 	}
 	switch x.waitResult {
 	case balance.ClientLeft:

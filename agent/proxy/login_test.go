@@ -77,7 +77,7 @@ func TestBasicAuth_holdsForEveryWayToAFile(t *testing.T) {
 			r.wantAll(t, map[string]string{path: "401", path + basic("ann:secret"): "200 file"})
 		}
 	}
-	owner.wantAll(t, map[string]string{"/link/run.php": "403"})
+	owner.wantAll(t, map[string]string{"/link/run.php": "401", "/link/run.php" + basic("ann:secret"): "200 ran run.php"})
 	startAsker(t, siteWith(t.TempDir(), nil), apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{"/staff/a.txt": "200 ran", "/link/a.txt": "200 ran"})
 }
 
@@ -232,15 +232,16 @@ func TestForwardAuth_asksAboutWhatTheClientHasChosen(t *testing.T) {
 	for _, tc := range []struct{ rewrite, request, want, asked string }{
 		{"", "/", "200 ran index.php", "/"},
 		{"", "/public/x/", "200 ran home.php", "/public/x/"},
-		{"", "/public/a.php/1", "200 ran a.php", "/public/a.php/1"},
+		{"", "/public/a.php/1", "200 ran a.php", "/public/a.php/1 /public/a.php"},
 		{"", "/docs/index.html", "200 file", "/docs/index.html"},
 		{"", "/docs/", "200 file", "/docs/ /docs/index.html"},
 		{"", "/admin", "301", "/admin"},
 		{"", "/admin/", "200 ran index.php", "/admin/ /admin/index.php"},
-		{"", "/public/r.php/a%20b", "200 ran r.php", "/public/r.php/a%20b /admin/r.php/a%20b"},
-		{"", "/public/a.php" + long, "200 ran a.php", "/public/a.php" + long},
-		{"", "/public/r.php" + long, "414", "/public/r.php" + long},
-		{"/index.php?p={rest}", "/public/x", "200 ran index.php", "/public/x"},
+		{"", "/public/r.php/a%20b", "200 ran r.php", "/public/r.php/a%20b /public/r.php /admin/r.php/a%20b /admin/r.php"},
+		{"", "/public/a.php" + long, "200 ran a.php", "/public/a.php" + long + " /public/a.php"},
+		{"", "/public/r.php" + long, "414", "/public/r.php" + long + " /public/r.php"},
+		{"/index.php", "/public/x?a=1", "200 ran index.php", "/public/x"},
+		{"/index.php?p={rest}", "/public/x", "200 ran index.php", "/public/x /public/x"}, // the second time with the new query
 		{"/home.php/{rest}", "/public/x", "200 ran home.php", "/public/x"},
 		{"/app/index.html", "/public/x", "200 file", "/public/x"},
 		{"/app/", "/public/x", "200 file", "/public/x"},

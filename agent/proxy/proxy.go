@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/time/rate"
 
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
@@ -18,10 +17,11 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
-	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/fanout"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/login"
+	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/server"
 	"github.com/rondel-project/rondel/agent/proxy/spool"
@@ -30,7 +30,11 @@ import (
 	"github.com/rondel-project/rondel/agent/telemetry/trace"
 )
 
-const sweepEvery = time.Second
+const (
+	sweepEvery = time.Second
+	// shortPatience is how long a request waits for other members if it can go on without them.
+	shortPatience = 300 * time.Millisecond
+)
 
 // Options are the settings and dependencies of a Proxy.
 type Options struct {
@@ -41,7 +45,7 @@ type Options struct {
 	Keys       *affinity.Keys    // nil: clients do not follow their Redis keys
 	Tunnel     upstream.Tunnel   // nil: no instance needs one
 	Own        *endpoint.Own     // where the agent listens; nil: nowhere
-	Peers      Peers             // nil: files are looked for on this machine alone
+	Peers      resolve.Peers     // nil: files are looked for on this machine alone
 	Count      CountAt           // nil: each agent counts its own requests for rate limits
 	Patience   time.Duration     // of a request that can go on without other members; 0: shortPatience
 	TagKey     []byte            // see SetTagKey
@@ -91,10 +95,9 @@ type Proxy struct {
 	keys       *affinity.Keys
 	tunnel     upstream.Tunnel
 	own        *endpoint.Own
-	peers      Peers
 	count      CountAt
 	patience   time.Duration
-	disk       files.Disk
+	files      *resolve.Resolver
 	hidden     throttle.Log // of warnings that a balancer hides clients
 	scarce     throttle.Log // of warnings that there are no file descriptors left
 	observe    Observers
@@ -105,9 +108,7 @@ type Proxy struct {
 	passwords    map[string]*login.File // by path; mu guards it
 	loginServers login.Servers
 
-	lookups     questions     // for files
-	counts      questions     // for rate limits
-	wideLookups *rate.Limiter // see lookupRate
+	counts fanout.Calls // for rate limits
 
 	recent   recent
 	snap     atomic.Pointer[snapshot]
@@ -148,19 +149,18 @@ func New(opt Options) (*Proxy, error) {
 		keys:         opt.Keys,
 		tunnel:       opt.Tunnel,
 		own:          opt.Own,
-		peers:        opt.Peers,
 		count:        opt.Count,
 		patience:     cmp.Or(opt.Patience, shortPatience),
 		observe:      opt.Observe,
 		tagKey:       opt.TagKey,
 		hashers:      login.NewHashers(),
 		loginServers: login.NewServers(opt.Own),
-		wideLookups:  rate.NewLimiter(lookupRate, 5*lookupRate),
 		backends:     map[upstream.Key]*balance.Backend{},
 		failedAt:     map[upstream.Key]time.Time{},
 		states:       map[string]*routeState{},
 		services:     map[string]*serviceState{},
 	}
+	p.files = resolve.New(opt.Peers, p.patience, p.log)
 	if p.observe == nil {
 		p.observe = noObserver{}
 	}
@@ -336,7 +336,7 @@ func (p *Proxy) Run(ctx context.Context, listeners ...net.Listener) error {
 	var sweeper sync.WaitGroup
 	serving, stopped := context.WithCancel(context.WithoutCancel(ctx)) // members also fail while requests finish
 	sweeper.Go(func() { p.sweep(serving) })
-	sweeper.Go(func() { p.disk.Run(ctx) })
+	sweeper.Go(func() { p.files.Disk.Run(ctx) })
 	err := p.server.Run(ctx)
 	cancel()
 	stopped()

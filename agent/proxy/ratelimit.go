@@ -9,29 +9,27 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/proxy/fanout"
 	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/resolve"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
-func (x *exchange) rateLimit() verdict {
-	if !x.mayWait && (len(x.guards) > 0 || x.rt.RateLimit.Cluster) { // one limit could count the request before another rejects it
-		return wouldBlock
+// Count implements gate.Checks.
+func (c *checks) Count(e *route.Entry) error {
+	rt := c.routing.routes[e.Index]
+	if rt.RateLimit.Cluster && !c.mayWait {
+		return resolve.ErrWouldBlock
 	}
-	return x.applyAll((*exchange).rateLimitBy)
-}
-
-func (x *exchange) rateLimitBy(rt *routeEntry) verdict {
-	if rt.limiter == nil {
-		return proceed
-	}
-	wait := x.take(rt, x.Origin.Network())
+	wait := c.take(rt, c.Origin.Network())
 	if wait == 0 {
-		return proceed
+		return nil
 	}
 	if rt.state.limited.Allow() {
-		x.p.log.Warn("requests are rejected: a client has reached the route's rate_limit", "route", rt.Name, "client", string(x.Origin.Client))
+		c.p.log.Warn("requests are rejected: a client has reached the route's rate_limit", "route", rt.Name, "client", string(c.Origin.Client))
 	}
-	return x.finish(accesslog.EndRateLimit, header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait})
+	return &rejection{accesslog.EndRateLimit, header.Answer{Status: http.StatusTooManyRequests, Text: "too many requests from this address", RetryAfter: wait}}
 }
 
 // Count asks the member that counts a client's requests for the cluster.
@@ -54,17 +52,17 @@ type Counted struct {
 // take counts a request, and returns how long the client has to wait. With a limit for the cluster, one
 // member counts each client. This agent keeps a copy of the bucket: that rejects a flood without
 // calls, and counts while the member is silent.
-func (x *exchange) take(rt *routeEntry, client netip.Addr) (wait time.Duration) {
+func (c *checks) take(rt *routeEntry, client netip.Addr) (wait time.Duration) {
 	if !rt.RateLimit.Cluster {
 		return rt.limiter.Take(client, time.Now())
 	}
-	p, m, asked := x.p, x.snap.counterOf(client), time.Now()
+	p, m, asked := c.p, c.snap.counterOf(client), time.Now()
 	q := Count{Route: rt.Name, Client: client, Used: rt.limiter.Merge(client, 0, asked)}
 	if m != "" && rt.limiter.WaitFor(q.Used) == 0 {
-		for r := range askAll(&p.counts, []member.ID{m}, p.patience, func(m member.ID) (Counted, error) { return p.count(m, q) }) {
-			if r.err == nil {
-				rt.limiter.Merge(client, r.value.Used, asked) // the round trip must not count against the client
-				return r.value.Wait
+		for r := range fanout.Ask(&p.counts, []member.ID{m}, p.patience, func(m member.ID) (Counted, error) { return p.count(m, q) }) {
+			if r.Err == nil {
+				rt.limiter.Merge(client, r.Value.Used, asked) // the round trip must not count against the client
+				return r.Value.Wait
 			}
 		}
 	}

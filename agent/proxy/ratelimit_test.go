@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/proxy/fanout"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
@@ -22,7 +23,7 @@ func TestRateLimit_holdsForTheCluster(t *testing.T) {
 	agents, members := map[member.ID]*rig{}, map[member.ID]route.MemberAddress{"m1": {Port: "80"}, "m2": {Port: "80"}, "m3": {Port: "80"}}
 	count := func(m member.ID, q Count) (Counted, error) {
 		if calls.Add(1); frozen.Load() {
-			return Counted{}, errSilent
+			return Counted{}, fanout.ErrSilent
 		}
 		return agents[m].Count(q)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/throttle"
@@ -16,13 +15,14 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/login"
 	"github.com/rondel-project/rondel/agent/proxy/ratelimit"
+	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // routing is what derives from the configuration. It never changes, and snapshots share it while only
 // instances and members do.
 type routing struct {
-	route.Table[*routeEntry]
+	table   *route.Table
 	cfg     route.Config
 	routes  []*routeEntry // as configured
 	byName  map[string]*routeEntry
@@ -30,9 +30,8 @@ type routing struct {
 	connect map[string]time.Duration // see route.Config.ConnectTimeouts
 	headers header.Rules             // for requests without a route
 
-	hasLogins    bool          // some route needs one
-	hasRedirects bool          // some route has route.ModeRedirect, so the table has this member's address
-	scripted     []*routeEntry // routes with scripts that are not PHP files by their names
+	hasRedirects bool // some route has route.ModeRedirect, so the table has this member's address
+	scripts      resolve.Scripts
 
 	// sites has the routes whose instances' pages may name the files of a host. Of those that bind clients
 	// to one service in the same way, it has the first.
@@ -53,11 +52,9 @@ type routeState struct {
 	pooling  sync.Mutex // held while a pool is made, which changes the Rotation
 
 	limited     throttle.Log // of warnings about the rate limit
-	unreadable  throttle.Log // of warnings about files
 	loginFailed throttle.Log // of warnings that logins cannot be checked
 
-	holder atomic.Pointer[member.ID] // that had the last file which this machine lacked
-	looked recentNames               // about which the other members need not be asked again
+	files resolve.Memory
 
 	// Proxy.mu guards these. Requests use the copies in routeEntry.
 	limit   route.RateLimit
@@ -68,36 +65,17 @@ type routeState struct {
 // routeEntry is a route with what its requests need from the configuration. Its instances are in a pool.
 type routeEntry struct {
 	route.Route
-	number   int // in routing.routes
+	number   int // in routing.routes; it is the route.Entry.Index
 	service  *serviceState
 	state    *routeState
 	observer forward.Observer
-
-	withoutRespond *routeEntry // nil unless the route has both respond and other rules
 
 	cookies    []string // the proxy's own that clients may bring
 	headers    header.Rules
 	limiter    *ratelimit.Limiter // nil: there is no rate limit
 	tags       *compress.Tags     // nil: nothing is compressed
 	passwords  *login.File
-	fileFields []byte          // header lines for the files of its root
-	mappings   []route.Mapping // where clients find the files of its root
-	fallbacks  []string        // of all routes with its root
-}
-
-// WithoutRespond implements route.Guard. The copy shares the route's rate limit and passwords.
-func (rt *routeEntry) WithoutRespond() *routeEntry {
-	rules := *rt
-	rules.Respond, rt.withoutRespond = route.Respond{}, &rules
-	return &rules
-}
-
-// rulesOf returns what holds of another route for the files and scripts that this one chooses, or nil.
-func (rt *routeEntry) rulesOf(o *routeEntry) *routeEntry {
-	if rt.IsExceptionTo(&o.Route) {
-		return o.withoutRespond
-	}
-	return o
+	fileFields []byte // header lines for the files of its root
 }
 
 // prepareSteps derives what the steps of a request need from the route's options.
@@ -120,7 +98,7 @@ func (rt *routeEntry) prepareSteps(cfg *route.Config, identity *route.Headers) {
 func (p *Proxy) configureLocked(cfg route.Config) {
 	p.updateRoutesLocked(cfg.Routes)
 	p.updatePasswordsLocked(cfg.Routes)
-	p.disk.SetPrivate(cfg.Private)
+	p.files.Disk.SetPrivate(cfg.Private)
 	g := &routing{
 		cfg: cfg, byName: make(map[string]*routeEntry, len(cfg.Routes)), connect: cfg.ConnectTimeouts(),
 		headers: header.NewRules(&cfg.Headers), secrets: []string{affinity.TokenParam},
@@ -140,8 +118,8 @@ func (p *Proxy) configureLocked(cfg route.Config) {
 		g.routes, own[n] = append(g.routes, rt), targets.Host()
 	}
 	g.index()
-	g.Table = route.NewTable(g.cfg.Routes, g.routes, own)
-	shareRoots(g.routes)
+	g.table = route.NewTable(g.cfg.Routes, own)
+	g.table.Compile()
 	p.routing = g
 	for name := range p.services {
 		p.forgetUnusedLocked(name)
@@ -158,10 +136,9 @@ func (g *routing) index() {
 	hosts := map[string]bool{}
 	for _, rt := range g.routes {
 		g.byName[rt.Name] = rt
-		g.hasLogins = g.hasLogins || rt.NeedsLogin()
 		g.hasRedirects = g.hasRedirects || rt.Mode == route.ModeRedirect
 		if rt.Files.Root != "" && rt.FastCGI.HasOtherScripts() {
-			g.scripted = append(g.scripted, rt)
+			g.scripts = append(g.scripts, &rt.Route)
 		}
 		if name := rt.Sticky.LearnQuery; name != "" {
 			g.secrets = append(g.secrets, name)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
 )
@@ -31,10 +32,7 @@ type snapshot struct {
 type pool struct {
 	*balance.Candidates
 	targets route.Targets // of a route that redirects
-
-	hasService    bool // otherwise what is no file gets 404
-	fastCGI       bool // an instance speaks it
-	mayRunScripts bool // an instance speaks FastCGI, or there is none to tell
+	service resolve.Service
 }
 
 // poolOf returns the pool of one of the snapshot's routes.
@@ -62,10 +60,12 @@ func (s *snapshot) newPool(rt *routeEntry) *pool {
 	p := &pool{
 		Candidates: balance.NewCandidates(&rt.Route, &rt.service.Service, &rt.state.Rotation, instances),
 		targets:    rt.Targets(s.self, s.members),
-		hasService: rt.NeedsService() || rt.service.served.Load(), // an outage is a 503, not a 404
-		fastCGI:    slices.ContainsFunc(instances, func(i *balance.Instance) bool { return i.Protocol == upstream.FastCGI }),
 	}
-	p.mayRunScripts = p.fastCGI || p.hasService && len(instances) == 0
+	isFastCGI := func(i *balance.Instance) bool { return i.Protocol == upstream.FastCGI }
+	p.service.Exists = rt.NeedsService() || rt.service.served.Load() // an outage is a 503, not a 404
+	p.service.FastCGI = slices.ContainsFunc(instances, isFastCGI)
+	p.service.MayRunScripts = p.service.FastCGI || p.service.Exists && len(instances) == 0
+	p.service.MayServeFiles = !p.service.FastCGI || slices.ContainsFunc(instances, func(i *balance.Instance) bool { return !isFastCGI(i) })
 	return p
 }
 

@@ -76,7 +76,7 @@ func TestFiles_linksLeadOnlyWhereTheRouteAllows(t *testing.T) {
 		"/alias/b.txt": "404", "/alias/run.php": "404", "/absolute/b.txt": "404",
 	})
 	startAsker(t, siteWith(t.TempDir(), nil), newWebSite(t).apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{
-		"/lib/a.js": "200 file", "/c.txt": "404", "/alias/b.txt": "200 app",
+		"/lib/a.js": "200 file", "/c.txt": "404", "/alias/b.txt": "404",
 	})
 	cfg.Routes[0].Files.Links = nil
 	noErrors(t, owner.Reload(cfg))

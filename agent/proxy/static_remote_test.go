@@ -2,9 +2,7 @@ package proxy
 
 import (
 	"fmt"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -69,32 +67,4 @@ func TestFiles_aSilentMemberCausesNoCacheable404(t *testing.T) {
 	if resp, _ := r.request(t, "/a.js?Status=404", ""); resp.StatusCode != 404 || resp.Header.Get("Cache-Control") != "no-store" {
 		t.Errorf("got %d with %v", resp.StatusCode, resp.Header)
 	}
-}
-
-func TestAskAll_waitsForASilentMemberOnce(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var q questions
-		var calls atomic.Int32
-		ask := func() (got string) {
-			began := time.Now()
-			for r := range askAll(&q, []member.ID{"frozen", "slow"}, time.Second, func(m member.ID) (int, error) {
-				calls.Add(1)
-				time.Sleep(map[member.ID]time.Duration{"frozen": 5 * time.Second, "slow": time.Millisecond}[m])
-				return 0, nil
-			}) {
-				got += fmt.Sprint(r.from, " ", r.err != nil, " ")
-			}
-			return got + time.Since(began).String()
-		}
-		for _, want := range []string{"slow false  true 1s", "slow false  true 1ms", "slow false  true 1ms"} {
-			if got := ask(); got != want {
-				t.Errorf("got %q, want %q", got, want)
-			}
-		}
-		time.Sleep(5 * time.Second)
-		if synctest.Wait(); calls.Load() != 4 || len(q.open) != 0 {
-			t.Errorf("%d calls, open: %v", calls.Load(), q.open)
-		}
-	})
 }

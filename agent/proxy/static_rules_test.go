@@ -246,7 +246,7 @@ func TestFiles_anAgentKeepsWhatAnotherOfItsRoutesHasTaken(t *testing.T) {
 	apps := []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m2")}
 	for _, anonymous := range []bool{false, true} {
 		startAsker(t, siteWith(t.TempDir(), nil), apps, holder{owner.Proxy, anonymous}).wantAll(t, map[string]string{
-			"/members/a.pdf": "200 app", "/moved/a.pdf": "200 app", "/host/a.txt": "200 app", "/cached/a.css": "200 file",
+			"/members/a.pdf": "200 app", "/moved/a.pdf": "200 app", "/host/a.txt": "404", "/cached/a.css": "200 file",
 		})
 	}
 }

@@ -65,10 +65,13 @@ func TestFiles_aSilentMembersInstanceGetsNoNameThatMayBeHidden(t *testing.T) {
 		"/config.yml": "503", "/vendor/LICENSE": "503", "/c.txt": "503", "/c.txt/": "503", "/orders/7": "200 app",
 	})
 	c.start(t, siteWith(t.TempDir(), hiding), []balance.Info{instanceOf(app, "m0")}).wantAll(t, map[string]string{
-		"/config.yml": "200 app", "/vendor/7": "200 app",
+		"/config.yml": "503", "/vendor/7": "503", "/orders/7": "200 app", // the instance may run on m9's machine
 	})
 	other := startApp(t, "other", echo("other"))
-	both := c.start(t, siteWith(t.TempDir(), hiding), []balance.Info{instanceOf(app, "m9"), instanceOf(other, "m0")})
+	root, apps := t.TempDir(), []balance.Info{instanceOf(app, "m9"), instanceOf(other, "m0")}
+	c.start(t, siteWith(root, hiding), apps).wantAll(t, map[string]string{"/config.yml": "503"}) // its own machine has no files
+	writeFiles(t, root, "/a.css")
+	both := c.start(t, siteWith(root, hiding), apps)
 	for range 2 { // whichever instance comes first
 		both.wantAll(t, map[string]string{"/vendor/7": "200 other"})
 	}

@@ -9,34 +9,29 @@ import (
 )
 
 // A step answers a request, or passes it on to the next one. Unless exchange.mayWait is set, it
-// returns wouldBlock instead of waiting or answering. A goroutine then calls it again, so it must
-// not have counted the request.
+// returns wouldBlock instead of waiting or answering. A goroutine then calls it again, which must
+// not count the request a second time.
 type step func(*exchange) verdict
 
 // steps are what every request passes before it is forwarded: in this order, in every version of
 // HTTP, in event loops and in goroutines. The route's headers and its error_page apply to the
 // response of whichever step answers.
 var steps = [...]step{
-	(*exchange).local,          // ACME challenges and redirect_https
-	(*exchange).findRoute,      // host, path, pattern and when
-	(*exchange).allow,          // 403
-	(*exchange).rateLimit,      // 429
-	(*exchange).logIn,          // basic_auth and forward_auth
-	(*exchange).respond,        // a fixed status, or a redirect
-	(*exchange).stripPrefix,    // for files and instances
-	(*exchange).serveFile,      // GET and HEAD, without a session; or a script of files.try
-	(*exchange).rewrite,        // unless the path names a script
-	(*exchange).serveRewritten, // the file of the new path
-	(*exchange).guardUnserved,  // files that the application may serve itself
-	(*exchange).serveFallback,  // files.fallback, for a navigation
-	(*exchange).needService,    // 404
-	(*exchange).maxForwards,    // OPTIONS and TRACE
-	(*exchange).stopLoop,       // 508
-	(*exchange).findSession,    // what an instance is chosen by
-	(*exchange).limitBody,      // 413
-	(*exchange).awaitInstance,  // follow = "instance", while its agent restarts
-	(*exchange).sendToOwner,    // mode = "redirect"
-	(*exchange).bufferBody,     // buffer, and FastCGI
+	(*exchange).local,         // ACME challenges and redirect_https
+	(*exchange).findRoute,     // host, path, pattern and when
+	(*exchange).admitRequest,  // the access rules for the request's own names
+	(*exchange).respond,       // a fixed status, or a redirect
+	(*exchange).resolve,       // strip_prefix, files, rewrite and scripts: what would the request get?
+	(*exchange).authorize,     // the access rules for that
+	(*exchange).deliver,       // a file; anything else goes on to the service
+	(*exchange).needService,   // 404
+	(*exchange).maxForwards,   // OPTIONS and TRACE
+	(*exchange).stopLoop,      // 508
+	(*exchange).findSession,   // what an instance is chosen by
+	(*exchange).limitBody,     // 413
+	(*exchange).awaitInstance, // follow = "instance", while its agent restarts
+	(*exchange).sendToOwner,   // mode = "redirect"
+	(*exchange).bufferBody,    // buffer, and FastCGI
 }
 
 // verdict is the result of a step.
@@ -57,13 +52,16 @@ func answered(keep bool) verdict {
 }
 
 // run runs the steps that the request has not passed yet, until one does not pass it on.
-func (x *exchange) run() verdict {
+func (x *exchange) run() (v verdict) {
 	for ; int(x.passed) < len(steps); x.passed++ {
-		if v := steps[x.passed](x); v != proceed {
-			return v
+		if v = steps[x.passed](x); v != proceed {
+			break
 		}
 	}
-	return proceed
+	if v != wouldBlock {
+		x.site.Release()
+	}
+	return v
 }
 
 // Prepare implements forward.Policy.
@@ -71,11 +69,17 @@ func (x *exchange) Prepare() bool { return x.run() == proceed }
 
 // Serve implements forward.Policy.
 func (x *exchange) Serve() (keep bool) {
-	x.mayWait = true
+	x.allowWaiting()
 	if v := x.run(); v != proceed {
 		return v == keepAlive
 	}
 	return x.Forward()
+}
+
+// allowWaiting is called when a goroutine takes the request over.
+func (x *exchange) allowWaiting() {
+	x.mayWait, x.resolver.MayWait = true, true
+	x.site.AllowWaiting()
 }
 
 // finish is the verdict of a step that answers the request itself.
@@ -99,9 +103,9 @@ func (x *exchange) local() verdict {
 
 func (x *exchange) needService() verdict {
 	switch {
-	case x.pool.hasService:
+	case x.pool.service.Exists:
 		return proceed
-	case x.mayBeFile:
+	case x.target.MayBeFile:
 		return x.finish(accesslog.EndFile, header.Answer{Status: http.StatusServiceUnavailable, Text: silentHolder})
 	}
 	return x.finish(accesslog.EndDone, header.Answer{Status: http.StatusNotFound, Text: noFile})
@@ -154,9 +158,9 @@ func (x *exchange) sendToOwner() verdict {
 
 func (x *exchange) bufferBody() verdict {
 	switch {
-	case !x.mayWait && !forward.SkipsBuffer(x.Exchange, x.pool.fastCGI):
+	case !x.mayWait && !forward.SkipsBuffer(x.Exchange, x.pool.service.FastCGI):
 		return wouldBlock
-	case x.mayWait && !forward.BufferBody(x.Exchange, x.pool.fastCGI):
+	case x.mayWait && !forward.BufferBody(x.Exchange, x.pool.service.FastCGI):
 		return hangUp
 	}
 	return proceed

@@ -40,6 +40,22 @@ func IsMissing(path string) bool {
 	return meansMissing(errno)
 }
 
+// IsAbsent is IsMissing for a name below a directory, but it is false for a name that continues below a file. It does
+// not allocate.
+func IsAbsent[S string | []byte](dir string, name S) bool {
+	var path [maxPath]byte
+	if len(dir)+len(name) >= maxPath {
+		return false
+	}
+	n := copy(path[:], dir)
+	n += copy(path[n:], name)
+	fd, errno := open(unsafe.String(&path[0], n), 0)
+	if errno == 0 {
+		release(fd)
+	}
+	return errno == unix.ENOENT
+}
+
 // IsRegular reports whether the path leads to a regular file.
 func IsRegular(path string) (regular, known bool) {
 	fd, errno := open(path, 0)

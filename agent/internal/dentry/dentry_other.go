@@ -5,6 +5,9 @@ package dentry
 // IsMissing returns false.
 func IsMissing(string) bool { return false }
 
+// IsAbsent returns false.
+func IsAbsent[S string | []byte](string, S) bool { return false }
+
 // IsRegular knows no path.
 func IsRegular(string) (regular, known bool) { return false, false }
 

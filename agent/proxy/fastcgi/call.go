@@ -25,8 +25,10 @@ type Call struct {
 	Scripts []string          // see route.FastCGI
 	Params  map[string]string // further variables, which replace others of their names
 	Prefix  string            // what the route has stripped from the path
-	Access  route.Access      // for a script that a link leads to
-	Mounts  []string          // see route.Route.Mounts
+
+	// Only the proxies of release 3c72b741 send Access, and other Mounts than "".
+	Access Access
+	Mounts []string // what they put before the paths in Access and Decided
 
 	Links      []string   // see route.Files
 	Hide       route.Hide // see route.Files
@@ -34,8 +36,8 @@ type Call struct {
 	URI        []byte     // the client's own target if the route has rewritten it
 	User       string     // that the proxy has authenticated
 
-	// Decided are the paths that this request may have, or none if Access says all. A script that has
-	// another path does not run: see UndecidedHeader.
+	// Decided are the scripts that this request may run, each with its PATH_INFO, or none if it may run all. Any other
+	// script but the first does not run: see UndecidedHeader.
 	Decided []string
 
 	// Candidate is nil unless files.try has chosen the script. Then it says where clients find that.
@@ -119,7 +121,7 @@ func (c *Call) decode(fields []byte) error {
 	}
 	c.Access = c.Access[:0]
 	for range r.Count(2) {
-		c.Access = append(c.Access, route.PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
+		c.Access = append(c.Access, PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
 	}
 	c.Mounts, c.Links, c.Hide = texts(c.Mounts[:0]), texts(c.Links[:0]), texts(c.Hide[:0])
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)

@@ -7,7 +7,7 @@
 // It guarantees:
 //
 //   - Only a script that the route lists is run, and a wildcard matches only an existing file.
-//   - Behind forward_auth, a script other than the first runs only if Call.Decided has its paths.
+//   - At a host with access rules, a script other than the first runs only if Call.Decided has its paths.
 //   - A request's headers become HTTP_ variables and CONTENT_TYPE, and never HTTP_PROXY.
 //   - A connection carries one request, because php-fpm reserves a worker for each open one.
 //   - With Whole, a script gets its whole body or does not start, whatever happens to its client.

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 func newSite(tb testing.TB) *Call {
@@ -186,7 +184,7 @@ func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 func TestCall_keepsNothingOfTheLastOne(t *testing.T) {
 	t.Parallel()
 	last := []string{"/of-the-last-call"}
-	c := Call{Scripts: last, Access: []route.PathRule{{Path: "/a"}}, Mounts: last, Links: last, Hide: last, Decided: last, User: "ada"}
+	c := Call{Scripts: last, Access: []PathRule{{Path: "/a"}}, Mounts: last, Links: last, Hide: last, Decided: last, User: "ada"}
 	err := c.decode((&Call{Scripts: []string{"/index.php"}}).Append(nil)[callHeader:])
 	if err != nil || len(c.Scripts) != 1 || len(c.Access)+len(c.Mounts)+len(c.Links)+len(c.Hide)+len(c.Decided)+len(c.User) > 0 {
 		t.Error(c, err)

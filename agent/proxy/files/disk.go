@@ -34,9 +34,9 @@ type Disk struct {
 func (d *Disk) SetPrivate(all *private.Files) { d.private.Store(all) }
 
 // Open opens a file below root, or the copy beside it in the first of the codings that has one
-// which the client may have. Links are resolved for each call, also those in root. They may lead
+// which the filter accepts. Links are resolved for each call, also those in root. They may lead
 // into the linked directories.
-func (d *Disk) Open(root, name string, codings []Coding, rules Rules, linked ...string) (*File, error) {
+func (d *Disk) Open(root, name string, codings []Coding, filter Filter, linked ...string) (*File, error) {
 	if root == "" || !isPublic(name) {
 		return nil, ErrMissing
 	}
@@ -51,23 +51,23 @@ func (d *Disk) Open(root, name string, codings []Coding, rules Rules, linked ...
 	}
 	original := key{root: root, name: name, linked: strings.Join(linked, "\x00"), private: d.private.Load()}
 	for _, coding := range codings {
-		if f := d.openCopy(original, v, coding, rules); f != nil {
+		if f := d.openCopy(original, v, coding, filter); f != nil {
 			return f, nil
 		}
 	}
-	return d.open(original, v, rules)
+	return d.open(original, v, filter)
 }
 
 // openCopy opens the compressed copy of a file of the version v, or returns nil. A copy that is older
 // than the file may be left from before an edit, or may just have been deployed first.
-func (d *Disk) openCopy(original key, v version, coding Coding, rules Rules) *File {
+func (d *Disk) openCopy(original key, v version, coding Coding, filter Filter) *File {
 	k := original
 	k.coding = coding
 	copied, err := stat(k.root + k.file())
 	if err != nil {
 		return nil
 	}
-	f, err := d.open(k, copied, rules)
+	f, err := d.open(k, copied, filter)
 	if err != nil {
 		return nil
 	}
@@ -85,13 +85,13 @@ func (d *Disk) openCopy(original key, v version, coding Coding, rules Rules) *Fi
 }
 
 // open opens a file that had the version v a moment ago.
-func (d *Disk) open(k key, v version, rules Rules) (*File, error) {
+func (d *Disk) open(k key, v version, filter Filter) (*File, error) {
 	known := d.memory.get(k, v)
 	if known == nil {
 		known = d.memory.borrow(k, v)
 	}
 	if known != nil {
-		if err := permit(known.place, rules); err != nil {
+		if err := check(known.place, filter); err != nil {
 			known.Release()
 			return nil, err
 		}
@@ -106,7 +106,7 @@ func (d *Disk) open(k key, v version, rules Rules) (*File, error) {
 		return nil, errors.Join(ErrMissing, err, file.Close())
 	}
 	place.isPrivate = isPrivate(k.private, place.Path, info)
-	if err := permit(place, rules); err != nil {
+	if err := check(place, filter); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return d.load(k, v, file, info, place)
@@ -151,7 +151,7 @@ const maxPage = 1 << 20
 
 // ReadPage returns the content of an error page. A link may lead anywhere, and directories may have
 // any name.
-func (d *Disk) ReadPage(path string, rules Rules) ([]byte, error) {
+func (d *Disk) ReadPage(path string, filter Filter) ([]byte, error) {
 	resolved, err := resolve(path)
 	if err != nil {
 		return nil, err
@@ -160,7 +160,7 @@ func (d *Disk) ReadPage(path string, rules Rules) ([]byte, error) {
 	if !isPublic("/"+name) || !isPublic("/"+filepath.Base(path)) {
 		return nil, errors.New("dot files and PHP source are never served")
 	}
-	f, err := d.Open(dir, "/"+name, nil, rules)
+	f, err := d.Open(dir, "/"+name, nil, filter)
 	if err != nil {
 		return nil, err
 	}

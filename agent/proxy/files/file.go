@@ -105,6 +105,9 @@ func (f *File) reader() source {
 	return bytes.NewReader(f.small)
 }
 
+// Place returns where the file really is.
+func (f *File) Place() Place { return f.place }
+
 // Release ends the use of the file.
 func (f *File) Release() {
 	if f.content != nil && (f.reuse == nil || !f.reuse()) {

@@ -72,6 +72,22 @@ func Locate(root, name string, linked []string) (place Place, found bool) {
 	return place, err == nil || errors.Is(err, ErrLink)
 }
 
+// FileAbove returns the beginning of a name that is a file and no directory, as "/a.php" may be for "/a.php/b", or "".
+func FileAbove(root, name string) string {
+	if _, err := os.Stat(root + name); !errors.Is(err, unix.ENOTDIR) {
+		return ""
+	}
+	for end := 1; end < len(name); end++ {
+		if name[end] != '/' {
+			continue
+		}
+		if info, err := os.Stat(root + name[:end]); err != nil || !info.IsDir() {
+			return name[:end]
+		}
+	}
+	return ""
+}
+
 // linkedAbove returns the nearest of the directories that has a path, without its links and a final slash.
 func linkedAbove(path string, dirs []string) (nearest string, err error) {
 	err = ErrLink

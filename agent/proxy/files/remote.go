@@ -43,13 +43,10 @@ type Query struct {
 // about that path, which is percent-encoded.
 type Login struct{ Route, Path string }
 
-// LoginsError means that another agent has the file, and that the request has to pass these logins first.
-type LoginsError []Login
+// WithheldError means that another agent has the file, but its rules keep it from the request. The Part says why.
+type WithheldError struct{ Part }
 
-func (LoginsError) Error() string { return "the file needs a login" }
-
-// ErrHidden means that another agent has the file, and hides it.
-var ErrHidden = errors.New("another agent hides the file")
+func (*WithheldError) Error() string { return "another agent withholds the file" }
 
 // Part is the reply to a Query.
 type Part struct {
@@ -60,9 +57,10 @@ type Part struct {
 	Data []byte `json:"-"`
 	// IsNoFile is Place.IsNoFile.
 	IsNoFile bool `json:",omitempty"`
-	// Hidden and Needs say why the reply has nothing else: see ErrHidden and LoginsError.
-	Hidden bool    `json:",omitempty"`
-	Needs  []Login `json:",omitempty"`
+	// Hidden says that the other agent's rules refuse the file to this client.
+	Hidden bool `json:",omitempty"`
+	// Needs are the logins that the request has to pass before it gets the file.
+	Needs []Login `json:",omitempty"`
 }
 
 // Place returns where the other agent has found a name.
@@ -71,8 +69,8 @@ func (p Part) Place(name string) Place {
 }
 
 // ReadPart answers a Query with a file below root.
-func (d *Disk) ReadPart(root string, q Query, rules Rules, linked ...string) (Part, error) {
-	f, err := d.Open(root, string(q.Name), q.Codings, rules, linked...)
+func (d *Disk) ReadPart(root string, q Query, filter Filter, linked ...string) (Part, error) {
+	f, err := d.Open(root, string(q.Name), q.Codings, filter, linked...)
 	if err != nil {
 		return Part{}, err
 	}
@@ -92,31 +90,28 @@ func (d *Disk) ReadPart(root string, q Query, rules Rules, linked ...string) (Pa
 }
 
 // OpenRemote opens a file at the agent that ask calls.
-func OpenRemote(q Query, ask func(Query) (Part, error), rules Rules) (*File, error) {
+func OpenRemote(q Query, ask func(Query) (Part, error), filter Filter) (*File, error) {
 	first, err := ask(q)
 	if err != nil {
 		return nil, err
 	}
-	return first.Open(q, ask, rules)
+	return first.Open(q, ask, filter)
 }
 
 // Open is OpenRemote for a caller that has the first reply already.
-func (p Part) Open(q Query, ask func(Query) (Part, error), rules Rules) (*File, error) {
-	if p.Hidden {
-		return nil, ErrHidden
-	}
-	if len(p.Needs) > 0 {
-		return nil, LoginsError(p.Needs)
+func (p Part) Open(q Query, ask func(Query) (Part, error), filter Filter) (*File, error) {
+	if p.Hidden || len(p.Needs) > 0 {
+		return nil, &WithheldError{p}
 	}
 	name := string(q.Name) + p.Coding.extension()
 	place := p.Place(name)
-	if err := permit(place, rules); err != nil {
+	if err := check(place, filter); err != nil {
 		i := slices.Index(q.Codings, p.Coding)
 		if i < 0 {
 			return nil, err
 		}
-		q.Codings = q.Codings[i+1:] // the client may have the file, but not this copy
-		return OpenRemote(q, ask, rules)
+		q.Codings = q.Codings[i+1:] // the filter may accept the file, but not this copy
+		return OpenRemote(q, ask, filter)
 	}
 	f := newFile(string(q.Name), place, p.Info)
 	f.content = section{io.NewSectionReader(&remote{ask: ask, query: q, part: p}, 0, f.Size)}

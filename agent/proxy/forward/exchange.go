@@ -48,7 +48,7 @@ type Exchange struct {
 	End       accesslog.End    // what ended the exchange
 	Target    *upstream.Target // of the instance that the access log names
 
-	Identity     http.Header // of the user, for the instance; nil: no login was needed
+	Identity     http.Header // of the user, for the instance; nil: they have passed no login
 	User         string      // their name, for FastCGI
 	LoginCookies []byte      // Set-Cookie lines that every response gets
 
@@ -93,7 +93,7 @@ type try struct {
 	private   bool    // up belongs to the client connection, see private.go
 	reused    bool    // up carried a request before
 	stale     bool    // up was closed while it was idle: the same instance gets another try
-	tentative bool    // the instance's agent may want the request again: see Policy.Decide
+	tentative bool    // the instance's agent may want the request again: see Policy.AuthorizeScripts
 	expects   bool    // the body waits for a 100
 	delivered bool    // bytes of the request may have been received
 	responded bool    // bytes of a response have

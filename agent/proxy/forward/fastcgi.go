@@ -40,8 +40,8 @@ func appendCall(dst []byte, x *Exchange) []byte {
 		call.URI, call.Candidate = x.Request.Target, x.Candidate
 	}
 	if len(call.Scripts) > 1 { // no rule applies to the first
-		call.Access, call.Mounts, call.Links, call.Hide = x.policy.Access(), r.Mounts(), r.Files.Links, r.Files.Hide
-		call.Decided = x.policy.Decided()
+		call.Mounts, call.Links = []string{""}, r.Files.Links
+		call.Decided, call.Hide = x.policy.PermittedScripts()
 		x.tentative = len(call.Decided) > 0
 	}
 	return call.Append(dst)
@@ -65,7 +65,7 @@ func endRejected(x *Exchange) (again, keep bool) {
 	if !again {
 		return false, x.Answer(a)
 	}
-	if again, keep = x.policy.Decide(undecided); again {
+	if again, keep = x.policy.AuthorizeScripts(undecided); again {
 		x.stale, x.since = true, time.Now()
 		x.Tries-- // no script has seen the request
 	}

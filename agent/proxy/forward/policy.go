@@ -32,13 +32,11 @@ type Policy interface {
 	Refresh()
 	// Connected is called before each try, when there is a connection to Exchange.Instance.
 	Connected()
-	// Access returns the paths that the client may not reach through a link to a script.
-	Access() route.Access
-	// Decided returns the paths of scripts that the request may have, or nil if Access says all.
-	Decided() []string
-	// Decide asks about further paths of a script, which are percent-encoded. Unless they pass, it answers the
-	// request. It may wait.
-	Decide(paths []string) (passed, keep bool)
+	// PermittedScripts returns fastcgi.Call.Decided and fastcgi.Call.Hide for the request.
+	PermittedScripts() ([]string, route.Hide)
+	// AuthorizeScripts is called if the request turns out to run other scripts, whose paths are percent-encoded. Unless
+	// the client may run them, it answers the request. It may wait.
+	AuthorizeScripts(paths []string) (passed, keep bool)
 	// Unreachable is called when a connection to an instance has failed.
 	Unreachable(i Instance, err error)
 	// AnswerNoInstance answers a request for which there is no instance, or no further one.

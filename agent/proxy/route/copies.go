@@ -8,10 +8,8 @@ import (
 // copyExtensions are what compressors, editors and people append to the name of a file.
 var copyExtensions = [...]string{".gz", ".br", ".zst", ".bz2", ".xz", "~", ".bak", ".backup", ".old", ".orig", ".save", ".swp", ".tmp"}
 
-const (
-	maxCopies     = 4                          // extensions that are cut from one name
-	maxCopySuffix = maxCopies * len(".backup") // their length
-)
+// maxCopies is how many extensions are cut from one name.
+const maxCopies = 4
 
 // Originals yields the names of which a file may be a copy: "a.sql.gz" and "a.sql" for "a.sql.gz.bak".
 func Originals[S string | []byte](name S) iter.Seq[S] {

@@ -3,7 +3,6 @@ package route
 import (
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -42,37 +41,37 @@ func (h Hide) Covers(name string) bool {
 	if len(h) == 0 {
 		return false
 	}
-	name = strings.ToLower(name)
 	for original := range Originals(name) {
-		if h.matches(original) {
+		if h.Top(original) != "" {
 			return true
 		}
 	}
-	for ; len(name) > 1; name = path.Dir(name) {
-		if h.matches(name) {
-			return true
-		}
-	}
-	return false
+	return h.Top(name) != ""
 }
 
-// Top returns the topmost directory above a name that matches a pattern, or else the name.
+// Top returns the shortest beginning of a name that matches a pattern, or "".
 func (h Hide) Top(name string) string {
-	for end := 1; end < len(name); end++ {
-		if name[end] == '/' && h.matches(strings.ToLower(name[:end])) {
-			return name[:end]
+	if len(name) < 2 {
+		return ""
+	}
+	segments := strings.Split(strings.ToLower(name), "/")
+	top := len(segments) + 1
+	for _, pattern := range h {
+		parts := make([]string, 0, 16)
+		if pattern = strings.TrimSuffix(strings.ToLower(pattern), "/"); !strings.HasPrefix(pattern, "/") {
+			parts = append(parts, "", anyDepth)
+		}
+		for part := range strings.SplitSeq(pattern, "/") {
+			parts = append(parts, part)
+		}
+		if n := matchSegments(parts, segments, false); n > 0 {
+			top = min(top, n)
 		}
 	}
-	return name
-}
-
-func (h Hide) matches(name string) bool {
-	return slices.ContainsFunc(h, func(pattern string) bool {
-		if pattern = strings.TrimSuffix(strings.ToLower(pattern), "/"); strings.HasPrefix(pattern, "/") {
-			return MatchPath(pattern, name)
-		}
-		return MatchPath(pattern, path.Base(name))
-	})
+	if top > len(segments) {
+		return ""
+	}
+	return strings.Join(strings.Split(name, "/")[:top], "/")
 }
 
 // anyDepth, as a segment of a pattern before its last, stands for any number of directories.
@@ -80,29 +79,37 @@ const anyDepth = "**"
 
 // MatchPath is path.Match for a valid pattern, which may have anyDepth.
 func MatchPath(pattern, name string) bool {
-	matches := func(pattern, name string) bool {
-		ok, _ := path.Match(pattern, name)
-		return ok
-	}
 	if !strings.Contains(pattern, "/"+anyDepth+"/") {
-		return matches(pattern, name)
+		return matchName(pattern, name)
 	}
-	parts, segments := strings.Split(pattern, "/"), strings.Split(name, "/")
+	return matchSegments(strings.Split(pattern, "/"), strings.Split(name, "/"), true) > 0
+}
+
+func matchName(pattern, name string) bool {
+	ok, _ := path.Match(pattern, name)
+	return ok
+}
+
+// matchSegments returns how many of the first segments match the parts of a pattern, or 0. With whole, all have to.
+func matchSegments(parts, segments []string, whole bool) int {
 	p, s, retryP, retryS := 0, 0, -1, 0
-	for s < len(segments) {
+	for s < len(segments) && (whole || p < len(parts)) {
 		switch {
 		case p < len(parts)-1 && parts[p] == anyDepth:
 			p, retryP, retryS = p+1, p+1, s
-		case p < len(parts) && matches(parts[p], segments[s]):
+		case p < len(parts) && matchName(parts[p], segments[s]):
 			p, s = p+1, s+1
 		case retryP >= 0: // the last anyDepth takes one more directory
 			retryS++
 			p, s = retryP, retryS
 		default:
-			return false
+			return 0
 		}
 	}
-	return p == len(parts)
+	if p < len(parts) {
+		return 0
+	}
+	return s
 }
 
 // Depths returns how many segments a path has at least and at most if it matches a pattern.
@@ -147,8 +154,8 @@ func (f *Files) check(report option.Report, at string) {
 		stem := strings.TrimSuffix(pattern, "/")
 		if isBase := stem != "" && !strings.Contains(stem, "/"); !isPattern(stem) || !isBase && !isName(stem) {
 			report(at+".hide", pattern, `must be a name, as in "*.yml", or a path below root, as in "/config" or "/**/db/*.xml"`)
-		} else if strings.ContainsAny(stem, "${}|") || strings.HasPrefix(stem, "^") || strings.HasPrefix(stem, `\.`) {
-			report(at+".hide", pattern, `would hide nothing: patterns are no regular expressions, so list each extension, as in ["*.yml", "*.ini"]`)
+		} else if strings.ContainsAny(stem, "{}|") || strings.HasPrefix(stem, "^") || strings.HasSuffix(stem, "$") {
+			report(at+".hide", pattern, `is not a pattern for names: these are no regular expressions, so list each extension, as in ["*.yml", "*.ini"]`)
 		}
 	}
 	if f.Root == "" && (f.TriesHTML() || len(f.Links)+len(f.Hide)+len(f.Try) > 0) {

@@ -8,22 +8,25 @@ import (
 )
 
 // index has the entries by host and path.
-type index[T any] struct {
-	exact  map[string]*paths[T] // by host
-	suffix map[string]*paths[T] // by what follows "*"
-	any    *paths[T]
+type index struct {
+	exact  map[string]*paths // by host
+	suffix map[string]*paths // by what follows "*"
+	any    *paths
 }
 
 // paths are the entries of one host.
-type paths[T any] struct {
-	all      []*entry[T]            // in their order of precedence
-	byPrefix map[string][]*entry[T] // the same, by path without a final slash
-	lengths  []int                  // of those prefixes, the longest first
+type paths struct {
+	all      []*Entry            // in their order of precedence
+	byPrefix map[string][]*Entry // the same, by path without a final slash
+	lengths  []int               // of those prefixes, the longest first
+
+	hasRules   bool         // some entry has
+	conditions []*condition // of the entries, each once
 }
 
-func newIndex[T any](entries []*entry[T]) *index[T] {
-	exact, suffix := map[string][]*entry[T]{}, map[string][]*entry[T]{}
-	var anyHost []*entry[T]
+func newIndex(entries []*Entry) *index {
+	exact, suffix := map[string][]*Entry{}, map[string][]*Entry{}
+	var anyHost []*Entry
 	for _, e := range entries {
 		switch {
 		case e.host == "" || e.host == "*":
@@ -34,7 +37,7 @@ func newIndex[T any](entries []*entry[T]) *index[T] {
 			exact[e.host] = append(exact[e.host], e)
 		}
 	}
-	ix := &index[T]{exact: map[string]*paths[T]{}, suffix: map[string]*paths[T]{}, any: newPaths(anyHost)}
+	ix := &index{exact: map[string]*paths{}, suffix: map[string]*paths{}, any: newPaths(anyHost)}
 	for host, list := range exact {
 		ix.exact[host] = newPaths(list)
 	}
@@ -42,7 +45,7 @@ func newIndex[T any](entries []*entry[T]) *index[T] {
 		ix.suffix[host] = newPaths(list)
 	}
 	for host, list := range byOwnHost(entries) { // of equal paths, the routes with this own host come first
-		ix.eachHost([]byte(host), func(p *paths[T]) bool {
+		ix.eachHost([]byte(host), func(p *paths) bool {
 			list = append(list, p.all...)
 			return true
 		})
@@ -52,23 +55,23 @@ func newIndex[T any](entries []*entry[T]) *index[T] {
 }
 
 // byOwnHost returns the entries that are reached at a member's own address. The rules for their site hold there too.
-func byOwnHost[T any](entries []*entry[T]) map[string][]*entry[T] {
-	hosts := map[string][]*entry[T]{}
-	var byHost map[string][]*entry[T]
+func byOwnHost(entries []*Entry) map[string][]*Entry {
+	hosts := map[string][]*Entry{}
+	var byHost map[string][]*Entry
 	for _, e := range entries {
 		if e.own == "" {
 			continue
 		}
 		if byHost == nil {
-			byHost = map[string][]*entry[T]{}
+			byHost = map[string][]*Entry{}
 			for _, o := range entries {
 				byHost[o.host] = append(byHost[o.host], o)
 			}
 		}
 		hosts[e.own] = append(hosts[e.own], e)
 		for _, o := range byHost[e.host] {
-			below := o != e && o.strict && covers(e.prefix, []byte(o.prefix))
-			above := e.refines() && o.restricts && covers(o.prefix, []byte(e.prefix))
+			below := o != e && o.strict && covers(e.Prefix, []byte(o.Prefix))
+			above := e.refines() && o.HasRules() && covers(o.Prefix, []byte(e.Prefix))
 			if below || above {
 				hosts[e.own] = append(hosts[e.own], o)
 			}
@@ -77,10 +80,15 @@ func byOwnHost[T any](entries []*entry[T]) map[string][]*entry[T] {
 	return hosts
 }
 
-func newPaths[T any](list []*entry[T]) *paths[T] {
+func newPaths(list []*Entry) *paths {
 	slices.SortStableFunc(list, precedence)
-	p := &paths[T]{all: list, byPrefix: map[string][]*entry[T]{}}
+	p := &paths{all: list, byPrefix: map[string][]*Entry{}}
+	seen := map[*condition]bool{nil: true}
 	for _, e := range list {
+		p.hasRules = p.hasRules || e.HasRules()
+		if !seen[e.when] {
+			p.conditions, seen[e.when] = append(p.conditions, e.when), true
+		}
 		prefix := trimSlash(e.path)
 		p.byPrefix[prefix], p.lengths = append(p.byPrefix[prefix], e), append(p.lengths, len(prefix))
 	}
@@ -90,7 +98,7 @@ func newPaths[T any](list []*entry[T]) *paths[T] {
 
 // precedence orders entries: the longest prefix first, and within one the exact paths, then those with a
 // condition, then "/a/", then "/a". Ties between conditions go by name, since routes merge from several sources.
-func precedence[T any](a, b *entry[T]) int {
+func precedence(a, b *Entry) int {
 	first := func(is, other bool) int {
 		switch {
 		case is == other:
@@ -100,16 +108,16 @@ func precedence[T any](a, b *entry[T]) int {
 		}
 		return 1
 	}
-	order := cmp.Or(len(trimSlash(b.path))-len(trimSlash(a.path)), first(a.exact, b.exact), first(a.isConditional(), b.isConditional()))
-	if order == 0 && a.isConditional() {
-		return cmp.Or(cmp.Compare(a.route.Order, b.route.Order), cmp.Compare(a.route.Name, b.route.Name))
+	order := cmp.Or(len(trimSlash(b.path))-len(trimSlash(a.path)), first(a.Exact, b.Exact), first(a.IsConditional(), b.IsConditional()))
+	if order == 0 && a.IsConditional() {
+		return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(a.Name, b.Name))
 	}
 	return cmp.Or(order, len(b.path)-len(a.path))
 }
 
 // eachHost visits the entries for a host until visit returns false: its own, those for its suffixes from the
 // longest, and those for any host.
-func (ix *index[T]) eachHost(name []byte, visit func(*paths[T]) bool) {
+func (ix *index) eachHost(name []byte, visit func(*paths) bool) {
 	if p := ix.exact[string(name)]; p != nil && !visit(p) {
 		return
 	}
@@ -126,8 +134,8 @@ func (ix *index[T]) eachHost(name []byte, visit func(*paths[T]) bool) {
 
 // each visits the entries whose path fits a request's, in their order of precedence, until visit returns false.
 // It does not look at their conditions.
-func (ix *index[T]) each(host, path []byte, visit func(*entry[T]) bool) {
-	ix.eachHost(host, func(p *paths[T]) bool {
+func (ix *index) each(host, path []byte, visit func(*Entry) bool) {
+	ix.eachHost(host, func(p *paths) bool {
 		for _, n := range p.lengths {
 			if n > len(path) || n > 0 && n < len(path) && path[n] != '/' {
 				continue
@@ -143,8 +151,8 @@ func (ix *index[T]) each(host, path []byte, visit func(*entry[T]) bool) {
 }
 
 // plain returns the first entry for a path that has no exact path and no condition, or nil.
-func (ix *index[T]) plain(host, path []byte) (found *entry[T]) {
-	ix.each(host, path, func(e *entry[T]) bool {
+func (ix *index) plain(host, path []byte) (found *Entry) {
+	ix.each(host, path, func(e *Entry) bool {
 		if !e.refines() {
 			found = e
 		}

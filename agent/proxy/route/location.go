@@ -144,22 +144,11 @@ func addQuery(location []byte, query string) []byte {
 	return []byte(out)
 }
 
-// parameterNames returns the names in a query, with one spelling for all that frameworks confuse:
-// some also split at ";" or ignore case, and PHP reads "a.b[]" as "a_b".
+// parameterNames returns the names in a query, folded. Some frameworks also split at ";".
 func parameterNames(query string) (names []string) {
 	for parameter := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' || r == ';' }) {
 		name, _, _ := strings.Cut(parameter, "=")
-		var plain []byte
-		for rest := []byte(name); len(rest) > 0; {
-			b, n := decodeByte(rest)
-			if b == 0 || b == '[' && len(plain) > 0 && strings.ContainsAny(string(rest[n:]), "]%") {
-				break
-			}
-			if rest = rest[n:]; !strings.ContainsRune(" +._[]", rune(b)) {
-				plain = append(plain, b)
-			}
-		}
-		names = append(names, strings.ToLower(string(plain)))
+		names = append(names, string(foldParameter(nil, decodeParameter([]byte(name)))))
 	}
 	return names
 }

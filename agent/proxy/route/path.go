@@ -53,8 +53,8 @@ func readingsOf(path []byte) iter.Seq[reading] {
 	}
 }
 
-// isPlain reports whether all readings leave a path as it is.
-func isPlain(path []byte) bool {
+// IsPlain reports whether all readings leave a path as it is.
+func IsPlain(path []byte) bool {
 	for i, b := range path {
 		switch b {
 		case '%', ';', '\\':
@@ -101,18 +101,30 @@ func dotSegments(path []byte) (count int) {
 // CleanPath decodes a path once, merges its slashes and resolves its dot segments. The result
 // keeps a final slash and a "%" that begins no escape, may contain any byte, and may be path itself.
 func CleanPath(path []byte) []byte {
-	if isPlain(path) {
+	if IsPlain(path) {
 		return path
 	}
 	return reading(0).clean(nil, path, nil)
 }
 
+// maxName is the length of the longest path in any file system.
+const maxName = 4 << 10
+
+// EachReading visits a path as each kind of server reads it, decoded and cleaned. It also visits the directory before
+// each "..", since a server may not resolve that. The memory of a reading is reused for the next one.
+func EachReading(sent []byte, visit func(read []byte)) {
+	var buf []byte
+	for r := range readingsOf(sent) {
+		buf = r.clean(buf, sent, func(from, _ []byte) { visit(from) })
+		visit(buf)
+	}
+}
+
 // FileNames returns the names below a directory that some server may read in a path as it is sent. They have no final
 // slash, which many ignore.
 func FileNames(sent []byte) (names []string) {
-	const longest = 4 << 10 // in any file system
 	for r := range readingsOf(sent) {
-		if name := path.Clean(string(r.clean(nil, sent, nil))); name != "/" && len(name) <= longest && !slices.Contains(names, name) {
+		if name := path.Clean(string(r.clean(nil, sent, nil))); name != "/" && len(name) <= maxName && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -2,20 +2,6 @@ package route
 
 import "github.com/rondel-project/rondel/agent/internal/option"
 
-// IsMainScript reports whether a cleaned path begins with the script that gets all other requests.
-func (r *Route) IsMainScript(path string) bool { return covers(r.mainScript(""), []byte(path)) }
-
-// GuardsOf returns the routes that restrict a path to which r has rewritten a request, in any reading, and
-// the paths about which their servers have to decide.
-func (s Site[T]) GuardsOf(path []byte, r *Route) ([]T, []Alias[T]) {
-	if !s.table.restricts {
-		return nil, nil
-	}
-	search := guardSearch[T]{Site: s, chosen: &entry[T]{traits: &traits[T]{route: r}, script: r.mainScript("")}, rewritten: true}
-	search.readAll("", path)
-	return search.found, search.aliases
-}
-
 func (r *Route) checkRewrite(report option.Report, at string, captures int) {
 	switch {
 	case r.Rewrite == "":

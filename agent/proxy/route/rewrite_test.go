@@ -21,7 +21,7 @@ func TestRest_isEscapedForItsPlace(t *testing.T) {
 		{"/{rest}", "/old/%7Btarget%7D", "/%7Btarget%7D"},
 	} {
 		path, query, _ := strings.Cut(tc.target, "?")
-		parts := PartsOf([]byte(path), "/old", nil)
+		parts := PartsOf([]byte(path), "/old")
 		if got, redirect := Target(tc.template, parts, query), redirect(tc.template, tc.target, parts); string(got) != tc.want || redirect != tc.want {
 			t.Errorf("%+v: got %s, and the redirect %s", tc, got, redirect)
 		}
@@ -51,7 +51,7 @@ func FuzzRewritten(f *testing.F) {
 		if strings.ContainsFunc(query, func(r rune) bool { return r <= ' ' || r == '#' || r == 0x7f }) {
 			return // the request's parser rejects it
 		}
-		parts := PartsOf([]byte("/"+path), "", nil)
+		parts := PartsOf([]byte("/"+path), "")
 		rest, target := parts.Rest, Target("/in/{rest}?id={rest}", parts, query)
 		u, err := url.ParseRequestURI(string(target))
 		if err != nil || u.Path != "/in/"+rest || Climbs([]byte(u.EscapedPath())) || rest != "" && len(u.Query()["id"]) > 1 {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -23,19 +24,36 @@ func (f *FastCGI) Lists(name string) bool {
 	return slices.ContainsFunc(f.Scripts, func(pattern string) bool { return MatchPath(pattern, name) })
 }
 
-// ScriptIn returns the first segments of a cleaned path if they may be one of the scripts, or nil.
-func (r *Route) ScriptIn(path []byte) []byte {
+// frontController returns the path by which clients can name the first script below a prefix.
+func (r *Route) frontController(prefix string) string {
+	if len(r.FastCGI.Scripts) == 0 { // checks build tables of invalid routes
+		return ""
+	}
+	script := r.FastCGI.Scripts[0]
+	return r.MappingOf(prefix, script).PathOf(script)
+}
+
+// ScriptsIn yields the length of each beginning of a cleaned path that may be one of the scripts, the shortest first.
+func (f *FastCGI) ScriptsIn(path string) iter.Seq[int] {
 	const deepest = 32 // as for Depths
-	name := string(path)
-	for end, depth := 1, 0; end <= len(name) && depth < deepest; end++ {
-		if end < len(name) && name[end] != '/' {
-			continue
-		}
-		if depth++; r.FastCGI.Lists(name[:end]) {
-			return path[:end]
+	return func(yield func(int) bool) {
+		for end, depth := 1, 0; end <= min(len(path), maxName) && depth < deepest; end++ {
+			if end < len(path) && path[end] != '/' {
+				continue
+			}
+			if depth++; f.Lists(path[:end]) && !yield(end) {
+				return
+			}
 		}
 	}
-	return nil
+}
+
+// BeginsWithScript reports whether a cleaned path may be for one of the scripts.
+func (f *FastCGI) BeginsWithScript(path string) bool {
+	for range f.ScriptsIn(path) {
+		return true
+	}
+	return false
 }
 
 // HasOtherScripts reports whether some of the Scripts are not PHP files by their names.

@@ -1,8 +1,8 @@
 package route
 
 import (
+	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,34 +20,42 @@ func matching(pattern string, order int) func(*Route) {
 
 func onMethod(methods ...string) func(*Route) { return func(r *Route) { r.When.Method = methods } }
 
-// request is the Facts of "METHOD target|Header: value|…".
-type request struct{ http1.Request }
-
-func parseRequest(t testing.TB, text string) *request {
+// parseRequest reads "METHOD target|Header: value|…".
+func parseRequest(t testing.TB, text string) *http1.Request {
 	t.Helper()
 	line, fields, _ := strings.Cut(text, "|")
 	if !strings.Contains(fields, "Host:") {
 		fields = strings.TrimPrefix(fields+"|Host: x", "|")
 	}
-	q := &request{}
+	q := &http1.Request{}
 	if err := q.Parse([]byte(line + " HTTP/1.1\r\n" + strings.ReplaceAll(fields, "|", "\r\n") + "\r\n\r\n")); err != nil {
 		t.Fatal(text, err)
 	}
 	return q
 }
 
-func (q *request) Meets(c *Condition) (met, known bool) { return c.Holds(&q.Request, false), true }
+// siteFor returns the table for a request in a goroutine.
+func siteFor(table *Table, q *http1.Request) *Site {
+	site := table.For(q, false)
+	site.AllowWaiting()
+	return &site
+}
 
-// wantRoutes compares the route and the guards of each request.
-func wantRoutes(t *testing.T, table Table[string], all map[string]string) {
+// wantRoutes compares the route of each request.
+func wantRoutes(t *testing.T, table *Table, all map[string]string) {
 	t.Helper()
 	for text, want := range all {
 		q := parseRequest(t, text)
-		m := table.At(q.Host, q).Find(q.Path)
-		if got := strings.Join(append([]string{m.Route}, m.Guards...), " "); got != want {
+		if got := siteFor(table, q).Find(q.Path).Name; got != want {
 			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
+}
+
+// partsOf returns the parts of a path for a route with a pattern that matches it.
+func partsOf(path string, table *Table) Parts {
+	site := table.At(nil)
+	return site.Parts(table.Named("a"), []byte(path))
 }
 
 func TestFind_precedence(t *testing.T) {
@@ -71,66 +79,6 @@ func TestFind_precedence(t *testing.T) {
 	}
 }
 
-func TestFind_takesNoRequestFromAGuard(t *testing.T) {
-	t.Parallel()
-	gone := func(r *Route) { r.Respond.Status = 404 }
-	site := func(r *Route) { r.Files.Root, r.FastCGI.Scripts = "/srv", []string{"/index.php", "/*.php"} }
-	wantRoutes(t, tableByName(t, nil,
-		routeAt("site", "", "/", site), routeAt("admin", "", "/admin", officeOnly), routeAt("css", "", "/ /admin /admin/deep /gone", matching(`\.css$`, 0)),
-		routeAt("start", "", "/admin", exactly), routeAt("health", "", "/admin/health", exactly), routeAt("slash", "", "/admin/"),
-		routeAt("gone", "", "/gone", gone), routeAt("private", "", "/", matching(`^/private`, 0), officeOnly),
-		routeAt("except", "", "/", matching(`^/private/open`, -1)), routeAt("beta", "b.test", "/", onMethod("PUT")),
-		routeAt("dump", "", "/", matching(`\.sql$`, 0), gone), routeAt("cron", "", "/cron.php", exactly, officeOnly),
-		routeAt("job", "", "/api/job.php", exactly, officeOnly), routeAt("delete", "", "/", onMethod("DELETE")),
-	), map[string]string{
-		"GET /admin/a.css": "css admin", "GET /admin/deep/a.css": "css admin", "GET /%61dmin/deep/a.css": "css admin", "GET /admin": "start admin",
-		"GET /admin/a": "slash admin", "PUT /admin|Host: b.test": "beta admin", "GET /private/a.css": "css private",
-		"GET /admin/health": "health", "GET /private/open/a": "except", "GET /gone/a.css": "css",
-		"GET /a.sql;x": "site dump", "GET /a.sql.gz": "site dump", "GET /index.php/private": "site private",
-		"GET /cron.php/x": "site cron", "GET /cron.php;x": "site cron", "GET /other.php/x": "site",
-		"GET /api/job.php/x": "site job", "DELETE /a.sql": "delete dump", "DELETE /a": "delete",
-	})
-}
-
-// Whatever exact paths, patterns and conditions are added, a request still passes the guard that it had without them.
-func TestFind_refinedRoutesKeepEveryPlainGuard(t *testing.T) {
-	t.Parallel()
-	prefixes := []string{"/", "/a", "/a/", "/a/b", "/c"}
-	for seed := range uint64(300) {
-		rnd := rand.New(rand.NewPCG(seed, 2))
-		pick := func(list ...string) string { return list[rnd.IntN(len(list))] }
-		var plain []Route
-		for i, n := range rnd.Perm(len(prefixes))[:3] {
-			plain = append(plain, routeAt(fmt.Sprint("plain", i), pick("", "x"), prefixes[n]))
-			if rnd.IntN(2) == 0 {
-				officeOnly(&plain[i])
-			}
-		}
-		all := slices.Clone(plain)
-		for i := range 5 {
-			r := routeAt(fmt.Sprint("refined", i), pick("", "x"), pick(prefixes...), matching(pick(`\.css$`, `^/a`, `b`, `.`)+strings.Repeat("()", i), rnd.IntN(3)-1))
-			if rnd.IntN(3) == 0 {
-				r.Pattern, r.When.Method = "", []string{"GET", fmt.Sprint("M", i)}
-			}
-			r.Exact = rnd.IntN(4) == 0
-			all = append(all, r)
-		}
-		before, after := tableByName(t, nil, plain...), tableByName(t, nil, all...)
-		for range 40 {
-			path := pick("", "/a", "/%61", "/a/b", "//a/./b", "/c", "/c/../a", "/a;x", `/a\b`, "/a%2Fb") + pick("/", "/x.css", "/b", "/..;/x.css", "/../x.css")
-			q := parseRequest(t, "GET "+path)
-			is := after.At(q.Host, q).Find(q.Path)
-			was := before.Find(q.Host, is.Path) // the instance gets that
-			for _, name := range append(was.Guards, was.Route) {
-				i := slices.IndexFunc(plain, func(r Route) bool { return r.Name == name && r.Restricts() })
-				if is.Route != "" && i >= 0 && is.Route != name && !slices.Contains(is.Guards, name) {
-					t.Fatalf("seed %d: %s gets %+v, without %s", seed, path, is, name)
-				}
-			}
-		}
-	}
-}
-
 func TestCondition_holds(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -147,9 +95,10 @@ func TestCondition_holds(t *testing.T) {
 		{When{Query: option.Map{"a b": "c/%"}}, []string{"GET /?a+b=c%2F%", "GET /?x&%61%20b=0&a+b=c/%25"}, []string{"GET /", "GET /?a+b=c", "GET /?xa+b=c/%"}},
 		{When{Method: []string{"GET"}, Query: option.Map{"a": "~."}}, []string{"GET /?a=%0A"}, []string{"GET /?a", "POST /?a=1"}},
 	} {
-		c := new(compiled).condition(&tc.when)
+		table := tableByName(t, nil, routeAt("a", "", "/", func(r *Route) { r.When, r.When.Scheme = tc.when, cmp.Or(tc.when.Scheme, "any") }))
 		for _, text := range slices.Concat(tc.yes, tc.no) {
-			if met, _ := parseRequest(t, text).Meets(c); met != slices.Contains(tc.yes, text) {
+			q := parseRequest(t, text)
+			if met := siteFor(table, q).Find(q.Path).Entry != nil; met != slices.Contains(tc.yes, text) {
 				t.Errorf("%+v for %s: %v", tc.when, text, met)
 			}
 		}
@@ -166,7 +115,7 @@ func redirect(template, target string, p Parts) string {
 
 func TestRedirect_escapesCapturesForTheirPlace(t *testing.T) {
 	t.Parallel()
-	pattern := regexp.MustCompile(`(?s)^/old([^,]*)(?:,(.*))?`)
+	table := tableByName(t, nil, routeAt("a", "", "/", matching(`^/old([^,]*)(?:,(.*))?`, 0)))
 	for _, tc := range [][3]string{
 		{"/img{1}.{2}", "/old7,png?a=1", "/img7.png?a=1"},
 		{"/new/{1}?", "/old/a%3Fb%23%0d%0a?a=1", "/new/a%3Fb%23%0D%0A"},
@@ -185,7 +134,7 @@ func TestRedirect_escapesCapturesForTheirPlace(t *testing.T) {
 		{"/fixed", "/old?a=1", "/fixed"},
 	} {
 		path, _, _ := strings.Cut(tc[1], "?")
-		p := PartsOf([]byte(path), "", pattern)
+		p := partsOf(path, table)
 		if p.Host = "a.test"; redirect(tc[0], tc[1], p) != tc[2] {
 			t.Errorf("%q: got %s", tc, redirect(tc[0], tc[1], p))
 		}
@@ -201,9 +150,9 @@ func TestRedirect_escapesCapturesForTheirPlace(t *testing.T) {
 func FuzzCaptures(f *testing.F) {
 	f.Add("a../%5c,%26b=1%0a")
 	f.Add("%2f%2fevil.test,%23")
-	pattern := regexp.MustCompile(`(?s)^/.([^,]*),?(.*)`)
+	table := tableByName(f, nil, routeAt("a", "", "/", matching(`^/.([^,]*),?(.*)`, 0)))
 	f.Fuzz(func(t *testing.T, path string) {
-		p := PartsOf([]byte("/x"+path), "", pattern)
+		p := partsOf("/x"+path, table)
 		for template, want := range map[string]*regexp.Regexp{
 			"https://a.test{1}{2}": regexp.MustCompile(`^https://a\.test(/[^?#\\\s]*)?$`),
 			"/{1}{2}":              regexp.MustCompile(`^/([^/?#\\\s][^?#\\\s]*)?$`),
@@ -225,29 +174,15 @@ func FuzzMatching(f *testing.F) {
 		r, valid := routeAt("a", "", "/", matching(pattern, 0)), true
 		r.When.Query, r.Files.Root, r.Files.Try = option.Map{"q": value}, "/srv", []string{template}
 		r.Normalize(func(string, any, string) { valid = false })
-		table := NewTable([]Route{r}, []string{"a"}, nil)
-		q := &request{http1.Request{Query: []byte("q=" + path)}}
-		m := table.At(nil, q).Find([]byte("/" + path))
-		if !valid || m.Route == "" {
+		table := NewTable([]Route{r}, nil)
+		m := siteFor(table, &http1.Request{Query: []byte("q=" + path)}).Find([]byte("/" + path))
+		if !valid || m.Entry == nil {
 			return
 		}
-		if target := Target(template, PartsOf([]byte("/"+path), m.Prefix, m.Pattern), ""); len(target) == 0 || target[0] != '/' {
+		if target := Target(template, partsOf("/"+path, table), ""); len(target) == 0 || target[0] != '/' {
 			t.Errorf("%s becomes %q", template, target)
 		}
 	})
-}
-
-func TestFind_boundsTheWorkOfPatterns(t *testing.T) {
-	t.Parallel()
-	table := tableByName(t, nil, routeAt("site", "", "/"), routeAt("css", "", "/", matching(`[a-z]{1,100}\.css$`, 0)))
-	long := "/" + strings.Repeat("a", MaxPatternWork/8)
-	for path, want := range map[string]bool{
-		long: false, long + "%2Fa": false, long + `/..;\%2F`: true, strings.Repeat(long, 8): true, long + strings.Repeat("/.", 8): true,
-	} {
-		if m := table.Find(nil, []byte(path)); m.TooLong != want || (m.Route == "") != want || !table.IsCostly([]byte(path)) {
-			t.Errorf("%d bytes that end in %s: %v", len(path), path[len(path)-9:], m.TooLong)
-		}
-	}
 }
 
 func BenchmarkFind(b *testing.B) {
@@ -259,7 +194,7 @@ func BenchmarkFind(b *testing.B) {
 		table, host, path := tableByName(b, nil, routes...), []byte("x"), []byte("/shop/cart/items")
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {
-				table.Find(host, path)
+				table.Match(host, path)
 			}
 		})
 	}

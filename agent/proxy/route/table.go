@@ -1,86 +1,82 @@
 package route
 
 import (
-	"regexp"
+	"path/filepath"
+	"slices"
 	"strings"
 )
 
-// Table finds the route of a request. T is what stands for a route. A table never
-// changes.
-type Table[T any] struct {
-	sent  *index[T] // for paths as they are sent; it has only plain routes
-	clean *index[T] // for cleaned paths; nil if no route matches any spelling
+// Table has the routes in their order of precedence. It never changes.
+type Table struct {
+	sent  *index // for paths as they are sent; it has only plain routes
+	clean *index // for cleaned paths; nil if no route matches any spelling
 
-	restricts    bool // some route does
-	triesHTML    bool // some route does
-	asks         bool // some route does
-	refinesRules bool // see RefinesRules
-	longest      int  // the length of the longest prefix
+	written     []*Entry          // with their paths as they are written
+	byName      map[string]*Entry // the first one of each route
+	compiled    compiled
+	hasPatterns bool // some route has one for its paths
 
-	patterns      int          // the size of those for paths, together
-	valuePatterns int          // the same for conditions, in which a plain value counts 1
-	conditions    []*Condition // the distinct ones
+	triesHTML    bool     // some route does
+	pageSuffixes []string // of all routes, each once
 }
 
-// entry is one path of a route at one of its hosts.
-type entry[T any] struct {
-	*traits[T]
+// Entry is one path of a route at one of its hosts.
+type Entry struct {
+	*prepared
+	// Prefix is the path, decoded and without a final slash.
+	Prefix string
+	// FrontController is the path by which clients can name the first script, which gets all other requests.
+	FrontController string
+
 	host, path string
-	prefix     string // see Match.Prefix
-	script     string // see Route.mainScript
 }
 
-// traits are what the entries of a route have in common.
-type traits[T any] struct {
-	route *Route
-	value T
-	own   string // see NewTable
+// prepared is what the entries of a route have in common.
+type prepared struct {
+	*Route
+	// Index is the route's place in the list of NewTable.
+	Index int
+	// Root is Files.Root, cleaned, so that routes with the same directory have the same one.
+	Root string
+	// Hide is Files.Hide, with that of other routes if this one must not be a way around them: see shareRoots.
+	Hide Hide
+	// Mappings say where clients find the files of Root.
+	Mappings []Mapping
+	// Fallbacks are those of all routes with this Root.
+	Fallbacks []string
 
-	exact   bool
-	pattern *regexp.Regexp // nil: there is none
-	when    *Condition     // nil: there is none
+	own     string     // see NewTable
+	pattern *pattern   // nil: there is none
+	when    *condition // nil: there is none
 
-	strict    bool // the route matches any spelling
+	pageSuffixes []string // see Route.pageSuffixes
+
+	strict    bool // see Route.MatchesAnySpelling
 	protects  bool // see Route.Protects
 	restricts bool // see Route.Restricts
-	asks      bool // the route has forward_auth, whose server may have rules for paths
-
-	// guard has the route's rules without respond, or is nil if there are none. See entry.rulesFor.
-	guard *traits[T]
 }
 
-// Guard is implemented by a T that has to know when it stands for its route without respond.
-type Guard[T any] interface{ WithoutRespond() T }
-
-// NewTable returns the table of valid routes; values[i] stands for routes[i]. own[i] is
-// one more host by which routes[i] is reached, "" for none: there it competes with
-// all routes that match the host, by the length of its path.
-func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
-	var t Table[T]
-	var written []*entry[T]
-	var all compiled
+// NewTable returns the table of valid routes. own[i] is one more host by which routes[i] is reached, "" for none:
+// there it competes with all routes that match the host, by the length of its path.
+func NewTable(routes []Route, own []string) *Table {
+	t := &Table{byName: make(map[string]*Entry, len(routes))}
+	var written, firsts []*Entry
 	for i := range routes {
-		r := &routes[i]
-		shared := newTraits(r, values[i], &all)
+		shared := t.prepare(&routes[i], i)
 		if i < len(own) {
 			shared.own = own[i]
 		}
-		t.triesHTML = t.triesHTML || r.Files.TriesHTML()
-		t.restricts, t.asks = t.restricts || shared.restricts, t.asks || shared.asks
-		t.refinesRules = t.refinesRules || shared.restricts && shared.refines()
-		t.patterns += sizeOf(r.Pattern)
-		t.valuePatterns += len(r.When.Header) + len(r.When.Query)
-		for _, pattern := range r.When.patterns() {
-			t.valuePatterns += sizeOf(pattern)
-		}
-		for host, path := range r.Matches() {
+		first := len(written)
+		for host, path := range shared.Matches() {
 			prefix := trimSlash(cleanPrefix(path))
-			written = append(written, &entry[T]{traits: shared, host: strings.ToLower(host), path: path, prefix: prefix, script: r.mainScript(prefix)})
-			t.longest = max(t.longest, len(prefix))
+			written = append(written, &Entry{prepared: shared, Prefix: prefix, FrontController: shared.frontController(prefix), host: strings.ToLower(host), path: path})
 		}
+		firsts, t.byName[shared.Name] = append(firsts, written[first]), written[first]
 	}
-	t.conditions, t.sent = all.conditions(), newIndex(sentEntries(written))
-	clean, strict := make([]*entry[T], len(written)), false
+	t.written = written
+	shareRoots(firsts)
+	t.sent = newIndex(sentEntries(written))
+	clean, strict := make([]*Entry, len(written)), false
 	for i, e := range written {
 		clean[i], strict = e.at(cleanPrefix(e.path)), strict || e.strict
 	}
@@ -90,29 +86,42 @@ func NewTable[T any](routes []Route, values []T, own []string) Table[T] {
 	return t
 }
 
-func newTraits[T any](r *Route, value T, all *compiled) *traits[T] {
-	t := &traits[T]{
-		route: r, value: value, exact: r.Exact, pattern: all.pattern(r.Pattern), when: all.condition(&r.When),
-		strict: r.MatchesAnySpelling(), protects: r.Protects(), restricts: r.Restricts(), asks: r.ForwardAuth.URL != "",
+func (t *Table) prepare(r *Route, index int) *prepared {
+	p := &prepared{
+		Route: r, Index: index, pattern: t.compiled.pattern(r.Pattern), when: t.compiled.condition(&r.When),
+		strict: r.MatchesAnySpelling(), protects: r.Protects(), restricts: r.Restricts(),
 	}
-	if r.Respond.Status == 0 {
-		if t.restricts {
-			t.guard = t
-		}
-		return t
+	if r.Files.Root != "" {
+		p.Root, p.Hide, p.Mappings, p.pageSuffixes = filepath.Clean(r.Files.Root), r.Files.Hide, r.mappings(), r.pageSuffixes()
 	}
-	rules := *r
-	if rules.Respond = (Respond{}); rules.Restricts() {
-		if g, ok := any(value).(Guard[T]); ok {
-			value = g.WithoutRespond()
-		}
-		t.guard = newTraits(&rules, value, all)
+	t.hasPatterns = t.hasPatterns || p.pattern != nil
+	t.triesHTML = t.triesHTML || r.Files.TriesHTML()
+	t.pageSuffixes = union(t.pageSuffixes, p.pageSuffixes...)
+	return p
+}
+
+// Compile compiles all patterns. Otherwise the first request that needs a pattern compiles it.
+func (t *Table) Compile() {
+	for _, p := range t.compiled.patterns {
+		p.regexp()
 	}
-	return t
+}
+
+// Named returns the first entry of a route, or nil.
+func (t *Table) Named(name string) *Entry { return t.byName[name] }
+
+// Match returns the route of a request that meets no condition, or nil.
+func (t *Table) Match(host, path []byte) *Route {
+	site := t.At(host)
+	defer site.Release()
+	if m := site.Find(path); m.Entry != nil {
+		return m.Route
+	}
+	return nil
 }
 
 // sentEntries returns the plain entries in each form in which clients send their paths.
-func sentEntries[T any](written []*entry[T]) (sent []*entry[T]) {
+func sentEntries(written []*Entry) (sent []*Entry) {
 	taken := map[string]bool{}
 	for _, e := range written {
 		if !e.refines() {
@@ -130,7 +139,7 @@ func sentEntries[T any](written []*entry[T]) (sent []*entry[T]) {
 }
 
 // at returns the entry with another spelling of its path.
-func (e *entry[T]) at(path string) *entry[T] {
+func (e *Entry) at(path string) *Entry {
 	if path == e.path {
 		return e
 	}
@@ -140,23 +149,48 @@ func (e *entry[T]) at(path string) *entry[T] {
 }
 
 // fits reports whether a path is the entry's, or below it.
-func (e *entry[T]) fits(path []byte) bool {
-	if e.exact {
+func (e *Entry) fits(path []byte) bool {
+	if e.Exact {
 		return e.path == string(path)
 	}
 	return covers(e.path, path)
 }
 
-func (t *traits[T]) isConditional() bool { return t.pattern != nil || t.when != nil }
+func (e *Entry) sharesPrefix(o *Entry) bool { return e.host == o.host && e.Prefix == o.Prefix }
+
+// IsWithin reports whether the entry's prefix is that of another one, or below it.
+func (e *Entry) IsWithin(o *Entry) bool {
+	rest, ok := strings.CutPrefix(e.Prefix, o.Prefix)
+	return ok && (rest == "" || rest[0] == '/')
+}
+
+// Mount returns what strip_prefix removes from the entry's paths, decoded.
+func (e *Entry) Mount() string {
+	if e.StripPrefix {
+		return e.Prefix
+	}
+	return ""
+}
+
+// IsConditional is Route.IsConditional, at less cost.
+func (p *prepared) IsConditional() bool { return p.pattern != nil || p.when != nil }
+
+// Restricts is Route.Restricts, at less cost.
+func (p *prepared) Restricts() bool { return p.restricts }
+
+// HasRules reports whether the route keeps some requests or files from clients.
+func (p *prepared) HasRules() bool { return p.protects || len(p.Hide) > 0 }
 
 // refines reports whether the route gets only some of the requests below its prefix.
-func (t *traits[T]) refines() bool { return t.exact || t.isConditional() }
+func (p *prepared) refines() bool { return p.Exact || p.IsConditional() }
 
-// Restricts reports whether some route does.
-func (t *Table[T]) Restricts() bool { return t.restricts }
-
-// RefinesRules reports whether some route restricts an exact path, a pattern or a condition.
-func (t *Table[T]) RefinesRules() bool { return t.refinesRules }
-
-// Conditions returns the distinct conditions of all routes.
-func (t *Table[T]) Conditions() []*Condition { return t.conditions }
+// union returns a list with the items that it lacks. It leaves the original as it is.
+func union[S ~[]T, T comparable](list S, items ...T) S {
+	list = slices.Clip(list)
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
+}

@@ -56,18 +56,18 @@ func TestTable_ownAddressAmongOtherRoutes(t *testing.T) {
 		named("any", "", "/", false), named("anystatic", "", "/static", false), named("sent", "shop.example.com", "/", true),
 		named("sentadmin", "admin.example.com", "/admin", true), named("ten", "10.0.0.1", "/ten", false), named("other", "other.example.com", "/", false),
 	}
-	var names, own []string
+	var own []string
 	for _, r := range routes {
 		to := r.Targets("m1", map[member.ID]MemberAddress{"m1": {IP: "10.0.0.1", Port: "8780"}, "m2": {IP: "10.0.0.2", Port: "8780"}})
-		names, own = append(names, r.Name), append(own, to.Host())
+		own = append(own, to.Host())
 	}
-	table := NewTable(routes, names, own)
+	table := NewTable(routes, own)
 	for at, want := range map[string]string{
 		"10.0.0.1:8780/": "sent", "10.0.0.1:8780/admin/x": "sentadmin", "10.0.0.1:8780/static/x": "anystatic", "10.0.0.1:8780/ten": "ten",
 		"10.0.0.2:8780/": "any", "shop.example.com/": "sent", "admin.example.com/": "any", "other.example.com/static": "other", "x/": "any",
 	} {
 		host, path, _ := strings.Cut(at, "/")
-		if got := table.Match([]byte(host), []byte("/"+path)); got != want {
+		if got := nameOf(table, host, "/"+path); got != want {
 			t.Errorf("%s leads to %q, not %q", at, got, want)
 		}
 	}

@@ -30,12 +30,19 @@ type Parts struct {
 	Captures   []string // the first is the whole match
 }
 
-// PartsOf returns the parts of a path, with the Prefix and the Pattern of its Match.
-func PartsOf(path []byte, prefix string, pattern *regexp.Regexp) Parts {
+// PartsOf returns the parts of a path below a prefix. They have no host and no captures.
+func PartsOf(path []byte, prefix string) Parts {
 	p := Parts{Path: string(CleanPath(path))}
 	p.Rest = strings.TrimPrefix(strings.TrimPrefix(p.Path, prefix), "/")
-	if pattern != nil && pattern.NumSubexp() > 0 {
-		p.Captures = pattern.FindStringSubmatch(p.Path)
+	return p
+}
+
+// Parts returns those of the request that has an entry.
+func (s *Site) Parts(e *Entry, path []byte) Parts {
+	p := PartsOf(path, e.Prefix)
+	p.Host = string(s.host)
+	if e.pattern != nil && e.pattern.captures > 0 && s.spend(&s.pathWork, e.pattern.captureCost(len(p.Path))) {
+		p.Captures = e.pattern.regexp().FindStringSubmatch(p.Path)
 	}
 	return p
 }

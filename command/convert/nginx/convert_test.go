@@ -48,7 +48,7 @@ func TestConvert_textStaysText(t *testing.T) {
 	t.Parallel()
 	result := mustConvert(t, "server { location = /a { return 200 'say \"%{ if x }\"\\n\\\\'; }\n odd \"a\nroute \\\"b\\\" {}\"; }")
 	all := load(t, result)
-	if got := all.Match([]byte("a.test"), []byte("/a")).Respond.Body; got != "say \"%{ if x }\"\n\\" {
+	if got := all.table.Match([]byte("a.test"), []byte("/a")).Respond.Body; got != "say \"%{ if x }\"\n\\" {
 		t.Errorf("the body is %q", got)
 	}
 	if strings.Contains(string(result.Text), "\nroute \"b\"") {

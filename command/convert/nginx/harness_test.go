@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/proxy/gate"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/nginxconf"
@@ -49,7 +51,10 @@ func messages(result draft.Result) string {
 }
 
 // routes are a converted configuration as the proxy sees it.
-type routes struct{ route.Table[*route.Route] }
+type routes struct {
+	table   *route.Table
+	written []route.Route
+}
 
 func load(t *testing.T, result draft.Result) *routes {
 	t.Helper()
@@ -61,20 +66,25 @@ func load(t *testing.T, result draft.Result) *routes {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var all []*route.Route
-	for i := range loaded.Runtime.Routes {
-		all = append(all, &loaded.Runtime.Routes[i])
+	// The gate counts a request for each route whose rules hold, so a rate limit stands in for the rules of a route.
+	counting := slices.Clone(loaded.Runtime.Routes)
+	for i := range counting {
+		if r := &counting[i]; len(r.Allow)+len(r.Deny) > 0 || r.NeedsLogin() {
+			r.Allow, r.Deny, r.BasicAuth.File, r.ForwardAuth.URL, r.RateLimit.Requests = nil, nil, "", "", 1
+		}
 	}
-	return &routes{route.NewTable(loaded.Runtime.Routes, all, nil)}
+	return &routes{route.NewTable(counting, nil), loaded.Runtime.Routes}
 }
 
-type facts struct {
-	method, host string
-	https        bool
+// counter is gate.Checks for routes that have only rate limits.
+type counter struct {
+	gate.Checks
+	routes []int
 }
 
-func (f facts) Meets(c *route.Condition) (met, known bool) {
-	return c.Holds(&http1.Request{Method: []byte(f.method), Host: []byte(f.host)}, f.https), true
+func (c *counter) Count(e *route.Entry) error {
+	c.routes = append(c.routes, e.Index)
+	return nil
 }
 
 // ask describes what becomes of a request such as "POST https://example.com/a" or "/a": its guards, and then its answer.
@@ -88,12 +98,21 @@ func (all *routes) ask(request string) string {
 		host, path, _ = strings.Cut(rest, "/")
 		path = "/" + path
 	}
-	m := all.At([]byte(host), facts{method, host, strings.HasPrefix(target, "https:")}).Find([]byte(path))
-	if m.Route == nil {
+	site := all.table.For(&http1.Request{Method: []byte(method), Host: []byte(host)}, strings.HasPrefix(target, "https:"))
+	site.AllowWaiting()
+	m := site.Find([]byte(path))
+	if m.Entry == nil {
 		return "404"
 	}
+	var g gate.Gate
+	var counted counter
+	g.Begin(gate.Request{Site: &site, Route: m, Checks: &counted})
+	if refusal, ok := errors.AsType[*gate.Refusal](g.Admit()); ok {
+		return fmt.Sprint(refusal.Route.Respond.Status)
+	}
 	var parts []string
-	for _, r := range append(m.Guards, m.Route) {
+	for _, i := range counted.routes {
+		r := &all.written[i]
 		if len(r.Allow)+len(r.Deny) > 0 {
 			parts = append(parts, fmt.Sprintf("allow%v deny%v", r.Allow, r.Deny))
 		}
@@ -102,9 +121,6 @@ func (all *routes) ask(request string) string {
 		}
 		if r.ForwardAuth.URL != "" {
 			parts = append(parts, "ask "+r.ForwardAuth.URL)
-		}
-		if r != m.Route && r.Respond.Status != 0 {
-			return fmt.Sprint(r.Respond.Status)
 		}
 	}
 	answer := m.Route.Files.Root

@@ -10,8 +10,8 @@ var (
 	ErrLink = errors.New("a symbolic link leads out of the root and of files.links, or to a file that is never served")
 	// ErrPrivate means that the file is in the data directory, or a key or secret of the agent.
 	ErrPrivate = errors.New("it belongs to data_dir, or has a key or secret of the agent")
-	// ErrDenied means that the Rules do not let this client have the file.
-	ErrDenied = errors.New("a route's rule hides the file")
+	// ErrDenied means that the Filter has rejected the file.
+	ErrDenied = errors.New("the file is not for this request")
 )
 
 // Place is where a file that was opened really is.
@@ -30,18 +30,18 @@ type Place struct {
 	isPrivate bool
 }
 
-// Rules reports whether one client may have a file. Nil allows all.
-type Rules func(Place) bool
+// Filter reports whether a file may be opened. Nil allows all.
+type Filter func(Place) bool
 
-// permit decides whether a client gets a file. Every file passes it for every request, whether it
+// check rejects a file that is never served, or that a filter rejects. Every file passes it for every request, whether it
 // comes from the disk, from memory or from another agent.
-func permit(p Place, rules Rules) error {
+func check(p Place, filter Filter) error {
 	switch {
 	case p.isPrivate:
 		return fmt.Errorf("%s: %w", p.Path, ErrPrivate)
 	case p.Real != p.Name && !isPublic(p.Real), p.Linked != "" && !isPublic(p.Linked): // nothing is opened by a Name that is not public
 		return fmt.Errorf("%s: %w", p.Name, ErrLink)
-	case rules != nil && !rules(p):
+	case filter != nil && !filter(p):
 		return ErrDenied
 	}
 	return nil

@@ -1,0 +1,84 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// checkRestrictions warns of rules that do not hold where they seem to.
+func checkRestrictions(l *loader, routes []route.Route) {
+	table := route.NewTable(routes, nil)
+	checkRuleHosts(l, table, pointers(routes))
+	checkBypasses(l, table)
+}
+
+// checkBypasses warns of a route that takes requests from a pattern or a condition that protects them.
+func checkBypasses(l *loader, table *route.Table) {
+	before, seen := len(l.warnings), map[string]bool{}
+	for b := range table.Bypasses() {
+		rule := fmt.Sprintf("does not protect anything below %s, because route %q has a longer path: add %[1]q to the path of route %[3]q", b.Route.Prefix, b.Route.Name, b.Guard.Name)
+		if !seen[rule] { // routes may share several hosts
+			l.warn("route."+b.Guard.Name, nil, rule)
+		}
+		if seen[rule] = true; len(l.warnings) >= before+maxProblems {
+			return
+		}
+	}
+}
+
+// checkRuleHosts warns of a rule for a path that requests avoid by their host, which decides first.
+func checkRuleHosts(l *loader, table *route.Table, all []*route.Route) {
+	open := slices.DeleteFunc(slices.Clone(all), func(o *route.Route) bool { return o.Host == "" || o.Protects() })
+	before, ofService, sites := len(l.warnings), map[string][]*route.Route{}, map[string]*route.Route{}
+	for _, o := range open {
+		ofService[o.Service] = append(ofService[o.Service], o)
+	}
+	for _, r := range all {
+		if !r.Restricts() {
+			continue
+		}
+		site, known := sites[r.Hosts()[0]]
+		if !known {
+			site = table.Match([]byte(r.Hosts()[0]), []byte("/"))
+			sites[r.Hosts()[0]] = site
+		}
+		var meant []*route.Route
+		if r.Host == "" && site == nil && r.Respond.Status != 0 {
+			meant = open
+		} else if r.Host == "" {
+			meant = ofService[r.Service]
+		}
+		if site != nil && !site.Protects() && !slices.Contains(meant, site) {
+			meant = append(slices.Clip(meant), site)
+		}
+		path := []byte(r.Paths()[0])
+		for _, o := range meant {
+			if len(l.warnings) >= before+maxProblems { // there can be one for each pair of routes
+				return
+			}
+			if slices.ContainsFunc(o.Hosts(), func(host string) bool {
+				at := table.At([]byte(host))
+				m := at.Find(path)
+				if m.Entry == nil {
+					return false
+				}
+				if r.Exact || r.IsConditional() {
+					return m.Route == o && !at.Reaches(r, string(path))
+				}
+				return m.Route == o && len(m.Prefix)+1 < len(path)
+			}) {
+				l.warn("route."+r.Name, nil, fmt.Sprintf("does not protect %s at every host of route %q, because the host decides first: give both routes the same host", path, o.Name))
+			}
+		}
+	}
+}
+
+func pointers(routes []route.Route) []*route.Route {
+	all := make([]*route.Route, len(routes))
+	for i := range routes {
+		all[i] = &routes[i]
+	}
+	return all
+}

@@ -1,0 +1,222 @@
+package resolve
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/rondel-project/rondel/agent/internal/dentry"
+	"github.com/rondel-project/rondel/agent/proxy/fanout"
+	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/header"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// search says which files of the route's root may answer a request.
+type search struct {
+	names     []string // the preferred one first
+	askOthers bool     // if this machine has none of them
+
+	isFixed      bool     // the request has no say in the names
+	isFallback   bool     // see Target.IsFallback
+	isCandidates bool     // the names are of files.try, and a directory is no file
+	needSlash    []string // the names that are the index of a directory, which the request names without its slash
+}
+
+// mayGetFile reports whether the proxy may answer the request with a file.
+func (r *Request) mayGetFile() bool {
+	return r.Route.Root != "" && files.IsRead(r.HTTP) && !r.IsUpgrade
+}
+
+// fileName returns the name of the file that would answer the request, or "".
+func (r *Request) fileName(t *Target) string {
+	if !r.mayGetFile() {
+		return ""
+	}
+	name := files.Name(string(route.CleanPath(t.Path)))
+	if r.Route.FastCGI.NamesScript(name) {
+		return ""
+	}
+	return name
+}
+
+// isPage reports whether the request is more likely for the application than for a file.
+func (r *Request) isPage(t *Target) bool {
+	return (r.Service.Exists || r.Route.Files.Fallback != "") && path.Ext(string(route.CleanPath(t.Path))) == ""
+}
+
+// findNamed looks for the file that the path names, or its index.
+func (r *Request) findNamed(t *Target) error {
+	name := r.fileName(t)
+	if r.sought = nil; name == "" {
+		return nil
+	}
+	names, isPage := []string{name}, r.isPage(t)
+	if r.Route.Files.TriesHTML() && path.Ext(name) != ".html" {
+		names = append(names, name+".html")
+	}
+	switch r.sought = names[:1]; {
+	case isPage && r.lacksAll(names):
+		return nil
+	case !r.MayWait:
+		return ErrWouldBlock
+	case r.hasIndexScript(t):
+		return nil
+	}
+	r.findFirst(t, search{names: names, askOthers: !isPage && !r.rewritesToFile(t)}) // an application's pages must not wait for other members
+	return nil
+}
+
+// lacksAll reports whether the kernel knows that this machine has none of the files.
+func (r *Request) lacksAll(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !dentry.IsMissing(r.Route.Files.Root + name) })
+}
+
+// hasIndexScript reports whether the request is for a directory whose index.php comes before its index.html.
+func (r *Request) hasIndexScript(t *Target) bool {
+	dir := string(route.CleanPath(t.Path))
+	if !r.Service.MayRunScripts || !strings.HasSuffix(dir, "/") || !r.Route.FastCGI.Lists(dir+"index.php") {
+		return false
+	}
+	_, err := os.Stat(r.Route.Files.Root + dir + "index.php")
+	return err == nil
+}
+
+// rewritesToFile reports whether the request is about to be rewritten to a file of this machine.
+func (r *Request) rewritesToFile(t *Target) bool {
+	if r.Route.Rewrite == "" || t.Rewritten != nil {
+		return false
+	}
+	path, _, _ := bytes.Cut(r.expand(r.Route.Rewrite), []byte("?"))
+	name := files.Name(string(route.CleanPath(path)))
+	_, err := os.Stat(r.Route.Files.Root + name)
+	return name != "" && err == nil
+}
+
+// findFallback gives a navigation the page of a single-page application, whatever its path looks like.
+func (r *Request) findFallback(t *Target) error {
+	if r.Route.Files.Fallback == "" || !r.mayGetFile() {
+		return nil
+	}
+	// Clients such as curl and crawlers accept anything. Where there is a service, they may mean that.
+	name, navigates := string(route.CleanPath(t.Path)), header.NavigationOf(r.HTTP)
+	wanted := navigates == header.Navigates || navigates == header.MayNavigate && !r.Service.Exists && path.Ext(name) == "" && r.fileName(t) != ""
+	switch {
+	case !wanted:
+	case !r.MayWait:
+		return ErrWouldBlock
+	case !r.Service.MayRunScripts || !r.Route.FastCGI.BeginsWithScript(name):
+		r.findFirst(t, search{names: []string{r.Route.Files.Fallback}, askOthers: true, isFixed: true, isFallback: true})
+	}
+	return nil
+}
+
+// findFirst looks for the first of the files that exists, here or else at another member. It waits.
+func (r *Request) findFirst(t *Target, s search) {
+	r.UsedDisk = true
+	f, name, err := r.openFirst(t, s)
+	withheld, isWithheld := errors.AsType[*files.WithheldError](err)
+	switch {
+	case err == nil:
+		r.addFile(t, f.Place(), name, s)
+		t.Outcome, t.File, t.Name, t.IsFallback = SendFile, f, name, s.isFallback
+		t.IsMadeOfPath = t.Rewritten == nil && name == string(t.Path) || s.isCandidates && !s.isFixed && files.Directory(name) == name
+		// With strip_prefix, the path may name the root itself.
+		if slices.Contains(s.needSlash, name) || r.Route.Mount() != "" && string(route.CleanPath(r.HTTP.Path)) == r.Route.Prefix {
+			t.Release()
+			t.Outcome = AddSlash
+		}
+	case isWithheld && (withheld.Hidden || r.demands(withheld.Needs)):
+		r.addFile(t, withheld.Place(name), name, s)
+		t.Outcome, t.IsWithheld, t.Needs = LogIn, withheld.Hidden, append(t.Needs, withheld.Needs...)
+	case isWithheld: // this agent lacks that login
+	case errors.Is(err, files.ErrDirectory) && t.Rewritten != nil && bytes.HasSuffix(r.HTTP.Path, []byte("/")): // a redirect would loop
+		r.findFirst(t, search{names: []string{files.Name(name + "/")}, askOthers: s.askOthers})
+	case errors.Is(err, files.ErrDirectory):
+		if place, found := files.Locate(r.Route.Files.Root, name, r.Route.Files.Links); found {
+			r.addFile(t, place, name, s)
+		}
+		t.Outcome = AddSlash
+	case errors.Is(err, fanout.ErrSilent):
+		t.MayBeFile = true
+	default:
+		t.Outcome = r.outcomeOf(err, r.Route.Files.Root)
+	}
+}
+
+func (r *Request) openFirst(t *Target, s search) (f *files.File, name string, err error) {
+	codings := slices.DeleteFunc(files.Codings(r.HTTP), func(c files.Coding) bool { return slices.Contains(r.refused, c) })
+	filter := r.Scripts.Filter(r.Route.Route)
+	isMissing := func(err error) bool {
+		return errors.Is(err, files.ErrMissing) || s.isCandidates && errors.Is(err, files.ErrDirectory)
+	}
+	for _, name = range s.names {
+		if f, err = r.Disk.Open(r.Route.Files.Root, name, codings, filter, r.Route.Files.Links...); !isMissing(err) {
+			return f, name, err
+		}
+	}
+	for i := 0; s.askOthers && r.peers != nil && i < len(s.names); i++ {
+		if f, err = r.openElsewhere(t, s.names[i], codings, filter); !isMissing(err) {
+			return f, s.names[i], err
+		}
+	}
+	return nil, name, files.ErrMissing
+}
+
+// SkipCoding makes later calls of Resolve pass over the compressed copy that a target has. It reports whether that has one.
+func (r *Request) SkipCoding(t *Target) bool {
+	if t.File == nil || t.File.Coding == "" {
+		return false
+	}
+	r.refused = append(r.refused, t.File.Coding)
+	return true
+}
+
+// demands notes the logins that another agent asks for, and reports whether it has asked for one of them for the first time.
+func (r *Request) demands(needs []files.Login) (isNew bool) {
+	const most = 64 // links may keep changing
+	for _, need := range needs {
+		if !slices.Contains(r.demanded, need) && len(r.demanded) < most {
+			r.demanded, isNew = append(r.demanded, need), true
+		}
+	}
+	return isNew
+}
+
+// addFile adds what a search has found to the target's places.
+func (r *Request) addFile(t *Target, p files.Place, name string, s search) {
+	if !r.Site.HasRules() {
+		return
+	}
+	place := NewPlace(r.Site, r.Route.Entry, p, name)
+	place.IsFixed = s.isFixed || r.isFixed(t)
+	if s.isCandidates && !s.isFixed && r.Route.Pattern != "" { // a capture may have led there
+		if m, ok := route.MappingBetween(string(route.CleanPath(r.HTTP.Path)), p.Name); ok {
+			place.addMapping(m)
+		}
+	}
+	t.Places = append(t.Places, place)
+}
+
+// outcomeOf logs why a file cannot be served. If the machine is at fault, the application does not get the request,
+// because caches would keep its 404.
+func (r *Request) outcomeOf(err error, root string) Outcome {
+	if errors.Is(err, files.ErrMissing) || errors.Is(err, files.ErrDirectory) || errors.Is(err, files.ErrDenied) {
+		return Forward
+	}
+	if r.Memory.Warnings.Allow() {
+		r.log.Warn("a file is not served", "route", r.Route.Name, "root", root, "error", err)
+	}
+	switch {
+	case errors.Is(err, files.ErrLink) && r.Service.FastCGI: // its first script would respond with a page
+		return NotFound
+	case errors.Is(err, files.ErrLink), errors.Is(err, files.ErrPrivate), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ELOOP):
+		return Forward
+	}
+	return Unreadable
+}

@@ -1,0 +1,160 @@
+package resolve
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/time/rate"
+
+	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+	"github.com/rondel-project/rondel/agent/proxy/fanout"
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
+	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/route"
+)
+
+// Resolver is what the requests of an agent share. Many goroutines may use it.
+type Resolver struct {
+	Disk files.Disk
+
+	peers       Peers
+	patience    time.Duration
+	log         hclog.Logger
+	calls       fanout.Calls
+	wideLookups *rate.Limiter // see lookupRate
+}
+
+// New returns a resolver. With nil peers, it looks for files on this machine alone. A request that can go on
+// without other members waits for them as long as patience.
+func New(peers Peers, patience time.Duration, log hclog.Logger) *Resolver {
+	return &Resolver{peers: peers, patience: patience, log: log, wideLookups: rate.NewLimiter(lookupRate, 5*lookupRate)}
+}
+
+// Service says what kind of instances a route has.
+type Service struct {
+	Exists        bool // otherwise what is no file gets 404
+	FastCGI       bool // an instance speaks it
+	MayRunScripts bool // an instance speaks FastCGI, or there is none to tell
+	MayServeFiles bool // an instance speaks HTTP, or there is none to tell
+}
+
+// Client is what the search at other members needs to know about a request.
+type Client interface {
+	// Address returns that of the client.
+	Address() []byte
+	// Passed returns the logins that the request has passed.
+	Passed() []files.Login
+	// Members returns those that are present, perhaps with this one.
+	Members() []member.ID
+	// OwnMembers returns the members of the client's instances, whose version of a file fits its page.
+	OwnMembers() []member.ID
+	// HasInstanceAt reports whether the route's service has an instance at a member.
+	HasInstanceAt(member.ID) bool
+}
+
+// Request is a request with its route.
+type Request struct {
+	*Resolver
+	HTTP    *http1.Request
+	Site    *route.Site
+	Route   route.Match
+	Service Service
+	Scripts Scripts // of all routes
+	Memory  *Memory // of the route
+	Client  Client
+
+	IsUpgrade bool // it asks for a WebSocket, so it gets no file
+	MayWait   bool
+
+	// UsedDisk says that resolving it has used the disk.
+	UsedDisk bool
+
+	parts    *route.Parts
+	sought   []string       // the names that have been looked for in the route's root
+	refused  []files.Coding // see SkipCoding
+	demanded []files.Login  // by other agents, so far
+}
+
+// Resolve finds the request's target. The first step that finds something ends the search. The caller releases the target.
+func (r *Request) Resolve(t *Target) (err error) {
+	*t = Target{Path: r.Route.Sent, Query: r.HTTP.Query}
+	if r.parts, r.sought = nil, nil; r.Route.Mount() != "" {
+		r.stripPrefix(t)
+	}
+	if len(r.Route.Files.Try) > 0 {
+		err = r.tryCandidates(t)
+	} else {
+		err = r.findNamed(t)
+	}
+	if err == nil && t.isOpen() && t.Rewritten == nil && r.Route.Rewrite != "" {
+		err = r.rewrite(t)
+	}
+	if err == nil && t.isOpen() && r.Service.MayServeFiles {
+		err = r.findReadable(t)
+	}
+	if err == nil && t.isOpen() && t.Candidate == nil {
+		err = r.findFallback(t)
+	}
+	if err == nil && t.isOpen() && r.Service.FastCGI {
+		err = r.findScript(t)
+	}
+	return err
+}
+
+// isOpen reports whether nothing but the service has been found for the request yet.
+func (t *Target) isOpen() bool { return t.Outcome == Forward }
+
+// stripPrefix removes the route's prefix. If the service also gets requests for the rest, that is a public path.
+func (r *Request) stripPrefix(t *Target) {
+	if t.Path = route.StripPrefix(t.Path, r.Route.Prefix); !r.Service.Exists || !r.Site.HasRules() {
+		return
+	}
+	for e := range r.Site.Around(route.CleanPath(t.Path)) {
+		if e.Service == r.Route.Service && e.Mount() == "" && (e.Root == r.Route.Root || e.Root == "" || r.Route.Root == "") {
+			t.IsPublic = true
+			return
+		}
+	}
+}
+
+// rewrite gives a request that names no file or script the route's target, and looks for the file of that.
+func (r *Request) rewrite(t *Target) error {
+	if t.Path[0] != '/' {
+		return nil
+	}
+	if r.Service.FastCGI {
+		script, known := fastcgi.ScriptOf(r.Route.Files.Root, r.Route.FastCGI.Scripts, string(route.CleanPath(t.Path)), r.MayWait)
+		if !known {
+			return ErrWouldBlock
+		}
+		if script != "" {
+			return nil
+		}
+	}
+	t.retarget(r.expand(r.Route.Rewrite))
+	if route.HasDotSegments(t.Path) { // such as "..;", by which a request could leave the new prefix
+		return ErrDots
+	}
+	t.IsPublic, t.IsFixed = true, route.IsFixed(r.Route.Rewrite)
+	return r.findNamed(t)
+}
+
+func (t *Target) retarget(target []byte) {
+	t.Rewritten = target
+	t.Path, t.Query, _ = bytes.Cut(target, []byte("?"))
+}
+
+// expand returns the path and query that a rewrite or a candidate makes of the request.
+func (r *Request) expand(template string) []byte {
+	if r.parts == nil {
+		r.parts = new(r.Site.Parts(r.Route.Entry, r.HTTP.Path))
+	}
+	return route.Target(template, *r.parts, string(r.HTTP.Query))
+}
+
+// isFixed reports whether the request gets what the route gives to many: the index of "/", or a fixed target.
+func (r *Request) isFixed(t *Target) bool {
+	return t.IsFixed || string(route.CleanPath(r.HTTP.Path)) == "/"
+}

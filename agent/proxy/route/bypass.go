@@ -1,0 +1,97 @@
+package route
+
+import (
+	"iter"
+	"regexp/syntax"
+	"slices"
+)
+
+// Bypass is a route without a condition whose longer path takes requests from one that protects them by a pattern or
+// a condition.
+type Bypass struct{ Guard, Route *Entry }
+
+// Bypasses yields each one once. An exact path is none, since its operator has named the very request.
+func (t *Table) Bypasses() iter.Seq[Bypass] {
+	return func(yield func(Bypass) bool) {
+		programs := map[*pattern]*syntax.Prog{}
+		for _, e := range t.written {
+			if e.refines() || e.Respond.Status != 0 {
+				continue
+			}
+			for _, guard := range t.guardsAbove(e) {
+				if guard.pattern != nil && programs[guard.pattern] == nil {
+					programs[guard.pattern] = programOf(guard.Pattern)
+				}
+				if (guard.pattern == nil || mayMatchBelow(programs[guard.pattern], e.Prefix)) && !yield(Bypass{guard, e}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// guardsAbove returns the routes with a condition and a shorter path than an entry, which have rules that this lacks.
+func (t *Table) guardsAbove(e *Entry) (guards []*Entry) {
+	site, seen := t.At([]byte(e.host)), map[int]bool{}
+	for o := range site.Around([]byte(e.Prefix + "/")) {
+		if o.IsConditional() && o.restricts && !o.Exact && !seen[o.Index] && len(o.Prefix) < len(e.Prefix) && !e.hasRulesOf(o.Route) {
+			guards = append(guards, o)
+		}
+		seen[o.Index] = true // a route that also has the longer path comes first with that
+	}
+	return guards
+}
+
+func (r *Route) hasRulesOf(o *Route) bool {
+	return o.Respond.Status == 0 && (o.RateLimit.Requests == 0 || r.RateLimit.Requests > 0) && (!o.NeedsLogin() || r.NeedsLogin()) &&
+		(len(o.Allow) == 0 || len(r.Allow) > 0) && (len(o.Deny) == 0 || slices.Equal(r.Deny, o.Deny))
+}
+
+func programOf(pattern string) *syntax.Prog {
+	tree, rule := parsePattern(pattern)
+	if rule != "" {
+		return programOf(never)
+	}
+	program, _ := syntax.Compile(tree.Simplify()) // it never fails
+	return program
+}
+
+// mayMatchBelow reports whether a pattern may match a prefix or a path below it. It runs the pattern over the prefix, and
+// sees whether a match has ended or can still go on. Of the assertions, it knows only "^" and "$".
+func mayMatchBelow(program *syntax.Prog, prefix string) bool {
+	text := []rune(prefix + "/")
+	var threads []uint32
+	for at := 0; ; at++ {
+		var waiting []uint32
+		seen := map[uint32]bool{}
+		for threads = append(threads, uint32(program.Start)); len(threads) > 0; threads = threads[1:] {
+			pc := threads[0]
+			if seen[pc] {
+				continue
+			}
+			seen[pc] = true
+			switch inst, op := &program.Inst[pc], syntax.EmptyOp(program.Inst[pc].Arg); inst.Op {
+			case syntax.InstMatch:
+				return true
+			case syntax.InstAlt, syntax.InstAltMatch:
+				threads = append(threads, inst.Out, inst.Arg)
+			case syntax.InstCapture, syntax.InstNop:
+				threads = append(threads, inst.Out)
+			case syntax.InstEmptyWidth:
+				if (op&syntax.EmptyBeginText == 0 || at == 0) && (op&syntax.EmptyEndText == 0 || at >= len(text)-1) {
+					threads = append(threads, inst.Out)
+				}
+			case syntax.InstRune, syntax.InstRune1, syntax.InstRuneAny, syntax.InstRuneAnyNotNL:
+				waiting = append(waiting, pc)
+			}
+		}
+		if at == len(text) {
+			return len(waiting) > 0
+		}
+		for _, pc := range waiting {
+			if program.Inst[pc].MatchRune(text[at]) {
+				threads = append(threads, program.Inst[pc].Out)
+			}
+		}
+	}
+}

@@ -1,0 +1,170 @@
+package route
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/agent/protocol/http1"
+)
+
+// subject is a header, in lower case, or a parameter.
+type subject struct {
+	name    string
+	inQuery bool
+}
+
+// values are those that some application may see for a subject. A missing one counts as empty, so one is always exact.
+type values struct {
+	subject  int // its number
+	inQuery  bool
+	list     []value
+	haystack haystack
+}
+
+type value struct {
+	text    []byte
+	isExact bool // the request has it under the subject's own name
+}
+
+func (s *Site) counterFor(of subject) *int {
+	if of.inQuery {
+		return &s.pathWork
+	}
+	return &s.headerWork
+}
+
+// valuesOf returns the request's values for a subject. It collects them once.
+func (s *Site) valuesOf(w *wanted) *values {
+	m := s.memo
+	for i := len(m.values) - 1; i >= 0; i-- {
+		if m.values[i].subject == w.number {
+			return &m.values[i]
+		}
+	}
+	m.values = slices.Grow(m.values, 1)[:len(m.values)+1] // with the memory of an earlier request
+	v := &m.values[len(m.values)-1]
+	v.subject, v.inQuery, v.list = w.number, w.inQuery, v.list[:0]
+	switch {
+	case w.inQuery:
+		if all := s.parameters(); s.spend(&s.pathWork, len(all)) {
+			v.addParameters(all, w.name)
+		}
+	case w.name == "host":
+		v.list = append(v.list, value{Hostname(s.request.Host), true})
+	case s.spend(&s.headerWork, len(s.request.Fields.Fields)):
+		v.addHeaders(s.request, w.name)
+	}
+	if !slices.ContainsFunc(v.list, func(v value) bool { return v.isExact }) {
+		v.list = append(v.list, value{nil, true})
+	}
+	v.haystack.reset()
+	for _, value := range v.list {
+		if s.text += len(value.text); s.spend(s.counterFor(w.subject), len(value.text)) {
+			v.haystack.add(value.text)
+		}
+	}
+	return v
+}
+
+func (v *values) addHeaders(q *http1.Request, name string) {
+	for i := range q.Fields.Fields {
+		if f := &q.Fields.Fields[i]; isSameHeader(f.Name, name) {
+			v.list = append(v.list, value{f.Value, http1.EqualFold(f.Name, name)})
+		}
+	}
+}
+
+// isSameHeader reports whether CGI gives two headers one variable, as it does "X_Debug" and "x-debug".
+func isSameHeader(sent []byte, name string) bool {
+	folded := func(b byte) byte {
+		if lower := b | 0x20; 'a' <= lower && lower <= 'z' || '0' <= b && b <= '9' {
+			return lower
+		}
+		return '_'
+	}
+	if len(sent) != len(name) {
+		return false
+	}
+	for i, b := range sent {
+		if folded(b) != folded(name[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// parameter is one way to read a part of a query.
+type parameter struct {
+	folded     []byte // see foldParameter
+	name, text []byte // only the name is decoded
+	isWhole    bool   // it is not split at ";"
+}
+
+// parameters returns those of the memo's query. It parses that once.
+func (s *Site) parameters() []parameter {
+	m := s.memo
+	if len(m.parameters) > 0 || !s.spend(&s.pathWork, 2*len(m.query)) {
+		return m.parameters
+	}
+	s.text += len(m.query)
+	names := slices.Grow(m.names[:0], 2*len(m.query)) // it never moves
+	add := func(part []byte, isWhole bool) {
+		name, text, _ := bytes.Cut(part, []byte("="))
+		start, name := len(names), decodeParameter(name)
+		names = foldParameter(names, name)
+		m.parameters = append(m.parameters, parameter{names[start:], name, text, isWhole})
+	}
+	for part := range bytes.SplitSeq(m.query, []byte("&")) {
+		if add(part, true); bytes.IndexByte(part, ';') >= 0 { // some frameworks split there too
+			for part := range bytes.SplitSeq(part, []byte(";")) {
+				add(part, false)
+			}
+		}
+	}
+	m.names = names
+	return m.parameters
+}
+
+func (v *values) addParameters(all []parameter, name string) {
+	folded := foldParameter(make([]byte, 0, 64), []byte(name))
+	for i := range all {
+		if p := &all[i]; len(p.name) > 0 && bytes.Equal(p.folded, folded) {
+			v.list = append(v.list, value{decodeParameter(p.text), p.isWhole && string(p.name) == name})
+		}
+	}
+}
+
+// foldParameter appends a parameter's decoded name in one spelling for all that frameworks confuse: some ignore
+// case, and PHP reads " a.b[]" as "a_b".
+func foldParameter(dst, name []byte) []byte {
+	start, lastEnd := len(dst), bytes.LastIndexByte(name, ']')
+	for i, b := range name {
+		if b == 0 || b == '[' && len(dst) > start && i < lastEnd {
+			break
+		}
+		if 'A' <= b && b <= 'Z' {
+			b += 'a' - 'A'
+		}
+		if strings.IndexByte(" +._[]", b) < 0 {
+			dst = append(dst, b)
+		}
+	}
+	return dst
+}
+
+// decodeParameter decodes a name or value of a query. Like PHP, it keeps a "%" that begins no escape.
+func decodeParameter(text []byte) []byte {
+	if !bytes.ContainsAny(text, "%+") {
+		return text
+	}
+	out := make([]byte, 0, len(text))
+	for len(text) > 0 {
+		b, n := decodeByte(text)
+		if b == '+' && n == 1 {
+			b = ' '
+		}
+		out, text = append(out, b), text[n:]
+	}
+	return out
+}

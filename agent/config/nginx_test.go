@@ -20,6 +20,7 @@ func TestRoute_warnsOfHabitsFromNginx(t *testing.T) {
 		`rewrite = "/a/$1"`:                                                          "{rest} is what follows",
 		"rewrite = \"/doku.php\"\nfiles { root = \"/\" }":                            "does not run unless",
 		"files {\nroot = \"/\"\nhide = [\".yml\"]\n}":                                `write "*.yml"`,
+		"files {\nroot = \"/usr\"\nhide = [\".env\", \".git\", \".*\", \"~$*\"]\n}":  "",
 		"files {\nroot = \"/usr\"\nhide = [\"/usr/lib\"]\n}":                         "leave out /usr",
 		`error_page = "/srv/404.html"`:                                               "write {status}",
 		"allow = [\"10.0.0.1\"]\ndeny = [\"0.0.0.0/0\"]":                             "deny comes first",

@@ -1,0 +1,39 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestRoute_warnsOfALongerPathBelowAPattern(t *testing.T) {
+	t.Parallel()
+	const refuses, login = "\nrespond { status = 404 }", "\nbasic_auth { file = \"/htpasswd\" }"
+	for _, tc := range []struct {
+		guard, api string
+		want       bool
+	}{
+		{`pattern = "[.]sql$"` + refuses, "", true},
+		{`pattern = "(?i)^/(API|v2)/admin"` + login, "", true},
+		{`pattern = "^/api$"` + login, "", true},
+		{`pattern = "^/a"` + login, `host = "a.test"`, true},
+		{`when { header = { User-Agent = "~bot" } }` + refuses, "", true},
+		{`pattern = "[.]sql$"` + refuses, login, true},
+
+		{`pattern = "^/(admin|apis)/"` + login, "", false},
+		{`pattern = "^/[^/]+[.]php$"` + login, "", false},
+		{`pattern = "[.]sql$"` + "\npath = [\"/\", \"/api\"]" + refuses, "", false},
+		{`pattern = "[.]sql$"` + "\nhost = \"b.test\"" + refuses, `host = "a.test"`, false},
+		{`pattern = "[.]sql$"` + login, login, false},
+		{`pattern = "[.]sql$"` + login, refuses, false},
+		{`pattern = "[.]sql$"` + login, "exact = true", false},
+		{`pattern = "[.]sql$"` + login, "pattern = \".\"\norder = -1", false},
+		{`pattern = "[.]css$"`, "", false},
+	} {
+		text := fmt.Sprintf("route \"site\" {}\nroute \"guard\" {\n%s\n}\nroute \"api\" {\npath = \"/api\"\n%s\n}", tc.guard, tc.api)
+		got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings
+		if strings.Contains(fmt.Sprint(got), `does not protect anything below /api, because route "api" has a longer path`) != tc.want {
+			t.Errorf("%s: %v", text, got)
+		}
+	}
+}

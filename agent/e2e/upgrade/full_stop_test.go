@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/internal/releasetest"
 )
 
 // An operator first tries one agent at a time, and then follows the advice.
@@ -27,7 +28,7 @@ func TestFullStop(t *testing.T) {
 		for _, store := range from.stores {
 			t.Run(from.release+"-"+store, func(t *testing.T) {
 				t.Parallel()
-				old := release(t, from.release)
+				old := releasetest.Binary(t, from.release)
 				s := newSite(t, 3, store)
 				s.start(old, s.Cluster...)
 				users := s.newUsers(from.protocol)
@@ -51,7 +52,7 @@ func TestFullStop(t *testing.T) {
 
 func TestFullStop_release2ExportsFirst(t *testing.T) {
 	t.Parallel()
-	old := release(t, release2)
+	old := releasetest.Binary(t, release2)
 	s := newSite(t, 3, "memory")
 	s.start(old, s.Cluster...)
 	users := s.newUsers(member.Protocol2)
@@ -69,7 +70,7 @@ func TestFullStop_waitsForNoAbsentMember(t *testing.T) {
 	for from, protocol := range map[string]member.Protocol{release3: member.Protocol3, release4: member.Protocol4} {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
-			old := release(t, from)
+			old := releasetest.Binary(t, from)
 			s := newSite(t, 3, "disk")
 			s.start(old, s.Cluster...)
 			users := s.newUsers(protocol)
@@ -95,7 +96,7 @@ func TestFullStop_theOthersStartWithTheOldRelease(t *testing.T) {
 	for _, f := range []fixture{{release2, "disk", 3}, {release3, "memory", 3}, {release4, "memory", 3}, {release4, "disk", 3}} {
 		t.Run(f.name(), func(t *testing.T) {
 			t.Parallel()
-			old := release(t, f.release)
+			old := releasetest.Binary(t, f.release)
 			s := newSite(t, f.members, f.store)
 			s.start(old, s.Cluster...)
 			users := s.newUsers(member.Protocol2)

@@ -9,15 +9,9 @@
 package upgrade
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strconv"
-	"sync"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/store/backend/sqltest"
-	"github.com/rondel-project/rondel/internal/needtest"
 	"github.com/rondel-project/rondel/internal/programtest"
 )
 
@@ -40,36 +34,6 @@ var program string
 var databases sqltest.Shared
 
 func TestMain(m *testing.M) { programtest.Main(sqltest.Tests{M: m, Shared: &databases}, &program) }
-
-var building sync.Mutex
-
-// release returns the binary of a release. It is built from the repository's history, and kept
-// in the user's cache.
-func release(t *testing.T, commit string) string {
-	t.Helper()
-	building.Lock()
-	defer building.Unlock()
-	cache, err := os.UserCacheDir()
-	must(t, err)
-	binary := filepath.Join(cache, "rondel", "releases", commit)
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	source := t.TempDir()
-	archive := filepath.Join(source, "source.zip")
-	if exec.Command(needtest.Program(t, "git", "git"), "-C", "../../..", "archive", "-o", archive, commit).Run() != nil {
-		needtest.Missing(t, "commit "+commit, "git fetch --unshallow")
-	}
-	unpack(t, archive, source)
-	unfinished := binary + "." + strconv.Itoa(os.Getpid())
-	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", unfinished, ".")
-	build.Dir = source
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", commit, err, out)
-	}
-	must(t, os.Rename(unfinished, binary))
-	return binary
-}
 
 func must(t *testing.T, err error) {
 	t.Helper()

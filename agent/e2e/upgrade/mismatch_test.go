@@ -10,12 +10,13 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
+	"github.com/rondel-project/rondel/internal/releasetest"
 )
 
 // The previous release is too old, too, for as long as its cluster speaks an earlier protocol.
 func TestMismatch_unfinishedUpgradeToThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	old, between := release(t, release4), release(t, previous)
+	old, between := releasetest.Binary(t, release4), releasetest.Binary(t, previous)
 	s := newSite(t, 3, "memory")
 	s.start(old, s.Cluster...)
 	users := s.newUsers(member.Protocol4)
@@ -42,7 +43,7 @@ func TestMismatch_unfinishedUpgradeToThePreviousRelease(t *testing.T) {
 // A leader of the previous release admits this build, since both speak the newer protocol.
 func TestMismatch_previousReleaseWaitsForAnAbsentMember(t *testing.T) {
 	t.Parallel()
-	old, between := release(t, release4), release(t, previous)
+	old, between := releasetest.Binary(t, release4), releasetest.Binary(t, previous)
 	s := newSite(t, 4, "memory")
 	s.start(old, s.Cluster...)
 	users := s.newUsers(member.Protocol4)
@@ -67,7 +68,7 @@ func TestMismatch_newAgentMeetsAnOldCluster(t *testing.T) {
 	for _, from := range []string{release2, release3, release4} {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
-			old := release(t, from)
+			old := releasetest.Binary(t, from)
 			s := newSite(t, 2, "memory")
 			for _, a := range s.Cluster {
 				a.Args = append(a.Args, "-bootstrap-expect=1")
@@ -99,7 +100,7 @@ func TestMismatch_oldAgentJoinsAnUpgradedCluster(t *testing.T) {
 		s.stop(late)
 		name := fmt.Sprint("old", i)
 		late.Args = append(late.Args, "-node="+name, "-data-dir="+t.TempDir())
-		s.launch(release(t, from.release), late)
+		s.launch(releasetest.Binary(t, from.release), late)
 		want := fmt.Sprintf("%s speaks %s: upgrade %[1]s", name, from.speaks)
 		s.await("the mismatch in the log of "+name, func() bool {
 			return strings.Contains(late.Tail(100), want)
@@ -110,7 +111,7 @@ func TestMismatch_oldAgentJoinsAnUpgradedCluster(t *testing.T) {
 
 func TestMismatch_firstRelease(t *testing.T) {
 	t.Parallel()
-	binary := release(t, release1)
+	binary := releasetest.Binary(t, release1)
 	for _, encrypts := range []bool{true, false} {
 		s := newSite(t, 2, "memory")
 		old, upgraded := s.Cluster[0], s.Cluster[1]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/releasetest"
 )
 
 // What an agent says when it meets a release that is too old.
@@ -60,7 +61,7 @@ func TestRollingUpgrade_stepsThroughTheFollowingReleases(t *testing.T) {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, 3, "memory")
-			s.start(release(t, from), s.Cluster...)
+			s.start(releasetest.Binary(t, from), s.Cluster...)
 			users := s.newUsers(protocol)
 			roll := func(binary string, format member.Protocol) {
 				for i := range s.Cluster {
@@ -69,9 +70,9 @@ func TestRollingUpgrade_stepsThroughTheFollowingReleases(t *testing.T) {
 				s.awaitFormat(format)
 			}
 			if from != release4 {
-				roll(release(t, release4), member.Protocol4)
+				roll(releasetest.Binary(t, release4), member.Protocol4)
 			}
-			roll(release(t, release5), member.Protocol5)
+			roll(releasetest.Binary(t, release5), member.Protocol5)
 			roll(program, member.NewestProtocol)
 			s.stepAll(users)
 		})
@@ -82,7 +83,7 @@ func TestStored_afterRelease2FailedOnFormat1(t *testing.T) {
 	t.Parallel()
 	s, c := fixtures[0].open(t)
 	for _, a := range s.Cluster {
-		s.failToStart(release(t, release2), a, "damaged")
+		s.failToStart(releasetest.Binary(t, release2), a, "damaged")
 	}
 	s.start(program, s.Cluster...)
 	s.checkSessions(c)

@@ -10,6 +10,7 @@ import (
 	"testing/fstest"
 
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/releasetest"
 )
 
 // ownFiles are the routes of an agent whose files the others lack. ROOT stands for their directory.
@@ -28,7 +29,7 @@ route "private" {
 
 func TestRollingUpgrade_releasesAnswerEachOther(t *testing.T) {
 	t.Parallel()
-	old := release(t, previous)
+	old := releasetest.Binary(t, previous)
 	s := newSite(t, 3, "memory")
 	for _, a := range s.Cluster {
 		root, content := t.TempDir(), &fstest.MapFile{Data: []byte("of " + a.Name)}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/internal/releasetest"
 )
 
 var record = flag.Bool("record", false, "have the releases write the archives that are missing in testdata")
@@ -139,7 +140,7 @@ func (f fixture) open(t *testing.T) (s *site, c contents) {
 
 func (f fixture) record(t *testing.T) {
 	s := newSite(t, f.members, f.store)
-	s.start(release(t, f.release), s.Cluster...)
+	s.start(releasetest.Binary(t, f.release), s.Cluster...)
 	c := s.writeSessions()
 	first := s.Cluster[0]
 	for _, r := range []api.ServiceRegistration{

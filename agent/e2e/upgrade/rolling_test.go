@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/releasetest"
 )
 
 // replace restarts agent i with a binary, while the users keep asking the other two.
@@ -75,7 +76,7 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, store := range []string{"memory", "disk", "file", "postgres", "mysql"} {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()
-			newSite(t, 3, store).upgrade(release(t, previous))
+			newSite(t, 3, store).upgrade(releasetest.Binary(t, previous))
 		})
 	}
 }

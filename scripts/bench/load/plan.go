@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"time"
@@ -11,11 +12,13 @@ const NameLen = 4
 
 // Plan is one load.
 type Plan struct {
-	Addr    string // of the proxy
-	Path    string
-	Conns   int
-	Threads int
-	For     time.Duration
+	Addr string // of the proxy
+	Path string
+	// UserAgent is that of requests over HTTP/1.1; "": a short one.
+	UserAgent string
+	Conns     int
+	Threads   int
+	For       time.Duration
 	// Clients send the requests. Without clients, each request comes from a new one.
 	Clients []Client
 	// Shared makes every connection carry the requests of all clients in turn, as
@@ -129,7 +132,7 @@ type requests struct {
 }
 
 func newRequests(p *Plan, thread int) *requests {
-	r := &requests{plan: p, head: "GET " + p.Path + " HTTP/1.1\r\nHost: shop.example.com\r\nUser-Agent: bench\r\nAccept: */*\r\n", tail: "\r\n"}
+	r := &requests{plan: p, head: "GET " + p.Path + " HTTP/1.1\r\nHost: shop.example.com\r\nUser-Agent: " + cmp.Or(p.UserAgent, "bench") + "\r\nAccept: */*\r\n", tail: "\r\n"}
 	if p.Close {
 		r.tail = "Connection: close\r\n\r\n"
 	}

@@ -10,9 +10,12 @@ import (
 
 // Rondel is one agent in development mode with all instances, the binary at path.
 // Its cookies are sticky, as always.
-func Rondel(name, path string) Peer {
+func Rondel(name, path string) Peer { return RondelWith(name, path, "") }
+
+// RondelWith is Rondel with more in its configuration.
+func RondelWith(name, path, more string) Peer {
 	return Peer{Name: name, Rondel: true, program: func(g *agents.Group, s *Setting) (agents.Program, error) {
-		file, err := g.Write(slug(name)+".hcl", rondelConfig(s))
+		file, err := g.Write(slug(name)+".hcl", rondelConfig(s)+more)
 		if err != nil {
 			return agents.Program{}, err
 		}

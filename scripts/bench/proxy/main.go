@@ -35,7 +35,7 @@ func run(ctx context.Context, o harness.Options) error {
 // checkFilters returns an error unless ONLY selects a case, and PEERS a proxy that takes part in such a case.
 func (s *settings) checkFilters() error {
 	var names []string
-	for _, c := range slices.Concat(cases, siteCases) {
+	for _, c := range slices.Concat(cases, siteCases, []benchCase{rulesCase}) {
 		names = append(names, c.name)
 	}
 	for _, k := range idleKinds {
@@ -44,7 +44,7 @@ func (s *settings) checkFilters() error {
 	if err := harness.NeedMatch("ONLY", s.Only, names); err != nil {
 		return err
 	}
-	names = nil
+	names = []string{"Rondel"} // rulesCase has no other
 	for _, p := range s.candidates() {
 		if !slices.Contains(names, p.Name) {
 			names = append(names, p.Name)

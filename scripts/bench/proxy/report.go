@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/scripts/bench/peers"
@@ -35,7 +37,7 @@ func limits() (all []limit) {
 			all = append(all, limit{c.name + ": processor time, of HAProxy's", c.name, rondel, base, cpuOf, c.limit})
 		}
 	}
-	all = append(all, siteLimits()...)
+	all = slices.Concat(all, siteLimits(), rulesLimits())
 	return append(all,
 		limit{"1 KiB: p99, of HAProxy's", small, rondel, base, p99Of, 1.5},
 		limit{"1 KiB: processor time, of Caddy's", small, rondel, "Caddy", cpuOf, 0.25},
@@ -53,6 +55,8 @@ func (r *results) text() string {
 		to := base
 		if isSiteCase(name) {
 			to = siteBase
+		} else if name == rulesCase.name {
+			to = rulesBase
 		}
 		b.WriteString(r.table(name, to) + "\n")
 	}
@@ -91,7 +95,7 @@ func (r *results) page(file string) error {
 	for _, name := range r.cases {
 		if isSiteCase(name) {
 			site = append(site, name)
-		} else {
+		} else if name != rulesCase.name {
 			compared = append(compared, name)
 		}
 	}
@@ -100,12 +104,17 @@ func (r *results) page(file string) error {
 		all = append(all, rows...)
 	}
 	rounds := report.Rounds(r.Rounds, r.Length.Seconds(), median(all, func(r row) float64 { return r.others }))
+	var errs []error
 	if len(site) > 0 {
-		if err := report.Write(file, "site", r.summary(site, "Rondel", siteBase)+rounds, peers.Versions()...); err != nil || len(compared) == 0 {
-			return err
-		}
+		errs = append(errs, report.Write(file, "site", r.summary(site, "Rondel", siteBase)+rounds, peers.Versions()...))
 	}
-	return report.Write(file, "proxy", r.summary(compared, "Rondel", base)+rounds, peers.Versions()...)
+	if len(compared) > 0 {
+		errs = append(errs, report.Write(file, "proxy", r.summary(compared, "Rondel", base)+rounds, peers.Versions()...))
+	}
+	if slices.Contains(r.cases, rulesCase.name) {
+		errs = append(errs, report.Write(file, "rules", r.rulesSummary()+rounds))
+	}
+	return errors.Join(errs...)
 }
 
 // idleSummary formats the memory of idle connections, with a column for each peer.

@@ -41,6 +41,9 @@ func bench(ctx context.Context, s settings) error {
 	if err := s.site(ctx, res); err != nil {
 		return err
 	}
+	if err := s.rules(ctx, res); err != nil {
+		return err
+	}
 	if err := s.idleConnections(ctx, res); err != nil {
 		return err
 	}

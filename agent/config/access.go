@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
@@ -12,13 +13,34 @@ func checkRestrictions(l *loader, routes []route.Route) {
 	table := route.NewTable(routes, nil)
 	checkRuleHosts(l, table, pointers(routes))
 	checkBypasses(l, table)
+	checkOpenAssets(l, table, routes)
+}
+
+// checkOpenAssets warns of an exception from a login that is meant for stylesheets and the like, but leads to the application.
+// Many applications respond to a missing file with any page that its query names.
+func checkOpenAssets(l *loader, table *route.Table, routes []route.Route) {
+	for i := range routes {
+		r := &routes[i]
+		if !strings.Contains(r.Pattern, "css") || !r.NeedsService() || r.NeedsLogin() || r.Rewrite != "" || !r.FastCGI.CatchAll {
+			continue
+		}
+		site := table.At([]byte(r.Hosts()[0]))
+		for e := range site.Around([]byte(table.Named(r.Name).Prefix + "/")) {
+			if e.IsConditional() && e.NeedsLogin() && e.Order > r.Order && e.Service == r.Service {
+				l.warn("route."+r.Name+".service", r.Service, fmt.Sprintf("gets the requests for missing files without the login of route %q, and may respond with a page: "+
+					"to serve only files, leave service out", e.Name))
+				break
+			}
+		}
+	}
 }
 
 // checkBypasses warns of a route that takes requests from a pattern or a condition that protects them.
 func checkBypasses(l *loader, table *route.Table) {
 	before, seen := len(l.warnings), map[string]bool{}
 	for b := range table.Bypasses() {
-		rule := fmt.Sprintf("does not protect anything below %s, because route %q has a longer path: add %[1]q to the path of route %[3]q", b.Route.Prefix, b.Route.Name, b.Guard.Name)
+		rule := fmt.Sprintf("does not protect anything below %s, because route %q has a longer path: add %[1]q to the path of route %[3]q. "+
+			"If the exception is meant, give route %[2]q exact = true, or a pattern and a lower order", b.Route.Prefix, b.Route.Name, b.Guard.Name)
 		if !seen[rule] { // routes may share several hosts
 			l.warn("route."+b.Guard.Name, nil, rule)
 		}

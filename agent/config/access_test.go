@@ -37,3 +37,17 @@ func TestRoute_warnsOfALongerPathBelowAPattern(t *testing.T) {
 		}
 	}
 }
+
+func TestRoute_warnsOfAnExceptionForFilesThatLeadsToTheApplication(t *testing.T) {
+	t.Parallel()
+	for options, want := range map[string]bool{
+		"order = -1\nservice = \"wiki\"": true, "order = -1": false, "service = \"wiki\"": false,
+		"order = -1\nservice = \"wiki\"\nfastcgi { catch_all = false }": false,
+	} {
+		text := "route \"wiki\" {\npattern = \"^/\"\nbasic_auth { file = \"/htpasswd\" }\n}\nroute \"styles\" {\npattern = \"[.](css|png)$\"\nfiles { root = \"/usr\" }\n" + options + "\n}"
+		got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings
+		if strings.Contains(fmt.Sprint(got), `without the login of route "wiki"`) != want {
+			t.Errorf("%s: %v", options, got)
+		}
+	}
+}

@@ -13,7 +13,10 @@ import (
 // checkProtocol rejects entries that some member could not read. Such a member would ignore a
 // whole route, and so open a path that the route protects.
 func (e *Entries) checkProtocol(list ...config.Entry) error {
-	unknown := route.OptionsBeyond(e.Sessions.View().Table.Protocol())
+	return checkOptions(route.OptionsBeyond(e.Sessions.View().Table.Protocol()), list...)
+}
+
+func checkOptions(unknown []string, list ...config.Entry) error {
 	for _, entry := range list {
 		if what := firstUnknown(entry, unknown); what != "" {
 			return fault.New(fault.ErrConflict, fmt.Errorf("nothing was written: %s %s: %s needs all agents to be upgraded", entry.Kind, entry.Name, what))

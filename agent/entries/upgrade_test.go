@@ -1,9 +1,11 @@
 package entries
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
@@ -21,6 +23,9 @@ func TestFirstUnknown(t *testing.T) {
 		entry := config.Entry{Kind: config.KindRoute, Options: []byte(options)}
 		if got := firstUnknown(entry, []string{"exact", "files.try", "when.method"}); got != want {
 			t.Errorf("%s: %q, want %q", options, got, want)
+		}
+		if err := checkOptions([]string{"exact", "files.try", "when.method"}, entry); errors.Is(err, fault.ErrConflict) != (want != "") {
+			t.Errorf("%s: %v", options, err)
 		}
 		if got := firstUnknown(entry, route.OptionsBeyond(member.NewestProtocol)); got != "" {
 			t.Errorf("%s: the newest agents do not know %s", options, got)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,9 @@ func checkRestrictions(l *loader, routes []route.Route) {
 	checkRuleHosts(l, table, pointers(routes))
 	checkBypasses(l, table)
 	checkOpenAssets(l, table, routes)
+	for _, host := range table.SlowHosts() {
+		l.warn("route", nil, fmt.Sprintf("the patterns for host %q are so large that a short request can take more than 50 ms: use fewer or smaller repetitions", cmp.Or(host, "*")))
+	}
 }
 
 // checkOpenAssets warns of an exception from a login that is meant for stylesheets and the like, but leads to the application.

@@ -51,3 +51,17 @@ func TestRoute_warnsOfAnExceptionForFilesThatLeadsToTheApplication(t *testing.T)
 		}
 	}
 }
+
+func TestRoute_warnsOfPatternsThatAreSlowForAShortRequest(t *testing.T) {
+	t.Parallel()
+	for pattern, want := range map[string]bool{"[a-z]{1,200}[0-9]{%d}": true, "(?i)word%d.*[.]x$": false} {
+		text := ""
+		for i := range 100 {
+			text += fmt.Sprintf("route \"r%d\" { pattern = \""+pattern+"\" }\n", i, i+1)
+		}
+		got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings
+		if strings.Contains(fmt.Sprint(got), "more than 50 ms") != want {
+			t.Errorf("%s: %v", pattern, got)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/gate"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
 // These steps take a request through packages resolve and gate. They decide nothing themselves.
@@ -38,8 +39,9 @@ func (x *exchange) authorize() verdict {
 			x.permit = permit
 			return x.noteDoubts()
 		}
-		_, isRefusal := errors.AsType[*gate.Refusal](err)
-		again := err == nil || isRefusal && x.resolver.SkipCoding(&x.target)
+		failed, ok := errors.AsType[*rejection](err)
+		isUndecided := ok && failed.end == accesslog.EndLogin
+		again := err == nil || !isUndecided && x.resolver.SkipCoding(&x.target)
 		if x.target.Release(); !again {
 			return x.refuse(err)
 		}
@@ -68,7 +70,7 @@ func (x *exchange) noteDoubts() verdict {
 // authorizeAt returns why an instance at a member must not get the request. It waits if there is an inquiry, and the
 // request has then left its event loop.
 func (x *exchange) authorizeAt(m member.ID) error {
-	if x.permit.Target(); x.inquiry == nil {
+	if x.permit.Require(); x.inquiry == nil {
 		return nil
 	}
 	t, silence := x.inquiry.At(m)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
@@ -159,4 +160,46 @@ func TestAccess_tooMuchWorkIsRefused(t *testing.T) {
 			"/" + long: "414", "/|User-Agent: " + long: "431", "/" + long[:2000]: "200 app", "/|Cookie: " + long: "200 app",
 		})
 	}
+}
+
+func TestAccess_anAgentWithSomeFilesAsksAboutIndexesAndScripts(t *testing.T) {
+	t.Parallel()
+	root, few := t.TempDir(), t.TempDir()
+	writeFiles(t, root, "/setup/index.php", "/run.cgi", "/dl/app.tar", "/dl/app.tar.gz")
+	writeFiles(t, few, "/robots.txt")
+	site := func(root string) route.Config {
+		files := func(r *route.Route) { r.Files.Root = root }
+		return shopRoutes(files, all(byPattern(`^/setup/index|[.]cgi$`, 0), officeOnly), all(at("/dl"), officeOnly), all(files, at("/a /dl/app.tar.gz")))
+	}
+	apps := startTargets(t)
+	owner := startRig(t, setup{cfg: site(root), apps: apps})
+	for _, r := range []*rig{owner, startAsker(t, site(few), apps, holder{Proxy: owner.Proxy}), startAsker(t, site(t.TempDir()), apps, holder{Proxy: owner.Proxy})} {
+		r.wantAll(t, map[string]string{"/setup/": "403", "/run.cgi/x": "403", "/other.cgi/x": "200 app", "/dl/app.tar.gz": "200 file"})
+	}
+
+	w := &witnesses{asked: map[member.ID]int{}}
+	noPHP := shopRoutes(func(r *route.Route) { r.Files.Root = few }, all(byPattern(`[.]php$`, 0), hide))
+	startRig(t, setup{cfg: noPHP, apps: apps, options: func(o *Options) { o.Peers = w }}).wantAll(t, map[string]string{"/orders/": "200 app", "/v1.2/orders": "200 app"})
+	if w.mu.Lock(); len(w.asked) > 0 {
+		t.Errorf("pages have cost calls: %v", w.asked)
+	}
+}
+
+func TestAccess_aProtectedCompressedCopyIsLeftOut(t *testing.T) {
+	t.Parallel()
+	root, users := t.TempDir(), t.TempDir()+"/users"
+	writeFiles(t, root, "/app.js", "/app.js.gz")
+	noErrors(t, os.WriteFile(users, []byte("ann:{PLAIN}secret\n"), 0o600))
+	cfg := shopRoutes(func(r *route.Route) { r.Files.Root = root }, all(byPattern(`[.]gz$`, 0), func(r *route.Route) { r.BasicAuth.File = users }))
+	if got := startRig(t, setup{cfg: cfg}).visit(t, "/app.js|Accept-Encoding: gzip"); got != "200 file /app.js" {
+		t.Error(got)
+	}
+}
+
+func TestAccess_aPathWithManyScriptsIsOneCall(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/a.php")
+	r := startRig(t, setup{apps: startScripts(t), cfg: shopRoutes(phpSite(root), all(at("/admin"), officeOnly))})
+	r.wantAll(t, map[string]string{strings.Repeat("/a.php", 32) + "/" + strings.Repeat("x", 34000): "200 ran a.php"})
 }

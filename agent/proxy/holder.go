@@ -89,8 +89,15 @@ func (h *heldFile) passes(p files.Place) bool {
 	return !slices.ContainsFunc(hosts, func(host string) bool {
 		site := h.table.Reported([]byte(host), h.query.Conditions)
 		defer site.Release()
+		own := h.route
+		for e := range site.Around(route.CleanPath(path)) {
+			if e.Index == own.Index { // the route may have several paths
+				own = e
+				break
+			}
+		}
 		var g gate.Gate
-		g.Begin(gate.Request{Site: &site, Route: route.Match{Entry: h.route, Sent: path}, Client: []byte(h.query.Client), Checks: h})
+		g.Begin(gate.Request{Site: &site, Route: route.Match{Entry: own, Sent: path}, Client: []byte(h.query.Client), Checks: h})
 		_, err := g.Authorize(&resolve.Target{Places: []resolve.Place{resolve.NewPlace(&site, h.route, p, name)}})
 		return err != nil
 	})

@@ -78,7 +78,7 @@ func TestBasicAuth_holdsForEveryWayToAFile(t *testing.T) {
 		}
 	}
 	owner.wantAll(t, map[string]string{"/link/run.php": "401", "/link/run.php" + basic("ann:secret"): "200 ran run.php"})
-	startAsker(t, siteWith(t.TempDir(), nil), apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{"/staff/a.txt": "200 ran", "/link/a.txt": "200 ran"})
+	startAsker(t, siteWith(t.TempDir(), nil), apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{"/staff/a.txt": "404", "/link/a.txt": "404"})
 }
 
 func TestForwardAuth(t *testing.T) {
@@ -429,8 +429,8 @@ func TestFiles_anotherAgentCountsOnlyLoginsThatWerePassed(t *testing.T) {
 		want          [3]string // for anybody, the office, and ann
 	}{
 		"the path is new":         {password, password, "/staff", [3]string{"401", "401", "200 file"}},
-		"the login is new":        {password, func(*route.Route) {}, "/reports", [3]string{"200 app", "200 app", "200 app"}},
-		"another kind of login":   {password, sso, "/reports", [3]string{"200 app", "200 app", "200 app"}},
+		"the login is new":        {password, func(*route.Route) {}, "/reports", [3]string{"404", "404", "404"}},
+		"another kind of login":   {password, sso, "/reports", [3]string{"404", "404", "404"}},
 		"the exception has ended": {password, lenient, "/reports", [3]string{"401", "401", "200 file"}},
 		"both have the exception": {lenient, lenient, "/reports", [3]string{"401", "200 file", "200 file"}},
 		"only the holder excepts": {lenient, password, "/reports", [3]string{"401", "401", "200 file"}},

@@ -29,13 +29,13 @@ type Query struct {
 	// Host and Client are the request's host and address, for that agent's rules. Without
 	// them, a query gets only what every client may have.
 	Host, Client string
-	// Conditions says which of the asking agent's conditions the request meets, by their route.Condition.Key.
+	// Conditions says which of the asking agent's conditions the request meets, as route.Site.Report does.
 	Conditions map[string]bool `json:",omitempty"`
 	// Passed are the logins that the request has passed at the agent that asks.
 	Passed []Login
 	// Logins are their routes. Protocol 5 sends them, and no agent reads them.
 	Logins []string
-	// Explain asks for Part.Hidden or Part.Needs in place of ErrMissing. Every query for a route's root sets it.
+	// Explain asks for Part.Hidden or Part.Needs in place of ErrMissing. Every query for a route's root sets it, and only agents of 3c72b741 read it.
 	Explain bool
 }
 

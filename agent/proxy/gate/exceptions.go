@@ -11,7 +11,7 @@ import (
 )
 
 // This file has every case in which a route matches a name, and a rule of that route does not hold. The manual's page on
-// access rules lists the same cases.
+// access rules lists the same cases. The front controller is no such case: for the pages that it serves, it is no name.
 
 // rules says which rules of a route hold for a name.
 type rules uint8
@@ -105,12 +105,12 @@ func isListed(p resolve.Place) bool {
 // isLikelyAPage reports whether a missing file is too ordinary a name to ask other members about it, only so that a
 // server of forward_auth can be asked again.
 func isLikelyAPage(p resolve.Place) bool {
-	return path.Ext(p.Name) == "" || slices.Contains(fastcgi.Indexes[:], path.Base(p.Name))
+	return path.Ext(p.Name) == "" || p.PathInfo != "" || slices.Contains(fastcgi.Indexes[:], path.Base(p.Name))
 }
 
 // ForAccel returns the permit for a file that the application has named in its response. The application has checked the
 // user, so no rule holds. Neither does any for an error_page.
 func (p Permit) ForAccel(t *resolve.Target) Permit {
-	p.Target()
+	p.Require()
 	return Permit{target: t, hasLogin: p.hasLogin}
 }

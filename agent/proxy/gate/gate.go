@@ -47,7 +47,7 @@ type Reason string
 const (
 	Forbidden    Reason = "this address may not use this path"
 	Responds     Reason = "a route responds to this path"
-	Hidden       Reason = "the file is hidden"
+	Hidden       Reason = "the file is hidden, or another agent withholds it"
 	HasDots      Reason = `the path has a segment that is "." or ".."`
 	TooManyNames Reason = "this path can be read in too many ways"
 	TooMuchWork  Reason = "the request is too long for the patterns of the routes" // see route.Site.Excess
@@ -103,6 +103,9 @@ func (g *Gate) Authorize(t *resolve.Target) (Permit, error) {
 	return Permit{target: t, hasLogin: g.hasLogin}, nil
 }
 
+// rulesInOrder are the rules beside hide. Each one is applied for all routes before the next.
+var rulesInOrder = [...]func(*Gate, *demand) error{(*Gate).checkAddress, (*Gate).count, (*Gate).logIn, (*Gate).respond}
+
 // decide returns nil if the client passes the rules for each name of a target, or with a nil one for each name of the
 // request. After an error from the Checks it can be called again, and continues where it has stopped.
 func (g *Gate) decide(t *resolve.Target) error {
@@ -115,7 +118,7 @@ func (g *Gate) decide(t *resolve.Target) error {
 		return &Refusal{Reason: Hidden}
 	}
 	g.demands = slices.DeleteFunc(g.demands, isOnlyHide)
-	for _, rule := range [...]func(*Gate, *demand) error{(*Gate).checkAddress, (*Gate).count, (*Gate).logIn, (*Gate).respond} {
+	for _, rule := range rulesInOrder {
 		for i := range g.demands {
 			if err := rule(g, &g.demands[i]); err != nil {
 				return err
@@ -147,8 +150,8 @@ func (g *Gate) collect(t *resolve.Target) {
 	}
 }
 
-// judge adds the demands for one name.
-func (g *Gate) judge(n name) {
+// addName adds the demands for one name.
+func (g *Gate) addName(n name) {
 	if g.Site.Excess() != route.NoExcess {
 		return
 	}
@@ -228,33 +231,4 @@ func (g *Gate) respond(d *demand) error {
 		return &Refusal{Reason: Responds, Route: d.Entry}
 	}
 	return nil
-}
-
-// Doubts returns those of a target's missing files that a rule would cover which the request has not passed. An instance
-// must not get the request until it is known whether it has these.
-func (g *Gate) Doubts(t *resolve.Target) (doubts []resolve.Place, err error) {
-	for _, p := range t.Missing {
-		p.IsFixed = isLikelyAPage(p)
-		g.collect(&resolve.Target{Query: t.Query, Places: []resolve.Place{p}})
-		if g.isHidden(p) || p.MayBeLink && len(p.Route.Hide) > 0 || slices.ContainsFunc(g.demands, g.isOpen) {
-			doubts = append(doubts, p)
-		}
-	}
-	if g.Site.Excess() != route.NoExcess {
-		return nil, &Refusal{Reason: TooMuchWork}
-	}
-	return doubts, nil
-}
-
-// isOpen reports whether the request has yet to pass a demand.
-func (g *Gate) isOpen(d demand) bool {
-	isUnasked := func(q login) bool { return !q.isWaived && !g.hasPassed(q) }
-	needsMore := d.RateLimit.Requests > 0 || g.needsPassword(d.Entry) || g.needsServer(d.Entry)
-	switch {
-	case isOnlyHide(d):
-		return false
-	case g.checkAddress(&d) != nil, g.respond(&d) != nil:
-		return true
-	}
-	return needsMore && !slices.Contains(g.passed, d.Index) || slices.ContainsFunc(d.questions, isUnasked)
 }

@@ -136,6 +136,11 @@ func BenchmarkCostliest(b *testing.B) {
 		r.When.Header = option.Map{"User-Agent": fmt.Sprintf("~(?i)word%d.*x", i)}
 	})
 	parameters := many(900, func(r *route.Route, i int) { r.When.Query = option.Map{fmt.Sprint("p", i): "1"} })
+	scripts := tableOf(b, routeAt("admin", "", "/admin", officeOnly), routeAt("site", "", "/", withRoot, func(r *route.Route) {
+		for i := range 50 {
+			r.FastCGI.Scripts = append(r.FastCGI.Scripts, fmt.Sprintf("/**/s%d/*.php", i))
+		}
+	}))
 	for name, tc := range map[string]struct {
 		table   *route.Table
 		request func(size int) string
@@ -146,7 +151,10 @@ func BenchmarkCostliest(b *testing.B) {
 		"dots and header": {agents, func(n int) string {
 			return strings.Repeat("/a/..", 39) + `/;\%2f|User-Agent: ` + strings.Repeat(words(100), 99)[:n]
 		}},
-		"readings":   {agents, func(n int) string { return "/" + strings.Repeat("a.php/", n/6) + strings.Repeat("a/../", 39) + `;\%2f` }},
+		"readings": {agents, func(n int) string { return "/" + strings.Repeat("a.php/", n/6) + strings.Repeat("a/../", 39) + `;\%2f` }},
+		"scripts": {scripts, func(n int) string {
+			return strings.Repeat("/a.php", n/8) + "/b;c%5Cd%2Fe" + strings.Repeat("/x/..", 39)
+		}},
 		"parameters": {parameters, func(n int) string { return "/?" + strings.Repeat("[;%5b&", n/6) }},
 	} {
 		for _, size := range []int{250, 1000, 2500, 8000, 60000} {

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,11 +75,11 @@ func judged(table *route.Table, q *http1.Request) judgement {
 		return judgement{Path: q.Path}
 	}
 	var g Gate
-	g.Begin(Request{Site: &site, Route: m, Query: q.Query})
+	g.Begin(Request{Site: &site, Route: m, Query: q.Query, Checks: noMore{}})
 	g.collect(nil)
 	j := judgement{Route: m.Name, Prefix: m.Prefix, Path: m.Sent}
 	for _, d := range g.demands {
-		if d.Index != m.Index && g.isOpen(d) {
+		if d.Index != m.Index && slices.ContainsFunc(rulesInOrder[:], func(rule func(*Gate, *demand) error) bool { return rule(&g, &d) != nil }) {
 			j.Guards = append(j.Guards, d.Name)
 		}
 	}

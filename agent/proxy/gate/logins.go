@@ -89,7 +89,7 @@ func (g *Gate) pass(l login) (err error) {
 }
 
 // passRulesOfHolders applies what the agents that have a target's files say about them. The request passes their logins at
-// this agent's routes of the same names, if there are such. This agent's skip_from does not count, since those have applied their own.
+// this agent's routes of the same names, and is refused without such a route. This agent's skip_from does not count, since those have applied their own.
 func (g *Gate) passRulesOfHolders(t *resolve.Target) error {
 	if t.IsWithheld {
 		return &Refusal{Reason: Hidden}
@@ -98,7 +98,7 @@ func (g *Gate) passRulesOfHolders(t *resolve.Target) error {
 		e := g.Site.Named(need.Route)
 		path, err := url.PathUnescape(need.Path)
 		if err != nil || e == nil || path == "" && e.BasicAuth.File == "" || path != "" && e.ForwardAuth.URL == "" {
-			continue
+			return &Refusal{Reason: Hidden}
 		}
 		l := login{route: e, path: path}
 		if path != "" {

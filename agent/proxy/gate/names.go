@@ -39,7 +39,7 @@ const (
 	site             // all pages of the site share it, or it is sent in place of another name
 )
 
-// eachName judges the names of a target, or with a nil one those of the request.
+// eachName adds the names of a target, or with a nil one those of the request.
 func (g *Gate) eachName(t *resolve.Target) {
 	if t == nil {
 		g.requestNames(name{query: g.Query, kind: asked}, spelling)
@@ -75,7 +75,7 @@ func eachReading(sent []byte, visit func(read []byte)) {
 	}
 }
 
-// requestNames judges the request's path, and its other readings as names of another kind.
+// requestNames adds the request's path, and its other readings as names of another kind.
 func (g *Gate) requestNames(n name, otherReadings kind) {
 	front, mount := g.Route.FrontController, g.Route.Mount()
 	if g.pathNames(n.at(g.path), front, mount); route.IsPlain(g.Route.Sent) {
@@ -97,14 +97,14 @@ func (g *Gate) requestNames(n name, otherReadings kind) {
 	}
 }
 
-// pathNames judges a path, and what an application may take it for. front is the path of the front controller, and mount
+// pathNames adds a path, and what an application may take it for. front is the path of the front controller, and mount
 // what comes before the names of scripts.
 func (g *Gate) pathNames(n name, front, mount string) {
 	path := n.path
 	if hasPrefix(path, front) {
 		g.frontControllerNames(n, front)
 	} else {
-		g.judge(n)
+		g.addName(n)
 	}
 	g.scriptNames(n, front, mount)
 	if g.Route.Root == "" {
@@ -112,14 +112,14 @@ func (g *Gate) pathNames(n name, front, mount string) {
 	}
 	n.kind = max(n.kind, alias)
 	for original := range route.Originals(path) {
-		g.judge(n.guess(original))
+		g.addName(n.guess(original))
 	}
 	if !bytes.HasSuffix(path, []byte("/")) {
 		return
 	}
 	for _, index := range fastcgi.Indexes {
 		if file := g.join(path, index); string(file) != front && g.isNamedByARule(file) { // a pattern waits for the real index
-			g.judge(n.at(file))
+			g.addName(n.at(file))
 		}
 	}
 }
@@ -130,21 +130,21 @@ func (n name) guess(path []byte) name {
 	return n
 }
 
-// frontControllerNames judges a path that begins with the front controller. Frameworks take "/index.php/admin" for "/admin".
+// frontControllerNames adds a path that begins with the front controller. Frameworks take "/index.php/admin" for "/admin".
 func (g *Gate) frontControllerNames(n name, front string) {
 	own := n
 	if n.kind >= mapped {
 		own.chosenBy = max(n.chosenBy, ownRoute)
 	}
-	if g.judge(own); len(n.path) == len(front) {
+	if g.addName(own); len(n.path) == len(front) {
 		return
 	}
 	home, rest := front[:strings.LastIndexByte(front, '/')+1], bytes.TrimPrefix(n.path[len(front):], []byte("/"))
 	n.kind = max(n.kind, alias)
-	g.judge(g.within(n, append(append(g.alias[:0], home...), rest...), len(front)))
+	g.addName(g.within(n, append(append(g.alias[:0], home...), rest...), len(front)))
 }
 
-// scriptNames judges the scripts that a path may begin with: "/a.php/x" runs "/a.php".
+// scriptNames adds the scripts that a path may begin with: "/a.php/x" runs "/a.php".
 func (g *Gate) scriptNames(n name, front, mount string) {
 	path, extension := n.path, []byte(".php/")
 	n.kind = other
@@ -157,22 +157,22 @@ func (g *Gate) scriptNames(n name, front, mount string) {
 		case string(path[:end]) == front:
 			return // the rest is one of its pages
 		case g.MayRunAnyScript:
-			g.judge(g.within(n, path[:end], end))
+			g.addName(g.within(n, path[:end], end))
 		case g.isNamedByARule(path[:end]):
-			g.judge(n.guess(path[:end]))
+			g.addName(n.guess(path[:end]))
 		}
 	}
-	if len(g.Route.FastCGI.Scripts) == 1 || !hasPrefix(path, mount) {
+	if len(g.Route.FastCGI.Scripts) == 1 || !hasPrefix(path, mount) || !g.Site.MayListScripts(&g.Route.FastCGI, path) {
 		return
 	}
 	for end := range g.Route.FastCGI.ScriptsIn(string(path[len(mount):])) {
 		if end += len(mount); end < len(path) && string(path[:end]) != front {
-			g.judge(n.guess(path[:end])) // the target says whether the script exists
+			g.addName(n.guess(path[:end])) // the target says whether the script exists
 		}
 	}
 }
 
-// placeNames judges the paths at which clients find a file or script, and those of the file that a link leads to.
+// placeNames adds the paths at which clients find a file or script, and those of the file that a link leads to.
 func (g *Gate) placeNames(p *resolve.Place, query []byte) {
 	for _, m := range p.Mappings {
 		n := name{query: query, kind: other}
@@ -201,7 +201,7 @@ func (g *Gate) placeNames(p *resolve.Place, query []byte) {
 	}
 }
 
-// fileNames judges the path that a mapping gives to a file, and the originals and pages for which that stands.
+// fileNames adds the path that a mapping gives to a file, and the originals and pages for which that stands.
 func (g *Gate) fileNames(n name, p *resolve.Place, m route.Mapping, file string) {
 	rest, ok := m.Below(file)
 	if !ok {
@@ -213,14 +213,14 @@ func (g *Gate) fileNames(n name, p *resolve.Place, m route.Mapping, file string)
 	if !isLink && n.kind != directory && bytes.HasPrefix(call, g.path) {
 		n.kind = alias
 	}
-	switch isFront := p.IsScript && file == p.Route.FastCGI.Scripts[0]; {
+	switch isFront := (p.IsScript || p.PathInfo != "") && file == p.Route.FastCGI.Scripts[0]; {
 	case isFront && p.PathInfo != "":
 		g.frontControllerNames(n.at(call), string(path))
 		return
 	case isFront && !isLink: // it serves open and protected pages alike
 		return
 	case p.PathInfo != "":
-		g.judge(n.at(call))
+		g.addName(n.at(call))
 		if n.kind == alias {
 			n.kind = other
 		}
@@ -236,9 +236,9 @@ func (g *Gate) fileNames(n name, p *resolve.Place, m route.Mapping, file string)
 	}
 }
 
-// pageNames judges the path of a file, and the pages that it is the file of: "/about" may get "/about.html".
+// pageNames adds the path of a file, and the pages that it is the file of: "/about" may get "/about.html".
 func (g *Gate) pageNames(n name) {
-	g.judge(n)
+	g.addName(n)
 	for page := range g.Site.Pages(n.path) {
 		guess := n.guess(page)
 		if n.guessedFrom != nil {
@@ -247,7 +247,7 @@ func (g *Gate) pageNames(n name) {
 		if bytes.HasSuffix(g.path, []byte("/")) && bytes.HasSuffix(page, []byte("/index")) { // the client has asked for the directory
 			guess.chosenBy = site
 		}
-		g.judge(guess)
+		g.addName(guess)
 	}
 }
 

@@ -1,6 +1,10 @@
 package gate
 
-import "github.com/rondel-project/rondel/agent/proxy/resolve"
+import (
+	"slices"
+
+	"github.com/rondel-project/rondel/agent/proxy/resolve"
+)
 
 // Permit says that a client may have a target. Only a Gate makes one: the zero value has no target.
 type Permit struct {
@@ -8,11 +12,16 @@ type Permit struct {
 	hasLogin bool
 }
 
-// Target returns what may be delivered.
-func (p Permit) Target() *resolve.Target {
+// Require panics unless a Gate has made the permit.
+func (p Permit) Require() {
 	if p.target == nil {
 		panic("gate: delivery without a permit")
 	}
+}
+
+// Target returns what may be delivered.
+func (p Permit) Target() *resolve.Target {
+	p.Require()
 	return p.target
 }
 
@@ -22,8 +31,8 @@ func (p Permit) IsPrivate() bool { return p.hasLogin }
 // AppendCalls appends the calls of scripts that are permitted: each script's name below the root, with its PATH_INFO.
 func (p Permit) AppendCalls(calls []string) []string {
 	for _, place := range p.Target().Places {
-		if place.IsScript {
-			calls = append(calls, place.Real+place.PathInfo)
+		if call := place.Real + place.PathInfo; place.IsScript && !slices.Contains(calls, call) {
+			calls = append(calls, call)
 		}
 	}
 	return calls

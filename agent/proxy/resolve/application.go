@@ -115,7 +115,7 @@ func (r *Request) locate(t *Target, e *route.Entry, name string, hasRules bool) 
 		return err
 	}
 	if askOthers {
-		r.locateElsewhere(t, e, name)
+		r.locateElsewhere(t, e, name, "")
 	}
 	return r.addMissing(t, e, name)
 }
@@ -145,15 +145,12 @@ func (r *Request) locateHere(t *Target, e *route.Entry, name string) (found bool
 	if !found {
 		return false, nil
 	}
-	if r.addReadable(t, e, p); !p.IsNoFile {
-		if rest, ok := strings.CutPrefix(string(route.CleanPath(t.Path)), script); ok && script != "" {
-			t.Places[len(t.Places)-1].PathInfo = rest
-		}
+	if r.addReadable(t, e, p, pathInfoAfter(script, t)); !p.IsNoFile {
 		return true, nil
 	}
 	for _, index := range indexesOf(e, name) {
 		if p, found := files.Locate(e.Root, index, e.Files.Links); found {
-			r.addReadable(t, e, p)
+			r.addReadable(t, e, p, "")
 		}
 	}
 	return true, nil
@@ -169,29 +166,44 @@ func indexesOf(e *route.Entry, dir string) (names []string) {
 	return names
 }
 
-func (r *Request) addReadable(t *Target, e *route.Entry, p files.Place) {
+func (r *Request) addReadable(t *Target, e *route.Entry, p files.Place, pathInfo string) {
 	place := NewPlace(r.Site, e, p, p.Name)
-	place.IsFixed = r.isFixed(t)
+	place.IsFixed, place.PathInfo = r.isFixed(t), pathInfo
 	t.Places = append(t.Places, place)
 }
 
-// addMissing notes a name that this machine lacks. A machine without any of the site's files cannot rule out an index either.
+// addMissing notes a name that this machine lacks, the scripts that it may continue, and the indexes that it may stand for.
 func (r *Request) addMissing(t *Target, e *route.Entry, name string) error {
-	add := func(name string, mayBeLink bool) {
-		place := NewPlace(r.Site, e, files.Place{Name: name, Real: name}, name)
-		place.MayBeLink = mayBeLink
-		t.Missing = append(t.Missing, place)
+	add := func(name string) *Place {
+		t.Missing = append(t.Missing, NewPlace(r.Site, e, files.Place{Name: name, Real: name}, name))
+		return &t.Missing[len(t.Missing)-1]
 	}
-	if add(name, t.MayBeFile); !bytes.HasSuffix(t.Path, []byte("/")) {
+	add(name).MayBeLink = t.MayBeFile
+	const mostScripts = 4
+	for end, n := 1, 0; end < len(name) && n < mostScripts; end++ {
+		if script := name[:end]; name[end] == '/' && path.Ext(script) != "" && script != e.FastCGI.Scripts[0] {
+			add(script).PathInfo, n = pathInfoAfter(script, t), n+1
+		}
+	}
+	hasSlash := bytes.HasSuffix(t.Path, []byte("/"))
+	if !hasSlash && path.Ext(name) != "" {
 		return nil
 	}
 	empty, err := r.isEmpty(e.Root)
-	if empty {
+	if empty || hasSlash {
 		for _, index := range indexesOf(e, name) {
-			add(index, false)
+			add(index).IsUnlikely = !empty
 		}
 	}
 	return err
+}
+
+// pathInfoAfter returns what follows a script in the final path.
+func pathInfoAfter(script string, t *Target) string {
+	if rest, ok := strings.CutPrefix(string(route.CleanPath(t.Path)), script); ok && script != "" {
+		return rest
+	}
+	return ""
 }
 
 // isEmpty reports whether this machine has nothing in a root.

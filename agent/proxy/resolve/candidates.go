@@ -27,7 +27,7 @@ func (r *Request) tryCandidates(t *Target) error {
 			return ErrWouldBlock
 		}
 		if c.script != nil || c.isFixed {
-			if err := r.findCandidates(t, s); err != nil || !t.isOpen() {
+			if err := r.findCandidates(t, s); err != nil || !t.goesToService() {
 				return err
 			}
 			s.names = nil
@@ -38,7 +38,7 @@ func (r *Request) tryCandidates(t *Target) error {
 			return nil
 		case c.name == "" || !r.mayGetFile():
 		case c.isFixed:
-			if err := r.findCandidates(t, search{names: []string{c.name}, isCandidates: true, askOthers: true, isFixed: true}); err != nil || !t.isOpen() {
+			if err := r.findCandidates(t, search{names: []string{c.name}, isCandidates: true, askOthers: true, isFixed: true}); err != nil || !t.goesToService() {
 				return err
 			}
 		default:

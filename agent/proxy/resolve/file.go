@@ -131,10 +131,11 @@ func (r *Request) findFirst(t *Target, s search) {
 			t.Release()
 			t.Outcome = AddSlash
 		}
-	case isWithheld && (withheld.Hidden || r.demands(withheld.Needs)):
+	case isWithheld:
+		const most = 8 // links may keep changing
 		r.addFile(t, withheld.Place(name), name, s)
-		t.Outcome, t.IsWithheld, t.Needs = LogIn, withheld.Hidden, append(t.Needs, withheld.Needs...)
-	case isWithheld: // this agent lacks that login
+		r.withheld++
+		t.Outcome, t.IsWithheld, t.Needs = LogIn, withheld.Hidden || r.withheld > most, append(t.Needs, withheld.Needs...)
 	case errors.Is(err, files.ErrDirectory) && t.Rewritten != nil && bytes.HasSuffix(r.HTTP.Path, []byte("/")): // a redirect would loop
 		r.findFirst(t, search{names: []string{files.Name(name + "/")}, askOthers: s.askOthers})
 	case errors.Is(err, files.ErrDirectory):
@@ -175,17 +176,6 @@ func (r *Request) SkipCoding(t *Target) bool {
 	}
 	r.refused = append(r.refused, t.File.Coding)
 	return true
-}
-
-// demands notes the logins that another agent asks for, and reports whether it has asked for one of them for the first time.
-func (r *Request) demands(needs []files.Login) (isNew bool) {
-	const most = 64 // links may keep changing
-	for _, need := range needs {
-		if !slices.Contains(r.demanded, need) && len(r.demanded) < most {
-			r.demanded, isNew = append(r.demanded, need), true
-		}
-	}
-	return isNew
 }
 
 // addFile adds what a search has found to the target's places.

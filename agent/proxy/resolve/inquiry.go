@@ -44,7 +44,7 @@ func (q *Inquiry) At(m member.ID) (Target, error) {
 	for _, p := range q.places {
 		for reply := range r.askAll([]member.ID{m}, max(r.patience, longPatience), r.locateQuery(&t, p.Route, p.Name)) {
 			if reply.Err == nil {
-				r.addPart(&t, p.Route, p.Name, reply.Value)
+				r.addPart(&t, p.Route, p.Name, p.PathInfo, reply.Value)
 			} else if !lacks(reply.Err) {
 				q.silent = append(q.silent, m)
 				return t, fanout.ErrSilent
@@ -80,7 +80,7 @@ func (q *Inquiry) search() {
 			continue
 		}
 		if _, here := files.Locate(p.Route.Root, top, nil); !here && q.isElsewhere(p, top) {
-			r.locateElsewhere(&q.found, p.Route, p.Name)
+			r.locateElsewhere(&q.found, p.Route, p.Name, p.PathInfo)
 		}
 	}
 }

@@ -64,12 +64,12 @@ func (r *Request) openElsewhere(t *Target, name string, codings []files.Coding, 
 }
 
 // locateElsewhere adds what each other member has for a name.
-func (r *Request) locateElsewhere(t *Target, e *route.Entry, name string) {
+func (r *Request) locateElsewhere(t *Target, e *route.Entry, name, pathInfo string) {
 	found := false
 	for reply := range r.askAll(r.otherHolders(nil), r.patience, r.locateQuery(t, e, name)) {
 		if reply.Err == nil {
 			found = true
-			r.addPart(t, e, name, reply.Value)
+			r.addPart(t, e, name, pathInfo, reply.Value)
 		} else if !lacks(reply.Err) {
 			t.MayBeFile = true
 		}
@@ -80,9 +80,11 @@ func (r *Request) locateElsewhere(t *Target, e *route.Entry, name string) {
 }
 
 // addPart adds what another member has found for a name, and what its rules say about that.
-func (r *Request) addPart(t *Target, e *route.Entry, name string, part files.Part) {
-	r.addReadable(t, e, part.Place(name))
-	t.IsWithheld, t.Needs = t.IsWithheld || part.Hidden, append(t.Needs, part.Needs...)
+func (r *Request) addPart(t *Target, e *route.Entry, name, pathInfo string, part files.Part) {
+	r.addReadable(t, e, part.Place(name), pathInfo)
+	if pathInfo == "" { // otherwise that member has judged the script without the call, for which there may be an exception
+		t.IsWithheld, t.Needs = t.IsWithheld || part.Hidden, append(t.Needs, part.Needs...)
+	}
 }
 
 // queryFor returns the request's query for a name in a route's root.

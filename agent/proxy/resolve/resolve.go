@@ -74,7 +74,7 @@ type Request struct {
 	parts    *route.Parts
 	sought   []string       // the names that have been looked for in the route's root
 	refused  []files.Coding // see SkipCoding
-	demanded []files.Login  // by other agents, so far
+	withheld int            // how often another agent has withheld its file
 }
 
 // Resolve finds the request's target. The first step that finds something ends the search. The caller releases the target.
@@ -88,23 +88,23 @@ func (r *Request) Resolve(t *Target) (err error) {
 	} else {
 		err = r.findNamed(t)
 	}
-	if err == nil && t.isOpen() && t.Rewritten == nil && r.Route.Rewrite != "" {
+	if err == nil && t.goesToService() && t.Rewritten == nil && r.Route.Rewrite != "" {
 		err = r.rewrite(t)
 	}
-	if err == nil && t.isOpen() && r.Service.MayServeFiles {
+	if err == nil && t.goesToService() && r.Service.MayServeFiles {
 		err = r.findReadable(t)
 	}
-	if err == nil && t.isOpen() && t.Candidate == nil {
+	if err == nil && t.goesToService() && t.Candidate == nil {
 		err = r.findFallback(t)
 	}
-	if err == nil && t.isOpen() && r.Service.FastCGI {
+	if err == nil && t.goesToService() && r.Service.FastCGI {
 		err = r.findScript(t)
 	}
 	return err
 }
 
-// isOpen reports whether nothing but the service has been found for the request yet.
-func (t *Target) isOpen() bool { return t.Outcome == Forward }
+// goesToService reports whether nothing but the service has been found for the request yet.
+func (t *Target) goesToService() bool { return t.Outcome == Forward }
 
 // stripPrefix removes the route's prefix. If the service also gets requests for the rest, that is a public path.
 func (r *Request) stripPrefix(t *Target) {

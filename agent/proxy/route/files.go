@@ -82,7 +82,8 @@ func MatchPath(pattern, name string) bool {
 	if !strings.Contains(pattern, "/"+anyDepth+"/") {
 		return matchName(pattern, name)
 	}
-	return matchSegments(strings.Split(pattern, "/"), strings.Split(name, "/"), true) > 0
+	lastOf := func(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }
+	return matchName(lastOf(pattern), lastOf(name)) && matchSegments(strings.Split(pattern, "/"), strings.Split(name, "/"), true) > 0
 }
 
 func matchName(pattern, name string) bool {

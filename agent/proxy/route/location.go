@@ -144,11 +144,14 @@ func addQuery(location []byte, query string) []byte {
 	return []byte(out)
 }
 
-// parameterNames returns the names in a query, folded. Some frameworks also split at ";".
+var separators = strings.NewReplacer("_", "", "+", "")
+
+// parameterNames returns the names in a query, folded and without separators. Some frameworks also split at ";".
 func parameterNames(query string) (names []string) {
 	for parameter := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' || r == ';' }) {
 		name, _, _ := strings.Cut(parameter, "=")
-		names = append(names, string(foldParameter(nil, decodeParameter([]byte(name)))))
+		folded := foldParameter(nil, decodeParameter([]byte(name)))
+		names = append(names, strings.ToLower(separators.Replace(string(folded))))
 	}
 	return names
 }

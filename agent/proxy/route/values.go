@@ -3,7 +3,6 @@ package route
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
@@ -136,19 +135,20 @@ func (v *values) addParameters(all []parameter, name string) {
 }
 
 // foldParameter appends a parameter's decoded name in one spelling for all that frameworks confuse: some ignore
-// case, and PHP reads " a.b[]" as "a_b".
+// case, PHP reads " a.b[]" as "a_b", and Rack reads "[a]" as "a".
 func foldParameter(dst, name []byte) []byte {
-	start, lastEnd := len(dst), bytes.LastIndexByte(name, ']')
+	name = bytes.TrimLeft(name, " []")
+	lastEnd := bytes.LastIndexByte(name, ']')
 	for i, b := range name {
-		if b == 0 || b == '[' && len(dst) > start && i < lastEnd {
-			break
-		}
-		if 'A' <= b && b <= 'Z' {
+		switch {
+		case b == 0, b == ']', b == '[' && i < lastEnd:
+			return dst
+		case b == ' ', b == '.', b == '[':
+			b = '_'
+		case 'A' <= b && b <= 'Z':
 			b += 'a' - 'A'
 		}
-		if strings.IndexByte(" +._[]", b) < 0 {
-			dst = append(dst, b)
-		}
+		dst = append(dst, b)
 	}
 	return dst
 }

@@ -1,5 +1,10 @@
 package route
 
+import (
+	"maps"
+	"slices"
+)
+
 // Patterns take time in proportion to their size and the text's length, and a client chooses the text. So a Site counts
 // the work of its request before it does it. A unit of work is one instruction of a pattern for one byte, and takes
 // up to 20 ns.
@@ -11,8 +16,8 @@ const (
 	bytesPerWork = 8
 
 	// ordinaryText is how many bytes of paths and values a request may have matched in any case. A configuration whose
-	// patterns exceed maxWork with so little text is slow, but it serves its browsers.
-	ordinaryText = 1 << 10
+	// patterns exceed maxWork with so little text is slow, but it serves its browsers: see Table.SlowHosts.
+	ordinaryText = 512
 )
 
 // Excess says why a Site has stopped working. Once there is one, none of the Site's results count.
@@ -62,6 +67,12 @@ func (s *Site) spend(counter *int, work int) bool {
 	return s.excess == NoExcess
 }
 
+// MayListScripts counts the work of FastCGI.ScriptsIn for a path, and reports whether it may be done.
+func (s *Site) MayListScripts(f *FastCGI, path []byte) bool {
+	const depthsAfter = 256 // bytes, in which a path can have all its depths
+	return s.spend(&s.pathWork, len(f.Scripts)*(8*min(len(path), depthsAfter)+min(len(path), maxName)))
+}
+
 // Hides is Hide.Covers, as a part of the request's work.
 func (s *Site) Hides(h Hide, name string) bool {
 	if len(h) == 0 || name == "" {
@@ -73,4 +84,32 @@ func (s *Site) Hides(h Hide, name string) bool {
 	}
 	s.text = max(s.text, len(name))
 	return !s.spend(&s.pathWork, passes*len(h)*len(name)) || h.Covers(name)
+}
+
+// SlowHosts returns the hosts at which ordinaryText can cost much more than maxWork. The routes for any host have the host "".
+func (t *Table) SlowHosts() (hosts []string) {
+	type use struct {
+		host    string
+		pattern *pattern
+	}
+	work, seen := map[string]int{}, map[use]bool{}
+	add := func(host string, p *pattern) {
+		// A short text has the words of only a few patterns, unless those are short too.
+		if p != nil && !seen[use{host, p}] && (p.literals == nil || slices.ContainsFunc(p.literals, func(l literal) bool { return len(l.word) < 3 })) {
+			work[host], seen[use{host, p}] = work[host]+p.cost(ordinaryText), true
+		}
+	}
+	for _, e := range t.written {
+		if add(e.host, e.pattern); e.when != nil {
+			for _, w := range e.when.wanted {
+				add(e.host, w.pattern)
+			}
+		}
+	}
+	for _, host := range slices.Sorted(maps.Keys(work)) {
+		if work[host] > 2*maxWork {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }

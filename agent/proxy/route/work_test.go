@@ -99,9 +99,9 @@ func TestCondition_knowsOtherReadings(t *testing.T) {
 		IsMet:     {"/q?rest_route=a&rest_route=b", "/q?rest_route=a&+rest_route=b", "/h|X-Debug: a|X_Debug: b", "/m|X_Debug: a"},
 		MayBeMet: {
 			"/q?rest.route=a", "/q?%20rest_route=a", "/q?rest+route=a", "/q?rest[route=a", "/q?rest_route[]=a", "/q?rest_route%5Bx%5D=a", "/q?rest_route%00x=a",
-			"/q?REST_route=a", "/q?x=1;rest_route=a", "/q?rest_route=a;x", "/h|X_Debug: a", "/h|x.debug: a|X-Debug: b",
+			"/q?REST_route=a", "/q?[rest_route]=a", "/q?x=1;rest_route=a", "/q?rest_route=a;x", "/h|X_Debug: a", "/h|x.debug: a|X-Debug: b",
 		},
-		NotMet: {"/q", "/q?rest_routes=a", "/q?x[rest_route]=a", "/q?rest.route=b", "/h|XxDebug: a", "/m|X-Debug: a"},
+		NotMet: {"/q", "/q?rest_routes=a", "/q?_rest_route=a", "/q?restroute=a", "/q?x[rest_route]=a", "/q?rest.route=b", "/h|XxDebug: a", "/m|X-Debug: a"},
 	} {
 		for _, request := range all {
 			q, got := parseRequest(t, "GET "+request), NotMet

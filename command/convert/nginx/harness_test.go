@@ -123,11 +123,11 @@ func (all *routes) ask(request string) string {
 			parts = append(parts, "ask "+r.ForwardAuth.URL)
 		}
 	}
-	answer := m.Route.Files.Root
-	if m.Route.Respond.Status != 0 {
-		answer = strings.TrimSpace(fmt.Sprint(m.Route.Respond.Status, " ", m.Route.Respond.Location))
+	answer := m.Files.Root
+	if m.Respond.Status != 0 {
+		answer = strings.TrimSpace(fmt.Sprint(m.Respond.Status, " ", m.Respond.Location))
 	} else if answer == "" {
-		answer = m.Route.Service
+		answer = m.Service
 	}
 	slices.Sort(parts)
 	return strings.Join(append(slices.Compact(parts), answer), ", ")

@@ -113,9 +113,11 @@ func matchSegments(parts, segments []string, whole bool) int {
 	return s
 }
 
+// deepest is how many segments the path of a script may have. Each depth may cost a look at the disk.
+const deepest = 32
+
 // Depths returns how many segments a path has at least and at most if it matches a pattern.
 func Depths(pattern string) (least, most int) {
-	const deepest = 32 // each depth may cost a look at the disk
 	if n := strings.Count(pattern, "/"); !strings.Contains(pattern, "/"+anyDepth+"/") {
 		return n, n
 	}

@@ -35,7 +35,6 @@ func (r *Route) frontController(prefix string) string {
 
 // ScriptsIn yields the length of each beginning of a cleaned path that may be one of the scripts, the shortest first.
 func (f *FastCGI) ScriptsIn(path string) iter.Seq[int] {
-	const deepest = 32 // as for Depths
 	return func(yield func(int) bool) {
 		for end, depth := 1, 0; end <= min(len(path), maxName) && depth < deepest; end++ {
 			if end < len(path) && path[end] != '/' {

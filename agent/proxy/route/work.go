@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 )
@@ -69,8 +70,9 @@ func (s *Site) spend(counter *int, work int) bool {
 
 // MayListScripts counts the work of FastCGI.ScriptsIn for a path, and reports whether it may be done.
 func (s *Site) MayListScripts(f *FastCGI, path []byte) bool {
-	const depthsAfter = 256 // bytes, in which a path can have all its depths
-	return s.spend(&s.pathWork, len(f.Scripts)*(8*min(len(path), depthsAfter)+min(len(path), maxName)))
+	path = path[:min(len(path), maxName)]
+	depth := min(bytes.Count(path, []byte("/")), deepest)
+	return s.spend(&s.pathWork, len(f.Scripts)*depth*(6*depth+len(path)/bytesPerWork))
 }
 
 // Hides is Hide.Covers, as a part of the request's work.

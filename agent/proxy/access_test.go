@@ -124,13 +124,13 @@ func TestAccess_aCandidateHasTheNamesOfItsFile(t *testing.T) {
 func TestAccess_anAgentWithoutFilesAsksAboutWhatARuleCovers(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	writeFiles(t, root, "/members.html", "/docs/index.html", "/open/a.txt")
+	writeFiles(t, root, "/members.html", "/index.html", "/docs/index.html", "/open/a.txt")
 	site := func(root string) route.Config {
 		return shopRoutes(func(r *route.Route) { r.Files = route.Files{Root: root, TryHTML: true} }, all(at("/members"), officeOnly), all(byPattern(`/index[.]html$`, 0), officeOnly))
 	}
 	apps := startTargets(t)
 	r := startAsker(t, site(t.TempDir()), apps, holder{Proxy: startRig(t, setup{cfg: site(root), apps: apps}).Proxy})
-	r.wantAll(t, map[string]string{"/members.html": "403", "/docs/": "403", "/docs/" + fromOffice: "200", "/open/": "200 app", "/orders/": "200 app"})
+	r.wantAll(t, map[string]string{"/members.html": "403", "/": "403", "/docs/": "403", "/docs/" + fromOffice: "200", "/open/": "200 app", "/orders/": "200 app"})
 	if _, br := r.send(t, "POST /members.html HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n"); br != nil {
 		wantBufferedResponse(t, br, 403, "this address may not use this path\n")
 	}
@@ -190,9 +190,14 @@ func TestAccess_aProtectedCompressedCopyIsLeftOut(t *testing.T) {
 	root, users := t.TempDir(), t.TempDir()+"/users"
 	writeFiles(t, root, "/app.js", "/app.js.gz")
 	noErrors(t, os.WriteFile(users, []byte("ann:{PLAIN}secret\n"), 0o600))
-	cfg := shopRoutes(func(r *route.Route) { r.Files.Root = root }, all(byPattern(`[.]gz$`, 0), func(r *route.Route) { r.BasicAuth.File = users }))
-	if got := startRig(t, setup{cfg: cfg}).visit(t, "/app.js|Accept-Encoding: gzip"); got != "200 file /app.js" {
-		t.Error(got)
+	site := func(root string) route.Config {
+		return shopRoutes(func(r *route.Route) { r.Files.Root = root }, all(byPattern(`[.]gz$`, 0), func(r *route.Route) { r.BasicAuth.File = users }))
+	}
+	owner := startRig(t, setup{cfg: site(root)})
+	for _, r := range []*rig{owner, startAsker(t, site(t.TempDir()), startTargets(t), holder{Proxy: owner.Proxy})} {
+		if got := r.visit(t, "/app.js|Accept-Encoding: gzip"); got != "200 file /app.js" {
+			t.Error(got)
+		}
 	}
 }
 

@@ -72,11 +72,15 @@ func (h *heldFile) locate() (files.Part, error) {
 	return part, nil
 }
 
-// mayServe implements files.Filter.
+// mayServe implements files.Filter. It passes over a compressed copy that needs a further login.
 func (h *heldFile) mayServe(p files.Place) bool {
+	h.needs = nil
 	hosts := h.hostsOfRoute()
 	isUnreachable := func(host string) bool { return !h.leadsToFile(host) }
-	return len(hosts) > 0 && !slices.ContainsFunc(hosts, isUnreachable) && h.scripts.Filter(h.route.Route)(p) && h.passes(p)
+	if len(hosts) == 0 || slices.ContainsFunc(hosts, isUnreachable) || !h.scripts.Filter(h.route.Route)(p) {
+		return false
+	}
+	return h.passes(p) && (len(h.needs) == 0 || p.Name == string(h.query.Name))
 }
 
 // passes reports whether the client may have a file at its own host and at those of the route, once it has passed h.needs.

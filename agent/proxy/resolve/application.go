@@ -83,12 +83,17 @@ func (r *Request) findInSiteOfService(t *Target) error {
 	return nil
 }
 
-// namesIn returns the files of a route's root that an application may take the final path for.
+// namesIn returns the files of a route's root that an application may take the final path for. For the root itself, those
+// are its indexes.
 func namesIn(e *route.Entry, t *Target) (names []string) {
-	if len(e.Files.Try) == 0 || t.Rewritten != nil {
-		return route.FileNames(t.Path)
+	paths := route.FileNames(t.Path)
+	if i := slices.Index(paths, "/"); i >= 0 {
+		paths = slices.Replace(paths, i, i+1, indexesOf(e, "/")...)
 	}
-	for _, path := range route.FileNames(t.Path) {
+	if len(e.Files.Try) == 0 || t.Rewritten != nil {
+		return paths
+	}
+	for _, path := range paths {
 		for _, m := range e.MappingsAt(e.Prefix) {
 			if name := (route.Mapping{Path: m.Dir, Dir: m.Path}).PathOf(path); !slices.Contains(names, name) {
 				names = append(names, name)
@@ -100,7 +105,7 @@ func namesIn(e *route.Entry, t *Target) (names []string) {
 
 // locate adds what a name leads to, here or at another member.
 func (r *Request) locate(t *Target, e *route.Entry, name string, hasRules bool) error {
-	askOthers := e == r.Route.Entry && r.mayBeElsewhere(name)
+	askOthers := e == r.Route.Entry && string(route.CleanPath(t.Path)) != "/" && r.mayBeElsewhere(name)
 	switch {
 	case !askOthers && !hasRules:
 		return nil

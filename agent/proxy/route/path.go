@@ -120,11 +120,11 @@ func EachReading(sent []byte, visit func(read []byte)) {
 	}
 }
 
-// FileNames returns the names below a directory that some server may read in a path as it is sent. They have no final
-// slash, which many ignore.
+// FileNames returns the names below a directory that some server may read in a path as it is sent. Except for "/", they
+// have no final slash, which many ignore.
 func FileNames(sent []byte) (names []string) {
 	for r := range readingsOf(sent) {
-		if name := path.Clean(string(r.clean(nil, sent, nil))); name != "/" && len(name) <= maxName && !slices.Contains(names, name) {
+		if name := path.Clean(string(r.clean(nil, sent, nil))); len(name) <= maxName && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

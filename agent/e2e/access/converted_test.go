@@ -27,6 +27,9 @@ func TestLastRelease_convertedSites(t *testing.T) {
 		}
 		for _, file := range files {
 			s := convertedSite(t, file)
+			for _, p := range v.proxies {
+				p.awaitServices(s.services)
+			}
 			v.visit(s, generateRequests(s, *firstSeed, int(cmp.Or(*seeds, 50))))
 		}
 	}

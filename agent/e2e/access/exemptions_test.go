@@ -23,12 +23,14 @@ func (e exchange) exemptionFrom(r refusal) applies {
 	isDefault := r.rule == "respond" && !r.by.isConditional()
 	isOwnGuard := slices.ContainsFunc(e.guards(e.request), func(m match) bool { return m.route == r.by.route })
 	isExcepted := !isOwnGuard && slices.ContainsFunc(e.covering(e.request), func(m match) bool { return m.route == r.by.route })
-	isFrontController := n.file == chosen.FastCGI.Scripts[0] && e.services[chosen.Service] == fastCGI
+	isFrontController := n.file == chosen.FastCGI.Scripts[0] && e.services[chosen.Service] != noBackend
 
 	switch {
-	// A front controller serves open and protected pages alike.
-	case isFrontController && slices.Contains([]step{catchAll, index, candidate}, n.step):
+	// A front controller serves open and protected pages alike, also as /index.php/cart.
+	case isFrontController && slices.Contains([]step{catchAll, index, candidate, script}, n.step):
 		return never
+	case isFrontController && n.step == noSlash:
+		return perhaps
 
 	// So do the entries in logins.md, for a server that has let the request pass.
 	case r.rule == "forward_auth" && isOwnGuard && n.step != finalQuery && n.step != asked &&

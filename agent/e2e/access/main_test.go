@@ -17,6 +17,7 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first generated site")
 	seeds     = flag.Uint64("seeds", 0, "how many sites each test generates; 0: as many as take a few seconds")
+	examples  = flag.Bool("examples", false, "show a request of each kind that the last release served and this build stops")
 	binary    = flag.String("binary", "", "the absolute path of a binary to test instead of this build")
 )
 

@@ -37,6 +37,21 @@ func (s *site) ownNames(r request) []name {
 	return names
 }
 
+// guessedNames returns the names that the proxy may take from a path without looking at the files.
+func guessedNames(r request, path string) (names []name) {
+	for _, file := range beforePathInfo(path) {
+		if !slices.Contains(frontControllers, file) {
+			names = append(names, name{request: r.at(file, r.query), step: script, doubt: true})
+		}
+	}
+	for _, suffix := range copySuffixes {
+		if file, ok := strings.CutSuffix(path, suffix); ok {
+			names = append(names, name{request: r.at(file, r.query), step: original, doubt: true})
+		}
+	}
+	return names
+}
+
 // targetNames returns the names of what a request gets by a way.
 func (s *site) targetNames(r request, w way, got response) (names []name) {
 	final := r.at(r.path, w.query)
@@ -50,7 +65,8 @@ func (s *site) targetNames(r request, w way, got response) (names []name) {
 		}
 	}
 	if w.mapping == rewritten || w.mapping == stripped {
-		isPublic := w.mapping == rewritten || s.publishes(final.at(w.path, w.query), s.chosen(r), w.root)
+		// Of a stripped directory, only the index that the proxy sends has to pass.
+		isPublic := w.mapping == rewritten || (w.lookup != index || got.fromApp) && s.publishes(final.at(w.path, w.query), s.chosen(r), w.root)
 		for i, n := range s.ownNames(final.at(w.path, w.query)) {
 			if i == 0 {
 				n.step = w.mapping
@@ -85,6 +101,10 @@ func (s *site) fileNames(r request, w way, got response) (names []name) {
 		if file := s.tree.resolve(w.root + n.file); file != w.root+n.file && file != "" && isBelow(file, w.root) {
 			add(linkTarget, strings.TrimPrefix(file, w.root), false)
 		}
+	}
+	// A link may also lead to a directory, or be followed by PATH_INFO.
+	if target := s.tree.follow(w.root + w.path); target != w.root+w.path && isBelow(target, w.root) {
+		names = append(names, name{request: r.at(strings.TrimPrefix(target, w.root), r.query), step: linkTarget, way: w, doubt: true})
 	}
 	for i := 0; i < len(names); i++ { // also visits the originals, which may be copies themselves
 		for _, suffix := range copySuffixes {
@@ -141,8 +161,7 @@ func (s *site) mayFind(ext string) bool {
 
 // findsByExtension reports whether a route for the page or for its file gives the file for the page.
 func (s *site) findsByExtension(page request, root, ext string) bool {
-	return slices.ContainsFunc([]match{s.chosen(page), s.chosen(page.at(page.path+ext, page.query))}, func(m match) bool {
-		return m.route != nil && m.Files.Root == root && !m.StripPrefix && m.addsExtension(ext) &&
-			slices.Contains(s.covering(page), m)
+	return slices.ContainsFunc(append(s.guards(page), s.guards(page.at(page.path+ext, page.query))...), func(m match) bool {
+		return m.Files.Root == root && !m.StripPrefix && m.addsExtension(ext) && slices.Contains(s.covering(page), m)
 	})
 }

@@ -80,8 +80,8 @@ func (e exchange) verdict() finding {
 		}
 		return finding{kind: served}
 	case e.got.isRefusal():
-		if _, ok := e.refusable(); !ok {
-			return fault("refused without a rule", "the client passes the rules for all its names")
+		if _, ok := e.refusable(e.got.status); !ok {
+			return fault("refused without a rule", "no rule for any of its names gives that status")
 		}
 		return finding{kind: refused}
 	}

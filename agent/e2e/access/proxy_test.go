@@ -50,24 +50,30 @@ func startProxy(t *testing.T, binary string, b *backends, size int) *proxy {
 		a.Args, a.Dir = append(a.Args, "-config-file="+p.configFile(a)), p.dir
 	}
 	p.cluster[size-1].Dir = b.dir
-
-	probe := &site{tree: newTree(), services: standardServices, routes: []*route{
-		parseRoute(t, `route "app" {}`),
-		parseRoute(t, block(`route "php"`, `path = "/php"`, `files { root = "$SITE/www" }`)),
-	}}
-	probe.tree.files["/www/index.php"] = true
-	b.install(t, probe)
-	p.configure(probe)
+	p.configure(&site{})
 	must(t, p.cluster.Start(t.Context()))
-	must(t, agents.Await(t.Context(), agents.StartLimit, func(context.Context) error {
-		for _, path := range []string{"/", "/php"} {
-			if got := p.send(request{method: "GET", host: siteHost, path: path, network: outside}); !got.isServed() {
-				return fmt.Errorf("%s gets %v", path, got)
+	p.awaitServices(standardServices)
+	return p
+}
+
+// awaitServices registers services, and waits until the first agent reaches them. A reload returns
+// before that. It replaces the installed site.
+func (p *proxy) awaitServices(services map[string]backend) {
+	probe := &site{title: "the probe", tree: newTree(), services: services}
+	probe.tree.files["/www/index.php"] = true
+	for name := range services {
+		probe.routes = append(probe.routes, parseRoute(p.t, block(`route "`+name+`"`, `path = "/`+name+`"`, `files { root = "$SITE/www" }`)))
+	}
+	p.backends.install(p.t, probe)
+	p.load(probe)
+	must(p.t, agents.Await(p.t.Context(), agents.StartLimit, func(context.Context) error {
+		for name := range services {
+			if got := p.send(request{method: "GET", host: siteHost, path: "/" + name, network: outside}); !got.isServed() {
+				return fmt.Errorf("service %s: the response is %v", name, got)
 			}
 		}
 		return nil
 	}))
-	return p
 }
 
 func (p *proxy) isRemote() bool { return len(p.cluster) > 1 }

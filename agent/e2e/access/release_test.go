@@ -2,6 +2,9 @@ package access
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rondel-project/rondel/internal/releasetest"
@@ -35,12 +38,57 @@ func (c comparison) check(s *site, r request) finding {
 		return finding{kind: now.verdict().kind}
 	}
 	if rule, ok := before.forbidden(); ok {
-		return finding{kind: "now stopped by " + before.kind(rule)}
+		return finding{kind: "now stopped for " + before.cause(rule), detail: fmt.Sprint(detail, ": ", rule)}
 	}
-	if rule, ok := before.refusable(); ok && !now.got.isServed() && now.got.status/100 == 4 {
-		return finding{kind: "now stopped, as a precaution, by " + before.kind(rule)}
+	if rule, ok := before.refusable(now.got.status); ok {
+		return finding{kind: "now stopped, as a precaution, for " + before.cause(rule), detail: fmt.Sprint(detail, ": ", rule)}
+	}
+	if kind := allowedDifference(before, now); kind != "" {
+		return finding{kind: kind, detail: detail}
 	}
 	return finding{fmt.Sprintf("changed from %s to %s", before.got.class(), now.got.class()), detail, true}
+}
+
+// allowedDifference names the difference between two responses if it is a known one, or returns "".
+func allowedDifference(before, now exchange) string {
+	_, mayBeHidden := before.refusable(http.StatusNotFound)
+	switch {
+	case before.got.file == now.got.file+".gz" && mayBeHidden:
+		return "now sent uncompressed, since the copy is hidden"
+	case now.got.status == http.StatusBadRequest && now.isUnclearToSSO():
+		return "now rejected for a dot segment, since a name has forward_auth"
+	case before.got.status == http.StatusForbidden && now.isLinkToScript():
+		return "now run by a link, since the client may request the script itself"
+	case now.isRemote && (before.got.status == http.StatusServiceUnavailable || now.got.status == http.StatusServiceUnavailable):
+		return "not compared, since the other agent did not reply in time"
+	}
+	return ""
+}
+
+func (e exchange) isLinkToScript() bool {
+	return e.got.hasQuery && !e.got.fromApp && slices.ContainsFunc(e.names(), func(n name) bool { return n.step == linkTarget && !n.doubt })
+}
+
+// cause says why a rule that the last release did not apply does so now.
+func (e exchange) cause(r refusal) string {
+	switch {
+	case r.isByFoldedName():
+		return "a name of a parameter or header that applications read as the same"
+	case r.name.step == asked && r.rule == "hide":
+		return "hide of a route behind the chosen one"
+	case r.name.step == asked:
+		return "a rule behind a pattern or condition"
+	case r.name.way.mapping == stripped:
+		return string(stripped)
+	}
+	return string(r.name.step)
+}
+
+// isUnclearToSSO reports whether the path has a dot segment, and one of its names forward_auth.
+func (e exchange) isUnclearToSSO() bool {
+	return strings.Contains(e.sentPath, "./") && slices.ContainsFunc(e.names(), func(n name) bool {
+		return slices.ContainsFunc(e.guards(n.request), func(m match) bool { return m.ForwardAuth != nil })
+	})
 }
 
 // isSame reports whether a visitor gets the same. It does not matter which rule refuses a request,

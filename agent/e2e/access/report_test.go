@@ -49,15 +49,19 @@ func (v *survey) visit(s *site, requests []request) {
 	for _, r := range requests {
 		found := v.check(s, r)
 		v.counts[found.kind]++
-		if found.isFault && v.counts[found.kind] == 1 {
+		switch {
+		case v.counts[found.kind] > 1:
+		case found.isFault:
 			v.t.Error(v.describe(s, r, found))
-			v.load(s)
+		case *examples && found.detail != "":
+			v.t.Log(v.describe(s, r, found))
 		}
 	}
 }
 
 // describe shows a fault with only the routes and headers that it needs.
 func (v *survey) describe(s *site, r request, fault finding) string {
+	defer v.load(s)
 	remains := func(s *site, r request) bool {
 		found := v.check(s, r)
 		if found.kind == fault.kind {

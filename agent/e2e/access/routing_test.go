@@ -104,13 +104,28 @@ func (s *site) guards(r request) (guards []match) {
 	return guards
 }
 
+// doubtfulGuards returns the routes that are no guards only because of the order of a route that is
+// not the first. The proxy may ignore such an exception.
+func (s *site) doubtfulGuards(r request) (doubtful []match) {
+	guards, covering := s.guards(r), s.covering(r)
+	for i, m := range covering {
+		isFreedBy := func(e match) bool {
+			return e.When.isMet(r, everyReading) && (e == guards[0] || !e.isConditional()) && e.isExceptionTo(m)
+		}
+		if m.When.isMet(r, anyReading) && !slices.Contains(guards, m) && !slices.ContainsFunc(covering[:i], isFreedBy) {
+			doubtful = append(doubtful, m)
+		}
+	}
+	return doubtful
+}
+
 // isExceptionTo is the table of exceptions in routing.md, for a route that comes later.
 func (m match) isExceptionTo(later match) bool {
 	if later.isConditional() && m.Order < later.Order {
 		return true
 	}
 	hasSamePrefix := m.host == later.host && m.dir() == later.dir()
-	return !m.isConditional() && !(m.Exact && hasSamePrefix)
+	return !m.isConditional() && !hasSamePrefix
 }
 
 // reading says which headers and parameters count for a condition.

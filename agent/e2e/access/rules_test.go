@@ -41,9 +41,10 @@ func (e exchange) forbidden() (refusal, bool) {
 	return refusal{}, false
 }
 
-// refusable returns a rule by which the proxy may refuse the request. It prefers a certain one.
-func (e exchange) refusable() (refusal, bool) {
-	all := e.refusals()
+// refusable returns a rule by which the proxy may refuse the request with that status. It prefers
+// a certain one.
+func (e exchange) refusable(status int) (refusal, bool) {
+	all := slices.DeleteFunc(e.refusals(), func(r refusal) bool { return !r.mayGive(status) })
 	if len(all) == 0 {
 		return refusal{}, false
 	}
@@ -69,18 +70,20 @@ func (e exchange) refusals() (all []refusal) {
 }
 
 // names returns the names of the request and of what it got. The first way to that is certain.
-// If nothing was served, or the application served a page, the proxy may have judged any way.
+// The proxy may also have judged the others, since it cannot know what an application will do.
 func (e exchange) names() []name {
-	names, isFirst := e.ownNames(e.request), true
+	names, isFirst := append(e.ownNames(e.request), guessedNames(e.request, e.request.path)...), true
 	if e.sentPath != e.request.path {
 		names = append(names, name{request: e.request.at(e.sentPath, e.request.query), step: spelling, doubt: true})
+		names = append(names, guessedNames(e.request, e.sentPath)...)
 	}
 	for _, w := range e.ways(e.request) {
 		isTaken := e.leadsTo(w, e.got)
 		if isTaken && e.got.hasQuery {
 			w.query = e.got.query
 		}
-		if !isTaken && e.got.isServed() && !e.got.fromApp {
+		isPossible := e.got.fromApp || !e.got.isServed() || w.lookup == script || e.tree.resolve(w.root+w.file) != ""
+		if !isTaken && !isPossible {
 			continue
 		}
 		for _, n := range e.targetNames(e.request, w, e.got) {
@@ -95,14 +98,15 @@ func (e exchange) names() []name {
 // rulesAgainst returns the rules that refuse a name, before any exemption.
 func (e exchange) rulesAgainst(n name) (all []refusal) {
 	guards, chosen := e.guards(n.request), e.chosen(n.request)
-	for _, m := range guards {
+	for i, m := range slices.Concat(guards, e.doubtfulGuards(n.request)) {
+		doubt := i >= len(guards)
 		for _, rule := range m.failedBy(n.request) {
-			all = append(all, refusal{name: n, by: m, rule: rule})
+			all = append(all, refusal{name: n, by: m, rule: rule, doubt: doubt})
 		}
 		if m.refuses() {
 			// The direct request gets the response of its own route, and no default of a route behind it.
 			isAnswered := m.route != chosen.route && (!m.isConditional() || chosen.route != nil && chosen.Respond != nil)
-			all = append(all, refusal{name: n, by: m, rule: "respond", doubt: isAnswered})
+			all = append(all, refusal{name: n, by: m, rule: "respond", doubt: doubt || isAnswered})
 		}
 	}
 	// The server that let the request pass may be asked about all its names.
@@ -117,12 +121,13 @@ func (e exchange) rulesAgainst(n name) (all []refusal) {
 	return all
 }
 
-// hiding returns the routes that hide a name's file. Other routes than the guards reach only as far
-// as links and candidates.
+// hiding returns the routes that hide a name's file. Those that are no guards may do so after a
+// link, another spelling, a pattern, a condition or a candidate.
 func (e exchange) hiding(n name, guards []match) (all []refusal) {
+	isIndirect := n.step == linkTarget || n.step == original || n.way.mapping != asked || e.sentPath != e.request.path ||
+		slices.ContainsFunc(guards, func(m match) bool { return m.isConditional() || m.Files.Try != nil })
 	for _, r := range e.routes {
 		isGuard := slices.ContainsFunc(guards, func(m match) bool { return m.route == r })
-		isIndirect := n.step == linkTarget || n.step == original || n.way.mapping != asked
 		if r.Files.Root == n.way.root && (isGuard || isIndirect) && r.hides(n.file) {
 			all = append(all, refusal{name: n, by: match{route: r}, rule: "hide", doubt: !isGuard})
 		}
@@ -192,12 +197,28 @@ func (e exchange) kind(r refusal) string {
 	if mapping := r.name.way.mapping; mapping != "" && mapping != asked && mapping != r.name.step {
 		text += ", from " + string(mapping)
 	}
-	if !r.by.When.isMet(r.name.request, asWritten) && r.rule != "hide" {
+	if r.isByFoldedName() {
 		text += ", by a folded name"
 	} else if m := e.chosen(e.request); m.route != nil && m.route != r.by.route && m.isConditional() {
 		text += ", past a pattern or condition"
 	}
+	if e.got.fromApp {
+		text += ", at an HTTP application"
+	}
 	return text
+}
+
+var ruleStatus = map[string]int{"allow": 403, "deny": 403, "rate_limit": 429, "basic_auth": 401, "forward_auth": 403, "hide": 404}
+
+func (r refusal) mayGive(status int) bool {
+	if r.name.step == linkTarget && (status == 403 || status == 404) { // as fastcgi.md says of links to scripts
+		return true
+	}
+	return status == ruleStatus[r.rule] || r.rule == "respond" && status == r.by.Respond.Status
+}
+
+func (r refusal) isByFoldedName() bool {
+	return r.rule != "hide" && !r.by.When.isMet(r.name.request, asWritten)
 }
 
 func (r refusal) String() string {

@@ -19,19 +19,23 @@ type tree struct {
 
 func newTree() tree { return tree{files: map[string]bool{}, links: map[string]string{}} }
 
-// resolve returns the file that a name leads to, or "".
-func (t tree) resolve(name string) string {
-	file := ""
+// follow replaces the links in a name by their targets.
+func (t tree) follow(name string) (file string) {
 	for segment := range strings.SplitSeq(strings.TrimPrefix(name, "/"), "/") {
 		file += "/" + segment
 		if target, ok := t.links[file]; ok {
 			file = target
 		}
 	}
-	if !t.files[file] {
-		return ""
-	}
 	return file
+}
+
+// resolve returns the file that a name leads to, or "".
+func (t tree) resolve(name string) string {
+	if file := t.follow(name); t.files[file] {
+		return file
+	}
+	return ""
 }
 
 // names returns the names below root that lead to a file, also through a link.

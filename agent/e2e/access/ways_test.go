@@ -2,7 +2,7 @@ package access
 
 import (
 	"net/url"
-	"slices"
+	"path"
 	"strings"
 )
 
@@ -42,11 +42,23 @@ type way struct {
 }
 
 // ways returns all ways for a request, in the order in which the proxy tries them.
-func (s *site) ways(r request) (ways []way) {
+func (s *site) ways(r request) []way {
 	m := s.chosen(r)
 	if m.route == nil || m.Respond != nil {
 		return nil
 	}
+	ways := s.waysThrough(m, r)
+	if m.Files.Root == "" { // the request is checked against the roots of the routes from which it was taken
+		for _, behind := range s.guards(r) {
+			if behind.Files.Root != "" {
+				ways = append(ways, s.waysThrough(behind, r)...)
+			}
+		}
+	}
+	return ways
+}
+
+func (s *site) waysThrough(m match, r request) (ways []way) {
 	local := way{root: m.Files.Root, mapping: asked, path: r.path, query: r.query}
 	if local.root == "" && s.services[m.Service] == application {
 		local.root = s.appRoot
@@ -96,7 +108,22 @@ func (w way) search(m match) (ways []way) {
 	if m.Files.TryHTML || m.Files.Fallback != "" {
 		ways = append(ways, w.finds(htmlFile, strings.TrimSuffix(w.path, "/")+".html")...)
 	}
-	return slices.Concat(ways, w.indexes(), w.finds(script, scriptIn(w.path)))
+	ways = append(ways, w.indexes()...)
+	for _, file := range beforePathInfo(w.path) {
+		ways = append(ways, w.finds(script, file)...)
+	}
+	return ways
+}
+
+// beforePathInfo returns the beginnings of a path that look like a file. Some servers accept
+// PATH_INFO after any file.
+func beforePathInfo(name string) (files []string) {
+	for i, c := range name {
+		if c == '/' && path.Ext(name[:i]) != "" {
+			files = append(files, name[:i])
+		}
+	}
+	return files
 }
 
 func (w way) indexes() []way {

@@ -88,7 +88,7 @@ func (g generator) path(name string, routePaths []string) string {
 		name = g.pick("/admin/users.php", "/uploads/evil.php", "/cron.php", "/remote.php", "/run.php", "/members.php", "/index.php")
 	}
 	if path.Ext(name) == ".php" && g.chance(55) {
-		name += g.pick("/a.css", "/a.css", "/index.php", "/x.txt", "/dav", "/admin", "/")
+		name += g.pick("/a.css", "/a.css", "/index.php", "/index.php", "/x.txt", "/dav", "/admin", "/")
 	}
 	if g.chance(35) {
 		name = strings.TrimSuffix(g.pick(routePaths...), "/") + name

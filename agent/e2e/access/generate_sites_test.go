@@ -78,6 +78,9 @@ func generateSite(t *testing.T, seed uint64) *site {
 	g := siteGenerator{generator: newGenerator(seed, 0)}
 	g.host = g.maybe(50, `host = "`+siteHost+`"`)
 	g.backend = []backend{fastCGI, application, fastCGI, application, noBackend}[seed%5]
+	if path.Ext(g.focus) == ".php" && g.backend == noBackend {
+		g.backend = fastCGI
+	}
 	switch g.backend {
 	case fastCGI:
 		g.service = `service = "php"`
@@ -94,7 +97,7 @@ func generateSite(t *testing.T, seed uint64) *site {
 			s.routes = append(s.routes, r)
 		}
 	}
-	add(g.host, g.maybe(12, g.rule()), g.handler(70))
+	add(g.host, g.maybe(12, g.rule()), g.siteHandler())
 	add(g.host, g.guarded(), g.protection())
 	add(g.host, g.detour())
 	for range g.IntN(6) {
@@ -106,12 +109,12 @@ func generateSite(t *testing.T, seed uint64) *site {
 // guarded returns the options that select the focus for a rule.
 func (g generator) guarded() string {
 	switch {
-	case g.focus == "/doku.php" && g.chance(80):
+	case g.focus == "/doku.php" && g.chance(90):
 		return `when { query = { id = "~^secret" } }`
-	case strings.HasPrefix(g.focus, "/members.") && g.chance(70):
+	case strings.HasPrefix(g.focus, "/members.") && g.chance(80):
 		return `path = "/members"`
-	case path.Ext(g.focus) == ".php" && g.chance(60):
-		return `pattern = "` + g.pick("[.]php$", "^"+g.focusPath()) + `"`
+	case path.Ext(g.focus) == ".php" && g.chance(80):
+		return `pattern = "` + g.pick("[.]php$", "^"+g.focusPath(), "^"+g.focusPath()) + `"`
 	}
 	return g.pick("path = "+list(g.focusPath()), "path = "+list(g.focus)+"\nexact = true", `pattern = "`+g.focusPattern()+`"`)
 }
@@ -119,7 +122,7 @@ func (g generator) guarded() string {
 // detour returns a route by which a request may reach the focus past its rule.
 func (g siteGenerator) detour() string {
 	switch {
-	case path.Ext(g.focus) == ".php" && g.chance(50):
+	case path.Ext(g.focus) == ".php" && g.chance(70):
 		return `pattern = "` + g.pick("[.]css$", "/index[.]php$") + `"` + "\norder = -1\n" + g.serve(siteRoot)
 	case g.backend == application && g.chance(60):
 		return `when { header = { X-Canary = "1" } }` + "\n" + g.service
@@ -234,23 +237,23 @@ func (g generator) rule() string {
 	return g.pick(password, password, password, sso, sso, allow, `deny = ["`+banned.String()+`"]`, limit, limit+"\n"+password)
 }
 
+// siteHandler returns the handler of the whole site. It prefers an option that leads to the focus.
+func (g siteGenerator) siteHandler() string {
+	switch {
+	case g.chance(10):
+	case g.focus == "/doku.php":
+		return `rewrite = "/doku.php?id={rest}"` + "\n" + g.serve(siteRoot)
+	case g.focus == "/members.html", g.focus == "/members.php" && g.backend == fastCGI:
+		return g.serve(siteRoot, "try = "+list("{path}", "{path}"+path.Ext(g.focus)))
+	}
+	return g.handler(50)
+}
+
 // handler returns the options that serve the site's root. With a probability they have a rewrite,
 // candidates or a fallback.
 func (g siteGenerator) handler(mapped int) string {
 	if !g.chance(mapped) {
 		return g.serve(siteRoot)
-	}
-	if g.chance(80) { // prefer the option that leads to the focus
-		switch g.focus {
-		case "/doku.php":
-			return `rewrite = "/doku.php?id={rest}"` + "\n" + g.serve(siteRoot)
-		case "/members.html":
-			return g.serve(siteRoot, `try = ["{path}", "{path}.html"]`)
-		case "/members.php":
-			if g.backend == fastCGI {
-				return g.serve(siteRoot, `try = ["{path}", "{path}.php"]`)
-			}
-		}
 	}
 	tries := []string{`["{path}", "{path}.html"]`, `["{path}", "{path}/", "/index.html"]`, `["/build/{rest}", "{path}"]`}
 	if g.backend == fastCGI {

@@ -55,6 +55,8 @@ func allowedDifference(before, now exchange) string {
 	switch {
 	case before.got.file == now.got.file+".gz" && mayBeHidden:
 		return "now sent uncompressed, since the copy is hidden"
+	case before.got.isRefusal() && now.isSentInsteadOfCopy():
+		return "now sent uncompressed, since a rule refuses the copy"
 	case now.got.status == http.StatusBadRequest && now.isUnclearToSSO():
 		return "now rejected for a dot segment, since a name has forward_auth"
 	case before.got.status == http.StatusForbidden && now.isLinkToScript():
@@ -63,6 +65,13 @@ func allowedDifference(before, now exchange) string {
 		return "not compared, since the other agent did not reply in time"
 	}
 	return ""
+}
+
+// isSentInsteadOfCopy reports whether a rule would have refused the compressed copy of the file.
+func (e exchange) isSentInsteadOfCopy() bool {
+	e.got.file += ".gz"
+	_, isForbidden := e.forbidden()
+	return isForbidden && e.tree.files[e.got.file] && e.request.has("Accept-Encoding: gzip")
 }
 
 func (e exchange) isLinkToScript() bool {

@@ -57,6 +57,8 @@ func allowedDifference(before, now exchange) string {
 		return "now sent uncompressed, since the copy is hidden"
 	case before.got.isRefusal() && now.isSentInsteadOfCopy():
 		return "now sent uncompressed, since a rule refuses the copy"
+	case now.isRemote && before.got.file == now.got.file+".gz" && now.copyHasLogin():
+		return "now sent uncompressed, since the other agent has a further login for the copy"
 	case now.got.status == http.StatusBadRequest && now.isUnclearToSSO():
 		return "now rejected for a dot segment, since a name has forward_auth"
 	case before.got.status == http.StatusForbidden && now.isLinkToScript():
@@ -72,6 +74,11 @@ func (e exchange) isSentInsteadOfCopy() bool {
 	e.got.file += ".gz"
 	_, isForbidden := e.forbidden()
 	return isForbidden && e.tree.files[e.got.file] && e.request.has("Accept-Encoding: gzip")
+}
+
+func (e exchange) copyHasLogin() bool {
+	copied := e.request.at(e.request.path+".gz", e.request.query)
+	return slices.ContainsFunc(e.guards(copied), func(m match) bool { return m.BasicAuth != nil || m.ForwardAuth != nil })
 }
 
 func (e exchange) isLinkToScript() bool {

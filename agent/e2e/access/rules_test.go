@@ -117,6 +117,11 @@ func (e exchange) rulesAgainst(n name) (all []refusal) {
 	}
 	if n.file != "" && e.tree.resolve(n.way.root+n.way.file) != "" {
 		all = append(all, e.hiding(n, append(guards, e.guards(e.request)...))...)
+	} else if n.file != "" && e.tree.isDirectory(n.way.root+n.way.file) { // the application may list it
+		for _, r := range e.hiding(n, append(guards, e.guards(e.request)...)) {
+			r.doubt = true
+			all = append(all, r)
+		}
 	}
 	return all
 }

@@ -38,6 +38,17 @@ func (t tree) resolve(name string) string {
 	return ""
 }
 
+// isDirectory reports whether a name leads to a directory.
+func (t tree) isDirectory(name string) bool {
+	dir := t.follow(name)
+	for file := range t.files {
+		if file != dir && isBelow(file, dir) {
+			return true
+		}
+	}
+	return false
+}
+
 // names returns the names below root that lead to a file, also through a link.
 func (t tree) names(root string) (names []string) {
 	all := slices.Collect(maps.Keys(t.files))

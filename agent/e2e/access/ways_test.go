@@ -85,6 +85,13 @@ func (s *site) waysThrough(m match, r request) (ways []way) {
 		ways = append(ways, last.search(m)...)
 	}
 	ways = append(ways, last.finds(fallback, m.Files.Fallback)...)
+	for _, template := range m.Files.Try { // the application may know the candidates, and ignore a final slash
+		w := local
+		w.mapping = candidate
+		if path, _ := m.expand(template, r, local.path); s.services[m.Service] == application && strings.HasSuffix(r.path, "/") {
+			ways = append(ways, w.finds(noSlash, strings.TrimSuffix(path, "/"))...)
+		}
+	}
 	switch s.services[m.Service] {
 	case fastCGI:
 		ways = append(ways, last.finds(catchAll, m.FastCGI.Scripts[0])...)

@@ -15,8 +15,24 @@ func checkRestrictions(l *loader, routes []route.Route) {
 	checkRuleHosts(l, table, pointers(routes))
 	checkBypasses(l, table)
 	checkOpenAssets(l, table, routes)
+	checkStrippedPaths(l, table, routes)
 	for _, host := range table.SlowHosts() {
 		l.warn("route", nil, fmt.Sprintf("the patterns for host %q are so large that a short request can take more than 50 ms: use fewer or smaller repetitions", cmp.Or(host, "*")))
+	}
+}
+
+// checkStrippedPaths warns of a route with strip_prefix that looks like an exception from the rules of its whole site, and is none.
+func checkStrippedPaths(l *loader, table *route.Table, routes []route.Route) {
+	for i := range routes {
+		r := &routes[i]
+		if !r.StripPrefix || !r.NeedsService() {
+			continue
+		}
+		site := table.Match([]byte(r.Hosts()[0]), []byte("/"))
+		if site != nil && site != r && site.Service == r.Service && !site.StripPrefix && site.Respond.Status == 0 && !r.HasRulesOf(site) {
+			l.warn("route."+r.Name+".strip_prefix", true, fmt.Sprintf("leads to the pages of route %q, whose access rules hold for them too: "+
+				"for a second way in, give the application a second service name", site.Name))
+		}
 	}
 }
 

@@ -65,3 +65,15 @@ func TestRoute_warnsOfPatternsThatAreSlowForAShortRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestRoute_warnsOfAStrippedPathBehindTheSitesLogin(t *testing.T) {
+	t.Parallel()
+	const login = "basic_auth { file = \"/htpasswd\" }"
+	for options, want := range map[string]bool{"service = \"app\"": true, "service = \"other\"": false, "service = \"app\"\n" + login: false} {
+		text := "route \"app\" {\n" + login + "\n}\nroute \"public\" {\npath = \"/public\"\nstrip_prefix = true\n" + options + "\n}"
+		got := mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings
+		if strings.Contains(fmt.Sprint(got), `leads to the pages of route "app"`) != want {
+			t.Errorf("%s: %v", options, got)
+		}
+	}
+}

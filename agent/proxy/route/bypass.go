@@ -34,7 +34,7 @@ func (t *Table) Bypasses() iter.Seq[Bypass] {
 func (t *Table) guardsAbove(e *Entry) (guards []*Entry) {
 	site, seen := t.At([]byte(e.host)), map[int]bool{}
 	for o := range site.Around([]byte(e.Prefix + "/")) {
-		if o.IsConditional() && o.restricts && !o.Exact && !seen[o.Index] && len(o.Prefix) < len(e.Prefix) && !e.hasRulesOf(o.Route) {
+		if o.IsConditional() && o.restricts && !o.Exact && !seen[o.Index] && len(o.Prefix) < len(e.Prefix) && !e.HasRulesOf(o.Route) {
 			guards = append(guards, o)
 		}
 		seen[o.Index] = true // a route that also has the longer path comes first with that
@@ -42,7 +42,8 @@ func (t *Table) guardsAbove(e *Entry) (guards []*Entry) {
 	return guards
 }
 
-func (r *Route) hasRulesOf(o *Route) bool {
+// HasRulesOf reports whether the route has a rule of each kind that another one has.
+func (r *Route) HasRulesOf(o *Route) bool {
 	return o.Respond.Status == 0 && (o.RateLimit.Requests == 0 || r.RateLimit.Requests > 0) && (!o.NeedsLogin() || r.NeedsLogin()) &&
 		(len(o.Allow) == 0 || len(r.Allow) > 0) && (len(o.Deny) == 0 || slices.Equal(r.Deny, o.Deny))
 }

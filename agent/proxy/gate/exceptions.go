@@ -97,9 +97,10 @@ func (g *Gate) within(n name, path []byte, file int) name {
 	return n.at(path)
 }
 
-// isListed reports whether a place is a script that its route names exactly. The operator wants that to run, even below a hidden directory.
-func isListed(p resolve.Place) bool {
-	return p.IsScript && slices.Contains(p.Route.FastCGI.Scripts, p.Sought)
+// escapesHide reports whether a place is a script that hide does not stop. The operator wants one that its route names
+// exactly to run, even below a hidden directory. And hide is only for files that exist.
+func escapesHide(p resolve.Place) bool {
+	return p.IsScript && (p.IsUnlikely || slices.Contains(p.Route.FastCGI.Scripts, p.Sought))
 }
 
 // isLikelyAPage reports whether a missing file is too ordinary a name to ask other members about it, only so that a

@@ -60,10 +60,10 @@ type Gate struct {
 	Request
 	path []byte // the request's own, cleaned
 
-	demands []demand // of the current run
-	passed  []int    // routes whose demands an earlier run has met, by their Index
-	counted []int    // routes whose rate limit has counted the request
-	logins  []login  // that the request has passed
+	demands []demand       // of the current run
+	passed  []*route.Entry // routes whose demands an earlier run has met
+	counted []int          // routes whose rate limit has counted the request, by their Index
+	logins  []login        // that the request has passed
 
 	file, alias []byte // memory for names
 
@@ -74,6 +74,7 @@ type Gate struct {
 type demand struct {
 	*route.Entry
 	rules     rules
+	isForName bool    // it holds for another name than the target of a link
 	questions []login // for its forward_auth
 }
 
@@ -126,7 +127,9 @@ func (g *Gate) decide(t *resolve.Target) error {
 		}
 	}
 	for _, d := range g.demands {
-		g.passed = append(g.passed, d.Index)
+		if !g.hasPassedRoute(d.Entry) {
+			g.passed = append(g.passed, d.Entry)
+		}
 	}
 	if t != nil {
 		return g.passRulesOfHolders(t)
@@ -175,7 +178,7 @@ func (g *Gate) add(e *route.Entry, n name, rules rules) {
 		i, g.demands = len(g.demands), append(g.demands, demand{Entry: e})
 	}
 	d := &g.demands[i]
-	d.rules |= rules
+	d.rules, d.isForName = d.rules|rules, d.isForName || !n.isLinkTarget
 	if rules&withAccess == 0 || !g.needsServer(e) || len(d.questions) > maxLogins {
 		return
 	}
@@ -192,16 +195,27 @@ func (g *Gate) indexOf(e *route.Entry) int {
 // holds reports whether a route's rules hold for a name that has been judged already.
 func (g *Gate) holds(e *route.Entry) bool {
 	i := g.indexOf(e)
-	return i >= 0 && !isOnlyHide(g.demands[i]) || slices.Contains(g.passed, e.Index)
+	return i >= 0 && !isOnlyHide(g.demands[i]) || g.hasPassedRoute(e)
+}
+
+func (g *Gate) hasPassedRoute(e *route.Entry) bool {
+	return slices.ContainsFunc(g.passed, func(o *route.Entry) bool { return o.Index == e.Index })
 }
 
 // isHidden reports whether the request's route hides a place, or another one with that root whose rules hold.
 func (g *Gate) isHidden(p resolve.Place) bool {
-	hides := func(e *route.Entry) bool {
-		return e.Root == p.Route.Root && !isListed(p) &&
-			(g.Site.Hides(e.Hide, p.Name) || p.Real != p.Name && g.Site.Hides(e.Hide, p.Real) || g.Site.Hides(e.Hide, p.Linked))
+	if escapesHide(p) {
+		return false
 	}
-	return hides(g.Route.Entry) || slices.ContainsFunc(g.demands, func(d demand) bool { return d.Index != g.Route.Index && hides(d.Entry) })
+	hides := func(e *route.Entry, byName bool) bool {
+		return e.Root == p.Route.Root && (byName && g.Site.Hides(e.Hide, p.Name) || p.Real != p.Name && g.Site.Hides(e.Hide, p.Real) || g.Site.Hides(e.Hide, p.Linked))
+	}
+	isOwn := func(e *route.Entry) bool { return e.Index == g.Route.Index }
+	return hides(g.Route.Entry, true) ||
+		slices.ContainsFunc(g.passed, func(e *route.Entry) bool { return !isOwn(e) && hides(e, true) }) ||
+		slices.ContainsFunc(g.demands, func(d demand) bool {
+			return !isOwn(d.Entry) && !g.hasPassedRoute(d.Entry) && hides(d.Entry, d.isForName)
+		})
 }
 
 func (g *Gate) checkAddress(d *demand) error {

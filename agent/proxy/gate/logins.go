@@ -100,6 +100,9 @@ func (g *Gate) passRulesOfHolders(t *resolve.Target) error {
 		if err != nil || e == nil || path == "" && e.BasicAuth.File == "" || path != "" && e.ForwardAuth.URL == "" {
 			return &Refusal{Reason: Hidden}
 		}
+		if g.IsPreflight && (path == "" && e.BasicAuth.SkipPreflight || path != "" && e.ForwardAuth.SkipPreflight) { // a query does not say that
+			continue
+		}
 		l := login{route: e, path: path}
 		if path != "" {
 			l.query, l.hasQuery = string(t.Query), t.Query != nil

@@ -16,7 +16,8 @@ type name struct {
 	// guessedFrom is nil, or another name of which this one may be an alias. Nothing says that it is one.
 	guessedFrom []byte
 	// chosenBy says who has chosen the name. A server of forward_auth expects only those of the client.
-	chosenBy chooser
+	chosenBy     chooser
+	isLinkTarget bool
 }
 
 // kind is how a name is related to the request.
@@ -197,7 +198,7 @@ func (g *Gate) placeNames(p *resolve.Place, query []byte) {
 		if p.IsNoFile {
 			real += "/"
 		}
-		g.fileNames(name{query: query, kind: other}, p, m, real)
+		g.fileNames(name{query: query, kind: other, isLinkTarget: true}, p, m, real)
 	}
 }
 
@@ -209,15 +210,14 @@ func (g *Gate) fileNames(n name, p *resolve.Place, m route.Mapping, file string)
 	}
 	g.file = append(append(append(g.file[:0], m.Path...), rest...), p.PathInfo...)
 	call, path := g.file, g.file[:len(m.Path)+len(rest)]
-	isLink := file != p.Name && file != p.Sought
-	if !isLink && n.kind != directory && bytes.HasPrefix(call, g.path) {
+	if !n.isLinkTarget && n.kind != directory && bytes.HasPrefix(call, g.path) {
 		n.kind = alias
 	}
 	switch isFront := (p.IsScript || p.PathInfo != "") && file == p.Route.FastCGI.Scripts[0]; {
 	case isFront && p.PathInfo != "":
 		g.frontControllerNames(n.at(call), string(path))
 		return
-	case isFront && !isLink: // it serves open and protected pages alike
+	case isFront && !n.isLinkTarget: // it serves open and protected pages alike
 		return
 	case p.PathInfo != "":
 		g.addName(n.at(call))

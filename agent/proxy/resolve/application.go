@@ -83,20 +83,28 @@ func (r *Request) findInSiteOfService(t *Target) error {
 	return nil
 }
 
-// namesIn returns the files of a route's root that an application may take the final path for. For the root itself, those
-// are its indexes.
-func namesIn(e *route.Entry, t *Target) (names []string) {
+// readable is a file of a root that an application may take the final path for.
+type readable struct {
+	name string
+	// isCandidate says that only files.try makes this name of the path. The application may know that mapping, but
+	// would use it for files alone.
+	isCandidate bool
+}
+
+// namesIn returns those of a route's root. For the root itself, they are its indexes.
+func namesIn(e *route.Entry, t *Target) (names []readable) {
 	paths := route.FileNames(t.Path)
 	if i := slices.Index(paths, "/"); i >= 0 {
 		paths = slices.Replace(paths, i, i+1, indexesOf(e, "/")...)
 	}
-	if len(e.Files.Try) == 0 || t.Rewritten != nil {
-		return paths
-	}
 	for _, path := range paths {
+		names = append(names, readable{name: path})
+		if t.Rewritten != nil {
+			continue
+		}
 		for _, m := range e.MappingsAt(e.Prefix) {
-			if name := (route.Mapping{Path: m.Dir, Dir: m.Path}).PathOf(path); !slices.Contains(names, name) {
-				names = append(names, name)
+			if name := (route.Mapping{Path: m.Dir, Dir: m.Path}).PathOf(path); name != path {
+				names = append(names, readable{name, true})
 			}
 		}
 	}
@@ -104,15 +112,17 @@ func namesIn(e *route.Entry, t *Target) (names []string) {
 }
 
 // locate adds what a name leads to, here or at another member.
-func (r *Request) locate(t *Target, e *route.Entry, name string, hasRules bool) error {
-	askOthers := e == r.Route.Entry && string(route.CleanPath(t.Path)) != "/" && r.mayBeElsewhere(name)
+func (r *Request) locate(t *Target, e *route.Entry, file readable, hasRules bool) error {
+	name := file.name
+	isSought := file.isCandidate || len(e.Files.Try) == 0 || t.Rewritten != nil || slices.Contains(e.MappingsAt(e.Prefix), route.Mapping{})
+	askOthers := e == r.Route.Entry && isSought && string(route.CleanPath(t.Path)) != "/" && r.mayBeElsewhere(name)
 	switch {
 	case !askOthers && !hasRules:
 		return nil
 	case askOthers && !r.MayWait:
 		return ErrWouldBlock
 	}
-	found, err := r.locateHere(t, e, name)
+	found, err := r.locateHere(t, e, file)
 	if found && askOthers {
 		r.Memory.looked.put(e.Root+name, true)
 	}
@@ -122,7 +132,7 @@ func (r *Request) locate(t *Target, e *route.Entry, name string, hasRules bool) 
 	if askOthers {
 		r.locateElsewhere(t, e, name, "")
 	}
-	return r.addMissing(t, e, name)
+	return r.addMissing(t, e, file)
 }
 
 // mayBeElsewhere reports whether the other members have yet to be asked for a name. As in findNamed, they are not
@@ -135,7 +145,8 @@ func (r *Request) mayBeElsewhere(name string) bool {
 }
 
 // locateHere adds what this machine has for a name: a file, a directory with its indexes, or a script that the name continues.
-func (r *Request) locateHere(t *Target, e *route.Entry, name string) (found bool, err error) {
+func (r *Request) locateHere(t *Target, e *route.Entry, file readable) (found bool, err error) {
+	name := file.name
 	switch {
 	case dentry.IsAbsent(e.Root, name):
 		return false, nil
@@ -143,14 +154,14 @@ func (r *Request) locateHere(t *Target, e *route.Entry, name string) (found bool
 		return false, ErrWouldBlock
 	}
 	script := files.FileAbove(e.Root, name)
-	if script == e.FastCGI.Scripts[0] { // the application's own pages
+	if script == e.FastCGI.Scripts[0] || script != "" && file.isCandidate { // the application's own pages
 		return true, nil
 	}
 	p, found := files.Locate(e.Root, cmp.Or(script, name), e.Files.Links)
 	if !found {
 		return false, nil
 	}
-	if r.addReadable(t, e, p, pathInfoAfter(script, t)); !p.IsNoFile {
+	if r.addReadable(t, e, p, pathInfoAfter(script, t)); !p.IsNoFile || file.isCandidate {
 		return true, nil
 	}
 	for _, index := range indexesOf(e, name) {
@@ -178,12 +189,15 @@ func (r *Request) addReadable(t *Target, e *route.Entry, p files.Place, pathInfo
 }
 
 // addMissing notes a name that this machine lacks, the scripts that it may continue, and the indexes that it may stand for.
-func (r *Request) addMissing(t *Target, e *route.Entry, name string) error {
+func (r *Request) addMissing(t *Target, e *route.Entry, file readable) error {
+	name := file.name
 	add := func(name string) *Place {
 		t.Missing = append(t.Missing, NewPlace(r.Site, e, files.Place{Name: name, Real: name}, name))
 		return &t.Missing[len(t.Missing)-1]
 	}
-	add(name).MayBeLink = t.MayBeFile
+	if add(name).MayBeLink = t.MayBeFile; file.isCandidate {
+		return nil
+	}
 	const mostScripts = 4
 	for end, n := 1, 0; end < len(name) && n < mostScripts; end++ {
 		if script := name[:end]; name[end] == '/' && path.Ext(script) != "" && script != e.FastCGI.Scripts[0] {

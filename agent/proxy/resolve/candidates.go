@@ -107,6 +107,6 @@ func (r *Request) chooseScript(t *Target, c candidate) {
 	t.Candidate = new(r.Route.MappingOf(r.Route.Prefix, c.name))
 	t.IsFixed, t.IsFrontController = c.isFixed, c.name == r.Route.FastCGI.Scripts[0]
 	if r.Site.HasRules() {
-		r.addCall(t, string(route.CleanPath(t.Path)))
+		r.addCall(t, c.name, pathInfoAfter(c.name, t))
 	}
 }

@@ -22,7 +22,7 @@ func (r *Request) findScript(t *Target) error {
 	}
 	path := string(route.CleanPath(t.Path))
 	if r.Route.FastCGI.Lists(path) && len(r.pathInfos(path)) == 0 { // the disk could add nothing
-		r.addCall(t, path)
+		r.addCall(t, path, "")
 		return nil
 	}
 	script, known := fastcgi.ScriptOf(r.Route.Files.Root, scripts, path, r.MayWait)
@@ -30,54 +30,51 @@ func (r *Request) findScript(t *Target) error {
 	case !known:
 		return ErrWouldBlock
 	case script == "" || script == scripts[0]:
-	case strings.HasPrefix(path, script):
-		r.addCall(t, path)
-	case strings.HasSuffix(path, "/"): // otherwise the request is redirected
-		r.addCall(t, script)
+	case strings.HasPrefix(path, script), strings.HasSuffix(path, "/"): // a directory without its slash is redirected
+		r.addCall(t, script, pathInfoAfter(script, t))
 	}
 	return nil
 }
 
-// Reported returns a target like t, with the calls that the agent beside an instance has reported for it. They are escaped.
+// Reported returns a target like t, with the calls that the agent beside an instance has reported for it. They are escaped,
+// and do not say where PATH_INFO begins, so each way to divide them counts.
 func (r *Request) Reported(t *Target, calls []string) Target {
 	reported := Target{Path: t.Path, Query: t.Query, Candidate: t.Candidate, IsFixed: t.IsFixed}
-	for _, call := range calls {
-		r.addCall(&reported, string(route.CleanPath([]byte(call))))
+	infos := r.pathInfos(string(route.CleanPath(t.Path)))
+	if t.Candidate == nil && t.Rewritten != nil { // this machine may lack the script that the request names
+		infos = append(infos, r.pathInfos(string(route.CleanPath(r.HTTP.Path)))...)
+	}
+	for _, escaped := range calls {
+		call, before := string(route.CleanPath([]byte(escaped))), len(reported.Places)
+		for _, info := range infos {
+			if script, ok := strings.CutSuffix(call, info); ok && script != "" {
+				r.addCall(&reported, script, info)
+				reported.Places[len(reported.Places)-1].IsUnlikely = len(reported.Places) > before+1
+			}
+		}
+		if len(reported.Places) == before {
+			r.addCall(&reported, call, "")
+		}
 	}
 	return reported
 }
 
-// addCall adds a place for each way to divide a call into a script and PATH_INFO.
-func (r *Request) addCall(t *Target, call string) {
-	final, asked := string(route.CleanPath(t.Path)), string(route.CleanPath(r.HTTP.Path))
-	isCallOf := func(path string) bool {
-		index, ok := strings.CutPrefix(call, path)
+func (r *Request) addCall(t *Target, script, pathInfo string) {
+	isCallOf := func(sent []byte) bool {
+		path := string(route.CleanPath(sent))
+		index, ok := strings.CutPrefix(script+pathInfo, path)
 		return ok && (index == "" || strings.HasSuffix(path, "/") && slices.Contains(fastcgi.Indexes[:], index))
 	}
-	add := func(script string) {
-		p := files.Place{Real: script}
-		if isCallOf(final) || isCallOf(asked) { // otherwise a link has led there
-			p.Name = script
-		}
-		place := NewPlace(r.Site, r.Route.Entry, p, p.Name)
-		place.IsScript, place.PathInfo, place.IsFixed = true, call[len(script):], isCallOf(final) && r.isFixed(t)
-		if t.Candidate == nil && !r.Route.StripPrefix { // the path itself has named it
-			place.addMapping(route.Mapping{})
-		}
-		t.Places = append(t.Places, place)
+	p, isFinal := files.Place{Real: script}, isCallOf(t.Path)
+	if isFinal || isCallOf(r.HTTP.Path) { // otherwise a link has led there
+		p.Name = script
 	}
-	before, infos := len(t.Places), r.pathInfos(final)
-	if t.Candidate == nil && asked != final { // this machine may lack the script that the request names
-		infos = append(infos, r.pathInfos(asked)...)
+	place := NewPlace(r.Site, r.Route.Entry, p, p.Name)
+	place.IsScript, place.PathInfo, place.IsFixed = true, pathInfo, isFinal && r.isFixed(t)
+	if t.Candidate == nil && !r.Route.StripPrefix { // the path itself has named it
+		place.addMapping(route.Mapping{})
 	}
-	for _, info := range infos {
-		if script, ok := strings.CutSuffix(call, info); ok && script != "" {
-			add(script)
-		}
-	}
-	if len(t.Places) == before {
-		add(call)
-	}
+	t.Places = append(t.Places, place)
 }
 
 // pathInfos returns what follows each script that a cleaned path may begin with.

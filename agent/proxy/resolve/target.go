@@ -91,7 +91,8 @@ type Place struct {
 	IsFixed bool
 	// IsCopy says that the file stands beside one of which it is a copy, by its name.
 	IsCopy bool
-	// IsUnlikely says of a missing index that this machine has other files of the site, so the path is probably a page.
+	// IsUnlikely says that it probably does not exist. It is a missing index while this machine has other files of the
+	// site, or a script below another one.
 	IsUnlikely bool
 	// MayBeLink says of a missing one that a silent member may have a link of this name.
 	MayBeLink bool

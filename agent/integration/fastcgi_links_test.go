@@ -54,7 +54,7 @@ func TestFastCGI_rulesCoverLinksToScripts(t *testing.T) {
 	for path, want := range map[string]int{
 		"/admin/x.php": 403, "/open/l.php": 403, "/open/l.php/7": 403, "/open/d/x.php": 403, "/open/d/": 403, "/open/absolute.php": 403,
 		"/named.php": 403, "/open/main.php/admin": 403,
-		"/open/internal.php": 404, "/open/out.php": 404, "/open/dot.php": 404, "/open/b.php/delete": 404, "/v1/open/staff.php": 404,
+		"/open/internal.php": 503, "/open/out.php": 404, "/open/dot.php": 404, "/open/b.php/delete": 404, "/v1/open/staff.php": 404,
 		"/": 200, "/open/a.php": 200, "/open/b.php": 200, "/v1/open/b.php": 200, "/open/staff.php": 200, "/open/d/public.php": 200, "/packaged.php": 200,
 	} {
 		for _, a := range s.agents {

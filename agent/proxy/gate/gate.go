@@ -60,10 +60,11 @@ type Gate struct {
 	Request
 	path []byte // the request's own, cleaned
 
-	demands []demand       // of the current run
-	passed  []*route.Entry // routes whose demands an earlier run has met
-	counted []int          // routes whose rate limit has counted the request, by their Index
-	logins  []login        // that the request has passed
+	demands  []demand       // of the current run
+	passed   []*route.Entry // routes whose demands an earlier run has met
+	admitted []*route.Entry // those of them that hold for the request's own names
+	counted  []int          // routes whose rate limit has counted the request, by their Index
+	logins   []login        // that the request has passed
 
 	file, alias []byte // memory for names
 
@@ -94,7 +95,11 @@ func small(b []byte) []byte {
 }
 
 // Admit judges the request's own names.
-func (g *Gate) Admit() error { return g.decide(nil) }
+func (g *Gate) Admit() error {
+	err := g.decide(nil)
+	g.admitted = g.passed
+	return err
+}
 
 // Authorize judges the names of a request's target. A request may have several in turn.
 func (g *Gate) Authorize(t *resolve.Target) (Permit, error) {
@@ -212,10 +217,8 @@ func (g *Gate) isHidden(p resolve.Place) bool {
 	}
 	isOwn := func(e *route.Entry) bool { return e.Index == g.Route.Index }
 	return hides(g.Route.Entry, true) ||
-		slices.ContainsFunc(g.passed, func(e *route.Entry) bool { return !isOwn(e) && hides(e, true) }) ||
-		slices.ContainsFunc(g.demands, func(d demand) bool {
-			return !isOwn(d.Entry) && !g.hasPassedRoute(d.Entry) && hides(d.Entry, d.isForName)
-		})
+		slices.ContainsFunc(g.admitted, func(e *route.Entry) bool { return !isOwn(e) && hides(e, true) }) ||
+		slices.ContainsFunc(g.demands, func(d demand) bool { return !isOwn(d.Entry) && hides(d.Entry, d.isForName) })
 }
 
 func (g *Gate) checkAddress(d *demand) error {

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"regexp/syntax"
 	"slices"
+	"strings"
 )
 
 // Bypass is a route without a condition whose longer path takes requests from one that protects them by a pattern or
@@ -32,14 +33,30 @@ func (t *Table) Bypasses() iter.Seq[Bypass] {
 
 // guardsAbove returns the routes with a condition and a shorter path than an entry, which have rules that this lacks.
 func (t *Table) guardsAbove(e *Entry) (guards []*Entry) {
-	site, seen := t.At([]byte(e.host)), map[int]bool{}
-	for o := range site.Around([]byte(e.Prefix + "/")) {
-		if o.IsConditional() && o.restricts && !o.Exact && !seen[o.Index] && len(o.Prefix) < len(e.Prefix) && !e.HasRulesOf(o.Route) {
+	site, below := t.At([]byte(e.host)), e.Prefix+"/"
+	var seen []int
+	for o := range site.Around([]byte(below)) {
+		if !o.IsConditional() || !o.restricts || o.Exact || o.pattern != nil && !o.pattern.mayBeginWith(below) || slices.Contains(seen, o.Index) {
+			continue
+		}
+		if seen = append(seen, o.Index); len(o.Prefix) < len(e.Prefix) && !e.HasRulesOf(o.Route) { // a route that also has the longer path comes first with that
 			guards = append(guards, o)
 		}
-		seen[o.Index] = true // a route that also has the longer path comes first with that
 	}
 	return guards
+}
+
+// mayBeginWith is a quick test before mayMatchBelow.
+func (p *pattern) mayBeginWith(text string) bool {
+	return strings.HasPrefix(text, p.beginning) || strings.HasPrefix(p.beginning, text)
+}
+
+// beginningOf returns the text that follows the "^" of a pattern, or "".
+func beginningOf(re *syntax.Regexp) string {
+	if re.Op != syntax.OpConcat || re.Sub[0].Op != syntax.OpBeginText || re.Sub[1].Op != syntax.OpLiteral || re.Sub[1].Flags&syntax.FoldCase != 0 {
+		return ""
+	}
+	return string(re.Sub[1].Rune)
 }
 
 // HasRulesOf reports whether the route has a rule of each kind that another one has.

@@ -16,10 +16,11 @@ type compiled struct {
 
 // pattern is a regular expression that is ready for requests.
 type pattern struct {
-	regexp   func() *regexp.Regexp
-	literals literals // of which a text needs one to match
-	width    int      // the most work for a byte of text
-	captures int
+	regexp    func() *regexp.Regexp
+	literals  literals // of which a text needs one to match
+	width     int      // the most work for a byte of text
+	captures  int
+	beginning string // of each match, if that is known
 }
 
 // never stands for an invalid pattern: checks build tables of routes whose problems they have reported.
@@ -38,7 +39,7 @@ func (c *compiled) pattern(text string) *pattern {
 	}
 	c.patterns[text] = &pattern{
 		regexp:   sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(anyByte + text) }),
-		literals: literalsOf(tree), width: width(tree), captures: tree.MaxCap(),
+		literals: literalsOf(tree), width: width(tree), captures: tree.MaxCap(), beginning: beginningOf(tree),
 	}
 	return c.patterns[text]
 }

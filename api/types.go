@@ -169,6 +169,21 @@ type Service struct {
 
 	// Overrides is the address in the configuration, if a deployment has switched the instance to another one.
 	Overrides string `json:"Overrides,omitempty"`
+
+	// Addresses are the instances for the addresses of the host name in Address. Health and Checks are those of the healthiest.
+	Addresses []ServiceAddress `json:"Addresses,omitempty"`
+	// Lookup says why Addresses may differ from what DNS has.
+	Lookup string `json:"Lookup,omitempty"`
+}
+
+// ServiceAddress is the instance for one address of a host name.
+type ServiceAddress struct {
+	ID          string `json:"ID"` // that of the registration, "@" and the address
+	Address     string `json:"Address"`
+	Health      string `json:"Health"`
+	Maintenance bool   `json:"Maintenance"`
+	Drain       bool   `json:"Drain"`
+	Reason      string `json:"Reason,omitempty"` // why it does not get its full share of the traffic
 }
 
 // CheckStatus is a check and its last result.

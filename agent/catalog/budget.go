@@ -48,7 +48,7 @@ func (c *cost) add(r *api.ServiceRegistration) {
 func (l *Local) checkBudgetLocked(r *api.ServiceRegistration) error {
 	var now, next cost
 	for id, o := range l.own {
-		if o.configured || o.reg.Name == "" {
+		if o.configured || !o.isRegistration() {
 			continue
 		}
 		if now.add(&o.reg); id != r.ID {
@@ -62,4 +62,35 @@ func (l *Local) checkBudgetLocked(r *api.ServiceRegistration) error {
 		}
 	}
 	return nil
+}
+
+// withinBudgetLocked returns those of a registration's instances for its addresses that fit into a second budget, which
+// all host names share. The first always fits.
+func (l *Local) withinBudgetLocked(o *localInstance, parts []api.ServiceRegistration) (out []api.ServiceRegistration) {
+	if len(parts) < 2 {
+		return parts
+	}
+	var sum cost
+	for _, other := range l.own {
+		if other.reg.ID != o.reg.ID {
+			for range other.parts {
+				sum.add(&other.reg)
+			}
+		}
+	}
+	for _, r := range parts {
+		if sum.add(&r); len(out) == 0 || sum.fits() {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func (c *cost) fits() bool {
+	for i, limit := range budget {
+		if c[i] > limit.most {
+			return false
+		}
+	}
+	return true
 }

@@ -177,7 +177,7 @@ func (c *Catalog) Snapshot() *Snapshot {
 func (c *Catalog) rebuildLocked(services map[string][]Instance) (away []Instance) {
 	fresh := map[string][]Instance{}
 	for _, k := range c.members {
-		for _, i := range k.instances {
+		for i := range k.resolved {
 			if i.Away {
 				away = append(away, i)
 			} else if _, ok := c.dirty[i.Name]; ok {
@@ -203,7 +203,7 @@ func (c *Catalog) rebuildLocked(services map[string][]Instance) (away []Instance
 // describe returns an instance with the name, the address and the status of its member.
 func (k *memberState) describe(i Instance) Instance {
 	i.MemberName, i.Orphaned = k.name, k.status != member.Alive && k.status != member.Leaving
-	i.Beside = i.Address == "" || i.Address == k.addr || loopback(i.Address)
+	i.Beside = i.Address == "" || i.Address == k.addr || i.OnLoopback()
 	if i.Address == "" {
 		i.Address = DefaultAddress(k.addr)
 	}

@@ -60,6 +60,9 @@ func (l *Local) PlanDeploy(id string, d api.Deployment) (now, next api.ServiceRe
 	if now, _, err = l.Registration(id); err != nil {
 		return now, next, err
 	}
+	if _, ip := SplitID(id); ip.IsValid() {
+		return now, next, ErrAddress
+	}
 	to := place{d.Address, d.Port, d.Socket}
 	if d.Rollback {
 		if to, err = l.previous(now); err != nil {
@@ -113,7 +116,7 @@ func (l *Local) deployConfigured(now, next api.ServiceRegistration, found string
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.deployed, l.own[now.ID] = all, l.own[now.ID].proven(next, found)
-	l.publishLocked(l.own[now.ID])
+	l.updateLocked(l.own[now.ID])
 	return nil
 }
 

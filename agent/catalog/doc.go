@@ -9,7 +9,7 @@
 // It promises that an acknowledged change is on disk, that the agent does not start with
 // a damaged file, and that an instance is critical if its member has failed or left.
 //
-// It runs no checks, sends nothing and chooses no instance for a request.
+// It runs no checks, looks up no names, sends nothing and chooses no instance for a request.
 //
 // Packages below it: check runs the health checks, load measures the machine, and outcomes finds the
 // instances at which users get errors. Start with instance.go, then local.go.

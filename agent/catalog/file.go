@@ -41,7 +41,7 @@ type document struct {
 func docOf(own map[string]*localInstance, id string, n *localInstance) document {
 	doc := document{Format: fileFormat, Services: []api.ServiceRegistration{}, Maintenance: map[string]string{}, Drains: map[string]Drain{}, Weights: map[string]weightOverride{}}
 	add := func(id string, o *localInstance) {
-		if !o.configured && o.reg.Name != "" {
+		if !o.configured && o.isRegistration() {
 			doc.Services = append(doc.Services, o.given)
 		}
 		if o.inMaintenance {
@@ -58,7 +58,7 @@ func docOf(own map[string]*localInstance, id string, n *localInstance) document 
 		}
 	}
 	for other, o := range own {
-		if other != id {
+		if registered, _ := SplitID(other); other != id && (n != nil || registered != id) {
 			add(other, o)
 		}
 	}

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -73,6 +74,11 @@ type Instance struct {
 	Backup     bool
 	ByAPI      bool // its address was registered or deployed, so its agent's files do not name it
 
+	// These are set in a Snapshot, if the instance is one address of the host name in Address.
+	IP        netip.Addr
+	AddressID string // ID@ADDRESS, also while the name has one address and ID is that of the registration
+	Heir      bool   // it has the clients that are bound to the id of the registration
+
 	Protocol       string        // one of the protocols above
 	SendProxy      string        // which PROXY header its connections begin with: "", v1 or v2
 	MaxConnections int           // requests that each proxy sends it at a time; 0: no limit
@@ -105,12 +111,20 @@ func (i Instance) Addr() string {
 	return cmp.Or(i.Socket, net.JoinHostPort(i.Address, strconv.Itoa(i.Port)))
 }
 
+// Endpoint is Addr, with the IP address in place of a host name if that is known.
+func (i Instance) Endpoint() string {
+	if i.IP.IsValid() {
+		i.Address = i.IP.String()
+	}
+	return i.Addr()
+}
+
 // NeedsOwnAgent reports whether only the instance's agent can connect to it, wherever the others
 // run: sockets and scripts are in that agent's file system.
 func (i Instance) NeedsOwnAgent() bool { return i.Socket != "" || i.Protocol == FastCGI }
 
 // OnLoopback reports whether only its own machine can connect to the instance.
-func (i Instance) OnLoopback() bool { return loopback(i.Address) }
+func (i Instance) OnLoopback() bool { return loopback(i.Address) || i.IP.IsLoopback() }
 
 // updateHealth sets Health and Reason from the checks.
 func (i *Instance) updateHealth() {

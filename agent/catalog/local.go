@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -56,6 +57,8 @@ type Local struct {
 	defaults map[string]api.ServiceRegistration // by service, for registrations by API
 	deployed map[string]deployment              // by the id of a configured instance; changed under both locks
 
+	addresses map[Host][]netip.Addr // changed under both locks
+
 	history    []past
 	historyErr error // its file cannot be read, and is left alone; the agent can serve without it
 }
@@ -73,12 +76,13 @@ type localInstance struct {
 	override      *weightOverride // nil: the registered weight
 	load          float64
 	checks        []CheckState
+	parts         []string // the ids of the instances for the addresses of its host name
 }
 
 // OpenLocal reads the stored registrations. A damaged file is an error, so that no
 // instance is lost silently. Nothing is published before Start.
 func OpenLocal(opts LocalOptions) (*Local, error) {
-	l := &Local{opts: opts, own: map[string]*localInstance{}}
+	l := &Local{opts: opts, own: map[string]*localInstance{}, addresses: map[Host][]netip.Addr{}}
 	doc, err := readFile(opts.Dir)
 	if err != nil {
 		return nil, err
@@ -98,11 +102,11 @@ func (l *Local) Start() {
 	l.mu.Lock()
 	var regs []api.ServiceRegistration
 	for _, o := range l.own {
-		if o.reg.Name == "" {
+		if !o.isRegistration() {
 			continue // settings of an instance from the configuration, which is applied later
 		}
 		regs = append(regs, o.reg)
-		l.publishLocked(o)
+		l.updateLocked(o)
 	}
 	l.mu.Unlock()
 	for _, r := range regs {
@@ -159,7 +163,7 @@ func (l *Local) SetDefaults(defaults map[string]api.ServiceRegistration) {
 	var changed []api.ServiceRegistration
 	l.mu.Lock()
 	for id, o := range l.own {
-		if o.configured || o.reg.Name == "" {
+		if o.configured || !o.isRegistration() {
 			continue
 		}
 		// The defaults alone are valid, and so was the registration. Where the two do not
@@ -167,7 +171,7 @@ func (l *Local) SetDefaults(defaults map[string]api.ServiceRegistration) {
 		r, err := Complete(inherit(o.given, defaults))
 		if err == nil && !reflect.DeepEqual(r, o.reg) {
 			l.own[id] = renew(o, r)
-			l.publishLocked(l.own[id])
+			l.updateLocked(l.own[id])
 			changed = append(changed, r)
 		}
 	}
@@ -184,7 +188,7 @@ func (l *Local) Next(configured []api.ServiceRegistration, defaults map[string]a
 	defer l.mu.Unlock()
 	out, _ := l.asDeployedLocked(configured)
 	for _, o := range l.own {
-		if o.configured || o.reg.Name == "" {
+		if o.configured || !o.isRegistration() {
 			continue
 		}
 		if r, err := Complete(inherit(o.given, defaults)); err == nil {
@@ -233,6 +237,8 @@ func (l *Local) Deregister(id string) error {
 		switch {
 		case o == nil:
 			return nil, ErrUnknownInstance
+		case !o.isRegistration():
+			return nil, ErrAddress
 		case o.configured:
 			return nil, ErrConfigured
 		}
@@ -245,19 +251,34 @@ func (l *Local) Deregister(id string) error {
 	return nil
 }
 
-// edit changes an existing instance.
+// edit changes an existing instance, with those for its addresses. It writes the file and then publishes them.
 func (l *Local) edit(id string, f func(*localInstance)) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	return l.change(id, func(o *localInstance) (*localInstance, error) {
-		if o == nil {
-			return nil, ErrUnknownInstance
+	apply := func(own map[string]*localInstance) {
+		for _, id := range own[id].withParts() {
+			n := *own[id]
+			f(&n)
+			n.moved, own[id] = n.over(time.Now()), &n
 		}
-		n := *o
-		f(&n)
-		n.moved = n.over(time.Now())
-		return &n, nil
-	})
+	}
+	l.mu.Lock()
+	if o := l.own[id]; o == nil || o.reg.Name == "" {
+		l.mu.Unlock()
+		return ErrUnknownInstance
+	}
+	next := maps.Clone(l.own)
+	apply(next)
+	doc := docOf(next, "", nil)
+	l.mu.Unlock()
+	if err := writeFile(l.opts.Dir, doc); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	apply(l.own) // checks and load may have changed during the write
+	l.publishLocked(l.own[id])
+	return nil
 }
 
 // change computes the next state of an instance, writes the file and then publishes the
@@ -281,8 +302,7 @@ func (l *Local) change(id string, f func(*localInstance) (*localInstance, error)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if n == nil {
-		delete(l.own, id)
-		l.opts.Publisher.DeleteLocal(instancePrefix + id)
+		l.removeLocked(id)
 		return nil
 	}
 	// Checks and load may have changed during the write.
@@ -290,7 +310,7 @@ func (l *Local) change(id string, f func(*localInstance) (*localInstance, error)
 		n.checks, n.load = cur.checks, cur.load
 	}
 	l.own[id] = n
-	l.publishLocked(n)
+	l.updateLocked(n)
 	return nil
 }
 
@@ -315,8 +335,7 @@ func (l *Local) SetConfigured(regs []api.ServiceRegistration) error {
 	var removed []api.ServiceRegistration
 	for id, o := range l.own {
 		if _, ok := want[id]; !ok && o.configured {
-			delete(l.own, id)
-			l.opts.Publisher.DeleteLocal(instancePrefix + id)
+			l.removeLocked(id)
 			removed = append(removed, o.reg)
 		}
 	}
@@ -324,7 +343,7 @@ func (l *Local) SetConfigured(regs []api.ServiceRegistration) error {
 		n := renew(l.own[r.ID], r)
 		n.configured = true
 		l.own[r.ID] = n
-		l.publishLocked(n)
+		l.updateLocked(n)
 	}
 	l.mu.Unlock()
 	for _, r := range removed {
@@ -368,8 +387,11 @@ func (l *Local) SetLoad(id string, v float64) error {
 	if o == nil || o.reg.Name == "" {
 		return fmt.Errorf("load of %s: %w", id, ErrUnknownInstance)
 	}
-	if o.load != v {
-		o.load = v
+	changed := false
+	for _, id := range o.withParts() {
+		changed, l.own[id].load = changed || l.own[id].load != v, v
+	}
+	if changed {
 		l.publishLocked(o)
 	}
 	return nil
@@ -392,15 +414,28 @@ func (l *Local) SetCheck(id string, index int, health Health, reason string) {
 		c.Since = time.Now()
 	}
 	if health == Critical && c.Health != Critical {
-		o.load = 0 // the application may have stopped since it reported that
+		for _, id := range o.withParts() {
+			l.own[id].load = 0 // the application may have stopped since it reported that
+		}
 	}
 	c.Health, c.Reason = health, reason
 	l.publishLocked(o)
 }
 
 func (l *Local) publishLocked(o *localInstance) {
-	i := o.instance()
-	d, deployed := l.deployed[i.ID]
+	switch id, ip := SplitID(o.reg.ID); {
+	case ip.IsValid():
+		l.publishPartsLocked(l.own[id], []string{o.reg.ID})
+	case len(o.parts) > 0:
+		l.publishPartsLocked(o, o.parts)
+	default:
+		l.sendLocked(o, o.instance())
+	}
+}
+
+// sendLocked publishes an instance of the registration o.
+func (l *Local) sendLocked(o *localInstance, i Instance) {
+	d, deployed := l.deployed[o.reg.ID]
 	i.ByAPI = !o.configured || deployed && d.Deployed != d.Configured
 	l.opts.Publisher.SetLocal(instancePrefix+i.ID, encodeInstance(i))
 }
@@ -428,13 +463,14 @@ func (o *localInstance) instance() Instance {
 }
 
 // Instances returns this agent's instances, sorted by id. Member, MemberName and an
-// address that is neither set nor found are empty.
+// address that is neither set nor found are empty. A host name is one instance here, which has the
+// checks of its healthiest address: see Parts.
 func (l *Local) Instances() []Instance {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := []Instance{}
 	for _, o := range l.own {
-		if o.reg.Name != "" {
+		if o.isRegistration() {
 			out = append(out, o.instance())
 		}
 	}

@@ -40,6 +40,7 @@ func (r *restarts) note(away []catalog.Instance, members Members, draining map[m
 			m, _ := members.Member(i.Member)
 			w := proxy.Wait{Until: now.Add(stopWait), Instance: balance.Info{
 				Service: i.Name, ID: i.ID, Member: i.Member, Weight: i.Weight, Backup: i.Backup, Local: i.Member == r.self,
+				AddressID: i.AddressID, FormerID: formerID(i),
 				Health: balance.Passing, Draining: i.Draining || draining[i.Member],
 			}}
 			// This agent's own instances have had no check yet.

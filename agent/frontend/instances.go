@@ -95,12 +95,34 @@ func (f *Frontend) setInstances(s *catalog.Snapshot, draining, failed map[member
 				Health: proxyHealth(i), Maintenance: takenOut || barred(i.Member), NoSessions: !takenOut && barred(i.Member), Draining: i.Draining || drains(i),
 				LastResort: noneHealthy && i.FailsOnlyProbes(),
 				Local:      i.Member == f.self, NamedElsewhere: i.Member != f.self && !i.ByAPI,
+				IP: i.IP, AddressID: i.AddressID, FormerID: formerID(i), Replica: f.replicaOf(i),
 				Dead: failed[i.Member], Load: i.Load, Machine: machineLoad(s, i),
 			})
 		}
 	}
 	f.proxy.SetInstances(list)
 	f.chooseFallback(services)
+}
+
+// formerID returns the id of the registration whose clients an address of its host name has taken over, or "".
+func formerID(i catalog.Instance) string {
+	if !i.Heir {
+		return ""
+	}
+	id, _ := catalog.SplitID(i.ID)
+	return id
+}
+
+// replicaOf names the process behind an address of a host name, whichever member has looked it up. It returns "" for
+// other instances, and for a loopback address that differs from machine to machine.
+func (f *Frontend) replicaOf(i catalog.Instance) string {
+	if !i.IP.IsValid() {
+		return ""
+	}
+	if m, _ := f.members.Member(i.Member); i.IP.IsLoopback() && !m.Addr.IsLoopback() {
+		return ""
+	}
+	return i.Name + " " + i.Endpoint()
 }
 
 // drainsWithMember returns which of a service's instances get no new clients because
@@ -162,6 +184,9 @@ func (f *Frontend) Instances() []api.CatalogInstance {
 	for _, svc := range s.Services() {
 		for _, i := range s.Instances(svc.Name) {
 			n := counts[key{i.Member, i.ID}]
+			if i.ID == i.AddressID { // one of several
+				i.Address = i.IP.String()
+			}
 			out = append(out, api.CatalogInstance{
 				ID: i.ID, Name: i.Name, Member: i.MemberName, Address: i.Address, Port: i.Port, Socket: i.Socket, Weight: i.Weight,
 				Protocol: i.Protocol, MaxConnections: i.MaxConnections,

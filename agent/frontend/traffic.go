@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/catalog/outcomes"
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
@@ -160,26 +161,32 @@ func (f *Frontend) Traffic(ctx context.Context, id string) (out api.ServiceTraff
 	if err != nil {
 		return out, err
 	}
-	var addr string
+	ids, current := map[string]bool{id: true}, map[string]bool{} // agents of earlier releases know an address by its IP
 	for _, i := range f.catalog.Snapshot().Instances(reg.Name) {
-		if i.Member == f.self && i.ID == id {
-			addr = i.Addr()
+		if registered, _ := catalog.SplitID(i.ID); i.Member == f.self && (registered == id || i.AddressID == id) {
+			ids[i.ID], current[i.Addr()], current[i.Endpoint()] = true, true, true
 		}
 	}
 	var replaced api.ReplacedTraffic
 	self := rpc.Reply[traffic]{Member: f.config.Load().Node.Name, Value: f.trafficTo(f.self)}
 	out.Members = []string{}
 	for _, t := range append(f.otherTraffic(ctx, trafficQuestion{}), self) {
-		s, ok := t.Value[id]
-		out.InFlight += int(s.InFlight)
-		if ok || t.Err != nil {
+		sends, sendsToOld := t.Err != nil, t.Err != nil
+		for instance, s := range t.Value {
+			if registered, _ := catalog.SplitID(instance); !ids[instance] && registered != id {
+				continue
+			}
+			out.InFlight += int(s.InFlight)
+			replaced.InFlight += int(s.Replaced)
+			sends, sendsToOld = true, sendsToOld || s.Replaced > 0 || s.Open && !current[s.Addr]
+			if s.Responses != nil && current[s.Addr] {
+				out.Responses = addResponses(out.Responses, s.Responses)
+			}
+		}
+		if sends {
 			out.Members = append(out.Members, t.Member)
 		}
-		if s.Responses != nil && s.Addr == addr {
-			out.Responses = addResponses(out.Responses, s.Responses)
-		}
-		if s.Replaced > 0 || s.Open && s.Addr != addr || t.Err != nil {
-			replaced.InFlight += int(s.Replaced)
+		if sendsToOld {
 			replaced.Members, out.Replaced = append(replaced.Members, t.Member), &replaced
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
@@ -51,10 +50,15 @@ func (p *Proxy) awaitedLocked() *awaited {
 	}
 	a := &awaited{Waits: p.waits, until: map[string]time.Time{}}
 	for _, in := range p.input {
-		a.until[affinity.InstanceTag(p.tagKey, in.Member, in.ID)] = time.Time{}
+		for _, tag := range p.tagsOf(&in) {
+			a.until[tag] = time.Time{}
+		}
 	}
 	for at, w := range p.waits.For {
-		a.until[affinity.InstanceTag(p.tagKey, at.Member, at.ID)] = w.Until
+		w.Instance.Member, w.Instance.ID = at.Member, at.ID
+		for _, tag := range p.tagsOf(&w.Instance) {
+			a.until[tag] = w.Until
+		}
 	}
 	return a
 }

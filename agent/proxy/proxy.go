@@ -126,7 +126,10 @@ type Proxy struct {
 	states   map[string]*routeState
 	services map[string]*serviceState
 	retiring []*retiring // instances that are gone, but perhaps not their requests
-	retired  Totals      // of those whose requests are, too
+
+	replicaTags map[string][]string // by Info.Replica
+
+	retired Totals // of those whose requests are, too
 
 	muxes sync.WaitGroup // one per connection to an instance that speaks HTTP/2
 }
@@ -275,8 +278,14 @@ func (p *Proxy) updateBackendsLocked() (instances []*balance.Instance, stopped, 
 			delete(p.failedAt, k)
 		}
 		kept[k] = b
-		instances = append(instances, b.Update(in, affinity.InstanceTag(p.tagKey, in.Member, in.ID), now))
+		tags := p.tagsOf(&in)
+		i := b.Update(in, tags[0], now)
+		if i.Tag != "" {
+			i.OtherTags = tags[1:]
+		}
+		instances = append(instances, i)
 	}
+	p.shareTagsLocked(instances)
 	for k, b := range p.backends {
 		switch kept[k] {
 		case b:

@@ -87,6 +87,9 @@ func (p *Proxy) buildLocked(instances []*balance.Instance) *snapshot {
 		}
 		if i.IsUsable() && i.Tag != "" {
 			s.tags[i.Tag] = i.Service
+			for _, tag := range i.OtherTags {
+				s.tags[tag] = i.Service
+			}
 		}
 	}
 	for name, list := range s.instances {

@@ -48,9 +48,15 @@ func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryR
 	if err := s.mayRegister(ctx, located); err != nil {
 		return out, err
 	}
-	if err := s.prove(ctx, located, d.Check); err != nil {
-		// `rondel deploy` tells this from the other errors of its code by these words.
-		return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%s is not healthy: %w", out.To, err))
+	s.resolveNew(ctx, located)
+	for _, r := range s.Split(located) {
+		if err := s.prove(ctx, r, d.Check); err != nil {
+			if _, ip := catalog.SplitID(r.ID); ip.IsValid() {
+				err = fmt.Errorf("at %s: %w", ip, err)
+			}
+			// `rondel deploy` tells this from the other errors of its code by these words.
+			return out, fault.New(fault.ErrUnavailable, fmt.Errorf("%s is not healthy: %w", out.To, err))
+		}
 	}
 	out.Warnings = s.deployWarnings(now, next)
 	for _, c := range next.Checks {
@@ -122,7 +128,8 @@ func (s *Services) asVisited(ctx context.Context, next api.ServiceRegistration) 
 	if s.Traffic == nil {
 		return t
 	}
-	if seen, err := s.Traffic(ctx, next.ID); err == nil && seen.Responses != nil && seen.Responses.Host != "" {
+	id, _ := catalog.SplitID(next.ID)
+	if seen, err := s.Traffic(ctx, id); err == nil && seen.Responses != nil && seen.Responses.Host != "" {
 		host, https := t.Site.Origin()
 		t.Site = fixedSite{cmp.Or(host, seen.Responses.Host), https || seen.Responses.HTTPS}
 	}

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog"
 	"github.com/rondel-project/rondel/agent/httpapi"
 	"github.com/rondel-project/rondel/agent/internal/fault"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/api"
@@ -41,9 +43,25 @@ func (s *Services) Services() (out []api.Service) {
 			}
 			v.Checks = append(v.Checks, cs)
 		}
+		v.Addresses, v.Lookup = s.addressesOf(reg)
 		out = append(out, v)
 	}
 	return out
+}
+
+// addressesOf returns the instances for the addresses of a registration's host name, and why they may differ from what DNS has.
+func (s *Services) addressesOf(r api.ServiceRegistration) (out []api.ServiceAddress, problem string) {
+	for _, i := range s.Parts(r.ID) {
+		_, ip := catalog.SplitID(i.ID)
+		out = append(out, api.ServiceAddress{
+			ID: i.ID, Address: ip.String(), Health: string(i.Health), Maintenance: i.Maintenance, Drain: i.Draining, Reason: cmp.Or(i.Reason, i.Drain.Reason),
+		})
+	}
+	slices.SortFunc(out, func(a, b api.ServiceAddress) int { return member.CompareNames(a.ID, b.ID) })
+	if h, _ := catalog.HostOf(r); len(out) < len(s.Addresses(h)) {
+		problem = "addresses are left out: the id is too long, or the agent has reached its limit for the addresses of all names"
+	}
+	return out, cmp.Or(s.lookups.problem(r), problem)
 }
 
 // Register implements httpapi.Services.
@@ -58,6 +76,9 @@ func (s *Services) Register(r api.ServiceRegistration) (out api.RegisterResult, 
 		r.ID = r.DefaultID()
 	}
 	warnings := s.dropCheckIDs(&r)
+	if _, err := catalog.Complete(r); err == nil {
+		s.resolveNew(context.Background(), r)
+	}
 	if err := s.Local.Register(r); err != nil {
 		return out, err
 	}
@@ -84,10 +105,8 @@ func (s *Services) needsRoute(name string) error {
 // SetMaintenance implements httpapi.Services. An instance that comes back has to pass its
 // checks again before it gets requests: it may have been restarted meanwhile.
 func (s *Services) SetMaintenance(id string, m httpapi.Maintenance) error {
-	isOut := func(i catalog.Instance) bool { return i.ID == id && (i.Maintenance || i.Moved) }
-	if reg, _, err := s.Registration(id); err == nil && !m.Enable && slices.ContainsFunc(s.Instances(), isOut) {
-		s.checks.Forget(id)
-		s.setChecks(reg, false)
+	if !m.Enable {
+		s.checkAgain(id)
 	}
 	if !m.Drain {
 		return s.Local.SetMaintenance(id, m.Enable, m.Reason)

@@ -19,10 +19,13 @@ import (
 func (s *Services) dialLocal(ctx context.Context, instance string) (net.Conn, error) {
 	r, _, err := s.Registration(instance)
 	i := s.place(r)
-	if err != nil || !i.OnLoopback() && !i.NeedsOwnAgent() {
+	if parts := s.Parts(instance); len(parts) > 0 { // the first has the clients of the registration's id
+		instance = parts[0].ID
+	}
+	if _, i.IP = catalog.SplitID(instance); err != nil || !i.OnLoopback() && !i.NeedsOwnAgent() {
 		return nil, tunnel.ErrUnknown
 	}
-	nc, err := endpoint.Dialer{Own: s.Own, Instance: instance}.Dial(ctx, i.Addr())
+	nc, err := endpoint.Dialer{Own: s.Own, Instance: instance, Name: i.Address, IP: i.IP}.Dial(ctx, i.Addr())
 	if err == nil && i.Protocol == catalog.FastCGI {
 		nc = fastcgi.NewConn(nc, instance, s.privateFiles(), s.scriptLog).Relayed(s.roomFor)
 	}

@@ -61,6 +61,8 @@ type Services struct {
 	fallback   string        // where an instance without an address may listen instead of loopback; empty: nowhere
 	registered chan struct{} // wakes locateAll
 
+	lookups lookups
+
 	transport *wire.Transport
 	deploying chan struct{} // has an element for each new version that is being checked
 	private   atomic.Pointer[privateOf]
@@ -68,15 +70,17 @@ type Services struct {
 
 	mu        sync.Mutex // guards the rest
 	records   map[string][]byte
-	withdrawn bool // the other members get no records
-	hidden    bool // the same, see Hide
-	admitted  bool // Hide(false) was called
+	checked   map[string][]string // by registration: the instances for its addresses that have checks
+	withdrawn bool                // the other members get no records
+	hidden    bool                // the same, see Hide
+	admitted  bool                // Hide(false) was called
 }
 
 // New reads the registrations that an earlier run has kept. It publishes nothing before
 // Start.
 func New(o Options) (s *Services, err error) {
 	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}, registered: make(chan struct{}, 1), deploying: make(chan struct{}, maxDeploying)}
+	s.checked, s.lookups.hosts, s.lookups.slots = map[string][]string{}, map[catalog.Host]*lookup{}, make(chan struct{}, maxLookups)
 	s.scriptLog = fastcgi.Throttle(s.log)
 	if o.Address != catalog.DefaultAddress(o.Address) {
 		s.fallback = o.Address
@@ -104,8 +108,9 @@ func (s *Services) Serve(t *wire.Transport) {
 
 // Start publishes the instances.
 func (s *Services) Start() error {
+	s.resolveNew(context.Background(), s.Next(s.Config.Get().Services, nil)...)
 	s.Local.Start()
-	if err := s.SetConfigured(s.Config.Get().Services); err != nil {
+	if err := s.Local.SetConfigured(s.Config.Get().Services); err != nil {
 		return fmt.Errorf("services of the configuration: %w", err)
 	}
 	return nil
@@ -117,6 +122,7 @@ func (s *Services) Run(ctx context.Context) error {
 	group.Go(func() error { return s.checks.Run(ctx) })
 	group.Go(func() error { return s.everySecond(ctx) })
 	group.Go(func() error { return s.locateAll(ctx) })
+	group.Go(func() error { return s.resolveAll(ctx) })
 	return group.Wait()
 }
 
@@ -194,6 +200,9 @@ func (s *Services) place(r api.ServiceRegistration) catalog.Instance {
 // target returns an instance as its checks reach it.
 func (s *Services) target(r api.ServiceRegistration) check.Target {
 	t := check.Target{Addr: s.place(r).Addr(), Protocol: r.Protocol, Site: configuredSite{s, r.Name}, Dialer: endpoint.Dialer{Own: s.Own, Instance: r.ID, ForCheck: true}}
+	if _, ip := catalog.SplitID(r.ID); ip.IsValid() {
+		t.Dialer.Name, t.Dialer.IP = r.Address, ip
+	}
 	if r.Protocol == catalog.FastCGI {
 		t.Gateway = gateway{s, r.Name}
 	}
@@ -207,18 +216,6 @@ func (s *Services) target(r api.ServiceRegistration) check.Target {
 	return t
 }
 
-func (s *Services) setChecks(r api.ServiceRegistration, removed bool) {
-	if removed {
-		s.checks.Remove(r.ID)
-		return
-	}
-	watch.Notify(s.registered)
-	s.checks.Set(r.ID, s.target(r), r.Checks)
-	for _, c := range s.checks.States(r.ID) {
-		s.SetCheck(r.ID, c.Index, c.Status, c.Reason)
-	}
-}
-
 // tryTime is how long new checks may take when they are tried.
 const tryTime = 700 * time.Millisecond
 
@@ -228,12 +225,18 @@ func (s *Services) TryChecks(ctx context.Context, next *config.Runtime) map[stri
 	defer cancel()
 	healthy := map[string]bool{}
 	for _, i := range s.Instances() {
-		healthy[i.ID] = i.Health != catalog.Critical
+		for _, i := range append(s.Parts(i.ID), i) {
+			healthy[i.ID] = i.Health != catalog.Critical
+		}
 	}
 	var mu sync.Mutex // guards out
 	out := map[string]check.Trial{}
 	var trials sync.WaitGroup
+	var regs []api.ServiceRegistration
 	for _, r := range s.Next(next.Services, next.ServiceDefaults) {
+		regs = append(regs, s.Split(r)...)
+	}
+	for _, r := range regs {
 		if !healthy[r.ID] {
 			continue
 		}

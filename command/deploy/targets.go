@@ -64,7 +64,10 @@ func (c *Command) findAll(ctx context.Context, client *api.Client, name string) 
 	at := map[string][]candidate{}
 	for _, s := range services {
 		for _, i := range s.Instances {
-			at[i.Member] = append(at[i.Member], candidate{i.ID, i.Name})
+			id, _, _ := strings.Cut(i.ID, "@") // the addresses of a host name are deployed together
+			if one := (candidate{id, i.Name}); !slices.Contains(at[i.Member], one) {
+				at[i.Member] = append(at[i.Member], one)
+			}
 		}
 	}
 	var unlisted []string

@@ -96,6 +96,11 @@ func (t *toggle) requests(ctx context.Context, client *api.Client) (string, erro
 func (t *toggle) health(ctx context.Context, client *api.Client) (string, error) {
 	all, err := client.Agent().Services(ctx)
 	for _, s := range all {
+		for _, a := range s.Addresses {
+			if a.ID == t.id && a.Health == "critical" {
+				return t.id + " is critical: " + a.Reason, nil
+			}
+		}
 		if s.ID == t.id && s.Health == "critical" {
 			left := t.id + " is critical"
 			for _, c := range s.Checks {

@@ -72,7 +72,7 @@ func NewRunner(onChange func(State)) *Runner {
 // Set replaces the checks of an instance, which must come from Normalize. A check that
 // has not changed keeps its state. A new one is critical until its first success, which
 // States returns, but onChange does not report; one that replaces others of the same target
-// passes until its first result if they all did.
+// passes until its first result if they all did. An empty check only takes up its index.
 func (r *Runner) Set(instance string, at Target, checks []api.ServiceCheck) {
 	r.set(instance, at, checks, false)
 }
@@ -109,6 +109,9 @@ func (r *Runner) set(instance string, at Target, checks []api.ServiceCheck, prov
 	}
 	for i, p := range probes {
 		k := key{instance, i}
+		if p.ServiceCheck == (api.ServiceCheck{}) {
+			continue
+		}
 		if c := r.checks[k]; c != nil {
 			c.at = at
 			continue

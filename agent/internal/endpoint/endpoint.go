@@ -35,10 +35,22 @@ type Dialer struct {
 	// NamedElsewhere says that another member has the instance, and that its files may name the address,
 	// which allows the port of a member.
 	NamedElsewhere bool
+	// IP takes the place of the host name Name, if the instance is one of its addresses.
+	Name string
+	IP   netip.Addr
+}
+
+// pinned returns the address to connect to.
+func (d Dialer) pinned(addr string) string {
+	if host, port, err := net.SplitHostPort(addr); err == nil && d.IP.IsValid() && strings.EqualFold(host, d.Name) {
+		return net.JoinHostPort(d.IP.String(), port)
+	}
+	return addr
 }
 
 func (d Dialer) use(addr string) use {
-	return use{Named{d.Instance, d.ForCheck, addr}, d.NamedElsewhere}
+	registered, _, _ := strings.Cut(d.Instance, "@") // the id of one address of a host name continues there
+	return use{Named{registered, d.ForCheck, addr}, d.NamedElsewhere}
 }
 
 // dialer returns one that does not connect to the agent's ports.
@@ -72,7 +84,7 @@ func explain(err error) error {
 func (d Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	dialer := d.dialer(addr)
 	if !IsSocket(addr) {
-		return dialer.DialContext(ctx, "tcp", addr) //nolint:wrapcheck // the error names the address
+		return dialer.DialContext(ctx, "tcp", d.pinned(addr)) //nolint:wrapcheck // the error names the address
 	}
 	for {
 		nc, err := dialer.DialContext(ctx, "unix", addr)

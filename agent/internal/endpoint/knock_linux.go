@@ -31,7 +31,7 @@ func (d Dialer) Knock(ctx context.Context, addr string) error {
 			_ = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 		}))
 	}
-	nc, err := dialer.DialContext(ctx, "tcp", addr)
+	nc, err := dialer.DialContext(ctx, "tcp", d.pinned(addr))
 	if err != nil {
 		return err
 	}

@@ -129,5 +129,8 @@ func (c *Chooser) atOwner(slot uint16, present *balance.Instance, session string
 	if present.Member == owner {
 		return present
 	}
+	if i := c.sameReplica(present, owner); i != nil {
+		return i
+	}
 	return c.Rendezvous(c.Candidates, c.ByMember[owner], xxhash.Sum64String(session), false)
 }

@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -116,6 +117,9 @@ func (c *Candidates) sort(all []*Instance) {
 	for _, i := range all {
 		if i.IsUsable() && i.Tag != "" && !(i.Backup && primary) {
 			c.ByTag[i.Tag] = i
+			for _, tag := range i.OtherTags {
+				c.ByTag[tag] = cmp.Or(c.ByTag[tag], i)
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package balance
 import (
 	"cmp"
 	"math"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,12 @@ type Info struct {
 
 	NamedElsewhere bool // see endpoint.Dialer
 
+	// These are set if the instance is one address of the host name in Addr.
+	IP        netip.Addr
+	AddressID string // names it in cookies, instead of ID
+	FormerID  string // cookies with this id lead to it too; may be empty
+	Replica   string // is the same for the instances that several members have for one process; may be empty
+
 	Protocol       string        // what it speaks: http1, https, h2 or h2c; "" is http1
 	SendProxy      string        // which PROXY header its connections begin with: "", v1 or v2
 	MaxConnections int           // requests from this proxy at a time; 0: no limit
@@ -60,7 +67,7 @@ func (i *Info) TakesNewClients() bool { return i.IsUsable() && !i.Draining && i.
 // Key names the instance for the connections to it.
 func (i *Info) Key() upstream.Key {
 	return upstream.Key{
-		Service: i.Service, Member: i.Member, ID: i.ID, Addr: i.Addr,
+		Service: i.Service, Member: i.Member, ID: i.ID, Addr: i.Addr, IP: i.IP,
 		Tunnel: i.Tunnel, Protocol: i.Protocol, SendProxy: i.SendProxy,
 	}
 }
@@ -225,7 +232,8 @@ func (b *Backend) isAvoided(now time.Time) bool {
 type Instance struct {
 	*Backend
 	Info
-	Tag string // in the cookie; empty without a tag key
+	Tag       string   // in the cookie; empty without a tag key
+	OtherTags []string // lead to it too, unless they are those of a usable instance
 }
 
 // Admit counts one more request at the instance. It returns false if the instance is at

@@ -16,7 +16,7 @@ const nameAge = 20 * time.Second
 // hasName reports whether this agent connects to the instance by a name whose address may change.
 func (k *Key) hasName() bool {
 	host, _, err := net.SplitHostPort(k.Addr)
-	if err != nil || k.Tunnel || endpoint.IsSocket(k.Addr) || host == "localhost" {
+	if err != nil || k.IP.IsValid() || k.Tunnel || endpoint.IsSocket(k.Addr) || host == "localhost" {
 		return false
 	}
 	_, err = netip.ParseAddr(host)

@@ -24,7 +24,8 @@ func (k *Key) secure() bool { return k.Protocol == HTTPS || k.Protocol == H2 }
 
 // Dialer returns what connects to the instance, unless it needs a tunnel.
 func (t *Target) Dialer() endpoint.Dialer {
-	return endpoint.Dialer{Own: t.opt.Own, Instance: t.ID, NamedElsewhere: t.settings.Load().NamedElsewhere}
+	name, _, _ := net.SplitHostPort(t.Addr) // a socket has none
+	return endpoint.Dialer{Own: t.opt.Own, Instance: t.ID, NamedElsewhere: t.settings.Load().NamedElsewhere, Name: name, IP: t.IP}
 }
 
 // dial creates a connection to the instance: TCP, then the PROXY protocol header if it

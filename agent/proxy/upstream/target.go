@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -32,9 +33,10 @@ type Key struct {
 	Member    member.ID
 	ID        string
 	Addr      string
-	Tunnel    bool   // its member forwards connections to it
-	Protocol  string // see HTTP1
-	SendProxy string // version of the PROXY protocol header that it gets: "v1", "v2" or none
+	IP        netip.Addr // the address of the host name in Addr; zero: each connection looks it up
+	Tunnel    bool       // its member forwards connections to it
+	Protocol  string     // see HTTP1
+	SendProxy string     // version of the PROXY protocol header that it gets: "v1", "v2" or none
 }
 
 // Plain reports whether event loops can carry the instance's connections.

@@ -121,7 +121,29 @@ func (f *findings) certificates(cfg *config.Runtime, shown []certs.Status, now t
 
 const startApplication = "start the application, or correct the port and the checks of its service"
 
+// addresses warns of host names whose instances do not follow DNS. It returns the instances, with each of a name's
+// several addresses as one.
+func (f *findings) addresses(all []api.Service) (out []api.Service) {
+	for _, s := range all {
+		if s.Lookup != "" {
+			f.warn("instances", fmt.Sprintf("%s uses %d addresses of %s, and does not follow DNS: %s", s.ID, len(s.Addresses), s.Address, s.Lookup),
+				"check the name with `getent hosts "+s.Address+"` on this machine")
+		}
+		for _, a := range s.Addresses {
+			if len(s.Addresses) == 1 {
+				a.ID = s.ID
+			}
+			out = append(out, api.Service{ID: a.ID, Maintenance: a.Maintenance, Drain: a.Drain, Checks: []api.CheckStatus{{Status: a.Health, Output: a.Reason}}})
+		}
+		if len(s.Addresses) == 0 {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
 func (f *findings) instances(all []api.Service) {
+	all = f.addresses(all)
 	for _, s := range all {
 		switch {
 		case s.Maintenance:

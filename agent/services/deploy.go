@@ -48,7 +48,7 @@ func (s *Services) Deploy(ctx context.Context, id string, d api.Deployment, dryR
 	if err := s.mayRegister(ctx, located); err != nil {
 		return out, err
 	}
-	s.resolveNew(ctx, located)
+	s.resolveNew(ctx, resolveTime, located)
 	for _, r := range s.Split(located) {
 		if err := s.prove(ctx, r, d.Check); err != nil {
 			if _, ip := catalog.SplitID(r.ID); ip.IsValid() {

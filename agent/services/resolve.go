@@ -3,6 +3,7 @@ package services
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -61,13 +62,13 @@ func (l *lookups) problem(r api.ServiceRegistration) string {
 
 // SetConfigured is that of catalog.Local, after new host names have been looked up.
 func (s *Services) SetConfigured(regs []api.ServiceRegistration) error {
-	s.resolveNew(context.Background(), s.Next(regs, nil)...)
+	s.resolveNew(context.Background(), briefTime, s.Next(regs, nil)...)
 	return s.Local.SetConfigured(regs)
 }
 
 // resolveNew looks up the host names that resolveAll does not follow yet. Otherwise the first clients would be bound
 // to the name, and all end up at one address.
-func (s *Services) resolveNew(ctx context.Context, regs ...api.ServiceRegistration) {
+func (s *Services) resolveNew(ctx context.Context, limit time.Duration, regs ...api.ServiceRegistration) {
 	hosts, used := map[catalog.Host]bool{}, s.Hosts()
 	s.lookups.mu.Lock()
 	for _, r := range regs {
@@ -76,7 +77,7 @@ func (s *Services) resolveNew(ctx context.Context, regs ...api.ServiceRegistrati
 		}
 	}
 	s.lookups.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, briefTime)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var running sync.WaitGroup
 	s.startLookups(ctx, hosts, &running)
@@ -150,7 +151,7 @@ func (s *Services) resolve(ctx context.Context, h catalog.Host) (problem string)
 	for _, ip := range found {
 		if !slices.Contains(next, ip) {
 			if len(next) == maxAddresses {
-				problem = "the name has more than 256 addresses, and the others are left out"
+				problem = fmt.Sprintf("the name has more than %d addresses, and the others are left out", maxAddresses)
 				break
 			}
 			next = append(next, ip)

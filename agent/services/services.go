@@ -108,7 +108,7 @@ func (s *Services) Serve(t *wire.Transport) {
 
 // Start publishes the instances.
 func (s *Services) Start() error {
-	s.resolveNew(context.Background(), s.Next(s.Config.Get().Services, nil)...)
+	s.resolveNew(context.Background(), briefTime, s.Next(s.Config.Get().Services, nil)...)
 	s.Local.Start()
 	if err := s.Local.SetConfigured(s.Config.Get().Services); err != nil {
 		return fmt.Errorf("services of the configuration: %w", err)

@@ -1,3 +1,5 @@
+// Package hostnames tests instances whose address is a host name. Its tests replace the resolver of their process
+// by a DNS server on loopback, so they have a package of their own.
 package hostnames
 
 import (
@@ -213,6 +215,12 @@ func visit(agent *agenttest.Local, cookie string) (replica, next string) {
 	return string(body), cookie
 }
 
+// awaitsLookup reports whether an instance is still reached by its name, as after a lookup that was too slow.
+func awaitsLookup(s api.Service) bool {
+	_, err := netip.ParseAddr(s.Address)
+	return err != nil && len(s.Addresses) == 0
+}
+
 // users are the replicas of clients, by their cookies.
 type users map[string]string
 
@@ -229,6 +237,9 @@ func awaitSpread(t *testing.T, agent *agenttest.Local, ips ...netip.Addr) (all u
 		}
 	}()
 	await(t, "equal shares", func() bool {
+		if slices.ContainsFunc(agent.Services.Services(), awaitsLookup) {
+			return false
+		}
 		all, got = users{}, map[string]int{}
 		for range 6 * len(ips) {
 			replica, cookie := visit(agent, "")

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -24,6 +25,7 @@ import (
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/httpapi"
 	"github.com/rondel-project/rondel/api"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 func TestScaling_movesOnlyTheUsersOfLostReplicas(t *testing.T) {
@@ -103,6 +105,7 @@ func TestLookup_firstAddressTakesOverTheClientsOfTheName(t *testing.T) {
 	agent := agenttest.Start(t, "m1", 1, nil, configured(t, r))
 	first := awaitSpread(t, agent, one...)
 	must(t, agent.Services.SetConfigured([]api.ServiceRegistration{a.registration()}))
+	awaitSpread(t, agent, one...)
 	first.stay(t, "with the name", agent)
 	awaitSpread(t, agent, a.scale(1, 2, 5, 8)...)
 	first.stay(t, "with four replicas", agent)
@@ -120,6 +123,9 @@ func TestLookup_nameAppearsLater(t *testing.T) {
 
 func TestLookup_otherFamilyIsAFallback(t *testing.T) {
 	a := newApp(t)
+	if l, err := net.Listen("tcp", "[::1]:0"); err != nil || l.Close() != nil {
+		needtest.Missing(t, "IPv6 on loopback", "sysctl net.ipv6.conf.lo.disable_ipv6=0")
+	}
 	v6 := netip.IPv6Loopback()
 	a.start(v6)
 	a.publish(v6)
@@ -186,7 +192,7 @@ func TestRestart_keepsReplicasAndSettings(t *testing.T) {
 
 func TestOperations_byTheRegisteredID(t *testing.T) {
 	a := newApp(t)
-	ips := a.scale(1, 2)
+	a.scale(1, 2)
 	agent := agenttest.Start(t, "m1", 1, nil)
 	s, r := agent.Services, a.registration()
 	r.MaxConnections, r.Checks = 7, append(r.Checks, api.ServiceCheck{TTL: api.Duration(time.Hour)})
@@ -206,7 +212,7 @@ func TestOperations_byTheRegisteredID(t *testing.T) {
 	every("heartbeat and weight", 2, func(i api.CatalogInstance) bool { return i.Health == "passing" && i.Load == load && i.Weight == 30 })
 
 	must(t, s.SetMaintenance("app", httpapi.Maintenance{Enable: true}))
-	ips = a.scale(1, 2, 3)
+	ips := a.scale(1, 2, 3)
 	every("maintenance, also of a new address", 3, func(i api.CatalogInstance) bool { return i.Maintenance && i.Weight == 30 })
 	must(t, s.SetMaintenance("app", httpapi.Maintenance{}))
 	awaitSpread(t, agent, ips...)

@@ -2,8 +2,8 @@ package catalog
 
 import (
 	"errors"
-	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -72,21 +72,26 @@ func (l *Local) SetAddresses(h Host, ips []netip.Addr) {
 	if l.addresses[h] = ips; ips == nil {
 		delete(l.addresses, h)
 	}
-	before := docOf(l.own, "", nil)
 	var changed []api.ServiceRegistration
-	for _, o := range maps.Clone(l.own) {
-		if at, _ := HostOf(o.reg); at == h && o.isRegistration() {
-			l.updateLocked(o)
+	for _, o := range l.own {
+		if o.reg.Address == h.Name && o.reg.Port == h.Port && o.isRegistration() {
 			changed = append(changed, o.reg)
 		}
 	}
-	after := docOf(l.own, "", nil)
+	stale := false
+	for _, r := range changed {
+		stale = l.updateLocked(l.own[r.ID]) || stale
+	}
+	var doc document
+	if stale {
+		doc = docOf(l.own, "", nil)
+	}
 	l.mu.Unlock()
 	for _, r := range changed {
 		l.notify(r, false)
 	}
-	if !maps.Equal(before.Maintenance, after.Maintenance) || !slices.Equal(before.Draining, after.Draining) || !maps.Equal(before.Weights, after.Weights) {
-		_ = writeFile(l.opts.Dir, after) // or a restart could apply the settings of a lost address to its next user; the next change tries again
+	if stale {
+		_ = writeFile(l.opts.Dir, doc) // or a restart could apply the settings of a lost address to its next user; the next change tries again
 	}
 }
 
@@ -132,8 +137,9 @@ func (o *localInstance) isRegistration() bool {
 // withParts returns the ids that a change of the instance applies to.
 func (o *localInstance) withParts() []string { return append([]string{o.reg.ID}, o.parts...) }
 
-// updateLocked gives a new or changed registration an instance for each address, and publishes all.
-func (l *Local) updateLocked(o *localInstance) {
+// updateLocked gives a new or changed registration an instance for each address, and publishes all. It reports
+// whether it has removed an address with settings of its own.
+func (l *Local) updateLocked(o *localInstance) (stale bool) {
 	regs, former := l.withinBudgetLocked(o, l.splitLocked(o.reg)), o.parts
 	stays := slices.ContainsFunc(regs, func(r api.ServiceRegistration) bool { return l.own[r.ID].listensAs(r) })
 	o.parts = nil
@@ -149,13 +155,22 @@ func (l *Local) updateLocked(o *localInstance) {
 	}
 	l.publishLocked(o)
 	if len(former)+len(o.parts) == 0 {
-		return
+		return false
 	}
-	for id := range l.own { // also the stored settings of addresses that were lost while the agent was down
-		if strings.HasPrefix(id, o.reg.ID+"@") && !slices.Contains(o.parts, id) {
+	prefix := o.reg.ID + "@"
+	for id, part := range l.own { // also the stored settings of addresses that were lost while the agent was down
+		if strings.HasPrefix(id, prefix) && !slices.Contains(o.parts, id) {
+			stale = stale || !part.hasSettingsOf(o)
 			l.removeLocked(id)
 		}
 	}
+	return stale
+}
+
+// hasSettingsOf reports whether operators have set the same for both instances. The other one may be nil.
+func (o *localInstance) hasSettingsOf(other *localInstance) bool {
+	return other != nil && o.inMaintenance == other.inMaintenance && o.reason == other.reason &&
+		reflect.DeepEqual(o.drain, other.drain) && reflect.DeepEqual(o.override, other.override)
 }
 
 // removeLocked removes an instance, with those for its addresses.

@@ -73,3 +73,41 @@ func TestSetAddresses_withinABudget(t *testing.T) {
 		t.Errorf("the first registration has %d addresses and the last one %d, want 256 and 1", first, last)
 	}
 }
+
+func TestSetAddresses_storedSettings(t *testing.T) {
+	t.Parallel()
+	dir, host := t.TempDir(), Host{"app", 80}
+	ips := []netip.Addr{netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")}
+	ok := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	restart := func() *Local {
+		l, err := OpenLocal(LocalOptions{Dir: dir, Publisher: sentRecords{}})
+		ok(err)
+		ok(l.SetConfigured([]api.ServiceRegistration{{ID: "app", Name: "app", Address: "app", Port: 80}}))
+		return l
+	}
+	expect := func(l *Local, when string, first, second bool) {
+		t.Helper()
+		l.SetAddresses(host, ips)
+		if p := l.Parts("app"); p[0].Maintenance != first || p[1].Maintenance != second {
+			t.Fatalf("maintenance %s: %v and %v", when, p[0].Maintenance, p[1].Maintenance)
+		}
+	}
+	l := restart()
+	l.SetAddresses(host, ips)
+	ok(l.SetMaintenance("app", true, "work"))
+	expect(restart(), "after a restart", true, true)
+
+	l = restart()
+	ok(l.SetMaintenance("app", false, ""))
+	expect(l, "that has ended before the first lookup", false, false)
+
+	ok(l.SetMaintenance("app@10.0.0.2", true, "work"))
+	expect(restart(), "of one address", false, true)
+	l.SetAddresses(host, ips[:1])
+	expect(restart(), "of an address that was lost", false, false)
+}

@@ -58,7 +58,10 @@ func docOf(own map[string]*localInstance, id string, n *localInstance) document 
 		}
 	}
 	for other, o := range own {
-		if registered, _ := SplitID(other); other != id && (n != nil || registered != id) {
+		switch registered, ip := SplitID(other); {
+		case other == id, registered == id && n == nil:
+		case ip.IsValid() && o.hasSettingsOf(own[registered]): // it inherits them again, unless they have changed by then
+		default:
 			add(other, o)
 		}
 	}

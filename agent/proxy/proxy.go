@@ -127,7 +127,8 @@ type Proxy struct {
 	services map[string]*serviceState
 	retiring []*retiring // instances that are gone, but perhaps not their requests
 
-	replicaTags map[string][]string // by Info.Replica
+	replicaTags      map[string][]string // by Info.Replica
+	registrationTags map[Place][]string  // of those that have or had a host name
 
 	retired Totals // of those whose requests are, too
 

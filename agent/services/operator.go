@@ -77,7 +77,7 @@ func (s *Services) Register(r api.ServiceRegistration) (out api.RegisterResult, 
 	}
 	warnings := s.dropCheckIDs(&r)
 	if _, err := catalog.Complete(r); err == nil {
-		s.resolveNew(context.Background(), briefTime, r)
+		s.resolveNew(context.Background(), resolveWait, r)
 	}
 	if err := s.Local.Register(r); err != nil {
 		return out, err

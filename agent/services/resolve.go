@@ -18,28 +18,55 @@ import (
 )
 
 const (
-	resolveEvery = 2 * time.Second  // Go's resolver does not tell how long an answer is valid
-	resolveTime  = 15 * time.Second // lets it try a second name server
-	briefTime    = time.Second      // for what delays a registration, or the use of an answer
-	keepUnused   = time.Minute      // the addresses of a name that a registration or deployment is about to use
+	resolveEvery = 2 * time.Second       // Go's resolver does not tell how long an answer is valid
+	resolveEach  = 20 * time.Millisecond // with many names, a round takes this long for each
+	resolveTime  = 15 * time.Second      // lets it try a second name server
+	resolveWait  = time.Second / 2       // how long a start, a reload or a registration waits for a new name
+	briefTime    = time.Second           // for what delays the use of an answer
+	keepUnused   = time.Minute           // the addresses of a name that a registration or deployment is about to use
+	keepUnseen   = time.Minute           // an address of a name whose answers have only some of them
+	warnEvery    = time.Minute           // about one name
 
 	maxAddresses = 256 // of one name
 	maxLookups   = 32  // at a time; each takes file descriptors
+	maxRepeats   = 8   // of a lookup that lacks a known address
 )
 
 var errNoAddress = errors.New("it has no address that an instance can listen on")
 
 // lookups is the state of the host names that are looked up.
 type lookups struct {
-	mu    sync.Mutex // guards hosts and its values
+	ctx     context.Context // ends with resolveAll: a lookup goes on when nobody waits for it any more
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	slots   chan struct{} // has an element for each lookup that is asking
+
+	mu    sync.Mutex // guards hosts and its values, and adding to running
 	hosts map[catalog.Host]*lookup
-	slots chan struct{} // has an element for each lookup of resolveAll that is running
 }
 
 type lookup struct {
 	used    time.Time
-	running bool
-	problem string // why the instances may differ from what DNS has; empty: they do not
+	warned  time.Time
+	done    chan struct{} // closed when the running lookup ends; nil: there is none
+	problem string        // why the instances may differ from what DNS has; empty: they do not
+
+	// Only the running lookup uses these.
+	seen   map[netip.Addr]time.Time // when each address was last in an answer
+	varied time.Time                // when the name last had different answers at once
+}
+
+func newLookups() *lookups {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &lookups{ctx: ctx, cancel: cancel, slots: make(chan struct{}, maxLookups), hosts: map[catalog.Host]*lookup{}}
+}
+
+// stop ends all lookups.
+func (l *lookups) stop() {
+	l.mu.Lock()
+	l.cancel()
+	l.mu.Unlock()
+	l.running.Wait()
 }
 
 func (l *lookups) useLocked(h catalog.Host) *lookup {
@@ -62,12 +89,12 @@ func (l *lookups) problem(r api.ServiceRegistration) string {
 
 // SetConfigured is that of catalog.Local, after new host names have been looked up.
 func (s *Services) SetConfigured(regs []api.ServiceRegistration) error {
-	s.resolveNew(context.Background(), briefTime, s.Next(regs, nil)...)
+	s.resolveNew(context.Background(), resolveWait, s.Next(regs, nil)...)
 	return s.Local.SetConfigured(regs)
 }
 
-// resolveNew looks up the host names that resolveAll does not follow yet. Otherwise the first clients would be bound
-// to the name, and all end up at one address.
+// resolveNew looks up the host names that resolveAll does not follow yet, and waits for them up to a limit. Otherwise
+// the first clients would be bound to the name, and all end up at one address.
 func (s *Services) resolveNew(ctx context.Context, limit time.Duration, regs ...api.ServiceRegistration) {
 	hosts, used := map[catalog.Host]bool{}, s.Hosts()
 	s.lookups.mu.Lock()
@@ -79,46 +106,56 @@ func (s *Services) resolveNew(ctx context.Context, limit time.Duration, regs ...
 	s.lookups.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var running sync.WaitGroup
-	s.startLookups(ctx, hosts, &running)
-	running.Wait()
+	for _, done := range s.startLookups(hosts) {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // resolveAll follows the host names of the instances until ctx ends.
 func (s *Services) resolveAll(ctx context.Context) error {
-	var running sync.WaitGroup
-	defer running.Wait()
+	defer s.lookups.stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(beat.Next(resolveEvery)):
+		case <-time.After(beat.Next(max(resolveEvery, time.Duration(len(s.Hosts()))*resolveEach))):
 		}
-		s.startLookups(ctx, s.Hosts(), &running)
+		s.startLookups(s.Hosts())
 		s.forgetUnused()
 	}
 }
 
 // startLookups starts a lookup for each host name that has none running, so a slow name does not delay the others.
-func (s *Services) startLookups(ctx context.Context, hosts map[catalog.Host]bool, running *sync.WaitGroup) {
+// It returns channels that are closed when the lookups of these names end.
+func (s *Services) startLookups(hosts map[catalog.Host]bool) (done []chan struct{}) {
 	s.lookups.mu.Lock()
 	defer s.lookups.mu.Unlock()
+	if s.lookups.ctx.Err() != nil {
+		return nil
+	}
 	for h := range hosts {
 		l := s.lookups.useLocked(h)
-		if l.running {
-			continue
+		if l.done == nil {
+			l.done = make(chan struct{})
+			s.lookups.running.Go(func() { s.endLookup(h, l, s.resolve(s.lookups.ctx, h, l)) })
 		}
-		l.running = true
-		running.Go(func() {
-			problem := s.resolve(ctx, h)
-			s.lookups.mu.Lock()
-			defer s.lookups.mu.Unlock()
-			if problem != "" && l.problem == "" && !errors.Is(ctx.Err(), context.Canceled) {
-				s.log.Warn("the instances of a host name do not follow DNS", "name", h.Name, "reason", problem)
-			}
-			l.running, l.problem = false, problem
-		})
+		done = append(done, l.done)
 	}
+	return done
+}
+
+func (s *Services) endLookup(h catalog.Host, l *lookup, problem string) {
+	s.lookups.mu.Lock()
+	defer s.lookups.mu.Unlock()
+	if problem != "" && l.problem == "" && time.Since(l.warned) > warnEvery && s.lookups.ctx.Err() == nil {
+		l.warned = time.Now()
+		s.log.Warn("the instances of a host name do not follow DNS", "name", h.Name, "reason", problem)
+	}
+	close(l.done)
+	l.done, l.problem = nil, problem
 }
 
 func (s *Services) forgetUnused() {
@@ -126,7 +163,7 @@ func (s *Services) forgetUnused() {
 	defer s.lookups.mu.Unlock()
 	used := s.Hosts()
 	for h, l := range s.lookups.hosts {
-		if !used[h] && !l.running && time.Since(l.used) > keepUnused {
+		if !used[h] && l.done == nil && time.Since(l.used) > keepUnused {
 			delete(s.lookups.hosts, h)
 			s.SetAddresses(h, nil)
 		}
@@ -134,7 +171,7 @@ func (s *Services) forgetUnused() {
 }
 
 // resolve updates the addresses of a host name. It says why they may differ from what DNS has, or returns "".
-func (s *Services) resolve(ctx context.Context, h catalog.Host) (problem string) {
+func (s *Services) resolve(ctx context.Context, h catalog.Host, l *lookup) (problem string) {
 	select {
 	case s.lookups.slots <- struct{}{}:
 		defer func() { <-s.lookups.slots }()
@@ -146,8 +183,16 @@ func (s *Services) resolve(ctx context.Context, h catalog.Host) (problem string)
 	if err != nil {
 		return "the lookup has failed: " + err.Error()
 	}
+	if slices.ContainsFunc(before, func(ip netip.Addr) bool { return !slices.Contains(found, ip) }) {
+		if more := otherAnswer(ctx, h.Name, found); more != nil {
+			found, l.varied = append(found, more...), time.Now()
+		}
+	}
 	// Addresses keep their place, whatever the order of the answer, and a limit drops only new ones.
-	next := slices.DeleteFunc(slices.Clone(before), func(ip netip.Addr) bool { return !slices.Contains(found, ip) })
+	next := slices.DeleteFunc(slices.Clone(before), func(ip netip.Addr) bool {
+		mayBeLeftOut := ip.Is4() == found[0].Is4() && time.Since(l.varied) < keepUnseen && time.Since(l.seen[ip]) < keepUnseen
+		return !mayBeLeftOut && !slices.Contains(found, ip)
+	})
 	for _, ip := range found {
 		if !slices.Contains(next, ip) {
 			if len(next) == maxAddresses {
@@ -157,11 +202,36 @@ func (s *Services) resolve(ctx context.Context, h catalog.Host) (problem string)
 			next = append(next, ip)
 		}
 	}
-	if !slices.Equal(before, next) {
+	seen := make(map[netip.Addr]time.Time, len(next))
+	for _, ip := range next {
+		if seen[ip] = l.seen[ip]; slices.Contains(found, ip) {
+			seen[ip] = time.Now()
+		}
+	}
+	if l.seen = seen; !slices.Equal(before, next) {
 		s.log.Info("addresses of a host name", "name", h.Name, "addresses", next)
 		s.SetAddresses(h, next)
 	}
 	return problem
+}
+
+// otherAnswer repeats a lookup, and returns the first answer that adds to the found addresses, or nil. Some name
+// servers answer with only some of a name's addresses, and with others each time.
+func otherAnswer(ctx context.Context, name string, found []netip.Addr) []netip.Addr {
+	family := "ip4"
+	if found[0].Is6() {
+		family = "ip6"
+	}
+	for range maxRepeats {
+		ips, err := lookUpFamily(ctx, family, name, briefTime)
+		if err != nil {
+			break
+		}
+		if slices.ContainsFunc(ips, func(ip netip.Addr) bool { return !slices.Contains(found, ip) }) {
+			return ips
+		}
+	}
+	return nil
 }
 
 // lookUp returns the IPv4 addresses of a host name. It returns those of IPv6 if there are none, or if only they accept

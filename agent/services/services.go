@@ -61,7 +61,7 @@ type Services struct {
 	fallback   string        // where an instance without an address may listen instead of loopback; empty: nowhere
 	registered chan struct{} // wakes locateAll
 
-	lookups lookups
+	lookups *lookups
 
 	transport *wire.Transport
 	deploying chan struct{} // has an element for each new version that is being checked
@@ -80,7 +80,7 @@ type Services struct {
 // Start.
 func New(o Options) (s *Services, err error) {
 	s = &Services{Options: o, log: o.Log.Named("services"), records: map[string][]byte{}, registered: make(chan struct{}, 1), deploying: make(chan struct{}, maxDeploying)}
-	s.checked, s.lookups.hosts, s.lookups.slots = map[string][]string{}, map[catalog.Host]*lookup{}, make(chan struct{}, maxLookups)
+	s.checked, s.lookups = map[string][]string{}, newLookups()
 	s.scriptLog = fastcgi.Throttle(s.log)
 	if o.Address != catalog.DefaultAddress(o.Address) {
 		s.fallback = o.Address
@@ -108,7 +108,7 @@ func (s *Services) Serve(t *wire.Transport) {
 
 // Start publishes the instances.
 func (s *Services) Start() error {
-	s.resolveNew(context.Background(), briefTime, s.Next(s.Config.Get().Services, nil)...)
+	s.resolveNew(context.Background(), resolveWait, s.Next(s.Config.Get().Services, nil)...)
 	s.Local.Start()
 	if err := s.Local.SetConfigured(s.Config.Get().Services); err != nil {
 		return fmt.Errorf("services of the configuration: %w", err)

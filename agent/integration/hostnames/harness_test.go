@@ -65,7 +65,17 @@ func answer(w dns.ResponseWriter, query *dns.Msg) {
 		if reply.Rcode = dns.RcodeSuccess; q.Qtype == dns.TypeA {
 			reply.Rcode = a.rcode
 		}
-		for _, n := range rand.Perm(len(a.published)) {
+		if a.silent {
+			a.mu.Unlock()
+			return
+		}
+		order := rand.Perm(len(a.published))
+		if q.Qtype == dns.TypeA {
+			if a.answers++; a.rotates {
+				order = []int{a.answers % len(order)}
+			}
+		}
+		for _, n := range order {
 			ip, h := a.published[n], dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: dns.ClassINET, Ttl: 600}
 			if ip.Is4() && q.Qtype == dns.TypeA && a.rcode == dns.RcodeSuccess {
 				reply.Answer = append(reply.Answer, &dns.A{Hdr: h, A: ip.AsSlice()})
@@ -93,7 +103,10 @@ type app struct {
 
 	mu        sync.Mutex // guards the rest
 	published []netip.Addr
-	rcode     int // of answers about IPv4
+	rcode     int  // of answers about IPv4
+	answers   int  // about IPv4, so far
+	rotates   bool // each answer has only the next address
+	silent    bool // there are no answers
 }
 
 type replica struct {
@@ -142,10 +155,15 @@ func (a *app) start(ips ...netip.Addr) {
 	}
 }
 
-func (a *app) publish(ips ...netip.Addr) {
+// locked calls f, which may use what the DNS server does.
+func (a *app) locked(f func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.published = ips
+	f()
+}
+
+func (a *app) publish(ips ...netip.Addr) {
+	a.locked(func() { a.published = ips })
 }
 
 // scale starts the replicas with these numbers that do not run yet, and publishes only them.

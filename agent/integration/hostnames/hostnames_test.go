@@ -301,3 +301,58 @@ func TestCluster_usersKeepTheirReplicaWithoutItsAgent(t *testing.T) {
 	awaitSpread(t, agents[0], ips...)
 	all.stay(t, "with one agent's instances", agents[0])
 }
+
+func TestLookup_partialAnswersMoveNobody(t *testing.T) {
+	a := newApp(t)
+	ips := a.scale(1, 2, 3)
+	agent := agenttest.Start(t, "m1", 1, nil, configured(t, a.registration()))
+	all := awaitSpread(t, agent, ips...)
+	a.locked(func() { a.rotates, a.answers = true, 0 })
+	await(t, "several lookups", func() (done bool) {
+		all.stay(t, "with one address in each answer", agent)
+		a.locked(func() { done = a.answers > 4 })
+		return done
+	})
+}
+
+func TestLookup_usersFollowTheOnlyAddress(t *testing.T) {
+	a := newApp(t)
+	old := a.scale(1)[0]
+	a.start(a.ip(9))
+	agent := agenttest.Start(t, "m1", 1, nil, configured(t, a.registration()))
+	other := a.registration()
+	other.ID, other.Address = "other", a.ip(9).String()
+	_, err := agent.Services.Register(other)
+	must(t, err)
+	all := awaitSpread(t, agent, old, a.ip(9))
+	for range 3 {
+		maps.Copy(all, awaitSpread(t, agent, old, a.ip(9)))
+	}
+	awaitSpread(t, agent, a.scale(2)[0], a.ip(9))
+	for cookie, replica := range all {
+		if replica == old.String() {
+			all[cookie] = a.ip(2).String()
+		}
+	}
+	all.stay(t, "after the address has changed", agent)
+}
+
+func TestLookup_silentServerHoldsNothingUp(t *testing.T) {
+	a := newApp(t)
+	a.scale(1, 2)
+	a.locked(func() { a.silent = true })
+	agent := agenttest.Start(t, "m1", 1, nil, configured(t, a.registration()))
+	r := a.registration()
+	r.ID, r.Port = "second", a.port-1
+	await(t, "the start", func() bool { return ids(agent) == "app" })
+	_, err := agent.Services.Register(r)
+	must(t, err)
+	if s := agent.Services.Services()[1]; s.Lookup != "" {
+		t.Errorf("the registration has waited until the end of the lookup: %s", s.Lookup)
+	}
+	began := time.Now()
+	agent.Stop()
+	if took := time.Since(began); took > 8*time.Second {
+		t.Errorf("the stop took %s", took)
+	}
+}

@@ -36,6 +36,7 @@ missing() {
 	command -v redis-server >/dev/null || echo redis-server
 	installed php-fpm /usr/sbin/php-fpm* || echo php-fpm
 	installed nginx /usr/sbin/nginx || echo nginx
+	installed haproxy /usr/sbin/haproxy || echo haproxy
 	installed htpasswd /usr/bin/htpasswd || echo apache2-utils
 	installed postgres /usr/lib/postgresql/*/bin/postgres || echo postgresql
 	installed mariadbd /usr/sbin/mariadbd || echo mariadb-server-core mariadb-client-core

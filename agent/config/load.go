@@ -200,7 +200,7 @@ func (l *loader) checkTogether(r Runtime) {
 	checkServices(l, r)
 	checkRouteFiles(l, r.Routes)
 	checkRestrictions(l, r.Routes)
-	checkSkippedLogins(l, r.Routes, r.Proxy.TrustedProxies)
+	checkSkippedLogins(l, r.Routes, &r.Proxy.Options)
 	checkRedirects(l, r.Routes, r.Proxy)
 	checkListeners(l, r)
 }

@@ -79,6 +79,10 @@ func (p *Proxy) check(l *loader) {
 	}
 	p.ACME.check(l, https || !p.Listens())
 	p.Headers.Check(l.fail, "proxy.headers")
+	p.CheckClientIPHeader(l.fail)
+	if p.ClientIPHeader != "" && len(p.TrustedProxies) == 0 && !l.isUnread("proxy.trusted_proxies") {
+		l.warn("proxy.client_ip_header", p.ClientIPHeader, "is read only from proxy.trusted_proxies, which is empty: add the addresses of the load balancer or CDN")
+	}
 	checkAccessLog(l, p.AccessLog.Path)
 	l.readAuthorities("proxy.instance_ca_file", &p.InstanceCA)
 

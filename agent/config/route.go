@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -150,13 +151,14 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 }
 
 // checkSkippedLogins warns of a skip_from that may let everybody in.
-func checkSkippedLogins(l *loader, routes []route.Route, trusted []netip.Prefix) {
+func checkSkippedLogins(l *loader, routes []route.Route, proxy *route.Options) {
+	trusted, header := proxy.TrustedProxies, cmp.Or(proxy.ClientIPHeader, "X-Forwarded-For")
 	check := func(name string, networks []netip.Prefix) {
 		for _, n := range networks {
 			if n.Bits() == 0 {
 				l.warn(name, n, "covers every address, so nobody needs a login")
 			} else if i := slices.IndexFunc(trusted, n.Overlaps); i >= 0 {
-				l.warn(name, n, fmt.Sprintf("overlaps %s of proxy.trusted_proxies: what a proxy there forwards without X-Forwarded-For needs no login", trusted[i]))
+				l.warn(name, n, fmt.Sprintf("overlaps %s of proxy.trusted_proxies: what a proxy there forwards without %s needs no login", trusted[i], header))
 			}
 		}
 	}

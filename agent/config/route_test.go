@@ -108,3 +108,17 @@ func TestRoute_warnsOfASkipFromThatLetsEverybodyIn(t *testing.T) {
 		}
 	}
 }
+
+func TestProxy_clientIPHeader(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"X-Real-IP, X-Forwarded-For": "the name of one header", "X-Real-IP:": "the name of one header",
+		"Forwarded": "holds only addresses", "Host": "holds only addresses", "x-forwarded-proto": "holds only addresses", "Upgrade": "holds only addresses",
+	} {
+		wantProblem(t, fmt.Sprintf("proxy {\ntrusted_proxies = [\"10.0.0.5\"]\nclient_ip_header = %q\n}", name), want)
+	}
+	path := write(t, t.TempDir(), "a.hcl", `proxy { client_ip_header = "X-Real-IP" }`)
+	if got := mustLoad(t, Options{Paths: []string{path}, Flags: []Setting{devFlag()}}).Warnings.Error(); !strings.Contains(got, "trusted_proxies, which is empty") {
+		t.Errorf("warnings: %s", got)
+	}
+}

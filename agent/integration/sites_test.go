@@ -42,6 +42,7 @@ func (name standIn) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		h.Set("Got-"+name, value)
 	}
 	h.Set("Got-Host", q.Host)
+	h.Set("Got-Remote-Addr", q.RemoteAddr)
 	h.Set("Set-Cookie", "id=1")
 	h.Set("X-Powered-By", "stand-in")
 	h["X-Accel-Redirect"] = q.URL.Query()["send"]
@@ -92,6 +93,9 @@ func standInSite(t *testing.T, text string) func(*config.Runtime) {
 	return func(c *config.Runtime) {
 		c.Routes, c.Services, c.Origins, c.Proxy.Headers = r.Routes, r.Services, r.Origins, r.Proxy.Headers
 		c.Proxy.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+		if r.Proxy.TrustedProxies != nil {
+			c.Proxy.TrustedProxies, c.Proxy.ClientIPHeader = r.Proxy.TrustedProxies, r.Proxy.ClientIPHeader
+		}
 	}
 }
 

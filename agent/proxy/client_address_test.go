@@ -9,8 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
+	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
+	"github.com/rondel-project/rondel/internal/logtest"
 )
 
 const spoofed = "X-Forwarded-For: 192.0.2.66\r\nX-Forwarded-For: 198.51.100.7, 127.0.0.9\r\n" +
@@ -112,6 +116,57 @@ func TestClientAddress_balancingByAddress(t *testing.T) {
 	if n := names(trusting, "X-Forwarded-For: 192.0.2.%d, 198.51.100.1\r\n"); n != 1 {
 		t.Errorf("a client that makes hops up reached %d instances", n)
 	}
+}
+
+// Rules, rate limits and the application get the address in the header that the option names.
+func TestClientAddress_fromTheNamedHeader(t *testing.T) {
+	t.Parallel()
+	s := newWebSite(t)
+	s.cfg.ClientIPHeader = "X-Visitor"
+	overAllVersions(t, func(t *testing.T, v version) {
+		_, c := startStreams(t, v, s.cfg, s.apps)
+		c.expect("GET /admin/|X-Visitor: 192.0.2.66, 10.1.1.1|X_Visitor: 192.0.2.66|X-Real-IP: 192.0.2.66|X-Forwarded-For: 192.0.2.66|X-Forwarded-Proto: https",
+			"200 app|Got-X-Real-Ip: 10.1.1.1|Got-X-Visitor: 10.1.1.1|Got-X_visitor: |Got-X-Forwarded-For: 10.1.1.1, 127.0.0.1|Got-X-Forwarded-Proto: https|Got-Forwarded: for=10.1.1.1;*")
+		c.expect("GET /api/|X-Visitor: 2001:db8::1", `200 app|Got-Forwarded: for="[2001:db8::1]";*`)
+		c.expect("GET /admin/|X-Forwarded-For: 10.1.1.1|X-Real-IP: 10.1.1.1", "403 *")
+		c.expect("GET /api/|X-Forwarded-For: 10.1.1.1", "200 app|Got-X-Real-Ip: 127.0.0.1|Got-X-Forwarded-For: 127.0.0.1")
+		for n, want := range []string{"200 app", "200 app", "200 app", "429 *"} {
+			c.expect(fmt.Sprintf("GET /login/|X-Visitor: 192.0.2.1|X-Forwarded-For: 10.0.0.%d", n), want)
+		}
+		c.expect("GET /login/|X-Visitor: 192.0.2.2", "200 app")
+	})
+}
+
+func TestClientAddress_warningsAndReload(t *testing.T) {
+	t.Parallel()
+	s, out := newWebSite(t), &logtest.Buffer{}
+	log, next := openAccessLog(t, accesslog.Config{})
+	trusted := s.cfg.TrustedProxies
+	s.cfg.TrustedProxies = nil
+	r := startRig(t, setup{cfg: s.cfg, apps: s.apps, access: log, options: func(o *Options) { o.Log = hclog.New(&hclog.LoggerOptions{Output: out}) }})
+	want := func(client string, ofPeer, ofHeader int) {
+		t.Helper()
+		noErrors(t, r.Reload(longerTimeouts(s.cfg)))
+		for range 12 {
+			r.wantAll(t, map[string]string{"/api/|X-Real-IP: 192.0.2.1": "200"})
+		}
+		for range 12 {
+			if l := next(); l.Client != client {
+				t.Errorf("the log has %s, want %s", l.Client, client)
+			}
+		}
+		if got := out.String(); strings.Count(got, "proxy.trusted_proxies") != ofPeer || strings.Count(got, "proxy.client_ip_header") != ofHeader {
+			t.Errorf("want %d and %d warnings: %s", ofPeer, ofHeader, got)
+		}
+	}
+	want("127.0.0.1", 1, 0)
+	want("127.0.0.1", 1, 0)
+	s.cfg.TrustedProxies = trusted
+	want("127.0.0.1", 1, 1)
+	s.cfg.ClientIPHeader = "True-Client-IP"
+	want("127.0.0.1", 1, 2)
+	s.cfg.ClientIPHeader = "X-Real-IP"
+	want("192.0.2.1", 1, 2)
 }
 
 // Host is passed on unchanged. Instances, clients and listeners can use IPv6.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/fanout"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
+	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/login"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
@@ -113,6 +115,7 @@ type Proxy struct {
 	recent   recent
 	snap     atomic.Pointer[snapshot]
 	position atomic.Uint64
+	advice   atomic.Pointer[header.Advice]
 
 	mu       sync.Mutex // guards what snapshots are built from, and what is gone
 	routing  *routing
@@ -175,6 +178,7 @@ func New(opt Options) (*Proxy, error) {
 	})
 	p.resolver = affinity.NewResolver(opt.Sessions, opt.Bindings, p.server.Go)
 	p.SetPosition(opt.Position)
+	p.advice.Store(&header.Advice{})
 	p.snap.Store(&snapshot{routing: &routing{}})
 	p.mu.Lock()
 	p.configureLocked(opt.Config)
@@ -191,8 +195,12 @@ func (p *Proxy) Reload(cfg route.Config) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	old := p.config()
 	p.configureLocked(cfg)
 	p.rebuildLocked()
+	if old.ClientIPHeader != cfg.ClientIPHeader || !slices.Equal(old.TrustedProxies, cfg.TrustedProxies) {
+		p.advice.Store(&header.Advice{}) // the new values may be wrong too
+	}
 	return nil
 }
 

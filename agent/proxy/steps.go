@@ -17,6 +17,7 @@ type step func(*exchange) verdict
 // HTTP, in event loops and in goroutines. The route's headers and its error_page apply to the
 // response of whichever step answers.
 var steps = [...]step{
+	(*exchange).advise,        // warnings about a proxy in front
 	(*exchange).local,         // ACME challenges and redirect_https
 	(*exchange).findRoute,     // host, path, pattern and when
 	(*exchange).admitRequest,  // the access rules for the request's own names
@@ -89,6 +90,11 @@ func (x *exchange) finish(end accesslog.End, a header.Answer) verdict {
 	}
 	x.End = end
 	return answered(x.Answer(a))
+}
+
+func (x *exchange) advise() verdict {
+	x.p.advice.Load().Observe(&x.Origin, x.Peer, x.Request, x.p.log)
+	return proceed
 }
 
 func (x *exchange) local() verdict {

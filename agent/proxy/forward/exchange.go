@@ -140,7 +140,7 @@ func (x *Exchange) Begin(c *Client) Policy {
 	binary.BigEndian.PutUint64(id[8:], rand.Uint64())
 	hex.Encode(x.RequestID[:], id[:])
 	x.Config = x.policy.Begin()
-	x.Origin = header.OriginOf(c.Peer, x.Request, x.Config.TrustedProxies)
+	x.Origin = header.OriginOf(c.Peer, x.Request, &x.Config.Options)
 	return policy
 }
 

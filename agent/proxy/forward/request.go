@@ -43,7 +43,7 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 			}
 		case http1.Other:
 			// Request trailers are not forwarded, nor is their announcement.
-			if header.Reserved(f.Name) || !x.Origin.Trusted && header.NamesClient(f.Name) || http1.EqualFold(f.Name, "trailer") ||
+			if header.Reserved(f.Name) || x.Origin.Withholds(f.Name) || http1.EqualFold(f.Name, "trailer") ||
 				bounded && http1.EqualFold(f.Name, "max-forwards") || x.span != nil && x.span.Replaces(f.Name) ||
 				x.Prefix != "" && http1.EqualFold(f.Name, "x-forwarded-prefix") {
 				continue

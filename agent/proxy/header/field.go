@@ -36,19 +36,53 @@ func NamesClient(name []byte) bool {
 	return len(name) > len(prefix) && foldDash(name[:len(prefix)], prefix) || len(name) == len(address) && foldDash(name, address)
 }
 
-func foldDash(name []byte, lower string) bool {
-	for i, b := range name {
-		switch {
-		case b >= 'A' && b <= 'Z':
-			b |= 0x20
-		case (b < 'a' || b > 'z') && (b < '0' || b > '9'):
-			b = '-'
+// addressEndings are how the names end of the other fields in which CDNs and balancers send the client's address, and
+// in which libraries look for it: True-Client-IP, CF-Connecting-IP, X-Original-Forwarded-For and so on.
+var addressEndings = [...]string{
+	"client-ip", "clientip", "connecting-ip", "connecting-ipv6", "pseudo-ipv4", "real-ip", "originating-ip", "remote-ip", "user-ip", "socketip",
+	"forwarded", "forwarded-for", "remote-addr", "viewer-address", "external-address",
+}
+
+// hasAddress reports whether applications may take the client's address from a field.
+func hasAddress(name []byte) bool {
+	for _, ending := range &addressEndings {
+		if at := len(name) - len(ending); at >= 0 && foldDash(name[at:], ending) {
+			return true
 		}
-		if b != lower[i] {
+	}
+	return false
+}
+
+// isSpellingOf reports whether applications may read two names as the same.
+func isSpellingOf(name []byte, other string) bool {
+	if len(name) != len(other) {
+		return false
+	}
+	for i, b := range name {
+		if fold(b) != fold(other[i]) {
 			return false
 		}
 	}
 	return true
+}
+
+func foldDash(name []byte, lower string) bool {
+	for i, b := range name {
+		if fold(b) != lower[i] {
+			return false
+		}
+	}
+	return true
+}
+
+func fold(b byte) byte {
+	switch {
+	case b >= 'A' && b <= 'Z':
+		return b | 0x20
+	case (b < 'a' || b > 'z') && (b < '0' || b > '9'):
+		return '-'
+	}
+	return b
 }
 
 // MaxForwards returns how many more proxies may forward the request. Only TRACE and OPTIONS

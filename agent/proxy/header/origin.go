@@ -3,57 +3,87 @@ package header
 import (
 	"bytes"
 	"net/netip"
+	"strings"
+	"unsafe"
 
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
+	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // Origin is the client of a request, and whether it uses https. It considers the headers of
 // trusted proxies.
 type Origin struct {
-	Trusted bool
-	Client  []byte // the address of the client as text
-	HTTPS   bool
+	Client []byte // the address of the client as text
+	HTTPS  bool
+
+	source  string // the option client_ip_header
+	trusted bool   // the peer is one of trusted_proxies
+	named   bool   // Client comes from a header
 }
 
-// OriginOf returns the origin of a request. Behind trusted proxies, the client is the
-// rightmost address that is not one of theirs.
-func OriginOf(p *listener.Peer, q *http1.Request, trusted []netip.Prefix) Origin {
-	o := Origin{Client: p.Text, HTTPS: p.HTTPS}
-	if len(trusted) == 0 || !p.Addr.IsValid() || !listener.Within(p.Addr.Addr(), trusted) {
+// OriginOf returns the origin of a request. Behind trusted proxies, the client is the rightmost address
+// that is not one of theirs, in client_ip_header or else in X-Forwarded-For.
+func OriginOf(p *listener.Peer, q *http1.Request, cfg *route.Options) Origin {
+	o := Origin{Client: p.Text, HTTPS: p.HTTPS, source: cfg.ClientIPHeader}
+	if !p.Addr.IsValid() || !listener.Within(p.Addr.Addr(), cfg.TrustedProxies) {
 		return o
 	}
-	o.Trusted = true
+	o.trusted = true
 	fields := q.Fields.Fields
 	searching, proto := true, true
 	for i := len(fields) - 1; i >= 0; i-- {
-		f := &fields[i]
-		switch f.Known {
-		case http1.XForwardedProto:
+		switch f := &fields[i]; {
+		case f.Known == http1.XForwardedProto:
 			if proto { // the last value comes from the trusted peer itself
 				last := f.Value[bytes.LastIndexByte(f.Value, ',')+1:]
 				o.HTTPS, proto = http1.EqualFold(bytes.Trim(last, " \t"), "https"), false
 			}
-		case http1.XForwardedFor:
-			for list := f.Value; searching && len(list) > 0; {
-				comma := bytes.LastIndexByte(list, ',')
-				one := bytes.Trim(list[comma+1:], " \t")
-				list = list[:max(comma, 0)]
-				a, err := parseHop(one)
-				if err != nil { // not an address: the search ends
-					searching = false
-					break
-				}
-				o.Client = one
-				if !a.Is4() || len(one) > len("255.255.255.255") || bytes.IndexByte(one, ':') >= 0 {
-					o.Client = a.AppendTo(nil) // normalized
-				}
-				searching = listener.Within(a, trusted)
-			}
+		case searching && o.isSource(f):
+			searching = o.search(f.Value, cfg.TrustedProxies)
 		}
 	}
 	return o
 }
+
+// isSource reports whether trusted proxies name the client in the field. Other spellings, such as X_Real_IP,
+// do not count: a proxy passes those on from its clients.
+func (o *Origin) isSource(f *http1.Field) bool {
+	if o.source == "" {
+		return f.Known == http1.XForwardedFor
+	}
+	return len(f.Name) == len(o.source) && strings.EqualFold(view(f.Name), o.source)
+}
+
+// search reads a list of addresses from the right. It reports whether all belong to trusted proxies.
+func (o *Origin) search(list []byte, trusted []netip.Prefix) bool {
+	for len(list) > 0 {
+		comma := bytes.LastIndexByte(list, ',')
+		one := bytes.Trim(list[comma+1:], " \t")
+		list = list[:max(comma, 0)]
+		a, err := parseHop(view(one))
+		if err != nil {
+			return false
+		}
+		o.Client, o.named = canonical(a, one), true
+		if !listener.Within(a, trusted) {
+			return false
+		}
+	}
+	return true
+}
+
+// canonical returns the usual text of an address. It allocates only if the hop does not contain that text.
+func canonical(a netip.Addr, hop []byte) []byte {
+	text := a.AppendTo(make([]byte, 0, 48))
+	if at := bytes.Index(hop, text); at >= 0 {
+		return hop[at : at+len(text)]
+	}
+	return a.AppendTo(nil)
+}
+
+// view returns bytes as a string without a copy. The string must not be kept.
+func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // Network returns the client's address, or the /64 network of an IPv6 address. It is not
 // valid if the client has no IP address.
@@ -66,33 +96,54 @@ func (o *Origin) Network() netip.Addr {
 }
 
 // parseHop reads an address with or without a port: proxies write both.
-func parseHop(text []byte) (netip.Addr, error) {
+func parseHop(text string) (a netip.Addr, err error) {
 	if n := len(text); n > 2 && text[0] == '[' && text[n-1] == ']' {
 		text = text[1 : n-1]
 	}
-	a, err := netip.ParseAddr(string(text))
-	if err != nil {
+	if strings.HasPrefix(text, "[") || strings.Count(text, ":") == 1 {
 		var ap netip.AddrPort
-		ap, err = netip.ParseAddrPort(string(text))
+		ap, err = netip.ParseAddrPort(text)
 		a = ap.Addr()
+	} else {
+		a, err = netip.ParseAddr(text)
 	}
 	return a.Unmap().WithZone(""), err
 }
 
-// AppendForwarded appends the headers that describe the client. It keeps the values that a
-// trusted peer has sent.
+// keepsHeaders reports whether the peer's forwarding headers reach the application. With client_ip_header they do not,
+// since a proxy passes on from its clients every header that it does not set itself.
+func (o *Origin) keepsHeaders() bool { return o.trusted && o.source == "" }
+
+// Source returns the header that the option client_ip_header names, or "".
+func (o *Origin) Source() string { return o.source }
+
+// Withholds reports whether a field is dropped, because the client could describe itself with it.
+func (o *Origin) Withholds(name []byte) bool {
+	if o.source == "" {
+		return !o.trusted && NamesClient(name)
+	}
+	return NamesClient(name) || hasAddress(name) || isSpellingOf(name, o.source)
+}
+
+// AppendForwarded appends the headers that describe the client. Without client_ip_header, it keeps
+// the values that a trusted peer has sent.
 func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request) []byte {
 	proto := "http"
 	if o.HTTPS {
 		proto = "https"
 	}
 	var old [2]bool // the peer has sent For and Forwarded
-	if !o.Trusted || q.Value("x-real-ip") == nil {
+	if !o.keepsHeaders() || q.Value("x-real-ip") == nil {
 		dst = AppendField(dst, "X-Real-IP", o.Client)
 	}
+	if o.source != "" && !strings.EqualFold(o.source, "x-real-ip") && !strings.EqualFold(o.source, "x-forwarded-for") {
+		dst = AppendField(dst, o.source, o.Client)
+	}
 	dst = append(dst, "X-Forwarded-For: "...)
-	if o.Trusted {
+	if o.keepsHeaders() {
 		dst, old[0] = appendJoined(dst, q, http1.XForwardedFor)
+	} else if o.named {
+		dst, old[0] = append(dst, o.Client...), true
 	}
 	if old[0] {
 		dst = append(dst, ", "...)
@@ -102,14 +153,13 @@ func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request)
 	dst = append(dst, proto...)
 	dst = o.AppendHost(append(dst, "\r\nX-Forwarded-Host: "...), q)
 	dst = append(dst, "\r\nForwarded: "...)
-	if o.Trusted {
+	if o.keepsHeaders() {
 		dst, old[1] = appendJoined(dst, q, http1.Forwarded)
 	}
 	if old[1] {
 		dst = append(dst, ", "...)
 	}
-	dst = append(dst, "for="...)
-	dst = append(dst, p.Node...)
+	dst = o.appendNode(append(dst, "for="...), p)
 	if len(q.Host) > 0 {
 		dst = append(dst, `;host="`...)
 		dst = append(dst, q.Host...)
@@ -120,9 +170,20 @@ func (o *Origin) AppendForwarded(dst []byte, p *listener.Peer, q *http1.Request)
 	return append(dst, "\r\n"...)
 }
 
-// AppendHost appends the value of X-Forwarded-Host: that of a trusted peer, or else the request's host.
+// appendNode appends the address that the proxy's own element of Forwarded has.
+func (o *Origin) appendNode(dst []byte, p *listener.Peer) []byte {
+	switch {
+	case o.keepsHeaders() || !o.named:
+		return append(dst, p.Node...)
+	case bytes.IndexByte(o.Client, ':') >= 0:
+		return append(append(append(dst, `"[`...), o.Client...), `]"`...)
+	}
+	return append(dst, o.Client...)
+}
+
+// AppendHost appends the value of X-Forwarded-Host: the peer's if that is kept, or else the request's host.
 func (o *Origin) AppendHost(dst []byte, q *http1.Request) []byte {
-	if o.Trusted {
+	if o.keepsHeaders() {
 		if joined, sent := appendJoined(dst, q, http1.XForwardedHost); sent {
 			return joined
 		}
@@ -134,7 +195,7 @@ func (o *Origin) AppendHost(dst []byte, q *http1.Request) []byte {
 // peer, then here.
 func (o *Origin) AppendPrefix(dst []byte, q *http1.Request, prefix string) []byte {
 	dst = append(dst, "X-Forwarded-Prefix: "...)
-	if o.Trusted {
+	if o.keepsHeaders() {
 		dst = append(dst, bytes.TrimRight(q.Value("x-forwarded-prefix"), "/")...)
 	}
 	return append(append(dst, prefix...), "\r\n"...)

@@ -137,7 +137,7 @@ func (q Question) headers(o *route.ForwardAuth) http.Header {
 			return strings.EqualFold(name, other) && name != "authorization" || strings.HasSuffix(other, "-") && strings.HasPrefix(name, other)
 		}
 		switch {
-		case r.HopByHop(f), header.Reserved(f.Name), header.NamesClient(f.Name), strings.Contains(name, "_"):
+		case r.HopByHop(f), header.Reserved(f.Name), header.NamesClient(f.Name), q.Origin.Withholds(f.Name), strings.Contains(name, "_"):
 		case slices.ContainsFunc(withheld, isNamed), slices.ContainsFunc(o.Headers, isNamed):
 		case f.Known == http1.Cookie:
 			if _, others, ok := strings.Cut(string(header.AppendCookies(nil, f, q.Cookies)), ":"); ok {
@@ -162,6 +162,9 @@ func (q Question) headers(o *route.ForwardAuth) http.Header {
 		"X-Original-Method": string(r.Method), "X-Original-URI": q.URI, "X-Original-URL": (&url.URL{Scheme: scheme, Host: q.Host}).String() + q.URI,
 	} {
 		h.Set(name, value)
+	}
+	if name := q.Origin.Source(); name != "" {
+		h.Set(name, string(q.Origin.Client))
 	}
 	return h
 }

@@ -21,6 +21,7 @@ func (c *Config) Validate() error {
 	}
 	option.Check(reflect.ValueOf(c.Options), "proxy", report)
 	c.Headers.Check(report, "proxy.headers")
+	c.CheckClientIPHeader(report)
 	for _, r := range c.Routes {
 		r.Normalize(report)
 	}
@@ -153,6 +154,19 @@ func (s *Sticky) check(report option.Report, at string) {
 		report(at+".same_site", s.SameSite, `needs secure = "on": browsers refuse the cookie otherwise`)
 	}
 	s.checkPrefix(report, at+".cookie")
+}
+
+// CheckClientIPHeader rejects headers that cannot hold a list of addresses.
+func (o *Options) CheckClientIPHeader(report option.Report) {
+	const at = "proxy.client_ip_header"
+	others := []string{"authorization", "cookie", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix", "x-forwarded-proto"}
+	switch name := strings.ToLower(o.ClientIPHeader); {
+	case name == "":
+	case !option.IsToken(name):
+		report(at, o.ClientIPHeader, `must be the name of one header, as in "X-Forwarded-For", "X-Real-IP" or "CF-Connecting-IP"`)
+	case slices.Contains(slices.Concat(reserved, fixedHeaders, others), name):
+		report(at, o.ClientIPHeader, `must be a header that holds only addresses, such as "X-Forwarded-For", "X-Real-IP" or "CF-Connecting-IP"`)
+	}
 }
 
 // checkHeader refuses headers that have another meaning.

@@ -34,6 +34,7 @@ missing() {
 	command -v prometheus >/dev/null || echo prometheus
 	command -v prometheus-redis-exporter >/dev/null || echo prometheus-redis-exporter
 	command -v redis-server >/dev/null || echo redis-server
+	command -v fail2ban-regex >/dev/null || echo fail2ban
 	installed php-fpm /usr/sbin/php-fpm* || echo php-fpm
 	installed nginx /usr/sbin/nginx || echo nginx
 	installed haproxy /usr/sbin/haproxy || echo haproxy

@@ -51,6 +51,7 @@ type request struct {
 	withheld error            // why the chosen instance does not get the request: see authorizeAt
 
 	serverHost string // see hostForServer
+	login      accesslog.Login
 
 	client     affinity.Client
 	choose     affinity.Chooser
@@ -412,7 +413,7 @@ func (x *exchange) AnswerNoInstance() (keep bool) {
 // Describe implements forward.Policy.
 func (x *exchange) Describe(e *accesslog.Entry) {
 	e.Why = string(x.choose.Reason)
-	e.Secrets = x.snap.secrets
+	e.Secrets, e.Login = x.snap.secrets, x.login
 	if x.Target != nil {
 		e.Member = cmp.Or(x.snap.names[x.Target.Member], e.Member)
 	}

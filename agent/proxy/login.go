@@ -20,17 +20,21 @@ func (c *checks) CheckPassword(e *route.Entry) error {
 		return resolve.ErrWouldBlock
 	}
 	rt := c.routing.routes[e.Index]
-	user, err := rt.passwords.Check(c.Request, c.Origin.Network(), c.p.hashers)
+	user, passed, err := rt.passwords.Check(c.Request, c.Origin.Network(), c.p.hashers)
 	switch {
 	case errors.Is(err, login.ErrBusy):
 		return c.failLogin(rt, "basic_auth is overloaded", err)
 	case err != nil:
 		return c.failLogin(rt, "the file of basic_auth cannot be read", err)
-	case user == "":
+	case !passed:
+		if login.HasPassword(c.Request) {
+			c.login = accesslog.Login{User: user, Result: accesslog.LoginWrongPassword}
+		}
 		challenge := header.AppendField(nil, "WWW-Authenticate", `Basic realm="`+rt.BasicAuth.Realm+`", charset="UTF-8"`)
 		return &rejection{accesslog.EndForbidden, header.Answer{Status: http.StatusUnauthorized, Text: "this path needs a name and a password", Fields: challenge}}
 	}
 	c.addIdentity(http.Header{route.UserHeader: {user}})
+	c.notePassed(user)
 	return nil
 }
 
@@ -50,9 +54,13 @@ func (c *checks) Ask(e *route.Entry, path string, query []byte) error {
 		return c.failLogin(rt, "the server of forward_auth has failed", err)
 	}
 	c.LoginCookies = append(c.LoginCookies, d.Cookies...)
+	if d.IsWrongPassword {
+		c.login = accesslog.Login{Result: accesslog.LoginWrongPassword}
+	}
 	switch signIn := (route.Respond{Location: rt.ForwardAuth.SignIn}); {
 	case d.Rejection == nil:
 		c.addIdentity(d.Identity)
+		c.notePassed(d.User)
 		return nil
 	case d.Rejection.Status == http.StatusUnauthorized && signIn.Location != "" && header.IsForPage(c.Request):
 		return (*exchange)(c).withLocation(e, &signIn, rejection{accesslog.EndForbidden, header.Answer{Status: http.StatusFound, Text: "this path needs a login"}})
@@ -85,6 +93,13 @@ func (c *checks) addIdentity(h http.Header) {
 	}
 	maps.Copy(c.Identity, h)
 	c.User = cmp.Or(c.Identity.Get(route.UserHeader), c.Identity.Get("X-Auth-Request-User"))
+}
+
+// notePassed records a login for the access log. One without a name keeps that of an earlier one.
+func (c *checks) notePassed(user string) {
+	if user != "" || c.login.Result != accesslog.LoginPassed {
+		c.login = accesslog.Login{User: user, Result: accesslog.LoginPassed}
+	}
 }
 
 // failLogin rejects a request about which nothing could be decided.

@@ -38,15 +38,16 @@ type File struct {
 
 type digest = [sha256.Size]byte
 
-// Check returns the user of a request, or "" if it has no right password.
-func (f *File) Check(q *http1.Request, client netip.Addr, h *Hashers) (user string, err error) {
+// Check reports whether a request has a right password. It returns the user also for a wrong one, but only if the file
+// has that name: any other may be a password that was typed into the wrong field.
+func (f *File) Check(q *http1.Request, client netip.Addr, h *Hashers) (user string, passed bool, err error) {
 	users, err := f.current()
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	name, password, ok := credentials(q)
 	if !ok {
-		return "", nil
+		return "", false, nil
 	}
 	// With the user's hash in the key, a result holds for as long as that line of the file does.
 	key := sha256.Sum256([]byte(name + ":" + users.hashes[name].written + ":" + password))
@@ -59,10 +60,18 @@ func (f *File) Check(q *http1.Request, client netip.Addr, h *Hashers) (user stri
 			}
 		})
 	}
-	if !right {
-		return "", err
+	if users.hashes[name].written == "" {
+		return "", false, err
 	}
-	return name, nil
+	return name, right, err
+}
+
+// HasPassword reports whether a request tries a password, also in a malformed way. Some clients begin with an
+// empty name and password, which is no try.
+func HasPassword(q *http1.Request) bool {
+	const empty = "Og==" // a colon
+	scheme, encoded, _ := bytes.Cut(q.Value("authorization"), []byte(" "))
+	return http1.EqualFold(scheme, "basic") && len(encoded) > 0 && string(bytes.TrimSpace(encoded)) != empty
 }
 
 func credentials(q *http1.Request) (name, password string, ok bool) {

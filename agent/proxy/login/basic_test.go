@@ -30,9 +30,12 @@ func checkWith(t *testing.T, f *File, h *Hashers, credentials string) string {
 	if err := q.Parse([]byte("GET / HTTP/1.1\r\nHost: x\r\nAuthorization: basic " + base64.StdEncoding.EncodeToString([]byte(credentials)) + "\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}
-	user, err := f.Check(&q, netip.Addr{}, h)
+	user, passed, err := f.Check(&q, netip.Addr{}, h)
 	if err != nil {
 		return "error"
+	}
+	if !passed {
+		return ""
 	}
 	return user
 }

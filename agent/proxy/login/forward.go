@@ -62,6 +62,10 @@ type Decision struct {
 	Identity http.Header
 	// Cookies are the Set-Cookie lines for the client, as after a renewal of its login.
 	Cookies []byte
+	// User is the name that the server has given to a request that passes, or "".
+	User string
+	// IsWrongPassword says that the server has got a password, and asks for another one.
+	IsWrongPassword bool
 }
 
 // Ask asks the server about a request. Its body is not sent.
@@ -84,7 +88,7 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 	d.Cookies = appendAll(nil, r.Header, "Set-Cookie")
 	switch status := r.StatusCode; {
 	case status/100 == 2:
-		d.Identity = http.Header{}
+		d.Identity, d.User = http.Header{}, userOf(r.Header, o.Headers)
 		for _, name := range o.Headers {
 			if values := r.Header.Values(name); values != nil {
 				d.Identity[http.CanonicalHeaderKey(name)] = values
@@ -95,6 +99,7 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 			return d, fmt.Errorf("its response with %d is larger than %d MiB", status, maxPage>>20)
 		}
 		d.Rejection = &header.Answer{Status: status, Text: http.StatusText(status), Location: []byte(r.Header.Get("Location")), Fields: fieldsForClient(r.Header)}
+		d.IsWrongPassword = status == http.StatusUnauthorized && HasPassword(q.Request) && slices.ContainsFunc(r.Header.Values("WWW-Authenticate"), isBasic)
 		if len(page) > 0 {
 			d.Rejection.Page, d.Rejection.PageType = page, cmp.Or(r.Header.Get("Content-Type"), "text/plain")
 		}
@@ -102,6 +107,22 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 		return d, fmt.Errorf("it responds with %d, and not with 2xx, a redirect, 401 or 403", status)
 	}
 	return d, nil
+}
+
+// userOf returns the user's name from one of the usual headers, or else from a passed one such as X-Authentik-Username.
+func userOf(h http.Header, passed []string) string {
+	for _, name := range slices.Concat([]string{route.UserHeader, "X-Auth-Request-User", "X-Forwarded-User", "X-Remote-User"}, passed) {
+		name = strings.ToLower(name)
+		if user := h.Get(name); user != "" && (strings.HasSuffix(name, "-user") || strings.HasSuffix(name, "-username")) {
+			return user
+		}
+	}
+	return ""
+}
+
+func isBasic(challenge string) bool {
+	scheme, _, _ := strings.Cut(challenge, " ")
+	return strings.EqualFold(scheme, "basic")
 }
 
 // ownFields are the headers of a rejection that the proxy writes itself, or that belong to the server's connection.

@@ -12,6 +12,6 @@
 // or change a field. Lines are in the order in which requests end, except within that
 // tenth of a second.
 //
-// It logs no cookies, no session ids and no values of path parameters, and values of
+// It logs no passwords, no cookies, no session ids and no values of path parameters, and values of
 // query parameters only if the configuration says so.
 package accesslog

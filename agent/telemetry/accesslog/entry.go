@@ -30,6 +30,7 @@ type Entry struct {
 	Connect   time.Duration
 	First     time.Duration // from the request's head to the response's; negative: no response
 	Total     time.Duration
+	Login     Login
 }
 
 // Copy returns an entry with copies of the byte slices, for a tunnel that may be open for

@@ -51,6 +51,8 @@ func (e *Entry) appendJSON(dst []byte, q Query) []byte {
 		dst = append(dst, `,"first_byte_ms":null`...)
 	}
 	dst = millis(dst, `,"total_ms":`, e.Total)
+	dst = textField(dst, `,"user":"`, e.Login.shortUser())
+	dst = textField(dst, `,"login":"`, string(e.Login.Result))
 	return append(dst, "}\n"...)
 }
 
@@ -88,7 +90,7 @@ func millis(dst []byte, name string, d time.Duration) []byte {
 // appendCombined appends a line in the format that log analysers know.
 func (e *Entry) appendCombined(dst []byte, q Query) []byte {
 	dst = orDash(dst, e.Client, plain)
-	dst = append(dst, " - - ["...)
+	dst = append(e.Login.appendCombined(dst, e.Status), " ["...)
 	dst = e.Time.AppendFormat(dst, "02/Jan/2006:15:04:05 -0700")
 	dst = append(dst, `] "`...)
 	if len(e.Method) == 0 {

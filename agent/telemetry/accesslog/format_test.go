@@ -37,7 +37,7 @@ func TestEntry_json(t *testing.T) {
 		`"target":"/cart;jsessionid=*/x?page=*&token=*&flag","protocol":"HTTP/1.1","status":200,"bytes_in":512,"bytes_out":1500,` +
 		`"referer":"https://shop.example.com/a?code=*","user_agent":"agent \"x\" \\ 1.0","request_id":"00112233445566778899aabbccddeeff",` +
 		`"route":"shop","service":"store","instance":"shop-1@0f3c","tries":2,"chosen":"owner","end":"done",` +
-		`"head_ms":1.500,"queue_ms":0.000,"connect_ms":0.250,"first_byte_ms":12.000,"total_ms":1234.567}` + "\n"
+		`"head_ms":1.500,"queue_ms":0.000,"connect_ms":0.250,"first_byte_ms":12.000,"total_ms":1234.567,"user":"","login":""}` + "\n"
 	if got := line(e, JSON, QueryNames); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -58,6 +58,27 @@ func TestEntry_combined(t *testing.T) {
 	if got, want := line(empty, Combined, QueryFull), `- - - [01/Jan/1970:00:00:00 +0000] "-" 000 - "-" "-"`+"\n"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
+}
+
+// No name changes the fields of a line, or makes it long.
+func FuzzEntry_user(f *testing.F) {
+	for _, seed := range []string{"ann", "-", "zoë", "\xff\\", `a [04/Mar/2026:05:06:07 +0000] "GET /" 401`, "\n192.0.2.1 - a", `","login":"`, strings.Repeat("€", 500)} {
+		f.Add(seed)
+	}
+	fields := regexp.MustCompile(`^203\.0\.113\.7 - ([^][\s"]+) \[04/Mar/2026:05:06:07 \+0000\] "GET /cart[^\n]*\n$`)
+	f.Fuzz(func(t *testing.T, user string) {
+		e, want := sample(), user[:min(len(user), maxUser)]
+		e.Login = Login{user, LoginPassed}
+		text := line(e, Combined, QueryNone)
+		if m := fields.FindStringSubmatch(text); m == nil || (m[1] == "-") != (user == "") || user != "" && unquote(m[1]) != want {
+			t.Errorf("%q gives %q", user, text)
+		}
+		var got struct{ User, Login string }
+		text = line(e, JSON, QueryNone)
+		if err := json.Unmarshal([]byte(text), &got); err != nil || got.User != toUTF8([]byte(want)) || got.Login != "passed" || strings.Count(text, "\n") != 1 {
+			t.Errorf("%q gives %q: %v", user, text, err)
+		}
+	})
 }
 
 func TestAppendURL_masks(t *testing.T) {

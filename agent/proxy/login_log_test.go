@@ -27,7 +27,7 @@ var loginAttempts = []struct{ request, user, result, combined string }{
 	{"/basic/" + basic(":"), "", "", "- -"},
 	{"/basic/|Authorization: Bearer S3CRET", "", "", "- -"},
 	{"/basic/" + basic("ann:S3CRET"), "ann", "passed", "- ann"},
-	{"/basic/?Status=401" + basic("ann:S3CRET"), "ann", "passed", "passed ann"},
+	{"/basic/?Status=401" + basic("ann:S3CRET"), "ann", "passed", "- -"},
 	{"/basic/" + basic("ann:S3CRET2"), "ann", "wrong_password", "- ann"},
 	{`/basic/"\` + basic("ann:"), "ann", "wrong_password", "- ann"},
 	{"/basic/" + basic("S3CRET:ann"), "", "wrong_password", "- unknown"},

@@ -90,7 +90,8 @@ func millis(dst []byte, name string, d time.Duration) []byte {
 // appendCombined appends a line in the format that log analysers know.
 func (e *Entry) appendCombined(dst []byte, q Query) []byte {
 	dst = orDash(dst, e.Client, plain)
-	dst = append(e.Login.appendCombined(dst, e.Status), " ["...)
+	dst = e.Login.appendCombined(append(dst, " - "...), e.Status)
+	dst = append(dst, " ["...)
 	dst = e.Time.AppendFormat(dst, "02/Jan/2006:15:04:05 -0700")
 	dst = append(dst, `] "`...)
 	if len(e.Method) == 0 {

@@ -1,7 +1,6 @@
 package accesslog
 
 import (
-	"cmp"
 	"net/http"
 	"strings"
 )
@@ -26,19 +25,16 @@ const (
 
 func (l *Login) shortUser() string { return l.User[:min(len(l.User), maxUser)] }
 
-// appendCombined appends the second and third field of the combined format. That has no field for the result, so a
-// wrong password looks as in nginx: a dash, a name and status 401. Any other 401 with a name lacks the dash.
+// appendCombined appends the user's field of the combined format. That has no field for the result, so a name with
+// status 401 means a wrong password, and any other 401 has no name.
 func (l *Login) appendCombined(dst []byte, status int) []byte {
-	user, ident := l.shortUser(), " - "
-	switch isUnauthorized := status == http.StatusUnauthorized; {
-	case l.Result == LoginWrongPassword && isUnauthorized:
-		user = cmp.Or(user, "unknown")
-	case l.Result != LoginPassed || user == "":
-		return append(dst, " - -"...)
-	case isUnauthorized:
-		ident = " passed "
+	user := l.shortUser()
+	switch isWrong := l.Result == LoginWrongPassword; {
+	case isWrong != (status == http.StatusUnauthorized), !isWrong && user == "":
+		return append(dst, '-')
+	case user == "":
+		return append(dst, "unknown"...)
 	}
-	dst = append(dst, ident...)
 	for i := range len(user) {
 		if b := user[i]; b <= ' ' || b >= 0x7f || strings.IndexByte(`"\[]`, b) >= 0 || user == "-" {
 			dst = append(dst, '\\', 'x', hexDigits[b>>4], hexDigits[b&15])

@@ -46,6 +46,9 @@ var loginAttempts = []struct{ request, user, result, combined string }{
 	{"/sso/|Want: X-Authentik-Username=zoë b", "zoë b", "passed", `- zo\xc3\xab\x20b`},
 	{"/sso/|Want: X-Token=S3CRET", "", "passed", "- -"},
 	{"/sso/" + basic("bob:S3CRET"), "", "wrong_password", "- unknown"},
+	{"/sso/|Authorization: Bearer S3CRET" + basic("bob:S3CRET"), "", "wrong_password", "- unknown"},
+	{"/sso/|Authorization: Basic\tS3CRET", "", "wrong_password", "- unknown"},
+	{"/sso/several" + basic("bob:S3CRET"), "", "wrong_password", "- unknown"},
 	{"/sso/cookie" + basic("bob:S3CRET"), "", "", "- -"},
 }
 
@@ -57,7 +60,10 @@ func logLoginAttempts(t *testing.T, format accesslog.Format) (path, text string)
 			w.Header().Set(name, value)
 			return
 		}
-		if q.Header.Get("X-Forwarded-Uri") != "/sso/cookie" {
+		switch q.Header.Get("X-Forwarded-Uri") {
+		case "/sso/several":
+			w.Header().Set("WWW-Authenticate", `Negotiate, Basic realm="sso"`)
+		case "/sso/":
 			w.Header().Set("WWW-Authenticate", `Basic realm="sso"`)
 		}
 		w.WriteHeader(http.StatusUnauthorized)

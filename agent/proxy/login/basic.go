@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -67,11 +68,16 @@ func (f *File) Check(q *http1.Request, client netip.Addr, h *Hashers) (user stri
 }
 
 // HasPassword reports whether a request tries a password, also in a malformed way. Some clients begin with an
-// empty name and password, which is no try.
+// empty name and password, which is no try. Each Authorization counts, since a login server may read any of them.
 func HasPassword(q *http1.Request) bool {
 	const empty = "Og==" // a colon
-	scheme, encoded, _ := bytes.Cut(q.Value("authorization"), []byte(" "))
-	return http1.EqualFold(scheme, "basic") && len(encoded) > 0 && string(bytes.TrimSpace(encoded)) != empty
+	const scheme = "basic"
+	return slices.ContainsFunc(q.Fields.Fields, func(f http1.Field) bool {
+		if !http1.EqualFold(f.Name, "authorization") || len(f.Value) <= len(scheme) {
+			return false
+		}
+		return http1.EqualFold(f.Value[:len(scheme)], scheme) && string(bytes.TrimSpace(f.Value[len(scheme):])) != empty
+	})
 }
 
 func credentials(q *http1.Request) (name, password string, ok bool) {

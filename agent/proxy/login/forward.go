@@ -99,7 +99,7 @@ func (s Servers) Ask(o *route.ForwardAuth, q Question) (d Decision, err error) {
 			return d, fmt.Errorf("its response with %d is larger than %d MiB", status, maxPage>>20)
 		}
 		d.Rejection = &header.Answer{Status: status, Text: http.StatusText(status), Location: []byte(r.Header.Get("Location")), Fields: fieldsForClient(r.Header)}
-		d.IsWrongPassword = status == http.StatusUnauthorized && HasPassword(q.Request) && slices.ContainsFunc(r.Header.Values("WWW-Authenticate"), isBasic)
+		d.IsWrongPassword = status == http.StatusUnauthorized && HasPassword(q.Request) && offersBasic(r.Header)
 		if len(page) > 0 {
 			d.Rejection.Page, d.Rejection.PageType = page, cmp.Or(r.Header.Get("Content-Type"), "text/plain")
 		}
@@ -120,9 +120,14 @@ func userOf(h http.Header, passed []string) string {
 	return ""
 }
 
-func isBasic(challenge string) bool {
-	scheme, _, _ := strings.Cut(challenge, " ")
-	return strings.EqualFold(scheme, "basic")
+// offersBasic reports whether a response asks for a password. One header may list several schemes.
+func offersBasic(h http.Header) bool {
+	for challenge := range strings.SplitSeq(strings.Join(h.Values("WWW-Authenticate"), ","), ",") {
+		if scheme, _, _ := strings.Cut(strings.TrimSpace(challenge), " "); strings.EqualFold(scheme, "basic") {
+			return true
+		}
+	}
+	return false
 }
 
 // ownFields are the headers of a rejection that the proxy writes itself, or that belong to the server's connection.

@@ -107,6 +107,22 @@ func TestProxyProtocol_theHeaderNamesTheClient(t *testing.T) {
 	}
 }
 
+// The address in the PROXY header decides whether client_ip_header is read, not that of the balancer.
+func TestProxyProtocol_withClientIPHeader(t *testing.T) {
+	t.Parallel()
+	a := startApp(t, "a1", headers)
+	r := startRig(t, setup{apps: []balance.Info{instanceOf(a, "m1")}, cfg: configWith(func(c *route.Config) {
+		c.ProxyProtocol, c.ProxyProtocolFrom, c.ClientIPHeader = route.ProxyProtocolRequired, everybody, "CF-Connecting-IP"
+		c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("192.0.2.9/32")}
+	})})
+	for source, want := range map[string]string{"192.0.2.9": "203.0.113.7", "192.0.2.10": "192.0.2.10"} {
+		seen := ask(t, r, "PROXY TCP4 "+source+" 198.51.100.2 4711 443\r\nGET / HTTP/1.1\r\nHost: x\r\nCF-Connecting-IP: 203.0.113.7\r\n\r\n")
+		if seen.Get("X-Real-IP") != want || seen.Get("CF-Connecting-IP") != want {
+			t.Errorf("from %s: want %s in %v", source, want, seen)
+		}
+	}
+}
+
 // The header arrives in pieces, directly followed by a request, on a connection with
 // several requests.
 func TestProxyProtocol_inPieces(t *testing.T) {

@@ -43,7 +43,11 @@ func (a *Advice) Observe(o *Origin, p *listener.Peer, q *http1.Request, log hclo
 			return
 		}
 		if f := addressField(o, q); f != nil && !o.isSource(f) && !a.warnedOfHeader.Swap(true) {
-			log.Warn("a trusted proxy sends the client's address in a header that is not read, so its clients count as one; if the proxy sets that header itself, name it in proxy.client_ip_header",
+			remedy := "if the proxy sets that header itself, name it in proxy.client_ip_header"
+			if f.Known == http1.Forwarded { // the option cannot name it
+				remedy = "let it send the header that is read"
+			}
+			log.Warn("a trusted proxy sends the client's address in a header that is not read, so its clients count as one; "+remedy,
 				"proxy", addr.String(), "sent", string(f.Name), "read", cmp.Or(o.source, "X-Forwarded-For"))
 		}
 	case !a.warnedOfPeer.Load() && (addr.IsPrivate() || addr.IsLoopback() || addr.IsLinkLocalUnicast() || sharedNetwork.Contains(addr)):
@@ -60,7 +64,7 @@ func addressField(o *Origin, q *http1.Request) (found *http1.Field) {
 		switch f := &q.Fields.Fields[i]; {
 		case o.isSource(f):
 			return f
-		case f.Known == http1.XForwardedFor, f.Known == http1.Forwarded,
+		case f.Known == http1.XForwardedFor, f.Known == http1.Forwarded && found == nil,
 			http1.EqualFold(f.Name, "x-real-ip"), http1.EqualFold(f.Name, "cf-connecting-ip"), http1.EqualFold(f.Name, "true-client-ip"):
 			found = f
 		}

@@ -40,7 +40,8 @@ func OriginOf(p *listener.Peer, q *http1.Request, cfg *route.Options) Origin {
 				o.HTTPS, proto = http1.EqualFold(bytes.Trim(last, " \t"), "https"), false
 			}
 		case searching && o.isSource(f):
-			searching = o.search(f.Value, cfg.TrustedProxies)
+			isBlank := len(f.Value) == 0 && o.source != "" // the proxy names nobody, and an earlier field may be the client's own
+			searching = !isBlank && o.search(f.Value, cfg.TrustedProxies)
 		}
 	}
 	return o

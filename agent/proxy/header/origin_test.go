@@ -80,6 +80,9 @@ func TestOrigin_readsOnlyTheNamedHeader(t *testing.T) {
 		{"X-Real-IP", "10.0.0.1", "X-Real-IP: 192.0.2.2|X_Real_IP: 192.0.2.66", "192.0.2.2"},
 		{"X-Real-IP", "10.0.0.1", "X-Real-IP: 192.0.2.66|X-Real-IP: 192.0.2.2", "192.0.2.2"},
 		{"X-Real-IP", "10.0.0.1", "X-Real-IP: 192.0.2.66|X-Real-IP: unknown|X-Forwarded-For: 192.0.2.66", "10.0.0.1"},
+		{"X-Real-IP", "10.0.0.1", "X-Real-IP: 192.0.2.66|X-Real-IP:", "10.0.0.1"},
+		{"X-Real-IP", "10.0.0.1", "X-Real-IP: 192.0.2.66,", "10.0.0.1"},
+		{"", "10.0.0.1", "X-Forwarded-For: 192.0.2.1|X-Forwarded-For:", "192.0.2.1"},
 		{"X-Real-IP", "10.0.0.1", "X-Real-IP: [2001:DB8::2]:80", "2001:db8::2"},
 	} {
 		if o := OriginOf(peerAt(tc.peer), requestWith(t, tc.fields), trusting(tc.header)); string(o.Client) != tc.client {
@@ -134,6 +137,8 @@ func TestAdvice_warnsOnce(t *testing.T) {
 	}{
 		{"", "10.0.0.%d", "X-Real-IP: 192.0.2.1", 50, "proxy.client_ip_header: proxy=10.0.0.0 sent=X-Real-IP read=X-Forwarded-For"},
 		{"CF-Connecting-IP", "10.0.0.1", "X-Forwarded-For: 192.0.2.1", 1, "sent=X-Forwarded-For read=CF-Connecting-IP"},
+		{"", "10.0.0.1", "X-Real-IP: 192.0.2.1|Forwarded: for=192.0.2.1", 1, "sent=X-Real-IP"},
+		{"", "10.0.0.1", "Forwarded: for=192.0.2.1", 1, "let it send the header that is read: proxy=10.0.0.1 sent=Forwarded"},
 		{"X-Real-IP", "10.0.0.1", "X-Real-IP: 192.0.2.1", 50, ""},
 		{"", "10.0.0.1", "X-Real-IP: 192.0.2.1|X-Forwarded-For: 192.0.2.1", 50, ""},
 		{"", "10.0.0.1", "X-Real-IP: 192.0.2.1|X-Forwarded-For: unknown", 50, ""},

@@ -46,6 +46,7 @@ func (a *Agent) apply(cfg config.Runtime) error {
 	a.server.Reload(cfg.API.Hosts, int(cfg.Session.MaxSize), anonymous(cfg))
 	if a.redis != nil {
 		a.redis.Reload(int(cfg.Session.MaxSize), cfg.LargeKeys())
+		a.redis.SetPassword(cfg.Redis.Password)
 	}
 	a.config.Set(&cfg)
 	if err := a.dir.SetDefaultService(cfg.DefaultService()); err != nil {

@@ -16,7 +16,7 @@ import (
 // PrivateFiles returns what no route may serve: the agent's data, its keys and secrets, and the files
 // of its configuration. It reads from the disk.
 func (r *Runtime) PrivateFiles() *private.Files {
-	paths := slices.Concat([]string{r.Session.Dir, r.Join.SecretFile}, r.Session.DSN.keyFiles(), r.Join.entryFiles())
+	paths := slices.Concat([]string{r.Session.Dir, r.Join.SecretFile, r.Redis.PasswordFile}, r.Session.DSN.keyFiles(), r.Join.entryFiles())
 	if dir, err := secret.UserDir(); err == nil && len(r.Join.Secrets) == 0 {
 		paths = append(paths, filepath.Join(dir, secret.UserFile))
 	}

@@ -1,8 +1,12 @@
 package config
 
 import (
+	"fmt"
 	"net/netip"
 	"path/filepath"
+	"strings"
+
+	"github.com/rondel-project/rondel/api/textfile"
 )
 
 // Redis holds the options of the Redis protocol.
@@ -11,6 +15,10 @@ type Redis struct {
 	Cluster bool           `opt:"redis.cluster"`
 	Merge   string         `opt:"redis.merge" default:"off" rule:"off|auto"`
 
+	Password     string `opt:"redis.password,reload" secret:"key"` // after loading, also that of PasswordFile
+	PasswordFile string `opt:"redis.password_file,reload"`
+	Plaintext    bool   `opt:"redis.plaintext"` // the port has no TLS, also beyond loopback
+
 	Socket       string   `opt:"redis.socket"` // "": no unix socket
 	SocketMode   FileMode `opt:"redis.socket_mode" default:"0660"`
 	SocketGroup  string   `opt:"redis.socket_group"` // "": the agent's
@@ -18,8 +26,15 @@ type Redis struct {
 }
 
 func (r *Redis) check(l *loader, a API, insecure bool) {
-	if r.Address.IsValid() && !r.Address.Addr().IsLoopback() && a.CertFile == "" && !insecure && !l.isUnread("api.tls.cert_file") {
-		l.fail("redis.address", r.Address, "can be reached from other machines, and passwords and sessions would travel in clear: give the agent a certificate (api.tls.cert_file, api.tls.key_file), or take a loopback address")
+	r.readPassword(l)
+	switch {
+	case !r.IsRemote(), l.isUnread("redis.plaintext"):
+	case r.Plaintext:
+		if r.Password == "" && r.PasswordFile == "" && !l.isUnread("redis.password") && !l.isUnread("redis.password_file") {
+			l.fail("redis.plaintext", true, "needs a password, because other machines can reach "+r.Address.String()+": set redis.password, redis.password_file or "+EnvName("redis.password"))
+		}
+	case a.CertFile == "" && !insecure && !l.isUnread("api.tls.cert_file"):
+		l.fail("redis.address", r.Address, "can be reached from other machines, and passwords and sessions would travel in clear: give the agent a certificate (api.tls.cert_file, api.tls.key_file), or take a loopback address; in a private network you may set redis.plaintext and redis.password instead")
 	}
 	if r.Socket != "" && !filepath.IsAbs(r.Socket) {
 		l.fail("redis.socket", r.Socket, `must be a path from the root, as in "/run/rondel/redis.sock"`)
@@ -29,5 +44,34 @@ func (r *Redis) check(l *loader, a API, insecure bool) {
 	}
 	if r.Cluster && !r.Address.IsValid() {
 		l.fail("redis.cluster", r.Cluster, "needs redis.address")
+	}
+}
+
+// IsRemote reports whether the Redis port listens beyond loopback.
+func (r *Redis) IsRemote() bool { return r.Address.IsValid() && !r.Address.Addr().IsLoopback() }
+
+// maxPassword is the limit of a password in bytes. Before its login, a client can send only small commands.
+const maxPassword = 4096
+
+// readPassword takes the password from password_file, and checks its length.
+func (r *Redis) readPassword(l *loader) {
+	name := "redis.password"
+	if r.PasswordFile != "" {
+		name = "redis.password_file"
+		text, err := textfile.ReadFile(r.PasswordFile)
+		line := strings.TrimRight(string(text), "\r\n")
+		switch {
+		case r.Password != "":
+			l.fail(name, r.PasswordFile, "cannot be used together with redis.password")
+		case err != nil:
+			l.fail(name, r.PasswordFile, reason(err))
+		case line == "", strings.ContainsAny(line, "\r\n"):
+			l.fail(name, r.PasswordFile, "must contain one line with the password")
+		}
+		r.Password = line
+		l.warnIfReadable(name, r.PasswordFile, l.origins[name])
+	}
+	if len(r.Password) > maxPassword {
+		l.fail(name, nil, fmt.Sprintf("the password is longer than %d bytes", maxPassword))
 	}
 }

@@ -1,7 +1,9 @@
 package agent_test
 
 import (
+	"cmp"
 	"crypto/tls"
+	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
@@ -69,5 +71,44 @@ func TestRedis_fromOtherMachines(t *testing.T) {
 		if m, ok := sub.Receive().(redis.Message); !ok || string(m.Data) != "hello" {
 			t.Fatalf("received %+v", m)
 		}
+	}
+}
+
+// With redis.plaintext, they need only the operator's password, which a reload changes. The port never opens to all.
+func TestRedis_inPlainTextWithAPassword(t *testing.T) {
+	t.Parallel()
+	cert, key := writeCertificate(t, t.TempDir(), "agent")
+	s := &site{}
+	var cfg config.Runtime
+	s.addAgent(t, 1, func(c *config.Runtime) {
+		c.API.CertFile, c.API.KeyFile = cert, key
+		c.Redis.Address, c.Redis.Plaintext, c.Redis.Password = netip.MustParseAddrPort("0.0.0.0:0"), true, "first"
+		cfg = *c
+	})
+	a := s.agents[0]
+	s.await(t, "a table", func() bool { _, err := a.Sessions.Mint(); return err == nil })
+	port := netip.MustParseAddrPort(a.Status.Self().Stats["redis"]["address"]).Port()
+	want := func(password, reply string) {
+		t.Helper()
+		var got any
+		c, err := redis.Dial("tcp", fmt.Sprint("127.0.0.1:", port), redis.DialPassword(password), redis.DialReadTimeout(time.Minute))
+		if err == nil {
+			got, err = c.Do("SET", "a", "1")
+			_ = c.Close()
+		}
+		if !strings.Contains(fmt.Sprint(got, err), reply) {
+			t.Errorf("with the password %q: %v, %v; want %s", password, got, err, reply)
+		}
+	}
+	want("first", "OK")
+	for _, next := range []string{"second", ""} {
+		old := cfg.Redis.Password
+		cfg.Redis.Password = next
+		if err := a.Reload(cfg); err != nil {
+			t.Fatal(err)
+		}
+		want("", "NOAUTH")
+		want(old, "WRONGPASS")
+		want(cmp.Or(next, token.New(token.Service, time.Now().Add(time.Hour)).Sign(secret.Known())), "OK")
 	}
 }

@@ -19,7 +19,7 @@ const maxName = 256
 type client struct {
 	version       int    // of the protocol
 	db            int    // the key space
-	releaseToken  func() // ends the watch on the token of its login; nil: it has not logged in
+	endLogin      func() // ends the watch on its token, if it has one; nil: it has not logged in
 	transaction   *transaction
 	watched       map[session.ID]watch // that must not change before EXEC
 	watchedMemory int                  // if there are any
@@ -54,19 +54,20 @@ func runHello(c *Conn, args [][]byte) {
 		version, rest = n, rest[1:]
 	}
 	name, named := "", false
+	var credentials [][]byte
 	for len(rest) > 0 {
 		switch {
 		case command.IsWord(rest[0], "AUTH") && len(rest) > 2:
-			if !c.login(rest[2]) {
-				return
-			}
-			rest = rest[3:]
+			credentials, rest = rest[1:3], rest[3:]
 		case command.IsWord(rest[0], "SETNAME") && len(rest) > 1:
 			name, named, rest = string(rest[1]), true, rest[2:]
 		default:
 			c.refuse(fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", rest[0]))
 			return
 		}
+	}
+	if credentials != nil && !c.login(credentials[1]) {
+		return
 	}
 	if !c.isAuthenticated() {
 		c.refuse("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
@@ -165,6 +166,9 @@ func runQuit(c *Conn, _ [][]byte) {
 
 func runReset(c *Conn, _ [][]byte) {
 	c.forget()
+	if c.isAuthenticated() {
+		c.expectLogin()
+	}
 	c.logout()
 	c.client = client{version: 2}
 	c.showAs(newClient)

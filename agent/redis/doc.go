@@ -14,7 +14,8 @@
 // Commands of one connection about one key take effect in order, others at the same time.
 //
 // Each client has a budget: memory.go counts what it holds, and evicts the worst when all hold too much.
-// pace.go moves work that takes long out of the event loops. strangers.go bounds those without a password.
+// pace.go moves work that takes long out of the event loops. strangers.go bounds those without a password,
+// and the package password slows down those that guess.
 //
 // Start with conn.go, then command/doc.go.
 //

@@ -11,9 +11,6 @@ import (
 // firstRead is the size of the buffer in which a connection with a goroutine waits.
 const firstRead = 512
 
-// loginTime is how long a client may take until it has given a password.
-const loginTime = 10 * time.Second
-
 // serve serves a connection that cannot be in an event loop, because of TLS or of the system. The
 // steps are the same, but reads and writes wait.
 func (c *Conn) serve() {

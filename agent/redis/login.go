@@ -1,10 +1,16 @@
 package redis
 
 import (
+	"bytes"
+	"context"
 	"errors"
+	"net/netip"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/rondel-project/rondel/agent/auth/token"
+	"github.com/rondel-project/rondel/agent/redis/password"
 )
 
 // A client that has to give a password can send only small commands before.
@@ -13,7 +19,23 @@ const (
 	maxSizeBefore = 16 << 10
 )
 
-func (c *Conn) isAuthenticated() bool { return c.releaseToken != nil || !c.needsPassword }
+const (
+	loginTime = 10 * time.Second // how long a client may take until it has given a password
+	turnTime  = loginTime / 2    // how long its password may wait for the check
+)
+
+// logins is what a connection knows about its passwords.
+type logins struct {
+	needsPassword bool
+	network       netip.Prefix // its address; with IPv6 the /64, since one machine may have all of that
+	loginBy       time.Time    // in a goroutine, if the client needs a password
+	loginTimer    *time.Timer  // the same in an event loop
+	wasWrong      bool
+	awaitsTurn    bool             // the next command has a password that waits for its check
+	verdict       password.Verdict // of that check
+}
+
+func (c *Conn) isAuthenticated() bool { return c.endLogin != nil || !c.needsPassword }
 
 func runAuth(c *Conn, args [][]byte) {
 	if len(args) > 3 {
@@ -23,45 +45,114 @@ func runAuth(c *Conn, args [][]byte) {
 	}
 }
 
-// login checks a password. The name of the user does not matter. The connection ends with the token,
-// also where it needs none.
-func (c *Conn) login(password []byte) bool {
-	hint := ""
-	if !c.needsPassword {
-		hint = "; on this address none is needed"
-	}
+// login checks a token or the operator's password. The name of the user does not matter. If it reports false, it has
+// replied, or has set awaitsTurn: then the command runs again after the check.
+func (c *Conn) login(text []byte) bool {
+	hadTurn := c.awaitsTurn
+	c.awaitsTurn = false
 	gate := c.s.o.Gate
-	t, err := gate.Verify(string(password))
-	switch {
-	case errors.Is(err, token.ErrRevoked):
-		c.refuse("WRONGPASS " + err.Error())
-	case err != nil:
-		c.refuse("WRONGPASS the password must be a token with the role service (rondel token create -role=service)" + hint + ": " + err.Error())
-	case t.Role < token.Service:
-		c.refuse("WRONGPASS the token's role is " + t.Role.String() + ", and Redis clients need service")
-	default:
+	t, err := gate.Verify(string(text))
+	if err == nil && t.Role >= token.Service { // the connection ends with the token, also where it needs none
 		c.logout()
-		c.releaseToken = gate.Hold(func() bool { return gate.IsValid(t) }, c.expel)
-		c.s.mu.Lock()
-		c.s.removeStranger(c)
-		c.s.mu.Unlock()
-		if c.nc != nil {
-			_ = c.nc.SetWriteDeadline(time.Time{}) // fails on a closed connection
-		}
+		c.loggedIn(gate.Hold(func() bool { return gate.IsValid(t) }, c.expel))
 		return true
 	}
-	return false
+	verdict := password.Wrong
+	switch {
+	case hadTurn:
+		verdict = c.verdict
+	case c.isAuthenticated(): // it has nothing to gain by guessing
+		verdict = c.s.password.Compare(text)
+	case c.s.password.IsSet():
+		if verdict = c.s.password.Try(c.network, text); verdict == password.Unchecked {
+			c.awaitTurn(bytes.Clone(text))
+			return false
+		}
+	}
+	switch verdict {
+	case password.Right:
+		c.logout()
+		c.loggedIn(func() {})
+	case password.Wrong:
+		c.wasWrong = true
+		c.refuse("WRONGPASS " + c.whyWrong(t, err))
+		c.s.wrongLogins.Log(c.s.log, hclog.Warn, c.network.String(), "a Redis client has sent a wrong password", "from", c.from)
+	case password.Unchecked:
+		c.refuse("ERR too many wrong passwords have come from this address, try again later")
+	}
+	return verdict == password.Right
 }
 
-// logout forgets the client's token, if it has given one.
-func (c *Conn) logout() {
-	if c.releaseToken != nil {
-		c.releaseToken()
-		c.releaseToken, c.loginBy = nil, time.Now().Add(loginTime)
+// awaitTurn has a goroutine check a password. Its call has no reply, and only makes the next command wait.
+func (c *Conn) awaitTurn(text []byte) {
+	c.awaitsTurn = true
+	from, wasWrong := c.network, c.wasWrong
+	c.later(func(ctx context.Context) func([]byte) []byte {
+		ctx, cancel := context.WithTimeout(ctx, turnTime)
+		defer cancel()
+		verdict := c.s.password.Await(ctx, from, wasWrong, text)
+		return func(out []byte) []byte {
+			c.verdict = verdict
+			return out
+		}
+	})
+}
+
+// whyWrong explains a text that is neither the password nor a sufficient token. It takes the results of Gate.Verify.
+func (c *Conn) whyWrong(t token.Login, err error) string {
+	hint := ""
+	switch {
+	case err == nil:
+		return "the token's role is " + t.Role.String() + ", and Redis clients need service"
+	case errors.Is(err, token.ErrRevoked):
+		return err.Error()
+	case c.s.password.IsSet() && !errors.Is(err, token.ErrExpired):
+		return "invalid username-password pair or user is disabled." // clients compare Redis's text
+	case !c.needsPassword:
+		hint = "; on this address none is needed"
+	}
+	return "the password must be a token with the role service (rondel token create -role=service)" + hint + ": " + err.Error()
+}
+
+// loggedIn lifts the limits of a client without a password. The logout calls end.
+func (c *Conn) loggedIn(end func()) {
+	c.endLogin = end
+	c.stopLoginTimer()
+	c.s.mu.Lock()
+	c.s.removeStranger(c)
+	c.s.mu.Unlock()
+	if c.nc != nil {
+		_ = c.nc.SetWriteDeadline(time.Time{}) // fails on a closed connection
 	}
 }
 
-// expel closes the connection of a token that has ended. Any goroutine may call it.
+// logout forgets the client's login, if it has one.
+func (c *Conn) logout() {
+	if c.endLogin != nil {
+		c.endLogin()
+		c.endLogin = nil
+	}
+}
+
+// expectLogin gives a client that needs a password loginTime to send it.
+func (c *Conn) expectLogin() {
+	switch {
+	case !c.needsPassword:
+	case c.loop == nil:
+		c.loginBy = time.Now().Add(loginTime)
+	default:
+		c.loginTimer = time.AfterFunc(loginTime, c.expel)
+	}
+}
+
+func (c *Conn) stopLoginTimer() {
+	if c.loginTimer != nil {
+		c.loginTimer.Stop()
+		c.loginTimer = nil
+	}
+}
+
+// expel closes a connection whose token has ended, or that has not logged in. Any goroutine may call it.
 func (c *Conn) expel() {
 	c.late.Store(true)
 	if c.nc != nil {

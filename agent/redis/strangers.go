@@ -2,7 +2,6 @@ package redis
 
 import (
 	"errors"
-	"net"
 	"net/netip"
 	"slices"
 )
@@ -12,28 +11,27 @@ const maxStrangers = 1024
 
 var errStranger = errors.New("too many connections have not given their password yet")
 
-// stranger is a connection that has not logged in.
-type stranger struct {
-	*Conn
-	network netip.Prefix // its address; with IPv6 the /64, since one machine may have all of that
+// networkOf returns the address of a client, or with IPv6 its /64. Addresses of other kinds count as one.
+func networkOf(from string) netip.Prefix {
+	at, _ := netip.ParseAddrPort(from)
+	addr := at.Addr().Unmap()
+	return netip.PrefixFrom(addr, min(addr.BitLen(), 64)).Masked()
 }
 
 // addStranger notes a new connection that needs a password. The caller has the server's lock.
-func (s *Server) addStranger(c *Conn, from net.Addr) {
+func (s *Server) addStranger(c *Conn) {
 	if len(s.strangers) >= maxStrangers {
 		s.evictStranger()
 	}
-	at, _ := netip.ParseAddrPort(from.String()) // addresses of other kinds count as one
-	addr := at.Addr().Unmap()
 	c.isStranger = true
-	s.strangers = append(s.strangers, stranger{c, netip.PrefixFrom(addr, min(addr.BitLen(), 64)).Masked()})
+	s.strangers = append(s.strangers, c)
 }
 
 // removeStranger notes that a connection has logged in or ended. The caller has the server's lock.
 func (s *Server) removeStranger(c *Conn) {
 	if c.isStranger {
 		c.isStranger = false
-		s.strangers = slices.DeleteFunc(s.strangers, func(x stranger) bool { return x.Conn == c })
+		s.strangers = slices.DeleteFunc(s.strangers, func(x *Conn) bool { return x == c })
 	}
 }
 
@@ -45,11 +43,11 @@ func (s *Server) evictStranger() bool {
 		counts[x.network]++
 		most = max(most, counts[x.network])
 	}
-	at := slices.IndexFunc(s.strangers, func(x stranger) bool { return counts[x.network] == most })
+	at := slices.IndexFunc(s.strangers, func(x *Conn) bool { return counts[x.network] == most })
 	if at < 0 {
 		return false
 	}
-	c := s.strangers[at].Conn
+	c := s.strangers[at]
 	s.strangers = slices.Delete(s.strangers, at, at+1)
 	c.evict(errStranger)
 	if c.nc != nil {

@@ -26,6 +26,9 @@ import (
 // envRedisPassword is the variable that redis-cli reads.
 const envRedisPassword = "REDISCLI_AUTH"
 
+// envAgentPassword sets redis.password of an agent, so commands in its container have it too.
+const envAgentPassword = "RONDEL_REDIS_PASSWORD"
+
 const redisHelp = "The URL is redis://USER:PASSWORD@HOST:PORT, rediss://… for TLS, or unix:///PATH. With /NUMBER at its end, only that database is copied. " +
 	"The password can also be in " + envRedisPassword + ", which ps does not show; then redis://USER@HOST names a user. Strings, hashes, lists, sets and sorted sets are copied with their deadlines; " +
 	"at the end, both ends are compared. What differs is named. The exit code is 1 if a key is left out or may have been flushed or evicted, and after a restart or failover of either end. The agent needs its Redis port or socket."
@@ -190,6 +193,7 @@ func (m *redisMove) findAgent(ctx context.Context, client *api.Client) (*redisco
 	if m.agentURL != "" {
 		urls = []string{m.agentURL}
 	}
+	agentPassword := strings.TrimSpace(os.Getenv(envAgentPassword))
 	problem := errors.New(`the agent has no Redis port: add redis { address = "127.0.0.1:8703" } to its configuration, and restart it`)
 	for _, url := range urls {
 		s, err := m.server(url)
@@ -197,12 +201,17 @@ func (m *redisMove) findAgent(ctx context.Context, client *api.Client) (*redisco
 			return nil, err
 		}
 		p, err := s.Identify(ctx)
+		if rediscopy.Code(err) == "NOAUTH" && agentPassword != "" {
+			s.Close()
+			s.Password = agentPassword
+			p, err = s.Identify(ctx)
+		}
 		if err == nil && p.Member == self.Member.ID {
 			return s, nil
 		}
 		s.Close()
 		reason := cmp.Or(err, fmt.Errorf("%s is another server, or an agent that needs an upgrade", s.Address)).Error()
-		problem = fmt.Errorf("the Redis port of %s cannot be used: %s; run this on its machine, or name the port in -agent-redis, as in rediss://:PASSWORD@HOST:PORT", self.Member.Name, reason)
+		problem = fmt.Errorf("the Redis port of %s cannot be used: %s; run this on its machine, with its password in %s if it has one, or name the port in -agent-redis, as in rediss://:PASSWORD@HOST:PORT", self.Member.Name, reason, envAgentPassword)
 	}
 	return nil, problem
 }

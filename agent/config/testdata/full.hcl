@@ -335,6 +335,10 @@ redis {
   transactions = "multi-key"
   unsharded    = [1, 15]
 
+  password      = ""
+  password_file = ""
+  plaintext     = false
+
   address = "127.0.0.1:8703"
   cluster = false
   merge   = "off"

@@ -92,6 +92,7 @@ func (d *Doctor) Examine(ctx context.Context) (api.Diagnosis, error) {
 	f.certificates(cfg, d.Certificates(), time.Now())
 	f.instances(d.Instances())
 	f.exposed(cfg)
+	f.redisPort(cfg, thisMachine())
 	if warning := cfg.MemoryWarning(load.Memory()); warning != "" {
 		f.warn("config", warning, "")
 	}

@@ -41,6 +41,7 @@ func WithoutAgent(ctx context.Context, absent error, load func() (config.Loaded,
 	cfg := &loaded.Runtime
 	if err == nil {
 		f.pass("config", "it is valid")
+		f.redisPort(cfg, thisMachine())
 		f.ports(cfg)
 		f.peers(ctx, cfg)
 		f.disk(existingParent(cfg.Node.DataDir))

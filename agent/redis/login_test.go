@@ -1,0 +1,93 @@
+package redis
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+)
+
+const wrongPass = "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
+
+func withPassword(o *Options) { o.Password = "open sesame" }
+
+func TestLogin_withTheOperatorsPassword(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		s, addr := serve(t, &owner{}, carrier, withPassword)
+		c := dial(t, addr)
+		for range 2 { // the second time, the address has to take turns
+			c.send(encode("AUTH", "default", "open sesame") + encode("SET", "a", "1") + encode("RESET") + encode("GET", "a"))
+			c.want("+OK\r\n+OK\r\n+RESET\r\n-" + noAuth + "\r\n")
+			c.send(encode("AUTH", "") + encode("HELLO", "3", "AUTH", "default", "open") + encode("GET", "a"))
+			c.want(wrongPass + wrongPass + "-" + noAuth + "\r\n")
+		}
+		c.send(encode("HELLO", "3", "AUTH", "default", "x", "AUTH", "default", "open sesame", "SETNAME", "shop") + encode("CLIENT", "GETNAME"))
+		c.want("%7\r\n")
+		for line := ""; line != "*0\r\n" && !t.Failed(); {
+			var err error
+			if line, err = c.in.ReadString('\n'); err != nil {
+				t.Error(err)
+			}
+		}
+		c.send(encode("AUTH", "x") + encode("GET", "a"))
+		c.want("$4\r\nshop\r\n" + wrongPass + "$1\r\n1\r\n")
+		dial(t, addr).login() // a token
+
+		s.SetPassword("new")
+		c.send("PING\r\n")
+		c.want("+PONG\r\n")
+		c = dial(t, addr)
+		c.send(encode("AUTH", "open sesame") + encode("AUTH", "new") + "PING\r\n")
+		c.want(wrongPass + "+OK\r\n+PONG\r\n")
+	})
+}
+
+func TestLogin_guessesWaitAndOthersDoNot(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		_, addr := serve(t, &owner{}, carrier, withPassword)
+		application := dial(t, addr)
+		application.send(encode("AUTH", "open sesame"))
+		application.want("+OK\r\n")
+		began := time.Now()
+		var guessers []*peer
+		for i := range 20 {
+			c := dial(t, addr)
+			c.send(encode("AUTH", fmt.Sprint(i)) + encode("AUTH", "again"))
+			guessers = append(guessers, c)
+		}
+		application.send("PING\r\n")
+		application.want("+PONG\r\n")
+		dial(t, addr).login()
+		checked := 0
+		for _, c := range append(guessers, guessers...) {
+			if line, err := c.in.ReadString('\n'); line == wrongPass {
+				checked++
+			} else if !strings.HasPrefix(line, "-ERR too many wrong passwords") {
+				t.Fatalf("a guess gets %q, %v", line, err)
+			}
+		}
+		if took := time.Since(began); took < time.Duration(checked-1)*50*time.Millisecond {
+			t.Errorf("%d guesses took only %s", checked, took)
+		}
+	})
+}
+
+func TestLogin_hasADeadline(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		_, addr := serve(t, &owner{}, carrier, withPassword)
+		application, reset, silent := dial(t, addr), dial(t, addr), dial(t, addr)
+		application.send(encode("AUTH", "open sesame"))
+		application.want("+OK\r\n")
+		reset.send(encode("AUTH", "open sesame") + encode("RESET"))
+		for _, c := range []net.Conn{application, reset, silent} {
+			if err := c.SetDeadline(time.Now().Add(loginTime + soon)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		reset.closed()
+		silent.closed()
+		application.send("PING\r\n")
+		application.want("+PONG\r\n")
+	})
+}

@@ -1,0 +1,8 @@
+// Package password checks the password that the operator has chosen for Redis clients, and slows down guessing.
+//
+// A delay after a wrong password is not enough, because a guesser can take silence for "wrong" and open another
+// connection. So the check itself waits. Once a network has sent a wrong password, all of its passwords are checked
+// in turns, and a wrong one holds its turn for a while. Clients in other networks do not wait.
+//
+// The package knows no connections and no tokens.
+package password

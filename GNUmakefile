@@ -277,7 +277,7 @@ dist-clients: ## build the packages for npm, PyPI, Maven and Composer into dist/
 test-packages: build man ## follow the install page and the guides after it on three Debian systems under systemd-nspawn (as root)
 	@scripts/dist/test.sh packages
 
-test-containers: build ## check the Dockerfile, the Compose file and the Helm chart, and run their processes (as root)
+test-containers: build ## run the Compose examples and their guide with Podman, and the Helm chart's processes (as root)
 	@scripts/dist/test.sh containers
 
 test-dist-clients: dist-clients ## install the clients' packages and the Go client's module into new applications

@@ -39,11 +39,14 @@ packages)
 	scripts/dist/package.sh bin/rondel "$("${GO:-go}" env GOARCH)" bin/packages
 	;;
 containers)
-	tests=(test_containers)
-	system buildah busybox-static procps
-	command -v micromamba >/dev/null || fail "Helm and Kubernetes come from conda-forge: install micromamba"
+	tests=(test_compose test_containers)
+	system aardvark-dns buildah busybox-static iptables netavark nginx podman procps redis-server runc
+	command -v micromamba >/dev/null || fail "Compose, Node, Helm and Kubernetes come from conda-forge: install micromamba"
 	cached "$CACHE/tools" micromamba create -qy -p "$CACHE/tools" --override-channels -c conda-forge \
 		docker-compose=5.5.1 etcd=3.4.16 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 kubernetes-server=1.34.3
+	cached "$CACHE/node" micromamba create -qy -p "$CACHE/node" --override-channels -c conda-forge nodejs=22
+	cached "$CACHE/express" env PATH="$CACHE/node/bin:/usr/bin:/bin" sh -ec "mkdir $CACHE/express; cp examples/express/package.json $CACHE/express
+		cd $CACHE/express; npm install # $(cksum <examples/express/package.json)"
 	PATH="$CACHE/tools/bin:$PATH"
 	;;
 *) fail "name a test: packages or containers" ;;

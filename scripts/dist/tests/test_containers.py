@@ -1,4 +1,4 @@
-"""Runs what Compose and Helm render, as processes in the files of the Dockerfile's image."""
+"""Runs what Helm renders, as processes in the files of the Dockerfile's image."""
 import base64
 import json
 import os
@@ -9,7 +9,7 @@ import signal
 from pathlib import Path
 
 from commands import ROOT, eventually, run
-from network import NetworkTest
+from podman import ImageTest
 
 
 class Container:
@@ -34,50 +34,12 @@ class Container:
         return self.process.wait(120)
 
 
-class Containers(NetworkTest):
+class Helm(ImageTest):
     def setUp(self):
         super().setUp()
-        dockerfile = (ROOT / "Dockerfile").read_text()
-        Path("Dockerfile").write_text(dockerfile[dockerfile.rindex("\nFROM"):])
-        base = re.findall(r"^FROM (\S+)", dockerfile, re.MULTILINE)[-1]
-        buildah = f"buildah --root {self.dir}/storage --storage-driver vfs"
-        run(f"""mkdir -p base/{{bin,dev,etc,proc,tmp}} build/out/empty; touch base/dev/null; cp resolv.conf base/etc/
-            cp /bin/busybox base/bin/; chroot base /bin/busybox --install -s /bin
-            c=$({buildah} from scratch); {buildah} copy $c base /; {buildah} config --env PATH=/usr/bin:/bin $c; {buildah} commit $c {base}
-            cp {ROOT}/bin/rondel build/out/; cp --parents /etc/ssl/certs/ca-certificates.crt build/
-            {buildah} build --format docker --pull-never --build-context build=build -t rondel -f Dockerfile build
-            cp -a $({buildah} mount $({buildah} from --pull-never rondel)) image""")
-        self.image = json.loads(run(f"{buildah} inspect --type image rondel"))["Docker"]["config"]
+        run("cp -a $(buildah mount $(buildah from --pull-never rondel)) image")
+        self.image = json.loads(run("buildah inspect --type image rondel"))["Docker"]["config"]
         self.assertRegex(self.image["User"], "^[1-9]")
-
-    def test_compose(self):
-        compose = f"docker-compose -f {ROOT}/examples/compose/compose.yaml config --format json"
-        services = json.loads(run(f"RONDEL_SECRET=$(openssl rand -base64 32) {compose}"))["services"]
-        addresses = {"web1": "10.0.0.11", "web2": "10.0.0.12", "web3": "10.0.0.13"}
-        containers = {}
-        with self.step("all containers become healthy"):
-            self.serve_dns()
-            for name, address in addresses.items():
-                self.add_host(name, address)
-            for name, service in services.items():
-                host = service.get("network_mode", name).removeprefix("service:")
-                mounts = {volume["target"]: volume["source"] for volume in service.get("volumes", [])}
-                for target, source in mounts.items():
-                    run(f"cp -a image{target} {source}")
-                containers[name] = Container(
-                    self, services[host]["hostname"], addresses[host], service.get("command"), service.get("environment", {}), mounts,
-                )
-            for name, service in services.items():
-                eventually(containers[name].exec, service.get("healthcheck", {}).get("test", self.image["Healthcheck"]["Test"])[1:])
-
-        with self.step("the cart survives web1"):
-            sites = {name: f"http://{address}:{services[name]['ports'][0]['target']}" for name, address in addresses.items()}
-            containers["web1"].exec(["rondel", "health", "-wait"])
-            eventually(self.browse, sites["web1"] + "/cart.json")
-            self.buy(sites["web1"])
-            for name in "web1", "shop1":
-                containers[name].stop(signal.SIGKILL)
-            eventually(self.buy, sites["web2"])
 
     def browse(self, *arguments):
         return super().browse("-H", "Host: shop.example.com", *arguments)  # one cookie for all addresses

@@ -1,0 +1,170 @@
+"""Follows the pages about Compose, with real containers."""
+import os
+import re
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+from threading import Event
+
+from commands import ROOT, eventually, run
+from images import stand_in
+from machines import blocks
+from podman import PodmanTest
+
+NGINX = "user root; daemon off; pid /tmp/pid; error_log stderr; events {} http { access_log off; include /etc/nginx/conf.d/*.conf; }"
+
+
+class Example(PodmanTest):
+    def browse(self, *arguments):
+        return super().browse("-H", "Host: shop.example.com", *arguments)  # one cookie for all addresses
+
+    def test_example(self):
+        run(f"mkdir -p examples/compose; cp {ROOT}/examples/compose/compose.yaml examples/compose/")
+        start, kill = blocks("containers", "Compose")
+        with self.step("all containers become healthy"):
+            run(start + "docker compose exec web1 rondel health -wait")
+        with self.step("the cart survives web1"):
+            eventually(self.browse, "http://127.0.0.1:8781/cart.json")
+            self.buy("http://127.0.0.1:8781")
+            run(kill, cwd="examples/compose")
+            eventually(self.buy, "http://127.0.0.1:8782")
+
+
+class Guide(PodmanTest):
+    def setUp(self):
+        super().setUp()
+        cache = os.environ["CACHE"]
+        stand_in("redis:7", "program /usr/bin/redis-server")
+        stand_in("nginx:1", f"""program /usr/sbin/nginx; mkdir -p base/{{etc/nginx/conf.d,var/lib/nginx}}; echo '{NGINX}' > base/etc/nginx/nginx.conf
+            echo root:x:0:0::/:/bin/sh > base/etc/passwd; echo root:x:0: > base/etc/group""", "nginx")
+        stand_in("node:22-slim", f"program {cache}/node/bin/node; cp -r {cache}/express/node_modules base/"
+                 "; printf '#!/bin/sh\\n' > base/bin/npm; chmod +x base/bin/npm")  # the packages are there already
+        run(f"mkdir examples; cp -r {ROOT}/examples/express examples/")
+        self.project = self.dir / "examples/express"
+        self.users = ["ada"]
+        self.shown = []
+
+    def section(self, title):
+        found = blocks("compose", title)
+        self.shown += found
+        return found
+
+    def paste(self, script):
+        return run(script, cwd=self.project)
+
+    def edit(self, file, pattern, text):
+        path = self.project / file
+        edited, count = re.subn(pattern, lambda _: text, path.read_text(), count=1, flags=re.DOTALL | re.MULTILINE)
+        self.assertEqual(count, 1)
+        path.write_text(edited)
+
+    def curl(self, user, url, *arguments):
+        jar = self.project / "cookies" if user == "ada" else f"{user}.cookies"
+        return run(["curl", "-sS", "--max-time", "30", "-b", jar, "-c", jar, *arguments, f"http://127.0.0.1:{url}"])
+
+    def replica_of(self, user, port=8080):
+        page = self.curl(user, port)
+        self.assertRegex(page, f"^{user} is logged in at ")
+        return page.split()[-1]
+
+    def log_in(self, count):
+        """Adds users, and returns the replicas that they get."""
+        users = [f"user{len(self.users) + i}" for i in range(count)]
+        for user in users:
+            self.assertEqual(self.curl(user, "8080/login", "-d", f"user={user}"), f"Welcome, {user}")
+        self.users += users
+        return {self.replica_of(user) for user in users}
+
+    def everybody(self, port=8080):
+        return {user: self.replica_of(user, port) for user in self.users}
+
+    @contextmanager
+    def visiting(self, port=8080):
+        """Has a user with a cookie jar of their own visit until the block ends. No request may fail."""
+        self.curl("visitor", f"{port}/login", "-d", "user=visitor")
+        done = Event()
+
+        def visit():
+            while not done.wait(0.1):
+                self.replica_of("visitor", port)
+
+        with ThreadPoolExecutor() as pool:
+            result = pool.submit(visit)
+            try:
+                yield
+            finally:
+                done.set()
+            result.result()
+
+    def check(self, instances):
+        """Does the guide's check, until the list has so many instances."""
+        def attempt():
+            shown = self.paste(*self.section("Check the site"))
+            self.assertEqual(len(re.findall(r":3000\b", shown)), instances, shown)
+            self.assertEqual(len(re.findall(r":3000\b.*\bpassing\b", shown)), instances, shown)
+            self.assertIn("ada is logged in at", shown)
+        eventually(attempt, seconds=60)
+        return self.everybody()
+
+    def change_replicas(self, agents):
+        up, down = self.section("Scale up and down")
+        with self.step("scaling up moves nobody, and scaling down logs nobody out"), self.visiting():
+            before = self.check(3 * agents)
+            self.paste(up)
+            self.assertEqual(self.check(5 * agents), before)
+            self.assertEqual(len(self.log_in(5 * agents)), 5)
+            self.paste(down)
+            self.everybody()
+            self.assertEqual(len(set(self.check(3 * agents).values())), 3)
+        kill, start = self.section("Kill a replica")
+        with self.step("a killed replica logs nobody out"), self.visiting():
+            self.paste(kill)
+            self.assertEqual(len(set(self.everybody().values())), 2)
+            self.paste(start)
+            self.check(3 * agents)
+
+    def test_guide(self):
+        with self.step("users log in with nginx and Redis"):
+            start, login = self.section("The starting point")
+            run(start)
+            self.assertEqual(eventually(self.paste, login), "Welcome, ada")
+            self.log_in(2)
+
+        with self.step("an agent replaces both, and the users stay logged in"):
+            stop, config, service, start = self.section("Replace the two services")
+            self.paste(stop)
+            Path(self.project, "rondel.hcl").write_text(config)
+            self.edit("compose.yaml", r"^  nginx:.*", service)
+            self.paste(start)
+            self.check(3)
+            self.assertCountEqual(run("podman ps -a --format '{{.Names}}'").split(), ["shop-rondel-1", "shop-app-1", "shop-app-2", "shop-app-3"])
+            self.assertEqual(len(self.log_in(3)), 3)
+
+        self.change_replicas(agents=1)
+
+        with self.step("a new container of the agent logs nobody out"):
+            self.paste(*self.section("Recreate the agent"))
+            self.check(3)
+
+        with self.step("two more agents join"), self.visiting():
+            config, services, start = self.section("Grow to three agents")
+            self.edit("rondel.hcl", r"\A.*?\n", config)
+            self.edit("compose.yaml", r"^volumes:.*", services)
+            self.assertEqual(self.paste(start).count("alive"), 3)
+
+        self.change_replicas(agents=3)
+
+        with self.step("new containers of all agents log nobody out"):
+            self.paste(*self.section("Recreate three agents"))
+            self.check(9)
+
+        with self.step("a killed agent logs nobody out"):
+            kill, start = self.section("Kill an agent")
+            with self.visiting(8083):
+                self.assertIn("ada is logged in at", self.paste(kill))
+                self.everybody(8082)
+                self.paste(start)
+            self.check(9)
+
+        for block in re.findall(r"```\w+\n(.*?)```", (ROOT / "website/content/docs/compose.md").read_text(), re.DOTALL):
+            self.assertIn(block, self.shown, "the guide has a block that was not tried")

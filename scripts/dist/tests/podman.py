@@ -15,6 +15,13 @@ shift
 exec docker-compose "$@"
 """
 
+# Podman leaves health checks to systemd's timers. And its bridge takes the MAC address of a container, unless one is set:
+# when that changes, the other containers lose their DNS server for many seconds.
+CHORES = """
+ip -brief link show type bridge | while read -r name _ mac _; do ip link set "$name" address "$mac"; done
+podman ps -q --filter health=starting --filter health=unhealthy | xargs -rn 1 podman healthcheck run
+"""
+
 
 class ImageTest(NetworkTest):
     """Has the image `rondel`, in a storage of its own."""
@@ -55,16 +62,14 @@ class PodmanTest(ImageTest):
         eventually(run, "podman --remote --url $DOCKER_HOST version")
         self.addCleanup(run, "podman stop --all --time 0; podman ps -aq | xargs -rn 1 podman rm --force --depend --ignore")
         done = Event()
-        timer = Thread(target=self.run_health_checks, args=[done])
+        timer = Thread(target=self.look_after_containers, args=[done])
         timer.start()
         self.addCleanup(timer.join)
         self.addCleanup(done.set)
 
-    def run_health_checks(self, done):
-        """Does the work of the timers that Podman would ask systemd for."""
+    def look_after_containers(self, done):
         while not done.wait(1):
-            subprocess.run("podman ps -q --filter health=starting --filter health=unhealthy | xargs -rn 1 podman healthcheck run",
-                           shell=True, capture_output=True)
+            subprocess.run(["bash", "-c", CHORES], capture_output=True, check=False)  # containers come and go meanwhile
 
     def logs(self):
         return super().logs() + run("podman ps -a; for c in $(podman ps -a --format '{{.Names}}'); do echo \"== $c\"; podman logs --tail 25 $c 2>&1; done")

@@ -64,6 +64,8 @@ class Guide(PodmanTest):
 
     def replica_of(self, user, port=8080):
         page = self.curl(user, port)
+        if "Please log in" in page:
+            raise RuntimeError(f"{user} is logged out")  # no assertion, which `eventually` would repeat
         self.assertRegex(page, f"^{user} is logged in at ")
         return page.split()[-1]
 
@@ -144,6 +146,7 @@ class Guide(PodmanTest):
 
         with self.step("a new container of the agent logs nobody out"):
             self.paste(*self.section("Recreate the agent"))
+            eventually(self.everybody, seconds=60)
             self.check(3)
 
         with self.step("two more agents join"), self.visiting():
@@ -156,14 +159,14 @@ class Guide(PodmanTest):
 
         with self.step("new containers of all agents log nobody out"):
             self.paste(*self.section("Recreate three agents"))
+            eventually(self.everybody, seconds=60)
             self.check(9)
 
         with self.step("a killed agent logs nobody out"):
             kill, start = self.section("Kill an agent")
-            with self.visiting(8083):
-                self.assertIn("ada is logged in at", self.paste(kill))
-                self.everybody(8082)
-                self.paste(start)
+            self.assertIn("ada is logged in at", self.paste(kill))
+            eventually(self.everybody, 8083, seconds=60)
+            self.paste(start)
             self.check(9)
 
         for block in re.findall(r"```\w+\n(.*?)```", (ROOT / "website/content/docs/compose.md").read_text(), re.DOTALL):

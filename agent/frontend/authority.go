@@ -77,6 +77,7 @@ func (a *authority) prepare(cfg config.Proxy) (commit func(), err error) {
 		a.options = next
 		a.current.Set(m)
 		a.store.SetObtained(acmeSource, obtained)
+		a.store.SetAwaiting(len(next.Hosts) > 0)
 	}, nil
 }
 

@@ -126,6 +126,9 @@ const accountFile = "account.key"
 // open reads the folder and returns the account's key, which it creates if there
 // is none. Each authority has its own folder, because an account is valid at one.
 func (m *Manager) open() (crypto.Signer, error) {
+	if m.opt.Dir == "" && m.key != nil { // of the previous manager
+		return m.key, nil
+	}
 	if m.opt.Dir == "" {
 		return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	}

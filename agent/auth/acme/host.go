@@ -33,10 +33,15 @@ const (
 
 // host keeps the certificate of one name current. Only its own goroutine uses it.
 type host struct {
-	m        *Manager
-	name     string
-	log      hclog.Logger
-	client   *acme.Client
+	m      *Manager
+	name   string
+	log    hclog.Logger
+	client *acme.Client
+	progress
+}
+
+// progress is what is known about the orders for a name. It outlives a reload, see handover.
+type progress struct {
 	throttle throttle
 
 	order    *order      // unfinished, or nil
@@ -45,6 +50,8 @@ type host struct {
 	failures int         // since the last certificate
 	received []time.Time // when the certificates of the last week came
 
+	noAccount bool // the last order failed before it began, because the agent could not register
+
 	advice   acme.RenewalInfo // of the CA, for the current certificate
 	adviceAt time.Time        // when to ask for it again
 
@@ -52,10 +59,13 @@ type host struct {
 }
 
 func (m *Manager) keepCurrent(ctx context.Context, name string) {
-	h := &host{m: m, name: name, log: m.log.With("host", name), throttle: throttle{next: m.transport}}
+	h := &host{m: m, name: name, log: m.log.With("host", name)}
+	h.resume()
+	h.throttle.next = m.transport
 	h.client = &acme.Client{Directory: m.opt.Directory, UserAgent: "rondel", HTTPClient: &http.Client{Timeout: requestTimeout, Transport: &h.throttle}}
 	for ctx.Err() == nil {
 		pause := h.advance(ctx)
+		h.handOver()
 		// While the order runs, or the CA has asked for a pause, the other agents wait too.
 		if running := h.order != nil && time.Since(h.order.began) < maxOrdering; !running && !time.Now().Before(h.throttle.until) {
 			m.responses.remove(challengeID{ordering, name})

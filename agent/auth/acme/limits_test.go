@@ -34,6 +34,7 @@ type mockCA struct {
 	backdate, life, processing time.Duration
 	missing                    time.Duration // for which a new certificate gets 404
 	limited                    string        // a host that gets 429 for a day at a time
+	dead                       string        // a host whose orders are rejected
 	revoked                    int           // the first certificates, for which it advises a renewal
 	noAdvice, knowsNone        bool          // it has no renewal information: at all, or for any certificate
 	adviceFails                int           // the first requests for that get 503
@@ -86,6 +87,9 @@ func (ca *mockCA) RoundTrip(r *http.Request) (*http.Response, error) {
 		if in.Identifiers[0].Value == ca.limited {
 			w.Header().Set("Retry-After", "86400")
 			w.WriteHeader(http.StatusTooManyRequests)
+		}
+		if in.Identifiers[0].Value == ca.dead {
+			w.WriteHeader(http.StatusForbidden)
 		}
 	case "order":
 		o := ca.orders[n]

@@ -2,12 +2,13 @@ package acme
 
 import (
 	"context"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
-	"maps"
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -36,8 +37,8 @@ type Options struct {
 
 	// Changed receives all certificates after a change.
 	Changed func([]*tls.Certificate)
-	// Previous is the manager that this one replaces, or nil. Its certificates and the challenges of other
-	// agents are taken over.
+	// Previous is the manager that this one replaces, or nil. Its certificates, the pauses and unfinished
+	// orders of the hosts that stay, and the challenges of other agents are taken over.
 	Previous *Manager
 	Peers    Peers // nil: this agent is alone
 	Log      hclog.Logger
@@ -67,6 +68,9 @@ type Manager struct {
 	responses responses
 	account   chan acme.Account // holds the account while nobody registers it
 	orders    chan struct{}     // one entry for each running order
+	key       crypto.Signer     // of the account; nil without hosts
+
+	handovers map[string]*atomic.Pointer[handover] // by host; shared with the managers before and after this one
 
 	changing sync.Mutex        // orders the calls of Changed, and guards unsaved
 	unsaved  map[string][]byte // contents of files that could not be written
@@ -86,6 +90,10 @@ func New(opt Options) (*Manager, error) {
 			TLSClientConfig: &tls.Config{RootCAs: opt.Roots, MinVersion: tls.VersionTLS12},
 		},
 	}
+	m.handovers = map[string]*atomic.Pointer[handover]{}
+	for _, name := range opt.Hosts {
+		m.handovers[name] = new(atomic.Pointer[handover])
+	}
 	m.takeOver(opt.Previous)
 	m.opt.Previous = nil
 	if len(opt.Hosts) == 0 { // it only answers the challenges of other agents
@@ -96,6 +104,7 @@ func New(opt Options) (*Manager, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.key = key
 	account := acme.Account{PrivateKey: key, TermsOfServiceAgreed: true}
 	if opt.Email != "" {
 		account.Contact = []string{"mailto:" + opt.Email}
@@ -103,24 +112,6 @@ func New(opt Options) (*Manager, error) {
 	m.account <- account
 	m.notify()
 	return m, nil
-}
-
-// takeOver copies what the previous manager has in memory.
-func (m *Manager) takeOver(old *Manager) {
-	if old == nil {
-		return
-	}
-	old.responses.mu.Lock()
-	maps.Copy(m.responses.received, old.responses.received)
-	old.responses.mu.Unlock()
-	old.changing.Lock()
-	defer old.changing.Unlock()
-	maps.Copy(m.unsaved, old.unsaved)
-	for _, name := range m.opt.Hosts {
-		if b := old.current(name); b != nil {
-			m.bundles[name] = b
-		}
-	}
 }
 
 // Run obtains and renews certificates until ctx ends.
@@ -150,6 +141,9 @@ func (m *Manager) kinds() (list []Kind) {
 	}
 	if m.opt.TLS {
 		list = append(list, TLSALPN01)
+	}
+	if m.opt.TLS && !m.opt.HTTP { // a CDN may redirect the CA's request to HTTPS
+		list = append(list, HTTP01)
 	}
 	return list
 }

@@ -34,7 +34,7 @@ func (h *host) obtain(ctx context.Context, old *bundle) (*bundle, error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	account, err := h.m.register(ctx, h.client)
-	if err != nil {
+	if h.noAccount = err != nil; h.noAccount {
 		return nil, err
 	}
 	if h.order == nil || time.Since(h.order.began) > maxOrderAge {

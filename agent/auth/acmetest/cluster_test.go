@@ -5,7 +5,11 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"net/netip"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +55,7 @@ func secure(n *agenttest.Local) string {
 	return all[len(all)-1]
 }
 
-// shownCertificate returns the certificate that a node sends; nil if there is none.
+// shownCertificate returns the certificate for the shop that a node sends; nil if there is none.
 func shownCertificate(t *testing.T, n *agenttest.Local) []byte {
 	d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, ServerName: "shop.example.com"}}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -61,7 +65,11 @@ func shownCertificate(t *testing.T, n *agenttest.Local) []byte {
 		return nil
 	}
 	defer nc.Close()
-	return nc.(*tls.Conn).ConnectionState().PeerCertificates[0].Raw
+	leaf := nc.(*tls.Conn).ConnectionState().PeerCertificates[0]
+	if leaf.VerifyHostname("shop.example.com") != nil {
+		return nil
+	}
+	return leaf.Raw
 }
 
 func awaitShown(t *testing.T, n *agenttest.Local) []byte {
@@ -201,5 +209,32 @@ func TestAgents_changeTheirCAOneAfterTheOther(t *testing.T) {
 				t.Errorf("info says %q", line)
 			}
 		}
+	}
+}
+
+// The CDN ends TLS itself, and reaches the agent only by HTTPS, without verifying it.
+func TestAgents_firstCertificateBehindACDN(t *testing.T) {
+	t.Parallel()
+	for name, withHTTP := range map[string]bool{"both ports": true, "only https": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := acmetest.Start(t, acmetest.Quarter)
+			one := startNode(t, 1, 1, nil, func(cfg *config.Runtime) {
+				cfg.Proxy.ACME.Directory, cfg.Proxy.ACME.CA = a.Directory, authorities(t, a)
+				if !withHTTP {
+					cfg.Proxy.HTTP = netip.AddrPort{}
+				}
+			})
+			origin := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: secure(one)})
+			origin.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+			cdn := httptest.NewServer(origin)
+			t.Cleanup(cdn.Close)
+			if shown := one.Frontend.ShownCertificates(); len(shown) > 0 {
+				t.Errorf("before the challenge it has %v", shown)
+			}
+			a.TLS.SetTargets(cdn.Listener.Addr().String())
+			a.HTTP.SetTargets(cdn.Listener.Addr().String())
+			awaitShown(t, one)
+		})
 	}
 }

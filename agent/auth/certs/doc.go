@@ -1,7 +1,8 @@
 // Package certs keeps the certificates that the proxy shows to its clients.
 //
 // It owns the certificates from files, and reads these again when they change, so that a
-// renewed certificate needs no reload. SetObtained adds certificates from an authority.
+// renewed certificate needs no reload. SetObtained adds certificates from an authority. Until
+// the first one comes, clients get a self-signed one, which no status lists.
 //
 // It promises that a handshake takes no lock, that a certificate always has its own key,
 // and that a changed file which is not valid leaves the previous certificate in use and is

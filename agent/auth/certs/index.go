@@ -3,7 +3,9 @@ package certs
 import (
 	"crypto/tls"
 	"errors"
+	"slices"
 	"strings"
+	"time"
 )
 
 // index finds the certificate for a client. It never changes.
@@ -25,26 +27,37 @@ func newIndex(all []*entry) *index {
 }
 
 // find returns the certificate for a client: one with exactly this name, else a wildcard
-// certificate, else the default. Of several for one name it returns the first that the
-// client supports.
-func (x *index) find(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+// certificate, else the default. One outside its dates comes last. Of several that fit, it
+// returns the first that the client supports.
+func (x *index) find(hello *tls.ClientHelloInfo, now time.Time) (*tls.Certificate, error) {
 	if len(x.all) == 0 {
 		return nil, errNone
 	}
+	isValid := func(e *entry) bool { return isBetween(now, e.cert.Leaf.NotBefore, e.cert.Leaf.NotAfter) }
 	name := strings.ToLower(strings.TrimSuffix(hello.ServerName, "."))
-	found := x.byName[name]
-	if len(found) == 0 {
-		if _, above, ok := strings.Cut(name, "."); ok {
-			found = x.byName["*."+above]
+	fitting := slices.Concat(x.byName[name], x.byName[wildcardFor(name)])
+	switch len(fitting) {
+	case 0:
+		return x.all[max(slices.IndexFunc(x.all, isValid), 0)].cert, nil
+	case 1:
+		return fitting[0].cert, nil
+	}
+	for _, valid := range []bool{true, false} {
+		for _, e := range fitting {
+			if isValid(e) == valid && hello.SupportsCertificate(e.cert) == nil {
+				return e.cert, nil
+			}
 		}
 	}
-	if len(found) == 0 {
-		found = x.all[:1]
-	}
-	for _, e := range found[:len(found)-1] {
-		if hello.SupportsCertificate(e.cert) == nil {
-			return e.cert, nil
-		}
-	}
-	return found[len(found)-1].cert, nil
+	return fitting[max(slices.IndexFunc(fitting, isValid), 0)].cert, nil
 }
+
+// wildcardFor returns the wildcard that fits a name, or "".
+func wildcardFor(name string) string {
+	if _, above, ok := strings.Cut(name, "."); ok {
+		return "*." + above
+	}
+	return ""
+}
+
+func isBetween(now, from, until time.Time) bool { return !now.Before(from) && !now.After(until) }

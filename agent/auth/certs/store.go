@@ -25,7 +25,9 @@ const (
 type Store struct {
 	log hclog.Logger
 
-	index atomic.Pointer[index]
+	index       atomic.Pointer[index]
+	awaits      atomic.Bool // see SetAwaiting
+	placeholder func() (*tls.Certificate, error)
 
 	mu       sync.Mutex // guards all below
 	files    []*loadedPair
@@ -34,7 +36,7 @@ type Store struct {
 
 // New returns a store without a certificate. It starts nothing.
 func New(log hclog.Logger) *Store {
-	s := &Store{log: log.Named("certificates")}
+	s := &Store{log: log.Named("certificates"), placeholder: sync.OnceValues(newPlaceholder)}
 	s.index.Store(newIndex(nil))
 	return s
 }
@@ -92,9 +94,17 @@ func (s *Store) publishLocked() {
 	s.index.Store(newIndex(all))
 }
 
+// SetAwaiting says whether certificates are being obtained. If so, clients get a self-signed one while
+// the store has no other.
+func (s *Store) SetAwaiting(on bool) { s.awaits.Store(on) }
+
 // Get implements the GetCertificate of tls.Config.
 func (s *Store) Get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	return s.index.Load().find(hello)
+	cert, err := s.index.Load().find(hello, time.Now())
+	if err != nil && s.awaits.Load() {
+		return s.placeholder()
+	}
+	return cert, err
 }
 
 // Run calls Refresh every second until ctx ends.
@@ -156,11 +166,14 @@ func (s *Store) warnLocked(e *entry, warned *time.Time, now time.Time) {
 		return
 	}
 	*warned = now
-	if left <= 0 {
+	switch {
+	case left > 0:
+		s.log.Warn("certificate expires soon; renew it", "source", e.source, "names", e.names, "expires", e.cert.Leaf.NotAfter)
+	case e.status().IsReplaced(s.statusLocked(), now):
+		s.log.Warn("certificate has expired, clients get a valid one instead", "source", e.source, "names", e.names, "expired", e.cert.Leaf.NotAfter)
+	default:
 		s.log.Error("certificate has expired, clients refuse it; renew it", "source", e.source, "names", e.names, "expired", e.cert.Leaf.NotAfter)
-		return
 	}
-	s.log.Warn("certificate expires soon; renew it", "source", e.source, "names", e.names, "expires", e.cert.Leaf.NotAfter)
 }
 
 func (e *entry) life() time.Duration { return e.cert.Leaf.NotAfter.Sub(e.cert.Leaf.NotBefore) }
@@ -180,13 +193,36 @@ type Status struct {
 	Problem string        // why the present files are not used; "": they are
 }
 
+// Describe returns the status of a certificate that is in no store.
+func Describe(cert *tls.Certificate, source string) Status { return newEntry(cert, source).status() }
+
+func (e *entry) status() Status {
+	return Status{Source: e.source, Names: e.names, Issuer: e.cert.Leaf.Issuer.String(), Expires: e.cert.Leaf.NotAfter, Life: e.life()}
+}
+
+func (c Status) isValid(now time.Time) bool { return isBetween(now, c.Expires.Add(-c.Life), c.Expires) }
+
+// IsReplaced reports whether the certificate is outside its dates, and clients get a valid one of the others for each of its names.
+func (c Status) IsReplaced(others []Status, now time.Time) bool {
+	isLeft := func(name string) bool {
+		return !slices.ContainsFunc(others, func(o Status) bool {
+			return o.isValid(now) && (slices.Contains(o.Names, name) || slices.Contains(o.Names, wildcardFor(name)))
+		})
+	}
+	return !c.isValid(now) && len(c.Names) > 0 && !slices.ContainsFunc(c.Names, isLeft)
+}
+
 // Status describes all certificates, the default first.
 func (s *Store) Status() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.statusLocked()
+}
+
+func (s *Store) statusLocked() []Status {
 	var out []Status
 	for _, l := range slices.Concat(s.files, s.obtained) {
-		st := Status{Source: l.source, Names: l.names, Issuer: l.cert.Leaf.Issuer.String(), Expires: l.cert.Leaf.NotAfter, Life: l.life()}
+		st := l.status()
 		if l.problem != nil {
 			st.Problem = l.problem.Error()
 		}

@@ -34,6 +34,14 @@ func TestFindings_oneForEachCause(t *testing.T) {
 			f.certificates(cfg, []certs.Status{{Source: "a.pem", Life: 90 * 24 * time.Hour, Expires: now.AddDate(0, 0, days)}}, now)
 		}
 	}
+	beside := func(names ...string) func(*findings) { // an expired certificate for the names, and a valid wildcard
+		return func(f *findings) {
+			f.certificates(&config.Runtime{}, []certs.Status{
+				{Source: "a.pem", Names: names, Life: time.Hour, Expires: now.Add(-time.Hour)},
+				{Source: "b.pem", Names: []string{"*.shop.test"}, Life: 2 * time.Hour, Expires: now.Add(time.Hour)},
+			}, now)
+		}
+	}
 	const refused = syscall.ECONNREFUSED
 	for want, examine := range map[string]func(*findings){
 		"critical clock: the clock of web1 is 1m0s behind that of web2": probed(link{ahead: -time.Minute}),
@@ -49,6 +57,8 @@ func TestFindings_oneForEachCause(t *testing.T) {
 		"warning stop: this agent holds 1.5 GiB": func(f *findings) { f.stop(3 << 29) },
 		"critical disk":                          func(f *findings) { f.disk(t.TempDir() + "/gone") },
 		"critical certificates: the certificate from a.pem expired on 2030-01-09": shows(-1),
+		"warning certificates: the certificate from a.pem is outside its dates":   beside("a.shop.test"),
+		"critical certificates: the certificate from a.pem expired":               beside("a.shop.test", "other.test"),
 		"warning certificates":          shows(3),
 		"passing certificates":          shows(60),
 		"critical certificates: a.test": shows(60, "a.test"),

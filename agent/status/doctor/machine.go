@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
@@ -85,24 +86,48 @@ func (f *findings) certificates(cfg *config.Runtime, shown []certs.Status, now t
 		}
 	}
 	pairs := []config.Certificate{{CertFile: cfg.API.CertFile, KeyFile: cfg.API.KeyFile}, {CertFile: cfg.PKI.CertFile, KeyFile: cfg.PKI.KeyFile}}
+	firstOfProxy, ofProxy := len(pairs), slices.Clone(shown)
 	if cfg.Proxy.HTTPS.IsValid() {
 		pairs = append(pairs, cfg.Proxy.Pairs()...)
 	}
-	for _, p := range slices.DeleteFunc(pairs, func(p config.Certificate) bool { return p.CertFile == "" }) {
+	loaded := make([]*tls.Certificate, len(pairs))
+	for i, p := range pairs {
+		if p.CertFile == "" {
+			continue
+		}
 		pair, err := pemfile.KeyPair(p.CertFile, p.KeyFile)
 		if err != nil {
 			f.fail("certificates", err.Error(), "repair the files: the agent cannot start with them")
 			continue
 		}
-		valid("the certificate from "+p.CertFile, pair.Leaf.NotBefore, pair.Leaf.NotAfter)
+		if loaded[i] = &pair; i >= firstOfProxy {
+			ofProxy = append(ofProxy, certs.Describe(&pair, p.CertFile))
+		}
+	}
+	replaced := func(c certs.Status) bool {
+		is := c.IsReplaced(ofProxy, now)
+		if is {
+			f.warn("certificates", "the certificate from "+c.Source+" is outside its dates, so clients get a valid one for its names",
+				"remove it from the configuration if you no longer need it")
+		}
+		return is
+	}
+	for i, pair := range loaded {
+		file := pairs[i].CertFile
+		if pair == nil || i >= firstOfProxy && replaced(certs.Describe(pair, file)) {
+			continue
+		}
+		valid("the certificate from "+file, pair.Leaf.NotBefore, pair.Leaf.NotAfter)
 		for _, der := range pair.Certificate[1:] {
 			if c, err := x509.ParseCertificate(der); err == nil {
-				valid(fmt.Sprintf("the CA certificate %q in %s", c.Subject.CommonName, p.CertFile), c.NotBefore, c.NotAfter)
+				valid(fmt.Sprintf("the CA certificate %q in %s", c.Subject.CommonName, file), c.NotBefore, c.NotAfter)
 			}
 		}
 	}
 	for _, c := range shown {
-		valid("the certificate from "+c.Source, c.Expires.Add(-c.Life), c.Expires)
+		if !replaced(c) {
+			valid("the certificate from "+c.Source, c.Expires.Add(-c.Life), c.Expires)
+		}
 		if c.OtherCA {
 			f.fail("certificates", fmt.Sprintf("the certificate of %s is from %q, and not known to be from the CA in acme.directory", strings.Join(c.Names, " "), c.Issuer),
 				"give all agents the same directory; they then order a new one, and their logs have the CA's response")

@@ -3,10 +3,16 @@
 package apps
 
 import (
+	"context"
+	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/internal/agents"
 )
@@ -47,6 +53,48 @@ func TestSocketIOPolling(t *testing.T) {
 		u.checkAtOwner()
 		u.handshake().chat()
 		u.checkAtOwner()
+	})
+	s.checkWarnings()
+}
+
+// With max_connections an abandoned poll keeps its place, so Socket.IO has to notice that its client has left.
+func TestSocketIOLimit(t *testing.T) {
+	s := newMachines(t)
+	s.machines, s.proxiesOnly = s.machines[:1], !*control
+	if !*control {
+		s.startAgents(func(m *machine) string {
+			path := filepath.Join(t.TempDir(), "app.hcl")
+			s.check(os.WriteFile(path, fmt.Appendf(nil, "service \"app\" {\n address = %q\n port = %s\n max_connections = 1\n}", m.Addr, port(m.App())), 0o600))
+			return "-config-file=" + path
+		})
+	}
+	s.serve(func(m *machine) agents.Program {
+		p := s.node(m)
+		p.Args = []string{s.testdata("node/polling.cjs")}
+		return p
+	})
+	s.users(func(u *user) {
+		connection := u.handshake()
+		connection.chat()
+		ctx, leave := context.WithCancel(t.Context())
+		defer leave()
+		poll, err := http.NewRequestWithContext(ctx, http.MethodGet, origin+connection.path, nil)
+		s.check(err)
+		var polling sync.WaitGroup
+		polling.Go(func() {
+			if response, err := u.client.Do(poll); err == nil {
+				t.Errorf("the poll got %s", response.Status)
+				_ = response.Body.Close()
+			}
+		})
+		s.await("the poll", func() bool { return u.read(http.Get("http://"+s.machines[0].App()+"/polls")).body == "[true]" })
+		leave()
+		polling.Wait()
+		left := time.Now()
+		u.get("/polls").shows(`^\[\]$`) // it needs the poll's place
+		if took := time.Since(left); took > 20*time.Second {
+			t.Errorf("the place was free after %s, when Socket.IO sent a ping", took)
+		}
 	})
 	s.checkWarnings()
 }

@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
 all=(django dokuwiki express flask forward-auth gitea laravel laravel-current mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin
-	python-redis-lock redisson roundcube socket.io socket.io-polling streamlit vite wagtail wordpress wordpress-network)
+	python-redis-lock redisson roundcube socket.io socket.io-limit socket.io-polling streamlit vite wagtail wordpress wordpress-network)
 
 fail() {
 	echo "$*" >&2
@@ -87,7 +87,7 @@ for application; do
 	dokuwiki) system php-{fpm,gd,redis} dokuwiki ;; # these three have absolute paths built in
 	phpmyadmin) system php-{fpm,redis} dbconfig-no-thanks phpmyadmin ;;
 	roundcube) system php-{fpm,redis} dbconfig-no-thanks roundcube-{core,sqlite3} ;;
-	express | socket.io | socket.io-polling)
+	express | socket.io | socket.io-limit | socket.io-polling)
 		cached node npm express@5.3.0 express-session@1.19.0 connect-redis@9.0.0 redis@6.4.0 \
 			express-rate-limit@8.7.6 rate-limit-redis@6.0.1 socket.io@4.8.4 @socket.io/redis-adapter@8.3.0
 		;;

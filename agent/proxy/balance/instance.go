@@ -254,6 +254,9 @@ func (i *Instance) Admit() bool {
 	}
 }
 
+// IsLimited reports whether the instance has max_connections.
+func (i *Instance) IsLimited() bool { return i.MaxConnections > 0 }
+
 // Leave undoes Admit, and admits the next waiting request.
 func (i *Instance) Leave() {
 	i.InFlight.Add(-1)

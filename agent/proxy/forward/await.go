@@ -20,6 +20,7 @@ var errTooManyInterim = errors.New("too many interim responses")
 
 // await reads response heads until the final one, and forwards interim ones.
 func (x *Exchange) await(sent time.Time) outcome {
+	x.sentAt = sent
 	wait := WatchAfter
 	if x.expects {
 		wait = x.Config.Continue

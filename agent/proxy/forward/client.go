@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,6 +47,7 @@ type Forwarder struct {
 	Buffers   sync.Pool     // of *[]byte, for large bodies
 	ScriptLog hclog.Logger  // for what FastCGI scripts report
 
+	abandoned abandoned
 	spoolFull throttle.Log
 	shareUsed throttle.Log
 	date      http1.DateCache
@@ -57,6 +59,7 @@ type Forwarder struct {
 // New returns a Forwarder.
 func New(opt Options) *Forwarder {
 	f := &Forwarder{Options: opt, ScriptLog: fastcgi.Throttle(opt.Log), bodies: opt.Loops.NewPacer()}
+	f.abandoned.stopped, f.abandoned.stop = context.WithCancel(context.Background())
 	f.encoders.Pacer = opt.Loops.NewPacer()
 	f.Buffers.New = func() any { b := make([]byte, largeBuffer); return &b }
 	return f

@@ -12,6 +12,7 @@
 //	await.go               waiting for the head of the response
 //	response.go, relay.go  what clients are sent: the head, the body
 //	retry.go, reset.go     what follows when an instance has failed
+//	abandoned.go           what follows when a client has left before the response
 //	upgrade.go             the switch to another protocol; package tunnel follows
 //	log.go                 the end: metrics and the access log
 //
@@ -23,7 +24,8 @@
 //     (hop-by-hop fields, Via, Date, Max-Forwards) and the headers of the contract. Request trailers
 //     are checked and dropped, response trailers pass.
 //   - Clients and instances may speak HTTP/2; all of this holds for them alike.
-//   - A client that hangs up ends the request at the instance, which is not blamed.
+//   - A client that hangs up ends the request at the instance, which is not blamed. With max_connections
+//     the request counts there until the instance responds or closes.
 //
 // It decides nothing about routes, sessions and instances: see [Policy].
 package forward

@@ -100,6 +100,8 @@ type try struct {
 	malformed bool    // and were invalid
 	reset     error   // of the instance, for this request alone and not the connection
 	upload    *upload // nil: the whole body was sent with the head, or waits for a 100
+
+	sentAt time.Time // when the wait for the response began; zero in an event loop
 }
 
 // Instance returns the one that the request is at, or was.
@@ -258,7 +260,7 @@ func (x *Exchange) endTry(o outcome) (again, keep bool) {
 		return false, x.relay()
 	case clientGone:
 		x.End = accesslog.EndClient
-		x.release(false)
+		x.releaseUnanswered()
 		x.c.Log.Debug("client closed the request", "addr", x.c.Peer.Addr, "status", statusClientGone)
 		return false, false
 	case refused:
@@ -267,7 +269,7 @@ func (x *Exchange) endTry(o outcome) (again, keep bool) {
 		if bad.Status == http.StatusRequestTimeout {
 			x.End = accesslog.EndClientTimeout
 		}
-		x.release(false)
+		x.releaseUnanswered()
 		return false, x.Answer(header.Answer{Status: bad.Status, Text: bad.Reason})
 	case timedOut:
 		x.End = accesslog.EndInstanceTimeout

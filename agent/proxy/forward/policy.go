@@ -62,7 +62,7 @@ type Policy interface {
 	Describe(e *accesslog.Entry)
 }
 
-// Instance is one that requests are sent to.
+// Instance is one that requests are sent to. One with max_connections also has a method IsLimited that returns true.
 type Instance interface {
 	Target() *upstream.Target
 	// Leave is called when a request has ended there.

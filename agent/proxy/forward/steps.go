@@ -59,6 +59,8 @@ func (x *Exchange) SendBody() (Progress, Continuation) {
 	}
 	x.upload.send()
 	switch o := x.upload.verdict(); {
+	case o == clientGone && x.status == 0 && x.keepsPlace(): // a goroutine waits for the instance
+		return Moved, func() bool { return x.resume(clientGone) }
 	case o == clientGone:
 		return x.OnClientError(nil), nil
 	case o == refused && x.status == 0: // otherwise the response continues

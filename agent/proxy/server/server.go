@@ -77,6 +77,8 @@ func (s *Server) Run(ctx context.Context) error {
 		s.Close()
 		<-done
 	}
+	// Not earlier, or queued requests would take their places.
+	s.EndAbandoned()
 	return err //nolint:wrapcheck // it says which listener has failed
 }
 

@@ -16,6 +16,7 @@ async function main() {
   io.engine.use(sessions);
 
   app.get('/', (req, res) => res.type('text').send(`${process.env.HOST}:${process.env.PORT} ${req.session.id}`));
+  app.get('/polls', (req, res) => res.json(Object.values(io.engine.clients).map((c) => c.transport.writable)));
   app.post('/login', (req, res, next) => req.session.regenerate((err) => (err ? next(err) : res.end())));
   app.post('/notify', (req, res) => res.json(io.emit('notified', req.query.text)));
 }

@@ -69,9 +69,13 @@ func startNewKeySite(t *testing.T, change func(*keySite)) *keySite {
 
 func onMachines(n int) func(*keySite) { return func(s *keySite) { s.apps = s.apps[:n] } }
 
+// teach lets the proxy learn the rule, which then stays awake until makeDormant. By the real clock, it would be
+// dormant 10 to 20 s after the last request at a1, and a test can take that long on a busy machine.
 func (s *keySite) teach() {
 	s.visit(1, 1)
 	s.visit(1, 1)
+	s.keys.Sweep(time.Now().Add(30 * time.Minute)) // the proxy's own sweeps do nothing before then
+	s.use(fmt.Sprintf("%025d1", s.ids))
 }
 
 func (s *keySite) use(id string) {

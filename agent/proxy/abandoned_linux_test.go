@@ -3,6 +3,8 @@ package proxy
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -174,6 +176,7 @@ func TestAbandoned_ends(t *testing.T) {
 	for name, change := range map[string]func(*setup){
 		"without the option": func(s *setup) { s.apps[0].MaxConnections = 0 },
 		"timeouts.response":  func(s *setup) { s.cfg.Routes[0].Timeouts.Response = 5 * time.Second },
+		"the member fails":   func(s *setup) { s.cfg.Routes[0].Timeouts.Response = time.Hour },
 		"stop":               func(s *setup) { s.cfg.Routes[0].Timeouts.Response, s.cfg.Timeouts.Drain = time.Hour, time.Hour },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -189,11 +192,69 @@ func TestAbandoned_ends(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			eventually(t, "the place is free", func() bool { return r.counters("w").InFlight == 0 })
+			if name == "the member fails" {
+				dead := s.apps[0]
+				dead.Dead = true
+				r.SetInstances([]balance.Info{dead})
+			}
+			eventually(t, "the place is free", func() bool { return r.Totals().InFlight == 0 })
 			if c := r.counters("w"); c.Failures > 0 {
 				t.Errorf("%+v", c)
 			}
 		})
+	}
+}
+
+// Servers such as nginx ask the kernel whether a client has left, and so miss the closing message of TLS.
+func TestAbandoned_closesTheHalfBelowTLS(t *testing.T) {
+	t.Parallel()
+	for _, tunnel := range []bool{false, true} {
+		k, s := startWorker(t, upstream.HTTPS)
+		ends := make(chan error, 2)
+		s.apps[0].Addr = startH2App(t, true, func(w http.ResponseWriter, _ *http.Request) {
+			nc, rw, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer nc.Close() //nolint:errcheck // the test has ended
+			k.came <- struct{}{}
+			for _, layer := range []io.Reader{rw, nc.(*tls.Conn).NetConn()} {
+				_, err := io.Copy(io.Discard, layer)
+				ends <- err
+			}
+			<-t.Context().Done()
+		}).Listener.Addr().String()
+		s.cfg.Routes[0].Timeouts.Response = time.Hour
+		if tunnel {
+			startRelay(t, &s)
+		}
+		r := startRig(t, s)
+		k.leave(t, r, overHTTP1, nil)
+		if err := errors.Join(receive(t, "the end of TLS", ends), receive(t, "the end of TCP", ends)); err != nil {
+			t.Error(err)
+		}
+		if c := r.counters("w"); c.InFlight != 1 {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
+// A drain and a deployment wait until Traffic is empty, so they do not stop an instance in the middle of its work.
+func TestAbandoned_isTrafficAfterTheInstanceHasGone(t *testing.T) {
+	t.Parallel()
+	k, s := startWorker(t, upstream.HTTP1)
+	r := startRig(t, s)
+	k.leave(t, r, overHTTP1, nil)
+	receive(t, "the instance notices", k.noticed)
+	r.SetInstances(nil)
+	if got := r.Traffic("m1")["w"]; got.InFlight != 1 || got.Open {
+		t.Errorf("%+v", got)
+	}
+	k.finish <- struct{}{}
+	eventually(t, "no traffic is left", func() bool { return len(r.Traffic("m1")) == 0 })
+	if n := r.Totals().InFlight; n != 0 {
+		t.Errorf("%d requests are in flight", n)
 	}
 }
 

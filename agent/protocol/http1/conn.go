@@ -351,10 +351,22 @@ func (c *Conn) ResumeWrite() {
 	c.SetWriteDeadline(time.Time{})
 }
 
+// HangUp is CloseWrite, also below TLS. Servers that only ask the kernel whether their client has left, as nginx
+// does, miss the closing message of TLS.
+func (c *Conn) HangUp() error {
+	err := c.CloseWrite()
+	if _, secure := c.Conn.(interface{ NetConn() net.Conn }); secure {
+		return closeWrite(c.below())
+	}
+	return err
+}
+
 // CloseWrite closes this side's half of the connection.
-func (c *Conn) CloseWrite() error {
-	if hc, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+func (c *Conn) CloseWrite() error { return closeWrite(c.Conn) }
+
+func closeWrite(nc net.Conn) error {
+	if hc, ok := nc.(interface{ CloseWrite() error }); ok {
 		return hc.CloseWrite()
 	}
-	return c.Close()
+	return nc.Close()
 }

@@ -58,9 +58,10 @@ func (x *Exchange) releaseUnanswered() {
 		defer i.Leave()
 		defer up.Abort()
 		defer context.AfterFunc(a.stopped, up.Abort)()
+		defer t.AfterFailure(up.Abort)() // a machine that has gone closes nothing
 		// An HTTP/1 server takes the closed half for a client that has left. A script learns that only when it
 		// writes, and the agent beside it would close the whole connection.
-		if t.Multiplexed() || t.Protocol == upstream.FastCGI || up.CloseWrite() == nil {
+		if t.Multiplexed() || t.Protocol == upstream.FastCGI || up.HangUp() == nil {
 			skipToResponse(up, until, limits)
 		}
 	})

@@ -113,6 +113,9 @@ func (t *Target) maxIdle() int { return t.settings.Load().MaxIdle }
 // Failed reports whether the instance's member has failed.
 func (t *Target) Failed() bool { return t.alive.Err() != nil }
 
+// AfterFailure calls f in a goroutine when the instance's member has failed, unless stop is called before.
+func (t *Target) AfterFailure(f func()) (stop func() bool) { return context.AfterFunc(t.alive, f) }
+
 // Closed reports whether no more connections are kept.
 func (t *Target) Closed() bool { return t.shared.Requests.closed.Load() }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quic-go/quic-go"
 )
 
 func TestStore_outsideItsDatesComesLast(t *testing.T) {
@@ -71,5 +73,28 @@ func TestStore_selfSignedUntilTheFirstIsObtained(t *testing.T) {
 	}
 	if got, err := s.Get(&tls.ClientHelloInfo{}); err != nil || got == placeholder {
 		t.Errorf("the self-signed one stays: %v", err)
+	}
+}
+
+// A name without a certificate needs some handshake for its challenge, over QUIC as well.
+func TestStore_awaitedNameHasAHandshake(t *testing.T) {
+	t.Parallel()
+	for want, files := range map[string][]Pair{"": nil, "blog.example.com": {pairFor(t, time.Hour, "blog.example.com")}} {
+		s, _ := newStore(t, files...)
+		s.SetAwaiting(true)
+		ln, err := quic.ListenAddr("127.0.0.1:0", &tls.Config{GetCertificate: s.Get, NextProtos: []string{"h3"}}, &quic.Config{HandshakeIdleTimeout: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = ln.Close() })
+		client := &tls.Config{ServerName: "shop.example.com", InsecureSkipVerify: true, NextProtos: []string{"h3"}}
+		c, err := quic.DialAddr(t.Context(), ln.Addr().String(), client, &quic.Config{HandshakeIdleTimeout: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(c.ConnectionState().TLS.PeerCertificates[0].DNSNames, " "); got != want {
+			t.Errorf("a certificate for %q, want %q", got, want)
+		}
+		_ = c.CloseWithError(0, "")
 	}
 }

@@ -68,11 +68,17 @@ listen cdn
   server web1 10.0.0.11:80
 `
 
-// forgedHeaders has each forwarding header in several spellings, with values that contain "6.6.6.6" or "https".
-func forgedHeaders() string {
+// The names come in two groups, since HAProxy accepts only 101 headers.
+const (
+	addressHeaders = `X-Forwarded-For X-Forwarded-Host X-Forwarded-Port X-Forwarded-Prefix X-Forwarded-Ssl X-Forwarded-Server X-Forwarded
+		Forwarded-For X-Real-IP CF-Connecting-IP CF-Connecting-IPv6 True-Client-IP X-Client-IP Client-IP X-Cluster-Client-IP Fastly-Client-IP X-Original-Forwarded-For`
+	urlHeaders = "X-Scheme X-Url-Scheme Front-End-Https X-Host X-Original-Host X-Original-URL X-Rewrite-URL X-Script-Name"
+)
+
+// forgedHeaders has each of these forwarding headers in several spellings, with values that contain "6.6.6.6" or "https".
+func forgedHeaders(names string) string {
 	lines := "Forwarded: for=6.6.6.6;proto=https\r\nX-Forwarded-Proto: https\r\nX_Forwarded_Proto: https\r\n"
-	for _, name := range strings.Fields(`X-Forwarded-For X-Forwarded-Host X-Forwarded-Port X-Forwarded-Prefix X-Forwarded-Ssl X-Forwarded-Server X-Forwarded
-		Forwarded-For X-Real-IP CF-Connecting-IP CF-Connecting-IPv6 True-Client-IP X-Client-IP Client-IP X-Cluster-Client-IP Fastly-Client-IP X-Original-Forwarded-For`) {
+	for _, name := range strings.Fields(names) {
 		for _, spelling := range []string{name, strings.ToLower(name), strings.ReplaceAll(name, "-", "_"), strings.ReplaceAll(name, "-", ".")} {
 			lines += spelling + ": 6.6.6.6\r\n"
 		}
@@ -130,7 +136,8 @@ func TestInFront_visitorChoosesNoForwardingHeader(t *testing.T) {
 					"/sso":       {"Got-Remote-User", "X-Forwarded-For:[127.0.0.1] X-Forwarded-Host:[shop.test]"},
 					"/office":    {"Got-X-Forwarded-Host", "shop.test"},
 				} {
-					for _, lines := range []string{"", forgedHeaders(), forgedHeaders() + "Connection: X-Forwarded-For, CF-Connecting-IP, X-Real-IP, X-Forwarded-Proto\r\n"} {
+					for _, lines := range []string{"", forgedHeaders(urlHeaders), forgedHeaders(addressHeaders),
+						forgedHeaders(addressHeaders) + "Connection: X-Forwarded-For, CF-Connecting-IP, X-Real-IP, X-Forwarded-Proto\r\n"} {
 						resp := visitWithHeaders(t, addr, path, lines)
 						got := fmt.Sprint(resp.Header)
 						if strings.Contains(got, "6.6.6.6") || strings.Contains(got, "https") || resp.StatusCode != http.StatusOK ||

@@ -53,6 +53,22 @@ func hasAddress(name []byte) bool {
 	return false
 }
 
+// urlFields are the fields besides X-Forwarded-… from which frameworks take parts of the URL that the client has asked for.
+var urlFields = [...]string{
+	"x-scheme", "x-url-scheme", "front-end-https", "x-original-proto", "x-host", "x-original-host",
+	"x-original-url", "x-original-uri", "x-rewrite-url", "x-original-prefix", "x-script-name",
+}
+
+// hasURL reports whether applications may take the request's scheme, host or path from a field.
+func hasURL(name []byte) bool {
+	for _, field := range &urlFields {
+		if isSpellingOf(name, field) {
+			return true
+		}
+	}
+	return false
+}
+
 // isSpellingOf reports whether applications may read two names as the same.
 func isSpellingOf(name []byte, other string) bool {
 	if len(name) != len(other) {

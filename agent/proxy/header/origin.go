@@ -123,7 +123,7 @@ func (o *Origin) Withholds(name []byte) bool {
 	if o.source == "" {
 		return !o.trusted && NamesClient(name)
 	}
-	return NamesClient(name) || hasAddress(name) || isSpellingOf(name, o.source)
+	return NamesClient(name) || hasAddress(name) || hasURL(name) || isSpellingOf(name, o.source)
 }
 
 // AppendForwarded appends the headers that describe the client. Without client_ip_header, it keeps

@@ -62,7 +62,7 @@ func (r *Redis) readPassword(l *loader) {
 		line := strings.TrimRight(string(text), "\r\n")
 		switch {
 		case r.Password != "":
-			l.fail(name, r.PasswordFile, "cannot be used together with redis.password")
+			l.fail(name, r.PasswordFile, "cannot be used together with redis.password (set by "+l.origins.of("redis.password").String()+")")
 		case err != nil:
 			l.fail(name, r.PasswordFile, reason(err))
 		case line == "", strings.ContainsAny(line, "\r\n"):

@@ -19,7 +19,7 @@ func TestLoad_redisPlaintextNeedsAPassword(t *testing.T) {
 		file("empty", "\n"):                    "must contain one line",
 		file("two", "x\ny\n"):                  "must contain one line",
 		`password_file = "` + dir + `/absent"`: "cannot be read",
-		file("both", "x") + "\npassword = 1":   "cannot be used together",
+		file("both", "x") + "\npassword = 1":   "cannot be used together with redis.password (set by ",
 		file("long", strings.Repeat("x", maxPassword+1)): "longer than 4096 bytes",
 	} {
 		wantProblem(t, "redis {\naddress = \"0.0.0.0:6379\"\nplaintext = true\n"+text+"\n}", want)

@@ -29,6 +29,7 @@ type Proxy struct {
 	SkipVerify    bool
 	ProxyProtocol bool // from Trusted, which are then no trusted proxies
 	Trusted       []string
+	ClientHeader  string // in which the trusted proxies name the client
 
 	request, response map[string]string
 	maxBody           string

@@ -84,6 +84,7 @@ func (p *Proxy) write(l *lines) {
 		l.list("proxy_protocol_from", p.Trusted)
 	} else {
 		l.list("trusted_proxies", p.Trusted)
+		l.text("client_ip_header", p.ClientHeader)
 	}
 	l.flag("instance_skip_verify", p.SkipVerify)
 	l.block("limits", func(l *lines) { l.text("request_body", p.maxBody) })

@@ -83,7 +83,7 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; location /no { return 403; } location / {\nif ($args ~ a) { rewrite ^ /no last; } } }", "/", "403", "2: requests are denied"},
 		{"server { root /r;\nif (-f /maintenance) { return 503; } }", "/", "/r", "2: the block never applies"},
 		{"include missing.conf;\nserver { root /r; }", "/", "403", "1: requests are denied"},
-		{"server { root /r; set_real_ip_from 10.0.0.1; real_ip_header X-Client;\nallow 10.0.0.0/8; deny all; }", "/", "403", "2: requests are denied"},
+		{"server { root /r; set_real_ip_from 10.0.0.1; real_ip_header Forwarded;\nallow 10.0.0.0/8; deny all; }", "/", "403", "2: requests are denied"},
 		{"server { root /r; location / {\nuwsgi_pass 127.0.0.1:3031; } }", "/app.py", "501", "2: requests get 501: Rondel does not speak uwsgi"},
 		{"server { root /r; location / { try_files $uri @app; } location @app {\nproxy_pass http://$cookie_a; } }", "/", "/r", "2: a missing file gets 404: Rondel has no variables"},
 		{"server {\nlocation /b/ { alias /b/; index index.php; try_files $uri/ /b/index.php; location ~ \\.php$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; } } }", "/b/", "/b/", "2: SCRIPT_NAME is /b/index.php for"},

@@ -5,22 +5,19 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/rondel-project/rondel/agent/config"
 )
 
-// addTrusted translates set_real_ip_from and the PROXY protocol, which Rondel has for all servers together.
+// addTrusted translates set_real_ip_from, real_ip_header and the PROXY protocol, which Rondel has for all servers together.
 func (c *converter) addTrusted(listeners []*listener) {
 	p := &c.out.Proxy
 	for _, l := range listeners {
 		p.ProxyProtocol = p.ProxyProtocol || l.proxyProtocol
 	}
-	var first []*directive
-	for i, s := range c.servers {
-		lines, header := s.all("set_real_ip_from"), s.last("real_ip_header")
-		if i == 0 {
-			first = lines
-		}
-		c.checkRealIP(s, first, header)
-		for _, d := range lines {
+	for _, s := range c.servers {
+		c.checkRealIP(s)
+		for _, d := range s.all("set_real_ip_from") {
 			if n, ok := parseNetwork(d.Arg(0)); !ok {
 				c.loseRealIP(d, "this is no address or network")
 			} else if !slices.Contains(p.Trusted, texts([]netip.Prefix{n})[0]) {
@@ -35,24 +32,41 @@ func (c *converter) addTrusted(listeners []*listener) {
 		}
 	}
 	if c.lostRealIP != nil {
-		p.Trusted, p.ProxyProtocol = nil, false
+		p.Trusted, p.ClientHeader, p.ProxyProtocol = nil, "", false
 	}
 }
 
-func (c *converter) checkRealIP(s *server, first []*directive, header *directive) {
-	lines, name := s.all("set_real_ip_from"), strings.ToLower(header.Arg(0))
+// checkRealIP reports where a server finds the client in another way than the first one.
+func (c *converter) checkRealIP(s *server) {
+	first := c.servers[0]
+	lines, firstLines := s.all("set_real_ip_from"), first.all("set_real_ip_from")
 	for _, l := range slices.Concat(s.locations, s.regexes) {
-		if own := l.own["set_real_ip_from"]; own != nil {
-			c.loseRealIP(own[0], "trusted_proxies holds for all routes")
+		if own := slices.Concat(l.own["set_real_ip_from"], l.own["real_ip_header"]); len(own) > 0 {
+			c.loseRealIP(own[0], "trusted_proxies and client_ip_header hold for all routes")
 		}
 	}
 	switch {
-	case lines == nil && first == nil:
-	case !slices.EqualFunc(lines, first, func(a, b *directive) bool { return a.Arg(0) == b.Arg(0) }) && (mayReject(s.d.Block) || mayReject(c.servers[0].d.Block)):
-		c.loseRealIP(slices.Concat(lines, first)[0], "trusted_proxies holds for all servers")
-	case lines == nil:
-	case c.out.Proxy.ProxyProtocol != (name == "proxy_protocol"), !slices.Contains([]string{"", "x-forwarded-for", "x-real-ip", "proxy_protocol"}, name):
-		c.loseRealIP(cmp.Or(header, lines[0]), "trusted_proxies reads only X-Forwarded-For and X-Real-IP")
+	case lines == nil && firstLines == nil:
+	case !slices.EqualFunc(lines, firstLines, func(a, b *directive) bool { return a.Arg(0) == b.Arg(0) }) && (mayReject(s.d.Block) || mayReject(first.d.Block)):
+		c.loseRealIP(slices.Concat(lines, firstLines)[0], "trusted_proxies holds for all servers")
+	case lines != nil:
+		c.useRealIPHeader(cmp.Or(s.last("real_ip_header"), lines[0]), cmp.Or(s.last("real_ip_header").Arg(0), "X-Real-IP"))
+	}
+}
+
+// useRealIPHeader has the trusted addresses name the client in a header, or by "proxy_protocol".
+func (c *converter) useRealIPHeader(d *directive, name string) {
+	p := &c.out.Proxy
+	switch {
+	case p.ProxyProtocol != strings.EqualFold(name, "proxy_protocol"):
+		c.loseRealIP(d, "the PROXY protocol names the client exactly where the listeners have it")
+	case p.ProxyProtocol:
+	case p.ClientHeader != "" && !strings.EqualFold(p.ClientHeader, name):
+		c.loseRealIP(d, "client_ip_header holds for all servers")
+	default:
+		var options config.Proxy
+		p.ClientHeader, options.ClientIPHeader = name, name
+		options.CheckClientIPHeader(func(_ string, _ any, rule string) { c.loseRealIP(d, "client_ip_header "+rule) })
 	}
 }
 

@@ -1,0 +1,34 @@
+package nginx
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestConvert_trustKeepsItsHeader(t *testing.T) {
+	t.Parallel()
+	const trust, rules = "set_real_ip_from 10.0.0.5; ", " root /r; deny 192.0.2.1; "
+	const kept = "allow[] deny[192.0.2.1/32], /r"
+	option := regexp.MustCompile(`client_ip_header += "(.*)"`)
+	for _, c := range []struct{ text, header, verdict, message string }{
+		{"server { " + trust + rules + "}", "X-Real-IP", kept, ""},
+		{"server { " + trust + "real_ip_header X-Forwarded-For;" + rules + "}", "X-Forwarded-For", kept, ""},
+		{trust + "real_ip_header CF-Connecting-IP; server {" + rules + "} server { server_name b; root /b; }", "CF-Connecting-IP", kept, ""},
+		{"server { real_ip_header CF-Connecting-IP;" + rules + "}", "", kept, ""},
+		{"server { listen 80 proxy_protocol; " + trust + "real_ip_header proxy_protocol;" + rules + "}", "", kept, ""},
+		{"server { listen 80 proxy_protocol; " + trust + rules + "}", "", "403", "the PROXY protocol"},
+		{"server { " + trust + "real_ip_header Forwarded;" + rules + "}", "", "403", "holds only addresses"},
+		{"server { " + trust + rules + "location /a/ { real_ip_header X-Client; } }", "", "403", "for all routes"},
+		{trust + "server {" + rules + "} server { server_name b; root /b; real_ip_header X-Client; }", "", "403", "for all servers"},
+	} {
+		result, header := mustConvert(t, c.text), ""
+		if m := option.FindSubmatch(result.Text); m != nil {
+			header = string(m[1])
+		}
+		said := messages(result)
+		if got := load(t, result).ask("/"); got != c.verdict || header != c.header || !strings.Contains(said, c.message) || (said == "") != (c.message == "") {
+			t.Errorf("%s: got %q and the header %q, want %q and %q\n%s", c.text, got, header, c.verdict, c.header, said)
+		}
+	}
+}

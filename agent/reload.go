@@ -46,6 +46,9 @@ func (a *Agent) apply(cfg config.Runtime) error {
 	a.server.Reload(cfg.API.Hosts, int(cfg.Session.MaxSize), anonymous(cfg))
 	if a.redis != nil {
 		a.redis.Reload(int(cfg.Session.MaxSize), cfg.LargeKeys())
+		if redisNeedsLogin(cfg) { // first, since the same reload may remove the password
+			a.redis.RequireLogin()
+		}
 		a.redis.SetPassword(cfg.Redis.Password)
 	}
 	a.config.Set(&cfg)

@@ -112,3 +112,36 @@ func TestRedis_inPlainTextWithAPassword(t *testing.T) {
 		want(cmp.Or(next, token.New(token.Service, time.Now().Add(time.Hour)).Sign(secret.Known())), "OK")
 	}
 }
+
+// A reload that ends insecure closes the port to new clients without a token, as a restart would.
+func TestRedis_needsALoginWhenInsecureEnds(t *testing.T) {
+	t.Parallel()
+	cert, key := writeCertificate(t, t.TempDir(), "agent")
+	s := &site{}
+	var cfg config.Runtime
+	s.addAgent(t, 1, func(c *config.Runtime) {
+		c.API.CertFile, c.API.KeyFile = cert, key
+		c.Redis.Address, c.Join.Insecure = netip.MustParseAddrPort("0.0.0.0:0"), true
+		cfg = *c
+	})
+	a := s.agents[0]
+	port := netip.MustParseAddrPort(a.Status.Self().Stats["redis"]["address"]).Port()
+	ping := func() error {
+		c, err := redis.Dial("tcp", fmt.Sprint("127.0.0.1:", port), redis.DialUseTLS(true), redis.DialTLSSkipVerify(true), redis.DialReadTimeout(time.Minute))
+		if err == nil {
+			_, err = c.Do("PING")
+			_ = c.Close()
+		}
+		return err
+	}
+	if err := ping(); err != nil {
+		t.Fatal(err)
+	}
+	cfg.Join.Insecure = false
+	if err := a.Reload(cfg); err != nil {
+		t.Fatal(err)
+	}
+	if err := ping(); err == nil || !strings.HasPrefix(err.Error(), "NOAUTH") {
+		t.Errorf("without a token: %v", err)
+	}
+}

@@ -24,8 +24,11 @@ const (
 	turnTime  = loginTime / 2    // how long its password may wait for the check
 )
 
+const tooManyGuesses = "ERR too many wrong passwords have come from this address, try again later"
+
 // logins is what a connection knows about its passwords.
 type logins struct {
+	overTCP       bool
 	needsPassword bool
 	network       netip.Prefix // its address; with IPv6 the /64, since one machine may have all of that
 	loginBy       time.Time    // in a goroutine, if the client needs a password
@@ -61,10 +64,9 @@ func (c *Conn) login(text []byte) bool {
 	switch {
 	case hadTurn:
 		verdict = c.verdict
-	case c.isAuthenticated(): // it has nothing to gain by guessing
-		verdict = c.s.password.Compare(text)
-	case c.s.password.IsSet():
-		if verdict = c.s.password.Try(c.network, text); verdict == password.Unchecked {
+	case c.s.password.IsSet(): // also after a login, since the password outlasts a token or an earlier password
+		verdict = c.s.password.Try(c.network, text)
+		if verdict == password.Unchecked && c.executing == nil { // a step of a transaction cannot run again
 			c.awaitTurn(bytes.Clone(text))
 			return false
 		}
@@ -78,7 +80,7 @@ func (c *Conn) login(text []byte) bool {
 		c.refuse("WRONGPASS " + c.whyWrong(t, err))
 		c.s.wrongLogins.Log(c.s.log, hclog.Warn, c.network.String(), "a Redis client has sent a wrong password", "from", c.from)
 	case password.Unchecked:
-		c.refuse("ERR too many wrong passwords have come from this address, try again later")
+		c.refuse(tooManyGuesses)
 	}
 	return verdict == password.Right
 }
@@ -134,8 +136,9 @@ func (c *Conn) logout() {
 	}
 }
 
-// expectLogin gives a client that needs a password loginTime to send it.
+// expectLogin decides whether a new or reset connection needs a password, and gives it loginTime to send one.
 func (c *Conn) expectLogin() {
+	c.needsPassword = c.overTCP && (c.s.needsLogin.Load() || c.s.password.IsSet())
 	switch {
 	case !c.needsPassword:
 	case c.loop == nil:

@@ -91,3 +91,36 @@ func TestLogin_hasADeadline(t *testing.T) {
 		application.want("+PONG\r\n")
 	})
 }
+
+// RESET makes a connection like a new one, also if a reload has set or removed the password meanwhile.
+func TestLogin_resetFollowsAReload(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		s, addr := serve(t, &owner{}, carrier)
+		c := dial(t, addr)
+		c.send("PING\r\n")
+		c.want("+PONG\r\n")
+		s.SetPassword("new")
+		c.send("PING\r\nRESET\r\nPING\r\nAUTH new\r\nPING\r\n")
+		c.want("+PONG\r\n+RESET\r\n-" + noAuth + "\r\n+OK\r\n+PONG\r\n")
+		s.SetPassword("")
+		c.send("RESET\r\nPING\r\n")
+		c.want("+RESET\r\n+PONG\r\n")
+	})
+}
+
+// A client whose token will expire, or whose password was replaced, must not find the new password either.
+func TestLogin_guessesWaitAlsoAfterALogin(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		_, addr := serve(t, &owner{}, carrier, withPassword)
+		c := dial(t, addr)
+		c.login()
+		began := time.Now()
+		c.send(strings.Repeat("AUTH x\r\n", 11) + "PING\r\n")
+		c.want(strings.Repeat(wrongPass, 11) + "+PONG\r\n")
+		if took := time.Since(began); took < 10*50*time.Millisecond {
+			t.Errorf("11 guesses took only %s", took)
+		}
+		c.send("MULTI\r\nAUTH x\r\nPING\r\nEXEC\r\n")
+		c.want("+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n-" + tooManyGuesses + "\r\n+PONG\r\n")
+	})
+}

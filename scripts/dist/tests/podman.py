@@ -72,4 +72,5 @@ class PodmanTest(ImageTest):
             subprocess.run(["bash", "-c", CHORES], capture_output=True, check=False)  # containers come and go meanwhile
 
     def logs(self):
-        return super().logs() + run("podman ps -a; for c in $(podman ps -a --format '{{.Names}}'); do echo \"== $c\"; podman logs --tail 25 $c 2>&1; done")
+        each = "for c in $(podman ps -a --format '{{.Names}}'); do echo \"== $c\"; podman logs --tail 25 $c 2>&1; done"
+        return super().logs() + run("podman ps -a; " + each)

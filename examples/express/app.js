@@ -1,4 +1,5 @@
 // An Express application that keeps its logins in Redis. It knows nothing of Rondel.
+/// <reference path="session.d.ts" />
 import { hostname } from "node:os";
 import { RedisStore } from "connect-redis";
 import express from "express";
@@ -9,9 +10,10 @@ import { createClient } from "redis";
 const client = createClient({ url: process.env.REDIS_URL }).on("error", (error) => console.error(`Redis: ${error.message}`));
 await client.connect();
 
+const secret = /** @type {string} */ (process.env.SESSION_SECRET);
 const app = express();
 app.get("/health", (req, res) => res.send("ok\n"));
-app.use(session({ store: new RedisStore({ client }), secret: process.env.SESSION_SECRET, resave: false, saveUninitialized: false }));
+app.use(session({ store: new RedisStore({ client }), secret, resave: false, saveUninitialized: false }));
 
 app.post("/login", express.urlencoded(), (req, res) => {
   req.session.user = req.body.user; // a real application checks a password first

@@ -47,8 +47,9 @@ lint_javascript() {
 	debian npm npm --version
 	once $here/package.json $modules npm install --prefix $here --silent --no-audit --no-fund --no-package-lock
 	$modules/.bin/eslint --config $here/eslint.config.js --max-warnings 0 "${files[@]}"
+	# The second root has the libraries of the examples that bring their own types.
 	[ ${#sources[@]} = 0 ] || $modules/.bin/tsc --noEmit --strict --allowJs --checkJs --skipLibCheck --module nodenext \
-		--target es2024 --typeRoots $modules/@types --types node "${sources[@]}"
+		--target es2024 --typeRoots $modules/@types,$modules --types node "${sources[@]}"
 }
 
 lint_php() {

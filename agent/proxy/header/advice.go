@@ -47,8 +47,8 @@ func (a *Advice) Observe(o *Origin, p *listener.Peer, q *http1.Request, log hclo
 			if f.Known == http1.Forwarded { // the option cannot name it
 				remedy = "let it send the header that is read"
 			}
-			log.Warn("a trusted proxy sends the client's address in a header that is not read, so its clients count as one; "+remedy,
-				"proxy", addr.String(), "sent", string(f.Name), "read", cmp.Or(o.source, "X-Forwarded-For"))
+			log.Warn("a trusted proxy sends the client's address in a header that is not read, so its clients count as one",
+				"proxy", addr.String(), "sent", string(f.Name), "read", cmp.Or(o.source, "X-Forwarded-For"), "remedy", remedy)
 		}
 	case !a.warnedOfPeer.Load() && (addr.IsPrivate() || addr.IsLoopback() || addr.IsLinkLocalUnicast() || sharedNetwork.Contains(addr)):
 		if f := addressField(o, q); f != nil && a.count(addr) >= persistent && !a.warnedOfPeer.Swap(true) {

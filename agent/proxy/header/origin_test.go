@@ -135,10 +135,10 @@ func TestAdvice_warnsOnce(t *testing.T) {
 		requests             int
 		want                 string
 	}{
-		{"", "10.0.0.%d", "X-Real-IP: 192.0.2.1", 50, "proxy.client_ip_header: proxy=10.0.0.0 sent=X-Real-IP read=X-Forwarded-For"},
+		{"", "10.0.0.%d", "X-Real-IP: 192.0.2.1", 50, `proxy=10.0.0.0 sent=X-Real-IP read=X-Forwarded-For remedy="if the proxy sets that header itself, name it in proxy.client_ip_header"`},
 		{"CF-Connecting-IP", "10.0.0.1", "X-Forwarded-For: 192.0.2.1", 1, "sent=X-Forwarded-For read=CF-Connecting-IP"},
 		{"", "10.0.0.1", "X-Real-IP: 192.0.2.1|Forwarded: for=192.0.2.1", 1, "sent=X-Real-IP"},
-		{"", "10.0.0.1", "Forwarded: for=192.0.2.1", 1, "let it send the header that is read: proxy=10.0.0.1 sent=Forwarded"},
+		{"", "10.0.0.1", "Forwarded: for=192.0.2.1", 1, `proxy=10.0.0.1 sent=Forwarded read=X-Forwarded-For remedy="let it send the header that is read"`},
 		{"X-Real-IP", "10.0.0.1", "X-Real-IP: 192.0.2.1", 50, ""},
 		{"", "10.0.0.1", "X-Real-IP: 192.0.2.1|X-Forwarded-For: 192.0.2.1", 50, ""},
 		{"", "10.0.0.1", "X-Real-IP: 192.0.2.1|X-Forwarded-For: unknown", 50, ""},

@@ -146,8 +146,15 @@ func (s *site) publicNames(r request, n name) []name {
 func (s *site) publishes(r request, m match, root string) bool {
 	return slices.ContainsFunc(s.covering(r), func(other match) bool {
 		keepsPath := !other.StripPrefix && (other.Files.Try == nil || slices.Contains(other.Files.Try, "{path}"))
-		hasSameApp := other.Service == m.Service && s.services[m.Service] == application
+		hasSameApp := other.Service == m.Service && s.services[m.Service] == application && s.isReached(r, other)
 		return keepsPath && (root != "" && other.Files.Root == root || hasSameApp)
+	})
+}
+
+// isReached reports whether any request of a host can get to a route: no narrower host has a route for all of them.
+func (s *site) isReached(r request, m match) bool {
+	return !slices.ContainsFunc(s.covering(r), func(other match) bool {
+		return other.hostRank() < m.hostRank() && other.prefix == "/" && !other.Exact && !other.isConditional()
 	})
 }
 

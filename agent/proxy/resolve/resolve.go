@@ -111,7 +111,7 @@ func (r *Request) stripPrefix(t *Target) {
 	if t.Path = route.StripPrefix(t.Path, r.Route.Prefix); !r.Service.Exists || !r.Site.HasRules() {
 		return
 	}
-	for e := range r.Site.Around(route.CleanPath(t.Path)) {
+	for e := range r.Site.Reachable(route.CleanPath(t.Path)) {
 		if e.Service == r.Route.Service && e.Mount() == "" && (e.Root == r.Route.Root || e.Root == "" || r.Route.Root == "") {
 			t.IsPublic = true
 			return

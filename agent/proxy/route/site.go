@@ -187,6 +187,21 @@ func (s *Site) Around(path []byte) iter.Seq[*Entry] {
 	}
 }
 
+// Reachable is Around without the entries of wider hosts, if one of this host's takes all requests that are left.
+func (s *Site) Reachable(path []byte) iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) {
+		var last *Entry
+		for e := range s.Around(path) {
+			if last != nil && !e.sharesPrefix(last) || !yield(e) {
+				return
+			}
+			if e.Prefix == "" && !e.Exact && !e.IsConditional() {
+				last = e
+			}
+		}
+	}
+}
+
 // HasRules reports whether some route of the host keeps requests or files from clients.
 func (s *Site) HasRules() (found bool) {
 	if s.table.clean != nil {

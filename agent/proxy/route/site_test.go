@@ -199,3 +199,18 @@ func BenchmarkFind(b *testing.B) {
 		})
 	}
 }
+
+func TestSite_Reachable(t *testing.T) {
+	t.Parallel()
+	table := tableByName(t, nil, routeAt("any", "", "/"), routeAt("shop", "shop.test", "/"), routeAt("admin", "shop.test blog.test", "/admin"),
+		routeAt("read", "shop.test blog.test", "/", onMethod("GET")))
+	for host, want := range map[string]string{"shop.test": "admin read shop", "blog.test": "admin read any"} {
+		var got []string
+		for e := range siteFor(table, parseRequest(t, "GET /|Host: "+host)).Reachable([]byte("/admin")) {
+			got = append(got, e.Name)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s reaches %q, want %q", host, got, want)
+		}
+	}
+}

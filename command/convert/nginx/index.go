@@ -21,7 +21,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		}
 	}
 	a.index = nil
-	for _, name := range names {
+	for i, name := range names {
 		if strings.HasPrefix(name, "/") || strings.Contains(name, "$") {
 			if r.scope.own["try_files"] == nil {
 				a.Notes = append(a.Notes, note(d, "a directory without an index of its own gets 404: files.fallback names one page for all"))
@@ -42,6 +42,10 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			if status := answers[0].Status; status != 403 && status != 404 {
 				a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, status)))
 				break // a later name would let the request pass
+			}
+			if later := r.indexBeside(dir, name, names[i+1:]); later != "" {
+				a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, since line %d rejects it and the directory also has %s: remove %[1]s from index", name, answers[0].At.Line, later)))
+				break
 			}
 			if l := r.scope.location(); len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) && strings.HasSuffix(name, ".php") {
 				a.Notes = append(a.Notes, lostIndexNote(d, name))
@@ -79,6 +83,18 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		}
 	}
 	return a
+}
+
+// indexBeside returns the first of some names that the zone's own directory has beside an index, or "".
+func (r request) indexBeside(dir, index string, names []string) string {
+	exists := func(name string) bool {
+		_, err := os.Stat(path.Join(strings.NewReplacer(vPath, r.lead(vPath), vRest, "").Replace(dir), name))
+		return err == nil
+	}
+	if i := slices.IndexFunc(names, exists); i >= 0 && exists(index) {
+		return names[i]
+	}
+	return ""
 }
 
 // checkIndexLocations reports an expression that takes the index of one directory to an upstream or another root, but not that directory itself.

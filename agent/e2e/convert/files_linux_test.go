@@ -185,6 +185,17 @@ type found struct {
 	dirWithPage                         bool // its index is no script
 }
 
+// leadsToBareDirectory reports whether a path, or what a rewrite makes of it, names a directory without an index.
+func (t tree) leadsToBareDirectory(uri string) bool {
+	paths := []string{uri}
+	for _, d := range t.jumps {
+		if d.name == "rewrite" {
+			paths = append(paths, d.leadsTo(uri)...)
+		}
+	}
+	return slices.ContainsFunc(paths, func(p string) bool { return t.look(p).dirWithoutIndex })
+}
+
 func (t tree) look(uri string) (f found) {
 	for _, name := range t.places(withoutPathInfo(uri)) {
 		info, err := os.Stat(name)

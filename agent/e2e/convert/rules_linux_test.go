@@ -156,7 +156,7 @@ func spellingsOfAnIndex(e *exchange) {
 	}
 	findsMore := (finds(e.rondel) || e.found.dirWithIndex && e.addsSlash(e.rondel)) && !finds(e.nginx)
 	redirectsFirst := finds(e.nginx) && e.addsSlash(e.rondel)
-	lacksIndex := e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx)) ||
+	lacksIndex := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx)) ||
 		e.slashed != nil && e.slashed["file"]+e.slashed["SCRIPT_FILENAME"] == "" && (len(e.refusals) > 0 || !e.found.dirWithPage) || e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"]))
 	lacksIndex = lacksIndex || e.addsSlash(e.nginx) && e.rondel.isError() && (e.first == "403" || e.first == "444") // its script is denied
 	deniesIndex := e.found.dirWithIndex && e.nginx.isError() && len(e.refusals) > 0 &&

@@ -90,13 +90,8 @@ func (t *trial) isRateLimited(e *exchange) bool {
 
 // askNginx prepares the machine, and returns nginx's answers for each stage.
 func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
-	if err := writeFile(siteFile, string(t.Site)); err != nil {
+	if err := t.writeSite(strings.NewReplacer()); err != nil {
 		return nil, err
-	}
-	for name, text := range t.Includes {
-		if err := writeFile(path.Join(path.Dir(siteFile), name), text); err != nil {
-			return nil, err
-		}
 	}
 	main, err := wrap()
 	if err == nil {
@@ -134,7 +129,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 			e.found = seen[e.path]
 			if i > 0 {
 				e.first = exchanges[0][len(list)].nginx["status"]
-				e.isGuardless = e.nginx["status"] == "403" && e.found.dirWithoutIndex && e.first != "403"
+				e.isGuardless = e.nginx["status"] == "403" && e.first != "403" && files.leadsToBareDirectory(e.path)
 			}
 			t.askAboutAliases(e, files)
 			list = append(list, e)
@@ -142,39 +137,19 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 		exchanges = append(exchanges, list)
 		t.client.close()
 		nginx.Close()
+		if err := t.askAboutAliasesAsSent(main, list, files); err != nil {
+			return nil, err
+		}
 	}
 	return exchanges, nil
 }
 
-// askAboutAliases asks nginx for the other names of a request.
-func (t *trial) askAboutAliases(e *exchange, files tree) {
-	at := func(uri string) *exchange {
-		other := &exchange{config: t.config, request: e.request, path: uri}
-		other.uri, other.target = uri, strings.TrimSuffix(escaped(uri)+"?"+e.url().RawQuery, "?")
-		if other.method == "HEAD" && strings.HasSuffix(uri, "/") { // to see which index it is
-			other.method = "GET"
-		}
-		other.nginx = t.client.send(other.request)
-		return other
+func (t *trial) writeSite(change *strings.Replacer) error {
+	err := writeFile(siteFile, change.Replace(string(t.Site)))
+	for name, text := range t.Includes {
+		err = errors.Join(err, writeFile(path.Join(path.Dir(siteFile), name), change.Replace(text)))
 	}
-	if t.client.isRated { // further requests would change its addresses
-		return
-	}
-	if e.found.dirWithIndex && (e.addsSlash(e.nginx) || e.method == "HEAD" && e.nginx["file"] != "") {
-		e.slashed = at(strings.TrimSuffix(e.path, "/") + "/").nginx
-	}
-	if moved, _, _ := strings.Cut(e.nginx["location"], "?"); len(t.config.all("rewrite")) > 0 && e.nginx["status"] == "301" && e.first == "404" {
-		e.slashed = at(strings.TrimPrefix(moved, "http://"+e.url().Host)).nginx // a rewrite has led to a directory
-	}
-	names := aliases(e.path, files)
-	if sent, _, _ := strings.Cut(e.nginx["target"], "?"); sent != "" && sent != e.path {
-		names = append(names, sent)
-	}
-	for _, uri := range names {
-		if other := at(uri); other.isGuarded() {
-			e.refusals = append(e.refusals, other.nginx["status"])
-		}
-	}
+	return err
 }
 
 func (t *trial) startNginx(main string) (*agents.Process, error) {

@@ -1,0 +1,68 @@
+package convert
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// askAboutAliases asks nginx for the other names of a request.
+func (t *trial) askAboutAliases(e *exchange, files tree) {
+	if t.client.isRated { // further requests would change its addresses
+		return
+	}
+	if e.found.dirWithIndex && (e.addsSlash(e.nginx) || e.method == "HEAD" && e.nginx["file"] != "") {
+		e.slashed = t.askAt(e.request, strings.TrimSuffix(e.path, "/")+"/").nginx
+	}
+	if moved, _, _ := strings.Cut(e.nginx["location"], "?"); len(t.config.all("rewrite")) > 0 && e.nginx["status"] == "301" && e.first == "404" {
+		e.slashed = t.askAt(e.request, strings.TrimPrefix(moved, "http://"+e.url().Host)).nginx // a rewrite has led to a directory
+	}
+	t.addRefusals(e, e.request, files)
+}
+
+// askAboutAliasesAsSent asks again with $request_uri as the client has sent it. nginx does not change that for an index either.
+func (t *trial) askAboutAliasesAsSent(main string, exchanges []*exchange, files tree) error {
+	testsTarget := func(d *node) bool { return strings.Contains(d.arg(0), "request_uri") }
+	if t.client.isRated || !slices.ContainsFunc(t.config.all("if", "map"), testsTarget) {
+		return nil
+	}
+	if err := t.writeSite(strings.NewReplacer("request_uri", "http_sent_target")); err != nil {
+		return err
+	}
+	nginx, err := t.startNginx(main)
+	if err != nil {
+		return err
+	}
+	defer nginx.Close()
+	defer t.client.close()
+	for _, e := range exchanges {
+		r := e.request
+		r.header = "Sent-Target: " + cmp.Or(r.target, r.url().RequestURI()) + "\n" + r.header
+		t.addRefusals(e, r, files)
+	}
+	return t.writeSite(strings.NewReplacer())
+}
+
+// addRefusals sends a request to each alias of an exchange's path.
+func (t *trial) addRefusals(e *exchange, r request, files tree) {
+	names := aliases(e.path, files)
+	if sent, _, _ := strings.Cut(e.nginx["target"], "?"); sent != "" && sent != e.path {
+		names = append(names, sent)
+	}
+	for _, uri := range names {
+		if other := t.askAt(r, uri); other.isGuarded() {
+			e.refusals = append(e.refusals, other.nginx["status"])
+		}
+	}
+}
+
+// askAt sends a request to another path.
+func (t *trial) askAt(r request, uri string) *exchange {
+	e := &exchange{config: t.config, request: r, path: uri}
+	e.uri, e.target = uri, strings.TrimSuffix(escaped(uri)+"?"+r.url().RawQuery, "?")
+	if e.method == "HEAD" && strings.HasSuffix(uri, "/") { // to see which index it is
+		e.method = "GET"
+	}
+	e.nginx = t.client.send(e.request)
+	return e
+}

@@ -96,7 +96,7 @@ func TestTables_summaryDividesWhatItPrints(t *testing.T) {
 	all.add("large", "base", row{cpu: 30})
 	all.add("large", "mine", row{cpu: 1, errors: map[string]int{"status other than 200": 1}})
 	got := all.summary(all.cases, "mine", "base")
-	for _, want := range []string{"| small | 10.0 | 14.0 | 1.40 |", "| small | 200 (2.0) | 100 (6.0) |", "| large | 30.0 | failed |  |"} {
+	for _, want := range []string{"| small | 10.0 | 14.0 | 1.40 | 200 (2.0) | 100 (6.0) |", "| large | 30.0 | failed |  |"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
 		}

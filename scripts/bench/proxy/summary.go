@@ -6,8 +6,8 @@ import (
 	"github.com/rondel-project/rondel/scripts/bench/report"
 )
 
-// summary formats cases for the performance page: a table of CPU time, with the ratio of subject
-// to base, and one of throughput and latency. Both have a column for each peer.
+// summary formats cases for the performance page: the CPU time of each peer, the ratio of subject
+// to base, and the throughput and latency of these two.
 func (t *tables) summary(cases []string, subject, base string) string {
 	var peers []string
 	for _, name := range cases {
@@ -17,17 +17,17 @@ func (t *tables) summary(cases []string, subject, base string) string {
 			}
 		}
 	}
-	cost := report.Header("CPU time per request, µs", append(slices.Clone(peers), subject+" ÷ "+base)...)
-	speed := report.Header("requests/s (p99 latency, ms)", peers...)
+	const speed = ": requests/s (p99, ms)"
+	table := report.Header("CPU time per request, µs", append(slices.Clone(peers), subject+" ÷ "+base, base+speed, subject+speed)...)
 	for _, name := range cases {
-		var costs, speeds []string
+		var cells []string
 		for _, peer := range peers {
-			costs, speeds = append(costs, t.cell(name, peer, costCell)), append(speeds, t.cell(name, peer, speedCell))
+			cells = append(cells, t.cell(name, peer, costCell))
 		}
-		cost += report.Row(name, append(costs, report.Ratio(t.cell(name, subject, costCell), t.cell(name, base, costCell)))...)
-		speed += report.Row(name, speeds...)
+		ratio := report.Ratio(t.cell(name, subject, costCell), t.cell(name, base, costCell))
+		table += report.Row(name, append(cells, ratio, t.cell(name, base, speedCell), t.cell(name, subject, speedCell))...)
 	}
-	return cost + "\n" + speed
+	return table
 }
 
 func (t *tables) cell(name, peer string, format func([]row) string) string {

@@ -42,16 +42,18 @@ func freeBuffer(b []byte) {
 	}
 }
 
-// freeInput takes back a buffer with what has arrived, and those that it has replaced. Nothing may refer to them any more.
+// recycle takes back a buffer of newInput. Nothing may refer to it any more.
+func recycle(b []byte) {
+	if size := len(b); size >= bufferSize && size <= maxPooled && bits.OnesCount(uint(size)) == 1 {
+		poolOf(size).Put(unsafe.SliceData(b))
+	}
+}
+
+// freeInput recycles a buffer with what has arrived, and those that it has replaced.
 func (c *Conn) freeInput(last []byte) {
-	free := func(b []byte) {
-		if size := len(b); size >= bufferSize && size <= maxPooled && bits.OnesCount(uint(size)) == 1 {
-			poolOf(size).Put(unsafe.SliceData(b))
-		}
-	}
 	for _, b := range c.outgrown {
-		free(b)
+		recycle(b)
 	}
-	free(last)
+	recycle(last)
 	c.outgrown = nil
 }

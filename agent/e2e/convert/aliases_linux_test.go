@@ -36,6 +36,9 @@ func (t *trial) askAboutAliasesAsSent(main string, exchanges []*exchange, files 
 	defer nginx.Close()
 	defer t.client.close()
 	for _, e := range exchanges {
+		if e.isGuarded() { // its target would have all aliases rejected
+			continue
+		}
 		r := e.request
 		r.header = "Sent-Target: " + cmp.Or(r.target, r.url().RequestURI()) + "\n" + r.header
 		t.addRefusals(e, r, files)

@@ -187,13 +187,11 @@ type found struct {
 
 // leadsToBareDirectory reports whether a path, or what a rewrite makes of it, names a directory without an index.
 func (t tree) leadsToBareDirectory(uri string) bool {
-	paths := []string{uri}
-	for _, d := range t.jumps {
-		if d.name == "rewrite" {
-			paths = append(paths, d.leadsTo(uri)...)
-		}
-	}
-	return slices.ContainsFunc(paths, func(p string) bool { return t.look(p).dirWithoutIndex })
+	own := t.look(uri)
+	return own.dirWithoutIndex || !own.file && slices.ContainsFunc(t.jumps, func(d *node) bool {
+		isInternal := d.name == "rewrite" && d.arg(2) != "redirect" && d.arg(2) != "permanent"
+		return isInternal && slices.ContainsFunc(d.leadsTo(uri), func(next string) bool { return t.look(next).dirWithoutIndex })
+	})
 }
 
 func (t tree) look(uri string) (f found) {

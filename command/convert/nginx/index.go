@@ -44,7 +44,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 				break // a later name would let the request pass
 			}
 			if later := r.indexBeside(dir, name, names[i+1:]); later != "" {
-				a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, since line %d rejects it and the directory also has %s: remove %[1]s from index", name, answers[0].At.Line, later)))
+				a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, since line %d rejects it and the directory also has %s: remove %[1]s from index if %[3]s may be sent instead", name, answers[0].At.Line, later)))
 				break
 			}
 			if l := r.scope.location(); len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) && strings.HasSuffix(name, ".php") {

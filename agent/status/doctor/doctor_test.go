@@ -42,6 +42,13 @@ func TestFindings_oneForEachCause(t *testing.T) {
 			}, now)
 		}
 	}
+	awaits := func(source string) func(*findings) { // an automatic certificate, beside a.pem
+		cfg := config.Proxy{ACME: config.ACME{Hosts: []string{"shop.test"}}, Certificates: []config.Certificate{{CertFile: "a.pem"}}}
+		return func(f *findings) {
+			f.automaticCertificates(cfg, []certs.Status{{Source: source, Names: []string{"shop.test"}}})
+			f.pass("certificates", "all are there")
+		}
+	}
 	const refused = syscall.ECONNREFUSED
 	for want, examine := range map[string]func(*findings){
 		"critical clock: the clock of web1 is 1m0s behind that of web2": probed(link{ahead: -time.Minute}),
@@ -56,6 +63,8 @@ func TestFindings_oneForEachCause(t *testing.T) {
 		"critical descriptors":                   func(f *findings) { f.descriptors(50000, 65536) },
 		"warning stop: this agent holds 1.5 GiB": func(f *findings) { f.stop(3 << 29) },
 		"critical disk":                          func(f *findings) { f.disk(t.TempDir() + "/gone") },
+		"warning certificates: shop.test has a certificate from a file":           awaits("a.pem"),
+		"passing certificates: all are there":                                     awaits("acme shop.test"),
 		"critical certificates: the certificate from a.pem expired on 2030-01-09": shows(-1),
 		"warning certificates: the certificate from a.pem is outside its dates":   beside("a.shop.test"),
 		"critical certificates: the certificate from a.pem expired":               beside("a.shop.test", "other.test"),

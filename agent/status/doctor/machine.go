@@ -133,15 +133,29 @@ func (f *findings) certificates(cfg *config.Runtime, shown []certs.Status, now t
 				"give all agents the same directory; they then order a new one, and their logs have the CA's response")
 		}
 	}
-	for _, host := range cfg.Proxy.ACME.Hosts {
-		if shown != nil && !slices.ContainsFunc(shown, func(c certs.Status) bool { return slices.Contains(c.Names, host) }) {
-			f.fail("certificates", host+" has no certificate yet", "its DNS name must lead to the proxy's port 80 or 443; the leader's log has the CA's response")
-		}
+	if shown != nil {
+		f.automaticCertificates(cfg.Proxy, shown)
 	}
 	if len(ends) > 0 {
 		f.pass("certificates", "all are valid until %s or longer", slices.MinFunc(ends, time.Time.Compare).UTC().Format(time.DateOnly))
 	}
 	f.pass("certificates", "none are configured")
+}
+
+// automaticCertificates reports the hosts for which the CA has not issued a certificate yet.
+func (f *findings) automaticCertificates(cfg config.Proxy, shown []certs.Status) {
+	const advice = "its DNS name must lead to the proxy's port 80 or 443; the log of the agent that orders it has the CA's response"
+	obtained := slices.DeleteFunc(slices.Clone(shown), func(c certs.Status) bool {
+		return slices.ContainsFunc(cfg.Pairs(), func(p config.Certificate) bool { return p.CertFile == c.Source })
+	})
+	for _, host := range cfg.ACME.Hosts {
+		switch isForHost := func(c certs.Status) bool { return slices.Contains(c.Names, host) }; {
+		case !slices.ContainsFunc(shown, isForHost):
+			f.fail("certificates", host+" has no certificate yet", advice)
+		case !slices.ContainsFunc(obtained, isForHost):
+			f.warn("certificates", host+" has a certificate from a file, but no automatic one yet", advice)
+		}
+	}
 }
 
 const startApplication = "start the application, or correct the port and the checks of its service"

@@ -99,3 +99,17 @@ func TestStores_aLockEndsOnTime(t *testing.T) {
 		p.want("SET lock b NX PX 500", "OK")
 	})
 }
+
+// The store's deadline of such a key has passed, although clients can still read it.
+func TestStores_flushDeletesAKeyThatLivesByItsMargin(t *testing.T) {
+	inEachLoadingStore(t, func(t *testing.T, port func() portClient) {
+		p := port()
+		p.want("SET k 0 EX 200", "OK")
+		time.Sleep(5 * time.Second)
+		p.want("EXPIRE k 200", "1")
+		time.Sleep(15 * time.Second)
+		p.want("EXPIRE k 200", "1")
+		time.Sleep(190 * time.Second)
+		port().want("EXISTS k; FLUSHDB; EXISTS k", "1; OK; 0")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,6 +14,9 @@ import (
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
+
+// maxOverdue is more than the margin and the allowance for clocks, by which a key can outlive its deadline in an external store.
+const maxOverdue = time.Minute
 
 // runFlush is FLUSHDB and FLUSHALL. It deletes the keys one by one, however long that takes, and then those
 // that only another side of a partition holds.
@@ -27,7 +31,7 @@ func runFlush(c *Conn, args [][]byte) {
 	}
 	c.later(func(context.Context) func([]byte) []byte {
 		err := c.deleteEach(func(ctx context.Context, del func(session.ID)) error {
-			return c.s.eachKey(fair.ForClient(ctx, c.id), session.Filter{Prefix: prefix}, func(x session.Summary) error {
+			return c.s.eachKey(fair.ForClient(ctx, c.id), session.Filter{Prefix: prefix, Overdue: maxOverdue}, func(x session.Summary) error {
 				del(x.ID)
 				return nil
 			})

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/ring"
 )
@@ -42,6 +43,8 @@ type Filter struct {
 	// OneSpan asks only for about Limit records of the slot From, from its part FromPart on.
 	OneSpan  bool `json:",omitempty"`
 	FromPart Part `json:",omitempty"`
+	// Overdue also selects the sessions whose deadline in an external store has passed by at most this much.
+	Overdue time.Duration `json:"-"`
 }
 
 // Until returns the position after the last that the filter selects.

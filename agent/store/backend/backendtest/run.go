@@ -403,6 +403,9 @@ func (s *suite) listPages() {
 		want, f.After = want[len(page):], string(page[len(page)-1].ID)
 	}
 	s.wantList(f, nil)
+	if got, err := s.b.List(s.ctx, session.Filter{Overdue: time.Hour}); err != nil || len(got) != 54 { // all but the tombstones
+		s.Errorf("%d sessions with the overdue ones, %v, want 54", len(got), err)
+	}
 }
 
 func (s *suite) listFilters() {

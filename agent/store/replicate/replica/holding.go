@@ -11,7 +11,7 @@ type Holding uint8
 // The holdings.
 const (
 	Leftovers Holding = iota // They may have been changed or deleted since.
-	Partial                  // They are current, but others may be missing.
+	Partial                  // They may lack the last changes before a crash, and others may be missing.
 	Complete
 )
 

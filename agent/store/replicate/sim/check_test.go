@@ -392,8 +392,8 @@ func (w *world) soleHolder(r *session.Response, began int64) holders {
 	return nil
 }
 
-// isStale reports whether a response comes from a side of restarted processes that have all missed a slot epoch.
-// In serve mode they go by the whole slots on their disks, and cannot know of uses in that epoch (S7).
+// isStale reports whether a response comes from a side of restarted processes, each of which has missed a slot epoch
+// or has crashed without a whole log. In serve mode they go by their disks, and cannot know of uses in that epoch (S7).
 func (w *world) isStale(r *session.Response, slot ring.Slot, epoch uint64) bool {
 	m := w.raft.table.Member(r.Owner)
 	if m == nil || w.refuse {
@@ -401,9 +401,9 @@ func (w *world) isStale(r *session.Response, slot ring.Slot, epoch uint64) bool 
 	}
 	server := w.hosts[w.byID[m.ID]]
 	n := server.node
-	return server.up && n.IsAlone() && n.Store.Holds(slot) == replica.Complete && !slices.ContainsFunc(w.hosts, func(h *host) bool {
+	return server.up && n.IsAlone() && n.Store.Holds(slot) != replica.Leftovers && !slices.ContainsFunc(w.hosts, func(h *host) bool {
 		onSide := h.node == n || h.up && slices.Contains(n.Side(), h.node.Self())
-		return onSide && (h.node.IsNamed() || h.node.Table().Slots[slot].Epoch >= epoch)
+		return onSide && (h.node.IsNamed() || h.node.Table().Slots[slot].Epoch >= epoch && h.node.Store.Holds(slot) != replica.Partial)
 	})
 }
 

@@ -190,6 +190,16 @@ func TestSim_clocksBeyondTheAllowance(t *testing.T) {
 	}
 }
 
+// In these seeds a disk is full during a renewal. Then all members crash, and only the one with that disk returns.
+func TestSim_aloneWithoutAWholeLog(t *testing.T) {
+	t.Parallel()
+	for _, n := range []uint64{83000187, 83001687} {
+		if w := simulate(scenarioOf(n)); len(w.check.broken) > 0 {
+			t.Errorf("%v:\n  %s", w.scenario, strings.Join(w.check.broken, "\n  "))
+		}
+	}
+}
+
 // Without this no failure could be reproduced.
 func TestSim_sameSeedSameRun(t *testing.T) {
 	t.Parallel()

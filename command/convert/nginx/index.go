@@ -73,6 +73,9 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			continue
 		}
 		f := candidate{path: joinFile(dir, "/")}
+		if isFixed(dir) && c.lacksSlash(r, uri) { // only a candidate with a placeholder has the slash added
+			f.path += vRest + "/"
+		}
 		if strings.Contains(name, "/") {
 			f.path += name
 		} else {

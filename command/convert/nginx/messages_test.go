@@ -69,3 +69,11 @@ func TestConvert_citesAndNamesEachRoute(t *testing.T) {
 		}
 	}
 }
+
+func TestConvert_anExactAliasOfADirectoryAddsItsSlash(t *testing.T) {
+	t.Parallel()
+	result := mustConvert(t, "server { location = /docs { alias /srv/manual; } }")
+	if want := `"/manual/{rest}/"`; !strings.Contains(string(result.Text), want) {
+		t.Errorf("no candidate %s in:\n%s", want, result.Text)
+	}
+}

@@ -50,7 +50,7 @@ func (t *trial) askAboutAliasesAsSent(main string, exchanges []*exchange, files 
 func (t *trial) addRefusals(e *exchange, r request, files tree) {
 	names := aliases(e.path, files)
 	if sent, _, _ := strings.Cut(e.nginx["target"], "?"); sent != "" && sent != e.path {
-		names = append(names, sent)
+		names = slices.Concat(names, []string{sent}, aliases(sent, files))
 	}
 	for _, uri := range names {
 		if other := t.askAt(r, uri); other.isGuarded() {

@@ -72,8 +72,11 @@ func oddSpellings(e *exchange) {
 	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.Contains(e.path, ";")) && e.rondel["file"]+e.rondel["upstream"] == "")
 	// nginx puts a capture into the request line as it is, where a line break ends that.
 	e.excuseIf(hasControl && (e.rondel["status"] == "400" || e.nginx["status"] == "444" && !e.guarded))
-	if line, _, isCut := strings.Cut(e.rondel["location"], "\n"); isCut && line == e.nginx["location"] { // and into Location
+	if line, rest, isCut := strings.Cut(e.rondel["location"], "\n"); isCut && line == e.nginx["location"] { // and into Location
 		e.ignore("location")
+		if rest == "" { // there it makes an empty line, after which no header counts
+			maps.DeleteFunc(e.rondel, func(name, _ string) bool { return strings.HasPrefix(name, "header ") && e.nginx[name] == "" })
+		}
 	}
 	e.excuseIf(isOdd(e.path) && e.hasDoubts && (e.rondel.isError() || !e.guarded))
 	if strings.Contains(e.path, "%") && e.nginx["target"] == decoded(e.rondel["target"]) { // nginx does not escape a capture again

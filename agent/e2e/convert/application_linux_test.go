@@ -18,7 +18,8 @@ import (
 const (
 	notAScript = "Access denied.\n"
 	reportMark = "stand-in application "
-	movedPath  = "/moved" // at the end of a path, makes an HTTP application redirect
+	reportName = "Stand-In-Report" // the header that has the report for HEAD
+	movedPath  = "/moved"          // at the end of a path, makes an HTTP application redirect
 
 	// The server of an auth_request lets in who has a password or this X-Role, unless a header that the file sets has closedMark.
 	staffRole, closedMark = "staff", "closed"
@@ -87,7 +88,15 @@ func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, cmp.Or(r.Header.Get("X-Forwarded-Proto"), "http")+"://"+r.Host+base+"/there", http.StatusFound)
 		return
 	}
-	_, _ = io.WriteString(w, a.report(got))
+	_, _ = io.WriteString(w, a.reportTo(r.Method, w.Header(), got))
+}
+
+// reportTo returns a report. A response to HEAD has no body, so it gets the report in a header.
+func (a *application) reportTo(method string, h http.Header, got answer) string {
+	if method == "HEAD" {
+		h.Set(reportName, a.report(got))
+	}
+	return a.report(got)
 }
 
 func (a *application) mayEnter(r *http.Request) bool {
@@ -175,6 +184,8 @@ func (a *application) runScript(params map[string]string) string {
 	got["SCRIPT_NAME"], got["PATH_INFO"] = strings.TrimSuffix(params["SCRIPT_NAME"], rest), cmp.Or(params["PATH_INFO"], rest)
 	got["REQUEST_URI"], got["QUERY_STRING"] = decoded(params["REQUEST_URI"]), decoded("?"+params["QUERY_STRING"])
 	var header strings.Builder
-	_ = a.responseHeader().Write(&header)
-	return fmt.Sprintf("%s\r\n%s", &header, a.report(got))
+	h := a.responseHeader()
+	body := a.reportTo(params["REQUEST_METHOD"], h, got)
+	_ = h.Write(&header)
+	return fmt.Sprintf("%s\r\n%s", &header, body)
 }

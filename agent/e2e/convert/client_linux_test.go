@@ -177,7 +177,7 @@ func (c *client) read(r request, resp *http.Response, body string) answer {
 		a["file"] = name
 	} else if r.method == "HEAD" && resp.Header.Get("Last-Modified") != "" { // it does not show which file
 		a["file"] = r.uri
-	} else if report, ok := strings.CutPrefix(body, reportMark); !ok || json.Unmarshal([]byte(report), &a) != nil {
+	} else if report, ok := strings.CutPrefix(cmp.Or(body, resp.Header.Get(reportName)), reportMark); !ok || json.Unmarshal([]byte(report), &a) != nil {
 		a["body"] = body
 	}
 	resp.Header["Server"] = slices.DeleteFunc(resp.Header["Server"], func(v string) bool { return strings.HasPrefix(v, "nginx") }) // added by no directive

@@ -104,8 +104,10 @@ func (e *exchange) isGuarded() bool {
 // mayReach reports whether all blocks around a directive may take the request.
 func (e *exchange) mayReach(d *node) bool {
 	hasName := func(server *node) bool {
-		_, domain, _ := strings.Cut(e.url().Host, ".")
-		return slices.ContainsFunc(server.firstArgs("server_name"), func(name string) bool { return name == e.url().Host || name == "*."+domain })
+		host := e.usualHost(e.url().Host)
+		_, domain, _ := strings.Cut(host, ".")
+		names := []string{host, "." + host, "*." + domain, "." + domain}
+		return slices.ContainsFunc(server.firstArgs("server_name"), func(name string) bool { return slices.Contains(names, strings.ToLower(name)) })
 	}
 	for block := d.parent; block != nil; block = block.parent {
 		if block.name == "location" && !block.mayTake(e.path) || block.name == "server" && !hasName(block) && slices.ContainsFunc(e.config.servers(), hasName) {

@@ -26,24 +26,16 @@ func (t *trial) askAboutAliasesAsSent(main string, exchanges []*exchange, files 
 	if t.client.isRated || !slices.ContainsFunc(t.config.all("if", "map"), testsTarget) {
 		return nil
 	}
-	if err := t.writeSite(strings.NewReplacer("request_uri", "http_sent_target")); err != nil {
-		return err
-	}
-	nginx, err := t.startNginx(main)
-	if err != nil {
-		return err
-	}
-	defer nginx.Close()
-	defer t.client.close()
-	for _, e := range exchanges {
-		if e.isGuarded() { // its target would have all aliases rejected
-			continue
+	return t.withChangedSite(main, "request_uri", "http_sent_target", func() {
+		for _, e := range exchanges {
+			if e.isGuarded() { // its target would have all aliases rejected
+				continue
+			}
+			r := e.request
+			r.header = "Sent-Target: " + cmp.Or(r.target, r.url().RequestURI()) + "\n" + r.header
+			t.addRefusals(e, r, files)
 		}
-		r := e.request
-		r.header = "Sent-Target: " + cmp.Or(r.target, r.url().RequestURI()) + "\n" + r.header
-		t.addRefusals(e, r, files)
-	}
-	return t.writeSite(strings.NewReplacer())
+	})
 }
 
 // addRefusals sends a request to each alias of an exchange's path.

@@ -27,6 +27,7 @@ type exchange struct {
 	slashed       answer   // nginx's for the path with a final slash, if it redirects there
 	first         string   // the status of nginx while few files existed
 	isGuardless   bool     // nginx did not reject the request before its directory existed
+	isBroken      bool     // nginx closes the connection because of a line break, and not by a guard
 	hasDoubts     bool     // the converter has said that expressions read odd paths differently
 }
 

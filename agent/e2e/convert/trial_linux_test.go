@@ -137,11 +137,39 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 		exchanges = append(exchanges, list)
 		t.client.close()
 		nginx.Close()
-		if err := t.askAboutAliasesAsSent(main, list, files); err != nil {
+		if err := errors.Join(t.askWhyClosed(main, list), t.askAboutAliasesAsSent(main, list, files)); err != nil {
 			return nil, err
 		}
 	}
 	return exchanges, nil
+}
+
+// askWhyClosed finds the requests with a line break whose connections nginx closes even if no guard does.
+func (t *trial) askWhyClosed(main string, exchanges []*exchange) error {
+	closed := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "444" || !strings.Contains(e.path, "\n") })
+	if len(closed) == 0 || t.client.isRated {
+		return nil
+	}
+	return t.withChangedSite(main, "return 444", "return 403", func() {
+		for _, e := range closed {
+			e.isBroken = t.client.send(e.request)["status"] == "444"
+		}
+	})
+}
+
+// withChangedSite calls ask while nginx runs with a text replaced in its files.
+func (t *trial) withChangedSite(main, text, by string, ask func()) error {
+	if err := t.writeSite(strings.NewReplacer(text, by)); err != nil {
+		return err
+	}
+	nginx, err := t.startNginx(main)
+	if err != nil {
+		return err
+	}
+	ask()
+	t.client.close()
+	nginx.Close()
+	return t.writeSite(strings.NewReplacer())
 }
 
 func (t *trial) writeSite(change *strings.Replacer) error {

@@ -90,7 +90,7 @@ func (a answer) show(names []string) string {
 // isGuarded reports whether nginx has rejected a request because of a guard, and not for lack of a file.
 func (e *exchange) isGuarded() bool {
 	status := e.nginx["status"]
-	if !e.nginx.isError() || e.nginx["body"] == notAScript || e.isGuardless {
+	if !e.nginx.isError() || e.nginx["body"] == notAScript || e.isGuardless || e.isBroken {
 		return false
 	}
 	return slices.ContainsFunc(e.config.all("deny", "auth_basic", "auth_request", "internal", "return", "ssl_verify_client"), func(d *node) bool {

@@ -11,22 +11,23 @@ func TestIndex_isTheFirstListedNameThatExists(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	writeFiles(t, root, "/index.php", "/a/start.html", "/a/run.php", "/b/run.php", "/b/last.htm", "/c/last.htm", "/c/index.html", "/d/index.html", "/d/index.php",
-		"/unlisted/run.php", "/exact/last.htm", "/later/other.php", "/e/start.html/start.html", "/e/last.htm")
+		"/unlisted/run.php", "/unsent/run.php", "/unsent/last.htm", "/unrun/run.php", "/unrun/other.php",
+		"/exact/last.htm", "/later/other.php", "/e/start.html/start.html", "/e/last.htm")
 	for name, try := range map[string][]string{"the default search": nil, "candidates": {"{path}", "{path}/"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cfg := siteWith(root, map[string]func(*route.Route){"/": func(r *route.Route) {
 				r.Files.Index, r.Files.Try = []string{"start.html", "run.php", "other.php", "last.htm"}, try
-				r.FastCGI.Scripts, r.FastCGI.CatchAll = []string{"/index.php", "/?/*.php", "/exact/run.php", "/later/run.php", "/later/other.php"}, false
+				r.FastCGI.Scripts, r.FastCGI.CatchAll = []string{"/index.php", "/?/*.php", "/exact/run.php", "/later/run.php", "/later/other.php", "/unrun/other.php"}, false
 			}})
 			r := startRig(t, setup{cfg: cfg, apps: startScripts(t)})
 			r.wantAll(t, map[string]string{
 				"/a/": "200 file /a/start.html", "/b/": "200 ran run.php", "/c/": "200 file /c/last.htm", "/e/": "200 file /e/last.htm",
 				"/exact/": "200 file /exact/last.htm", "/later/": "200 ran other.php", "/a": "301", "/b": "301", "/c": "301",
-				"/": "404", "/d/": "404", "/d": "404", "/unlisted/": "404", "/unlisted": "404",
+				"/": "404", "/d/": "404", "/d": "404", "/unlisted/": "404", "/unlisted": "404", "/unsent/": "404", "/unrun/": "404",
 			})
 			r.SetInstances(newWebSite(t).apps)
-			r.wantAll(t, map[string]string{"/b/": "200 file /b/last.htm", "/unlisted/": "200 app", "/d": "200 app"})
+			r.wantAll(t, map[string]string{"/b/": "200 app", "/c/": "200 file /c/last.htm", "/unlisted/": "200 app", "/d": "200 app"})
 		})
 	}
 }

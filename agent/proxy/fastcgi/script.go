@@ -55,6 +55,9 @@ func findScript(root string, patterns, indexes []string, target string, mayWait 
 	for _, index := range route.Indexes(indexes) {
 		name := dir + "/" + index
 		if !slices.ContainsFunc(patterns, func(pattern string) bool { return s.matches(pattern, name) }) {
+			if len(indexes) > 0 && files.Name("/"+index) == "" && s.exists(name) {
+				break // the index is source that does not run
+			}
 			continue
 		}
 		// A script that is listed exactly need not be on this disk. Among the names of the option, one that is comes first.

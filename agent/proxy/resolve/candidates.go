@@ -85,9 +85,11 @@ func (r *Request) candidateOf(template string, buf []string) (c candidate, known
 		c.names = r.fileNames(buf, clean)
 	}
 	switch {
-	case c.script == "":
+	case !isIndex || len(r.Route.Files.Index) == 0:
 	case r.lacksAll(c.names):
-		c.names = nil
+		if c.script != "" { // other members are not asked before it runs
+			c.names = nil
+		}
 	case !r.MayWait:
 		return c, false
 	default:

@@ -82,16 +82,16 @@ func (r *Request) lacksAll(names []string) bool {
 }
 
 // beforeIndexScript returns those of a directory's fileNames that come before the first script which this machine has for
-// its index. It waits.
+// its index. Among the names of the option index, one that does not run counts too. It waits.
 func (r *Request) beforeIndexScript(dir string, names []string) []string {
-	n := 0
-	for _, index := range route.Indexes(r.Route.Files.Index) {
+	n, listed := 0, r.Route.Files.Index
+	for _, index := range route.Indexes(listed) {
 		switch {
-		case n == len(names) || !r.Service.MayRunScripts:
+		case n == len(names):
 			return names
 		case names[n][len(dir):] == index:
 			n++
-		case r.Route.FastCGI.Lists(dir+index) && r.hasHere(dir+index):
+		case (len(listed) > 0 || r.Service.MayRunScripts && r.Route.FastCGI.Lists(dir+index)) && r.hasHere(dir+index):
 			return names[:n]
 		}
 	}

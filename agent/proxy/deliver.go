@@ -83,7 +83,7 @@ func (x *exchange) answerWithoutFile(t *resolve.Target) (keep bool) {
 // addSlash redirects to a directory, so that the relative links in its index work. The path is
 // cleaned, since "//name" would be another host.
 func addSlash(path, query []byte) header.Answer {
-	location := []byte(route.EscapePath(route.CleanPath(path)) + "/")
+	location := []byte(route.EscapeAsBrowser(route.CleanPath(path)) + "/")
 	if query != nil {
 		location = append(append(location, '?'), query...)
 	}

@@ -26,7 +26,8 @@ func TestRewrite_passesTheRulesOfTheNewPath(t *testing.T) {
 		r := startRig(t, setup{cfg: cfg, loops: loops, apps: []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m1")}})
 		r.wantAll(t, map[string]string{
 			"/v1/a%20b?c=d": "200 app /a%20b?c=d ", "/q/a&b?page=2": "200 app /search?q=a%26b&page=2 ", "/v1/old/a": "200 app /old/a ",
-			"/v1/admin": "403", "/v1/%61dmin/x": "403", "/v1/admin;x": "403", "/v1/x/..;/admin": "400", "/v1/..%3b/x": "400", "/v1/index.php/admin": "403", "/v1/data/a": "404",
+			"/v1/Items('a')[1]!*%2528": "200 app /Items('a')[1]!*%2528 ",
+			"/v1/admin":                "403", "/v1/%61dmin/x": "403", "/v1/admin;x": "403", "/v1/x/..;/admin": "400", "/v1/..%3b/x": "400", "/v1/index.php/admin": "403", "/v1/data/a": "404",
 			"/v1/admin|X-Forwarded-For: 10.1.1.1": "200 app /admin ", "/login": "200", "/v1/login": "200",
 		})
 		r.wantAll(t, map[string]string{"/v1/login": "429"})

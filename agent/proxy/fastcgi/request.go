@@ -188,7 +188,7 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 		return dst, errNoScript
 	}
 	if s.needsSlash {
-		r := &rejection{status: http.StatusMovedPermanently, text: "this is a directory", location: c.Prefix + route.EscapePath(target) + "/"}
+		r := &rejection{status: http.StatusMovedPermanently, text: "this is a directory", location: c.Prefix + route.EscapeAsBrowser(target) + "/"}
 		if at := bytes.IndexByte(uri, '?'); at >= 0 {
 			r.location += string(uri[at:])
 		}

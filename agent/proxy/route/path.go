@@ -137,8 +137,14 @@ func Climbs(path []byte) (found bool) {
 	return found
 }
 
-// EscapePath returns a decoded path as it is sent.
+// EscapePath returns a decoded path as it is sent. Agents compare the result with each other's.
 func EscapePath(path []byte) string { return (&url.URL{Path: string(path)}).EscapedPath() }
+
+var marks = strings.NewReplacer("%21", "!", "%27", "'", "%28", "(", "%29", ")", "%2A", "*", "%5B", "[", "%5D", "]")
+
+// EscapeAsBrowser is EscapePath for a redirect or a rewrite. It leaves the characters that browsers leave, because an
+// application may tell "Products(1)" from "Products%281%29", or have signed the path.
+func EscapeAsBrowser(path []byte) string { return marks.Replace(EscapePath(path)) }
 
 // clean returns the path in this reading, in the memory of buf. Unless up is nil, it is called for
 // each ".." with the directories before and after it.

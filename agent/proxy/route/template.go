@@ -90,9 +90,9 @@ func (p *Parts) expand(template string) (out string) {
 			out += url.QueryEscape(value)
 		case value == "":
 		case value[0] == '/', !isInPath(out), placeholder == RestPlaceholder && !isInName(out): // it begins a segment
-			out = strings.TrimSuffix(out, "/") + EscapePath([]byte("/"+strings.TrimPrefix(value, "/")))
+			out = strings.TrimSuffix(out, "/") + EscapeAsBrowser([]byte("/"+strings.TrimPrefix(value, "/")))
 		default:
-			out += EscapePath([]byte("/" + value))[1:]
+			out += EscapeAsBrowser([]byte("/" + value))[1:]
 		}
 		if strings.HasSuffix(out, "/") { // two slashes would begin a host
 			template = strings.TrimPrefix(template, "/")

@@ -23,13 +23,13 @@ type Link struct {
 }
 
 // Find returns the links below root that the proxy does not follow if files.links is allowed, the least deep ones first.
-// A link whose name ends in ".php" is judged as a script that a wildcard lists. The list is complete if the Walk is.
+// A link whose name ends in ".php" is judged as a script that a wildcard lists. The list is complete if the walk is.
 func Find(root string, allowed []string, budget *int) (found []Link, complete bool) {
 	s := site{written: filepath.Clean(root), root: realDir(root)}
 	for _, dir := range allowed {
 		s.allowed = append(s.allowed, realDir(dir))
 	}
-	complete = Walk(root, budget, func(name, path string, e fs.DirEntry) {
+	complete = walk(root, budget, func(name, path string, e fs.DirEntry) {
 		if l, ok := linkAt(name, path, e); ok && !s.follows(l, s.allowed) {
 			found = append(found, Link{Name: name, Target: l.target, Dir: s.dirFor(l)})
 		}
@@ -37,11 +37,11 @@ func Find(root string, allowed []string, budget *int) (found []Link, complete bo
 	return found, complete
 }
 
-// Walk visits the entries of the directories below root that the proxy may serve, the least deep ones first. It also looks
+// walk visits the entries of the directories below root that the proxy may serve, the least deep ones first. It also looks
 // into linked directories. The name of an entry is below the root, and its path has no links.
 //
 // Each entry costs one unit of the budget. The walk is not complete if the budget runs out, or if a directory cannot be read.
-func Walk(root string, budget *int, visit func(name, path string, e fs.DirEntry)) (complete bool) {
+func walk(root string, budget *int, visit func(name, path string, e fs.DirEntry)) (complete bool) {
 	type directory struct{ name, path string }
 	root = realDir(root)
 	queue, seen, complete := []directory{{"", root}}, map[string]bool{root: true}, true

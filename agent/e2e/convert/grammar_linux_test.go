@@ -88,6 +88,10 @@ func (g *generator) server(name, listenOptions string) string {
 		locations = append(locations, "location / { try_files $uri $uri/ "+pick(g, "/index.php?$query_string", "/index.php$is_args$args", "=404")+"; }",
 			`location ~ \.php$ { `+g.maybe(3, func() string { return g.guard("/") + " " })+pick(g, "", "try_files $uri =404; ")+runPHP+" "+g.maybe(4, g.parameter)+g.maybe(3, g.header)+" }")
 		g.paths = append(g.paths, "/index.php", "/tool.php")
+		if g.oneIn(4) { // only the front controller runs
+			locations[1] = "location " + pick(g, "= /index.php", `~ ^/index\.php(/|$)`) + " { " + runPHP + ` } location ~ \.php$ { ` + pick(g, "return 404;", "deny all;") + " }"
+			g.paths, g.allIndexes = append(g.paths, "/docs/"), true
+		}
 	case 1:
 		locations = append(locations, "location / { try_files $uri @app; }", "location @app { proxy_pass "+application1+"; }")
 	case 2, 3:
@@ -143,10 +147,10 @@ func (g *generator) location(prefix string, taken map[string]bool) string {
 	return "location " + modifier + g.quoted(path) + " { " + body + " }"
 }
 
-// guardedIndex returns a location whose first index has rules of its own. Half of them get directories with both files.
+// guardedIndex returns a location whose first index has rules of its own. Its directories get both files after the conversion.
 func (g *generator) guardedIndex() string {
 	dir := "/" + g.newName("uploads") + "/"
-	g.paths, g.allIndexes = append(g.paths, dir+"2024/", dir+"2024/a.txt", pick(g, dir, dir+"a/b/")), g.oneIn(2)
+	g.paths, g.allIndexes = append(g.paths, dir+"2024/", dir+"2024/a.txt", pick(g, dir, dir+"a/b/")), true
 	first, second := "php", "html"
 	if g.oneIn(2) {
 		first, second = "html", "htm"

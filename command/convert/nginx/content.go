@@ -138,7 +138,7 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 		a.Scripts, a.files = nil, slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.isScript })
 	}
 	if a.files = slices.Concat(a.files, second.files); a.index == nil {
-		a.index = second.index
+		a.index, a.barriers = second.index, second.barriers
 	}
 	if len(second.Scripts) == 1 && a.Scripts == nil && r.scope.alias() != nil && second.from.alias() == nil && second.Params["SCRIPT_NAME"] == "" {
 		second.Params = maps.Clone(second.Params) // the candidate would get this location's prefix

@@ -34,20 +34,19 @@ type converter struct {
 	names     draft.Names           // of services
 	patterns  map[string]*pattern.Pattern
 	rawForms  map[test][]*pattern.Pattern
-	links     map[string][]string   // the option for each root
-	dirs      map[[2]string]dirList // by the top directory and the name of an index
-	spellings map[string]string     // how the file writes each variable
-	isUsed    map[string]bool       // variables that are no flags
+	links     map[string][]string // the option for each root
+	spellings map[string]string   // how the file writes each variable
+	isUsed    map[string]bool     // variables that are no flags
 
 	isBare     bool       // the file has locations without a server
 	verifies   bool       // some upstream's certificate is verified
 	forwarding *directive // the first that passes a forwarding header on
+	scripts    *directive // the first fastcgi_pass that requests reach
 	lostRealIP *directive // clients' addresses differ because of it
 
-	linkSearch, indexSearch search
-
-	steps int
-	err   error // the first
+	filesSeen int // in the search for links
+	steps     int
+	err       error // the first
 }
 
 // Convert returns the configuration for Rondel that answers like one of nginx, and what differs.
@@ -56,7 +55,6 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 		file: file, out: draft.Config{From: file.Name}, named: map[string]bool{}, upstreams: map[string]*directive{}, maps: map[string]*mapping{},
 		rates: map[string]*directive{}, services: map[string]service{}, names: draft.Names{}, patterns: map[string]*pattern.Pattern{},
 		rawForms: map[test][]*pattern.Pattern{}, isUsed: map[string]bool{}, links: map[string][]string{}, spellings: map[string]string{},
-		dirs: map[[2]string]dirList{},
 	}
 	c.findUses(file.Directives)
 	c.readScope(&directive{Name: "http", File: file.Name, Line: 1, Block: c.httpBlock()}, nil)

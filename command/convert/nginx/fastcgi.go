@@ -12,6 +12,8 @@ import (
 // scriptPlaceholder stands for SCRIPT_FILENAME in params.
 const scriptPlaceholder = "{script_filename}"
 
+const controlNote = "a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected"
+
 // ownParams are the variables that Rondel sets itself, each with the values of nginx that mean the same.
 var ownParams = strings.Fields(`CONTENT_LENGTH=$content_length CONTENT_TYPE=$content_type DOCUMENT_URI=$document_uri HTTPS=$https
 	PATH_INFO=$fastcgi_path_info PATH_INFO=$path_info PATH_INFO=$fastcgi_script_name PATH_INFO=$uri QUERY_STRING=$query_string QUERY_STRING=$args
@@ -86,6 +88,10 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	}
 	if i := slices.IndexFunc(usualParams, func(name string) bool { return r.scope.param(name) == nil }); i >= 0 {
 		a.Notes = append(a.Notes, note(pass, "scripts get all variables of fastcgi.conf, also "+usualParams[i]+", which this location does not pass"))
+	}
+	if c.scripts == nil {
+		c.scripts = pass
+		c.out.Notes = append(c.out.Notes, remark(pass, controlNote))
 	}
 	c.addParams(r, &a)
 	c.addForwarding(r, &a, "fastcgi")

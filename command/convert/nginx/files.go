@@ -127,6 +127,9 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 		case names == nil && f.uri == r.uri:
 		case c.mayBeDirectory(r, f.uri):
 			a = c.addIndex(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
+			if names != nil && f.uri != r.uri+"/" && !isFixed(f.uri) && !r.isIndex && r.scope.alias() == nil {
+				a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "for "+f.name+", a request without the final slash is redirected to its own path, and by nginx to the candidate's: name the index in the candidate"))
+			}
 		}
 	}
 	if d := r.scope.last("root"); d != nil && !strings.HasPrefix(c.expand(r, d.Arg(0)), "/") {

@@ -1,8 +1,6 @@
 package nginx
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -117,23 +115,6 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		result := mustConvert(t, c.text)
 		if got := load(t, result).ask(c.request); got != c.want || !strings.Contains(messages(result), "site.conf:"+c.message) {
 			t.Errorf("%s: %s gets %q, want %q\n%s", c.text, c.request, got, c.want, messages(result))
-		}
-	}
-}
-
-func TestConvert_noIndexStandsInForARejectedOne(t *testing.T) {
-	t.Parallel()
-	root := t.TempDir()
-	for _, step := range []struct {
-		file    string
-		differs bool
-	}{{"index.html", false}, {"index.php", true}} {
-		if err := os.WriteFile(filepath.Join(root, step.file), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		result := mustConvert(t, "server { root "+root+`; index index.php index.html; location ~ \.php$ { deny all; } }`)
-		if got := strings.Contains(messages(result), "remove index.php from index"); got != step.differs {
-			t.Errorf("after %s was added:\n%s%s", step.file, messages(result), result.Text)
 		}
 	}
 }

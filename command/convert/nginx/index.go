@@ -26,14 +26,8 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			}
 			continue
 		}
-		reportLastName := func() (isLast bool) { // for a name that the route treats as missing
-			later := slices.DeleteFunc(slices.Clone(names[i+1:]), func(name string) bool { return strings.HasPrefix(name, "/") })
-			reason := c.whyNoLaterIndex(r, a.Guards, skippedIndex{d, dir, name, later})
-			if reason != "" {
-				a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, since %s: remove %[1]s from index if a later one may be sent instead", name, reason)))
-			}
-			return reason != ""
-		}
+		later := slices.DeleteFunc(slices.Clone(names[i+1:]), func(name string) bool { return strings.HasPrefix(name, "/") })
+		isBarrier := len(later) > 0 && !r.isIndex && r.server.isGuarded() // where nginx rejects it, no later name may be sent
 		var answers []answer
 		if !r.isIndex {
 			var conditions []draft.When
@@ -49,15 +43,19 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 				a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, status)))
 				break // a later name would let the request pass
 			}
-			if reportLastName() {
-				break
-			}
 			if l := r.scope.location(); len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) && strings.HasSuffix(name, ".php") {
 				a.Notes = append(a.Notes, lostIndexNote(d, name))
 			}
 			a.Notes = slices.Concat(a.Notes, doubtsOf(answers[0], name+" counts as missing"), c.checkProxiedDirectories(r, d, name))
 			for _, header := range lostHeaders(a, answers[0]) {
 				a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a rejected %s lacks %s of line %d: add it to this location", name, header, answers[0].At.Line)))
+			}
+			if isBarrier && !strings.HasSuffix(name, ".php") && slices.ContainsFunc(answers, c.rejectsDirectories) {
+				a.Notes = append(a.Notes, laterIndexNote(d, name))
+				break
+			}
+			if isBarrier {
+				a = a.withBarrier(name)
 			}
 			continue
 		}
@@ -70,8 +68,8 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			if l := r.scope.location(); len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) {
 				a.Notes = append(a.Notes, lostIndexNote(d, name))
 			}
-			if reportLastName() {
-				break
+			if isBarrier {
+				a = a.withBarrier(name)
 			}
 			continue
 		}
@@ -81,6 +79,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		}
 		if strings.Contains(name, "/") {
 			f.path += name
+			a.Notes = append(a.Notes, note(d, "a directory with "+name+" gets no redirect to its final slash: give it an exact route with respond"))
 		} else {
 			a.index = unique(append(a.index, name))
 		}
@@ -90,6 +89,8 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 	}
 	return a
 }
+
+var ordinaryDirectory = pattern.Must(`^[^.]*/$`)
 
 // doubtsOf returns the notes of an index that is denied although nginx may send it, with another beginning.
 func doubtsOf(index answer, outcome string) (notes []draft.Note) {

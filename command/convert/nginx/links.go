@@ -8,20 +8,8 @@ import (
 	"github.com/rondel-project/rondel/agent/config/rootlinks"
 )
 
-// maxFiles is how many files and directories a search looks at, in all roots together.
+// maxFiles is how many files and directories the search for links looks at, in all roots together. One root gets a quarter.
 const maxFiles = 200_000
-
-// search counts the files and directories that the converter has looked at for one purpose.
-type search struct{ seen int }
-
-// spend lets a walk through one root have a part of what is left. It reports whether the walk is complete.
-func (s *search) spend(walk func(budget *int) bool) bool {
-	granted := min(maxFiles/4, maxFiles-s.seen)
-	left := granted
-	complete := walk(&left)
-	s.seen += granted - left
-	return complete
-}
 
 // addLinks lets a route follow the symbolic links that its directory has now. nginx follows all.
 func (c *converter) addLinks(a *answer) {
@@ -36,11 +24,10 @@ func (c *converter) addLinks(a *answer) {
 }
 
 func (c *converter) findLinks(d *directive, dir string) []string {
-	var found []rootlinks.Link
-	complete := c.linkSearch.spend(func(budget *int) (complete bool) {
-		found, complete = rootlinks.Find(dir, nil, budget)
-		return complete
-	})
+	granted := min(maxFiles/4, maxFiles-c.filesSeen)
+	left := granted
+	found, complete := rootlinks.Find(dir, nil, &left)
+	c.filesSeen += granted - left
 	if !complete {
 		c.out.Notes = append(c.out.Notes, remark(d, dir+" is too large or not readable, so some symbolic links may get 404: rondel doctor and the agent's log name such links"))
 	}

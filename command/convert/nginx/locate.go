@@ -211,12 +211,27 @@ func (c *converter) checkTarget(r request, a answer) answer {
 	}
 	if l.last("internal") != nil || l != r.scope.location() && c.restricts(r, l, a.Guards) || c.rejectsDirectly(r) {
 		a.Notes = append(a.Notes, note(r.cause, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for the new path: see the exceptions in the manual's page on access rules", l.d.Line)))
-	}
-	isRule := func(l *scope) bool { return c.Overlap(l.re, c.pathsOf(r)) && c.restricts(r, l, a.Guards) }
-	if i := slices.IndexFunc(regexes, isRule); i >= 0 && r.first != nil && r.first.noRegex {
-		a.Notes = append(a.Notes, remark(r.cause, fmt.Sprintf("in spite of ^~, the rules of line %d hold for a new path that matches there", regexes[i].d.Line)))
+	} else if rule := c.ruleForSomeTargets(r, a.Guards, lead, regexes); rule != nil {
+		a.Notes = append(a.Notes, remark(r.cause, fmt.Sprintf("the rules of line %d also hold for a new path that matches there: see the exceptions in the manual's page on access rules", rule.d.Line)))
 	}
 	return a
+}
+
+// ruleForSomeTargets returns a location with further rules that may match a request's new path, although not its own, or nil.
+func (c *converter) ruleForSomeTargets(r request, passed draft.Guards, lead string, regexes []*scope) *scope {
+	paths := c.pathsOf(r)
+	for _, l := range regexes {
+		isMissed := r.first != nil && r.first.noRegex || l.re.Anchored // by the request's own path
+		if isMissed && l != r.scope.location() && c.Overlap(l.re, paths) && c.restricts(r, l, passed) {
+			return l
+		}
+	}
+	for _, l := range r.server.locations {
+		if len(l.path) > len(lead) && strings.HasPrefix(l.path, lead) && l.re == nil && c.restricts(r, l, passed) && c.Overlap(c.prefix(l.path), paths) {
+			return l
+		}
+	}
+	return nil
 }
 
 func upper(words []string) []string { return strings.Fields(strings.ToUpper(strings.Join(words, " "))) }

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
 )
 
 func TestConvert_reportsAtTheRightLevel(t *testing.T) {
@@ -23,6 +25,13 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location ~ ^/a[0-9] { internal; } location / { proxy_pass http://app; }`, "status = 404", "X-Accel-Redirect cannot lead here", ""},
 		{"location /a/ { default_type text/plain; }", `%2[^EeFf])+|[.])`, "", "another extension"},
 		{`location ~ \.php$ { fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; }`, "scripts", "also REQUEST_URI", ""},
+		{"index sub/a.html;", "sub/a.html", "no redirect to its final slash", ""},
+		{"location / { try_files /old$uri/ =404; }", "/old{path}/", "by nginx to the candidate's", ""},
+		{`index a.html b.htm; location ~ \.html$ { deny all; }`, `index = ["a.html", "b.htm"]`, "", ""},
+		{`index a.html b.htm; location /a/ { deny all; } location ~ ^/a/[0-9]/$ { }`, "site", "later names count as missing", ""},
+		{`index index.php run.php; location = /index.php { deny all; }` + fmt.Sprintf(php[len("index index.php;"):], ""), "site", "later names count as missing", ""},
+		{`location /v/ { rewrite ^/v/(\w+)/(\w+)$ /$2/$1 break; proxy_pass http://app; } location /b/ { deny all; }`, "/{2}/{1}", "", "also hold for a new path"},
+		{`location /v/ { proxy_pass http://app/v2/; } location ~ ^/v2/[0-9]\.php$ { deny all; }`, "/v2/{rest}", "", "also hold for a new path"},
 		{"location /a/ { index start.html; }", `index = ["index.html", "start.html"]`, "", ""},
 		{"location / { expires 1h; }" + fmt.Sprintf(php, ""), `["{path}", "{path}/"]`, "", ""},
 		{`if ($uri !~ ^/a/[0-9]+/$) { return 403; }`, `try  = ["{path}"]`, "", ""},
@@ -83,6 +92,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive = false", "", ""},
 	} {
 		result := mustConvert(t, "server { root /r; "+c.text+" }")
+		result.Notes = slices.DeleteFunc(result.Notes, func(n draft.Note) bool { return strings.HasSuffix(n.Text, controlNote) }) // see the converted files
 		said, notes := messages(result), fmt.Sprint(result.Notes)
 		if !strings.Contains(string(result.Text), c.output) || strings.Contains(string(result.Text), "501") ||
 			!strings.Contains(said, c.difference) || (said == "") != (c.difference == "") || !strings.Contains(notes, c.note) || (len(result.Notes) == 0) != (c.note == "") {
@@ -103,44 +113,26 @@ func TestConvert_findsLinks(t *testing.T) {
 	}
 }
 
-func TestConvert_sendsNoLaterIndexBesideARejectedOne(t *testing.T) {
+func TestConvert_keepsARejectedIndexBeforeLaterOnes(t *testing.T) {
 	t.Parallel()
+	const front = `location = /index.php { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } location / { try_files $uri $uri/ /index.php; } `
 	for _, rule := range []string{
 		`location ^~ /up/ { location ~ \.php$ { deny all; } }`,
-		`location ^~ /x/ { alias ROOT/up/; location ~ \.php$ { deny all; } }`,
+		`location ^~ /x/ { alias /r/up/; location ~ \.php$ { deny all; } }`,
 		`location ~ ^/up/.*\.php$ { deny all; }`,
 		`location ~ /(up|files)/.*\.php$ { allow 10.0.0.1; deny all; }`,
 		`location = /up/a/b/index.php { return 404; }`,
 		`if ($uri ~ ^/up/.*\.php$) { return 403; }`,
+		front + `location ~ \.php$ { return 404; }`,
 	} {
-		dir := t.TempDir()
-		convert := func(files ...string) string {
-			for _, name := range files {
-				if err := errors.Join(os.MkdirAll(path.Dir(dir+name), 0o755), os.WriteFile(dir+name, nil, 0o644)); err != nil {
-					t.Fatal(err)
-				}
+		result := mustConvert(t, "server { root /r; index index.php index.html; "+rule+" }")
+		for _, r := range load(t, result).written {
+			if r.Files.Root != "" && r.Pattern == "" && !r.Exact && !slices.Equal(r.Files.Index, []string{"index.php", "index.html"}) {
+				t.Errorf("%s: the route %s has the index %q", rule, r.Name, r.Files.Index)
 			}
-			return messages(mustConvert(t, "server { root "+dir+"; index index.php index.html; "+strings.ReplaceAll(rule, "ROOT", dir)+" }"))
 		}
-		if said := convert("/index.php", "/index.html", "/up/a/index.php", "/up/a/b/index.html"); said != "" {
-			t.Errorf("%s rejects no index beside another one, but: %s", rule, said)
-		}
-		if said := convert("/up/a/b/index.php"); !strings.Contains(said, dir+"/up/a/b, which also has index.html") {
-			t.Errorf("%s: got %q", rule, said)
-		}
-	}
-}
-
-func TestConvert_keepsLaterIndexesOfAnUnreadableRootUnlessARuleIsForTheFirst(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	if err := os.Symlink("loop", dir+"/loop"); err != nil { // it cannot be read, even by root
-		t.Fatal(err)
-	}
-	for rule, isLost := range map[string]bool{`/\.ht`: false, `/private/`: false, `^/up/.*\.php$`: true} {
-		said := messages(mustConvert(t, "server { root "+dir+"/loop; index index.php index.html; location ~ "+rule+" { deny all; } }"))
-		if strings.Contains(said, "later names count as missing") != isLost {
-			t.Errorf("%s: %q", rule, said)
+		if said := messages(result); said != "" {
+			t.Errorf("%s: %s", rule, said)
 		}
 	}
 }

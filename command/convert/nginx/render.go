@@ -152,6 +152,7 @@ func (c *converter) renderFiles(a *answer) {
 	root := a.dir
 	if a.Scripts != nil {
 		c.dropSiblings(a)
+		dropBarriersThatRun(a)
 	}
 	for _, f := range a.files {
 		isBelow := func() bool {
@@ -177,7 +178,7 @@ func (c *converter) renderFiles(a *answer) {
 		return
 	}
 	a.Root = cmp.Or(root, "/")
-	if !slices.Equal(a.index, usualIndex(a)) {
+	if !hasUsualIndex(a) {
 		a.Index = a.index
 	}
 	if c.addLinks(a); a.Scripts != nil {
@@ -195,12 +196,14 @@ func (c *converter) renderFiles(a *answer) {
 	}
 }
 
-// usualIndex returns the names of a directory's index without the option index.
-func usualIndex(a *answer) []string {
+// hasUsualIndex reports whether a route finds a directory's index without the option index. It then passes over an index.php
+// that does not run.
+func hasUsualIndex(a *answer) bool {
 	if a.Scripts == nil {
-		return []string{"index.html"}
+		return slices.Equal(a.index, []string{"index.html"})
 	}
-	return []string{"index.php", "index.html"}
+	runsAll := slices.Contains(a.Scripts, "/**/index.php") || slices.Contains(a.Scripts, "/**/*.php")
+	return runsAll && slices.Equal(a.index, []string{"index.php", "index.html"})
 }
 
 // dropSiblings drops the candidates that may continue the name of an alias. The zones of its location have the others.

@@ -59,6 +59,7 @@ type answer struct {
 	from            *scope
 	files           []candidate
 	index           []string     // the names of a directory's index, if one of the files is a directory
+	barriers        []string     // those of them that are never sent or run
 	indexConditions []draft.When // under which its index has other answers
 	needsCandidate  bool         // its last script is a candidate, and so gets the headers of its own route
 	dir             string       // the preferred root

@@ -1,4 +1,6 @@
 # Converted by rondel convert from blog.conf.
+# blog.conf:19: fastcgi_pass unix:/run/php/blog.sock
+#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http = ":80"
@@ -51,6 +53,7 @@ route "media" {
   path = "/media/"
   files {
     root    = "/srv/blog"
+    index   = ["index.php", "index.html"]
     max_age = "7d"
   }
 }

@@ -1,4 +1,6 @@
 # Converted by rondel convert from front-controller.conf.
+# front-controller.conf:7: fastcgi_pass php:9000
+#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http = ":8080"

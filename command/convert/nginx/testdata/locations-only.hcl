@@ -1,6 +1,8 @@
 # Converted by rondel convert from locations-only.conf.
 # locations-only.conf:1: location ~ ^/monitor/index\.php(.*)$
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
+# locations-only.conf:5: fastcgi_pass 127.0.0.1:9000
+#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http = ":80"

@@ -1,6 +1,8 @@
 # Converted by rondel convert from nested-scripts.conf.
 # nested-scripts.conf:7: location ~ ^/tool/(.+\.php)$
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
+# nested-scripts.conf:7: fastcgi_pass 127.0.0.1:9000
+#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http = ":80"

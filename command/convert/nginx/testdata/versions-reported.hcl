@@ -1,6 +1,8 @@
 # Converted by rondel convert from versions-reported.conf.
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
+# versions-reported.conf:19: fastcgi_pass 127.0.0.1:9000
+#   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http = ":80"
@@ -14,7 +16,10 @@ service "php" {
 
 # versions-reported.conf:6: server
 route "php" {
-  files { root = "/srv/shop" }
+  files {
+    root  = "/srv/shop"
+    index = ["index.php", "index.html"]
+  }
   fastcgi { catch_all = false }
   headers { response = { X-Powered-By = "" } }
 }
@@ -25,8 +30,9 @@ route "home" {
   exact   = true
   service = "php"
   files {
-    root = "/srv/shop"
-    try  = ["{path}/"]
+    root  = "/srv/shop"
+    try   = ["{path}/"]
+    index = ["index.php", "index.html"]
   }
   fastcgi { catch_all = false }
   headers { response = { X-Powered-By = "" } }

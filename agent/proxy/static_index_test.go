@@ -26,6 +26,9 @@ func TestIndex_isTheFirstListedNameThatExists(t *testing.T) {
 				"/exact/": "200 file /exact/last.htm", "/later/": "200 ran other.php", "/a": "301", "/b": "301", "/c": "301",
 				"/": "404", "/d/": "404", "/d": "404", "/unlisted/": "404", "/unlisted": "404", "/unsent/": "404", "/unrun/": "404",
 			})
+			if status, _ := r.exchange(t, "POST /a/ HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"); status != 404 {
+				t.Errorf("a POST has passed over the first index, and got %d", status)
+			}
 			r.SetInstances(newWebSite(t).apps)
 			r.wantAll(t, map[string]string{"/b/": "200 app", "/c/": "200 file /c/last.htm", "/unlisted/": "200 app", "/d": "200 app"})
 		})

@@ -55,8 +55,8 @@ func findScript(root string, patterns, indexes []string, target string, mayWait 
 	for _, index := range route.Indexes(indexes) {
 		name := dir + "/" + index
 		if !slices.ContainsFunc(patterns, func(pattern string) bool { return s.matches(pattern, name) }) {
-			if len(indexes) > 0 && files.Name("/"+index) == "" && s.exists(name) {
-				break // the index is source that does not run
+			if len(indexes) > 0 && s.exists(name) {
+				break // the index is a file that does not run
 			}
 			continue
 		}

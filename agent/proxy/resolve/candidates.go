@@ -93,7 +93,7 @@ func (r *Request) candidateOf(template string, buf []string) (c candidate, known
 	case !r.MayWait:
 		return c, false
 	default:
-		c.names = r.beforeIndexScript(clean, c.names)
+		c.names = r.beforeUnsentIndex(clean, c.names)
 	}
 	return c, true
 }

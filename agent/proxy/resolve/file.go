@@ -68,7 +68,7 @@ func (r *Request) findNamed(t *Target) error {
 	case !r.MayWait:
 		return ErrWouldBlock
 	case isIndex:
-		if names = r.beforeIndexScript(clean, names); len(names) == 0 {
+		if names = r.beforeUnsentIndex(clean, names); len(names) == 0 {
 			return nil
 		}
 	}
@@ -81,9 +81,9 @@ func (r *Request) lacksAll(names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !dentry.IsMissing(r.Route.Files.Root + name) })
 }
 
-// beforeIndexScript returns those of a directory's fileNames that come before the first script which this machine has for
-// its index. Among the names of the option index, one that does not run counts too. It waits.
-func (r *Request) beforeIndexScript(dir string, names []string) []string {
+// beforeUnsentIndex returns those of a directory's fileNames that come before the first index which this machine has, but
+// never sends. Without the option index, only a script that runs is such an index. It waits.
+func (r *Request) beforeUnsentIndex(dir string, names []string) []string {
 	n, listed := 0, r.Route.Files.Index
 	for _, index := range route.Indexes(listed) {
 		switch {
@@ -154,7 +154,7 @@ func (r *Request) findFirst(t *Target, s search) {
 	case errors.Is(err, files.ErrDirectory) && t.Rewritten != nil && bytes.HasSuffix(r.HTTP.Path, []byte("/")): // a redirect would loop
 		names := r.fileNames(nil, name+"/")
 		if len(r.Route.Files.Index) > 0 { // without the option, index.html comes first here
-			names = r.beforeIndexScript(name+"/", names)
+			names = r.beforeUnsentIndex(name+"/", names)
 		}
 		r.findFirst(t, search{names: names, isIndex: true, askOthers: s.askOthers})
 	case errors.Is(err, files.ErrDirectory):

@@ -137,9 +137,7 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 		a.Notes = append(a.Notes, note(d, "only the fallback's service runs, since a route has one"))
 		a.Scripts, a.files = nil, slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.isScript })
 	}
-	if a.files = slices.Concat(a.files, second.files); a.index == nil {
-		a.index, a.barriers = second.index, second.barriers
-	}
+	a = a.withFallback(d, second)
 	if len(second.Scripts) == 1 && a.Scripts == nil && r.scope.alias() != nil && second.from.alias() == nil && second.Params["SCRIPT_NAME"] == "" {
 		second.Params = maps.Clone(second.Params) // the candidate would get this location's prefix
 		second.Params["SCRIPT_NAME"] = second.Scripts[0]

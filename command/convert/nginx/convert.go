@@ -38,11 +38,11 @@ type converter struct {
 	spellings map[string]string   // how the file writes each variable
 	isUsed    map[string]bool     // variables that are no flags
 
-	isBare     bool       // the file has locations without a server
-	verifies   bool       // some upstream's certificate is verified
-	forwarding *directive // the first that passes a forwarding header on
-	scripts    *directive // the first fastcgi_pass that requests reach
-	lostRealIP *directive // clients' addresses differ because of it
+	isBare       bool       // the file has locations without a server
+	verifies     bool       // some upstream's certificate is verified
+	forwarding   *directive // the first that passes a forwarding header on
+	firstFastCGI *directive // the first fastcgi_pass that requests reach
+	lostRealIP   *directive // clients' addresses differ because of it
 
 	filesSeen int // in the search for links
 	steps     int

@@ -89,8 +89,8 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	if i := slices.IndexFunc(usualParams, func(name string) bool { return r.scope.param(name) == nil }); i >= 0 {
 		a.Notes = append(a.Notes, note(pass, "scripts get all variables of fastcgi.conf, also "+usualParams[i]+", which this location does not pass"))
 	}
-	if c.scripts == nil {
-		c.scripts = pass
+	if c.firstFastCGI == nil {
+		c.firstFastCGI = pass
 		c.out.Notes = append(c.out.Notes, remark(pass, controlNote))
 	}
 	c.addParams(r, &a)

@@ -127,8 +127,8 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 		case names == nil && f.uri == r.uri:
 		case c.mayBeDirectory(r, f.uri):
 			a = c.addIndex(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
-			if names != nil && f.uri != r.uri+"/" && !isFixed(f.uri) && !r.isIndex && r.scope.alias() == nil {
-				a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "for "+f.name+", a request without the final slash is redirected to its own path, and by nginx to the candidate's: name the index in the candidate"))
+			if names != nil && joinFile(f.uri, "") != r.uri+"/" && !isFixed(f.uri) && !r.isIndex && r.scope.alias() == nil {
+				a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "Rondel adds a missing final slash to the request's path, but nginx redirects to "+f.name+": name the index file in the candidate"))
 			}
 		}
 	}

@@ -26,8 +26,6 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			}
 			continue
 		}
-		later := slices.DeleteFunc(slices.Clone(names[i+1:]), func(name string) bool { return strings.HasPrefix(name, "/") })
-		isBarrier := len(later) > 0 && !r.isIndex && r.server.isGuarded() // where nginx rejects it, no later name may be sent
 		var answers []answer
 		if !r.isIndex {
 			var conditions []draft.When
@@ -38,38 +36,31 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			answers = slices.DeleteFunc(answers, func(index answer) bool { return index.Scripts == nil })
 		}
 		a.Notes = append(a.Notes, checkIndexLocations(r, d, name)...)
-		if len(answers) > 0 && !slices.ContainsFunc(answers, func(index answer) bool { return index.Status == 0 || index.Status == 501 }) {
-			if status := answers[0].Status; status != 403 && status != 404 {
-				a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, status)))
-				break // a later name would let the request pass
-			}
-			if l := r.scope.location(); len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) && strings.HasSuffix(name, ".php") {
-				a.Notes = append(a.Notes, lostIndexNote(d, name))
-			}
+		isMissing, isPHP := true, strings.HasSuffix(name, ".php")
+		responds := len(answers) > 0 && !slices.ContainsFunc(answers, func(index answer) bool { return index.Status == 0 || index.Status == 501 })
+		switch {
+		case responds && answers[0].Status != 403 && answers[0].Status != 404:
+			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, answers[0].Status)))
+			return a // a later name would let the request pass
+		case responds:
 			a.Notes = slices.Concat(a.Notes, doubtsOf(answers[0], name+" counts as missing"), c.checkProxiedDirectories(r, d, name))
 			for _, header := range lostHeaders(a, answers[0]) {
 				a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a rejected %s lacks %s of line %d: add it to this location", name, header, answers[0].At.Line)))
 			}
-			if isBarrier && !strings.HasSuffix(name, ".php") && slices.ContainsFunc(answers, c.rejectsDirectories) {
-				a.Notes = append(a.Notes, laterIndexNote(d, name))
-				break
+		case strings.HasPrefix(name, ".") && !strings.Contains(name, "/"): // a dot file is never sent
+		default:
+			if a = c.followIndex(r, a, d, name, answers); a.Status != 0 {
+				return a
 			}
-			if isBarrier {
-				a = a.withBarrier(name)
-			}
-			continue
+			isMissing = isPHP && a.Service == "" // nor is the source of a script
 		}
-		before := a.Service
-		if a = c.followIndex(r, a, d, name, answers); a.Status != 0 {
-			return a
-		}
-		runs := a.Service != before || a.Service != "" && strings.HasSuffix(name, ".php")
-		if strings.HasSuffix(name, ".php") && !runs { // the source is never sent
-			if l := r.scope.location(); len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) {
-				a.Notes = append(a.Notes, lostIndexNote(d, name))
+		if isMissing {
+			if l := r.scope.location(); isPHP && len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) {
+				a.Notes = append(a.Notes, note(d, name+" is no index here, although a location within this one may run it: give the directory an exact route"))
 			}
-			if isBarrier {
-				a = a.withBarrier(name)
+			hasLater := slices.ContainsFunc(names[i+1:], func(later string) bool { return !strings.HasPrefix(later, "/") })
+			if hasLater && !r.isIndex && r.server.isGuarded() && !c.addBarrier(&a, d, name, answers) {
+				return a
 			}
 			continue
 		}
@@ -89,8 +80,6 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 	}
 	return a
 }
-
-var ordinaryDirectory = pattern.Must(`^[^.]*/$`)
 
 // doubtsOf returns the notes of an index that is denied although nginx may send it, with another beginning.
 func doubtsOf(index answer, outcome string) (notes []draft.Note) {
@@ -145,11 +134,7 @@ func checkIndexLocations(r request, d *directive, name string) []draft.Note {
 
 func hasHandler(l *scope) bool { return l.handler != nil }
 
-func lostIndexNote(d *directive, name string) draft.Note {
-	return note(d, name+" is no index here, although a location within this one may run it: give the directory an exact route")
-}
-
-var directoryPath = pattern.Must("/$")
+var directoryPath, ordinaryDirectory = pattern.Must("/$"), pattern.Must(`^[^.]*/$`)
 
 // lacksSlash reports whether all these requests name a directory without its final slash.
 func (c *converter) lacksSlash(r request, uri string) bool {

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -12,20 +13,26 @@ import (
 // that exists, even if it then rejects the request. So does the proxy: it treats the directory of PHP source that does not run
 // as missing, and rejects another file by the rule for its name.
 
-func (a answer) withBarrier(name string) answer {
+// addBarrier adds a name for which nginx has these answers. If the name cannot be a barrier, it reports that and returns false.
+func (c *converter) addBarrier(a *answer, d *directive, name string, answers []answer) bool {
+	isOpen := !strings.HasSuffix(name, ".php") && slices.ContainsFunc(answers, c.rejectsDirectories)
+	if isOpen || strings.Contains(name, "/") || strings.HasPrefix(name, ".") {
+		a.Notes = append(a.Notes, laterIndexNote(d, name))
+		return false
+	}
 	a.index, a.barriers = unique(append(a.index, name)), append(slices.Clip(a.barriers), name)
-	return a
+	return true
 }
 
 // rejectsDirectories reports whether an index is rejected by more than a rule for its name. Such a rule may be only a default
-// for the route of its directory, so the file cannot be a barrier.
+// for the route of its directory, and then the proxy would send the file.
 func (c *converter) rejectsDirectories(index answer) bool {
 	l := index.from.location()
-	return l.re == nil || c.Overlap(l.re, ordinaryDirectory)
+	return !l.exact && (l.re == nil || c.Overlap(l.re, ordinaryDirectory))
 }
 
 func laterIndexNote(d *directive, name string) draft.Note {
-	return note(d, name+" and later names count as missing, since nginx may reject it in a directory that also has a later one: remove "+name+" from index if that may be sent instead")
+	return note(d, name+" and later names count as missing, since nginx may reject a directory that has "+name+": remove it from index to use the later names")
 }
 
 // dropBarriersThatRun ends the names of index before a barrier that the route's scripts would run.
@@ -36,19 +43,39 @@ func dropBarriersThatRun(a *answer) {
 	}
 	_, d := a.from.indexes()
 	a.Notes = append(slices.Clip(a.Notes), laterIndexNote(d, a.index[i]))
-	if a.index = a.index[:i]; i == 0 {
-		a.files = slices.DeleteFunc(slices.Clone(a.files), candidate.isDirectory)
+	if a.index = a.index[:i]; i == 0 { // without the option, index.php would run
+		a.index, a.files = []string{"index.html"}, withoutDirectories(a.files)
 	}
 }
 
-// mayRunAsIndex reports whether one of the scripts has this name, in a directory that requests may name.
+// mayRunAsIndex reports whether one of the scripts has this name, in a directory that requests may name. The route's fallback
+// does not count, because a directory without an index gets that anyway.
 func (a *answer) mayRunAsIndex(name string) bool {
 	isMoved := slices.ContainsFunc(a.files, func(f candidate) bool { return f.isDirectory() && f.path != a.dir+vPath+"/" })
 	return slices.ContainsFunc(a.Scripts, func(script string) bool {
 		dir, file := path.Split(script)
 		matches, _ := path.Match(file, name) // an invalid pattern runs nothing
-		return matches && (isMoved || strings.Contains(dir, "*") || strings.HasPrefix(dir, a.zone))
+		isFallback := slices.ContainsFunc(a.files, func(f candidate) bool { return f.isScript && f.path == script })
+		return matches && !isFallback && (isMoved || strings.Contains(dir, "*") || strings.HasPrefix(dir, a.zone))
 	})
 }
 
+// withFallback adds the candidates of the answer that comes after the route's own. A route has only one list of index names.
+func (a answer) withFallback(d *directive, second answer) answer {
+	switch {
+	case !slices.ContainsFunc(second.files, candidate.isDirectory):
+	case !slices.ContainsFunc(a.files, candidate.isDirectory):
+		a.index, a.barriers = second.index, second.barriers
+	case !slices.Equal(a.index, second.index):
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the fallback finds no index, because line %d has other names for it: name the file itself in try_files", second.At.Line)))
+		second.files = withoutDirectories(second.files)
+	}
+	a.files = slices.Concat(a.files, second.files)
+	return a
+}
+
 func (f candidate) isDirectory() bool { return !f.isScript && strings.HasSuffix(f.path, "/") }
+
+func withoutDirectories(files []candidate) []candidate {
+	return slices.DeleteFunc(slices.Clone(files), candidate.isDirectory)
+}

@@ -196,8 +196,8 @@ func (c *converter) renderFiles(a *answer) {
 	}
 }
 
-// hasUsualIndex reports whether a route finds a directory's index without the option index. It then passes over an index.php
-// that does not run.
+// hasUsualIndex reports whether a route finds a directory's index without the option index. Without that option, the
+// proxy passes over an index.php that does not run.
 func hasUsualIndex(a *answer) bool {
 	if a.Scripts == nil {
 		return slices.Equal(a.index, []string{"index.html"})

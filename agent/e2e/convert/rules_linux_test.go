@@ -71,7 +71,7 @@ func oddSpellings(e *exchange) {
 	sent, _, _ := strings.Cut(cmp.Or(e.target, e.uri), "?")
 	hasDots := strings.Contains(sent+"/", "/../") || strings.Contains(sent+"/", "/./")
 	hasControl := strings.ContainsFunc(e.path, unicode.IsControl)
-	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.Contains(e.path, ";")) && e.rondel["file"]+e.rondel["upstream"] == "")
+	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.ContainsAny(e.path, `;\`)) && e.rondel["file"]+e.rondel["upstream"] == "")
 	// nginx puts a capture into the request line as it is, where a line break ends that.
 	e.excuseIf(hasControl && (e.rondel["status"] == "400" || e.nginx["status"] == "444" && !e.guarded))
 	if line, rest, isCut := strings.Cut(e.rondel["location"], "\n"); isCut && line == e.nginx["location"] { // and into Location
@@ -138,6 +138,7 @@ var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`
 // scriptSourceStaysHidden lets Rondel treat PHP source, and a name with a backslash, as missing where nginx sends it.
 func scriptSourceStaysHidden(e *exchange) {
 	e.excuseIf(scriptSource.MatchString(path.Base(e.nginx["file"])) || strings.Contains(e.nginx["file"], `\`))
+	e.excuseIf(scriptSource.MatchString(path.Base(e.path)) && e.addsSlash(e.nginx) && e.rondel["status"] == "404") // a directory of such a name
 }
 
 // missingAssetGets404 lets Rondel send a site's fallback page only to navigations and for paths without an extension.

@@ -15,7 +15,16 @@ type pair struct{ open, guarded *Rule }
 
 var everyPath = pattern.Must("^/")
 
+// separateGuards repeats the search while it makes rules conditional, because the inheritance no longer ends at those.
 func (b *builder) separateGuards() (pairs []pair) {
+	for before := -1; before != b.madeConditional; {
+		before = b.madeConditional
+		pairs = b.findPairs()
+	}
+	return pairs
+}
+
+func (b *builder) findPairs() (pairs []pair) {
 	indexes := map[*Site]index{}
 	var wide []*Site // with a wildcard, or for any host
 	for _, s := range b.Sites {
@@ -78,6 +87,7 @@ func (b *builder) separate(z *Zone, r *Rule, of *Zone, later []*Rule, pairs *[]p
 			r.isException = r.isException || wouldRefuse && of != z
 			if *pairs = append(*pairs, pair{r, o}); !o.isConditional() {
 				o.Pattern = everyPath
+				b.madeConditional++
 				o.Notes = append(slices.Clip(o.Notes), Note{Place: o.At, Minor: true, Text: "without pattern and order, routes with a pattern or a condition would have these rules too"})
 			}
 		}

@@ -37,6 +37,8 @@ type builder struct {
 	routes   []*route
 	routeOf  map[*Rule]*route
 	notes    []Note
+
+	madeConditional int // how many rules separateGuards has changed
 }
 
 func build(c *Config) *builder {

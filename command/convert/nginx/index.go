@@ -15,7 +15,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 	if r.exact && c.lacksSlash(r, uri) { // the route redirects only if the directory has an index
 		if l, _ := r.server.descend(r.zone+"/", true); l.hasOwnIndex() {
 			own, _ := l.indexes()
-			names = unique(slices.Concat(names, own))
+			names = unique(slices.Concat(own, names))
 		}
 	}
 	a.index = nil

@@ -167,6 +167,8 @@ func spellingsOfAnIndex(e *exchange) {
 	lacksIndex := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx)) ||
 		e.slashed != nil && e.slashed["file"]+e.slashed["SCRIPT_FILENAME"] == "" && (len(e.refusals) > 0 || !e.found.dirWithPage) || e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"]))
 	lacksIndex = lacksIndex || e.addsSlash(e.nginx) && e.rondel.isError() && (e.first == "403" || e.first == "444") // its script is denied
+	hasOnlyScript := e.found.dirWithIndex && !e.found.dirWithPage
+	lacksIndex = lacksIndex || hasOnlyScript && e.addsSlash(e.nginx) && e.slashed["SCRIPT_NAME"] == "/index.php" && !finds(e.slashed) // nginx never runs it either
 	deniesIndex := e.found.dirWithIndex && e.nginx.isError() && len(e.refusals) > 0 &&
 		(!finds(e.rondel) && e.first == e.rondel["status"] || e.method == "HEAD" && e.rondel["file"] != "")
 	e.excuseIf(!e.guarded && (findsMore || redirectsFirst || lacksIndex) || deniesIndex)

@@ -178,7 +178,9 @@ func firstOf(lists ...[]*directive) *directive { return slices.Concat(lists...)[
 func (c *converter) mayBeDirectory(r request, uri string) bool {
 	if known := r.settled(uri); isFixed(known) {
 		l, _ := r.server.descend(known, true)
-		return l.path == known || path.Ext(strings.TrimSuffix(known, "/")) == ""
+		own := r.scope.location()
+		isOneOfMany := uri == vPath+"/" && own.re == nil && !own.exact && own.path != r.zone // another location has made it a zone
+		return l.path == known || isOneOfMany || path.Ext(strings.TrimSuffix(known, "/")) == ""
 	}
 	return c.Overlap(c.prefix(r.zone), r.pattern, withoutExtension)
 }

@@ -121,9 +121,9 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 
 func TestConvert_aPrefixStaysAnExceptionUnderEachCondition(t *testing.T) {
 	t.Parallel()
-	result := mustConvert(t, `map $http_a $a { default 0; x 0; ~^[xy] 1; }
+	result := mustConvert(t, `map $host $a { default 0; x.test 0; ~^www 1; ~8 0; b.test 1; }
 		server { root /r; if ($a) { return 204; } location ^~ /a/ { deny 10.0.0.1; } location ~ ^/a\b { deny all; } }`)
-	for request, want := range map[string]string{"/a/b|A: x": "allow[] deny[10.0.0.1/32], /r", "/a/b|A: y": "204", "/a/b": "allow[] deny[10.0.0.1/32], /r", "/a.b|A: x": "403"} {
+	for request, want := range map[string]string{"http://x.test/a/b": "allow[] deny[10.0.0.1/32], /r", "http://www.test/a/b": "204", "http://x.test/a.b": "403"} {
 		if got := load(t, result).ask(request); got != want {
 			t.Errorf("%s gets %q, want %q\n%s", request, got, want, result.Text)
 		}

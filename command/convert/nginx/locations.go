@@ -118,6 +118,9 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		if l.addsSlash() || l.hasOwnIndex() {
 			add(strings.TrimSuffix(l.path, "/"), true)
 		}
+		if l.hasOwnIndex() && !isPlain(l.path) {
+			c.report(l.d, "the path without its final slash may get no redirect to this directory: give it a route with a pattern and respond")
+		}
 	}
 	for _, l := range slices.Concat(s.locations, s.regexes) {
 		if stem := l.aliasStem(); stem != "" && s.hasScripts {

@@ -26,6 +26,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location /a/ { default_type text/plain; }", `%2[^EeFf])+|[.])`, "", "another extension"},
 		{`location ~ \.php$ { fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; }`, "scripts", "also REQUEST_URI", ""},
 		{"index .a.html b.html;", `index = ["b.html"]`, "", ""},
+		{"location /50%/ { index a.html; }", "a.html", "no redirect to this directory", ""},
 		{"index sub/a.html;", "sub/a.html", "no redirect to its final slash", ""},
 		{"location / { try_files /old$uri/ =404; }", "/old{path}/", "nginx redirects to /old$uri/", ""},
 		{"location / { try_files /$uri /$uri/ =404; }", "site", "", ""},

@@ -104,7 +104,10 @@ var parameters = regexp.MustCompile(`;[^/]*`)
 
 // aliases returns the other names that the manual's page on access rules gives a path.
 func aliases(uri string, files tree) []string {
-	list := []string{uri, withoutPathInfo(uri), strings.TrimPrefix(uri, "/index.php"), parameters.ReplaceAllString(uri, ""), strings.ReplaceAll(uri, `\`, "/")}
+	list := []string{uri, withoutPathInfo(uri), parameters.ReplaceAllString(uri, ""), strings.ReplaceAll(uri, `\`, "/")}
+	if rest, ok := strings.CutPrefix(uri, "/index.php"); ok && rest != "" {
+		list = append(list, "/"+strings.TrimPrefix(rest, "/"))
+	}
 	if dir := strings.TrimSuffix(uri, "/"); dir != uri || files.look(uri).dirWithIndex {
 		list = append(list, dir+"/index.html", dir+"/index.php")
 	}
@@ -168,7 +171,7 @@ func spellingsOfAnIndex(e *exchange) {
 		e.slashed != nil && e.slashed["file"]+e.slashed["SCRIPT_FILENAME"] == "" && (len(e.refusals) > 0 || !e.found.dirWithPage) || e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"]))
 	lacksIndex = lacksIndex || e.addsSlash(e.nginx) && e.rondel.isError() && (e.first == "403" || e.first == "444") // its script is denied
 	hasOnlyScript := e.found.dirWithIndex && !e.found.dirWithPage
-	lacksIndex = lacksIndex || hasOnlyScript && e.addsSlash(e.nginx) && e.slashed["SCRIPT_NAME"] == "/index.php" && !finds(e.slashed) // nginx never runs it either
+	lacksIndex = lacksIndex || hasOnlyScript && e.addsSlash(e.nginx) && e.slashed != nil && !finds(e.slashed) // nginx never runs it either
 	deniesIndex := e.found.dirWithIndex && e.nginx.isError() && len(e.refusals) > 0 &&
 		(!finds(e.rondel) && e.first == e.rondel["status"] || e.method == "HEAD" && e.rondel["file"] != "")
 	e.excuseIf(!e.guarded && (findsMore || redirectsFirst || lacksIndex) || deniesIndex)

@@ -134,13 +134,16 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 	}
 	if script != "" && a.Scripts == nil {
 		c.addScriptName(r, a, script)
-	} else if d := r.scope.param("SCRIPT_NAME"); script == "" && d != nil && capture.MatchString(name) && name != joinFile(r.uri, "") && r.scope.alias() != nil {
+	} else if d := r.scope.param("SCRIPT_NAME"); script == "" && d != nil && capture.MatchString(name) && name != joinFile(r.uri, "") && r.scope.alias().needsCapture() {
 		a.Notes = append(a.Notes, note(r.scope.last("root"), "SCRIPT_NAME is the script's path below "+base+" instead of the request's path: use a location with a prefix"))
 	}
 	a.base, a.Scripts = base, unique(slices.Concat(a.Scripts, scripts))
 	a.files = append(a.files, candidate{path: name, query: r.query, isScript: true})
 	return ""
 }
+
+// needsCapture reports whether the files of a location's alias are found by a capture, and not by the zones of its prefix.
+func (l *scope) needsCapture() bool { return l != nil && (l.re != nil || l.aliasStem() == "") }
 
 // wildcards returns the option scripts for a location in which any script runs. The route's pattern narrows it.
 func (c *converter) wildcards(r request) []string {

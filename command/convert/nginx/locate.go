@@ -212,7 +212,9 @@ func (c *converter) checkTarget(r request, a answer) answer {
 	if l.last("internal") != nil || l != r.scope.location() && c.restricts(r, l, a.Guards) || c.rejectsDirectly(r) {
 		a.Notes = append(a.Notes, note(r.cause, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for the new path: see the exceptions in the manual's page on access rules", l.d.Line)))
 	} else if rule := c.ruleForSomeTargets(r, a.Guards, lead, regexes); rule != nil {
-		a.Notes = append(a.Notes, remark(r.cause, fmt.Sprintf("the rules of line %d also hold for a new path that matches there: see the exceptions in the manual's page on access rules", rule.d.Line)))
+		n := note(r.cause, fmt.Sprintf("the rules of line %d also hold for a new path that matches there: see the exceptions in the manual's page on access rules", rule.d.Line))
+		n.Minor = lead != "/" // otherwise the application's whole tree gets the rules of the site, and is hardly an alias of that
+		a.Notes = append(a.Notes, n)
 	}
 	return a
 }

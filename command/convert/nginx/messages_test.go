@@ -39,7 +39,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`index a.html b.htm; location ~ \.html$ { deny all; }`, `index = ["a.html", "b.htm"]`, "", ""},
 		{`index a.html b.htm; location /a/ { deny all; } location ~ ^/a/[0-9]/$ { }`, "site", "later names count as missing", ""},
 		{`index index.php run.php; location = /index.php { deny all; }` + fmt.Sprintf(php[len("index index.php;"):], ""), `index = ["index.html"]`, "later names count as missing", ""},
-		{`location /v/ { rewrite ^/v/(\w+)/(\w+)$ /$2/$1 break; proxy_pass http://app; } location /b/ { deny all; }`, "/{2}/{1}", "", "also hold for a new path"},
+		{`location /v/ { rewrite ^/v/(\w+)/(\w+)$ /$2/$1 break; proxy_pass http://app; } location /b/ { deny all; }`, "/{2}/{1}", "also hold for a new path", ""},
 		{`location /v/ { proxy_pass http://app/v2/; } location ~ ^/v2/[0-9]\.php$ { deny all; }`, "/v2/{rest}", "", "also hold for a new path"},
 		{"location /a/ { index start.html; }", `index = ["start.html", "index.html"]`, "", ""},
 		{"location / { expires 1h; }" + fmt.Sprintf(php, ""), `["{path}", "{path}/"]`, "", ""},

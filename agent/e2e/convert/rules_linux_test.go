@@ -71,7 +71,8 @@ func oddSpellings(e *exchange) {
 	sent, _, _ := strings.Cut(cmp.Or(e.target, e.uri), "?")
 	hasDots := strings.Contains(sent+"/", "/../") || strings.Contains(sent+"/", "/./")
 	hasControl := strings.ContainsFunc(e.path, unicode.IsControl)
-	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.ContainsAny(e.path, `;\`)) && e.rondel["file"]+e.rondel["upstream"] == "")
+	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.Contains(e.path, ";")) && e.rondel["file"]+e.rondel["upstream"] == "")
+	e.excuseIf(strings.Contains(e.path, `\`) && e.nginx.isError() && e.rondel["location"] != "") // a redirect also applies with a slash in its place
 	// nginx puts a capture into the request line as it is, where a line break ends that.
 	e.excuseIf(hasControl && (e.rondel["status"] == "400" || e.nginx["status"] == "444" && !e.guarded))
 	if line, rest, isCut := strings.Cut(e.rondel["location"], "\n"); isCut && line == e.nginx["location"] { // and into Location

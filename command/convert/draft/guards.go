@@ -15,7 +15,7 @@ type pair struct{ open, guarded *Rule }
 
 var everyPath = pattern.Must("^/")
 
-// separateGuards repeats the search while it makes rules conditional, because the inheritance no longer ends at those.
+// separateGuards repeats the search while it makes rules conditional, because the inheritance does not end at those.
 func (b *builder) separateGuards() (pairs []pair) {
 	for before := -1; before != b.madeConditional; {
 		before = b.madeConditional

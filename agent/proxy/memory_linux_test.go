@@ -219,9 +219,11 @@ func TestMemory_ofAnUnreadBody(t *testing.T) {
 // The same for one HTTP/3 connection. Its client is in this process, too, and counts.
 func TestMemory_ofOneHTTP3Connection(t *testing.T) {
 	const most = 12 << 20
-	large := strings.Repeat("x", 1<<20)
+	// The instance's connections share these bytes. A copy for each would be measured, too, for as
+	// long as the kernel has no room for it.
+	response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", 1<<20, make([]byte, 1<<20))
 	a := startApp(t, "a1", func(nc net.Conn) {
-		fmt.Fprintf(nc, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(large), large)
+		nc.Write(response)
 		bufio.NewReader(nc).ReadByte()
 	})
 	r := startH3Rig(t, setup{apps: []balance.Info{instanceOf(a, "m1")}})

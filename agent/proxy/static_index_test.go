@@ -82,3 +82,22 @@ func TestIndex_passesTheRulesForItsOwnName(t *testing.T) {
 	at(owner).start(t, site(t.TempDir(), false), nil).wantAll(t, map[string]string{"/open/": "200 file", "/secret/": "404"})
 	at(lenient).start(t, site(t.TempDir(), true), nil).wantAll(t, map[string]string{"/open/": "200 file", "/secret/": "403"})
 }
+
+func TestIndex_ofADirectoryWithTheNameOfAScript(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	writeFiles(t, root, "/chart.php/index.html", "/acme.inc/index.html", "/bare.php/a.txt", "/source.php", "/.git/index.html", "/secret.php/index.html")
+	for name, try := range map[string][]string{"the default search": nil, "candidates": {"{path}", "{path}/"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cfg := siteWith(root, map[string]func(*route.Route){
+				"/":                      func(r *route.Route) { r.Files.Try = try },
+				"/secret.php/index.html": func(r *route.Route) { r.Respond.Status = 403 },
+			})
+			startRig(t, setup{cfg: cfg}).wantAll(t, map[string]string{
+				"/chart.php": "301", "/chart.php/": "200 file /chart.php/index.html", "/acme.inc": "301",
+				"/bare.php": "404", "/source.php": "404", "/source.php/": "404", "/.git": "404", "/secret.php": "403",
+			})
+		})
+	}
+}

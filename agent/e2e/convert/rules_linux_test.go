@@ -142,7 +142,6 @@ var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`
 // scriptSourceStaysHidden lets Rondel treat PHP source, and a name with a backslash, as missing where nginx sends it.
 func scriptSourceStaysHidden(e *exchange) {
 	e.excuseIf(scriptSource.MatchString(path.Base(e.nginx["file"])) || strings.Contains(e.nginx["file"], `\`))
-	e.excuseIf(scriptSource.MatchString(path.Base(e.path)) && e.addsSlash(e.nginx) && e.rondel["status"] == "404") // a directory of such a name
 }
 
 // missingAssetGets404 lets Rondel send a site's fallback page only to navigations and for paths without an extension.

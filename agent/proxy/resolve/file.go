@@ -56,7 +56,7 @@ func (r *Request) findNamed(t *Target) error {
 	clean := string(route.CleanPath(t.Path))
 	names := r.fileNames(nil, clean)
 	if len(names) == 0 {
-		return nil
+		return r.findDirectory(t, clean)
 	}
 	isPage, isIndex := r.isPage(t), strings.HasSuffix(clean, "/")
 	if r.sought = names; !isIndex && r.Route.Files.TriesHTML() && path.Ext(clean) != ".html" {
@@ -74,6 +74,16 @@ func (r *Request) findNamed(t *Target) error {
 	}
 	r.findFirst(t, search{names: names, isIndex: isIndex, askOthers: !isPage && !r.rewritesToFile(t)}) // an application's pages must not wait for other members
 	return nil
+}
+
+// findDirectory looks for a directory with a name that no served file has, such as "chart.php". A service gets
+// such a path itself, and a final slash would not be added to the target of a rewrite.
+func (r *Request) findDirectory(t *Target, clean string) error {
+	if r.Service.Exists || t.Rewritten != nil {
+		return nil
+	}
+	indexes := r.fileNames(nil, clean+"/")
+	return r.findCandidates(t, search{names: indexes, isIndex: true, needSlash: indexes})
 }
 
 // lacksAll reports whether the kernel knows that this machine has none of the files.

@@ -88,7 +88,7 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	isAboutClients := !aboutURL.MatchString(st.d.Arg(0)) && !c.isAboutPaths(st.d)
 	isAboutFiles := len(st.d.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
 	file := c.expand(r, st.d.Arg(1))
-	isSwitch := isAboutFiles && !refuses(st.d.Block) && isFixed(strings.ReplaceAll(file, vHost, ""))
+	isSwitch := isAboutFiles && !testsOwnFile(st.d) && !refuses(st.d.Block) && isFixed(strings.ReplaceAll(file, vHost, ""))
 	isCache := isAboutFiles && !diverts && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a file cannot switch routes: for maintenance, write a route with respond, and run rondel reload"
@@ -194,9 +194,14 @@ func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer
 	return append(yes(matched), no(r)...)
 }
 
+// testsOwnFile reports whether a condition is about the file that the request names.
+func testsOwnFile(d *directive) bool {
+	return slices.Contains([]string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}, d.Arg(1))
+}
+
 // splitExists tests whether the request names a file. The answer for one that does not becomes a fallback.
 func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) (answers []answer) {
-	if !slices.Contains([]string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}, d.Arg(1)) {
+	if !testsOwnFile(d) {
 		return unsure(r)
 	}
 	if r.onlyFiles || r.internal && (isFixed(r.uri) || r.scope == r.server.scope) { // a fallback is taken to exist

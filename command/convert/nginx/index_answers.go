@@ -76,7 +76,7 @@ func (c *converter) followIndex(r request, a answer, d *directive, name string, 
 		switch {
 		case index.Status == 0 && index.Service == "" && len(index.files) > 0 && !strings.HasSuffix(index.files[0].path, name):
 			a.Notes = append(a.Notes, note(d, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
-		case index.from.location() == r.scope.location() && index.Status == 0:
+		case index.from.location() == r.scope.location() && (index.Status == 0 || index.Status == 501): // a client's 501 has its own message
 		case index.Status == 0 && index.Service == "" && index.from.triesOnlyOthers(name):
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s is sent itself, although line %d tries other files: name those in index", name, index.At.Line)))
 		case index.Status == 0 && index.Service == "" && index.from.last("internal") != nil:

@@ -67,6 +67,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location /a/ { default_type text/plain; }", `Content-Type = "text/plain"`, "", "another extension"},
 		{"location = /a { default_type application/json; }", `Content-Type = "application/json"`, "", ""},
 		{"set $a 0; if (-f /down) { set $a 1; } if ($a) { return 503; }", `root = "/r"`, "a file cannot switch routes", ""},
+		{`location ~ ^/(css|dist)/(.*)$ { alias /s/$1/$2; }`, `"/s/css"`, "", "line break"},
 		{"location /a { index start.html; }", `index = ["start.html"]`, "", ""},
 		{"location /a/ { default_type text/plain; add_header Content-Type text/plain; }", "text/plain", "", ""},
 		{fmt.Sprintf(php, "fastcgi_param PATH_TRANSLATED /srv$fastcgi_path_info;"), `PATH_TRANSLATED = "/srv"`, "", ""},
@@ -165,5 +166,13 @@ func TestConvert_anExactAliasOfADirectoryAddsItsSlash(t *testing.T) {
 	result := mustConvert(t, "server { location = /docs { alias /srv/manual; } }")
 	if want := `"/manual/{rest}/"`; !strings.Contains(string(result.Text), want) {
 		t.Errorf("no candidate %s in:\n%s", want, result.Text)
+	}
+}
+
+func TestConvert_takesNoTestOfARequestsFileForASwitch(t *testing.T) {
+	t.Parallel()
+	said := messages(mustConvert(t, `server { root /r; if (!-d $request_filename) { rewrite ^/a/(.*)$ /b/$1 last; } location / { try_files $uri /x.html; } }`))
+	if !strings.Contains(said, "when cannot express this condition") || strings.Contains(said, "maintenance") {
+		t.Error(said)
 	}
 }

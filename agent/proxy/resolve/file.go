@@ -76,8 +76,8 @@ func (r *Request) findNamed(t *Target) error {
 	return nil
 }
 
-// findDirectory looks for a directory with a name that no served file has, such as "chart.php". A service gets
-// such a path itself, and a final slash would not be added to the target of a rewrite.
+// findDirectory redirects to a directory that has an index and a name that is never served as a file, such as "chart.php".
+// It skips a route with a service, which gets that path, and a rewritten request, whose own path would get the slash.
 func (r *Request) findDirectory(t *Target, clean string) error {
 	if r.Service.Exists || t.Rewritten != nil {
 		return nil

@@ -81,6 +81,9 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 // aboutURL finds the conditions that say nothing about who the client is.
 var aboutURL = regexp.MustCompile(`^(!?-[a-z]|\$(uri|document_uri|request_uri|request|args|query_string|host|http_host|request_method|http_user_agent|http_accept\w*))$`)
 
+// namesPath finds the variables that have the request's path.
+var namesPath = regexp.MustCompile(`(?i)\$\{?(uri|document_uri|request_uri|request_filename|fastcgi_script_name)\b`)
+
 // skipIf continues a request as if a condition that cannot be kept were false, unless it may keep clients out.
 func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	reason := "when cannot express this condition: write the routes by hand, or let the application decide"
@@ -88,7 +91,7 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	isAboutClients := !aboutURL.MatchString(st.d.Arg(0)) && !c.isAboutPaths(st.d)
 	isAboutFiles := len(st.d.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
 	file := c.expand(r, st.d.Arg(1))
-	isSwitch := isAboutFiles && !testsOwnFile(st.d) && !refuses(st.d.Block) && isFixed(strings.ReplaceAll(file, vHost, ""))
+	isSwitch := isAboutFiles && !namesPath.MatchString(st.d.Arg(1)) && !refuses(st.d.Block) && isFixed(strings.ReplaceAll(file, vHost, ""))
 	isCache := isAboutFiles && !diverts && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a file cannot switch routes: for maintenance, write a route with respond, and run rondel reload"
@@ -194,14 +197,9 @@ func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer
 	return append(yes(matched), no(r)...)
 }
 
-// testsOwnFile reports whether a condition is about the file that the request names.
-func testsOwnFile(d *directive) bool {
-	return slices.Contains([]string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}, d.Arg(1))
-}
-
 // splitExists tests whether the request names a file. The answer for one that does not becomes a fallback.
 func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) (answers []answer) {
-	if !testsOwnFile(d) {
+	if !slices.Contains([]string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}, d.Arg(1)) {
 		return unsure(r)
 	}
 	if r.onlyFiles || r.internal && (isFixed(r.uri) || r.scope == r.server.scope) { // a fallback is taken to exist

@@ -63,7 +63,9 @@ func (c *converter) byIndexConditions(r request, respond way) (answers []answer)
 			if key := draft.Key(when); !seen[key] && !r.isIndex {
 				narrow := r
 				narrow.when, seen[key] = when, true
-				answers = append(answers, respond(narrow)...)
+				if own := respond(narrow); own != nil {
+					answers, r.taken = append(answers, own...), &taken{key, r.taken}
+				}
 			}
 		}
 	}
@@ -76,7 +78,8 @@ func (c *converter) followIndex(r request, a answer, d *directive, name string, 
 		switch {
 		case index.Status == 0 && index.Service == "" && len(index.files) > 0 && !strings.HasSuffix(index.files[0].path, name):
 			a.Notes = append(a.Notes, note(d, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
-		case index.from.location() == r.scope.location() && (index.Status == 0 || index.Status == 501): // a client's 501 has its own message
+		case index.from.location() == r.scope.location() && (index.Status == 0 || index.Status == 501):
+			// It stays in its location. 501 says only that its path has no route of its own, as with two captures in an alias.
 		case index.Status == 0 && index.Service == "" && index.from.triesOnlyOthers(name):
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s is sent itself, although line %d tries other files: name those in index", name, index.At.Line)))
 		case index.Status == 0 && index.Service == "" && index.from.last("internal") != nil:
@@ -104,7 +107,8 @@ func (c *converter) followIndex(r request, a answer, d *directive, name string, 
 			}
 			// A wildcard matches only scripts that exist.
 			mayBeMissing := r.exact && r.zone != "/" && (!strings.HasSuffix(r.zone, "/") || r.scope.own["try_files"] != nil)
-			if last := answers[len(answers)-1]; last.Scripts != nil && (!isFixed(r.settled(last.files[0].path)) || mayBeMissing) {
+			isSameKind := func(script string) bool { return path.Ext(script) == path.Ext(name) } // index.html may be a script's PATH_INFO
+			if last := answers[len(answers)-1]; slices.ContainsFunc(last.Scripts, isSameKind) && (!isFixed(r.settled(last.files[0].path)) || mayBeMissing) {
 				index.Scripts = []string{"/index.php", "/**/" + name}
 			}
 			a.Notes = append(a.Notes, index.Notes...)

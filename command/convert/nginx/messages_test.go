@@ -171,8 +171,24 @@ func TestConvert_anExactAliasOfADirectoryAddsItsSlash(t *testing.T) {
 
 func TestConvert_takesNoTestOfARequestsFileForASwitch(t *testing.T) {
 	t.Parallel()
-	said := messages(mustConvert(t, `server { root /r; if (!-d $request_filename) { rewrite ^/a/(.*)$ /b/$1 last; } location / { try_files $uri /x.html; } }`))
-	if !strings.Contains(said, "when cannot express this condition") || strings.Contains(said, "maintenance") {
-		t.Error(said)
+	for _, test := range []string{"!-d $request_filename", "-f $request_filename.html", "-f $document_root${uri}/index.html"} {
+		said := messages(mustConvert(t, `server { root /r; if (`+test+`) { rewrite ^/a/(.*)$ /b/$1 last; } location / { try_files $uri /x.html; } }`))
+		if !strings.Contains(said, "when cannot express this condition") || strings.Contains(said, "maintenance") {
+			t.Errorf("%s: %s", test, said)
+		}
+	}
+}
+
+func TestConvert_followsEachConditionOfAnIndexOnce(t *testing.T) {
+	t.Parallel()
+	const conditions = 40
+	var tests strings.Builder
+	for n := range conditions {
+		fmt.Fprintf(&tests, `if ($http_user_agent ~* "bot%dx") { return %d; } `, n, 403+n%2)
+	}
+	result := mustConvert(t, `server { root /r; index index.php; location / { try_files $uri $uri/ =404; }
+		location ~ \.php$ { `+tests.String()+`include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`)
+	if routes, said := strings.Count(string(result.Text), "\nroute "), messages(result); routes > 2*conditions || said != "" {
+		t.Errorf("%d routes\n%s", routes, said)
 	}
 }

@@ -147,6 +147,7 @@ func (c *converter) splitRaw(r request, branches []branch, otherwise, unsure way
 		case b.way == nil && canFail:
 			left = failing
 		case b.way != nil && canPass && r.taken.has(passing.when):
+		case !canPass && r.taken.has(left.when.With(b.part, b.list)): // no list is needed for both, since none of these requests passes
 		case b.way != nil && canPass:
 			if own := b.way(passing); own != nil {
 				answers, r.taken = append(answers, own...), &taken{draft.Key(passing.when), r.taken}

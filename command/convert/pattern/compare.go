@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // The limits of work, in steps of one pattern by one character.
@@ -152,7 +153,12 @@ func alphabet(patterns []*Pattern) []rune {
 		for i := range p.prog.Inst {
 			if inst := &p.prog.Inst[i]; len(inst.Rune) > 0 {
 				tests = append(tests, inst)
-				candidates = append(candidates, inst.Rune[:min(len(inst.Rune), 16)]...)
+				for _, r := range inst.Rune[:min(len(inst.Rune), 16)] {
+					candidates = append(candidates, r, min(r+1, unicode.MaxRune)) // a range may end there
+					for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+						candidates = append(candidates, other)
+					}
+				}
 			}
 		}
 	}

@@ -54,6 +54,17 @@ func TestLoosen_matchesAtLeastAsMuch(t *testing.T) {
 	}
 }
 
+func TestComparer_triesCharactersThatNoPatternNames(t *testing.T) {
+	t.Parallel()
+	var c Comparer
+	if !c.Overlap(Must(`(?i)^/docs$`), Must(`[^[:ascii:]]`)) {
+		t.Error(`U+017F is not taken for an "s"`)
+	}
+	if c.Covers(Must(`[\x{200}-\x{210}\x{2F0}-\x{300}]`), Must(`[\x{200}-\x{300}]`)) {
+		t.Error("the characters between two ranges are covered")
+	}
+}
+
 // FuzzComparer checks the answers about two patterns with a path.
 func FuzzComparer(f *testing.F) {
 	f.Add(`^/api`, `\.(js|css)$`, "/api/a.js")

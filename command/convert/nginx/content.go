@@ -92,7 +92,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	var otherwise []answer
 	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || !strings.HasPrefix(last, "=") {
 		otherwise = c.redirectInternally(r, d, last)
-	} else if first.Service != "" && names == nil { // the FastCGI server responds for a missing script
+	} else if names == nil && cmp.Or(r.scope.handler, r.scope.location().handler) != nil { // the FastCGI server responds for a missing script
 		return []answer{first}
 	} else {
 		otherwise = c.answerError(r, status)

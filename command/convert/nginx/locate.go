@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // locate chooses the location for a request's present path.
@@ -30,7 +31,7 @@ func (c *converter) locate(r request) []answer {
 				return nil
 			}
 			if len(l.path) > len(lead) && l.isZone() && (l.exact && paths.Matches(l.path) || !l.exact && c.Overlap(paths, c.prefix(l.path))) {
-				r.bypassed = append(slices.Clip(r.bypassed), l)
+				r.bypassed = append(slices.Clip(r.bypassed), bypass{l, r.uri})
 			}
 		}
 	} else {
@@ -77,10 +78,16 @@ func (c *converter) choose(r request, choices []choice) []answer {
 		}
 		return c.split(inner, p, func(r request) []answer { return match(r, at+1) }, fails, func(unsure request) []answer {
 			goesOn = true
-			switch l := first.location; {
+			l := first.location
+			if l.mayReject() {
+				if some := c.byClientsPath(unsure, p); some != nil {
+					return match(unsure.narrowed(some).withLostCaptures(), at+1)
+				}
+			}
+			switch {
 			case r.uri != vPath:
 				if p == l.re || !strings.HasPrefix(r.uri, vPath) { // the client's path would have had that prefix too
-					r.bypassed = append(slices.Clip(r.bypassed), l)
+					r.bypassed = append(slices.Clip(r.bypassed), bypass{l, r.uri})
 				}
 			case l.mayReject() || l.parent.hasRules():
 				unsure.pattern, unsure.scope = p, l
@@ -96,6 +103,23 @@ func (c *converter) choose(r request, choices []choice) []answer {
 		answers = append(answers, others(r)...)
 	}
 	return answers
+}
+
+// byClientsPath returns the pattern for the requests whose new path matches p, or nil. There is one if a rewrite has
+// only replaced the zone's prefix, and p needs neither prefix to match.
+func (c *converter) byClientsPath(r request, p *pattern.Pattern) *pattern.Pattern {
+	lead, keepsRest := strings.CutSuffix(r.uri, vRest)
+	if !keepsRest || r.isIndex || r.isTrial || !isFixed(lead) || p.Except != nil {
+		return nil
+	}
+	for _, prefix := range []string{lead, r.zone} {
+		dir, isDir := strings.CutSuffix(prefix, "/")
+		later := c.compiled("^" + pattern.Quote(dir) + ".*(?:" + p.Source + ")")
+		if !isDir || later == nil || !c.Covers(later, c.prefix(prefix), p) {
+			return nil
+		}
+	}
+	return c.Both(c.prefix(r.zone), r.pattern, p)
 }
 
 // enter runs a location for a request.
@@ -183,13 +207,22 @@ func (c *converter) withoutLostParameters(r request, d *directive) request {
 	return r
 }
 
+// bypass is a location that nginx chooses for only some of the paths that a template stands for.
+type bypass struct {
+	location *scope
+	uri      string
+}
+
 // checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
 func (c *converter) checkBypassed(r request, a answer) answer {
-	for _, l := range r.bypassed {
+	isOther := func(f candidate) bool { return isFixed(f.path) }
+	for _, b := range r.bypassed {
+		l := b.location
+		opensIt := l.re != nil && !l.re.Anchored && len(a.files) > 0 && !slices.ContainsFunc(a.files, isOther)
 		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
 		switch guarded := c.restricts(r, l, a.Guards); {
-		case guarded && (r.isIndex || a.Rewrite != "" || l.re != nil && !l.re.Anchored):
-			// The rules of that route hold for a rewrite's target, and for the file that is opened.
+		case guarded && (r.isIndex || r.uri == b.uri && (a.Rewrite != "" || opensIt)):
+			// The rules of that route hold for a rewrite's target, and for the file that is opened, but not for a fallback.
 		case guarded:
 			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
 		case !r.isIndex || strings.Contains(l.re.Text(), "php"):

@@ -45,7 +45,7 @@ type request struct {
 	inErrorPage bool     // the new path is that of an error_page
 	isTrial     bool     // its answers are only looked at
 	onlyFiles   bool     // a condition has found that its file exists
-	bypassed    []*scope // locations that the new path may match
+	bypassed    []bypass // locations that the new path may match
 }
 
 // way continues a request, and returns its answers. The first that matches counts.

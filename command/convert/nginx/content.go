@@ -33,7 +33,7 @@ func (c *converter) guardedContent(r request) []answer {
 	}
 	guards := access.Guards
 	var answers []answer
-	switch handler := cmp.Or(r.scope.handler, r.scope.location().handler); {
+	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
 		serve := func(r request) []answer { return c.tryFiles(r, guards, c.serveFiles) }
 		answers = c.byDefaultType(r, func(r request) []answer { return c.byIndexConditions(r, serve) })
@@ -53,6 +53,9 @@ func (c *converter) guardedContent(r request) []answer {
 	}
 	return answers
 }
+
+// handlerInForce returns the directive that passes a scope's requests on, or nil if they get files.
+func (s *scope) handlerInForce() *directive { return cmp.Or(s.handler, s.location().handler) }
 
 // begin returns the answer of a request that reaches files or a service.
 func (c *converter) begin(r request, guards draft.Guards) answer {
@@ -92,7 +95,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	var otherwise []answer
 	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || !strings.HasPrefix(last, "=") {
 		otherwise = c.redirectInternally(r, d, last)
-	} else if names == nil && cmp.Or(r.scope.handler, r.scope.location().handler) != nil { // the FastCGI server responds for a missing script
+	} else if names == nil && r.scope.handlerInForce() != nil { // it is a FastCGI server, which responds for a missing script
 		return []answer{first}
 	} else {
 		otherwise = c.answerError(r, status)

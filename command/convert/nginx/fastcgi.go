@@ -131,6 +131,9 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 		if scripts = c.wildcards(r); scripts == nil {
 			return "only scripts with a usual extension, such as .php, can be listed: name the others in fastcgi.scripts"
 		}
+		if name != vPath && !c.Covers(scriptPath, c.presentPaths(r)...) {
+			return "the route would also send files that are no scripts: move fastcgi_pass into a location for \\.php$"
+		}
 	}
 	if script != "" && a.Scripts == nil {
 		c.addScriptName(r, a, script)
@@ -145,13 +148,19 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 // needsCapture reports whether the files of a location's alias are found by a capture, and not by the zones of its prefix.
 func (l *scope) needsCapture() bool { return l != nil && (l.re != nil || l.aliasStem() == "") }
 
+var scriptPath = pattern.Must(`(?i)\.(ph(p\d?|ar|tml)|f?cgi|pl|py)\n?($|/)`)
+
+// presentPaths returns the patterns that a request's present path matches.
+func (c *converter) presentPaths(r request) []*pattern.Pattern {
+	if r.uri != vPath {
+		return []*pattern.Pattern{c.pathsOf(r)}
+	}
+	return []*pattern.Pattern{c.prefix(r.zone), r.pattern}
+}
+
 // wildcards returns the option scripts for a location in which any script runs. The route's pattern narrows it.
 func (c *converter) wildcards(r request) []string {
-	paths := []*pattern.Pattern{c.prefix(r.zone), r.pattern}
-	if r.uri != vPath {
-		paths = []*pattern.Pattern{c.pathsOf(r)}
-	}
-	lead := r.lead(r.uri)
+	paths, lead := c.presentPaths(r), r.lead(r.uri)
 	dir := pattern.Quote(lead[:strings.LastIndex(lead, "/")+1]) // it may have dots
 	has := func(extension string) bool {
 		return c.Overlap(append(paths, c.compiled("^("+dir+`)?([^.]|/\.well-known/)*\.`+extension+"$"))...)

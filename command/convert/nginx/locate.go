@@ -3,6 +3,7 @@ package nginx
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -79,8 +80,11 @@ func (c *converter) choose(r request, choices []choice) []answer {
 		return c.split(inner, p, func(r request) []answer { return match(r, at+1) }, fails, func(unsure request) []answer {
 			goesOn = true
 			l := first.location
-			if l.mayReject() {
-				if some := c.byClientsPath(unsure, p); some != nil {
+			if l.mayReject() && c.testsOnlyRest(unsure, p) {
+				if hasPassedOver(unsure, l) {
+					return nil
+				}
+				if some := c.Both(c.prefix(unsure.zone), unsure.pattern, p); some != nil {
 					return match(unsure.narrowed(some).withLostCaptures(), at+1)
 				}
 			}
@@ -105,21 +109,30 @@ func (c *converter) choose(r request, choices []choice) []answer {
 	return answers
 }
 
-// byClientsPath returns the pattern for the requests whose new path matches p, or nil. There is one if a rewrite has
-// only replaced the zone's prefix, and p needs neither prefix to match.
-func (c *converter) byClientsPath(r request, p *pattern.Pattern) *pattern.Pattern {
+// readsBeginning finds what lets an expression see the text before its match.
+var readsBeginning = regexp.MustCompile(`(^|[^\[])\^|\\[AbB]`)
+
+// testsOnlyRest reports whether a pattern says the same about a request's new path as about the client's. It does if a
+// rewrite has only replaced the zone's prefix, and each path that matches has a match after its prefix.
+func (c *converter) testsOnlyRest(r request, p *pattern.Pattern) bool {
 	lead, keepsRest := strings.CutSuffix(r.uri, vRest)
-	if !keepsRest || r.isIndex || r.isTrial || !isFixed(lead) || p.Except != nil {
-		return nil
+	if !keepsRest || r.isIndex || r.isTrial || !isFixed(lead) || p.Except != nil || readsBeginning.MatchString(p.Source) {
+		return false
 	}
 	for _, prefix := range []string{lead, r.zone} {
 		dir, isDir := strings.CutSuffix(prefix, "/")
-		later := c.compiled("^" + pattern.Quote(dir) + ".*(?:" + p.Source + ")")
-		if !isDir || later == nil || !c.Covers(later, c.prefix(prefix), p) {
-			return nil
+		inRest := c.compiled("^" + pattern.Quote(dir) + ".*(?:" + p.Source + ")")
+		if !isDir || inRest == nil || !c.Covers(inRest, c.prefix(prefix), p) {
+			return false
 		}
 	}
-	return c.Both(c.prefix(r.zone), r.pattern, p)
+	return true
+}
+
+// hasPassedOver reports whether nginx has tried a server's expression on a request, and then chosen a prefix.
+func hasPassedOver(r request, l *scope) bool {
+	first, server := r.first, r.server.scope
+	return l.re != nil && l.parent == server && first != nil && first.parent == server && first.re == nil && !first.exact && !first.noRegex
 }
 
 // enter runs a location for a request.
@@ -210,19 +223,23 @@ func (c *converter) withoutLostParameters(r request, d *directive) request {
 // bypass is a location that nginx chooses for only some of the paths that a template stands for.
 type bypass struct {
 	location *scope
-	uri      string
+	uri      string // the template
 }
 
 // checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
 func (c *converter) checkBypassed(r request, a answer) answer {
-	isOther := func(f candidate) bool { return isFixed(f.path) }
 	for _, b := range r.bypassed {
 		l := b.location
-		opensIt := l.re != nil && !l.re.Anchored && len(a.files) > 0 && !slices.ContainsFunc(a.files, isOther)
 		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
+		target, _ := cutQuery(a.Rewrite)
 		switch guarded := c.restricts(r, l, a.Guards); {
-		case guarded && (r.isIndex || r.uri == b.uri && (a.Rewrite != "" || opensIt)):
-			// The rules of that route hold for a rewrite's target, and for the file that is opened, but not for a fallback.
+		case guarded && (r.isIndex || target == b.uri):
+			// The rules of that route hold for an index, and for a rewrite's target.
+			if !r.isIndex && len(a.files) > 0 && l.handler != nil { // nginx sends no file from there
+				a.Notes = append(a.Notes, note(r.cause, text+": give these requests a route of their own"))
+			}
+		case guarded && r.uri == b.uri && l.re != nil && !l.re.Anchored && c.opensOwnFile(r, a):
+			// They hold for the file that is opened, but not for a fallback that replaces its path.
 		case guarded:
 			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
 		case !r.isIndex || strings.Contains(l.re.Text(), "php"):
@@ -230,6 +247,14 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		}
 	}
 	return a
+}
+
+// opensOwnFile reports whether an answer sends or runs nothing but a file that the request's present path names.
+func (c *converter) opensOwnFile(r request, a answer) bool {
+	isOther := func(f candidate) bool {
+		return isFixed(f.path) || f.isScript && (f.path != r.uri || !c.Covers(phpPath, c.pathsOf(r)))
+	}
+	return len(a.files) > 0 && !slices.ContainsFunc(a.files, isOther)
 }
 
 // checkTarget reports if the route for a request's new path would reject it, although nginx does not ask that location.

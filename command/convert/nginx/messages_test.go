@@ -68,6 +68,9 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location = /a { default_type application/json; }", `Content-Type = "application/json"`, "", ""},
 		{"set $a 0; if (-f /down) { set $a 1; } if ($a) { return 503; }", `root = "/r"`, "a file cannot switch routes", ""},
 		{`location ~ ^/(css|dist)/(.*)$ { alias /s/$1/$2; }`, `"/s/css"`, "", "line break"},
+		{`rewrite ^/v1/(.*)$ /$1 last; location / { try_files $uri @app; } location @app { proxy_pass http://app; }`, `rewrite = "/{rest}"`, "", "line break"},
+		{`location /api/ { rewrite ^/api/(.*)$ /v2/$1 last; } location / { try_files $uri @app; } location @app { proxy_pass http://app; }
+			location ~ /\.(?!well-known).* { deny all; }`, `"/v2/{rest}"`, "", "line break"},
 		{"location /a { index start.html; }", `index = ["start.html"]`, "", ""},
 		{"location /a/ { default_type text/plain; add_header Content-Type text/plain; }", "text/plain", "", ""},
 		{fmt.Sprintf(php, "fastcgi_param PATH_TRANSLATED /srv$fastcgi_path_info;"), `PATH_TRANSLATED = "/srv"`, "", ""},

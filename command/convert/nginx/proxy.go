@@ -58,7 +58,7 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	}
 	switch {
 	case r.uri == vPath && r.query == vQuery:
-	case r.uri == "/"+vRest && r.query == vQuery && !r.relocated:
+	case r.uri == "/"+vRest && r.query == vQuery && !r.relocated && !strings.HasPrefix(l.path, "@"): // a fallback shares its route with files
 		a.StripPrefix = true
 	default:
 		a.Rewrite = r.uri + "?" + r.query

@@ -93,7 +93,7 @@ func (s *site) fillRoots() {
 			s.tree.links[move(link)] = move(target)
 		}
 		for _, dir := range append([]string{"/wp-admin/", "/tool/", "/bundles/"}, r.paths...) {
-			if strings.HasSuffix(dir, "/") {
+			if strings.HasSuffix(dir, "/") && !strings.HasSuffix(dir, ".php/") { // that is a script with PATH_INFO
 				for _, file := range []string{"index.php", "index.html", "edit.php", "a.css", "a.sql", "a.sql.gz"} {
 					s.tree.files[r.Files.Root+dir+file] = true
 				}

@@ -11,7 +11,7 @@ import (
 // fieldsOf returns the header lines for a target's file, and adds the headers of a route that is for that file.
 func (x *exchange) fieldsOf(t *resolve.Target) []byte {
 	rt, isForFile := x.routeOf(t.Name, t.IsMadeOfPath)
-	x.Headers = x.rt.headersWith(rt, x.Config)
+	x.Headers = x.rt.headersWith(lender{rt, true}, x.Config)
 	if rt.Files.Root == "" {
 		rt, isForFile = x.rt, false
 	}
@@ -35,20 +35,32 @@ func (x *exchange) addScriptHeaders(t *resolve.Target) verdict {
 	if x.site.Excess() != route.NoExcess {
 		return x.refuseExcess()
 	}
-	x.Headers = x.rt.headersWith(rt, x.Config)
+	x.Headers = x.rt.headersWith(lender{rt, false}, x.Config)
 	return proceed
 }
 
-// headersWith returns the route's rules, with the response headers of another route on top. Those for requests stay, since
+// lender is the route that is for a response's file or script. It may be the request's own.
+type lender struct {
+	*routeEntry
+	isFile bool
+}
+
+// headersWith returns the route's rules, with the response headers of the lender on top. Those for requests stay, since
 // they remove the identity headers.
-func (rt *routeEntry) headersWith(other *routeEntry, cfg *route.Config) header.Rules {
-	if other == rt {
+func (rt *routeEntry) headersWith(other lender, cfg *route.Config) header.Rules {
+	if other.routeEntry == rt && (!other.isFile || len(rt.Files.Headers) == 0) {
 		return rt.headers
 	}
 	if known, ok := rt.borrowed.Load(other); ok {
 		return known.(header.Rules)
 	}
-	rules := header.NewRules(proxyHeaders(cfg, rt.InheritsHeaders && other.InheritsHeaders), &rt.Headers, &route.Headers{Response: other.Headers.Response})
+	blocks := []*route.Headers{proxyHeaders(cfg, rt.InheritsHeaders && other.InheritsHeaders), &rt.Headers}
+	for _, r := range []*routeEntry{rt, other.routeEntry} {
+		if blocks = append(blocks, &route.Headers{Response: r.Headers.Response}); other.isFile {
+			blocks = append(blocks, &route.Headers{Response: r.Files.Headers})
+		}
+	}
+	rules := header.NewRules(blocks...)
 	rules.Request = rt.headers.Request
 	rt.borrowed.Store(other, rules)
 	return rules

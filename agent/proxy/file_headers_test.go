@@ -43,6 +43,17 @@ func (r *rig) wantHeaders(t *testing.T, all map[string]string) {
 	}
 }
 
+func TestHeaders_ofFilesAreNotForTheService(t *testing.T) {
+	t.Parallel()
+	r := startLendingSite(t, func(site, lender *route.Route) {
+		site.Files.Headers, lender.Files.Headers = option.Map{"X-Proxy": "", "X-A": "file", "X-Kept": "file"}, option.Map{"X-B": "page"}
+	})
+	r.wantHeaders(t, map[string]string{"/a.css": "file a file", "/cart": "proxy a a kept", "/admin/": "proxy b kept b", "/docs/": "b file page", "/docs/index.html": "proxy b page"})
+	if resp, _ := r.request(t, "/docs", ""); resp.StatusCode != http.StatusMovedPermanently || resp.Header.Get("X-A") != "file" {
+		t.Errorf("the redirect to a directory is %d with %v", resp.StatusCode, resp.Header)
+	}
+}
+
 func TestHeaders_aScriptGetsThoseOfItsOwnRoute(t *testing.T) {
 	t.Parallel()
 	const own, both = "proxy a a kept", "proxy b kept b"

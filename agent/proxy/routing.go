@@ -78,7 +78,7 @@ type routeEntry struct {
 	fileFields []byte // header lines for the files of its root
 
 	mayBorrow bool     // a route of its hosts may have headers for its scripts: see mayLendHeaders
-	borrowed  sync.Map // the results of headersWith, by the other *routeEntry
+	borrowed  sync.Map // the results of headersWith, by their lender
 }
 
 // prepareSteps derives what the steps of a request need from the route's options.

@@ -181,6 +181,7 @@ route "shop" {
   files {
     root           = "/srv/shop/public"
     max_age        = "168h"
+    headers        = { X-Robots-Tag = "none" }
     accel_redirect = { "/protected/" = "/srv/shop/private" }
     index          = ["start.html", "index.php"]
     fallback       = "/app.html"

@@ -17,6 +17,8 @@ type Files struct {
 	Root string `opt:"root" path:"cleans"`
 	// MaxAge is how long caches may use a file of Root without asking again.
 	MaxAge time.Duration `opt:"max_age" rule:"1s..87600h|0s"`
+	// Headers are response headers for the files of Root, but not for the service. They replace the route's of the same name.
+	Headers option.Map `opt:"headers" since:"6"`
 	// AccelRedirect maps prefixes of an application's X-Accel-Redirect to directories.
 	AccelRedirect option.Map `opt:"accel_redirect"`
 	// Index has the names that a directory's index may have, the preferred one first. Empty means the usual ones.
@@ -159,6 +161,7 @@ func (f *Files) check(report option.Report, at string) {
 	if f.Root != "" && !filepath.IsAbs(f.Root) {
 		report(at+".root", f.Root, `must be the whole path of a directory, as in "/srv/shop/public"`)
 	}
+	checkHeaders(f.Headers, report, at+".headers")
 	for _, prefix := range f.AccelRedirect.Names() {
 		if !strings.HasPrefix(prefix, "/") || !filepath.IsAbs(f.AccelRedirect[prefix]) {
 			report(at+".accel_redirect", prefix, `must map a prefix to the whole path of a directory, as in { "/protected/" = "/srv/shop/private" }`)
@@ -190,7 +193,7 @@ func (f *Files) check(report option.Report, at string) {
 			report(at+".hide", pattern, `is not a pattern for names: these are no regular expressions, so list each extension, as in ["*.yml", "*.ini"]`)
 		}
 	}
-	if f.Root == "" && (f.TriesHTML() || len(f.Index)+len(f.Links)+len(f.Hide)+len(f.Try) > 0) {
-		report(at, nil, "needs the option root for index, fallback, try, try_html, links and hide")
+	if f.Root == "" && (f.TriesHTML() || len(f.Headers)+len(f.Index)+len(f.Links)+len(f.Hide)+len(f.Try) > 0) {
+		report(at, nil, "needs the option root for headers, index, fallback, try, try_html, links and hide")
 	}
 }

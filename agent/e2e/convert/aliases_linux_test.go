@@ -11,11 +11,13 @@ func (t *trial) askAboutAliases(e *exchange, files tree) {
 	if t.client.isRated { // further requests would change its addresses
 		return
 	}
-	if e.found.dirWithIndex && (e.addsSlash(e.nginx) || e.method == "HEAD" && e.nginx["file"] != "") {
+	moved, _, _ := strings.Cut(e.nginx["location"], "?")
+	switch {
+	case !e.isDirectory:
+	case e.addsSlash(e.nginx), e.method == "HEAD" && e.nginx["file"] != "":
 		e.slashed = t.askAt(e.request, strings.TrimSuffix(e.path, "/")+"/").nginx
-	}
-	if moved, _, _ := strings.Cut(e.nginx["location"], "?"); len(t.config.all("rewrite")) > 0 && e.nginx["status"] == "301" && e.first == "404" {
-		e.slashed = t.askAt(e.request, strings.TrimPrefix(moved, "http://"+e.url().Host)).nginx // a rewrite has led to a directory
+	case strings.HasSuffix(moved, "/") && e.nginx["status"] == "301" && e.first != "301": // a rewrite has led to the directory
+		e.slashed = t.askAt(e.request, strings.TrimPrefix(moved, "http://"+e.usualHost(e.url().Host))).nginx
 	}
 	t.addRefusals(e, e.request, files)
 }
@@ -44,12 +46,32 @@ func (t *trial) addRefusals(e *exchange, r request, files tree) {
 	if sent, _, _ := strings.Cut(e.nginx["target"], "?"); sent != "" && sent != e.path && (!t.isPrivate(e.path, sent) || files.look(sent) != found{}) {
 		names = slices.Concat(names, []string{sent}, aliases(sent, files))
 	}
+	names = append(names, files.pathsOf(e.nginx["file"], e.path)...)
 	e.aliases = names
 	for _, uri := range names {
 		if other := t.askAt(r, uri); other.isGuarded() {
 			e.refusals = append(e.refusals, other.nginx["status"])
 		}
 	}
+}
+
+// pathsOf returns the other paths of a file that nginx has sent: that to which a rewrite or a candidate has led, and that
+// from which a candidate such as "$uri.html" leads to it.
+func (t tree) pathsOf(file, uri string) (list []string) {
+	for _, d := range t.jumps {
+		for _, next := range append(d.leadsTo(uri), uri) {
+			if !strings.HasSuffix(file, next) {
+				continue
+			}
+			list = append(list, next)
+			for _, arg := range d.args {
+				if ending, ok := strings.CutPrefix(arg, "$uri"); ok && d.name == "try_files" {
+					list = append(list, strings.TrimSuffix(next, ending))
+				}
+			}
+		}
+	}
+	return slices.DeleteFunc(unique(list), func(other string) bool { return other == uri || other == "" })
 }
 
 // isPrivate reports whether the application has got a path without its prefix, and no location passes that path on as it is.

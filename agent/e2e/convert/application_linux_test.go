@@ -90,7 +90,7 @@ func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			got["sent "+name] = withoutID(r, strings.Join(r.Header[name], ", "))
 		}
 	}
-	got["sent "+oddHeader] = r.Header.Get(oddHeader)
+	got["sent "+oddHeader], got["sent Forwarded"] = r.Header.Get(oddHeader), r.Header.Get("Forwarded")
 	for name, values := range a.responseHeader() {
 		w.Header()[name] = values
 	}
@@ -201,6 +201,9 @@ func (a *application) runScript(params map[string]string) string {
 	got, rest := answer{}, strings.TrimPrefix(cleaned(params["SCRIPT_FILENAME"]), script)
 	for _, name := range a.params {
 		got[name] = params[name]
+		if params[name] == params["SCRIPT_FILENAME"] {
+			got[name] = script
+		}
 	}
 	got["method"], got["SCRIPT_FILENAME"] = params["REQUEST_METHOD"], script
 	got["SCRIPT_NAME"], got["PATH_INFO"] = strings.TrimSuffix(params["SCRIPT_NAME"], rest), cmp.Or(params["PATH_INFO"], rest)

@@ -228,7 +228,7 @@ func decoded(target string) string {
 	if plain, err := url.PathUnescape(uri); err == nil {
 		uri = plain
 	}
-	if values, err := url.ParseQuery(query); err == nil {
+	if values, err := url.ParseQuery(strings.ReplaceAll(query, ";", "%3B")); err == nil {
 		query = values.Encode()
 	} else if plain, err := url.PathUnescape(query); err == nil {
 		query = plain

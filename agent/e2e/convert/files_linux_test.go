@@ -212,13 +212,19 @@ type found struct {
 	dirWithPage                         bool // its index is no script
 }
 
-// leadsToBareDirectory reports whether a path, or what a rewrite makes of it, names a directory without an index.
-func (t tree) leadsToBareDirectory(uri string) bool {
-	own := t.look(uri)
-	return own.dirWithoutIndex || !own.file && slices.ContainsFunc(t.jumps, func(d *node) bool {
-		isInternal := d.name == "rewrite" && d.arg(2) != "redirect" && d.arg(2) != "permanent"
-		return isInternal && slices.ContainsFunc(d.leadsTo(uri), func(next string) bool { return t.look(next).dirWithoutIndex })
-	})
+// lookBeyondRewrites says what a path names, or else what rewrites make of it.
+func (t tree) lookBeyondRewrites(uri string) found {
+	f := t.look(uri)
+	for _, d := range t.jumps {
+		if d.name != "rewrite" || d.arg(2) == "redirect" || d.arg(2) == "permanent" || f.file {
+			continue
+		}
+		for _, next := range d.leadsTo(uri) {
+			other := t.look(next)
+			f.dirWithIndex, f.dirWithoutIndex = f.dirWithIndex || other.dirWithIndex, f.dirWithoutIndex || other.dirWithoutIndex
+		}
+	}
+	return f
 }
 
 func (t tree) look(uri string) (f found) {
@@ -232,7 +238,9 @@ func (t tree) look(uri string) (f found) {
 			return t.isIndex(withoutPathInfo(uri), name, e.Name())
 		})
 		f.file = f.file || !info.IsDir()
-		f.dirWithPage = f.dirWithPage || slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == "index.html" }) && t.isIndex(withoutPathInfo(uri), name, "index.html")
+		f.dirWithPage = f.dirWithPage || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+			return path.Ext(e.Name()) != ".php" && t.isIndex(withoutPathInfo(uri), name, e.Name())
+		})
 		f.dirWithIndex = f.dirWithIndex || hasIndex
 		f.dirWithoutIndex = f.dirWithoutIndex || info.IsDir() && !hasIndex
 	}

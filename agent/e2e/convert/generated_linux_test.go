@@ -56,7 +56,7 @@ func TestGenerated(t *testing.T) {
 			case count == 1:
 				fmt.Printf("%s\n%s", r, text)
 			default:
-				t.Log(strings.Join(r.Messages, "\n"))
+				t.Logf("%s\n%s", r.Verdict, strings.Join(r.Messages, "\n"))
 			}
 		})
 	}

@@ -85,22 +85,25 @@ func (g *generator) server(name, listenOptions string) string {
 	switch g.IntN(6) {
 	case 0:
 		lines = append(lines, pick(g, "index index.php index.html;", "index index.php;"))
-		locations = append(locations, "location / { try_files $uri $uri/ "+pick(g, "/index.php?$query_string", "/index.php$is_args$args", "=404")+"; }",
+		locations = append(locations, g.fallback(true),
 			`location ~ \.php$ { `+g.maybe(3, func() string { return g.guard("/") + " " })+pick(g, "", "try_files $uri =404; ")+runPHP+" "+g.maybe(4, g.parameter)+g.maybe(3, g.header)+" }")
 		g.paths = append(g.paths, "/index.php", "/tool.php")
-		if g.oneIn(4) { // only the front controller runs
+		if g.oneIn(8) { // the front controller gets the path as PATH_INFO
+			locations[0] = "location / { " + pick(g, "try_files $uri $uri/ /index.php$uri$is_args$args;", "if (!-e $request_filename) { rewrite ^(.*)$ /index.php$1 last; }") + " }"
+			locations[1] = `location ~ \.php(/|$) { fastcgi_split_path_info ^(.+?\.php)(/.*)$; fastcgi_param PATH_INFO $fastcgi_path_info; ` + runPHP + " " + g.maybe(3, g.header) + " }"
+		} else if g.oneIn(4) { // only the front controller runs
 			locations[1] = "location " + pick(g, "= /index.php", `~ ^/index\.php(/|$)`) + " { " + runPHP + ` } location ~ \.php$ { ` + pick(g, "return 404;", "deny all;") + " }"
 			g.paths, g.allIndexes = append(g.paths, "/docs/"), true
 		}
 	case 1:
-		locations = append(locations, "location / { try_files $uri @app; }", "location @app { proxy_pass "+application1+"; }")
+		locations = append(locations, g.fallback(false))
 	case 2, 3:
 		locations = append(locations, "location / { "+g.guard("/")+" "+g.content("/", "")+" }")
 	}
 	for range 1 + g.IntN(4) {
 		locations = append(locations, g.location("/", taken))
 	}
-	locations = append(locations, g.maybe(40, g.guardedIndex), g.maybe(40, g.mounted))
+	locations = append(locations, g.maybe(40, g.guardedIndex), g.maybe(40, g.mounted), g.maybe(20, g.moved), g.maybe(16, g.errorPage))
 	g.Shuffle(len(locations), func(i, j int) { locations[i], locations[j] = locations[j], locations[i] })
 	for i := range locations {
 		locations[i] = g.included(locations[i])

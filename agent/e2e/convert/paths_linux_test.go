@@ -47,6 +47,7 @@ func targetsOf(server *node) []target {
 	for _, entry := range entriesOf(server) {
 		list = append(list, target{uri: entry, file: true})
 	}
+	list = append(list, beforeRewrites(server, list)...)
 	for i := range list {
 		list[i].uri = cleaned(list[i].uri)
 	}
@@ -56,6 +57,20 @@ func targetsOf(server *node) []target {
 		})
 	}
 	return unique(list)
+}
+
+// beforeRewrites returns the paths from which a rewrite such as "^/old/(.*) /new/$1" may lead to these targets.
+func beforeRewrites(server *node, targets []target) (list []target) {
+	for _, d := range server.all("rewrite") {
+		from := literalStart.FindStringSubmatch(d.arg(0))
+		to, keepsRest := strings.CutSuffix(d.arg(1), "$1")
+		for _, t := range targets {
+			if rest, ok := strings.CutPrefix(t.uri, to); ok && keepsRest && from != nil {
+				list = append(list, target{uri: from[1] + "/" + rest})
+			}
+		}
+	}
+	return list
 }
 
 // around returns a path and its near misses.

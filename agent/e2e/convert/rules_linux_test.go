@@ -25,8 +25,10 @@ type exchange struct {
 	nginx, rondel answer
 	aliases       []string // of its path
 	refusals      []string // the statuses with which nginx rejects the aliases of the request
-	slashed       answer   // nginx's for the path with a final slash, if it redirects there
+	slashed       answer   // nginx's for the directory that it redirects to
 	first         string   // the status of nginx while few files existed
+	isDirectory   bool     // the path, or what a rewrite makes of it, names one
+	isAsMissing   bool     // Rondel answers as it did while few files existed, which was compared with nginx then
 	isGuardless   bool     // nginx did not reject the request before its directory existed
 	isBroken      bool     // nginx closes the connection because of a line break, and not by a guard
 	hasDoubts     bool     // the converter has said that expressions read odd paths differently
@@ -35,7 +37,7 @@ type exchange struct {
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
 	oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
-	filesAreOnlyForGET, scriptsGetPathInfo, rondelsOwnHeaders, upstreamGetsClientsHost, headersOnErrors,
+	directoriesMayBeMissing, filesAreOnlyForGET, scriptsGetPathInfo, rondelsOwnHeaders, upstreamGetsClientsHost, headersOnErrors,
 	nginxHasFailed, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
 }
 
@@ -134,7 +136,7 @@ func dotFilesStayHidden(e *exchange) {
 	isOpened := hasDotName(e.nginx["file"])
 	e.excuseIf(strings.Contains(e.nginx["SCRIPT_FILENAME"]+e.slashed["SCRIPT_FILENAME"], "/.") && strings.Contains(e.path, "/."))
 	isSeen := !e.guarded && e.found != found{} && (e.addsSlash(e.nginx) || e.nginx["status"] == "405")
-	e.excuseIf(hasDotName(e.path) && (isOpened || isSeen))
+	e.excuseIf(hasDotName(e.path) && (isOpened || isSeen) || strings.Contains(e.nginx["file"]+e.nginx["SCRIPT_FILENAME"], e.path+".") && strings.HasSuffix(e.path, "/")) // by "$uri.html"
 }
 
 var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`)
@@ -156,8 +158,7 @@ func missingScriptReachesIndex(e *exchange) {
 	e.excuseIf(isMissing && e.nginx["status"] == "404" && path.Base(e.rondel["SCRIPT_FILENAME"]) == "index.php")
 }
 
-// spellingsOfAnIndex lets Rondel find an index or a .html file by more spellings than nginx does,
-// and treat a directory without an index, or with one that is denied, as missing. What nginx finds, Rondel must find too.
+// spellingsOfAnIndex lets Rondel find an index or a .html file by more spellings than nginx does. What nginx finds, Rondel must find too.
 func spellingsOfAnIndex(e *exchange) {
 	name := strings.TrimSuffix(e.path, "/")
 	name = name[strings.LastIndex(name, "/")+1:]
@@ -167,14 +168,16 @@ func spellingsOfAnIndex(e *exchange) {
 	}
 	findsMore := (finds(e.rondel) || e.found.dirWithIndex && e.addsSlash(e.rondel) && !e.addsSlash(e.nginx)) && !finds(e.nginx)
 	redirectsFirst := finds(e.nginx) && e.addsSlash(e.rondel)
-	lacksIndex := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx)) ||
-		e.slashed != nil && e.slashed["file"]+e.slashed["SCRIPT_FILENAME"] == "" && (len(e.refusals) > 0 || !e.found.dirWithPage) || e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"]))
-	lacksIndex = lacksIndex || e.addsSlash(e.nginx) && e.rondel.isError() && (e.first == "403" || e.first == "444") // its script is denied
-	hasOnlyScript := e.found.dirWithIndex && !e.found.dirWithPage
-	lacksIndex = lacksIndex || hasOnlyScript && e.addsSlash(e.nginx) && e.slashed != nil && !finds(e.slashed) // nginx never runs it either
-	deniesIndex := e.found.dirWithIndex && e.nginx.isError() && len(e.refusals) > 0 &&
-		(!finds(e.rondel) && e.first == e.rondel["status"] || e.method == "HEAD" && e.rondel["file"] != "")
-	e.excuseIf(!e.guarded && (findsMore || redirectsFirst || lacksIndex) || deniesIndex)
+	e.excuseIf(!e.guarded && (findsMore || redirectsFirst))
+}
+
+// directoriesMayBeMissing lets Rondel treat a directory as missing if it has no index, or one that is denied or never sent.
+func directoriesMayBeMissing(e *exchange) {
+	isBare := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx))
+	hasNoPage := e.slashed != nil && (e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"])))
+	runsNoIndex := e.found.dirWithIndex && !e.found.dirWithPage && e.slashed != nil && !strings.HasSuffix(e.slashed["SCRIPT_FILENAME"], path.Join(e.path, "index.php"))
+	isRejected := e.isDirectory && e.nginx.isError() || e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") // also by an error_page
+	e.excuseIf(!e.guarded && isBare || hasNoPage && e.rondel.isError() || (hasNoPage || runsNoIndex || isRejected) && e.isAsMissing)
 }
 
 var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Port|Prefix)|X-Real-Ip)$`)
@@ -248,7 +251,7 @@ func upstreamGetsClientsHost(e *exchange) {
 func filesAreOnlyForGET(e *exchange) {
 	isRead := slices.Contains([]string{"", "GET", "HEAD"}, e.method)
 	metFile := e.nginx["status"] == "405" && (e.rondel["upstream"] != "" || e.addsSlash(e.rondel))
-	metDirectory := (e.found.dirWithIndex || e.found.dirWithoutIndex) && e.addsSlash(e.nginx)
+	metDirectory := (e.found.dirWithIndex || e.found.dirWithoutIndex) && e.addsSlash(e.nginx) || e.slashed != nil && e.isAsMissing
 	e.excuseIf(!isRead && !e.guarded && (metFile || metDirectory))
 }
 

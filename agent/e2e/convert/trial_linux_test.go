@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -128,17 +129,17 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 			return nil, err
 		}
 		var list []*exchange
-		seen := map[string]found{}
+		seen, beyond := map[string]found{}, map[string]found{}
 		for _, r := range t.requests {
 			e := &exchange{config: t.config, request: r, path: r.url().Path, stage: s.name, nginx: t.client.send(r)}
 			key := r.url().Host + e.path
 			if _, ok := seen[key]; !ok {
-				seen[key] = files.of(e).look(e.path)
+				seen[key], beyond[key] = files.of(e).look(e.path), files.lookBeyondRewrites(e.path)
 			}
-			e.found = seen[key]
+			e.found, e.isDirectory = seen[key], beyond[key].dirWithIndex || beyond[key].dirWithoutIndex
 			if i > 0 {
 				e.first = exchanges[0][len(list)].nginx["status"]
-				e.isGuardless = e.nginx["status"] == "403" && e.first != "403" && files.leadsToBareDirectory(e.path)
+				e.isGuardless = e.nginx["status"] == "403" && e.first != "403" && beyond[key].dirWithoutIndex
 			}
 			t.askAboutAliases(e, files)
 			list = append(list, e)
@@ -255,7 +256,7 @@ func (t *trial) askRondel(exchanges [][]*exchange) error {
 	warmUp := time.Now().Add(15 * time.Second) // until the first checks have passed
 	for i, s := range t.stages {
 		s.create()
-		for _, e := range exchanges[i] {
+		for j, e := range exchanges[i] {
 			sent := t.client.sent
 			_ = agents.Await(context.Background(), time.Until(warmUp), func(context.Context) error { // a 503 that stays is compared
 				t.client.sent = sent
@@ -264,6 +265,7 @@ func (t *trial) askRondel(exchanges [][]*exchange) error {
 				}
 				return nil
 			})
+			e.isAsMissing = i > 0 && maps.Equal(e.rondel, exchanges[0][j].rondel)
 		}
 	}
 	return nil

@@ -95,6 +95,9 @@ func (e *exchange) isGuarded() bool {
 	}
 	return slices.ContainsFunc(e.config.all("deny", "auth_basic", "auth_request", "internal", "return", "ssl_verify_client"), func(d *node) bool {
 		statuses := map[string]string{"deny": "403", "auth_basic": "401", "auth_request": "401 403", "internal": "404", "ssl_verify_client": "400", "return": d.arg(0)}
+		if page := d.inherited("error_page"); page.arg(0) == "403" && page.arg(1) == "=404" {
+			statuses["deny"] = "404"
+		}
 		// A 403 for what is no directory can only come from a guard, perhaps that of a rewrite's target.
 		isCertain := status == "401" || status == "403" && !strings.HasSuffix(e.path, "/")
 		return slices.Contains(strings.Fields(statuses[d.name]), status) && (isCertain || e.mayReach(d))

@@ -1,0 +1,52 @@
+package convert
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// moved returns lines that give the requests below a prefix another path, with which nginx chooses a location again.
+// The paths of the file so far are also requested below that prefix.
+func (g *generator) moved() string {
+	prefix, to := "/"+g.newName("old"), pick(g, "", "", "/new", "/admin")
+	for _, path := range slices.Clone(g.paths) {
+		if rest, ok := strings.CutPrefix(path, to+"/"); ok || g.oneIn(4) && strings.HasPrefix(path, "/") {
+			g.paths = append(g.paths, prefix+"/"+strings.TrimPrefix(rest, "/"))
+		}
+	}
+	g.paths = append(g.paths, prefix, prefix+"/", prefix+"/a.txt")
+	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, "^P/ T/page")
+	rewrite := "rewrite " + strings.NewReplacer("P", prefix, "T", to).Replace(form)
+	switch g.IntN(5) {
+	case 0:
+		return rewrite + pick(g, ";", " last;")
+	case 1:
+		return fmt.Sprintf("location %s%s/ { %s break; %s }", pick(g, "", "^~ "), prefix, rewrite, pick(g, "", "proxy_pass "+application1+";"))
+	}
+	return fmt.Sprintf("location %s%s/ { %s last; }", pick(g, "", "^~ "), prefix, rewrite)
+}
+
+// fallback returns a location "/" that tries files first, and the locations that it needs. The site runs scripts, or has an upstream.
+func (g *generator) fallback(hasScripts bool) string {
+	if !hasScripts {
+		return "location / { " + g.maybe(4, g.header) + pick(g, "try_files $uri @app;", "try_files $uri @app;", "try_files $uri $uri/ @app;", "try_files $uri $uri.html @app;",
+			"try_files $uri/index.html $uri @app;", "error_page 404 = @app;") + " }\n  location @app { proxy_pass " + application1 + "; " + g.maybe(4, g.header) + " }"
+	}
+	if g.oneIn(8) { // scripts are also found without their extension
+		g.paths = append(g.paths, "/tool", "/tool/a")
+		return pick(g, "location / { try_files $uri $uri/ $uri.php$is_args$args; }", "location / { try_files $uri $uri/ @bare; }\n  location @bare { rewrite ^(.*)$ $1.php last; }")
+	}
+	if g.oneIn(4) {
+		rewrite := "rewrite " + pick(g, "^ /index.php", "^/(.*)$ /index.php?q=$1") + " last;"
+		return pick(g, "location / { try_files $uri $uri/ @front; }\n  location @front { "+rewrite+" }", "location / { if (!-e $request_filename) { "+rewrite+" } }")
+	}
+	return "location / { " + g.maybe(4, g.header) + "try_files $uri $uri/ " + pick(g, "/index.php?$query_string", "/index.php$is_args$args", "=404") + "; }"
+}
+
+// errorPage returns an error_page of a server, perhaps with a location for the page.
+func (g *generator) errorPage() string {
+	return pick(g, "error_page 404 /404.html;", "error_page 404 /404.html;\n  location = /404.html { internal; }", "error_page 403 =404 /404.html;",
+		"error_page 500 502 503 504 /50x.html;\n  location = /50x.html { root /srv/errors; }", "error_page 404 =200 /index.html;",
+		"error_page 403 404 /errors/denied.html;", "error_page 401 https://login.test/;")
+}

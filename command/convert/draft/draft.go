@@ -101,6 +101,7 @@ type Body struct {
 	Try          []string          `json:",omitempty"`
 	Index, Links []string          `json:",omitempty"`
 	MaxAge       string            `json:",omitempty"`
+	FileHeaders  map[string]string `json:",omitempty"`
 	Accel        map[string]string `json:",omitempty"`
 
 	Scripts  []string          `json:",omitempty"`
@@ -111,7 +112,7 @@ type Body struct {
 	Response  map[string]string `json:",omitempty"`
 	Locations map[string]string `json:",omitempty"`
 	Charset   string            `json:",omitempty"`
-	// LendsHeaders says that other routes serve its file or script, which gets Response there too.
+	// LendsHeaders says that other routes serve its file, which gets Response there too.
 	LendsHeaders bool              `json:",omitempty"`
 	ErrorPage    string            `json:",omitempty"`
 	Timeouts     map[string]string `json:",omitempty"`

@@ -137,7 +137,9 @@ func (b *builder) dropRedundant(z *Zone) {
 
 func (b *builder) isRedundant(z *Zone, r *Rule, later []*Rule) bool {
 	body := Key(r.Body)
-	if hidesDotFiles := (r.Status == 403 || r.Status == 404) && r.Pattern != nil && b.Covers(dotFile, r.Pattern); hidesDotFiles && onlyFiles(later) {
+	hidesDotFiles := (r.Status == 403 || r.Status == 404) && r.Pattern != nil && b.Covers(dotFile, r.Pattern)
+	lacksHeaders := func(o *Rule) bool { return len(without(r.Response, o.Response)) > 0 }
+	if hidesDotFiles && onlyFiles(later) && !slices.ContainsFunc(later, lacksHeaders) {
 		// No route serves such files, except for those of this directory.
 		return !b.Overlap(b.prefix(z), r.Pattern, wellKnown)
 	}

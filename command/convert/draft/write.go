@@ -228,6 +228,7 @@ func (b *Body) writeAnswer(l *lines) {
 		l.list("index", b.Index)
 		l.list("links", b.Links)
 		l.text("max_age", b.MaxAge)
+		l.table("headers", b.FileHeaders)
 		l.table("accel_redirect", b.Accel)
 	})
 	l.block("fastcgi", func(l *lines) {

@@ -126,6 +126,9 @@ func (c *converter) compare(r request, value string, t test, yes, no, unsure way
 	if name, m := c.mapOf(value); m != nil {
 		return c.testMap(r, name, m, t, yes, no, unsure)
 	}
+	if value == vIsArgs && !t.isRegex && t.text == "" { // it is empty if the query is
+		value = vQuery
+	}
 	if part := r.rawPart(value); part != "" {
 		list := c.listOf(t)
 		if list == nil {

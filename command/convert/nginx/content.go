@@ -32,6 +32,7 @@ func (c *converter) guardedContent(r request) []answer {
 		return c.answerError(r, 403)
 	}
 	guards := access.Guards
+	r.login = cmp.Or(guards.Login, r.login)
 	var answers []answer
 	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
@@ -82,7 +83,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	if first.Status != 0 || r.onlyFiles {
 		return []answer{first}
 	}
-	if isFixed(r.uri) && first.Service == "" {
+	if first.Service == "" && (isFixed(r.uri) || r.broken) || strings.HasPrefix(r.uri, vPath+".") {
 		first = c.checkTarget(r, first)
 	}
 	// A fallback is taken to exist, unless there is another one after it.
@@ -104,6 +105,12 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		return []answer{first}
 	}
 	for _, second := range otherwise {
+		if second.Status == 403 && first.Scripts != nil && r.scope.handlerInForce() == nil && !r.exact {
+			// The route would run its index for "/index.php/a" too, which is no file.
+			denied := second
+			denied.Pattern = cmp.Or(c.Both(c.prefix(r.zone), second.Pattern, withPathInfo), withPathInfo)
+			answers = append(answers, denied)
+		}
 		answers = append(answers, c.orElse(r, d, first, second))
 	}
 	return answers
@@ -141,24 +148,18 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 		a.Scripts, a.files = nil, slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.isScript })
 	}
 	a = a.withFallback(d, second)
+	a.endsAtService = second.endsAtService || second.Service != "" && second.from.handlerInForce() != nil
 	if len(second.Scripts) == 1 && a.Scripts == nil && r.scope.alias() != nil && second.from.alias() == nil && second.Params["SCRIPT_NAME"] == "" {
 		second.Params = maps.Clone(second.Params) // the candidate would get this location's prefix
 		second.Params["SCRIPT_NAME"] = second.Scripts[0]
 	}
-	if target, _ := cutQuery(second.Rewrite); target != "" && len(first.files) > 0 && first.files[0].path != joinFile(first.dir, target) {
+	if target, _ := cutQuery(second.Rewrite); target != "" && len(first.files) > 0 && !slices.Contains(a.files, candidate{path: joinFile(first.dir, target)}) {
 		a.Notes = append(a.Notes, note(d, "if the fallback's new path names a file, that is sent instead of the application's response: let the application take the original path"))
 	}
 	if name := d.Arg(0); d.Name == "try_files" && second.Service != "" && first.Service == "" && !strings.Contains(name, "$") && path.Ext(name) != "" {
 		a.Notes = append(a.Notes, note(d, "while "+name+" exists, a POST still reaches the application: for maintenance, write a route with respond, and run rondel reload"))
 	}
 	return c.merge(r, d, a, second)
-}
-
-// lostHeaders returns the names of the headers that nginx sends with another location's error, and the route does not.
-func lostHeaders(a, failure answer) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(failure.Response)), func(name string) bool {
-		return a.Response[name] != "" || failure.from == a.from
-	})
 }
 
 // merge adds the service, guards and headers of the answer that a route's index or fallback has.
@@ -186,52 +187,7 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 	if a.Charset != second.Charset {
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a route has one charset, so that of line %d is not kept: give both locations the same", second.At.Line)))
 	}
-	return c.mergeHeaders(r, d, a, second)
-}
-
-func (c *converter) mergeHeaders(r request, d *directive, a, second answer) answer {
-	if a.MaxAge != "" && second.Response["Cache-Control"] == cacheControl(a.MaxAge) { // the same expires, for files and for a service
-		a.Response = maps.Clone(a.Response)
-		a.Response["Cache-Control"], a.MaxAge = cacheControl(a.MaxAge), ""
-	}
-	own, other := maps.Clone(a.Response), maps.Clone(second.Response)
-	if a.Service != "" { // a header that is only removed does not concern files
-		maps.DeleteFunc(other, func(name, value string) bool { return value == "" && own[name] == "" })
-		maps.DeleteFunc(own, func(name, value string) bool { return value == "" && other[name] == "" })
-	}
-	target := second.from.location()
-	isFile := func(f candidate) bool { return !f.isScript }
-	switch {
-	case maps.Equal(own, other) && (a.MaxAge == second.MaxAge || !slices.ContainsFunc(second.files, isFile)):
-	case second.Service == "" && (target.exact || target.re != nil) && second.dir == a.dir:
-		// The file gets the headers of its own route, on top of these.
-		target.removes = append([]string{}, unique(slices.Concat(target.removes, slices.Sorted(maps.Keys(own))))...)
-		return a
-	case second.Scripts != nil && (target.exact || target.re != nil) && second.dir == a.dir && c.hasOwnRoute(r, second):
-		// So does a script. But taking back a header would also remove the application's own.
-		target.removes, a.needsCandidate = append([]string{}, target.removes...), true
-		if maps.DeleteFunc(own, func(name, _ string) bool { return other[name] != "" }); len(own) > 0 {
-			a.Notes = append(a.Notes, note(d, fmt.Sprintf("the scripts of line %d also get the headers of this location: give both the same add_header lines", second.At.Line)))
-		}
-		return a
-	default:
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a route has one set of headers, so those of this location and of line %d are not kept apart: give the files a route with a pattern", second.At.Line)))
-	}
-	if second.Service != "" && len(second.Response) > 0 {
-		a.Response = maps.Clone(second.Response)
-		maps.Copy(a.Response, own)
-	}
-	return a
-}
-
-// hasOwnRoute reports whether a client that names an answer's script gets past the server's own rules.
-func (c *converter) hasOwnRoute(r request, a answer) bool {
-	target := a.from.location()
-	if r.isTrial || len(a.Scripts) != 1 || target.last("internal") != nil {
-		return target.last("internal") == nil
-	}
-	direct := request{server: r.server, listener: r.listener, anyScheme: r.anyScheme, host: r.host, zone: a.Scripts[0], exact: true, uri: vPath, query: vQuery, isTrial: true}
-	return slices.ContainsFunc(c.serve(direct), func(own answer) bool { return own.from.location() != r.server.scope })
+	return mergeHeaders(d, a, second)
 }
 
 // unique returns a list without its repetitions.

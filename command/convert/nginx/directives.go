@@ -34,7 +34,7 @@ var table = []row{
 		timer_resolution user worker_* working_directory`},
 	{effect: harmless, names: `access_log log_format log_not_found log_subrequest open_log_file_cache rewrite_log uninitialized_variable_warn
 		limit_req_log_level limit_conn_log_level server_tokens`},
-	{effect: harmless, names: `absolute_redirect aio* auth_delay chunked_transfer_encoding client_body_* client_header_* connection_pool_size directio* etag http2* http3*
+	{effect: harmless, names: `absolute_redirect aio* auth_delay chunked_transfer_encoding client_body_* client_header_* connection_pool_size directio* http2* http3*
 		if_modified_since ignore_invalid_headers keepalive_* large_client_header_buffers lingering_* map_hash_* max_ranges msie_* open_file_cache*
 		output_buffers port_in_redirect postpone_output quic_* read_ahead recursive_error_pages request_pool_size
 		reset_timedout_connection resolver* send_lowat send_timeout sendfile* server_names_hash_* tcp_* types_hash_* variables_hash_*`},
@@ -66,6 +66,7 @@ var table = []row{
 	{lost, "server_name_in_redirect", "redirects keep the request's host", "off"},
 	{lost, "charset source_charset", "files are declared as UTF-8 unless they are HTML, and no text is recoded: headers.charset declares the text that has no charset", "off"},
 	{lost, "charset_types override_charset", "headers.charset holds for nginx's default types, and only if a response has no charset", "off"},
+	{lost, "etag", `files keep their ETag: set ETag = "" in files.headers`, "on"},
 	{lost, "mirror", "requests are not copied", "off"},
 	{lost, "mp4 flv slice", "files are sent as they are, with ranges", ""},
 	{lost, "dav_methods dav_ext_methods", "files cannot be changed: Rondel has no WebDAV", "off"},

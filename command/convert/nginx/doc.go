@@ -11,9 +11,11 @@
 //	locations.go                 nginx's choice of a location
 //	script.go, conditions.go     if, set, rewrite and return
 //	new_path.go                  the rules for a path that a rewrite or a fallback has made
+//	moves.go                     rewrites that only replace a prefix
 //	raw.go, flags.go, maps.go    tests of the request as it was sent, also by way of variables
 //	doubts.go                    the paths that RE2 reads differently from PCRE
 //	access.go, content.go        guards, and then files, scripts or an upstream
+//	merged_headers.go            the headers of a route with an index or a fallback
 //	render.go                    the options of a route
 //
 // Whatever it cannot keep gets a note, and a guard that it cannot keep denies its requests.

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strconv"
@@ -41,6 +42,9 @@ func (c *converter) answerError(r request, status int) []answer {
 			return c.redirect(r, d, code, c.expand(r, target))
 		case newStatus == "=" || newStatus == "=200":
 			if r.inErrorPage = !r.scope.isOn("recursive_error_pages"); r.scope.lostGuard(r.listener.scheme()) == nil {
+				if !strings.HasPrefix(target, "@") { // it becomes GET, unless it is HEAD
+					r = r.set("request_method", uncertain("request_method"))
+				}
 				return withMethodNotes(d, c.redirectInternally(r, d, target))
 			}
 		}
@@ -54,8 +58,12 @@ func (c *converter) answerError(r request, status int) []answer {
 func withMethodNotes(d *directive, answers []answer) []answer {
 	target, _ := pageOf(d)
 	for i, a := range answers {
-		if a.Service != "" && !strings.HasPrefix(target, "@") {
+		switch {
+		case strings.HasPrefix(target, "@"):
+		case a.Service != "":
 			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "the application gets the client's method, where nginx sends GET"))
+		case a.Status == 0:
+			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "only GET and HEAD get this page, and other methods get 404: nginx does the same with try_files"))
 		}
 	}
 	return answers
@@ -72,14 +80,13 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 		a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
 		return
 	}
-	r.inErrorPage, r.isIndex, r.onlyFiles, r.bypassed = true, true, true, nil
-	file, own := "", r.scope
-	if pages := c.redirectInternally(r, d, target); len(pages) > 0 {
+	file, pages := "", c.pageAnswers(r, d)
+	if len(pages) > 0 {
 		if page := pages[len(pages)-1]; page.Service == "" && len(page.files) == 1 && isFixed(r.settled(page.files[0].path)) {
 			file = r.settled(page.files[0].path)
-			a.Notes = append(a.Notes, lostPageHeaders(d, own, page.from)...)
 		}
 	}
+	a.Notes = append(a.Notes, checkPage(r, d, pages)...)
 	dir, name := path.Split(file)
 	switch {
 	case strings.ContainsAny(file, "{}"):
@@ -92,6 +99,33 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 	default:
 		a.Notes = append(a.Notes, remark(d, "the errors that Rondel makes itself get a line of text, unless the page is a file such as 404.html; the application's errors stay"))
 	}
+}
+
+// pageAnswers returns the answers for the request that nginx makes for an error page.
+func (c *converter) pageAnswers(r request, d *directive) []answer {
+	target, _ := pageOf(d)
+	r.inErrorPage, r.isIndex, r.onlyFiles, r.bypassed = true, true, true, nil
+	if !strings.HasPrefix(target, "@") {
+		r = r.set("request_method", "GET")
+	}
+	return c.redirectInternally(r, d, target)
+}
+
+// checkPage reports if the location of an error page responds with another status, adds a header, or asks for a login that the request has not
+// passed. The proxy sends such a page without asking its route.
+func checkPage(r request, d *directive, pages []answer) []draft.Note {
+	for _, page := range pages {
+		switch {
+		case page.Login != draft.Login{} && page.Login != r.login:
+			return []draft.Note{note(d, "a client that has not logged in gets the error itself, where nginx asks for the login of the page: give the page a location without one")}
+		case page.Status >= 300 && !slices.Contains([]int{403, 404, 501}, page.Status):
+			return []draft.Note{note(d, fmt.Sprintf("the client gets the error itself, where nginx responds to the request for the page with %d, by line %d", page.Status, page.At.Line))}
+		}
+		if notes := lostPageHeaders(d, r.scope, page.from); notes != nil {
+			return notes
+		}
+	}
+	return nil
 }
 
 // lostPageHeaders reports if the location of an error page always adds a header that the location of the error does not.
@@ -127,6 +161,9 @@ func (c *converter) checkErrorPages(r request, a *answer, module string) {
 			a.Notes = append(a.Notes, note(d, "plain HTTP at the port of HTTPS gets an error"))
 		case concerned && (newStatus != "" && newStatus != "=404" || isURL(target)):
 			a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
+		case slices.Contains(d.Args, "403") && len(a.Allow)+len(a.Deny) > 0 && !r.inErrorPage: // address rules come before a login
+			r.login = draft.Login{}
+			a.Notes = append(a.Notes, checkPage(r, d, c.pageAnswers(r, d))...)
 		case intercepts:
 			a.Notes = append(a.Notes, remark(d, "the application's own errors keep their bodies"))
 		}

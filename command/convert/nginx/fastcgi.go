@@ -18,10 +18,9 @@ const controlNote = "a path with a control character, such as a line break, gets
 var ownParams = strings.Fields(`CONTENT_LENGTH=$content_length CONTENT_TYPE=$content_type DOCUMENT_URI=$document_uri HTTPS=$https
 	PATH_INFO=$fastcgi_path_info PATH_INFO=$path_info PATH_INFO=$fastcgi_script_name PATH_INFO=$uri QUERY_STRING=$query_string QUERY_STRING=$args
 	REMOTE_ADDR=$remote_addr REMOTE_PORT=$remote_port REMOTE_USER=$remote_user REQUEST_METHOD=$request_method REQUEST_SCHEME=$scheme
-	REQUEST_URI=$request_uri SERVER_ADDR=$server_addr SERVER_NAME=$server_name SERVER_NAME=$host SERVER_PORT=$server_port SERVER_PROTOCOL=$server_protocol`)
-
-// stockParams are those that it sets whatever the configuration has.
-var stockParams = strings.Fields("DOCUMENT_ROOT GATEWAY_INTERFACE HTTP_PROXY REDIRECT_STATUS SCRIPT_FILENAME SCRIPT_NAME SERVER_SOFTWARE")
+	REQUEST_URI=$request_uri SERVER_ADDR=$server_addr SERVER_NAME=$server_name SERVER_NAME=$host SERVER_PORT=$server_port SERVER_PROTOCOL=$server_protocol
+	GATEWAY_INTERFACE=CGI/1.1 HTTP_PROXY= REDIRECT_STATUS=200 SERVER_SOFTWARE=nginx/$nginx_version SERVER_SOFTWARE=nginx
+	DOCUMENT_ROOT=$document_root DOCUMENT_ROOT=$realpath_root`)
 
 // usualParams are variables that the stock files have. A location without one of them has a shorter list of its own.
 var usualParams = strings.Fields("REQUEST_URI QUERY_STRING SCRIPT_NAME DOCUMENT_ROOT REMOTE_ADDR SERVER_NAME")
@@ -79,7 +78,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 		a.dir = c.rootOf(r) // the FastCGI server may have the same files at another path, as in a container
 	}
 	if d := r.scope.last("fastcgi_split_path_info"); d != nil && !isFixed(r.uri) && c.Overlap(r.pattern, c.compiled(`\.php[^/.]+$`)) {
-		if p, err := pattern.FromPCRE(d.Arg(0), false); err != nil || p.NumSubexp() > 1 && p.Matches("/a.phpb") && !c.Covers(phpPath, r.pattern) {
+		if p, err := pattern.FromPCRE(d.Arg(0), false); err != nil || p.NumSubexp() > 1 && p.Matches("/a.phpb") && !c.Covers(scriptPath, r.pattern) {
 			a.Notes = append(a.Notes, note(d, "PATH_INFO begins only at a slash after the script's name"))
 		}
 	}
@@ -148,7 +147,11 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 // needsCapture reports whether the files of a location's alias are found by a capture, and not by the zones of its prefix.
 func (l *scope) needsCapture() bool { return l != nil && (l.re != nil || l.aliasStem() == "") }
 
-var scriptPath = pattern.Must(`(?i)\.(ph(p\d?|ar|tml)|f?cgi|pl|py)\n?($|/)`)
+var (
+	scriptExtensions = strings.Fields("php php5 php7 phtml phar cgi fcgi pl py")
+	scriptPath       = pattern.Must(`(?i)\.(php\d|` + strings.Join(scriptExtensions, "|") + `)\n?($|/)`)
+	withPathInfo     = pattern.Must(`[.]php/`)
+)
 
 // presentPaths returns the patterns that a request's present path matches.
 func (c *converter) presentPaths(r request) []*pattern.Pattern {
@@ -166,7 +169,7 @@ func (c *converter) wildcards(r request) []string {
 		return c.Overlap(append(paths, c.compiled("^("+dir+`)?([^.]|/\.well-known/)*\.`+extension+"$"))...)
 	}
 	scripts := []string{"/index.php"}
-	for _, extension := range strings.Fields("php php5 php7 phtml phar cgi fcgi pl py") {
+	for _, extension := range scriptExtensions {
 		if has(extension) && (extension == "php" || !has(extension+"x") && !has("zzz")) {
 			scripts = append(scripts, "/**/*."+extension)
 		}
@@ -200,8 +203,12 @@ func (c *converter) addParams(r request, a *answer) {
 		}
 		value := r.settled(c.expand(r, arg))
 		switch header, isHeader := strings.CutPrefix(strings.ToLower(name), "http_"); {
-		case slices.Contains(stockParams, name), d != r.scope.param(name):
+		case name == "SCRIPT_FILENAME", name == "SCRIPT_NAME", d != r.scope.param(name): // see addScript
 		case slices.Contains(ownParams, name+"="+d.Arg(1)):
+		case name == "DOCUMENT_ROOT":
+			if strings.TrimSuffix(value, "/") != a.base {
+				a.Notes = append(a.Notes, note(d, "scripts get "+a.base+", because SCRIPT_FILENAME begins with DOCUMENT_ROOT: give both the same directory"))
+			}
 		case isHeader && (value == unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
 		case c.namesScriptFile(r, arg):
 			a.Params[name] = scriptPlaceholder
@@ -222,7 +229,7 @@ func (c *converter) addParams(r request, a *answer) {
 // losesPathInfo reports whether $fastcgi_path_info is empty when a scope's script runs. nginx splits the path again after try_files.
 func (s *scope) losesPathInfo() bool {
 	tries := s.own["try_files"]
-	return s.last("fastcgi_split_path_info") == nil || tries != nil && tries[0].Arg(0) == "$fastcgi_script_name"
+	return s.last("fastcgi_split_path_info") == nil || tries != nil && slices.Contains([]string{"$fastcgi_script_name", "$uri"}, tries[0].Arg(0))
 }
 
 var endsWithScript = pattern.Must(`(?i)\.php\n?$`)

@@ -127,7 +127,13 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 		case names == nil && f.uri == r.uri:
 		case c.mayBeDirectory(r, f.uri):
 			a = c.addIndex(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
-			if names != nil && joinFile(f.uri, "") != r.uri+"/" && !isFixed(f.uri) && !r.isIndex && r.scope.alias() == nil {
+			switch {
+			case isFixed(f.uri), r.isIndex, joinFile(f.uri, "") == vPath+"/":
+			case names == nil, joinFile(f.uri, "") == r.uri+"/":
+				if c.Overlap(c.pathsOf(r), withoutExtension) {
+					a.Notes = append(a.Notes, note(r.cause, "Rondel adds a directory's missing final slash to the request's path, but nginx redirects to the new path"))
+				}
+			case r.scope.alias() == nil:
 				a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "Rondel adds a missing final slash to the request's path, but nginx redirects to "+f.name+": name the index file in the candidate"))
 			}
 		}

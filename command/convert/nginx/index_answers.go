@@ -27,7 +27,8 @@ func (c *converter) indexAnswers(r request, d *directive, uri, name string) (ans
 		}
 	}
 	top := strings.TrimSuffix(strings.ReplaceAll(uri, vPath, strings.TrimSuffix(r.lead(vPath), "/")), "/")
-	if r.uri = top + "/" + name; isFixed(top) && (r.exact || isFixed(uri) || r.pattern.Matches(strings.TrimSuffix(r.lead(vPath), "/")+"/")) {
+	own := strings.TrimSuffix(r.lead(vPath), "/") + "/"
+	if r.uri = top + "/" + name; isFixed(top) && (r.exact || isFixed(uri) || r.pattern.Matches(own) && (uri != vPath || !r.isTakenEarlier(own))) {
 		add(c.serve(r))
 	}
 	if isFixed(r.settled(uri)) {
@@ -40,6 +41,13 @@ func (c *converter) indexAnswers(r request, d *directive, uri, name string) (ans
 		add(c.locate(r))
 	}
 	return answers, conditions
+}
+
+// isTakenEarlier reports whether an expression takes a path away from the request's location.
+func (r request) isTakenEarlier(path string) bool {
+	_, regexes := r.server.descend(path, true)
+	i, l := slices.IndexFunc(regexes, func(l *scope) bool { return l.re.Matches(path) }), r.scope.location()
+	return i >= 0 && l == r.first && regexes[i] != l && regexes[i] != l.parent
 }
 
 // beyondPattern returns the answers for an index, if the server rejects the paths that do not match the directory's pattern, and no index does.
@@ -76,7 +84,7 @@ func (c *converter) byIndexConditions(r request, respond way) (answers []answer)
 func (c *converter) followIndex(r request, a answer, d *directive, name string, answers []answer) answer {
 	for i, index := range answers {
 		switch {
-		case index.Status == 0 && index.Service == "" && len(index.files) > 0 && !strings.HasSuffix(index.files[0].path, name):
+		case index.Status == 0 && index.Service == "" && len(index.files) > 0 && (index.isRewritten || !strings.HasSuffix(index.files[0].path, name)):
 			a.Notes = append(a.Notes, note(d, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
 		case index.from.location() == r.scope.location() && (index.Status == 0 || index.Status == 501):
 			// It stays in its location. 501 says only that its path has no route of its own, as with two captures in an alias.

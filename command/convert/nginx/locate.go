@@ -28,7 +28,9 @@ func (c *converter) locate(r request) []answer {
 			if c.isSpent(l.d) {
 				return nil
 			}
-			if len(l.path) > len(lead) && l.isZone() && (l.exact && paths.Matches(l.path) || !l.exact && c.Overlap(paths, c.prefix(l.path))) {
+			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && c.Overlap(paths, c.prefix(l.path)) ||
+				l.addsSlash() && paths.Matches(strings.TrimSuffix(l.path, "/"))
+			if mayMatch && l.isZone() && !r.hasZoneFor(l) {
 				r.bypassed = append(slices.Clip(r.bypassed), bypass{l, r.uri})
 			}
 		}
@@ -77,14 +79,6 @@ func (c *converter) choose(r request, choices []choice) []answer {
 		return c.split(inner, p, func(r request) []answer { return match(r, at+1) }, fails, func(unsure request) []answer {
 			goesOn = true
 			l := first.location
-			if l.mayReject() && c.testsOnlyRest(unsure, p) {
-				if hasPassedOver(unsure, l) {
-					return nil
-				}
-				if some := c.Both(c.prefix(unsure.zone), unsure.pattern, p); some != nil {
-					return match(unsure.narrowed(some).withLostCaptures(), at+1)
-				}
-			}
 			switch {
 			case r.uri != vPath:
 				if p == l.re || !strings.HasPrefix(r.uri, vPath) { // the client's path would have had that prefix too
@@ -106,16 +100,24 @@ func (c *converter) choose(r request, choices []choice) []answer {
 	return answers
 }
 
-// enter runs a location for a request.
+// enter gives a request a location.
 func (c *converter) enter(r request, l *scope) []answer {
+	answers := c.runLocation(r, l)
+	for i, a := range answers {
+		if a.Status != 0 { // the others are checked where their guards are known
+			answers[i] = c.checkBypassed(r, a)
+		}
+	}
+	return answers
+}
+
+func (c *converter) runLocation(r request, l *scope) []answer {
 	r.first, r.mediaType = cmp.Or(r.first, l), ""
 	if isNamed := strings.HasPrefix(l.path, "@"); r.narrowest == nil || !isNamed && l.maxBody() < r.narrowest.maxBody() { // nginx checks where it chooses by the path
 		r.narrowest = l
 	}
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
-		a := r.respond(404)
-		c.addHeaders(r, &a)
-		return []answer{a}
+		return c.answerError(r, 404)
 	}
 	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
 		return nil

@@ -128,6 +128,9 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 			add(stem+"/", false)
 		}
 	}
+	for _, z := range s.movedZones(zones) {
+		add(z.Path, z.Exact)
+	}
 	for _, p := range s.spread {
 		for _, h := range p.Heads {
 			add(h.Text, !h.Open)
@@ -143,7 +146,7 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 			}
 		}
 	}
-	if len(seen) > MaxZones {
+	if s.zones = seen; len(seen) > MaxZones {
 		c.fail(s.d, "the server has more than %d locations and redirects", MaxZones)
 		return nil
 	}

@@ -2,39 +2,11 @@ package nginx
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
-	"github.com/rondel-project/rondel/command/convert/pattern"
 )
-
-// readsBeginning finds what lets an expression see the text before its match.
-var readsBeginning = regexp.MustCompile(`(^|[^\[])\^|\\[AbB]`)
-
-// testsOnlyRest reports whether a pattern says the same about a request's new path as about the client's. It does if a
-// rewrite has only replaced the zone's prefix, and each path that matches has a match after its prefix.
-func (c *converter) testsOnlyRest(r request, p *pattern.Pattern) bool {
-	lead, keepsRest := strings.CutSuffix(r.uri, vRest)
-	if !keepsRest || r.isIndex || r.isTrial || !isFixed(lead) || p.Except != nil || readsBeginning.MatchString(p.Source) {
-		return false
-	}
-	for _, prefix := range []string{lead, r.zone} {
-		dir, isDir := strings.CutSuffix(prefix, "/")
-		inRest := c.compiled("^" + pattern.Quote(dir) + ".*(?:" + p.Source + ")")
-		if !isDir || inRest == nil || !c.Covers(inRest, c.prefix(prefix), p) {
-			return false
-		}
-	}
-	return true
-}
-
-// hasPassedOver reports whether nginx has tried a server's expression on a request, and then chosen a prefix.
-func hasPassedOver(r request, l *scope) bool {
-	first, server := r.first, r.server.scope
-	return l.re != nil && l.parent == server && first != nil && first.parent == server && first.re == nil && !first.exact && !first.noRegex
-}
 
 // bypass is a location that nginx chooses for only some of the paths that a template stands for.
 type bypass struct {
@@ -43,32 +15,45 @@ type bypass struct {
 }
 
 // checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
+// No route can tell those requests from the others. So if the location has rules that the proxy would not apply, all are denied.
 func (c *converter) checkBypassed(r request, a answer) answer {
 	for _, b := range r.bypassed {
 		l := b.location
 		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
-		target, _ := cutQuery(a.Rewrite)
-		switch guarded := c.restricts(r, l, a.Guards); {
-		case guarded && (r.isIndex || target == b.uri):
-			// The rules of that route hold for an index, and for a rewrite's target.
-			if !r.isIndex && len(a.files) > 0 && l.handler != nil { // nginx sends no file from there
-				a.Notes = append(a.Notes, note(r.cause, text+": give these requests a route of their own"))
-			}
-		case guarded && r.uri == b.uri && l.re != nil && !l.re.Anchored && c.opensOwnFile(r, a):
-			// They hold for the file that is opened, but not for a fallback that replaces its path.
-		case guarded:
+		hasRules, isChecked := c.restricts(r, l, a.Guards), c.isCheckedName(r, a, b)
+		switch {
+		case hasRules && !isChecked && a.Status < 400:
+			r.pattern, r.when = a.Pattern, a.When
 			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
-		case !r.isIndex || strings.Contains(l.re.Text(), "php"):
-			a.Notes = append(a.Notes, note(r.cause, text+": give these requests a route of their own"))
+		case l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404):
+		case r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")):
+		case hasRules && isChecked && l.answersLike(r.scope):
+		default:
+			a.Notes = append(slices.Clip(a.Notes), note(r.cause, text+": give these requests a route of their own"))
 		}
 	}
 	return a
 }
 
+// isCheckedName reports whether the proxy applies a location's rules to the new path by itself. It does for an index, for
+// the target of a rewrite, and for the file that it opens, but not for a fallback that replaces the path again.
+func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
+	target, _ := cutQuery(a.Rewrite)
+	isForFiles := b.location.re != nil && !b.location.re.Anchored
+	return r.isIndex || target == b.uri || isForFiles && r.uri == b.uri && c.opensOwnFile(r, a)
+}
+
+// answersLike reports whether a location sends the same files, or has the same upstream, with the same headers as a scope.
+func (l *scope) answersLike(s *scope) bool {
+	isSame := func(name string) bool { return l.holder(name) == s.holder(name) }
+	return l.handler.Arg(0) == s.handlerInForce().Arg(0) && isSame("root") && isSame("add_header") && isSame("expires") && isSame("proxy_set_header") &&
+		!slices.ContainsFunc(l.script.steps, func(st *step) bool { return !mayReject([]*directive{st.d}) })
+}
+
 // opensOwnFile reports whether an answer sends or runs nothing but a file that the request's present path names.
 func (c *converter) opensOwnFile(r request, a answer) bool {
 	isOther := func(f candidate) bool {
-		return isFixed(f.path) || f.isScript && (f.path != r.uri || !c.Covers(phpPath, c.pathsOf(r)))
+		return isFixed(f.path) || f.isScript && (f.path != r.uri || !c.Covers(scriptPath, c.pathsOf(r)))
 	}
 	return len(a.files) > 0 && !slices.ContainsFunc(a.files, isOther)
 }
@@ -103,7 +88,7 @@ func (c *converter) ruleForSomeTargets(r request, passed draft.Guards, lead stri
 		}
 	}
 	for _, l := range r.server.locations {
-		if len(l.path) > len(lead) && strings.HasPrefix(l.path, lead) && l.re == nil && c.restricts(r, l, passed) && c.Overlap(c.prefix(l.path), paths) {
+		if len(l.path) > len(lead) && strings.HasPrefix(l.path, lead) && l.re == nil && !r.hasZoneFor(l) && c.restricts(r, l, passed) && c.Overlap(c.prefix(l.path), paths) {
 			return l
 		}
 	}

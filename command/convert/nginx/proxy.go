@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // cutURL splits the argument of proxy_pass. The URI begins with a slash or a mark, or is empty.
@@ -21,6 +22,8 @@ func cutURL(url string) (scheme, address, uri string) {
 	}
 	return strings.ToLower(scheme), strings.ToLower(address), uri
 }
+
+var withSpace = pattern.Must(" ")
 
 // forward answers by proxy_pass.
 func (c *converter) forward(r request, guards draft.Guards, pass *directive) answer {
@@ -38,6 +41,9 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	case strings.Contains(pass.Arg(0), "$"): // it replaces path and query
 		r.uri, r.query = cutQuery(uri)
 		r.uri, r.cause = r.whole(r.uri), pass
+		if !strings.Contains(uri, vTarget) && !isFixed(r.settled(r.uri)) && c.Overlap(c.pathsOf(r), withSpace) {
+			r = r.with(note(pass, "the application gets the path with escapes, where nginx sends it decoded, and an invalid request if it has a space"))
+		}
 	case !r.broken:
 		var rest string
 		r, rest = c.after(r, l.path)
@@ -142,6 +148,14 @@ func (c *converter) addForwarding(r request, a *answer, module string) {
 		if name := headerName(a.Response, d.Arg(0)); a.Response[name] == "" && isToken(name) && !slices.Contains(fixedHeaders, strings.ToLower(name)) {
 			a.Response[name] = ""
 		}
+	}
+	a.serviceHeaders = a.Response
+	isForwarded := func(d *directive) bool { return strings.EqualFold(d.Arg(0), "Forwarded") }
+	if a.Request == nil {
+		a.Request = map[string]string{}
+	}
+	if module != "proxy" || !slices.ContainsFunc(r.scope.all("proxy_set_header"), isForwarded) {
+		a.Request["Forwarded"] = "" // nginx adds none, and applications prefer it to the headers that the file sets
 	}
 	a.Timeouts = map[string]string{}
 	for option, name := range map[string]string{"response": "_read_timeout", "send": "_send_timeout"} {

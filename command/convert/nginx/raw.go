@@ -21,7 +21,7 @@ func (r request) rawPart(value string) string {
 		return draft.Query
 	case value == vHostHeader:
 		return draft.Header + "Host"
-	case name == "request_method" && !r.inErrorPage: // an error page is fetched by GET
+	case name == "request_method":
 		return draft.Method
 	case strings.HasPrefix(name, "http_") && name != "http_":
 		header := textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name[len("http_"):], "_", "-"))

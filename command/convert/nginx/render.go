@@ -40,6 +40,7 @@ func (c *converter) render(a answer) *draft.Rule {
 		return c.refuse(a, rest)
 	}
 	a.removeHeaders()
+	a.separateHeaders()
 	// A response with Rondel's cookie would be private, unless it is explicitly public.
 	control := a.Response["Cache-Control"]
 	a.NotSticky = a.Service != "" && lifetime.MatchString(control) && !strings.Contains(control, "public") && !strings.Contains(control, "private")
@@ -67,21 +68,6 @@ func (c *converter) refuse(a answer, template string) *draft.Rule {
 	a.Body = draft.Body{Status: 501}
 	a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "requests get 501: " + c.lacks(a.from.location().d, template)})
 	return &a.Rule
-}
-
-// removeHeaders lets a route take back the headers of the routes whose index or fallback its file is.
-func (a *answer) removeHeaders() {
-	if a.Status != 0 || a.from.location().removes == nil {
-		return
-	}
-	a.Response, a.LendsHeaders = maps.Clone(a.Response), true
-	for _, name := range a.from.location().removes {
-		if name = headerName(a.Response, name); name == "Cache-Control" && a.MaxAge != "" {
-			a.Response[name], a.MaxAge = cacheControl(a.MaxAge), ""
-		} else if a.Response[name] == "" {
-			a.Response[name] = ""
-		}
-	}
 }
 
 var placeholder = regexp.MustCompile(`\$\{(path|rest|\d+|target\d)\}|\$\{[^}]*\}|[{} ]`)
@@ -145,8 +131,6 @@ func renderLocation(location, zone string) string {
 	return strings.NewReplacer(vHost, "{host}", vTarget, "{target}", vQuery, "{query}").Replace(placeholders(path + query))
 }
 
-var phpPath = pattern.Must(`(?i)\.ph(p\d?|ar|tml)($|/)`)
-
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
 	root := a.dir
@@ -185,8 +169,9 @@ func (c *converter) renderFiles(a *answer) {
 		try = c.renderScripts(a, try)
 	}
 	isFile := a.Pattern != nil && !c.Overlap(a.Pattern, withoutExtension) || a.exact && path.Ext(a.zone) != ""
+	hasOwnHeaders := a.MaxAge != "" || !maps.Equal(a.Response, a.serviceHeaders)
 	switch list := strings.Join(try, " "); {
-	case list == "{path} {path}/" && a.MaxAge != "" && len(a.Scripts) > 1: // only a candidate's redirect to a directory gets max_age
+	case list == "{path} {path}/" && hasOwnHeaders && len(a.Scripts) > 1: // only a candidate's redirect to a directory gets them
 		a.Try = try
 	case list == "{path} {path}/", list == "{path}" && isFile, list == "":
 	case list == "/{rest} /{rest}/" && a.Service == "":
@@ -243,17 +228,20 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name + " for the index of every directory"})
 	}
 	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {
-		if a.CatchAll = true; last > 0 && !a.needsCandidate {
+		if a.CatchAll = true; last > 0 {
 			try = try[:last]
 		}
 	}
-	if len(try) > 1 && try[0] == "{path}" && a.files[0].isScript && c.Overlap(c.prefix(a.zone), a.Pattern, c.compiled(`\.php/`)) {
-		try[0] = a.zone + "{rest}" // "{path}" would leave a script with PATH_INFO to the next candidate
+	for i, name := range try {
+		isScript := i == 0 && name == "{path}" && a.files[0].isScript && len(try) > 1 || strings.HasPrefix(name, "{path}.php")
+		if isScript && !a.exact && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
+			try[i] = a.zone + "{rest}" + strings.TrimPrefix(name, "{path}") // "{path}" would leave a script with PATH_INFO to the next candidate
+		}
 	}
 	if len(try) > 1 || try[0] != "{path}" || !a.files[0].isScript {
 		return try
 	}
-	if a.exact || c.Covers(phpPath, c.prefix(a.zone), a.Pattern) {
+	if a.exact || c.Covers(scriptPath, c.prefix(a.zone), a.Pattern) {
 		a.CatchAll = a.CatchAll || len(a.Scripts) == 1 && strings.HasPrefix(a.zone, a.Scripts[0]) // all its requests name that script
 		return nil
 	}

@@ -23,9 +23,10 @@ type request struct {
 	pattern   *pattern.Pattern // that the client's path matches; captures are its own
 	when      draft.When
 
-	taken     *taken // conditions that none of these requests meets
-	mediaType string // of its file, if default_type decides that
-	narrowest *scope // the location on its way that has the lowest client_max_body_size
+	login     draft.Login // that they have passed
+	taken     *taken      // conditions that none of these requests meets
+	mediaType string      // of its file, if default_type decides that
+	narrowest *scope      // the location on its way that has the lowest client_max_body_size
 
 	uri, query string               // the present ones, as templates
 	variables  map[string]string    // also the captures
@@ -57,13 +58,15 @@ type answer struct {
 	zone            string
 	exact           bool
 	from            *scope
+	isRewritten     bool // a rewrite has given the request its path
 	files           []candidate
-	index           []string     // the names of a directory's index, if one of the files is a directory
-	barriers        []string     // those of them that are never sent or run
-	indexConditions []draft.When // under which its index has other answers
-	needsCandidate  bool         // its last script is a candidate, and so gets the headers of its own route
-	dir             string       // the preferred root
-	base            string       // the directory of scripts, as the FastCGI server sees it
+	index           []string          // the names of a directory's index, if one of the files is a directory
+	barriers        []string          // those of them that are never sent or run
+	indexConditions []draft.When      // under which its index has other answers
+	serviceHeaders  map[string]string // see mergeHeaders
+	endsAtService   bool              // a request for a missing file goes there
+	dir             string            // the preferred root
+	base            string            // the directory of scripts, as the FastCGI server sees it
 }
 
 // candidate is a file by its whole path, or a script below the answer's base.
@@ -91,6 +94,7 @@ func (r request) set(name, value string) request {
 func (r request) answer() answer {
 	l := r.scope.location()
 	a := answer{zone: r.zone, exact: r.exact, from: r.scope, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
+	a.isRewritten = r.cause != nil && r.cause.Name == "rewrite"
 	if a.Cites = []draft.Place{place(cmp.Or(r.first, l).d)}; r.condition != nil && l == r.server.scope {
 		a.Cites = []draft.Place{place(r.condition)}
 	} else if r.condition != nil {

@@ -34,6 +34,9 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 			s.server.doubts.isStricter[st.re] = true
 			s.server.doubts.redirect = cmp.Or(s.server.doubts.redirect, d)
 		}
+		if m, ok := moveOf(st); ok {
+			s.server.moves = append(s.server.moves, m)
+		}
 	case "if":
 		st.body = c.readScope(d, s)
 		name, operator := nameOf(d.Arg(0)), strings.TrimPrefix(d.Arg(1), "!")
@@ -160,6 +163,8 @@ func (c *converter) rewrite(r request, st *step, next, done way) []answer {
 	uri, query := cutQuery(c.expand(r, written))
 	if !dropsQuery && !strings.Contains(query, vQuery) {
 		query = joinQueries(query, r.query)
+	} else if !dropsQuery && r.query != "" {
+		r = r.with(note(st.d, "the client's parameters stand once in the new query, where nginx appends them a second time: a final ? does the same in nginx"))
 	}
 	if status := st.redirectStatus(); status != 0 {
 		return c.redirect(r, st.d, status, strings.TrimSuffix(uri+"?"+query, "?"))

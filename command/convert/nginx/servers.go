@@ -23,6 +23,8 @@ type server struct {
 	spread      []*pattern.Pattern        // its expressions that are only lists of zones
 	hasZones    map[*pattern.Pattern]bool // the same
 	redirects   map[*pattern.Pattern]bool // those of them that only redirect whole paths
+	moves       []move
+	zones       map[pattern.Head]bool // all that it has
 	doubts      doubts
 	patterns    int // how many others it has
 	hasScripts  bool

@@ -83,7 +83,14 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 		case c.Covers(p, paths), strings.HasPrefix(r.uri, vPath) && c.coversLonger(r, p):
 			return yes(r.captured(p, lost))
 		}
-		return unsure(r)
+		own := c.beforeMove(r, p)
+		if own == nil {
+			return unsure(r)
+		}
+		if matches := yes; own == p { // a capture may have the prefix
+			yes = func(r request) []answer { return matches(r.captured(own, lost)) }
+		}
+		p, hasZones = own, false
 	}
 	zone := c.prefix(r.zone)
 	switch {

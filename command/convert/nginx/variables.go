@@ -150,6 +150,9 @@ func (c *converter) valueOf(r request, name string) string {
 	case "1", "2", "3", "4", "5", "6", "7", "8", "9":
 		return ""
 	}
+	if strings.HasPrefix(name, "arg_") && r.query == "" {
+		return ""
+	}
 	if m := c.maps[name]; m != nil && len(r.variables) < maxVariables {
 		if value, ok := c.lookUp(inner, m); ok {
 			return value

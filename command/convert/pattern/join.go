@@ -47,6 +47,21 @@ func (p *Pattern) WithOptionalGroup() *Pattern {
 	return narrow
 }
 
+// WithOtherLead returns "^/b/(x|y)" for "^/a/(x|y)", with the same captures. It returns nil unless the expression begins
+// with the first text.
+func (p *Pattern) WithOtherLead(lead, other string) *Pattern {
+	source, ignoresCase := strings.CutPrefix(p.Source, "(?i)")
+	rest, ok := strings.CutPrefix(source, "^"+Quote(lead))
+	if !ok || hasChoice(source) || strings.IndexAny(rest, "?*+{") == 0 {
+		return nil
+	}
+	if ignoresCase {
+		rest = "(?i:" + rest + ")"
+	}
+	moved, _ := Compile("^" + Quote(other) + rest) // nil if it is too large
+	return moved
+}
+
 func isOneGroup(source string) bool {
 	for i, depth := range signs(source) {
 		if depth == 0 && i > 0 {

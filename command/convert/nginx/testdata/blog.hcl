@@ -5,6 +5,7 @@
 proxy {
   http = ":80"
   limits { request_body = "64MiB" }
+  headers { request = { Forwarded = "" } }
 }
 
 service "php" {

@@ -19,6 +19,7 @@ route "php" {
     root = "/srv/app/public"
     try  = ["{path}"]
   }
+  headers { request = { Forwarded = "" } }
 }
 
 # front-controller.conf:5: location /bundles

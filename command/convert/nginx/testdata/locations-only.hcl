@@ -7,6 +7,7 @@
 proxy {
   http = ":80"
   limits { request_body = "1MiB" }
+  headers { request = { Forwarded = "" } }
 }
 
 service "php" {

@@ -5,7 +5,7 @@ proxy {
   compress = ["gzip"]
   limits { request_body = "20MiB" }
   headers {
-    request  = { "*_*" = "" }
+    request  = { "*_*" = "", Forwarded = "" }
     response = { X-Frame-Options = "DENY" }
   }
 }

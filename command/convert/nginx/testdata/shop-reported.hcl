@@ -10,7 +10,7 @@ proxy {
   # cert_file = "/nonexistent/shop.pem"
   # key_file = "/nonexistent/shop.key"
   limits { request_body = "1MiB" }
-  headers { request = { "*_*" = "" } }
+  headers { request = { "*_*" = "", Forwarded = "" } }
 }
 
 service "app" { socket = "/run/shop.sock" }

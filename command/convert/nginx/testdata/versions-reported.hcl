@@ -7,6 +7,7 @@
 proxy {
   http = ":80"
   limits { request_body = "1MiB" }
+  headers { request = { Forwarded = "" } }
 }
 
 service "php" {
@@ -60,6 +61,8 @@ route "media" {
 }
 
 # versions-reported.conf:14: location ~ ^/skin/release
+# versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
+#   Rondel adds a directory's missing final slash to the request's path, but nginx redirects to the new path
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
 #   the new path never gets the location of line 14: give these requests a route of their own
 # versions-reported.conf:15: rewrite ^ /build.php last

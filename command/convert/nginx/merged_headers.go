@@ -1,0 +1,99 @@
+package nginx
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// One route answers for a location, its index and its fallback, and nginx may give each of them other headers. While they
+// are merged, an answer's Response has those of its files, and serviceHeaders has those of its service.
+
+// mergeHeaders adds the headers of the answer that a route's index or fallback has.
+func mergeHeaders(d *directive, a, second answer) answer {
+	mixed := note(d, fmt.Sprintf("the headers of this location and of line %d are not kept apart: give both the same add_header and expires lines", second.At.Line))
+	if second.serviceHeaders != nil {
+		if a.serviceHeaders != nil && !maps.Equal(a.serviceHeaders, second.serviceHeaders) {
+			a.Notes = append(a.Notes, mixed)
+		}
+		a.serviceHeaders = second.serviceHeaders
+	}
+	switch target := second.from.location(); {
+	case !slices.ContainsFunc(second.files, candidate.isFile):
+	case a.from.handlerInForce() != nil: // these are its first files
+		a.Response, a.MaxAge = second.Response, second.MaxAge
+	case maps.Equal(a.Response, second.Response) && a.MaxAge == second.MaxAge:
+	case second.Service == "" && (target.exact || target.re != nil) && second.dir == a.dir:
+		// The file gets the headers of its own route, on top of these.
+		target.removes = append([]string{}, unique(slices.Concat(target.removes, slices.Sorted(maps.Keys(a.Response))))...)
+	default:
+		a.Notes = append(a.Notes, mixed)
+	}
+	return a
+}
+
+func (f candidate) isFile() bool { return !f.isScript }
+
+// removeHeaders lets a route take back the headers of the routes whose index or fallback its file is.
+func (a *answer) removeHeaders() {
+	if a.Status != 0 || a.from.location().removes == nil {
+		return
+	}
+	a.Response, a.LendsHeaders = maps.Clone(a.Response), true
+	for _, name := range a.from.location().removes {
+		a.takeBack(a.Response, name)
+	}
+}
+
+// takeBack removes a header from files, unless it is one of their own.
+func (a *answer) takeBack(headers map[string]string, name string) {
+	if name = headerName(headers, name); name == "Cache-Control" && a.MaxAge != "" {
+		headers[name], a.MaxAge = cacheControl(a.MaxAge), ""
+	} else if headers[name] == "" {
+		headers[name] = ""
+	}
+}
+
+// separateHeaders gives a route the headers of its service, and its files those that differ.
+func (a *answer) separateHeaders() {
+	if a.Service == "" || a.serviceHeaders == nil {
+		return
+	}
+	own := maps.Clone(a.Response)
+	if a.Response = a.serviceHeaders; !slices.ContainsFunc(a.files, candidate.isFile) {
+		return
+	}
+	for name, value := range a.Response {
+		if value != "" { // a header that is only removed does not concern files
+			a.takeBack(own, name)
+		}
+	}
+	maps.DeleteFunc(own, func(name, value string) bool {
+		other, isSet := a.Response[name]
+		return isSet && other == value
+	})
+	a.FileHeaders = own
+	a.Notes = append(slices.Clip(a.Notes), a.lostOnErrors()...)
+}
+
+// lostOnErrors reports a header that nginx also sends with errors, and the route only with its files.
+func (a *answer) lostOnErrors() []draft.Note {
+	if a.endsAtService && (draft.Guards{}).Include(a.Guards) { // all errors are the service's
+		return nil
+	}
+	for _, d := range a.from.all("add_header") {
+		if d.Arg(2) == "always" && a.FileHeaders[headerName(a.FileHeaders, d.Arg(0))] != "" {
+			return []draft.Note{note(d, "only files get this header, and errors do not: add it to the application's location too")}
+		}
+	}
+	return nil
+}
+
+// lostHeaders returns the names of the headers that nginx sends with another location's error, and the route does not.
+func lostHeaders(a, failure answer) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(failure.Response)), func(name string) bool {
+		return a.Response[name] != "" || failure.from == a.from
+	})
+}

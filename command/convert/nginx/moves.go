@@ -1,0 +1,74 @@
+package nginx
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// move is a rewrite that replaces one prefix by another, and then has nginx choose a location again.
+type move struct{ from, to string }
+
+// moveOf reports whether a rewrite is a move.
+func moveOf(st *step) (m move, ok bool) {
+	const rest = "\x00"
+	if st.re == nil || !isSpread(st.re) || len(st.re.Heads) != 1 || !st.re.Heads[0].Open || st.redirectStatus() != 0 || st.d.Arg(2) == "break" {
+		return m, false
+	}
+	m.from = st.re.Heads[0].Text
+	target, _, _ := strings.Cut(st.d.Arg(1), "?")
+	for n, group := range st.re.FindStringSubmatch(m.from + rest) {
+		target = strings.ReplaceAll(target, "$"+strconv.Itoa(n), group)
+	}
+	m.to, ok = strings.CutSuffix(target, rest)
+	return m, ok && isPlain(m.to) && strings.HasSuffix(m.to, "/")
+}
+
+// movedZones returns the zones that the server's moves lead to, each under the path that a client requests. It returns
+// none if they are too many.
+func (s *server) movedZones(zones []*draft.Zone) (moved []*draft.Zone) {
+	const many = 2000
+	if len(s.moves)*len(zones) > many {
+		return nil
+	}
+	for _, m := range s.moves {
+		for _, z := range zones {
+			if rest, ok := strings.CutPrefix(z.Path, m.to); ok {
+				moved = append(moved, &draft.Zone{Path: m.from + rest, Exact: z.Exact})
+			}
+		}
+	}
+	return moved
+}
+
+// hasZoneFor reports whether the requests whose new path gets a location are all in another zone.
+func (r request) hasZoneFor(l *scope) bool {
+	lead, keepsRest := strings.CutSuffix(r.uri, vRest)
+	rest, isBelow := strings.CutPrefix(l.path, lead)
+	return keepsRest && isBelow && r.server.zones[pattern.Head{Text: r.zone + rest, Open: !l.exact}]
+}
+
+// beforeMove returns a pattern that matches the client's path exactly if p matches the request's new path. It returns nil
+// if it finds none, or if more than the prefix has changed.
+func (c *converter) beforeMove(r request, p *pattern.Pattern) *pattern.Pattern {
+	lead, keepsRest := strings.CutSuffix(strings.Replace(r.uri, vPath, r.zone+vRest, 1), vRest)
+	if !keepsRest || r.isIndex || r.isTrial || !isFixed(lead) || !strings.HasSuffix(lead, "/") {
+		return nil
+	}
+	if c.testsOnlyRest(p, lead) && c.testsOnlyRest(p, r.zone) {
+		return p
+	}
+	return p.WithOtherLead(lead, r.zone)
+}
+
+// readsBeginning finds what lets an expression see the text before its match.
+var readsBeginning = regexp.MustCompile(`(^|[^\[])\^|\\[AbB]`)
+
+// testsOnlyRest reports whether each path in a directory that matches a pattern has a match after the directory's name.
+func (c *converter) testsOnlyRest(p *pattern.Pattern, dir string) bool {
+	inRest := c.compiled("^" + pattern.Quote(strings.TrimSuffix(dir, "/")) + ".*(?:" + p.Source + ")")
+	return !readsBeginning.MatchString(p.Source) && inRest != nil && c.Covers(inRest, c.prefix(dir), p)
+}

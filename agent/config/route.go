@@ -113,6 +113,7 @@ func checkNginxHabits(l *loader, r *route.Route) {
 	}
 	check("headers.request", r.Headers.Request)
 	check("headers.response", r.Headers.Response)
+	check("files.headers", r.Files.Headers)
 	check("forward_auth.request_headers", r.ForwardAuth.RequestHeaders)
 	check("fastcgi.params", r.FastCGI.Params)
 }

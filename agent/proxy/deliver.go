@@ -70,7 +70,7 @@ func (x *exchange) answerWithoutFile(t *resolve.Target) (keep bool) {
 	switch t.Outcome {
 	case resolve.AddSlash:
 		a := addSlash(x.Request.Path, x.Request.Query)
-		x.Headers = x.rt.headersWith(lender{x.rt, true}, x.Config)
+		x.Headers = x.rt.headersWith(lender{routeEntry: x.rt, isFile: true}, x.Config)
 		a.Fields = x.rt.fileFields // without max_age, browsers may keep the redirect forever
 		return x.Answer(a)
 	case resolve.Unreadable:

@@ -1,8 +1,13 @@
 package proxy
 
 import (
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -11,7 +16,7 @@ import (
 // fieldsOf returns the header lines for a target's file, and adds the headers of a route that is for that file.
 func (x *exchange) fieldsOf(t *resolve.Target) []byte {
 	rt, isForFile := x.routeOf(t.Name, t.IsMadeOfPath)
-	x.Headers = x.rt.headersWith(lender{rt, true}, x.Config)
+	x.Headers = x.rt.headersWith(lender{routeEntry: rt, isFile: true}, x.Config)
 	if rt.Files.Root == "" {
 		rt, isForFile = x.rt, false
 	}
@@ -35,7 +40,7 @@ func (x *exchange) addScriptHeaders(t *resolve.Target) verdict {
 	if x.site.Excess() != route.NoExcess {
 		return x.refuseExcess()
 	}
-	x.Headers = x.rt.headersWith(lender{rt, false}, x.Config)
+	x.Headers = x.rt.headersWith(lender{routeEntry: rt}, x.Config)
 	return proceed
 }
 
@@ -54,16 +59,46 @@ func (rt *routeEntry) headersWith(other lender, cfg *route.Config) header.Rules 
 	if known, ok := rt.borrowed.Load(other); ok {
 		return known.(header.Rules)
 	}
-	blocks := []*route.Headers{proxyHeaders(cfg, rt.InheritsHeaders && other.InheritsHeaders), &rt.Headers}
-	for _, r := range []*routeEntry{rt, other.routeEntry} {
-		if blocks = append(blocks, &route.Headers{Response: r.Headers.Response}); other.isFile {
-			blocks = append(blocks, &route.Headers{Response: r.Files.Headers})
-		}
+	shared := proxyHeaders(cfg, rt.InheritsHeaders && other.InheritsHeaders)
+	own, lent := &rt.Headers, &route.Headers{Response: other.Headers.Response}
+	if other.isFile {
+		shared, own, lent = forFiles(shared, rt, other.routeEntry), forFiles(own, rt, other.routeEntry), forFiles(lent, other.routeEntry)
 	}
-	rules := header.NewRules(blocks...)
+	rules := header.NewRules(shared, own, lent)
 	rules.Request = rt.headers.Request
 	rt.borrowed.Store(other, rules)
 	return rules
+}
+
+// forFiles returns a block with the files.headers of some routes in place of its response headers of the same names. It
+// removes nothing that the proxy writes for a file. Cache-Control is left out, because it follows the rules of max_age.
+func forFiles(block *route.Headers, routes ...*routeEntry) *route.Headers {
+	changed := *block
+	changed.Response = option.Map{}
+	maps.Copy(changed.Response, block.Response)
+	for _, rt := range routes {
+		replaces := header.Replaces(rt.Files.Headers)
+		maps.DeleteFunc(changed.Response, func(name, _ string) bool { return replaces([]byte(name)) })
+		for name, value := range rt.Files.Headers {
+			if value != "" && !strings.EqualFold(name, "Cache-Control") {
+				changed.Response[name] = value
+			}
+		}
+	}
+	return &changed
+}
+
+// cachingOf returns the header line that says how long caches may keep a route's files, or nil.
+func cachingOf(f *route.Files) []byte {
+	for name, value := range f.Headers {
+		if value != "" && strings.EqualFold(name, "Cache-Control") {
+			return header.AppendField(nil, "Cache-Control", value)
+		}
+	}
+	if f.MaxAge > 0 {
+		return fmt.Appendf(nil, "Cache-Control: max-age=%d\r\n", f.MaxAge/time.Second)
+	}
+	return nil
 }
 
 // proxyHeaders returns the proxy's block, with its response headers or without.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -51,6 +52,23 @@ func TestHeaders_ofFilesAreNotForTheService(t *testing.T) {
 	r.wantHeaders(t, map[string]string{"/a.css": "file a file", "/cart": "proxy a a kept", "/admin/": "proxy b kept b", "/docs/": "b file page", "/docs/index.html": "proxy b page"})
 	if resp, _ := r.request(t, "/docs", ""); resp.StatusCode != http.StatusMovedPermanently || resp.Header.Get("X-A") != "file" {
 		t.Errorf("the redirect to a directory is %d with %v", resp.StatusCode, resp.Header)
+	}
+}
+
+func TestHeaders_cacheControlOfFilesActsLikeMaxAge(t *testing.T) {
+	t.Parallel()
+	const long = "public, max-age=31536000"
+	r := startLendingSite(t, func(site, lender *route.Route) {
+		site.Files.Fallback, site.Files.Headers = "/a.css", option.Map{"cache-control": long, "Content-Type": ""}
+		site.Headers.Response = option.Map{"Cache-Control": "no-store", "Content-Type": "text/x-page"}
+		lender.Files.MaxAge = time.Minute
+		writeFiles(t, site.Files.Root, "/b.css")
+	})
+	for path, want := range map[string]string{"/b.css": long, "/a.css": "no-cache", "/docs/": "max-age=60"} {
+		resp, _ := r.request(t, path, "")
+		if got, kind := strings.Join(resp.Header.Values("Cache-Control"), "|"), resp.Header.Get("Content-Type"); got != want || kind == "" || kind == "text/x-page" {
+			t.Errorf("%s: got %q as %q, want %q", path, got, kind, want)
+		}
 	}
 }
 

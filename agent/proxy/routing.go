@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -92,9 +91,7 @@ func (rt *routeEntry) prepareSteps(cfg *route.Config, identity *route.Headers) {
 	}
 	rt.observer, rt.limiter, rt.tags = state.observer, state.limiter, state.tags
 	rt.headers = header.NewRules(identity, proxyHeaders(cfg, rt.InheritsHeaders), &rt.Headers)
-	if age := rt.Files.MaxAge; age > 0 {
-		rt.fileFields = fmt.Appendf(nil, "Cache-Control: max-age=%d\r\n", age/time.Second)
-	}
+	rt.fileFields = cachingOf(&rt.Files)
 }
 
 // configureLocked derives the routing from a configuration. The next snapshot has it.

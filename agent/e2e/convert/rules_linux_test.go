@@ -136,7 +136,8 @@ func dotFilesStayHidden(e *exchange) {
 	isOpened := hasDotName(e.nginx["file"])
 	e.excuseIf(strings.Contains(e.nginx["SCRIPT_FILENAME"]+e.slashed["SCRIPT_FILENAME"], "/.") && strings.Contains(e.path, "/."))
 	isSeen := !e.guarded && e.found != found{} && (e.addsSlash(e.nginx) || e.nginx["status"] == "405")
-	e.excuseIf(hasDotName(e.path) && (isOpened || isSeen) || strings.Contains(e.nginx["file"]+e.nginx["SCRIPT_FILENAME"], e.path+".") && strings.HasSuffix(e.path, "/")) // by "$uri.html"
+	e.excuseIf(hasDotName(e.path) && (isOpened || isSeen))
+	e.excuseIf(strings.HasSuffix(e.path, "/") && strings.Contains(e.nginx["file"]+e.nginx["SCRIPT_FILENAME"], e.path+".") && e.isAsMissing) // by "$uri.html"
 }
 
 var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`)
@@ -175,9 +176,12 @@ func spellingsOfAnIndex(e *exchange) {
 func directoriesMayBeMissing(e *exchange) {
 	isBare := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx))
 	hasNoPage := e.slashed != nil && (e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"])))
-	runsNoIndex := e.found.dirWithIndex && !e.found.dirWithPage && e.slashed != nil && !strings.HasSuffix(e.slashed["SCRIPT_FILENAME"], path.Join(e.path, "index.php"))
-	isRejected := e.isDirectory && e.nginx.isError() || e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") // also by an error_page
-	e.excuseIf(!e.guarded && isBare || hasNoPage && e.rondel.isError() || (hasNoPage || runsNoIndex || isRejected) && e.isAsMissing)
+	script := e.slashed["SCRIPT_FILENAME"]
+	runsNoIndex := e.found.dirWithIndex && !e.found.dirWithPage && e.slashed != nil && (!strings.HasPrefix(path.Base(script), "index.") || script == e.rondel["SCRIPT_FILENAME"])
+	isDenied := e.isDirectory && e.nginx.isError() && (slices.Contains(alikeRejections, e.nginx["status"]) || len(e.refusals) > 0)
+	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
+	isNotFound := slices.Contains(alikeRejections, e.rondel["status"])
+	e.excuseIf(!e.guarded && isBare || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage) && e.isAsMissing)
 }
 
 var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Port|Prefix)|X-Real-Ip)$`)

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +42,7 @@ func refuses(block []*directive) bool {
 
 // refusesAll reports whether a location does nothing but reject every request.
 func (s *scope) refusesAll() bool {
-	block := slices.DeleteFunc(slices.Clone(s.d.Block), func(d *directive) bool { return rowOf(d.Name).effect == harmless })
+	block := slices.DeleteFunc(slices.Clone(s.d.Block), func(d *directive) bool { return rowOf(d.Name).effect == harmless || d.Name == "internal" })
 	isOther := func(d *directive) bool { return !refuses([]*directive{d}) && (d.Name != "deny" || d.Arg(0) != "all") }
 	return len(block) > 0 && !slices.ContainsFunc(block, isOther) && s.last("satisfy").Arg(0) != "any"
 }
@@ -52,6 +53,21 @@ func (c *converter) restricts(r request, l *scope, passed draft.Guards) bool {
 	own := c.accessOf(r)
 	isRejection := func(st *step) bool { return mayReject([]*directive{st.d}) }
 	return own.lost != nil || own.closed || !passed.Include(own.Guards) || l.limit != nil || l != r.server.scope && slices.ContainsFunc(l.script.steps, isRejection)
+}
+
+// checkStem notes a location "/a/" whose rules nginx also applies to "/a", but only by redirecting to a directory that exists.
+func (c *converter) checkStem(l *scope) {
+	stem := strings.TrimSuffix(l.path, "/")
+	if stem == l.path || stem == "" || !l.mayReject() || l.addsSlash() || !l.server.hasUpstream {
+		return
+	}
+	around, _ := l.server.descend(stem, true)
+	if tries := around.own["try_files"]; tries == nil || !slices.Contains(tries[0].Args, "$uri/") {
+		return
+	}
+	if info, err := os.Stat(around.last("root").Arg(0) + stem); err == nil && info.IsDir() {
+		c.out.Notes = append(c.out.Notes, remark(l.d, stem+" may reach the application without these rules, where nginx redirects to the directory: if it has a page there, remove the final slash from the route's path"))
+	}
 }
 
 // access says who may have a scope's answer.

@@ -16,15 +16,20 @@ func (c *converter) authRequest(r request, login *draft.Login) (reason string) {
 	if strings.ContainsAny(path, "$?") || slices.ContainsFunc(regexes, func(l *scope) bool { return l.re.Matches(path) }) || len(l.path) > len(path) || !l.onlyForwards() {
 		return "forward_auth needs a location with a path and nothing but proxy_pass" + byHand
 	}
-	l.entered, r.uri, r.query, r.scope = true, path, "", r.server.scope
 	// The server's own if and rewrite also run for the subrequest, which has another path and no query.
+	l.entered, r.scope = true, r.server.scope
+	passed := map[string]bool{} // the conditions under which they have already answered the request itself
+	for _, a := range c.run(r, r.server.script.general, func(request) []answer { return nil }) {
+		passed[draft.Key(a.When)] = passed[draft.Key(a.When)] || a.Pattern == r.pattern && draft.Key(a.When) != draft.Key(r.when)
+	}
+	r.uri, r.query = path, ""
 	var arrivals []request
 	arrive := func(r request) []answer {
 		arrivals = append(arrivals, r)
 		return nil
 	}
 	for _, a := range c.run(r, r.server.script.general, arrive) {
-		if draft.Key(a.When) == draft.Key(r.when) {
+		if !passed[draft.Key(a.When)] {
 			return "the server's own if or rewrite answers this subrequest" + byHand
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // content answers a request in the scope that it has ended up in.
@@ -105,15 +106,34 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		return []answer{first}
 	}
 	for _, second := range otherwise {
-		if second.Status == 403 && first.Scripts != nil && r.scope.handlerInForce() == nil && !r.exact {
-			// The route would run its index for "/index.php/a" too, which is no file.
-			denied := second
-			denied.Pattern = cmp.Or(c.Both(c.prefix(r.zone), second.Pattern, withPathInfo), withPathInfo)
-			answers = append(answers, denied)
-		}
+		answers = append(answers, c.refusePathInfo(r, d, first, second)...)
 		answers = append(answers, c.orElse(r, d, first, second))
 	}
 	return answers
+}
+
+// refusePathInfo returns a fallback's refusal for paths such as "/index.php/a". They name no file, so nginx gives them
+// to the fallback, but a route whose index is a script would run that.
+func (c *converter) refusePathInfo(r request, d *directive, first, fallback answer) []answer {
+	isMissing := fallback.Status == 404 && fallback.from == first.from // by "=404", which is no guard
+	if fallback.Status < 400 || fallback.Status == 501 || isMissing || first.Scripts == nil || r.scope.handlerInForce() != nil || r.exact {
+		return nil
+	}
+	var extensions []string
+	for _, script := range first.Scripts {
+		extensions = append(extensions, pattern.Quote(path.Ext(script))+"/")
+	}
+	afterScript := c.compiled(strings.Join(unique(extensions), "|"))
+	switch both := c.Both(c.prefix(r.zone), fallback.Pattern, afterScript); {
+	case !c.Overlap(c.prefix(r.zone), fallback.Pattern, afterScript):
+		return nil
+	case both == nil:
+		r.pattern, r.when = afterScript, fallback.When
+		return []answer{r.deny(d, "the fallback rejects some of the paths that continue after a script, and no pattern says which: write one by hand")}
+	default:
+		fallback.Pattern = both
+		return []answer{fallback}
+	}
 }
 
 // orElse returns one route for the files of an answer, and another answer for when none of them exists.

@@ -66,7 +66,7 @@ var table = []row{
 	{lost, "server_name_in_redirect", "redirects keep the request's host", "off"},
 	{lost, "charset source_charset", "files are declared as UTF-8 unless they are HTML, and no text is recoded: headers.charset declares the text that has no charset", "off"},
 	{lost, "charset_types override_charset", "headers.charset holds for nginx's default types, and only if a response has no charset", "off"},
-	{lost, "etag", `files keep their ETag: set ETag = "" in files.headers`, "on"},
+	{lost, "etag", `files keep their ETag: set ETag = "" in headers.response`, "on"},
 	{lost, "mirror", "requests are not copied", "off"},
 	{lost, "mp4 flv slice", "files are sent as they are, with ranges", ""},
 	{lost, "dav_methods dav_ext_methods", "files cannot be changed: Rondel has no WebDAV", "off"},

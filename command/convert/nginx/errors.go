@@ -63,7 +63,7 @@ func withMethodNotes(d *directive, answers []answer) []answer {
 		case a.Service != "":
 			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "the application gets the client's method, where nginx sends GET"))
 		case a.Status == 0:
-			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "only GET and HEAD get this page, and other methods get 404: nginx does the same with try_files"))
+			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "only GET and HEAD get this page, and other methods get 404: if the site needs more, give those methods a route with respond"))
 		}
 	}
 	return answers
@@ -104,6 +104,9 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 // pageAnswers returns the answers for the request that nginx makes for an error page.
 func (c *converter) pageAnswers(r request, d *directive) []answer {
 	target, _ := pageOf(d)
+	if r.inErrorPage || isURL(target) {
+		return nil
+	}
 	r.inErrorPage, r.isIndex, r.onlyFiles, r.bypassed = true, true, true, nil
 	if !strings.HasPrefix(target, "@") {
 		r = r.set("request_method", "GET")
@@ -131,9 +134,11 @@ func checkPage(r request, d *directive, pages []answer) []draft.Note {
 // lostPageHeaders reports if the location of an error page always adds a header that the location of the error does not.
 func lostPageHeaders(d *directive, own, page *scope) []draft.Note {
 	for _, header := range page.all("add_header") {
-		isSame := func(o *directive) bool { return o.Arg(2) == "always" && strings.EqualFold(o.Arg(0), header.Arg(0)) }
+		isSame := func(o *directive) bool {
+			return o.Arg(2) == "always" && strings.EqualFold(o.Arg(0), header.Arg(0)) && o.Arg(1) == header.Arg(1)
+		}
 		if isSame(header) && !slices.ContainsFunc(own.all("add_header"), isSame) {
-			return []draft.Note{note(d, "the page lacks "+header.Arg(0)+" in some locations, since it gets the headers of their routes: add it there")}
+			return []draft.Note{note(d, "the page lacks its own "+header.Arg(0)+" in some locations, since it gets the headers of their routes: add it there")}
 		}
 	}
 	return nil
@@ -161,11 +166,15 @@ func (c *converter) checkErrorPages(r request, a *answer, module string) {
 			a.Notes = append(a.Notes, note(d, "plain HTTP at the port of HTTPS gets an error"))
 		case concerned && (newStatus != "" && newStatus != "=404" || isURL(target)):
 			a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
-		case slices.Contains(d.Args, "403") && len(a.Allow)+len(a.Deny) > 0 && !r.inErrorPage: // address rules come before a login
-			r.login = draft.Login{}
-			a.Notes = append(a.Notes, checkPage(r, d, c.pageAnswers(r, d))...)
 		case intercepts:
 			a.Notes = append(a.Notes, remark(d, "the application's own errors keep their bodies"))
 		}
+	}
+	if d := r.scope.errorPage(401); d != nil && a.Login != (draft.Login{}) {
+		a.Notes = append(a.Notes, checkPage(r, d, c.pageAnswers(r, d))...)
+	}
+	if d := r.scope.errorPage(403); d != nil && len(a.Allow)+len(a.Deny) > 0 {
+		r.login = draft.Login{} // address rules come before it
+		a.Notes = append(a.Notes, checkPage(r, d, c.pageAnswers(r, d))...)
 	}
 }

@@ -155,10 +155,13 @@ var (
 
 // presentPaths returns the patterns that a request's present path matches.
 func (c *converter) presentPaths(r request) []*pattern.Pattern {
-	if r.uri != vPath {
-		return []*pattern.Pattern{c.pathsOf(r)}
+	switch r.uri {
+	case vPath:
+		return []*pattern.Pattern{c.prefix(r.zone), r.pattern}
+	case r.locatedAs:
+		return []*pattern.Pattern{c.pathsOf(r), r.scope.location().re}
 	}
-	return []*pattern.Pattern{c.prefix(r.zone), r.pattern}
+	return []*pattern.Pattern{c.pathsOf(r)}
 }
 
 // wildcards returns the option scripts for a location in which any script runs. The route's pattern narrows it.

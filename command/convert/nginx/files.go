@@ -202,8 +202,9 @@ func fixedDir(template string) string {
 
 // isDownloads reports whether a location is a directory for X-Accel-Redirect.
 func (l *scope) isDownloads() bool {
+	tries := l.own["try_files"]
 	return l.own["internal"] != nil && l.re == nil && !l.exact && l.handler == nil && l.last("root") != nil &&
-		!strings.Contains(l.last("root").Arg(0), "$") && len(l.script.steps) == 0 && l.own["try_files"] == nil
+		!strings.Contains(l.last("root").Arg(0), "$") && len(l.script.steps) == 0 && (tries == nil || slices.Equal(tries[0].Args, []string{"$uri", "=404"}))
 }
 
 // downloads returns the option accel_redirect.

@@ -13,7 +13,7 @@ func (c *converter) locate(r request) []answer {
 	if r.hops++; r.hops > 10 {
 		return []answer{r.respond(500)} // as nginx ends a cycle
 	}
-	r.rewritten = false
+	r.rewritten, r.locatedAs = false, r.uri
 	if path, known := r.knownPath(); known {
 		found, regexes := r.server.descend(path, true)
 		if len(found.path) > len(path) {
@@ -144,6 +144,11 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 	limited := func(r request) []answer {
 		r.scope = l.limit
 		return c.content(r)
+	}
+	if _, isForPage := r.variables["request_method"]; isForPage && slices.Contains(methods, "GET") { // nginx fetches an error page by GET
+		return run(r)
+	} else if isForPage {
+		return limited(r)
 	}
 	return c.splitRaw(r, []branch{{draft.Method, methods.Not(), limited}}, run, limited)
 }

@@ -62,7 +62,8 @@ func (a *answer) separateHeaders() {
 		return
 	}
 	own := maps.Clone(a.Response)
-	if a.Response = a.serviceHeaders; !slices.ContainsFunc(a.files, candidate.isFile) {
+	a.Response = a.serviceHeaders
+	if !slices.ContainsFunc(a.files, candidate.isFile) {
 		return
 	}
 	for name, value := range a.Response {
@@ -85,7 +86,7 @@ func (a *answer) lostOnErrors() []draft.Note {
 	}
 	for _, d := range a.from.all("add_header") {
 		if d.Arg(2) == "always" && a.FileHeaders[headerName(a.FileHeaders, d.Arg(0))] != "" {
-			return []draft.Note{note(d, "only files get this header, and errors do not: add it to the application's location too")}
+			return []draft.Note{note(d, "only files get this header, and errors do not: give the application's location the same line")}
 		}
 	}
 	return nil
@@ -93,7 +94,11 @@ func (a *answer) lostOnErrors() []draft.Note {
 
 // lostHeaders returns the names of the headers that nginx sends with another location's error, and the route does not.
 func lostHeaders(a, failure answer) []string {
+	sent := a.Response
+	if a.serviceHeaders != nil {
+		sent = a.serviceHeaders
+	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(failure.Response)), func(name string) bool {
-		return a.Response[name] != "" || failure.from == a.from
+		return sent[name] == failure.Response[name] || failure.from == a.from
 	})
 }

@@ -127,6 +127,17 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{fmt.Sprintf(php, `fastcgi_param SERVER_SOFTWARE "";`), `SERVER_SOFTWARE = ""`, "", ""},
 		{fmt.Sprintf(php, "fastcgi_param DOCUMENT_ROOT /other;"), "scripts", "give both the same directory", ""},
 		{fmt.Sprintf(php, `try_files $uri =404; fastcgi_split_path_info ^(.+\.php)(/.+)$; fastcgi_param A /srv$fastcgi_path_info;`), `A = "/srv"`, "", ""},
+		{"location / { try_files $uri $uri/ @a; } location @a { return 404; }" + fmt.Sprintf(php, ""), `"[.]php/"`, "", ""},
+		{"location / { try_files $uri $uri/ @a; } location @a { if ($uri ~ ^/a[0-9]/.*x$) { return 403; } rewrite ^ /index.php last; }" + fmt.Sprintf(php, ""), `"[.]php/"`, "no pattern says which", "line break"},
+		{`error_page 418 = /x; location / { return 418; } location = /x { limit_except POST { deny all; } return 200 ok; }`, "route \"denied\" {\n  respond { status = 403 }", "", ""},
+		{`auth_basic A; auth_basic_user_file /u; error_page 401 /401.html; location = /401.html { return 302 /a; }`, "/a", "the page with 302", ""},
+		{`add_header A a always; error_page 404 /404.html; location = /404.html { add_header A b always; }`, "{status}.html", "lacks its own A", ""},
+		{`rewrite ^/v/(.*)$ /$1; location / { try_files $uri =404; }` + fmt.Sprintf(php, ""), `"/{rest}"`, "SCRIPT_NAME may begin with /v/", "line break"},
+		{`location ^~ /a/ { rewrite ^/a/(.+)$ /$1 last; } location / { try_files $uri =404; } location ~ \.sql$ { deny all; }`, "403", "requests are denied", "line break"},
+		{`if ($args = "") { set $a 1; } if ($request_method = HEAD) { set $a 0; } if ($a) { return 403; } location / { auth_request /b; }
+			location = /b { internal; proxy_pass http://127.0.0.1:4180; }`, "403", "answers this subrequest", ""},
+		{`location ~ ^/a[0-9] { deny all; internal; } location / { proxy_pass http://app; }`, "status = 404", "", ""},
+		{`location /a/ { internal; try_files $uri =404; } location / { proxy_pass http://app; }`, `"/a/" = "/r/a"`, "", ""},
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive = false", "", ""},
 	} {
 		result := mustConvert(t, "server { root /r; "+c.text+" }")
@@ -148,6 +159,19 @@ func TestConvert_findsLinks(t *testing.T) {
 	result := mustConvert(t, "server { root "+dir+"/public; location /b/ { disable_symlinks on; } }")
 	if strings.Count(string(result.Text), `links = ["`) != 1 || !strings.Contains(string(result.Text), `/storage/pub"]`) {
 		t.Errorf("%s", result.Text)
+	}
+}
+
+func TestConvert_notesAPathThatOnlyADirectoryProtects(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := os.Mkdir(root+"/admin", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	notes := fmt.Sprint(mustConvert(t, "server { root "+root+`; location / { try_files $uri $uri/ @app; } location @app { proxy_pass http://app; }
+		location /admin/ { deny all; } location /staff/ { deny all; } }`).Notes)
+	if !strings.Contains(notes, "/admin may reach the application") || strings.Contains(notes, "/staff may") {
+		t.Error(notes)
 	}
 }
 

@@ -1,7 +1,9 @@
 package nginx
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -62,6 +64,20 @@ func (c *converter) beforeMove(r request, p *pattern.Pattern) *pattern.Pattern {
 		return p
 	}
 	return p.WithOtherLead(lead, r.zone)
+}
+
+// checkMovedScripts deals with SCRIPT_NAME in a route that finds its scripts below another prefix. The proxy would begin
+// it with the client's prefix, and nginx begins it with the new one.
+func (a *answer) checkMovedScripts() {
+	isMoved := func(f candidate) bool { return strings.Contains(f.path, vRest) && !scriptEnd.MatchString(f.path) }
+	switch {
+	case !a.isRewritten || a.from.alias() != nil || a.Params["SCRIPT_NAME"] != "" || !slices.ContainsFunc(a.files, isMoved):
+	case len(a.Scripts) == 1:
+		a.Params = maps.Clone(a.Params)
+		a.Params["SCRIPT_NAME"] = a.Scripts[0]
+	default:
+		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "after a rewrite, SCRIPT_NAME may begin with " + a.zone + ", where nginx passes the new path: check the URLs that scripts build from it"})
+	}
 }
 
 // readsBeginning finds what lets an expression see the text before its match.

@@ -14,6 +14,10 @@ type bypass struct {
 	uri      string // the template
 }
 
+func (b bypass) rewritesAgain() bool {
+	return slices.ContainsFunc(b.location.script.steps, func(st *step) bool { return st.d.Name == "rewrite" && st.redirectStatus() == 0 })
+}
+
 // checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
 // No route can tell those requests from the others. So if the location has rules that the proxy would not apply, all are denied.
 func (c *converter) checkBypassed(r request, a answer) answer {
@@ -26,8 +30,11 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 			r.pattern, r.when = a.Pattern, a.When
 			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
 		case l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404):
+			// Its requests are rejected either way.
 		case r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")):
+			// addIndex reports what differs for an index, except that one in some directories may be a script.
 		case hasRules && isChecked && l.answersLike(r.scope):
+			// It only adds rules, and those hold.
 		default:
 			a.Notes = append(slices.Clip(a.Notes), note(r.cause, text+": give these requests a route of their own"))
 		}
@@ -38,6 +45,9 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 // isCheckedName reports whether the proxy applies a location's rules to the new path by itself. It does for an index, for
 // the target of a rewrite, and for the file that it opens, but not for a fallback that replaces the path again.
 func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
+	if !r.isIndex && slices.ContainsFunc(r.bypassed, bypass.rewritesAgain) { // nginx may apply the rules to yet another path
+		return false
+	}
 	target, _ := cutQuery(a.Rewrite)
 	isForFiles := b.location.re != nil && !b.location.re.Anchored
 	return r.isIndex || target == b.uri || isForFiles && r.uri == b.uri && c.opensOwnFile(r, a)
@@ -80,6 +90,9 @@ func (c *converter) checkTarget(r request, a answer) answer {
 
 // ruleForSomeTargets returns a location with further rules that may match a request's new path, although not its own, or nil.
 func (c *converter) ruleForSomeTargets(r request, passed draft.Guards, lead string, regexes []*scope) *scope {
+	if strings.HasPrefix(r.uri, vPath) { // it begins with the client's, and checkBypassed has the locations for its ending
+		return nil
+	}
 	paths := c.pathsOf(r)
 	for _, l := range regexes {
 		isMissed := r.first != nil && r.first.noRegex || l.re.Anchored // by the request's own path

@@ -227,6 +227,7 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		}
 		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name + " for the index of every directory"})
 	}
+	a.checkMovedScripts()
 	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {
 		if a.CatchAll = true; last > 0 {
 			try = try[:last]

@@ -32,6 +32,7 @@ type request struct {
 	variables  map[string]string    // also the captures
 	settings   map[string][]setting // of flags; they come before the value in variables
 	scope      *scope
+	locatedAs  string // the path for which the location was chosen
 	first      *scope // the location of the client's path
 	notes      []draft.Note
 

@@ -164,7 +164,7 @@ func (c *converter) rewrite(r request, st *step, next, done way) []answer {
 	if !dropsQuery && !strings.Contains(query, vQuery) {
 		query = joinQueries(query, r.query)
 	} else if !dropsQuery && r.query != "" {
-		r = r.with(note(st.d, "the client's parameters stand once in the new query, where nginx appends them a second time: a final ? does the same in nginx"))
+		r = r.with(note(st.d, "the new query has the client's parameters once, where nginx appends them a second time: check that the application does not count on that"))
 	}
 	if status := st.redirectStatus(); status != 0 {
 		return c.redirect(r, st.d, status, strings.TrimSuffix(uri+"?"+query, "?"))

@@ -226,7 +226,7 @@ func combine(plain, secure []*draft.Zone) (zones []*draft.Zone) {
 func (c *converter) reportUnreached() {
 	for _, s := range c.servers {
 		for _, l := range s.internals {
-			if s.hasUpstream && !strings.HasPrefix(l.path, "@") && !l.entered && !l.exact && !l.isDownloads() {
+			if s.hasUpstream && !strings.HasPrefix(l.path, "@") && !l.entered && !l.exact && !l.isDownloads() && !l.refusesAll() {
 				c.report(l.own["internal"][0], "X-Accel-Redirect cannot lead here, but only to the files below a prefix")
 			}
 		}

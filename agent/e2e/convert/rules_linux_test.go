@@ -269,7 +269,7 @@ func scriptsGetPathInfo(e *exchange) {
 	if script == e.path {
 		return
 	}
-	isMissed := e.nginx["status"] == "404" || e.nginx["SCRIPT_NAME"] == "/index.php" && script != "/index.php"
+	isMissed := e.nginx["status"] == "404" || slices.Contains(entriesOf(e.config), e.nginx["SCRIPT_NAME"]) && e.nginx["SCRIPT_NAME"] != script // a fallback has got it
 	e.excuseIf(!e.guarded && isMissed && e.rondel["SCRIPT_NAME"] == script)
 }
 

@@ -18,6 +18,7 @@ import (
 
 const (
 	notAScript = "Access denied.\n"
+	noScript   = "File not found.\n"
 	reportMark = "stand-in application "
 	reportName = "Stand-In-Report" // the header that has the report for HEAD
 	oddHeader  = "X_odd"
@@ -193,7 +194,7 @@ func decodeParams(b []byte) map[string]string {
 func (a *application) runScript(params map[string]string) string {
 	script := withoutPathInfo(cleaned(params["SCRIPT_FILENAME"]))
 	if info, err := os.Stat(script); err != nil || info.IsDir() {
-		return "Status: 404\r\n\r\nFile not found.\n"
+		return "Status: 404\r\n\r\n" + noScript
 	}
 	if path.Ext(script) != ".php" {
 		return "Status: 403\r\n\r\n" + notAScript

@@ -209,7 +209,7 @@ func createDir(name string) (created []string) {
 // found says what a path names under any root.
 type found struct {
 	file, dirWithIndex, dirWithoutIndex bool
-	dirWithPage                         bool // its index is no script
+	dirWithScript                       bool // as an index
 }
 
 // lookBeyondRewrites says what a path names, or else what rewrites make of it.
@@ -238,8 +238,8 @@ func (t tree) look(uri string) (f found) {
 			return t.isIndex(withoutPathInfo(uri), name, e.Name())
 		})
 		f.file = f.file || !info.IsDir()
-		f.dirWithPage = f.dirWithPage || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-			return path.Ext(e.Name()) != ".php" && t.isIndex(withoutPathInfo(uri), name, e.Name())
+		f.dirWithScript = f.dirWithScript || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+			return path.Ext(e.Name()) == ".php" && t.isIndex(withoutPathInfo(uri), name, e.Name())
 		})
 		f.dirWithIndex = f.dirWithIndex || hasIndex
 		f.dirWithoutIndex = f.dirWithoutIndex || info.IsDir() && !hasIndex

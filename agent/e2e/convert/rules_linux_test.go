@@ -177,7 +177,7 @@ func directoriesMayBeMissing(e *exchange) {
 	isBare := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx))
 	hasNoPage := e.slashed != nil && (e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"])))
 	script := e.slashed["SCRIPT_FILENAME"]
-	runsNoIndex := e.found.dirWithIndex && !e.found.dirWithPage && e.slashed != nil && (!strings.HasPrefix(path.Base(script), "index.") || script == e.rondel["SCRIPT_FILENAME"])
+	runsNoIndex := e.found.dirWithScript && e.slashed != nil && e.slashed["file"] == "" && (!strings.HasPrefix(path.Base(script), "index.") || script == e.rondel["SCRIPT_FILENAME"])
 	isDenied := e.isDirectory && e.nginx.isError() && (slices.Contains(alikeRejections, e.nginx["status"]) || len(e.refusals) > 0)
 	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
 	isNotFound := slices.Contains(alikeRejections, e.rondel["status"])

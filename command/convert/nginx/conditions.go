@@ -211,14 +211,14 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	found := r
 	found.onlyFiles = true
 	for _, first := range exists(found) {
+		r.pattern, r.when = first.Pattern, first.When
 		if first.Status >= 400 {
-			if !strings.HasPrefix(d.Arg(0), "!") {
+			if first.Status != 501 && slices.ContainsFunc(missing(r), first.differsFrom) {
 				first.Notes = append(first.Notes, note(d, "requests are rejected as if their file existed"))
 			}
 			answers = append(answers, first)
 			continue
 		}
-		r.pattern, r.when = first.Pattern, first.When
 		for _, second := range missing(r) {
 			if len(first.files) > 0 {
 				second = c.orElse(r, d, first, second)
@@ -229,4 +229,10 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 		}
 	}
 	return answers
+}
+
+// differsFrom reports whether a client can tell a refusal from another answer. 403 and 404 count as the same.
+func (a answer) differsFrom(other answer) bool {
+	areAlike := (a.Status == 403 || a.Status == 404) && (other.Status == 403 || other.Status == 404)
+	return a.Status != other.Status && !areAlike || len(lostHeaders(a, other)) > 0
 }

@@ -138,6 +138,9 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 			location = /b { internal; proxy_pass http://127.0.0.1:4180; }`, "403", "answers this subrequest", ""},
 		{`location ~ ^/a[0-9] { deny all; internal; } location / { proxy_pass http://app; }`, "status = 404", "", ""},
 		{`location /a/ { internal; try_files $uri =404; } location / { proxy_pass http://app; }`, `"/a/" = "/r/a"`, "", ""},
+		{`location / { deny all; if (!-e $request_filename) { rewrite ^ /index.php last; } }` + fmt.Sprintf(php, ""), "403", "as if their file existed", ""},
+		{`location / { deny all; if (!-e $request_filename) { return 404; } }`, "403", "", ""},
+		{`location /s/ { location ~ ^/s/v\d*/ { rewrite ^/s/v\d*/(.*)$ /s/$1 last; } try_files $uri =404; } location ~ \.sql$ { deny all; }`, `try  = ["/s/{1}"]`, "never gets the location of line 1: give", "line break"},
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive = false", "", ""},
 	} {
 		result := mustConvert(t, "server { root /r; "+c.text+" }")

@@ -14,8 +14,9 @@ type bypass struct {
 	uri      string // the template
 }
 
+// rewritesAgain reports whether the location is a prefix whose paths all get another one.
 func (b bypass) rewritesAgain() bool {
-	return slices.ContainsFunc(b.location.script.steps, func(st *step) bool { return st.d.Name == "rewrite" && st.redirectStatus() == 0 })
+	return b.location.re == nil && slices.ContainsFunc(b.location.script.steps, func(st *step) bool { return st.d.Name == "rewrite" && st.redirectStatus() == 0 })
 }
 
 // checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.

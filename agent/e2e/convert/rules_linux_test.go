@@ -168,6 +168,9 @@ func spellingsOfAnIndex(e *exchange) {
 		return file == name+".html" || e.found.dirWithIndex && strings.HasPrefix(file, "index.") && (name == "" || path.Base(dir) == name)
 	}
 	findsMore := (finds(e.rondel) || e.found.dirWithIndex && e.addsSlash(e.rondel) && !e.addsSlash(e.nginx)) && !finds(e.nginx)
+	if target := e.nginx["target"]; strings.HasSuffix(target, "/") && strings.HasSuffix(e.rondel["file"], target+"index.html") { // also at a new path
+		findsMore = true
+	}
 	redirectsFirst := finds(e.nginx) && e.addsSlash(e.rondel)
 	e.excuseIf(!e.guarded && (findsMore || redirectsFirst))
 }
@@ -177,7 +180,9 @@ func directoriesMayBeMissing(e *exchange) {
 	isBare := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx))
 	hasNoPage := e.slashed != nil && (e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"])))
 	script := e.slashed["SCRIPT_FILENAME"]
-	runsNoIndex := e.found.dirWithScript && e.slashed != nil && e.slashed["file"] == "" && (!strings.HasPrefix(path.Base(script), "index.") || script == e.rondel["SCRIPT_FILENAME"])
+	served := path.Base(script + e.slashed["file"])
+	isIndex := served == "index.html" || slices.ContainsFunc(e.config.all("index"), func(d *node) bool { return slices.Contains(d.args, served) })
+	runsNoIndex := e.found.dirWithScript && e.slashed != nil && (!isIndex || script != "" && script == e.rondel["SCRIPT_FILENAME"])
 	isDenied := e.isDirectory && e.nginx.isError() && (slices.Contains(alikeRejections, e.nginx["status"]) || len(e.refusals) > 0)
 	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
 	isNotFound := slices.Contains(alikeRejections, e.rondel["status"])

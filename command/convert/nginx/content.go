@@ -146,6 +146,10 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 	}
 	switch {
 	case second.Status == 403, second.Status == 404:
+		if a.isRewritten && len(a.Scripts) > 1 && r.scope.handlerInForce() == nil && (second.Status == 403 || second.from != a.from) {
+			// After its candidates, the route would look for a script at the client's own path.
+			a.Scripts, a.Notes = a.Scripts[:1], append(a.Notes, note(d, "after a rewrite, no directory below the root gets a script as its index: give it an exact route"))
+		}
 		if second.ErrorPage != "" && a.Service == "" {
 			a.ErrorPage = second.ErrorPage
 		}

@@ -159,6 +159,12 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 			return []draft.Note{note(d, fmt.Sprintf(rejected, l.d.Line))}
 		}
 	}
+	for _, l := range r.server.partial { // "$uri/index.html" may be below one whose route has a pattern
+		stem, isDirectory := strings.CutSuffix(l.path, "/")
+		if isDirectory && strings.HasPrefix(uri, vPath+"/") && r.pattern.Matches(stem) && l != r.scope.location() && len(l.own["add_header"])+len(l.own["expires"]) > 0 {
+			return []draft.Note{note(d, fmt.Sprintf("a candidate also gets the headers of line %d", l.d.Line))}
+		}
+	}
 	found := c.locate(r)
 	if len(found) == 0 {
 		return nil

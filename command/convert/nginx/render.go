@@ -131,6 +131,9 @@ func renderLocation(location, zone string) string {
 	return strings.NewReplacer(vHost, "{host}", vTarget, "{target}", vQuery, "{query}").Replace(placeholders(path + query))
 }
 
+// neverServed is the candidate of a route that sends no file.
+const neverServed = "/.none"
+
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
 	root := a.dir
@@ -157,6 +160,10 @@ func (c *converter) renderFiles(a *answer) {
 		}
 	}
 	try = unique(try)
+	if len(a.files) == 0 { // a route with respond would also reject the aliases of its paths
+		a.Root, a.Try = cmp.Or(root, "/"), []string{neverServed}
+		return
+	}
 	if len(try) == 0 {
 		a.Body = draft.Body{Status: 404, Guards: a.Guards, Response: a.Response}
 		return
@@ -229,7 +236,7 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 	}
 	a.checkMovedScripts()
 	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {
-		if a.CatchAll = true; last > 0 {
+		if a.CatchAll = true; last > 0 && !a.isRewritten { // without it, the client's own path could name a script
 			try = try[:last]
 		}
 	}
@@ -247,5 +254,5 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		return nil
 	}
 	a.Notes = append(a.Notes, draft.Note{Place: a.At, Minor: true, Text: "no file is sent from here, so the only candidate is one that is never served"})
-	return []string{"/.none"}
+	return []string{neverServed}
 }

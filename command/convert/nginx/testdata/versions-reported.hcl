@@ -73,7 +73,7 @@ route "skin-release" {
   service = "php"
   files {
     root  = "/srv/shop"
-    try   = ["/skin/{2}", "/skin/{2}/"]
+    try   = ["/skin/{2}", "/skin/{2}/", "/build.php"]
     index = ["index.html"]
   }
   fastcgi { scripts = ["/build.php"] }

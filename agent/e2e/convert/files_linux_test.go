@@ -212,15 +212,15 @@ type found struct {
 	dirWithScript                       bool // as an index
 }
 
-// lookBeyondRewrites says what a path names, or else what rewrites make of it.
-func (t tree) lookBeyondRewrites(uri string) found {
+// lookBeyondRewrites says what a path names, or else what so many rewrites make of it.
+func (t tree) lookBeyondRewrites(uri string, rewrites int) found {
 	f := t.look(uri)
 	for _, d := range t.jumps {
-		if d.name != "rewrite" || d.arg(2) == "redirect" || d.arg(2) == "permanent" || f.file {
+		if d.name != "rewrite" || d.arg(2) == "redirect" || d.arg(2) == "permanent" || f.file || rewrites == 0 {
 			continue
 		}
 		for _, next := range d.leadsTo(uri) {
-			other := t.look(next)
+			other := t.lookBeyondRewrites(next, rewrites-1)
 			f.dirWithIndex, f.dirWithoutIndex = f.dirWithIndex || other.dirWithIndex, f.dirWithoutIndex || other.dirWithoutIndex
 		}
 	}

@@ -30,6 +30,7 @@ type exchange struct {
 	isDirectory   bool     // the path, or what a rewrite makes of it, names one
 	isAsMissing   bool     // Rondel answers as it did while few files existed, which was compared with nginx then
 	isGuardless   bool     // nginx did not reject the request before its directory existed
+	isDisguised   bool     // an error_page has made 404 of a 403 that is not for a directory
 	isBroken      bool     // nginx closes the connection because of a line break, and not by a guard
 	hasDoubts     bool     // the converter has said that expressions read odd paths differently
 }
@@ -168,7 +169,7 @@ func spellingsOfAnIndex(e *exchange) {
 		return file == name+".html" || e.found.dirWithIndex && strings.HasPrefix(file, "index.") && (name == "" || path.Base(dir) == name)
 	}
 	findsMore := (finds(e.rondel) || e.found.dirWithIndex && e.addsSlash(e.rondel) && !e.addsSlash(e.nginx)) && !finds(e.nginx)
-	if target := e.nginx["target"]; strings.HasSuffix(target, "/") && strings.HasSuffix(e.rondel["file"], target+"index.html") { // also at a new path
+	if target, _, _ := strings.Cut(e.nginx["target"], "?"); strings.HasSuffix(target, "/") && strings.HasSuffix(e.rondel["file"], target+"index.html") { // also at a new path
 		findsMore = true
 	}
 	redirectsFirst := finds(e.nginx) && e.addsSlash(e.rondel)

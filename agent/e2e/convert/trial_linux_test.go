@@ -134,7 +134,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 			e := &exchange{config: t.config, request: r, path: r.url().Path, stage: s.name, nginx: t.client.send(r)}
 			key := r.url().Host + e.path
 			if _, ok := seen[key]; !ok {
-				seen[key], beyond[key] = files.of(e).look(e.path), files.lookBeyondRewrites(e.path)
+				seen[key], beyond[key] = files.of(e).look(e.path), files.lookBeyondRewrites(e.path, 3)
 			}
 			e.found, e.isDirectory = seen[key], beyond[key].dirWithIndex || beyond[key].dirWithoutIndex
 			if i > 0 {
@@ -147,7 +147,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 		exchanges = append(exchanges, list)
 		t.client.close()
 		nginx.Close()
-		if err := errors.Join(t.askWhyClosed(main, list), t.askAboutAliasesAsSent(main, list, files)); err != nil {
+		if err := errors.Join(t.askWhyClosed(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
 			return nil, err
 		}
 	}
@@ -163,6 +163,20 @@ func (t *trial) askWhyClosed(main string, exchanges []*exchange) error {
 	return t.withChangedSite(main, "return 444", "return 403", func() {
 		for _, e := range closed {
 			e.isBroken = t.client.send(e.request)["status"] == "444"
+		}
+	})
+}
+
+// askWithoutDisguise finds the requests and aliases whose 403 an error_page turns into 404.
+func (t *trial) askWithoutDisguise(main string, exchanges []*exchange, files tree) error {
+	disguises := func(d *node) bool { return d.arg(0) == "403" && d.arg(1) == "=404" }
+	if t.client.isRated || !slices.ContainsFunc(t.config.all("error_page"), disguises) {
+		return nil
+	}
+	return t.withChangedSite(main, "403 =404", "403", func() {
+		for _, e := range exchanges {
+			e.isDisguised = e.nginx["status"] == "404" && !e.isDirectory && t.client.send(e.request)["status"] == "403"
+			t.addRefusals(e, e.request, files)
 		}
 	})
 }

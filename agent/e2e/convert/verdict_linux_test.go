@@ -90,14 +90,14 @@ func (a answer) show(names []string) string {
 // isGuarded reports whether nginx has rejected a request because of a guard, and not for lack of a file.
 func (e *exchange) isGuarded() bool {
 	status := e.nginx["status"]
+	if e.isDisguised {
+		status = "403"
+	}
 	if !e.nginx.isError() || e.nginx["body"] == notAScript || e.nginx["body"] == noScript || e.isGuardless || e.isBroken {
 		return false
 	}
 	return slices.ContainsFunc(e.config.all("deny", "auth_basic", "auth_request", "internal", "return", "ssl_verify_client"), func(d *node) bool {
 		statuses := map[string]string{"deny": "403", "auth_basic": "401", "auth_request": "401 403", "internal": "404", "ssl_verify_client": "400", "return": d.arg(0)}
-		if page := d.inherited("error_page"); page.arg(0) == "403" && page.arg(1) == "=404" {
-			statuses[d.name] = strings.Replace(statuses[d.name], "403", "403 404", 1)
-		}
 		// A 403 for what is no directory can only come from a guard, perhaps that of a rewrite's target.
 		isCertain := status == "401" || status == "403" && !strings.HasSuffix(e.path, "/")
 		return slices.Contains(strings.Fields(statuses[d.name]), status) && (isCertain || e.mayReach(d))

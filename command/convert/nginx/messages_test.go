@@ -144,9 +144,10 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location = /a/ { try_files $uri =404; }`, neverServed, "", ""},
 		{`location / { try_files $uri/index.html =404; } location "/a b/" { add_header A b; }`, "{path}/index.html", "also gets the headers", ""},
 		{`rewrite ^/v/(.*)$ /$1; location / { try_files $uri $uri/ @a; } location @a { deny all; }` + fmt.Sprintf(php, ""), "/{rest}/", "no directory below the root", "line break"},
+		{`auth_basic A; auth_basic_user_file /u; if ($closed) { return 403; } error_page 404 /404.html; location /a/ { return 404; }`, "{status}.html", "the login of the page", ""},
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive = false", "", ""},
 	} {
-		result := mustConvert(t, "server { root /r; "+c.text+" }")
+		result := mustConvert(t, "map $arg_a $closed { 1 1; } server { root /r; "+c.text+" }")
 		result.Notes = slices.DeleteFunc(result.Notes, func(n draft.Note) bool { return strings.HasSuffix(n.Text, controlNote) }) // see the converted files
 		said, notes := messages(result), fmt.Sprint(result.Notes)
 		if !strings.Contains(string(result.Text), c.output) || strings.Contains(string(result.Text), "501") ||

@@ -31,7 +31,7 @@ func (r request) rawPart(value string) string {
 		return draft.Header + header
 	case strings.HasPrefix(name, "cookie_") && name != "cookie_":
 		return draft.Cookie + name[len("cookie_"):]
-	case strings.HasPrefix(name, "arg_") && name != "arg_" && r.query == vQuery:
+	case strings.HasPrefix(name, "arg_") && name != "arg_":
 		return draft.Parameter + name[len("arg_"):]
 	}
 	return ""

@@ -150,8 +150,10 @@ func (c *converter) valueOf(r request, name string) string {
 	case "1", "2", "3", "4", "5", "6", "7", "8", "9":
 		return ""
 	}
-	if strings.HasPrefix(name, "arg_") && r.query == "" {
+	if isParameter := strings.HasPrefix(name, "arg_"); isParameter && r.query == "" {
 		return ""
+	} else if isParameter && r.query != vQuery { // the plain mark stands for the client's own
+		return uncertain(name)
 	}
 	if m := c.maps[name]; m != nil && len(r.variables) < maxVariables {
 		if value, ok := c.lookUp(inner, m); ok {

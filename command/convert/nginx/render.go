@@ -160,7 +160,7 @@ func (c *converter) renderFiles(a *answer) {
 		}
 	}
 	try = unique(try)
-	if len(a.files) == 0 { // a route with respond would also reject the aliases of its paths
+	if len(a.files) == 0 && a.Scripts == nil { // a route with respond would also reject the aliases of its paths
 		a.Root, a.Try = cmp.Or(root, "/"), []string{neverServed}
 		return
 	}

@@ -23,7 +23,10 @@ const shopSite = `server {
   location /private/ { auth_basic Staff; auth_basic_user_file /etc/shop/users; }
 }`
 
-const shopTranslation = `proxy { http = ":80" }
+const shopTranslation = `proxy {
+  http = ":80"
+  headers { request = { Forwarded = "" } }
+}
 service "api" {
   address = "api"
   port    = 80

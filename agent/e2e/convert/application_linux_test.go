@@ -32,21 +32,13 @@ const (
 // application responds with who it is and what it got.
 type application struct {
 	name      string
-	headers   []string // of requests, to report
-	params    []string // of FastCGI, to report
+	headers   []string // of requests, that the configuration sets
 	hidden    []string // headers that the configuration removes from responses
 	authPaths []string // where it is the server of an auth_request
 }
 
 func newApplication(config *node, name string) *application {
 	a := &application{name: name, headers: config.firstArgs("proxy_set_header"), hidden: config.firstArgs("proxy_hide_header", "fastcgi_hide_header")}
-	stock, _ := os.ReadFile("/etc/nginx/fastcgi.conf")
-	for _, d := range config.all("fastcgi_param") {
-		isStock := strings.Contains(strings.Join(strings.Fields(string(stock)), " "), "fastcgi_param "+strings.Join(d.args, " ")+";")
-		if d.file == siteFile && !isStock {
-			a.params = append(a.params, d.arg(0))
-		}
-	}
 	for _, uri := range config.firstArgs("auth_request") {
 		uri, _, _ = strings.Cut(uri, "?")
 		for _, d := range config.all("proxy_pass") {
@@ -60,9 +52,9 @@ func newApplication(config *node, name string) *application {
 	return a
 }
 
-// responseHeader keeps nginx from caching, so that each report is of its own request.
+// responseHeader has headers that nginx hides. One keeps it from caching, so that each report is of its own request.
 func (a *application) responseHeader() http.Header {
-	h := http.Header{"Content-Type": {"text/x-report"}, "X-Accel-Expires": {"0"}}
+	h := http.Header{"Content-Type": {"text/x-report"}, "X-Accel-Expires": {"0"}, "X-Accel-Buffering": {"yes"}, "Server": {"stand-in"}}
 	for _, name := range a.hidden {
 		h.Set(name, "from-the-application")
 	}
@@ -71,6 +63,7 @@ func (a *application) responseHeader() http.Header {
 
 func (a *application) report(got answer) string {
 	got["upstream"] = a.name
+	got.blur("sent Rondel-Request-Id", "sent Rondel-Session", "REMOTE_PORT")
 	return reportMark + strings.ReplaceAll(string(must(json.Marshal(got))), "::ffff:", "") // IPv4 at a listener for IPv6
 }
 
@@ -86,12 +79,9 @@ func withoutID(r *http.Request, value string) string {
 
 func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	got := answer{"method": r.Method, "target": decoded(r.RequestURI), "sent Host": r.Host}
-	for _, name := range a.headers {
-		if name = http.CanonicalHeaderKey(name); name != "Host" {
-			got["sent "+name] = withoutID(r, strings.Join(r.Header[name], ", "))
-		}
+	for name, values := range r.Header {
+		got["sent "+name] = withoutID(r, strings.Join(values, ", "))
 	}
-	got["sent "+oddHeader], got["sent Forwarded"] = r.Header.Get(oddHeader), r.Header.Get("Forwarded")
 	for name, values := range a.responseHeader() {
 		w.Header()[name] = values
 	}
@@ -185,7 +175,13 @@ func decodeParams(b []byte) map[string]string {
 	for len(b) > 0 {
 		name := length()
 		end := name + length()
-		params[string(b[:name])], b = string(b[name:end]), b[end:]
+		key, value := string(b[:name]), string(b[name:end])
+		if earlier, ok := params[key]; ok && key == "HTTP_COOKIE" { // nginx joins a repeated header itself since 1.23
+			value = earlier + "; " + value
+		} else if ok && strings.HasPrefix(key, "HTTP_") {
+			value = earlier + ", " + value
+		}
+		params[key], b = value, b[end:]
 	}
 	return params
 }
@@ -200,9 +196,11 @@ func (a *application) runScript(params map[string]string) string {
 		return "Status: 403\r\n\r\n" + notAScript
 	}
 	got, rest := answer{}, strings.TrimPrefix(cleaned(params["SCRIPT_FILENAME"]), script)
-	for _, name := range a.params {
-		got[name] = params[name]
-		if params[name] == params["SCRIPT_FILENAME"] {
+	for name, value := range params {
+		if header, ok := strings.CutPrefix(name, "HTTP_"); ok {
+			name = "sent " + http.CanonicalHeaderKey(strings.ReplaceAll(header, "_", "-"))
+		}
+		if got[name] = value; value == params["SCRIPT_FILENAME"] {
 			got[name] = script
 		}
 	}

@@ -22,15 +22,23 @@ import (
 
 const requestLimit = 20 * time.Second
 
-// answer is what is compared of a response, by name: "status", "location", "file", "body",
-// "header NAME", and what an application reports. An empty value is the same as none.
+// answer is what is compared of a response, by name: "status", "location", "file", "body", "header NAME" for each
+// header, and what an application reports: "sent NAME" for each header, and each variable. An empty value is the same as none.
 type answer map[string]string
+
+// blur keeps of these values only whether they are there, since they depend on the time or on chance.
+func (a answer) blur(names ...string) {
+	for _, name := range names {
+		if a[name] != "" {
+			a[name] = "some"
+		}
+	}
+}
 
 // client sends requests, one at a time.
 type client struct {
 	outside  outside
-	headers  []string // of responses, to compare
-	isRated  bool     // there are rate limits, so each request comes from another address
+	isRated  bool // there are rate limits, so each request comes from another address
 	sent     int
 	open     map[request]*connection
 	sessions tls.ClientSessionCache
@@ -42,9 +50,7 @@ type connection struct {
 }
 
 func newClient(config *node, o outside) *client {
-	c := &client{outside: o, open: map[request]*connection{}, sessions: tls.NewLRUClientSessionCache(0), isRated: len(config.all("limit_req")) > 0}
-	c.headers = append(config.firstArgs("add_header", "proxy_hide_header", "fastcgi_hide_header"), "Cache-Control")
-	return c
+	return &client{outside: o, open: map[request]*connection{}, sessions: tls.NewLRUClientSessionCache(0), isRated: len(config.all("limit_req")) > 0}
 }
 
 func (c *client) close() {
@@ -183,11 +189,14 @@ func (c *client) read(r request, resp *http.Response, body string) answer {
 	} else if report, ok := strings.CutPrefix(cmp.Or(body, resp.Header.Get(reportName)), reportMark); !ok || json.Unmarshal([]byte(report), &a) != nil {
 		a["body"] = body
 	}
-	resp.Header["Server"] = slices.DeleteFunc(resp.Header["Server"], func(v string) bool { return strings.HasPrefix(v, "nginx") }) // added by no directive
-	for _, name := range c.headers {
-		a["header "+http.CanonicalHeaderKey(name)] = asSet(resp.Header.Values(name))
+	resp.Header["Server"] = slices.DeleteFunc(resp.Header["Server"], func(v string) bool { return strings.HasPrefix(v, "nginx") })           // added by no directive
+	resp.Header["Set-Cookie"] = slices.DeleteFunc(resp.Header["Set-Cookie"], func(v string) bool { return strings.HasPrefix(v, "RONDEL=") }) // for sticky sessions
+	for name, lines := range resp.Header {
+		if !slices.Contains([]string{"Location", "Content-Length", "Content-Type", reportName}, name) { // they are read in other ways
+			a["header "+name] = asSet(lines)
+		}
 	}
-	delete(a, "header Content-Type")
+	a.blur("header Date", "header Expires", "header Last-Modified", "header Etag", "header Rondel-Request-Id")
 	if types := resp.Header.Values("Content-Type"); len(types) > 0 && a["file"]+a["body"] != "" {
 		a["header Content-Type"] = mediaType(types[len(types)-1]) // browsers take the last
 	}

@@ -116,8 +116,8 @@ func TestSites(t *testing.T) {
 			case dir != "testdata":
 			case isReported && r.Verdict != reported:
 				t.Errorf("the verdict is %q, want %q", r.Verdict, reported)
-			case !isReported && (r.Verdict != same || len(r.Messages) > 0):
-				t.Errorf("the verdict is %q with %d messages, want %q with none", r.Verdict, len(r.Messages), same)
+			case !isReported && (r.Verdict != same || strings.HasSuffix(file, "-warned.conf") != (len(r.Messages) > 0)):
+				t.Errorf("the verdict is %q with %d messages, want %q, and messages only if the name says so", r.Verdict, len(r.Messages), same)
 			}
 		})
 	}

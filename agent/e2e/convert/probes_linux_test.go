@@ -61,7 +61,7 @@ func (g *generator) probeMethods(sample string) {
 // spellings returns a path, and others that differ little from it.
 func (g *generator) spellings(target string) []string {
 	path, _, _ := strings.Cut(target, "?")
-	list := []string{target, path + "%0A", path + "x", path + "?a=1", strings.ToUpper(path), strings.TrimSuffix(path, "/") + "/", "/" + path, "/x/.." + path}
+	list := []string{target, path + "%0A", path + "x", path + "?a=1", path + "?q=1", path + "&a=1", strings.ToUpper(path), strings.TrimSuffix(path, "/") + "/", "/" + path, "/x/.." + path}
 	if plain, err := url.PathUnescape(path); err == nil && len(plain) > 2 {
 		at := 1 + g.IntN(len(plain)-1)
 		before, after := escaped(plain[:at]), escaped("/" + plain[at+1:])[1:]

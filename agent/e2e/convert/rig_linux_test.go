@@ -25,7 +25,10 @@ const shopSite = `server {
 
 const shopTranslation = `proxy {
   http = ":80"
-  headers { request = { Forwarded = "" } }
+  headers {
+    request  = { Forwarded = "" }
+    response = { Server = "", "X-Accel-*" = "" }
+  }
 }
 service "api" {
   address = "api"
@@ -126,6 +129,7 @@ func TestRig_noticesWrongTranslations(t *testing.T) {
 		"lost header":                  {`X-Frame-Options = "DENY"`, "", silent, `X-Frame-Options "DENY"`},
 		"lost header with a message":   {`X-Frame-Options = "DENY"`, ":9: lost", reported, `X-Frame-Options "DENY"`},
 		"message about another path":   {`X-Frame-Options = "DENY"`, ":11: lost", silent, `X-Frame-Options "DENY"`},
+		"header that no line names":    {`Server = "",`, "", silent, `Server "stand-in"`},
 		"broken output":                {`route "shop" {`, "", invalid, "rondel validate"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -38,7 +38,7 @@ type exchange struct {
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
 	oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
-	directoriesMayBeMissing, filesAreOnlyForGET, scriptsGetPathInfo, rondelsOwnHeaders, upstreamGetsClientsHost, headersOnErrors,
+	directoriesMayBeMissing, filesAreOnlyForGET, scriptsGetPathInfo, rondelsOwnHeaders, loginsNameTheUser, clientsAddressIsReplaced, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
 	nginxHasFailed, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
 }
 
@@ -190,10 +190,12 @@ func directoriesMayBeMissing(e *exchange) {
 	e.excuseIf(!e.guarded && isBare || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage) && e.isAsMissing)
 }
 
+// ownHeaders are those that a comment names in each result.
+var ownHeaders = []string{"header Rondel-Request-Id", "sent Rondel-Request-Id", "sent Rondel-Session", "sent Via"}
+
 var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Port|Prefix)|X-Real-Ip)$`)
 
-// rondelsOwnHeaders lets Rondel send its cookie and its headers where nginx sends none of their
-// name. Headers that no directive names are never read.
+// rondelsOwnHeaders lets Rondel send its headers where nginx sends none of their name.
 func rondelsOwnHeaders(e *exchange) {
 	if rest, ok := strings.CutPrefix(e.nginx["location"], "http:"); ok && strings.HasSuffix(e.path, movedPath) && strings.HasPrefix(e.rondel["location"], "https:") && e.tls {
 		e.nginx["location"] = "https:" + rest // the application has followed X-Forwarded-Proto
@@ -213,10 +215,43 @@ func rondelsOwnHeaders(e *exchange) {
 		e.ignore("header Content-Type")
 	}
 	maps.DeleteFunc(e.rondel, func(name, value string) bool {
-		isOwn := forwardingHeader.MatchString(name) || name == "header Set-Cookie" || name == "header Vary" ||
+		isOwn := forwardingHeader.MatchString(name) || slices.Contains(ownHeaders, name) ||
 			name == "header Cache-Control" && slices.Contains([]string{"no-cache", "no-store", "private"}, value)
 		return e.nginx[name] == "" && isOwn
 	})
+}
+
+// loginsNameTheUser lets Rondel name the user after its own login, and only then.
+func loginsNameTheUser(e *exchange) {
+	if e.rondel["sent Remote-User"] == user && e.nginx["sent Remote-User"] == "" && len(e.config.all("auth_basic")) > 0 {
+		e.ignore("sent Remote-User")
+	}
+	if e.rondel["REMOTE_USER"] == "" {
+		e.ignore("REMOTE_USER")
+	}
+	if challenge := "header Www-Authenticate"; e.rondel[challenge] == e.nginx[challenge]+`, charset="UTF-8"` { // as browsers send it anyway
+		e.ignore(challenge)
+	}
+}
+
+// clientsAddressIsReplaced lets Rondel write the headers that name the client anew, if the file takes the address from one.
+func clientsAddressIsReplaced(e *exchange) {
+	if len(e.config.all("set_real_ip_from")) == 0 {
+		return
+	}
+	for _, name := range append(e.config.firstArgs("real_ip_header"), "X-Real-Ip", "X-Forwarded-For") {
+		isSet := slices.ContainsFunc(e.config.firstArgs("proxy_set_header"), func(set string) bool { return strings.EqualFold(set, name) })
+		if !isSet {
+			e.ignore("sent " + http.CanonicalHeaderKey(name))
+		}
+	}
+}
+
+// expiresIsLeftOut lets expires set only Cache-Control.
+func expiresIsLeftOut(e *exchange) {
+	if e.rondel["header Expires"] == "" && !slices.Contains(e.config.firstArgs("add_header"), "Expires") {
+		e.ignore("header Expires")
+	}
 }
 
 // namesType reports whether an add_header chooses a media type, or a location does for an extension that it names, or for none.
@@ -249,6 +284,9 @@ func upstreamGetsClientsHost(e *exchange) {
 	if e.rondel["sent Host"] == e.url().Host && mayDiffer(e.nginx["sent Host"]) {
 		e.ignore("sent Host")
 	}
+	if port := (&url.URL{Host: e.url().Host}).Port(); e.rondel["SERVER_PORT"] == port {
+		e.ignore("SERVER_PORT")
+	}
 	_, rest, _ := strings.Cut(e.nginx["location"], "://") // it is decoded, so it may be no valid URL
 	if host, _, _ := strings.Cut(rest, "/"); strings.HasSuffix(e.path, movedPath) && mayDiffer(host) {
 		if strings.Replace(e.nginx["location"], host, e.url().Host, 1) == e.rondel["location"] {
@@ -267,6 +305,9 @@ func filesAreOnlyForGET(e *exchange) {
 
 // scriptsGetPathInfo lets a script get PATH_INFO where nginx runs it without, also where nginx does not find it.
 func scriptsGetPathInfo(e *exchange) {
+	if e.nginx["DOCUMENT_URI"]+e.rondel["PATH_INFO"] == e.rondel["DOCUMENT_URI"] {
+		e.ignore("DOCUMENT_URI")
+	}
 	script := withoutPathInfo(e.path)
 	followsScript := script != e.path || len(e.config.all("rewrite")) > 0 && e.rondel["PATH_INFO"] == e.path
 	if followsScript && e.nginx["PATH_INFO"] == "" && e.nginx["SCRIPT_FILENAME"] == e.rondel["SCRIPT_FILENAME"] {
@@ -289,7 +330,7 @@ func errorBodies(e *exchange) {
 	if e.nginx.isError() && e.rondel.isError() {
 		isKept := e.rondel["header Cache-Control"] == "no-store"
 		isPage := func(name, _ string) bool {
-			return name == "header Content-Type" || name == "header Cache-Control" && isKept || name != "status" && !strings.HasPrefix(name, "header ")
+			return slices.Contains([]string{"header Content-Type", "header Etag", "header Last-Modified", "header Server"}, name) || name == "header Cache-Control" && isKept || name != "status" && !strings.HasPrefix(name, "header ")
 		}
 		maps.DeleteFunc(e.nginx, isPage)
 		maps.DeleteFunc(e.rondel, isPage)
@@ -313,8 +354,11 @@ func permanentRedirectsAreAlike(e *exchange) {
 	}
 }
 
-// tuning leaves out how messages are transported. Nothing of TLS is compared either.
+// tuning leaves out how messages are transported, and by which program. Nothing of TLS is compared either.
 func tuning(e *exchange) {
 	e.ignore("sent Connection", "sent Upgrade", "sent Accept-Encoding", "sent Content-Length",
-		"header Connection", "header Keep-Alive", "header Content-Length")
+		"header Connection", "header Keep-Alive", "SERVER_SOFTWARE")
+	if vary := e.nginx["header Vary"] + e.rondel["header Vary"]; vary == "Accept-Encoding" { // each compresses by its own rules
+		e.ignore("header Vary")
+	}
 }

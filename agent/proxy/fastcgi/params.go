@@ -24,16 +24,17 @@ type params struct {
 func appendParams(dst []byte, c *Call, q *http1.Request, s script) ([]byte, bool) {
 	p := &params{record: len(dst), out: appendRecord(dst, typeParams, "")}
 	root := cmp.Or(c.Params["DOCUMENT_ROOT"], s.root) // a server in a container may have another path
+	filename := strings.TrimSuffix(root, "/") + s.name
 	for name, value := range c.Params {
 		if strings.Contains(value, route.ScriptPlaceholder) {
-			value = strings.ReplaceAll(value, route.ScriptPlaceholder, root+s.name)
+			value = strings.ReplaceAll(value, route.ScriptPlaceholder, filename)
 		}
 		set(p, name, value)
 	}
 	p.fixed = c.Params
 
 	set(p, "DOCUMENT_ROOT", root)
-	set(p, "SCRIPT_FILENAME", root+s.name)
+	set(p, "SCRIPT_FILENAME", filename)
 	public := s.name
 	if c.Candidate != nil { // applications build their URLs from it
 		public = c.Candidate.PathOf(s.name)

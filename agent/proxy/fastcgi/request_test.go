@@ -115,7 +115,7 @@ func TestRequest_rewrittenKeepsItsURI(t *testing.T) {
 func TestRequest_fillsInTheScript(t *testing.T) {
 	t.Parallel()
 	site := newSite(t)
-	site.Params = map[string]string{"DOCUMENT_ROOT": "/app", "A": "{script_filename} {other}"}
+	site.Params = map[string]string{"DOCUMENT_ROOT": "/app/", "A": "{script_filename} {other}"}
 	vars, _, err := send(t, site, "GET /index.php/a HTTP/1.1\r\nHost: x\r\n\r\n", 1<<20)
 	if want := "/app/index.php {other}"; err != nil || vars["A"] != want {
 		t.Errorf("got %q, %v, want %q", vars["A"], err, want)

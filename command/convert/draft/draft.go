@@ -25,6 +25,7 @@ type Proxy struct {
 	Certificates  [][2]string // each with its key
 	Disabled      bool        // HTTPS and the certificates are only comments
 	RedirectHTTPS bool
+	HTTP3         bool
 	Compress      bool
 	SkipVerify    bool
 	ProxyProtocol bool // from Trusted, which are then no trusted proxies
@@ -33,6 +34,7 @@ type Proxy struct {
 	Recursive     bool   // they skip each other in that header
 
 	request, response map[string]string
+	hidden            []string // the headers that all routes with a service hide
 	maxBody, charset  string
 	isDeclined        bool // some route does not inherit response
 }
@@ -110,6 +112,7 @@ type Body struct {
 
 	Request   map[string]string `json:",omitempty"`
 	Response  map[string]string `json:",omitempty"`
+	Hidden    []string          `json:",omitempty"` // headers of the service that clients do not get, unless Response has a value for them
 	Locations map[string]string `json:",omitempty"`
 	Charset   string            `json:",omitempty"`
 	// LendsHeaders says that other routes serve its file, which gets Response there too.

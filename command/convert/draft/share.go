@@ -3,6 +3,7 @@ package draft
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // share moves what routes have in common into the proxy's section.
@@ -21,6 +22,7 @@ func (b *builder) share() {
 	}
 	b.Proxy.isDeclined = slices.ContainsFunc(answering, func(r *route) bool { return !r.inherits(&b.Proxy) })
 	b.Proxy.request = common(forwarding, func(r *route) map[string]string { return r.Request })
+	b.Proxy.hidden = commonHidden(forwarding)
 	withBody := slices.DeleteFunc(slices.Clone(answering), func(r *route) bool { return r.Status >= 300 })
 	if len(withBody) > 0 && !slices.ContainsFunc(withBody, func(r *route) bool { return r.Charset != withBody[0].Charset }) {
 		b.Proxy.charset = withBody[0].Charset
@@ -73,6 +75,30 @@ func common(routes []*route, headers func(*route) map[string]string) map[string]
 		})
 	}
 	return shared
+}
+
+// commonHidden returns the headers that all these routes hide.
+func commonHidden(routes []*route) (names []string) {
+	for i, r := range routes {
+		if i == 0 {
+			names = slices.Clone(r.Hidden)
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(r.Hidden, name) })
+	}
+	return names
+}
+
+// hiding returns headers that also remove these names, unless they give one a value.
+func hiding(headers map[string]string, names []string) map[string]string {
+	all := map[string]string{}
+	for _, name := range names {
+		all[name] = ""
+	}
+	for name, value := range headers {
+		maps.DeleteFunc(all, func(other, _ string) bool { return strings.EqualFold(other, name) })
+		all[name] = value
+	}
+	return all
 }
 
 // inherits reports whether a route may get the proxy's response headers. An error may get some that it lacks.

@@ -14,10 +14,14 @@ import (
 // Heading is how a converted file begins.
 const Heading = "# Converted by rondel convert from "
 
+// ownHeaders says what no option can change.
+const ownHeaders = "Rondel adds Via and headers that begin with Rondel-, and has its own ETags."
+
 // text returns the file.
 func (b *builder) text() []byte {
 	var top, blocks lines
 	top.comment(strings.TrimPrefix(Heading, "# ") + b.From + ".")
+	top.comment(ownHeaders)
 	atRoute := map[Note]bool{}
 	blocks.block("proxy", b.Proxy.write)
 	isUsed := map[string]bool{}
@@ -75,6 +79,9 @@ func (p *Proxy) write(l *lines) {
 	var secure lines
 	secure.text("https", p.HTTPS)
 	secure.flag("redirect_https", p.RedirectHTTPS)
+	if p.HTTPS != "" && !p.HTTP3 && !p.ProxyProtocol { // otherwise the default is right
+		secure.set("http3", "false")
+	}
 	for i, pair := range p.Certificates {
 		files := func(l *lines) {
 			l.text("cert_file", pair[0])
@@ -108,7 +115,7 @@ func (p *Proxy) write(l *lines) {
 	l.block("limits", func(l *lines) { l.text("request_body", p.maxBody) })
 	l.block("headers", func(l *lines) {
 		l.table("request", p.request)
-		l.table("response", p.response)
+		l.table("response", hiding(p.response, p.hidden))
 		l.text("charset", p.charset)
 	})
 }
@@ -157,11 +164,11 @@ func (r *route) write(l *lines, p *Proxy) {
 	}
 	l.block("headers", func(l *lines) {
 		l.table("request", without(r.Request, p.request))
-		response, inherits := r.Response, r.inherits(p)
+		response, inherits := hiding(r.Response, r.Hidden), r.inherits(p)
 		if !inherits {
 			l.set("inherit", "false")
 		} else if !r.LendsHeaders || !p.isDeclined { // the route that gets them may not inherit
-			response = without(response, p.response)
+			response = without(response, hiding(p.response, p.hidden))
 		}
 		l.table("response", response)
 		l.table("locations", r.Locations)

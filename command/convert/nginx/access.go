@@ -143,6 +143,21 @@ func (c *converter) accessOf(r request) (g access) {
 	return g
 }
 
+const loginNote = "after a login the application gets headers such as Remote-User, which clients cannot send, and files get Cache-Control: private"
+
+// noteLogin says once what a login adds to requests and responses.
+func (c *converter) noteLogin(s *scope) {
+	if c.hasLogin {
+		return
+	}
+	c.hasLogin = true
+	d := s.last("auth_basic")
+	if s.isOn("auth_request") {
+		d = s.last("auth_request")
+	}
+	c.out.Notes = append(c.out.Notes, remark(d, loginNote))
+}
+
 // addRate adds limit_req. One that cannot be kept is only reported.
 func (c *converter) addRate(r request, a *answer) {
 	if r.scope.isOn("limit_req_dry_run") {

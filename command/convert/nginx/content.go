@@ -33,7 +33,9 @@ func (c *converter) guardedContent(r request) []answer {
 		return c.answerError(r, 403)
 	}
 	guards := access.Guards
-	r.login = cmp.Or(guards.Login, r.login)
+	if r.login = cmp.Or(guards.Login, r.login); guards.Login != (draft.Login{}) {
+		c.noteLogin(r.scope)
+	}
 	var answers []answer
 	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
@@ -205,7 +207,7 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 	if second.Service != "" {
 		a.Service, a.Balance, a.HashOn, a.Rewrite, a.base = second.Service, second.Balance, second.HashOn, second.Rewrite, second.base
 		a.Request, a.Params, a.Accel, a.ErrorPage = second.Request, second.Params, second.Accel, second.ErrorPage
-		a.Timeouts, a.MaxBody, a.Locations = second.Timeouts, second.MaxBody, second.Locations
+		a.Timeouts, a.MaxBody, a.Locations, a.Hidden = second.Timeouts, second.MaxBody, second.Locations, second.Hidden
 		a.Scripts = unique(slices.Concat(second.Scripts, a.Scripts))
 	}
 	if a.Charset != second.Charset {

@@ -18,12 +18,12 @@ const controlNote = "a path with a control character, such as a line break, gets
 var ownParams = strings.Fields(`CONTENT_LENGTH=$content_length CONTENT_TYPE=$content_type DOCUMENT_URI=$document_uri HTTPS=$https
 	PATH_INFO=$fastcgi_path_info PATH_INFO=$path_info PATH_INFO=$fastcgi_script_name PATH_INFO=$uri QUERY_STRING=$query_string QUERY_STRING=$args
 	REMOTE_ADDR=$remote_addr REMOTE_PORT=$remote_port REMOTE_USER=$remote_user REQUEST_METHOD=$request_method REQUEST_SCHEME=$scheme
-	REQUEST_URI=$request_uri SERVER_ADDR=$server_addr SERVER_NAME=$server_name SERVER_NAME=$host SERVER_PORT=$server_port SERVER_PROTOCOL=$server_protocol
-	GATEWAY_INTERFACE=CGI/1.1 HTTP_PROXY= REDIRECT_STATUS=200 SERVER_SOFTWARE=nginx/$nginx_version SERVER_SOFTWARE=nginx
-	DOCUMENT_ROOT=$document_root DOCUMENT_ROOT=$realpath_root`)
+	REQUEST_URI=$request_uri SERVER_ADDR=$server_addr SERVER_NAME=$host SERVER_PORT=$server_port SERVER_PROTOCOL=$server_protocol
+	GATEWAY_INTERFACE=CGI/1.1 HTTP_PROXY= REDIRECT_STATUS=200 SERVER_SOFTWARE=nginx/$nginx_version SERVER_SOFTWARE=nginx`)
 
 // usualParams are variables that the stock files have. A location without one of them has a shorter list of its own.
-var usualParams = strings.Fields("REQUEST_URI QUERY_STRING SCRIPT_NAME DOCUMENT_ROOT REMOTE_ADDR SERVER_NAME")
+var usualParams = strings.Fields(`REQUEST_URI QUERY_STRING SCRIPT_NAME DOCUMENT_ROOT REMOTE_ADDR SERVER_NAME HTTPS REQUEST_SCHEME REQUEST_METHOD
+	CONTENT_TYPE CONTENT_LENGTH DOCUMENT_URI SERVER_PROTOCOL SERVER_ADDR SERVER_PORT REMOTE_PORT`)
 
 // param returns the fastcgi_param of a name, or nil. Of two, PHP takes the last.
 func (s *scope) param(name string) *directive {
@@ -208,10 +208,10 @@ func (c *converter) addParams(r request, a *answer) {
 		switch header, isHeader := strings.CutPrefix(strings.ToLower(name), "http_"); {
 		case name == "SCRIPT_FILENAME", name == "SCRIPT_NAME", d != r.scope.param(name): // see addScript
 		case slices.Contains(ownParams, name+"="+d.Arg(1)):
-		case name == "DOCUMENT_ROOT":
-			if strings.TrimSuffix(value, "/") != a.base {
-				a.Notes = append(a.Notes, note(d, "scripts get "+a.base+", because SCRIPT_FILENAME begins with DOCUMENT_ROOT: give both the same directory"))
-			}
+		case c.isBare && (arg == "$server_name" || arg == "$document_root" && r.scope.last("root") == nil): // the value is in another file
+		case name == "DOCUMENT_ROOT" && value == a.base: // see renderScripts
+		case name == "DOCUMENT_ROOT" && value != a.base+"/":
+			a.Notes = append(a.Notes, note(d, "scripts get "+a.base+", because SCRIPT_FILENAME begins with DOCUMENT_ROOT: give both the same directory"))
 		case isHeader && (value == unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
 		case c.namesScriptFile(r, arg):
 			a.Params[name] = scriptPlaceholder

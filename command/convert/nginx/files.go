@@ -109,7 +109,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 	a := c.begin(r, guards)
 	a.dir = fixedDir(c.rootOf(r) + "/")
 	if c.addHeaders(r, &a); r.mediaType != "" {
-		a.Response["Content-Type"] = r.mediaType
+		a.headers["Content-Type"] = r.mediaType
 	}
 	for _, f := range list {
 		known := r.settled(f.uri)
@@ -178,7 +178,7 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 	case l == r.scope.location():
 	case other.Status >= 400 || !a.Include(other.Guards):
 		return []draft.Note{note(d, fmt.Sprintf(rejected, other.At.Line))}
-	case (l.exact || l.re != nil) && other.Status == 0 && (other.MaxAge != a.MaxAge || !maps.Equal(other.Response, a.Response)):
+	case (l.exact || l.re != nil) && other.Status == 0 && (other.MaxAge != a.MaxAge || !maps.Equal(other.headers, a.headers)):
 		return []draft.Note{note(d, fmt.Sprintf("a candidate also gets the headers of line %d", other.At.Line))}
 	}
 	return nil

@@ -67,35 +67,35 @@ var lineBreak = regexp.MustCompile(`\s*[\n\t]\s*`)
 
 // addHeaders adds the response headers of add_header, expires and default_type.
 func (c *converter) addHeaders(r request, a *answer) {
-	a.Response = map[string]string{}
+	a.headers = map[string]string{}
 	isError := a.Status >= 400
 	if isUTF8(r.scope.last("charset").Arg(0)) && a.Status < 300 {
 		a.Charset = "utf-8"
 	}
 	for _, d := range r.scope.all("add_header") {
-		name, value := headerName(a.Response, d.Arg(0)), lineBreak.ReplaceAllString(r.settled(c.expand(r, d.Arg(1))), " ")
+		name, value := headerName(a.headers, d.Arg(0)), lineBreak.ReplaceAllString(r.settled(c.expand(r, d.Arg(1))), " ")
 		if _, m := c.mapOf(value); m.onlyOmitsForStatuses() {
 			value = m.otherwise
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("responses get this header also with the statuses of line %d: let the application set it if that matters", m.d.Line)))
 		}
-		switch earlier := a.Response[name]; {
+		switch earlier := a.headers[name]; {
 		case value == "", isError && d.Arg(2) != "always", slices.Contains(fixedHeaders, strings.ToLower(name)):
 		case !isFixed(value) || !isHeader(name, value):
 			a.Notes = append(a.Notes, note(d, "responses do not get this header: "+c.whyNoHeader(d, value)))
 		case earlier != "" && strings.EqualFold(name, "Set-Cookie"):
 			a.Notes = append(a.Notes, note(d, "responses get only the first cookie: let the application set the others"))
 		case earlier != "":
-			a.Response[name] = earlier + ", " + value
+			a.headers[name] = earlier + ", " + value
 		default:
-			a.Response[name] = value
+			a.headers[name] = value
 		}
 		if name == "Cache-Control" && d.Arg(2) == "always" && !strings.Contains(value, "no-store") {
 			a.Notes = append(a.Notes, remark(d, "an error keeps its own Cache-Control, so that no cache stores it"))
 		}
 	}
-	if a.Text != nil && a.Response["Content-Type"] == "" {
+	if a.Text != nil && a.headers["Content-Type"] == "" {
 		if kind := r.typeOfText(); kind != "" {
-			a.Response["Content-Type"] = kind
+			a.headers["Content-Type"] = kind
 		}
 	}
 	if r.scope.isOn("expires") && !isError {
@@ -143,12 +143,12 @@ func (c *converter) addExpires(r request, a *answer) {
 	case !ok:
 		a.Notes = append(a.Notes, note(d, "responses get no Cache-Control from this: write a route with max_age for each lifetime"))
 		return
-	case a.Status == 0 && a.Service == "" && a.Response["Cache-Control"] == "" && age >= time.Second && age <= tenYears:
+	case a.Status == 0 && a.Service == "" && a.headers["Cache-Control"] == "" && age >= time.Second && age <= tenYears:
 		a.MaxAge = formatDuration(age)
 		return
 	}
-	if added := a.Response["Cache-Control"]; added != "" { // nginx sends both
+	if added := a.headers["Cache-Control"]; added != "" { // nginx sends both
 		control += ", " + added
 	}
-	a.Response["Cache-Control"] = control
+	a.headers["Cache-Control"] = control
 }

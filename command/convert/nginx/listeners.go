@@ -79,7 +79,7 @@ func (c *converter) allListeners() (all []*listener) {
 			if !ok {
 				c.report(d, "the server is not reachable here: Rondel listens only at an IP address and a port")
 			}
-			if !ok || has("quic") {
+			if c.out.Proxy.HTTP3 = c.out.Proxy.HTTP3 || has("quic"); !ok || has("quic") {
 				continue
 			}
 			l := byAddress[host+" "+port]

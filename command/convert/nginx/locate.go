@@ -165,7 +165,7 @@ func (c *converter) redirectInternally(r request, d *directive, target string) [
 	if !strings.HasPrefix(target, "@") {
 		r.uri, r.query = cutQuery(c.expand(r, target))
 		r = c.withoutLostParameters(r, d)
-		r = r.withOwnParameters(d, r.query)
+		r = c.checkQuery(r, d, r.query)
 		if r.relocated = true; isUnknown(r.uri+r.query) || strings.Contains(r.uri, vQuery) {
 			return []answer{r.unable(d, c.lacks(d, r.uri+r.query))}
 		}

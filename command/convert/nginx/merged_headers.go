@@ -8,8 +8,7 @@ import (
 	"github.com/rondel-project/rondel/command/convert/draft"
 )
 
-// One route answers for a location, its index and its fallback, and nginx may give each of them other headers. While they
-// are merged, an answer's Response has those of its files, and serviceHeaders has those of its service.
+// One route answers for a location, its index and its fallback, and nginx may give each of them other headers.
 
 // mergeHeaders adds the headers of the answer that a route's index or fallback has.
 func mergeHeaders(d *directive, a, second answer) answer {
@@ -23,11 +22,11 @@ func mergeHeaders(d *directive, a, second answer) answer {
 	switch target := second.from.location(); {
 	case !slices.ContainsFunc(second.files, candidate.isFile):
 	case a.from.handlerInForce() != nil: // these are its first files
-		a.Response, a.MaxAge = second.Response, second.MaxAge
-	case maps.Equal(a.Response, second.Response) && a.MaxAge == second.MaxAge:
+		a.headers, a.MaxAge = second.headers, second.MaxAge
+	case maps.Equal(a.headers, second.headers) && a.MaxAge == second.MaxAge:
 	case second.Service == "" && (target.exact || target.re != nil) && second.dir == a.dir:
 		// The file gets the headers of its own route, on top of these.
-		target.removes = append([]string{}, unique(slices.Concat(target.removes, slices.Sorted(maps.Keys(a.Response))))...)
+		target.removes = append([]string{}, unique(slices.Concat(target.removes, slices.Sorted(maps.Keys(a.headers))))...)
 	default:
 		a.Notes = append(a.Notes, mixed)
 	}
@@ -41,9 +40,9 @@ func (a *answer) removeHeaders() {
 	if a.Status != 0 || a.from.location().removes == nil {
 		return
 	}
-	a.Response, a.LendsHeaders = maps.Clone(a.Response), true
+	a.headers, a.LendsHeaders = maps.Clone(a.headers), true
 	for _, name := range a.from.location().removes {
-		a.takeBack(a.Response, name)
+		a.takeBack(a.headers, name)
 	}
 }
 
@@ -56,12 +55,13 @@ func (a *answer) takeBack(headers map[string]string, name string) {
 	}
 }
 
-// separateHeaders gives a route the headers of its service, and its files those that differ.
-func (a *answer) separateHeaders() {
+// renderHeaders gives a route the headers of its service, if it has one, and its files those that differ.
+func (a *answer) renderHeaders() {
 	if a.Service == "" || a.serviceHeaders == nil {
+		a.Response = a.headers
 		return
 	}
-	own := maps.Clone(a.Response)
+	own := maps.Clone(a.headers)
 	a.Response = a.serviceHeaders
 	if !slices.ContainsFunc(a.files, candidate.isFile) {
 		return
@@ -94,11 +94,11 @@ func (a *answer) lostOnErrors() []draft.Note {
 
 // lostHeaders returns the names of the headers that nginx sends with another location's error, and the route does not.
 func lostHeaders(a, failure answer) []string {
-	sent := a.Response
+	sent := a.headers
 	if a.serviceHeaders != nil {
 		sent = a.serviceHeaders
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(failure.Response)), func(name string) bool {
-		return sent[name] == failure.Response[name] || failure.from == a.from
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(failure.headers)), func(name string) bool {
+		return sent[name] == failure.headers[name] || failure.from == a.from
 	})
 }

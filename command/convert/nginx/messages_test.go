@@ -120,7 +120,18 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /a/ { rewrite ^/a/(\d+)$ /b/$1.jpg last; }`, "/b/{1}.jpg", "", ""},
 		{`location /a/ { rewrite ^/a/(\w+\.html)$ /b/$1 last; }`, "/b/{1}", "nginx rewrites its path", ""},
 		{`location /a { rewrite ^/a(/.*)$ $1 break; proxy_pass http://app; }`, "strip_prefix", "", "line break"},
-		{`location / { rewrite ^ /index.php?p=$uri&$args last; } location = /index.php { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }`, "p={path}", "a second time", "cannot repeat"},
+		{`location / { rewrite ^ /index.php?p=$uri&$args last; } location = /index.php { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }`, "p={path}", "a second time", ""},
+		{`location / { try_files $uri /index.php?q=$uri&$args; }` + fmt.Sprintf(php, ""), "q={path}", "if a client sends its own q, which Rondel drops, or if the part", ""},
+		{`location ~ ^/a/(\d+)$ { return 302 /b?id=$1; }`, "id={1}?", "", ""},
+		{`location ~ ^/a/([^/.]+)$ { return 302 /b?id=$1; }`, "id={1}?", "has an &, + or %", ""},
+		{`location /a/ { return 302 /login?next=$request_uri; }`, "next={target}", "has an &, + or %", ""},
+		{`rewrite ^/a$ /b?from=a permanent;`, "from=a&{query}", "its own from", "line break"},
+		{`location /a/ { proxy_pass http://127.0.0.1:3000/b?page=$uri; }`, "page={path}", "has an &, + or %", ""},
+		{"server_name .Shop.test other.test;" + fmt.Sprintf(php, ""), `SERVER_NAME = "shop.test"`, "", ""},
+		{fmt.Sprintf(php, "fastcgi_param SCRIPT_FILENAME /app$fastcgi_script_name;"), `DOCUMENT_ROOT = "/app"`, "give both the same directory", ""},
+		{`location / { proxy_pass http://app; proxy_hide_header A; proxy_pass_header a; proxy_pass_header server; }`, `response = { "X-Accel-*" = "" }`, "", ""},
+		{`auth_basic A; auth_basic_user_file /u; location / { proxy_pass http://app; proxy_set_header Remote-User $remote_user; }`, "basic_auth", "", ""},
+		{"listen 443 ssl;", "http3 = false", "without a certificate", ""},
 		{`if ($is_args = "") { return 403; }`, `query = ""`, "", ""},
 		{"etag off;", "site", "keep their ETag", ""},
 		{"location / { try_files $uri $uri.php; }" + fmt.Sprintf(php, "internal;"), "{rest}.php", "requests may be rejected", ""},
@@ -148,7 +159,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive = false", "", ""},
 	} {
 		result := mustConvert(t, "map $arg_a $closed { 1 1; } server { root /r; "+c.text+" }")
-		result.Notes = slices.DeleteFunc(result.Notes, func(n draft.Note) bool { return strings.HasSuffix(n.Text, controlNote) }) // see the converted files
+		result.Notes = slices.DeleteFunc(result.Notes, func(n draft.Note) bool { return n.Text == controlNote || n.Text == loginNote }) // see the converted files
 		said, notes := messages(result), fmt.Sprint(result.Notes)
 		if !strings.Contains(string(result.Text), c.output) || strings.Contains(string(result.Text), "501") ||
 			!strings.Contains(said, c.difference) || (said == "") != (c.difference == "") || !strings.Contains(notes, c.note) || (len(result.Notes) == 0) != (c.note == "") {

@@ -40,6 +40,7 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	case uri == "", uri == l.path && !strings.Contains(pass.Arg(0), "$"):
 	case strings.Contains(pass.Arg(0), "$"): // it replaces path and query
 		r.uri, r.query = cutQuery(uri)
+		r = c.checkQuery(r, pass, r.query)
 		r.uri, r.cause = r.whole(r.uri), pass
 		if !strings.Contains(uri, vTarget) && !isFixed(r.settled(r.uri)) && c.Overlap(c.pathsOf(r), withSpace) {
 			r = r.with(note(pass, "the application gets the path with escapes, where nginx sends it decoded, and an invalid request if it has a space"))
@@ -144,12 +145,14 @@ func (c *converter) addLocations(r request, a *answer, from, to string) {
 // addForwarding adds what routes to HTTP and FastCGI have in common. The module is how its directives begin.
 func (c *converter) addForwarding(r request, a *answer, module string) {
 	c.addHeaders(r, a)
+	a.Hidden = hiddenByDefault(r.scope, module)
 	for _, d := range r.scope.all(module + "_hide_header") {
-		if name := headerName(a.Response, d.Arg(0)); a.Response[name] == "" && isToken(name) && !slices.Contains(fixedHeaders, strings.ToLower(name)) {
-			a.Response[name] = ""
+		name := headerName(a.headers, d.Arg(0))
+		if a.headers[name] == "" && isToken(name) && !slices.Contains(fixedHeaders, strings.ToLower(name)) && !r.scope.passesHeader(module, name) {
+			a.headers[name] = ""
 		}
 	}
-	a.serviceHeaders = a.Response
+	a.serviceHeaders = a.headers
 	isForwarded := func(d *directive) bool { return strings.EqualFold(d.Arg(0), "Forwarded") }
 	if a.Request == nil {
 		a.Request = map[string]string{}
@@ -178,6 +181,23 @@ func (c *converter) addForwarding(r request, a *answer, module string) {
 	}
 	c.addErrorPage(r, a, 502)
 	c.checkErrorPages(r, a, module)
+}
+
+// hiddenByDefault returns the headers of an application that nginx keeps from clients unless it is told to pass them.
+func hiddenByDefault(s *scope, module string) []string {
+	isPassed := func(name string) bool { return s.passesHeader(module, name) }
+	names := strings.Fields("X-Accel-Buffering X-Accel-Charset X-Accel-Expires X-Accel-Limit-Rate X-Accel-Redirect")
+	if !slices.ContainsFunc(names, isPassed) {
+		names = []string{"X-Accel-*"}
+	}
+	if module == "proxy" {
+		names = append(names, "Server")
+	}
+	return slices.DeleteFunc(names, isPassed)
+}
+
+func (s *scope) passesHeader(module, name string) bool {
+	return slices.ContainsFunc(s.all(module+"_pass_header"), func(d *directive) bool { return strings.EqualFold(d.Arg(0), name) })
 }
 
 // defaultHeaders are the request headers that Rondel sets, with the values of nginx that mean the same.
@@ -230,6 +250,7 @@ func (c *converter) addRequestHeaders(r request, a *answer) {
 		case isDefaultHeader(lower, d.Arg(1)), lower == "host" && d.Arg(1) == "$host:$server_port" && r.anyScheme, slices.Contains(fixedHeaders, lower), lower == "host" && value == "":
 			delete(a.Request, name)
 		case value == unknown("http_"+strings.ReplaceAll(lower, "-", "_")) && defaultHeaders[lower] == "": // the client's own
+		case lower == "remote-user" && value == unknown("remote_user") && a.Login.File != "": // basic_auth sends it
 		case ok && isHeader(name, written):
 			if a.Request[name] = written; strings.Contains(value, vHostHeader) {
 				a.Notes = append(a.Notes, hostHeaderNote(d))

@@ -40,7 +40,7 @@ func (c *converter) render(a answer) *draft.Rule {
 		return c.refuse(a, rest)
 	}
 	a.removeHeaders()
-	a.separateHeaders()
+	a.renderHeaders()
 	// A response with Rondel's cookie would be private, unless it is explicitly public.
 	control := a.Response["Cache-Control"]
 	a.NotSticky = a.Service != "" && lifetime.MatchString(control) && !strings.Contains(control, "public") && !strings.Contains(control, "private")
@@ -83,13 +83,6 @@ func placeholders(template string) string {
 		}
 		return found
 	})
-}
-
-// ownQuery returns the parameters that a template sets, and whether the client's follow.
-func ownQuery(query string) (own string, keeps bool) {
-	parts := strings.Split(query, "&")
-	keeps = slices.Contains(parts, vQuery)
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == vQuery || part == "" }), "&"), keeps
 }
 
 // renderTarget returns the option rewrite, or a candidate that is a script.
@@ -165,7 +158,7 @@ func (c *converter) renderFiles(a *answer) {
 		return
 	}
 	if len(try) == 0 {
-		a.Body = draft.Body{Status: 404, Guards: a.Guards, Response: a.Response}
+		a.Body = draft.Body{Status: 404, Guards: a.Guards}
 		return
 	}
 	a.Root = cmp.Or(root, "/")
@@ -176,7 +169,7 @@ func (c *converter) renderFiles(a *answer) {
 		try = c.renderScripts(a, try)
 	}
 	isFile := a.Pattern != nil && !c.Overlap(a.Pattern, withoutExtension) || a.exact && path.Ext(a.zone) != ""
-	hasOwnHeaders := a.MaxAge != "" || !maps.Equal(a.Response, a.serviceHeaders)
+	hasOwnHeaders := a.MaxAge != "" || !maps.Equal(a.headers, a.serviceHeaders)
 	switch list := strings.Join(try, " "); {
 	case list == "{path} {path}/" && hasOwnHeaders && len(a.Scripts) > 1: // only a candidate's redirect to a directory gets them
 		a.Try = try
@@ -221,7 +214,7 @@ var slashOrEnd = pattern.Must("^/x(/|$)")
 
 // renderScripts returns the candidates without those that the FastCGI service finds by itself.
 func (c *converter) renderScripts(a *answer, try []string) []string {
-	if a.base != strings.TrimSuffix(a.Root, "/") {
+	if a.base != strings.TrimSuffix(a.Root, "/") && a.Params["DOCUMENT_ROOT"] == "" {
 		a.Params = maps.Clone(a.Params)
 		a.Params["DOCUMENT_ROOT"] = cmp.Or(a.base, "/")
 	}

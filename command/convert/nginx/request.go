@@ -64,7 +64,8 @@ type answer struct {
 	index           []string          // the names of a directory's index, if one of the files is a directory
 	barriers        []string          // those of them that are never sent or run
 	indexConditions []draft.When      // under which its index has other answers
-	serviceHeaders  map[string]string // see mergeHeaders
+	headers         map[string]string // of its files, or of the response that it makes itself
+	serviceHeaders  map[string]string // of its service's responses
 	endsAtService   bool              // a request for a missing file goes there
 	dir             string            // the preferred root
 	base            string            // the directory of scripts, as the FastCGI server sees it
@@ -152,9 +153,12 @@ func (r request) lead(template string) string {
 }
 
 // pathsOf returns a pattern for what the present path may be.
-func (c *converter) pathsOf(r request) *pattern.Pattern {
+func (c *converter) pathsOf(r request) *pattern.Pattern { return c.textsOf(r, r.uri) }
+
+// textsOf returns a pattern for what a template may stand for.
+func (c *converter) textsOf(r request, template string) *pattern.Pattern {
 	source := "^"
-	for template := r.uri; template != ""; {
+	for template != "" {
 		fixed, rest, _ := strings.Cut(template, "${")
 		name, after, found := strings.Cut(rest, "}")
 		source, template = source+pattern.Quote(fixed), after

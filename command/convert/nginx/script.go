@@ -175,7 +175,7 @@ func (c *converter) rewrite(r request, st *step, next, done way) []answer {
 	if !r.exact {
 		uri = r.whole(uri)
 	}
-	if r = r.withOwnParameters(st.d, query); strings.Contains(strings.ToLower(written), "$request_uri") {
+	if r = c.checkQuery(r, st.d, query); strings.Contains(strings.ToLower(written), "$request_uri") {
 		r = r.with(remark(st.d, "the new path is decoded and ends before the query, where nginx appends $request_uri as it is"))
 	}
 	r.uri, r.query, r.cause, r.internal, r.rewritten = uri, query, st.d, true, true
@@ -203,14 +203,6 @@ func (c *converter) mayLackFirstSlash(r request) bool {
 	}
 	n, _ := strconv.Atoi(found[1]) // it has only digits
 	return !c.Covers(slashOrEnd, c.compiled("^/x"+r.pattern.Group(n)+"$"))
-}
-
-// withOwnParameters notes that a directive puts parameters of its own beside the client's.
-func (r request) withOwnParameters(d *directive, query string) request {
-	if own, keeps := ownQuery(query); own != "" && keeps {
-		return r.with(remark(d, "a client cannot repeat the parameters that this line sets"))
-	}
-	return r
 }
 
 // whole writes a template that begins with the zone and its rest as the client's path.
@@ -260,6 +252,8 @@ func (c *converter) redirect(r request, d *directive, status int, location strin
 	if strings.Contains(location, vHostHeader) {
 		r, location = r.with(hostHeaderNote(d)), strings.ReplaceAll(location, vHostHeader, r.hostHeader())
 	}
+	_, query := cutQuery(location)
+	r = c.checkQuery(r, d, query)
 	a := r.respond(status)
 	a.Location = strings.ReplaceAll(location, vScheme, r.listener.scheme())
 	if d.Name == "rewrite" || d.Name == "location" || r.scope == r.server.scope && r.condition == nil {

@@ -171,28 +171,3 @@ func (r request) settled(template string) string {
 	}
 	return template
 }
-
-// cutQuery splits a template of a path and a query.
-func cutQuery(template string) (path, query string) {
-	template = strings.ReplaceAll(template, vIsArgs+vQuery, "?"+vQuery)
-	for i := range len(template) {
-		if strings.HasPrefix(template[i:], vTarget) {
-			rest := strings.TrimPrefix(template[i+len(vTarget):], "?"+vQuery)
-			if rest != "" && rest[0] != '?' {
-				return template[:i] + unknown("request_uri"), ""
-			}
-			return template[:i] + vPath, joinQueries(strings.TrimPrefix(rest, "?"), vQuery)
-		}
-		if template[i] == '?' && !strings.HasSuffix(template[:i], "${") {
-			return template[:i], template[i+1:]
-		}
-	}
-	return template, ""
-}
-
-func joinQueries(a, b string) string {
-	if a == "" || b == "" {
-		return a + b
-	}
-	return a + "&" + b
-}

@@ -1,11 +1,15 @@
 # Converted by rondel convert from blog.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # blog.conf:19: fastcgi_pass unix:/run/php/blog.sock
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http = ":80"
   limits { request_body = "64MiB" }
-  headers { request = { Forwarded = "" } }
+  headers {
+    request  = { Forwarded = "" }
+    response = { "X-Accel-*" = "" }
+  }
 }
 
 service "php" {
@@ -62,7 +66,10 @@ route "media" {
 # blog.conf:13: location /
 route "php" {
   files { root = "/srv/blog" }
-  fastcgi { scripts = ["/index.php", "/**/index.php"] }
+  fastcgi {
+    scripts = ["/index.php", "/**/index.php"]
+    params  = { SERVER_NAME = "blog.example.com" }
+  }
 }
 
 # blog.conf:14: location /wp-admin
@@ -75,6 +82,7 @@ route "wp-admin" {
   fastcgi {
     scripts   = ["/index.php", "/**/index.php"]
     catch_all = false
+    params    = { SERVER_NAME = "blog.example.com" }
   }
   timeouts { response = "5m" }
 }
@@ -89,6 +97,7 @@ route "wp-admin-scripts" {
   fastcgi {
     scripts   = ["/index.php", "/**/*.php"]
     catch_all = false
+    params    = { SERVER_NAME = "blog.example.com" }
   }
   timeouts { response = "5m" }
 }
@@ -102,6 +111,7 @@ route "scripts" {
   fastcgi {
     scripts   = ["/index.php", "/**/*.php"]
     catch_all = false
+    params    = { SERVER_NAME = "blog.example.com" }
   }
 }
 

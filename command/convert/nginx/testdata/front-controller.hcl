@@ -1,10 +1,12 @@
 # Converted by rondel convert from front-controller.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # front-controller.conf:7: fastcgi_pass php:9000
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
   http = ":8080"
   limits { request_body = "1MiB" }
+  headers { response = { "X-Accel-*" = "" } }
 }
 
 service "php" {
@@ -19,6 +21,7 @@ route "php" {
     root = "/srv/app/public"
     try  = ["{path}"]
   }
+  fastcgi { params = { SERVER_NAME = "" } }
   headers { request = { Forwarded = "" } }
 }
 

@@ -1,4 +1,5 @@
 # Converted by rondel convert from locations-only.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # locations-only.conf:1: location ~ ^/monitor/index\.php(.*)$
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
 # locations-only.conf:5: fastcgi_pass 127.0.0.1:9000
@@ -7,7 +8,10 @@
 proxy {
   http = ":80"
   limits { request_body = "1MiB" }
-  headers { request = { Forwarded = "" } }
+  headers {
+    request  = { Forwarded = "" }
+    response = { "X-Accel-*" = "" }
+  }
 }
 
 service "php" {

@@ -1,4 +1,5 @@
 # Converted by rondel convert from nested-scripts.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # nested-scripts.conf:7: location ~ ^/tool/(.+\.php)$
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
 # nested-scripts.conf:7: fastcgi_pass 127.0.0.1:9000
@@ -7,7 +8,10 @@
 proxy {
   http = ":80"
   limits { request_body = "1MiB" }
-  headers { request = { Forwarded = "" } }
+  headers {
+    request  = { Forwarded = "" }
+    response = { "X-Accel-*" = "" }
+  }
 }
 
 service "php" {
@@ -24,6 +28,7 @@ route "php" {
   fastcgi {
     scripts   = ["/index.php", "/**/index.php"]
     catch_all = false
+    params    = { SERVER_NAME = "" }
   }
 }
 
@@ -39,6 +44,7 @@ route "tool" {
   fastcgi {
     scripts   = ["/index.php", "/**/index.php"]
     catch_all = false
+    params    = { SERVER_NAME = "" }
   }
 }
 
@@ -50,6 +56,7 @@ route "tool-scripts" {
   fastcgi {
     scripts   = ["/index.php", "/**/*.php"]
     catch_all = false
+    params    = { SERVER_NAME = "" }
   }
 }
 
@@ -71,5 +78,6 @@ route "scripts" {
   fastcgi {
     scripts   = ["/index.php", "/**/*.php"]
     catch_all = false
+    params    = { SERVER_NAME = "" }
   }
 }

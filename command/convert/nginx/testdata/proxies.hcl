@@ -1,4 +1,5 @@
 # Converted by rondel convert from proxies.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 
 proxy {
   http     = ":80"
@@ -6,7 +7,7 @@ proxy {
   limits { request_body = "20MiB" }
   headers {
     request  = { "*_*" = "", Forwarded = "" }
-    response = { X-Frame-Options = "DENY" }
+    response = { Server = "", "X-Accel-*" = "", X-Frame-Options = "DENY" }
   }
 }
 

@@ -1,4 +1,5 @@
 # Converted by rondel convert from shop-reported.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # shop-reported.conf:8: listen 443 ssl
 #   there is no HTTPS without a certificate, so its options in proxy are comments
 # shop-reported.conf:10: ssl_certificate /nonexistent/shop.pem
@@ -7,10 +8,14 @@
 proxy {
   http = ":80"
   # https = ":443"
+  # http3 = false
   # cert_file = "/nonexistent/shop.pem"
   # key_file = "/nonexistent/shop.key"
   limits { request_body = "1MiB" }
-  headers { request = { "*_*" = "", Forwarded = "" } }
+  headers {
+    request  = { "*_*" = "", Forwarded = "" }
+    response = { Server = "", "X-Accel-*" = "" }
+  }
 }
 
 service "app" { socket = "/run/shop.sock" }

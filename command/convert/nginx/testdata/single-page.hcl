@@ -1,4 +1,5 @@
 # Converted by rondel convert from single-page.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # single-page.conf:9: location ~* \.(js|css|svg|woff2)$
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
 

@@ -1,4 +1,5 @@
 # Converted by rondel convert from versions-reported.conf.
+# Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
 # versions-reported.conf:19: fastcgi_pass 127.0.0.1:9000
@@ -7,7 +8,10 @@
 proxy {
   http = ":80"
   limits { request_body = "1MiB" }
-  headers { request = { Forwarded = "" } }
+  headers {
+    request  = { Forwarded = "" }
+    response = { "X-Accel-*" = "" }
+  }
 }
 
 service "php" {
@@ -21,7 +25,10 @@ route "php" {
     root  = "/srv/shop"
     index = ["index.php", "index.html"]
   }
-  fastcgi { catch_all = false }
+  fastcgi {
+    catch_all = false
+    params    = { SERVER_NAME = "" }
+  }
   headers { response = { X-Powered-By = "" } }
 }
 
@@ -35,7 +42,10 @@ route "home" {
     try   = ["{path}/"]
     index = ["index.php", "index.html"]
   }
-  fastcgi { catch_all = false }
+  fastcgi {
+    catch_all = false
+    params    = { SERVER_NAME = "" }
+  }
   headers { response = { X-Powered-By = "" } }
 }
 
@@ -76,7 +86,10 @@ route "skin-release" {
     try   = ["/skin/{2}", "/skin/{2}/", "/build.php"]
     index = ["index.html"]
   }
-  fastcgi { scripts = ["/build.php"] }
+  fastcgi {
+    scripts = ["/build.php"]
+    params  = { SERVER_NAME = "" }
+  }
   headers { response = { X-Powered-By = "" } }
 }
 
@@ -88,7 +101,10 @@ route "skin" {
     root  = "/srv/shop"
     index = ["index.html"]
   }
-  fastcgi { scripts = ["/build.php"] }
+  fastcgi {
+    scripts = ["/build.php"]
+    params  = { SERVER_NAME = "" }
+  }
   headers { response = { X-Powered-By = "" } }
 }
 
@@ -108,6 +124,7 @@ route "index-php" {
   exact   = true
   service = "php"
   files { root = "/srv/shop" }
+  fastcgi { params = { SERVER_NAME = "" } }
   headers { response = { X-Powered-By = "" } }
 }
 
@@ -117,6 +134,9 @@ route "build-php" {
   exact   = true
   service = "php"
   files { root = "/srv/shop" }
-  fastcgi { scripts = ["/build.php"] }
+  fastcgi {
+    scripts = ["/build.php"]
+    params  = { SERVER_NAME = "" }
+  }
   headers { response = { X-Powered-By = "" } }
 }

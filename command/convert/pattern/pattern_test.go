@@ -24,9 +24,18 @@ func TestFromPCRE_keepsLookaheads(t *testing.T) {
 	}
 }
 
+func TestFromPCRE_readsALastPossessiveRepetition(t *testing.T) {
+	t.Parallel()
+	for source, want := range map[string]string{`^/a/(b)\w++$`: `^/a/(b)\w+$`, `^/a[^/]*+`: `^/a[^/]*`, `^/a\++$`: `^/a\++$`} {
+		if p, err := FromPCRE(source, false); err != nil || p.Source != want {
+			t.Errorf("%s: %v, %+v", source, err, p)
+		}
+	}
+}
+
 func TestFromPCRE_rejectsWhatRE2ReadsDifferently(t *testing.T) {
 	t.Parallel()
-	for _, source := range []string{`\v`, `\pL`, `\xC3`, `é+`, `[é]`, `[\x80-\xbf]`, `(?m)^a`, `(?U)a*`, `a{,2}`, `a{01}`, `a{1, 2}`, `\012`, `[\S]`, `(*UTF)a`, `[a`, `a\`} {
+	for _, source := range []string{`\v`, `\pL`, `\xC3`, `é+`, `[é]`, `[\x80-\xbf]`, `(?m)^a`, `(?U)a*`, `a{,2}`, `a{01}`, `a{1, 2}`, `\012`, `[\S]`, `(*UTF)a`, `[a`, `a\`, `a++a`, `(a|ab)++$`, `a+?+$`} {
 		if p, err := FromPCRE(source, false); err == nil {
 			t.Errorf("%s becomes %s", source, p.Source)
 		}

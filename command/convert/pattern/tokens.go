@@ -85,7 +85,7 @@ func (l *lexer) next() {
 	case first == '{' && oddRepetition.MatchString(l.rest):
 		l.isBroken = true
 	case strings.IndexByte("*+?{", first) >= 0 && repetition.MatchString(l.rest):
-		l.add(l.take(len(repetition.FindString(l.rest))), quantifier)
+		l.quantifier()
 	case first == '[':
 		l.class()
 	case first == '.':
@@ -97,6 +97,17 @@ func (l *lexer) next() {
 	default:
 		l.addByte(l.take(1)[0])
 	}
+}
+
+// quantifier reads one. A possessive repetition of the last character means the same as an ordinary one, because no shorter
+// match could reach the end.
+func (l *lexer) quantifier() {
+	text := l.take(len(repetition.FindString(l.rest)))
+	isLazy, isOfCharacter := len(text) > 1 && strings.HasSuffix(text, "?"), len(l.tokens) > 0 && l.tokens[len(l.tokens)-1].kind != group
+	if !isLazy && isOfCharacter && (l.rest == "+" || l.rest == "+$") {
+		l.take(1)
+	}
+	l.add(text, quantifier)
 }
 
 // escapedByte reads an escape that stands for one byte, if the text begins with one.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +22,8 @@ func (x *exchange) fieldsOf(t *resolve.Target) []byte {
 		rt, isForFile = x.rt, false
 	}
 	fields := rt.fileFields
-	if slices.Contains(x.resolver.Route.Fallbacks, t.Name) && (!isForFile || fields == nil) { // it names the assets of one release
+	// A fallback names the assets of one release, so caches must not use it unchecked.
+	if slices.Contains(x.resolver.Route.Fallbacks, t.Name) && (!isForFile || fields == nil) && !bytes.Contains(fields, []byte("no-store")) {
 		fields = []byte("Cache-Control: no-cache\r\n")
 	}
 	if t.IsFallback {

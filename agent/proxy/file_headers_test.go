@@ -72,6 +72,16 @@ func TestHeaders_cacheControlOfFilesActsLikeMaxAge(t *testing.T) {
 	}
 }
 
+func TestHeaders_aFallbackKeepsNoStore(t *testing.T) {
+	t.Parallel()
+	r := startLendingSite(t, func(site, _ *route.Route) {
+		site.Files.Fallback, site.Files.Headers = "/a.css", option.Map{"Cache-Control": "no-store"}
+	})
+	if resp, _ := r.request(t, "/a.css", ""); resp.Header.Get("Cache-Control") != "no-store" {
+		t.Errorf("got %v", resp.Header)
+	}
+}
+
 func TestHeaders_aScriptGetsThoseOfItsOwnRoute(t *testing.T) {
 	t.Parallel()
 	const own, both = "proxy a a kept", "proxy b kept b"

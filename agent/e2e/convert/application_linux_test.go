@@ -21,6 +21,7 @@ const (
 	noScript   = "File not found.\n"
 	reportMark = "stand-in application "
 	reportName = "Stand-In-Report" // the header that has the report for HEAD
+	standIn    = "stand-in"        // its Server header
 	oddHeader  = "X_odd"
 	ownAddress = "own"    // as the query after movedPath, makes it redirect to its own address
 	movedPath  = "/moved" // at the end of a path, makes an HTTP application redirect
@@ -54,7 +55,7 @@ func newApplication(config *node, name string) *application {
 
 // responseHeader has headers that nginx hides. One keeps it from caching, so that each report is of its own request.
 func (a *application) responseHeader() http.Header {
-	h := http.Header{"Content-Type": {"text/x-report"}, "X-Accel-Expires": {"0"}, "X-Accel-Buffering": {"yes"}, "Server": {"stand-in"}}
+	h := http.Header{"Content-Type": {"text/x-report"}, "X-Accel-Expires": {"0"}, "X-Accel-Buffering": {"yes"}, "Server": {standIn}}
 	for _, name := range a.hidden {
 		h.Set(name, "from-the-application")
 	}

@@ -39,7 +39,7 @@ func (g *generator) fallback(hasScripts bool) string {
 	}
 	if g.oneIn(4) {
 		rewrite := "rewrite " + pick(g, "^ /index.php", "^/(.*)$ /index.php?q=$1") + " last;"
-		return pick(g, "location / { try_files $uri $uri/ @front; }\n  location @front { "+rewrite+" }", "location / { if (!-e $request_filename) { "+rewrite+" } }")
+		return pick(g, "location / { try_files $uri $uri/ @front; }\n  location @front { "+rewrite+" }", "location / { if ("+pick(g, "!-e", "!-f")+" $request_filename) { "+rewrite+" } }")
 	}
 	return "location / { " + g.maybe(4, g.header) + "try_files $uri $uri/ " + pick(g, "/index.php?$query_string", "/index.php$is_args$args", "=404") + "; }"
 }
@@ -48,5 +48,17 @@ func (g *generator) fallback(hasScripts bool) string {
 func (g *generator) errorPage() string {
 	return pick(g, "error_page 404 /404.html;", "error_page 404 /404.html;\n  location = /404.html { internal; }", "error_page 403 =404 /404.html;",
 		"error_page 500 502 503 504 /50x.html;\n  location = /50x.html { root /srv/errors; }", "error_page 404 =200 /index.html;",
-		"error_page 403 404 /errors/denied.html;", "error_page 401 https://login.test/;")
+		"error_page 403 404 /errors/denied.html;", "error_page 401 https://login.test/;",
+		"error_page 401 410 /other.html;\n  location = /other.html { "+g.guard("/")+" }")
+}
+
+// fileTest returns a location with conditions on the file that a request names.
+func (g *generator) fileTest() string {
+	dir := "/" + g.newName("tested") + "/"
+	g.paths = append(g.paths, dir, dir+"a.txt", dir+"sub/", dir+"sub")
+	test := func() string {
+		return fmt.Sprintf("if (%s $request_filename) { %s } ", pick(g, "-f", "!-f", "!-f", "!-f", "-e", "!-e", "!-e", "-d"),
+			pick(g, "return 403;", "return 404;", "return 404;", "return 501;", "break;", "rewrite ^ /page last;", "proxy_pass "+application1+";", "expires 1h;"))
+	}
+	return "location " + dir + " { " + test() + g.maybe(4, test) + pick(g, "", "", "index start.html;", "try_files $uri $uri/ =404;", "proxy_pass "+application2+";") + " }"
 }

@@ -103,7 +103,7 @@ func (g *generator) server(name, listenOptions string) string {
 	for range 1 + g.IntN(4) {
 		locations = append(locations, g.location("/", taken))
 	}
-	locations = append(locations, g.maybe(40, g.guardedIndex), g.maybe(40, g.mounted), g.maybe(30, g.moved), g.maybe(24, g.errorPage))
+	locations = append(locations, g.maybe(40, g.guardedIndex), g.maybe(40, g.mounted), g.maybe(30, g.moved), g.maybe(24, g.errorPage), g.maybe(80, g.fileTest))
 	g.Shuffle(len(locations), func(i, j int) { locations[i], locations[j] = locations[j], locations[i] })
 	for i := range locations {
 		locations[i] = g.included(locations[i])

@@ -32,13 +32,15 @@ type exchange struct {
 	isGuardless   bool     // nginx did not reject the request before its directory existed
 	isDisguised   bool     // an error_page has made 404 of a 403 that is not for a directory
 	isBroken      bool     // nginx closes the connection because of a line break, and not by a guard
+	needsPassword bool     // Rondel rejects the request without the password that it has
 	hasDoubts     bool     // the converter has said that expressions read odd paths differently
 }
 
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
 	oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
-	directoriesMayBeMissing, filesAreOnlyForGET, scriptsGetPathInfo, rondelsOwnHeaders, loginsNameTheUser, clientsAddressIsReplaced, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
+	directoriesMayBeMissing, filesAreOnlyForGET, scriptsGetPathInfo, clientsAddressIsReplaced, rondelsOwnHeaders,
+	loginsNameTheUser, addedHeadersReplace, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
 	nginxHasFailed, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
 }
 
@@ -223,10 +225,10 @@ func rondelsOwnHeaders(e *exchange) {
 
 // loginsNameTheUser lets Rondel name the user after its own login, and only then.
 func loginsNameTheUser(e *exchange) {
-	if e.rondel["sent Remote-User"] == user && e.nginx["sent Remote-User"] == "" && len(e.config.all("auth_basic")) > 0 {
+	if e.needsPassword && e.rondel["sent Remote-User"] == user && e.nginx["sent Remote-User"] == "" {
 		e.ignore("sent Remote-User")
 	}
-	if e.rondel["REMOTE_USER"] == "" {
+	if !e.needsPassword && e.rondel["REMOTE_USER"] == "" {
 		e.ignore("REMOTE_USER")
 	}
 	if challenge := "header Www-Authenticate"; e.rondel[challenge] == e.nginx[challenge]+`, charset="UTF-8"` { // as browsers send it anyway
@@ -235,15 +237,25 @@ func loginsNameTheUser(e *exchange) {
 }
 
 // clientsAddressIsReplaced lets Rondel write the headers that name the client anew, if the file takes the address from one.
+// Each then has the address that Rondel believes in, at its beginning. Address rules show whether that is the right one.
 func clientsAddressIsReplaced(e *exchange) {
-	if len(e.config.all("set_real_ip_from")) == 0 {
+	client := e.rondel["sent X-Real-Ip"]
+	if len(e.config.all("set_real_ip_from")) == 0 || net.ParseIP(client) == nil {
 		return
 	}
 	for _, name := range append(e.config.firstArgs("real_ip_header"), "X-Real-Ip", "X-Forwarded-For") {
 		isSet := slices.ContainsFunc(e.config.firstArgs("proxy_set_header"), func(set string) bool { return strings.EqualFold(set, name) })
-		if !isSet {
-			e.ignore("sent " + http.CanonicalHeaderKey(name))
+		name = "sent " + http.CanonicalHeaderKey(name)
+		if first, _, _ := strings.Cut(e.rondel[name], ","); first == client && !isSet {
+			e.ignore(name)
 		}
+	}
+}
+
+// addedHeadersReplace lets add_header replace the Server header of an application, where nginx sends both.
+func addedHeadersReplace(e *exchange) {
+	if own := e.rondel["header Server"]; own != "" && e.nginx["header Server"] == asSet([]string{own, standIn}) {
+		e.ignore("header Server")
 	}
 }
 
@@ -284,7 +296,7 @@ func upstreamGetsClientsHost(e *exchange) {
 	if e.rondel["sent Host"] == e.url().Host && mayDiffer(e.nginx["sent Host"]) {
 		e.ignore("sent Host")
 	}
-	if port := (&url.URL{Host: e.url().Host}).Port(); e.rondel["SERVER_PORT"] == port {
+	if port := (&url.URL{Host: e.url().Host}).Port(); e.rondel["SERVER_PORT"] == cmp.Or(port, map[bool]string{false: "80", true: "443"}[e.tls]) {
 		e.ignore("SERVER_PORT")
 	}
 	_, rest, _ := strings.Cut(e.nginx["location"], "://") // it is decoded, so it may be no valid URL

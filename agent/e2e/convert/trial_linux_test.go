@@ -279,10 +279,20 @@ func (t *trial) askRondel(exchanges [][]*exchange) error {
 				}
 				return nil
 			})
+			if e.password && e.rondel["upstream"] != "" {
+				e.needsPassword = t.needsPassword(e.request)
+			}
 			e.isAsMissing = i > 0 && maps.Equal(e.rondel, exchanges[0][j].rondel)
 		}
 	}
 	return nil
+}
+
+// needsPassword reports whether a request gets 401 without its password.
+func (t *trial) needsPassword(r request) bool {
+	defer func(sent int) { t.client.sent = sent }(t.client.sent) // later requests keep their addresses
+	r.password = false
+	return t.client.send(r)["status"] == "401"
 }
 
 // startAgent starts a cluster of one. Development mode would listen only on loopback.

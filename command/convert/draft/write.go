@@ -14,14 +14,20 @@ import (
 // Heading is how a converted file begins.
 const Heading = "# Converted by rondel convert from "
 
-// ownHeaders says what no option can change.
-const ownHeaders = "Rondel adds Via and headers that begin with Rondel-, and has its own ETags."
+// These comments name what the proxy writes in its own way for every site.
+const (
+	ownHeaders = "Rondel adds Via and headers that begin with Rondel-, and has its own ETags."
+	ownParams  = "Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI."
+)
 
 // text returns the file.
 func (b *builder) text() []byte {
 	var top, blocks lines
 	top.comment(strings.TrimPrefix(Heading, "# ") + b.From + ".")
 	top.comment(ownHeaders)
+	if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Scripts != nil }) {
+		top.comment(ownParams)
+	}
 	atRoute := map[Note]bool{}
 	blocks.block("proxy", b.Proxy.write)
 	isUsed := map[string]bool{}

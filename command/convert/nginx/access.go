@@ -62,10 +62,14 @@ func (c *converter) checkStem(l *scope) {
 		return
 	}
 	around, _ := l.server.descend(stem, true)
-	if tries := around.own["try_files"]; tries == nil || !slices.Contains(tries[0].Args, "$uri/") {
+	if tries := around.own["try_files"]; tries == nil || !slices.Contains(tries[0].Args, "$uri/") || around.last("root") == nil {
 		return
 	}
-	if info, err := os.Stat(around.last("root").Arg(0) + stem); err == nil && info.IsDir() {
+	dir := around.last("root").Arg(0) + stem
+	if alias := around.alias(); alias != nil {
+		dir = around.last("root").Arg(0) + strings.TrimPrefix(stem, alias.path)
+	}
+	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		c.out.Notes = append(c.out.Notes, remark(l.d, stem+" may reach the application without these rules, where nginx redirects to the directory: if it has a page there, remove the final slash from the route's path"))
 	}
 }
@@ -143,7 +147,7 @@ func (c *converter) accessOf(r request) (g access) {
 	return g
 }
 
-const loginNote = "after a login the application gets headers such as Remote-User, which clients cannot send, and files get Cache-Control: private"
+const loginNote = "after a login Rondel sets headers such as Remote-User, and removes those that a client has sent; files get Cache-Control: private"
 
 // noteLogin says once what a login adds to requests and responses.
 func (c *converter) noteLogin(s *scope) {

@@ -106,14 +106,14 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	return otherwise(r.with(note(st.d, "the block never applies: "+reason)))
 }
 
-// isRejectedBy reports whether a way ends only in errors. 501 is none, but stands for what cannot be kept.
+// isRejectedBy reports whether a way ends only in errors.
 func (r request) isRejectedBy(then way) bool {
 	if r.isTrial { // trials within trials would multiply
 		return false
 	}
 	r.isTrial = true
 	answers := then(r)
-	return len(answers) > 0 && !slices.ContainsFunc(answers, func(a answer) bool { return a.Status < 400 || a.Status == 501 })
+	return len(answers) > 0 && !slices.ContainsFunc(answers, func(a answer) bool { return a.Status < 400 || a.Status == notKept })
 }
 
 func (c *converter) isAboutPaths(condition *directive) bool {
@@ -200,20 +200,29 @@ func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer
 	return append(yes(matched), no(r)...)
 }
 
-// splitExists tests whether the request names a file. The answer for one that does not becomes a fallback.
+// splitExists tests whether the request names a file, or with -e also a directory. The answer for one that does not becomes a fallback.
 func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) (answers []answer) {
 	if !slices.Contains([]string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}, d.Arg(1)) {
 		return unsure(r)
 	}
-	if r.onlyFiles || r.internal && (isFixed(r.uri) || r.scope == r.server.scope) { // a fallback is taken to exist
+	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
+	switch known, _ := r.knownPath(); {
+	case needsFile && strings.HasSuffix(known, "/"):
+		return missing(r)
+	case r.isIndex, r.internal && (isFixed(r.uri) || r.scope == r.server.scope): // a fallback is taken to exist
 		return exists(r)
+	case r.onlyFiles && needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
+		return unsure(r)
+	case r.onlyFiles:
+		return exists(r)
+	case needsFile:
+		found.fileAt = r.uri
 	}
-	found := r
 	found.onlyFiles = true
 	for _, first := range exists(found) {
 		r.pattern, r.when = first.Pattern, first.When
 		if first.Status >= 400 {
-			if first.Status != 501 && slices.ContainsFunc(missing(r), first.differsFrom) {
+			if first.Status != notKept && slices.ContainsFunc(missing(r), first.differsFrom) {
 				first.Notes = append(first.Notes, note(d, "requests are rejected as if their file existed"))
 			}
 			answers = append(answers, first)
@@ -231,8 +240,10 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	return answers
 }
 
-// differsFrom reports whether a client can tell a refusal from another answer. 403 and 404 count as the same.
+// differsFrom reports whether a client can tell a refusal from another answer.
 func (a answer) differsFrom(other answer) bool {
-	areAlike := (a.Status == 403 || a.Status == 404) && (other.Status == 403 || other.Status == 404)
-	return a.Status != other.Status && !areAlike || len(lostHeaders(a, other)) > 0
+	return !areAlike(a.Status, other.Status) || len(lostHeaders(a, other)) > 0
 }
+
+// areAlike reports whether two statuses count as the same, as 403 and 404 do.
+func areAlike(a, b int) bool { return a == b || (a == 403 || a == 404) && (b == 403 || b == 404) }

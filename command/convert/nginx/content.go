@@ -33,8 +33,12 @@ func (c *converter) guardedContent(r request) []answer {
 		return c.answerError(r, 403)
 	}
 	guards := access.Guards
-	if r.login = cmp.Or(guards.Login, r.login); guards.Login != (draft.Login{}) {
+	if guards.Login != (draft.Login{}) {
+		r.passed.Login = guards.Login
 		c.noteLogin(r.scope)
+	}
+	if len(guards.Allow)+len(guards.Deny) > 0 {
+		r.passed.Allow, r.passed.Deny = guards.Allow, guards.Deny
 	}
 	var answers []answer
 	switch handler := r.scope.handlerInForce(); {
@@ -48,7 +52,7 @@ func (c *converter) guardedContent(r request) []answer {
 	case handler.Name == "proxy_pass":
 		answers = []answer{c.forward(r, guards, handler)}
 	default:
-		return []answer{r.respond(501)}
+		return []answer{r.respond(notKept)}
 	}
 	for i, a := range answers {
 		if a.Status == 0 {
@@ -118,7 +122,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 // to the fallback, but a route whose index is a script would run that.
 func (c *converter) refusePathInfo(r request, d *directive, first, fallback answer) []answer {
 	isMissing := fallback.Status == 404 && fallback.from == first.from // by "=404", which is no guard
-	if fallback.Status < 400 || fallback.Status == 501 || isMissing || first.Scripts == nil || r.scope.handlerInForce() != nil || r.exact {
+	if fallback.Status < 400 || fallback.Status == notKept || isMissing || first.Scripts == nil || r.scope.handlerInForce() != nil || r.exact {
 		return nil
 	}
 	var extensions []string
@@ -159,7 +163,7 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a missing file lacks %s of line %d: add it to this location", name, second.At.Line)))
 		}
 		return a
-	case second.Status == 501: // the notes say why
+	case second.Status == notKept: // the notes say why
 		for i, n := range a.Notes {
 			a.Notes[i].Text = strings.Replace(n.Text, "requests get 501", "a missing file gets 404", 1)
 		}

@@ -40,7 +40,7 @@ type converter struct {
 
 	isBare       bool       // the file has locations without a server
 	verifies     bool       // some upstream's certificate is verified
-	hasLogin     bool       // requests have reached one
+	hasLogin     bool       // some route has a login, and the note about it is written
 	forwarding   *directive // the first that passes a forwarding header on
 	firstFastCGI *directive // the first fastcgi_pass that requests reach
 	lostRealIP   *directive // clients' addresses differ because of it

@@ -86,7 +86,7 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 			file = r.settled(page.files[0].path)
 		}
 	}
-	a.Notes = append(a.Notes, checkPage(r, d, pages)...)
+	a.Notes = append(a.Notes, checkPage(r, d, status, pages)...)
 	dir, name := path.Split(file)
 	switch {
 	case strings.ContainsAny(file, "{}"):
@@ -114,14 +114,16 @@ func (c *converter) pageAnswers(r request, d *directive) []answer {
 	return c.redirectInternally(r, d, target)
 }
 
-// checkPage reports if the location of an error page responds with another status, adds a header, or asks for a login that the request has not
+// checkPage reports if the location of an error's page responds with another status, adds a header, or has rules that the request has not
 // passed. The proxy sends such a page without asking its route.
-func checkPage(r request, d *directive, pages []answer) []draft.Note {
+func checkPage(r request, d *directive, status int, pages []answer) []draft.Note {
 	for _, page := range pages {
 		switch {
-		case page.Login != draft.Login{} && page.Login != r.login:
+		case page.Login != draft.Login{} && page.Login != r.passed.Login:
 			return []draft.Note{note(d, "a client that has not logged in gets the error itself, where nginx asks for the login of the page: give the page a location without one")}
-		case page.Status >= 300 && !slices.Contains([]int{403, 404, 501}, page.Status):
+		case !areAlike(status, 403) && !r.passed.Include(draft.Guards{Allow: page.Allow, Deny: page.Deny}):
+			return []draft.Note{note(d, "every client gets the error itself, where nginx applies the address rules of the page: give the page a location with allow all")}
+		case page.Status >= 300 && page.Status != notKept && !areAlike(status, page.Status):
 			return []draft.Note{note(d, fmt.Sprintf("the client gets the error itself, where nginx responds to the request for the page with %d, by line %d", page.Status, page.At.Line))}
 		}
 		if notes := lostPageHeaders(d, r.scope, page.from); notes != nil {
@@ -171,10 +173,10 @@ func (c *converter) checkErrorPages(r request, a *answer, module string) {
 		}
 	}
 	if d := r.scope.errorPage(401); d != nil && a.Login != (draft.Login{}) {
-		a.Notes = append(a.Notes, checkPage(r, d, c.pageAnswers(r, d))...)
+		a.Notes = append(a.Notes, checkPage(r, d, 401, c.pageAnswers(r, d))...)
 	}
 	if d := r.scope.errorPage(403); d != nil && len(a.Allow)+len(a.Deny) > 0 {
-		r.login = draft.Login{} // address rules come before it
-		a.Notes = append(a.Notes, checkPage(r, d, c.pageAnswers(r, d))...)
+		r.passed.Login = draft.Login{} // address rules come before it
+		a.Notes = append(a.Notes, checkPage(r, d, 403, c.pageAnswers(r, d))...)
 	}
 }

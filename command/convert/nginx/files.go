@@ -124,7 +124,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 		case !strings.HasSuffix(f.uri, "/") || names == nil && f.uri == r.uri && !isFixed(f.uri):
 			a.files = append(a.files, candidate{path: f.path})
 			a.Notes = append(a.Notes, c.checkCandidate(r, a, f.uri)...)
-		case names == nil && f.uri == r.uri:
+		case names == nil && f.uri == r.uri, f.uri == r.fileAt+"/" && r.fileAt != "":
 		case c.mayBeDirectory(r, f.uri):
 			a = c.addIndex(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
 			switch {

@@ -37,7 +37,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		}
 		a.Notes = append(a.Notes, checkIndexLocations(r, d, name)...)
 		isMissing, isPHP := true, strings.HasSuffix(name, ".php")
-		responds := len(answers) > 0 && !slices.ContainsFunc(answers, func(index answer) bool { return index.Status == 0 || index.Status == 501 })
+		responds := len(answers) > 0 && !slices.ContainsFunc(answers, func(index answer) bool { return index.Status == 0 || index.Status == notKept })
 		switch {
 		case responds && answers[0].Status != 403 && answers[0].Status != 404:
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, answers[0].Status)))

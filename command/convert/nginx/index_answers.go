@@ -86,8 +86,8 @@ func (c *converter) followIndex(r request, a answer, d *directive, name string, 
 		switch {
 		case index.Status == 0 && index.Service == "" && len(index.files) > 0 && (index.isRewritten || !strings.HasSuffix(index.files[0].path, name)):
 			a.Notes = append(a.Notes, note(d, name+" is sent itself, although nginx rewrites its path: name the other file in index"))
-		case index.from.location() == r.scope.location() && (index.Status == 0 || index.Status == 501):
-			// It stays in its location. 501 says only that its path has no route of its own, as with two captures in an alias.
+		case index.from.location() == r.scope.location() && (index.Status == 0 || index.Status == notKept):
+			// It stays in its location. notKept says only that its path has no route of its own, as with two captures in an alias.
 		case index.Status == 0 && index.Service == "" && index.from.triesOnlyOthers(name):
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s is sent itself, although line %d tries other files: name those in index", name, index.At.Line)))
 		case index.Status == 0 && index.Service == "" && index.from.last("internal") != nil:

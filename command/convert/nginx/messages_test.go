@@ -121,7 +121,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /a/ { rewrite ^/a/(\w+\.html)$ /b/$1 last; }`, "/b/{1}", "nginx rewrites its path", ""},
 		{`location /a { rewrite ^/a(/.*)$ $1 break; proxy_pass http://app; }`, "strip_prefix", "", "line break"},
 		{`location / { rewrite ^ /index.php?p=$uri&$args last; } location = /index.php { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }`, "p={path}", "a second time", ""},
-		{`location / { try_files $uri /index.php?q=$uri&$args; }` + fmt.Sprintf(php, ""), "q={path}", "if a client sends its own q, which Rondel drops, or if the part", ""},
+		{`location / { try_files $uri /index.php?q=$uri&$args; }` + fmt.Sprintf(php, ""), "q={path}", "if a client sends its own q, which Rondel drops, or if the text", ""},
 		{`location ~ ^/a/(\d+)$ { return 302 /b?id=$1; }`, "id={1}?", "", ""},
 		{`location ~ ^/a/([^/.]+)$ { return 302 /b?id=$1; }`, "id={1}?", "has an &, + or %", ""},
 		{`location /a/ { return 302 /login?next=$request_uri; }`, "next={target}", "has an &, + or %", ""},
@@ -131,6 +131,13 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{fmt.Sprintf(php, "fastcgi_param SCRIPT_FILENAME /app$fastcgi_script_name;"), `DOCUMENT_ROOT = "/app"`, "give both the same directory", ""},
 		{`location / { proxy_pass http://app; proxy_hide_header A; proxy_pass_header a; proxy_pass_header server; }`, `response = { "X-Accel-*" = "" }`, "", ""},
 		{`auth_basic A; auth_basic_user_file /u; location / { proxy_pass http://app; proxy_set_header Remote-User $remote_user; }`, "basic_auth", "", ""},
+		{`location / { if (!-f $request_filename) { return 403; } }`, `try  = ["{path}"]`, "", ""},
+		{`location / { if (!-e $request_filename) { return 404; } if (!-f $request_filename) { return 403; } }`, "403", "requests are denied", ""},
+		{`satisfy any; allow 10.0.0.1; deny all; auth_basic A; auth_basic_user_file /u; location / { proxy_pass http://app; proxy_set_header Remote-User $remote_user; }`, "skip_from", "$remote_user", ""},
+		{`auth_basic A; auth_basic_user_file /u; error_page 401 /401.html; location = /401.html { deny all; }`, "403", "the page with 403", ""},
+		{`error_page 502 /502.html; location / { proxy_pass http://app; } location = /502.html { deny 10.0.0.1; }`, "deny", "the address rules of the page", ""},
+		{`deny 10.0.0.1; error_page 502 /502.html; location / { proxy_pass http://app; } location = /502.html { }`, "deny", "", ""},
+		{"server_name $hostname;" + fmt.Sprintf(php, ""), "scripts", "scripts do not get this value", ""},
 		{"listen 443 ssl;", "http3 = false", "without a certificate", ""},
 		{`if ($is_args = "") { return 403; }`, `query = ""`, "", ""},
 		{"etag off;", "site", "keep their ETag", ""},
@@ -165,6 +172,14 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 			!strings.Contains(said, c.difference) || (said == "") != (c.difference == "") || !strings.Contains(notes, c.note) || (len(result.Notes) == 0) != (c.note == "") {
 			t.Errorf("%s\n%s%s\n%s", c.text, said, notes, result.Text)
 		}
+	}
+}
+
+func TestConvert_takesTheFilesOwn501ForAnAnswer(t *testing.T) {
+	t.Parallel()
+	said := messages(mustConvert(t, `server { root /r; location / { if (-f $request_filename) { return 501; } proxy_pass http://app; } }`))
+	if !strings.Contains(said, "as if their file existed") {
+		t.Errorf("got %q", said)
 	}
 }
 

@@ -250,7 +250,7 @@ func (c *converter) addRequestHeaders(r request, a *answer) {
 		case isDefaultHeader(lower, d.Arg(1)), lower == "host" && d.Arg(1) == "$host:$server_port" && r.anyScheme, slices.Contains(fixedHeaders, lower), lower == "host" && value == "":
 			delete(a.Request, name)
 		case value == unknown("http_"+strings.ReplaceAll(lower, "-", "_")) && defaultHeaders[lower] == "": // the client's own
-		case lower == "remote-user" && value == unknown("remote_user") && a.Login.File != "": // basic_auth sends it
+		case lower == "remote-user" && value == unknown("remote_user") && a.Login.File != "" && a.SkipFrom == nil: // basic_auth sends it
 		case ok && isHeader(name, written):
 			if a.Request[name] = written; strings.Contains(value, vHostHeader) {
 				a.Notes = append(a.Notes, hostHeaderNote(d))

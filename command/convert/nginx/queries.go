@@ -60,10 +60,10 @@ func (c *converter) checkQuery(r request, d *directive, query string) request {
 		cases = append(cases, "if a client sends its own "+strings.Join(unique(names), " or ")+", which Rondel drops")
 	}
 	if parts := r.settled(strings.Join(urlMark.FindAllString(own, -1), "")); c.Overlap(c.textsOf(r, "/"+parts), withQuerySyntax) {
-		cases = append(cases, "if the part that becomes a value has an &, + or %, which Rondel escapes")
+		cases = append(cases, "if the text that it takes from the URL has an &, + or %, which Rondel escapes")
 	}
 	if cases == nil {
 		return r
 	}
-	return r.with(note(d, "the new query differs "+strings.Join(cases, ", or ")+": check that no link or form does that"))
+	return r.with(note(d, "the new query differs "+strings.Join(cases, ", or ")+": check that the site's links and forms make no such requests"))
 }

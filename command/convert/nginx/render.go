@@ -16,6 +16,9 @@ import (
 
 // render turns the templates of an answer into the options of a route.
 func (c *converter) render(a answer) *draft.Rule {
+	if a.Status == notKept {
+		a.Status = 501
+	}
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)
 	if restInName.MatchString(templates) { // {rest} would begin a segment
 		if p := c.Capturing(a.zone, a.Pattern); p != nil && !capture.MatchString(templates) {

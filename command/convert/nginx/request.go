@@ -23,15 +23,16 @@ type request struct {
 	pattern   *pattern.Pattern // that the client's path matches; captures are its own
 	when      draft.When
 
-	login     draft.Login // that they have passed
-	taken     *taken      // conditions that none of these requests meets
-	mediaType string      // of its file, if default_type decides that
-	narrowest *scope      // the location on its way that has the lowest client_max_body_size
+	passed    draft.Guards // the login and the address rules that they have passed
+	taken     *taken       // conditions that none of these requests meets
+	mediaType string       // of its file, if default_type decides that
+	narrowest *scope       // the location on its way that has the lowest client_max_body_size
 
 	uri, query string               // the present ones, as templates
 	variables  map[string]string    // also the captures
 	settings   map[string][]setting // of flags; they come before the value in variables
 	scope      *scope
+	fileAt     string // a path at which a condition has found a file, and so no directory
 	locatedAs  string // the path for which the location was chosen
 	first      *scope // the location of the client's path
 	notes      []draft.Note
@@ -126,9 +127,12 @@ func (r request) deny(d *directive, reason string) answer {
 	return r.with(denialNote(d, reason)).respond(403)
 }
 
+// notKept is the status of an answer that cannot be translated. Its route gets 501, which a file may also return itself.
+const notKept = 1501
+
 // unable rejects requests whose answer cannot be kept.
 func (r request) unable(d *directive, reason string) answer {
-	return r.with(note(d, "requests get 501: "+reason)).respond(501)
+	return r.with(note(d, "requests get 501: "+reason)).respond(notKept)
 }
 
 // knownPath returns the present path, if it is the same for all these requests.

@@ -138,7 +138,7 @@ func (c *converter) valueOf(r request, name string) string {
 		return r.listener.port
 	case "server_name":
 		if lines := r.server.own["server_name"]; lines != nil {
-			return strings.TrimPrefix(strings.ToLower(lines[0].Arg(0)), ".")
+			return strings.Replace(strings.TrimPrefix(strings.ToLower(lines[0].Arg(0)), "."), "$hostname", unknown("hostname"), 1)
 		}
 		return ""
 	case "document_root", "realpath_root":

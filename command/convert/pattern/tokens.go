@@ -99,8 +99,8 @@ func (l *lexer) next() {
 	}
 }
 
-// quantifier reads one. A possessive repetition of the last character means the same as an ordinary one, because no shorter
-// match could reach the end.
+// quantifier reads a repetition such as "+". At the end of an expression, a possessive repetition of one character means the
+// same as an ordinary one, because no shorter match could reach the end.
 func (l *lexer) quantifier() {
 	text := l.take(len(repetition.FindString(l.rest)))
 	isLazy, isOfCharacter := len(text) > 1 && strings.HasSuffix(text, "?"), len(l.tokens) > 0 && l.tokens[len(l.tokens)-1].kind != group

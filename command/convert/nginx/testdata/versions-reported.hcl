@@ -1,5 +1,6 @@
 # Converted by rondel convert from versions-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+# Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
 # versions-reported.conf:19: fastcgi_pass 127.0.0.1:9000
@@ -72,8 +73,6 @@ route "media" {
 
 # versions-reported.conf:14: location ~ ^/skin/release
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
-#   Rondel adds a directory's missing final slash to the request's path, but nginx redirects to the new path
-# versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
 #   the new path never gets the location of line 14: give these requests a route of their own
 # versions-reported.conf:15: rewrite ^ /build.php last
 #   the new path never gets the location of line 14: give these requests a route of their own
@@ -82,9 +81,8 @@ route "skin-release" {
   pattern = "^/skin/(release\\d+/)(.*)$"
   service = "php"
   files {
-    root  = "/srv/shop"
-    try   = ["/skin/{2}", "/skin/{2}/", "/build.php"]
-    index = ["index.html"]
+    root = "/srv/shop"
+    try  = ["/skin/{2}", "/build.php"]
   }
   fastcgi {
     scripts = ["/build.php"]
@@ -98,8 +96,8 @@ route "skin" {
   path    = "/skin/"
   service = "php"
   files {
-    root  = "/srv/shop"
-    index = ["index.html"]
+    root = "/srv/shop"
+    try  = ["{path}"]
   }
   fastcgi {
     scripts = ["/build.php"]

@@ -26,6 +26,7 @@ type exchange struct {
 	aliases       []string // of its path
 	refusals      []string // the statuses with which nginx rejects the aliases of the request
 	slashed       answer   // nginx's for the directory that it redirects to
+	last          answer   // nginx's with all files, which the converter has seen
 	first         string   // the status of nginx while few files existed
 	isDirectory   bool     // the path, or what a rewrite makes of it, names one
 	isAsMissing   bool     // Rondel answers as it did while few files existed, which was compared with nginx then
@@ -39,7 +40,7 @@ type exchange struct {
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
 	oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
-	directoriesMayBeMissing, filesAreOnlyForGET, scriptsGetPathInfo, clientsAddressIsReplaced, rondelsOwnHeaders,
+	directoriesMayBeMissing, guardedDirectoriesStay, filesAreOnlyForGET, scriptsGetPathInfo, clientsAddressIsReplaced, rondelsOwnHeaders,
 	loginsNameTheUser, addedHeadersReplace, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
 	nginxHasFailed, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
 }
@@ -190,6 +191,15 @@ func directoriesMayBeMissing(e *exchange) {
 	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
 	isNotFound := slices.Contains(alikeRejections, e.rondel["status"])
 	e.excuseIf(!e.guarded && isBare || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage) && e.isAsMissing)
+}
+
+// guardedDirectoriesStay lets Rondel redirect to the directory of a location after the rig has removed it, since the converter has seen it.
+func guardedDirectoriesStay(e *exchange) {
+	isLocation := slices.ContainsFunc(e.config.all("location"), func(l *node) bool {
+		_, prefix := l.selector()
+		return prefix == e.path+"/"
+	})
+	e.excuseIf(isLocation && !e.guarded && !e.isDirectory && e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405"))
 }
 
 // ownHeaders are those that a comment names in each result.

@@ -282,6 +282,7 @@ func (t *trial) askRondel(exchanges [][]*exchange) error {
 			if e.password && e.rondel["upstream"] != "" {
 				e.needsPassword = t.needsPassword(e.request)
 			}
+			e.last = maps.Clone(exchanges[len(exchanges)-1][j].nginx)
 			e.isAsMissing = i > 0 && maps.Equal(e.rondel, exchanges[0][j].rondel)
 		}
 	}

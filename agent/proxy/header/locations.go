@@ -5,10 +5,9 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/option"
-	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
-// Locations replaces the beginning of an application's Location: see route.Headers.
+// Locations replaces the beginning of the URLs in an application's Location and Refresh: see route.Headers.
 type Locations option.Map
 
 // Apply edits the response that begins at dst[from].
@@ -16,14 +15,29 @@ func (l Locations) Apply(dst []byte, from int) []byte {
 	if len(l) == 0 {
 		return dst
 	}
+	dst = replaceField(dst, from, "Location", l.replace)
+	return replaceField(dst, from, "Refresh", l.replaceInRefresh)
+}
+
+// replaceField changes the value of the first header of a name.
+func replaceField(dst []byte, from int, name string, change func(string) string) []byte {
 	for line := range bytes.Lines(dst[from:]) {
-		if name, value, _ := bytes.Cut(line, []byte(":")); http1.EqualFold(name, "location") {
+		if own, value, _ := bytes.Cut(line, []byte(":")); len(own) == len(name) && bytes.EqualFold(own, []byte(name)) {
 			after := bytes.Clone(dst[from+len(line):])
-			return append(AppendField(dst[:from], "Location", l.replace(string(bytes.TrimSpace(value)))), after...)
+			return append(AppendField(dst[:from], name, change(string(bytes.TrimSpace(value)))), after...)
 		}
 		from += len(line)
 	}
 	return dst
+}
+
+// replaceInRefresh changes the URL of a value such as "5; url=/a".
+func (l Locations) replaceInRefresh(value string) string {
+	delay, url, found := strings.Cut(value, "=")
+	if !found {
+		return value
+	}
+	return delay + "=" + l.replace(url)
 }
 
 // replace applies the longest beginning that a location has.

@@ -17,6 +17,7 @@ const Heading = "# Converted by rondel convert from "
 // These comments name what the proxy writes in its own way for every site.
 const (
 	ownHeaders = "Rondel adds Via and headers that begin with Rondel-, and has its own ETags."
+	ownAccel   = "An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations."
 	ownParams  = "Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI."
 )
 
@@ -25,6 +26,9 @@ func (b *builder) text() []byte {
 	var top, blocks lines
 	top.comment(strings.TrimPrefix(Heading, "# ") + b.From + ".")
 	top.comment(ownHeaders)
+	if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Service != "" }) {
+		top.comment(ownAccel)
+	}
 	if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Scripts != nil }) {
 		top.comment(ownParams)
 	}

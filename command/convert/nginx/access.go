@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,25 +52,6 @@ func (c *converter) restricts(r request, l *scope, passed draft.Guards) bool {
 	own := c.accessOf(r)
 	isRejection := func(st *step) bool { return mayReject([]*directive{st.d}) }
 	return own.lost != nil || own.closed || !passed.Include(own.Guards) || l.limit != nil || l != r.server.scope && slices.ContainsFunc(l.script.steps, isRejection)
-}
-
-// checkStem notes a location "/a/" whose rules nginx also applies to "/a", but only by redirecting to a directory that exists.
-func (c *converter) checkStem(l *scope) {
-	stem := strings.TrimSuffix(l.path, "/")
-	if stem == l.path || stem == "" || !l.mayReject() || l.addsSlash() || !l.server.hasUpstream {
-		return
-	}
-	around, _ := l.server.descend(stem, true)
-	if tries := around.own["try_files"]; tries == nil || !slices.Contains(tries[0].Args, "$uri/") || around.last("root") == nil {
-		return
-	}
-	dir := around.last("root").Arg(0) + stem
-	if alias := around.alias(); alias != nil {
-		dir = around.last("root").Arg(0) + strings.TrimPrefix(stem, alias.path)
-	}
-	if info, err := os.Stat(dir); err == nil && info.IsDir() {
-		c.out.Notes = append(c.out.Notes, remark(l.d, stem+" may reach the application without these rules, where nginx redirects to the directory: if it has a page there, remove the final slash from the route's path"))
-	}
 }
 
 // access says who may have a scope's answer.

@@ -207,9 +207,9 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	}
 	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
 	switch known, _ := r.knownPath(); {
-	case needsFile && strings.HasSuffix(known, "/"):
+	case needsFile && (strings.HasSuffix(known, "/") || r.namesGuardedDirectory()):
 		return missing(r)
-	case r.isIndex, r.internal && (isFixed(r.uri) || r.scope == r.server.scope): // a fallback is taken to exist
+	case r.namesGuardedDirectory(), r.isIndex, r.internal && (isFixed(r.uri) || r.scope == r.server.scope): // a fallback is taken to exist
 		return exists(r)
 	case r.onlyFiles && needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
 		return unsure(r)

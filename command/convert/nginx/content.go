@@ -34,7 +34,7 @@ func (c *converter) guardedContent(r request) []answer {
 	}
 	guards := access.Guards
 	if guards.Login != (draft.Login{}) {
-		r.passed.Login = guards.Login
+		r.passed.Login, r.passed.SkipFrom = guards.Login, guards.SkipFrom
 		c.noteLogin(r.scope)
 	}
 	if len(guards.Allow)+len(guards.Deny) > 0 {

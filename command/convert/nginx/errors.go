@@ -97,7 +97,7 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 	case name == "index.html":
 		a.Notes = append(a.Notes, note(d, "a missing file gets a line of text instead of this page; files.fallback would send the page with 200"))
 	default:
-		a.Notes = append(a.Notes, remark(d, "the errors that Rondel makes itself get a line of text, unless the page is a file such as 404.html; the application's errors stay"))
+		a.Notes = append(a.Notes, remark(d, "the page is left out, because it is no file such as 404.html: the errors that Rondel makes itself get a line of text, and the application's stay"))
 	}
 }
 
@@ -119,7 +119,7 @@ func (c *converter) pageAnswers(r request, d *directive) []answer {
 func checkPage(r request, d *directive, status int, pages []answer) []draft.Note {
 	for _, page := range pages {
 		switch {
-		case page.Login != draft.Login{} && page.Login != r.passed.Login:
+		case page.Login != draft.Login{} && (page.Login != r.passed.Login || r.passed.SkipFrom != nil && !slices.Equal(page.SkipFrom, r.passed.SkipFrom)):
 			return []draft.Note{note(d, "a client that has not logged in gets the error itself, where nginx asks for the login of the page: give the page a location without one")}
 		case !areAlike(status, 403) && !r.passed.Include(draft.Guards{Allow: page.Allow, Deny: page.Deny}):
 			return []draft.Note{note(d, "every client gets the error itself, where nginx applies the address rules of the page: give the page a location with allow all")}

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -211,7 +212,7 @@ func (c *converter) addParams(r request, a *answer) {
 		case c.isBare && (arg == "$server_name" || arg == "$document_root" && r.scope.last("root") == nil): // the value is in another file
 		case name == "DOCUMENT_ROOT" && value == a.base: // see renderScripts
 		case name == "DOCUMENT_ROOT" && value != a.base+"/":
-			a.Notes = append(a.Notes, note(d, "scripts get "+a.base+", because SCRIPT_FILENAME begins with DOCUMENT_ROOT: give both the same directory"))
+			a.Notes = append(a.Notes, note(cmp.Or(r.scope.param("SCRIPT_FILENAME"), d), "DOCUMENT_ROOT is "+a.base+", the script's own root, where nginx passes another: check that the scripts do not read it"))
 		case isHeader && (value == unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
 		case c.namesScriptFile(r, arg):
 			a.Params[name] = scriptPlaceholder

@@ -83,8 +83,13 @@ var withoutExtension = pattern.Must("/[^./]*$")
 
 // serveFiles answers with the first file that exists of those that try_files names, or with the request's own.
 func (c *converter) serveFiles(r request, guards draft.Guards, names []string) answer {
-	if l := r.scope.alias(); l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.hasScripts {
-		a := c.redirect(r, l.d, 301, vPath+"/?"+r.query)[0] // the alias itself is a directory
+	l := r.scope.alias()
+	isAlias := l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.hasScripts // which is a directory
+	if isAlias || r.namesGuardedDirectory() && findsDirectoryFirst(names) {
+		if !isAlias {
+			l, _ = r.server.descend(r.zone+"/", true)
+		}
+		a := c.redirect(r, l.d, 301, vPath+"/?"+r.query)[0]
 		a.Guards = guards
 		return a
 	}
@@ -98,7 +103,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 	for _, name := range names {
 		f := file{name: name}
 		r, f.uri, f.path = c.candidateOf(r, strings.TrimSuffix(name, "/"))
-		if l := r.scope.alias(); !strings.HasSuffix(name, "/") {
+		if !strings.HasSuffix(name, "/") {
 			list = append(list, f)
 		} else if l == nil || l.re == nil { // there, nginx does not go on in the directory that it has found
 			list = append(list, file{name, f.uri + "/", f.path + "/"})
@@ -131,7 +136,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 			case isFixed(f.uri), r.isIndex, joinFile(f.uri, "") == vPath+"/":
 			case names == nil, joinFile(f.uri, "") == r.uri+"/":
 				if c.Overlap(c.pathsOf(r), withoutExtension) {
-					a.Notes = append(a.Notes, note(r.cause, "Rondel adds a directory's missing final slash to the request's path, but nginx redirects to the new path"))
+					a.Notes = append(a.Notes, note(r.cause, "Rondel adds a directory's missing final slash to the request's path, but nginx redirects to the new path: if that matters, give the directory an exact route with respond"))
 				}
 			case r.scope.alias() == nil:
 				a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "Rondel adds a missing final slash to the request's path, but nginx redirects to "+f.name+": name the index file in the candidate"))

@@ -3,6 +3,7 @@ package nginx
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/config/rootlinks"
@@ -33,13 +34,13 @@ func (c *converter) findLinks(d *directive, dir string) []string {
 	}
 	for _, l := range found {
 		if l.Dir == "" {
-			c.report(d, fmt.Sprintf("the symbolic link %s gets 404, because files like %s are never served: copy it to the link's place", dir+l.Name, l.Target))
+			c.report(d, fmt.Sprintf("the symbolic link %s gets 404, because files like %s are never served: copy it to the link's place", path.Join(dir, l.Name), l.Target))
 			break
 		}
 	}
 	dirs := rootlinks.Dirs(found)
 	if len(dirs) > 0 {
-		c.out.Notes = append(c.out.Notes, remark(d, fmt.Sprintf("symbolic links such as %s lead out of the root. As in nginx, visitors get what they lead to in %s: remove a directory from links if they must not", dir+found[0].Name, strings.Join(dirs, ", "))))
+		c.out.Notes = append(c.out.Notes, remark(d, fmt.Sprintf("symbolic links such as %s lead out of the root. As in nginx, visitors get the files and directories that the links name in %s, and no others: remove a directory from links if they must not", path.Join(dir, found[0].Name), strings.Join(dirs, ", "))))
 	}
 	return dirs
 }

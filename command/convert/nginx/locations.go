@@ -118,7 +118,9 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		if l.addsSlash() || l.hasOwnIndex() {
 			add(strings.TrimSuffix(l.path, "/"), true)
 		}
-		c.checkStem(l)
+		if stem := l.guardedStem(); stem != "" {
+			add(stem, true)
+		}
 		if l.hasOwnIndex() && !isPlain(l.path) {
 			c.report(l.d, "the path without its final slash may get no redirect to this directory: give it a route with a pattern and respond")
 		}

@@ -128,7 +128,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`rewrite ^/a$ /b?from=a permanent;`, "from=a&{query}", "its own from", "line break"},
 		{`location /a/ { proxy_pass http://127.0.0.1:3000/b?page=$uri; }`, "page={path}", "has an &, + or %", ""},
 		{"server_name .Shop.test other.test;" + fmt.Sprintf(php, ""), `SERVER_NAME = "shop.test"`, "", ""},
-		{fmt.Sprintf(php, "fastcgi_param SCRIPT_FILENAME /app$fastcgi_script_name;"), `DOCUMENT_ROOT = "/app"`, "give both the same directory", ""},
+		{fmt.Sprintf(php, "fastcgi_param SCRIPT_FILENAME /app$fastcgi_script_name;"), `DOCUMENT_ROOT = "/app"`, "DOCUMENT_ROOT is /", ""},
 		{`location / { proxy_pass http://app; proxy_hide_header A; proxy_pass_header a; proxy_pass_header server; }`, `response = { "X-Accel-*" = "" }`, "", ""},
 		{`auth_basic A; auth_basic_user_file /u; location / { proxy_pass http://app; proxy_set_header Remote-User $remote_user; }`, "basic_auth", "", ""},
 		{`location / { if (!-f $request_filename) { return 403; } }`, `try  = ["{path}"]`, "", ""},
@@ -138,12 +138,14 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`error_page 502 /502.html; location / { proxy_pass http://app; } location = /502.html { deny 10.0.0.1; }`, "deny", "the address rules of the page", ""},
 		{`deny 10.0.0.1; error_page 502 /502.html; location / { proxy_pass http://app; } location = /502.html { }`, "deny", "", ""},
 		{"server_name $hostname;" + fmt.Sprintf(php, ""), "scripts", "scripts do not get this value", ""},
+		{`location / { proxy_pass http://app; proxy_set_header Host $host; proxy_set_header host $host; }`, "app", "gets this header once", ""},
+		{`auth_basic A; auth_basic_user_file /u; error_page 404 /404.html; location /a/ { satisfy any; allow 10.0.0.1; deny all; }`, "skip_from", "the login of the page", ""},
 		{"listen 443 ssl;", "http3 = false", "without a certificate", ""},
 		{`if ($is_args = "") { return 403; }`, `query = ""`, "", ""},
 		{"etag off;", "site", "keep their ETag", ""},
 		{"location / { try_files $uri $uri.php; }" + fmt.Sprintf(php, "internal;"), "{rest}.php", "requests may be rejected", ""},
 		{fmt.Sprintf(php, `fastcgi_param SERVER_SOFTWARE "";`), `SERVER_SOFTWARE = ""`, "", ""},
-		{fmt.Sprintf(php, "fastcgi_param DOCUMENT_ROOT /other;"), "scripts", "give both the same directory", ""},
+		{fmt.Sprintf(php, "fastcgi_param DOCUMENT_ROOT /other;"), "scripts", "DOCUMENT_ROOT is /", ""},
 		{fmt.Sprintf(php, `try_files $uri =404; fastcgi_split_path_info ^(.+\.php)(/.+)$; fastcgi_param A /srv$fastcgi_path_info;`), `A = "/srv"`, "", ""},
 		{"location / { try_files $uri $uri/ @a; } location @a { return 404; }" + fmt.Sprintf(php, ""), `"[.]php/"`, "", ""},
 		{"location / { try_files $uri $uri/ @a; } location @a { if ($uri ~ ^/a[0-9]/.*x$) { return 403; } rewrite ^ /index.php last; }" + fmt.Sprintf(php, ""), `"[.]php/"`, "no pattern says which", "line break"},
@@ -195,16 +197,22 @@ func TestConvert_findsLinks(t *testing.T) {
 	}
 }
 
-func TestConvert_notesAPathThatOnlyADirectoryProtects(t *testing.T) {
+func TestConvert_redirectsAPathThatOnlyADirectoryProtects(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	if err := os.Mkdir(root+"/admin", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	notes := fmt.Sprint(mustConvert(t, "server { root "+root+`; location / { try_files $uri $uri/ @app; } location @app { proxy_pass http://app; }
-		location /admin/ { deny all; } location /staff/ { deny all; } }`).Notes)
-	if !strings.Contains(notes, "/admin may reach the application") || strings.Contains(notes, "/staff may") {
-		t.Error(notes)
+	for around, want := range map[string]int{
+		"try_files $uri $uri/ @app;": 301, "error_page 404 = @app;": 301, "if (!-e $request_filename) { proxy_pass http://app; }": 301,
+		"try_files $uri @app;": 0, "if (!-f $request_filename) { proxy_pass http://app; }": 0,
+	} {
+		result := mustConvert(t, "server { root "+root+"; location / { "+around+` } location @app { proxy_pass http://app; }
+			location /admin/ { deny all; } location /staff/ { deny all; } }`)
+		table := load(t, result).table
+		if admin, staff := table.Match([]byte("a.test"), []byte("/admin")), table.Match([]byte("a.test"), []byte("/staff")); admin.Respond.Status != want || staff.Respond.Status != 0 {
+			t.Errorf("%s:\n%s", around, result.Text)
+		}
 	}
 }
 

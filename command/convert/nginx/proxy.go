@@ -240,10 +240,17 @@ func (c *converter) forwardingNote(d *directive) draft.Note {
 }
 
 func (c *converter) addRequestHeaders(r request, a *answer) {
+	isSent := map[string]bool{}
 	for _, d := range r.scope.all("proxy_set_header") {
 		name, value := headerName(a.Request, d.Arg(0)), r.settled(c.expand(r, d.Arg(1)))
 		if isForwarding(name) && c.isFromClient(value) {
 			a.Notes = append(a.Notes, c.forwardingNote(d))
+		}
+		if lower := strings.ToLower(name); value != "" && !slices.Contains(fixedHeaders, lower) {
+			if isSent[lower] {
+				a.Notes = append(a.Notes, note(d, "the application gets this header once, where nginx sends it for each line: remove the other line"))
+			}
+			isSent[lower] = true
 		}
 		written, ok := r.withPlaceholders(value)
 		switch lower := strings.ToLower(name); {

@@ -1,5 +1,6 @@
 # Converted by rondel convert from blog.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+# An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # blog.conf:19: fastcgi_pass unix:/run/php/blog.sock
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected

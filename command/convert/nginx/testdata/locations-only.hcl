@@ -1,5 +1,6 @@
 # Converted by rondel convert from locations-only.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+# An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # locations-only.conf:1: location ~ ^/monitor/index\.php(.*)$
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected

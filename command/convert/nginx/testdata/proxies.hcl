@@ -1,5 +1,6 @@
 # Converted by rondel convert from proxies.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+# An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 
 proxy {
   http     = ":80"

@@ -1,5 +1,6 @@
 # Converted by rondel convert from shop-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+# An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # shop-reported.conf:8: listen 443 ssl
 #   there is no HTTPS without a certificate, so its options in proxy are comments
 # shop-reported.conf:10: ssl_certificate /nonexistent/shop.pem

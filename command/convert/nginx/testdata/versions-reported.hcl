@@ -1,5 +1,6 @@
 # Converted by rondel convert from versions-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
+# An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected

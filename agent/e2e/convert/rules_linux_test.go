@@ -149,6 +149,7 @@ var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`
 // scriptSourceStaysHidden lets Rondel treat PHP source, and a name with a backslash, as missing where nginx sends it.
 func scriptSourceStaysHidden(e *exchange) {
 	e.excuseIf(scriptSource.MatchString(path.Base(e.nginx["file"])) || strings.Contains(e.nginx["file"], `\`))
+	e.excuseIf(scriptSource.MatchString(path.Base(e.path)) && e.isDirectory && e.addsSlash(e.nginx) && e.isAsMissing) // a directory with such a name
 }
 
 // missingAssetGets404 lets Rondel send a site's fallback page only to navigations and for paths without an extension.
@@ -199,7 +200,7 @@ func guardedDirectoriesStay(e *exchange) {
 		_, prefix := l.selector()
 		return prefix == e.path+"/"
 	})
-	e.excuseIf(isLocation && !e.guarded && !e.isDirectory && e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405"))
+	e.excuseIf(isLocation && !e.isDirectory && e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405"))
 }
 
 // ownHeaders are those that a comment names in each result.
@@ -352,7 +353,7 @@ func errorBodies(e *exchange) {
 	if e.nginx.isError() && e.rondel.isError() {
 		isKept := e.rondel["header Cache-Control"] == "no-store"
 		isPage := func(name, _ string) bool {
-			return slices.Contains([]string{"header Content-Type", "header Etag", "header Last-Modified", "header Server"}, name) || name == "header Cache-Control" && isKept || name != "status" && !strings.HasPrefix(name, "header ")
+			return slices.Contains([]string{"header Content-Type", "header Etag", "header Last-Modified", "header Server", "header X-Accel-Buffering"}, name) || name == "header Cache-Control" && isKept || name != "status" && !strings.HasPrefix(name, "header ")
 		}
 		maps.DeleteFunc(e.nginx, isPage)
 		maps.DeleteFunc(e.rondel, isPage)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -95,7 +94,7 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	isCache := isAboutFiles && !diverts && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a file cannot switch routes: for maintenance, write a route with respond, and run rondel reload"
-	} else if st.body.mayReject() || diverts && (isAboutClients || !isAboutFiles && r.isRejectedBy(then)) {
+	} else if st.body.mayReject() || diverts && (isAboutClients || r.isRejectedBy(then)) {
 		return []answer{r.deny(st.d, reason)}
 	}
 	for _, inner := range st.body.script.steps {
@@ -199,51 +198,3 @@ func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer
 	}
 	return append(yes(matched), no(r)...)
 }
-
-// splitExists tests whether the request names a file, or with -e also a directory. The answer for one that does not becomes a fallback.
-func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) (answers []answer) {
-	if !slices.Contains([]string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}, d.Arg(1)) {
-		return unsure(r)
-	}
-	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
-	switch known, _ := r.knownPath(); {
-	case needsFile && (strings.HasSuffix(known, "/") || r.namesGuardedDirectory()):
-		return missing(r)
-	case r.namesGuardedDirectory(), r.isIndex, r.internal && (isFixed(r.uri) || r.scope == r.server.scope): // a fallback is taken to exist
-		return exists(r)
-	case r.onlyFiles && needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
-		return unsure(r)
-	case r.onlyFiles:
-		return exists(r)
-	case needsFile:
-		found.fileAt = r.uri
-	}
-	found.onlyFiles = true
-	for _, first := range exists(found) {
-		r.pattern, r.when = first.Pattern, first.When
-		if first.Status >= 400 {
-			if first.Status != notKept && slices.ContainsFunc(missing(r), first.differsFrom) {
-				first.Notes = append(first.Notes, note(d, "requests are rejected as if their file existed"))
-			}
-			answers = append(answers, first)
-			continue
-		}
-		for _, second := range missing(r) {
-			if len(first.files) > 0 {
-				second = c.orElse(r, d, first, second)
-			} else if draft.Key(second.Body) != draft.Key(first.Body) {
-				second.Notes = append(second.Notes, note(d, "requests are answered as if their file were missing"))
-			}
-			answers = append(answers, second)
-		}
-	}
-	return answers
-}
-
-// differsFrom reports whether a client can tell a refusal from another answer.
-func (a answer) differsFrom(other answer) bool {
-	return !areAlike(a.Status, other.Status) || len(lostHeaders(a, other)) > 0
-}
-
-// areAlike reports whether two statuses count as the same, as 403 and 404 do.
-func areAlike(a, b int) bool { return a == b || (a == 403 || a == 404) && (b == 403 || b == 404) }

@@ -60,7 +60,8 @@ type answer struct {
 	zone            string
 	exact           bool
 	from            *scope
-	isRewritten     bool // a rewrite has given the request its path
+	uri             string // the request's last path, as a template
+	isRewritten     bool   // a rewrite has given the request its path
 	files           []candidate
 	index           []string          // the names of a directory's index, if one of the files is a directory
 	barriers        []string          // those of them that are never sent or run
@@ -96,7 +97,7 @@ func (r request) set(name, value string) request {
 
 func (r request) answer() answer {
 	l := r.scope.location()
-	a := answer{zone: r.zone, exact: r.exact, from: r.scope, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
+	a := answer{zone: r.zone, exact: r.exact, from: r.scope, uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
 	a.isRewritten = r.cause != nil && r.cause.Name == "rewrite"
 	if a.Cites = []draft.Place{place(cmp.Or(r.first, l).d)}; r.condition != nil && l == r.server.scope {
 		a.Cites = []draft.Place{place(r.condition)}

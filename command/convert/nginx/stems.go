@@ -20,7 +20,8 @@ func (l *scope) guardedStem() string {
 	if alias := around.alias(); alias != nil {
 		rest = strings.TrimPrefix(stem, alias.path)
 	}
-	if root == nil || around.handlerInForce() != nil {
+	mayFallBack := around.own["try_files"] != nil || around.errorPage(404) != nil || len(around.script.steps)+len(s.script.steps) > 0
+	if root == nil || around.handlerInForce() != nil || !mayFallBack {
 		return ""
 	}
 	if info, err := os.Stat(root.Arg(0) + rest); err != nil || !info.IsDir() {

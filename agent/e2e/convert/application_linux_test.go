@@ -21,7 +21,7 @@ const (
 	noScript   = "File not found.\n"
 	reportMark = "stand-in application "
 	reportName = "Stand-In-Report" // the header that has the report for HEAD
-	standIn    = "stand-in"        // its Server header
+	standIn    = "stand-in"        // the value of its headers that nginx may hide
 	oddHeader  = "X_odd"
 	ownAddress = "own"    // as the query after movedPath, makes it redirect to its own address
 	movedPath  = "/moved" // at the end of a path, makes an HTTP application redirect
@@ -57,7 +57,7 @@ func newApplication(config *node, name string) *application {
 func (a *application) responseHeader() http.Header {
 	h := http.Header{"Content-Type": {"text/x-report"}, "X-Accel-Expires": {"0"}, "X-Accel-Buffering": {"yes"}, "Server": {standIn}}
 	for _, name := range a.hidden {
-		h.Set(name, "from-the-application")
+		h.Set(name, standIn)
 	}
 	return h
 }

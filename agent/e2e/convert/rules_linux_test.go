@@ -176,6 +176,9 @@ func spellingsOfAnIndex(e *exchange) {
 	if target, _, _ := strings.Cut(e.nginx["target"], "?"); strings.HasSuffix(target, "/") && strings.HasSuffix(e.rondel["file"], target+"index.html") { // also at a new path
 		findsMore = true
 	}
+	if e.isDirectory && !e.found.dirWithoutIndex && e.nginx["target"] != "" && e.addsSlash(e.rondel) { // and it redirects there first
+		findsMore = true
+	}
 	redirectsFirst := finds(e.nginx) && e.addsSlash(e.rondel)
 	e.excuseIf(!e.guarded && (findsMore || redirectsFirst))
 }
@@ -198,7 +201,7 @@ func directoriesMayBeMissing(e *exchange) {
 func guardedDirectoriesStay(e *exchange) {
 	isLocation := slices.ContainsFunc(e.config.all("location"), func(l *node) bool {
 		_, prefix := l.selector()
-		return prefix == e.path+"/"
+		return prefix == e.path+"/" || prefix == e.path && l.own("alias") != nil || l.pattern != nil && l.mayTake(e.path+"/")
 	})
 	e.excuseIf(isLocation && !e.isDirectory && e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405"))
 }
@@ -263,10 +266,12 @@ func clientsAddressIsReplaced(e *exchange) {
 	}
 }
 
-// addedHeadersReplace lets add_header replace the Server header of an application, where nginx sends both.
+// addedHeadersReplace lets add_header replace an application's header, where nginx sends both.
 func addedHeadersReplace(e *exchange) {
-	if own := e.rondel["header Server"]; own != "" && e.nginx["header Server"] == asSet([]string{own, standIn}) {
-		e.ignore("header Server")
+	for name, own := range e.rondel {
+		if strings.HasPrefix(name, "header ") && e.nginx[name] == asSet([]string{own, standIn}) && !strings.Contains(own, standIn) {
+			e.ignore(name)
+		}
 	}
 }
 
@@ -340,7 +345,8 @@ func scriptsGetPathInfo(e *exchange) {
 		return
 	}
 	isMissed := e.nginx["status"] == "404" || slices.Contains(entriesOf(e.config), e.nginx["SCRIPT_NAME"]) && e.nginx["SCRIPT_NAME"] != script // a fallback has got it
-	e.excuseIf(!e.guarded && isMissed && e.rondel["SCRIPT_NAME"] == script)
+	isTested := e.nginx["status"] == "404" && slices.ContainsFunc(e.config.all("if"), func(d *node) bool { return d.arg(0) == "!-f" && d.parent.own("fastcgi_pass") != nil })
+	e.excuseIf((!e.guarded || isTested) && isMissed && e.rondel["SCRIPT_NAME"] == script)
 }
 
 // nginxHasFailed leaves out the requests for which nginx cannot open a path that it has made, or runs in a cycle.

@@ -34,7 +34,7 @@ func replaceField(dst []byte, from int, name string, change func(string) string)
 // replaceInRefresh changes the URL of a value such as "5; url=/a".
 func (l Locations) replaceInRefresh(value string) string {
 	delay, url, found := strings.Cut(value, "=")
-	if !found {
+	if !found || !strings.HasSuffix(strings.ToLower(delay), "url") {
 		return value
 	}
 	return delay + "=" + l.replace(url)

@@ -19,7 +19,7 @@ func TestLocations_replaceTheLongestBeginning(t *testing.T) {
 
 func TestLocations_alsoHoldForRefresh(t *testing.T) {
 	t.Parallel()
-	for sent, want := range map[string]string{"0; URL=http://app:3000/a?b=c": "0; URL=/a?b=c", "5": "5", "1;url=/b": "1;url=/b"} {
+	for sent, want := range map[string]string{"0; URL=http://app:3000/a?b=c": "0; URL=/a?b=c", "5": "5", "0;/a?b=http://app:3000/": "0;/a?b=http://app:3000/", "1;url=/b": "1;url=/b"} {
 		got := Locations{"//app:3000/": "/"}.Apply([]byte("HTTP/1.1 200 OK\r\nrefresh: "+sent+"\r\nA: b\r\n"), 0)
 		if string(got) != "HTTP/1.1 200 OK\r\nRefresh: "+want+"\r\nA: b\r\n" {
 			t.Errorf("%s: %q", sent, got)

@@ -22,7 +22,7 @@ type Headers struct {
 	Cookies string `opt:"cookies,reload"`
 	// Charset is added to the Content-Type of text that has none.
 	Charset string `opt:"charset,reload" since:"6"`
-	// Locations maps beginnings of the application's Location to what the client gets instead.
+	// Locations maps beginnings of the URLs in the application's Location and Refresh to what the client gets instead.
 	Locations option.Map `opt:"locations,reload"`
 }
 

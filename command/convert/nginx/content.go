@@ -112,7 +112,9 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		return []answer{first}
 	}
 	for _, second := range otherwise {
-		answers = append(answers, c.refusePathInfo(r, d, first, second)...)
+		if r.scope.handlerInForce() == nil {
+			answers = append(answers, c.refusePathInfo(r, d, first, second)...)
+		}
 		answers = append(answers, c.orElse(r, d, first, second))
 	}
 	return answers
@@ -122,7 +124,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 // to the fallback, but a route whose index is a script would run that.
 func (c *converter) refusePathInfo(r request, d *directive, first, fallback answer) []answer {
 	isMissing := fallback.Status == 404 && fallback.from == first.from // by "=404", which is no guard
-	if fallback.Status < 400 || fallback.Status == notKept || isMissing || first.Scripts == nil || r.scope.handlerInForce() != nil || r.exact {
+	if fallback.Status < 400 || fallback.Status == notKept || isMissing || first.Scripts == nil || r.exact {
 		return nil
 	}
 	var extensions []string
@@ -192,18 +194,27 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 	return c.merge(r, d, a, second)
 }
 
-// merge adds the service, guards and headers of the answer that a route's index or fallback has.
-func (c *converter) merge(r request, d *directive, a, second answer) answer {
-	passed := second.Guards
-	if passed.Rate = (draft.Rate{}); !a.Include(passed) {
-		own := a.Guards
-		if own.Rate = (draft.Rate{}); !passed.Include(own) {
-			r.pattern, r.when = a.Pattern, a.When
-			return r.deny(d, fmt.Sprintf("one route cannot have the rules of both this location and that of line %d: give both the same rules", second.At.Line))
-		}
+// addGuards adds the guards of the answer that a route's index or fallback has. It returns a denial if that is not possible.
+func addGuards(r request, d *directive, a, second answer) answer {
+	passed, own := second.Guards, a.Guards
+	passed.Rate, own.Rate = draft.Rate{}, draft.Rate{}
+	switch {
+	case a.Include(passed):
+	case passed.Include(own):
 		passed.Rate = a.Rate
 		a.Guards = passed
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rules of line %d hold for all files of this location", second.At.Line)))
+	default:
+		r.pattern, r.when = a.Pattern, a.When
+		return r.deny(d, fmt.Sprintf("one route cannot have the rules of both this location and that of line %d: give both the same rules", second.At.Line))
+	}
+	return a
+}
+
+// merge adds the service, guards and headers of the answer that a route's index or fallback has.
+func (c *converter) merge(r request, d *directive, a, second answer) answer {
+	if a = addGuards(r, d, a, second); a.Status != 0 {
+		return a
 	}
 	if second.Rate != a.Rate && second.Rate.Requests > 0 {
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rate limit of line %d does not count requests that get there from here", second.At.Line)))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -79,19 +80,23 @@ func (c *converter) candidateOf(r request, name string) (_ request, uri, file st
 	return r, uri, file
 }
 
+var numbered = regexp.MustCompile(`\$[1-9]`)
+
 var withoutExtension = pattern.Must("/[^./]*$")
 
 // serveFiles answers with the first file that exists of those that try_files names, or with the request's own.
 func (c *converter) serveFiles(r request, guards draft.Guards, names []string) answer {
-	l := r.scope.alias()
-	isAlias := l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.hasScripts // which is a directory
-	if isAlias || r.namesGuardedDirectory() && findsDirectoryFirst(names) {
-		if !isAlias {
-			l, _ = r.server.descend(r.zone+"/", true)
-		}
-		a := c.redirect(r, l.d, 301, vPath+"/?"+r.query)[0]
+	addSlash := func(to *scope) answer {
+		a := c.redirect(r, to.d, 301, vPath+"/?"+r.query)[0]
 		a.Guards = guards
 		return a
+	}
+	l := r.scope.alias()
+	if l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.hasScripts { // the alias itself is a directory
+		return addSlash(l)
+	}
+	if _, hasCaptures := r.variables["1"]; l != nil && l != r.scope.location() && !hasCaptures && numbered.MatchString(l.last("root").Arg(0)) {
+		r = r.with(note(l.last("root"), "the alias has lost its capture in a location within this one, so nginx finds no file there, and Rondel may find an index: give that location its own alias"))
 	}
 	type file struct{ name, uri, path string }
 	var list []file
@@ -129,7 +134,10 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 		case !strings.HasSuffix(f.uri, "/") || names == nil && f.uri == r.uri && !isFixed(f.uri):
 			a.files = append(a.files, candidate{path: f.path})
 			a.Notes = append(a.Notes, c.checkCandidate(r, a, f.uri)...)
-		case names == nil && f.uri == r.uri, f.uri == r.fileAt+"/" && r.fileAt != "":
+		case names == nil && f.uri == r.uri:
+		case r.fileAt != "" && f.uri == r.fileAt+"/": // -f has let no directory pass
+		case c.reachesGuardedDirectory(r, f.uri, a.files):
+			return addSlash(r.server.stems[r.zone])
 		case c.mayBeDirectory(r, f.uri):
 			a = c.addIndex(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
 			switch {

@@ -125,6 +125,9 @@ func (c *converter) followIndex(r request, a answer, d *directive, name string, 
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s is no index of some directories, where nginx gives it the location of line %d: give each an exact route", name, index.At.Line)))
 		case index.Status != 0 || index.Service != "" || index.dir != a.dir:
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d: give the directory a route like that one", name, index.At.Line)))
+			if a.isRewritten { // the proxy would apply those rules only to the client's own path
+				a = addGuards(r, d, a, index)
+			}
 		default:
 			if l := index.from.location(); l.exact || l.re != nil { // the rules of its route hold for the file anyway
 				index.Guards = a.Guards

@@ -148,6 +148,9 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 	if _, isForPage := r.variables["request_method"]; isForPage && slices.Contains(methods, "GET") { // nginx fetches an error page by GET
 		return run(r)
 	} else if isForPage {
+		if slices.Contains(methods, "HEAD") {
+			r = r.with(note(l.limit.d, "HEAD is rejected too where an error page leads here, although nginx keeps that method: allow GET as well"))
+		}
 		return limited(r)
 	}
 	return c.splitRaw(r, []branch{{draft.Method, methods.Not(), limited}}, run, limited)

@@ -118,14 +118,14 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		if l.addsSlash() || l.hasOwnIndex() {
 			add(strings.TrimSuffix(l.path, "/"), true)
 		}
-		if stem := l.guardedStem(); stem != "" {
-			add(stem, true)
-		}
 		if l.hasOwnIndex() && !isPlain(l.path) {
 			c.report(l.d, "the path without its final slash may get no redirect to this directory: give it a route with a pattern and respond")
 		}
 	}
 	for _, l := range slices.Concat(s.locations, s.regexes) {
+		for _, stem := range l.guardedStems() {
+			add(stem, true)
+		}
 		if stem := l.aliasStem(); stem != "" && s.hasScripts {
 			add(stem, true)
 			add(stem+"/", false)

@@ -143,8 +143,19 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /a/ { if (-e $request_filename) { rewrite ^ /b.txt last; } }`, "site", "as if their file were missing", ""},
 		{`location / { if (!-f $request_filename) { return 404; } try_files /b.txt =404; }`, "404", "as if their file were missing", ""},
 		{`location / { if (!-f $request_filename) { proxy_pass http://app; } if (-e $request_filename) { return 404; } }`, "404", "as if their file existed", ""},
-		{`location / { auth_basic A; auth_basic_user_file /u; if (!-f $request_filename) { return 404; } }`, "basic_auth", "needs the login too", ""},
+		{`location / { auth_basic A; auth_basic_user_file /u; if (!-f $request_filename) { return 404; } }`, "basic_auth", "also hold for a missing file", ""},
 		{`location / { deny all; } location /a/ { if (-d $request_filename) { rewrite ^ /b last; } }`, "403", "requests are denied", ""},
+		{`if (!-e $request_filename) { return 404; } location /b/ { root /other; }`, "404", "as if their file were missing", ""},
+		{`if (!-e $request_filename) { rewrite ^ /a.html last; } location /b/ { deny 10.0.0.1; }`, "deny", "also hold for a missing file", ""},
+		{`location /a/ { rewrite ^ /b.zip; if (!-f $request_filename) { return 302 /c; } }`, "b.zip", "404 instead of 302", ""},
+		{`location / { if (!-f $request_filename) { add_header A a; } proxy_pass http://app; }`, "app", "as if their file were missing", ""},
+		{`location /a/ { alias /b/; if (!-f $document_root$uri) { return 404; } }`, "403", "requests are denied", ""},
+		{`location ~ \.php { if (!-f $request_filename) { return 403; } include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }`, `[.]php/`, "", "no file is sent"},
+		{fmt.Sprintf(php, "if (!-f $document_root$fastcgi_script_name) { return 404; }"), "scripts", "", ""},
+		{`location / { proxy_pass http://app; proxy_set_header A 1; proxy_set_header A ""; }`, `A = "1"`, "", ""},
+		{`location ~ ^/m/(.*)$ { alias /m/$1; location ~ \.jpg$ { expires 1h; } }`, "m", "lost its capture", "line break"},
+		{`location /a/ { rewrite ^/a/(.*)$ /$1 break; } location / { deny 10.0.0.1; root /other; }`, "deny", "hold for all files", "line break"},
+		{`error_page 404 =200 /a.html; location / { limit_except HEAD { deny all; } } location /b/ { return 404; }`, "403", "HEAD is rejected too", ""},
 		{"listen 443 ssl;", "http3 = false", "without a certificate", ""},
 		{`if ($is_args = "") { return 403; }`, `query = ""`, "", ""},
 		{"etag off;", "site", "keep their ETag", ""},
@@ -205,12 +216,12 @@ func TestConvert_findsLinks(t *testing.T) {
 func TestConvert_redirectsAPathThatOnlyADirectoryProtects(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
-	if err := os.Mkdir(root+"/admin", 0o755); err != nil {
+	if err := errors.Join(os.Mkdir(root+"/admin", 0o755), os.WriteFile(root+"/a.txt", nil, 0o644)); err != nil {
 		t.Fatal(err)
 	}
 	for around, want := range map[string]int{
 		"try_files $uri $uri/ @app;": 301, "error_page 404 = @app;": 301, "if (!-e $request_filename) { proxy_pass http://app; }": 301,
-		"try_files $uri @app;": 0, "if (!-f $request_filename) { proxy_pass http://app; }": 0,
+		"try_files $uri $uri.html $uri/ @app;": 301, "try_files $uri /a.txt $uri/ @app;": 0, "try_files $uri @app;": 0, "if (!-f $request_filename) { proxy_pass http://app; }": 0,
 	} {
 		result := mustConvert(t, "server { root "+root+"; location / { "+around+` } location @app { proxy_pass http://app; }
 			location /admin/ { deny all; } location /staff/ { deny all; } }`)

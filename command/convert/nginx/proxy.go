@@ -246,7 +246,9 @@ func (c *converter) addRequestHeaders(r request, a *answer) {
 		if isForwarding(name) && c.isFromClient(value) {
 			a.Notes = append(a.Notes, c.forwardingNote(d))
 		}
-		if lower := strings.ToLower(name); value != "" && !slices.Contains(fixedHeaders, lower) {
+		if lower := strings.ToLower(name); value == "" && isSent[lower] { // it does not take back the earlier line
+			continue
+		} else if value != "" && !slices.Contains(fixedHeaders, lower) {
 			if isSent[lower] {
 				a.Notes = append(a.Notes, note(d, "the application gets this header once, where nginx sends it for each line: remove the other line"))
 			}

@@ -25,7 +25,7 @@ type server struct {
 	redirects   map[*pattern.Pattern]bool // those of them that only redirect whole paths
 	moves       []move
 	zones       map[pattern.Head]bool // all that it has
-	stems       map[string]*directive // see guardedStem; each with its root
+	stems       map[string]*scope     // see guardedStems
 	doubts      doubts
 	patterns    int // how many others it has
 	hasScripts  bool

@@ -1,0 +1,119 @@
+package nginx
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// ownFile has the ways to name the request's file in a condition.
+var ownFile = []string{"$request_filename", "$document_root$uri", "$document_root$fastcgi_script_name", "$realpath_root$fastcgi_script_name"}
+
+// splitExists tests whether the request names a file, or with -e also a directory. A route can tell that only by looking
+// for the file that it sends or runs. The answer for a missing file then becomes its fallback.
+func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) (answers []answer) {
+	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
+	isFallback := r.internal && !r.rewritten && (isFixed(r.uri) || r.scope == r.server.scope)
+	switch known, _ := r.knownPath(); {
+	case !slices.Contains(ownFile, d.Arg(1)):
+		return unsure(r)
+	case r.scope.alias() != nil && d.Arg(1) != "$request_filename": // the others append the whole path to an alias
+		return unsure(r)
+	case needsFile && (strings.HasSuffix(known, "/") || c.namesGuardedDirectory(r)): // a directory is no file
+		return missing(r)
+	case c.namesGuardedDirectory(r), r.isIndex: // the converter or nginx has found it
+		return exists(r)
+	case isFallback: // it is taken to exist
+		return exists(r)
+	case r.onlyFiles && needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
+		return unsure(r)
+	case r.onlyFiles: // an earlier test has found it
+		return exists(r)
+	case needsFile:
+		found.fileAt = r.uri
+	}
+	found.onlyFiles = true
+	for _, first := range exists(found) {
+		r.pattern, r.when = first.Pattern, first.When
+		others := missing(r)
+		if first.Status >= 400 {
+			answers = append(answers, rejectAll(d, first, others))
+			continue
+		}
+		for _, second := range others {
+			if first.opensFileOf(r, needsFile) {
+				if !r.scope.keepsPathInfo(d, second) {
+					answers = append(answers, c.refusePathInfo(r, d, first, second)...)
+				}
+				second = c.orElse(r, d, first.checkRulesForMissing(d, second), second)
+			} else if !first.isLike(second) {
+				second.Notes = append(second.Notes, note(d, "requests are answered as if their file were missing"+writeTry))
+			}
+			answers = append(answers, second)
+		}
+	}
+	return answers
+}
+
+const writeTry = ": a route can test only the file that it sends, with files.try"
+
+// rejectAll returns the refusal for a file that exists, with a note if a missing one gets other answers.
+func rejectAll(d *directive, refusal answer, others []answer) answer {
+	isOther := func(o answer) bool { return refusal.differsFrom(o) || len(o.Notes) > len(refusal.Notes) }
+	if refusal.Status != notKept && slices.ContainsFunc(others, isOther) {
+		refusal.Notes = append(refusal.Notes, note(d, "requests are rejected as if their file existed"+writeTry))
+	}
+	return refusal
+}
+
+// opensFileOf reports whether an answer sends or runs what a test has found for a request.
+func (a answer) opensFileOf(r request, isFile bool) bool {
+	if len(a.files) == 0 || a.uri != r.uri || !a.from.hasRootOf(r.scope) {
+		return false
+	}
+	tries := a.from.own["try_files"]
+	if tries == nil {
+		return true
+	}
+	isOwn := tries[0].Arg(0) == "$uri" || tries[0].Arg(0) == "$fastcgi_script_name"
+	return isOwn && (isFile || tries[0].Arg(1) == "$uri/" || a.from.handlerInForce() != nil)
+}
+
+// hasRootOf reports whether two scopes find the same file for a path.
+func (s *scope) hasRootOf(other *scope) bool {
+	return s.alias() == other.alias() && path.Clean(s.last("root").Arg(0)) == path.Clean(other.last("root").Arg(0))
+}
+
+// keepsPathInfo reports whether a location for scripts runs "/a.php/b" despite a test. The test may concern only the script.
+// And a 404 says only that nginx has not found it, which the manual names as a difference of every site.
+func (s *scope) keepsPathInfo(test *directive, missing answer) bool {
+	isOfScript := strings.HasSuffix(test.Arg(1), "script_name") && s.last("fastcgi_split_path_info") != nil
+	return s.handlerInForce() != nil && (isOfScript || missing.Status == 404)
+}
+
+// checkRulesForMissing reports that a route applies its rules before it looks for a file, where nginx diverts a missing file first.
+func (a answer) checkRulesForMissing(d *directive, missing answer) answer {
+	rules := a.Guards
+	rules.Rate = draft.Rate{}
+	if isRejectedAlike := rules.Login == (draft.Login{}) && areAlike(missing.Status, 403); !missing.Include(rules) && !isRejectedAlike {
+		text := fmt.Sprintf("the rules of line %d also hold for a missing file, which nginx diverts before them: give such paths a route of their own", a.At.Line)
+		a.Notes = append(slices.Clip(a.Notes), note(d, text))
+	}
+	return a
+}
+
+// isLike reports whether two answers become the same route.
+func (a answer) isLike(other answer) bool {
+	return draft.Key(a.Body, a.headers) == draft.Key(other.Body, other.headers) && slices.Equal(a.files, other.files)
+}
+
+// differsFrom reports whether a client can tell a refusal from another answer.
+func (a answer) differsFrom(other answer) bool {
+	return !areAlike(a.Status, other.Status) || len(lostHeaders(a, other)) > 0
+}
+
+// areAlike reports whether two statuses count as the same, as 403 and 404 do.
+func areAlike(a, b int) bool { return a == b || (a == 403 || a == 404) && (b == 403 || b == 404) }

@@ -326,7 +326,7 @@ func upstreamGetsClientsHost(e *exchange) {
 // filesAreOnlyForGET lets Rondel treat a file or directory as missing for other methods than GET and HEAD.
 func filesAreOnlyForGET(e *exchange) {
 	isRead := slices.Contains([]string{"", "GET", "HEAD"}, e.method)
-	metFile := e.nginx["status"] == "405" && (e.rondel["upstream"] != "" || e.addsSlash(e.rondel))
+	metFile := e.nginx["status"] == "405" && (e.rondel["upstream"] != "" || e.addsSlash(e.rondel) || e.rondel["status"] == "404" && e.isDirectory)
 	metDirectory := (e.found.dirWithIndex || e.found.dirWithoutIndex) && e.addsSlash(e.nginx) || e.slashed != nil && e.isAsMissing
 	e.excuseIf(!isRead && !e.guarded && (metFile || metDirectory))
 }

@@ -83,6 +83,9 @@ type Rule struct {
 	isException bool // from the refusal of another zone, which equal rules of that zone may have to follow
 }
 
+// OddPaths is the hint of the rule that rejects the paths which a pattern may read differently. It has a note of its own.
+const OddPaths = "odd-paths"
+
 func (r *Rule) isConditional() bool { return r.Pattern != nil || !r.When.isZero() }
 
 // Body has the options of a route that say what happens to a request.

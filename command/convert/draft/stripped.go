@@ -11,7 +11,7 @@ import (
 // sharedRule is a route whose rules hold for the stripped paths of a service, because another route without strip_prefix has that service.
 type sharedRule struct{ rule, other *route }
 
-var ordinaryPath = pattern.Must(`^[ -~]*$`)
+var withoutControl = pattern.Must(`^[^\x00-\x1f]*$`)
 
 // checkStripped reports the rules that a route with strip_prefix gets from other routes. The proxy takes a stripped path for an
 // alias if it is below the path of another route to the same service.
@@ -19,7 +19,7 @@ func (b *builder) checkStripped(site []*route) {
 	var rules []*route
 	unstripped := map[string][]*route{} // by service
 	for _, r := range site {
-		if (r.refuses() || !(Guards{}).Include(r.Guards)) && b.Overlap(r.Pattern, ordinaryPath) {
+		if (r.refuses() || !(Guards{}).Include(r.Guards)) && r.Hint != OddPaths && b.Overlap(r.Pattern, withoutControl) {
 			rules = append(rules, r)
 		}
 		if !r.StripPrefix {

@@ -244,8 +244,12 @@ func (c *converter) namesScriptFile(r request, arg string) bool {
 	if filename == nil || !strings.Contains(arg, "$") || c.expand(r, arg) != c.expand(r, filename.Arg(1)) {
 		return false
 	}
-	if r.scope.last("fastcgi_split_path_info") != nil && (r.scope.losesPathInfo() || strings.HasSuffix(arg, "$fastcgi_script_name")) {
+	splits := r.scope.last("fastcgi_split_path_info") != nil
+	if splits && (r.scope.losesPathInfo() || strings.HasSuffix(arg, "$fastcgi_script_name")) {
 		return true
+	}
+	if splits && arg != filename.Arg(1) { // for "/a.php/b.php", only SCRIPT_FILENAME ends with the script
+		return false
 	}
 	own := r.scope.location().re
 	return own != nil && c.Covers(endsWithScript, own) || c.Covers(endsWithScript, c.pathsOf(r), r.pattern)

@@ -156,6 +156,8 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location ~ ^/m/(.*)$ { alias /m/$1; location ~ \.jpg$ { expires 1h; } }`, "m", "lost its capture", "line break"},
 		{`location /a/ { rewrite ^/a/(.*)$ /$1 break; } location / { deny 10.0.0.1; root /other; }`, "deny", "hold for all files", "line break"},
 		{`error_page 404 =200 /a.html; location / { limit_except HEAD { deny all; } } location /b/ { return 404; }`, "403", "HEAD is rejected too", ""},
+		{fmt.Sprintf(php, `fastcgi_split_path_info ^(.+?\.php)(/.*)$; fastcgi_param A $request_filename;`), "scripts", "scripts do not get this value", ""},
+		{`location ^~ /m/ { proxy_pass http://app/; } location /ws { proxy_pass http://app; } location ~ ^/café { return 404; }`, "strip_prefix", "without the prefix", ""},
 		{"listen 443 ssl;", "http3 = false", "without a certificate", ""},
 		{`if ($is_args = "") { return 403; }`, `query = ""`, "", ""},
 		{"etag off;", "site", "keep their ETag", ""},

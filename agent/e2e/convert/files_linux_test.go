@@ -210,6 +210,7 @@ func createDir(name string) (created []string) {
 type found struct {
 	file, dirWithIndex, dirWithoutIndex bool
 	dirWithScript                       bool // as an index
+	dirWithNamedIndex                   bool // one that a directive names, and not only the default
 }
 
 // lookBeyondRewrites says what a path names, or else what so many rewrites make of it.
@@ -240,6 +241,9 @@ func (t tree) look(uri string) (f found) {
 		f.file = f.file || !info.IsDir()
 		f.dirWithScript = f.dirWithScript || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 			return path.Ext(e.Name()) == ".php" && t.isIndex(withoutPathInfo(uri), name, e.Name())
+		})
+		f.dirWithNamedIndex = f.dirWithNamedIndex || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+			return slices.ContainsFunc(t.blocks, func(b *node) bool { d := b.inherited("index"); return d != nil && slices.Contains(d.args, e.Name()) })
 		})
 		f.dirWithIndex = f.dirWithIndex || hasIndex
 		f.dirWithoutIndex = f.dirWithoutIndex || info.IsDir() && !hasIndex

@@ -193,8 +193,10 @@ func directoriesMayBeMissing(e *exchange) {
 	runsNoIndex := e.found.dirWithScript && e.slashed != nil && (!isIndex || script != "" && script == e.rondel["SCRIPT_FILENAME"])
 	isDenied := e.isDirectory && e.nginx.isError() && (slices.Contains(alikeRejections, e.nginx["status"]) || len(e.refusals) > 0)
 	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
+	// If a return answers for the directory, nothing shows whether the default index counts there.
+	mayLackIndex := e.slashed["body"] != "" && len(e.config.all("index")) > 0 && !e.found.dirWithNamedIndex
 	isNotFound := slices.Contains(alikeRejections, e.rondel["status"])
-	e.excuseIf(!e.guarded && isBare || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage) && e.isAsMissing)
+	e.excuseIf(!e.guarded && isBare || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage || mayLackIndex) && e.isAsMissing)
 }
 
 // guardedDirectoriesStay lets Rondel redirect to the directory of a location after the rig has removed it, since the converter has seen it.
@@ -203,7 +205,9 @@ func guardedDirectoriesStay(e *exchange) {
 		_, prefix := l.selector()
 		return prefix == e.path+"/" || prefix == e.path && l.own("alias") != nil || l.pattern != nil && l.mayTake(e.path+"/")
 	})
-	e.excuseIf(isLocation && !e.isDirectory && e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405"))
+	redirects := e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405")
+	rejectsFirst := e.guarded && e.rondel["status"] == e.nginx["status"] && e.last["status"] == e.nginx["status"] && !maps.Equal(e.last, e.nginx) // by the redirect's rules
+	e.excuseIf(isLocation && !e.isDirectory && (redirects || rejectsFirst))
 }
 
 // ownHeaders are those that a comment names in each result.

@@ -23,6 +23,11 @@ const shopSite = `server {
   location /private/ { auth_basic Staff; auth_basic_user_file /etc/shop/users; }
 }`
 
+const shopLogin = `basic_auth {
+    file  = "/etc/shop/users"
+    realm = "Staff"
+  }`
+
 const shopTranslation = `proxy {
   http = ":80"
   headers {
@@ -58,7 +63,7 @@ route "staff" {
 }
 route "private" {
   path = "/private/"
-  basic_auth { file = "/etc/shop/users" }
+  ` + shopLogin + `
   files { root = "/srv/shop" }
 }`
 
@@ -124,7 +129,7 @@ func TestRig_noticesWrongTranslations(t *testing.T) {
 	}{
 		"none":                         {"", "", same, ""},
 		"dropped address rule":         {`allow = ["10.0.0.0/8"]`, "", guardLost, "/staff/"},
-		"dropped login with a message": {`basic_auth { file = "/etc/shop/users" }`, ":12: lost", guardLost, "/private/"},
+		"dropped login with a message": {shopLogin, ":12: lost", guardLost, "/private/"},
 		"wrong upstream path":          {"strip_prefix = true", "", silent, `target "/api/`},
 		"lost header":                  {`X-Frame-Options = "DENY"`, "", silent, `X-Frame-Options "DENY"`},
 		"lost header with a message":   {`X-Frame-Options = "DENY"`, ":9: lost", reported, `X-Frame-Options "DENY"`},

@@ -18,6 +18,7 @@ type step func(*exchange) verdict
 // response of whichever step answers.
 var steps = [...]step{
 	(*exchange).advise,        // warnings about a proxy in front
+	(*exchange).rejectUnusual, // strict_requests
 	(*exchange).local,         // ACME challenges and redirect_https
 	(*exchange).findRoute,     // host, path, pattern and when
 	(*exchange).admitRequest,  // the access rules for the request's own names

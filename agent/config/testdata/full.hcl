@@ -134,6 +134,7 @@ route "shop" {
   }
 
   any_spelling        = true
+  clean_path          = true
   hash_fallback       = "least_load"
   hash_balance_factor = 150
 
@@ -322,6 +323,8 @@ proxy {
     query  = "none"
   }
   h2c         = true
+
+  strict_requests = true
   http3       = false
   max_streams = 200
   compress    = ["zstd", "gzip"]

@@ -38,9 +38,10 @@ type Options struct {
 	ProxyProtocol     ProxyProtocol  `opt:"proxy_protocol,reload" default:"off" rule:"off|listed|required"`
 	ProxyProtocolFrom []netip.Prefix `opt:"proxy_protocol_from,reload"`
 	RedirectHTTPS     bool           `opt:"redirect_https,reload"`
-	H2C               bool           `opt:"h2c,reload"`      // clients may use HTTP/2 without TLS
-	Compress          []Coding       `opt:"compress,reload"` // for responses that applications send uncompressed; preferred ones first
-	Headers           Headers        `opt:"headers"`         // for all routes, and requests without one
+	StrictRequests    bool           `opt:"strict_requests,reload"` // TRACE and unusual requests are rejected, as by nginx
+	H2C               bool           `opt:"h2c,reload"`             // clients may use HTTP/2 without TLS
+	Compress          []Coding       `opt:"compress,reload"`        // for responses that applications send uncompressed; preferred ones first
+	Headers           Headers        `opt:"headers"`                // for all routes, and requests without one
 	Timeouts          Timeouts
 	Limits            Limits
 }
@@ -139,6 +140,7 @@ type Route struct {
 	BasicAuth   BasicAuth      `opt:"basic_auth"`
 	ForwardAuth ForwardAuth    `opt:"forward_auth"`
 	Respond     Respond        `opt:"respond"`
+	CleanPath   bool           `opt:"clean_path" path:"cleans" since:"6"` // the instance gets the path by which the route was chosen
 	StripPrefix bool           `opt:"strip_prefix" path:"cleans"`
 	Files       Files          `opt:"files"`
 	Rewrite     string         `opt:"rewrite" path:"cleans"`  // the target for requests that name no file or script

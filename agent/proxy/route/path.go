@@ -137,6 +137,25 @@ func Climbs(path []byte) (found bool) {
 	return found
 }
 
+// IsWellFormed reports whether a path begins with a slash, has only valid escapes, none of which is %00, and stays below its root.
+func IsWellFormed(path []byte) bool {
+	if !bytes.HasPrefix(path, []byte("/")) {
+		return false
+	}
+	for rest := path; len(rest) > 0; {
+		b, n := decodeByte(rest)
+		if b == 0 || b == '%' && n == 1 {
+			return false
+		}
+		rest = rest[n:]
+	}
+	isBelowRoot := true
+	if HasDotSegments(path) {
+		reading(0).clean(nil, path, func(from, _ []byte) { isBelowRoot = isBelowRoot && len(from) > 1 })
+	}
+	return isBelowRoot
+}
+
 // EscapePath returns a decoded path as it is sent. Agents compare the result with each other's.
 func EscapePath(path []byte) string { return (&url.URL{Path: string(path)}).EscapedPath() }
 

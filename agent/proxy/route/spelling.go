@@ -6,7 +6,7 @@ import "strings"
 type Match struct {
 	// Entry is nil if no route matches.
 	*Entry
-	// Sent is the path for the instance. It is the request's own, unless the instance could
+	// Sent is the path for the instance. It is the request's own, unless the route has CleanPath or the instance could
 	// take that for the path of another route.
 	Sent []byte
 }
@@ -44,7 +44,10 @@ func (s *Site) Find(path []byte) Match {
 		plain = t.clean.plain(s.host, cleaned)
 	}
 	moved := sent == nil || plain == nil || sent.Route != plain.Route || sent.Prefix != plain.Prefix
-	if leaves || moved && (climbs || sent != nil && sent.protects) {
+	switch {
+	case e.CleanPath:
+		path = []byte(EscapeAsBrowser(cleaned))
+	case leaves || moved && (climbs || sent != nil && sent.protects):
 		path = []byte(EscapePath(cleaned))
 	}
 	return Match{e, path}

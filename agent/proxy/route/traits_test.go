@@ -41,6 +41,7 @@ func TestTags_sayWhatARouteDoesToItsPath(t *testing.T) {
 		want   [3]bool // any spelling, protects, restricts
 	}{
 		"empty options": {func(r *Route) { r.Allow, r.Headers.Request = []netip.Prefix{}, option.Map{} }, [3]bool{}},
+		"clean_path":    {func(r *Route) { r.CleanPath = true }, [3]bool{true}},
 		"any_spelling":  {func(r *Route) { r.AnySpelling = true }, [3]bool{true}},
 		"buffer":        {func(r *Route) { r.Buffer = 1 }, [3]bool{}},
 		"files":         {func(r *Route) { r.Files.Root = "/srv" }, [3]bool{true}},

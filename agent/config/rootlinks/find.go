@@ -37,6 +37,16 @@ func Find(root string, allowed []string, budget *int) (found []Link, complete bo
 	return found, complete
 }
 
+// Directories returns the names of the directories below root that the proxy may serve, as far as the budget reaches.
+func Directories(root string, budget *int) (names []string) {
+	walk(root, budget, func(name, path string, e fs.DirEntry) {
+		if l, isLink := linkAt(name, path, e); e.IsDir() || isLink && l.isDir {
+			names = append(names, name)
+		}
+	})
+	return names
+}
+
 // walk visits the entries of the directories below root that the proxy may serve, the least deep ones first. It also looks
 // into linked directories. The name of an entry is below the root, and its path has no links.
 //

@@ -99,6 +99,7 @@ type Body struct {
 	Balance     string `json:",omitempty"`
 	HashOn      string `json:",omitempty"`
 	NotSticky   bool   `json:",omitempty"`
+	CleanPath   bool   `json:",omitempty"`
 	StripPrefix bool   `json:",omitempty"`
 	Rewrite     string `json:",omitempty"`
 

@@ -109,6 +109,7 @@ func (p *Proxy) write(l *lines) {
 		}
 		*l = append(*l, option)
 	}
+	l.flag("strict_requests", true)
 	if p.Compress {
 		l.list("compress", []string{"gzip"})
 	}
@@ -163,6 +164,7 @@ func (r *route) write(l *lines, p *Proxy) {
 	l.text("hash_on", r.HashOn)
 	l.list("allow", r.Allow)
 	l.list("deny", r.Deny)
+	l.flag("clean_path", r.CleanPath)
 	l.flag("strip_prefix", r.StripPrefix)
 	l.text("rewrite", r.Rewrite)
 	l.text("error_page", r.ErrorPage)
@@ -199,7 +201,7 @@ func (r *route) write(l *lines, p *Proxy) {
 // needsAnySpelling reports whether no other option has the cleaned path choose the route, as in nginx.
 func (r *route) needsAnySpelling(p *Proxy) bool {
 	hasHeaders := len(without(r.Request, p.request))+len(without(r.Response, p.response))+len(r.Locations) > 0
-	changesPath := r.Root != "" || r.StripPrefix || r.Rewrite != ""
+	changesPath := r.Root != "" || r.CleanPath || r.StripPrefix || r.Rewrite != ""
 	isPlain := !r.exact && !r.isConditional() && (Guards{}).Include(r.Guards) && !hasHeaders && !changesPath
 	return isPlain && r.Service != "" && !slices.Equal(r.paths, []string{"/"})
 }

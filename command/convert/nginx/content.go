@@ -68,7 +68,7 @@ func (s *scope) handlerInForce() *directive { return cmp.Or(s.handler, s.locatio
 // begin returns the answer of a request that reaches files or a service.
 func (c *converter) begin(r request, guards draft.Guards) answer {
 	a := r.answer()
-	a.Guards = guards
+	a.Guards, a.root = guards, c.rootOf(r)
 	c.addRate(r, &a)
 	return a
 }
@@ -88,6 +88,14 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	}
 	first := serve(r, guards, names)
 	if first.Status != 0 || r.onlyFiles {
+		return []answer{first}
+	}
+	if names != nil && first.runsOtherScript {
+		const reason = "a route cannot test a file and then run another script: remove try_files, or run the script that it finds"
+		if strings.HasPrefix(last, "=4") && last != "=404" {
+			return []answer{r.deny(d, reason)}
+		}
+		first.Notes = append(first.Notes, note(d, "the script also runs if no candidate exists, because "+reason))
 		return []answer{first}
 	}
 	if first.Service == "" && (isFixed(r.uri) || r.broken) || strings.HasPrefix(r.uri, vPath+".") {
@@ -222,7 +230,7 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 	if second.Service != "" {
 		a.Service, a.Balance, a.HashOn, a.Rewrite, a.base = second.Service, second.Balance, second.HashOn, second.Rewrite, second.base
 		a.Request, a.Params, a.Accel, a.ErrorPage = second.Request, second.Params, second.Accel, second.ErrorPage
-		a.Timeouts, a.MaxBody, a.Locations, a.Hidden = second.Timeouts, second.MaxBody, second.Locations, second.Hidden
+		a.Timeouts, a.MaxBody, a.Locations, a.Hidden, a.CleanPath = second.Timeouts, second.MaxBody, second.Locations, second.Hidden, second.CleanPath
 		a.Scripts = unique(slices.Concat(second.Scripts, a.Scripts))
 	}
 	if a.Charset != second.Charset {

@@ -25,18 +25,20 @@ type converter struct {
 	file *nginxconf.Config
 	out  draft.Config
 
-	servers   []*server
-	named     map[string]bool       // the names of all servers
-	upstreams map[string]*directive // by name
-	maps      map[string]*mapping   // by the variable that they define
-	rates     map[string]*directive // limit_req_zone by its name
-	services  map[string]service    // by protocol and address
-	names     draft.Names           // of services
-	patterns  map[string]*pattern.Pattern
-	rawForms  map[test][]*pattern.Pattern
-	links     map[string][]string // the option for each root
-	spellings map[string]string   // how the file writes each variable
-	isUsed    map[string]bool     // variables that are no flags
+	servers     []*server
+	named       map[string]bool       // the names of all servers
+	upstreams   map[string]*directive // by name
+	maps        map[string]*mapping   // by the variable that they define
+	rates       map[string]*directive // limit_req_zone by its name
+	services    map[string]service    // by protocol and address
+	names       draft.Names           // of services
+	patterns    map[string]*pattern.Pattern
+	rawForms    map[test][]*pattern.Pattern
+	links       map[string][]string     // the option for each root
+	dirs        map[string][]string     // the directories below each root
+	scriptNotes map[*scope][]draft.Note // see checkScriptDirectories
+	spellings   map[string]string       // how the file writes each variable
+	isUsed      map[string]bool         // variables that are no flags
 
 	isBare       bool       // the file has locations without a server
 	verifies     bool       // some upstream's certificate is verified
@@ -46,6 +48,7 @@ type converter struct {
 	lostRealIP   *directive // clients' addresses differ because of it
 
 	filesSeen int // in the search for links
+	dirsSeen  int // in that for directories
 	steps     int
 	err       error // the first
 }
@@ -55,7 +58,8 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 	c := &converter{
 		file: file, out: draft.Config{From: file.Name}, named: map[string]bool{}, upstreams: map[string]*directive{}, maps: map[string]*mapping{},
 		rates: map[string]*directive{}, services: map[string]service{}, names: draft.Names{}, patterns: map[string]*pattern.Pattern{},
-		rawForms: map[test][]*pattern.Pattern{}, isUsed: map[string]bool{}, links: map[string][]string{}, spellings: map[string]string{},
+		rawForms: map[test][]*pattern.Pattern{}, isUsed: map[string]bool{}, links: map[string][]string{}, dirs: map[string][]string{},
+		scriptNotes: map[*scope][]draft.Note{}, spellings: map[string]string{},
 	}
 	c.findUses(file.Directives)
 	c.readScope(&directive{Name: "http", File: file.Name, Line: 1, Block: c.httpBlock()}, nil)

@@ -47,7 +47,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	if strings.Contains(filename.Arg(1), "$request_filename") {
 		r, _ = c.fileOf(r)
 	}
-	a := c.begin(r, guards)
+	a := c.begin(c.checkScriptDirectories(r), guards)
 	if !c.addService(&a, pass, c.expand(r, pass.Arg(0)), "fastcgi") {
 		return r.unable(pass, "a service needs a fixed address and port, or a socket: write one service and route for each")
 	}
@@ -127,6 +127,7 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 		name += r.uri
 	}
 	scripts := []string{script}
+	a.runsOtherScript = a.runsOtherScript || isFixed(r.settled(file)) && !isFixed(r.settled(r.uri)) && !strings.Contains(r.lead(r.uri), script)
 	if script == "" {
 		if scripts = c.wildcards(r); scripts == nil {
 			return "only scripts with a usual extension, such as .php, can be listed: name the others in fastcgi.scripts"

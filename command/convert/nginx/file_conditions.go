@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -14,25 +13,30 @@ var ownFile = []string{"$request_filename", "$document_root$uri", "$document_roo
 
 // splitExists tests whether the request names a file, or with -e also a directory. A route can tell that only by looking
 // for the file that it sends or runs. The answer for a missing file then becomes its fallback.
-func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) (answers []answer) {
-	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
+func (c *converter) splitExists(r request, d *directive, exists, missing, unsure way) []answer {
+	if !slices.Contains(ownFile, d.Arg(1)) || r.scope.alias() != nil && d.Arg(1) != "$request_filename" { // the others append the whole path to an alias
+		return unsure(r)
+	}
+	known, _ := r.knownPath()
+	needsFile, isDirectory := strings.HasSuffix(d.Arg(0), "f"), c.namesGuardedDirectory(r)
 	isFallback := r.internal && !r.rewritten && (isFixed(r.uri) || r.scope == r.server.scope)
-	switch known, _ := r.knownPath(); {
-	case !slices.Contains(ownFile, d.Arg(1)):
-		return unsure(r)
-	case r.scope.alias() != nil && d.Arg(1) != "$request_filename": // the others append the whole path to an alias
-		return unsure(r)
-	case needsFile && (strings.HasSuffix(known, "/") || c.namesGuardedDirectory(r)): // a directory is no file
+	switch {
+	case needsFile && (isDirectory || strings.HasSuffix(known, "/")): // a directory is no file
 		return missing(r)
-	case c.namesGuardedDirectory(r), r.isIndex: // the converter or nginx has found it
+	case isDirectory, r.isIndex, isFallback: // the converter or nginx has found it, and a fallback is taken to exist
 		return exists(r)
-	case isFallback: // it is taken to exist
-		return exists(r)
-	case r.onlyFiles && needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
+	case !r.onlyFiles:
+		return c.splitByLookingForFile(r, d, exists, missing)
+	case needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
 		return unsure(r)
-	case r.onlyFiles: // an earlier test has found it
-		return exists(r)
-	case needsFile:
+	}
+	return exists(r) // an earlier test has found it
+}
+
+// splitByLookingForFile returns routes that answer with the request's file if they find it, and otherwise as for a missing one.
+func (c *converter) splitByLookingForFile(r request, d *directive, exists, missing way) (answers []answer) {
+	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
+	if needsFile {
 		found.fileAt = r.uri
 	}
 	found.onlyFiles = true
@@ -44,7 +48,7 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 			continue
 		}
 		for _, second := range others {
-			if first.opensFileOf(r, needsFile) {
+			if c.opensTestedFile(r, first, needsFile) {
 				if !r.scope.keepsPathInfo(d, second) {
 					answers = append(answers, c.refusePathInfo(r, d, first, second)...)
 				}
@@ -69,9 +73,9 @@ func rejectAll(d *directive, refusal answer, others []answer) answer {
 	return refusal
 }
 
-// opensFileOf reports whether an answer sends or runs what a test has found for a request.
-func (a answer) opensFileOf(r request, isFile bool) bool {
-	if len(a.files) == 0 || a.uri != r.uri || !a.from.hasRootOf(r.scope) {
+// opensTestedFile reports whether an answer sends or runs what a test has found for a request.
+func (c *converter) opensTestedFile(r request, a answer, isFile bool) bool {
+	if len(a.files) == 0 || a.runsOtherScript || a.uri != r.uri || a.root != c.rootOf(r) || a.from.alias() != r.scope.alias() {
 		return false
 	}
 	tries := a.from.own["try_files"]
@@ -80,11 +84,6 @@ func (a answer) opensFileOf(r request, isFile bool) bool {
 	}
 	isOwn := tries[0].Arg(0) == "$uri" || tries[0].Arg(0) == "$fastcgi_script_name"
 	return isOwn && (isFile || tries[0].Arg(1) == "$uri/" || a.from.handlerInForce() != nil)
-}
-
-// hasRootOf reports whether two scopes find the same file for a path.
-func (s *scope) hasRootOf(other *scope) bool {
-	return s.alias() == other.alias() && path.Clean(s.last("root").Arg(0)) == path.Clean(other.last("root").Arg(0))
 }
 
 // keepsPathInfo reports whether a location for scripts runs "/a.php/b" despite a test. The test may concern only the script.

@@ -86,14 +86,14 @@ var withoutExtension = pattern.Must("/[^./]*$")
 
 // serveFiles answers with the first file that exists of those that try_files names, or with the request's own.
 func (c *converter) serveFiles(r request, guards draft.Guards, names []string) answer {
-	addSlash := func(to *scope) answer {
-		a := c.redirect(r, to.d, 301, vPath+"/?"+r.query)[0]
+	addSlash := func(d *directive) answer {
+		a := c.redirect(r, d, 301, vPath+"/?"+r.query)[0]
 		a.Guards = guards
 		return a
 	}
 	l := r.scope.alias()
 	if l != nil && l.re == nil && r.exact && r.uri == vPath && r.zone == l.aliasStem() && r.server.hasScripts { // the alias itself is a directory
-		return addSlash(l)
+		return addSlash(l.d)
 	}
 	if _, hasCaptures := r.variables["1"]; l != nil && l != r.scope.location() && !hasCaptures && numbered.MatchString(l.last("root").Arg(0)) {
 		r = r.with(note(l.last("root"), "the alias has lost its capture in a location within this one, so nginx finds no file there, and Rondel may find an index: give that location its own alias"))

@@ -166,10 +166,11 @@ func (c *converter) serve(r request) []answer {
 func (c *converter) redirectInternally(r request, d *directive, target string) []answer {
 	r.internal, r.cause = true, d
 	if !strings.HasPrefix(target, "@") {
-		r.uri, r.query = cutQuery(c.expand(r, target))
+		target = c.expand(r, target)
+		r.uri, r.query = cutQuery(target)
 		r = c.withoutLostParameters(r, d)
-		r = c.checkQuery(r, d, r.query)
-		if r.relocated = true; isUnknown(r.uri+r.query) || strings.Contains(r.uri, vQuery) {
+		r = c.checkQuery(r, d, r.query).checkEscapes(d, target)
+		if r.relocated, r.isDecoded = true, true; isUnknown(r.uri+r.query) || strings.Contains(r.uri, vQuery) {
 			return []answer{r.unable(d, c.lacks(d, r.uri+r.query))}
 		}
 		if !strings.HasPrefix(r.uri, "/") && isFixed(r.uri) { // nginx appends it to the root without a slash

@@ -122,10 +122,10 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 			c.report(l.d, "the path without its final slash may get no redirect to this directory: give it a route with a pattern and respond")
 		}
 	}
+	for _, stem := range c.guardedStems(s) {
+		add(stem, true)
+	}
 	for _, l := range slices.Concat(s.locations, s.regexes) {
-		for _, stem := range l.guardedStems() {
-			add(stem, true)
-		}
 		if stem := l.aliasStem(); stem != "" && s.hasScripts {
 			add(stem, true)
 			add(stem+"/", false)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +26,10 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location ~ ^/a[0-9] { internal; } location / { proxy_pass http://app; }`, "status = 404", "X-Accel-Redirect cannot lead here", ""},
 		{"location /a/ { default_type text/plain; }", `%2[^EeFf])+|[.])`, "", "another extension"},
 		{`location ~ \.php$ { fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; }`, "scripts", "also REQUEST_URI", ""},
+		{"location / { proxy_pass http://app/; }", "clean_path = true", "", ""},
+		{"location /a/ { proxy_pass http://app$request_uri; }", "service = \"app\"\n  headers", "", ""},
+		{"location /a/ { proxy_pass http://app/b$request_uri; }", `"/b{path}"`, "as it was sent", ""},
+		{"location / { try_files $uri /index.php$request_uri; }" + strings.Replace(fmt.Sprintf(php, ""), `\.php$`, `\.php(/|$)`, 1), "{path}", "as it was sent", ""},
 		{"index .a.html b.html;", `index = ["b.html"]`, "", ""},
 		{"location /50%/ { index a.html; }", "a.html", "no redirect to this directory", ""},
 		{"index sub/a.html;", "sub/a.html", "no redirect to its final slash", ""},
@@ -230,6 +235,52 @@ func TestConvert_redirectsAPathThatOnlyADirectoryProtects(t *testing.T) {
 		table := load(t, result).table
 		if admin, staff := table.Match([]byte("a.test"), []byte("/admin")), table.Match([]byte("a.test"), []byte("/staff")); admin.Respond.Status != want || staff.Respond.Status != 0 {
 			t.Errorf("%s:\n%s", around, result.Text)
+		}
+	}
+}
+
+func TestConvert_redirectsToTheDirectoriesOfAnExpression(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := errors.Join(os.MkdirAll(root+"/a/admin/b", 0o755), os.Mkdir(root+"/a/open", 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	for _, rule := range []string{
+		"location ~ /admin/ { deny all; }", "location ~ ^/[a-z]+/admin/ { deny all; }", "if ($uri ~ ^/a/admin/) { return 403; }",
+		"if ($request_uri ~* /ADMIN/) { return 403; }", "if ($uri !~ (admin|open/?)$) { return 403; }",
+	} {
+		result := mustConvert(t, "server { root "+root+"; location / { try_files $uri $uri/ @app; } location @app { proxy_pass http://app; } "+rule+" }")
+		if text := string(result.Text); !strings.Contains(text, `"/a/admin"`) || !strings.Contains(text, "301") || strings.Contains(text, `"/a/open"`) {
+			t.Errorf("%s:\n%s", rule, text)
+		}
+	}
+}
+
+func TestConvert_reportsDirectoriesThatScriptsTreatDifferently(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{"/chart.php/a.js": "takes that directory for a script", "/.well-known/a/b.php": "do not run", "/.well-known/a/b.txt": ""} {
+		root := t.TempDir()
+		if err := errors.Join(os.MkdirAll(path.Dir(root+file), 0o755), os.WriteFile(root+file, nil, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		said := messages(mustConvert(t, "server { root "+root+`; location ~ \.php(/|$) { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`))
+		if !strings.Contains(said, want) || (said == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q", file, said, want)
+		}
+	}
+}
+
+func TestConvert_keepsATestOfAnotherFileThanTheAnswer(t *testing.T) {
+	t.Parallel()
+	const front = "include fastcgi.conf; fastcgi_param SCRIPT_FILENAME $document_root/index.php; fastcgi_pass 127.0.0.1:9000;"
+	for _, text := range []string{
+		`location ~ \.php$ { if (!-f $request_filename) { return 403; } ` + front + " }",
+		`location ~ \.php$ { try_files $uri =403; ` + front + " }",
+		"set $d /a; location / { root $d; if (!-f $request_filename) { return 403; } set $d /b; }",
+	} {
+		result := mustConvert(t, "server { root /r; "+text+" }")
+		if load(t, result).table.Match([]byte("a.test"), []byte("/b.php")).Respond.Status != 403 || messages(result) == "" {
+			t.Errorf("%s:\n%s", text, result.Text)
 		}
 	}
 }

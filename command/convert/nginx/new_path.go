@@ -26,17 +26,14 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		l := b.location
 		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
 		hasRules, isChecked := c.restricts(r, l, a.Guards), c.isCheckedName(r, a, b)
-		switch {
-		case hasRules && !isChecked && a.Status < 400:
+		if hasRules && !isChecked && a.Status < 400 {
 			r.pattern, r.when = a.Pattern, a.When
 			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
-		case l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404):
-			// Its requests are rejected either way.
-		case r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")):
-			// addIndex reports what differs for an index, except that one in some directories may be a script.
-		case hasRules && isChecked && l.answersLike(r.scope):
-			// It only adds rules, and those hold.
-		default:
+		}
+		isRejectedEitherWay := l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404)
+		isReportedWithIndex := r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")) // addIndex overlooks one that is a script in only some directories
+		onlyAddsRules := hasRules && isChecked && l.answersLike(r.scope)
+		if !isRejectedEitherWay && !isReportedWithIndex && !onlyAddsRules {
 			a.Notes = append(slices.Clip(a.Notes), note(r.cause, text+": give these requests a route of their own"))
 		}
 	}
@@ -46,12 +43,15 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 // isCheckedName reports whether the proxy applies a location's rules to the new path by itself. It does for an index, for
 // the target of a rewrite, and for the file that it opens, but not for a fallback that replaces the path again.
 func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
-	if !r.isIndex && slices.ContainsFunc(r.bypassed, bypass.rewritesAgain) { // nginx may apply the rules to yet another path
+	if r.isIndex {
+		return true
+	}
+	if slices.ContainsFunc(r.bypassed, bypass.rewritesAgain) { // nginx may apply the rules to yet another path
 		return false
 	}
 	target, _ := cutQuery(a.Rewrite)
 	isForFiles := b.location.re != nil && !b.location.re.Anchored
-	return r.isIndex || target == b.uri || isForFiles && r.uri == b.uri && c.opensOwnFile(r, a)
+	return target == b.uri || isForFiles && r.uri == b.uri && c.opensOwnFile(r, a)
 }
 
 // answersLike reports whether a location sends the same files, or has the same upstream, with the same headers as a scope.

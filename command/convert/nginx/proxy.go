@@ -36,11 +36,16 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 		r = r.with(note(r.cause, "where the new path has no first slash, nginx sends an invalid request, and Rondel adds one: let the expression match that slash"))
 	}
 	l := r.scope.location()
+	if uri != "" {
+		r.isDecoded = uri != vTarget
+	}
 	switch {
 	case uri == "", uri == l.path && !strings.Contains(pass.Arg(0), "$"):
 	case strings.Contains(pass.Arg(0), "$"): // it replaces path and query
 		r.uri, r.query = cutQuery(uri)
-		r = c.checkQuery(r, pass, r.query)
+		if r = c.checkQuery(r, pass, r.query); r.isDecoded {
+			r = r.checkEscapes(pass, uri)
+		}
 		r.uri, r.cause = r.whole(r.uri), pass
 		if !strings.Contains(uri, vTarget) && !isFixed(r.settled(r.uri)) && c.Overlap(c.pathsOf(r), withSpace) {
 			r = r.with(note(pass, "the application gets the path with escapes, where nginx sends it decoded, and an invalid request if it has a space"))
@@ -65,8 +70,9 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	}
 	switch {
 	case r.uri == vPath && r.query == vQuery:
+		a.CleanPath = r.isDecoded
 	case r.uri == "/"+vRest && r.query == vQuery && !r.relocated && !strings.HasPrefix(l.path, "@"): // a fallback shares its route with files
-		a.StripPrefix = true
+		a.CleanPath, a.StripPrefix = true, true
 	default:
 		a.Rewrite = r.uri + "?" + r.query
 		a = c.checkTarget(r, a)

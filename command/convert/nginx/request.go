@@ -43,6 +43,7 @@ type request struct {
 	internal    bool     // nginx has redirected it
 	rewritten   bool     // since the location was chosen, so another is due
 	broken      bool     // by "rewrite … break", so proxy_pass keeps the path
+	isDecoded   bool     // it has got a new path, so nginx no longer passes on that of the client as it was sent
 	relocated   bool     // the location is that of a new path
 	isIndex     bool     // the new path is that of a directory's index
 	inErrorPage bool     // the new path is that of an error_page
@@ -61,6 +62,8 @@ type answer struct {
 	exact           bool
 	from            *scope
 	uri             string // the request's last path, as a template
+	root            string // the root or alias of its last location, with the values of its variables
+	runsOtherScript bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
 	isRewritten     bool   // a rewrite has given the request its path
 	files           []candidate
 	index           []string          // the names of a directory's index, if one of the files is a directory

@@ -40,7 +40,7 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 	case "if":
 		st.body = c.readScope(d, s)
 		name, operator := nameOf(d.Arg(0)), strings.TrimPrefix(d.Arg(1), "!")
-		s.server.tested = append(s.server.tested, name)
+		s.server.tested, s.server.conditions = append(s.server.tested, name), append(s.server.conditions, st)
 		if name == "uri" && operator == "=" && isPlain(d.Arg(2)) {
 			st.re = c.readPattern(d, s.server, pattern.Exact(d.Arg(2)).Source, false)
 		} else if operator == "~" || operator == "~*" {
@@ -160,7 +160,8 @@ func skipRewrite(r request, st *step, reason string, next way) []answer {
 
 func (c *converter) rewrite(r request, st *step, next, done way) []answer {
 	written, dropsQuery := strings.CutSuffix(st.d.Arg(1), "?")
-	uri, query := cutQuery(c.expand(r, written))
+	target := c.expand(r, written)
+	uri, query := cutQuery(target)
 	if !dropsQuery && !strings.Contains(query, vQuery) {
 		query = joinQueries(query, r.query)
 	} else if !dropsQuery && r.query != "" {
@@ -175,10 +176,8 @@ func (c *converter) rewrite(r request, st *step, next, done way) []answer {
 	if !r.exact {
 		uri = r.whole(uri)
 	}
-	if r = c.checkQuery(r, st.d, query); strings.Contains(strings.ToLower(written), "$request_uri") {
-		r = r.with(remark(st.d, "the new path is decoded and ends before the query, where nginx appends $request_uri as it is"))
-	}
-	r.uri, r.query, r.cause, r.internal, r.rewritten = uri, query, st.d, true, true
+	r = c.checkQuery(r, st.d, query).checkEscapes(st.d, target)
+	r.uri, r.query, r.cause, r.internal, r.rewritten, r.isDecoded = uri, query, st.d, true, true, true
 	switch st.d.Arg(2) {
 	case "break":
 		r.broken, r.rewritten = r.scope != r.server.scope, false

@@ -25,7 +25,9 @@ type server struct {
 	redirects   map[*pattern.Pattern]bool // those of them that only redirect whole paths
 	moves       []move
 	zones       map[pattern.Head]bool // all that it has
-	stems       map[string]*scope     // see guardedStems
+	stems       map[string]*directive // see guardedStems
+	conditions  []*step               // its ifs
+	directories []directory           // see directoriesOf
 	doubts      doubts
 	patterns    int // how many others it has
 	hasScripts  bool

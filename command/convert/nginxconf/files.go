@@ -1,7 +1,9 @@
 package nginxconf
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -26,8 +28,8 @@ type Disk struct{}
 // Read implements Files. It rejects pipes and devices, which might never end.
 func (Disk) Read(name string) ([]byte, error) {
 	info, err := os.Stat(name)
-	if err != nil {
-		return nil, err
+	if failure, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, fmt.Errorf("cannot read %s: %w", name, failure.Err)
 	}
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is a directory, a pipe or a device, not a file", name)

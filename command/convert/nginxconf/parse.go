@@ -55,7 +55,8 @@ func parse(name, text, within string) (crossplane.Directives, error) {
 
 // measure finds what the parser overlooks or has no limit for. It reports whether the text has a block http.
 func measure(name, text string) (hasHTTP bool, err error) {
-	depth, words, line := 0, 0, 1
+	var open []int // the lines of the blocks around a token
+	words, line := 0, 1
 	fail := func(what string) {
 		if err == nil {
 			err = fmt.Errorf("%s:%d: %s", name, line, what)
@@ -75,6 +76,9 @@ func measure(name, text string) (hasHTTP bool, err error) {
 			if err == nil {
 				err = syntaxError(name, token.Error)
 			}
+		case sign == "\x00" && words == 0 && len(open) > 0:
+			line = open[len(open)-1]
+			fail(`the "}" for this block is missing`)
 		case sign == "\x00" && words == 0, strings.HasPrefix(sign, "#"):
 		case sign == "\x00", sign == "}" && words > 0:
 			fail(`a ";" is missing`)
@@ -83,15 +87,15 @@ func measure(name, text string) (hasHTTP bool, err error) {
 		case (sign == "{" || sign == ";") && words == 0:
 			fail(fmt.Sprintf("unexpected %q", sign))
 		case sign == "{":
-			if depth, words = depth+1, 0; depth > MaxDepth {
+			if open, words = append(open, line), 0; len(open) > MaxDepth {
 				fail(fmt.Sprintf("blocks are nested more than %d deep", MaxDepth))
 			}
 		case sign == "}":
-			depth--
+			open = open[:max(len(open)-1, 0)]
 		case sign == ";":
 			words = 0
 		default:
-			hasHTTP = hasHTTP || depth == 0 && words == 0 && token.Value == "http"
+			hasHTTP = hasHTTP || len(open) == 0 && words == 0 && token.Value == "http"
 			words++
 		}
 	}

@@ -92,7 +92,7 @@ func TestRead_namesTheCause(t *testing.T) {
 		{[]string{"a", "server {\nroot /a\nindex b;\n}"}, `a:2: invalid number of arguments in "root"`},
 		{[]string{"a", "server {\nroot /a }"}, `a:2: a ";" is missing`},
 		{[]string{"a", "root /a"}, `a:1: a ";" is missing`},
-		{[]string{"a", "server {"}, `expecting "}"`},
+		{[]string{"a", "server {\nlocation / {\n}\n"}, `a:1: the "}" for this block is missing`},
 		{[]string{"a", "root /a;\n}"}, `a:2: unexpected "}"`},
 		{[]string{"a", "\nroot '/a;"}, "a:2: a quote is not closed"},
 		{[]string{"a", "root /caf\xe9;"}, "a:1: the line is not UTF-8"},

@@ -6,7 +6,8 @@
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
-  http = ":8080"
+  http            = ":8080"
+  strict_requests = true
   limits { request_body = "1MiB" }
   headers { response = { "X-Accel-*" = "" } }
 }

@@ -3,8 +3,9 @@
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 
 proxy {
-  http     = ":80"
-  compress = ["gzip"]
+  http            = ":80"
+  strict_requests = true
+  compress        = ["gzip"]
   limits { request_body = "20MiB" }
   headers {
     request  = { "*_*" = "", Forwarded = "" }
@@ -105,6 +106,7 @@ route "search-options" {
 route "search" {
   path         = "/search/"
   balance      = "weighted_round_robin"
+  clean_path   = true
   strip_prefix = true
   error_page   = "/srv/board/errors/50x.html"
   files { accel_redirect = { "/files/" = "/srv/board/uploads" } }

@@ -4,7 +4,8 @@
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
 
 proxy {
-  http = ":8080"
+  http            = ":8080"
+  strict_requests = true
   headers { response = { X-Content-Type-Options = "nosniff" } }
 }
 

@@ -8,7 +8,8 @@
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
 proxy {
-  http = ":80"
+  http            = ":80"
+  strict_requests = true
   limits { request_body = "1MiB" }
   headers {
     request  = { Forwarded = "" }

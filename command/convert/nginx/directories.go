@@ -1,0 +1,87 @@
+package nginx
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/agent/config/rootlinks"
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// directory is one that a server has on this machine.
+type directory struct {
+	path   string // in URLs, without a final slash
+	onDisk string
+}
+
+// directoriesOf returns the directories below a server's roots and aliases.
+func (c *converter) directoriesOf(s *server) []directory {
+	if s.directories != nil {
+		return s.directories
+	}
+	s.directories = []directory{}
+	isSeen := map[string]bool{}
+	for _, l := range append([]*scope{s.scope}, s.locations...) {
+		root, prefix := l.last("root").Arg(0), ""
+		if alias := l.alias(); alias != nil {
+			prefix = strings.TrimSuffix(alias.path, "/")
+		}
+		if !strings.HasPrefix(root, "/") || isSeen[prefix+" "+root] {
+			continue
+		}
+		isSeen[prefix+" "+root] = true
+		for _, name := range c.directoriesIn(path.Clean(root)) {
+			s.directories = append(s.directories, directory{prefix + name, root + name})
+		}
+	}
+	return s.directories
+}
+
+// directoriesIn searches a root within the same limits as for links.
+func (c *converter) directoriesIn(root string) []string {
+	if _, known := c.dirs[root]; !known {
+		granted := min(maxFiles/4, maxFiles-c.dirsSeen)
+		left := granted
+		c.dirs[root] = rootlinks.Directories(root, &left)
+		c.dirsSeen += granted - left
+	}
+	return c.dirs[root]
+}
+
+// checkScriptDirectories reports the directories that a route for scripts treats differently from the request's location.
+func (c *converter) checkScriptDirectories(r request) request {
+	l := r.scope.location()
+	if l.re == nil {
+		return r
+	}
+	if _, known := c.scriptNotes[l]; !known {
+		c.scriptNotes[l] = c.notesAboutDirectories(l)
+	}
+	for _, n := range c.scriptNotes[l] {
+		r = r.with(n)
+	}
+	return r
+}
+
+// notesAboutDirectories returns a note for the first directory of each kind.
+func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
+	dirs := c.directoriesOf(l.server)
+	isNamedLikeScript := func(d directory) bool { return strings.HasSuffix(d.path, ".php") && l.re.Matches(d.path+"/a") }
+	if i := slices.IndexFunc(dirs, isNamedLikeScript); i >= 0 {
+		notes = append(notes, note(l.d, "the files in "+dirs[i].onDisk+" are sent, where nginx takes that directory for a script: rename it, or list it in hide"))
+	}
+	hasSkippedScript := func(d directory) bool {
+		if !strings.Contains(d.path+"/", "/.well-known/") {
+			return false
+		}
+		entries, _ := os.ReadDir(d.onDisk) // the search for links reports what cannot be read
+		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return path.Ext(e.Name()) == ".php" && l.re.Matches(d.path+"/"+e.Name()) })
+	}
+	if i := slices.IndexFunc(dirs, hasSkippedScript); i >= 0 {
+		notes = append(notes, note(l.d, "the scripts in "+dirs[i].onDisk+" do not run, because a wildcard skips names with a first dot: add them to fastcgi.scripts"))
+	}
+	return notes
+}

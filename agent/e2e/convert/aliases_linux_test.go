@@ -16,6 +16,7 @@ func (t *trial) askAboutAliases(e *exchange, files tree) {
 	case !e.isDirectory:
 	case e.addsSlash(e.nginx), e.method == "HEAD" && e.nginx["file"] != "":
 		e.slashed = t.askAt(e.request, strings.TrimSuffix(e.path, "/")+"/").nginx
+		e.leadsToGuard = e.addsSlash(e.nginx) && t.askAt(e.request, e.path+"/none").isGuarded()
 	case strings.HasSuffix(moved, "/") && e.nginx["status"] == "301" && e.first != "301": // a rewrite has led to the directory
 		e.slashed = t.askAt(e.request, strings.TrimPrefix(moved, "http://"+e.usualHost(e.url().Host))).nginx
 	}

@@ -79,7 +79,7 @@ func withoutID(r *http.Request, value string) string {
 }
 
 func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	got := answer{"method": r.Method, "target": decoded(r.RequestURI), "sent Host": r.Host}
+	got := answer{"method": r.Method, "target": asRouted(r.RequestURI), "sent Host": r.Host}
 	for name, values := range r.Header {
 		got["sent "+name] = withoutID(r, strings.Join(values, ", "))
 	}
@@ -207,7 +207,7 @@ func (a *application) runScript(params map[string]string) string {
 	}
 	got["method"], got["SCRIPT_FILENAME"] = params["REQUEST_METHOD"], script
 	got["SCRIPT_NAME"], got["PATH_INFO"] = strings.TrimSuffix(params["SCRIPT_NAME"], rest), cmp.Or(params["PATH_INFO"], rest)
-	got["REQUEST_URI"], got["QUERY_STRING"] = decoded(params["REQUEST_URI"]), decoded("?"+params["QUERY_STRING"])
+	got["REQUEST_URI"], got["QUERY_STRING"] = asRouted(params["REQUEST_URI"]), decoded("?"+params["QUERY_STRING"])
 	var header strings.Builder
 	h := a.responseHeader()
 	body := a.reportTo(params["REQUEST_METHOD"], h, got)

@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -243,6 +244,14 @@ func decoded(target string) string {
 		query = plain
 	}
 	return strings.TrimSuffix(uri+"?"+query, "?")
+}
+
+var escapedDelimiter = regexp.MustCompile(`(?i)%(24|26|2B|2C|2F|3A|3B|3D|40)`)
+
+// asRouted is like decoded, but keeps the escapes of the path's delimiters, which routers tell from the delimiters themselves.
+func asRouted(target string) string {
+	uri, query, _ := strings.Cut(target, "?")
+	return decoded(escapedDelimiter.ReplaceAllStringFunc(uri, func(escape string) string { return "%25" + strings.ToUpper(escape[1:]) }) + "?" + query)
 }
 
 func withoutDefaultPort(u *url.URL) *url.URL {

@@ -64,7 +64,7 @@ func stagesOf(config *node, probes []probe) []stage {
 	}
 	for _, p := range probes {
 		if uri := decodedPath(p.Target); !strings.HasSuffix(uri, "/") || path.Ext(path.Clean(uri)) == "" {
-			named.files = append(named.files, t.filesFor(uri)...)
+			named.files = append(named.files, t.filesFor(withoutPathInfo(uri))...)
 		}
 	}
 	indirect.files = slices.DeleteFunc(indirect.files, func(name string) bool {

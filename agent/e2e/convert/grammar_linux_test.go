@@ -184,7 +184,7 @@ func (g *generator) content(path, modifier string) string {
 		"return " + pick(g, "302 /shop/;", "301 https://new.test$request_uri;", "410;"),
 	}
 	if strings.HasSuffix(path, "/") && modifier != "= " {
-		choices = append(choices, "alias /srv/"+g.newName("alias")+"/;", "proxy_pass "+application2+pick(g, "/;", "/v2/;"), "index start.html;", "default_type text/plain;",
+		choices = append(choices, "alias /srv/"+g.newName("alias")+"/;", "proxy_pass "+application2+pick(g, "/;", "/v2/;", "$request_uri;"), "index start.html;", "default_type text/plain;",
 			"try_files $uri $uri/ "+pick(g, "=404;", "/index.html;"))
 	}
 	return pick(g, choices...) + " " + g.maybe(6, g.header)

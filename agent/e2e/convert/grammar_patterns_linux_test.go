@@ -35,7 +35,7 @@ func (g *generator) pathExpression() (e expression) {
 	a, b, x, y := g.word(), g.word(), g.extension(), g.extension()
 	forms := [][]string{ // the expression, and its samples
 		{`^/A/`, "/A/a.X"}, {`^/A$`, "/A"}, {`^/A`, "/A"}, {`^/(?:A|B)/`, "/A/", "/B/a"}, {`^/(?:A|B)(?:/|$)`, "/A", "/B/a"},
-		{`\.(?:X|Y)$`, "/A/a.X", "/b.Y"}, {`\.X$`, "/A/a.X"}, {`/A\.X$`, "/B/A.X"}, {`^/A/(.*)$`, "/A/b/c.X"}, {`^/A/(\d+)$`, "/A/12"},
+		{`\.(?:X|Y)$`, "/A/a.X", "/b.Y"}, {`\.X$`, "/A/a.X"}, {`/A\.X$`, "/B/A.X"}, {`/A/`, "/A/a.X", "/B/A/a.X", "/A", "/B/A"}, {`^/A/(.*)$`, "/A/b/c.X"}, {`^/A/(\d+)$`, "/A/12"},
 		{`^/A/([^/]+)\.X$`, "/A/b.X"}, {`^/A/.*\.X$`, "/A/b/c.X"}, {`/\.(?!well-known)`, "/.git/a", "/.well-known/a.X", "/.well-known/.a", "/A/.well-known/a"},
 	}
 	if g.oneIn(4) {

@@ -53,7 +53,7 @@ func (g *generator) probeHeader(sample, name, value string) {
 }
 
 func (g *generator) probeMethods(sample string) {
-	for _, method := range []string{"HEAD", "POST", "PUT", "OPTIONS", "DELETE"} {
+	for _, method := range []string{"HEAD", "POST", "PUT", "OPTIONS", "DELETE", "Post"} {
 		g.probes = append(g.probes, probe{Method: method, Target: sample})
 	}
 }
@@ -62,6 +62,7 @@ func (g *generator) probeMethods(sample string) {
 func (g *generator) spellings(target string) []string {
 	path, _, _ := strings.Cut(target, "?")
 	list := []string{target, path + "%0A", path + "x", path + "?a=1", path + "?q=1", path + "&a=1", strings.ToUpper(path), strings.TrimSuffix(path, "/") + "/", "/" + path, "/x/.." + path}
+	list = append(list, path+pick(g, "/a%2Fb", "/a//b", "/./a", "/a/../b", "/a%2Bb", "/a%3Db"))
 	if plain, err := url.PathUnescape(path); err == nil && len(plain) > 2 {
 		at := 1 + g.IntN(len(plain)-1)
 		before, after := escaped(plain[:at]), escaped("/" + plain[at+1:])[1:]
@@ -95,7 +96,23 @@ func (g *generator) allProbes() (list []probe) {
 			list = append(list, probe{Target: target, Password: g.oneIn(3)})
 		}
 	}
+	for _, p := range unusualProbes {
+		p.Target = strings.Replace(cmp.Or(p.Target, "PATH"), "PATH", withoutQuery(pick(g, paths...)), 1)
+		list = append(list, p)
+	}
 	return unique(list)
+}
+
+// unusualProbes are rejected by nginx whatever a file says.
+var unusualProbes = []probe{
+	{Method: "TRACE"}, {Method: "get"}, {Method: "OPTIONS", Target: "*"}, {Host: "a..test"},
+	{Target: "PATH%zz"}, {Target: "PATH%00"}, {Target: "/..PATH"},
+	{Header: "If-Match: a\nIf-Match: b"}, {Header: "Authorization: a\nAuthorization: b"},
+}
+
+func withoutQuery(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	return path
 }
 
 // requestsFor returns those of a generated file: its probes at one of its hosts, and some of the derived ones.

@@ -184,7 +184,7 @@ func insiderOf(server *node) (m manner) {
 // mannersOf returns the methods, queries, headers and clients that may matter to a server.
 func mannersOf(server *node) []manner {
 	insider := insiderOf(server)
-	list := []manner{{curl: true}, {query: "x=1&y=a%2Fb"}, {method: "POST"}, {method: "OPTIONS"}}
+	list := []manner{{curl: true}, {query: "x=1&y=a%2Fb"}, {method: "POST"}, {method: "OPTIONS"}, {method: "TRACE"}}
 	for _, d := range server.all("limit_except") {
 		for _, method := range append(slices.Clone(d.args), "DELETE") {
 			list = append(list, manner{method: strings.ToUpper(method)})

@@ -29,7 +29,8 @@ const shopLogin = `basic_auth {
   }`
 
 const shopTranslation = `proxy {
-  http = ":80"
+  http            = ":80"
+  strict_requests = true
   headers {
     request  = { Forwarded = "" }
     response = { Server = "", "X-Accel-*" = "" }
@@ -44,6 +45,7 @@ route "shop" {
 }
 route "api" {
   path         = "/api/"
+  clean_path   = true
   strip_prefix = true
   headers { response = { X-Frame-Options = "DENY" } }
 }
@@ -84,17 +86,21 @@ func TestRules_excuseOnlyTheirCase(t *testing.T) {
 		{"/.env", found{file: true}, file("/.env"), status("404"), same},
 		{"/.well-known/a", found{file: true}, file("/.well-known/a"), status("404"), silent},
 		{"/a.php", found{file: true}, file("/a.php"), status("404"), same},
+		{"/a.php", found{file: true}, file("/a.php"), answer{"status": "200", "upstream": "php", "SCRIPT_FILENAME": "/srv/a.php"}, silent},
+		{"/a", found{}, answer{"status": "404", "file": "/srv/404.html"}, status("404"), silent},
+		{"/a", found{}, status("500"), script(), silent},
+		{"TRACE /a", found{}, status("405"), script(), silent},
 		{"/a.php", found{file: true}, status("404"), file("/a.php"), silent},
-		{"/a.php", found{}, status("404"), script(), same},
+		{"/a.php", found{}, status("404"), script(), silent},
 		{"/a.php", found{file: true}, status("404"), script(), silent},
 		{"/index.php/x", found{file: true}, status("404"), script(), same},
 		{"/a.php/x", found{file: true}, status("404"), script(), silent},
 		{"POST /a", found{file: true}, status("405"), script(), same},
 		{"/a", found{file: true}, status("405"), script(), silent},
 		{"POST /a", found{}, status("404"), script(), silent},
-		{"/a.css", found{}, file("/index.html"), status("404"), same},
+		{"/a.css", found{}, file("/index.html"), status("404"), silent},
 		{"/a", found{}, file("/index.html"), status("404"), silent},
-		{"/a", found{}, status("404"), file("/a.html"), same},
+		{"/a", found{}, status("404"), file("/a.html"), silent},
 		{"/a", found{}, file("/a.html"), status("404"), silent},
 		{"/a/", found{dirWithIndex: true}, file("/a/index.html"), status("404"), silent},
 		{"/a/", found{dirWithoutIndex: true}, status("403"), file("/index.html"), same},
@@ -135,6 +141,7 @@ func TestRig_noticesWrongTranslations(t *testing.T) {
 		"lost header with a message":   {`X-Frame-Options = "DENY"`, ":9: lost", reported, `X-Frame-Options "DENY"`},
 		"message about another path":   {`X-Frame-Options = "DENY"`, ":11: lost", silent, `X-Frame-Options "DENY"`},
 		"header that no line names":    {`Server = "",`, "", silent, `Server "stand-in"`},
+		"TRACE is passed on":           {"strict_requests = true", "", silent, "TRACE"},
 		"broken output":                {`route "shop" {`, "", invalid, "rondel validate"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -30,6 +30,7 @@ type exchange struct {
 	first         string   // the status of nginx while few files existed
 	isDirectory   bool     // the path, or what a rewrite makes of it, names one
 	isAsMissing   bool     // Rondel answers as it did while few files existed, which was compared with nginx then
+	leadsToGuard  bool     // nginx redirects to a directory, and a guard rejects the paths in it
 	isGuardless   bool     // nginx did not reject the request before its directory existed
 	isDisguised   bool     // an error_page has made 404 of a 403 that is not for a directory
 	isBroken      bool     // nginx closes the connection because of a line break, and not by a guard
@@ -39,10 +40,10 @@ type exchange struct {
 
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
-	oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, missingAssetGets404, missingScriptReachesIndex, spellingsOfAnIndex,
+	oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, spellingsOfAnIndex,
 	directoriesMayBeMissing, guardedDirectoriesStay, filesAreOnlyForGET, scriptsGetPathInfo, clientsAddressIsReplaced, rondelsOwnHeaders,
 	loginsNameTheUser, addedHeadersReplace, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
-	nginxHasFailed, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
+	nginxHasFailed, earlyRejections, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
 }
 
 func (e *exchange) excuseIf(applies bool) {
@@ -66,6 +67,15 @@ func (e *exchange) addsSlash(a answer) bool {
 	location, _, _ := strings.Cut(a["location"], "?")
 	return strings.HasSuffix(location, e.usualHost(e.url().Host)+e.path+"/")
 }
+
+// seemsMissing reports whether Rondel may have treated a file as missing. The first stage has no earlier answer to tell that by.
+func (e *exchange) seemsMissing() bool {
+	got := e.rondel["SCRIPT_FILENAME"] + e.rondel["file"]
+	isLaterCandidate := strings.HasPrefix(path.Base(got), path.Base(e.path)+".") // such as "$uri.html"
+	return e.rondel.isError() || (e.isAsMissing || e.first == "" || isLaterCandidate) && (got == "" || got != e.nginx["file"])
+}
+
+func (e *exchange) isRead() bool { return slices.Contains([]string{"", "GET", "HEAD"}, e.method) }
 
 func hasDotName(name string) bool {
 	return strings.Contains(strings.ReplaceAll(name+"/", "/.well-known/", "/"), "/.")
@@ -93,12 +103,17 @@ func oddSpellings(e *exchange) {
 			e.ignore(name)
 		}
 	}
-	hasEmptySegment := strings.Contains(sent+" "+e.nginx["target"]+" "+strings.Replace(e.nginx["location"], "://", "", 1), "//")
+	isMoved := slices.ContainsFunc(e.config.all("location"), func(l *node) bool { return l.mayTake(e.path) != l.mayTake(sent) })
+	for _, name := range []string{"target", "REQUEST_URI"} { // an application must not get a path that looks like another route's
+		u, query, _ := strings.Cut(e.nginx[name], "?")
+		if (hasDots || isMoved) && e.rondel[name] == strings.TrimSuffix(cleaned(strings.ReplaceAll(u, "%2F", "/"))+"?"+query, "?") {
+			e.ignore(name)
+		}
+	}
+	hasEmptySegment := strings.Contains(sent+" "+strings.Replace(e.nginx["location"], "://", "", 1), "//")
 	for _, a := range []answer{e.nginx, e.rondel} {
-		for _, name := range []string{"target", "REQUEST_URI", "location"} {
-			if u, query, _ := strings.Cut(a[name], "?"); a[name] != "" && (hasDots || hasEmptySegment) {
-				a[name] = cleaned(strings.TrimSuffix(u, ".")) + "?" + query
-			}
+		if u, query, _ := strings.Cut(a["location"], "?"); u != "" && (hasDots || hasEmptySegment) {
+			a["location"] = cleaned(strings.TrimSuffix(u, ".")) + "?" + query
 		}
 	}
 }
@@ -137,10 +152,9 @@ func rulesHoldForAliases(e *exchange) {
 
 // dotFilesStayHidden lets Rondel treat a file as missing if a name in its path begins with a dot.
 func dotFilesStayHidden(e *exchange) {
-	isOpened := hasDotName(e.nginx["file"])
-	e.excuseIf(strings.Contains(e.nginx["SCRIPT_FILENAME"]+e.slashed["SCRIPT_FILENAME"], "/.") && strings.Contains(e.path, "/."))
+	isOpened := hasDotName(e.nginx["file"] + e.nginx["SCRIPT_FILENAME"] + e.slashed["SCRIPT_FILENAME"])
 	isSeen := !e.guarded && e.found != found{} && (e.addsSlash(e.nginx) || e.nginx["status"] == "405")
-	e.excuseIf(hasDotName(e.path) && (isOpened || isSeen))
+	e.excuseIf(hasDotName(e.path) && (isOpened || isSeen) && e.seemsMissing())
 	e.excuseIf(strings.HasSuffix(e.path, "/") && strings.Contains(e.nginx["file"]+e.nginx["SCRIPT_FILENAME"], e.path+".") && e.isAsMissing) // by "$uri.html"
 }
 
@@ -148,29 +162,17 @@ var scriptSource = regexp.MustCompile(`(?i)\.(php\d?|phps|phtml|phar|inc)(\W|$)`
 
 // scriptSourceStaysHidden lets Rondel treat PHP source, and a name with a backslash, as missing where nginx sends it.
 func scriptSourceStaysHidden(e *exchange) {
-	e.excuseIf(scriptSource.MatchString(path.Base(e.nginx["file"])) || strings.Contains(e.nginx["file"], `\`))
+	e.excuseIf((scriptSource.MatchString(path.Base(e.nginx["file"])) || strings.Contains(e.nginx["file"], `\`)) && e.seemsMissing())
 	e.excuseIf(scriptSource.MatchString(path.Base(e.path)) && e.isDirectory && e.addsSlash(e.nginx) && e.isAsMissing) // a directory with such a name
 }
 
-// missingAssetGets404 lets Rondel send a site's fallback page only to navigations and for paths without an extension.
-func missingAssetGets404(e *exchange) {
-	isAsset := e.curl && path.Ext(e.path) != ""
-	e.excuseIf(isAsset && !e.found.file && path.Ext(e.nginx["file"]) == ".html" && e.rondel["status"] == "404")
-}
-
-// missingScriptReachesIndex lets index.php answer for a script that does not exist.
-func missingScriptReachesIndex(e *exchange) {
-	isMissing := strings.HasSuffix(withoutPathInfo(e.path), ".php") && !e.found.file
-	e.excuseIf(isMissing && e.nginx["status"] == "404" && path.Base(e.rondel["SCRIPT_FILENAME"]) == "index.php")
-}
-
-// spellingsOfAnIndex lets Rondel find an index or a .html file by more spellings than nginx does. What nginx finds, Rondel must find too.
+// spellingsOfAnIndex lets Rondel find an index by more spellings than nginx does. What nginx finds, Rondel must find too.
 func spellingsOfAnIndex(e *exchange) {
 	name := strings.TrimSuffix(e.path, "/")
 	name = name[strings.LastIndex(name, "/")+1:]
 	finds := func(a answer) bool {
 		dir, file := path.Split(a["file"] + a["SCRIPT_FILENAME"])
-		return file == name+".html" || e.found.dirWithIndex && strings.HasPrefix(file, "index.") && (name == "" || path.Base(dir) == name)
+		return e.found.dirWithIndex && strings.HasPrefix(file, "index.") && (name == "" || path.Base(dir) == name)
 	}
 	findsMore := (finds(e.rondel) || e.found.dirWithIndex && e.addsSlash(e.rondel) && !e.addsSlash(e.nginx)) && !finds(e.nginx)
 	if target, _, _ := strings.Cut(e.nginx["target"], "?"); strings.HasSuffix(target, "/") && strings.HasSuffix(e.rondel["file"], target+"index.html") { // also at a new path
@@ -194,9 +196,12 @@ func directoriesMayBeMissing(e *exchange) {
 	isDenied := e.isDirectory && e.nginx.isError() && (slices.Contains(alikeRejections, e.nginx["status"]) || len(e.refusals) > 0)
 	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
 	// If a return answers for the directory, nothing shows whether the default index counts there.
-	mayLackIndex := e.slashed["body"] != "" && len(e.config.all("index")) > 0 && !e.found.dirWithNamedIndex
+	mayLackIndex := e.slashed["body"] != "" && slices.ContainsFunc(e.config.all("index"), e.mayReach) && !e.found.dirWithNamedIndex
 	isNotFound := slices.Contains(alikeRejections, e.rondel["status"])
-	e.excuseIf(!e.guarded && isBare || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage || mayLackIndex) && e.isAsMissing)
+	if e.leadsToGuard && e.rondel["upstream"] != "" && e.isRead() { // the application would get it without the rules of the directory
+		return
+	}
+	e.excuseIf(!e.guarded && isBare && e.seemsMissing() || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage || mayLackIndex) && e.isAsMissing)
 }
 
 // guardedDirectoriesStay lets Rondel redirect to the directory of a location after the rig has removed it, since the converter has seen it.
@@ -205,7 +210,8 @@ func guardedDirectoriesStay(e *exchange) {
 		_, prefix := l.selector()
 		return prefix == e.path+"/" || prefix == e.path && l.own("alias") != nil || l.pattern != nil && l.mayTake(e.path+"/")
 	})
-	redirects := e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405")
+	isLocation = isLocation || slices.ContainsFunc(e.config.all("if"), func(d *node) bool { return d.arg(0) == "$uri" || d.arg(0) == "$request_uri" })
+	redirects := e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405" && !e.isRead())
 	rejectsFirst := e.guarded && e.rondel["status"] == e.nginx["status"] && e.last["status"] == e.nginx["status"] && !maps.Equal(e.last, e.nginx) // by the redirect's rules
 	e.excuseIf(isLocation && !e.isDirectory && (redirects || rejectsFirst))
 }
@@ -329,10 +335,10 @@ func upstreamGetsClientsHost(e *exchange) {
 
 // filesAreOnlyForGET lets Rondel treat a file or directory as missing for other methods than GET and HEAD.
 func filesAreOnlyForGET(e *exchange) {
-	isRead := slices.Contains([]string{"", "GET", "HEAD"}, e.method)
-	metFile := e.nginx["status"] == "405" && (e.rondel["upstream"] != "" || e.addsSlash(e.rondel) || e.rondel["status"] == "404" && e.isDirectory)
+	isOfFile := e.found.file || e.isDirectory || !slices.Contains(e.config.firstArgs("return"), "405")
+	metFile := e.nginx["status"] == "405" && isOfFile && (e.rondel["upstream"] != "" || e.addsSlash(e.rondel) || e.rondel["status"] == "404" && e.isDirectory)
 	metDirectory := (e.found.dirWithIndex || e.found.dirWithoutIndex) && e.addsSlash(e.nginx) || e.slashed != nil && e.isAsMissing
-	e.excuseIf(!isRead && !e.guarded && (metFile || metDirectory))
+	e.excuseIf(!e.isRead() && e.method != "TRACE" && !e.guarded && (metFile || metDirectory))
 }
 
 // scriptsGetPathInfo lets a script get PATH_INFO where nginx runs it without, also where nginx does not find it.
@@ -349,20 +355,35 @@ func scriptsGetPathInfo(e *exchange) {
 		return
 	}
 	isMissed := e.nginx["status"] == "404" || slices.Contains(entriesOf(e.config), e.nginx["SCRIPT_NAME"]) && e.nginx["SCRIPT_NAME"] != script // a fallback has got it
-	isTested := e.nginx["status"] == "404" && slices.ContainsFunc(e.config.all("if"), func(d *node) bool { return d.arg(0) == "!-f" && d.parent.own("fastcgi_pass") != nil })
+	isOtherGuard := func(d *node) bool {
+		isTest := d.parent.name == "if" && d.parent.arg(0) == "!-f" && d.parent.parent.own("fastcgi_pass") != nil
+		return (d.name == "internal" || d.arg(0) == "404") && !isTest && e.mayReach(d)
+	}
+	isTested := e.nginx["status"] == "404" && !e.isDisguised && !slices.ContainsFunc(e.config.all("return", "internal"), isOtherGuard)
 	e.excuseIf((!e.guarded || isTested) && isMissed && e.rondel["SCRIPT_NAME"] == script)
 }
 
-// nginxHasFailed leaves out the requests for which nginx cannot open a path that it has made, or runs in a cycle.
+// nginxHasFailed lets Rondel respond with another error where nginx cannot open a path that it has made, or runs in a cycle.
 func nginxHasFailed(e *exchange) {
-	e.excuseIf(e.nginx["status"] == "500" && !slices.Contains(e.config.firstArgs("return"), "500") && len(e.config.all("auth_request")) == 0)
+	isFailure := e.nginx["status"] == "500" && !slices.Contains(e.config.firstArgs("return"), "500") && len(e.config.all("auth_request")) == 0
+	e.excuseIf(isFailure && e.rondel.isError())
 }
 
-// errorBodies lets the pages of errors differ.
+// earlyRejections lets Rondel leave out a server's headers where both reject a request whatever the file says.
+func earlyRejections(e *exchange) {
+	isEarly := e.nginx["status"] == "400" && strings.HasPrefix(e.nginx["body"], "<html>") || e.nginx["status"] == "405" && e.method == "TRACE"
+	e.excuseIf(isEarly && e.rondel["status"] == e.nginx["status"])
+}
+
+// errorBodies lets the pages of errors differ, except for a file that is named by the status.
 func errorBodies(e *exchange) {
 	if e.nginx.isError() && e.rondel.isError() {
 		isKept := e.rondel["header Cache-Control"] == "no-store"
+		isNamed := e.nginx["status"] == e.rondel["status"] && path.Base(e.nginx["file"]) == e.nginx["status"]+".html" && e.method != "HEAD"
 		isPage := func(name, _ string) bool {
+			if name == "file" {
+				return !isNamed
+			}
 			return slices.Contains([]string{"header Content-Type", "header Etag", "header Last-Modified", "header Server", "header X-Accel-Buffering"}, name) || name == "header Cache-Control" && isKept || name != "status" && !strings.HasPrefix(name, "header ")
 		}
 		maps.DeleteFunc(e.nginx, isPage)

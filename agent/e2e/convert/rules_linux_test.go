@@ -71,7 +71,10 @@ func (e *exchange) addsSlash(a answer) bool {
 // seemsMissing reports whether Rondel may have treated a file as missing. The first stage has no earlier answer to tell that by.
 func (e *exchange) seemsMissing() bool {
 	got := e.rondel["SCRIPT_FILENAME"] + e.rondel["file"]
-	isLaterCandidate := strings.HasPrefix(path.Base(got), path.Base(e.path)+".") // such as "$uri.html"
+	isEntry := slices.ContainsFunc(entriesOf(e.config), func(entry string) bool {
+		return got != "" && strings.HasSuffix(entry, e.rondel["SCRIPT_NAME"]) && path.Base(entry) == path.Base(got)
+	})
+	isLaterCandidate := isEntry || strings.HasPrefix(path.Base(got), path.Base(e.path)+".") // such as "$uri.html"
 	return e.rondel.isError() || (e.isAsMissing || e.first == "" || isLaterCandidate) && (got == "" || got != e.nginx["file"])
 }
 
@@ -110,7 +113,7 @@ func oddSpellings(e *exchange) {
 			e.ignore(name)
 		}
 	}
-	hasEmptySegment := strings.Contains(sent+" "+strings.Replace(e.nginx["location"], "://", "", 1), "//")
+	hasEmptySegment := strings.Contains(sent, "//")
 	for _, a := range []answer{e.nginx, e.rondel} {
 		if u, query, _ := strings.Cut(a["location"], "?"); u != "" && (hasDots || hasEmptySegment) {
 			a["location"] = cleaned(strings.TrimSuffix(u, ".")) + "?" + query
@@ -210,7 +213,7 @@ func guardedDirectoriesStay(e *exchange) {
 		_, prefix := l.selector()
 		return prefix == e.path+"/" || prefix == e.path && l.own("alias") != nil || l.pattern != nil && l.mayTake(e.path+"/")
 	})
-	isLocation = isLocation || slices.ContainsFunc(e.config.all("if"), func(d *node) bool { return d.arg(0) == "$uri" || d.arg(0) == "$request_uri" })
+	isLocation = isLocation || slices.ContainsFunc(e.config.all("if", "map"), func(d *node) bool { return d.arg(0) == "$uri" || d.arg(0) == "$request_uri" })
 	redirects := e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405" && !e.isRead())
 	rejectsFirst := e.guarded && e.rondel["status"] == e.nginx["status"] && e.last["status"] == e.nginx["status"] && !maps.Equal(e.last, e.nginx) // by the redirect's rules
 	e.excuseIf(isLocation && !e.isDirectory && (redirects || rejectsFirst))

@@ -47,10 +47,11 @@ type converter struct {
 	firstFastCGI *directive // the first fastcgi_pass that requests reach
 	lostRealIP   *directive // clients' addresses differ because of it
 
-	filesSeen int // in the search for links
-	dirsSeen  int // in that for directories
-	steps     int
-	err       error // the first
+	filesSeen   int // in the search for links
+	dirsSeen    int // in that for directories
+	dirsMatched int // against expressions
+	steps       int
+	err         error // the first
 }
 
 // Convert returns the configuration for Rondel that answers like one of nginx, and what differs.

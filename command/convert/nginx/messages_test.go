@@ -30,6 +30,8 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location /a/ { proxy_pass http://app$request_uri; }", "service = \"app\"\n  headers", "", ""},
 		{"location /a/ { proxy_pass http://app/b$request_uri; }", `"/b{path}"`, "as it was sent", ""},
 		{"location / { try_files $uri /index.php$request_uri; }" + strings.Replace(fmt.Sprintf(php, ""), `\.php$`, `\.php(/|$)`, 1), "{path}", "as it was sent", ""},
+		{"location /a/ { rewrite ^/a(/[a-z]+) /b/$1 break; proxy_pass http://app; }", "rewrite", "may write two", ""},
+		{"return 301 https://b.test/$request_uri;", "b.test{target}", "may write two", ""},
 		{"index .a.html b.html;", `index = ["b.html"]`, "", ""},
 		{"location /50%/ { index a.html; }", "a.html", "no redirect to this directory", ""},
 		{"index sub/a.html;", "sub/a.html", "no redirect to its final slash", ""},
@@ -248,8 +250,9 @@ func TestConvert_redirectsToTheDirectoriesOfAnExpression(t *testing.T) {
 	for _, rule := range []string{
 		"location ~ /admin/ { deny all; }", "location ~ ^/[a-z]+/admin/ { deny all; }", "if ($uri ~ ^/a/admin/) { return 403; }",
 		"if ($request_uri ~* /ADMIN/) { return 403; }", "if ($uri !~ (admin|open/?)$) { return 403; }",
+		"if ($uri ~ /admin/) { set $no 1; } if ($no) { return 403; }", "if ($mapped) { return 403; }", "if ($request_uri = /a/admin/) { return 403; }",
 	} {
-		result := mustConvert(t, "server { root "+root+"; location / { try_files $uri $uri/ @app; } location @app { proxy_pass http://app; } "+rule+" }")
+		result := mustConvert(t, "map $uri $mapped { ~/admin/ 1; } server { root "+root+"; location / { try_files $uri $uri/ @app; } location @app { proxy_pass http://app; } "+rule+" }")
 		if text := string(result.Text); !strings.Contains(text, `"/a/admin"`) || !strings.Contains(text, "301") || strings.Contains(text, `"/a/open"`) {
 			t.Errorf("%s:\n%s", rule, text)
 		}

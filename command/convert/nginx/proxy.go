@@ -41,10 +41,11 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	}
 	switch {
 	case uri == "", uri == l.path && !strings.Contains(pass.Arg(0), "$"):
+		r = c.checkSlashes(r, r.cause, r.uri)
 	case strings.Contains(pass.Arg(0), "$"): // it replaces path and query
 		r.uri, r.query = cutQuery(uri)
 		if r = c.checkQuery(r, pass, r.query); r.isDecoded {
-			r = r.checkEscapes(pass, uri)
+			r = c.checkSlashes(r, pass, r.uri).checkEscapes(pass, uri)
 		}
 		r.uri, r.cause = r.whole(r.uri), pass
 		if !strings.Contains(uri, vTarget) && !isFixed(r.settled(r.uri)) && c.Overlap(c.pathsOf(r), withSpace) {

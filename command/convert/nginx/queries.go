@@ -67,12 +67,3 @@ func (c *converter) checkQuery(r request, d *directive, query string) request {
 	}
 	return r.with(note(d, "the new query differs "+strings.Join(cases, ", or ")+": check that the site's links and forms make no such requests"))
 }
-
-// checkEscapes reports a new path that contains $request_uri. Routes have only the decoded path.
-func (r request) checkEscapes(d *directive, target string) request {
-	before, _, found := strings.Cut(target, vTarget)
-	if path, _ := cutQuery(before); !found || path != before { // it is in the query
-		return r
-	}
-	return r.with(note(d, "the new path is decoded and cleaned, where nginx takes $request_uri as it was sent: write $uri if the application needs no escapes such as %2F"))
-}

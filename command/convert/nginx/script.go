@@ -251,8 +251,8 @@ func (c *converter) redirect(r request, d *directive, status int, location strin
 	if strings.Contains(location, vHostHeader) {
 		r, location = r.with(hostHeaderNote(d)), strings.ReplaceAll(location, vHostHeader, r.hostHeader())
 	}
-	_, query := cutQuery(location)
-	r = c.checkQuery(r, d, query)
+	path, query := cutQuery(location)
+	r = c.checkSlashes(c.checkQuery(r, d, query), d, path)
 	a := r.respond(status)
 	a.Location = strings.ReplaceAll(location, vScheme, r.listener.scheme())
 	if d.Name == "rewrite" || d.Name == "location" || r.scope == r.server.scope && r.condition == nil {

@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -11,16 +10,18 @@ import (
 // The rules of a location "/admin/" do not match "/admin". But while that directory exists, nginx redirects to it, and so the
 // application never gets the request. The proxy would do that only for a directory whose index the client may have.
 
-// maxStems is how many directories of a server get a redirect because of a regular expression.
-const maxStems = 200
+const (
+	maxStems            = 200       // directories of a server that get a redirect because of a pathRule
+	maxDirectoryMatches = 2_000_000 // of all expressions with all directories
+)
 
 // guardedStems returns the paths of the directories that a rule covers only with their final slashes.
 func (c *converter) guardedStems(s *server) (stems []string) {
-	if !s.hasUpstream {
+	if !s.hasUpstream || !s.mayReject() {
 		return nil
 	}
 	add := func(d *directive, dir string) {
-		if stem, ok := strings.CutSuffix(dir, "/"); ok && stem != "" && s.mayRedirectBeforeFallback(stem) {
+		if stem, ok := strings.CutSuffix(dir, "/"); ok && strings.HasPrefix(stem, "/") && s.mayRedirectBeforeFallback(stem) {
 			stems, s.stems[stem] = append(stems, stem), d
 		}
 	}
@@ -30,53 +31,75 @@ func (c *converter) guardedStems(s *server) (stems []string) {
 		}
 	}
 	most := len(stems) + maxStems
-	for _, rule := range s.rulesByExpression() {
-		for _, dir := range c.directoriesFor(s, rule) {
-			if len(stems) >= most {
-				c.report(rule.d, fmt.Sprintf("the application may get %s without its final slash and these rules: let the expression match both, as with (/|$)", dir))
-				break
+	for _, rule := range c.pathRules(s) {
+		dirs, complete := c.directoriesFor(s, rule)
+		for _, dir := range dirs {
+			if complete = complete && len(stems) < most; complete {
+				add(rule.d, dir)
 			}
-			add(rule.d, dir)
+		}
+		if !complete {
+			c.report(rule.d, "there are too many directories to check, so the application may get one without its final slash and these rules: let rules match both, as with (/|$)")
+			break
 		}
 	}
 	return stems
 }
 
-// rulesByExpression returns the locations and conditions that may reject a path by a regular expression.
-func (s *server) rulesByExpression() (rules []step) {
+// pathRule is a test of the path that may lead to a rejection.
+type pathRule struct {
+	d *directive
+	test
+}
+
+// pathRules returns those of a server's regular expressions, conditions and maps.
+func (c *converter) pathRules(s *server) (rules []pathRule) {
 	for _, holder := range append([]*scope{s.scope}, s.locations...) {
 		for _, l := range holder.regexes {
-			if l.mayReject() {
-				rules = append(rules, step{d: l.d, re: l.re})
+			if l.mayReject() && (s.hasZones[l.re] || c.Overlap(l.re, directoryPath)) {
+				rules = append(rules, pathRule{l.d, test{re: l.re}})
 			}
 		}
 	}
+	isPath := func(variable string) bool { return nameOf(variable) == "uri" || nameOf(variable) == "request_uri" }
 	for _, st := range s.conditions {
-		if name := nameOf(st.d.Arg(0)); st.re != nil && (name == "uri" || name == "request_uri") && st.body.mayReject() {
-			rules = append(rules, *st)
+		m := c.maps[nameOf(st.d.Arg(0))]
+		setsFlag := slices.ContainsFunc(st.d.Block, func(d *directive) bool { return d.Name == "set" })
+		switch {
+		case !st.body.mayReject() && !setsFlag:
+		case isPath(st.d.Arg(0)):
+			rules = append(rules, pathRule{st.d, test{text: st.d.Arg(2), re: st.re}})
+		case m != nil && isPath(m.d.Arg(0)):
+			for _, e := range slices.Concat(m.literals, m.regexes) {
+				rules = append(rules, pathRule{st.d, e.test})
+			}
 		}
 	}
 	return rules
 }
 
-// directoriesFor returns the paths of the directories that a rule may cover only with their final slashes, which they have.
-func (c *converter) directoriesFor(s *server, rule step) (paths []string) {
-	if s.hasZones[rule.re] {
+// directoriesFor returns the paths, with final slashes, of the directories that a rule may tell from the same paths without.
+func (c *converter) directoriesFor(s *server, rule pathRule) (paths []string, complete bool) {
+	withSlash := func(path string) string { return strings.TrimSuffix(path, "/") + "/" }
+	switch {
+	case rule.re == nil:
+		return []string{withSlash(rule.text)}, true
+	case isSpread(rule.re):
 		for _, h := range rule.re.Heads {
-			paths = append(paths, strings.TrimSuffix(h.Text, "/")+"/")
+			paths = append(paths, withSlash(h.Text))
 		}
-		return paths
+		return paths, true
 	}
-	isNegated := rule.d.Name == "if" && strings.HasPrefix(rule.d.Arg(1), "!")
-	if !isNegated && !c.Overlap(rule.re, directoryPath) {
-		return nil
+	dirs := c.directoriesOf(s)
+	if c.dirsMatched += len(dirs); c.dirsMatched > maxDirectoryMatches {
+		return nil, false
 	}
-	for _, dir := range c.directoriesOf(s) {
+	for _, dir := range dirs {
 		if rule.re.Matches(dir.path+"/") != rule.re.Matches(dir.path) {
 			paths = append(paths, dir.path+"/")
 		}
 	}
-	return paths
+	return paths, true
 }
 
 // mayRedirectBeforeFallback reports whether a path may name a directory, in a location that passes missing files on.

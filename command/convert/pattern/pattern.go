@@ -3,6 +3,7 @@ package pattern
 import (
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 )
 
@@ -108,4 +109,20 @@ func (p *Pattern) Group(n int) string {
 		}
 	}
 	return ".*"
+}
+
+// FollowsSlash reports whether a capture comes right after a slash, which may be optional.
+func (p *Pattern) FollowsSlash(n int) bool {
+	var endsWithSlash, find func(re *syntax.Regexp) bool
+	endsWithSlash = func(re *syntax.Regexp) bool {
+		if re.Op == syntax.OpLiteral {
+			return re.Rune[len(re.Rune)-1] == '/'
+		}
+		return re.Op != syntax.OpAlternate && len(re.Sub) > 0 && endsWithSlash(re.Sub[len(re.Sub)-1])
+	}
+	find = func(re *syntax.Regexp) bool {
+		i := slices.IndexFunc(re.Sub, func(sub *syntax.Regexp) bool { return sub.Op == syntax.OpCapture && sub.Cap == n })
+		return i > 0 && re.Op == syntax.OpConcat && endsWithSlash(re.Sub[i-1]) || slices.ContainsFunc(re.Sub, find)
+	}
+	return p != nil && find(p.tree)
 }

@@ -1,0 +1,33 @@
+package nginx
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// nginx joins the parts of a new path as text. A route joins decoded parts, with one slash between them.
+
+// checkEscapes reports a new path that contains $request_uri. Routes have only the decoded path.
+func (r request) checkEscapes(d *directive, target string) request {
+	before, _, found := strings.Cut(target, vTarget)
+	if path, _ := cutQuery(before); !found || path != before { // it is in the query
+		return r
+	}
+	return r.with(note(d, "the new path is decoded and cleaned, where nginx takes $request_uri as it was sent: write $uri if the application needs no escapes such as %2F"))
+}
+
+var markAfterSlash = regexp.MustCompile(`/\$\{(path|\d+)\}`)
+
+// checkSlashes reports a path for a client or an application in which nginx may have two slashes in a row.
+func (c *converter) checkSlashes(r request, d *directive, path string) request {
+	beginsWithSlash := func(found []string) bool {
+		n, err := strconv.Atoi(found[1])
+		return err != nil || !r.pattern.FollowsSlash(n) && c.Overlap(c.compiled("^"+r.pattern.Group(n)+"$"), c.prefix("/"))
+	}
+	if !slices.ContainsFunc(markAfterSlash.FindAllStringSubmatch(path, -1), beginsWithSlash) {
+		return r
+	}
+	return r.with(note(d, "the new path has one slash where nginx may write two: remove the slash before the variable"))
+}

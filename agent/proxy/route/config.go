@@ -140,7 +140,7 @@ type Route struct {
 	BasicAuth   BasicAuth      `opt:"basic_auth"`
 	ForwardAuth ForwardAuth    `opt:"forward_auth"`
 	Respond     Respond        `opt:"respond"`
-	CleanPath   bool           `opt:"clean_path" path:"cleans" since:"6"` // the instance gets the path by which the route was chosen
+	CleanPath   bool           `opt:"clean_path" path:"cleans" since:"6"` // the instance gets the decoded and cleaned path
 	StripPrefix bool           `opt:"strip_prefix" path:"cleans"`
 	Files       Files          `opt:"files"`
 	Rewrite     string         `opt:"rewrite" path:"cleans"`  // the target for requests that name no file or script

@@ -47,9 +47,9 @@ type converter struct {
 	firstFastCGI *directive // the first fastcgi_pass that requests reach
 	lostRealIP   *directive // clients' addresses differ because of it
 
-	filesSeen   int // in the search for links
-	dirsSeen    int // in that for directories
-	dirsMatched int // against expressions
+	filesSeen   int // entries that the search for links has read
+	dirsSeen    int // entries that the search for directories has read
+	dirsMatched int // how often an expression has been tried on a directory
 	steps       int
 	err         error // the first
 }

@@ -69,7 +69,7 @@ func (c *converter) checkScriptDirectories(r request) request {
 // notesAboutDirectories returns a note for the first directory of each kind.
 func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
 	dirs := c.directoriesOf(l.server)
-	isNamedLikeScript := func(d directory) bool { return strings.HasSuffix(d.path, ".php") && l.re.Matches(d.path+"/a") }
+	isNamedLikeScript := func(d directory) bool { return strings.HasSuffix(d.path, ".php") && l.takes(d.path+"/a") }
 	if i := slices.IndexFunc(dirs, isNamedLikeScript); i >= 0 {
 		notes = append(notes, note(l.d, "the files in "+dirs[i].onDisk+" are sent, where nginx takes that directory for a script: rename it, or list it in hide"))
 	}
@@ -78,10 +78,17 @@ func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
 			return false
 		}
 		entries, _ := os.ReadDir(d.onDisk) // the search for links reports what cannot be read
-		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return path.Ext(e.Name()) == ".php" && l.re.Matches(d.path+"/"+e.Name()) })
+		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return path.Ext(e.Name()) == ".php" && l.takes(d.path+"/"+e.Name()) })
 	}
 	if i := slices.IndexFunc(dirs, hasSkippedScript); i >= 0 {
 		notes = append(notes, note(l.d, "the scripts in "+dirs[i].onDisk+" do not run, because a wildcard skips names with a first dot: add them to fastcgi.scripts"))
 	}
 	return notes
+}
+
+// takes reports whether nginx chooses a location with a regular expression for a path.
+func (l *scope) takes(path string) bool {
+	_, regexes := l.server.descend(path, true)
+	i := slices.IndexFunc(regexes, func(other *scope) bool { return other.re.Matches(path) })
+	return i >= 0 && (regexes[i] == l || regexes[i] == l.parent && l.re.Matches(path))
 }

@@ -127,7 +127,9 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 		name += r.uri
 	}
 	scripts := []string{script}
-	a.runsOtherScript = a.runsOtherScript || isFixed(r.settled(file)) && !isFixed(r.settled(r.uri)) && !strings.Contains(r.lead(r.uri), script)
+	if isOneForAll := isFixed(r.settled(file)) && !isFixed(r.settled(r.uri)); isOneForAll && !strings.Contains(r.lead(r.uri), script) {
+		a.runsOtherScript = true
+	}
 	if script == "" {
 		if scripts = c.wildcards(r); scripts == nil {
 			return "only scripts with a usual extension, such as .php, can be listed: name the others in fastcgi.scripts"

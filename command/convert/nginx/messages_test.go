@@ -32,6 +32,9 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location / { try_files $uri /index.php$request_uri; }" + strings.Replace(fmt.Sprintf(php, ""), `\.php$`, `\.php(/|$)`, 1), "{path}", "as it was sent", ""},
 		{"location /a/ { rewrite ^/a(/[a-z]+) /b/$1 break; proxy_pass http://app; }", "rewrite", "may write two", ""},
 		{"return 301 https://b.test/$request_uri;", "b.test{target}", "may write two", ""},
+		{"location /a/ { rewrite ^/a(/.*) /$1 break; proxy_pass http://app; }", "rest", "may write two", "match bytes"},
+		{"location /a { proxy_pass http://app/; }", "rewrite", "may write two", ""},
+		{`location ~ ^/a/(([a-z/]+)\.png)$ { return 301 /b/$2; }`, "/b/{2}", "", ""},
 		{"index .a.html b.html;", `index = ["b.html"]`, "", ""},
 		{"location /50%/ { index a.html; }", "a.html", "no redirect to this directory", ""},
 		{"index sub/a.html;", "sub/a.html", "no redirect to its final slash", ""},
@@ -250,7 +253,7 @@ func TestConvert_redirectsToTheDirectoriesOfAnExpression(t *testing.T) {
 	for _, rule := range []string{
 		"location ~ /admin/ { deny all; }", "location ~ ^/[a-z]+/admin/ { deny all; }", "if ($uri ~ ^/a/admin/) { return 403; }",
 		"if ($request_uri ~* /ADMIN/) { return 403; }", "if ($uri !~ (admin|open/?)$) { return 403; }",
-		"if ($uri ~ /admin/) { set $no 1; } if ($no) { return 403; }", "if ($mapped) { return 403; }", "if ($request_uri = /a/admin/) { return 403; }",
+		"set $no 0; if ($uri ~ /admin/) { set $no 1; } if ($no) { return 403; }", "if ($mapped) { return 403; }", "if ($request_uri = /a/admin/) { return 403; }",
 	} {
 		result := mustConvert(t, "map $uri $mapped { ~/admin/ 1; } server { root "+root+"; location / { try_files $uri $uri/ @app; } location @app { proxy_pass http://app; } "+rule+" }")
 		if text := string(result.Text); !strings.Contains(text, `"/a/admin"`) || !strings.Contains(text, "301") || strings.Contains(text, `"/a/open"`) {
@@ -261,12 +264,12 @@ func TestConvert_redirectsToTheDirectoriesOfAnExpression(t *testing.T) {
 
 func TestConvert_reportsDirectoriesThatScriptsTreatDifferently(t *testing.T) {
 	t.Parallel()
-	for file, want := range map[string]string{"/chart.php/a.js": "takes that directory for a script", "/.well-known/a/b.php": "do not run", "/.well-known/a/b.txt": ""} {
+	for file, want := range map[string]string{"/chart.php/a.js": "takes that directory for a script", "/.well-known/a/b.php": "do not run", "/.well-known/a/b.txt": "", "/vendor/a.php/b": ""} {
 		root := t.TempDir()
 		if err := errors.Join(os.MkdirAll(path.Dir(root+file), 0o755), os.WriteFile(root+file, nil, 0o644)); err != nil {
 			t.Fatal(err)
 		}
-		said := messages(mustConvert(t, "server { root "+root+`; location ~ \.php(/|$) { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`))
+		said := messages(mustConvert(t, "server { root "+root+`; location ~ ^/vendor/ { deny all; } location ~ \.php(/|$) { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`))
 		if !strings.Contains(said, want) || (said == "") != (want == "") {
 			t.Errorf("%s: got %q, want %q", file, said, want)
 		}

@@ -31,7 +31,7 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
 		}
 		isRejectedEitherWay := l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404)
-		isReportedWithIndex := r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")) // addIndex overlooks one that is a script in only some directories
+		isReportedWithIndex := r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")) // by addIndex, unless the location is for scripts
 		onlyAddsRules := hasRules && isChecked && l.answersLike(r.scope)
 		if !isRejectedEitherWay && !isReportedWithIndex && !onlyAddsRules {
 			a.Notes = append(slices.Clip(a.Notes), note(r.cause, text+": give these requests a route of their own"))

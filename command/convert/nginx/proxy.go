@@ -41,11 +41,10 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	}
 	switch {
 	case uri == "", uri == l.path && !strings.Contains(pass.Arg(0), "$"):
-		r = c.checkSlashes(r, r.cause, r.uri)
 	case strings.Contains(pass.Arg(0), "$"): // it replaces path and query
 		r.uri, r.query = cutQuery(uri)
 		if r = c.checkQuery(r, pass, r.query); r.isDecoded {
-			r = c.checkSlashes(r, pass, r.uri).checkEscapes(pass, uri)
+			r = r.checkEscapes(pass, uri)
 		}
 		r.uri, r.cause = r.whole(r.uri), pass
 		if !strings.Contains(uri, vTarget) && !isFixed(r.settled(r.uri)) && c.Overlap(c.pathsOf(r), withSpace) {
@@ -54,10 +53,9 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 	case !r.broken:
 		var rest string
 		r, rest = c.after(r, l.path)
-		if r.uri, r.cause = r.whole(uri+rest), pass; strings.HasSuffix(uri, "/") && !strings.HasSuffix(l.path, "/") && !l.exact {
-			r = r.with(note(pass, "where nginx sends two slashes after replacing "+l.path+", the application gets one"))
-		}
+		r.uri, r.cause = r.whole(uri+rest), pass
 	}
+	r = c.checkForwardedSlashes(r)
 	if d := r.scope.own["try_files"]; d != nil {
 		r = r.with(note(d[0], "every request reaches the application, whether its file exists or not: add files to the route if that matters"))
 	}

@@ -43,7 +43,7 @@ type request struct {
 	internal    bool     // nginx has redirected it
 	rewritten   bool     // since the location was chosen, so another is due
 	broken      bool     // by "rewrite … break", so proxy_pass keeps the path
-	isDecoded   bool     // it has got a new path, so nginx no longer passes on that of the client as it was sent
+	isDecoded   bool     // nginx passes on its decoded path: it has got a new one, or proxy_pass has a path
 	relocated   bool     // the location is that of a new path
 	isIndex     bool     // the new path is that of a directory's index
 	inErrorPage bool     // the new path is that of an error_page

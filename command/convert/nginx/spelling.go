@@ -15,19 +15,32 @@ func (r request) checkEscapes(d *directive, target string) request {
 	if path, _ := cutQuery(before); !found || path != before { // it is in the query
 		return r
 	}
-	return r.with(note(d, "the new path is decoded and cleaned, where nginx takes $request_uri as it was sent: write $uri if the application needs no escapes such as %2F"))
+	return r.with(note(d, "the new path is decoded and cleaned, where nginx takes $request_uri as it was sent: use $uri and $args instead, if the application needs no escapes such as %2F"))
 }
+
+const twoSlashes = "the new path has one slash where nginx may write two: remove one of them from this line"
 
 var markAfterSlash = regexp.MustCompile(`/\$\{(path|\d+)\}`)
 
 // checkSlashes reports a path for a client or an application in which nginx may have two slashes in a row.
 func (c *converter) checkSlashes(r request, d *directive, path string) request {
 	beginsWithSlash := func(found []string) bool {
-		n, err := strconv.Atoi(found[1])
-		return err != nil || !r.pattern.FollowsSlash(n) && c.Overlap(c.compiled("^"+r.pattern.Group(n)+"$"), c.prefix("/"))
+		if found[1] == "path" {
+			return true
+		}
+		n, _ := strconv.Atoi(found[1]) // it has only digits
+		return !r.pattern.FollowsSlash(n) && c.Overlap(c.compiled("^"+r.pattern.Group(n)+"$"), c.prefix("/"))
 	}
 	if !slices.ContainsFunc(markAfterSlash.FindAllStringSubmatch(path, -1), beginsWithSlash) {
 		return r
 	}
-	return r.with(note(d, "the new path has one slash where nginx may write two: remove the slash before the variable"))
+	return r.with(note(d, twoSlashes))
+}
+
+// checkForwardedSlashes also reports two slashes in the text of the present path. Only a redirect keeps those.
+func (c *converter) checkForwardedSlashes(r request) request {
+	if strings.Contains(r.uri, "//") {
+		return r.with(note(r.cause, twoSlashes))
+	}
+	return c.checkSlashes(r, r.cause, r.uri)
 }

@@ -34,11 +34,11 @@ func (c *converter) guardedStems(s *server) (stems []string) {
 	for _, rule := range c.pathRules(s) {
 		dirs, complete := c.directoriesFor(s, rule)
 		for _, dir := range dirs {
-			if complete = complete && len(stems) < most; complete {
+			if len(stems) <= most {
 				add(rule.d, dir)
 			}
 		}
-		if !complete {
+		if !complete || len(stems) > most {
 			c.report(rule.d, "there are too many directories to check, so the application may get one without its final slash and these rules: let rules match both, as with (/|$)")
 			break
 		}

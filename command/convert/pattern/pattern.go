@@ -3,7 +3,6 @@ package pattern
 import (
 	"regexp"
 	"regexp/syntax"
-	"slices"
 	"strings"
 )
 
@@ -112,17 +111,27 @@ func (p *Pattern) Group(n int) string {
 }
 
 // FollowsSlash reports whether a capture comes right after a slash, which may be optional.
-func (p *Pattern) FollowsSlash(n int) bool {
-	var endsWithSlash, find func(re *syntax.Regexp) bool
-	endsWithSlash = func(re *syntax.Regexp) bool {
-		if re.Op == syntax.OpLiteral {
-			return re.Rune[len(re.Rune)-1] == '/'
+func (p *Pattern) FollowsSlash(n int) bool { return p != nil && followsSlash(p.tree, n, false) }
+
+// followsSlash looks for the capture in a part of the expression, which may itself come after a slash.
+func followsSlash(re *syntax.Regexp, n int, isAfterSlash bool) bool {
+	if re.Op == syntax.OpCapture && re.Cap == n {
+		return isAfterSlash
+	}
+	for _, sub := range re.Sub {
+		if followsSlash(sub, n, isAfterSlash) {
+			return true
 		}
-		return re.Op != syntax.OpAlternate && len(re.Sub) > 0 && endsWithSlash(re.Sub[len(re.Sub)-1])
+		if re.Op == syntax.OpConcat {
+			isAfterSlash = endsWithSlash(sub)
+		}
 	}
-	find = func(re *syntax.Regexp) bool {
-		i := slices.IndexFunc(re.Sub, func(sub *syntax.Regexp) bool { return sub.Op == syntax.OpCapture && sub.Cap == n })
-		return i > 0 && re.Op == syntax.OpConcat && endsWithSlash(re.Sub[i-1]) || slices.ContainsFunc(re.Sub, find)
+	return false
+}
+
+func endsWithSlash(re *syntax.Regexp) bool {
+	if re.Op == syntax.OpLiteral {
+		return re.Rune[len(re.Rune)-1] == '/'
 	}
-	return p != nil && find(p.tree)
+	return re.Op != syntax.OpAlternate && len(re.Sub) > 0 && endsWithSlash(re.Sub[len(re.Sub)-1])
 }

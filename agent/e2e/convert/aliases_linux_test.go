@@ -16,7 +16,7 @@ func (t *trial) askAboutAliases(e *exchange, files tree) {
 	case !e.isDirectory:
 	case e.addsSlash(e.nginx), e.method == "HEAD" && e.nginx["file"] != "":
 		e.slashed = t.askAt(e.request, strings.TrimSuffix(e.path, "/")+"/").nginx
-		e.leadsToGuard = e.addsSlash(e.nginx) && t.askAt(e.request, e.path+"/none").isGuarded()
+		e.leadsToGuard = e.addsSlash(e.nginx) && t.askAt(e.request, e.path+"/none").isGuarded() && t.askAt(e.request, e.path+"/-").isGuarded()
 	case strings.HasSuffix(moved, "/") && e.nginx["status"] == "301" && e.first != "301": // a rewrite has led to the directory
 		e.slashed = t.askAt(e.request, strings.TrimPrefix(moved, "http://"+e.usualHost(e.url().Host))).nginx
 	}
@@ -83,7 +83,7 @@ func (t *trial) isPrivate(uri, sent string) bool {
 		upstream, strips := strings.CutSuffix(d.arg(0), "/")
 		publishes := func(other *node) bool {
 			_, own := other.location().selector()
-			return (other.arg(0) == upstream || other.arg(0) == upstream+own) && other.location().mayTake(sent)
+			return slices.Contains([]string{upstream, upstream + own, upstream + "$request_uri"}, other.arg(0)) && other.location().mayTake(sent)
 		}
 		return strips && strings.TrimSuffix(prefix, "/")+sent == uri && !slices.ContainsFunc(passes, publishes)
 	})

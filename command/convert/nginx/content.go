@@ -166,9 +166,10 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 			// After its candidates, the route would look for a script at the client's own path.
 			a.Scripts, a.Notes = a.Scripts[:1], append(a.Notes, note(d, "after a rewrite, no directory below the root gets a script as its index: give it an exact route"))
 		}
-		if second.ErrorPage != "" && a.Service == "" {
-			a.ErrorPage = second.ErrorPage
+		if second.ErrorPage != "" && a.ErrorPage != "" && a.ErrorPage != second.ErrorPage {
+			a.Notes = append(a.Notes, note(d, "a route has one error_page, so a failure of the service lacks "+a.ErrorPage+": name both pages by their statuses, in one directory"))
 		}
+		a.ErrorPage = cmp.Or(second.ErrorPage, a.ErrorPage)
 		for _, name := range lostHeaders(a, second) {
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a missing file lacks %s of line %d: add it to this location", name, second.At.Line)))
 		}

@@ -35,6 +35,8 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location /a/ { rewrite ^/a(/.*) /$1 break; proxy_pass http://app; }", "rest", "may write two", "match bytes"},
 		{"location /a { proxy_pass http://app/; }", "rewrite", "may write two", ""},
 		{`location ~ ^/a/(([a-z/]+)\.png)$ { return 301 /b/$2; }`, "/b/{2}", "", ""},
+		{"error_page 404 /404.html; location / { try_files $uri $uri/ =404; }" + fmt.Sprintf(php, ""), "error_page = \"/r/{status}.html\"\n  files {\n    root  =", "", ""},
+		{"error_page 404 /404.html; error_page 502 /50x.html;" + fmt.Sprintf(php, ""), "{status}.html", "a route has one error_page", ""},
 		{"index .a.html b.html;", `index = ["b.html"]`, "", ""},
 		{"location /50%/ { index a.html; }", "a.html", "no redirect to this directory", ""},
 		{"index sub/a.html;", "sub/a.html", "no redirect to its final slash", ""},
@@ -209,6 +211,13 @@ func TestConvert_takesTheFilesOwn501ForAnAnswer(t *testing.T) {
 	t.Parallel()
 	said := messages(mustConvert(t, `server { root /r; location / { if (-f $request_filename) { return 501; } proxy_pass http://app; } }`))
 	if !strings.Contains(said, "as if their file existed") {
+		t.Errorf("got %q", said)
+	}
+}
+
+func TestConvert_reportsACaptureOfABanOnDotFiles(t *testing.T) {
+	t.Parallel()
+	if said := messages(mustConvert(t, `server { root /r; location ~ (^|/)\.(?!well-known) { return 302 /a$1b; } }`)); !strings.Contains(said, "get 501") {
 		t.Errorf("got %q", said)
 	}
 }

@@ -45,7 +45,8 @@ func (c *converter) splitDotFiles(r request, p *pattern.Pattern, yes, no way) []
 	if len(prefixes) > few || len(c.servers) > fewServers || c.Covers(c.compiled("/[.]"), c.prefix(r.zone)) {
 		return nil
 	}
-	twoNames, oneName := r, r
+	matched := r.captured(p, lostCapture) // the patterns of the routes have no groups
+	twoNames, oneName := matched, matched
 	twoNames.pattern, oneName.pattern = c.compiled("/[.].*/[.]"), c.compiled("/[.]")
 	exempt := no(r.narrowed(p.Unless))
 	isCostly := func(a answer) bool { return len(a.When.Raw) > 0 || slices.ContainsFunc(a.Notes, isAboutPatterns) }
@@ -62,13 +63,14 @@ func (c *converter) splitDotFiles(r request, p *pattern.Pattern, yes, no way) []
 	return slices.Concat(below, exempt, yes(oneName), no(r))
 }
 
+func lostCapture(n int) string { return unknown(strconv.Itoa(n)) }
+
 func isAboutPatterns(n draft.Note) bool { return strings.Contains(n.Text, "pattern") }
 
 func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes, no, unsure way) []answer {
 	if path, known := r.knownPath(); known {
 		return splitText(r, p, path, yes, no)
 	}
-	lost := func(n int) string { return unknown(strconv.Itoa(n)) }
 	if r.uri != vPath {
 		r.server.doubts.addUnseen(p)
 		lead, tail := r.lead(r.uri), strings.TrimPrefix(r.uri, r.lead(r.uri))
@@ -81,14 +83,14 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 		case beginsAll(p, lead):
 			return yes(capturedTail(r, p, lead, tail))
 		case c.Covers(p, paths), strings.HasPrefix(r.uri, vPath) && c.coversLonger(r, p):
-			return yes(r.captured(p, lost))
+			return yes(r.captured(p, lostCapture))
 		}
 		own := c.beforeMove(r, p)
 		if own == nil {
 			return unsure(r)
 		}
 		if matches := yes; own == p { // a capture may have the prefix
-			yes = func(r request) []answer { return matches(r.captured(own, lost)) }
+			yes = func(r request) []answer { return matches(r.captured(own, lostCapture)) }
 		}
 		p, hasZones = own, false
 	}
@@ -111,9 +113,9 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 	own := func(n int) string { return "${" + strconv.Itoa(n) + "}" }
 	switch some := p.WithOptionalGroup(); {
 	case both == nil && always && some != nil && c.Covers(r.pattern, zone, some):
-		return append(yes(r.narrowed(some).captured(some, own)), yes(r.captured(p, lost))...)
+		return append(yes(r.narrowed(some).captured(some, own)), yes(r.captured(p, lostCapture))...)
 	case both == nil && always:
-		return yes(r.captured(p, lost))
+		return yes(r.captured(p, lostCapture))
 	case both == nil:
 		return unsure(r)
 	case both == p || p.NumSubexp() > 0:

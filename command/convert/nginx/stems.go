@@ -21,8 +21,16 @@ func (c *converter) guardedStems(s *server) (stems []string) {
 		return nil
 	}
 	add := func(d *directive, dir string) {
-		if stem, ok := strings.CutSuffix(dir, "/"); ok && strings.HasPrefix(stem, "/") && s.mayRedirectBeforeFallback(stem) {
+		stem, ok := strings.CutSuffix(dir, "/")
+		if !ok || !strings.HasPrefix(stem, "/") {
+			return
+		}
+		switch around, onDisk := s.directoryBeforeFallback(stem); {
+		case around == nil:
+		case isPlain(stem):
 			stems, s.stems[stem] = append(stems, stem), d
+		case modeOf(onDisk).IsDir() && !around.hasIndexIn(onDisk): // with an index, the proxy applies the rules itself
+			c.report(d, "the application gets "+stem+" without these rules, where nginx redirects to the directory: add a route with a pattern and respond")
 		}
 	}
 	for _, l := range s.locations {
@@ -86,7 +94,9 @@ func (c *converter) directoriesFor(s *server, rule pathRule) (paths []string, co
 		return []string{withSlash(rule.text)}, true
 	case isSpread(rule.re):
 		for _, h := range rule.re.Heads {
-			paths = append(paths, withSlash(h.Text))
+			if strings.HasSuffix(h.Text, "/") || rule.d.Name == "if" { // a condition may reject all paths but this one
+				paths = append(paths, withSlash(h.Text))
+			}
 		}
 		return paths, true
 	}
@@ -102,15 +112,26 @@ func (c *converter) directoriesFor(s *server, rule pathRule) (paths []string, co
 	return paths, true
 }
 
-// mayRedirectBeforeFallback reports whether a path may name a directory, in a location that passes missing files on.
-func (s *server) mayRedirectBeforeFallback(stem string) bool {
-	around, _ := s.descend(stem, true)
+// directoryBeforeFallback returns the location of a path and its place on the disk, if that may be a directory and the
+// location passes missing files on. Otherwise the location is nil.
+func (s *server) directoryBeforeFallback(stem string) (around *scope, onDisk string) {
+	around, _ = s.descend(stem, true)
 	root := around.last("root").Arg(0)
 	if alias := around.alias(); alias != nil {
 		stem = strings.TrimPrefix(stem, alias.path)
 	}
 	mayFallBack := around.own["try_files"] != nil || around.errorPage(404) != nil || len(around.script.steps)+len(s.script.steps) > 0
-	return root != "" && around.handlerInForce() == nil && mayFallBack && (strings.Contains(root, "$") || modeOf(root+stem).IsDir())
+	mayExist := strings.Contains(root, "$") || root != "" && modeOf(root+stem).IsDir()
+	if around.handlerInForce() != nil || !mayFallBack || !mayExist {
+		return nil, ""
+	}
+	return around, root + stem
+}
+
+// hasIndexIn reports whether a directory on this machine has one of a scope's index files.
+func (s *scope) hasIndexIn(dir string) bool {
+	names, _ := s.indexes()
+	return slices.ContainsFunc(names, func(name string) bool { return modeOf(dir + "/" + name).IsRegular() })
 }
 
 // namesGuardedDirectory reports whether these requests are for one of guardedStems, and its directory exists.

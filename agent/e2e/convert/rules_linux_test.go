@@ -109,7 +109,8 @@ func oddSpellings(e *exchange) {
 	isMoved := slices.ContainsFunc(e.config.all("location"), func(l *node) bool { return l.mayTake(e.path) != l.mayTake(sent) })
 	for _, name := range []string{"target", "REQUEST_URI"} { // an application must not get a path that looks like another route's
 		u, query, _ := strings.Cut(e.nginx[name], "?")
-		if (hasDots || isMoved) && e.rondel[name] == strings.TrimSuffix(cleaned(strings.ReplaceAll(u, "%2F", "/"))+"?"+query, "?") {
+		clean := cleaned(escapedDelimiter.ReplaceAllStringFunc(u, decoded))
+		if (hasDots || isMoved) && e.rondel[name] == strings.TrimSuffix(clean+"?"+query, "?") {
 			e.ignore(name)
 		}
 	}
@@ -207,16 +208,11 @@ func directoriesMayBeMissing(e *exchange) {
 	e.excuseIf(!e.guarded && isBare && e.seemsMissing() || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage || mayLackIndex) && e.isAsMissing)
 }
 
-// guardedDirectoriesStay lets Rondel redirect to the directory of a location after the rig has removed it, since the converter has seen it.
+// guardedDirectoriesStay lets Rondel redirect to a protected directory after the rig has removed it, since the converter has seen it.
 func guardedDirectoriesStay(e *exchange) {
-	isLocation := slices.ContainsFunc(e.config.all("location"), func(l *node) bool {
-		_, prefix := l.selector()
-		return prefix == e.path+"/" || prefix == e.path && l.own("alias") != nil || l.pattern != nil && l.mayTake(e.path+"/")
-	})
-	isLocation = isLocation || slices.ContainsFunc(e.config.all("if", "map"), func(d *node) bool { return d.arg(0) == "$uri" || d.arg(0) == "$request_uri" })
 	redirects := e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405" && !e.isRead())
 	rejectsFirst := e.guarded && e.rondel["status"] == e.nginx["status"] && e.last["status"] == e.nginx["status"] && !maps.Equal(e.last, e.nginx) // by the redirect's rules
-	e.excuseIf(isLocation && !e.isDirectory && (redirects || rejectsFirst))
+	e.excuseIf(!e.isDirectory && (redirects || rejectsFirst))
 }
 
 // ownHeaders are those that a comment names in each result.

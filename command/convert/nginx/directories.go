@@ -69,7 +69,9 @@ func (c *converter) checkScriptDirectories(r request) request {
 // notesAboutDirectories returns a note for the first directory of each kind.
 func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
 	dirs := c.directoriesOf(l.server)
-	isNamedLikeScript := func(d directory) bool { return strings.HasSuffix(d.path, ".php") && l.takes(d.path+"/a") }
+	isNamedLikeScript := func(d directory) bool {
+		return strings.HasSuffix(d.path, ".php") && l.server.locationOf(d.path+"/a") == l
+	}
 	if i := slices.IndexFunc(dirs, isNamedLikeScript); i >= 0 {
 		notes = append(notes, note(l.d, "the files in "+dirs[i].onDisk+" are sent, where nginx takes that directory for a script: rename it, or list it in hide"))
 	}
@@ -78,7 +80,9 @@ func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
 			return false
 		}
 		entries, _ := os.ReadDir(d.onDisk) // the search for links reports what cannot be read
-		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return path.Ext(e.Name()) == ".php" && l.takes(d.path+"/"+e.Name()) })
+		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+			return path.Ext(e.Name()) == ".php" && l.server.locationOf(d.path+"/"+e.Name()) == l
+		})
 	}
 	if i := slices.IndexFunc(dirs, hasSkippedScript); i >= 0 {
 		notes = append(notes, note(l.d, "the scripts in "+dirs[i].onDisk+" do not run, because a wildcard skips names with a first dot: add them to fastcgi.scripts"))
@@ -86,9 +90,40 @@ func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
 	return notes
 }
 
-// takes reports whether nginx chooses a location with a regular expression for a path.
-func (l *scope) takes(path string) bool {
-	_, regexes := l.server.descend(path, true)
-	i := slices.IndexFunc(regexes, func(other *scope) bool { return other.re.Matches(path) })
-	return i >= 0 && (regexes[i] == l || regexes[i] == l.parent && l.re.Matches(path))
+// checkIndexesOfExpressions reports a directory whose path an expression takes only without the final slash, if the other
+// location has other names of index. nginx redirects to it, and the route of the expression finds no index to redirect to.
+func (c *converter) checkIndexesOfExpressions(s *server) {
+	hasIndex := func(l *scope) bool { return l.own["index"] != nil }
+	if !slices.ContainsFunc(slices.Concat(s.locations, s.regexes), hasIndex) {
+		return
+	}
+	for _, dir := range c.directoriesOf(s) {
+		if c.dirsMatched += len(s.regexes); c.dirsMatched > maxDirectoryMatches {
+			return
+		}
+		l := s.locationOf(dir.path)
+		if l.re != nil && l.mayRedirectToDirectory() && !l.hasIndexIn(dir.onDisk) && s.locationOf(dir.path+"/").hasIndexIn(dir.onDisk) {
+			c.report(l.d, dir.path+" gets no redirect to its final slash, because this location has other names of index: give it an exact route with respond")
+			return
+		}
+	}
+}
+
+// mayRedirectToDirectory reports whether a location looks for directories. Within an if, it has no try_files.
+func (l *scope) mayRedirectToDirectory() bool {
+	tries := l.own["try_files"]
+	looks := tries == nil || slices.Contains(tries[0].Args, "$uri/") || l.own["if"] != nil
+	return looks && l.handler == nil && l.own["return"] == nil && !l.refusesAll()
+}
+
+// locationOf returns the location that nginx chooses for a path, or the server's own scope.
+func (s *server) locationOf(path string) *scope {
+	found, regexes := s.descend(path, true)
+	for {
+		i := slices.IndexFunc(regexes, func(l *scope) bool { return l.re.Matches(path) })
+		if i < 0 {
+			return found
+		}
+		found, regexes = regexes[i], regexes[i].regexes
+	}
 }

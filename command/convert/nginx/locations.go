@@ -122,6 +122,7 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 			c.report(l.d, "the path without its final slash may get no redirect to this directory: give it a route with a pattern and respond")
 		}
 	}
+	c.checkIndexesOfExpressions(s)
 	for _, stem := range c.guardedStems(s) {
 		add(stem, true)
 	}

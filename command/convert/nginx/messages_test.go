@@ -285,6 +285,20 @@ func TestConvert_reportsDirectoriesThatScriptsTreatDifferently(t *testing.T) {
 	}
 }
 
+func TestConvert_reportsADirectoryThatAnExpressionFindsNoIndexIn(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := errors.Join(os.Mkdir(root+"/v1.2", 0o755), os.WriteFile(root+"/v1.2/start.html", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for body, isReported := range map[string]bool{"expires 1h;": true, "index start.html;": false, "try_files $uri =404;": false, "return 410;": false} {
+		said := messages(mustConvert(t, "server { root "+root+`; location / { index start.html; } location ~ \.2$ { `+body+" } }"))
+		if strings.Contains(said, "/v1.2 gets no redirect") != isReported {
+			t.Errorf("%s: got %q", body, said)
+		}
+	}
+}
+
 func TestConvert_keepsATestOfAnotherFileThanTheAnswer(t *testing.T) {
 	t.Parallel()
 	const front = "include fastcgi.conf; fastcgi_param SCRIPT_FILENAME $document_root/index.php; fastcgi_pass 127.0.0.1:9000;"

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 )
@@ -47,7 +48,7 @@ func (t *trial) addRefusals(e *exchange, r request, files tree) {
 	if sent, _, _ := strings.Cut(e.nginx["target"], "?"); sent != "" && sent != e.path && (!t.isPrivate(e.path, sent) || files.look(sent) != found{}) {
 		names = slices.Concat(names, []string{sent}, aliases(sent, files))
 	}
-	names = append(names, files.pathsOf(e.nginx["file"], e.path)...)
+	names = append(names, files.pathsOf(e.nginx["file"]+e.nginx["SCRIPT_FILENAME"], e.path)...)
 	e.aliases = names
 	for _, uri := range names {
 		if other := t.askAt(r, uri); other.isGuarded() {
@@ -56,17 +57,17 @@ func (t *trial) addRefusals(e *exchange, r request, files tree) {
 	}
 }
 
-// pathsOf returns the other paths of a file that nginx has sent: that to which a rewrite or a candidate has led, and that
+// pathsOf returns the other paths of a file that nginx has sent or run: that to which a rewrite or a candidate has led, and that
 // from which a candidate such as "$uri.html" leads to it.
 func (t tree) pathsOf(file, uri string) (list []string) {
 	for _, d := range t.jumps {
-		for _, next := range append(d.leadsTo(uri), uri) {
-			if !strings.HasSuffix(file, next) {
+		for _, next := range append(d.leadsTo(uri), uri, path.Join(uri, path.Base(file))) { // the last is an index
+			if file == "" || !strings.HasSuffix(file, next) {
 				continue
 			}
 			list = append(list, next)
 			for _, arg := range d.args {
-				if ending, ok := strings.CutPrefix(arg, "$uri"); ok && d.name == "try_files" {
+				if ending, ok := strings.CutPrefix(strings.TrimSuffix(arg, "$is_args$args"), "$uri"); ok && d.name == "try_files" {
 					list = append(list, strings.TrimSuffix(next, ending))
 				}
 			}

@@ -212,7 +212,7 @@ func directoriesMayBeMissing(e *exchange) {
 func guardedDirectoriesStay(e *exchange) {
 	redirects := e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405" && !e.isRead())
 	rejectsFirst := e.guarded && e.rondel["status"] == e.nginx["status"] && e.last["status"] == e.nginx["status"] && !maps.Equal(e.last, e.nginx) // by the redirect's rules
-	e.excuseIf(!e.isDirectory && (redirects || rejectsFirst))
+	e.excuseIf(!e.found.dirWithIndex && !e.found.dirWithoutIndex && (redirects || rejectsFirst))
 }
 
 // ownHeaders are those that a comment names in each result.

@@ -212,7 +212,7 @@ func addGuards(r request, d *directive, a, second answer) answer {
 	case passed.Include(own):
 		passed.Rate = a.Rate
 		a.Guards = passed
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rules of line %d hold for all files of this location", second.At.Line)))
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rules of line %d hold for all files of this location, and not only for its index or fallback: give the open files a route of their own", second.At.Line)))
 	default:
 		r.pattern, r.when = a.Pattern, a.When
 		return r.deny(d, fmt.Sprintf("one route cannot have the rules of both this location and that of line %d: give both the same rules", second.At.Line))

@@ -102,7 +102,7 @@ func (c *converter) checkIndexesOfExpressions(s *server) {
 			return
 		}
 		l := s.locationOf(dir.path)
-		if l.re != nil && l.mayRedirectToDirectory() && !l.hasIndexIn(dir.onDisk) && s.locationOf(dir.path+"/").hasIndexIn(dir.onDisk) {
+		if l.re != nil && l.mayRedirectToDirectory() && l.indexIn(dir.onDisk) == "" && s.locationOf(dir.path+"/").indexIn(dir.onDisk) != "" {
 			c.report(l.d, dir.path+" gets no redirect to its final slash, because this location has other names of index: give it an exact route with respond")
 			return
 		}

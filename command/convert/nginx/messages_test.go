@@ -285,6 +285,21 @@ func TestConvert_reportsDirectoriesThatScriptsTreatDifferently(t *testing.T) {
 	}
 }
 
+func TestConvert_reportsAProtectedDirectoryThatNoPathCanName(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := errors.Join(os.Mkdir(root+"/a;b", 0o755), os.WriteFile(root+"/a;b/index.php", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for scripts, isReported := range map[string]bool{`~ \.php$`: false, "= /index.php": true} {
+		said := messages(mustConvert(t, "server { root "+root+`; index index.php; location / { try_files $uri $uri/ /index.php; } location ^~ "/a;b/" { deny all; }
+			location `+scripts+" { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }"))
+		if strings.Contains(said, "gets /a;b without these rules") != isReported {
+			t.Errorf("%s: got %q", scripts, said)
+		}
+	}
+}
+
 func TestConvert_reportsADirectoryThatAnExpressionFindsNoIndexIn(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

@@ -3,6 +3,7 @@ package nginx
 import (
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 )
@@ -29,7 +30,7 @@ func (c *converter) guardedStems(s *server) (stems []string) {
 		case around == nil:
 		case isPlain(stem):
 			stems, s.stems[stem] = append(stems, stem), d
-		case modeOf(onDisk).IsDir() && !around.hasIndexIn(onDisk): // with an index, the proxy applies the rules itself
+		case modeOf(onDisk).IsDir() && !around.hasUsableIndexIn(onDisk): // with such an index, the proxy applies the rules itself
 			c.report(d, "the application gets "+stem+" without these rules, where nginx redirects to the directory: add a route with a pattern and respond")
 		}
 	}
@@ -128,10 +129,25 @@ func (s *server) directoryBeforeFallback(stem string) (around *scope, onDisk str
 	return around, root + stem
 }
 
-// hasIndexIn reports whether a directory on this machine has one of a scope's index files.
-func (s *scope) hasIndexIn(dir string) bool {
+// hasUsableIndexIn reports whether a directory on this machine has an index that a scope's route would send or run.
+func (s *scope) hasUsableIndexIn(dir string) bool {
+	name := s.indexIn(dir)
+	if strings.HasSuffix(name, ".php") {
+		handler := s.server.locationOf(path.Join("/", s.path, "any", name)).handler
+		return handler != nil && handler.Name == "fastcgi_pass"
+	}
+	return name != ""
+}
+
+// indexIn returns the first of a scope's names of index that a directory on this machine has, or "".
+func (s *scope) indexIn(dir string) string {
 	names, _ := s.indexes()
-	return slices.ContainsFunc(names, func(name string) bool { return modeOf(dir + "/" + name).IsRegular() })
+	for _, name := range names {
+		if modeOf(dir + "/" + name).IsRegular() {
+			return name
+		}
+	}
+	return ""
 }
 
 // namesGuardedDirectory reports whether these requests are for one of guardedStems, and its directory exists.

@@ -74,7 +74,8 @@ func (e *exchange) seemsMissing() bool {
 	isEntry := slices.ContainsFunc(entriesOf(e.config), func(entry string) bool {
 		return got != "" && strings.HasSuffix(entry, e.rondel["SCRIPT_NAME"]) && path.Base(entry) == path.Base(got)
 	})
-	isLaterCandidate := isEntry || strings.HasPrefix(path.Base(got), path.Base(e.path)+".") // such as "$uri.html"
+	isLaterIndex := strings.HasSuffix(e.path, "/") && e.rondel["file"] != "" && path.Dir(got) == path.Dir(e.nginx["file"])
+	isLaterCandidate := isEntry || isLaterIndex || strings.HasPrefix(path.Base(got), path.Base(e.path)+".") // such as "$uri.html"
 	return e.rondel.isError() || (e.isAsMissing || e.first == "" || isLaterCandidate) && (got == "" || got != e.nginx["file"])
 }
 

@@ -147,7 +147,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 		exchanges = append(exchanges, list)
 		t.client.close()
 		nginx.Close()
-		if err := errors.Join(t.askWhyClosed(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
+		if err := errors.Join(t.askWhyClosed(main, list), t.askWithoutPage(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
 			return nil, err
 		}
 	}
@@ -163,6 +163,23 @@ func (t *trial) askWhyClosed(main string, exchanges []*exchange) error {
 	return t.withChangedSite(main, "return 444", "return 403", func() {
 		for _, e := range closed {
 			e.isBroken = t.client.send(e.request)["status"] == "444"
+		}
+	})
+}
+
+// askWithoutPage finds the requests whose 404 has become 403, because a guard has rejected nginx's own request for the error page.
+// They get their 404 back, since no guard has rejected them.
+func (t *trial) askWithoutPage(main string, exchanges []*exchange) error {
+	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "403" })
+	isFor404 := func(d *node) bool { return d.arg(len(d.args)-2) == "404" }
+	if len(denied) == 0 || t.client.isRated || !slices.ContainsFunc(t.config.all("error_page"), isFor404) {
+		return nil
+	}
+	return t.withChangedSite(main, " 404 /", " 598 /", func() {
+		for _, e := range denied {
+			if t.client.send(e.request)["status"] == "404" {
+				e.nginx["status"] = "404"
+			}
 		}
 	})
 }

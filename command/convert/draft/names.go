@@ -34,10 +34,7 @@ func (n Names) Take(name string) string {
 // nameRoutes names routes after their services or rules. Only a route to a service may have its name, since
 // any other would forward to it.
 func (b *builder) nameRoutes() {
-	names, sites, isUsed := Names{}, map[*Site]bool{}, map[string]bool{}
-	for _, s := range b.Services {
-		names.Take(s.Name)
-	}
+	sites, isUsed := map[*Site]bool{}, map[string]bool{}
 	for _, r := range b.routes {
 		sites[r.site] = true
 	}
@@ -59,7 +56,7 @@ func (b *builder) nameRoutes() {
 		if len(sites) > 1 && r.hosts != nil {
 			name = cmp.Or(Name(r.site.Name+"-"+name), "site")
 		}
-		r.name = names.Take(r.freeName(joinWords(name, r.When.hint()), names))
+		r.name = b.names.Take(r.freeName(joinWords(name, r.When.hint()), b.names))
 	}
 }
 

@@ -37,12 +37,17 @@ type builder struct {
 	routes   []*route
 	routeOf  map[*Rule]*route
 	notes    []Note
+	names    Names             // of services and routes
+	copies   map[string]string // see copyOf
 
 	madeConditional int // how many rules separateGuards has changed
 }
 
 func build(c *Config) *builder {
-	b := &builder{Config: c, prefixes: map[string]*pattern.Pattern{}, routeOf: map[*Rule]*route{}, notes: slices.Clone(c.Notes)}
+	b := &builder{Config: c, prefixes: map[string]*pattern.Pattern{}, routeOf: map[*Rule]*route{}, notes: slices.Clone(c.Notes), names: Names{}, copies: map[string]string{}}
+	for _, s := range c.Services {
+		b.names.Take(s.Name)
+	}
 	for _, s := range c.Sites {
 		b.simplify(s)
 	}
@@ -84,7 +89,7 @@ func (b *builder) addRoutes(s *Site) {
 		}
 	}
 	slices.SortStableFunc(b.routes[first:], func(a, b *route) int { return cmp.Compare(a.At.Index, b.At.Index) })
-	b.checkStripped(b.routes[first:])
+	b.separateStripped(b.routes[first:])
 }
 
 // joinSlashes writes the path "/a" and the prefix "/a/" as "/a", if they have one and the same answer.

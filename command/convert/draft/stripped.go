@@ -13,9 +13,9 @@ type sharedRule struct{ rule, other *route }
 
 var withoutControl = pattern.Must(`^[^\x00-\x1f]*$`)
 
-// checkStripped reports the rules that a route with strip_prefix gets from other routes. The proxy takes a stripped path for an
+// separateStripped keeps the rules of other routes from a route with strip_prefix. The proxy takes a stripped path for an
 // alias if it is below the path of another route to the same service.
-func (b *builder) checkStripped(site []*route) {
+func (b *builder) separateStripped(site []*route) {
 	var rules []*route
 	unstripped := map[string][]*route{} // by service
 	for _, r := range site {
@@ -35,11 +35,37 @@ func (b *builder) checkStripped(site []*route) {
 			shared[r.Service] = sharedRules(rules, unstripped[r.Service])
 		}
 		if i := slices.IndexFunc(shared[r.Service], func(s sharedRule) bool { return r.lacks(s.rule) }); i >= 0 {
-			s := shared[r.Service][i]
-			b.note(r, r.At, fmt.Sprintf("the rules of line %d also hold for the path without the prefix, because a route for line %d has the same service "+
-				"without strip_prefix: give this route a second service with that address if they must not", s.rule.At.Line, s.other.At.Line))
+			b.separateFrom(r, shared[r.Service][i])
 		}
 	}
+}
+
+// separateFrom gives a route a copy of its service, or else reports the rule that it gets.
+func (b *builder) separateFrom(r *route, s sharedRule) {
+	name := b.copyOf(r.Service)
+	if name == "" {
+		b.note(r, r.At, fmt.Sprintf("the rules of line %d also hold for the path without the prefix, because a route for line %d has the same service "+
+			"without strip_prefix: give this route a second service with that address if they must not", s.rule.At.Line, s.other.At.Line))
+		return
+	}
+	n := Note{Place: r.At, Minor: true, Text: fmt.Sprintf("the rules of line %d do not hold for the path without the prefix, as in nginx: "+
+		"if they should, replace the service %s by %s", s.rule.At.Line, name, r.Service)}
+	r.Service, r.Notes, b.notes = name, append(r.Notes, n), append(b.notes, n)
+}
+
+// copyOf returns the name of a second service with the same instance. It returns "" if the two would not behave like one,
+// because each chooses among its instances and counts connections by itself.
+func (b *builder) copyOf(service string) string {
+	if name, known := b.copies[service]; known {
+		return name
+	}
+	s := b.Services[slices.IndexFunc(b.Services, func(s Service) bool { return s.Name == service })]
+	if len(s.Instances) > 1 || s.Instances[0].MaxConnections > 0 {
+		return ""
+	}
+	s.Name = b.names.Take(service + "-mounted")
+	b.Services, b.copies[service] = append(b.Services, s), s.Name
+	return s.Name
 }
 
 // sharedRules returns the rules to report for a service with these other routes. A rule for some real aliases is not among

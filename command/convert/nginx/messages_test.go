@@ -97,13 +97,13 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /api/ { rewrite /api(.*) $1 break; proxy_pass http://app; }`, "strip_prefix", "", "line break"},
 		{`location /api/ { rewrite ^/api/(.*) $1 break; proxy_pass http://app; }`, "{1}", "invalid request", "line break"},
 		{`index start.html; location ~ ^/docs/[a-z] { return 200 ok; }`, "start.html", "nginx gives it the location", ""},
-		{`location /a/ { proxy_pass http://app/; } location ~ ^/ws[0-9] { proxy_pass http://app; } location /b/ { deny all; }`, "strip_prefix", "without the prefix", ""},
-		{`location /a/ { proxy_pass http://app/; } location / { proxy_pass http://app; allow 10.0.0.1; deny all; }`, "strip_prefix", "without the prefix", ""},
+		{`location /a/ { proxy_pass http://app/; } location ~ ^/ws[0-9] { proxy_pass http://app; } location /b/ { deny all; }`, `service "app-mounted"`, "", "without the prefix"},
+		{`location /a/ { proxy_pass http://app/; } location / { proxy_pass http://app; allow 10.0.0.1; deny all; }`, `service "app-mounted"`, "", "without the prefix"},
 		{`location /a/ { proxy_pass http://app/; } location / { proxy_pass http://app; } location /b/ { deny all; }`, "strip_prefix", "", ""},
 		{`location /a/ { proxy_pass http://app/; } location = / { proxy_pass http://app; } location / { return 404; }`, "strip_prefix", "", ""},
 		{`location /a/ { proxy_pass http://app/; } location ~ ^/ws[0-9] { proxy_pass http://app; } location ~ \.env$ { deny all; }`, "strip_prefix", "", ""},
-		{`location /a/ { proxy_pass http://app/; } location ~ ^/ws[0-9] { proxy_pass http://app; } location ~ ^/b|\.env$ { deny all; }`, "strip_prefix", "without the prefix", ""},
-		{`location /a/ { proxy_pass http://app/; } location ^~ /b/ { proxy_pass http://app/; } location ~ ^/ws[0-9] { proxy_pass http://app; } location ~ \.env$ { deny all; }`, "strip_prefix", "without the prefix", ""},
+		{`location /a/ { proxy_pass http://app/; } location ~ ^/ws[0-9] { proxy_pass http://app; } location ~ ^/b|\.env$ { deny all; }`, `service "app-mounted"`, "", "without the prefix"},
+		{`location /a/ { proxy_pass http://app/; } location ^~ /b/ { proxy_pass http://app/; } location ~ ^/ws[0-9] { proxy_pass http://app; } location ~ \.env$ { deny all; }`, `service "app-mounted"`, "", "without the prefix"},
 		{`location /api { rewrite ^/api[0-9]*(.*)$ $1 break; proxy_pass http://app; }`, `"/{1}"`, "invalid request", "line break"},
 		{`location /c { rewrite ^/c(/.*)?$ $1 break; proxy_pass http://app; }`, "app", "", "line break"},
 		{`location /a/ { proxy_pass http://app/; } location /ws/ { proxy_pass http://app; } location /b/ { deny all; }`, "strip_prefix", "", ""},
@@ -169,7 +169,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /a/ { rewrite ^/a/(.*)$ /$1 break; } location / { deny 10.0.0.1; root /other; }`, "deny", "hold for all files", "line break"},
 		{`error_page 404 =200 /a.html; location / { limit_except HEAD { deny all; } } location /b/ { return 404; }`, "403", "HEAD is rejected too", ""},
 		{fmt.Sprintf(php, `fastcgi_split_path_info ^(.+?\.php)(/.*)$; fastcgi_param A $request_filename;`), "scripts", "scripts do not get this value", ""},
-		{`location ^~ /m/ { proxy_pass http://app/; } location /ws { proxy_pass http://app; } location ~ ^/café { return 404; }`, "strip_prefix", "without the prefix", ""},
+		{`location ^~ /m/ { proxy_pass http://app/; } location /ws { proxy_pass http://app; } location ~ ^/café { return 404; }`, `service "app-mounted"`, "", "without the prefix"},
 		{"listen 443 ssl;", "http3 = false", "without a certificate", ""},
 		{`if ($is_args = "") { return 403; }`, `query = ""`, "", ""},
 		{"etag off;", "site", "keep their ETag", ""},
@@ -203,6 +203,16 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		if !strings.Contains(string(result.Text), c.output) || strings.Contains(string(result.Text), "501") ||
 			!strings.Contains(said, c.difference) || (said == "") != (c.difference == "") || !strings.Contains(notes, c.note) || (len(result.Notes) == 0) != (c.note == "") {
 			t.Errorf("%s\n%s%s\n%s", c.text, said, notes, result.Text)
+		}
+	}
+}
+
+func TestConvert_copiesNoServiceThatBalancesOrLimits(t *testing.T) {
+	t.Parallel()
+	for _, instances := range []string{"server 10.0.0.1; server 10.0.0.2;", "server 10.0.0.1 max_conns=5;"} {
+		result := mustConvert(t, "upstream app { "+instances+" } server { location /a/ { proxy_pass http://app/; } location / { proxy_pass http://app; allow 10.0.0.1; deny all; } }")
+		if said := messages(result); !strings.Contains(said, "also hold for the path without the prefix") || strings.Contains(string(result.Text), "mounted") {
+			t.Errorf("%s\n%s\n%s", instances, said, result.Text)
 		}
 	}
 }

@@ -93,16 +93,17 @@ func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
 // checkIndexesOfExpressions reports a directory whose path an expression takes only without the final slash, if the other
 // location has other names of index. nginx redirects to it, and the route of the expression finds no index to redirect to.
 func (c *converter) checkIndexesOfExpressions(s *server) {
-	hasIndex := func(l *scope) bool { return l.own["index"] != nil }
-	if !slices.ContainsFunc(slices.Concat(s.locations, s.regexes), hasIndex) {
+	if !s.hasInnerIndex {
 		return
 	}
 	for _, dir := range c.directoriesOf(s) {
 		if c.dirsMatched += len(s.regexes); c.dirsMatched > maxDirectoryMatches {
+			c.report(s.d, "there are too many directories to check, so one may get no redirect to its final slash: give all locations the same index")
 			return
 		}
-		l := s.locationOf(dir.path)
-		if l.re != nil && l.mayRedirectToDirectory() && l.indexIn(dir.onDisk) == "" && s.locationOf(dir.path+"/").indexIn(dir.onDisk) != "" {
+		l, inner := s.locationOf(dir.path), s.locationOf(dir.path+"/")
+		hasRoute := inner.path == dir.path+"/" && inner.hasOwnIndex()
+		if l.re != nil && !hasRoute && l.mayRedirectToDirectory() && l.indexIn(dir.onDisk) == "" && inner.indexIn(dir.onDisk) != "" {
 			c.report(l.d, dir.path+" gets no redirect to its final slash, because this location has other names of index: give it an exact route with respond")
 			return
 		}

@@ -62,6 +62,13 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 	return answers
 }
 
+// rejectsByFileTest reports whether a scope has a condition on a file that may reject requests.
+func (s *scope) rejectsByFileTest() bool {
+	return slices.ContainsFunc(s.script.steps, func(st *step) bool {
+		return st.body != nil && slices.Contains(ownFile, st.d.Arg(1)) && st.body.mayReject()
+	})
+}
+
 const writeTry = ": a route can test only the file that it sends, with files.try"
 
 // rejectAll returns the refusal for a file that exists, with a note if a missing one gets other answers.

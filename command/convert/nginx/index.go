@@ -12,11 +12,12 @@ import (
 // addIndex adds the candidates for a directory's index, which nginx answers in the location of its own path.
 func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 	names, d := r.scope.indexes()
-	if r.exact && c.lacksSlash(r, uri) { // the route redirects only if the directory has an index
-		if l, _ := r.server.descend(r.zone+"/", true); l.hasOwnIndex() {
-			own, _ := l.indexes()
-			names = unique(slices.Concat(own, names))
-		}
+	if r.exact {
+		r.directory, _ = r.server.descend(r.zone+"/", true)
+	}
+	if r.directory != nil && r.directory.hasOwnIndex() && c.lacksSlash(r, uri) { // the route redirects only if the directory has an index
+		own, _ := r.directory.indexes()
+		names = unique(slices.Concat(own, names))
 	}
 	a.index = nil
 	for i, name := range names {
@@ -38,7 +39,13 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		a.Notes = append(a.Notes, checkIndexLocations(r, d, name)...)
 		isMissing, isPHP := true, strings.HasSuffix(name, ".php")
 		responds := len(answers) > 0 && !slices.ContainsFunc(answers, func(index answer) bool { return index.Status == 0 || index.Status == notKept })
+		untested := slices.IndexFunc(answers, func(index answer) bool {
+			return !isPHP && index.Status == 0 && index.root != a.root && index.from.location().rejectsByFileTest()
+		})
 		switch {
+		case untested >= 0:
+			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: give both locations the same", name, answers[untested].At.Line)))
+			return a
 		case responds && answers[0].Status != 403 && answers[0].Status != 404:
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, answers[0].Status)))
 			return a // a later name would let the request pass
@@ -79,6 +86,20 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		}
 	}
 	return a
+}
+
+// byUnusualDirectories answers "/a b" for a location "/a b/" with its own names of index, and then the other requests.
+// A route's path cannot have such characters, so these requests have no zone.
+func (c *converter) byUnusualDirectories(r request, respond way) (answers []answer) {
+	for _, l := range r.server.unusualDirs {
+		stem := strings.TrimSuffix(l.path, "/")
+		if r.uri == vPath && !r.exact && strings.HasPrefix(stem, r.zone) && r.pattern.Matches(stem) && r.server.locationOf(stem) == r.scope.location() {
+			own := r.narrowed(pattern.Exact(stem))
+			own.directory = l
+			answers = append(answers, respond(own)...)
+		}
+	}
+	return append(answers, respond(r)...)
 }
 
 // doubtsOf returns the notes of an index that is denied although nginx may send it, with another beginning.

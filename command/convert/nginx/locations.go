@@ -19,6 +19,7 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 		modifier = strings.TrimSuffix(modifier, text)
 	}
 	l, s := c.readScope(d, parent), parent.server
+	s.hasInnerIndex = s.hasInnerIndex || l.own["index"] != nil
 	if l.own["internal"] != nil {
 		s.internals = append(s.internals, l)
 	}
@@ -119,7 +120,7 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 			add(strings.TrimSuffix(l.path, "/"), true)
 		}
 		if l.hasOwnIndex() && !isPlain(l.path) {
-			c.report(l.d, "the path without its final slash may get no redirect to this directory: give it a route with a pattern and respond")
+			s.unusualDirs = append(s.unusualDirs, l)
 		}
 	}
 	c.checkIndexesOfExpressions(s)

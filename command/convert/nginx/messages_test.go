@@ -33,12 +33,16 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location /a/ { rewrite ^/a(/[a-z]+) /b/$1 break; proxy_pass http://app; }", "rewrite", "may write two", ""},
 		{"return 301 https://b.test/$request_uri;", "b.test{target}", "may write two", ""},
 		{"location /a/ { rewrite ^/a(/.*) /$1 break; proxy_pass http://app; }", "rest", "may write two", "match bytes"},
-		{"location /a { proxy_pass http://app/; }", "rewrite", "may write two", ""},
+		{"location /a { proxy_pass http://app/; }", "rewrite", "may write two: end the location's path with a slash", ""},
+		{`location ~ ^/a(?:/x/)?((.*))$ { return 302 /b/$2; }`, "/b/{2}", "may write two", "line break"},
+		{`location ~ ^/a/(?:([a-z/]+)-)+$ { return 302 /b/$1; }`, "/b/{1}", "may write two", ""},
+		{`location ~ ^/a/?(.*)$ { return 302 /b/$1; }`, "/b/{1}", "", "line break"},
+		{`location /a/ { root /o; } location ~ \.html$ { if (!-f $request_filename) { return 403; } }`, `try  = ["{path}"]`, "tests the file in another root", ""},
 		{`location ~ ^/a/(([a-z/]+)\.png)$ { return 301 /b/$2; }`, "/b/{2}", "", ""},
 		{"error_page 404 /404.html; location / { try_files $uri $uri/ =404; }" + fmt.Sprintf(php, ""), "error_page = \"/r/{status}.html\"\n  files {\n    root  =", "", ""},
 		{"error_page 404 /404.html; error_page 502 /50x.html;" + fmt.Sprintf(php, ""), "{status}.html", "a route has one error_page", ""},
 		{"index .a.html b.html;", `index = ["b.html"]`, "", ""},
-		{"location /50%/ { index a.html; }", "a.html", "no redirect to this directory", ""},
+		{"location /50%/ { index a.html; }", `"^/50%\\z"`, "", ""},
 		{"index sub/a.html;", "sub/a.html", "no redirect to its final slash", ""},
 		{"location / { try_files /old$uri/ =404; }", "/old{path}/", "nginx redirects to /old$uri/", ""},
 		{"location / { try_files /$uri /$uri/ =404; }", "site", "", ""},
@@ -320,6 +324,20 @@ func TestConvert_reportsADirectoryThatAnExpressionFindsNoIndexIn(t *testing.T) {
 		said := messages(mustConvert(t, "server { root "+root+`; location / { index start.html; } location ~ \.2$ { `+body+" } }"))
 		if strings.Contains(said, "/v1.2 gets no redirect") != isReported {
 			t.Errorf("%s: got %q", body, said)
+		}
+	}
+}
+
+func TestConvert_checksTheIndexesOfNestedExpressions(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := errors.Join(os.Mkdir(root+"/v1.2", 0o755), os.WriteFile(root+"/v1.2/start.html", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for inner, isReported := range map[string]bool{`~ \.2/$`: true, "/v1.2/": false} {
+		said := messages(mustConvert(t, "server { root "+root+"; location / { location "+inner+` { index start.html; } location ~ \.2$ { expires 1h; } } }`))
+		if strings.Contains(said, "/v1.2 gets no redirect") != isReported {
+			t.Errorf("%s: got %q", inner, said)
 		}
 	}
 }

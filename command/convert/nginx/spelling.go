@@ -18,7 +18,10 @@ func (r request) checkEscapes(d *directive, target string) request {
 	return r.with(note(d, "the new path is decoded and cleaned, where nginx takes $request_uri as it was sent: use $uri and $args instead, if the application needs no escapes such as %2F"))
 }
 
-const twoSlashes = "the new path has one slash where nginx may write two: remove one of them from this line"
+const (
+	twoSlashes  = "the new path has one slash where nginx may write two"
+	removeSlash = ": remove one of them from this line"
+)
 
 var markAfterSlash = regexp.MustCompile(`/\$\{(path|\d+)\}`)
 
@@ -34,13 +37,17 @@ func (c *converter) checkSlashes(r request, d *directive, path string) request {
 	if !slices.ContainsFunc(markAfterSlash.FindAllStringSubmatch(path, -1), beginsWithSlash) {
 		return r
 	}
-	return r.with(note(d, twoSlashes))
+	if d.Name == "proxy_pass" && !strings.Contains(d.Arg(0), "$") { // it replaces the location's prefix
+		return r.with(note(d, twoSlashes+": end the location's path with a slash"))
+	}
+	return r.with(note(d, twoSlashes+removeSlash))
 }
 
-// checkForwardedSlashes also reports two slashes in the text of the present path. Only a redirect keeps those.
+// checkForwardedSlashes is checkSlashes for the path that an application gets. There, a route also merges two slashes
+// that are written out.
 func (c *converter) checkForwardedSlashes(r request) request {
 	if strings.Contains(r.uri, "//") {
-		return r.with(note(r.cause, twoSlashes))
+		return r.with(note(r.cause, twoSlashes+removeSlash))
 	}
 	return c.checkSlashes(r, r.cause, r.uri)
 }

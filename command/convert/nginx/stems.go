@@ -26,11 +26,14 @@ func (c *converter) guardedStems(s *server) (stems []string) {
 		if !ok || !strings.HasPrefix(stem, "/") {
 			return
 		}
-		switch around, onDisk := s.directoryBeforeFallback(stem); {
-		case around == nil:
+		around, onDisk, ok := s.directoryBeforeFallback(stem)
+		if !ok {
+			return
+		}
+		switch {
 		case isPlain(stem):
 			stems, s.stems[stem] = append(stems, stem), d
-		case modeOf(onDisk).IsDir() && !around.hasUsableIndexIn(onDisk): // with such an index, the proxy applies the rules itself
+		case modeOf(onDisk).IsDir() && around.mayRedirectToDirectory() && !around.hasUsableIndexIn(onDisk): // with such an index, the proxy applies the rules itself
 			c.report(d, "the application gets "+stem+" without these rules, where nginx redirects to the directory: add a route with a pattern and respond")
 		}
 	}
@@ -113,9 +116,9 @@ func (c *converter) directoriesFor(s *server, rule pathRule) (paths []string, co
 	return paths, true
 }
 
-// directoryBeforeFallback returns the location of a path and its place on the disk, if that may be a directory and the
-// location passes missing files on. Otherwise the location is nil.
-func (s *server) directoryBeforeFallback(stem string) (around *scope, onDisk string) {
+// directoryBeforeFallback returns the location of a path and its place on the disk. It reports whether that may be a
+// directory, and the location passes missing files on.
+func (s *server) directoryBeforeFallback(stem string) (around *scope, onDisk string, ok bool) {
 	around, _ = s.descend(stem, true)
 	root := around.last("root").Arg(0)
 	if alias := around.alias(); alias != nil {
@@ -123,17 +126,14 @@ func (s *server) directoryBeforeFallback(stem string) (around *scope, onDisk str
 	}
 	mayFallBack := around.own["try_files"] != nil || around.errorPage(404) != nil || len(around.script.steps)+len(s.script.steps) > 0
 	mayExist := strings.Contains(root, "$") || root != "" && modeOf(root+stem).IsDir()
-	if around.handlerInForce() != nil || !mayFallBack || !mayExist {
-		return nil, ""
-	}
-	return around, root + stem
+	return around, root + stem, around.handlerInForce() == nil && mayFallBack && mayExist
 }
 
 // hasUsableIndexIn reports whether a directory on this machine has an index that a scope's route would send or run.
 func (s *scope) hasUsableIndexIn(dir string) bool {
 	name := s.indexIn(dir)
 	if strings.HasSuffix(name, ".php") {
-		handler := s.server.locationOf(path.Join("/", s.path, "any", name)).handler
+		handler := s.server.locationOf(path.Join("/", s.path, "any", name)).handler // "any" stands for the directories that no location names
 		return handler != nil && handler.Name == "fastcgi_pass"
 	}
 	return name != ""

@@ -118,20 +118,33 @@ func followsSlash(re *syntax.Regexp, n int, isAfterSlash bool) bool {
 	if re.Op == syntax.OpCapture && re.Cap == n {
 		return isAfterSlash
 	}
+	if re.Op == syntax.OpStar || re.Op == syntax.OpPlus || re.Op == syntax.OpRepeat { // it may also come after itself
+		isAfterSlash = isAfterSlash && endsWithSlash(re.Sub[0], true)
+	}
 	for _, sub := range re.Sub {
 		if followsSlash(sub, n, isAfterSlash) {
 			return true
 		}
 		if re.Op == syntax.OpConcat {
-			isAfterSlash = endsWithSlash(sub)
+			isAfterSlash = endsWithSlash(sub, isAfterSlash)
 		}
 	}
 	return false
 }
 
-func endsWithSlash(re *syntax.Regexp) bool {
-	if re.Op == syntax.OpLiteral {
+// endsWithSlash reports whether a part leaves no slash for the next one, in a path without two slashes in a row.
+func endsWithSlash(re *syntax.Regexp, isAfterSlash bool) bool {
+	switch re.Op {
+	case syntax.OpLiteral:
 		return re.Rune[len(re.Rune)-1] == '/'
+	case syntax.OpQuest, syntax.OpStar:
+		takesAnySlash := re.Sub[0].String() == "/" && re.Flags&syntax.NonGreedy == 0
+		return takesAnySlash || isAfterSlash && endsWithSlash(re.Sub[0], true)
+	case syntax.OpCapture, syntax.OpPlus, syntax.OpConcat:
+		for _, sub := range re.Sub {
+			isAfterSlash = endsWithSlash(sub, isAfterSlash)
+		}
+		return isAfterSlash
 	}
-	return re.Op != syntax.OpAlternate && len(re.Sub) > 0 && endsWithSlash(re.Sub[len(re.Sub)-1])
+	return false
 }

@@ -17,11 +17,21 @@ func (t *trial) askAboutAliases(e *exchange, files tree) {
 	case !e.isDirectory:
 	case e.addsSlash(e.nginx), e.method == "HEAD" && e.nginx["file"] != "":
 		e.slashed = t.askAt(e.request, strings.TrimSuffix(e.path, "/")+"/").nginx
-		e.leadsToGuard = e.addsSlash(e.nginx) && t.askAt(e.request, e.path+"/none").isGuarded() && t.askAt(e.request, e.path+"/-").isGuarded()
+		e.leadsToGuard = e.addsSlash(e.nginx) && t.guardsDirectory(e)
 	case strings.HasSuffix(moved, "/") && e.nginx["status"] == "301" && e.first != "301": // a rewrite has led to the directory
 		e.slashed = t.askAt(e.request, strings.TrimPrefix(moved, "http://"+e.usualHost(e.url().Host))).nginx
 	}
 	t.addRefusals(e, e.request, files)
+}
+
+// guardsDirectory reports whether a guard holds for the directory that an exchange names, and not only for some names in it.
+func (t *trial) guardsDirectory(e *exchange) bool {
+	takesDirectory := func(d *node) bool {
+		isGuard := d.name == "deny" || d.name == "internal" || d.name == "auth_basic" && d.arg(0) != "off" || d.name == "return" && d.arg(0) >= "400"
+		return isGuard && d.location().mayTake(e.path+"/") && !d.location().mayTake(e.path)
+	}
+	isNamed := e.slashed.isError() && slices.ContainsFunc(e.config.all("deny", "internal", "auth_basic", "return"), takesDirectory)
+	return t.askAt(e.request, e.path+"/none").isGuarded() && (isNamed || t.askAt(e.request, e.path+"/-").isGuarded())
 }
 
 // askAboutAliasesAsSent asks again with $request_uri as the client has sent it. nginx does not change that for an index either.
@@ -62,7 +72,8 @@ func (t *trial) addRefusals(e *exchange, r request, files tree) {
 func (t tree) pathsOf(file, uri string) (list []string) {
 	for _, d := range t.jumps {
 		for _, next := range append(d.leadsTo(uri), uri, path.Join(uri, path.Base(file))) { // the last is an index
-			if file == "" || !strings.HasSuffix(file, next) {
+			isFrontController := d.name != "rewrite" && path.Ext(next) == ".php" && slices.Contains(d.templates(), next) // its rules do not hold for a page
+			if file == "" || !strings.HasSuffix(file, next) || isFrontController {
 				continue
 			}
 			list = append(list, next)

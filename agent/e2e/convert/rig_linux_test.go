@@ -3,6 +3,7 @@ package convert
 import (
 	"maps"
 	"net/netip"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -152,6 +153,36 @@ func TestRig_noticesWrongTranslations(t *testing.T) {
 			}
 			if r := compare(t, job); r.Verdict != c.want || !strings.Contains(r.String(), c.example) {
 				t.Errorf("want %q with %q, got %s", c.want, c.example, r)
+			}
+		})
+	}
+}
+
+func TestRig_noticesTheTranslationOfAnotherFile(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for name, c := range map[string]struct{ site, line, instead, example string }{
+		"no page runs": {
+			`location / { try_files $uri /index.php$is_args$args; } location ~ ^/index\.php(/|$) { internal; ` + runPHP + " }",
+			"/index.php$is_args$args", "=404", "/srv/shop/index.php",
+		},
+		"another redirect to a final slash": {
+			"location / { return 200 ok; } location = /docs { return 301 https://$host/docs/; }", "301", "302", "/docs",
+		},
+		"the application gets a protected directory": {
+			"index a.html; location / { try_files $uri $uri/ @app; } location @app { proxy_pass " + application1 + "; } location ~ ^/docs/[a-z.]*$ { deny all; }",
+			"$uri/ @app", "@app", "nginx:  301",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			site := "server { listen 80; root /srv/shop; " + c.site + " }"
+			convert := exec.CommandContext(t.Context(), program, "convert", "nginx", "-")
+			convert.Stdin = strings.NewReader(strings.Replace(site, c.line, c.instead, 1))
+			output, _ := convert.Output() // the other file may have differences too
+			job := trial{Site: []byte(site), Output: string(output), Probes: []probe{{Target: "/docs"}, {Target: "/docs/a.txt"}}}
+			if r := compare(t, job); r.Verdict != silent || !strings.Contains(r.String(), c.example) {
+				t.Errorf("want %q with %q, got %s", silent, c.example, r)
 			}
 		})
 	}

@@ -16,26 +16,27 @@ import (
 // exchange is a request with both answers.
 type exchange struct {
 	request
-	config        *node
-	path          string
-	stage         string
-	found         found // at the path
-	guarded       bool  // nginx rejected the request by a guard
-	refuses       bool  // Rondel has responded with an error
-	nginx, rondel answer
-	aliases       []string // of its path
-	refusals      []string // the statuses with which nginx rejects the aliases of the request
-	slashed       answer   // nginx's for the directory that it redirects to
-	last          answer   // nginx's with all files, which the converter has seen
-	first         string   // the status of nginx while few files existed
-	isDirectory   bool     // the path, or what a rewrite makes of it, names one
-	isAsMissing   bool     // Rondel answers as it did while few files existed, which was compared with nginx then
-	leadsToGuard  bool     // nginx redirects to a directory, and a guard rejects the paths in it
-	isGuardless   bool     // nginx did not reject the request before its directory existed
-	isDisguised   bool     // an error_page has made 404 of a 403 that is not for a directory
-	isBroken      bool     // nginx closes the connection because of a line break, and not by a guard
-	needsPassword bool     // Rondel rejects the request without the password that it has
-	hasDoubts     bool     // the converter has said that expressions read odd paths differently
+	config           *node
+	path             string
+	stage            string
+	found            found // at the path
+	guarded          bool  // nginx rejected the request by a guard
+	refuses          bool  // Rondel has responded with an error
+	nginx, rondel    answer
+	aliases          []string // of its path
+	refusals         []string // the statuses with which nginx rejects the aliases of the request
+	slashed          answer   // nginx's for the directory that it redirects to
+	last             answer   // nginx's with all files, which the converter has seen
+	first            string   // the status of nginx while few files existed
+	becomesDirectory bool     // isDirectory holds with all files
+	isDirectory      bool     // the path, or what a rewrite makes of it, names one
+	isAsMissing      bool     // Rondel answers as it did while few files existed, which was compared with nginx then
+	leadsToGuard     bool     // nginx redirects to a directory, and a guard rejects the paths in it
+	isGuardless      bool     // nginx's 403 is only for a directory without an index
+	isDisguised      bool     // an error_page has made 404 of a 403 that is not for a directory
+	isBroken         bool     // nginx closes the connection because of a line break, and not by a guard
+	needsPassword    bool     // Rondel rejects the request without the password that it has
+	hasDoubts        bool     // the converter has said that expressions read odd paths differently
 }
 
 // rules are the differences that do not count. Each removes what it excuses from the answers.
@@ -74,9 +75,13 @@ func (e *exchange) seemsMissing() bool {
 	isEntry := slices.ContainsFunc(entriesOf(e.config), func(entry string) bool {
 		return got != "" && strings.HasSuffix(entry, e.rondel["SCRIPT_NAME"]) && path.Base(entry) == path.Base(got)
 	})
-	isLaterIndex := strings.HasSuffix(e.path, "/") && e.rondel["file"] != "" && path.Dir(got) == path.Dir(e.nginx["file"])
+	isLaterIndex := strings.HasSuffix(e.path, "/") && e.listsIndex(path.Base(e.rondel["file"])) && path.Dir(got) == path.Dir(e.nginx["file"]) && !hasDotName(got)
 	isLaterCandidate := isEntry || isLaterIndex || strings.HasPrefix(path.Base(got), path.Base(e.path)+".") // such as "$uri.html"
 	return e.rondel.isError() || (e.isAsMissing || e.first == "" || isLaterCandidate) && (got == "" || got != e.nginx["file"])
+}
+
+func (e *exchange) listsIndex(name string) bool {
+	return slices.ContainsFunc(e.config.all("index"), func(d *node) bool { return slices.Contains(d.args, name) })
 }
 
 func (e *exchange) isRead() bool { return slices.Contains([]string{"", "GET", "HEAD"}, e.method) }
@@ -196,7 +201,7 @@ func directoriesMayBeMissing(e *exchange) {
 	hasNoPage := e.slashed != nil && (e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"])))
 	script := e.slashed["SCRIPT_FILENAME"]
 	served := path.Base(script + e.slashed["file"])
-	isIndex := served == "index.html" || slices.ContainsFunc(e.config.all("index"), func(d *node) bool { return slices.Contains(d.args, served) })
+	isIndex := served == "index.html" || e.listsIndex(served)
 	runsNoIndex := e.found.dirWithScript && e.slashed != nil && (!isIndex || script != "" && script == e.rondel["SCRIPT_FILENAME"])
 	isDenied := e.isDirectory && e.nginx.isError() && (slices.Contains(alikeRejections, e.nginx["status"]) || len(e.refusals) > 0)
 	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
@@ -212,8 +217,8 @@ func directoriesMayBeMissing(e *exchange) {
 // guardedDirectoriesStay lets Rondel redirect to a protected directory after the rig has removed it, since the converter has seen it.
 func guardedDirectoriesStay(e *exchange) {
 	redirects := e.addsSlash(e.rondel) && (e.addsSlash(e.last) || e.last["status"] == "405" && !e.isRead())
-	rejectsFirst := e.guarded && e.rondel["status"] == e.nginx["status"] && e.last["status"] == e.nginx["status"] && !maps.Equal(e.last, e.nginx) // by the redirect's rules
-	e.excuseIf(!e.found.dirWithIndex && !e.found.dirWithoutIndex && (redirects || rejectsFirst))
+	rejectsFirst := e.guarded && e.rondel["status"] == e.nginx["status"] && e.last["status"] == e.nginx["status"] // by the redirect's rules
+	e.excuseIf(e.becomesDirectory && !maps.Equal(e.last, e.nginx) && !e.found.dirWithIndex && !e.found.dirWithoutIndex && (redirects || rejectsFirst))
 }
 
 // ownHeaders are those that a comment names in each result.

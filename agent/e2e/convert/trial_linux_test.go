@@ -147,7 +147,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 		exchanges = append(exchanges, list)
 		t.client.close()
 		nginx.Close()
-		if err := errors.Join(t.askWhyClosed(main, list), t.askWithoutPage(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
+		if err := errors.Join(t.askWhyClosed(main, list), t.askWhyDenied(main, list), t.askWithoutPage(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
 			return nil, err
 		}
 	}
@@ -167,8 +167,21 @@ func (t *trial) askWhyClosed(main string, exchanges []*exchange) error {
 	})
 }
 
+// askWhyDenied finds the requests whose 403 is for a directory, although their paths end in a line break. A rewrite may drop that.
+func (t *trial) askWhyDenied(main string, exchanges []*exchange) error {
+	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "403" || !strings.HasSuffix(e.path, "/\n") })
+	if len(denied) == 0 || t.client.isRated || t.Probes == nil { // only a generated file is known to have this text, and no autoindex
+		return nil
+	}
+	return t.withChangedSite(main, "server {", "server { autoindex on;", func() {
+		for _, e := range denied {
+			e.isGuardless = t.client.send(e.request)["status"] != "403"
+		}
+	})
+}
+
 // askWithoutPage finds the requests whose 404 has become 403, because a guard has rejected nginx's own request for the error page.
-// They get their 404 back, since no guard has rejected them.
+// They get their 404 back, and are judged like those of a site without the page. For that, the page gets a status that never occurs.
 func (t *trial) askWithoutPage(main string, exchanges []*exchange) error {
 	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "403" })
 	isFor404 := func(d *node) bool { return d.arg(len(d.args)-2) == "404" }
@@ -299,7 +312,8 @@ func (t *trial) askRondel(exchanges [][]*exchange) error {
 			if e.password && e.rondel["upstream"] != "" {
 				e.needsPassword = t.needsPassword(e.request)
 			}
-			e.last = maps.Clone(exchanges[len(exchanges)-1][j].nginx)
+			last := exchanges[len(exchanges)-1][j]
+			e.last, e.becomesDirectory = maps.Clone(last.nginx), last.isDirectory
 			e.isAsMissing = i > 0 && maps.Equal(e.rondel, exchanges[0][j].rondel)
 		}
 	}

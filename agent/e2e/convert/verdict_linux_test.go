@@ -99,7 +99,7 @@ func (e *exchange) isGuarded() bool {
 	return slices.ContainsFunc(e.config.all("deny", "auth_basic", "auth_request", "internal", "return", "ssl_verify_client"), func(d *node) bool {
 		statuses := map[string]string{"deny": "403", "auth_basic": "401", "auth_request": "401 403", "internal": "404", "ssl_verify_client": "400", "return": d.arg(0)}
 		// A 403 for what is no directory can only come from a guard, perhaps that of a rewrite's target.
-		isCertain := status == "401" || status == "403" && !strings.HasSuffix(strings.TrimSuffix(e.path, "\n"), "/") // a rewrite may drop the line break
+		isCertain := status == "401" || status == "403" && !strings.HasSuffix(e.path, "/")
 		return slices.Contains(strings.Fields(statuses[d.name]), status) && (isCertain || e.mayReach(d))
 	})
 }

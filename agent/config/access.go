@@ -60,8 +60,13 @@ func checkOpenAssets(l *loader, table *route.Table, routes []route.Route) {
 func checkBypasses(l *loader, table *route.Table) {
 	before, seen := len(l.warnings), map[string]bool{}
 	for b := range table.Bypasses() {
-		rule := fmt.Sprintf("does not protect anything below %s, because route %q has a longer path: add %[1]q to the path of route %[3]q. "+
-			"If the exception is meant, give route %[2]q exact = true, or a pattern and a lower order", b.Route.Prefix, b.Route.Name, b.Guard.Name)
+		remedy := fmt.Sprintf("add %q to the path of route %q", b.Route.Prefix, b.Guard.Name)
+		if b.Guard.Respond.Status == 0 { // with that path, it would also serve the requests
+			remedy = fmt.Sprintf("give route %q the same rules", b.Route.Name)
+		}
+		rule := fmt.Sprintf("does not protect anything below %s, because route %q has a longer path: %s. "+
+			`If the exception is meant, give route %[2]q pattern = "^/" and order = %[4]d, or exact = true if it is only for that one path`,
+			b.Route.Prefix, b.Route.Name, remedy, b.Guard.Order-1)
 		if !seen[rule] { // routes may share several hosts
 			l.warn("route."+b.Guard.Name, nil, rule)
 		}

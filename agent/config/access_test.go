@@ -38,6 +38,19 @@ func TestRoute_warnsOfALongerPathBelowAPattern(t *testing.T) {
 	}
 }
 
+func TestRoute_namesRemediesThatLeaveALongerPathItsRequests(t *testing.T) {
+	t.Parallel()
+	const guard = "route \"guard\" {\npattern = \"^/\"\norder = 1\nallow = [\"10.0.0.1\"]\n}\n"
+	for options, wantsWarning := range map[string]bool{"": true, `allow = ["10.0.0.1"]`: false, "pattern = \"^/\"\norder = 0": false} {
+		text := guard + "route \"api\" {\npath = \"/api\"\n" + options + "\n}"
+		got := fmt.Sprint(mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings)
+		const remedies = `give route "api" the same rules. If the exception is meant, give route "api" pattern = "^/" and order = 0`
+		if strings.Contains(got, remedies) != wantsWarning {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}
+
 func TestRoute_warnsOfAnExceptionForFilesThatLeadsToTheApplication(t *testing.T) {
 	t.Parallel()
 	for options, want := range map[string]bool{

@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
@@ -32,12 +31,14 @@ func NewNginx(streams term.Streams) *Nginx {
 // Run executes the command.
 func (c *Nginx) Run(args []string) int {
 	var result draft.Result
-	code := c.Execute(args, func(_ context.Context, args []string) (err error) {
-		if result, err = c.convert(args[0]); err == nil {
-			_, err = c.Out.Write(result.Text)
-		}
-		return err
-	})
+	operands, err := c.Parse(args) // Execute would catch the first interrupt
+	if err == nil {
+		result, err = c.convert(operands[0])
+	}
+	if err == nil {
+		_, err = c.Out.Write(result.Text)
+	}
+	code := c.Exit(err)
 	c.print("note: ", result.Notes)
 	c.print("", result.Differences)
 	if len(result.Differences)+len(result.Notes) > 0 {

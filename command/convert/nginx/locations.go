@@ -213,6 +213,13 @@ func regexChoices(regexes []*scope, within ...*pattern.Pattern) (list []choice) 
 
 // choicesIn returns the locations for the paths of a zone, in the order in which nginx prefers them.
 func (c *converter) choicesIn(s *server, zone string) []choice {
+	if s.choices[zone] == nil {
+		s.choices[zone] = c.findChoices(s, zone)
+	}
+	return s.choices[zone]
+}
+
+func (c *converter) findChoices(s *server, zone string) []choice {
 	base, regexes := s.descend(zone, false)
 	partial := slices.DeleteFunc(slices.Clone(s.partial), func(l *scope) bool {
 		around, _ := s.descend(l.path[:strings.LastIndex(l.path, "/")+1], false)
@@ -240,8 +247,11 @@ func (c *converter) choicesIn(s *server, zone string) []choice {
 		self := choice{patterns: []*pattern.Pattern{c.prefix(l.path)}, location: found}
 		// The zone's expressions are written once for all prefixes that they come before.
 		isRelated := func(o *scope) bool {
+			if o.exact || !strings.HasPrefix(l.path, o.path) && !strings.HasPrefix(o.path, l.path) {
+				return false
+			}
 			_, theirs := s.descend(o.path, false)
-			return !o.exact && (strings.HasPrefix(l.path, o.path) || strings.HasPrefix(o.path, l.path)) && !slices.Equal(theirs, regexes)
+			return !slices.Equal(theirs, regexes)
 		}
 		nested := len(own) - len(regexes)
 		if nested >= 0 && slices.Equal(own[nested:], regexes) && !slices.ContainsFunc(partial[i+1:], isRelated) &&

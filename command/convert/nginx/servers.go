@@ -26,6 +26,7 @@ type server struct {
 	redirects     map[*pattern.Pattern]bool // those of them that only redirect whole paths
 	moves         []move
 	zones         map[pattern.Head]bool // all that it has
+	choices       map[string][]choice   // see choicesIn
 	stems         map[string]*directive // see guardedStems
 	conditions    []*step               // its ifs
 	directories   []directory           // see directoriesOf

@@ -32,7 +32,7 @@ type exchange struct {
 	isDirectory      bool     // the path, or what a rewrite makes of it, names one
 	isAsMissing      bool     // Rondel answers as it did while few files existed, which was compared with nginx then
 	leadsToGuard     bool     // nginx redirects to a directory, and a guard rejects the paths in it
-	isGuardless      bool     // nginx's 403 is only for a directory without an index
+	lacksIndex       bool     // nginx's 403 is only for a directory without an index
 	isDisguised      bool     // an error_page has made 404 of a 403 that is not for a directory
 	isBroken         bool     // nginx closes the connection because of a line break, and not by a guard
 	needsPassword    bool     // Rondel rejects the request without the password that it has
@@ -197,7 +197,7 @@ func spellingsOfAnIndex(e *exchange) {
 
 // directoriesMayBeMissing lets Rondel treat a directory as missing if it has no index, or one that is denied or never sent.
 func directoriesMayBeMissing(e *exchange) {
-	isBare := e.isGuardless || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx))
+	isBare := e.lacksIndex || e.found.dirWithoutIndex && (e.nginx["status"] == "403" || e.addsSlash(e.nginx))
 	hasNoPage := e.slashed != nil && (e.slashed.isError() || scriptSource.MatchString(path.Base(e.slashed["file"])))
 	script := e.slashed["SCRIPT_FILENAME"]
 	served := path.Base(script + e.slashed["file"])

@@ -139,7 +139,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 			e.found, e.isDirectory = seen[key], beyond[key].dirWithIndex || beyond[key].dirWithoutIndex
 			if i > 0 {
 				e.first = exchanges[0][len(list)].nginx["status"]
-				e.isGuardless = e.nginx["status"] == "403" && e.first != "403" && beyond[key].dirWithoutIndex
+				e.lacksIndex = e.nginx["status"] == "403" && e.first != "403" && beyond[key].dirWithoutIndex
 			}
 			t.askAboutAliases(e, files)
 			list = append(list, e)
@@ -175,7 +175,7 @@ func (t *trial) askWhyDenied(main string, exchanges []*exchange) error {
 	}
 	return t.withChangedSite(main, "server {", "server { autoindex on;", func() {
 		for _, e := range denied {
-			e.isGuardless = t.client.send(e.request)["status"] != "403"
+			e.lacksIndex = t.client.send(e.request)["status"] != "403"
 		}
 	})
 }

@@ -88,7 +88,7 @@ func (b *builder) separate(z *Zone, r *Rule, of *Zone, later []*Rule, pairs *[]p
 			if *pairs = append(*pairs, pair{r, o}); !o.isConditional() {
 				o.Pattern = everyPath
 				b.madeConditional++
-				o.Notes = append(slices.Clip(o.Notes), Note{Place: o.At, Minor: true, Text: "without pattern and order, routes with a pattern or a condition would have these rules too"})
+				o.Notes = append(slices.Clip(o.Notes), Note{Place: o.At, Minor: true, Text: "keep pattern and order: without them, routes with a pattern or a condition would have these rules too"})
 			}
 		}
 		if !o.isConditional() {

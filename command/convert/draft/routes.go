@@ -38,7 +38,7 @@ type builder struct {
 	routeOf  map[*Rule]*route
 	notes    []Note
 	names    Names             // of services and routes
-	copies   map[string]string // see copyOf
+	copies   map[string]string // see copyService
 
 	madeConditional int // how many rules separateGuards has changed
 }

@@ -42,20 +42,20 @@ func (b *builder) separateStripped(site []*route) {
 
 // separateFrom gives a route a copy of its service, or else reports the rule that it gets.
 func (b *builder) separateFrom(r *route, s sharedRule) {
-	name := b.copyOf(r.Service)
+	name := b.copyService(r.Service)
 	if name == "" {
 		b.note(r, r.At, fmt.Sprintf("the rules of line %d also hold for the path without the prefix, because a route for line %d has the same service "+
-			"without strip_prefix: give this route a second service with that address if they must not", s.rule.At.Line, s.other.At.Line))
+			"without strip_prefix: to avoid that, give this route a copy of the service, which may send a visitor to another instance than the original", s.rule.At.Line, s.other.At.Line))
 		return
 	}
-	n := Note{Place: r.At, Minor: true, Text: fmt.Sprintf("the rules of line %d do not hold for the path without the prefix, as in nginx: "+
-		"if they should, replace the service %s by %s", s.rule.At.Line, name, r.Service)}
+	n := Note{Place: r.At, Minor: true, Text: fmt.Sprintf("as in nginx, requests below this prefix reach the application without the rules of line %d: "+
+		"to apply those to the path without the prefix, replace the service %s by %s", s.rule.At.Line, name, r.Service)}
 	r.Service, r.Notes, b.notes = name, append(r.Notes, n), append(b.notes, n)
 }
 
-// copyOf returns the name of a second service with the same instance. It returns "" if the two would not behave like one,
+// copyService adds a second service with the same instance, once, and returns its name. It returns "" if the two would not behave like one,
 // because each chooses among its instances and counts connections by itself.
-func (b *builder) copyOf(service string) string {
+func (b *builder) copyService(service string) string {
 	if name, known := b.copies[service]; known {
 		return name
 	}
@@ -68,7 +68,7 @@ func (b *builder) copyOf(service string) string {
 	return s.Name
 }
 
-// sharedRules returns the rules to report for a service with these other routes. A rule for some real aliases is not among
+// sharedRules returns the rules that a route with strip_prefix gets from a service with these other routes. A rule for some real aliases is not among
 // them, since the manual names that difference for every site.
 func sharedRules(rules, others []*route) (list []sharedRule) {
 	allAreAliases := slices.ContainsFunc(others, func(r *route) bool { return r.takesAll() && r.Rewrite == "" })

@@ -62,11 +62,12 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 	return answers
 }
 
-// rejectsByFileTest reports whether a scope has a condition on a file that may reject requests.
-func (s *scope) rejectsByFileTest() bool {
-	return slices.ContainsFunc(s.script.steps, func(st *step) bool {
-		return st.body != nil && slices.Contains(ownFile, st.d.Arg(1)) && st.body.mayReject()
-	})
+// testsFile reports whether a scope may have another answer than 404 for a missing file.
+func (s *scope) testsFile() bool {
+	if tries := s.own["try_files"]; tries != nil && !slices.Contains(tries[0].Args, "=404") {
+		return true
+	}
+	return slices.ContainsFunc(s.own["if"], func(d *directive) bool { return slices.Contains(ownFile, d.Arg(1)) })
 }
 
 const writeTry = ": a route can test only the file that it sends, with files.try"

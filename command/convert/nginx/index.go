@@ -39,12 +39,12 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		a.Notes = append(a.Notes, checkIndexLocations(r, d, name)...)
 		isMissing, isPHP := true, strings.HasSuffix(name, ".php")
 		responds := len(answers) > 0 && !slices.ContainsFunc(answers, func(index answer) bool { return index.Status == 0 || index.Status == notKept })
-		untested := slices.IndexFunc(answers, func(index answer) bool {
-			return !isPHP && index.Status == 0 && index.root != a.root && index.from.location().rejectsByFileTest()
+		testedElsewhere := slices.IndexFunc(answers, func(index answer) bool {
+			return !isPHP && index.Status == 0 && index.root != a.root && index.from.location().testsFile()
 		})
 		switch {
-		case untested >= 0:
-			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: give both locations the same", name, answers[untested].At.Line)))
+		case testedElsewhere >= 0:
+			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: give both locations the same root", name, answers[testedElsewhere].At.Line)))
 			return a
 		case responds && answers[0].Status != 403 && answers[0].Status != 404:
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, answers[0].Status)))
@@ -92,14 +92,19 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 // A route's path cannot have such characters, so these requests have no zone.
 func (c *converter) byUnusualDirectories(r request, respond way) (answers []answer) {
 	for _, l := range r.server.unusualDirs {
-		stem := strings.TrimSuffix(l.path, "/")
-		if r.uri == vPath && !r.exact && strings.HasPrefix(stem, r.zone) && r.pattern.Matches(stem) && r.server.locationOf(stem) == r.scope.location() {
+		if stem := strings.TrimSuffix(l.path, "/"); r.includes(stem) && r.scope.location().mayRedirectToDirectory() {
 			own := r.narrowed(pattern.Exact(stem))
 			own.directory = l
 			answers = append(answers, respond(own)...)
 		}
 	}
 	return append(answers, respond(r)...)
+}
+
+// includes reports whether a client's path is among these requests, and is not the only one. It is not once they have a new path.
+func (r request) includes(path string) bool {
+	isInZone := r.uri == vPath && !r.exact && strings.HasPrefix(path, r.zone)
+	return isInZone && r.pattern.Matches(path) && r.server.locationOf(path) == r.scope.location()
 }
 
 // doubtsOf returns the notes of an index that is denied although nginx may send it, with another beginning.

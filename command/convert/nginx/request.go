@@ -35,7 +35,7 @@ type request struct {
 	fileAt     string // a path at which a condition has found a file, and so no directory
 	locatedAs  string // the path for which the location was chosen
 	first      *scope // the location of the client's path
-	directory  *scope // the location of its path with a final slash; see byUnusualDirectories
+	directory  *scope // the location of its path with a final slash, if that is known
 	notes      []draft.Note
 
 	cause       *directive // has last changed the path

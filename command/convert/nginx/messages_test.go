@@ -333,6 +333,19 @@ func TestConvert_reportsADirectoryThatAnExpressionFindsNoIndexIn(t *testing.T) {
 	}
 }
 
+func TestConvert_redirectsToADirectoryThatAMapNamesInAnotherCase(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := os.Mkdir(root+"/Admin", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	result := mustConvert(t, "map $request_uri $closed { /admin/ 1; } server { root "+root+`; if ($closed) { return 403; }
+		location / { try_files $uri $uri/ @app; } location @app { proxy_pass http://app; } }`)
+	if text := string(result.Text); !strings.Contains(text, `"/Admin"`) || !strings.Contains(text, `"{path}/"`) {
+		t.Errorf("no redirect for /Admin in:\n%s", text)
+	}
+}
+
 func TestConvert_checksTheIndexesOfNestedExpressions(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

@@ -85,9 +85,27 @@ func (c *converter) pathRules(s *server) (rules []pathRule) {
 			for _, e := range slices.Concat(m.literals, m.regexes) {
 				rules = append(rules, pathRule{st.d, e.test})
 			}
+			for _, dir := range c.otherSpellings(s, m) {
+				rules = append(rules, pathRule{st.d, test{text: dir}})
+			}
 		}
 	}
 	return rules
+}
+
+// otherSpellings returns the paths of the directories that a map's literals match only because these ignore case.
+func (c *converter) otherSpellings(s *server, m *mapping) (paths []string) {
+	literals := map[string]string{} // by their lower case
+	for _, e := range m.literals {
+		stem := strings.TrimSuffix(e.text, "/")
+		literals[strings.ToLower(stem)] = stem
+	}
+	for _, dir := range c.directoriesOf(s) {
+		if stem, ok := literals[strings.ToLower(dir.path)]; ok && stem != dir.path {
+			paths = append(paths, dir.path)
+		}
+	}
+	return paths
 }
 
 // directoriesFor returns the paths, with final slashes, of the directories that a rule may tell from the same paths without.

@@ -26,6 +26,7 @@ type exchange struct {
 	aliases          []string // of its path
 	refusals         []string // the statuses with which nginx rejects the aliases of the request
 	slashed          answer   // nginx's for the directory that it redirects to
+	withSlashes      answer   // nginx's for the path with slashes instead of backslashes
 	last             answer   // nginx's with all files, which the converter has seen
 	first            string   // the status of nginx while few files existed
 	becomesDirectory bool     // isDirectory holds with all files
@@ -97,7 +98,8 @@ func oddSpellings(e *exchange) {
 	hasDots := strings.Contains(sent+"/", "/../") || strings.Contains(sent+"/", "/./")
 	hasControl := strings.ContainsFunc(e.path, unicode.IsControl)
 	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.Contains(e.path, ";")) && e.rondel["file"]+e.rondel["upstream"] == "")
-	e.excuseIf(strings.Contains(e.path, `\`) && e.nginx.isError() && e.rondel["location"] != "") // a redirect also applies with a slash in its place
+	isRedirectedAlike := e.rondel["status"] == e.withSlashes["status"] && e.rondel["location"] == e.withSlashes["location"] && e.rondel["location"] != e.nginx["location"]
+	e.excuseIf(strings.Contains(e.path, `\`) && (e.nginx.isError() || isRedirectedAlike) && e.rondel["location"] != "") // a redirect also applies with a slash in its place
 	// nginx puts a capture into the request line as it is, where a line break ends that.
 	e.excuseIf(hasControl && (e.rondel["status"] == "400" || e.nginx["status"] == "444" && !e.guarded))
 	if line, rest, isCut := strings.Cut(e.rondel["location"], "\n"); isCut && line == e.nginx["location"] { // and into Location

@@ -64,7 +64,13 @@ func (t *trial) addRefusals(e *exchange, r request, files tree) {
 	if sent, _, _ := strings.Cut(e.nginx["target"], "?"); sent != "" && sent != e.path && (!t.isPrivate(e.path, sent) || files.look(sent) != found{}) {
 		names = slices.Concat(names, []string{sent}, aliases(sent, files))
 	}
-	names = append(names, files.pathsOf(e.nginx["file"]+e.nginx["SCRIPT_FILENAME"], e.path)...)
+	opened := e.nginx
+	if r.method == "HEAD" && opened["file"] != "" { // only a body shows which file it is
+		byGET := r
+		byGET.method = "GET"
+		opened = t.client.send(byGET)
+	}
+	names = append(names, files.pathsOf(opened["file"]+opened["SCRIPT_FILENAME"], e.path)...)
 	e.aliases = names
 	for _, uri := range names {
 		if other := t.askAt(r, uri); other.isGuarded() {

@@ -41,7 +41,7 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 			l.own["location"], l.regexes = []*directive{d}, nil
 			c.out.Notes = append(c.out.Notes, denialNote(d, whyLost(d)))
 		}
-		s.doubts.isStricter[l.re] = l.refusesAll() && !l.re.CountsBytes && !strings.Contains(text, "(?!") // where the pattern differs, it matches more
+		s.doubts.isStricter[l.re] = l.refusesAll() && !l.re.MayMatchLess && !strings.Contains(text, "(?!") // where the pattern differs, it matches more
 		parent.regexes = append(parent.regexes, l)
 	case modifier != "" && modifier != "=" && modifier != "^~":
 		c.fail(d, "%q is no modifier of a location", modifier)

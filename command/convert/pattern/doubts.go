@@ -14,7 +14,8 @@ const (
 )
 
 // addDoubts finds the paths for which the pattern may differ from the expression of PCRE that has these tokens.
-func (p *Pattern) addDoubts(flags string, tokens []token) {
+// hasLengths says that spellLengths has changed them.
+func (p *Pattern) addDoubts(flags string, tokens []token, hasLengths bool) {
 	below := ""
 	if len(p.Lead) > 1 {
 		below = "^" + Quote(p.Lead) + ".*"
@@ -26,7 +27,11 @@ func (p *Pattern) addDoubts(flags string, tokens []token) {
 	if strings.Contains(flags+textOf(tokens), "(?i") && strings.ContainsAny(textOf(tokens), `sSkK[\`) {
 		p.Doubts = append(p.Doubts, foldedLetters)
 	}
-	if p.CountsBytes = countsBytes(atoms); p.CountsBytes {
+	if hasLengths {
+		p.Doubts = append(p.Doubts, below+invalidByte)
+	}
+	p.CountsBytes = countsBytes(atoms)
+	if p.MayMatchLess = hasLengths || p.CountsBytes; p.CountsBytes {
 		p.Doubts = append(p.Doubts, below+notASCII)
 		return
 	}

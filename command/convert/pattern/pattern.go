@@ -18,6 +18,8 @@ type Pattern struct {
 	// a character outside ASCII. With CountsBytes, that holds for ordinary words of other languages too.
 	Doubts      []string
 	CountsBytes bool
+	// MayMatchLess says that PCRE may match such a path although the pattern does not.
+	MayMatchLess bool
 	// Lead is what all matching paths begin with.
 	Lead string
 	// Heads say the same as the expression, if a short list can. Unless Anchored, they may be anywhere in a path.

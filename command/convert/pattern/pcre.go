@@ -29,11 +29,12 @@ func FromPCRE(source string, ignoreCase bool) (*Pattern, error) {
 	if !ok {
 		return nil, errNoForm
 	}
+	tokens, hasLengths := spellLengths(tokens)
 	p, err := withLookahead(flagsFor(ignoreCase), textOf(tokens))
 	if err != nil {
 		return nil, err
 	}
-	p.addDoubts(flagsFor(ignoreCase), tokens)
+	p.addDoubts(flagsFor(ignoreCase), tokens, hasLengths)
 	return p, nil
 }
 
@@ -144,7 +145,7 @@ func Loosen(source string, ignoreCase bool) *Pattern {
 			source = before + "(?:)" + after
 		}
 	}
-	if p, err := FromPCRE(strings.ReplaceAll(source, "(?:)", ""), ignoreCase); err == nil && p.Except == nil && !p.CountsBytes {
+	if p, err := FromPCRE(strings.ReplaceAll(source, "(?:)", ""), ignoreCase); err == nil && p.Except == nil && !p.MayMatchLess {
 		return p
 	}
 	// What remains is the literal text that an anchored expression begins with.

@@ -1,0 +1,63 @@
+package pattern
+
+import (
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// asBytes returns a text with one character for each byte, which RE2 then reads as PCRE does.
+func asBytes(text string) string {
+	var characters []rune
+	for _, b := range []byte(text) {
+		characters = append(characters, rune(b))
+	}
+	return string(characters)
+}
+
+func TestFromPCRE_countsBytesBetweenDelimiters(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 0))
+	pieces := []string{"a", "B", "1", "/", "/", "-", ".", "é", "€", "😀", "\xff", "\xc3", "\uFFFD", "ſ"}
+	for _, source := range []string{`^/../`, `^/(..)/`, `/.{3}$`, `^/\W\W$`, `^/[^/]{4}/`, `^/([^-/]{2})-(\D{2})$`, `\.(...)$`, `(?i)^/a[^b]{2}/`, `^/..{2}/`} {
+		p, err := FromPCRE(source, false)
+		if err != nil || p.CountsBytes {
+			t.Fatalf("%s: %v, %+v", source, err, p)
+		}
+		oracle, matches := regexp.MustCompile(source), 0
+		var doubts []*Pattern
+		for _, doubt := range p.Doubts {
+			doubts = append(doubts, Must(doubt))
+		}
+		for range 20_000 {
+			path := "/"
+			for range 1 + random.IntN(5) {
+				path += pieces[random.IntN(len(pieces))]
+			}
+			if slices.ContainsFunc(doubts, func(doubt *Pattern) bool { return doubt.Matches(path) }) {
+				continue
+			}
+			want := oracle.FindStringSubmatch(asBytes(path))
+			var got []string
+			for _, text := range p.FindStringSubmatch(path) {
+				got = append(got, asBytes(text))
+			}
+			if matches += len(want); !slices.Equal(got, want) {
+				t.Fatalf("%s finds %q in %q, want %q", source, got, path, want)
+			}
+		}
+		if matches == 0 {
+			t.Errorf("%s has matched no path", source)
+		}
+	}
+}
+
+func TestFromPCRE_doubtsBytesThatMaySplitACharacter(t *testing.T) {
+	t.Parallel()
+	for _, source := range []string{`^/..`, `..$`, `^/../?.`, `^/(..)(..)/`, `^/(..)+/`, `^/.{5}/`, `^/.{2,3}/`, `^/(a|..)/`, `^/a?../`, `^/[^/]../`} {
+		if p, err := FromPCRE(source, false); err != nil || !p.CountsBytes {
+			t.Errorf("%s: %v, %+v", source, err, p)
+		}
+	}
+}

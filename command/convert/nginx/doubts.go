@@ -30,8 +30,9 @@ func newDoubts() doubts {
 func (all *doubts) add(block *directive, p *pattern.Pattern) {
 	d := cmp.Or(all.lines[p], block)
 	if p.CountsBytes {
-		all.counts, all.isUnseen = cmp.Or(all.counts, d), true
+		all.counts = cmp.Or(all.counts, d)
 	}
+	all.isUnseen = all.isUnseen || p.MayMatchLess
 	for _, source := range p.Doubts {
 		if all.d = cmp.Or(all.d, d); !all.isStricter[p] {
 			all.sources[source] = true

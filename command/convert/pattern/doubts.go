@@ -14,8 +14,8 @@ const (
 )
 
 // addDoubts finds the paths for which the pattern may differ from the expression of PCRE that has these tokens.
-// hasLengths says that spellLengths has changed them.
-func (p *Pattern) addDoubts(flags string, tokens []token, hasLengths bool) {
+// hasByteRuns says that spellByteRuns has changed them.
+func (p *Pattern) addDoubts(flags string, tokens []token, hasByteRuns bool) {
 	below := ""
 	if len(p.Lead) > 1 {
 		below = "^" + Quote(p.Lead) + ".*"
@@ -27,11 +27,12 @@ func (p *Pattern) addDoubts(flags string, tokens []token, hasLengths bool) {
 	if strings.Contains(flags+textOf(tokens), "(?i") && strings.ContainsAny(textOf(tokens), `sSkK[\`) {
 		p.Doubts = append(p.Doubts, foldedLetters)
 	}
-	if hasLengths {
+	if hasByteRuns {
 		p.Doubts = append(p.Doubts, below+invalidByte)
 	}
 	p.CountsBytes = countsBytes(atoms)
-	if p.MayMatchLess = hasLengths || p.CountsBytes; p.CountsBytes {
+	p.MayMatchLess = hasByteRuns || p.CountsBytes
+	if p.CountsBytes {
 		p.Doubts = append(p.Doubts, below+notASCII)
 		return
 	}

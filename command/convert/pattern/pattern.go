@@ -18,7 +18,7 @@ type Pattern struct {
 	// a character outside ASCII. With CountsBytes, that holds for ordinary words of other languages too.
 	Doubts      []string
 	CountsBytes bool
-	// MayMatchLess says that PCRE may match such a path although the pattern does not.
+	// MayMatchLess says that PCRE may match a path in Doubts that the pattern does not match.
 	MayMatchLess bool
 	// Lead is what all matching paths begin with.
 	Lead string

@@ -29,12 +29,12 @@ func FromPCRE(source string, ignoreCase bool) (*Pattern, error) {
 	if !ok {
 		return nil, errNoForm
 	}
-	tokens, hasLengths := spellLengths(tokens)
+	tokens, hasByteRuns := spellByteRuns(tokens)
 	p, err := withLookahead(flagsFor(ignoreCase), textOf(tokens))
 	if err != nil {
 		return nil, err
 	}
-	p.addDoubts(flagsFor(ignoreCase), tokens, hasLengths)
+	p.addDoubts(flagsFor(ignoreCase), tokens, hasByteRuns)
 	return p, nil
 }
 

@@ -2,7 +2,7 @@ package pattern
 
 import "regexp/syntax"
 
-// slash says whether the text before a part of an expression ends in one.
+// slash says whether the text before a part of an expression ends in a slash.
 type slash int
 
 const (
@@ -34,6 +34,7 @@ func followsSlash(re *syntax.Regexp, n int, before slash) bool {
 	return false
 }
 
+// matchesAnything reports whether a part is ".*", which never needs an optional slash back.
 func matchesAnything(re *syntax.Regexp) bool {
 	return re.Op == syntax.OpStar && (re.Sub[0].Op == syntax.OpAnyChar || re.Sub[0].Op == syntax.OpAnyCharNotNL)
 }

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -55,7 +56,7 @@ func TestFromPCRE_countsBytesBetweenDelimiters(t *testing.T) {
 
 func TestFromPCRE_doubtsBytesThatMaySplitACharacter(t *testing.T) {
 	t.Parallel()
-	for _, source := range []string{`^/..`, `..$`, `^/../?.`, `^/(..)(..)/`, `^/(..)+/`, `^/.{5}/`, `^/.{2,3}/`, `^/(a|..)/`, `^/a?../`, `^/[^/]../`} {
+	for _, source := range []string{`^/..`, `..$`, `^/../?.`, `^/(..)(..)/`, `^/(..)+/`, `^/.{5}/`, `^/.{2,3}/`, `^/(a|..)/`, `^/a?../`, `^/[^/]../`, strings.Repeat("/.{4}", 20) + "/"} {
 		if p, err := FromPCRE(source, false); err != nil || !p.CountsBytes {
 			t.Errorf("%s: %v, %+v", source, err, p)
 		}

@@ -18,12 +18,13 @@ var multiByte = map[int]string{2: `(?-i:[\x{80}-\x{7FF}])`, 3: `(?-i:[\x{800}-\x
 const invalidByte = `\x{FFFD}`
 
 var (
+	// delimiter matches the tokens that take one character of ASCII or the end of the path, and so never a part of a character.
 	delimiter   = regexp.MustCompile(`^([\w/$-]|\\[.z])$`)
 	fixedRepeat = regexp.MustCompile(`^\{(\d)\}$`)
 )
 
-// spellLengths replaces each short run of one wide token between two delimiters. It reports whether there was any.
-func spellLengths(tokens []token) (spelled []token, found bool) {
+// spellByteRuns replaces each short run of one wide token between two delimiters. It reports whether there was any.
+func spellByteRuns(tokens []token) (spelled []token, found bool) {
 	for i := 0; i < len(tokens); {
 		length, end := runAt(tokens, i)
 		class := asciiOf(tokens[i])
@@ -33,6 +34,9 @@ func spellLengths(tokens []token) (spelled []token, found bool) {
 		}
 		spelled = append(spelled, token{"(?:" + strings.Join(fillings(class, length), "|") + ")", plain})
 		i, found = end, true
+	}
+	if len(textOf(spelled)) > maxSource {
+		return tokens, false
 	}
 	return spelled, found
 }
@@ -57,7 +61,7 @@ func asciiOf(t token) string {
 		text = usual[text]
 	}
 	if rest, ok := strings.CutPrefix(text, "[^"); ok && t.kind == wide {
-		return "[^[:^ascii:]" + rest
+		return "[^[:^ascii:]" + rest // it also excludes all that is not ASCII
 	}
 	return ""
 }
@@ -68,8 +72,11 @@ func isDelimited(before, after []token) bool {
 	if n := len(before); n > 0 && before[n-1] == (token{"(", group}) && len(after) > 0 && after[0] == (token{")", group}) {
 		before, after = before[:n-1], after[1:]
 	}
-	isOptional := len(after) > 1 && after[1].kind == quantifier
-	return len(before) > 0 && isDelimiter(before[len(before)-1]) && len(after) > 0 && isDelimiter(after[0]) && !isOptional
+	if len(before) == 0 || len(after) == 0 {
+		return false
+	}
+	mayBeMissing := len(after) > 1 && after[1].kind == quantifier
+	return isDelimiter(before[len(before)-1]) && isDelimiter(after[0]) && !mayBeMissing
 }
 
 // fillings returns the sequences of characters that take so many bytes.

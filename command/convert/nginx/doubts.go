@@ -3,6 +3,7 @@ package nginx
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,6 +40,19 @@ func (all *doubts) add(block *directive, p *pattern.Pattern) {
 		}
 	}
 }
+
+// addMoved notes that a pattern tests a new path, which has a part of the client's. The odd character may be anywhere in the zone.
+func (all *doubts) addMoved(p *pattern.Pattern, zone string) {
+	for _, source := range p.Doubts {
+		if !all.isStricter[p] {
+			rest := anchor.ReplaceAllString(strings.TrimPrefix(source, "^"+pattern.Quote(p.Lead)), "$1")
+			all.sources["^"+pattern.Quote(zone)+".*(?:"+strings.TrimPrefix(rest, ".*")+")"] = true
+		}
+	}
+}
+
+// anchor finds a "^" that does not negate a class, with the character before it.
+var anchor = regexp.MustCompile(`(^|[^\\[:])\^/?`)
 
 // addUnseen notes that a pattern is taken to match all requests that get to it.
 func (all *doubts) addUnseen(p *pattern.Pattern) {

@@ -17,6 +17,9 @@ func (c *converter) split(r request, p *pattern.Pattern, yes, no, unsure way) []
 		return nil
 	}
 	r.server.doubts.add(r.scope.d, p)
+	if _, isKnown := r.knownPath(); len(p.Doubts) > 0 && !isKnown && !strings.HasPrefix(r.uri, vPath) && c.Overlap(c.pathsOf(r), c.prefix(p.Lead)) {
+		r.server.doubts.addMoved(p, r.zone)
+	}
 	if p.Unless != nil && r.uri == vPath && !r.exact && r.pattern == nil && !r.isTrial {
 		if answers := c.splitDotFiles(r, p, yes, no); answers != nil {
 			return answers

@@ -90,24 +90,36 @@ func (c *converter) notesAboutDirectories(l *scope) (notes []draft.Note) {
 	return notes
 }
 
-// checkIndexesOfExpressions reports a directory whose path an expression takes only without the final slash, if the other
-// location has other names of index. nginx redirects to it, and the route of the expression finds no index to redirect to.
+// checkIndexesOfExpressions reports a directory whose path an expression takes only without the final slash, if the route of
+// the expression does not find its index. nginx redirects to any directory, and a route only to one with an index.
 func (c *converter) checkIndexesOfExpressions(s *server) {
-	if !s.hasInnerIndex {
+	if s.patterns+len(s.spread) == 0 {
 		return
 	}
 	for _, dir := range c.directoriesOf(s) {
+		if !s.hasInnerIndex && withoutExtension.Matches(dir.path) { // all routes know its index
+			continue
+		}
 		if c.dirsMatched += len(s.regexes); c.dirsMatched > maxDirectoryMatches {
 			c.report(s.d, "there are too many directories to check, so one may get no redirect to its final slash: give all locations the same index")
 			return
 		}
 		l, inner := s.locationOf(dir.path), s.locationOf(dir.path+"/")
 		hasRoute := inner.path == dir.path+"/" && inner.hasOwnIndex()
-		if l.re != nil && !hasRoute && l.mayRedirectToDirectory() && l.indexIn(dir.onDisk) == "" && inner.indexIn(dir.onDisk) != "" {
-			c.report(l.d, dir.path+" gets no redirect to its final slash, because this location has other names of index: give it an exact route with respond")
+		if l.re != nil && !hasRoute && l.mayRedirectToDirectory() && inner.indexIn(dir.onDisk) != "" && !c.findsIndexIn(l, dir.onDisk) {
+			c.report(l.d, dir.path+" gets no redirect to its final slash, because this location's route finds no index there: give it an exact route with respond")
 			return
 		}
 	}
+}
+
+// findsIndexIn reports whether the route of an expression finds an index in a directory. One that is only for names with an
+// extension has no option index, and no candidate for directories.
+func (c *converter) findsIndexIn(l *scope, dir string) bool {
+	if c.Overlap(l.re, withoutExtension) {
+		return l.indexIn(dir) != ""
+	}
+	return l.own["try_files"] == nil && modeOf(dir+"/index.html").IsRegular()
 }
 
 // mayRedirectToDirectory reports whether a location looks for directories. Within an if, it has no try_files.

@@ -327,7 +327,7 @@ func TestConvert_reportsADirectoryThatAnExpressionFindsNoIndexIn(t *testing.T) {
 	if err := errors.Join(os.Mkdir(root+"/v1.2", 0o755), os.WriteFile(root+"/v1.2/start.html", nil, 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	for body, isReported := range map[string]bool{"expires 1h;": true, "index start.html;": false, "try_files $uri =404;": false, "return 410;": false} {
+	for body, isReported := range map[string]bool{"expires 1h;": true, "index start.html;": true, "try_files $uri =404;": false, "return 410;": false} {
 		said := messages(mustConvert(t, "server { root "+root+`; location / { index start.html; } location ~ \.2$ { `+body+" } }"))
 		if strings.Contains(said, "/v1.2 gets no redirect") != isReported {
 			t.Errorf("%s: got %q", body, said)

@@ -85,7 +85,8 @@ func (t tree) pathsOf(file, uri string) (list []string) {
 	for _, d := range t.jumps {
 		for _, next := range append(d.leadsTo(uri), uri, path.Join(uri, path.Base(file))) { // the last is an index
 			isFrontController := d.name != "rewrite" && path.Ext(next) == ".php" && slices.Contains(d.templates(), next) // its rules do not hold for a page
-			if file == "" || !strings.HasSuffix(file, next) || isFrontController {
+			isIndex := next == uri+path.Base(file) && path.Base(path.Dir(file)) == path.Base(uri)                        // also in an alias
+			if file == "" || !strings.HasSuffix(file, next) && !isIndex || isFrontController {
 				continue
 			}
 			list = append(list, next)

@@ -80,6 +80,9 @@ type Rule struct {
 	Body
 	Notes []Note
 
+	// OnlyForClients marks a refusal that a rewrite may pass. Equal refusals before it are still needed for the rewrite's new path.
+	OnlyForClients bool
+
 	isException bool // from the refusal of another zone, which equal rules of that zone may have to follow
 }
 

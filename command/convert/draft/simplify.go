@@ -147,6 +147,9 @@ func (b *builder) isRedundant(z *Zone, r *Rule, later []*Rule) bool {
 		if !b.overlap(z, r, o) {
 			continue
 		}
+		if o.OnlyForClients && !r.OnlyForClients {
+			return false
+		}
 		if Key(o.Body) != body || r.Pattern != o.Pattern && strings.Contains(body, "{1}") {
 			return false
 		}

@@ -117,7 +117,11 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 		r.narrowest = l
 	}
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
-		return c.answerError(r, 404)
+		answers := c.answerError(r, 404)
+		for i := range answers {
+			answers[i].OnlyForClients = true
+		}
+		return answers
 	}
 	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
 		return nil

@@ -42,6 +42,8 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /a/ { root /o; } location ~ \.html$ { try_files $uri =403; }`, `try  = ["{path}"]`, "tests the file in another root", ""},
 		{`location ~ ^/../admin { deny all; } location / { proxy_pass http://app; }`, `route "odd-paths"`, "", "gets 403 where it could avoid a rule"},
 		{`rewrite ^/v/(.*)$ /$1; location ~ ^/a/../ { deny all; } location / { proxy_pass http://app; }`, `^/v/.*(?:\\x{FFFD})`, "", "gets 403 where it could avoid a rule"},
+		{`rewrite ^/v/(.*)$ /$1 last; location ~ .+.sql$ { return 404; } location / { internal; try_files $uri =404; }`, `".+.sql\\n?$"`, "", "line break"},
+		{`rewrite ^/v/(.*)$ /$1 last; location ~ .+.sql$ { return 404; } location / { internal; }`, `"/{rest}/"]`, "missing final slash", "line break"},
 		{`location ~ ^/a/?(.+)$ { return 302 /b/$1; }`, "/b/{1}", "may write two", "line break"},
 		{`location ~ ^/a/*(/.*)$ { return 302 /b/$1; }`, "/b/{1}", "may write two", "line break"},
 		{`location "/a b/" { index s.html; } location ~ ^/([^/.]+)$ { try_files /$1.html =404; }`, "/{1}.html", "", ""},

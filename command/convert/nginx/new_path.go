@@ -30,6 +30,7 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 			r.pattern, r.when = a.Pattern, a.When
 			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
 		}
+		a.needsNewName = a.needsNewName || hasRules && isChecked && !r.isIndex
 		isRejectedEitherWay := l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404)
 		isReportedWithIndex := r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")) // by addIndex, unless the location is for scripts
 		onlyAddsRules := hasRules && isChecked && l.answersLike(r.scope)

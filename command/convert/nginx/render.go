@@ -177,7 +177,7 @@ func (c *converter) renderFiles(a *answer) {
 	case list == "{path} {path}/" && hasOwnHeaders && len(a.Scripts) > 1: // only a candidate's redirect to a directory gets them
 		a.Try = try
 	case list == "{path} {path}/", list == "{path}" && isFile, list == "":
-	case list == "/{rest} /{rest}/" && a.Service == "":
+	case list == "/{rest} /{rest}/" && a.Service == "" && !a.needsNewName: // the proxy checks a candidate's path, but not every stripped one
 		a.StripPrefix = true
 	default:
 		a.Try = try

@@ -66,6 +66,7 @@ type answer struct {
 	root            string // the root or alias of its last location, with the values of its variables
 	runsOtherScript bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
 	isRewritten     bool   // a rewrite has given the request its path
+	needsNewName    bool   // a rule holds for it only because the proxy checks the new path too
 	files           []candidate
 	index           []string          // the names of a directory's index, if one of the files is a directory
 	barriers        []string          // those of them that are never sent or run

@@ -147,7 +147,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 		exchanges = append(exchanges, list)
 		t.client.close()
 		nginx.Close()
-		if err := errors.Join(t.askWhyClosed(main, list), t.askWhyDenied(main, list), t.askWithoutPage(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
+		if err := errors.Join(t.askWhyClosed(main, list), t.askWhyDenied(main, list), t.askWhyMissing(main, list), t.askWithoutPage(main, list), t.askWithoutDisguise(main, list, files), t.askAboutAliasesAsSent(main, list, files)); err != nil {
 			return nil, err
 		}
 	}
@@ -176,6 +176,19 @@ func (t *trial) askWhyDenied(main string, exchanges []*exchange) error {
 	return t.withChangedSite(main, "server {", "server { autoindex on;", func() {
 		for _, e := range denied {
 			e.lacksIndex = t.client.send(e.request)["status"] != "403"
+		}
+	})
+}
+
+// askWhyMissing finds the requests whose 404 comes from no return. The rig cannot tell that itself if the location has a lookahead.
+func (t *trial) askWhyMissing(main string, exchanges []*exchange) error {
+	isUnclear := func(d *node) bool { return d.arg(0) == "404" && strings.Contains(d.location().arg(1), "(?!") }
+	if t.client.isRated || t.Probes == nil || !slices.ContainsFunc(t.config.all("return"), isUnclear) { // only a generated file is known to have this text
+		return nil
+	}
+	return t.withChangedSite(main, "return 404", "return 498", func() {
+		for _, e := range exchanges {
+			e.passesReturns = e.nginx["status"] == "404" && t.client.send(e.request)["status"] == "404"
 		}
 	})
 }

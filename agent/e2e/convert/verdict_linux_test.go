@@ -98,9 +98,20 @@ func (e *exchange) isGuarded() bool {
 	}
 	return slices.ContainsFunc(e.config.all("deny", "auth_basic", "auth_request", "internal", "return", "ssl_verify_client"), func(d *node) bool {
 		statuses := map[string]string{"deny": "403", "auth_basic": "401", "auth_request": "401 403", "internal": "404", "ssl_verify_client": "400", "return": d.arg(0)}
+		if d.name == "internal" && e.isRewrittenByServer() || d.name == "return" && e.passesReturns && status == "404" {
+			return false
+		}
 		// A 403 for what is no directory can only come from a guard, perhaps that of a rewrite's target.
 		isCertain := status == "401" || status == "403" && !strings.HasSuffix(e.path, "/")
 		return slices.Contains(strings.Fields(statuses[d.name]), status) && (isCertain || e.mayReach(d))
+	})
+}
+
+// isRewrittenByServer reports whether a server's own rewrite changes the path. nginx then takes the request for an internal one.
+func (e *exchange) isRewrittenByServer() bool {
+	return slices.ContainsFunc(e.config.all("rewrite"), func(d *node) bool {
+		isLoose := strings.Contains(d.arg(0), "(?") // the rig's pattern may match more
+		return d.parent.name == "server" && len(e.config.servers()) == 1 && !isLoose && d.pattern.MatchString(e.path)
 	})
 }
 

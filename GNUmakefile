@@ -218,9 +218,10 @@ TAGS := apps,chaos,releases
 vet:
 	$(GO) vet -tags $(TAGS) ./...
 
+# `go run` would ask the module proxy each time, also for a module that it has.
 staticcheck:
-	@scripts/retry.sh $(GO) run $(STATICCHECK) -version
-	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
+	@GOBIN='$(CURDIR)/bin' scripts/retry.sh $(GO) install $(STATICCHECK)
+	bin/staticcheck -tags $(TAGS) ./...
 
 golangci-lint:
 	@GO="$(GO)" scripts/golangci-lint.sh

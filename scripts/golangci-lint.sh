@@ -17,12 +17,12 @@ has_prebuilt() {
 }
 
 if [ -n "${GOLANGCI_LINT:-}" ]; then
-	linter=("$GOLANGCI_LINT")
+	linter=$GOLANGCI_LINT
 elif has_prebuilt; then
-	linter=("$prebuilt/bin/golangci-lint")
+	linter=$prebuilt/bin/golangci-lint
 else
-	linter=("$go" run "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$version")
-	scripts/retry.sh "${linter[@]}" version
+	linter=$PWD/bin/golangci-lint
+	GOBIN="$PWD/bin" scripts/retry.sh "$go" install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$version"
 fi
 files="$(scripts/new-files.sh "$@" | sed -n '/\.go$/p')"
 patch="$(mktemp)"
@@ -38,7 +38,7 @@ lint() {
 	mapfile -t packages < <(dirname "${@/#/./}" | sort -u)
 	# vet and staticcheck read only the main module, so the others get all standard linters.
 	[ "$module" = . ] || packages+=(--no-config)
-	"${linter[@]}" run --new-from-patch="$patch" --whole-files "${packages[@]}"
+	"$linter" run --new-from-patch="$patch" --whole-files "${packages[@]}"
 }
 
 declare -A files_of # by the directory of their module

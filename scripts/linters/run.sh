@@ -85,7 +85,7 @@ lint_java() {
 			javac -Xlint:all -Werror -d "$cache/classes" "$file"
 		elif [[ " ${projects[*]} " != *" $project "* ]]; then
 			projects+=("$project")
-			mvn -q -B -f "$project" compile
+			scripts/retry.sh mvn -q -B -f "$project" compile # it downloads the dependencies
 		fi
 	done
 }

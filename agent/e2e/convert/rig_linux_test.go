@@ -126,6 +126,27 @@ func TestRules_excuseOnlyTheirCase(t *testing.T) {
 	}
 }
 
+func TestRules_excuseOnlyTheReturnForSlashes(t *testing.T) {
+	t.Parallel()
+	empty, forwarded := answer{"status": "204"}, answer{"status": "204", "upstream": "app"}
+	for _, c := range []struct {
+		withSlashes, rondel answer
+		want                verdict
+	}{
+		{empty, empty, same},
+		{answer{"status": "200"}, empty, silent},
+		{forwarded, empty, silent},
+		{forwarded, forwarded, silent},
+	} {
+		asked := request{listener{addr: netip.MustParseAddrPort("0.0.0.0:80")}, manner{curl: true}, unknownHost, "/a%5C.b"}
+		var r result
+		r.judge([]*exchange{{request: asked, config: &node{}, path: `/a\.b`, withSlashes: c.withSlashes, nginx: answer{"status": "404"}, rondel: maps.Clone(c.rondel)}})
+		if r.Verdict != c.want {
+			t.Errorf("nginx with slashes %v, Rondel %v: %s, want %s", c.withSlashes, c.rondel, r.Verdict, c.want)
+		}
+	}
+}
+
 func TestRig_noticesWrongTranslations(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)

@@ -43,7 +43,7 @@ type exchange struct {
 
 // rules are the differences that do not count. Each removes what it excuses from the answers.
 var rules = []func(*exchange){
-	oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, spellingsOfAnIndex,
+	returnsHoldWithSlashes, oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, spellingsOfAnIndex,
 	directoriesMayBeMissing, guardedDirectoriesStay, filesAreOnlyForGET, scriptsGetPathInfo, clientsAddressIsReplaced, rondelsOwnHeaders,
 	loginsNameTheUser, addedHeadersReplace, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
 	nginxHasFailed, earlyRejections, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
@@ -99,8 +99,6 @@ func oddSpellings(e *exchange) {
 	hasDots := strings.Contains(sent+"/", "/../") || strings.Contains(sent+"/", "/./")
 	hasControl := strings.ContainsFunc(e.path, unicode.IsControl)
 	e.excuseIf((hasDots || strings.Contains(sent, "%2F") || strings.Contains(e.path, ";")) && e.rondel["file"]+e.rondel["upstream"] == "")
-	isRedirectedAlike := e.rondel["status"] == e.withSlashes["status"] && e.rondel["location"] == e.withSlashes["location"] && e.rondel["location"] != e.nginx["location"]
-	e.excuseIf(strings.Contains(e.path, `\`) && (e.nginx.isError() || isRedirectedAlike) && e.rondel["location"] != "") // a redirect also applies with a slash in its place
 	// nginx puts a capture into the request line as it is, where a line break ends that.
 	e.excuseIf(hasControl && (e.rondel["status"] == "400" || e.nginx["status"] == "444" && !e.guarded))
 	if line, rest, isCut := strings.Cut(e.rondel["location"], "\n"); isCut && line == e.nginx["location"] { // and into Location
@@ -129,6 +127,17 @@ func oddSpellings(e *exchange) {
 			a["location"] = cleaned(strings.TrimSuffix(u, ".")) + "?" + query
 		}
 	}
+}
+
+// returnsHoldWithSlashes lets Rondel answer a path with a backslash as a return does for a slash in its place.
+func returnsHoldWithSlashes(e *exchange) {
+	if e.withSlashes == nil || e.rondel.isError() || e.rondel["file"]+e.rondel["upstream"] != "" {
+		return
+	}
+	isLike := func(a answer) bool {
+		return e.rondel["status"] == a["status"] && e.rondel["location"] == a["location"] && a["file"]+a["upstream"] == ""
+	}
+	e.excuseIf(isLike(e.withSlashes) && !isLike(e.nginx) || e.nginx.isError() && e.rondel["location"] != "")
 }
 
 func isOdd(uri string) bool {

@@ -80,8 +80,8 @@ type Rule struct {
 	Body
 	Notes []Note
 
-	// OnlyForClients marks a refusal that a rewrite may pass. Equal refusals before it are still needed for the rewrite's new path.
-	OnlyForClients bool
+	// GuardsNewPaths marks a refusal that another rule's new path may meet. It stays even if clients get the same answer without it.
+	GuardsNewPaths bool
 
 	isException bool // from the refusal of another zone, which equal rules of that zone may have to follow
 }
@@ -193,7 +193,7 @@ func Key(values ...any) string {
 	return string(text)
 }
 
-func (r *Rule) key() string { return Key(r.Pattern.Text(), r.When, r.Body) }
+func (r *Rule) key() string { return Key(r.Pattern.Text(), r.When, r.Body, r.GuardsNewPaths) }
 
 // Key returns a text that is equal for zones that answer alike.
 func (z *Zone) Key() string {

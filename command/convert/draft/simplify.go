@@ -123,12 +123,13 @@ func (b *builder) dropShadowed(z *Zone) {
 func (b *builder) dropRedundant(z *Zone) {
 	for i := len(z.Rules) - 2; i >= 0; i-- {
 		r, next := z.Rules[i], z.Rules[i+1]
-		if b.isRedundant(z, r, z.Rules[i+1:]) {
+		if !r.GuardsNewPaths && b.isRedundant(z, r, z.Rules[i+1:]) {
 			z.Rules = slices.Delete(z.Rules, i, i+1)
 			continue
 		}
 		if either, ok := r.When.or(next.When); ok && r.Pattern.Text() == next.Pattern.Text() && Key(r.Body) == Key(next.Body) {
 			joined := *r
+			joined.GuardsNewPaths = r.GuardsNewPaths || next.GuardsNewPaths
 			joined.When, joined.Notes, joined.Cites = either, slices.Concat(r.Notes, next.Notes), slices.Concat(r.Cites, next.Cites[:min(len(next.Cites), 4)])
 			z.Rules = slices.Replace(z.Rules, i, i+2, &joined)
 		}
@@ -146,9 +147,6 @@ func (b *builder) isRedundant(z *Zone, r *Rule, later []*Rule) bool {
 	for _, o := range later {
 		if !b.overlap(z, r, o) {
 			continue
-		}
-		if o.OnlyForClients && !r.OnlyForClients {
-			return false
 		}
 		if Key(o.Body) != body || r.Pattern != o.Pattern && strings.Contains(body, "{1}") {
 			return false

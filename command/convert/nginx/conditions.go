@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
+	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -94,7 +96,7 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	isCache := isAboutFiles && !diverts && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a file cannot switch routes: for maintenance, write a route with respond, and run rondel reload"
-	} else if st.body.mayReject() || diverts && (isAboutClients || r.isRejectedBy(then)) {
+	} else if st.body.mayReject() || diverts && (isAboutClients || c.rejectsMore(r, then, otherwise)) {
 		return []answer{r.deny(st.d, reason)}
 	}
 	for _, inner := range st.body.script.steps {
@@ -105,15 +107,26 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	return otherwise(r.with(note(st.d, "the block never applies: "+reason)))
 }
 
-// isRejectedBy reports whether a way ends only in errors.
-func (r request) isRejectedBy(then way) bool {
+// rejectsMore reports whether a way may reject requests that the usual one lets pass.
+func (c *converter) rejectsMore(r request, other, usual way) bool {
 	if r.isTrial { // trials within trials would multiply
 		return false
 	}
 	r.isTrial = true
-	answers := then(r)
-	return len(answers) > 0 && !slices.ContainsFunc(answers, func(a answer) bool { return a.Status < 400 || a.Status == notKept })
+	usualAnswers := sync.OnceValue(func() []answer { return usual(r) })
+	return slices.ContainsFunc(other(r), func(a answer) bool {
+		isSameRefusal := func(u answer) bool {
+			return u.refuses() && draft.Key(u.When) == draft.Key(a.When) && c.Covers(u.Pattern, a.Pattern)
+		}
+		lacksGuards := func(u answer) bool { return u.Status < 400 && !u.Include(a.Guards) }
+		if a.Rate = (draft.Rate{}); a.refuses() {
+			return !slices.ContainsFunc(usualAnswers(), isSameRefusal)
+		}
+		return !(draft.Guards{}).Include(a.Guards) && slices.ContainsFunc(usualAnswers(), lacksGuards)
+	})
 }
+
+func (a answer) refuses() bool { return a.Status >= 400 && a.Status != notKept }
 
 func (c *converter) isAboutPaths(condition *directive) bool {
 	m := c.maps[nameOf(condition.Arg(0))]

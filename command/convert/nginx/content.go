@@ -99,7 +99,8 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		first.Notes = append(first.Notes, note(d, "the script also runs if no candidate exists, because "+reason))
 		return []answer{first}
 	}
-	if first.Service == "" && (isFixed(r.uri) || r.broken) || strings.HasPrefix(r.uri, vPath+".") {
+	isInInternal := r.scope.last("internal") != nil && r.scope.alias() == nil && !isFixed(r.uri) && r.uri != vPath && !r.isIndex
+	if first.Service == "" && (isFixed(r.uri) || r.broken) || strings.HasPrefix(r.uri, vPath+".") || isInInternal {
 		first = c.checkTarget(r, first)
 	}
 	// A fallback is taken to exist, unless there is another one after it.

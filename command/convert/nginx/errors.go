@@ -22,12 +22,18 @@ func (s *scope) errorPage(status int) *directive {
 
 // pageOf returns where an error_page leads, and its "=" with the new status, if it has one.
 func pageOf(d *directive) (target, status string) {
+	if d == nil {
+		return "", ""
+	}
 	n := len(d.Args)
 	if n > 2 && strings.HasPrefix(d.Args[n-2], "=") {
 		status = d.Args[n-2]
 	}
 	return d.Arg(max(n-1, 0)), status
 }
+
+// takesStatusOfPage reports whether the "=" of an error_page lets the page answer like any other request.
+func takesStatusOfPage(status string) bool { return status == "=" || status == "=200" }
 
 // answerError answers with an error, or with what its error_page makes of it.
 func (c *converter) answerError(r request, status int) []answer {
@@ -40,7 +46,7 @@ func (c *converter) answerError(r request, status int) []answer {
 				code = 302
 			}
 			return c.redirect(r, d, code, c.expand(r, target))
-		case newStatus == "=" || newStatus == "=200":
+		case takesStatusOfPage(newStatus):
 			if r.inErrorPage = !r.scope.isOn("recursive_error_pages"); r.scope.lostGuard(r.listener.scheme()) == nil {
 				if !strings.HasPrefix(target, "@") { // it becomes GET, unless it is HEAD
 					r = r.set("request_method", uncertain("request_method"))

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -69,6 +70,36 @@ func TestConvert_deniesWhatItCannotGuard(t *testing.T) {
 	}
 }
 
+func TestConvert_deniesANewPathWhoseRulesNoRouteHas(t *testing.T) {
+	t.Parallel()
+	const site = `map $uri $old { ~^/b/ 1; } server { root /r; %s location /a/ { rewrite ^/a/([a-z/]+)$ /b/$1 last; }
+		location / { proxy_pass http://app; } location /b/secret/ { %s } location @login { return 302 /login; } }`
+	for _, c := range []struct{ server, guard, want string }{
+		{"", "deny all;", "app"},
+		{"error_page 404 = @login;", "deny all;", "app"},
+		{"error_page 403 /403.html;", "deny all;", "app"},
+		{"rewrite ^/c/(.*)$ /a/$1 permanent;", "deny all;", "app"},
+		{"if ($host = www.test) { rewrite ^ https://a.test$uri permanent; }", "deny all;", "app"},
+		{"if ($request_uri ~ ^/b/) { return 302 /; }", "deny all;", "app"},
+		{"if ($uri ~ ^/b/) { set $unused 1; }", "deny all;", "app"},
+		{"error_page 403 = @login;", "deny all;", "403"},
+		{"error_page 403 https://login.test/;", "limit_except POST { deny all; }", "403"},
+		{"error_page 404 = @login;", "internal; deny all;", "403"},
+		{"", `if ($cookie_a = "") { return 401; } error_page 401 = @login;`, "403"},
+		{"rewrite ^/b/(.*)$ /a/$1 permanent;", "deny all;", "403"},
+		{"rewrite ^/b/(.*)$ /c/$1;", "deny all;", "403"},
+		{"if ($uri ~ ^/b/) { return 302 /; }", "deny all;", "403"},
+		{"if ($uri !~ ^/a/) { return 204; }", "deny all;", "403"},
+		{"if ($old) { return 302 /; }", "deny all;", "403"},
+		{"set $moved 0; if ($uri ~ ^/b/) { set $moved 1; } if ($moved) { return 302 /; }", "deny all;", "403"},
+	} {
+		result := mustConvert(t, fmt.Sprintf(site, c.server, c.guard))
+		if got := load(t, result).ask("/a/secret/x"); got != c.want || strings.Contains(messages(result), "requests are denied") != (got == "403") {
+			t.Errorf("%s %s: got %q, want %q\n%s%s", c.server, c.guard, got, c.want, messages(result), result.Text)
+		}
+	}
+}
+
 func TestConvert_anIndexKeepsTheConditionsOfItsLocation(t *testing.T) {
 	t.Parallel()
 	result := mustConvert(t, `server { root /r; index index.php; location / { try_files $uri $uri/ /index.php?$args; }
@@ -96,6 +127,10 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { server_name admin.test; root /r; }\nserver { server_name admin.*; deny all; }", "http://admin.test/", "/r", "2: requests are denied"},
 		{"server { root /r; }\nserver { listen 10.0.0.1:80; server_name .a.test; deny all; }", "http://b.a.test/", "403", "2: requests are denied"},
 		{"server { root /r; location /no { return 403; } location / {\nif ($request ~ a) { rewrite ^ /no last; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; location /no { deny 10.0.0.1; } location / {\nif ($request ~ a) { rewrite ^ /no last; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; location /b/ { deny all; }\nrewrite ^/a/(?<!x)(.*) /b/$1 last; }", "/a/x", "403", "2: requests are denied"},
+		{"server { root /r; location /b/ { deny all; }\nrewrite ^/a/(?<!x)(.*) /b/$1 last; }", "/c", "/r", "2: requests are denied"},
+		{"server { root /r; location / { if ($arg_a) { return 403; } }\nrewrite ^/a/(?<!x)(.*) /b/$1 last; }", "/a/x", "/r", "2: the rewrite is left out"},
 		{"server { root /r;\nif (-f /maintenance) { return 503; } }", "/", "/r", "2: the block never applies"},
 		{"server { server_name x; } server { server_name b; set_real_ip_from 10.0.0.1; }\nserver { server_name a; deny 10.0.0.2; }", "http://a/", "403", "2: requests are denied"},
 		{"map $uri $m { ~^/admin 1; } server { root /r; set $a $m; rewrite ^ /b;\nif ($a) { return 403; } }", "/admin", "403", "2: requests are denied"},

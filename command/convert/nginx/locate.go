@@ -31,7 +31,7 @@ func (c *converter) locate(r request) []answer {
 			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && c.Overlap(paths, c.prefix(l.path)) ||
 				l.addsSlash() && paths.Matches(strings.TrimSuffix(l.path, "/"))
 			if mayMatch && l.isZone() && !r.hasZoneFor(l) {
-				r.bypassed = append(slices.Clip(r.bypassed), bypass{l, r.uri})
+				r = c.bypassing(r, l)
 			}
 		}
 	} else {
@@ -82,7 +82,7 @@ func (c *converter) choose(r request, choices []choice) []answer {
 			switch {
 			case r.uri != vPath:
 				if p == l.re || !strings.HasPrefix(r.uri, vPath) { // the client's path would have had that prefix too
-					r.bypassed = append(slices.Clip(r.bypassed), bypass{l, r.uri})
+					r = c.bypassing(r, l)
 				}
 			case l.mayReject() || l.parent.hasRules():
 				unsure.pattern, unsure.scope = p, l
@@ -117,11 +117,7 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 		r.narrowest = l
 	}
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
-		answers := c.answerError(r, 404)
-		for i := range answers {
-			answers[i].OnlyForClients = true
-		}
-		return answers
+		return c.answerError(r, 404)
 	}
 	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
 		return nil

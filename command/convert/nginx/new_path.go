@@ -8,68 +8,6 @@ import (
 	"github.com/rondel-project/rondel/command/convert/draft"
 )
 
-// bypass is a location that nginx chooses for only some of the paths that a template stands for.
-type bypass struct {
-	location *scope
-	uri      string // the template
-}
-
-// rewritesAgain reports whether the location is a prefix whose paths all get another one.
-func (b bypass) rewritesAgain() bool {
-	return b.location.re == nil && slices.ContainsFunc(b.location.script.steps, func(st *step) bool { return st.d.Name == "rewrite" && st.redirectStatus() == 0 })
-}
-
-// checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
-// No route can tell those requests from the others. So if the location has rules that the proxy would not apply, all are denied.
-func (c *converter) checkBypassed(r request, a answer) answer {
-	for _, b := range r.bypassed {
-		l := b.location
-		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
-		hasRules, isChecked := c.restricts(r, l, a.Guards), c.isCheckedName(r, a, b)
-		if hasRules && !isChecked && a.Status < 400 {
-			r.pattern, r.when = a.Pattern, a.When
-			return r.deny(r.cause, text+", which has rules: give these requests a route of their own")
-		}
-		a.needsNewName = a.needsNewName || hasRules && isChecked && !r.isIndex
-		isRejectedEitherWay := l.refusesAll() && (isChecked || a.Status == 403 || a.Status == 404)
-		isReportedWithIndex := r.isIndex && (hasRules || !strings.Contains(l.re.Text(), "php")) // by addIndex, unless the location is for scripts
-		onlyAddsRules := hasRules && isChecked && l.answersLike(r.scope)
-		if !isRejectedEitherWay && !isReportedWithIndex && !onlyAddsRules {
-			a.Notes = append(slices.Clip(a.Notes), note(r.cause, text+": give these requests a route of their own"))
-		}
-	}
-	return a
-}
-
-// isCheckedName reports whether the proxy applies a location's rules to the new path by itself. It does for an index, for
-// the target of a rewrite, and for the file that it opens, but not for a fallback that replaces the path again.
-func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
-	if r.isIndex {
-		return true
-	}
-	if slices.ContainsFunc(r.bypassed, bypass.rewritesAgain) { // nginx may apply the rules to yet another path
-		return false
-	}
-	target, _ := cutQuery(a.Rewrite)
-	isForFiles := b.location.re != nil && !b.location.re.Anchored
-	return target == b.uri || isForFiles && r.uri == b.uri && c.opensOwnFile(r, a)
-}
-
-// answersLike reports whether a location sends the same files, or has the same upstream, with the same headers as a scope.
-func (l *scope) answersLike(s *scope) bool {
-	isSame := func(name string) bool { return l.holder(name) == s.holder(name) }
-	return l.handler.Arg(0) == s.handlerInForce().Arg(0) && isSame("root") && isSame("add_header") && isSame("expires") && isSame("proxy_set_header") &&
-		!slices.ContainsFunc(l.script.steps, func(st *step) bool { return !mayReject([]*directive{st.d}) })
-}
-
-// opensOwnFile reports whether an answer sends or runs nothing but a file that the request's present path names.
-func (c *converter) opensOwnFile(r request, a answer) bool {
-	isOther := func(f candidate) bool {
-		return isFixed(f.path) || f.isScript && (f.path != r.uri || !c.Covers(scriptPath, c.pathsOf(r)))
-	}
-	return len(a.files) > 0 && !slices.ContainsFunc(a.files, isOther)
-}
-
 // checkTarget reports if the route for a request's new path would reject it, although nginx does not ask that location.
 func (c *converter) checkTarget(r request, a answer) answer {
 	lead, known := r.knownPath()
@@ -80,7 +18,11 @@ func (c *converter) checkTarget(r request, a answer) answer {
 	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, c.pathsOf(r)) }); i >= 0 {
 		l = regexes[i]
 	}
-	if l.last("internal") != nil || l != r.scope.location() && c.restricts(r, l, a.Guards) || c.rejectsDirectly(r) {
+	isInternal := l.last("internal") != nil
+	if isInternal && l.re == nil && strings.HasSuffix(l.path, "/") && !c.restricts(r, l, draft.Guards{}) { // no other route finds its files
+		l.takesNewPaths, isInternal = true, false
+	}
+	if isInternal || l != r.scope.location() && c.restricts(r, l, a.Guards) || c.rejectsDirectly(r) {
 		a.Notes = append(a.Notes, note(r.cause, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for the new path: see the exceptions in the manual's page on access rules", l.d.Line)))
 	} else if rule := c.ruleForSomeTargets(r, a.Guards, lead, regexes); rule != nil {
 		n := note(r.cause, fmt.Sprintf("the rules of line %d also hold for a new path that matches there: see the exceptions in the manual's page on access rules", rule.d.Line))

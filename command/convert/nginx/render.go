@@ -19,6 +19,11 @@ func (c *converter) render(a answer) *draft.Rule {
 	if a.Status == notKept {
 		a.Status = 501
 	}
+	l := a.from.location()
+	if a.Status == 404 && l.takesNewPaths { // it becomes a route that finds no file
+		a.Status, a.dir = 0, fixedDir(c.rootOf(request{server: l.server, scope: l})+"/")
+	}
+	a.GuardsNewPaths = a.Status >= 400 && l.guardsNewPaths
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)
 	if restInName.MatchString(templates) { // {rest} would begin a segment
 		if p := c.Capturing(a.zone, a.Pattern); p != nil && !capture.MatchString(templates) {

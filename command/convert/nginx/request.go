@@ -216,6 +216,14 @@ func (r request) withLostCaptures() request {
 	return r
 }
 
+// withCaptures gives all numbered captures one template.
+func (r request) withCaptures(template string) request {
+	for n := 1; n <= 9; n++ {
+		r = r.set(strconv.Itoa(n), template)
+	}
+	return r
+}
+
 // captured sets the variables of a pattern's captures.
 func (r request) captured(p *pattern.Pattern, value func(n int) string) request {
 	if p.NumSubexp() == 0 {

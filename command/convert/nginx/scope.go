@@ -29,8 +29,10 @@ type scope struct {
 	exacts, prefixes map[string]*scope
 	regexes          []*scope
 
-	entered bool     // by an internal redirect or auth_request
-	removes []string // headers of other locations, which its files must not get as their index or fallback; nil if they are neither
+	entered        bool     // by an internal redirect or auth_request
+	guardsNewPaths bool     // a route relies on the proxy to apply this location's rules to its new path
+	takesNewPaths  bool     // it is internal, and its route must not reject the new path of another route
+	removes        []string // headers of other locations, which its files must not get as their index or fallback; nil if they are neither
 }
 
 // sharedName is the name under which directives inherit together.

@@ -143,19 +143,29 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		}, next)
 	}
 	if r = r.withoutCaptures(); st.re == nil {
-		return skipRewrite(r, st, "its regular expression has no form in RE2: write a route with a pattern by hand", next)
+		return c.skipRewrite(r, st, "its regular expression has no form in RE2: write a route with a pattern by hand", next, done)
 	}
 	return c.split(r, st.re, func(r request) []answer { return c.rewrite(r, st, next, done) }, next, func(r request) []answer {
-		return skipRewrite(r, st, "a route has one pattern, for the client's path: join the expressions by hand", next)
+		return c.skipRewrite(r, st, "a route has one pattern, for the client's path: join the expressions by hand", next, done)
 	})
 }
 
-// skipRewrite continues a request without a rewrite that cannot be kept, unless that decides which scripts may run.
-func skipRewrite(r request, st *step, reason string, next way) []answer {
+// skipRewrite continues a request without a rewrite that cannot be kept, unless that decides which scripts may run, or leads to further rules.
+func (c *converter) skipRewrite(r request, st *step, reason string, next, done way) []answer {
 	if h := r.scope.location().handler; h != nil && h.Name == "fastcgi_pass" {
 		return []answer{r.deny(st.d, "the rewrite may keep scripts from running, and "+reason)}
 	}
-	return next(r.with(note(st.d, "the rewrite is left out: "+reason)))
+	rewritten := func(r request) []answer { return c.rewrite(r.withCaptures(vRest), st, next, done) }
+	if !c.rejectsMore(r, rewritten, next) {
+		return next(r.with(note(st.d, "the rewrite is left out: "+reason)))
+	}
+	deny := func(r request) []answer {
+		return []answer{r.deny(st.d, "the rewrite leads to further rules, and "+reason)}
+	}
+	if st.re != nil {
+		return deny(r)
+	}
+	return c.split(r, pattern.Loosen(st.d.Arg(0), false), deny, next, deny)
 }
 
 func (c *converter) rewrite(r request, st *step, next, done way) []answer {

@@ -73,10 +73,17 @@ func (t *trial) addRefusals(e *exchange, r request, files tree) {
 	names = append(names, files.pathsOf(opened["file"]+opened["SCRIPT_FILENAME"], e.path)...)
 	e.aliases = names
 	for _, uri := range names {
-		if other := t.askAt(r, uri); other.isGuarded() {
+		if other := t.askAt(r, uri); other.isGuarded() && !e.isLetInto(other) {
 			e.refusals = append(e.refusals, other.nginx["status"])
 		}
 	}
+}
+
+// isLetInto reports whether a rewrite has led the request to a path that only internal keeps from clients.
+func (e *exchange) isLetInto(other *exchange) bool {
+	leadsThere := func(d *node) bool { return e.mayReach(d) && slices.Contains(d.leadsTo(e.path), other.path) }
+	return !e.nginx.isError() && other.nginx["status"] == "404" && slices.ContainsFunc(e.config.all("internal"), other.mayReach) &&
+		slices.ContainsFunc(e.config.all("rewrite"), leadsThere)
 }
 
 // pathsOf returns the other paths of a file that nginx has sent or run: that to which a rewrite or a candidate has led, and that

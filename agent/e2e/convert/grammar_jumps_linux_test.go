@@ -9,22 +9,35 @@ import (
 // moved returns lines that give the requests below a prefix another path, with which nginx chooses a location again.
 // The paths of the file so far are also requested below that prefix.
 func (g *generator) moved() string {
-	prefix, to := "/"+g.newName("old"), pick(g, "", "", "/new", "/admin")
+	prefix, to, target := "/"+g.newName("old"), pick(g, "", "", "/new", "/admin"), ""
+	if g.oneIn(3) {
+		to = "/" + g.newName("target")
+		target = g.target(prefix, to)
+	}
 	for _, path := range slices.Clone(g.paths) {
 		if rest, ok := strings.CutPrefix(path, to+"/"); ok || g.oneIn(4) && strings.HasPrefix(path, "/") {
 			g.paths = append(g.paths, prefix+"/"+strings.TrimPrefix(rest, "/"))
 		}
 	}
 	g.paths = append(g.paths, prefix, prefix+"/", prefix+"/a.txt")
-	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, "^P/ T/page")
+	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, `^P/([a-z./]+)$ T/$1`, "^P/ T/page")
 	rewrite := "rewrite " + strings.NewReplacer("P", prefix, "T", to).Replace(form)
 	switch g.IntN(5) {
 	case 0:
-		return rewrite + pick(g, ";", " last;")
+		return rewrite + pick(g, ";", " last;") + target
 	case 1:
-		return fmt.Sprintf("location %s%s/ { %s break; %s }", pick(g, "", "^~ "), prefix, rewrite, pick(g, "", "proxy_pass "+application1+";"))
+		return fmt.Sprintf("location %s%s/ { %s break; %s }", pick(g, "", "^~ "), prefix, rewrite, pick(g, "", "proxy_pass "+application1+";")) + target
 	}
-	return fmt.Sprintf("location %s%s/ { %s last; }", pick(g, "", "^~ "), prefix, rewrite)
+	return fmt.Sprintf("location %s%s/ { %s last; }", pick(g, "", "^~ "), prefix, rewrite) + target
+}
+
+// target returns the locations for the new paths of a prefix. One of them has rules, and clients may be kept from all.
+func (g *generator) target(prefix, to string) string {
+	content := pick(g, "try_files $uri =404;", "proxy_pass "+application1+";")
+	g.paths = append(g.paths, to+"/a.txt", to+"/inner/a.txt")
+	guard := pick(g, "deny all;", "return 404;", "internal; deny all;", login, g.guard(prefix+"/inner/a.txt"))
+	lines := fmt.Sprintf("\n  location %s/ { %s %s }\n  location %s { %s %[3]s }", to, pick(g, "", "internal;"), content, pick(g, to+"/inner/", `~ /inner/.*\.txt$`), guard)
+	return lines + pick(g, "", "", "\n  rewrite ^"+to+"/(.*)$ "+prefix+"/$1 permanent;", "\n  if ($uri ~ ^"+to+"/) { return 302 /; }")
 }
 
 // fallback returns a location "/" that tries files first, and the locations that it needs. The site runs scripts, or has an upstream.
@@ -48,7 +61,7 @@ func (g *generator) fallback(hasScripts bool) string {
 func (g *generator) errorPage() string {
 	return pick(g, "error_page 404 /404.html;", "error_page 404 /404.html;\n  location = /404.html { internal; }", "error_page 403 =404 /404.html;",
 		"error_page 500 502 503 504 /50x.html;\n  location = /50x.html { root /srv/errors; }", "error_page 404 =200 /index.html;",
-		"error_page 403 404 /errors/denied.html;", "error_page 401 https://login.test/;",
+		"error_page 403 404 /errors/denied.html;", "error_page 401 https://login.test/;", "error_page 403 = @login;\n  location @login { return 302 /login; }",
 		"error_page 401 410 /other.html;\n  location = /other.html { "+g.guard("/")+" }")
 }
 

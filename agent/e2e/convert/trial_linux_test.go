@@ -193,10 +193,10 @@ func (t *trial) askWhyMissing(main string, exchanges []*exchange) error {
 	})
 }
 
-// askWithoutPage finds the requests whose 404 has become 403, because a guard has rejected nginx's own request for the error page.
+// askWithoutPage finds the requests whose 404 has become 403 or 444, because a guard has rejected nginx's own request for the error page.
 // They get their 404 back, and are judged like those of a site without the page. For that, the page gets a status that never occurs.
 func (t *trial) askWithoutPage(main string, exchanges []*exchange) error {
-	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "403" })
+	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "403" && e.nginx["status"] != "444" })
 	isFor404 := func(d *node) bool { return d.arg(len(d.args)-2) == "404" }
 	if len(denied) == 0 || t.client.isRated || !slices.ContainsFunc(t.config.all("error_page"), isFor404) {
 		return nil
@@ -210,15 +210,15 @@ func (t *trial) askWithoutPage(main string, exchanges []*exchange) error {
 	})
 }
 
-// askWithoutDisguise finds the requests and aliases whose 403 an error_page turns into 404.
+// askWithoutDisguise finds the requests and aliases whose 403 an error_page turns into 404 or a redirect.
 func (t *trial) askWithoutDisguise(main string, exchanges []*exchange, files tree) error {
-	disguises := func(d *node) bool { return d.arg(0) == "403" && d.arg(1) == "=404" }
+	disguises := func(d *node) bool { return d.arg(0) == "403" && strings.HasPrefix(d.arg(1), "=") }
 	if t.client.isRated || !slices.ContainsFunc(t.config.all("error_page"), disguises) {
 		return nil
 	}
-	return t.withChangedSite(main, "403 =404", "403", func() {
+	return t.withChangedSite(main, "error_page 403 =", "error_page 598 =", func() {
 		for _, e := range exchanges {
-			e.isDisguised = e.nginx["status"] == "404" && !e.isDirectory && t.client.send(e.request)["status"] == "403"
+			e.isDisguised = e.nginx["status"] != "403" && !e.isDirectory && t.client.send(e.request)["status"] == "403"
 			t.addRefusals(e, e.request, files)
 		}
 	})

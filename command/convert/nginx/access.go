@@ -25,6 +25,9 @@ func mayReject(block []*directive) bool {
 		switch d.Name {
 		case "return":
 			return strings.HasPrefix(d.Arg(0), "4") || strings.HasPrefix(d.Arg(0), "5")
+		case "try_files":
+			last := d.Arg(max(len(d.Args)-1, 0))
+			return strings.HasPrefix(last, "=4") && last != "=404"
 		case "auth_basic", "auth_request":
 			return d.Arg(0) != "off"
 		case "deny", "auth_basic_user_file", "internal":

@@ -64,7 +64,8 @@ func (c *converter) authRequest(r request, login *draft.Login) (reason string) {
 // onlyForwards reports whether a location passes a subrequest on, with the client's headers, and does nothing else.
 func (l *scope) onlyForwards() bool {
 	changes := l.last("proxy_pass_request_headers").Arg(0) == "off" || l.last("proxy_method") != nil || l.last("proxy_set_body") != nil
-	return l.handler != nil && l.handler.Name == "proxy_pass" && len(l.script.steps)+len(l.guards) == 0 && l.own["allow"] == nil && !changes
+	mayBeStopped := len(l.script.steps)+len(l.guards)+len(l.own["allow"])+len(l.own["try_files"]) > 0 || l.limit != nil
+	return l.handler != nil && l.handler.Name == "proxy_pass" && !mayBeStopped && !changes
 }
 
 // sentToAuth are the headers that forward_auth sets, each with the values of nginx that mean the same.

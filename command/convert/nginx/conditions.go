@@ -5,9 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
-	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -80,7 +78,7 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 }
 
 // aboutURL finds the conditions that say nothing about who the client is.
-var aboutURL = regexp.MustCompile(`^(!?-[a-z]|\$(uri|document_uri|request_uri|request|args|query_string|host|http_host|request_method|http_user_agent|http_accept\w*))$`)
+var aboutURL = regexp.MustCompile(`^(!?-[a-z]|\$(uri|document_uri|request_uri|request|args|query_string|scheme|host|http_host|request_method|http_user_agent|http_accept\w*))$`)
 
 // namesPath finds the variables that have the request's path.
 var namesPath = regexp.MustCompile(`(?i)\$\{?(uri|document_uri|request_uri|request_filename|fastcgi_script_name)\b`)
@@ -88,15 +86,13 @@ var namesPath = regexp.MustCompile(`(?i)\$\{?(uri|document_uri|request_uri|reque
 // skipIf continues a request as if a condition that cannot be kept were false, unless it may keep clients out.
 func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	reason := "when cannot express this condition: write the routes by hand, or let the application decide"
-	diverts := slices.ContainsFunc(st.body.script.steps, func(s *step) bool { return s.d.Name == "return" || s.d.Name == "rewrite" })
-	isAboutClients := !aboutURL.MatchString(st.d.Arg(0)) && !c.isAboutPaths(st.d)
 	isAboutFiles := len(st.d.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
 	file := c.expand(r, st.d.Arg(1))
 	isSwitch := isAboutFiles && !namesPath.MatchString(st.d.Arg(1)) && !refuses(st.d.Block) && isFixed(strings.ReplaceAll(file, vHost, ""))
-	isCache := isAboutFiles && !diverts && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
+	isCache := isAboutFiles && !st.redirectsOrRewrites() && !st.body.mayReject() && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a file cannot switch routes: for maintenance, write a route with respond, and run rondel reload"
-	} else if st.body.mayReject() || diverts && (isAboutClients || c.rejectsMore(r, then, otherwise)) {
+	} else if c.isGuard(r, st, then, otherwise) {
 		return []answer{r.deny(st.d, reason)}
 	}
 	for _, inner := range st.body.script.steps {
@@ -107,30 +103,19 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	return otherwise(r.with(note(st.d, "the block never applies: "+reason)))
 }
 
-// rejectsMore reports whether a way may reject requests that the usual one lets pass.
-func (c *converter) rejectsMore(r request, other, usual way) bool {
-	if r.isTrial { // trials within trials would multiply
-		return false
+// isGuard reports whether the block of an if may keep clients out.
+func (c *converter) isGuard(r request, st *step, then, otherwise way) bool {
+	if st.body.mayReject() || r.server.leadsToRules(st.body.own["error_page"]) || st.redirectsOrRewrites() && c.isAboutClients(st.d) {
+		return true
 	}
-	r.isTrial = true
-	usualAnswers := sync.OnceValue(func() []answer { return usual(r) })
-	return slices.ContainsFunc(other(r), func(a answer) bool {
-		isSameRefusal := func(u answer) bool {
-			return u.refuses() && draft.Key(u.When) == draft.Key(a.When) && c.Covers(u.Pattern, a.Pattern)
-		}
-		lacksGuards := func(u answer) bool { return u.Status < 400 && !u.Include(a.Guards) }
-		if a.Rate = (draft.Rate{}); a.refuses() {
-			return !slices.ContainsFunc(usualAnswers(), isSameRefusal)
-		}
-		return !(draft.Guards{}).Include(a.Guards) && slices.ContainsFunc(usualAnswers(), lacksGuards)
-	})
+	changesWay := func(s *step) bool { return s.d.Name != "set" || nameOf(s.d.Arg(0)) == "args" } // other variables become uncertain
+	return slices.ContainsFunc(st.body.script.steps, changesWay) && c.rejectsMore(r, then, otherwise)
 }
 
-func (a answer) refuses() bool { return a.Status >= 400 && a.Status != notKept }
-
-func (c *converter) isAboutPaths(condition *directive) bool {
+// isAboutClients reports whether a condition may say who the client is.
+func (c *converter) isAboutClients(condition *directive) bool {
 	m := c.maps[nameOf(condition.Arg(0))]
-	return m != nil && aboutURL.MatchString(m.d.Arg(0))
+	return !aboutURL.MatchString(condition.Arg(0)) && (m == nil || !aboutURL.MatchString(m.d.Arg(0)))
 }
 
 // compare follows the requests in which a template passes a test, and then the others.

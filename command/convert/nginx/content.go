@@ -93,7 +93,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	}
 	if names != nil && first.runsOtherScript {
 		const reason = "a route cannot test a file and then run another script: remove try_files, or run the script that it finds"
-		if strings.HasPrefix(last, "=4") && last != "=404" {
+		if r.server.leadsToRules([]*directive{d}) {
 			return []answer{r.deny(d, reason)}
 		}
 		first.Notes = append(first.Notes, note(d, "the script also runs if no candidate exists, because "+reason))

@@ -114,12 +114,13 @@ func (c *converter) checkIndexesOfExpressions(s *server) {
 }
 
 // findsIndexIn reports whether the route of an expression finds an index in a directory. One that is only for names with an
-// extension has no option index, and no candidate for directories.
+// extension has no option index, and finds index.html only if it needs no option try either.
 func (c *converter) findsIndexIn(l *scope, dir string) bool {
 	if c.Overlap(l.re, withoutExtension) {
 		return l.indexIn(dir) != ""
 	}
-	return l.own["try_files"] == nil && modeOf(dir+"/index.html").IsRegular()
+	tries := l.own["try_files"]
+	return (tries == nil || slices.Equal(tries[0].Args, []string{"$uri", "$uri/", "=404"})) && modeOf(dir+"/index.html").IsRegular()
 }
 
 // mayRedirectToDirectory reports whether a location looks for directories. Within an if, it has no try_files.

@@ -175,7 +175,8 @@ func (c *converter) checkErrorPages(r request, a *answer, module string) {
 		case concerned && (newStatus != "" && newStatus != "=404" || isURL(target)):
 			a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
 		case intercepts:
-			a.Notes = append(a.Notes, remark(d, "the application's own errors keep their bodies"))
+			status, _ := strconv.Atoi(d.Arg(0)) // nginx accepts only a number
+			a.Notes = slices.Concat(a.Notes, checkPage(r, d, status, c.pageAnswers(r, d)), []draft.Note{remark(d, "the application's own errors keep their bodies")})
 		}
 	}
 	if d := r.scope.errorPage(401); d != nil && a.Login != (draft.Login{}) {

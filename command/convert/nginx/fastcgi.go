@@ -130,9 +130,15 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 	if isOneForAll := isFixed(r.settled(file)) && !isFixed(r.settled(r.uri)); isOneForAll && !strings.Contains(r.lead(r.uri), script) {
 		a.runsOtherScript = true
 	}
+	if tries := r.scope.own["try_files"]; tries != nil && isFixed(file) && slices.Contains(tries[0].Args, r.uri) && !strings.HasSuffix(file, r.uri) {
+		a.runsOtherScript = true
+	}
 	if script == "" {
 		if scripts = c.wildcards(r); scripts == nil {
 			return "only scripts with a usual extension, such as .php, can be listed: name the others in fastcgi.scripts"
+		}
+		if d := r.scope.last("fastcgi_index"); d != nil && d.Arg(0) != "index.php" && c.Overlap(append(c.presentPaths(r), ordinaryDirectory)...) {
+			a.Notes = append(a.Notes, note(d, "a directory runs its index.php instead: give it an exact route with a rewrite to this script"))
 		}
 		if name != vPath && !c.Covers(scriptPath, c.presentPaths(r)...) {
 			return "the route would also send files that are no scripts: move fastcgi_pass into a location for \\.php$"

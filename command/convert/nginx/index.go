@@ -42,7 +42,11 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		testedElsewhere := slices.IndexFunc(answers, func(index answer) bool {
 			return !isPHP && index.Status == 0 && index.root != a.root && index.from.location().testsFile()
 		})
+		unguarded := slices.IndexFunc(answers, func(index answer) bool { return index.isOnlyForNewPath })
 		switch {
+		case unguarded >= 0: // the proxy would send it
+			a.Notes = append(a.Notes, doubtsOf(answers[unguarded], name+" and later names count as missing")...)
+			return a
 		case testedElsewhere >= 0:
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: give both locations the same root", name, answers[testedElsewhere].At.Line)))
 			return a

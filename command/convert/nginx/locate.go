@@ -84,7 +84,7 @@ func (c *converter) choose(r request, choices []choice) []answer {
 				if p == l.re || !strings.HasPrefix(r.uri, vPath) { // the client's path would have had that prefix too
 					r = c.bypassing(r, l)
 				}
-			case l.mayReject() || l.parent.hasRules():
+			case l.isGuard():
 				unsure.pattern, unsure.scope = p, l
 				return []answer{unsure.deny(l.d, "the location's pattern cannot be joined with that of the one around it: write one for both by hand")}
 			default:

@@ -33,13 +33,7 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 		l.path, s.byName[text] = text, l
 	case modifier == "~" || modifier == "~*":
 		if l.re = c.readPattern(d, s, text, modifier == "~*"); l.re == nil {
-			if !l.mayReject() && !parent.hasRules() {
-				c.report(d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
-				return
-			}
-			l.re, l.guards = pattern.Loosen(text, modifier == "~*"), append(l.guards, d)
-			l.own["location"], l.regexes = []*directive{d}, nil
-			c.out.Notes = append(c.out.Notes, denialNote(d, whyLost(d)))
+			l.re, s.loosened = pattern.Loosen(text, modifier == "~*"), append(s.loosened, l)
 		}
 		s.doubts.isStricter[l.re] = l.refusesAll() && !l.re.MayMatchLess && !strings.Contains(text, "(?!") // where the pattern differs, it matches more
 		parent.regexes = append(parent.regexes, l)
@@ -61,6 +55,19 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 			s.partial = append(s.partial, l)
 			c.countPattern(d, s)
 		}
+	}
+}
+
+// settleLoosened denies the locations whose expressions have no form in RE2 if they are guards, and leaves the others out.
+func (c *converter) settleLoosened(s *server) {
+	for _, l := range s.loosened {
+		if !l.isGuard() {
+			l.parent.regexes = slices.DeleteFunc(l.parent.regexes, func(o *scope) bool { return o == l })
+			c.report(l.d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
+			continue
+		}
+		l.guards, l.own["location"], l.regexes = append(l.guards, l.d), []*directive{l.d}, nil
+		c.out.Notes = append(c.out.Notes, denialNote(l.d, whyLost(l.d)))
 	}
 }
 
@@ -124,6 +131,9 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		}
 	}
 	c.checkIndexesOfExpressions(s)
+	for _, dir := range slices.Concat(s.dirsOfExactIndexes(), c.dirsOfDivertedIndexes(s)) {
+		add(dir, true)
+	}
 	for _, stem := range c.guardedStems(s) {
 		add(stem, true)
 	}

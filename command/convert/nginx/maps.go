@@ -16,6 +16,7 @@ type mapping struct {
 	regexes    []entry
 	joined     []entry // see joinedLiterals
 	otherwise  string
+	uses       []string // the variables in its key and its values
 	isVolatile bool
 	isOpaque   bool // some of its lines cannot be read
 }
@@ -33,7 +34,9 @@ const (
 
 func readMap(d *directive) *mapping {
 	m := &mapping{d: d, byKey: map[string]string{}, values: map[string]bool{}}
+	m.uses = namesIn(d.Arg(0))
 	for _, line := range d.Block {
+		m.uses = append(m.uses, namesIn(line.Arg(0))...)
 		source, isRegex := strings.CutPrefix(line.Name, "~")
 		source, ignoresCase := strings.CutPrefix(source, "*")
 		switch {
@@ -52,7 +55,26 @@ func readMap(d *directive) *mapping {
 			m.byKey[lowerASCII(key)], m.values[line.Arg(0)] = line.Arg(0), true
 		}
 	}
+	m.uses = unique(m.uses)
 	return m
+}
+
+func namesIn(text string) (names []string) {
+	for _, written := range variable.FindAllString(text, -1) {
+		names = append(names, nameOf(written))
+	}
+	return names
+}
+
+// variablesIn returns the names of the variables that a text needs, also through maps.
+func (c *converter) variablesIn(text string) []string {
+	names := unique(namesIn(text))
+	for i := 0; i < len(names) && i <= maxMaps; i++ {
+		if m := c.maps[names[i]]; m != nil {
+			names = unique(append(names, m.uses...))
+		}
+	}
+	return names
 }
 
 func lowerASCII(text string) string {
@@ -118,8 +140,8 @@ func (c *converter) mapOf(template string) (string, *mapping) {
 
 // bindMaps fixes the keys of the maps that a text is the first to use. nginx keeps their values, whatever a rewrite changes.
 func (c *converter) bindMaps(r request, text string) request {
-	for _, written := range variable.FindAllString(text, -1) {
-		if m := c.maps[nameOf(written)]; m != nil && !m.isVolatile {
+	for _, name := range c.variablesIn(text) {
+		if m := c.maps[name]; m != nil && !m.isVolatile {
 			r = r.set("key of "+m.d.Arg(1), c.keyOf(r, m))
 		}
 	}

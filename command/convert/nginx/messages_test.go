@@ -43,7 +43,10 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location ~ ^/../admin { deny all; } location / { proxy_pass http://app; }`, `route "odd-paths"`, "", "gets 403 where it could avoid a rule"},
 		{`rewrite ^/v/(.*)$ /$1; location ~ ^/a/../ { deny all; } location / { proxy_pass http://app; }`, `^/v/.*(?:\\x{FFFD})`, "", "gets 403 where it could avoid a rule"},
 		{`rewrite ^/v/([^/]*)$ /$1 last; location ~ .+.sql$ { return 404; } location / { internal; deny 10.0.0.1; try_files $uri =404; }`, `".+.sql\\n?$"`, "may be rejected", "line break"},
-		{`location /v/ { rewrite ^/v/(.*)$ /w/$1 last; } location ~ .+.sql$ { return 404; } location /w/ { alias /w/; internal; }`, `"/{rest}/"]`, "missing final slash", "line break"},
+		{`location ^~ /v/ { rewrite ^/v/(.*)$ /w/$1 last; } location ~ v/.*sql$ { return 404; } location /w/ { alias /w/; internal; }`, `"/{rest}/"]`, "missing final slash", "line break"},
+		{"location /a/ { fastcgi_index i.php; include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }", "scripts", "runs its index.php instead", "never served"},
+		{"location / { proxy_intercept_errors on; error_page 404 /no; proxy_pass http://app; } location = /no { return 302 /; }", "302", "the page with 302", "keep their bodies"},
+		{"location / { if ($arg_a) { proxy_pass http://app; } if ($arg_b) { expires 1h; } }", "app", "fails with 500", ""},
 		{`location ~ ^/a/?(.+)$ { return 302 /b/$1; }`, "/b/{1}", "may write two", "line break"},
 		{`location ~ ^/a/*(/.*)$ { return 302 /b/$1; }`, "/b/{1}", "may write two", "line break"},
 		{`location "/a b/" { index s.html; } location ~ ^/([^/.]+)$ { try_files /$1.html =404; }`, "/{1}.html", "", ""},
@@ -333,6 +336,29 @@ func TestConvert_reportsADirectoryThatAnExpressionFindsNoIndexIn(t *testing.T) {
 		said := messages(mustConvert(t, "server { root "+root+`; location / { index start.html; } location ~ \.2$ { `+body+" } }"))
 		if strings.Contains(said, "/v1.2 gets no redirect") != isReported {
 			t.Errorf("%s: got %q", body, said)
+		}
+	}
+}
+
+func TestConvert_sendsNoIndexThatNginxDiverts(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := errors.Join(os.Mkdir(root+"/d", 0o755), os.WriteFile(root+"/d/index.html", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range []string{
+		"location = /d/index.html { return 302 /login; }",
+		"location = /d/index.html { deny all; error_page 403 https://login.test/; }",
+		`location ~ ^/d/.*\.html$ { deny all; error_page 403 https://login.test/; }`,
+		`location ~ ^/d/.*\.html$ { try_files /none =403; }`,
+		`rewrite ^/d/index\.html$ /new permanent;`,
+		`rewrite ^/[a-z]/[^/]+$ /new redirect;`,
+		`if ($uri ~ ^/d/.+) { return 302 /login; }`,
+	} {
+		result := mustConvert(t, "server { root "+root+"; "+line+" }")
+		files := load(t, result).table.Match([]byte("a.test"), []byte("/d/")).Files
+		if len(files.Try) == 0 || slices.Contains(files.Try, "{path}/") || !strings.Contains(messages(result), "count as missing") {
+			t.Errorf("%s:\n%s%s", line, messages(result), result.Text)
 		}
 	}
 }

@@ -38,6 +38,9 @@ func TestConvert_keepsPrecedence(t *testing.T) {
 		{"each port has its servers",
 			`server { listen 80; location /c/ { root /c; } location / { return 302 https://$host/; } } server { listen 443 ssl; root /r; location /d/ { root /d; } }`,
 			map[string]string{"/d/": "302 https://{host}/", "/c/": "/c", "https://a.test/c/": "/r", "https://a.test/d/": "/d"}},
+		{"a name with a first dot is dropped whole if half of it is taken",
+			`server { root /default; } server { server_name a.test; root /one; } server { server_name .a.test; root /two; }`,
+			map[string]string{"http://a.test/": "/one", "http://www.a.test/": "/default"}},
 		{"a rewrite leads to another location", `server { location /a/ { rewrite ^/a/(.*) /b/$1 last; } location /b/ { internal; proxy_pass http://two; } }`,
 			map[string]string{"/a/x": "two", "/b/x": "404"}},
 	} {

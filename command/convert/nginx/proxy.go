@@ -56,7 +56,9 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 		r.uri, r.cause = r.whole(uri+rest), pass
 	}
 	r = c.checkForwardedSlashes(r)
-	if d := r.scope.own["try_files"]; d != nil {
+	if d := r.scope.own["try_files"]; r.server.leadsToRules(d) {
+		return r.deny(d[0], "a route cannot reject a missing file and pass the others on: remove try_files, and let the application decide")
+	} else if d != nil {
 		r = r.with(note(d[0], "every request reaches the application, whether its file exists or not: add files to the route if that matters"))
 	}
 	a := c.begin(r, guards)

@@ -20,7 +20,7 @@ func (c *converter) render(a answer) *draft.Rule {
 		a.Status = 501
 	}
 	l := a.from.location()
-	if a.Status == 404 && l.takesNewPaths { // it becomes a route that finds no file
+	if a.Status == 404 && l.takesNewPaths { // respond would reject those too, so it becomes a route without candidates
 		a.Status, a.dir = 0, fixedDir(c.rootOf(request{server: l.server, scope: l})+"/")
 	}
 	a.GuardsNewPaths = a.Status >= 400 && l.guardsNewPaths

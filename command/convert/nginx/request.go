@@ -59,23 +59,24 @@ type way func(request) []answer
 // answer is a rule whose options are still templates.
 type answer struct {
 	draft.Rule
-	zone            string
-	exact           bool
-	from            *scope
-	uri             string // the request's last path, as a template
-	root            string // the root or alias of its last location, with the values of its variables
-	runsOtherScript bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
-	isRewritten     bool   // a rewrite has given the request its path
-	needsNewName    bool   // a rule holds for it only because the proxy checks the new path too
-	files           []candidate
-	index           []string          // the names of a directory's index, if one of the files is a directory
-	barriers        []string          // those of them that are never sent or run
-	indexConditions []draft.When      // under which its index has other answers
-	headers         map[string]string // of its files, or of the response that it makes itself
-	serviceHeaders  map[string]string // of its service's responses
-	endsAtService   bool              // a request for a missing file goes there
-	dir             string            // the preferred root
-	base            string            // the directory of scripts, as the FastCGI server sees it
+	zone             string
+	exact            bool
+	from             *scope
+	uri              string // the request's last path, as a template
+	root             string // the root or alias of its last location, with the values of its variables
+	runsOtherScript  bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
+	isRewritten      bool   // a rewrite has given the request its path
+	needsNewName     bool   // a rule holds for it only because the proxy checks the new path too
+	isOnlyForNewPath bool   // it is a denial that a client's own request for that path does not get
+	files            []candidate
+	index            []string          // the names of a directory's index, if one of the files is a directory
+	barriers         []string          // those of them that are never sent or run
+	indexConditions  []draft.When      // under which its index has other answers
+	headers          map[string]string // of its files, or of the response that it makes itself
+	serviceHeaders   map[string]string // of its service's responses
+	endsAtService    bool              // a request for a missing file goes there
+	dir              string            // the preferred root
+	base             string            // the directory of scripts, as the FastCGI server sees it
 }
 
 // candidate is a file by its whole path, or a script below the answer's base.
@@ -212,14 +213,6 @@ func (r request) withLostCaptures() request {
 	r = r.set("1", "")
 	for n := 1; n <= 9; n++ {
 		r.variables[strconv.Itoa(n)] = unknown(strconv.Itoa(n))
-	}
-	return r
-}
-
-// withCaptures gives all numbered captures one template.
-func (r request) withCaptures(template string) request {
-	for n := 1; n <= 9; n++ {
-		r = r.set(strconv.Itoa(n), template)
 	}
 	return r
 }

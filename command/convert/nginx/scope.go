@@ -94,7 +94,7 @@ func (s *scope) addNote(c *converter, n draft.Note) {
 func (c *converter) readKept(s *scope, d *directive) {
 	switch d.Name {
 	case "server":
-		c.readScope(d, s)
+		c.settleLoosened(c.readScope(d, s).server)
 	case "location":
 		c.readLocation(d, s)
 	case "limit_except":

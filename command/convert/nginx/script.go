@@ -137,6 +137,7 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 	case "if":
 		return c.runIf(r, st, func(r request) []answer {
 			if r.condition = st.d; r.scope != r.server.scope { // the block's other directives hold from now on
+				r = r.checkHandlerOfIf(st)
 				r.scope = st.body
 			}
 			return c.run(r, slices.Concat(st.body.script.steps, steps[1:]), done)
@@ -150,12 +151,27 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 	})
 }
 
+// checkHandlerOfIf reports a second if that takes away the upstream that an earlier one has set.
+func (r request) checkHandlerOfIf(second *step) request {
+	if r.scope.handler == nil || second.body.handlerInForce() != nil || second.body.mayReject() || second.redirectsOrRewrites() {
+		return r
+	}
+	return r.with(note(second.d, "requests that also meet the condition before get files, where nginx fails with 500: repeat its "+r.scope.handler.Name+" in this block"))
+}
+
 // skipRewrite continues a request without a rewrite that cannot be kept, unless that decides which scripts may run, or leads to further rules.
 func (c *converter) skipRewrite(r request, st *step, reason string, next, done way) []answer {
 	if h := r.scope.location().handler; h != nil && h.Name == "fastcgi_pass" {
 		return []answer{r.deny(st.d, "the rewrite may keep scripts from running, and "+reason)}
 	}
-	rewritten := func(r request) []answer { return c.rewrite(r.withCaptures(vRest), st, next, done) }
+	rewritten := func(r request) []answer {
+		for _, name := range namesIn(st.d.Arg(1)) {
+			if value := c.valueOf(r, name); value == "" || isUnknown(value) { // a capture, which may be any text
+				r = r.set(name, vRest)
+			}
+		}
+		return c.rewrite(r, st, next, done)
+	}
 	if !c.rejectsMore(r, rewritten, next) {
 		return next(r.with(note(st.d, "the rewrite is left out: "+reason)))
 	}

@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -16,6 +15,7 @@ import (
 type server struct {
 	*scope
 	names         []string                  // as routes write them
+	claims        [][]string                // the same, in groups: ".a.test" has two
 	byName        map[string]*scope         // the named locations
 	locations     []*scope                  // those with a path, at any depth
 	partial       []*scope                  // those of them that are no zone
@@ -25,6 +25,7 @@ type server struct {
 	hasZones      map[*pattern.Pattern]bool // the same
 	redirects     map[*pattern.Pattern]bool // those of them that only redirect whole paths
 	moves         []move
+	loosened      []*scope              // its locations whose expressions have no form in RE2
 	zones         map[pattern.Head]bool // all that it has
 	choices       map[string][]choice   // see choicesIn
 	stems         map[string]*directive // see guardedStems
@@ -40,7 +41,7 @@ type server struct {
 }
 
 func (c *converter) readNames(s *server, l *listener) {
-	s.names = nil
+	s.claims = nil
 	for _, d := range s.own["server_name"] {
 		for _, written := range d.Args {
 			name := strings.ToLower(written)
@@ -50,9 +51,9 @@ func (c *converter) readNames(s *server, l *listener) {
 			case name == "" && s != l.fallback && s.isGuarded():
 				l.denyName(d, "", "a route cannot be for requests without a host")
 			case isHost(bare) && strings.HasPrefix(name, "."):
-				s.names = append(s.names, bare, "*"+name)
+				s.claims = append(s.claims, []string{bare, "*" + name})
 			case isHost(bare) && (name == bare || name == "*."+bare):
-				s.names = append(s.names, name)
+				s.claims = append(s.claims, []string{name})
 			case !strings.ContainsAny(name, "~*$[") || s == l.fallback:
 			case s.isGuarded():
 				l.denyName(d, written, "a host is a name, which may begin with *.")
@@ -61,6 +62,7 @@ func (c *converter) readNames(s *server, l *listener) {
 			}
 		}
 	}
+	s.names = slices.Concat(s.claims...)
 	for _, name := range s.names {
 		c.named[name] = true
 	}
@@ -72,12 +74,17 @@ func isHost(name string) bool {
 	})
 }
 
-// hosts returns which server has each name. Of two, the first has it.
+// hosts returns which server has each name. Of two, the first has it, and the second loses all of that group.
 func (l *listener) hosts() map[string]*server {
 	byName := map[string]*server{"": l.fallback}
 	for _, s := range l.servers {
-		for _, name := range s.names {
-			byName[name] = cmp.Or(byName[name], s)
+		for _, names := range s.claims {
+			if slices.ContainsFunc(names, func(name string) bool { return byName[name] != nil }) {
+				continue
+			}
+			for _, name := range names {
+				byName[name] = s
+			}
 		}
 	}
 	return byName

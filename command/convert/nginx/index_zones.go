@@ -1,0 +1,61 @@
+package nginx
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// nginx answers an index like a request for its own path. A directory needs a zone if that request has a way of its own.
+
+// dirsOfExactIndexes returns the directories whose index has an exact location.
+func (s *server) dirsOfExactIndexes() (dirs []string) {
+	for _, l := range s.locations {
+		dir, name := path.Split(l.path)
+		if !l.exact || dir == "/" || name == "" {
+			continue
+		}
+		around, _ := s.descend(dir, true)
+		if names, _ := around.indexes(); around.handler == nil && slices.Contains(names, name) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// dirsOfDivertedIndexes returns the directories on this machine whose index one of the server's own steps redirects or rewrites.
+func (c *converter) dirsOfDivertedIndexes(s *server) (dirs []string) {
+	steps := divertingByPath(s.script.general)
+	if len(steps)+len(s.script.literals) == 0 {
+		return nil
+	}
+	for _, dir := range c.directoriesOf(s) {
+		if c.dirsMatched += len(steps); c.dirsMatched > maxDirectoryMatches || len(dirs) > maxStems {
+			c.report(s.d, "there are too many directories to check, so an index may be sent although nginx rewrites its path: let rewrites match the directory too")
+			break
+		}
+		around, _ := s.descend(dir.path+"/", true)
+		name := around.indexIn(dir.onDisk)
+		takesOnlyIndex := func(st *step) bool { // what a step does to every index is known from the top directory
+			takes := st.re.Matches(dir.path + "/" + name)
+			return takes != st.re.Matches(dir.path+"/") && takes != st.re.Matches("/"+name)
+		}
+		if name != "" && (s.script.literals[dir.path+"/"+name] != nil || slices.ContainsFunc(steps, takesOnlyIndex)) {
+			dirs = append(dirs, dir.path+"/")
+		}
+	}
+	return dirs
+}
+
+// divertingByPath returns the steps, also within an if, that redirect or rewrite the paths that match their expression.
+func divertingByPath(steps []*step) (list []*step) {
+	for _, st := range steps {
+		if st.re != nil && (st.body == nil || strings.EqualFold(st.d.Arg(0), "$uri") && st.redirectsOrRewrites()) {
+			list = append(list, st)
+		}
+		if st.body != nil {
+			list = append(list, divertingByPath(st.body.script.steps)...)
+		}
+	}
+	return list
+}

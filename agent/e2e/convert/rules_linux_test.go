@@ -35,6 +35,7 @@ type exchange struct {
 	leadsToGuard     bool     // nginx redirects to a directory, and a guard rejects the paths in it
 	lacksIndex       bool     // nginx's 403 is only for a directory without an index
 	isDisguised      bool     // an error_page has replaced a 403 that is not for a directory
+	isForPage        bool     // nginx has rejected only its own request for the page of a 404
 	passesReturns    bool     // nginx's 404 is known to come from no return
 	isBroken         bool     // nginx closes the connection because of a line break, and not by a guard
 	needsPassword    bool     // Rondel rejects the request without the password that it has

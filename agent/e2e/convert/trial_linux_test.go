@@ -193,18 +193,19 @@ func (t *trial) askWhyMissing(main string, exchanges []*exchange) error {
 	})
 }
 
-// askWithoutPage finds the requests whose 404 has become 403 or 444, because a guard has rejected nginx's own request for the error page.
-// They get their 404 back, and are judged like those of a site without the page. For that, the page gets a status that never occurs.
+// askWithoutPage finds the requests whose 404 has become another error, because a guard has rejected nginx's own request for the error page.
+// For that, the page gets a status that never occurs. If the error counts as 404 anyway, they are judged like those of a site without the page.
 func (t *trial) askWithoutPage(main string, exchanges []*exchange) error {
-	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "403" && e.nginx["status"] != "444" })
+	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return !e.nginx.isError() || e.nginx["status"] == "404" })
 	isFor404 := func(d *node) bool { return d.arg(len(d.args)-2) == "404" }
 	if len(denied) == 0 || t.client.isRated || !slices.ContainsFunc(t.config.all("error_page"), isFor404) {
 		return nil
 	}
 	return t.withChangedSite(main, " 404 /", " 598 /", func() {
 		for _, e := range denied {
-			if t.client.send(e.request)["status"] == "404" {
-				e.nginx["status"] = "404"
+			e.isForPage = t.client.send(e.request)["status"] == "404"
+			if e.isForPage && slices.Contains(alikeRejections, e.nginx["status"]) {
+				e.nginx["status"], e.isForPage = "404", false
 			}
 		}
 	})

@@ -2,7 +2,9 @@ package nginx
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/pattern"
@@ -55,6 +57,20 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		}
 	}
 	return a
+}
+
+var lastCapture = regexp.MustCompile(`^([^$]*/)\$\{(\d)\}$`)
+
+// needsOwnDenial reports whether no route has a location's rules, and its expression can pick the requests that need them.
+// It can if the new path ends like the client's, and only that ending decides.
+func (c *converter) needsOwnDenial(r request, l *scope) bool {
+	found := lastCapture.FindStringSubmatch(r.uri)
+	if found == nil || r.pattern == nil {
+		return false
+	}
+	last := r.pattern.NumSubexp()
+	keepsEnding := found[2] == strconv.Itoa(last) && r.pattern.FollowsSlash(last) && strings.HasSuffix(r.pattern.Source, "(.*)$")
+	return keepsEnding && c.testsOnlyRest(l.re, found[1]) && l.mayReject() && !c.keepsRules(r, bypass{l, r.uri, c.pathsOf(r), r.cause})
 }
 
 // hasHadItsTurn reports whether the location would have taken the client's own path, to which the new one only adds an ending.

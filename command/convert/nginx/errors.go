@@ -98,7 +98,7 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 	case strings.ContainsAny(file, "{}"):
 	case file != "" && status >= 502 && name != "502.html":
 		a.ErrorPage = file
-	case strings.HasPrefix(name, strconv.Itoa(status)+"."):
+	case strings.HasPrefix(name, strconv.Itoa(status)+"."), newStatus == "=404" && strings.HasPrefix(name, "404."):
 		a.ErrorPage = dir + "{status}" + name[3:]
 	case name == "index.html":
 		a.Notes = append(a.Notes, note(d, "a missing file gets a line of text instead of this page; files.fallback would send the page with 200"))

@@ -178,7 +178,7 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 			return []draft.Note{note(d, fmt.Sprintf("a candidate also gets the headers of line %d", l.d.Line))}
 		}
 	}
-	found := c.locate(r)
+	found := slices.DeleteFunc(c.locate(r), func(o answer) bool { return o.isOnlyForNewPath })
 	if len(found) == 0 {
 		return nil
 	}

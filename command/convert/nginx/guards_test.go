@@ -121,6 +121,8 @@ func TestConvert_anIndexKeepsTheConditionsOfItsLocation(t *testing.T) {
 
 func TestConvert_opensNothingByMerging(t *testing.T) {
 	t.Parallel()
+	const versioned = `server { root /r; error_page 403 https://login.test/;
+		location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /static/$1 last; } location ~ \.sql$ { deny all; } }`
 	for _, c := range []struct{ text, request, want, message string }{
 		{"server { root /r; }\nserver { listen 127.0.0.1:80; server_name a.test; root /private; }", "http://a.test/", "/r", "2: the server is not reachable"},
 		{"server { listen 8081; server_name a.test; root /private; }\nserver { root /r; }", "http://a.test/", "/r", "1: the server is not reachable"},
@@ -149,6 +151,8 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; location /open {} location / {\nif ($request ~ a) { break; } rewrite ^ /open last; deny all; } }", "/", "403", "2: requests are denied"},
 		{"server { root /r;\nif ($request ~ a) { set $args ''; } if ($arg_k != 1) { return 403; } }", "/?k=1", "403", "2: requests are denied"},
 		{"map $uri $a { /admin 1; } map $a $b { 1 1; } server { root /r; set $c $b; rewrite ^ /b;\nif ($b) { return 403; } }", "/admin", "403", "2: requests are denied"},
+		{versioned, "/v1/a.sql", "403", "2: requests are denied"},
+		{versioned, "/v1/a.css", "/r", "2: requests are denied"},
 		{"server { root /r;\nif (-f /maintenance) { return 503; } }", "/", "/r", "2: the block never applies"},
 		{"server { server_name x; } server { server_name b; set_real_ip_from 10.0.0.1; }\nserver { server_name a; deny 10.0.0.2; }", "http://a/", "403", "2: requests are denied"},
 		{"map $uri $m { ~^/admin 1; } server { root /r; set $a $m; rewrite ^ /b;\nif ($a) { return 403; } }", "/admin", "403", "2: requests are denied"},

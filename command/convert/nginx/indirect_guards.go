@@ -24,10 +24,12 @@ func (s *server) leadsToRules(block []*directive) bool {
 			return false
 		}
 		for _, l := range s.locationsAfter(d) {
-			if !seen[l] {
-				if seen[l] = true; slices.ContainsFunc(l.d.Block, leads) {
-					return true
-				}
+			if seen[l] {
+				continue
+			}
+			seen[l] = true
+			if slices.ContainsFunc(l.d.Block, func(d *directive) bool { return d.Name != "location" && leads(d) }) {
+				return true
 			}
 		}
 		return mayReject([]*directive{{Name: d.Name, Args: d.Args}}) || slices.ContainsFunc(d.Block, leads)
@@ -52,7 +54,7 @@ func (s *server) locationsAfter(d *directive) []*scope {
 	if !strings.HasPrefix(target, "/") {
 		return nil
 	}
-	path, _, _ := strings.Cut(variable.ReplaceAllString(target, ""), "?")
+	path, _, _ := strings.Cut(variable.ReplaceAllString(strings.NewReplacer("$is_args", "?", "$uri", "/").Replace(target), ""), "?")
 	found, regexes := s.descend(path, true)
 	return append(slices.DeleteFunc(slices.Clone(regexes), func(l *scope) bool { return !l.re.Matches(path) }), found)
 }

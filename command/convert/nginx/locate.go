@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -80,6 +81,9 @@ func (c *converter) choose(r request, choices []choice) []answer {
 			goesOn = true
 			l := first.location
 			switch {
+			case p == l.re && c.needsOwnDenial(r, l):
+				unsure.pattern = p
+				return []answer{unsure.deny(r.cause, fmt.Sprintf("no route has the rules of line %d for the new path, so the paths that match there get 403", l.d.Line))}
 			case r.uri != vPath:
 				if p == l.re || !strings.HasPrefix(r.uri, vPath) { // the client's path would have had that prefix too
 					r = c.bypassing(r, l)

@@ -26,6 +26,7 @@ type Proxy struct {
 	Disabled      bool        // HTTPS and the certificates are only comments
 	RedirectHTTPS bool
 	HTTP3         bool
+	OnlyTLS13     bool
 	Compress      bool
 	SkipVerify    bool
 	ProxyProtocol bool // from Trusted, which are then no trusted proxies

@@ -92,6 +92,9 @@ func (p *Proxy) write(l *lines) {
 	if p.HTTPS != "" && !p.HTTP3 && !p.ProxyProtocol { // otherwise the default is right
 		secure.set("http3", "false")
 	}
+	if p.OnlyTLS13 {
+		secure.text("tls_min_version", "1.3")
+	}
 	for i, pair := range p.Certificates {
 		files := func(l *lines) {
 			l.text("cert_file", pair[0])

@@ -33,7 +33,7 @@ func mayReject(block []*directive) bool {
 		case "deny", "auth_basic_user_file", "internal":
 			return true
 		}
-		return rowOf(d.Name).effect == guard || mayReject(d.Block)
+		return rowOfLine(d).effect == guard || mayReject(d.Block)
 	})
 }
 
@@ -81,7 +81,7 @@ func whyLost(d *directive) string {
 	if d.Name == "location" {
 		return "its regular expression has no form in RE2, so a wider one stands for it: write the pattern by hand, and each exception as a route with a lower order"
 	}
-	return rowOf(d.Name).differs
+	return rowOfLine(d).differs
 }
 
 // accessOf returns the address rules and logins in force.
@@ -92,7 +92,7 @@ func (c *converter) accessOf(r request) (g access) {
 	}
 	rules, bad := readAddresses(s.all("allow"))
 	if bad != nil {
-		return lostAccess(bad, "this is no address or network, or the rules are too many: write allow and deny by hand")
+		return lostAccess(bad, "this is no plain address or network, or the rules are too many: write allow and deny by hand")
 	}
 	if c.lostRealIP != nil && len(rules.allow)+len(rules.deny) > 0 {
 		return lostAccess(s.last("allow"), fmt.Sprintf("clients have other addresses because of line %d", c.lostRealIP.Line))
@@ -171,7 +171,10 @@ func (c *converter) addRate(r request, a *answer) {
 			a.Notes = append(a.Notes, note(d, "a burst passes at once instead of being delayed, each route counts for itself, and further requests get 429"))
 		} else if r.scope.last("limit_req_status").Arg(0) != "429" {
 			a.Notes = append(a.Notes, note(d, "requests above the limit get 429 instead of 503, and each route counts for itself"))
+		} else if first := c.rateUsers[name]; first != nil && first != r.scope.location() {
+			a.Notes = append(a.Notes, note(d, "each route counts for itself, where nginx counts once for all locations: lower the limits if their sum matters"))
 		} else {
+			c.rateUsers[name] = r.scope.location()
 			a.Notes = append(a.Notes, remark(d, "each route counts for itself"))
 		}
 	}

@@ -32,7 +32,7 @@ func readAddresses(lines []*directive) (rules addressRules, bad *directive) {
 			rules.open, rules.closed = d.Name == "allow", d.Name == "deny"
 			return rules, nil
 		case d.Arg(0) == "unix:":
-		case !ok, work > maxAddressWork:
+		case !ok, n.Addr().Is4In6(), work > maxAddressWork: // for nginx, no client over IPv4 is in a network such as ::ffff:10.0.0.0/104
 			return rules, d
 		case d.Name == "allow":
 			rules.allow = append(rules.allow, n)

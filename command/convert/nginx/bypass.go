@@ -2,9 +2,7 @@ package nginx
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/pattern"
@@ -16,11 +14,12 @@ type bypass struct {
 	uri      string           // the template
 	paths    *pattern.Pattern // for which it stands
 	cause    *directive       // has given them to the request
+	isDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
 }
 
 // bypassing returns a request whose present path may also have had a location.
 func (c *converter) bypassing(r request, l *scope) request {
-	r.bypassed = append(slices.Clip(r.bypassed), bypass{l, r.uri, c.pathsOf(r), r.cause})
+	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, uri: r.uri, paths: c.pathsOf(r), cause: r.cause})
 	return r
 }
 
@@ -33,12 +32,12 @@ func (b bypass) rewritesAgain() bool {
 // No route can tell those requests from the others. So if the location has rules that the proxy would not apply, all are denied.
 func (c *converter) checkBypassed(r request, a answer) answer {
 	for _, b := range r.bypassed {
-		if c.hasHadItsTurn(r, b) {
+		if r.isTrial || c.takesClientsPath(r, b) {
 			continue
 		}
 		l := b.location
 		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
-		hasRules := c.restricts(r, l, a.Guards) || c.guardsOtherwise(l)
+		hasRules := c.restricts(r, l, a.Guards) || c.guardsOtherwise(r, l)
 		isChecked := hasRules && c.isCheckedName(r, a, b) && c.keepsRules(r, b)
 		if hasRules && !isChecked && a.Status < 400 {
 			r.pattern, r.when = a.Pattern, a.When
@@ -59,22 +58,8 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 	return a
 }
 
-var lastCapture = regexp.MustCompile(`^([^$]*/)\$\{(\d)\}$`)
-
-// needsOwnDenial reports whether no route has a location's rules, and its expression can pick the requests that need them.
-// It can if the new path ends like the client's, and only that ending decides.
-func (c *converter) needsOwnDenial(r request, l *scope) bool {
-	found := lastCapture.FindStringSubmatch(r.uri)
-	if found == nil || r.pattern == nil {
-		return false
-	}
-	last := r.pattern.NumSubexp()
-	keepsEnding := found[2] == strconv.Itoa(last) && r.pattern.FollowsSlash(last) && strings.HasSuffix(r.pattern.Source, "(.*)$")
-	return keepsEnding && c.testsOnlyRest(l.re, found[1]) && l.mayReject() && !c.keepsRules(r, bypass{l, r.uri, c.pathsOf(r), r.cause})
-}
-
-// hasHadItsTurn reports whether the location would have taken the client's own path, to which the new one only adds an ending.
-func (c *converter) hasHadItsTurn(r request, b bypass) bool {
+// takesClientsPath reports whether the location matches the new path only if it has taken the client's, to which that adds an ending.
+func (c *converter) takesClientsPath(r request, b bypass) bool {
 	ending, keepsPath := strings.CutPrefix(b.uri, vPath)
 	if !keepsPath || !isFixed(ending) || b.location.re == nil || r.first == nil || r.first.re != nil || r.first.noRegex {
 		return false
@@ -93,13 +78,10 @@ func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
 	if slices.ContainsFunc(r.bypassed, bypass.rewritesAgain) { // nginx may apply the rules to yet another path
 		return false
 	}
-	matchesAnywhere := b.location.re != nil && !b.location.re.Anchored
-	if r.isTrial { // no route gets this path, so the proxy checks only the client's
-		return matchesAnywhere
-	}
 	if target, _ := cutQuery(a.Rewrite); target == b.uri {
 		return true
 	}
+	matchesAnywhere := b.location.re != nil && !b.location.re.Anchored
 	if alias := r.scope.alias(); alias != nil && matchesAnywhere { // the file's name lacks the location's prefix
 		matchesAnywhere = alias.re == nil && c.testsOnlyRest(b.location.re, alias.path)
 	}

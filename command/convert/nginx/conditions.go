@@ -68,7 +68,7 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 	if settings := r.settings[name]; settings != nil {
 		return c.splitSettings(r, name, slices.Concat(settings, c.lastSettings(r, value)), t, then, otherwise, unsure)
 	}
-	if part := r.rawPart(value); part != "" && c.setsFlags(r, st) && c.listOf(t) != nil {
+	if part := c.rawPart(r, value); part != "" && c.setsFlags(r, st) && c.listOf(t) != nil {
 		if t.isRegex && t.re != isSet && strings.Contains(t.text, "(") {
 			r = r.withLostCaptures()
 		}
@@ -92,24 +92,30 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	isCache := isAboutFiles && !st.redirectsOrRewrites() && !st.body.mayReject() && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a file cannot switch routes: for maintenance, write a route with respond, and run rondel reload"
-	} else if c.isGuard(r, st, then, otherwise) {
+	} else if st.body.mayReject() || st.body.leadsToRules(st.body.own["error_page"]) || st.choosesAnswer() && c.isAboutClients(st.d) {
 		return []answer{r.deny(st.d, reason)}
 	}
-	for _, inner := range st.body.script.steps {
-		if name := nameOf(inner.d.Arg(0)); inner.d.Name == "set" && !isSwitch && !isCache {
-			r = r.set(name, uncertain(name))
+	skip := func(r request) []answer {
+		for _, inner := range st.body.script.steps {
+			if name := nameOf(inner.d.Arg(0)); inner.d.Name == "set" && !isSwitch && !isCache {
+				r = r.set(name, uncertain(name))
+			}
 		}
+		return otherwise(r.with(note(st.d, "the block never applies: "+reason)))
 	}
-	return otherwise(r.with(note(st.d, "the block never applies: "+reason)))
+	changesWay := func(s *step) bool { return s.d.Name != "set" || nameOf(s.d.Arg(0)) == "args" || isSwitch || isCache } // other variables are uncertain
+	if !slices.ContainsFunc(st.body.script.steps, changesWay) {
+		return skip(r)
+	}
+	applied := func(r request) []answer {
+		return slices.DeleteFunc(then(r), func(a answer) bool { return a.Status >= 500 && isAboutFiles })
+	}
+	return c.leaveOut(r, denialNote(st.d, reason), applied, skip)
 }
 
-// isGuard reports whether the block of an if may keep clients out.
-func (c *converter) isGuard(r request, st *step, then, otherwise way) bool {
-	if st.body.mayReject() || r.server.leadsToRules(st.body.own["error_page"]) || st.redirectsOrRewrites() && c.isAboutClients(st.d) {
-		return true
-	}
-	changesWay := func(s *step) bool { return s.d.Name != "set" || nameOf(s.d.Arg(0)) == "args" } // other variables become uncertain
-	return slices.ContainsFunc(st.body.script.steps, changesWay) && c.rejectsMore(r, then, otherwise)
+// choosesAnswer reports whether the block of an if gives its requests other content than the rest get.
+func (st *step) choosesAnswer() bool {
+	return st.redirectsOrRewrites() || st.body.handler != nil || st.body.own["root"] != nil
 }
 
 // isAboutClients reports whether a condition may say who the client is.
@@ -126,7 +132,7 @@ func (c *converter) compare(r request, value string, t test, yes, no, unsure way
 	if value == vIsArgs && !t.isRegex && t.text == "" { // it is empty if the query is
 		value = vQuery
 	}
-	if part := r.rawPart(value); part != "" {
+	if part := c.rawPart(r, value); part != "" {
 		list := c.listOf(t)
 		if list == nil {
 			return unsure(r)
@@ -189,6 +195,8 @@ func (c *converter) compareHost(r request, t test, yes, no, unsure way) []answer
 	case t.isRegex:
 		matched = r.captured(t.re, func(n int) string { return unknown(strconv.Itoa(n)) })
 		matched.when.Host = "~" + t.re.Source
+	case strings.HasPrefix(name, "["): // an address of IPv6
+		return unsure(r)
 	case c.named[name], !isHost(name), isPattern && !pattern.Must(known).Matches(name): // a server's name has routes of its own
 		return no(r)
 	default:

@@ -93,7 +93,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	}
 	if names != nil && first.runsOtherScript {
 		const reason = "a route cannot test a file and then run another script: remove try_files, or run the script that it finds"
-		if r.server.leadsToRules([]*directive{d}) {
+		if r.scope.leadsToRules([]*directive{d}) {
 			return []answer{r.deny(d, reason)}
 		}
 		first.Notes = append(first.Notes, note(d, "the script also runs if no candidate exists, because "+reason))
@@ -156,6 +156,9 @@ func (c *converter) refusePathInfo(r request, d *directive, first, fallback answ
 
 // orElse returns one route for the files of an answer, and another answer for when none of them exists.
 func (c *converter) orElse(r request, d *directive, first, second answer) answer {
+	if second.Status == 403 && !c.Covers(first.Pattern, c.prefix(r.zone), second.Pattern) { // a denial may have a wider pattern
+		return second
+	}
 	a := first
 	a.Pattern, a.When, a.Notes = second.Pattern, second.When, slices.Concat(first.Notes, second.Notes)
 	if a.Pattern != first.Pattern && capture.MatchString(fmt.Sprint(first.files)) {

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -28,7 +29,7 @@ var table = []row{
 		expires fastcgi_hide_header fastcgi_index fastcgi_intercept_errors fastcgi_param fastcgi_pass fastcgi_pass_header fastcgi_read_timeout fastcgi_send_timeout
 		fastcgi_split_path_info gzip if index internal limit_except limit_req limit_req_status limit_req_zone limit_req_dry_run listen location map
 		proxy_hide_header proxy_intercept_errors proxy_pass proxy_pass_header proxy_read_timeout proxy_redirect proxy_send_timeout proxy_set_header proxy_ssl_verify
-		real_ip_header real_ip_recursive return rewrite root satisfy server server_name set set_real_ip_from ssl ssl_certificate ssl_certificate_key try_files underscores_in_headers upstream`},
+		real_ip_header real_ip_recursive return rewrite root satisfy server server_name set set_real_ip_from ssl ssl_certificate ssl_certificate_key ssl_protocols try_files underscores_in_headers upstream`},
 
 	{effect: harmless, names: `daemon debug_points env error_log events load_module lock_file master_process pcre_jit pid ssl_engine thread_pool
 		timer_resolution user worker_* working_directory`},
@@ -40,7 +41,7 @@ var table = []row{
 		reset_timedout_connection resolver* send_lowat send_timeout sendfile* server_names_hash_* tcp_* types_hash_* variables_hash_*`},
 	{effect: harmless, names: "brotli* charset_map gunzip* gzip_* zstd*"},
 	{effect: harmless, names: `ssl_buffer_size ssl_ciphers ssl_client_certificate ssl_conf_command ssl_crl ssl_dhparam ssl_early_data ssl_ecdh_curve
-		ssl_password_file ssl_prefer_server_ciphers ssl_protocols ssl_session_* ssl_stapling* ssl_trusted_certificate ssl_verify_depth`},
+		ssl_password_file ssl_prefer_server_ciphers ssl_session_* ssl_stapling* ssl_trusted_certificate ssl_verify_depth`},
 	{effect: harmless, names: `proxy_buffer* proxy_busy_buffers_size proxy_connect_timeout proxy_force_ranges proxy_headers_hash_* proxy_http_version
 		proxy_ignore_* proxy_max_temp_file_size proxy_next_upstream* proxy_request_buffering proxy_socket_keepalive
 		proxy_ssl_ciphers proxy_ssl_protocols proxy_ssl_server_name proxy_ssl_session_reuse proxy_ssl_verify_depth proxy_temp_*`},
@@ -96,6 +97,29 @@ var rows = func() map[string]row {
 	}
 	return byName
 }()
+
+// rowsByArgument has the first arguments with which a harmless directive is not.
+var rowsByArgument = map[string]row{
+	"gzip_static always":          {effect: lost, differs: "a compressed copy is sent only if its original exists, and only to clients that accept it: keep the originals"},
+	"max_ranges 0":                {effect: lost, differs: "clients can still ask for parts of a file"},
+	"ssl_conf_command VerifyMode": {effect: guard, differs: "Rondel does not ask for client certificates"},
+}
+
+// rowOfLine returns the row of a directive with its arguments.
+func rowOfLine(d *directive) row {
+	if r, ok := rowsByArgument[d.Name+" "+d.Arg(0)]; ok {
+		return r
+	}
+	return rowOf(d.Name)
+}
+
+// lowerKeyword writes an argument such as "Off" in lower case. nginx ignores its case, unless it may also be a text.
+func lowerKeyword(d *directive) {
+	isKeyword := slices.Contains([]string{"on", "off", "any", "always", "optional"}, strings.ToLower(d.Arg(0)))
+	if isKeyword && len(d.Args) == 1 && d.Name != "auth_basic" && d.Name != "auth_request" {
+		d.Args = []string{strings.ToLower(d.Arg(0))}
+	}
+}
 
 // soundsLikeGuard finds the directives of other modules that may reject requests.
 var soundsLikeGuard = regexp.MustCompile(`(?i)auth|access|allow|deny|block(ed|list)|blacklist|whitelist|secur|secrules|protect|verify|waf|naxsi|jwt|oidc|saml|shib|ldap|captcha|token|testcookie|checkrule`)

@@ -23,15 +23,23 @@ type setting struct {
 
 func nameOf(variable string) string { return strings.ToLower(strings.Trim(variable, "${}")) }
 
-// findUses notes how variables are spelled, and which are no flags.
+var namedGroup = regexp.MustCompile(`\(\?P?[<'](\w+)`)
+
+// findUses notes how variables are spelled, which the file defines, and which are no flags.
 func (c *converter) findUses(block []*directive) {
 	for _, d := range block {
 		for i, arg := range d.Args {
 			isName := i == 0 && (d.Name == "set" || d.Name == "if") || i == 1 && d.Name == "map"
+			for _, group := range namedGroup.FindAllStringSubmatch(arg, -1) {
+				c.isUsed[nameOf(group[1])] = true
+			}
 			for _, written := range variable.FindAllString(arg, -1) {
 				c.spellings[usualName(written)] = written
 				c.isUsed[nameOf(written)] = c.isUsed[nameOf(written)] || !isName || written != arg
 			}
+		}
+		if d.Name == "map" || d.Name == "geo" || d.Name == "split_clients" {
+			c.isDefined[nameOf(d.Arg(max(len(d.Args)-1, 0)))] = true
 		}
 		c.findUses(d.Block)
 	}

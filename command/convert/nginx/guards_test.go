@@ -24,6 +24,8 @@ func TestConvert_keepsGuards(t *testing.T) {
 		{login + "location /a/b/ { auth_basic off; }", "/a/b/x", "/r"},
 		{login + `location ~ \.js$ { expires 1d; }`, "/a/x.js", "login[], /r"},
 		{login + "satisfy any; allow 10.0.0.0/8; deny all;", "/a/x", "login[10.0.0.0/8], /r"},
+		{login + "satisfy ANY; allow 10.0.0.0/8; deny all;", "/a/x", "login[10.0.0.0/8], /r"},
+		{`if ($uri ~* [^a-z/]) { return 403; }`, "/a/%C5%BF", "403"},
 		{"auth_request /a/s; location = /a/s { proxy_set_header Cookie $http_cookie; proxy_pass http://127.0.0.1:4180/check; }", "/a/x", "ask http://127.0.0.1:4180/check, /r"},
 		{"auth_request /a/s; location = /a/s { internal; proxy_pass http://127.0.0.1:4180/check; }", "/a/x", "ask http://127.0.0.1:4180/check, /r"},
 		{"limit_except GET { deny all; }", "HEAD /a/x", "/r"},
@@ -106,6 +108,34 @@ func TestConvert_deniesANewPathWhoseRulesNoRouteHas(t *testing.T) {
 	}
 }
 
+func TestConvert_closesNoOrdinarySiteForOneLine(t *testing.T) {
+	t.Parallel()
+	const site = `server { root /r; index index.php; %s location / { try_files $uri $uri/ /index.php?$args; }
+		location ~ \.php$ { limit_except GET POST { deny all; } try_files $uri /index.php; include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }
+		location ~ /\. { deny all; } location ^~ /.well-known/ {} location /admin/ { deny all; } location = /404.html { internal; } }`
+	for _, line := range []string{
+		`if (-f $document_root/cache$uri/index.html) { rewrite ^(.*) /cache$1/index.html last; }`,
+		`if (-d $request_filename) { rewrite ^(.*[^/])$ $1/ last; }`,
+		`location ~ (?<!\.min)\.css$ { error_page 404 /404.html; }`,
+		`location ~ ^/(\w+)/\1\.css$ { try_files $uri /404.html; }`,
+		`location ~ \.css$ { try_files $uri @app; proxy_pass http://app; } location @app { if (-f /down) { return 503; } proxy_pass http://app; }`,
+		`rewrite ^/v\d+/(.*)$ /$1 last;`,
+	} {
+		result := mustConvert(t, fmt.Sprintf(site, line))
+		for _, request := range []string{"/", "/a.css", "/a.php"} {
+			if got := load(t, result).ask(request); got != "/r" && got != "app" {
+				t.Errorf("%s: %s gets %q\n%s", line, request, got, messages(result))
+			}
+		}
+	}
+	result := mustConvert(t, `server { root /r; rewrite ^/(.+)\.\d+\.(css|js)$ /$1.$2 last; location ~ /\. { deny all; } location ^~ /.well-known/ {} }`)
+	for request, want := range map[string]string{"/a.1.css": "/r", "/.a.1.2.css": "403", "/.well-known/a": "/r"} {
+		if got := load(t, result).ask(request); got != want {
+			t.Errorf("%s gets %q, want %q\n%s", request, got, want, result.Text)
+		}
+	}
+}
+
 func TestConvert_anIndexKeepsTheConditionsOfItsLocation(t *testing.T) {
 	t.Parallel()
 	result := mustConvert(t, `server { root /r; index index.php; location / { try_files $uri $uri/ /index.php?$args; }
@@ -141,7 +171,7 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; location / { if ($arg_a) { return 403; } }\nrewrite ^/a/(?<!x)(.*) /b/$1 last; }", "/a/x", "/r", "2: the rewrite is left out"},
 		{"server { root /r; location ~ /s/ { if ($arg_key != a) { return 403; } }\nrewrite ^/p/([a-z/]+)$ /$1.txt? last; }", "/p/s/a?key=a", "403", "2: requests are denied"},
 		{"server { root /r; location ~ /b/s/ { deny all; } location /b/ { alias /o/; }\nrewrite ^/p/([a-z/]+)$ /b/$1.txt last; }", "/p/s/a", "403", "2: requests are denied"},
-		{"server { root /r; location /b/s { deny all; }\nrewrite ^/(?<n>a+)/\\1$ /b/$n last; }", "/a/a", "403", "2: requests are denied"},
+		{"server { root /r; location /b/ { deny all; }\nrewrite ^/(?<n>a+)/\\1$ /b/$n last; }", "/a/a", "403", "2: requests are denied"},
 		{"server { root /r; location = /no { return 403; }\nlocation ~ (?<!ok)\\.txt$ { rewrite ^ /no last; } }", "/a.txt", "403", "2: requests are denied"},
 		{"server { root /r;\nlocation ~ (?<!ok)\\.txt$ { try_files $uri @no; } location @no { deny 10.0.0.1; } }", "/a.txt", "403", "2: requests are denied"},
 		{"server { root /r; location @a { if (!-f $request_filename) { return 404; } }\nlocation ~ (?<!ok)\\.txt$ { try_files $uri @a; } }", "/a.txt", "/r", "2: the location is left out"},
@@ -151,6 +181,17 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; location /open {} location / {\nif ($request ~ a) { break; } rewrite ^ /open last; deny all; } }", "/", "403", "2: requests are denied"},
 		{"server { root /r;\nif ($request ~ a) { set $args ''; } if ($arg_k != 1) { return 403; } }", "/?k=1", "403", "2: requests are denied"},
 		{"map $uri $a { /admin 1; } map $a $b { 1 1; } server { root /r; set $c $b; rewrite ^ /b;\nif ($b) { return 403; } }", "/admin", "403", "2: requests are denied"},
+		{"server { root /r; location ~ /private/ { deny all; }\nrewrite ^/(.+)\\.\\d+\\.css$ /$1.css last; }", "/private/a.1.2.css", "403", "2: requests are denied"},
+		{"server { root /r;\nallow ::ffff:10.0.0.1; deny all; }", "/", "403", "2: requests are denied"},
+		{"server { listen 443 ssl; root /r;\nssl_conf_command VerifyMode Require; }", "https://a.test/", "403", "2: requests are denied"},
+		{"geo $http_closed { default 1; } server { root /r;\nif ($http_closed) { return 403; } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; server_name ~^(?<a>.+)$; if ($http_a) { set $a 0; }\nif ($a = admin) { return 403; } }", "/", "403", "2: requests are denied"},
+		{"server { root /r;\nif ($host = [::1]) { return 403; } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; if ($arg_a) {\ninclude missing.conf; } }", "/?a=1", "403", "2: requests are denied"},
+		{"server { root /r; set $a 0;\nif (!-f /open$uri) { set $a 1; } if ($a) { return 403; } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; set $a 0;\nif (-f /down) { set $a 1; } if ($a) { return 503; } }", "/", "/r", "2: the block never applies"},
+		{"server { location / { proxy_pass http://staff;\nif ($remote_addr != 10.0.0.1) { proxy_pass http://app; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r;\nlisten [::]:80; }", "/", "/r", "2: the server is also reachable over IPv4"},
 		{versioned, "/v1/a.sql", "403", "2: requests are denied"},
 		{versioned, "/v1/a.css", "/r", "2: requests are denied"},
 		{"server { root /r;\nif (-f /maintenance) { return 503; } }", "/", "/r", "2: the block never applies"},
@@ -183,6 +224,16 @@ func TestConvert_aPrefixStaysAnExceptionUnderEachCondition(t *testing.T) {
 	for request, want := range map[string]string{"http://x.test/a/b": "allow[] deny[10.0.0.1/32], /r", "http://www.test/a/b": "204", "http://x.test/a.b": "403"} {
 		if got := load(t, result).ask(request); got != want {
 			t.Errorf("%s gets %q, want %q\n%s", request, got, want, result.Text)
+		}
+	}
+}
+
+func TestConvert_keepsTheVersionOfTLS(t *testing.T) {
+	t.Parallel()
+	for versions, want := range map[string]bool{"TLSv1.3": true, "TLSv1.2 TLSv1.3": false} {
+		text := string(mustConvert(t, "ssl_protocols "+versions+"; server { listen 443 ssl; root /r; }").Text)
+		if strings.Contains(text, "tls_min_version") != want {
+			t.Errorf("%s:\n%s", versions, text)
 		}
 	}
 }

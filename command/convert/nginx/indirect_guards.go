@@ -3,67 +3,30 @@ package nginx
 import (
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
 )
 
 // A line without a rule of its own is still a guard if it sends requests to one. The converter may not leave it out.
 
-// isGuard reports whether a location may keep requests out, by itself or by what it inherits.
-func (l *scope) isGuard() bool {
-	return l.mayReject() || l.parent.hasRules() || l.server.leadsToRules(l.d.Block)
+// mustNotBeLeftOut reports whether a location may keep requests out: by itself, by what it inherits, or by where it sends them.
+func (c *converter) mustNotBeLeftOut(l *scope) bool {
+	return l.mayReject() || l.parent.hasRules() || c.turnsClientsAway(l) || l.leadsToRules(l.d.Block)
 }
 
-// leadsToRules reports whether one of these directives may reject a request, or send it to a location that may.
-func (s *server) leadsToRules(block []*directive) bool {
-	seen := map[*scope]bool{s.scope: true}
-	var leads func(d *directive) bool
-	leads = func(d *directive) bool {
-		if d.Name == "if" && d.Arg(0) == "!-f" && len(d.Block) == 1 && d.Block[0].Arg(0) == "404" { // as without it
-			return false
-		}
-		for _, l := range s.locationsAfter(d) {
-			if seen[l] {
-				continue
-			}
-			seen[l] = true
-			if slices.ContainsFunc(l.d.Block, func(d *directive) bool { return d.Name != "location" && leads(d) }) {
-				return true
-			}
-		}
-		return mayReject([]*directive{{Name: d.Name, Args: d.Args}}) || slices.ContainsFunc(d.Block, leads)
+// guardsOtherwise reports whether a location keeps a request out by something that is no rule in a route. What the request meets on
+// its own way does not count.
+func (c *converter) guardsOtherwise(r request, l *scope) bool {
+	met := []*scope{r.scope.location()}
+	for _, d := range r.scope.own["try_files"] {
+		met = append(met, r.server.locationsAfter(d)...)
 	}
-	return slices.ContainsFunc(block, leads)
+	return c.turnsClientsAway(l) || l.leadsToRules(l.own["try_files"], met...)
 }
 
-// locationsAfter returns those that a directive is likely to send requests to.
-func (s *server) locationsAfter(d *directive) []*scope {
-	var target string
-	switch d.Name {
-	case "rewrite":
-		if (&step{d: d}).redirectStatus() == 0 && d.Arg(2) != "break" {
-			target = d.Arg(1)
-		}
-	case "try_files", "error_page":
-		target = d.Arg(max(len(d.Args)-1, 0))
-	}
-	if l := s.byName[target]; l != nil {
-		return []*scope{l}
-	}
-	if !strings.HasPrefix(target, "/") {
-		return nil
-	}
-	path, _, _ := strings.Cut(variable.ReplaceAllString(strings.NewReplacer("$is_args", "?", "$uri", "/").Replace(target), ""), "?")
-	found, regexes := s.descend(path, true)
-	return append(slices.DeleteFunc(slices.Clone(regexes), func(l *scope) bool { return !l.re.Matches(path) }), found)
-}
-
-// guardsOtherwise reports whether a location keeps requests out by something that is no rule in a route: by its try_files,
-// or by a redirect for some clients.
-func (c *converter) guardsOtherwise(l *scope) bool {
-	turnsAway := func(st *step) bool { return st.body != nil && st.redirectsOrRewrites() && c.isAboutClients(st.d) }
-	return l.server.leadsToRules(l.own["try_files"]) || slices.ContainsFunc(l.script.steps, turnsAway)
+// turnsClientsAway reports whether a location has a condition that sends some clients elsewhere, as to a login.
+func (c *converter) turnsClientsAway(l *scope) bool {
+	return slices.ContainsFunc(l.script.steps, func(st *step) bool { return st.body != nil && st.redirectsOrRewrites() && c.isAboutClients(st.d) })
 }
 
 // redirectsOrRewrites reports whether the block of an if gives requests another answer or path, other than an error.
@@ -73,26 +36,93 @@ func (st *step) redirectsOrRewrites() bool {
 	})
 }
 
-// rejectsMore reports whether a way may reject requests that the usual one lets pass.
-func (c *converter) rejectsMore(r request, other, usual way) bool {
-	if r.isTrial { // trials within trials would multiply
-		return false
+// leadsToRules reports whether one of a scope's lines may reject a request, or send it to a location that may, other than the known ones.
+func (s *scope) leadsToRules(lines []*directive, known ...*scope) bool {
+	known = append(known, s.location(), s.server.scope)
+	for len(lines) > 0 {
+		d := lines[0]
+		lines = slices.Clip(lines[1:])
+		switch {
+		case d.Name == "internal", d.Name == "location", isFileCheck(d): // the request comes from within, and has its location
+		case d.Name == "if":
+			lines = append(lines, d.Block...)
+		case mayReject([]*directive{d}):
+			return true
+		}
+		for _, l := range s.server.locationsAfter(d) {
+			if !slices.Contains(known, l) {
+				known, lines = append(known, l), append(lines, l.d.Block...)
+			}
+		}
 	}
-	r.isTrial = true
-	usualAnswers := sync.OnceValue(func() []answer { return usual(r) })
-	return slices.ContainsFunc(other(r), func(a answer) bool {
-		if a.isError() {
-			return !slices.ContainsFunc(usualAnswers(), func(u answer) bool {
-				return u.isError() && draft.Key(u.When) == draft.Key(a.When) && c.Covers(u.Pattern, a.Pattern)
-			})
+	return false
+}
+
+// isFileCheck reports whether a directive is a test of a file that keeps nobody in particular out, as for a missing script or for maintenance.
+func isFileCheck(d *directive) bool {
+	return d.Name == "if" && len(d.Args) == 2 && (!refuses(d.Block) || d.Block[0].Arg(0) == "404")
+}
+
+// locationsAfter returns those that a directive is likely to send requests to.
+func (s *server) locationsAfter(d *directive) (list []*scope) {
+	target, newStatus := pageOf(d) // it is the last argument of try_files too
+	switch {
+	case d.Name == "rewrite" && (&step{d: d}).redirectStatus() == 0 && d.Arg(2) != "break":
+		target = d.Arg(1)
+	case d.Name != "try_files" && (d.Name != "error_page" || !takesStatusOfPage(newStatus)):
+		return nil
+	}
+	if l := s.byName[target]; l != nil {
+		return []*scope{l}
+	}
+	if !strings.HasPrefix(target, "/") {
+		return nil
+	}
+	path, _, _ := strings.Cut(variable.ReplaceAllString(strings.NewReplacer("$is_args", "?", "$uri", "/").Replace(target), ""), "?")
+	found, regexes := s.descend(path, true)
+	for _, l := range regexes {
+		if !l.re.Matches(path) {
+			continue
 		}
-		rules := a.Guards
-		rules.Rate = draft.Rate{}
-		if isOpen := (draft.Guards{}).Include(rules); isOpen {
-			return false
+		if list = append(list, l); !slices.Contains(s.loosened, l) { // a wider pattern may match where nginx goes on
+			return list
 		}
-		return slices.ContainsFunc(usualAnswers(), func(u answer) bool { return u.Status < 400 && !u.Include(rules) })
-	})
+	}
+	return append(list, found)
+}
+
+// leaveOut continues a request on its usual way although a line may give it another. It denies those that only the other way may reject.
+func (c *converter) leaveOut(r request, denial draft.Note, other, usual way) (answers []answer) {
+	usualAnswers := usual(r)
+	if r.isTrial { // trials within trials would multiply
+		return usualAnswers
+	}
+	trial := r
+	trial.isTrial = true
+	for _, a := range other(trial) {
+		if !c.rejectsMore(a, usualAnswers) {
+			continue
+		}
+		denied := r.with(denial).respond(403)
+		if a.Pattern == r.pattern && draft.Key(a.When) == draft.Key(r.when) {
+			return []answer{denied}
+		}
+		denied.Pattern, denied.When = a.Pattern, a.When
+		answers = append(answers, denied)
+	}
+	return append(answers, usualAnswers...)
+}
+
+// rejectsMore reports whether an answer may reject a request that the others let pass.
+func (c *converter) rejectsMore(a answer, others []answer) bool {
+	if a.isError() {
+		return !slices.ContainsFunc(others, func(o answer) bool {
+			return o.isError() && draft.Key(o.When) == draft.Key(a.When) && c.Covers(o.Pattern, a.Pattern)
+		})
+	}
+	rules := a.Guards
+	rules.Rate = draft.Rate{}
+	return slices.ContainsFunc(others, func(o answer) bool { return o.Status == 0 && !o.Include(rules) })
 }
 
 // isError reports whether clients get an error, and not for lack of a translation.

@@ -13,10 +13,11 @@ import (
 
 // keepsRules reports whether the routes for a client's own request for the new path have the rules that nginx applies to r.
 func (c *converter) keepsRules(r request, b bypass) bool {
-	return !c.guardsOtherwise(b.location) && c.hasPlainRules(r, b.location) && c.reachesDirectly(r, b)
+	return !c.guardsOtherwise(r, b.location) && c.hasPlainRules(r, b.location) && c.reachesDirectly(r, b)
 }
 
-// hasPlainRules reports whether a scope's steps only reject requests, a client's own alike with r, and no error page replaces a refusal.
+// hasPlainRules reports whether a scope's steps do nothing but reject requests, for reasons that a rewrite has not changed.
+// An error page must not replace such a refusal either.
 func (c *converter) hasPlainRules(r request, s *scope) bool {
 	if s == nil {
 		return true
@@ -66,7 +67,7 @@ func (c *converter) reachesDirectly(r request, b bypass) bool {
 	}
 	hasPassed := true
 	for _, st := range r.server.script.steps {
-		if c.diverts(r, st, paths, hasPassed) {
+		if (st.d != b.cause || !b.isDenied) && c.diverts(r, st, paths, hasPassed) {
 			return false
 		}
 		if endsScript := b.cause.Arg(2) != ""; endsScript && (st.d == b.cause || slices.Contains(st.d.Block, b.cause)) {
@@ -91,6 +92,9 @@ func (c *converter) diverts(r request, st *step, paths []*pattern.Pattern, hasPa
 		}
 		return !hasPassed || st.redirectStatus() == 0 || !c.Covers(st.re, c.prefix(r.zone), r.pattern)
 	case "if":
+		if isFileTest := len(st.d.Args) == 2; isFileTest { // the routes for a missing file have the rules of its location too
+			return false
+		}
 		if st.d.Arg(0) == "$uri" && !strings.HasPrefix(st.d.Arg(1), "!") && !matches() {
 			return false
 		}

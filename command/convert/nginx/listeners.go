@@ -116,9 +116,9 @@ func (f *family) add(s *server, d *directive) {
 	f.lines[s] = d
 }
 
-// checkFamilies reports the servers that nginx has for only one family of a listener's two.
+// checkFamilies reports the servers that nginx has only for IPv6, and notes those that it has only for IPv4 beside others.
 func (c *converter) checkFamilies(l *listener) {
-	if l.ipv4.lines == nil || l.ipv6.lines == nil {
+	if isOneAddress := strings.Contains(l.host, ":"); isOneAddress || l.ipv6.lines == nil {
 		return
 	}
 	for _, s := range l.servers {
@@ -159,7 +159,8 @@ func (c *converter) chooseListeners() (chosen []*listener) {
 			c.readNames(s, l)
 		}
 		if p.At = place(l.d); l.tls {
-			p.HTTPS = l.address()
+			versions := l.fallback.last("ssl_protocols") // the version is chosen before the client has named a server
+			p.HTTPS, p.OnlyTLS13 = l.address(), versions != nil && len(versions.Args) == 1 && strings.EqualFold(versions.Arg(0), "TLSv1.3")
 			c.addCertificates(l)
 		} else {
 			p.HTTP = l.address()

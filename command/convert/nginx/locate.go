@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -81,14 +80,15 @@ func (c *converter) choose(r request, choices []choice) []answer {
 			goesOn = true
 			l := first.location
 			switch {
-			case p == l.re && c.needsOwnDenial(r, l):
-				unsure.pattern = p
-				return []answer{unsure.deny(r.cause, fmt.Sprintf("no route has the rules of line %d for the new path, so the paths that match there get 403", l.d.Line))}
+			case r.uri != vPath && p == l.re:
+				var denials []answer
+				r, denials = c.bypassingExpression(r, l)
+				return denials
 			case r.uri != vPath:
-				if p == l.re || !strings.HasPrefix(r.uri, vPath) { // the client's path would have had that prefix too
+				if !strings.HasPrefix(r.uri, vPath) { // otherwise the client's path would have had that prefix too
 					r = c.bypassing(r, l)
 				}
-			case l.isGuard():
+			case c.mustNotBeLeftOut(l):
 				unsure.pattern, unsure.scope = p, l
 				return []answer{unsure.deny(l.d, "the location's pattern cannot be joined with that of the one around it: write one for both by hand")}
 			default:

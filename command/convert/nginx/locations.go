@@ -61,7 +61,7 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 // settleLoosened denies the locations whose expressions have no form in RE2 if they are guards, and leaves the others out.
 func (c *converter) settleLoosened(s *server) {
 	for _, l := range s.loosened {
-		if !l.isGuard() {
+		if !c.mustNotBeLeftOut(l) {
 			l.parent.regexes = slices.DeleteFunc(l.parent.regexes, func(o *scope) bool { return o == l })
 			c.report(l.d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
 			continue

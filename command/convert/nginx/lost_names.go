@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"os"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/pattern"
@@ -16,6 +17,9 @@ type lostName struct {
 
 func (l *listener) denyName(d *directive, name, reason string) {
 	source, isRegex := strings.CutPrefix(name, "~")
+	if name == "$hostname" {
+		name, _ = os.Hostname() // the converter runs on nginx's machine
+	}
 	if !isRegex {
 		bare, withSubdomains := strings.CutPrefix(name, ".")
 		source = strings.ReplaceAll(pattern.Quote(bare), `\*`, ".+") + "$"

@@ -180,7 +180,7 @@ func (c *converter) settingsOf(r request, template string) (settings []setting) 
 	if r.maps++; m == nil || m.isOpaque || m.isOfPaths() || r.maps > maxMaps {
 		return nil
 	}
-	part := r.rawPart(c.keyOf(r, m))
+	part := c.rawPart(r, c.keyOf(r, m))
 	if part == "" {
 		return nil
 	}

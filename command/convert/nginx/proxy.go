@@ -56,7 +56,7 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 		r.uri, r.cause = r.whole(uri+rest), pass
 	}
 	r = c.checkForwardedSlashes(r)
-	if d := r.scope.own["try_files"]; r.server.leadsToRules(d) {
+	if d := r.scope.own["try_files"]; r.scope.leadsToRules(d) {
 		return r.deny(d[0], "a route cannot reject a missing file and pass the others on: remove try_files, and let the application decide")
 	} else if d != nil {
 		r = r.with(note(d[0], "every request reaches the application, whether its file exists or not: add files to the route if that matters"))
@@ -263,9 +263,11 @@ func (c *converter) addRequestHeaders(r request, a *answer) {
 		}
 		written, ok := r.withPlaceholders(value)
 		switch lower := strings.ToLower(name); {
+		case lower == "upgrade" && value == "":
+			a.Notes = append(a.Notes, note(d, "WebSockets still reach the application: to reject them, add a route with when on this header"))
 		case isDefaultHeader(lower, d.Arg(1)), lower == "host" && d.Arg(1) == "$host:$server_port" && r.anyScheme, slices.Contains(fixedHeaders, lower), lower == "host" && value == "":
 			delete(a.Request, name)
-		case value == unknown("http_"+strings.ReplaceAll(lower, "-", "_")) && defaultHeaders[lower] == "": // the client's own
+		case value == unknown("http_"+strings.ReplaceAll(lower, "-", "_")) && defaultHeaders[lower] == "" && (!strings.Contains(name, "_") || r.server.readsUnderscores()): // the client's own
 		case lower == "remote-user" && value == unknown("remote_user") && a.Login.File != "" && a.SkipFrom == nil: // basic_auth sends it
 		case ok && isHeader(name, written):
 			if a.Request[name] = written; strings.Contains(value, vHostHeader) {

@@ -12,9 +12,11 @@ import (
 )
 
 // rawPart returns the key of when.raw that has exactly the value of a template, or "".
-func (r request) rawPart(value string) string {
+func (c *converter) rawPart(r request, value string) string {
 	name := unknownName(value)
 	switch {
+	case c.isDefined[name]:
+		return ""
 	case value == vTarget:
 		return draft.Target
 	case value == vQuery:

@@ -55,7 +55,8 @@ func (c *converter) readScope(block *directive, parent *scope) *scope {
 		s.server = parent.server
 	}
 	for _, d := range block.Block {
-		r := rowOf(d.Name)
+		lowerKeyword(d)
+		r := rowOfLine(d)
 		if in, ok := places[d.Name]; ok && !slices.Contains(strings.Fields(in), block.Name) {
 			c.fail(d, "%s is not allowed in %s", d.Name, block.Name)
 			continue

@@ -136,6 +136,9 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		return c.answerReturn(r, st.d)
 	case "if":
 		return c.runIf(r, st, func(r request) []answer {
+			if r.scope == r.server.scope && st.body.guards != nil { // in a location, the block's scope has them
+				return []answer{r.deny(st.body.guards[0], whyLost(st.body.guards[0]))}
+			}
 			if r.condition = st.d; r.scope != r.server.scope { // the block's other directives hold from now on
 				r = r.checkHandlerOfIf(st)
 				r.scope = st.body
@@ -164,7 +167,7 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 	if h := r.scope.location().handler; h != nil && h.Name == "fastcgi_pass" {
 		return []answer{r.deny(st.d, "the rewrite may keep scripts from running, and "+reason)}
 	}
-	rewritten := func(r request) []answer {
+	apply := func(r request) []answer {
 		for _, name := range namesIn(st.d.Arg(1)) {
 			if value := c.valueOf(r, name); value == "" || isUnknown(value) { // a capture, which may be any text
 				r = r.set(name, vRest)
@@ -172,16 +175,14 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 		}
 		return c.rewrite(r, st, next, done)
 	}
-	if !c.rejectsMore(r, rewritten, next) {
-		return next(r.with(note(st.d, "the rewrite is left out: "+reason)))
+	rewritten := apply
+	if st.re == nil {
+		rewritten = func(r request) []answer {
+			return c.split(r, pattern.Loosen(st.d.Arg(0), false), apply, func(request) []answer { return nil }, apply)
+		}
 	}
-	deny := func(r request) []answer {
-		return []answer{r.deny(st.d, "the rewrite leads to further rules, and "+reason)}
-	}
-	if st.re != nil {
-		return deny(r)
-	}
-	return c.split(r, pattern.Loosen(st.d.Arg(0), false), deny, next, deny)
+	skip := func(r request) []answer { return next(r.with(note(st.d, "the rewrite is left out: "+reason))) }
+	return c.leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), rewritten, skip)
 }
 
 func (c *converter) rewrite(r request, st *step, next, done way) []answer {
@@ -251,7 +252,7 @@ func (c *converter) answerReturn(r request, d *directive) []answer {
 	if slices.Contains([]int{301, 302, 303, 307, 308}, status) {
 		return c.redirect(r, d, status, c.expand(r, text))
 	}
-	if status == 444 { // closes the connection
+	if status == 444 || (status == 408 || status == 499) && text == "" { // nginx closes the connection
 		return []answer{r.respond(403)}
 	}
 	if status >= 400 && text == "" {

@@ -77,9 +77,15 @@ func isHost(name string) bool {
 // hosts returns which server has each name. Of two, the first has it, and the second loses all of that group.
 func (l *listener) hosts() map[string]*server {
 	byName := map[string]*server{"": l.fallback}
+	taken := map[string]bool{} // also by the first half of a group that is lost
+	take := func(name string) bool {
+		isFree := !taken[name]
+		taken[name] = true
+		return isFree
+	}
 	for _, s := range l.servers {
 		for _, names := range s.claims {
-			if slices.ContainsFunc(names, func(name string) bool { return byName[name] != nil }) {
+			if slices.ContainsFunc(names, func(name string) bool { return !take(name) }) {
 				continue
 			}
 			for _, name := range names {

@@ -24,14 +24,16 @@ func (p *Pattern) addDoubts(flags string, tokens []token, hasByteRuns bool) {
 	if hasInnerDot(tokens) {
 		p.Doubts = append(p.Doubts, below+`\n`)
 	}
+	missesFolded := false
 	if strings.Contains(flags+textOf(tokens), "(?i") && strings.ContainsAny(textOf(tokens), `sSkK[\`) {
 		p.Doubts = append(p.Doubts, foldedLetters)
+		missesFolded = slices.ContainsFunc(tokens, excludesFoldedLetter)
 	}
 	if hasByteRuns {
 		p.Doubts = append(p.Doubts, below+invalidByte)
 	}
 	p.CountsBytes = countsBytes(atoms)
-	p.MayMatchLess = hasByteRuns || p.CountsBytes
+	p.MayMatchLess = hasByteRuns || p.CountsBytes || missesFolded
 	if p.CountsBytes {
 		p.Doubts = append(p.Doubts, below+notASCII)
 		return
@@ -46,6 +48,15 @@ func (p *Pattern) addDoubts(flags string, tokens []token, hasByteRuns bool) {
 		}
 		p.Doubts = append(p.Doubts, doubt)
 	}
+}
+
+// excludesFoldedLetter reports whether a token such as [^a-z] takes the bytes of one of foldedLetters in PCRE, but not that letter in RE2.
+func excludesFoldedLetter(t token) bool {
+	if t.kind != wide {
+		return false
+	}
+	re, err := regexp.Compile("(?i)" + t.text)
+	return err != nil || !re.MatchString("\u017F") || !re.MatchString("\u212A")
 }
 
 // takingACharacter returns an expression for the matches in which a single wide token takes a character outside ASCII,

@@ -1,0 +1,54 @@
+package nginx
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// bypassingExpression is bypassing for a location with a regular expression. If that rejects all its requests and the proxy would
+// not do so for a new path, it tries to deny only the paths that match the expression, so that the rewrite keeps its other requests.
+func (c *converter) bypassingExpression(r request, l *scope) (request, []answer) {
+	bypassing := c.bypassing(r, l)
+	b := &bypassing.bypassed[len(bypassing.bypassed)-1]
+	if r.isTrial || !l.refusesAll() || c.keepsRules(r, *b) || c.hasException(r, l) {
+		return bypassing, nil
+	}
+	denial := r.deny(r.cause, fmt.Sprintf("no route has the rules of line %d for the new path, so all paths that match there get 403", l.d.Line))
+	denial.Pattern = cmp.Or(c.Both(c.prefix(r.zone), r.pattern, l.re), l.re)
+	if c.endingDecides(r, l) {
+		return r, []answer{denial}
+	}
+	if b.isDenied = true; !c.keepsRules(r, *b) {
+		b.isDenied = false
+		return bypassing, nil
+	}
+	if _, regexes := r.server.descend(r.zone, r.exact); !slices.Contains(regexes, l) { // no path in this zone has the rules
+		return bypassing, nil
+	}
+	return bypassing, []answer{denial}
+}
+
+// hasException reports whether an earlier expression opens some of the paths in a request's zone that a location would reject.
+func (c *converter) hasException(r request, l *scope) bool {
+	earlier := l.parent.regexes[:max(slices.Index(l.parent.regexes, l), 0)]
+	return slices.ContainsFunc(earlier, func(o *scope) bool {
+		return !o.refusesAll() && c.Overlap(c.prefix(r.zone), o.re) && c.Covers(l.re, o.re)
+	})
+}
+
+var lastCapture = regexp.MustCompile(`^([^$]*/)\$\{(\d)\}$`)
+
+// endingDecides reports whether a request's new path ends like the client's, and a location's expression tests only that ending.
+func (c *converter) endingDecides(r request, l *scope) bool {
+	found := lastCapture.FindStringSubmatch(r.uri)
+	if found == nil || r.pattern == nil {
+		return false
+	}
+	last := r.pattern.NumSubexp()
+	keepsEnding := found[2] == strconv.Itoa(last) && r.pattern.FollowsSlash(last) && strings.HasSuffix(r.pattern.Source, "(.*)$")
+	return keepsEnding && c.testsOnlyRest(l.re, found[1])
+}

@@ -136,7 +136,8 @@ func returnsHoldWithSlashes(e *exchange) {
 		return
 	}
 	isLike := func(a answer) bool {
-		return e.rondel["status"] == a["status"] && e.rondel["location"] == a["location"] && a["file"]+a["upstream"] == ""
+		hasBody := a["location"] != "" || e.rondel["body"] == a["body"] // that of a redirect is each server's own
+		return e.rondel["status"] == a["status"] && e.rondel["location"] == a["location"] && hasBody && a["file"]+a["upstream"] == ""
 	}
 	e.excuseIf(isLike(e.withSlashes) && !isLike(e.nginx) || e.nginx.isError() && e.rondel["location"] != "")
 }

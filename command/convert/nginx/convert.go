@@ -39,7 +39,7 @@ type converter struct {
 	scriptNotes map[*scope][]draft.Note // see checkScriptDirectories
 	spellings   map[string]string       // how the file writes each variable
 	isUsed      map[string]bool         // variables that are no flags
-	isDefined   map[string]bool         // variables of map, geo and split_clients, whatever their names say
+	definedBy   map[string]string       // the directive that defines a variable: map, geo or split_clients
 	rateUsers   map[string]*scope       // the first location that counts for each zone of limit_req
 
 	isBare       bool       // the file has locations without a server
@@ -62,7 +62,7 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 		file: file, out: draft.Config{From: file.Name}, named: map[string]bool{}, upstreams: map[string]*directive{}, maps: map[string]*mapping{},
 		rates: map[string]*directive{}, services: map[string]service{}, names: draft.Names{}, patterns: map[string]*pattern.Pattern{},
 		rawForms: map[test][]*pattern.Pattern{}, isUsed: map[string]bool{}, links: map[string][]string{}, dirs: map[string][]string{},
-		scriptNotes: map[*scope][]draft.Note{}, spellings: map[string]string{}, isDefined: map[string]bool{}, rateUsers: map[string]*scope{},
+		scriptNotes: map[*scope][]draft.Note{}, spellings: map[string]string{}, definedBy: map[string]string{}, rateUsers: map[string]*scope{},
 	}
 	c.findUses(file.Directives)
 	c.readScope(&directive{Name: "http", File: file.Name, Line: 1, Block: c.httpBlock()}, nil)

@@ -39,7 +39,7 @@ func (c *converter) findUses(block []*directive) {
 			}
 		}
 		if d.Name == "map" || d.Name == "geo" || d.Name == "split_clients" {
-			c.isDefined[nameOf(d.Arg(max(len(d.Args)-1, 0)))] = true
+			c.definedBy[nameOf(d.Arg(max(len(d.Args)-1, 0)))] = d.Name
 		}
 		c.findUses(d.Block)
 	}

@@ -60,7 +60,11 @@ func (s *scope) leadsToRules(lines []*directive, known ...*scope) bool {
 
 // isFileCheck reports whether a directive is a test of a file that keeps nobody in particular out, as for a missing script or for maintenance.
 func isFileCheck(d *directive) bool {
-	return d.Name == "if" && len(d.Args) == 2 && (!refuses(d.Block) || d.Block[0].Arg(0) == "404")
+	if d.Name != "if" || len(d.Args) != 2 || len(d.Block) != 1 || d.Block[0].Name != "return" {
+		return false
+	}
+	status := d.Block[0].Arg(0)
+	return strings.HasPrefix(status, "5") || status == "404" && slices.Contains(ownFile, d.Arg(1))
 }
 
 // locationsAfter returns those that a directive is likely to send requests to.
@@ -122,7 +126,7 @@ func (c *converter) rejectsMore(a answer, others []answer) bool {
 	}
 	rules := a.Guards
 	rules.Rate = draft.Rate{}
-	return slices.ContainsFunc(others, func(o answer) bool { return o.Status == 0 && !o.Include(rules) })
+	return slices.ContainsFunc(others, func(o answer) bool { return o.Status < 300 && !o.Include(rules) })
 }
 
 // isError reports whether clients get an error, and not for lack of a translation.

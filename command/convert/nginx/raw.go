@@ -15,7 +15,7 @@ import (
 func (c *converter) rawPart(r request, value string) string {
 	name := unknownName(value)
 	switch {
-	case c.isDefined[name]:
+	case c.definedBy[name] != "": // its name may look like that of a header
 		return ""
 	case value == vTarget:
 		return draft.Target

@@ -14,12 +14,13 @@ type bypass struct {
 	uri      string           // the template
 	paths    *pattern.Pattern // for which it stands
 	cause    *directive       // has given them to the request
+	first    *scope           // the location of the client's path, or nil if the server has rewritten that before
 	isDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
 }
 
 // bypassing returns a request whose present path may also have had a location.
 func (c *converter) bypassing(r request, l *scope) request {
-	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, uri: r.uri, paths: c.pathsOf(r), cause: r.cause})
+	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, uri: r.uri, paths: c.pathsOf(r), cause: r.cause, first: r.first})
 	return r
 }
 
@@ -32,7 +33,7 @@ func (b bypass) rewritesAgain() bool {
 // No route can tell those requests from the others. So if the location has rules that the proxy would not apply, all are denied.
 func (c *converter) checkBypassed(r request, a answer) answer {
 	for _, b := range r.bypassed {
-		if r.isTrial || c.takesClientsPath(r, b) {
+		if r.isTrial || c.takesClientsPath(b) {
 			continue
 		}
 		l := b.location
@@ -59,9 +60,9 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 }
 
 // takesClientsPath reports whether the location matches the new path only if it has taken the client's, to which that adds an ending.
-func (c *converter) takesClientsPath(r request, b bypass) bool {
+func (c *converter) takesClientsPath(b bypass) bool {
 	ending, keepsPath := strings.CutPrefix(b.uri, vPath)
-	if !keepsPath || !isFixed(ending) || b.location.re == nil || r.first == nil || r.first.re != nil || r.first.noRegex {
+	if !keepsPath || !isFixed(ending) || b.location.re == nil || b.first == nil || b.first.re != nil || b.first.noRegex {
 		return false
 	}
 	end := pattern.Quote(ending) + "$"

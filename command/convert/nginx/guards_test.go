@@ -195,6 +195,8 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"split_clients $request_id $a { 5% 1; } server { location / { proxy_pass http://app;\nif ($a) { proxy_pass http://canary; } } }", "/", "app", "2: the block never applies"},
 		{"server { location @a { if (-f /ban/$remote_addr) { return 404; } } location / {\ntry_files $uri @a; proxy_pass http://app; } }", "/", "403", "2: requests are denied"},
 		{"server { location / { return 200 a; } location = /in { deny 10.0.0.1; }\nrewrite ^/(a)\\1 /in last; }", "/aa", "403", "2: requests are denied"},
+		{"server { root /r; location ~ /private/ { deny all; }\nrewrite ^(.*)$ $1.html; }", "/private/a", "403", "2: requests are denied"},
+		{"server { root /r$server_port; location /b/ { internal; } location /a/ {\nrewrite ^/a/(.*)$ /b/$1 last; } }", "/b/x", "404", "2: "},
 		{versioned, "/v1/a.sql", "403", "2: requests are denied"},
 		{versioned, "/v1/a.css", "/r", "2: requests are denied"},
 		{"server { root /r;\nif (-f /maintenance) { return 503; } }", "/", "/r", "2: the block never applies"},

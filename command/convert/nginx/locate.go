@@ -121,7 +121,7 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 		r.narrowest = l
 	}
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
-		return c.answerError(r, 404)
+		return c.refuseInternal(r)
 	}
 	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
 		return nil
@@ -158,6 +158,17 @@ func (c *converter) runLocation(r request, l *scope) []answer {
 		return limited(r)
 	}
 	return c.splitRaw(r, []branch{{draft.Method, methods.Not(), limited}}, run, limited)
+}
+
+// refuseInternal answers a client at an internal location. The refusal has that location's root, in case takesNewPaths makes it a route with files.
+func (c *converter) refuseInternal(r request) []answer {
+	answers := c.answerError(r, 404)
+	for i, a := range answers {
+		if a.Status == 404 {
+			answers[i].dir = fixedDir(c.rootOf(r) + "/")
+		}
+	}
+	return answers
 }
 
 // serve answers a request from its beginning, which an internal redirect goes back to.

@@ -21,7 +21,7 @@ func (c *converter) render(a answer) *draft.Rule {
 	}
 	l := a.from.location()
 	if a.Status == 404 && l.takesNewPaths { // respond would reject those too, so it becomes a route without candidates
-		a.Status, a.dir = 0, fixedDir(c.rootOf(request{server: l.server, scope: l})+"/")
+		a.Status = 0
 	}
 	a.GuardsNewPaths = a.Status >= 400 && l.guardsNewPaths
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)

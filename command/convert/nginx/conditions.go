@@ -66,7 +66,7 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 		return unsure(r)
 	}
 	if settings := r.settings[name]; settings != nil {
-		return c.splitSettings(r, name, slices.Concat(settings, c.lastSettings(r, value)), t, then, otherwise, unsure)
+		return c.splitSettings(r, name, slices.Concat(settings.lastFirst(), c.lastSettings(r, value)), t, then, otherwise, unsure)
 	}
 	if part := c.rawPart(r, value); part != "" && c.setsFlags(r, st) && c.listOf(t) != nil {
 		if t.isRegex && t.re != isSet && strings.Contains(t.text, "(") {
@@ -110,7 +110,8 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	applied := func(r request) []answer {
 		return slices.DeleteFunc(then(r), func(a answer) bool { return a.Status >= 500 && isAboutFiles })
 	}
-	return c.leaveOut(r, denialNote(st.d, reason), applied, skip)
+	answers, _ := c.leaveOut(r, denialNote(st.d, reason), applied, skip)
+	return answers
 }
 
 // identifies finds the variables that have a client's address or name.

@@ -21,6 +21,19 @@ type setting struct {
 	isTemplate bool // the value's variables are replaced already
 }
 
+// flagSetting is the setting of an if, with those of the lines before it.
+type flagSetting struct {
+	setting
+	earlier *flagSetting
+}
+
+func (s *flagSetting) lastFirst() (settings []setting) {
+	for ; s != nil; s = s.earlier {
+		settings = append(settings, s.setting)
+	}
+	return settings
+}
+
 func nameOf(variable string) string { return strings.ToLower(strings.Trim(variable, "${}")) }
 
 var namedGroup = regexp.MustCompile(`\(\?P?[<'](\w+)`)
@@ -61,11 +74,11 @@ func (c *converter) setsFlags(r request, st *step) bool {
 func (c *converter) withSettings(r request, st *step, part string, list draft.List) request {
 	for _, d := range st.d.Block {
 		name := nameOf(d.Arg(0))
-		settings := slices.Concat([]setting{{part: part, list: list, value: d.Arg(1)}}, r.settings[name])
+		settings := &flagSetting{setting{part: part, list: list, value: d.Arg(1)}, r.settings[name]}
 		r = r.set(name, c.baseValue(r, name))
 		r.settings = maps.Clone(r.settings)
 		if r.settings == nil {
-			r.settings = map[string][]setting{}
+			r.settings = map[string]*flagSetting{}
 		}
 		r.settings[name] = settings
 	}

@@ -147,15 +147,13 @@ func (c *converter) checkProxiedDirectories(r request, d *directive, name string
 // checkIndexLocations reports an expression that takes the index of one directory to an upstream or another root, but not that directory itself.
 func checkIndexLocations(r request, d *directive, name string) []draft.Note {
 	for _, l := range r.server.regexes {
-		lead := l.re.Lead
-		if written, err := pattern.FromPCRE(l.d.Arg(1), false); err == nil && l.d.Arg(0) == "~*" {
-			lead = written.Lead
+		dir := l.lead[:strings.LastIndex(l.lead, "/")+1]
+		if isBelow := !r.exact && len(dir) > len(r.zone) && strings.HasPrefix(dir, r.zone) && r.pattern.Matches(dir); !isBelow {
+			continue
 		}
-		dir := lead[:strings.LastIndex(lead, "/")+1]
-		isBelow := !r.exact && len(dir) > len(r.zone) && strings.HasPrefix(dir, r.zone) && r.pattern.Matches(dir)
 		responds := slices.ContainsFunc(l.script.steps, func(st *step) bool { return st.d.Name != "set" && !mayReject([]*directive{st.d}) })
 		isElsewhere := responds || l.handler != nil && l.handler.Name == "proxy_pass" || l.handler == nil && l.last("root") != r.scope.last("root")
-		if isBelow && isElsewhere && !l.re.Matches(dir) && l.re.Matches(dir+name) && !r.isIndex {
+		if isElsewhere && !l.re.Matches(dir) && l.re.Matches(dir+name) && !r.isIndex {
 			return []draft.Note{note(d, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it the location of line %d: give the directory an exact route", dir+name, l.d.Line))}
 		}
 	}

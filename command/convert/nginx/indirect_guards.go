@@ -96,25 +96,30 @@ func (s *server) locationsAfter(d *directive) (list []*scope) {
 }
 
 // leaveOut continues a request on its usual way although a line may give it another. It denies those that only the other way may reject.
-func (c *converter) leaveOut(r request, denial draft.Note, other, usual way) (answers []answer) {
+// deniesAll says that these are all the requests that the line takes.
+func (c *converter) leaveOut(r request, denial draft.Note, other, usual way) (answers []answer, deniesAll bool) {
 	usualAnswers := usual(r)
 	if r.isTrial { // trials within trials would multiply
-		return usualAnswers
+		return usualAnswers, false
 	}
 	trial := r
 	trial.isTrial = true
-	for _, a := range other(trial) {
+	others := other(trial)
+	for _, a := range others {
 		if !c.rejectsMore(a, usualAnswers) {
 			continue
 		}
 		denied := r.with(denial).respond(403)
 		if a.Pattern == r.pattern && draft.Key(a.When) == draft.Key(r.when) {
-			return []answer{denied}
+			return []answer{denied}, true
 		}
 		denied.Pattern, denied.When = a.Pattern, a.When
 		answers = append(answers, denied)
 	}
-	return append(answers, usualAnswers...)
+	if answers == nil {
+		return usualAnswers, false
+	}
+	return append(answers, usualAnswers...), len(answers) == len(others)
 }
 
 // rejectsMore reports whether an answer may reject a request that the others let pass.

@@ -49,14 +49,20 @@ func (c *converter) addSlash(r request, l *scope) []answer {
 }
 
 // choose gives a request the first location whose patterns it matches. The last has none.
-func (c *converter) choose(r request, choices []choice) []answer {
-	first := choices[0]
-	others := func(r request) []answer { return c.choose(r, choices[1:]) }
-	if len(first.patterns) == 0 {
-		return c.enter(r, first.location)
+func (c *converter) choose(r request, choices []choice) (answers []answer) {
+	for ; len(choices[0].patterns) > 0; choices = choices[1:] {
+		own, rest, goesOn := c.tryFirst(r, choices)
+		if answers, r = append(answers, own...), rest; !goesOn {
+			return answers
+		}
 	}
-	// A request that fails one of the patterns goes on as it came, since the rules for those that match come first.
-	var goesOn bool
+	return append(answers, c.enter(r, choices[0].location)...)
+}
+
+// tryFirst answers the requests that get the first choice, and returns the rest if there is any. A request that fails
+// one of the patterns goes on as it came, since the rules for those that match come first.
+func (c *converter) tryFirst(r request, choices []choice) (answers []answer, rest request, goesOn bool) {
+	first := choices[0]
 	var match func(r request, at int) []answer
 	match = func(inner request, at int) []answer {
 		if at == len(first.patterns) && first.addsSlash {
@@ -68,7 +74,7 @@ func (c *converter) choose(r request, choices []choice) []answer {
 		p := first.patterns[at]
 		fails := func(failed request) []answer {
 			if (p.Except != nil || p.Unless != nil) && failed.pattern != inner.pattern {
-				return others(failed)
+				return c.choose(failed, choices[1:])
 			}
 			goesOn = true
 			return nil
@@ -97,11 +103,8 @@ func (c *converter) choose(r request, choices []choice) []answer {
 			return nil
 		})
 	}
-	answers := match(r, 0)
-	if goesOn {
-		answers = append(answers, others(r)...)
-	}
-	return answers
+	answers = match(r, 0)
+	return answers, r, goesOn
 }
 
 // enter gives a request a location.

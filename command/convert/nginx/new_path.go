@@ -15,7 +15,8 @@ func (c *converter) checkTarget(r request, a answer) answer {
 		lead = r.lead(r.uri)
 	}
 	l, regexes := r.server.descend(lead, known)
-	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, c.pathsOf(r)) }); i >= 0 {
+	paths := c.pathsOf(r)
+	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, paths) }); i >= 0 {
 		l = regexes[i]
 	}
 	isInternal := l.last("internal") != nil

@@ -28,9 +28,9 @@ type request struct {
 	mediaType string       // of its file, if default_type decides that
 	narrowest *scope       // the location on its way that has the lowest client_max_body_size
 
-	uri, query string               // the present ones, as templates
-	variables  map[string]string    // also the captures
-	settings   map[string][]setting // of flags; they come before the value in variables
+	uri, query string                  // the present ones, as templates
+	variables  map[string]string       // also the captures
+	settings   map[string]*flagSetting // of flags; they come before the value in variables
 	scope      *scope
 	fileAt     string // a path at which a condition has found a file, and so no directory
 	locatedAs  string // the path for which the location was chosen

@@ -22,6 +22,7 @@ type script struct {
 type step struct {
 	d    *directive
 	re   *pattern.Pattern // of a rewrite or a condition; nil if it has no form in RE2
+	wide *pattern.Pattern // of a rewrite without re: it matches at least what the expression does
 	body *scope           // of an if
 }
 
@@ -33,6 +34,9 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 			s.server.redirects[st.re], st.re.Doubts = true, append(st.re.Doubts, `\n$`)
 			s.server.doubts.isStricter[st.re] = true
 			s.server.doubts.redirect = cmp.Or(s.server.doubts.redirect, d)
+		}
+		if st.re == nil {
+			st.wide = pattern.Loosen(d.Arg(0), false)
 		}
 		if m, ok := moveOf(st); ok {
 			s.server.moves = append(s.server.moves, m)
@@ -107,8 +111,17 @@ func (st *step) redirectStatus() int {
 	return 0
 }
 
+// isElsewhere reports whether a step is a rewrite for other paths than those of a zone.
+func (st *step) isElsewhere(zone string) bool {
+	p := cmp.Or(st.re, st.wide)
+	return st.d.Name == "rewrite" && p.Except == nil && !strings.HasPrefix(zone, p.Lead) && !strings.HasPrefix(p.Lead, zone)
+}
+
 // run runs steps, and continues the requests that they do not answer.
 func (c *converter) run(r request, steps []*step, done way) []answer {
+	for len(steps) > 0 && r.uri == vPath && steps[0].isElsewhere(r.zone) { // a shortcut, since every zone meets every rewrite of the server
+		r, steps = r.withoutCaptures(), steps[1:]
+	}
 	if len(steps) == 0 {
 		return done(r)
 	}
@@ -167,7 +180,9 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 	if h := r.scope.location().handler; h != nil && h.Name == "fastcgi_pass" {
 		return []answer{r.deny(st.d, "the rewrite may keep scripts from running, and "+reason)}
 	}
+	takesAny := false
 	apply := func(r request) []answer {
+		takesAny = true
 		for _, name := range namesIn(st.d.Arg(1)) {
 			if value := c.valueOf(r, name); value == "" || isUnknown(value) { // a capture, which may be any text
 				r = r.set(name, vRest)
@@ -178,11 +193,14 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 	rewritten := apply
 	if st.re == nil {
 		rewritten = func(r request) []answer {
-			return c.split(r, pattern.Loosen(st.d.Arg(0), false), apply, func(request) []answer { return nil }, apply)
+			return c.split(r, st.wide, apply, func(request) []answer { return nil }, apply)
 		}
 	}
-	skip := func(r request) []answer { return next(r.with(note(st.d, "the rewrite is left out: "+reason))) }
-	return c.leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), rewritten, skip)
+	answers, deniesAll := c.leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), rewritten, next)
+	if takesAny && !deniesAll { // the note stands at no route, since all later ones would have it
+		c.report(st.d, "the rewrite is left out: "+reason)
+	}
+	return answers
 }
 
 func (c *converter) rewrite(r request, st *step, next, done way) []answer {

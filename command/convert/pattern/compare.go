@@ -30,9 +30,11 @@ func (c *Comparer) Covers(wide *Pattern, all ...*Pattern) bool {
 
 // exists reports whether a path may match all patterns, but not the other one.
 func (c *Comparer) exists(all []*Pattern, other *Pattern) bool {
-	all = slices.DeleteFunc(slices.Clone(all), func(p *Pattern) bool { return p == nil })
 	lead := ""
 	for _, p := range all {
+		if p == nil {
+			continue
+		}
 		if !agree(lead, p.Lead) {
 			return false
 		}
@@ -41,6 +43,7 @@ func (c *Comparer) exists(all []*Pattern, other *Pattern) bool {
 	if other != nil && !agree(lead, other.Lead) || c.steps > maxAllSteps {
 		return true
 	}
+	all = slices.DeleteFunc(slices.Clone(all), func(p *Pattern) bool { return p == nil })
 	key := other.Text()
 	for _, p := range all {
 		key += "\x00" + p.Source

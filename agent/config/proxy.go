@@ -19,7 +19,8 @@ type Proxy struct {
 	Closed        bool           `opt:"proxy.closed,reload"` // HTTP and HTTPS are off, whatever the other options say
 	HTTP          netip.AddrPort `opt:"proxy.http,reload" default:":8780"`
 	HTTPS         netip.AddrPort `opt:"proxy.https,reload"`
-	HTTP3         bool           `opt:"proxy.http3,reload"` // default: if there is HTTPS without PROXY protocol
+	IPv4Only      bool           `opt:"proxy.ipv4_only,reload"` // a listener on all addresses refuses IPv6
+	HTTP3         bool           `opt:"proxy.http3,reload"`     // default: if there is HTTPS without PROXY protocol
 	CertFile      string         `opt:"proxy.cert_file,reload"`
 	KeyFile       string         `opt:"proxy.key_file,reload"`
 	TLSMinVersion TLSVersion     `opt:"proxy.tls_min_version,reload" default:"1.2" rule:"1.2|1.3"`

@@ -56,7 +56,7 @@ func (f *Frontend) reopenPorts() error {
 	f.proxy.Listen() // a reload may have opened some
 	for i := range f.ports.open {
 		p := &f.ports.open[i]
-		l, err := f.ports.listen("proxy", f.config.Load().PortAdvice(p.option), netip.AddrPortFrom(p.addr.Addr(), netip.MustParseAddrPort(p.Addr().String()).Port()))
+		l, err := f.ports.listen("tcp"+p.family, "proxy", f.config.Load().PortAdvice(p.option), netip.AddrPortFrom(p.addr.Addr(), netip.MustParseAddrPort(p.Addr().String()).Port()))
 		if err != nil {
 			closePorts(f.ports.open[:i], nil)
 			return err

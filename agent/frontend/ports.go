@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -14,7 +15,7 @@ import (
 )
 
 // ListenFunc opens a port. Its error says what the port is for, and ends with the advice.
-type ListenFunc func(what, advice string, addr netip.AddrPort) (net.Listener, error)
+type ListenFunc func(network, what, advice string, addr netip.AddrPort) (net.Listener, error)
 
 // Ports are the proxy's listeners.
 type Ports struct {
@@ -29,6 +30,7 @@ type port struct {
 	http3  *http3.Listener // at the UDP port of the same number; nil: none
 	option string
 	addr   netip.AddrPort // as configured; the listener's own may have another port
+	family string         // "4" if it refuses IPv6, as the ending of a network's name
 }
 
 // The options that open a port.
@@ -99,10 +101,19 @@ func (p *Ports) bind(cfg *config.Runtime) (ports []port, err error) {
 		if !next.addr.IsValid() {
 			continue
 		}
+		if cfg.Proxy.IPv4Only && next.addr.Addr().IsUnspecified() {
+			next.family = "4"
+		}
 		same := func(o port) bool { return o.option == next.option && o.addr == next.addr }
-		if i := slices.IndexFunc(p.open, same); i >= 0 {
+		switch i := slices.IndexFunc(p.open, same); {
+		case i < 0:
+			next.Listener, err = p.listen("tcp"+next.family, want.what, cfg.PortAdvice(next.option), next.addr)
+		case p.open[i].family != next.family:
+			err = fmt.Errorf("proxy.ipv4_only cannot change while the port of %s is open: restart the agent", next.option)
+		default:
 			next = p.open[i]
-		} else if next.Listener, err = p.listen(want.what, cfg.PortAdvice(next.option), next.addr); err != nil {
+		}
+		if err != nil {
 			closePorts(ports, p.open)
 			return nil, err
 		}
@@ -137,7 +148,7 @@ func (f *Frontend) secure(ports []port) {
 			p.http3 = nil // the proxy closes it
 		} else if tcp, ok := secure.Listener.(*net.TCPListener); ok && p.http3 == nil {
 			var err error
-			if p.http3, err = f.listenHTTP3(tcp); err != nil {
+			if p.http3, err = f.listenHTTP3("udp"+p.family, tcp); err != nil {
 				f.log.Warn("HTTP/3 is off, HTTP/1.1 and HTTP/2 work: its UDP port cannot be opened; free it and restart the agent, or set proxy.http3 = false", "addr", p.Addr(), "advice", f.config.Load().PortAdvice(tlsPort), "error", err)
 			}
 		}
@@ -145,8 +156,8 @@ func (f *Frontend) secure(ports []port) {
 }
 
 // listenHTTP3 opens the UDP port with the number of a listener for HTTPS.
-func (f *Frontend) listenHTTP3(l *net.TCPListener) (*http3.Listener, error) {
-	udp, err := activation.ListenPacket(netip.MustParseAddrPort(l.Addr().String()))
+func (f *Frontend) listenHTTP3(network string, l *net.TCPListener) (*http3.Listener, error) {
+	udp, err := activation.ListenPacket(network, netip.MustParseAddrPort(l.Addr().String()))
 	if err != nil {
 		return nil, err
 	}

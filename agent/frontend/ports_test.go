@@ -3,11 +3,15 @@ package frontend
 import (
 	"crypto/tls"
 	"net"
+	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/rondel-project/rondel/agent/config"
+	"github.com/rondel-project/rondel/agent/internal/activation"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // If the UDP port is taken, HTTPS works without HTTP/3.
@@ -41,5 +45,42 @@ func TestPorts_takenForHTTP3(t *testing.T) {
 	}
 	if err := p.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+func listenOnMachine(network, _, _ string, addr netip.AddrPort) (net.Listener, error) {
+	return activation.Listen(network, addr)
+}
+
+func TestPorts_onlyIPv4(t *testing.T) {
+	t.Parallel()
+	if l, err := net.Listen("tcp", "[::1]:0"); err != nil || l.Close() != nil {
+		needtest.Missing(t, "IPv6 on loopback", "sysctl net.ipv6.conf.lo.disable_ipv6=0")
+	}
+	for _, all := range []string{"0.0.0.0:0", "[::]:0"} {
+		for _, only := range []bool{false, true} {
+			cfg := config.Runtime{}
+			cfg.Proxy.HTTP, cfg.Proxy.HTTPS = netip.MustParseAddrPort(all), netip.MustParseAddrPort(all)
+			cfg.Proxy.HTTP3, cfg.Proxy.IPv4Only = true, only
+			p := &Ports{listen: listenOnMachine}
+			var err error
+			if p.open, err = p.bind(&cfg); err != nil {
+				t.Fatal(err)
+			}
+			defer p.Close()
+			f := &Frontend{log: hclog.NewNullLogger()}
+			f.tickets.config = &tls.Config{NextProtos: protocols()}
+			f.config.Store(&cfg)
+			f.secure(p.open)
+			for _, l := range p.listeners() {
+				if netip.MustParseAddrPort(l.Addr().String()).Addr().Is4() != only {
+					t.Errorf("%s with ipv4_only = %t: a listener is at %s %s", all, only, l.Addr().Network(), l.Addr())
+				}
+			}
+			cfg.Proxy.IPv4Only = !only
+			if _, err := p.bind(&cfg); err == nil || !strings.Contains(err.Error(), "restart the agent") {
+				t.Errorf("%s: a change of ipv4_only to %t gets %v", all, !only, err)
+			}
+		}
 	}
 }

@@ -2,37 +2,51 @@ package activation
 
 import (
 	"context"
+	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 )
 
 // firstFD is the first of the descriptors that the service manager passes.
 const firstFD = 3
 
-// Listen listens on a TCP address. If the service manager has opened it, Listen returns that
-// listener.
-func Listen(addr netip.AddrPort) (net.Listener, error) {
+// Listen listens on an address of the network "tcp" or "tcp4". If the service manager has opened it,
+// Listen returns that listener.
+func Listen(network string, addr netip.AddrPort) (net.Listener, error) {
 	for fd := range descriptors {
 		if l := open(fd, addr); l != nil {
-			return l, nil
+			return checkFamily(network, l, l.Addr())
 		}
 	}
 	var plain net.ListenConfig
 	plain.SetMultipathTCP(false) // Go's default, whose sockets take no filter
-	return plain.Listen(context.Background(), "tcp", addr.String())
+	return plain.Listen(context.Background(), network, addr.String())
 }
 
-// ListenPacket is Listen for UDP.
-func ListenPacket(addr netip.AddrPort) (net.PacketConn, error) {
+// ListenPacket is Listen for "udp" or "udp4".
+func ListenPacket(network string, addr netip.AddrPort) (net.PacketConn, error) {
 	for fd := range descriptors {
 		if c := openPacket(fd, addr); c != nil {
-			return c, nil
+			return checkFamily(network, c, c.LocalAddr())
 		}
 	}
-	return net.ListenPacket("udp", addr.String())
+	return net.ListenPacket(network, addr.String())
+}
+
+// ErrIPv6 says that a port for IPv4 alone was asked for.
+var ErrIPv6 = errors.New("the service manager has opened it for IPv6")
+
+// checkFamily returns a socket that the service manager has opened, or closes it if it accepts more clients than the network has.
+func checkFamily[T io.Closer](network string, socket T, at net.Addr) (none T, err error) {
+	if strings.HasSuffix(network, "4") && netip.MustParseAddrPort(at.String()).Addr().Is6() {
+		return none, errors.Join(ErrIPv6, socket.Close())
+	}
+	return socket, nil
 }
 
 // IsPassed reports whether the service manager has opened a TCP address.

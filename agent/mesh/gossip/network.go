@@ -31,12 +31,12 @@ type sockets struct {
 
 // listen opens the port. Port 0 picks one.
 func listen(at netip.AddrPort) (*sockets, error) {
-	tcp, err := activation.Listen(at)
+	tcp, err := activation.Listen("tcp", at)
 	if err != nil {
 		return nil, fmt.Errorf("listen for gossip on %s: %w", at, err)
 	}
 	s := &sockets{TCPListener: tcp.(*net.TCPListener)}
-	packets, err := activation.ListenPacket(s.AddrPort())
+	packets, err := activation.ListenPacket("udp", s.AddrPort())
 	if err == nil {
 		udp := packets.(*net.UDPConn)
 		_ = udp.SetReadBuffer(packetBuffer) // a smaller one works too

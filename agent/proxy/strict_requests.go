@@ -34,6 +34,8 @@ func whyUnusual(q *http1.Request) string {
 		return `the path must begin with a slash, and have no invalid escape, no %00 and no ".." above its root`
 	case q.Host != nil && hasEmptyLabel(q.Host):
 		return "the host is empty, or has an empty label"
+	case namesTwoHosts(q):
+		return "the target has another host than the header Host"
 	case repeatsSingleHeader(q):
 		return "a header that may occur only once is repeated"
 	}
@@ -43,6 +45,12 @@ func whyUnusual(q *http1.Request) string {
 func hasEmptyLabel(host []byte) bool {
 	name, _, _ := bytes.Cut(host, []byte(":"))
 	return len(name) == 0 || string(name) == "." || bytes.Contains(name, []byte(".."))
+}
+
+// namesTwoHosts reports whether the target is a URL whose host is not that of the header. nginx would use each for some of its rules.
+func namesTwoHosts(q *http1.Request) bool {
+	header := q.Value("host")
+	return header != nil && !bytes.EqualFold(header, q.Host)
 }
 
 var singleHeaders = [...]string{

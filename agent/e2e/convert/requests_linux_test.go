@@ -102,6 +102,21 @@ func requestsOf(config *node) (list []request) {
 	return unique(list)
 }
 
+// overIPv6 returns a request for each port that the file opens only for IPv4. Bare locations open none.
+func overIPv6(config *node) (list []request) {
+	all := listenersOf(config.servers()...)
+	for _, server := range config.servers() {
+		for _, l := range listenersOf(server) {
+			isWide := l.addr.Addr() == netip.IPv4Unspecified()
+			l.addr = netip.AddrPortFrom(netip.IPv6Unspecified(), l.addr.Port())
+			if isWide && server.file != wrapperFile && !slices.Contains(all, l) {
+				list = append(list, request{l, manner{}, hostsOf(server)[0], "/"})
+			}
+		}
+	}
+	return list
+}
+
 func hasIPv4Twin(l listener, all []listener) bool {
 	return l.addr.Addr().Is6() && slices.ContainsFunc(all, func(o listener) bool { return o.addr.Addr().Is4() && o.addr.Port() == l.addr.Port() })
 }

@@ -31,6 +31,7 @@ const shopLogin = `basic_auth {
 
 const shopTranslation = `proxy {
   http            = ":80"
+  ipv4_only       = true
   strict_requests = true
   headers {
     request  = { Forwarded = "" }
@@ -190,6 +191,7 @@ func TestRig_noticesTheTranslationOfAnotherFile(t *testing.T) {
 		"another redirect to a final slash": {
 			"location / { return 200 ok; } location = /docs { return 301 https://$host/docs/; }", "301", "302", "/docs",
 		},
+		"a listener for IPv6": {"deny 192.0.2.0/24;", "listen 80;", "listen 80; listen [::]:80;", "over IPv6"},
 		"the application gets a protected directory": {
 			"index a.html; location / { try_files $uri $uri/ @app; } location @app { proxy_pass " + application1 + "; } location ~ ^/docs/[a-z.]*$ { deny all; }",
 			"$uri/ @app", "@app", "nginx:  301",

@@ -15,6 +15,7 @@ import (
 
 const (
 	siteFile    = "/etc/nginx/site.conf"
+	wrapperFile = "/etc/nginx/nginx.conf"
 	nginxPrefix = "/usr/share/nginx" // where relative paths begin
 	wrapper     = "events {}\nhttp { include mime.types; default_type application/octet-stream; %s }\n"
 )
@@ -46,8 +47,7 @@ func wrap() (string, error) {
 	if !slices.Contains(site.firstArgs("log_format"), "main") { // as in nginx's container images
 		content = "log_format main $request; " + content
 	}
-	const file = "/etc/nginx/nginx.conf"
-	return file, os.WriteFile(file, fmt.Appendf(nil, wrapper, content), 0o644)
+	return wrapperFile, os.WriteFile(wrapperFile, fmt.Appendf(nil, wrapper, content), 0o644)
 }
 
 // parse reads a file with its includes.

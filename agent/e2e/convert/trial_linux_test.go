@@ -75,7 +75,10 @@ func (t *trial) run() (r result, err error) {
 	}
 	judged := slices.DeleteFunc(slices.Clone(all), t.isRateLimited)
 	failed := slices.IndexFunc(judged, func(e *exchange) bool {
-		return slices.Contains([]string{"502", "no connection", "timeout"}, e.nginx["status"])
+		if e.nginx["status"] == "no connection" {
+			return !slices.Contains(overIPv6(t.config), e.request)
+		}
+		return e.nginx["status"] == "502" || e.nginx["status"] == "timeout"
 	})
 	if failed >= 0 {
 		r.Verdict, r.Reason = unjudged, fmt.Sprintf("nginx answers %s with %s", judged[failed].request, judged[failed].nginx["status"])
@@ -119,6 +122,7 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 	if len(t.requests) == 0 {
 		return nil, errors.New("no server listens for HTTP")
 	}
+	t.requests = append(t.requests, overIPv6(t.config)...)
 	files := treeOf(t.config)
 	for i, s := range t.stages {
 		if created := s.create(); i > 0 {

@@ -47,7 +47,9 @@ func (r *result) judge(exchanges []*exchange) {
 		e.guarded, e.refuses = e.isGuarded(), e.rondel.isError()
 		nginx, rondel := maps.Clone(e.nginx), maps.Clone(e.rondel)
 		for _, rule := range rules {
-			rule(e)
+			if nginx["status"] != "no connection" { // nothing excuses an answer at a port that nginx has closed
+				rule(e)
+			}
 		}
 		names := differing(e.nginx, e.rondel)
 		if len(names) == 0 {

@@ -97,6 +97,7 @@ func (c *converter) accessOf(r request) (g access) {
 	if c.lostRealIP != nil && len(rules.allow)+len(rules.deny) > 0 {
 		return lostAccess(s.last("allow"), fmt.Sprintf("clients have other addresses because of line %d", c.lostRealIP.Line))
 	}
+	rules = r.fitFamilies(rules)
 	if file := s.last("auth_basic_user_file"); file != nil && s.isOn("auth_basic") {
 		realm, name := c.expand(r, s.last("auth_basic").Arg(0)), c.expand(r, file.Arg(0))
 		if !isFixed(realm + name) {
@@ -128,6 +129,20 @@ func (c *converter) accessOf(r request) (g access) {
 		g.SkipFrom = texts(rules.allowed())
 	}
 	return g
+}
+
+// denyDoubleSlashes rejects the paths that nginx's rules read differently because of "merge_slashes off". That of
+// the default server counts, since nginx reads the path before the host.
+func (r request) denyDoubleSlashes() []answer {
+	for _, s := range []*server{r.listener.fallback, r.server} {
+		if d := s.last("merge_slashes"); d.Arg(0) == "off" && r.server.isGuarded() {
+			r.when = r.when.With(draft.Target, draft.List{`~^[^?]*(/|%2[Ff]){2}`})
+			a := r.deny(d, "their paths have two slashes in a row, which could avoid a rule: remove this route if the rules may read them as one")
+			a.At, a.Cites, a.Hint = place(d), nil, "two-slashes"
+			return []answer{a}
+		}
+	}
+	return nil
 }
 
 const loginNote = "after a login Rondel sets headers such as Remote-User, and removes those that a client has sent; files get Cache-Control: private"

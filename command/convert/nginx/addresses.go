@@ -56,7 +56,7 @@ func (r addressRules) lists() (allow, deny []string) {
 func (r addressRules) allowed() (list []netip.Prefix) {
 	allow := r.allow
 	if r.open {
-		allow = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+		allow = []netip.Prefix{allIPv4, allIPv6}
 	}
 	for _, n := range allow {
 		list = append(list, subtract(n, r.deny)...)

@@ -19,6 +19,7 @@ type doubts struct {
 	d        *directive      // the first that has any
 	redirect *directive      // the first of a whole path; it has doubts even if an earlier line takes that path
 	counts   *directive      // the first whose expression counts bytes
+	coarse   *directive      // the first for which ordinary paths count as doubtful, since it tests a new path
 	isUnseen bool            // the answers do not show what such a path would have got otherwise
 	sources  map[string]bool // of the paths that might avoid a rule
 }
@@ -46,7 +47,14 @@ func (all *doubts) addMoved(p *pattern.Pattern, zone string) {
 	for _, source := range p.Doubts {
 		if !all.isStricter[p] {
 			rest := anchor.ReplaceAllString(strings.TrimPrefix(source, "^"+pattern.Quote(p.Lead)), "$1")
-			all.sources["^"+pattern.Quote(zone)+".*(?:"+strings.TrimPrefix(rest, ".*")+")"] = true
+			moved := "^" + pattern.Quote(zone) + ".*(?:" + strings.TrimPrefix(rest, ".*") + ")"
+			if all.sources[moved] {
+				continue
+			}
+			all.sources[moved] = true
+			if re, err := regexp.Compile(moved); err != nil || re.MatchString(zone+"éé") || re.MatchString(zone+"éé/éé.a") {
+				all.coarse = cmp.Or(all.coarse, all.lines[p])
+			}
 		}
 	}
 }
@@ -101,6 +109,8 @@ func (c *converter) ruleForDoubts(s *server, answers [][]answer) *draft.Rule {
 	n := remark(all.d, "nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII "+outcome+"; ordinary paths are not affected")
 	if all.counts != nil {
 		n = note(all.counts, "the expression counts bytes, and a pattern counts characters, so a path outside ASCII "+outcome+": name the characters, as in [a-z0-9]{2}")
+	} else if all.coarse != nil && rejects {
+		n = note(all.coarse, "the expression matches bytes of a rewritten path, so some ordinary paths outside ASCII get 403: name the characters, as in [a-z0-9]")
 	}
 	if c.out.Notes = append(c.out.Notes, n); !rejects {
 		return nil

@@ -38,6 +38,9 @@ func takesStatusOfPage(status string) bool { return status == "=" || status == "
 // answerError answers with an error, or with what its error_page makes of it.
 func (c *converter) answerError(r request, status int) []answer {
 	a := r.respond(status)
+	if status >= 494 && status <= 497 { // nginx's own names for kinds of 400
+		a.Status = 400
+	}
 	if d := r.scope.errorPage(status); d != nil && !r.inErrorPage {
 		switch target, newStatus := pageOf(d); {
 		case isURL(target):

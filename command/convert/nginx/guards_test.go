@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -35,6 +36,9 @@ func TestConvert_keepsGuards(t *testing.T) {
 		{"if ($http_x_key != secret) { return 401; }", "/a/x", "401"},
 		{"try_files $uri /a/index.php =404;", "/a/x", "/r"},
 		{"internal; location /a/b/ {}", "/a/b/x", "404"},
+		{"return 408;", "/a/x", "403"},
+		{"return 499;", "/a/x", "403"},
+		{"return 497;", "/a/x", "400"},
 	} {
 		result := mustConvert(t, "server { root /r; location /a/ { "+c.body+" } }")
 		if got := load(t, result).ask(c.request); got != c.want || len(result.Differences) > 0 {
@@ -151,6 +155,10 @@ func TestConvert_anIndexKeepsTheConditionsOfItsLocation(t *testing.T) {
 
 func TestConvert_opensNothingByMerging(t *testing.T) {
 	t.Parallel()
+	machine, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
 	const versioned = `server { root /r; error_page 403 https://login.test/;
 		location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /static/$1 last; } location ~ \.sql$ { deny all; } }`
 	for _, c := range []struct{ text, request, want, message string }{
@@ -182,6 +190,11 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r;\nif ($request ~ a) { set $args ''; } if ($arg_k != 1) { return 403; } }", "/?k=1", "403", "2: requests are denied"},
 		{"map $uri $a { /admin 1; } map $a $b { 1 1; } server { root /r; set $c $b; rewrite ^ /b;\nif ($b) { return 403; } }", "/admin", "403", "2: requests are denied"},
 		{"server { root /r; location ~ /private/ { deny all; }\nrewrite ^/(.+)\\.\\d+\\.css$ /$1.css last; }", "/private/a.1.2.css", "403", "2: requests are denied"},
+		{"server { root /r; location ~ // { deny all; }\nmerge_slashes off; }", "/a/%2fb", "403", "2: requests are denied"},
+		{"server { root /r; location ~ // { deny all; }\nmerge_slashes off; }", "/a?b=//", "/r", "2: requests are denied"},
+		{"server { root /r;\nmerge_slashes off; } server { server_name a; root /r; location /b { deny all; } }", "http://a/a//b", "403", "2: requests are denied"},
+		{"server { root /r;\nmerge_slashes off; }", "/a//b", "/r", "2: routes read several slashes as one"},
+		{"server { root /r; }\nserver { server_name $hostname; deny all; }", "http://" + machine + "/", "403", "2: requests are denied"},
 		{"server { root /r;\nallow ::ffff:10.0.0.1; deny all; }", "/", "403", "2: requests are denied"},
 		{"server { listen 443 ssl; root /r;\nssl_conf_command VerifyMode Require; }", "https://a.test/", "403", "2: requests are denied"},
 		{"geo $http_closed { default 1; } server { root /r;\nif ($http_closed) { return 403; } }", "/", "403", "2: requests are denied"},
@@ -239,6 +252,19 @@ func TestConvert_keepsTheVersionOfTLS(t *testing.T) {
 		text := string(mustConvert(t, "ssl_protocols "+versions+"; server { listen 443 ssl; root /r; }").Text)
 		if strings.Contains(text, "tls_min_version") != want {
 			t.Errorf("%s:\n%s", versions, text)
+		}
+	}
+}
+
+func TestConvert_takesAnUnderscoreForAName(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"server { root /r; } server { server_name _; deny all; }":                "403",
+		"server { root /r; server_name _; } server { server_name _; deny all; }": "/r",
+	} {
+		all := load(t, mustConvert(t, text))
+		if got, other := all.ask("http://_/"), all.ask("/"); got != want || other != "/r" {
+			t.Errorf("%s: got %q, and %q for other hosts", text, got, other)
 		}
 	}
 }

@@ -74,3 +74,15 @@ func FuzzConvert(f *testing.F) {
 		}
 	})
 }
+
+func TestConvert_namesAnUntranslatableRewriteOnce(t *testing.T) {
+	t.Parallel()
+	const n = 20
+	result := mustConvert(t, "server { root /r;\n"+repeat(n, `rewrite ^/a%d/(?<!x)(.*) /b%[1]d/$1 last; location /b%[1]d/ { deny all; }`)+
+		repeat(n, `rewrite ^/c%d/(?<!x)(.*) /d%[1]d/$1 last; location /d%[1]d/ { root /o%[1]d; }`)+"}")
+	for _, text := range []string{string(result.Text), messages(result)} {
+		if denied, leftOut := strings.Count(text, "requests are denied"), strings.Count(text, "is left out"); denied != n || leftOut != n {
+			t.Errorf("%d are denied, and %d left out:\n%s", denied, leftOut, text)
+		}
+	}
+}

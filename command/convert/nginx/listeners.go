@@ -20,6 +20,8 @@ type listener struct {
 	fallback      *server // takes unknown hosts
 	lines         []*directive
 	ipv4, ipv6    family
+	isDualStack   bool                     // by "ipv6only=off"
+	strangers     map[*server]netip.Prefix // the family by which only Rondel lets clients reach a server
 	lostNames     []lostName
 }
 
@@ -46,6 +48,12 @@ func (l *listener) rank() int {
 	return rank
 }
 
+// hostBits orders a listener on all addresses before one of IPv4, and that before one of IPv6.
+func (l *listener) hostBits() int {
+	addr, _ := netip.ParseAddr(l.host) // "" has no bits
+	return addr.BitLen()
+}
+
 // parseListen returns the address of a listen, or false if Rondel cannot listen there.
 func parseListen(text string) (host, port string, ok bool) {
 	host, port, err := net.SplitHostPort(text)
@@ -58,7 +66,7 @@ func parseListen(text string) (host, port string, ok bool) {
 	switch host {
 	case "*", "0.0.0.0", "::":
 		host = ""
-	case "localhost", "::1":
+	case "localhost":
 		host = "127.0.0.1"
 	}
 	_, badHost := netip.ParseAddr(host)
@@ -89,48 +97,10 @@ func (c *converter) allListeners() (all []*listener) {
 			}
 			l.tls, l.proxyProtocol = l.tls || has("ssl") || s.isOn("ssl"), l.proxyProtocol || has("proxy_protocol")
 			l.servers, l.lines = slices.Compact(append(l.servers, s)), append(l.lines, d)
-			if isIPv6 := strings.HasPrefix(d.Arg(0), "[") && !has("ipv6only=off"); isIPv6 {
-				l.ipv6.add(s, d)
-			} else {
-				l.ipv4.add(s, d)
-			}
-			l.fallback = cmp.Or(l.ipv4.fallback, l.ipv6.fallback)
+			l.addToFamily(s, d)
 		}
 	}
 	return all
-}
-
-// family is what a listener has for IPv4 or for IPv6. Rondel's listener is the same for both.
-type family struct {
-	lines    map[*server]*directive
-	fallback *server
-}
-
-func (f *family) add(s *server, d *directive) {
-	if f.lines == nil || slices.Contains(d.Args, "default_server") || slices.Contains(d.Args, "default") {
-		f.fallback = s
-	}
-	if f.lines == nil {
-		f.lines = map[*server]*directive{}
-	}
-	f.lines[s] = d
-}
-
-// checkFamilies reports the servers that nginx has only for IPv6, and notes those that it has only for IPv4 beside others.
-func (c *converter) checkFamilies(l *listener) {
-	if isOneAddress := strings.Contains(l.host, ":"); isOneAddress || l.ipv6.lines == nil {
-		return
-	}
-	for _, s := range l.servers {
-		if l.ipv4.lines[s] == nil {
-			c.report(l.ipv6.lines[s], "the server is also reachable over IPv4: add allow to its routes if it must not be")
-		} else if l.ipv6.lines[s] == nil {
-			c.out.Notes = append(c.out.Notes, remark(l.ipv4.lines[s], "the server is also reachable over IPv6"))
-		}
-	}
-	if s := l.ipv6.fallback; s != l.fallback && l.ipv4.lines[s] != nil && l.ipv6.lines[l.fallback] != nil {
-		c.report(l.ipv6.lines[s], "unknown hosts get the default server of IPv4 also over IPv6")
-	}
 }
 
 // chooseListeners returns the listeners that the proxy takes over, that for HTTP first. The servers of others are
@@ -138,7 +108,7 @@ func (c *converter) checkFamilies(l *listener) {
 func (c *converter) chooseListeners() (chosen []*listener) {
 	all, p := c.allListeners(), &c.out.Proxy
 	slices.SortStableFunc(all, func(a, b *listener) int {
-		return cmp.Or(strings.Compare(a.scheme(), b.scheme()), cmp.Compare(a.rank(), b.rank()), cmp.Compare(min(len(a.host), 1), min(len(b.host), 1)))
+		return cmp.Or(strings.Compare(a.scheme(), b.scheme()), cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.hostBits(), b.hostBits()))
 	})
 	for _, l := range all {
 		if n := len(chosen); n == 0 || chosen[n-1].tls != l.tls {
@@ -153,8 +123,8 @@ func (c *converter) chooseListeners() (chosen []*listener) {
 			kept.denyServers(l.servers)
 		}
 	}
+	c.checkFamilies(chosen)
 	for _, l := range chosen {
-		c.checkFamilies(l)
 		for _, s := range l.servers {
 			c.readNames(s, l)
 		}

@@ -215,8 +215,15 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`rewrite ^/v/(.*)$ /$1; location / { try_files $uri $uri/ @a; } location @a { deny all; }` + fmt.Sprintf(php, ""), "/{rest}/", "no directory below the root", "line break"},
 		{`auth_basic A; auth_basic_user_file /u; if ($closed) { return 403; } error_page 404 /404.html; location /a/ { return 404; }`, "{status}.html", "the login of the page", ""},
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive = false", "", ""},
+		{"max_ranges 0;", "", "can still ask for parts", ""},
+		{"max_ranges 1;", "", "", ""},
+		{"location /a/ { client_max_body_size 1k; return 204; }", "", "instead of 413", ""},
+		{"location /a/ { client_max_body_size 9m; }", "", "", ""},
+		{`rewrite ^/v/(.*)$ /$1 last; location ~ ^/./ { return 204; } location / { deny all; }`, "odd-paths", "some ordinary paths outside ASCII get 403", ""},
+		{"limit_req_status 429; location /a/ { limit_req zone=all; }", "rate_limit", "", "counts for itself"},
+		{"limit_req_status 429; location /a/ { limit_req zone=all; } location /b/ { root /b; limit_req zone=all; }", "rate_limit", "counts once for all locations", "counts for itself"},
 	} {
-		result := mustConvert(t, "map $arg_a $closed { 1 1; } server { root /r; "+c.text+" }")
+		result := mustConvert(t, "map $arg_a $closed { 1 1; } limit_req_zone $remote_addr zone=all:1m rate=1r/s; server { root /r; "+c.text+" }")
 		result.Notes = slices.DeleteFunc(result.Notes, func(n draft.Note) bool { return n.Text == controlNote || n.Text == loginNote }) // see the converted files
 		said, notes := messages(result), fmt.Sprint(result.Notes)
 		if !strings.Contains(string(result.Text), c.output) || strings.Contains(string(result.Text), "501") ||
@@ -337,6 +344,20 @@ func TestConvert_reportsADirectoryThatAnExpressionFindsNoIndexIn(t *testing.T) {
 	}
 	for body, isReported := range map[string]bool{"expires 1h;": true, "index start.html;": true, "try_files $uri =404;": false, "return 410;": false} {
 		said := messages(mustConvert(t, "server { root "+root+`; location / { index start.html; } location ~ \.2$ { `+body+" } }"))
+		if strings.Contains(said, "/v1.2 gets no redirect") != isReported {
+			t.Errorf("%s: got %q", body, said)
+		}
+	}
+}
+
+func TestConvert_findsTheUsualIndexInTheRouteOfAnExtension(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := errors.Join(os.Mkdir(root+"/v1.2", 0o755), os.WriteFile(root+"/v1.2/index.html", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for body, isReported := range map[string]bool{"expires 1h;": false, "try_files $uri $uri/ =404;": false, "try_files $uri $uri/ /a.html;": true} {
+		said := messages(mustConvert(t, "server { root "+root+`; location ~ \.2$ { `+body+" } }"))
 		if strings.Contains(said, "/v1.2 gets no redirect") != isReported {
 			t.Errorf("%s: got %q", body, said)
 		}

@@ -33,6 +33,17 @@ func (c *converter) checkTarget(r request, a answer) answer {
 	return a
 }
 
+// fitNewPaths adjusts a refusal to the other routes whose new paths lead to its location. It must be called after all
+// requests of the server have been followed, since checkTarget and checkBypassed find those routes.
+func (a *answer) fitNewPaths() {
+	l := a.from.location()
+	if a.Status == 404 && l.takesNewPaths {
+		const why = "the route's only candidate is never served, so clients get 404; respond would also reject the rewrites that lead here"
+		a.Status, a.Notes = 0, append(slices.Clip(a.Notes), remark(l.last("internal"), why))
+	}
+	a.GuardsNewPaths = a.Status >= 400 && l.guardsNewPaths
+}
+
 // ruleForSomeTargets returns a location with further rules that may match a request's new path, although not its own, or nil.
 func (c *converter) ruleForSomeTargets(r request, passed draft.Guards, lead string, regexes []*scope) *scope {
 	if strings.HasPrefix(r.uri, vPath) { // it begins with the client's, and checkBypassed has the locations for its ending

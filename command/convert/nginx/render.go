@@ -19,11 +19,8 @@ func (c *converter) render(a answer) *draft.Rule {
 	if a.Status == notKept {
 		a.Status = 501
 	}
-	l := a.from.location()
-	if a.Status == 404 && l.takesNewPaths { // respond would reject those too, so it becomes a route without candidates
-		a.Status = 0
-	}
-	a.GuardsNewPaths = a.Status >= 400 && l.guardsNewPaths
+	a.fitNewPaths()
+	a.checkBodyLimit()
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)
 	if restInName.MatchString(templates) { // {rest} would begin a segment
 		if p := c.Capturing(a.zone, a.Pattern); p != nil && !capture.MatchString(templates) {

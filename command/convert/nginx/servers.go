@@ -47,7 +47,7 @@ func (c *converter) readNames(s *server, l *listener) {
 			name := strings.ToLower(written)
 			bare := strings.TrimPrefix(strings.TrimPrefix(name, "*"), ".")
 			switch {
-			case name == "_":
+			case name == "_" && (s == l.fallback || s != l.firstNamed(name)): // it is no special name, but mostly that of the default server
 			case name == "" && s != l.fallback && s.isGuarded():
 				l.denyName(d, "", "a route cannot be for requests without a host")
 			case isHost(bare) && strings.HasPrefix(name, "."):
@@ -66,6 +66,16 @@ func (c *converter) readNames(s *server, l *listener) {
 	for _, name := range s.names {
 		c.named[name] = true
 	}
+}
+
+// firstNamed returns the first server that has a name as it is written, or nil.
+func (l *listener) firstNamed(name string) *server {
+	for _, s := range l.servers {
+		if slices.ContainsFunc(s.own["server_name"], func(d *directive) bool { return slices.Contains(d.Args, name) }) {
+			return s
+		}
+	}
+	return nil
 }
 
 func isHost(name string) bool {

@@ -129,7 +129,7 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 		if !strings.HasPrefix(host, "*") {
 			r.host = host
 		}
-		found := append(r.denyNames(denied), c.serve(r)...)
+		found := slices.Concat(r.denyNames(denied), r.denyDoubleSlashes(), c.serve(r))
 		if answers = append(answers, found); len(found) > maxRules {
 			c.fail(s.d, "requests below %s would need more than %d routes", z.Path, maxRules)
 		}

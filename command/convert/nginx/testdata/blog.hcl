@@ -7,6 +7,7 @@
 
 proxy {
   http            = ":80"
+  ipv4_only       = true
   strict_requests = true
   limits { request_body = "64MiB" }
   headers {

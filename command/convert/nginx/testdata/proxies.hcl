@@ -4,6 +4,7 @@
 
 proxy {
   http            = ":80"
+  ipv4_only       = true
   strict_requests = true
   compress        = ["gzip"]
   limits { request_body = "20MiB" }

@@ -5,6 +5,7 @@
 
 proxy {
   http            = ":8080"
+  ipv4_only       = true
   strict_requests = true
   headers { response = { X-Content-Type-Options = "nosniff" } }
 }

@@ -9,6 +9,7 @@
 
 proxy {
   http            = ":80"
+  ipv4_only       = true
   strict_requests = true
   limits { request_body = "1MiB" }
   headers {

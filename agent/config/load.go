@@ -130,6 +130,9 @@ func (l *loader) check() {
 	r.Session.checkBackend(l, &r.Cluster)
 	r.API.check(l, r.Network)
 	r.Proxy.check(l)
+	if r.Proxy.IPv4Only && r.Network.Bind.IsUnspecified() && r.Network.Advertise.Is6() {
+		l.warn("proxy.ipv4_only", true, "makes the proxy refuse clients at this machine's address "+r.Network.Advertise.String())
+	}
 	r.Redis.check(l, r.API, r.Join.Insecure)
 	r.Telemetry.check(l)
 	if r.Cluster.Durability == Disk && r.Dev {

@@ -2,7 +2,6 @@ package frontend
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/internal/activation"
@@ -53,17 +52,5 @@ func (f *Frontend) refuseClients() bool {
 func (f *Frontend) reopenPorts() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.proxy.Listen() // a reload may have opened some
-	for i := range f.ports.open {
-		p := &f.ports.open[i]
-		l, err := f.ports.listen("tcp"+p.family, "proxy", f.config.Load().PortAdvice(p.option), netip.AddrPortFrom(p.addr.Addr(), netip.MustParseAddrPort(p.Addr().String()).Port()))
-		if err != nil {
-			closePorts(f.ports.open[:i], nil)
-			return err
-		}
-		p.Listener, p.http3 = l, nil
-	}
-	f.secure(f.ports.open)
-	f.proxy.Listen(f.ports.listeners()...)
-	return nil
+	return f.reopen() // a reload may have opened some
 }

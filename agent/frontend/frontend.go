@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -191,7 +192,7 @@ func (f *Frontend) RunAccessLog(ctx context.Context) error { return f.access.Run
 
 // Reload takes over another configuration, as a whole or not at all. It calls also
 // in between: if that fails, everything is as it was.
-func (f *Frontend) Reload(next config.Runtime, also func() error) error {
+func (f *Frontend) Reload(next config.Runtime, also func() error) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old := f.config.Load()
@@ -201,6 +202,14 @@ func (f *Frontend) Reload(next config.Runtime, also func() error) error {
 	}
 	commitACME, err := f.authority.prepare(next.Proxy)
 	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, f.setIPv4Only(old.Proxy.IPv4Only))
+		}
+	}()
+	if err = f.setIPv4Only(next.Proxy.IPv4Only); err != nil {
 		return err
 	}
 	ports, err := f.ports.bind(&next)

@@ -2,7 +2,6 @@ package frontend
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -30,7 +29,16 @@ type port struct {
 	http3  *http3.Listener // at the UDP port of the same number; nil: none
 	option string
 	addr   netip.AddrPort // as configured; the listener's own may have another port
-	family string         // "4" if it refuses IPv6, as the ending of a network's name
+
+	isIPv4Only bool
+}
+
+// network returns the name by which package net opens the port for "tcp" or "udp".
+func (p *port) network(protocol string) string {
+	if p.isIPv4Only && p.addr.Addr().IsUnspecified() {
+		return protocol + "4"
+	}
+	return protocol
 }
 
 // The options that open a port.
@@ -101,25 +109,49 @@ func (p *Ports) bind(cfg *config.Runtime) (ports []port, err error) {
 		if !next.addr.IsValid() {
 			continue
 		}
-		if cfg.Proxy.IPv4Only && next.addr.Addr().IsUnspecified() {
-			next.family = "4"
-		}
+		next.isIPv4Only = cfg.Proxy.IPv4Only
 		same := func(o port) bool { return o.option == next.option && o.addr == next.addr }
-		switch i := slices.IndexFunc(p.open, same); {
-		case i < 0:
-			next.Listener, err = p.listen("tcp"+next.family, want.what, cfg.PortAdvice(next.option), next.addr)
-		case p.open[i].family != next.family:
-			err = fmt.Errorf("proxy.ipv4_only cannot change while the port of %s is open: restart the agent", next.option)
-		default:
+		if i := slices.IndexFunc(p.open, same); i >= 0 {
 			next = p.open[i]
-		}
-		if err != nil {
+		} else if next.Listener, err = p.listen(next.network("tcp"), want.what, cfg.PortAdvice(next.option), next.addr); err != nil {
 			closePorts(ports, p.open)
 			return nil, err
 		}
 		ports = append(ports, next)
 	}
 	return ports, nil
+}
+
+// reopen closes the ports, and opens them again under the same numbers. After an error they are closed. The caller holds f.mu.
+func (f *Frontend) reopen() error {
+	f.proxy.Listen()
+	for i := range f.ports.open {
+		p := &f.ports.open[i]
+		l, err := f.ports.listen(p.network("tcp"), "proxy", f.config.Load().PortAdvice(p.option), netip.AddrPortFrom(p.addr.Addr(), netip.MustParseAddrPort(p.Addr().String()).Port()))
+		if err != nil {
+			closePorts(f.ports.open[:i], nil)
+			return err
+		}
+		p.Listener, p.http3 = l, nil
+	}
+	f.secure(f.ports.open)
+	f.proxy.Listen(f.ports.listeners()...)
+	return nil
+}
+
+// setIPv4Only applies that option to the open ports. A socket cannot change its family, so they are reopened. The caller holds f.mu.
+func (f *Frontend) setIPv4Only(on bool) error {
+	isChanged := false
+	for i := range f.ports.open {
+		p := &f.ports.open[i]
+		before := p.network("tcp")
+		p.isIPv4Only = on
+		isChanged = isChanged || p.network("tcp") != before
+	}
+	if !isChanged {
+		return nil
+	}
+	return f.reopen()
 }
 
 // closePorts closes the ports of a list that are not in another.
@@ -148,7 +180,7 @@ func (f *Frontend) secure(ports []port) {
 			p.http3 = nil // the proxy closes it
 		} else if tcp, ok := secure.Listener.(*net.TCPListener); ok && p.http3 == nil {
 			var err error
-			if p.http3, err = f.listenHTTP3("udp"+p.family, tcp); err != nil {
+			if p.http3, err = f.listenHTTP3(p.network("udp"), tcp); err != nil {
 				f.log.Warn("HTTP/3 is off, HTTP/1.1 and HTTP/2 work: its UDP port cannot be opened; free it and restart the agent, or set proxy.http3 = false", "addr", p.Addr(), "advice", f.config.Load().PortAdvice(tlsPort), "error", err)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/netip"
-	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -76,10 +75,6 @@ func TestPorts_onlyIPv4(t *testing.T) {
 				if netip.MustParseAddrPort(l.Addr().String()).Addr().Is4() != only {
 					t.Errorf("%s with ipv4_only = %t: a listener is at %s %s", all, only, l.Addr().Network(), l.Addr())
 				}
-			}
-			cfg.Proxy.IPv4Only = !only
-			if _, err := p.bind(&cfg); err == nil || !strings.Contains(err.Error(), "restart the agent") {
-				t.Errorf("%s: a change of ipv4_only to %t gets %v", all, !only, err)
 			}
 		}
 	}

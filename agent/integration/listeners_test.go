@@ -10,12 +10,15 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
+	"github.com/rondel-project/rondel/internal/agents"
+	"github.com/rondel-project/rondel/internal/needtest"
 )
 
 // A reload moves listeners and turns TLS on and off. Open connections continue.
@@ -118,6 +121,47 @@ func TestReload_movesListeners(t *testing.T) {
 				t.Errorf("no figure %s", name)
 			}
 		}
+	}
+}
+
+func TestReload_changesTheFamilyOfAnOpenPort(t *testing.T) {
+	t.Parallel()
+	if l, err := net.Listen("tcp", "[::1]:0"); err != nil || l.Close() != nil {
+		needtest.Missing(t, "IPv6 on loopback", "sysctl net.ipv6.conf.lo.disable_ipv6=0")
+	}
+	s := newSite(t, 1, 1)
+	a := s.agents[0]
+	next := a.Cluster.Config()
+	port, err := agents.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	next.Proxy.HTTP = netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(port))
+	reload := func(isIPv4Only bool) error {
+		next.Proxy.IPv4Only = isIPv4Only
+		return a.Reload(next)
+	}
+	at := func(host string) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+	responds := func(host string) bool {
+		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
+		resp, err := client.Get("http://" + at(host))
+		return err == nil && resp.Body.Close() == nil
+	}
+	for _, isIPv4Only := range []bool{false, true, false, true} {
+		if err := reload(isIPv4Only); err != nil {
+			t.Fatal(err)
+		}
+		if v4, v6 := responds("127.0.0.1"), responds("::1"); !v4 || v6 == isIPv4Only {
+			t.Fatalf("ipv4_only = %t: IPv4 %t, IPv6 %t", isIPv4Only, v4, v6)
+		}
+	}
+	taken, err := net.Listen("tcp6", at("::1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = taken.Close() }()
+	if err := reload(false); err == nil || !responds("127.0.0.1") {
+		t.Errorf("the port is taken for IPv6, and the reload gets %v or leaves it closed", err)
 	}
 }
 

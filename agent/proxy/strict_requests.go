@@ -10,8 +10,8 @@ import (
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 )
 
-// rejectUnusual applies the option strict_requests. It rejects what nginx rejects before it looks at a site's rules, because
-// those rules may rely on it. For example, an application may take the method "Post" for POST.
+// rejectUnusual applies the option strict_requests. It rejects the requests that rules written for nginx do not expect, since
+// nginx rejects nearly all of them before it looks at a site. For example, an application may take the method "Post" for POST.
 func (x *exchange) rejectUnusual() verdict {
 	if !x.snap.cfg.StrictRequests {
 		return proceed
@@ -50,7 +50,11 @@ func hasEmptyLabel(host []byte) bool {
 // namesTwoHosts reports whether the target is a URL whose host is not that of the header. nginx would use each for some of its rules.
 func namesTwoHosts(q *http1.Request) bool {
 	header := q.Value("host")
-	return header != nil && !bytes.EqualFold(header, q.Host)
+	return header != nil && !bytes.EqualFold(withoutUsualPort(header), withoutUsualPort(q.Host))
+}
+
+func withoutUsualPort(host []byte) []byte {
+	return bytes.TrimSuffix(bytes.TrimSuffix(host, []byte(":80")), []byte(":443"))
 }
 
 var singleHeaders = [...]string{

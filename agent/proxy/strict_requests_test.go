@@ -17,7 +17,7 @@ func TestStrictRequests_rejectWhatNginxRejects(t *testing.T) {
 		"GET /../a" + host: 400, "GET /a/%2e%2e/.." + host: 400, "GET /a/../b" + host: 200, "GET /..a" + host: 200,
 		"GET / HTTP/1.1\r\nHost: a..b\r\n": 400, "GET / HTTP/1.1\r\nHost: \r\n": 400, "GET / HTTP/1.1\r\nHost: [::1]:80\r\n": 200,
 		"GET / HTTP/1.1\r\nHost: a.b.\r\n": 200, "GET / HTTP/1.0\r\n": 200,
-		"GET http://y/" + host: 400, "GET http://X/" + host: 200,
+		"GET http://y/" + host: 400, "GET http://X/" + host: 200, "GET http://x:80/" + host: 200,
 		"GET /" + host + "Authorization: a\r\nauthorization: b\r\n": 400, "GET /" + host + "Authorization: a\r\nIf-Match: b\r\n": 200,
 		"GET /" + host + "Accept: a\r\nAccept: b\r\n": 200,
 	}

@@ -38,7 +38,7 @@ func ListenPacket(network string, addr netip.AddrPort) (net.PacketConn, error) {
 	return net.ListenPacket(network, addr.String())
 }
 
-// ErrIPv6 says that a port for IPv4 alone was asked for.
+// ErrIPv6 says that the service manager's socket accepts IPv6, although the network is only for IPv4.
 var ErrIPv6 = errors.New("the service manager has opened it for IPv6")
 
 // checkFamily returns a socket that the service manager has opened, or closes it if it accepts more clients than the network has.

@@ -73,6 +73,7 @@ type listener struct {
 	net.Listener
 	sockets *netloop.Listener // the same, for connections without a net.Conn; nil: all have one
 	closed  chan struct{}     // it was removed
+	ended   chan struct{}     // Run has stopped accepting from it, and has closed it
 }
 
 // New returns a Set without any listener.
@@ -90,15 +91,22 @@ func New(opt Options) *Set {
 
 // Listen sets the listeners. Those that are missing in the list are closed after they
 // have accepted the clients that wait there; their connections stay. While Run runs it
-// accepts from new ones at once.
+// accepts from new ones at once. Listen returns when the old ports are free.
 func (s *Set) Listen(list ...net.Listener) {
+	for _, l := range s.replace(list) {
+		<-l.ended
+	}
+}
+
+// replace returns the removed listeners that are still open.
+func (s *Set) replace(list []net.Listener) (expiring []*listener) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ended {
 		for _, ln := range list {
 			ln.Close() // Run has ended
 		}
-		return
+		return nil
 	}
 	var kept []*listener
 	for _, l := range s.list {
@@ -109,13 +117,15 @@ func (s *Set) Listen(list ...net.Listener) {
 		close(l.closed)
 		if s.start == nil || !l.expire() {
 			l.close() // it cannot expire
+		} else {
+			expiring = append(expiring, l)
 		}
 	}
 	for _, ln := range list {
 		if slices.ContainsFunc(s.list, func(l *listener) bool { return l.Listener == ln }) {
 			continue
 		}
-		l := &listener{Listener: ln, closed: make(chan struct{})}
+		l := &listener{Listener: ln, closed: make(chan struct{}), ended: make(chan struct{})}
 		kept = append(kept, l)
 		if s.start != nil {
 			s.start(l)
@@ -123,6 +133,7 @@ func (s *Set) Listen(list ...net.Listener) {
 	}
 	s.list = kept
 	s.http3.Store(slices.ContainsFunc(kept, func(l *listener) bool { _, ok := l.Listener.(*http3.Listener); return ok }))
+	return expiring
 }
 
 // AcceptsHTTP3 reports whether clients can use HTTP/3.
@@ -142,6 +153,7 @@ func (s *Set) Run(ctx context.Context) error {
 				cancel(err)
 			}
 			l.close()
+			close(l.ended)
 		})
 	}
 	for _, l := range s.list {

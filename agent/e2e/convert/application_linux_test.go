@@ -179,7 +179,7 @@ func decodeParams(b []byte) map[string]string {
 		key, value := string(b[:name]), string(b[name:end])
 		if earlier, ok := params[key]; ok && key == "HTTP_COOKIE" { // nginx joins a repeated header itself since 1.23
 			value = earlier + "; " + value
-		} else if ok && strings.HasPrefix(key, "HTTP_") {
+		} else if ok && strings.HasPrefix(key, "HTTP_") && key != "HTTP_HOST" { // only the file can repeat that, and PHP takes the last
 			value = earlier + ", " + value
 		}
 		params[key], b = value, b[end:]

@@ -341,6 +341,9 @@ func upstreamGetsClientsHost(e *exchange) {
 	if e.rondel["sent Host"] == e.url().Host && mayDiffer(e.nginx["sent Host"]) {
 		e.ignore("sent Host")
 	}
+	if isBare := e.config.servers()[0].file == wrapperFile; isBare && e.rondel["SERVER_NAME"] == e.url().Hostname() { // the rig's server has no name
+		e.ignore("SERVER_NAME")
+	}
 	if port := (&url.URL{Host: e.url().Host}).Port(); e.rondel["SERVER_PORT"] == cmp.Or(port, map[bool]string{false: "80", true: "443"}[e.tls]) {
 		e.ignore("SERVER_PORT")
 	}

@@ -22,7 +22,7 @@ type Config struct {
 type Proxy struct {
 	At            Place
 	HTTP, HTTPS   string
-	OnlyIPv4      bool
+	IPv4Only      bool
 	Certificates  [][2]string // each with its key
 	Disabled      bool        // HTTPS and the certificates are only comments
 	RedirectHTTPS bool

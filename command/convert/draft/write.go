@@ -112,7 +112,7 @@ func (p *Proxy) write(l *lines) {
 		}
 		*l = append(*l, option)
 	}
-	l.flag("ipv4_only", p.OnlyIPv4)
+	l.flag("ipv4_only", p.IPv4Only)
 	l.flag("strict_requests", true)
 	if p.Compress {
 		l.list("compress", []string{"gzip"})

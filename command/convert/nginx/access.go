@@ -131,20 +131,6 @@ func (c *converter) accessOf(r request) (g access) {
 	return g
 }
 
-// denyDoubleSlashes rejects the paths that nginx's rules read differently because of "merge_slashes off". That of
-// the default server counts, since nginx reads the path before the host.
-func (r request) denyDoubleSlashes() []answer {
-	for _, s := range []*server{r.listener.fallback, r.server} {
-		if d := s.last("merge_slashes"); d.Arg(0) == "off" && r.server.isGuarded() {
-			r.when = r.when.With(draft.Target, draft.List{`~^[^?]*(/|%2[Ff]){2}`})
-			a := r.deny(d, "their paths have two slashes in a row, which could avoid a rule: remove this route if the rules may read them as one")
-			a.At, a.Cites, a.Hint = place(d), nil, "two-slashes"
-			return []answer{a}
-		}
-	}
-	return nil
-}
-
 const loginNote = "after a login Rondel sets headers such as Remote-User, and removes those that a client has sent; files get Cache-Control: private"
 
 // noteLogin says once what a login adds to requests and responses.

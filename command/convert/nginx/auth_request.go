@@ -92,6 +92,8 @@ func (c *converter) authHeaders(r request) (lines, reason string) {
 		switch {
 		case slices.Contains(fixedHeaders, lower), slices.ContainsFunc(sentToAuth[lower], func(own string) bool { return r.settled(own) == r.settled(value) }):
 		case value == unknown("http_"+strings.ReplaceAll(lower, "-", "_")) && (lower == "cookie" || lower == "authorization"):
+		case lower == "x-forwarded-proto" && c.isFromClient(value):
+			c.out.Notes = append(c.out.Notes, c.forwardingNote(d))
 		case ok && isHeader(name, written) && !isRepeated && (lower != "host" || value != ""):
 			headers[name] = written
 		default:

@@ -92,7 +92,7 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	isCache := isAboutFiles && !st.redirectsOrRewrites() && !st.body.mayReject() && !isUnknown(file) && file != c.valueOf(r, "request_filename") // a copy of the page, which is taken to be missing
 	if isSwitch {
 		reason = "a file cannot switch routes: for maintenance, write a route with respond, and run rondel reload"
-	} else if st.body.mayReject() || st.body.leadsToRules(st.body.own["error_page"]) || c.sortsClients(st) {
+	} else if st.body.mayReject() || st.body.leadsToRules(st.body.own["error_page"]) || c.sortsClients(r, st) {
 		return []answer{r.deny(st.d, reason)}
 	}
 	skip := func(r request) []answer {
@@ -115,16 +115,20 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 }
 
 // identifies finds the variables that have a client's address or name.
-var identifies = regexp.MustCompile(`^(binary_|realip_)?remote_|^ssl_client_`)
+var identifies = regexp.MustCompile(`^(binary_|realip_)?remote_|^ssl_client_|^proxy_protocol_|^proxy_add_x_forwarded_for$`)
 
 // sortsClients reports whether an if may keep clients from the usual answer without an error. Another root or upstream is
 // mostly a variant of the site, so it counts only if the client's address or name chooses it.
-func (c *converter) sortsClients(st *step) bool {
+func (c *converter) sortsClients(r request, st *step) bool {
 	if st.redirectsOrRewrites() {
 		return c.isAboutClients(st.d)
 	}
 	isIdentity := func(name string) bool { return identifies.MatchString(name) || c.definedBy[name] == "geo" }
-	return (st.body.handler != nil || st.body.own["root"] != nil) && slices.ContainsFunc(c.variablesIn(st.d.Arg(0)), isIdentity)
+	tested := strings.Join(st.d.Args, " ")
+	for _, name := range c.variablesIn(tested) { // set may have copied the address
+		tested += " " + strings.ReplaceAll(r.variables[name], "${?", "${")
+	}
+	return (st.body.handler != nil || st.body.own["root"] != nil) && slices.ContainsFunc(c.variablesIn(tested), isIdentity)
 }
 
 // isAboutClients reports whether a condition may say who the client is.

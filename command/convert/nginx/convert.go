@@ -42,6 +42,8 @@ type converter struct {
 	definedBy   map[string]string       // the directive that defines a variable: map, geo or split_clients
 	rateUsers   map[string]*scope       // the first location that counts for each zone of limit_req
 
+	isUnderscoreAName bool // see hasUnderscoreApart
+
 	isBare       bool       // the file has locations without a server
 	verifies     bool       // some upstream's certificate is verified
 	hasLogin     bool       // some route has a login, and the note about it is written

@@ -28,12 +28,17 @@ func (f *family) add(s *server, d *directive) {
 
 // addToFamily adds a server's listen to the family of its address.
 func (l *listener) addToFamily(s *server, d *directive) {
-	if strings.HasPrefix(d.Arg(0), "[") {
-		l.ipv6.add(s, d)
-	} else {
+	if !strings.HasPrefix(d.Arg(0), "[") {
 		l.ipv4.add(s, d)
+		return
 	}
-	if l.isDualStack = l.isDualStack || slices.Contains(d.Args, "ipv6only=off"); l.isDualStack {
+	l.ipv6.add(s, d)
+	l.isDualStack = l.isDualStack || slices.Contains(d.Args, "ipv6only=off")
+}
+
+// settleFamilies is called once all servers have been added.
+func (l *listener) settleFamilies() {
+	if l.isDualStack && l.ipv4.lines == nil { // one line opens the socket for all servers
 		l.ipv4 = l.ipv6
 	}
 	l.fallback = cmp.Or(l.ipv4.fallback, l.ipv6.fallback)
@@ -43,18 +48,18 @@ func (l *listener) addToFamily(s *server, d *directive) {
 func (c *converter) checkFamilies(listeners []*listener) {
 	wide := slices.DeleteFunc(slices.Clone(listeners), func(l *listener) bool { return l.host != "" })
 	if !slices.ContainsFunc(wide, func(l *listener) bool { return l.ipv6.lines != nil }) {
-		c.out.Proxy.OnlyIPv4 = len(wide) > 0 && !c.isBare // bare locations do not say where their server listens
+		c.out.Proxy.IPv4Only = len(wide) > 0 && !c.isBare // bare locations do not say where their server listens
 		return
 	}
 	for _, l := range wide {
-		l.strangers = map[*server]netip.Prefix{}
+		l.otherFamily = map[*server]netip.Prefix{}
 		for _, s := range l.servers {
 			if l.ipv4.lines[s] == nil {
-				l.strangers[s] = allIPv4
-				c.report(l.ipv6.lines[s], "the server is also reachable over IPv4: add allow to its routes if it must not be")
+				l.otherFamily[s] = allIPv4
+				c.report(l.ipv6.lines[s], "the server is also reachable over IPv4, except where a route's deny has got 0.0.0.0/0: add allow to its routes if it must not be")
 			} else if l.ipv6.lines[s] == nil {
-				l.strangers[s] = allIPv6
-				c.report(l.ipv4.lines[s], "the server is also reachable over IPv6, which the file accepts elsewhere: set ipv4_only in proxy if no server needs that")
+				l.otherFamily[s] = allIPv6
+				c.report(l.ipv4.lines[s], "the server is also reachable over IPv6, except where a route's deny has got ::/0: set ipv4_only in proxy if no server needs IPv6, or add listen [::] here and convert again")
 			}
 		}
 		if s := l.ipv6.fallback; s != l.fallback && l.ipv4.lines[s] != nil && l.ipv6.lines[l.fallback] != nil {
@@ -72,8 +77,8 @@ var (
 // fitFamilies returns address rules that hold for the clients of Rondel's listener as the original ones do for nginx's.
 func (r request) fitFamilies(rules addressRules) addressRules {
 	// A list of banned networks need not name a family that cannot connect. A load balancer may still report such clients.
-	if strangers, ok := r.listener.strangers[r.server]; ok && len(rules.deny) > 0 && !rules.closed && r.scope.last("set_real_ip_from") == nil {
-		rules.deny = append(rules.deny, subtract(strangers, rules.allow)...)
+	if otherFamily, ok := r.listener.otherFamily[r.server]; ok && len(rules.deny) > 0 && !rules.closed && r.scope.last("set_real_ip_from") == nil {
+		rules.deny = append(rules.deny, subtract(otherFamily, rules.allow)...)
 	}
 	// At a socket for both families, nginx gives IPv4 clients the rules for IPv6 if there are no others.
 	hasIPv4 := rules.open || rules.closed || slices.ContainsFunc(slices.Concat(rules.allow, rules.deny), allIPv4.Overlaps)

@@ -10,12 +10,13 @@ func TestConvert_keepsAddressFamiliesApart(t *testing.T) {
 	const both = " server { listen 80; listen [::]:80; server_name b.test; }"
 	for _, c := range []struct {
 		text       string
-		isOnlyIPv4 bool
+		isIPv4Only bool
 		want       string // for a request to the first server
 		difference string
 	}{
 		{"server { deny 10.0.0.1; }", true, "deny[10.0.0.1/32]", ""},
 		{"server { listen *:80; deny 10.0.0.1; }", true, "deny[10.0.0.1/32]", ""},
+		{"server { listen 80 ipv6only=off; deny 10.0.0.1; }", true, "deny[10.0.0.1/32]", ""},
 		{"location / { root /r; deny 10.0.0.1; }", false, "deny[10.0.0.1/32]", ""},
 		{"server { listen 127.0.0.1:80; deny 10.0.0.1; }", false, "deny[10.0.0.1/32]", ""},
 		{"server { listen [::1]:80; listen 127.0.0.1:80; }", false, "", "which is 127.0.0.1:80"},
@@ -30,7 +31,7 @@ func TestConvert_keepsAddressFamiliesApart(t *testing.T) {
 	} {
 		result := mustConvert(t, c.text)
 		got, said := load(t, result).ask("/a"), messages(result)
-		if !strings.Contains(got, c.want) || strings.Contains(got, "deny") != (c.want != "") || strings.Contains(string(result.Text), "ipv4_only  ") != c.isOnlyIPv4 ||
+		if !strings.Contains(got, c.want) || strings.Contains(got, "deny") != (c.want != "") || strings.Contains(string(result.Text), "ipv4_only  ") != c.isIPv4Only ||
 			!strings.Contains(said, c.difference) || (said == "") != (c.difference == "") {
 			t.Errorf("%s: got %q, want %q\n%s%s", c.text, got, c.want, said, result.Text)
 		}

@@ -192,8 +192,8 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; location ~ /private/ { deny all; }\nrewrite ^/(.+)\\.\\d+\\.css$ /$1.css last; }", "/private/a.1.2.css", "403", "2: requests are denied"},
 		{"server { root /r; location ~ // { deny all; }\nmerge_slashes off; }", "/a/%2fb", "403", "2: requests are denied"},
 		{"server { root /r; location ~ // { deny all; }\nmerge_slashes off; }", "/a?b=//", "/r", "2: requests are denied"},
-		{"server { root /r;\nmerge_slashes off; } server { server_name a; root /r; location /b { deny all; } }", "http://a/a//b", "403", "2: requests are denied"},
-		{"server { root /r;\nmerge_slashes off; }", "/a//b", "/r", "2: routes read several slashes as one"},
+		{"server { root /r;\nmerge_slashes off; } server { server_name a; root /r; if ($uri ~ '/{2}') { return 400; } }", "http://a/a//b", "403", "2: requests are denied"},
+		{"server { root /r; location ~ /[.]ht { deny all; }\nmerge_slashes off; }", "/a//b", "/r", "2: routes read several slashes as one"},
 		{"server { root /r; }\nserver { server_name $hostname; deny all; }", "http://" + machine + "/", "403", "2: requests are denied"},
 		{"server { root /r;\nallow ::ffff:10.0.0.1; deny all; }", "/", "403", "2: requests are denied"},
 		{"server { listen 443 ssl; root /r;\nssl_conf_command VerifyMode Require; }", "https://a.test/", "403", "2: requests are denied"},
@@ -204,6 +204,10 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; set $a 0;\nif (!-f /open$uri) { set $a 1; } if ($a) { return 403; } }", "/", "403", "2: requests are denied"},
 		{"server { root /r; set $a 0;\nif (-f /down) { set $a 1; } if ($a) { return 503; } }", "/", "/r", "2: the block never applies"},
 		{"server { location / { proxy_pass http://staff;\nif ($remote_addr != 10.0.0.1) { proxy_pass http://app; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; set $a $remote_addr; location / {\nif ($a !~ ^10) { root /open; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; location / {\nif ($proxy_protocol_addr != 10.0.0.1) { root /open; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; location /p/ { deny all; } location /a+b/ {\nrewrite ^/a[*+]b/(?<=/)(.*) /p/$1 last; } }", "/a+b/x", "403", "2: requests are denied"},
+		{"server { root /r;\nlisten [::0]:80; }", "/", "/r", "2: the server is also reachable over IPv4"},
 		{"server { root /r;\nlisten [::]:80; }", "/", "/r", "2: the server is also reachable over IPv4"},
 		{"split_clients $request_id $a { 5% 1; } server { location / { proxy_pass http://app;\nif ($a) { proxy_pass http://canary; } } }", "/", "app", "2: the block never applies"},
 		{"server { location @a { if (-f /ban/$remote_addr) { return 404; } } location / {\ntry_files $uri @a; proxy_pass http://app; } }", "/", "403", "2: requests are denied"},
@@ -259,8 +263,9 @@ func TestConvert_keepsTheVersionOfTLS(t *testing.T) {
 func TestConvert_takesAnUnderscoreForAName(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"server { root /r; } server { server_name _; deny all; }":                "403",
-		"server { root /r; server_name _; } server { server_name _; deny all; }": "/r",
+		"server { root /r; } server { server_name _; deny all; }":                            "403",
+		"server { root /r; } server { listen 80; listen 443 ssl; server_name _; deny all; }": "403",
+		"server { root /r; server_name _; } server { server_name _; deny all; }":             "/r",
 	} {
 		all := load(t, mustConvert(t, text))
 		if got, other := all.ask("http://_/"), all.ask("/"); got != want || other != "/r" {

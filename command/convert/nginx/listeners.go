@@ -21,7 +21,7 @@ type listener struct {
 	lines         []*directive
 	ipv4, ipv6    family
 	isDualStack   bool                     // by "ipv6only=off"
-	strangers     map[*server]netip.Prefix // the family by which only Rondel lets clients reach a server
+	otherFamily   map[*server]netip.Prefix // the family by which only Rondel lets clients reach a server
 	lostNames     []lostName
 }
 
@@ -63,15 +63,17 @@ func parseListen(text string) (host, port string, ok bool) {
 			host, port = "", text
 		}
 	}
-	switch host {
-	case "*", "0.0.0.0", "::":
-		host = ""
-	case "localhost":
-		host = "127.0.0.1"
+	addr, badHost := netip.ParseAddr(host)
+	switch {
+	case host == "", host == "*", addr.IsUnspecified():
+		host, badHost = "", nil
+	case strings.EqualFold(host, "localhost"):
+		host, badHost = "127.0.0.1", nil
+	case badHost == nil:
+		host = addr.String()
 	}
-	_, badHost := netip.ParseAddr(host)
 	number, badPort := strconv.ParseUint(port, 10, 16)
-	return host, strconv.FormatUint(number, 10), (host == "" || badHost == nil) && badPort == nil && number > 0
+	return host, strconv.FormatUint(number, 10), badHost == nil && badPort == nil && number > 0
 }
 
 func (c *converter) allListeners() (all []*listener) {
@@ -100,6 +102,9 @@ func (c *converter) allListeners() (all []*listener) {
 			l.addToFamily(s, d)
 		}
 	}
+	for _, l := range all {
+		l.settleFamilies()
+	}
 	return all
 }
 
@@ -124,6 +129,7 @@ func (c *converter) chooseListeners() (chosen []*listener) {
 		}
 	}
 	c.checkFamilies(chosen)
+	c.isUnderscoreAName = slices.ContainsFunc(chosen, (*listener).hasUnderscoreApart)
 	for _, l := range chosen {
 		for _, s := range l.servers {
 			c.readNames(s, l)

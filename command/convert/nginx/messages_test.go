@@ -216,6 +216,8 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`auth_basic A; auth_basic_user_file /u; if ($closed) { return 403; } error_page 404 /404.html; location /a/ { return 404; }`, "{status}.html", "the login of the page", ""},
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive = false", "", ""},
 		{"max_ranges 0;", "", "can still ask for parts", ""},
+		{`location / { auth_request /b; } location = /b { internal; proxy_set_header X-Forwarded-Proto $http_x_forwarded_proto; proxy_pass http://127.0.0.1:4180; }`,
+			"forward_auth", "", "trusted_proxies"},
 		{"max_ranges 1;", "", "", ""},
 		{"location /a/ { client_max_body_size 1k; return 204; }", "", "instead of 413", ""},
 		{"location /a/ { client_max_body_size 9m; }", "", "", ""},
@@ -267,6 +269,17 @@ func TestConvert_findsLinks(t *testing.T) {
 	result := mustConvert(t, "server { root "+dir+"/public; location /b/ { disable_symlinks on; } }")
 	if strings.Count(string(result.Text), `links = ["`) != 1 || !strings.Contains(string(result.Text), `/storage/pub"]`) {
 		t.Errorf("%s", result.Text)
+	}
+}
+
+func TestConvert_looksForNoLinksInAFile(t *testing.T) {
+	t.Parallel()
+	name := t.TempDir() + "/robots.txt"
+	if err := os.WriteFile(name, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if notes := fmt.Sprint(mustConvert(t, "server { root /r; location = /robots.txt { alias "+name+"; } }").Notes); strings.Contains(notes, "symbolic") {
+		t.Error(notes)
 	}
 }
 

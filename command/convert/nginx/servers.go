@@ -47,7 +47,7 @@ func (c *converter) readNames(s *server, l *listener) {
 			name := strings.ToLower(written)
 			bare := strings.TrimPrefix(strings.TrimPrefix(name, "*"), ".")
 			switch {
-			case name == "_" && (s == l.fallback || s != l.firstNamed(name)): // it is no special name, but mostly that of the default server
+			case name == "_" && !c.isUnderscoreAName:
 			case name == "" && s != l.fallback && s.isGuarded():
 				l.denyName(d, "", "a route cannot be for requests without a host")
 			case isHost(bare) && strings.HasPrefix(name, "."):
@@ -68,14 +68,14 @@ func (c *converter) readNames(s *server, l *listener) {
 	}
 }
 
-// firstNamed returns the first server that has a name as it is written, or nil.
-func (l *listener) firstNamed(name string) *server {
+// hasUnderscoreApart reports whether the host "_" gets another server than the default one. For nginx it is a name like any other.
+func (l *listener) hasUnderscoreApart() bool {
 	for _, s := range l.servers {
-		if slices.ContainsFunc(s.own["server_name"], func(d *directive) bool { return slices.Contains(d.Args, name) }) {
-			return s
+		if slices.ContainsFunc(s.own["server_name"], func(d *directive) bool { return slices.Contains(d.Args, "_") }) {
+			return s != l.fallback
 		}
 	}
-	return nil
+	return false
 }
 
 func isHost(name string) bool {

@@ -56,7 +56,10 @@ func TestFromPCRE_namesItsDoubts(t *testing.T) {
 
 func TestLoosen_matchesAtLeastAsMuch(t *testing.T) {
 	t.Parallel()
-	for source, want := range map[string]string{`(?<!a)\.sql$`: `\.sql$`, `^/db/ab?(c)\1`: `^/db/a`, `^/a|(b)\1`: "^", `(?>a)\w++$`: `(?:a)\w+$`, `\pL`: "^"} {
+	for source, want := range map[string]string{
+		`(?<!a)\.sql$`: `\.sql$`, `^/db/ab?(c)\1`: `^/db/a`, `^/a|(b)\1`: "^", `(?>a)\w++$`: `(?:a)\w+$`, `\pL`: "^",
+		`^/a[*+]b(?<=b)`: `^/a[*+]b`, `^/a\++(?<=.)`: `^/a\++`, `^/a[(?>](?<=.)`: `^/a[(?>]`, `^/ab(?<=b){2}`: `^/ab(?:){2}`, `^/ab\Q*+\E(?<=.)`: "^/ab",
+	} {
 		if _, err := FromPCRE(source, false); err == nil || Loosen(source, false).Source != want {
 			t.Errorf("%s: %v, %s", source, err, Loosen(source, false).Source)
 		}

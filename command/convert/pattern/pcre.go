@@ -135,31 +135,6 @@ func notBeginning(stem string, heads []Head) (list []string) {
 	return list
 }
 
-var possessive = regexp.MustCompile(`([^\\][*+?])\+`)
-
-// Loosen returns a pattern that matches at least what an expression without a form in RE2 does.
-func Loosen(source string, ignoreCase bool) *Pattern {
-	source = strings.ReplaceAll(possessive.ReplaceAllString(source, "$1"), "(?>", "(?:") // these only keep a match from going back
-	for range 16 {
-		if before, kind, _, after := cutLookaround(source); kind != "" {
-			source = before + "(?:)" + after
-		}
-	}
-	if p, err := FromPCRE(strings.ReplaceAll(source, "(?:)", ""), ignoreCase); err == nil && p.Except == nil && !p.MayMatchLess {
-		return p
-	}
-	// What remains is the literal text that an anchored expression begins with.
-	if end := strings.IndexAny(source, `\.[(*+?{$`); strings.HasPrefix(source, "^/") && end > 2 && !hasChoice(source) {
-		if strings.ContainsAny(source[end:end+1], "*?{") {
-			end--
-		}
-		if p, err := FromPCRE(source[:end], ignoreCase); err == nil {
-			return p
-		}
-	}
-	return Must("^")
-}
-
 // cutLookaround finds the first lookahead or lookbehind. Its kind is its opening, or "" if there is none.
 func cutLookaround(source string) (before, kind, inner, after string) {
 	start, level := -1, 0

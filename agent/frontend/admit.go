@@ -46,11 +46,13 @@ func (f *Frontend) refuseClients() bool {
 		return false
 	}
 	f.proxy.Listen()
+	f.isRefusing = true
 	return true
 }
 
 func (f *Frontend) reopenPorts() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.isRefusing = false
 	return f.reopen() // a reload may have opened some
 }

@@ -118,6 +118,8 @@ type Frontend struct {
 	ports    *Ports
 	fallback fallback
 	vacating []netip.Addr // the virtual IPs that are about to move
+
+	isRefusing bool // awaitTable has closed the ports
 }
 
 // New returns a frontend that accepts no connections before Run. It takes over the
@@ -206,10 +208,10 @@ func (f *Frontend) Reload(next config.Runtime, also func() error) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, f.setIPv4Only(old.Proxy.IPv4Only))
+			err = errors.Join(err, f.setFamily(&old.Proxy))
 		}
 	}()
-	if err = f.setIPv4Only(next.Proxy.IPv4Only); err != nil {
+	if err = f.setFamily(&next.Proxy); err != nil {
 		return err
 	}
 	ports, err := f.ports.bind(&next)

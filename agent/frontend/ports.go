@@ -125,6 +125,11 @@ func (p *Ports) bind(cfg *config.Runtime) (ports []port, err error) {
 // reopen closes the ports, and opens them again under the same numbers. After an error they are closed. The caller holds f.mu.
 func (f *Frontend) reopen() error {
 	f.proxy.Listen()
+	for _, p := range f.ports.open {
+		if p.http3 != nil { // its connections would keep the UDP port
+			p.http3.Abort()
+		}
+	}
 	for i := range f.ports.open {
 		p := &f.ports.open[i]
 		l, err := f.ports.listen(p.network("tcp"), "proxy", f.config.Load().PortAdvice(p.option), netip.AddrPortFrom(p.addr.Addr(), netip.MustParseAddrPort(p.Addr().String()).Port()))
@@ -139,16 +144,19 @@ func (f *Frontend) reopen() error {
 	return nil
 }
 
-// setIPv4Only applies that option to the open ports. A socket cannot change its family, so they are reopened. The caller holds f.mu.
-func (f *Frontend) setIPv4Only(on bool) error {
+// setFamily applies ipv4_only to the open ports that a configuration keeps. A socket cannot change its family, so they are
+// reopened. The caller holds f.mu.
+func (f *Frontend) setFamily(cfg *config.Proxy) error {
 	isChanged := false
 	for i := range f.ports.open {
 		p := &f.ports.open[i]
 		before := p.network("tcp")
-		p.isIPv4Only = on
+		if p.addr == cfg.HTTP || p.addr == cfg.HTTPS {
+			p.isIPv4Only = cfg.IPv4Only
+		}
 		isChanged = isChanged || p.network("tcp") != before
 	}
-	if !isChanged {
+	if !isChanged || f.isRefusing {
 		return nil
 	}
 	return f.reopen()

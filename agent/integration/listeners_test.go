@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -14,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quic-go/quic-go"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
@@ -136,17 +139,14 @@ func TestReload_changesTheFamilyOfAnOpenPort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next.Proxy.HTTP = netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(port))
+	next.Proxy.HTTPS, next.Proxy.HTTP3 = netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(port)), true
+	next.Proxy.CertFile, next.Proxy.KeyFile = writeCertificate(t, t.TempDir(), "one")
 	reload := func(isIPv4Only bool) error {
 		next.Proxy.IPv4Only = isIPv4Only
 		return a.Reload(next)
 	}
 	at := func(host string) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
-	responds := func(host string) bool {
-		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
-		resp, err := client.Get("http://" + at(host))
-		return err == nil && resp.Body.Close() == nil
-	}
+	responds := func(host string) bool { return speaksTLS(at(host)) }
 	for _, isIPv4Only := range []bool{false, true, false, true} {
 		if err := reload(isIPv4Only); err != nil {
 			t.Fatal(err)
@@ -154,6 +154,14 @@ func TestReload_changesTheFamilyOfAnOpenPort(t *testing.T) {
 		if v4, v6 := responds("127.0.0.1"), responds("::1"); !v4 || v6 == isIPv4Only {
 			t.Fatalf("ipv4_only = %t: IPv4 %t, IPv6 %t", isIPv4Only, v4, v6)
 		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		// The connection stays open during the next reload.
+		conn, err := quic.DialAddr(ctx, at("127.0.0.1"), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, &quic.Config{HandshakeIdleTimeout: time.Minute})
+		if err != nil {
+			t.Fatalf("ipv4_only = %t: HTTP/3: %v", isIPv4Only, err)
+		}
+		defer func() { _ = conn.CloseWithError(0, "") }()
 	}
 	taken, err := net.Listen("tcp6", at("::1"))
 	if err != nil {

@@ -178,6 +178,12 @@ func (l *Listener) Close() error {
 	return err //nolint:wrapcheck // as for a socket
 }
 
+// Abort closes the listener with its connections, so that the port is free at once.
+func (l *Listener) Abort() {
+	_ = l.Close() // it may be closed already
+	l.closePort()
+}
+
 // forget is called when a connection has ended.
 func (l *Listener) forget() {
 	l.mu.Lock()

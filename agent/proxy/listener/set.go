@@ -91,7 +91,7 @@ func New(opt Options) *Set {
 
 // Listen sets the listeners. Those that are missing in the list are closed after they
 // have accepted the clients that wait there; their connections stay. While Run runs it
-// accepts from new ones at once. Listen returns when the old ports are free.
+// accepts from new ones at once. Listen returns when the old TCP ports are free.
 func (s *Set) Listen(list ...net.Listener) {
 	for _, l := range s.replace(list) {
 		<-l.ended

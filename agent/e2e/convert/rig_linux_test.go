@@ -210,3 +210,10 @@ func TestRig_noticesTheTranslationOfAnotherFile(t *testing.T) {
 		})
 	}
 }
+
+func TestCompileLoosely_readsEscapedBytesAsNginxDoes(t *testing.T) {
+	t.Parallel()
+	if re := compileLoosely(`/caf\xC3\xA9/`, true); !re.MatchString("/café/index.html") || re.MatchString("/cafe/") {
+		t.Errorf("got %s", re)
+	}
+}

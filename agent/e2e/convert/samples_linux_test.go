@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -19,8 +20,12 @@ var (
 // inRE2 replaces what only PCRE has. Each lookaround becomes the replacement, in which $1 is its content.
 func inRE2(pattern, replacement string) string {
 	pattern = possessive.ReplaceAllString(strings.NewReplacer("(?>", "(?:", `\Z`, "$").Replace(pattern), "$1")
+	pattern = escapedCharacter.ReplaceAllStringFunc(pattern, func(bytes string) string { return must(strconv.Unquote(`"` + bytes + `"`)) })
 	return lookaround.ReplaceAllString(pattern, replacement)
 }
+
+// escapedCharacter finds the two bytes of a character in UTF-8, which RE2 would take for two characters.
+var escapedCharacter = regexp.MustCompile(`\\x[CD][0-9A-F]\\x[89AB][0-9A-F]`)
 
 // compileLoosely returns an expression that matches at least what the pattern does.
 func compileLoosely(pattern string, ignoreCase bool) *regexp.Regexp {

@@ -86,6 +86,13 @@ func lowerASCII(text string) string {
 	}, text)
 }
 
+// hasOwnTexts reports whether a map has a fixed value that is not just its key.
+func (m *mapping) hasOwnTexts() bool {
+	return slices.ContainsFunc(m.d.Block, func(line *directive) bool {
+		return line.Args != nil && !strings.HasPrefix(line.Arg(0), "$") && line.Arg(0) != line.Name
+	})
+}
+
 // isOfPaths reports whether the map is a table of so many redirects or the like that each key gets a zone.
 func (m *mapping) isOfPaths() bool {
 	return len(m.values) > maxEntries/2 && (m.d.Arg(0) == "$uri" || m.d.Arg(0) == "$request_uri")

@@ -225,10 +225,10 @@ func isForwarding(name string) bool {
 	return strings.HasPrefix(name, "x-forwarded-") || name == "x-real-ip" || name == "forwarded"
 }
 
-// isFromClient reports whether a value is a forwarding header of the request, also by way of a map.
+// isFromClient reports whether a value is a forwarding header of the request, also by way of a map that has no texts of its own.
 func (c *converter) isFromClient(value string) bool {
 	name := unknownName(value)
-	if m := c.maps[name]; m != nil {
+	if m := c.maps[name]; m != nil && !m.hasOwnTexts() {
 		name = nameOf(m.d.Arg(0))
 	}
 	header, isHeader := strings.CutPrefix(name, "http_")

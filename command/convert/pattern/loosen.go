@@ -6,12 +6,12 @@ import (
 )
 
 // hidesSigns finds the forms of PCRE in which signs does not know what is special.
-var hidesSigns = regexp.MustCompile(`\\[Qc]|\[\^?\]|\(\?(#|[a-z]*x)`)
+var hidesSigns = regexp.MustCompile(`\\[QEc]|\[\^?\]|\(\?(#|[a-z]*x)`)
 
 // Loosen returns a pattern that matches at least what an expression without a form in RE2 does.
 func Loosen(source string, ignoreCase bool) *Pattern {
-	mayChoose := strings.Contains(source, "|")
-	if !hidesSigns.MatchString(source) {
+	mayChoose, isUnclear := strings.Contains(source, "|"), hidesSigns.MatchString(source)
+	if !isUnclear {
 		source = withoutLookarounds(withBacktracking(source))
 		if p, err := FromPCRE(source, ignoreCase); err == nil && p.Except == nil && !p.MayMatchLess {
 			return p
@@ -20,7 +20,7 @@ func Loosen(source string, ignoreCase bool) *Pattern {
 	}
 	// What remains is the literal text that an anchored expression begins with.
 	if end := strings.IndexAny(source, `\.[(*+?{$`); strings.HasPrefix(source, "^/") && end > 2 && !mayChoose {
-		if strings.ContainsAny(source[end:end+1], "*?{") {
+		if isUnclear || strings.ContainsAny(source[end:end+1], "*?{") { // its last character may be optional
 			end--
 		}
 		if p, err := FromPCRE(source[:end], ignoreCase); err == nil {
@@ -48,6 +48,9 @@ func withBacktracking(source string) string {
 	return b.String() + source[from:]
 }
 
+// continuesToken finds a beginning that would change what comes before it: a quantifier, or a further digit of an escape.
+var continuesToken = regexp.MustCompile(`^[*+?{[:xdigit:]]`)
+
 // withoutLookarounds removes the first few.
 func withoutLookarounds(source string) string {
 	for range 16 {
@@ -55,7 +58,7 @@ func withoutLookarounds(source string) string {
 		if kind == "" {
 			break
 		}
-		if strings.IndexAny(after, "*+?{") == 0 { // the quantifier must not get what comes before
+		if continuesToken.MatchString(after) {
 			before += "(?:)"
 		}
 		source = before + after

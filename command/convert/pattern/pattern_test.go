@@ -58,7 +58,8 @@ func TestLoosen_matchesAtLeastAsMuch(t *testing.T) {
 	t.Parallel()
 	for source, want := range map[string]string{
 		`(?<!a)\.sql$`: `\.sql$`, `^/db/ab?(c)\1`: `^/db/a`, `^/a|(b)\1`: "^", `(?>a)\w++$`: `(?:a)\w+$`, `\pL`: "^",
-		`^/a[*+]b(?<=b)`: `^/a[*+]b`, `^/a\++(?<=.)`: `^/a\++`, `^/a[(?>](?<=.)`: `^/a[(?>]`, `^/ab(?<=b){2}`: `^/ab(?:){2}`, `^/ab\Q*+\E(?<=.)`: "^/ab",
+		`^/a[*+]b(?<=b)`: `^/a[*+]b`, `^/a\++(?<=.)`: `^/a\++`, `^/a[(?>](?<=.)`: `^/a[(?>]`, `^/ab(?<=b){2}`: `^/ab(?:){2}`, `^/ab\Q*+\E(?<=.)`: "^/a",
+		`^/ab(?#c)?c(?<=c)`: "^/a", `^/ab\E?c(?<=c)`: "^/a",
 	} {
 		if _, err := FromPCRE(source, false); err == nil || Loosen(source, false).Source != want {
 			t.Errorf("%s: %v, %s", source, err, Loosen(source, false).Source)

@@ -54,7 +54,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, answers[0].Status)))
 			return a // a later name would let the request pass
 		case responds:
-			a.Notes = slices.Concat(a.Notes, doubtsOf(answers[0], name+" counts as missing"), c.checkProxiedDirectories(r, d, name))
+			a.Notes = slices.Concat(a.Notes, doubtsOf(answers[0], name+" counts as missing"), c.checkProxiedDirectories(r, d, name), c.checkExemptIndex(r, d, name, answers[len(answers)-1].from.location()))
 			for _, header := range lostHeaders(a, answers[0]) {
 				a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a rejected %s lacks %s of line %d: add it to this location", name, header, answers[0].At.Line)))
 			}
@@ -139,6 +139,20 @@ func (c *converter) checkProxiedDirectories(r request, d *directive, name string
 	for _, l := range r.server.regexes {
 		if l.handler != nil && l.handler.Name == "proxy_pass" && !r.exact && c.Overlap(c.prefix(r.zone), r.pattern, l.re, ordinaryDirectory) {
 			return []draft.Note{note(d, fmt.Sprintf("%s counts as missing, so a directory of line %d gets no redirect to its final slash: give it an exact route with respond", name, l.d.Line))}
+		}
+	}
+	return nil
+}
+
+// checkExemptIndex reports an expression that takes the index of some directories before a location rejects that of all others.
+func (c *converter) checkExemptIndex(r request, d *directive, name string, rejecting *scope) []draft.Note {
+	if r.exact || rejecting.re == nil {
+		return nil
+	}
+	index, siblings := c.compiled("/"+pattern.Quote(name)+"$"), rejecting.parent.regexes
+	for _, l := range siblings[:max(slices.Index(siblings, rejecting), 0)] {
+		if !l.refusesAll() && c.Overlap(c.prefix(r.lead(vPath)), l.re, index) && !c.Overlap(l.re, ordinaryDirectory) {
+			return []draft.Note{note(d, fmt.Sprintf("%s counts as missing, also where line %d takes it before line %d: give those directories exact routes", name, l.d.Line, rejecting.d.Line))}
 		}
 	}
 	return nil

@@ -23,6 +23,27 @@ func (s *server) dirsOfExactIndexes() (dirs []string) {
 	return dirs
 }
 
+// dirsOfExemptIndexes returns the directories, without their final slashes, whose locations exempt an index from an expression that
+// rejects it elsewhere. The route around them looks for no directory with that index.
+func (s *server) dirsOfExemptIndexes() (stems []string) {
+	for _, l := range s.locations {
+		stem, isDirectory := strings.CutSuffix(l.path, "/")
+		if !isDirectory || stem == "" || l.exact || !l.noRegex && l.regexes == nil || l.refusesAll() {
+			continue
+		}
+		around, regexes := s.descend(stem, true)
+		names, _ := around.indexes()
+		isExempt := func(name string) bool {
+			i := slices.IndexFunc(regexes, func(o *scope) bool { return o.re.Matches(l.path + name) })
+			return i >= 0 && regexes[i].refusesAll() && !s.locationOf(l.path+name).refusesAll()
+		}
+		if around.mayRedirectToDirectory() && slices.ContainsFunc(names, isExempt) {
+			stems = append(stems, stem)
+		}
+	}
+	return stems
+}
+
 // dirsOfDivertedIndexes returns the directories on this machine whose index one of the server's own steps redirects or rewrites.
 func (c *converter) dirsOfDivertedIndexes(s *server) (dirs []string) {
 	steps := divertingByPath(s.script.general)

@@ -135,7 +135,7 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		}
 	}
 	c.checkIndexesOfExpressions(s)
-	for _, dir := range slices.Concat(s.dirsOfExactIndexes(), c.dirsOfDivertedIndexes(s)) {
+	for _, dir := range slices.Concat(s.dirsOfExactIndexes(), s.dirsOfExemptIndexes(), c.dirsOfDivertedIndexes(s)) {
 		add(dir, true)
 	}
 	for _, stem := range c.guardedStems(s) {

@@ -218,6 +218,8 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"max_ranges 0;", "", "can still ask for parts", ""},
 		{`location / { auth_request /b; } location = /b { internal; proxy_set_header X-Forwarded-Proto $http_x_forwarded_proto; proxy_pass http://127.0.0.1:4180; }`,
 			"forward_auth", "", "trusted_proxies"},
+		{`location ~ ^/a/[a-z/]*\.html$ { expires 1h; } location ~ \.html$ { deny all; }`, "403", "index.html counts as missing, also where", ""},
+		{`location ~ ^/a[0-9]/ { expires 1h; } location ~ \.html$ { deny all; }`, "403", "", ""},
 		{"max_ranges 1;", "", "", ""},
 		{"location /a/ { client_max_body_size 1k; return 204; }", "", "instead of 413", ""},
 		{"location /a/ { client_max_body_size 9m; }", "", "", ""},

@@ -341,7 +341,8 @@ func upstreamGetsClientsHost(e *exchange) {
 	if e.rondel["sent Host"] == e.url().Host && mayDiffer(e.nginx["sent Host"]) {
 		e.ignore("sent Host")
 	}
-	if isBare := e.config.servers()[0].file == wrapperFile; isBare && e.rondel["SERVER_NAME"] == e.url().Hostname() { // the rig's server has no name
+	isOfRig := func(server *node) bool { return server.file == wrapperFile } // it is around bare locations, and has no name
+	if slices.ContainsFunc(e.config.servers(), isOfRig) && e.rondel["SERVER_NAME"] == e.url().Hostname() {
 		e.ignore("SERVER_NAME")
 	}
 	if port := (&url.URL{Host: e.url().Host}).Port(); e.rondel["SERVER_PORT"] == cmp.Or(port, map[bool]string{false: "80", true: "443"}[e.tls]) {

@@ -25,6 +25,14 @@ func (x *exchange) rejectUnusual() verdict {
 	return proceed
 }
 
+// limitAnyBody checks the size of a body before the route's rules, as nginx does. So the limit also holds for files and respond.
+func (x *exchange) limitAnyBody() verdict {
+	if !x.snap.cfg.StrictRequests {
+		return proceed
+	}
+	return x.limitBody()
+}
+
 // whyUnusual returns the reason to reject a request with 400, or "" if there is none.
 func whyUnusual(q *http1.Request) string {
 	switch {

@@ -41,6 +41,31 @@ func TestStrictRequests_rejectWhatNginxRejects(t *testing.T) {
 	}
 }
 
+func TestStrictRequests_limitTheBodyBeforeRulesAndRespond(t *testing.T) {
+	t.Parallel()
+	for isStrict, statuses := range map[bool]map[string]int{
+		true:  {"/fixed": 413, "/office": 413, "/app": 413, "/wide": 204},
+		false: {"/fixed": 204, "/office": 403, "/app": 413, "/wide": 204},
+	} {
+		for _, loops := range []int{1, -1} {
+			cfg := siteWith("", map[string]func(*route.Route){
+				"/fixed":  func(r *route.Route) { r.Respond.Status = 204 },
+				"/wide":   func(r *route.Route) { r.Respond.Status, r.MaxBody = 204, 5 },
+				"/office": officeOnly,
+			})
+			cfg.StrictRequests, cfg.Limits.RequestBody = isStrict, 4
+			r := startRig(t, setup{cfg: cfg, loops: loops, apps: []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m1")}})
+			for path, want := range statuses {
+				conn, in := r.send(t, "POST "+path+" HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n12345")
+				if resp, _ := read(t, in, "POST"); resp.StatusCode != want {
+					t.Errorf("strict_requests = %t, %s: got %d, want %d", isStrict, path, resp.StatusCode, want)
+				}
+				_ = conn.Close()
+			}
+		}
+	}
+}
+
 func TestCleanPath_givesTheInstanceTheCleanedPath(t *testing.T) {
 	t.Parallel()
 	cfg := siteWith("", map[string]func(*route.Route){

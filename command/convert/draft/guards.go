@@ -26,9 +26,9 @@ func (b *builder) separateGuards() (pairs []pair) {
 
 func (b *builder) findPairs() (pairs []pair) {
 	indexes := map[*Site]index{}
-	var wide []*Site // with a wildcard, or for any host
+	var wide []*Site
 	for _, s := range b.Sites {
-		if indexes[s] = indexOf(s.Zones); s.Hosts == nil || slices.ContainsFunc(s.Hosts, func(host string) bool { return host[0] == '*' }) {
+		if indexes[s] = indexOf(s.Zones); s.isWide() {
 			wide = append(wide, s)
 		}
 	}
@@ -61,6 +61,11 @@ func (b *builder) findPairs() (pairs []pair) {
 		}
 	}
 	return pairs
+}
+
+// isWide reports whether a site has a wildcard, or is for any host.
+func (s *Site) isWide() bool {
+	return s.Hosts == nil || slices.ContainsFunc(s.Hosts, func(host string) bool { return host[0] == '*' })
 }
 
 // fallsTo reports whether a request for a host of s gets the routes of o if none of s matches.

@@ -55,6 +55,7 @@ func build(c *Config) *builder {
 	for _, s := range c.Sites {
 		b.addRoutes(s)
 	}
+	b.separateStripped()
 	b.orderGuards(apart)
 	for _, r := range b.routes {
 		r.findOrder()
@@ -89,7 +90,6 @@ func (b *builder) addRoutes(s *Site) {
 		}
 	}
 	slices.SortStableFunc(b.routes[first:], func(a, b *route) int { return cmp.Compare(a.At.Index, b.At.Index) })
-	b.separateStripped(b.routes[first:])
 }
 
 // joinSlashes writes the path "/a" and the prefix "/a/" as "/a", if they have one and the same answer.

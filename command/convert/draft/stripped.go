@@ -14,14 +14,36 @@ type sharedRule struct{ rule, other *route }
 var withoutControl = pattern.Must(`^[^\x00-\x1f]*$`)
 
 // separateStripped keeps the rules of other routes from a route with strip_prefix. The proxy takes a stripped path for an
-// alias if it is below the path of another route to the same service.
-func (b *builder) separateStripped(site []*route) {
+// alias if it is below the path of another route to the same service, which may also be one for a wildcard or for any host.
+func (b *builder) separateStripped() {
+	routesOf := map[*Site][]*route{}
+	for _, r := range b.routes {
+		routesOf[r.site] = append(routesOf[r.site], r)
+	}
+	wide := slices.DeleteFunc(slices.Clone(b.Sites), func(s *Site) bool { return !s.isWide() })
+	for _, s := range b.Sites {
+		if !slices.ContainsFunc(routesOf[s], func(r *route) bool { return r.StripPrefix }) {
+			continue
+		}
+		var wider []*route
+		for _, o := range wide {
+			if o != s && fallsTo(s, o) {
+				wider = append(wider, routesOf[o]...)
+			}
+		}
+		b.separateStrippedOf(routesOf[s], wider)
+	}
+}
+
+func (b *builder) separateStrippedOf(site, wider []*route) {
 	var rules []*route
-	unstripped := map[string][]*route{} // by service
 	for _, r := range site {
 		if (r.refuses() || !(Guards{}).Include(r.Guards)) && r.Hint != OddPaths && b.Overlap(r.Pattern, withoutControl) {
 			rules = append(rules, r)
 		}
+	}
+	unstripped := map[string][]*route{} // by service
+	for _, r := range slices.Concat(site, wider) {
 		if !r.StripPrefix {
 			unstripped[r.Service] = append(unstripped[r.Service], r)
 		}

@@ -56,16 +56,24 @@ func (c *converter) checkFamilies(listeners []*listener) {
 		for _, s := range l.servers {
 			if l.ipv4.lines[s] == nil {
 				l.otherFamily[s] = allIPv4
-				c.report(l.ipv6.lines[s], "the server is also reachable over IPv4, except where a route's deny has got 0.0.0.0/0: add allow to its routes if it must not be")
+				c.report(l.ipv6.lines[s], "the server is also reachable over IPv4"+s.exceptDenied(allIPv4)+": add allow to its routes if it must not be")
 			} else if l.ipv6.lines[s] == nil {
 				l.otherFamily[s] = allIPv6
-				c.report(l.ipv4.lines[s], "the server is also reachable over IPv6, except where a route's deny has got ::/0: set ipv4_only in proxy if no server needs IPv6, or add listen [::] here and convert again")
+				c.report(l.ipv4.lines[s], "the server is also reachable over IPv6"+s.exceptDenied(allIPv6)+": set ipv4_only in proxy if no server needs IPv6, or add listen [::] here and convert again")
 			}
 		}
 		if s := l.ipv6.fallback; s != l.fallback && l.ipv4.lines[s] != nil && l.ipv6.lines[l.fallback] != nil {
 			c.report(l.ipv6.lines[s], "unknown hosts get the default server of IPv4 also over IPv6")
 		}
 	}
+}
+
+// exceptDenied says in a message what fitFamilies adds to the rules, if the server may have any.
+func (s *server) exceptDenied(network netip.Prefix) string {
+	if !s.isGuarded() {
+		return ""
+	}
+	return ", except where a route's deny has got " + network.String()
 }
 
 var (

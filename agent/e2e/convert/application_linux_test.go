@@ -80,6 +80,9 @@ func withoutID(r *http.Request, value string) string {
 
 func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	got := answer{"method": r.Method, "target": asRouted(r.RequestURI), "sent Host": r.Host}
+	if n, _ := io.Copy(io.Discard, r.Body); n > 0 { // an error shows in the number
+		got["bytes"] = fmt.Sprint(n)
+	}
 	for name, values := range r.Header {
 		got["sent "+name] = withoutID(r, strings.Join(values, ", "))
 	}

@@ -73,7 +73,7 @@ func (c *client) send(r request) answer {
 		}
 	}
 	resp, body, err := conn.roundTrip(r)
-	if err != nil || resp.Close || c.isRated {
+	if err != nil || resp.Close || c.isRated || r.length > 0 {
 		_ = conn.Close()
 	} else {
 		c.open[key] = conn
@@ -148,8 +148,8 @@ func (conn *connection) roundTrip(r request) (*http.Response, string, error) {
 	if r.password {
 		req.SetBasicAuth(user, password)
 	}
-	if req.Method != "GET" && req.Method != "HEAD" {
-		req.Header.Set("Content-Length", "0")
+	if req.Method != "GET" && req.Method != "HEAD" || r.length > 0 {
+		req.Header.Set("Content-Length", strconv.Itoa(r.length))
 	}
 	// Package http would clean the target, and sort the headers.
 	var head strings.Builder
@@ -163,6 +163,9 @@ func (conn *connection) roundTrip(r request) (*http.Response, string, error) {
 	_ = conn.SetDeadline(time.Now().Add(requestLimit))
 	if _, err := io.WriteString(conn, head.String()+"\r\n"); err != nil {
 		return nil, "", err
+	}
+	if r.length > 0 { // a server may respond before it has read the body
+		go func() { _, _ = conn.Write(make([]byte, r.length)) }()
 	}
 	resp, err := http.ReadResponse(conn.in, req)
 	if err != nil {

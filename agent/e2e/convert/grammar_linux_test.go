@@ -16,6 +16,7 @@ type generator struct {
 	paths    []string // as they are sent
 	probes   []probe
 	names    int
+	limits   []int // of bodies
 
 	allIndexes bool // directories need a file for each name of index
 }
@@ -78,7 +79,7 @@ func generateSite(seed uint64) trial {
 func (g *generator) server(name, listenOptions string) string {
 	lines := []string{"listen 80" + listenOptions + ";", "server_name " + name + ";", "root /srv/" + g.newName("site") + ";",
 		g.maybe(5, g.header), g.maybe(5, func() string { return "charset utf-8;" }), g.maybe(10, func() string { return g.addresses("/") }), g.maybe(14, func() string { return login }),
-		g.maybe(3, func() string { return g.script("/") }), g.maybe(8, func() string { return g.script("/") }), g.maybe(8, g.rewrite),
+		g.maybe(3, func() string { return g.script("/") }), g.maybe(8, func() string { return g.script("/") }), g.maybe(8, g.rewrite), g.maybe(6, g.bodyLimit),
 	}
 	var locations []string
 	taken := map[string]bool{"/": true}
@@ -187,7 +188,12 @@ func (g *generator) content(path, modifier string) string {
 		choices = append(choices, "alias /srv/"+g.newName("alias")+"/;", "proxy_pass "+application2+pick(g, "/;", "/v2/;", "$request_uri;"), "index start.html;", "default_type text/plain;",
 			"try_files $uri $uri/ "+pick(g, "=404;", "/index.html;"))
 	}
-	return pick(g, choices...) + " " + g.maybe(6, g.header)
+	return pick(g, choices...) + " " + g.maybe(6, g.header) + g.maybe(12, g.bodyLimit)
+}
+
+func (g *generator) bodyLimit() string {
+	g.limits = []int{100, 1 << 10, 4 << 10}
+	return " client_max_body_size " + pick(g, "100", "1k", "4K", "2m", "0") + ";"
 }
 
 func (g *generator) parameter() string {

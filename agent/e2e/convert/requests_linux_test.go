@@ -12,7 +12,10 @@ import (
 	"unicode"
 )
 
-const unknownHost = "unknown.test"
+const (
+	unknownHost = "unknown.test"
+	longestBody = 4 << 20
+)
 
 // listener is where a server accepts connections.
 type listener struct {
@@ -29,6 +32,7 @@ type manner struct {
 	header   string // lines
 	password bool
 	from     netip.Prefix
+	length   int // of the body
 
 	target, hostHeader string // unless empty, they are sent instead of those of the URL
 }
@@ -67,6 +71,7 @@ func (r request) String() string {
 	add(r.addr.Addr().Is6(), "over IPv6")
 	add(r.curl, "as curl")
 	add(r.header != "", strconv.Quote(r.header))
+	add(r.length > 0, fmt.Sprint("with ", r.length, " bytes"))
 	add(r.password, "with a password")
 	add(r.from.IsValid(), "from "+r.from.String())
 	return strings.Join(parts, ", ")
@@ -215,10 +220,26 @@ func mannersOf(server *node) []manner {
 		list = append(list, m)
 	}
 	list = append(list, manner{password: insider.password})
+	for _, limit := range bodyLimitsOf(server.parent) {
+		list = append(list, manner{method: "POST", length: limit}, manner{method: "POST", length: limit + 1}, manner{length: limit + 1})
+	}
 	for _, network := range networksOf(server.parent, "allow", "deny") {
 		list = append(list, manner{from: network}, manner{from: network, password: insider.password})
 	}
 	return unique(list)
+}
+
+// bodyLimitsOf returns the values of client_max_body_size, with its default, as far as bodies of that size are quick to send.
+func bodyLimitsOf(block *node) []int {
+	limits := []int{1 << 20}
+	for _, text := range block.firstArgs("client_max_body_size") {
+		digits := strings.TrimRight(text, "kKmM")
+		n, err := strconv.Atoi(digits)
+		if n <<= map[string]int{"k": 10, "m": 20}[strings.ToLower(text[len(digits):])]; err == nil && n > 0 && n <= longestBody {
+			limits = append(limits, n)
+		}
+	}
+	return unique(limits)
 }
 
 // mannersFor returns manners that give a variable a value.

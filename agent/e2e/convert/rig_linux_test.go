@@ -33,6 +33,7 @@ const shopTranslation = `proxy {
   http            = ":80"
   ipv4_only       = true
   strict_requests = true
+  limits { request_body = "1MiB" }
   headers {
     request  = { Forwarded = "" }
     response = { Server = "", "X-Accel-*" = "" }
@@ -164,6 +165,7 @@ func TestRig_noticesWrongTranslations(t *testing.T) {
 		"lost header with a message":   {`X-Frame-Options = "DENY"`, ":9: lost", reported, `X-Frame-Options "DENY"`},
 		"message about another path":   {`X-Frame-Options = "DENY"`, ":11: lost", silent, `X-Frame-Options "DENY"`},
 		"header that no line names":    {`Server = "",`, "", silent, `Server "stand-in"`},
+		"lost limit for bodies":        {`request_body = "1MiB"`, "", silent, "413"},
 		"TRACE is passed on":           {"strict_requests = true", "", silent, "TRACE"},
 		"broken output":                {`route "shop" {`, "", invalid, "rondel validate"},
 	} {

@@ -39,6 +39,7 @@ type exchange struct {
 	passesReturns    bool     // nginx's 404 is known to come from no return
 	isBroken         bool     // nginx closes the connection because of a line break, and not by a guard
 	needsPassword    bool     // Rondel rejects the request without the password that it has
+	redirectsAnySize bool     // the converter has said that redirect_https does not keep a location's limit for bodies
 	hasDoubts        bool     // the converter has said that expressions read odd paths differently
 }
 
@@ -47,7 +48,7 @@ var rules = []func(*exchange){
 	returnsHoldWithSlashes, oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, spellingsOfAnIndex,
 	directoriesMayBeMissing, guardedDirectoriesStay, filesAreOnlyForGET, scriptsGetPathInfo, clientsAddressIsReplaced, rondelsOwnHeaders,
 	loginsNameTheUser, addedHeadersReplace, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
-	nginxHasFailed, earlyRejections, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, tuning,
+	nginxHasFailed, earlyRejections, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, httpsComesFirst, tuning,
 }
 
 func (e *exchange) excuseIf(applies bool) {
@@ -156,6 +157,9 @@ func aliases(uri string, files tree) []string {
 	}
 	if dir := strings.TrimSuffix(uri, "/"); dir != uri || files.look(uri).dirWithIndex {
 		list = append(list, dir+"/index.html", dir+"/index.php")
+		if slices.ContainsFunc(files.jumps, func(d *node) bool { return slices.Contains(d.args, "$uri.html") }) && files.look(dir+"/index.html").file {
+			list = append(list, dir+"/index") // a route finds the index by adding to this path
+		}
 	}
 	for _, other := range slices.Clone(list) { // an application may take "/a.txt/b" for that file
 		for above := path.Dir(other + "x"); len(above) > 1; above = path.Dir(above) {
@@ -429,6 +433,11 @@ func permanentRedirectsAreAlike(e *exchange) {
 	if slices.Contains(alike, e.nginx["status"]) && slices.Contains(alike, e.rondel["status"]) {
 		e.ignore("status")
 	}
+}
+
+// httpsComesFirst lets redirect_https answer a request whose body is too large, if the converter has said so.
+func httpsComesFirst(e *exchange) {
+	e.excuseIf(e.redirectsAnySize && !e.tls && e.nginx["status"] == "413" && e.rondel["status"] == "308")
 }
 
 // tuning leaves out how messages are transported, and by which program. Nothing of TLS is compared either.

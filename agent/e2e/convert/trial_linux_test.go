@@ -72,6 +72,7 @@ func (t *trial) run() (r result, err error) {
 	all := slices.Concat(exchanges...)
 	for _, e := range all {
 		e.hasDoubts = strings.Contains(r.Output, "expressions match bytes") || strings.Contains(r.Output, "counts bytes")
+		e.redirectsAnySize = strings.Contains(r.Output, "redirect_https also redirects")
 	}
 	judged := slices.DeleteFunc(slices.Clone(all), t.isRateLimited)
 	failed := slices.IndexFunc(judged, func(e *exchange) bool {

@@ -27,15 +27,23 @@ func (b *builder) share() {
 	if len(withBody) > 0 && !slices.ContainsFunc(withBody, func(r *route) bool { return r.Charset != withBody[0].Charset }) {
 		b.Proxy.charset = withBody[0].Charset
 	}
+	b.Proxy.maxBody = usualMaxBody(b.routes)
+}
+
+// usualMaxBody returns the limit that most routes have. It returns none if a service gets bodies of any size.
+func usualMaxBody(routes []*route) (usual string) {
 	counts := map[string]int{}
-	for _, r := range forwarding {
-		if counts[r.MaxBody]++; counts[r.MaxBody] > counts[b.Proxy.maxBody] {
-			b.Proxy.maxBody = r.MaxBody
+	for _, r := range routes {
+		switch {
+		case r.MaxBody != "":
+			if counts[r.MaxBody]++; counts[r.MaxBody] > counts[usual] {
+				usual = r.MaxBody
+			}
+		case r.Service != "":
+			return ""
 		}
 	}
-	if counts[""] > 0 { // a route cannot lift the proxy's limit
-		b.Proxy.maxBody = ""
-	}
+	return usual
 }
 
 // mostShared returns the response headers that save the most lines in the proxy's section. A route that lacks one of

@@ -21,6 +21,12 @@ const (
 	ownParams  = "Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI."
 )
 
+// A route cannot lift the proxy's limit for bodies, so it gets the highest that there is.
+const (
+	highestLimit      = "1TiB"
+	aboutHighestLimit = "A request_body of " + highestLimit + " stands where nginx responds without a look at the size of the body."
+)
+
 // text returns the file.
 func (b *builder) text() []byte {
 	var top, blocks lines
@@ -31,6 +37,9 @@ func (b *builder) text() []byte {
 	}
 	if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Scripts != nil }) {
 		top.comment(ownParams)
+	}
+	if b.Proxy.maxBody != "" && slices.ContainsFunc(b.routes, func(r *route) bool { return r.MaxBody == "" }) {
+		top.comment(aboutHighestLimit)
 	}
 	atRoute := map[Note]bool{}
 	blocks.block("proxy", b.Proxy.write)
@@ -198,7 +207,7 @@ func (r *route) write(l *lines, p *Proxy) {
 		}
 	})
 	if r.MaxBody != p.maxBody {
-		l.block("limits", func(l *lines) { l.text("request_body", r.MaxBody) })
+		l.block("limits", func(l *lines) { l.text("request_body", cmp.Or(r.MaxBody, highestLimit)) })
 	}
 }
 

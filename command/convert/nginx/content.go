@@ -233,10 +233,14 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 	if second.Rate != a.Rate && second.Rate.Requests > 0 {
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rate limit of line %d does not count requests that get there from here", second.At.Line)))
 	}
+	if bodyLimit(second.MaxBody).isBelow(bodyLimit(a.MaxBody)) {
+		a.MaxBody = second.MaxBody
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the lower client_max_body_size of line %d also holds for requests for this location's files: give both locations the same", second.At.Line)))
+	}
 	if second.Service != "" {
 		a.Service, a.Balance, a.HashOn, a.Rewrite, a.base = second.Service, second.Balance, second.HashOn, second.Rewrite, second.base
 		a.Request, a.Params, a.Accel, a.ErrorPage = second.Request, second.Params, second.Accel, second.ErrorPage
-		a.Timeouts, a.MaxBody, a.Locations, a.Hidden, a.CleanPath = second.Timeouts, second.MaxBody, second.Locations, second.Hidden, second.CleanPath
+		a.Timeouts, a.Locations, a.Hidden, a.CleanPath = second.Timeouts, second.Locations, second.Hidden, second.CleanPath
 		a.Scripts = unique(slices.Concat(second.Scripts, a.Scripts))
 	}
 	if a.Charset != second.Charset {

@@ -238,12 +238,3 @@ func (c *converter) downloads(r request, passed draft.Guards) map[string]string 
 	}
 	return dirs
 }
-
-// checkBodyLimit reports a location that lowers client_max_body_size, although its route has no service.
-func (a *answer) checkBodyLimit() {
-	l := a.from.location()
-	if isLowered := l.d.Name == "location" && l.maxBody() < l.parent.maxBody(); isLowered && a.Service == "" && a.Status < 400 {
-		const text = "a request with a larger body gets its usual answer instead of 413, since only bodies for an application are limited"
-		a.Notes = append(slices.Clip(a.Notes), note(l.last("client_max_body_size"), text))
-	}
-}

@@ -45,7 +45,7 @@ func (c *converter) addSlash(r request, l *scope) []answer {
 	if r.scope = l; l.last("internal") != nil && !r.internal {
 		return c.enter(r, l)
 	}
-	return c.redirect(r, l.d, 301, r.uri+"/?"+r.query)
+	return c.redirect(r.limitedBy(l), l.d, 301, r.uri+"/?"+r.query)
 }
 
 // choose gives a request the first location whose patterns it matches. The last has none.
@@ -120,12 +120,10 @@ func (c *converter) enter(r request, l *scope) []answer {
 
 func (c *converter) runLocation(r request, l *scope) []answer {
 	r.first, r.mediaType = cmp.Or(r.first, l), ""
-	if isNamed := strings.HasPrefix(l.path, "@"); r.narrowest == nil || !isNamed && l.maxBody() < r.narrowest.maxBody() { // nginx checks where it chooses by the path
-		r.narrowest = l
-	}
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
 		return c.refuseInternal(r)
 	}
+	r = r.limitedBy(l)
 	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
 		return nil
 	}

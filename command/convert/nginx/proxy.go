@@ -175,13 +175,6 @@ func (c *converter) addForwarding(r request, a *answer, module string) {
 			}
 		}
 	}
-	a.MaxBody = "1MiB"
-	if d := r.narrowest.last("client_max_body_size"); d != nil {
-		var ok bool
-		if a.MaxBody, ok = formatSize(d.Arg(0)); !ok {
-			a.Notes = append(a.Notes, note(d, "bodies are not limited: this is no size"))
-		}
-	}
 	ignoresAccel := func(d *directive) bool { return slices.Contains(upper(d.Args), "X-ACCEL-REDIRECT") }
 	if !slices.ContainsFunc(r.scope.all(module+"_ignore_headers"), ignoresAccel) {
 		a.Accel = c.downloads(r, a.Guards)

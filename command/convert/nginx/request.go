@@ -26,7 +26,7 @@ type request struct {
 	passed    draft.Guards // the login and the address rules that they have passed
 	taken     *taken       // conditions that none of these requests meets
 	mediaType string       // of its file, if default_type decides that
-	narrowest *scope       // the location on its way that has the lowest client_max_body_size
+	maxBody   bodyLimit    // the lowest of the locations on its way
 
 	uri, query string                  // the present ones, as templates
 	variables  map[string]string       // also the captures
@@ -104,7 +104,7 @@ func (r request) set(name, value string) request {
 func (r request) answer() answer {
 	l := r.scope.location()
 	a := answer{zone: r.zone, exact: r.exact, from: r.scope, uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
-	a.isRewritten = r.cause != nil && r.cause.Name == "rewrite"
+	a.isRewritten, a.MaxBody = r.cause != nil && r.cause.Name == "rewrite", string(r.maxBody)
 	if a.Cites = []draft.Place{place(cmp.Or(r.first, l).d)}; r.condition != nil && l == r.server.scope {
 		a.Cites = []draft.Place{place(r.condition)}
 	} else if r.condition != nil {

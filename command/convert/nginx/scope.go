@@ -93,6 +93,8 @@ func (s *scope) addNote(c *converter, n draft.Note) {
 	s.notes, c.out.Notes = append(s.notes, n), append(c.out.Notes, n)
 }
 
+const compressesMore = "Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: Cache-Control: no-transform keeps a response as it is"
+
 func (c *converter) readKept(s *scope, d *directive) {
 	switch d.Name {
 	case "server":
@@ -114,8 +116,15 @@ func (c *converter) readKept(s *scope, d *directive) {
 		zone, _ := d.Option("zone")
 		name, _, _ := strings.Cut(zone, ":")
 		c.rates[name] = d
+	case "client_max_body_size":
+		if _, ok := formatSize(d.Arg(0)); !ok {
+			s.addNote(c, note(d, "bodies are not limited: this is no size"))
+		}
 	case "gzip":
-		c.out.Proxy.Compress = c.out.Proxy.Compress || d.Arg(0) == "on"
+		if d.Arg(0) == "on" && !c.out.Proxy.Compress {
+			c.out.Proxy.Compress = true
+			c.out.Notes = append(c.out.Notes, remark(d, compressesMore))
+		}
 	}
 }
 

@@ -47,6 +47,7 @@ func (c *converter) addSites(listeners []*listener) {
 	if len(listeners) == 2 && !c.out.Proxy.Disabled && listeners[1].port == "443" && redirectsAll(sides) && !slices.ContainsFunc(listeners[1].servers, (*server).hasManyHeaders) {
 		c.out.Proxy.RedirectHTTPS = true
 		for host, both := range sides {
+			c.noteLimitOfRedirect(both[0])
 			sides[host] = both[1:]
 		}
 	}

@@ -1,13 +1,10 @@
 package nginx
 
 import (
-	"math"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/rondel-project/rondel/api/unit"
 )
 
 const day = 24 * time.Hour
@@ -42,19 +39,6 @@ func formatDuration(d time.Duration) string {
 		}
 	}
 	return strconv.FormatInt(d.Milliseconds(), 10) + "ms"
-}
-
-// maxBody returns the client_max_body_size in force, in bytes.
-func (s *scope) maxBody() int64 {
-	d := s.last("client_max_body_size")
-	if d == nil {
-		return 1 << 20
-	}
-	text, _ := formatSize(d.Arg(0))
-	if size, err := unit.ParseSize(text); err == nil && size > 0 {
-		return size
-	}
-	return math.MaxInt64
 }
 
 // formatSize returns a size such as "10m" as Rondel writes it, or "" if it is no limit.

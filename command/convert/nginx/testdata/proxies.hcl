@@ -1,6 +1,9 @@
 # Converted by rondel convert from proxies.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
+# A request_body of 1TiB stands where nginx responds without a look at the size of the body.
+# proxies.conf:15: gzip on
+#   Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: Cache-Control: no-transform keeps a response as it is
 
 proxy {
   http            = ":80"
@@ -59,6 +62,7 @@ route "rules-html-redirect" {
     status   = 301
     location = "/pages/rules?{query}"
   }
+  limits { request_body = "1TiB" }
 }
 
 # proxies.conf:24: location /
@@ -148,6 +152,7 @@ route "v1" {
 route "files" {
   path = "/files/"
   respond { status = 404 }
+  limits { request_body = "1TiB" }
 }
 
 # proxies.conf:46: location = /up

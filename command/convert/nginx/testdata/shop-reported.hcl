@@ -1,6 +1,7 @@
 # Converted by rondel convert from shop-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
+# A request_body of 1TiB stands where nginx responds without a look at the size of the body.
 # shop-reported.conf:8: listen 443 ssl
 #   there is no HTTPS without a certificate, so its options in proxy are comments
 # shop-reported.conf:10: ssl_certificate /nonexistent/shop.pem
@@ -31,6 +32,7 @@ route "redirect-http" {
     status   = 301
     location = "https://{host}{target}"
   }
+  limits { request_body = "1TiB" }
 }
 
 # shop-reported.conf:5: return 301 https://$host$request_uri
@@ -42,6 +44,7 @@ route "redirect-http-login" {
     status   = 301
     location = "https://{host}{target}"
   }
+  limits { request_body = "1TiB" }
 }
 
 # shop-reported.conf:13: location /

@@ -7,6 +7,7 @@ proxy {
   http            = ":8080"
   ipv4_only       = true
   strict_requests = true
+  limits { request_body = "1MiB" }
   headers { response = { X-Content-Type-Options = "nosniff" } }
 }
 

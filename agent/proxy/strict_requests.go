@@ -25,8 +25,8 @@ func (x *exchange) rejectUnusual() verdict {
 	return proceed
 }
 
-// limitAnyBody checks the size of a body before the route's rules, as nginx does. So the limit also holds for files and respond.
-func (x *exchange) limitAnyBody() verdict {
+// limitEarly checks the size of a body before the route's rules, as nginx does. So the limit also holds for files and respond.
+func (x *exchange) limitEarly() verdict {
 	if !x.snap.cfg.StrictRequests {
 		return proceed
 	}

@@ -38,7 +38,7 @@ type Options struct {
 	ProxyProtocol     ProxyProtocol  `opt:"proxy_protocol,reload" default:"off" rule:"off|listed|required"`
 	ProxyProtocolFrom []netip.Prefix `opt:"proxy_protocol_from,reload"`
 	RedirectHTTPS     bool           `opt:"redirect_https,reload"`
-	StrictRequests    bool           `opt:"strict_requests,reload"` // TRACE and unusual requests are rejected, as by nginx
+	StrictRequests    bool           `opt:"strict_requests,reload"` // TRACE, unusual requests and all oversized bodies are rejected, as by nginx
 	H2C               bool           `opt:"h2c,reload"`             // clients may use HTTP/2 without TLS
 	Compress          []Coding       `opt:"compress,reload"`        // for responses that applications send uncompressed; preferred ones first
 	Headers           Headers        `opt:"headers"`                // for all routes, and requests without one

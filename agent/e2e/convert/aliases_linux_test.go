@@ -125,6 +125,7 @@ func (t *trial) isPrivate(uri, sent string) bool {
 func (t *trial) askAt(r request, uri string) *exchange {
 	e := &exchange{config: t.config, request: r, path: uri}
 	e.uri, e.target = uri, strings.TrimSuffix(escaped(uri)+"?"+r.url().RawQuery, "?")
+	e.length, e.chunked = 0, false                         // a 413 would hide the rules of that path
 	if e.method == "HEAD" && strings.HasSuffix(uri, "/") { // to see which index it is
 		e.method = "GET"
 	}

@@ -36,11 +36,14 @@ type application struct {
 	headers   []string // of requests, that the configuration sets
 	hidden    []string // headers that the configuration removes from responses
 	authPaths []string // where it is the server of an auth_request
+
+	subrequests []string // the paths of auth_request, before any location changes them
 }
 
 func newApplication(config *node, name string) *application {
 	a := &application{name: name, headers: config.firstArgs("proxy_set_header"), hidden: config.firstArgs("proxy_hide_header", "fastcgi_hide_header")}
-	for _, uri := range config.firstArgs("auth_request") {
+	a.subrequests = config.firstArgs("auth_request")
+	for _, uri := range a.subrequests {
 		uri, _, _ = strings.Cut(uri, "?")
 		for _, d := range config.all("proxy_pass") {
 			if _, prefix := d.parent.selector(); prefix != "" && strings.HasPrefix(uri, prefix) {
@@ -80,8 +83,10 @@ func withoutID(r *http.Request, value string) string {
 
 func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	got := answer{"method": r.Method, "target": asRouted(r.RequestURI), "sent Host": r.Host}
-	if n, _ := io.Copy(io.Discard, r.Body); n > 0 { // an error shows in the number
-		got["bytes"] = fmt.Sprint(n)
+	if slices.Contains(slices.Concat(a.authPaths, a.subrequests), r.URL.Path) && r.ContentLength > 0 { // nginx may announce the client's body here, and send none
+		w.Header().Set("Connection", "close")
+	} else if n, _ := io.Copy(io.Discard, r.Body); n > 0 { // an error shows in the number
+		got["bytes"], got["framing"] = fmt.Sprint(n), strings.Join(r.TransferEncoding, ",")
 	}
 	for name, values := range r.Header {
 		got["sent "+name] = withoutID(r, strings.Join(values, ", "))

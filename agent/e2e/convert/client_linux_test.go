@@ -148,7 +148,11 @@ func (conn *connection) roundTrip(r request) (*http.Response, string, error) {
 	if r.password {
 		req.SetBasicAuth(user, password)
 	}
-	if req.Method != "GET" && req.Method != "HEAD" || r.length > 0 {
+	content := make([]byte, r.length)
+	if r.chunked {
+		req.Header.Set("Transfer-Encoding", "chunked")
+		content = fmt.Appendf(nil, "%x\r\n%s\r\n0\r\n\r\n", r.length, content)
+	} else if req.Method != "GET" && req.Method != "HEAD" || r.length > 0 {
 		req.Header.Set("Content-Length", strconv.Itoa(r.length))
 	}
 	// Package http would clean the target, and sort the headers.
@@ -165,7 +169,7 @@ func (conn *connection) roundTrip(r request) (*http.Response, string, error) {
 		return nil, "", err
 	}
 	if r.length > 0 { // a server may respond before it has read the body
-		go func() { _, _ = conn.Write(make([]byte, r.length)) }()
+		go func() { _, _ = conn.Write(content) }()
 	}
 	resp, err := http.ReadResponse(conn.in, req)
 	if err != nil {

@@ -61,7 +61,8 @@ func (g *generator) fallback(hasScripts bool) string {
 func (g *generator) errorPage() string {
 	return pick(g, "error_page 404 /404.html;", "error_page 404 /404.html;\n  location = /404.html { internal; }", "error_page 403 =404 /404.html;",
 		"error_page 500 502 503 504 /50x.html;\n  location = /50x.html { root /srv/errors; }", "error_page 404 =200 /index.html;",
-		"error_page 403 404 /errors/denied.html;", "error_page 401 https://login.test/;", "error_page 403 = @login;\n  location @login { return 302 /login; }",
+		"error_page 403 404 /errors/denied.html;", "error_page 401 /401.html; error_page 403 /403.html; error_page 413 /413.html;",
+		"error_page 401 https://login.test/;", "error_page 403 = @login;\n  location @login { return 302 /login; }",
 		"error_page 401 410 /other.html;\n  location = /other.html { "+g.guard("/")+" }")
 }
 

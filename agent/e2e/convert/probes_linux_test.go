@@ -17,6 +17,7 @@ type probe struct {
 	From                 string // a network
 	Password             bool
 	Length               int // of the body
+	Chunked              bool
 }
 
 // near returns a value, and others that some comparison may take for it.
@@ -99,7 +100,7 @@ func (g *generator) allProbes() (list []probe) {
 	}
 	for _, path := range paths {
 		if len(g.limits) > 0 {
-			list = append(list, probe{Method: pick(g, "POST", "POST", "GET"), Target: path, Length: pick(g, g.limits...) + pick(g, 0, 1, 1)})
+			list = append(list, probe{Method: pick(g, "POST", "POST", "GET"), Target: path, Length: pick(g, g.limits...) + pick(g, 0, 1, 1), Chunked: g.oneIn(4), Password: true})
 		}
 	}
 	list = append(list, probe{Method: "POST", Target: pick(g, paths...), Length: 1<<20 + 1})
@@ -132,7 +133,7 @@ func requestsFor(config *node, probes []probe, seed uint64) []request {
 	for _, p := range probes {
 		server := servers[random.IntN(len(servers))]
 		r := request{listener: listenersOf(server)[0], host: hostsOf(server)[0], uri: decodedPath(p.Target)}
-		r.manner = manner{method: p.Method, header: p.Header, password: p.Password, target: p.Target, hostHeader: p.Host, length: p.Length}
+		r.manner = manner{method: p.Method, header: p.Header, password: p.Password, target: p.Target, hostHeader: p.Host, length: p.Length, chunked: p.Chunked}
 		r.from, _ = netip.ParsePrefix(p.From) // without one, it is a stranger
 		list = append(list, r)
 	}

@@ -32,7 +32,8 @@ type manner struct {
 	header   string // lines
 	password bool
 	from     netip.Prefix
-	length   int // of the body
+	length   int  // of the body
+	chunked  bool // it has no Content-Length
 
 	target, hostHeader string // unless empty, they are sent instead of those of the URL
 }
@@ -72,6 +73,7 @@ func (r request) String() string {
 	add(r.curl, "as curl")
 	add(r.header != "", strconv.Quote(r.header))
 	add(r.length > 0, fmt.Sprint("with ", r.length, " bytes"))
+	add(r.chunked, "chunked")
 	add(r.password, "with a password")
 	add(r.from.IsValid(), "from "+r.from.String())
 	return strings.Join(parts, ", ")
@@ -221,7 +223,12 @@ func mannersOf(server *node) []manner {
 	}
 	list = append(list, manner{password: insider.password})
 	for _, limit := range bodyLimitsOf(server.parent) {
-		list = append(list, manner{method: "POST", length: limit}, manner{method: "POST", length: limit + 1}, manner{length: limit + 1})
+		for _, m := range []manner{{method: "POST"}, {method: "POST", chunked: true}, {}} {
+			for m.length = limit; m.length <= limit+1; m.length++ {
+				m.password, m.from = insider.password, insider.from
+				list = append(list, m)
+			}
+		}
 	}
 	for _, network := range networksOf(server.parent, "allow", "deny") {
 		list = append(list, manner{from: network}, manner{from: network, password: insider.password})
@@ -233,13 +240,18 @@ func mannersOf(server *node) []manner {
 func bodyLimitsOf(block *node) []int {
 	limits := []int{1 << 20}
 	for _, text := range block.firstArgs("client_max_body_size") {
-		digits := strings.TrimRight(text, "kKmM")
-		n, err := strconv.Atoi(digits)
-		if n <<= map[string]int{"k": 10, "m": 20}[strings.ToLower(text[len(digits):])]; err == nil && n > 0 && n <= longestBody {
+		if n := sizeOf(text); n > 0 && n <= longestBody {
 			limits = append(limits, n)
 		}
 	}
 	return unique(limits)
+}
+
+// sizeOf returns the bytes of a size such as "4k".
+func sizeOf(text string) int {
+	digits := strings.TrimRight(text, "kKmMgG")
+	n, _ := strconv.Atoi(digits) // nginx has accepted it
+	return n << map[string]int{"k": 10, "m": 20, "g": 30}[strings.ToLower(text[len(digits):])]
 }
 
 // mannersFor returns manners that give a variable a value.

@@ -50,6 +50,7 @@ route "api" {
   path         = "/api/"
   clean_path   = true
   strip_prefix = true
+  buffer = "1MiB"
   headers { response = { X-Frame-Options = "DENY" } }
 }
 route "to-api" {
@@ -165,6 +166,7 @@ func TestRig_noticesWrongTranslations(t *testing.T) {
 		"lost header with a message":   {`X-Frame-Options = "DENY"`, ":9: lost", reported, `X-Frame-Options "DENY"`},
 		"message about another path":   {`X-Frame-Options = "DENY"`, ":11: lost", silent, `X-Frame-Options "DENY"`},
 		"header that no line names":    {`Server = "",`, "", silent, `Server "stand-in"`},
+		"lost buffer":                  {`buffer = "1MiB"`, "", silent, "chunked"},
 		"lost limit for bodies":        {`request_body = "1MiB"`, "", silent, "413"},
 		"TRACE is passed on":           {"strict_requests = true", "", silent, "TRACE"},
 		"broken output":                {`route "shop" {`, "", invalid, "rondel validate"},

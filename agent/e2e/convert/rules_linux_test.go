@@ -48,7 +48,7 @@ var rules = []func(*exchange){
 	returnsHoldWithSlashes, oddSpellings, rulesHoldForAliases, dotFilesStayHidden, scriptSourceStaysHidden, spellingsOfAnIndex,
 	directoriesMayBeMissing, guardedDirectoriesStay, filesAreOnlyForGET, scriptsGetPathInfo, clientsAddressIsReplaced, rondelsOwnHeaders,
 	loginsNameTheUser, addedHeadersReplace, expiresIsLeftOut, upstreamGetsClientsHost, headersOnErrors,
-	nginxHasFailed, earlyRejections, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, httpsComesFirst, tuning,
+	nginxHasFailed, earlyRejections, oversizedRequestsFail, errorBodies, rejectionsAreAlike, permanentRedirectsAreAlike, httpsComesFirst, tuning,
 }
 
 func (e *exchange) excuseIf(applies bool) {
@@ -402,6 +402,14 @@ func earlyRejections(e *exchange) {
 	e.excuseIf(isEarly && e.rondel["status"] == e.nginx["status"])
 }
 
+// oversizedRequestsFail lets one server respond with 413 where the other rejects the request for another reason. Of two such
+// responses only a page that is named by the status is compared.
+func oversizedRequestsFail(e *exchange) {
+	isOversized := e.nginx["status"] == "413" || e.rondel["status"] == "413"
+	lacksPage := e.nginx["status"] == e.rondel["status"] && path.Base(e.nginx["file"]) == "413.html" && e.rondel["file"] != e.nginx["file"]
+	e.excuseIf(e.length > 0 && isOversized && e.nginx.isError() && e.rondel.isError() && !lacksPage)
+}
+
 // errorBodies lets the pages of errors differ, except for a file that is named by the status.
 func errorBodies(e *exchange) {
 	if e.nginx.isError() && e.rondel.isError() {
@@ -442,8 +450,11 @@ func httpsComesFirst(e *exchange) {
 
 // tuning leaves out how messages are transported, and by which program. Nothing of TLS is compared either.
 func tuning(e *exchange) {
-	e.ignore("sent Connection", "sent Upgrade", "sent Accept-Encoding", "sent Content-Length",
+	e.ignore("sent Connection", "sent Upgrade", "sent Accept-Encoding", "sent Content-Length", "sent Transfer-Encoding",
 		"header Connection", "header Keep-Alive", "SERVER_SOFTWARE")
+	if slices.ContainsFunc(e.config.firstArgs("client_max_body_size"), func(size string) bool { return sizeOf(size) == 0 || sizeOf(size) > 1<<30 }) {
+		e.ignore("framing") // a body that may be too large for a buffer is streamed
+	}
 	if vary := e.nginx["header Vary"] + e.rondel["header Vary"]; vary == "Accept-Encoding" { // each compresses by its own rules
 		e.ignore("header Vary")
 	}

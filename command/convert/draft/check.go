@@ -101,7 +101,7 @@ func (b *builder) repair(problems config.Problems) (changed bool) {
 
 // deny makes a route reject its requests. If it does so already, its conditions are at fault, and it rejects more.
 func (b *builder) deny(r *route, reason string) bool {
-	denial := Body{Status: 403, MaxBody: r.MaxBody}
+	denial := Body{Status: 403}
 	switch {
 	case Key(r.Body) != Key(denial):
 		r.Body = denial

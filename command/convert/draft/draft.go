@@ -128,7 +128,8 @@ type Body struct {
 	LendsHeaders bool              `json:",omitempty"`
 	ErrorPage    string            `json:",omitempty"`
 	Timeouts     map[string]string `json:",omitempty"`
-	MaxBody      string            `json:",omitempty"`
+	MaxBody      string            `json:",omitempty"` // a refusal has none, and gets the proxy's
+	Buffers      bool              `json:",omitempty"` // bodies of up to MaxBody
 }
 
 // isRelative reports whether the body means something else at another path.

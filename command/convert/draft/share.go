@@ -27,20 +27,21 @@ func (b *builder) share() {
 	if len(withBody) > 0 && !slices.ContainsFunc(withBody, func(r *route) bool { return r.Charset != withBody[0].Charset }) {
 		b.Proxy.charset = withBody[0].Charset
 	}
-	b.Proxy.maxBody = usualMaxBody(b.routes)
+	b.Proxy.maxBody = usualMaxBody(answering)
 }
 
-// usualMaxBody returns the limit that most routes have. It returns none if a service gets bodies of any size.
-func usualMaxBody(routes []*route) (usual string) {
-	counts := map[string]int{}
+// usualMaxBody returns the limit that most routes have, or none if a service gets bodies of any size.
+func usualMaxBody(routes []*route) string {
+	counts, usual := map[string]int{}, ""
 	for _, r := range routes {
-		switch {
-		case r.MaxBody != "":
-			if counts[r.MaxBody]++; counts[r.MaxBody] > counts[usual] {
-				usual = r.MaxBody
-			}
-		case r.Service != "":
+		if r.MaxBody == "" && r.Service != "" {
 			return ""
+		}
+		counts[r.MaxBody]++
+	}
+	for _, limit := range sortedKeys(counts) {
+		if counts[limit] > counts[usual] || usual == "" && counts[limit] == counts[""] {
+			usual = limit
 		}
 	}
 	return usual

@@ -24,7 +24,7 @@ const (
 // A route cannot lift the proxy's limit for bodies, so it gets the highest that there is.
 const (
 	highestLimit      = "1TiB"
-	aboutHighestLimit = "A request_body of " + highestLimit + " stands where nginx responds without a look at the size of the body."
+	aboutHighestLimit = "A request_body of " + highestLimit + " means no limit: a route cannot turn off the proxy's."
 )
 
 // text returns the file.
@@ -38,7 +38,7 @@ func (b *builder) text() []byte {
 	if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Scripts != nil }) {
 		top.comment(ownParams)
 	}
-	if b.Proxy.maxBody != "" && slices.ContainsFunc(b.routes, func(r *route) bool { return r.MaxBody == "" }) {
+	if b.Proxy.maxBody != "" && slices.ContainsFunc(b.routes, func(r *route) bool { return r.MaxBody == "" && !r.refuses() }) {
 		top.comment(aboutHighestLimit)
 	}
 	atRoute := map[Note]bool{}
@@ -181,6 +181,9 @@ func (r *route) write(l *lines, p *Proxy) {
 	l.flag("strip_prefix", r.StripPrefix)
 	l.text("rewrite", r.Rewrite)
 	l.text("error_page", r.ErrorPage)
+	if r.Buffers {
+		l.text("buffer", r.MaxBody)
+	}
 	l.block("when", r.When.write)
 	r.Guards.write(l)
 	r.writeAnswer(l)
@@ -206,7 +209,7 @@ func (r *route) write(l *lines, p *Proxy) {
 			l.text(name, r.Timeouts[name])
 		}
 	})
-	if r.MaxBody != p.maxBody {
+	if r.MaxBody != p.maxBody && !r.refuses() {
 		l.block("limits", func(l *lines) { l.text("request_body", cmp.Or(r.MaxBody, highestLimit)) })
 	}
 }

@@ -33,6 +33,9 @@ func (c *converter) authRequest(r request, login *draft.Login) (reason string) {
 			return "the server's own if or rewrite answers this subrequest" + byHand
 		}
 	}
+	if l.maxBody().isBelow(r.maxBody) {
+		c.report(l.d, "a request with a body above "+string(l.maxBody())+" passes, where nginx fails with 500: raise client_max_body_size in this location, or lower request_body in the routes with the login")
+	}
 	scheme, address, uri := cutURL(l.handler.Arg(0))
 	if up := c.upstreams[address]; up != nil {
 		address = ""

@@ -39,8 +39,33 @@ func (r request) limitedBy(l *scope) request {
 	return r
 }
 
-// noteLimitOfRedirect is for the routes that redirect_https replaces. They could keep a limit, but then each route that is added
-// later would also be open for HTTP.
+// checkUnsizedBodies reports an application's location whose limit is not the route's. nginx compares a body without a length only with that one.
+func checkUnsizedBodies(r request) []draft.Note {
+	l := r.scope.location()
+	if l.maxBody() == r.maxBody {
+		return nil
+	}
+	const text = "a body without Content-Length gets the same limit as others, where nginx applies only that of this location: " +
+		"give this location and those that lead to it the same client_max_body_size"
+	return []draft.Note{note(l.d, text)}
+}
+
+// highestBuffer is the default of proxy.limits.buffer, above which a buffered request would get 413.
+const highestBuffer bodyLimit = "1GiB"
+
+// addBuffer has a route read a whole body before its application gets any of it, as nginx does by default.
+func addBuffer(r request, a *answer, pass *directive) {
+	switch {
+	case r.scope.last("proxy_request_buffering").Arg(0) == "off":
+	case highestBuffer.isBelow(r.maxBody):
+		a.Notes = append(a.Notes, remark(pass, "bodies are streamed, because they may exceed "+string(highestBuffer)+": if the application needs them whole, set buffer in the route"))
+	default:
+		a.Buffers = true
+	}
+}
+
+// noteLimitOfRedirect is for the routes that redirect_https replaces. Only those routes could keep their limit. But unlike that
+// option, they would not cover the paths of routes that are added later.
 func (c *converter) noteLimitOfRedirect(plain *side) {
 	const text = "redirect_https also redirects a request whose body is too large for this location, and the limit for HTTPS then decides"
 	for _, z := range plain.zones {

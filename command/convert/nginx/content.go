@@ -235,12 +235,12 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 	}
 	if bodyLimit(second.MaxBody).isBelow(bodyLimit(a.MaxBody)) {
 		a.MaxBody = second.MaxBody
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the lower client_max_body_size of line %d also holds for requests for this location's files: give both locations the same", second.At.Line)))
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("bodies are limited to the %s of line %d, which nginx applies too unless a file exists: give both locations the same client_max_body_size", a.MaxBody, second.At.Line)))
 	}
 	if second.Service != "" {
 		a.Service, a.Balance, a.HashOn, a.Rewrite, a.base = second.Service, second.Balance, second.HashOn, second.Rewrite, second.base
 		a.Request, a.Params, a.Accel, a.ErrorPage = second.Request, second.Params, second.Accel, second.ErrorPage
-		a.Timeouts, a.Locations, a.Hidden, a.CleanPath = second.Timeouts, second.Locations, second.Hidden, second.CleanPath
+		a.Timeouts, a.Buffers, a.Locations, a.Hidden, a.CleanPath = second.Timeouts, second.Buffers, second.Locations, second.Hidden, second.CleanPath
 		a.Scripts = unique(slices.Concat(second.Scripts, a.Scripts))
 	}
 	if a.Charset != second.Charset {

@@ -28,7 +28,7 @@ var table = []row{
 	{effect: kept, names: `add_header alias allow auth_basic auth_basic_user_file auth_request break client_max_body_size default_type deny error_page
 		expires fastcgi_hide_header fastcgi_index fastcgi_intercept_errors fastcgi_param fastcgi_pass fastcgi_pass_header fastcgi_read_timeout fastcgi_send_timeout
 		fastcgi_split_path_info gzip if index internal limit_except limit_req limit_req_status limit_req_zone limit_req_dry_run listen location map
-		proxy_hide_header proxy_intercept_errors proxy_pass proxy_pass_header proxy_read_timeout proxy_redirect proxy_send_timeout proxy_set_header proxy_ssl_verify
+		proxy_hide_header proxy_intercept_errors proxy_pass proxy_pass_header proxy_read_timeout proxy_redirect proxy_request_buffering proxy_send_timeout proxy_set_header proxy_ssl_verify
 		real_ip_header real_ip_recursive return rewrite root satisfy server server_name set set_real_ip_from ssl ssl_certificate ssl_certificate_key ssl_protocols try_files underscores_in_headers upstream`},
 
 	{effect: harmless, names: `daemon debug_points env error_log events load_module lock_file master_process pcre_jit pid ssl_engine thread_pool
@@ -43,7 +43,7 @@ var table = []row{
 	{effect: harmless, names: `ssl_buffer_size ssl_ciphers ssl_client_certificate ssl_conf_command ssl_crl ssl_dhparam ssl_early_data ssl_ecdh_curve
 		ssl_password_file ssl_prefer_server_ciphers ssl_session_* ssl_stapling* ssl_trusted_certificate ssl_verify_depth`},
 	{effect: harmless, names: `proxy_buffer* proxy_busy_buffers_size proxy_connect_timeout proxy_force_ranges proxy_headers_hash_* proxy_http_version
-		proxy_ignore_* proxy_max_temp_file_size proxy_next_upstream* proxy_request_buffering proxy_socket_keepalive
+		proxy_ignore_* proxy_max_temp_file_size proxy_next_upstream* proxy_socket_keepalive
 		proxy_ssl_ciphers proxy_ssl_protocols proxy_ssl_server_name proxy_ssl_session_reuse proxy_ssl_verify_depth proxy_temp_*`},
 	{effect: harmless, names: `fastcgi_buffer* fastcgi_busy_buffers_size fastcgi_connect_timeout fastcgi_force_ranges fastcgi_ignore_* fastcgi_keep_conn
 		fastcgi_max_temp_file_size fastcgi_next_upstream* fastcgi_request_buffering fastcgi_socket_keepalive fastcgi_temp_*`},

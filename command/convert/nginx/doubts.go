@@ -120,6 +120,5 @@ func (c *converter) ruleForDoubts(s *server, answers [][]answer) *draft.Rule {
 		source = `\n|[^[:ascii:]]`
 		n = note(all.d, "paths with a line break or a character outside ASCII are denied, because many expressions could read them differently: escape the dots that mean a dot")
 	}
-	denial := draft.Body{Status: 403, MaxBody: string(s.maxBody())}
-	return &draft.Rule{At: n.Place, Cites: []draft.Place{n.Place}, Hint: draft.OddPaths, Pattern: c.compiled(source), Body: denial, Notes: []draft.Note{n}}
+	return &draft.Rule{At: n.Place, Cites: []draft.Place{n.Place}, Hint: draft.OddPaths, Pattern: c.compiled(source), Body: draft.Body{Status: 403}, Notes: []draft.Note{n}}
 }

@@ -86,15 +86,11 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 	}
 	target, newStatus := pageOf(d)
 	if newStatus != "" && newStatus != "="+strconv.Itoa(status) && (newStatus != "=404" || status != 403) || isURL(target) {
-		a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
+		a.Notes = append(a.Notes, note(d, keepsStatus))
 		return
 	}
-	file, pages := "", c.pageAnswers(r, d)
-	if len(pages) > 0 {
-		if page := pages[len(pages)-1]; page.Service == "" && len(page.files) == 1 && isFixed(r.settled(page.files[0].path)) {
-			file = r.settled(page.files[0].path)
-		}
-	}
+	pages := c.pageAnswers(r, d)
+	file := fileOfPage(r, pages)
 	a.Notes = append(a.Notes, checkPage(r, d, status, pages)...)
 	dir, name := path.Split(file)
 	switch {
@@ -108,6 +104,56 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 	default:
 		a.Notes = append(a.Notes, remark(d, "the page is left out, because it is no file such as 404.html: the errors that Rondel makes itself get a line of text, and the application's stay"))
 	}
+}
+
+// fileOfPage returns the one file that the answers for an error page send, or "".
+func fileOfPage(r request, pages []answer) string {
+	if len(pages) == 0 {
+		return ""
+	}
+	if page := pages[len(pages)-1]; page.Service == "" && len(page.files) == 1 && isFixed(r.settled(page.files[0].path)) {
+		return r.settled(page.files[0].path)
+	}
+	return ""
+}
+
+// addRejectionPages gives a route the pages for the requests that its limit and its guards reject.
+func (c *converter) addRejectionPages(r request, a *answer) {
+	r.scope = a.from
+	if d := r.scope.errorPage(413); d != nil && a.MaxBody != "" {
+		if target, newStatus := pageOf(d); isURL(target) || newStatus != "" && newStatus != "=413" {
+			a.Notes = append(slices.Clip(a.Notes), note(d, keepsStatus))
+		}
+		c.addNamedPage(r, a, 413)
+	}
+	if len(a.Allow)+len(a.Deny) > 0 {
+		c.addNamedPage(r, a, 403)
+	}
+	if a.Login.File != "" {
+		c.addNamedPage(r, a, 401)
+	}
+}
+
+const keepsStatus = "the client gets the error itself, with its status"
+
+// addNamedPage adds an error_page whose file is named by the status. One with rules is left out, since the proxy would not apply them.
+func (c *converter) addNamedPage(r request, a *answer, status int) {
+	d := r.scope.errorPage(status)
+	if d == nil {
+		return
+	}
+	pages := c.pageAnswers(r, d)
+	dir, name := path.Split(fileOfPage(r, pages))
+	ending, isNamed := strings.CutPrefix(name, strconv.Itoa(status)+".")
+	hasRules := func(page answer) bool { return page.Login != draft.Login{} || len(page.Allow)+len(page.Deny) > 0 }
+	if !isNamed || strings.ContainsAny(dir+name, "{}") || slices.ContainsFunc(pages, hasRules) {
+		return
+	}
+	if page := dir + "{status}." + ending; a.ErrorPage == "" || a.ErrorPage == page {
+		a.ErrorPage = page
+		return
+	}
+	a.Notes = append(slices.Clip(a.Notes), note(d, "a route has one error_page, so "+name+" is not sent: name all pages by their statuses, in one directory"))
 }
 
 // pageAnswers returns the answers for the request that nginx makes for an error page.
@@ -176,7 +222,7 @@ func (c *converter) checkErrorPages(r request, a *answer, module string) {
 		case slices.Contains(d.Args, "497") && r.listener.tls:
 			a.Notes = append(a.Notes, note(d, "plain HTTP at the port of HTTPS gets an error"))
 		case concerned && (newStatus != "" && newStatus != "=404" || isURL(target)):
-			a.Notes = append(a.Notes, note(d, "the client gets the error itself, with its status"))
+			a.Notes = append(a.Notes, note(d, keepsStatus))
 		case intercepts:
 			status, _ := strconv.Atoi(d.Arg(0)) // nginx accepts only a number
 			a.Notes = slices.Concat(a.Notes, checkPage(r, d, status, c.pageAnswers(r, d)), []draft.Note{remark(d, "the application's own errors keep their bodies")})

@@ -73,7 +73,7 @@ func (s *server) exceptDenied(network netip.Prefix) string {
 	if !s.isGuarded() {
 		return ""
 	}
-	return ", except where a route's deny has got " + network.String()
+	return ", except where a route denies " + network.String()
 }
 
 var (

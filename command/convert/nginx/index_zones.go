@@ -24,7 +24,7 @@ func (s *server) dirsOfExactIndexes() (dirs []string) {
 }
 
 // dirsOfExemptIndexes returns the directories, without their final slashes, whose locations exempt an index from an expression that
-// rejects it elsewhere. The route around them looks for no directory with that index.
+// rejects it elsewhere. The surrounding route counts that index as missing, so it would not redirect to these directories.
 func (s *server) dirsOfExemptIndexes() (stems []string) {
 	for _, l := range s.locations {
 		stem, isDirectory := strings.CutSuffix(l.path, "/")

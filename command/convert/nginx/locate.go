@@ -119,11 +119,11 @@ func (c *converter) enter(r request, l *scope) []answer {
 }
 
 func (c *converter) runLocation(r request, l *scope) []answer {
+	r = r.limitedBy(l)
 	r.first, r.mediaType = cmp.Or(r.first, l), ""
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
 		return c.refuseInternal(r)
 	}
-	r = r.limitedBy(l)
 	if l == r.server.scope && c.isBare && l.last("root") == nil { // the other paths are for other files
 		return nil
 	}

@@ -81,7 +81,7 @@ func (a *answer) renderHeaders() {
 
 // lostOnErrors reports a header that nginx also sends with errors, and the route only with its files.
 func (a *answer) lostOnErrors() []draft.Note {
-	if a.endsAtService && a.MaxBody == "" && (draft.Guards{}).Include(a.Guards) { // all errors are the service's
+	if a.endsAtService && (draft.Guards{}).Include(a.Guards) { // all errors are the service's
 		return nil
 	}
 	for _, d := range a.from.all("add_header") {

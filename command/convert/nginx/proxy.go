@@ -107,6 +107,7 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 		}
 	}
 	c.addForwarding(r, &a, "proxy")
+	addBuffer(r, &a, pass)
 	return a
 }
 
@@ -179,6 +180,7 @@ func (c *converter) addForwarding(r request, a *answer, module string) {
 	if !slices.ContainsFunc(r.scope.all(module+"_ignore_headers"), ignoresAccel) {
 		a.Accel = c.downloads(r, a.Guards)
 	}
+	a.Notes = append(a.Notes, checkUnsizedBodies(r)...)
 	c.addErrorPage(r, a, 502)
 	c.checkErrorPages(r, a, module)
 }

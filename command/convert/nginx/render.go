@@ -19,7 +19,9 @@ func (c *converter) render(a answer) *draft.Rule {
 	if a.Status == notKept {
 		a.Status = 501
 	}
-	a.fitNewPaths()
+	if a.fitNewPaths(); a.Status >= 400 { // the request fails whatever its size
+		a.MaxBody = ""
+	}
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)
 	if restInName.MatchString(templates) { // {rest} would begin a segment
 		if p := c.Capturing(a.zone, a.Pattern); p != nil && !capture.MatchString(templates) {
@@ -69,7 +71,7 @@ func (a answer) withRestAsCapture(p *pattern.Pattern) answer {
 
 // refuse returns a rule that responds with 501, because of a template.
 func (c *converter) refuse(a answer, template string) *draft.Rule {
-	a.Body = draft.Body{Status: 501, MaxBody: a.MaxBody}
+	a.Body = draft.Body{Status: 501}
 	a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "requests get 501: " + c.lacks(a.from.location().d, template)})
 	return &a.Rule
 }
@@ -162,7 +164,7 @@ func (c *converter) renderFiles(a *answer) {
 		return
 	}
 	if len(try) == 0 {
-		a.Body = draft.Body{Status: 404, Guards: a.Guards, MaxBody: a.MaxBody}
+		a.Body = draft.Body{Status: 404, Guards: a.Guards}
 		return
 	}
 	a.Root = cmp.Or(root, "/")

@@ -93,7 +93,7 @@ func (s *scope) addNote(c *converter, n draft.Note) {
 	s.notes, c.out.Notes = append(s.notes, n), append(c.out.Notes, n)
 }
 
-const compressesMore = "Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: Cache-Control: no-transform keeps a response as it is"
+const compressesMore = "Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: to keep a response uncompressed, send it with \"Cache-Control: no-transform\""
 
 func (c *converter) readKept(s *scope, d *directive) {
 	switch d.Name {

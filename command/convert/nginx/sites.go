@@ -131,6 +131,9 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 			r.host = host
 		}
 		found := slices.Concat(r.denyNames(denied), r.denyDoubleSlashes(), c.serve(r))
+		for i := range found {
+			c.addRejectionPages(r, &found[i])
+		}
 		if answers = append(answers, found); len(found) > maxRules {
 			c.fail(s.d, "requests below %s would need more than %d routes", z.Path, maxRules)
 		}

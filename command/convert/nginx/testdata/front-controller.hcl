@@ -2,7 +2,6 @@
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
-# A request_body of 1TiB stands where nginx responds without a look at the size of the body.
 # front-controller.conf:7: fastcgi_pass php:9000
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 
@@ -42,17 +41,8 @@ route "bundles" {
 
 # front-controller.conf:6: location ~ ^/index\.php(/|$)
 route "index-php" {
-  path = "/index.php"
+  path = "/index.php/"
   respond { status = 404 }
-  limits { request_body = "1TiB" }
-}
-
-# front-controller.conf:6: location ~ ^/index\.php(/|$)
-route "index-php-denied" {
-  path  = "/index.php%0A"
-  exact = true
-  respond { status = 404 }
-  limits { request_body = "1TiB" }
 }
 
 # front-controller.conf:14: location ~ \.php$

@@ -1,9 +1,9 @@
 # Converted by rondel convert from proxies.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
-# A request_body of 1TiB stands where nginx responds without a look at the size of the body.
+# A request_body of 1TiB means no limit: a route cannot turn off the proxy's.
 # proxies.conf:15: gzip on
-#   Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: Cache-Control: no-transform keeps a response as it is
+#   Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: to keep a response uncompressed, send it with "Cache-Control: no-transform"
 
 proxy {
   http            = ":80"
@@ -70,6 +70,7 @@ route "workers" {
   balance    = "hash"
   hash_on    = "client_ip"
   error_page = "/srv/board/errors/50x.html"
+  buffer     = "20MiB"
   files { accel_redirect = { "/files/" = "/srv/board/uploads" } }
 }
 
@@ -88,6 +89,7 @@ route "theme" {
   balance    = "hash"
   hash_on    = "client_ip"
   error_page = "/srv/board/errors/50x.html"
+  buffer     = "20MiB"
   files {
     root           = "/srv/board"
     try            = ["/built/{rest}", "/shipped/{rest}"]
@@ -114,6 +116,7 @@ route "search" {
   clean_path   = true
   strip_prefix = true
   error_page   = "/srv/board/errors/50x.html"
+  buffer       = "20MiB"
   files { accel_redirect = { "/files/" = "/srv/board/uploads" } }
   timeouts { response = "5m" }
 }
@@ -134,6 +137,7 @@ route "v1-legacy" {
   order      = 1
   service    = "legacy"
   error_page = "/srv/board/errors/50x.html"
+  buffer     = "20MiB"
   files { accel_redirect = { "/files/" = "/srv/board/uploads" } }
   headers { locations = { "http://legacy:8080/" = "/" } }
 }
@@ -144,6 +148,7 @@ route "v1" {
   service    = "legacy"
   rewrite    = "/api/{rest}"
   error_page = "/srv/board/errors/50x.html"
+  buffer     = "20MiB"
   files { accel_redirect = { "/files/" = "/srv/board/uploads" } }
   headers { locations = { "http://legacy:8080/" = "/" } }
 }
@@ -152,7 +157,6 @@ route "v1" {
 route "files" {
   path = "/files/"
   respond { status = 404 }
-  limits { request_body = "1TiB" }
 }
 
 # proxies.conf:46: location = /up

@@ -1,7 +1,7 @@
 # Converted by rondel convert from shop-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
-# A request_body of 1TiB stands where nginx responds without a look at the size of the body.
+# A request_body of 1TiB means no limit: a route cannot turn off the proxy's.
 # shop-reported.conf:8: listen 443 ssl
 #   there is no HTTPS without a certificate, so its options in proxy are comments
 # shop-reported.conf:10: ssl_certificate /nonexistent/shop.pem
@@ -51,6 +51,7 @@ route "redirect-http-login" {
 # shop-reported.conf:17: proxy_cache pages
 #   Rondel has no response cache, so every request reaches the application
 route "app" {
+  buffer = "1MiB"
   headers { request = { X-Request-Id = "{request_id}" } }
 }
 
@@ -61,6 +62,7 @@ route "login" {
   path    = "/login"
   exact   = true
   service = "app"
+  buffer  = "1MiB"
   rate_limit {
     requests = 10
     per      = "1m"

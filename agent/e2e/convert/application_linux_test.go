@@ -36,14 +36,11 @@ type application struct {
 	headers   []string // of requests, that the configuration sets
 	hidden    []string // headers that the configuration removes from responses
 	authPaths []string // where it is the server of an auth_request
-
-	subrequests []string // the paths of auth_request, before any location changes them
 }
 
 func newApplication(config *node, name string) *application {
 	a := &application{name: name, headers: config.firstArgs("proxy_set_header"), hidden: config.firstArgs("proxy_hide_header", "fastcgi_hide_header")}
-	a.subrequests = config.firstArgs("auth_request")
-	for _, uri := range a.subrequests {
+	for _, uri := range config.firstArgs("auth_request") {
 		uri, _, _ = strings.Cut(uri, "?")
 		for _, d := range config.all("proxy_pass") {
 			if _, prefix := d.parent.selector(); prefix != "" && strings.HasPrefix(uri, prefix) {
@@ -83,10 +80,11 @@ func withoutID(r *http.Request, value string) string {
 
 func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	got := answer{"method": r.Method, "target": asRouted(r.RequestURI), "sent Host": r.Host}
-	if slices.Contains(slices.Concat(a.authPaths, a.subrequests), r.URL.Path) && r.ContentLength > 0 { // nginx may announce the client's body here, and send none
+	if r.ContentLength > 0 { // it is not read, since nginx may announce the client's body and send none
+		got["bytes"] = fmt.Sprint(r.ContentLength)
 		w.Header().Set("Connection", "close")
 	} else if n, _ := io.Copy(io.Discard, r.Body); n > 0 { // an error shows in the number
-		got["bytes"], got["framing"] = fmt.Sprint(n), strings.Join(r.TransferEncoding, ",")
+		got["bytes"], got["framing"] = fmt.Sprint(n), "chunked"
 	}
 	for name, values := range r.Header {
 		got["sent "+name] = withoutID(r, strings.Join(values, ", "))

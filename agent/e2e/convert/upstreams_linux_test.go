@@ -13,6 +13,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/miekg/dns"
 )
@@ -132,6 +133,7 @@ func (u *upstreams) start(address string) error {
 		return err
 	}
 	app := newApplication(u.config, u.group[address])
+	ln = lingeringListener{ln}
 	switch u.protocol[address] {
 	case "fastcgi":
 		go serveEach(ln, app.serveFastCGI)
@@ -148,6 +150,27 @@ func (u *upstreams) start(address string) error {
 		go func() { _ = server.Serve(ln) }()
 	}
 	return nil
+}
+
+// lingeringListener accepts connections that read the rest of a request before they close. A proxy that is still sending a
+// body would otherwise get a reset instead of the response.
+type lingeringListener struct{ net.Listener }
+
+func (l lingeringListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return lingeringConn{conn}, nil
+}
+
+type lingeringConn struct{ net.Conn }
+
+func (c lingeringConn) Close() error {
+	_ = c.Conn.(interface{ CloseWrite() error }).CloseWrite() // the proxy may have closed it already
+	_ = c.SetDeadline(time.Now().Add(requestLimit))
+	_, _ = io.Copy(io.Discard, c.Conn)
+	return c.Conn.Close()
 }
 
 // listen returns nil for an address of the server itself.

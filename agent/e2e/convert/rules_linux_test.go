@@ -402,12 +402,10 @@ func earlyRejections(e *exchange) {
 	e.excuseIf(isEarly && e.rondel["status"] == e.nginx["status"])
 }
 
-// oversizedRequestsFail lets one server respond with 413 where the other rejects the request for another reason. Of two such
-// responses only a page that is named by the status is compared.
+// oversizedRequestsFail lets one server respond with 413 where the other rejects the request for another reason.
 func oversizedRequestsFail(e *exchange) {
-	isOversized := e.nginx["status"] == "413" || e.rondel["status"] == "413"
-	lacksPage := e.nginx["status"] == e.rondel["status"] && path.Base(e.nginx["file"]) == "413.html" && e.rondel["file"] != e.nginx["file"]
-	e.excuseIf(e.length > 0 && isOversized && e.nginx.isError() && e.rondel.isError() && !lacksPage)
+	isOversized := e.length > slices.Min(bodyLimitsOf(e.config)) && (e.nginx["status"] == "413") != (e.rondel["status"] == "413")
+	e.excuseIf(isOversized && e.nginx.isError() && e.rondel.isError())
 }
 
 // errorBodies lets the pages of errors differ, except for a file that is named by the status.
@@ -452,7 +450,8 @@ func httpsComesFirst(e *exchange) {
 func tuning(e *exchange) {
 	e.ignore("sent Connection", "sent Upgrade", "sent Accept-Encoding", "sent Content-Length", "sent Transfer-Encoding",
 		"header Connection", "header Keep-Alive", "SERVER_SOFTWARE")
-	if slices.ContainsFunc(e.config.firstArgs("client_max_body_size"), func(size string) bool { return sizeOf(size) == 0 || sizeOf(size) > 1<<30 }) {
+	allowsMuch := func(d *node) bool { return (sizeOf(d.arg(0)) == 0 || sizeOf(d.arg(0)) > 1<<30) && e.mayReach(d) }
+	if slices.ContainsFunc(e.config.all("client_max_body_size"), allowsMuch) {
 		e.ignore("framing") // a body that may be too large for a buffer is streamed
 	}
 	if vary := e.nginx["header Vary"] + e.rondel["header Vary"]; vary == "Accept-Encoding" { // each compresses by its own rules

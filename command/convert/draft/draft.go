@@ -38,7 +38,8 @@ type Proxy struct {
 	request, response map[string]string
 	hidden            []string // the headers that all routes with a service hide
 	maxBody, charset  string
-	isDeclined        bool // some route does not inherit response
+	allBuffers        string // "" for the default
+	isDeclined        bool   // some route does not inherit response
 }
 
 // Service is a service with its instances.
@@ -129,7 +130,7 @@ type Body struct {
 	ErrorPage    string            `json:",omitempty"`
 	Timeouts     map[string]string `json:",omitempty"`
 	MaxBody      string            `json:",omitempty"` // a refusal has none, and gets the proxy's
-	Buffers      bool              `json:",omitempty"` // bodies of up to MaxBody
+	Buffer       string            `json:",omitempty"`
 }
 
 // isRelative reports whether the body means something else at another path.

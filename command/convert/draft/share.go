@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/rondel-project/rondel/api/unit"
 )
 
 // share moves what routes have in common into the proxy's section.
@@ -28,6 +30,22 @@ func (b *builder) share() {
 		b.Proxy.charset = withBody[0].Charset
 	}
 	b.Proxy.maxBody = usualMaxBody(answering)
+	b.Proxy.allBuffers = roomForBuffers(forwarding)
+}
+
+// roomForBuffers returns a limit for all buffers together that holds 1,024 of the largest, since nginx has no such limit.
+// It returns "" if the default does.
+func roomForBuffers(routes []*route) string {
+	const count, byDefault = 1024, 1 << 30
+	var largest int64
+	for _, r := range routes {
+		size, _ := unit.ParseSize(r.Buffer) // 0 without one
+		largest = max(largest, size)
+	}
+	if largest*count <= byDefault {
+		return ""
+	}
+	return unit.FormatSize(largest * count)
 }
 
 // usualMaxBody returns the limit that most routes have, or none if a service gets bodies of any size.
@@ -40,7 +58,7 @@ func usualMaxBody(routes []*route) string {
 		counts[r.MaxBody]++
 	}
 	for _, limit := range sortedKeys(counts) {
-		if counts[limit] > counts[usual] || usual == "" && counts[limit] == counts[""] {
+		if counts[limit] > counts[usual] || usual == "" && counts[limit] == counts[""] { // a limit wins a tie with none
 			usual = limit
 		}
 	}

@@ -136,7 +136,10 @@ func (p *Proxy) write(l *lines) {
 		}
 	}
 	l.flag("instance_skip_verify", p.SkipVerify)
-	l.block("limits", func(l *lines) { l.text("request_body", p.maxBody) })
+	l.block("limits", func(l *lines) {
+		l.text("request_body", p.maxBody)
+		l.text("buffer", p.allBuffers)
+	})
 	l.block("headers", func(l *lines) {
 		l.table("request", p.request)
 		l.table("response", hiding(p.response, p.hidden))
@@ -181,9 +184,7 @@ func (r *route) write(l *lines, p *Proxy) {
 	l.flag("strip_prefix", r.StripPrefix)
 	l.text("rewrite", r.Rewrite)
 	l.text("error_page", r.ErrorPage)
-	if r.Buffers {
-		l.text("buffer", r.MaxBody)
-	}
+	l.text("buffer", r.Buffer)
 	l.block("when", r.When.write)
 	r.Guards.write(l)
 	r.writeAnswer(l)

@@ -240,7 +240,7 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 	if second.Service != "" {
 		a.Service, a.Balance, a.HashOn, a.Rewrite, a.base = second.Service, second.Balance, second.HashOn, second.Rewrite, second.base
 		a.Request, a.Params, a.Accel, a.ErrorPage = second.Request, second.Params, second.Accel, second.ErrorPage
-		a.Timeouts, a.Buffers, a.Locations, a.Hidden, a.CleanPath = second.Timeouts, second.Buffers, second.Locations, second.Hidden, second.CleanPath
+		a.Timeouts, a.Buffer, a.Locations, a.Hidden, a.CleanPath = second.Timeouts, second.Buffer, second.Locations, second.Hidden, second.CleanPath
 		a.Scripts = unique(slices.Concat(second.Scripts, a.Scripts))
 	}
 	if a.Charset != second.Charset {

@@ -98,7 +98,7 @@ func (c *converter) addErrorPage(r request, a *answer, status int) {
 	case file != "" && status >= 502 && name != "502.html":
 		a.ErrorPage = file
 	case strings.HasPrefix(name, strconv.Itoa(status)+"."), newStatus == "=404" && strings.HasPrefix(name, "404."):
-		a.ErrorPage = dir + "{status}" + name[3:]
+		a.addStatusPages(r, d, dir+"{status}"+name[3:])
 	case name == "index.html":
 		a.Notes = append(a.Notes, note(d, "a missing file gets a line of text instead of this page; files.fallback would send the page with 200"))
 	default:
@@ -117,44 +117,7 @@ func fileOfPage(r request, pages []answer) string {
 	return ""
 }
 
-// addRejectionPages gives a route the pages for the requests that its limit and its guards reject.
-func (c *converter) addRejectionPages(r request, a *answer) {
-	r.scope = a.from
-	if d := r.scope.errorPage(413); d != nil && a.MaxBody != "" {
-		if target, newStatus := pageOf(d); isURL(target) || newStatus != "" && newStatus != "=413" {
-			a.Notes = append(slices.Clip(a.Notes), note(d, keepsStatus))
-		}
-		c.addNamedPage(r, a, 413)
-	}
-	if len(a.Allow)+len(a.Deny) > 0 {
-		c.addNamedPage(r, a, 403)
-	}
-	if a.Login.File != "" {
-		c.addNamedPage(r, a, 401)
-	}
-}
-
 const keepsStatus = "the client gets the error itself, with its status"
-
-// addNamedPage adds an error_page whose file is named by the status. One with rules is left out, since the proxy would not apply them.
-func (c *converter) addNamedPage(r request, a *answer, status int) {
-	d := r.scope.errorPage(status)
-	if d == nil {
-		return
-	}
-	pages := c.pageAnswers(r, d)
-	dir, name := path.Split(fileOfPage(r, pages))
-	ending, isNamed := strings.CutPrefix(name, strconv.Itoa(status)+".")
-	hasRules := func(page answer) bool { return page.Login != draft.Login{} || len(page.Allow)+len(page.Deny) > 0 }
-	if !isNamed || strings.ContainsAny(dir+name, "{}") || slices.ContainsFunc(pages, hasRules) {
-		return
-	}
-	if page := dir + "{status}." + ending; a.ErrorPage == "" || a.ErrorPage == page {
-		a.ErrorPage = page
-		return
-	}
-	a.Notes = append(slices.Clip(a.Notes), note(d, "a route has one error_page, so "+name+" is not sent: name all pages by their statuses, in one directory"))
-}
 
 // pageAnswers returns the answers for the request that nginx makes for an error page.
 func (c *converter) pageAnswers(r request, d *directive) []answer {
@@ -190,12 +153,20 @@ func checkPage(r request, d *directive, status int, pages []answer) []draft.Note
 
 // lostPageHeaders reports if the location of an error page always adds a header that the location of the error does not.
 func lostPageHeaders(d *directive, own, page *scope) []draft.Note {
-	for _, header := range page.all("add_header") {
+	if header := firstLostHeader(page, own); header != nil {
+		return []draft.Note{note(d, "the page lacks its own "+header.Arg(0)+" in some locations, since it gets the headers of their routes: add it there")}
+	}
+	return nil
+}
+
+// firstLostHeader returns an add_header that one scope sends with errors and another does not, or nil.
+func firstLostHeader(having, lacking *scope) *directive {
+	for _, header := range having.all("add_header") {
 		isSame := func(o *directive) bool {
 			return o.Arg(2) == "always" && strings.EqualFold(o.Arg(0), header.Arg(0)) && o.Arg(1) == header.Arg(1)
 		}
-		if isSame(header) && !slices.ContainsFunc(own.all("add_header"), isSame) {
-			return []draft.Note{note(d, "the page lacks its own "+header.Arg(0)+" in some locations, since it gets the headers of their routes: add it there")}
+		if isSame(header) && !slices.ContainsFunc(lacking.all("add_header"), isSame) {
+			return header
 		}
 	}
 	return nil

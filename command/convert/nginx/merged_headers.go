@@ -81,12 +81,12 @@ func (a *answer) renderHeaders() {
 
 // lostOnErrors reports a header that nginx also sends with errors, and the route only with its files.
 func (a *answer) lostOnErrors() []draft.Note {
-	if a.endsAtService && (draft.Guards{}).Include(a.Guards) { // all errors are the service's
+	if a.endsAtService && a.MaxBody == "" && (draft.Guards{}).Include(a.Guards) { // all errors are the service's
 		return nil
 	}
 	for _, d := range a.from.all("add_header") {
 		if d.Arg(2) == "always" && a.FileHeaders[headerName(a.FileHeaders, d.Arg(0))] != "" {
-			return []draft.Note{note(d, "only files get this header, and errors do not: give the application's location the same line")}
+			return []draft.Note{note(d, "only files get this header, and errors do not, such as 413: give the application's location the same line")}
 		}
 	}
 	return nil

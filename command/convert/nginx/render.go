@@ -19,7 +19,9 @@ func (c *converter) render(a answer) *draft.Rule {
 	if a.Status == notKept {
 		a.Status = 501
 	}
-	if a.fitNewPaths(); a.Status >= 400 { // the request fails whatever its size
+	a.fitNewPaths()
+	a.checkHeadersOfLimit()
+	if a.Status >= 400 { // the request fails whatever its size
 		a.MaxBody = ""
 	}
 	templates := a.Location + " " + a.Rewrite + " " + fmt.Sprint(a.files)

@@ -62,6 +62,7 @@ type answer struct {
 	zone             string
 	exact            bool
 	from             *scope
+	first            *scope // the location of the client's path
 	uri              string // the request's last path, as a template
 	root             string // the root or alias of its last location, with the values of its variables
 	runsOtherScript  bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
@@ -103,7 +104,7 @@ func (r request) set(name, value string) request {
 
 func (r request) answer() answer {
 	l := r.scope.location()
-	a := answer{zone: r.zone, exact: r.exact, from: r.scope, uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
+	a := answer{zone: r.zone, exact: r.exact, from: r.scope, first: cmp.Or(r.first, l), uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
 	a.isRewritten, a.MaxBody = r.cause != nil && r.cause.Name == "rewrite", string(r.maxBody)
 	if a.Cites = []draft.Place{place(cmp.Or(r.first, l).d)}; r.condition != nil && l == r.server.scope {
 		a.Cites = []draft.Place{place(r.condition)}

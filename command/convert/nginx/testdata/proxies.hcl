@@ -10,7 +10,10 @@ proxy {
   ipv4_only       = true
   strict_requests = true
   compress        = ["gzip"]
-  limits { request_body = "20MiB" }
+  limits {
+    request_body = "20MiB"
+    buffer       = "20GiB"
+  }
   headers {
     request  = { "*_*" = "", Forwarded = "" }
     response = { Server = "", "X-Accel-*" = "", X-Frame-Options = "DENY" }

@@ -19,6 +19,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"github.com/rondel-project/rondel/agent/agenttest"
+	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
 	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/needtest"
@@ -179,4 +180,32 @@ func speaksTLS(addr string) bool {
 		nc.Close()
 	}
 	return err == nil
+}
+
+func TestReload_changesTheFamilyBeforeThereIsACluster(t *testing.T) {
+	t.Parallel()
+	if l, err := net.Listen("tcp", "[::1]:0"); err != nil || l.Close() != nil {
+		needtest.Missing(t, "IPv6 on loopback", "sysctl net.ipv6.conf.lo.disable_ipv6=0")
+	}
+	port, err := agents.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	accepts := func(host string) bool {
+		nc, err := net.Dial("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		return err == nil && nc.Close() == nil
+	}
+	s := &site{}
+	s.addAgent(t, 2, func(cfg *config.Runtime) { cfg.Proxy.HTTP = netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(port)) })
+	s.await(t, "the agent closes its port", func() bool { return !accepts("127.0.0.1") })
+	next := s.agents[0].Cluster.Config()
+	next.Proxy.IPv4Only = true
+	if err := s.agents[0].Reload(next); err != nil || accepts("127.0.0.1") {
+		t.Fatalf("the reload gets %v, or opens the port", err)
+	}
+	s.addAgent(t, 2)
+	s.await(t, "the agent opens its port", func() bool { return accepts("127.0.0.1") })
+	if accepts("::1") {
+		t.Error("the port accepts IPv6")
+	}
 }

@@ -138,10 +138,14 @@ func (s *scope) indexes() (names []string, d *directive) {
 func (c *converter) checkProxiedDirectories(r request, d *directive, name string) []draft.Note {
 	for _, l := range r.server.regexes {
 		if l.handler != nil && l.handler.Name == "proxy_pass" && !r.exact && c.Overlap(c.prefix(r.zone), r.pattern, l.re, ordinaryDirectory) {
-			return []draft.Note{note(d, fmt.Sprintf("%s counts as missing, so a directory of line %d gets no redirect to its final slash: give it an exact route with respond", name, l.d.Line))}
+			return []draft.Note{noRedirect(d, name, l)}
 		}
 	}
 	return nil
+}
+
+func noRedirect(d *directive, index string, l *scope) draft.Note {
+	return note(d, fmt.Sprintf("%s counts as missing, so a directory of line %d gets no redirect to its final slash: give it an exact route with respond", index, l.d.Line))
 }
 
 // checkExemptIndex reports an expression that takes the index of some directories before a location rejects that of all others.
@@ -151,9 +155,13 @@ func (c *converter) checkExemptIndex(r request, d *directive, name string, rejec
 	}
 	index, siblings := c.compiled("/"+pattern.Quote(name)+"$"), rejecting.parent.regexes
 	for _, l := range siblings[:max(slices.Index(siblings, rejecting), 0)] {
-		if !l.refusesAll() && c.Overlap(c.prefix(r.lead(vPath)), l.re, index) && !c.Overlap(l.re, ordinaryDirectory) {
-			return []draft.Note{note(d, fmt.Sprintf("%s counts as missing, also where line %d takes it before line %d: give those directories exact routes", name, l.d.Line, rejecting.d.Line))}
+		if l.refusesAll() || !c.Overlap(c.prefix(r.lead(vPath)), l.re, index) {
+			continue
 		}
+		if c.Overlap(l.re, ordinaryDirectory) { // the directory itself has that location's route
+			return []draft.Note{noRedirect(d, name, l)}
+		}
+		return []draft.Note{note(d, fmt.Sprintf("%s counts as missing, also where line %d takes it before line %d: give those directories exact routes", name, l.d.Line, rejecting.d.Line))}
 	}
 	return nil
 }

@@ -102,7 +102,8 @@ func (c *converter) forward(r request, guards draft.Guards, pass *directive) ans
 		c.addLocations(r, &a, origin+"/", "/")
 	}
 	if outer := l.parent; outer != nil && outer.handler != nil && outer.last("proxy_redirect") == nil && l.own["proxy_redirect"] == nil {
-		if _, same, moved := cutURL(outer.handler.Arg(0)); movesPath || same == address && moved != "" && moved != outer.path {
+		_, same, moved := cutURL(outer.handler.Arg(0))
+		if movesPath || same == address && (!isFixedURL || moved != "" && moved != outer.path) {
 			a.Notes = append(a.Notes, note(pass, "nginx changes the application's redirects as for the location around this one, and Rondel as for this one: see headers.locations"))
 		}
 	}

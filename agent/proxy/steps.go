@@ -21,7 +21,7 @@ var steps = [...]step{
 	(*exchange).rejectUnusual, // strict_requests
 	(*exchange).local,         // ACME challenges and redirect_https
 	(*exchange).findRoute,     // host, path, pattern and when
-	(*exchange).limitEarly,  // 413 with strict_requests
+	(*exchange).limitEarly,    // 413 with strict_requests
 	(*exchange).admitRequest,  // the access rules for the request's own names
 	(*exchange).respond,       // a fixed status, or a redirect
 	(*exchange).resolve,       // strip_prefix, files, rewrite and scripts: what would the request get?

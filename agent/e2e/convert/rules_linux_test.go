@@ -157,8 +157,10 @@ func aliases(uri string, files tree) []string {
 	}
 	if dir := strings.TrimSuffix(uri, "/"); dir != uri || files.look(uri).dirWithIndex {
 		list = append(list, dir+"/index.html", dir+"/index.php")
-		if slices.ContainsFunc(files.jumps, func(d *node) bool { return slices.Contains(d.args, "$uri.html") }) && files.look(dir+"/index.html").file {
-			list = append(list, dir+"/index") // a route finds the index by adding to this path
+		for candidate, page := range map[string]string{"$uri.html": dir + "/index", "$uri/index.html": dir} { // a route finds the index by adding to that path
+			if slices.ContainsFunc(files.jumps, func(d *node) bool { return slices.Contains(d.args, candidate) }) && files.look(dir+"/index.html").file {
+				list = append(list, page)
+			}
 		}
 	}
 	for _, other := range slices.Clone(list) { // an application may take "/a.txt/b" for that file

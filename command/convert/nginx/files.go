@@ -205,7 +205,8 @@ func (c *converter) mayBeDirectory(r request, uri string) bool {
 		l, _ := r.server.descend(known, true)
 		own := r.scope.location()
 		isOneOfMany := uri == vPath+"/" && own.re == nil && !own.exact && own.path != r.zone // another location has made it a zone
-		return l.path == known || isOneOfMany || path.Ext(strings.TrimSuffix(known, "/")) == ""
+		isPrefix := l.path == known || r.server.zones[pattern.Head{Text: known, Open: true}]
+		return isPrefix || isOneOfMany || path.Ext(strings.TrimSuffix(known, "/")) == ""
 	}
 	return c.Overlap(c.prefix(r.zone), r.pattern, withoutExtension)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // One route answers for a location, its index and its fallback, and nginx may give each of them other headers.
@@ -24,13 +25,19 @@ func mergeHeaders(d *directive, a, second answer) answer {
 	case a.from.handlerInForce() != nil: // these are its first files
 		a.headers, a.MaxAge = second.headers, second.MaxAge
 	case maps.Equal(a.headers, second.headers) && a.MaxAge == second.MaxAge:
-	case second.Service == "" && (target.exact || target.re != nil) && second.dir == a.dir:
+	case second.Service == "" && target.lendsHeaders() && second.dir == a.dir:
 		// The file gets the headers of its own route, on top of these.
 		target.removes = append([]string{}, unique(slices.Concat(target.removes, slices.Sorted(maps.Keys(a.headers))))...)
 	default:
 		a.Notes = append(a.Notes, mixed)
 	}
 	return a
+}
+
+// lendsHeaders reports whether a location's route is exact or has a pattern. Only such a route gives its files headers when another one sends them.
+func (s *scope) lendsHeaders() bool {
+	isPrefix := func(h pattern.Head) bool { return h.Open }
+	return s.exact || s.re != nil && (!isSpread(s.re) || !slices.ContainsFunc(s.re.Heads, isPrefix))
 }
 
 func (f candidate) isFile() bool { return !f.isScript }

@@ -232,6 +232,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"client_max_body_size 100m; location / { proxy_pass http://app; }", `buffer       = "100GiB"`, "", ""},
 		{"location = /a { add_header A b always; rewrite ^ /b last; } location = /b { return 204; }", "204", "too large lacks this header", ""},
 		{"error_page 404 /404.html; location = /500.html { deny all; }", "/r", "would also send 500.html", ""},
+		{`location = /a/ { add_header A b; } location ~ ^/(a|b)/ { try_files $uri =404; }`, `A = "b"`, "not kept apart", ""},
 		{"error_page 413 @big; location @big { return 302 /big; }", "/r", "the page with 302", ""},
 		{"error_page 404 /404.html; location = /403.html { auth_basic A; auth_basic_user_file /u; }", "/r", "would also send 403.html", ""},
 		{"client_max_body_size 0; location /a/ { client_max_body_size 1k; } location /b/ { root /b; }", `"/r" }` + "\n  limits { request_body = \"1KiB\"", "", ""},

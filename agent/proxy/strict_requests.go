@@ -27,9 +27,10 @@ func (x *exchange) rejectUnusual() verdict {
 
 // limitEarly checks the size of a body before the route's rules, as nginx does. So the limit also holds for files and respond.
 func (x *exchange) limitEarly() verdict {
-	if !x.snap.cfg.StrictRequests {
+	if !x.snap.cfg.StrictRequests || !x.IsTooLarge() {
 		return proceed
 	}
+	x.Headers = x.rt.headersWith(lender{routeEntry: x.rt, isFile: true}, x.Config) // files come first, and the request never reaches the service
 	return x.limitBody()
 }
 

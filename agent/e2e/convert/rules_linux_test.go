@@ -366,7 +366,8 @@ func upstreamGetsClientsHost(e *exchange) {
 func filesAreOnlyForGET(e *exchange) {
 	isOfFile := e.found.file || e.isDirectory || !slices.Contains(e.config.firstArgs("return"), "405")
 	metFile := e.nginx["status"] == "405" && isOfFile && (e.rondel["upstream"] != "" || e.addsSlash(e.rondel) || e.rondel["status"] == "404" && e.isDirectory)
-	metDirectory := (e.found.dirWithIndex || e.found.dirWithoutIndex) && e.addsSlash(e.nginx) || e.slashed != nil && e.isAsMissing
+	metDirectory := (e.found.dirWithIndex || e.found.dirWithoutIndex) && e.addsSlash(e.nginx) || e.slashed != nil && e.isAsMissing ||
+		e.found.dirWithoutIndex && e.nginx["status"] == "403"
 	e.excuseIf(!e.isRead() && e.method != "TRACE" && !e.guarded && (metFile || metDirectory))
 }
 

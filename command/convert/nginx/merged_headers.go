@@ -83,17 +83,27 @@ func (a *answer) renderHeaders() {
 		return isSet && other == value
 	})
 	a.FileHeaders = own
-	a.Notes = append(slices.Clip(a.Notes), a.lostOnErrors()...)
+	a.Notes = slices.Concat(a.Notes, a.lostOnErrors(), a.lostOnLimit())
+}
+
+// lostOnLimit reports a header of the service's location that the route's 413 lacks, because that gets the headers of files.
+func (a *answer) lostOnLimit() []draft.Note {
+	for _, d := range a.first.all("add_header") {
+		if value, isSet := a.FileHeaders[headerName(a.FileHeaders, d.Arg(0))]; isSet && value == "" && d.Arg(2) == "always" && a.MaxBody != "" {
+			return []draft.Note{note(d, "the error for a body that is too large lacks this header: give the location of the files the same line")}
+		}
+	}
+	return nil
 }
 
 // lostOnErrors reports a header that nginx also sends with errors, and the route only with its files.
 func (a *answer) lostOnErrors() []draft.Note {
-	if a.endsAtService && a.MaxBody == "" && (draft.Guards{}).Include(a.Guards) { // all errors are the service's
+	if a.endsAtService && (draft.Guards{}).Include(a.Guards) { // its only own error is 413, which gets the headers of files
 		return nil
 	}
 	for _, d := range a.from.all("add_header") {
 		if d.Arg(2) == "always" && a.FileHeaders[headerName(a.FileHeaders, d.Arg(0))] != "" {
-			return []draft.Note{note(d, "only files get this header, and errors do not, such as 413: give the application's location the same line")}
+			return []draft.Note{note(d, "only files get this header, and errors do not: give the application's location the same line")}
 		}
 	}
 	return nil

@@ -65,7 +65,9 @@ func TestAccess_passwordsOfChecksAreForOperators(t *testing.T) {
 	t.Parallel()
 	h := newHarness(t)
 	s := h.protect()
-	h.cluster.services = []api.Service{{ID: "shop:80", Checks: []api.CheckStatus{{ServiceCheck: api.ServiceCheck{HTTP: "http://ada:pass@10.0.0.1/up?x=1"}}}}}
+	h.cluster.change(func() {
+		h.cluster.services = []api.Service{{ID: "shop:80", Checks: []api.CheckStatus{{ServiceCheck: api.ServiceCheck{HTTP: "http://ada:pass@10.0.0.1/up?x=1"}}}}}
+	})
 	for role, want := range map[token.Role]string{
 		token.Read:     "http://hidden@10.0.0.1/up?x=1",
 		token.Service:  "http://hidden@10.0.0.1/up?x=1",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/status/verdict"
 	"github.com/rondel-project/rondel/api"
 )
@@ -176,7 +177,7 @@ func TestCluster_errorsHaveTheirStatus(t *testing.T) {
 func TestHealth_namesTheReasons(t *testing.T) {
 	t.Parallel()
 	h := newHarness(t)
-	h.cluster.unready = []string{"no leader", "slot 7 has one copy of 3"}
+	h.cluster.change(func() { h.cluster.unready = []string{"no leader", "slot 7 has one copy of 3"} })
 	w := h.want(h.do("GET", "/v1/health/agent", ""), 503, `{"Error":"no leader; slot 7 has one copy of 3","Code":"unhealthy"}`)
 	if w.Header().Get("Retry-After") == "" {
 		t.Error("no Retry-After")
@@ -187,15 +188,17 @@ func TestHealth_namesTheReasons(t *testing.T) {
 func TestHealth_keepsItsWarningsWhileItFails(t *testing.T) {
 	t.Parallel()
 	h := newHarness(t)
-	h.cluster.unready = []string{"no leader"}
-	h.cluster.findings = []verdict.Finding{{Check: verdict.Network, Text: "no UDP", Tolerable: true}}
+	h.cluster.change(func() {
+		h.cluster.unready = []string{"no leader"}
+		h.cluster.findings = []verdict.Finding{{Check: verdict.Network, Text: "no UDP", Tolerable: true}}
+	})
 	h.want(h.do("GET", "/v1/health/agent", ""), 503, `{"Error":"no leader","Code":"unhealthy","Warnings":["no UDP."]}`)
 }
 
 func TestRing_locateNeedsATable(t *testing.T) {
 	t.Parallel()
 	h := newHarness(t)
-	h.cluster.table.Epoch = 0
+	h.cluster.changeTable(func(t *ring.Table) { t.Epoch = 0 })
 	h.want(h.do("GET", "/v1/ring/locate/x", ""), 503)
 }
 

@@ -239,6 +239,23 @@ func (c *cluster) lastCall() string {
 	return c.calls[len(c.calls)-1]
 }
 
+// change edits the cluster, which a running server reads at any time.
+func (c *cluster) change(edit func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	edit()
+}
+
+// changeTable publishes an edited copy, since a table that was published does not change.
+func (c *cluster) changeTable(edit func(*ring.Table)) {
+	c.change(func() {
+		next := *c.table
+		next.Members = slices.Clone(next.Members)
+		edit(&next)
+		c.table = &next
+	})
+}
+
 type fakeMembers struct{ *cluster }
 
 func (f fakeMembers) Watch() (uint64, <-chan struct{}) { return f.memberIndex.Watch() }
@@ -308,7 +325,12 @@ func (f fakeSecrets) RemoveSecret(_ context.Context, id string) (api.Keyring, er
 
 type fakeServices struct{ *cluster }
 
-func (f fakeServices) Services() []api.Service { return f.services }
+func (f fakeServices) Services() []api.Service {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.services
+}
+
 func (f fakeServices) Register(r api.ServiceRegistration) (api.RegisterResult, error) {
 	weight := -1 // not set
 	if r.Weight != nil {

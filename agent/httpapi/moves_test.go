@@ -3,7 +3,6 @@ package httpapi
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/rondel-project/rondel/agent/ring"
@@ -30,12 +29,7 @@ func TestMoves_errorsHaveTheirStatus(t *testing.T) {
 func TestRing_showsProgressOfADrain(t *testing.T) {
 	t.Parallel()
 	h := newHarness(t)
-	change := func(do func(t *ring.Table)) {
-		next := *h.cluster.table // a table that was published does not change
-		next.Members = slices.Clone(next.Members)
-		do(&next)
-		h.cluster.table = &next
-	}
+	change := h.cluster.changeTable
 	info := func() (out api.RingInfo) {
 		if err := json.Unmarshal(h.do("GET", "/v1/ring", "").Body.Bytes(), &out); err != nil {
 			t.Fatal(err)

@@ -229,32 +229,49 @@ func (t tree) lookBeyondRewrites(uri string, rewrites int) found {
 }
 
 func (t tree) look(uri string) (f found) {
-	for _, name := range t.places(withoutPathInfo(uri)) {
+	uri = withoutPathInfo(uri)
+	for _, name := range t.places(uri) {
 		info, err := os.Stat(name)
 		if err != nil {
 			continue
 		}
-		entries, _ := os.ReadDir(name)
-		hasIndex := slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-			return t.isIndex(withoutPathInfo(uri), name, e.Name())
-		})
-		f.file = f.file || !info.IsDir()
-		f.dirWithScript = f.dirWithScript || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-			return path.Ext(e.Name()) == ".php" && t.isIndex(withoutPathInfo(uri), name, e.Name())
-		})
-		f.dirWithNamedIndex = f.dirWithNamedIndex || slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-			return slices.ContainsFunc(t.blocks, func(b *node) bool { d := b.inherited("index"); return d != nil && slices.Contains(d.args, e.Name()) })
-		})
-		f.dirWithIndex = f.dirWithIndex || hasIndex
-		f.dirWithoutIndex = f.dirWithoutIndex || info.IsDir() && !hasIndex
+		if !info.IsDir() {
+			f.file = true
+			continue
+		}
+		exists := func(index string) bool {
+			_, err := os.Lstat(name + "/" + index)
+			return err == nil && !strings.Contains(index, "/")
+		}
+		indexes := slices.DeleteFunc(t.indexesOf(uri, name), func(index string) bool { return !exists(index) })
+		f.dirWithIndex, f.dirWithoutIndex = f.dirWithIndex || len(indexes) > 0, f.dirWithoutIndex || len(indexes) == 0
+		f.dirWithScript = f.dirWithScript || slices.ContainsFunc(indexes, func(index string) bool { return path.Ext(index) == ".php" })
+		f.dirWithNamedIndex = f.dirWithNamedIndex || slices.ContainsFunc(t.namedIndexes(), exists)
 	}
 	return f
 }
 
-// isIndex reports whether some block that looks for a path in a directory has an index of this name.
-func (t tree) isIndex(uri, dir, name string) bool {
-	return slices.ContainsFunc(t.blocks, func(b *node) bool {
-		d := b.inherited("index")
-		return (b.location().mayTake(uri) || b.location().mayTake(uri+"/")) && place(b, uri) == dir && (d == nil && name == "index.html" || d != nil && slices.Contains(d.args, name))
-	})
+// indexesOf returns the indexes of the blocks that look for a path in a directory.
+func (t tree) indexesOf(uri, dir string) (names []string) {
+	for _, b := range t.blocks {
+		if !b.location().mayTake(uri) && !b.location().mayTake(uri+"/") || place(b, uri) != dir {
+			continue
+		}
+		if d := b.inherited("index"); d != nil {
+			names = append(names, d.args...)
+		} else {
+			names = append(names, "index.html")
+		}
+	}
+	return unique(names)
+}
+
+// namedIndexes returns the indexes that a directive names.
+func (t tree) namedIndexes() (names []string) {
+	for _, b := range t.blocks {
+		if d := b.inherited("index"); d != nil {
+			names = append(names, d.args...)
+		}
+	}
+	return unique(names)
 }

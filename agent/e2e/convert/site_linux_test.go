@@ -89,8 +89,13 @@ func (n *node) arg(i int) string {
 }
 
 // own returns the block's directives of these names.
-func (n *node) own(names ...string) []*node {
-	return slices.DeleteFunc(slices.Clone(n.children), func(c *node) bool { return !slices.Contains(names, c.name) })
+func (n *node) own(names ...string) (found []*node) {
+	for _, c := range n.children {
+		if slices.Contains(names, c.name) {
+			found = append(found, c)
+		}
+	}
+	return found
 }
 
 // all returns the directives of these names at any depth.
@@ -133,8 +138,9 @@ func (n *node) selector() (kind, text string) {
 	case "rewrite":
 		return "~", n.arg(0)
 	case "location":
+		joined := strings.Join(n.args, "")
 		for _, kind := range []string{"=", "^~", "~*", "~", "@"} {
-			if text, ok := strings.CutPrefix(strings.Join(n.args, ""), kind); ok {
+			if text, ok := strings.CutPrefix(joined, kind); ok {
 				return kind, text
 			}
 		}

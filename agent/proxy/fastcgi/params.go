@@ -40,7 +40,10 @@ func appendParams(dst []byte, c *Call, q *http1.Request, s script) ([]byte, bool
 		public = c.Candidate.PathOf(s.name)
 	}
 	set(p, "SCRIPT_NAME", public)
-	set(p, "DOCUMENT_URI", cmp.Or(c.Params["SCRIPT_NAME"], public)+s.pathInfo)
+	if own := c.Params["SCRIPT_NAME"]; own != "" {
+		public = strings.ReplaceAll(own, route.ScriptPlaceholder, filename)
+	}
+	set(p, "DOCUMENT_URI", public+s.pathInfo)
 	if s.pathInfo != "" {
 		set(p, "PATH_INFO", s.pathInfo)
 	}

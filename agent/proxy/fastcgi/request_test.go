@@ -122,6 +122,18 @@ func TestRequest_fillsInTheScript(t *testing.T) {
 	}
 }
 
+func TestRequest_beginsDocumentURIWithScriptName(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"/shop/index.php": "/shop/index.php/a", "{script_filename}": "/app/index.php/a"} {
+		site := newSite(t)
+		site.Params = map[string]string{"DOCUMENT_ROOT": "/app", "SCRIPT_NAME": name}
+		vars, _, err := send(t, site, "GET /index.php/a HTTP/1.1\r\nHost: x\r\n\r\n", 1<<20)
+		if err != nil || vars["DOCUMENT_URI"] != want {
+			t.Errorf("%s: got %q, %v, want %q", name, vars["DOCUMENT_URI"], err, want)
+		}
+	}
+}
+
 func TestRequest_variables(t *testing.T) {
 	t.Parallel()
 	site, long, body := newSite(t), strings.Repeat("x", 40_000), strings.Repeat("body", 25_000)

@@ -142,8 +142,10 @@ func (b *builder) dropRedundant(z *Zone) {
 func (b *builder) isRedundant(z *Zone, r *Rule, later []*Rule) bool {
 	body := Key(r.Body)
 	hidesDotFiles := (r.Status == 403 || r.Status == 404) && r.Pattern != nil && b.Covers(dotFile, r.Pattern)
-	lacksHeaders := func(o *Rule) bool { return len(without(r.Response, o.Response)) > 0 }
-	if hidesDotFiles && onlyFiles(later) && !slices.ContainsFunc(later, lacksHeaders) {
+	looksDifferent := func(o *Rule) bool {
+		return len(without(r.Response, o.Response)) > 0 || r.ErrorPage != "" && r.ErrorPage != o.ErrorPage
+	}
+	if hidesDotFiles && onlyFiles(later) && !slices.ContainsFunc(later, looksDifferent) {
 		// No route serves such files, except for those of this directory.
 		return !b.Overlap(b.prefix(z), r.Pattern, wellKnown)
 	}

@@ -101,7 +101,8 @@ func (a *answer) renderHeaders() {
 		return
 	}
 	for name, value := range a.Response {
-		if value != "" { // a header that is only removed does not concern files
+		// A header that is only removed does not concern files. An equal max_age stays for the routes that borrow this file.
+		if value != "" && (a.MaxAge == "" || value != cacheControl(a.MaxAge)) {
 			a.takeBack(own, name)
 		}
 	}

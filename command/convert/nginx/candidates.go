@@ -27,8 +27,7 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 	for _, l := range r.server.locations { // "$uri/index.html" may be below one
 		stem, isDirectory := strings.CutSuffix(l.path, "/")
 		isEntered := isDirectory && strings.HasPrefix(uri, vPath+"/") && !r.exact && strings.HasPrefix(stem, r.zone) && r.pattern.Matches(stem) && !l.addsSlash()
-		hasOtherHeaders := l.holder("add_header") != r.scope.holder("add_header") || l.holder("expires") != r.scope.holder("expires")
-		if isEntered && hasOtherHeaders && !l.exact && !l.refusesAll() && l.mayLendHeaders() {
+		if isEntered && l.hasOtherHeaders(r.scope) && !l.exact && !l.refusesAll() && l.mayLendHeaders() {
 			return []draft.Note{note(d, fmt.Sprintf(borrows, l.d.Line))}
 		}
 	}
@@ -49,6 +48,19 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 		return []draft.Note{note(d, fmt.Sprintf(borrows, other.At.Line))}
 	}
 	return nil
+}
+
+// checkOtherScript reports if a script that SCRIPT_FILENAME names for other paths gets the headers of the location for its own.
+func checkOtherScript(r request, d *directive, script string) []draft.Note {
+	l := r.server.locationOf(script)
+	if !l.hasOtherHeaders(r.scope.location()) || l.refusesAll() || !l.mayLendHeaders() {
+		return nil
+	}
+	return []draft.Note{note(d, fmt.Sprintf("the script also gets the headers of line %d: give both locations the same add_header and expires lines", l.d.Line))}
+}
+
+func (l *scope) hasOtherHeaders(other *scope) bool {
+	return l.holder("add_header") != other.holder("add_header") || l.holder("expires") != other.holder("expires")
 }
 
 // mayLendHeaders reports whether a location's route may give its headers to a file that another route sends. It does if it is

@@ -120,19 +120,29 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		return []answer{first}
 	}
 	for _, second := range otherwise {
-		if r.scope.handlerInForce() == nil {
-			answers = append(answers, c.refusePathInfo(r, d, first, second)...)
+		a := c.orElse(r, d, first, second)
+		switch {
+		case r.scope.handlerInForce() == nil:
+			answers = slices.Concat(answers, c.refusePathInfo(r, d, first, second), []answer{a})
+		case slices.Equal(names, []string{"$uri"}) && r.guardsScripts(first, second):
+			answers = slices.Concat(answers, c.refusePathInfo(r, d, first, second), c.refuseOtherPaths(r, d, a, second))
+		default:
+			answers = append(answers, a)
 		}
-		answers = append(answers, c.orElse(r, d, first, second))
 	}
 	return answers
 }
 
-// refusePathInfo returns a fallback's refusal for paths such as "/index.php/a". They name no file, so nginx gives them
-// to the fallback, but a route whose index is a script would run that.
-func (c *converter) refusePathInfo(r request, d *directive, first, fallback answer) []answer {
+// guardsScripts reports whether a fallback rejects paths for which the route of an answer could find a script.
+func (r request) guardsScripts(first, fallback answer) bool {
 	isMissing := fallback.Status == 404 && fallback.from == first.from // by "=404", which is no guard
-	if fallback.Status < 400 || fallback.Status == notKept || isMissing || first.Scripts == nil || r.exact {
+	return fallback.Status >= 400 && fallback.Status != notKept && !isMissing && first.Scripts != nil && !r.exact
+}
+
+// refusePathInfo returns a fallback's refusal for paths such as "/index.php/a". They name no file, so nginx gives them
+// to the fallback, but a route with scripts would run one.
+func (c *converter) refusePathInfo(r request, d *directive, first, fallback answer) []answer {
+	if !r.guardsScripts(first, fallback) {
 		return nil
 	}
 	afterScript := c.compiled(anyExtensionOf(first.Scripts) + "/")

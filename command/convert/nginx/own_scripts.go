@@ -53,6 +53,20 @@ func (c *converter) splitByScripts(a answer) []answer {
 	return []answer{scripts, others}
 }
 
+// refuseOtherPaths keeps a location that tests and runs the request's own script to the paths that end in a script's name.
+// nginx gives the others to its fallback, which rejects them, but a route would also look for a directory's index.
+func (c *converter) refuseOtherPaths(r request, d *directive, a, fallback answer) []answer {
+	zone, ending := c.prefix(r.zone), anyExtensionOf(wildcardsIn(a.Scripts))+"$"
+	if a.Status != 0 || r.uri != vPath || c.Covers(c.compiled("(?i)"+ending), zone, a.Pattern) || !c.Overlap(zone, a.Pattern, c.compiled(ending)) {
+		return []answer{a}
+	}
+	if a.Pattern = c.Both(zone, a.Pattern, c.compiled(ending)); a.Pattern == nil {
+		r.pattern, r.when = fallback.Pattern, fallback.When
+		return []answer{r.deny(d, "the fallback rejects the paths that name no script, and no pattern says which"+giveScriptsALocation)}
+	}
+	return []answer{a, fallback}
+}
+
 func (f candidate) hasCapture() bool { return capture.MatchString(f.path + f.query) }
 
 func (f candidate) isOwnScript() bool { return f.isScript && f.path == vPath }

@@ -200,7 +200,7 @@ func (a *application) runScript(params map[string]string) string {
 		return "Status: 404\r\n\r\n" + noScript
 	}
 	if path.Ext(script) != ".php" {
-		return "Status: 403\r\n\r\n" + notAScript
+		return "Status: 403\r\n" + reportName + ": " + notAScript + "\r\n" + notAScript
 	}
 	got, rest := answer{}, strings.TrimPrefix(cleaned(params["SCRIPT_FILENAME"]), script)
 	for name, value := range params {

@@ -194,6 +194,8 @@ func (c *client) read(r request, resp *http.Response, body string) answer {
 		a["file"] = name
 	} else if r.method == "HEAD" && resp.Header.Get("Last-Modified") != "" { // it does not show which file
 		a["file"] = r.uri
+	} else if resp.Header.Get(reportName)+"\n" == notAScript { // HEAD gets no body
+		a["body"] = notAScript
 	} else if report, ok := strings.CutPrefix(cmp.Or(body, resp.Header.Get(reportName)), reportMark); !ok || json.Unmarshal([]byte(report), &a) != nil {
 		a["body"] = body
 	}

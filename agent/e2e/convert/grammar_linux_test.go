@@ -96,6 +96,7 @@ func (g *generator) server(name, listenOptions string) string {
 			locations[1] = "location " + pick(g, "= /index.php", `~ ^/index\.php(/|$)`) + " { " + runPHP + ` } location ~ \.php$ { ` + pick(g, "return 404;", "deny all;") + " }"
 			g.paths, g.allIndexes = append(g.paths, "/docs/"), true
 		}
+		locations = append(locations, g.maybe(6, g.scriptsBelow))
 	case 1:
 		locations = append(locations, g.fallback(false))
 	case 2, 3:
@@ -162,6 +163,16 @@ func (g *generator) guardedIndex() string {
 	index := fmt.Sprintf("index index.%s index.%s; %s", first, second, pick(g, "", "try_files $uri $uri/ =404;"))
 	rule := fmt.Sprintf(`location ~ %s\.%s$ { %s }`, pick(g, "", "/2024/.*", "^"+dir+".*"), first, pick(g, "deny all;", "return 404;", "internal;", login, g.addresses(dir+"2024/")))
 	return pick(g, "location ^~ "+dir+" { "+index+"\n    "+rule+" }", "location "+dir+" { "+index+" }\n  "+rule)
+}
+
+// scriptsBelow returns a location that runs the scripts of a directory itself, or in a location within it.
+func (g *generator) scriptsBelow() string {
+	dir := "/" + g.newName("app") + "/"
+	g.paths = append(g.paths, dir, dir+"page", dir+"a.txt", dir+"a.php", dir+"index.php")
+	inner := `location ~ \.php$ { ` + pick(g, "", "try_files $uri =404; ") + runPHP + " }"
+	body := pick(g, runPHP, "try_files $uri =404; "+runPHP, "try_files $uri /index.php$is_args$args; "+runPHP,
+		runPHP+" fastcgi_param SCRIPT_FILENAME $document_root"+dir+"index.php;", inner, "try_files $uri $uri/ "+dir+"index.php$is_args$args; "+inner)
+	return "location " + pick(g, "", "^~ ") + dir + " { " + g.guard(dir+"a.php") + " " + body + " }"
 }
 
 // mounted returns a location that removes its prefix, and mostly one that passes other paths to the same application unchanged.

@@ -129,6 +129,49 @@ func TestIdioms_aReplacedStatusIsReported(t *testing.T) {
 	}
 }
 
+func TestIdioms_aBanOnDotFilesKeepsItsErrorPage(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, pattern := range []string{`/\.`, `/\.(?!well-known)`} {
+		site := "error_page 403 =404 /404.html; location ~ " + pattern + " { deny all; }"
+		if r := compareWithPaths(t, site, "/.git/a", "/.well-known/.a"); r.Verdict != same {
+			t.Errorf("%s\n%s", r, r.Output)
+		}
+	}
+}
+
+func TestIdioms_aRefusedFallbackRunsNoScript(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, rule := range []string{"deny all;", "return 404;", "return 410;", "if ($arg_a) { return 403; }"} {
+		site := "index index.php; location ^~ /app/ { try_files $uri /index.php$is_args$args; " + runPHP + ` } location ~ \.php$ { ` + rule + runPHP + " }"
+		if r := compareWithPaths(t, site, "/app/", "/app/?a=1", "/app/b", "/app/b/", "/app/a.php", "/app/a.php/b", "/app/a.php/b?a=1", "/app/a.php/b.php"); r.Verdict > reported {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}
+
+func TestIdioms_aBorrowedPageKeepsItsLifetime(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	site := "expires 1h; location /spa/ { try_files $uri /index.html; } location / { if (!-e $request_filename) { rewrite ^ /index.php last; } } " +
+		"location /api/ { proxy_pass " + application1 + `; } location ~ \.php$ { ` + runPHP + " }"
+	if r := compareWithPaths(t, site, "/spa/a", "/index.html"); r.Verdict > reported {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}
+
+func TestIdioms_aFixedScriptMeetsTheLocationForItsPath(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, other := range []string{"add_header X-Frame-Options DENY; PHP", "expires 1h; PHP", "expires 1h;", "deny all;", "return 404;", "internal; PHP", login + " PHP", "allow 10.0.0.0/8; deny all; PHP"} {
+		site := strings.ReplaceAll("location /app/ { PHP fastcgi_param SCRIPT_FILENAME $document_root/app/index.php; }\n"+`location ~ \.php$ { `+other+" }", "PHP", runPHP)
+		if r := compareWithPaths(t, site, "/app/", "/app/a", "/app/index.php"); r.Verdict > reported {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}
+
 // The path of the inner location cannot occur, so a denial in its name would hide that the outer one is closed.
 func TestIdioms_aDenialNamesTheLocationThatItCloses(t *testing.T) {
 	t.Parallel()

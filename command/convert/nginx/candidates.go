@@ -27,7 +27,8 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 	for _, l := range r.server.locations { // "$uri/index.html" may be below one
 		stem, isDirectory := strings.CutSuffix(l.path, "/")
 		isEntered := isDirectory && strings.HasPrefix(uri, vPath+"/") && !r.exact && strings.HasPrefix(stem, r.zone) && r.pattern.Matches(stem) && !l.addsSlash()
-		if isEntered && l.hasOtherHeaders(r.scope) && !l.exact && !l.refusesAll() && l.mayLendHeaders() {
+		hasOtherHeaders := l.holder("add_header") != r.scope.holder("add_header") || l.holder("expires") != r.scope.holder("expires")
+		if isEntered && hasOtherHeaders && !l.exact && !l.refusesAll() && l.mayLendHeaders() {
 			return []draft.Note{note(d, fmt.Sprintf(borrows, l.d.Line))}
 		}
 	}
@@ -50,17 +51,30 @@ func (c *converter) checkCandidate(r request, a answer, uri string) []draft.Note
 	return nil
 }
 
+// checkDirectoryCandidate reports that a location for scripts does not run a directory's fastcgi_index before its fallback.
+func (c *converter) checkDirectoryCandidate(r request, name string) []draft.Note {
+	d := r.scope.own["try_files"][0]
+	if r.scope.last("fastcgi_index") == nil || slices.Contains(d.Args, "=404") || !c.Overlap(append(c.presentPaths(r), ordinaryDirectory)...) {
+		return nil
+	}
+	return []draft.Note{note(d, "the candidate "+name+" is left out, so a directory does not run its fastcgi_index"+giveScriptsALocation)}
+}
+
 // checkOtherScript reports if a script that SCRIPT_FILENAME names for other paths gets the headers of the location for its own.
 func checkOtherScript(r request, d *directive, script string) []draft.Note {
 	l := r.server.locationOf(script)
-	if !l.hasOtherHeaders(r.scope.location()) || l.refusesAll() || !l.mayLendHeaders() {
+	own := r.scope.headerLines()
+	isForeign := func(d *directive) bool {
+		return !slices.ContainsFunc(own, func(o *directive) bool { return o.Name == d.Name && slices.Equal(o.Args, d.Args) })
+	}
+	if !slices.ContainsFunc(l.headerLines(), isForeign) || l.refusesAll() || !l.mayLendHeaders() {
 		return nil
 	}
 	return []draft.Note{note(d, fmt.Sprintf("the script also gets the headers of line %d: give both locations the same add_header and expires lines", l.d.Line))}
 }
 
-func (l *scope) hasOtherHeaders(other *scope) bool {
-	return l.holder("add_header") != other.holder("add_header") || l.holder("expires") != other.holder("expires")
+func (s *scope) headerLines() []*directive {
+	return slices.Concat(s.all("add_header"), s.all("expires"))
 }
 
 // mayLendHeaders reports whether a location's route may give its headers to a file that another route sends. It does if it is

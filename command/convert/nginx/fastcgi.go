@@ -57,6 +57,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	for _, name := range names {
 		named := r
 		if named.uri = r.whole(c.expand(r, name)); strings.HasSuffix(name, "/") {
+			a.Notes = append(a.Notes, c.checkDirectoryCandidate(r, name)...)
 			continue
 		}
 		if uri, ok := strings.CutSuffix(named.uri, vIsArgs+vQuery); ok {

@@ -27,6 +27,9 @@ func mergeHeaders(d *directive, a, second answer) answer {
 		a.headers, a.MaxAge = second.headers, second.MaxAge
 	case maps.Equal(a.headers, second.headers) && a.MaxAge == second.MaxAge:
 	case second.Service == "" && lends && second.dir == a.dir:
+		if header := firstLostHeader(second.from, a.from); header != nil && a.Service == "" {
+			a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a POST lacks %s of line %d: add it to this location", header.Arg(0), header.Line)))
+		}
 		// The file gets the headers of its own route, on top of these.
 		removes := a.from.server.removes
 		removes[lender] = unique(slices.Concat(removes[lender], slices.Sorted(maps.Keys(a.headers))))
@@ -101,8 +104,8 @@ func (a *answer) renderHeaders() {
 		return
 	}
 	for name, value := range a.Response {
-		// A header that is only removed does not concern files. An equal max_age stays for the routes that borrow this file.
-		if value != "" && (a.MaxAge == "" || value != cacheControl(a.MaxAge)) {
+		isMaxAge := name == "Cache-Control" && a.MaxAge != "" && value == cacheControl(a.MaxAge) // it stays for the routes that borrow the file
+		if value != "" && !isMaxAge {                                                            // a header that is only removed does not concern files
 			a.takeBack(own, name)
 		}
 	}

@@ -244,7 +244,8 @@ func (t tree) look(uri string) (f found) {
 			return err == nil && !strings.Contains(index, "/")
 		}
 		indexes := slices.DeleteFunc(t.indexesOf(uri, name), func(index string) bool { return !exists(index) })
-		f.dirWithIndex, f.dirWithoutIndex = f.dirWithIndex || len(indexes) > 0, f.dirWithoutIndex || len(indexes) == 0
+		f.dirWithIndex = f.dirWithIndex || len(indexes) > 0
+		f.dirWithoutIndex = f.dirWithoutIndex || len(indexes) == 0
 		f.dirWithScript = f.dirWithScript || slices.ContainsFunc(indexes, func(index string) bool { return path.Ext(index) == ".php" })
 		f.dirWithNamedIndex = f.dirWithNamedIndex || slices.ContainsFunc(t.namedIndexes(), exists)
 	}

@@ -170,7 +170,7 @@ func (g *generator) scriptsBelow() string {
 	dir := "/" + g.newName("app") + "/"
 	g.paths = append(g.paths, dir, dir+"page", dir+"a.txt", dir+"a.php", dir+"index.php")
 	inner := `location ~ \.php$ { ` + pick(g, "", "try_files $uri =404; ") + runPHP + " }"
-	body := pick(g, runPHP, "try_files $uri =404; "+runPHP, "try_files $uri /index.php$is_args$args; "+runPHP,
+	body := pick(g, runPHP, "try_files $uri "+pick(g, "", "$uri/ ")+pick(g, "=404", "=403", "/index.php$is_args$args")+"; "+runPHP,
 		runPHP+" fastcgi_param SCRIPT_FILENAME $document_root"+dir+"index.php;", inner, "try_files $uri $uri/ "+dir+"index.php$is_args$args; "+inner)
 	return "location " + pick(g, "", "^~ ") + dir + " { " + g.guard(dir+"a.php") + " " + body + " }"
 }

@@ -151,6 +151,50 @@ func TestIdioms_aRefusedFallbackRunsNoScript(t *testing.T) {
 	}
 }
 
+func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, site := range []string{
+		`location ~ [^/]\.php(/|$) { try_files $uri =403; PHP }`,
+		`error_page 404 = @none; location @none { return 404; } location ~ [^/]\.php(/|$) { try_files $uri =404; PHP }`,
+		`location ~ ^/app/.+\.php$ { try_files $uri =403; PHP } location ~ \.php(/|$) { PHP }`,
+		`location ~ ^/app/.+\.php$ { if (!-f $request_filename) { return 403; } PHP } location ~ \.php(/|$) { PHP }`,
+		"location /app/ { if (!-f $request_filename) { return 403; } PHP }",
+		"location /app/ { try_files $uri $uri/ =403; PHP }",
+		"location /app/ { " + login + " try_files $uri =403; PHP }",
+	} {
+		r := compareWithPaths(t, strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php", "/app/a.php/b", "/app/a.php/b.php", "/index.php/b")
+		if r.Verdict != same {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}
+
+func TestIdioms_whatAMissingScriptCostsIsReported(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for site, message := range map[string]string{
+		`error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`:                                  "instead of the error page",
+		"location /app/ { try_files $uri $uri/ =403; fastcgi_index index.php; PHP }":                                     "its fastcgi_index",
+		"location /app/ { try_files $uri $uri/ /index.php; fastcgi_index index.php; PHP } location = /index.php { PHP }": "its fastcgi_index",
+	} {
+		r := compareWithPaths(t, "index index.php; "+strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php")
+		if r.Verdict != reported || !strings.Contains(r.String(), message) {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}
+
+func TestIdioms_theErrorOfAFallbackLacksItsHeaders(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	site := "server { listen 80; root /srv/shop; add_header X-A a always; location /spa/ { try_files $uri /index.html; add_header X-B b; } }"
+	r := compare(t, trial{Site: []byte(site), Probes: []probe{{Method: "POST", Target: "/spa/a"}}})
+	if r.Verdict != reported || !strings.Contains(r.String(), "a POST lacks X-A") {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}
+
 func TestIdioms_aBorrowedPageKeepsItsLifetime(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)

@@ -201,7 +201,9 @@ func (t *trial) askWhyMissing(main string, exchanges []*exchange) error {
 // askWithoutInternal finds the requests with a line break whose 404 does not come from internal. The rig cannot tell which location they get.
 func (t *trial) askWithoutInternal(main string, exchanges []*exchange) error {
 	missing := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "404" || !strings.Contains(e.path, "\n") })
-	if len(missing) == 0 || t.client.isRated || t.Probes == nil || t.config.all("internal") == nil {
+	internals := t.config.all("internal")
+	isUnlikeReturn := func(d *node) bool { return d.parent.all("location", "rewrite") != nil } // a return is not inherited, and comes after a rewrite
+	if len(missing) == 0 || t.client.isRated || t.Probes == nil || internals == nil || slices.ContainsFunc(internals, isUnlikeReturn) {
 		return nil
 	}
 	return t.withChangedSite(main, "internal;", "return 498;", func() {

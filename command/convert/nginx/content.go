@@ -122,13 +122,13 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	for _, second := range otherwise {
 		a := c.orElse(r, d, first, second)
 		switch {
+		case !r.guardsScripts(first, second):
 		case r.scope.handlerInForce() == nil:
-			answers = slices.Concat(answers, c.refusePathInfo(r, d, first, second), []answer{a})
-		case slices.Equal(names, []string{"$uri"}) && r.guardsScripts(first, second):
-			answers = slices.Concat(answers, c.refusePathInfo(r, d, first, second), c.refuseOtherPaths(r, d, a, second))
-		default:
-			answers = append(answers, a)
+			answers = append(answers, c.refusePathInfo(r, d, first, second)...)
+		case slices.Contains(names, "$uri"):
+			a = a.endingInNoScript(d)
 		}
+		answers = append(answers, a)
 	}
 	return answers
 }
@@ -140,11 +140,8 @@ func (r request) guardsScripts(first, fallback answer) bool {
 }
 
 // refusePathInfo returns a fallback's refusal for paths such as "/index.php/a". They name no file, so nginx gives them
-// to the fallback, but a route with scripts would run one.
+// to the fallback, but a route whose index is a script would run that.
 func (c *converter) refusePathInfo(r request, d *directive, first, fallback answer) []answer {
-	if !r.guardsScripts(first, fallback) {
-		return nil
-	}
 	afterScript := c.compiled(anyExtensionOf(first.Scripts) + "/")
 	switch both := c.Both(c.prefix(r.zone), fallback.Pattern, afterScript); {
 	case !c.Overlap(c.prefix(r.zone), fallback.Pattern, afterScript):

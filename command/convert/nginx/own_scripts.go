@@ -49,22 +49,27 @@ func (c *converter) splitByScripts(a answer) []answer {
 		scripts.Notes = append(slices.Clone(a.Notes), note(a.from.location().d, "a missing script does not get the candidates with a capture"+giveScriptsALocation))
 	}
 	others := a.withoutOwnScript("a file that is no script counts as missing, whereas nginx lets the FastCGI server refuse it")
+	if slices.Equal(others.files, []candidate{noScript}) { // both reject such a file
+		others.Notes = a.Notes
+	}
 	others.Hint += "-other"
 	return []answer{scripts, others}
 }
 
-// refuseOtherPaths keeps a location that tests and runs the request's own script to the paths that end in a script's name.
-// nginx gives the others to its fallback, which rejects them, but a route would also look for a directory's index.
-func (c *converter) refuseOtherPaths(r request, d *directive, a, fallback answer) []answer {
-	zone, ending := c.prefix(r.zone), anyExtensionOf(wildcardsIn(a.Scripts))+"$"
-	if a.Status != 0 || r.uri != vPath || c.Covers(c.compiled("(?i)"+ending), zone, a.Pattern) || !c.Overlap(zone, a.Pattern, c.compiled(ending)) {
-		return []answer{a}
+// noScript is a last candidate that does not exist. A listed script ends the search even so.
+var noScript = candidate{path: "/no-script.php", query: vQuery, isScript: true}
+
+// endingInNoScript gives 404 to the paths that name no candidate. The route would otherwise go on to an index, or to a script with PATH_INFO.
+func (a answer) endingInNoScript(d *directive) answer {
+	if a.Status != 0 {
+		return a
 	}
-	if a.Pattern = c.Both(zone, a.Pattern, c.compiled(ending)); a.Pattern == nil {
-		r.pattern, r.when = fallback.Pattern, fallback.When
-		return []answer{r.deny(d, "the fallback rejects the paths that name no script, and no pattern says which"+giveScriptsALocation)}
+	a.files, a.Scripts = append(slices.Clip(a.files), noScript), append(slices.Clip(a.Scripts), noScript.path)
+	a.Notes = append(slices.Clip(a.Notes), remark(d, noScript.path+" must not exist: it gives 404 to the requests that this line rejects"))
+	if a.ErrorPage != "" {
+		a.Notes = append(a.Notes, note(d, "a missing script gets the FastCGI server's 404 instead of the error page: respond with 404 in this line"))
 	}
-	return []answer{a, fallback}
+	return a
 }
 
 func (f candidate) hasCapture() bool { return capture.MatchString(f.path + f.query) }

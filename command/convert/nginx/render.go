@@ -260,7 +260,7 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 	}
 	for i, name := range try {
 		isScript := i == 0 && name == "{path}" && a.files[0].isScript && len(try) > 1 || strings.HasPrefix(name, "{path}.php")
-		if isScript && !a.exact && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
+		if isScript && !a.exact && !slices.Contains(a.files, noScript) && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
 			try[i] = a.zone + "{rest}" + strings.TrimPrefix(name, "{path}") // "{path}" would leave a script with PATH_INFO to the next candidate
 		}
 	}

@@ -87,7 +87,7 @@ func (g *generator) server(name, listenOptions string) string {
 	case 0:
 		lines = append(lines, pick(g, "index index.php index.html;", "index index.php;"))
 		locations = append(locations, g.fallback(true),
-			`location ~ \.php$ { `+g.maybe(3, func() string { return g.guard("/") + " " })+pick(g, "", "try_files $uri =404; ")+runPHP+" "+g.maybe(4, g.parameter)+g.maybe(3, g.header)+" }")
+			`location ~ \.php$ { `+g.maybe(3, func() string { return g.guard("/") + " " })+pick(g, "", "", "try_files $uri =404; ", "try_files $uri =403; ")+runPHP+" "+g.maybe(4, g.parameter)+g.maybe(3, g.header)+" }")
 		g.paths = append(g.paths, "/index.php", "/tool.php")
 		if g.oneIn(8) { // the front controller gets the path as PATH_INFO
 			locations[0] = "location / { " + pick(g, "try_files $uri $uri/ /index.php$uri$is_args$args;", "if (!-e $request_filename) { rewrite ^(.*)$ /index.php$1 last; }") + " }"

@@ -160,6 +160,8 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 		`location ~ ^/app/.+\.php$ { try_files $uri =403; PHP } location ~ \.php(/|$) { PHP }`,
 		`location ~ ^/app/.+\.php$ { if (!-f $request_filename) { return 403; } PHP } location ~ \.php(/|$) { PHP }`,
 		"location /app/ { if (!-f $request_filename) { return 403; } PHP }",
+		`location /app/ { alias /srv/app/; try_files $uri /index.php?$args; } location ~ \.php$ { try_files $uri =403; PHP }`,
+		`error_page 502 /50x.html; location ~ \.php$ { try_files $uri =403; PHP }`,
 		"location /app/ { try_files $uri $uri/ =403; PHP }",
 		"location /app/ { " + login + " try_files $uri =403; PHP }",
 	} {

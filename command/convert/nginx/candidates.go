@@ -60,7 +60,8 @@ func (c *converter) checkDirectoryCandidate(r request, name string) []draft.Note
 	return []draft.Note{note(d, "the candidate "+name+" is left out, so a directory does not run its fastcgi_index"+giveScriptsALocation)}
 }
 
-// checkOtherScript reports if a script that SCRIPT_FILENAME names for other paths gets the headers of the location for its own.
+// checkOtherScript is for a location whose SCRIPT_FILENAME is fixed. The proxy also gives that script the headers of the route
+// that matches the script's own path, and nginx does not.
 func checkOtherScript(r request, d *directive, script string) []draft.Note {
 	l := r.server.locationOf(script)
 	own := r.scope.headerLines()

@@ -120,39 +120,13 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		return []answer{first}
 	}
 	for _, second := range otherwise {
-		a := c.orElse(r, d, first, second)
-		switch {
-		case !r.guardsScripts(first, second):
-		case r.scope.handlerInForce() == nil:
-			answers = append(answers, c.refusePathInfo(r, d, first, second)...)
-		case slices.Contains(names, "$uri"):
-			a = a.endingInNoScript(d)
+		if r.scope.handlerInForce() == nil || slices.Contains(names, "$uri") {
+			answers = append(answers, c.orRejection(r, d, first, second)...)
+		} else { // "$fastcgi_script_name" allows PATH_INFO
+			answers = append(answers, c.orElse(r, d, first, second))
 		}
-		answers = append(answers, a)
 	}
 	return answers
-}
-
-// guardsScripts reports whether a fallback rejects paths for which the route of an answer could find a script.
-func (r request) guardsScripts(first, fallback answer) bool {
-	isMissing := fallback.Status == 404 && fallback.from == first.from // by "=404", which is no guard
-	return fallback.Status >= 400 && fallback.Status != notKept && !isMissing && first.Scripts != nil && !r.exact
-}
-
-// refusePathInfo returns a fallback's refusal for paths such as "/index.php/a". They name no file, so nginx gives them
-// to the fallback, but a route whose index is a script would run that.
-func (c *converter) refusePathInfo(r request, d *directive, first, fallback answer) []answer {
-	afterScript := c.compiled(anyExtensionOf(first.Scripts) + "/")
-	switch both := c.Both(c.prefix(r.zone), fallback.Pattern, afterScript); {
-	case !c.Overlap(c.prefix(r.zone), fallback.Pattern, afterScript):
-		return nil
-	case both == nil:
-		r.pattern, r.when = afterScript, fallback.When
-		return []answer{r.deny(d, "the fallback rejects some of the paths that continue after a script, and no pattern says which: write one by hand")}
-	default:
-		fallback.Pattern = both
-		return []answer{fallback}
-	}
 }
 
 // orElse returns one route for the files of an answer, and another answer for when none of them exists.

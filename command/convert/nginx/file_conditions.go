@@ -50,15 +50,12 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		for _, second := range others {
 			switch {
 			case c.opensTestedFile(r, first, needsFile):
-				a := c.orElse(r, d, first.checkRulesForMissing(d, second), second)
-				switch {
-				case !r.guardsScripts(first, second), r.scope.keepsPathInfo(d, second):
-				case r.scope.handlerInForce() != nil && needsFile:
-					a = a.endingInNoScript(d)
-				default:
-					answers = append(answers, c.refusePathInfo(r, d, first, second)...)
+				if tested := first.checkRulesForMissing(d, second); r.scope.keepsPathInfo(d, second) {
+					answers = append(answers, c.orElse(r, d, tested, second))
+				} else {
+					answers = append(answers, c.orRejection(r, d, tested, second)...)
 				}
-				second = a
+				continue
 			case c.rejectsMore(first, []answer{second}):
 				denial := r.deny(d, fmt.Sprintf("a file that exists gets the rules of line %d, and a missing one does not", first.At.Line)+writeTry)
 				denial.Pattern, denial.When = second.Pattern, second.When

@@ -23,7 +23,7 @@ func (c *converter) separateScripts(answers []answer) (out []answer) {
 		case own < 0, len(a.files) == 1:
 			out = append(out, a)
 		case slices.Contains(a.files[:own], candidate{path: a.base + vPath}):
-			out = append(out, a.withoutOwnScript("nginx sends the source of a script from here instead of running it, and Rondel does not"))
+			out = append(out, a.withoutOwnScript().withAdvice("nginx sends the source of a script from here instead of running it, and Rondel does not"))
 		case a.exact, c.Covers(scriptPath, c.prefix(a.zone), a.Pattern):
 			out = append(out, a.withoutSources())
 		default:
@@ -48,28 +48,12 @@ func (c *converter) splitByScripts(a answer) []answer {
 		scripts.files = slices.DeleteFunc(scripts.files, candidate.hasCapture)
 		scripts.Notes = append(slices.Clone(a.Notes), note(a.from.location().d, "a missing script does not get the candidates with a capture"+giveScriptsALocation))
 	}
-	others := a.withoutOwnScript("a file that is no script counts as missing, whereas nginx lets the FastCGI server refuse it")
-	if slices.Equal(others.files, []candidate{noScript}) { // both reject such a file
-		others.Notes = a.Notes
+	others := a.withoutOwnScript()
+	if !slices.Equal(others.files, []candidate{noScript}) { // otherwise both reject such a file
+		others = others.withAdvice("a file that is no script counts as missing, whereas nginx lets the FastCGI server refuse it")
 	}
 	others.Hint += "-other"
 	return []answer{scripts, others}
-}
-
-// noScript is a last candidate that does not exist. A listed script ends the search even so.
-var noScript = candidate{path: "/no-script.php", query: vQuery, isScript: true}
-
-// endingInNoScript gives 404 to the paths that name no candidate. The route would otherwise go on to an index, or to a script with PATH_INFO.
-func (a answer) endingInNoScript(d *directive) answer {
-	if a.Status != 0 {
-		return a
-	}
-	a.files, a.Scripts = append(slices.Clip(a.files), noScript), append(slices.Clip(a.Scripts), noScript.path)
-	a.Notes = append(slices.Clip(a.Notes), remark(d, noScript.path+" must not exist: it gives 404 to the requests that this line rejects"))
-	if a.ErrorPage != "" {
-		a.Notes = append(a.Notes, note(d, "a missing script gets the FastCGI server's 404 instead of the error page: respond with 404 in this line"))
-	}
-	return a
 }
 
 func (f candidate) hasCapture() bool { return capture.MatchString(f.path + f.query) }
@@ -81,14 +65,19 @@ func (f candidate) isOwnFile() bool {
 	return !f.isScript && strings.HasSuffix(strings.TrimSuffix(f.path, "/"), vPath)
 }
 
-// withoutOwnScript returns an answer that does not run the script that a request names, and reports that. No later
-// candidate may send that file instead, and a wildcard stays only if another candidate needs it.
-func (a answer) withoutOwnScript(difference string) answer {
+// withoutOwnScript returns an answer that does not run the script that a request names. No later candidate may send
+// that file instead, and a wildcard stays only if another candidate needs it.
+func (a answer) withoutOwnScript() answer {
 	own := slices.IndexFunc(a.files, candidate.isOwnScript)
 	a.files = slices.Concat(a.files[:own], slices.DeleteFunc(slices.Clone(a.files[own+1:]), candidate.isOwnFile))
 	if !slices.ContainsFunc(a.files, func(f candidate) bool { return f.isScript && !isFixed(f.path) }) { // such as "$uri.php"
 		a.Scripts = slices.DeleteFunc(slices.Clone(a.Scripts), isWildcard)
 	}
+	return a
+}
+
+// withAdvice reports a difference that a location for scripts would avoid.
+func (a answer) withAdvice(difference string) answer {
 	a.Notes = append(slices.Clone(a.Notes), note(a.from.location().d, difference+giveScriptsALocation))
 	return a
 }

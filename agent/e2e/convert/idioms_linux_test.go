@@ -197,6 +197,20 @@ func TestIdioms_theErrorOfAFallbackLacksItsHeaders(t *testing.T) {
 	}
 }
 
+func TestIdioms_aVariableMakesNoCandidateADirectory(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, site := range []string{
+		`location /a/ { set $name ""; try_files /store/$name =404; }`,
+		"location /a/ { set $dir /store/; try_files $dir /index.html; }",
+		"location /a/ { rewrite ^ /store/ last; } location /store/ { try_files $uri =404; }",
+	} {
+		if r := compareWithPaths(t, site, "/a/b", "/store/"); r.Verdict != same || strings.Contains(r.Output, `["/store/"`) {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}
+
 func TestIdioms_aBorrowedPageKeepsItsLifetime(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)

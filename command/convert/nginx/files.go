@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -118,6 +119,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 	}
 	for _, f := range list {
 		known := r.settled(f.uri)
+		isForFile := !strings.HasSuffix(cmp.Or(f.name, f.uri), "/") // only the text of a candidate says so, and not its variables
 		switch {
 		case !isOfPath(f.path) && names != nil && isOfPath(c.rootOf(r)) && isOfPath(r.uri) && strings.Contains(f.name, "$") && f.name != "$uri":
 			d := r.scope.own["try_files"][0]
@@ -125,7 +127,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 		case !isOfPath(f.path):
 			d := firstOf(r.scope.own["try_files"], r.scope.all("root"), []*directive{r.scope.d})
 			return r.unable(d, c.lacks(d, f.path))
-		case !strings.HasSuffix(f.uri, "/") && strings.HasSuffix(known, "/"): // a directory is no file
+		case isForFile && strings.HasSuffix(known, "/"): // a directory is no file
 		case !strings.HasSuffix(f.uri, "/") || names == nil && f.uri == r.uri && !isFixed(f.uri):
 			a.files = append(a.files, candidate{path: f.path})
 			a.Notes = append(a.Notes, c.checkCandidate(r, a, f.uri)...)

@@ -211,6 +211,16 @@ func TestIdioms_aVariableMakesNoCandidateADirectory(t *testing.T) {
 	}
 }
 
+func TestIdioms_aBorrowedPageKeepsASharedHeader(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	site := "index index.php index.html; location /spa/ { try_files $uri $uri/ /index.html; } location / { add_header X-A a always; try_files $uri $uri/ =404; } " +
+		`location ~ \.php$ { add_header X-A a always; ` + runPHP + " }"
+	if r := compareWithPaths(t, site, "/spa/a", "/index.html"); r.Verdict != same {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}
+
 func TestIdioms_aBorrowedPageKeepsItsLifetime(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)

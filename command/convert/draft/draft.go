@@ -40,7 +40,6 @@ type Proxy struct {
 	maxBody, charset  string
 	allBuffers        string // "" for the default
 	hasFiles          bool   // some route has a root
-	isDeclined        bool   // some route does not inherit response
 }
 
 // Service is a service with its instances.

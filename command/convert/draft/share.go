@@ -22,7 +22,6 @@ func (b *builder) share() {
 	if !b.Proxy.RedirectHTTPS { // its redirects would get them too
 		b.Proxy.response = mostShared(answering)
 	}
-	b.Proxy.isDeclined = slices.ContainsFunc(answering, func(r *route) bool { return !r.inherits(&b.Proxy) })
 	b.Proxy.request = common(forwarding, func(r *route) map[string]string { return r.Request })
 	b.Proxy.hidden = commonHidden(forwarding)
 	withBody := slices.DeleteFunc(slices.Clone(answering), func(r *route) bool { return r.Status >= 300 })

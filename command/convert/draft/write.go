@@ -198,7 +198,7 @@ func (r *route) write(l *lines, p *Proxy) {
 		response, inherits := hiding(r.Response, r.Hidden), r.inherits(p)
 		if !inherits {
 			l.set("inherit", "false")
-		} else if !r.LendsHeaders || !p.isDeclined { // the route that gets them may not inherit
+		} else if !r.LendsHeaders { // the route that gets them may not inherit the proxy's, or may remove them
 			response = without(response, hiding(p.response, p.hidden))
 		}
 		l.table("response", response)

@@ -104,8 +104,9 @@ func (a *answer) renderHeaders() {
 		return
 	}
 	for name, value := range a.Response {
-		isMaxAge := name == "Cache-Control" && a.MaxAge != "" && value == cacheControl(a.MaxAge) // it stays for the routes that borrow the file
-		if value != "" && !isMaxAge {                                                            // a header that is only removed does not concern files
+		// A header that is only removed does not concern files. An equal max_age stays, for the routes that borrow the file.
+		isMaxAge := name == "Cache-Control" && a.MaxAge != "" && value == cacheControl(a.MaxAge)
+		if value != "" && !isMaxAge {
 			a.takeBack(own, name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -51,8 +52,8 @@ type conn struct {
 	aborted bool             // abort was called
 	streams multiplexed      // it speaks HTTP/2 or HTTP/3
 
-	served  bool // it has been served before
-	evicted bool // it is closed to make room for another one
+	served  bool        // it has been served before
+	evicted atomic.Bool // it gets no further request, see evict; set while mu is held
 }
 
 // multiplexed is a connection whose requests are on streams.
@@ -183,6 +184,9 @@ func (c *conn) readNext(cfg *route.Config, first bool) (head int, back bool, err
 	if c.s.Stopping.Load() && c.Parent == nil { // read after the deadline is set, which replaces that of endIfIdle
 		return 0, false, net.ErrClosed
 	}
+	if c.evicted.Load() { // the deadline may have replaced that of evict, too
+		c.In.Interrupt()
+	}
 	head, err = c.ReadRequest(http1.Limits{Head: int(cfg.Limits.RequestHead), Time: cfg.Timeouts.Header})
 	back = timeout(err) && c.In.Buffered() == 0 && c.home != nil && c.returnToLoop()
 	return head, back, err
@@ -253,15 +257,17 @@ func (c *conn) linger() {
 	}
 }
 
-// busy records that a request has arrived.
+// busy records that a request has arrived. It is the last one of an evicted connection.
 func (c *conn) busy() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.idle = false
-	if c.s.Stopping.Load() || c.evicted {
+	if c.s.Stopping.Load() || c.evicted.Load() {
 		c.In.Resume() // endIfIdle or evict may have interrupted it a moment too late
 	}
-	c.evicted = false
+	if c.evicted.Load() {
+		c.Request.Close = true
+	}
 }
 
 // rest records that the connection waits for the next request, and reports whether it may.
@@ -284,17 +290,18 @@ func (c *conn) endIfIdle() {
 	}
 }
 
-// evict ends the connection if it waits for a further request.
+// evict ends the connection if it waits for a further request. A request that arrives at that moment is still answered,
+// however long that takes.
 func (c *conn) evict() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.streams != nil {
 		return c.streams.Retire()
 	}
-	if !c.idle || !c.served || c.evicted || c.Parent != nil { // streams take no slot
+	if !c.idle || !c.served || c.evicted.Load() || c.Parent != nil { // streams take no slot
 		return false
 	}
-	c.evicted = true
+	c.evicted.Store(true)
 	c.In.Interrupt()
 	return true
 }

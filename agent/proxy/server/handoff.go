@@ -33,7 +33,7 @@ func (c *loopClient) leave(h handoff) {
 		}
 	}
 	r.In.Replace(c.netConn(), forward.ClientBuffer)
-	r.idle, r.aborted, r.served, r.evicted = false, false, false, false
+	r.idle, r.aborted, r.served = false, false, false
 	s.mu.Lock()
 	s.conns[r] = struct{}{}
 	if s.loops.aborted.Load() {
@@ -84,16 +84,17 @@ func (c *conn) returnToLoop() bool {
 	return true
 }
 
-// unregister takes the connection off the list of those with a goroutine, unless it was aborted.
+// unregister takes the connection off the list of those with a goroutine, unless it was aborted or evicted.
 func (c *conn) unregister() bool {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.aborted {
-		delete(c.s.conns, c)
+	if c.aborted || c.evicted.Load() {
+		return false
 	}
-	return !c.aborted
+	delete(c.s.conns, c)
+	return true
 }
 
 // attach is the reverse of netConn. It returns false if the connection cannot be in a loop.

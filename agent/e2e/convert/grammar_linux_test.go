@@ -87,11 +87,12 @@ func (g *generator) server(name, listenOptions string) string {
 	case 0:
 		lines = append(lines, pick(g, "index index.php index.html;", "index index.php;"))
 		locations = append(locations, g.fallback(true),
-			`location ~ \.php$ { `+g.maybe(3, func() string { return g.guard("/") + " " })+pick(g, "", "", "try_files $uri =404; ", "try_files $uri =403; ")+runPHP+" "+g.maybe(4, g.parameter)+g.maybe(3, g.header)+" }")
+			`location ~ \.php$ { `+g.maybe(3, func() string { return g.guard("/") + " " })+pick(g, "", "", "try_files $uri =404; ", g.scriptTest())+runPHP+" "+g.maybe(4, g.parameter)+g.maybe(3, g.header)+" }")
 		g.paths = append(g.paths, "/index.php", "/tool.php")
 		if g.oneIn(8) { // the front controller gets the path as PATH_INFO
 			locations[0] = "location / { " + pick(g, "try_files $uri $uri/ /index.php$uri$is_args$args;", "if (!-e $request_filename) { rewrite ^(.*)$ /index.php$1 last; }") + " }"
-			locations[1] = `location ~ \.php(/|$) { fastcgi_split_path_info ^(.+?\.php)(/.*)$; fastcgi_param PATH_INFO $fastcgi_path_info; ` + runPHP + " " + g.maybe(3, g.header) + " }"
+			locations[1] = `location ~ \.php(/|$) { fastcgi_split_path_info ^(.+?\.php)(/.*)$; fastcgi_param PATH_INFO $fastcgi_path_info; ` +
+				g.maybe(2, g.scriptTest) + runPHP + " " + g.maybe(3, g.header) + " }"
 		} else if g.oneIn(4) { // only the front controller runs
 			locations[1] = "location " + pick(g, "= /index.php", `~ ^/index\.php(/|$)`) + " { " + runPHP + ` } location ~ \.php$ { ` + pick(g, "return 404;", "deny all;") + " }"
 			g.paths, g.allIndexes = append(g.paths, "/docs/"), true
@@ -170,9 +171,18 @@ func (g *generator) scriptsBelow() string {
 	dir := "/" + g.newName("app") + "/"
 	g.paths = append(g.paths, dir, dir+"page", dir+"a.txt", dir+"a.php", dir+"index.php")
 	inner := `location ~ \.php$ { ` + pick(g, "", "try_files $uri =404; ") + runPHP + " }"
-	body := pick(g, runPHP, "try_files $uri "+pick(g, "", "$uri/ ")+pick(g, "=404", "=403", "/index.php$is_args$args")+"; "+runPHP,
+	body := pick(g, runPHP, g.scriptTest()+runPHP, "try_files $uri "+pick(g, "", "$uri/ ")+pick(g, "=404", "=403", "/index.php$is_args$args")+"; "+runPHP,
 		runPHP+" fastcgi_param SCRIPT_FILENAME $document_root"+dir+"index.php;", inner, "try_files $uri $uri/ "+dir+"index.php$is_args$args; "+inner)
 	return "location " + pick(g, "", "^~ ") + dir + " { " + g.guard(dir+"a.php") + " " + body + " }"
+}
+
+// scriptTest returns lines that reject a request whose script is missing.
+func (g *generator) scriptTest() string {
+	name, status := pick(g, "$uri", "${uri}", "$fastcgi_script_name"), pick(g, "403", "404")
+	if g.oneIn(2) {
+		return "try_files " + name + " =" + status + "; "
+	}
+	return "if (" + pick(g, "!-f", "!-e") + " " + pick(g, "$request_filename", "$document_root$fastcgi_script_name") + ") { return " + status + "; } "
 }
 
 // mounted returns a location that removes its prefix, and mostly one that passes other paths to the same application unchanged.

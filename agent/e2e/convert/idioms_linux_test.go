@@ -164,6 +164,15 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 		`error_page 502 /50x.html; location ~ \.php$ { try_files $uri =403; PHP }`,
 		"location /app/ { try_files $uri $uri/ =403; PHP }",
 		"location /app/ { " + login + " try_files $uri =403; PHP }",
+		"location /app/ { if (!-e $request_filename) { return 404; } PHP }",
+		"location /app/ { try_files $uri.php =403; PHP }",
+		"location /app/ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }",
+		`location ~ \.php { try_files ${uri} =403; PHP }`,
+		`location ~ \.php { try_files $fastcgi_script_name =403; PHP }`,
+		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =403; PHP }`,
+		`location / { try_files $uri /index.php$uri; } location ~ \.php { try_files $uri =403; PHP }`,
+		`location / { try_files $uri /index.php/x; } location ~ \.php { try_files $uri =404; PHP }`,
+		`location / { rewrite ^/(.*)$ /index.php/$1 last; } location ~ \.php { if (!-f $request_filename) { return 403; } PHP }`,
 	} {
 		r := compareWithPaths(t, strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php", "/app/a.php/b", "/app/a.php/b.php", "/index.php/b")
 		if r.Verdict != same {

@@ -23,6 +23,8 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	switch {
 	case needsFile && strings.HasSuffix(known, "/"): // a directory is no file
 		return missing(r)
+	case c.continuesAfterScript(r, d.Arg(1)):
+		return missing(r)
 	case r.isIndex, isFallback: // nginx has found it, and a fallback is taken to exist
 		return exists(r)
 	case !r.onlyFiles:
@@ -50,11 +52,7 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		for _, second := range others {
 			switch {
 			case c.opensTestedFile(r, first, needsFile):
-				if tested := first.checkRulesForMissing(d, second); r.scope.keepsPathInfo(d, second) {
-					answers = append(answers, c.orElse(r, d, tested, second))
-				} else {
-					answers = append(answers, c.orRejection(r, d, tested, second)...)
-				}
+				answers = append(answers, c.orRejection(r, d, first.checkRulesForMissing(d, second), second)...)
 				continue
 			case c.rejectsMore(first, []answer{second}):
 				denial := r.deny(d, fmt.Sprintf("a file that exists gets the rules of line %d, and a missing one does not", first.At.Line)+writeTry)
@@ -99,13 +97,6 @@ func (c *converter) opensTestedFile(r request, a answer, isFile bool) bool {
 	}
 	isOwn := tries[0].Arg(0) == "$uri" || tries[0].Arg(0) == "$fastcgi_script_name"
 	return isOwn && (isFile || tries[0].Arg(1) == "$uri/" || a.from.handlerInForce() != nil)
-}
-
-// keepsPathInfo reports whether a location for scripts runs "/a.php/b" despite a test. The test may concern only the script.
-// And a 404 says only that nginx has not found it, which the manual names as a difference of every site.
-func (s *scope) keepsPathInfo(test *directive, missing answer) bool {
-	isOfScript := strings.HasSuffix(test.Arg(1), "script_name") && s.last("fastcgi_split_path_info") != nil
-	return s.handlerInForce() != nil && (isOfScript || missing.Status == 404)
 }
 
 // checkRulesForMissing reports that a route applies its rules before it looks for a file, where nginx diverts a missing file first.

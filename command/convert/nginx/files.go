@@ -119,7 +119,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 	}
 	for _, f := range list {
 		known := r.settled(f.uri)
-		isForFile := !strings.HasSuffix(cmp.Or(f.name, f.uri), "/") // only the text of a candidate says so, and not its variables
+		isForFile := !strings.HasSuffix(cmp.Or(f.name, f.uri), "/") // nginx looks for a directory only if the argument, as written, ends in a slash
 		switch {
 		case !isOfPath(f.path) && names != nil && isOfPath(c.rootOf(r)) && isOfPath(r.uri) && strings.Contains(f.name, "$") && f.name != "$uri":
 			d := r.scope.own["try_files"][0]

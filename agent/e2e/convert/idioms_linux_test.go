@@ -171,6 +171,7 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 		`location ~ \.php { try_files $fastcgi_script_name =403; PHP }`,
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =403; PHP }`,
 		`location / { try_files $uri /index.php$uri; } location ~ \.php { try_files $uri =403; PHP }`,
+		`location / { try_files $uri /index.php$uri; } location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; try_files $fastcgi_script_name =404; PHP }`,
 		`location / { try_files $uri /index.php/x; } location ~ \.php { try_files $uri =404; PHP }`,
 		`location / { rewrite ^/(.*)$ /index.php/$1 last; } location ~ \.php { if (!-f $request_filename) { return 403; } PHP }`,
 	} {

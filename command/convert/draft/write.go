@@ -27,6 +27,18 @@ const (
 	aboutHighestLimit = "A request_body of " + highestLimit + " means no limit: a route cannot turn off the proxy's."
 )
 
+const aboutOrder = "If you add a route, give it a pattern or when, and order = %d or more. Otherwise it is an exception to the access rules of routes with a higher order."
+
+// highestOrderOfRules returns the highest order of a route that may reject requests.
+func (b *builder) highestOrderOfRules() (order int) {
+	for _, r := range b.routes {
+		if r.refuses() || !(Guards{}).Include(r.Guards) {
+			order = max(order, r.order)
+		}
+	}
+	return order
+}
+
 // text returns the file.
 func (b *builder) text() []byte {
 	var top, blocks lines
@@ -40,6 +52,9 @@ func (b *builder) text() []byte {
 	}
 	if b.Proxy.maxBody != "" && slices.ContainsFunc(b.routes, func(r *route) bool { return r.MaxBody == "" && !r.refuses() }) {
 		top.comment(aboutHighestLimit)
+	}
+	if order := b.highestOrderOfRules(); order > 0 {
+		top.comment(fmt.Sprintf(aboutOrder, order))
 	}
 	atRoute := map[Note]bool{}
 	b.Proxy.hasFiles = slices.ContainsFunc(b.routes, func(r *route) bool { return r.Root != "" })

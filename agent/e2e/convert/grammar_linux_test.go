@@ -91,8 +91,8 @@ func (g *generator) server(name, listenOptions string) string {
 		g.paths = append(g.paths, "/index.php", "/tool.php")
 		if g.oneIn(8) { // the front controller gets the path as PATH_INFO
 			locations[0] = "location / { " + pick(g, "try_files $uri $uri/ /index.php$uri$is_args$args;", "if (!-e $request_filename) { rewrite ^(.*)$ /index.php$1 last; }") + " }"
-			locations[1] = `location ~ \.php(/|$) { fastcgi_split_path_info ^(.+?\.php)(/.*)$; fastcgi_param PATH_INFO $fastcgi_path_info; ` +
-				g.maybe(2, g.scriptTest) + runPHP + " " + g.maybe(3, g.header) + " }"
+			locations[1] = `location ~ \.php(/|$) { fastcgi_split_path_info ^(.+?\.php)(/.` + pick(g, "*", "+") + `)$; fastcgi_param PATH_INFO $fastcgi_path_info; ` +
+				g.maybe(4, func() string { return g.guard("/") + " " }) + g.maybe(2, g.scriptTest) + runPHP + " " + g.maybe(3, g.header) + " }"
 		} else if g.oneIn(4) { // only the front controller runs
 			locations[1] = "location " + pick(g, "= /index.php", `~ ^/index\.php(/|$)`) + " { " + runPHP + ` } location ~ \.php$ { ` + pick(g, "return 404;", "deny all;") + " }"
 			g.paths, g.allIndexes = append(g.paths, "/docs/"), true
@@ -179,7 +179,10 @@ func (g *generator) scriptsBelow() string {
 // scriptTest returns lines that reject a request whose script is missing.
 func (g *generator) scriptTest() string {
 	name, status := pick(g, "$uri", "${uri}", "$fastcgi_script_name"), pick(g, "403", "404")
-	if g.oneIn(2) {
+	switch g.IntN(6) {
+	case 0:
+		return "set $script " + name + "; try_files $script =" + status + "; "
+	case 1, 2:
 		return "try_files " + name + " =" + status + "; "
 	}
 	return "if (" + pick(g, "!-f", "!-e") + " " + pick(g, "$request_filename", "$document_root$fastcgi_script_name") + ") { return " + status + "; } "

@@ -85,12 +85,8 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	if l := r.scope.alias(); l != nil && l.re == nil && strings.Contains(last, "$") {
 		last = strings.TrimPrefix(last, l.path) // nginx treats it like a candidate, so files write the prefix twice
 	}
-	if possible := c.possibleCandidates(r, names); len(possible) > 0 {
-		names = possible
-	} else if names != nil {
-		if answers = c.lastOfTryFiles(r, d, last); answers != nil {
-			return answers
-		}
+	if names = c.possibleCandidates(r, names); names != nil && len(names) == 0 {
+		serve = c.serveFiles // nothing is found, but the fallback still gets this location's rules
 	}
 	first := serve(r, guards, names)
 	if first.Status != 0 || r.onlyFiles {
@@ -115,10 +111,14 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	if first.Pattern != r.pattern {
 		r = r.narrowed(first.Pattern)
 	}
-	if names == nil && r.scope.handlerInForce() != nil { // it is a FastCGI server, which responds for a missing script
+	var otherwise []answer
+	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || !strings.HasPrefix(last, "=") {
+		otherwise = c.redirectInternally(r, d, last)
+	} else if names == nil && r.scope.handlerInForce() != nil { // it is a FastCGI server, which responds for a missing script
 		return []answer{first}
+	} else {
+		otherwise = c.answerError(r, status)
 	}
-	otherwise := c.lastOfTryFiles(r, d, last)
 	if otherwise == nil {
 		return []answer{first}
 	}
@@ -126,14 +126,6 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		answers = append(answers, c.orRejection(r, d, first, second)...)
 	}
 	return answers
-}
-
-// lastOfTryFiles answers as the last argument of try_files says.
-func (c *converter) lastOfTryFiles(r request, d *directive, last string) []answer {
-	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err == nil && strings.HasPrefix(last, "=") {
-		return c.answerError(r, status)
-	}
-	return c.redirectInternally(r, d, last)
 }
 
 // orElse returns one route for the files of an answer, and another answer for when none of them exists.

@@ -68,7 +68,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 			a.Notes = append(a.Notes, note(d[0], "the candidate "+name+" is left out: "+c.lacks(d[0], named.uri)))
 			continue
 		}
-		if problem := c.addScript(named.withoutLostPathInfo(name), &a, filename); problem != "" {
+		if problem := c.addScript(c.withoutLostPathInfo(r, named, name), &a, filename); problem != "" {
 			return r.unable(pass, problem)
 		}
 	}
@@ -257,19 +257,6 @@ func (c *converter) addParams(r request, a *answer) {
 func (s *scope) losesPathInfo() bool {
 	tries := s.own["try_files"]
 	return s.last("fastcgi_split_path_info") == nil || tries != nil && slices.Contains([]string{"$fastcgi_script_name", "$uri"}, tries[0].Arg(0))
-}
-
-// withoutLostPathInfo ends a new path after its script, as the candidate "$fastcgi_script_name" does. The script then gets
-// PATH_INFO only from a variable that set has filled before.
-func (r request) withoutLostPathInfo(candidate string) request {
-	info := r.scope.param("PATH_INFO").Arg(1)
-	if r.uri == vPath || !r.scope.leavesOutPathInfo(candidate) || info != "" && info != "$fastcgi_path_info" {
-		return r
-	}
-	if script, continues := strings.CutSuffix(scriptEnd.FindString(r.lead(r.uri)), "/"); continues {
-		r.uri = script
-	}
-	return r
 }
 
 var endsWithScript = pattern.Must(`(?i)\.php\n?$`)

@@ -51,7 +51,7 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		}
 		for _, second := range others {
 			switch {
-			case c.opensTestedFile(r, first, needsFile):
+			case c.opensTestedFile(r, first, needsFile) && !c.rejectsMoreByTryFiles(r, d):
 				answers = append(answers, c.orRejection(r, d, first.checkRulesForMissing(d, second), second)...)
 				continue
 			case c.rejectsMore(first, []answer{second}):

@@ -1,0 +1,109 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// A location for scripts tests a file with try_files or with if. Whether "/a.php/b" passes depends on the name that it tests.
+
+// testedNames returns the arguments of an if or of try_files that name files.
+func testedNames(d *directive) []string {
+	if d.Name == "try_files" {
+		return d.Args[:len(d.Args)-1]
+	}
+	return []string{d.Arg(1)}
+}
+
+// allowsPathInfo reports whether a test finds "/a.php" for "/a.php/b".
+func (c *converter) allowsPathInfo(r request, d *directive) bool {
+	return slices.ContainsFunc(testedNames(d), func(name string) bool { return c.leavesOutPathInfo(r, name) })
+}
+
+// leavesOutPathInfo reports whether a name ends with the script, even if the path continues after that.
+func (c *converter) leavesOutPathInfo(r request, name string) bool {
+	if r.scope.handlerInForce() == nil {
+		return false
+	}
+	if r.scope.endsInScriptName(name) {
+		return r.scope.last("fastcgi_split_path_info") != nil
+	}
+	value := c.expand(r, name)
+	return capture.MatchString(value) && !strings.Contains(value, r.uri) && !strings.HasSuffix(name, ".php") && c.Covers(endsWithScript, c.textsOf(r, value))
+}
+
+// splitsOffASlash reports whether "/a.php/" names a script, which it does not if PATH_INFO has to match "/.+".
+func (s *scope) splitsOffASlash() bool {
+	d := s.last("fastcgi_split_path_info")
+	if d == nil {
+		return true
+	}
+	p, err := pattern.FromPCRE(d.Arg(0), false)
+	return err != nil || p.Matches("/a.php/") || !p.Matches("/a.php/b")
+}
+
+// endsInScriptName reports whether a name ends in $fastcgi_script_name, or in a variable that the location has set to that.
+func (s *scope) endsInScriptName(name string) bool {
+	last := lastVariable(name)
+	for _, d := range slices.Backward(s.location().own["set"]) {
+		if nameOf(d.Arg(0)) == last {
+			last = lastVariable(d.Arg(1))
+		}
+	}
+	return last == "fastcgi_script_name"
+}
+
+// lastVariable returns the name of the variable with which a text ends, or "".
+func lastVariable(text string) string {
+	all := variable.FindAllString(text, -1)
+	if all == nil || !strings.HasSuffix(text, all[len(all)-1]) {
+		return ""
+	}
+	return nameOf(all[len(all)-1])
+}
+
+// acceptsDirectories reports whether a directory may pass a test.
+func (s *scope) acceptsDirectories(d *directive) bool {
+	if d.Name == "if" && strings.HasSuffix(d.Arg(0), "-e") {
+		return true
+	}
+	return s.last("fastcgi_index") != nil && slices.ContainsFunc(testedNames(d), s.endsInScriptName)
+}
+
+// rejectsMoreByTryFiles reports whether a location's try_files rejects the PATH_INFO that its if has let pass.
+func (c *converter) rejectsMoreByTryFiles(r request, test *directive) bool {
+	tries := r.scope.own["try_files"]
+	if tries == nil || !c.allowsPathInfo(r, test) || c.allowsPathInfo(r, tries[0]) {
+		return false
+	}
+	last := tries[0].Arg(len(tries[0].Args) - 1)
+	return strings.HasPrefix(last, "=") && last != "=404"
+}
+
+// continuesAfterScript reports whether a location for scripts tests a new path such as "/index.php/a", which names no file.
+func (c *converter) continuesAfterScript(r request, name string) bool {
+	if r.scope.handlerInForce() == nil || r.isIndex || !strings.Contains(r.uri, ".php") || c.leavesOutPathInfo(r, name) {
+		return false
+	}
+	return strings.Contains(c.expand(r, name), r.uri) && c.Covers(withPathInfo, c.pathsOf(r))
+}
+
+// possibleCandidates returns the candidates of try_files that may name a file.
+func (c *converter) possibleCandidates(r request, names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.continuesAfterScript(r, name) })
+}
+
+// withoutLostPathInfo ends the path of a candidate after its script, as "$fastcgi_script_name" does with a new path. The script
+// then gets PATH_INFO only from a variable that set has filled before.
+func (c *converter) withoutLostPathInfo(r, named request, name string) request {
+	info := r.scope.param("PATH_INFO").Arg(1)
+	if r.uri == vPath || !c.leavesOutPathInfo(r, name) || info != "" && info != "$fastcgi_path_info" {
+		return named
+	}
+	if script, continues := strings.CutSuffix(scriptEnd.FindString(r.lead(named.uri)), "/"); continues {
+		named.uri = script
+	}
+	return named
+}

@@ -91,8 +91,9 @@ func (g *generator) server(name, listenOptions string) string {
 		g.paths = append(g.paths, "/index.php", "/tool.php")
 		if g.oneIn(8) { // the front controller gets the path as PATH_INFO
 			locations[0] = "location / { " + pick(g, "try_files $uri $uri/ /index.php$uri$is_args$args;", "if (!-e $request_filename) { rewrite ^(.*)$ /index.php$1 last; }") + " }"
-			locations[1] = `location ~ \.php(/|$) { fastcgi_split_path_info ^(.+?\.php)(/.` + pick(g, "*", "+") + `)$; fastcgi_param PATH_INFO $fastcgi_path_info; ` +
-				g.maybe(4, func() string { return g.guard("/") + " " }) + g.maybe(2, g.scriptTest) + runPHP + " " + g.maybe(3, g.header) + " }"
+			test := pick(g, "(/.*)$; ", "(/.*)$; try_files $fastcgi_script_name =404; ", "(/.*)$; "+g.scriptTest(), "(/.+)$; "+g.scriptTest())
+			locations[1] = `location ~ \.php(/|$) { fastcgi_split_path_info ^(.+?\.php)` + test + "fastcgi_param PATH_INFO $fastcgi_path_info; " +
+				g.maybe(4, func() string { return g.guard("/") + " " }) + runPHP + " " + g.maybe(3, g.header) + " }"
 		} else if g.oneIn(4) { // only the front controller runs
 			locations[1] = "location " + pick(g, "= /index.php", `~ ^/index\.php(/|$)`) + " { " + runPHP + ` } location ~ \.php$ { ` + pick(g, "return 404;", "deny all;") + " }"
 			g.paths, g.allIndexes = append(g.paths, "/docs/"), true
@@ -178,14 +179,14 @@ func (g *generator) scriptsBelow() string {
 
 // scriptTest returns lines that reject a request whose script is missing.
 func (g *generator) scriptTest() string {
-	name, status := pick(g, "$uri", "${uri}", "$fastcgi_script_name"), pick(g, "403", "404")
+	name := pick(g, "$uri", "${uri}", "$fastcgi_script_name")
 	switch g.IntN(6) {
 	case 0:
-		return "set $script " + name + "; try_files $script =" + status + "; "
+		return "set $script " + name + "; try_files $script =403; "
 	case 1, 2:
-		return "try_files " + name + " =" + status + "; "
+		return "try_files " + name + " =403; "
 	}
-	return "if (" + pick(g, "!-f", "!-e") + " " + pick(g, "$request_filename", "$document_root$fastcgi_script_name") + ") { return " + status + "; } "
+	return "if (" + pick(g, "!-f", "!-e") + " " + pick(g, "$request_filename", "$document_root$fastcgi_script_name") + ") { return 403; } "
 }
 
 // mounted returns a location that removes its prefix, and mostly one that passes other paths to the same application unchanged.

@@ -175,6 +175,9 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 		`location ~ \.php { fastcgi_split_path_info ^(.+\.php)(/.+)$; try_files $fastcgi_script_name =403; PHP }`,
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; set $s $fastcgi_script_name; try_files $s =403; PHP }`,
 		`location /app/ { rewrite ^ /admin.php$uri last; } location ~ ^/admin\.php { ` + login + " try_files $uri /index.php?$args; PHP } location = /index.php { PHP }",
+		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri =403; PHP }`,
+		`location / { try_files $uri $uri/ /index.php?$args; } location ~ \.php$ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }`,
+		"index index.php; location /app/ { if (!-f $request_filename) { return 404; } PHP }",
 		`location / { try_files $uri /index.php/x; } location ~ \.php { try_files $uri =404; PHP }`,
 		`location / { rewrite ^/(.*)$ /index.php/$1 last; } location ~ \.php { if (!-f $request_filename) { return 403; } PHP }`,
 	} {
@@ -189,10 +192,9 @@ func TestIdioms_whatAMissingScriptCostsIsReported(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
 	for site, message := range map[string]string{
-		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri =403; PHP }`: "as if their file were missing",
-		`error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`:                                                                        "instead of the error page",
-		"location /app/ { try_files $uri $uri/ =403; fastcgi_index index.php; PHP }":                                                                           "its fastcgi_index",
-		"location /app/ { try_files $uri $uri/ /index.php; fastcgi_index index.php; PHP } location = /index.php { PHP }":                                       "its fastcgi_index",
+		`error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`:                                  "instead of the error page",
+		"location /app/ { try_files $uri $uri/ =403; fastcgi_index index.php; PHP }":                                     "its fastcgi_index",
+		"location /app/ { try_files $uri $uri/ /index.php; fastcgi_index index.php; PHP } location = /index.php { PHP }": "its fastcgi_index",
 	} {
 		r := compareWithPaths(t, "index index.php; "+strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php")
 		if r.Verdict != reported || !strings.Contains(r.String(), message) {

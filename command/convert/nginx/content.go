@@ -85,7 +85,8 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	if l := r.scope.alias(); l != nil && l.re == nil && strings.Contains(last, "$") {
 		last = strings.TrimPrefix(last, l.path) // nginx treats it like a candidate, so files write the prefix twice
 	}
-	if names = c.possibleCandidates(r, names); names != nil && len(names) == 0 {
+	names, isNoneLeft := c.possibleCandidates(r, names)
+	if isNoneLeft {
 		serve = c.serveFiles // nothing is found, but the fallback still gets this location's rules
 	}
 	first := serve(r, guards, names)

@@ -17,16 +17,20 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 	switch {
 	case first.Scripts == nil, r.exact: // the route has no script to go on to, or only one path
 		return []answer{a}
-	case fallback.Status < 400, fallback.Status == notKept, r.scope.saysOnlyMissing(d, first, fallback): // it guards nothing
+	case fallback.Status < 400, fallback.Status == notKept: // it guards nothing
+		return []answer{a}
+	case r.scope.saysOnlyMissing(d, first, fallback) && !r.scope.runsIndexes(): // the manual says for every site that a script may get PATH_INFO
+		return []answer{a}
+	case r.scope.handlerInForce() != nil && isFixed(r.uri): // its one script ends the search
 		return []answer{a}
 	case c.allowsPathInfo(r, d): // nginx runs "/a.php/b" too, but perhaps not "/a.php/"
-		if r.uri == vPath && !r.scope.splitsOffASlash() {
+		if r.uri == vPath && r.scope.needsMoreThanASlash() {
 			answers = c.refuseAfterScript(r, d, first, fallback, "/$")
 		}
 		return append(answers, a)
 	case r.scope.handlerInForce() == nil, r.scope.acceptsDirectories(d): // the search must go on to an index
 		return append(c.refuseAfterScript(r, d, first, fallback, "/"), a)
-	case a.Status != 0, isFixed(r.uri): // the route responds itself, or its one script ends the search
+	case a.Status != 0: // the route responds itself
 		return []answer{a}
 	}
 	if slices.ContainsFunc(first.files, candidate.mayGetPathInfo) { // the search would end before noScript
@@ -37,12 +41,15 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 	return append(answers, a)
 }
 
-// saysOnlyMissing reports whether a fallback is the location's own 404 for a file, as in "try_files $uri =404". There noScript
-// would cost a missing script its error page. So a script may get PATH_INFO, which the manual says for every site.
+// saysOnlyMissing reports whether a fallback is the location's own 404 for a file, as in "try_files $uri =404". A test with -e
+// does not count, because its refusal needs no noScript, and so costs no error page.
 func (s *scope) saysOnlyMissing(d *directive, first, fallback answer) bool {
 	isLikeTryFiles := d.Name == "if" && strings.HasSuffix(d.Arg(0), "-f") && s.handlerInForce() != nil
 	return fallback.Status == 404 && (fallback.from == first.from || isLikeTryFiles)
 }
+
+// runsIndexes reports whether a scope passes whole directories to a FastCGI server. Without noScript, its route runs their indexes.
+func (s *scope) runsIndexes() bool { return s.handlerInForce() != nil && s.location().re == nil }
 
 // mayGetPathInfo reports whether the proxy finds "/a.php" for this candidate if a client asks for "/a.php/b".
 func (f candidate) mayGetPathInfo() bool {
@@ -60,8 +67,8 @@ func notesOnNoScript(d *directive, fallback answer) []draft.Note {
 	return notes
 }
 
-// refuseAfterScript returns a fallback's refusal for paths such as "/index.php/a", in which an expression follows the script.
-// They name no file, so nginx gives them to the fallback, but the route would run the script.
+// refuseAfterScript returns a fallback's refusal for paths such as "/index.php/a". They name no file, so nginx gives them
+// to the fallback, but the route would run the script. following is a regular expression for the text after its extension.
 func (c *converter) refuseAfterScript(r request, d *directive, first, fallback answer, following string) []answer {
 	afterScript := c.compiled(anyExtensionOf(first.Scripts) + following)
 	switch both := c.Both(c.prefix(r.zone), fallback.Pattern, afterScript); {

@@ -31,17 +31,20 @@ func (c *converter) leavesOutPathInfo(r request, name string) bool {
 		return r.scope.last("fastcgi_split_path_info") != nil
 	}
 	value := c.expand(r, name)
-	return capture.MatchString(value) && !strings.Contains(value, r.uri) && !strings.HasSuffix(name, ".php") && c.Covers(endsWithScript, c.textsOf(r, value))
+	if lastVariable(name) == "" || !capture.MatchString(value) || strings.Contains(value, r.uri) {
+		return false // only a capture at its end can have cut the path short
+	}
+	return c.Covers(endsWithScript, c.textsOf(r, value))
 }
 
-// splitsOffASlash reports whether "/a.php/" names a script, which it does not if PATH_INFO has to match "/.+".
-func (s *scope) splitsOffASlash() bool {
+// needsMoreThanASlash reports whether fastcgi_split_path_info splits "/a.php/b", but not "/a.php/".
+func (s *scope) needsMoreThanASlash() bool {
 	d := s.last("fastcgi_split_path_info")
 	if d == nil {
-		return true
+		return false
 	}
 	p, err := pattern.FromPCRE(d.Arg(0), false)
-	return err != nil || p.Matches("/a.php/") || !p.Matches("/a.php/b")
+	return err == nil && p.Matches("/a.php/b") && !p.Matches("/a.php/")
 }
 
 // endsInScriptName reports whether a name ends in $fastcgi_script_name, or in a variable that the location has set to that.
@@ -90,9 +93,10 @@ func (c *converter) continuesAfterScript(r request, name string) bool {
 	return strings.Contains(c.expand(r, name), r.uri) && c.Covers(withPathInfo, c.pathsOf(r))
 }
 
-// possibleCandidates returns the candidates of try_files that may name a file.
-func (c *converter) possibleCandidates(r request, names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.continuesAfterScript(r, name) })
+// possibleCandidates returns the candidates of try_files that may name a file, and whether all of them have been dropped.
+func (c *converter) possibleCandidates(r request, names []string) (possible []string, isNoneLeft bool) {
+	possible = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.continuesAfterScript(r, name) })
+	return possible, len(possible) == 0 && len(names) > 0
 }
 
 // withoutLostPathInfo ends the path of a candidate after its script, as "$fastcgi_script_name" does with a new path. The script

@@ -234,7 +234,7 @@ func (c *converter) reportUnreached() {
 	for _, s := range c.servers {
 		for _, l := range s.internals {
 			if s.hasUpstream && !strings.HasPrefix(l.path, "@") && !l.entered && !l.exact && !l.isDownloads() && !l.refusesAll() {
-				c.report(l.own["internal"][0], "X-Accel-Redirect cannot lead here, because only a plain prefix location with files is translated: if the application sends that header, add the directory to accel_redirect in each of its routes")
+				c.report(l.own["internal"][0], "X-Accel-Redirect cannot lead here, because only a plain prefix location with files is translated: if the application sends that header, add the directory to accel_redirect in each route of the application")
 			}
 		}
 	}

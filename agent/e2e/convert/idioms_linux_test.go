@@ -188,15 +188,28 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 	}
 }
 
+func TestIdioms_rulesWithinALocationHoldForANewPath(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, inner := range []string{"location /shop/admin { deny all; }", "location ~ /admin { deny all; }"} {
+		site := "location / { try_files $uri /index.php; }\nlocation ~ \\.php$ { " + runPHP + " }\n" +
+			"location ^~ /old/ { rewrite ^/old/([a-z./]+)$ /$1 last; }\nlocation /shop/ { expires 1h;\n" + inner + " }"
+		if r := compareWithPaths(t, site, "/old/shop/admin", "/old/shop/admin/page"); r.Verdict != reported {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}
+
 func TestIdioms_whatAMissingScriptCostsIsReported(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
 	for site, message := range map[string]string{
+		"error_page 403 = @in; location @in { return 302 /in; } location /app/ { try_files $uri =403; PHP }":             "404 instead of 302",
 		`error_page 403 =404 /404.html; location ~ \.php$ { try_files $uri =403; PHP }`:                                  "instead of the error page",
 		"location /app/ { try_files $uri $uri/ =403; fastcgi_index index.php; PHP }":                                     "its fastcgi_index",
 		"location /app/ { try_files $uri $uri/ /index.php; fastcgi_index index.php; PHP } location = /index.php { PHP }": "its fastcgi_index",
 	} {
-		r := compareWithPaths(t, "index index.php; "+strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php")
+		r := compareWithPaths(t, "index index.php; "+strings.ReplaceAll(site, "PHP", runPHP), "/app/", "/app/a.php", "/app/a.php/b")
 		if r.Verdict != reported || !strings.Contains(r.String(), message) {
 			t.Errorf("%s\n%s\n%s", site, r, r.Output)
 		}

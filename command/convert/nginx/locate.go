@@ -30,14 +30,28 @@ func (c *converter) locate(r request) []answer {
 			}
 			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && c.Overlap(paths, c.prefix(l.path)) ||
 				l.addsSlash() && paths.Matches(strings.TrimSuffix(l.path, "/"))
-			if mayMatch && l.isZone() && !r.hasZoneFor(l) {
-				r = c.bypassing(r, l)
+			if !mayMatch {
+				continue
+			}
+			if zone := l.zoneAround(); zone == l && !r.hasZoneFor(l) {
+				r = c.bypassingRulesWithin(c.bypassing(r, l), l.regexes)
+			} else if zone.isZone() && len(zone.path) > len(lead) && !r.hasZoneFor(zone) { // the choices below lack it
+				r = c.bypassingRulesWithin(r, []*scope{l})
 			}
 		}
 	} else {
 		lead, r = r.zone, c.followEnding(r)
 	}
 	return c.choose(r, c.choicesIn(r.server, lead[:strings.LastIndex(lead, "/")+1]))
+}
+
+// zoneAround returns a location that is a zone itself, and otherwise the location of its directory.
+func (l *scope) zoneAround() *scope {
+	if l.isZone() {
+		return l
+	}
+	around, _ := l.server.descend(l.path[:strings.LastIndex(l.path, "/")+1], false)
+	return around
 }
 
 // addSlash redirects a request to a location whose final slash it lacks.

@@ -17,7 +17,7 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 	switch {
 	case first.Scripts == nil, r.exact: // the route has no script to go on to, or only one path
 		return []answer{a}
-	case fallback.Status < 400, fallback.Status == notKept: // it guards nothing
+	case !fallback.isRefusalBy(d):
 		return []answer{a}
 	case r.scope.saysOnlyMissing(d, first, fallback) && !r.scope.runsIndexes(): // the manual says for every site that a script may get PATH_INFO
 		return []answer{a}
@@ -39,6 +39,11 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 	a.files, a.Scripts = append(slices.Clip(a.files), noScript), append(slices.Clip(a.Scripts), noScript.path)
 	a.Notes = slices.Concat(a.Notes, notesOnNoScript(d, fallback))
 	return append(answers, a)
+}
+
+// isRefusalBy reports whether an answer is an error, or the response that error_page makes of a directive's error, such as a redirect to a login.
+func (a answer) isRefusalBy(d *directive) bool {
+	return a.Status != notKept && (a.Status >= 400 || a.Status != 0 && mayReject([]*directive{d}))
 }
 
 // saysOnlyMissing reports whether a fallback is the location's own 404 for a file, as in "try_files $uri =404". A test with -e

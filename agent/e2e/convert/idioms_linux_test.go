@@ -177,6 +177,7 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 		`location /app/ { rewrite ^ /admin.php$uri last; } location ~ ^/admin\.php { ` + login + " try_files $uri /index.php?$args; PHP } location = /index.php { PHP }",
 		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri =403; PHP }`,
 		`location / { try_files $uri $uri/ /index.php?$args; } location ~ \.php$ { fastcgi_index index.php; try_files $fastcgi_script_name =403; PHP }`,
+		`location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$; if (!-f $document_root$fastcgi_script_name) { return 404; } try_files $uri /index.php =403; PHP }`,
 		"index index.php; location /app/ { if (!-f $request_filename) { return 404; } PHP }",
 		`location / { try_files $uri /index.php/x; } location ~ \.php { try_files $uri =404; PHP }`,
 		`location / { rewrite ^/(.*)$ /index.php/$1 last; } location ~ \.php { if (!-f $request_filename) { return 403; } PHP }`,
@@ -191,7 +192,7 @@ func TestIdioms_aRejectingFallbackKeepsTheScriptsRunning(t *testing.T) {
 func TestIdioms_rulesWithinALocationHoldForANewPath(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
-	for _, inner := range []string{"location /shop/admin { deny all; }", "location ~ /admin { deny all; }"} {
+	for _, inner := range []string{"location /shop/admin { deny all; }", "location /shop/admin { try_files $uri =403; }"} {
 		site := "location / { try_files $uri /index.php; }\nlocation ~ \\.php$ { " + runPHP + " }\n" +
 			"location ^~ /old/ { rewrite ^/old/([a-z./]+)$ /$1 last; }\nlocation /shop/ { expires 1h;\n" + inner + " }"
 		if r := compareWithPaths(t, site, "/old/shop/admin", "/old/shop/admin/page"); r.Verdict != reported {

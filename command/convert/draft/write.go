@@ -27,7 +27,7 @@ const (
 	aboutHighestLimit = "A request_body of " + highestLimit + " means no limit: a route cannot turn off the proxy's."
 )
 
-const aboutOrder = "A route that you add keeps the access rules of the others only if it has pattern or when, and order = %d or more. A longer path lets it come first."
+const aboutOrder = "A route that you add keeps the access rules of the others only if it has pattern or when, and order = %d or more. To make it match before them, give it a longer path."
 
 // highestOrderOfRules returns the highest order of a route that may reject requests.
 func (b *builder) highestOrderOfRules() (order int) {

@@ -24,21 +24,6 @@ func (c *converter) bypassing(r request, l *scope) request {
 	return r
 }
 
-// bypassingRulesWithin is bypassing for the locations within one that is bypassed, and for the expressions within these. Those without
-// rules of their own are left out, since the message for the outer one stands for them.
-func (c *converter) bypassingRulesWithin(r request, inner []*scope) request {
-	for _, l := range inner {
-		if l.re != nil && !c.Overlap(c.pathsOf(r), l.re) {
-			continue
-		}
-		if mayReject(l.d.Block) {
-			r = c.bypassing(r, l)
-		}
-		r = c.bypassingRulesWithin(r, l.regexes)
-	}
-	return r
-}
-
 // rewritesAgain reports whether the location is a prefix whose paths all get another one.
 func (b bypass) rewritesAgain() bool {
 	return b.location.re == nil && slices.ContainsFunc(b.location.script.steps, func(st *step) bool { return st.d.Name == "rewrite" && st.redirectStatus() == 0 })

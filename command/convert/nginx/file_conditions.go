@@ -28,7 +28,7 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	case r.isIndex, isFallback: // nginx has found it, and a fallback is taken to exist
 		return exists(r)
 	case !r.onlyFiles && c.rejectsMoreByTryFiles(r, d):
-		return c.splitBeforeTryFiles(r, d, exists, missing)
+		return c.leaveToTryFiles(r, d, exists, missing)
 	case !r.onlyFiles:
 		return c.splitByLookingForFile(r, d, exists, missing)
 	case needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
@@ -53,7 +53,7 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		}
 		for _, second := range others {
 			switch {
-			case c.opensTestedFile(r, first, needsFile) && !c.rejectsMoreByTryFiles(r, d):
+			case c.opensTestedFile(r, first, needsFile):
 				answers = append(answers, c.orRejection(r, d, first.checkRulesForMissing(d, second), second)...)
 				continue
 			case c.rejectsMore(first, []answer{second}):
@@ -69,14 +69,17 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 	return answers
 }
 
-// splitBeforeTryFiles leaves out a test that only rejects, because the location's try_files rejects those requests too.
-func (c *converter) splitBeforeTryFiles(r request, d *directive, exists, missing way) []answer {
+// leaveToTryFiles leaves out a test that only rejects, because the location's try_files rejects those requests too.
+func (c *converter) leaveToTryFiles(r request, d *directive, exists, missing way) []answer {
 	refusals := missing(r)
-	if len(refusals) != 1 || !areAlike(refusals[0].Status, 403) || refusals[0].ErrorPage != "" {
+	if len(refusals) != 1 || !areAlike(refusals[0].Status, 403) {
 		return c.splitByLookingForFile(r, d, exists, missing)
 	}
 	answers := exists(r)
 	for i, a := range answers {
+		if refusals[0].ErrorPage != "" {
+			a.Notes = append(slices.Clip(a.Notes), note(d, "a missing script lacks the error page, because try_files rejects it instead: remove try_files if scripts may get PATH_INFO"))
+		}
 		answers[i] = a.checkRulesForMissing(d, refusals[0])
 	}
 	return answers

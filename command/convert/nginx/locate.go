@@ -30,13 +30,8 @@ func (c *converter) locate(r request) []answer {
 			}
 			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && c.Overlap(paths, c.prefix(l.path)) ||
 				l.addsSlash() && paths.Matches(strings.TrimSuffix(l.path, "/"))
-			if !mayMatch {
-				continue
-			}
-			if zone := l.zoneAround(); zone == l && !r.hasZoneFor(l) {
-				r = c.bypassingRulesWithin(c.bypassing(r, l), l.regexes)
-			} else if zone.isZone() && len(zone.path) > len(lead) && !r.hasZoneFor(zone) { // the choices below lack it
-				r = c.bypassingRulesWithin(r, []*scope{l})
+			if mayMatch && r.liesInOtherZone(l, lead) {
+				r = c.bypassing(r, l)
 			}
 		}
 	} else {
@@ -45,13 +40,14 @@ func (c *converter) locate(r request) []answer {
 	return c.choose(r, c.choicesIn(r.server, lead[:strings.LastIndex(lead, "/")+1]))
 }
 
-// zoneAround returns a location that is a zone itself, and otherwise the location of its directory.
-func (l *scope) zoneAround() *scope {
+// liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead, and has no
+// routes for these requests either. A prefix such as "/a/b" belongs to the zone of its directory.
+func (r request) liesInOtherZone(l *scope, lead string) bool {
 	if l.isZone() {
-		return l
+		return !r.hasZoneFor(l)
 	}
-	around, _ := l.server.descend(l.path[:strings.LastIndex(l.path, "/")+1], false)
-	return around
+	around, _ := r.server.descend(l.path[:strings.LastIndex(l.path, "/")+1], false)
+	return around.isZone() && len(around.path) > len(lead) && !r.hasZoneFor(around)
 }
 
 // addSlash redirects a request to a location whose final slash it lacks.

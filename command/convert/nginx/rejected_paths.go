@@ -17,7 +17,7 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 	switch {
 	case first.Scripts == nil, r.exact: // the route has no script to go on to, or only one path
 		return []answer{a}
-	case !fallback.isRefusalBy(d):
+	case !fallback.isRefusalAfter(d): // it guards nothing
 		return []answer{a}
 	case r.scope.saysOnlyMissing(d, first, fallback) && !r.scope.runsIndexes(): // the manual says for every site that a script may get PATH_INFO
 		return []answer{a}
@@ -41,13 +41,13 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 	return append(answers, a)
 }
 
-// isRefusalBy reports whether an answer is an error, or the response that error_page makes of a directive's error, such as a redirect to a login.
-func (a answer) isRefusalBy(d *directive) bool {
+// isRefusalAfter reports whether an answer is an error, or the response that error_page makes of a directive's error, such as a redirect to a login.
+func (a answer) isRefusalAfter(d *directive) bool {
 	return a.Status != notKept && (a.Status >= 400 || a.Status != 0 && mayReject([]*directive{d}))
 }
 
-// saysOnlyMissing reports whether a fallback is the location's own 404 for a file, as in "try_files $uri =404". A test with -e
-// does not count, because its refusal needs no noScript, and so costs no error page.
+// saysOnlyMissing reports whether a fallback is the location's own 404 for a file, as in "try_files $uri =404". There noScript
+// would cost a missing script its error page. A test with -e does not count, because its refusal needs no noScript.
 func (s *scope) saysOnlyMissing(d *directive, first, fallback answer) bool {
 	isLikeTryFiles := d.Name == "if" && strings.HasSuffix(d.Arg(0), "-f") && s.handlerInForce() != nil
 	return fallback.Status == 404 && (fallback.from == first.from || isLikeTryFiles)

@@ -2,7 +2,7 @@
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
-# A route that you add keeps the access rules of the others only if it has pattern or when, and order = 5 or more. A longer path lets it come first.
+# A route that you add keeps the access rules of the others only if it has pattern or when, and order = 5 or more. To make it match before them, give it a longer path.
 # blog.conf:19: fastcgi_pass unix:/run/php/blog.sock
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
 

@@ -41,13 +41,13 @@ func (c *converter) locate(r request) []answer {
 }
 
 // liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead, and has no
-// routes for these requests either. A prefix such as "/a/b" belongs to the zone of its directory.
+// routes for these requests either.
 func (r request) liesInOtherZone(l *scope, lead string) bool {
 	if l.isZone() {
 		return !r.hasZoneFor(l)
 	}
-	around, _ := r.server.descend(l.path[:strings.LastIndex(l.path, "/")+1], false)
-	return around.isZone() && len(around.path) > len(lead) && !r.hasZoneFor(around)
+	around := l.zoneBelow(lead)
+	return around != nil && !r.hasZoneFor(around)
 }
 
 // addSlash redirects a request to a location whose final slash it lacks.

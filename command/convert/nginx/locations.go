@@ -102,6 +102,14 @@ func isPlain(p string) bool {
 // isZone reports whether a route's path matches what the location's does. "/a" does not, since nginx gives it "/ab" too.
 func (l *scope) isZone() bool { return isPlain(l.path) && (l.exact || strings.HasSuffix(l.path, "/")) }
 
+// zoneBelow returns the zone that a prefix such as "/a/b" belongs to, if that is longer than a path, or else nil.
+func (l *scope) zoneBelow(path string) *scope {
+	if around, _ := l.server.descend(l.path[:strings.LastIndex(l.path, "/")+1], false); around.isZone() && len(around.path) > len(path) {
+		return around
+	}
+	return nil
+}
+
 // isSpread reports whether a pattern is only a list of zones.
 func isSpread(p *pattern.Pattern) bool {
 	return p.Anchored && p.Heads != nil && !slices.ContainsFunc(p.Heads, func(h pattern.Head) bool {
@@ -212,10 +220,7 @@ func (c *converter) choicesIn(s *server, zone string) []choice {
 
 func (c *converter) findChoices(s *server, zone string) []choice {
 	base, regexes := s.descend(zone, false)
-	partial := slices.DeleteFunc(slices.Clone(s.partial), func(l *scope) bool {
-		around, _ := s.descend(l.path[:strings.LastIndex(l.path, "/")+1], false)
-		return !strings.HasPrefix(l.path, zone) || around.isZone() && len(around.path) > len(zone)
-	})
+	partial := slices.DeleteFunc(slices.Clone(s.partial), func(l *scope) bool { return !strings.HasPrefix(l.path, zone) || l.zoneBelow(zone) != nil })
 	slices.SortStableFunc(partial, func(a, b *scope) int { return cmp.Compare(len(b.path), len(a.path)) })
 	exact := func(path string) []*pattern.Pattern {
 		p := pattern.Exact(path)

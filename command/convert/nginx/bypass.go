@@ -5,46 +5,63 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // bypass is a location that nginx chooses for only some of the paths that a template stands for.
 type bypass struct {
 	location *scope
-	uri      string           // the template
-	paths    *pattern.Pattern // for which it stands
-	cause    *directive       // has given them to the request
-	first    *scope           // the location of the client's path, or nil if the server has rewritten that before
+	way      *request         // as it was when it got the template as its path
+	paths    *pattern.Pattern // for which that stands
 	isDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
 }
 
 // bypassing returns a request whose present path may also have had a location.
 func (c *converter) bypassing(r request, l *scope) request {
-	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, uri: r.uri, paths: c.pathsOf(r), cause: r.cause, first: r.first})
+	way := r
+	way.bypassed = nil
+	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, way: &way, paths: c.pathsOf(r)})
 	return r
 }
 
-// rewritesAgain reports whether the location is a prefix whose paths all get another one.
-func (b bypass) rewritesAgain() bool {
-	return b.location.re == nil && slices.ContainsFunc(b.location.script.steps, func(st *step) bool { return st.d.Name == "rewrite" && st.redirectStatus() == 0 })
+// bypassingGuardsIn is bypassing for the regular expressions within a location that may keep requests out.
+func (c *converter) bypassingGuardsIn(r request, outer *scope) request {
+	for _, l := range outer.regexes {
+		if c.Overlap(c.pathsOf(r), c.prefix(l.prefixAround()), l.re) {
+			if c.hasFurtherRules(r, l, draft.Guards{}) || l.newPaths() != nil {
+				r = c.bypassing(r, l)
+			}
+			r = c.bypassingGuardsIn(r, l)
+		}
+	}
+	return r
+}
+
+// hasFurtherRules reports whether a location may keep out a request that has passed these guards.
+func (c *converter) hasFurtherRules(r request, l *scope, passed draft.Guards) bool {
+	return c.restricts(r, l, passed) || c.guardsOtherwise(r, l)
 }
 
 // checkBypassed deals with the locations that nginx chooses for only some of the paths that a request may have been given.
-// No route can tell those requests from the others. So if the location has rules that the proxy would not apply, all are denied.
+// If one has rules that the proxy would not apply, the requests that may get it are denied, or all if no pattern says which.
 func (c *converter) checkBypassed(r request, a answer) answer {
-	for _, b := range r.bypassed {
-		if r.isTrial || c.takesClientsPath(r, b) {
-			continue
-		}
+	if r.isTrial {
+		return a
+	}
+	bypassed := slices.DeleteFunc(slices.Clone(r.bypassed), func(b bypass) bool { return c.takesClientsPath(r, b) })
+	isAnyGuarded := slices.ContainsFunc(bypassed, func(b bypass) bool { return c.hasFurtherRules(r, b.location, a.Guards) })
+	for _, b := range bypassed {
 		l := b.location
 		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
-		hasRules := c.restricts(r, l, a.Guards) || c.guardsOtherwise(r, l)
+		hasRules := c.hasFurtherRules(r, l, a.Guards)
 		isChecked := hasRules && c.isCheckedName(r, a, b) && c.keepsRules(r, b)
-		if hasRules && !isChecked && a.Status < 400 {
+		if a.Status < 400 && (hasRules && !isChecked || !r.isIndex && c.rewritesToRules(b, isAnyGuarded)) {
+			if c.denyOrigins(b) {
+				continue
+			}
 			r.pattern, r.when = a.Pattern, a.When
-			denial := r.deny(r.cause, text+", which has rules: give these requests a route of their own")
-			denial.isOnlyForNewPath = true
-			return denial
+			return r.denyNewPath(b.way.cause, text+", which has rules or leads to some")
 		}
 		if isChecked {
 			l.guardsNewPaths, a.needsNewName = true, a.needsNewName || !r.isIndex
@@ -55,18 +72,20 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		case r.isIndex:
 			a.otherLocations = append(slices.Clip(a.otherLocations), l)
 		default:
-			a.Notes = append(slices.Clip(a.Notes), note(r.cause, text+": give these requests a route of their own"))
+			a.Notes = append(slices.Clip(a.Notes), note(b.way.cause, text+giveThemARoute))
 		}
 	}
 	return a
 }
 
+const giveThemARoute = ": give these requests a route of their own"
+
 // takesClientsPath reports whether the new path only adds an ending to the client's, and nginx would already have chosen the location
 // for the client's path. Then the ending cannot lead there.
 func (c *converter) takesClientsPath(r request, b bypass) bool {
-	ending, keepsPath := strings.CutPrefix(b.uri, vPath)
+	ending, keepsPath := strings.CutPrefix(b.way.uri, vPath)
 	l := b.location
-	if !keepsPath || !isFixed(ending) || l.re == nil || !l.isTriedBefore(b.first) {
+	if !keepsPath || !isFixed(ending) || l.re == nil || !l.isTriedBefore(b.way.first) {
 		return false
 	}
 	if r.indexName != "" && ending == "/"+r.indexName { // the client's path has that slash
@@ -97,17 +116,14 @@ func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
 	if r.isIndex {
 		return true
 	}
-	if slices.ContainsFunc(r.bypassed, bypass.rewritesAgain) { // nginx may apply the rules to yet another path
-		return false
-	}
-	if target, _ := cutQuery(a.Rewrite); target == b.uri {
+	if target, _ := cutQuery(a.Rewrite); target == b.way.uri {
 		return true
 	}
 	matchesAnywhere := b.location.re != nil && !b.location.re.Anchored
 	if alias := r.scope.alias(); alias != nil && matchesAnywhere { // the file's name lacks the location's prefix
 		matchesAnywhere = alias.re == nil && c.testsOnlyRest(b.location.re, alias.path)
 	}
-	return matchesAnywhere && r.uri == b.uri && c.opensOwnFile(r, a)
+	return matchesAnywhere && r.uri == b.way.uri && c.opensOwnFile(r, a)
 }
 
 // answersLike reports whether a location sends the same files, or has the same upstream, with the same headers as a scope.

@@ -23,7 +23,7 @@ func (c *converter) followEnding(r request) request {
 			case isPlain(own):
 				s.zones[exact], s.newZones = true, append(s.newZones, &draft.Zone{Path: own, Exact: true})
 			default:
-				r = c.bypassing(r, l)
+				r = c.bypassingGuardsIn(c.bypassing(r, l), l)
 			}
 		}
 	}

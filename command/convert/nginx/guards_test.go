@@ -120,8 +120,8 @@ func TestConvert_followsAnEndingIntoALocationWithRules(t *testing.T) {
 		{"/index.html", "location /a/admin/ { location ~ /admin { deny all; } }", "app"},
 		{".html", "location = /a/admin.html { deny all; }", "app"},
 		{".html", "location ^~ /a/admin.h { deny all; }", "app"},
-		{"/", "location ~ ^/[a-z]+/admin/ { deny all; }", "403"},
-		{"x.html", `location ~ /admin\B { deny all; }`, "403"},
+		{"/", "location ~ ^/[a-z]+/admin/ { deny all; }", "app"},
+		{"x.html", `location ~ /admin\B { deny all; }`, "app"},
 	} {
 		result := mustConvert(t, "server { location / { rewrite ^ ${uri}"+c.ending+" last; } "+c.guard+front+" }")
 		if site := load(t, result); site.ask("/a/admin") != "403" || site.ask("/a/open") != c.others {
@@ -301,6 +301,28 @@ func TestConvert_takesAnUnderscoreForAName(t *testing.T) {
 		all := load(t, mustConvert(t, text))
 		if got, other := all.ask("http://_/"), all.ask("/"); got != want || other != "/r" {
 			t.Errorf("%s: got %q, and %q for other hosts", text, got, other)
+		}
+	}
+}
+
+func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
+	t.Parallel()
+	const site = `server { location / { try_files $uri /page.html; } %s %s }`
+	const nested = "location /shop/ { expires 1h; location ~ /admin { deny all; } }"
+	for _, c := range []struct{ rewrite, guard, denied, open string }{
+		{"location ^~ /old/ { rewrite ^/old/([a-z/]+)$ /$1 last; }", nested, "/old/shop/admin /old/shop/a/admin /old/old/shop/admin", "/old/admin /old/shop/a"},
+		{`location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /$1 last; }`, nested, "/v1/shop/admin /v1/v2/shop/admin", "/v1/admin /v1/shop/a"},
+		{"rewrite ^/(?:en|de)/(.*)$ /$1 last;", `location /up/ { location ~* \.sql$ { auth_basic a; auth_basic_user_file /u; } }`, "/en/up/a.SQL /de/up/b/a.sql", "/en/a.sql /en/up/a"},
+		{`rewrite ^/(.*)\.htm$ /$1.html last;`, "location = /a/b.html { deny all; }", "/a/b.htm", "/a/c.htm /b.htm"},
+		{"rewrite ^/p/([a-z/]+)$ /pub/$1 last;", "location /pub/x/ { rewrite ^ /admin/ last; } location /admin/ { deny all; }", "/p/x/a", "/p/y/a"},
+	} {
+		result := mustConvert(t, fmt.Sprintf(site, c.rewrite, c.guard))
+		for want, paths := range map[string]string{"403": c.denied, prefixDir + "html": c.open} {
+			for path := range strings.FieldsSeq(paths) {
+				if got := load(t, result).ask(path); got != want {
+					t.Errorf("%s %s: %s gets %s\n%s", c.rewrite, c.guard, path, got, result.Text)
+				}
+			}
 		}
 	}
 }

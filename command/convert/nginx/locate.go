@@ -22,6 +22,7 @@ func (c *converter) locate(r request) []answer {
 		return c.choose(r, append(regexChoices(regexes), choice{location: found}))
 	}
 	lead := r.lead(r.uri)
+	r.denials = &[]answer{}
 	if r.uri != vPath && !strings.HasPrefix(r.uri, vPath) {
 		paths := c.pathsOf(r)
 		for _, l := range r.server.locations {
@@ -31,13 +32,14 @@ func (c *converter) locate(r request) []answer {
 			mayMatch := l.exact && paths.Matches(l.path) || !l.exact && len(l.path) > len(lead) && c.Overlap(paths, c.prefix(l.path)) ||
 				l.addsSlash() && paths.Matches(strings.TrimSuffix(l.path, "/"))
 			if mayMatch && r.liesInOtherZone(l, lead) {
-				r = c.bypassing(r, l)
+				r = c.bypassingGuardsIn(c.bypassing(r, l), l)
 			}
 		}
 	} else {
 		lead, r = r.zone, c.followEnding(r)
 	}
-	return c.choose(r, c.choicesIn(r.server, lead[:strings.LastIndex(lead, "/")+1]))
+	answers := c.choose(r, c.choicesIn(r.server, lead[:strings.LastIndex(lead, "/")+1]))
+	return append(*r.denials, answers...)
 }
 
 // liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead, and has no

@@ -79,8 +79,6 @@ route "media" {
 # versions-reported.conf:14: location ~ ^/skin/release
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
 #   the new path never gets the location of line 14: give these requests a route of their own
-# versions-reported.conf:15: rewrite ^ /build.php last
-#   the new path never gets the location of line 14: give these requests a route of their own
 route "skin-release" {
   path    = "/skin/"
   pattern = "^/skin/(release\\d+/)(.*)$"

@@ -27,8 +27,8 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 		return missing(r)
 	case r.isIndex, isFallback: // nginx has found it, and a fallback is taken to exist
 		return exists(r)
-	case !r.onlyFiles && c.rejectsMoreByTryFiles(r, d):
-		return c.leaveToTryFiles(r, d, exists, missing)
+	case !r.onlyFiles && c.isStricterWithPathInfo(r, d):
+		return c.splitBeforeTryFiles(r, d, exists, missing)
 	case !r.onlyFiles:
 		return c.splitByLookingForFile(r, d, exists, missing)
 	case needsFile && r.fileAt != r.uri: // an earlier test has also let directories pass
@@ -65,22 +65,6 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 			}
 			answers = append(answers, second)
 		}
-	}
-	return answers
-}
-
-// leaveToTryFiles leaves out a test that only rejects, because the location's try_files rejects those requests too.
-func (c *converter) leaveToTryFiles(r request, d *directive, exists, missing way) []answer {
-	refusals := missing(r)
-	if len(refusals) != 1 || !areAlike(refusals[0].Status, 403) {
-		return c.splitByLookingForFile(r, d, exists, missing)
-	}
-	answers := exists(r)
-	for i, a := range answers {
-		if refusals[0].ErrorPage != "" {
-			a.Notes = append(slices.Clip(a.Notes), note(d, "a missing script lacks the error page, because try_files rejects it instead: remove try_files if scripts may get PATH_INFO"))
-		}
-		answers[i] = a.checkRulesForMissing(d, refusals[0])
 	}
 	return answers
 }

@@ -326,3 +326,23 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		}
 	}
 }
+
+func TestConvert_runsNoScriptWithPathInfoThatTryFilesDiverts(t *testing.T) {
+	t.Parallel()
+	const site = `server { location @app { proxy_pass http://app; } location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$;
+		if (!-f $document_root$fastcgi_script_name) { return 404; } %s include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`
+	for tries, isDenied := range map[string]bool{
+		"try_files $uri @app;":                              true,
+		"try_files $uri =410;":                              true,
+		"try_files $uri =418; error_page 418 = @app;":       true,
+		"try_files $uri =403; error_page 403 = /index.php;": true,
+		"try_files $uri =404;":                              false,
+		"try_files $fastcgi_script_name @app;":              false,
+	} {
+		result := mustConvert(t, fmt.Sprintf(site, tries))
+		routes := load(t, result)
+		if (routes.ask("/a.php/b") == "403") != isDenied || routes.ask("/a.php") == "403" || strings.Contains(messages(result), "one of the two tests") != isDenied {
+			t.Errorf("%s:\n%s%s", tries, messages(result), result.Text)
+		}
+	}
+}

@@ -75,17 +75,6 @@ func (s *scope) acceptsDirectories(d *directive) bool {
 	return s.last("fastcgi_index") != nil && slices.ContainsFunc(testedNames(d), s.endsInScriptName)
 }
 
-// rejectsMoreByTryFiles reports whether a location's try_files rejects every missing script, and also the PATH_INFO that its if lets pass.
-func (c *converter) rejectsMoreByTryFiles(r request, test *directive) bool {
-	tries := r.scope.own["try_files"]
-	if tries == nil || !c.allowsPathInfo(r, test) || c.allowsPathInfo(r, tries[0]) || tries[0].Arg(len(tries[0].Args)-1) != "=403" {
-		return false
-	}
-	isOtherFile := func(name string) bool { return strings.TrimSuffix(c.expand(r, name), "/") != r.uri }
-	isServed := func(a answer) bool { return a.Status == 0 } // by an error_page
-	return !slices.ContainsFunc(testedNames(tries[0]), isOtherFile) && !slices.ContainsFunc(c.answerError(r, 403), isServed)
-}
-
 // continuesAfterScript reports whether a location for scripts tests a new path such as "/index.php/a", which names no file.
 func (c *converter) continuesAfterScript(r request, name string) bool {
 	if r.scope.handlerInForce() == nil || r.isIndex || !strings.Contains(r.uri, ".php") || c.leavesOutPathInfo(r, name) {

@@ -12,16 +12,16 @@ import (
 // bypass is a location that nginx chooses for only some of the paths that a template stands for.
 type bypass struct {
 	location *scope
-	way      *request         // as it was when it got the template as its path
+	from     *request         // as it was when it got the template as its path
 	paths    *pattern.Pattern // for which that stands
 	isDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
 }
 
 // bypassing returns a request whose present path may also have had a location.
 func (c *converter) bypassing(r request, l *scope) request {
-	way := r
-	way.bypassed = nil
-	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, way: &way, paths: c.pathsOf(r)})
+	from := r
+	from.bypassed = nil
+	r.bypassed = append(slices.Clip(r.bypassed), bypass{location: l, from: &from, paths: c.pathsOf(r)})
 	return r
 }
 
@@ -49,19 +49,18 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 	if r.isTrial {
 		return a
 	}
+	var lost []bypass
+	var notes []draft.Note
 	bypassed := slices.DeleteFunc(slices.Clone(r.bypassed), func(b bypass) bool { return c.takesClientsPath(r, b) })
 	isAnyGuarded := slices.ContainsFunc(bypassed, func(b bypass) bool { return c.hasFurtherRules(r, b.location, a.Guards) })
 	for _, b := range bypassed {
 		l := b.location
-		text := fmt.Sprintf("the new path never gets the location of line %d", l.d.Line)
-		hasRules := c.hasFurtherRules(r, l, a.Guards)
+		hasRules := isAnyGuarded && c.hasFurtherRules(r, l, a.Guards)
 		isChecked := hasRules && c.isCheckedName(r, a, b) && c.keepsRules(r, b)
-		if a.Status < 400 && (hasRules && !isChecked || !r.isIndex && c.rewritesToRules(b, isAnyGuarded)) {
-			if c.denyOrigins(b) {
-				continue
-			}
-			r.pattern, r.when = a.Pattern, a.When
-			return r.denyNewPath(b.way.cause, text+", which has rules or leads to some")
+		losesRules := hasRules && !isChecked || !r.isIndex && c.rewritesToRules(b, isAnyGuarded)
+		if losesRules && a.Status < 400 {
+			lost = append(lost, b)
+			continue
 		}
 		if isChecked {
 			l.guardsNewPaths, a.needsNewName = true, a.needsNewName || !r.isIndex
@@ -72,20 +71,29 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		case r.isIndex:
 			a.otherLocations = append(slices.Clip(a.otherLocations), l)
 		default:
-			a.Notes = append(slices.Clip(a.Notes), note(b.way.cause, text+giveThemARoute))
+			notes = append(notes, note(b.from.cause, fmt.Sprintf(neverGets+giveThemARoute, l.d.Line)))
 		}
 	}
+	if b := c.denyOrigins(lost); b != nil {
+		r.pattern, r.when = a.Pattern, a.When
+		return r.denyNewPath(b.from.cause, fmt.Sprintf(neverGets+", "+mayRejectIt, b.location.d.Line))
+	}
+	a.Notes = slices.Concat(a.Notes, notes)
 	return a
 }
 
-const giveThemARoute = ": give these requests a route of their own"
+const (
+	neverGets      = "the new path never gets the location of line %d"
+	mayRejectIt    = "where nginx may reject it"
+	giveThemARoute = ": give these requests a route of their own"
+)
 
 // takesClientsPath reports whether the new path only adds an ending to the client's, and nginx would already have chosen the location
 // for the client's path. Then the ending cannot lead there.
 func (c *converter) takesClientsPath(r request, b bypass) bool {
-	ending, keepsPath := strings.CutPrefix(b.way.uri, vPath)
+	ending, keepsPath := strings.CutPrefix(b.from.uri, vPath)
 	l := b.location
-	if !keepsPath || !isFixed(ending) || l.re == nil || !l.isTriedBefore(b.way.first) {
+	if !keepsPath || !isFixed(ending) || l.re == nil || !l.isTriedBefore(b.from.first) {
 		return false
 	}
 	if r.indexName != "" && ending == "/"+r.indexName { // the client's path has that slash
@@ -116,14 +124,14 @@ func (c *converter) isCheckedName(r request, a answer, b bypass) bool {
 	if r.isIndex {
 		return true
 	}
-	if target, _ := cutQuery(a.Rewrite); target == b.way.uri {
+	if target, _ := cutQuery(a.Rewrite); target == b.from.uri {
 		return true
 	}
 	matchesAnywhere := b.location.re != nil && !b.location.re.Anchored
 	if alias := r.scope.alias(); alias != nil && matchesAnywhere { // the file's name lacks the location's prefix
 		matchesAnywhere = alias.re == nil && c.testsOnlyRest(b.location.re, alias.path)
 	}
-	return matchesAnywhere && r.uri == b.way.uri && c.opensOwnFile(r, a)
+	return matchesAnywhere && r.uri == b.from.uri && c.opensOwnFile(r, a)
 }
 
 // answersLike reports whether a location sends the same files, or has the same upstream, with the same headers as a scope.

@@ -1,9 +1,10 @@
 package nginx
 
 import (
-	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // A location may test its script twice. Its if finds "/a.php" for "/a.php/b", and then try_files finds nothing.
@@ -17,7 +18,7 @@ func (c *converter) isStricterWithPathInfo(r request, test *directive) bool {
 // splitBeforeTryFiles follows such an if. A route has only one test, so it cannot have two answers for paths that continue after a script.
 func (c *converter) splitBeforeTryFiles(r request, d *directive, exists, missing way) []answer {
 	tries := r.scope.own["try_files"][0]
-	last, _ := cutQuery(tries.Arg(len(tries.Args) - 1))
+	last, _ := cutQuery(c.expand(r, tries.Arg(len(tries.Args)-1)))
 	if _, isNoneLeft := c.possibleCandidates(r, testedNames(tries)); isNoneLeft { // all these paths continue after a script
 		return exists(r)
 	}
@@ -29,10 +30,23 @@ func (c *converter) splitBeforeTryFiles(r request, d *directive, exists, missing
 	if isListed || !c.Overlap(c.pathsOf(r), withPathInfo) || !c.Overlap(c.prefix(r.zone), r.pattern, withPathInfo) {
 		return answers
 	}
-	r.pattern = cmp.Or(c.Both(c.prefix(r.zone), r.pattern, withPathInfo), withPathInfo)
-	denial := r.deny(tries, "a path that continues after a script passes the if and then gets this fallback, which no route can say: remove one of the two tests")
+	r.pattern = c.withPathInfo(r)
+	denial := r.deny(tries, "a path with .php/ passes the if and fails this test, and a route has only one: remove one of the two tests")
 	denial.Hint += "-path-info"
 	return append([]answer{denial}, answers...)
+}
+
+// withPathInfo returns a pattern for at least those requests whose own path continues after a script.
+func (c *converter) withPathInfo(r request) *pattern.Pattern {
+	zone := c.prefix(r.zone)
+	if both := c.Both(zone, r.pattern, withPathInfo); both != nil {
+		return both
+	}
+	afterScript := c.compiled("[^/][.]php/") // a dot file never runs
+	if longer := c.compiled("(?:" + r.pattern.Text() + ").*/"); longer != nil && c.Covers(longer, zone, r.pattern, afterScript) {
+		return longer
+	}
+	return withPathInfo
 }
 
 // onlyRejects reports whether try_files tests nothing but the request's own file, and no error_page serves those that get its 403.

@@ -314,6 +314,8 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /$1 last; }`, nested, "/v1/shop/admin /v1/v2/shop/admin", "/v1/admin /v1/shop/a"},
 		{"rewrite ^/(?:en|de)/(.*)$ /$1 last;", `location /up/ { location ~* \.sql$ { auth_basic a; auth_basic_user_file /u; } }`, "/en/up/a.SQL /de/up/b/a.sql", "/en/a.sql /en/up/a"},
 		{`rewrite ^/(.*)\.htm$ /$1.html last;`, "location = /a/b.html { deny all; }", "/a/b.htm", "/a/c.htm /b.htm"},
+		{`rewrite ^/(.+)\.\d+\.(css|js)$ /$1.$2 last;`, "location /admin/ { deny all; }", "/admin/a.1.css", "/a.1.css /b/a.2.js"},
+		{`rewrite (?i)^/v\d/(.*) /$1 last;`, "location ~ ^/a/[^a-z]$ { deny all; }", "/v1/a/B /V1/a/1", "/v1/a/b /v1/a/B1"},
 		{"rewrite ^/p/([a-z/]+)$ /pub/$1 last;", "location /pub/x/ { rewrite ^ /admin/ last; } location /admin/ { deny all; }", "/p/x/a", "/p/y/a"},
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, c.rewrite, c.guard))
@@ -336,6 +338,7 @@ func TestConvert_runsNoScriptWithPathInfoThatTryFilesDiverts(t *testing.T) {
 		"try_files $uri =410;":                              true,
 		"try_files $uri =418; error_page 418 = @app;":       true,
 		"try_files $uri =403; error_page 403 = /index.php;": true,
+		"try_files $uri /index.php$is_args$args;":           false,
 		"try_files $uri =404;":                              false,
 		"try_files $fastcgi_script_name @app;":              false,
 	} {

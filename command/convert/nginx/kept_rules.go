@@ -58,7 +58,7 @@ func (c *converter) readsChange(r request, d *directive) bool {
 
 // reachesDirectly reports whether the server's own steps let a client's request for the new path get to the location.
 func (c *converter) reachesDirectly(r request, b bypass) bool {
-	if b.way.cause.Name != "rewrite" { // after all other causes, nginx runs these steps for the new path too
+	if b.from.cause.Name != "rewrite" { // after all other causes, nginx runs these steps for the new path too
 		return true
 	}
 	paths := []*pattern.Pattern{b.paths, b.location.re}
@@ -67,10 +67,10 @@ func (c *converter) reachesDirectly(r request, b bypass) bool {
 	}
 	hasPassed := true
 	for _, st := range r.server.script.steps {
-		if (st.d != b.way.cause || !b.isDenied) && c.diverts(r, st, paths, hasPassed) {
+		if (st.d != b.from.cause || !b.isDenied) && c.diverts(r, st, paths, hasPassed) {
 			return false
 		}
-		if endsScript := b.way.cause.Arg(2) != ""; endsScript && (st.d == b.way.cause || slices.Contains(st.d.Block, b.way.cause)) {
+		if endsScript := b.from.cause.Arg(2) != ""; endsScript && (st.d == b.from.cause || slices.Contains(st.d.Block, b.from.cause)) {
 			hasPassed = false
 		}
 	}

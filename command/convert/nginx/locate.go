@@ -22,7 +22,7 @@ func (c *converter) locate(r request) []answer {
 		return c.choose(r, append(regexChoices(regexes), choice{location: found}))
 	}
 	lead := r.lead(r.uri)
-	r.denials = &[]answer{}
+	r.origins = &deniedOrigins{}
 	if r.uri != vPath && !strings.HasPrefix(r.uri, vPath) {
 		paths := c.pathsOf(r)
 		for _, l := range r.server.locations {
@@ -39,7 +39,7 @@ func (c *converter) locate(r request) []answer {
 		lead, r = r.zone, c.followEnding(r)
 	}
 	answers := c.choose(r, c.choicesIn(r.server, lead[:strings.LastIndex(lead, "/")+1]))
-	return append(*r.denials, answers...)
+	return append(r.origins.denials, answers...)
 }
 
 // liesInOtherZone reports whether a location is missing in the choices for a new path that begins with lead, and has no

@@ -216,7 +216,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`location /a/ { internal; try_files $uri =404; } location / { proxy_pass http://app; }`, `"/a/" = "/r/a"`, "", ""},
 		{`location / { deny all; if (!-e $request_filename) { rewrite ^ /index.php last; } }` + fmt.Sprintf(php, ""), "403", "as if their file existed", ""},
 		{`location / { deny all; if (!-e $request_filename) { return 404; } }`, "403", "", ""},
-		{`location /s/ { location ~ ^/s/v\d*/ { rewrite ^/s/v\d*/(.*)$ /s/$1 last; } try_files $uri =404; } location ~ \.sql$ { deny all; }`, `try  = ["/s/{1}"]`, "their new path may get the location of line 1", "line break"},
+		{`location /s/ { location ~ ^/s/v\d*/ { rewrite ^/s/v\d*/(.*)$ /s/$1 last; } try_files $uri =404; } location ~ \.sql$ { deny all; }`, `try  = ["/s/{1}"]`, "those whose new path may get the location of line 1", "line break"},
 		{`location = /a/ { try_files $uri =404; }`, neverServed, "", ""},
 		{`location / { try_files $uri/index.html =404; } location "/a b/" { add_header A b; }`, "{path}/index.html", "also gets the headers", ""},
 		{`rewrite ^/v/(.*)$ /$1; location / { try_files $uri $uri/ @a; } location @a { deny all; }` + fmt.Sprintf(php, ""), "/{rest}/", "no directory below the root", "line break"},

@@ -8,47 +8,67 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // A route cannot test a new path. But if that is built from one part of the client's path, a pattern can name the
 // clients' paths that lead to a location. Only those origins need to be denied for the location's rules.
 
-// denyNewPath rejects requests because of rules that a client who asks for their new path does not get from the same route.
+// maxOrigins limits such denials in one zone. Beyond it, a rewrite is denied as a whole, which takes only one route.
+const maxOrigins = 50
+
+// denyNewPath rejects requests because no route has the rules for their new path.
 func (r request) denyNewPath(cause *directive, reason string) answer {
 	denial := r.deny(cause, reason+giveThemARoute)
 	denial.isOnlyForNewPath = true
 	return denial
 }
 
-// denyOrigins adds a denial for the requests that may get a bypassed location, and reports whether a pattern can say which they are.
-func (c *converter) denyOrigins(b bypass) bool {
-	r := *b.way
-	if r.pattern = c.originsOf(b); r.pattern == nil {
-		return false
+// denyOrigins has locate deny the requests that may get these bypassed locations. If that is not possible for one of them,
+// it denies none and returns that one.
+func (c *converter) denyOrigins(lost []bypass) *bypass {
+	lost = slices.DeleteFunc(lost, func(b bypass) bool { return b.from.origins.has(b) })
+	patterns := make([]*pattern.Pattern, len(lost))
+	for i, b := range lost {
+		if b.from.server.deniedOrigins+len(lost) > maxOrigins {
+			return &b
+		}
+		if patterns[i] = c.originsOf(b); patterns[i] == nil {
+			return &b
+		}
 	}
-	isKnown := slices.ContainsFunc(*r.denials, func(a answer) bool {
-		return a.Pattern.Source == r.pattern.Source && draft.Key(a.When) == draft.Key(r.when)
-	})
-	if !isKnown && c.Overlap(c.prefix(r.zone), r.pattern) {
-		denial := r.denyNewPath(r.cause, fmt.Sprintf("their new path may get the location of line %d, which has rules or leads to some", b.location.d.Line))
-		denial.Hint += "-to-" + b.location.hint()
-		*r.denials = append(*r.denials, denial)
+	for i, b := range lost {
+		r := *b.from
+		r.origins.done = append(r.origins.done, b.from)
+		if r.pattern = patterns[i]; c.Overlap(c.prefix(r.zone), r.pattern) {
+			denial := r.denyNewPath(r.cause, fmt.Sprintf("only those whose new path may get the location of line %d, "+mayRejectIt, b.location.d.Line))
+			denial.Hint += "-to-" + b.location.hint()
+			r.origins.denials = append(r.origins.denials, denial)
+			r.server.deniedOrigins++
+		}
 	}
-	return true
+	return nil
 }
 
-var oneVariable = regexp.MustCompile(`^([^$]*)(\$\{(\d|path|rest)\})([^$]*)$`)
+// deniedOrigins collects what turns out to need a denial while the requests for one new path are followed.
+type deniedOrigins struct {
+	denials []answer   // they come before all other answers for that path
+	done    []*request // each stands for its bypass
+}
+
+func (all *deniedOrigins) has(b bypass) bool { return slices.Contains(all.done, b.from) }
+
+// firstVariable finds a template's first text, its first variable, the text after that, and the rest.
+var firstVariable = regexp.MustCompile(`^([^$]*)(\$\{(\d|path|rest)\})(?:([^$]+)(.*))?$`)
 
 // originsOf returns a pattern for the clients' paths that may get a bypassed location. It returns nil if it finds none, or if that has them all.
 func (c *converter) originsOf(b bypass) *pattern.Pattern {
-	r, l := b.way, b.location
-	parts := oneVariable.FindStringSubmatch(r.uri)
+	r, l := b.from, b.location
+	parts := firstVariable.FindStringSubmatch(r.uri)
 	if parts == nil || r.isIndex {
 		return nil
 	}
-	rewrite := pattern.Rewrite{Before: parts[1], Capture: 1, After: parts[4]}
+	rewrite := pattern.Rewrite{Before: parts[1], Capture: 1, After: parts[4], GoesOn: parts[5] != ""}
 	switch parts[2] {
 	case vPath:
 		rewrite.From = c.compiled("^(/.*)$")
@@ -78,18 +98,16 @@ func (l *scope) prefixAround() string {
 }
 
 // rewritesToRules reports whether a bypassed location gives its requests yet another path, for which there may be rules.
-// isAnyGuarded says that the first new path can have some.
+// isAnyGuarded says that another bypassed location has some.
 func (c *converter) rewritesToRules(b bypass, isAnyGuarded bool) bool {
-	l := b.location
-	mayBeAnywhere := func(d *directive) bool {
+	l, rewrites := b.location, b.location.newPaths()
+	hasVariable := func(d *directive) bool {
 		path, _, _ := strings.Cut(d.Arg(1), "?")
 		return strings.Contains(path, "$")
 	}
-	rewrites := l.newPaths()
-	if !l.leadsToRules(rewrites) && (!isAnyGuarded || !slices.ContainsFunc(rewrites, mayBeAnywhere)) {
-		return false
-	}
-	return l.re == nil || c.originsOf(b) != nil // an expression seems to match the results of its own rewrite, which would close the location
+	mayMeetRules := l.leadsToRules(rewrites) || isAnyGuarded && slices.ContainsFunc(rewrites, hasVariable)
+	// An expression is often bypassed by its own rewrite. Without origins, the denial would close that location.
+	return mayMeetRules && (l.re == nil || c.originsOf(b) != nil)
 }
 
 // newPaths returns the rewrites after which nginx leaves a location for another.

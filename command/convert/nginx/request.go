@@ -41,17 +41,17 @@ type request struct {
 	cause       *directive // has last changed the path
 	condition   *directive // the last if that has held
 	hops, maps  int
-	internal    bool      // nginx has redirected it
-	rewritten   bool      // since the location was chosen, so another is due
-	broken      bool      // by "rewrite … break", so proxy_pass keeps the path
-	isDecoded   bool      // nginx passes on its decoded path: it has got a new one, or proxy_pass has a path
-	relocated   bool      // the location is that of a new path
-	isIndex     bool      // the new path is that of a directory's index
-	inErrorPage bool      // the new path is that of an error_page
-	isTrial     bool      // its answers are only looked at
-	onlyFiles   bool      // a condition has found that its file exists
-	bypassed    []bypass  // locations that the new path may match
-	denials     *[]answer // of the requests that do match one; they come before the other answers for this path
+	internal    bool           // nginx has redirected it
+	rewritten   bool           // since the location was chosen, so another is due
+	broken      bool           // by "rewrite … break", so proxy_pass keeps the path
+	isDecoded   bool           // nginx passes on its decoded path: it has got a new one, or proxy_pass has a path
+	relocated   bool           // the location is that of a new path
+	isIndex     bool           // the new path is that of a directory's index
+	inErrorPage bool           // the new path is that of an error_page
+	isTrial     bool           // its answers are only looked at
+	onlyFiles   bool           // a condition has found that its file exists
+	bypassed    []bypass       // locations that the new path may match
+	origins     *deniedOrigins // is shared by all requests that got their present path together
 }
 
 // way continues a request, and returns its answers. The first that matches counts.

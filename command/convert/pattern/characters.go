@@ -6,7 +6,7 @@ import (
 	"unicode"
 )
 
-// characters is a set of them, as the first and the last of each range.
+// characters is a set of ranges. Each has two elements: its first and its last character.
 type characters []rune
 
 var (

@@ -3,6 +3,7 @@ package pattern
 import (
 	"regexp/syntax"
 	"slices"
+	"strings"
 )
 
 // Rewrite builds a new path from a capture and two texts, as "rewrite ^/old/(.*)$ /new/$1.html" does.
@@ -10,29 +11,29 @@ type Rewrite struct {
 	From          *Pattern
 	Capture       int
 	Before, After string
+	GoesOn        bool // some unknown text follows After
 }
 
 // Origins returns a pattern for the paths whose new path may begin with a prefix and match a target. It matches all
 // of them, and perhaps more. The result is nil if the capture is optional or nested, or if the expression would be too long.
 func (w Rewrite) Origins(prefix string, target *Pattern) *Pattern {
-	if w.From == nil {
+	if w.From == nil || w.From.tree.Op != syntax.OpConcat {
 		return nil
 	}
 	parts := w.From.tree.Sub
 	at := slices.IndexFunc(parts, func(re *syntax.Regexp) bool { return re.Op == syntax.OpCapture && re.Cap == w.Capture })
-	if w.From.tree.Op != syntax.OpConcat || at < 0 {
+	if at < 0 {
 		return nil
 	}
-	var texts []sequence
-	if agree(prefix, w.Before) {
-		known := max(prefix, w.Before)
-		for _, s := range cutBeginning(wholePaths(target), known) {
-			texts = append(texts, slices.Concat(literal(known[len(w.Before):], 0), s))
-		}
-	}
-	inner, ok := sourceOf(cutEnd(texts, w.After), charactersOf(parts[at]))
+	inner, ok := sourceOf(w.captures(prefix, target), charactersOf(parts[at]))
 	if !ok {
 		inner = never
+	}
+	if at == len(parts)-1 && takesRestOfLine(parts[at]) {
+		inner = grouped(inner) + `(?:\n|$)`
+	}
+	if strings.Contains(w.From.Source, "(?i") { // it would narrow a class such as [^a-z]
+		inner = "(?-i:" + inner + ")"
 	}
 	if found := w.From.WithGroup(w.Capture, inner); len(found.Text()) <= maxSource {
 		return found
@@ -42,3 +43,26 @@ func (w Rewrite) Origins(prefix string, target *Pattern) *Pattern {
 
 // never matches nothing.
 const never = `[^\s\S]`
+
+// captures returns the values of the capture with which the new path begins with a prefix and matches a target.
+func (w Rewrite) captures(prefix string, target *Pattern) (texts []sequence) {
+	if !agree(prefix, w.Before) {
+		return nil
+	}
+	known := max(prefix, w.Before)
+	for _, rest := range cutBeginning(wholePaths(target), known) {
+		s := slices.Concat(literal(known[len(w.Before):], 0), rest)
+		if w.GoesOn {
+			texts = append(texts, s.beginnings()...)
+		} else {
+			texts = append(texts, s)
+		}
+	}
+	return cutEnd(texts, w.After)
+}
+
+// takesRestOfLine reports whether a capture is "(.*)" or "(.+)".
+func takesRestOfLine(capture *syntax.Regexp) bool {
+	re := capture.Sub[0]
+	return (re.Op == syntax.OpStar || re.Op == syntax.OpPlus) && re.Flags&syntax.NonGreedy == 0 && re.Sub[0].Op == syntax.OpAnyChar
+}

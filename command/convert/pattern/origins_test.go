@@ -14,6 +14,8 @@ func TestOrigins_namesThePathsThatLeadToATarget(t *testing.T) {
 		{`^/(\w+)$`, "/", ".php", "", `^/config\.php$`, `^/(config)$`},
 		{`^/([^/]+)/$`, "/new/", "", "/new/", `(?i)^/new/a$`, `^/([Aa][\n]?)/$`},
 		{`^/old/([^/]+)$`, "/", "", "/shop/", `^/`, `^/old/([^\s\S])$`},
+		{`^/v1/(.*)`, "/", "", "", `^/a\z`, `^/v1/(a(?:\n|$))`},
+		{`(?i)^/v1/(.*)$`, "/", "", "", `^/[^a-z]$`, `(?i)^/v1/((?-i:[^\na-z]))$`},
 		{`^/old(/.*)?$`, "/new", "", "/new/a/", `^/`, ""},
 	} {
 		got := Rewrite{From: Must(c.from), Capture: 1, Before: c.before, After: c.after}.Origins(c.prefix, Must(c.target))
@@ -35,10 +37,11 @@ func TestOrigins_missesNoPath(t *testing.T) {
 	}
 	met := 0
 	for range 2000 {
-		from := Must("^/" + pick("", "a/", "(?:a|b/)", "b*") + pick("(.*)", "(.+)", "([^/]+)", "([ab/]*)", "(a.*|b)", "(/.*)") + pick("$", "$", "", "/$", `\.b$`))
+		from := Must(pick("", "", "(?i)") + "^/" + pick("", "a/", "(?:a|b/)", "b*") + pick("(.*)", "(.+)", "([^/]+)", "([ab/]*)", "(a.*|b)", "(/.*)") + pick("$", "$", "", "/$", `\.b$`))
 		w := Rewrite{From: from, Capture: 1, Before: pick("", "/", "/a/", "/b"), After: pick("", "", "/", ".b", "a/b")}
+		w.GoesOn = w.After != "" && random.IntN(3) == 0
 		prefix := pick("", "/", "/a/", "/b/", "/a/b")
-		target := Must(pick("", "(?i)") + pick("", "^", "^/", "(^|/)") + some(3, "a", "b", "B", "/", `\.`, ".*", "[ab]+", "(a|/b)", "(ab)?", "a{2}", `\b`) + pick("", "$", "(/|$)", "|^/b$"))
+		target := Must(pick("", "(?i)") + pick("", "^", "^/", "(^|/)") + some(3, "a", "b", "B", "/", `\.`, ".*", "[ab]+", "[^a]", "(a|/b)", "(ab)?", "a{2}", `\b`) + pick("", "$", "(/|$)", "|^/b$"))
 		origins := w.Origins(prefix, target)
 		if origins == nil {
 			t.Fatalf("%+v, %s, %s: no pattern", w, prefix, target.Source)
@@ -49,7 +52,11 @@ func TestOrigins_missesNoPath(t *testing.T) {
 			if groups == nil {
 				continue
 			}
-			if now := w.Before + groups[1] + w.After; strings.HasPrefix(now, prefix) && target.Matches(now) {
+			now := w.Before + groups[1] + w.After
+			if w.GoesOn {
+				now += some(2, "a", "b", "/")
+			}
+			if strings.HasPrefix(now, prefix) && target.Matches(now) {
 				if met++; !origins.Matches(path) {
 					t.Fatalf("%+v, %s, %s: %s misses %s", w, prefix, target.Source, origins.Source, path)
 				}

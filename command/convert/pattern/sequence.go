@@ -48,6 +48,39 @@ func (s sequence) toEnd() (choices []sequence) {
 	return []sequence{slices.Concat(s, sequence{anyCharacters})}
 }
 
+// beginnings returns the texts with which those of a sequence begin.
+func (s sequence) beginnings() []sequence {
+	texts := []sequence{nil}
+	for i, re := range s {
+		for _, part := range beginningsOf(re) {
+			texts = append(texts, slices.Concat(s[:i], part))
+		}
+	}
+	return texts
+}
+
+func beginningsOf(re *syntax.Regexp) (texts []sequence) {
+	switch re.Op {
+	case syntax.OpConcat, syntax.OpCapture, syntax.OpQuest:
+		return sequence(re.Sub).beginnings()
+	case syntax.OpAlternate:
+		for _, sub := range re.Sub {
+			texts = append(texts, beginningsOf(sub)...)
+		}
+	case syntax.OpStar, syntax.OpPlus:
+		for _, part := range beginningsOf(re.Sub[0]) {
+			texts = append(texts, slices.Concat(sequence{star(re.Sub[0])}, part))
+		}
+	case syntax.OpLiteral:
+		for i := range re.Rune {
+			texts = append(texts, literal(string(re.Rune[:i+1]), re.Flags))
+		}
+	default:
+		texts = append(texts, sequence{re})
+	}
+	return texts
+}
+
 // cutBeginning returns what follows a beginning in those texts that have it.
 func cutBeginning(texts []sequence, beginning string) []sequence {
 	for _, r := range beginning {

@@ -24,6 +24,9 @@ func (t *trial) askAboutAliases(e *exchange, files tree) {
 		e.withSlashes = t.askAt(e.request, strings.ReplaceAll(e.path, `\`, "/")).nginx
 	}
 	t.addRefusals(e, e.request, files)
+	if e.first == "" && e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && e.nginx.isError() && len(e.refusals) > 0 {
+		e.ifMissing = t.askAt(e.request, e.path+"no-such-directory/").nginx
+	}
 }
 
 // askAboutAliasesAsSent asks again with $request_uri as the client has sent it. nginx does not change that for an index either.

@@ -20,7 +20,10 @@ func (g *generator) moved() string {
 		}
 	}
 	g.paths = append(g.paths, prefix, prefix+"/", prefix+"/a.txt")
-	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, `^P/([a-z./]+)$ T/$1`, "^P/ T/page")
+	if to == "" { // it is rewritten twice
+		g.paths = append(g.paths, prefix+pick(g, g.paths...), prefix+prefix+pick(g, g.paths...))
+	}
+	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, `^P/([a-z./]+)$ T/$1`, `^P/([\w./]+)$ T/$1`, "^P/(.+)/$ T/$1", "^P/ T/page")
 	rewrite := "rewrite " + strings.NewReplacer("P", prefix, "T", to).Replace(form)
 	switch g.IntN(5) {
 	case 0:
@@ -33,10 +36,14 @@ func (g *generator) moved() string {
 
 // target returns the locations for the new paths of a prefix. One of them has rules, and clients may be kept from all.
 func (g *generator) target(prefix, to string) string {
-	content := pick(g, "try_files $uri =404;", "proxy_pass "+application1+";")
+	content := pick(g, "try_files $uri =404;", "try_files $uri /index.html;", "proxy_pass "+application1+";")
 	g.paths = append(g.paths, to+"/a.txt", to+"/inner/a.txt")
 	guard := pick(g, "deny all;", "return 404;", "internal; deny all;", login, g.guard(prefix+"/inner/a.txt"))
-	lines := fmt.Sprintf("\n  location %s/ { %s %s }\n  location %s { %s %[3]s }", to, pick(g, "", "internal;"), content, pick(g, to+"/inner/", `~ /inner/.*\.txt$`), guard)
+	rules := fmt.Sprintf("location %s { %s %s }", pick(g, to+"/inner/", `~ /inner/.*\.txt$`), guard, content)
+	if g.oneIn(2) {
+		rules = fmt.Sprintf("location %s/inner/ { %s\n    location %s { %s %[2]s } }", to, content, pick(g, `~ /a\.`, `~* \.TXT$`, "~ ^"+to+"/inner/a"), guard)
+	}
+	lines := fmt.Sprintf("\n  location %s/ { %s %s }\n  %s", to, pick(g, "", "internal;"), content, rules)
 	return lines + pick(g, "", "", "\n  rewrite ^"+to+"/(.*)$ "+prefix+"/$1 permanent;", "\n  if ($uri ~ ^"+to+"/) { return 302 /; }")
 }
 

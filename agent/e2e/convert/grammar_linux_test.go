@@ -179,14 +179,15 @@ func (g *generator) scriptsBelow() string {
 
 // scriptTest returns lines that reject a request whose script is missing.
 func (g *generator) scriptTest() string {
-	name := pick(g, "$uri", "${uri}", "$fastcgi_script_name")
+	name, status := pick(g, "$uri", "${uri}", "$fastcgi_script_name"), pick(g, "403", "404")
 	switch g.IntN(6) {
 	case 0:
-		return "set $script " + name + "; try_files $script =403; "
+		return "set $script " + name + "; try_files $script =" + status + "; "
 	case 1, 2:
-		return "try_files " + name + " =403; "
+		return "try_files " + name + " =" + status + "; "
 	}
-	return "if (" + pick(g, "!-f", "!-e") + " " + pick(g, "$request_filename", "$document_root$fastcgi_script_name") + ") { return 403; } "
+	test := "if (" + pick(g, "!-f", "!-e") + " " + pick(g, "$request_filename", "$document_root$fastcgi_script_name") + ") { return " + status + "; } "
+	return test + g.maybe(4, func() string { return "try_files $uri " + pick(g, "=403", "=404", "/index.php") + "; " })
 }
 
 // mounted returns a location that removes its prefix, and mostly one that passes other paths to the same application unchanged.

@@ -27,6 +27,7 @@ type exchange struct {
 	refusals         []string // the statuses with which nginx rejects the aliases of the request
 	slashed          answer   // nginx's for the directory that it redirects to
 	withSlashes      answer   // nginx's for the path with slashes instead of backslashes
+	ifMissing        answer   // nginx's for a missing directory, if this one has a denied index from the first stage on
 	first            string   // the status of nginx while few files existed
 	isDirectory      bool     // the path, or what a rewrite makes of it, names one
 	isAsMissing      bool     // Rondel answers as it did while few files existed, which was compared with nginx then
@@ -236,6 +237,7 @@ func directoriesMayBeMissing(e *exchange) {
 	getsErrorPage := e.found.dirWithoutIndex && !e.found.dirWithIndex && strings.HasSuffix(e.path, "/") && len(e.config.all("error_page")) > 0
 	// If a return answers for the directory, nothing shows whether the default index counts there.
 	mayLackIndex := e.slashed["body"] != "" && slices.ContainsFunc(e.config.all("index"), e.mayReach) && !e.found.dirWithNamedIndex
+	e.excuseIf(e.ifMissing["file"] != "" && e.ifMissing["file"] == e.rondel["file"] && e.ifMissing["status"] == e.rondel["status"])
 	isNotFound := slices.Contains(alikeRejections, e.rondel["status"])
 	e.excuseIf(!e.guarded && isBare && e.seemsMissing() || hasNoPage && isNotFound || (hasNoPage || runsNoIndex || isDenied || getsErrorPage || mayLackIndex) && e.isAsMissing)
 }

@@ -189,9 +189,13 @@ func (t *trial) askWhyDenied(main string, exchanges []*exchange) error {
 	})
 }
 
-// askWhyMissing finds the requests whose 404 comes from no return. The rig cannot tell that itself if the location has a lookahead.
+// askWhyMissing finds the requests whose 404 comes from no return. The rig cannot tell that itself if the location has a lookahead,
+// or a FastCGI server, whose own 404 has no body for HEAD.
 func (t *trial) askWhyMissing(main string, exchanges []*exchange) error {
-	isUnclear := func(d *node) bool { return d.arg(0) == "404" && strings.Contains(d.location().arg(1), "(?!") }
+	isUnclear := func(d *node) bool {
+		l := d.location()
+		return d.arg(0) == "404" && l != nil && (strings.Contains(l.arg(1), "(?!") || l.own("fastcgi_pass") != nil)
+	}
 	if t.client.isRated || t.Probes == nil || !slices.ContainsFunc(t.config.all("return"), isUnclear) { // only a generated file is known to have this text
 		return nil
 	}

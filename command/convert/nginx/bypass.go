@@ -71,12 +71,12 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		case r.isIndex:
 			a.otherLocations = append(slices.Clip(a.otherLocations), l)
 		default:
-			notes = append(notes, note(b.from.cause, fmt.Sprintf(neverGets+giveThemARoute, l.d.Line)))
+			notes = append(notes, note(b.from.cause, fmt.Sprintf(neverGets+" or its headers"+giveThemARoute, l.d.Line)))
 		}
 	}
 	if b := c.denyOrigins(lost); b != nil {
 		r.pattern, r.when = a.Pattern, a.When
-		return r.denyNewPath(b.from.cause, fmt.Sprintf(neverGets+", "+mayRejectIt, b.location.d.Line))
+		return r.denyNewPath(b.from.cause, fmt.Sprintf("all that it takes in %s, because "+neverGets+", "+mayRejectIt, r.zone, b.location.d.Line))
 	}
 	a.Notes = slices.Concat(a.Notes, notes)
 	return a

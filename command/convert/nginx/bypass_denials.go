@@ -17,7 +17,7 @@ func (c *converter) bypassingExpression(r request, l *scope) (request, []answer)
 	if r.isTrial || !l.refusesAll() || c.keepsRules(r, *b) || c.hasException(r, l) {
 		return bypassing, nil
 	}
-	denial := r.deny(r.cause, fmt.Sprintf("no route has the rules of line %d for the new path, so all paths that match there get 403", l.d.Line))
+	denial := r.deny(r.cause, fmt.Sprintf("only those that match the expression of line %d, because no route has its rules for the new path", l.d.Line))
 	denial.Pattern = cmp.Or(c.Both(c.prefix(r.zone), r.pattern, l.re), l.re)
 	if c.endingDecides(r, l) {
 		return r, []answer{denial}

@@ -312,9 +312,9 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 	for _, c := range []struct{ rewrite, guard, denied, open string }{
 		{"location ^~ /old/ { rewrite ^/old/([a-z/]+)$ /$1 last; }", nested, "/old/shop/admin /old/shop/a/admin /old/old/shop/admin", "/old/admin /old/shop/a"},
 		{`location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /$1 last; }`, nested, "/v1/shop/admin /v1/v2/shop/admin", "/v1/admin /v1/shop/a"},
-		{"rewrite ^/(?:en|de)/(.*)$ /$1 last;", `location /up/ { location ~* \.sql$ { auth_basic a; auth_basic_user_file /u; } }`, "/en/up/a.SQL /de/up/b/a.sql", "/en/a.sql /en/up/a"},
+		{"rewrite ^/[a-z][a-z]/(.*)$ /$1 last;", `location /up/ { location ~* \.sql$ { auth_basic a; auth_basic_user_file /u; } }`, "/en/up/a.SQL /de/up/b/a.sql", "/en/a.sql /en/up/a"},
 		{`rewrite ^/(.*)\.htm$ /$1.html last;`, "location = /a/b.html { deny all; }", "/a/b.htm", "/a/c.htm /b.htm"},
-		{`rewrite ^/(.+)\.\d+\.(css|js)$ /$1.$2 last;`, "location /admin/ { deny all; }", "/admin/a.1.css", "/a.1.css /b/a.2.js"},
+		{`rewrite ^/(.+)\.\d+\.(css|js)$ /$1.$2 last;`, `location /admin/ { deny all; } location ~ /\.|\.php(/|$) { deny all; }`, "/a/.1.js /a.php/a.1.js /admin/a.1.css", "/a.1.css /b/a.2.js"},
 		{`rewrite (?i)^/v\d/(.*) /$1 last;`, "location ~ ^/a/[^a-z]$ { deny all; }", "/v1/a/B /V1/a/1", "/v1/a/b /v1/a/B1"},
 		{"rewrite ^/p/([a-z/]+)$ /pub/$1 last;", "location /pub/x/ { rewrite ^ /admin/ last; } location /admin/ { deny all; }", "/p/x/a", "/p/y/a"},
 	} {
@@ -329,23 +329,36 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 	}
 }
 
-func TestConvert_runsNoScriptWithPathInfoThatTryFilesDiverts(t *testing.T) {
+func TestConvert_reportsPathInfoThatOnlyTryFilesDiverts(t *testing.T) {
 	t.Parallel()
-	const site = `server { location @app { proxy_pass http://app; } location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$;
+	const site = `server { location @app { proxy_pass http://app; } location @staff { allow 10.0.0.1; deny all; proxy_pass http://app; }
+		location ~ \.php { fastcgi_split_path_info ^(.+?\.php)(/.*)$;
 		if (!-f $document_root$fastcgi_script_name) { return 404; } %s include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`
-	for tries, isDenied := range map[string]bool{
-		"try_files $uri @app;":                              true,
-		"try_files $uri =410;":                              true,
-		"try_files $uri =418; error_page 418 = @app;":       true,
-		"try_files $uri =403; error_page 403 = /index.php;": true,
-		"try_files $uri /index.php$is_args$args;":           false,
-		"try_files $uri =404;":                              false,
-		"try_files $fastcgi_script_name @app;":              false,
+	for tries, want := range map[string]string{
+		"try_files $uri @app;":                              "never gets this fallback",
+		"try_files $uri @staff;":                            "requests are denied",
+		"try_files $uri =410;":                              "requests are denied",
+		"try_files $uri =418; error_page 418 = @app;":       "requests are denied",
+		"try_files $uri =403; error_page 403 = /index.php;": "requests are denied",
+		"try_files $uri =404;":                              "",
+		"try_files $fastcgi_script_name @app;":              "",
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, tries))
-		routes := load(t, result)
-		if (routes.ask("/a.php/b") == "403") != isDenied || routes.ask("/a.php") == "403" || strings.Contains(messages(result), "one of the two tests") != isDenied {
-			t.Errorf("%s:\n%s%s", tries, messages(result), result.Text)
+		said, endsSearch := messages(result), strings.Contains(string(result.Text), `try  = ["{path}", "/no-script.php"]`)
+		if !strings.Contains(said, want) || (said == "") != (want == "") || endsSearch != (want == "requests are denied") {
+			t.Errorf("%s:\n%s%s", tries, said, result.Text)
+		}
+	}
+}
+
+func TestConvert_givesEachPrefixOfARewriteTheRoutesOfItsTarget(t *testing.T) {
+	t.Parallel()
+	result := mustConvert(t, `server { rewrite ^/(en|de)/(.*)$ /$2 last; location / { proxy_pass http://app; }
+		location /staff/ { auth_basic a; auth_basic_user_file /u; proxy_pass http://staff; } }`)
+	site := load(t, result)
+	for _, path := range []string{"/en/staff/a", "/de/staff/a"} {
+		if got := site.ask(path); !strings.HasPrefix(got, "login[], staff") || messages(result) != "" {
+			t.Errorf("%s gets %s\n%s%s", path, got, messages(result), result.Text)
 		}
 	}
 }

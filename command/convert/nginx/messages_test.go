@@ -208,7 +208,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`error_page 418 = /x; location / { return 418; } location = /x { limit_except POST { deny all; } return 200 ok; }`, "route \"denied\" {\n  respond { status = 403 }", "", ""},
 		{`auth_basic A; auth_basic_user_file /u; error_page 401 /401.html; location = /401.html { return 302 /a; }`, "/a", "the page with 302", ""},
 		{`add_header A a always; error_page 404 /404.html; location = /404.html { add_header A b always; }`, "{status}.html", "lacks its own A", ""},
-		{`rewrite ^/v/(.*)$ /$1; location / { try_files $uri =404; }` + fmt.Sprintf(php, ""), `"/{rest}"`, "SCRIPT_NAME may begin with /v/", "line break"},
+		{`rewrite ^/v/(.*)$ /$1; location / { try_files $uri =404; }` + fmt.Sprintf(php, ""), `"/{rest}"`, "SCRIPT_NAME may begin with the client's prefix", "line break"},
 		{`location ^~ /a/ { rewrite ^/a/(.+)$ /$1 last; } location / { try_files $uri =404; } location ~ \.sql$ { deny all; }`, "403", "requests are denied", "line break"},
 		{`if ($args = "") { set $a 1; } if ($request_method = HEAD) { set $a 0; } if ($a) { return 403; } location / { auth_request /b; }
 			location = /b { internal; proxy_pass http://127.0.0.1:4180; }`, "403", "answers this subrequest", ""},

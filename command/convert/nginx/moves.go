@@ -14,19 +14,22 @@ import (
 // move is a rewrite that replaces one prefix by another, and then has nginx choose a location again.
 type move struct{ from, to string }
 
-// moveOf reports whether a rewrite is a move.
-func moveOf(st *step) (m move, ok bool) {
+// movesOf returns the moves of a rewrite, one for each prefix that it replaces.
+func movesOf(st *step) (moves []move) {
 	const rest = "\x00"
-	if st.re == nil || !isSpread(st.re) || len(st.re.Heads) != 1 || !st.re.Heads[0].Open || st.redirectStatus() != 0 || st.d.Arg(2) == "break" {
-		return m, false
+	if st.re == nil || !isSpread(st.re) || st.redirectStatus() != 0 || st.d.Arg(2) == "break" {
+		return nil
 	}
-	m.from = st.re.Heads[0].Text
-	target, _, _ := strings.Cut(st.d.Arg(1), "?")
-	for n, group := range st.re.FindStringSubmatch(m.from + rest) {
-		target = strings.ReplaceAll(target, "$"+strconv.Itoa(n), group)
+	for _, head := range st.re.Heads {
+		target, _, _ := strings.Cut(st.d.Arg(1), "?")
+		for n, group := range st.re.FindStringSubmatch(head.Text + rest) {
+			target = strings.ReplaceAll(target, "$"+strconv.Itoa(n), group)
+		}
+		if to, ok := strings.CutSuffix(target, rest); ok && head.Open && isPlain(to) && strings.HasSuffix(to, "/") {
+			moves = append(moves, move{from: head.Text, to: to})
+		}
 	}
-	m.to, ok = strings.CutSuffix(target, rest)
-	return m, ok && isPlain(m.to) && strings.HasSuffix(m.to, "/")
+	return moves
 }
 
 // movedZones returns the zones that the server's moves lead to, each under the path that a client requests. It returns
@@ -76,7 +79,7 @@ func (a *answer) checkMovedScripts() {
 		a.Params = maps.Clone(a.Params)
 		a.Params["SCRIPT_NAME"] = a.Scripts[0]
 	default:
-		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "after a rewrite, SCRIPT_NAME may begin with " + a.zone + ", where nginx passes the new path: check the URLs that scripts build from it"})
+		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "after a rewrite, SCRIPT_NAME may begin with the client's prefix, where nginx passes the new path: check the URLs that scripts build from it"})
 	}
 }
 

@@ -68,7 +68,10 @@ func (c *converter) originsOf(b bypass) *pattern.Pattern {
 	if parts == nil || r.isIndex {
 		return nil
 	}
-	rewrite := pattern.Rewrite{Before: parts[1], Capture: 1, After: parts[4], GoesOn: parts[5] != ""}
+	rewrite := pattern.Rewrite{Before: parts[1], Capture: 1, After: []pattern.Head{{Text: parts[4], Open: parts[5] != ""}}}
+	if ends := c.textsOf(*r, parts[4]+parts[5]); ends != nil && ends.Heads != nil { // such as ".css" and ".js"
+		rewrite.After = ends.Heads
+	}
 	switch parts[2] {
 	case vPath:
 		rewrite.From = c.compiled("^(/.*)$")

@@ -37,9 +37,7 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 		if st.re == nil {
 			st.wide = pattern.Loosen(d.Arg(0), false)
 		}
-		if m, ok := moveOf(st); ok {
-			s.server.moves = append(s.server.moves, m)
-		}
+		s.server.moves = append(s.server.moves, movesOf(st)...)
 	case "if":
 		st.body = c.readScope(d, s)
 		name, operator := nameOf(d.Arg(0)), strings.TrimPrefix(d.Arg(1), "!")

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Rewrite builds a new path from a capture and two texts, as "rewrite ^/old/(.*)$ /new/$1.html" does.
+// Rewrite builds a new path from a capture and the texts around it, as "rewrite ^/old/(.*)$ /new/$1.html" does.
 type Rewrite struct {
-	From          *Pattern
-	Capture       int
-	Before, After string
-	GoesOn        bool // some unknown text follows After
+	From    *Pattern
+	Capture int
+	Before  string
+	After   []Head // one of these follows the capture
 }
 
 // Origins returns a pattern for the paths whose new path may begin with a prefix and match a target. It matches all
@@ -25,10 +25,7 @@ func (w Rewrite) Origins(prefix string, target *Pattern) *Pattern {
 	if at < 0 {
 		return nil
 	}
-	inner, ok := sourceOf(w.captures(prefix, target), charactersOf(parts[at]))
-	if !ok {
-		inner = never
-	}
+	inner := sourceFor(parts[at], w.captures(prefix, target))
 	if at == len(parts)-1 && takesRestOfLine(parts[at]) {
 		inner = grouped(inner) + `(?:\n|$)`
 	}
@@ -41,8 +38,17 @@ func (w Rewrite) Origins(prefix string, target *Pattern) *Pattern {
 	return nil
 }
 
-// never matches nothing.
-const never = `[^\s\S]`
+// sourceFor returns an expression for those texts that a capture may hold.
+func sourceFor(capture *syntax.Regexp, texts []sequence) string {
+	choices := sourcesOf(texts, charactersOf(capture))
+	if needsText(capture) {
+		choices = slices.DeleteFunc(choices, func(source string) bool { return source == "" })
+	}
+	if len(choices) == 0 {
+		return `[^\s\S]` // it matches nothing
+	}
+	return strings.Join(choices, "|")
+}
 
 // captures returns the values of the capture with which the new path begins with a prefix and matches a target.
 func (w Rewrite) captures(prefix string, target *Pattern) (texts []sequence) {
@@ -52,13 +58,15 @@ func (w Rewrite) captures(prefix string, target *Pattern) (texts []sequence) {
 	known := max(prefix, w.Before)
 	for _, rest := range cutBeginning(wholePaths(target), known) {
 		s := slices.Concat(literal(known[len(w.Before):], 0), rest)
-		if w.GoesOn {
-			texts = append(texts, s.beginnings()...)
-		} else {
-			texts = append(texts, s)
+		for _, end := range w.After {
+			if end.Open {
+				texts = append(texts, cutEnd(s.beginnings(), end.Text)...)
+			} else {
+				texts = append(texts, cutEnd([]sequence{s}, end.Text)...)
+			}
 		}
 	}
-	return cutEnd(texts, w.After)
+	return texts
 }
 
 // takesRestOfLine reports whether a capture is "(.*)" or "(.+)".

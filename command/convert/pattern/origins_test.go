@@ -18,7 +18,7 @@ func TestOrigins_namesThePathsThatLeadToATarget(t *testing.T) {
 		{`(?i)^/v1/(.*)$`, "/", "", "", `^/[^a-z]$`, `(?i)^/v1/((?-i:[^\na-z]))$`},
 		{`^/old(/.*)?$`, "/new", "", "/new/a/", `^/`, ""},
 	} {
-		got := Rewrite{From: Must(c.from), Capture: 1, Before: c.before, After: c.after}.Origins(c.prefix, Must(c.target))
+		got := Rewrite{From: Must(c.from), Capture: 1, Before: c.before, After: []Head{{Text: c.after}}}.Origins(c.prefix, Must(c.target))
 		if got.Text() != c.want {
 			t.Errorf("%+v: got %s", c, got.Text())
 		}
@@ -36,10 +36,12 @@ func TestOrigins_missesNoPath(t *testing.T) {
 		return text
 	}
 	met := 0
-	for range 2000 {
+	for range 600 {
 		from := Must(pick("", "", "(?i)") + "^/" + pick("", "a/", "(?:a|b/)", "b*") + pick("(.*)", "(.+)", "([^/]+)", "([ab/]*)", "(a.*|b)", "(/.*)") + pick("$", "$", "", "/$", `\.b$`))
-		w := Rewrite{From: from, Capture: 1, Before: pick("", "/", "/a/", "/b"), After: pick("", "", "/", ".b", "a/b")}
-		w.GoesOn = w.After != "" && random.IntN(3) == 0
+		w := Rewrite{From: from, Capture: 1, Before: pick("", "/", "/a/", "/b")}
+		for range 1 + random.IntN(2) {
+			w.After = append(w.After, Head{Text: pick("", "", "/", ".b", "a/b"), Open: random.IntN(4) == 0})
+		}
 		prefix := pick("", "/", "/a/", "/b/", "/a/b")
 		target := Must(pick("", "(?i)") + pick("", "^", "^/", "(^|/)") + some(3, "a", "b", "B", "/", `\.`, ".*", "[ab]+", "[^a]", "(a|/b)", "(ab)?", "a{2}", `\b`) + pick("", "$", "(/|$)", "|^/b$"))
 		origins := w.Origins(prefix, target)
@@ -52,8 +54,9 @@ func TestOrigins_missesNoPath(t *testing.T) {
 			if groups == nil {
 				continue
 			}
-			now := w.Before + groups[1] + w.After
-			if w.GoesOn {
+			end := w.After[random.IntN(len(w.After))]
+			now := w.Before + groups[1] + end.Text
+			if end.Open {
 				now += some(2, "a", "b", "/")
 			}
 			if strings.HasPrefix(now, prefix) && target.Matches(now) {

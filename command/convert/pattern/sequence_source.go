@@ -6,15 +6,14 @@ import (
 	"strings"
 )
 
-// sourceOf returns an expression without captures for those texts that have only the allowed characters. It reports whether there are any.
-func sourceOf(texts []sequence, allowed characters) (source string, ok bool) {
-	var choices []string
+// sourcesOf returns expressions without captures for those texts that have only the allowed characters.
+func sourcesOf(texts []sequence, allowed characters) (choices []string) {
 	for _, s := range texts {
 		if choice, ok := s.source(allowed); ok && !slices.Contains(choices, choice) {
 			choices = append(choices, choice)
 		}
 	}
-	return strings.Join(choices, "|"), choices != nil
+	return choices
 }
 
 func (s sequence) source(allowed characters) (source string, ok bool) {
@@ -46,8 +45,8 @@ func sourceOfPart(re *syntax.Regexp, allowed characters) (source string, ok bool
 		for _, sub := range re.Sub {
 			choices = append(choices, sequence{sub})
 		}
-		source, ok = sourceOf(choices, allowed)
-		return grouped(source), ok
+		sources := sourcesOf(choices, allowed)
+		return grouped(strings.Join(sources, "|")), sources != nil
 	case isOneCharacter(re):
 		return firstCharacters(re).within(allowed).source()
 	case re.Op == syntax.OpLiteral && re.Flags&syntax.FoldCase != 0 && allowed.isDot():

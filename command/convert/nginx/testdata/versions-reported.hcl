@@ -78,7 +78,7 @@ route "media" {
 
 # versions-reported.conf:14: location ~ ^/skin/release
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
-#   the new path never gets the location of line 14: give these requests a route of their own
+#   the new path never gets the location of line 14 or its headers: give these requests a route of their own
 route "skin-release" {
   path    = "/skin/"
   pattern = "^/skin/(release\\d+/)(.*)$"

@@ -23,7 +23,8 @@ func (g *generator) moved() string {
 	if to == "" { // it is rewritten twice
 		g.paths = append(g.paths, prefix+pick(g, g.paths...), prefix+prefix+pick(g, g.paths...))
 	}
-	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, `^P/([a-z./]+)$ T/$1`, `^P/([\w./]+)$ T/$1`, "^P/(.+)/$ T/$1", "^P/ T/page")
+	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, `^P/([a-z./]+)$ T/$1`, `^P/([\w./]+)$ T/$1`, "^P/(.+)/$ T/$1",
+		"^(?:P|/former)/(.*)$ T/$1", `^P/(.+)\.(txt|css)$ T/$1.$2`, "^P/ T/page")
 	rewrite := "rewrite " + strings.NewReplacer("P", prefix, "T", to).Replace(form)
 	switch g.IntN(5) {
 	case 0:

@@ -187,7 +187,9 @@ func (g *generator) scriptTest() string {
 		return "try_files " + name + " =" + status + "; "
 	}
 	test := "if (" + pick(g, "!-f", "!-e") + " " + pick(g, "$request_filename", "$document_root$fastcgi_script_name") + ") { return " + status + "; } "
-	return test + g.maybe(4, func() string { return "try_files $uri " + pick(g, "=403", "=404", "/index.php") + "; " })
+	return test + g.maybe(4, func() string {
+		return "try_files $uri " + pick(g, "=403", "=404", "=410", "/index.php$is_args$args") + "; "
+	})
 }
 
 // mounted returns a location that removes its prefix, and mostly one that passes other paths to the same application unchanged.

@@ -113,9 +113,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		r = r.narrowed(first.Pattern)
 	}
 	var otherwise []answer
-	if d == r.deniedFallback {
-		otherwise = []answer{r.deny(d, "only those that name no script, since some of them get this fallback and others the answer of the if"+removeOneTest)}
-	} else if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || !strings.HasPrefix(last, "=") {
+	if status, err := strconv.Atoi(strings.TrimPrefix(last, "=")); err != nil || !strings.HasPrefix(last, "=") {
 		otherwise = c.redirectInternally(r, d, last)
 	} else if names == nil && r.scope.handlerInForce() != nil { // it is a FastCGI server, which responds for a missing script
 		return []answer{first}

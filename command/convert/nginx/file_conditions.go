@@ -27,7 +27,7 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 		return missing(r)
 	case r.isIndex, isFallback: // nginx has found it, and a fallback is taken to exist
 		return exists(r)
-	case !r.onlyFiles && c.hasStricterTryFiles(r, d):
+	case !r.onlyFiles && c.betweenTests(r, d) != nil:
 		return c.splitBeforeTryFiles(r, d, exists, missing)
 	case !r.onlyFiles:
 		return c.splitByLookingForFile(r, d, exists, missing)

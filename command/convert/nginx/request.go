@@ -38,21 +38,20 @@ type request struct {
 	first      *scope // the location of the client's path
 	notes      []draft.Note
 
-	cause          *directive // has last changed the path
-	condition      *directive // the last if that has held
-	deniedFallback *directive // a try_files whose fallback they must not get
-	hops, maps     int
-	internal       bool           // nginx has redirected it
-	rewritten      bool           // since the location was chosen, so another is due
-	broken         bool           // by "rewrite … break", so proxy_pass keeps the path
-	isDecoded      bool           // nginx passes on its decoded path: it has got a new one, or proxy_pass has a path
-	relocated      bool           // the location is that of a new path
-	isIndex        bool           // the new path is that of a directory's index
-	inErrorPage    bool           // the new path is that of an error_page
-	isTrial        bool           // its answers are only looked at
-	onlyFiles      bool           // a condition has found that its file exists
-	bypassed       []bypass       // locations that the new path may match
-	origins        *deniedOrigins // is shared by all requests that got their present path together
+	cause       *directive // has last changed the path
+	condition   *directive // the last if that has held
+	hops, maps  int
+	internal    bool           // nginx has redirected it
+	rewritten   bool           // since the location was chosen, so another is due
+	broken      bool           // by "rewrite … break", so proxy_pass keeps the path
+	isDecoded   bool           // nginx passes on its decoded path: it has got a new one, or proxy_pass has a path
+	relocated   bool           // the location is that of a new path
+	isIndex     bool           // the new path is that of a directory's index
+	inErrorPage bool           // the new path is that of an error_page
+	isTrial     bool           // its answers are only looked at
+	onlyFiles   bool           // a condition has found that its file exists
+	bypassed    []bypass       // locations that the new path may match
+	origins     *deniedOrigins // is shared by all requests that got this path together
 }
 
 // way continues a request, and returns its answers. The first that matches counts.

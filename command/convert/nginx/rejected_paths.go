@@ -64,6 +64,18 @@ func (f candidate) mayGetPathInfo() bool {
 // noScript is a last candidate. The proxy takes a listed script to exist, so the search ends there.
 var noScript = candidate{path: "/no-script.php", query: vQuery, isScript: true}
 
+// endSearchAfterRewrite keeps a route from running the script at the client's own path if that of the new path is missing.
+func (c *converter) endSearchAfterRewrite(a *answer) {
+	if !a.isRewritten || a.uri == vPath || a.from.handlerInForce() == nil || a.Rewrite != "" || !slices.ContainsFunc(a.Scripts, isWildcard) {
+		return
+	}
+	endsSearch := func(f candidate) bool { return f.isScript && isFixed(f.path) }
+	if !slices.ContainsFunc(a.files, endsSearch) && c.Overlap(c.prefix(a.zone), a.Pattern, scriptPath) {
+		a.files, a.Scripts = append(slices.Clip(a.files), noScript), append(slices.Clip(a.Scripts), noScript.path)
+		a.Notes = slices.Concat(a.Notes, notesOnNoScript(a.from.location().d, *a))
+	}
+}
+
 func notesOnNoScript(d *directive, fallback answer) []draft.Note {
 	notes := []draft.Note{remark(d, "rejected requests go to "+noScript.path+", so that the FastCGI server responds with 404: do not create that file")}
 	if fallback.ErrorPage != "" {

@@ -139,6 +139,7 @@ func (c *converter) renderFiles(a *answer) {
 	root := a.dir
 	if a.Scripts != nil {
 		c.dropSiblings(a)
+		c.endSearchAfterRewrite(a)
 		dropBarriersThatRun(a)
 	}
 	for _, f := range a.files {

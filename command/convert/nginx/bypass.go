@@ -76,7 +76,7 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 	}
 	if b := c.denyOrigins(lost); b != nil {
 		r.pattern, r.when = a.Pattern, a.When
-		return r.denyNewPath(b.from.cause, fmt.Sprintf("all that it takes in %s, because "+neverGets+", "+mayRejectIt, r.zone, b.location.d.Line))
+		return r.denyNewPath(b.from.cause, fmt.Sprintf("all that the line gives a new path below %s, because "+neverGets+", "+mayRejectIt, r.zone, b.location.d.Line))
 	}
 	a.Notes = slices.Concat(a.Notes, notes)
 	return a

@@ -337,6 +337,7 @@ func TestConvert_reportsPathInfoThatOnlyTryFilesDiverts(t *testing.T) {
 	for tries, want := range map[string]string{
 		"try_files $uri @app;":                              "never gets this fallback",
 		"try_files $uri @staff;":                            "requests are denied",
+		"try_files $uri /index.php =403;":                   "requests are denied",
 		"try_files $uri =410;":                              "requests are denied",
 		"try_files $uri =418; error_page 418 = @app;":       "requests are denied",
 		"try_files $uri =403; error_page 403 = /index.php;": "requests are denied",
@@ -344,8 +345,9 @@ func TestConvert_reportsPathInfoThatOnlyTryFilesDiverts(t *testing.T) {
 		"try_files $fastcgi_script_name @app;":              "",
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, tries))
-		said, endsSearch := messages(result), strings.Contains(string(result.Text), `try  = ["{path}", "/no-script.php"]`)
-		if !strings.Contains(said, want) || (said == "") != (want == "") || endsSearch != (want == "requests are denied") {
+		said, routes := messages(result), load(t, result)
+		isDenied := routes.ask("/a.php/b") == "403" && routes.ask("/a.php") != "403"
+		if !strings.Contains(said, want) || (said == "") != (want == "") || isDenied != (want == "requests are denied") {
 			t.Errorf("%s:\n%s%s", tries, said, result.Text)
 		}
 	}
@@ -360,5 +362,24 @@ func TestConvert_givesEachPrefixOfARewriteTheRoutesOfItsTarget(t *testing.T) {
 		if got := site.ask(path); !strings.HasPrefix(got, "login[], staff") || messages(result) != "" {
 			t.Errorf("%s gets %s\n%s%s", path, got, messages(result), result.Text)
 		}
+	}
+}
+
+func TestConvert_keepsARewriteOfOnePrefixBesideOneOfTooMany(t *testing.T) {
+	t.Parallel()
+	site := "server { rewrite ^/[a-h][a-d]/(.*)$ /$1 last; rewrite ^/v1/(.*)$ /$1 last; location /staff/ { proxy_pass http://staff; }"
+	for n := range 70 {
+		site += fmt.Sprintf("location /s%d/ { root /r; }", n)
+	}
+	if got := load(t, mustConvert(t, site+"}")).ask("/v1/staff/a"); !strings.HasPrefix(got, "staff") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestConvert_runsNoScriptAtThePathBeforeARewrite(t *testing.T) {
+	t.Parallel()
+	result := mustConvert(t, `server { location ^~ /old/ { rewrite ^/old/(.*)$ /new/$1 last; } location ~ \.php$ { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`)
+	if !strings.Contains(string(result.Text), `["/new/{rest}", "/no-script.php"]`) {
+		t.Errorf("the search goes on:\n%s", result.Text)
 	}
 }

@@ -32,14 +32,17 @@ func movesOf(st *step) (moves []move) {
 	return moves
 }
 
-// movedZones returns the zones that the server's moves lead to, each under the path that a client requests. It returns
-// none if they are too many.
+// movedZones returns the zones that the server's moves lead to, each under the path that a client requests. If they
+// are too many, the rewrites with the most prefixes get none.
 func (s *server) movedZones(zones []*draft.Zone) (moved []*draft.Zone) {
 	const many = 2000
-	if len(s.moves)*len(zones) > many {
-		return nil
+	var kept []move
+	for _, moves := range slices.SortedStableFunc(slices.Values(s.moves), func(a, b []move) int { return len(a) - len(b) }) {
+		if (len(kept)+len(moves))*len(zones) <= many {
+			kept = append(kept, moves...)
+		}
 	}
-	for _, m := range s.moves {
+	for _, m := range kept {
 		for _, z := range zones {
 			if rest, ok := strings.CutPrefix(z.Path, m.to); ok {
 				moved = append(moved, &draft.Zone{Path: m.from + rest, Exact: z.Exact})

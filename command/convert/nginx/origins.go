@@ -11,7 +11,7 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// A route cannot test a new path. But if that is built from one part of the client's path, a pattern can name the
+// A route cannot test a new path. But if that is built from the client's path, a pattern can often name the
 // clients' paths that lead to a location. Only those origins need to be denied for the location's rules.
 
 // maxOrigins limits such denials in one zone. Beyond it, a rewrite is denied as a whole, which takes only one route.
@@ -30,7 +30,7 @@ func (c *converter) denyOrigins(lost []bypass) *bypass {
 	lost = slices.DeleteFunc(lost, func(b bypass) bool { return b.from.origins.has(b) })
 	patterns := make([]*pattern.Pattern, len(lost))
 	for i, b := range lost {
-		if b.from.server.deniedOrigins+len(lost) > maxOrigins {
+		if b.from.server.originDenials+len(lost) > maxOrigins {
 			return &b
 		}
 		if patterns[i] = c.originsOf(b); patterns[i] == nil {
@@ -44,7 +44,7 @@ func (c *converter) denyOrigins(lost []bypass) *bypass {
 			denial := r.denyNewPath(r.cause, fmt.Sprintf("only those whose new path may get the location of line %d, "+mayRejectIt, b.location.d.Line))
 			denial.Hint += "-to-" + b.location.hint()
 			r.origins.denials = append(r.origins.denials, denial)
-			r.server.deniedOrigins++
+			r.server.originDenials++
 		}
 	}
 	return nil

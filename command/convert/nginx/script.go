@@ -37,7 +37,9 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 		if st.re == nil {
 			st.wide = pattern.Loosen(d.Arg(0), false)
 		}
-		s.server.moves = append(s.server.moves, movesOf(st)...)
+		if moves := movesOf(st); moves != nil {
+			s.server.moves = append(s.server.moves, moves)
+		}
 	case "if":
 		st.body = c.readScope(d, s)
 		name, operator := nameOf(d.Arg(0)), strings.TrimPrefix(d.Arg(1), "!")

@@ -24,14 +24,14 @@ type server struct {
 	spread        []*pattern.Pattern        // its expressions that are only lists of zones
 	hasZones      map[*pattern.Pattern]bool // the same
 	redirects     map[*pattern.Pattern]bool // those of them that only redirect whole paths
-	moves         []move
-	loosened      []*scope              // its locations whose expressions have no form in RE2
-	zones         map[pattern.Head]bool // all that it has
-	newZones      []*draft.Zone         // those that followEnding has added, and that have no answers yet
-	deniedOrigins int                   // in the zone that is being answered
-	choices       map[string][]choice   // see choicesIn
-	removes       map[lender][]string   // the headers of other locations that its files must not get as their index or fallback
-	directories   []directory           // see directoriesOf
+	moves         [][]move                  // of each rewrite that has any
+	loosened      []*scope                  // its locations whose expressions have no form in RE2
+	zones         map[pattern.Head]bool     // all that it has
+	newZones      []*draft.Zone             // those that followEnding has added, and that have no answers yet
+	originDenials int                       // in the zone that is being answered
+	choices       map[string][]choice       // see choicesIn
+	removes       map[lender][]string       // the headers of other locations that its files must not get as their index or fallback
+	directories   []directory               // see directoriesOf
 	doubts        doubts
 	patterns      int // how many others it has
 	hasScripts    bool

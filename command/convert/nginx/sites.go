@@ -128,7 +128,7 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 	for len(answers) < len(out.zones) {
 		z := out.zones[len(answers)]
 		r := request{server: s, listener: l, anyScheme: anyScheme, zone: z.Path, exact: z.Exact, uri: vPath, query: vQuery, scope: s.scope}
-		s.deniedOrigins = 0
+		s.originDenials = 0
 		if !strings.HasPrefix(host, "*") {
 			r.host = host
 		}

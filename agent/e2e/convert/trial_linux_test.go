@@ -189,26 +189,27 @@ func (t *trial) askWhyDenied(main string, exchanges []*exchange) error {
 	})
 }
 
-// askWhyMissing finds the requests whose 404 comes from no return. The rig cannot tell that itself if the location has a lookahead,
-// or a FastCGI server, whose own 404 has no body for HEAD.
+// askWhyMissing finds the requests whose 404 comes from no return, but from try_files or a FastCGI server, for example.
 func (t *trial) askWhyMissing(main string, exchanges []*exchange) error {
-	isUnclear := func(d *node) bool {
-		l := d.location()
-		return d.arg(0) == "404" && l != nil && (strings.Contains(l.arg(1), "(?!") || l.own("fastcgi_pass") != nil)
-	}
-	if t.client.isRated || t.Probes == nil || !slices.ContainsFunc(t.config.all("return"), isUnclear) { // only a generated file is known to have this text
+	if t.client.isRated || t.Probes == nil || !slices.Contains(t.config.firstArgs("return"), "404") { // only a generated file is known to have this text
 		return nil
 	}
 	return t.withChangedSite(main, "return 404", "return 498", func() {
 		for _, e := range exchanges {
 			e.passesReturns = e.nginx["status"] == "404" && t.client.send(e.request)["status"] == "404"
+			isReturned := func(alias string) bool { return t.askAt(e.request, alias).nginx["status"] == "498" }
+			if e.isDirectory && slices.ContainsFunc(e.aliases, isReturned) { // a rewrite may lead its index to a return
+				e.refusals = append(e.refusals, "404")
+			}
 		}
 	})
 }
 
-// askWithoutInternal finds the requests with a line break whose 404 does not come from internal. The rig cannot tell which location they get.
+// askWithoutInternal finds the requests with a line break or PATH_INFO whose 404 does not come from internal. The rig cannot tell which location they get.
 func (t *trial) askWithoutInternal(main string, exchanges []*exchange) error {
-	missing := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool { return e.nginx["status"] != "404" || !strings.Contains(e.path, "\n") })
+	missing := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool {
+		return e.nginx["status"] != "404" || !strings.Contains(e.path, "\n") && withoutPathInfo(e.path) == e.path
+	})
 	internals := t.config.all("internal")
 	isUnlikeReturn := func(d *node) bool { return d.parent.all("location", "rewrite") != nil } // a return is not inherited, and comes after a rewrite
 	if len(missing) == 0 || t.client.isRated || t.Probes == nil || internals == nil || slices.ContainsFunc(internals, isUnlikeReturn) {

@@ -102,8 +102,13 @@ func (c *converter) takesClientsPath(r request, b bypass) bool {
 			return false // a lookahead may exempt only the directory
 		}
 	}
-	matchesBefore := c.compiled("(?:" + withoutEnd(l.re) + ").*" + pattern.Quote(ending) + "$")
-	return matchesBefore != nil && c.Covers(matchesBefore, l.re, b.paths)
+	return c.matchesWithoutEnding(l.re, b.paths, ending)
+}
+
+// matchesWithoutEnding reports whether each of some paths that matches p also does so without its ending.
+func (c *converter) matchesWithoutEnding(p, paths *pattern.Pattern, ending string) bool {
+	matchesBefore := c.compiled("(?:" + withoutEnd(p) + ").*" + pattern.Quote(ending) + "$")
+	return matchesBefore != nil && c.Covers(matchesBefore, p, paths)
 }
 
 // isTriedBefore reports whether nginx has tried a location's expression for the paths that get another location, which may be nil.

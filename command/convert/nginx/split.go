@@ -29,6 +29,10 @@ func (c *converter) split(r request, p *pattern.Pattern, yes, no, unsure way) []
 		plain := c.compiled(p.Source)
 		others := func(r request) []answer { return c.splitPlain(r, plain, false, yes, no, unsure) }
 		return c.split(r, p.Except, no, others, func(r request) []answer {
+			isOwnIndex := r.indexName != "" && r.uri == vPath+"/"+r.indexName && r.first != nil && r.first.re == p
+			if isOwnIndex && c.matchesWithoutEnding(p.Except, c.pathsOf(r), r.indexName) { // the directory was no exception either
+				return others(r)
+			}
 			some := c.Some(c.prefix(r.zone), r.pattern, p.Except)
 			if some == nil || r.uri != vPath {
 				return unsure(r)

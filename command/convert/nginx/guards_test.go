@@ -383,3 +383,23 @@ func TestConvert_runsNoScriptAtThePathBeforeARewrite(t *testing.T) {
 		t.Errorf("the search goes on:\n%s", result.Text)
 	}
 }
+
+func TestConvert_namesEachLocationThatItDeniesForLackOfAPattern(t *testing.T) {
+	t.Parallel()
+	said := messages(mustConvert(t, `server { if ($uri !~ [a-z]/[a-z]) { return 403; }
+		location "/a b/" { allow 10.0.0.1; deny all;
+		location ~ .+.(?:js|sql)$ { deny all; } } }`))
+	if !strings.Contains(said, ":2: requests are denied") || !strings.Contains(said, ":3: requests are denied") {
+		t.Error(said)
+	}
+}
+
+func TestConvert_keepsTheIndexOfALocationWithALookahead(t *testing.T) {
+	t.Parallel()
+	for lookahead, isKept := range map[string]bool{"(?!private)": true, `(?!.*\.html)`: false} {
+		result := mustConvert(t, `server { location ~* ^/docs/`+lookahead+` { root /docs; } location / { deny all; } }`)
+		if strings.Contains(string(result.Text), noIndex[0]) == isKept {
+			t.Errorf("%s:\n%s", lookahead, result.Text)
+		}
+	}
+}

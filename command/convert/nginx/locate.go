@@ -2,10 +2,12 @@ package nginx
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // locate chooses the location for a request's present path.
@@ -108,9 +110,7 @@ func (c *converter) tryFirst(r request, choices []choice) (answers []answer, res
 				}
 			case !c.Overlap(first.patterns...): // no request gets the location
 			case c.mustNotBeLeftOut(l):
-				own := first.patterns[len(first.patterns)-1] // p may be that of a location around it
-				unsure.pattern, unsure.scope = cmp.Or(c.Both(c.prefix(r.zone), p, own), p), l
-				return []answer{unsure.deny(l.d, "the location's pattern cannot be joined with that of the one around it: write one for both by hand")}
+				return []answer{c.denyUnjoined(unsure, first, p)}
 			default:
 				r = r.with(note(l.d, "the location is left out: its pattern cannot be joined with that of the one around it: write one for both by hand"))
 			}
@@ -119,6 +119,20 @@ func (c *converter) tryFirst(r request, choices []choice) (answers []answer, res
 	}
 	answers = match(r, 0)
 	return answers, r, goesOn
+}
+
+// denyUnjoined rejects the requests that may get a choice, where p is the first of its patterns that they cannot be tested for.
+func (c *converter) denyUnjoined(r request, first choice, p *pattern.Pattern) answer {
+	l, own := first.location, first.patterns[len(first.patterns)-1]
+	r.scope, r.pattern = l, c.Both(c.prefix(r.zone), p, own)
+	if r.pattern == nil && p.Anchored {
+		r.pattern = pattern.Below(p.Lead, own)
+	}
+	if r.pattern != nil {
+		return r.deny(l.d, "the location's pattern cannot be joined with that of the one around it: write one for both by hand")
+	}
+	r.pattern = p
+	return r.deny(l.parent.d, fmt.Sprintf("the pattern of line %d cannot be joined with this one: write one for both by hand", l.d.Line))
 }
 
 // enter gives a request a location.

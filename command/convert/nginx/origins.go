@@ -74,7 +74,7 @@ func (c *converter) originsOf(b bypass) *pattern.Pattern {
 	}
 	switch parts[2] {
 	case vPath:
-		rewrite.From = c.compiled("^(/.*)$")
+		rewrite.From = pattern.WholePath
 	case vRest:
 		rewrite.From = c.compiled("^" + pattern.Quote(r.zone) + "(.*)$")
 	default:

@@ -38,6 +38,14 @@ func (w Rewrite) Origins(prefix string, target *Pattern) *Pattern {
 	return nil
 }
 
+// WholePath captures the whole path.
+var WholePath = Must("^(/.*)$")
+
+// Below returns a pattern for at least those paths with a prefix that match p, or nil if it would be too long.
+func Below(prefix string, p *Pattern) *Pattern {
+	return Rewrite{From: WholePath, Capture: 1, After: []Head{{}}}.Origins(prefix, p)
+}
+
 // sourceFor returns an expression for those texts that a capture may hold.
 func sourceFor(capture *syntax.Regexp, texts []sequence) string {
 	choices := sourcesOf(texts, charactersOf(capture))

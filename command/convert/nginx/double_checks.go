@@ -40,7 +40,8 @@ func (c *converter) splitBeforeTryFiles(r request, d *directive, exists, missing
 		return c.leaveToTryFiles(r, d, exists, refusals[0])
 	}
 	answers := c.splitByLookingForFile(r, d, exists, missing)
-	if saysOnlyMissing { // the manual says for every site that a script may get PATH_INFO
+	isScript := func(name string) bool { return !strings.Contains(name, "$") && scriptPath.Matches(name) } // it ends the search
+	if saysOnlyMissing || slices.ContainsFunc(testedNames(tries), isScript) {                              // the manual says for every site that a script may get PATH_INFO
 		return answers
 	}
 	for i, a := range answers {

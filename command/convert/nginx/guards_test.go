@@ -337,7 +337,7 @@ func TestConvert_reportsPathInfoThatOnlyTryFilesDiverts(t *testing.T) {
 	for tries, want := range map[string]string{
 		"try_files $uri @app;":                              "never gets this fallback",
 		"try_files $uri @staff;":                            "requests are denied",
-		"try_files $uri /index.php =403;":                   "requests are denied",
+		"try_files $uri /other$uri =403;":                   "requests are denied",
 		"try_files $uri =410;":                              "requests are denied",
 		"try_files $uri =418; error_page 418 = @app;":       "requests are denied",
 		"try_files $uri =403; error_page 403 = /index.php;": "requests are denied",

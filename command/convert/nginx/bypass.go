@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ type bypass struct {
 	location *scope
 	from     *request         // as it was when it got the template as its path
 	paths    *pattern.Pattern // for which that stands
+	lost     *pattern.Pattern // those of the location's paths that must be denied, once checkBypassed has found them
 	isDenied bool             // the cause's own route denies the paths that match the location, so it keeps no client from the rules
 }
 
@@ -29,7 +31,7 @@ func (c *converter) bypassing(r request, l *scope) request {
 func (c *converter) bypassingGuardsIn(r request, outer *scope) request {
 	for _, l := range outer.regexes {
 		if c.Overlap(c.pathsOf(r), c.prefix(l.prefixAround()), l.re) {
-			if c.hasFurtherRules(r, l, draft.Guards{}) || l.newPaths() != nil {
+			if c.hasFurtherRules(r, l, draft.Guards{}) || l.jumps() != nil {
 				r = c.bypassing(r, l)
 			}
 			r = c.bypassingGuardsIn(r, l)
@@ -52,15 +54,20 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 	var lost []bypass
 	var notes []draft.Note
 	bypassed := slices.DeleteFunc(slices.Clone(r.bypassed), func(b bypass) bool { return c.takesClientsPath(r, b) })
-	isAnyGuarded := slices.ContainsFunc(bypassed, func(b bypass) bool { return c.hasFurtherRules(r, b.location, a.Guards) })
 	for _, b := range bypassed {
 		l := b.location
-		hasRules := isAnyGuarded && c.hasFurtherRules(r, l, a.Guards)
+		hasRules := c.hasFurtherRules(r, l, a.Guards)
 		isChecked := hasRules && c.isCheckedName(r, a, b) && c.keepsRules(r, b)
-		losesRules := hasRules && !isChecked || !r.isIndex && c.rewritesToRules(b, isAnyGuarded)
-		if losesRules && a.Status < 400 {
+		if a.Status < 400 && (hasRules && !isChecked || !r.isIndex && l.rewritesToRules()) {
+			b.lost = c.patternOf(l)
 			lost = append(lost, b)
 			continue
+		}
+		if a.Status < 400 && !r.isIndex {
+			if targets := c.overlapping(b.paths, c.pathsToRulesIn(r, l, a.Guards)); len(targets) > 0 {
+				b.lost = cmp.Or(pattern.Union(targets), c.patternOf(l))
+				lost = append(lost, b)
+			}
 		}
 		if isChecked {
 			l.guardsNewPaths, a.needsNewName = true, a.needsNewName || !r.isIndex

@@ -309,6 +309,7 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 	t.Parallel()
 	const site = `server { location / { try_files $uri /page.html; } %s %s }`
 	const nested = "location /shop/ { expires 1h; location ~ /admin { deny all; } }"
+	const admin = "location /admin/ { deny all; }"
 	for _, c := range []struct{ rewrite, guard, denied, open string }{
 		{"location ^~ /old/ { rewrite ^/old/([a-z/]+)$ /$1 last; }", nested, "/old/shop/admin /old/shop/a/admin /old/old/shop/admin", "/old/admin /old/shop/a"},
 		{`location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /$1 last; }`, nested, "/v1/shop/admin /v1/v2/shop/admin", "/v1/admin /v1/shop/a"},
@@ -317,6 +318,16 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`rewrite ^/(.+)\.\d+\.(css|js)$ /$1.$2 last;`, `location /admin/ { deny all; } location ~ /\.|\.php(/|$) { deny all; }`, "/a/.1.js /a.php/a.1.js /admin/a.1.css", "/a.1.css /b/a.2.js"},
 		{`rewrite (?i)^/v\d/(.*) /$1 last;`, "location ~ ^/a/[^a-z]$ { deny all; }", "/v1/a/B /V1/a/1", "/v1/a/b /v1/a/B1"},
 		{"rewrite ^/p/([a-z/]+)$ /pub/$1 last;", "location /pub/x/ { rewrite ^ /admin/ last; } location /admin/ { deny all; }", "/p/x/a", "/p/y/a"},
+		{`location ~ ^/v\d/ { rewrite ^/v\d/(\w+)(.*)$ /$1$2 last; }`, admin, "/v1/admin/ /v1/v2/admin/ /v1/v2/v3/admin/", "/v1/video /v1/v2/a"},
+		{`location ~ ^/v\d/ { rewrite ^/v\d/(.+)?$ /$1 last; }`, admin, "/v1/admin/ /v1/v2/admin/", "/v1/ /v1/a"},
+		{`location ~ ^/v\d/ { rewrite ^/v\d/(\w+)/(.*)$ /$2/$1 last; }`, admin, "/v1/a/admin /v1/admin/v2/a", "/v1/admin/a"},
+		{`location ~ ^/c\d/ { rewrite ^/c\d/(.*)$ /a/$1 last; } location ~ ^/a/\w { rewrite ^/a/(\w.*)$ /$1 last; }`, admin, "/c1/admin/", "/c1/a"},
+		{`rewrite ^/c\d/(.*)$ /b/$1 last; location /b/ { try_files $uri /page.html; rewrite ^/b/(\w+)/(\w+)$ /$2/$1 last; }`, admin, "/c1/a/admin", "/c1/admin/a /c1/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri @b; } location @b { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/v1/b/admin/", "/v1/b/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$uri; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/b/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri $uri/index.html; }`, admin, "/v1/admin/", "/v1/b/a"},
+		{`rewrite ^/old/(?<!x)(.*)$ /$1 last;`, admin, "/old/admin/ /admin/", "/old/a /a"},
+		{`rewrite (.)\1(.*) /$2 last;`, admin, "/admin/", "/a"},
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, c.rewrite, c.guard))
 		for want, paths := range map[string]string{"403": c.denied, prefixDir + "html": c.open} {

@@ -65,6 +65,9 @@ func (c *converter) reachesDirectly(r request, b bypass) bool {
 	if b.location.re == nil {
 		paths[1] = c.prefix(b.location.path)
 	}
+	if c.hasSlashTwiceAfterVariable(*b.from) { // the proxy looks up the path with one of them
+		paths[0] = c.prefix(b.from.lead(b.from.uri))
+	}
 	hasPassed := true
 	for _, st := range r.server.script.steps {
 		if (st.d != b.from.cause || !b.isDenied) && c.diverts(r, st, paths, hasPassed) {

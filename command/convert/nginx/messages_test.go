@@ -437,3 +437,16 @@ func TestConvert_followsEachConditionOfAnIndexOnce(t *testing.T) {
 		t.Errorf("%d routes\n%s", routes, said)
 	}
 }
+
+func TestConvert_reportsAVariableThatLeadsToTwoSlashes(t *testing.T) {
+	t.Parallel()
+	for rewrite, want := range map[string]bool{
+		"^/a/([^/]+)/(.*)$ /b/$2/$1": true, "^/a/(.*)$ /b/$1/edit": true, "^/a/(.+)$ /b/$1/": true,
+		"^/a/([^/]+)/(.*)$ /b/$1/$2": false, "^/a/(.+)/$ /b/$1/edit": false, `^/a/(\w+)$ /b/$1/`: false,
+	} {
+		said := messages(mustConvert(t, "server { location / { rewrite "+rewrite+" break; proxy_pass http://app; } }"))
+		if strings.Contains(said, twoSlashes) != want {
+			t.Errorf("%s: %s", rewrite, said)
+		}
+	}
+}

@@ -3,9 +3,7 @@ package nginx
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/pattern"
@@ -33,13 +31,17 @@ func (c *converter) denyOrigins(lost []bypass) *bypass {
 		if b.from.server.originDenials+len(lost) > maxOrigins {
 			return &b
 		}
-		if patterns[i] = c.originsOf(b); patterns[i] == nil {
+		prefix := b.location.prefixAround()
+		if patterns[i] = c.originsOf(*b.from, prefix, b.lost); patterns[i] == nil { // a simpler target may have some
+			patterns[i] = c.originsOf(*b.from, prefix, c.patternOf(b.location))
+		}
+		if patterns[i] == nil {
 			return &b
 		}
 	}
 	for i, b := range lost {
 		r := *b.from
-		r.origins.done = append(r.origins.done, b.from)
+		r.origins.done = append(r.origins.done, b)
 		if r.pattern = patterns[i]; c.Overlap(c.prefix(r.zone), r.pattern) {
 			denial := r.denyNewPath(r.cause, fmt.Sprintf("only those whose new path may get the location of line %d, "+mayRejectIt, b.location.d.Line))
 			denial.Hint += "-to-" + b.location.hint()
@@ -52,40 +54,26 @@ func (c *converter) denyOrigins(lost []bypass) *bypass {
 
 // deniedOrigins collects what turns out to need a denial while the requests for one new path are followed.
 type deniedOrigins struct {
-	denials []answer   // they come before all other answers for that path
-	done    []*request // each stands for its bypass
+	denials []answer // they come before all other answers for that path
+	done    []bypass
 }
 
-func (all *deniedOrigins) has(b bypass) bool { return slices.Contains(all.done, b.from) }
+func (all *deniedOrigins) has(b bypass) bool {
+	return slices.ContainsFunc(all.done, func(done bypass) bool { return done.from == b.from && done.lost.Source == b.lost.Source })
+}
 
-// firstVariable finds a template's first text, its first variable, the text after that, and the rest.
-var firstVariable = regexp.MustCompile(`^([^$]*)(\$\{(\d|path|rest)\})(?:([^$]+)(.*))?$`)
-
-// originsOf returns a pattern for the clients' paths that may get a bypassed location. It returns nil if it finds none, or if that has them all.
-func (c *converter) originsOf(b bypass) *pattern.Pattern {
-	r, l := b.from, b.location
-	parts := firstVariable.FindStringSubmatch(r.uri)
-	if parts == nil || r.isIndex {
+// originsOf returns a pattern for the clients' paths whose new path may begin with a prefix and match a target. It returns nil if it finds
+// none, or if that has them all.
+func (c *converter) originsOf(r request, prefix string, target *pattern.Pattern) *pattern.Pattern {
+	if r.isIndex {
 		return nil
 	}
-	rewrite := pattern.Rewrite{Before: parts[1], Capture: 1, After: []pattern.Head{{Text: parts[4], Open: parts[5] != ""}}}
-	if ends := c.textsOf(*r, parts[4]+parts[5]); ends != nil && ends.Heads != nil { // such as ".css" and ".js"
-		rewrite.After = ends.Heads
+	from, template := r.pattern, r.uri
+	if from == nil || !capture.MatchString(template) {
+		from = c.compiled("^" + pattern.Quote(r.zone) + "(.*)$")
+		template = strings.NewReplacer(vPath, r.zone+"${1}", vRest, "${1}").Replace(template)
 	}
-	switch parts[2] {
-	case vPath:
-		rewrite.From = pattern.WholePath
-	case vRest:
-		rewrite.From = c.compiled("^" + pattern.Quote(r.zone) + "(.*)$")
-	default:
-		rewrite.From = r.pattern
-		rewrite.Capture, _ = strconv.Atoi(parts[3]) // it is a digit
-	}
-	target := cmp.Or(l.re, c.prefix(l.path))
-	if l.exact {
-		target = pattern.Exact(l.path)
-	}
-	zone, origins := c.prefix(r.zone), rewrite.Origins(l.prefixAround(), target)
+	zone, origins := c.prefix(r.zone), from.Origins(template, prefix, target)
 	if origins == nil || c.Covers(origins, zone, r.pattern) {
 		return nil
 	}
@@ -100,27 +88,10 @@ func (l *scope) prefixAround() string {
 	return l.path
 }
 
-// rewritesToRules reports whether a bypassed location gives its requests yet another path, for which there may be rules.
-// isAnyGuarded says that another bypassed location has some.
-func (c *converter) rewritesToRules(b bypass, isAnyGuarded bool) bool {
-	l, rewrites := b.location, b.location.newPaths()
-	hasVariable := func(d *directive) bool {
-		path, _, _ := strings.Cut(d.Arg(1), "?")
-		return strings.Contains(path, "$")
+// patternOf returns the pattern for the paths of a location. For a regular expression, it ignores the locations around it.
+func (c *converter) patternOf(l *scope) *pattern.Pattern {
+	if l.exact {
+		return c.compiled("^" + pattern.Quote(l.path) + `\z`)
 	}
-	mayMeetRules := l.leadsToRules(rewrites) || isAnyGuarded && slices.ContainsFunc(rewrites, hasVariable)
-	// An expression is often bypassed by its own rewrite. Without origins, the denial would close that location.
-	return mayMeetRules && (l.re == nil || c.originsOf(b) != nil)
-}
-
-// newPaths returns the rewrites after which nginx leaves a location for another.
-func (l *scope) newPaths() (rewrites []*directive) {
-	for _, st := range l.script.steps {
-		if st.d.Name == "rewrite" && st.redirectStatus() == 0 && st.d.Arg(2) != "break" {
-			rewrites = append(rewrites, st.d)
-		} else if st.body != nil {
-			rewrites = append(rewrites, st.body.newPaths()...)
-		}
-	}
-	return rewrites
+	return cmp.Or(l.re, c.prefix(l.path))
 }

@@ -197,7 +197,12 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 	}
 	answers, deniesAll := c.leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), rewritten, next)
 	if takesAny && !deniesAll { // the note stands at no route, since all later ones would have it
-		c.report(st.d, "the rewrite is left out: "+reason)
+		what := "the rewrite is left out"
+		if r.uri != vPath {
+			what += " for a path that has already changed, such as to a directory's index"
+		}
+		c.report(st.d, what+": "+reason)
+		answers = c.withPathsToRulesDenied(r, st, answers)
 	}
 	return answers
 }

@@ -30,8 +30,9 @@ type server struct {
 	newZones      []*draft.Zone             // those that followEnding has added, and that have no answers yet
 	originDenials int                       // in the zone that is being answered
 	choices       map[string][]choice       // see choicesIn
-	removes       map[lender][]string       // the headers of other locations that its files must not get as their index or fallback
-	directories   []directory               // see directoriesOf
+	pathsToRules  map[lostJump][]*pattern.Pattern
+	removes       map[lender][]string // the headers of other locations that its files must not get as their index or fallback
+	directories   []directory         // see directoriesOf
 	doubts        doubts
 	patterns      int // how many others it has
 	hasScripts    bool

@@ -44,10 +44,20 @@ func (c *converter) checkSlashes(r request, d *directive, path string) request {
 }
 
 // checkForwardedSlashes is checkSlashes for the path that an application gets. There, a route also merges two slashes
-// that are written out.
+// that are written out, or that a variable before a slash leads to.
 func (c *converter) checkForwardedSlashes(r request) request {
-	if strings.Contains(r.uri, "//") {
+	if strings.Contains(r.uri, "//") || c.hasSlashTwiceAfterVariable(r) {
 		return r.with(note(r.cause, twoSlashes+removeSlash))
 	}
 	return c.checkSlashes(r, r.cause, r.uri)
+}
+
+// hasSlashTwiceAfterVariable reports whether a slash in a request's new path may follow another, because the variable
+// before it is empty or ends in one.
+func (c *converter) hasSlashTwiceAfterVariable(r request) bool {
+	if _, isKnown := r.knownPath(); isKnown || r.isIndex || !strings.Contains(r.uri, "}/") {
+		return false
+	}
+	twice := c.compiled("//")
+	return !c.Covers(twice, c.prefix(r.zone), r.pattern, c.originsOf(r, "", twice))
 }

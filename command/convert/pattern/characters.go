@@ -35,16 +35,15 @@ func firstCharacters(re *syntax.Regexp) characters {
 	return nil
 }
 
-// charactersOf returns those that a capture such as "([a-z]+)" is limited to. Any other capture may have all.
-func charactersOf(capture *syntax.Regexp) characters {
-	inner := capture.Sub[0]
+// charactersOf returns those that a repetition such as "[a-z]+" is limited to. Any other expression may have all.
+func charactersOf(re *syntax.Regexp) characters {
 	switch {
-	case len(inner.Sub) != 1 || !isOneCharacter(inner.Sub[0]):
+	case len(re.Sub) != 1 || !isOneCharacter(re.Sub[0]):
 		return allCharacters
-	case inner.Sub[0].Op == syntax.OpAnyChar:
+	case re.Sub[0].Op == syntax.OpAnyChar:
 		return dotOfPCRE
 	}
-	return firstCharacters(inner.Sub[0])
+	return firstCharacters(re.Sub[0])
 }
 
 func (set characters) isDot() bool {
@@ -73,6 +72,12 @@ func (set characters) source() (source string, ok bool) {
 		return ".", true
 	case len(set) == 2 && set[0] == set[1] && unicode.IsPrint(set[0]):
 		return Quote(string(set[0])), true
+	case set[0] == 0 && set[len(set)-1] == unicode.MaxRune && len(set) > 2: // String would look at the case of every letter
+		var others characters
+		for gap := range slices.Chunk(set[1:len(set)-1], 2) {
+			others = append(others, gap[0]+1, gap[1]-1)
+		}
+		return "[^" + (&syntax.Regexp{Op: syntax.OpCharClass, Rune: others}).String()[1:], true
 	}
 	return (&syntax.Regexp{Op: syntax.OpCharClass, Rune: set}).String(), true
 }

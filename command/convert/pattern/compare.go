@@ -25,7 +25,7 @@ func (c *Comparer) Overlap(all ...*Pattern) bool { return c.exists(all, nil) }
 
 // Covers reports whether wide certainly matches every path that matches all the others.
 func (c *Comparer) Covers(wide *Pattern, all ...*Pattern) bool {
-	return wide == nil || slices.Contains(all, wide) || !c.exists(all, wide)
+	return wide == nil || slices.ContainsFunc(all, func(p *Pattern) bool { return p != nil && p.Source == wide.Source }) || !c.exists(all, wide)
 }
 
 // exists reports whether a path may match all patterns, but not the other one.

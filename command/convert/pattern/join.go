@@ -93,23 +93,6 @@ func (c *Comparer) AtStart(within, p *Pattern) *Pattern {
 	return first
 }
 
-// WithGroup returns the pattern with another expression in one of its captures, or nil if that is not possible.
-func (p *Pattern) WithGroup(n int, inner string) *Pattern {
-	from, around := 0, 0
-	for i, depth := range signs(p.Text()) {
-		switch opening := captureOpening.FindString(p.Source[i:]); {
-		case n > 0 && opening != "":
-			n, from, around = n-1, i, depth
-		case n == 0 && p.Source[i] == ')' && depth == around:
-			changed, _ := Compile(p.Source[:from] + "(" + inner + p.Source[i:]) // nil if it is too large
-			return changed
-		}
-	}
-	return nil
-}
-
-var captureOpening = regexp.MustCompile(`^\(([^?]|\?P?<)`)
-
 func isOneGroup(source string) bool {
 	for i, depth := range signs(source) {
 		if depth == 0 && i > 0 {

@@ -12,8 +12,11 @@ var hidesSigns = regexp.MustCompile(`\\[QEc]|\[\^?\]|\(\?(#|[a-z]*x)`)
 func Loosen(source string, ignoreCase bool) *Pattern {
 	mayChoose, isUnclear := strings.Contains(source, "|"), hidesSigns.MatchString(source)
 	if !isUnclear {
+		written := source
 		source = withoutLookarounds(withBacktracking(source))
 		if p, err := FromPCRE(source, ignoreCase); err == nil && p.Except == nil && !p.MayMatchLess {
+			_, end := findGroup(written, p.NumSubexp()+1)
+			p.lacksGroups = end > 0
 			return p
 		}
 		mayChoose = hasChoice(source)

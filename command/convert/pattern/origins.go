@@ -1,84 +1,95 @@
 package pattern
 
 import (
-	"regexp/syntax"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// Rewrite builds a new path from a capture and the texts around it, as "rewrite ^/old/(.*)$ /new/$1.html" does.
-type Rewrite struct {
-	From    *Pattern
-	Capture int
-	Before  string
-	After   []Head // one of these follows the capture
-}
-
-// Origins returns a pattern for the paths whose new path may begin with a prefix and match a target. It matches all
-// of them, and perhaps more. The result is nil if the capture is optional or nested, or if the expression would be too long.
-func (w Rewrite) Origins(prefix string, target *Pattern) *Pattern {
-	if w.From == nil || w.From.tree.Op != syntax.OpConcat {
-		return nil
-	}
-	parts := w.From.tree.Sub
-	at := slices.IndexFunc(parts, func(re *syntax.Regexp) bool { return re.Op == syntax.OpCapture && re.Cap == w.Capture })
-	if at < 0 {
-		return nil
-	}
-	inner := sourceFor(parts[at], w.captures(prefix, target))
-	if at == len(parts)-1 && takesRestOfLine(parts[at]) {
-		inner = grouped(inner) + `(?:\n|$)`
-	}
-	if strings.Contains(w.From.Source, "(?i") { // it would narrow a class such as [^a-z]
-		inner = "(?-i:" + inner + ")"
-	}
-	if found := w.From.WithGroup(w.Capture, inner); len(found.Text()) <= maxSource {
-		return found
-	}
-	return nil
-}
-
-// WholePath captures the whole path.
-var WholePath = Must("^(/.*)$")
+var wholePath = Must("^(/.*)$")
 
 // Below returns a pattern for at least those paths with a prefix that match p, or nil if it would be too long.
-func Below(prefix string, p *Pattern) *Pattern {
-	return Rewrite{From: WholePath, Capture: 1, After: []Head{{}}}.Origins(prefix, p)
-}
+func Below(prefix string, p *Pattern) *Pattern { return wholePath.Origins("${1}", prefix, p) }
 
-// sourceFor returns an expression for those texts that a capture may hold.
-func sourceFor(capture *syntax.Regexp, texts []sequence) string {
-	choices := sourcesOf(texts, charactersOf(capture))
-	if needsText(capture) {
-		choices = slices.DeleteFunc(choices, func(source string) bool { return source == "" })
-	}
-	if len(choices) == 0 {
-		return `[^\s\S]` // it matches nothing
-	}
-	return strings.Join(choices, "|")
-}
+var variable = regexp.MustCompile(`\$\{([^}]*)\}`)
 
-// captures returns the values of the capture with which the new path begins with a prefix and matches a target.
-func (w Rewrite) captures(prefix string, target *Pattern) (texts []sequence) {
-	if !agree(prefix, w.Before) {
-		return nil
+// Origins reads a rewrite backwards. It returns a pattern for the paths that match p, and whose new path may begin with a prefix
+// and match a target. It matches all of them, and perhaps more. The result is nil if the expression would be too long.
+//
+// The new path is a template such as "/new/${1}.html". A variable that is no capture of p may have any text.
+func (p *Pattern) Origins(template, prefix string, target *Pattern) *Pattern {
+	var groups []capture
+	var parts []*part
+	comparer := &Comparer{}
+	for _, found := range variable.FindAllStringSubmatch(template, -1) {
+		n, _ := strconv.Atoi(found[1]) // otherwise 0, which is no capture
+		g := p.capture(n, comparer)
+		groups, parts = append(groups, g), append(parts, g.part)
 	}
-	known := max(prefix, w.Before)
-	for _, rest := range cutBeginning(wholePaths(target), known) {
-		s := slices.Concat(literal(known[len(w.Before):], 0), rest)
-		for _, end := range w.After {
-			if end.Open {
-				texts = append(texts, cutEnd(s.beginnings(), end.Text)...)
-			} else {
-				texts = append(texts, cutEnd([]sequence{s}, end.Text)...)
-			}
+	texts := variable.Split(template, -1)
+	var ways []way
+	for _, below := range cutBeginning(wholePaths(target), prefix) {
+		for _, rest := range cutBeginning([]sequence{slices.Concat(literal(prefix, 0), below)}, texts[0]) {
+			ways = append(ways, way{rest: rest})
 		}
 	}
-	return texts
+	ways, ok := divide(ways, parts, texts[1:])
+	if !ok {
+		return nil
+	}
+	var found []*Pattern
+	for _, w := range slices.Backward(ways) { // the last ones give the first captures the most text, as a match does
+		if next := p.withValues(groups, w.values); found == nil || !comparer.Covers(found[len(found)-1], next) {
+			found = append(found, next)
+		}
+	}
+	return Union(found)
 }
 
-// takesRestOfLine reports whether a capture is "(.*)" or "(.+)".
-func takesRestOfLine(capture *syntax.Regexp) bool {
-	re := capture.Sub[0]
-	return (re.Op == syntax.OpStar || re.Op == syntax.OpPlus) && re.Flags&syntax.NonGreedy == 0 && re.Sub[0].Op == syntax.OpAnyChar
+// withValues returns the pattern with these values in its groups, or nil if that is too large.
+func (p *Pattern) withValues(groups []capture, values [][]string) *Pattern {
+	source := p.Source
+	for n := p.NumSubexp(); n > 0; n-- { // a new value has no groups, which changes the numbers of later ones
+		if i := slices.IndexFunc(groups, func(g capture) bool { return g.number == n }); i >= 0 {
+			source = groups[i].limited(source, values[i])
+		}
+	}
+	limited, _ := Compile(source)
+	return limited
+}
+
+// Nothing matches no path.
+var Nothing = Must(`[^\s\S]`)
+
+// Union returns a pattern that matches where one of the others does, or nil if it would be too long. It ignores Except.
+func Union(list []*Pattern) *Pattern {
+	var sources []string
+	for _, p := range list {
+		if p == nil {
+			return nil
+		}
+		if source := alternative(p.Source); !slices.Contains(sources, source) {
+			sources = append(sources, source)
+		}
+	}
+	switch source := strings.Join(sources, "|"); {
+	case len(source) > maxSource:
+		return nil
+	case len(sources) == 0:
+		return Nothing
+	case len(sources) == 1:
+		return list[0]
+	default:
+		all, _ := Compile(source) // nil if it is too large
+		return all
+	}
+}
+
+// alternative returns an expression whose flags do not reach the next alternative.
+func alternative(source string) string {
+	if strings.Contains(source, "(?i)") {
+		return "(?:" + source + ")"
+	}
+	return source
 }

@@ -2,26 +2,42 @@ package pattern
 
 import (
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 )
 
 func TestOrigins_namesThePathsThatLeadToATarget(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ from, before, after, prefix, target, want string }{
-		{`^/(?:en|de)/(.*)$`, "/", "", "/uploads/", `\.php$`, `^/(?:en|de)/(uploads/.*[.]php)$`},
-		{`^/old/([a-z/]+)$`, "/", "", "/shop/", `/admin`, `^/old/(shop/[/a-z]*/admin[/a-z]*|shop/admin[/a-z]*)$`},
-		{`^/(\w+)$`, "/", ".php", "", `^/config\.php$`, `^/(config)$`},
-		{`^/([^/]+)/$`, "/new/", "", "/new/", `(?i)^/new/a$`, `^/([Aa][\n]?)/$`},
-		{`^/old/([^/]+)$`, "/", "", "/shop/", `^/`, `^/old/([^\s\S])$`},
-		{`^/v1/(.*)`, "/", "", "", `^/a\z`, `^/v1/(a(?:\n|$))`},
-		{`(?i)^/v1/(.*)$`, "/", "", "", `^/[^a-z]$`, `(?i)^/v1/((?-i:[^\na-z]))$`},
-		{`^/old(/.*)?$`, "/new", "", "/new/a/", `^/`, ""},
+	for _, c := range []struct{ from, template, prefix, target, want string }{
+		{`^/(?:en|de)/(.*)$`, "/${1}", "/uploads/", `\.php$`, `^/(?:en|de)/(uploads/.*[.]php)$`},
+		{`^/old/([a-z/]+)$`, "/${1}", "/shop/", `/admin`, `^/old/(shop/[/a-z]*/admin[/a-z]*|shop/admin[/a-z]*)$`},
+		{`^/(\w+)$`, "/${1}.php", "", `^/config\.php$`, `^/(config)$`},
+		{`^/([^/]+)/$`, "/new/${1}", "/new/", `(?i)^/new/a$`, `^/([Aa][\n]?)/$`},
+		{`^/old/([^/]+)$`, "/${1}", "/shop/", `^/`, Nothing.Source},
+		{`^/v1/(.*)`, "/${1}", "", `^/a\z`, `^/v1/(a(?:\n|$))`},
+		{`(?i)^/v1/(.*)$`, "/${1}", "", `^/[^a-z]$`, `(?i)^/v1/((?-i:[^\na-z]))$`},
+		{`^/old(/.*)?$`, "/new${1}", "/new/a/", `^/`, `^/old(/a/.*)$`},
+		{`^/old(?:/(.*))?$`, "/${1}", "", `^/a/|^/b/`, `^/old(?:/(a/.*|b/.*))$`},
+		{`^/v1/(\w+)(.*)$`, "/${1}${2}", "/admin/", `^/`, `^/v1/(admin)(/.*)$`},
+		{`^/(\w+)/(\w+)$`, "/${2}/${1}", "", `^/a/b$`, `^/(b)/(a)$`},
+		{`^/([^/]+)/(.*)$`, "/x/${1}/${2}", "", `/\.`, `^/([.][^/]*)/(.*)$|^/([^/]+)/(.*/[.].*|[.].*)$`},
+		{`^/(.+)\.\d+\.(css|js)$`, "/${1}.${2}", "", `\.js`, `^/(.*[.]js.*)\.\d+\.(css|js)$|^/(.+)\.\d+\.(js)$`},
+		{`^/\w+(/.*\.php)$`, "${1}", "/private/", `^/`, `^/\w+(/private/.*[.]php)$`},
+		{`^/(\w+)$`, "/${host}/${1}.txt", "", `/a\.txt$`, `^/(a)$`},
+		{`^(/\w)+$`, "${1}", "", `^/a$`, `^(/\w)+$`},
 	} {
-		got := Rewrite{From: Must(c.from), Capture: 1, Before: c.before, After: []Head{{Text: c.after}}}.Origins(c.prefix, Must(c.target))
-		if got.Text() != c.want {
+		if got := Must(c.from).Origins(c.template, c.prefix, Must(c.target)); got.Text() != c.want {
 			t.Errorf("%+v: got %s", c, got.Text())
 		}
+	}
+}
+
+func TestOrigins_ignoresTheGroupsOfAPatternThatLacksSome(t *testing.T) {
+	t.Parallel()
+	origins := Loosen(`^/a(?=/(\w+))/\w+/(\w+)$`, false).Origins("/${1}", "", Must(`^/admin$`))
+	if !origins.Matches("/a/admin/b") {
+		t.Errorf("got %s", origins.Source)
 	}
 }
 
@@ -35,38 +51,36 @@ func TestOrigins_missesNoPath(t *testing.T) {
 		}
 		return text
 	}
-	met := 0
-	for range 600 {
-		from := Must(pick("", "", "(?i)") + "^/" + pick("", "a/", "(?:a|b/)", "b*") + pick("(.*)", "(.+)", "([^/]+)", "([ab/]*)", "(a.*|b)", "(/.*)") + pick("$", "$", "", "/$", `\.b$`))
-		w := Rewrite{From: from, Capture: 1, Before: pick("", "/", "/a/", "/b")}
-		for range 1 + random.IntN(2) {
-			w.After = append(w.After, Head{Text: pick("", "", "/", ".b", "a/b"), Open: random.IntN(4) == 0})
+	groups := []string{"(.*)", "(.+)", "([^/]+)", "([ab/]*)", "(a.*|b)", "(/.*)", "(a|b/)", "(/.*)?", "(?:/(a*))?", "(a|/b)+", "((a+)/(.*))", "(?:(a)|b(.))", `(\b.)`, "(.+?)", `(/.*\.b)?`, "(a[ab]{2}.*)"}
+	met, narrowed := 0, 0
+	for range 1000 {
+		from := Must(pick("", "", "(?i)") + pick("^/", "^/", "/") + pick("", "a/", "(?:a|b/)", "b*") + pick(groups...) + pick("", "", "/", `\.`) + some(1, groups...) +
+			pick("$", "$", "", "/$", `\.b$`, "$|^/b(.*)"))
+		template := pick("", "/", "/a/", "/b")
+		for range 1 + random.IntN(3) {
+			template += "${" + pick(strconv.Itoa(1+random.IntN(from.NumSubexp())), "1", "other") + "}" + pick("", "", "/", ".b", "a/b")
 		}
 		prefix := pick("", "/", "/a/", "/b/", "/a/b")
-		target := Must(pick("", "(?i)") + pick("", "^", "^/", "(^|/)") + some(3, "a", "b", "B", "/", `\.`, ".*", "[ab]+", "[^a]", "(a|/b)", "(ab)?", "a{2}", `\b`) + pick("", "$", "(/|$)", "|^/b$"))
-		origins := w.Origins(prefix, target)
-		if origins == nil {
-			t.Fatalf("%+v, %s, %s: no pattern", w, prefix, target.Source)
-		}
+		target := Must(pick("", "(?i)") + pick("", "^", "^/", "(^|/)") + some(3, "a", "b", "B", "/", `\.`, ".*", "[ab]+", "[^a]", "(a|/b)", "(ab)?", "(ab)+", "a{2}", `\b`) + pick("", "$", "(/|$)", "|^/b$"))
+		origins := from.Origins(template, prefix, target)
 		for range 100 {
 			path := "/" + some(6, "a", "b", "A", "/", ".")
-			groups := from.FindStringSubmatch(path)
-			if groups == nil {
+			match := from.FindStringSubmatchIndex(path)
+			if match == nil {
 				continue
 			}
-			end := w.After[random.IntN(len(w.After))]
-			now := w.Before + groups[1] + end.Text
-			if end.Open {
-				now += some(2, "a", "b", "/")
-			}
-			if strings.HasPrefix(now, prefix) && target.Matches(now) {
-				if met++; !origins.Matches(path) {
-					t.Fatalf("%+v, %s, %s: %s misses %s", w, prefix, target.Source, origins.Source, path)
-				}
+			now := string(from.ExpandString(nil, strings.ReplaceAll(template, "${other}", some(2, "a", "b", "/")), path, match))
+			switch leadsThere := strings.HasPrefix(now, prefix) && target.Matches(now); {
+			case !origins.Matches(path) && leadsThere:
+				t.Fatalf("%s to %s, %s, %s: %s misses %s", from.Source, template, prefix, target.Source, origins.Source, path)
+			case !origins.Matches(path):
+				narrowed++
+			case leadsThere && origins != nil:
+				met++
 			}
 		}
 	}
-	if met < 1000 {
-		t.Errorf("only %d paths have led to their target", met)
+	if met < 1000 || narrowed < 1000 {
+		t.Errorf("only %d paths have led to their target, and %d were left out", met, narrowed)
 	}
 }

@@ -26,6 +26,8 @@ type Pattern struct {
 	Heads    []Head
 	Anchored bool
 
+	lacksGroups bool // Loosen has removed some, so the others have wrong numbers
+
 	tree *syntax.Regexp
 	prog *syntax.Prog
 }

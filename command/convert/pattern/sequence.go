@@ -26,10 +26,24 @@ func literal(text string, flags syntax.Flags) sequence {
 
 // wholePaths returns the paths in which a pattern finds a match.
 func wholePaths(p *Pattern) []sequence {
-	if p.Anchored {
-		return sequence{p.tree.Simplify()}.toEnd()
+	choices := sequence{p.tree.Simplify()}.toEnd()
+	for i, s := range choices {
+		if !isAnchored(s[0]) {
+			choices[i] = slices.Concat(sequence{anyCharacters}, s)
+		}
 	}
-	return sequence{anyCharacters, p.tree.Simplify()}.toEnd()
+	return choices
+}
+
+// isAnchored reports whether an expression begins with "^" in all its alternatives.
+func isAnchored(re *syntax.Regexp) bool {
+	switch re.Op {
+	case syntax.OpConcat, syntax.OpCapture:
+		return isAnchored(re.Sub[0])
+	case syntax.OpAlternate:
+		return !slices.ContainsFunc(re.Sub, func(sub *syntax.Regexp) bool { return !isAnchored(sub) })
+	}
+	return re.Op == syntax.OpBeginText
 }
 
 // toEnd extends a match to the end of the path.
@@ -48,37 +62,47 @@ func (s sequence) toEnd() (choices []sequence) {
 	return []sequence{slices.Concat(s, sequence{anyCharacters})}
 }
 
-// beginnings returns the texts with which those of a sequence begin.
-func (s sequence) beginnings() []sequence {
-	texts := []sequence{nil}
-	for i, re := range s {
-		for _, part := range beginningsOf(re) {
-			texts = append(texts, slices.Concat(s[:i], part))
+// cut divides a sequence. Any text of the first part, followed by any text of the rest, is a text of the sequence.
+type cut struct{ first, rest sequence }
+
+// cuts returns all ways to divide the texts of a sequence in two.
+func (s sequence) cuts() (cuts []cut) {
+	isStar := func(i int) bool { return i >= 0 && i < len(s) && s[i].Op == syntax.OpStar }
+	for i := range len(s) + 1 {
+		if !isStar(i-1) && !isStar(i) { // a cut within a star includes those beside it
+			cuts = append(cuts, cut{s[:i], s[i:]})
+		}
+		if i == len(s) {
+			break
+		}
+		for _, c := range cutsWithin(s[i]) {
+			cuts = append(cuts, cut{slices.Concat(s[:i], c.first), slices.Concat(c.rest, s[i+1:])})
 		}
 	}
-	return texts
+	return cuts
 }
 
-func beginningsOf(re *syntax.Regexp) (texts []sequence) {
+// cutsWithin is cuts for one expression, but may leave out those at its beginning and its end.
+func cutsWithin(re *syntax.Regexp) (cuts []cut) {
 	switch re.Op {
-	case syntax.OpConcat, syntax.OpCapture, syntax.OpQuest:
-		return sequence(re.Sub).beginnings()
-	case syntax.OpAlternate:
+	case syntax.OpConcat, syntax.OpCapture:
+		return sequence(re.Sub).cuts()
+	case syntax.OpAlternate, syntax.OpQuest:
 		for _, sub := range re.Sub {
-			texts = append(texts, beginningsOf(sub)...)
+			cuts = append(cuts, cutsWithin(sub)...)
 		}
 	case syntax.OpStar, syntax.OpPlus:
-		for _, part := range beginningsOf(re.Sub[0]) {
-			texts = append(texts, slices.Concat(sequence{star(re.Sub[0])}, part))
+		more := sequence{star(re.Sub[0])}
+		cuts = []cut{{sequence{re}, more}}
+		for _, c := range cutsWithin(re.Sub[0]) {
+			cuts = append(cuts, cut{slices.Concat(more, c.first), slices.Concat(c.rest, more)})
 		}
 	case syntax.OpLiteral:
-		for i := range re.Rune {
-			texts = append(texts, literal(string(re.Rune[:i+1]), re.Flags))
+		for i := 1; i < len(re.Rune); i++ {
+			cuts = append(cuts, cut{literal(string(re.Rune[:i]), re.Flags), literal(string(re.Rune[i:]), re.Flags)})
 		}
-	default:
-		texts = append(texts, sequence{re})
 	}
-	return texts
+	return cuts
 }
 
 // cutBeginning returns what follows a beginning in those texts that have it.
@@ -95,31 +119,6 @@ func cutBeginning(texts []sequence, beginning string) []sequence {
 		texts = rests
 	}
 	return texts
-}
-
-// cutEnd returns what comes before an end in those texts that have it.
-func cutEnd(texts []sequence, end string) []sequence {
-	backwards := []rune(end)
-	slices.Reverse(backwards)
-	return mirror(cutBeginning(mirror(texts), string(backwards)))
-}
-
-func mirror(texts []sequence) (mirrored []sequence) {
-	for _, s := range texts {
-		mirrored = append(mirrored, s.reversed())
-	}
-	return mirrored
-}
-
-func (s sequence) reversed() (backwards sequence) {
-	for _, re := range slices.Backward(s) {
-		own := &syntax.Regexp{Op: re.Op, Flags: re.Flags, Rune: slices.Clone(re.Rune), Sub: sequence(re.Sub).reversed()}
-		if re.Op == syntax.OpLiteral {
-			slices.Reverse(own.Rune)
-		}
-		backwards = append(backwards, own)
-	}
-	return backwards
 }
 
 func (s sequence) equal(other sequence) bool {

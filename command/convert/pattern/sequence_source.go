@@ -17,7 +17,10 @@ func sourcesOf(texts []sequence, allowed characters) (choices []string) {
 }
 
 func (s sequence) source(allowed characters) (source string, ok bool) {
-	for _, re := range s {
+	for i, re := range s {
+		if i > 0 && re.Op == syntax.OpStar && re.Equal(s[i-1]) {
+			continue
+		}
 		part, ok := sourceOfPart(re, allowed)
 		if !ok {
 			return "", false

@@ -1,0 +1,148 @@
+package nginx
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
+)
+
+// A jump is lost for a request if no route can apply it: its expression cannot be translated or joined with another, or
+// a new path bypasses its location. It still guards the paths that it would lead to rules, so those are denied.
+
+// lostJump is the key for what pathsToRules has found.
+type lostJump struct {
+	d      *directive
+	passed string
+}
+
+// pathsToRules returns patterns for the paths that a jump may lead to rules, other than those that they have passed. It ignores
+// the rules of the new path's usual location, since a trial or leadsToRules finds those.
+func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found []*pattern.Pattern) {
+	if isFixed(j.to) {
+		return nil
+	}
+	key, all := lostJump{j.d, draft.Key(passed)}, []*pattern.Pattern{j.from}
+	if known, ok := r.server.pathsToRules[key]; ok || !r.server.isGuarded() {
+		return known
+	}
+	r.server.pathsToRules[key] = all // so a path that comes back to this jump counts as one with rules
+
+	add := func(prefix string, targets []*pattern.Pattern) {
+		for _, target := range targets {
+			if len(found) > maxOrigins || c.isSpent(j.d) {
+				return
+			}
+			if origins := j.from.Origins(j.to, prefix, target); origins != pattern.Nothing {
+				found = append(found, cmp.Or(origins, j.from))
+			}
+		}
+	}
+	for _, later := range j.in.rewrites() {
+		if j.goesOn && later.d.Index > j.d.Index {
+			add("", c.pathsToRules(r, later, passed))
+		}
+	}
+	r.scope, r.uri, r.pattern = r.server.scope, j.to, j.from
+	usual, others := c.locationsOfNewPath(r)
+	for _, l := range append(others, usual) {
+		switch {
+		case l == r.server.scope:
+		case l == j.in && j.d.Name != "rewrite": // otherwise "try_files $uri $uri/index.html" would close its location
+		case l == usual || !c.hasFurtherRules(r, l, passed) && !l.rewritesToRules():
+			add(l.prefixAround(), c.pathsToRulesIn(r, l, passed))
+		case l.re != nil && l.re.Unless != nil: // with its exception, a ban on dot files would give a very long pattern
+			add(l.prefixAround(), []*pattern.Pattern{c.compiled("/[.]")})
+		default:
+			add(l.prefixAround(), []*pattern.Pattern{c.patternOf(l)})
+		}
+	}
+	if len(found) > maxOrigins {
+		found = all
+	}
+	r.server.pathsToRules[key] = found
+	return found
+}
+
+// pathsToRulesIn is pathsToRules for all jumps of a location.
+func (c *converter) pathsToRulesIn(r request, l *scope, passed draft.Guards) (paths []*pattern.Pattern) {
+	for _, j := range l.jumps() {
+		for _, p := range c.pathsToRules(r, j, passed) {
+			switch {
+			case l.re == nil:
+				paths = append(paths, p)
+			case c.Covers(p, l.re):
+				return []*pattern.Pattern{l.re}
+			case c.Overlap(l.re, p):
+				paths = append(paths, cmp.Or(c.Both(c.prefix(l.prefixAround()), l.re, p), p))
+			}
+		}
+	}
+	return paths
+}
+
+// withPathsToRulesDenied returns the answers for requests without a rewrite that is left out. It denies those that the rewrite may lead
+// to rules that their usual answers lack.
+func (c *converter) withPathsToRulesDenied(r request, st *step, usual []answer) []answer {
+	j, isJump := r.scope.jumpOf(st)
+	if !isJump || r.isTrial || r.isIndex {
+		return usual
+	}
+	var targets []*pattern.Pattern
+	for _, a := range usual {
+		if !a.isError() {
+			targets = unique(append(targets, c.pathsToRules(r, j, a.Guards)...))
+		}
+	}
+	var denied []*pattern.Pattern
+	for _, target := range c.overlapping(c.pathsOf(r), targets) {
+		if st.re == nil && c.Covers(target) { // one unreadable line does not close the site
+			continue
+		}
+		if paths := c.clientPathsFor(r, target); c.letsSomePass(r, usual, paths) {
+			denied = append(denied, paths)
+		}
+	}
+	if denied == nil {
+		return usual
+	}
+	denial := r.denyNewPath(st.d, "those that the rewrite may lead to further rules, since no route applies it")
+	if denial.Pattern = pattern.Union(denied); denial.Pattern == nil {
+		denial.Pattern, usual = r.pattern, nil
+	}
+	return append([]answer{denial}, usual...)
+}
+
+// clientPathsFor returns a pattern for at least those requests whose present path matches a target, or nil for all.
+func (c *converter) clientPathsFor(r request, target *pattern.Pattern) *pattern.Pattern {
+	switch zone := c.prefix(r.zone); {
+	case r.uri != vPath:
+		return c.originsOf(r, "", target)
+	case !c.Overlap(zone, r.pattern, target):
+		return pattern.Nothing
+	case c.Covers(target, zone, r.pattern):
+		return nil
+	default:
+		return cmp.Or(c.Both(zone, r.pattern, target), target)
+	}
+}
+
+// letsSomePass reports whether a request with one of some paths may get an answer that is no error.
+func (c *converter) letsSomePass(r request, answers []answer, paths *pattern.Pattern) bool {
+	zone := c.prefix(r.zone)
+	for _, a := range answers {
+		if !a.isError() && c.Overlap(zone, paths, a.Pattern) {
+			return true
+		}
+		if a.isError() && draft.Key(a.When) == draft.Key(r.when) && c.Covers(a.Pattern, zone, paths) {
+			break
+		}
+	}
+	return false
+}
+
+// overlapping returns those targets that one of some paths may match.
+func (c *converter) overlapping(paths *pattern.Pattern, targets []*pattern.Pattern) []*pattern.Pattern {
+	return slices.DeleteFunc(targets, func(target *pattern.Pattern) bool { return !c.Overlap(paths, target) })
+}

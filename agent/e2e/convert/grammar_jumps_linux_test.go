@@ -24,15 +24,35 @@ func (g *generator) moved() string {
 		g.paths = append(g.paths, prefix+pick(g, g.paths...), prefix+prefix+pick(g, g.paths...))
 	}
 	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, `^P/([a-z./]+)$ T/$1`, `^P/([\w./]+)$ T/$1`, "^P/(.+)/$ T/$1",
-		"^(?:P|/former)/(.*)$ T/$1", `^P/(.+)\.(txt|css)$ T/$1.$2`, "^P/ T/page")
+		"^(?:P|/former)/(.*)$ T/$1", `^P/(.+)\.(txt|css)$ T/$1.$2`, "^P/ T/page", `^P/(\w+)(.*)$ T/$1$2`, "^P/([^/]+)(/.*)?$ T/$1$2", "^P/(.+)?$ T/$1",
+		"^P/([^/]+)/(.*)$ T/$1/$2", "^P/([^/]+)/(.*)$ T/$2/$1", "^P/(?<!x)(.*)$ T/$1")
 	rewrite := "rewrite " + strings.NewReplacer("P", prefix, "T", to).Replace(form)
-	switch g.IntN(5) {
+	if g.oneIn(3) {
+		target += "\n  " + g.movedAgain(prefix)
+	}
+	switch g.IntN(7) {
+	case 2:
+		return fmt.Sprintf("location ~ ^%s/ { %s last; }", prefix, rewrite) + target
+	case 3:
+		return fmt.Sprintf("location %s/ { try_files $uri @%s; }\n  location @%[2]s { %s last; }", prefix, prefix[1:], rewrite) + target
 	case 0:
 		return rewrite + pick(g, ";", " last;") + target
 	case 1:
 		return fmt.Sprintf("location %s%s/ { %s break; %s }", pick(g, "", "^~ "), prefix, rewrite, pick(g, "", "proxy_pass "+application1+";")) + target
 	}
 	return fmt.Sprintf("location %s%s/ { %s last; }", pick(g, "", "^~ "), prefix, rewrite) + target
+}
+
+// movedAgain returns a line that leads the requests of another prefix to one that is rewritten.
+func (g *generator) movedAgain(to string) string {
+	prefix := "/" + g.newName("older")
+	for _, path := range slices.Clone(g.paths) {
+		if rest, ok := strings.CutPrefix(path, to+"/"); ok {
+			g.paths = append(g.paths, prefix+"/"+rest)
+		}
+	}
+	rewrite := "rewrite ^" + prefix + pick(g, "/(.*)$ ", `\d*/(.*)$ `, `/([\w./]+)$ `) + to + "/$1 last;"
+	return pick(g, rewrite, "location ^~ "+prefix+"/ { "+rewrite+" }")
 }
 
 // target returns the locations for the new paths of a prefix. One of them has rules, and clients may be kept from all.

@@ -309,7 +309,7 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 	t.Parallel()
 	const site = `server { location / { try_files $uri /page.html; } %s %s }`
 	const nested = "location /shop/ { expires 1h; location ~ /admin { deny all; } }"
-	const admin = "location /admin/ { deny all; }"
+	const admin, dots = "location /admin/ { deny all; }", `location ~ /\. { deny all; }`
 	for _, c := range []struct{ rewrite, guard, denied, open string }{
 		{"location ^~ /old/ { rewrite ^/old/([a-z/]+)$ /$1 last; }", nested, "/old/shop/admin /old/shop/a/admin /old/old/shop/admin", "/old/admin /old/shop/a"},
 		{`location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /$1 last; }`, nested, "/v1/shop/admin /v1/v2/shop/admin", "/v1/admin /v1/shop/a"},
@@ -327,6 +327,13 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$uri; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/b/a"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri $uri/index.html; }`, admin, "/v1/admin/", "/v1/b/a"},
 		{`rewrite ^/old/(?<!x)(.*)$ /$1 last;`, admin, "/old/admin/ /admin/", "/old/a /a"},
+		{`rewrite ^/(?!api/)(?!static/)(.+)$ /sites/$host/$1 last;`, "location /sites/a.test/admin/ { deny all; } " + dots, "/admin/a", "/a /api/a"},
+		{`rewrite ^/(.+)(?<!\.css)$ /$cookie_a/$1 last;`, dots, "/.a", "/a /a.css"},
+		{`rewrite ^/shop/(?<!x) /app$uri last;`, "location /app/shop/admin/ { deny all; } " + dots, "/shop/admin/", "/shop/a /admin/"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$request_uri; }`, dots, "/v1/b/.a", "/v1/b/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { error_page 404 = /admin/a; }`, admin, "/v1/b/a", "/v1/a"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; location ~ ^/b(/.*)$ { try_files $uri $1; }`, admin, "/v1/b/admin/ /v1/b/b/b/admin/", "/v1/b/a"},
+		{`rewrite ^/b/(?<!x)(.*)$ /c/$1; rewrite ^/c/a /admin/a last;`, admin, "/b/a", "/b/b"},
 		{`rewrite (.)\1(.*) /$2 last;`, admin, "/admin/", "/a"},
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, c.rewrite, c.guard))

@@ -19,10 +19,15 @@ func (c *converter) mustNotBeLeftOut(l *scope) bool {
 // its own way does not count.
 func (c *converter) guardsOtherwise(r request, l *scope) bool {
 	met := []*scope{r.scope.location()}
-	for _, d := range r.scope.own["try_files"] {
+	for _, d := range r.scope.fallbacks() {
 		met = append(met, r.server.locationsAfter(d)...)
 	}
-	return c.turnsClientsAway(l) || l.leadsToRules(l.own["try_files"], met...)
+	return c.turnsClientsAway(l) || l.leadsToRules(l.fallbacks(), met...)
+}
+
+// fallbacks returns a scope's own lines that may send a request elsewhere once it has passed the rules.
+func (s *scope) fallbacks() []*directive {
+	return slices.Concat(s.own["try_files"], s.own["error_page"])
 }
 
 // turnsClientsAway reports whether a location has a condition that sends some clients elsewhere, as to a login.

@@ -13,9 +13,39 @@ import (
 type jump struct {
 	d      *directive
 	in     *scope           // its location or server
-	from   *pattern.Pattern // matches at least the paths that it takes
-	to     string           // a template with the captures of from; other variables are unknown
+	takes  *pattern.Pattern // matches at least the paths that it applies to
+	from   *pattern.Pattern // takes, or wholePath
+	to     string           // a template with the captures of from
 	goesOn bool             // later rewrites of its scope see the new path
+}
+
+var (
+	anyPath   = pattern.Must("^/")
+	wholePath = pattern.Must("^(/.*)$")
+)
+
+// newJump reads a line's target, which may have the captures of a pattern or else the whole path.
+func newJump(d *directive, in *scope, takes *pattern.Pattern, target string) jump {
+	path, _, _ := strings.Cut(strings.ReplaceAll(target, "$is_args", "?"), "?")
+	template := variable.ReplaceAllStringFunc(path, func(written string) string {
+		name := nameOf(written)
+		for n, own := range takes.SubexpNames() {
+			if n > 0 && (name == strconv.Itoa(n) || name == strings.ToLower(own)) {
+				return "${" + strconv.Itoa(n) + "}"
+			}
+		}
+		switch usualName(name) {
+		case "uri", "request_uri":
+			return vPath
+		case "host", "http_host", "server_name":
+			return pattern.HostName
+		}
+		return unknown(name)
+	})
+	if strings.Contains(template, vPath) && !capture.MatchString(template) {
+		return jump{d: d, in: in, takes: takes, from: wholePath, to: strings.ReplaceAll(template, vPath, "${1}")}
+	}
+	return jump{d: d, in: in, takes: takes, from: takes, to: strings.ReplaceAll(template, vPath, unknown("uri"))}
 }
 
 // jumpOf returns the jump of a step. It reports false for any other step.
@@ -24,8 +54,9 @@ func (s *scope) jumpOf(st *step) (jump, bool) {
 	if st.d.Name != "rewrite" || st.redirectStatus() != 0 || st.d.Arg(2) == "break" && in != s.server.scope {
 		return jump{}, false
 	}
-	from := cmp.Or(st.re, st.wide)
-	return jump{d: st.d, in: in, from: from, to: templateOf(st.d.Arg(1), from.SubexpNames()), goesOn: st.goesOnRewritten()}, true
+	j := newJump(st.d, in, cmp.Or(st.re, st.wide), st.d.Arg(1))
+	j.goesOn = st.goesOnRewritten()
+	return j, true
 }
 
 // rewrites returns the jumps among a scope's steps.
@@ -40,38 +71,22 @@ func (s *scope) rewrites() (jumps []jump) {
 	return jumps
 }
 
-var wholeURI = pattern.Must("^(?P<uri>/.*)$")
-
 // jumps returns a location's rewrites and fallbacks, and those of the named locations that it falls back to.
 func (l *scope) jumps() (jumps []jump) {
 	for list, i := []*scope{l}, 0; i < len(list); i++ {
 		s := list[i]
 		jumps = append(jumps, s.rewrites()...)
-		for _, d := range slices.Concat(s.own["try_files"], s.own["error_page"]) {
+		for _, d := range s.fallbacks() {
 			switch target, newStatus := pageOf(d); {
 			case d.Name == "error_page" && !takesStatusOfPage(newStatus):
 			case strings.HasPrefix(target, "@"):
 				list = unique(append(list, s.server.locationsAfter(d)...))
-			case strings.HasPrefix(target, "/"), strings.HasPrefix(target, "$uri"):
-				jumps = append(jumps, jump{d: d, in: s, from: wholeURI, to: templateOf(target, wholeURI.SubexpNames())})
+			case strings.HasPrefix(target, "/"), strings.HasPrefix(target, "$"):
+				jumps = append(jumps, newJump(d, s, cmp.Or(s.re, anyPath), target))
 			}
 		}
 	}
 	return jumps
-}
-
-// templateOf returns the template for the path in a line's target. groups has the names of the captures.
-func templateOf(target string, groups []string) string {
-	path, _, _ := strings.Cut(strings.ReplaceAll(target, "$is_args", "?"), "?")
-	return variable.ReplaceAllStringFunc(path, func(written string) string {
-		name := nameOf(written)
-		for n, own := range groups {
-			if n > 0 && (name == strconv.Itoa(n) || name == strings.ToLower(own)) {
-				return "${" + strconv.Itoa(n) + "}"
-			}
-		}
-		return unknown(name)
-	})
 }
 
 // rewritesToRules reports whether a location's rewrites lead to rules, whatever values their variables have.

@@ -11,36 +11,44 @@ import (
 // A jump is lost for a request if no route can apply it: its expression cannot be translated or joined with another, or
 // a new path bypasses its location. It still guards the paths that it would lead to rules, so those are denied.
 
-// lostJump is the key for what pathsToRules has found.
-type lostJump struct {
+// jumpKey identifies a result of pathsToRules.
+type jumpKey struct {
 	d      *directive
-	passed string
+	passed string // the key of the guards
 }
 
 // pathsToRules returns patterns for the paths that a jump may lead to rules, other than those that they have passed. It ignores
-// the rules of the new path's usual location, since a trial or leadsToRules finds those.
+// the rules that all its new paths meet, such as those of a fixed target. Callers find those by a trial or by leadsToRules.
 func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found []*pattern.Pattern) {
 	if isFixed(j.to) {
 		return nil
 	}
-	key, all := lostJump{j.d, draft.Key(passed)}, []*pattern.Pattern{j.from}
-	if known, ok := r.server.pathsToRules[key]; ok || !r.server.isGuarded() {
+	key, all := jumpKey{j.d, draft.Key(passed)}, []*pattern.Pattern{j.takes}
+	if known, ok := r.server.jumpsToRules[key]; ok || !r.server.isGuarded() {
 		return known
 	}
-	r.server.pathsToRules[key] = all // so a path that comes back to this jump counts as one with rules
+	r.server.jumpsToRules[key] = all // so a path that comes back to this jump counts as one with rules
 
 	add := func(prefix string, targets []*pattern.Pattern) {
 		for _, target := range targets {
 			if len(found) > maxOrigins || c.isSpent(j.d) {
 				return
 			}
-			if origins := j.from.Origins(j.to, prefix, target); origins != pattern.Nothing {
-				found = append(found, cmp.Or(origins, j.from))
+			switch origins := j.from.Origins(j.to, prefix, target); {
+			case origins == pattern.Nothing:
+			case origins != nil && j.from == j.takes:
+				found = append(found, origins)
+			case c.Overlap(j.takes, origins):
+				found = append(found, c.limitedTo(j.takes, origins))
 			}
 		}
 	}
 	for _, later := range j.in.rewrites() {
-		if j.goesOn && later.d.Index > j.d.Index {
+		switch {
+		case !j.goesOn, later.d.Index <= j.d.Index:
+		case j.in.leadsToRules([]*directive{later.d}):
+			add("", []*pattern.Pattern{later.takes})
+		default:
 			add("", c.pathsToRules(r, later, passed))
 		}
 	}
@@ -49,7 +57,7 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 	for _, l := range append(others, usual) {
 		switch {
 		case l == r.server.scope:
-		case l == j.in && j.d.Name != "rewrite": // otherwise "try_files $uri $uri/index.html" would close its location
+		case l == j.in && j.from == wholePath: // otherwise "try_files $uri $uri/index.html" would close its location
 		case l == usual || !c.hasFurtherRules(r, l, passed) && !l.rewritesToRules():
 			add(l.prefixAround(), c.pathsToRulesIn(r, l, passed))
 		case l.re != nil && l.re.Unless != nil: // with its exception, a ban on dot files would give a very long pattern
@@ -61,7 +69,7 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 	if len(found) > maxOrigins {
 		found = all
 	}
-	r.server.pathsToRules[key] = found
+	r.server.jumpsToRules[key] = found
 	return found
 }
 
@@ -69,17 +77,25 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 func (c *converter) pathsToRulesIn(r request, l *scope, passed draft.Guards) (paths []*pattern.Pattern) {
 	for _, j := range l.jumps() {
 		for _, p := range c.pathsToRules(r, j, passed) {
-			switch {
-			case l.re == nil:
+			if l.re == nil {
 				paths = append(paths, p)
-			case c.Covers(p, l.re):
-				return []*pattern.Pattern{l.re}
-			case c.Overlap(l.re, p):
-				paths = append(paths, cmp.Or(c.Both(c.prefix(l.prefixAround()), l.re, p), p))
+			} else if c.Overlap(l.re, p) {
+				paths = append(paths, c.limitedTo(l.re, p))
 			}
 		}
 	}
+	if slices.Contains(paths, l.re) {
+		return []*pattern.Pattern{l.re}
+	}
 	return paths
+}
+
+// limitedTo returns a pattern for at least those paths that match both a limit and p. If that is all of the limit's, it returns the limit.
+func (c *converter) limitedTo(limit, p *pattern.Pattern) *pattern.Pattern {
+	if c.Covers(p, limit) {
+		return limit
+	}
+	return cmp.Or(c.Both(nil, limit, p), p)
 }
 
 // withPathsToRulesDenied returns the answers for requests without a rewrite that is left out. It denies those that the rewrite may lead
@@ -97,7 +113,7 @@ func (c *converter) withPathsToRulesDenied(r request, st *step, usual []answer) 
 	}
 	var denied []*pattern.Pattern
 	for _, target := range c.overlapping(c.pathsOf(r), targets) {
-		if st.re == nil && c.Covers(target) { // one unreadable line does not close the site
+		if st.re == nil && len(st.wide.Lead) <= len("/") && c.Covers(target, st.wide) { // one untranslatable line does not close the site
 			continue
 		}
 		if paths := c.clientPathsFor(r, target); c.letsSomePass(r, usual, paths) {

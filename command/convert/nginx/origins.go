@@ -63,7 +63,7 @@ func (all *deniedOrigins) has(b bypass) bool {
 }
 
 // originsOf returns a pattern for the clients' paths whose new path may begin with a prefix and match a target. It returns nil if it finds
-// none, or if that has them all.
+// none that is narrower than the request's own.
 func (c *converter) originsOf(r request, prefix string, target *pattern.Pattern) *pattern.Pattern {
 	if r.isIndex {
 		return nil

@@ -15,24 +15,24 @@ import (
 // server is a block "server".
 type server struct {
 	*scope
-	names         []string                  // as routes write them
-	claims        [][]string                // the same, in groups: ".a.test" has two
-	byName        map[string]*scope         // the named locations
-	locations     []*scope                  // those with a path, at any depth
-	partial       []*scope                  // those of them that are no zone
-	internals     []*scope                  // those that clients cannot request
-	spread        []*pattern.Pattern        // its expressions that are only lists of zones
-	hasZones      map[*pattern.Pattern]bool // the same
-	redirects     map[*pattern.Pattern]bool // those of them that only redirect whole paths
-	moves         [][]move                  // of each rewrite that has any
-	loosened      []*scope                  // its locations whose expressions have no form in RE2
-	zones         map[pattern.Head]bool     // all that it has
-	newZones      []*draft.Zone             // those that followEnding has added, and that have no answers yet
-	originDenials int                       // in the zone that is being answered
-	choices       map[string][]choice       // see choicesIn
-	pathsToRules  map[lostJump][]*pattern.Pattern
-	removes       map[lender][]string // the headers of other locations that its files must not get as their index or fallback
-	directories   []directory         // see directoriesOf
+	names         []string                       // as routes write them
+	claims        [][]string                     // the same, in groups: ".a.test" has two
+	byName        map[string]*scope              // the named locations
+	locations     []*scope                       // those with a path, at any depth
+	partial       []*scope                       // those of them that are no zone
+	internals     []*scope                       // those that clients cannot request
+	spread        []*pattern.Pattern             // its expressions that are only lists of zones
+	hasZones      map[*pattern.Pattern]bool      // the same
+	redirects     map[*pattern.Pattern]bool      // those of them that only redirect whole paths
+	moves         [][]move                       // of each rewrite that has any
+	loosened      []*scope                       // its locations whose expressions have no form in RE2
+	zones         map[pattern.Head]bool          // all that it has
+	newZones      []*draft.Zone                  // those that followEnding has added, and that have no answers yet
+	originDenials int                            // in the zone that is being answered
+	choices       map[string][]choice            // see choicesIn
+	jumpsToRules  map[jumpKey][]*pattern.Pattern // see pathsToRules
+	removes       map[lender][]string            // the headers of other locations that its files must not get as their index or fallback
+	directories   []directory                    // see directoriesOf
 	doubts        doubts
 	patterns      int // how many others it has
 	hasScripts    bool

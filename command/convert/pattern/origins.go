@@ -12,12 +12,17 @@ var wholePath = Must("^(/.*)$")
 // Below returns a pattern for at least those paths with a prefix that match p, or nil if it would be too long.
 func Below(prefix string, p *Pattern) *Pattern { return wholePath.Origins("${1}", prefix, p) }
 
+// HostName is a variable for a template of Origins. Its text has no slash, and begins with no dot.
+const HostName = "${host}"
+
+var hostName = Must(`[^/.][^/]*`)
+
 var variable = regexp.MustCompile(`\$\{([^}]*)\}`)
 
 // Origins reads a rewrite backwards. It returns a pattern for the paths that match p, and whose new path may begin with a prefix
 // and match a target. It matches all of them, and perhaps more. The result is nil if the expression would be too long.
 //
-// The new path is a template such as "/new/${1}.html". A variable that is no capture of p may have any text.
+// The new path is a template such as "/new/${1}.html". A variable that is neither a capture of p nor HostName may have any text.
 func (p *Pattern) Origins(template, prefix string, target *Pattern) *Pattern {
 	var groups []capture
 	var parts []*part
@@ -25,6 +30,9 @@ func (p *Pattern) Origins(template, prefix string, target *Pattern) *Pattern {
 	for _, found := range variable.FindAllStringSubmatch(template, -1) {
 		n, _ := strconv.Atoi(found[1]) // otherwise 0, which is no capture
 		g := p.capture(n, comparer)
+		if found[0] == HostName {
+			g.part = newPart(hostName.tree, false, comparer)
+		}
 		groups, parts = append(groups, g), append(parts, g.part)
 	}
 	texts := variable.Split(template, -1)

@@ -25,6 +25,7 @@ func TestOrigins_namesThePathsThatLeadToATarget(t *testing.T) {
 		{`^/(.+)\.\d+\.(css|js)$`, "/${1}.${2}", "", `\.js`, `^/(.*[.]js.*)\.\d+\.(css|js)$|^/(.+)\.\d+\.(js)$`},
 		{`^/\w+(/.*\.php)$`, "${1}", "/private/", `^/`, `^/\w+(/private/.*[.]php)$`},
 		{`^/(\w+)$`, "/${host}/${1}.txt", "", `/a\.txt$`, `^/(a)$`},
+		{`^/(.+)$`, "/sites/${host}/${1}", "", `/\.`, `^/(.*/[.].*|[.].*)$`},
 		{`^(/\w)+$`, "${1}", "", `^/a$`, `^(/\w)+$`},
 	} {
 		if got := Must(c.from).Origins(c.template, c.prefix, Must(c.target)); got.Text() != c.want {

@@ -16,7 +16,7 @@ type part struct {
 	known    map[string][]string // the results of valuesIn
 }
 
-// anyValue stands in a list of values for all that a part can match.
+// anyValue stands in a list of values for all that a part can match. A value with the same source means the same.
 const anyValue = ".*"
 
 // newPart describes an expression. If it is optional, it also has the empty text.

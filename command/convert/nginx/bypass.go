@@ -78,7 +78,7 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 		case r.isIndex:
 			a.otherLocations = append(slices.Clip(a.otherLocations), l)
 		default:
-			notes = append(notes, note(b.from.cause, fmt.Sprintf(neverGets+" or its headers"+giveThemARoute, l.d.Line)))
+			notes = append(notes, note(b.from.cause, fmt.Sprintf(neverGets+" or its headers%s"+giveThemARoute, l.d.Line, c.stricterRules(r, a, l))))
 		}
 	}
 	if b := c.denyOrigins(lost); b != nil {
@@ -87,6 +87,14 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 	}
 	a.Notes = slices.Concat(a.Notes, notes)
 	return a
+}
+
+// stricterRules returns the end of a message if an answer has rules that a bypassed location lacks.
+func (c *converter) stricterRules(r request, a answer, bypassed *scope) string {
+	if r.scope = bypassed; a.Status != 403 && c.accessOf(r).Include(a.Guards) {
+		return ""
+	}
+	return fmt.Sprintf(", so the rules of line %d may reject it", a.from.location().d.Line)
 }
 
 const (

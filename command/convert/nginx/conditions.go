@@ -110,7 +110,7 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	applied := func(r request) []answer {
 		return slices.DeleteFunc(then(r), func(a answer) bool { return a.Status >= 500 && isAboutFiles })
 	}
-	answers, _ := c.leaveOut(r, denialNote(st.d, reason), applied, skip)
+	answers, _ := c.leaveOut(r, denialNote(st.d, reason), nil, applied, skip)
 	return answers
 }
 

@@ -92,6 +92,12 @@ func (c *converter) leadingCapture(r request) (n int, values *pattern.Pattern) {
 	return n, c.compiled("^/x" + r.pattern.Group(n) + "$")
 }
 
+// beginsWithSlash reports whether a template begins with one of a pattern's captures that always has a first slash.
+func (c *converter) beginsWithSlash(p *pattern.Pattern, template string) bool {
+	n, values := c.leadingCapture(request{uri: template, pattern: p})
+	return n > 0 && c.Covers(c.prefix("/x/"), values)
+}
+
 // mayBeEmpty reports whether the present path is only a capture, which may be empty.
 func (c *converter) mayBeEmpty(r request) bool {
 	n, values := c.leadingCapture(r)

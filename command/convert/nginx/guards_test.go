@@ -334,6 +334,7 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { error_page 404 = /admin/a; }`, admin, "/v1/b/a", "/v1/a"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location ~ ^/b(/.*)$ { try_files $uri $1; }`, admin, "/v1/b/admin/ /v1/b/b/b/admin/", "/v1/b/a"},
 		{`rewrite ^/b/(?<!x)(.*)$ /c/$1; rewrite ^/c/a /admin/a last;`, admin, "/b/a", "/b/b"},
+		{`rewrite "^/[a-z]{2}(/.*)$" $1; rewrite ^/backend/(.*)$ /admin/$1;`, admin, "/en/backend/ /en/admin/", "/en/ /en/a"},
 		{`rewrite (.)\1(.*) /$2 last;`, admin, "/admin/", "/a"},
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, c.rewrite, c.guard))
@@ -418,6 +419,21 @@ func TestConvert_keepsTheIndexOfALocationWithALookahead(t *testing.T) {
 		result := mustConvert(t, `server { location ~* ^/docs/`+lookahead+` { root /docs; } location / { deny all; } }`)
 		if strings.Contains(string(result.Text), noIndex[0]) == isKept {
 			t.Errorf("%s:\n%s", lookahead, result.Text)
+		}
+	}
+}
+
+func TestConvert_givesANewPathThatBeginsWithACaptureItsLocation(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ lines, path, want string }{
+		{`rewrite ^/v\d+(/.*)$ $1 last; location / { proxy_pass http://app; }`, "/v1/db.sqlite3", "app"},
+		{`rewrite ^/v\d+(.*)$ $1 last; location / { proxy_pass http://app; }`, "/v1/db.sqlite3", "app"},
+		{`rewrite ^/v\d+/(api/.*)$ /$1 last; location /api/ { proxy_pass http://app; }`, "/v1/api/a", "app"},
+		{`rewrite ^/v\d+(/.*)$ $1 last; location / { root /srv/public; }`, "/v1/a.css", "/srv/public"},
+	} {
+		result := mustConvert(t, "server { root /srv/project; "+c.lines+" }")
+		if got := load(t, result).ask(c.path); !strings.HasPrefix(got, c.want) || strings.Contains(got, "/srv/project") {
+			t.Errorf("%s: %s gets %s\n%s", c.lines, c.path, got, result.Text)
 		}
 	}
 }

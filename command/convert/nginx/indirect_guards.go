@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // A line without a rule of its own is still a guard if it sends requests to one. The converter may not leave it out.
@@ -105,8 +106,8 @@ func (s *server) locationsAfter(d *directive) (list []*scope) {
 }
 
 // leaveOut continues a request on its usual way although a line may give it another. It denies those that only the other way may reject.
-// deniesAll says that these are all the requests that the line takes.
-func (c *converter) leaveOut(r request, denial draft.Note, other, usual way) (answers []answer, deniesAll bool) {
+// taken matches at least the clients' paths that the line takes, or is nil. deniesAll says that all its requests are denied.
+func (c *converter) leaveOut(r request, denial draft.Note, taken *pattern.Pattern, other, usual way) (answers []answer, deniesAll bool) {
 	usualAnswers := usual(r)
 	if r.isTrial { // trials within trials would multiply
 		return usualAnswers, false
@@ -119,7 +120,9 @@ func (c *converter) leaveOut(r request, denial draft.Note, other, usual way) (an
 			continue
 		}
 		denied := r.with(denial).respond(403)
-		if a.Pattern == r.pattern && draft.Key(a.When) == draft.Key(r.when) {
+		if a.Pattern == r.pattern && taken != nil {
+			a.Pattern = taken
+		} else if a.Pattern == r.pattern && draft.Key(a.When) == draft.Key(r.when) {
 			return []answer{denied}, true
 		}
 		denied.Pattern, denied.When = a.Pattern, a.When

@@ -100,7 +100,7 @@ func (l *scope) rewritesToRules() bool {
 
 // locationsOfNewPath returns the location that a request's new path gets unless it gets one of the others.
 func (c *converter) locationsOfNewPath(r request) (usual *scope, others []*scope) {
-	paths, lead := c.pathsOf(r), r.lead(r.uri)
+	paths, lead := c.pathsOf(r), c.leadOf(r)
 	var add func(list []*scope)
 	add = func(list []*scope) {
 		for _, l := range list {

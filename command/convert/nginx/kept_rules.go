@@ -66,7 +66,7 @@ func (c *converter) reachesDirectly(r request, b bypass) bool {
 		paths[1] = c.prefix(b.location.path)
 	}
 	if c.hasSlashTwiceAfterVariable(*b.from) { // the proxy looks up the path with one of them
-		paths[0] = c.prefix(b.from.lead(b.from.uri))
+		paths[0] = c.prefix(c.leadOf(*b.from))
 	}
 	hasPassed := true
 	for _, st := range r.server.script.steps {

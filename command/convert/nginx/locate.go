@@ -23,7 +23,7 @@ func (c *converter) locate(r request) []answer {
 		}
 		return c.choose(r, append(regexChoices(regexes), choice{location: found}))
 	}
-	lead := r.lead(r.uri)
+	lead := c.leadOf(r)
 	r.origins = &deniedOrigins{}
 	if r.uri != vPath && !strings.HasPrefix(r.uri, vPath) {
 		paths := c.pathsOf(r)

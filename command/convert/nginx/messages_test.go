@@ -450,3 +450,13 @@ func TestConvert_reportsAVariableThatLeadsToTwoSlashes(t *testing.T) {
 		}
 	}
 }
+
+func TestConvert_saysThatANewPathLosesAnException(t *testing.T) {
+	t.Parallel()
+	said := messages(mustConvert(t, `server { rewrite ^/api/v\d+/(.*)$ /api/$1 last;
+		location /api/ { allow 10.0.0.1; deny all; proxy_pass http://app; }
+		location /api/public/ { proxy_pass http://app; } }`))
+	if !strings.Contains(said, "location of line 3 or its headers, so the rules of line 2 may reject it") {
+		t.Error(said)
+	}
+}

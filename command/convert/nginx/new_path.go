@@ -12,7 +12,7 @@ import (
 func (c *converter) checkTarget(r request, a answer) answer {
 	lead, known := r.knownPath()
 	if !known {
-		lead = r.lead(r.uri)
+		lead = c.leadOf(r)
 	}
 	l, regexes := r.server.descend(lead, known)
 	paths := c.pathsOf(r)

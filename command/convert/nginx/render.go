@@ -146,7 +146,7 @@ func (c *converter) renderFiles(a *answer) {
 		isBelow := func() bool {
 			rest, ok := strings.CutPrefix(f.path, root)
 			// With scripts the root has to stay, so a capture is taken to begin with a slash.
-			return ok && (strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, vPath) || a.Scripts != nil && strings.HasPrefix(rest, "${"))
+			return ok && (strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, vPath) || c.beginsWithSlash(a.Pattern, rest) || a.Scripts != nil && strings.HasPrefix(rest, "${"))
 		}
 		for !f.isScript && root != "" && !isBelow() {
 			root = strings.TrimSuffix(path.Dir(root), "/")

@@ -167,6 +167,15 @@ func (r request) lead(template string) string {
 	return fixed + r.zone
 }
 
+// leadOf returns what the present path begins with, even within a capture. A path without a first slash counts as one below "/".
+func (c *converter) leadOf(r request) string {
+	lead := r.lead(r.uri)
+	if paths := c.pathsOf(r); paths != nil {
+		lead = max(lead, paths.Lead)
+	}
+	return cmp.Or(lead, "/")
+}
+
 // pathsOf returns a pattern for what the present path may be.
 func (c *converter) pathsOf(r request) *pattern.Pattern { return c.textsOf(r, r.uri) }
 

@@ -195,7 +195,13 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 			return c.split(r, st.wide, apply, func(request) []answer { return nil }, apply)
 		}
 	}
-	answers, deniesAll := c.leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), rewritten, next)
+	var taken *pattern.Pattern
+	if r.uri != vPath && !r.isTrial {
+		if taken = c.originsOf(r, "", cmp.Or(st.re, st.wide)); taken == pattern.Nothing {
+			return next(r)
+		}
+	}
+	answers, deniesAll := c.leaveOut(r, denialNote(st.d, "the rewrite leads to further rules, and "+reason), taken, rewritten, next)
 	if takesAny && !deniesAll { // the note stands at no route, since all later ones would have it
 		what := "the rewrite is left out"
 		if r.uri != vPath {

@@ -91,10 +91,11 @@ func (c *converter) checkBypassed(r request, a answer) answer {
 
 // stricterRules returns the end of a message if an answer has rules that a bypassed location lacks.
 func (c *converter) stricterRules(r request, a answer, bypassed *scope) string {
-	if r.scope = bypassed; a.Status != 403 && c.accessOf(r).Include(a.Guards) {
+	chosen := a.from.location()
+	if r.scope = bypassed; !chosen.refusesAll() && c.accessOf(r).Include(a.Guards) {
 		return ""
 	}
-	return fmt.Sprintf(", so the rules of line %d may reject it", a.from.location().d.Line)
+	return fmt.Sprintf(", so the rules of line %d may reject it", chosen.d.Line)
 }
 
 const (

@@ -33,6 +33,7 @@ type converter struct {
 	services    map[string]service    // by protocol and address
 	names       draft.Names           // of services
 	patterns    map[string]*pattern.Pattern
+	origins     map[[4]string]*pattern.Pattern // see originsOf
 	rawForms    map[test][]*pattern.Pattern
 	links       map[string][]string     // the option for each root
 	dirs        map[string][]string     // the directories below each root
@@ -63,6 +64,7 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 	c := &converter{
 		file: file, out: draft.Config{From: file.Name}, named: map[string]bool{}, upstreams: map[string]*directive{}, maps: map[string]*mapping{},
 		rates: map[string]*directive{}, services: map[string]service{}, names: draft.Names{}, patterns: map[string]*pattern.Pattern{},
+		origins:  map[[4]string]*pattern.Pattern{},
 		rawForms: map[test][]*pattern.Pattern{}, isUsed: map[string]bool{}, links: map[string][]string{}, dirs: map[string][]string{},
 		scriptNotes: map[*scope][]draft.Note{}, spellings: map[string]string{}, definedBy: map[string]string{}, rateUsers: map[string]*scope{},
 	}

@@ -71,6 +71,14 @@ func (s *scope) rewrites() (jumps []jump) {
 	return jumps
 }
 
+// laterRewrites returns those that a jump's new path meets before it gets a location.
+func (j jump) laterRewrites() []jump {
+	if j.d.Name != "rewrite" {
+		return j.in.server.rewrites()
+	}
+	return slices.DeleteFunc(j.in.rewrites(), func(other jump) bool { return !j.goesOn || other.d.Index <= j.d.Index })
+}
+
 // jumps returns a location's rewrites and fallbacks, and those of the named locations that it falls back to.
 func (l *scope) jumps() (jumps []jump) {
 	for list, i := []*scope{l}, 0; i < len(list); i++ {

@@ -43,12 +43,10 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 			}
 		}
 	}
-	for _, later := range j.in.rewrites() {
-		switch {
-		case !j.goesOn, later.d.Index <= j.d.Index:
-		case j.in.leadsToRules([]*directive{later.d}):
+	for _, later := range j.laterRewrites() {
+		if later.in.leadsToRules([]*directive{later.d}) {
 			add("", []*pattern.Pattern{later.takes})
-		default:
+		} else {
 			add("", c.pathsToRules(r, later, passed))
 		}
 	}

@@ -73,11 +73,20 @@ func (c *converter) originsOf(r request, prefix string, target *pattern.Pattern)
 		from = c.compiled("^" + pattern.Quote(r.zone) + "(.*)$")
 		template = strings.NewReplacer(vPath, r.zone+"${1}", vRest, "${1}").Replace(template)
 	}
-	zone, origins := c.prefix(r.zone), from.Origins(template, prefix, target)
-	if origins == nil || c.Covers(origins, zone, r.pattern) {
-		return nil
+	key := [4]string{from.Source, template, prefix, target.Source}
+	origins, isKnown := c.origins[key]
+	if !isKnown {
+		origins = from.Origins(template, prefix, target)
+		c.origins[key] = origins
 	}
-	return c.Both(zone, r.pattern, origins)
+	switch zone := c.prefix(r.zone); {
+	case origins == nil, c.Covers(origins, zone, r.pattern):
+		return nil
+	case from == r.pattern:
+		return origins
+	default:
+		return c.Both(zone, r.pattern, origins)
+	}
 }
 
 // prefixAround returns what the paths of a location begin with, even if it has a regular expression.

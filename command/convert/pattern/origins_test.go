@@ -26,6 +26,7 @@ func TestOrigins_namesThePathsThatLeadToATarget(t *testing.T) {
 		{`^/\w+(/.*\.php)$`, "${1}", "/private/", `^/`, `^/\w+(/private/.*[.]php)$`},
 		{`^/(\w+)$`, "/${host}/${1}.txt", "", `/a\.txt$`, `^/(a)$`},
 		{`^/(.+)$`, "/sites/${host}/${1}", "", `/\.`, `^/(.*/[.].*|[.].*)$`},
+		{`^/a/(wp-.*|xmlrpc)$`, "/${1}", "", `/\.ht`, `^/a/(wp-.*/[.]ht.*)$`},
 		{`^(/\w)+$`, "${1}", "", `^/a$`, `^(/\w)+$`},
 	} {
 		if got := Must(c.from).Origins(c.template, c.prefix, Must(c.target)); got.Text() != c.want {

@@ -11,7 +11,8 @@ type part struct {
 	source   string   // matches at least the same texts, and has no groups
 	texts    *Pattern // the same, or nil for any text
 	allowed  characters
-	parts    []*part // that it consists of, one after the other
+	parts    []*part // that it consists of: one after the other, or as alternatives
+	isChoice bool
 	comparer *Comparer
 	known    map[string][]string // the results of valuesIn
 }
@@ -26,7 +27,7 @@ func newPart(re *syntax.Regexp, isOptional bool, comparer *Comparer) *part {
 	if p.texts = whole(p.source); isOptional {
 		p.texts = whole(p.source + "|")
 	}
-	if re.Op == syntax.OpConcat {
+	if p.isChoice = re.Op == syntax.OpAlternate || re.Op == syntax.OpQuest; p.isChoice || re.Op == syntax.OpConcat || re.Op == syntax.OpCapture {
 		for _, sub := range re.Sub {
 			p.parts = append(p.parts, newPart(sub, false, comparer))
 		}
@@ -40,7 +41,7 @@ func whole(source string) *Pattern {
 	return p
 }
 
-// valuesIn returns expressions for at least those texts of a sequence that the part matches, or nil if there are none.
+// valuesIn returns expressions for those texts of a sequence that the part matches, and perhaps for more of the part's. It returns nil if there are none.
 func (p *part) valuesIn(s sequence) []string {
 	if p.texts == nil {
 		return []string{anyValue}
@@ -74,30 +75,40 @@ func (p *part) findValues(s sequence, source string) (values []string) {
 		return nil
 	case p.comparer.Covers(wanted, p.texts):
 		return []string{anyValue}
-	case p.parts == nil || p.comparer.Covers(p.texts, wanted):
+	case p.comparer.Covers(p.texts, wanted):
 		return []string{source}
-	}
-	ways, ok := divide([]way{{rest: s}}, p.parts, make([]string, len(p.parts)))
-	if !ok {
-		return []string{source}
+	case p.parts == nil:
+		return []string{anyValue}
 	}
 	if wanted.Matches("/") && p.texts.Matches("/") { // as when the part is optional
 		values = append(values, "")
 	}
+	if p.isChoice {
+		for _, own := range p.parts {
+			if found := own.valuesIn(s); found != nil {
+				values = append(values, own.sourceOf(found))
+			}
+		}
+		return values
+	}
+	ways, ok := divide([]way{{rest: s}}, p.parts, make([]string, len(p.parts)))
+	if !ok {
+		return []string{anyValue}
+	}
 	for _, w := range ways {
-		values = append(values, p.joined(w.values))
+		source = ""
+		for i, own := range p.parts {
+			source += own.sourceOf(w.values[i])
+		}
+		values = append(values, source)
 	}
 	return values
 }
 
-// joined returns an expression with these values for the part's own parts.
-func (p *part) joined(values [][]string) (source string) {
-	for i, own := range p.parts {
-		if slices.Contains(values[i], anyValue) {
-			source += own.source
-		} else {
-			source += grouped(strings.Join(values[i], "|"))
-		}
+// sourceOf returns one expression for some of the part's values.
+func (p *part) sourceOf(values []string) string {
+	if slices.Contains(values, anyValue) {
+		return p.source
 	}
-	return source
+	return grouped(strings.Join(values, "|"))
 }

@@ -205,10 +205,12 @@ func (t *trial) askWhyMissing(main string, exchanges []*exchange) error {
 	})
 }
 
-// askWithoutInternal finds the requests with a line break or PATH_INFO whose 404 does not come from internal. The rig cannot tell which location they get.
+// askWithoutInternal finds the requests whose 404 does not come from internal. It asks for those whose location the rig cannot tell,
+// because of a rewrite, a line break or PATH_INFO.
 func (t *trial) askWithoutInternal(main string, exchanges []*exchange) error {
+	hasRewrite := t.config.all("rewrite") != nil
 	missing := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool {
-		return e.nginx["status"] != "404" || !strings.Contains(e.path, "\n") && withoutPathInfo(e.path) == e.path
+		return e.nginx["status"] != "404" || !hasRewrite && !strings.Contains(e.path, "\n") && withoutPathInfo(e.path) == e.path
 	})
 	internals := t.config.all("internal")
 	isUnlikeReturn := func(d *node) bool { return d.parent.all("location", "rewrite") != nil } // a return is not inherited, and comes after a rewrite

@@ -17,12 +17,12 @@ type capture struct {
 // capture describes a group. One that is repeated counts as any text, since its value is only that of the last round.
 func (p *Pattern) capture(n int, comparer *Comparer) capture {
 	around := pathTo(p.tree, n)
-	if around == nil || p.lacksGroups || slices.ContainsFunc(around, repeats) {
+	if around == nil || slices.Contains(p.hiddenGroups, n) || slices.ContainsFunc(around, repeats) {
 		return capture{part: &part{}}
 	}
 	inner := around[0].Sub[0]
 	isOptional := slices.ContainsFunc(around, func(re *syntax.Regexp) bool { return re.Op != syntax.OpConcat && re.Op != syntax.OpCapture })
-	isLast := p.tree.Op == syntax.OpConcat && p.tree.Sub[len(p.tree.Sub)-1] == around[0]
+	isLast := !p.isLoose && p.tree.Op == syntax.OpConcat && p.tree.Sub[len(p.tree.Sub)-1] == around[0]
 	return capture{part: newPart(inner, isOptional, comparer), number: n, takesRestOfLine: isLast && isGreedyDot(inner)}
 }
 
@@ -41,6 +41,11 @@ func pathTo(re *syntax.Regexp, n int) []*syntax.Regexp {
 
 func repeats(re *syntax.Regexp) bool {
 	return re.Op == syntax.OpStar || re.Op == syntax.OpPlus || re.Op == syntax.OpRepeat
+}
+
+// repeatsEmptyText reports whether an expression has a part such as "(.*)+". PCRE ends it with an empty round and RE2 does not, so captures differ.
+func repeatsEmptyText(re *syntax.Regexp) bool {
+	return repeats(re) && !needsText(re.Sub[0].Simplify()) || slices.ContainsFunc(re.Sub, repeatsEmptyText)
 }
 
 // isGreedyDot reports whether an expression is ".*" or ".+".
@@ -92,6 +97,15 @@ func (p *Pattern) WithGroup(n int, inner string) *Pattern {
 }
 
 var captureOpening = regexp.MustCompile(`^\(([^?]|\?P?<\w)`)
+
+func countCaptures(source string) (n int) {
+	for i := range signs(source) {
+		if captureOpening.MatchString(source[i:]) {
+			n++
+		}
+	}
+	return n
+}
 
 // findGroup returns the offsets of a capture's two brackets, or zeros if there is no such capture.
 func findGroup(source string, n int) (from, to int) {

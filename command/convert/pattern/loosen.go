@@ -2,26 +2,104 @@ package pattern
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
+
+// Loosen returns a pattern that matches at least what an expression without a form in RE2 does. Its captures keep their numbers.
+func Loosen(source string, ignoreCase bool) *Pattern {
+	l := newLexer(source, ignoreCase, false)
+	for l.rest != "" && !l.isBroken {
+		l.nextLoosely()
+	}
+	if l.isBroken || len(source) > maxSource {
+		return literalStart(source, ignoreCase)
+	}
+	tokens := l.tokens
+	for _, kinds := range [][]kind{{formless}, {formless, high, wide}} { // the second is for an expression that counts bytes
+		var hidden []int
+		l.tokens, hidden = withoutLookarounds(withAnyText(tokens, kinds))
+		l.isBroken = false
+		l.joinHighBytes()
+		if p, err := fromTokens(l.tokens, ignoreCase); err == nil && !l.isBroken && !p.MayMatchLess {
+			p.isLoose, p.hiddenGroups = true, hidden
+			return p
+		}
+	}
+	return literalStart(source, ignoreCase)
+}
+
+// formlessPart finds a class, an escape, or a reference to a group. Its match must not be shorter than the part is for PCRE.
+var formlessPart = regexp.MustCompile(`^(?s:` + strings.Join([]string{
+	`\[\^?\]?(\[:\^?[a-z]+:\]|\\[^QEc]|[^\]\\])*\]`,
+	`\\[gkopP](\{[^}]*\}|<[^>]*>|'[^']*')`,
+	`\\(g[+-]?)?\d+`,
+	`\\[cpP].`,
+	`\\[hvCGHKNRSVX]`,
+	`\(\?(R|[+-]?\d+|(&|P[=>])\w+)\)`,
+}, "|") + ")")
+
+// nextLoosely is next for more forms. Atomic groups and possessive quantifiers become plain ones, since they only keep a match from going back.
+func (l *lexer) nextLoosely() {
+	rest, count := l.rest, len(l.tokens)
+	switch {
+	case strings.HasPrefix(rest, "(?>"):
+		l.take(len("(?>"))
+		l.add("(?:", group)
+	case rest[0] == '+' && count > 0 && l.tokens[count-1].kind == quantifier:
+		l.take(1)
+	default:
+		l.next()
+	}
+	if part := formlessPart.FindString(rest); l.isBroken && part != "" {
+		l.rest, l.tokens, l.isBroken = rest[len(part):], l.tokens[:count], false
+		l.add(part, formless)
+	}
+}
+
+// withAnyText replaces each row of tokens of some kinds, with their quantifiers, by ".*".
+func withAnyText(tokens []token, kinds []kind) (loose []token) {
+	isInText := false
+	for _, t := range tokens {
+		isReplaced := slices.Contains(kinds, t.kind) || isInText && t.kind == quantifier
+		if !isReplaced {
+			loose = append(loose, t)
+		} else if !isInText {
+			loose = append(loose, token{".", wide}, token{"*", quantifier})
+		}
+		isInText = isReplaced
+	}
+	return loose
+}
+
+// withoutLookarounds leaves only an empty group for each capture within them. hidden has the numbers of those that can have a value.
+func withoutLookarounds(tokens []token) (loose []token, hidden []int) {
+	for len(tokens) > 0 {
+		t := tokens[0]
+		if tokens = tokens[1:]; !slices.Contains(lookarounds, t.text) {
+			loose = append(loose, t)
+			continue
+		}
+		end, _ := edgeOfGroup(slices.All(tokens), "(", len(tokens))
+		for range countCaptures(textOf(tokens[:end])) {
+			if loose = append(loose, token{"(", group}, token{")", group}); strings.HasSuffix(t.text, "=") {
+				hidden = append(hidden, countCaptures(textOf(loose)))
+			}
+		}
+		if tokens = tokens[min(end+1, len(tokens)):]; len(tokens) > 0 && tokens[0].kind == quantifier {
+			tokens = tokens[1:]
+		}
+	}
+	return loose, hidden
+}
 
 // hidesSigns finds the forms of PCRE in which signs does not know what is special.
 var hidesSigns = regexp.MustCompile(`\\[QEc]|\[\^?\]|\(\?(#|[a-z]*x)`)
 
-// Loosen returns a pattern that matches at least what an expression without a form in RE2 does.
-func Loosen(source string, ignoreCase bool) *Pattern {
-	mayChoose, isUnclear := strings.Contains(source, "|"), hidesSigns.MatchString(source)
-	if !isUnclear {
-		written := source
-		source = withoutLookarounds(withBacktracking(source))
-		if p, err := FromPCRE(source, ignoreCase); err == nil && p.Except == nil && !p.MayMatchLess {
-			_, end := findGroup(written, p.NumSubexp()+1)
-			p.lacksGroups = end > 0
-			return p
-		}
-		mayChoose = hasChoice(source)
-	}
-	// What remains is the literal text that an anchored expression begins with.
+// literalStart returns a pattern for the literal text that an anchored expression begins with.
+func literalStart(source string, ignoreCase bool) *Pattern {
+	isUnclear := hidesSigns.MatchString(source)
+	mayChoose := hasChoice(source) || isUnclear && strings.Contains(source, "|")
 	if end := strings.IndexAny(source, `\.[(*+?{$`); strings.HasPrefix(source, "^/") && end > 2 && !mayChoose {
 		if isUnclear || strings.ContainsAny(source[end:end+1], "*?{") { // its last character may be optional
 			end--
@@ -31,40 +109,4 @@ func Loosen(source string, ignoreCase bool) *Pattern {
 		}
 	}
 	return Must("^")
-}
-
-// withBacktracking turns possessive quantifiers and atomic groups into plain ones. They only keep a match from going back.
-func withBacktracking(source string) string {
-	var b strings.Builder
-	from := 0
-	for i := range signs(source) {
-		switch rest := source[i:]; {
-		case i < from:
-		case strings.HasPrefix(rest, "(?>"):
-			b.WriteString(source[from:i] + "(?:")
-			from = i + len("(?>")
-		case strings.ContainsAny(rest[:1], "*+?") && strings.HasPrefix(rest[1:], "+"):
-			b.WriteString(source[from : i+1])
-			from = i + len("++")
-		}
-	}
-	return b.String() + source[from:]
-}
-
-// continuesToken finds a beginning that would change what comes before it: a quantifier, or a further digit of an escape.
-var continuesToken = regexp.MustCompile(`^[*+?{[:xdigit:]]`)
-
-// withoutLookarounds removes the first few.
-func withoutLookarounds(source string) string {
-	for range 16 {
-		before, kind, _, after := cutLookaround(source)
-		if kind == "" {
-			break
-		}
-		if continuesToken.MatchString(after) {
-			before += "(?:)"
-		}
-		source = before + after
-	}
-	return source
 }

@@ -35,11 +35,16 @@ func TestOrigins_namesThePathsThatLeadToATarget(t *testing.T) {
 	}
 }
 
-func TestOrigins_ignoresTheGroupsOfAPatternThatLacksSome(t *testing.T) {
+func TestOrigins_missesNoPathOfALoosenedPattern(t *testing.T) {
 	t.Parallel()
-	origins := Loosen(`^/a(?=/(\w+))/\w+/(\w+)$`, false).Origins("/${1}", "", Must(`^/admin$`))
-	if !origins.Matches("/a/admin/b") {
-		t.Errorf("got %s", origins.Source)
+	for source, path := range map[string]string{
+		`^/a(?=/(\w+))/\w+/(\w+)$`: "/a/admin/b",
+		`^/a/(.*)(?=\.html)(?<!x)`: "/a/admin.html",
+		`^/(\w+)/\1$`:              "/admin/admin",
+	} {
+		if origins := Loosen(source, false).Origins("/${1}", "", Must(`^/admin$`)); !origins.Matches(path) {
+			t.Errorf("%s: got %s", source, origins.Source)
+		}
 	}
 }
 

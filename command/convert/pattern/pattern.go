@@ -26,7 +26,8 @@ type Pattern struct {
 	Heads    []Head
 	Anchored bool
 
-	lacksGroups bool // Loosen has removed some, so the others have wrong numbers
+	isLoose      bool  // it comes from Loosen
+	hiddenGroups []int // the captures whose expressions Loosen has removed
 
 	tree *syntax.Regexp
 	prog *syntax.Prog

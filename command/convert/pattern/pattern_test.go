@@ -1,6 +1,7 @@
 package pattern
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -54,12 +55,24 @@ func TestFromPCRE_namesItsDoubts(t *testing.T) {
 	}
 }
 
+func TestFromPCRE_countsTheCapturesOfALookahead(t *testing.T) {
+	t.Parallel()
+	p, err := FromPCRE(`^/(?!(api|static)/)(.*)$`, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.FindStringSubmatch("/a")[1:]; !slices.Equal(got, []string{"", "a"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestLoosen_matchesAtLeastAsMuch(t *testing.T) {
 	t.Parallel()
 	for source, want := range map[string]string{
-		`(?<!a)\.sql$`: `\.sql$`, `^/db/ab?(c)\1`: `^/db/a`, `^/a|(b)\1`: "^", `(?>a)\w++$`: `(?:a)\w+$`, `\pL`: "^",
-		`^/a[*+]b(?<=b)`: `^/a[*+]b`, `^/a\++(?<=.)`: `^/a\++`, `^/a[(?>](?<=.)`: `^/a[(?>]`, `^/ab(?<=b){2}`: `^/ab(?:){2}`, `^/ab\Q*+\E(?<=.)`: "^/a",
-		`^/ab(?#c)?c(?<=c)`: "^/a", `^/ab\E?c(?<=c)`: "^/a",
+		`(?<!a)\.sql$`: `\.sql$`, `^/db/ab?(c)\1`: `^/db/ab?(c).*`, `^/a|(b)\1+`: `^/a|(b).*`, `(?>a)\w++$`: `(?:a)\w+$`, `\pL`: ".*",
+		`^/a[*+]b(?<=b)`: `^/a[*+]b`, `^/a\++(?<=.)`: `^/a\++`, `^/a[(?>](?<=.)`: `^/a[(?>]`, `^/ab(?<=b){2}`: `^/ab`, `^/ab\Q*+\E(?<=.)`: `^/ab\*\+`,
+		`^/ab(?#c)?c(?<=c)`: "^/a", `^/ab\E?c(?<=c)`: "^/a", `(?x) a`: "^", `^/[]\p{L}]+/a`: `^/.*/a`, `^/(?!(a))(?!b)(c)`: `^/()(c)`,
+		`^/(.*)+$`: `^/(.*)+$`, `^/(?!a)?b`: `^/b`, `^/é?/a`: `^/.*/a`, `^/.{9}(?<!a)/b`: `^/.*/b`, `^/(?<n>a)\k<n>(?1)\g{-1}\cAb`: `^/(?<n>a).*b`,
 	} {
 		if _, err := FromPCRE(source, false); err == nil || Loosen(source, false).Source != want {
 			t.Errorf("%s: %v, %s", source, err, Loosen(source, false).Source)

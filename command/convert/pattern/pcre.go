@@ -29,6 +29,14 @@ func FromPCRE(source string, ignoreCase bool) (*Pattern, error) {
 	if !ok {
 		return nil, errNoForm
 	}
+	p, err := fromTokens(tokens, ignoreCase)
+	if err == nil && p.NumSubexp() > 0 && repeatsEmptyText(p.tree) {
+		return nil, errNoForm
+	}
+	return p, err
+}
+
+func fromTokens(tokens []token, ignoreCase bool) (*Pattern, error) {
 	tokens, hasByteRuns := spellByteRuns(tokens)
 	p, err := withLookahead(flagsFor(ignoreCase), textOf(tokens))
 	if err != nil {
@@ -82,11 +90,11 @@ func withLookahead(flags, source string) (*Pattern, error) {
 		return Compile(flags + source)
 	case kind == "(?=" && isLast:
 		return Compile(flags + before + "(?:" + inner + ")")
-	case kind != "(?!":
+	case kind != "(?!", repetition.MatchString(after):
 		return nil, errNoForm
 	}
 	if start, err := Compile(before + "$"); err == nil && start.Anchored && len(start.Heads) == 1 && !start.Heads[0].Open {
-		p, err := Compile(flags + before + after)
+		p, err := Compile(flags + before + strings.Repeat("()", countCaptures(inner)) + after) // later captures keep their numbers
 		if err != nil || !p.Anchored || hasChoice(after) {
 			return nil, errNoForm
 		}
@@ -135,6 +143,8 @@ func notBeginning(stem string, heads []Head) (list []string) {
 	return list
 }
 
+var lookarounds = []string{"(?!", "(?=", "(?<!", "(?<="}
+
 // cutLookaround finds the first lookahead or lookbehind. Its kind is its opening, or "" if there is none.
 func cutLookaround(source string) (before, kind, inner, after string) {
 	start, level := -1, 0
@@ -142,7 +152,7 @@ func cutLookaround(source string) (before, kind, inner, after string) {
 		if start >= 0 && source[i] == ')' && depth == level {
 			return source[:start], kind, source[start+len(kind) : i], source[i+1:]
 		}
-		for _, opening := range []string{"(?!", "(?=", "(?<!", "(?<="} {
+		for _, opening := range lookarounds {
 			if start < 0 && strings.HasPrefix(source[i:], opening) {
 				start, level, kind = i, depth, opening
 			}

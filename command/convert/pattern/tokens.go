@@ -25,6 +25,7 @@ const (
 	quantifier             // without the mark for a lazy one
 	high                   // one byte outside ASCII, which is its text
 	wide                   // a class that has all such bytes, such as "."
+	formless               // a part in PCRE that only Loosen accepts, such as a backreference
 )
 
 var (
@@ -46,8 +47,12 @@ type lexer struct {
 	isBroken bool
 }
 
+func newLexer(source string, ignoreCase, isRaw bool) *lexer {
+	return &lexer{rest: source, isRaw: isRaw, mayFold: ignoreCase || strings.Contains(source, "(?i")}
+}
+
 func tokensOf(source string, ignoreCase, isRaw bool) ([]token, bool) {
-	l := &lexer{rest: source, isRaw: isRaw, mayFold: ignoreCase || strings.Contains(source, "(?i")}
+	l := newLexer(source, ignoreCase, isRaw)
 	for l.rest != "" && !l.isBroken {
 		l.next()
 	}

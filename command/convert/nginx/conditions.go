@@ -110,8 +110,11 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 	applied := func(r request) []answer {
 		return slices.DeleteFunc(then(r), func(a answer) bool { return a.Status >= 500 && isAboutFiles })
 	}
-	answers, _ := c.leaveOut(r, denialNote(st.d, reason), nil, applied, skip)
-	return answers
+	answers, deniesAll := c.leaveOut(r, denialNote(st.d, reason), nil, applied, skip)
+	if needsFile := isAboutFiles && !strings.HasPrefix(st.d.Arg(0), "!"); deniesAll || needsFile { // such a file is taken to be missing
+		return answers
+	}
+	return c.withPathsToRulesDenied(r, append(st.body.rewrites(), st.body.jumpsBy(st.body.own["error_page"])...), answers)
 }
 
 // identifies finds the variables that have a client's address or name.

@@ -40,6 +40,7 @@ func (c *converter) guardedContent(r request) []answer {
 		r.passed.Allow, r.passed.Deny = guards.Allow, guards.Deny
 	}
 	var answers []answer
+	testsNoFile := false // try_files is left out
 	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
 		serve := func(r request) []answer { return c.tryFiles(r, guards, c.serveFiles) }
@@ -48,8 +49,9 @@ func (c *converter) guardedContent(r request) []answer {
 		answers = c.tryFiles(r, guards, func(r request, guards draft.Guards, names []string) answer {
 			return c.runScripts(r, guards, handler, names)
 		})
+		testsNoFile = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
 	case handler.Name == "proxy_pass":
-		answers = c.forward(r, guards, handler)
+		answers, testsNoFile = c.forward(r, guards, handler), true
 	default:
 		return []answer{r.respond(notKept)}
 	}
@@ -57,6 +59,9 @@ func (c *converter) guardedContent(r request) []answer {
 		if a.Status == 0 {
 			answers[i] = c.checkBypassed(r, a)
 		}
+	}
+	if testsNoFile {
+		return c.withPathsToRulesDenied(r, r.scope.jumpsBy(r.scope.linesOfFileTest()), answers)
 	}
 	return answers
 }
@@ -95,7 +100,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	}
 	if names != nil && first.runsOtherScript {
 		const reason = "a route cannot test a file and then run another script: remove try_files, or run the script that it finds"
-		if r.scope.leadsToRules([]*directive{d}) {
+		if r.scope.leadsToRules(r.scope.linesOfFileTest()) {
 			return []answer{r.deny(d, reason)}
 		}
 		first.Notes = append(first.Notes, note(d, "the script also runs if no candidate exists, because "+reason))

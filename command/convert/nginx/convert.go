@@ -74,6 +74,9 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 		c.err = fmt.Errorf("%s has no server and no location, so there is nothing to convert", file.Name)
 	}
 	if c.err == nil {
+		for _, s := range c.servers {
+			c.settleLoosened(s)
+		}
 		c.addSites(c.chooseListeners())
 	}
 	if c.err != nil {

@@ -328,14 +328,19 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri $uri/index.html; }`, admin, "/v1/admin/", "/v1/b/a"},
 		{`rewrite ^/old/(?<!x)(.*)$ /$1 last;`, admin, "/old/admin/ /admin/", "/old/a /a"},
 		{`rewrite ^/(?!api/)(?!static/)(.+)$ /sites/$host/$1 last;`, "location /sites/a.test/admin/ { deny all; } " + dots, "/admin/a", "/a /api/a"},
-		{`rewrite ^/(.+)(?<!\.css)$ /$cookie_a/$1 last;`, dots, "/.a", "/a /a.css"},
+		{`rewrite ^/(.+)(?<!\.css)$ /$cookie_a/$1 last;`, dots, "/.a /a", ""},
 		{`rewrite ^/shop/(?<!x) /app$uri last;`, "location /app/shop/admin/ { deny all; } " + dots, "/shop/admin/", "/shop/a /admin/"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$request_uri; }`, dots, "/v1/b/.a", "/v1/b/a"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { error_page 404 = /admin/a; }`, admin, "/v1/b/a", "/v1/a"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location ~ ^/b(/.*)$ { try_files $uri $1; }`, admin, "/v1/b/admin/ /v1/b/b/b/admin/", "/v1/b/a"},
 		{`rewrite ^/b/(?<!x)(.*)$ /c/$1; rewrite ^/c/a /admin/a last;`, admin, "/b/a", "/b/b"},
 		{`rewrite "^/[a-z]{2}(/.*)$" $1; rewrite ^/backend/(.*)$ /admin/$1;`, admin, "/en/backend/ /en/admin/", "/en/ /en/a"},
-		{`rewrite (.)\1(.*) /$2 last;`, admin, "/admin/", "/a"},
+		{`rewrite (.)\1(.*) /$2 last;`, admin, "/admin/ /aaadmin/", "/a"},
+		{`rewrite ^/(\w+)/\1/(.*)$ /$2 last;`, admin, "/a/a/admin/", "/a /a/a/b"},
+		{`rewrite ^/(?!(api|static)/)(?!x)(.*)$ /a/$2 last;`, "location /a/admin/ { deny all; } " + dots, "/admin/", "/b /api/b"},
+		{`rewrite ^/v\d/(.*)$ /$1 last; error_page 404 = /c$uri; location /b/ { expires 1h; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/b/a"},
+		{`location ~ ^/b/(?<!x) { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/b/admin/", "/b/a"},
+		{`if ($request_uri ~ (?<!x)b) { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/b/admin/", "/b/a /a"},
 	} {
 		result := mustConvert(t, fmt.Sprintf(site, c.rewrite, c.guard))
 		for want, paths := range map[string]string{"403": c.denied, prefixDir + "html": c.open} {

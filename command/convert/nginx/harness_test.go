@@ -10,9 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/gate"
+	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/nginxconf"
@@ -52,8 +55,9 @@ func messages(result draft.Result) string {
 
 // routes are a converted configuration as the proxy sees it.
 type routes struct {
-	table   *route.Table
-	written []route.Route
+	table    *route.Table
+	written  []route.Route
+	resolves bool // ask also applies the rules for a new path, and gives 404 for all that does not reach the service "app"
 }
 
 func load(t *testing.T, result draft.Result) *routes {
@@ -73,7 +77,7 @@ func load(t *testing.T, result draft.Result) *routes {
 			r.Allow, r.Deny, r.BasicAuth.File, r.ForwardAuth.URL, r.RateLimit.Requests = nil, nil, "", "", 1
 		}
 	}
-	return &routes{route.NewTable(counting, nil), loaded.Runtime.Routes}
+	return &routes{table: route.NewTable(counting, nil), written: loaded.Runtime.Routes}
 }
 
 // counter is gate.Checks for routes that have only rate limits.
@@ -112,7 +116,17 @@ func (all *routes) ask(request string) string {
 	var g gate.Gate
 	var counted counter
 	g.Begin(gate.Request{Site: &site, Route: m, Query: q.Query, Checks: &counted})
-	if refusal, ok := errors.AsType[*gate.Refusal](g.Admit()); ok {
+	err := g.Admit()
+	if err == nil && all.resolves && m.Respond.Status == 0 {
+		var target resolve.Target
+		r := resolve.Request{Resolver: resolve.New(nil, 0, hclog.NewNullLogger()), HTTP: &q, Site: &site, Route: m, Memory: &resolve.Memory{}, MayWait: true}
+		r.Service = resolve.Service{Exists: strings.HasPrefix(m.Service, "app"), MayServeFiles: true}
+		if !r.Service.Exists || r.Resolve(&target) != nil || target.Outcome != resolve.Forward {
+			return "404"
+		}
+		_, err = g.Authorize(&target)
+	}
+	if refusal, ok := errors.AsType[*gate.Refusal](err); ok {
 		return fmt.Sprint(refusal.Route.Respond.Status)
 	}
 	var parts []string

@@ -13,22 +13,71 @@ import (
 
 // mustNotBeLeftOut reports whether a location may keep requests out: by itself, by what it inherits, or by where it sends them.
 func (c *converter) mustNotBeLeftOut(l *scope) bool {
-	return l.mayReject() || l.parent.hasRules() || c.turnsClientsAway(l) || l.leadsToRules(l.d.Block)
+	return l.mayReject() || l.parent.hasRules() || c.turnsClientsAway(l) || l.leadsToRules(l.lines()) || slices.ContainsFunc(l.regexes, c.mustNotBeLeftOut)
 }
 
 // guardsOtherwise reports whether a location keeps a request out by something that is no rule in a route. What the request meets on
 // its own way does not count.
 func (c *converter) guardsOtherwise(r request, l *scope) bool {
-	met := []*scope{r.scope.location()}
-	for _, d := range r.scope.fallbacks() {
-		met = append(met, r.server.locationsAfter(d)...)
+	met, lines := []*scope{r.scope.location()}, l.fallbacks()
+	if r.scope != r.server.scope { // otherwise it may still get any location
+		own := r.scope.fallbacks()
+		met = append(met, r.server.locationsAfter(r.scope.lineForMissingFile())...)
+		lines = slices.DeleteFunc(lines, func(d *directive) bool { return slices.Contains(own, d) })
 	}
-	return c.turnsClientsAway(l) || l.leadsToRules(l.fallbacks(), met...)
+	return c.turnsClientsAway(l) || l.leadsToRules(lines, met...)
 }
 
-// fallbacks returns a scope's own lines that may send a request elsewhere once it has passed the rules.
+// fallbacks returns the lines that may send a request elsewhere once it has passed a scope's rules.
 func (s *scope) fallbacks() []*directive {
-	return slices.Concat(s.own["try_files"], s.own["error_page"])
+	lines := slices.Concat(s.own["try_files"], s.own["error_page"], s.inheritedPages())
+	for _, st := range s.script.general {
+		if st.body != nil {
+			lines = append(lines, st.body.own["error_page"]...)
+		}
+	}
+	return lines
+}
+
+// lines returns a location's block, with the error pages that it inherits.
+func (l *scope) lines() []*directive { return slices.Concat(l.d.Block, l.inheritedPages()) }
+
+// inheritedPages returns the error_page lines around a scope that are for errors of its files or its application.
+func (s *scope) inheritedPages() (pages []*directive) {
+	handler := s.handlerInForce()
+	switch {
+	case s.own["error_page"] != nil:
+		return nil
+	case handler == nil:
+		pages = []*directive{s.errorPage(403), s.errorPage(405)} // for a directory, and for a method
+	case s.isOn(strings.TrimSuffix(handler.Name, "_pass") + "_intercept_errors"):
+		return s.all("error_page")
+	}
+	if d := s.errorPage(404); d == s.lineForMissingFile() {
+		pages = append(pages, d)
+	}
+	return slices.DeleteFunc(unique(pages), func(d *directive) bool { return d == nil })
+}
+
+// lineForMissingFile returns the try_files or error_page that says what becomes of a request whose file does not exist, or nil.
+func (s *scope) lineForMissingFile() *directive {
+	tries := s.own["try_files"]
+	if tries == nil && s.handlerInForce() != nil {
+		return nil
+	}
+	if tries != nil && !slices.Contains(tries[0].Args, "=404") {
+		return tries[0]
+	}
+	return s.errorPage(404)
+}
+
+// linesOfFileTest returns a scope's try_files, and the error_page that it gives a missing file to.
+func (s *scope) linesOfFileTest() []*directive {
+	tries, last := s.own["try_files"], s.lineForMissingFile()
+	if tries == nil || last == nil {
+		return tries
+	}
+	return unique([]*directive{tries[0], last})
 }
 
 // turnsClientsAway reports whether a location has a condition that sends some clients elsewhere, as to a login.
@@ -58,7 +107,7 @@ func (s *scope) leadsToRules(lines []*directive, known ...*scope) bool {
 		}
 		for _, l := range s.server.locationsAfter(d) {
 			if !slices.Contains(known, l) {
-				known, lines = append(known, l), append(lines, l.d.Block...)
+				known, lines = append(known, l), append(lines, l.lines()...)
 			}
 		}
 	}
@@ -78,6 +127,8 @@ func isFileCheck(d *directive) bool {
 func (s *server) locationsAfter(d *directive) (list []*scope) {
 	target, newStatus := pageOf(d) // it is the last argument of try_files too
 	switch {
+	case d == nil:
+		return nil
 	case d.Name == "rewrite" && (&step{d: d}).redirectStatus() == 0 && d.Arg(2) != "break":
 		target = d.Arg(1)
 	case d.Name != "try_files" && (d.Name != "error_page" || !takesStatusOfPage(newStatus)):

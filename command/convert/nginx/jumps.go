@@ -80,21 +80,44 @@ func (j jump) laterRewrites() []jump {
 }
 
 // jumps returns a location's rewrites and fallbacks, and those of the named locations that it falls back to.
-func (l *scope) jumps() (jumps []jump) {
-	for list, i := []*scope{l}, 0; i < len(list); i++ {
-		s := list[i]
-		jumps = append(jumps, s.rewrites()...)
-		for _, d := range s.fallbacks() {
+func (l *scope) jumps() []jump { return append(l.rewrites(), l.jumpsBy(l.fallbacks())...) }
+
+// jumpsBy returns those of some of a scope's fallbacks. For one that names a location, it returns that location's jumps.
+func (s *scope) jumpsBy(fallbacks []*directive) (jumps []jump) {
+	var named []*scope
+	add := func(in *scope, lines []*directive) {
+		for _, d := range lines {
 			switch target, newStatus := pageOf(d); {
 			case d.Name == "error_page" && !takesStatusOfPage(newStatus):
 			case strings.HasPrefix(target, "@"):
-				list = unique(append(list, s.server.locationsAfter(d)...))
+				named = unique(append(named, s.server.locationsAfter(d)...))
 			case strings.HasPrefix(target, "/"), strings.HasPrefix(target, "$"):
-				jumps = append(jumps, newJump(d, s, cmp.Or(s.re, anyPath), target))
+				jumps = append(jumps, in.fallbackJump(d, target))
 			}
 		}
 	}
+	add(s.location(), fallbacks)
+	for i := 0; i < len(named); i++ { // the list grows
+		jumps = append(jumps, named[i].rewrites()...)
+		add(named[i], named[i].fallbacks())
+	}
 	return jumps
+}
+
+// fallbackJump returns the jump of a location's try_files or error_page.
+func (l *scope) fallbackJump(d *directive, target string) jump {
+	j := newJump(d, l, cmp.Or(l.re, anyPath), target)
+	if j.from == wholePath && changesPathInPlace(l.d.Block) { // $uri is no longer the path that got the location
+		j.from, j.to = j.takes, strings.ReplaceAll(j.to, "${1}", unknown("uri"))
+	}
+	return j
+}
+
+// changesPathInPlace reports whether a location's block has a rewrite after which a request stays there.
+func changesPathInPlace(block []*directive) bool {
+	return slices.ContainsFunc(block, func(d *directive) bool {
+		return d.Name == "rewrite" && d.Arg(2) == "break" || d.Name == "if" && changesPathInPlace(d.Block)
+	})
 }
 
 // rewritesToRules reports whether a location's rewrites lead to rules, whatever values their variables have.
@@ -124,7 +147,7 @@ func (c *converter) locationsOfNewPath(r request) (usual *scope, others []*scope
 		}
 	}
 	usual, regexes := r.server.descend(lead, false)
-	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, paths) }); i >= 0 {
+	if i := slices.IndexFunc(regexes, func(l *scope) bool { return c.Covers(l.re, paths) && !slices.Contains(r.server.loosened, l) }); i >= 0 {
 		usual, regexes = regexes[i], slices.Concat(regexes[:i], regexes[i].regexes)
 	}
 	add(regexes)

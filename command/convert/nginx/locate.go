@@ -113,6 +113,7 @@ func (c *converter) tryFirst(r request, choices []choice) (answers []answer, res
 				return []answer{c.denyUnjoined(unsure, first, p)}
 			default:
 				r = r.with(note(l.d, "the location is left out: its pattern cannot be joined with that of the one around it: write one for both by hand"))
+				return c.denyJumpsOf(unsure, l)
 			}
 			return nil
 		})

@@ -57,13 +57,18 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 	}
 }
 
-// settleLoosened denies the locations whose expressions have no form in RE2 if they are guards, and leaves the others out.
+// settleLoosened denies the locations whose expressions have no form in RE2 if they are guards. It leaves the others out, except
+// for the paths that they may lead to rules.
 func (c *converter) settleLoosened(s *server) {
 	for _, l := range s.loosened {
 		if !c.mustNotBeLeftOut(l) {
-			l.parent.regexes = slices.DeleteFunc(l.parent.regexes, func(o *scope) bool { return o == l })
 			c.report(l.d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
-			continue
+			guarded := c.pathsToRulesBelow(request{server: s, listener: &listener{tls: true}}, l)
+			if clear(s.jumpsToRules); guarded == nil {
+				l.parent.regexes = slices.DeleteFunc(l.parent.regexes, func(o *scope) bool { return o == l })
+				continue
+			}
+			l.re, l.script = cmp.Or(pattern.Union(guarded), l.re), script{}
 		}
 		l.guards, l.own["location"], l.regexes = append(l.guards, l.d), []*directive{l.d}, nil
 		c.out.Notes = append(c.out.Notes, denialNote(l.d, whyLost(l.d)))

@@ -13,17 +13,21 @@ import (
 
 // jumpKey identifies a result of pathsToRules.
 type jumpKey struct {
-	d      *directive
-	passed string // the key of the guards
+	d           *directive
+	in          *scope // several locations may inherit an error_page
+	passed      string // the key of the guards
+	inErrorPage bool
 }
 
 // pathsToRules returns patterns for the paths that a jump may lead to rules, other than those that they have passed. It ignores
 // the rules that all its new paths meet, such as those of a fixed target. Callers find those by a trial or by leadsToRules.
 func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found []*pattern.Pattern) {
-	if isFixed(j.to) {
+	isPage := j.d.Name == "error_page"
+	if isFixed(j.to) || isPage && r.inErrorPage {
 		return nil
 	}
-	key, all := jumpKey{j.d, draft.Key(passed)}, []*pattern.Pattern{j.takes}
+	r.inErrorPage = r.inErrorPage || isPage && !j.in.isOn("recursive_error_pages")
+	key, all := jumpKey{j.d, j.in, draft.Key(passed), r.inErrorPage}, []*pattern.Pattern{j.takes}
 	if known, ok := r.server.jumpsToRules[key]; ok || !r.server.isGuarded() {
 		return known
 	}
@@ -88,6 +92,17 @@ func (c *converter) pathsToRulesIn(r request, l *scope, passed draft.Guards) (pa
 	return paths
 }
 
+// pathsToRulesBelow is pathsToRulesIn for a location with a regular expression, and for all within it.
+func (c *converter) pathsToRulesBelow(r request, l *scope) []*pattern.Pattern {
+	paths := c.pathsToRulesIn(r, l, r.passed)
+	for _, inner := range l.regexes {
+		for _, p := range c.pathsToRulesBelow(r, inner) {
+			paths = append(paths, c.limitedTo(l.re, p))
+		}
+	}
+	return paths
+}
+
 // limitedTo returns a pattern for at least those paths that match both a limit and p. If that is all of the limit's, it returns the limit.
 func (c *converter) limitedTo(limit, p *pattern.Pattern) *pattern.Pattern {
 	if c.Covers(p, limit) {
@@ -96,36 +111,45 @@ func (c *converter) limitedTo(limit, p *pattern.Pattern) *pattern.Pattern {
 	return cmp.Or(c.Both(nil, limit, p), p)
 }
 
-// withPathsToRulesDenied returns the answers for requests without a rewrite that is left out. It denies those that the rewrite may lead
+// withPathsToRulesDenied returns the answers for requests without some jumps that are left out. It denies those that a jump may lead
 // to rules that their usual answers lack.
-func (c *converter) withPathsToRulesDenied(r request, st *step, usual []answer) []answer {
-	j, isJump := r.scope.jumpOf(st)
-	if !isJump || r.isTrial || r.isIndex {
+func (c *converter) withPathsToRulesDenied(r request, lost []jump, usual []answer) []answer {
+	if r.isTrial || r.isIndex {
 		return usual
 	}
-	var targets []*pattern.Pattern
-	for _, a := range usual {
-		if !a.isError() {
-			targets = unique(append(targets, c.pathsToRules(r, j, a.Guards)...))
+	for _, j := range lost {
+		var targets, denied []*pattern.Pattern
+		for _, a := range usual {
+			if !a.isError() {
+				targets = unique(append(targets, c.pathsToRules(r, j, a.Guards)...))
+			}
 		}
-	}
-	var denied []*pattern.Pattern
-	for _, target := range c.overlapping(c.pathsOf(r), targets) {
-		if st.re == nil && len(st.wide.Lead) <= len("/") && c.Covers(target, st.wide) { // one untranslatable line does not close the site
+		for _, target := range c.overlapping(c.pathsOf(r), targets) {
+			if paths := c.clientPathsFor(r, target); c.letsSomePass(r, usual, paths) {
+				denied = append(denied, paths)
+			}
+		}
+		if denied == nil {
 			continue
 		}
-		if paths := c.clientPathsFor(r, target); c.letsSomePass(r, usual, paths) {
-			denied = append(denied, paths)
+		denial := r.denyNewPath(j.d, "those that the line may lead to further rules, since no route applies it")
+		if denial.Pattern = pattern.Union(denied); denial.Pattern == nil {
+			denial.Pattern, usual = r.pattern, nil
+		}
+		usual = append([]answer{denial}, usual...)
+	}
+	return usual
+}
+
+// denyJumpsOf rejects those requests that a location which is left out may lead to rules.
+func (c *converter) denyJumpsOf(r request, l *scope) (denials []answer) {
+	for _, target := range c.pathsToRulesIn(r, l, r.passed) {
+		denial := r.denyNewPath(l.d, "those that the location may lead to further rules, since no route has it")
+		if denial.Pattern = cmp.Or(c.clientPathsFor(r, target), r.pattern); denial.Pattern != pattern.Nothing {
+			denials = append(denials, denial)
 		}
 	}
-	if denied == nil {
-		return usual
-	}
-	denial := r.denyNewPath(st.d, "those that the rewrite may lead to further rules, since no route applies it")
-	if denial.Pattern = pattern.Union(denied); denial.Pattern == nil {
-		denial.Pattern, usual = r.pattern, nil
-	}
-	return append([]answer{denial}, usual...)
+	return denials
 }
 
 // clientPathsFor returns a pattern for at least those requests whose present path matches a target, or nil for all.

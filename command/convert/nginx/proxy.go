@@ -62,7 +62,7 @@ func (c *converter) forwardPath(r request, guards draft.Guards, pass *directive,
 	scheme, address, uri := cutURL(url)
 	l := r.scope.location()
 	r = c.checkForwardedSlashes(r)
-	if d := r.scope.own["try_files"]; r.scope.leadsToRules(d) {
+	if d := r.scope.linesOfFileTest(); r.scope.leadsToRules(d) {
 		return r.deny(d[0], "a route cannot reject a missing file and pass the others on: remove try_files, and let the application decide")
 	} else if d != nil {
 		r = r.with(note(d[0], "every request reaches the application, whether its file exists or not: add files to the route if that matters"))

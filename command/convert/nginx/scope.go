@@ -96,7 +96,7 @@ const compressesMore = "Rondel compresses text, JSON, XML, scripts and fonts on 
 func (c *converter) readKept(s *scope, d *directive) {
 	switch d.Name {
 	case "server":
-		c.settleLoosened(c.readScope(d, s).server)
+		c.readScope(d, s)
 	case "location":
 		c.readLocation(d, s)
 	case "limit_except":

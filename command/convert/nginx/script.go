@@ -208,7 +208,9 @@ func (c *converter) skipRewrite(r request, st *step, reason string, next, done w
 			what += " for a path that has already changed, such as to a directory's index"
 		}
 		c.report(st.d, what+": "+reason)
-		answers = c.withPathsToRulesDenied(r, st, answers)
+		if j, isJump := r.scope.jumpOf(st); isJump {
+			answers = c.withPathsToRulesDenied(r, []jump{j}, answers)
+		}
 	}
 	return answers
 }

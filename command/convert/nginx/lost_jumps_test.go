@@ -1,0 +1,74 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+const toApp = "proxy_pass http://app;"
+
+// waysToALogin returns lines of a server that lead /b/s/a to /c/b/s/a or to @staff, in forms that can and cannot be translated.
+func waysToALogin() (ways []string) {
+	rewrites := []string{
+		"rewrite ^/b/ /c/b/s/a last;", "rewrite ^/b/ /c$uri last;", "rewrite ^/b/(.*)$ /c/b/$1 last;",
+		"rewrite ^/b/(?<!x)(.*)$ /c/b/$1 last;", "rewrite ^/(?!(x)/)b/(.*)$ /c/b/$2 last;",
+	}
+	var tries, pages []string
+	for _, target := range []string{"/c$uri", "/c/b/s/a", "@staff"} {
+		tries, pages = append(tries, "try_files $uri "+target+";"), append(pages, "error_page 404 = "+target+";")
+	}
+	others := []string{
+		"try_files $uri /c$uri; " + toApp, "try_files $uri =404; error_page 404 = @staff; " + toApp,
+		"rewrite ^/b/(.*)$ /c/b/$1 break; try_files $uri $uri;", "if ($uri ~ (?<!x)b) { error_page 404 = /c$uri; }",
+	}
+	for _, location := range []string{
+		"location /b/ { LINE }",
+		"location ~ ^/b/ { LINE }",
+		"location ~ ^/b/(?<!x) { LINE }",
+		"location ~ ^/b/(?<!x) { location ~ /s/ { LINE } }",
+		`location ~ ^/b/\w+/ { ` + toApp + ` location ~ /\w/\w/\w+\b { LINE } }`,
+		"location /b/ { try_files $uri @b; } location @b { LINE }",
+	} {
+		for _, line := range slices.Concat(rewrites, tries, pages, others) {
+			ways = append(ways, strings.Replace(location, "LINE", line, 1))
+		}
+		for _, inherited := range pages {
+			ways = append(ways, inherited+" "+strings.Replace(location, "LINE", "expires 1h;", 1))
+		}
+	}
+	for _, condition := range []string{"$request_length ~ .", "$request_uri ~ (?<!x)b", "$uri ~ (?<!x)b", "!-f /copy$uri"} {
+		for _, line := range rewrites {
+			ways = append(ways, "location /b/ { if ("+condition+") { "+line+" } "+toApp+" }")
+		}
+	}
+	return ways
+}
+
+// The result may replace the login by an error, but the application must not get the request without it.
+func TestConvert_losesNoRuleBehindAJump(t *testing.T) {
+	t.Parallel()
+	const login = "auth_basic a; auth_basic_user_file /u; " + toApp
+	const site = "server { root /none; location / { " + toApp + " } location /c/b/s/ { " + login + " } location @staff { " + login + " }\n"
+	type entrance struct{ lines, prefix string } // the lines remove the prefix
+	entrances := []entrance{
+		{`rewrite ^/v1/(.*)$ /$1 last;`, "/v1"},
+		{`rewrite ^/v\d/(.*)$ /$1 last;`, "/v1"},
+		{`location ~ ^/v\d/ { rewrite ^/v\d/(.*)$ /$1 last; }`, "/v1"},
+		{`location ~ ^/v\d(/.*)$ { try_files $uri $1; }`, "/v1"},
+		{`rewrite ^/(\d)/\1/(.*)$ /$2 last;`, "/1/1"},
+		{`rewrite "^/(?!(a|b|c)/)(?!x)\p{Ll}\d/(.*)$" /$2 last;`, "/v1"},
+	}
+	for i, way := range waysToALogin() {
+		for _, e := range []entrance{{}, entrances[i%len(entrances)]} { // all pairs would take a minute
+			routes := load(t, mustConvert(t, site+e.lines+"\n"+way+"}"))
+			routes.resolves = true
+			if got := routes.ask(e.prefix + "/b/s/a"); !strings.HasPrefix(got, "login") && !slices.Contains([]string{"403", "404", "501"}, got) {
+				t.Errorf("%s %s: the request gets %s", e.lines, way, got)
+			}
+			if got := routes.ask("/a"); !strings.HasPrefix(got, "app") {
+				t.Errorf("%s %s: /a gets %s", e.lines, way, got)
+			}
+		}
+	}
+}

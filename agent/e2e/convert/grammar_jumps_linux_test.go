@@ -25,12 +25,17 @@ func (g *generator) moved() string {
 	}
 	form := pick(g, "^P/(.*)$ T/$1", "^P/(.*)$ T/$1", "^P/(.*) T/$1", "^P(/.*)$ T$1", "^P/(.+)$ T/$1", `^P/([^/]+)$ T/$1`, `^P/([a-z./]+)$ T/$1`, `^P/([\w./]+)$ T/$1`, "^P/(.+)/$ T/$1",
 		"^(?:P|/former)/(.*)$ T/$1", `^P/(.+)\.(txt|css)$ T/$1.$2`, "^P/ T/page", `^P/(\w+)(.*)$ T/$1$2`, "^P/([^/]+)(/.*)?$ T/$1$2", "^P/(.+)?$ T/$1",
-		"^P/([^/]+)/(.*)$ T/$1/$2", "^P/([^/]+)/(.*)$ T/$2/$1", "^P/(?<!x)(.*)$ T/$1", `^P\d*(/.*)$ T$1`)
+		"^P/([^/]+)/(.*)$ T/$1/$2", "^P/([^/]+)/(.*)$ T/$2/$1", "^P/(?<!x)(.*)$ T/$1", `^P\d*(/.*)$ T$1`,
+		"^P/(?!(x|y)/)(.*)$ T/$2", `^P(/)\1?(.*)$ T/$2`)
 	rewrite := "rewrite " + strings.NewReplacer("P", prefix, "T", to).Replace(form)
 	if g.oneIn(3) {
 		target += "\n  " + g.movedAgain(prefix)
 	}
-	switch g.IntN(7) {
+	switch g.IntN(9) {
+	case 4: // the location cannot be translated
+		return fmt.Sprintf("location ~ ^%s/(?<!x) { %s last; }", prefix, rewrite) + target
+	case 5: // the condition cannot
+		return fmt.Sprintf("if ($uri ~ (?<!x)%s/) { %s last; }", prefix, rewrite) + target
 	case 2:
 		return fmt.Sprintf("location ~ ^%s/ { %s last; }", prefix, rewrite) + target
 	case 3:
@@ -89,6 +94,7 @@ func (g *generator) fallback(hasScripts bool) string {
 func (g *generator) errorPage() string {
 	return pick(g, "error_page 404 /404.html;", "error_page 404 /404.html;\n  location = /404.html { internal; }", "error_page 403 =404 /404.html;",
 		"error_page 500 502 503 504 /50x.html;\n  location = /50x.html { root /srv/errors; }", "error_page 404 =200 /index.html;",
+		"error_page 404 = /admin$uri;",
 		"error_page 403 404 /errors/denied.html;", "error_page 401 /401.html; error_page 403 /403.html; error_page 413 /413.html;",
 		"error_page 401 https://login.test/;", "error_page 403 = @login;\n  location @login { return 302 /login; }",
 		"error_page 401 410 /other.html;\n  location = /other.html { "+g.guard("/")+" }")

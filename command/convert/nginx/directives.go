@@ -42,10 +42,10 @@ var table = []row{
 	{effect: harmless, names: "brotli* charset_map gunzip* gzip_* zstd*"},
 	{effect: harmless, names: `ssl_buffer_size ssl_ciphers ssl_client_certificate ssl_conf_command ssl_crl ssl_dhparam ssl_early_data ssl_ecdh_curve
 		ssl_password_file ssl_prefer_server_ciphers ssl_session_* ssl_stapling* ssl_trusted_certificate ssl_verify_depth`},
-	{effect: harmless, names: `proxy_buffer* proxy_busy_buffers_size proxy_connect_timeout proxy_force_ranges proxy_headers_hash_* proxy_http_version
+	{effect: harmless, names: `proxy_buffer* proxy_busy_buffers_size proxy_connect_timeout proxy_headers_hash_* proxy_http_version
 		proxy_ignore_* proxy_max_temp_file_size proxy_next_upstream* proxy_socket_keepalive
 		proxy_ssl_ciphers proxy_ssl_protocols proxy_ssl_server_name proxy_ssl_session_reuse proxy_ssl_verify_depth proxy_temp_*`},
-	{effect: harmless, names: `fastcgi_buffer* fastcgi_busy_buffers_size fastcgi_connect_timeout fastcgi_force_ranges fastcgi_ignore_* fastcgi_keep_conn
+	{effect: harmless, names: `fastcgi_buffer* fastcgi_busy_buffers_size fastcgi_connect_timeout fastcgi_ignore_* fastcgi_keep_conn
 		fastcgi_max_temp_file_size fastcgi_next_upstream* fastcgi_socket_keepalive fastcgi_temp_*`},
 	// These only adjust a directive that is reported, or define a variable that is reported where it is used.
 	{effect: harmless, names: `autoindex_* dav_access fastcgi_cache_* fastcgi_no_cache geo geoip* grpc_* limit_conn_* limit_rate_after lua_* memcached_* proxy_cache_*
@@ -69,6 +69,7 @@ var table = []row{
 	{lost, "charset source_charset", "files are declared as UTF-8 unless they are HTML, and no text is recoded: headers.charset declares the text that has no charset", "off"},
 	{lost, "charset_types override_charset", "headers.charset holds for nginx's default types, and only if a response has no charset", "off"},
 	{lost, "etag", `files keep their ETag: set ETag = "" in headers.response`, "on"},
+	{lost, "proxy_force_ranges fastcgi_force_ranges", "a client gets a part of a response only if the application supports ranges itself", "off"},
 	{lost, "mirror", "requests are not copied", "off"},
 	{lost, "mp4 flv slice", "files are sent as they are, with ranges", ""},
 	{lost, "dav_methods dav_ext_methods", "files cannot be changed: Rondel has no WebDAV", "off"},
@@ -102,6 +103,7 @@ var rows = func() map[string]row {
 // rowsByArgument has the first arguments with which a harmless directive is not.
 var rowsByArgument = map[string]row{
 	"gzip_static always":          {effect: lost, differs: "a compressed copy is sent only if its original exists, and only to clients that accept it: keep the originals"},
+	"if_modified_since off":       {effect: lost, differs: "a client that has the current file can still get 304: to prevent that, send it with \"Cache-Control: no-store\""},
 	"max_ranges 0":                {effect: lost, differs: "clients can still ask for parts of a file"},
 	"ssl_conf_command VerifyMode": {effect: guard, differs: "Rondel does not ask for client certificates"},
 }

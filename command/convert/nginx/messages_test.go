@@ -223,6 +223,8 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{`auth_basic A; auth_basic_user_file /u; if ($closed) { return 403; } error_page 404 /404.html; location /a/ { return 404; }`, "{status}.html", "the login of the page", ""},
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive  = false", "", ""},
 		{"max_ranges 0;", "", "can still ask for parts", ""},
+		{"proxy_force_ranges on;", "", "supports ranges itself", ""},
+		{"if_modified_since off;", "", "can still get 304", ""},
 		{`location / { auth_request /b; } location = /b { internal; proxy_set_header X-Forwarded-Proto $http_x_forwarded_proto; proxy_pass http://127.0.0.1:4180; }`,
 			"forward_auth", "", "trusted_proxies"},
 		{`location ~ ^/a/[a-z/]*\.html$ { expires 1h; } location ~ \.html$ { deny all; }`, "403", "nginx gives that file the location", ""},

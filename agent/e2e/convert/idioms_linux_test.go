@@ -374,3 +374,17 @@ func TestIdioms_aCutPrefixOpensNoOtherWay(t *testing.T) {
 		}
 	}
 }
+
+func TestIdioms_aVariableThatIsNotSetIsEmpty(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, site := range []string{
+		"if ($args ~ ver=) { set $cache max-age=60; } add_header Cache-Control $cache; location / { try_files $uri =404; }",
+		"location /a/ { set $room a; proxy_set_header X-Room $room; proxy_pass " + application1 + "; } location / { proxy_set_header X-Room r$room; proxy_pass " + application1 + "; }",
+		"location /a/ { set $room a; return 204; } location ~ \\.php$ { " + runPHP + " fastcgi_param ROOM r$room; }",
+	} {
+		if r := compareWithPaths(t, site, "/a.txt", "/a.txt?ver=1", "/a/b", "/a.php"); r.Verdict != same || len(r.Messages) > 0 {
+			t.Errorf("%s\n%s\n%s", site, r, r.Output)
+		}
+	}
+}

@@ -111,7 +111,8 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 		return slices.DeleteFunc(then(r), func(a answer) bool { return a.Status >= 500 && isAboutFiles })
 	}
 	answers, deniesAll := c.leaveOut(r, denialNote(st.d, reason), nil, applied, skip)
-	if needsFile := isAboutFiles && !strings.HasPrefix(st.d.Arg(0), "!"); deniesAll || needsFile { // such a file is taken to be missing
+	onlyIfFileExists := isAboutFiles && !strings.HasPrefix(st.d.Arg(0), "!") // that file is never sent, and others have no rules
+	if deniesAll || onlyIfFileExists {
 		return answers
 	}
 	return c.withPathsToRulesDenied(r, append(st.body.rewrites(), st.body.jumpsBy(st.body.own["error_page"])...), answers)

@@ -40,18 +40,18 @@ func (c *converter) guardedContent(r request) []answer {
 		r.passed.Allow, r.passed.Deny = guards.Allow, guards.Deny
 	}
 	var answers []answer
-	testsNoFile := false // try_files is left out
+	skipsTryFiles := false
 	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
 		serve := func(r request) []answer { return c.tryFiles(r, guards, c.serveFiles) }
 		answers = c.byDefaultType(r, func(r request) []answer { return c.byIndexConditions(r, serve) })
 	case handler.Name == "fastcgi_pass":
 		answers = c.tryFiles(r, guards, func(r request, guards draft.Guards, names []string) answer {
-			return c.runScripts(r, guards, handler, names)
+			return c.runScripts(c.withUnsetVariablesEmpty(r), guards, handler, names)
 		})
-		testsNoFile = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
+		skipsTryFiles = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
 	case handler.Name == "proxy_pass":
-		answers, testsNoFile = c.forward(r, guards, handler), true
+		answers, skipsTryFiles = c.forward(r, guards, handler), true
 	default:
 		return []answer{r.respond(notKept)}
 	}
@@ -60,7 +60,7 @@ func (c *converter) guardedContent(r request) []answer {
 			answers[i] = c.checkBypassed(r, a)
 		}
 	}
-	if testsNoFile {
+	if skipsTryFiles {
 		return c.withPathsToRulesDenied(r, r.scope.jumpsBy(r.scope.linesOfFileTest()), answers)
 	}
 	return answers

@@ -40,7 +40,7 @@ type converter struct {
 	scriptNotes map[*scope][]draft.Note // see checkScriptDirectories
 	spellings   map[string]string       // how the file writes each variable
 	isUsed      map[string]bool         // variables that are no flags
-	definedBy   map[string]string       // the directive that defines a variable: map, geo or split_clients
+	definedBy   map[string]string       // the directive other than set that defines a variable, such as map or geo
 	rateUsers   map[string]*scope       // the first location that counts for each zone of limit_req
 
 	isUnderscoreAName bool // see hasUnderscoreApart

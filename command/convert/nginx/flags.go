@@ -44,7 +44,7 @@ func (c *converter) findUses(block []*directive) {
 		for i, arg := range d.Args {
 			isName := i == 0 && (d.Name == "set" || d.Name == "if") || i == 1 && d.Name == "map"
 			for _, group := range namedGroup.FindAllStringSubmatch(arg, -1) {
-				c.isUsed[nameOf(group[1])] = true
+				c.isUsed[nameOf(group[1])], c.definedBy[nameOf(group[1])] = true, d.Name
 			}
 			for _, written := range variable.FindAllString(arg, -1) {
 				c.spellings[usualName(written)] = written
@@ -53,6 +53,9 @@ func (c *converter) findUses(block []*directive) {
 		}
 		if d.Name == "map" || d.Name == "geo" || d.Name == "split_clients" {
 			c.definedBy[nameOf(d.Arg(max(len(d.Args)-1, 0)))] = d.Name
+		}
+		if strings.HasSuffix(d.Name, "_set") || strings.HasPrefix(d.Name, "set_") { // as auth_request_set and set_by_lua
+			c.definedBy[nameOf(d.Arg(0))] = d.Name
 		}
 		c.findUses(d.Block)
 	}
@@ -94,6 +97,17 @@ func (c *converter) baseValue(r request, name string) string {
 		return value
 	}
 	return ""
+}
+
+// withUnsetVariablesEmpty returns a request in which the variables are empty that only a set on another way gives a value. Conditions
+// do not get it, since a geo or a map in a file that the converter does not see may define a guard's variable too.
+func (c *converter) withUnsetVariablesEmpty(r request) request {
+	for _, name := range r.server.setVariables {
+		if _, isSet := r.variables[name]; !isSet && c.isUsed[name] && c.definedBy[name] == "" && c.baseValue(r, name) == "" {
+			r = r.set(name, "")
+		}
+	}
+	return r
 }
 
 // splitSettings tests a variable that has the value of its first setting that holds. The last one always does.

@@ -328,7 +328,7 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri $uri/index.html; }`, admin, "/v1/admin/", "/v1/b/a"},
 		{`rewrite ^/old/(?<!x)(.*)$ /$1 last;`, admin, "/old/admin/ /admin/", "/old/a /a"},
 		{`rewrite ^/(?!api/)(?!static/)(.+)$ /sites/$host/$1 last;`, "location /sites/a.test/admin/ { deny all; } " + dots, "/admin/a", "/a /api/a"},
-		{`rewrite ^/(.+)(?<!\.css)$ /$cookie_a/$1 last;`, dots, "/.a /a", ""},
+		{`rewrite ^/(.+)(?<!\.css)$ /$cookie_a/$1 last;`, dots, "/.a", "/a /a.css"},
 		{`rewrite ^/shop/(?<!x) /app$uri last;`, "location /app/shop/admin/ { deny all; } " + dots, "/shop/admin/", "/shop/a /admin/"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { try_files $uri /c$request_uri; }`, dots, "/v1/b/.a", "/v1/b/a"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; location /b/ { error_page 404 = /admin/a; }`, admin, "/v1/b/a", "/v1/a"},

@@ -28,58 +28,6 @@ func (c *converter) guardsOtherwise(r request, l *scope) bool {
 	return c.turnsClientsAway(l) || l.leadsToRules(lines, met...)
 }
 
-// fallbacks returns the lines that may send a request elsewhere once it has passed a scope's rules.
-func (s *scope) fallbacks() []*directive {
-	lines := slices.Concat(s.own["try_files"], s.own["error_page"], s.inheritedPages())
-	for _, st := range s.script.general {
-		if st.body != nil {
-			lines = append(lines, st.body.own["error_page"]...)
-		}
-	}
-	return lines
-}
-
-// lines returns a location's block, with the error pages that it inherits.
-func (l *scope) lines() []*directive { return slices.Concat(l.d.Block, l.inheritedPages()) }
-
-// inheritedPages returns the error_page lines around a scope that are for errors of its files or its application.
-func (s *scope) inheritedPages() (pages []*directive) {
-	handler := s.handlerInForce()
-	switch {
-	case s.own["error_page"] != nil:
-		return nil
-	case handler == nil:
-		pages = []*directive{s.errorPage(403), s.errorPage(405)} // for a directory, and for a method
-	case s.isOn(strings.TrimSuffix(handler.Name, "_pass") + "_intercept_errors"):
-		return s.all("error_page")
-	}
-	if d := s.errorPage(404); d == s.lineForMissingFile() {
-		pages = append(pages, d)
-	}
-	return slices.DeleteFunc(unique(pages), func(d *directive) bool { return d == nil })
-}
-
-// lineForMissingFile returns the try_files or error_page that says what becomes of a request whose file does not exist, or nil.
-func (s *scope) lineForMissingFile() *directive {
-	tries := s.own["try_files"]
-	if tries == nil && s.handlerInForce() != nil {
-		return nil
-	}
-	if tries != nil && !slices.Contains(tries[0].Args, "=404") {
-		return tries[0]
-	}
-	return s.errorPage(404)
-}
-
-// linesOfFileTest returns a scope's try_files, and the error_page that it gives a missing file to.
-func (s *scope) linesOfFileTest() []*directive {
-	tries, last := s.own["try_files"], s.lineForMissingFile()
-	if tries == nil || last == nil {
-		return tries
-	}
-	return unique([]*directive{tries[0], last})
-}
-
 // turnsClientsAway reports whether a location has a condition that sends some clients elsewhere, as to a login.
 func (c *converter) turnsClientsAway(l *scope) bool {
 	return slices.ContainsFunc(l.script.steps, func(st *step) bool { return st.body != nil && st.redirectsOrRewrites() && c.isAboutClients(st.d) })
@@ -106,12 +54,22 @@ func (s *scope) leadsToRules(lines []*directive, known ...*scope) bool {
 			return true
 		}
 		for _, l := range s.server.locationsAfter(d) {
-			if !slices.Contains(known, l) {
+			onlyWordsError := d.Name == "error_page" && l.onlyReportsFailure()
+			if !slices.Contains(known, l) && !onlyWordsError {
 				known, lines = append(known, l), append(lines, l.lines()...)
 			}
 		}
 	}
 	return false
+}
+
+// onlyReportsFailure reports whether a location begins with a return for something that is missing or has failed.
+func (l *scope) onlyReportsFailure() bool {
+	if len(l.script.steps) == 0 {
+		return false
+	}
+	first := l.script.steps[0].d
+	return first.Name == "return" && (first.Arg(0) == "404" || strings.HasPrefix(first.Arg(0), "5"))
 }
 
 // isFileCheck reports whether a directive is a test of a file that keeps nobody in particular out, as for a missing script or for maintenance.
@@ -125,10 +83,11 @@ func isFileCheck(d *directive) bool {
 
 // locationsAfter returns those that a directive is likely to send requests to.
 func (s *server) locationsAfter(d *directive) (list []*scope) {
+	if d == nil {
+		return nil
+	}
 	target, newStatus := pageOf(d) // it is the last argument of try_files too
 	switch {
-	case d == nil:
-		return nil
 	case d.Name == "rewrite" && (&step{d: d}).redirectStatus() == 0 && d.Arg(2) != "break":
 		target = d.Arg(1)
 	case d.Name != "try_files" && (d.Name != "error_page" || !takesStatusOfPage(newStatus)):

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +49,14 @@ func newJump(d *directive, in *scope, takes *pattern.Pattern, target string) jum
 	return jump{d: d, in: in, takes: takes, from: takes, to: strings.ReplaceAll(template, vPath, unknown("uri"))}
 }
 
+// onlyCaptures finds an expression that has nothing but slashes outside of its one capture with text.
+var onlyCaptures = regexp.MustCompile(`^\^/?(\(\))*\([^()]+\)(/\??)?\$?$`)
+
+// keepsWholePath reports whether a jump only adds text to a path.
+func (j jump) keepsWholePath() bool {
+	return onlyCaptures.MatchString(j.from.Source) && capture.MatchString(j.to)
+}
+
 // jumpOf returns the jump of a step. It reports false for any other step.
 func (s *scope) jumpOf(st *step) (jump, bool) {
 	in := s.location()
@@ -59,13 +68,23 @@ func (s *scope) jumpOf(st *step) (jump, bool) {
 	return j, true
 }
 
+// rewriteSteps returns a scope's rewrites, also those within conditions, except for the redirects of literal paths.
+func (s *scope) rewriteSteps() (steps []*step) {
+	for _, st := range s.script.general {
+		if st.d.Name == "rewrite" {
+			steps = append(steps, st)
+		} else if st.body != nil {
+			steps = append(steps, st.body.rewriteSteps()...)
+		}
+	}
+	return steps
+}
+
 // rewrites returns the jumps among a scope's steps.
 func (s *scope) rewrites() (jumps []jump) {
-	for _, st := range s.script.general {
+	for _, st := range s.rewriteSteps() {
 		if j, ok := s.jumpOf(st); ok {
 			jumps = append(jumps, j)
-		} else if st.body != nil {
-			jumps = append(jumps, st.body.rewrites()...)
 		}
 	}
 	return jumps
@@ -82,7 +101,7 @@ func (j jump) laterRewrites() []jump {
 // jumps returns a location's rewrites and fallbacks, and those of the named locations that it falls back to.
 func (l *scope) jumps() []jump { return append(l.rewrites(), l.jumpsBy(l.fallbacks())...) }
 
-// jumpsBy returns those of some of a scope's fallbacks. For one that names a location, it returns that location's jumps.
+// jumpsBy returns the jumps of the given fallbacks of a scope. For one that names a location, it returns that location's jumps.
 func (s *scope) jumpsBy(fallbacks []*directive) (jumps []jump) {
 	var named []*scope
 	add := func(in *scope, lines []*directive) {
@@ -92,7 +111,7 @@ func (s *scope) jumpsBy(fallbacks []*directive) (jumps []jump) {
 			case strings.HasPrefix(target, "@"):
 				named = unique(append(named, s.server.locationsAfter(d)...))
 			case strings.HasPrefix(target, "/"), strings.HasPrefix(target, "$"):
-				jumps = append(jumps, in.fallbackJump(d, target))
+				jumps = append(jumps, in.fallbackJumps(d, target)...)
 			}
 		}
 	}
@@ -104,20 +123,15 @@ func (s *scope) jumpsBy(fallbacks []*directive) (jumps []jump) {
 	return jumps
 }
 
-// fallbackJump returns the jump of a location's try_files or error_page.
-func (l *scope) fallbackJump(d *directive, target string) jump {
-	j := newJump(d, l, cmp.Or(l.re, anyPath), target)
-	if j.from == wholePath && changesPathInPlace(l.d.Block) { // $uri is no longer the path that got the location
-		j.from, j.to = j.takes, strings.ReplaceAll(j.to, "${1}", unknown("uri"))
+// fallbackJumps returns the jump of a location's fallback, and one for each rewrite that changes $uri before it.
+func (l *scope) fallbackJumps(d *directive, target string) []jump {
+	jumps := []jump{newJump(d, l, cmp.Or(l.re, anyPath), target)}
+	for _, st := range l.rewriteSteps() {
+		if path, _, _ := strings.Cut(st.d.Arg(1), "?"); st.d.Arg(2) == "break" && strings.Contains(target, "$uri") {
+			jumps = append(jumps, newJump(d, l, cmp.Or(st.re, st.wide), strings.ReplaceAll(target, "$uri", path)))
+		}
 	}
-	return j
-}
-
-// changesPathInPlace reports whether a location's block has a rewrite after which a request stays there.
-func changesPathInPlace(block []*directive) bool {
-	return slices.ContainsFunc(block, func(d *directive) bool {
-		return d.Name == "rewrite" && d.Arg(2) == "break" || d.Name == "if" && changesPathInPlace(d.Block)
-	})
+	return jumps
 }
 
 // rewritesToRules reports whether a location's rewrites lead to rules, whatever values their variables have.

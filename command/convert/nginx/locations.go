@@ -60,15 +60,19 @@ func (c *converter) readLocation(d *directive, parent *scope) {
 // settleLoosened denies the locations whose expressions have no form in RE2 if they are guards. It leaves the others out, except
 // for the paths that they may lead to rules.
 func (c *converter) settleLoosened(s *server) {
+	anyRequest := request{server: s, listener: &listener{tls: true}} // with TLS, the guards for client certificates count too
 	for _, l := range s.loosened {
 		if !c.mustNotBeLeftOut(l) {
-			c.report(l.d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
-			guarded := c.pathsToRulesBelow(request{server: s, listener: &listener{tls: true}}, l)
-			if clear(s.jumpsToRules); guarded == nil {
+			guarded := c.pathsToRulesBelow(anyRequest, l)
+			clear(s.jumpsToRules) // they hold only for the locations as they were
+			if guarded == nil {
 				l.parent.regexes = slices.DeleteFunc(l.parent.regexes, func(o *scope) bool { return o == l })
+				c.report(l.d, "the location is left out: its regular expression has no form in RE2: write a route with a pattern by hand")
 				continue
 			}
-			l.re, l.script = cmp.Or(pattern.Union(guarded), l.re), script{}
+			l.re = cmp.Or(pattern.Union(guarded), l.re)
+			l.script = script{} // its rewrites would run before the denial
+			c.report(l.d, "only the requests that the location may lead to rules are denied, and it is left out for the others")
 		}
 		l.guards, l.own["location"], l.regexes = append(l.guards, l.d), []*directive{l.d}, nil
 		c.out.Notes = append(c.out.Notes, denialNote(l.d, whyLost(l.d)))
@@ -77,6 +81,7 @@ func (c *converter) settleLoosened(s *server) {
 
 // readPattern returns nil if an expression has no form in RE2.
 func (c *converter) readPattern(d *directive, s *server, source string, ignoreCase bool) *pattern.Pattern {
+	s.notePathCaptures(source)
 	p, err := pattern.FromPCRE(source, ignoreCase)
 	switch {
 	case err != nil:

@@ -15,6 +15,7 @@ import (
 type jumpKey struct {
 	d           *directive
 	in          *scope // several locations may inherit an error_page
+	to          string
 	passed      string // the key of the guards
 	inErrorPage bool
 }
@@ -23,11 +24,11 @@ type jumpKey struct {
 // the rules that all its new paths meet, such as those of a fixed target. Callers find those by a trial or by leadsToRules.
 func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found []*pattern.Pattern) {
 	isPage := j.d.Name == "error_page"
-	if isFixed(j.to) || isPage && r.inErrorPage {
+	if isFixed(c.withOnlyPath(j)) || isPage && r.inErrorPage {
 		return nil
 	}
 	r.inErrorPage = r.inErrorPage || isPage && !j.in.isOn("recursive_error_pages")
-	key, all := jumpKey{j.d, j.in, draft.Key(passed), r.inErrorPage}, []*pattern.Pattern{j.takes}
+	key, all := jumpKey{j.d, j.in, j.to, draft.Key(passed), r.inErrorPage}, []*pattern.Pattern{j.takes}
 	if known, ok := r.server.jumpsToRules[key]; ok || !r.server.isGuarded() {
 		return known
 	}
@@ -38,7 +39,7 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 			if len(found) > maxOrigins || c.isSpent(j.d) {
 				return
 			}
-			switch origins := j.from.Origins(j.to, prefix, target); {
+			switch origins := c.originsOfJump(j, prefix, target); {
 			case origins == pattern.Nothing:
 			case origins != nil && j.from == j.takes:
 				found = append(found, origins)
@@ -59,7 +60,7 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 	for _, l := range append(others, usual) {
 		switch {
 		case l == r.server.scope:
-		case l == j.in && j.from == wholePath: // otherwise "try_files $uri $uri/index.html" would close its location
+		case l == j.in && j.keepsWholePath(): // otherwise "try_files $uri $uri/index.html" would close its location
 		case l == usual || !c.hasFurtherRules(r, l, passed) && !l.rewritesToRules():
 			add(l.prefixAround(), c.pathsToRulesIn(r, l, passed))
 		case l.re != nil && l.re.Unless != nil: // with its exception, a ban on dot files would give a very long pattern
@@ -73,6 +74,16 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 	}
 	r.server.jumpsToRules[key] = found
 	return found
+}
+
+// originsOfJump returns a pattern for the paths that a jump may lead to a target. If a variable such as a cookie could lead
+// all paths there by itself, only those count that get there without it. Otherwise one such line would close a site with a ban on dot files.
+func (c *converter) originsOfJump(j jump, prefix string, target *pattern.Pattern) *pattern.Pattern {
+	origins := j.from.Origins(j.to, prefix, target)
+	if plain := c.withOnlyPath(j); plain != j.to && c.Covers(origins, j.from) {
+		return j.from.Origins(plain, prefix, target)
+	}
+	return origins
 }
 
 // pathsToRulesIn is pathsToRules for all jumps of a location.

@@ -20,7 +20,7 @@ func waysToALogin() (ways []string) {
 	}
 	others := []string{
 		"try_files $uri /c$uri; " + toApp, "try_files $uri =404; error_page 404 = @staff; " + toApp,
-		"rewrite ^/b/(.*)$ /c/b/$1 break; try_files $uri $uri;", "if ($uri ~ (?<!x)b) { error_page 404 = /c$uri; }",
+		"set $next /c$uri; try_files $uri $next;", "rewrite ^/b/(.*)$ /c/b/$1 break; try_files $uri $uri;", "if ($uri ~ (?<!x)b) { error_page 404 = /c$uri; }",
 	}
 	for _, location := range []string{
 		"location /b/ { LINE }",
@@ -69,6 +69,29 @@ func TestConvert_losesNoRuleBehindAJump(t *testing.T) {
 			if got := routes.ask("/a"); !strings.HasPrefix(got, "app") {
 				t.Errorf("%s %s: /a gets %s", e.lines, way, got)
 			}
+		}
+	}
+}
+
+func TestConvert_closesNoSiteForALineThatIsLeftOut(t *testing.T) {
+	t.Parallel()
+	const rules = `location ~ /\. { deny all; } location /admin/ { deny all; } `
+	const app, notFound = "location / { " + toApp + " } ", `error_page 404 = @gone; location @gone { return 404 "gone"; } `
+	for _, lines := range []string{
+		app + `if ($http_user_agent ~ (?<!cu)bot) { rewrite ^/(.*)$ /$geoip_country_code/$1 last; }`,
+		app + `if ($host ~ ^(?!www\.)(?!m\.)(\w+)\.test$) { set $sub $1; rewrite ^/(.*)$ /sites/$sub/$1 last; }`,
+		app + `rewrite ^/(?!api)(?!static)(.*)$ /$host/$1 last;`,
+		app + `location ~ ^/(?!api/)(?!static/)(.*)$ { try_files $uri /$1/index.html; }`,
+		app + `location ~ ^/(?!app/)(?!static/) { rewrite ^/([^.]+)$ /app/$1 last; }`,
+		app + notFound + `location ~ ^/(?!api/)(?!static/) { expires 1h; }`,
+		notFound + "location / { try_files $uri =404; " + toApp + " }",
+		"location / { rewrite ^/(?!app/)(?!static/)(.*)$ /app/$1 last; " + toApp + " }",
+		"location / { try_files $uri /$cookie_lang/index.html; " + toApp + " }",
+		"location / { rewrite ^/v1/(.*)$ /$1 break; try_files $uri $uri/index.html; " + toApp + " }",
+	} {
+		routes := load(t, mustConvert(t, "server { "+rules+lines+" }"))
+		if got := routes.ask("/a/b"); !strings.HasPrefix(got, "app") {
+			t.Errorf("%s: a page gets %s", lines, got)
 		}
 	}
 }

@@ -27,6 +27,7 @@ var withSpace = pattern.Must(" ")
 
 // forward answers by proxy_pass.
 func (c *converter) forward(r request, guards draft.Guards, pass *directive) []answer {
+	r = c.withUnsetVariablesEmpty(r)
 	url := strings.ReplaceAll(c.expand(r, pass.Arg(0)), vScheme, r.listener.scheme())
 	_, address, uri := cutURL(url)
 	if isUnknown(url) || address == "" || strings.HasPrefix(uri, vHost) || strings.HasPrefix(uri, vHostHeader) || strings.HasSuffix(address, ":") {

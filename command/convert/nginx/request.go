@@ -167,6 +167,16 @@ func (r request) lead(template string) string {
 	return fixed + r.zone
 }
 
+// cutLead divides the present path into a text and a template for the rest. The text is empty if the path begins with the client's.
+func (r request) cutLead() (lead, tail string) {
+	if strings.HasPrefix(r.uri, vPath) {
+		return "", r.uri
+	}
+	uri := strings.Replace(r.uri, vPath, r.zone+vRest, 1)
+	lead, _, _ = strings.Cut(uri, "${")
+	return lead, uri[len(lead):]
+}
+
 // leadOf returns what the present path begins with, even within a capture. A path without a first slash counts as one below "/".
 func (c *converter) leadOf(r request) string {
 	lead := r.lead(r.uri)
@@ -235,9 +245,14 @@ func (r request) captured(p *pattern.Pattern, value func(n int) string) request 
 	if p.NumSubexp() == 0 {
 		return r
 	}
+	doubtful := p.DoubtfulCaptures()
 	r = r.withoutCaptures().set("1", "")
 	for n, name := range p.SubexpNames()[1:] {
-		r.variables[strconv.Itoa(n+1)], r.variables[strings.ToLower(name)] = value(n+1), value(n+1)
+		text := value(n + 1)
+		if slices.Contains(doubtful, n+1) {
+			text = lostCapture(n + 1)
+		}
+		r.variables[strconv.Itoa(n+1)], r.variables[strings.ToLower(name)] = text, text
 	}
 	return r
 }

@@ -40,7 +40,15 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 		if moves := movesOf(st); moves != nil {
 			s.server.moves = append(s.server.moves, moves)
 		}
+	case "set":
+		s.notePathCopy(d)
+		if name := nameOf(d.Arg(0)); !slices.Contains(s.server.setVariables, name) {
+			s.server.setVariables = append(s.server.setVariables, name)
+		}
 	case "if":
+		if s.server.mayHavePath(nameOf(d.Arg(0))) {
+			s.server.notePathCaptures(d.Arg(2))
+		}
 		st.body = c.readScope(d, s)
 		name, operator := nameOf(d.Arg(0)), strings.TrimPrefix(d.Arg(1), "!")
 		s.server.tested = append(s.server.tested, name)

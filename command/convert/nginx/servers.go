@@ -39,6 +39,8 @@ type server struct {
 	hasUpstream   bool     // requests reach one, which could send X-Accel-Redirect
 	readsHost     bool     // a condition has, so its hosts may get different answers
 	tested        []string // the variables in its conditions
+	setVariables  []string // those that a set gives a value
+	pathVariables []string // see mayHavePath
 }
 
 func (c *converter) readNames(s *server, l *listener) {

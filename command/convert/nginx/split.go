@@ -80,10 +80,7 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 	}
 	if r.uri != vPath {
 		r.server.doubts.addUnseen(p)
-		lead, tail := r.lead(r.uri), strings.TrimPrefix(r.uri, r.lead(r.uri))
-		if strings.HasPrefix(tail, vPath) {
-			lead, tail = "", r.uri
-		}
+		lead, tail := r.cutLead()
 		switch paths := c.pathsOf(r); {
 		case !c.Overlap(paths, p):
 			return no(r)
@@ -177,7 +174,7 @@ func capturedTail(r request, p *pattern.Pattern, prefix, tail string) request {
 	const mark = "\x00"
 	groups := p.FindStringSubmatch(prefix + mark)
 	return r.captured(p, func(n int) string {
-		if tail == vRest && groups[n] == prefix+mark {
+		if prefix == r.zone && tail == vRest && groups[n] == prefix+mark {
 			return vPath
 		}
 		return strings.Replace(groups[n], mark, tail, 1)

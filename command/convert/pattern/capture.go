@@ -43,9 +43,22 @@ func repeats(re *syntax.Regexp) bool {
 	return re.Op == syntax.OpStar || re.Op == syntax.OpPlus || re.Op == syntax.OpRepeat
 }
 
-// repeatsEmptyText reports whether an expression has a part such as "(.*)+". PCRE ends it with an empty round and RE2 does not, so captures differ.
-func repeatsEmptyText(re *syntax.Regexp) bool {
-	return repeats(re) && !needsText(re.Sub[0].Simplify()) || slices.ContainsFunc(re.Sub, repeatsEmptyText)
+// DoubtfulCaptures returns the numbers of those that PCRE may give other values. It ends a part such as "(.*)+" with an empty
+// round, and RE2 does not. That cannot change a capture which ends before the part.
+func (p *Pattern) DoubtfulCaptures() (numbers []int) {
+	hasBegun := false
+	var walk func(re *syntax.Regexp)
+	walk = func(re *syntax.Regexp) {
+		hasBegun = hasBegun || repeats(re) && !needsText(re.Sub[0].Simplify())
+		for _, sub := range re.Sub {
+			walk(sub)
+		}
+		if hasBegun && re.Op == syntax.OpCapture {
+			numbers = append(numbers, re.Cap)
+		}
+	}
+	walk(p.tree)
+	return numbers
 }
 
 // isGreedyDot reports whether an expression is ".*" or ".+".

@@ -72,7 +72,7 @@ func TestLoosen_matchesAtLeastAsMuch(t *testing.T) {
 		`(?<!a)\.sql$`: `\.sql$`, `^/db/ab?(c)\1`: `^/db/ab?(c).*`, `^/a|(b)\1+`: `^/a|(b).*`, `(?>a)\w++$`: `(?:a)\w+$`, `\pL`: ".*",
 		`^/a[*+]b(?<=b)`: `^/a[*+]b`, `^/a\++(?<=.)`: `^/a\++`, `^/a[(?>](?<=.)`: `^/a[(?>]`, `^/ab(?<=b){2}`: `^/ab`, `^/ab\Q*+\E(?<=.)`: `^/ab\*\+`,
 		`^/ab(?#c)?c(?<=c)`: "^/a", `^/ab\E?c(?<=c)`: "^/a", `(?x) a`: "^", `^/[]\p{L}]+/a`: `^/.*/a`, `^/(?!(a))(?!b)(c)`: `^/()(c)`,
-		`^/(.*)+$`: `^/(.*)+$`, `^/(?!a)?b`: `^/b`, `^/é?/a`: `^/.*/a`, `^/.{9}(?<!a)/b`: `^/.*/b`, `^/(?<n>a)\k<n>(?1)\g{-1}\cAb`: `^/(?<n>a).*b`,
+		`^/(?!a)?b`: `^/b`, `^/é?/a`: `^/.*/a`, `^/.{9}(?<!a)/b`: `^/.*/b`, `^/(?<n>a)\k<n>(?1)\g{-1}\cAb`: `^/(?<n>a).*b`,
 	} {
 		if _, err := FromPCRE(source, false); err == nil || Loosen(source, false).Source != want {
 			t.Errorf("%s: %v, %s", source, err, Loosen(source, false).Source)

@@ -29,11 +29,7 @@ func FromPCRE(source string, ignoreCase bool) (*Pattern, error) {
 	if !ok {
 		return nil, errNoForm
 	}
-	p, err := fromTokens(tokens, ignoreCase)
-	if err == nil && p.NumSubexp() > 0 && repeatsEmptyText(p.tree) {
-		return nil, errNoForm
-	}
-	return p, err
+	return fromTokens(tokens, ignoreCase)
 }
 
 func fromTokens(tokens []token, ignoreCase bool) (*Pattern, error) {

@@ -1,0 +1,48 @@
+package nginx
+
+import "slices"
+
+// A fallback is a try_files or an error_page. It may send a request elsewhere once that has passed the rules of its location.
+
+// fallbacks returns those that a scope has or inherits, and those of its conditions.
+func (s *scope) fallbacks() []*directive {
+	lines := slices.Concat(s.own["try_files"], s.own["error_page"], s.inheritedPage())
+	for _, st := range s.script.general {
+		if st.body != nil {
+			lines = append(lines, st.body.own["error_page"]...)
+		}
+	}
+	return lines
+}
+
+// lines returns a location's block, with the error page that it inherits.
+func (l *scope) lines() []*directive { return slices.Concat(l.d.Block, l.inheritedPage()) }
+
+// inheritedPage returns the error_page that a scope's missing files get from around it, if there is one.
+func (s *scope) inheritedPage() []*directive {
+	if d := s.lineForMissingFile(); d != nil && d.Name == "error_page" && s.own["error_page"] == nil {
+		return []*directive{d}
+	}
+	return nil
+}
+
+// lineForMissingFile returns the fallback that says what becomes of a request whose file does not exist, or nil.
+func (s *scope) lineForMissingFile() *directive {
+	tries := s.own["try_files"]
+	if tries == nil && s.handlerInForce() != nil {
+		return nil
+	}
+	if tries != nil && !slices.Contains(tries[0].Args, "=404") {
+		return tries[0]
+	}
+	return s.errorPage(404)
+}
+
+// linesOfFileTest returns a scope's try_files, and the error_page that it gives a missing file to.
+func (s *scope) linesOfFileTest() []*directive {
+	tries, last := s.own["try_files"], s.lineForMissingFile()
+	if tries == nil || last == nil {
+		return tries
+	}
+	return unique([]*directive{tries[0], last})
+}

@@ -28,6 +28,7 @@ func BenchmarkConvert(b *testing.B) {
 			return repeat(n, "server { server_name host%d.test; root /r/%[1]d; location /admin/ { deny all; } }")
 		}},
 		{"prefixes", 500, server("location /a%d/ { root /r/%[1]d; }")},
+		{"variables", 500, server("location /a%d/ { set $to%[1]d http://app; proxy_pass $to%[1]d; }")},
 		{"redirects", 500, server(`rewrite ^/old/%d\.html$ /new/%[1]d permanent;`)},
 		{"crawlers", 500, server(`if ($http_user_agent ~ bot%d) { set $bot 1; }`)},
 		{"expressions", 100, server(`location ~ ^/a%d/\d+$ { root /r/%[1]d; }`)},

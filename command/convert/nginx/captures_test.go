@@ -8,9 +8,10 @@ import (
 func TestConvert_losesOnlyTheCapturesThatPCREFillsOtherwise(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		`location ~ ^/a(/?.*)+$ { return 302 /b; }`:       "302 /b",
-		`location ~ ^/a(/?.*)+$ { return 302 /b$1; }`:     "501",
-		`location ~ ^/a/(\w)(/?)+$ { return 302 /b/$1; }`: "302 /b/{1}?",
+		`location ~ ^/a(/?.*)+$ { return 302 /b; }`:        "302 /b",
+		`location ~ ^/a(/?.*)+$ { return 302 /b$1; }`:      "501",
+		`location ~ ^/a((?:/?\w*)*)$ { return 302 /b$1; }`: "302 /b{1}?",
+		`location ~ ^/a/(\w)(/?)+$ { return 302 /b/$1; }`:  "302 /b/{1}?",
 	} {
 		if got := load(t, mustConvert(t, "server { "+line+" }")).ask("/a/c"); got != want {
 			t.Errorf("%s: got %s", line, got)

@@ -111,7 +111,7 @@ func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
 		return slices.DeleteFunc(then(r), func(a answer) bool { return a.Status >= 500 && isAboutFiles })
 	}
 	answers, deniesAll := c.leaveOut(r, denialNote(st.d, reason), nil, applied, skip)
-	onlyIfFileExists := isAboutFiles && !strings.HasPrefix(st.d.Arg(0), "!") // that file is never sent, and others have no rules
+	onlyIfFileExists := isAboutFiles && !strings.HasPrefix(st.d.Arg(0), "!") // without the block, nobody gets that file
 	if deniesAll || onlyIfFileExists {
 		return answers
 	}

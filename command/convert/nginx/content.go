@@ -47,7 +47,7 @@ func (c *converter) guardedContent(r request) []answer {
 		answers = c.byDefaultType(r, func(r request) []answer { return c.byIndexConditions(r, serve) })
 	case handler.Name == "fastcgi_pass":
 		answers = c.tryFiles(r, guards, func(r request, guards draft.Guards, names []string) answer {
-			return c.runScripts(c.withUnsetVariablesEmpty(r), guards, handler, names)
+			return c.runScripts(r.answered(), guards, handler, names)
 		})
 		skipsTryFiles = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
 	case handler.Name == "proxy_pass":

@@ -41,6 +41,7 @@ type converter struct {
 	spellings   map[string]string       // how the file writes each variable
 	isUsed      map[string]bool         // variables that are no flags
 	definedBy   map[string]string       // the directive other than set that defines a variable, such as map or geo
+	literals    map[string][]string     // see findLiterals
 	rateUsers   map[string]*scope       // the first location that counts for each zone of limit_req
 
 	isUnderscoreAName bool // see hasUnderscoreApart
@@ -64,7 +65,7 @@ func Convert(file *nginxconf.Config) (draft.Result, error) {
 	c := &converter{
 		file: file, out: draft.Config{From: file.Name}, named: map[string]bool{}, upstreams: map[string]*directive{}, maps: map[string]*mapping{},
 		rates: map[string]*directive{}, services: map[string]service{}, names: draft.Names{}, patterns: map[string]*pattern.Pattern{},
-		origins:  map[[4]string]*pattern.Pattern{},
+		literals: map[string][]string{}, origins: map[[4]string]*pattern.Pattern{},
 		rawForms: map[test][]*pattern.Pattern{}, isUsed: map[string]bool{}, links: map[string][]string{}, dirs: map[string][]string{},
 		scriptNotes: map[*scope][]draft.Note{}, spellings: map[string]string{}, definedBy: map[string]string{}, rateUsers: map[string]*scope{},
 	}

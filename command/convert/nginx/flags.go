@@ -41,11 +41,11 @@ var namedGroup = regexp.MustCompile(`\(\?P?[<'](\w+)`)
 // findUses notes how variables are spelled, which the file defines, and which are no flags.
 func (c *converter) findUses(block []*directive) {
 	for _, d := range block {
+		for _, group := range namedGroup.FindAllStringSubmatch(d.Name+" "+strings.Join(d.Args, " "), -1) { // a map's key is a name
+			c.isUsed[nameOf(group[1])], c.definedBy[nameOf(group[1])] = true, d.Name
+		}
 		for i, arg := range d.Args {
 			isName := i == 0 && (d.Name == "set" || d.Name == "if") || i == 1 && d.Name == "map"
-			for _, group := range namedGroup.FindAllStringSubmatch(arg, -1) {
-				c.isUsed[nameOf(group[1])], c.definedBy[nameOf(group[1])] = true, d.Name
-			}
 			for _, written := range variable.FindAllString(arg, -1) {
 				c.spellings[usualName(written)] = written
 				c.isUsed[nameOf(written)] = c.isUsed[nameOf(written)] || !isName || written != arg
@@ -57,6 +57,7 @@ func (c *converter) findUses(block []*directive) {
 		if strings.HasSuffix(d.Name, "_set") || strings.HasPrefix(d.Name, "set_") { // as auth_request_set and set_by_lua
 			c.definedBy[nameOf(d.Arg(0))] = d.Name
 		}
+		c.findLiterals(d)
 		c.findUses(d.Block)
 	}
 }
@@ -99,14 +100,20 @@ func (c *converter) baseValue(r request, name string) string {
 	return ""
 }
 
-// withUnsetVariablesEmpty returns a request in which the variables are empty that only a set on another way gives a value. Conditions
-// do not get it, since a geo or a map in a file that the converter does not see may define a guard's variable too.
-func (c *converter) withUnsetVariablesEmpty(r request) request {
-	for _, name := range r.server.setVariables {
-		if _, isSet := r.variables[name]; !isSet && c.isUsed[name] && c.definedBy[name] == "" && c.baseValue(r, name) == "" {
-			r = r.set(name, "")
-		}
+// isUnset reports whether a variable without a value is empty, because only a set in another branch defines it. That holds
+// for headers and URLs. A condition may be a guard, so there the variable stays unknown: a file that the converter does not see may define it.
+func (c *converter) isUnset(r request, name string) bool {
+	d := r.server.firstSets[name]
+	if !r.isAnswered || d == nil || c.definedBy[name] != "" || isOfNginx.MatchString(name) {
+		return false
 	}
+	c.out.Notes = append(c.out.Notes, remark(d, d.Arg(0)+" is empty for requests that meet no set: if a map or geo in another file defines it too, include that file"))
+	return true
+}
+
+// answered returns the request for the values in its answer.
+func (r request) answered() request {
+	r.isAnswered = true
 	return r
 }
 

@@ -339,6 +339,7 @@ func TestConvert_deniesOnlyThePathsThatARewriteLeadsToRules(t *testing.T) {
 		{`rewrite ^/(\w+)/\1/(.*)$ /$2 last;`, admin, "/a/a/admin/", "/a /a/a/b"},
 		{`rewrite ^/(?!(api|static)/)(?!x)(.*)$ /a/$2 last;`, "location /a/admin/ { deny all; } " + dots, "/admin/", "/b /api/b"},
 		{`rewrite ^/v\d/(.*)$ /$1 last; error_page 404 = /c$uri; location /b/ { expires 1h; }`, "location /c/b/admin/ { deny all; }", "/v1/b/admin/", "/v1/b/a"},
+		{`location /b/ { if ($uri ~ (?<!x)b) { rewrite ^/b/(.*)\.htm$ /b/$1 last; } rewrite ^/b/a$ /admin/ last; }`, admin, "/b/a.htm", "/b/c.htm"},
 		{`location ~ ^/b/(?<!x) { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/b/admin/", "/b/a"},
 		{`if ($request_uri ~ (?<!x)b) { rewrite ^/b/(.*)$ /$1 last; }`, admin, "/b/admin/", "/b/a /a"},
 	} {

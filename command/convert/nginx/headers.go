@@ -67,7 +67,7 @@ var lineBreak = regexp.MustCompile(`\s*[\n\t]\s*`)
 
 // addHeaders adds the response headers of add_header, expires and default_type.
 func (c *converter) addHeaders(r request, a *answer) {
-	r, a.headers = c.withUnsetVariablesEmpty(r), map[string]string{}
+	r, a.headers = r.answered(), map[string]string{}
 	isError := a.Status >= 400
 	if isUTF8(r.scope.last("charset").Arg(0)) && a.Status < 300 {
 		a.Charset = "utf-8"

@@ -93,6 +93,14 @@ func (s *server) locationsAfter(d *directive) (list []*scope) {
 	case d.Name != "try_files" && (d.Name != "error_page" || !takesStatusOfPage(newStatus)):
 		return nil
 	}
+	for _, form := range s.withLiterals(target) {
+		list = append(list, s.locationsOfTarget(form)...)
+	}
+	return list
+}
+
+// locationsOfTarget returns those that a name or a path with variables is likely to get.
+func (s *server) locationsOfTarget(target string) (list []*scope) {
 	if l := s.byName[target]; l != nil {
 		return []*scope{l}
 	}

@@ -49,10 +49,10 @@ func newJump(d *directive, in *scope, takes *pattern.Pattern, target string) jum
 	return jump{d: d, in: in, takes: takes, from: takes, to: strings.ReplaceAll(template, vPath, unknown("uri"))}
 }
 
-// onlyCaptures finds an expression that has nothing but slashes outside of its one capture with text.
+// onlyCaptures finds an expression that has nothing but slashes outside of its one capture. The empty groups stand for those of a lookahead.
 var onlyCaptures = regexp.MustCompile(`^\^/?(\(\))*\([^()]+\)(/\??)?\$?$`)
 
-// keepsWholePath reports whether a jump only adds text to a path.
+// keepsWholePath reports whether the new path contains the old one, so that repeating the jump uncovers nothing.
 func (j jump) keepsWholePath() bool {
 	return onlyCaptures.MatchString(j.from.Source) && capture.MatchString(j.to)
 }
@@ -111,7 +111,9 @@ func (s *scope) jumpsBy(fallbacks []*directive) (jumps []jump) {
 			case strings.HasPrefix(target, "@"):
 				named = unique(append(named, s.server.locationsAfter(d)...))
 			case strings.HasPrefix(target, "/"), strings.HasPrefix(target, "$"):
-				jumps = append(jumps, in.fallbackJumps(d, target)...)
+				for _, form := range s.server.withLiterals(target) {
+					jumps = append(jumps, in.fallbackJumps(d, form)...)
+				}
 			}
 		}
 	}

@@ -57,6 +57,11 @@ func (c *converter) pathsToRules(r request, j jump, passed draft.Guards) (found 
 	}
 	r.scope, r.uri, r.pattern = r.server.scope, j.to, j.from
 	usual, others := c.locationsOfNewPath(r)
+	for _, next := range usual.rewrites() { // in the other locations, such a rewrite counts as a rule
+		if usual != r.server.scope && usual.leadsToRules([]*directive{next.d}) && !c.Covers(next.takes, c.pathsOf(r)) {
+			add(usual.prefixAround(), []*pattern.Pattern{next.takes})
+		}
+	}
 	for _, l := range append(others, usual) {
 		switch {
 		case l == r.server.scope:

@@ -20,7 +20,7 @@ func waysToALogin() (ways []string) {
 	}
 	others := []string{
 		"try_files $uri /c$uri; " + toApp, "try_files $uri =404; error_page 404 = @staff; " + toApp,
-		"set $next /c$uri; try_files $uri $next;", "rewrite ^/b/(.*)$ /c/b/$1 break; try_files $uri $uri;", "if ($uri ~ (?<!x)b) { error_page 404 = /c$uri; }",
+		"set $to c; try_files $uri /$to$uri; " + toApp, "set $next /c$uri; try_files $uri $next;", "rewrite ^/b/(.*)$ /c/b/$1 break; try_files $uri $uri;", "if ($uri ~ (?<!x)b) { error_page 404 = /c$uri; }",
 	}
 	for _, location := range []string{
 		"location /b/ { LINE }",

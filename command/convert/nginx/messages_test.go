@@ -224,6 +224,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"set_real_ip_from 10.0.0.1; real_ip_header X-Forwarded-For;", "client_ip_recursive  = false", "", ""},
 		{"max_ranges 0;", "", "can still ask for parts", ""},
 		{"proxy_force_ranges on;", "", "supports ranges itself", ""},
+		{"location / { proxy_pass http://app; } location /dl/ { internal; alias /dl/; expires 1h; }", "accel_redirect", "X-Accel-Redirect names", ""},
 		{"if_modified_since off;", "", "can still get 304", ""},
 		{`location / { auth_request /b; } location = /b { internal; proxy_set_header X-Forwarded-Proto $http_x_forwarded_proto; proxy_pass http://127.0.0.1:4180; }`,
 			"forward_auth", "", "trusted_proxies"},

@@ -27,12 +27,12 @@ var withSpace = pattern.Must(" ")
 
 // forward answers by proxy_pass.
 func (c *converter) forward(r request, guards draft.Guards, pass *directive) []answer {
-	r = c.withUnsetVariablesEmpty(r)
-	url := strings.ReplaceAll(c.expand(r, pass.Arg(0)), vScheme, r.listener.scheme())
+	url := strings.ReplaceAll(c.expand(r.answered(), pass.Arg(0)), vScheme, r.listener.scheme())
 	_, address, uri := cutURL(url)
 	if isUnknown(url) || address == "" || strings.HasPrefix(uri, vHost) || strings.HasPrefix(uri, vHostHeader) || strings.HasSuffix(address, ":") {
-		return []answer{r.unable(pass, c.lacks(pass, url))}
+		return []answer{r.unable(pass, c.lacks(pass, c.expand(r, pass.Arg(0))))}
 	}
+	r = r.answered()
 	l := r.scope.location()
 	if uri != "" {
 		r.isDecoded = uri != vTarget

@@ -49,6 +49,7 @@ type request struct {
 	isIndex     bool           // the new path is that of a directory's index
 	inErrorPage bool           // the new path is that of an error_page
 	isTrial     bool           // its answers are only looked at
+	isAnswered  bool           // no condition follows
 	onlyFiles   bool           // a condition has found that its file exists
 	bypassed    []bypass       // locations that the new path may match
 	origins     *deniedOrigins // is shared by all requests that got this path together
@@ -250,7 +251,7 @@ func (r request) captured(p *pattern.Pattern, value func(n int) string) request 
 	for n, name := range p.SubexpNames()[1:] {
 		text := value(n + 1)
 		if slices.Contains(doubtful, n+1) {
-			text = lostCapture(n + 1)
+			text = unknown(repeatedCapture)
 		}
 		r.variables[strconv.Itoa(n+1)], r.variables[strings.ToLower(name)] = text, text
 	}

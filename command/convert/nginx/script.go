@@ -42,8 +42,8 @@ func (c *converter) readStep(d *directive, s *scope) *step {
 		}
 	case "set":
 		s.notePathCopy(d)
-		if name := nameOf(d.Arg(0)); !slices.Contains(s.server.setVariables, name) {
-			s.server.setVariables = append(s.server.setVariables, name)
+		if name := nameOf(d.Arg(0)); s.server.firstSets[name] == nil {
+			s.server.firstSets[name] = d
 		}
 	case "if":
 		if s.server.mayHavePath(nameOf(d.Arg(0))) {

@@ -36,11 +36,12 @@ type server struct {
 	doubts        doubts
 	patterns      int // how many others it has
 	hasScripts    bool
-	hasUpstream   bool     // requests reach one, which could send X-Accel-Redirect
-	readsHost     bool     // a condition has, so its hosts may get different answers
-	tested        []string // the variables in its conditions
-	setVariables  []string // those that a set gives a value
-	pathVariables []string // see mayHavePath
+	hasUpstream   bool                  // requests reach one, which could send X-Accel-Redirect
+	readsHost     bool                  // a condition has, so its hosts may get different answers
+	tested        []string              // the variables in its conditions
+	firstSets     map[string]*directive // by their variables
+	literals      map[string][]string   // see findLiterals
+	pathVariables []string              // see mayHavePath
 }
 
 func (c *converter) readNames(s *server, l *listener) {

@@ -171,12 +171,13 @@ func beginsAll(p *pattern.Pattern, prefix string) bool {
 
 // capturedTail sets the captures of a pattern that beginsAll paths with a prefix, where tail is what follows that.
 func capturedTail(r request, p *pattern.Pattern, prefix, tail string) request {
-	const mark = "\x00"
-	groups := p.FindStringSubmatch(prefix + mark)
+	const end = "\x00"
+	groups := p.FindStringSubmatch(prefix + end)
+	isClientsPath := prefix == r.zone && tail == vRest
 	return r.captured(p, func(n int) string {
-		if prefix == r.zone && tail == vRest && groups[n] == prefix+mark {
+		if isClientsPath && groups[n] == prefix+end {
 			return vPath
 		}
-		return strings.Replace(groups[n], mark, tail, 1)
+		return strings.Replace(groups[n], end, tail, 1)
 	})
 }

@@ -20,6 +20,9 @@ const (
 	vHostHeader = "${http_host}" // with its port, and in the client's case
 )
 
+// repeatedCapture is the name of an unknown variable that stands for one of a pattern's DoubtfulCaptures.
+const repeatedCapture = "0_repeated"
+
 // unknown returns the mark for a variable that routes do not have.
 func unknown(name string) string { return "${?" + name + "}" }
 
@@ -66,6 +69,9 @@ func (c *converter) lacks(d *directive, template string) string {
 	}
 	if _, err := strconv.Atoi(name); err == nil {
 		return "a route has one pattern, and for some paths that cannot have the group $" + name + " too: write a pattern with both by hand"
+	}
+	if name == repeatedCapture {
+		return "nginx may leave a group empty that repeats an optional part, as in (.*)+: write it without the repetition"
 	}
 	written := cmp.Or(c.spellings[name], "$"+name)
 	for _, own := range variable.FindAllString(d.String(), -1) {
@@ -161,6 +167,9 @@ func (c *converter) valueOf(r request, name string) string {
 		if value, ok := c.lookUp(inner, m); ok {
 			return value
 		}
+	}
+	if c.isUnset(r, name) {
+		return ""
 	}
 	return unknown(name)
 }

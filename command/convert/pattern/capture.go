@@ -43,21 +43,22 @@ func repeats(re *syntax.Regexp) bool {
 	return re.Op == syntax.OpStar || re.Op == syntax.OpPlus || re.Op == syntax.OpRepeat
 }
 
-// DoubtfulCaptures returns the numbers of those that PCRE may give other values. It ends a part such as "(.*)+" with an empty
-// round, and RE2 does not. That cannot change a capture which ends before the part.
+// DoubtfulCaptures returns the numbers of those that PCRE may give other values. It ends a part such as "(.*)+" with an empty round,
+// and RE2 does not. That changes the captures within the part. If the part may prefer the empty text, it also changes those that end later.
 func (p *Pattern) DoubtfulCaptures() (numbers []int) {
-	hasBegun := false
-	var walk func(re *syntax.Regexp)
-	walk = func(re *syntax.Regexp) {
-		hasBegun = hasBegun || repeats(re) && !needsText(re.Sub[0].Simplify())
+	mayHaveShifted := false
+	var walk func(re *syntax.Regexp, isWithin bool)
+	walk = func(re *syntax.Regexp, isWithin bool) {
+		hasEmptyRound := repeats(re) && re.Max != 1 && !needsText(re.Sub[0].Simplify())
+		mayHaveShifted = mayHaveShifted || isWithin && (re.Op == syntax.OpAlternate || re.Flags&syntax.NonGreedy != 0)
 		for _, sub := range re.Sub {
-			walk(sub)
+			walk(sub, isWithin || hasEmptyRound)
 		}
-		if hasBegun && re.Op == syntax.OpCapture {
+		if re.Op == syntax.OpCapture && (isWithin || mayHaveShifted) {
 			numbers = append(numbers, re.Cap)
 		}
 	}
-	walk(p.tree)
+	walk(p.tree, false)
 	return numbers
 }
 

@@ -191,9 +191,6 @@ func (c *converter) downloads(r request, passed draft.Guards) map[string]string 
 			r.scope, r.uri = l, l.path
 			_, dir := c.fileOf(r)
 			dirs[strings.TrimSuffix(l.path, "/")+"/"] = path.Clean(dir)
-			for _, d := range slices.Concat(l.own["add_header"], l.own["expires"]) {
-				c.report(d, "a file that X-Accel-Redirect names does not get this header: let the application send it")
-			}
 		}
 	}
 	return dirs

@@ -230,11 +230,17 @@ func combine(plain, secure []*draft.Zone) (zones []*draft.Zone) {
 	return append(zones, copyZones(slices.DeleteFunc(slices.Clone(plain), func(z *draft.Zone) bool { return others[draft.Key(z.Path, z.Exact)] == nil }), "http")...)
 }
 
-// reportUnreached reports the locations that only an application's X-Accel-Redirect can lead to, unless they are directories.
+// reportUnreached reports the locations that only an application's X-Accel-Redirect can lead to. Of a directory, it reports only the headers.
 func (c *converter) reportUnreached() {
 	for _, s := range c.servers {
 		for _, l := range s.internals {
-			if s.hasUpstream && !strings.HasPrefix(l.path, "@") && !l.entered && !l.exact && !l.isDownloads() && !l.refusesAll() {
+			switch {
+			case !s.hasUpstream, strings.HasPrefix(l.path, "@"), l.entered, l.exact, l.refusesAll():
+			case l.isDownloads():
+				for _, d := range slices.Concat(l.own["add_header"], l.own["expires"]) {
+					c.report(d, "a file that X-Accel-Redirect names does not get this header: let the application send it")
+				}
+			default:
 				c.report(l.own["internal"][0], "X-Accel-Redirect cannot lead here, because only a plain prefix location with files is translated: if the application sends that header, add the directory to accel_redirect in each route of the application")
 			}
 		}

@@ -27,10 +27,11 @@ var withSpace = pattern.Must(" ")
 
 // forward answers by proxy_pass.
 func (c *converter) forward(r request, guards draft.Guards, pass *directive) []answer {
-	url := strings.ReplaceAll(c.expand(r.answered(), pass.Arg(0)), vScheme, r.listener.scheme())
+	written := strings.ReplaceAll(pass.Arg(0), "$scheme:", r.listener.scheme()+":")
+	url := strings.ReplaceAll(c.expand(r.answered(), written), vScheme, r.listener.scheme())
 	_, address, uri := cutURL(url)
 	if isUnknown(url) || address == "" || strings.HasPrefix(uri, vHost) || strings.HasPrefix(uri, vHostHeader) || strings.HasSuffix(address, ":") {
-		return []answer{r.unable(pass, c.lacks(pass, c.expand(r, pass.Arg(0))))}
+		return []answer{r.unable(pass, c.lacks(pass, c.expand(r, written)))} // the message names an unset variable too
 	}
 	r = r.answered()
 	l := r.scope.location()

@@ -55,7 +55,7 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		r.pattern, r.when = first.Pattern, first.When
 		others := missing(r)
 		if first.Pattern != nil && draft.Key(first.When) == draft.Key(found.when) { // later answers get none of its paths
-			r.missed = append(slices.Clip(r.missed), first.Pattern.Source)
+			r = r.without(first.Pattern)
 		}
 		if first.Status >= 400 {
 			answers = append(answers, rejectAll(d, first, others))

@@ -96,6 +96,15 @@ func (r request) with(notes ...draft.Note) request {
 	return r
 }
 
+// without returns the requests whose own path does not match a pattern.
+func (r request) without(p *pattern.Pattern) request {
+	r.missed = append(slices.Clip(r.missed), p.Source)
+	return r
+}
+
+// isOwnIndex reports whether the present path is that of the index of the directory that the client has named.
+func (r request) isOwnIndex() bool { return r.indexName != "" && r.uri == vPath+"/"+r.indexName }
+
 func (r request) set(name, value string) request {
 	variables := map[string]string{}
 	maps.Copy(variables, r.variables)

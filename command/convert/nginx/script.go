@@ -174,7 +174,13 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 	if r = r.withoutCaptures(); st.re == nil {
 		return c.skipRewrite(r, st, "its regular expression has no form in RE2: write a route with a pattern by hand", next, done)
 	}
-	return c.split(r, st.re, func(r request) []answer { return c.rewrite(r, st, next, done) }, next, func(r request) []answer {
+	missed := func(r request) []answer {
+		if r.uri == vPath && st.re.Except == nil {
+			r = r.without(st.re)
+		}
+		return next(r)
+	}
+	return c.split(r, st.re, func(r request) []answer { return c.rewrite(r, st, next, done) }, missed, func(r request) []answer {
 		return c.skipRewrite(r, st, "a route has one pattern, for the client's path: join the expressions by hand", next, done)
 	})
 }

@@ -29,8 +29,7 @@ func (c *converter) split(r request, p *pattern.Pattern, yes, no, unsure way) []
 		plain := c.compiled(p.Source)
 		others := func(r request) []answer { return c.splitPlain(r, plain, false, yes, no, unsure) }
 		return c.split(r, p.Except, no, others, func(r request) []answer {
-			isOwnIndex := r.indexName != "" && r.uri == vPath+"/"+r.indexName && r.first != nil && r.first.re == p
-			if isOwnIndex && c.matchesWithoutEnding(p.Except, c.pathsOf(r), r.indexName) { // the directory was no exception either
+			if r.isOwnIndex() && r.first != nil && r.first.re == p && c.matchesWithoutEnding(p.Except, c.pathsOf(r), r.indexName) { // the directory was no exception either
 				return others(r)
 			}
 			some := c.Some(c.prefix(r.zone), r.pattern, p.Except)
@@ -55,9 +54,10 @@ func (c *converter) splitDotFiles(r request, p *pattern.Pattern, yes, no way) []
 	matched := r.captured(p, lostCapture) // the patterns of the routes have no groups
 	twoNames, oneName := matched, matched
 	twoNames.pattern, oneName.pattern = c.compiled("/[.].*/[.]"), c.compiled("/[.]")
+	reported := len(c.out.Notes)
 	exempt := no(r.narrowed(p.Unless))
 	isCostly := func(a answer) bool { return len(a.When.Raw) > 0 || slices.ContainsFunc(a.Notes, isAboutPatterns) }
-	if len(exempt) == 0 || len(exempt) > few || slices.ContainsFunc(exempt, isCostly) {
+	if c.takeBackNotesAboutPatterns(reported) || len(exempt) == 0 || len(exempt) > few || slices.ContainsFunc(exempt, isCostly) {
 		return nil
 	}
 	for i := range exempt {
@@ -74,11 +74,18 @@ func lostCapture(n int) string { return unknown(strconv.Itoa(n)) }
 
 func isAboutPatterns(n draft.Note) bool { return strings.Contains(n.Text, "pattern") }
 
+// takeBackNotesAboutPatterns removes those that were reported after the first ones, and reports whether there were any.
+func (c *converter) takeBackNotesAboutPatterns(first int) bool {
+	all := len(c.out.Notes)
+	c.out.Notes = append(c.out.Notes[:first], slices.DeleteFunc(c.out.Notes[first:], isAboutPatterns)...)
+	return len(c.out.Notes) < all
+}
+
 func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes, no, unsure way) []answer {
 	if path, known := r.knownPath(); known {
 		return splitText(r, p, path, yes, no)
 	}
-	if r.uri == vPath && slices.Contains(r.missed, p.Source) {
+	if c.isKnownToMiss(r, p) {
 		return no(r)
 	}
 	if r.uri != vPath {
@@ -134,6 +141,14 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 		return yes(matched)
 	}
 	return append(yes(matched), no(r)...)
+}
+
+// isKnownToMiss reports whether a pattern has not matched the client's path, and so does not match the present one.
+func (c *converter) isKnownToMiss(r request, p *pattern.Pattern) bool {
+	if !slices.Contains(r.missed, p.Source) {
+		return false
+	}
+	return r.uri == vPath || r.isOwnIndex() && c.matchesWithoutEnding(p, c.pathsOf(r), r.indexName)
 }
 
 // coversLonger reports whether a pattern matches the paths of all these requests, whatever is appended to them.

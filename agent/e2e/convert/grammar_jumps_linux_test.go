@@ -108,7 +108,19 @@ func (g *generator) fileTest() string {
 		return fmt.Sprintf("if (%s $request_filename) { %s } ", pick(g, "-f", "!-f", "!-f", "!-f", "-e", "!-e", "!-e", "-d"),
 			pick(g, "return 403;", "return 404;", "return 404;", "return 501;", "break;", "rewrite ^ /page last;", "proxy_pass "+application1+";", "expires 1h;"))
 	}
-	return "location " + dir + " { " + test() + g.maybe(4, test) + pick(g, "", "", "index start.html;", "try_files $uri $uri/ =404;", "proxy_pass "+application2+";") + " }"
+	return "location " + dir + " { " + test() + g.maybe(4, test) + pick(g, "", "", "index start.html;", "try_files $uri $uri/ =404;", "proxy_pass "+application2+";",
+		"try_files $uri "+pick(g, "=404", "=404", "=403", "/page")+";") + " }"
+}
+
+// rewritesBesideDotFiles returns a location with rewrites of its own, and perhaps a ban on dot files that has an exception.
+func (g *generator) rewritesBesideDotFiles() string {
+	dir := "/" + g.newName("forum") + "/"
+	g.paths = append(g.paths, dir, dir+"api/", dir+"api/rest", dir+"api/rests/", dir+"u/a/feed", dir+"u/.well-known/feed", dir+"api/rest/.well-known/a", dir+"in", dir+"old/")
+	rewrite := func() string {
+		return "rewrite " + pick(g, "^"+dir+"api/rest", "^"+dir+"u/([^/]*)/feed$", "^"+dir+"in", "/old", "^"+dir+".*/ind") + " " + pick(g, "/page last", "/page last", "/moved redirect") + "; "
+	}
+	ban := pick(g, "", `location ~ /\.(?!well-known).* { deny all; }`, `location ~ /\.(?!well-known/) { return 404; }`)
+	return "location " + dir + " { " + rewrite() + g.maybe(2, rewrite) + pick(g, "", "try_files $uri $uri/ =404;") + " }\n  " + ban
 }
 
 // rewriteOfMissing returns a server's rewrite for some of the files that do not exist.

@@ -445,3 +445,26 @@ func TestIdioms_aTestOfAFileOpensNothingInSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestIdioms_aRewriteIsKeptBesideIndexesAndDotFiles(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, site := range []string{
+		`location / { rewrite ^/api/rest /api.html last; }`,
+		`location / { rewrite ^/user/([a-z.-]+)/feed$ /feed.html last; } location ~ /\.(?!well-known).* { deny all; }`,
+	} {
+		r := compareWithPaths(t, site, "/api/", "/api/rest", "/api/rests/", "/user/a/feed", "/user/.well-known/feed", "/user/.a/feed", "/.well-known/a")
+		if r.Verdict != same || len(r.Messages) > 0 {
+			t.Errorf("%s\n%s", r, r.Output)
+		}
+	}
+}
+
+func TestIdioms_aFileIsSentIfOnlyDirectoriesFailTheSecondTest(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	site := `location /up/ { if (!-e $request_filename) { return 404; } try_files $uri =404; }`
+	if r := compareWithPaths(t, site, "/up/a.txt", "/up/", "/up/b", "/up/b/"); r.Verdict != same || len(r.Messages) > 0 {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}

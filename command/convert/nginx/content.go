@@ -84,6 +84,9 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		d = own[0]
 		names, last = d.Args[:len(d.Args)-1], d.Args[len(d.Args)-1]
 	}
+	if r.onlyFiles && !r.isIndex && r.scope.passesOverDirectories() {
+		r.fileAt = r.uri
+	}
 	if r.scope.alias() == nil && len(names) > 1 { // one without a slash, such as "@app", names nothing in the root
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.HasPrefix(name, "@") })
 	}

@@ -63,7 +63,10 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		}
 		for _, second := range others {
 			switch {
-			case c.opensTestedFile(r, first, needsFile):
+			case c.opensTestedFile(r, first):
+				if !needsFile && first.from.passesOverDirectories() {
+					second = r.checkPassedDirectory(d, first.from, second)
+				}
 				answers = append(answers, c.orRejection(r, d, first.checkRulesForMissing(d, second), second)...)
 				continue
 			case c.rejectsMore(first, []answer{second}):
@@ -101,16 +104,36 @@ func rejectAll(d *directive, refusal answer, others []answer) answer {
 }
 
 // opensTestedFile reports whether an answer sends or runs what a test has found for a request.
-func (c *converter) opensTestedFile(r request, a answer, isFile bool) bool {
+func (c *converter) opensTestedFile(r request, a answer) bool {
 	if len(a.files) == 0 || a.runsOtherScript || a.uri != r.uri || a.root != c.rootOf(r) || a.from.alias() != r.scope.alias() {
 		return false
 	}
 	tries := a.from.own["try_files"]
-	if tries == nil {
-		return true
+	return tries == nil || tries[0].Arg(0) == "$uri" || tries[0].Arg(0) == "$fastcgi_script_name"
+}
+
+// passesOverDirectories reports whether a scope sends files, and its try_files goes on to something else if the path names a directory.
+func (s *scope) passesOverDirectories() bool {
+	tries := s.own["try_files"]
+	return tries != nil && tries[0].Arg(1) != "$uri/" && s.handlerInForce() == nil
+}
+
+// checkPassedDirectory returns the answer for a missing file, which a directory gets too although it passes an if.
+// In nginx, the try_files of a location decides about that directory.
+func (r request) checkPassedDirectory(d *directive, l *scope, missing answer) answer {
+	const remedy = ": test with -f, or make $uri/ the second candidate"
+	tries := l.own["try_files"][0]
+	switch {
+	case tries.Arg(1) == "=404" && missing.Status != 0: // a route with files has no other status for a missing one
+	case l.leadsToRules(l.linesOfFileTest()) && !missing.isError():
+		denial := r.deny(d, fmt.Sprintf("those that name no file, because line %d may reject a directory", tries.Line)+remedy)
+		denial.Pattern, denial.When = missing.Pattern, missing.When
+		return denial
+	default:
+		text := fmt.Sprintf("a directory counts as missing, where nginx leaves it to line %d", tries.Line)
+		missing.Notes = append(slices.Clip(missing.Notes), note(d, text+remedy))
 	}
-	isOwn := tries[0].Arg(0) == "$uri" || tries[0].Arg(0) == "$fastcgi_script_name"
-	return isOwn && (isFile || tries[0].Arg(1) == "$uri/" || a.from.handlerInForce() != nil)
+	return missing
 }
 
 // checkRulesForMissing reports that a route applies its rules before it looks for a file, where nginx diverts a missing file first.

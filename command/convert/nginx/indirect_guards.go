@@ -156,7 +156,7 @@ func (c *converter) leaveOut(r request, denial draft.Note, taken *pattern.Patter
 func (c *converter) rejectsMore(a answer, others []answer) bool {
 	if a.isError() {
 		return !slices.ContainsFunc(others, func(o answer) bool {
-			return o.isError() && draft.Key(o.When) == draft.Key(a.When) && c.Covers(o.Pattern, a.Pattern)
+			return o.isError() && c.Covers(o.Pattern, a.Pattern) && draft.Key(o.When) == draft.Key(a.When)
 		})
 	}
 	rules := a.Guards

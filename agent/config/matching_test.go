@@ -25,6 +25,8 @@ func TestRoute_rejectsWhatCannotMatchOrBeFilledIn(t *testing.T) {
 		`when { method = ["GET POST"] }`:                                     "must be a list of methods",
 		`when { scheme = "ftp" }`:                                            `"https"`,
 		`when { header = { X-Key = "~(hunter2" } }`:                          `the pattern for "X-Key" must be`,
+		`when { raw = { client = "10.0.0.0/8" } }`:                           "allow and deny take networks",
+		`when { raw = { client = ["10.0.0.1", "!2001:DB8::1"] } }`:           "item 2",
 		`when { raw = { path = "/a" } }`:                                     `must be "method", "target"`,
 		`when { raw = { target = [] } }`:                                     "one or more texts",
 		`when { raw = { query = ["a", "!~(hunter2"] } }`:                     `pattern 2 for "query" must be`,

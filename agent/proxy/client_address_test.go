@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/internal/option"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/telemetry/accesslog"
@@ -134,6 +135,24 @@ func TestClientAddress_fromTheNamedHeader(t *testing.T) {
 			c.expect(fmt.Sprintf("GET /login/|X-Visitor: 192.0.2.1|X-Forwarded-For: 10.0.0.%d", n), want)
 		}
 		c.expect("GET /login/|X-Visitor: 192.0.2.2", "200 app")
+	})
+}
+
+func TestClientAddress_choosesARoute(t *testing.T) {
+	t.Parallel()
+	s := newWebSite(t)
+	s.cfg.ClientIPHeader = "X-Visitor"
+	closed := route.DefaultRoute("maintenance")
+	closed.Path, closed.Respond.Status, closed.When.Raw = "/api/", 503, option.Map{"client": "!192.0.2.7\n!~^2001:db8:\n"}
+	s.cfg.Routes = append(s.cfg.Routes, closed)
+	overAllVersions(t, func(t *testing.T, v version) {
+		_, c := startStreams(t, v, s.cfg, s.apps)
+		for _, address := range []string{"192.0.2.7", "::ffff:192.0.2.7", "2001:0DB8::1"} {
+			c.expect("GET /api/|X-Visitor: "+address, "200 app")
+		}
+		for _, headers := range []string{"X-Visitor: 192.0.2.70", "X-Visitor: 192.0.2.7, 10.0.0.1", "X-Real-IP: 192.0.2.7", "Client: 192.0.2.7"} {
+			c.expect("GET /api/|"+headers, "503 *")
+		}
 	})
 }
 

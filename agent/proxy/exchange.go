@@ -73,7 +73,9 @@ func (x *exchange) Begin() *route.Config {
 
 // findRoute finds the request's route.
 func (x *exchange) findRoute() verdict {
-	if x.site = x.snap.table.For(x.Request, x.Origin.HTTPS); x.mayWait {
+	x.site = x.snap.table.For(x.Request, x.Origin.HTTPS)
+	x.site.SetClient(x.Origin.Client)
+	if x.mayWait {
 		x.site.AllowWaiting()
 	}
 	m := x.site.Find(x.Request.Path)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"net/netip"
 	"regexp/syntax"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 
 // The parts of a request. The last three are followed by a name.
 const (
+	rawClient    = "client"
 	rawMethod    = "method"
 	rawTarget    = "target"
 	rawQuery     = "query"
@@ -59,18 +61,21 @@ func isRawPart(part string) bool {
 		return option.IsToken(name)
 	}
 	name, ok := strings.CutPrefix(part, rawParameter)
-	return ok && name != "" || part == rawMethod || part == rawTarget || part == rawQuery
+	return ok && name != "" || part == rawClient || part == rawMethod || part == rawTarget || part == rawQuery
 }
 
 // checkRaw returns how many groups the patterns for the target have at most.
 func (w *When) checkRaw(report option.Report, at string) (captures int) {
 	for _, part := range w.Raw.Names() {
 		if !isRawPart(part) {
-			report(at, nil, option.Text(part)+` must be "method", "target", "query", "query:NAME", "header:NAME" or "cookie:NAME"`)
+			report(at, nil, option.Text(part)+` must be "method", "target", "query", "client", "query:NAME", "header:NAME" or "cookie:NAME"`)
 		}
 		items, total := rawItems(w.Raw[part]), 0
 		for i := 0; i < min(len(items), maxRawItems) && total <= maxRawSize; i++ {
 			pattern, ok := strings.CutPrefix(strings.TrimPrefix(items[i], exceptionMark), patternMark)
+			if !ok && part == rawClient && !IsClientAddress(pattern) {
+				report(at, nil, fmt.Sprintf("item %d for %s must be a pattern, or one address in its shortest form; allow and deny take networks", i+1, option.Text(part)))
+			}
 			if !ok {
 				continue
 			}
@@ -88,6 +93,12 @@ func (w *When) checkRaw(report option.Report, at string) (captures int) {
 		}
 	}
 	return captures
+}
+
+// IsClientAddress reports whether a text is an address as the proxy writes that of a client.
+func IsClientAddress(text string) bool {
+	a, err := netip.ParseAddr(text)
+	return err == nil && a.Unmap().WithZone("").String() == text
 }
 
 func instructions(tree *syntax.Regexp) int {
@@ -108,7 +119,8 @@ type rawItem struct {
 }
 
 func newRawList(part, list string, all *compiled) rawList {
-	l := rawList{subject: subject{name: strings.ToLower(part), inQuery: !strings.HasPrefix(part, rawHeader) && !strings.HasPrefix(part, rawCookie), isRaw: true}}
+	isInLine := part != rawClient && !strings.HasPrefix(part, rawHeader) && !strings.HasPrefix(part, rawCookie)
+	l := rawList{subject: subject{name: strings.ToLower(part), inQuery: isInLine, isRaw: true}}
 	l.number = all.subject(l.subject)
 	for _, text := range rawItems(list) {
 		var item rawItem

@@ -46,6 +46,8 @@ func (s *Site) valuesOf(of subject, number int) *values {
 	v := &m.values[len(m.values)-1]
 	v.subject, v.inQuery, v.list = number, of.inQuery && !of.isRaw, v.list[:0]
 	switch {
+	case of.isRaw && of.name == rawClient:
+		v.list = append(v.list, value{s.client, true})
 	case of.isRaw:
 		if s.spend(s.counterFor(of), rawCost(s.request, of.name)) {
 			v.list = append(v.list, value{bytewise(rawValue(s.request, of.name)), true})

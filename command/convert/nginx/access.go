@@ -171,7 +171,7 @@ func (c *converter) addRate(r request, a *answer) {
 		if _, atOnce := d.Option("nodelay"); burst > 0 && !atOnce {
 			a.Notes = append(a.Notes, note(d, "a burst passes at once instead of being delayed, each route counts for itself, and further requests get 429"))
 		} else if r.scope.last("limit_req_status").Arg(0) != "429" {
-			a.Notes = append(a.Notes, note(d, "requests above the limit get 429 instead of 503, and each route counts for itself"))
+			a.Notes = append(a.Notes, note(d, "requests above the limit get 429 instead of 503, and each route counts for itself: check that no client or monitor relies on 503"))
 		} else if first := c.rateUsers[name]; first != nil && first != r.scope.location() {
 			a.Notes = append(a.Notes, note(d, "each route counts for itself, where nginx counts once for all locations: lower the limits if their sum matters"))
 		} else {

@@ -84,8 +84,8 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		d = own[0]
 		names, last = d.Args[:len(d.Args)-1], d.Args[len(d.Args)-1]
 	}
-	if r.onlyFiles && !r.isIndex && r.scope.passesOverDirectories() {
-		r.fileAt = r.uri
+	if r.onlyFiles && !r.isIndex && r.scope.skipsDirectories() { // try_files tests again what an if has found
+		r.noDirAt = r.uri
 	}
 	if r.scope.alias() == nil && len(names) > 1 { // one without a slash, such as "@app", names nothing in the root
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.HasPrefix(name, "@") })
@@ -128,7 +128,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	} else {
 		otherwise = c.answerError(r, status)
 	}
-	if otherwise == nil {
+	if otherwise == nil || isFixed(r.uri) && otherwise[0].endsCycle { // the fallback leads to itself, by way of a named location
 		return []answer{first}
 	}
 	for _, second := range otherwise {

@@ -56,6 +56,7 @@ type converter struct {
 	filesSeen   int // entries that the search for links has read
 	dirsSeen    int // entries that the search for directories has read
 	dirsMatched int // how often a server's step has been tried on a directory
+	failedJoins int // how often a request's pattern could not be joined with another
 	steps       int
 	err         error // the first
 }

@@ -31,7 +31,7 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 		return c.splitBeforeTryFiles(r, d, exists, missing)
 	case !r.onlyFiles:
 		return c.splitByLookingForFile(r, d, exists, missing)
-	case needsFile && r.fileAt != r.uri && !r.scope.onlyTestsScript(d): // an earlier test has also let directories pass
+	case needsFile && r.noDirAt != r.uri && !r.scope.onlyTestsScript(d): // an earlier test has also let directories pass
 		return unsure(r)
 	}
 	return exists(r) // an earlier test has found it
@@ -48,7 +48,9 @@ func (s *scope) onlyTestsScript(d *directive) bool {
 func (c *converter) splitByLookingForFile(r request, d *directive, exists, missing way) (answers []answer) {
 	found, needsFile := r, strings.HasSuffix(d.Arg(0), "f")
 	if needsFile {
-		found.fileAt = r.uri
+		found.noDirAt = r.uri
+	} else if r.scope.skipsDirectories() { // the block of an if has no try_files, and would add an index to the route
+		r.noDirAt = r.uri
 	}
 	found.onlyFiles = true
 	for _, first := range exists(found) {
@@ -64,8 +66,8 @@ func (c *converter) splitByLookingForFile(r request, d *directive, exists, missi
 		for _, second := range others {
 			switch {
 			case c.opensTestedFile(r, first):
-				if !needsFile && first.from.passesOverDirectories() {
-					second = r.checkPassedDirectory(d, first.from, second)
+				if !needsFile && first.from.skipsDirectories() {
+					second = r.checkSkippedDirectory(d, first.from, second)
 				}
 				answers = append(answers, c.orRejection(r, d, first.checkRulesForMissing(d, second), second)...)
 				continue
@@ -112,23 +114,26 @@ func (c *converter) opensTestedFile(r request, a answer) bool {
 	return tries == nil || tries[0].Arg(0) == "$uri" || tries[0].Arg(0) == "$fastcgi_script_name"
 }
 
-// passesOverDirectories reports whether a scope sends files, and its try_files goes on to something else if the path names a directory.
-func (s *scope) passesOverDirectories() bool {
+// skipsDirectories reports whether a scope sends files, and its try_files goes on to something else if the path names a directory.
+func (s *scope) skipsDirectories() bool {
 	tries := s.own["try_files"]
 	return tries != nil && tries[0].Arg(1) != "$uri/" && s.handlerInForce() == nil
 }
 
-// checkPassedDirectory returns the answer for a missing file, which a directory gets too although it passes an if.
-// In nginx, the try_files of a location decides about that directory.
-func (r request) checkPassedDirectory(d *directive, l *scope, missing answer) answer {
-	const remedy = ": test with -f, or make $uri/ the second candidate"
-	tries := l.own["try_files"][0]
+// checkSkippedDirectory returns the answer for a missing file, which a directory gets too although it passes an if with -e.
+// In nginx, the try_files of the location l decides about that directory.
+func (r request) checkSkippedDirectory(d *directive, l *scope, missing answer) answer {
+	const remedy = ": remove the if, and let try_files name what a missing file gets"
+	tries, keepsPath := l.own["try_files"][0], missing.uri == r.uri && !missing.isRewritten
+	_, statusOfPage := pageOf(l.errorPage(404))
+	givesNotFound := tries.Arg(1) == "=404" && !l.replaces(404) && statusOfPage == ""
 	switch {
-	case tries.Arg(1) == "=404" && missing.Status != 0: // a route with files has no other status for a missing one
+	case keepsPath && missing.from == l: // the missing file meets the same try_files
+	case givesNotFound && (missing.Status != 0 || keepsPath && missing.Service == ""): // so does the route, and orElse reports another status
 	case l.leadsToRules(l.linesOfFileTest()) && !missing.isError():
-		denial := r.deny(d, fmt.Sprintf("those that name no file, because line %d may reject a directory", tries.Line)+remedy)
-		denial.Pattern, denial.When = missing.Pattern, missing.When
-		return denial
+		refusal := r.with(note(d, fmt.Sprintf("a missing file gets 404, because line %d may reject a directory", tries.Line)+remedy)).respond(404)
+		refusal.Pattern, refusal.When = missing.Pattern, missing.When
+		return refusal
 	default:
 		text := fmt.Sprintf("a directory counts as missing, where nginx leaves it to line %d", tries.Line)
 		missing.Notes = append(slices.Clip(missing.Notes), note(d, text+remedy))

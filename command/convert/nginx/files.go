@@ -132,10 +132,12 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 			a.files = append(a.files, candidate{path: f.path})
 			a.Notes = append(a.Notes, c.checkCandidate(r, a, f.uri)...)
 		case names == nil && f.uri == r.uri:
-		case r.fileAt != "" && f.uri == r.fileAt+"/": // -f has let no directory pass
+		case r.noDirAt != "" && f.uri == r.noDirAt+"/":
 		case f.uri == vPath+"/" && !isFixed(f.path), c.mayBeDirectory(r, f.uri):
 			a = c.addDirectory(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
 			switch {
+			case r.uri == vPath+"/" && !r.isIndex:
+				a.Notes = append(a.Notes, note(r.cause, "a directory gets a redirect to its final slash, which nginx adds without one: let this line redirect too"))
 			case isFixed(f.uri), r.isIndex, joinFile(f.uri, "") == vPath+"/":
 			case names == nil, joinFile(f.uri, "") == r.uri+"/":
 				if c.Overlap(c.pathsOf(r), withoutExtension) {

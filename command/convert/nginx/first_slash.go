@@ -14,8 +14,10 @@ import (
 // After "rewrite ^/api(.*) $1 break", nginx makes no valid request of "/apiadmin". The proxy would add the slash, and so
 // the application would get "/admin" without the rules for "/api/admin".
 
-const lacksFirstSlash = `where the new path has no first slash, nginx makes no valid request, and Rondel responds with 404 or adds one: ` +
-	`write the slash yourself, as in "^/api/(.*)" with "/$1", and convert again`
+const (
+	lacksFirstSlash = "where the new path has no first slash, nginx makes no valid request, and Rondel responds with 404 or adds one: " + writeFirstSlash
+	writeFirstSlash = `write the slash yourself, as in "^/api/(.*)" with "/$1", and convert again`
+)
 
 var firstCapture = regexp.MustCompile(`^\$\{(\d+)\}`)
 
@@ -90,6 +92,17 @@ func (c *converter) leadingCapture(r request) (n int, values *pattern.Pattern) {
 	}
 	n, _ = strconv.Atoi(found[1]) // it has only digits
 	return n, c.compiled("^/x" + r.pattern.Group(n) + "$")
+}
+
+// mayLackFirstSlash reports whether the present path begins with a capture that may begin with another character.
+func (c *converter) mayLackFirstSlash(r request) bool {
+	n, values := c.leadingCapture(r)
+	if n == 0 || c.Covers(slashOrEnd, values) {
+		return false
+	}
+	zone := c.prefix(r.zone)
+	own := cmp.Or(c.AtStart(zone, r.pattern), r.pattern)
+	return c.Overlap(zone, r.pattern, own.WithGroup(n, "[^/].*"))
 }
 
 // beginsWithSlash reports whether a template begins with one of a pattern's captures that always has a first slash.

@@ -51,6 +51,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		testedElsewhere := slices.IndexFunc(answers, func(index answer) bool {
 			return !isPHP && index.Status == 0 && index.root != a.root && index.from.location().testsFile()
 		})
+		diverted := slices.IndexFunc(answers, func(index answer) bool { return !areAlike(index.Status, 403) })
 		unguarded := slices.IndexFunc(answers, func(index answer) bool { return index.isOnlyForNewPath })
 		switch {
 		case unguarded >= 0: // the proxy would send it
@@ -59,8 +60,8 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		case testedElsewhere >= 0:
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: give both locations the same root", name, answers[testedElsewhere].At.Line)))
 			return a
-		case responds && answers[0].Status != 403 && answers[0].Status != 404:
-			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[0].At.Line, answers[0].Status)))
+		case responds && diverted >= 0:
+			a.Notes = append(a.Notes, note(d, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[diverted].At.Line, answers[diverted].Status)))
 			return a // a later name would let the request pass
 		case responds:
 			a.Notes = append(a.Notes, doubtsOf(answers[0], name+" counts as missing")...)

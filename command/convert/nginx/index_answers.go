@@ -16,6 +16,9 @@ import (
 func (c *converter) indexAnswers(r request, d *directive, uri, name string) (answers []answer, conditions []draft.When) {
 	r.internal, r.isIndex, r.relocated, r.cause, r.notes, r.bypassed, r.onlyFiles = true, true, true, d, nil, nil, true
 	r.indexName = name
+	if r.uri != vPath { // a rewrite may have added the final slash
+		r.missed = nil
+	}
 	add := func(found []answer) {
 		for i, a := range found {
 			isOwn := draft.Key(a.When) == draft.Key(r.when)

@@ -10,10 +10,20 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
+// maxHops is how often nginx gives a request a new location.
+const maxHops = 10
+
+// endCycle answers a request that has exceeded maxHops.
+func (r request) endCycle() []answer {
+	a := r.respond(500)
+	a.endsCycle = true
+	return []answer{a}
+}
+
 // locate chooses the location for a request's present path.
 func (c *converter) locate(r request) []answer {
-	if r.hops++; r.hops > 10 {
-		return []answer{r.respond(500)} // as nginx ends a cycle
+	if r.hops++; r.hops > maxHops {
+		return r.endCycle()
 	}
 	r.rewritten, r.locatedAs = false, r.uri
 	if path, known := r.knownPath(); known {
@@ -226,8 +236,11 @@ func (c *converter) redirectInternally(r request, d *directive, target string) [
 		return []answer{r.unable(d, c.lacks(d, target))}
 	}
 	l := r.server.byName[target]
-	if r.hops++; l == nil || r.hops > 10 {
+	if l == nil {
 		return []answer{r.respond(500)}
+	}
+	if r.hops++; r.hops > maxHops {
+		return r.endCycle()
 	}
 	return c.enter(r, l)
 }

@@ -97,7 +97,8 @@ func (c *converter) refuseAfterScript(r request, d *directive, first, fallback a
 		r.pattern, r.when = afterScript, fallback.When
 		return []answer{r.deny(d, "the fallback rejects some of the paths that continue after a script, and no pattern says which: write one by hand")}
 	default:
-		if fallback.Pattern = both; d.Name == "try_files" && fallback.Login == (draft.Login{}) { // nginx asks for the login before it tries a file
+		fallback.Pattern = both
+		if d.Name != "if" && fallback.Login == (draft.Login{}) { // only an if comes before the login
 			fallback.Login, fallback.SkipFrom = first.Login, first.SkipFrom
 		}
 		return []answer{fallback}

@@ -25,7 +25,7 @@ type request struct {
 
 	passed    draft.Guards // the login and the address rules that they have passed
 	taken     *taken       // conditions that none of these requests meets
-	missed    []string     // patterns that none of their paths matches
+	missed    []string     // patterns that the clients' own paths do not match
 	mediaType string       // of its file, if its location decides that
 	maxBody   bodyLimit    // the lowest of the locations on its way
 
@@ -33,9 +33,10 @@ type request struct {
 	variables  map[string]string       // also the captures
 	settings   map[string]*flagSetting // of flags; they come before the value in variables
 	scope      *scope
-	fileAt     string // a path at which a condition has found a file, and so no directory
+	noDirAt    string // a path at which the tests so far have let no directory pass
 	indexName  string // the name of the index that a directory's path has got
 	locatedAs  string // the path for which the location was chosen
+	referers   *scope // in which $invalid_referer was first used; nginx keeps that value
 	first      *scope // the location of the client's path
 	notes      []draft.Note
 
@@ -72,6 +73,7 @@ type answer struct {
 	isRewritten      bool   // a rewrite has given the request its path
 	needsNewName     bool   // a rule holds for it only because the proxy checks the new path too
 	isOnlyForNewPath bool   // it is a denial that a client's own request for that path does not get
+	endsCycle        bool   // it has 500 because of too many new locations
 	isInvalid        bool   // it has 404 because nginx makes no valid request, and not because of a guard
 	files            []candidate
 	index            []string          // the names of a directory's index, if one of the files is a directory

@@ -175,7 +175,7 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		return c.skipRewrite(r, st, "its regular expression has no form in RE2: write a route with a pattern by hand", next, done)
 	}
 	missed := func(r request) []answer {
-		if r.uri == vPath && st.re.Except == nil {
+		if r.uri == vPath && st.re.Except == nil { // an exception does match the expression
 			r = r.without(st.re)
 		}
 		return next(r)

@@ -61,6 +61,9 @@ var (
 func (c *converter) checkRedirectSlashes(r request, d *directive, location string) request {
 	target := r
 	target.uri = schemeAndHost.ReplaceAllString(location, "$1")
+	if c.mayLackFirstSlash(target) {
+		return r.with(note(d, "where the capture has no first slash, Rondel adds one, and nginx does not: "+writeFirstSlash))
+	}
 	addsMissingSlash := d.Name == "location" || target.uri == vPath+"/" && c.lacksSlash(r, vPath)
 	if !addsMissingSlash && markBeforeSlash.MatchString(target.uri) && c.hasSlashTwiceAfterVariable(target) {
 		return r.with(note(d, twoSlashes+removeSlash))

@@ -51,13 +51,15 @@ func (c *converter) splitDotFiles(r request, p *pattern.Pattern, yes, no way) []
 	if len(prefixes) > few || len(c.servers) > fewServers || c.Covers(c.compiled("/[.]"), c.prefix(r.zone)) {
 		return nil
 	}
+	if c.failsToJoin(r.narrowed(p.Unless), no) {
+		return nil
+	}
 	matched := r.captured(p, lostCapture) // the patterns of the routes have no groups
 	twoNames, oneName := matched, matched
 	twoNames.pattern, oneName.pattern = c.compiled("/[.].*/[.]"), c.compiled("/[.]")
-	reported := len(c.out.Notes)
 	exempt := no(r.narrowed(p.Unless))
 	isCostly := func(a answer) bool { return len(a.When.Raw) > 0 || slices.ContainsFunc(a.Notes, isAboutPatterns) }
-	if c.takeBackNotesAboutPatterns(reported) || len(exempt) == 0 || len(exempt) > few || slices.ContainsFunc(exempt, isCostly) {
+	if len(exempt) == 0 || len(exempt) > few || slices.ContainsFunc(exempt, isCostly) {
 		return nil
 	}
 	for i := range exempt {
@@ -74,11 +76,12 @@ func lostCapture(n int) string { return unknown(strconv.Itoa(n)) }
 
 func isAboutPatterns(n draft.Note) bool { return strings.Contains(n.Text, "pattern") }
 
-// takeBackNotesAboutPatterns removes those that were reported after the first ones, and reports whether there were any.
-func (c *converter) takeBackNotesAboutPatterns(first int) bool {
-	all := len(c.out.Notes)
-	c.out.Notes = append(c.out.Notes[:first], slices.DeleteFunc(c.out.Notes[first:], isAboutPatterns)...)
-	return len(c.out.Notes) < all
+// failsToJoin reports whether a way has a pattern that cannot be joined with the request's.
+func (c *converter) failsToJoin(r request, w way) bool {
+	before := c.failedJoins
+	r.isTrial = true
+	w(r)
+	return c.failedJoins > before
 }
 
 func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes, no, unsure way) []answer {
@@ -131,6 +134,7 @@ func (c *converter) splitPlain(r request, p *pattern.Pattern, hasZones bool, yes
 	case both == nil && always:
 		return yes(r.captured(p, lostCapture))
 	case both == nil:
+		c.failedJoins++
 		return unsure(r)
 	case both == p || p.NumSubexp() > 0:
 		matched = r.narrowed(both).captured(p, own)

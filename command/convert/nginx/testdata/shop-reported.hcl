@@ -57,7 +57,7 @@ route "app" {
 
 # shop-reported.conf:19: location = /login
 # shop-reported.conf:20: limit_req zone=login burst=5 nodelay
-#   requests above the limit get 429 instead of 503, and each route counts for itself
+#   requests above the limit get 429 instead of 503, and each route counts for itself: check that no client or monitor relies on 503
 route "login" {
   path    = "/login"
   exact   = true

@@ -17,7 +17,17 @@ type subject struct {
 func (g *generator) subject(sample string) subject {
 	s := subject{text: g.value, expression: g.valueExpression}
 	path := func() string { return "/" + g.word() + pick(g, "", "/", "/a."+g.extension()) }
-	switch g.IntN(14) {
+	switch g.IntN(15) {
+	case 14:
+		s.variable, s.text = "$remote_addr", func() string { return pick(g, "10.1.2.3", "10.1.2.3", "192.0.2.1", "10.1.0.0/16", "10.1.2.03", "2001:db8::9") }
+		s.expression = func() expression {
+			return expression{text: pick(g, `^10\.1\.`, `^(?:10\.1\.2\.3|192\.0\.2\.1)$`, "10.1.2.3", ":"), samples: []string{""}}
+		}
+		s.try = func(string) {
+			for _, network := range []string{"10.1.2.3/32", "10.1.2.30/32", "10.11.0.0/24", "192.0.2.1/32"} {
+				g.probes = append(g.probes, probe{Target: sample, From: network})
+			}
+		}
 	case 13:
 		s.variable, s.try = "$cookie_Role", func(value string) {
 			for _, cookies := range []string{"role=V", "a=1; ROLE = V", "role=other; role=V", "a=1,role=V; b", "role;role=V", "xrole=V", "a=1\nCookie: role=V"} {
@@ -70,7 +80,7 @@ func (g *generator) subject(sample string) subject {
 // condition returns what stands between the parentheses of an if.
 func (g *generator) condition(sample string) string {
 	if g.oneIn(40) {
-		return pick(g, "$remote_addr != 10.1.2.3", "$request ~ debug", "$scheme = http", "$server_protocol != HTTP/1.1")
+		return pick(g, "$remote_port != 1", "$request ~ debug", "$scheme = http", "$server_protocol != HTTP/1.1")
 	}
 	s := g.subject(sample)
 	switch g.IntN(7) {
@@ -112,6 +122,23 @@ func (g *generator) script(sample string) string {
 		return pick(g, `if ($request_uri ~ ^/(.+)\.html$) { return 301 /$1; }`, `if ($request_uri ~ "^(.*)\.html(\?.*)?$") { return 301 $1$2; }`)
 	}
 	return "if (" + g.condition(sample) + ") { " + action + " }"
+}
+
+// hotlinks returns a test of the header Referer. The sample is a path that gets there.
+func (g *generator) hotlinks(sample string) string {
+	names := []string{"server_names", "Cdn.test", "*.cdn.test", "img.cdn.test/a/", ".friend.test", "www.friend.test/Shop", "search.*", "port.test:81", "http://port.test",
+		`~\.google\.`, `~^bing\.test/$`, "a.b"}
+	g.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	referers := []string{"", "app", "android-app://cdn.test/", "http://", "http://a.b", "http://a.b/", "http://shop.test", "HTTPS://SHOP.test:8/a", "http://shop.test.evil.test/",
+		"http://shop.test@evil.test/", "http://evil.test/cdn.test", "http://cdn.test?a", "https://cdn.test/", "https://.cdn.test", "https://a.b.cdn.test/", "https://img.cdn.test/a/b",
+		"https://img.cdn.test:1/a/", "https://img.cdn.test/A/", "http://friend.test", "http://myfriend.test", "http://www.friend.test/Shops", "http://www.friend.test/",
+		"http://search.test/", "http://search/a.b", "http://port.test:81/", "http://www.GOOGLE.test/", "http://a.test/.google.", "http://bing.test/", "http://a.bing.test/",
+		"http://" + strings.Repeat("a", 247) + ".cdn.test/", "http://" + strings.Repeat("a", 248) + ".cdn.test/", "http://evil.test/\nReferer: http://shop.test/"}
+	for _, referer := range referers {
+		g.probes = append(g.probes, probe{Target: sample, Header: "Referer: " + referer})
+	}
+	return "valid_referers " + pick(g, "none blocked ", "none blocked ", "blocked ", "") + "own.test " + strings.Join(names[:g.IntN(7)], " ") +
+		"; if ($invalid_referer" + pick(g, "", "", " = 1", ` != ""`) + ") { " + pick(g, "return 403;", "return 403;", "return 302 /hot.png;") + " }"
 }
 
 // mapping adds a map, and returns its variable.

@@ -256,6 +256,8 @@ func (g *generator) guard(sample string) string {
 		return g.script(sample)
 	case 8:
 		return g.maybe(3, func() string { return "internal;" })
+	case 9:
+		return g.maybe(5, func() string { return g.hotlinks(sample) })
 	}
 	return ""
 }

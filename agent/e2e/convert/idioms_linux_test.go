@@ -468,3 +468,27 @@ func TestIdioms_aFileIsSentIfOnlyDirectoriesFailTheSecondTest(t *testing.T) {
 		t.Errorf("%s\n%s", r, r.Output)
 	}
 }
+
+func TestIdioms_commonConditionsAreTranslated(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	probes := []probe{{Target: "/a.png"}, {Target: "/a.png", From: "10.1.2.3/32"}, {Target: "/a.png", From: "10.1.2.30/32"}}
+	for _, header := range []string{"Referer: ", "Referer: https://shop.test/", "Referer: https://a.test/", "Origin: https://a.test", "Origin: https://b.test", "Origin: https://c.test"} {
+		probes = append(probes, probe{Target: "/a.png", Header: header}, probe{Target: "/b/a.png", Header: header})
+	}
+	for _, lines := range []string{
+		`if ($remote_addr = 10.1.2.3) { return 403; }`,
+		`set $down on; if ($remote_addr ~ ^10\.1\.2\.3$) { set $down off; } if ($down = on) { return 503; }`,
+		`location ~ \.png$ { valid_referers none blocked server_names; if ($invalid_referer) { return 403; } }`,
+		`valid_referers none blocked server_names; if ($invalid_referer = 2) { return 403; } location /b/ { valid_referers none blocked a.test; if ($invalid_referer) { return 403; } }`,
+		`valid_referers ~a\.test; location /b/ { valid_referers none blocked server_names; if ($invalid_referer) { return 403; } }`,
+		`valid_referers a.test none blocked; if ($http_origin) { set $invalid_referer 1; } if ($invalid_referer) { return 403; }`,
+		`add_header Access-Control-Allow-Origin $cors always;`,
+		`location / { try_files $uri @page; } location @page { rewrite ^ /a.png last; }`,
+	} {
+		site := "map $http_origin $cors { https://a.test $http_origin; https://b.test $http_origin; }\nserver { listen 80; server_name shop.test; root /srv/shop; " + lines + " }"
+		if r := compare(t, trial{Site: []byte(site), Probes: probes}); r.Verdict != same || len(r.Messages) > 0 {
+			t.Errorf("%s\n%s", r, r.Output)
+		}
+	}
+}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	proxyroute "github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // When is the block "when".
@@ -19,6 +21,7 @@ type When struct {
 
 // The keys of When.Raw. The last three are followed by a name.
 const (
+	Client    = "client"
 	Method    = "method"
 	Target    = "target"
 	Query     = "query"
@@ -164,8 +167,22 @@ func (w When) methods() []string {
 
 var usualMethods = List{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE"}
 
+// withOnlyAddresses writes a value that is no client's address as a pattern, since the option rejects it.
+func (l List) withOnlyAddresses() List {
+	l = slices.Clone(l)
+	for i, item := range l {
+		if value := strings.TrimPrefix(item, "!"); !strings.HasPrefix(value, "~") && !proxyroute.IsClientAddress(value) {
+			l[i] = strings.TrimSuffix(item, value) + "~^" + regexp.QuoteMeta(value) + "$"
+		}
+	}
+	return l
+}
+
 func (w When) write(l *lines) {
 	raw := maps.Clone(w.Raw)
+	if clients := raw[Client]; clients != nil {
+		raw[Client] = clients.withOnlyAddresses()
+	}
 	if methods := w.methods(); methods != nil {
 		l.list("method", methods)
 		delete(raw, Method)

@@ -85,7 +85,10 @@ var namesPath = regexp.MustCompile(`(?i)\$\{?(uri|document_uri|request_uri|reque
 
 // skipIf continues a request as if a condition that cannot be kept were false, unless it may keep clients out.
 func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
-	reason := "when cannot express this condition: write the routes by hand, or let the application decide"
+	reason := "no route can test this condition: write the routes by hand, or let the application decide"
+	if c.definedBy[nameOf(st.d.Arg(0))] == "geo" {
+		reason = "geo is not translated: write its networks as allow or deny, and convert again"
+	}
 	isAboutFiles := len(st.d.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
 	file := c.expand(r, st.d.Arg(1))
 	isSwitch := isAboutFiles && !namesPath.MatchString(st.d.Arg(1)) && !refuses(st.d.Block) && isFixed(strings.ReplaceAll(file, vHost, ""))
@@ -156,6 +159,9 @@ func (c *converter) isAboutClients(condition *directive) bool {
 func (c *converter) compare(r request, value string, t test, yes, no, unsure way) []answer {
 	if name, m := c.mapOf(value); m != nil {
 		return c.testMap(r, name, m, t, yes, no, unsure)
+	}
+	if settings := c.refererSettings(r, value); settings != nil {
+		return c.splitSettings(r, invalidReferer, settings, t, yes, no, unsure)
 	}
 	if value == vIsArgs && !t.isRegex && t.text == "" { // it is empty if the query is
 		value = vQuery

@@ -54,7 +54,7 @@ func TestConvert_deniesWhatItCannotGuard(t *testing.T) {
 		"auth_jwt realm;", "auth_pam x;", "modsecurity on;", "access_by_lua_block { if a then ngx.exit(403) end }", "secure_link $arg_md5;",
 		"include missing.conf;", "include optional.conf;", "allow example.com; deny all;", "auth_basic x; auth_basic_user_file /$host;",
 		"auth_request /missing;", "valid_referers none; if ($invalid_referer) { return 403; }",
-		"if ($remote_addr != 10.0.0.1) { return 302 /login; }", "if ($country = XX) { set $no 1; } if ($no) { return 403; }",
+		"if ($realip_remote_addr != 10.0.0.1) { return 302 /login; }", "if ($country = XX) { set $no 1; } if ($no) { return 403; }",
 		"if ($request ~ union) { return 503; }", "if ($request ~ union) { return 444; }", "auth_basic x; auth_basic_user_file /users; root /r/$cookie_a; deny all; include missing.conf;",
 	} {
 		result := mustConvert(t, `server { root /r; location ^~ /a/ {`+"\n"+guard+`
@@ -232,8 +232,8 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r; if ($arg_a) {\ninclude missing.conf; } }", "/?a=1", "403", "2: requests are denied"},
 		{"server { root /r; set $a 0;\nif (!-f /open$uri) { set $a 1; } if ($a) { return 403; } }", "/", "403", "2: requests are denied"},
 		{"server { root /r; set $a 0;\nif (-f /down) { set $a 1; } if ($a) { return 503; } }", "/", "/r", "2: the block never applies"},
-		{"server { location / { proxy_pass http://staff;\nif ($remote_addr != 10.0.0.1) { proxy_pass http://app; } } }", "/", "403", "2: requests are denied"},
-		{"server { root /r; set $a $remote_addr; location / {\nif ($a !~ ^10) { root /open; } } }", "/", "403", "2: requests are denied"},
+		{"server { location / { proxy_pass http://staff;\nif ($realip_remote_addr != 10.0.0.1) { proxy_pass http://app; } } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; set $a $realip_remote_addr; location / {\nif ($a !~ ^10) { root /open; } } }", "/", "403", "2: requests are denied"},
 		{"server { root /r; location / {\nif ($proxy_protocol_addr != 10.0.0.1) { root /open; } } }", "/", "403", "2: requests are denied"},
 		{"server { root /r; location /p/ { deny all; } location /a+b/ {\nrewrite ^/a[*+]b/(?<=/)(.*) /p/$1 last; } }", "/a+b/x", "403", "2: requests are denied"},
 		{"map $http_x_forwarded_proto $a { default $http_x_forwarded_proto; '' https; } server { root /r; location / {\nauth_request /a; }" +
@@ -251,7 +251,7 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 		{"server { root /r;\nif (-f /maintenance) { return 503; } }", "/", "/r", "2: the block never applies"},
 		{"server { server_name x; } server { server_name b; set_real_ip_from 10.0.0.1; }\nserver { server_name a; deny 10.0.0.2; }", "http://a/", "403", "2: requests are denied"},
 		{"map $uri $m { ~^/admin 1; } server { root /r; set $a $m; rewrite ^ /b;\nif ($a) { return 403; } }", "/admin", "403", "2: requests are denied"},
-		{"server { root /r; valid_referers a; if ($http_a) { set $invalid_referer 0; }\nif ($invalid_referer) { return 403; } }", "/", "403", "2: requests are denied"},
+		{"server { root /r; valid_referers ~(?<!a)b; if ($http_a) { set $invalid_referer 0; }\nif ($invalid_referer) { return 403; } }", "/", "403", "2: requests are denied"},
 		{"server { listen 80; root /r; }\nserver { listen [::]:80 default_server; root /b; }", "/", "/r", "2: the server is also reachable over IPv4"},
 		{"include missing.conf;\nserver { root /r; }", "/", "403", "1: requests are denied"},
 		{"server { root /r; set_real_ip_from 10.0.0.1; real_ip_header Forwarded;\nallow 10.0.0.0/8; deny all; }", "/", "403", "2: requests are denied"},

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -127,16 +128,30 @@ func (c *converter) lookUp(r request, m *mapping) (string, bool) {
 	return c.expand(r, m.otherwise), true
 }
 
-// mapInHeaders returns a map that chooses between two texts for an add_header, which is worth a second route, or nil.
+// mapInHeaders returns a map that chooses between a few texts for an add_header, which is worth a route for each, or nil.
 func (c *converter) mapInHeaders(r request) (string, *mapping) {
 	for _, d := range r.scope.all("add_header") {
 		name := nameOf(variable.FindString(d.Arg(1)))
-		if m := c.maps[name]; m != nil && !r.internal && len(m.literals) == 1 && m.regexes == nil && !m.isOpaque && !m.onlyOmitsForStatuses() &&
-			!strings.Contains(m.otherwise+m.literals[0].value, "$") && c.valueOf(r, name) == unknown(name) {
+		if m := c.maps[name]; m != nil && !r.internal && m.hasFewTexts() && !m.onlyOmitsForStatuses() && c.valueOf(r, name) == unknown(name) {
 			return name, m
 		}
 	}
 	return "", nil
+}
+
+// hasFewTexts reports whether a map has only a few literal keys, whose values are fixed or repeat the key.
+func (m *mapping) hasFewTexts() bool {
+	const few = 8
+	isOpen := func(e entry) bool { return strings.Contains(e.value, "$") && !m.repeatsOrigin(e) }
+	isShortList := len(m.literals) == 1 || len(m.literals) > 1 && len(m.literals) <= few && m.isOfOrigins()
+	return isShortList && m.regexes == nil && !m.isOpaque && !strings.Contains(m.otherwise, "$") && !slices.ContainsFunc(m.literals, isOpen)
+}
+
+func (m *mapping) isOfOrigins() bool { return nameOf(m.d.Arg(0)) == "http_origin" }
+
+// repeatsOrigin reports whether a line's value is the origin that it names, as in a list for CORS.
+func (m *mapping) repeatsOrigin(e entry) bool {
+	return m.isOfOrigins() && !e.isRegex && e.value == m.d.Arg(0) && !strings.Contains(e.text, "$")
 }
 
 // mapOf returns the map whose variable a template is, or nil.
@@ -148,6 +163,9 @@ func (c *converter) mapOf(template string) (string, *mapping) {
 // bindMaps fixes the keys of the maps that a text is the first to use. nginx keeps their values, whatever a rewrite changes.
 func (c *converter) bindMaps(r request, text string) request {
 	for _, name := range c.variablesIn(text) {
+		if name == invalidReferer {
+			r.referers = cmp.Or(r.referers, r.scope)
+		}
 		if m := c.maps[name]; m != nil && !m.isVolatile {
 			r = r.set("key of "+m.d.Arg(1), c.keyOf(r, m))
 		}
@@ -183,6 +201,9 @@ func (c *converter) testMap(r request, name string, m *mapping, t test, then, ot
 
 // settingsOf returns those of a template that is the variable of a map for a raw part of the request, or else nil.
 func (c *converter) settingsOf(r request, template string) (settings []setting) {
+	if settings = c.refererSettings(r, template); settings != nil {
+		return settings
+	}
 	_, m := c.mapOf(template)
 	if r.maps++; m == nil || m.isOpaque || m.isOfPaths() || r.maps > maxMaps {
 		return nil
@@ -247,6 +268,10 @@ func (c *converter) splitMap(r request, name string, m *mapping, then, unsure wa
 		matches := func(r request) []answer {
 			if e.isRegex && e.re != nil && e.re.NumSubexp() == 0 {
 				r = r.withoutCaptures()
+			}
+			if m.repeatsOrigin(e) {
+				r = r.with(remark(m.d, "an origin is repeated in lower case, as browsers send it"))
+				return then(r.set(name, lowerASCII(e.text)))
 			}
 			return then(r.set(name, c.expand(r, e.value)))
 		}

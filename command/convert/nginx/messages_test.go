@@ -51,6 +51,14 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location / { if (!-e $request_filename) { rewrite ^ /b.html last; } try_files $uri =404; }", `["{path}", "/b.html"]`, "a directory counts as missing", ""},
 		{"location / { if (!-e $request_filename) { rewrite ^ /b.html last; } try_files $uri =403; }", `try  = ["{path}"]`, "may reject a directory", ""},
 		{`location / { rewrite ^/docs/ind /b.html last; }`, `"^/docs/ind"`, "for a path that has already changed", ""},
+		{"location / { if (!-e $request_filename) { return 403; } try_files $uri =404; error_page 404 =200 /b.html; }", "try", "a directory counts as missing", ""},
+		{"location / { if (!-e $request_filename) { break; } try_files $uri =404; }", `try  = ["{path}"]`, "", ""},
+		{"rewrite ^/a(.*)$ https://b.test$1 permanent;", "b.test{1}", "the capture has no first slash", "line break"},
+		{"rewrite ^/a(/.*)?$ https://b.test$1 permanent;", "b.test", "", "line break"},
+		{"location / { rewrite ^/docs$ $uri/ break; }", `["{path}/"]`, "which nginx adds without one", "line break"},
+		{"valid_referers none a.test; if ($invalid_referer) { return 403; }", "header:Referer", "an empty Referer", ""},
+		{"if ($remote_addr = 10.0.0.0/8) { return 403; }", `client = "~^10\\.0\\.0\\.0/8$"`, "", ""},
+		{"location /a/ { rewrite ^/a/in /b/ last; rewrite ^/a/.*/ind /c redirect; } location /b/ { deny all; }", "302", "responds with 302", "line break"},
 		{"gzip_static Always;", "root", "keep the originals", ""},
 		{`location / { proxy_set_header Upgrade ""; proxy_pass http://app; }`, "app", "WebSockets still reach", ""},
 		{"location / { proxy_set_header X_A $http_x_a; proxy_pass http://app; }", "app", "does not get this header", ""},
@@ -427,7 +435,7 @@ func TestConvert_takesNoTestOfARequestsFileForASwitch(t *testing.T) {
 	t.Parallel()
 	for _, test := range []string{"!-d $request_filename", "-f $request_filename.html", "-f $document_root${uri}/index.html"} {
 		said := messages(mustConvert(t, `server { root /r; if (`+test+`) { rewrite ^/a/(.*)$ /b/$1 last; } location / { try_files $uri /x.html; } }`))
-		if !strings.Contains(said, "when cannot express this condition") || strings.Contains(said, "maintenance") {
+		if !strings.Contains(said, "no route can test this condition") || strings.Contains(said, "maintenance") {
 			t.Errorf("%s: %s", test, said)
 		}
 	}

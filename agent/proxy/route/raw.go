@@ -14,7 +14,7 @@ import (
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 )
 
-// When.Raw compares a part of the request as the client has sent it, the way nginx does. Such a part has one value,
+// When.Raw compares the client's address, or a part of the request as it was sent, the way nginx does. Such a part has one value,
 // which no rewrite changes, so its condition is either NotMet or AlwaysMet.
 
 // The parts of a request. The last three are followed by a name.

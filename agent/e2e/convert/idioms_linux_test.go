@@ -483,7 +483,9 @@ func TestIdioms_commonConditionsAreTranslated(t *testing.T) {
 		`valid_referers none blocked server_names; if ($invalid_referer = 2) { return 403; } location /b/ { valid_referers none blocked a.test; if ($invalid_referer) { return 403; } }`,
 		`valid_referers ~a\.test; location /b/ { valid_referers none blocked server_names; if ($invalid_referer) { return 403; } }`,
 		`valid_referers a.test none blocked; if ($http_origin) { set $invalid_referer 1; } if ($invalid_referer) { return 403; }`,
+		`valid_referers none blocked server_names ~^(www\.)?(a|b)\.test; if ($invalid_referer) { return 403; }`,
 		`add_header Access-Control-Allow-Origin $cors always;`,
+		`location /b/ { add_header Access-Control-Allow-Origin $cors always; if ($request_method = GET) { return 204; } }`,
 		`location / { try_files $uri @page; } location @page { rewrite ^ /a.png last; }`,
 	} {
 		site := "map $http_origin $cors { https://a.test $http_origin; https://b.test $http_origin; }\nserver { listen 80; server_name shop.test; root /srv/shop; " + lines + " }"

@@ -50,6 +50,9 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 	t := test{text: d.Arg(2), isNegated: isNegated}
 	r = c.bindMaps(r, d.Arg(0))
 	value, name := c.expand(r, d.Arg(0)), nameOf(d.Arg(0))
+	if name == invalidReferer && r.referers == nil {
+		r.referers = r.scope
+	}
 	switch {
 	case name == "fastcgi_script_name" && r.scope.last("fastcgi_split_path_info") != nil:
 		return unsure(r)
@@ -85,9 +88,9 @@ var namesPath = regexp.MustCompile(`(?i)\$\{?(uri|document_uri|request_uri|reque
 
 // skipIf continues a request as if a condition that cannot be kept were false, unless it may keep clients out.
 func (c *converter) skipIf(r request, st *step, then, otherwise way) []answer {
-	reason := "no route can test this condition: write the routes by hand, or let the application decide"
+	reason := "the converter cannot translate this condition: write the routes by hand, or let the application decide"
 	if c.definedBy[nameOf(st.d.Arg(0))] == "geo" {
-		reason = "geo is not translated: write its networks as allow or deny, and convert again"
+		reason = "geo is not translated: write allow and deny, or a map with expressions, and convert again"
 	}
 	isAboutFiles := len(st.d.Args) == 2 // as for a maintenance page, which keeps nobody in particular out
 	file := c.expand(r, st.d.Arg(1))

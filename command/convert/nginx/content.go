@@ -14,10 +14,15 @@ import (
 
 // content answers a request in the scope that it has ended up in.
 func (c *converter) content(r request) []answer {
+	return c.byMapInHeaders(r, c.guardedContent)
+}
+
+// byMapInHeaders answers requests separately for each text that a map gives one of their headers.
+func (c *converter) byMapInHeaders(r request, respond way) []answer {
 	if name, m := c.mapInHeaders(r); m != nil {
-		return c.splitMap(r, name, m, c.guardedContent, c.guardedContent)
+		return c.splitMap(r, name, m, respond, respond)
 	}
-	return c.guardedContent(r)
+	return respond(r)
 }
 
 func (c *converter) guardedContent(r request) []answer {

@@ -132,7 +132,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 			a.files = append(a.files, candidate{path: f.path})
 			a.Notes = append(a.Notes, c.checkCandidate(r, a, f.uri)...)
 		case names == nil && f.uri == r.uri:
-		case r.noDirAt != "" && f.uri == r.noDirAt+"/":
+		case r.noDirAt != "" && f.uri == r.noDirAt+"/": // an earlier test has let no directory pass
 		case f.uri == vPath+"/" && !isFixed(f.path), c.mayBeDirectory(r, f.uri):
 			a = c.addDirectory(r, a, strings.TrimRight(f.uri, "/"), strings.TrimRight(f.path, "/"))
 			switch {

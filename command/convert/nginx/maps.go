@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -132,16 +131,25 @@ func (c *converter) lookUp(r request, m *mapping) (string, bool) {
 func (c *converter) mapInHeaders(r request) (string, *mapping) {
 	for _, d := range r.scope.all("add_header") {
 		name := nameOf(variable.FindString(d.Arg(1)))
-		if m := c.maps[name]; m != nil && !r.internal && m.hasFewTexts() && !m.onlyOmitsForStatuses() && c.valueOf(r, name) == unknown(name) {
+		if m := c.maps[name]; m != nil && !r.internal && m.hasFewTexts(c.maxOriginsInMap()) && !m.onlyOmitsForStatuses() && c.valueOf(r, name) == unknown(name) {
 			return name, m
 		}
 	}
 	return "", nil
 }
 
-// hasFewTexts reports whether a map has only a few literal keys, whose values are fixed or repeat the key.
-func (m *mapping) hasFewTexts() bool {
-	const few = 8
+// maxOriginsInMap returns how many origins a map may list. Each needs a route in every location, and a configuration has a limit of routes.
+func (c *converter) maxOriginsInMap() int {
+	const most, mostRoutes = 8, 200
+	locations := 1
+	for _, s := range c.servers {
+		locations += len(s.locations) + len(s.regexes)
+	}
+	return min(most, mostRoutes/locations)
+}
+
+// hasFewTexts reports whether a map has one literal key or a few origins, and values that are fixed or repeat the origin.
+func (m *mapping) hasFewTexts(few int) bool {
 	isOpen := func(e entry) bool { return strings.Contains(e.value, "$") && !m.repeatsOrigin(e) }
 	isShortList := len(m.literals) == 1 || len(m.literals) > 1 && len(m.literals) <= few && m.isOfOrigins()
 	return isShortList && m.regexes == nil && !m.isOpaque && !strings.Contains(m.otherwise, "$") && !slices.ContainsFunc(m.literals, isOpen)
@@ -163,9 +171,6 @@ func (c *converter) mapOf(template string) (string, *mapping) {
 // bindMaps fixes the keys of the maps that a text is the first to use. nginx keeps their values, whatever a rewrite changes.
 func (c *converter) bindMaps(r request, text string) request {
 	for _, name := range c.variablesIn(text) {
-		if name == invalidReferer {
-			r.referers = cmp.Or(r.referers, r.scope)
-		}
 		if m := c.maps[name]; m != nil && !m.isVolatile {
 			r = r.set("key of "+m.d.Arg(1), c.keyOf(r, m))
 		}

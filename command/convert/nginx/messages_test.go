@@ -435,7 +435,7 @@ func TestConvert_takesNoTestOfARequestsFileForASwitch(t *testing.T) {
 	t.Parallel()
 	for _, test := range []string{"!-d $request_filename", "-f $request_filename.html", "-f $document_root${uri}/index.html"} {
 		said := messages(mustConvert(t, `server { root /r; if (`+test+`) { rewrite ^/a/(.*)$ /b/$1 last; } location / { try_files $uri /x.html; } }`))
-		if !strings.Contains(said, "no route can test this condition") || strings.Contains(said, "maintenance") {
+		if !strings.Contains(said, "cannot translate this condition") || strings.Contains(said, "maintenance") {
 			t.Errorf("%s: %s", test, said)
 		}
 	}

@@ -23,7 +23,7 @@ func (c *converter) rawPart(r request, value string) string {
 		return draft.Query
 	case value == vHostHeader:
 		return draft.Header + "Host"
-	case name == "remote_addr" && c.lostRealIP == nil && !r.listener.isDualStack: // there nginx writes "::ffff:10.0.0.1"
+	case name == "remote_addr" && c.knowsClient(r):
 		return draft.Client
 	case name == "request_method":
 		return draft.Method

@@ -32,7 +32,8 @@ func (c *converter) addTrusted(listeners []*listener) {
 	}
 	p.Trusted = unique(p.Trusted)
 	for _, s := range c.servers {
-		c.checkRealIP(s, counts[s.holder("set_real_ip_from")] < len(p.Trusted))
+		s.trustsFewer = counts[s.holder("set_real_ip_from")] < len(p.Trusted)
+		c.checkRealIP(s)
 	}
 	for _, l := range listeners {
 		if p.ProxyProtocol && (p.Trusted == nil || !l.proxyProtocol) {
@@ -45,8 +46,13 @@ func (c *converter) addTrusted(listeners []*listener) {
 	}
 }
 
+// knowsClient reports whether the proxy has the text of $remote_addr for a request. On a listener for both families, nginx writes "::ffff:10.0.0.1".
+func (c *converter) knowsClient(r request) bool {
+	return c.lostRealIP == nil && !r.server.trustsFewer && !r.listener.isDualStack
+}
+
 // checkRealIP reports where a server finds the client in another way than the proxy.
-func (c *converter) checkRealIP(s *server, trustsFewer bool) {
+func (c *converter) checkRealIP(s *server) {
 	lines := s.all("set_real_ip_from")
 	for _, l := range slices.Concat(s.locations, s.regexes) {
 		if own := slices.Concat(l.own["set_real_ip_from"], l.own["real_ip_header"], l.own["real_ip_recursive"]); len(own) > 0 {
@@ -54,7 +60,7 @@ func (c *converter) checkRealIP(s *server, trustsFewer bool) {
 		}
 	}
 	switch {
-	case trustsFewer && s.isGuarded():
+	case s.trustsFewer && s.isGuarded():
 		c.loseRealIP(s.d, "trusted_proxies holds for all servers, and this one trusts fewer")
 	case lines != nil && c.out.Proxy.ClientHeader != "" && c.out.Proxy.Recursive != s.isOn("real_ip_recursive"):
 		c.loseRealIP(lines[0], "client_ip_recursive holds for all servers")

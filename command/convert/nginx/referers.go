@@ -19,10 +19,10 @@ const (
 
 // refererSettings returns the settings of a template that is $invalid_referer. It returns nil for another one, or if no list says the same.
 func (c *converter) refererSettings(r request, template string) []setting {
-	if template != unknown(invalidReferer) {
+	if template != unknown(invalidReferer) || r.referers == nil || c.isUsed[invalidReferer] { // beyond an if, it is not known where nginx computes it first
 		return nil
 	}
-	holder := cmp.Or(r.referers, r.scope).holder("valid_referers")
+	holder := r.referers.holder("valid_referers")
 	if holder == nil || holder.server == nil {
 		return nil
 	}
@@ -30,22 +30,23 @@ func (c *converter) refererSettings(r request, template string) []setting {
 	if list == nil {
 		return nil
 	}
+	if args := holder.refererArgs(); slices.Contains(args, "none") != slices.Contains(args, "blocked") {
+		c.report(holder.own["valid_referers"][0], `an empty Referer counts as "none", where nginx counts it as "blocked": name both, if a Referer without a scheme may pass`)
+	}
 	return []setting{{part: draft.Header + "Referer", list: list}, {value: "1", isTemplate: true}}
 }
 
-// validReferers returns the list that the valid ones pass, or nil.
+// validReferers returns the list that the referrers pass which a scope allows, or nil.
 func (c *converter) validReferers(s *scope) draft.List {
 	args := s.refererArgs()
 	allowsNone, allowsBlocked := slices.Contains(args, "none"), slices.Contains(args, "blocked")
-	if allowsNone != allowsBlocked {
-		c.report(s.own["valid_referers"][0], `an empty Referer counts as "none", where nginx counts it as "blocked": name both`)
-	}
 	names := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "none" || arg == "blocked" || isExpression(arg) })
+	own := s.server.writtenNames()
+	isOpen := func(name string) bool { return isExpression(name) || name == "$hostname" }
+	if slices.ContainsFunc(own, isOpen) && s.allowsServerNames() {
+		return nil
+	}
 	if i := slices.Index(names, "server_names"); i >= 0 {
-		own := s.server.writtenNames()
-		if slices.ContainsFunc(own, func(name string) bool { return isExpression(name) || name == "$hostname" }) {
-			return nil
-		}
 		names = slices.Replace(names, i, i+1, own...)
 	}
 	valid := refererItems(names)
@@ -86,6 +87,11 @@ func (s *scope) refererArgs() (args []string) {
 	return args
 }
 
+// allowsServerNames reports whether a scope or one around it does so. Names that are expressions are inherited in any case.
+func (s *scope) allowsServerNames() bool {
+	return s != nil && (slices.Contains(s.refererArgs(), "server_names") || s.parent.allowsServerNames())
+}
+
 // writtenNames returns the arguments of server_name. Without any, nginx has the empty name.
 func (s *server) writtenNames() (names []string) {
 	for _, d := range s.own["server_name"] {
@@ -117,10 +123,12 @@ func afterScheme(source string) string {
 	return "^https?://.*(?:" + source + ")"
 }
 
-// innerStart finds what could look at the beginning of a text, and an alternative to a first "^".
-var innerStart = regexp.MustCompile(`[^[]\^|\\A|\(\?<[=!]|^\^.*\|`)
+var innerStart = regexp.MustCompile(`[^[]\^|\\A|\(\?<[=!]`)
 
-func hasInnerStart(source string) bool { return innerStart.MatchString(source) }
+// hasInnerStart reports whether an expression looks at the beginning of a text in another way than by a first "^" for all of it.
+func hasInnerStart(source string) bool {
+	return innerStart.MatchString(source) || strings.HasPrefix(source, "^") && pattern.HasChoice(source)
+}
 
 // refererItems returns the items for names such as "*.example.com/shop/". Only the most specific name for a host counts.
 func refererItems(names []string) (items draft.List) {

@@ -158,7 +158,7 @@ func (c *converter) run(r request, steps []*step, done way) []answer {
 		r.broken, r.rewritten = r.broken || r.rewritten, false
 		return done(r)
 	case "return":
-		return c.answerReturn(r, st.d)
+		return c.byMapInHeaders(r, func(r request) []answer { return c.answerReturn(r, st.d) })
 	case "if":
 		return c.runIf(r, st, func(r request) []answer {
 			if r.scope == r.server.scope && st.body.guards != nil { // in a location, the block's scope has them

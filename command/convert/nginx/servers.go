@@ -43,6 +43,8 @@ type server struct {
 	firstSets     map[string]*directive // by their variables
 	literals      map[string][]string   // see findLiterals
 	pathVariables []string              // see mayHavePath
+
+	trustsFewer bool // than the proxy, so its clients may have other addresses there
 }
 
 func (c *converter) readNames(s *server, l *listener) {

@@ -55,7 +55,7 @@ var optionalGroup = regexp.MustCompile(`^(\^[\w/-]*\([^()]*\))\?([^?].*)`)
 // It returns nil for a pattern of another form.
 func (p *Pattern) WithOptionalGroup() *Pattern {
 	parts := optionalGroup.FindStringSubmatch(p.Source)
-	if parts == nil || hasChoice(p.Source) {
+	if parts == nil || HasChoice(p.Source) {
 		return nil
 	}
 	narrow, _ := Compile(parts[1] + parts[2]) // nil if it is invalid
@@ -67,7 +67,7 @@ func (p *Pattern) WithOptionalGroup() *Pattern {
 func (p *Pattern) WithOtherLead(lead, other string) *Pattern {
 	source, ignoresCase := strings.CutPrefix(p.Source, "(?i)")
 	rest, ok := strings.CutPrefix(source, "^"+Quote(lead))
-	if !ok || hasChoice(source) || strings.IndexAny(rest, "?*+{") == 0 {
+	if !ok || HasChoice(source) || strings.IndexAny(rest, "?*+{") == 0 {
 		return nil
 	}
 	if ignoresCase {
@@ -120,7 +120,7 @@ func grouped(source string) string {
 	if rest, folds := strings.CutPrefix(source, "(?i)"); folds {
 		return "(?i:" + rest + ")"
 	}
-	if hasChoice(source) {
+	if HasChoice(source) {
 		return "(?:" + source + ")"
 	}
 	return source

@@ -99,7 +99,7 @@ var hidesSigns = regexp.MustCompile(`\\[QEc]|\[\^?\]|\(\?(#|[a-zA-Z^]*x)`)
 // literalStart returns a pattern for the literal text that an anchored expression begins with.
 func literalStart(source string, ignoreCase bool) *Pattern {
 	isUnclear := hidesSigns.MatchString(source)
-	mayChoose := hasChoice(source) || isUnclear && strings.Contains(source, "|")
+	mayChoose := HasChoice(source) || isUnclear && strings.Contains(source, "|")
 	if end := strings.IndexAny(source, `\.[(*+?{$`); strings.HasPrefix(source, "^/") && end > 2 && !mayChoose {
 		if isUnclear || strings.ContainsAny(source[end:end+1], "*?{") { // its last character may be optional
 			end--

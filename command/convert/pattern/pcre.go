@@ -91,7 +91,7 @@ func withLookahead(flags, source string) (*Pattern, error) {
 	}
 	if start, err := Compile(before + "$"); err == nil && start.Anchored && len(start.Heads) == 1 && !start.Heads[0].Open {
 		p, err := Compile(flags + before + strings.Repeat("()", countCaptures(inner)) + after) // later captures keep their numbers
-		if err != nil || !p.Anchored || hasChoice(after) {
+		if err != nil || !p.Anchored || HasChoice(after) {
 			return nil, errNoForm
 		}
 		p.Heads = nil
@@ -100,7 +100,7 @@ func withLookahead(flags, source string) (*Pattern, error) {
 	}
 	// The lookahead may be tried at several places of a path, so one exception would let too much pass.
 	words, err := Compile("^(?:" + inner + ")")
-	if err != nil || !isLast || words.Heads == nil || len(inner) > 100 || hasChoice(before) || slices.ContainsFunc(words.Heads, func(h Head) bool { return h.Text == "" }) {
+	if err != nil || !isLast || words.Heads == nil || len(inner) > 100 || HasChoice(before) || slices.ContainsFunc(words.Heads, func(h Head) bool { return h.Text == "" }) {
 		return nil, errNoForm
 	}
 	p, err := Compile(flags + before + "(?:" + strings.Join(notBeginning("", words.Heads), "|") + ")")
@@ -157,8 +157,8 @@ func cutLookaround(source string) (before, kind, inner, after string) {
 	return source, "", "", ""
 }
 
-// hasChoice reports whether an expression has a "|" outside of parentheses.
-func hasChoice(source string) bool {
+// HasChoice reports whether an expression has a "|" outside of parentheses.
+func HasChoice(source string) bool {
 	for i, depth := range signs(source) {
 		if source[i] == '|' && depth <= 0 {
 			return true

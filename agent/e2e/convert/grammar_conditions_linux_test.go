@@ -19,7 +19,9 @@ func (g *generator) subject(sample string) subject {
 	path := func() string { return "/" + g.word() + pick(g, "", "/", "/a."+g.extension()) }
 	switch g.IntN(15) {
 	case 14:
-		s.variable, s.text = "$remote_addr", func() string { return pick(g, "10.1.2.3", "10.1.2.3", "192.0.2.1", "10.1.0.0/16", "10.1.2.03", "2001:db8::9") }
+		s.variable, s.text = "$remote_addr", func() string {
+			return pick(g, "10.1.2.3", "10.1.2.3", "192.0.2.1", "10.1.0.0/16", "10.1.2.03", "2001:db8::9")
+		}
 		s.expression = func() expression {
 			return expression{text: pick(g, `^10\.1\.`, `^(?:10\.1\.2\.3|192\.0\.2\.1)$`, "10.1.2.3", ":"), samples: []string{""}}
 		}

@@ -73,7 +73,7 @@ func (w *When) checkRaw(report option.Report, at string) (captures int) {
 		items, total := rawItems(w.Raw[part]), 0
 		for i := 0; i < min(len(items), maxRawItems) && total <= maxRawSize; i++ {
 			pattern, ok := strings.CutPrefix(strings.TrimPrefix(items[i], exceptionMark), patternMark)
-			if !ok && part == rawClient && !IsClientAddress(pattern) {
+			if !ok && part == rawClient && !isClientAddress(pattern) {
 				report(at, nil, fmt.Sprintf("item %d for %s must be a pattern, or one address in its shortest form; allow and deny take networks", i+1, option.Text(part)))
 			}
 			if !ok {
@@ -95,8 +95,8 @@ func (w *When) checkRaw(report option.Report, at string) (captures int) {
 	return captures
 }
 
-// IsClientAddress reports whether a text is an address as the proxy writes that of a client.
-func IsClientAddress(text string) bool {
+// isClientAddress reports whether a text is an address as the proxy writes that of a client.
+func isClientAddress(text string) bool {
 	a, err := netip.ParseAddr(text)
 	return err == nil && a.Unmap().WithZone("").String() == text
 }

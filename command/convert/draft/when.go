@@ -2,12 +2,11 @@ package draft
 
 import (
 	"maps"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	proxyroute "github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // When is the block "when".
@@ -171,7 +170,9 @@ var usualMethods = List{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTION
 func (l List) withOnlyAddresses() List {
 	l = slices.Clone(l)
 	for i, item := range l {
-		if value := strings.TrimPrefix(item, "!"); !strings.HasPrefix(value, "~") && !proxyroute.IsClientAddress(value) {
+		value := strings.TrimPrefix(item, "!")
+		a, err := netip.ParseAddr(value)
+		if isAddress := err == nil && a.Unmap().WithZone("").String() == value; !isAddress && !strings.HasPrefix(value, "~") {
 			l[i] = strings.TrimSuffix(item, value) + "~^" + regexp.QuoteMeta(value) + "$"
 		}
 	}

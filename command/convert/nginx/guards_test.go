@@ -459,8 +459,8 @@ func TestConvert_letsNoClientChooseTheNameOfAMissingServer(t *testing.T) {
 	for text, want := range map[string]string{
 		"location / { if ($server_name != intranet.test) { return 403; } proxy_pass http://app; }":                             "requests are denied",
 		"map $server_name $closed { default 1; a.test 0; } location / { if ($closed) { return 403; } proxy_pass http://app; }": "requests are denied",
-		"location / { proxy_set_header X-Site $server_name; proxy_pass http://app; }":                                          "nothing like $server_name",
-		"location / { root /srv/$server_name; }":                                                                               "nothing like $server_name",
+		"location / { proxy_set_header X-Site $server_name; proxy_pass http://app; }":                                          "name is in another file",
+		"location / { root /srv/$server_name; }":                                                                               "name is in another file",
 	} {
 		if said := messages(mustConvert(t, text)); !strings.Contains(said, want) {
 			t.Errorf("%s\n%s", text, said)

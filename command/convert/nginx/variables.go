@@ -79,6 +79,9 @@ func (c *converter) lacks(d *directive, template string) string {
 	if name == repeatedCapture {
 		return "nginx may leave a group empty that repeats an optional part, as in (.*)+: write it without the repetition"
 	}
+	if name == "server_name" {
+		return "the server's name is in another file: write it here, or convert the whole server"
+	}
 	written := cmp.Or(c.spellings[name], "$"+name)
 	for _, own := range variable.FindAllString(d.String(), -1) {
 		if usualName(own) == name {

@@ -57,6 +57,9 @@ func subjectsOf(message string) []string {
 	return nil
 }
 
+// aboutSiblings matches a message that is only for the paths that continue a prefix, such as "/appx" for "/app".
+var aboutSiblings = regexp.MustCompile(`goes on without a slash, such as (.*)index\.php,`)
+
 // mentions reports whether one of some messages may be about a path. One about a location that the path cannot reach is not.
 func (e *exchange) mentions(messages []string) bool {
 	config, uri := e.config, e.path
@@ -86,6 +89,10 @@ func (e *exchange) mentions(messages []string) bool {
 			return true
 		case strings.Contains(message, "counts bytes"): // see oddSpellings
 			return false
+		}
+		if found := aboutSiblings.FindStringSubmatch(message); found != nil {
+			rest, ok := strings.CutPrefix(path.Clean(uri), found[1])
+			return ok && rest != "" && rest[0] != '/'
 		}
 		file, rest, _ := strings.Cut(message, ":")
 		number, _, _ := strings.Cut(rest, ":")

@@ -43,9 +43,10 @@ func (c *converter) guardedContent(r request) []answer {
 		serve := func(r request) []answer { return c.tryFiles(r, guards, c.serveFiles) }
 		answers = c.byMediaType(r, func(r request) []answer { return c.byIndexConditions(r, serve) })
 	case handler.Name == "fastcgi_pass":
-		answers = c.tryFiles(r, guards, func(r request, guards draft.Guards, names []string) answer {
-			return c.runScripts(r.answered(), guards, handler, names)
-		})
+		run := func(r request, guards draft.Guards, names []string) answer {
+			return c.runScripts(c.withRestForCapture(r.answered()), guards, handler, names)
+		}
+		answers = c.byMountedScripts(r, guards, func(r request) []answer { return c.tryFiles(r, guards, run) })
 		skipsTryFiles = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
 	case handler.Name == "proxy_pass":
 		answers, skipsTryFiles = c.forward(r, guards, handler), true

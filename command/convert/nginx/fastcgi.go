@@ -16,6 +16,8 @@ const scriptPlaceholder = "{script_filename}"
 
 const controlNote = "a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected"
 
+const sendsOtherFiles = "the route would also send files that are no scripts" + giveScriptsALocation
+
 const otherDocumentURI = "DOCUMENT_URI is the script's path instead of the request's: check that the script does not read it"
 
 // ownParams are the variables that Rondel sets itself, each with the values of nginx that mean the same.
@@ -75,7 +77,9 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 			continue
 		}
 		if problem := c.addScript(c.withoutLostPathInfo(r, named, name), &a, filename); problem != "" {
-			return r.unable(pass, problem)
+			refusal := r.unable(pass, problem)
+			refusal.wouldSendFiles = problem == sendsOtherFiles
+			return refusal
 		}
 	}
 	if len(a.Scripts) == 0 {
@@ -153,7 +157,7 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 			a.Notes = append(a.Notes, note(d, "a directory runs its index.php instead: give it an exact route with a rewrite to this script"))
 		}
 		if name != vPath && !c.Covers(scriptPath, c.presentPaths(r)...) {
-			return "the route would also send files that are no scripts: move fastcgi_pass into a location for \\.php$"
+			return sendsOtherFiles
 		}
 	}
 	if script != "" && a.Scripts == nil {

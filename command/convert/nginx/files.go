@@ -86,7 +86,7 @@ var withoutExtension = pattern.Must("/[^./]*$")
 // namesAliasDirectory reports whether requests name an alias itself in a server with scripts, and that is likely to be a directory.
 func (c *converter) namesAliasDirectory(r request) bool {
 	l := r.scope.alias()
-	if l == nil || l.re != nil || !r.exact || r.uri != vPath || r.zone != l.aliasStem() || !r.server.hasScripts {
+	if l == nil || l.re != nil || !r.exact || r.uri != vPath || r.zone != l.mountStem() || !r.server.hasScripts {
 		return false
 	}
 	alias := c.rootOf(r)
@@ -98,7 +98,7 @@ func (c *converter) serveFiles(r request, guards draft.Guards, names []string) a
 	l := r.scope.alias()
 	if c.namesAliasDirectory(r) && (names == nil || slices.Contains(names, "$uri/")) { // it only gets its final slash
 		a := c.begin(r, guards)
-		a.dir, a.index = c.rootOf(r), noIndex
+		a.dir, a.index = strings.TrimSuffix(c.rootOf(r), "/"), noIndex
 		a.files = []candidate{{path: a.dir + "/" + vRest + "/"}}
 		c.addHeaders(r, &a)
 		return a

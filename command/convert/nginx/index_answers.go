@@ -105,14 +105,14 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 				}
 				return a
 			}
-		case index.Scripts != nil && r.scope.alias() != nil && index.from.alias() != r.scope.alias() && index.dir != a.dir:
+		case index.Scripts != nil && r.scope.alias() != nil && index.from.alias() != r.scope.alias() && path.Clean(index.dir) != path.Clean(a.dir):
 			if i == 0 {
 				n := note(r.scope.last("root"), fmt.Sprintf("%s is no index in this alias, because nginx would find it here but run the script that line %d names in its own root: if it should run, put a location for scripts within this one", name, index.At.Line))
 				_, err := os.Stat(path.Join(a.dir, name))
 				n.Minor = err != nil
 				a.Notes = append(a.Notes, n)
 			}
-		case index.Scripts != nil:
+		case index.Scripts != nil && !r.hasOtherName(index):
 			// The expression that takes the top directory's script comes first for those below it too.
 			if top := answers[0]; top.Scripts != nil && top.base != index.base && top.from.location().re != nil {
 				top.Guards = index.Guards

@@ -87,6 +87,9 @@ func (c *converter) choose(r request, choices []choice) (answers []answer) {
 // one of the patterns goes on as it came, since the rules for those that match come first.
 func (c *converter) tryFirst(r request, choices []choice) (answers []answer, rest request, goesOn bool) {
 	first := choices[0]
+	if r.leavesToMountZone(first.location) {
+		return nil, r, true
+	}
 	var match func(r request, at int) []answer
 	match = func(inner request, at int) []answer {
 		if at == len(first.patterns) && first.addsSlash {

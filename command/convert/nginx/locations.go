@@ -151,9 +151,8 @@ func (c *converter) zonesOf(s *server) (zones []*draft.Zone) {
 		add(dir, true)
 	}
 	for _, l := range slices.Concat(s.locations, s.regexes) {
-		if stem := l.aliasStem(); stem != "" && s.hasScripts {
-			add(stem, true)
-			add(stem+"/", false)
+		for _, h := range l.mountZones() {
+			add(h.Text, !h.Open)
 		}
 	}
 	for _, z := range s.movedZones(zones) {

@@ -216,7 +216,7 @@ func (c *converter) dropSiblings(a *answer) {
 		}
 		n, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(f.path, a.dir), "${"), "}")
 		number, err := strconv.Atoi(n)
-		if err != nil || alias == nil || c.Covers(slashOrEnd, c.compiled("^/x"+a.Pattern.Group(number)+"$")) {
+		if err != nil || alias == nil || strings.HasSuffix(a.dir, "/") || c.Covers(slashOrEnd, c.compiled("^/x"+a.Pattern.Group(number)+"$")) {
 			return false
 		}
 		if alias.aliasStem() == "" {

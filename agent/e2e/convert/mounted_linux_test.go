@@ -24,19 +24,36 @@ func TestMounted_anApplicationBelowAPathRunsAsInNginx(t *testing.T) {
 			scripts = strings.Replace(scripts, "PHP", runPHP+" fastcgi_param SCRIPT_FILENAME", 1)
 			site := fmt.Sprintf("index index.php; location %s %s %s location ~ %s } location @app { rewrite ^ /app/index.php last; }", mount, fallbacks[(i+j)%2], rules, scripts)
 			r := compareWithPaths(t, site, "/app", "/app/", "/app/a.php", "/app/a.phps", "/app/a.txt", "/app/b/", "/app/b/c.php", "/app/lib/a.php", "/app/setup.php")
-			if r.Verdict != same {
+			// Only the last form has a difference, and its message explains none at these paths.
+			if r.Verdict != same && (i < 2 || r.Verdict != reported || len(r.Messages) != 1 || !aboutSiblings.MatchString(r.Messages[0])) {
 				t.Errorf("%s\n%s", r, r.Output)
 			}
 		}
 	}
 }
 
-func TestMounted_aPathWithoutTheSlashHasOneMessage(t *testing.T) {
+func TestMounted_otherFormsRunTheSameScripts(t *testing.T) {
 	t.Parallel()
 	needtest.Namespaces(t)
-	site := `index index.php; location /app { alias /srv/app/; location ~ \.php$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME $request_filename; } }"
-	r := compareWithPaths(t, site, "/app/a.php", "/appa.php", "/appa.txt")
-	if r.Verdict != reported || len(r.Messages) != 1 || !aboutSiblings.MatchString(r.Messages[0]) {
+	for _, site := range []string{
+		`location /app/ { alias /srv/app/; } location ~ ^/app/(.+\.php)$ { root /srv/app; PHP $document_root/$1; }`,
+		`location /app/ { alias /srv/app/; location ~ \.php$ { try_files $uri /app/index.php; PHP $request_filename; } }`,
+		`location /app/ { alias /srv/app/; location ~ \.php$ { if (!-f $request_filename) { rewrite ^ /app/index.php last; } PHP $request_filename; } }`,
+	} {
+		site = "index index.php; " + strings.Replace(site, "PHP", runPHP+" fastcgi_param SCRIPT_FILENAME", 1)
+		if r := compareWithPaths(t, site, "/app/", "/app/a.php", "/app/b/", "/app/b/index.php"); r.Verdict != same || len(r.Messages) > 0 {
+			t.Errorf("%s\n%s", r, r.Output)
+		}
+	}
+}
+
+// nginx takes "/applib/a.txt" for "/app/lib/a.txt", and does not apply the rule for that path.
+func TestMounted_aPathWithoutTheSlashAvoidsNoRule(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	site := `location /app { alias /srv/app/; location /app/lib/ { deny all; } location ~ \.php$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME $request_filename; } }"
+	r := compareWithPaths(t, site, "/app/a.php", "/app/lib/a.txt", "/applib/a.txt", "/applib/a.php")
+	if r.Verdict != reported || len(r.Messages) != 1 || !aboutSiblings.MatchString(r.Messages[0]) || strings.Contains(r.Output, "{1}") {
 		t.Errorf("%s\n%s", r, r.Output)
 	}
 }

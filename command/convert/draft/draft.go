@@ -136,6 +136,9 @@ type Body struct {
 	Buffer       string            `json:",omitempty"`
 }
 
+// NeverServed is the candidate of a route that sends no file.
+const NeverServed = "/.none"
+
 // NoIndex is the index of a route that only redirects to directories.
 const NoIndex = "no-index"
 

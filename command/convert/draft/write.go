@@ -277,6 +277,9 @@ func (b *Body) writeAnswer(l *lines) {
 	})
 	l.block("files", func(l *lines) {
 		l.text("root", b.Root)
+		if slices.Contains(b.Try, NeverServed) {
+			l.comment("A dot file is never sent, so this route sends no file.")
+		}
 		l.list("try", b.Try)
 		if slices.Contains(b.Index, NoIndex) {
 			l.comment("No file has this name, so a directory only gets its final slash.")

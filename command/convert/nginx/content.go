@@ -36,7 +36,10 @@ func (c *converter) guardedContent(r request) []answer {
 	if len(guards.Allow)+len(guards.Deny) > 0 {
 		r.passed.Allow, r.passed.Deny = guards.Allow, guards.Deny
 	}
-	var answers []answer
+	answers := c.refuseWithoutSlash(r, guards)
+	if answers != nil {
+		return answers
+	}
 	skipsTryFiles := false
 	switch handler := r.scope.handlerInForce(); {
 	case handler == nil:
@@ -46,7 +49,7 @@ func (c *converter) guardedContent(r request) []answer {
 		run := func(r request, guards draft.Guards, names []string) answer {
 			return c.runScripts(c.withRestForCapture(r.answered()), guards, handler, names)
 		}
-		answers = c.byMountedScripts(r, guards, func(r request) []answer { return c.tryFiles(r, guards, run) })
+		answers = c.byScriptNames(r, guards, func(r request) []answer { return c.tryFiles(r, guards, run) })
 		skipsTryFiles = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
 	case handler.Name == "proxy_pass":
 		answers, skipsTryFiles = c.forward(r, guards, handler), true

@@ -16,8 +16,6 @@ const scriptPlaceholder = "{script_filename}"
 
 const controlNote = "a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected"
 
-const sendsOtherFiles = "the route would also send files that are no scripts" + giveScriptsALocation
-
 const otherDocumentURI = "DOCUMENT_URI is the script's path instead of the request's: check that the script does not read it"
 
 // ownParams are the variables that Rondel sets itself, each with the values of nginx that mean the same.
@@ -77,9 +75,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 			continue
 		}
 		if problem := c.addScript(c.withoutLostPathInfo(r, named, name), &a, filename); problem != "" {
-			refusal := r.unable(pass, problem)
-			refusal.wouldSendFiles = problem == sendsOtherFiles
-			return refusal
+			return r.unable(pass, problem)
 		}
 	}
 	if len(a.Scripts) == 0 {
@@ -124,7 +120,7 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 		return "SCRIPT_FILENAME must be a fixed directory with a script below it: write files.root and fastcgi.scripts by hand"
 	}
 	base := strings.TrimSuffix(c.rootOf(r), "/")
-	if stem, ok := strings.CutSuffix(file, r.uri); ok && isFixed(stem) && r.scope.alias() == nil {
+	if stem, ok := strings.CutSuffix(file, r.uri); ok && isFixed(stem) && r.scope.alias() == nil && r.scope.location().dirOfCapturedScripts() == "" {
 		base = stem
 	} else if !isFixed(base) || !strings.HasPrefix(file, base+"/") && !strings.HasPrefix(file, base+"${") {
 		base = fixedDir(file)
@@ -157,21 +153,18 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 			a.Notes = append(a.Notes, note(d, "a directory runs its index.php instead: give it an exact route with a rewrite to this script"))
 		}
 		if name != vPath && !c.Covers(scriptPath, c.presentPaths(r)...) {
-			return sendsOtherFiles
+			return "the route would also send files that are no scripts: move fastcgi_pass into a location for \\.php$"
 		}
 	}
-	if script != "" && a.Scripts == nil {
+	if script == "" {
+		a.Notes = append(a.Notes, c.checkScriptNames(r, base, name)...)
+	} else if a.Scripts == nil {
 		c.addScriptName(r, a, script)
-	} else if d := r.scope.param("SCRIPT_NAME"); script == "" && d != nil && capture.MatchString(name) && name != joinFile(r.uri, "") && r.scope.alias().needsCapture() {
-		a.Notes = append(a.Notes, note(r.scope.last("root"), "SCRIPT_NAME is the script's path below "+base+" instead of the request's path: use a location with a prefix"))
 	}
 	a.base, a.Scripts = base, unique(slices.Concat(a.Scripts, scripts))
 	a.files = append(a.files, candidate{path: name, query: r.query, isScript: true})
 	return ""
 }
-
-// needsCapture reports whether the files of a location's alias are found by a capture, and not by the zones of its prefix.
-func (l *scope) needsCapture() bool { return l != nil && (l.re != nil || l.aliasStem() == "") }
 
 var (
 	scriptExtensions = strings.Fields("php php5 php7 phtml phar cgi fcgi pl py")
@@ -209,27 +202,6 @@ func (c *converter) wildcards(r request) []string {
 	return scripts
 }
 
-// addScriptName sets SCRIPT_NAME if the one script of a location has another path in URLs than below its root.
-func (c *converter) addScriptName(r request, a *answer, script string) {
-	d := r.scope.param("SCRIPT_NAME")
-	if d == nil {
-		return
-	}
-	name, isLiteral := r.lead(c.expand(r, d.Arg(1))), !strings.Contains(d.Arg(1), "$")
-	pathBeginsWithScript := strings.HasPrefix(r.lead(r.uri), name) && strings.HasSuffix(name, script)
-	if isLiteral && !pathBeginsWithScript && r.scope.param("DOCUMENT_URI").Arg(1) == "$document_uri" {
-		a.Notes = append(a.Notes, note(d, otherDocumentURI))
-	}
-	switch end := strings.Index(name, script); {
-	case end > 0:
-		a.Params = map[string]string{"SCRIPT_NAME": name[:end+len(script)]}
-	case isLiteral && name != script:
-		a.Params = map[string]string{"SCRIPT_NAME": name}
-	case end < 0 && r.scope.param("SCRIPT_FILENAME") != nil:
-		a.Notes = append(a.Notes, note(r.scope.param("SCRIPT_FILENAME"), "SCRIPT_NAME is "+script+" instead of the request's path"))
-	}
-}
-
 func (c *converter) addParams(r request, a *answer) {
 	if a.Params == nil {
 		a.Params = map[string]string{}
@@ -248,7 +220,7 @@ func (c *converter) addParams(r request, a *answer) {
 		case name == "SERVER_NAME" && value == unknown("server_name"): // scripts get the request's host
 		case name == "DOCUMENT_ROOT" && value == a.base: // see renderScripts
 		case name == "DOCUMENT_ROOT" && value != a.base+"/":
-			a.Notes = append(a.Notes, note(cmp.Or(r.scope.param("SCRIPT_FILENAME"), d), "DOCUMENT_ROOT is "+a.base+", the script's own root, where nginx passes another: check that the scripts do not read it"))
+			a.Notes = append(a.Notes, documentRootNote(r, d, a.base, value))
 		case isHeader && (value == unknown("http_"+header) || isDefaultHeader(strings.ReplaceAll(header, "_", "-"), d.Arg(1))):
 		case c.namesScriptFile(r, arg):
 			a.Params[name] = scriptPlaceholder
@@ -266,6 +238,17 @@ func (c *converter) addParams(r request, a *answer) {
 			}
 		}
 	}
+}
+
+// documentRootNote says that scripts get base as DOCUMENT_ROOT, where the line d gives them another value.
+func documentRootNote(r request, d *directive, base, value string) draft.Note {
+	passed := "another"
+	if l := r.scope.alias(); l != nil && l.re != nil {
+		passed = "the whole alias"
+	} else if isFixed(value) {
+		passed = value
+	}
+	return note(cmp.Or(r.scope.param("SCRIPT_FILENAME"), d), "DOCUMENT_ROOT is "+base+", the script's own root, where nginx passes "+passed+": check that the scripts do not read it")
 }
 
 // isSetByRoute reports whether scripts get a header as headers.request sets it. The name is in lower case, with underscores.

@@ -86,7 +86,7 @@ var withoutExtension = pattern.Must("/[^./]*$")
 // namesAliasDirectory reports whether requests name an alias itself in a server with scripts, and that is likely to be a directory.
 func (c *converter) namesAliasDirectory(r request) bool {
 	l := r.scope.alias()
-	if l == nil || l.re != nil || !r.exact || r.uri != vPath || r.zone != l.mountStem() || !r.server.hasScripts {
+	if l == nil || l.re != nil || !r.exact || r.uri != vPath || !slices.Contains(l.mountZones(), pattern.Head{Text: r.zone}) {
 		return false
 	}
 	alias := c.rootOf(r)

@@ -112,7 +112,7 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 				n.Minor = err != nil
 				a.Notes = append(a.Notes, n)
 			}
-		case index.Scripts != nil && !r.hasOtherName(index):
+		case index.Scripts != nil && !slices.ContainsFunc(answers, r.hasOtherName):
 			// The expression that takes the top directory's script comes first for those below it too.
 			if top := answers[0]; top.Scripts != nil && top.base != index.base && top.from.location().re != nil {
 				top.Guards = index.Guards

@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -9,12 +8,17 @@ import (
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
-// An application may lie below a path, in another directory than the root. A route begins SCRIPT_NAME with that path only if
-// the path is its own, and it finds the script by {rest}. So such an application gets a zone, and its routes use no capture.
+// An application may be published at "/app/", from another directory than the root. Its scripts build their URLs from
+// SCRIPT_NAME, which must begin with "/app/". The proxy does that for a route that has this path and finds its scripts by {rest},
+// but not for one that finds them by a capture. So such an application gets a zone, in which no capture is needed.
 
-// mountZones returns the zones that a location needs for that.
+// mountZones returns the zones for the application that a location publishes, if it would otherwise have none.
 func (l *scope) mountZones() []pattern.Head {
-	if stem := l.mountStem(); stem != "" && l.server.hasScripts {
+	stem := l.aliasStem()
+	if l.lacksSlashOfAlias() {
+		stem = l.path
+	}
+	if stem != "" && l.server.hasScripts {
 		return []pattern.Head{{Text: stem}, {Text: stem + "/", Open: true}}
 	}
 	if dir := l.dirOfCapturedScripts(); dir != "" {
@@ -23,38 +27,98 @@ func (l *scope) mountZones() []pattern.Head {
 	return nil
 }
 
-// mountStem returns "/a" for a location whose alias is for both "/a/x" and "/ax", or else "".
-func (l *scope) mountStem() string { return cmp.Or(l.aliasStem(), l.openAliasPath()) }
-
-// openAliasPath returns the path of a prefix location that has an alias and no final slash, or else "".
-func (l *scope) openAliasPath() string {
-	if l == nil || l.alias() != l || l.re != nil || l.exact || strings.HasSuffix(l.path, "/") {
-		return ""
+// lacksSlashOfAlias reports whether a location is like "location /app { alias /srv/app/; }", and has one for scripts within it.
+func (l *scope) lacksSlashOfAlias() bool {
+	if l == nil || l.alias() != l || l.re != nil || l.exact || !isPlain(l.path) {
+		return false
 	}
-	return l.path
+	return !strings.HasSuffix(l.path, "/") && strings.HasSuffix(l.last("root").Arg(0), "/") && slices.ContainsFunc(l.regexes, passesToFastCGI)
 }
 
-// dirOfCapturedScripts returns "/a/" for a location such as `^/a/(.+\.php)$` that names its script by the capture, or else "".
+func passesToFastCGI(l *scope) bool { return l.handler != nil && l.handler.Name == "fastcgi_pass" }
+
+// refuseWithoutSlash answers the clients that ask such a location for "/appdata/a". nginx sends them the file of "/app/data/a",
+// without the rules for that path. It returns nil for all other requests.
+func (c *converter) refuseWithoutSlash(r request, guards draft.Guards) []answer {
+	l := r.scope.alias()
+	if !l.lacksSlashOfAlias() || r.uri != vPath || strings.HasPrefix(r.zone+"/", l.path+"/") {
+		return nil
+	}
+	text := "a path such as " + l.path + "x gets 404, where nginx takes it for " + l.path + "/x without the rules for that path: " +
+		"write the location as " + l.path + "/, and redirect " + l.path + " in an exact one"
+	return []answer{c.findNoFile(r.with(note(l.d, text)), guards)}
+}
+
+// findNoFile returns an answer without candidates, whose requests get 404. With respond, it would also reject the aliases of its paths.
+func (c *converter) findNoFile(r request, guards draft.Guards) answer {
+	a := c.begin(r, guards)
+	a.dir, a.Hint = fixedDir(c.rootOf(r)+"/"), a.Hint+"-missing"
+	return a
+}
+
+// dirOfCapturedScripts returns "/app/" for a location such as `^/app/(.+\.php)$` that uses $1 only to name its script, or else "".
 func (l *scope) dirOfCapturedScripts() string {
-	if l.handler == nil || l.handler.Name != "fastcgi_pass" || l.re.LeadOfTail() == "" {
+	if !passesToFastCGI(l) {
 		return ""
 	}
-	if !strings.Contains(l.param("SCRIPT_FILENAME").Arg(1)+l.last("root").Arg(0), "$1") {
+	lead := l.re.LeadOfTail()
+	dir := strings.TrimSuffix(lead, "/") + "/"
+	if lead == "" || dir != lead && !strings.HasPrefix(l.re.Lead, dir) {
 		return ""
 	}
-	return strings.TrimSuffix(l.re.LeadOfTail(), "/") + "/"
+	namesScript := false
+	for _, lines := range l.own {
+		for _, d := range lines {
+			if !strings.Contains(strings.Join(d.Args, " "), "$1") {
+				continue
+			}
+			if d.Name != "alias" && d != l.param("SCRIPT_FILENAME") {
+				return ""
+			}
+			namesScript = true
+		}
+	}
+	if !namesScript {
+		return ""
+	}
+	return dir
 }
 
-// leavesToMountZone reports whether all clients' paths that get a location, also for their index, lie in a longer zone than r's.
+// leavesToMountZone reports whether a location for "/app/" has no use in the zone "/", because clients' paths and their indexes
+// get it only in the zone "/app/".
 func (r request) leavesToMountZone(l *scope) bool {
 	dir := l.dirOfCapturedScripts()
 	isClientsPath := r.uri == vPath || r.isOwnIndex()
 	return isClientsPath && !r.exact && len(dir) > len(r.zone) && r.server.zones[pattern.Head{Text: dir, Open: true}] && strings.HasPrefix(l.re.Lead, dir)
 }
 
-// hasOtherName reports whether a capture gives the script of an index another name than the directory's route finds it by.
+// withRestForCapture writes the capture that names a script as what follows the zone's prefix. The two differ only for a path
+// that ends in a line break, and that runs no script.
+func (c *converter) withRestForCapture(r request) request {
+	l := r.scope.location()
+	dir := l.dirOfCapturedScripts()
+	isLastMatch := r.uri == r.locatedAs && l.script.onlyTestsFiles()
+	if dir == "" || !isLastMatch || !strings.HasPrefix(r.uri, vPath) || !strings.HasPrefix(r.zone, dir) || isFixed(r.variables["1"]) {
+		return r
+	}
+	r, rest := c.after(r, l.re.LeadOfTail())
+	return r.set("1", rest)
+}
+
+// onlyTestsFiles reports whether all steps are like "if (!-f $request_filename) { return 404; }". Those change no path or capture.
+func (s *script) onlyTestsFiles() bool {
+	return !slices.ContainsFunc(s.steps, func(st *step) bool {
+		if st.d.Name != "if" {
+			return st.d.Name != "return"
+		}
+		return !strings.HasPrefix(strings.TrimPrefix(st.d.Arg(0), "!"), "-") || !st.body.script.onlyTestsFiles()
+	})
+}
+
+// hasOtherName reports whether a directory's route would run the wrong script as its index. Without an alias, that route finds
+// the name "/app/index.php", while the location `^/app/(.+\.php)$` may run "/index.php" in a directory of its own.
 func (r request) hasOtherName(index answer) bool {
-	if index.from.location().dirOfCapturedScripts() == "" {
+	if index.Scripts == nil || index.from.location().dirOfCapturedScripts() == "" {
 		return false
 	}
 	inZone := func(template string) string { return joinFile(strings.Replace(template, vPath, r.zone+vRest, 1), "") }
@@ -65,82 +129,36 @@ func (r request) hasOtherName(index answer) bool {
 	return len(index.files) != 1 || inZone(index.files[0].path) != own
 }
 
-// summarizeSiblings replaces the differences of a rule for paths such as "/appx" with one message. The others would seem to
-// be about the application at "/app/", which has routes of its own. A denial keeps its reason.
-func (c *converter) summarizeSiblings(a answer, rule *draft.Rule) {
-	if a.first == nil || rule.Status == 403 {
-		return
-	}
-	l := a.first.alias()
-	stem := l.openAliasPath()
-	if stem == "" || strings.HasPrefix(a.zone, stem) || !l.server.zones[pattern.Head{Text: stem + "/", Open: true}] || !l.server.zones[pattern.Head{Text: stem}] {
-		return
-	}
-	isDifference := func(n draft.Note) bool { return !n.Minor }
-	if slices.ContainsFunc(rule.Notes, isDifference) && c.Covers(c.prefix(stem), c.prefix(a.zone), a.Pattern) {
-		summary := note(l.d, "a path that goes on without a slash, such as "+stem+"index.php, may get another answer or SCRIPT_NAME: end the location's path and its alias with a slash")
-		rule.Notes = append(slices.DeleteFunc(slices.Clone(rule.Notes), isDifference), summary)
-	}
-}
-
-// withRestForCapture writes the capture of a location such as `^/a/(.+\.php)$` as what follows the zone's prefix. The two
-// differ only for a path that ends in a line break, and that runs no script.
-func (c *converter) withRestForCapture(r request) request {
-	l := r.scope.location()
-	dir := l.dirOfCapturedScripts()
-	isLastMatch := r.uri == r.locatedAs && !slices.ContainsFunc(l.script.steps, (*step).mayReplaceCaptures)
-	if dir == "" || !isLastMatch || !strings.HasPrefix(r.uri, vPath) || !strings.HasPrefix(r.zone, dir) || isFixed(r.variables["1"]) {
-		return r
-	}
-	r, rest := c.after(r, l.re.LeadOfTail())
-	return r.set("1", rest)
-}
-
-// mayReplaceCaptures reports whether a step may try a regular expression. Only a return and a test for a file surely do not.
-func (st *step) mayReplaceCaptures() bool {
-	if st.d.Name != "if" {
-		return st.d.Name != "return"
-	}
-	testsFile := strings.HasPrefix(strings.TrimPrefix(st.d.Arg(0), "!"), "-")
-	return !testsFile || slices.ContainsFunc(st.body.script.steps, (*step).mayReplaceCaptures)
-}
-
 var (
-	mentionsPHP = pattern.Must(`php`)
+	mentionsPHP = pattern.Must(`\.php`)
 	phpScript   = pattern.Must(`\.php(?:$|/)`)
 )
 
-// byMountedScripts runs the scripts of a location such as `\.php` in an alias, which also takes "/a.phps". A route would send
-// such a file, and the FastCGI server refuses it. So these paths get a route that finds no file.
-func (c *converter) byMountedScripts(r request, guards draft.Guards, run way) []answer {
-	answers := run(r)
-	if len(answers) != 1 || !answers[0].wouldSendFiles || r.uri != vPath || !r.scope.onlyRefusesMissing() || !c.Covers(mentionsPHP, c.prefix(r.zone), r.pattern) {
-		return answers
-	}
-	scripts := c.scriptsAmong(r)
-	if scripts == nil {
-		return answers
-	}
-	others := c.begin(r, guards)
-	others.dir, others.Hint = fixedDir(c.rootOf(r)+"/"), others.Hint+"-other"
-	others.Notes = append(others.Notes, c.checkSplit(r)...)
-	return append(run(r.narrowed(scripts)), others)
-}
-
-// scriptsAmong returns a pattern for those of the clients' paths that name a PHP script, or nil if it finds none.
-func (c *converter) scriptsAmong(r request) *pattern.Pattern {
+// byScriptNames answers for a location such as `\.php` in an alias, which also takes "/a.phps". A route would send that file,
+// and php-fpm refuses it. So such paths get a route that finds no file. A location that is not only for PHP is left as it is,
+// because its server may run a file of any name.
+func (c *converter) byScriptNames(r request, guards draft.Guards, run way) []answer {
 	zone := c.prefix(r.zone)
-	ended := c.compiled(r.pattern.Text() + "(?:$|/)")
-	if ended != nil && c.Covers(phpScript, zone, ended) && c.Covers(ended, zone, r.pattern, phpScript) {
-		return ended
+	if r.scope.alias() == nil || r.uri != vPath || r.exact || r.pattern == nil || !r.scope.onlyRefusesMissing() ||
+		!r.scope.namesRequestedFile() || c.Covers(scriptPath, zone, r.pattern) || !c.Covers(mentionsPHP, zone, r.pattern) {
+		return run(r)
 	}
-	return c.Both(zone, r.pattern, phpScript)
+	scripts := c.compiled(r.pattern.Source + "(?:$|/)")
+	if scripts == nil || !c.Covers(phpScript, zone, scripts) || !c.Covers(scripts, zone, r.pattern, phpScript) {
+		return run(r)
+	}
+	return append(run(r.narrowed(scripts)), c.findNoFile(r.with(c.checkSplit(r)...), guards))
 }
 
-// onlyRefusesMissing reports whether a missing file gets a plain 403 or 404 in a scope, as one that the FastCGI server refuses does.
+// namesRequestedFile reports whether a scope's script is the file that its prefix alias gives for a path.
+func (s *scope) namesRequestedFile() bool {
+	return s.param("SCRIPT_FILENAME").Arg(1) == "$request_filename" && s.alias().re == nil
+}
+
+// onlyRefusesMissing reports whether a missing file gets a plain 403 or 404 in a scope, as one that php-fpm refuses does.
 func (s *scope) onlyRefusesMissing() bool {
 	if tries := s.own["try_files"]; tries != nil && !slices.Contains([]string{"=403", "=404"}, tries[0].Arg(len(tries[0].Args)-1)) {
 		return false
 	}
-	return !s.replaces(403) && !s.replaces(404)
+	return s.location().script.onlyTestsFiles() && !s.replaces(403) && !s.replaces(404)
 }

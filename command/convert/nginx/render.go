@@ -141,8 +141,7 @@ func renderLocation(location, zone string) string {
 	return strings.NewReplacer(vHost, "{host}", vTarget, "{target}", vQuery, "{query}").Replace(placeholders(path + query))
 }
 
-// neverServed is the candidate of a route that sends no file.
-const neverServed = "/.none"
+const neverServed = draft.NeverServed
 
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
@@ -250,13 +249,18 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		a.Params["DOCUMENT_ROOT"] = cmp.Or(a.base, "/")
 	}
 	isIndex := func(candidate string) bool { return strings.HasSuffix(candidate, "/") }
-	if name := a.Params["SCRIPT_NAME"]; name != "" && len(a.Scripts) > 1 && slices.ContainsFunc(try, isIndex) {
+	runsAny := slices.ContainsFunc(a.files, func(f candidate) bool { return f.isScript && !scriptEnd.MatchString(f.path) && !isFixed(f.path) })
+	if name := a.Params["SCRIPT_NAME"]; name != "" && len(a.Scripts) > 1 && (runsAny || slices.ContainsFunc(try, isIndex)) {
 		if slices.Contains(try, "/{rest}") && name == path.Join(a.zone, a.Scripts[0]) { // each candidate gets the prefix by itself
 			a.Params = maps.Clone(a.Params)
 			delete(a.Params, "SCRIPT_NAME")
 			return try
 		}
-		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name + " for the index of every directory"})
+		others := "the index of every directory"
+		if runsAny {
+			others = "every script of this location: let a missing script get 404 instead of the fallback"
+		}
+		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name + " for " + others})
 	}
 	a.checkMovedScripts()
 	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {

@@ -72,7 +72,6 @@ type answer struct {
 	uri              string // the request's last path, as a template
 	root             string // the root or alias of its last location, with the values of its variables
 	runsOtherScript  bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
-	wouldSendFiles   bool   // it is a refusal, because a route for these scripts would also send other files
 	isRewritten      bool   // a rewrite has given the request its path
 	needsNewName     bool   // a rule holds for it only because the proxy checks the new path too
 	isOnlyForNewPath bool   // it is a denial that a client's own request for that path does not get

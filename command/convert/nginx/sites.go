@@ -147,9 +147,7 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 	exacts := map[string]*draft.Zone{}
 	for i, z := range out.zones {
 		for _, a := range answers[i] {
-			rule := c.render(a)
-			c.summarizeSiblings(a, rule)
-			z.Rules = append(z.Rules, rule)
+			z.Rules = append(z.Rules, c.render(a))
 			s.hasUpstream = s.hasUpstream || a.Service != "" || a.Login.URL != ""
 		}
 		if z.Exact {

@@ -27,7 +27,7 @@ service "php" {
 
 # locations-only-reported.conf:1: location ~ ^/monitor/index\.php(.*)$
 # locations-only-reported.conf:3: fastcgi_param SCRIPT_FILENAME /opt/monitor/public/index.php
-#   DOCUMENT_ROOT is /opt/monitor/public, the script's own root, where nginx passes another: check that the scripts do not read it
+#   DOCUMENT_ROOT is /opt/monitor/public, the script's own root, where nginx passes /usr/share/nginx/html: check that the scripts do not read it
 # locations-only-reported.conf:3: fastcgi_param SCRIPT_FILENAME /opt/monitor/public/index.php
 #   SCRIPT_NAME is the script's path without what follows it, and so is DOCUMENT_URI, because its file is fixed: check that it reads REQUEST_URI, or name the file with $fastcgi_script_name
 route "monitor-index-php" {
@@ -43,7 +43,7 @@ route "monitor-index-php" {
 
 # locations-only-reported.conf:7: location ~ ^/monitor(.+)?
 # locations-only-reported.conf:3: fastcgi_param SCRIPT_FILENAME /opt/monitor/public/index.php
-#   DOCUMENT_ROOT is /opt/monitor/public, the script's own root, where nginx passes another: check that the scripts do not read it
+#   DOCUMENT_ROOT is /opt/monitor/public, the script's own root, where nginx passes /usr/share/nginx/html: check that the scripts do not read it
 route "monitor-php" {
   pattern = "^/monitor(.+)?"
   service = "php"
@@ -56,7 +56,7 @@ route "monitor-php" {
 
 # locations-only-reported.conf:7: location ~ ^/monitor(.+)?
 # locations-only-reported.conf:3: fastcgi_param SCRIPT_FILENAME /opt/monitor/public/index.php
-#   DOCUMENT_ROOT is /opt/monitor/public, the script's own root, where nginx passes another: check that the scripts do not read it
+#   DOCUMENT_ROOT is /opt/monitor/public, the script's own root, where nginx passes /usr/share/nginx/html: check that the scripts do not read it
 route "monitor" {
   path    = "/monitor/"
   service = "php"

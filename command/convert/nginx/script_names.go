@@ -1,0 +1,59 @@
+package nginx
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
+
+// Applications build their URLs from SCRIPT_NAME. A route can set it for one script. Among many, each gets its own path.
+
+// addScriptName sets SCRIPT_NAME if the one script of a location has another path in URLs than below its root.
+func (c *converter) addScriptName(r request, a *answer, script string) {
+	d := r.scope.param("SCRIPT_NAME")
+	if d == nil {
+		return
+	}
+	name, isLiteral := r.lead(c.expand(r, d.Arg(1))), !strings.Contains(d.Arg(1), "$")
+	pathBeginsWithScript := strings.HasPrefix(r.lead(r.uri), name) && strings.HasSuffix(name, script)
+	if isLiteral && !pathBeginsWithScript && r.scope.param("DOCUMENT_URI").Arg(1) == "$document_uri" {
+		a.Notes = append(a.Notes, note(d, otherDocumentURI))
+	}
+	switch end := strings.Index(name, script); {
+	case end > 0:
+		a.Params = map[string]string{"SCRIPT_NAME": name[:end+len(script)]}
+	case isLiteral && name != script:
+		a.Params = map[string]string{"SCRIPT_NAME": name}
+	case end < 0 && r.scope.param("SCRIPT_FILENAME") != nil:
+		a.Notes = append(a.Notes, note(r.scope.param("SCRIPT_FILENAME"), "SCRIPT_NAME is "+script+" instead of the request's path"))
+	}
+}
+
+// checkScriptNames reports a SCRIPT_NAME that a route cannot give each of many scripts. name is a script's path below base.
+func (c *converter) checkScriptNames(r request, base, name string) []draft.Note {
+	d := r.scope.param("SCRIPT_NAME")
+	lacksPrefix := "SCRIPT_NAME is the script's path below " + base + " instead of the request's path: use a location with a prefix and an alias"
+	switch {
+	case d == nil:
+	case r.whole(c.expand(r, d.Arg(1))) != r.whole(r.uri):
+		return []draft.Note{note(d, "SCRIPT_NAME is each script's own path instead of this value: if only one script needs the value, give it an exact location")}
+	case !capture.MatchString(name), name == joinFile(r.uri, ""), r.beginsWith(name):
+	case r.scope.alias() == nil:
+		return []draft.Note{note(cmp.Or(r.scope.param("SCRIPT_FILENAME"), d), lacksPrefix)}
+	case r.scope.alias().needsCapture():
+		return []draft.Note{note(r.scope.last("root"), lacksPrefix)}
+	}
+	return nil
+}
+
+// beginsWith reports whether the clients' paths begin with a template such as "/a/${1}", as they do for the pattern "^/a/(.+)".
+func (r request) beginsWith(template string) bool {
+	lead, ok := strings.CutSuffix(template, "${1}")
+	group, hasLead := strings.CutPrefix(r.pattern.Text(), "^"+regexp.QuoteMeta(lead)+"(")
+	return ok && hasLead && r.uri == vPath && !strings.HasPrefix(group, "?:")
+}
+
+// needsCapture reports whether the files of a location's alias are found by a capture, and not by the zones of its prefix.
+func (l *scope) needsCapture() bool { return l.re != nil || l.aliasStem() == "" }

@@ -37,11 +37,12 @@ func TestMounted_otherFormsRunTheSameScripts(t *testing.T) {
 	needtest.Namespaces(t)
 	for _, site := range []string{
 		`location /app/ { alias /srv/app/; } location ~ ^/app/(.+\.php)$ { root /srv/app; PHP $document_root/$1; }`,
+		`location /app { alias /srv/app/; try_files $uri /index.php; } location ~ \.php$ { PHP $request_filename; }`,
 		`location /app/ { alias /srv/app/; location ~ \.php$ { try_files $uri /app/index.php; PHP $request_filename; } }`,
 		`location /app/ { alias /srv/app/; location ~ \.php$ { if (!-f $request_filename) { rewrite ^ /app/index.php last; } PHP $request_filename; } }`,
 	} {
 		site = "index index.php; " + strings.Replace(site, "PHP", runPHP+" fastcgi_param SCRIPT_FILENAME", 1)
-		if r := compareWithPaths(t, site, "/app/", "/app/a.php", "/app/b/", "/app/b/index.php"); r.Verdict != same || len(r.Messages) > 0 {
+		if r := compareWithPaths(t, site, "/app/", "/app/a.php", "/app/a.txt", "/app/b/", "/app/b/index.php"); r.Verdict != same || len(r.Messages) > 0 {
 			t.Errorf("%s\n%s", r, r.Output)
 		}
 	}

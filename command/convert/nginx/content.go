@@ -49,7 +49,7 @@ func (c *converter) guardedContent(r request) []answer {
 		run := func(r request, guards draft.Guards, names []string) answer {
 			return c.runScripts(c.withRestForCapture(r.answered()), guards, handler, names)
 		}
-		answers = c.byScriptNames(r, guards, func(r request) []answer { return c.tryFiles(r, guards, run) })
+		answers = c.byScriptEndings(r, guards, func(r request) []answer { return c.tryFiles(r, guards, run) })
 		skipsTryFiles = slices.ContainsFunc(answers, func(a answer) bool { return a.runsOtherScript })
 	case handler.Name == "proxy_pass":
 		answers, skipsTryFiles = c.forward(r, guards, handler), true

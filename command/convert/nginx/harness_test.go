@@ -145,7 +145,7 @@ func (all *routes) ask(request string) string {
 	answer := m.Files.Root
 	if m.Respond.Status != 0 {
 		answer = strings.TrimSpace(fmt.Sprint(m.Respond.Status, " ", m.Respond.Location))
-	} else if m.Service == m.Name && slices.Equal(m.Files.Try, []string{neverServed}) {
+	} else if m.Service == m.Name && slices.Equal(m.Files.Try, []string{draft.NeverServed}) {
 		answer = "404"
 	} else if answer == "" {
 		answer = m.Service

@@ -87,6 +87,7 @@ func (c *converter) byIndexConditions(r request, respond way) (answers []answer)
 
 // followIndex adds what the location of an index does to it.
 func (c *converter) followIndex(r request, a answer, d *directive, uri, name string, answers []answer) answer {
+	isMisnamed := slices.ContainsFunc(answers, r.hasOtherName)
 	for i, index := range answers {
 		switch {
 		case index.Status == 0 && index.Service == "" && len(index.files) > 0 && (index.isRewritten || !strings.HasSuffix(index.files[0].path, name)):
@@ -105,14 +106,14 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 				}
 				return a
 			}
-		case index.Scripts != nil && r.scope.alias() != nil && index.from.alias() != r.scope.alias() && path.Clean(index.dir) != path.Clean(a.dir):
+		case index.Scripts != nil && !isMisnamed && r.scope.alias() != nil && index.from.alias() != r.scope.alias() && !index.runsIn(a.dir):
 			if i == 0 {
 				n := note(r.scope.last("root"), fmt.Sprintf("%s is no index in this alias, because nginx would find it here but run the script that line %d names in its own root: if it should run, put a location for scripts within this one", name, index.At.Line))
 				_, err := os.Stat(path.Join(a.dir, name))
 				n.Minor = err != nil
 				a.Notes = append(a.Notes, n)
 			}
-		case index.Scripts != nil && !slices.ContainsFunc(answers, r.hasOtherName):
+		case index.Scripts != nil && !isMisnamed:
 			// The expression that takes the top directory's script comes first for those below it too.
 			if top := answers[0]; top.Scripts != nil && top.base != index.base && top.from.location().re != nil {
 				top.Guards = index.Guards

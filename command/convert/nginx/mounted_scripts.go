@@ -37,19 +37,20 @@ func (l *scope) lacksSlashOfAlias() bool {
 
 func passesToFastCGI(l *scope) bool { return l.handler != nil && l.handler.Name == "fastcgi_pass" }
 
-// refuseWithoutSlash answers the clients that ask such a location for "/appdata/a". nginx sends them the file of "/app/data/a",
-// without the rules for that path. It returns nil for all other requests.
+// refuseWithoutSlash answers the clients that ask for "/appdata/a" where lacksSlashOfAlias holds. nginx sends them the file of
+// "/app/data/a", without the rules for that path. It returns nil for all other requests.
 func (c *converter) refuseWithoutSlash(r request, guards draft.Guards) []answer {
 	l := r.scope.alias()
 	if !l.lacksSlashOfAlias() || r.uri != vPath || strings.HasPrefix(r.zone+"/", l.path+"/") {
 		return nil
 	}
 	text := "a path such as " + l.path + "x gets 404, where nginx takes it for " + l.path + "/x without the rules for that path: " +
-		"write the location as " + l.path + "/, and redirect " + l.path + " in an exact one"
+		"write the location as " + l.path + "/, and let an exact location redirect " + l.path
 	return []answer{c.findNoFile(r.with(note(l.d, text)), guards)}
 }
 
-// findNoFile returns an answer without candidates, whose requests get 404. With respond, it would also reject the aliases of its paths.
+// findNoFile returns an answer without candidates, whose requests get 404. A route with respond would count as an access
+// rule, and also reject other requests that lead to its paths.
 func (c *converter) findNoFile(r request, guards draft.Guards) answer {
 	a := c.begin(r, guards)
 	a.dir, a.Hint = fixedDir(c.rootOf(r)+"/"), a.Hint+"-missing"
@@ -58,18 +59,19 @@ func (c *converter) findNoFile(r request, guards draft.Guards) answer {
 
 // dirOfCapturedScripts returns "/app/" for a location such as `^/app/(.+\.php)$` that uses $1 only to name its script, or else "".
 func (l *scope) dirOfCapturedScripts() string {
-	if !passesToFastCGI(l) {
+	if l.re == nil || !passesToFastCGI(l) {
 		return ""
 	}
 	lead := l.re.LeadOfTail()
 	dir := strings.TrimSuffix(lead, "/") + "/"
-	if lead == "" || dir != lead && !strings.HasPrefix(l.re.Lead, dir) {
+	endsAtSlash := lead == dir || strings.HasPrefix(l.re.Lead, dir) // the capture may have the slash, as in `^/app(/.+)`
+	if lead == "" || !endsAtSlash {
 		return ""
 	}
 	namesScript := false
 	for _, lines := range l.own {
 		for _, d := range lines {
-			if !strings.Contains(strings.Join(d.Args, " "), "$1") {
+			if !strings.Contains(strings.Join(d.Args, " "), "$1") || d.Arg(0) == "SCRIPT_NAME" && d.Arg(1) == lead+"$1" { // the latter is the default
 				continue
 			}
 			if d.Name != "alias" && d != l.param("SCRIPT_FILENAME") {
@@ -97,7 +99,7 @@ func (r request) leavesToMountZone(l *scope) bool {
 func (c *converter) withRestForCapture(r request) request {
 	l := r.scope.location()
 	dir := l.dirOfCapturedScripts()
-	isLastMatch := r.uri == r.locatedAs && l.script.onlyTestsFiles()
+	isLastMatch := r.uri == r.locatedAs && l.script.onlyTestsFiles() // so no later expression has replaced $1
 	if dir == "" || !isLastMatch || !strings.HasPrefix(r.uri, vPath) || !strings.HasPrefix(r.zone, dir) || isFixed(r.variables["1"]) {
 		return r
 	}
@@ -105,7 +107,7 @@ func (c *converter) withRestForCapture(r request) request {
 	return r.set("1", rest)
 }
 
-// onlyTestsFiles reports whether all steps are like "if (!-f $request_filename) { return 404; }". Those change no path or capture.
+// onlyTestsFiles reports whether each step is a return, or an if that tests a file and has only such steps. Those change no path or capture.
 func (s *script) onlyTestsFiles() bool {
 	return !slices.ContainsFunc(s.steps, func(st *step) bool {
 		if st.d.Name != "if" {
@@ -129,15 +131,20 @@ func (r request) hasOtherName(index answer) bool {
 	return len(index.files) != 1 || inZone(index.files[0].path) != own
 }
 
+// runsIn reports whether an index runs below the directory of an alias. A capture gives that directory without its final slash.
+func (a answer) runsIn(alias string) bool {
+	return a.dir == alias || a.dir+"/" == alias && a.from.location().dirOfCapturedScripts() != ""
+}
+
 var (
 	mentionsPHP = pattern.Must(`\.php`)
 	phpScript   = pattern.Must(`\.php(?:$|/)`)
 )
 
-// byScriptNames answers for a location such as `\.php` in an alias, which also takes "/a.phps". A route would send that file,
+// byScriptEndings answers for a location such as `\.php` in an alias, which also takes "/a.phps". A route would send that file,
 // and php-fpm refuses it. So such paths get a route that finds no file. A location that is not only for PHP is left as it is,
 // because its server may run a file of any name.
-func (c *converter) byScriptNames(r request, guards draft.Guards, run way) []answer {
+func (c *converter) byScriptEndings(r request, guards draft.Guards, run way) []answer {
 	zone := c.prefix(r.zone)
 	if r.scope.alias() == nil || r.uri != vPath || r.exact || r.pattern == nil || !r.scope.onlyRefusesMissing() ||
 		!r.scope.namesRequestedFile() || c.Covers(scriptPath, zone, r.pattern) || !c.Covers(mentionsPHP, zone, r.pattern) {

@@ -141,8 +141,6 @@ func renderLocation(location, zone string) string {
 	return strings.NewReplacer(vHost, "{host}", vTarget, "{target}", vQuery, "{query}").Replace(placeholders(path + query))
 }
 
-const neverServed = draft.NeverServed
-
 // renderFiles finds the root that all candidates are below, and writes those that the route would not find by itself.
 func (c *converter) renderFiles(a *answer) {
 	root := a.dir
@@ -171,7 +169,7 @@ func (c *converter) renderFiles(a *answer) {
 	}
 	try = unique(try)
 	if len(a.files) == 0 && a.Scripts == nil { // a route with respond would also reject the aliases of its paths
-		a.Root, a.Try = cmp.Or(root, "/"), []string{neverServed}
+		a.Root, a.Try = cmp.Or(root, "/"), []string{draft.NeverServed}
 		return
 	}
 	if len(try) == 0 {
@@ -272,7 +270,7 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 	}
 	if len(try) > 1 && slices.ContainsFunc(a.files, candidate.isOwnScript) && !a.exact && !c.Covers(scriptPath, c.prefix(a.zone), a.Pattern) {
 		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "a script runs if it exists, but the other candidates are left out, since no pattern tells scripts from other files" + giveScriptsALocation})
-		return []string{neverServed}
+		return []string{draft.NeverServed}
 	}
 	for i, name := range try {
 		isScript := i == 0 && name == "{path}" && a.files[0].isScript && len(try) > 1 || strings.HasPrefix(name, "{path}.php")
@@ -288,5 +286,5 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		return nil
 	}
 	a.Notes = append(a.Notes, draft.Note{Place: a.At, Minor: true, Text: "no file is sent from here, so the only candidate is one that is never served"})
-	return []string{neverServed}
+	return []string{draft.NeverServed}
 }

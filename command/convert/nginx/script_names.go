@@ -34,10 +34,12 @@ func (c *converter) addScriptName(r request, a *answer, script string) {
 // checkScriptNames reports a SCRIPT_NAME that a route cannot give each of many scripts. name is a script's path below base.
 func (c *converter) checkScriptNames(r request, base, name string) []draft.Note {
 	d := r.scope.param("SCRIPT_NAME")
+	if d == nil {
+		return nil
+	}
 	lacksPrefix := "SCRIPT_NAME is the script's path below " + base + " instead of the request's path: use a location with a prefix and an alias"
-	switch {
-	case d == nil:
-	case r.whole(c.expand(r, d.Arg(1))) != r.whole(r.uri):
+	switch value := c.expand(r, d.Arg(1)); {
+	case r.whole(value) != r.whole(r.uri) && (value != name || !r.beginsWith(name)):
 		return []draft.Note{note(d, "SCRIPT_NAME is each script's own path instead of this value: if only one script needs the value, give it an exact location")}
 	case !capture.MatchString(name), name == joinFile(r.uri, ""), r.beginsWith(name):
 	case r.scope.alias() == nil:
@@ -51,7 +53,11 @@ func (c *converter) checkScriptNames(r request, base, name string) []draft.Note 
 // beginsWith reports whether the clients' paths begin with a template such as "/a/${1}", as they do for the pattern "^/a/(.+)".
 func (r request) beginsWith(template string) bool {
 	lead, ok := strings.CutSuffix(template, "${1}")
-	group, hasLead := strings.CutPrefix(r.pattern.Text(), "^"+regexp.QuoteMeta(lead)+"(")
+	source := r.pattern.Text()
+	if strings.HasPrefix(source, "(.+") || strings.HasPrefix(source, "(.*") { // its first match is at the beginning
+		source = "^" + source
+	}
+	group, hasLead := strings.CutPrefix(source, "^"+regexp.QuoteMeta(lead)+"(")
 	return ok && hasLead && r.uri == vPath && !strings.HasPrefix(group, "?:")
 }
 

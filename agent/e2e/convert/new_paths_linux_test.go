@@ -100,3 +100,13 @@ func TestNewPaths_aDirectoryAfterALookaheadIsNoGuard(t *testing.T) {
 	const site = "rewrite ^/old/(?!(x|y)/)(.*)$ /$2; location /shop/ { try_files $uri $uri/ =404; } location / { try_files $uri @app; } location @app { proxy_pass " + application1 + "; }"
 	wantVerdicts(t, map[string]verdict{site: reported}, "/old/shop/", "/shop/a.txt", "/shop/")
 }
+
+func TestNewPaths_anAddedExtensionMayFollowAScript(t *testing.T) {
+	t.Parallel()
+	wantVerdicts(t, map[string]verdict{
+		"location / { rewrite ^ $uri.php last; }" + toScripts:                                                   same,
+		"location / { if ($request_method = POST) { rewrite ^ $uri.php last; } }" + toScripts:                   same,
+		"if ($arg_a) { set $b 1; } if ($b) { return 204; } location / { try_files $uri $uri.php; }" + toScripts: same,
+		"location / { try_files $uri.php =403; " + runPHP + " }":                                                same,
+	}, "/index", "/index.php/info", "/index.php/")
+}

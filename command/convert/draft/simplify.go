@@ -53,9 +53,9 @@ func (b *builder) overlap(z *Zone, r, o *Rule) bool {
 // covers reports whether wide matches every request in a zone that r matches.
 func (b *builder) covers(z *Zone, wide, r *Rule) bool {
 	if z.Exact {
-		return wide.When.covers(r.When) && wide.Pattern.Matches(z.Path)
+		return wide.When.Covers(r.When) && wide.Pattern.Matches(z.Path)
 	}
-	return wide.When.covers(r.When) && b.Covers(wide.Pattern, b.prefix(z), r.Pattern)
+	return wide.When.Covers(r.When) && b.Covers(wide.Pattern, b.prefix(z), r.Pattern)
 }
 
 // simplify drops the rules and zones without which a site answers the same.

@@ -150,8 +150,8 @@ func (w When) items() (n int) {
 	return n
 }
 
-// covers reports whether w holds whenever o does.
-func (w When) covers(o When) bool {
+// Covers reports whether w holds whenever o does.
+func (w When) Covers(o When) bool {
 	for part, l := range w.Raw {
 		if !l.Covers(o.Raw[part]) {
 			return false

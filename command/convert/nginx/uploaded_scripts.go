@@ -17,7 +17,7 @@ func isInEveryDirectory(script string) bool { return strings.HasPrefix(script, "
 // getsNoScripts reports whether one of the answers before a runs or rejects all of its paths that name a script.
 func (c *converter) getsNoScripts(a answer, named *pattern.Pattern, earlier []answer) bool {
 	return slices.ContainsFunc(earlier, func(o answer) bool {
-		return (o.Status >= 400 || o.runsNamedScript()) && !o.hasCondition() && c.Covers(o.Pattern, c.prefix(a.zone), a.Pattern, named)
+		return (o.Status >= 400 || o.runsNamedScript()) && o.When.Covers(a.When) && c.Covers(o.Pattern, c.prefix(a.zone), a.Pattern, named)
 	})
 }
 

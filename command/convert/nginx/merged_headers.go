@@ -30,16 +30,15 @@ func mergeHeaders(d *directive, a, second answer) answer {
 		a.headers, a.MaxAge = second.headers, second.MaxAge
 	case maps.Equal(a.headers, second.headers) && a.MaxAge == second.MaxAge:
 		// The file gets the Cache-Control of its own route, so that route must not leave it to the proxy's section.
-		if removes := a.from.server.removes; lends && a.headers["Cache-Control"] != "" && removes[lender] == nil {
-			removes[lender] = []string{}
+		if lends && a.headers["Cache-Control"] != "" {
+			a.from.server.addLender(lender)
 		}
 	case lends && second.dir == a.dir:
 		if header := firstLostHeader(second.from, a.from); header != nil && a.Service == "" {
 			a.Notes = append(a.Notes, note(d, fmt.Sprintf("the error for a POST lacks %s of line %d: add it to this location", header.Arg(0), header.Line)))
 		}
 		// The file gets the headers of its own route, on top of these.
-		removes := a.from.server.removes
-		removes[lender] = unique(slices.Concat(removes[lender], slices.Sorted(maps.Keys(a.headers))))
+		a.from.server.addLender(lender, slices.Sorted(maps.Keys(a.headers))...)
 	default:
 		a.Notes = append(a.Notes, mixed)
 	}
@@ -73,6 +72,11 @@ func (a answer) lender() (lender, bool) {
 	return lender{path: a.uri}, l.server.zones[pattern.Head{Text: a.uri}]
 }
 
+// addLender records that other routes send a lender's files, and which of their headers those files must not get.
+func (s *server) addLender(l lender, foreignHeaders ...string) {
+	s.lenders[l] = unique(slices.Concat(s.lenders[l], foreignHeaders))
+}
+
 // fallbackPages returns the paths of the files that a server's try_files fall back to. With a zone, such a file keeps its own headers.
 func (s *server) fallbackPages() (paths []string) {
 	for _, l := range slices.Concat(s.locations, s.regexes) {
@@ -89,9 +93,9 @@ func (f candidate) isFile() bool { return !f.isScript }
 
 // removeHeaders lets a route take back the headers of the routes whose index or fallback its file is.
 func (a *answer) removeHeaders() {
-	names, lends := a.from.server.removes[lender{location: a.from.location()}]
+	names, lends := a.from.server.lenders[lender{location: a.from.location()}]
 	if !lends && a.exact {
-		names, lends = a.from.server.removes[lender{path: a.zone}]
+		names, lends = a.from.server.lenders[lender{path: a.zone}]
 	}
 	if a.Status != 0 || !lends {
 		return

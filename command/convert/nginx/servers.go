@@ -34,7 +34,7 @@ type server struct {
 	originDenials int                            // in the zone that is being answered
 	choices       map[string][]choice            // see choicesIn
 	jumpsToRules  map[jumpKey][]*pattern.Pattern // see pathsToRules
-	removes       map[lender][]string            // the headers of other locations that its files must not get as their index or fallback
+	lenders       map[lender][]string            // see addLender
 	directories   []directory                    // see directoriesOf
 	doubts        doubts
 	patterns      int // how many others it has

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/rondel-project/rondel/internal/needtest"
@@ -33,4 +34,19 @@ func TestBodyLimits_aChunkedBodyHasThePageOfItsReader(t *testing.T) {
 		page + "location / { client_max_body_size 0; try_files $uri @app; }\n" + app + " }":                                 reported,
 		page + "location / { client_max_body_size 4k; try_files $uri @app; }\n" + app + "\nerror_page 413 /big/413.html; }": reported,
 	}, "/a")
+}
+
+func TestBodyLimits_theRemedyEndsTheDifference(t *testing.T) {
+	t.Parallel()
+	const scripts = "location ~ \\.php$ { client_max_body_size 4k; try_files $uri @other; " + runPHP + " }\n" +
+		"location @other { client_max_body_size LIMIT; rewrite ^ /index.php break; " + runPHP + " }"
+	const pages = "location / { client_max_body_size LIMIT; error_page 413 /413.html; try_files $uri @app; }\n" +
+		"location @app { client_max_body_size 4k; error_page 413 /413.html; proxy_pass " + application1 + "; }"
+	withLimit := func(site, limit string) string { return strings.Replace(site, "LIMIT", limit, 1) }
+	wantVerdicts(t, map[string]verdict{
+		withLimit(scripts, "1k"): reported,
+		withLimit(scripts, "4k"): same,
+		withLimit(pages, "0"):    reported,
+		withLimit(pages, "4k"):   same,
+	}, "/a.php", "/a")
 }

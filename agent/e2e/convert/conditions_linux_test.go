@@ -58,3 +58,13 @@ func TestConditions_aRedirectRepeatsAPathWithABackslash(t *testing.T) {
 	t.Parallel()
 	wantVerdicts(t, map[string]verdict{`location ~ /\. { return 301 https://new.test$request_uri; }` + toApplication: same}, `/a\.json`, "/a%5C.json", "/a/.json")
 }
+
+func TestConditions_onlyAGroupThatCapturesReplacesTheCaptures(t *testing.T) {
+	t.Parallel()
+	const location, refusal = "location ~ ^/a/(.*)$ { ", " { return 405; }\n"
+	wantVerdicts(t, map[string]verdict{
+		location + "if ($request_method !~ ^(?:GET|HEAD)$)" + refusal + "return 301 /b/$1; }":                same,
+		location + "if ($request_method !~ ^(GET|HEAD)$)" + refusal + "return 301 /b/$1; }":                  reported,
+		location + "set $rest $1; if ($request_method !~ ^(GET|HEAD)$)" + refusal + "return 301 /b/$rest; }": same,
+	}, "/a/c")
+}

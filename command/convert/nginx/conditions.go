@@ -19,6 +19,11 @@ type test struct {
 	isAny                           bool             // see anyValue
 }
 
+// hasGroups reports whether a match may fill the captures.
+func (t test) hasGroups() bool {
+	return t.isRegex && t.re != isSet && strings.Contains(t.text, "(") && (t.re == nil || t.re.NumSubexp() > 0)
+}
+
 // isSet is the test of "if ($name)".
 var isSet = pattern.Must("^([^0]|..)")
 
@@ -79,7 +84,7 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 	case len(d.Args) == 3 && (operator == "~" || operator == "~*"):
 		t.isRegex, t.ignoresCase, t.re = true, operator == "~*", st.re
 		r = r.withoutCaptures()
-		if matched := otherwise; isNegated && strings.Contains(t.text, "(") { // a match fills the captures, although the block does not apply
+		if matched := otherwise; isNegated && t.hasGroups() { // a match fills the captures, although the block does not apply
 			otherwise = func(r request) []answer { return matched(r.withLostCaptures()) }
 		}
 	default:
@@ -89,7 +94,7 @@ func (c *converter) runIf(r request, st *step, then, otherwise way) []answer {
 		return c.splitSettings(r, name, slices.Concat(settings.lastFirst(), c.lastSettings(r, value)), t, then, otherwise, unsure)
 	}
 	if part := c.rawPart(r, value); part != "" && c.setsFlags(r, st) && c.listOf(t) != nil {
-		if t.isRegex && t.re != isSet && strings.Contains(t.text, "(") {
+		if t.hasGroups() {
 			r = r.withLostCaptures()
 		}
 		return otherwise(c.withSettings(r, st, part, c.listOf(t)))

@@ -260,7 +260,7 @@ func (r request) withoutCaptures() request {
 func (r request) withLostCaptures() request {
 	r = r.set("1", "")
 	for n := 1; n <= 9; n++ {
-		r.variables[strconv.Itoa(n)] = unknown(strconv.Itoa(n))
+		r.variables[strconv.Itoa(n)] = unknown(replacedCapture)
 	}
 	return r
 }

@@ -23,6 +23,9 @@ const (
 // repeatedCapture is the name of an unknown variable that stands for one of a pattern's DoubtfulCaptures.
 const repeatedCapture = "0_repeated"
 
+// replacedCapture is the name of an unknown variable that stands for a capture which a later expression may have replaced.
+const replacedCapture = "0_replaced"
+
 // hostCapture is the name of one that stands for a part of a host that no server_name lists.
 const hostCapture = "0_host"
 
@@ -75,6 +78,9 @@ func (c *converter) lacks(d *directive, template string) string {
 	}
 	if name == hostCapture {
 		return "a route cannot copy a part of a host that no server_name lists: list the site's names there, and if no other host should get this answer, remove the route"
+	}
+	if name == replacedCapture {
+		return "the expression of an if or a map may replace the captures first: keep the value in a variable with set, and convert again"
 	}
 	if name == repeatedCapture {
 		return "nginx may leave a group empty that repeats an optional part, as in (.*)+: write it without the repetition"

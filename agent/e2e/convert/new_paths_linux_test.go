@@ -110,3 +110,28 @@ func TestNewPaths_anAddedExtensionMayFollowAScript(t *testing.T) {
 		"location / { try_files $uri.php =403; " + runPHP + " }":                                                same,
 	}, "/index", "/index.php/info", "/index.php/")
 }
+
+func TestNewPaths_aTestOfTheWholePathKeepsAScriptFromRunning(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	const scripts = `location ~ \.php$ { try_files $uri FALLBACK; ` + runPHP + " } location @login { return 302 /login; }"
+	for _, fallback := range []string{"=403", "=404", "@login"} {
+		site := "if ($uri ~ ^/admin$) { return 403; }\nrewrite ^ $uri.php last;\n" + strings.Replace(scripts, "FALLBACK", fallback, 1)
+		r := compareWithPaths(t, site, "/script", "/script.php/info")
+		if r.Verdict > reported || strings.Contains(r.Output, "{rest}.php") {
+			t.Errorf("%s: %s\n%s", fallback, r, r.Output)
+		}
+	}
+}
+
+func TestNewPaths_aLoginThatOnlyRondelAsksForIsReported(t *testing.T) {
+	t.Parallel()
+	const login = "auth_basic Staff; auth_basic_user_file /etc/nginx/users;\n"
+	const captured = `location ~ ^/api(/.*\.php)$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME $document_root$1; }\n"
+	const rewritten = `location ~ ^/app/.*\.php$ { auth_basic off; ` + runPHP + " }\nlocation /app/ { auth_basic off; rewrite ^ $uri.php last; }"
+	wantVerdicts(t, map[string]verdict{
+		captured + `location ~ \.php$ { ` + login + runPHP + " }":                                              reported,
+		strings.Replace(captured, "{", "{ root /srv/api;", 1) + `location ~ \.php$ { ` + login + runPHP + " }": same,
+		login + rewritten: reported,
+	}, "/api/script.php", "/app/missing")
+}

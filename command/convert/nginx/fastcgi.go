@@ -84,6 +84,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 	if a.runsOtherScript {
 		a.Notes = append(a.Notes, checkOtherScript(r, pass, a.Scripts[0])...)
 	}
+	a.Notes = append(a.Notes, c.checkCapturedScript(r, a, filename)...)
 	a.dir = a.base
 	if d := r.scope.last("root"); d != nil && d.Name == "root" && strings.HasPrefix(d.Arg(0), "/") && isFixed(c.rootOf(r)) && strings.HasSuffix(filename.Arg(1), "script_name") {
 		a.dir = c.rootOf(r) // the FastCGI server may have the same files at another path, as in a container

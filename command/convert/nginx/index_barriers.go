@@ -76,7 +76,7 @@ func (a answer) withFallback(d *directive, second answer) answer {
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the fallback finds no index, because line %d has other names for it: name the file itself in try_files", second.At.Line)))
 		second.files = withoutDirectories(second.files)
 	}
-	a.files = slices.Concat(a.files, second.files)
+	a.files, a.testsWholePath = slices.Concat(a.files, second.files), a.testsWholePath || second.testsWholePath
 	return a
 }
 

@@ -36,6 +36,22 @@ func (c *converter) checkTarget(r request, a answer) answer {
 	return a
 }
 
+// checkCapturedScript reports if the site's location for scripts would reject one that only a part of the request's path names.
+// The proxy takes that name for a new path.
+func (c *converter) checkCapturedScript(r request, a answer, filename *directive) []draft.Note {
+	name := a.files[0].path
+	if r.uri != vPath || r.scope.alias() != nil || isFixed(name) || strings.Contains(name, vPath) || r.beginsWith(name) {
+		return nil
+	}
+	direct := r
+	direct.scope = r.server.locationOf(fixedDir(name) + "/a.php")
+	if direct.scope == r.scope.location() || c.rootOf(direct) != a.base || !c.restricts(r, direct.scope, a.Guards) {
+		return nil
+	}
+	const text = "requests may be rejected: the rules of line %d also hold for the script's own path: if the site needs such requests, give this location a root of its own"
+	return []draft.Note{note(firstOf(r.scope.own["try_files"], []*directive{filename}), fmt.Sprintf(text, direct.scope.d.Line))}
+}
+
 // exactInternalAmong returns an exact location with internal for one of some paths, or nil.
 func (s *server) exactInternalAmong(paths *pattern.Pattern) *scope {
 	for _, l := range s.internals {

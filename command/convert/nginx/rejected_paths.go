@@ -15,6 +15,7 @@ import (
 // The directive is try_files, or an if that tests a file.
 func (c *converter) orRejection(r request, d *directive, first, fallback answer) (answers []answer) {
 	a := c.orElse(r, d, first, fallback)
+	a.testsWholePath = a.testsWholePath || first.Scripts != nil && first.from.handlerInForce() != nil && !c.allowsPathInfo(r, d)
 	if fallback.refusal != nil { // its own files do not exist below a script, so only its refusal matters from here on
 		fallback = *fallback.refusal
 	}
@@ -91,6 +92,9 @@ func (f candidate) mayGetPathInfo() bool {
 // noScript is a last candidate. The proxy takes a listed script to exist, so the search ends there.
 var noScript = candidate{path: "/no-script.php", query: vQuery, isScript: true}
 
+// rejectsPathInfo reports whether neither nginx nor the route may run "/a.php" for "/a.php/b".
+func (a answer) rejectsPathInfo() bool { return a.testsWholePath && slices.Contains(a.files, noScript) }
+
 // endSearchForOtherScript keeps a route from running the script at the client's own path if that of a new path, or of a capture, is missing.
 func (c *converter) endSearchForOtherScript(a *answer) {
 	isCaptured := len(a.files) > 0 && a.files[0].isScript && firstCapture.MatchString(a.files[0].path) && a.from.alias() == nil
@@ -113,15 +117,21 @@ func (a answer) withSearchEnded(d *directive) answer {
 }
 
 // checkLoginOfNoScript reports a login that a route lacks, and that its rejected requests meet at the path of noScript.
-func (c *converter) checkLoginOfNoScript(r request, a *answer) {
-	if !slices.Contains(a.files, noScript) {
+func (c *converter) checkLoginOfNoScript(r request, from *scope, rule *draft.Rule) {
+	if !slices.Contains(rule.Try, noScript.path) {
 		return
 	}
 	r.scope = r.server.locationOf(noScript.path)
-	if other := c.accessOf(r); other.Login != (draft.Login{}) && other.Login != a.Login {
-		const text = `a request that names no script asks for the login of line %d, where nginx rejects it at once: add a "location = %s" that turns the login off, and convert again`
-		a.Notes = append(slices.Clip(a.Notes), note(a.from.location().d, fmt.Sprintf(text, r.scope.d.Line, noScript.path)))
+	login := c.accessOf(r).Login
+	if login == (draft.Login{}) || login == rule.Login {
+		return
 	}
+	d := r.scope.last("auth_basic")
+	if login.URL != "" {
+		d = r.scope.last("auth_request")
+	}
+	const text = `a request that names no script asks for the login of line %d, where nginx rejects it at once: add a "location = %s" that turns the login off, and convert again`
+	rule.Notes = append(slices.Clip(rule.Notes), note(from.location().d, fmt.Sprintf(text, d.Line, noScript.path)))
 }
 
 func notesOnNoScript(d *directive, fallback answer) []draft.Note {

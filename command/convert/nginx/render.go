@@ -291,9 +291,8 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 		return []string{draft.NeverServed}
 	}
 	for i, name := range try {
-		isOwnScript := i == 0 && name == "{path}" && a.files[0].isScript && len(try) > 1
-		allowsPathInfo := isOwnScript && !slices.Contains(a.files, noScript) || strings.HasPrefix(name, "{path}.php") // see orRejection
-		if allowsPathInfo && !a.exact && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
+		isScript := i == 0 && name == "{path}" && a.files[0].isScript && len(try) > 1 || strings.HasPrefix(name, "{path}.php")
+		if isScript && !a.exact && !a.rejectsPathInfo() && c.Overlap(c.prefix(a.zone), a.Pattern, withPathInfo) {
 			try[i] = a.zone + "{rest}" + strings.TrimPrefix(name, "{path}") // "{path}" would leave a script with PATH_INFO to the next candidate
 		}
 	}

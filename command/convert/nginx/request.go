@@ -85,6 +85,7 @@ type answer struct {
 	isInvalid        bool   // it has 404 because nginx makes no valid request, and not because of a guard
 
 	fallbackWidensScripts bool // its fallback has added scripts in every directory
+	testsWholePath        bool // nginx runs one of its scripts only if a file has the whole path, with what would be PATH_INFO
 
 	files           []candidate
 	index           []string          // the names of a directory's index, if one of the files is a directory

@@ -149,7 +149,6 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 		answers[i] = slices.Concat(r.denyNames(denied), r.denyDoubleSlashes(), c.separateScripts(answers[i]))
 		for j := range answers[i] {
 			c.addRejectionPages(r, &answers[i][j])
-			c.checkLoginOfNoScript(r, &answers[i][j])
 		}
 		if len(answers[i]) > maxRules {
 			c.fail(s.d, "requests below %s would need more than %d routes", r.zone, maxRules)
@@ -159,7 +158,9 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 	exacts := map[string]*draft.Zone{}
 	for i, z := range out.zones {
 		for _, a := range answers[i] {
-			z.Rules = append(z.Rules, c.render(a))
+			rule := c.render(a)
+			c.checkLoginOfNoScript(requests[i], a.from, rule)
+			z.Rules = append(z.Rules, rule)
 			s.hasUpstream = s.hasUpstream || a.Service != "" || a.Login.URL != ""
 		}
 		if z.Exact {

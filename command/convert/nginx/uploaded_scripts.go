@@ -14,7 +14,7 @@ import (
 // isInEveryDirectory reports whether an element of fastcgi.scripts is like "/**/index.php".
 func isInEveryDirectory(script string) bool { return strings.HasPrefix(script, "/**/") }
 
-// getsNoScripts reports whether one of the answers before a runs or rejects all of its paths that name a script.
+// getsNoScripts reports whether one of the answers before a runs or rejects all of its paths that name a script, whenever a's condition holds.
 func (c *converter) getsNoScripts(a answer, named *pattern.Pattern, earlier []answer) bool {
 	return slices.ContainsFunc(earlier, func(o answer) bool {
 		return (o.Status >= 400 || o.runsNamedScript()) && o.When.Covers(a.When) && c.Covers(o.Pattern, c.prefix(a.zone), a.Pattern, named)

@@ -91,3 +91,13 @@ func TestIndexFiles_loseNothingInSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestIndexFiles_theOnlyIndexThatRunsMayBeMissing(t *testing.T) {
+	t.Parallel()
+	const index, scripts = "index index.php index.html; ", ` location ~ ^/docs/[a-z]+\.php { ` + runPHP + " }"
+	wantVerdicts(t, map[string]verdict{
+		index + "location /docs { }" + scripts:                                    same,
+		index + "location /docs { try_files $uri $uri/ /index.html; }" + scripts:  same,
+		index + "location /docs/ { try_files $uri $uri/ /index.html; }" + scripts: same,
+	}, "/docs", "/docs/", "/docs/sub/")
+}

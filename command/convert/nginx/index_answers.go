@@ -46,6 +46,12 @@ func (c *converter) indexAnswers(r request, d *directive, uri, name string) (ans
 		r.uri = uri + "/" + name
 		add(c.locate(r))
 	}
+	// If only the top directory runs its index, the route would list that script by its name, and so take it to exist.
+	runsOnlyTop := len(answers) == 2 && answers[0].Scripts != nil && answers[1].Scripts == nil
+	if runsOnlyTop && uri == vPath && own != "/" && isPlain(own) && (own != r.zone || r.hasFallback()) {
+		r.server.addExactZone(own)
+		return answers[1:], conditions
+	}
 	return answers, conditions
 }
 

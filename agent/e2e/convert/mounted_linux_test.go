@@ -59,6 +59,17 @@ func TestMounted_aPathWithoutTheSlashAvoidsNoRule(t *testing.T) {
 	}
 }
 
+// The capture has the slash for "/app/a.php", and none for "/appa.php", which nginx takes for a script beside the alias.
+func TestMounted_aCaptureMayBeginRightAfterTheAlias(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	const site = `location /app { alias /srv/app; location ~ ^/app(.+\.php)$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME $document_root$1; } }"
+	r := compareWithPaths(t, site, "/app/a.php", "/app/b/c.php", "/appa.php")
+	if r.Verdict != reported || len(r.Messages) != 1 || !aboutSiblings.MatchString(r.Messages[0]) {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}
+
 func TestMounted_aFallbacksScriptMayHaveASecondNameInAnAlias(t *testing.T) {
 	t.Parallel()
 	const alias = "location /app/ { alias /srv/app/;\ntry_files $uri /index.php$uri; }\n"

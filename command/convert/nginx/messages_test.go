@@ -112,7 +112,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"error_page 404 /404.html; error_page 502 /50x.html;" + fmt.Sprintf(php, ""), "{status}.html", "a route has one error_page", ""},
 		{`location ~ ^/[a-z]+/a/\b { proxy_pass http://app; }`, "app", "the location of line 1, and Rondel does not", ""},
 		{`location ~ ^/a[0-9]/ { deny 10.0.0.1; return 302 /b; }`, `files { root = "/r" }`, "", ""},
-		{`index index.php; location /a { alias /b; location ~ \.php$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; } }`,
+		{`index index.php; location /a { alias /r/b; location ~ \.php$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; } }`,
 			`"^/a[^/]"`, "", ""},
 		{"location /a/ { add_header A b always; return 444; }", `A = "b"`, "", ""},
 		{`location /a { location ~ ^/a/.+\.html$ { expires 1h; } }`, "max_age", "", "line break"},

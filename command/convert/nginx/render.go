@@ -7,7 +7,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
@@ -217,42 +216,6 @@ func hasUsualIndex(a *answer) bool {
 	runsAll := slices.Contains(a.Scripts, "/**/index.php") || slices.Contains(a.Scripts, "/**/*.php")
 	return runsAll && slices.Equal(a.index, []string{"index.php", "index.html"})
 }
-
-// dropSiblings drops the candidates that may continue the name of an alias. The zones of its location have the others.
-func (c *converter) dropSiblings(a *answer) {
-	alias := a.from.alias()
-	a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool {
-		if f.path == a.dir { // the alias itself is no file
-			return true
-		}
-		n, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(f.path, a.dir), "${"), "}")
-		number, err := strconv.Atoi(n)
-		if err != nil || alias == nil || strings.HasSuffix(a.dir, "/") || c.Covers(slashOrEnd, c.compiled("^/x"+a.Pattern.Group(number)+"$")) {
-			return false
-		}
-		if alias.aliasStem() == "" {
-			a.Notes = append(a.Notes, note(alias.d, "its files are not found: the capture after the alias must begin with a slash: write try by hand"))
-		}
-		return true
-	})
-}
-
-// narrowToSiblings keeps the refusal for "/ax" from matching "/a/x", which has another zone. Otherwise rondel validate would
-// take that zone for a hole in the refusal.
-func (c *converter) narrowToSiblings(a *answer) {
-	alias, zones := a.from.alias(), a.from.server.zones
-	if alias == nil || a.uri != vPath || a.exact { // after a rewrite, the pattern is not for the alias
-		return
-	}
-	stem := alias.aliasStem()
-	hasOtherZones := zones[pattern.Head{Text: stem}] && zones[pattern.Head{Text: stem + "/", Open: true}] && !strings.HasPrefix(a.zone, stem)
-	siblings := c.compiled("^" + pattern.Quote(stem) + "[^/]")
-	if hasOtherZones && c.Covers(a.Pattern, siblings) && c.Covers(c.prefix(stem), c.prefix(a.zone), a.Pattern) {
-		a.Narrower, a.Hint = siblings, a.Hint+"-siblings"
-	}
-}
-
-var slashOrEnd = pattern.Must("^/x(/|$)")
 
 // renderScripts returns the candidates without those that the FastCGI service finds by itself.
 func (c *converter) renderScripts(a *answer, try []string) []string {

@@ -29,6 +29,7 @@ func TestConvert_reportsAtTheRightLevel(t *testing.T) {
 		{"location /a/ { rewrite ^ $request_uri; rewrite ^/a(/.*) $1 break; proxy_pass http://app$uri; }", "strip_prefix = true", "as it was sent", "match bytes"},
 		{"location / { try_files $uri /index.php?site=$host&$args; }" + fmt.Sprintf(php, ""), `route "php"`, "lacks a parameter: Rondel has nothing like $host", ""},
 		{"location / { try_files $uri /index.php?/$request_uri; }" + fmt.Sprintf(php, ""), `"/index.php?/{path}"`, "only the decoded path", ""},
+		{`location ~ ^/index\.php(/.*)?$ { include fastcgi.conf; fastcgi_param REST $1; fastcgi_pass 127.0.0.1:9000; }`, "index.php", "nothing like $1", "match bytes"},
 		{"location /a { alias /srv/a/; }", "/srv/a", "", "/ax gets the file of /a/x"},
 		{"rewrite ^/v[0-9]+/(.*) /$1;\nlocation /a/ { root /a; }\nlocation /b/ { root /b; }", "try", "line 2 or its headers, nor that of line 3", "match bytes"},
 		{"location /a/ { rewrite ^ $request_uri; rewrite ^/a(/[^?]*) $1 break; proxy_pass http://app$uri; }", `"{1}?"`, "as it was sent", ""},

@@ -90,7 +90,7 @@ func (c *converter) lacks(d *directive, template string) string {
 	}
 	written := cmp.Or(c.spellings[name], "$"+name)
 	for _, own := range variable.FindAllString(d.String(), -1) {
-		if usualName(own) == name {
+		if usualName(own) == name || name == "uri" && numbered.MatchString(own) { // a capture may have become the rest of the path
 			written = own
 		}
 	}

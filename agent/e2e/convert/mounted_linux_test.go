@@ -78,3 +78,17 @@ func TestMounted_aFallbacksScriptMayHaveASecondNameInAnAlias(t *testing.T) {
 		alias + `location ~ \.php(/|$) { ` + runPHP + " }":        same,
 	}, "/app/index.php/info", "/app/page")
 }
+
+// With the prefix in its name, /app/a.php would run /srv/app/app/a.php.
+func TestMounted_aSplitThatRemovesThePrefixRunsNoOtherScript(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	const scripts = `location /app/ { alias /srv/app/; location ~ \.php$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME "
+	for _, split := range []string{`^/app(.+?\.php)(/.*)?$`, `(/[^/]+\.php)(/.*)?$`} {
+		r := compareWithPaths(t, scripts+"/srv/app$fastcgi_script_name; fastcgi_split_path_info "+split+"; } }", "/app/a.php", "/app/app/a.php")
+		if r.Verdict != reported || strings.Contains(r.Output, "*.php") || !strings.Contains(r.Output, "leaves out the beginning") {
+			t.Errorf("%s: %s\n%s", split, r, r.Output)
+		}
+	}
+	wantVerdicts(t, map[string]verdict{scripts + "$request_filename; } }": same}, "/app/a.php", "/app/app/a.php") // the remedy
+}

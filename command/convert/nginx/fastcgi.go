@@ -150,8 +150,8 @@ func (c *converter) addScript(r request, a *answer, filename *directive) (proble
 		a.runsOtherScript = true
 	}
 	if script == "" {
-		if strings.Contains(filename.Arg(1), "fastcgi_script_name") && c.splitsBeforeScripts(r) {
-			return `fastcgi_split_path_info ends the script's name at no usual extension: write ^(.+?\.php)(/.*)$ if that is meant`
+		if problem := c.problemOfSplit(r); problem != "" && strings.Contains(filename.Arg(1), "fastcgi_script_name") {
+			return problem
 		}
 		if scripts = c.wildcards(r); scripts == nil {
 			return "only scripts with a usual extension, such as .php, can be listed: name the others in fastcgi.scripts"

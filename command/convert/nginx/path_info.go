@@ -69,6 +69,8 @@ const group = `\((?:[^()]|\([^()]*\))*\)`
 var (
 	// twoGroups matches an expression that has nothing before, between or after its groups.
 	twoGroups = regexp.MustCompile(`^\^?` + group + group + `\??\$?$`)
+	// beginsWithGroup matches one that has nothing before its first capture.
+	beginsWithGroup = regexp.MustCompile(`^(\(\?U\))?\^?(\(\?U\))?\((\?P?<\w|[^?])`)
 	// takesTheRest matches one that goes on to the end of the path.
 	takesTheRest = regexp.MustCompile(`(\$|\.[*+]\)\??)$`)
 	// endsLikeScript matches the name of a script, also if an expression does not escape its dot.
@@ -99,13 +101,20 @@ func (c *converter) splitsElsewhere(s *scope, paths []*pattern.Pattern) bool {
 	return !isUsual && c.Overlap(append(paths, split, withoutDoubleSlash)...)
 }
 
-// splitsBeforeScripts reports whether fastcgi_split_path_info gives some of a request's paths a name that no script has. nginx does not run their scripts.
-func (c *converter) splitsBeforeScripts(r request) bool {
+// problemOfSplit says why $fastcgi_script_name may name another file than the script in a request's path, or returns "".
+func (c *converter) problemOfSplit(r request) string {
 	if !c.splitsElsewhere(r.scope, c.presentPaths(r)) {
-		return false
+		return ""
 	}
-	split := splitOf(r.scope.last("fastcgi_split_path_info"))
-	return split != nil && !c.Overlap(mentionsScript, c.compiled("^"+split.Group(1)+"$"))
+	d := r.scope.last("fastcgi_split_path_info")
+	switch split := splitOf(d); {
+	case split == nil: // checkSplit reports it
+	case !c.Overlap(mentionsScript, c.compiled("^"+split.Group(1)+"$")):
+		return `fastcgi_split_path_info ends the script's name at no usual extension: write ^(.+?\.php)(/.*)$ if that is meant`
+	case !beginsWithGroup.MatchString(d.Arg(0)) || !c.Covers(c.compiled("^"+split.Group(1)), split):
+		return "fastcgi_split_path_info leaves out the beginning of the script's path: use a location with a prefix and an alias, and SCRIPT_FILENAME $request_filename"
+	}
+	return ""
 }
 
 // checkSplit reports a fastcgi_split_path_info that gives a script another name or PATH_INFO than a route does.

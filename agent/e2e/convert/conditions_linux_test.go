@@ -68,3 +68,15 @@ func TestConditions_onlyAGroupThatCapturesReplacesTheCaptures(t *testing.T) {
 		location + "set $rest $1; if ($request_method !~ ^(GET|HEAD)$)" + refusal + "return 301 /b/$rest; }": same,
 	}, "/a/c")
 }
+
+// RE2 takes "ſ" for "s" and "É" for "é" where it ignores case, and nginx does not.
+func TestConditions_aKeyOfAMapIgnoresOnlyTheCaseOfASCII(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	const site = `map "1:$uri" $closed { default 1; 1:/skin.css 0; 1:/café 0; }
+		server { listen 80; if ($closed) { return 403; }` + toApplication + " }"
+	probes := []probe{{Target: "/SKIN.css"}, {Target: "/%C5%BFkin.css"}, {Target: "/caf%C3%A9"}, {Target: "/caf%C3%89"}}
+	if r := compare(t, trial{Site: []byte(site), Probes: probes}); r.Verdict != same {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}

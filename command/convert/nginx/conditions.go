@@ -208,7 +208,10 @@ func (c *converter) compare(r request, value string, t test, yes, no, unsure way
 		return unsure(r)
 	}
 	if value == r.uri && !isFixed(r.settled(value)) && t.re != isSet {
-		return c.split(r, c.pathPattern(t), yes, no, unsure)
+		if p := t.pathPattern(); p != nil {
+			return c.split(r, p, yes, no, unsure)
+		}
+		return unsure(r)
 	}
 	r.server.readsHost = r.server.readsHost || strings.Contains(value, vHost)
 	if value = r.settled(value); r.host != "" {
@@ -247,13 +250,13 @@ func (c *converter) compareByLead(r request, value string, t test, yes, no, unsu
 	return unsure(r)
 }
 
-// pathPattern returns the pattern for the paths that pass a test.
-func (c *converter) pathPattern(t test) *pattern.Pattern {
+// pathPattern returns the pattern for the paths that pass a test, or nil.
+func (t test) pathPattern() *pattern.Pattern {
 	switch {
 	case t.re != nil:
 		return t.re
-	case t.ignoresCase:
-		return c.compiled("(?i)" + pattern.Exact(t.text).Source)
+	case t.ignoresCase: // nginx ignores only the case of ASCII letters, as in an expression
+		return expressionTest("^"+pattern.Quote(t.text)+`\z`, true).re
 	}
 	return pattern.Exact(t.text)
 }

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -134,4 +135,23 @@ func TestNewPaths_aLoginThatOnlyRondelAsksForIsReported(t *testing.T) {
 		strings.Replace(captured, "{", "{ root /srv/api;", 1) + `location ~ \.php$ { ` + login + runPHP + " }": same,
 		login + rewritten: reported,
 	}, "/api/script.php", "/app/missing")
+}
+
+func TestNewPaths_theIndexAtTheClientsOwnPathDoesNotRun(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, site := range []string{
+		"location ^~ /old/ { rewrite ^/old/(.*)$ /new/$1 break; }",
+		"location /old/ { rewrite ^/old/(.*)$ /new/$1 break; }",
+		"location ^~ /old/ { rewrite ^/old/(.*)$ /new/$1 last; }",
+		"location ^~ /old/ { rewrite ^/old/(.*)$ /new/$1 last; } location / { try_files $uri $uri/ =404; }",
+		"location ^~ /old/ { try_files /new$uri /new$uri/ =404; }",
+		"rewrite ^/old/(.*)$ /new/$1;",
+		`location ~ ^/old/(\w+)/$ { rewrite ^/old/(\w+)/$ /new/$1.php last; }`,
+	} {
+		r := compareWithPaths(t, "index index.php; "+site+toScripts, "/old/", "/old/index.php", "/old/index.php/", "/old/a/", "/old/a/index.php")
+		if r.Verdict > reported || slices.ContainsFunc(r.Examples, func(e string) bool { return strings.Contains(e, "/srv/shop/old") }) {
+			t.Errorf("%s: %s\n%s", site, r, r.Output)
+		}
+	}
 }

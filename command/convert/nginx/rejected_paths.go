@@ -95,16 +95,23 @@ var noScript = candidate{path: "/no-script.php", query: vQuery, isScript: true}
 // rejectsPathInfo reports whether neither nginx nor the route may run "/a.php" for "/a.php/b".
 func (a answer) rejectsPathInfo() bool { return a.testsWholePath && slices.Contains(a.files, noScript) }
 
-// endSearchForOtherScript keeps a route from running the script at the client's own path if that of a new path, or of a capture, is missing.
+// endSearchForOtherScript keeps a route from running the script or the index at the client's own path if that of a new path, or of a capture, is missing.
 func (c *converter) endSearchForOtherScript(a *answer) {
 	isCaptured := len(a.files) > 0 && a.files[0].isScript && firstCapture.MatchString(a.files[0].path) && a.from.alias() == nil
 	namesOtherScript := isCaptured || a.isRewritten && a.uri != vPath
-	if !namesOtherScript || a.from.handlerInForce() == nil || a.Rewrite != "" || !slices.ContainsFunc(a.Scripts, isWildcard) {
+	if !namesOtherScript || a.Rewrite != "" || !slices.ContainsFunc(a.Scripts, isInEveryDirectory) {
 		return
 	}
-	if c.Overlap(c.prefix(a.zone), a.Pattern, scriptPath) {
+	runsByName := a.from.handlerInForce() != nil && slices.ContainsFunc(a.Scripts, isWildcard) && c.Overlap(c.prefix(a.zone), a.Pattern, scriptPath)
+	if runsByName || a.hasDirectoryAtOwnPath() {
 		*a = a.withSearchEnded(a.from.location().d)
 	}
+}
+
+// hasDirectoryAtOwnPath reports whether this machine has the directory that the clients' own paths are in. Only that can have an index.
+func (a answer) hasDirectoryAtOwnPath() bool {
+	lead := request{zone: a.zone, pattern: a.Pattern}.lead(vPath)
+	return isDirectory(fixedDir(a.dir + lead))
 }
 
 // withSearchEnded returns an answer with noScript as its last candidate, unless another fixed script ends the search.

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/rondel-project/rondel/internal/needtest"
@@ -100,4 +101,30 @@ func TestIndexFiles_theOnlyIndexThatRunsMayBeMissing(t *testing.T) {
 		index + "location /docs { try_files $uri $uri/ /index.html; }" + scripts:  same,
 		index + "location /docs/ { try_files $uri $uri/ /index.html; }" + scripts: same,
 	}, "/docs", "/docs/", "/docs/sub/")
+}
+
+// nginx appends fastcgi_index only to $fastcgi_script_name, so a test of $uri finds no file for a directory.
+func TestIndexFiles_onlyTheScriptsNameHasFastCGIIndex(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	for _, test := range []string{
+		"try_files $uri =404;",
+		"try_files $uri /index.php;",
+		"try_files $fastcgi_script_name =404;",
+		"if (!-f $request_filename) { return 403; }",
+		"if (!-f $document_root$fastcgi_script_name) { return 403; }",
+	} {
+		site := "location = /docs/ { fastcgi_index index.php; " + test + runPHP + " }" + toScripts
+		if r := compareWithPaths(t, site, "/docs/", "/docs/index.php"); r.Verdict > reported || r.Verdict == reported && !strings.Contains(test, "script_name") {
+			t.Errorf("%s: %s\n%s", test, r, r.Output)
+		}
+	}
+}
+
+func TestIndexFiles_aDirectorysLoginHasItsOwnHeaders(t *testing.T) {
+	t.Parallel()
+	const site = `client_max_body_size 0; location /docs/ { if ($arg_a) { return 403; }
+		location = /docs/ { auth_basic Staff; auth_basic_user_file /etc/nginx/users; add_header X-A a always; } }`
+	remedied := strings.Replace(site, "if (", "add_header X-A a always; if (", 1)
+	wantVerdicts(t, map[string]verdict{site: reported, remedied: same}, "/docs/", "/docs/index.html")
 }

@@ -20,7 +20,7 @@ func (c *converter) splitExists(r request, d *directive, exists, missing, unsure
 	known, _ := r.knownPath()
 	needsFile := strings.HasSuffix(d.Arg(0), "f")
 	switch {
-	case needsFile && strings.HasSuffix(known, "/"): // a directory is no file
+	case needsFile && strings.HasSuffix(known, "/") && !r.scope.acceptsDirectories(d): // a directory is no file
 		return missing(r)
 	case c.continuesAfterScript(r, d.Arg(1)):
 		return missing(r)

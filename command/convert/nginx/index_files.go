@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -32,6 +33,7 @@ func (c *converter) byIndexFiles(r request, guards draft.Guards, usual way) []an
 		branches = append(branches, branch{draft.File + dir + name, draft.List{"!missing"}, func(r request) []answer {
 			found, ok := withGuards(c.followIndexFile(r, d, name), passed)
 			isPossible = isPossible && ok
+			r.checkHeadersOfRejection(found, passed)
 			return found
 		}})
 	}
@@ -96,6 +98,16 @@ func withGuards(answers []answer, passed draft.Guards) (_ []answer, ok bool) {
 		}
 	}
 	return answers, true
+}
+
+// checkHeadersOfRejection reports a header that nginx sends if the directory's guards reject a request, and that the routes for its index lack.
+func (r request) checkHeadersOfRejection(indexes []answer, guards draft.Guards) {
+	for i, a := range indexes {
+		if d := firstLostHeader(r.scope, a.from); d != nil && !(draft.Guards{}).Include(guards) {
+			text := fmt.Sprintf("the error for a rejected request lacks this header if the directory has an index: add it to the block of line %d", a.from.d.Line)
+			indexes[i].Notes = append(slices.Clip(a.Notes), note(d, text))
+		}
+	}
 }
 
 // differencesIn returns the messages of some answers that are no mere notes.

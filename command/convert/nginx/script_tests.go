@@ -113,9 +113,17 @@ func (c *converter) continuesAfterScript(r request, name string) bool {
 	return strings.Contains(c.expand(r, name), r.uri) && c.Covers(withPathInfo, c.pathsOf(r))
 }
 
+// endsInSlash reports whether a location for scripts looks for a file at a directory's path. Only $fastcgi_script_name has fastcgi_index.
+func (c *converter) endsInSlash(r request, name string) bool {
+	if r.scope.handlerInForce() == nil || strings.HasSuffix(name, "/") || r.scope.endsInScriptName(name) {
+		return false
+	}
+	return strings.HasSuffix(r.settled(c.expand(r, name)), "/")
+}
+
 // possibleCandidates returns the candidates of try_files that may name a file, and whether all of them have been dropped.
 func (c *converter) possibleCandidates(r request, names []string) (possible []string, isNoneLeft bool) {
-	possible = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.continuesAfterScript(r, name) })
+	possible = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.continuesAfterScript(r, name) || c.endsInSlash(r, name) })
 	return possible, len(possible) == 0 && len(names) > 0
 }
 

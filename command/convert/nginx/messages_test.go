@@ -561,11 +561,13 @@ func TestConvert_reportsTheLoginOfNoScriptUntilItIsTurnedOff(t *testing.T) {
 	const (
 		run  = "include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }"
 		site = "server { root /r; auth_basic Staff; auth_basic_user_file /users; location ~ [.]php$ { " + run +
-			" location ^~ /app/ { auth_basic off; try_files $uri $uri/ =403; " + run
+			" location ^~ /app/ { %s try_files $uri $uri/ =403; " + run + " %s }"
 	)
-	for remedy, want := range map[string]bool{"": true, "location = /no-script.php { auth_basic off; }": false} {
-		if said := messages(mustConvert(t, site+remedy+" }")); strings.Contains(said, "asks for the login") != want {
-			t.Errorf("with %q, the messages are %q", remedy, said)
+	for _, exception := range []string{"auth_basic off;", "satisfy any; allow 10.0.0.0/8;"} {
+		for remedy, want := range map[string]bool{"": true, "location = /no-script.php { auth_basic off; }": false} {
+			if said := messages(mustConvert(t, fmt.Sprintf(site, exception, remedy))); strings.Contains(said, "asks for the login") != want {
+				t.Errorf("with %q and %q, the messages are %q", exception, remedy, said)
+			}
 		}
 	}
 }

@@ -129,12 +129,12 @@ func (c *converter) checkLoginOfNoScript(r request, from *scope, rule *draft.Rul
 		return
 	}
 	r.scope = r.server.locationOf(noScript.path)
-	login := c.accessOf(r).Login
-	if login == (draft.Login{}) || login == rule.Login {
+	other := c.accessOf(r)
+	if rule.Include(draft.Guards{Login: other.Login, SkipFrom: other.SkipFrom}) {
 		return
 	}
 	d := r.scope.last("auth_basic")
-	if login.URL != "" {
+	if other.Login.URL != "" {
 		d = r.scope.last("auth_request")
 	}
 	const text = `a request that names no script asks for the login of line %d, where nginx rejects it at once: add a "location = %s" that turns the login off, and convert again`

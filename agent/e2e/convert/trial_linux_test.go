@@ -179,11 +179,13 @@ func (t *trial) askWhyClosed(main string, exchanges []*exchange) error {
 }
 
 // askWhyDenied finds the requests whose 403 is for a directory, where no earlier stage shows that. The directory may exist from the
-// first stage on, or the path may end in a line break that a rewrite drops.
+// first stage on, the path may end in a line break that a rewrite drops, or a rewrite may have an expression that the rig cannot follow.
 func (t *trial) askWhyDenied(main string, exchanges []*exchange) error {
+	hasRewrite := t.config.all("rewrite") != nil
 	denied := slices.DeleteFunc(slices.Clone(exchanges), func(e *exchange) bool {
 		isUnclear := e.first == "" && e.found.dirWithoutIndex || strings.HasSuffix(e.path, "/\n")
-		return e.nginx["status"] != "403" || !isUnclear
+		mayBeRewritten := hasRewrite && !e.isDirectory && strings.HasSuffix(e.path, "/")
+		return e.nginx["status"] != "403" || !isUnclear && !mayBeRewritten
 	})
 	if len(denied) == 0 || t.client.isRated || t.Probes == nil { // only a generated file is known to have this text, and no autoindex
 		return nil

@@ -571,3 +571,19 @@ func TestConvert_reportsTheLoginOfNoScriptUntilItIsTurnedOff(t *testing.T) {
 		}
 	}
 }
+
+func TestConvert_keepsTheScriptsThatNginxFinds(t *testing.T) {
+	t.Parallel()
+	const run = " include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; }"
+	for site, script := range map[string]string{
+		"location = /docs/ { alias /r/a.php; try_files $uri =404;" + strings.Replace(run, ";", "; fastcgi_param SCRIPT_FILENAME $request_filename;", 1): `"/a.php"`,
+		"set $s $fastcgi_script_name; fastcgi_index index.php; location = /docs/ { try_files $s =404;" + run:                                            `"/docs/index.php"`,
+		"location = /docs/ { fastcgi_index index.php; try_files $uri $uri/ =404;" + run:                                                                 `"/docs/index.php"`,
+		`location ~ \.php$ { fastcgi_split_path_info (?i)^(.+\.php)(/.*)$;` + run:                                                                       `"/**/*.php"`,
+		`location ~ \.php { fastcgi_split_path_info \A(.+\.php)(/.*)$;` + run:                                                                           `"/**/*.php"`,
+	} {
+		if result := mustConvert(t, "server { root /r; "+site+" }"); !strings.Contains(string(result.Text), script) {
+			t.Errorf("%s does not run %s:\n%s", site, script, result.Text)
+		}
+	}
+}

@@ -81,7 +81,7 @@ func (l *scope) dirOfCapturedScripts() string {
 	lead := l.re.LeadOfTail()
 	dir := strings.TrimSuffix(lead, "/") + "/"
 	endsAtSlash := lead == dir || strings.HasPrefix(l.re.Lead, dir) // the capture may have the slash, as in `^/app(/.+)`
-	hasZone := l.alias() != nil && l.alias().aliasStem() == lead    // only the paths below it run scripts
+	hasZone := l.alias() != nil && l.alias().aliasStem() == lead    // such an alias has a zone for dir, where the capture has the slash
 	if lead == "" || !endsAtSlash && !hasZone {
 		return ""
 	}

@@ -70,7 +70,7 @@ var (
 	// twoGroups matches an expression that has nothing before, between or after its groups.
 	twoGroups = regexp.MustCompile(`^\^?` + group + group + `\??\$?$`)
 	// beginsWithGroup matches one that has nothing before its first capture.
-	beginsWithGroup = regexp.MustCompile(`^(\(\?U\))?\^?(\(\?U\))?\((\?P?<\w|[^?])`)
+	beginsWithGroup = regexp.MustCompile(`^(\(\?[a-zA-Z]+\)|\^|\\A)*\((\?P?<\w|[^?])`)
 	// takesTheRest matches one that goes on to the end of the path.
 	takesTheRest = regexp.MustCompile(`(\$|\.[*+]\)\??)$`)
 	// endsLikeScript matches the name of a script, also if an expression does not escape its dot.

@@ -143,8 +143,12 @@ func (c *converter) checkLoginOfNoScript(r request, from *scope, rule *draft.Rul
 
 func notesOnNoScript(d *directive, fallback answer) []draft.Note {
 	notes := []draft.Note{remark(d, "rejected requests go to "+noScript.path+", so that the FastCGI server responds with 404: do not create that file")}
+	remedy := "remove try from the route, which then runs /a.php for /a.php/b"
+	if fallback.isRewritten { // try has the new path
+		remedy = "remove " + noScript.path + " from try, which lets a script at the client's own path run"
+	}
 	if fallback.ErrorPage != "" {
-		notes = append(notes, note(d, "a missing script gets the FastCGI server's 404 instead of the error page: to get the page, remove try from the route, which then runs /a.php for /a.php/b"))
+		notes = append(notes, note(d, "a missing script gets the FastCGI server's 404 instead of the error page: to get the page, "+remedy))
 	}
 	return notes
 }

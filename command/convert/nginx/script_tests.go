@@ -96,13 +96,12 @@ func (c *converter) matchesDirectories(p *pattern.Pattern) bool {
 // runsIndexForDirectory reports whether fastcgi_index may name the script of a request, and no test changes or rejects its path.
 func (c *converter) runsIndexForDirectory(r request, filename *directive) bool {
 	hasIndex := r.scope.runsIndexes() && r.scope.last("fastcgi_index") != nil && r.scope.endsInScriptName(filename.Arg(1))
-	if !hasIndex || r.scope.own["try_files"] != nil && !r.onlyFiles {
-		return false
-	}
+	tries := r.scope.own["try_files"]
+	isTested := tries != nil && !r.onlyFiles
 	if known, isKnown := r.knownPath(); isKnown {
-		return ordinaryDirectory.Matches(known)
+		return hasIndex && ordinaryDirectory.Matches(known) && (!isTested || slices.Contains(tries[0].Args, "$uri/"))
 	}
-	return c.Overlap(append(c.presentPaths(r), ordinaryDirectory)...)
+	return hasIndex && !isTested && c.Overlap(append(c.presentPaths(r), ordinaryDirectory)...)
 }
 
 // continuesAfterScript reports whether a location for scripts tests a new path such as "/index.php/a", which names no file.
@@ -113,17 +112,17 @@ func (c *converter) continuesAfterScript(r request, name string) bool {
 	return strings.Contains(c.expand(r, name), r.uri) && c.Covers(withPathInfo, c.pathsOf(r))
 }
 
-// endsInSlash reports whether a location for scripts looks for a file at a directory's path. Only $fastcgi_script_name has fastcgi_index.
-func (c *converter) endsInSlash(r request, name string) bool {
-	if r.scope.handlerInForce() == nil || strings.HasSuffix(name, "/") || r.scope.endsInScriptName(name) {
-		return false
-	}
-	return strings.HasSuffix(r.settled(c.expand(r, name)), "/")
+// testsDirectoryAsFile reports whether a location for scripts looks only for a file at the path of a directory. $uri lacks fastcgi_index.
+func (r request) testsDirectoryAsFile(names []string) bool {
+	isOwnPath := r.scope.handlerInForce() != nil && r.scope.alias() == nil && !slices.Contains(names, "$uri/")
+	return isOwnPath && strings.HasSuffix(r.settled(r.uri), "/")
 }
 
 // possibleCandidates returns the candidates of try_files that may name a file, and whether all of them have been dropped.
 func (c *converter) possibleCandidates(r request, names []string) (possible []string, isNoneLeft bool) {
-	possible = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.continuesAfterScript(r, name) || c.endsInSlash(r, name) })
+	possible = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return c.continuesAfterScript(r, name) || (name == "$uri" || name == "$document_uri") && r.testsDirectoryAsFile(names)
+	})
 	return possible, len(possible) == 0 && len(names) > 0
 }
 

@@ -89,8 +89,11 @@ func (c *converter) lacks(d *directive, template string) string {
 		return "the server's name is in another file: write it here, or convert the whole server"
 	}
 	written := cmp.Or(c.spellings[name], "$"+name)
+	if name == "uri" { // a capture may have become the rest of the path
+		written = cmp.Or(numbered.FindString(d.String()), written)
+	}
 	for _, own := range variable.FindAllString(d.String(), -1) {
-		if usualName(own) == name || name == "uri" && numbered.MatchString(own) { // a capture may have become the rest of the path
+		if usualName(own) == name {
 			written = own
 		}
 	}

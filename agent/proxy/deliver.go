@@ -75,7 +75,7 @@ func (x *exchange) answerWithoutFile(t *resolve.Target) (keep bool) {
 		return x.Answer(a)
 	case resolve.Unreadable:
 		x.End = accesslog.EndFile
-		return x.answer(http.StatusServiceUnavailable, "the file cannot be read")
+		return x.answer(x.snap.cfg.FailureStatus(http.StatusInternalServerError), "the file cannot be read")
 	default:
 		return x.answer(http.StatusNotFound, noFile)
 	}
@@ -98,6 +98,7 @@ func (x *exchange) AddErrorPage(a *header.Answer) {
 	}
 	path := strings.ReplaceAll(x.rt.ErrorPage, route.StatusPlaceholder, strconv.Itoa(a.Status))
 	isOutage := a.Status >= http.StatusBadGateway && a.Status <= http.StatusGatewayTimeout
+	isOutage = isOutage || x.End == accesslog.EndLogin || x.End == accesslog.EndFile // with nginx_statuses, these have 500
 	if !isOutage && path == x.rt.ErrorPage {
 		return
 	}

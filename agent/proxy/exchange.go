@@ -393,16 +393,17 @@ func (x *exchange) AnswerNoInstance() (keep bool) {
 		x.allowWaiting()
 		return x.refuse(x.withheld) == keepAlive
 	}
+	status := x.snap.cfg.FailureStatus(http.StatusBadGateway)
 	switch x.waitResult {
 	case balance.ClientLeft:
 		x.End = accesslog.EndClient
 		return false
 	case balance.QueueFull:
 		x.End = accesslog.EndQueueFull
-		return x.answer(http.StatusServiceUnavailable, "every instance is at its limit of requests, and no more can wait")
+		return x.answer(status, "every instance is at its limit of requests, and no more can wait")
 	case balance.QueueTimeout:
 		x.End = accesslog.EndQueueTimeout
-		return x.answer(http.StatusServiceUnavailable, "every instance was at its limit of requests, and none became free in time")
+		return x.answer(status, "every instance was at its limit of requests, and none became free in time")
 	}
 	if x.End == accesslog.EndDone {
 		x.End = accesslog.EndNoInstance
@@ -410,7 +411,7 @@ func (x *exchange) AnswerNoInstance() (keep bool) {
 	if x.Tries > 0 {
 		return x.answer(http.StatusBadGateway, "no instance answered")
 	}
-	return x.answer(http.StatusServiceUnavailable, x.choose.Unavailable())
+	return x.answer(status, x.choose.Unavailable())
 }
 
 // Describe implements forward.Policy.

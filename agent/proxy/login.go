@@ -107,7 +107,8 @@ func (c *checks) failLogin(rt *routeEntry, what string, err error) error {
 	if rt.state.loginFailed.Allow() {
 		c.p.log.Warn("requests are rejected, because their login cannot be checked", "route", rt.Name, "cause", what, "error", err)
 	}
-	return &rejection{accesslog.EndLogin, header.Answer{Status: http.StatusServiceUnavailable, Text: "the login cannot be checked"}}
+	status := c.snap.cfg.FailureStatus(http.StatusInternalServerError)
+	return &rejection{accesslog.EndLogin, header.Answer{Status: status, Text: "the login cannot be checked"}}
 }
 
 // updatePasswordsLocked keeps one login.File for each path, and so what that has verified, over reloads.

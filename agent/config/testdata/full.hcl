@@ -326,6 +326,7 @@ proxy {
   h2c         = true
 
   strict_requests = true
+  nginx_statuses = true
   redirect_directories = true
   ipv4_only   = ["http", "https"]
   http3       = false

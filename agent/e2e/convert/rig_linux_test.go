@@ -33,6 +33,7 @@ const shopTranslation = `proxy {
   http            = ":80"
   ipv4_only       = ["http"]
   strict_requests = true
+  nginx_statuses  = true
   redirect_directories = true
   limits { request_body = "1MiB" }
   headers {

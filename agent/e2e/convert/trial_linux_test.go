@@ -37,6 +37,9 @@ type trial struct {
 	// AllIndexes adds a last stage, in which each directory has a file for every name of index.
 	AllIndexes bool
 
+	// Outage leaves out the stand-ins for applications and for the servers of logins.
+	Outage bool
+
 	SwitchesOn []string // which of the files exist that an if tests by a fixed name
 
 	// Output and Messages, if set, stand in for the converter.
@@ -82,7 +85,7 @@ func (t *trial) run() (r result, err error) {
 		if e.nginx["status"] == "no connection" {
 			return !slices.Contains(overIPv6(t.config), e.request)
 		}
-		return e.nginx["status"] == "502" || e.nginx["status"] == "timeout"
+		return e.nginx["status"] == "502" && !t.Outage || e.nginx["status"] == "timeout"
 	})
 	if failed >= 0 {
 		r.Verdict, r.Reason = unjudged, fmt.Sprintf("nginx answers %s with %s", judged[failed].request, judged[failed].nginx["status"])
@@ -113,7 +116,10 @@ func (t *trial) askNginx(o outside) (exchanges [][]*exchange, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("the file cannot be parsed: %w", err)
 	}
-	if err := errors.Join(furnish(t.config), startUpstreams(t.config, o)); err != nil {
+	if err = furnish(t.config); !t.Outage {
+		err = errors.Join(err, startUpstreams(t.config, o))
+	}
+	if err != nil {
 		return nil, fmt.Errorf("a stand-in is missing: %w", err)
 	}
 	t.stages, t.client, t.requests = stagesOf(t.config, t.Probes), newClient(t.config, o), requestsOf(t.config)
@@ -365,9 +371,9 @@ func (t *trial) askRondel(exchanges [][]*exchange) error {
 		}
 		for j, e := range exchanges[i] {
 			sent := t.client.sent
-			_ = agents.Await(context.Background(), time.Until(warmUp), func(context.Context) error { // a 503 that stays is compared
+			_ = agents.Await(context.Background(), time.Until(warmUp), func(context.Context) error { // a 502 that stays is compared
 				t.client.sent = sent
-				if e.rondel = t.client.send(e.request); e.rondel["status"] == "503" && e.nginx["status"] < "500" {
+				if e.rondel = t.client.send(e.request); e.rondel["status"] == "502" && e.nginx["status"] < "500" {
 					return errors.New("no instance is healthy yet")
 				}
 				return nil

@@ -2,6 +2,7 @@ package route
 
 import (
 	"errors"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -40,11 +41,21 @@ type Options struct {
 	RedirectHTTPS       bool           `opt:"redirect_https,reload"`
 	RedirectDirectories bool           `opt:"redirect_directories,reload"` // a directory gets its final slash even without an index, as in nginx
 	StrictRequests      bool           `opt:"strict_requests,reload"`      // TRACE, unusual requests and all oversized bodies are rejected, as by nginx
+	NginxStatuses       bool           `opt:"nginx_statuses,reload"`       // a failure gets nginx's 502 or 500 instead of 503
 	H2C                 bool           `opt:"h2c,reload"`                  // clients may use HTTP/2 without TLS
 	Compress            []Coding       `opt:"compress,reload"`             // for responses that applications send uncompressed; preferred ones first
 	Headers             Headers        `opt:"headers"`                     // for all routes, and requests without one
 	Timeouts            Timeouts
 	Limits              Limits
+}
+
+// FailureStatus returns the status for a request that fails because an instance, a login's server or a file is unavailable.
+// inNginx is nginx's status for that failure.
+func (o *Options) FailureStatus(inNginx int) int {
+	if o.NginxStatuses {
+		return inNginx
+	}
+	return http.StatusServiceUnavailable
 }
 
 // Coding is a way to compress responses, by its name in Content-Encoding.

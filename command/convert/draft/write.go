@@ -18,7 +18,6 @@ const Heading = "# Converted by rondel convert from "
 const (
 	ownHeaders = "Rondel adds Via and headers that begin with Rondel-, and has its own ETags."
 	ownAccel   = "An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations."
-	ownOutage  = "While a service has no healthy instance, its requests get 503 instead of 502."
 	ownParams  = "Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI."
 )
 
@@ -46,7 +45,6 @@ func (b *builder) text() []byte {
 	top.comment(ownHeaders)
 	if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Service != "" }) {
 		top.comment(ownAccel)
-		top.comment(ownOutage)
 	}
 	if slices.ContainsFunc(b.routes, func(r *route) bool { return r.Scripts != nil }) {
 		top.comment(ownParams)
@@ -143,6 +141,7 @@ func (p *Proxy) write(l *lines) {
 	}
 	l.list("ipv4_only", p.IPv4Only)
 	l.flag("strict_requests", true)
+	l.flag("nginx_statuses", true)
 	l.flag("redirect_directories", p.hasFiles)
 	if p.Compress {
 		l.list("compress", []string{"gzip"})

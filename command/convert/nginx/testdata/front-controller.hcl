@@ -1,7 +1,6 @@
 # Converted by rondel convert from front-controller.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
-# While a service has no healthy instance, its requests get 503 instead of 502.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # front-controller.conf:7: fastcgi_pass php:9000
 #   a path with a control character, such as a line break, gets 400 instead of a script's response; ordinary paths are not affected
@@ -10,6 +9,7 @@ proxy {
   http                 = ":8080"
   ipv4_only            = ["http"]
   strict_requests      = true
+  nginx_statuses       = true
   redirect_directories = true
   limits { request_body = "1MiB" }
   headers { response = { "X-Accel-*" = "" } }

@@ -1,7 +1,6 @@
 # Converted by rondel convert from locations-only-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
-# While a service has no healthy instance, its requests get 503 instead of 502.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # locations-only-reported.conf:1: location ~ ^/monitor/index\.php(.*)$
 #   nginx's expressions match bytes, so a path with a line break or a rare character outside ASCII may match differently; ordinary paths are not affected
@@ -13,6 +12,7 @@
 proxy {
   http                 = ":80"
   strict_requests      = true
+  nginx_statuses       = true
   redirect_directories = true
   limits { request_body = "1MiB" }
   headers {

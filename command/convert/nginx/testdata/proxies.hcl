@@ -1,7 +1,6 @@
 # Converted by rondel convert from proxies.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
-# While a service has no healthy instance, its requests get 503 instead of 502.
 # A limit of 1TiB for bodies means none: a route cannot turn off the limit that it would otherwise have.
 # proxies.conf:15: gzip on
 #   Rondel compresses text, JSON, XML, scripts and fonts on all routes, whatever gzip_types says: to keep a response uncompressed, send it with "Cache-Control: no-transform"
@@ -10,6 +9,7 @@ proxy {
   http                 = ":80"
   ipv4_only            = ["http"]
   strict_requests      = true
+  nginx_statuses       = true
   redirect_directories = true
   compress             = ["gzip"]
   limits {

@@ -1,7 +1,6 @@
 # Converted by rondel convert from shop-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
-# While a service has no healthy instance, its requests get 503 instead of 502.
 # A limit of 1TiB for bodies means none: a route cannot turn off the limit that it would otherwise have.
 # shop-reported.conf:8: listen 443 ssl
 #   there is no HTTPS without a certificate, so its options in proxy are comments
@@ -16,6 +15,7 @@ proxy {
   # key_file = "/nonexistent/shop.key"
   ipv4_only       = ["http", "https"]
   strict_requests = true
+  nginx_statuses  = true
   limits { request_body = "1MiB" }
   headers {
     request  = { "*_*" = "", Forwarded = "" }

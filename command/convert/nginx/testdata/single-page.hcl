@@ -7,6 +7,7 @@ proxy {
   http                 = ":8080"
   ipv4_only            = ["http"]
   strict_requests      = true
+  nginx_statuses       = true
   redirect_directories = true
   limits { request_body = "1MiB" }
   headers { response = { X-Content-Type-Options = "nosniff" } }

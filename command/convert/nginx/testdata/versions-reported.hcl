@@ -1,7 +1,6 @@
 # Converted by rondel convert from versions-reported.conf.
 # Rondel adds Via and headers that begin with Rondel-, and has its own ETags.
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
-# While a service has no healthy instance, its requests get 503 instead of 502.
 # Scripts get Rondel's SERVER_SOFTWARE, the SERVER_PORT of the client's Host, and PATH_INFO at the end of DOCUMENT_URI.
 # A route that you add keeps the access rules of the others only if it has pattern or when, and order = 1 or more. To make it match before them, give it a longer path.
 # versions-reported.conf:14: rewrite ^/skin/(release\d+/)?(.*)$ /skin/$2 last
@@ -13,6 +12,7 @@ proxy {
   http                 = ":80"
   ipv4_only            = ["http"]
   strict_requests      = true
+  nginx_statuses       = true
   redirect_directories = true
   limits { request_body = "1MiB" }
   headers {

@@ -80,7 +80,11 @@ func (r *Runtime) Exposed() (problems, warnings Problems) {
 				report(&warnings, name, "contains "+inside+", which is never served: keep data_dir, keys and the configuration outside of public directories")
 			}
 		}
-		dir("files.root", rt.Files.Root)
+		if file("files.root", rt.Files.Root) {
+			for _, searched := range rt.Files.SearchedDirectories() {
+				dir("files.root", searched)
+			}
+		}
 		for _, linked := range rt.Files.Links {
 			dir("files.links", linked)
 		}

@@ -18,18 +18,21 @@ func TestRoute_thatNamesSomethingPrivateIsReported(t *testing.T) {
 	}
 	const rejected, warned = "are never served", "is never served"
 	for body, want := range map[string]string{
-		`files { root = "DIR/data" }`:                                 rejected, // it does not exist yet
-		`files { root = "SITE/link/data/acme/" }`:                     rejected,
-		`files { accel_redirect = { "/a" = "DIR/data" } }`:            rejected,
-		`error_page = "DIR/data/{status}.html"`:                       rejected,
-		`error_page = "SITE/link/cluster.key"`:                        rejected,
-		`error_page = "DIR/tls.key"`:                                  rejected,
-		`error_page = "DIR/db.key"`:                                   rejected,
-		`error_page = "DIR/a.hcl"`:                                    rejected,
-		`fastcgi { params = { SCRIPT_FILENAME = "DIR/data/table" } }`: rejected,
-		`files { root = "SITE/link" }`:                                warned,
-		`files { root = "SITE" }`:                                     "",
-		`files { root = "DIR/database" }`:                             "",
+		`files { root = "DIR/data" }`:                                                        rejected, // it does not exist yet
+		`files { root = "SITE/link/data/acme/" }`:                                            rejected,
+		`files { accel_redirect = { "/a" = "DIR/data" } }`:                                   rejected,
+		`error_page = "DIR/data/{status}.html"`:                                              rejected,
+		`error_page = "SITE/link/cluster.key"`:                                               rejected,
+		`error_page = "DIR/tls.key"`:                                                         rejected,
+		`error_page = "DIR/db.key"`:                                                          rejected,
+		`error_page = "DIR/a.hcl"`:                                                           rejected,
+		`fastcgi { params = { SCRIPT_FILENAME = "DIR/data/table" } }`:                        rejected,
+		`files { root = "SITE/link" }`:                                                       warned,
+		"files {\nroot = \"/\"\ntry = [\"SITE/{rest}\", \"SITE{path}\", \"SITE/a.html\"]\n}": "",
+		"files {\nroot = \"/\"\ntry = [\"SITE/{rest}\", \"DIR{path}\"]\n}":                   warned,
+		"files {\nroot = \"/\"\ntry = [\"DIR/data/{rest}\"]\n}":                              rejected,
+		`files { root = "SITE" }`:                                                            "",
+		`files { root = "DIR/database" }`:                                                    "",
 	} {
 		text := fmt.Sprintf(`data_dir = "DIR/data"
 bind = "127.0.0.1"

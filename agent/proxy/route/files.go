@@ -38,6 +38,20 @@ type Files struct {
 // TriesHTML reports whether a path also stands for the file that has ".html" added.
 func (f *Files) TriesHTML() bool { return f.TryHTML || f.Fallback != "" }
 
+// SearchedDirectories returns those in which the route looks for files: Root, or the directories of the candidates in Try.
+func (f *Files) SearchedDirectories() (dirs []string) {
+	if len(f.Try) == 0 || f.Root == "" {
+		return []string{f.Root}
+	}
+	for _, template := range f.Try {
+		name, _, _ := strings.Cut(template, "?")
+		fixed, _, _ := strings.Cut(strings.Replace(name, PathPlaceholder, "/"+PathPlaceholder, 1), "{") // a path begins with a slash
+		dir, _ := path.Split(fixed)
+		dirs = union(dirs, filepath.Join(f.Root, dir))
+	}
+	return dirs
+}
+
 var usualIndexes = []string{"index.php", "index.html"}
 
 // Indexes returns the names of a directory's index that a value of Files.Index stands for. Callers must not change the list.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/agent/config/rootlinks"
@@ -48,7 +49,20 @@ func (c *converter) followLinks(d *directive, dir string, found []rootlinks.Link
 	}
 	dirs := rootlinks.Dirs(found)
 	if len(dirs) > 0 {
-		c.out.Notes = append(c.out.Notes, remark(d, fmt.Sprintf("symbolic links such as %s lead out of the root, into %s. The result follows them as nginx does, and serves nothing else from there. To keep clients from a link's target, remove its directory from links", path.Join(dir, found[0].Name), strings.Join(dirs, ", "))))
+		const text = "symbolic links lead out of the root, such as %s. The result follows them as nginx does, and serves nothing else from there. " +
+			"To keep clients from a link's target, remove its directory from links"
+		c.out.Notes = append(c.out.Notes, remark(d, fmt.Sprintf(text, strings.Join(examplesOf(found, dirs), ", "))))
 	}
 	return dirs
+}
+
+// examplesOf names one link into each directory.
+func examplesOf(found []rootlinks.Link, dirs []string) (examples []string) {
+	for _, dir := range dirs {
+		leadsThere := func(l rootlinks.Link) bool { return strings.HasPrefix(l.Dir+"/", strings.TrimSuffix(dir, "/")+"/") }
+		if i := slices.IndexFunc(found, leadsThere); i >= 0 {
+			examples = append(examples, strings.TrimPrefix(found[i].Name, "/")+" into "+dir)
+		}
+	}
+	return examples
 }

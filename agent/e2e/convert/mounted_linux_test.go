@@ -2,6 +2,8 @@ package convert
 
 import (
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -91,4 +93,56 @@ func TestMounted_aSplitThatRemovesThePrefixRunsNoOtherScript(t *testing.T) {
 		}
 	}
 	wantVerdicts(t, map[string]verdict{scripts + "$request_filename; } }": same}, "/app/a.php", "/app/app/a.php") // the remedy
+}
+
+// Messages send users to this form, so it must have no difference, whatever else the server has.
+func TestMounted_theFormInTheManualHasNoDifference(t *testing.T) {
+	t.Parallel()
+	manual, err := os.ReadFile("../../../website/content/docs/nginx.md")
+	_, section, _ := strings.Cut(string(manual), "## An application below a path\n")
+	_, form, found := strings.Cut(section, "```nginx\n")
+	if err != nil || !found {
+		t.Fatalf("the manual lacks the form: %v", err)
+	}
+	form, _, _ = strings.Cut(form, "```")
+	const otherApplication = `index index.php; location / { try_files $uri $uri/ /index.php?$args; } location ~ \.php$ { ` + runPHP + " }"
+	wantVerdicts(t, map[string]verdict{
+		form:                    same,
+		form + otherApplication: same,
+		form + `location ~ /\.(?!well-known) { deny all; }`:     same,
+		strings.Replace(form, `storage/`, `(?!index\.php$)`, 1): same,
+	}, "/app", "/app/", "/app/page?a=1", "/app/a.css", "/app/index.php", "/app/b/", "/app/b/c.php", "/app/storage/a.php", "/app/.env", "/apple")
+}
+
+func TestMounted_oneMessageIsForAllPathsThatContinueThePrefix(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	const site = `index index.php index.html; location /app { alias /srv/app; try_files $uri $uri/ @app; location ~ \.php$ { ` + runPHP +
+		" fastcgi_param SCRIPT_FILENAME $request_filename; } } location @app { rewrite /app/(.*)$ /app/index.php last; }"
+	r := compareWithPaths(t, site, "/app/", "/app/page", "/app/a.css", "/apple/", "/apple/app/a")
+	isAboutOthers := func(message string) bool { return !aboutSiblings.MatchString(message) }
+	if r.Verdict != reported || slices.ContainsFunc(r.Messages, isAboutOthers) || strings.Contains(r.Output, "501") {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}
+
+func TestMounted_aFallbackOutsideTheAliasKeepsTheFrontPage(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	const scripts = `location ~ \.php$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME $request_filename; } }"
+	r := compareWithPaths(t, "index index.php; location /app/ { alias /opt/app/; try_files $uri $uri/ /index.html; "+scripts, "/app/", "/app/page")
+	if r.Verdict != reported || len(r.Messages) != 1 || !strings.Contains(r.Messages[0], "a missing file gets 404") || strings.Contains(r.Output, `root = "/"`) {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+	// nginx removes the prefix, so this fallback is the source of /index.php, which is never sent.
+	r = compareWithPaths(t, "index index.php; location /app { alias /opt/app; try_files $uri $uri/ /app/index.php?$args; "+scripts, "/app/", "/app/page")
+	if r.Verdict != same || !strings.Contains(r.Output, "the alias removes /app") || strings.Contains(r.Output, `root = "/"`) {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
+}
+
+func TestMounted_theFrontPageMayHaveAFixedScriptName(t *testing.T) {
+	t.Parallel()
+	site := `index index.php; location /app { alias /srv/app; try_files $uri $uri/ /app/app/index.php?$args; location ~ ^/app(/.+\.php)$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME /srv/app$1; } }"
+	wantVerdicts(t, map[string]verdict{site: same}, "/app/", "/app/page", "/app/b/", "/app/b/c.php")
 }

@@ -104,6 +104,7 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 		if strings.HasPrefix(last, "$uri") || strings.HasPrefix(last, "$request_uri") {
 			r = r.with(note(d, "the fallback keeps "+l.path+", which nginx removes because of the alias: write "+l.path+" before it, and convert again"))
 		}
+		r = r.with(checkShortenedFallback(d, l, last)...)
 		last = strings.TrimPrefix(last, l.path) // nginx treats it like a candidate, so files write the prefix twice
 	}
 	names, isNoneLeft := c.possibleCandidates(r, names)
@@ -112,6 +113,9 @@ func (c *converter) tryFiles(r request, guards draft.Guards, serve func(request,
 	}
 	first := serve(r, guards, names)
 	if first.Status != 0 || r.onlyFiles {
+		return []answer{first}
+	}
+	if first.Service == "" && c.findsAliasDirectory(r, names) && isDirectory(first.dir) { // nginx never gets to the fallback
 		return []answer{first}
 	}
 	if names != nil && first.runsOtherScript {
@@ -172,7 +176,9 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 	a := first
 	a.Pattern, a.When, a.Notes = second.Pattern, second.When, slices.Concat(first.Notes, second.Notes)
 	if a.Pattern != first.Pattern && capture.MatchString(fmt.Sprint(first.files)) {
-		r.pattern, r.when = a.Pattern, a.When
+		if r.pattern, r.when = a.Pattern, a.When; first.isForSiblings() {
+			return c.findNoFile(r.with(siblingNote(first.first)), first.Guards)
+		}
 		return r.unable(d, "only those that match "+a.Pattern.Text()+", because the files and their fallback need different patterns: if the site has such paths, write try by hand")
 	}
 	switch {
@@ -209,6 +215,10 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 	}
 	if first.Scripts != nil && second.Scripts != nil && first.base != second.base { // the route would look for its own scripts there
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404, because a route has one root for scripts, and the fallback's is %s: name a fallback within this location", second.base)))
+		return a
+	}
+	if outside := first.fileOutside(second); outside != "" {
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404, because a route has one root for scripts and files, and %s is outside of %s: name a fallback within this location", outside, first.dir)))
 		return a
 	}
 	if second.Service != "" && first.Service != "" && second.Service != first.Service {

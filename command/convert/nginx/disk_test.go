@@ -34,3 +34,25 @@ func TestConvert_reportsAMissingFallbackThatLeadsToItself(t *testing.T) {
 		}
 	}
 }
+
+func TestConvert_namesALinkForEachDirectoryOutsideTheRoot(t *testing.T) {
+	t.Parallel()
+	site, logs, uploads := t.TempDir(), t.TempDir(), t.TempDir()
+	if err := errors.Join(os.Symlink(logs, site+"/log"), os.Symlink(uploads, site+"/storage")); err != nil {
+		t.Fatal(err)
+	}
+	text := string(mustConvert(t, "server { root "+site+"; }").Text)
+	if !strings.Contains(text, "log into "+logs) || !strings.Contains(text, "storage into "+uploads) {
+		t.Errorf("a link is not named:\n%s", text)
+	}
+}
+
+func TestConvert_givesTheDirectoryOfAnAliasNoFallback(t *testing.T) {
+	t.Parallel()
+	alias := t.TempDir()
+	text := string(mustConvert(t, "server { root /r; location /a { alias "+alias+"; try_files $uri $uri/ /c.html; } location /b/ { fastcgi_pass 127.0.0.1:9000; } }").Text)
+	_, exact, _ := strings.Cut(text, "exact = true")
+	if exact, _, _ = strings.Cut(exact, "route "); !strings.Contains(exact, `root = "`+alias+`"`) {
+		t.Errorf("/a looks for files outside of the alias:\n%s", text)
+	}
+}

@@ -1,6 +1,11 @@
 package nginx
 
-import "slices"
+import (
+	"slices"
+	"strings"
+
+	"github.com/rondel-project/rondel/command/convert/draft"
+)
 
 // A fallback is a try_files or an error_page. It may send a request elsewhere once that has passed the rules of its location.
 
@@ -53,4 +58,28 @@ func checkLastFallback(d *directive, a answer) answer {
 		a.Notes = append(a.Notes, note(d, a.files[0].path+" is missing, so requests for it get 404, where nginx fails with 500: create the file, or end the line with =404"))
 	}
 	return a
+}
+
+// checkShortenedFallback points out a fallback such as "/app/index.php?$args" in "location /app". Its author means the script
+// in the alias, but nginx removes the prefix from a fallback that has a variable.
+func checkShortenedFallback(d *directive, l *scope, last string) []draft.Note {
+	rest, isShortened := strings.CutPrefix(last, l.path)
+	if !isShortened || l.path == "/" || strings.HasPrefix(rest, l.path) {
+		return nil
+	}
+	return []draft.Note{remark(d, "as in nginx, the fallback is "+rest+", because the alias removes "+l.path+" from it: to run a script of the alias, "+useMountedForm)}
+}
+
+// fileOutside returns the directory of a fallback's file that an answer cannot send, or "". A wider root would keep the
+// answer's own directories from running their index.
+func (a answer) fileOutside(fallback answer) string {
+	if fallback.Service != "" || !slices.ContainsFunc(a.Scripts, isInEveryDirectory) || !slices.ContainsFunc(a.files, candidate.isDirectory) {
+		return ""
+	}
+	for _, f := range fallback.files {
+		if !f.isSource() && !strings.HasPrefix(fixedDir(f.path)+"/", strings.TrimSuffix(a.dir, "/")+"/") {
+			return fixedDir(f.path) + "/"
+		}
+	}
+	return ""
 }

@@ -116,10 +116,15 @@ func (c *converter) namesAliasDirectory(r request) bool {
 	return isDirectory(alias) || !isRegular(alias) && path.Ext(alias) == ""
 }
 
+// findsAliasDirectory reports whether requests name the directory of an alias, and the candidates of try_files look for it.
+func (c *converter) findsAliasDirectory(r request, names []string) bool {
+	return c.namesAliasDirectory(r) && (names == nil || slices.Contains(names, "$uri/"))
+}
+
 // serveFiles answers with the first file that exists of those that try_files names, or with the request's own.
 func (c *converter) serveFiles(r request, guards draft.Guards, names []string) answer {
 	l := r.scope.alias()
-	if c.namesAliasDirectory(r) && (names == nil || slices.Contains(names, "$uri/")) { // it only gets its final slash
+	if c.findsAliasDirectory(r, names) { // it only gets its final slash
 		a := c.begin(r, guards)
 		a.dir, a.index = strings.TrimSuffix(c.rootOf(r), "/"), noIndex
 		a.files = []candidate{{path: a.dir + "/" + vRest + "/"}}

@@ -67,7 +67,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 			a.Notes = append(a.Notes, c.indexNote(r, d, uri, name+" and later names count as missing, because nginx rewrites its path to an internal location: give the directory an exact route"))
 			return a
 		case testedElsewhere >= 0:
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: give both locations the same root", name, answers[testedElsewhere].At.Line)))
+			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, because line %d tests the file in another root: if the site has such a directory, give it an exact route", name, answers[testedElsewhere].At.Line)))
 			return a
 		case responds && diverted >= 0:
 			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s and later names count as missing, where line %d responds with %d: give the directory a route that does the same", name, answers[diverted].At.Line, answers[diverted].Status)))
@@ -89,7 +89,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		}
 		if isMissing {
 			if l := r.scope.location(); isPHP && len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) {
-				a.Notes = append(a.Notes, note(d, name+" is no index here, although a location within this one may run it: give the directory an exact route"))
+				a.Notes = append(a.Notes, note(d, name+" is no index here, although a location within this one may run it: "+r.remedyForIndex()))
 			}
 			hasLater := slices.ContainsFunc(names[i+1:], func(later string) bool { return !strings.HasPrefix(later, "/") })
 			if hasLater && !r.isIndex && r.server.isGuarded() && !c.addBarrier(&a, d, name, answers) {

@@ -152,7 +152,7 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 			a.Notes = append(a.Notes, index.Notes...)
 			a = c.merge(r, d, a, index)
 		case strings.HasSuffix(name, ".php") && (index.Status != 0 || index.Service != "" || index.dir != a.dir):
-			a.Notes = append(a.Notes, note(d, fmt.Sprintf("a directory may get 404 instead of its %s, which nginx gives the location of line %d: link to the script by its name, or give the directory an exact route", name, index.At.Line)))
+			a.Notes = append(a.Notes, note(d, fmt.Sprintf("a directory may get 404 instead of its %s, which nginx gives the location of line %d: %s", name, index.At.Line, r.remedyForIndex())))
 		case index.Status != 0 || index.Service != "" || index.dir != a.dir:
 			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d: give the directory a route like that one", name, index.At.Line)))
 			if a.isRewritten { // the proxy would apply those rules only to the client's own path

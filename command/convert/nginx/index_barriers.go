@@ -73,7 +73,7 @@ func (a answer) withFallback(d *directive, second answer) answer {
 		a.Notes = append(a.Notes, note(d, "a directory gets the fallback instead of a redirect to its final slash: name the fallback's index in try_files"))
 		a.files, a.index, a.barriers = withoutDirectories(a.files), second.index, second.barriers
 	case !slices.Equal(a.index, second.index):
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the fallback finds no index, because line %d has other names for it: name the file itself in try_files", second.At.Line)))
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the fallback finds no index, because line %d has other names for it: if a directory exists only for the fallback, give it an exact route", second.At.Line)))
 		second.files = withoutDirectories(second.files)
 	}
 	a.files, a.testsWholePath = slices.Concat(a.files, second.files), a.testsWholePath || second.testsWholePath

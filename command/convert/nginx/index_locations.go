@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
+	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
 // A location may take the index of only some directories, but not those directories themselves. A route treats all its directories alike.
@@ -47,7 +48,7 @@ func (c *converter) separateDirectories(r request, passes func(dir, name string)
 	var dirs []string
 	left, isSearched = c.findDirectory(r, func(dir directory) bool {
 		own := dir.path + "/"
-		if !strings.HasPrefix(own, r.zone) || r.exact && own != r.zone || !r.pattern.Matches(own) {
+		if !strings.HasPrefix(own, r.zone) || r.exact && own != r.zone || !r.pattern.Matches(own) || r.leavesToLongerZone(own) {
 			return false
 		}
 		if name := r.scope.indexIn(dir.onDisk); name == "" || !passes(own, name) {
@@ -65,6 +66,16 @@ func (c *converter) separateDirectories(r request, passes func(dir, name string)
 		}
 	}
 	return "", isSearched
+}
+
+// leavesToLongerZone reports whether a directory of the request's zone is below the prefix of another one, which gets its requests.
+func (r request) leavesToLongerZone(dir string) bool {
+	for end := len(r.zone); end < len(dir); end++ {
+		if dir[end] == '/' && r.server.zones[pattern.Head{Text: dir[:end+1], Open: true}] {
+			return true
+		}
+	}
+	return false
 }
 
 // indexNote returns a message about the index of a path. It is only advice if each directory of these requests that has an index can get a zone,

@@ -232,7 +232,7 @@ func (c *converter) redirectInternally(r request, d *directive, target string) [
 			return []answer{r.unable(d, c.lacks(d, r.uri+r.query))}
 		}
 		if !strings.HasPrefix(r.uri, "/") && isFixed(r.uri) { // nginx appends it to the root without a slash
-			return []answer{r.with(remark(d, target+" lacks its first slash, so nginx does not find it either")).respond(404)}
+			return []answer{r.with(remark(d, r.uri+" lacks its first slash, so nginx does not find it either")).respond(404)}
 		}
 		return c.serve(r)
 	}

@@ -12,6 +12,21 @@ import (
 // SCRIPT_NAME, which must begin with "/app/". The proxy does that for a route that has this path and finds its scripts by {rest},
 // but not for one that finds them by a capture. So such an application gets a zone, in which no capture is needed.
 
+const (
+	// mountedForm is the section of the manual that has a form which converts without a difference.
+	mountedForm = `"An application below a path"`
+	// useMountedForm is the remedy for the forms that routes cannot follow.
+	useMountedForm = "write the locations as the manual does in " + mountedForm
+)
+
+// remedyForIndex returns the remedy for a directory that does not run its index.
+func (r request) remedyForIndex() string {
+	if l := r.scope.location(); r.scope.alias() != nil || l.re != nil && l.own["root"] != nil {
+		return useMountedForm
+	}
+	return "link to the script by its name, or give the directory an exact route"
+}
+
 // mountZones returns the zones for the application that a location publishes, if it would otherwise have none.
 func (l *scope) mountZones() []pattern.Head {
 	stem := l.aliasStem()

@@ -57,7 +57,7 @@ func (c *converter) checkQuery(r request, d *directive, query string) request {
 		}
 	}
 	if keeps && names != nil {
-		cases = append(cases, "if a client sends its own "+strings.Join(unique(names), " or ")+", which Rondel drops")
+		cases = append(cases, `if a client sends its own parameter "`+strings.Join(unique(names), `" or "`)+`", which Rondel drops`)
 	}
 	if parts := r.settled(strings.Join(urlMark.FindAllString(own, -1), "")); c.Overlap(c.textsOf(r, "/"+parts), withQuerySyntax) {
 		cases = append(cases, "if the text that it takes from the URL has an &, + or %, which Rondel escapes")

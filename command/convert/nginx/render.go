@@ -151,7 +151,7 @@ func (c *converter) renderFiles(a *answer) {
 		c.endSearchForOtherScript(a)
 		dropBarriersThatRun(a)
 	}
-	for _, f := range a.files {
+	for _, f := range slices.DeleteFunc(slices.Clone(a.files), candidate.isSource) {
 		isBelow := func() bool {
 			rest, ok := strings.CutPrefix(f.path, root)
 			// With scripts the root has to stay, so a capture without a first slash finds nothing.
@@ -162,13 +162,14 @@ func (c *converter) renderFiles(a *answer) {
 		}
 	}
 	if root != a.dir && slices.ContainsFunc(a.Scripts, isInEveryDirectory) && slices.ContainsFunc(a.files, candidate.isDirectory) {
-		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "a directory gets 404 instead of its script, because the fallback's files are in another root: give both the same root"})
+		text := "a directory gets 404 instead of its script, because this location has its files in " + a.dir + ", and its fallback has others: end try_files with =404 or with one script"
+		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: text})
 	}
 	var try []string
 	for _, f := range a.files {
 		if f.isScript {
 			try = append(try, renderTarget(a.slashAfter(a.base, f.path), f.query))
-		} else if !strings.HasSuffix(f.path, ".php") { // the source is never sent
+		} else if !f.isSource() {
 			try = append(try, strings.ReplaceAll(renderTarget(a.slashAfter(root, strings.TrimPrefix(f.path, root)), vQuery), "%20", " "))
 		}
 	}
@@ -179,7 +180,6 @@ func (c *converter) renderFiles(a *answer) {
 	}
 	if len(try) == 0 {
 		a.Body = draft.Body{Status: 404, Guards: a.Guards}
-		c.narrowToSiblings(a)
 		return
 	}
 	a.Root = cmp.Or(root, "/")
@@ -198,6 +198,9 @@ func (c *converter) renderFiles(a *answer) {
 		a.Try = try
 	}
 }
+
+// isSource reports whether a candidate would send the source of a script, which the proxy never does.
+func (f candidate) isSource() bool { return !f.isScript && strings.HasSuffix(f.path, ".php") }
 
 // slashAfter returns a name in a directory, with the directory's final slash if that has one.
 func (a *answer) slashAfter(dir, name string) string {
@@ -231,11 +234,7 @@ func (c *converter) renderScripts(a *answer, try []string) []string {
 			delete(a.Params, "SCRIPT_NAME")
 			return try
 		}
-		others := "the index of every directory"
-		if runsAny {
-			others = "every script of this location: let a missing script get 404 instead of the fallback"
-		}
-		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name + " for " + others})
+		a.Notes = append(a.Notes, c.checkSharedScriptName(a, name, runsAny)...)
 	}
 	a.checkMovedScripts()
 	if last := len(try) - 1; try[last] == a.Scripts[0] && a.files[len(a.files)-1].isScript {

@@ -27,7 +27,7 @@ func (c *converter) addScriptName(r request, a *answer, script string) {
 	case isLiteral && name != script:
 		a.Params = map[string]string{"SCRIPT_NAME": name}
 	case end < 0 && r.scope.param("SCRIPT_FILENAME") != nil:
-		a.Notes = append(a.Notes, note(r.scope.param("SCRIPT_FILENAME"), "SCRIPT_NAME is "+script+" instead of the request's path"))
+		a.Notes = append(a.Notes, note(r.scope.param("SCRIPT_FILENAME"), "SCRIPT_NAME is "+script+" instead of the request's path: if the application builds its URLs from it, give SCRIPT_NAME a fixed value, and convert again"))
 	}
 }
 
@@ -37,7 +37,7 @@ func (c *converter) checkScriptNames(r request, base, name string) []draft.Note 
 	if d == nil {
 		return nil
 	}
-	lacksPrefix := "SCRIPT_NAME is the script's path below " + base + " instead of the request's path: use a location with a prefix and an alias"
+	lacksPrefix := "SCRIPT_NAME is the script's path below " + base + " instead of the request's path: " + useMountedForm
 	switch value := c.expand(r, d.Arg(1)); {
 	case r.whole(value) != r.whole(r.uri) && (value != name || !r.beginsWith(name)):
 		return []draft.Note{note(d, "SCRIPT_NAME is each script's own path instead of this value: if only one script needs the value, give it an exact location")}
@@ -50,6 +50,20 @@ func (c *converter) checkScriptNames(r request, base, name string) []draft.Note 
 		return []draft.Note{note(r.scope.last("root"), lacksPrefix)}
 	}
 	return nil
+}
+
+// checkSharedScriptName reports that a route with several scripts gives all of them the SCRIPT_NAME of its first one.
+func (c *converter) checkSharedScriptName(a *answer, name string, runsAny bool) []draft.Note {
+	n := draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name}
+	switch {
+	case runsAny:
+		n.Text += " for every script of this location: let a missing script get 404 instead of the fallback"
+	case a.exact && name == a.zone+"index.php": // there is only one directory
+		return nil
+	default:
+		n.Text += " for the index of every directory: " + useMountedForm
+	}
+	return []draft.Note{n}
 }
 
 const hasClientsPrefix = "SCRIPT_NAME may begin with the client's prefix, where nginx passes the new path: check the URLs that scripts build from it"

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rondel-project/rondel/command/convert/draft"
 	"github.com/rondel-project/rondel/command/convert/pattern"
 )
 
@@ -15,7 +16,7 @@ import (
 
 // dropSiblings drops the candidates that may continue the name of an alias. The zones of its location have the others.
 func (c *converter) dropSiblings(a *answer) {
-	alias := a.from.alias()
+	alias, all := a.from.alias(), len(a.files)
 	a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool {
 		if f.path == a.dir { // the alias itself is no file
 			return true
@@ -26,28 +27,16 @@ func (c *converter) dropSiblings(a *answer) {
 			return false
 		}
 		if stem := alias.aliasStem(); stem == "" || strings.HasPrefix(a.zone, stem+"/") {
-			a.Notes = append(a.Notes, note(alias.d, "its files are not found: the capture after the alias must begin with a slash: write try by hand"))
+			a.Notes = append(a.Notes, note(a.from.location().d, "a file is not found by a capture that follows "+a.dir+" without a slash: "+useMountedForm))
 		} else if sibling := siblingOf(a.dir); sibling != "" && f.isScript {
-			text := "a path such as " + stem + "x gets 404, where nginx takes it for a script beside the alias, as in " + sibling +
-				": write the location as " + stem + "/ and the alias with a final slash, and let an exact location redirect " + stem
+			text := "a path such as " + stem + "x gets 404, where nginx takes it for a script beside the alias, as in " + sibling + ": " + endWithSlashes(stem)
 			a.Notes = append(a.Notes, note(alias.d, text))
 		}
 		return true
 	})
-}
-
-// narrowToSiblings keeps the refusal for "/ax" from matching "/a/x", which has another zone. Otherwise rondel validate would
-// take that zone for a hole in the refusal.
-func (c *converter) narrowToSiblings(a *answer) {
-	alias, zones := a.from.alias(), a.from.server.zones
-	if alias == nil || a.uri != vPath || a.exact { // after a rewrite, the pattern is not for the alias
-		return
-	}
-	stem := alias.aliasStem()
-	hasOtherZones := zones[pattern.Head{Text: stem}] && zones[pattern.Head{Text: stem + "/", Open: true}] && !strings.HasPrefix(a.zone, stem)
-	siblings := c.compiled("^" + pattern.Quote(stem) + "[^/]")
-	if hasOtherZones && c.Covers(a.Pattern, siblings) && c.Covers(c.prefix(stem), c.prefix(a.zone), a.Pattern) {
-		a.Narrower, a.Hint = siblings, a.Hint+"-siblings"
+	findsAny := slices.ContainsFunc(a.files, func(f candidate) bool { return !f.isSource() })
+	if len(a.files) < all && !findsAny { // the route gets no respond, which would count as an access rule
+		a.Body, a.files = draft.Body{Guards: a.Guards, MaxBody: a.MaxBody}, nil
 	}
 }
 
@@ -63,4 +52,41 @@ func siblingOf(dir string) string {
 		}
 	}
 	return ""
+}
+
+// isForSiblings reports whether an answer is for paths such as "/ax" in "location /a" with an alias.
+func (a answer) isForSiblings() bool {
+	l := a.first
+	return l.re == nil && l.aliasStem() != "" && l.server.hasScripts && !strings.HasPrefix(a.zone+"/", l.path+"/")
+}
+
+// summarizeSiblingNotes replaces the messages that concern only such paths with one that says so. Their own texts read as if
+// the application itself were affected, and none of their remedies is as simple as a final slash.
+func summarizeSiblingNotes(zones []*draft.Zone, answers [][]answer) {
+	concernsOthers := map[draft.Note]bool{}
+	for i, z := range zones {
+		for j, rule := range z.Rules {
+			for _, n := range rule.Notes {
+				concernsOthers[n] = concernsOthers[n] || !answers[i][j].isForSiblings()
+			}
+		}
+	}
+	for i, z := range zones {
+		for j, rule := range z.Rules {
+			isOwn := func(n draft.Note) bool { return !concernsOthers[n] }
+			differs := slices.ContainsFunc(rule.Notes, func(n draft.Note) bool { return isOwn(n) && !n.Minor })
+			if !differs || rule.Status == 403 { // a denial keeps its reason
+				continue
+			}
+			rule.Notes = append(slices.DeleteFunc(slices.Clone(rule.Notes), isOwn), siblingNote(answers[i][j].first))
+		}
+	}
+}
+
+func siblingNote(l *scope) draft.Note {
+	return note(l.d, "a path such as "+l.path+"x may get another response, where nginx takes it for a file beside the alias: "+endWithSlashes(l.path))
+}
+
+func endWithSlashes(stem string) string {
+	return "write the location as " + stem + "/ and the alias with a final slash, and let an exact location redirect " + stem + ", as the manual does in " + mountedForm
 }

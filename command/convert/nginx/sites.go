@@ -155,7 +155,6 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 			return out
 		}
 	}
-	exacts := map[string]*draft.Zone{}
 	for i, z := range out.zones {
 		for _, a := range answers[i] {
 			rule := c.render(a)
@@ -163,6 +162,10 @@ func (c *converter) sideOf(s *server, l *listener, host string, anyScheme bool, 
 			z.Rules = append(z.Rules, rule)
 			s.hasUpstream = s.hasUpstream || a.Service != "" || a.Login.URL != ""
 		}
+	}
+	summarizeSiblingNotes(out.zones, answers)
+	exacts := map[string]*draft.Zone{}
+	for _, z := range out.zones {
 		if z.Exact {
 			exacts[z.Path] = z
 		}

@@ -55,6 +55,20 @@ func TestRoute_namesRemediesThatLeaveALongerPathItsRequests(t *testing.T) {
 	}
 }
 
+func TestRoute_namesTheWholeListOfPathsForARuleThatHasNone(t *testing.T) {
+	t.Parallel()
+	for path, remedy := range map[string]string{
+		"":                     `give route "guard" path = ["/", "/api"]`,
+		`path = ["/", "/old"]`: `add "/api" to the path of route "guard"`,
+	} {
+		text := "route \"guard\" {\npattern = \"[.]log$\"\nrespond { status = 403 }\n" + path + "\n}\nroute \"api\" { path = \"/api\" }"
+		got := fmt.Sprint(mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings)
+		if !strings.Contains(got, remedy) {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}
+
 func TestRoute_warnsOfAnExceptionForFilesThatLeadsToTheApplication(t *testing.T) {
 	t.Parallel()
 	for options, want := range map[string]bool{

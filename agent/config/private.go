@@ -80,9 +80,11 @@ func (r *Runtime) Exposed() (problems, warnings Problems) {
 				report(&warnings, name, "contains "+inside+", which is never served: keep data_dir, keys and the configuration outside of public directories")
 			}
 		}
-		if file("files.root", rt.Files.Root) {
-			for _, searched := range rt.Files.SearchedDirectories() {
-				dir("files.root", searched)
+		if len(rt.Files.Try) == 0 {
+			dir("files.root", rt.Files.Root)
+		} else if rt.Files.Root != "" && file("files.root", rt.Files.Root) {
+			for _, searched := range rt.Files.DirectoriesOfCandidates() {
+				dir("files.try", searched)
 			}
 		}
 		for _, linked := range rt.Files.Links {

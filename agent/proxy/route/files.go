@@ -38,11 +38,8 @@ type Files struct {
 // TriesHTML reports whether a path also stands for the file that has ".html" added.
 func (f *Files) TriesHTML() bool { return f.TryHTML || f.Fallback != "" }
 
-// SearchedDirectories returns those in which the route looks for files: Root, or the directories of the candidates in Try.
-func (f *Files) SearchedDirectories() (dirs []string) {
-	if len(f.Try) == 0 || f.Root == "" {
-		return []string{f.Root}
-	}
+// DirectoriesOfCandidates returns the directories on the disk in which the candidates of Try look for files.
+func (f *Files) DirectoriesOfCandidates() (dirs []string) {
 	for _, template := range f.Try {
 		name, _, _ := strings.Cut(template, "?")
 		fixed, _, _ := strings.Cut(strings.Replace(name, PathPlaceholder, "/"+PathPlaceholder, 1), "{") // a path begins with a slash

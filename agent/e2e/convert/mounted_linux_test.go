@@ -107,8 +107,9 @@ func TestMounted_theFormInTheManualHasNoDifference(t *testing.T) {
 	form, _, _ = strings.Cut(form, "```")
 	const otherApplication = `index index.php; location / { try_files $uri $uri/ /index.php?$args; } location ~ \.php$ { ` + runPHP + " }"
 	wantVerdicts(t, map[string]verdict{
-		form:                    same,
-		form + otherApplication: same,
+		form: same,
+		strings.Replace(form, "location /app/", "location ^~ /app/", 1) + `location ~ \.css$ { expires 1h; }`: same,
+		form + otherApplication:                                 same,
 		form + `location ~ /\.(?!well-known) { deny all; }`:     same,
 		strings.Replace(form, `storage/`, `(?!index\.php$)`, 1): same,
 	}, "/app", "/app/", "/app/page?a=1", "/app/a.css", "/app/index.php", "/app/b/", "/app/b/c.php", "/app/storage/a.php", "/app/.env", "/apple")
@@ -145,4 +146,14 @@ func TestMounted_theFrontPageMayHaveAFixedScriptName(t *testing.T) {
 	t.Parallel()
 	site := `index index.php; location /app { alias /srv/app; try_files $uri $uri/ /app/app/index.php?$args; location ~ ^/app(/.+\.php)$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME /srv/app$1; } }"
 	wantVerdicts(t, map[string]verdict{site: same}, "/app/", "/app/page", "/app/b/", "/app/b/c.php")
+}
+
+func TestMounted_aFallbackThatIsLeftOutKeepsItsRules(t *testing.T) {
+	t.Parallel()
+	const scripts = `location ~ \.php$ { ` + runPHP + " fastcgi_param SCRIPT_FILENAME $request_filename; }"
+	const closed = "index index.php; location / { allow 10.0.0.1; deny all; " + scripts + " }\n"
+	wantVerdicts(t, map[string]verdict{
+		closed + "location /app/ { alias /opt/app/; try_files $uri $uri/ /index.html; " + scripts + " }": reported,
+		closed + "location /app/ { alias /opt/app/; try_files $uri $uri/ /index.php; " + scripts + " }":  reported,
+	}, "/app/", "/app/index.php", "/app/index.php/info")
 }

@@ -87,9 +87,6 @@ type Rule struct {
 	// GuardsNewPaths marks a refusal that another rule's new path may meet. It stays even if clients get the same answer without it.
 	GuardsNewPaths bool
 
-	// Narrower, if set, replaces Pattern once the site is simplified. It lacks only paths that other zones have.
-	Narrower *pattern.Pattern
-
 	isException bool // from the refusal of another zone, which equal rules of that zone may have to follow
 }
 

@@ -66,9 +66,6 @@ func (b *builder) simplify(s *Site) {
 			b.notes = append(b.notes, r.Notes...)
 		}
 		b.dropRedundant(z)
-		for _, r := range z.Rules {
-			r.Pattern = cmp.Or(r.Narrower, r.Pattern)
-		}
 	}
 	all := indexOf(s.Zones)
 	// The longest zones come first, so each is compared with a parent that is still whole.

@@ -179,7 +179,7 @@ func (c *converter) addRate(r request, a *answer) {
 			user.when = draft.Key(r.when.With(draft.Client, nil))
 		}
 		if _, atOnce := d.Option("nodelay"); burst > 0 && !atOnce {
-			a.Notes = append(a.Notes, note(d, "a burst passes at once instead of being delayed, each route counts for itself, and further requests get 429"))
+			a.Notes = append(a.Notes, note(d, "a burst passes at once instead of being delayed, each route counts for itself, and further requests get 429: check that the application can take a whole burst, and that no client relies on 503"))
 		} else if r.scope.last("limit_req_status").Arg(0) != "429" {
 			a.Notes = append(a.Notes, note(d, "requests above the limit get 429 instead of 503, and each route counts for itself: check that no client or monitor relies on 503"))
 		} else if first, isUsed := c.rateUsers[name]; isUsed && first != user {

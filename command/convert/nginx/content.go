@@ -176,7 +176,8 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 	a := first
 	a.Pattern, a.When, a.Notes = second.Pattern, second.When, slices.Concat(first.Notes, second.Notes)
 	if a.Pattern != first.Pattern && capture.MatchString(fmt.Sprint(first.files)) {
-		if r.pattern, r.when = a.Pattern, a.When; first.isForSiblings() {
+		r.pattern, r.when = a.Pattern, a.When
+		if first.isForSiblings {
 			return c.findNoFile(r.with(siblingNote(first.first)), first.Guards)
 		}
 		return r.unable(d, "only those that match "+a.Pattern.Text()+", because the files and their fallback need different patterns: if the site has such paths, write try by hand")
@@ -214,15 +215,15 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 		return a
 	}
 	if first.Scripts != nil && second.Scripts != nil && first.base != second.base { // the route would look for its own scripts there
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404, because a route has one root for scripts, and the fallback's is %s: name a fallback within this location", second.base)))
-		return a
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404, because a route has one root for scripts, and the fallback's is %s: %s", second.base, r.orMountedForm("name a fallback within this location"))))
+		return addGuards(r, d, a, second) // a script still runs for "/a.php/b", which nginx gives the fallback
 	}
 	if outside := first.fileOutside(second); outside != "" {
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404, because a route has one root for scripts and files, and %s is outside of %s: name a fallback within this location", outside, first.dir)))
-		return a
+		return addGuards(r, d, a, second)
 	}
 	if second.Service != "" && first.Service != "" && second.Service != first.Service {
-		a.Notes = append(a.Notes, note(d, "only the fallback's service runs, since a route has one"))
+		a.Notes = append(a.Notes, note(d, "only the fallback's service runs, since a route has one: let both locations pass to the same server"))
 		a.Scripts, a.ChunkedBody, a.files = nil, "", slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.isScript })
 	}
 	if len(first.files) == 1 && first.files[0].isOwnScript() && !slices.ContainsFunc(first.Scripts, isWildcard) && !slices.Equal(first.Scripts, second.Scripts) {
@@ -272,7 +273,7 @@ func (c *converter) merge(r request, d *directive, a, second answer) answer {
 		return a
 	}
 	if second.Rate != a.Rate && second.Rate.Requests > 0 {
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rate limit of line %d does not count requests that get there from here", second.At.Line)))
+		a.Notes = append(a.Notes, note(d, fmt.Sprintf("the rate limit of line %d does not count requests that get there from here: give this location the same limit_req", second.At.Line)))
 	}
 	if bodyLimit(second.MaxBody).isBelow(bodyLimit(a.MaxBody)) {
 		a.MaxBody = second.MaxBody

@@ -42,7 +42,7 @@ func TestConvert_namesALinkForEachDirectoryOutsideTheRoot(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := string(mustConvert(t, "server { root "+site+"; }").Text)
-	if !strings.Contains(text, "log into "+logs) || !strings.Contains(text, "storage into "+uploads) {
+	if !strings.Contains(text, site+"/log leads into "+logs) || !strings.Contains(text, site+"/storage leads into "+uploads) {
 		t.Errorf("a link is not named:\n%s", text)
 	}
 }
@@ -54,5 +54,19 @@ func TestConvert_givesTheDirectoryOfAnAliasNoFallback(t *testing.T) {
 	_, exact, _ := strings.Cut(text, "exact = true")
 	if exact, _, _ = strings.Cut(exact, "route "); !strings.Contains(exact, `root = "`+alias+`"`) {
 		t.Errorf("/a looks for files outside of the alias:\n%s", text)
+	}
+}
+
+func TestConvert_givesNoRouteToADirectoryThatAnAliasHides(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	if err := errors.Join(os.MkdirAll(root+"/app/public", 0o700), os.WriteFile(root+"/app/public/index.php", nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	const php = `location ~ \.php$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; }`
+	text := string(mustConvert(t, "server { root "+root+"; index index.php index.html; location /app { alias "+root+"/app/public; try_files $uri $uri/ @app; "+php+
+		" } location @app { rewrite ^/app/ /app/index.php last; } }").Text)
+	if strings.Contains(text, `"/app/public/"`) {
+		t.Errorf("the root's directory has a route:\n%s", text)
 	}
 }

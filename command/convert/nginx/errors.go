@@ -71,7 +71,7 @@ func withMethodNotes(d *directive, answers []answer) []answer {
 		switch {
 		case strings.HasPrefix(target, "@"):
 		case a.Service != "":
-			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "the application gets the client's method, where nginx sends GET"))
+			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "the application gets the client's method, where nginx sends GET: check that it sends the page for every method"))
 		case a.Status == 0:
 			answers[i].Notes = append(slices.Clip(a.Notes), note(d, "only GET and HEAD get this page, and other methods get 404: if the site needs more, give those methods a route with respond"))
 		}

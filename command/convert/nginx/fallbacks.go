@@ -67,7 +67,7 @@ func checkShortenedFallback(d *directive, l *scope, last string) []draft.Note {
 	if !isShortened || l.path == "/" || strings.HasPrefix(rest, l.path) {
 		return nil
 	}
-	return []draft.Note{remark(d, "as in nginx, the fallback is "+rest+", because the alias removes "+l.path+" from it: to run a script of the alias, "+useMountedForm)}
+	return []draft.Note{remark(d, "as in nginx, the fallback is "+rest+", because the alias removes "+l.path+" from it: to keep the prefix, let a named location rewrite the path, as the manual does in "+mountedForm)}
 }
 
 // fileOutside returns the directory of a fallback's file that an answer cannot send, or "". A wider root would keep the

@@ -64,7 +64,7 @@ func (c *converter) checkFamilies(l *listener) {
 		}
 	}
 	if s := l.ipv6.fallback; s != l.fallback && l.ipv4.lines[s] != nil && l.ipv6.lines[l.fallback] != nil {
-		c.report(l.ipv6.lines[s], "unknown hosts get the default server of IPv4 also over IPv6")
+		c.report(l.ipv6.lines[s], "unknown hosts get the default server of IPv4 also over IPv6: put default_server on both listen lines of one server")
 	}
 }
 

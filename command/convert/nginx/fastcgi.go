@@ -68,7 +68,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 		}
 		if uri, ok := strings.CutSuffix(named.uri, vIsArgs+vQuery); ok {
 			named.uri = uri
-			a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "the candidate "+name+" is also found with a query, which nginx takes for a part of its name"))
+			a.Notes = append(a.Notes, note(r.scope.own["try_files"][0], "the candidate "+name+" is also found with a query, which nginx takes for a part of its name: remove $is_args$args from it"))
 		}
 		if d := r.scope.own["try_files"]; len(names) > 1 && !isOfPath(named.uri) {
 			a.Notes = append(a.Notes, note(d[0], "the candidate "+name+" is left out: "+c.lacks(d[0], named.uri)))
@@ -97,7 +97,7 @@ func (c *converter) runScripts(r request, guards draft.Guards, pass *directive, 
 		a.Notes = append(a.Notes, note(d, "scripts get no header with an underscore in its name: let clients send hyphens"))
 	}
 	if i := slices.IndexFunc(usualParams, func(name string) bool { return r.scope.param(name) == nil }); i >= 0 {
-		a.Notes = append(a.Notes, note(pass, "scripts get all variables of fastcgi.conf, also "+usualParams[i]+", which this location does not pass"))
+		a.Notes = append(a.Notes, note(pass, "scripts get all variables of fastcgi.conf, also "+usualParams[i]+", which this location does not pass: include fastcgi_params to test the site that way in nginx"))
 	}
 	if c.runsIndexForDirectory(r, filename) && r.scope.param("DOCUMENT_URI") != nil {
 		a.Notes = append(a.Notes, note(r.scope.last("fastcgi_index"), otherDocumentURI))

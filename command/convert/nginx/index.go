@@ -89,7 +89,7 @@ func (c *converter) addIndex(r request, a answer, uri, dir string) answer {
 		}
 		if isMissing {
 			if l := r.scope.location(); isPHP && len(answers) == 1 && l.re != nil && slices.ContainsFunc(l.regexes, hasHandler) {
-				a.Notes = append(a.Notes, note(d, name+" is no index here, although a location within this one may run it: "+r.remedyForIndex()))
+				a.Notes = append(a.Notes, note(d, name+" is no index here, although a location within this one may run it: "+r.orMountedForm("give the directory an exact route")))
 			}
 			hasLater := slices.ContainsFunc(names[i+1:], func(later string) bool { return !strings.HasPrefix(later, "/") })
 			if hasLater && !r.isIndex && r.server.isGuarded() && !c.addBarrier(&a, d, name, answers) {

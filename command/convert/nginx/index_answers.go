@@ -126,7 +126,7 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 			a.Notes = append(a.Notes, doubtsOf(index, name+" may count as missing")...)
 			if name == "index.php" && i == 0 { // rules do not hold for the first script
 				if answers[len(answers)-1].Scripts != nil {
-					a.Notes = append(a.Notes, note(d, fmt.Sprintf("no directory gets index.php as its index, because line %d rejects one of them", index.At.Line)))
+					a.Notes = append(a.Notes, note(d, fmt.Sprintf("no directory gets index.php as its index, because line %d rejects one of them: link to the other scripts by their names", index.At.Line)))
 				}
 				return a
 			}
@@ -152,9 +152,9 @@ func (c *converter) followIndex(r request, a answer, d *directive, uri, name str
 			a.Notes = append(a.Notes, index.Notes...)
 			a = c.merge(r, d, a, index)
 		case strings.HasSuffix(name, ".php") && (index.Status != 0 || index.Service != "" || index.dir != a.dir):
-			a.Notes = append(a.Notes, note(d, fmt.Sprintf("a directory may get 404 instead of its %s, which nginx gives the location of line %d: %s", name, index.At.Line, r.remedyForIndex())))
+			a.Notes = append(a.Notes, note(d, fmt.Sprintf("a directory may get 404 instead of its %s, which nginx gives the location of line %d: %s", name, index.At.Line, r.orMountedForm("link to the script by its name, or give the directory an exact route"))))
 		case index.Status != 0 || index.Service != "" || index.dir != a.dir:
-			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d: give the directory a route like that one", name, index.At.Line)))
+			a.Notes = append(a.Notes, c.indexNote(r, d, uri, fmt.Sprintf("%s is sent as a file of this location, although nginx gives it that of line %d: give the directory an exact route like that location", name, index.At.Line)))
 			if a.isRewritten { // the proxy would apply those rules only to the client's own path
 				a = addGuards(r, d, a, index)
 			}

@@ -49,19 +49,19 @@ func (c *converter) followLinks(d *directive, dir string, found []rootlinks.Link
 	}
 	dirs := rootlinks.Dirs(found)
 	if len(dirs) > 0 {
-		const text = "symbolic links lead out of the root, such as %s. The result follows them as nginx does, and serves nothing else from there. " +
+		const text = "symbolic links lead out of the root (%s). The result follows them as nginx does, and serves nothing else from there. " +
 			"To keep clients from a link's target, remove its directory from links"
-		c.out.Notes = append(c.out.Notes, remark(d, fmt.Sprintf(text, strings.Join(examplesOf(found, dirs), ", "))))
+		c.out.Notes = append(c.out.Notes, remark(d, fmt.Sprintf(text, strings.Join(examplesOf(dir, found, dirs), "; "))))
 	}
 	return dirs
 }
 
-// examplesOf names one link into each directory.
-func examplesOf(found []rootlinks.Link, dirs []string) (examples []string) {
+// examplesOf names one of a root's links for each directory that they lead into.
+func examplesOf(root string, found []rootlinks.Link, dirs []string) (examples []string) {
 	for _, dir := range dirs {
 		leadsThere := func(l rootlinks.Link) bool { return strings.HasPrefix(l.Dir+"/", strings.TrimSuffix(dir, "/")+"/") }
 		if i := slices.IndexFunc(found, leadsThere); i >= 0 {
-			examples = append(examples, strings.TrimPrefix(found[i].Name, "/")+" into "+dir)
+			examples = append(examples, path.Join(root, found[i].Name)+" leads into "+dir)
 		}
 	}
 	return examples

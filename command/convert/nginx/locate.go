@@ -161,7 +161,9 @@ func (c *converter) enter(r request, l *scope) []answer {
 }
 
 func (c *converter) runLocation(r request, l *scope) []answer {
-	r = r.limitedBy(l)
+	if r = r.limitedBy(l); r.first == nil {
+		r.isSibling = r.namesSibling(l)
+	}
 	r.first, r.mediaType = cmp.Or(r.first, l), ""
 	if r.scope, l.entered = l, l.entered || r.internal; l.last("internal") != nil && !r.internal {
 		return c.refuseInternal(r)

@@ -587,3 +587,18 @@ func TestConvert_keepsTheScriptsThatNginxFinds(t *testing.T) {
 		}
 	}
 }
+
+func TestConvert_keepsTheMessagesOfPathsThatOnlyLookLikeSiblings(t *testing.T) {
+	t.Parallel()
+	const php = `location ~ \.php$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME $request_filename; fastcgi_pass 127.0.0.1:9000; }`
+	const captured = `location ~ ^/app(/.+\.php)$ { include fastcgi_params; fastcgi_param SCRIPT_FILENAME /srv/app$1; fastcgi_pass 127.0.0.1:9000; }`
+	for text, want := range map[string]string{
+		`rewrite ^/old/(.*)$ /app/$1; location /app { alias /srv/app; ` + php + " }":                                                  "nginx redirects to the new path",
+		`location /app { alias /srv/app; rewrite ^/app-(\w+)$ /app/index.php?h=$http_x last; ` + php + " }":                           "requests get 501",
+		"location /app { alias /srv/app; index main.php index.php; try_files $uri $uri/ /app/app/index.php?$args; " + captured + " }": "SCRIPT_NAME is /app/index.php",
+	} {
+		if said := messages(mustConvert(t, "server { root /r; index index.php; "+text+" }")); !strings.Contains(said, want) || strings.Contains(said, "another response") {
+			t.Errorf("%s\n%s", text, said)
+		}
+	}
+}

@@ -19,12 +19,13 @@ const (
 	useMountedForm = "write the locations as the manual does in " + mountedForm
 )
 
-// remedyForIndex returns the remedy for a directory that does not run its index.
-func (r request) remedyForIndex() string {
-	if l := r.scope.location(); r.scope.alias() != nil || l.re != nil && l.own["root"] != nil {
+// orMountedForm returns a remedy, or useMountedForm if the request's location seems to publish such an application.
+func (r request) orMountedForm(remedy string) string {
+	l := r.scope.location()
+	if r.server.hasScripts && (r.scope.alias() != nil || l.re != nil && l.own["root"] != nil) {
 		return useMountedForm
 	}
-	return "link to the script by its name, or give the directory an exact route"
+	return remedy
 }
 
 // mountZones returns the zones for the application that a location publishes, if it would otherwise have none.

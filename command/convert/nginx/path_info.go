@@ -124,7 +124,7 @@ func (c *converter) checkSplit(r request) []draft.Note {
 		return []draft.Note{note(d, `PATH_INFO is what follows the script's name, although this line divides the path elsewhere: write ^(.+?\.php)(/.*)$ if that is meant`)}
 	case d == nil, isFixed(r.uri), !c.Overlap(r.pattern, c.compiled(`\.php[^/.]+$`)):
 	case splitOf(d).Matches("/a.phpb") && !c.Covers(scriptPath, r.pattern): // the first case has taken a line without a pattern
-		return []draft.Note{note(d, "PATH_INFO begins only at a slash after the script's name")}
+		return []draft.Note{note(d, "PATH_INFO begins only at a slash after the script's name: check that no link continues a name such as index.php without one")}
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func (c *converter) checkQuery(r request, d *directive, query string) request {
 	if cases == nil {
 		return r
 	}
-	return r.with(note(d, "the new query differs "+strings.Join(cases, ", or ")+": if the site's links or forms make such requests, give them a route with when, and with no lower order than the routes that reject requests"))
+	return r.with(note(d, "the new query differs "+strings.Join(cases, ", or ")+": remove the parameter from this line if nothing reads it, or else check that the site's links and forms make no such requests"))
 }
 
 var finalPathMark = regexp.MustCompile(pathMark.String() + "$")

@@ -161,7 +161,8 @@ func (c *converter) renderFiles(a *answer) {
 			root = strings.TrimSuffix(path.Dir(root), "/")
 		}
 	}
-	if root != a.dir && slices.ContainsFunc(a.Scripts, isInEveryDirectory) && slices.ContainsFunc(a.files, candidate.isDirectory) {
+	isWidened := strings.TrimSuffix(root, "/") != strings.TrimSuffix(a.dir, "/")
+	if isWidened && slices.ContainsFunc(a.Scripts, isInEveryDirectory) && slices.ContainsFunc(a.files, candidate.isDirectory) {
 		text := "a directory gets 404 instead of its script, because this location has its files in " + a.dir + ", and its fallback has others: end try_files with =404 or with one script"
 		a.Notes = append(a.Notes, draft.Note{Place: a.At, Text: text})
 	}

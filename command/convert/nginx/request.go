@@ -53,6 +53,7 @@ type request struct {
 	isDecoded    bool           // nginx passes on its decoded path: it has got a new one, or proxy_pass has a path
 	isFromTarget bool           // a rewrite has made its path of $request_uri, so for nginx that has the escapes and the query
 	relocated    bool           // the location is that of a new path
+	isSibling    bool           // the client's path continues the prefix of an alias: see namesSibling
 	isIndex      bool           // the new path is that of a directory's index
 	inErrorPage  bool           // the new path is that of an error_page
 	isTrial      bool           // its answers are only looked at
@@ -78,6 +79,7 @@ type answer struct {
 	rootKeepsSlash   bool   // for nginx, that root ends in a slash
 	runsOtherScript  bool   // SCRIPT_FILENAME is fixed, and the request's path does not name that script
 	isRewritten      bool   // a rewrite has given the request its path
+	isForSiblings    bool   // it looks for the files of paths such as "/ax" in "location /a" with an alias
 	repeatsTarget    bool   // its redirect has the path as it was sent, and not the cleaned one
 	needsNewName     bool   // a rule holds for it only because the proxy checks the new path too
 	isOnlyForNewPath bool   // it is a denial that a client's own request for that path does not get
@@ -135,6 +137,7 @@ func (r request) answer() answer {
 	l := r.scope.location()
 	a := answer{zone: r.zone, exact: r.exact, from: r.scope, first: cmp.Or(r.first, l), uri: r.uri, Rule: draft.Rule{At: place(l.d), Hint: cmp.Or(r.first, l).hint(), Pattern: r.pattern, When: r.when, Notes: slices.Clone(r.notes)}}
 	a.isRewritten, a.MaxBody = r.cause != nil && r.cause.Name == "rewrite", string(r.maxBody)
+	a.isForSiblings = r.isSibling && !a.isRewritten
 	if a.Cites = []draft.Place{place(cmp.Or(r.first, l).d)}; r.condition != nil && l == r.server.scope {
 		a.Cites = []draft.Place{place(r.condition)}
 	} else if r.condition != nil {

@@ -3,6 +3,7 @@ package nginx
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/command/convert/draft"
@@ -55,10 +56,11 @@ func (c *converter) checkScriptNames(r request, base, name string) []draft.Note 
 // checkSharedScriptName reports that a route with several scripts gives all of them the SCRIPT_NAME of its first one.
 func (c *converter) checkSharedScriptName(a *answer, name string, runsAny bool) []draft.Note {
 	n := draft.Note{Place: a.At, Text: "SCRIPT_NAME is " + name}
+	isOtherScript := func(index string) bool { return index != "index.php" && scriptPath.Matches("/"+index) }
 	switch {
 	case runsAny:
 		n.Text += " for every script of this location: let a missing script get 404 instead of the fallback"
-	case a.exact && name == a.zone+"index.php": // there is only one directory
+	case a.exact && name == a.zone+"index.php" && !slices.ContainsFunc(a.index, isOtherScript): // there is only one index
 		return nil
 	default:
 		n.Text += " for the index of every directory: " + useMountedForm

@@ -158,7 +158,7 @@ func (c *converter) addCertificates(l *listener) {
 	}
 	if p.Certificates == nil {
 		p.Certificates, p.Disabled = unusable, true
-		c.report(l.d, "there is no HTTPS without a certificate, so its options in proxy are comments")
+		c.report(l.d, "there is no HTTPS without a certificate, so its options in proxy are comments: convert as a user who can read the certificate, or name it there by hand")
 	}
 }
 

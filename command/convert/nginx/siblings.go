@@ -15,6 +15,7 @@ import (
 // itself as its root, so it cannot find such a file.
 
 // dropSiblings drops the candidates that may continue the name of an alias. The zones of its location have the others.
+// If none is left, the answer also loses its service, and finds no file.
 func (c *converter) dropSiblings(a *answer) {
 	alias, all := a.from.alias(), len(a.files)
 	a.files = slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool {
@@ -54,10 +55,11 @@ func siblingOf(dir string) string {
 	return ""
 }
 
-// isForSiblings reports whether an answer is for paths such as "/ax" in "location /a" with an alias.
-func (a answer) isForSiblings() bool {
-	l := a.first
-	return l.re == nil && l.aliasStem() != "" && l.server.hasScripts && !strings.HasPrefix(a.zone+"/", l.path+"/")
+// namesSibling reports whether clients ask for paths such as "/ax" in "location /a" with an alias. It is false if the location
+// has an if or a rewrite, which may be meant for those paths.
+func (r request) namesSibling(l *scope) bool {
+	isPlainAlias := l.re == nil && l.aliasStem() != "" && len(l.script.steps) == 0
+	return isPlainAlias && r.server.hasScripts && r.uri == vPath && !strings.HasPrefix(r.zone+"/", l.path+"/")
 }
 
 // summarizeSiblingNotes replaces the messages that concern only such paths with one that says so. Their own texts read as if
@@ -67,7 +69,7 @@ func summarizeSiblingNotes(zones []*draft.Zone, answers [][]answer) {
 	for i, z := range zones {
 		for j, rule := range z.Rules {
 			for _, n := range rule.Notes {
-				concernsOthers[n] = concernsOthers[n] || !answers[i][j].isForSiblings()
+				concernsOthers[n] = concernsOthers[n] || !answers[i][j].isForSiblings
 			}
 		}
 	}
@@ -75,7 +77,7 @@ func summarizeSiblingNotes(zones []*draft.Zone, answers [][]answer) {
 		for j, rule := range z.Rules {
 			isOwn := func(n draft.Note) bool { return !concernsOthers[n] }
 			differs := slices.ContainsFunc(rule.Notes, func(n draft.Note) bool { return isOwn(n) && !n.Minor })
-			if !differs || rule.Status == 403 { // a denial keeps its reason
+			if !differs || rule.Status != 0 { // a denial or a 501 keeps its reason
 				continue
 			}
 			rule.Notes = append(slices.DeleteFunc(slices.Clone(rule.Notes), isOwn), siblingNote(answers[i][j].first))

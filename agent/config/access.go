@@ -64,8 +64,8 @@ func checkBypasses(l *loader, table *route.Table) {
 		switch {
 		case b.Guard.Respond.Status == 0: // with that path, it would also serve the requests
 			remedy = fmt.Sprintf("give route %q the same rules", b.Route.Name)
-		case b.Guard.Path == "/": // its file has no path to add to, and one without "/" would open the rest of the site
-			remedy = fmt.Sprintf(`give route %q path = ["/", %q]`, b.Guard.Name, b.Route.Prefix)
+		case b.Guard.Path == "/": // a file leaves that path out, and a list without it would open the rest of the site
+			remedy += fmt.Sprintf(`, and keep "/" in that list, as in path = ["/", %q]`, b.Route.Prefix)
 		}
 		rule := fmt.Sprintf("does not protect anything below %s, because route %q has a longer path: %s. "+
 			`If the exception is meant, give route %[2]q pattern = "^/" and order = %[4]d, or exact = true if it is only for that one path`,

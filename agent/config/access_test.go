@@ -58,8 +58,8 @@ func TestRoute_namesRemediesThatLeaveALongerPathItsRequests(t *testing.T) {
 func TestRoute_namesTheWholeListOfPathsForARuleThatHasNone(t *testing.T) {
 	t.Parallel()
 	for path, remedy := range map[string]string{
-		"":                     `give route "guard" path = ["/", "/api"]`,
-		`path = ["/", "/old"]`: `add "/api" to the path of route "guard"`,
+		"":                     `and keep "/" in that list, as in path = ["/", "/api"]`,
+		`path = ["/", "/old"]`: `add "/api" to the path of route "guard". If`,
 	} {
 		text := "route \"guard\" {\npattern = \"[.]log$\"\nrespond { status = 403 }\n" + path + "\n}\nroute \"api\" { path = \"/api\" }"
 		got := fmt.Sprint(mustLoad(t, Options{Paths: []string{write(t, t.TempDir(), "a.hcl", text)}, Flags: []Setting{devFlag()}}).Warnings)

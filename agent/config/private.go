@@ -77,7 +77,7 @@ func (r *Runtime) Exposed() (problems, warnings Problems) {
 				return
 			}
 			if inside := all.Below(path); inside != "" {
-				report(&warnings, name, "contains "+inside+", which is never served: keep data_dir, keys and the configuration outside of public directories")
+				report(&warnings, name, "leads to a directory that contains "+inside+", which is never served: keep data_dir, keys and the configuration outside of public directories")
 			}
 		}
 		if len(rt.Files.Try) == 0 {

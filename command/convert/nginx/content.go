@@ -214,16 +214,12 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404 instead of %d, which no route can respond with after it has looked for files: pass missing files to the application, or give their paths a location of their own", second.Status)))
 		return a
 	}
-	if first.Scripts != nil && second.Scripts != nil && first.base != second.base { // the route would look for its own scripts there
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404, because a route has one root for scripts, and the fallback's is %s: %s", second.base, r.orMountedForm("name a fallback within this location"))))
-		return addGuards(r, d, a, second) // a script still runs for "/a.php/b", which nginx gives the fallback
-	}
-	if outside := first.fileOutside(second); outside != "" {
-		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404, because a route has one root for scripts and files, and %s is outside of %s: name a fallback within this location", outside, first.dir)))
-		return addGuards(r, d, a, second)
-	}
 	if second.Service != "" && first.Service != "" && second.Service != first.Service {
-		a.Notes = append(a.Notes, note(d, "only the fallback's service runs, since a route has one: let both locations pass to the same server"))
+		remedy := "end try_files with =404 if the scripts matter more"
+		if r.scope.handlerInForce() == nil {
+			remedy = "link to a directory's script by its name"
+		}
+		a.Notes = append(a.Notes, note(d, "only the fallback's service runs, since a route has one: "+remedy))
 		a.Scripts, a.ChunkedBody, a.files = nil, "", slices.DeleteFunc(slices.Clone(a.files), func(f candidate) bool { return f.isScript })
 	}
 	if len(first.files) == 1 && first.files[0].isOwnScript() && !slices.ContainsFunc(first.Scripts, isWildcard) && !slices.Equal(first.Scripts, second.Scripts) {

@@ -122,7 +122,7 @@ func (c *converter) chooseListeners() (chosen []*listener) {
 		}
 		kept := chosen[len(chosen)-1]
 		for _, d := range l.lines {
-			c.report(d, fmt.Sprintf("the server is not reachable here: Rondel has one listener for %s, which is %s: let the server listen there, or keep nginx for this address", strings.ToUpper(l.scheme()), kept.address()))
+			c.report(d, fmt.Sprintf("the server is not reachable here: Rondel has one listener for %s, which is %s: keep nginx for this address if clients need it", strings.ToUpper(l.scheme()), kept.address()))
 		}
 		if kept.host == "" && kept.port == l.port { // it gets their requests
 			kept.denyServers(l.servers)

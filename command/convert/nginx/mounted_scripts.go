@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -12,17 +13,16 @@ import (
 // SCRIPT_NAME, which must begin with "/app/". The proxy does that for a route that has this path and finds its scripts by {rest},
 // but not for one that finds them by a capture. So such an application gets a zone, in which no capture is needed.
 
-const (
-	// mountedForm is the section of the manual that has a form which converts without a difference.
-	mountedForm = `"An application below a path"`
-	// useMountedForm is the remedy for the forms that routes cannot follow.
-	useMountedForm = "write the locations as the manual does in " + mountedForm
-)
+// useMountedForm is the remedy for the forms that routes cannot follow. The manual's form runs the scripts of its directory.
+const useMountedForm = `write the locations as the manual does in "An application below a path"`
 
-// orMountedForm returns a remedy, or useMountedForm if the request's location seems to publish such an application.
+// orMountedForm returns a remedy, or useMountedForm if the request's location has a directory of its own, and a location for its scripts.
 func (r request) orMountedForm(remedy string) string {
-	l := r.scope.location()
-	if r.server.hasScripts && (r.scope.alias() != nil || l.re != nil && l.own["root"] != nil) {
+	l := cmp.Or(r.scope.alias(), r.scope.location())
+	runsItsScripts := func(o *scope) bool {
+		return passesToFastCGI(o) && (o.parent == l || len(l.path) > 1 && strings.HasPrefix(o.re.Lead, l.path))
+	}
+	if l != r.server.scope && l.own["root"] != nil && slices.ContainsFunc(slices.Concat(l.regexes, r.server.scope.regexes), runsItsScripts) {
 		return useMountedForm
 	}
 	return remedy

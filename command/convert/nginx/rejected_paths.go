@@ -14,6 +14,7 @@ import (
 // orRejection is like orElse, but the route finds no script for the paths that the fallback rejects.
 // The directive is try_files, or an if that tests a file.
 func (c *converter) orRejection(r request, d *directive, first, fallback answer) (answers []answer) {
+	fallback = r.withinOneRoot(d, first, fallback)
 	a := c.orElse(r, d, first, fallback)
 	a.testsWholePath = a.testsWholePath || first.Scripts != nil && first.from.handlerInForce() != nil && !c.allowsPathInfo(r, d)
 	if fallback.refusal != nil { // its own files do not exist below a script, so only its refusal matters from here on

@@ -90,5 +90,5 @@ func siblingNote(l *scope) draft.Note {
 }
 
 func endWithSlashes(stem string) string {
-	return "write the location as " + stem + "/ and the alias with a final slash, and let an exact location redirect " + stem + ", as the manual does in " + mountedForm
+	return "write the location as " + stem + "/ and the alias with a final slash, and let an exact location redirect " + stem
 }

@@ -78,8 +78,18 @@ func TestIdioms_anIndexThatNginxDoesNotRunStaysIdle(t *testing.T) {
 		sites["index index.php; location = /index.php { "+lines+" }"+admin+toScripts] = reported
 	}
 	sites["index index.php; location = /docs/ { } location = /docs/index.php { "+runOther+" }"] = reported
-	sites["index index.php; location /docs/ { try_files $uri $uri/ @last; } location @last { root /srv/other; try_files $uri =403; }"+toScripts] = reported
 	wantVerdicts(t, sites, "/", "/index.php", "/docs/", "/docs/index.php")
+}
+
+// The message is about files that only the other root has. The rig makes none.
+func TestIdioms_anIndexRunsDespiteAFallbackInAnotherRoot(t *testing.T) {
+	t.Parallel()
+	needtest.Namespaces(t)
+	site := "index index.php; location /docs/ { try_files $uri $uri/ @last; } location @last { root /srv/other; try_files $uri =403; }" + toScripts
+	r := compareWithPaths(t, site, "/", "/index.php", "/docs/", "/docs/index.php")
+	if r.Verdict != same || len(r.Messages) != 1 || !strings.Contains(r.Messages[0], "/srv/other/ is outside") {
+		t.Errorf("%s\n%s", r, r.Output)
+	}
 }
 
 func TestIdioms_aScriptBelowTheRootGetsItsDirectory(t *testing.T) {

@@ -3,7 +3,7 @@
 # An application's X-Accel-Redirect leads only to the directories in accel_redirect, which come from internal locations.
 # A limit of 1TiB for bodies means none: a route cannot turn off the limit that it would otherwise have.
 # shop-reported.conf:8: listen 443 ssl
-#   there is no HTTPS without a certificate, so its options in proxy are comments
+#   there is no HTTPS without a certificate, so its options in proxy are comments: convert as a user who can read the certificate, or name it there by hand
 # shop-reported.conf:10: ssl_certificate /nonexistent/shop.pem
 #   HTTPS lacks this certificate until you add it to proxy: open /nonexistent/shop.pem: no such file or directory
 

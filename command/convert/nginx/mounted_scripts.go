@@ -22,7 +22,7 @@ func (r request) orMountedForm(remedy string) string {
 	runsItsScripts := func(o *scope) bool {
 		return passesToFastCGI(o) && (o.parent == l || len(l.path) > 1 && strings.HasPrefix(o.re.Lead, l.path))
 	}
-	if l != r.server.scope && l.own["root"] != nil && slices.ContainsFunc(slices.Concat(l.regexes, r.server.scope.regexes), runsItsScripts) {
+	if l != r.server.scope && l.own["root"] != nil && slices.ContainsFunc(slices.Concat(l.regexes, r.server.regexes), runsItsScripts) {
 		return useMountedForm
 	}
 	return remedy

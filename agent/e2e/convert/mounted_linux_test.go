@@ -155,5 +155,7 @@ func TestMounted_aFallbackThatIsLeftOutKeepsItsRules(t *testing.T) {
 	wantVerdicts(t, map[string]verdict{
 		closed + "location /app/ { alias /opt/app/; try_files $uri $uri/ /index.html; " + scripts + " }": reported,
 		closed + "location /app/ { alias /opt/app/; try_files $uri $uri/ /index.php; " + scripts + " }":  reported,
+		closed + `location /app/ { root /opt; location ~ \.php(/|$) { if (!-f $request_filename) { rewrite ^ /index.php last; } ` +
+			`fastcgi_split_path_info ^(.+\.php)(/.*)$; ` + runPHP + " } }": reported,
 	}, "/app/", "/app/index.php", "/app/index.php/info")
 }

@@ -214,6 +214,12 @@ func (c *converter) orElse(r request, d *directive, first, second answer) answer
 		a.Notes = append(a.Notes, note(d, fmt.Sprintf("a missing file gets 404 instead of %d, which no route can respond with after it has looked for files: pass missing files to the application, or give their paths a location of their own", second.Status)))
 		return a
 	}
+	if notes := r.checkRootOfFallback(d, first, second); notes != nil {
+		if a.Notes = append(a.Notes, notes...); second.Service == "" {
+			a = a.withPageForMissing(cmp.Or(r.scope.errorPage(502), d), second.ErrorPage)
+		}
+		return a
+	}
 	if second.Service != "" && first.Service != "" && second.Service != first.Service {
 		remedy := "end try_files with =404 if the scripts matter more"
 		if r.scope.handlerInForce() == nil {

@@ -70,24 +70,17 @@ func checkShortenedFallback(d *directive, l *scope, last string) []draft.Note {
 	return []draft.Note{remark(d, "as in nginx, the fallback is "+rest+", because the alias removes "+l.path+" from it: to keep the prefix, end the line with a named location that rewrites to that path")}
 }
 
-// withinOneRoot replaces a fallback with 404 if it needs another root than the scripts of the first answer. As a refusal, it also
-// keeps "/a.php/b" from running a script without the fallback's rules.
-func (r request) withinOneRoot(d *directive, first, fallback answer) answer {
-	const remedy = "name a fallback within this location"
-	text := "a missing file gets 404, because a route has one root for scripts"
+// checkRootOfFallback reports a fallback that is left out, because it needs another root than the scripts of the first answer.
+func (r request) checkRootOfFallback(d *directive, first, fallback answer) []draft.Note {
+	const problem, remedy = "a missing file gets 404, because a route has one root for scripts", "name a fallback within this location"
 	switch outside := first.fileOutside(fallback); {
 	case fallback.Status != 0:
-		return fallback
 	case first.Scripts != nil && fallback.Scripts != nil && first.base != fallback.base: // the route would look for its own scripts there
-		text += ", and the fallback's is " + fallback.base + ": " + r.orMountedForm(remedy)
+		return []draft.Note{note(d, problem+", and the fallback's is "+fallback.base+": "+r.orMountedForm(remedy))}
 	case outside != "":
-		text += " and files, and " + outside + " is outside of " + first.dir + ": " + remedy
-	default:
-		return fallback
+		return []draft.Note{note(d, problem+" and files, and "+outside+" is outside of "+first.dir+": "+remedy)}
 	}
-	fallback.Body, fallback.files, fallback.headers, fallback.serviceHeaders = draft.Body{Status: 404}, nil, nil, nil
-	fallback.Notes = append(slices.Clip(fallback.Notes), note(d, text))
-	return fallback
+	return nil
 }
 
 // fileOutside returns the directory of a fallback's file that an answer cannot send, or "". A wider root would keep the

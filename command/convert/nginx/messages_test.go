@@ -602,3 +602,16 @@ func TestConvert_keepsTheMessagesOfPathsThatOnlyLookLikeSiblings(t *testing.T) {
 		}
 	}
 }
+
+func TestConvert_aFallbackInAnotherRootCostsNothingElse(t *testing.T) {
+	t.Parallel()
+	result := mustConvert(t, `server { root /r; index index.php; error_page 404 /404.html;
+		location /old/ { rewrite ^/old/(.*)$ /$1 last; }
+		location / { try_files $uri $uri/ @other; } location @other { root /other; try_files $uri =404; }
+		location ~ \.php$ { include fastcgi.conf; fastcgi_pass 127.0.0.1:9000; } }`)
+	text, said := string(result.Text), messages(result)
+	keepsPage := strings.Contains(text, "{status}.html")
+	if !strings.Contains(said, "/other/ is outside of /r") || strings.Contains(said, "no directory below the root") || !keepsPage || strings.Contains(text, "status = 404") {
+		t.Errorf("%s\n%s", said, text)
+	}
+}

@@ -14,9 +14,13 @@ import (
 // orRejection is like orElse, but the route finds no script for the paths that the fallback rejects.
 // The directive is try_files, or an if that tests a file.
 func (c *converter) orRejection(r request, d *directive, first, fallback answer) (answers []answer) {
-	fallback = r.withinOneRoot(d, first, fallback)
 	a := c.orElse(r, d, first, fallback)
 	a.testsWholePath = a.testsWholePath || first.Scripts != nil && first.from.handlerInForce() != nil && !c.allowsPathInfo(r, d)
+	if c.losesRulesOfFallback(r, d, first, fallback) && a.Status == 0 {
+		missing := c.findNoFile(r, first.Guards)
+		missing.Pattern, missing.When = fallback.Pattern, fallback.When
+		return append(c.refuseAfterScript(r, d, first, missing, "/"), a)
+	}
 	if fallback.refusal != nil { // its own files do not exist below a script, so only its refusal matters from here on
 		fallback = *fallback.refusal
 	}
@@ -46,6 +50,13 @@ func (c *converter) orRejection(r request, d *directive, first, fallback answer)
 	a.files, a.Scripts = append(slices.Clip(a.files), noScript), append(slices.Clip(a.Scripts), noScript.path)
 	a.Notes = slices.Concat(a.Notes, notesOnNoScript(d, fallback))
 	return append(answers, a)
+}
+
+// losesRulesOfFallback reports whether a fallback is left out although it has rules, which nginx applies to "/a.php/b".
+func (c *converter) losesRulesOfFallback(r request, d *directive, first, fallback answer) bool {
+	rules := fallback.Guards
+	rules.Rate = draft.Rate{}
+	return !r.exact && !first.Include(rules) && r.checkRootOfFallback(d, first, fallback) != nil && !c.allowsPathInfo(r, d)
 }
 
 // refusalForMissing returns an answer's fallback if that rejects all paths that name no file, with another status than 404. Otherwise it returns nil.

@@ -615,3 +615,15 @@ func TestConvert_aFallbackInAnotherRootCostsNothingElse(t *testing.T) {
 		t.Errorf("%s\n%s", said, text)
 	}
 }
+
+func TestConvert_advisesASlashForACaptureAfterAnAlias(t *testing.T) {
+	t.Parallel()
+	const site = `server { root /r; location /app { alias /srv/app; location ~ ^/app/(.+\.php)$ {
+		include fastcgi_params; fastcgi_param SCRIPT_FILENAME $document_root%s; fastcgi_pass 127.0.0.1:9000; } } }`
+	if said := messages(mustConvert(t, fmt.Sprintf(site, "$1"))); !strings.Contains(said, "write a slash before the capture") {
+		t.Errorf("without the slash: %s", said)
+	}
+	if said := messages(mustConvert(t, fmt.Sprintf(site, "/$1"))); said != "" {
+		t.Errorf("with the slash: %s", said)
+	}
+}

@@ -28,7 +28,7 @@ func (c *converter) dropSiblings(a *answer) {
 			return false
 		}
 		if stem := alias.aliasStem(); stem == "" || strings.HasPrefix(a.zone, stem+"/") {
-			a.Notes = append(a.Notes, note(a.from.location().d, "a file is not found by a capture that follows "+a.dir+" without a slash: "+useMountedForm))
+			a.Notes = append(a.Notes, note(a.from.location().d, "a file is not found by a capture that follows "+a.dir+" without a slash: write a slash before the capture, and convert again"))
 		} else if sibling := siblingOf(a.dir); sibling != "" && f.isScript {
 			text := "a path such as " + stem + "x gets 404, where nginx takes it for a script beside the alias, as in " + sibling + ": " + endWithSlashes(stem)
 			a.Notes = append(a.Notes, note(alias.d, text))

@@ -21,7 +21,7 @@ DATE    := $(shell TZ=UTC git log -1 --format=%cd --date=format-local:%Y-%m-%dT%
 STAMP   := -X $(MODULE)/agent/version.commit=$(COMMIT) -X $(MODULE)/agent/version.date=$(DATE)
 GOBUILD := CGO_ENABLED=0 $(GO) build -buildvcs=false -ldflags '-s -w $(STAMP)'
 
-LAST_RELEASE := 3c72b741
+LAST_RELEASE := e4bf5682
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 .DEFAULT_GOAL := help

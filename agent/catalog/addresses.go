@@ -14,9 +14,8 @@ import (
 // A registration with a host name has an instance for each address of that name. Its id is ID@ADDRESS, which
 // no registration can have. So ids and cookies depend on nothing but the address, and survive a restart.
 //
-// Each of them is published as an ordinary instance. So is the registration itself, with weight 0: agents that
-// do not look into ids still send it the clients that are bound to the plain id. The others read the host
-// name from it, and which address has taken over those clients.
+// Each of them is published as an ordinary instance. So is the registration itself, with weight 0. It says which
+// address has taken over the clients that are bound to the plain id.
 const continuesAs = "continues as "
 
 // ErrAddress means that a change is possible only for all addresses of a host name.
@@ -186,11 +185,7 @@ func (l *Local) publishPartsLocked(o *localInstance, changed []string) {
 	for _, id := range changed {
 		part := l.own[id]
 		copyChecks(part, o, true) // heartbeats name the registration
-		i := part.instance()
-		if _, ip := SplitID(id); i.Protocol != HTTPS && i.Protocol != H2 { // an agent that does not look into ids needs the name for TLS
-			i.Address = ip.String()
-		}
-		l.sendLocked(o, i)
+		l.sendLocked(o, part.instance())
 	}
 	first := l.own[o.parts[0]]
 	best := first

@@ -38,17 +38,15 @@ func localWithAddresses(t *testing.T, n int, regs ...api.ServiceRegistration) (*
 	return l, sent
 }
 
-func TestSetAddresses_recordsSuitEarlierReleases(t *testing.T) {
+func TestSetAddresses_publishesEachAddressAndTheRegistration(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", maxIDLen)
 	l, sent := localWithAddresses(t, 2,
 		api.ServiceRegistration{ID: "plain", Name: "app", Address: "app", Port: 80},
-		api.ServiceRegistration{ID: "tls", Name: "app", Address: "app", Port: 80, Protocol: HTTPS},
 		api.ServiceRegistration{ID: long, Name: "app", Address: "app", Port: 80},
 	)
 	want := sentRecords{
-		"i/plain": "app 0 <nil>", "i/plain@10.0.0.1": "10.0.0.1 100 <nil>", "i/plain@10.0.0.2": "10.0.0.2 100 <nil>",
-		"i/tls": "app 0 <nil>", "i/tls@10.0.0.1": "app 100 <nil>", "i/tls@10.0.0.2": "app 100 <nil>",
+		"i/plain": "app 0 <nil>", "i/plain@10.0.0.1": "app 100 <nil>", "i/plain@10.0.0.2": "app 100 <nil>",
 		"i/" + long: "app 100 <nil>",
 	}
 	if !maps.Equal(sent, want) {

@@ -33,6 +33,7 @@ func TestOpen_findsOutdatedMembers(t *testing.T) {
 		"format 2, with no file": {map[string]string{Cluster: ""}, true, member.Protocol2},
 		"format 3":               {map[string]string{Format: "3", Table: ""}, true, member.Protocol3},
 		"format 4":               {map[string]string{Format: "4", Table: ""}, true, member.Protocol4},
+		"format 5":               {map[string]string{Format: "5", Table: ""}, true, member.Protocol5},
 		"the previous release":   {map[string]string{Format: fmt.Sprint(member.OldestProtocol), Cluster: ""}, false, member.OldestProtocol},
 	} {
 		path := t.TempDir()

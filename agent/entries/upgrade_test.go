@@ -32,21 +32,3 @@ func TestFirstUnknown(t *testing.T) {
 		}
 	}
 }
-
-func TestCheckTemplates(t *testing.T) {
-	t.Parallel()
-	for options, isNew := range map[string]bool{
-		`{"rewrite": "{1}"}`:                     true,
-		`{"files": {"try": ["/a", "{12}.php"]}}`: true,
-		`{"rewrite": "/{1}"}`:                    false,
-		`{"files": {"try": ["{path}", "/{1}"]}}`: false,
-	} {
-		entry := config.Entry{Kind: config.KindRoute, Options: []byte(options)}
-		if err := checkTemplates(member.Protocol5, entry); errors.Is(err, fault.ErrConflict) != isNew {
-			t.Errorf("%s: %v", options, err)
-		}
-		if err := checkTemplates(member.NewestProtocol, entry); err != nil {
-			t.Errorf("%s with the newest agents: %v", options, err)
-		}
-	}
-}

@@ -213,7 +213,6 @@ func (s *summary) add(r rpc.Reply[verdict], present []rpc.Target) {
 		s.warnings.add(text, r.Member)
 	}
 	for _, c := range r.Value.Changes {
-		c = c.hidden() // the previous release may hide less
 		s.nodes[c] = append(s.nodes[c], r.Member)
 	}
 	for service, trial := range r.Value.Checks {

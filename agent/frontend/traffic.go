@@ -161,10 +161,10 @@ func (f *Frontend) Traffic(ctx context.Context, id string) (out api.ServiceTraff
 	if err != nil {
 		return out, err
 	}
-	ids, current := map[string]bool{id: true}, map[string]bool{} // agents of earlier releases know an address by its IP
+	ids, current := map[string]bool{id: true}, map[string]bool{}
 	for _, i := range f.catalog.Snapshot().Instances(reg.Name) {
 		if registered, _ := catalog.SplitID(i.ID); i.Member == f.self && (registered == id || i.AddressID == id) {
-			ids[i.ID], current[i.Addr()], current[i.Endpoint()] = true, true, true
+			ids[i.ID], current[i.Addr()] = true, true
 		}
 	}
 	var replaced api.ReplacedTraffic

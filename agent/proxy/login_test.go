@@ -467,9 +467,9 @@ func TestFiles_anotherAgentCountsOnlyLoginsThatWerePassed(t *testing.T) {
 			startAsker(t, site(t.TempDir(), tc.paths, tc.asker), apps, holder{Proxy: owner.Proxy}).wantAll(t, map[string]string{
 				path: tc.want[0], path + office: tc.want[1], path + basic("ann:secret"): tc.want[2],
 			})
-			unproven := files.Query{Route: "shop", Name: []byte(path), Host: "x", Logins: []string{"r1"}, Explain: true}
+			unproven := files.Query{Route: "shop", Name: []byte(path), Host: "x"}
 			if part, err := owner.ReadFile(unproven); err != nil || len(part.Needs) == 0 || len(part.Data) > 0 {
-				t.Errorf("a query that only names the route gets %+v, %v", part, err)
+				t.Errorf("a query without a login gets %+v, %v", part, err)
 			}
 		})
 	}

@@ -93,7 +93,7 @@ func (p *part) reportRejections() {
 }
 
 // limitErrors has the beginnings of the errors for commands that Redis would run. A key's owner reports only the
-// text, also if it runs an earlier release.
+// text.
 var limitErrors = []struct {
 	prefix string
 	why    rejected.Reason

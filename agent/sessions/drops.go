@@ -30,7 +30,7 @@ func (s *Sessions) Drops(ctx context.Context) string {
 	}
 	all := s.ownDrops()
 	for _, r := range rpc.AskAll[string](ctx, s.Transport, others, rpc.Drops, rpc.None{}) {
-		if r.Err != nil { // a member that is silent, or of an earlier release, may have dropped anything
+		if r.Err != nil { // a member that is silent may have dropped anything
 			return rand.Text()
 		}
 		all += " " + r.Value

@@ -12,16 +12,12 @@ import (
 type listQuestion struct {
 	session.Filter
 	RawPrefix, RawAfter session.ID `json:",omitempty"`
-	// These are the buckets that cover the filter's positions. Protocol 5 sends them, and no agent needs them.
-	StartBucket session.Position `json:"Start"`
-	EndBucket   session.Position `json:"End"`
 	// TallyAll stands for a Tally of all databases.
 	TallyAll bool `json:",omitempty"`
 }
 
 func newListQuestion(f session.Filter) listQuestion {
-	const parts = session.PartsPerBucket
-	q := listQuestion{Filter: f, StartBucket: f.Start / parts, EndBucket: (f.End + parts - 1) / parts}
+	q := listQuestion{Filter: f}
 	if !utf8.ValidString(f.Prefix) || !utf8.ValidString(f.After) {
 		q.RawPrefix, q.RawAfter = session.ID(f.Prefix), session.ID(f.After)
 	}

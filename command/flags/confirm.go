@@ -53,7 +53,7 @@ func (b *Base) ConfirmLoss(ctx context.Context, holders string, loss *api.Loss, 
 	switch {
 	case err != nil && (!errors.As(err, &refusal) || refusal.Code == api.CodeUnauthorized):
 		return err // the command itself would fail in the same way
-	case err != nil: // as from an older agent
+	case err != nil:
 		return b.Confirm(ctx, "this destroys the sessions that are only on "+holders+". The agent cannot know how many there are, if any.")
 	case loss.Sessions == 0:
 		return nil

@@ -86,12 +86,6 @@ func (c *Command) run(ctx context.Context, client *api.Client, _ []string) error
 		return fmt.Errorf("list the members: %w", err)
 	}
 	result := "Healthy: the next agent may be restarted."
-	for _, m := range members {
-		if m.Status == "failed" && protocol(m) == 0 { // an agent of protocol 2 neither counts the voters nor warns
-			fmt.Fprintf(c.Err, "Warning: %s does not respond. Start it first: without a majority the cluster has no leader.\n", term.Clean(m.Name))
-			result = "Healthy: the agent is back in its cluster, and its sessions have all their replicas."
-		}
-	}
 	if usersGetErrors {
 		result = "The next agent may be restarted, but users get errors."
 	}

@@ -53,8 +53,6 @@ func (m *redisMove) createKey(ctx context.Context, client *api.Client, key redis
 	switch {
 	case err == nil:
 		return true, nil
-	case api.HasCode(err, api.CodeSessionExists) && key.IsUpdate:
-		return false, errors.New("a large collection has changed, and its owner runs an earlier release that cannot replace it: upgrade all agents first")
 	case api.HasCode(err, api.CodeSessionExists), api.HasCode(err, api.CodeUnknownSession), api.HasCode(err, api.CodeVersionMismatch):
 		return false, nil
 	case api.HasCode(err, api.CodeSessionEnded): // it has just expired, or the store remembers a deletion

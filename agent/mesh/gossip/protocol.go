@@ -25,10 +25,10 @@ var (
 )
 
 // UpgradeWays is the advice for an agent that is too old.
-const UpgradeWays = "A cluster of a release before 3c72b741 keeps its sessions in one of two ways: " +
-	"upgrade it one agent at a time, first to 7944fcee if it is older, then to 3c72b741 on all members; " +
+const UpgradeWays = "A cluster of a release before e4bf5682 keeps its sessions in one of two ways: " +
+	"upgrade it one agent at a time, through those of 7944fcee, 3c72b741 and e4bf5682 that are newer, each on all members; " +
 	"or stop all its agents, and then start them with this version. " +
-	`Release d9758204 (protocol 2) saves nothing at a stop, so first export sessions that it has in memory. See "Upgrading" in the manual`
+	`Release d9758204 (protocol 2) saves nothing at a stop, so first export sessions that it has in memory. See "Older releases" in the manual`
 
 // mismatchShown is how long Mismatch reports an agent. RetryJoin meets it again within that time.
 const mismatchShown = 2 * retryMax

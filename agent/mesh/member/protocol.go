@@ -17,11 +17,11 @@ const (
 	Protocol3 Protocol = 3 // release 6ce6cf90
 	Protocol4 Protocol = 4 // release 7944fcee
 	Protocol5 Protocol = 5 // release 3c72b741
-	Protocol6 Protocol = 6 // adds options of routes, and marks the keys in an external store that were never renewed
+	Protocol6 Protocol = 6 // release e4bf5682
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks: that of the previous
 	// release, and its own, which are the same until something is added. It reads the data of all.
-	OldestProtocol = Protocol5
+	OldestProtocol = Protocol6
 	NewestProtocol = Protocol6
 )
 

@@ -26,11 +26,7 @@ type Call struct {
 	Params  map[string]string // further variables, which replace others of their names
 	Prefix  string            // what the route has stripped from the path
 
-	// Only the proxies of release 3c72b741 send Access, and other Mounts than "".
-	Access Access
-	Mounts []string // what they put before the paths in Access and Decided
-
-	Index      []string   // see route.Files; only agents of protocol 6 can read a call that has one
+	Index      []string   // see route.Files
 	Links      []string   // see route.Files
 	Hide       route.Hide // see route.Files
 	NoCatchAll bool       // a request that names no script gets 404
@@ -60,7 +56,7 @@ func (c *Call) Append(dst []byte) []byte {
 	}
 	dst = codec.AppendBytes(codec.AppendBytes(dst, c.RemoteAddr), c.ServerAddr)
 	dst = codec.AppendBool(binary.AppendUvarint(dst, uint64(c.RemotePort)), c.HTTPS)
-	if len(c.Index) > 0 { // no scripts, which an earlier agent rejects: it would run another index
+	if len(c.Index) > 0 { // an empty list of scripts announces it
 		dst = appendTexts(appendTexts(dst, nil), c.Index)
 	}
 	dst = appendTexts(dst, c.Scripts)
@@ -68,11 +64,8 @@ func (c *Call) Append(dst []byte) []byte {
 	for name, value := range c.Params {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, name), value)
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(c.Access)))
-	for _, r := range c.Access {
-		dst = binary.AppendUvarint(codec.AppendBytes(dst, r.Path), uint64(r.Status))
-	}
-	dst = appendTexts(appendTexts(appendTexts(dst, c.Mounts), c.Links), c.Hide)
+	dst = appendTexts(append(dst, 0), []string{""}) // protocol 6 expects a zero, and a list with an empty text
+	dst = appendTexts(appendTexts(dst, c.Links), c.Hide)
 	dst = codec.AppendBytes(codec.AppendBytes(codec.AppendBool(dst, c.NoCatchAll), c.URI), c.User)
 	if dst = appendTexts(dst, c.Decided); c.Candidate != nil {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, c.Candidate.Path), c.Candidate.Dir)
@@ -126,11 +119,11 @@ func (c *Call) decode(fields []byte) error {
 		name := r.Text(maxCall)
 		c.Params[name] = r.Text(maxCall)
 	}
-	c.Access = c.Access[:0]
-	for range r.Count(2) {
-		c.Access = append(c.Access, PathRule{Path: r.Text(maxCall), Status: int(r.UpTo(599))})
+	r.UpTo(0) // the padding of protocol 6
+	for range r.Count(1) {
+		r.Bytes(0)
 	}
-	c.Mounts, c.Links, c.Hide = texts(c.Mounts[:0]), texts(c.Links[:0]), texts(c.Hide[:0])
+	c.Links, c.Hide = texts(c.Links[:0]), texts(c.Hide[:0])
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
 	c.Decided = texts(c.Decided[:0])
 	if c.Candidate = nil; r.Len() > 0 {

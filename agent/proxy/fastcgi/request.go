@@ -47,7 +47,6 @@ var (
 	errPath     = &rejection{status: http.StatusBadRequest, text: "the path contains a control character"}
 	errNoScript = &rejection{status: http.StatusNotFound, text: "there is no such script"}
 	errLink     = &rejection{status: http.StatusNotFound, text: "the script is a link that leads out of the root and files.links or to a hidden file, and fastcgi.scripts does not name it exactly"}
-	errDenied   = &rejection{status: http.StatusForbidden, text: "this client may not use this path"}
 	errLongPath = &rejection{status: http.StatusRequestURITooLong, text: "the path is too long for a link to a script"}
 	errUnsized  = &rejection{status: http.StatusLengthRequired, text: "the body needs a Content-Length"}
 	errVariable = &rejection{status: http.StatusRequestHeaderFieldsTooLarge, text: "a header is too large for FastCGI"}

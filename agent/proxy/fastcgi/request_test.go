@@ -200,7 +200,7 @@ func FuzzCall(f *testing.F) {
 
 func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 	t.Parallel()
-	c := &Call{Root: t.TempDir() + "/missing", Scripts: []string{"/index.php", "/api.php"}, Mounts: []string{""}}
+	c := &Call{Root: t.TempDir() + "/missing", Scripts: []string{"/index.php", "/api.php"}}
 	if vars, _, err := send(t, c, "GET /api.php HTTP/1.1\r\nHost: x\r\n\r\n", 1<<20); err != nil || vars["SCRIPT_FILENAME"] != c.Root+"/api.php" {
 		t.Error(vars, err)
 	}
@@ -209,9 +209,9 @@ func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 func TestCall_keepsNothingOfTheLastOne(t *testing.T) {
 	t.Parallel()
 	last := []string{"/of-the-last-call"}
-	c := Call{Index: last, Scripts: last, Access: []PathRule{{Path: "/a"}}, Mounts: last, Links: last, Hide: last, Decided: last, User: "ada"}
+	c := Call{Index: last, Scripts: last, Links: last, Hide: last, Decided: last, User: "ada"}
 	err := c.decode((&Call{Scripts: []string{"/index.php"}}).Append(nil)[callHeader:])
-	if err != nil || len(c.Scripts) != 1 || len(c.Index)+len(c.Access)+len(c.Mounts)+len(c.Links)+len(c.Hide)+len(c.Decided)+len(c.User) > 0 {
+	if err != nil || len(c.Scripts) != 1 || len(c.Index)+len(c.Links)+len(c.Hide)+len(c.Decided)+len(c.User) > 0 {
 		t.Error(c, err)
 	}
 }

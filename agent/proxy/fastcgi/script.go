@@ -118,7 +118,7 @@ func (s *script) checkLinks(c *Call) error {
 		return nil
 	case !exact && (!reachable || strings.Contains(name, "/.")):
 		return errLink
-	case !inside && (!reachable || len(c.Access)+len(c.Hide)+len(c.Decided) == 0):
+	case !inside && (!reachable || len(c.Hide)+len(c.Decided) == 0):
 		return nil
 	case !inside && s.settlesFor(false):
 		return nil // a goroutine looks again
@@ -127,19 +127,9 @@ func (s *script) checkLinks(c *Call) error {
 			return errNoScript
 		}
 	}
-	paths := []string{name + s.pathInfo}
+	s.paths = append(s.paths, name+s.pathInfo)
 	if name == c.Scripts[0] && s.pathInfo != "" { // frameworks take "/index.php/admin" for "/admin"
-		paths = append(paths, path.Join(path.Dir(name), s.pathInfo))
-	}
-	s.paths = append(s.paths, paths...)
-	for _, mount := range c.Mounts {
-		for _, p := range paths {
-			if status := c.Access.Status(mount + p); status == http.StatusForbidden {
-				return errDenied
-			} else if status != 0 {
-				return errNoScript
-			}
-		}
+		s.paths = append(s.paths, path.Join(path.Dir(name), s.pathInfo))
 	}
 	return nil
 }
@@ -150,11 +140,9 @@ func (s *script) checkDecided(c *Call) error {
 		return nil
 	}
 	var undecided []string
-	for _, mount := range c.Mounts {
-		for _, p := range s.paths {
-			if !slices.Contains(c.Decided, mount+p) {
-				undecided = append(undecided, route.EscapePath([]byte(mount+p)))
-			}
+	for _, p := range s.paths {
+		if !slices.Contains(c.Decided, p) {
+			undecided = append(undecided, route.EscapePath([]byte(p)))
 		}
 	}
 	switch list := strings.Join(undecided, " "); {
@@ -163,7 +151,7 @@ func (s *script) checkDecided(c *Call) error {
 	case len(list) > MaxUndecided:
 		return errLongPath
 	default:
-		return &rejection{status: errDenied.status, text: errDenied.text, undecided: list}
+		return &rejection{status: http.StatusForbidden, text: "this client may not use this path", undecided: list}
 	}
 }
 

@@ -33,10 +33,6 @@ type Query struct {
 	Conditions map[string]bool `json:",omitempty"`
 	// Passed are the logins that the request has passed at the agent that asks.
 	Passed []Login
-	// Logins are their routes. Protocol 5 sends them, and no agent reads them.
-	Logins []string
-	// Explain asks for Part.Hidden or Part.Needs in place of ErrMissing. Every query for a route's root sets it, and only agents of 3c72b741 read it.
-	Explain bool
 }
 
 // Login is the basic_auth of a route if Path is empty. Otherwise it is the decision of the route's forward_auth

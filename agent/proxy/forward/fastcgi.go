@@ -40,7 +40,7 @@ func appendCall(dst []byte, x *Exchange) []byte {
 		call.URI, call.Candidate = x.Request.Target, x.Candidate
 	}
 	if len(call.Scripts) > 1 { // no rule applies to the first
-		call.Mounts, call.Links = []string{""}, r.Files.Links
+		call.Links = r.Files.Links
 		call.Decided, call.Hide = x.policy.PermittedScripts()
 		x.tentative = len(call.Decided) > 0
 	}

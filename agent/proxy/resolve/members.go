@@ -89,14 +89,10 @@ func (r *Request) addPart(t *Target, e *route.Entry, name, pathInfo string, part
 
 // queryFor returns the request's query for a name in a route's root.
 func (r *Request) queryFor(t *Target, e *route.Entry, name string) files.Query {
-	q := files.Query{
+	return files.Query{
 		Route: e.Name, Name: []byte(name), Host: string(r.HTTP.Host), Client: string(r.Client.Address()),
-		Conditions: r.Site.Report(t.Query), Passed: r.Client.Passed(), Explain: true,
+		Conditions: r.Site.Report(t.Query), Passed: r.Client.Passed(),
 	}
-	for _, l := range q.Passed {
-		q.Logins = append(q.Logins, l.Route)
-	}
-	return q
 }
 
 // locateQuery is queryFor for a file that the proxy will not send.

@@ -126,7 +126,7 @@ type Route struct {
 	// These choose among the requests below Path: see precedence.
 	Exact bool `opt:"exact" path:"cleans"` // only Path itself
 	// AnySpelling has the decoded and cleaned path choose the route, as several other options do.
-	AnySpelling bool   `opt:"any_spelling" path:"cleans" since:"6"`
+	AnySpelling bool   `opt:"any_spelling" path:"cleans"`
 	Pattern     string `opt:"pattern" path:"cleans"` // RE2, for the decoded and cleaned path
 	When        When   `opt:"when"`
 	Order       int    `opt:"order"` // among routes with Pattern or When; the lowest comes first
@@ -152,7 +152,7 @@ type Route struct {
 	BasicAuth   BasicAuth      `opt:"basic_auth"`
 	ForwardAuth ForwardAuth    `opt:"forward_auth"`
 	Respond     Respond        `opt:"respond"`
-	CleanPath   bool           `opt:"clean_path" path:"cleans" since:"6"` // the instance gets the decoded and cleaned path
+	CleanPath   bool           `opt:"clean_path" path:"cleans"` // the instance gets the decoded and cleaned path
 	StripPrefix bool           `opt:"strip_prefix" path:"cleans"`
 	Files       Files          `opt:"files"`
 	Rewrite     string         `opt:"rewrite" path:"cleans"`  // the target for requests that name no file or script
@@ -162,7 +162,7 @@ type Route struct {
 	Headers     Headers        `opt:"headers" path:"cleans"`
 
 	// InheritsHeaders gives the route's responses the proxy's Headers.Response.
-	InheritsHeaders bool `opt:"headers.inherit" default:"true" since:"6"`
+	InheritsHeaders bool `opt:"headers.inherit" default:"true"`
 
 	Sticky  Sticky  `opt:"sticky"`
 	Retry   Retry   `opt:"retry"`
@@ -173,7 +173,7 @@ type Route struct {
 	MaxBody  int64         `opt:"limits.request_body" rule:"0B..1TiB"` // 0: Limits.RequestBody
 
 	// MaxChunkedBody replaces MaxBody for a request without Content-Length, unless it is 0.
-	MaxChunkedBody int64 `opt:"limits.chunked_body" rule:"0B..1TiB" since:"6"`
+	MaxChunkedBody int64 `opt:"limits.chunked_body" rule:"0B..1TiB"`
 }
 
 // RouteTimeouts are a route's own; 0 means the proxy's.

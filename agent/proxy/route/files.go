@@ -18,11 +18,11 @@ type Files struct {
 	// MaxAge is how long caches may use a file of Root without asking again.
 	MaxAge time.Duration `opt:"max_age" rule:"1s..87600h|0s"`
 	// Headers are response headers for the files of Root, but not for the service. They replace the route's of the same name.
-	Headers option.Map `opt:"headers" since:"6"`
+	Headers option.Map `opt:"headers"`
 	// AccelRedirect maps prefixes of an application's X-Accel-Redirect to directories.
 	AccelRedirect option.Map `opt:"accel_redirect"`
 	// Index has the names that a directory's index may have, the preferred one first. Empty means the usual ones.
-	Index []string `opt:"index" since:"6"`
+	Index []string `opt:"index"`
 	// Fallback is the file below Root that a navigation gets if no other one answers it.
 	Fallback string `opt:"fallback"`
 	// TryHTML lets "/about" find "/about.html". A Fallback implies it.

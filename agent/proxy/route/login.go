@@ -32,7 +32,7 @@ type ForwardAuth struct {
 	// oauth2-proxy and Authelia.
 	Headers []string `opt:"headers" default:"X-Auth-Request-User,X-Auth-Request-Email,X-Auth-Request-Groups,X-Auth-Request-Preferred-Username,Remote-User,Remote-Email,Remote-Groups,Remote-Name"`
 	// RequestHeaders replace those of the request to the server. "" removes one, and values have the placeholders of Headers.Request.
-	RequestHeaders option.Map `opt:"request_headers" secret:"value" since:"6"`
+	RequestHeaders option.Map `opt:"request_headers" secret:"value"`
 	// SignIn is where a browser is redirected if the server responds with 401.
 	SignIn  string        `opt:"sign_in"`
 	Timeout time.Duration `opt:"timeout" default:"10s" rule:"10ms..10m"`

@@ -21,7 +21,7 @@ type Headers struct {
 	// Cookies are attributes for the application's cookies that lack them.
 	Cookies string `opt:"cookies,reload"`
 	// Charset is added to the Content-Type of text that has none.
-	Charset string `opt:"charset,reload" since:"6"`
+	Charset string `opt:"charset,reload"`
 	// Locations maps beginnings of the URLs in the application's Location and Refresh to what the client gets instead.
 	Locations option.Map `opt:"locations,reload"`
 }

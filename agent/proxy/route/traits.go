@@ -36,11 +36,6 @@ func OptionsBeyond(p member.Protocol) (names []string) {
 	return names
 }
 
-// KnowsTemplate reports whether agents of a protocol accept the form of a Route.Rewrite, or of a candidate in Files.Try.
-func KnowsTemplate(p member.Protocol, template string) bool {
-	return p >= member.Protocol6 || !firstCapture.MatchString(template)
-}
-
 // Protects reports whether the route keeps some requests from the application.
 func (r *Route) Protects() bool { return r.hasAny(protecting) }
 

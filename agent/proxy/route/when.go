@@ -21,7 +21,7 @@ type When struct {
 	Header option.Map `opt:"header" secret:"value"`
 	Query  option.Map `opt:"query" secret:"value"`
 	// Raw has parts of the request as it was sent, each with a list that has an item in each line.
-	Raw option.Map `opt:"raw,lines" secret:"value" since:"6"`
+	Raw option.Map `opt:"raw,lines" secret:"value"`
 }
 
 // patternMark begins a value that is a pattern.
@@ -41,7 +41,7 @@ func (w *When) key() string {
 		return ""
 	}
 	text := fmt.Appendf(nil, "%q %q %q %q", slices.Sorted(slices.Values(w.Method)), w.Scheme, w.Header, w.Query)
-	if len(w.Raw) > 0 { // other conditions keep the key that earlier releases know
+	if len(w.Raw) > 0 { // the key of other conditions is part of the protocol
 		text = fmt.Appendf(text, " %q", w.Raw)
 	}
 	sum := sha256.Sum256(text)

@@ -94,19 +94,13 @@ const (
 	oneCallArity = Arity(-5)
 )
 
-// renameScript is RENAME as protocol 5 sends it.
-const renameScript = `return redis.pcall("RENAME", KEYS[1], KEYS[2])`
-
 // AsScript returns the command of a client of some database as a script about its first key.
 func (k *Compound) AsScript(args [][]byte, db int) Eval {
 	var first []byte
 	if keys := k.Keys(args); len(keys) > 0 {
 		first = keys[0]
 	}
-	switch {
-	case IsWord(args[0], "RENAME"):
-		return append(newCommand(evalPrefix+"eval", first, renameScript, "2"), args[1:]...)
-	case IsWord(args[0], "COPY"):
+	if IsWord(args[0], "COPY") {
 		args = withoutDatabase(args, db)
 	}
 	return append(newCommand(oneCallName, first, string(args[0]), "0"), args[1:]...)

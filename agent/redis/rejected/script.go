@@ -8,7 +8,7 @@ import (
 // inScript follows the name of what a script has used.
 const inScript = " in a script"
 
-// A script's owner reports only the text of its error, also if it runs an earlier release.
+// A script's owner reports only the text of its error.
 var (
 	commandError = regexp.MustCompile(`^ERR This Redis command is not allowed from script: '([a-z_-]{1,20})' is not supported there`)
 	libraryError = regexp.MustCompile(`^ERR '([a-z.]{1,20})' is not supported in scripts`)

@@ -16,7 +16,7 @@ func PositionOf(h ring.Slot, p Part) Position { return Position(h)*SlotParts + P
 func (p Position) Slot() ring.Slot { return ring.Slot(p / SlotParts) }
 
 // Cursor returns the position as SCAN shows it: from the low bits up its slot, its bucket, and its part in the
-// bucket. Clients take a cursor from one agent to another, so all releases of protocol 5 need this layout.
+// bucket. Clients take a cursor from one agent to another, so all releases that can run together need this layout.
 func (p Position) Cursor() uint64 {
 	bucket, part := uint64(p%SlotParts/partsPerBucket), uint64(p%partsPerBucket)
 	return (part*Buckets+bucket)*ring.Slots + uint64(p.Slot())

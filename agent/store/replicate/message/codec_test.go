@@ -31,10 +31,10 @@ func TestMessage_roundTrip(t *testing.T) {
 	}
 }
 
-// The file has the samples as release 3c72b741 encodes them. Its agents expect these bytes, padding included.
-func TestMessage_keepsTheBytesOfProtocol5(t *testing.T) {
+// The file has the samples as release e4bf5682 encodes them. Its agents expect these bytes, padding included.
+func TestMessage_keepsTheBytesOfProtocol6(t *testing.T) {
 	t.Parallel()
-	released, err := os.ReadFile("testdata/protocol5.txt")
+	released, err := os.ReadFile("testdata/protocol6.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

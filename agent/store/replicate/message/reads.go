@@ -13,7 +13,6 @@ import (
 type ReadReport struct {
 	Number uint64 // Reports count from 1, so that the owner ignores a late one.
 	Asked  int64  // Unless it is zero, the replica asks for a lease from this time on its own clock.
-	Final  bool   // All leases that the replica has asked for are over. Protocol 5 sends that, and owners ignore it.
 	Uses   []Use
 }
 

@@ -16,7 +16,7 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 
 func appendReport(b []byte, m *ReadReport) []byte {
 	b = binary.AppendVarint(appendNumbers(b, m.Number), m.Asked)
-	b = appendNumbers(codec.AppendBool(b, m.Final), 0, uint64(len(m.Uses))) // the zero is padding of protocol 5
+	b = appendNumbers(b, 0, 0, uint64(len(m.Uses))) // the zeros are padding of protocol 6
 	for _, u := range m.Uses {
 		b = codec.AppendBytes(appendNumbers(b, uint64(u.Slot)), u.ID)
 		b = append(b, 0, 0) // likewise
@@ -25,7 +25,8 @@ func appendReport(b []byte, m *ReadReport) []byte {
 }
 
 func readReport(r *codec.Reader) *ReadReport {
-	m := &ReadReport{Number: r.Uvarint(), Asked: r.Varint(), Final: r.Bool()}
+	m := &ReadReport{Number: r.Uvarint(), Asked: r.Varint()}
+	r.Bool()
 	r.Uvarint()
 	m.Uses = make([]Use, r.Count(4))
 	for i := range m.Uses {
@@ -41,7 +42,7 @@ func appendLease(b []byte, m *ReadLease) []byte {
 	b = appendNumbers(b, uint64(len(m.Slots)))
 	for _, s := range m.Slots {
 		b = binary.LittleEndian.AppendUint64(appendNumbers(b, uint64(s.Slot)), s.Sum)
-		b = appendNumbers(b, s.Pending, 0, uint64(max(s.Touched, 0))) // the zero is padding of protocol 5
+		b = appendNumbers(b, s.Pending, 0, uint64(max(s.Touched, 0))) // the zero is padding of protocol 6
 	}
 	return b
 }

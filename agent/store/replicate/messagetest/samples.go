@@ -48,7 +48,7 @@ func Samples(id session.ID) []message.Message {
 		&message.HandoffAck{SlotEpoch: at, ID: id, Version: rec.Version()},
 		&message.Ping{Nonce: 1},
 		&message.Pong{Nonce: 1},
-		&message.ReadReport{Number: 1, Asked: 2, Final: true, Uses: []message.Use{{Slot: 5, ID: id}}},
+		&message.ReadReport{Number: 1, Asked: 2, Uses: []message.Use{{Slot: 5, ID: id}}},
 		&message.ReadLease{Committed: message.Committed{Lease: 1, Below: 2}, Table: 1, Until: 4, Slots: []message.LeasedSlot{{Slot: 5, Sum: 6, Pending: 7, Touched: 9}}},
 		&message.Committed{Lease: 1, Below: 2},
 		&message.Pong{Nonce: 7, Leased: true, Clean: true},

@@ -21,12 +21,12 @@ func (b *Borrower) Use(e *session.Entry) {
 	}
 }
 
-// Tick sends the final report for each lease that is over.
+// Tick reports the last uses of each lease that is over.
 func (b *Borrower) Tick() {
 	for _, l := range b.leases {
 		if l.asked != 0 && b.view.Now().Since(l.asked) >= length(b.view) {
 			l.asked = 0
-			b.report(l, &message.ReadReport{Final: true})
+			b.report(l, &message.ReadReport{})
 		}
 	}
 }

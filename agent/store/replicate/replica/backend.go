@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
-	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/backend"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -18,10 +17,6 @@ func BackendVersion(generation uint64, rec *session.Record) session.Version {
 
 // forever is the deadline of sessions without one.
 const forever = 100 * 365 * 24 * time.Hour
-
-// MarksExactKeys reports whether an external store learns which keys were never renewed. An earlier release would renew
-// such a key without removing the mark.
-func (s *View) MarksExactKeys() bool { return s.HasBackend() && s.table.Speaks(member.Protocol6) }
 
 // ToBackend returns a session as the store keeps it.
 func (s *Store) ToBackend(generation uint64, u *session.Update) *backend.Session {

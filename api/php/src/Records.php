@@ -67,18 +67,7 @@ final class Records
         if ($this->proxied === '' || $this->taken) {
             return $this->create();
         }
-        try {
-            $record = $this->claim($this->proxied, ['Group' => self::group()]);
-        } catch (SessionException $error) {
-            if ($error->reason !== 'unknown_key') {
-                throw $error;
-            }
-            $record = $this->claim($this->proxied, []);
-            if ($record !== null) { // an older agent accepts a group only with a new id
-                $record = $this->create();
-                $this->announce($record->id);
-            }
-        }
+        $record = $this->claim($this->proxied, ['Group' => self::group()]);
         // If the id has ended, a login beside this request may have given the proxy's cookie a new one, which stays.
         $this->ended = $record === null;
         $this->taken = $record !== null && !self::mayUse($record);

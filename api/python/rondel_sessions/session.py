@@ -186,13 +186,7 @@ class Session:
         """Creates the session of the proxy's id. If another application was faster, this one needs a new id."""
         if self._exists or not (self.proxied and self.id and self._group):
             return
-        try:
-            self._client.request("PATCH", f"/{self.id}", json.dumps({"Group": self._group, "Attributes": {}}))
-        except Error as error:
-            if error.code != "unknown_key":
-                raise
-            self.id = None  # an older agent accepts a group only with a new id
-            return
+        self._client.request("PATCH", f"/{self.id}", json.dumps({"Group": self._group, "Attributes": {}}))
         if self._is_foreign(self._client.request("GET", f"/{self.id}")):
             self.proxied, self.id = False, None
 

@@ -55,11 +55,6 @@ final class Agents implements AutoCloseable {
             return text("Code").equals("idempotency_key_reused");
         }
 
-        /** Reports whether the agent is too old for a field of the request. */
-        boolean isUnsupported() {
-            return text("Code").equals("unknown_key");
-        }
-
         String text(String field) {
             return fields.containsKey(field) ? (String) Json.read(fields.get(field)) : "";
         }
@@ -123,7 +118,7 @@ final class Agents implements AutoCloseable {
                 + " is not the HTTP API of an agent: it responded with status " + http.statusCode(), e));
         }
         boolean patch = http.request().method().equals("PATCH");
-        if (response.status < 300 || response.isMissing() || patch && (response.isRepeated() || response.isUnsupported())) {
+        if (response.status < 300 || response.isMissing() || patch && response.isRepeated()) {
             return response;
         }
         throw new UncheckedIOException(new IOException("the agent refused a request about the session: " + response.text("Error")));

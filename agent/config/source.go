@@ -62,9 +62,8 @@ func (l *loader) completePath(name, path string) (string, error) {
 		return path, nil
 	}
 	first, rest, _ := strings.Cut(path, "/")
-	if _, err := os.Stat(path); err == nil { // release d9758204 creates such directories, and keeps its data there
-		l.warn(name, path, fmt.Sprintf("is below a directory named %q in the working directory, because that exists: move it, and write the whole path", first))
-		return path, nil
+	if _, err := os.Stat(path); err == nil { // it may hold the agent's data
+		return "", fmt.Errorf("also exists below a directory named %q in the working directory: move it, and write the whole path", first)
 	}
 	if first != "~" || l.host.Home == "" {
 		return "", fmt.Errorf("%s is not expanded here: write the whole path", first)

@@ -59,12 +59,12 @@ func TestLoad_oneLineNamesTheCause(t *testing.T) {
 	}
 }
 
-func TestLoad_keepsADataDirectoryBelowALiteralTilde(t *testing.T) {
+func TestLoad_rejectsADataDirectoryBelowALiteralTilde(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.MkdirAll("~/rondel", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := loadWritten(t, ""); err != nil || got["data_dir"] != "~/rondel" {
+	if got, err := loadWritten(t, ""); err == nil || !strings.Contains(err.Error(), `below a directory named "~"`) {
 		t.Errorf("data_dir = %q, %v", got["data_dir"], err)
 	}
 }

@@ -75,8 +75,8 @@ type siteGenerator struct {
 	index                  string
 }
 
-// generateSite returns the site of a seed. With withNew, it may have options that the last release lacks.
-func generateSite(t *testing.T, seed uint64, withNew bool) *site {
+// generateSite returns the site of a seed.
+func generateSite(t *testing.T, seed uint64) *site {
 	g := siteGenerator{generator: newGenerator(seed, 0)}
 	g.host = g.maybe(50, `host = "`+siteHost+`"`)
 	g.backend = []backend{fastCGI, application, fastCGI, application, noBackend}[seed%5]
@@ -92,7 +92,7 @@ func generateSite(t *testing.T, seed uint64, withNew bool) *site {
 		g.service = `service = "app"`
 	}
 	s := &site{title: fmt.Sprintf("-seed %d -seeds 1", seed), tree: g.tree(), services: standardServices, appRoot: siteRoot}
-	if names := newGenerator(seed, 2).indexNames(); names != nil && withNew {
+	if names := newGenerator(seed, 2).indexNames(); names != nil {
 		g.index, s.appIndex = `index = ["`+strings.Join(names, `", "`)+`"]`, names
 	}
 	add := func(options ...string) {

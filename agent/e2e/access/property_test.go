@@ -26,10 +26,10 @@ func inEachCluster(t *testing.T, test func(t *testing.T, size int)) {
 }
 
 // visitGenerated visits the usual number of sites, or those that the flags select.
-func (v *survey) visitGenerated(usual uint64, withNew bool) {
+func (v *survey) visitGenerated(usual uint64) {
 	count := cmp.Or(*seeds, usual)
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
-		s := generateSite(v.t, seed, withNew)
+		s := generateSite(v.t, seed)
 		v.visit(s, generateRequests(s, seed, requestsPerSite))
 	}
 	if count >= 8 { // a single site may be all open or all closed
@@ -42,7 +42,7 @@ func (v *survey) visitGenerated(usual uint64, withNew bool) {
 func TestRules_holdForWhatIsServed(t *testing.T) {
 	inEachCluster(t, func(t *testing.T, size int) {
 		p := startProxy(t, program(), startBackends(t), size)
-		newSurvey(t, p.checkRules, p).visitGenerated(map[int]uint64{1: 34, 2: 12}[size], true)
+		newSurvey(t, p.checkRules, p).visitGenerated(map[int]uint64{1: 34, 2: 12}[size])
 	})
 }
 

@@ -24,6 +24,7 @@ func TestFullStop(t *testing.T) {
 		{release2, member.Protocol2, bothWays, []string{"disk", "postgres"}},
 		{release3, member.Protocol3, bothWays, []string{"memory", "disk", "refuse", "file"}},
 		{release4, member.Protocol4, bothWays, []string{"memory", "disk", "refuse", "file", "postgres"}},
+		{release5, member.Protocol5, bothWays, []string{"memory", "disk", "refuse", "file", "postgres"}},
 	} {
 		for _, store := range from.stores {
 			t.Run(from.release+"-"+store, func(t *testing.T) {
@@ -67,7 +68,7 @@ func TestFullStop_release2ExportsFirst(t *testing.T) {
 
 func TestFullStop_waitsForNoAbsentMember(t *testing.T) {
 	t.Parallel()
-	for from, protocol := range map[string]member.Protocol{release3: member.Protocol3, release4: member.Protocol4} {
+	for from, protocol := range map[string]member.Protocol{release3: member.Protocol3, release4: member.Protocol4, release5: member.Protocol5} {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
 			old := releasetest.Binary(t, from)
@@ -93,7 +94,7 @@ func TestFullStop_waitsForNoAbsentMember(t *testing.T) {
 // Until a majority runs this build, the first agent can return to its release.
 func TestFullStop_theOthersStartWithTheOldRelease(t *testing.T) {
 	t.Parallel()
-	for _, f := range []fixture{{release2, "disk", 3}, {release3, "memory", 3}, {release4, "memory", 3}, {release4, "disk", 3}} {
+	for _, f := range []fixture{{release2, "disk", 3}, {release3, "memory", 3}, {release4, "memory", 3}, {release4, "disk", 3}, {release5, "memory", 3}, {release5, "disk", 3}} {
 		t.Run(f.name(), func(t *testing.T) {
 			t.Parallel()
 			old := releasetest.Binary(t, f.release)

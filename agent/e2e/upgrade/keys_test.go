@@ -113,8 +113,11 @@ func (s *site) checkKeys(f fixture) {
 	if f.release == release2 {
 		return
 	}
-	at := s.deadlineOf("login")
-	if late := at.Sub(time.Unix(deadline, 0)); late < -time.Minute || late > margin {
+	at, most := s.deadlineOf("login"), margin
+	if f.isFrom(release6) && !f.isReplicated() { // the store knows that the key was never renewed, so it gets no margin
+		most = 10 * time.Second
+	}
+	if late := at.Sub(time.Unix(deadline, 0)); late < -time.Minute || late > most {
 		s.t.Errorf("the deadline is %d, want %d", at.Unix(), deadline)
 	}
 }

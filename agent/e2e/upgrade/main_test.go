@@ -22,11 +22,12 @@ const (
 	release3 = "6ce6cf90"
 	release4 = "7944fcee"
 	release5 = "3c72b741"
+	release6 = "e4bf5682"
 
-	previous = release5 // the only one that can run beside this build
+	previous = release6 // the only one that can run beside this build
 )
 
-var releases = []string{release1, release2, release3, release4, release5}
+var releases = []string{release1, release2, release3, release4, release5, release6}
 
 // program is the path of this build's binary.
 var program string

@@ -16,10 +16,10 @@ import (
 // The previous release is too old, too, for as long as its cluster speaks an earlier protocol.
 func TestMismatch_unfinishedUpgradeToThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	old, between := releasetest.Binary(t, release4), releasetest.Binary(t, previous)
+	old, between := releasetest.Binary(t, release5), releasetest.Binary(t, previous)
 	s := newSite(t, 3, "memory")
 	s.start(old, s.Cluster...)
-	users := s.newUsers(member.Protocol4)
+	users := s.newUsers(member.Protocol5)
 	s.replace(0, between, users)
 	s.replace(1, between, users)
 	early, late := s.Cluster[1], s.Cluster[2]
@@ -40,13 +40,13 @@ func TestMismatch_unfinishedUpgradeToThePreviousRelease(t *testing.T) {
 	s.stepAll(users)
 }
 
-// An absent member keeps the previous release at the earlier protocol, although all that run speak the newer one.
+// A leader of the previous release admits this build, since both speak the newer protocol.
 func TestMismatch_previousReleaseWaitsForAnAbsentMember(t *testing.T) {
 	t.Parallel()
-	old, between := releasetest.Binary(t, release4), releasetest.Binary(t, previous)
+	old, between := releasetest.Binary(t, release5), releasetest.Binary(t, previous)
 	s := newSite(t, 4, "memory")
 	s.start(old, s.Cluster...)
-	users := s.newUsers(member.Protocol4)
+	users := s.newUsers(member.Protocol5)
 	s.awaitJoinedOnDisk()
 	s.signalAll(syscall.SIGTERM)
 	absent, early := s.Cluster[3], s.Cluster[2]
@@ -54,7 +54,10 @@ func TestMismatch_previousReleaseWaitsForAnAbsentMember(t *testing.T) {
 	s.start(between, s.Cluster[:3]...)
 	s.stop(absent)
 	s.stop(early)
-	s.changesNothing(program, early, bothWays)
+	s.failToStart(program, early, "the cluster still speaks protocol 5")
+	if format := s.format(early); format != "5" {
+		t.Errorf("the failed start has written format %s", format)
+	}
 	s.start(between, early, absent)
 	s.awaitFormat(member.OldestProtocol)
 	s.stepAll(users)
@@ -62,7 +65,7 @@ func TestMismatch_previousReleaseWaitsForAnAbsentMember(t *testing.T) {
 
 func TestMismatch_newAgentMeetsAnOldCluster(t *testing.T) {
 	t.Parallel()
-	for _, from := range []string{release2, release3, release4} {
+	for _, from := range []string{release2, release3, release4, release5} {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
 			old := releasetest.Binary(t, from)
@@ -93,7 +96,7 @@ func TestMismatch_oldAgentJoinsAnUpgradedCluster(t *testing.T) {
 	s := newSite(t, 3, "memory")
 	s.start(program, s.Cluster...)
 	late := s.Cluster[2]
-	for i, from := range []struct{ release, speaks string }{{release2, "2"}, {release3, "2 to 3"}, {release4, "2 to 4"}} {
+	for i, from := range []struct{ release, speaks string }{{release2, "2"}, {release3, "2 to 3"}, {release4, "2 to 4"}, {release5, "4 to 5"}} {
 		s.stop(late)
 		name := fmt.Sprint("old", i)
 		late.Args = append(late.Args, "-node="+name, "-data-dir="+t.TempDir())

@@ -17,7 +17,7 @@ import (
 
 // What an agent says when it meets a release that is too old.
 const (
-	bothWays = "first to 7944fcee if it is older, then to 3c72b741 on all members; or stop all its agents"
+	bothWays = "through those of 7944fcee, 3c72b741 and e4bf5682 that are newer, each on all members; or stop all its agents"
 	onlyStop = "stop all agents, then upgrade them"
 )
 
@@ -57,7 +57,7 @@ func (s *site) awaitReason(a *agents.Agent, want string) {
 // Sessions in memory show most, and d9758204 has no other way to keep them.
 func TestRollingUpgrade_stepsThroughTheFollowingReleases(t *testing.T) {
 	t.Parallel()
-	for from, protocol := range map[string]member.Protocol{release2: member.Protocol2, release3: member.Protocol3, release4: member.Protocol4} {
+	for from, protocol := range map[string]member.Protocol{release2: member.Protocol2, release3: member.Protocol3, release4: member.Protocol4, release5: member.Protocol5} {
 		t.Run(from, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, 3, "memory")
@@ -69,10 +69,9 @@ func TestRollingUpgrade_stepsThroughTheFollowingReleases(t *testing.T) {
 				}
 				s.awaitFormat(format)
 			}
-			if from != release4 {
-				roll(releasetest.Binary(t, release4), member.Protocol4)
+			for next := max(protocol+1, member.Protocol4); next <= member.OldestProtocol; next++ {
+				roll(releasetest.Binary(t, releases[next-1]), next)
 			}
-			roll(releasetest.Binary(t, release5), member.Protocol5)
 			roll(program, member.NewestProtocol)
 			s.stepAll(users)
 		})

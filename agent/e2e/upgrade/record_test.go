@@ -62,6 +62,13 @@ var fixtures = []fixture{
 	{release5, cutShort, 3},
 	{release5, "postgres", 1},
 	{release5, "mysql", 1},
+	{release6, "disk", 1},
+	{release6, "file", 1},
+	{release6, "memory", 3},
+	{release6, quickStop, 1},
+	{release6, cutShort, 3},
+	{release6, "postgres", 1},
+	{release6, "mysql", 1},
 }
 
 func (f fixture) name() string    { return f.release + "-" + f.store }
@@ -117,6 +124,43 @@ route "assets" {
 	headers { locations = { "//app:3000/" = "/" } }
 }`
 
+// rawRoutes are entries with the options, and a form of template, that format 6 has added.
+const rawRoutes = `route "raw" {
+	path         = "/raw"
+	any_spelling = true
+	when {
+		raw = { target = ["!/raw/other", "~^/raw/"] }
+	}
+	headers {
+		inherit = false
+		charset = "latin1"
+	}
+	respond {
+		status = 200
+		body   = "as sent"
+	}
+}
+route "pages" {
+	path       = "/pages"
+	pattern    = "^/pages(/.*)"
+	service    = "shop"
+	rewrite    = "{1}"
+	clean_path = true
+	forward_auth {
+		url             = "http://127.0.0.1:1"
+		request_headers = { X-Site = "{host}" }
+	}
+	limits { chunked_body = "50MiB" }
+}
+route "manual" {
+	path = "/manual"
+	files {
+		root    = "/srv/shop/manual"
+		index   = ["start.html"]
+		headers = { X-Robots-Tag = "none" }
+	}
+}`
+
 // contents is what the release has answered. It is in the archive, as contents.json.
 type contents struct {
 	Sessions []*api.Session
@@ -159,7 +203,7 @@ func (f fixture) record(t *testing.T) {
 		s.run("keyring", "use", installed.ID())
 		c.Token = s.run("token", "create", "-role=read", "-name=monitoring", "-ttl=87600h")
 		s.run("config", "write", "entry.hcl")
-		for release, entries := range map[string]string{release4: guardedRoute, release5: matchingRoutes} {
+		for release, entries := range map[string]string{release4: guardedRoute, release5: matchingRoutes, release6: rawRoutes} {
 			if f.isFrom(release) {
 				must(t, os.WriteFile(s.path("entry.hcl"), []byte(entries), 0o600))
 				s.run("config", "write", "entry.hcl")

@@ -60,6 +60,9 @@ func (s *site) checkSettings(f fixture) {
 	if f.isFrom(release5) {
 		s.checkMatchingRoutes()
 	}
+	if f.isFrom(release6) {
+		s.checkRawRoutes()
+	}
 	if f.hasMargins() && !regexp.MustCompile(`expiry_margin\W+3m`).MatchString(s.run("operator", "show")) {
 		s.t.Errorf("the margin is lost:\n%s", s.run("operator", "show"))
 	}
@@ -81,6 +84,26 @@ func (s *site) checkMatchingRoutes() {
 	}
 	if entry := s.run("config", "read", "route", "assets"); !strings.Contains(entry, "{path}.webp") || !strings.Contains(entry, "//app:3000/") {
 		s.t.Errorf("the entry is %q", entry)
+	}
+}
+
+func (s *site) checkRawRoutes() {
+	s.t.Helper()
+	s.await("the route with when.raw", func() bool { return get(s.Cluster[0], "", "/raw/page") == "200 as sent" })
+	if got := get(s.Cluster[0], "", "/raw/other"); strings.Contains(got, "as sent") {
+		s.t.Errorf("/raw/other gets %q", got)
+	}
+	for name, options := range map[string][]string{
+		"raw":    {"any_spelling", "inherit", "latin1"},
+		"pages":  {`"{1}"`, "clean_path", "X-Site", "50MiB"},
+		"manual": {"start.html", "X-Robots-Tag"},
+	} {
+		entry := s.run("config", "read", "route", name)
+		for _, option := range options {
+			if !strings.Contains(entry, option) {
+				s.t.Errorf("the entry lacks %s: %q", option, entry)
+			}
+		}
 	}
 }
 

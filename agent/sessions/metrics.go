@@ -63,7 +63,6 @@ func (s *Sessions) AddMetrics(to *telemetry.Sources) {
 	to.Evicted = func() uint64 { return s.Figures().Evicted }
 	to.Degraded = func() uint64 { return s.Figures().Degraded }
 	to.ReplicaReads = func() uint64 { return s.Figures().ReplicaReads }
-	to.PolledReads = func() uint64 { return 0 } // there are no polls, but queries of the metric must keep working
 	to.Repaired = func() uint64 { return s.Figures().Repaired }
 	to.MissingCopies = func() map[string]int {
 		out, t := map[string]int{}, s.View().Table

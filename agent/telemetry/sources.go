@@ -21,7 +21,6 @@ type Sources struct {
 	Evicted        func() uint64
 	Degraded       func() uint64
 	ReplicaReads   func() uint64
-	PolledReads    func() uint64
 	Repaired       func() uint64
 
 	// Of the store on disk: whether it has all sessions that this agent holds, and the size of
@@ -131,7 +130,6 @@ func (l *collectorList) addSessions(s *Sources) {
 	l.total("rondel_sessions_evicted_total", "Sessions that were evicted because session.max_count or session.max_memory was reached.", s.Evicted)
 	l.total("rondel_session_degraded_writes_total", "Writes that were acknowledged before all copies had them.", s.Degraded)
 	l.total("rondel_session_replica_reads_total", "Reads that this agent answered from its replica.", s.ReplicaReads)
-	l.total("rondel_session_polled_reads_total", "Always 0. It remains for old dashboards.", s.PolledReads)
 	l.total("rondel_session_repaired_total", "Records that were sent again because a copy lacked them.", s.Repaired)
 	l.total("rondel_fill_records_total", "Records that members without a copy have received and acknowledged.", s.Filled)
 	l.total("rondel_fill_bytes_total", "Approximate size of these records.", s.FilledBytes)

@@ -18,6 +18,9 @@ func BackendVersion(generation uint64, rec *session.Record) session.Version {
 // forever is the deadline of sessions without one.
 const forever = 100 * 365 * 24 * time.Hour
 
+// MarksExactKeys reports whether an external store learns which keys were never renewed.
+func (s *View) MarksExactKeys() bool { return s.HasBackend() }
+
 // ToBackend returns a session as the store keeps it.
 func (s *Store) ToBackend(generation uint64, u *session.Update) *backend.Session {
 	rec := u.Full

@@ -31,7 +31,7 @@ func (ws *writes) env(h ring.Slot, id session.ID, stamp uint64, e *session.Entry
 		FreeMemory:   ws.room.FreeMemory(),
 		RepliesCount: !ws.abilities.LargeRecords,
 		LargeKeys:    ws.abilities.LargeRecords && d.LargeKeys,
-		ExactKeys:    ws.view.HasBackend(),
+		ExactKeys:    ws.view.MarksExactKeys(),
 		KeepsResults: ws.committer.IsInDoubt(h, stamp),
 	}
 	env.Sides.Flushed = flushed

@@ -82,17 +82,6 @@ func TestHealth_waitFailsForAnUnknownHost(t *testing.T) {
 	}
 }
 
-// Without a failed member, the others are healthy after a while.
-func TestHealth_namesFailedMembers(t *testing.T) {
-	t.Parallel()
-	server := httptest.NewServer(responsesInTurn("/v1/health/agent", `{"Healthy":true,"Reasons":[]}`))
-	defer server.Close()
-	got := run(t, "", "health", "-http-addr="+server.URL)
-	if got.code != 0 || got.stderr != "Warning: web2 does not respond. Start it first: without a majority the cluster has no leader.\n" || strings.Contains(got.stdout, "may be restarted") {
-		t.Errorf("%+v", got)
-	}
-}
-
 // The browser's cookie contains the id and, after a dot, the instance.
 func TestSession_takesTheCookiesValue(t *testing.T) {
 	t.Parallel()

@@ -65,6 +65,10 @@ func (e exchange) exemptionFrom(r refusal) applies {
 	case (n.step == script || n.step == spelledOut) && isExcepted && strings.HasPrefix(chosen.prefix, n.path+"/"):
 		return never
 
+	// One for /index.php/cart also frees /cart, from a rule that matches both names.
+	case n.step == afterScript && isExcepted && strings.HasPrefix(chosen.prefix, strings.TrimSuffix(e.request.path, n.path)+"/"):
+		return never
+
 	// An exception for /login.html frees it from a rule that also covers /login. So does one for
 	// /a.tar.gz, unless /a.tar exists.
 	case isExcepted && (n.step == pageName || n.step == original && e.tree.resolve(w.root+n.file) == ""),

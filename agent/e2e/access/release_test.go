@@ -28,11 +28,17 @@ func TestLastRelease_generatedSites(t *testing.T) {
 func (c comparison) check(s *site, r request) finding {
 	before, now := s.judge(r, c.before.send(r), c.before.isRemote()), s.judge(r, c.now.send(r), c.now.isRemote())
 	detail := fmt.Sprintf("got %v, and now gets %v", before.got, now.got)
-	if found := now.verdict(); found.isFault && now.got.isServed() {
+	found := finding{kind: "the same, at a site that the model does not know"}
+	if s.isModelled() {
+		found = now.verdict()
+	} else if now.got.isServed() {
+		found.kind = served
+	}
+	if found.isFault && now.got.isServed() {
 		return found
 	}
 	if isSame(before.got, now.got) {
-		return finding{kind: now.verdict().kind}
+		return finding{kind: found.kind}
 	}
 	if now.isRemote && (before.got.status == http.StatusServiceUnavailable || now.got.status == http.StatusServiceUnavailable) {
 		return finding{kind: "not compared, since the other agent did not reply in time", detail: detail}

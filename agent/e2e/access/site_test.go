@@ -65,6 +65,7 @@ type condition struct {
 	Scheme string            `hcl:"scheme,optional"`
 	Header map[string]string `hcl:"header,optional"`
 	Query  map[string]string `hcl:"query,optional"`
+	Raw    *hcl.Attribute    `hcl:"raw,optional"` // the model does not know what it matches
 }
 
 type login struct {
@@ -133,6 +134,11 @@ func oneOrMore(option hcl.Expression, otherwise string) (list []string) {
 func (r *route) isConditional() bool { return r.Pattern != "" || r.When != nil }
 
 func (r *route) refuses() bool { return r.Respond != nil && r.Respond.Status >= 400 }
+
+// isModelled reports whether the model knows all conditions of the site.
+func (s *site) isModelled() bool {
+	return !slices.ContainsFunc(s.routes, func(r *route) bool { return r.When != nil && r.When.Raw != nil })
+}
 
 func (s *site) config() string {
 	var text strings.Builder

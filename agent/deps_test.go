@@ -89,6 +89,7 @@ var mayImport = map[string]string{
 		transfer:  message replica
 		readlease: message replica
 		touch:     message replica
+		uses:      message replica
 
 		answer:    message replica request
 		fetch:     answer message replica request

@@ -40,7 +40,7 @@ func TestMismatch_unfinishedUpgradeToThePreviousRelease(t *testing.T) {
 	s.stepAll(users)
 }
 
-// A leader of the previous release admits this build, since both speak the newer protocol.
+// An absent member keeps the previous release at the earlier protocol, although all that run speak the newer one.
 func TestMismatch_previousReleaseWaitsForAnAbsentMember(t *testing.T) {
 	t.Parallel()
 	old, between := releasetest.Binary(t, release5), releasetest.Binary(t, previous)
@@ -54,10 +54,7 @@ func TestMismatch_previousReleaseWaitsForAnAbsentMember(t *testing.T) {
 	s.start(between, s.Cluster[:3]...)
 	s.stop(absent)
 	s.stop(early)
-	s.failToStart(program, early, "the cluster still speaks protocol 5")
-	if format := s.format(early); format != "5" {
-		t.Errorf("the failed start has written format %s", format)
-	}
+	s.changesNothing(program, early, bothWays)
 	s.start(between, early, absent)
 	s.awaitFormat(member.OldestProtocol)
 	s.stepAll(users)

@@ -117,8 +117,4 @@ func (s *site) upgrade(old string) {
 		s.start(program, s.Cluster...)
 		s.stepAll(users)
 	}
-
-	s.stopAll() // both releases have one protocol and format, so it is never too late for a rollback
-	s.start(old, s.Cluster...)
-	s.stepAll(users)
 }

@@ -18,11 +18,12 @@ const (
 	Protocol4 Protocol = 4 // release 7944fcee
 	Protocol5 Protocol = 5 // release 3c72b741
 	Protocol6 Protocol = 6 // release e4bf5682
+	Protocol7 Protocol = 7 // adds the time of last use to records, and tells deletions from other ends of a session
 
 	// OldestProtocol and NewestProtocol bound the protocols that this binary speaks: that of the previous
 	// release, and its own, which are the same until something is added. It reads the data of all.
 	OldestProtocol = Protocol6
-	NewestProtocol = Protocol6
+	NewestProtocol = Protocol7
 )
 
 // Protocols is the range of protocols that an agent speaks. The zero value is that of an agent

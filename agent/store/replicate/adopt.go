@@ -84,9 +84,18 @@ func (n *Node) reconfigure(h ring.Slot, old *ring.Table) {
 	n.storage.onSlot(h, slotClosed, &old.Slots[h])
 	n.fetches.Reset(h)
 	if n.Owns(h) {
+		n.countLoss(h, old)
 		n.takeovers.Begin(h)
 	} else {
 		n.gate.Dismiss(h)
+	}
+}
+
+// countLoss counts a slot that this member gets after its last copy was lost. A log on this member's disk may still have it.
+func (n *Node) countLoss(h ring.Slot, old *ring.Table) {
+	_, wasHere := old.Slots[h].InSyncBoot(n.Self().Num)
+	if t := n.Table(); t.Slots[h].Lost && t.Slots[h].Epoch != old.Slots[h].Epoch && !(t.Settings.Disk && wasHere) {
+		n.lost++
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/takeover"
 	"github.com/rondel-project/rondel/agent/store/replicate/touch"
 	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
+	"github.com/rondel-project/rondel/agent/store/replicate/uses"
 	"github.com/rondel-project/rondel/agent/store/replicate/verdict"
 )
 
@@ -99,16 +100,16 @@ func buildReplicated(f foundation) (stages, storage) {
 	takeovers := takeover.New(b, loans, committer.Abilities().HasAll)
 	s := stages{touches: touches, renewals: renewals, runner: runner, gate: gate, router: router, takeovers: takeovers}
 
-	held := copies.New(b, changes)
-	catchUps := catchup.New(b, runner, committer, transfers, touches)
+	held, lastUses := copies.New(b, changes), uses.New(b)
+	catchUps := catchup.New(b, runner, committer, transfers, touches, lastUses)
 	return s, &replicated{
 		view: b.View, peers: b.Peers, step: b.Step, stages: s, fetches: f.fetches,
-		committer: committer, transfers: transfers, loans: loans, borrower: borrower, copies: held, catchUps: catchUps,
+		committer: committer, transfers: transfers, loans: loans, borrower: borrower, copies: held, catchUps: catchUps, uses: lastUses,
 		retirement: copies.NewRetirement(b, held),
 		lender:     readlease.NewLender(b, loans, f.judge, committer, touches),
 		handoffs:   handoff.New(b, f.answers, runner, transfers),
 		repairs:    repair.New(b, changes, runner, transfers, catchUps),
-		expiry:     expiry.New(b, runner, changes, f.fetches),
+		expiry:     expiry.New(b, runner, changes, f.fetches, room),
 		eviction:   expiry.NewEviction(b, runner, room),
 	}
 }

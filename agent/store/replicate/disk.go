@@ -23,6 +23,7 @@ func (n *Node) Load(t replica.Time, records []byte, elapsed time.Duration) error
 	elapsed = max(elapsed, 0)
 	n.Store.SetActive(t.Mono - int64(elapsed))
 	err := n.Store.Load(records, elapsed)
+	n.storage.onLoad()
 	n.Restart.OnLoad(elapsed)
 	return err
 }

@@ -31,7 +31,7 @@ func (n *Node) AwaitedSlots() int { return n.judge.AwaitedSlots() }
 
 // Stats returns what the parts have counted.
 func (n *Node) Stats() replica.Stats {
-	s := replica.Stats{Takeovers: n.opened, MergeConflicts: n.Store.MergeConflicts()}
+	s := replica.Stats{Takeovers: n.opened, LostSlots: n.lost, MergeConflicts: n.Store.MergeConflicts()}
 	n.router.AddStats(&s)
 	n.runner.AddStats(&s)
 	n.storage.addStats(&s)

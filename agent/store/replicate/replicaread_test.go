@@ -153,9 +153,9 @@ func TestReplicaRead_notFromACorruptReplica(t *testing.T) {
 func TestReplicaRead_countsAsAUseAtTheOwner(t *testing.T) {
 	withLeases(t, func(t *testing.T, l *leased) {
 		e := l.nodes[1].Records.Get(l.slot, l.id)
-		l.nodes[1].Records.Use(e, e.Used) // which takes its reference
+		before := e.Used
 		l.wantShows(2, "old")
-		if l.run(300 * time.Millisecond); !e.IsReferenced() {
+		if l.run(300 * time.Millisecond); e.Used <= before {
 			t.Error("the key would be evicted first")
 		}
 		create := &session.Request{Kind: session.Create, ID: l.mint(l.slot), Op: session.OpID{1}}

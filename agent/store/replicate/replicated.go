@@ -14,6 +14,7 @@ import (
 	"github.com/rondel-project/rondel/agent/store/replicate/repair"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/replicate/transfer"
+	"github.com/rondel-project/rondel/agent/store/replicate/uses"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
 
@@ -43,6 +44,7 @@ type replicated struct {
 
 	// As either.
 	handoffs *handoff.Handoffs
+	uses     *uses.Uses
 }
 
 func (r *replicated) receive(from ring.Incarnation, m any) {
@@ -67,6 +69,8 @@ func (r *replicated) receive(from ring.Incarnation, m any) {
 			r.catchUps.OnTouchAck(from.Num)
 			r.renewals.Recheck()
 		}
+	case *message.LastUses:
+		r.uses.OnLastUses(m)
 
 	case *message.ReadReport:
 		r.lender.OnReport(from, m)
@@ -200,6 +204,7 @@ func (r *replicated) tick() {
 	r.committer.Tick()
 	r.handoffs.Tick()
 	r.borrower.Tick()
+	r.uses.Tick()
 	r.catchUps.CountSingle()
 	for h := range ring.Slot(ring.Slots) {
 		if r.catchUps.Learner(h) != nil || r.transfers.AreMissed(h) {
@@ -215,6 +220,8 @@ func (r *replicated) tick() {
 	r.eviction.Evict()
 	r.retirement.Tick()
 }
+
+func (r *replicated) onLoad() { r.expiry.OnLoad() }
 
 func (r *replicated) dump(h ring.Slot) (more bool) { return r.committer.Dump(h) }
 

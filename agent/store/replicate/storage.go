@@ -27,6 +27,8 @@ type storage interface {
 	// flush sends what was collected for several slots. sent are the step's messages so far.
 	flush(sent []replica.Send)
 	tick()
+	// onLoad is called after some records were loaded.
+	onLoad()
 	// dump is Node.Dump.
 	dump(ring.Slot) (more bool)
 
@@ -71,6 +73,7 @@ func (*external) onSide()                                               {}
 func (*external) collect()                                              {}
 func (*external) makeRoom()                                             {}
 func (*external) flush([]replica.Send)                                  {}
+func (*external) onLoad()                                               {}
 func (*external) dump(ring.Slot) bool                                   { return false }
 func (*external) catchingUp() (slots, records int)                      { return 0, 0 }
 func (*external) eachMissed(ring.Slot, func(member.Number, session.ID)) {}

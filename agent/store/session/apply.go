@@ -33,6 +33,10 @@ type Env struct {
 	KeepsResults bool
 	// ExactKeys says that an external store can tell which keys were never renewed: see Header.Exact.
 	ExactKeys bool
+	// MarksLapses says that all members know Header.Lapsed.
+	MarksLapses bool
+	// IsListed says that a deletion list has the id, so that it counts as having a tombstone.
+	IsListed bool
 	// MayCreate allows a write to create the session: the id is new enough.
 	MayCreate bool
 	// After is the version that a new session has to exceed.
@@ -56,6 +60,11 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		}
 	}
 	rec = rec.afterFlush(env.Sides.Flushed)
+	if req.Kind == Delete && rec != nil && rec.Lapsed { // the tombstone may go early, but a logout has to last
+		next := rec.Restamp(Version{env.Gen, rec.Ver + 1})
+		next.Lapsed = false
+		return &Change{Next: next, Full: true}, hasEnded()
+	}
 	if r := cmp.Or(check(rec, req, env), CheckClaim(rec, req, env.Now)); r != nil {
 		return nil, r
 	}
@@ -207,10 +216,10 @@ func check(rec *Record, req *Request, env Env) *Response {
 	switch {
 	case req.Kind == Delete && rec != nil && rec.Expired: // another side may still use it
 		rec = nil
-	case req.Kind == Import && rec != nil && rec.Dead && rec.Origin == Unmarked:
+	case req.Kind == Import && (env.IsListed || rec != nil && rec.Dead && rec.Origin == Unmarked):
 		return Fail(Conflict, "session_ended", "the session has ended or was deleted since, and stays so")
-	case rec != nil && rec.Dead && (!rec.ID.Named() || req.Kind == Delete || req.Kind == Rotate || req.IfMatchAny):
-		return Fail(NotFound, "unknown_session", "the session has ended or was deleted; a new one needs a new id")
+	case env.IsListed, rec != nil && rec.Dead && (!rec.ID.Named() || req.Kind == Delete || req.Kind == Rotate || req.IfMatchAny):
+		return hasEnded()
 	case rec != nil && rec.Dead: // a named id may be used again
 		rec = nil
 	case rec == nil && req.Kind == Rotate, rec == nil && !env.MayCreate && req.Kind != Create && req.Kind != Import:
@@ -235,6 +244,10 @@ func check(rec *Record, req *Request, env Env) *Response {
 		return r
 	}
 	return nil
+}
+
+func hasEnded() *Response {
+	return Fail(NotFound, "unknown_session", "the session has ended or was deleted; a new one needs a new id")
 }
 
 // replay responds to an operation that was done before.

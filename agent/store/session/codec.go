@@ -45,13 +45,14 @@ type Update struct {
 	// Latest is the time until the end of its margin (see Entry.LatestDeadline). Zero stands for the fixed margin of
 	// external stores and of formats before 5. In an external store, any other value stands for Header.Exact.
 	Latest time.Duration
+	Idle   time.Duration // since it was last used
 }
 
 // Times are those of an Update.
-type Times struct{ Age, Left, Latest time.Duration }
+type Times struct{ Age, Left, Latest, Idle time.Duration }
 
 // Times returns the update's times.
-func (u *Update) Times() Times { return Times{u.Age, u.Left, u.Latest} }
+func (u *Update) Times() Times { return Times{u.Age, u.Left, u.Latest, u.Idle} }
 
 // Version returns the new version.
 func (u *Update) Version() Version {
@@ -262,7 +263,7 @@ func appendRecord(b []byte, rec *Record, now int64) []byte {
 	b = binary.AppendUvarint(b, uint64(rec.MaxAge))
 	b = codec.AppendBytes(b, rec.Label())
 	b = codec.AppendBytes(b, rec.Labels().Principal)
-	if b = append(b, codec.Flags(rec.Dead, rec.Expired, rec.Origin != Unmarked)); rec.Origin != Unmarked {
+	if b = append(b, codec.Flags(rec.Dead, rec.Expired, rec.Origin != Unmarked, rec.Lapsed)); rec.Origin != Unmarked {
 		b = appendMarks(b, rec.Marks())
 	}
 	b = codec.AppendBytes(b, rec.Labels().Rotated)
@@ -282,8 +283,8 @@ func readRecord(r *codec.Reader, now int64) *Record {
 	ttl := r.Duration()
 	head.MaxAge = r.Duration()
 	head.setStored(r.String(maxName), r.String(maxName), ttl)
-	flags := r.Flags(3) // before format 4 only the first is set
-	if head.Dead, head.Expired = flags&1 != 0, flags&2 != 0; flags&4 != 0 {
+	flags := r.Flags(4) // before format 4 only the first is set, and before format 7 not the last
+	if head.Dead, head.Expired, head.Lapsed = flags&1 != 0, flags&2 != 0, flags&8 != 0; flags&4 != 0 {
 		head.setMarks(readMarks(r))
 	}
 	l := head.Labels()
@@ -303,7 +304,7 @@ func readRecord(r *codec.Reader, now int64) *Record {
 	for range ops {
 		rec.Ops = append(rec.Ops, readOp(r, now))
 	}
-	if rec.ID == "" || rec.Dead && !rec.Expired && rec.Attrs.living() > 0 || rec.Expired && !rec.Dead {
+	if rec.ID == "" || rec.Dead && !rec.Expired && rec.Attrs.living() > 0 || (rec.Expired || rec.Lapsed) && !rec.Dead {
 		r.Failf("a record without an id, or a tombstone with attributes")
 	}
 	return rec
@@ -311,7 +312,7 @@ func readRecord(r *codec.Reader, now int64) *Record {
 
 // AppendUpdate appends the encoding of u. now is the sender's clock.
 func AppendUpdate(b []byte, u *Update, now int64) []byte {
-	b = appendUpdateHead(b, u.Full != nil, u.Left, u.Age, u.Latest)
+	b = appendUpdateHead(b, u.Full != nil, u.Times())
 	if u.Full != nil {
 		return appendRecord(b, u.Full, now)
 	}
@@ -342,18 +343,21 @@ type UpdateRoom struct {
 	op     Op
 }
 
-func appendUpdateHead(b []byte, full bool, left, age, latest time.Duration) []byte {
-	b = append(b, codec.Flags(full, latest > 0))
-	b = binary.AppendVarint(binary.AppendVarint(b, int64(left)), int64(age))
-	if latest > 0 {
-		b = binary.AppendUvarint(b, uint64(latest))
+func appendUpdateHead(b []byte, full bool, t Times) []byte {
+	b = append(b, codec.Flags(full, t.Latest > 0, t.Idle > 0))
+	b = binary.AppendVarint(binary.AppendVarint(b, int64(t.Left)), int64(t.Age))
+	if t.Latest > 0 {
+		b = binary.AppendUvarint(b, uint64(t.Latest))
+	}
+	if t.Idle > 0 {
+		b = binary.AppendUvarint(b, uint64(t.Idle))
 	}
 	return b
 }
 
 // AppendAsUpdate is AppendUpdate for an update with the entry's full record. It overwrites room.
-func (e *Entry) AppendAsUpdate(b []byte, left, latest time.Duration, now int64, room *Attr) []byte {
-	return appendRecord(appendUpdateHead(b, true, left, time.Duration(now-e.Born), latest), new(e.view(room)), now)
+func (e *Entry) AppendAsUpdate(b []byte, t Times, now int64, room *Attr) []byte {
+	return appendRecord(appendUpdateHead(b, true, t), new(e.view(room)), now)
 }
 
 // ReadUpdate reads what AppendUpdate has written. now is the receiver's clock. The id of an update
@@ -362,10 +366,13 @@ func ReadUpdate(r *codec.Reader, now int64) *Update { return new(UpdateRoom).Rea
 
 // Read is ReadUpdate with this memory for the result.
 func (room *UpdateRoom) Read(r *codec.Reader, now int64) *Update {
-	head, u := r.Flags(2), &room.update // before format 5 only the first is set
+	head, u := r.Flags(3), &room.update // the second is from format 5, the third from format 7
 	u.Left, u.Age = time.Duration(r.Varint()), time.Duration(r.Varint())
 	if head&2 != 0 {
 		u.Latest = r.Duration()
+	}
+	if head&4 != 0 {
+		u.Idle = r.Duration()
 	}
 	if head&1 != 0 {
 		u.Full = readRecord(r, now)

@@ -9,7 +9,7 @@ type Labels struct {
 	Type      keyvalue.Type // of a key's value; empty for other sessions
 	Group     string
 	Principal string
-	Rotated   ID // the new id, if this is the tombstone of a rotation
+	Rotated   ID // the new id, if this is the tombstone of a rotation; flushes and deletion lists also use it
 }
 
 // extras are what few records need, or many share.

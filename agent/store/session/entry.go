@@ -25,10 +25,10 @@ type Entry struct {
 	Used     int64 // when it was last used
 
 	// The methods in margin.go and notes.go explain these.
-	latest, agreed               int64
-	touchRound                   uint32
-	latestQueued                 bool
-	unreported, read, referenced bool
+	latest, agreed   int64
+	touchRound       uint32
+	latestQueued     bool
+	unreported, read bool
 
 	Hinted       bool // acknowledged without the owner or without all copies: waits for its hand-off to the owner
 	withOps      bool // in opLog.entries

@@ -20,7 +20,7 @@ func MergeUpdates(a, b *Update, settled uint64, now time.Time) (m *Update, confl
 	if c := a.Version().Compare(b.Version()); c < 0 || c == 0 && a.Full.Sum() < b.Full.Sum() {
 		hi, lo = b, a
 	}
-	m = &Update{ID: hi.Full.ID, Full: new(*hi.Full), Left: hi.Left, Age: max(a.Age, b.Age)}
+	m = &Update{ID: hi.Full.ID, Full: new(*hi.Full), Left: hi.Left, Age: max(a.Age, b.Age), Idle: min(a.Idle, b.Idle)}
 	switch {
 	case a.Full.Origin != Unmarked || b.Full.Origin != Unmarked:
 		conflicts = m.mergeKey(lo, settled, now)
@@ -84,6 +84,7 @@ func (m *Update) mergeSession(lo *Update) (conflicts int) {
 	case y.Dead == dead:
 		m.Left = max(m.Left, lo.Left)
 	}
+	x.Lapsed = deleted && !x.IsDeletion() && !y.IsDeletion()
 	x.Created, x.Dead, x.Expired = min(x.Created, y.Created), deleted || expired, expired
 	if deleted {
 		x.Attrs = Attrs{}
@@ -212,7 +213,7 @@ func (r *Record) Restamp(v Version) *Record {
 // SameContent reports whether two records have the same attributes and marks. Versions and remembered
 // operations may differ.
 func SameContent(a, b *Record) bool {
-	return a.Dead == b.Dead && a.Expired == b.Expired && a.Marks() == b.Marks() &&
+	return a.Dead == b.Dead && a.Expired == b.Expired && a.Lapsed == b.Lapsed && a.Marks() == b.Marks() &&
 		a.Labels().Rotated == b.Labels().Rotated && a.Attrs.totals() == b.Attrs.totals()
 }
 

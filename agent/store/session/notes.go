@@ -10,16 +10,6 @@ func (e *Entry) NoteRead() { e.read = true }
 // WasRead reports whether it has.
 func (e *Entry) WasRead() bool { return e.read }
 
-// Reference notes that a client has read a key since that took its place in the list by last use: see Table.Oldest.
-// Other sessions move in that list when they are used.
-func (e *Entry) Reference() { e.referenced = e.ID.IsKey() }
-
-// IsReferenced reports whether one has.
-func (e *Entry) IsReferenced() bool { return e.referenced }
-
-// NoteUse sets when the session was last used. Unlike Table.Use, it moves neither its deadline nor its place.
-func (e *Entry) NoteUse(at int64) { e.Used = at }
-
 // SetUnreported says whether this replica has answered for the session, and not told the owner yet.
 func (e *Entry) SetUnreported(unreported bool) { e.unreported = unreported }
 

@@ -11,6 +11,7 @@ import (
 // records, because they travel with them.
 type opLog struct {
 	entries []*Entry // whose records may have operations, in the order in which they are examined
+	removed int      // about how many of them were removed from the table
 	marks   []mark
 }
 
@@ -30,6 +31,16 @@ func (l *opLog) see(s Serial, now int64) {
 
 func (l *opLog) hasPassed(s Serial) bool {
 	return slices.ContainsFunc(l.marks, func(m mark) bool { return m.passes(s) })
+}
+
+// onRemove keeps removed entries, which count for no limit, to an eighth of the list.
+func (l *opLog) onRemove(e *Entry) {
+	if !e.withOps {
+		return
+	}
+	if l.removed++; l.removed > len(l.entries)/8 {
+		l.entries, l.removed = slices.DeleteFunc(l.entries, (*Entry).Removed), 0
+	}
 }
 
 // isAnswered reports whether none of a key's operations is sent again. Records without Marks keep theirs: they go to
@@ -83,7 +94,7 @@ func (t *Table) keepOps(e *Entry, ops []Op) {
 	if e.Removed() || len(ops) == len(e.Ops()) {
 		return
 	}
-	if len(ops) == 0 && e.record.isPlain() {
+	if len(ops) == 0 && !e.Dead && e.record.isPlain() {
 		t.addMemory(e, -int64(e.record.opsMemory()))
 		e.pack()
 		return

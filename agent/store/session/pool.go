@@ -90,30 +90,6 @@ func (t *Table) EachUsage(h ring.Slot, f func(Pool, Usage)) {
 	}
 }
 
-// Oldest returns the least recently used session of a pool in a slot that is not busy, or nil.
-//
-// A read of a key only calls Entry.Reference, which costs nothing. It counts as a use when the key would
-// be the oldest, as in the clock algorithm. After LargeSlot such keys Oldest returns nil, and the next call goes on.
-func (t *Table) Oldest(h ring.Slot, p Pool, now int64, busy func(*Entry) bool) *Entry {
-	for e, left := t.rows.at(t.slots[h].pool(p).oldest), LargeSlot; e != nil && left > 0; {
-		next := t.rows.at(e.newer)
-		switch {
-		case busy(e):
-			e = next
-		case !e.referenced:
-			return e
-		default:
-			left--
-			t.unlink(e)
-			t.link(e)
-			if e.Used = now; next != nil {
-				e = next
-			}
-		}
-	}
-	return nil
-}
-
 // fewKeys of a slot are cheap to list, which leaves out those that have expired a moment ago.
 const fewKeys = 16
 

@@ -165,6 +165,8 @@ type Header struct {
 	NoExpiry bool // a key that lives until it is deleted or evicted, whatever TTL and MaxAge are
 	// Expired says that a tombstone keeps the attributes, since another side may have renewed the session (E8).
 	Expired bool
+	// Lapsed says that nobody has deleted the session of a tombstone: it has expired or was evicted. Keys have Origin instead.
+	Lapsed  bool
 	Origin  Origin // This and the next two, Deleted and Timed are a key's Marks.
 	Renewed bool
 	Apart   bool
@@ -205,9 +207,7 @@ func (r *Record) Sum() uint64 {
 	binary.LittleEndian.PutUint64(b[24:], r.Ver)
 	binary.LittleEndian.PutUint64(b[32:], uint64(r.StoredTTL()))
 	binary.LittleEndian.PutUint64(b[40:], uint64(r.MaxAge))
-	if r.Dead {
-		b[48] = 1
-	}
+	b[48] = codec.Flags(r.Dead, r.Lapsed)
 	binary.LittleEndian.PutUint64(b[56:], r.textSum())
 	if r.Origin == Unmarked && !r.Expired { // as in every release
 		return xxhash.Sum64(b[:64])
@@ -245,11 +245,14 @@ const (
 // Memory returns approximately how many bytes a record takes in a Table.
 func (r *Record) Memory() int {
 	memory := entryMemory + len(r.ID) + r.Size() + r.opsMemory()
-	if !r.isPlain() { // otherwise it is packed soon
-		memory += recordMemory + attrMemory*r.Attrs.Len()
+	// A plain record is packed soon. But nothing frees the operations of a session's tombstone before their time is over.
+	if !r.isPlain() || r.keepsOps() {
+		memory += recordMemory + attrMemory*r.Attrs.Len() + len(r.Labels().Rotated)
 	}
 	return memory
 }
+
+func (r *Record) keepsOps() bool { return r.Dead && r.Origin == Unmarked && len(r.Ops) > 0 }
 
 func (r *Record) opsMemory() int { return opMemory*cap(r.Ops) + r.LargeReplies() }
 

@@ -19,11 +19,9 @@ type slotTable struct {
 	hasFlush  bool        // some pool has had one
 	others    poolTable   // of OtherSessions
 	databases []poolTable // up to the last one in use
+	deletions useList     // see deletions.go
 	ops       opLog
 }
-
-// useList is a list of entries by last use.
-type useList struct{ oldest, newest row }
 
 // Table has the sessions in this member's memory, by slot. It finds the least recently used
 // and the expired ones, and has checksums to compare copies. It is not safe for concurrent
@@ -38,6 +36,8 @@ type Table struct {
 	memory    int64 // of living sessions
 	usage     [Pools]Usage
 	buried    [Pools]int64 // memory of tombstones
+	listed    int64        // the part of it that deletion lists take
+	sampled   uint32       // counts the calls of sample
 	hinted    int
 	seed      maphash.Seed
 	guesses   []cell // memory for Find
@@ -91,7 +91,7 @@ func (t *Table) GetAgain(e *Entry, h ring.Slot, id ID) *Entry {
 
 // Put stores rec as its session's record. age is the time since the session was created,
 // left the time until it expires. A session that is in the table keeps its earlier creation,
-// and its deadline unless left is positive.
+// and its deadline unless left is positive. A living one also keeps its time of last use.
 func (t *Table) Put(h ring.Slot, rec *Record, now int64, age, left time.Duration) *Entry {
 	return t.PutAt(t.Get(h, rec.ID), h, rec, now, age, left)
 }
@@ -99,8 +99,9 @@ func (t *Table) Put(h ring.Slot, rec *Record, now int64, age, left time.Duration
 // PutAt is Put for a session whose entry is e; nil: it has none.
 func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left time.Duration) *Entry {
 	s := &t.slots[h]
+	changesList := e == nil || e.Dead || rec.Dead
 	if e == nil {
-		e = &Entry{slot: h, pool: rec.ID.Pool(), part: PartOf(rec.ID), Born: now - int64(age), Used: now}
+		e = &Entry{slot: h, pool: rec.ID.Pool(), part: PartOf(rec.ID), Born: now - int64(age)}
 		t.rows.add(e)
 		byID := s.indexOf(rec.ID)
 		byID.add(t.hash(rec.ID), e.row)
@@ -111,8 +112,9 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 			e.Deadline = now + int64(left)
 		}
 	} else {
-		t.count(e, -1)
-		t.unlink(e)
+		if t.count(e, -1); changesList {
+			t.unlink(e)
+		}
 		e.Born = min(e.Born, now-int64(age))
 		switch at := now + int64(left); {
 		case left <= 0:
@@ -124,14 +126,14 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 			e.Deadline = max(e.Deadline, at)
 		}
 	}
-	if e.hold(rec); rec.Dead {
+	if e.hold(rec); changesList {
 		e.Used = now
+		t.link(e)
 	}
 	if !e.MayLag() {
 		e.dropMargin()
 	}
 	t.count(e, +1)
-	t.link(e)
 	s.divide(&t.rows)
 	t.logOps(e, now)
 	switch {
@@ -148,15 +150,6 @@ func (t *Table) PutAt(e *Entry, h ring.Slot, rec *Record, now int64, age, left t
 	t.followFlush(e)
 	t.Schedule(e)
 	return e
-}
-
-// Use extends the deadline of a session that is used now.
-func (t *Table) Use(e *Entry, now int64) {
-	if e.Used = now; e.TTL > 0 && !e.Dead {
-		e.Deadline = max(e.Deadline, now+int64(e.TTL))
-	}
-	t.unlink(e)
-	t.link(e)
 }
 
 // Extend moves the deadline to at if that is later.
@@ -200,6 +193,7 @@ func (t *Table) Remove(e *Entry) {
 	s.divide(&t.rows)
 	t.deadlines.remove(e)
 	t.rows.remove(e)
+	s.ops.onRemove(e)
 	t.total--
 	t.followFlush(e)
 }
@@ -234,6 +228,9 @@ func (t *Table) BucketSums(h ring.Slot) [Buckets]uint64 { return t.slots[h].buck
 // Each calls f for the records of a slot until f returns false: tombstones first, then
 // living sessions pool by pool, the least recently used first. f may remove its entry.
 func (t *Table) Each(h ring.Slot, f func(*Entry) bool) {
+	if !t.each(t.slots[h].deletions, f) {
+		return
+	}
 	for _, p := range t.slots[h].pools {
 		if !t.each(p.tombstones, f) {
 			return
@@ -258,28 +255,6 @@ func (t *Table) EachLiving(h ring.Slot, f func(*Entry) bool) {
 	}
 }
 
-// each reports whether f has returned true for all.
-func (t *Table) each(l useList, f func(*Entry) bool) bool {
-	for e := t.rows.at(l.oldest); e != nil; {
-		next := t.rows.at(e.newer)
-		if !f(e) {
-			return false
-		}
-		e = next
-	}
-	return true
-}
-
-// Newest returns the most recently used living session of a slot, or nil.
-func (t *Table) Newest(h ring.Slot) (newest *Entry) {
-	for _, p := range t.slots[h].pools {
-		if e := t.rows.at(p.newest); e != nil && (newest == nil || e.Used > newest.Used) {
-			newest = e
-		}
-	}
-	return newest
-}
-
 // count adds the entry to all sums, or removes it with -1.
 func (t *Table) count(e *Entry, by int) {
 	s, rec := &t.slots[e.slot], e.view(new(Attr))
@@ -299,43 +274,12 @@ func (t *Table) count(e *Entry, by int) {
 
 func (t *Table) addMemory(e *Entry, bytes int64) {
 	if e.Dead {
-		t.buried[e.pool] += bytes
+		if t.buried[e.pool] += bytes; e.IsDeletionList() {
+			t.listed += bytes
+		}
 		return
 	}
 	t.slots[e.slot].pool(e.pool).Memory += bytes
 	t.usage[e.pool].Memory += bytes
 	t.memory += bytes
-}
-
-func (s *slotTable) listOf(e *Entry) *useList {
-	if e.Dead {
-		return &s.pool(e.pool).tombstones
-	}
-	return &s.pool(e.pool).useList
-}
-
-func (t *Table) link(e *Entry) {
-	l := t.slots[e.slot].listOf(e)
-	e.older, e.newer, e.referenced = l.newest, 0, false
-	if l.newest != 0 {
-		t.rows.at(l.newest).newer = e.row
-	} else {
-		l.oldest = e.row
-	}
-	l.newest = e.row
-}
-
-func (t *Table) unlink(e *Entry) {
-	l := t.slots[e.slot].listOf(e)
-	if e.older != 0 {
-		t.rows.at(e.older).newer = e.newer
-	} else {
-		l.oldest = e.newer
-	}
-	if e.newer != 0 {
-		t.rows.at(e.newer).older = e.older
-	} else {
-		l.newest = e.older
-	}
-	e.older, e.newer = 0, 0
 }

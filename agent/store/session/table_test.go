@@ -32,15 +32,18 @@ func (s *shadow) find(h ring.Slot, id ID) int {
 
 func (s *shadow) put(h ring.Slot, rec *Record, now int64, age, left time.Duration) {
 	e := &shadowEntry{slot: h, born: now - int64(age)}
-	lived := false
+	lived, keepsPlace := false, false
 	if i := s.find(h, rec.ID); i >= 0 {
 		e = s.list[i]
 		e.born = min(e.born, now-int64(age))
 		lived = !e.rec.Dead && !rec.Dead && e.rec.TTL == rec.TTL // another TTL sets another end
-		s.list = slices.Delete(s.list, i, i+1)
+		if keepsPlace = !e.rec.Dead && !rec.Dead; !keepsPlace {  // the caller says whether it is a use
+			s.list = slices.Delete(s.list, i, i+1)
+		}
 	}
-	e.rec = rec
-	s.list = append(s.list, e)
+	if e.rec = rec; !keepsPlace {
+		s.list = append(s.list, e)
+	}
 	if left == 0 && rec.Dead {
 		left = s.tomb
 	}

@@ -25,6 +25,7 @@ type CatchUps struct {
 	commits   Commits
 	transfers Transfers
 	touches   Touches
+	uses      Uses
 
 	slots     [ring.Slots]*Learner
 	notBefore [ring.Slots]int64 // when the next one may begin
@@ -61,10 +62,10 @@ type Learner struct {
 func (u *Learner) IsRequested() bool { return u.requested }
 
 // New returns the catch-ups of a member's slots.
-func New(b replica.Base, writes Writes, commits Commits, transfers Transfers, touches Touches) *CatchUps {
+func New(b replica.Base, writes Writes, commits Commits, transfers Transfers, touches Touches, uses Uses) *CatchUps {
 	return &CatchUps{
 		view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step,
-		writes: writes, commits: commits, transfers: transfers, touches: touches,
+		writes: writes, commits: commits, transfers: transfers, touches: touches, uses: uses,
 	}
 }
 
@@ -257,6 +258,7 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 	}
 	u.listed = true
 	theirs := m.ByID()
+	var equal []*session.Entry
 	for _, e := range session.ByUse(c.records.InParts(m.Slot, u.span.Has)) {
 		x := theirs[e.ID]
 		switch {
@@ -265,8 +267,10 @@ func (c *CatchUps) OnListing(from ring.Incarnation, m *message.Listing) {
 			u.largest = max(u.largest, int64(e.Cost()))
 		case !e.Dead && e.Deadline != 0:
 			u.touches = append(u.touches, e.ID) // equal records may have different deadlines
+			equal = append(equal, e)            // and times of last use
 		}
 	}
+	c.uses.Send(from, equal)
 	c.proceed(m.Slot, u)
 }
 

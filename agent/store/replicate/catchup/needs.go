@@ -73,3 +73,8 @@ type Touches interface {
 	PeerAcked(num member.Number, round uint64) bool
 	IsStalled(member.Number, time.Duration) bool
 }
+
+// Uses tells a member when sessions were last used.
+type Uses interface {
+	Send(to ring.Incarnation, entries []*session.Entry)
+}

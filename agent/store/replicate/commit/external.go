@@ -114,7 +114,9 @@ func (s *External) cache(w *Write, x *Change, generation uint64) {
 	x.Entry = s.store.Put(x.Entry, w.Slot, x.Next, t, nil)
 	x.Entry.SetGeneration(generation)
 	x.Entry.RaiseStoredDeadline(x.saved)
-	s.noteUse(w, x, !keepsDeadline)
+	if !keepsDeadline {
+		s.agree(w, x)
+	}
 }
 
 // drop removes a session from memory.

@@ -113,6 +113,9 @@ func (p *pending) timesOf(w *Write, x *Change) session.Times {
 	if x.Entry != nil {
 		t.Age = p.view.Now().Since(x.Entry.Born)
 	}
+	if x.Entry != nil && !x.Entry.Dead && !x.isUse() {
+		t.Idle = p.view.Now().Since(x.Entry.Used)
+	}
 	if x.OfKey && !x.Next.Dead {
 		t.Left = max(t.Left-took, 1) // or a key that is written all the time would live on
 	}
@@ -130,14 +133,9 @@ func (p *pending) sentLeft(x *Change) time.Duration {
 	return x.Left
 }
 
-// noteUse is called when a change has been stored. If all keepers of the session have it, they also have its margin (E4).
-func (p *pending) noteUse(w *Write, x *Change, allHaveIt bool) {
-	if !x.isUse() {
-		return
-	}
-	e := x.Entry
-	if allHaveIt && !e.Dead && e.TTL > 0 {
+// agree is called when all keepers of a session have stored a change. They also have its margin then (E4).
+func (p *pending) agree(w *Write, x *Change) {
+	if e := x.Entry; x.isUse() && !e.Dead && e.TTL > 0 {
 		e.Agree(p.store.EndOfMargin(e, w.began, p.sentLeft(x), x.latest))
 	}
-	e.NoteUse(p.view.Now().Mono)
 }

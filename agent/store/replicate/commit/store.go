@@ -23,9 +23,10 @@ func (r *Replicas) commit(w *Write) {
 		r.noteLived(w, x)
 		delta := r.mergeOtherSide(w, x, w.updates[i])
 		r.put(w, x, delta, isLogged)
-		r.noteUse(w, x, !isPartial)
 		if isPartial {
 			r.store.AddHint(x.Entry, w.began)
+		} else {
+			r.agree(w, x)
 		}
 	}
 	w.Replicas = r.ackedInSync(w)

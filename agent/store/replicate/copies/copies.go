@@ -67,6 +67,9 @@ func (c *Copies) prepare(h ring.Slot, u *session.Update, hinted bool) (x arrival
 	if e != nil && hinted && !c.store.Counts(e) { // a leftover
 		base = nil
 	}
+	if base == nil && hinted && c.records.IsListed(h, u.ID) { // the sender has missed its deletion
+		return x, true
+	}
 	merges := base != nil && mustMerge(base, u, hinted)
 	if !merges && base != nil && has(base, u) {
 		return x, true

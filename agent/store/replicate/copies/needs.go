@@ -17,6 +17,7 @@ type records interface {
 	Get(h ring.Slot, id session.ID) *session.Entry
 	GetAgain(e *session.Entry, h ring.Slot, id session.ID) *session.Entry
 	InParts(h ring.Slot, has func(session.Part) bool) iter.Seq[*session.Entry]
+	IsListed(h ring.Slot, id session.ID) bool
 }
 
 type store interface {

@@ -95,5 +95,8 @@ func (Unlimited) MustWait(_, _ *session.Record) bool { return false }
 // Lacks reports false.
 func (Unlimited) Lacks(_, _ *session.Record) bool { return false }
 
+// LacksForTombstone reports false.
+func (Unlimited) LacksForTombstone(_, _ *session.Record) bool { return false }
+
 // FreeMemory returns the largest number.
 func (Unlimited) FreeMemory() int { return math.MaxInt }

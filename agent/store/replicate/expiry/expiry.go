@@ -22,18 +22,20 @@ type Expiry struct {
 	writes  Writes
 	changes Changes
 	fetches Fetches
+	room    *Room
 
 	removed  map[ring.Slot][]message.Item // tombstones that this tick has removed
 	sweptAt  int64
 	trimNext ring.Slot
+	listing  [ring.Slots]session.ID // the last deletion list that was begun
 	expired  uint64
 }
 
 // New returns the expiry of a member's sessions.
-func New(b replica.Base, writes Writes, changes Changes, fetches Fetches) *Expiry {
+func New(b replica.Base, writes Writes, changes Changes, fetches Fetches, room *Room) *Expiry {
 	return &Expiry{
 		view: b.View, records: b.Store.Records, store: b.Store, absence: &b.Store.Absence, peers: b.Peers, step: b.Step,
-		writes: writes, changes: changes, fetches: fetches,
+		writes: writes, changes: changes, fetches: fetches, room: room,
 	}
 }
 

@@ -1,6 +1,8 @@
 package expiry
 
 import (
+	"time"
+
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -9,16 +11,21 @@ import (
 // What this package may touch of its member, besides reading the replica.View. See replica.Base.
 
 type records interface {
+	DeletionListMemory() int64
 	Each(h ring.Slot, f func(*session.Entry) bool)
+	EachDeletionList(h ring.Slot, f func(*session.Entry) bool)
 	EachExpired(now int64, limit int, f func(*session.Entry) (again int64)) (more bool)
 	EachTombstone(h ring.Slot, p session.Pool, f func(*session.Entry) bool)
 	EachUsage(h ring.Slot, f func(session.Pool, session.Usage))
 	Extend(e *session.Entry, at int64)
 	Get(h ring.Slot, id session.ID) *session.Entry
+	IsListed(h ring.Slot, id session.ID) bool
 	Live(h ring.Slot) int
 	Memory() int64
-	Oldest(h ring.Slot, p session.Pool, now int64, busy func(*session.Entry) bool) *session.Entry
+	Oldest(h ring.Slot, p session.Pool, busy func(*session.Entry) bool) *session.Entry
+	Put(h ring.Slot, rec *session.Record, now int64, age, left time.Duration) *session.Entry
 	Remove(e *session.Entry)
+	SetUse(e *session.Entry, at int64)
 	TombstoneMemory() [session.Pools]int64
 	Total() (live, records int, bytes int64)
 	Usage() [session.Pools]session.Usage
@@ -28,6 +35,8 @@ type store interface {
 	AllPresent() bool
 	Bury(e *session.Entry)
 	Counts(e *session.Entry) bool
+	Gen(h ring.Slot, rec *session.Record) session.Gen
+	IsAway() bool
 	KeepsForAbsent(e *session.Entry) bool
 }
 
@@ -53,7 +62,9 @@ type Writes interface {
 	Expire(*session.Entry) bool
 	// Evict is Expire for a session whose time is not over.
 	Evict(*session.Entry) bool
-	// EachEnding calls f for the sessions whose tombstones these two have begun to write.
+	// List begins to write a deletion list. It reports false if that is not possible now.
+	List(ring.Slot, *session.Record) bool
+	// EachEnding calls f for the sessions whose tombstones these have begun to write.
 	EachEnding(h ring.Slot, f func(session.ID))
 }
 

@@ -73,3 +73,30 @@ func (x *Room) Lacks(rec, next *session.Record) bool {
 	}
 	return owned >= d.MaxCount
 }
+
+// excess returns by how many bytes tombstones exceed their room.
+func (x *Room) excess() int64 {
+	d := &x.view.Defaults
+	if d.TombstoneRoom == 0 || d.MaxMemory == 0 {
+		return 0
+	}
+	taken := Amounts(x.records.TombstoneMemory())
+	return taken.Sum() - max(0, d.MaxMemory-x.records.Memory()) - d.TombstoneRoom
+}
+
+// isOverfull reports whether tombstones take more than Expiry.trim leaves of those that it may remove.
+func (x *Room) isOverfull() bool {
+	room := x.view.Defaults.TombstoneRoom
+	return x.excess() > room+room/4
+}
+
+// LacksForTombstone reports whether a write must be rejected because it brings a new id, for whose tombstone there would be
+// no room (E10). Keys need none, since their tombstones can always go.
+func (x *Room) LacksForTombstone(rec, next *session.Record) bool {
+	isNewID := rec == nil || next.Dead && next.Labels().Rotated != ""
+	if !isNewID || next.ID.IsKey() || !x.isOverfull() {
+		return false
+	}
+	taken := Amounts(x.records.TombstoneMemory())
+	return taken.largest() == session.OtherSessions
+}

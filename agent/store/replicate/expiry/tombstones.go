@@ -37,9 +37,9 @@ func (x *Expiry) remove(e *session.Entry) {
 	x.store.Bury(e)
 }
 
-// sweep removes the tombstones of keys that are settled, and the oldest of those that have no room (E7).
+// sweep removes the tombstones of keys that are settled (E7), and the oldest of those that have no room (E10).
 func (x *Expiry) sweep() {
-	taken, over := x.excess()
+	over := x.room.excess()
 	if over <= 0 && x.view.Now().Since(x.sweptAt) < sweepEvery {
 		return
 	}
@@ -54,8 +54,8 @@ func (x *Expiry) sweep() {
 	if left == 0 {
 		x.sweptAt = 0
 		x.step.TickSoon()
-	} else if left == MaxExpired && over > 0 {
-		x.trim(taken.largest(), over)
+	} else if over := x.room.excess(); over > 0 {
+		x.trim(over)
 	}
 }
 
@@ -79,60 +79,4 @@ func (x *Expiry) removeEach(limit int, isDue func(*session.Entry) bool) (n int) 
 		}
 	}
 	return n
-}
-
-// excess returns the memory of the keys' tombstones, and by how many bytes that exceeds their room.
-func (x *Expiry) excess() (taken Amounts, over int64) {
-	d := &x.view.Defaults
-	if d.TombstoneRoom == 0 || d.MaxMemory == 0 {
-		return taken, 0
-	}
-	taken = x.records.TombstoneMemory()
-	taken[session.OtherSessions] = 0 // issued ids keep theirs
-	return taken, taken.Sum() - max(0, d.MaxMemory-x.records.Memory()) - d.TombstoneRoom
-}
-
-// trim removes the oldest tombstones of a database from each slot in turn, until it has freed this member's
-// share of some bytes. Other owners do so for their slots, unless this member is alone. Tombstones with a
-// result may take as much room again.
-func (x *Expiry) trim(p session.Pool, bytes int64) {
-	for left, before := MaxExpired, 0; left != before && left > 0 && bytes > 0; {
-		before = left
-		for range ring.Slots {
-			h := x.trimNext
-			x.trimNext = (h + 1) % ring.Slots
-			if !x.view.RemovesTombstones(h) {
-				continue
-			}
-			if e := x.oldestTombstone(h, p); e != nil && (bytes > x.view.Defaults.TombstoneRoom || !x.hasResult(e)) {
-				left, bytes = left-1, bytes-e.Memory()*x.trimShare(h)
-				if x.remove(e); bytes <= 0 {
-					return
-				}
-			}
-		}
-	}
-}
-
-func (x *Expiry) trimShare(h ring.Slot) int64 {
-	if !x.view.FollowsTable() {
-		return 1
-	}
-	return copiesOf(x.view, h)
-}
-
-func (x *Expiry) oldestTombstone(h ring.Slot, p session.Pool) (oldest *session.Entry) {
-	x.records.EachTombstone(h, p, func(e *session.Entry) bool {
-		if !x.writes.IsWriting(h, e.ID) {
-			oldest = e
-		}
-		return oldest == nil
-	})
-	return oldest
-}
-
-// hasResult reports whether a record has the result of a write that an agent may send again.
-func (x *Expiry) hasResult(e *session.Entry) bool {
-	ops := e.Ops()
-	return len(ops) > 0 && x.view.Now().Since(ops[len(ops)-1].At) < session.ResultTime
 }

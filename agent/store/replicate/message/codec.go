@@ -45,6 +45,7 @@ const (
 	kindCompareParts
 	kindListingParts
 	kindTouchWithMargins
+	kindLastUses
 )
 
 const maxID = 4 << 10
@@ -107,6 +108,8 @@ func Append(b []byte, m Message, now int64) []byte {
 		return appendTouch(b, m)
 	case *TouchAck:
 		return binary.AppendUvarint(append(b, kindTouchAck), m.Seq)
+	case *LastUses:
+		return appendLastUses(append(b, kindLastUses), m)
 	case *DropRequest:
 		return appendSlotEpochs(append(b, kindDropRequest), m.Slots)
 	case *DropPermit:
@@ -235,6 +238,8 @@ func (d *Decoder) Decode(b []byte, now int64) (Message, error) {
 		m = readTouch(r, true)
 	case kindTouchAck:
 		m = &TouchAck{r.Uvarint()}
+	case kindLastUses:
+		m = readLastUses(r)
 	case kindDropRequest:
 		m = &DropRequest{readSlotEpochs(r)}
 	case kindDropPermit:

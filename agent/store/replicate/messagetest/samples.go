@@ -62,5 +62,7 @@ func Samples(id session.ID) []message.Message {
 		&message.Forward{SlotEpoch: at, Handle: 8, Until: 9, Stamp: 10, Req: &session.Request{Kind: session.Delete, ID: id}},
 		&message.Touch{Seq: 9, Items: []message.TouchItem{{Slot: 5, ID: id, Left: time.Second, Latest: 2 * time.Second}, {Slot: 6, ID: id, Left: time.Second}}},
 		&message.Handoff{SlotEpoch: at, Update: &session.Update{ID: id, Full: rec, Left: time.Second, Latest: 2 * time.Second}},
+		&message.Handoff{SlotEpoch: at, Update: &session.Update{ID: id, Full: rec, Left: time.Second, Idle: 3 * time.Second}},
+		&message.LastUses{Items: []message.LastUse{{Slot: 5, ID: id, Idle: time.Second}}},
 	}
 }

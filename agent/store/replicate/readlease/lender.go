@@ -10,6 +10,7 @@ import (
 type Lender struct {
 	view    *replica.View
 	records records
+	store   store
 	peers   peers
 	step    step
 	loans   *Loans
@@ -20,7 +21,10 @@ type Lender struct {
 
 // NewLender returns the lender of a member.
 func NewLender(b replica.Base, loans *Loans, slots Slots, commits Commits, touches Touches) *Lender {
-	return &Lender{view: b.View, records: b.Store.Records, peers: b.Peers, step: b.Step, loans: loans, slots: slots, commits: commits, touches: touches}
+	return &Lender{
+		view: b.View, records: b.Store.Records, store: b.Store, peers: b.Peers, step: b.Step,
+		loans: loans, slots: slots, commits: commits, touches: touches,
+	}
 }
 
 // OnReport applies the uses that a replica reports, and grants it a lease if it asks for one.
@@ -36,7 +40,7 @@ func (l *Lender) OnReport(from ring.Incarnation, m *message.ReadReport) {
 	x.report = m.Number
 	for _, u := range m.Uses {
 		if e := l.records.Get(u.Slot, u.ID); e != nil && !e.Dead && l.view.IsOpen(u.Slot) {
-			e.Reference()
+			l.store.Reference(e)
 		}
 	}
 	if m.Asked != 0 && l.view.IsLeased() {

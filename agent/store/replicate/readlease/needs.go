@@ -14,6 +14,11 @@ type records interface {
 	BucketSums(h ring.Slot) [session.Buckets]uint64
 	Extend(e *session.Entry, at int64)
 	Get(h ring.Slot, id session.ID) *session.Entry
+	SetUse(e *session.Entry, at int64)
+}
+
+type store interface {
+	Reference(e *session.Entry)
 }
 
 type peers interface {

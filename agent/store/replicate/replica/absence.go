@@ -64,13 +64,11 @@ func (s *Store) Sides(h ring.Slot, e *session.Entry) session.Sides {
 // Bury removes a tombstone, or any record that its owner has discarded.
 func (s *Store) Bury(e *session.Entry) {
 	s.Remove(e)
-	rec, h := &e.Header, e.Slot()
-	if !rec.ID.Named() {
-		return
-	}
-	// A replica may still have it when the name is used again, and would ignore a lower version.
-	if rec.Version().Compare(s.floors[h]) > 0 {
-		s.floors[h] = rec.Version()
+	rec := &e.Header
+	// A replica may still have it when the id is used again, and would ignore a lower version.
+	mayBeUsedAgain := rec.ID.Named() || !rec.IsDeletion() && rec.Dead && s.view.now.Mono < e.Deadline
+	if floor := s.floors[e.Slot()].of(rec.ID); mayBeUsedAgain && rec.Version().Compare(*floor) > 0 {
+		*floor = rec.Version()
 	}
 	if a := &s.Absence; rec.Dead && rec.Origin == session.Deletion && rec.Deleted > a.settled && s.IsAway() {
 		a.forgotten = max(a.forgotten, rec.Deleted)
@@ -83,12 +81,23 @@ func (s *Store) IsOldFlush(rec *session.Record) bool {
 	return rec.IsFlush() && (rec.Deleted <= s.Absence.settled || s.WallTime().Sub(session.TimeOf(rec.Deleted)) >= s.view.Params.Tombstone)
 }
 
-// FirstVersion returns the version that a new session with a named id has to exceed.
-func (s *Store) FirstVersion(h ring.Slot) session.Version {
-	if g := s.Gen(h, nil); g.Compare(s.floors[h].Gen) > 0 {
+// floors are the highest versions of a slot's removed tombstones whose ids may be used again.
+type floors struct{ named, others session.Version }
+
+func (f *floors) of(id session.ID) *session.Version {
+	if id.Named() {
+		return &f.named
+	}
+	return &f.others
+}
+
+// FirstVersion returns the version that a new session has to exceed.
+func (s *Store) FirstVersion(h ring.Slot, id session.ID) session.Version {
+	floor := *s.floors[h].of(id)
+	if g := s.Gen(h, nil); g.Compare(floor.Gen) > 0 {
 		return session.Version{Gen: g}
 	}
-	return s.floors[h]
+	return floor
 }
 
 // Merge merges the full records of two updates; a may be nil.

@@ -23,7 +23,14 @@ func (s *Store) AddHint(e *session.Entry, since int64) {
 		s.SetHinted(e, true)
 		s.hints = append(s.hints, x)
 	}
+	if len(s.hints) > s.hintsKept+s.hintsKept/4+minHints { // the queue keeps removed records in memory
+		s.hints = slices.DeleteFunc(s.hints, func(x Hint) bool { return !x.Hinted })
+		s.hintsKept = len(s.hints)
+	}
 }
+
+// minHints is the length from which the queue of hints is searched for those that are done.
+const minHints = 4096
 
 // SetHinted sets whether a record waits for its hand-off.
 func (s *Store) SetHinted(e *session.Entry, hinted bool) {

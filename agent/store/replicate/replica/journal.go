@@ -40,6 +40,7 @@ const (
 	logHint
 	logDiscards
 	logTouchWithMargin // since format 5
+	logUse             // since format 7
 )
 
 // The flags of a logged put.
@@ -112,11 +113,7 @@ func (s *Store) logStored(e *session.Entry) {
 	if e.Hinted {
 		flags = putHinted
 	}
-	var left, latest time.Duration
-	if e.Deadline != 0 {
-		left, latest = s.TimeLeft(e), s.LatestOf(e)
-	}
-	s.step.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), left, latest, s.view.now.Mono, &s.Journal.room)
+	s.step.out.Log = e.AppendAsUpdate(append(s.appendRecord(logPut, e.Slot()), flags), s.timesOf(e), s.view.now.Mono, &s.Journal.room)
 }
 
 // AppendRecords appends some of a slot's records, as Load reads them. It is called between steps.
@@ -151,6 +148,13 @@ func (s *Store) LogTouch(e *session.Entry) {
 		b = binary.AppendUvarint(b, uint64(latest))
 	}
 	s.step.out.Log = b
+}
+
+// LogUse logs when a session was last used.
+func (s *Store) LogUse(e *session.Entry) {
+	if s.Journal.on {
+		s.step.out.Log = binary.AppendUvarint(codec.AppendBytes(s.appendRecord(logUse, e.Slot()), e.ID), uint64(max(s.view.now.Since(e.Used), 0)))
+	}
 }
 
 // Discards returns the table's Discards that this member has obeyed (E2).
@@ -247,6 +251,11 @@ func (l loader) record(r *codec.Reader) error {
 			l.Records.Extend(e, writtenAt+int64(left))
 			e.RaiseLatest(l.EndOfMargin(e, writtenAt, left, latest))
 		}
+	case logUse:
+		id, idle := message.ReadID(r), r.Duration()
+		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
+			l.RaiseUse(e, writtenAt-int64(idle))
+		}
 	case logRemove:
 		id := message.ReadID(r)
 		if e := l.Records.Get(h, id); r.Err() == nil && e != nil {
@@ -269,7 +278,8 @@ func (l loader) record(r *codec.Reader) error {
 
 func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	var rec *session.Record
-	if e := l.Records.Get(h, u.ID); e != nil {
+	e := l.Records.Get(h, u.ID)
+	if e != nil {
 		rec = e.Record()
 	}
 	next, err := u.ApplyTo(rec, flags&putKeepDead != 0, l.view.now.Mono)
@@ -282,7 +292,7 @@ func (l loader) update(h ring.Slot, flags byte, u *session.Update) error {
 	if left > 0 {
 		left = max(left-l.elapsed, 1)
 	}
-	e := l.Records.Put(h, next, l.view.now.Mono, u.Age+l.elapsed, left)
+	e = l.put(e, h, next, session.Times{Age: u.Age + l.elapsed, Left: left, Idle: u.Idle + l.elapsed})
 	if left == 1 && !next.Dead && e.Deadline == l.view.now.Mono+1 {
 		// It has expired meanwhile. A takeover's margin must count from then, and 0 would mean never.
 		l.Records.SetDeadline(e, cmp.Or(l.view.now.Mono+int64(u.Left-l.elapsed), 1))

@@ -31,6 +31,7 @@ type Params struct {
 	FixedMargin  time.Duration // of deadlines in an external store and in formats before 5; a tenth of the TTL if that is less
 	Repair       time.Duration // between comparisons of a slot's replicas
 	Tombstone    time.Duration // how long a deleted session is remembered
+	Deletion     time.Duration // how long it is at least, if there is no room for that: longer than a request runs
 	Away         time.Duration // absence after which a member removes its old records (E2)
 	NewHolder    time.Duration // how long a slot with two replicas waits before another member gets the third
 	BulkRate     int64         // bytes per second to one peer for catch-up and repair, while requests are slow
@@ -48,7 +49,7 @@ func DefaultParams(ttl time.Duration) Params {
 	return Params{
 		Renew: 200 * time.Millisecond, Resend: 250 * time.Millisecond, OpBudget: 2 * time.Second, Slow: 300 * time.Millisecond,
 		Pause: 600 * time.Millisecond, FixedMargin: 30 * time.Second, Repair: 30 * time.Second,
-		Tombstone: 2*ttl + time.Hour, Away: time.Hour, NewHolder: 10 * time.Second,
+		Tombstone: 2*ttl + time.Hour, Deletion: 15 * time.Minute, Away: time.Hour, NewHolder: 10 * time.Second,
 		BulkRate: 16 << 20, BulkDelay: 10 * time.Millisecond, BulkWindow: 1 << 20, CatchUpSlots: 64, StepRecords: session.LargeSlot, MaxWaiting: 1024, MaxQueue: 64,
 	}
 }
@@ -95,6 +96,8 @@ type Stats struct {
 	EvictedBy        string // the option whose limit evicted the last session
 	EvictedFrom      [session.Pools]uint64
 	OutOfMemory      uint64 // writes rejected because of Defaults.NoEviction
+	TombstonesFull   uint64 // new sessions rejected because tombstones had no room
+	LostSlots        uint64 // that this member has begun without their sessions
 	Degraded         uint64 // writes answered with fewer replicas
 	Repaired         uint64 // records sent again to a replica in sync
 	Filled           uint64 // records that learners have acknowledged

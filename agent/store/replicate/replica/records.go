@@ -20,7 +20,9 @@ type Store struct {
 	loaded     Loaded
 	activeAt   *int64 // nil: not yet
 	hints      []Hint
-	floors     [ring.Slots]session.Version // the highest of a key's tombstone that was removed
+	hintsKept  int              // their number after the last search for those that are done
+	used       []*session.Entry // see TakeUsed
+	floors     [ring.Slots]floors
 	discards   uint32
 	timesAlone uint32 // how often this member has begun to serve alone
 	aloneSince int64  // when it did last
@@ -53,7 +55,7 @@ func (s *Store) Put(e *session.Entry, h ring.Slot, rec *session.Record, t sessio
 	if logDelta {
 		stored := *u
 		*u = *delta
-		u.Left, u.Age, u.Latest = stored.Left, stored.Age, stored.Latest
+		u.Left, u.Age, u.Latest, u.Idle = stored.Left, stored.Age, stored.Latest, stored.Idle
 	}
 	s.LogUpdate(h, e.Hinted, u)
 	e.NoteLogged(s.Journal.last)
@@ -62,9 +64,19 @@ func (s *Store) Put(e *session.Entry, h ring.Slot, rec *session.Record, t sessio
 
 // PutLogged is Put for a record that the log has already.
 func (s *Store) PutLogged(e *session.Entry, h ring.Slot, rec *session.Record, t session.Times) *session.Entry {
-	e = s.Records.PutAt(e, h, rec, s.view.now.Mono, t.Age, t.Left)
+	e = s.put(e, h, rec, t)
 	if t.Left > 0 && e.MayLag() {
 		e.RaiseLatest(s.EndOfMargin(e, s.view.now.Mono, t.Left, t.Latest))
+	}
+	return e
+}
+
+// put stores a record with its deadline, and with its time of last use unless this member knows a later one.
+func (s *Store) put(e *session.Entry, h ring.Slot, rec *session.Record, t session.Times) *session.Entry {
+	isNew, usedAt := e == nil || e.Dead, s.view.now.Mono-int64(t.Idle)
+	e = s.Records.PutAt(e, h, rec, s.view.now.Mono, t.Age, t.Left)
+	if !e.Dead && (usedAt > e.Used || isNew && usedAt < e.Used) {
+		s.Records.SetUse(e, usedAt)
 	}
 	return e
 }
@@ -146,11 +158,19 @@ func (s *Store) FullUpdate(e *session.Entry, rec *session.Record) *session.Updat
 
 // StoredUpdate returns an update with the full record and the time that it has left.
 func (s *Store) StoredUpdate(e *session.Entry) *session.Update {
-	u := &session.Update{ID: e.ID, Full: e.Record(), Age: s.view.now.Since(e.Born)}
+	t := s.timesOf(e)
+	return &session.Update{ID: e.ID, Full: e.Record(), Left: t.Left, Age: t.Age, Latest: t.Latest, Idle: t.Idle}
+}
+
+func (s *Store) timesOf(e *session.Entry) session.Times {
+	t := session.Times{Age: s.view.now.Since(e.Born)}
 	if e.Deadline != 0 {
-		u.Left, u.Latest = s.TimeLeft(e), s.LatestOf(e)
+		t.Left, t.Latest = s.TimeLeft(e), s.LatestOf(e)
 	}
-	return u
+	if !e.Dead && s.sendsUses() {
+		t.Idle = s.view.now.Since(e.Used)
+	}
+	return t
 }
 
 // TimeLeft returns the time until the deadline, at least 1 ns.

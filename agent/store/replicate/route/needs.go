@@ -17,9 +17,11 @@ import (
 
 type records interface {
 	Get(h ring.Slot, id session.ID) *session.Entry
+	Show(h ring.Slot, e *session.Entry, req *session.Request, now int64) *session.Response
 }
 
 type store interface {
+	Reference(e *session.Entry)
 	Stamp() session.Stamp
 }
 

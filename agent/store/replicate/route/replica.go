@@ -72,7 +72,7 @@ func (r *Router) readStale(c *call) *session.Response {
 		return nil
 	}
 	e.NoteRead()
-	e.Reference()
+	r.store.Reference(e)
 	resp := r.show(c, e)
 	resp.Stale = true
 	return resp
@@ -80,7 +80,7 @@ func (r *Router) readStale(c *call) *session.Response {
 
 // show returns the response to a read from this member's entry, which may be nil.
 func (r *Router) show(c *call, e *session.Entry) *session.Response {
-	resp := session.Show(e, c.req, r.view.Now().Mono)
+	resp := r.records.Show(c.slot, e, c.req, r.view.Now().Mono)
 	resp.Owner = r.view.Table().Slots[c.slot].Owner
 	if e != nil {
 		c.after = e.Logged()

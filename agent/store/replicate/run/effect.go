@@ -17,7 +17,7 @@ func (b *batches) commit(x *batch) {
 	ws, o, h := b.writes, x.op, x.op.Slot
 	for _, seen := range x.space.seen {
 		if e := b.records.Get(h, seen.id); e != nil {
-			e.Reference()
+			ws.store.Reference(e)
 		}
 	}
 	own, others, resp := b.changesOf(x)

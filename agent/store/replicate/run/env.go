@@ -2,6 +2,7 @@ package run
 
 import (
 	"github.com/rondel-project/rondel/agent/internal/contain"
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/request"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -32,6 +33,7 @@ func (ws *writes) env(h ring.Slot, id session.ID, stamp uint64, e *session.Entry
 		RepliesCount: !ws.abilities.LargeRecords,
 		LargeKeys:    ws.abilities.LargeRecords && d.LargeKeys,
 		ExactKeys:    ws.view.MarksExactKeys(),
+		MarksLapses:  ws.view.Table().Speaks(member.Protocol7),
 		KeepsResults: ws.committer.IsInDoubt(h, stamp),
 	}
 	env.Sides.Flushed = flushed
@@ -39,11 +41,9 @@ func (ws *writes) env(h ring.Slot, id session.ID, stamp uint64, e *session.Entry
 		env.Read, env.Left = e.WasRead(), ws.store.TimeLeft(e)
 		return env
 	}
-	env.MayCreate = ws.store.MayCreate(h, id)
-	if id.Named() {
-		first := ws.store.FirstVersion(h)
-		env.Gen, env.After = first.Gen, first.Ver
-	}
+	first := ws.store.FirstVersion(h, id)
+	env.Gen, env.After = first.Gen, first.Ver
+	env.MayCreate, env.IsListed = ws.store.MayCreate(h, id), ws.records.IsListed(h, id)
 	return env
 }
 

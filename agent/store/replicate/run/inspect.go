@@ -56,7 +56,7 @@ func (r *Runner) Holds() int { return len(r.holds.batches) }
 // AddStats adds what was counted here.
 func (r *Runner) AddStats(s *replica.Stats) {
 	s.Reads += r.reads
-	s.Joined, s.OutOfMemory = r.joined, r.writes.outOfMemory
+	s.Joined, s.OutOfMemory, s.TombstonesFull = r.joined, r.writes.outOfMemory, r.writes.tombstonesFull
 }
 
 // Longest returns the lengths of the longest queues: of ops that wait for a write or a batch, of a session's next

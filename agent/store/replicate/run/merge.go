@@ -34,7 +34,7 @@ func (r *Runner) startMerge(o *request.Op) {
 	if e != nil && r.store.Counts(e) {
 		mine = r.store.StoredUpdate(e)
 	}
-	if mine == nil && r.mustNotReturn(theirs) || r.store.IsOldFlush(theirs.Full) {
+	if mine == nil && r.mustNotReturn(h, theirs) || r.store.IsOldFlush(theirs.Full) {
 		r.answers.Merged(o)
 		return
 	}
@@ -53,16 +53,16 @@ func (r *Runner) startMerge(o *request.Op) {
 }
 
 // mustNotReturn reports whether a record is dropped if this member has none of its session.
-func (r *Runner) mustNotReturn(u *session.Update) bool {
+func (r *Runner) mustNotReturn(h ring.Slot, u *session.Update) bool {
 	rec := u.Full
 	// This member may have deleted the key, and had no room for its tombstone (E7).
 	mayBeDeleted := r.absence.HasForgotten() && rec.Origin != session.Unmarked && !rec.Dead && !rec.Apart
-	return u.IsExpired() || rec.IsVoid() || mayBeDeleted
+	return u.IsExpired() || rec.IsVoid() || mayBeDeleted || r.records.IsListed(h, u.ID)
 }
 
 // versionAbove returns a version above those of both sides, so that all replicas store the merged record.
 func (r *Runner) versionAbove(h ring.Slot, e *session.Entry, merged, theirs *session.Record) session.Version {
-	base := r.store.FirstVersion(h)
+	base := r.store.FirstVersion(h, theirs.ID)
 	if e != nil {
 		base = session.Version{Gen: r.store.Gen(h, e.Record()), Ver: e.Ver}
 	}

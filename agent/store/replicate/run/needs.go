@@ -19,19 +19,22 @@ type records interface {
 	GetAgain(e *session.Entry, h ring.Slot, id session.ID) *session.Entry
 	HasPassed(h ring.Slot, id session.OpID) bool
 	InParts(h ring.Slot, has func(session.Part) bool) iter.Seq[*session.Entry]
+	IsListed(h ring.Slot, id session.ID) bool
 	NextSpan(h ring.Slot, from session.Part, records int) session.Span
+	Show(h ring.Slot, e *session.Entry, req *session.Request, now int64) *session.Response
 }
 
 type store interface {
 	AddHint(e *session.Entry, since int64)
 	Counts(e *session.Entry) bool
-	FirstVersion(h ring.Slot) session.Version
+	FirstVersion(h ring.Slot, id session.ID) session.Version
 	FullUpdate(e *session.Entry, rec *session.Record) *session.Update
 	Gen(h ring.Slot, rec *session.Record) session.Gen
 	IsAway() bool
 	IsOldFlush(rec *session.Record) bool
 	MayCreate(h ring.Slot, id session.ID) bool
 	Merge(a, b *session.Update) *session.Update
+	Reference(e *session.Entry)
 	Sides(h ring.Slot, e *session.Entry) session.Sides
 	StampAbove(entered, flushed uint64, rec *session.Record) session.Stamp
 	StoredUpdate(e *session.Entry) *session.Update
@@ -54,6 +57,8 @@ type step interface {
 type Room interface {
 	// Lacks reports whether the change must be rejected, since nothing may be evicted for it.
 	Lacks(rec, next *session.Record) bool
+	// LacksForTombstone reports whether it must be rejected, since tombstones that have to stay take all their room.
+	LacksForTombstone(rec, next *session.Record) bool
 	// MustWait reports whether eviction has to catch up first.
 	MustWait(rec, next *session.Record) bool
 	// OnWrite counts a change that is written.

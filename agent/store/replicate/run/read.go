@@ -33,10 +33,10 @@ func (r *Runner) read(o *request.Op) {
 func (r *Runner) show(h ring.Slot, e *session.Entry, req *session.Request) *session.Response {
 	now := r.view.Now().Mono
 	if e == nil || e.Dead {
-		return session.Show(e, req, now)
+		return r.records.Show(h, e, req, now)
 	}
 	e.NoteRead()
-	e.Reference()
+	r.store.Reference(e)
 	switch {
 	case req.Kind == session.Touch && len(req.IfMatch) > 0 && !slices.Contains(req.IfMatch, e.Version()):
 		failure := session.Fail(session.VersionMismatch, "version_mismatch", "the session has changed since the version in If-Match; read it again")
@@ -66,7 +66,7 @@ func (r *Runner) LookUp(x *session.Lookup) {
 			return
 		}
 		e.NoteRead()
-		e.Reference()
+		r.store.Reference(e)
 	}
 	if x.Renewal != nil {
 		if done := r.renewAtOnce(x, e); !done {

@@ -131,6 +131,15 @@ func (r *Runner) Expire(e *session.Entry) bool {
 	return !r.holds.keepsAlive(e.Slot(), e.ID) && r.writes.bury(e, true) != nil
 }
 
+// List begins to write a deletion list. It reports false if that is not possible now.
+func (r *Runner) List(h ring.Slot, list *session.Record) bool {
+	if r.writes.committer.Refusal(h, 0) != nil || r.records.Get(h, list.ID) != nil {
+		return false
+	}
+	r.writes.begin(newWrite(h, nil, nil, &session.Change{Next: list, Full: true}))
+	return true
+}
+
 // Evict is Expire for a session whose time is not over.
 func (r *Runner) Evict(e *session.Entry) bool {
 	return !r.holds.keepsAlive(e.Slot(), e.ID) && !e.IsClaimed(r.view.Now().Mono) && r.writes.bury(e, false) != nil

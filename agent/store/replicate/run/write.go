@@ -149,7 +149,7 @@ func (r *Runner) run(o *request.Op, e *session.Entry, unchanged bool, queue *[]*
 		ws.watches.Void(h, req.ID)
 	}
 	if e != nil && req.Kind == session.Run {
-		e.Reference()
+		r.store.Reference(e)
 	}
 	// If no record carries the result, the owner keeps it for further copies of the op, unless it has it already.
 	isKnown := unchanged || resp.Replay

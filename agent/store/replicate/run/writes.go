@@ -30,13 +30,13 @@ type writes struct {
 	results once.Results
 	since   [ring.Slots]uint64 // the slot epoch before which another member may have owned the slot
 
-	outOfMemory uint64
+	outOfMemory, tombstonesFull uint64
 }
 
 // write is a pending write, with the requests that wait for it.
 type write struct {
 	commit.Write
-	op     *request.Op // nil: the session expires or is evicted
+	op     *request.Op // nil: the session expires or is evicted, or it is a deletion list
 	resp   *session.Response
 	joined []joinedOp   // whose changes are a part of own
 	own    change       // of the op's session
@@ -131,6 +131,9 @@ func (ws *writes) checkRoom(rec, next *session.Record) *session.Response {
 	case ws.room.Lacks(rec, next):
 		ws.outOfMemory++
 		return message.Unavailable(session.CodeOutOfMemory, `session.max_memory or session.max_count is reached, and session.eviction is "noeviction"`)
+	case ws.room.LacksForTombstone(rec, next):
+		ws.tombstonesFull++
+		return message.Unavailable(session.CodeOutOfMemory, "too many sessions were deleted lately to remember further ones; try again later")
 	case creates && next.ID.In(ws.view.Table().Settings.Unsharded) != next.ID:
 		return session.Fail(session.Conflict, "resharded", "redis.unsharded has just changed for this database; try again")
 	}

@@ -85,14 +85,7 @@ func simulate(s scenario) *world {
 	w.heal()
 	w.run(end + 8*sc) // the last tries of clients
 	w.awaitReturn()
-	bad := "never looked"
-	for t := int64(0); t < restAtMost && !w.check.over(); t += 2 * sc {
-		w.raft.undrain()
-		w.run(w.now + 2*sc)
-		if bad = w.check.atRest(); bad == "" {
-			break
-		}
-	}
+	bad := w.rest()
 	if w.check.lost {
 		w.stats["lost"]++
 		return w
@@ -104,6 +97,17 @@ func simulate(s scenario) *world {
 		w.check.final()
 	}
 	return w
+}
+
+// rest lets the cluster come to rest, and returns what keeps it from that, or "".
+func (w *world) rest() string {
+	bad := "never looked"
+	for t := int64(0); t < restAtMost && bad != "" && !w.check.over(); t += 2 * sc {
+		w.raft.undrain()
+		w.run(w.now + 2*sc)
+		bad = w.check.atRest()
+	}
+	return bad
 }
 
 func TestSim(t *testing.T) {

@@ -54,6 +54,7 @@ type scenario struct {
 	syncEverySecond bool          // fsync = "everysec": a power failure loses the last writes
 	replicas        uint8         // beside the owner
 	shortSteps      bool          // slots with a few records count as large
+	tombstoneRoom   int64         // and half as much for sessions; 0: neither has a limit
 	syncSlots       int           // Params.SyncSlots
 	downMax         time.Duration // of the leader (E2)
 	reapAfter       time.Duration // ring.reap_after
@@ -287,7 +288,7 @@ func (h *host) start() {
 	h.gossip.init(h)
 	h.node = replicate.NewNode(replica.Config{
 		ID: h.id, Boot: h.boot, Params: w.params(), External: w.backendID() != [16]byte{}, Seed: w.rng.Uint64(), Run: w.execute, RunBatch: w.runBatch,
-		Defaults: replica.Defaults{TTL: sessionTTL, MaxAge: 12 * time.Hour, MaxSize: 1 << 20},
+		Defaults: replica.Defaults{TTL: sessionTTL, MaxAge: 12 * time.Hour, MaxSize: 1 << 20, MaxMemory: w.tombstoneRoom / 2, TombstoneRoom: w.tombstoneRoom},
 	})
 	if h.disk != nil {
 		h.disk.load()

@@ -14,7 +14,6 @@ import (
 type records interface {
 	Extend(e *session.Entry, at int64)
 	Get(h ring.Slot, id session.ID) *session.Entry
-	Use(e *session.Entry, now int64)
 }
 
 type store interface {
@@ -25,6 +24,7 @@ type store interface {
 	Margin(h *session.Header) time.Duration
 	NoteRenewal(e *session.Entry, deadline int64)
 	TimeLeft(e *session.Entry) time.Duration
+	Use(e *session.Entry, at int64)
 }
 
 type journal interface {

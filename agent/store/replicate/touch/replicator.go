@@ -51,7 +51,7 @@ func newReplicator(b replica.Base, to target) *Replicator {
 // replicas. interval is how often the caller reports uses of one session.
 func (r *Replicator) Touch(e *session.Entry, from int64, interval time.Duration) {
 	r.agree(e)
-	r.records.Use(e, from)
+	r.store.Use(e, from)
 	r.note(e)
 	if e.TTL == 0 {
 		return

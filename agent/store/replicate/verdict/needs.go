@@ -14,6 +14,7 @@ import (
 type records interface {
 	Get(h ring.Slot, id session.ID) *session.Entry
 	GetAgain(e *session.Entry, h ring.Slot, id session.ID) *session.Entry
+	IsListed(h ring.Slot, id session.ID) bool
 }
 
 type store interface {

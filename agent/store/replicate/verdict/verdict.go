@@ -67,6 +67,10 @@ func (j *Judge) decide(h ring.Slot, id session.ID, e *session.Entry, isWrite boo
 		// A member that has saved the slot is about to return. Without it, its users would be logged out (S10).
 		return CannotTell
 
+	case !counts && j.records.IsListed(h, id):
+		// A deletion beats everything that other members may have (E10).
+		return Missing
+
 	// This member has a record that is not a leftover.
 	case counts && !j.mayHaveLostRenewal(e):
 		// Writes of another side are merged later (S3).

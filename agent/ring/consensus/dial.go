@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -62,8 +63,10 @@ func (d directory) address(id raft.ServerID) raft.ServerAddress {
 // dialContexts has a context for each server. When it ends, the connections to that server
 // are closed and attempts to connect end.
 type dialContexts struct {
-	mu   sync.Mutex
-	byID map[member.ID]dialContext
+	mu        sync.Mutex
+	byID      map[member.ID]dialContext
+	addresses map[member.ID]string // that were dialled last
+	hasMoved  bool                 // one of them has changed
 }
 
 type dialContext struct {
@@ -94,6 +97,45 @@ func (n *Node) Reconnect(id member.ID) {
 		c.end()
 		delete(n.dials.byID, id)
 	}
+}
+
+// forgetServers frees the connections to servers that were removed or have moved, each of which has a buffer of 256 KiB.
+// Raft can only close all of its connections, and opens them again when it needs them.
+func (n *Node) forgetServers(servers []raft.Server) {
+	gone, hasMoved := n.dials.takeOutdated(servers)
+	for _, id := range gone {
+		n.Reconnect(id)
+	}
+	if len(gone) > 0 || hasMoved {
+		n.pool.CloseStreams()
+	}
+}
+
+// noteAddress records where a server is dialled.
+func (c *dialContexts) noteAddress(id member.ID, addr string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.addresses == nil {
+		c.addresses = map[member.ID]string{}
+	}
+	if old, ok := c.addresses[id]; ok && old != addr {
+		c.hasMoved = true
+	}
+	c.addresses[id] = addr
+}
+
+// takeOutdated returns the servers that were dialled and are not in a list, and whether one has moved. It forgets both.
+func (c *dialContexts) takeOutdated(servers []raft.Server) (gone []member.ID, hasMoved bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id := range c.addresses {
+		if !slices.ContainsFunc(servers, func(s raft.Server) bool { return member.ID(s.ID) == id }) {
+			gone = append(gone, id)
+			delete(c.addresses, id)
+		}
+	}
+	hasMoved, c.hasMoved = c.hasMoved, false
+	return gone, hasMoved
 }
 
 // isDisconnect reports whether a connection was closed by either end.
@@ -131,6 +173,7 @@ func (s streams) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	if addr == "" {
 		return nil, fmt.Errorf("server %s has left", id)
 	}
+	s.node.dials.noteAddress(member.ID(id), addr)
 	d, ok := s.StreamLayer.(ServerDialer)
 	if !ok {
 		return s.StreamLayer.Dial(raft.ServerAddress(addr), timeout)

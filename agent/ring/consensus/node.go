@@ -43,6 +43,7 @@ type Node struct {
 	calls      atomic.Int32 // that wait for Raft
 
 	dials  dialContexts
+	pool   *raft.NetworkTransport // nil with Config.Transport; only Run uses it
 	quorum *quorum
 
 	closing  sync.Once
@@ -235,7 +236,8 @@ func (n *Node) network() raft.Transport {
 
 		ServerAddressProvider: directory{n},
 	}
-	return raft.NewNetworkTransportWithConfig(cfg)
+	n.pool = raft.NewNetworkTransportWithConfig(cfg)
+	return n.pool
 }
 
 // watch returns when Raft has to end, or when it is to begin again.
@@ -262,6 +264,7 @@ func (n *Node) watch(ctx context.Context, r *raft.Raft) (*recovery, error) {
 			if r.State() == raft.Shutdown {
 				return nil, ErrRemoved
 			}
+			n.forgetServers(r.GetConfiguration().Configuration().Servers)
 		}
 	}
 }

@@ -3,7 +3,7 @@ version: "2"
 run:
   allow-serial-runners: true
   relative-path-mode: wd
-  build-tags: [apps, chaos, releases]
+  build-tags: [apps, chaos, floods, releases]
 linters:
   # The standard set, without what `make vet staticcheck` checks in all files.
   default: standard

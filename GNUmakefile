@@ -70,6 +70,10 @@ test-releases: setup ## run the tests of upgrades, also those that build the old
 test-machines: setup ## run the long tests that replace 20 machines, block ports and fill disks (as root); TESTS, COUNT
 	@$(GOTEST) -timeout 30m -tags chaos ./agent/e2e/machines
 
+.PHONY: test-floods
+test-floods: setup ## flood agents in control groups of 256 MiB, beside active users (as root); TESTS, COUNT
+	@$(GOTEST) -timeout 40m -tags floods ./agent/e2e/floods
+
 test-all: ## run all checks and test suites; as root it installs packages and creates the user rondel-ci
 	@bash .ci/run all
 
@@ -241,7 +245,7 @@ fmt:
 vet staticcheck golangci-lint: export GOGC ?= 400
 
 # The tags of tests that only some targets run; .golangci.yml has the same list.
-TAGS := apps,chaos,releases
+TAGS := apps,chaos,floods,releases
 
 vet:
 	$(GO) vet -tags $(TAGS) ./...

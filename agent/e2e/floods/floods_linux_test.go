@@ -1,0 +1,112 @@
+//go:build floods
+
+// Package floods tests that no client can run the cluster out of memory. It starts real agents in control groups of
+// 256 MiB, and runs each kind of flood past its limit beside active users. `make test-floods` runs it, as root.
+package floods
+
+import (
+	"os"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondel-project/rondel/internal/releasetest"
+)
+
+const evicted = "rondel_sessions_evicted_total"
+
+// deleteSome returns the ids of some deleted sessions.
+func (s *site) deleteSome() (ids []string) {
+	for range 200 {
+		id, err := s.logOut(s.t.Context())
+		must(s.t, err)
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// during waits for some time, while no agent may end.
+func (s *site) during(what string, d time.Duration) {
+	s.t.Helper()
+	end := time.Now().Add(d)
+	s.until(what, func() bool { return time.Now().After(end) })
+}
+
+func TestFloods_eachAndAllTogether(t *testing.T) {
+	s := newSite(t, program, "")
+	checkUsers := s.startUsers()
+	deleted := s.deleteSome()
+
+	stop := s.crawl()
+	s.rises(evicted, 100_000) // their tombstones take more than their share
+	before := s.rises(evicted, 50_000)
+	if after := s.rises(evicted, 100_000); after > before+before/8 {
+		t.Errorf("memory has not levelled off: %d MiB, and then %d MiB", before, after)
+	}
+	s.warns("session.max_memory")
+	stop()
+
+	var logouts atomic.Int64
+	stop = s.logOutMany(&logouts)
+	s.until("the tombstones of logouts take more than their share", func() bool { return logouts.Load() > 100_000 })
+	stop()
+	s.staysDeleted(deleted)
+
+	stopKeys := s.writeKeys()
+	stopSubscribers := s.stallSubscribers()
+	s.reaches("redis_memory", 100, "Closed Redis clients")
+	stopSubscribers()
+	stop = s.stallHeads()
+	s.reaches("memory", 3, "Memory was nearly used up")
+	stop()
+	stop = s.stallDownloads()
+	s.reaches("memory", 1, "Memory was nearly used up")
+	stop()
+	checkUsers()
+
+	stops := []func(){stopKeys, s.crawl(), s.stallSubscribers(), s.stallAPI(), s.stallHeads()}
+	s.during("all floods run", 15*time.Second)
+	s.kill(s.all[2])
+	s.during("an agent is away", 15*time.Second)
+	s.refill()
+	s.during("all floods go on", 15*time.Second)
+	for _, stop := range stops {
+		stop()
+	}
+	checkUsers()
+	s.staysDeleted(deleted)
+}
+
+// The previous release keeps all tombstones, until it is killed for them.
+func TestFloods_startFromTheLogOfThePreviousRelease(t *testing.T) {
+	old := releasetest.Binary(t, "e4bf5682")
+	s := newSite(t, old, `session { durability = "disk" }`)
+	deleted := s.deleteSome()
+	var logouts atomic.Int64
+	stops := []func(){s.crawl(), s.logOutMany(&logouts)}
+	for end := time.Now().Add(4 * patience); len(s.all.PIDs()) == len(s.all); time.Sleep(time.Second) {
+		if time.Now().After(end) {
+			t.Fatal("the previous release survives the flood, so it does not write the log that this test is about")
+		}
+	}
+	for _, stop := range stops {
+		stop()
+	}
+	t.Logf("an agent was killed after %d logouts", logouts.Load())
+	for range 2 { // the second time from the log of this version
+		for _, a := range s.all {
+			if a.Alive() {
+				must(t, a.Run.End(t.Context(), os.Kill))
+			}
+			if i := slices.Index(a.Args, old); i >= 0 {
+				a.Args[i] = program
+			}
+		}
+		must(t, s.all.Start(t.Context()))
+		s.staysDeleted(deleted)
+		stop := s.crawl()
+		s.rises(evicted, 30_000)
+		stop()
+	}
+}

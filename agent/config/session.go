@@ -107,7 +107,7 @@ func (s Session) Memory(machine int64) int64 {
 	return n
 }
 
-// What an agent needs beside its sessions: baseMemory, an eighth of all memory for the tombstones of evicted keys,
+// What an agent needs beside its sessions: baseMemory, an eighth of all memory for tombstones and clients,
 // and a quarter more or leastGarbage for garbage.
 const (
 	baseMemory   = 48 << 20

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/rondel-project/rondel/agent/catalog/load"
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
 	"github.com/rondel-project/rondel/agent/telemetry"
 )
@@ -21,6 +22,14 @@ func (f *Frontend) Load() load.Counts {
 	out.Errors, out.Busy = f.metrics.Outcomes()
 	return out
 }
+
+// AddLimits adds how often the proxy has lacked connections or memory.
+func (f *Frontend) AddLimits(to membudget.Reached) {
+	to[membudget.ProxyConnectionsLimit], to[membudget.MemoryLimit] = f.proxy.Connections().Waits, f.proxy.Shortages()
+}
+
+// IsFull reports whether new visitors wait because the proxy has as many connections as it may.
+func (f *Frontend) IsFull() bool { return f.proxy.Connections().IsFull }
 
 // AddMetrics adds what the frontend counts itself.
 func (f *Frontend) AddMetrics(s *telemetry.Sources) {

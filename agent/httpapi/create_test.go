@@ -71,15 +71,15 @@ func TestCreations_expireAndAreLimited(t *testing.T) {
 	req := func(n int) *session.Request {
 		return &session.Request{Op: session.OpID{byte(n), byte(n >> 8), byte(n >> 16), 1}, ID: session.ID(fmt.Sprint(n))}
 	}
-	for n := range maxCreations + 10 {
+	for n := range maxCreations() + 10 {
 		if e := c.find(req(n), now); e.id != req(n).ID {
 			t.Fatal("a new key belongs to another creation")
 		}
 	}
-	if len(c.byKey) != maxCreations || len(c.order) != maxCreations {
-		t.Errorf("%d and %d creations, want %d", len(c.byKey), len(c.order), maxCreations)
+	if len(c.byKey) != maxCreations() || len(c.order) != maxCreations() {
+		t.Errorf("%d and %d creations, want %d", len(c.byKey), len(c.order), maxCreations())
 	}
-	again := req(maxCreations)
+	again := req(maxCreations())
 	again.ID = "other"
 	if e := c.find(again, now.Add(creationTime)); e.id == again.ID {
 		t.Error("a key was forgotten too early")

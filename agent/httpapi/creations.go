@@ -4,15 +4,16 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/api"
 )
 
-// How long and how many creations are remembered.
-const (
-	creationTime = time.Minute
-	maxCreations = 1 << 16
-)
+// creationTime is how long a creation is remembered.
+const creationTime = time.Minute
+
+// maxCreations is how many are remembered. Each takes about 256 bytes.
+func maxCreations() int { return membudget.IdempotencyKeys.Count(256) }
 
 // creations remembers the ids of creations by Idempotency-Key: until the session exists, no
 // owner could do that. All requests with one key create under one id, so the owner sees that
@@ -48,7 +49,7 @@ func (c *creations) find(req *session.Request, now time.Time) *creation {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	expired := 0
-	for expired < len(c.order) && (now.Sub(c.order[expired].started) > creationTime || len(c.order)-expired >= maxCreations) {
+	for expired < len(c.order) && (now.Sub(c.order[expired].started) > creationTime || len(c.order)-expired >= maxCreations()) {
 		delete(c.byKey, c.order[expired].key)
 		c.order[expired] = nil
 		expired++

@@ -17,7 +17,6 @@ import (
 	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
 	"github.com/rondel-project/rondel/agent/httpapi/overview"
 	"github.com/rondel-project/rondel/agent/internal/contain"
-	"github.com/rondel-project/rondel/agent/internal/descriptors"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/api"
@@ -96,7 +95,7 @@ func New(o Options) *Server {
 		o:          o,
 		creations:  newCreations(),
 		balances:   balances{recent: map[string]balance{}},
-		maxWaiting: descriptors.API() / 2,
+		maxWaiting: dispatch.MaxConnections() / 2,
 
 		explanations: clientLimits{rate: 5, burst: 20}, // a second, at once
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondel-project/rondel/agent/internal/beat"
 	"github.com/rondel-project/rondel/agent/internal/endpoint"
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/mesh/member"
@@ -338,6 +339,9 @@ func (p *Proxy) Listen(list ...net.Listener) { p.server.Listeners.Listen(list...
 // Connections returns the counts of client connections.
 func (p *Proxy) Connections() listener.Connections { return p.server.Listeners.Connections() }
 
+// Shortages returns how often the process was about to run out of memory.
+func (p *Proxy) Shortages() uint64 { return p.server.Shortages() }
+
 // Requests returns how many requests have come by each version of HTTP.
 func (p *Proxy) Requests() map[string]uint64 { return p.server.Requests() }
 
@@ -355,6 +359,7 @@ func (p *Proxy) Run(ctx context.Context, listeners ...net.Listener) error {
 	serving, stopped := context.WithCancel(context.WithoutCancel(ctx)) // members also fail while requests finish
 	sweeper.Go(func() { p.sweep(serving) })
 	sweeper.Go(func() { p.files.Disk.Run(ctx) })
+	defer membudget.Watch(p.server.Relieve)()
 	err := p.server.Run(ctx)
 	cancel()
 	stopped()

@@ -123,12 +123,21 @@ func (p *Proxy) configureLocked(cfg route.Config) {
 		targets := rt.Targets(p.self, self)
 		g.routes, own[n] = append(g.routes, rt), targets.Host()
 	}
+	g.shareRateLimits()
 	g.index()
 	g.table = route.NewTable(g.cfg.Routes, own)
 	g.table.Compile()
 	p.routing = g
 	for name := range p.services {
 		p.forgetUnusedLocked(name)
+	}
+}
+
+// shareRateLimits divides the memory for rate limits among the routes that have one.
+func (g *routing) shareRateLimits() {
+	limited := slices.DeleteFunc(slices.Clone(g.routes), func(rt *routeEntry) bool { return rt.limiter == nil })
+	for _, rt := range limited {
+		rt.limiter.ShareMemory(len(limited))
 	}
 }
 

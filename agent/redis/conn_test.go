@@ -148,7 +148,7 @@ func TestConn_tooManyLargeCommands(t *testing.T) {
 	carriers(t, func(t *testing.T, carrier func(*Options)) {
 		o := &owner{hold: true}
 		s, addr := serve(t, o, carrier)
-		s.large.Store(maxLarge)
+		s.large.Store(maxLarge())
 		c := dial(t, addr)
 		c.send(encode("GET", "a"))
 		await(t, func() bool { return o.keys() == "a" })

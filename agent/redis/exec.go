@@ -65,7 +65,7 @@ const largeTransaction = 256 << 10
 // admitExecution reports whether a transaction with so much memory may run. If so, endExecution must follow.
 func (s *Server) admitExecution(memory int) bool {
 	if n := int64(memory); memory > largeTransaction {
-		if all := s.running.Add(n); all > maxLarge/2 && all > n {
+		if all := s.running.Add(n); all > maxLarge()/2 && all > n {
 			s.running.Add(-n)
 			return false
 		}

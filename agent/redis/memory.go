@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/redis/resp"
 	"github.com/rondel-project/rondel/agent/store/session"
 	"github.com/rondel-project/rondel/agent/store/session/keyvalue"
@@ -18,7 +18,7 @@ import (
 
 // maxLarge bounds the memory that all connections hold for their clients: commands that arrive, wait or run,
 // transactions, watched keys, subscriptions, and replies and messages that are not sent yet.
-const maxLarge = 256 << 20
+func maxLarge() int64 { return membudget.RedisClients.Bytes() }
 
 // About the bytes that things take beside their text.
 const (
@@ -48,8 +48,8 @@ const farewellTime = 100 * time.Millisecond
 
 var (
 	errNoMemory = errors.New("too many large commands are arriving at the same time; try again")
-	errHoarding = fmt.Errorf("the Redis clients of this agent hold more than %d MiB, and this connection has held the most: "+
-		"read replies, and keep transactions small", maxLarge>>20)
+	errHoarding = errors.New("the Redis clients of this agent hold more than their share of its memory, and this connection has held the most: " +
+		"read replies, and keep transactions small")
 )
 
 // holding is a connection's share of maxLarge.
@@ -76,7 +76,7 @@ func (c *Conn) hold(bytes int64) {
 	if before := held - bytes; before == 0 || held > 0 && held <= before/2 {
 		c.renew()
 	}
-	if c.s.large.Add(bytes) > maxLarge && bytes > 0 {
+	if c.s.large.Add(bytes) > maxLarge() && bytes > 0 {
 		c.s.makeRoom()
 	}
 }
@@ -169,7 +169,7 @@ func dropped() *session.Response {
 func (s *Server) makeRoom() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	excess := s.large.Load() - maxLarge
+	excess := s.large.Load() - maxLarge()
 	if excess <= 0 {
 		return
 	}
@@ -193,11 +193,12 @@ func (s *Server) makeRoom() {
 	for ; excess > 0 && len(holders) > 0; holders = holders[1:] {
 		h := holders[0]
 		excess, s.garbage = excess-h.bytes, s.garbage+h.bytes
+		s.hoarders.Add(1)
 		h.evict(errHoarding)
 		h.releaseAll()
 	}
 	// Go would let the garbage grow as large as all that is held, and more while the CPUs are busy.
-	if s.garbage > maxLarge/8 && s.collecting.CompareAndSwap(false, true) {
+	if s.garbage > maxLarge()/8 && s.collecting.CompareAndSwap(false, true) {
 		s.garbage = 0
 		go func() {
 			defer s.collecting.Store(false)

@@ -44,7 +44,7 @@ func TestMemory_evictsTheHoarder(t *testing.T) {
 			hoarder.skip(h.replies)
 			await(t, func() bool { return p.large.Load() >= 3<<20 })
 			p.backdate()
-			const others = maxLarge - 3<<20
+			others := maxLarge() - 3<<20
 			p.large.Add(others)
 			innocent.send(encode("SET", "other", mebibyte[:200_000]))
 			innocent.want("+OK\r\n")
@@ -89,7 +89,7 @@ func TestMemory_boundsRunningTransactions(t *testing.T) {
 	t.Parallel()
 	o := &owner{}
 	s, addr := serve(t, o)
-	s.running.Store(maxLarge / 2)
+	s.running.Store(maxLarge() / 2)
 	c := dial(t, addr)
 	c.send("MULTI\n" + withKeys("DEL", "", 2000) + "EXEC\nMULTI\nINCR a\nEXEC\n")
 	c.want("+OK\r\n+QUEUED\r\n-EXECABORT too many large transactions run at this agent; try again\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n")
@@ -132,7 +132,7 @@ func TestSubscriber_sharesLargeMessages(t *testing.T) {
 		c.skip(6)
 		all = append(all, c)
 	}
-	s.large.Add(maxLarge - 12<<20)
+	s.large.Add(maxLarge() - 12<<20)
 	c := dial(t, addr)
 	c.send(encode("PUBLISH", "news", mebibyte))
 	c.want(":20\r\n")

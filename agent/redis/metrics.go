@@ -3,6 +3,7 @@ package redis
 import (
 	"strconv"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/telemetry"
 )
 
@@ -33,6 +34,13 @@ func (s *Server) AddMetrics(to *telemetry.Sources) {
 	}
 	to.RedisCommands, to.RedisRepeated = s.commands.Load, s.repeated.Load
 	to.RedisMerged, to.RedisOverwritten = s.merged.Load, s.overwritten.Load
+}
+
+// AddLimits adds how many clients were turned away or closed.
+func (s *Server) AddLimits(to membudget.Reached) {
+	if s != nil {
+		to[membudget.RedisConnectionsLimit], to[membudget.RedisMemoryLimit] = s.refused.Load(), s.hoarders.Load()
+	}
 }
 
 // AddWarnings adds how often commands were rejected, by a description of their kind.

@@ -2,8 +2,11 @@ package redis
 
 import (
 	"errors"
+	"net"
 	"net/netip"
 	"slices"
+
+	"github.com/rondel-project/rondel/agent/internal/descriptors"
 )
 
 // maxStrangers bounds the connections that have not given their password yet. A TLS handshake can take 100 KiB.
@@ -57,8 +60,9 @@ func (s *Server) evictStranger() bool {
 }
 
 // admit reports whether there is room for another connection. Strangers cannot keep clients with a password out.
-func (s *Server) admit(limit int) bool {
+func (s *Server) admit(nc net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return limit == 0 || len(s.conns) < limit || s.evictStranger()
+	limit := int(s.limit.Load())
+	return (limit == 0 || len(s.conns) < limit) && descriptors.AdmitsRedis(nc) || s.evictStranger()
 }

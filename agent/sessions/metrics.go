@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/replica"
 	"github.com/rondel-project/rondel/agent/store/session"
@@ -37,7 +38,7 @@ func (s *Sessions) AddStats(stats map[string]map[string]string) {
 	stats["store"] = s.diskStats()
 }
 
-// AddWarnings adds how often a lack of memory has cost data, by a description of the loss.
+// AddWarnings adds how often a lack of memory or a crash has cost data, by a description of the loss.
 func (s *Sessions) AddWarnings(counts map[string]uint64) {
 	const advice = ": session.max_memory or session.max_count was reached. Raise the limit, or store less"
 	f := s.Figures()
@@ -49,6 +50,15 @@ func (s *Sessions) AddWarnings(counts map[string]uint64) {
 	if f.OutOfMemory > 0 {
 		counts["Rejected writes"+advice] = f.OutOfMemory
 	}
+	if f.LostSlots > 0 {
+		counts["Lost the sessions of a slot, since all members with a copy ended without saving it"] = f.LostSlots
+	}
+}
+
+// AddLimits adds how many sessions were evicted or rejected for lack of memory.
+func (s *Sessions) AddLimits(to membudget.Reached) {
+	f := s.Figures()
+	to[membudget.SessionMemoryLimit], to[membudget.TombstoneLimit] = f.Evicted+f.OutOfMemory, f.TombstonesFull
 }
 
 // AddMetrics adds what the engine, its store and its transport count themselves.
@@ -61,6 +71,7 @@ func (s *Sessions) AddMetrics(to *telemetry.Sources) {
 	to.Takeovers = func() uint64 { return s.Figures().Takeovers }
 	to.Expired = func() uint64 { return s.Figures().Expired }
 	to.Evicted = func() uint64 { return s.Figures().Evicted }
+	to.LostSlots = func() uint64 { return s.Figures().LostSlots }
 	to.Degraded = func() uint64 { return s.Figures().Degraded }
 	to.ReplicaReads = func() uint64 { return s.Figures().ReplicaReads }
 	to.Repaired = func() uint64 { return s.Figures().Repaired }

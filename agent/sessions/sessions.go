@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/catalog/load"
 	"github.com/rondel-project/rondel/agent/config"
 	"github.com/rondel-project/rondel/agent/datadir"
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/mesh/rpc"
 	"github.com/rondel-project/rondel/agent/mesh/wire"
 	"github.com/rondel-project/rondel/agent/ring"
@@ -101,7 +102,7 @@ func defaults(cfg config.Runtime) replica.Defaults {
 	return replica.Defaults{
 		TTL: s.TTL, MaxAge: s.MaxAge, MaxSize: int(s.MaxSize), MaxCount: s.MaxCount, MaxMemory: s.Memory(load.Memory()),
 		LargeKeys:     cfg.LargeKeys(),
-		TombstoneRoom: load.Memory() / 8,
+		TombstoneRoom: membudget.Tombstones.Bytes(),
 		NoEviction:    s.Eviction == "noeviction",
 	}
 }

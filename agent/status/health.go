@@ -117,8 +117,9 @@ func (s *Status) shortSlots(t *ring.Table) int {
 	return count.slots
 }
 
-// AddMetrics adds the result of each check.
+// AddMetrics adds the result of each check, and the limits that were reached.
 func (s *Status) AddMetrics(to *telemetry.Sources) {
+	to.Limits = s.reached
 	to.Checks = func() (out []telemetry.Health) {
 		v := s.Verdict()
 		for _, check := range verdict.Checks() {

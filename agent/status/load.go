@@ -34,6 +34,7 @@ func (s *Status) Run(ctx context.Context) error {
 			counts := map[string]uint64{}
 			s.Sessions.AddWarnings(counts)
 			s.Redis.AddWarnings(counts)
+			s.addLimitWarnings(counts)
 			r.Warnings = append(warned.update(counts, time.Now()), s.tokenWarnings(&tokens, published.Warnings)...)
 			r.Warnings, r.Outcomes = append(r.Warnings, s.clockWarning()...), s.Frontend.SampleOutcomes()
 			r.Warnings = append(r.Warnings, s.roomWarning()...)

@@ -77,6 +77,9 @@ func (s *Status) unserving(backendProblem string) []string {
 			return []string{why}
 		}
 	}
+	if s.Frontend.IsFull() {
+		return []string{"new visitors wait: the proxy has reached proxy.limits.connections"}
+	}
 	return s.Frontend.Problems()
 }
 

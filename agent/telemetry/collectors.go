@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 )
 
 // gauge adds a figure that may rise and fall, unless there is no function for it.
@@ -147,6 +149,21 @@ func (c *histograms) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc }
 func (c *histograms) Collect(ch chan<- prometheus.Metric) {
 	for label, h := range c.read() {
 		ch <- prometheus.MustNewConstHistogram(c.desc, h.Count, h.Sum.Seconds(), h.Below, label)
+	}
+}
+
+// limits is a counter for each limit that clients can meet.
+type limits func() membudget.Reached
+
+var limitsDesc = prometheus.NewDesc("rondel_limit_reached_total", "How often a limit of memory or connections has affected clients.", []string{"limit"}, nil)
+
+// Describe implements prometheus.Collector.
+func (limits) Describe(ch chan<- *prometheus.Desc) { ch <- limitsDesc }
+
+// Collect implements prometheus.Collector.
+func (read limits) Collect(ch chan<- prometheus.Metric) {
+	for limit, n := range read() {
+		ch <- prometheus.MustNewConstMetric(limitsDesc, prometheus.CounterValue, float64(n), string(limit))
 	}
 }
 

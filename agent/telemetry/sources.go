@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 )
 
 // Sources are figures that other parts keep. The functions are called when metrics are
@@ -19,6 +21,7 @@ type Sources struct {
 	Takeovers      func() uint64
 	Expired        func() uint64
 	Evicted        func() uint64
+	LostSlots      func() uint64
 	Degraded       func() uint64
 	ReplicaReads   func() uint64
 	Repaired       func() uint64
@@ -52,6 +55,8 @@ type Sources struct {
 	RaftTerm, RaftIndex          func() uint64
 	// Checks returns the result of each check of the health evaluation.
 	Checks func() []Health
+	// Limits returns how often each was reached.
+	Limits func() membudget.Reached
 	// Faults returns the subjects whose users get too many errors.
 	Faults func() []Fault
 	// GossipHealth is memberlist's score: 0 is healthy, more means slower responses.
@@ -128,6 +133,7 @@ func (l *collectorList) addSessions(s *Sources) {
 	l.total("rondel_slot_takeovers_total", "Slots that this agent has taken over.", s.Takeovers)
 	l.total("rondel_sessions_expired_total", "Sessions of this agent that expired.", s.Expired)
 	l.total("rondel_sessions_evicted_total", "Sessions that were evicted because session.max_count or session.max_memory was reached.", s.Evicted)
+	l.total("rondel_slots_lost_total", "Slots that this agent has begun empty, since all members with a copy had ended without saving it.", s.LostSlots)
 	l.total("rondel_session_degraded_writes_total", "Writes that were acknowledged before all copies had them.", s.Degraded)
 	l.total("rondel_session_replica_reads_total", "Reads that this agent answered from its replica.", s.ReplicaReads)
 	l.total("rondel_session_repaired_total", "Records that were sent again because a copy lacked them.", s.Repaired)
@@ -143,6 +149,9 @@ func (l *collectorList) addCluster(s *Sources) {
 	l.health("rondel_member_up", "1 while the member responds to gossip, 0 while it has failed.", s.MemberHealth, "member")
 	l.health("rondel_instance_healthy", "1 while the instance passes its checks, else 0. Absent during maintenance.", s.InstanceHealth, "service", "id", "member")
 	l.faults(s.Faults)
+	if s.Limits != nil {
+		*l = append(*l, limits(s.Limits))
+	}
 	if s.VirtualIPs != nil {
 		*l = append(*l, newVirtualIPs(s.VirtualIPs))
 	}

@@ -88,9 +88,11 @@ func (c *collector) limitMemory() {
 }
 
 // limitFor returns GOMEMLIMIT. overhead is what Go needs beside the objects, such as stacks. The limit rises with
-// a live heap that comes near it, since Go would otherwise collect all the time.
+// a live heap that comes near it, since Go would otherwise collect all the time. But that is better than being killed,
+// so garbage gets less room near the end of the memory.
 func limitFor(memory, live, overhead uint64) uint64 {
-	return max(memory-min(reserve, memory/16*11), overhead+live+max(live/4, maxGarbage))
+	roomy := max(memory-min(reserve, memory/16*11), overhead+live+max(live/4, maxGarbage))
+	return min(roomy, max(memory-min(reserve, memory/4), overhead+live+max(live/16, maxGarbage/4)))
 }
 
 // percentFor returns GOGC after so many bytes were allocated in a time. scan are the bytes that a collection

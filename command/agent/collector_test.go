@@ -42,6 +42,8 @@ func TestCollectorLimit(t *testing.T) {
 		{"a burst on a small machine", 2048, 400, 40, 640},
 		{"sessions at their default limit may double", 4096, 1024, 100, 2688},
 		{"more is live than the limit", 2048, 1000, 50, 1300},
+		{"little is left", 256, 140, 30, 192},
+		{"nothing is left", 256, 160, 40, 210},
 		{"a tiny machine", 128, 30, 10, 72},
 	} {
 		if got := limitFor(c.memory<<20, c.live<<20, c.overhead<<20) >> 20; got != c.want {

@@ -85,10 +85,20 @@ groups:
           summary: "More than 5 % of the requests to {{ $labels.route }} fail."
 
       - alert: RondelSessionsEvicted
-        expr: sum(rate(rondel_sessions_evicted_total[5m])) > 0
+        expr: sum(rate(rondel_limit_reached_total{limit="session_memory"}[5m])) > 0
         for: 5m
         annotations:
-          summary: "Memory for sessions is full: the least recently used ones are deleted. Raise session.max_memory or shorten session.ttl."
+          summary: "Memory for sessions is full: the least recently used ones are deleted, or new ones are rejected. Raise session.max_memory or shorten session.ttl."
+
+      - alert: RondelLimitReached
+        expr: increase(rondel_limit_reached_total{limit!="session_memory"}[5m]) > 0
+        annotations:
+          summary: "{{ $labels.instance }} has reached its limit of {{ $labels.limit }}, and turns clients away. `rondel health` says what to do."
+
+      - alert: RondelSessionsLost
+        expr: sum(rondel_slots_lost_total > 0 and time() - process_start_time_seconds < 3600 or increase(rondel_slots_lost_total[1h]) > 0)
+        annotations:
+          summary: "Users were logged out, because all agents with a copy of their sessions crashed."
 
       - alert: RondelCertificateExpires
         expr: rondel_proxy_certificate_expires_seconds - time() < clamp_max(rondel_proxy_certificate_lifetime_seconds / 6, 7 * 86400)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
@@ -79,12 +80,15 @@ type connection interface {
 	buffer() *atomic.Int64 // the counted size of the buffer with what was received
 }
 
+// MaxConnections returns how many clients a Dispatcher serves at once.
+func MaxConnections() int { return membudget.Connections(descriptors.API(), 128<<10) }
+
 // New returns a Dispatcher that accepts nothing until Run.
 func New(o Options) *Dispatcher {
 	d := &Dispatcher{
 		o:     o,
 		queue: &queue{conns: make(chan *httpConn), closed: make(chan struct{})},
-		limit: descriptors.API(),
+		limit: MaxConnections(),
 		open:  make(map[connection]struct{}),
 		http: &http.Server{
 			Handler:                      markResponses(o.Handler),

@@ -3,23 +3,22 @@ package dispatch
 import (
 	"context"
 	"sync/atomic"
+
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 )
 
-// maxMemory limits the buffers for requests that are arriving, of all connections
-// together. Buffers that every connection has are not counted.
-const maxMemory = 64 << 20
-
-// count sets the size of a buffer and returns how much memory is free then.
+// count sets the size of a buffer for a request that is arriving, and returns how much memory is free then. Buffers
+// that every connection has are not counted.
 func (d *Dispatcher) count(buffer *atomic.Int64, size int) (free int64) {
-	return maxMemory - d.memory.Add(int64(size)-buffer.Swap(int64(size)))
+	return membudget.APIRequests.Bytes() - d.memory.Add(int64(size)-buffer.Swap(int64(size)))
 }
 
 // grow counts a buffer that grows to size bytes. It reports false, and changes nothing,
 // unless twice as much remains free: so small requests are served while large ones use
-// up what they may.
+// up what they may. A large request that is alone passes on a small machine too.
 func (d *Dispatcher) grow(buffer *atomic.Int64, size int) bool {
 	before := buffer.Load()
-	if d.count(buffer, size) >= 2*int64(size) {
+	if d.count(buffer, size) >= 2*int64(size) || d.memory.Load() == int64(size) {
 		return true
 	}
 	d.count(buffer, int(before))

@@ -3,6 +3,8 @@ package descriptors
 import (
 	"errors"
 	"net"
+	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -14,14 +16,44 @@ const most = 1 << 20
 func Limit() int { return limit() }
 
 // Clients returns how many connections the proxy accepts from clients; 0 if the system has
-// no limit.
-func Clients() int { return limit() * 3 / 8 }
+// no limit. Each needs a second descriptor for its instance.
+func Clients() int {
+	borrowed := max(0, int(redisClients.Load())-firstLimit()/16)
+	return max(0, firstLimit()*3/4-borrowed) / 2
+}
+
+// firstLimit saves a system call for each connection.
+var firstLimit = sync.OnceValue(limit)
 
 // API is the same for clients of the API.
 func API() int { return limit() / 8 }
 
-// Redis is the same for Redis clients.
-func Redis() int { return limit() / 16 }
+// Redis is the same for Redis clients, while nothing else needs the descriptors: see AdmitsRedis.
+func Redis() int { return limit() / 2 }
+
+var redisClients atomic.Int64
+
+// CountRedis adds to the number of Redis clients.
+func CountRedis(n int) { redisClients.Add(int64(n)) }
+
+// AdmitsRedis reports whether a new Redis client may keep its descriptor. These clients own a sixteenth of all.
+// They borrow further ones from the proxy while half are free.
+func AdmitsRedis(nc net.Conn) bool {
+	return limit() == 0 || int(redisClients.Load()) < limit()/16 || lowestFree(numberOf(nc)) < Redis()
+}
+
+// numberOf returns a connection's descriptor, or 0 if it has none.
+func numberOf(nc net.Conn) (number int) {
+	if secure, ok := nc.(interface{ NetConn() net.Conn }); ok {
+		nc = secure.NetConn()
+	}
+	if socket, ok := nc.(syscall.Conn); ok {
+		if c, err := socket.SyscallConn(); err == nil { // otherwise it is closed, which its user will notice
+			_ = c.Control(func(fd uintptr) { number = int(fd) })
+		}
+	}
+	return number
+}
 
 // ErrScarce means that the remaining descriptors are reserved for other purposes.
 var ErrScarce = errors.New("three quarters of the file descriptors are in use; raise the limit (ulimit -n, LimitNOFILE) or lower proxy.limits.connections")
@@ -40,15 +72,9 @@ func Reserve(_, _ string, c syscall.RawConn) error {
 // agents. If three quarters of the descriptors are in use, it closes the connection and
 // returns ErrScarce.
 func Keep(nc net.Conn) (net.Conn, error) {
-	inner := nc
-	if secure, ok := nc.(interface{ NetConn() net.Conn }); ok {
-		inner = secure.NetConn()
-	}
-	if tcp, ok := inner.(*net.TCPConn); ok {
-		if c, err := tcp.SyscallConn(); err == nil && Reserve("", "", c) != nil { // otherwise it is closed, which its user will notice
-			nc.Close()
-			return nil, ErrScarce
-		}
+	if IsReserved(numberOf(nc)) {
+		nc.Close()
+		return nil, ErrScarce
 	}
 	return nc, nil
 }

@@ -3,3 +3,5 @@
 package descriptors
 
 func limit() int { return 0 }
+
+func lowestFree(int) int { return 0 }

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 )
 
 // A redirect token carries a client's session to the address of another member, which
@@ -25,7 +27,7 @@ const (
 	tokenLife   = 30 * time.Second
 	tokenSkew   = 30 * time.Second // of the two members' clocks
 	maxToken    = 512
-	maxUsed     = 1 << 20 // tokens of the last minute; more are rejected
+	usedSize    = 64 // bytes for each token of the last minute
 )
 
 var (
@@ -153,7 +155,7 @@ func (u *usedTokens) add(c *Claims, now time.Time) error {
 		}
 		u.purge = now.Add(tokenLife / 4)
 	}
-	if _, ok := u.nonces[c.nonce]; ok || len(u.nonces) >= maxUsed {
+	if _, ok := u.nonces[c.nonce]; ok || len(u.nonces) >= membudget.RedirectTokens.Count(usedSize) {
 		return errUsed
 	}
 	if u.nonces == nil {

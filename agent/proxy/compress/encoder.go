@@ -10,15 +10,15 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 const (
-	// maxRunning bounds the memory of encoders: each has up to 1.7 MiB.
-	maxRunning = 64
-	window     = 128 << 10
-	maxOutput  = 128 << 10 // that an unused encoder keeps
+	encoderSize = 2 << 20 // each has up to 1.7 MiB
+	window      = 128 << 10
+	maxOutput   = 128 << 10 // that an unused encoder keeps
 )
 
 // Encoders are the encoders of one proxy. Unused ones are freed by the garbage collector.
@@ -47,7 +47,7 @@ type writer interface {
 
 // get returns an encoder, or nil if too many are running.
 func (a *Encoders) get(c route.Coding) *Encoder {
-	if a.running.Add(1) > maxRunning {
+	if int(a.running.Add(1)) > membudget.Encoders.Count(encoderSize) {
 		a.running.Add(-1)
 		return nil
 	}

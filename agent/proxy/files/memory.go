@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/beat"
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/private"
 )
 
 const (
 	maxSmall    = 64 << 10 // the size of the largest file that is read as a whole
-	maxMemory   = 16 << 20 // bytes of all files that are kept
 	overhead    = 512      // bytes that one takes beside its name and content
 	maxOpen     = 32       // large files that stay open between requests
 	forgetEvery = 10 * time.Second
@@ -64,7 +64,7 @@ func (m *memory) put(k key, v version, f *File) {
 	if m.files == nil {
 		m.files = map[key]kept{}
 	}
-	if size := m.size + len(k.name) + len(f.place.Path) + len(f.small) + overhead; size <= maxMemory {
+	if size := m.size + len(k.name) + len(f.place.Path) + len(f.small) + overhead; int64(size) <= membudget.Files.Bytes() {
 		m.files[k], m.size = kept{k, v, f}, size
 	}
 }

@@ -9,8 +9,15 @@ import (
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
+
+// connectionMemory is how much of the machine's memory there has to be for each connection. An idle one with TLS takes a fifth of it.
+const connectionMemory = 32 << 10
+
+// stuckTime is how long the listeners may find no room before the proxy counts as full.
+const stuckTime = time.Second
 
 // limiter counts the connections of clients and enforces the limits.
 type limiter struct {
@@ -19,7 +26,9 @@ type limiter struct {
 	refused  atomic.Uint64 // because their client had too many
 	freed    chan struct{} // a connection has ended while the listener waited
 
-	most int // connections without a configured limit; 0: any number
+	waits      atomic.Uint64             // how often the listeners had to wait, since no connection was idle
+	stuckSince atomic.Pointer[time.Time] // nil: there was room for the last connection
+	paused     atomic.Bool               // see Set.Pause
 
 	// makeRoom is called for a client at its limit, and reports whether one of its connections is closing.
 	makeRoom func(client netip.Addr) bool
@@ -38,21 +47,21 @@ type usage struct{ connections, streams int }
 func newLimiter() *limiter {
 	return &limiter{
 		makeRoom: func(netip.Addr) bool { return false }, onRefusal: func(netip.Addr, int) {},
-		most: descriptors.Clients(), freed: make(chan struct{}, 1), clients: map[netip.Addr]usage{},
+		freed: make(chan struct{}, 1), clients: map[netip.Addr]usage{},
 	}
 }
 
-// limits returns the limits for all connections and for those of one client; 0: none.
+// limits returns the limits for all connections and for those of one client.
 // By default one client may have a quarter of all, so that a few clients cannot exclude
 // the others. On most systems that is more than the 64,000 connections that one address
 // can have, as a balancer that is missing in trusted_proxies would.
 func (l *limiter) limits(set *route.Limits) (all, perClient int) {
-	all = cmp.Or(set.Connections, l.most)
+	all = cmp.Or(set.Connections, membudget.Connections(descriptors.Clients(), connectionMemory))
 	return all, cmp.Or(set.ConnectionsPerClient, (all+3)/4)
 }
 
 // share returns the limit for the connections and further HTTP/2 streams of one client
-// together: a quarter of all, or the limit for connections if that is higher; 0: none.
+// together: a quarter of all, or the limit for connections if that is higher.
 func (l *limiter) share(set *route.Limits) int {
 	all, perClient := l.limits(set)
 	return max(perClient, (all+3)/4)
@@ -61,7 +70,7 @@ func (l *limiter) share(set *route.Limits) int {
 // full reports whether the limit for all connections is reached.
 func (l *limiter) full(set *route.Limits) bool {
 	all, _ := l.limits(set)
-	return all > 0 && l.open.Load() >= int64(all)
+	return l.open.Load() >= int64(all)
 }
 
 // slot is the place of one connection in the counts, until its peer is closed.
@@ -71,28 +80,35 @@ type slot struct {
 	freed   bool
 }
 
-// wait waits while the limit for all connections is reached, and closes idle ones. It
-// reports whether it had to wait, and BLOCKS the listener.
-func (l *limiter) wait(ctx context.Context, stop <-chan struct{}, cfg func() *route.Config, evict func()) (waited bool) {
-	if !l.full(&cfg().Limits) {
-		return false
+// wait waits while the limit for all connections is reached, and closes idle ones. It calls onStuck if
+// it finds none. It BLOCKS the listener.
+func (l *limiter) wait(ctx context.Context, stop <-chan struct{}, cfg func() *route.Config, evict func() bool, onStuck func()) {
+	if !l.full(&cfg().Limits) && !l.paused.Load() {
+		l.stuckSince.Store(nil)
+		return
 	}
 	l.waiting.Add(1)
 	defer l.waiting.Add(-1)
 	tick := time.NewTicker(50 * time.Millisecond) // the limit may change, and other connections become idle
 	defer tick.Stop()
-	for l.full(&cfg().Limits) {
-		evict()
+	for l.full(&cfg().Limits) || l.paused.Load() {
+		switch {
+		case l.paused.Load():
+		case evict():
+			l.stuckSince.Store(nil)
+		case l.stuckSince.CompareAndSwap(nil, new(time.Now())):
+			l.waits.Add(1)
+			onStuck()
+		}
 		select {
 		case <-ctx.Done():
-			return true
+			return
 		case <-stop:
-			return true
+			return
 		case <-l.freed:
 		case <-tick.C:
 		}
 	}
-	return true
 }
 
 // enter counts a connection for its peer. It returns false if its client has too many;
@@ -110,7 +126,7 @@ func (l *limiter) enter(p *Peer, cfg *route.Config) bool {
 // count counts the connection for its peer's address.
 func (l *limiter) count(p *Peer, cfg *route.Config) bool {
 	_, most := l.limits(&cfg.Limits)
-	if most == 0 || !p.Addr.IsValid() || Within(p.Addr.Addr(), cfg.TrustedProxies) {
+	if !p.Addr.IsValid() || Within(p.Addr.Addr(), cfg.TrustedProxies) {
 		return true
 	}
 	a, share := Network(p.Addr.Addr()), l.share(&cfg.Limits)
@@ -146,9 +162,7 @@ func (p *Peer) CountsFor(client netip.Addr) bool { return p.slot.addr == client 
 // connection.
 func (p *Peer) Streams(set *route.Limits) int {
 	if l := p.slot.limiter; p.slot.addr.IsValid() {
-		if most := l.share(set); most > 0 {
-			return min(set.Streams, most)
-		}
+		return min(set.Streams, l.share(set))
 	}
 	return set.Streams
 }
@@ -162,7 +176,7 @@ func (p *Peer) AddStream(set *route.Limits) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	u := l.clients[a]
-	if most := l.share(set); most > 0 && u.connections+u.streams >= most {
+	if most := l.share(set); u.connections+u.streams >= most {
 		l.onRefusal(a, most)
 		return false
 	}
@@ -214,10 +228,19 @@ type Connections struct {
 	Open     int64
 	Accepted uint64
 	Refused  uint64 // because their client had too many
+	Waits    uint64 // how often new ones began to wait, since the limit for all was reached and none was idle
+	IsFull   bool   // they have waited for a while
 }
 
 // Connections returns the present counts.
 func (s *Set) Connections() Connections {
 	l := s.limiter
-	return Connections{Open: l.open.Load(), Accepted: l.accepted.Load(), Refused: l.refused.Load()}
+	since := l.stuckSince.Load()
+	return Connections{
+		Open: l.open.Load(), Accepted: l.accepted.Load(), Refused: l.refused.Load(), Waits: l.waits.Load(),
+		IsFull: since != nil && time.Since(*since) >= stuckTime && l.full(&s.opt.Config().Limits),
+	}
 }
+
+// Pause says whether new connections wait in the ports' queues.
+func (s *Set) Pause(on bool) { s.limiter.paused.Store(on) }

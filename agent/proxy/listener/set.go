@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
 	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/protocol/http3"
@@ -42,8 +43,8 @@ type Handler interface {
 	// Serve serves any connection. With secure set its client uses TLS. Set.Open has to be
 	// called before the first request.
 	Serve(nc net.Conn, p *Peer, secure *tls.Config)
-	// Evict closes an idle connection to make room.
-	Evict()
+	// Evict closes an idle connection to make room, and reports whether it has found one.
+	Evict() bool
 	// EvictClient closes an idle connection of one client, and reports whether it has found one.
 	EvictClient(client netip.Addr) bool
 }
@@ -219,15 +220,18 @@ func (l *listener) removed() bool {
 func (s *Set) accept(ctx context.Context, l *listener) error {
 	pause := time.Duration(0)
 	var full throttle.Log
+	onStuck := func() {
+		if most, _ := s.limiter.limits(&s.opt.Config().Limits); full.Allow() {
+			s.log.Warn("new connections wait: the limit proxy.limits.connections is reached", "addr", l.Addr(), "limit", most)
+		}
+	}
 	pacer := s.opt.Loops.NewPacer()
 	for n := 1; ; n++ {
 		if n%acceptTogether == 0 {
 			pacer.Wait()
+			membudget.CollectIfFull()
 		}
-		if s.limiter.wait(ctx, l.closed, s.opt.Config, s.opt.Handler.Evict) && full.Allow() {
-			most, _ := s.limiter.limits(&s.opt.Config().Limits)
-			s.log.Warn("new connections wait: the limit proxy.limits.connections is reached", "addr", l.Addr(), "limit", most)
-		}
+		s.limiter.wait(ctx, l.closed, s.opt.Config, s.opt.Handler.Evict, onStuck)
 		err := s.acceptOne(l)
 		if err == nil {
 			pause = 0

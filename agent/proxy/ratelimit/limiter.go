@@ -6,11 +6,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
-// generation is how many clients a Limiter remembers at least, and half of how many at most.
-const generation = 50_000
+const (
+	// generation is how many clients a Limiter remembers at least, and half of how many at most, if there is room.
+	generation = 50_000
+	clientSize = 64 // bytes
+)
 
 // Limiter has a token bucket for each client, stored as the time at which it is full again.
 type Limiter struct {
@@ -21,6 +25,7 @@ type Limiter struct {
 	mu          sync.Mutex // guards the rest
 	recent, old map[[16]byte]time.Duration
 	rotated     time.Duration // when recent was created
+	generation  int           // the length at which recent becomes old
 }
 
 // New returns a Limiter, or nil if the options set no limit.
@@ -29,7 +34,14 @@ func New(o route.RateLimit, now time.Time) *Limiter {
 		return nil
 	}
 	interval := o.Per / time.Duration(o.Requests)
-	return &Limiter{start: now, interval: interval, capacity: interval * time.Duration(cmp.Or(o.Burst, o.Requests))}
+	return &Limiter{start: now, generation: generation, interval: interval, capacity: interval * time.Duration(cmp.Or(o.Burst, o.Requests))}
+}
+
+// ShareMemory says how many limiters there are.
+func (l *Limiter) ShareMemory(among int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.generation = min(generation, membudget.RateLimits.Count(2*clientSize*int64(among)))
 }
 
 // Take counts a request and returns 0, or returns how long the client has to wait. A rejected
@@ -64,7 +76,7 @@ func (l *Limiter) update(client netip.Addr, at time.Time, change func(used time.
 	if !known {
 		full = l.old[key]
 		// After capacity, all buckets in old are full, and nothing is lost with them.
-		if l.recent == nil || len(l.recent) >= generation || now-l.rotated > l.capacity {
+		if l.recent == nil || len(l.recent) >= l.generation || now-l.rotated > l.capacity {
 			l.recent, l.old, l.rotated = map[[16]byte]time.Duration{}, l.recent, now
 		}
 	}

@@ -46,6 +46,7 @@ type conn struct {
 
 	mu      sync.Mutex       // guards the rest
 	idle    bool             // waiting for a request
+	since   time.Time        // it has got its goroutine, or ended its last request
 	up      *http1.Conn      // that the present request uses
 	at      *upstream.Target // that up leads to
 	began   time.Time        // the request that uses up
@@ -274,7 +275,7 @@ func (c *conn) busy() {
 func (c *conn) rest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.idle, c.served = true, true
+	c.idle, c.served, c.since = true, true, time.Now()
 	return !c.aborted && !c.s.Stopping.Load()
 }
 

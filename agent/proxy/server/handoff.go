@@ -33,7 +33,7 @@ func (c *loopClient) leave(h handoff) {
 		}
 	}
 	r.In.Replace(c.netConn(), forward.ClientBuffer)
-	r.idle, r.aborted, r.served = false, false, false
+	r.idle, r.aborted, r.served, r.since = false, false, false, c.since
 	s.mu.Lock()
 	s.conns[r] = struct{}{}
 	if s.loops.aborted.Load() {

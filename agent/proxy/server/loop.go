@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -186,11 +187,9 @@ func (l *loop) endIdle() {
 // evict ends the client that has been idle for longest among a few.
 func (l *loop) evict() bool {
 	var oldest *loopClient
-	for i, c := range l.clients {
-		if i == maxLooks {
-			break
-		}
-		if c.isIdle() && (oldest == nil || c.since.Before(oldest.since)) {
+	start := rand.N(len(l.clients) + 1)
+	for i := range min(len(l.clients), maxLooks) {
+		if c := l.clients[(start+i)%len(l.clients)]; c.isIdle() && (oldest == nil || c.since.Before(oldest.since)) {
 			oldest = c
 		}
 	}

@@ -5,10 +5,12 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/internal/contain"
 	"github.com/rondel-project/rondel/agent/internal/netloop"
+	"github.com/rondel-project/rondel/agent/internal/throttle"
 	"github.com/rondel-project/rondel/agent/internal/tlsconn"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/proxy/forward"
@@ -32,6 +34,9 @@ type Server struct {
 	loops   *loops
 	tunnels *tunnel.Set // those with goroutines
 	outs    sync.Pool   // of *[]byte, for requests under way
+
+	shortages atomic.Uint64 // see Relieve
+	shortLog  throttle.Log
 
 	mu    sync.Mutex // guards conns; taken when a connection comes or goes
 	conns map[*conn]struct{}
@@ -121,6 +126,7 @@ func (s *Server) ServeSocket(fd int, p *listener.Peer) bool { return s.loops.tak
 
 // start gives a connection a goroutine.
 func (s *Server) start(c *conn) {
+	c.since = time.Now()
 	s.mu.Lock()
 	s.conns[c] = struct{}{}
 	s.mu.Unlock()
@@ -152,20 +158,18 @@ const maxLooks = 256
 
 // Evict implements listener.Handler: it closes a connection that has been served
 // and waits for another request, if one can be found quickly.
-func (s *Server) Evict() {
-	done := false
+func (s *Server) Evict() (done bool) {
 	s.loops.each(func(l *loop) { done = done || l.evict() })
-	if done {
-		return
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	looks := 0
 	for c := range s.conns {
-		if looks++; looks > maxLooks || c.evict() {
-			return
+		if looks++; done || looks > maxLooks {
+			break
 		}
+		done = c.evict()
 	}
+	return done
 }
 
 // Sweep ends idle and slow connections in event loops.

@@ -8,12 +8,14 @@ import (
 	"sync/atomic"
 
 	"github.com/rondel-project/rondel/agent/internal/descriptors"
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 )
 
-const (
-	blockSize = 64 << 10 // of the memory for one body
-	maxBlocks = 1024     // further bodies go to their file from the first byte
-)
+// blockSize is that of the memory for one body.
+const blockSize = 64 << 10
+
+// maxBlocks is how many bodies have memory. Further ones go to their file from the first byte.
+func maxBlocks() int64 { return int64(membudget.BufferedBodies.Count(blockSize)) }
 
 var blocks = sync.Pool{New: func() any { return new([blockSize]byte) }}
 

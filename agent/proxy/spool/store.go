@@ -84,7 +84,7 @@ func (s *Store) plan(b *Buffer, size int64) (next usage, room int64) {
 	if b.budget.DiskOnly {
 		next.counted = 0
 	}
-	if b.held.size == 0 && s.all.blocks < maxBlocks && s.clients[b.budget.Client].blocks < maxBlocks/4 {
+	if b.held.size == 0 && s.all.blocks < maxBlocks() && s.clients[b.budget.Client].blocks < maxBlocks()/4 {
 		next.blocks = 1
 	}
 	if next.filed = max(0, size-next.blocks*blockSize); next.filed > b.held.filed {

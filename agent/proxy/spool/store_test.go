@@ -106,10 +106,10 @@ func TestStore_leavesHalfOfTheDisk(t *testing.T) {
 func TestStore_tinyBodiesOfOneClientLeaveMemory(t *testing.T) {
 	t.Parallel()
 	s := storeWith(t, 0)
-	for range maxBlocks {
+	for range maxBlocks() {
 		_, _ = fill(t, s, Budget{Total: 1 << 30, Client: clientNumber(1), Upload: true}, 1)
 	}
-	if _, err := fill(t, s, Budget{Total: 1 << 30, Client: clientNumber(2), Upload: true}, 1000); err != nil || s.all.blocks != maxBlocks/4+1 {
+	if _, err := fill(t, s, Budget{Total: 1 << 30, Client: clientNumber(2), Upload: true}, 1000); err != nil || s.all.blocks != maxBlocks()/4+1 {
 		t.Errorf("%d blocks are in use: %v", s.all.blocks, err)
 	}
 }

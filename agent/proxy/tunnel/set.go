@@ -97,6 +97,18 @@ func (s *Set) Abort() {
 	})
 }
 
+// AbortStuck calls mustGo for each tunnel with bytes that an end does not receive, and ends it if that returns true.
+func (s *Set) AbortStuck(mustGo func(since time.Time) bool) {
+	now := time.Now()
+	s.each(func(t *Tunnel) {
+		for i := range t.ends {
+			if e := &t.ends[i]; !t.over && e.unsent != nil && mustGo(cmp.Or(e.since, now)) {
+				t.end(e.fault)
+			}
+		}
+	})
+}
+
 // Fail ends the tunnels to an instance whose member has failed.
 func (s *Set) Fail(at *upstream.Target) {
 	s.each(func(t *Tunnel) {

@@ -12,9 +12,6 @@ import (
 	"github.com/rondel-project/rondel/agent/redis/script"
 )
 
-// maxLong is how many scripts run within script.Full at the same time.
-const maxLong = 2
-
 var errBusy = fmt.Errorf("%w: too many long scripts run at this agent", script.ErrLimit)
 
 // Executor runs commands and scripts in turns, so that they leave an agent CPU time for its other work.
@@ -25,7 +22,7 @@ type Executor struct {
 }
 
 // NewExecutor returns an agent's executor.
-func NewExecutor() *Executor { return &Executor{long: fair.Queue{Turns: maxLong}} }
+func NewExecutor() *Executor { return &Executor{long: fair.Queue{Turns: script.MaxLong()}} }
 
 // stint is a turn for several plain commands of a transaction. The zero value has none.
 type stint struct {

@@ -18,7 +18,7 @@ var baseFunctions = functions{
 	},
 	// Go collects the garbage; the result is the KiB that the script has allocated.
 	"collectgarbage": func(m *machine) int {
-		return m.results(lua.LNumber((m.budget.limits.Memory - m.budget.memory) >> 10))
+		return m.results(lua.LNumber((m.budget.limits.memory() - m.budget.memory) >> 10))
 	},
 	"rawget": func(m *machine) int { return m.results(get(m.CheckTable(1), m.CheckAny(2))) },
 	"rawset": func(m *machine) int {

@@ -1,9 +1,13 @@
 package script
 
-import "sync"
+import (
+	"sync"
 
-// cacheSize bounds the bytes in one cache.
-const cacheSize = 16 << 20
+	"github.com/rondel-project/rondel/agent/internal/membudget"
+)
+
+// cacheSize bounds the bytes in each of the three caches.
+func cacheSize() int { return membudget.ScriptCaches.Count(3) }
 
 // cache is a map that drops arbitrary entries when it is full. The zero value is empty.
 type cache[V any] struct {
@@ -34,7 +38,7 @@ func (c *cache[V]) put(key string, value V, size int) {
 	c.size += size - c.entries[key].size
 	delete(c.entries, key)
 	for other, e := range c.entries {
-		if c.size <= cacheSize {
+		if c.size <= cacheSize() {
 			break
 		}
 		c.size -= e.size

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 )
 
 // Limits bound one run of a script.
@@ -29,6 +31,12 @@ var (
 	// Full is what a script may use at most.
 	Full = &Limits{Time: 3 * time.Second, Steps: math.MaxInt, Memory: 128 << 20, Calls: 5000}
 )
+
+// MaxLong returns how many scripts may run within Full at the same time.
+func MaxLong() int { return membudget.Scripts.Count(int64(Full.Memory)) }
+
+// memory returns l.Memory, or less on a small machine.
+func (l *Limits) memory() int { return min(l.Memory, int(membudget.Scripts.Bytes())) }
 
 // ErrLimit is part of the error of a script that has exceeded its limits.
 var ErrLimit = errors.New("ERR the script was stopped and has written nothing")
@@ -58,7 +66,7 @@ type budget struct {
 
 // begin begins a run. A timer costs far less than a context with a timeout.
 func (b *budget) begin(ctx context.Context) {
-	b.Context, b.steps, b.memory = ctx, b.limits.Steps, b.limits.Memory
+	b.Context, b.steps, b.memory = ctx, b.limits.Steps, b.limits.memory()
 	b.timer = time.AfterFunc(b.limits.Time, b.setLate)
 	if ctx.Done() != nil {
 		b.unwatch = context.AfterFunc(ctx, b.setLate)
@@ -113,7 +121,7 @@ func (m *machine) step() {
 // charge counts bytes that are about to be allocated, and a step.
 func (m *machine) charge(bytes int) {
 	if m.budget.memory -= bytes; m.budget.memory < 0 {
-		m.stop(fmt.Errorf("%w: it exceeds the memory limit of %d MiB", ErrLimit, m.budget.limits.Memory>>20))
+		m.stop(fmt.Errorf("%w: it exceeds the memory limit of %d MiB", ErrLimit, m.budget.limits.memory()>>20))
 	}
 	m.step()
 }

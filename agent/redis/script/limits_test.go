@@ -137,10 +137,10 @@ func TestLibrary_keepsLoadedScripts(t *testing.T) {
 	t.Parallel()
 	var l Library
 	l.Load(t.Context(), []byte("return 1"))
-	for i := range 2 * cacheSize / MaxText {
+	for i := range 2 * cacheSize() / MaxText {
 		l.Answer(Message{Texts: [][]byte{make([]byte, MaxText-i)}})
 	}
-	if _, ok := l.Text([]byte(Sum([]byte("return 1")))); !ok || l.evaluated.size > cacheSize {
+	if _, ok := l.Text([]byte(Sum([]byte("return 1")))); !ok || l.evaluated.size > cacheSize() {
 		t.Errorf("%d loaded scripts, and %d bytes of others", len(l.loaded.entries), l.evaluated.size)
 	}
 }

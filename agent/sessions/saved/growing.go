@@ -11,14 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/internal/wholefile"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/restart"
 )
-
-// maxWaiting limits the bytes of changes that wait for the disk.
-const maxWaiting = 256 << 20
 
 var errSlow = errors.New("the disk does not keep up with the changes")
 
@@ -78,7 +76,7 @@ func (g *Growing) writeHeader(m restart.Manifest, length int64) (int, error) {
 func (g *Growing) Append(upto uint64, records []byte) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.waiting) > maxWaiting {
+	if int64(len(g.waiting)) > membudget.DiskQueue.Bytes() {
 		g.err = errSlow
 	}
 	if g.err == nil {

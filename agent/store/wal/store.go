@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 )
 
@@ -75,8 +76,7 @@ const (
 	cleanAt = 64 << 20
 	retry   = 5 * time.Second
 	stall   = 5 * time.Second
-	// maxPending is larger than chunkBytes, the approximate size of a log entry.
-	maxPending = 256 << 20
+	// chunkBytes is the approximate size of a log entry.
 	chunkBytes = 1 << 20
 )
 
@@ -148,7 +148,7 @@ func Open(o Options) (*Store, error) {
 		o.Stall = stall
 	}
 	if o.MaxPending == 0 {
-		o.MaxPending = maxPending
+		o.MaxPending = int(membudget.DiskQueue.Bytes())
 	}
 	if o.Remove == nil {
 		o.Remove = os.Remove

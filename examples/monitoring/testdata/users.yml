@@ -25,3 +25,21 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, address: 10.0.0.100 }
             exp_annotations: { summary: "No member holds 10.0.0.100: the site is down there." }
+  - interval: 10s
+    input_series:
+      - { series: 'rondel_limit_reached_total{instance="a",limit="redis_connections"}', values: 0 0 3 3 }
+      - { series: 'rondel_limit_reached_total{instance="a",limit="session_memory"}', values: 0+9x3 }
+      - { series: 'rondel_slots_lost_total{instance="a"}', values: _ 80 80 80 }
+      - { series: 'process_start_time_seconds{instance="a"}', values: _ 5 5 5 }
+    alert_rule_test:
+      - { alertname: RondelLimitReached, eval_time: 10s, exp_alerts: [] }
+      - alertname: RondelLimitReached
+        eval_time: 20s
+        exp_alerts:
+          - exp_labels: { instance: a, limit: redis_connections }
+            exp_annotations: { summary: "a has reached its limit of redis_connections, and turns clients away. `rondel health` says what to do." }
+      - { alertname: RondelSessionsLost, eval_time: 0s, exp_alerts: [] }
+      - alertname: RondelSessionsLost
+        eval_time: 10s
+        exp_alerts:
+          - exp_annotations: { summary: "Users were logged out, because all agents with a copy of their sessions crashed." }

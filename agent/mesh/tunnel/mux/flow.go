@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 )
 
 // A stream may send a window of bytes that the other side has not read. The link has no window of
@@ -15,13 +17,14 @@ const (
 	firstWindow = 64 << 10
 	// maxWindow is what the window grows to while its reader keeps up with a long transfer.
 	maxWindow = 1 << 20
-	// maxGrowth bounds the growth of all windows of a link together.
-	maxGrowth = 32 << 20
 	// share is what a stream may add to one batch, so that streams take turns on a slow network.
 	share = 64 << 10
 	// reclaimEvery is how often a link at maxGrowth looks for unused windows.
 	reclaimEvery = 250 * time.Millisecond
 )
+
+// maxGrowth bounds the growth of all windows of a link together.
+func maxGrowth() int { return int(membudget.RelayWindows.Bytes()) }
 
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
@@ -84,10 +87,10 @@ func (s *Stream) consume(n int) {
 	}
 	if s.in == nil {
 		wanted := min(s.window, maxWindow-s.window)
-		if wanted > maxGrowth-s.link.grown {
+		if wanted > maxGrowth()-s.link.grown {
 			s.link.reclaim(s)
 		}
-		growth := min(wanted, maxGrowth-s.link.grown)
+		growth := min(wanted, maxGrowth()-s.link.grown)
 		s.window += growth
 		s.consumed += growth
 		s.link.grown += growth

@@ -253,7 +253,7 @@ func TestLink_idleStreamsGiveUpTheirWindows(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
 	piece := make([]byte, maxPayload)
-	for i := range 2 * maxGrowth / maxWindow { // all stay open
+	for i := range 2 * maxGrowth() / maxWindow { // all stay open
 		near, far := p.open()
 		for end := time.Now().Add(patience); locked(p.near, func() int { return near.window }) < maxWindow; {
 			_, err := far.Write(piece)
@@ -264,7 +264,7 @@ func TestLink_idleStreamsGiveUpTheirWindows(t *testing.T) {
 				t.Fatalf("the window of stream %d does not grow", i)
 			}
 		}
-		if grown := locked(p.near, func() int { return p.near.grown }); grown > maxGrowth {
+		if grown := locked(p.near, func() int { return p.near.grown }); grown > maxGrowth() {
 			t.Fatalf("the windows have grown by %d bytes", grown)
 		}
 	}

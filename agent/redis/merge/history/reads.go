@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/redis/merge"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -14,10 +15,9 @@ import (
 // Bounds of what is remembered of reads. A write whose read is forgotten is not merged.
 const (
 	readTime   = 30 * time.Second
-	maxReads   = 128     // of one key
-	maxOlder   = 8       // earlier values that one write is compared with
-	readBytes  = 4 << 20 // in one shard
-	readCost   = 256     // bytes of a read beside its key and value
+	maxReads   = 128 // of one key
+	maxOlder   = 8   // earlier values that one write is compared with
+	readCost   = 256 // bytes of a read beside its key and value
 	readShards = 16
 )
 
@@ -65,7 +65,7 @@ func (r *Reads) lock(id session.ID, now time.Time) *readShard {
 	s.mu.Lock()
 	for s.order.Len() > 0 {
 		oldest := s.order.Front().Value.(*Read)
-		if s.bytes <= readBytes && now.Sub(oldest.At) <= readTime {
+		if s.bytes <= membudget.Reads.Count(readShards) && now.Sub(oldest.At) <= readTime {
 			break
 		}
 		s.drop(oldest)

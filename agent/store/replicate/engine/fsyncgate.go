@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
@@ -17,10 +18,8 @@ type Disk interface {
 	Append(upto uint64, records []byte)
 }
 
-const (
-	maxGated   = 64 << 20 // bytes that wait for the disk, approximately
-	gatedExtra = 256      // what a message or an answer takes besides its contents
-)
+// gatedExtra is what a message or an answer takes besides its contents.
+const gatedExtra = 256
 
 // fsyncGate holds messages and answers until the log records that they depend on are on
 // disk. Its size is bounded. Without room, a message is dropped, as the network might
@@ -62,15 +61,18 @@ func (g *fsyncGate) blocksSend(s *replica.Send) bool {
 func (x *gated) size() int {
 	n := gatedExtra + len(x.payload)
 	if r := x.answer.Resp; r != nil && r.Record != nil {
-		n += min(r.Record.Size(), maxGated/8) // a large key shares its memory with the present version
+		n += min(r.Record.Size(), int(membudget.DiskWaiters.Bytes()/8)) // a large key shares its memory with the present version
 	}
 	return n
 }
 
+// hasRoom admits a first item of any size, since it could never pass otherwise.
+func (g *fsyncGate) hasRoom(bytes int) bool { return g.size == 0 || g.size+bytes <= g.limit }
+
 // add reports whether there was room.
 func (g *fsyncGate) add(x gated) bool {
 	n := x.size()
-	if g.size+n > g.limit {
+	if !g.hasRoom(n) {
 		return false
 	}
 	g.queue, g.size = append(g.queue, x), g.size+n
@@ -78,7 +80,7 @@ func (g *fsyncGate) add(x gated) bool {
 }
 
 func (g *fsyncGate) addSend(s *replica.Send, payload []byte) {
-	if g.size+gatedExtra+len(payload) <= g.limit {
+	if g.hasRoom(gatedExtra + len(payload)) {
 		g.add(gated{after: s.After, to: s.To, bulk: s.Bulk, payload: bytes.Clone(payload)})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondel-project/rondel/agent/internal/membudget"
 	"github.com/rondel-project/rondel/agent/internal/watch"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/replicate/message"
@@ -19,8 +20,7 @@ type Carrier interface {
 }
 
 const (
-	maxParcels  = 64        // that wait for one route
-	maxCopied   = 256 << 20 // bytes of the requests among them, which do not share memory with records
+	maxParcels  = 64 // that wait for one route
 	parcelAge   = 10 * time.Second
 	carrierIdle = time.Second
 )
@@ -84,7 +84,7 @@ func (p *parcels) send(to *ring.Member, bulk bool, x *parcel) {
 			copied += y.size
 		}
 	}
-	if len(r.queue) < maxParcels && copied < maxCopied {
+	if len(r.queue) < maxParcels && int64(copied) < membudget.LargeRequests.Bytes() { // only requests count: the others share memory with records
 		x.queuedAt, r.queue = time.Now(), append(r.queue, x)
 		watch.Notify(r.wake)
 	}

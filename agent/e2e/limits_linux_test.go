@@ -38,10 +38,22 @@ func (n *node) reports(t *testing.T, warning, metric string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer resp.Body.Close()
-	if text, err := io.ReadAll(resp.Body); !regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(metric) + ` [1-9]`).Match(text) {
+	text, err := io.ReadAll(resp.Body)
+	if err = errors.Join(err, resp.Body.Close()); err != nil || !regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(metric) + ` [1-9]`).Match(text) {
 		t.Errorf("%s is 0 or missing: %v", metric, err)
 	}
+}
+
+// sendTo opens a connection for the rest of the test, and sends a text.
+func sendTo(t *testing.T, address, text string) net.Conn {
+	t.Helper()
+	c, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	_, _ = io.WriteString(c, text) // an agent at its limit closes the connection
+	return c
 }
 
 func TestLimit_ofProxyConnectionsFailsHealthWhileVisitorsWait(t *testing.T) {
@@ -82,18 +94,12 @@ func TestLimit_ofProxyConnectionsFailsHealthWhileVisitorsWait(t *testing.T) {
 	responds("http://"+n.Place.Proxy(), http.StatusOK)
 	var polls []net.Conn
 	for range 4 {
-		c, err := net.Dial("tcp", n.Place.Proxy())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		io.WriteString(c, "GET /poll HTTP/1.1\r\nHost: shop\r\n\r\n")
-		polls = append(polls, c)
+		polls = append(polls, sendTo(t, n.Place.Proxy(), "GET /poll HTTP/1.1\r\nHost: shop\r\n\r\n"))
 	}
 	n.logs(t, "new connections wait")
 	responds("http://"+n.Place.App()+"/health", http.StatusServiceUnavailable)
 	n.reports(t, "proxy.limits.connections was reached", `rondel_limit_reached_total{limit="proxy_connections"}`)
-	polls[0].Close()
+	_ = polls[0].Close()
 	responds("http://"+n.Place.App()+"/health", http.StatusOK)
 }
 
@@ -106,13 +112,7 @@ func TestLimit_ofRedisClientsIsHalfOfTheDescriptorsWhileTheProxyNeedsNone(t *tes
 	cluster{n}.startAll(t)
 	clients := 0
 	for reply := "+PONG\r\n"; reply == "+PONG\r\n" && clients < limit; clients++ {
-		c, err := net.Dial("tcp", n.Place.Redis())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		io.WriteString(c, "PING\r\n")
-		reply, _ = bufio.NewReader(c).ReadString('\n')
+		reply, _ = bufio.NewReader(sendTo(t, n.Place.Redis(), "PING\r\n")).ReadString('\n')
 	}
 	if clients < limit/3 || clients >= limit/2 { // the agent has some descriptors of its own
 		t.Errorf("client %d is rejected, with %d descriptors", clients, limit)

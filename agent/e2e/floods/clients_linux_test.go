@@ -27,7 +27,7 @@ func (s *site) useRedis(ctx context.Context, f func(redis.Conn) error) error {
 	if err != nil {
 		return err
 	}
-	defer c.Close()
+	defer func() { _ = c.Close() }()
 	return f(c)
 }
 
@@ -75,7 +75,7 @@ func (s *site) startUsers() (check func()) {
 // crawl requests pages without a cookie, up to 3,200 a second.
 func (s *site) crawl() (stop func()) {
 	return s.repeat(32, 10*time.Millisecond, func(ctx context.Context, _ int) {
-		s.get(ctx, "http://"+s.next().Place.Proxy()+"/login")
+		_, _, _, _ = s.get(ctx, "http://"+s.next().Place.Proxy()+"/login") // a flood may be rejected
 	})
 }
 
@@ -111,9 +111,9 @@ func (s *site) staysDeleted(ids []string) {
 func (s *site) writeKeys() (stop func()) {
 	value := strings.Repeat("v", 1000)
 	return s.repeat(1, 100*time.Millisecond, func(ctx context.Context, _ int) {
-		s.useRedis(ctx, func(c redis.Conn) error {
+		_ = s.useRedis(ctx, func(c redis.Conn) error {
 			for range 100 {
-				c.Send("SET", rand.Text(), value, "EX", 3600)
+				_ = c.Send("SET", rand.Text(), value, "EX", 3600)
 			}
 			_, err := c.Do("")
 			return err
@@ -129,10 +129,10 @@ func (s *site) stall(clients int, stay time.Duration, address func() string, tex
 		if err != nil {
 			return
 		}
-		defer c.Close()
-		c.(*net.TCPConn).SetReadBuffer(4096)
-		c.SetDeadline(time.Now().Add(stay))
-		io.WriteString(c, text(i))
+		defer func() { _ = c.Close() }()
+		_ = c.(*net.TCPConn).SetReadBuffer(4096)
+		_ = c.SetDeadline(time.Now().Add(stay))
+		_, _ = io.WriteString(c, text(i)) // the agent may close the connection at any time
 		select {
 		case <-ctx.Done():
 		case <-time.After(stay):
@@ -146,9 +146,9 @@ func (s *site) stallSubscribers() (stop func()) {
 	leave := s.stall(channels, 45*time.Second, func() string { return s.next().Place.Redis() }, func(i int) string { return fmt.Sprintf("SUBSCRIBE %d\r\n", i) })
 	message := strings.Repeat("m", 32_000)
 	end := s.repeat(1, 25*time.Millisecond, func(ctx context.Context, _ int) {
-		s.useRedis(ctx, func(c redis.Conn) error {
+		_ = s.useRedis(ctx, func(c redis.Conn) error {
 			for i := range channels {
-				c.Send("PUBLISH", i, message)
+				_ = c.Send("PUBLISH", i, message)
 			}
 			_, err := c.Do("")
 			return err

@@ -85,7 +85,7 @@ func TestFloods_startFromTheLogOfThePreviousRelease(t *testing.T) {
 	deleted := s.deleteSome()
 	var logouts atomic.Int64
 	stops := []func(){s.crawl(), s.logOutMany(&logouts)}
-	for end := time.Now().Add(4 * patience); len(s.all.PIDs()) == len(s.all); time.Sleep(time.Second) {
+	for end, tick := time.Now().Add(4*patience), time.Tick(time.Second); len(s.all.PIDs()) == len(s.all); <-tick {
 		if time.Now().After(end) {
 			t.Fatal("the previous release survives the flood, so it does not write the log that this test is about")
 		}

@@ -4,6 +4,7 @@ package floods
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -115,9 +116,8 @@ func (s *site) get(ctx context.Context, url string, cookies ...*http.Cookie) (st
 	if err != nil {
 		return 0, nil, "", err
 	}
-	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, resp.Header, string(body), err
+	return resp.StatusCode, resp.Header, string(body), errors.Join(err, resp.Body.Close())
 }
 
 // metric returns the sum of a metric over the agents that respond.
@@ -137,10 +137,10 @@ func (s *site) metric(name string) (sum float64) {
 // agent has ended that the test has not killed.
 func (s *site) until(what string, holds func() bool) (peak int) {
 	s.t.Helper()
-	began := time.Now()
+	began, tick := time.Now(), time.Tick(250*time.Millisecond)
 	for done := false; !done; {
 		if done = holds(); !done {
-			time.Sleep(250 * time.Millisecond)
+			<-tick
 		}
 		for _, a := range s.all {
 			if peak = max(peak, statusOf(a, "RssAnon")); !a.Alive() && a != s.away.Load() {

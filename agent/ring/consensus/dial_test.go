@@ -46,14 +46,18 @@ func TestNode_keepsNoConnectionToARemovedServer(t *testing.T) {
 		must(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { n.Run(ctx) })
+		running.Go(func() {
+			if err := n.Run(ctx); err != nil {
+				t.Error(err)
+			}
+		})
 		t.Cleanup(func() { cancel(); running.Wait() })
 		<-n.Ready()
 		return n, ln.Addr().String()
 	}
 	await := func(what string, holds func() bool) {
 		t.Helper()
-		for end := time.Now().Add(time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
+		for end, tick := time.Now().Add(time.Minute), time.Tick(10*time.Millisecond); !holds(); <-tick {
 			if time.Now().After(end) {
 				t.Fatalf("%s: %d connections are open", what, open.Load())
 			}

@@ -42,7 +42,6 @@ const (
 // is JSON if its first character is a brace, else HCL.
 func (l *loader) decode(name string, text []byte) {
 	l.source = Origins{}
-	text = quotedKeygen.ReplaceAll(text, []byte("$1"))
 	d := &decoder{loader: l, name: name, text: text, before: len(l.problems) + len(l.unread)}
 	var parsed *hcl.File
 	var diags hcl.Diagnostics

@@ -4,16 +4,11 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
-	"regexp"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/auth/secret"
 	"github.com/rondel-project/rondel/agent/internal/option"
 )
-
-// quotedKeygen matches what a shell makes of encrypt = "$(rondel keygen)". Scripts for release
-// 9cec3f5, whose keygen prints the secret alone, write their configuration that way.
-var quotedKeygen = regexp.MustCompile(`"secret = ("[A-Za-z0-9+/]{43}=")"`)
 
 // warnOfReadableSecrets warns of a configuration file with a secret that other users
 // can read.

@@ -25,7 +25,6 @@ func TestLoad_secret(t *testing.T) {
 		"one":                    {text: one.Line(), want: []secret.Secret{one}},
 		"several":                {text: `secret = ["` + two.Text() + `", "` + one.Text() + `"]`, want: []secret.Secret{two, one}},
 		"older name":             {text: `encrypt = "` + one.Text() + `"`, want: []secret.Secret{one}},
-		"keygen in quotes":       {text: `encrypt = "` + one.Line() + `"`, want: []secret.Secret{one}},
 		"keygen in a variable":   {environ: "RONDEL_ENCRYPT=" + two.Line(), want: []secret.Secret{two}},
 		"environment wins":       {text: one.Line(), environ: "RONDEL_SECRET=" + two.Text(), want: []secret.Secret{two}},
 		"file":                   {text: `secret_file = "` + file + `"`, want: []secret.Secret{three, one}},

@@ -278,6 +278,9 @@ lint:
 		[ "$$(git grep -l "^func Test$$name(" | sed 's|/[^/]*$$||')" = agent/integration ] || \
 			{ echo "RACED_INTEGRATION: Test$$name must be in agent/integration, and only there"; exit 1; }; \
 	done
+	@if printf '%s\n' $(RACED_INTEGRATION) | grep -E '^$(call any,$(UNRACED))'; then echo "These are in both RACED_INTEGRATION and UNRACED, so .ci/run would skip them."; exit 1; fi
+	@if git grep -lE '^//go:build.*!race' $(THREADED:$(MODULE)/%=':(glob)%/*_test.go') | xargs -r grep '^func Test' | grep -vE 'func Test$(call any,$(UNRACED))'; then \
+		echo "The race detector does not build these tests. Add them to UNRACED, or .ci/run would skip them."; exit 1; fi
 
 tidy:
 	scripts/retry.sh $(GO) mod tidy -diff

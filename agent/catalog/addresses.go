@@ -14,8 +14,9 @@ import (
 // A registration with a host name has an instance for each address of that name. Its id is ID@ADDRESS, which
 // no registration can have. So ids and cookies depend on nothing but the address, and survive a restart.
 //
-// Each of them is published as an ordinary instance. So is the registration itself, with weight 0. It says which
-// address has taken over the clients that are bound to the plain id.
+// Each of them is published as an ordinary instance. So is the registration itself, with weight 0. Agents read
+// the host name from it, since a record of protocol 6 may have only the address. It also says which address has
+// taken over the clients that are bound to the plain id.
 const continuesAs = "continues as "
 
 // ErrAddress means that a change is possible only for all addresses of a host name.

@@ -132,7 +132,7 @@ func TestRenewal_isOnlyWhatRoundsToTheIdleTime(t *testing.T) {
 	}
 }
 
-// An import, or a takeover by the previous release, can give a key more time than its idle time.
+// An import can give a key more time than its idle time.
 func TestRenewal_countsOnNoMarginThatReplicasDoNotTake(t *testing.T) {
 	t.Parallel()
 	l := newLeased(newTrio(t, true))

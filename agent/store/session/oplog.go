@@ -44,7 +44,7 @@ func (l *opLog) onRemove(e *Entry) {
 }
 
 // isAnswered reports whether none of a key's operations is sent again. Records without Marks keep theirs: they go to
-// external stores or to earlier releases, which know nothing of a slot's marks.
+// external stores, which know nothing of a slot's marks, or were stored before format 4.
 func (l *opLog) isAnswered(e *Entry) bool {
 	for _, op := range slices.Backward(e.Ops()) {
 		if e.Origin == Unmarked || !l.hasPassed(op.serial()) {

@@ -55,7 +55,7 @@ func TestInOrder_isDroppedIfNobodyLists(t *testing.T) {
 	}
 }
 
-// In protocol 5, the low 15 bits of a cursor are the slot and the bucket.
+// The low 15 bits of a cursor are the slot and the bucket.
 func TestPosition_cursorsKeepTheirMeaning(t *testing.T) {
 	t.Parallel()
 	for p := range Positions {

@@ -48,3 +48,11 @@ func TestMessage_keepsTheBytesOfProtocol6(t *testing.T) {
 		}
 	}
 }
+
+func TestMessage_ignoresTheFlagThatProtocol6SetsInAReadReport(t *testing.T) {
+	t.Parallel()
+	m, err := message.Decode([]byte("\x17\x01\x04\x01\x00\x01\x05\x05an id\x00\x00"), 1e9)
+	if report, ok := m.(*message.ReadReport); err != nil || !ok || len(report.Uses) != 1 || report.Uses[0].ID != "an id" {
+		t.Errorf("got %+v, %v", m, err)
+	}
+}

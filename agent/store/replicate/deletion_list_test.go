@@ -45,6 +45,15 @@ func (c *trio) logOut(ids ...session.ID) {
 	}
 }
 
+func (c *trio) evict(h ring.Slot, id session.ID) {
+	c.step(c.table.Slots[h].Owner, func(n *Node, out *replica.Out) {
+		n.begin(c.now, out)
+		n.runner.Evict(n.Records.Get(h, id))
+		n.end()
+	})
+	c.run(time.Second)
+}
+
 func (c *trio) wantNoWrite(ids ...session.ID) {
 	c.t.Helper()
 	for _, id := range ids {
@@ -89,18 +98,67 @@ func TestDeletionList_hasALogoutAfterAnEviction(t *testing.T) {
 	id := undatedIDs("user", 1)[0]
 	h, _ := id.Slot()
 	c.wantOK(c.do(1, set(id, "user", "ann")))
-	c.step(c.table.Slots[h].Owner, func(n *Node, out *replica.Out) {
-		n.begin(c.now, out)
-		n.runner.Evict(n.Records.Get(h, id))
-		n.end()
-	})
-	c.run(time.Second)
+	c.evict(h, id)
 	if r := c.do(1, &session.Request{Kind: session.Delete, ID: id}); r.Status != session.NotFound {
 		t.Errorf("the deletion of an evicted session has status %d", r.Status)
 	}
 	c.limitMemory()
 	c.logOut(undatedIDs("other", 1000)...)
 	c.wantNoWrite(id)
+}
+
+func TestLogout_afterAnEvictionWhoseTombstoneIsGoneBeatsAnAbsentMember(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, false)
+	c.limitMemory()
+	id := c.create(0, attr("user", "ann"))
+	for range 4 { // the id becomes too old to create a session
+		c.now.Mono, c.now.Wall = c.now.Mono+int64(10*time.Minute), c.now.Wall+(10*time.Minute).Milliseconds()
+		c.run(3 * time.Second)
+		c.wantOK(c.do(1, set(id, "page", "next")))
+	}
+	c.detach(3, 3)
+	c.wantOK(c.do(3, set(id, "cart", "full")))
+	c.changeAll(allSlots, func(s *ring.SlotState) { s.Owner, s.InSync = 1, c.holders(1, 2) })
+	c.run(2 * time.Second)
+	c.evict(0, id)
+	c.logOut(undatedIDs("other", 1000)...)
+	if c.record(1, 0, id) != nil {
+		t.Fatal("the tombstone is still there")
+	}
+	if r := c.do(1, &session.Request{Kind: session.Delete, ID: id}); r.Status != session.NotFound {
+		t.Errorf("the deletion of an evicted session has status %d", r.Status)
+	}
+	c.heal()
+	c.alive(3, 1, 2, 3)
+	c.adding = true
+	c.change(0, func(s *ring.SlotState) { s.Learners = c.holders(3) })
+	c.run(5 * time.Second)
+	if r := c.do(2, &session.Request{Kind: session.Get, ID: id}); r.Status != session.NotFound {
+		t.Errorf("after the partition the session has status %d", r.Status)
+	}
+}
+
+func TestDeletionList_replacesOnlyOldTombstonesBesideThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	c := newTrioOf(t, messagetest.TableOf(member.Protocol6, false))
+	c.limitMemory()
+	for _, n := range c.nodes {
+		n.Params.Deletion = time.Minute
+	}
+	ids, n := undatedIDs("user", 1000), 0
+	for ; c.do(1, set(ids[n], "user", "ann")).Status == session.OK; n++ {
+		c.wantOK(c.do(1, &session.Request{Kind: session.Delete, ID: ids[n]}))
+		c.run(25 * time.Millisecond)
+	}
+	c.run(30 * time.Second)
+	for _, id := range ids[:n] {
+		if h, _ := id.Slot(); c.record(2, h, id) == nil {
+			t.Fatal("an agent that ignores deletion lists has forgotten a recent logout")
+		}
+	}
+	c.run(time.Minute)
+	c.wantOK(c.do(1, set(ids[n], "user", "ann")))
 }
 
 func TestDeletionList_beatsAHandoff(t *testing.T) {

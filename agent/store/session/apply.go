@@ -60,9 +60,7 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 		}
 	}
 	rec = rec.afterFlush(env.Sides.Flushed)
-	if req.Kind == Delete && rec != nil && rec.Lapsed { // the tombstone may go early, but a logout has to last
-		next := rec.Restamp(Version{env.Gen, rec.Ver + 1})
-		next.Lapsed = false
+	if next := lateLogout(rec, req, &env); next != nil {
 		return &Change{Next: next, Full: true}, hasEnded()
 	}
 	if r := cmp.Or(check(rec, req, env), CheckClaim(rec, req, env.Now)); r != nil {

@@ -3,6 +3,7 @@ package expiry
 import (
 	"time"
 
+	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/ring"
 	"github.com/rondel-project/rondel/agent/store/session"
 )
@@ -62,7 +63,9 @@ func (x *Expiry) trimSlot(h ring.Slot, p session.Pool, keepsResults bool) (freed
 	switch {
 	case e == nil, keepsResults && x.hasResult(e):
 		return 0
-	case e.IsDeletionList(), !e.IsDeletion():
+	case e.IsDeletionList(), !e.IsDeletion(): // it needs no replacement
+	case !x.view.Table().Speaks(member.Protocol7) && !x.mayForget(e): // older agents ignore deletion lists
+		return 0
 	case e.Hinted: // only the tombstone itself can delete the session at its owner
 		x.records.SetUse(e, x.view.Now().Mono)
 		return 0
@@ -90,13 +93,18 @@ func (x *Expiry) hasResult(e *session.Entry) bool {
 	return len(ops) > 0 && x.view.Now().Since(ops[len(ops)-1].At) < session.ResultTime
 }
 
+// mayForget reports whether no request that began before a deletion still runs, and no absent member can bring the session back.
+func (x *Expiry) mayForget(e *session.Entry) bool {
+	age := x.view.Params.Tombstone - time.Duration(e.Deadline-x.view.Now().Mono) // the deadline survives a transfer
+	return age >= x.view.Params.Deletion && !x.store.IsAway()
+}
+
 // spareList returns a deletion list that may go, or nil. That is one which a later list has taken in. Once the lists take
-// half of the room it is also an old one, unless an absent member could bring its sessions back.
+// half of the room it is also an old one.
 func (x *Expiry) spareList(h ring.Slot) (spare *session.Entry) {
-	mayForget := x.records.DeletionListMemory() > x.view.Defaults.TombstoneRoom/2 && !x.store.IsAway()
+	takeHalf := x.records.DeletionListMemory() > x.view.Defaults.TombstoneRoom/2
 	x.records.EachDeletionList(h, func(e *session.Entry) bool {
-		age := x.view.Params.Tombstone - time.Duration(e.Deadline-x.view.Now().Mono) // the deadline survives a transfer
-		isSpare := mayForget && age >= x.view.Params.Deletion || e.IsShort() && x.records.IsListed(h, e.ID)
+		isSpare := takeHalf && x.mayForget(e) || e.IsShort() && x.records.IsListed(h, e.ID)
 		if isSpare && !x.writes.IsWriting(h, e.ID) {
 			spare = e
 		}
@@ -145,8 +153,9 @@ func (x *Expiry) toList(h ring.Slot) (replaced []*session.Entry) {
 	return replaced
 }
 
-// OnLoad is called while records are loaded. Formats before 7 have no bound for tombstones, so it may have to replace
-// them by deletion lists. These are no writes: a takeover or a catch-up makes the replicas equal again.
+// OnLoad is called while records are loaded. It replaces tombstones that have no room by deletion lists, since they may
+// have been written with more memory, or in a format before 7. These are no writes: a takeover or a catch-up makes the
+// replicas equal again.
 func (x *Expiry) OnLoad() {
 	if !x.room.isOverfull() {
 		return

@@ -109,6 +109,7 @@ func (l *limiter) wait(ctx context.Context, stop <-chan struct{}, cfg func() *ro
 		case <-tick.C:
 		}
 	}
+	l.stuckSince.Store(nil)
 }
 
 // enter counts a connection for its peer. It returns false if its client has too many;

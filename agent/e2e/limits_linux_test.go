@@ -39,7 +39,7 @@ func (n *node) reports(t *testing.T, warning, metric string) {
 		t.Fatal(err)
 	}
 	text, err := io.ReadAll(resp.Body)
-	if err = errors.Join(err, resp.Body.Close()); err != nil || !regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(metric) + ` [1-9]`).Match(text) {
+	if err = errors.Join(err, resp.Body.Close()); err != nil || !regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(metric)+` [1-9]`).Match(text) {
 		t.Errorf("%s is 0 or missing: %v", metric, err)
 	}
 }

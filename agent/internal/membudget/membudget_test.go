@@ -54,3 +54,16 @@ func TestWatch_reportsAShortageAfterACollection(t *testing.T) {
 		}
 	}
 }
+
+func TestMustCollect_onlyIfThatCanFreeSomething(t *testing.T) {
+	t.Parallel()
+	for h, want := range map[heap]bool{
+		{live: 100 << 20, objects: 150 << 20}: false,
+		{live: 100 << 20, objects: 210 << 20}: true,
+		{live: 209 << 20, objects: 210 << 20}: false,
+	} {
+		if h.mustCollect(256<<20) != want {
+			t.Errorf("%+v: want %v", h, want)
+		}
+	}
+}

@@ -29,8 +29,7 @@ func (s Share) Bytes() int64 {
 // Count returns how many items of a size fit into the share, and at least 1.
 func (s Share) Count(size int64) int { return int(max(1, min(s.Bytes()/size, math.MaxInt32))) }
 
-// The shares. With the default of session.max_memory they leave a third of the memory to the agent itself, to garbage,
-// and to requests in the proxy.
+// The shares. What they and session.max_memory leave is for the agent itself, for garbage, and for requests in the proxy.
 var (
 	// Tombstones is what they may take beside the free part of session.max_memory.
 	Tombstones = Share{12, math.MaxInt64 / 4}

@@ -14,15 +14,27 @@ const (
 	leastGarbage = 32 << 20
 )
 
-// IsShort reports whether the process could be killed for its memory before the next garbage collection.
-func IsShort() bool {
+// heap has the Go runtime's counts in bytes.
+type heap struct {
+	live     int64 // at the last collection
+	objects  int64 // with garbage, and all that is newer
+	overhead int64 // such as stacks
+}
+
+func readHeap() heap {
 	m := []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
 	}
 	metrics.Read(m)
-	overhead := m[1].Value.Uint64() - m[2].Value.Uint64() - m[3].Value.Uint64() - m[4].Value.Uint64() // such as stacks
-	return isShort(memory.Load(), int64(m[0].Value.Uint64()), int64(overhead))
+	bytes := func(i int) int64 { return int64(m[i].Value.Uint64()) }
+	return heap{live: bytes(0), objects: bytes(4), overhead: bytes(1) - bytes(2) - bytes(3) - bytes(4)}
+}
+
+// IsShort reports whether the process could be killed for its memory before the next garbage collection.
+func IsShort() bool {
+	h := readHeap()
+	return isShort(memory.Load(), h.live, h.overhead)
 }
 
 func isShort(all, live, overhead int64) bool {
@@ -32,12 +44,14 @@ func isShort(all, live, overhead int64) bool {
 // CollectIfFull waits for a garbage collection if the process is about to be killed for its memory. A listener calls it,
 // since clients can fill buffers faster than a collection that shares the CPU with them finds the shortage.
 func CollectIfFull() {
-	m := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
-	metrics.Read(m)
-	used := int64(m[0].Value.Uint64() - m[1].Value.Uint64() - m[2].Value.Uint64())
-	if all := memory.Load(); all > 0 && program+used > all-all/8 {
+	if all, h := memory.Load(), readHeap(); h.mustCollect(all) {
 		runtime.GC()
 	}
+}
+
+// mustCollect is false if little was allocated since the last collection, as when sessions have filled the memory.
+func (h heap) mustCollect(all int64) bool {
+	return all > 0 && program+h.overhead+h.objects > all-all/8 && h.objects-h.live > all/64
 }
 
 // Watch calls onShortage after each garbage collection that finds memory short, one call at a time. stop waits for

@@ -8,9 +8,13 @@ import (
 	"os"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/rondel-project/rondel/internal/agents"
 	"github.com/rondel-project/rondel/internal/releasetest"
 )
 
@@ -80,29 +84,40 @@ func TestFloods_eachAndAllTogether(t *testing.T) {
 
 // The previous release keeps all tombstones, until it is killed for them.
 func TestFloods_startFromTheLogOfThePreviousRelease(t *testing.T) {
+	startAfterFlood(t, `session { durability = "disk" }`, os.Kill, func(a *agents.Agent) bool { return !a.Alive() })
+}
+
+func TestFloods_startFromTheSavedFileOfThePreviousRelease(t *testing.T) {
+	startAfterFlood(t, "", syscall.SIGTERM, func(a *agents.Agent) bool { return statusOf(a, "RssAnon") > 200 })
+}
+
+// startAfterFlood floods the previous release until an agent is full. Then it ends all by a signal, and starts this version.
+func startAfterFlood(t *testing.T, config string, by os.Signal, isFull func(*agents.Agent) bool) {
 	old := releasetest.Binary(t, "e4bf5682")
-	s := newSite(t, old, `session { durability = "disk" }`)
+	s := newSite(t, old, config)
 	deleted := s.deleteSome()
 	var logouts atomic.Int64
 	stops := []func(){s.crawl(), s.logOutMany(&logouts)}
-	for end, tick := time.Now().Add(4*patience), time.Tick(time.Second); len(s.all.PIDs()) == len(s.all); <-tick {
+	for end, tick := time.Now().Add(4*patience), time.Tick(250*time.Millisecond); !slices.ContainsFunc(s.all, isFull); <-tick {
 		if time.Now().After(end) {
-			t.Fatal("the previous release survives the flood, so it does not write the log that this test is about")
+			t.Fatal("the previous release does not fill its memory, so it does not write the data that this test is about")
 		}
 	}
 	for _, stop := range stops {
 		stop()
 	}
-	t.Logf("an agent was killed after %d logouts", logouts.Load())
-	for range 2 { // the second time from the log of this version
+	t.Logf("an agent was full after %d logouts", logouts.Load())
+	for range 2 { // the second time from the data of this version
+		var ending errgroup.Group
 		for _, a := range s.all {
 			if a.Alive() {
-				must(t, a.Run.End(t.Context(), os.Kill))
+				ending.Go(func() error { return a.Run.End(t.Context(), by) })
 			}
 			if i := slices.Index(a.Args, old); i >= 0 {
 				a.Args[i] = program
 			}
 		}
+		must(t, ending.Wait())
 		must(t, s.all.Start(t.Context()))
 		s.staysDeleted(deleted)
 		stop := s.crawl()

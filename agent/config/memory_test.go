@@ -12,9 +12,9 @@ func TestLoad_warnsOfMaxMemoryThatDoesNotFit(t *testing.T) {
 		available     int64
 		setting, want string
 	}{
-		{256 << 20, "25%", ""}, {256 << 20, "140MiB", ""}, {128 << 20, "25%", ""}, {4 << 30, "65%", ""}, {0, "1TiB", ""},
-		{256 << 20, "75%", "set 140MiB or less"}, {256 << 20, "200MiB", "set 140MiB or less"}, {128 << 20, "64MiB", "set 32MiB or less"},
-		{2 << 30, "2GiB", "set 1395MiB or less"}, {64 << 20, "25%", "give the agent 128MiB or more"},
+		{256 << 20, "25%", ""}, {256 << 20, "128MiB", ""}, {160 << 20, "25%", ""}, {4 << 30, "65%", ""}, {0, "1TiB", ""},
+		{256 << 20, "75%", "set 128MiB or less"}, {256 << 20, "200MiB", "set 128MiB or less"}, {128 << 20, "64MiB", "set 16MiB or less"},
+		{2 << 30, "2GiB", "set 1382MiB or less"}, {64 << 20, "25%", "give the agent 160MiB or more"},
 	} {
 		host := testHost()
 		host.Memory = c.available

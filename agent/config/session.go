@@ -110,10 +110,10 @@ func (s Session) Memory(machine int64) int64 {
 // What an agent needs beside its sessions: baseMemory, an eighth of all memory for tombstones and clients,
 // and a quarter more or leastGarbage for garbage.
 const (
-	baseMemory   = 48 << 20
+	baseMemory   = 64 << 20
 	leastGarbage = 32 << 20
 	leastMemory  = 16 << 20  // for sessions
-	defaultFits  = 128 << 20 // the least memory that holds the default of session.max_memory
+	defaultFits  = 160 << 20 // the least memory that holds the default of session.max_memory
 )
 
 // MemoryWarning names session.max_memory and its source, if an agent that may use so many bytes cannot hold it.

@@ -51,7 +51,7 @@ func (s *Sessions) AddWarnings(counts map[string]uint64) {
 		counts["Rejected writes"+advice] = f.OutOfMemory
 	}
 	if f.LostSlots > 0 {
-		counts["Lost the sessions of a slot, since all members with a copy ended without saving it"] = f.LostSlots
+		counts["Lost the sessions of this many of the 1024 slots, since all members with a copy ended without saving them"] = f.LostSlots
 	}
 }
 

@@ -97,13 +97,18 @@ func (s *site) logOutMany(count *atomic.Int64) (stop func()) {
 	})
 }
 
-// staysDeleted fails the test if a late request can write to a session.
+// staysDeleted fails the test if a late request can write to a session. Each write has to get its 404, for which
+// agents that have just started may still be too busy.
 func (s *site) staysDeleted(ids []string) {
 	s.t.Helper()
 	for _, id := range ids {
-		if _, err := s.next().API.Sessions().Patch(s.t.Context(), id, map[string]any{"late": true}); !api.IsNotFound(err) {
-			s.t.Fatalf("a write to a deleted session: %v", err)
-		}
+		s.until("a write to a deleted session is rejected", func() bool {
+			_, err := s.next().API.Sessions().Patch(s.t.Context(), id, map[string]any{"late": true})
+			if err == nil {
+				s.t.Fatal("a write to a deleted session has succeeded")
+			}
+			return api.IsNotFound(err)
+		})
 	}
 }
 

@@ -26,6 +26,7 @@ const (
 	CodeMethodNotAllowed Code = "method_not_allowed"     // 405: the endpoint has other methods, see Allow
 	CodeConflict         Code = "conflict"               // 409: the current state does not allow it
 	CodeKeyReused        Code = "idempotency_key_reused" // 409: the key was used with another body, or created a session that is in use
+	CodeLocked           Code = "locked"                 // 409: another client holds the session's lock
 	CodeSessionExists    Code = "session_exists"         // 409: a session with this id exists
 	CodeSessionEnded     Code = "session_ended"          // 409: an imported session has ended or was deleted since
 	CodeForeignID        Code = "foreign_id"             // 409: another cluster has issued the id of an imported session

@@ -3,8 +3,10 @@ package api
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -43,6 +45,16 @@ func WithIdempotencyKey(key string) Option {
 	return func(o *options) { o.header.Set("Idempotency-Key", key) }
 }
 
+// WithRequestKey makes a change happen once if Rondel's proxy repeats a request. key is the request's header
+// Rondel-Request-Key, and n numbers the request's changes. The agent ignores a key that the proxy has not made.
+func WithRequestKey(key string, n int) Option {
+	return func(o *options) {
+		if _, err := hex.DecodeString(key); err == nil && len(key) == 32 {
+			o.header.Set("Rondel-Request-Key", key+"-"+strconv.Itoa(n))
+		}
+	}
+}
+
 // WithAcks sets how many copies besides the owner's must have a change before the
 // response: 0, 1 or 2. The default is all copies that are in sync.
 func WithAcks(n int) Option {
@@ -70,6 +82,26 @@ func collect(opts []Option) options {
 // Create creates a session.
 func (s Sessions) Create(ctx context.Context, in SessionCreate, opts ...Option) (*Session, error) {
 	return s.session(ctx, http.MethodPost, "/v1/sessions", in, opts)
+}
+
+// CreateAs creates a session with an id that begins with "app:", also if an earlier one with this id has ended.
+func (s Sessions) CreateAs(ctx context.Context, id string, in SessionCreate, opts ...Option) (*Session, error) {
+	return s.session(ctx, http.MethodPost, path("/v1/sessions", id), in, opts)
+}
+
+// Lock takes a session's lock, and holds it until the result is closed or ctx ends. The error is [CodeLocked] if another
+// client has held it for a second.
+func (s Sessions) Lock(ctx context.Context, id string) (io.Closer, error) {
+	resp, err := s.c.do(ctx, call{method: http.MethodPost, path: path("/v1/sessions", id, "lock"), slow: true})
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
+// Change is Patch that can also set the idle time and the principal.
+func (s Sessions) Change(ctx context.Context, id string, in SessionChange, opts ...Option) (*Mutation, error) {
+	return s.mutate(ctx, http.MethodPatch, path("/v1/sessions", id), in, opts)
 }
 
 // Get reads a session.

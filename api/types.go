@@ -546,6 +546,15 @@ type SessionCreate struct {
 	Attributes map[string]any `json:"Attributes,omitempty"`
 }
 
+// SessionChange changes a session, or creates the session of an id that has none yet.
+type SessionChange struct {
+	Attributes map[string]any `json:"Attributes,omitzero"` // In a patch, nil removes an attribute.
+	TTL        Duration       `json:"TTL,omitempty"`
+	Principal  *string        `json:"Principal,omitempty"` // Nil keeps it, and "" removes it.
+	Group      string         `json:"Group,omitempty"`     // It counts only for a new session.
+	MaxAge     Duration       `json:"MaxAge,omitempty"`    // It counts only for a new session with an "app:" id.
+}
+
 // SessionListEntry is one entry of a list, without the session's attributes.
 type SessionListEntry struct {
 	ID        string `json:"ID"`

@@ -37,6 +37,21 @@ func parseID(v *engine.View, id string) (uint16, time.Time, error) {
 	return uint16(p.Slot), p.Issued, nil
 }
 
+// Seal implements affinity.Sessions.
+func (s proxySessions) Seal(id, place string) string {
+	return s.View().Keys.Seal(session.ID(id), place)
+}
+
+// NewRequestKey implements affinity.Sessions.
+func (s proxySessions) NewRequestKey(key *[32]byte) bool {
+	keys := s.View().Keys
+	if keys.Empty() {
+		return false
+	}
+	keys.NewRequestKey((*session.RequestKey)(key))
+	return true
+}
+
 // Locate implements affinity.Sessions.
 func (s proxySessions) Locate(slot uint16) (member.ID, []member.ID, time.Duration) {
 	if slot >= ring.Slots {

@@ -117,6 +117,8 @@ func (e *engine) Mint() (session.ID, error) {
 	return e.keys.Mint(3, time.Now()), nil
 }
 
+func (e *engine) Keys() *session.Keyring { return e.keys }
+
 func (e *engine) MintBeside(id session.ID) (session.ID, error) {
 	p, err := e.keys.Parse(string(id))
 	if err != nil {

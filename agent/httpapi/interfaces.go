@@ -39,6 +39,8 @@ type Sessions interface {
 	// MintBeside returns an id in the slot of another. It returns
 	// session.ErrForeignID for an id that the cluster did not issue.
 	MintBeside(id session.ID) (session.ID, error)
+	// Keys returns the cluster's keys. They are empty while there is no table.
+	Keys() *session.Keyring
 	// Copies returns the owner of a session, and what each member holds that should have a copy.
 	Copies(ctx context.Context, id session.ID) (owner string, copies []api.SessionCopy)
 	// Drops asks all members for a text that changes whenever one may have flushed or evicted a session.

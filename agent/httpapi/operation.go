@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
@@ -19,6 +20,9 @@ type operation func(*parameters) (*session.Request, error)
 
 // start starts all operations, whatever carries their requests.
 func (s *Server) start(req *session.Request, w session.Waiter) {
+	if s.o.IDUsed != nil && req.ID.IsOwn() {
+		s.o.IDUsed([]byte(req.ID))
+	}
 	switch {
 	case req.ID.IsKey() && req.Kind.Mutates() && req.Kind != session.Delete && req.Kind != session.Import:
 		w.Answered(session.Fail(session.Conflict, "key", "this session belongs to a Redis client; only Redis clients can change it"))
@@ -26,10 +30,18 @@ func (s *Server) start(req *session.Request, w session.Waiter) {
 		w.Answered(session.Fail(session.Conflict, "own_id", "the application has chosen this id, so it has to choose the new one: write the session under that, then delete this one"))
 	case !req.ID.Issued() && !req.ID.IsKey() && !req.ID.IsOwn():
 		w.Answered(session.Fail(session.NotFound, "", ""))
-	case req.Kind == session.Create && req.Op != (session.OpID{}):
+	case req.Kind == session.Create && req.ID.Issued() && req.Op != (session.OpID{}):
 		s.creations.start(req, w, s.o.Sessions.Start)
 	default:
 		s.o.Sessions.Start(req, w)
+	}
+}
+
+// useRequestKey lets Rondel-Request-Key replace the Idempotency-Key, if it begins with a key of the proxy. An application
+// cannot tell that itself, and a visitor who could choose the key would make its writes count as repetitions.
+func (s *Server) useRequestKey(p *parameters) {
+	if key, _, _ := strings.Cut(p.requestKey, "-"); key != "" && s.o.Sessions.Keys().IsRequestKey(key) {
+		p.keys = []string{p.requestKey}
 	}
 }
 
@@ -87,6 +99,7 @@ func (x *exchange) read(s *Server, head *http1.Request) bool {
 	if _, ok := x.endpoint.action.(operation); !ok || x.ofKey() {
 		return false
 	}
+	s.useRequestKey(&x.parameters)
 	if len(head.Query) > 0 {
 		var err error
 		if x.query, err = url.ParseQuery(string(head.Query)); err != nil || x.checkQuery() != nil {
@@ -140,6 +153,7 @@ func (o operation) serveUpTo(s *Server, r *request, maxBody int) error {
 	} else if err != nil {
 		return err
 	}
+	s.useRequestKey(&r.parameters)
 	req, err := o(&r.parameters)
 	if err != nil {
 		return err

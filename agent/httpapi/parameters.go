@@ -27,6 +27,7 @@ type parameters struct {
 	query    url.Values
 
 	ifMatch, ifNoneMatch, keys, contentType []string // lines of these headers; keys: Idempotency-Key
+	requestKey                              string   // Rondel-Request-Key
 
 	body []byte     // of an operation; valid until it has started
 	have entityTags // If-None-Match of a read: the versions that the client has
@@ -35,6 +36,7 @@ type parameters struct {
 // setHeader reads the fields that operations need.
 func (p *parameters) setHeader(h http.Header) {
 	p.ifMatch, p.ifNoneMatch, p.keys, p.contentType = h["If-Match"], h["If-None-Match"], h["Idempotency-Key"], h["Content-Type"]
+	p.requestKey = h.Get("Rondel-Request-Key")
 }
 
 // setFields is setHeader for a request in an event loop. It reports false for fields
@@ -54,6 +56,8 @@ func (p *parameters) setFields(fields []http1.Field) bool {
 			p.ifNoneMatch = append(p.ifNoneMatch, string(f.Value))
 		case http1.EqualFold(f.Name, "idempotency-key"):
 			p.keys = append(p.keys, string(f.Value))
+		case http1.EqualFold(f.Name, "rondel-request-key"):
+			p.requestKey = string(f.Value)
 		case http1.EqualFold(f.Name, "content-type"):
 			p.contentType = append(p.contentType, string(f.Value))
 		}

@@ -59,6 +59,8 @@ type Options struct {
 	MaxSession int          // session.max_size; 0: DefaultMaxSession
 	Page       http.Handler // for requests outside /v1; nil: 404
 
+	IDUsed func([]byte) // gets each id that an application has chosen and reads or changes, and must not keep it; nil: nobody
+
 	Loops *netloop.Pool // event loops for operations on sessions; nil: none
 }
 

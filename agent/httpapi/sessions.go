@@ -18,8 +18,25 @@ const (
 	maxPage     = 10_000
 )
 
-// sessionCreate reads what a new session contains.
+// sessionCreate creates a session with a new id.
 func (s *Server) sessionCreate(p *parameters) (*session.Request, error) {
+	req, err := p.creation()
+	if err == nil {
+		req.ID, err = s.o.Sessions.Mint()
+	}
+	return req, err
+}
+
+// sessionCreateAs creates a session with an id of the application, also if one with that id has ended.
+func sessionCreateAs(p *parameters) (*session.Request, error) {
+	if !session.ID(p.names[0]).IsOwn() {
+		return nil, badRequest(`the id must be "app:" and 16 to 128 letters, digits, "-" or "_"; POST /v1/sessions issues other ids`)
+	}
+	return p.creation()
+}
+
+// creation reads what a new session contains.
+func (p *parameters) creation() (*session.Request, error) {
 	text, err := p.json()
 	if err != nil {
 		return nil, err
@@ -36,9 +53,6 @@ func (s *Server) sessionCreate(p *parameters) (*session.Request, error) {
 			return nil, err
 		}
 	}
-	if req.ID, err = s.o.Sessions.Mint(); err != nil {
-		return nil, err
-	}
 	return req, nil
 }
 
@@ -49,15 +63,20 @@ func readCreate(text []byte, req *session.Request) error {
 	}})...)
 }
 
-// propertyFields returns the fields beside the attributes. All but TTL count only when the session is
-// created.
+// propertyFields returns the fields beside the attributes. MaxAge and Group count only when the session is created.
 func propertyFields(req *session.Request) []jsontext.Field {
-	return []jsontext.Field{
+	fields := []jsontext.Field{
 		{Name: "TTL", Into: lifetime(&req.TTL)},
-		{Name: "MaxAge", Into: lifetime(&req.MaxAge)},
 		{Name: "Group", Into: label(&req.Group)},
-		{Name: "Principal", Into: label(&req.Principal)},
+		{Name: "Principal", Into: func(b []byte) error {
+			req.Name = session.SetsPrincipal
+			return label(&req.Principal)(b)
+		}},
 	}
+	if isChange := req.Kind == session.Patch || req.Kind == session.Put; !isChange || req.ID.IsOwn() { // the session of a proxy's id always has session.max_age
+		fields = append(fields, jsontext.Field{Name: "MaxAge", Into: lifetime(&req.MaxAge)})
+	}
+	return fields
 }
 
 // label returns a function that reads a name, which may be empty.
@@ -104,19 +123,14 @@ func (p *parameters) write(kind session.Kind) (*session.Request, error) {
 		return nil, err
 	}
 	var attributes []byte
-	// The write may create the session. That of a proxy's id always has session.max_age.
-	fields := []jsontext.Field{{Name: "TTL", Into: lifetime(&req.TTL)}, {Name: "Group", Into: label(&req.Group)}}
-	if req.ID.IsOwn() {
-		fields = propertyFields(req)
-	}
 	if text != nil {
-		err = jsontext.ReadObject(text, "session", append(fields, jsontext.Field{Name: "Attributes", Into: func(b []byte) error {
+		err = jsontext.ReadObject(text, "session", append(propertyFields(req), jsontext.Field{Name: "Attributes", Into: func(b []byte) error {
 			attributes = b
 			req.Attrs, err = readAttributes(b, kind == session.Patch)
 			return err
 		}})...)
 	}
-	if err == nil && attributes == nil && (kind == session.Put || req.TTL == 0) {
+	if err == nil && attributes == nil && (kind == session.Put || req.TTL == 0 && req.Name != session.SetsPrincipal) {
 		err = badRequest(`want {"Attributes": {"NAME": VALUE, …}}`)
 	}
 	return req, err

@@ -170,7 +170,7 @@ func TestCookie_flippedBytesFallBackToThePolicy(t *testing.T) {
 		if r.status != 200 || len(set) != 1 || set[0].Value == string(b) {
 			t.Fatalf("byte %d flipped: %d, cookies %v", i, r.status, set)
 		}
-		if kept := strings.HasPrefix(set[0].Value, first.seen+"."); kept != (i > len(first.seen)) {
+		if kept := strings.HasPrefix(set[0].Value, first.seen+"."); kept != (i > len(first.seen) && i < strings.LastIndexByte(cookie, '.')) { // only the tag is not sealed
 			t.Errorf("byte %d flipped: the session is kept: %v", i, kept)
 		}
 	}

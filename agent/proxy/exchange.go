@@ -115,6 +115,7 @@ func (x *exchange) findSession() verdict {
 		return wouldBlock
 	}
 	x.SessionID = x.client.ID
+	x.HasKey = x.p.sessions != nil && x.p.sessions.NewRequestKey(&x.RequestKey)
 	x.choose.Now, x.choose.Position = x.Began, x.p.position.Load()
 	if x.followsKeys() {
 		x.choose.Keys = x.p.keys
@@ -321,7 +322,7 @@ func (x *exchange) isForAll(head []byte) bool {
 
 // appendCookie adds the Set-Cookie lines that bind the client.
 func (x *exchange) appendCookie(dst []byte, id, tag string) []byte {
-	dst = affinity.AppendCookie(dst, &x.rt.Sticky, id, tag, x.Origin.HTTPS)
+	dst = affinity.AppendCookie(dst, &x.rt.Sticky, id, x.client.Sealed(id, tag), x.Origin.HTTPS)
 	return affinity.AppendMarker(dst, x.Request, &x.rt.Sticky, x.Origin.HTTPS)
 }
 

@@ -65,6 +65,10 @@ func (s *fakeSessions) Parse(id string) (uint16, time.Time, error) {
 	return slot, time.Unix(at, 0), nil
 }
 
+func (*fakeSessions) Seal(_, _ string) string { return "" }
+
+func (*fakeSessions) NewRequestKey(*[32]byte) bool { return false }
+
 func (s *fakeSessions) Locate(slot uint16) (member.ID, []member.ID, time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

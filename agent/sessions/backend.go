@@ -134,16 +134,21 @@ func (s *Sessions) sweep(ctx context.Context) error {
 // clock differs from those of most members, theirs count: it would delete living sessions.
 func (s *Sessions) endedBefore() time.Time { return time.Now().Add(s.Figures().Clock - s.tombstone) }
 
-// listBackend lists the sessions in the store.
-func (s *Sessions) listBackend(ctx context.Context, f session.Filter) ([]session.Summary, error) {
-	found, err := s.Backend.List(ctx, f)
-	if err != nil {
-		return nil, fault.New(fault.ErrUnavailable, err)
+// listBackend lists the sessions in the store, without the agents' own records of locks and learned ids.
+func (s *Sessions) listBackend(ctx context.Context, f session.Filter) (all []session.Summary, err error) {
+	for limit := f.Limit; ; {
+		found, err := s.Backend.List(ctx, f)
+		if err != nil {
+			return nil, fault.New(fault.ErrUnavailable, err)
+		}
+		for _, x := range found {
+			if f.After = string(x.ID); !x.ID.Named() || x.ID.IsKey() {
+				all = append(all, session.Summary{ID: x.ID, Size: x.Size, Version: x.Version.Ver, Group: x.Group, Principal: x.Principal, NoExpiry: isKept(&x)})
+			}
+		}
+		if len(found) < f.Limit || len(all) >= limit { // a short page says that it is the last
+			return all, nil
+		}
+		f.Limit = limit - len(all)
 	}
-	all := make([]session.Summary, len(found))
-	for i, x := range found {
-		all[i] = session.Summary{ID: x.ID, Size: x.Size, Version: x.Version.Ver, Group: x.Group, Principal: x.Principal}
-		all[i].NoExpiry = isKept(&x)
-	}
-	return all, nil
 }

@@ -152,6 +152,9 @@ func (s *Sessions) MintBeside(id session.ID) (session.ID, error) {
 	return keys.Mint(p.Slot, s.WallTime()), nil
 }
 
+// Keys implements httpapi.Sessions.
+func (s *Sessions) Keys() *session.Keyring { return s.View().Keys }
+
 // A slot that is moving may be listed by neither member for a moment.
 const (
 	listTries = 50

@@ -65,7 +65,7 @@ func (a *application) responseHeader() http.Header {
 func (a *application) report(got answer) string {
 	got["upstream"] = a.name
 	got.nameID("sent ")
-	got.blur("sent Rondel-Request-Id", "sent Rondel-Session", "REMOTE_PORT")
+	got.blur("sent Rondel-Request-Id", "sent Rondel-Request-Key", "sent Rondel-Session", "REMOTE_PORT")
 	return reportMark + strings.ReplaceAll(string(must(json.Marshal(got))), "::ffff:", "") // IPv4 at a listener for IPv6
 }
 

@@ -275,7 +275,7 @@ func directoriesMayBeMissing(e *exchange) {
 const stickyCookie = "sticky cookie"
 
 // ownHeaders are those that a comment names in each result.
-var ownHeaders = []string{"header Rondel-Request-Id", "sent Rondel-Request-Id", "sent Rondel-Session", "sent Via"}
+var ownHeaders = []string{"header Rondel-Request-Id", "sent Rondel-Request-Id", "sent Rondel-Request-Key", "sent Rondel-Session", "sent Via"}
 
 var forwardingHeader = regexp.MustCompile(`^sent (X-Forwarded-(For|Host|Proto|Port|Prefix)|X-Real-Ip)$`)
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // handOver has net/http serve a connection, of which some bytes were read already.
@@ -123,6 +124,25 @@ func Close(ctx context.Context) {
 		c.close()
 	}
 }
+
+// CloseIfSilent has the connection of a request closed once the client's machine has not answered for about so long.
+func CloseIfSilent(ctx context.Context, limit time.Duration) {
+	c, ok := ctx.Value(connKey{}).(*httpConn)
+	if !ok {
+		return
+	}
+	nc := c.Conn
+	for outer, ok := nc.(wrapper); ok; outer, ok = nc.(wrapper) {
+		nc = outer.NetConn()
+	}
+	if tcp, ok := nc.(*net.TCPConn); ok {
+		// It fails only if the connection is closed.
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: int(limit / time.Second)})
+	}
+}
+
+// wrapper is a connection that runs over another one, as TLS does.
+type wrapper interface{ NetConn() net.Conn }
 
 // markResponses marks what is written from a handler's call on as its response. The handler's
 // buffer counts until it returns.

@@ -10,10 +10,8 @@ type description struct {
 	text     string // the type of a response that is no JSON
 }
 
-// attributes is the body that changes a session's attributes.
-type attributes struct {
-	Attributes map[string]any `json:"Attributes"`
-}
+// attributes is the body that changes a session.
+type attributes api.SessionChange
 
 type increment struct {
 	By int64 `json:"By,omitempty"`
@@ -105,6 +103,8 @@ var operations = map[string]description{
 	"GET /v1/sessions":                              {does: "List ids and sizes of sessions", response: []api.SessionListEntry{}},
 	"POST /v1/sessions/import":                      {does: "Create an exported session again", request: api.Session{}, response: api.Mutation{}},
 	"GET /v1/sessions/:id":                          {does: "Read a session", response: api.Session{}},
+	"POST /v1/sessions/:id":                         {does: "Create a session with an id of the application", request: api.SessionCreate{}, response: api.Session{}},
+	"POST /v1/sessions/:id/lock":                    {does: "Hold a session's lock until the connection closes", text: "text/plain"},
 	"GET /v1/sessions/:id/explain":                  {does: "Say where a session is, and why its last request went where it went", response: api.SessionExplanation{}},
 	"PATCH /v1/sessions/:id":                        {does: "Change some attributes; null removes one", request: attributes{}, response: api.Mutation{}},
 	"PUT /v1/sessions/:id":                          {does: "Replace all attributes", request: attributes{}, response: api.Mutation{}},

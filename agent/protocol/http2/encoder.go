@@ -106,7 +106,7 @@ func (e *encoder) add(size int) {
 // section 7.1).
 func isNeverIndexed(name []byte) bool {
 	switch string(name) {
-	case "rondel-request-id", "rondel-session", "set-cookie", "cookie", "authorization", "content-length", "x-forwarded-for", "forwarded", "etag", ":path":
+	case "rondel-request-id", "rondel-request-key", "rondel-session", "set-cookie", "cookie", "authorization", "content-length", "x-forwarded-for", "forwarded", "etag", ":path":
 		return true
 	}
 	return false

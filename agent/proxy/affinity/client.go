@@ -76,19 +76,26 @@ const (
 // expire.
 type memory struct {
 	value []byte
+	host  []byte // of its request
+	route string
 	ref   Reference
 	until time.Time
 	names nameMemory
 }
 
-// read returns the reference in a cookie's value.
-func (m *memory) read(s Sessions, value []byte, now time.Time) Reference {
-	if len(value) > 0 && string(m.value) == string(value) && now.Before(m.until) {
+// read returns the reference in the value of a client's cookie.
+func (m *memory) read(c *Client, value []byte) Reference {
+	host := c.request.Host
+	if len(value) > 0 && string(m.value) == string(value) && string(m.host) == string(host) && m.route == c.route.Name && c.now.Before(m.until) {
 		return m.ref
 	}
-	r := readCookie(s, value)
-	if len(value) > 0 && len(value) <= maxMemory {
-		m.value, m.ref, m.until = append(m.value[:0], value...), r, now.Add(memoryFor)
+	r := readCookie(c.sessions, value)
+	if r.State == ValidID && !c.hasSeal(r.ID, value) {
+		r = Reference{State: MissingID, Tag: r.Tag}
+	}
+	if len(value) > 0 && len(value)+len(host) <= maxMemory {
+		m.value, m.host, m.route = append(m.value[:0], value...), append(m.host[:0], host...), c.route.Name
+		m.ref, m.until = r, c.now.Add(memoryFor)
 	}
 	return r
 }
@@ -168,13 +175,13 @@ func (c *Client) Resolve(ttl time.Duration, wait bool) bool {
 // set cookies for another part of the site can put one of the same name before ours.
 func (c *Client) readCookies() {
 	m := c.connectionMemory()
-	c.Reference = m.read(c.sessions, CookieValue(c.request, c.route.Sticky.Cookie), c.now)
+	c.Reference = m.read(c, CookieValue(c.request, c.route.Sticky.Cookie))
 	for n := 1; n < maxCookies && c.State == MissingID; n++ {
 		v := nthCookie(c.request, c.route.Sticky.Cookie, n)
 		if v == nil {
 			return
 		}
-		if r := m.read(c.sessions, v, c.now); r.State != MissingID {
+		if r := m.read(c, v); r.State != MissingID {
 			c.Reference = r
 		}
 	}

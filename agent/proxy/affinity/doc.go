@@ -4,6 +4,7 @@
 //	client.go      the session of one request: from the proxy's cookie, or from
 //	               the id that the application gave the client
 //	cookie.go      the proxy's cookie: a session id and the tag of an instance
+//	seal.go        what ties that cookie to its site
 //	application.go where requests and responses have the application's own ids
 //	bindings.go    what those ids are bound to
 //	keys.go        the Redis key that has the session, from the application's cookie

@@ -25,6 +25,11 @@ type Sessions interface {
 	Mint(m member.ID) (id string, ok bool)
 	// Parse verifies an id. Errors are ErrForeign or ErrUnknownKey.
 	Parse(id string) (slot uint16, issued time.Time, err error)
+	// Seal returns a text that ties a verified id to the place of its cookie, or "" if the id needs none.
+	Seal(id, place string) string
+	// NewRequestKey fills in a key by which the HTTP API recognizes a request of the proxy. It reports false
+	// while there is no slot table.
+	NewRequestKey(key *[32]byte) bool
 	// Locate returns the owner of a slot, its successors, and for how long that
 	// has been so. The owner is empty when it is not known. The successors must not
 	// change later; the proxy only reads them.

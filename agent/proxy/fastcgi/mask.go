@@ -24,7 +24,7 @@ func credentialsOf(q *http1.Request) (list []byte) {
 			for cookie := range bytes.SplitSeq(f.Value, []byte(";")) {
 				list = append(append(list, cookie[bytes.IndexByte(cookie, '=')+1:]...), ' ')
 			}
-		} else if http1.EqualFold(f.Name, "authorization") || http1.EqualFold(f.Name, "rondel-session") {
+		} else if http1.EqualFold(f.Name, "authorization") || http1.EqualFold(f.Name, "rondel-session") || http1.EqualFold(f.Name, "rondel-request-key") {
 			list = append(append(list, f.Value...), ' ')
 		}
 	}

@@ -38,15 +38,17 @@ type Exchange struct {
 	Memory    *any // for the policy: it lasts as long as the client connection
 
 	// The policy sets these; Config is what its Begin returned.
-	Config    *route.Config
-	Route     *route.Route // nil: none
-	Observer  Observer
-	Cookies   []string // names of the proxy's own, which instances do not get
-	SessionID string   // for the instance; "": none
-	Chosen    Instance // for the next try, until there is a connection to it
-	Queued    time.Duration
-	End       accesslog.End    // what ended the exchange
-	Target    *upstream.Target // of the instance that the access log names
+	Config     *route.Config
+	Route      *route.Route // nil: none
+	Observer   Observer
+	Cookies    []string // names of the proxy's own, which instances do not get
+	SessionID  string   // for the instance; "": none
+	RequestKey [32]byte // for the instance, if HasKey. Unlike RequestID, the client never sees it.
+	HasKey     bool
+	Chosen     Instance // for the next try, until there is a connection to it
+	Queued     time.Duration
+	End        accesslog.End    // what ended the exchange
+	Target     *upstream.Target // of the instance that the access log names
 
 	Identity     http.Header // of the user, for the instance; nil: they have passed no login
 	User         string      // their name, for FastCGI

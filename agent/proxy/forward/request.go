@@ -79,6 +79,9 @@ func (x *Exchange) appendRequest(dst []byte) []byte {
 		dst = header.AppendField(dst, "Rondel-Session", x.SessionID)
 	}
 	dst = header.AppendField(dst, "Rondel-Request-Id", x.RequestID[:])
+	if x.HasKey {
+		dst = header.AppendField(dst, "Rondel-Request-Key", x.RequestKey[:])
+	}
 	if x.span != nil {
 		dst = x.span.AppendHeader(dst)
 	}

@@ -21,6 +21,8 @@ func Reserved(name []byte) bool {
 		return foldDash(name, "rondel-session") || foldDash(name, "content-length")
 	case 17:
 		return foldDash(name, "rondel-request-id") || foldDash(name, "x-forwarded-proto") || foldDash(name, "transfer-encoding")
+	case 18:
+		return foldDash(name, "rondel-request-key")
 	case 15:
 		return foldDash(name, "x-forwarded-for")
 	case 16:

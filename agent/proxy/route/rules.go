@@ -186,7 +186,7 @@ func (s *Sticky) checkHeader(report option.Report, at string) {
 
 // reserved are headers that have a meaning for HTTP or the proxy.
 var reserved = []string{
-	"connection", "content-length", "date", "forwarded", "host", "location", "rondel-request-id", "rondel-session", "transfer-encoding",
+	"connection", "content-length", "date", "forwarded", "host", "location", "rondel-request-id", "rondel-request-key", "rondel-session", "transfer-encoding",
 }
 
 // checkPrefix checks cookie names with a special prefix: browsers refuse such a

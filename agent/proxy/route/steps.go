@@ -111,7 +111,7 @@ func (r *Respond) check(report option.Report, at string, captures int) {
 
 // fixedHeaders frame a message, or belong to one connection or to the proxy.
 var fixedHeaders = []string{
-	"connection", "content-length", "expect", "keep-alive", "rondel-request-id", "rondel-session", "te", "transfer-encoding", "upgrade",
+	"connection", "content-length", "expect", "keep-alive", "rondel-request-id", "rondel-request-key", "rondel-session", "te", "transfer-encoding", "upgrade",
 }
 
 // Check reports every rule that the block breaks.

@@ -122,6 +122,10 @@ func Apply(rec *Record, req *Request, env Env) (*Change, *Response) {
 			next.TTL, c.Full, c.Left = req.TTL, true, req.TTL
 			next.markTimed(&env)
 		}
+		if l := next.Labels(); req.setsPrincipal() && l.Principal != req.Principal {
+			l.Principal, c.Full = req.Principal, true
+			next.SetLabels(l)
+		}
 		if req.Kind == Delete {
 			next.markDeleted(&env)
 		} else if base == nil {
@@ -213,6 +217,8 @@ func (c *Change) rememberOp(req *Request, resp *Response, env Env) {
 func check(rec *Record, req *Request, env Env) *Response {
 	switch {
 	case req.Kind == Delete && rec != nil && rec.Expired: // another side may still use it
+		rec = nil
+	case req.Kind == Create && req.ID.IsOwn() && (rec == nil || rec.Dead): // the application asks for this, unlike a late write
 		rec = nil
 	case req.Kind == Import && (env.IsListed || rec != nil && rec.Dead && rec.Origin == Unmarked):
 		return Fail(Conflict, "session_ended", "the session has ended or was deleted since, and stays so")

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"crypto/cipher"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -28,6 +29,7 @@ const (
 	idRaw     = 36
 	idMacLen  = 12
 	idPayload = idRaw - idMacLen
+	idSealed  = 1 << 15 // beside the slot: the proxy accepts the id only with a Seal. It needs protocol 7.
 )
 
 // idText encodes ids. It is strict, so that each id has only one text.
@@ -51,7 +53,9 @@ type Parts struct {
 
 // Keyring issues and verifies ids with the keys of one table. It is safe for concurrent use.
 type Keyring struct {
-	keys []idKey // in the table's order; two clusters may have given one number to their keys
+	keys     []idKey      // in the table's order; two clusters may have given one number to their keys
+	flags    uint16       // of new ids
+	requests cipher.Block // see NewRequestKey
 }
 
 type idKey struct {
@@ -65,6 +69,9 @@ func NewKeyring(keys []ring.Key) *Keyring {
 	for _, key := range keys {
 		k.keys = append(k.keys, idKey{key.ID, &sync.Pool{New: newKeyed(key.Secret[:])}})
 	}
+	if len(keys) > 0 {
+		k.requests = newRequestCipher(keys[0])
+	}
 	return k
 }
 
@@ -76,7 +83,7 @@ func (k *Keyring) Mint(slot ring.Slot, now time.Time) ID {
 	key := &k.keys[len(k.keys)-1]
 	var b [idRaw]byte
 	b[0], b[1] = idFormat, key.id
-	binary.BigEndian.PutUint16(b[2:], uint16(slot))
+	binary.BigEndian.PutUint16(b[2:], uint16(slot)|k.flags)
 	binary.BigEndian.PutUint32(b[4:], uint32(now.Unix()))
 	rand.Read(b[8:idPayload])
 	key.sum(&b, b[idPayload:])
@@ -90,6 +97,12 @@ func (k *idKey) sum(b *[idRaw]byte, out []byte) {
 	var full [sha256.Size]byte
 	copy(out, m.Sum(full[:0])[:idMacLen])
 	k.macs.Put(m)
+}
+
+func (k *idKey) hasSigned(b *[idRaw]byte) bool {
+	var mac [idMacLen]byte
+	k.sum(b, mac[:])
+	return subtle.ConstantTimeCompare(mac[:], b[idPayload:]) == 1
 }
 
 // Slot returns the slot of an id, or 0 and false if it names none. It does not verify the id.
@@ -107,7 +120,7 @@ func (id ID) Slot() (ring.Slot, bool) {
 	if _, err := idText.Decode(b[:], []byte(id[:8])); err != nil {
 		return 0, false
 	}
-	if h := ring.Slot(binary.BigEndian.Uint16(b[2:])); h < ring.Slots {
+	if h := ring.Slot(binary.BigEndian.Uint16(b[2:]) &^ idSealed); h < ring.Slots {
 		return h, true
 	}
 	return 0, false
@@ -144,7 +157,7 @@ func (k *Keyring) ParseAny(id string) (Parts, error) {
 		return Parts{}, ErrForeignID
 	}
 	p := Parts{
-		Slot:   ring.Slot(binary.BigEndian.Uint16(b[2:])),
+		Slot:   ring.Slot(binary.BigEndian.Uint16(b[2:]) &^ idSealed),
 		Issued: time.Unix(int64(binary.BigEndian.Uint32(b[4:])), 0),
 		Named:  b[0] == idNamed,
 	}
@@ -160,8 +173,7 @@ func (k *Keyring) ParseAny(id string) (Parts, error) {
 		if key.id != b[1] {
 			continue
 		}
-		var mac [idMacLen]byte
-		if key.sum(&b, mac[:]); subtle.ConstantTimeCompare(mac[:], b[idPayload:]) == 1 {
+		if key.hasSigned(&b) {
 			return p, nil
 		}
 		known = true

@@ -66,7 +66,7 @@ func (s *Store) Bury(e *session.Entry) {
 	s.Remove(e)
 	rec := &e.Header
 	// A replica may still have it when the id is used again, and would ignore a lower version.
-	mayBeUsedAgain := rec.ID.Named() || !rec.IsDeletion() && rec.Dead && s.view.now.Mono < e.Deadline
+	mayBeUsedAgain := rec.ID.Named() || (!rec.IsDeletion() || rec.ID.IsOwn()) && rec.Dead && s.view.now.Mono < e.Deadline
 	if floor := s.floors[e.Slot()].of(rec.ID); mayBeUsedAgain && rec.Version().Compare(*floor) > 0 {
 		*floor = rec.Version()
 	}

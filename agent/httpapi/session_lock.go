@@ -1,0 +1,87 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/rondel-project/rondel/agent/httpapi/dispatch"
+	"github.com/rondel-project/rondel/agent/httpapi/eventstream"
+	"github.com/rondel-project/rondel/agent/store/session"
+	"github.com/rondel-project/rondel/api"
+)
+
+// A session's lock is a record with a named id, which exists while a client holds the lock. The agent renews it, since
+// a PHP script cannot do that while it runs.
+const (
+	lockLease   = 5 * time.Second // after which a lock ends if its agent has failed
+	lockRenewal = time.Second
+	lockWait    = time.Second // a client can then tell a busy lock from an agent that hangs
+	lockPause   = 16 * time.Millisecond
+)
+
+// sessionLock holds a session's lock until the client closes the connection.
+func (s *Server) sessionLock(r *request) (any, error) {
+	id, keys := session.ID(r.names[0]), s.o.Sessions.Keys()
+	switch {
+	case !id.Issued() && !id.IsOwn():
+		return nil, engineError(session.Fail(session.NotFound, "", ""))
+	case keys.Empty():
+		return nil, failure(http.StatusServiceUnavailable, api.CodeUnavailable, "this agent has not found its cluster yet")
+	}
+	release, err := s.admitWaiting(r)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	lock := keys.Name("lock", []byte(id))
+	version, err := s.takeLock(r.Context(), lock)
+	if err != nil {
+		return nil, err
+	}
+	dispatch.CloseIfSilent(r.Context(), lockLease)
+	eventstream.Start(r.w, "text/plain")
+	renewal := time.NewTicker(lockRenewal)
+	defer renewal.Stop()
+	for {
+		select {
+		case <-renewal.C:
+			if s.do(&session.Request{Kind: session.Touch, ID: lock}).Status == session.NotFound {
+				return nil, nil
+			}
+		case <-r.Context().Done():
+			s.do(&session.Request{Kind: session.Delete, ID: lock, IfMatch: []session.Version{version}}) // if this fails, the lease ends
+			return nil, nil
+		case <-s.stopping.Done(): // the holder still runs, so it gets the rest of the lease
+			return nil, nil
+		}
+	}
+}
+
+// takeLock creates the record of a lock, and waits for up to lockWait while it exists.
+func (s *Server) takeLock(ctx context.Context, lock session.ID) (session.Version, error) {
+	ctx, cancel := context.WithTimeout(ctx, lockWait)
+	defer cancel()
+	for pause := time.Millisecond; ; pause = min(2*pause, lockPause) {
+		resp := s.do(&session.Request{Kind: session.Create, ID: lock, TTL: lockLease, MaxAge: session.NamedMaxAge})
+		if resp.Status == session.OK {
+			return resp.Version, nil
+		}
+		if resp.Status != session.Conflict {
+			return session.Version{}, engineError(resp)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return session.Version{}, failure(http.StatusConflict, api.CodeLocked, "another client holds the session's lock; ask again")
+		}
+	}
+}
+
+// do waits for the response to a request.
+func (s *Server) do(req *session.Request) *session.Response {
+	answered := make(responses, 1)
+	s.o.Sessions.Start(req, answered)
+	s.Flush()
+	return <-answered
+}

@@ -69,23 +69,50 @@ func (c *Put) run(ctx context.Context, client *api.Client, args []string) error 
 	})
 }
 
-// Delete ends a session.
-type Delete struct{ flags.Base }
+// Delete ends a session, or all of one user.
+type Delete struct {
+	flags.Base
+	of api.SessionList
+}
 
 // NewDelete returns the command.
 func NewDelete(streams term.Streams) *Delete {
 	c := &Delete{Base: flags.NewBase(streams, flags.Usage{
 		Name: "session delete", Synopsis: "Delete a session",
-		Operands: "ID", Min: 1, Max: 1, Args: "the id of a session",
-		Text:     "Deletes a session on all members. Its id is never valid again.",
-		Examples: []string{"rondel session delete 5bYx…"},
+		Operands: "ID", Min: 0, Max: 1, Args: "the id of a session",
+		Text:     "Deletes a session on all members. With -principal instead of an id, it deletes all sessions of one user.",
+		Examples: []string{"rondel session delete 5bYx…", "rondel session delete -principal=ada -group=shop"},
 	})}
+	c.String(&c.of.Principal, "principal", "NAME", "delete all sessions of this principal")
+	c.String(&c.of.Group, "group", "NAME", "with -principal: only those of this group")
 	c.WithFormat()
 	c.WithAgent(c.run)
 	return c
 }
 
+func (c *Delete) deleteAll(ctx context.Context, client *api.Client) error {
+	list, err := listSessions(ctx, client, c.of, 0)
+	if err != nil {
+		return err
+	}
+	for _, s := range list {
+		if _, err := client.Sessions().Delete(ctx, s.ID); err != nil && !api.IsNotFound(err) {
+			return fmt.Errorf("delete a session: %w", err)
+		}
+	}
+	return c.Show(struct{ Deleted int }{len(list)}, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "Deleted sessions: %d.\n", len(list))
+		return err
+	})
+}
+
 func (c *Delete) run(ctx context.Context, client *api.Client, args []string) error {
+	switch {
+	case len(args) == 0 && c.of.Principal != "":
+		return c.deleteAll(ctx, client)
+	case len(args) == 0 || c.of != api.SessionList{}:
+		return flags.Misuse("give either the id of a session or -principal")
+	}
 	m, err := client.Sessions().Delete(ctx, flags.SessionID(args[0]))
 	if err != nil {
 		return fmt.Errorf("delete the session: %w", err)

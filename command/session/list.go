@@ -20,6 +20,7 @@ type List struct {
 	flags.Base
 	in    api.SessionList
 	limit int
+	count bool
 }
 
 // NewList returns the command.
@@ -27,13 +28,14 @@ func NewList(streams term.Streams) *List {
 	c := &List{limit: pageSize, Base: flags.NewBase(streams, flags.Usage{
 		Name: "session list", Synopsis: "List sessions",
 		Text:     "Lists sessions by id, with their size, group and principal, never their contents. If there are more than -limit, a line on stderr says so.",
-		Examples: []string{"rondel session list", "rondel session list -principal=ada -limit=0"},
+		Examples: []string{"rondel session list", "rondel session list -principal=ada -limit=0", "rondel session list -principal=ada -count"},
 	})}
 	c.String(&c.in.Prefix, "prefix", "TEXT", "only ids with this prefix")
 	c.String(&c.in.Group, "group", "NAME", "only sessions of this group")
 	c.String(&c.in.Principal, "principal", "NAME", "only sessions of this principal")
 	c.String(&c.in.After, "after", "ID", "only ids after this one")
 	c.Int(&c.limit, "limit", "N", "maximum number of sessions; 0: all")
+	c.Bool(&c.count, "count", "show only how many there are")
 	c.WithFormat()
 	c.WithAgent(c.run)
 	return c
@@ -43,23 +45,18 @@ func (c *List) run(ctx context.Context, client *api.Client, _ []string) error {
 	if c.limit < 0 {
 		return flags.Misuse("option -limit must be 0 or more")
 	}
-	var list []api.SessionListEntry
-	in := c.in
-	for c.limit == 0 || len(list) <= c.limit {
-		// One more than requested shows whether there are more.
-		in.Limit = pageSize
-		if c.limit > 0 {
-			in.Limit = min(pageSize, c.limit+1-len(list))
-		}
-		page, err := client.Sessions().List(ctx, in)
-		if err != nil {
-			return fmt.Errorf("list sessions: %w", err)
-		}
-		list = append(list, page...)
-		if len(page) < in.Limit {
-			break
-		}
-		in.After = page[len(page)-1].ID
+	if c.count {
+		c.limit = 0
+	}
+	list, err := listSessions(ctx, client, c.in, c.limit)
+	if err != nil {
+		return err
+	}
+	if c.count {
+		return c.Show(len(list), func(w io.Writer) error {
+			_, err := fmt.Fprintln(w, len(list))
+			return err
+		})
 	}
 	if c.limit > 0 && len(list) > c.limit {
 		list = list[:c.limit]
@@ -72,6 +69,26 @@ func (c *List) run(ctx context.Context, client *api.Client, _ []string) error {
 		}
 		return t.Write(w)
 	})
+}
+
+// listSessions returns all sessions of a selection, or one more than a limit, which shows that there are more.
+func listSessions(ctx context.Context, client *api.Client, in api.SessionList, limit int) (list []api.SessionListEntry, err error) {
+	for limit == 0 || len(list) <= limit {
+		in.Limit = pageSize
+		if limit > 0 {
+			in.Limit = min(pageSize, limit+1-len(list))
+		}
+		page, err := client.Sessions().List(ctx, in)
+		if err != nil {
+			return nil, fmt.Errorf("list sessions: %w", err)
+		}
+		list = append(list, page...)
+		if len(page) < in.Limit {
+			break
+		}
+		in.After = page[len(page)-1].ID
+	}
+	return list, nil
 }
 
 // shownID returns an id in a form that a terminal shows and commands accept. A key with control

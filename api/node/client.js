@@ -26,10 +26,12 @@ export class Client {
   /**
    * Returns the agent's response with its ETag, or null if there is no such session.
    * With a key, a change happens once. With an ETag, it happens only to that version.
+   * The agent prefers a requestKey to the key, if Rondel's proxy has made it.
    */
-  async request(method, path, body, key, etag) {
+  async request(method, path, body, key, etag, requestKey) {
     const headers = { ...(body && { 'Content-Type': 'application/json' }), ...(key && { 'Idempotency-Key': key }) };
     if (etag) headers['If-Match'] = etag;
+    if (requestKey) headers['Rondel-Request-Key'] = requestKey;
     const text = body && JSON.stringify(body);
     const end = Date.now() + this.timeout;
     for (let pause = 50; ; pause = Math.min(2 * pause, 500)) {
@@ -39,7 +41,7 @@ export class Client {
       for (const agent of [...this.agents].sort((a, b) => last(a) - last(b))) {
         try {
           const [status, response, ETag] = await agent.send(method, `/v1/sessions${path}`, text, headers);
-          if (![502, 503, 504].includes(status)) return read(agent, status, response, ETag);
+          if (![502, 503, 504].includes(status)) return status === 412 && etag === '*' ? null : read(agent, status, response, ETag);
           problem = `${agent.address}: ${parse(response).Error ?? `status ${status}`}`;
         } catch (error) {
           if (error instanceof RondelError) throw error;

@@ -9,6 +9,9 @@ const READ = '$read';
 /** The entry with a session's generation. From 11.2, @fastify/session changes that at a login, and keeps the id in the store. */
 const METADATA = '__fastifySessionMetadata';
 
+/** The entry that names the user for operators. */
+const PRINCIPAL = '_principal';
+
 /** Both frameworks know no maximum age, only the time since the last use. */
 const MAX_AGE = `${LONGEST}s`;
 
@@ -41,6 +44,7 @@ class Read {
  */
 export const store = (Base) => class extends Base {
   #client;
+  #site;
   #changes = new WeakMap(); // how many increments and the like a request has sent
   #queues = new Map(); // the last conditional change of each session, until it settles
 
@@ -48,10 +52,12 @@ export const store = (Base) => class extends Base {
    * @param {object} [options]
    * @param {string|string[]} [options.addresses] agents; the first that responds is used
    * @param {number} [options.timeout] milliseconds for one operation, with all repetitions
+   * @param {string} [options.site] the group by which operators find this site's sessions
    */
   constructor(options) {
     super();
     this.#client = new Client(options);
+    this.#site = options?.site;
   }
 
   get(id, done) {
@@ -106,6 +112,11 @@ export const store = (Base) => class extends Base {
     return this.#keep(request, name, [...(request.session[name] ?? []), value]);
   }
 
+  /** Names the user of the request's session for operators. With Passport that is not needed. */
+  setPrincipal(request, name) {
+    request.session[PRINCIPAL] = name;
+  }
+
   /** Closes the connections to the agents. */
   close() {
     this.#client.close();
@@ -126,8 +137,10 @@ export const store = (Base) => class extends Base {
 
   #write(method, id, session, changes, generation) {
     const Attributes = Object.fromEntries(changes.map(([name, text]) => [name, JSON.parse(text)]));
-    const body = { Attributes, TTL: lifetime(session.cookie), MaxAge: MAX_AGE };
-    return this.#inGeneration(id, generation, (etag) => this.#client.request(method, path(id), body, randomUUID(), etag));
+    const body = { Attributes, TTL: lifetime(session.cookie), MaxAge: MAX_AGE, Group: this.#site };
+    if (method === 'PUT' || PRINCIPAL in Attributes || 'passport' in Attributes) body.Principal = principalOf(session);
+    const exists = method === 'PATCH' ? '*' : undefined; // or some entries of an evicted session could come back
+    return this.#inGeneration(id, generation, (etag = exists) => this.#client.request(method, path(id), body, randomUUID(), etag));
   }
 
   /** Sends a change. With a generation, the agent applies it only to a version of the session that has this generation. */
@@ -173,9 +186,10 @@ export const store = (Base) => class extends Base {
     await this.#save(id, session, generation); // what this request has changed comes first
     const n = (this.#changes.get(request) ?? 0) + 1;
     this.#changes.set(request, n);
-    const key = `${request.headers['rondel-request-id'] ?? randomUUID()}-${n}`;
+    const [key, proxied] = [randomUUID(), request.headers['rondel-request-key']];
+    const requestKey = /^[0-9a-f]{32}$/.test(proxied) ? `${proxied}-${n}` : undefined;
     const target = `${path(id)}/attributes/${encodeURIComponent(name)}/${operation}`;
-    const response = await this.#inGeneration(id, generation, (etag) => this.#client.request('POST', target, body, key, etag));
+    const response = await this.#inGeneration(id, generation, (etag = '*') => this.#client.request('POST', target, body, key, etag, requestKey));
     if (!response) throw ended();
     return response;
   }
@@ -192,6 +206,12 @@ export const store = (Base) => class extends Base {
 export const hideRead = (session) => (READ in session ? Object.defineProperty(session, READ, { enumerable: false }) : session);
 
 const idOf = (request) => request.sessionID ?? request.session.sessionStoreId ?? request.session.sessionId;
+
+/** Returns the user of a session, within the API's limit. Passport stores what serializeUser returns. */
+function principalOf(session) {
+  const user = session[PRINCIPAL] ?? session.passport?.user;
+  return String((typeof user === 'object' ? user?.username ?? user?.id : user) ?? '').slice(0, 256).toWellFormed();
+}
 
 const generationOf = (id, session) => session[METADATA]?.generation ?? id;
 

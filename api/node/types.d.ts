@@ -5,6 +5,8 @@ export interface StoreOptions {
   addresses?: string | string[];
   /** Milliseconds for one operation, with all repetitions. Default: 10000. */
   timeout?: number;
+  /** The group by which operators find this site's sessions. */
+  site?: string;
 }
 
 /** No agent has responded, or an agent has refused a request. */
@@ -19,6 +21,8 @@ export interface RondelMethods {
   increment(request: { headers: IncomingHttpHeaders }, name: string, by?: number): Promise<number>;
   /** Appends to a list of the request's session, once however often the proxy repeats the request. */
   append<T>(request: { headers: IncomingHttpHeaders }, name: string, value: T): Promise<T[]>;
+  /** Names the user of the request's session for operators. With Passport that is not needed. */
+  setPrincipal(request: { headers: IncomingHttpHeaders }, name: string): void;
   /** Closes the connections to the agents. */
   close(): void;
 }

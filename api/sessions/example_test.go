@@ -8,7 +8,7 @@ import (
 )
 
 func Example() {
-	manager, err := sessions.New(sessions.Config{})
+	manager, err := sessions.New(sessions.Config{Site: "shop"})
 	if err != nil {
 		log.Fatal(err)
 	}

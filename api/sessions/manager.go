@@ -3,6 +3,7 @@ package sessions
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,8 +16,11 @@ import (
 	"github.com/rondel-project/rondel/api"
 )
 
-// Config configures a [Manager]. The zero value suits an application beside an agent.
+// Config configures a [Manager]. Only Site is required.
 type Config struct {
+	// Site names the site. A session is valid only at applications that name the same one.
+	Site string
+
 	// Addresses are those of the agents' HTTP API, each as in [api.Config]. The first one that
 	// responds is used. If there are none, the environment variable RONDEL_HTTP_ADDR lists them,
 	// separated by commas. The default is 127.0.0.1:8700.
@@ -25,7 +29,7 @@ type Config struct {
 	// Timeout bounds the time to read or change a session, with all attempts. Zero: 10 s.
 	Timeout time.Duration
 
-	// Cookie keeps the session's id if browsers reach the application without Rondel's proxy.
+	// Cookie keeps the id of the session that [Get] returns.
 	// By default its name is rondel_session, its path is /, SameSite is Lax, and it is secure if
 	// the request is. Scripts cannot read it. Its value is ignored.
 	Cookie http.Cookie
@@ -39,6 +43,7 @@ type Config struct {
 type Manager struct {
 	cfg    Config
 	agents []*agent
+	prefix string // of the site's ids in Rondel
 }
 
 // agent is one that can be asked for sessions.
@@ -55,6 +60,9 @@ const (
 
 // New returns a manager. It opens no connection.
 func New(cfg Config) (*Manager, error) {
+	if cfg.Site == "" {
+		return nil, errors.New(`name the site, as in sessions.Config{Site: "shop"}, or other sites could use its sessions`)
+	}
 	client := api.DefaultConfig()
 	client.Timeout = tryTime
 	if len(cfg.Addresses) == 0 {
@@ -68,7 +76,8 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.Error == nil {
 		cfg.Error = fail
 	}
-	m := &Manager{cfg: cfg}
+	site := sha256.Sum256([]byte("site " + cfg.Site))
+	m := &Manager{cfg: cfg, prefix: fmt.Sprintf("app:%x-", site[:8])}
 	for _, address := range cfg.Addresses {
 		client.Address = strings.TrimSpace(address)
 		c, err := api.NewClient(client)

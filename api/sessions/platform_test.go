@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -122,21 +124,44 @@ func matchesPlatforms(t *testing.T, a *agents.Agent) {
 				continue
 			}
 			_, cookies := b.cookies(t)
-			id, _, _ := strings.Cut(cookies[slices.IndexFunc(cookies, func(c *http.Cookie) bool { return c.Name != "session" })].Value, ".")
-			if got, err := a.API.Sessions().Get(t.Context(), id); err != nil || got.TTL.Std() != s.ttl || b.proxy == "" && got.MaxAge.Std() <= month {
+			token := cookies[slices.IndexFunc(cookies, func(c *http.Cookie) bool { return c.Name != "RONDEL" })].Value
+			if got, err := a.API.Sessions().Get(t.Context(), idOf(token)); err != nil || got.TTL.Std() != s.ttl || got.MaxAge.Std() <= month {
 				t.Errorf("%s at %s: %+v %v, want a TTL of %s", name, b.url, got, err, s.ttl)
 			}
 		}
 	}
 
-	// The attributes are those that release d9758204 stores.
-	id := create(t, a.API.Sessions(), map[string]any{
-		"steps.user": "ada", "steps": map[string]any{"Token": "t", "Deadline": time.Now().Add(time.Hour), "Expires": time.Now().Add(time.Hour)},
-	})
-	for _, app := range []application{withSCS(t), withGorilla(t)} {
-		b := newBrowser(t, serve(t, m.Handler(app(m))).URL, "")
-		u, _ := b.cookies(t)
-		b.Jar.SetCookies(u, []*http.Cookie{{Name: "session", Value: "t"}, {Name: "rondel_session", Value: id}})
-		b.sees(t, "/", "map[user:ada]")
+	adoptsUnbound(t, a, m)
+}
+
+// adoptsUnbound checks which sessions without a site a manager takes: those of the previous release.
+func adoptsUnbound(t *testing.T, a *agents.Agent, m *sessions.Manager) {
+	unbound := func() string {
+		later := time.Now().Add(time.Hour)
+		created, err := a.API.Sessions().Create(t.Context(), api.SessionCreate{Attributes: map[string]any{
+			"user": "ada", "steps.user": "ada", "steps": map[string]any{"Token": "t", "Deadline": later, "Expires": later},
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return created.ID
 	}
+	visit := func(h http.Handler, token, id, want string) {
+		t.Helper()
+		b := newBrowser(t, serve(t, h).URL, "")
+		u, _ := b.cookies(t)
+		b.Jar.SetCookies(u, []*http.Cookie{{Name: "session", Value: token}, {Name: "rondel_session", Value: id}})
+		b.sees(t, "/", want)
+		b.sees(t, "/", want)
+	}
+	own, ofSCS := unbound(), unbound()
+	visit(shops["sessions"](m), "", own, `{}`)
+	older := own[:2] + "A" + own[3:] // as protocol 6 would have issued it
+	agent := serve(t, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.SetURL(&url.URL{Scheme: "http", Host: a.Place.HTTP()})
+		r.Out.URL.Path = strings.Replace(r.Out.URL.Path, "/"+older, "/"+own, 1)
+	}})
+	visit(shops["sessions"](newManager(t, agent.URL)), "", older, `{"user":"ada"}`)
+	visit(m.Handler(withSCS(t)(m)), "another", ofSCS, "map[]")
+	visit(m.Handler(withSCS(t)(m)), "t", ofSCS, "map[user:ada]")
 }

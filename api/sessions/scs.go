@@ -2,8 +2,10 @@ package sessions
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/gob"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -22,9 +24,8 @@ type SCS struct {
 //
 //	manager.Handler(scsManager.LoadAndSave(mux))
 //
-// The values are attributes of the request's session, so simultaneous requests can change different
-// ones, and the id of the session changes with RenewToken. Several session managers need different
-// names.
+// The values are attributes, and the first middleware remembers which ones a request has read. So simultaneous
+// requests can change different ones. Several session managers need different names.
 func (m *Manager) SCS(name string) *SCS { return &SCS{m, name} }
 
 // data is what scs encodes by default.
@@ -40,15 +41,18 @@ type header struct {
 	Expires  time.Time // earlier than Deadline if nobody uses the session
 }
 
-// tokenID begins the tokens that AllCtx returns, which end with a session's id.
-const tokenID = "id:"
-
-// open returns the session of a request, or that of a token from AllCtx, and its header.
+// open returns the session of a token, and its header.
 func (s *SCS) open(ctx context.Context, token string) (session *Session, h header, err error) {
-	if id, ok := strings.CutPrefix(token, tokenID); ok {
-		ctx = context.WithValue(ctx, contextKey{}, &Session{m: s.m, ctx: ctx, id: id, begun: true})
+	v, ok := ctx.Value(contextKey{}).(*visit)
+	if !ok || v.m != s.m {
+		v = &visit{m: s.m, ctx: ctx}
 	}
-	if session, err = Get(ctx); err == nil {
+	// The header of an unbound session has the token of its owner.
+	old := unbound{cmp.Or(v.issued, v.sent), func(old *api.Session) bool {
+		var h header
+		return json.Unmarshal(old.Attributes[s.name], &h) == nil && h.Token == token
+	}}
+	if session, err = v.open(s.name, &Session{visit: v, token: token, chosen: true}).load(old); err == nil {
 		err = session.Get(s.name, &h)
 	}
 	return session, h, err
@@ -57,7 +61,7 @@ func (s *SCS) open(ctx context.Context, token string) (session *Session, h heade
 // FindCtx returns the data of a token.
 func (s *SCS) FindCtx(ctx context.Context, token string) (b []byte, found bool, err error) {
 	session, h, err := s.open(ctx, token)
-	if err != nil || h.Token != token && !strings.HasPrefix(token, tokenID) || !h.Expires.After(time.Now()) {
+	if err != nil || !h.Expires.After(time.Now()) {
 		return nil, false, err
 	}
 	b, err = s.encode(session, h)
@@ -74,8 +78,7 @@ func (s *SCS) encode(session *Session, h header) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// CommitCtx changes the data of a token. It is saved before the response begins. A new token
-// is a new id.
+// CommitCtx changes the data of a token. It fails with [ErrEnded] if that was deleted.
 func (s *SCS) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
 	var now data
 	if err := gob.NewDecoder(bytes.NewReader(b)).Decode(&now); err != nil {
@@ -85,52 +88,39 @@ func (s *SCS) CommitCtx(ctx context.Context, token string, b []byte, expiry time
 	if err != nil {
 		return err
 	}
-	if err := session.SetValues(s.name, now.Values); err != nil {
-		return err
-	}
-	other := strings.HasPrefix(token, tokenID)
-	if !other && h.Token != token {
-		session.replace()
-		h = header{Token: token}
-	}
 	left := time.Until(expiry)
 	session.Keep(left)
 	// With an idle time, each request has a new expiry. Requests that follow each other closely share a write.
 	if !h.Deadline.Equal(now.Deadline) || expiry.Sub(h.Expires) > min(left/100, time.Second) || h.Expires.After(expiry) {
-		if err := session.Set(s.name, header{h.Token, now.Deadline, expiry}); err != nil {
+		if err := session.Set(s.name, header{token, now.Deadline, expiry}); err != nil {
 			return err
 		}
 	}
-	if other {
-		return session.Save()
+	if err := session.SetValues(s.name, now.Values); err != nil {
+		return err
 	}
-	return nil
+	return session.Save()
 }
 
-// DeleteCtx removes the data of a token. If nothing else is in the session, it ends.
+// DeleteCtx ends the session of a token.
 func (s *SCS) DeleteCtx(ctx context.Context, token string) error {
 	session, _, err := s.open(ctx, token)
 	if err != nil {
 		return err
 	}
-	session.Delete(s.name)
-	if err := session.SetValues(s.name, nil); err != nil {
-		return err
-	}
-	if strings.HasPrefix(token, tokenID) {
-		return session.Save()
-	}
-	return nil
+	session.End()
+	return session.Save()
 }
 
-// AllCtx returns the data of all sessions. It reads them one by one, and needs an API token or
+// AllCtx returns the data of all sessions of the site. It reads them one by one, and needs an API token or
 // access to the agent's unix socket.
 func (s *SCS) AllCtx(ctx context.Context) (map[string][]byte, error) {
+	ctx = context.WithValue(ctx, contextKey{}, nil) // the request need not remember them
 	all := map[string][]byte{}
 	for last := ""; ; {
 		var page []api.SessionListEntry
 		if err := s.m.ask(ctx, func(ctx context.Context, agent api.Sessions) (err error) {
-			page, err = agent.List(ctx, api.SessionList{After: last})
+			page, err = agent.List(ctx, api.SessionList{Prefix: s.m.prefix, After: last})
 			return err
 		}); err != nil {
 			return nil, err
@@ -139,31 +129,30 @@ func (s *SCS) AllCtx(ctx context.Context) (map[string][]byte, error) {
 			return all, nil
 		}
 		for _, entry := range page {
-			if last = entry.ID; strings.Contains(last, ":") {
-				continue // of an application that chooses its ids itself, as Redis clients do
-			}
-			b, found, err := s.FindCtx(ctx, tokenID+entry.ID)
+			last = entry.ID
+			token := strings.TrimPrefix(last, s.m.prefix)
+			b, found, err := s.FindCtx(ctx, token)
 			if err != nil {
 				return nil, err
 			}
 			if found {
-				all[tokenID+entry.ID] = b
+				all[token] = b
 			}
 		}
 	}
 }
 
-// Find is FindCtx for a token from All.
+// Find is FindCtx without a context.
 func (s *SCS) Find(token string) (b []byte, found bool, err error) {
 	return s.FindCtx(context.Background(), token)
 }
 
-// Commit is CommitCtx for a token from All.
+// Commit is CommitCtx without a context.
 func (s *SCS) Commit(token string, b []byte, expiry time.Time) error {
 	return s.CommitCtx(context.Background(), token, b, expiry)
 }
 
-// Delete is DeleteCtx for a token from All.
+// Delete is DeleteCtx without a context.
 func (s *SCS) Delete(token string) error { return s.DeleteCtx(context.Background(), token) }
 
 // All is AllCtx without a context.

@@ -1,17 +1,22 @@
 package sessions
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 
 	"github.com/rondel-project/rondel/api"
 )
+
+// Principal is the attribute, or the key in a session of scs or gorilla/sessions, that names the user for operators.
+// If it changes, the session gets a new id, except with scs.
+const Principal = "_principal"
 
 // ErrEnded means that the session ended while the request ran: another request has ended it or
 // given it a new id, or its time is over. The request's changes are lost.
@@ -23,18 +28,15 @@ var errBegun = errors.New("the session needs a new id, but the response has begu
 // Session is the session of one request. Its attributes are JSON values, which applications in
 // other languages can read. All methods can be called by several goroutines.
 type Session struct {
-	m       *Manager
-	ctx     context.Context // of the request
-	request string          // its Rondel-Request-Id; "" without the proxy
-	sent    string          // the id that the browser has
-	proxied bool            // Rondel's proxy keeps the id, and has issued it
+	visit  *visit
+	chosen bool // scs has chosen the token, so it never changes
 
 	mu     sync.Mutex // guards what follows
 	loaded bool
 	err    error  // of loading
-	id     string // "": a new session needs one
-	exists bool   // the agents have a session with this id
-	writes int    // number of changes sent
+	token  string // what the cookie has; "": a new session needs one
+	exists bool   // the agents have a session with this token
+	label  string // the principal by which the agents list the session
 
 	saved  map[string]json.RawMessage // as the agents have them
 	values map[string]json.RawMessage // as the application has them
@@ -43,23 +45,28 @@ type Session struct {
 
 	ends    bool // End was called
 	rotates bool // Rotate was called
+	left    bool // this request has deleted the session that it found
 	begun   bool // the response has begun
 	failed  bool // the application knows that the last save failed
 }
 
-type contextKey struct{}
-
-// Get returns the session of a request that has passed through [Manager.Handler]. The first call
-// reads it from an agent. A session that does not exist yet is empty.
-func Get(ctx context.Context) (*Session, error) {
-	s, _ := ctx.Value(contextKey{}).(*Session)
-	if s == nil {
-		return nil, errors.New("this request has no session: use Manager.Handler as middleware")
-	}
+// load reads the session, unless it has done so.
+func (s *Session) load(old unbound) (*Session, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.loaded {
-		s.loaded, s.err = true, s.load()
+		s.loaded, s.values = true, map[string]json.RawMessage{}
+		var got *api.Session
+		if s.token != "" {
+			got, s.err = s.visit.m.find(s.visit.ctx, s.token, old)
+		}
+		switch {
+		case got != nil:
+			s.exists, s.saved, s.label, s.life.ttl = true, got.Attributes, got.Principal, got.TTL.Std()
+			maps.Copy(s.values, got.Attributes)
+		case s.err == nil:
+			s.forget() // anybody can write a cookie
+		}
 	}
 	if s.err != nil {
 		return nil, s.err
@@ -67,40 +74,23 @@ func Get(ctx context.Context) (*Session, error) {
 	return s, nil
 }
 
-func (s *Session) load() error {
-	s.values = map[string]json.RawMessage{}
-	if s.id == "" {
-		return nil
-	}
-	var got *api.Session
-	err := s.m.ask(s.ctx, func(ctx context.Context, agent api.Sessions) (err error) {
-		got, err = agent.Get(ctx, s.id, api.WithTouch())
-		return err
-	})
-	switch {
-	case err == nil:
-		s.exists, s.saved = true, got.Attributes
-		s.life.ttl = got.TTL.Std()
-		maps.Copy(s.values, got.Attributes)
-	case !isUnknown(err):
-		return err
-	case !s.proxied:
-		s.id = "" // anybody can write a cookie
-	}
-	return nil
-}
-
-func isUnknown(err error) bool { return api.HasCode(err, api.CodeUnknownSession) }
-
-// ID returns the session's id, or "" if there is no session yet. Whoever knows the id can use the
+// ID returns the session's id in Rondel, or "" if there is no session yet. Whoever knows the id can use the
 // session: do not log it.
 func (s *Session) ID() string {
+	if token := s.Token(); token != "" {
+		return s.visit.m.idOf(token)
+	}
+	return ""
+}
+
+// Token returns the value of the session's cookie, or "" if there is no session yet. Do not log it either.
+func (s *Session) Token() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.exists {
 		return ""
 	}
-	return s.id
+	return s.token
 }
 
 // Get decodes an attribute into the variable that value points to. If there is no such attribute,
@@ -158,24 +148,14 @@ func (s *Session) End() {
 	clear(s.values)
 }
 
-// replace is Rotate for a session whose contents were removed to be set again.
-func (s *Session) replace() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.rotates, s.ends = true, false
-}
-
 // Increment adds to a number at once and returns the sum. Other requests can do the same at the
 // same time, and a repetition of this request by Rondel's proxy does not add again. A missing
 // attribute counts as 0.
 func (s *Session) Increment(name string, by int64) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.save(); err != nil {
-		return 0, err
-	}
-	m, err := s.change(func(ctx context.Context, agent api.Sessions, once api.Option) (*api.Mutation, error) {
-		return agent.Incr(ctx, s.id, name, by, once)
+	m, err := s.change(func(ctx context.Context, agent api.Sessions, id string, opts ...api.Option) (*api.Mutation, error) {
+		return agent.Incr(ctx, id, name, by, opts...)
 	})
 	if err != nil {
 		return 0, err
@@ -193,11 +173,8 @@ func (s *Session) Append(name string, value any) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.save(); err != nil {
-		return err
-	}
-	if _, err = s.change(func(ctx context.Context, agent api.Sessions, once api.Option) (*api.Mutation, error) {
-		return agent.Append(ctx, s.id, name, json.RawMessage(text), once)
+	if _, err = s.change(func(ctx context.Context, agent api.Sessions, id string, opts ...api.Option) (*api.Mutation, error) {
+		return agent.Append(ctx, id, name, json.RawMessage(text), opts...)
 	}); err != nil {
 		return err
 	}
@@ -240,106 +217,91 @@ func (s *Session) save() error {
 }
 
 func (s *Session) send() error {
-	if s.ends {
-		if s.exists {
-			if _, err := s.write(func(ctx context.Context, agent api.Sessions, once api.Option) (*api.Mutation, error) {
-				return agent.Delete(ctx, s.id, once)
-			}); err != nil && !isUnknown(err) {
-				return err
-			}
-		}
-		s.forget()
-	}
-	if s.rotates && s.id != "" {
-		if s.begun {
-			return errBegun
-		}
-		m, err := s.write(func(ctx context.Context, agent api.Sessions, once api.Option) (*api.Mutation, error) {
-			return agent.Rotate(ctx, s.id, once)
-		})
-		switch {
-		case err == nil:
-			s.id, s.exists = m.ID, true // it may be that only an earlier attempt of this request saw the session
-		case isUnknown(err):
-			s.forget()
-		default:
+	principal := principalOf(s.values)
+	if s.exists && (s.ends || !s.chosen && (s.rotates || principal != principalOf(s.saved))) {
+		if err := s.leave(); err != nil {
 			return err
 		}
 	}
-	s.rotates = false
+	s.ends, s.rotates = false, false
+	if changes := differences(s.saved, s.values); len(changes) > 0 {
+		return s.patch(changes)
+	}
+	return nil
+}
 
-	changes := map[string]any{}
-	for name := range s.saved {
-		if _, ok := s.values[name]; !ok {
-			changes[name] = nil
+// leave deletes the session, so that its attributes go into a new one.
+func (s *Session) leave() error {
+	if s.begun && !s.ends {
+		return errBegun
+	}
+	_, err := s.write(func(ctx context.Context, agent api.Sessions, id string, opts ...api.Option) (*api.Mutation, error) {
+		return agent.Delete(ctx, id, opts...)
+	})
+	if errors.Is(err, ErrEnded) { // the user may have logged out in another request
+		maps.DeleteFunc(s.values, func(name string, text json.RawMessage) bool { return !s.ends && string(text) == string(s.saved[name]) })
+	} else if err != nil {
+		return err
+	}
+	s.forget()
+	if s.left = true; s.ends {
+		s.life.ttl = 0
+	}
+	return nil
+}
+
+// forget leaves a session that does not exist. The next one gets a new token.
+func (s *Session) forget() {
+	s.exists, s.saved, s.label = false, nil, ""
+	if !s.chosen {
+		s.token = ""
+	}
+}
+
+// patch sends changes of attributes, and creates the session if there is none.
+func (s *Session) patch(changes map[string]any) error {
+	in, principal := api.SessionChange{Attributes: changes}, principalOf(s.values)
+	if principal != principalOf(s.saved) || principal != "" && s.label == "" {
+		in.Principal = &principal
+	}
+	if !s.exists {
+		if s.begun {
+			return errBegun
 		}
+		s.token = cmp.Or(s.token, rand.Text())
+		in.TTL, in.MaxAge, in.Group = api.Duration(s.life.ttl), api.Duration(unlimited), s.visit.m.cfg.Site
 	}
-	for name, text := range s.values {
-		if !bytes.Equal(text, s.saved[name]) {
-			changes[name] = text
-		}
-	}
-	if len(changes) == 0 {
-		return nil
-	}
-	_, err := s.change(func(ctx context.Context, agent api.Sessions, once api.Option) (*api.Mutation, error) {
-		return agent.Patch(ctx, s.id, changes, once)
+	_, err := s.write(func(ctx context.Context, agent api.Sessions, id string, opts ...api.Option) (*api.Mutation, error) {
+		return agent.Change(ctx, id, in, opts...)
 	})
 	// The key is known with other changes if an earlier attempt of this request has made them.
 	if err != nil && !api.HasCode(err, api.CodeKeyReused) {
 		return err
 	}
-	s.saved = maps.Clone(s.values)
+	s.exists, s.saved, s.label = true, maps.Clone(s.values), principal
 	return nil
 }
 
-// forget leaves the session that has ended. The next one gets a new id.
-func (s *Session) forget() {
-	s.id, s.exists, s.saved, s.ends, s.rotates = "", false, nil, false, false
-	s.life.ttl = 0
-}
-
-type request func(ctx context.Context, agent api.Sessions, once api.Option) (*api.Mutation, error)
-
-// change sends a change, and creates the session first if there is none.
+// change sends a change of one attribute, after those that the request has made before.
 func (s *Session) change(r request) (*api.Mutation, error) {
-	if s.id != "" {
-		m, err := s.write(r) // this creates the session of an id that the proxy has issued
-		switch {
-		case !isUnknown(err):
-			s.exists = s.exists || err == nil
-			return m, err
-		case s.exists:
-			return nil, ErrEnded
-		}
+	err := s.save()
+	if err == nil && !s.exists {
+		err = s.patch(map[string]any{})
 	}
-	if s.begun {
-		return nil, errBegun
-	}
-	// A key could give the session to others who know it. If there is one too many, it expires unused.
-	if err := s.m.ask(context.WithoutCancel(s.ctx), func(ctx context.Context, agent api.Sessions) error {
-		created, err := agent.Create(ctx, api.SessionCreate{MaxAge: s.maxAge()})
-		if err == nil {
-			s.id, s.exists, s.life.ttl = created.ID, true, created.TTL.Std()
-		}
-		return err
-	}); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return s.write(r)
 }
 
-// write sends a change that happens once, even if this or the whole request is repeated. It does
-// not end with the browser's connection.
-func (s *Session) write(r request) (m *api.Mutation, err error) {
-	s.writes++
-	key := rand.Text()
-	if s.request != "" {
-		key = fmt.Sprintf("%s-%d", s.request, s.writes)
+// principalOf returns the user that some attributes name, within the API's limit.
+func principalOf(attributes map[string]json.RawMessage) string {
+	for name, text := range attributes {
+		if name == Principal || strings.HasSuffix(name, "."+Principal) {
+			if value, err := decode(text); err == nil {
+				return fmt.Sprintf("%.256s", fmt.Sprint(value))
+			}
+		}
 	}
-	err = s.m.ask(context.WithoutCancel(s.ctx), func(ctx context.Context, agent api.Sessions) (err error) {
-		m, err = r(ctx, agent, api.WithIdempotencyKey(key))
-		return err
-	})
-	return m, err
+	return ""
 }

@@ -3,8 +3,11 @@ package sessions_test
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
+	"crypto/sha256"
 	"encoding/gob"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,6 +20,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -38,10 +42,9 @@ func TestMain(m *testing.M) { programtest.Main(m, &program) }
 func startAgents(t *testing.T) agents.Cluster {
 	t.Helper()
 	dir, config := t.TempDir(), ""
-	for name := range shops {
+	for _, name := range append(slices.Collect(maps.Keys(shops)), "steps", "echo") {
 		config += fmt.Sprintf("route %q {\n  host = \"%[1]s.example\"\n  service = %[1]q\n}\n", name)
 	}
-	config += "route \"steps\" {\n  host = \"steps.example\"\n  service = \"steps\"\n}\n"
 	file := filepath.Join(dir, "rondel.hcl")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
@@ -72,7 +75,7 @@ func whole(t *testing.T, c agents.Cluster) {
 // newManager returns a manager that asks agents at these addresses.
 func newManager(t *testing.T, addresses ...string) *sessions.Manager {
 	t.Helper()
-	m, err := sessions.New(sessions.Config{Addresses: addresses, Timeout: time.Minute})
+	m, err := sessions.New(sessions.Config{Site: "shop", Addresses: addresses, Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,8 +168,7 @@ func TestSessions(t *testing.T) {
 			t.Run(name, func(t *testing.T) { t.Parallel(); useShop(t, b) })
 		}
 		t.Run("sends what changed", func(t *testing.T) { t.Parallel(); sendsChanges(t, addresses[1]) })
-		t.Run("repeated requests", func(t *testing.T) { t.Parallel(); repeats(t, newManager(t, addresses...), c[2].API.Sessions()) })
-		t.Run("log-in keeps the rest", func(t *testing.T) { t.Parallel(); keepsTheRest(t, newManager(t, addresses...), c[2].API.Sessions()) })
+		t.Run("repeated requests", func(t *testing.T) { t.Parallel(); repeats(t, newManager(t, addresses...), c[1]) })
 		t.Run("types", func(t *testing.T) { t.Parallel(); keepsTypes(t, newManager(t, addresses...), c[2].API.Sessions()) })
 		t.Run("like the own stores", func(t *testing.T) { t.Parallel(); matchesPlatforms(t, c[1]) })
 		t.Run("failed save", func(t *testing.T) { t.Parallel(); failsToSave(t, newManager(t, addresses...)) })
@@ -248,16 +250,15 @@ func sendsChanges(t *testing.T, address string) {
 	}
 }
 
-// send sends a request as Rondel's proxy does, with the session's id, and returns the one in the
-// response.
-func send(t *testing.T, url, id, request string) string {
+// send sends a request for the session with an id, and with the header Rondel-Request-Key.
+func send(t *testing.T, url, id, key string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Header.Set("Rondel-Session", id)
-	req.Header.Set("Rondel-Request-Id", request)
+	req.AddCookie(&http.Cookie{Name: "rondel_session", Value: id[strings.IndexByte(id, '-')+1:]})
+	req.Header.Set("Rondel-Request-Key", key)
 	resp, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
 		t.Fatal(err)
@@ -266,12 +267,17 @@ func send(t *testing.T, url, id, request string) string {
 	if text, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatalf("%d %s %v", resp.StatusCode, text, err)
 	}
-	return resp.Header.Get("Rondel-Session")
+}
+
+// idOf returns the id in Rondel for the value of a cookie of the site "shop".
+func idOf(token string) string {
+	site := sha256.Sum256([]byte("site shop"))
+	return fmt.Sprintf("app:%x-%s", site[:8], token)
 }
 
 func create(t *testing.T, agent api.Sessions, attributes map[string]any) string {
 	t.Helper()
-	created, err := agent.Create(t.Context(), api.SessionCreate{Attributes: attributes})
+	created, err := agent.CreateAs(t.Context(), idOf(rand.Text()), api.SessionCreate{Attributes: attributes})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -292,49 +298,40 @@ func contains(t *testing.T, agent api.Sessions, id, want string) (version uint64
 	return got.Version
 }
 
-// repeats checks that what a request does happens once, also if Rondel's proxy repeats it at another
-// instance because the first has failed.
-func repeats(t *testing.T, m *sessions.Manager, agent api.Sessions) {
-	old := create(t, agent, map[string]any{"cart": []string{"tea"}})
-	attempt := 0
+// repeats checks that what a request does happens once if Rondel's proxy repeats it, and that a visitor cannot pretend that.
+func repeats(t *testing.T, m *sessions.Manager, a *agents.Agent) {
+	agent := a.API.Sessions()
+	echo := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, r.Header.Get("Rondel-Request-Key"))
+	}))
+	port := echo.Listener.Addr().(*net.TCPAddr).Port
+	if _, err := a.API.Agent().Register(t.Context(), api.ServiceRegistration{Name: "echo", Address: "127.0.0.1", Port: port, Checks: []api.ServiceCheck{}}); err != nil {
+		t.Fatal(err)
+	}
+	_, genuine, err := newBrowser(t, "http://echo.example", a.Place.Proxy()).get("/")
+	if err != nil {
+		t.Fatal(err)
+	}
 	server := serve(t, m.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		s, err := sessions.Get(r.Context())
 		if err != nil {
 			t.Error(err)
 			return
 		}
-		attempt++
-		s.Set("attempt", attempt)
-		if _, err := s.Increment("visits", 2); err != nil {
-			t.Error(err)
+		var attempt int
+		err = errors.Join(s.Get("attempt", &attempt), s.Set("attempt", attempt+1), s.Append("cart", "book"))
+		if _, failure := s.Increment("visits", 2); err != nil || failure != nil {
+			t.Error(err, failure)
 		}
-		if err := s.Append("cart", "book"); err != nil {
-			t.Error(err)
-		}
-		s.Rotate()
-		s.Set("user", "ada")
 	})))
-	id := send(t, server.URL, old, "r1")
-	if again := send(t, server.URL, old, "r1"); id == old || again != id {
-		t.Error("the session needs one new id, and the repeated request the same")
-	}
-	contains(t, agent, id, `{"attempt":1,"cart":["tea","book"],"user":"ada","visits":2}`)
-}
-
-// keepsTheRest checks that a log-in changes the id also if somebody else has put a session into the
-// browser, and keeps what other applications have there.
-func keepsTheRest(t *testing.T, m *sessions.Manager, agent api.Sessions) {
-	for name, open := range shops {
-		server := serve(t, open(m))
-		old := create(t, agent, map[string]any{"other": 1})
-		id := send(t, server.URL+"/login?user=ada", old, "r1")
-		if id == old || id == "" {
-			t.Errorf("%s: the id is the same after log-in", name)
-			continue
-		}
-		if _, _, err := agent.Attribute(t.Context(), id, "other"); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
+	for key, want := range map[string]string{
+		genuine:                 `{"attempt":1,"cart":["tea","book"],"visits":2}`,
+		strings.Repeat("a", 32): `{"attempt":2,"cart":["tea","book","book"],"visits":4}`,
+	} {
+		id := create(t, agent, map[string]any{"cart": []string{"tea"}})
+		send(t, server.URL, id, key)
+		send(t, server.URL, id, key)
+		contains(t, agent, id, want)
 	}
 }
 
@@ -390,14 +387,14 @@ func failsToSave(t *testing.T, m *sessions.Manager) {
 		t.Errorf("%d %s %v", status, body, err)
 	}
 
-	none, err := sessions.New(sessions.Config{Addresses: []string{"127.0.0.1:1", "127.0.0.1:2"}, Timeout: 100 * time.Millisecond})
+	none, err := sessions.New(sessions.Config{Site: "shop", Addresses: []string{"127.0.0.1:1", "127.0.0.1:2"}, Timeout: 100 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, open := range shops {
 		b := newBrowser(t, serve(t, open(none)).URL, "")
 		u, _ := b.cookies(t)
-		b.Jar.SetCookies(u, []*http.Cookie{{Name: "session", Value: "anything"}, {Name: "rondel_session", Value: "anything"}})
+		b.Jar.SetCookies(u, []*http.Cookie{{Name: "session", Value: "anything"}, {Name: "rondel_session", Value: "anything"}, {Name: "shop", Value: "anything"}})
 		if status, body, err := b.get("/"); err != nil || status < 500 {
 			t.Errorf("%s without an agent: %d %s %v", name, status, body, err)
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 func main() {
-	manager, err := sessions.New(sessions.Config{})
+	manager, err := sessions.New(sessions.Config{Site: "shop"})
 	if err != nil {
 		log.Fatal(err)
 	}

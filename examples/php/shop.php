@@ -5,7 +5,7 @@ require __DIR__ . '/../../api/php/autoload.php'; // with Composer: vendor/autolo
 if ($_SERVER['REQUEST_URI'] === '/health') {
     exit; // the agent's health check has no session
 }
-session_set_save_handler(new Rondel\Sessions\Handler());
+session_set_save_handler(new Rondel\Sessions\Handler(site: 'shop'));
 session_start();
 
 $value = json_decode(file_get_contents('php://input'));
@@ -22,4 +22,5 @@ switch ($_SERVER['REQUEST_URI']) {
         break;
     case '/logout':
         session_destroy();
+        setcookie(session_name(), '', ['path' => '/']);
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +16,8 @@ import { RondelStore } from '../fastify.js';
 
 let cluster, agents, apps;
 
+const echo = createServer((req, res) => res.end(req.headers['rondel-request-key'])).unref();
+
 async function start(plugin, agent, options) {
   const store = new RondelStore({ addresses: agent.http, ...options });
   const app = Fastify().register(cookie).addHook('onClose', async () => store.close());
@@ -23,7 +26,8 @@ async function start(plugin, agent, options) {
 }
 
 before(async () => {
-  cluster = spawn(process.env.TEST_CLUSTER, ['-agents=3'], { stdio: ['pipe', 'pipe', 'inherit'] });
+  await once(echo.listen(0), 'listening');
+  cluster = spawn(process.env.TEST_CLUSTER, ['-agents=3', `-service=echo:${echo.address().port}`], { stdio: ['pipe', 'pipe', 'inherit'] });
   agents = JSON.parse(await once(createInterface({ input: cluster.stdout }), 'line'));
   apps = await Promise.all(agents.map((agent) => start(session, agent)));
 });
@@ -152,12 +156,16 @@ test('the requests of one process do not conflict', async (t) => {
   assert.equal(mock.callCount(), 2 * requests.length);
 });
 
-test('a request that the proxy repeats counts once', async () => {
-  const user = await save(await begin());
-  for (const app of apps) {
-    const req = await begin(user, app);
-    req.headers['rondel-request-id'] = 'repeated';
-    assert.equal(await req.store.increment(req, 'visits'), 1);
+test('a request that the proxy repeats counts once, and a visitor cannot pretend that', async () => {
+  let response;
+  for (const end = Date.now() + 60000; !response?.ok && Date.now() < end; await sleep(20)) response = await fetch(`http://${agents[0].proxy}`);
+  for (const [key, counts] of [[await response.text(), [1, 1, 1]], ['a'.repeat(32), [1, 2, 3]]]) {
+    const user = await save(await begin());
+    for (const [i, app] of apps.entries()) {
+      const req = await begin(user, app);
+      req.headers['rondel-request-key'] = key;
+      assert.equal(await req.store.increment(req, 'visits'), counts[i]);
+    }
   }
 });
 

@@ -11,7 +11,8 @@ final class Client
 
     /** @var list<string> */
     private array $agents = [];
-    private ?\CurlHandle $curl = null;
+    /** @var resource|null to the first agent */
+    private $connection = null;
 
     /**
      * @param string|list<string>|null $addresses agents; a string has them separated by commas
@@ -24,15 +25,21 @@ final class Client
             if (!preg_match('~^(https?://)?([\w.-]+|\[[\w:.]+\])(:\d+)?/?$~', trim($address), $parts)) {
                 throw new \InvalidArgumentException("\"$address\" is not the address of an agent; write it like 127.0.0.1:8700");
             }
-            $this->agents[] = ($parts[1] ?: 'http://') . $parts[2] . ($parts[3] ?? ':8700');
+            $this->agents[] = ($parts[1] === 'https://' ? 'tls://' : 'tcp://') . $parts[2] . ($parts[3] ?? ':8700');
         }
     }
 
+    /** A copy has its own connection. */
+    public function __clone()
+    {
+        $this->connection = null;
+    }
+
     /**
-     * Returns the agent's response, its Text and its ETag. Returns null if there is no such session, or if it has
-     * changed since the version in If-Match. Traces in logs do not show sensitive parameters.
+     * Returns the agent's response and its Text, or null if there is no such session. A change happens once, however
+     * often it has to be sent. Traces in logs do not show sensitive parameters.
      *
-     * @param list<string> $headers
+     * @param array<string, string> $headers
      */
     public function request(
         string $method,
@@ -40,25 +47,29 @@ final class Client
         #[\SensitiveParameter] string $json = '',
         array $headers = [],
     ): ?array {
-        if ($json !== '') {
-            $headers[] = 'Content-Type: application/json';
+        $head = "$method /v1/sessions$path HTTP/1.1\r\nContent-Length: " . strlen($json) . "\r\n";
+        foreach ($headers + ['Idempotency-Key' => bin2hex(random_bytes(16))] as $name => $value) {
+            $head .= "$name: $value\r\n";
         }
-        $send = function_exists('curl_init') ? $this->curl(...) : $this->stream(...);
         $deadline = microtime(true) + $this->timeout;
         for ($try = 1;; $try++) {
-            $agent = $this->agents[0];
-            [$status, $text, $etag] = $send($method, "$agent/v1/sessions$path", $json, $headers);
+            $agent = substr($this->agents[0], strlen('tcp://'));
+            [$status, $text] = $this->send("{$head}Host: $agent\r\n\r\n$json");
             $response = json_decode($text, true);
             if (is_array($response) && $status !== 502 && $status !== 503 && $status !== 504) {
                 if ($status < 300) {
-                    return $response + ['ETag' => $etag, 'Text' => $text];
+                    return $response + ['Text' => $text];
                 }
                 $reason = $response['Code'] ?? '';
-                if ($reason === 'unknown_session' || $reason === 'version_mismatch') {
+                if ($reason === 'unknown_session' || $reason === 'version_mismatch') { // the second after If-Match: *
                     return null;
+                }
+                if ($reason === 'unknown_path' || $status === 405) {
+                    throw new SessionException("the agent at $agent is older than this library: upgrade the agents first", $reason);
                 }
                 throw new SessionException($response['Error'] ?? "status $status from $agent, which is not an agent of Rondel", $reason);
             }
+            $this->close();
             if (microtime(true) > $deadline) {
                 $problem = $response['Error'] ?? ($status ? "status $status" : $text);
                 throw new SessionException("no agent has served it within $this->timeout s; the last one, $agent: $problem; "
@@ -71,54 +82,40 @@ final class Client
         }
     }
 
-    /** Sends a request once. Returns the status, the text and the ETag; status 0 and a reason if there is no response. */
-    private function curl(string $method, #[\SensitiveParameter] string $url, #[\SensitiveParameter] string $body, array $headers): array
+    /** Closes the connection, also for child processes that have inherited it. */
+    public function close(): void
     {
-        $etag = '';
-        $this->curl ??= curl_init(); // it keeps connections
-        curl_reset($this->curl);
-        curl_setopt_array($this->curl, [
-            CURLOPT_URL => $url,
-            CURLOPT_CUSTOMREQUEST => $method,
-            CURLOPT_HTTPHEADER => $headers,
-            CURLOPT_PROXY => '',
-            CURLOPT_RETURNTRANSFER => true,
-            CURLOPT_TIMEOUT => self::TRY_TIMEOUT,
-            CURLOPT_HEADERFUNCTION => function ($_, string $line) use (&$etag): int {
-                $etag = self::etag($line) ?? $etag;
-                return strlen($line);
-            },
-        ] + ($body === '' ? [] : [CURLOPT_POSTFIELDS => $body]));
-        $text = curl_exec($this->curl);
-        return $text === false ? [0, curl_error($this->curl), ''] : [curl_getinfo($this->curl, CURLINFO_RESPONSE_CODE), $text, $etag];
+        if (is_resource($this->connection)) {
+            stream_socket_shutdown($this->connection, STREAM_SHUT_RDWR);
+        }
+        $this->connection = null;
     }
 
-    /** Does the same without the extension. */
-    private function stream(string $method, #[\SensitiveParameter] string $url, #[\SensitiveParameter] string $body, array $headers): array
+    /**
+     * Sends a request once. Returns the status and the text; status 0 and a reason if there is no response.
+     *
+     * @return array{int, string}
+     */
+    private function send(#[\SensitiveParameter] string $request): array
     {
-        $problem = 'no response';
-        set_error_handler(function (int $_, string $message) use (&$problem): bool {
-            $problem = preg_replace('~^.*\): ~', '', $message); // without the URL, which has the session's id
-            return true;
-        });
+        set_error_handler(fn(): bool => true); // frameworks would turn the warnings of a failed connection into exceptions
         try {
-            $stream = fopen($url, 'r', false, stream_context_create(['http' => [
-                'method' => $method, 'header' => $headers, 'content' => $body,
-                'protocol_version' => 1.1, 'timeout' => self::TRY_TIMEOUT, 'ignore_errors' => true, 'follow_location' => 0,
-            ]]));
-            $text = $stream ? stream_get_contents($stream) : false;
+            if (!is_resource($this->connection) || feof($this->connection)) {
+                $this->connection = stream_socket_client($this->agents[0], $_, $problem, self::TRY_TIMEOUT) ?: null;
+            }
+            if ($this->connection === null) {
+                return [0, $problem ?: 'no connection'];
+            }
+            stream_set_timeout($this->connection, self::TRY_TIMEOUT);
+            fwrite($this->connection, $request);
+            $head = (string) stream_get_line($this->connection, 65536, "\r\n\r\n");
+            $status = (int) substr($head, strlen('HTTP/1.1 '), 3);
+            if (!preg_match('/^Content-Length: *(\d+)/mi', $head, $length)) {
+                return $status === 200 ? [200, '{}'] : [$status, 'no response']; // only that of a lock has no end
+            }
+            return [$status, (string) stream_get_contents($this->connection, (int) $length[1])];
         } finally {
             restore_error_handler();
         }
-        if ($text === false) {
-            return [0, $problem, ''];
-        }
-        $lines = stream_get_meta_data($stream)['wrapper_data'];
-        return [(int) explode(' ', $lines[0])[1], $text, implode(array_map(self::etag(...), $lines))];
-    }
-
-    private static function etag(string $line): ?string
-    {
-        return stripos($line, 'ETag:') === 0 ? trim(substr($line, 5)) : null;
     }
 }

@@ -14,6 +14,7 @@ final class Entries
 {
     private const VALUE = 'application/x-php'; // a value that JSON cannot hold
     private const BUNDLE = 'application/x-php-entries';
+    private const WHOLE = 'application/x-php-session'; // data that is not $_SESSION, as it came
     private const BUNDLE_NAME = 'php-entries';
     private const MAX_NAME = 1024; // bytes, as in the API
     private const MAX_DEPTH = 500; // json_decode() reads 512 levels, those of the agent's response among them
@@ -41,19 +42,33 @@ final class Entries
     }
 
     /**
-     * Returns the attributes that hold entries. Other binary ones belong to other applications of the host.
+     * Returns the attributes for the data that a handler gets. Frameworks such as Laravel have data of their own, and
+     * wrappers may encrypt it. Then it is one attribute.
+     *
+     * @return array<array-key, mixed>
+     */
+    public static function ofData(#[\SensitiveParameter] string $data): array
+    {
+        if (isset($_SESSION) && serialize($_SESSION) === $data) {
+            return self::toAttributes($_SESSION);
+        }
+        return $data === '' ? [] : [self::BUNDLE_NAME => ['Base64' => base64_encode($data), 'ContentType' => self::WHOLE]];
+    }
+
+    /**
+     * Returns the attributes that hold entries. Other binary ones belong to other applications of the site.
      *
      * @param array<array-key, mixed> $attributes
      * @return array<array-key, mixed>
      */
     public static function own(array $attributes): array
     {
-        $types = [null, self::VALUE, self::BUNDLE];
+        $types = [null, self::VALUE, self::BUNDLE, self::WHOLE];
         return array_filter($attributes, fn(mixed $value): bool => in_array(self::type($value), $types, true));
     }
 
     /**
-     * Returns the entries as serialize() writes them.
+     * Returns the data for PHP or the framework. Entries are as serialize() writes them.
      *
      * @param array<array-key, mixed> $attributes a result of own()
      */
@@ -63,7 +78,9 @@ final class Entries
         foreach ($attributes as $name => $value) {
             $type = self::type($value);
             $text = is_array($value) && $type !== null ? base64_decode((string) $value['Base64']) : serialize($value);
-            if ($type === self::BUNDLE) {
+            if ($type === self::WHOLE) {
+                return (string) $text;
+            } elseif ($type === self::BUNDLE) {
                 $bundles[] = (string) $text;
             } else {
                 $pairs[$name] = (string) $text;
@@ -74,7 +91,7 @@ final class Entries
             $text .= serialize($name) . $pair;
         }
         if ($bundles === [] && !preg_match(self::REFERENCE, $text)) {
-            return 'a:' . count($pairs) . ":{{$text}}";
+            return $pairs === [] ? '' : 'a:' . count($pairs) . ":{{$text}}";
         }
         // References count values from the beginning of the text, so texts with them cannot be joined.
         $entries = array_map(unserialize(...), $pairs);
@@ -142,7 +159,7 @@ final class Entries
     private static function isName(string $key): bool
     {
         return $key !== '' && $key[0] !== "\0" && strlen($key) <= self::MAX_NAME && preg_match('//u', $key) === 1
-            && $key !== Lock::ATTRIBUTE && !str_starts_with($key, self::BUNDLE_NAME);
+            && !str_starts_with($key, self::BUNDLE_NAME);
     }
 
     /** @return array{Base64: string, ContentType: string} */

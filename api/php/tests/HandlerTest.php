@@ -7,10 +7,7 @@ use PHPUnit\Framework\TestCase;
 require_once __DIR__ . '/../autoload.php';
 require_once __DIR__ . '/Browser.php';
 
-/**
- * What a user of a shop sees, behind Rondel's proxy and without it. The shop behind the proxy uses the extension
- * curl, the other one does not.
- */
+/** What a user of a shop sees, behind Rondel's proxy and without it. */
 final class HandlerTest extends TestCase
 {
     /** @var array<int> */
@@ -32,13 +29,13 @@ final class HandlerTest extends TestCase
         self::$processes[] = proc_open(['setsid', getenv('TEST_CLUSTER'), '-agents=3', "-config=$config"], [['pipe', 'r'], ['pipe', 'w']], self::$cluster);
         self::$agents = json_decode(fgets(self::$cluster[1]), true);
         self::serve('proxied');
-        self::serve('direct', '-d', 'disable_functions=curl_init');
+        self::serve('direct');
     }
 
-    private static function serve(string $name, string ...$options): void
+    private static function serve(string $name): void
     {
         $addresses = implode(',', array_column(self::$agents, 'http'));
-        $options = [...$options, '-d', 'display_errors=0', '-d', 'log_errors=1'];
+        $options = ['-d', 'display_errors=0', '-d', 'log_errors=1'];
         $command = ['setsid', 'php', ...$options, '-S', '127.0.0.1:' . self::$ports[$name], __DIR__ . '/shop.php'];
         $environment = ['PHP_CLI_SERVER_WORKERS' => '8', 'RONDEL_HTTP_ADDR' => $addresses] + getenv();
         self::$processes[] = proc_open($command, [2 => ['file', self::$dir . "/$name.log", 'a']], $_, null, $environment);
@@ -77,7 +74,7 @@ final class HandlerTest extends TestCase
     /** Returns the session as the agents have it. */
     private function stored(Browser $browser): array
     {
-        [$id] = explode('.', current($browser->cookies));
+        $id = 'app:' . substr(hash('sha256', 'site shop'), 0, 16) . '-' . $browser->cookies['PHPSESSID'];
         return (new Browser(self::$agents[0]['http'], self::$agents[0]['http']))->get("/v1/sessions/$id");
     }
 
@@ -113,16 +110,66 @@ final class HandlerTest extends TestCase
         $this->assertSame($version, $this->stored($browser)['Version']);
     }
 
+    /** Sends a request that runs until the file "$file.end" exists, and returns its connection. */
+    private function begin(Browser $browser, string $file, string $query = '')
+    {
+        $long = $browser->send("/long/a?file=$file$query");
+        for ($end = microtime(true) + 30; !file_exists("$file.begun"); usleep(1000)) {
+            microtime(true) < $end or $this->fail('the request has not begun');
+        }
+        return $long;
+    }
+
+    public function testLockLastsAsLongAsItsHolder(): void
+    {
+        $browser = $this->browser('direct');
+        $file = self::$dir . '/holder';
+        $long = $this->begin($browser, $file, '&lock');
+        $waiting = [$browser->send('/?lock')];
+        $this->assertSame(0, stream_select($waiting, $_, $_, 12), 'a request has not waited for a living holder');
+        $this->assertSame([], $browser->get('/?lock=1'), 'a limited wait');
+        posix_kill((int) file_get_contents("$file.pid"), 9);
+        $this->assertSame([], $browser->get('/?lock'));
+    }
+
+    public function testRequestThatWaitsForALoginCannotUseTheOldId(): void
+    {
+        $browser = $this->browser('direct');
+        $browser->get('/add/tea');
+        [$file, $old] = [self::$dir . '/login', clone $browser];
+        $long = $this->begin($browser, $file, '&lock&login');
+        $waiting = $old->send('/add/book?lock');
+        $streams = [$waiting];
+        $this->assertSame(0, stream_select($streams, $_, $_, 2));
+        touch("$file.end");
+        $browser->receive($long);
+        $old->receive($waiting);
+        $this->assertEquals(['cart' => ['tea'], 'a' => 1], $browser->get('/'));
+        $this->assertSame([], $old->get('/'));
+    }
+
+    public function testLockEndsWithItsAgent(): void
+    {
+        $browser = $this->browser('direct');
+        $file = self::$dir . '/orphan';
+        $long = $this->begin($browser, $file, '&lock');
+        $this->command('kill m1');
+        $browser->get('/log/x?lock');
+        touch("$file-next.end");
+        $browser->get("/long/a?file=$file-next&lock");
+        touch("$file.end");
+        $this->assertSame(500, $browser->receive($long)[0], 'it has overwritten a later request');
+        $this->command('start m1');
+        $this->assertEquals(['log' => ['x'], 'a' => 1], $browser->get('/'));
+    }
+
     /** @dataProvider users */
     public function testParallelRequests(string $name): void
     {
         $browser = $this->browser($name);
         $browser->get('/add/tea');
         $file = self::$dir . "/$name";
-        $long = $browser->send("/long/a?file=$file");
-        for ($end = microtime(true) + 30; !file_exists("$file.begun"); usleep(1000)) {
-            $this->assertLessThan($end, microtime(true));
-        }
+        $long = $this->begin($browser, $file);
         $browser->get('/add/book');
         touch("$file.end");
         $this->assertSame(200, $browser->receive($long)[0]);
@@ -142,18 +189,9 @@ final class HandlerTest extends TestCase
     public function testLock(string $name): void
     {
         $browser = $this->browser($name);
-        $browser->together(array_fill(0, 8, '/slow?lock=20'));
-        $this->assertSame(['visits' => 8], $browser->get('/?lock=20'));
-        $this->assertSame(['visits'], array_keys($this->stored($browser)['Attributes']), 'the lock is still there');
-
-        $dead = ['Attributes' => ['php-lock' => ['Base64' => 'YQ==', 'ContentType' => 'text/plain']]]; // by a request whose machine has failed
-        $id = $this->stored($browser)['ID'];
-        (new Rondel\Sessions\Client(self::$agents[0]['http']))->request('PATCH', "/$id", json_encode($dead));
-        $browser->together(array_fill(0, 2, '/slow?lock=1'));
-        $this->assertSame(['visits' => 10], $browser->get('/'));
-
-        $this->assertSame(500, $browser->receive($browser->send('/fill?lock=20'))[0]);
-        $this->assertSame(['visits'], array_keys($this->stored($browser)['Attributes']), 'the lock of a failed request is still there');
+        $browser->together(array_fill(0, 8, '/slow?lock'));
+        $this->assertSame(500, $browser->receive($browser->send('/fill?lock'))[0]);
+        $this->assertSame(['visits' => 8], $browser->get('/?lock'));
     }
 
     /** @dataProvider users */
@@ -223,7 +261,7 @@ final class HandlerTest extends TestCase
         $this->assertSame(500, $status);
         $log = file_get_contents(self::$dir . "/$name.log");
         $this->assertStringContainsString('127.0.0.1:1: ', $log);
-        $this->assertStringNotContainsString(substr(current($browser->cookies), 15, 10), $log . $text, 'the id is in the log');
+        $this->assertStringNotContainsString(substr($browser->cookies['PHPSESSID'], 5, 10), $log . $text, 'the id is in the log');
         $this->assertSame(['user' => 'ada'], $browser->get('/'));
     }
 }

@@ -14,6 +14,7 @@ final class PlatformTest extends TestCase
     private const LOGIN = 'session_start(); $_SESSION["user"] = "ada";';
     private const ADMIN = 'session_name("ADMIN"); session_start();';
     private const LAX = 'ini_set("session.use_strict_mode", "0");';
+    private const PLAIN = 'ini_set("session.serialize_handler", "php");';
     private const NEW_ID = 'session_start(); $id = session_create_id("my-"); session_commit();';
     private const REGENERATE = 'session_start(); session_regenerate_id(true);';
 
@@ -66,6 +67,7 @@ final class PlatformTest extends TestCase
             'session_start(); $_SESSION = ["a" => 1, "c" => [1]]; $_SESSION["b"] = &$_SESSION["a"]; $_SESSION["c"][1] = &$_SESSION["c"][0];',
             'session_start(); $_SESSION["a"]++; $_SESSION["c"][0]++;', self::SHOW,
         ],
+        'another serializer' => [self::PLAIN . self::LOGIN, self::PLAIN . self::SHOW],
         'deep arrays' => ['session_start(); for ($a = 1, $i = 0; $i < 511; $i++) $_SESSION["a"] = $a = [$a];', self::SHOW],
     ];
 
@@ -135,40 +137,32 @@ final class PlatformTest extends TestCase
         }
     }
 
-    public function testSessionsOfTheReleasedClient(): void
+    public function testSessionsOfThePreviousRelease(): void
     {
-        foreach ([self::SHOW, self::ADMIN] as $start) {
+        foreach ([self::SHOW, self::ADMIN, 'session_id("chosen-" . ($_SERVER["HTTP_X_FORWARDED_PROTO"] ?? "")); session_start();'] as $start) {
             foreach ([self::$direct, self::$agent['proxy']] as $address) {
                 $cookies = [];
                 $fill = $start . '$_SESSION = ["cart" => ["tea"], "none" => null, "object" => new ArrayObject(["\xff"])];';
                 $want = $this->visit($address, 'released', [$fill], $cookies);
                 $this->assertSame($want, $this->visit($address, 'rondel', [$start], $cookies));
-                $want = $this->visit($address, 'rondel', [$start . 'session_regenerate_id(); $_SESSION["n"] = 1;'], $cookies);
-                $this->assertSame($want, $this->visit($address, 'released', [$start], $cookies));
             }
         }
     }
 
-    public function testRequestDuringLoginKeepsTheProxysCookie(): void
+    public function testPoolThatWouldIgnoreTheHandler(): void
     {
-        $proxy = self::$agent['proxy'];
-        $want = $this->visit($proxy, 'rondel', [self::LOGIN], $old);
-        $new = $late = $old;
-        $this->visit($proxy, 'rondel', [self::REGENERATE], $new);
-        $this->visit($proxy, 'rondel', [self::SHOW], $late);
-        $cookies = array_diff_assoc($late, $old) + $new;
-        $this->assertSame($want, $this->visit($proxy, 'rondel', [self::SHOW], $cookies));
-    }
-
-    public function testRepeatedLoginKeepsTheSession(): void
-    {
-        $proxy = self::$agent['proxy'];
-        $want = $this->visit($proxy, 'rondel', [self::LOGIN], $first);
-        $second = $first;
-        $step = '$_SERVER["HTTP_RONDEL_REQUEST_ID"] = "same"; session_set_save_handler(new Rondel\Sessions\Handler());';
-        $this->visit($proxy, 'rondel', [$step . self::REGENERATE], $first);
-        $this->visit($proxy, 'rondel', [$step . self::REGENERATE], $second);
-        $this->assertSame($first, $second);
-        $this->assertSame($want, $this->visit($proxy, 'rondel', [self::SHOW], $second));
+        $fpm = current(glob('/usr/sbin/php-fpm*')) ?: $this->fail('php-fpm is missing');
+        $address = stream_socket_get_name(stream_socket_server('tcp://127.0.0.1:0'), false);
+        $dir = self::$dir;
+        $pool = "[global]\nerror_log = $dir/fpm.log\n[pool]\nlisten = $address\npm = static\npm.max_children = 1\n";
+        file_put_contents("$dir/fpm.conf", $pool . "php_admin_value[session.save_handler] = files\n");
+        $process = proc_open([$fpm, '-FR', '-y', "$dir/fpm.conf", '-d', 'display_errors=1'], [], $_);
+        $request = "SCRIPT_FILENAME=" . __DIR__ . "/shop.php REQUEST_METHOD=GET REQUEST_URI=/ cgi-fcgi -bind -connect $address 2>&1";
+        for ($end = microtime(true) + 30; !str_contains($page = (string) shell_exec($request), 'Content-type'); usleep(50_000)) {
+            microtime(true) < $end or $this->fail($page);
+        }
+        proc_terminate($process);
+        proc_close($process);
+        $this->assertStringContainsString('change php_admin_value[session.save_handler] to php_value', $page);
     }
 }

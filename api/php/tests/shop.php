@@ -1,6 +1,6 @@
 <?php
 
-// A small shop for the tests. With "?lock=SECONDS", its requests wait for each other.
+// A small shop for the tests. With "?lock", its requests wait for each other, and with "?lock=SECONDS" at most so long.
 
 declare(strict_types=1);
 
@@ -22,7 +22,7 @@ function values(): array
 
 $path = explode('/', parse_url($_SERVER['REQUEST_URI'], PHP_URL_PATH));
 $argument = $path[2] ?? '';
-$sessions = new Rondel\Sessions\Handler($_GET['agents'] ?? null, isset($_GET['agents']) ? 0.1 : 10, (int) ($_GET['lock'] ?? 0));
+$sessions = new Rondel\Sessions\Handler($_GET['agents'] ?? null, isset($_GET['agents']) ? 0.1 : 10, isset($_GET['lock']) && ($_GET['lock'] === '') ?: (int) ($_GET['lock'] ?? 0), 'shop');
 session_set_save_handler($sessions);
 session_start();
 $response = [];
@@ -37,11 +37,15 @@ switch ($path[1]) {
         unset($_SESSION[$argument]);
         break;
     case 'long': // it ends when the test says so
+        file_put_contents("$_GET[file].pid", getmypid());
         touch("$_GET[file].begun");
         while (!file_exists("$_GET[file].end")) {
             usleep(1000);
         }
         $_SESSION[$argument] = 1;
+        if (isset($_GET['login'])) {
+            session_regenerate_id(true);
+        }
         break;
     case 'count':
         $response = $sessions->increment('visits');

@@ -10,8 +10,9 @@ if (!isset($_GET['step'])) {
 }
 set_error_handler(fn(int $level, string $message) => throw new ErrorException($message));
 if ($store !== 'files') {
-    require $store === 'released' ? getenv('RELEASED_CLIENTS') . '/php/autoload.php' : __DIR__ . '/../autoload.php';
-    session_set_save_handler(new Rondel\Sessions\Handler(lock: $store === 'locked' ? 100 : 0));
+    require $store === 'released' ? getenv('PREVIOUS_CLIENTS') . '/php/autoload.php' : __DIR__ . '/../autoload.php';
+    $options = $store === 'released' ? [] : ['site' => 'shop', 'lock' => $store === 'locked'];
+    session_set_save_handler(new Rondel\Sessions\Handler(...$options));
 }
 $result = require session_save_path() . '/' . basename($_GET['step']) . '.php';
 $entries = $_SESSION ?? [];

@@ -6,6 +6,7 @@ import os
 import socket
 import time
 import urllib.parse
+import uuid
 from collections.abc import Iterable
 
 TRY_TIMEOUT = 2  # seconds
@@ -34,14 +35,12 @@ class Client:
         self._agents = [_Agent(address.strip()) for address in addresses]
         self._timeout = timeout
 
-    def request(self, method: str, path: str, body: str | None = None, key: str | None = None) -> dict | None:
+    def request(self, method: str, path: str, body: str | None = None, headers: dict[str, str] | None = None) -> dict | None:
         """Returns the agent's response, or None if there is no such session.
 
-        `body` is a JSON text. `key` makes a change happen once, however often it is sent.
+        `body` is a JSON text. A change happens once, however often it has to be sent.
         """
-        headers = {"Content-Type": "application/json"} if body else {}
-        if key:
-            headers["Idempotency-Key"] = key
+        headers = {"Content-Type": "application/json", "Idempotency-Key": uuid.uuid4().hex} | (headers or {})
         deadline = time.monotonic() + self._timeout
         pause = 0.05
         while True:
@@ -114,7 +113,7 @@ def _read(agent, status, text):
     if status < 300:
         return json.loads(text)
     error = _error(text)
-    if error.get("Code") == "unknown_session":
+    if error.get("Code") in ("unknown_session", "version_mismatch"):  # the second after If-Match: *
         return None
     raise Error("session: " + error.get("Error", f"status {status} from {agent.address}, which is not an agent of Rondel"),
                 error.get("Code", ""))

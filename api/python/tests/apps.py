@@ -11,6 +11,7 @@ def flask_app(addresses):
     from rondel_sessions.flask import RondelSessionInterface
 
     app = flask.Flask("shop")
+    app.secret_key = "test"
     app.session_interface = RondelSessionInterface(addresses, timeout=5)
     session = flask.session
 
@@ -121,7 +122,7 @@ def fastapi_app(addresses):
     from rondel_sessions.asgi import SessionMiddleware
 
     app = FastAPI()
-    app.add_middleware(SessionMiddleware, addresses=addresses, timeout=5)
+    app.add_middleware(SessionMiddleware, addresses=addresses, timeout=5, secret_key="test")
 
     @app.get("/")
     async def show(request: Request):

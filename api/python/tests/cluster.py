@@ -9,6 +9,8 @@ import subprocess
 import tempfile
 import time
 
+from rondel_sessions.client import Client
+
 
 def free_port():
     with socket.socket() as s:
@@ -40,6 +42,14 @@ class Cluster:
     def close(self):
         self._process.communicate()
         self._config.close()
+
+
+def stored_session(agent, cookies):
+    """Returns the session that an application's cookie names, as the agents have it."""
+    operator = Client(agent["socket"])
+    ends = tuple("-" + value for value in cookies.values())
+    [id] = [session["ID"] for session in operator.request("GET", "?limit=10000") if session["ID"].endswith(ends)]
+    return operator.request("GET", "/" + id)
 
 
 class Browser:

@@ -12,9 +12,10 @@ import werkzeug.serving
 from django.contrib.sessions.backends.base import UpdateError
 
 import apps
-from cluster import Browser, Cluster, free_port
+from cluster import Browser, Cluster, free_port, stored_session
 from rondel_sessions.asgi import SessionMiddleware
 from rondel_sessions.client import Client
+from rondel_sessions.session import Session, Site
 
 logging.getLogger("werkzeug").setLevel(logging.ERROR)  # no line for each request
 
@@ -69,8 +70,7 @@ class Story:
 
     def version(self):
         """Returns how often the session has changed."""
-        id = next(iter(self.browser.cookies.values())).split(".")[0]
-        return Browser(shops.addresses[0], shops.addresses[0]).get("/v1/sessions/" + id)["Version"]
+        return stored_session(shops.cluster.agents[1], self.browser.cookies)["Version"]
 
     def test_entries(self):
         b = self.browser
@@ -132,7 +132,7 @@ class Story:
 
 
 class Direct:
-    """Without the proxy, the framework keeps the id in its own cookie."""
+    """Without the proxy, the framework's cookie is the only one."""
 
     def test_unknown_id(self):
         self.browser.get("/add/tea")
@@ -225,7 +225,7 @@ class TestDjangoEngine(unittest.TestCase):
         session.save()
         session.set_expiry(30 * 86400)  # the user wants to stay logged in
         session.save()
-        self.assertEqual("720h", session._client.request("GET", f"/{session.session_key}")["TTL"])
+        self.assertEqual("720h", stored_session(shops.cluster.agents[1], {"": session.session_key})["TTL"])
 
     def test_async(self):
         async def story():
@@ -247,11 +247,11 @@ class TestWebSocket(unittest.TestCase):
             scope["session"]["n"] = scope["session"].get("n", 0) + 1
 
         async def story():
-            client = Client(shops.addresses)
-            id = client.request("POST", "", "{}")["ID"]
+            site, id = Site(Client(shops.addresses), "asgi", "", "chat", []), "of-a-websocket"
+            Session(site, None).write({}, 3600, id)
             scope = {"type": "websocket", "headers": [(b"cookie", f"a=b; session={id}".encode())]}
             for _ in range(2):
-                await SessionMiddleware(app, shops.addresses)(scope, None, None)
-            self.assertEqual(client.request("GET", "/" + id)["Attributes"], {"n": 2})
+                await SessionMiddleware(app, shops.addresses, site="chat")(scope, None, None)
+            self.assertEqual(site.find(id)["Attributes"], {"n": 2})
 
         asyncio.run(story())

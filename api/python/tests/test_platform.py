@@ -21,7 +21,7 @@ from django.test import override_settings
 from django.utils.module_loading import import_string
 from werkzeug.wrappers import Request, Response
 
-from cluster import Browser, Cluster
+from cluster import Browser, Cluster, stored_session
 from rondel_sessions.client import Client
 
 DAY = 86400
@@ -36,17 +36,17 @@ def serve_django(request, package, step, cookie="session", zones=True):
     return Response(response.content, headers=[*response.items(), *(("Set-Cookie", c.OutputString()) for c in response.cookies.values())])
 
 
-def serve_flask(request, package, step, cookie="session"):
+def serve_flask(request, package, step, cookie="session", **options):
     app = flask.Flask("shop")
     app.config.update(SECRET_KEY="test", SESSION_COOKIE_NAME=cookie)
     app.json.ensure_ascii = False
     if package:
-        app.session_interface = importlib.import_module(f"{package}.flask").RondelSessionInterface(stage.agent["http"])
+        app.session_interface = importlib.import_module(f"{package}.flask").RondelSessionInterface(stage.agent["http"], **options)
     app.get("/step")(lambda: json.dumps(step(flask.session)))
     return Response.from_app(app, request.environ)
 
 
-def serve_asgi(request, package, step, cookie="session"):
+def serve_asgi(request, package, step, cookie="session", **options):
     response = Response()
 
     async def app(scope, receive, send):
@@ -57,7 +57,8 @@ def serve_asgi(request, package, step, cookie="session"):
         response.headers.extend((name.decode(), value.decode()) for name, value in message["headers"])
 
     if package:
-        middleware = importlib.import_module(f"{package}.asgi").SessionMiddleware(app, stage.agent["http"], session_cookie=cookie)
+        options |= {"secret_key": "test"} if package == OURS else {}
+        middleware = importlib.import_module(f"{package}.asgi").SessionMiddleware(app, stage.agent["http"], session_cookie=cookie, **options)
     else:
         middleware = starlette.middleware.sessions.SessionMiddleware(app, "test", session_cookie=cookie)
     headers = [(name.lower().encode(), value.encode()) for name, value in request.headers]
@@ -100,7 +101,7 @@ class Stage:
         return results
 
     def stored(self, browser):
-        return Client(self.agent["http"]).request("GET", "/" + next(iter(browser.cookies.values())).split(".")[0])
+        return stored_session(self.agent, browser.cookies)
 
 
 def setUpModule():
@@ -109,7 +110,7 @@ def setUpModule():
     if not django.conf.settings.configured:
         django.conf.settings.configure(SECRET_KEY="test")
         django.setup()
-    spec = importlib.util.spec_from_file_location("released", os.environ["RELEASED_CLIENTS"] + "/python/rondel_sessions/__init__.py")
+    spec = importlib.util.spec_from_file_location("released", os.environ["PREVIOUS_CLIENTS"] + "/python/rondel_sessions/__init__.py")
     sys.modules["released"] = importlib.util.module_from_spec(spec)
     stage = Stage()
 
@@ -142,14 +143,14 @@ login = put({"user": "ada"})
 
 
 class TestPlatform(unittest.TestCase):
-    def compare(self, serve, steps, ttls=None, **options):
-        """`ttls` are the idle times that the agents must have in the end, without the proxy and behind it."""
+    def compare(self, serve, steps, ttl=None, **options):
+        """`ttl` is the idle time that the agents must have in the end."""
         want = stage.visit(stage.browser(False), serve, None, steps, **options)
         for proxied in (False, True):
             browser = stage.browser(proxied)
             self.assertEqual(stage.visit(browser, serve, OURS, steps, **options), want, f"{proxied=}")
-            if ttls:
-                self.assertEqual(stage.stored(browser)["TTL"], ttls[proxied], f"{proxied=}")
+            if ttl:
+                self.assertEqual(stage.stored(browser)["TTL"], ttl, f"{proxied=}")
 
     def test_all_frameworks(self):
         scenarios = {
@@ -166,12 +167,12 @@ class TestPlatform(unittest.TestCase):
                     self.compare(serve, steps)
 
     def test_django_expiry(self):
-        month, usual = ("720h", "720h"), ("336h", "30m")
+        month, usual = "720h", "336h"
         remember = expiry(30 * DAY)
         scenarios = {
-            "seconds": ([login, expiry(300), show, put({"a": 1}), lambda s: s.get_expiry_age()], ("5m", "5m")),
+            "seconds": ([login, expiry(300), show, put({"a": 1}), lambda s: s.get_expiry_age()], "5m"),
             "a date": ([login, expiry(timedelta(hours=1)), show, expiry(-timedelta(seconds=1)), show], None),
-            "a century": ([login, expiry(36500 * DAY), show], ("87600h", "87600h")),
+            "a century": ([login, expiry(36500 * DAY), show], "87600h"),
             "in the first request": ([together(login, remember), show], month),
             "before a new key": ([together(remember, lambda s: s.cycle_key(), login), show], month),
             "after a flush": ([remember, together(show, logout, remember, login), show], month),
@@ -180,10 +181,10 @@ class TestPlatform(unittest.TestCase):
             "until the browser closes": ([login, expiry(0), show], usual),
             "back to the default": ([login, expiry(300), expiry(None), show], usual),
         }
-        for name, (steps, ttls) in scenarios.items():
+        for name, (steps, ttl) in scenarios.items():
             for zones in (True, False):
                 with self.subTest(name, zones=zones):
-                    self.compare(serve_django, steps, ttls, zones=zones)
+                    self.compare(serve_django, steps, ttl, zones=zones)
 
     def test_django_modified_restarts_the_idle_time(self):
         browser = stage.browser(False)
@@ -194,23 +195,28 @@ class TestPlatform(unittest.TestCase):
 
     def test_flask_lifetime_set_at_login(self):
         self.compare(serve_flask, [put({"a": 1}), together(login, lambda s: flask.current_app.config.update(PERMANENT_SESSION_LIFETIME=90 * DAY))],
-                     ("2160h", "30m"))
+                     "2160h")
 
     def test_flask_prolongs_a_permanent_session_on_every_page(self):
         for package in (None, OURS):
             stage.visit(stage.browser(False), serve_flask, package, [lambda s: setattr(s, "permanent", True), lambda s: None])
             self.assertIn("Expires=", stage.response.headers["Set-Cookie"])
 
-    def test_frameworks_share_the_proxys_session(self):
+    def test_frameworks_share_a_session_only_at_the_same_site(self):
         browser = stage.browser(True)
-        stage.visit(browser, serve_flask, OURS, [login])
-        self.assertEqual(stage.visit(browser, serve_asgi, OURS, [show]), [{"user": "ada"}])
+        stage.visit(browser, serve_flask, OURS, [login], site="shop")
+        self.assertEqual(stage.visit(browser, serve_asgi, OURS, [show], site="blog"), [{}])
+        self.assertEqual(stage.visit(browser, serve_asgi, OURS, [show], site="shop"), [{"user": "ada"}])
 
-    def test_sessions_of_the_released_client(self):
+    def test_frameworks_with_the_same_secret_share_nothing(self):
+        browser = stage.browser(False)
+        stage.visit(browser, serve_flask, OURS, [login])
+        self.assertEqual(stage.visit(browser, serve_asgi, OURS, [show]), [{}])
+
+    def test_sessions_of_the_previous_release(self):
         entries = {"cart": ["tea"], "none": None}
         for serve in FRAMEWORKS:
-            for proxied in (False, True):
-                for first, second in (("released", OURS), (OURS, "released")):
-                    browser = stage.browser(proxied)
-                    stage.visit(browser, serve, first, [put(entries)])
-                    self.assertEqual(stage.visit(browser, serve, second, [login, show]), [None, entries | {"user": "ada"}])
+            browser = stage.browser(False)
+            stage.visit(browser, serve, "released", [put(entries)])
+            self.assertEqual(stage.visit(browser, serve, OURS, [login, show]), [None, entries | {"user": "ada"}])
+            self.assertEqual(stage.visit(browser, serve, "released", [show]), [{}], "the session is not bound to its site")

@@ -1,6 +1,7 @@
 package gorilla
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
@@ -12,12 +13,24 @@ import (
 // Store implements the interface Store of gorilla/sessions. Use [sessions.Manager.Handler] as
 // middleware.
 //
-// Of a session's options only MaxAge has an effect. If a session is saved with an empty ID, the id
-// in the browser changes: do this when a user logs in.
-type Store struct{}
+// If a session is saved with an empty ID, it gets a new one: do this when a user logs in.
+type Store struct {
+	// Options are those of each session's cookie. By default it is for all paths, HttpOnly, SameSite=Lax, secure
+	// if the request is, and lasts until the browser closes.
+	Options *gorilla.Options
+}
 
 // expiresSuffix follows a session's name in that of the attribute with the end of its MaxAge.
 const expiresSuffix = ":expires"
+
+// open returns the session that the request's cookie names.
+func open(r *http.Request, name string) (*sessions.Session, error) {
+	var token string
+	if cookie, err := r.Cookie(name); err == nil {
+		token = cookie.Value
+	}
+	return sessions.Open(r.Context(), name, token)
+}
 
 // Get returns the request's session of that name.
 func (s Store) Get(r *http.Request, name string) (*gorilla.Session, error) {
@@ -28,7 +41,13 @@ func (s Store) Get(r *http.Request, name string) (*gorilla.Session, error) {
 func (s Store) New(r *http.Request, name string) (*gorilla.Session, error) {
 	out := gorilla.NewSession(s, name)
 	out.IsNew = true
-	session, err := sessions.Get(r.Context())
+	out.Options = &gorilla.Options{
+		Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https",
+	}
+	if s.Options != nil {
+		*out.Options = *s.Options
+	}
+	session, err := open(r, name)
 	if err != nil {
 		return out, err
 	}
@@ -43,13 +62,13 @@ func (s Store) New(r *http.Request, name string) (*gorilla.Session, error) {
 	if err := unpack(values, out.Values); err != nil {
 		return out, err
 	}
-	out.ID, out.IsNew = session.ID(), len(values) == 0
+	out.ID, out.IsNew = session.Token(), len(values) == 0
 	return out, nil
 }
 
 // Save saves the session. Call it before the response begins.
-func (s Store) Save(r *http.Request, _ http.ResponseWriter, in *gorilla.Session) error {
-	session, err := sessions.Get(r.Context())
+func (s Store) Save(r *http.Request, w http.ResponseWriter, in *gorilla.Session) error {
+	session, err := open(r, in.Name())
 	if err != nil {
 		return err
 	}
@@ -57,10 +76,8 @@ func (s Store) Save(r *http.Request, _ http.ResponseWriter, in *gorilla.Session)
 	if err != nil {
 		return err
 	}
-	var age time.Duration
-	if in.Options != nil {
-		age = time.Duration(in.Options.MaxAge) * time.Second
-	}
+	options := *cmp.Or(in.Options, &gorilla.Options{})
+	age := time.Duration(options.MaxAge) * time.Second
 	if age < 0 {
 		values = nil
 	} else if in.ID == "" {
@@ -80,6 +97,9 @@ func (s Store) Save(r *http.Request, _ http.ResponseWriter, in *gorilla.Session)
 	if err := session.Save(); err != nil {
 		return err
 	}
-	in.ID = session.ID()
+	if in.ID = session.Token(); in.ID == "" {
+		options.MaxAge = -1
+	}
+	http.SetCookie(w, gorilla.NewCookie(in.Name(), in.ID, &options))
 	return nil
 }

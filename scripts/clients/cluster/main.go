@@ -24,7 +24,7 @@ import (
 const within = 2 * time.Minute
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == "agent" { // one of the agents that this program starts
+	if len(os.Args) > 1 && (os.Args[1] == "agent" || os.Args[1] == "session") { // one of its agents, or a test's command
 		os.Exit(command.Run(os.Args[1:], term.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 	}
 	if err := run(); err != nil {
@@ -111,16 +111,18 @@ end of standard input it ends all agents and removes their files.
 
 // described is an agent as its user reads it.
 type described struct {
-	Name  string `json:"name"`
-	HTTP  string `json:"http"`
-	Proxy string `json:"proxy"`
-	Redis string `json:"redis"`
+	Name   string `json:"name"`
+	HTTP   string `json:"http"`
+	Proxy  string `json:"proxy"`
+	Redis  string `json:"redis"`
+	Socket string `json:"socket"` // of the API, for operators
 }
 
 func describe(w io.Writer, c agents.Cluster) error {
 	var all []described
 	for _, a := range c {
-		all = append(all, described{Name: a.Name, HTTP: a.Place.HTTP(), Proxy: a.Place.Proxy(), Redis: a.Place.Redis()})
+		socket := "unix://" + filepath.Join(filepath.Dir(a.Log), a.Name, "api.sock")
+		all = append(all, described{Socket: socket, Name: a.Name, HTTP: a.Place.HTTP(), Proxy: a.Place.Proxy(), Redis: a.Place.Redis()})
 	}
 	return json.NewEncoder(w).Encode(all)
 }

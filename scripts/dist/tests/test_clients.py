@@ -19,7 +19,7 @@ class Clients(unittest.TestCase):
         self.addCleanup(os.chdir, ROOT)
 
     def test_node(self):
-        run(f"npm init -y; npm install --no-audit {DIST}/*.tgz")
+        run(f"npm init -y; cp {DIST}/*.tgz .; npm install --no-audit ./*.tgz; npm install --no-audit; npm ci --no-audit")
         self.assertEqual(Path("node_modules/rondel-sessions/LICENSE").read_bytes(), LICENSE)
         same = """node -p 'new (require("rondel-sessions").RondelStore)() instanceof require("rondel-sessions/%s").RondelStore'"""
         self.assertEqual(run(same % "fastify"), "true")

@@ -66,7 +66,7 @@ final class Session
     public function write(#[\SensitiveParameter] array $attributes, ?string $principal, int $lifetime, bool $careful): void
     {
         $this->create($lifetime);
-        $read = (array) $this->attributes;
+        $read = $this->attributes ?? [];
         $changes = array_map(fn() => null, array_diff_key($read, $attributes));
         foreach ($attributes as $name => $value) {
             if ($value !== ($read[$name] ?? null)) {

@@ -244,7 +244,8 @@ func (s *Session) leave() error {
 		return err
 	}
 	s.forget()
-	if s.left = true; s.ends {
+	s.left = true
+	if s.ends {
 		s.life.ttl = 0
 	}
 	return nil

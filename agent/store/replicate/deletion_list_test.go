@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -229,4 +230,29 @@ func TestLoss_ofTheLastCopyIsCounted(t *testing.T) {
 	if at1, at2 := c.nodes[1].Stats().LostSlots, c.nodes[2].Stats().LostSlots; at1 != 0 || at2 != 1 {
 		t.Errorf("the owner counts %d lost slots, and another member %d", at2, at1)
 	}
+}
+
+func TestCreate_beginsADeletedSessionAnewThroughAFloodAndAFailover(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, func(t *testing.T, c *trio) {
+		c.limitMemory()
+		ids := undatedIDs("user", 1000)
+		again := []session.ID{ids[0], ids[1], ids[2], ids[999]} // the first ones get into deletion lists
+		c.lose = func(e envelope) bool {                        // the replicas keep their tombstones
+			m, ok := e.msg.(*message.Discard)
+			return ok && slices.ContainsFunc(m.Items, func(x message.Item) bool { return slices.Contains(again, x.ID) })
+		}
+		c.logOut(ids...)
+		for _, id := range again {
+			c.wantOK(c.do(1, &session.Request{Kind: session.Create, ID: id, Attrs: []session.Attr{attr("user", "bob")}}))
+		}
+		c.lose = nil
+		c.fail(1)
+		c.run(3 * time.Second)
+		for _, id := range again {
+			c.wantOK(c.do(2, &session.Request{Kind: session.Get, ID: id}))
+			c.wantOK(c.do(2, &session.Request{Kind: session.Delete, ID: id}))
+		}
+		c.wantNoWrite(ids...)
+	})
 }

@@ -14,7 +14,6 @@ import (
 // A session's lock is a record with a named id, which exists while a client holds the lock. The agent renews it, since
 // a PHP script cannot do that while it runs.
 const (
-	lockLease   = 5 * time.Second // after which a lock ends if its agent has failed
 	lockRenewal = time.Second
 	lockWait    = time.Second // a client can then tell a busy lock from an agent that hangs
 	lockPause   = 16 * time.Millisecond
@@ -39,7 +38,7 @@ func (s *Server) sessionLock(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	dispatch.CloseIfSilent(r.Context(), lockLease)
+	dispatch.CloseIfSilent(r.Context(), session.LockLease)
 	eventstream.Start(r.w, "text/plain")
 	renewal := time.NewTicker(lockRenewal)
 	defer renewal.Stop()
@@ -63,7 +62,7 @@ func (s *Server) takeLock(ctx context.Context, lock session.ID) (session.Version
 	ctx, cancel := context.WithTimeout(ctx, lockWait)
 	defer cancel()
 	for pause := time.Millisecond; ; pause = min(2*pause, lockPause) {
-		resp := s.do(&session.Request{Kind: session.Create, ID: lock, TTL: lockLease, MaxAge: session.NamedMaxAge})
+		resp := s.do(&session.Request{Kind: session.Create, ID: lock, TTL: session.LockLease, MaxAge: session.NamedMaxAge})
 		if resp.Status == session.OK {
 			return resp.Version, nil
 		}

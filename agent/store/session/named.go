@@ -18,6 +18,12 @@ const idNamed = 2
 // NamedMaxAge is the maximum age of records that live as long as they are used.
 const NamedMaxAge = 10 * 365 * 24 * time.Hour
 
+// LockLease is the TTL of a lock's record: the lock ends after this time if its agent has failed.
+const LockLease = 5 * time.Second
+
+// IsLock reports whether the record is a session's lock.
+func (h *Header) IsLock() bool { return h.TTL == LockLease && h.ID.Named() && !h.ID.IsKey() }
+
 // Name returns the id for a name from outside the cluster, like an application's own session
 // id. The name cannot be computed from the id without the key. After its end, the record of a
 // named id may be created again; Merge never mixes two records of one.

@@ -52,10 +52,11 @@ func (x *Room) FreeMemory() int {
 }
 
 // Lacks reports whether a write must be rejected because nothing may be evicted for it. Writes that
-// add nothing always pass, so that users stay logged in and clients can make room.
+// add nothing always pass, so that users stay logged in and clients can make room. So do locks, without which PHP reads no
+// session. Each lock needs an open connection, which limits their number.
 func (x *Room) Lacks(rec, next *session.Record) bool {
 	d := &x.view.Defaults
-	if !d.NoEviction || next.Dead {
+	if !d.NoEviction || next.Dead || next.IsLock() {
 		return false
 	}
 	isNew := rec == nil || rec.Dead
@@ -91,10 +92,10 @@ func (x *Room) isOverfull() bool {
 }
 
 // LacksForTombstone reports whether a write must be rejected because it brings a new id, for whose tombstone there would be
-// no room (E10). Keys need none, since their tombstones can always go.
+// no room (E10). Keys and locks need none, since their tombstones can always go.
 func (x *Room) LacksForTombstone(rec, next *session.Record) bool {
 	isNewID := rec == nil || next.Dead && next.Labels().Rotated != ""
-	if !isNewID || next.ID.IsKey() || !x.isOverfull() {
+	if !isNewID || next.ID.IsKey() || next.IsLock() || !x.isOverfull() {
 		return false
 	}
 	taken := Amounts(x.records.TombstoneMemory())

@@ -131,9 +131,10 @@ func (r *Runner) Expire(e *session.Entry) bool {
 	return !r.holds.keepsAlive(e.Slot(), e.ID) && r.writes.bury(e, true) != nil
 }
 
-// List begins to write a deletion list. It reports false if that is not possible now.
+// List begins to write a deletion list. It reports false if that is not possible now. A list's id follows from its content,
+// so the same list may be there or on its way already.
 func (r *Runner) List(h ring.Slot, list *session.Record) bool {
-	if r.writes.committer.Refusal(h, 0) != nil || r.records.Get(h, list.ID) != nil {
+	if r.writes.committer.Refusal(h, 0) != nil || r.records.Get(h, list.ID) != nil || r.IsWriting(h, list.ID) {
 		return false
 	}
 	r.writes.begin(newWrite(h, nil, nil, &session.Change{Next: list, Full: true}))

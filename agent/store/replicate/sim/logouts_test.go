@@ -11,6 +11,14 @@ import (
 // V19: a deleted session stays deleted, although far more are deleted and evicted than tombstones have room for.
 func TestSim_floodOfLogouts(t *testing.T) { eachSeed(t, 6, floodOfLogouts) }
 
+// With this seed, an owner wants to write a deletion list while a write of the same list is under way.
+func TestSim_sameDeletionListTwice(t *testing.T) {
+	t.Parallel()
+	if w := floodOfLogouts(9100234); len(w.check.broken) > 0 {
+		t.Error(w.check.broken)
+	}
+}
+
 // logouts is a flood of sessions whose ids have no date.
 type logouts struct {
 	w       *world

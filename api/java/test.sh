@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what is missing and runs the tests with real agents.
+# Installs what is missing, builds the jar, and runs the tests that need no container. scripts/clients/servlets has the others.
 set -euo pipefail
 cd "$(dirname "$0")"
 
@@ -11,5 +11,4 @@ if ! command -v mvn >/dev/null; then
 	apt-get update -q >/dev/null
 	DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends default-jdk-headless maven >/dev/null
 fi
-. ../../scripts/clients/prepare.sh
 MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn -q -B -ntp -DskipTests=false "$@" package

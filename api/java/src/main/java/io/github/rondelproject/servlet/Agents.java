@@ -4,34 +4,38 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
 
 /** Sends requests about sessions to the first agent that responds. */
-final class Agents implements AutoCloseable {
-    private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(10);
+final class Agents {
     private static final Duration TRY_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration IDLE_TIME = Duration.ofSeconds(10); // of a connection; an agent keeps it for longer
     private static final Duration AVOID_TIME = Duration.ofSeconds(30); // after a failure of the first agent
     private static final Duration RETRY_PAUSE = Duration.ofMillis(50);
     private static final Set<Integer> UNAVAILABLE = Set.of(502, 503, 504);
 
-    private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(TRY_TIMEOUT).build();
-    private final List<URI> agents = new ArrayList<>();
+    private final List<Agent> agents = new ArrayList<>();
+    private final Set<Connection> busy = ConcurrentHashMap.newKeySet();
+    private final Duration timeout;
     private volatile int current; // the agent that responded last
     private volatile long failed; // when the first agent did not respond, in the time of System.nanoTime
 
-    /** Takes addresses like host:port or https://host:port, separated by commas. */
-    Agents(String addresses) {
+    private record Agent(URI uri, Deque<Connection> idle) { }
+
+    /** Takes addresses like host:port or https://host:port, separated by commas, and the time for a request with all repetitions. */
+    Agents(String addresses, Duration timeout) {
+        this.timeout = timeout;
         for (String address : addresses.split("[,\\s]+")) {
             URI uri;
             try {
-                uri = URI.create((address.contains("://") ? address : "http://" + address) + "/").resolve("/v1/sessions");
+                uri = URI.create(address.contains("://") ? address : "http://" + address);
             } catch (IllegalArgumentException e) {
                 uri = null;
             }
@@ -39,61 +43,37 @@ final class Agents implements AutoCloseable {
                 throw new IllegalArgumentException("\"" + address + "\" is not the address of an agent: in rondel.addresses or"
                     + " RONDEL_HTTP_ADDR, write host:port, http://host:port or https://host:port, and commas between several");
             }
-            agents.add(uri);
-        }
-    }
-
-    /** An agent's response; its fields are JSON. */
-    record Response(int status, Map<String, String> fields) {
-        /** Reports whether the agent knows that there is no such session. */
-        boolean isMissing() {
-            return text("Code").equals("unknown_session");
-        }
-
-        /** Reports whether this change happened before, with other contents. */
-        boolean isRepeated() {
-            return text("Code").equals("idempotency_key_reused");
-        }
-
-        String text(String field) {
-            return fields.containsKey(field) ? (String) Json.read(fields.get(field)) : "";
+            agents.add(new Agent(uri, new ConcurrentLinkedDeque<>()));
         }
     }
 
     /**
-     * Sends a request. All attempts have the same key, so a change happens once.
+     * Sends a request, and repeats it until an agent serves it.
      *
-     * @throws UncheckedIOException if no agent responds, or the agent refuses the request
+     * @throws UncheckedIOException if none does
      */
-    Response send(String method, String path, String body, String key) {
+    Connection.Response send(String method, String path, String headers, String body) {
         long start = System.nanoTime();
         if (current != 0 && start - failed > AVOID_TIME.toNanos()) {
             current = 0; // it is the one on this machine
         }
+        byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
         for (int attempt = 1;; attempt++) {
             int agent = current;
-            URI uri = agents.get(agent);
             String problem;
             try {
-                HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(uri + path)).timeout(TRY_TIMEOUT)
-                    .method(method, HttpRequest.BodyPublishers.ofString(body == null ? "" : body));
-                if (key != null) {
-                    request.header("Idempotency-Key", key);
+                Connection.Response response = sendOnce(agents.get(agent), method, "/v1/sessions" + path, headers, bytes);
+                if (!UNAVAILABLE.contains(response.status())) {
+                    return response;
                 }
-                HttpResponse<String> response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
-                if (!UNAVAILABLE.contains(response.statusCode())) {
-                    return read(response);
-                }
-                problem = "status " + response.statusCode() + ", " + response.body();
+                problem = "status " + response.status() + ", " + response.body();
             } catch (IOException e) {
                 problem = e.toString();
-            } catch (InterruptedException e) {
-                throw interrupted();
             }
-            if (System.nanoTime() - start > TOTAL_TIMEOUT.toNanos()) {
-                throw new UncheckedIOException(new IOException("no agent responded within " + TOTAL_TIMEOUT.toSeconds()
-                    + " s, so the session is not known; the last one was " + uri.getAuthority() + ": " + problem
-                    + "; see whether it runs, and whether rondel.addresses or RONDEL_HTTP_ADDR names it"));
+            if (System.nanoTime() - start > timeout.toNanos()) {
+                throw Store.failure("no agent has served the session within " + timeout.toSeconds()
+                    + " s; the last one was " + agents.get(agent).uri.getAuthority() + ": " + problem
+                    + "; see whether it runs, and whether rondel.addresses or RONDEL_HTTP_ADDR names it");
             }
             current = (agent + 1) % agents.size();
             if (agent == 0) {
@@ -109,35 +89,43 @@ final class Agents implements AutoCloseable {
         }
     }
 
-    private static Response read(HttpResponse<String> http) {
-        Response response;
+    private Connection.Response sendOnce(Agent agent, String method, String path, String headers, byte[] body) throws IOException {
+        Connection connection = agent.idle.pollFirst();
+        if (connection == null) {
+            connection = new Connection(agent.uri, TRY_TIMEOUT);
+        }
+        connection.expireIn(TRY_TIMEOUT);
+        busy.add(connection);
         try {
-            response = new Response(http.statusCode(), Json.fields(http.body()));
-        } catch (IllegalArgumentException e) {
-            throw new UncheckedIOException(new IOException(http.uri().getAuthority()
-                + " is not the HTTP API of an agent: it responded with status " + http.statusCode(), e));
-        }
-        boolean patch = http.request().method().equals("PATCH");
-        if (response.status < 300 || response.isMissing() || patch && response.isRepeated()) {
+            Connection.Response response = connection.send(method, path, headers, body);
+            connection.expireIn(IDLE_TIME);
+            busy.remove(connection);
+            agent.idle.addFirst(connection);
             return response;
+        } catch (IOException e) {
+            busy.remove(connection);
+            connection.close();
+            closeIdle(agent, true); // they lead to the same process
+            throw connection.isExpired() ? new IOException("no response within " + TRY_TIMEOUT.toSeconds() + " s") : e;
         }
-        throw new UncheckedIOException(new IOException("the agent refused a request about the session: " + response.text("Error")));
     }
 
-    private static UncheckedIOException interrupted() {
-        Thread.currentThread().interrupt();
-        return new UncheckedIOException(new InterruptedIOException("interrupted while waiting for the agent"));
+    /** Closes the connections whose time is over, or all. Timeouts depend on regular calls of this. */
+    void closeConnections(boolean all) {
+        busy.stream().filter(connection -> all || connection.isExpired()).forEach(Connection::close);
+        agents.forEach(agent -> closeIdle(agent, all));
     }
 
-    /** Ends the client's threads. Before Java 21 they end by themselves when the client is no longer used. */
-    @Override
-    public void close() {
-        if ((Object) http instanceof AutoCloseable closeable) {
-            try {
-                closeable.close();
-            } catch (Exception e) {
-                throw new IllegalStateException(e);
+    private static void closeIdle(Agent agent, boolean all) {
+        for (Connection connection : agent.idle) {
+            if ((all || connection.isExpired()) && agent.idle.remove(connection)) {
+                connection.close();
             }
         }
+    }
+
+    static UncheckedIOException interrupted() {
+        Thread.currentThread().interrupt();
+        return new UncheckedIOException(new InterruptedIOException("interrupted while waiting for the agent"));
     }
 }

@@ -1,6 +1,5 @@
 package io.github.rondelproject.servlet;
 
-import jakarta.servlet.ServletContext;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -9,25 +8,30 @@ import java.io.ObjectInputStream;
 import java.io.ObjectOutputStream;
 import java.io.ObjectStreamClass;
 import java.util.Base64;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /**
  * Converts the values of session attributes to JSON and back. What JSON cannot represent exactly is serialized, and
  * sent in the form that the agent has for binary attributes.
  */
 final class Values {
-    private static final System.Logger LOG = System.getLogger(Values.class.getName());
     private static final String SERIALIZED = "application/x-java-serialized-object";
     private static final String BYTES = "application/octet-stream";
+    /** What logins by the containers need, whatever rondel.classes says. */
+    private static final String LOGIN_CLASSES = Login.class.getName() + ";org.apache.catalina.authenticator.SavedRequest;"
+        + "org.apache.tomcat.util.buf.*;javax.servlet.http.Cookie;jakarta.servlet.http.Cookie;org.eclipse.jetty.http.*;"
+        + "io.undertow.servlet.util.SavedRequest;io.undertow.util.HttpString;";
 
     private final ClassLoader classes;
     private final ObjectInputFilter filter;
 
-    Values(ServletContext context) {
-        classes = context.getClassLoader();
-        String pattern = context.getInitParameter("rondel.classes");
-        ObjectInputFilter allowed = pattern == null ? Values::check : ObjectInputFilter.Config.createFilter(pattern);
+    Values(Settings settings) {
+        classes = settings.loader();
+        String pattern = settings.classes();
+        ObjectInputFilter allowed = pattern == null ? Values::check : ObjectInputFilter.Config.createFilter(LOGIN_CLASSES + pattern);
         filter = info -> {
             ObjectInputFilter.Status status = allowed.checkInput(info);
             if (status == ObjectInputFilter.Status.REJECTED) {
@@ -88,9 +92,25 @@ final class Values {
             return in.readObject();
         } catch (IOException | ClassNotFoundException | RuntimeException e) {
             // An error would lock the user out until the session ends, for example after a class was changed.
-            LOG.log(System.Logger.Level.WARNING, "session attribute " + name + " cannot be read, so the application does not"
+            Sessions.LOG.log(System.Logger.Level.WARNING, "session attribute " + name + " cannot be read, so the application does not"
                 + " find it; a changed class needs its old serialVersionUID", e);
             return null;
+        }
+    }
+
+    /** Tells an HttpSessionActivationListener that it has arrived in this JVM. */
+    static void activate(Object value, Supplier<Object> httpSession) {
+        for (String api : List.of("jakarta", "javax")) {
+            Class<?> listener = Reflection.supertype(value.getClass(), api + ".servlet.http.HttpSessionActivationListener");
+            if (listener == null) {
+                continue;
+            }
+            try {
+                Class<?> event = Class.forName(api + ".servlet.http.HttpSessionEvent", true, listener.getClassLoader());
+                listener.getMethod("sessionDidActivate", event).invoke(value, event.getConstructors()[0].newInstance(httpSession.get()));
+            } catch (ReflectiveOperationException e) {
+                Sessions.LOG.log(System.Logger.Level.WARNING, "sessionDidActivate has failed", e);
+            }
         }
     }
 

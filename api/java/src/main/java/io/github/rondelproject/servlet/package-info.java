@@ -1,6 +1,7 @@
 /**
- * Keeps the sessions of a web application in Rondel, so that they continue at another machine when one fails. The
- * application needs no change: {@link io.github.rondelproject.servlet.RondelFilter} replaces the container's
- * {@link jakarta.servlet.http.HttpSession}.
+ * Keeps the sessions of a servlet container in Rondel. The library installs itself, and applications need not name any of its classes.
+ *
+ * <p>The classes named after Tomcat, Jetty and Undertow plug into their extension points for sessions. They leave the work to LiveSession,
+ * which knows no container.
  */
 package io.github.rondelproject.servlet;

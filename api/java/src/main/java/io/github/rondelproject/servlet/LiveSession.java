@@ -1,0 +1,442 @@
+package io.github.rondelproject.servlet;
+
+import java.io.Serializable;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/** A session in this JVM, which all its requests share. It keeps itself equal to the session that the agents have. */
+final class LiveSession {
+    /** The prefix of the attributes that applications do not see. */
+    static final String HIDDEN = "rondel.";
+
+    private static final int COPIES = 3; // of a value in memory: its stored JSON, the object, and its serialization
+
+    private final Sessions sessions;
+    private final Store store;
+    private final Attributes attributes;
+    private final long created;
+    private final AtomicLong snapshots = new AtomicLong();
+    private volatile Holder holder;
+    private volatile int timeout; // in seconds; zero or less: none
+    private final AtomicLong timeoutChanges = new AtomicLong();
+    private volatile long lastUse;
+
+    // The monitor of this object guards these. No other code runs inside it.
+    private int users;
+    private long arrivals;
+
+    // One request at a time talks to the agents. Only the holder of this lock changes the fields below.
+    private final ReentrantLock lock = new ReentrantLock();
+    private volatile String id;
+    private volatile State state;
+    private volatile boolean isLoaded = true; // false if the attributes were dropped
+    private volatile long savedTimeoutChanges;
+    private volatile boolean hasFailed; // the last attempt to save
+    private String version; // null if it is not known
+    private long savedSnapshot;
+    private long size;
+
+    private enum State { NEW, STORED, ENDED }
+
+    /** The container's object for a session. */
+    interface Holder {
+        /** Returns the HttpSession. */
+        Object httpSession();
+
+        /** Removes the session from the container, and calls the application's listeners if it has ended. */
+        void remove(boolean hasEnded);
+    }
+
+    /** Makes a session that the agents get at the first save, or with content, one that they have. */
+    LiveSession(Sessions sessions, String id, Store.Content content, Function<LiveSession, Holder> holders) {
+        this.sessions = sessions;
+        this.id = id;
+        store = sessions.store();
+        attributes = new Attributes(sessions.values(), value -> Values.activate(value, () -> holder.httpSession()));
+        state = content == null ? State.NEW : State.STORED;
+        created = content == null ? System.currentTimeMillis() : content.created();
+        lastUse = content == null ? created : content.accessed();
+        if (content != null) {
+            take(content);
+        }
+        holder = holders.apply(this);
+    }
+
+    String id() {
+        return id;
+    }
+
+    Holder holder() {
+        return holder;
+    }
+
+    long created() {
+        return created;
+    }
+
+    long lastUse() {
+        return lastUse;
+    }
+
+    int timeout() {
+        return timeout;
+    }
+
+    /** Sets the timeout of a new session. */
+    void setFirstTimeout(int seconds) {
+        timeout = seconds;
+    }
+
+    void setTimeout(int seconds) {
+        change(() -> {
+            timeout = seconds;
+            return timeoutChanges.incrementAndGet();
+        });
+    }
+
+    Object get(String name) {
+        return name.equals(RondelSession.ATTRIBUTE) ? new RondelSession(this) : read(() -> attributes.fetch(name));
+    }
+
+    Set<String> names() {
+        return read(() -> attributes.names().stream().filter(name -> !name.startsWith(HIDDEN)).collect(Collectors.toSet()));
+    }
+
+    /** Sets an attribute, or removes it if the value is null. Returns the previous value. */
+    Object put(String name, Object value) {
+        if (value != null && !(value instanceof Serializable)) {
+            throw new IllegalArgumentException("session attribute " + name + ": other machines need it too, so "
+                + value.getClass().getName() + " has to implement Serializable");
+        }
+        return change(() -> attributes.put(name, value));
+    }
+
+    private <T> T read(Supplier<T> step) {
+        enter();
+        try {
+            if (!isLoaded) {
+                refresh(false);
+            }
+            return step.get();
+        } finally {
+            exit();
+        }
+    }
+
+    /** Outside of a request, this saves the change at once. */
+    private <T> T change(Supplier<T> step) {
+        T result = read(step);
+        saveIfIdle();
+        return result;
+    }
+
+    /** Begins a request. */
+    synchronized void enter() {
+        users++;
+        arrivals++;
+    }
+
+    private synchronized void exit() {
+        users--;
+    }
+
+    private synchronized int users() {
+        return users;
+    }
+
+    /** Ends a request. The last one saves what has changed since the response was sent. */
+    void leave() {
+        lastUse = System.currentTimeMillis();
+        exit();
+        try {
+            saveIfIdle();
+        } catch (RuntimeException e) {
+            Sessions.LOG.log(System.Logger.Level.ERROR, "cannot save a session after its response", e);
+        }
+        sessions.trim();
+    }
+
+    private void saveIfIdle() {
+        if (users() > 0 || !isPending()) {
+            return;
+        }
+        enter();
+        try {
+            if (hasFailed) {
+                withLock(this::discard);
+            } else {
+                save(null, true);
+            }
+        } finally {
+            exit();
+        }
+    }
+
+    private boolean isPending() {
+        return state != State.ENDED && (state == State.NEW || isTimeoutPending() || attributes.mayHaveChanged());
+    }
+
+    private boolean isTimeoutPending() {
+        return timeoutChanges.get() != savedTimeoutChanges;
+    }
+
+    /** Takes over what other machines have changed, and reports whether the session still exists. */
+    boolean refresh(boolean touch) {
+        withLock(() -> fetch(touch, true));
+        return state != State.ENDED;
+    }
+
+    /** Notices the session's end, saves what background threads have changed, and keeps it from expiring in a long request. */
+    void check() {
+        withLock(() -> fetch(users() > 0, isLoaded));
+        saveIfIdle();
+    }
+
+    private void fetch(boolean touch, boolean load) {
+        if (state == State.NEW) {
+            return;
+        }
+        Store.Content content = store.get(id, load && !isLoaded ? null : version, touch);
+        if (content == null) {
+            state = State.ENDED;
+        } else if (content.attributes() != null && load) {
+            take(content);
+        } else {
+            version = content.version();
+        }
+    }
+
+    private void take(Store.Content content) {
+        attributes.update(content.attributes());
+        version = content.version();
+        isLoaded = true;
+        if (!isTimeoutPending()) {
+            timeout = content.ttl() < Store.UNLIMITED ? content.ttl() : -1;
+        }
+    }
+
+    /**
+     * Sends what has changed. The caller must have entered.
+     *
+     * @param visit null outside of a request
+     * @param isLast whether the caller has finished with the values that it has fetched
+     */
+    void save(Visit visit, boolean isLast) {
+        if (!isPending()) {
+            return;
+        }
+        long arrived;
+        synchronized (this) {
+            arrived = users == 1 ? arrivals : -1;
+        }
+        long number = snapshots.incrementAndGet();
+        Attributes.Snapshot snapshot;
+        try {
+            snapshot = attributes.snapshot();
+            boolean mayNameUser = snapshot.changes().stream().anyMatch(change -> Principals.ATTRIBUTES.contains(change.name()));
+            String principal = mayNameUser ? Principals.of(attributes::peek) : null;
+            withLock(() -> {
+                if (number > savedSnapshot) { // a later snapshot has all that this one has
+                    write(snapshot, principal, visit);
+                    savedSnapshot = number;
+                }
+                hasFailed = false;
+            });
+        } catch (RuntimeException e) {
+            hasFailed = true;
+            if (users() == 1) { // otherwise the other requests have to fail too, or they would lose their changes unnoticed
+                withLock(this::discard);
+            }
+            throw e;
+        }
+        synchronized (this) {
+            if (isLast && arrived == arrivals && snapshot.isComplete()) {
+                attributes.release();
+            }
+        }
+    }
+
+    private void write(Attributes.Snapshot snapshot, String principal, Visit visit) {
+        Supplier<String> key = null;
+        for (long start = System.nanoTime(); state != State.ENDED; fetch(false, true)) {
+            List<Attributes.Change> changes = attributes.select(snapshot);
+            long timeouts = timeoutChanges.get();
+            if (changes.isEmpty() && !isTimeoutPending() && state == State.STORED) {
+                return;
+            }
+            if (System.nanoTime() - start > sessions.timeout().toNanos()) {
+                throw Store.failure("other machines change the session all the time, so this one cannot save it");
+            }
+            if (key == null) {
+                String next = visit == null || state == State.NEW ? null : visit.nextKey();
+                key = () -> next;
+            }
+            Store.Result result = send(changes, principal, key.get());
+            if (result == null) {
+                continue;
+            } else if (result.code().isEmpty()) {
+                attributes.saved(changes);
+                savedTimeoutChanges = timeouts;
+                return;
+            } else if (result.code().equals("idempotency_key_reused") && users() == 1) { // an earlier try of this request has saved
+                discard();
+                return;
+            } else if (result.code().equals("idempotency_key_reused")) { // the changes of other requests must not be lost
+                key = () -> null;
+            }
+        }
+    }
+
+    /** Returns null if the session has to be read first. */
+    private Store.Result send(List<Attributes.Change> changes, String principal, String key) {
+        Map<String, String> json = new HashMap<>();
+        changes.forEach(change -> json.put(change.name(), change.json()));
+        boolean namesUser = Principals.ATTRIBUTES.stream().anyMatch(json::containsKey);
+        var body = new Store.Changes(json, state == State.NEW || isTimeoutPending() ? timeout : null, namesUser ? principal : null);
+        if (state == State.NEW) {
+            Store.Result result = store.create(id, created, body);
+            state = State.STORED;
+            version = result.code().isEmpty() ? result.version() : null;
+            return result;
+        }
+        String condition = Attributes.areAssigned(changes) ? Store.ANY : version;
+        if (condition == null) {
+            return null;
+        }
+        String known = version;
+        version = null;
+        Store.Result result = store.patch(id, condition, key, body);
+        if (result.code().isEmpty() && Store.follows(result.version(), known)) { // otherwise we lack another machine's change
+            version = result.version();
+        }
+        return result;
+    }
+
+    /** Forgets the changes that were not saved. If they were saved later, they could undo what the user has done since. */
+    private void discard() {
+        attributes.clear();
+        savedTimeoutChanges = timeoutChanges.get();
+        hasFailed = false;
+        isLoaded = false;
+        if (state == State.NEW) {
+            state = State.ENDED;
+        }
+    }
+
+    /** Lets the agents run incr or append on an attribute, and returns their response. */
+    Map<String, String> apply(String name, String operation, Map<String, String> body) {
+        Visit visit = Visit.CURRENT.get();
+        return read(() -> {
+            save(visit, false); // the agents need the value that this request has set
+            Store.Result result = store.apply(id, name, operation, visit == null ? null : visit.nextKey(), body);
+            if (!refresh(false) || !result.code().isEmpty()) {
+                throw new IllegalStateException("the session has ended");
+            }
+            return result.fields();
+        });
+    }
+
+    /** Gives the session a new id, and returns that. The old one then opens nothing. */
+    String rename(String newId) {
+        withLock(() -> {
+            if (state == State.STORED) {
+                if (!store.rename(id, newId)) {
+                    state = State.ENDED;
+                    return;
+                }
+                version = null;
+            }
+            String old = id;
+            id = newId;
+            sessions.renamed(this, old);
+        });
+        if (state == State.ENDED) {
+            throw new IllegalStateException("the session has ended");
+        }
+        return newId;
+    }
+
+    /** Ends the session on all machines, and reports whether this call has done so. The caller tells the container. */
+    boolean delete() {
+        lock();
+        try {
+            if (state == State.STORED) {
+                store.delete(id);
+            }
+            boolean wasLive = state != State.ENDED;
+            state = State.ENDED;
+            return wasLive;
+        } finally {
+            unlock();
+        }
+    }
+
+    /** Frees the memory of an idle session's attributes, or of all of it. */
+    void evict(boolean wholly) {
+        if (!lock.tryLock()) {
+            return;
+        }
+        try {
+            synchronized (this) {
+                if (users > 0 || state != State.STORED || isPending()) {
+                    return;
+                }
+                attributes.clear();
+                isLoaded = false;
+                state = wholly ? State.ENDED : state;
+            }
+        } finally {
+            unlock();
+        }
+        if (wholly) {
+            holder.remove(false);
+        }
+    }
+
+    /** Runs a step unless the session has ended, and tells the container if the step finds that it has. */
+    private void withLock(Runnable step) {
+        boolean hasEnded = false;
+        lock();
+        try {
+            if (state != State.ENDED) {
+                step.run();
+                hasEnded = state == State.ENDED;
+            }
+        } finally {
+            unlock();
+        }
+        if (hasEnded) {
+            holder.remove(true);
+        }
+    }
+
+    private void lock() {
+        Duration limit = sessions.timeout().multipliedBy(2);
+        try {
+            if (!lock.tryLock(limit.toNanos(), TimeUnit.NANOSECONDS)) {
+                throw Store.failure("other requests of this session have waited for an agent for " + limit.toSeconds() + " s");
+            }
+        } catch (InterruptedException e) {
+            throw Agents.interrupted();
+        }
+    }
+
+    private void unlock() {
+        long now = state == State.ENDED ? 0 : COPIES * attributes.length();
+        sessions.resize(now - size);
+        size = now;
+        if (state == State.ENDED) {
+            sessions.remove(this);
+        }
+        lock.unlock();
+    }
+}

@@ -1,0 +1,61 @@
+package io.github.rondelproject.servlet;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
+
+/**
+ * The options of a web application.
+ *
+ * @param memory how many bytes the live sessions may take
+ * @param classes the pattern of the classes that sessions may contain, or null
+ * @param cookie the name and the path of the session cookie
+ */
+record Settings(String site, String addresses, Duration timeout, long memory, String classes, String cookie, ClassLoader loader) {
+    static final List<String> NAMES = List.of("rondel.site", "rondel.addresses", "rondel.timeout", "rondel.memory", "rondel.classes");
+    private static final int MAX_SITE = 256; // the API's limit for a group
+
+    Settings {
+        if (site.length() > MAX_SITE) {
+            throw new IllegalArgumentException("rondel.site has more than " + MAX_SITE + " characters");
+        }
+    }
+
+    /** Reads the parameters of a ServletContext. */
+    static Settings of(Object context) {
+        Object config = Reflection.call(context, "getSessionCookieConfig");
+        String path = or(Reflection.call(config, "getPath"), () -> or(Reflection.call(context, "getContextPath"), () -> "/"));
+        return new Settings(
+            or(parameter(context, "rondel.site"), () -> defaultSite(context)),
+            or(parameter(context, "rondel.addresses"), () -> or(System.getenv("RONDEL_HTTP_ADDR"), () -> "127.0.0.1:8700")),
+            Duration.ofSeconds(number(context, "rondel.timeout", "seconds", 10)),
+            number(context, "rondel.memory", "megabytes", Runtime.getRuntime().maxMemory() / 8 >> 20) << 20,
+            or(parameter(context, "rondel.classes"), () -> null),
+            or(Reflection.call(config, "getName"), () -> "JSESSIONID") + path,
+            (ClassLoader) Reflection.call(context, "getClassLoader"));
+    }
+
+    /** Names an application by what all its machines agree on: its virtual host, its path and its display name. */
+    private static String defaultSite(Object context) {
+        String host = or(Reflection.call(context, "getVirtualServerName"), () -> "localhost");
+        return (host.substring(host.lastIndexOf('/') + 1) + Reflection.call(context, "getContextPath") + " "
+            + Objects.toString(Reflection.call(context, "getServletContextName"), "")).strip();
+    }
+
+    private static Object parameter(Object context, String name) {
+        return Reflection.call(context, "getInitParameter", name);
+    }
+
+    private static long number(Object context, String name, String unit, long otherwise) {
+        String text = or(parameter(context, name), () -> null);
+        if (text != null && !text.matches("[1-9][0-9]{0,6}")) {
+            throw new IllegalArgumentException(name + " is \"" + text + "\"; write a whole number of " + unit + ", such as 10");
+        }
+        return text == null ? otherwise : Long.parseLong(text);
+    }
+
+    private static String or(Object text, Supplier<String> otherwise) {
+        return text == null || text.toString().isBlank() ? otherwise.get() : text.toString().strip();
+    }
+}

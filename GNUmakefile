@@ -202,6 +202,10 @@ bench-keys: bench-build setup ## compare commands on busy keys, a million keys a
 soak: bench-build ## run logins, short-lived keys and an overflowing cache for 20 minutes, and kill an agent; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/capacity $(BENCH_FLAGS) -soak=20m
 
+.PHONY: bench-servlets
+bench-servlets: ## compare the latency that the library for Java adds with that of Spring Session and Redis; ROUNDS (5)
+	@ROUNDS=$(ROUNDS) scripts/clients/servlets/bench.sh
+
 .PHONY: bench-move
 bench-move: bench-build setup ## time the import of a million keys from Redis, and their export; REPORT
 	$(BENCH_COMMAND) $(GO) run ./scripts/bench/move $(BENCH_FLAGS)

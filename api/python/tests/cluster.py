@@ -19,13 +19,13 @@ def free_port():
 
 
 class Cluster:
-    """`services` are ports by name; requests to the host NAME.example reach them."""
+    """`services` are ports by name; requests to the host NAME.example reach them. Without an address, each agent has an instance at its own."""
 
-    def __init__(self, services):
+    def __init__(self, services, address="127.0.0.1"):
         self._config = tempfile.NamedTemporaryFile("w", suffix=".hcl")
         for name, port in services.items():
             self._config.write(
-                f'service "{name}" {{\n  address = "127.0.0.1"\n  port = {port}\n}}\n'
+                f'service "{name}" {{\n  address = "{address}"\n  port = {port}\n}}\n'
                 f'route "{name}" {{\n  host = "{name}.example"\n  service = "{name}"\n}}\n')
         self._config.flush()
         self._process = subprocess.Popen([os.environ["TEST_CLUSTER"], "-agents=3", "-config=" + self._config.name],

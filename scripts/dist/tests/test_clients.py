@@ -38,7 +38,7 @@ class Clients(unittest.TestCase):
             self.assertIn("META-INF/services/jakarta.servlet.ServletContainerInitializer", jar.namelist())
         for kind, extension in ("sources", "java"), ("javadoc", "html"):
             with ZipFile(DIST / f"{pom.stem}-{kind}.jar") as jar:
-                self.assertIn(f"io/github/rondelproject/servlet/RondelFilter.{extension}", jar.namelist())
+                self.assertIn(f"io/github/rondelproject/servlet/RondelSession.{extension}", jar.namelist())
 
     def test_php(self):
         with ZipFile(DIST / "rondel-sessions-php.zip") as archive:

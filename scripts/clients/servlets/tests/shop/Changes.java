@@ -1,13 +1,11 @@
 package shop;
 
-import jakarta.servlet.annotation.WebListener;
 import jakarta.servlet.http.HttpSessionAttributeListener;
 import jakarta.servlet.http.HttpSessionBindingEvent;
 import jakarta.servlet.http.HttpSessionEvent;
 import jakarta.servlet.http.HttpSessionIdListener;
 
-/** Records changes of attributes and ids. The container finds it by its annotation. */
-@WebListener
+/** Records changes of attributes and ids. */
 public final class Changes implements HttpSessionAttributeListener, HttpSessionIdListener {
     @Override
     public void attributeAdded(HttpSessionBindingEvent event) {

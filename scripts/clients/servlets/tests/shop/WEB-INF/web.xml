@@ -1,7 +1,11 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<web-app xmlns="https://jakarta.ee/xml/ns/jakartaee" version="6.0">
+<web-app xmlns="http://xmlns.jcp.org/xml/ns/javaee" version="4.0">
+  <!-- parameters -->
   <listener>
     <listener-class>shop.Visits</listener-class>
+  </listener>
+  <listener>
+    <listener-class>shop.Changes</listener-class>
   </listener>
   <servlet>
     <servlet-name>shop</servlet-name>
@@ -19,4 +23,24 @@
   <session-config>
     <session-timeout>20</session-timeout>
   </session-config>
+  <security-constraint>
+    <web-resource-collection>
+      <web-resource-name>private</web-resource-name>
+      <url-pattern>/private</url-pattern>
+    </web-resource-collection>
+    <auth-constraint>
+      <role-name>customer</role-name>
+    </auth-constraint>
+  </security-constraint>
+  <login-config>
+    <auth-method>FORM</auth-method>
+    <realm-name>shop</realm-name>
+    <form-login-config>
+      <form-login-page>/form</form-login-page>
+      <form-error-page>/form</form-error-page>
+    </form-login-config>
+  </login-config>
+  <security-role>
+    <role-name>customer</role-name>
+  </security-role>
 </web-app>

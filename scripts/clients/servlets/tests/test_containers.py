@@ -1,0 +1,494 @@
+"""One application in each container: in one JVM with the container's own sessions, and in two JVMs with Rondel."""
+
+import base64
+import copy
+import http.client
+import http.server
+import json
+import os
+import re
+import secrets
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+from urllib.parse import urlencode, urlsplit
+
+import containers
+from cluster import Cluster, free_port
+from rondel_sessions.client import Client
+from scenarios import ANONYMOUS, SCENARIOS, Browser, rondel_session, until, wait_for
+
+CONTAINERS = {"tomcat9": containers.tomcat, "tomcat10": containers.tomcat, "tomcat11": containers.tomcat,
+              "jetty-ee10": containers.jetty, "jetty-ee11": containers.jetty, "undertow": containers.undertow}
+PREVIOUS_JAR = Path(os.environ["PREVIOUS_CLIENTS"], "java/target/rondel-servlet-0.1.0.jar")
+
+
+def setUpModule():
+    global cluster, ports
+    ports = {f"{name}-{role}": free_port() for name in CONTAINERS for role in ("stock", "one", "two", "other")}
+    cluster = Cluster(ports)
+    unittest.addModuleCleanup(cluster.close)
+
+
+class Instance:
+    path = ""
+
+    def __init__(self, test, role, paths, jar, start=None):
+        self.framework, self.name = test.container, f"{test.container}-{role}"
+        self.port, self.proxy = ports[self.name], cluster.agents[1]["proxy"]
+        self.dir = Path(tempfile.mkdtemp(dir=test.folder))
+        self.log = self.dir / "log"
+        command = (start or CONTAINERS[test.container])(test.container, self.dir, ("127.0.0.1", self.port), test.shop, paths, jar)
+        self.process = containers.start(command, self.dir, ",".join(agent["http"] for agent in cluster.agents), test.addClassCleanup)
+
+    def at(self, path):
+        """Returns another application of the same JVM."""
+        other = copy.copy(self)
+        other.path = path
+        return other
+
+    @property
+    def other_site(self):
+        return self.at("/other")
+
+
+def query(*steps):
+    return "/do?" + urlencode([("step", step) for step in steps])
+
+
+def do(b, *steps):
+    return b.get(query(*steps))
+
+
+@contextmanager
+def paused(b, *steps):
+    """Runs a request up to the step that ends in a space, and the rest after the block."""
+    gate = b.instance.dir / secrets.token_hex(8)
+    with ThreadPoolExecutor() as threads:
+        request = threads.submit(do, b.copy(), *(step + str(gate) if step.endswith(" ") else step for step in steps))
+        until(lambda: gate.exists() or request.done())
+        try:
+            yield request
+        finally:
+            gate.unlink(missing_ok=True)
+    request.result()
+
+
+# In these scenarios, there(b) is the same browser at the second JVM. With the container's own sessions it is the same JVM.
+
+def form_login(b, there):
+    def follow(b, path, form=None):
+        while b.request(path, form)[0] in (302, 303):
+            path, form = urlsplit(b.headers["Location"])._replace(scheme="", netloc="").geturl(), None
+        return b.get(path)
+
+    seen = [follow(b, "/private?order=7")]
+    planted, b = b.copy(), there(b)
+    seen.append(follow(b, "/j_security_check", "j_username=ada&j_password=secret"))
+    return seen, b.get("/private"), b.copy(planted.instance).get("/private"), follow(planted, "/private")
+
+
+def form_sent_before_the_login(b, there):
+    status = b.request("/private", "order=7")[0]
+    b.request("/j_security_check", "j_username=ada&j_password=secret")
+    return status, b.get("/private")
+
+
+def request_listener(b, there):
+    for _ in range(3):
+        b.get("/me?listener")
+    return do(there(b), "get n")
+
+
+def changes_in_place(b, there):
+    do(b, "order tea")
+    do(there(b), "order milk")
+    do(b, "order bread", "set city Rome")
+    return do(there(b), "show"), do(there(b), "remove order"), do(b, "show")
+
+
+def types(b, there):
+    return do(b, "types"), do(there(b), "types")
+
+
+def reader_beside_a_writer(b, there):
+    do(b, *["item"] * 8)
+    for reading in "items", "items and-count":
+        with paused(there(b), reading, "wait "):
+            do(b, "item")
+    return do(b, "items"), do(there(b), "items")
+
+
+def change_in_place_beside_another_attribute(b, there):
+    do(b, "order tea")
+    with paused(b, "order milk", "wait "):
+        do(there(b), "set city Rome")
+    return do(b, "show"), do(there(b), "show")
+
+
+def assignment_of_the_old_value(b, there):
+    do(b, "set city Rome")
+    with paused(b, "get city", "wait ", "set city Rome"):
+        do(there(b), "set city Oslo")
+    return do(there(b), "get city")
+
+
+def one_time_token(b, there):
+    if b.instance.framework == "undertow":  # each of its requests has another HttpSession to synchronize on
+        return None
+    do(b, "set token 1")
+    gate = b.instance.dir / secrets.token_hex(8)
+    with ThreadPoolExecutor() as threads:
+        with paused(b, "token ") as first:
+            second = threads.submit(do, b.copy(), f"token {gate}")
+        until(gate.exists)
+        gate.unlink()
+    return first.result(), second.result()
+
+
+def parallel_additions(b, there):
+    do(b, "collect list x")
+    with ThreadPoolExecutor(8) as threads:
+        list(threads.map(lambda _: do(b.copy(), "collect list x"), range(80)))
+    return do(there(b), "get list")
+
+
+def progress(b, there):
+    do(b, "set done 0")
+    with paused(b, "set done 50", "wait "):
+        return do(b, "get done")
+
+
+def live_objects(b, there):
+    do(b, "order tea", "alias order second")
+    do(there(b), "set city Rome")
+    do(b, "order milk")
+    return [do(b, "transient") for _ in range(3)], do(b, "same second"), do(there(b), "get second")
+
+
+def listeners(b, there):
+    do(b, "forget", "order tea", "set user ada")
+    do(b, "order milk", "rotate", "set user bob")
+    return do(b, "events", "forget"), sorted(do(b, "invalidate", "events"))
+
+
+def saved_before_the_response(b, there):
+    do(b, "set city none")
+    seen = []
+    for start in "stream", "length", "close":
+        gate = b.instance.dir / secrets.token_hex(8)
+        connection = http.client.HTTPConnection("127.0.0.1", b.instance.port, timeout=120)
+        connection.request("GET", query(f"set city {start}", start, f"wait {gate}", f"set after {start}"),
+                           headers={"Cookie": "JSESSIONID=" + b.cookies["JSESSIONID"]})
+        response = connection.getresponse()
+        until(gate.exists)
+        seen.append(do(there(b), "get city"))
+        gate.unlink()
+        response.read()
+        until(lambda start=start: do(there(b), "get after") == [start])
+    return seen
+
+
+def new_id_with_each_response(b, there):
+    seen = []
+    for end in "stream", "length", "redirect", "async task", "late task", "throw":
+        b.cookies.clear()
+        seen += [b.request(query("set user ada", end))[0], do(there(b), "show")]
+        old = b.copy()
+        seen += [b.request(query("set user bob", "rotate", end))[0], do(there(b), "show"), do(there(old), "show"), do(old, "show")]
+    return seen
+
+
+def error_page(b, there):
+    return b.request(query("throw"))
+
+
+def new_session_after_a_logout(b, there):
+    do(b, "set user ada")
+    do(b, "invalidate", "set user bob", "stream")
+    return do(there(b), "show")
+
+
+def logout_at_another_machine(b, there):
+    stolen = b.log_in().copy()
+    there(b).get("/logout", "")
+    return stolen.get("/me")
+
+
+def requested_id(b, there):
+    return [do(b, "requested", step, "requested") for step in ("show", "set a 1", "show", "invalidate", "show")]
+
+
+def url_rewriting(b, there):
+    [url] = do(b, "set cart tea", "url")
+    b.cookies.clear()
+    return re.sub("=.*", "=ID", url), there(b).get("/" + url)
+
+
+def timeouts(b, there):
+    seen = [do(b, "set a 1", "limit")]
+    for seconds in 600, 86400, -1:
+        do(b, f"timeout {seconds}")
+        seen.append(do(there(b), "limit"))
+    return seen
+
+
+def times(b, there):
+    created = do(b, "set a 1", "created")
+    do(b, "rotate")
+    time.sleep(0.2)
+    sent = time.time() * 1000
+    accessed, *same = do(there(b), "accessed", "created")
+    return same == created, int(accessed) < sent - 100
+
+
+def session_object_after_its_request(b, there):
+    name = secrets.token_hex(8)
+    do(b, f"keep {name}")
+    do(Browser(b.instance, False), f"kept {name} closed")
+    seen = do(there(b), "show")
+    do(Browser(b.instance, False), f"end {name}")
+    return seen, do(there(b), "show")
+
+
+def two_applications(b, there):
+    do(b, "set user ada")
+    other = b.copy(b.instance.other_site)
+    return do(other, "show"), do(other, "set user bob", "show"), do(b, "show")
+
+
+JAVA_SCENARIOS = (
+    form_login, form_sent_before_the_login, request_listener, changes_in_place, types, reader_beside_a_writer,
+    change_in_place_beside_another_attribute, assignment_of_the_old_value, one_time_token, parallel_additions, progress, live_objects, listeners,
+    saved_before_the_response, new_id_with_each_response, error_page, new_session_after_a_logout, logout_at_another_machine, requested_id,
+    url_rewriting, timeouts, times, session_object_after_its_request, two_applications)
+
+
+def stored(b):
+    """Returns the browser's session as the agents have it."""
+    operator = Client(cluster.agents[1]["socket"])
+    [session] = [s for s in operator.request("GET", "?limit=10000") if s["ID"].endswith("-" + b.cookies["JSESSIONID"].split(".")[0])]
+    return operator.request("GET", "/" + session["ID"])
+
+
+class Container:
+    maxDiff = None
+
+    @classmethod
+    def setUpClass(cls):
+        temporary = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(temporary.cleanup)
+        cls.folder = Path(temporary.name)
+        cls.shop = containers.build_shop(cls.folder, cls.container)
+        patient = {"rondel.timeout": 60}
+        site = patient | {"rondel.site": cls.container, "rondel.classes": "shop.*;java.base/*;!*"}
+        cls.stock = Instance(cls, "stock", {"": {}, "/other": {}}, None)
+        cls.one = Instance(cls, "one", {"": site, "/other": patient, "/third": patient, "/small": site | {"rondel.memory": 1}}, os.environ["JAR"])
+        down = site | {"rondel.addresses": f"127.0.0.1:{free_port()}", "rondel.timeout": 1}
+        cls.two = Instance(cls, "two", {"": site, "/other": patient, "/down": down}, os.environ["JAR"])
+        for instance in cls.stock, cls.one, cls.two:
+            wait_for(instance)
+
+    def browser(self, proxied=False):
+        return Browser(self.one, proxied)
+
+    def events(self, instance):
+        return do(Browser(instance, False), "events")
+
+    def test_same_as_the_containers_own_sessions(self):
+        for proxied in False, True:
+            for scenario in SCENARIOS:
+                with self.subTest(scenario.__name__, proxied=proxied):
+                    self.assertEqual(scenario(self.browser(proxied)), scenario(Browser(self.stock, proxied)))
+            for scenario in JAVA_SCENARIOS:
+                with self.subTest(scenario.__name__, proxied=proxied):
+                    want = scenario(Browser(self.stock, proxied), lambda b: b.copy())
+                    self.assertEqual(scenario(self.browser(proxied), lambda b: b.copy(self.two)), want)
+
+    def test_says_that_it_is_active(self):
+        self.assertIn(f'Rondel keeps the sessions of this application: site="{self.container}"', self.one.log.read_text())
+
+    def test_applications_without_a_site_are_apart(self):
+        b = Browser(self.one.at("/other"), False).log_in()
+        self.assertEqual(b.copy(self.two.at("/other")).get("/me")["user"], "ada")
+        self.assertEqual(b.copy(self.one.at("/third")).get("/me"), ANONYMOUS)
+
+    def test_no_password_is_stored(self):
+        b = self.browser()
+        b.request("/private")
+        b.request("/j_security_check", "j_username=ada&j_password=secret")
+        for session in stored(b), stored(self.browser().log_in()):
+            self.assertEqual(session["Principal"], "ada")
+            for value in session["Attributes"].values():
+                text = base64.b64decode(value["Base64"]) if isinstance(value, dict) else str(value).encode()
+                self.assertNotIn(b"secret", text.replace(b"\0", b""))
+
+    def test_reading_writes_nothing(self):
+        b = self.browser().log_in()
+        do(b, *["item"] * 8, "order tea")
+        version = stored(b)["Version"]
+        for instance in self.one, self.two, self.one:
+            do(b.copy(instance), "items", "show", "remove absent")
+        self.assertEqual(stored(b)["Version"], version)
+
+    def test_operator_ends_the_sessions_of_a_user(self):
+        devices, other = [self.browser(proxied).log_in("eve") for proxied in (False, True)], self.browser().log_in()
+        name = secrets.token_hex(8)
+        do(devices[0], f"set user {name}")
+        devices[0].copy(self.two).get("/me")
+        self.assertEqual(rondel_session(cluster.agents[1], "delete", "-principal=eve"), "Deleted sessions: 2.")
+        for instance in self.one, self.two:
+            until(lambda instance=instance: f"destroyed of {name}" in self.events(instance))
+        self.assertEqual([b.get("/me")["user"] for b in (*devices, other)], [None, None, "ada"])
+        self.assertEqual(self.events(self.one).count(f"destroyed of {name}"), 1)
+
+    def test_listeners_run_after_a_shortened_timeout(self):
+        b, name = self.browser(), secrets.token_hex(8)
+        do(b, f"set user {name}", f"order {name}")
+        do(b, "timeout 1")
+        until(lambda: {f"destroyed of {name}", "unbound order", f"removed order=[{name}] active"} <= set(self.events(self.one)))
+        self.assertEqual(do(b, "show"), ["no session"])
+
+    def test_use_at_another_machine_keeps_the_session(self):
+        b = self.browser()
+        do(b, "set city Rome", "timeout 5")
+        for _ in range(14):
+            time.sleep(0.5)
+            do(b.copy(self.two), "get city")
+        self.assertEqual(do(b, "get city"), ["Rome"])
+
+    def test_no_agent_is_an_error_that_keeps_the_login(self):
+        for proxied in False, True:
+            b = self.browser(proxied).log_in()
+            down = b.copy(self.two.at("/down"))
+            self.assertEqual(down.request("/me")[0], 500)
+            self.assertEqual(down.copy(self.one).get("/me")["user"], "ada")
+            self.assertNotIn(b.cookies["JSESSIONID"].split(".")[0], self.two.log.read_text())
+        for end in "show", "length", "stream", "redirect", "async task":
+            self.assertEqual(Browser(self.two.at("/down"), False).request(query("set a 1", end))[0], 500, end)
+        self.assertIn("no agent has served the session within 1 s", self.two.log.read_text())
+
+    def test_a_value_that_cannot_be_stored_fails_only_its_request(self):
+        b = self.browser()
+        do(b, "set city Rome")
+        for step, reason in ("unserializable", "session attribute list cannot be serialized"), ("large list 9000000", "session.max_size"):
+            status, text = b.request(query("set city Oslo", step))
+            self.assertEqual(status, 500)
+            self.assertIn(reason, text + self.one.log.read_text())
+            self.assertEqual(do(b, "get city", "get list"), ["Rome", None])
+
+    def test_other_languages_share_simple_values(self):
+        b = self.browser()
+        do(b, "set city Łódź")
+        session = stored(b)
+        self.assertEqual((session["Attributes"]["city"], session["MaxAge"]), ("Łódź", "87600h"))
+        # An empty java.awt.Point, whose module is not allowed.
+        point = b"\xac\xed\0\5sr\0\x0ejava.awt.Point\xb6\xc4\x8ar4~\xc8&\2\0\0xp"
+        foreign = {"Base64": base64.b64encode(point).decode(), "ContentType": "application/x-java-serialized-object"}
+        change = {"Attributes": {"city": [1, 2.5, {"a": None}], "point": foreign}}
+        Client(cluster.agents[1]["http"]).request("PATCH", "/" + session["ID"], json.dumps(change))
+        self.assertEqual(do(b, "get city", "get point"), ["[1, 2.5, {a=null}]", None])
+        self.assertIn("rondel.classes does not allow class java.awt.Point", self.one.log.read_text())
+
+    def test_additions_at_two_machines_all_count(self):
+        b = self.browser()
+        do(b, "set city Rome")
+        with ThreadPoolExecutor(6) as threads:
+            list(threads.map(lambda instance: do(b.copy(instance), "atomic"), [self.one, self.two] * 6))
+        self.assertEqual(do(b, "get visits", "get log"), ["12", str(["x"] * 12).replace("'", "")])
+
+    def test_a_request_that_the_proxy_repeats_counts_once(self):
+        class ShowKey(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(self.headers["Rondel-Request-Key"]).encode())
+
+        other = copy.copy(self.one)
+        other.name = self.container + "-other"
+        other.port = ports[other.name]
+        with http.server.ThreadingHTTPServer(("127.0.0.1", other.port), ShowKey) as server:
+            threading.Thread(target=server.serve_forever).start()
+            try:
+                wait_for(other)
+                key = {"Rondel-Request-Key": Browser(other, True).get("/")}
+            finally:
+                server.shutdown()
+        b = self.browser()
+        b.get("/count")
+        b.get("/count", **key)
+        b.copy(self.two).get("/count", **key)
+        self.assertEqual([do(b.copy(instance), "get n") for instance in (self.two, self.one)], [["2"], ["2"]])
+
+    def test_memory_is_bounded(self):
+        small, name = self.one.at("/small"), secrets.token_hex(8)
+        first = Browser(small, False)
+        self.assertEqual([do(first, f"set user {name}", "transient") for _ in range(2)], [["1"], ["2"]])
+        for _ in range(20):
+            do(Browser(small, False), "large text 50000")
+        until(lambda: do(Browser(small, False), "large text 50000") == [] and "1" in do(first, "transient"))
+        self.assertEqual(do(first, "get user"), [name])
+        for _ in range(1000):
+            do(Browser(small, False), "set a 1")
+        histogram = subprocess.check_output(["jcmd", str(self.one.process.pid), "GC.class_histogram"], text=True)
+        self.assertLess(max(map(int, re.findall(r"(\d+) +\d+ +\S+\.LiveSession$", histogram, re.M))), 1000)
+        self.assertEqual(do(first, "get user"), [name])
+        self.assertNotIn(f"destroyed of {name}", self.events(small))
+
+    def other(self, paths, jar, start=None):
+        instance = Instance(type(self), "other", paths, jar, start)
+        self.addCleanup(lambda: instance.process.kill() or instance.process.wait())
+        return instance
+
+
+class TestTomcat9(Container, unittest.TestCase):
+    container = "tomcat9"
+
+
+class TestTomcat10(Container, unittest.TestCase):
+    container = "tomcat10"
+
+    def test_sessions_of_the_previous_release_go_on(self):
+        previous = self.other({"": {}}, PREVIOUS_JAR)
+        wait_for(previous)
+        for proxied in False, True:
+            b = Browser(previous, proxied)
+            do(b, "set city Rome", "order tea", "timeout 600")
+            self.assertEqual(do(b.copy(self.one.at("/other")), "show"), ["no session"])
+            for instance in self.one, self.two:
+                self.assertEqual(do(b.copy(instance), "get city", "get order", "limit"), ["Rome", "[tea] active", "600"])
+
+    def test_a_wrong_parameter_keeps_the_application_from_starting(self):
+        broken = self.other({"": {"rondel.timeout": "10s"}}, os.environ["JAR"])
+        until(lambda: "Server startup" in broken.log.read_text())
+        self.assertIn('rondel.timeout is "10s"', broken.log.read_text())
+        self.assertEqual(Browser(broken, False).request("/me")[0], 404)
+
+
+class TestTomcat11(Container, unittest.TestCase):
+    container = "tomcat11"
+
+
+class TestJettyEE10(Container, unittest.TestCase):
+    container = "jetty-ee10"
+
+    def test_the_jar_in_the_application_keeps_it_from_starting(self):
+        def start(container, folder, address, application, paths, jar):
+            containers.deploy(folder, application, paths, jar)
+            return containers.jetty(container, folder, address, application, {}, None)
+
+        broken = self.other({"": {}}, os.environ["JAR"], start)
+        until(lambda: "Started oejs.Server@" in broken.log.read_text() or broken.process.poll() is not None)
+        self.assertIn("move Rondel's jar from WEB-INF/lib to Jetty's lib", broken.log.read_text())
+        self.assertEqual(Browser(broken, False).request("/me")[0], 503)
+
+
+class TestJettyEE11(Container, unittest.TestCase):
+    container = "jetty-ee11"
+
+
+class TestUndertow(Container, unittest.TestCase):
+    container = "undertow"

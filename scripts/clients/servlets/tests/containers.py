@@ -51,13 +51,15 @@ def tomcat(container, folder, address, application, paths, jar, cluster=""):
     (folder / "temp").mkdir()
     users = "".join(f'<user username="{name}" password="secret" roles="customer,tomcat"/>' for name in USERS)
     (conf / "tomcat-users.xml").write_text(f"<tomcat-users>{users}</tomcat-users>")
-    (conf / "context.xml").write_text('<Context><CookieProcessor sameSiteCookies="strict"/><JarScanner scanClassPath="false"/></Context>')
+    (conf / "context.xml").write_text('<Context><CookieProcessor sameSiteCookies="strict"/><JarScanner scanClassPath="false"/>'
+                                      "<WatchedResource>WEB-INF/web.xml</WatchedResource></Context>")
     (conf / "server.xml").write_text(f"""<Server port="-1">
       <GlobalNamingResources><Resource name="UserDatabase" type="org.apache.catalina.UserDatabase" pathname="conf/tomcat-users.xml"
         factory="org.apache.catalina.users.MemoryUserDatabaseFactory"/></GlobalNamingResources>
       <Service name="Catalina"><Connector address="{address[0]}" port="{address[1]}"/><Engine name="Catalina" defaultHost="localhost">{cluster}
         <Realm className="org.apache.catalina.realm.UserDatabaseRealm"/><Host name="localhost"/></Engine></Service></Server>""")
-    return [*JAVA, f"-Dcatalina.home={home(container)}", f"-Dcatalina.base={folder}", f"-Djava.io.tmpdir={folder}/temp",
+    opens = [f"--add-opens={name}=ALL-UNNAMED" for name in ("java.base/java.lang", "java.base/java.io", "java.rmi/sun.rmi.transport")]
+    return [*JAVA, *opens, f"-Dcatalina.home={home(container)}", f"-Dcatalina.base={folder}", f"-Djava.io.tmpdir={folder}/temp",
             "-cp", f"{home(container)}/bin/*", "org.apache.catalina.startup.Bootstrap"]
 
 

@@ -139,8 +139,6 @@ def assignment_of_the_old_value(b, there):
 
 
 def one_time_token(b, there):
-    if b.instance.framework == "undertow":  # each of its requests has another HttpSession to synchronize on
-        return None
     do(b, "set token 1")
     gate = b.instance.dir / secrets.token_hex(8)
     with ThreadPoolExecutor() as threads:
@@ -278,6 +276,7 @@ def stored(b):
 
 class Container:
     maxDiff = None
+    scenarios = JAVA_SCENARIOS
 
     @classmethod
     def setUpClass(cls):
@@ -305,7 +304,7 @@ class Container:
             for scenario in SCENARIOS:
                 with self.subTest(scenario.__name__, proxied=proxied):
                     self.assertEqual(scenario(self.browser(proxied)), scenario(Browser(self.stock, proxied)))
-            for scenario in JAVA_SCENARIOS:
+            for scenario in self.scenarios:
                 with self.subTest(scenario.__name__, proxied=proxied):
                     want = scenario(Browser(self.stock, proxied), lambda b: b.copy())
                     self.assertEqual(scenario(self.browser(proxied), lambda b: b.copy(self.two)), want)
@@ -377,10 +376,18 @@ class Container:
         b = self.browser()
         do(b, "set city Rome")
         for step, reason in ("unserializable", "session attribute list cannot be serialized"), ("large list 9000000", "session.max_size"):
-            status, text = b.request(query("set city Oslo", step))
-            self.assertEqual(status, 500)
-            self.assertIn(reason, text + self.one.log.read_text())
-            self.assertEqual(do(b, "get city", "get list"), ["Rome", None])
+            with paused(b, "get city", "wait "):
+                status, text = b.request(query("set city Oslo", step))
+                self.assertEqual(status, 500)
+                self.assertIn(reason, text + self.one.log.read_text())
+                self.assertEqual(do(b, "get city", "get list"), ["Rome", None])
+
+    def test_a_request_fails_if_another_one_has_undone_its_change(self):
+        b = self.browser()
+        do(b, "set city Rome")
+        with self.assertRaisesRegex(AssertionError, ": 500"), paused(b, "set city Oslo", "wait "):
+            b.request(query("unserializable"))
+        self.assertEqual(do(b, "get city"), ["Rome"])
 
     def test_other_languages_share_simple_values(self):
         b = self.browser()
@@ -461,6 +468,14 @@ class TestTomcat10(Container, unittest.TestCase):
             for instance in self.one, self.two:
                 self.assertEqual(do(b.copy(instance), "get city", "get order", "limit"), ["Rome", "[tea] active", "600"])
 
+    def test_a_reload_keeps_the_sessions_and_leaves_no_thread(self):
+        b = Browser(self.one.at("/third"), False).log_in()
+        do(b, "order tea")
+        os.utime(self.one.dir / "webapps/third/WEB-INF/web.xml", (time.time() - 60,) * 2)
+        until(lambda: "Reloading Context with name [/third] is completed" in self.one.log.read_text())
+        self.assertEqual((b.get("/me")["user"], do(b, "get order")), ("ada", ["[tea] active"]))
+        self.assertNotIn("memory leak", self.one.log.read_text())
+
     def test_a_wrong_parameter_keeps_the_application_from_starting(self):
         broken = self.other({"": {"rondel.timeout": "10s"}}, os.environ["JAR"])
         until(lambda: "Server startup" in broken.log.read_text())
@@ -492,3 +507,4 @@ class TestJettyEE11(Container, unittest.TestCase):
 
 class TestUndertow(Container, unittest.TestCase):
     container = "undertow"
+    scenarios = [s for s in JAVA_SCENARIOS if s is not one_time_token]  # Undertow gives each request another HttpSession to synchronize on

@@ -114,7 +114,7 @@ final class JettyCache extends DefaultSessionCache {
         return session;
     }
 
-    /** Jetty ends the sessions of all applications that have this id. */
+    /** Jetty calls this in all its applications when one of them ends a session. */
     @Override
     public ManagedSession delete(String id) throws Exception {
         if (doGet(id) instanceof JettySession session) {

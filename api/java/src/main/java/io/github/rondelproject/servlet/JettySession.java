@@ -101,6 +101,19 @@ final class JettySession extends ManagedSession implements LiveSession.Holder {
     }
 
     @Override
+    public Object setAttribute(String name, Object value) {
+        Object old = super.setAttribute(name, value);
+        live.saveIfIdle();
+        return old;
+    }
+
+    @Override
+    public void setMaxInactiveInterval(int seconds) {
+        super.setMaxInactiveInterval(seconds);
+        live.saveIfIdle();
+    }
+
+    @Override
     public void invalidate() {
         live.delete();
         super.invalidate();

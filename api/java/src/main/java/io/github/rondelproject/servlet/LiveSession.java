@@ -19,12 +19,12 @@ final class LiveSession {
     static final String HIDDEN = "rondel.";
 
     private static final int COPIES = 3; // of a value in memory: its stored JSON, the object, and its serialization
+    private static final int MAX_SNAPSHOTS = 10; // for one save; after that, the request that keeps changing a value saves it
 
     private final Sessions sessions;
     private final Store store;
     private final Attributes attributes;
     private final long created;
-    private final AtomicLong snapshots = new AtomicLong();
     private volatile Holder holder;
     private volatile int timeout; // in seconds; zero or less: none
     private final AtomicLong timeoutChanges = new AtomicLong();
@@ -40,12 +40,19 @@ final class LiveSession {
     private volatile State state;
     private volatile boolean isLoaded = true; // false if the attributes were dropped
     private volatile long savedTimeoutChanges;
-    private volatile boolean hasFailed; // the last attempt to save
     private String version; // null if it is not known
-    private long savedSnapshot;
     private long size;
 
-    private enum State { NEW, STORED, ENDED }
+    private enum State {
+        NEW, // the agents do not have it yet
+        STORED,
+        ENDED,
+        EVICTED; // it goes on, but not in this object
+
+        boolean isLive() {
+            return this == NEW || this == STORED;
+        }
+    }
 
     /** The container's object for a session. */
     interface Holder {
@@ -97,18 +104,16 @@ final class LiveSession {
     }
 
     void setTimeout(int seconds) {
-        change(() -> {
-            timeout = seconds;
-            return timeoutChanges.incrementAndGet();
-        });
+        timeout = seconds;
+        timeoutChanges.incrementAndGet();
     }
 
     Object get(String name) {
-        return name.equals(RondelSession.ATTRIBUTE) ? new RondelSession(this) : read(() -> attributes.fetch(name));
+        return name.equals(RondelSession.ATTRIBUTE) ? new RondelSession(this) : loaded(() -> attributes.fetch(name));
     }
 
     Set<String> names() {
-        return read(() -> attributes.names().stream().filter(name -> !name.startsWith(HIDDEN)).collect(Collectors.toSet()));
+        return loaded(() -> attributes.names().stream().filter(name -> !name.startsWith(HIDDEN)).collect(Collectors.toSet()));
     }
 
     /** Sets an attribute, or removes it if the value is null. Returns the previous value. */
@@ -117,10 +122,11 @@ final class LiveSession {
             throw new IllegalArgumentException("session attribute " + name + ": other machines need it too, so "
                 + value.getClass().getName() + " has to implement Serializable");
         }
-        return change(() -> attributes.put(name, value));
+        return loaded(() -> attributes.put(name, value));
     }
 
-    private <T> T read(Supplier<T> step) {
+    /** Runs a step that needs the attributes, and keeps them in memory meanwhile. */
+    private <T> T loaded(Supplier<T> step) {
         enter();
         try {
             if (!isLoaded) {
@@ -128,15 +134,8 @@ final class LiveSession {
             }
             return step.get();
         } finally {
-            exit();
+            cancel();
         }
-    }
-
-    /** Outside of a request, this saves the change at once. */
-    private <T> T change(Supplier<T> step) {
-        T result = read(step);
-        saveIfIdle();
-        return result;
     }
 
     /** Begins a request. */
@@ -145,7 +144,8 @@ final class LiveSession {
         arrivals++;
     }
 
-    private synchronized void exit() {
+    /** Undoes enter, and saves nothing. */
+    synchronized void cancel() {
         users--;
     }
 
@@ -156,7 +156,7 @@ final class LiveSession {
     /** Ends a request. The last one saves what has changed since the response was sent. */
     void leave() {
         lastUse = System.currentTimeMillis();
-        exit();
+        cancel();
         try {
             saveIfIdle();
         } catch (RuntimeException e) {
@@ -165,24 +165,21 @@ final class LiveSession {
         sessions.trim();
     }
 
-    private void saveIfIdle() {
+    /** Saves a change that was made outside of a request. The caller must hold none of the container's locks: see Attributes. */
+    void saveIfIdle() {
         if (users() > 0 || !isPending()) {
             return;
         }
         enter();
         try {
-            if (hasFailed) {
-                withLock(this::discard);
-            } else {
-                save(null, true);
-            }
+            save(null, true);
         } finally {
-            exit();
+            cancel();
         }
     }
 
     private boolean isPending() {
-        return state != State.ENDED && (state == State.NEW || isTimeoutPending() || attributes.mayHaveChanged());
+        return state.isLive() && (state == State.NEW || isTimeoutPending() || attributes.mayHaveChanged());
     }
 
     private boolean isTimeoutPending() {
@@ -191,8 +188,13 @@ final class LiveSession {
 
     /** Takes over what other machines have changed, and reports whether the session still exists. */
     boolean refresh(boolean touch) {
+        lastUse = System.currentTimeMillis();
         withLock(() -> fetch(touch, true));
-        return state != State.ENDED;
+        return state.isLive();
+    }
+
+    boolean isEvicted() {
+        return state == State.EVICTED;
     }
 
     /** Notices the session's end, saves what background threads have changed, and keeps it from expiring in a long request. */
@@ -238,79 +240,79 @@ final class LiveSession {
         synchronized (this) {
             arrived = users == 1 ? arrivals : -1;
         }
-        long number = snapshots.incrementAndGet();
-        Attributes.Snapshot snapshot;
-        try {
-            snapshot = attributes.snapshot();
-            boolean mayNameUser = snapshot.changes().stream().anyMatch(change -> Principals.ATTRIBUTES.contains(change.name()));
+        for (int i = 0; i < MAX_SNAPSHOTS; i++) {
+            List<Attributes.Change> snapshot = attributes.snapshot();
+            boolean mayNameUser = snapshot.stream().anyMatch(change -> Principals.ATTRIBUTES.contains(change.name()));
             String principal = mayNameUser ? Principals.of(attributes::peek) : null;
             withLock(() -> {
-                if (number > savedSnapshot) { // a later snapshot has all that this one has
+                try {
                     write(snapshot, principal, visit);
-                    savedSnapshot = number;
+                } catch (RuntimeException e) {
+                    undo(snapshot);
+                    throw e;
                 }
-                hasFailed = false;
             });
-        } catch (RuntimeException e) {
-            hasFailed = true;
-            if (users() == 1) { // otherwise the other requests have to fail too, or they would lose their changes unnoticed
-                withLock(this::discard);
-            }
-            throw e;
-        }
-        synchronized (this) {
-            if (isLast && arrived == arrivals && snapshot.isComplete()) {
-                attributes.release();
+            if (!state.isLive() || !attributes.hasMissed(snapshot)) {
+                releaseIf(isLast, arrived);
+                return;
             }
         }
     }
 
-    private void write(Attributes.Snapshot snapshot, String principal, Visit visit) {
-        Supplier<String> key = null;
-        for (long start = System.nanoTime(); state != State.ENDED; fetch(false, true)) {
+    /** Stops looking for changes in place, unless another request may have the values. */
+    private synchronized void releaseIf(boolean isLast, long arrived) {
+        if (isLast && arrived == arrivals) {
+            attributes.release();
+        }
+    }
+
+    /** Writes what differs. If another machine was faster, it reads the session and begins again. */
+    private void write(List<Attributes.Change> snapshot, String principal, Visit visit) {
+        long start = System.nanoTime();
+        String key = null;
+        while (state.isLive()) {
             List<Attributes.Change> changes = attributes.select(snapshot);
             long timeouts = timeoutChanges.get();
-            if (changes.isEmpty() && !isTimeoutPending() && state == State.STORED) {
-                return;
+            String code = "";
+            if (!changes.isEmpty() || isTimeoutPending() || state == State.NEW) {
+                key = key != null || visit == null || state == State.NEW ? key : visit.nextKey();
+                code = send(changes, principal, key);
             }
-            if (System.nanoTime() - start > sessions.timeout().toNanos()) {
-                throw Store.failure("other machines change the session all the time, so this one cannot save it");
-            }
-            if (key == null) {
-                String next = visit == null || state == State.NEW ? null : visit.nextKey();
-                key = () -> next;
-            }
-            Store.Result result = send(changes, principal, key.get());
-            if (result == null) {
-                continue;
-            } else if (result.code().isEmpty()) {
-                attributes.saved(changes);
+            if (code.isEmpty()) {
+                attributes.saved(snapshot, changes);
                 savedTimeoutChanges = timeouts;
                 return;
-            } else if (result.code().equals("idempotency_key_reused") && users() == 1) { // an earlier try of this request has saved
-                discard();
+            } else if (code.equals(Store.REPEATED) && visit != null) {
+                undo(snapshot);
+                visit.hasSavedBefore();
                 return;
-            } else if (result.code().equals("idempotency_key_reused")) { // the changes of other requests must not be lost
-                key = () -> null;
+            } else if (System.nanoTime() - start > sessions.timeout().toNanos()) {
+                throw Store.failure("other machines change the session all the time, so this one cannot save it");
             }
+            fetch(false, true);
         }
     }
 
-    /** Returns null if the session has to be read first. */
-    private Store.Result send(List<Attributes.Change> changes, String principal, String key) {
+    /** Returns the code of the Store.Result. */
+    private String send(List<Attributes.Change> changes, String principal, String key) {
         Map<String, String> json = new HashMap<>();
-        changes.forEach(change -> json.put(change.name(), change.json()));
+        for (Attributes.Change change : changes) {
+            if (change.failure() != null) {
+                throw change.failure();
+            }
+            json.put(change.name(), change.json());
+        }
         boolean namesUser = Principals.ATTRIBUTES.stream().anyMatch(json::containsKey);
         var body = new Store.Changes(json, state == State.NEW || isTimeoutPending() ? timeout : null, namesUser ? principal : null);
         if (state == State.NEW) {
             Store.Result result = store.create(id, created, body);
             state = State.STORED;
             version = result.code().isEmpty() ? result.version() : null;
-            return result;
+            return result.code();
         }
         String condition = Attributes.areAssigned(changes) ? Store.ANY : version;
         if (condition == null) {
-            return null;
+            return Store.OUTDATED;
         }
         String known = version;
         version = null;
@@ -318,15 +320,14 @@ final class LiveSession {
         if (result.code().isEmpty() && Store.follows(result.version(), known)) { // otherwise we lack another machine's change
             version = result.version();
         }
-        return result;
+        return result.code();
     }
 
-    /** Forgets the changes that were not saved. If they were saved later, they could undo what the user has done since. */
-    private void discard() {
-        attributes.clear();
+    /** Forgets changes that were not saved. If they were saved later, they could undo what the user has done since. */
+    private void undo(List<Attributes.Change> snapshot) {
+        attributes.undo(attributes.select(snapshot));
         savedTimeoutChanges = timeoutChanges.get();
-        hasFailed = false;
-        isLoaded = false;
+        version = null;
         if (state == State.NEW) {
             state = State.ENDED;
         }
@@ -335,7 +336,7 @@ final class LiveSession {
     /** Lets the agents run incr or append on an attribute, and returns their response. */
     Map<String, String> apply(String name, String operation, Map<String, String> body) {
         Visit visit = Visit.CURRENT.get();
-        return read(() -> {
+        return loaded(() -> {
             save(visit, false); // the agents need the value that this request has set
             Store.Result result = store.apply(id, name, operation, visit == null ? null : visit.nextKey(), body);
             if (!refresh(false) || !result.code().isEmpty()) {
@@ -359,7 +360,7 @@ final class LiveSession {
             id = newId;
             sessions.renamed(this, old);
         });
-        if (state == State.ENDED) {
+        if (!state.isLive()) {
             throw new IllegalStateException("the session has ended");
         }
         return newId;
@@ -372,50 +373,55 @@ final class LiveSession {
             if (state == State.STORED) {
                 store.delete(id);
             }
-            boolean wasLive = state != State.ENDED;
+            boolean wasLive = state.isLive();
             state = State.ENDED;
             return wasLive;
         } finally {
             unlock();
+            if (state == State.ENDED) {
+                sessions.remove(this);
+            }
         }
     }
 
-    /** Frees the memory of an idle session's attributes, or of all of it. */
-    void evict(boolean wholly) {
+    /** Frees the memory of the attributes, or of the whole session, unless it has been used after some time. */
+    void evict(boolean wholly, long time) {
         if (!lock.tryLock()) {
             return;
         }
         try {
             synchronized (this) {
-                if (users > 0 || state != State.STORED || isPending()) {
+                if (users > 0 || lastUse > time || state != State.STORED || isPending()) {
                     return;
                 }
                 attributes.clear();
                 isLoaded = false;
-                state = wholly ? State.ENDED : state;
+                state = wholly ? State.EVICTED : state;
             }
         } finally {
             unlock();
         }
         if (wholly) {
             holder.remove(false);
+            sessions.remove(this);
         }
     }
 
     /** Runs a step unless the session has ended, and tells the container if the step finds that it has. */
     private void withLock(Runnable step) {
-        boolean hasEnded = false;
         lock();
+        boolean wasLive = state.isLive();
         try {
-            if (state != State.ENDED) {
+            if (wasLive) {
                 step.run();
-                hasEnded = state == State.ENDED;
             }
         } finally {
+            boolean hasEnded = wasLive && state == State.ENDED;
             unlock();
-        }
-        if (hasEnded) {
-            holder.remove(true);
+            if (hasEnded) {
+                sessions.remove(this);
+                holder.remove(true);
+            }
         }
     }
 
@@ -430,13 +436,11 @@ final class LiveSession {
         }
     }
 
+    /** Also reports the session's size, which changes only under the lock. */
     private void unlock() {
-        long now = state == State.ENDED ? 0 : COPIES * attributes.length();
+        long now = state.isLive() ? COPIES * attributes.length() : 0;
         sessions.resize(now - size);
         size = now;
-        if (state == State.ENDED) {
-            sessions.remove(this);
-        }
         lock.unlock();
     }
 }

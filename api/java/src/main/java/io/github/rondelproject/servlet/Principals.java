@@ -8,7 +8,7 @@ import java.util.function.Function;
 /** Finds the name of a session's user, by which operators list sessions. */
 final class Principals {
     private static final String SPRING = "SPRING_SECURITY_CONTEXT";
-    private static final int MAX_LENGTH = 256; // the API's limit
+    private static final int MAX_LENGTH = 256; // so many characters fit the API's 1,024 bytes
 
     /** The attributes that can name the user. The first one that does counts. */
     static final List<String> ATTRIBUTES = List.of("_principal", SPRING, Login.ATTRIBUTE);

@@ -82,7 +82,14 @@ final class Sessions {
             }
             session = live.computeIfAbsent(id, key -> new LiveSession(this, id, content, holders));
         }
-        return session.refresh(true) ? session : null;
+        if (session.refresh(true)) {
+            return session;
+        } else if (!session.isEvicted()) {
+            return null;
+        }
+        trimming.lock(); // the container must have dropped its object before it gets a new one
+        trimming.unlock();
+        return find(id);
     }
 
     /** Returns a session if this JVM has it, without asking the agents. */
@@ -131,10 +138,14 @@ final class Sessions {
             return;
         }
         try {
-            List<LiveSession> oldestFirst = live.values().stream().map(session -> Map.entry(session.lastUse(), session))
-                .sorted(Map.Entry.comparingByKey()).map(Map.Entry::getValue).toList();
-            oldestFirst.stream().takeWhile(session -> emptyBytes() > limit / 2).forEach(session -> session.evict(true));
-            oldestFirst.stream().takeWhile(session -> emptyBytes() + attributeBytes.get() > limit / 4 * 3).forEach(session -> session.evict(false));
+            List<Map.Entry<Long, LiveSession>> oldestFirst = live.values().stream().map(session -> Map.entry(session.lastUse(), session))
+                .sorted(Map.Entry.comparingByKey()).toList();
+            for (int i = 0; i < oldestFirst.size() && emptyBytes() > limit / 2; i++) {
+                oldestFirst.get(i).getValue().evict(true, oldestFirst.get(i).getKey());
+            }
+            for (int i = 0; i < oldestFirst.size() && emptyBytes() + attributeBytes.get() > limit / 4 * 3; i++) {
+                oldestFirst.get(i).getValue().evict(false, oldestFirst.get(i).getKey());
+            }
         } finally {
             trimming.unlock();
         }

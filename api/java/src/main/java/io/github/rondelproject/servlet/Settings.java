@@ -14,7 +14,7 @@ import java.util.function.Supplier;
  */
 record Settings(String site, String addresses, Duration timeout, long memory, String classes, String cookie, ClassLoader loader) {
     static final List<String> NAMES = List.of("rondel.site", "rondel.addresses", "rondel.timeout", "rondel.memory", "rondel.classes");
-    private static final int MAX_SITE = 256; // the API's limit for a group
+    private static final int MAX_SITE = 256; // so many characters fit the API's 1,024 bytes
 
     Settings {
         if (site.length() > MAX_SITE) {

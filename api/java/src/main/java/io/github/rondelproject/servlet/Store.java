@@ -22,11 +22,16 @@ final class Store {
     static final int UNLIMITED = 10 * 365 * 24 * 3600;
     /** The version that every session matches. */
     static final String ANY = "*";
+    /** The code of a change to a session that has another version. */
+    static final String OUTDATED = "version_mismatch";
+    /** The code of a change that an earlier try of the request has made. */
+    static final String REPEATED = "idempotency_key_reused";
 
     private static final String CREATED = "rondel.created"; // the record's own time begins anew with each new id
+    private static final int MAX_RENAMES = 10;
     private static final Pattern PLAIN_ID = Pattern.compile("[A-Za-z0-9_-]{1,111}"); // the API would reject other ids
     private static final Pattern ISSUED_ID = Pattern.compile("A[A-Za-z0-9_-]{47}");
-    private static final Set<String> EXPECTED = Set.of("unknown_session", "version_mismatch", "idempotency_key_reused", "session_exists");
+    private static final Set<String> EXPECTED = Set.of("unknown_session", OUTDATED, REPEATED, "session_exists");
 
     private final Agents agents;
     private final Settings settings;
@@ -87,23 +92,30 @@ final class Store {
         }
         Content old = read("/" + id, null);
         if (old != null && old.group.equals("java:" + settings.cookie())) {
-            move("/" + id, old, id);
+            copy(old, id);
+            change("DELETE", "/" + id, "", null);
         }
         return get(id, null, false); // a parallel request may have moved it
     }
 
     /** Gives a session another id, and reports whether there is one. Another application of the site may have done so already. */
     boolean rename(String id, String newId) {
-        Content content = get(id, null, false);
-        if (content != null) {
-            move(path(id), content, newId);
+        for (int i = 0; i < MAX_RENAMES; i++) {
+            Content content = get(id, null, false);
+            if (content == null) {
+                return get(newId, null, false) != null;
+            }
+            copy(content, newId);
+            if (change("DELETE", path(id), conditions(content.version, null), null).code.isEmpty()) {
+                return true;
+            }
+            delete(newId); // it lacks a change or a logout that came meanwhile
         }
-        return content != null || get(newId, null, false) != null;
+        throw failure("other machines change the session all the time, so this one cannot give it a new id");
     }
 
-    private void move(String path, Content content, String newId) {
-        create(newId, content.created, new Changes(content.attributes, content.ttl, content.principal));
-        change("DELETE", path, "", null);
+    private void copy(Content content, String id) {
+        create(id, content.created, new Changes(content.attributes, content.ttl, content.principal));
     }
 
     Result create(String id, long created, Changes changes) {

@@ -2,6 +2,7 @@ package io.github.rondelproject.servlet;
 
 import java.io.Serializable;
 import java.security.Principal;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -57,7 +58,9 @@ final class TomcatSession extends StandardSession implements LiveSession.Holder 
     void begin(int timeout) {
         setNew(true);
         live.setFirstTimeout(timeout);
+        live.enter(); // what listeners set is saved with the request, which Tomcat announces only afterwards
         tellNew();
+        live.cancel();
     }
 
     LiveSession live() {
@@ -106,6 +109,19 @@ final class TomcatSession extends StandardSession implements LiveSession.Holder 
     @Override
     public void setMaxInactiveInterval(int seconds) {
         live.setTimeout(seconds);
+        live.saveIfIdle();
+    }
+
+    @Override
+    public void setAttribute(String name, Object value, boolean notify) {
+        super.setAttribute(name, value, notify);
+        live.saveIfIdle();
+    }
+
+    @Override
+    public void removeAttribute(String name, boolean notify) {
+        super.removeAttribute(name, notify);
+        live.saveIfIdle();
     }
 
     @Override
@@ -149,12 +165,18 @@ final class TomcatSession extends StandardSession implements LiveSession.Holder 
         }
         List<String> roles = user instanceof GenericPrincipal generic ? List.of(generic.getRoles()) : List.of();
         Principal shown = user instanceof GenericPrincipal generic ? generic.getUserPrincipal() : user;
-        boolean isCustom = shown instanceof Serializable && !(shown instanceof GenericPrincipal);
+        boolean isCustom = shown instanceof Serializable && !shown.getClass().getName().startsWith("org.apache.catalina.") && !hasPassword(shown);
         live.put(Login.ATTRIBUTE, new Login(user, user.getName(), roles, authType, isCustom ? shown : null));
     }
 
+    /** In Tomcat 9, each subclass of GenericPrincipal can have one. */
+    private static boolean hasPassword(Principal user) {
+        return Arrays.stream(user.getClass().getMethods()).anyMatch(method -> method.getName().equals("getPassword"))
+            && Reflection.call(user, "getPassword") != null;
+    }
+
     private static Principal restore(Login login) {
-        if (login.custom() != null && login.roles().isEmpty()) { // its realm may not work with a GenericPrincipal
+        if (login.custom() instanceof GenericPrincipal || login.custom() != null && login.roles().isEmpty()) { // the realm has not wrapped it
             return login.custom();
         }
         try {

@@ -79,6 +79,7 @@ final class UndertowSession implements Session, LiveSession.Holder {
         } else {
             manager.listeners().attributeUpdated(this, name, value, old);
         }
+        live.saveIfIdle();
         return old;
     }
 
@@ -171,6 +172,7 @@ final class UndertowSession implements Session, LiveSession.Holder {
     @Override
     public void setMaxInactiveInterval(int seconds) {
         valid().setTimeout(seconds);
+        live.saveIfIdle();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.github.rondelproject.servlet;
 
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -16,7 +17,8 @@ final class Visit {
 
     private final String key;
     private final AtomicInteger changes = new AtomicInteger();
-    private final Set<String> checked = ConcurrentHashMap.newKeySet();
+    private final Set<Map.Entry<Sessions, String>> checked = ConcurrentHashMap.newKeySet();
+    private final Set<Attributes.Entry> used = ConcurrentHashMap.newKeySet();
     private volatile RuntimeException failure; // of a look-up
     private volatile boolean hasFailedToSave;
 
@@ -36,7 +38,7 @@ final class Visit {
             throw failure;
         }
         try {
-            return checked.add(id) ? sessions.find(id) : sessions.live(id);
+            return checked.add(Map.entry(sessions, id)) ? sessions.find(id) : sessions.live(id);
         } catch (RuntimeException e) {
             failure = e;
             throw e;
@@ -48,8 +50,23 @@ final class Visit {
         if (session != null && !hasFailedToSave) {
             hasFailedToSave = true;
             session.save(this, isLast);
+            if (used.stream().anyMatch(Attributes.Entry::isUndone)) {
+                throw Store.failure("a parallel request has failed to save the session, and has undone a value that this one uses");
+            }
             hasFailedToSave = false;
         }
+    }
+
+    /** Notes that the current request has assigned a value, or may change it. */
+    static void uses(Attributes.Entry entry) {
+        if (CURRENT.get() != null) {
+            CURRENT.get().used.add(entry);
+        }
+    }
+
+    /** Notes that an earlier try of the request has saved its changes, so it does not miss them. */
+    void hasSavedBefore() {
+        used.clear();
     }
 
     boolean hasFailed() {

@@ -51,8 +51,10 @@ def tomcat(container, folder, address, application, paths, jar, cluster=""):
     (folder / "temp").mkdir()
     users = "".join(f'<user username="{name}" password="secret" roles="customer,tomcat"/>' for name in USERS)
     (conf / "tomcat-users.xml").write_text(f"<tomcat-users>{users}</tomcat-users>")
-    (conf / "context.xml").write_text('<Context><CookieProcessor sameSiteCookies="strict"/><JarScanner scanClassPath="false"/>'
-                                      "<WatchedResource>WEB-INF/web.xml</WatchedResource></Context>")
+    manager = "" if cluster else '<Manager sessionAttributeNameFilter="(?!local).*"/>'
+    (conf / "context.xml").write_text(
+        '<Context><CookieProcessor sameSiteCookies="strict"/><JarScanner scanClassPath="false"/>'
+        f'<WatchedResource>WEB-INF/web.xml</WatchedResource>{manager}</Context>')
     (conf / "server.xml").write_text(f"""<Server port="-1">
       <GlobalNamingResources><Resource name="UserDatabase" type="org.apache.catalina.UserDatabase" pathname="conf/tomcat-users.xml"
         factory="org.apache.catalina.users.MemoryUserDatabaseFactory"/></GlobalNamingResources>

@@ -122,7 +122,8 @@ class TestBesideDeltaManager(Applications):
             for path, application in applications.items():
                 containers.deploy(folder, application, {path: {}}, jar)
             cluster = delta_manager([(other, tribes) for other in self.hosts], (host, tribes))
-            machines.append(self.start(containers.tomcat("tomcat10", folder, (host, self.port), None, {}, None, cluster), folder, i, "Server startup"))
+            command = containers.tomcat("tomcat10", folder, (host, self.port), None, {}, None, cluster)
+            machines.append(self.start(command, folder, i, "Server startup"))
             if not jar:  # DeltaManager waits for a minute if another member is starting too
                 machines[-1][1]()
         for _, wait in machines:
@@ -158,12 +159,14 @@ class TestSpringBoot(Applications):
             folder.mkdir()
             command = [*containers.JAVA, f"-Djava.io.tmpdir={folder}", "-cp", f"{classes}:{INSTALLED / libraries}/*:{os.environ['JAR']}", "boot.App",
                        f"--server.address={host}", f"--server.port={self.port}", "--server.servlet.session.cookie.same-site=strict",
-                       "--server.servlet.session.timeout=2h", "--rondel.site=shop", "--rondel.timeout=60"]
+                       "--server.servlet.session.timeout=2h", "--rondel.site=shop", "--rondel.timeout=60",
+                       *(f"--rondel.addresses[{j}]={agent['http']}" for j, agent in enumerate(self.cluster.agents))]
             waits.append(self.start(command, folder, i, "Started App")[1])
             instances.append(self.instance(f"{host}:{self.port}", folder))
         for wait in waits:
             wait()
-        self.assertIn('Rondel keeps the sessions of this application: site="shop"', instances[0].log.read_text())
+        agents = ",".join(agent["http"] for agent in self.cluster.agents)
+        self.assertIn(f'Rondel keeps the sessions of this application: site="shop" agents={agents}', instances[0].log.read_text())
 
         b = Browser(instances[0], True)
         spring_login(b, "", "user1")

@@ -468,6 +468,11 @@ class TestTomcat10(Container, unittest.TestCase):
             for instance in self.one, self.two:
                 self.assertEqual(do(b.copy(instance), "get city", "get order", "limit"), ["Rome", "[tea] active", "600"])
 
+    def test_the_managers_filter_keeps_attributes_local(self):
+        b = self.browser()
+        self.assertEqual(do(b, "set local 1", "set shared 2", "show"), ["new=true", "greeting=hello", "local=1", "shared=2"])
+        self.assertEqual([do(b.copy(instance), "get local", "get shared") for instance in (self.one, self.two)], [["1", "2"], [None, "2"]])
+
     def test_a_reload_keeps_the_sessions_and_leaves_no_thread(self):
         b = Browser(self.one.at("/third"), False).log_in()
         do(b, "order tea")
@@ -477,10 +482,11 @@ class TestTomcat10(Container, unittest.TestCase):
         self.assertNotIn("memory leak", self.one.log.read_text())
 
     def test_a_wrong_parameter_keeps_the_application_from_starting(self):
-        broken = self.other({"": {"rondel.timeout": "10s"}}, os.environ["JAR"])
+        broken = self.other({"": {"rondel.timeout": "10s"}, "/a": {"rondel.sitee": "a"}, "/b": {"rondel.classes": "a.*,b.*"}}, os.environ["JAR"])
         until(lambda: "Server startup" in broken.log.read_text())
-        self.assertIn('rondel.timeout is "10s"', broken.log.read_text())
-        self.assertEqual(Browser(broken, False).request("/me")[0], 404)
+        for path, message in ("", 'rondel.timeout is "10s"'), ("/a", "rondel.sitee is not one of"), ("/b", 'rondel.classes is "a.*,b.*"'):
+            self.assertIn(message, broken.log.read_text())
+            self.assertEqual(Browser(broken.at(path), False).request("/me")[0], 404)
 
 
 class TestTomcat11(Container, unittest.TestCase):

@@ -40,7 +40,7 @@ final class LiveSession {
     private volatile State state;
     private volatile boolean isLoaded = true; // false if the attributes were dropped
     private volatile long savedTimeoutChanges;
-    private String version; // null if it is not known
+    private volatile String version; // null if it is not known
     private long size;
 
     private enum State {
@@ -199,7 +199,12 @@ final class LiveSession {
 
     /** Notices the session's end, saves what background threads have changed, and keeps it from expiring in a long request. */
     void check() {
-        withLock(() -> fetch(users() > 0, isLoaded));
+        if (state == State.STORED) {
+            Store.Content content = store.get(id, version, users() > 0); // without the lock, so that no request waits for this
+            if (content == null || content.attributes() != null) {
+                withLock(() -> fetch(false, isLoaded));
+            }
+        }
         saveIfIdle();
     }
 
@@ -426,10 +431,10 @@ final class LiveSession {
     }
 
     private void lock() {
-        Duration limit = sessions.timeout().multipliedBy(2);
+        Duration limit = sessions.timeout();
         try {
             if (!lock.tryLock(limit.toNanos(), TimeUnit.NANOSECONDS)) {
-                throw Store.failure("other requests of this session have waited for an agent for " + limit.toSeconds() + " s");
+                throw Store.failure("no agent has served the session within " + limit.toSeconds() + " s, since other requests wait for one");
             }
         } catch (InterruptedException e) {
             throw Agents.interrupted();

@@ -7,6 +7,7 @@ import org.springframework.beans.factory.BeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurationPackages;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.web.servlet.ServletContextInitializer;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.env.Environment;
@@ -33,9 +34,8 @@ public final class RondelAutoConfiguration {
     /** Turns Spring's properties into parameters of the context. It keeps those that it has. */
     private void install(Object context) {
         for (String name : Settings.NAMES) {
-            if (environment.containsProperty(name)) {
-                Reflection.call(context, "setInitParameter", name, environment.getProperty(name));
-            }
+            Binder.get(environment).bind(name, String[].class) // YAML can have a list
+                .ifBound(words -> Reflection.call(context, "setInitParameter", name, String.join(",", words)));
         }
         // All applications of Spring Boot have the same display name.
         String site = AutoConfigurationPackages.get(beans).get(0) + Reflection.call(context, "getContextPath") + " "

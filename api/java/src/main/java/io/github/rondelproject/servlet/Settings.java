@@ -1,6 +1,8 @@
 package io.github.rondelproject.servlet;
 
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Enumeration;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
@@ -24,6 +26,11 @@ record Settings(String site, String addresses, Duration timeout, long memory, St
 
     /** Reads the parameters of a ServletContext. */
     static Settings of(Object context) {
+        for (Object name : Collections.list((Enumeration<?>) Reflection.call(context, "getInitParameterNames"))) {
+            if (name.toString().startsWith("rondel.") && !NAMES.contains(name)) {
+                throw new IllegalArgumentException("the parameter " + name + " is not one of " + NAMES);
+            }
+        }
         Object config = Reflection.call(context, "getSessionCookieConfig");
         String path = or(Reflection.call(config, "getPath"), () -> or(Reflection.call(context, "getContextPath"), () -> "/"));
         return new Settings(
@@ -50,7 +57,7 @@ record Settings(String site, String addresses, Duration timeout, long memory, St
     private static long number(Object context, String name, String unit, long otherwise) {
         String text = or(parameter(context, name), () -> null);
         if (text != null && !text.matches("[1-9][0-9]{0,6}")) {
-            throw new IllegalArgumentException(name + " is \"" + text + "\"; write a whole number of " + unit + ", such as 10");
+            throw new IllegalArgumentException(name + " is \"" + text + "\"; write a whole number of " + unit + " from 1 to 9999999");
         }
         return text == null ? otherwise : Long.parseLong(text);
     }

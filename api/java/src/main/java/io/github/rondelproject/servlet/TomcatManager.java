@@ -22,8 +22,11 @@ final class TomcatManager extends ManagerBase {
     static void install(Object servletContext) {
         Context context = ((WebResourceRoot) Reflection.call(servletContext, "getAttribute", Globals.RESOURCES_ATTR)).getContext();
         TomcatManager manager = new TomcatManager(servletContext);
-        if (context.getManager() != null && context.getManager().getSessionIdGenerator() != null) {
-            manager.setSessionIdGenerator(context.getManager().getSessionIdGenerator());
+        if (context.getManager() instanceof ManagerBase configured) {
+            manager.setSessionAttributeNameFilter(configured.getSessionAttributeNameFilter());
+            if (configured.getSessionIdGenerator() != null) {
+                manager.setSessionIdGenerator(configured.getSessionIdGenerator());
+            }
         }
         context.setManager(manager);
     }
@@ -31,10 +34,10 @@ final class TomcatManager extends ManagerBase {
     @Override
     protected void startInternal() throws LifecycleException {
         super.startInternal();
+        setState(LifecycleState.STARTING);
         sessions = new Sessions(servletContext, live -> new TomcatSession(this, live));
         valve = new TomcatValve(getContext());
         getContext().getParent().getPipeline().addValve(valve);
-        setState(LifecycleState.STARTING);
     }
 
     @Override

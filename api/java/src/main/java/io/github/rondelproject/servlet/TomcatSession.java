@@ -17,26 +17,31 @@ final class TomcatSession extends StandardSession implements LiveSession.Holder 
 
     private final LiveSession live;
 
-    /** The methods through which StandardSession uses its attributes. */
+    /** The methods through which StandardSession uses its attributes. The map itself has those that the manager's filter keeps local. */
     private final class LiveAttributes extends ConcurrentHashMap<String, Object> {
+        private boolean isShared(Object name) {
+            return name.equals(RondelSession.ATTRIBUTE) || manager.willAttributeDistribute((String) name, null);
+        }
+
         @Override
         public Object get(Object name) {
-            return live.get((String) name);
+            return isShared(name) ? live.get((String) name) : super.get(name);
         }
 
         @Override
         public Object put(String name, Object value) {
-            return live.put(name, value);
+            return isShared(name) ? live.put(name, value) : super.put(name, value);
         }
 
         @Override
         public Object remove(Object name) {
-            return live.put((String) name, null);
+            return isShared(name) ? live.put((String) name, null) : super.remove(name);
         }
 
         @Override
         public KeySetView<String, Object> keySet() {
             KeySetView<String, Object> names = new ConcurrentHashMap<String, Object>().keySet(true);
+            names.addAll(super.keySet());
             names.addAll(live.names());
             return names;
         }

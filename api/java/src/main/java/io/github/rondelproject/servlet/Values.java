@@ -31,7 +31,7 @@ final class Values {
     Values(Settings settings) {
         classes = settings.loader();
         String pattern = settings.classes();
-        ObjectInputFilter allowed = pattern == null ? Values::check : ObjectInputFilter.Config.createFilter(LOGIN_CLASSES + pattern);
+        ObjectInputFilter allowed = pattern == null ? Values::check : parse(pattern);
         filter = info -> {
             ObjectInputFilter.Status status = allowed.checkInput(info);
             if (status == ObjectInputFilter.Status.REJECTED) {
@@ -39,6 +39,18 @@ final class Values {
             }
             return status;
         };
+    }
+
+    private static ObjectInputFilter parse(String pattern) {
+        String problem = "rondel.classes is \"" + pattern + "\"; write patterns with semicolons between them, as in com.example.**;java.base/*;!*";
+        if (pattern.contains(",")) { // Java would take all of it for the name of one class
+            throw new IllegalArgumentException(problem);
+        }
+        try {
+            return ObjectInputFilter.Config.createFilter(LOGIN_CLASSES + pattern);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(problem, e);
+        }
     }
 
     /**
@@ -93,7 +105,7 @@ final class Values {
         } catch (IOException | ClassNotFoundException | RuntimeException e) {
             // An error would lock the user out until the session ends, for example after a class was changed.
             Sessions.LOG.log(System.Logger.Level.WARNING, "session attribute " + name + " cannot be read, so the application does not"
-                + " find it; a changed class needs its old serialVersionUID", e);
+                + " find it: " + (e.getCause() == null ? e : e.getCause()), e);
             return null;
         }
     }

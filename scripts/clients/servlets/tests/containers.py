@@ -53,7 +53,7 @@ def tomcat(container, folder, address, application, paths, jar, cluster=""):
     (conf / "tomcat-users.xml").write_text(f"<tomcat-users>{users}</tomcat-users>")
     manager = "" if cluster else '<Manager sessionAttributeNameFilter="(?!local).*"/>'
     (conf / "context.xml").write_text(
-        '<Context><CookieProcessor sameSiteCookies="strict"/><JarScanner scanClassPath="false"/>'
+        '<Context crossContext="true"><CookieProcessor sameSiteCookies="strict"/><JarScanner scanClassPath="false"/>'
         f'<WatchedResource>WEB-INF/web.xml</WatchedResource>{manager}</Context>')
     (conf / "server.xml").write_text(f"""<Server port="-1">
       <GlobalNamingResources><Resource name="UserDatabase" type="org.apache.catalina.UserDatabase" pathname="conf/tomcat-users.xml"

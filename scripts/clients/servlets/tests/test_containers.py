@@ -260,11 +260,16 @@ def two_applications(b, there):
     return do(other, "show"), do(other, "set user bob", "show"), do(b, "show")
 
 
+def forward_to_another_application(b, there):
+    do(b, "set user ada")
+    return [b.get("/across"), b.get("/across"), do(b, "show"), there(b).get("/across"), do(there(b), "show"), b.get("/across")]
+
+
 JAVA_SCENARIOS = (
     form_login, form_sent_before_the_login, request_listener, changes_in_place, types, reader_beside_a_writer,
     change_in_place_beside_another_attribute, assignment_of_the_old_value, one_time_token, parallel_additions, progress, live_objects, listeners,
     saved_before_the_response, new_id_with_each_response, error_page, new_session_after_a_logout, logout_at_another_machine, requested_id,
-    url_rewriting, timeouts, times, session_object_after_its_request, two_applications)
+    url_rewriting, timeouts, times, session_object_after_its_request, two_applications, forward_to_another_application)
 
 
 def stored(b):
@@ -493,7 +498,11 @@ class TestTomcat11(Container, unittest.TestCase):
     container = "tomcat11"
 
 
-class TestJettyEE10(Container, unittest.TestCase):
+class Jetty(Container):
+    scenarios = [s for s in JAVA_SCENARIOS if s is not forward_to_another_application]  # Jetty does not allow that by default
+
+
+class TestJettyEE10(Jetty, unittest.TestCase):
     container = "jetty-ee10"
 
     def test_the_jar_in_the_application_keeps_it_from_starting(self):
@@ -507,7 +516,7 @@ class TestJettyEE10(Container, unittest.TestCase):
         self.assertEqual(Browser(broken, False).request("/me")[0], 503)
 
 
-class TestJettyEE11(Container, unittest.TestCase):
+class TestJettyEE11(Jetty, unittest.TestCase):
     container = "jetty-ee11"
 
 

@@ -18,6 +18,8 @@ public final class Shop extends HttpServlet {
         response.setContentType("application/json;charset=UTF-8");
         if (request.getPathInfo().equals("/do")) {
             new Steps(request, response).run();
+        } else if (request.getPathInfo().equals("/across")) {
+            getServletContext().getContext("/other").getRequestDispatcher("/count").forward(request, response);
         } else {
             response.getWriter().print(serve(request));
         }

@@ -3,5 +3,6 @@
 // cookies.
 //
 // It promises that only trusted proxies can name another client, and that no client can
-// send a reserved field, also not in a spelling that some applications treat as equal.
+// send a reserved field or one that changes the path, also not in a spelling that some
+// applications treat as equal.
 package header

@@ -56,19 +56,22 @@ func hasAddress(name []byte) bool {
 }
 
 // urlFields are the fields besides X-Forwarded-… from which frameworks take parts of the URL that the client has asked for.
-var urlFields = [...]string{
-	"x-scheme", "x-url-scheme", "front-end-https", "x-original-proto", "x-host", "x-original-host",
-	"x-original-url", "x-original-uri", "x-rewrite-url", "x-original-prefix", "x-script-name",
+var urlFields = []string{"x-scheme", "x-url-scheme", "front-end-https", "x-original-proto", "x-host", "x-original-host", "x-original-uri", "x-original-prefix"}
+
+// pathFields make a server or framework handle another path than the one that the access rules have checked.
+//
+// X-Forwarded-Prefix is not among them. Frameworks read it only when configured to, and then put it before the URLs that they build.
+var pathFields = []string{
+	"script-name", "path-info", // gunicorn accepts both from a local proxy, and removes the first from the path
+	"x-script-name",                   // Calibre-Web, Radicale and many other WSGI applications remove it from the path
+	"x-original-url", "x-rewrite-url", // they replace the path in versions of Symfony, Laminas, Yii and CakePHP
+	"x-invoke-path", "x-matched-path", // the parts of Next.js tell each other the page
+	"x-middleware-subrequest", // versions of Next.js skip the middleware, with its rewrites and logins
 }
 
-// hasURL reports whether applications may take the request's scheme, host or path from a field.
-func hasURL(name []byte) bool {
-	for _, field := range &urlFields {
-		if isSpellingOf(name, field) {
-			return true
-		}
-	}
-	return false
+// isAmong reports whether applications may read a name as one of the fields.
+func isAmong(name []byte, fields []string) bool {
+	return slices.ContainsFunc(fields, func(field string) bool { return isSpellingOf(name, field) })
 }
 
 // isSpellingOf reports whether applications may read two names as the same.

@@ -131,12 +131,15 @@ func (o *Origin) keepsHeaders() bool { return o.trusted && o.source == "" }
 // Source returns the header that the option client_ip_header names, or "".
 func (o *Origin) Source() string { return o.source }
 
-// Withholds reports whether a field is dropped, because the client could describe itself with it.
+// Withholds reports whether a field is dropped, because the client could describe itself or change the path with it.
 func (o *Origin) Withholds(name []byte) bool {
+	if isAmong(name, pathFields) { // also from a trusted proxy, which passes them on from its clients
+		return true
+	}
 	if o.source == "" {
 		return !o.trusted && NamesClient(name)
 	}
-	return NamesClient(name) || hasAddress(name) || hasURL(name) || isSpellingOf(name, o.source)
+	return NamesClient(name) || hasAddress(name) || isAmong(name, urlFields) || isSpellingOf(name, o.source)
 }
 
 // AppendForwarded appends the headers that describe the client. Without client_ip_header, it keeps

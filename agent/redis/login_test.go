@@ -53,7 +53,7 @@ func TestLogin_guessesWaitAndOthersDoNot(t *testing.T) {
 		var guessers []*peer
 		for i := range 20 {
 			c := dial(t, addr)
-			c.send(encode("AUTH", fmt.Sprint(i)) + encode("AUTH", "again"))
+			c.send(encode("AUTH", fmt.Sprint(i)) + encode("AUTH", fmt.Sprint(i, " again")))
 			guessers = append(guessers, c)
 		}
 		application.send("PING\r\n")
@@ -115,12 +115,33 @@ func TestLogin_guessesWaitAlsoAfterALogin(t *testing.T) {
 		c := dial(t, addr)
 		c.login()
 		began := time.Now()
-		c.send(strings.Repeat("AUTH x\r\n", 11) + "PING\r\n")
+		for i := range 11 {
+			c.send(encode("AUTH", fmt.Sprint(i)))
+		}
+		c.send("PING\r\n")
 		c.want(strings.Repeat(wrongPass, 11) + "+PONG\r\n")
 		if took := time.Since(began); took < 10*50*time.Millisecond {
 			t.Errorf("11 guesses took only %s", took)
 		}
 		c.send("MULTI\r\nAUTH x\r\nPING\r\nEXEC\r\n")
 		c.want("+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n-" + tooManyGuesses + "\r\n+PONG\r\n")
+	})
+}
+
+func TestLogin_staleWorkersDelayNobody(t *testing.T) {
+	carriers(t, func(t *testing.T, carrier func(*Options)) {
+		_, addr := serve(t, &owner{}, carrier, withPassword)
+		var workers []*peer
+		for range 120 { // in turns, they would take longer than a login may wait
+			c := dial(t, addr)
+			c.send(encode("AUTH", "stale"))
+			workers = append(workers, c)
+		}
+		application := dial(t, addr)
+		application.send(encode("AUTH", "open sesame"))
+		application.want("+OK\r\n")
+		for _, c := range workers {
+			c.want(wrongPass)
+		}
 	})
 }

@@ -17,6 +17,7 @@ const (
 	pause       = 50 * time.Millisecond // for which a wrong password holds the only turn
 	memory      = time.Minute           // for which a network has to take turns after a wrong password
 	maxNetworks = 1 << 14               // that are remembered; all others have to take turns
+	maxRejected = 1 << 14               // wrong passwords that are remembered
 )
 
 // Verdict is the result of a check.
@@ -36,6 +37,8 @@ type Guard struct {
 
 	mu       sync.Mutex // guards the following
 	networks map[netip.Prefix]*network
+	rejected map[guess]bool                // since the password was set
+	waiting  map[*guess]context.CancelFunc // ends the wait for a turn
 	lastID   int64
 	swept    time.Time
 }
@@ -45,13 +48,26 @@ type network struct {
 	seen, wrong time.Time // its last password, and its last wrong one
 }
 
+// guess is a password that a network has sent. Each network has its own, or a guesser could search at full speed
+// for the old passwords and typing errors of others.
+type guess struct {
+	from   netip.Prefix
+	digest [sha256.Size]byte
+}
+
 // New returns a guard without a password.
 func New() *Guard {
-	return &Guard{turns: fair.Queue{Turns: 1}, networks: map[netip.Prefix]*network{}}
+	return &Guard{turns: fair.Queue{Turns: 1}, networks: map[netip.Prefix]*network{}, rejected: map[guess]bool{}, waiting: map[*guess]context.CancelFunc{}}
 }
 
 // Set changes the password. An empty one means that there is none.
 func (g *Guard) Set(password string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.Compare([]byte(password)) == Right {
+		return
+	}
+	clear(g.rejected)
 	if password == "" {
 		g.digest.Store(nil)
 		return
@@ -73,33 +89,50 @@ func (g *Guard) Compare(password []byte) Verdict {
 
 // Try checks a password, unless its network has to take turns. It never waits.
 func (g *Guard) Try(from netip.Prefix, password []byte) Verdict {
+	sent := guess{from, sha256.Sum256(password)}
 	g.mu.Lock() // until the verdict is noted, so that parallel connections get one free guess together
 	defer g.mu.Unlock()
+	if g.rejected[sent] {
+		return Wrong
+	}
 	n := g.find(from)
 	if n.id == 0 || time.Since(n.wrong) < memory {
 		return Unchecked
 	}
-	return g.check(n, password)
+	return g.check(n, sent, password)
 }
 
 // Await checks a password in its turn, unless ctx ends before that. Networks get turns in rotation. Connections
 // that have been wrong before count as a network of their own, so they delay no new connection from their address.
+// The wait ends as soon as the same password from that network has proved wrong.
 func (g *Guard) Await(ctx context.Context, from netip.Prefix, wasWrong bool, password []byte) Verdict {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	sent := guess{from, sha256.Sum256(password)}
 	g.mu.Lock()
 	n := g.find(from)
+	if g.waiting[&sent] = cancel; g.rejected[sent] {
+		cancel()
+	}
 	g.mu.Unlock()
 	client := n.id
 	if wasWrong {
 		client = -client
 	}
 	end := g.turns.Take(fair.ForClient(ctx, client), pause)
-	if end == nil {
-		return Unchecked
+	if end != nil {
+		defer end()
 	}
-	defer end()
 	g.mu.Lock()
-	verdict := g.check(n, password)
+	delete(g.waiting, &sent)
+	isRepeat, verdict := g.rejected[sent], Unchecked
+	if end != nil && !isRepeat {
+		verdict = g.check(n, sent, password)
+	}
 	g.mu.Unlock()
+	if isRepeat {
+		return Wrong
+	}
 	if verdict == Wrong {
 		time.Sleep(pause) // also if the client has left
 	}
@@ -107,12 +140,20 @@ func (g *Guard) Await(ctx context.Context, from netip.Prefix, wasWrong bool, pas
 }
 
 // check compares a password and notes a wrong one. The caller has the lock.
-func (g *Guard) check(n *network, password []byte) Verdict {
-	verdict := g.Compare(password)
-	if verdict == Wrong {
-		n.wrong = time.Now()
+func (g *Guard) check(n *network, sent guess, password []byte) Verdict {
+	if g.Compare(password) == Right {
+		return Right
 	}
-	return verdict
+	if len(g.rejected) == maxRejected {
+		clear(g.rejected) // a password that is still in use costs one more turn
+	}
+	n.wrong, g.rejected[sent] = time.Now(), true
+	for other, cancel := range g.waiting {
+		if *other == sent {
+			cancel()
+		}
+	}
+	return Wrong
 }
 
 // find returns what is known of a network. Its id is 0 if there is no room for it. The caller has the lock.

@@ -2,6 +2,7 @@ package password
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -42,12 +43,13 @@ func TestGuard_slowsParallelGuessesAndAdmitsOthers(t *testing.T) {
 		g := guard()
 		ctx, cancel := context.WithTimeout(t.Context(), during)
 		defer cancel()
-		var guesses atomic.Int64
+		var guesses, sent atomic.Int64
 		var all sync.WaitGroup
 		for i := range 500 {
 			all.Go(func() {
 				for from := address(i % networks); ctx.Err() == nil; {
-					if g.Try(from, wrong) == Wrong || g.Await(ctx, from, true, wrong) == Wrong {
+					text := fmt.Append(nil, sent.Add(1))
+					if g.Try(from, text) == Wrong || g.Await(ctx, from, true, text) == Wrong {
 						guesses.Add(1)
 					}
 				}
@@ -95,6 +97,77 @@ func TestGuard_remembersALimitedNumberOfNetworks(t *testing.T) {
 		time.Sleep(memory)
 		if g.Try(late, right) != Right || len(g.networks) != 1 {
 			t.Errorf("%d networks are still remembered", len(g.networks))
+		}
+	})
+}
+
+func TestGuard_rejectsARepeatWithoutATurn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g, from, began := guard(), address(0), time.Now()
+		for time.Since(began) < 2*memory {
+			now := time.Now()
+			if g.Try(from, wrong) != Wrong || g.Await(t.Context(), from, false, wrong) != Wrong ||
+				g.Await(t.Context(), from, false, right) != Right || time.Since(now) > 0 {
+				t.Fatalf("after %s, a repeat takes a turn", now.Sub(began))
+			}
+			<-time.After(time.Second)
+		}
+		if g.Try(from, right) != Right {
+			t.Error("repeats keep their network in the queue")
+		}
+		g.Try(address(1), []byte("a guess"))
+		if g.Try(address(1), wrong) != Unchecked {
+			t.Error("a guesser learns without a turn what another network has sent")
+		}
+	})
+}
+
+func TestGuard_rejectsRepeatsThatWait(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g, from, began := guard(), address(0), time.Now()
+		var all sync.WaitGroup
+		send := func(text []byte, want Verdict, within time.Duration) {
+			all.Go(func() {
+				if got := g.Await(t.Context(), from, false, text); got != want || time.Since(began) > within {
+					t.Errorf("%q: verdict %d after %s, want %d within %s", text, got, time.Since(began), want, within)
+				}
+			})
+			synctest.Wait()
+		}
+		send([]byte("first"), Wrong, pause)
+		send(wrong, Wrong, 2*pause)
+		send([]byte("third"), Wrong, 3*pause)
+		for range 20 {
+			send(wrong, Wrong, pause)
+		}
+		send(right, Right, 3*pause)
+		all.Wait()
+	})
+}
+
+func TestGuard_forgetsWrongPasswordsAtAChange(t *testing.T) {
+	t.Parallel()
+	g, from := guard(), address(0)
+	g.Try(from, wrong)
+	if g.Set(string(right)); g.Try(from, wrong) != Wrong {
+		t.Error("a reload without a change forgets a wrong password")
+	}
+	if g.Set(string(wrong)); g.Await(t.Context(), from, false, wrong) != Right {
+		t.Error("the new password is rejected")
+	}
+}
+
+func TestGuard_remembersALimitedNumberOfPasswords(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := guard()
+		for i := range maxRejected + 10 {
+			g.Await(t.Context(), address(0), true, fmt.Append(nil, i))
+		}
+		if len(g.rejected) > maxRejected || len(g.waiting) > 0 {
+			t.Errorf("%d wrong passwords and %d waiting ones are remembered", len(g.rejected), len(g.waiting))
 		}
 	})
 }

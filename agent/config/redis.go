@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/rondel-project/rondel/api/textfile"
@@ -53,23 +54,28 @@ func (r *Redis) IsRemote() bool { return r.Address.IsValid() && !r.Address.Addr(
 // maxPassword is the limit of a password in bytes. Before its login, a client can send only small commands.
 const maxPassword = 4096
 
-// readPassword takes the password from password_file, and checks its length.
+// readPassword takes the password from password_file, and checks it.
 func (r *Redis) readPassword(l *loader) {
 	name := "redis.password"
 	if r.PasswordFile != "" {
 		name = "redis.password_file"
 		text, err := textfile.ReadFile(r.PasswordFile)
-		line := strings.TrimRight(string(text), "\r\n")
+		lines := strings.FieldsFunc(string(text), func(c rune) bool { return c == '\r' || c == '\n' })
+		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.TrimSpace(line) == "" })
 		switch {
 		case r.Password != "":
 			l.fail(name, r.PasswordFile, "cannot be used together with redis.password (set by "+l.origins.of("redis.password").String()+")")
 		case err != nil:
 			l.fail(name, r.PasswordFile, reason(err))
-		case line == "", strings.ContainsAny(line, "\r\n"):
+		case len(lines) != 1:
 			l.fail(name, r.PasswordFile, "must contain one line with the password")
+		default:
+			r.Password = lines[0]
 		}
-		r.Password = line
 		l.warnIfReadable(name, r.PasswordFile, l.origins[name])
+	}
+	if r.Password != strings.TrimSpace(r.Password) { // not trimmed, because clients may be sending it
+		l.warn(name, nil, "the password begins or ends with white space, which clients have to send too: remove it if it is a mistake")
 	}
 	if len(r.Password) > maxPassword {
 		l.fail(name, nil, fmt.Sprintf("the password is longer than %d bytes", maxPassword))

@@ -55,3 +55,23 @@ func TestLoad_redisPasswordIsSecretAndReloads(t *testing.T) {
 		}
 	}
 }
+
+func TestLoad_redisPasswordWithSpaces(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"correct horse\n":                 "correct horse",
+		"\n \r\ncorrect horse\r\n\t \n\n": "correct horse",
+		"correct horse \n":                "correct horse ",
+		"\n\tcorrect horse":               "\tcorrect horse",
+		"correct horse\u00a0\n":           "correct horse\u00a0",
+	} {
+		dir := t.TempDir()
+		for _, option := range []string{fmt.Sprintf("password_file = %q", write(t, dir, "password", text)), fmt.Sprintf("password = %q", want)} {
+			got := mustLoad(t, Options{Paths: []string{write(t, dir, "a.hcl", "redis {\n"+option+"\n}")}, Flags: []Setting{devFlag()}})
+			warnings := fmt.Sprint(got.Warnings)
+			if got.Runtime.Redis.Password != want || strings.Contains(warnings, "white space") != (want != "correct horse") || strings.Contains(warnings, "horse") {
+				t.Errorf("%q by %s: password %q, warnings %s", text, option, got.Runtime.Redis.Password, warnings)
+			}
+		}
+	}
+}

@@ -6,7 +6,9 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/rondel-project/rondel/agent/catalog/check"
 	"github.com/rondel-project/rondel/agent/internal/fault"
 	"github.com/rondel-project/rondel/api"
 )
@@ -18,6 +20,9 @@ import (
 // the host name from it, since a record of protocol 6 may have only the address. It also says which address has
 // taken over the clients that are bound to the plain id.
 const continuesAs = "continues as "
+
+// NoHost is the reason of an instance that is unhealthy because DNS has no address for it.
+const NoHost = "its host name does not exist"
 
 // ErrAddress means that a change is possible only for all addresses of a host name.
 var ErrAddress = fault.New(fault.ErrConflict, errors.New("the instance is one address of a host name: use its id up to the @, which means all of them"))
@@ -63,8 +68,24 @@ func (l *Local) Addresses(h Host) []netip.Addr {
 	return l.addresses[h]
 }
 
+// SetMissing notes that a host name does not exist, until the next SetAddresses. Its registrations lose their
+// addresses and are critical. Without that, proxies would connect to the name, as they do before its first lookup.
+func (l *Local) SetMissing(h Host) { l.SetAddresses(h, []netip.Addr{}) }
+
+// IsMissing reports whether SetMissing holds for a host name.
+func (l *Local) IsMissing(h Host) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.isMissingLocked(h)
+}
+
+func (l *Local) isMissingLocked(h Host) bool {
+	ips, known := l.addresses[h]
+	return known && len(ips) == 0
+}
+
 // SetAddresses sets the addresses of a host name, also for registrations that get it later. The first one takes
-// over the clients that are bound to a registration's own id. They are not stored.
+// over the clients that are bound to a registration's own id. They are not stored. Nil forgets the name.
 func (l *Local) SetAddresses(h Host, ips []netip.Addr) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -142,7 +163,13 @@ func (o *localInstance) withParts() []string { return append([]string{o.reg.ID},
 func (l *Local) updateLocked(o *localInstance) (stale bool) {
 	regs, former := l.withinBudgetLocked(o, l.splitLocked(o.reg)), o.parts
 	stays := slices.ContainsFunc(regs, func(r api.ServiceRegistration) bool { return l.own[r.ID].listensAs(r) })
-	o.parts = nil
+	h, _ := HostOf(o.reg)
+	o.parts, o.missing = nil, l.isMissingLocked(h)
+	for k, c := range o.reg.Checks {
+		if o.missing && c.TTL == 0 { // the next addresses have to pass the probes first
+			o.checks[k] = CheckState{Health: Critical, Reason: check.NotChecked, Since: time.Now()}
+		}
+	}
 	for _, r := range regs {
 		part := l.own[r.ID]
 		if part == nil {

@@ -93,7 +93,7 @@ type Instance struct {
 	Away        bool    // its agent is stopping or starting; only Snapshot.Away has such instances
 	Moved       bool    // the deadline of its drain is over: no clients at all
 	Load        float64 // as its application reported it
-	Silent      bool    // a TTL check is critical, so the application itself does not ask for requests
+	Silent      bool    // a TTL check is critical or its host name does not exist, so it is not even a last resort
 	Orphaned    bool    // its member has failed or left, or is not known yet
 	Beside      bool    // it runs on its member's machine, according to its address
 

@@ -57,7 +57,7 @@ type Local struct {
 	defaults map[string]api.ServiceRegistration // by service, for registrations by API
 	deployed map[string]deployment              // by the id of a configured instance; changed under both locks
 
-	addresses map[Host][]netip.Addr // changed under both locks
+	addresses map[Host][]netip.Addr // empty for a name that does not exist; changed under both locks
 
 	history    []past
 	historyErr error // its file cannot be read, and is left alone; the agent can serve without it
@@ -77,6 +77,7 @@ type localInstance struct {
 	load          float64
 	checks        []CheckState
 	parts         []string // the ids of the instances for the addresses of its host name
+	missing       bool     // its host name does not exist
 }
 
 // OpenLocal reads the stored registrations. A damaged file is an error, so that no
@@ -454,6 +455,14 @@ func (o *localInstance) instance() Instance {
 	}
 	for k, c := range o.checks {
 		i.Silent = i.Silent || c.Health == Critical && k < len(o.reg.Checks) && o.reg.Checks[k].TTL > 0
+	}
+	if o.missing { // records have no health but that of their checks
+		if i.Silent = true; len(i.Checks) == 0 {
+			i.Checks = make([]CheckState, 1)
+		}
+		for k := range i.Checks {
+			i.Checks[k].Health, i.Checks[k].Reason = Critical, NoHost
+		}
 	}
 	i.updateHealth()
 	if o.inMaintenance {

@@ -66,7 +66,7 @@ func (r *restarts) forget(s *catalog.Snapshot, away []catalog.Instance, now time
 	back := map[proxy.Place]bool{}
 	for _, svc := range s.Services() {
 		for _, i := range s.Instances(svc.Name) {
-			back[proxy.Place{Member: i.Member, ID: i.ID}] = i.Health != catalog.Critical || i.Maintenance
+			back[proxy.Place{Member: i.Member, ID: i.ID}] = i.Health != catalog.Critical || i.Maintenance || i.Reason == catalog.NoHost
 		}
 	}
 	for at, x := range r.awaited {
@@ -106,7 +106,7 @@ func (f *Frontend) awayFrom(s *catalog.Snapshot, starting bool) []catalog.Instan
 	}
 	for _, svc := range s.Services() {
 		for _, i := range s.Instances(svc.Name) {
-			if i.Member == f.self && !i.Maintenance {
+			if i.Member == f.self && !i.Maintenance && i.Reason != catalog.NoHost {
 				away = append(away, i)
 			}
 		}

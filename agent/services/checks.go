@@ -46,12 +46,13 @@ func (s *Services) setChecks(r api.ServiceRegistration, removed bool) {
 }
 
 // startChecks passes the checks of one instance to set, and publishes their states. Of a host name, each address is
-// probed, and the registration gets the heartbeats.
+// probed, and the registration gets the heartbeats. A name that does not exist is not probed.
 func (s *Services) startChecks(r api.ServiceRegistration, set func(string, check.Target, []api.ServiceCheck)) {
 	_, ip := catalog.SplitID(r.ID)
-	checks, hasParts := slices.Clone(r.Checks), len(s.Parts(r.ID)) > 0
+	h, _ := catalog.HostOf(r)
+	checks, skipsProbes := slices.Clone(r.Checks), len(s.Parts(r.ID)) > 0 || s.IsMissing(h)
 	for k, c := range checks {
-		if c.TTL > 0 && ip.IsValid() || c.TTL == 0 && hasParts {
+		if c.TTL > 0 && ip.IsValid() || c.TTL == 0 && skipsProbes {
 			checks[k] = api.ServiceCheck{}
 		}
 	}

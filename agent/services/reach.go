@@ -18,6 +18,9 @@ import (
 // dialLocal connects another agent's proxy to an instance that only this agent can reach.
 func (s *Services) dialLocal(ctx context.Context, instance string) (net.Conn, error) {
 	r, _, err := s.Registration(instance)
+	if h, _ := catalog.HostOf(r); s.IsMissing(h) { // the other agent has not heard of it yet
+		return nil, tunnel.ErrUnknown
+	}
 	i := s.place(r)
 	if parts := s.Parts(instance); len(parts) > 0 { // the first has the clients of the registration's id
 		instance = parts[0].ID

@@ -52,6 +52,7 @@ type lookup struct {
 	problem string        // why the instances may differ from what DNS has; empty: they do not
 
 	// Only the running lookup uses these.
+	name   string                   // the entry of the search list that last had addresses
 	seen   map[netip.Addr]time.Time // when each address was last in an answer
 	varied time.Time                // when the name last had different answers at once
 }
@@ -152,7 +153,7 @@ func (s *Services) endLookup(h catalog.Host, l *lookup, problem string) {
 	defer s.lookups.mu.Unlock()
 	if problem != "" && l.problem == "" && time.Since(l.warned) > warnEvery && s.lookups.ctx.Err() == nil {
 		l.warned = time.Now()
-		s.log.Warn("the instances of a host name do not follow DNS", "name", h.Name, "reason", problem)
+		s.log.Warn("the lookup of a host name has a problem", "name", h.Name, "reason", problem)
 	}
 	close(l.done)
 	l.done, l.problem = nil, problem
@@ -179,12 +180,19 @@ func (s *Services) resolve(ctx context.Context, h catalog.Host, l *lookup) (prob
 		return "the name has not been looked up yet"
 	}
 	before := s.Addresses(h)
-	found, err := s.lookUp(ctx, h, len(before) > 0 && before[0].Is6())
-	if err != nil {
+	found, err := s.search(ctx, h, l, len(before) > 0 && before[0].Is6())
+	switch {
+	case isAbsent(err): // another program may get the addresses
+		if !s.IsMissing(h) {
+			s.log.Info("a host name does not exist, so its instances get no requests", "name", h.Name)
+			s.SetMissing(h)
+		}
+		return "the name does not exist: " + err.Error()
+	case err != nil:
 		return "the lookup has failed: " + err.Error()
 	}
 	if slices.ContainsFunc(before, func(ip netip.Addr) bool { return !slices.Contains(found, ip) }) {
-		if more := otherAnswer(ctx, h.Name, found); more != nil {
+		if more := otherAnswer(ctx, l.name, found); more != nil {
 			found, l.varied = append(found, more...), time.Now()
 		}
 	}
@@ -234,18 +242,22 @@ func otherAnswer(ctx context.Context, name string, found []netip.Addr) []netip.A
 	return nil
 }
 
-// lookUp returns the IPv4 addresses of a host name. It returns those of IPv6 if there are none, or if only they accept
-// connections. The families are asked for separately, or one's failure would look like an answer without it.
+// lookUp returns the IPv4 addresses of one of the names from searchList. It returns those of IPv6 if there are none, or
+// if only they accept connections. The families are asked for separately, or one's failure would look like an answer
+// without it.
 func (s *Services) lookUp(ctx context.Context, h catalog.Host, uses6 bool) ([]netip.Addr, error) {
-	v4, err := lookUpFamily(ctx, "ip4", h.Name, resolveTime)
-	switch {
-	case isAbsent(err):
-		return lookUpFamily(ctx, "ip6", h.Name, resolveTime)
-	case err != nil:
-		return nil, err
+	began := time.Now()
+	v4, err4 := lookUpFamily(ctx, "ip4", h.Name, resolveTime)
+	if err4 != nil && !isAbsent(err4) {
+		return nil, err4
 	}
-	v6, err := lookUpFamily(ctx, "ip6", h.Name, briefTime)
+	// Some name servers never answer about IPv6, so it gets little more time than IPv4 has taken.
+	v6, err := lookUpFamily(ctx, "ip6", h.Name, briefTime+time.Since(began))
 	switch {
+	case err4 != nil && (err == nil || uses6):
+		return v6, err
+	case err4 != nil: // the addresses in use are gone, even if the lookup for IPv6 has failed
+		return nil, err4
 	case uses6 && err != nil && !isAbsent(err) && !s.accepts(ctx, v4, h.Port):
 		return nil, err
 	case err != nil, s.accepts(ctx, v4[:1], h.Port), s.accepts(ctx, v4[1:], h.Port):

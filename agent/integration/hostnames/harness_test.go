@@ -281,6 +281,24 @@ func (u users) stay(t *testing.T, when string, agents ...*agenttest.Local) {
 	}
 }
 
+// areRejected waits until an agent knows that the host name is missing. Then these clients and new ones must get 503.
+func (u users) areRejected(t *testing.T, agent *agenttest.Local) {
+	t.Helper()
+	await(t, "the missing name", func() bool {
+		i := agent.Frontend.Instances()
+		if len(i) != 1 || i[0].Health != "critical" || !strings.Contains(i[0].Reason, "does not exist") {
+			return false
+		}
+		got, _ := visit(agent, "")
+		return strings.HasPrefix(got, "503")
+	})
+	for cookie := range u {
+		if got, _ := visit(agent, cookie); !strings.HasPrefix(got, "503") {
+			t.Fatalf("a user gets %s through %s", got, agent.Name)
+		}
+	}
+}
+
 // ids returns those of the instances in an agent's catalog.
 func ids(agent *agenttest.Local) string {
 	var out []string

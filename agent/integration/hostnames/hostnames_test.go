@@ -87,13 +87,70 @@ func TestLookup_failureKeepsTheAddresses(t *testing.T) {
 	ips := a.scale(1, 2, 3)
 	agent := agenttest.Start(t, "m1", 1, nil, configured(t, a.registration()))
 	all := awaitSpread(t, agent, ips...)
-	for rcode, published := range map[int][]netip.Addr{dns.RcodeNameError: ips, dns.RcodeServerFailure: append(ips[:3:3], netip.IPv6Loopback())} {
+	for rcode, published := range map[int][]netip.Addr{dns.RcodeRefused: ips, dns.RcodeServerFailure: append(ips[:3:3], netip.IPv6Loopback())} {
 		a.publish(published...)
 		a.answerWith(rcode, agent)
 		all.stay(t, dns.RcodeToString[rcode], agent)
 		awaitSpread(t, agent, ips...)
 		a.answerWith(dns.RcodeSuccess, agent)
 	}
+}
+
+// The replicas keep listening, like other programs that have got their addresses.
+func TestLookup_missingNameLosesItsInstances(t *testing.T) {
+	for kind, numbers := range map[string][]int{"no such host": {1, 2}, "no records": {1}, "no checks": {1}} {
+		t.Run(kind, func(t *testing.T) {
+			a := newApp(t)
+			ips, r := a.scale(numbers...), a.registration()
+			if kind == "no checks" {
+				r.Checks = []api.ServiceCheck{}
+			}
+			own := agenttest.Start(t, "m1", 2, nil, configured(t, r))
+			other := agenttest.Start(t, "m2", 2, []*agenttest.Local{own})
+			awaitSpread(t, own, ips...)
+			all := awaitSpread(t, other, ips...)
+			if kind == "no records" {
+				a.publish()
+			} else {
+				apps.Delete(a.name + ".")
+			}
+			all.areRejected(t, own)
+			all.areRejected(t, other)
+			if s := own.Services.Services()[0]; s.Health != "critical" || len(s.Addresses) > 0 || !strings.Contains(s.Lookup, "does not exist") {
+				t.Errorf("the agent lists %+v", s)
+			}
+			apps.Store(a.name+".", a)
+			a.publish(ips...)
+			awaitSpread(t, own, ips...)
+			awaitSpread(t, other, ips...)
+			all.stay(t, "after the name has returned", own, other)
+		})
+	}
+}
+
+func TestRestart_withAMissingName(t *testing.T) {
+	a := newApp(t)
+	ips := a.scale(1, 2)
+	dir, network := t.TempDir(), (*config.Network)(nil)
+	same := func(cfg *config.Runtime) {
+		if network == nil {
+			network = &cfg.Network
+		}
+		cfg.Node.DataDir, cfg.Network = dir, *network
+	}
+	agent := agenttest.Start(t, "m1", 1, nil, same, configured(t, a.registration()))
+	all := awaitSpread(t, agent, ips...)
+	agent.Stop()
+	a.publish()
+
+	agent = agenttest.Start(t, "m1", 1, nil, same, configured(t, a.registration()))
+	began := time.Now()
+	if all.areRejected(t, agent); time.Since(began) > 12*time.Second {
+		t.Errorf("clients have waited for %s", time.Since(began))
+	}
+	a.publish(ips...)
+	awaitSpread(t, agent, ips...)
+	all.stay(t, "after the name has returned", agent)
 }
 
 // Such clients have the cookie of the plain id, like those of an earlier release.

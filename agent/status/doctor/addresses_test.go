@@ -22,3 +22,12 @@ func TestInstances_namesEachAddressOfAHostName(t *testing.T) {
 		t.Errorf("findings %q, want %q", got, want)
 	}
 }
+
+func TestInstances_failsForAMissingHostName(t *testing.T) {
+	t.Parallel()
+	var f findings
+	f.instances([]api.Service{{ID: "app", Address: "web", Lookup: "the name does not exist", Checks: []api.CheckStatus{{Status: "critical", Output: "no name"}}}})
+	if len(f) != 2 || f[0].Text != "app has no address of web: the name does not exist" || f[1].Text != "app is not healthy: no name" {
+		t.Errorf("findings %+v", f)
+	}
+}

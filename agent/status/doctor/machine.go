@@ -165,8 +165,11 @@ const startApplication = "start the application, or correct the port and the che
 func (f *findings) addresses(all []api.Service) (out []api.Service) {
 	for _, s := range all {
 		if s.Lookup != "" {
-			f.warn("instances", fmt.Sprintf("%s uses %d addresses of %s, and does not follow DNS: %s", s.ID, len(s.Addresses), s.Address, s.Lookup),
-				"check the name with `getent hosts "+s.Address+"` on this machine")
+			state := fmt.Sprintf("uses %d addresses of %s, and does not follow DNS", len(s.Addresses), s.Address)
+			if len(s.Addresses) == 0 {
+				state = "has no address of " + s.Address
+			}
+			f.warn("instances", s.ID+" "+state+": "+s.Lookup, "check the name with `getent hosts "+s.Address+"` on this machine")
 		}
 		for _, a := range s.Addresses {
 			if len(s.Addresses) == 1 {

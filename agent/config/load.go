@@ -204,6 +204,8 @@ func (l *loader) checkTogether(r Runtime) {
 	checkRouteFiles(l, r.Routes)
 	checkRestrictions(l, r.Routes)
 	checkSkippedLogins(l, r.Routes, &r.Proxy.Options)
+	checkTrusted(l, r.Routes, "proxy.trusted_proxies", r.Proxy.TrustedProxies)
+	checkTrusted(l, r.Routes, "proxy.proxy_protocol_from", r.Proxy.ProxyProtocolFrom)
 	checkRedirects(l, r.Routes, r.Proxy)
 	checkListeners(l, r)
 }

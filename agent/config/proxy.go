@@ -111,10 +111,7 @@ func (p *Proxy) check(l *loader) {
 	p.Headers.Check(l.fail, "proxy.headers")
 	checkPlaceholders(l, "proxy.headers.request", p.Headers.Request)
 	checkPlaceholders(l, "proxy.headers.response", p.Headers.Response)
-	p.CheckClientIPHeader(l.fail)
-	if p.ClientIPHeader != "" && len(p.TrustedProxies) == 0 && !l.isUnread("proxy.trusted_proxies") {
-		l.warn("proxy.client_ip_header", p.ClientIPHeader, "is read only from proxy.trusted_proxies, which is empty: add the addresses of the load balancer or CDN")
-	}
+	p.checkClientIPHeader(l)
 	checkAccessLog(l, p.AccessLog.Path)
 	l.readAuthorities("proxy.instance_ca_file", &p.InstanceCA)
 
@@ -133,6 +130,18 @@ func (p *Proxy) check(l *loader) {
 	}
 	if p.Closed {
 		p.HTTP, p.HTTPS = netip.AddrPort{}, netip.AddrPort{}
+	}
+}
+
+func (p *Proxy) checkClientIPHeader(l *loader) {
+	const at = "proxy.client_ip_header"
+	name := p.ClientIPHeader
+	p.CheckClientIPHeader(l.fail)
+	if name != "" && len(p.TrustedProxies) == 0 && !l.isUnread("proxy.trusted_proxies") {
+		l.warn(at, name, "is read only from proxy.trusted_proxies, which is empty: add the addresses of the load balancer or CDN")
+	}
+	if strings.Contains(name, "_") {
+		l.warn(at, name, "is read only in this spelling: if the load balancer sends "+route.WithHyphens(name)+", write that, or visitors can claim any address")
 	}
 }
 

@@ -1,10 +1,8 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -49,7 +47,7 @@ func (l *loader) normalizeRoute(r *route.Route, here map[string]bool) {
 		}
 	}
 	for _, allowed := range r.Allow {
-		if slices.ContainsFunc(r.Deny, func(d netip.Prefix) bool { return d.Bits() <= allowed.Bits() && d.Contains(allowed.Addr()) }) {
+		if coverAll(r.Deny, allowed) {
 			l.warn(at+"allow", allowed, "has no effect, because deny comes first; allow alone already rejects all others")
 		}
 	}
@@ -170,24 +168,6 @@ func checkRouteFiles(l *loader, routes []route.Route) {
 				l.warn("route."+r.Name+".error_page", page, reason(err))
 			}
 		}
-	}
-}
-
-// checkSkippedLogins warns of a skip_from that may let everybody in.
-func checkSkippedLogins(l *loader, routes []route.Route, proxy *route.Options) {
-	trusted, header := proxy.TrustedProxies, cmp.Or(proxy.ClientIPHeader, "X-Forwarded-For")
-	check := func(name string, networks []netip.Prefix) {
-		for _, n := range networks {
-			if n.Bits() == 0 {
-				l.warn(name, n, "covers every address, so nobody needs a login")
-			} else if i := slices.IndexFunc(trusted, n.Overlaps); i >= 0 {
-				l.warn(name, n, fmt.Sprintf("overlaps %s of proxy.trusted_proxies: what a proxy there forwards without %s needs no login", trusted[i], header))
-			}
-		}
-	}
-	for _, r := range routes {
-		check("route."+r.Name+".basic_auth.skip_from", r.BasicAuth.SkipFrom)
-		check("route."+r.Name+".forward_auth.skip_from", r.ForwardAuth.SkipFrom)
 	}
 }
 

@@ -3,6 +3,7 @@ package route
 import (
 	"errors"
 	"fmt"
+	"net/textproto"
 	"net/url"
 	"reflect"
 	"slices"
@@ -156,7 +157,8 @@ func (s *Sticky) check(report option.Report, at string) {
 	s.checkPrefix(report, at+".cookie")
 }
 
-// CheckClientIPHeader rejects headers that cannot hold a list of addresses.
+// CheckClientIPHeader rejects headers that cannot hold a list of addresses, and names that no load balancer sends.
+// With those, every visitor would count as the load balancer.
 func (o *Options) CheckClientIPHeader(report option.Report) {
 	const at = "proxy.client_ip_header"
 	others := []string{"authorization", "cookie", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix", "x-forwarded-proto"}
@@ -166,7 +168,19 @@ func (o *Options) CheckClientIPHeader(report option.Report) {
 		report(at, o.ClientIPHeader, `must be the name of one header, as in "X-Forwarded-For", "X-Real-IP" or "CF-Connecting-IP"`)
 	case slices.Contains(slices.Concat(reserved, fixedHeaders, others), name):
 		report(at, o.ClientIPHeader, `must be a header that holds only addresses, such as "X-Forwarded-For", "X-Real-IP" or "CF-Connecting-IP"`)
+	case strings.HasPrefix(name, "$http_"), strings.HasPrefix(name, "http_"):
+		_, header, _ := strings.Cut(name, "_")
+		report(at, o.ClientIPHeader, fmt.Sprintf("is a variable of nginx or CGI, not the name of a header: write %q", WithHyphens(header)))
+	case strings.HasPrefix(name, "$"), name == "remote_addr":
+		report(at, o.ClientIPHeader, `is a variable of nginx or CGI: name the header that the load balancer sets, as in "X-Forwarded-For"`)
+	case name == "proxy_protocol": // a value of nginx's real_ip_header
+		report(at, o.ClientIPHeader, "is not a header: set proxy.proxy_protocol and proxy_protocol_from instead")
 	}
+}
+
+// WithHyphens returns the usual spelling of a header's name, such as X-Real-IP for x_real_ip.
+func WithHyphens(name string) string {
+	return strings.Replace(textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-")), "-Ip", "-IP", 1)
 }
 
 // checkHeader refuses headers that have another meaning.

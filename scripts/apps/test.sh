@@ -8,8 +8,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 retry="$PWD/scripts/retry.sh"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/rondel/apps"
-all=(django dokuwiki express flask forward-auth gitea laravel laravel-current mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin
-	python-redis-lock redisson roundcube socket.io socket.io-limit socket.io-polling streamlit vite wagtail wordpress wordpress-network)
+all=(django django-login dokuwiki express flask forward-auth gitea laravel laravel-current mediawiki mediawiki-fpm move oauth2-proxy phpmyadmin
+	python-redis-lock redisson roundcube socket.io socket.io-limit socket.io-polling streamlit symfony-login vite wagtail wordpress wordpress-network)
 
 fail() {
 	echo "$*" >&2
@@ -83,7 +83,7 @@ for application; do
 	django | dokuwiki | mediawiki-fpm | phpmyadmin | roundcube | streamlit | vite | wordpress | wordpress-network) cached browser npm playwright-core@1.66.1 ;;
 	esac
 	case "$application" in
-	django) cached django pypi Django==5.2.20 gunicorn==23.0.0 redis==8.2.1 ;;
+	django | django-login) cached django pypi Django==5.2.20 gunicorn==23.0.0 redis==8.2.1 ;;
 	dokuwiki) system php-{fpm,gd,redis} dokuwiki ;; # these three have absolute paths built in
 	phpmyadmin) system php-{fpm,redis} dbconfig-no-thanks phpmyadmin ;;
 	roundcube) system php-{fpm,redis} dbconfig-no-thanks roundcube-{core,sqlite3} ;;
@@ -113,6 +113,7 @@ for application; do
 	python-redis-lock) cached python-redis-lock pypi python-redis-lock==4.0.1 Flask==3.1.3 Flask-Session==0.8.0 redis==8.2.1 ;;
 	redisson) cached redisson maven org.redisson:redisson:4.8.0 ;;
 	streamlit) cached streamlit pypi streamlit==1.69.0 ;;
+	symfony-login) system php-fpm php-symfony-{http-kernel,routing} ;;
 	vite) cached vite npm vite@8.4.6 vue@3.5.48 vue-router@4.5.1 ;;
 	wagtail) cached wagtail pypi wagtail==8.1.1 Django==5.2.20 redis==8.2.1 ;;
 	wordpress-cache)

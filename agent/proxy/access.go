@@ -7,6 +7,7 @@ import (
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/affinity"
 	"github.com/rondel-project/rondel/agent/proxy/balance"
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/files"
 	"github.com/rondel-project/rondel/agent/proxy/gate"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
@@ -80,20 +81,22 @@ func (x *exchange) authorizeAt(m member.ID) error {
 	return silence
 }
 
-// PermittedScripts implements forward.Policy.
-func (x *exchange) PermittedScripts() ([]string, route.Hide) {
-	switch {
-	case !x.site.HasRules():
-		return nil, nil
-	case len(x.scripts) == 0:
-		return []string{"/"}, x.resolver.Route.Hide // it is no script, and an empty list would permit all
+// PermitScripts implements forward.Policy.
+func (x *exchange) PermitScripts(c *fastcgi.Call) {
+	if !x.site.HasRules() {
+		return
 	}
-	return x.scripts, x.resolver.Route.Hide
+	if c.Decided, c.AsksAboutFiles = x.scripts, x.gate.HidesFiles(); len(c.Decided) == 0 {
+		c.Decided = []string{"/"} // it is no script, and an empty list would permit all
+	}
+	if len(c.Links) > 0 {
+		c.Guarded = x.site.Guarded()
+	}
 }
 
 // AuthorizeScripts implements forward.Policy.
 func (x *exchange) AuthorizeScripts(paths []string) (passed, keep bool) {
-	const most = 24 // links may keep changing
+	const most = 48 // links may keep changing
 	x.allowWaiting()
 	t := x.resolver.Reported(&x.target, paths)
 	permit, err := x.gate.Authorize(&t)
@@ -110,9 +113,10 @@ func (x *exchange) AuthorizeScripts(paths []string) (passed, keep bool) {
 // asker is an exchange as resolve.Client.
 type asker exchange
 
-func (a *asker) Address() []byte       { return a.Origin.Client }
-func (a *asker) Passed() []files.Login { return a.gate.Passed() }
-func (a *asker) Members() []member.ID  { return a.snap.others }
+func (a *asker) Address() []byte          { return a.Origin.Client }
+func (a *asker) Passed() []files.Login    { return a.gate.Passed() }
+func (a *asker) MayHide(name string) bool { return a.gate.MayHide(name) }
+func (a *asker) Members() []member.ID     { return a.snap.others }
 
 func (a *asker) HasInstanceAt(m member.ID) bool {
 	return slices.ContainsFunc(a.snap.instances[a.rt.Service], func(i *balance.Instance) bool { return i.Member == m })

@@ -46,7 +46,7 @@ type request struct {
 	resolver resolve.Request
 	target   resolve.Target
 	permit   gate.Permit
-	scripts  []string         // that the request may run: see PermittedScripts
+	scripts  []string         // that the request may run: see PermitScripts
 	inquiry  *resolve.Inquiry // nil unless a rule covers a file that an instance may have
 	withheld error            // why the chosen instance does not get the request: see authorizeAt
 
@@ -90,7 +90,7 @@ func (x *exchange) findRoute() verdict {
 	x.enter(x.snap.routes[m.Index])
 	x.gate.Begin(gate.Request{
 		Site: &x.site, Route: m, Query: x.Request.Query, Client: x.Origin.Client, IsPreflight: header.IsPreflight(x.Request),
-		MayRunAnyScript: x.pool.service.Exists && x.pool.service.MayServeFiles, Checks: (*checks)(x),
+		Service: x.pool.service, Checks: (*checks)(x),
 	})
 	x.resolver = resolve.Request{
 		Resolver: x.p.files, HTTP: x.Request, Site: &x.site, Route: m, Service: x.pool.service, Scripts: x.snap.scripts,

@@ -102,9 +102,16 @@ func (h *heldFile) passes(p files.Place) bool {
 				break
 			}
 		}
+		target := resolve.Target{Outcome: resolve.SendFile, Places: []resolve.Place{resolve.NewPlace(&site, h.route, p, name)}}
+		if h.query.Locate { // an application that speaks HTTP may serve it
+			target.Outcome = resolve.Forward
+		}
 		var g gate.Gate
-		g.Begin(gate.Request{Site: &site, Route: route.Match{Entry: own, Sent: path}, Client: []byte(h.query.Client), Checks: h})
-		_, err := g.Authorize(&resolve.Target{Places: []resolve.Place{resolve.NewPlace(&site, h.route, p, name)}})
+		g.Begin(gate.Request{
+			Site: &site, Route: route.Match{Entry: own, Sent: path}, Client: []byte(h.query.Client), Checks: h,
+			Service: resolve.Service{Exists: h.query.Locate, MayServeFiles: true},
+		})
+		_, err := g.Authorize(&target)
 		return err != nil
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
+	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -26,16 +28,19 @@ type Call struct {
 	Params  map[string]string // further variables, which replace others of their names
 	Prefix  string            // what the route has stripped from the path
 
-	Index      []string   // see route.Files
-	Links      []string   // see route.Files
-	Hide       route.Hide // see route.Files
-	NoCatchAll bool       // a request that names no script gets 404
-	URI        []byte     // the client's own target if the route has rewritten it
-	User       string     // that the proxy has authenticated
+	Index      []string // see route.Files
+	Links      []string // see route.Files
+	NoCatchAll bool     // a request that names no script gets 404
+	URI        []byte   // the client's own target if the route has rewritten it
+	User       string   // that the proxy has authenticated
 
 	// Decided are the scripts that this request may run, each with its PATH_INFO, or none if it may run all. Any other
 	// script but the first does not run: see UndecidedHeader.
 	Decided []string
+	// Guarded is route.Site.Guarded. A script outside the root is also known by the links among these.
+	Guarded []string
+	// AsksAboutFiles says that Decided also has to have the names of the script's file, each after FileMark.
+	AsksAboutFiles bool
 
 	// Candidate is nil unless files.try has chosen the script. Then it says where clients find that.
 	Candidate *route.Mapping
@@ -65,13 +70,37 @@ func (c *Call) Append(dst []byte) []byte {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, name), value)
 	}
 	dst = appendTexts(append(dst, 0), []string{""}) // protocol 6 expects a zero, and a list with an empty text
-	dst = appendTexts(appendTexts(dst, c.Links), c.Hide)
+	dst = c.appendGuarded(appendTexts(dst, c.Links))
 	dst = codec.AppendBytes(codec.AppendBytes(codec.AppendBool(dst, c.NoCatchAll), c.URI), c.User)
 	if dst = appendTexts(dst, c.Decided); c.Candidate != nil {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, c.Candidate.Path), c.Candidate.Dir)
 	}
 	binary.BigEndian.PutUint32(dst[begin-4:], uint32(len(dst)-begin))
 	return dst
+}
+
+// guardedMark begins each name of Guarded, and stands alone for AsksAboutFiles. Protocol 6 has the patterns of hide in this
+// list, and one that begins so matches nothing.
+const guardedMark = "."
+
+func (c *Call) appendGuarded(dst []byte) []byte {
+	var list []string
+	if c.AsksAboutFiles {
+		list = append(list, guardedMark)
+	}
+	for _, name := range c.Guarded {
+		list = append(list, guardedMark+name)
+	}
+	return appendTexts(dst, list)
+}
+
+func (c *Call) setGuarded(list []string) {
+	c.Guarded, c.AsksAboutFiles = list[:0], slices.Contains(list, guardedMark)
+	for _, item := range list {
+		if strings.HasPrefix(item, guardedMark+"/") {
+			c.Guarded = append(c.Guarded, item[len(guardedMark):])
+		}
+	}
 }
 
 func appendTexts(dst []byte, list []string) []byte {
@@ -123,7 +152,8 @@ func (c *Call) decode(fields []byte) error {
 	for range r.Count(1) {
 		r.Bytes(0)
 	}
-	c.Links, c.Hide = texts(c.Links[:0]), texts(c.Hide[:0])
+	c.Links = texts(c.Links[:0])
+	c.setGuarded(texts(c.Guarded[:0]))
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
 	c.Decided = texts(c.Decided[:0])
 	if c.Candidate = nil; r.Len() > 0 {

@@ -93,15 +93,15 @@ func (s *script) isPrivate(all *private.Files, params map[string]string) bool {
 	return found
 }
 
-// checkLinks rejects a script that is hidden, or is a link, or below one, to a file that the client may not run.
+// FileMark comes before the name of a script's file in Call.Decided and in UndecidedHeader. No path of a call begins with two slashes.
+const FileMark = "/"
+
+// checkLinks finds the script's paths, and rejects one that is a link, or below one, to a file that never runs.
 // The first script is the site itself, wherever it is. Another that the operator has named exactly may
 // be outside the root, as in Debian's packages.
 func (s *script) checkLinks(c *Call) error {
 	if _, fixed := c.Params["SCRIPT_FILENAME"]; fixed || s.name == c.Scripts[0] {
 		return nil
-	}
-	if len(c.Decided) > 0 {
-		s.paths = []string{s.name + s.pathInfo}
 	}
 	root := strings.TrimSuffix(s.root, "/")
 	file := s.resolve(root + s.name)
@@ -110,21 +110,26 @@ func (s *script) checkLinks(c *Call) error {
 	for i := 0; !reachable && i < len(c.Links); i++ {
 		name, reachable = strings.CutPrefix(file, strings.TrimSuffix(s.resolve(c.Links[i]), "/")+"/")
 	}
-	exact := slices.Contains(c.Scripts, s.name)
-	switch name = "/" + name; {
-	case !exact && (c.Hide.Covers(s.name) || c.Hide.Covers(name)):
-		return errNoScript
-	case inside && name == s.name:
-		return nil
-	case !exact && (!reachable || strings.Contains(name, "/.")):
+	name = "/" + name
+	isLink, exact := !inside || name != s.name, slices.Contains(c.Scripts, s.name)
+	switch {
+	case isLink && !exact && (!reachable || strings.Contains(name, "/.")):
 		return errLink
-	case !inside && (!reachable || len(c.Hide)+len(c.Decided) == 0):
+	case len(c.Decided) == 0:
+		return nil
+	}
+	if s.paths = []string{s.name + s.pathInfo}; c.AsksAboutFiles && !exact {
+		s.paths = append(s.paths, FileMark+s.name, FileMark+name)
+	}
+	switch {
+	case !isLink, !reachable:
 		return nil
 	case !inside && s.settlesFor(false):
 		return nil // a goroutine looks again
 	case !inside:
-		if name = files.LastInside(root, s.name); !exact && c.Hide.Covers(name) {
-			return errNoScript
+		name = files.LastInside(root, s.name)
+		for _, other := range files.OtherNames(root, file, c.Guarded) {
+			s.paths = append(s.paths, other+s.pathInfo)
 		}
 	}
 	s.paths = append(s.paths, name+s.pathInfo)
@@ -136,12 +141,9 @@ func (s *script) checkLinks(c *Call) error {
 
 // checkDecided rejects a script that has paths about which the proxy has not decided.
 func (s *script) checkDecided(c *Call) error {
-	if len(c.Decided) == 0 {
-		return nil
-	}
 	var undecided []string
-	for _, p := range s.paths {
-		if !slices.Contains(c.Decided, p) {
+	for i, p := range s.paths {
+		if !slices.Contains(c.Decided, p) && !slices.Contains(s.paths[:i], p) {
 			undecided = append(undecided, route.EscapePath([]byte(p)))
 		}
 	}

@@ -41,7 +41,7 @@ func appendCall(dst []byte, x *Exchange) []byte {
 	}
 	if len(call.Scripts) > 1 { // no rule applies to the first
 		call.Links = r.Files.Links
-		call.Decided, call.Hide = x.policy.PermittedScripts()
+		x.policy.PermitScripts(&call)
 		x.tentative = len(call.Decided) > 0
 	}
 	return call.Append(dst)

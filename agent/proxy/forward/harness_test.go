@@ -12,6 +12,7 @@ import (
 	"github.com/rondel-project/rondel/agent/internal/contain/containtest"
 	"github.com/rondel-project/rondel/agent/protocol/http1"
 	"github.com/rondel-project/rondel/agent/protocol/http2"
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -37,22 +38,22 @@ func (f *fixed) Begin() *route.Config {
 	f.Route, f.Observer, f.Cookies, f.SessionID = &f.cfg.Routes[0], silence{}, []string{"RONDEL"}, "ours"
 	return f.cfg
 }
-func (f *fixed) Serve() bool                              { return f.Forward() }
-func (f *fixed) Prepare() bool                            { return true }
-func (f *fixed) Choose(again Instance, _ bool) Instance   { return again }
-func (f *fixed) Refresh()                                 { f.refreshed++ }
-func (f *fixed) Connected()                               {}
-func (f *fixed) PermittedScripts() ([]string, route.Hide) { return nil, nil }
-func (f *fixed) AuthorizeScripts([]string) (bool, bool)   { return false, false }
-func (f *fixed) Unreachable(Instance, error)              {}
-func (f *fixed) AnswerNoInstance() bool                   { return false }
-func (f *fixed) AnswerAccel(Accel) bool                   { return false }
-func (f *fixed) AddErrorPage(*header.Answer)              {}
-func (f *fixed) Binds() bool                              { return false }
-func (f *fixed) AwaitBinding()                            {}
-func (f *fixed) RecordResponse()                          {}
-func (f *fixed) RecordFailure(string)                     { f.failures++ }
-func (f *fixed) Describe(*accesslog.Entry)                {}
+func (f *fixed) Serve() bool                            { return f.Forward() }
+func (f *fixed) Prepare() bool                          { return true }
+func (f *fixed) Choose(again Instance, _ bool) Instance { return again }
+func (f *fixed) Refresh()                               { f.refreshed++ }
+func (f *fixed) Connected()                             {}
+func (f *fixed) PermitScripts(*fastcgi.Call)            {}
+func (f *fixed) AuthorizeScripts([]string) (bool, bool) { return false, false }
+func (f *fixed) Unreachable(Instance, error)            {}
+func (f *fixed) AnswerNoInstance() bool                 { return false }
+func (f *fixed) AnswerAccel(Accel) bool                 { return false }
+func (f *fixed) AddErrorPage(*header.Answer)            {}
+func (f *fixed) Binds() bool                            { return false }
+func (f *fixed) AwaitBinding()                          {}
+func (f *fixed) RecordResponse()                        {}
+func (f *fixed) RecordFailure(string)                   { f.failures++ }
+func (f *fixed) Describe(*accesslog.Entry)              {}
 func (f *fixed) AppendBinding(dst, _ []byte) []byte {
 	return append(dst, "Set-Cookie: RONDEL=ours.12345678901\r\n"...)
 }

@@ -3,6 +3,7 @@ package forward
 import (
 	"time"
 
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/header"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 	"github.com/rondel-project/rondel/agent/proxy/upstream"
@@ -32,8 +33,8 @@ type Policy interface {
 	Refresh()
 	// Connected is called before each try, when there is a connection to Exchange.Instance.
 	Connected()
-	// PermittedScripts returns fastcgi.Call.Decided and fastcgi.Call.Hide for the request.
-	PermittedScripts() ([]string, route.Hide)
+	// PermitScripts sets the fields of a call that say which scripts the request may run.
+	PermitScripts(*fastcgi.Call)
 	// AuthorizeScripts is called if the request turns out to run other scripts, whose paths are percent-encoded. Unless
 	// the client may run them, it answers the request. It may wait.
 	AuthorizeScripts(paths []string) (passed, keep bool)

@@ -9,6 +9,7 @@
 // which nothing is delivered. The gate remembers what has passed, so a rate limit counts once and a password is hashed once.
 //
 // names.go lists the names. exceptions.go says which routes' rules hold for a name, and has every exemption.
+// hide.go is the only code that applies hide.
 //
 // It does not know which option has led to a target, and it neither reads files nor answers requests.
 package gate

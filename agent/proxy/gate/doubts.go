@@ -2,7 +2,6 @@ package gate
 
 import (
 	"errors"
-	"path"
 
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -13,6 +12,7 @@ import (
 func (g *Gate) Doubts(t *resolve.Target) (doubts []resolve.Place, err error) {
 	for _, p := range t.Missing {
 		if p.IsFixed = isLikelyAPage(p); p.MayBeLink && len(p.Route.Hide) > 0 || g.covers(p, t.Query) && !g.coversAnyIndex(p, t.Query) {
+			p.Top = topOf(p)
 			doubts = append(doubts, p)
 		}
 	}
@@ -29,17 +29,6 @@ func (g *Gate) covers(p resolve.Place, query []byte) bool {
 	err := g.decide(&resolve.Target{Query: query, Places: []resolve.Place{p}})
 	g.Checks, g.passed, g.logins, g.hasLogin = checks, passed, logins, hasLogin
 	return err != nil
-}
-
-// coversAnyIndex reports whether an unlikely index is covered as that of every directory is, say by "[.]php$". Such a
-// rule must not make each page cost a call to another member.
-func (g *Gate) coversAnyIndex(p resolve.Place, query []byte) bool {
-	if !p.IsUnlikely {
-		return false
-	}
-	p.Name = "/-/" + path.Base(p.Name)
-	p.Real, p.Sought = p.Name, p.Name
-	return g.covers(p, query)
 }
 
 // noMore is Checks that no request passes.

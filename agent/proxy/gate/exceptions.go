@@ -2,15 +2,18 @@ package gate
 
 import (
 	"net/http"
+	"net/netip"
 	"path"
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/proxy/files"
+	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
 
 // This file has every case in which a route matches a name, and a rule of that route does not hold. The manual's page on
-// access rules lists the same cases. The front controller is no name for a request that does not spell it out.
+// access rules lists the same cases.
 
 // rules says which rules of a route hold for a name.
 type rules uint8
@@ -27,7 +30,8 @@ const (
 )
 
 // rulesOf returns what holds of a route for a client that asks for a name directly. chosen would get that request.
-// These are the exceptions that an operator writes. The third one, a longer path, ends the list of route.Site.Matching.
+// These are the exceptions that an operator writes. The third one, a longer path, ends the list of route.Site.MatchingFor.
+// That chooses only a route which delivers what the request gets, so no other is an exception.
 func rulesOf(h, chosen route.Hit, isBehind bool) rules {
 	switch {
 	case h == chosen:
@@ -99,6 +103,18 @@ func (g *Gate) within(n name, path []byte, file int) name {
 	return n.at(path)
 }
 
+// isOfAnotherSite reports whether a path that strip_prefix or a rewrite has made is only used inside the request's
+// application. The rules for that path are then about another one.
+func (g *Gate) isOfAnotherSite(n name) bool { return n.mayBeUnlisted && !g.publishes(n.path, n.query) }
+
+func (g *Gate) publishes(path, query []byte) bool {
+	return g.Site.Publishes(g.Route.Entry, g.Service.MayServeFiles, path, query)
+}
+
+// isFrontController reports whether a script serves open and protected pages alike. It is no name for a request that does
+// not spell it out, and no script follows it in a path.
+func isFrontController(script, front string) bool { return script == front }
+
 // escapesHide reports whether a place is a script that hide does not stop. The operator wants one that its route names
 // exactly to run, even below a hidden directory. And hide is only for files that exist.
 func escapesHide(p resolve.Place) bool {
@@ -109,6 +125,41 @@ func escapesHide(p resolve.Place) bool {
 // server of forward_auth can be asked again.
 func isLikelyAPage(p resolve.Place) bool {
 	return path.Ext(p.Name) == "" || p.PathInfo != "" || slices.Contains(p.Route.Files.IndexesOfApplication(), path.Base(p.Name))
+}
+
+// coversAnyIndex reports whether an unlikely index is covered as that of every directory is, say by "[.]php$". Such a
+// rule must not make each page cost a call to another member.
+func (g *Gate) coversAnyIndex(p resolve.Place, query []byte) bool {
+	if !p.IsUnlikely {
+		return false
+	}
+	p.Name = "/-/" + path.Base(p.Name)
+	p.Real, p.Sought = p.Name, p.Name
+	return g.covers(p, query)
+}
+
+// skips reports whether the request needs no login because of skip_from or skip_preflight.
+func (g *Gate) skips(networks []netip.Prefix, preflights bool) bool {
+	if len(networks) > 0 {
+		if addr, err := netip.ParseAddr(string(g.Client)); err == nil && listener.Within(addr, networks) {
+			return true
+		}
+	}
+	return preflights && g.IsPreflight
+}
+
+// skipsForHolder reports whether the request needs no login that another agent demands, which cannot know that it is a preflight.
+// path is "" for basic_auth.
+func (g *Gate) skipsForHolder(e *route.Entry, path string) bool {
+	if path == "" {
+		return g.skips(nil, e.BasicAuth.SkipPreflight)
+	}
+	return g.skips(nil, e.ForwardAuth.SkipPreflight)
+}
+
+// wasAskedForPage reports whether a route's server of forward_auth has allowed a path for which another agent sends this file.
+func (g *Gate) wasAskedForPage(e *route.Entry, file string) bool {
+	return slices.ContainsFunc(g.logins, func(l login) bool { return l.route.Index == e.Index && files.IsSentAs(l.path, file) })
 }
 
 // ForAccel returns the permit for a file that the application has named in its response. The application has checked the

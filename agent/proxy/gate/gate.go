@@ -18,9 +18,8 @@ type Request struct {
 	Client []byte
 	// IsPreflight says that the request is a preflight of CORS.
 	IsPreflight bool
-	// MayRunAnyScript says that the application speaks HTTP, so the route's scripts do not limit what it runs.
-	MayRunAnyScript bool
-	Checks          Checks
+	Service     resolve.Service
+	Checks      Checks
 }
 
 // Checks apply the rules that have state. An error ends the request, and the gate returns it as it is.
@@ -65,6 +64,10 @@ type Gate struct {
 	admitted []*route.Entry // those of them that hold for the request's own names
 	counted  []int          // routes whose rate limit has counted the request, by their Index
 	logins   []login        // that the request has passed
+
+	destination route.Destination // of the current run
+	hasDetour   bool              // another route would get one of the request's own names
+	isUnlisted  bool              // the request's rewrite leads to a path at which no route publishes its files or its service
 
 	file, alias []byte // memory for names
 
@@ -152,6 +155,10 @@ func (g *Gate) collect(t *resolve.Target) {
 	if g.path == nil {
 		g.path = route.CleanPath(g.Route.Sent)
 	}
+	if t != nil {
+		isFile := t.Outcome != resolve.Forward || !g.Service.Exists
+		g.destination = route.Destination{Route: g.Route.Entry, IsFile: isFile, IsHTTP: g.Service.MayServeFiles}
+	}
 	g.eachName(t)
 	if i := g.indexOf(g.Route.Entry); i >= 0 {
 		own := g.demands[i]
@@ -161,11 +168,11 @@ func (g *Gate) collect(t *resolve.Target) {
 
 // addName adds the demands for one name.
 func (g *Gate) addName(n name) {
-	if g.Site.Excess() != route.NoExcess {
+	if g.Site.Excess() != route.NoExcess || g.isOfAnotherSite(n) {
 		return
 	}
-	hits := g.Site.Matching(n.path, n.query)
-	chosen := route.Chosen(hits)
+	hits, chosen := g.Site.MatchingFor(g.destination, n.path, n.query)
+	g.hasDetour = g.hasDetour || g.destination.Route == nil && chosen.Entry != nil && chosen.Index != g.Route.Index
 	isBehind := false
 	for _, h := range hits {
 		if rules := rulesOf(h, chosen, isBehind); rules != none && h.HasRules() {
@@ -214,20 +221,6 @@ func (g *Gate) holdsForRequest(e *route.Entry) bool {
 
 func (g *Gate) hasPassedRoute(e *route.Entry) bool {
 	return slices.ContainsFunc(g.passed, func(o *route.Entry) bool { return o.Index == e.Index })
-}
-
-// isHidden reports whether the request's route hides a place, or another one with that root whose rules hold.
-func (g *Gate) isHidden(p resolve.Place) bool {
-	if escapesHide(p) {
-		return false
-	}
-	hides := func(e *route.Entry, byName bool) bool {
-		return e.Root == p.Route.Root && (byName && g.Site.Hides(e.Hide, p.Name) || p.Real != p.Name && g.Site.Hides(e.Hide, p.Real) || g.Site.Hides(e.Hide, p.Linked))
-	}
-	isOwn := func(e *route.Entry) bool { return e.Index == g.Route.Index }
-	return hides(g.Route.Entry, true) ||
-		slices.ContainsFunc(g.admitted, func(e *route.Entry) bool { return !isOwn(e) && hides(e, true) }) ||
-		slices.ContainsFunc(g.demands, func(d demand) bool { return !isOwn(d.Entry) && hides(d.Entry, d.isForName) })
 }
 
 func (g *Gate) checkAddress(d *demand) error {

@@ -39,7 +39,7 @@ func (r *recorder) Ask(_ *route.Entry, path string, query []byte) error {
 func begin(g *Gate, site *route.Site, table *route.Table, q *http1.Request, checks Checks) {
 	*site = table.For(q, false)
 	site.AllowWaiting()
-	g.Begin(Request{Site: site, Route: site.Find(q.Path), Query: q.Query, MayRunAnyScript: true, Checks: checks})
+	g.Begin(Request{Site: site, Route: site.Find(q.Path), Query: q.Query, Service: resolve.Service{Exists: true, MayServeFiles: true}, Checks: checks})
 }
 
 func withRoot(r *route.Route) { r.Files.Root = "/srv" }

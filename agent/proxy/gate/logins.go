@@ -1,12 +1,10 @@
 package gate
 
 import (
-	"net/netip"
 	"net/url"
 	"slices"
 
 	"github.com/rondel-project/rondel/agent/proxy/files"
-	"github.com/rondel-project/rondel/agent/proxy/listener"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
 	"github.com/rondel-project/rondel/agent/proxy/route"
 )
@@ -28,15 +26,6 @@ func (g *Gate) needsPassword(e *route.Entry) bool {
 
 func (g *Gate) needsServer(e *route.Entry) bool {
 	return e.ForwardAuth.URL != "" && !g.skips(e.ForwardAuth.SkipFrom, e.ForwardAuth.SkipPreflight)
-}
-
-func (g *Gate) skips(networks []netip.Prefix, preflights bool) bool {
-	if len(networks) > 0 {
-		if addr, err := netip.ParseAddr(string(g.Client)); err == nil && listener.Within(addr, networks) {
-			return true
-		}
-	}
-	return preflights && g.IsPreflight
 }
 
 func (g *Gate) logIn(d *demand) error {
@@ -100,13 +89,13 @@ func (g *Gate) passRulesOfHolders(t *resolve.Target) error {
 		if err != nil || e == nil || path == "" && e.BasicAuth.File == "" || path != "" && e.ForwardAuth.URL == "" {
 			return &Refusal{Reason: Hidden}
 		}
-		if g.IsPreflight && (path == "" && e.BasicAuth.SkipPreflight || path != "" && e.ForwardAuth.SkipPreflight) { // a query does not say that
+		if g.skipsForHolder(e, path) {
 			continue
 		}
 		l := login{route: e, path: path}
 		if path != "" {
 			l.query, l.hasQuery = string(t.Query), t.Query != nil
-			l.isWaived = slices.ContainsFunc(g.logins, func(o login) bool { return o.route.Index == e.Index && files.IsSentAs(o.path, path) })
+			l.isWaived = g.wasAskedForPage(e, path)
 		}
 		if err := g.count(&demand{Entry: e}); err != nil {
 			return err

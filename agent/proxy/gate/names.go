@@ -19,6 +19,8 @@ type name struct {
 	// chosenBy says who has chosen the name. A server of forward_auth expects only those of the client.
 	chosenBy     chooser
 	isLinkTarget bool
+	// mayBeUnlisted says that it comes from a path at which no route publishes the request's files or service.
+	mayBeUnlisted bool
 }
 
 // kind is how a name is related to the request.
@@ -44,18 +46,24 @@ const (
 
 // eachName adds the names of a target, or with a nil one those of the request.
 func (g *Gate) eachName(t *resolve.Target) {
-	if t == nil {
+	if t == nil || g.hasDetour { // only the destination shows which exceptions free the request's own names
 		g.requestNames(name{query: g.Query, kind: asked}, spelling)
+	}
+	if t == nil {
 		return
 	}
-	if t.IsPublic {
+	if t.IsMapped {
+		g.isUnlisted = !g.Route.StripPrefix && !g.publishes(route.CleanPath(t.Path), t.Query)
 		n := name{query: t.Query, kind: other}
 		if t.Rewritten == nil {
 			n.kind = mapped
 		} else if t.IsFixed {
 			n.chosenBy = ownRoute
 		}
-		eachReading(t.Path, func(read []byte) { g.pathNames(n.at(read), g.Route.FastCGI.Scripts[0], "") })
+		eachReading(t.Path, func(read []byte) {
+			n.mayBeUnlisted = !g.publishes(read, t.Query)
+			g.pathNames(n.at(read), g.Route.FastCGI.Scripts[0], "")
+		})
 	}
 	if (t.IsFixed || t.IsFrontController) && !bytes.Equal(t.Query, g.Query) { // then the query alone says which page it is
 		g.requestNames(name{query: t.Query, kind: alias}, alias)
@@ -161,9 +169,9 @@ func (g *Gate) scriptNames(n name, front, mount string) {
 			break
 		}
 		switch end += at + len(extension) - 1; {
-		case string(path[:end]) == front:
-			return // the rest is one of its pages
-		case g.MayRunAnyScript:
+		case isFrontController(string(path[:end]), front):
+			return
+		case g.Service.Exists && g.Service.MayServeFiles: // the route's scripts do not limit what an HTTP application runs
 			g.addName(g.within(n, path[:end], end))
 		case g.isNamedByARule(path[:end]):
 			g.addName(n.guess(path[:end]))
@@ -182,7 +190,7 @@ func (g *Gate) scriptNames(n name, front, mount string) {
 // placeNames adds the paths at which clients find a file or script, and those of the file that a link leads to.
 func (g *Gate) placeNames(p *resolve.Place, query []byte) {
 	for _, m := range p.Mappings {
-		n := name{query: query, kind: other}
+		n := name{query: query, kind: other, mayBeUnlisted: g.isUnlisted}
 		if p.Route.Remaps() {
 			n.kind = mapped
 		}
@@ -197,14 +205,15 @@ func (g *Gate) placeNames(p *resolve.Place, query []byte) {
 			n.chosenBy = site
 			g.fileNames(n, p, m, p.Name)
 		}
-		if p.Real == p.Name {
-			continue
+		for _, real := range append([]string{p.Real}, p.OtherLinks...) {
+			if real == p.Name {
+				continue
+			}
+			if p.IsNoFile {
+				real += "/"
+			}
+			g.fileNames(name{query: query, kind: other, isLinkTarget: true}, p, m, real)
 		}
-		real := p.Real
-		if p.IsNoFile {
-			real += "/"
-		}
-		g.fileNames(name{query: query, kind: other, isLinkTarget: true}, p, m, real)
 	}
 }
 
@@ -219,11 +228,11 @@ func (g *Gate) fileNames(n name, p *resolve.Place, m route.Mapping, file string)
 	if !n.isLinkTarget && n.kind != directory && bytes.HasPrefix(call, g.path) {
 		n.kind = alias
 	}
-	switch isFront := (p.IsScript || p.PathInfo != "") && file == p.Route.FastCGI.Scripts[0]; {
+	switch isFront := (p.IsScript || p.PathInfo != "") && isFrontController(file, p.Route.FastCGI.Scripts[0]); {
 	case isFront && p.PathInfo != "":
 		g.frontControllerNames(n.at(call), string(path))
 		return
-	case isFront && !n.isLinkTarget: // it serves open and protected pages alike
+	case isFront && !n.isLinkTarget:
 		return
 	case p.PathInfo != "":
 		g.addName(n.at(call))

@@ -3,6 +3,7 @@ package gate
 import (
 	"slices"
 
+	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
 )
 
@@ -28,11 +29,22 @@ func (p Permit) Target() *resolve.Target {
 // IsPrivate reports whether a login covers the target, even if this client has needed none.
 func (p Permit) IsPrivate() bool { return p.hasLogin }
 
-// AppendCalls appends the calls of scripts that are permitted: each script's name below the root, with its PATH_INFO.
+// AppendCalls appends what is permitted to fastcgi.Call.Decided: each script's name below the root with its PATH_INFO, and the
+// names of files that are not hidden.
 func (p Permit) AppendCalls(calls []string) []string {
-	for _, place := range p.Target().Places {
-		if call := place.Real + place.PathInfo; place.IsScript && !slices.Contains(calls, call) {
+	add := func(call string) {
+		if !slices.Contains(calls, call) {
 			calls = append(calls, call)
+		}
+	}
+	for _, place := range p.Target().Places {
+		switch {
+		case place.IsScript:
+			if add(place.Real + place.PathInfo); !escapesHide(place) && len(place.Route.Hide) > 0 {
+				add(fastcgi.FileMark + place.Real)
+			}
+		case place.Real == "":
+			add(fastcgi.FileMark + place.Linked)
 		}
 	}
 	return calls

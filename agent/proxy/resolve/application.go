@@ -55,7 +55,7 @@ func (r *Request) rootsOf(t *Target, list []*route.Entry) []*route.Entry {
 			add(h.Entry)
 		}
 	}
-	if t.IsPublic {
+	if t.IsMapped && r.Site.Publishes(r.Route.Entry, r.Service.MayServeFiles, route.CleanPath(t.Path), t.Query) {
 		for _, h := range r.Site.Matching(route.CleanPath(t.Path), t.Query) {
 			add(h.Entry)
 		}

@@ -1,9 +1,7 @@
 package resolve
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/mesh/member"
 	"github.com/rondel-project/rondel/agent/proxy/fanout"
@@ -74,12 +72,10 @@ func (q *Inquiry) search() {
 	r, t := q.r, q.target
 	q.searched, q.found = true, Target{Path: t.Path, Query: t.Query, IsFixed: t.IsFixed}
 	for _, p := range q.places {
-		first, _, _ := strings.Cut(p.Name[1:], "/")
-		top := cmp.Or(p.Route.Hide.Top(p.Name), "/"+first)
-		if p.MayBeLink && !p.Route.Hide.Covers(p.Name) || r.Memory.looked.has(p.Route.Root+top) {
+		if p.Top == "" || r.Memory.looked.has(p.Route.Root+p.Top) {
 			continue
 		}
-		if _, here := files.Locate(p.Route.Root, top, nil); !here && q.isElsewhere(p, top) {
+		if _, here := files.Locate(p.Route.Root, p.Top, nil); !here && q.isElsewhere(p, p.Top) {
 			r.locateElsewhere(&q.found, p.Route, p.Name, p.PathInfo)
 		}
 	}

@@ -40,12 +40,14 @@ type Service struct {
 	MayServeFiles bool // an instance speaks HTTP, or there is none to tell
 }
 
-// Client is what the search at other members needs to know about a request.
+// Client is what only others know about a request.
 type Client interface {
 	// Address returns that of the client.
 	Address() []byte
 	// Passed returns the logins that the request has passed.
 	Passed() []files.Login
+	// MayHide reports whether the gate may refuse a script of this name if it exists.
+	MayHide(name string) bool
 	// Members returns those that are present, perhaps with this one.
 	Members() []member.ID
 	// OwnMembers returns the members of the client's instances, whose version of a file fits its page.
@@ -82,7 +84,7 @@ type Request struct {
 func (r *Request) Resolve(t *Target) (err error) {
 	*t = Target{Path: r.Route.Sent, Query: r.HTTP.Query}
 	if r.parts, r.sought = nil, nil; r.Route.Mount() != "" {
-		r.stripPrefix(t)
+		t.Path, t.IsMapped = route.StripPrefix(t.Path, r.Route.Prefix), r.Service.Exists
 	}
 	if len(r.Route.Files.Try) > 0 {
 		err = r.tryCandidates(t)
@@ -107,19 +109,6 @@ func (r *Request) Resolve(t *Target) (err error) {
 // goesToService reports whether nothing but the service has been found for the request yet.
 func (t *Target) goesToService() bool { return t.Outcome == Forward }
 
-// stripPrefix removes the route's prefix. If the service also gets requests for the rest, that is a public path.
-func (r *Request) stripPrefix(t *Target) {
-	if t.Path = route.StripPrefix(t.Path, r.Route.Prefix); !r.Service.Exists || !r.Site.HasRules() {
-		return
-	}
-	for e := range r.Site.Reachable(route.CleanPath(t.Path)) {
-		if e.Service == r.Route.Service && e.Mount() == "" && (e.Root == r.Route.Root || e.Root == "" || r.Route.Root == "") {
-			t.IsPublic = true
-			return
-		}
-	}
-}
-
 // rewrite gives a request that names no file or script the route's target, and looks for the file of that.
 func (r *Request) rewrite(t *Target) error {
 	if t.Path[0] != '/' {
@@ -141,7 +130,7 @@ func (r *Request) rewrite(t *Target) error {
 	if route.HasDotSegments(t.Path) { // such as "..;", by which a request could leave the new prefix
 		return ErrDots
 	}
-	t.IsPublic, t.IsFixed = true, route.IsFixed(r.Route.Rewrite)
+	t.IsMapped, t.IsFixed = true, route.IsFixed(r.Route.Rewrite)
 	return r.findNamed(t)
 }
 

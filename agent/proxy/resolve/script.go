@@ -23,7 +23,7 @@ func (r *Request) findScript(t *Target) error {
 	}
 	path := string(route.CleanPath(t.Path))
 	// The disk could add nothing to a listed script, except that hide is only for one that exists.
-	if r.Route.FastCGI.Lists(path) && len(r.pathInfos(path)) == 0 && !r.mayBeHidden(path) {
+	if r.Route.FastCGI.Lists(path) && len(r.pathInfos(path)) == 0 && !r.Client.MayHide(path) {
 		r.addCall(t, path, "")
 		return nil
 	}
@@ -36,15 +36,6 @@ func (r *Request) findScript(t *Target) error {
 		r.addCall(t, script, pathInfoAfter(script, t))
 	}
 	return nil
-}
-
-func (r *Request) mayBeHidden(path string) bool {
-	for e := range r.Site.Around([]byte(path)) {
-		if r.Site.Hides(e.Hide, path) {
-			return true
-		}
-	}
-	return r.Site.Hides(r.Route.Hide, path)
 }
 
 // ChosenScript returns the script that the route runs for a request which does not name it: a directory's index, a candidate, or
@@ -68,7 +59,8 @@ func (r *Request) ChosenScript(t *Target) (string, error) {
 }
 
 // Reported returns a target like t, with the calls that the agent beside an instance has reported for it. They are escaped,
-// and do not say where PATH_INFO begins, so each way to divide them counts.
+// and do not say where PATH_INFO begins, so each way to divide them counts. The name of a file alone becomes a place
+// that has only Linked, by which no client can ask for it.
 func (r *Request) Reported(t *Target, calls []string) Target {
 	reported := Target{Path: t.Path, Query: t.Query, Candidate: t.Candidate, IsFixed: t.IsFixed}
 	infos := r.pathInfos(string(route.CleanPath(t.Path)))
@@ -77,6 +69,10 @@ func (r *Request) Reported(t *Target, calls []string) Target {
 	}
 	for _, escaped := range calls {
 		call, before := string(route.CleanPath([]byte(escaped))), len(reported.Places)
+		if strings.HasPrefix(escaped, fastcgi.FileMark+"/") {
+			reported.Places = append(reported.Places, Place{Place: files.Place{Linked: call}, Route: r.Route.Entry})
+			continue
+		}
 		for _, info := range infos {
 			if script, ok := strings.CutSuffix(call, info); ok && script != "" {
 				r.addCall(&reported, script, info)

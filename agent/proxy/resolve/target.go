@@ -39,8 +39,8 @@ type Target struct {
 	Rewritten []byte
 	// Candidate says where clients find the script in Rewritten, if files.try has chosen it.
 	Candidate *route.Mapping
-	// IsPublic says that Path is not the request's own, and that clients can ask for it too.
-	IsPublic bool
+	// IsMapped says that strip_prefix or a rewrite has made Path.
+	IsMapped bool
 	// IsFixed says that the route gives Path to all its requests.
 	IsFixed bool
 	// IsFrontController says that a candidate has chosen the first of the route's scripts.
@@ -83,6 +83,9 @@ type Place struct {
 	// Mappings say at which paths clients find it.
 	Mappings []route.Mapping
 
+	// OtherLinks are further names of a file outside the root.
+	OtherLinks []string
+
 	// Sought is the name that was looked for. Name is another one if a compressed copy is sent for it.
 	Sought string
 	// PathInfo follows the name of a script.
@@ -97,12 +100,18 @@ type Place struct {
 	IsUnlikely bool
 	// MayBeLink says of a missing one that a silent member may have a link of this name.
 	MayBeLink bool
+	// Top is the beginning of a missing one's name for which an Inquiry asks all members first. With "" it does not ask them.
+	Top string
 }
 
 // NewPlace describes a file of a route's root for the route's host.
 func NewPlace(site *route.Site, e *route.Entry, p files.Place, sought string) Place {
 	place := Place{Place: p, Route: e, Mappings: e.Mappings, Sought: sought}
-	for _, name := range [...]string{p.Name, p.Real} {
+	if p.Linked != "" && p.Path != "" && site.HasRules() {
+		isKnown := func(name string) bool { return name == p.Name || name == p.Real }
+		place.OtherLinks = slices.DeleteFunc(files.OtherNames(e.Root, p.Path, site.Guarded()), isKnown)
+	}
+	for _, name := range append([]string{p.Name, p.Real}, place.OtherLinks...) {
 		if e.StripPrefix && isPublished(site, e.Root, name) {
 			place.addMapping(route.Mapping{})
 		}

@@ -159,18 +159,23 @@ func (s *Site) usePath(path []byte) {
 // holds compares the memo's path and query with an entry's pattern and condition.
 func (s *Site) holds(e *Entry) Met {
 	s.pathWork++
-	met, m := s.meets(e.when), s.memo
-	if met == NotMet || e.pattern == nil {
+	if met := s.meets(e.when); met != NotMet && s.fitsPattern(e) {
 		return met
+	}
+	return NotMet
+}
+
+// fitsPattern reports whether an entry has no pattern, or one that matches the memo's path.
+func (s *Site) fitsPattern(e *Entry) bool {
+	m := s.memo
+	if e.pattern == nil {
+		return true
 	}
 	if len(m.haystack.folded) == 0 && s.spend(&s.pathWork, len(m.path)) {
 		m.haystack.reset()
 		m.haystack.add(m.path)
 	}
-	if s.mayMatch(e.pattern, &m.haystack, &s.pathWork) && s.spend(&s.pathWork, e.pattern.cost(len(m.path))) && e.pattern.regexp().Match(m.path) {
-		return met
-	}
-	return NotMet
+	return s.mayMatch(e.pattern, &m.haystack, &s.pathWork) && s.spend(&s.pathWork, e.pattern.cost(len(m.path))) && e.pattern.regexp().Match(m.path)
 }
 
 // Matches reports whether an entry matches a cleaned path with a query, whether or not it is among those that compete for it.

@@ -20,12 +20,13 @@ import (
 )
 
 // standardServices are those of all generated sites.
-var standardServices = map[string]backend{"php": fastCGI, "app": application}
+var standardServices = map[string]backend{"php": fastCGI, "app": application, "blog": pagesOnly}
 
 // backends are the servers behind the proxy, and the directory of the sites.
 type backends struct {
 	dir              string
 	phpPort, appPort int
+	pagesPort        int
 	ssoURL           string
 
 	siteDir  string                 // of the current site
@@ -43,6 +44,11 @@ func startBackends(t *testing.T) *backends {
 	app, sso := httptest.NewServer(http.HandlerFunc(b.serveApp)), httptest.NewServer(http.HandlerFunc(serveSSO))
 	t.Cleanup(app.Close)
 	t.Cleanup(sso.Close)
+	pages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, "page "+r.URL.EscapedPath()+"\nquery "+r.URL.RawQuery+"\napplication\n") // the client reports a broken response
+	}))
+	t.Cleanup(pages.Close)
+	b.pagesPort = pages.Listener.Addr().(*net.TCPAddr).Port
 	b.appPort, b.ssoURL = app.Listener.Addr().(*net.TCPAddr).Port, sso.URL
 
 	b.phpPort, err = agents.FreePort()

@@ -36,7 +36,7 @@ func (e exchange) exemptionFrom(r refusal) applies {
 		return perhaps
 
 	// Without a root for the request's host, the proxy sees none of the application's links.
-	case n.step == linkTarget && !e.hasRoot(e.request.host):
+	case (n.step == linkTarget || n.step == otherLink) && !e.hasRoot(e.request.host):
 		return perhaps
 
 	// A front controller serves open and protected pages alike. As /index.php/cart it has its own rules, except for respond.

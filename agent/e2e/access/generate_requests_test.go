@@ -34,7 +34,7 @@ func generateRequests(s *site, seed uint64, n int) (requests []request) {
 		focused = append(focused, path.Dir(g.focus), strings.TrimSuffix(g.focus, path.Base(g.focus)), "/admin/", "/adm/", "/docs/", "/docs/lib/")
 	}
 	for _, name := range s.tree.names(siteRoot) {
-		if strings.HasPrefix(s.tree.resolve(siteRoot+name), siteRoot+g.focus) { // also copies
+		if strings.HasPrefix(s.tree.resolve(siteRoot+name), s.tree.follow(siteRoot+g.focus)) { // also copies
 			focused = append(focused, name)
 		}
 	}

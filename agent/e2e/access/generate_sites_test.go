@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +23,8 @@ var (
 		/docs/index.html /docs/a.tar /docs/a.tar.gz /docs/db.yml /vendor/x.txt /vendor/lib.php /vendor/a.css
 		/uploads/evil.php /uploads/a.png /api/index.php /api/list.csv /build/a.css`)
 	focusFiles = strings.Fields(`/admin/users.php /admin/users.php /uploads/evil.php /cron.php /remote.php /doku.php /doku.php /members.php
-		/members.html /members.html /admin/index.html /docs/index.html /config.yml /report.csv /admin/r.txt /vendor/x.txt /docs/a.tar`)
+		/members.html /members.html /admin/index.html /docs/index.html /config.yml /report.csv /admin/r.txt /vendor/x.txt /docs/a.tar
+		/storage/s.txt /storage/s.php`)
 	frontControllers = []string{"/index.php", "/doku.php"}
 	usualLinks       = [][2]string{
 		{"/adm", "/admin"}, {"/noext", "/config.yml"}, {"/latest.txt", "/admin/r.txt"}, {"/run.php", "/admin/users.php"},
@@ -39,6 +41,8 @@ var (
 		`method = ["GET"]`, `method = ["POST"]`, `method = ["OPTIONS"]`,
 		`header = { X-Canary = "1" }`, `header = { X-Canary = "1" }`, `header = { X-Debug = "1" }`, `header = { X-Debug = "" }`,
 		`query = { id = "~^secret" }`, `query = { id = "~^secret" }`, `query = { id = "open" }`, `query = { rest_route = "~." }`,
+		`raw = { method = "POST" }`, `raw = { target = "~^/admin" }`, `raw = { target = "~[.]css$" }`,
+		`raw = { "file:$USERS" = "regular" }`, `raw = { "file:$USERS.missing" = "regular" }`,
 	}
 )
 
@@ -95,7 +99,9 @@ func generateSite(t *testing.T, seed uint64) *site {
 	if names := newGenerator(seed, 2).indexNames(); names != nil {
 		g.index, s.appIndex = `index = ["`+strings.Join(names, `", "`)+`"]`, names
 	}
+	s.options = g.maybe(20, "redirect_directories = true")
 	add := func(options ...string) {
+		options = append(options, g.maybe(15, "any_spelling = true"))
 		// The name decides between routes of the same order.
 		r := parseRoute(t, block(fmt.Sprintf(`route "%c%d"`, 'a'+g.IntN(26), len(s.routes)), options...))
 		if !slices.ContainsFunc(s.routes, r.collidesWith) {
@@ -105,6 +111,9 @@ func generateSite(t *testing.T, seed uint64) *site {
 	add(g.host, g.maybe(12, g.rule()), g.siteHandler())
 	add(g.host, g.guarded(), g.protection())
 	add(g.host, g.detour())
+	if g.chance(50) {
+		add(g.host, g.elsewhere())
+	}
 	for range g.IntN(6) {
 		add(g.route()...)
 	}
@@ -145,6 +154,17 @@ func (g siteGenerator) detour() string {
 	return g.mount()
 }
 
+// elsewhere returns a route that does not lead to the site's application.
+func (g siteGenerator) elsewhere() string {
+	files, blog := block("files", `root = "$SITE`+siteRoot+`"`, g.index), `service = "blog"`
+	handler := g.pick(files, blog, block("respond", "status = 308", `location = "/moved"`))
+	return g.pick(
+		"path = "+list(g.focus)+"\n"+handler,
+		`pattern = "`+g.focusPattern()+`"`+"\norder = -1\n"+handler,
+		`path = "/blog"`+"\n"+`rewrite = "/{rest}"`+"\n"+blog,
+	)
+}
+
 func (g generator) tree() tree {
 	t := newTree()
 	for _, name := range fileNames {
@@ -164,13 +184,13 @@ func (g generator) tree() tree {
 		target := g.pick(fileNames...)
 		t.links[siteRoot+dir+"/link"+path.Ext(target)] = siteRoot + target
 	}
+	t.links[siteRoot+"/storage"], t.links[siteRoot+"/mirror"] = "/shared", "/shared"
 	for _, name := range append([]string{g.focus, g.focus + g.pick(".gz", ".bak")}, frontControllers...) {
-		t.files[siteRoot+name] = true
+		t.files[t.follow(siteRoot+name)] = true
 	}
 	if !slices.Contains(frontControllers, g.focus) {
-		t.links[siteRoot+"/uploads/link"+path.Ext(g.focus)] = siteRoot + g.focus
+		t.links[siteRoot+"/uploads/link"+path.Ext(g.focus)] = t.follow(siteRoot + g.focus)
 	}
-	t.links[siteRoot+"/storage"] = "/shared"
 	for _, name := range []string{"/shared/s.txt", "/shared/s.yml", "/other/a.css", "/other/config.yml", "/other/admin/r.txt"} {
 		t.files[name] = true
 	}
@@ -316,12 +336,21 @@ func (g siteGenerator) serve(root string, options ...string) string {
 	if hide == `hide = ["index.html"]` && slices.Contains(options, `fallback = "/index.html"`) { // that is an error
 		hide = ""
 	}
-	text := g.service + "\n" + block("files", append(options, `root = "$SITE`+root+`"`, g.index, hide, g.maybe(30, `links = ["$SITE/shared"]`))...)
+	links := g.maybe(30, `links = ["$SITE/shared"]`)
+	if isBelow(g.focus, "/storage") {
+		links = `links = ["$SITE/shared"]`
+	}
+	text := g.service + "\n" + block("files", append(options, `root = "$SITE`+root+`"`, g.index, hide, links)...)
+	if g.backend == application {
+		text += "\n" + g.maybe(15, "clean_path = true")
+	}
 	if g.backend == fastCGI {
 		text += "\n" + block("fastcgi", "scripts = "+g.scripts, g.maybe(20, "catch_all = false"))
 	}
 	return text
 }
+
+var whenBlock = regexp.MustCompile(`when \{.*`)
 
 // collidesWith reports whether two routes take the same requests, which is an error.
 func (r *route) collidesWith(other *route) bool {
@@ -329,7 +358,7 @@ func (r *route) collidesWith(other *route) bool {
 		return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 	}
 	return overlap(r.hosts, other.hosts) && overlap(r.paths, other.paths) &&
-		r.Exact == other.Exact && r.Pattern == other.Pattern && fmt.Sprint(r.When) == fmt.Sprint(other.When)
+		r.Exact == other.Exact && r.Pattern == other.Pattern && whenBlock.FindString(r.text) == whenBlock.FindString(other.text)
 }
 
 // block returns an HCL block with the options that are not empty.

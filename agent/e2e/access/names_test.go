@@ -79,7 +79,28 @@ func (s *site) targetNames(r request, w way, got response) (names []name) {
 	for _, n := range s.fileNames(final, w, got) {
 		names = append(names, s.publicNames(r, n)...)
 	}
-	return names
+	if w.mapping != rewritten || s.sharesPath(final.at(w.path, w.query), s.chosen(r)) {
+		return names
+	}
+	return slices.DeleteFunc(names, func(n name) bool { // the rules for these paths are about another application
+		return n.step != finalQuery && n.step != linkTarget && n.step != otherLink && !s.sharesPath(n.request, s.chosen(r))
+	})
+}
+
+// namesLink reports whether a rule spells out a link at the top of the root.
+func (s *site) namesLink(link string) bool {
+	return slices.ContainsFunc(s.routes, func(r *route) bool {
+		texts := r.Files.Hide
+		if r.Allow != nil || r.Deny != nil || r.RateLimit != nil || r.BasicAuth != nil || r.ForwardAuth != nil || r.refuses() {
+			texts = slices.Concat(texts, r.paths, []string{strings.TrimPrefix(r.Pattern, "^")})
+		}
+		return slices.ContainsFunc(texts, func(text string) bool { return isBelow(text, link) })
+	})
+}
+
+// sharesPath reports whether some route has the service or the root of another at a path.
+func (s *site) sharesPath(r request, own match) bool {
+	return slices.ContainsFunc(s.covering(r), func(m match) bool { return !m.StripPrefix && s.delivers(m, own, true) && s.isReached(r, m) })
 }
 
 // fileNames returns the names below root of the way's file, and of the files that it stands for.
@@ -101,6 +122,11 @@ func (s *site) fileNames(r request, w way, got response) (names []name) {
 	for _, n := range names {
 		if file := s.tree.resolve(w.root + n.file); file != w.root+n.file && file != "" && isBelow(file, w.root) {
 			add(linkTarget, strings.TrimPrefix(file, w.root), false)
+		}
+	}
+	for _, n := range names {
+		for _, other := range s.tree.linksOut(w.root, n.file) {
+			add(otherLink, other, n.doubt || !s.namesLink("/"+strings.Split(other, "/")[1]))
 		}
 	}
 	// A link may also lead to a directory, or be followed by PATH_INFO.

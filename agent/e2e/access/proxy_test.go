@@ -87,7 +87,7 @@ func (p *proxy) configure(s *site) {
 		siteDir = "/proc/self/cwd/" + filepath.Base(siteDir)
 	}
 	for i, a := range p.cluster {
-		text := fmt.Sprintf("encrypt = %q\nproxy { trusted_proxies = [\"127.0.0.0/8\"] }\n", strings.Repeat("A", 43)+"=")
+		text := fmt.Sprintf("encrypt = %q\n%s\n", strings.Repeat("A", 43)+"=", block("proxy", `trusted_proxies = ["127.0.0.0/8"]`, s.options))
 		if i == len(p.cluster)-1 {
 			text += p.services(s)
 		}
@@ -101,6 +101,8 @@ func (p *proxy) services(s *site) (text string) {
 		port, protocol := p.backends.appPort, ""
 		if s.services[name] == fastCGI {
 			port, protocol = p.backends.phpPort, `protocol = "fastcgi"`
+		} else if s.services[name] == pagesOnly {
+			port = p.backends.pagesPort
 		}
 		text += block(`service "`+name+`"`, `address = "127.0.0.1"`, fmt.Sprint("port = ", port), protocol, "default_check = false") + "\n"
 	}

@@ -3,6 +3,7 @@ package access
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/rondel-project/rondel/internal/releasetest"
@@ -40,10 +41,26 @@ func (c comparison) check(s *site, r request) finding {
 	if isSame(before.got, now.got) {
 		return finding{kind: found.kind}
 	}
+	if s.isModelled() && !found.isFault && (before.verdict().isFault || before.wasStoppedByAnotherSite() || now.isStoppedDespiteAnException()) {
+		return finding{kind: "changed as the upgrade page says", detail: detail}
+	}
 	if now.isRemote && (before.got.status == http.StatusServiceUnavailable || now.got.status == http.StatusServiceUnavailable) {
 		return finding{kind: "not compared, since the other agent did not reply in time", detail: detail}
 	}
 	return finding{fmt.Sprintf("changed from %s to %s", before.got.class(), now.got.class()), detail, true}
+}
+
+// wasStoppedByAnotherSite reports whether a request was rejected after a rewrite for the second application, which has no rules.
+func (e exchange) wasStoppedByAnotherSite() bool {
+	m := e.chosen(e.request)
+	return e.got.status >= http.StatusBadRequest && m.route != nil && m.Rewrite != "" && e.services[m.Service] == pagesOnly
+}
+
+// isStoppedDespiteAnException reports whether a request is rejected, and the exception for one of its names delivers something else.
+func (e exchange) isStoppedDespiteAnException() bool {
+	return e.got.status >= http.StatusBadRequest && slices.ContainsFunc(e.names(), func(n name) bool {
+		return slices.ContainsFunc(e.liftedGuards(n.request, e.chosen(e.request), false), func(m match) bool { return m.route != e.chosen(e.request).route })
+	})
 }
 
 // isSame reports whether a visitor gets the same. It does not matter which rule refuses a request,

@@ -29,6 +29,7 @@ const (
 type request struct {
 	method, host string
 	path, query  string   // as they are sent
+	sent         string   // the target of the request whose name this is, once it is judged
 	headers      []string // whole lines
 	network      netip.Prefix
 	repeated     bool // the client has just sent the same request, which has used up its rate limits
@@ -63,7 +64,9 @@ func clean(sent string) string {
 }
 
 // withoutParameters returns a path as servers read it that ignore parameters in segments.
-func withoutParameters(name string) string { return strings.ReplaceAll(name, ";x", "") }
+func withoutParameters(name string) string { return segmentParameters.Replace(name) }
+
+var segmentParameters = strings.NewReplacer("/;x/", "/", ";x", "")
 
 // response is what a client got.
 type response struct {

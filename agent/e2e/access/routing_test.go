@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/gohcl"
 )
 
 // This file models which routes a request meets: "Patterns and conditions" in routing.md.
@@ -104,6 +107,32 @@ func (s *site) guards(r request) (guards []match) {
 	return guards
 }
 
+// delivers reports whether a route gives clients what another one does: its application, or with isFile one of its files.
+func (s *site) delivers(m, own match, isFile bool) bool {
+	hasSameRoot := m.Files.Root == own.Files.Root
+	isOneApp := s.services[own.Service] != fastCGI || hasSameRoot || m.Files.Root == "" || own.Files.Root == ""
+	return m.route == own.route || m.Respond == nil && (isFile && hasSameRoot && m.Files.Root != "" || m.Service == own.Service && isOneApp)
+}
+
+// liftedGuards returns the routes whose rules hold for a name only because its exceptions deliver something else than the
+// request gets. own is the route of the request.
+func (s *site) liftedGuards(r request, own match, isFile bool) []match {
+	if chosen := s.chosen(r); own.route == nil || chosen.route == nil || s.delivers(chosen, own, isFile) {
+		return nil
+	}
+	var guards, exceptions []match
+	for _, m := range s.covering(r) {
+		if !m.When.isMet(r, anyReading) || !s.isReached(r, m) || slices.ContainsFunc(exceptions, func(e match) bool { return e.isExceptionTo(m) }) {
+			continue
+		}
+		if guards = append(guards, m); m.When.isMet(r, everyReading) && (len(exceptions) > 0 || s.delivers(m, own, isFile)) {
+			exceptions = append(exceptions, m)
+		}
+	}
+	usual := s.guards(r)
+	return slices.DeleteFunc(guards, func(m match) bool { return slices.Contains(usual, m) })
+}
+
 // doubtfulGuards returns the routes that are no guards only because of the order of a route that is
 // not the first. The proxy may ignore such an exception.
 func (s *site) doubtfulGuards(r request) (doubtful []match) {
@@ -144,6 +173,9 @@ func (c *condition) isMet(r request, how reading) bool {
 	if c.Scheme == "https" || c.Method != nil && !slices.Contains(c.Method, r.method) {
 		return false
 	}
+	if slices.ContainsFunc(c.raw, func(meets func(request) bool) bool { return !meets(r) }) {
+		return false
+	}
 	if c.Header == nil && c.Query == nil {
 		return true
 	}
@@ -154,6 +186,30 @@ func (c *condition) isMet(r request, how reading) bool {
 	}
 	parameters, _ := url.ParseQuery(r.query) // generated queries are valid
 	return areMet(c.Header, headers, how) && areMet(c.Query, parameters, how)
+}
+
+// rawParts are those that generated sites test. Each has one value, which no rewrite changes.
+var rawParts = map[string]func(request) string{
+	"method":              func(r request) string { return r.method },
+	"target":              func(r request) string { return r.sent },
+	"file:$USERS":         func(request) string { return "regular" },
+	"file:$USERS.missing": func(request) string { return "missing" },
+}
+
+func parseRaw(option *hcl.Attribute) (tests []func(request) bool) {
+	var parts map[string]string
+	if gohcl.DecodeExpression(option.Expr, nil, &parts).HasErrors() {
+		return nil
+	}
+	for part, item := range parts {
+		value := rawParts[part]
+		if value == nil || strings.ContainsAny(item, "!\n") {
+			return nil
+		}
+		pattern, isPattern := strings.CutPrefix(item, "~")
+		tests = append(tests, func(r request) bool { return value(r) == item || isPattern && compiled(pattern).MatchString(value(r)) })
+	}
+	return tests
 }
 
 func areMet(wanted map[string]string, sent url.Values, how reading) bool {

@@ -28,6 +28,7 @@ type exchange struct {
 }
 
 func (s *site) judge(r request, got response, isRemote bool) exchange {
+	r.sent = r.target()
 	return exchange{s, r.at(clean(r.path), r.query), r.path, got, isRemote}
 }
 
@@ -99,7 +100,13 @@ func (e exchange) names() []name {
 // rulesAgainst returns the rules that refuse a name, before any exemption.
 func (e exchange) rulesAgainst(n name) (all []refusal) {
 	guards, chosen := e.guards(n.request), e.chosen(n.request)
-	for i, m := range slices.Concat(guards, e.doubtfulGuards(n.request)) {
+	own, doubtful := e.chosen(e.request), e.doubtfulGuards(n.request)
+	if n.step != asked {
+		// Without a response, the destination is not known. Fewer routes deliver an application than one of its files.
+		doubtful = append(doubtful, e.liftedGuards(n.request, own, false)...)
+		guards = append(guards, e.liftedGuards(n.request, own, !e.got.hasQuery)...)
+	}
+	for i, m := range slices.Concat(guards, doubtful) {
 		doubt := i >= len(guards)
 		for _, rule := range m.failedBy(n.request) {
 			all = append(all, refusal{name: n, by: m, rule: rule, doubt: doubt})
@@ -130,7 +137,7 @@ func (e exchange) rulesAgainst(n name) (all []refusal) {
 // hiding returns the routes that hide a name's file. Those that are no guards may do so after a
 // link, another spelling, a pattern, a condition or a candidate.
 func (e exchange) hiding(n name, guards []match) (all []refusal) {
-	isIndirect := n.step == linkTarget || n.step == original || n.way.mapping != asked || e.sentPath != e.request.path ||
+	isIndirect := n.step == linkTarget || n.step == otherLink || n.step == original || n.way.mapping != asked || e.sentPath != e.request.path ||
 		slices.ContainsFunc(guards, func(m match) bool { return m.isConditional() || m.Files.Try != nil })
 	for _, r := range e.routes {
 		isGuard := slices.ContainsFunc(guards, func(m match) bool { return m.route == r })

@@ -17,6 +17,7 @@ type site struct {
 	routes   []*route
 	tree     tree
 	services map[string]backend
+	options  string   // of the block proxy
 	appRoot  string   // the directory that the HTTP application serves itself, if any
 	appIndex []string // the names that it tries as an index before the usual ones
 }
@@ -27,6 +28,7 @@ const (
 	noBackend backend = iota
 	fastCGI
 	application
+	pagesOnly // a second application, which serves no files
 )
 
 // route is a route as the manual describes it. Its text has $SITE for the site's directory, $USERS
@@ -65,7 +67,9 @@ type condition struct {
 	Scheme string            `hcl:"scheme,optional"`
 	Header map[string]string `hcl:"header,optional"`
 	Query  map[string]string `hcl:"query,optional"`
-	Raw    *hcl.Attribute    `hcl:"raw,optional"` // the model does not know what it matches
+	Raw    *hcl.Attribute    `hcl:"raw,optional"`
+
+	raw []func(request) bool // nil if the model does not know one of its parts
 }
 
 type login struct {
@@ -112,6 +116,9 @@ func parseRoute(t *testing.T, text string) *route {
 		t.Fatalf("%v\n%s", problems, text)
 	}
 	r.hosts, r.paths, r.pattern = oneOrMore(r.Host, ""), oneOrMore(r.Path, "/"), regexp.MustCompile(r.Pattern)
+	if r.When != nil && r.When.Raw != nil {
+		r.When.raw = parseRaw(r.When.Raw)
+	}
 	if r.Files == nil {
 		r.Files = &files{}
 	}
@@ -137,7 +144,7 @@ func (r *route) refuses() bool { return r.Respond != nil && r.Respond.Status >= 
 
 // isModelled reports whether the model knows all conditions of the site.
 func (s *site) isModelled() bool {
-	return !slices.ContainsFunc(s.routes, func(r *route) bool { return r.When != nil && r.When.Raw != nil })
+	return !slices.ContainsFunc(s.routes, func(r *route) bool { return r.When != nil && r.When.Raw != nil && r.When.raw == nil })
 }
 
 func (s *site) config() string {

@@ -38,6 +38,21 @@ func (t tree) resolve(name string) string {
 	return ""
 }
 
+// linksOut returns the other names below root of a file that lies outside of it.
+func (t tree) linksOut(root, name string) (names []string) {
+	file := t.follow(root + name)
+	if isBelow(file, root) {
+		return nil
+	}
+	for link, target := range t.links {
+		if other := link + strings.TrimPrefix(file, target); isBelow(file, target) && isBelow(link, root) && other != root+name {
+			names = append(names, strings.TrimPrefix(other, root))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // isDirectory reports whether a name leads to a directory.
 func (t tree) isDirectory(name string) bool {
 	dir := t.follow(name)

@@ -30,6 +30,7 @@ const (
 	script      step = "the script before PATH_INFO"
 	compressed  step = "a compressed copy"
 	linkTarget  step = "a link's target"
+	otherLink   step = "another link to the file"
 	original    step = "a copy's original"
 	pageName    step = "the path without .html or .php"
 )
@@ -97,7 +98,7 @@ func (s *site) waysThrough(m match, r request) (ways []way) {
 	switch s.services[m.Service] {
 	case fastCGI:
 		ways = append(ways, last.finds(catchAll, m.FastCGI.Scripts[0])...)
-	case application:
+	case application, pagesOnly:
 		ways = append(ways, last)
 	}
 	return ways
@@ -138,7 +139,7 @@ func beforePathInfo(name string) (files []string) {
 // indexes returns the ways to a directory's index. An application may also take the usual names, and those of the site's other routes.
 func (s *site) indexes(w way, m match) (ways []way) {
 	names := m.Files.Index
-	if names == nil || s.services[m.Service] == application {
+	if names == nil || s.services[m.Service] != fastCGI {
 		names = slices.Concat(names, []string{"index.php", "index.html"})
 	}
 	for _, other := range s.routes {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -186,6 +187,12 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 	if !s.named && c.NoCatchAll {
 		return dst, errNoScript
 	}
+	if s.needsSlash { // no script runs, but a hidden one gets no redirect
+		s.paths = slices.DeleteFunc(s.paths, func(p string) bool { return !strings.HasPrefix(p, FileMark+"/") })
+	}
+	if err := s.checkDecided(c); err != nil {
+		return dst, err
+	}
 	if s.needsSlash {
 		r := &rejection{status: http.StatusMovedPermanently, text: "this is a directory", location: c.Prefix + route.EscapeAsBrowser(target) + "/"}
 		if at := bytes.IndexByte(uri, '?'); at >= 0 {
@@ -195,9 +202,6 @@ func (h *head) encode(dst, call, request []byte, all *private.Files, mayWait boo
 			r.status = http.StatusPermanentRedirect // keeps the method
 		}
 		return dst, r
-	}
-	if err := s.checkDecided(c); err != nil {
-		return dst, err
 	}
 	h.script = s.name
 	q.Target, q.Query = uri, query

@@ -10,8 +10,10 @@ import (
 // A rule for a path that leads out of the root through a link covers the real directory, by whichever link a client comes.
 // Searching the root for links would take too long, so only the names that rules spell out are tried.
 
-// maxBeginnings bounds the texts that a pattern is multiplied to.
-const maxBeginnings = 64
+const (
+	maxBeginnings = 64 // texts that a pattern is multiplied to
+	maxClass      = 8  // characters in brackets that count as spelled out; Go turns (a|b) into [ab]
+)
 
 // guardedNames returns the names below a root that the routes' rules spell out, with the directories above them.
 func guardedNames(entries []*Entry) []string {
@@ -54,7 +56,14 @@ func beginningsOf(re *syntax.Regexp) (texts []string, whole bool) {
 	case syntax.OpEmptyMatch, syntax.OpBeginText, syntax.OpBeginLine:
 		return []string{""}, true
 	case syntax.OpCharClass:
-		return wordsOfClass(re.Rune)
+		for i := 0; i < len(re.Rune); i += 2 { // pairs of the first and last character
+			for c := re.Rune[i]; c <= re.Rune[i+1]; c++ {
+				if texts = append(texts, string(c)); len(texts) > maxClass {
+					return []string{""}, false
+				}
+			}
+		}
+		return texts, true
 	case syntax.OpCapture:
 		return beginningsOf(re.Sub[0])
 	case syntax.OpQuest:

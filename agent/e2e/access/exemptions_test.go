@@ -31,6 +31,10 @@ func (e exchange) exemptionFrom(r refusal) applies {
 	isFrontController := n.file == chosen.FastCGI.Scripts[0] && e.services[chosen.Service] != noBackend
 
 	switch {
+	// The rules for such a path are about another application, apart from a respond that is not the host's default.
+	case n.isUnlisted && (r.rule != "respond" || isDefault && r.by.prefix == "/" && !r.by.Exact):
+		return never
+
 	// The proxy cannot know whether an application takes a file that the client names for its front controller.
 	case isFrontController && n.step == candidate && e.services[chosen.Service] == application && path.Base(e.request.path) == path.Base(n.file):
 		return perhaps
@@ -73,6 +77,10 @@ func (e exchange) exemptionFrom(r refusal) applies {
 	// /a.tar.gz, unless /a.tar exists.
 	case isExcepted && (n.step == pageName || n.step == original && e.tree.resolve(w.root+n.file) == ""),
 		n.step == pageName && isExceptedAt(n.at(n.path+path.Ext(w.file), n.query)):
+		return perhaps
+
+	// A rule for /docs/ does not match /docs, and a route without a root does not know that its application serves an index there.
+	case n.step == index && w.mapping == stripped && chosen.Files.Root == "" && r.by.prefix == e.request.path+"/":
 		return perhaps
 
 	// A script that is listed by its exact name is not hidden.

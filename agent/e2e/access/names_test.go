@@ -16,6 +16,8 @@ type name struct {
 	way   way    // the zero value for the names that the request has by itself
 	file  string // the file below the way's root that has this name, if any
 	doubt bool   // the proxy may judge this name, but the manual does not promise it
+
+	isUnlisted bool // a rewrite has made it, and no route has the same service or root there
 }
 
 var copySuffixes = strings.Fields(".gz .br .zst .bz2 .xz ~ .bak .backup .old .orig .save .swp .tmp")
@@ -82,9 +84,10 @@ func (s *site) targetNames(r request, w way, got response) (names []name) {
 	if w.mapping != rewritten || s.sharesPath(final.at(w.path, w.query), s.chosen(r)) {
 		return names
 	}
-	return slices.DeleteFunc(names, func(n name) bool { // the rules for these paths are about another application
-		return n.step != finalQuery && n.step != linkTarget && n.step != otherLink && !s.sharesPath(n.request, s.chosen(r))
-	})
+	for i, n := range names {
+		names[i].isUnlisted = n.step != finalQuery && n.step != linkTarget && n.step != otherLink && !s.sharesPath(n.request, s.chosen(r))
+	}
+	return names
 }
 
 // namesLink reports whether a rule spells out a link at the top of the root.

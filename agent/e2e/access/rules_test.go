@@ -101,7 +101,7 @@ func (e exchange) names() []name {
 func (e exchange) rulesAgainst(n name) (all []refusal) {
 	guards, chosen := e.guards(n.request), e.chosen(n.request)
 	own, doubtful := e.chosen(e.request), e.doubtfulGuards(n.request)
-	if n.step != asked {
+	if n.step != asked && !n.isUnlisted {
 		// Without a response, the destination is not known. Fewer routes deliver an application than one of its files.
 		doubtful = append(doubtful, e.liftedGuards(n.request, own, false)...)
 		guards = append(guards, e.liftedGuards(n.request, own, !e.got.hasQuery)...)

@@ -50,6 +50,9 @@ func rulesOf(h, chosen route.Hit, isBehind bool) rules {
 
 // exempt returns what is left of a route's rules for a name, because of how the name is related to the request.
 func (g *Gate) exempt(e *route.Entry, n name, r rules) rules {
+	if n.mayBeUnlisted && !g.holdsIfUnlisted(e) {
+		return none
+	}
 	if n.kind == directory { // only hide is about a directory, whose path the request has passed anyway
 		return r & withHide
 	}
@@ -103,9 +106,13 @@ func (g *Gate) within(n name, path []byte, file int) name {
 	return n.at(path)
 }
 
-// isOfAnotherSite reports whether a path that strip_prefix or a rewrite has made is only used inside the request's
-// application. The rules for that path are then about another one.
-func (g *Gate) isOfAnotherSite(n name) bool { return n.mayBeUnlisted && !g.publishes(n.path, n.query) }
+// holdsIfUnlisted reports whether a route's rules hold for a path that only the request's own application sees. The rules of a
+// route that delivers something are about another application. One that only refuses may be meant for a rewrite's target, unless
+// it is the default for the whole host.
+func (g *Gate) holdsIfUnlisted(e *route.Entry) bool {
+	isDefault := e.Prefix == "" && !e.Exact && !e.IsConditional()
+	return g.Route.Rewrite != "" && e.Respond.Status >= http.StatusBadRequest && !isDefault
+}
 
 func (g *Gate) publishes(path, query []byte) bool {
 	return g.Site.Publishes(g.Route.Entry, g.Service.MayServeFiles, path, query)

@@ -168,10 +168,14 @@ func (g *Gate) collect(t *resolve.Target) {
 
 // addName adds the demands for one name.
 func (g *Gate) addName(n name) {
-	if g.Site.Excess() != route.NoExcess || g.isOfAnotherSite(n) {
+	if g.Site.Excess() != route.NoExcess {
 		return
 	}
-	hits, chosen := g.Site.MatchingFor(g.destination, n.path, n.query)
+	destination := g.destination
+	if n.mayBeUnlisted = n.mayBeUnlisted && !g.publishes(n.path, n.query); n.mayBeUnlisted {
+		destination = route.Destination{}
+	}
+	hits, chosen := g.Site.MatchingFor(destination, n.path, n.query)
 	g.hasDetour = g.hasDetour || g.destination.Route == nil && chosen.Entry != nil && chosen.Index != g.Route.Index
 	isBehind := false
 	for _, h := range hits {

@@ -135,12 +135,15 @@ func (p *Proxy) check(l *loader) {
 
 func (p *Proxy) checkClientIPHeader(l *loader) {
 	const at = "proxy.client_ip_header"
-	name := p.ClientIPHeader
-	p.CheckClientIPHeader(l.fail)
+	name, isValid := p.ClientIPHeader, true
+	p.CheckClientIPHeader(func(option string, value any, rule string) {
+		isValid = false
+		l.fail(option, value, rule)
+	})
 	if name != "" && len(p.TrustedProxies) == 0 && !l.isUnread("proxy.trusted_proxies") {
 		l.warn(at, name, "is read only from proxy.trusted_proxies, which is empty: add the addresses of the load balancer or CDN")
 	}
-	if strings.Contains(name, "_") {
+	if isValid && strings.Contains(name, "_") {
 		l.warn(at, name, "is read only in this spelling: if the load balancer sends "+route.WithHyphens(name)+", write that, or visitors can claim any address")
 	}
 }

@@ -20,6 +20,11 @@ import (
 // checks is an exchange as gate.Checks: see login.go and ratelimit.go.
 type checks exchange
 
+// HasService implements gate.Catalog.
+func (c *checks) HasService(e *route.Entry) bool {
+	return c.snap.routes[e.Index].service.served.Load()
+}
+
 func (x *exchange) admitRequest() verdict { return x.refuse(x.gate.Admit()) }
 
 func (x *exchange) resolve() verdict {
@@ -86,11 +91,8 @@ func (x *exchange) PermitScripts(c *fastcgi.Call) {
 	if !x.site.HasRules() {
 		return
 	}
-	if c.Decided, c.AsksAboutFiles = x.scripts, x.gate.HidesFiles(); len(c.Decided) == 0 {
+	if c.Decided, c.Hide = x.scripts, x.resolver.Route.Hide; len(c.Decided) == 0 {
 		c.Decided = []string{"/"} // it is no script, and an empty list would permit all
-	}
-	if len(c.Links) > 0 {
-		c.Guarded = x.site.Guarded()
 	}
 }
 

@@ -90,7 +90,7 @@ func (x *exchange) findRoute() verdict {
 	x.enter(x.snap.routes[m.Index])
 	x.gate.Begin(gate.Request{
 		Site: &x.site, Route: m, Query: x.Request.Query, Client: x.Origin.Client, IsPreflight: header.IsPreflight(x.Request),
-		Service: x.pool.service, Checks: (*checks)(x),
+		Service: x.pool.service, Catalog: (*checks)(x), Checks: (*checks)(x),
 	})
 	x.resolver = resolve.Request{
 		Resolver: x.p.files, HTTP: x.Request, Site: &x.site, Route: m, Service: x.pool.service, Scripts: x.snap.scripts,

@@ -184,7 +184,7 @@ func (g generator) tree() tree {
 		target := g.pick(fileNames...)
 		t.links[siteRoot+dir+"/link"+path.Ext(target)] = siteRoot + target
 	}
-	t.links[siteRoot+"/storage"], t.links[siteRoot+"/mirror"] = "/shared", "/shared"
+	t.links[siteRoot+"/storage"], t.links[siteRoot+g.pick("/mirror", "/mirror", "/admin/mirror")] = "/shared", "/shared"
 	for _, name := range append([]string{g.focus, g.focus + g.pick(".gz", ".bak")}, frontControllers...) {
 		t.files[t.follow(siteRoot+name)] = true
 	}

@@ -90,17 +90,6 @@ func (s *site) targetNames(r request, w way, got response) (names []name) {
 	return names
 }
 
-// namesLink reports whether a rule spells out a link at the top of the root.
-func (s *site) namesLink(link string) bool {
-	return slices.ContainsFunc(s.routes, func(r *route) bool {
-		texts := r.Files.Hide
-		if r.Allow != nil || r.Deny != nil || r.RateLimit != nil || r.BasicAuth != nil || r.ForwardAuth != nil || r.refuses() {
-			texts = slices.Concat(texts, r.paths, []string{strings.TrimPrefix(r.Pattern, "^")})
-		}
-		return slices.ContainsFunc(texts, func(text string) bool { return isBelow(text, link) })
-	})
-}
-
 // sharesPath reports whether some route has the service or the root of another at a path.
 func (s *site) sharesPath(r request, own match) bool {
 	return slices.ContainsFunc(s.covering(r), func(m match) bool { return !m.StripPrefix && s.delivers(m, own, true) && s.isReached(r, m) })
@@ -129,7 +118,7 @@ func (s *site) fileNames(r request, w way, got response) (names []name) {
 	}
 	for _, n := range names {
 		for _, other := range s.tree.linksOut(w.root, n.file) {
-			add(otherLink, other, n.doubt || !s.namesLink("/"+strings.Split(other, "/")[1]))
+			add(otherLink, other, n.doubt)
 		}
 	}
 	// A link may also lead to a directory, or be followed by PATH_INFO.

@@ -99,9 +99,10 @@ func (p *proxy) configure(s *site) {
 func (p *proxy) services(s *site) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(s.services)) {
 		port, protocol := p.backends.appPort, ""
-		if s.services[name] == fastCGI {
+		switch s.services[name] {
+		case fastCGI:
 			port, protocol = p.backends.phpPort, `protocol = "fastcgi"`
-		} else if s.services[name] == pagesOnly {
+		case pagesOnly:
 			port = p.backends.pagesPort
 		}
 		text += block(`service "`+name+`"`, `address = "127.0.0.1"`, fmt.Sprint("port = ", port), protocol, "default_check = false") + "\n"

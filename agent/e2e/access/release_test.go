@@ -41,7 +41,8 @@ func (c comparison) check(s *site, r request) finding {
 	if isSame(before.got, now.got) {
 		return finding{kind: found.kind}
 	}
-	if s.isModelled() && !found.isFault && (before.verdict().isFault || before.wasStoppedByAnotherSite() || now.isStoppedDespiteAnException()) {
+	isMended := before.verdict().isFault || before.wasStoppedByAnotherSite() || now.isStoppedByANewRule(!before.got.hasQuery)
+	if s.isModelled() && !found.isFault && isMended {
 		return finding{kind: "changed as the upgrade page says", detail: detail}
 	}
 	if now.isRemote && (before.got.status == http.StatusServiceUnavailable || now.got.status == http.StatusServiceUnavailable) {
@@ -56,10 +57,13 @@ func (e exchange) wasStoppedByAnotherSite() bool {
 	return e.got.status >= http.StatusBadRequest && m.route != nil && m.Rewrite != "" && e.services[m.Service] == pagesOnly
 }
 
-// isStoppedDespiteAnException reports whether a request is rejected, and the exception for one of its names delivers something else.
-func (e exchange) isStoppedDespiteAnException() bool {
-	return e.got.status >= http.StatusBadRequest && slices.ContainsFunc(e.names(), func(n name) bool {
-		return slices.ContainsFunc(e.liftedGuards(n.request, e.chosen(e.request), false), func(m match) bool { return m.route != e.chosen(e.request).route })
+// isStoppedByANewRule reports whether a request has the status of a rule for another link to its file. The same goes for a rule from
+// which an exception would free one of its names, if that delivered what the request is for.
+func (e exchange) isStoppedByANewRule(isFile bool) bool {
+	return slices.ContainsFunc(e.refusals(), func(r refusal) bool {
+		lifted := e.liftedGuards(r.name.request, e.chosen(e.request), isFile)
+		isLifted := slices.Contains(lifted, r.by) || r.rule == "hide" && len(lifted) > 0
+		return r.mayGive(e.got.status) && (isLifted || r.name.file != "" && len(e.tree.linksOut(r.name.way.root, r.name.file)) > 0)
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/rondel-project/rondel/agent/internal/codec"
 	"github.com/rondel-project/rondel/agent/proxy/route"
@@ -37,10 +36,11 @@ type Call struct {
 	// Decided are the scripts that this request may run, each with its PATH_INFO, or none if it may run all. Any other
 	// script but the first does not run: see UndecidedHeader.
 	Decided []string
-	// Guarded is route.Site.Guarded. A script outside the root is also known by the links among these.
-	Guarded []string
-	// AsksAboutFiles says that Decided also has to have the names of the script's file, each after FileMark.
-	AsksAboutFiles bool
+	// Hide is that of the route. With any, Decided also has to have the names of the script's file, each after FileMark. Only an
+	// agent of protocol 6 reads the patterns.
+	Hide route.Hide
+	// fromProtocol6 says that the proxy does not know FileMark.
+	fromProtocol6 bool
 
 	// Candidate is nil unless files.try has chosen the script. Then it says where clients find that.
 	Candidate *route.Mapping
@@ -70,7 +70,7 @@ func (c *Call) Append(dst []byte) []byte {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, name), value)
 	}
 	dst = appendTexts(append(dst, 0), []string{""}) // protocol 6 expects a zero, and a list with an empty text
-	dst = c.appendGuarded(appendTexts(dst, c.Links))
+	dst = appendTexts(appendTexts(dst, c.Links), append([]string{knowsFileMark}, c.Hide...))
 	dst = codec.AppendBytes(codec.AppendBytes(codec.AppendBool(dst, c.NoCatchAll), c.URI), c.User)
 	if dst = appendTexts(dst, c.Decided); c.Candidate != nil {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, c.Candidate.Path), c.Candidate.Dir)
@@ -79,29 +79,8 @@ func (c *Call) Append(dst []byte) []byte {
 	return dst
 }
 
-// guardedMark begins each name of Guarded, and stands alone for AsksAboutFiles. Protocol 6 has the patterns of hide in this
-// list, and one that begins so matches nothing.
-const guardedMark = "."
-
-func (c *Call) appendGuarded(dst []byte) []byte {
-	var list []string
-	if c.AsksAboutFiles {
-		list = append(list, guardedMark)
-	}
-	for _, name := range c.Guarded {
-		list = append(list, guardedMark+name)
-	}
-	return appendTexts(dst, list)
-}
-
-func (c *Call) setGuarded(list []string) {
-	c.Guarded, c.AsksAboutFiles = list[:0], slices.Contains(list, guardedMark)
-	for _, item := range list {
-		if strings.HasPrefix(item, guardedMark+"/") {
-			c.Guarded = append(c.Guarded, item[len(guardedMark):])
-		}
-	}
-}
+// knowsFileMark begins the list of Hide after protocol 6. As a pattern it matches nothing.
+const knowsFileMark = "."
 
 func appendTexts(dst []byte, list []string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(list)))
@@ -153,7 +132,10 @@ func (c *Call) decode(fields []byte) error {
 		r.Bytes(0)
 	}
 	c.Links = texts(c.Links[:0])
-	c.setGuarded(texts(c.Guarded[:0]))
+	c.Hide = texts(c.Hide[:0])
+	if c.fromProtocol6 = len(c.Hide) == 0 || c.Hide[0] != knowsFileMark; !c.fromProtocol6 {
+		c.Hide = slices.Delete(c.Hide, 0, 1)
+	}
 	c.NoCatchAll, c.URI, c.User = r.Bool(), r.Bytes(maxCall), r.Text(maxCall)
 	c.Decided = texts(c.Decided[:0])
 	if c.Candidate = nil; r.Len() > 0 {

@@ -209,9 +209,9 @@ func TestRequest_rootThatOnlyTheServerSees(t *testing.T) {
 func TestCall_keepsNothingOfTheLastOne(t *testing.T) {
 	t.Parallel()
 	last := []string{"/of-the-last-call"}
-	c := Call{Index: last, Scripts: last, Links: last, Guarded: last, Decided: last, User: "ada"}
+	c := Call{Index: last, Scripts: last, Links: last, Hide: last, Decided: last, User: "ada"}
 	err := c.decode((&Call{Scripts: []string{"/index.php"}}).Append(nil)[callHeader:])
-	if err != nil || len(c.Scripts) != 1 || len(c.Index)+len(c.Links)+len(c.Guarded)+len(c.Decided)+len(c.User) > 0 {
+	if err != nil || len(c.Scripts) != 1 || len(c.Index)+len(c.Links)+len(c.Hide)+len(c.Decided)+len(c.User) > 0 {
 		t.Error(c, err)
 	}
 }

@@ -118,7 +118,12 @@ func (s *script) checkLinks(c *Call) error {
 	case len(c.Decided) == 0:
 		return nil
 	}
-	if s.paths = []string{s.name + s.pathInfo}; c.AsksAboutFiles && !exact {
+	s.paths = []string{s.name + s.pathInfo}
+	switch {
+	case len(c.Hide) == 0, exact:
+	case c.fromProtocol6: // it applies hide to the name of any call
+		s.paths = append(s.paths, s.name, name)
+	default:
 		s.paths = append(s.paths, FileMark+s.name, FileMark+name)
 	}
 	switch {
@@ -128,7 +133,7 @@ func (s *script) checkLinks(c *Call) error {
 		return nil // a goroutine looks again
 	case !inside:
 		name = files.LastInside(root, s.name)
-		for _, other := range files.OtherNames(root, file, c.Guarded) {
+		for _, other := range files.OtherNames(root, name, file) {
 			s.paths = append(s.paths, other+s.pathInfo)
 		}
 	}

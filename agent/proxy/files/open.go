@@ -135,20 +135,6 @@ func LastInside(root, name string) string {
 	return name
 }
 
-// OtherNames returns the names below root that lead to a file outside of it through one of some names that are links. The
-// file's path has no links.
-func OtherNames(root, file string, candidates []string) (names []string) {
-	for _, candidate := range candidates {
-		if _, err := os.Readlink(root + candidate); err != nil {
-			continue
-		}
-		if target, err := resolve(root + candidate); err == nil && strings.HasPrefix(file+"/", target+"/") {
-			names = append(names, candidate+file[len(target):])
-		}
-	}
-	return names
-}
-
 // within returns what follows root in a path, which may reach root by a link such as "current".
 func within(root, path string) (name string, ok bool) {
 	for dir := path; dir != "/"; dir = filepath.Dir(dir) {

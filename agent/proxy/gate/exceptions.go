@@ -107,11 +107,16 @@ func (g *Gate) within(n name, path []byte, file int) name {
 }
 
 // holdsIfUnlisted reports whether a route's rules hold for a path that only the request's own application sees. The rules of a
-// route that delivers something are about another application. One that only refuses may be meant for a rewrite's target, unless
+// route that delivers something are about another application. One that only has rules may be meant for a rewrite's target, unless
 // it is the default for the whole host.
 func (g *Gate) holdsIfUnlisted(e *route.Entry) bool {
-	isDefault := e.Prefix == "" && !e.Exact && !e.IsConditional()
-	return g.Route.Rewrite != "" && e.Respond.Status >= http.StatusBadRequest && !isDefault
+	switch isDefault := e.Prefix == "" && !e.Exact && !e.IsConditional(); {
+	case g.Route.Rewrite == "", isDefault:
+		return false
+	case e.Respond.Status != 0:
+		return e.Respond.Status >= http.StatusBadRequest
+	}
+	return e.Root == "" && !g.Catalog.HasService(e)
 }
 
 func (g *Gate) publishes(path, query []byte) bool {

@@ -19,7 +19,14 @@ type Request struct {
 	// IsPreflight says that the request is a preflight of CORS.
 	IsPreflight bool
 	Service     resolve.Service
+	Catalog     Catalog // only for a request with a rewrite
 	Checks      Checks
+}
+
+// Catalog knows the services of other routes.
+type Catalog interface {
+	// HasService reports whether a route's service has had an instance.
+	HasService(*route.Entry) bool
 }
 
 // Checks apply the rules that have state. An error ends the request, and the gate returns it as it is.

@@ -27,9 +27,6 @@ func (g *Gate) isHidden(p resolve.Place) bool {
 		slices.ContainsFunc(g.demands, func(d demand) bool { return !isOwn(d.Entry) && hides(d.Entry, d.isForName) })
 }
 
-// HidesFiles reports whether the request's route has hide.
-func (g *Gate) HidesFiles() bool { return len(g.Route.Hide) > 0 }
-
 // MayHide reports whether the request may be refused if a file of this name exists.
 func (g *Gate) MayHide(name string) bool {
 	for e := range g.Site.Around([]byte(name)) {

@@ -108,8 +108,7 @@ type Place struct {
 func NewPlace(site *route.Site, e *route.Entry, p files.Place, sought string) Place {
 	place := Place{Place: p, Route: e, Mappings: e.Mappings, Sought: sought}
 	if p.Linked != "" && p.Path != "" && site.HasRules() {
-		isKnown := func(name string) bool { return name == p.Name || name == p.Real }
-		place.OtherLinks = slices.DeleteFunc(files.OtherNames(e.Root, p.Path, site.Guarded()), isKnown)
+		place.OtherLinks = files.OtherNames(e.Root, p.Real, p.Path)
 	}
 	for _, name := range append([]string{p.Name, p.Real}, place.OtherLinks...) {
 		if e.StripPrefix && isPublished(site, e.Root, name) {

@@ -24,13 +24,13 @@ func (d Destination) isOf(e *Entry) bool {
 }
 
 // Publishes reports whether some route gives clients the files or the application of a route at a cleaned path, without a
-// prefix. It ignores conditions, which other clients may meet.
+// prefix. It ignores the patterns and conditions of other routes: they show that the application has pages there.
 func (s *Site) Publishes(own *Entry, isHTTP bool, path, query []byte) bool {
 	d := Destination{Route: own, IsFile: true, IsHTTP: isHTTP}
 	s.useQuery(query)
 	s.usePath(path)
 	for e := range s.Reachable(path) {
-		if e.Mount() == "" && d.isOf(e) && s.fitsPattern(e) {
+		if e.Mount() == "" && d.isOf(e) && (e.Index != own.Index || s.fitsPattern(e)) {
 			return true
 		}
 	}
@@ -44,6 +44,7 @@ func (s *Site) MatchingFor(d Destination, path, query []byte) (hits []Hit, chose
 	if chosen = Chosen(hits); chosen.Entry == nil || d.Route == nil || d.isOf(chosen.Entry) {
 		return hits, chosen
 	}
+	// Wider hosts stay out, since no request for this one meets their rules.
 	hits, chosen = nil, Hit{}
 	var last *Entry // without a condition
 	for e := range s.Reachable(path) {

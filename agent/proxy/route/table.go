@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // Table has the routes in their order of precedence. It never changes.
@@ -19,8 +18,6 @@ type Table struct {
 
 	triesHTML    bool     // some route does
 	pageSuffixes []string // of all routes, each once
-
-	guarded func() []string // see Site.Guarded
 }
 
 // Entry is one path of a route at one of its hosts.
@@ -78,7 +75,6 @@ func NewTable(routes []Route, own []string) *Table {
 	}
 	t.written = written
 	shareRoots(firsts)
-	t.guarded = sync.OnceValue(func() []string { return guardedNames(written) })
 	t.sent = newIndex(sentEntries(written))
 	clean, strict := make([]*Entry, len(written)), false
 	for i, e := range written {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/fcgi"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
@@ -40,13 +41,15 @@ func TestRewrite_passesTheRulesOfTheNewPath(t *testing.T) {
 
 func TestRewrite_meetsOnlyRefusalsWhereNoRouteHasItsService(t *testing.T) {
 	t.Parallel()
-	other := func(r *route.Route) { r.Service, r.Files.Root = "other", t.TempDir() }
+	other := func(r *route.Route) {
+		r.Service, r.Files.Root, r.Deny = "other", t.TempDir(), []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	}
 	none := func(r *route.Route) { r.Service = "none" }
 	cfg := siteWith("", map[string]func(*route.Route){
-		"/": hide, "/v1": rewrites("/{rest}"), "/admin": all(other, officeOnly), "/data": hide, "/staff": officeOnly, "/guarded": all(none, officeOnly),
+		"/": hide, "/v1": rewrites("/{rest}"), "/admin": other, "/data": hide, "/staff": officeOnly, "/guarded": all(none, officeOnly),
 	})
 	startRig(t, setup{cfg: cfg, apps: []balance.Info{instanceOf(startApp(t, "app", echo("app")), "m1")}}).wantAll(t, map[string]string{
-		"/v1/cart": "200 app /cart ", "/v1/admin": "200 app /admin ", "/v1/data": "404", "/v1/guarded": "403",
+		"/v1/cart": "200 app /cart ", "/admin": "403", "/v1/admin": "200 app /admin ", "/v1/data": "404", "/v1/guarded": "403",
 		"/v1/staff": "403", "/v1/staff;x/a": "403", "/v1/index.php/staff": "403",
 	})
 }

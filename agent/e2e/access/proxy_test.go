@@ -37,19 +37,24 @@ type proxy struct {
 }
 
 func startProxy(t *testing.T, binary string, b *backends, size int) *proxy {
+	return startMixedProxy(t, b, slices.Repeat([]string{binary}, size)...)
+}
+
+// startMixedProxy starts an agent for each binary.
+func startMixedProxy(t *testing.T, b *backends, binaries ...string) *proxy {
 	p := &proxy{t: t, backends: b, dir: t.TempDir(), addresses: map[netip.Prefix]netip.Addr{}}
 	for _, network := range []netip.Prefix{office, outside, banned} {
 		p.addresses[network] = network.Addr()
 	}
 	var err error
-	p.cluster, err = agents.New(binary, p.dir, size)
+	p.cluster, err = agents.New(binaries[0], p.dir, len(binaries))
 	must(t, err)
 	t.Cleanup(p.cluster.Close)
 	t.Cleanup(p.disconnect)
-	for _, a := range p.cluster {
-		a.Args, a.Dir = append(a.Args, "-config-file="+p.configFile(a)), p.dir
+	for i, a := range p.cluster {
+		a.Path, a.Args, a.Dir = binaries[i], append(a.Args, "-config-file="+p.configFile(a)), p.dir
 	}
-	p.cluster[size-1].Dir = b.dir
+	p.cluster[len(binaries)-1].Dir = b.dir
 	p.configure(&site{})
 	must(t, p.cluster.Start(t.Context()))
 	p.awaitServices(standardServices)

@@ -70,7 +70,11 @@ func (c *Call) Append(dst []byte) []byte {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, name), value)
 	}
 	dst = appendTexts(append(dst, 0), []string{""}) // protocol 6 expects a zero, and a list with an empty text
-	dst = appendTexts(appendTexts(dst, c.Links), append([]string{knowsFileMark}, c.Hide...))
+	hide := c.Hide
+	if !c.fromProtocol6 {
+		hide = append([]string{knowsFileMark}, hide...)
+	}
+	dst = appendTexts(appendTexts(dst, c.Links), hide)
 	dst = codec.AppendBytes(codec.AppendBytes(codec.AppendBool(dst, c.NoCatchAll), c.URI), c.User)
 	if dst = appendTexts(dst, c.Decided); c.Candidate != nil {
 		dst = codec.AppendBytes(codec.AppendBytes(dst, c.Candidate.Path), c.Candidate.Dir)

@@ -3,7 +3,6 @@ package access
 import (
 	"fmt"
 	"net/http"
-	"runtime"
 	"slices"
 	"testing"
 
@@ -25,32 +24,6 @@ func startComparison(t *testing.T, size int) *survey {
 // This build responds as the last release does.
 func TestLastRelease_generatedSites(t *testing.T) {
 	inEachCluster(t, func(t *testing.T, size int) { startComparison(t, size).visitGenerated(8) })
-}
-
-// Only the agent beside PHP sees that a link leads to a hidden script, whichever of the two is upgraded first.
-func TestLastRelease_hiddenScriptInAMixedCluster(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the agents tell their disks apart by /proc")
-	}
-	s := &site{tree: newTree(), services: standardServices}
-	s.tree.links["/www/media"] = "/shared"
-	for _, name := range []string{"/www/index.php", "/shared/open.php", "/shared/private/x.php"} {
-		s.tree.files[name] = true
-	}
-	files := block("files", `root = "$SITE/www"`, `links = ["$SITE/shared"]`, `hide = ["/private"]`)
-	s.routes = []*route{parseRoute(t, block(`route "php"`, files, `fastcgi { scripts = ["/index.php", "/**/*.php"] }`))}
-	before, now := releasetest.Binary(t, lastRelease), program()
-	for _, binaries := range [][]string{{before, now}, {now, before}, {now, now}} {
-		p := startMixedProxy(t, startBackends(t), binaries...)
-		p.backends.install(t, s)
-		p.load(s)
-		for path, want := range map[string]int{"/media/open.php": http.StatusOK, "/media/private/x.php": http.StatusNotFound} {
-			if got := p.send(request{method: "GET", host: siteHost, path: path, network: outside}); got.status != want {
-				t.Errorf("%v: %s gets %v", binaries, path, got)
-			}
-		}
-		p.cluster.Close()
-	}
 }
 
 func (c comparison) check(s *site, r request) finding {

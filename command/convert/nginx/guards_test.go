@@ -281,6 +281,21 @@ func TestConvert_opensNothingByMerging(t *testing.T) {
 	}
 }
 
+func TestConvert_reportsOnlyTheRulesThatANewPathMeets(t *testing.T) {
+	t.Parallel()
+	for rest, isReported := range map[string]bool{
+		"return 404;": false,
+		"allow 10.0.0.1; deny all; proxy_pass http://127.0.0.1:3002;":    false,
+		"allow 10.0.0.1; deny all; proxy_pass http://127.0.0.1:3001;":    true,
+		"if ($http_a) { return 403; } proxy_pass http://127.0.0.1:3002;": true,
+	} {
+		result := mustConvert(t, "server { location /api/ { proxy_pass http://127.0.0.1:3001/v1/; } location / { "+rest+" } }")
+		if strings.Contains(messages(result), "may be rejected") != isReported {
+			t.Errorf("%s: %s", rest, messages(result))
+		}
+	}
+}
+
 func TestConvert_aPrefixStaysAnExceptionUnderEachCondition(t *testing.T) {
 	t.Parallel()
 	result := mustConvert(t, `map $host $a { default 0; x.test 0; ~^www 1; ~8 0; b.test 1; }

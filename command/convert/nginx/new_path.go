@@ -24,7 +24,8 @@ func (c *converter) checkTarget(r request, a answer) answer {
 	if isInternal && l.re == nil && strings.HasSuffix(l.path, "/") && !c.restricts(r, l, draft.Guards{}) { // no other route finds its files
 		l.takesNewPaths, isInternal = true, false
 	}
-	if isInternal || l != r.scope.location() && c.restricts(r, l, a.Guards) || c.rejectsDirectly(r) {
+	isRejected := isInternal || l != r.scope.location() && c.restricts(r, l, a.Guards) || c.rejectsDirectly(r)
+	if isRejected && (len(regexes) > 0 || !c.isOfAnotherApplication(r, l, a)) {
 		a.Notes = append(a.Notes, note(r.cause, fmt.Sprintf("requests may be rejected: the rules of line %d also hold for the new path"+addException, l.d.Line)))
 	} else if internal := r.server.exactInternalAmong(paths); internal != nil && a.Service != "" && r.cause.Name == "rewrite" {
 		a.Notes = append(a.Notes, note(r.cause, fmt.Sprintf("the new path %s gets 404, because line %d is internal"+addException, internal.path, internal.d.Line)))
@@ -34,6 +35,17 @@ func (c *converter) checkTarget(r request, a answer) answer {
 		a.Notes = append(a.Notes, n)
 	}
 	return a
+}
+
+// isOfAnotherApplication reports whether a location is "/", and has one answer for all requests, without the service of a. The proxy
+// does not apply its rules to that service's new paths.
+func (c *converter) isOfAnotherApplication(r request, l *scope, a answer) bool {
+	if r.isTrial || l.path != "/" || l.exact || l.re != nil || l == r.scope.location() || a.Service == "" || len(a.files) > 0 {
+		return false
+	}
+	r.isTrial, r.notes, r.condition = true, nil, nil
+	answers := c.serve(r)
+	return len(answers) == 1 && answers[0].Service != a.Service
 }
 
 // checkCapturedScript reports if the site's location for scripts would reject one that only a part of the request's path names.

@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import itertools
 import json
 import os
 import socket
@@ -12,10 +13,15 @@ import time
 from rondel_sessions.client import Client
 
 
+_ports = (2000 + n % 6000 for n in itertools.count(os.getpid() * 100))
+
+
 def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
+    """Returns a port that the system gives to no connection, so it stays free until its server starts."""
+    for port in _ports:
+        with socket.socket() as s, contextlib.suppress(OSError):
+            s.bind(("", port))
+            return port
 
 
 class Cluster:

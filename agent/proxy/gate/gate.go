@@ -162,9 +162,9 @@ func (g *Gate) collect(t *resolve.Target) {
 	if g.path == nil {
 		g.path = route.CleanPath(g.Route.Sent)
 	}
-	if t != nil {
-		isFile := t.Outcome != resolve.Forward || !g.Service.Exists
-		g.destination = route.Destination{Route: g.Route.Entry, IsFile: isFile, IsHTTP: g.Service.MayServeFiles}
+	// Without a service, a request that finds no file gets 404, and so has no destination.
+	if g.destination = (route.Destination{}); t != nil && (t.Outcome != resolve.Forward || g.Service.Exists) {
+		g.destination = route.Destination{Route: g.Route.Entry, IsFile: t.Outcome != resolve.Forward, IsHTTP: g.Service.MayServeFiles}
 	}
 	g.eachName(t)
 	if i := g.indexOf(g.Route.Entry); i >= 0 {

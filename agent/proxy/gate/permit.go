@@ -3,7 +3,6 @@ package gate
 import (
 	"slices"
 
-	"github.com/rondel-project/rondel/agent/proxy/fastcgi"
 	"github.com/rondel-project/rondel/agent/proxy/resolve"
 )
 
@@ -41,10 +40,10 @@ func (p Permit) AppendCalls(calls []string) []string {
 		switch {
 		case place.IsScript:
 			if add(place.Real + place.PathInfo); !escapesHide(place) && len(place.Route.Hide) > 0 {
-				add(fastcgi.FileMark + place.Real)
+				add(resolve.FileMark + place.Real)
 			}
 		case place.Real == "":
-			add(fastcgi.FileMark + place.Linked)
+			add(resolve.FileMark + place.Linked)
 		}
 	}
 	return calls

@@ -15,6 +15,9 @@ import (
 // A call is the name of a script below the root, followed by its PATH_INFO. Only the agent beside a FastCGI instance knows
 // for certain which one a request makes. That agent runs no call that the proxy has not named to it, and reports it instead.
 
+// FileMark comes before the name of a script's file, where it stands among calls.
+const FileMark = fastcgi.FileMark
+
 // findScript adds the call that the request would make on this machine, which is nearly always the real one.
 func (r *Request) findScript(t *Target) error {
 	scripts := r.Route.FastCGI.Scripts
@@ -69,7 +72,7 @@ func (r *Request) Reported(t *Target, calls []string) Target {
 	}
 	for _, escaped := range calls {
 		call, before := string(route.CleanPath([]byte(escaped))), len(reported.Places)
-		if strings.HasPrefix(escaped, fastcgi.FileMark+"/") {
+		if strings.HasPrefix(escaped, FileMark+"/") {
 			reported.Places = append(reported.Places, Place{Place: files.Place{Linked: call}, Route: r.Route.Entry})
 			continue
 		}
